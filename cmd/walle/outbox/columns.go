@@ -9,7 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/rowcodec"
 )
 
 // A column belongs to the table or the stream. The type of a domain's column is the underlying one.
@@ -95,6 +98,8 @@ func (c column) fits(target column) bool {
 		return false
 	case target.kind == "text[]", slices.Contains(integers, c.element()) && slices.Contains(integers, target.element()):
 		return true
+	case c.kind == "jsonb" && target.kind == "json", slices.Contains(integers, c.kind) && target.declared == "numeric":
+		return true
 	case c.kind != target.kind || !slices.Contains(sharedKinds, c.element()):
 		return false
 	case from < 0 || to < 0: // no modifier
@@ -134,8 +139,7 @@ func matchColumns(table shape, stream string, targets []column) (names []string,
 			return nil, &problem{
 				text:   fmt.Sprintf("column %q is %s in table %s, and %s in stream %q", c.Name, c.declared, table.name, target.declared, stream),
 				detail: "Its values could change on the way.",
-				hint: fmt.Sprintf("Change the table's type, or widen the stream's. In WALLE, run: ALTER STREAM %s ALTER COLUMN %s TYPE %s",
-					quote.Name(stream), quote.Name(c.Name), c.streamType()),
+				hint:   c.typeHint(stream, target),
 			}
 		default:
 			names = append(names, c.Name)
@@ -151,6 +155,18 @@ func matchColumns(table shape, stream string, targets []column) (names []string,
 		}
 	}
 	return names, nil
+}
+
+// typeHint says how a stream gets a column that c fits. Dropping the target would hide values that readers have yet to get.
+func (c column) typeHint(stream string, target column) string {
+	if rowcodec.Widens(&state.Column{Type: target.DataTypeOID, Typmod: target.TypeModifier}, datum.OID(c.DataTypeOID), c.TypeModifier) {
+		return fmt.Sprintf("Change the table's type, or widen the stream's. In WALLE, run: ALTER STREAM %s ALTER COLUMN %s TYPE %s",
+			quote.Name(stream), quote.Name(c.Name), c.streamType())
+	}
+	return fmt.Sprintf("Change the table's type to %s. Or, unless the column is the key or a consumer depends on it, "+
+		"keep the old values under another name, which the table then needs too. "+
+		"In WALLE, run: ALTER STREAM %s RENAME COLUMN %s TO %s; ALTER STREAM %[2]s ADD COLUMN %[3]s %[5]s",
+		target.declared, quote.Name(stream), quote.Name(c.Name), quote.Name("old_"+c.Name), c.streamType())
 }
 
 // checkNames returns an error unless a stream can have the table's columns.

@@ -78,12 +78,14 @@ func TestTypes_Slow(t *testing.T) {
 	o.walle.want(`SELECT pg_typeof(price), pg_typeof("mood[]") FROM `+quote.Delimited(o.stream)+" WHERE id = 1", "numeric|text[]")
 }
 
-// TestOtherTypes_Slow fails if a relay accepts a column that would change values silently, or refuses a wider one.
+// TestOtherTypes_Slow fails if a relay accepts a column that would change values silently, refuses a wider one, or
+// gives a hint that the stream refuses.
 func TestOtherTypes_Slow(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t, "")
 	for i, pair := range []string{
 		"int < bigint", "numeric(10,2) < numeric(14,3)", "varchar(3) < varchar(4)", "uuid[] < text[]", "time(0) < time",
+		"jsonb < json", "bigint < numeric", "numeric > int",
 		"numeric(10,4) > numeric(14,2)", "numeric > numeric(14,2)", "numeric(5) > numeric(5,-1)", "float8 > real", "json > jsonb",
 		"timestamptz > timestamp", "time(3) > time(2)", "text > bytea", "text > varchar(3)", "char(2) > char(3)", "int > int[]",
 	} {
@@ -91,10 +93,13 @@ func TestOtherTypes_Slow(t *testing.T) {
 		o.table, o.stream = fmt.Sprint("pair", i), fmt.Sprint(o.name, "pair", i)
 		o.database.run("CREATE TABLE " + o.table + " (" + identity + "v " + words[0] + ")")
 		o.walle.run("CREATE STREAM " + o.stream + " (v " + words[2] + ")")
-		if words[1] == "<" {
-			o.drain()
-		} else {
-			o.start("--drain").fails(1, "could change")
+		if words[1] == ">" {
+			p := o.start("--drain").fails(1, "could change")
+			p.followHint()
+			if strings.Contains(p.wait().Error(), "RENAME") {
+				o.start("--drain").fails(1, `has column "old_v"`).followHint()
+			}
 		}
+		o.drain()
 	}
 }

@@ -74,6 +74,8 @@ func (o *options) explain(err error) error {
 	return client.Explain(err)
 }
 
+const reusedIDs = "Go by their values, because new rows may have the same ids. "
+
 func explainConflict(table string, c *relay.Conflict) *problem {
 	stream, tail := c.Claim.Name, c.Claim.Tail.Entry
 	known := c.State.After.Entry // the last entry that surely came from the table
@@ -91,12 +93,16 @@ func explainConflict(table string, c *relay.Conflict) *problem {
 		p.hint = "Restore the stream from a later backup, or insert the rows again. "
 	case !c.HasAfter && !c.HasEnd:
 		p.detail = fmt.Sprintf("Entry %d is trimmed, or is not the one that was relayed. Either side may have lost commits.", known)
-		p.hint = "Compare the stream with the database, and delete the rows from the table that the stream has. "
+		p.hint = "Compare the stream with the database, and delete the rows from the table that the stream has. " + reusedIDs
 	case tail > known:
 		p.detail = fmt.Sprintf("PostgreSQL has no record of %s. It has lost commits, or another program has appended.", entries(known+1, tail))
-		p.hint = "Delete the rows from the table that are among those entries, or they will be appended again. "
+		p.hint = "Delete the rows from the table that are among those entries, or they will be appended again. " + reusedIDs
 	default:
 		p.detail = "No entry is missing."
+	}
+	if c.State.After != c.State.End && !c.HasEnd && tail > known { // the stream may have the batch, trimmed or under a later term
+		p.hint += fmt.Sprintf("The state table also holds the rows that were meant for %s, and --accept appends them. "+
+			"Read them with convert_from(batch, 'UTF8'), and set batch to NULL if they have arrived. ", entries(known+1, c.State.End.Entry))
 	}
 	if c.State.Stream != "" && c.State.Stream != c.Claim.Stream {
 		p.text = fmt.Sprintf("stream %q is not the stream that table %s feeds: it was restored or created again", stream, table)

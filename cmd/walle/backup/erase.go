@@ -129,6 +129,9 @@ func (r *restore) findErasureStep(ctx context.Context, j *job) error {
 			return fmt.Errorf("no majority of stream %q answers. Try again", name)
 		case key != j.key():
 			j.erasure.unused = *tail == j.Last.ID
+		case name == j.as && j.erasure.Changed == 0:
+			return errors.New("it has no values to erase. If it is the erased copy, and a backup has run since the swap, " +
+				"add --until with the time of the backup that you copied. walle restore --list, without other options, shows the times")
 		case name == j.as:
 			return errors.New("nothing is erased, because a restore never changes a stream that exists. " +
 				"Make a copy with --as, and swap the two: see " + eraseGuide)

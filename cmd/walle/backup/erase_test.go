@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -19,6 +20,7 @@ func TestErase(t *testing.T) {
 	shared := startNode(t)
 	for name, test := range map[string]func(erasing){
 		"columns": erasing.columns, "bytes": erasing.bytes, "refusals": erasing.refusals, "swap": erasing.swap,
+		"backup after the swap": erasing.backupAfterSwap,
 	} {
 		t.Run(name, func(t *testing.T) { test(erasing{&node{t: t, dsn: shared.dsn, conn: shared.conn}, t.TempDir()}) })
 	}
@@ -111,6 +113,21 @@ func (n erasing) refusals() {
 	n.want("SELECT count(*) FROM walle.streams WHERE name = 'r1'", "0")
 	n.backup(n.dir)
 	n.erase("--stream r --as r1 --erase kind --erase-key 1")
+}
+
+// A backup between the swap and the last step has neither the consumers nor the retention.
+func (n erasing) backupAfterSwap() {
+	const flags = "--stream late --erase v --erase-entry 1"
+	n.exec("CREATE STREAM late (v text) WITH (writers = 'any', retention = '1h')", "INSERT INTO late VALUES ('secret')",
+		"CREATE CONSUMER reader ON late FROM END")
+	n.backup(n.dir)
+	n.erase(flags + " --as late1")
+	n.exec("DROP STREAM late CASCADE", "ALTER STREAM late1 RENAME TO late")
+	n.backup(n.dir)
+	n.refuses(flags, "add --until")
+	n.erase(flags + " --until " + regexp.MustCompile(`\d{4}-\S+Z`).FindString(n.restore("--list", n.dir)))
+	n.want("SELECT entry_id, state FROM walle.consumers WHERE stream = 'late'", "1 idle")
+	n.want("SELECT retention_ms FROM walle.streams WHERE name = 'late'", "3600000")
 }
 
 // The consumers and the retention must wait for the swap, and only the same erasure may continue.

@@ -216,12 +216,22 @@ func (d *disk) sync(b *batch) {
 	d.pressure.observe(b.began, now)
 	d.health.synced(b.began, now)
 	d.onSync(now.Sub(b.began))
+	d.report(b)
+}
+
+// report tells the shards that b is durable. The next sync begins before this goroutine may run a round.
+func (d *disk) report(b *batch) {
+	unattended, items := make([]*shard, 0, 8), 0
 	for i, s := range d.shards {
+		items += len(b.synced[i])
 		if s.inbox.putSynced(b.synced[i]) {
-			s.attend(len(b.synced[i]))
+			unattended = append(unattended, s)
 		}
 	}
 	close(b.reported)
+	for _, s := range unattended {
+		s.attend(items)
+	}
 }
 
 func (b *batch) reset() {

@@ -42,19 +42,49 @@ func Request() {
 	}
 }
 
-// run naps until requests have become rare.
+// run ends when requests have become rare. It does not nap while the process uses half of its processors: that would
+// take the added one too, and exceed the limit of its container.
 func run() {
 	defer active.Store(false)
-	defer restoreProcessors(runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1))
-	for {
-		before := requests.Load()
-		for range window / nap {
-			sleepInKernel(nap)
-			runtime.Gosched() // or the monitor would preempt it
+	processors := runtime.GOMAXPROCS(0)
+	for load := light; load != rare; {
+		if load == heavy {
+			load = measure(processors, time.Sleep)
+			continue
 		}
-		if requests.Load()-before < frequent/2 {
-			return
+		runtime.GOMAXPROCS(processors + 1)
+		for load == light {
+			load = measure(processors, napFor)
 		}
+		restoreProcessors(processors)
+	}
+}
+
+// load describes a window.
+type load int
+
+const (
+	rare load = iota
+	light
+	heavy
+)
+
+func measure(processors int, wait func(time.Duration)) load {
+	before, used := requests.Load(), processorTime()
+	wait(window)
+	switch {
+	case requests.Load()-before < frequent/2:
+		return rare
+	case processorTime()-used > time.Duration(processors)*window/2:
+		return heavy
+	}
+	return light
+}
+
+func napFor(d time.Duration) {
+	for began := time.Now(); time.Since(began) < d; {
+		sleepInKernel(nap)
+		runtime.Gosched() // or the monitor would preempt it
 	}
 }
 

@@ -7,3 +7,5 @@ import "time"
 const supported = false
 
 func sleepInKernel(time.Duration) {}
+
+func processorTime() time.Duration { return 0 }

@@ -18,7 +18,7 @@ func (w *Writer) push() error {
 		}
 	}
 	switch err {
-	case nil, unix.ENOSYS, unix.EOPNOTSUPP: // some sandboxes lack the call
+	case nil, unix.ENOSYS, unix.EOPNOTSUPP, unix.EPERM, unix.EINVAL: // some sandboxes and file systems refuse the call
 		return nil
 	}
 	return &os.PathError{Op: "write", Path: w.File.Name(), Err: err}

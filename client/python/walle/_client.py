@@ -14,11 +14,14 @@ from ._lead import Candidate, Claim, reign
 from ._lease import Predicate, now
 from ._publish import Publication, Receipt
 from ._session import PATIENCE, Nodes, Session, retry, spawn
-from ._stream import Row, Stream
+from ._stream import Row, Stream, check_rows
 from ._work import Job, Worker
 
 POOL_SIZE = 16
-REPEATABLE = re.compile(r"\s*(SELECT|CREATE\s+(STREAM|CONSUMER)\s+IF\s+NOT\s+EXISTS)\b", re.IGNORECASE)
+REPEATABLE = re.compile(
+    r"\s*(SELECT|WITH(?![^;]*\bINSERT\b)|CREATE\s+(STREAM|CONSUMER)\s+IF\s+NOT\s+EXISTS)\b[^;]*(;\s*)?", re.IGNORECASE
+)
+QUOTES_AND_COMMENTS = re.compile(r"""\b[Ee]'(?:\\.|''|[^'\\])*'|'[^']*'|"[^"]*"|--[^\n]*|/\*.*?\*/""", re.DOTALL)
 
 
 class Client:
@@ -58,6 +61,7 @@ class Client:
         If a node fails before it answers, rows with a unique key or a version are repeated until the outcome is known;
         others raise UnknownOutcome. With idempotent, it is no Conflict if the stream has the same rows already.
         """
+        check_rows(rows)
         with self._borrow(timeout, PATIENCE) as session:
             return Publication(session, self._streams, stream, idempotent).run(rows)
 
@@ -68,9 +72,16 @@ class Client:
 
         Without wait, it ends after the entries that were acknowledged when it began.
         """
+        after = None if after is None else Position(*after)  # from JSON or a table, it is a list or a tuple
         if after and after.entry_id < 0:
             raise ValueError(f"a position cannot have the negative entry {after.entry_id}")
-        return Follower(Session(self._nodes), stream, after).run(wait, self._stopping(stop))
+
+        def stopping() -> bool:
+            if self._closed and not wait:  # a part of the stream must not pass for the whole
+                raise Error("the client is closed")
+            return (wait and self._closed) or (stop is not None and stop.is_set())
+
+        return Follower(Session(self._nodes), stream, after).run(wait, stopping)
 
     def work(
         self,
@@ -94,8 +105,8 @@ class Client:
 
     def query(self, sql: str, *params: object, timeout: float = 30) -> list[dict[str, Any]]:
         """Run a SELECT or a CREATE … IF NOT EXISTS on any node. Write %s for a parameter, and %% for %."""
-        if not REPEATABLE.match(sql):
-            raise ValueError("query may repeat its statement, so it takes only SELECT and CREATE … IF NOT EXISTS")
+        if not REPEATABLE.fullmatch(QUOTES_AND_COMMENTS.sub(" ", sql)):
+            raise ValueError("query may repeat its statement, so it takes one SELECT or CREATE … IF NOT EXISTS")
         with self._borrow(timeout, timeout) as session:
 
             def attempt() -> list[dict[str, Any]]:

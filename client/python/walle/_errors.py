@@ -1,3 +1,4 @@
+import inspect
 import math
 
 import psycopg
@@ -47,6 +48,12 @@ class Postpone(Exception):
 
 class Temporary(Exception):
     """A failure that another attempt, on another node, may cure. It never reaches the user."""
+
+
+def require_sync(result: object) -> None:
+    """Refuse the result of an async def or a generator, whose body has not run."""
+    if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
+        raise TypeError("the function has not run: it must not yield, and an async one needs asyncio.run")
 
 
 def sqlstate(error: BaseException | None) -> str:

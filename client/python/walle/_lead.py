@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 import psycopg
 
-from ._errors import Error, NotLeader, Temporary, Unavailable, UnknownOutcome, leaves_doubt, sqlstate
+from ._errors import Error, NotLeader, Temporary, Unavailable, UnknownOutcome, leaves_doubt, require_sync, sqlstate
 from ._lease import TICK, Lease, Predicate, elapsed, now
 from ._session import PATIENCE, Session, log, retry, spawn
-from ._stream import Row, Stream, describe, quote
+from ._stream import Row, Stream, check_rows, describe, quote
 
 LOST = ("WA001", "55000", "42P01", "42501")  # fenced, not claimed, dropped, revoked
 
@@ -80,6 +80,7 @@ class Claim(Lease):
 
         UnknownOutcome ends the claim, and the next leader finds out by reading. Other errors have appended nothing.
         """
+        check_rows(rows)
         with self._turn:
             try:
                 self._run(lambda: self._insert(rows), elapsed(timeout))
@@ -177,7 +178,7 @@ def reign(candidate: Candidate, leader: Callable[[Claim], object], stopping: Pre
         try:
             spawn(claim._keep)
             if claim.active:
-                leader(claim)
+                require_sync(leader(claim))
         except (NotLeader, UnknownOutcome, Unavailable):
             if claim.remaining:
                 raise

@@ -18,7 +18,7 @@ from psycopg.rows import DictRow, dict_row
 
 from ._errors import Temporary, Unavailable, sqlstate
 from ._lease import Predicate, now
-from ._values import keep_distant_times
+from ._values import load_leniently
 
 T = TypeVar("T")
 
@@ -123,7 +123,7 @@ class Session:
             raise Temporary(error) from error
         self.refusals = 0
         self.conn.add_notice_handler(log_notice)
-        keep_distant_times(self.conn)
+        load_leniently(self.conn)
         try:
             self.execute(SETTINGS)
         except psycopg.Error:

@@ -22,6 +22,11 @@ def quote(name: str) -> str:
     return '"' + name.replace('"', '""').replace("%", "%%") + '"'
 
 
+def check_rows(rows: Sequence[object]) -> None:
+    if not all(isinstance(row, Mapping) for row in rows):
+        raise TypeError("a row is a dict of columns and values; pass a list of them as *rows")
+
+
 @dataclass(frozen=True)
 class Stream:
     """The stream that a name has meant at one moment."""

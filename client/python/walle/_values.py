@@ -9,17 +9,23 @@ from psycopg.adapt import Loader
 from psycopg.types.json import Json, Jsonb
 
 BYTEA, JSON, JSONB = 17, 114, 3802
+JSON_ARRAY, JSONB_ARRAY = 199, 3807
 
 
 def encode(value: object, column_type: int | None) -> object:
     """Return a parameter that reads back as the value."""
     if column_type in (JSON, JSONB) and value is not None and not isinstance(value, Json | Jsonb):
         return json.dumps(value)
+    if column_type in (JSON_ARRAY, JSONB_ARRAY) and isinstance(value, list):
+        return [encode(element, JSON) for element in value]
     return value.encode() if column_type == BYTEA and isinstance(value, str) else value
 
 
-class TimeLoader(Loader):
-    """Returns the text of a time that Python cannot represent, such as infinity. It would stop every reader."""
+class LenientLoader(Loader):
+    """Passes on a value that Python cannot represent, which would otherwise stop every reader.
+
+    A time such as infinity becomes text. JSON that is too deep becomes bytes, because text would pass for a string.
+    """
 
     def __init__(self, oid: int, context: AdaptContext | None = None) -> None:
         super().__init__(oid, context)
@@ -30,10 +36,10 @@ class TimeLoader(Loader):
     def load(self, data: Buffer) -> object:
         try:
             return self.standard.load(data)
-        except (psycopg.DataError, OverflowError):
-            return bytes(data).decode()
+        except (psycopg.DataError, OverflowError, RecursionError, ValueError):
+            return bytes(data) if self.oid in (JSON, JSONB) else bytes(data).decode()
 
 
-def keep_distant_times(conn: psycopg.Connection[Any]) -> None:
-    for name in ("date", "time", "timetz", "timestamp", "timestamptz", "interval"):
-        conn.adapters.register_loader(name, TimeLoader)
+def load_leniently(conn: psycopg.Connection[Any]) -> None:
+    for name in ("date", "time", "timetz", "timestamp", "timestamptz", "interval", "json", "jsonb"):
+        conn.adapters.register_loader(name, LenientLoader)

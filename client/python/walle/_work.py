@@ -1,7 +1,5 @@
-import inspect
 import math
 import threading
-import traceback
 from collections.abc import Callable
 from contextlib import closing, suppress
 from datetime import datetime
@@ -11,7 +9,7 @@ from typing import Any, NamedTuple
 import psycopg
 from psycopg.rows import DictRow
 
-from ._errors import Error, Park, Postpone, Temporary, Trimmed, Unavailable, is_trimmed
+from ._errors import Error, Park, Postpone, Temporary, Trimmed, Unavailable, is_trimmed, require_sync
 from ._lease import TICK, Lease, Predicate, now
 from ._session import PATIENCE, Nodes, Session, log, retry, spawn
 from ._stream import quote
@@ -31,6 +29,7 @@ class Verdict(NamedTuple):
 
 
 ACK, RENEW, HAND_BACK = Verdict("ACK"), Verdict("RENEW"), Verdict("POSTPONE")
+UNREADABLE = Verdict("RETRY", "ERROR %s", ("the handler has raised an error that cannot be read",))
 
 
 class Job(Lease):
@@ -52,7 +51,7 @@ def judge(job: Job, error: BaseException) -> Verdict:
         return Verdict("POSTPONE", f"AFTER '{error.milliseconds} milliseconds'")
     if not job.active:
         return HAND_BACK
-    text = "".join(traceback.format_exception_only(error)).strip()[:1024]
+    text = f"{type(error).__name__}: {error}"[:1024]
     text = text.encode(errors="replace").decode().replace("\0", "?")
     return Verdict("PARK" if isinstance(error, Park) else "RETRY", "ERROR %s", (text,))
 
@@ -130,9 +129,10 @@ class Worker:
             self.wait(lambda: ending() or job not in self.jobs)
 
     def handle(self, job: Job) -> None:
-        verdict = ACK
+        verdict = UNREADABLE  # if the error's own methods raise
         try:
             require_sync(self.handler(job))
+            verdict = ACK
         except BaseException as error:  # noqa: BLE001 (it is the result of the job)
             verdict = judge(job, error)
             if verdict.params:
@@ -209,9 +209,3 @@ class Worker:
                 if verdict != RENEW:
                     del self.jobs[job]
             self.changed.notify_all()
-
-
-def require_sync(result: object) -> None:
-    """Refuse the result of an async def or a generator, whose body has not run."""
-    if inspect.isawaitable(result) or inspect.isgenerator(result):
-        raise TypeError("the handler has not run: wrap an async one in asyncio.run")

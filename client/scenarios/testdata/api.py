@@ -1,8 +1,12 @@
 """Checks what only the Python package has: its values, arguments, threads and forks."""
 
 import asyncio
+import json
+import logging
 import os
+from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
+from threading import Event
 from unittest import TestCase
 
 import psycopg
@@ -31,6 +35,10 @@ raises(ValueError, client.publish, "py", *[{"k": "a"}] * 65536)
 raises(psycopg.DataError, client.publish, "py", {"k": "\0"})
 raises(psycopg.errors.UndefinedColumn, client.publish, "py", {"typo": 1})
 raises(ValueError, client.query, "INSERT INTO py VALUES ('a')")
+raises(ValueError, client.query, "SELECT 1; INSERT INTO py VALUES ('a')")
+raises(ValueError, client.query, "WITH a AS (SELECT 1) INSERT INTO py VALUES ('a')")
+equal(client.query("-- it's one\nWITH a AS (SELECT '; INSERT' AS t) SELECT * FROM a;"), [{"t": "; INSERT"}])
+TestCase().assertRaisesRegex(TypeError, "a row is a dict", client.publish, "py", rows)
 raises(walle.Unavailable, client.query, "SELECT * FROM tail('py') LIMIT 1", timeout=0.2)
 raises(TypeError, client.work, "py", asyncio.sleep)
 raises(psycopg.OperationalError, walle.Client("dbname=missing").query, "SELECT 1")
@@ -44,5 +52,48 @@ with ThreadPoolExecutor(40) as threads:
     receipts = threads.map(lambda _: client.publish("py", {"k": "c"}), range(200))
     equal({receipt.version for receipt in receipts}, set(range(1, 201)))
 equal([entry.entry_id for entry in client.follow("py", walle.Position(6), wait=False)], list(range(7, 207)))
+saved = json.loads(json.dumps(next(client.follow("py")).position))
+equal(next(client.follow("py", saved)).entry_id, 2)
+
+client.query("CREATE STREAM IF NOT EXISTS py_led (docs jsonb[])")
+client.lead("py_led", lambda claim: claim.append({"docs": ["1", *docs]}))
+equal(next(client.follow("py_led")).row, {"docs": ["1", *docs]})
+raises(TypeError, client.lead, "py_led", lambda _: (row for row in rows))
+
+
+class Unreadable(Exception):
+    def __str__(self) -> str:
+        raise KeyError
+
+
+async def never_runs() -> AsyncIterator[None]:
+    yield
+
+
+def handle(job: walle.Job) -> object:
+    if job.entry_id == 1:
+        raise Unreadable
+    if job.entry_id == 2:
+        return never_runs()
+    if job.entry_id == 5:
+        stop.set()
+    return job.row["doc"]["a"]
+
+
+# Only the last job is done, and the JSON that Python cannot read fails no job but its own.
+client.query("CREATE STREAM IF NOT EXISTS py_jobs (doc jsonb) WITH (writers = 'any')")
+client.query("CREATE CONSUMER IF NOT EXISTS py_worker ON py_jobs WITH (readers = 'any', max_attempts = 1)")
+texts = ["1", "2", "1e5000", "[" * 1500 + "]" * 1500, '{"a": 1}']
+with psycopg.connect(dbname="walle", autocommit=True) as conn:
+    conn.execute("INSERT INTO py_jobs VALUES (%s), (%s), (%s), (%s), (%s)", texts)
+stop = Event()
+logging.disable()
+client.work("py_worker", handle, stop=stop)
+parked = client.query("SELECT entry_id FROM walle.deliveries WHERE consumer = 'py_worker' AND state = 'parked'")
+equal({row["entry_id"] for row in parked}, {1, 2, 3, 4})
+
+unfinished = client.follow("py", wait=False)
+next(unfinished)
 client.close()
+raises(walle.Error, list, unfinished)
 raises(walle.Error, client.query, "SELECT 1")

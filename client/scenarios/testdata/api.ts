@@ -1,9 +1,9 @@
 // Checks what only the TypeScript package has: its values, arguments and concurrent calls.
 
 import { deepEqual, rejects, throws } from "node:assert/strict";
-import { Client, NotLeader, type Claim, type Row, Unavailable } from "walle-client";
+import { Client, NotLeader, type Claim, type Job, type Row, Unavailable } from "walle-client";
 
-const client = new Client();
+const client = new Client("", { warn: () => {} });
 async function read(stream: string): Promise<Row[]> {
   const found = [];
   for await (const entry of client.follow(stream, { wait: false })) found.push(entry.row);
@@ -29,6 +29,9 @@ await rejects(client.publish("ts", Array(65536).fill({ k: "a" })), RangeError);
 await rejects(client.publish("ts", { k: { n: 1n } }), TypeError);
 await rejects(client.publish("ts", { typo: 1 }), { code: "42703" });
 await rejects(client.query("INSERT INTO ts VALUES ('a')"), TypeError);
+await rejects(client.query("SELECT 1; INSERT INTO ts VALUES ('a')"), TypeError);
+await rejects(client.query("WITH a AS (SELECT 1) INSERT INTO ts VALUES ('a')"), TypeError);
+deepEqual(await client.query("-- it's one\nWITH a AS (SELECT '; INSERT' AS t) SELECT * FROM a;"), [{ t: "; INSERT" }]);
 await rejects(client.query("SELECT * FROM tail('ts') LIMIT 1", [], { timeoutMs: 200 }), Unavailable);
 await rejects(new Client("postgres:///missing").query("SELECT 1"), { code: "3D000" });
 throws(() => new Client("127.0.0.1"), TypeError);
@@ -42,5 +45,33 @@ let former!: Claim;
 await client.lead("ts_led", (claim) => Promise.all(many.map((row) => (former = claim).append(row))));
 await rejects(former.append({ k: "late" }), NotLeader);
 deepEqual(await read("ts_led"), many);
+
+await client.query("CREATE STREAM IF NOT EXISTS ts_jobs (doc jsonb, docs json[], n numeric[]) WITH (writers = 'any')");
+const id = 2n ** 63n - 1n;
+const doc = { id, others: [-id, 2 ** 53 - 1, 0.1 + 0.2, 6.02e23, `"${id}\\`, id, null] };
+const exact = [doc, id].map((doc) => ({ doc, docs: ["1", [], doc, null], n: ["12345678901234567.89"] }));
+await client.publish("ts_jobs", exact);
+deepEqual(await read("ts_jobs"), exact);
+deepEqual(await client.query("SELECT doc::text FROM ts_jobs WHERE entry_id = 2"), [{ doc: String(id) }]);
+
+await client.query("CREATE CONSUMER IF NOT EXISTS ts_worker ON ts_jobs WITH (readers = 'any', max_attempts = 1)");
+const stop = new AbortController();
+function* neverRuns(): Generator {
+  yield;
+}
+function handle(job: Job): unknown {
+  if (job.entryId === 1n) return neverRuns();
+  stop.abort();
+  throw new Error("fetch failed", { cause: new AggregateError([new Error("refused")]) });
+}
+await client.work("ts_worker", handle, { signal: stop.signal });
+deepEqual(await client.query("SELECT error FROM walle.deliveries WHERE consumer = 'ts_worker' ORDER BY entry_id"), [
+  { error: "TypeError: the handler has not run: it must not be a generator" },
+  { error: "Error: fetch failed: AggregateError: Error: refused" },
+]);
+
+const unfinished = client.follow("ts", { wait: false });
+await unfinished.next();
 client.close();
+await rejects(unfinished.next(), /closed/);
 await rejects(client.query("SELECT 1"), /closed/);

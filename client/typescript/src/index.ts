@@ -1,5 +1,6 @@
 // Lead, publish, follow and work on a WALLE cluster.
 
+import { WalleError } from "./errors.js";
 import { Follower } from "./follow.js";
 import { Candidate, reign } from "./lead.js";
 import { now } from "./lease.js";
@@ -16,7 +17,9 @@ import { Worker } from "./work.js";
 export * from "./errors.js";
 export type * from "./types.js";
 
-const REPEATABLE = /^\s*(SELECT|CREATE\s+(STREAM|CONSUMER)\s+IF\s+NOT\s+EXISTS)\b/i;
+const REPEATABLE =
+  /^\s*(SELECT|WITH(?![^;]*\bINSERT\b)|CREATE\s+(STREAM|CONSUMER)\s+IF\s+NOT\s+EXISTS)\b[^;]*(;\s*)?$/i;
+const QUOTES_AND_COMMENTS = /\b[Ee]'(?:\\.|''|[^'\\])*'|'[^']*'|"[^"]*"|--[^\n]*|\/\*.*?\*\//gs;
 
 /** Talks to one cluster. It connects when it needs to. */
 export class Client {
@@ -60,7 +63,12 @@ export class Client {
 
   /** Yields a stream's entries, once each and in order, or throws Trimmed or Diverged. */
   follow<R = Row>(stream: string, { after, wait = true, signal }: FollowOptions = {}): AsyncGenerator<Entry<R>, void> {
-    return new Follower<R>(new Session(this.#nodes), stream, after).run(wait, this.#stopped(signal));
+    const stopped = this.#stopped(signal);
+    return new Follower<R>(new Session(this.#nodes), stream, after).run(wait, () => {
+      // A part of the stream must not pass for the whole.
+      if (!wait && this.#closed.signal.aborted) throw new WalleError("the client is closed");
+      return stopped();
+    });
   }
 
   /**
@@ -77,8 +85,8 @@ export class Client {
 
   /** Runs a SELECT or a CREATE … IF NOT EXISTS on whichever node answers. */
   async query<R = Row>(sql: string, params: unknown[] = [], { timeoutMs = 30_000 }: Timed = {}): Promise<R[]> {
-    if (!REPEATABLE.test(sql)) {
-      throw new TypeError("query may repeat its statement, so it takes only SELECT and CREATE … IF NOT EXISTS");
+    if (!REPEATABLE.test(sql.replace(QUOTES_AND_COMMENTS, " "))) {
+      throw new TypeError("query may repeat its statement, so it takes one SELECT or CREATE … IF NOT EXISTS");
     }
     return this.#pool.borrow(timeoutMs, timeoutMs, (session) => {
       const attempt = (): Promise<R[]> => session.open().then(() => session.query<R>(sql, params));

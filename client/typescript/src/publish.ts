@@ -1,8 +1,9 @@
 import { Conflict, UnknownOutcome, WalleError } from "./errors.js";
 import { now } from "./lease.js";
 import { hasCode, leavesDoubt, refusal, type Session } from "./session.js";
-import { describe, encode, insert, knows, quote, type Stream } from "./stream.js";
+import { describe, insert, knows, quote, type Stream } from "./stream.js";
 import type { Receipt, Row } from "./types.js";
+import { encode } from "./values.js";
 
 /** Reports whether the stream would recognize all rows if they came again. */
 const canRepeat = (stream: Stream, rows: Row[]): boolean =>
@@ -88,7 +89,7 @@ export class Publication {
   async #find(stream: Stream, key: string, row: Row): Promise<Receipt> {
     const [found] = await this.session.query<Receipt>(
       `SELECT entry_id AS "entryId", version FROM ${quote(this.name)} WHERE ${quote(key)} = $1 AND version = $2`,
-      [encode(stream, key, row[key]), row.version],
+      [encode(stream.types, key, row[key]), row.version],
     );
     if (found && (await this.#lookUp()).fingerprint === stream.fingerprint) return found;
     throw new WalleError("the entry of an earlier attempt cannot be found");

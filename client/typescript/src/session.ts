@@ -5,6 +5,7 @@ import pg from "pg";
 import { clamp, now } from "./lease.js";
 import { type Nodes, Temporary } from "./nodes.js";
 import type { Row } from "./types.js";
+import { getTypeParser } from "./values.js";
 
 const PROBE_AFTER = 750; // of silence; the probe then has as long
 export const PATIENCE = 10_000; // with a node that answers probes, but not the statement
@@ -23,16 +24,6 @@ export const isTrimmed = (error: unknown): boolean => refusal(error)?.constraint
 /** Reports whether an INSERT may be applied in spite of this error. */
 export const leavesDoubt = (error: unknown): boolean =>
   error instanceof Temporary ? !hasCode(error.cause, "57P03", "57014", "40001", "0A000") : hasCode(error, "XX000");
-
-const [INT8, INT8_ARRAY, TEXT_ARRAY] = [20, 1016, 1009];
-const standardParser = pg.types.getTypeParser as (oid: number) => (text: string) => unknown;
-const toBigInts = (value: unknown): unknown =>
-  Array.isArray(value) ? value.map(toBigInts) : typeof value === "string" ? BigInt(value) : value;
-
-function getTypeParser(oid: number): (text: string) => unknown {
-  if (oid === INT8_ARRAY) return (text) => toBigInts(standardParser(TEXT_ARRAY)(text));
-  return oid === INT8 ? BigInt : standardParser(oid);
-}
 
 /** Reports whether a promise settles in time. If this process was paused, answers that have arrived still count. */
 export function settles(promise: Promise<unknown>, ms: number): Promise<boolean> {

@@ -1,9 +1,9 @@
 import { Temporary } from "./nodes.js";
 import type { Session } from "./session.js";
 import type { Row } from "./types.js";
+import { encode } from "./values.js";
 
 const MAX_PARAMETERS = 65535;
-const [BYTEA, INT8, JSON_TEXT, JSONB] = [17, 20, 114, 3802];
 
 // The fingerprint is that of the Go client, so programs can exchange their positions.
 const DESCRIBE = `SELECT name, stream_id::bigint AS id, first_entry_id AS first, tail_entry_id AS tail, key,
@@ -43,22 +43,12 @@ export const toRows = (rows: object | object[]): Row[] => [rows].flat().map((row
 export const knows = (stream: Stream, rows: Row[]): boolean =>
   rows.every((row) => Object.keys(row).every((column) => stream.types.has(column)));
 
-/** Returns a parameter that reads back as the value. The driver alone would store [] in a jsonb column as {}. */
-export function encode(stream: Stream, column: string, value: unknown): unknown {
-  const type = stream.types.get(column);
-  if (type === INT8 && typeof value === "number" && !Number.isSafeInteger(value)) {
-    throw new RangeError(`the number ${value} for column "${column}" is not an exact integer: pass a bigint`);
-  }
-  if ((type === JSON_TEXT || type === JSONB) && value !== null) return JSON.stringify(value);
-  return type === BYTEA && typeof value === "string" ? Buffer.from(value) : value;
-}
-
 /** Returns an INSERT and its parameters. A column that a row leaves out gets its default. */
 export function insert(stream: Stream, rows: Row[]): [string, unknown[]] {
   const columns = [...new Set(rows.flatMap((row) => Object.keys(row)))];
   const params: unknown[] = [];
   const place = (row: Row, c: string): string =>
-    Object.hasOwn(row, c) && row[c] !== undefined ? `$${params.push(encode(stream, c, row[c]))}` : "DEFAULT";
+    Object.hasOwn(row, c) && row[c] !== undefined ? `$${params.push(encode(stream.types, c, row[c]))}` : "DEFAULT";
   const values = rows.map((row) => `(${columns.map((column) => place(row, column)).join()})`);
   if (params.length === 0 || params.length > MAX_PARAMETERS) {
     throw new RangeError(`an append needs from 1 to ${MAX_PARAMETERS} values, not ${params.length}`);

@@ -1,4 +1,4 @@
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 import { Park, Postpone, Trimmed, WalleError } from "./errors.js";
 import { clamp, now, RenewedLease } from "./lease.js";
 import { type Nodes, Temporary } from "./nodes.js";
@@ -28,10 +28,17 @@ function toDelivery<R>(received: ReceivedRow, lease: RenewedLease): Delivery<R> 
   return { job: Object.assign(lease, { entryId, term, appendedAt, attempt, row: row as R }), receipt, alone };
 }
 
+/** Includes the causes, without which fetch says only "fetch failed". */
+function explain(error: unknown, depth = 3): string {
+  if (!(error instanceof Error)) return inspect(error);
+  const cause: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
+  return cause && depth ? `${String(error)}: ${explain(cause, depth - 1)}` : String(error);
+}
+
 function judge(job: Job<unknown>, error: unknown): Verdict {
   if (error instanceof Postpone) return { verb: "POSTPONE", clause: "AFTER $2", value: `${error.delayMs} ms` };
   if (!job.active) return HAND_BACK;
-  const value = (error instanceof Error ? String(error) : inspect(error)).slice(0, 1024).replaceAll("\0", "?");
+  const value = explain(error).slice(0, 1024).replaceAll("\0", "?");
   return { verb: error instanceof Park ? "PARK" : "RETRY", clause: "ERROR $2", value };
 }
 
@@ -118,7 +125,8 @@ export class Worker<R> {
 
   async #handle(delivery: Delivery<R>): Promise<void> {
     try {
-      await this.handler(delivery.job);
+      const result = await this.handler(delivery.job);
+      if (types.isGeneratorObject(result)) throw new TypeError("the handler has not run: it must not be a generator");
       this.#decide(delivery, ACK);
     } catch (error) {
       this.#decide(delivery, judge(delivery.job, error));

@@ -1,0 +1,69 @@
+// How values pass between JavaScript and columns, where node-postgres alone would change them.
+
+import { randomUUID } from "node:crypto";
+import pg from "pg";
+
+const [BYTEA, INT8, JSON_TEXT, JSONB] = [17, 20, 114, 3802];
+const [TEXT_ARRAY, INT8_ARRAY, NUMERIC_ARRAY, JSON_ARRAY, JSONB_ARRAY] = [1009, 1016, 1231, 199, 3807];
+
+// Node 20 has no JSON.rawJSON, so a bigint passes through JSON as a string with this prefix.
+const MARK = randomUUID();
+const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, "g");
+
+function formatJSON(value: unknown): string | null {
+  if (value === null || value === undefined) return null;
+  const text = JSON.stringify(value, (_, each: unknown) => (typeof each === "bigint" ? `${MARK}${each}` : each));
+  return text.replace(MARKED, "$1");
+}
+
+/** Is like JSON.parse, but an integer of up to 20 digits that a number could round becomes a bigint. */
+function parseJSON(text: string): unknown {
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  let inString = false;
+  const marked = text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
+    if (token === '"') inString = !inString;
+    const rounded = !inString && /^-?\d{16,20}$/.test(token) && !Number.isSafeInteger(Number(token));
+    return rounded ? `"${MARK}${token}"` : token;
+  });
+  const root: Record<string, unknown> = { value: JSON.parse(marked) };
+  const parents = [root]; // a reviver would overflow the stack on a deep document
+  for (const parent of parents) {
+    for (const [key, value] of Object.entries(parent)) {
+      if (typeof value === "string" && value.startsWith(MARK)) parent[key] = BigInt(value.slice(MARK.length));
+      else if (value && typeof value === "object") parents.push(value as typeof root);
+    }
+  }
+  return root.value;
+}
+
+type Parser = (text: string) => unknown;
+const standardParser = pg.types.getTypeParser as (oid: number) => Parser;
+
+function arrayOf(parse: Parser): Parser {
+  const convert = (value: unknown): unknown =>
+    Array.isArray(value) ? value.map(convert) : typeof value === "string" ? parse(value) : value;
+  return (text) => convert(standardParser(TEXT_ARRAY)(text));
+}
+
+const PARSERS: Record<number, Parser> = {
+  [INT8]: BigInt,
+  [JSON_TEXT]: parseJSON,
+  [JSONB]: parseJSON,
+  [INT8_ARRAY]: arrayOf(BigInt),
+  [NUMERIC_ARRAY]: arrayOf(String),
+  [JSON_ARRAY]: arrayOf(parseJSON),
+  [JSONB_ARRAY]: arrayOf(parseJSON),
+};
+
+export const getTypeParser = (oid: number): Parser => PARSERS[oid] ?? standardParser(oid);
+
+/** Returns a parameter that reads back as the value. The driver alone would store [] in a jsonb column as {}. */
+export function encode(types: Map<string, number>, column: string, value: unknown): unknown {
+  const type = types.get(column);
+  if (type === INT8 && typeof value === "number" && !Number.isSafeInteger(value)) {
+    throw new RangeError(`the number ${value} for column "${column}" is not an exact integer: pass a bigint`);
+  }
+  if (type === JSON_TEXT || type === JSONB) return formatJSON(value);
+  if ((type === JSON_ARRAY || type === JSONB_ARRAY) && Array.isArray(value)) return value.map(formatJSON);
+  return type === BYTEA && typeof value === "string" ? Buffer.from(value) : value;
+}

@@ -93,7 +93,11 @@ func (a appends) run(ctx context.Context, o *options, s system, log string) ([]f
 	}
 	took, all := time.Since(began), slices.Concat(latencies...)
 	if a.Cost {
-		return []figure{{a.Metric, 1000 * contest.Median(all).Seconds()}}, nil
+		slices.Sort(all)
+		return []figure{
+			{a.Metric, 1000 * contest.Median(all).Seconds()},
+			{contest.Cost("one 1 KiB append, p99", "%.2f ms"), 1000 * all[len(all)*99/100].Seconds()},
+		}, nil
 	}
 	return []figure{{a.Metric, float64(len(all)*list[0].entries) / took.Seconds()}}, nil
 }

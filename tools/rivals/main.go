@@ -6,8 +6,8 @@
 // It starts three servers of each system on loopback, and removes them and their data at the end. Each system syncs an
 // entry on two servers before it acknowledges it. The systems take turns, and only the ratios within a round count.
 //
-// The client encodes each protocol itself and drives them all with the same loop, so it compares the servers and not
-// their client libraries.
+// SQL sessions with one append in flight use pgx, as applications do. Otherwise the client encodes each protocol itself,
+// which costs less than any driver.
 //
 //	load      the loads; session: the loop that keeps appends in flight
 //	jobs      the load of workers, and how each system serves it

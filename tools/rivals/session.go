@@ -58,11 +58,28 @@ type session struct {
 
 	encode func(dst []byte, data noise) []byte // appends a request
 	await  func() error                        // reads an acknowledgement
+
+	call func(entry []byte) error // if set, appends through the system's driver instead
+}
+
+// runCalls is run for a session with a driver.
+func (s *session) runCalls(end time.Time) (latencies []time.Duration, err error) {
+	var entry []byte
+	for data := newNoise(); err == nil && (len(latencies) == 0 || time.Now().Before(end)); {
+		entry = data.appendTo(entry[:0], appendBytes)
+		began := time.Now()
+		err = s.call(entry)
+		latencies = append(latencies, time.Since(began))
+	}
+	return latencies, err
 }
 
 // run sends requests until end, but at least one, and returns the latency of each once all are acknowledged. One
 // goroutine both writes and reads. That cannot block, because the acknowledgements of a window fit into a socket's buffer.
 func (s *session) run(end time.Time) (latencies []time.Duration, err error) {
+	if s.call != nil {
+		return s.runCalls(end)
+	}
 	var out []byte
 	data, began, sent := newNoise(), make([]time.Time, s.inFlight), 0
 	for {

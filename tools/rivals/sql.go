@@ -22,7 +22,7 @@ type sqlClient struct {
 	shared bool     // all sessions append to one log
 }
 
-// sqlLink is a connection that pgconn sets up. Loads then use its link directly.
+// sqlLink is a connection that pgconn sets up. Most loads then use its link directly.
 type sqlLink struct {
 	link
 	pg *pgconn.PgConn
@@ -74,6 +74,10 @@ func (c *sqlClient) open(ctx context.Context, log string, load appends) ([]*sess
 		if err != nil {
 			return nil, err
 		}
+		err = l.prepare(ctx, "INSERT INTO "+name+" (data) VALUES ($1)")
+		if load.inFlight == 1 {
+			return &session{entries: 1, call: l.execute}, err
+		}
 		var entry []byte
 		return &session{
 			link: l.link, inFlight: load.inFlight, entries: 1,
@@ -82,13 +86,18 @@ func (c *sqlClient) open(ctx context.Context, log string, load appends) ([]*sess
 				return appendExecution(dst, entry)
 			},
 			await: func() error { return l.awaitRows(0) },
-		}, l.prepare(ctx, "INSERT INTO "+name+" (data) VALUES ($1)")
+		}, err
 	})
 }
 
 const statementName = "load"
 
-// prepare is the last use of l.pg.
+// execute runs the prepared statement through pgx. It needs no context, since dial closes the connection.
+func (l sqlLink) execute(entry []byte) error {
+	return l.pg.ExecPrepared(context.Background(), statementName, [][]byte{entry}, []int16{pgproto3.BinaryFormat}, nil).Read().Err
+}
+
+// prepare leaves the connection to either execute or the link.
 func (l sqlLink) prepare(ctx context.Context, statement string) error {
 	if _, err := l.pg.Prepare(ctx, statementName, statement, nil); err != nil {
 		return err

@@ -126,8 +126,10 @@ class Session:
         load_leniently(self.conn)
         try:
             self.execute(SETTINGS)
-        except psycopg.Error:
+        except psycopg.Error as error:
             self.close()
+            if sqlstate(error) == "42704":
+                error.args = (f"{error}: the server is not WALLE 0.5 or later",)
             raise
 
     def close(self) -> None:

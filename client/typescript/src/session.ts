@@ -84,6 +84,7 @@ export class Session {
       await this.#watch(client.connect().then(() => client.query(SETTINGS)), socket);
     } catch (error) {
       const failure = this.fail(error);
+      if (error instanceof Error && hasCode(error, "42704")) error.message += ": the server is not WALLE 0.5 or later";
       const refused = hasCode(error, "28", "3D", "22", "42") || /certificate|password|support SSL/.test(String(error));
       throw refused && ++this.#refusals >= this.nodes.urls.length ? error : failure; // one may be misconfigured
     }

@@ -61,7 +61,6 @@ type process struct {
 type answer struct {
 	state  State
 	rows   string
-	mark   Mark
 	failed bool
 }
 

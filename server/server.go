@@ -278,9 +278,11 @@ func (s *server) form(ctx context.Context) error {
 }
 
 func (s *server) openEngine(context.Context) (err error) {
-	synced := func(took time.Duration) {
+	synced := func(took time.Duration, replicas int) {
 		s.meters.Synced(took)
-		sysmon.Request()
+		if replicas <= 2 { // larger batches share their wake-ups, and their tail gains from a quick monitor
+			sysmon.Request()
+		}
 	}
 	s.engine, err = engine.Open(engine.Config{
 		Self: s.self.ID, Storage: s.store, Transport: s.net, Peers: s.net, Links: s.net.Changed, Clock: s.clock,

@@ -19,7 +19,7 @@ type disk struct {
 	storage Storage
 	shards  []*shard
 	fail    func(error) // stops the node
-	onSync  func(time.Duration)
+	onSync  func(time.Duration, int)
 	clock   Clock
 	limit   int64 // for queued
 
@@ -56,6 +56,7 @@ type batch struct {
 	cost     int64            // of its writes in the budget
 	began    replication.Time // when the storage began to apply it
 	synced   [][]synced       // a list for each shard, with one item for each replica
+	replicas int              // items in all lists
 }
 
 func newDisk(c *Config, space Space, fail func(error)) *disk {
@@ -194,6 +195,7 @@ func (a *applier) mark(b *batch, owner *replica, seq uint64) {
 	if owner.disk.batch != a.batches {
 		owner.disk = diskMark{batch: a.batches, index: len(*list)}
 		*list = append(*list, synced{owner: owner, stream: owner.stream})
+		b.replicas++
 	}
 	(*list)[owner.disk.index].seq = seq
 }
@@ -215,27 +217,26 @@ func (d *disk) sync(b *batch) {
 	now := d.clock.Now()
 	d.pressure.observe(b.began, now)
 	d.health.synced(b.began, now)
-	d.onSync(now.Sub(b.began))
+	d.onSync(now.Sub(b.began), b.replicas)
 	d.report(b)
 }
 
 // report tells the shards that b is durable. The next sync begins before this goroutine may run a round.
 func (d *disk) report(b *batch) {
-	unattended, items := make([]*shard, 0, 8), 0
+	unattended := make([]*shard, 0, 8)
 	for i, s := range d.shards {
-		items += len(b.synced[i])
 		if s.inbox.putSynced(b.synced[i]) {
 			unattended = append(unattended, s)
 		}
 	}
 	close(b.reported)
 	for _, s := range unattended {
-		s.attend(items)
+		s.attend(b.replicas)
 	}
 }
 
 func (b *batch) reset() {
-	b.pending = nil
+	b.pending, b.replicas = nil, 0
 	for i := range b.synced {
 		clear(b.synced[i])
 		b.synced[i] = b.synced[i][:0]

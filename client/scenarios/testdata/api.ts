@@ -11,7 +11,8 @@ async function read(stream: string): Promise<Row[]> {
 }
 deepEqual(await client.query("SELECT current_setting('strict') AS strict"), [{ strict: "on" }]);
 const at = "2026-03-29 02:30:00.000001"; // clocks in Berlin skip that hour
-deepEqual(await client.query(`SELECT '${at}'::timestamp AS at, ARRAY['2026-03-29'::date] AS days`), [{ at, days: ["2026-03-29"] }]);
+const times = await client.query(`SELECT '${at}'::timestamp AS at, ARRAY['2026-03-29'::date] AS days`);
+deepEqual(times, [{ at, days: ["2026-03-29"] }]);
 await client.query(`CREATE STREAM IF NOT EXISTS ts (k text, doc jsonb, raw bytea, ids bigint[], at timestamptz,
   n bigint DEFAULT 7) WITH (writers = 'any', key = 'k')`);
 

@@ -14,6 +14,7 @@
 //
 //	pace.go      limits how often small objects are written
 //	leftovers.go deletes the objects of failed uploads
+//	strays.go    finds the unrecorded uploads of a history that was rolled back
 //	scrub.go     looks for missing and damaged objects, and writes them again while the members have their entries
 //	lost.go      goes on behind entries that an operator has abandoned
 //	keeper.go    begins a timeline, and finds out what the cluster may do in the archive (A7, A8)

@@ -347,3 +347,36 @@ func TestPutBackAfterManyTimelines(t *testing.T) {
 		}
 	})
 }
+
+// A history that was rolled back may have left an object without a record. A restore must not add it to the stream.
+func TestRollbackPastUnrecordedObject(t *testing.T) {
+	for _, own := range []int{0, 10} {
+		t.Run(fmt.Sprint(own), func(t *testing.T) {
+			run(t, 1, func(t *testing.T, f *fixture) {
+				f.evict(10)
+				f.keepLocal(state.NoLimit)
+				f.settle()
+				putFilesBack := f.hide("")
+				putFilesBack()
+				putDisksBack := f.saveDisks()
+				f.evict(5)
+				f.restart(func() {
+					putDisksBack()
+					f.hide("/records/")
+					f.hide("/timelines/")
+					putFilesBack()
+					f.store.Away.Store(true)
+				})
+				if own > 0 {
+					f.Append(0, f.desc(), slices.Repeat([]string{"own"}, own)...)
+				}
+				f.store.Away.Store(false)
+				f.wantStanding(timeline.Owned)
+				f.settle()
+				if _, last := f.restorable(); last != 10 {
+					t.Errorf("after %d own entries, a restore ends with entry %d", own, last)
+				}
+			})
+		})
+	}
+}

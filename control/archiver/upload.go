@@ -29,6 +29,9 @@ type attempt struct {
 // upload archives the next entries, if they are due.
 func (v *visit) upload(ctx context.Context) error {
 	st := v.stream
+	if err := v.findStrays(ctx); err != nil { // an upload would move the end of the archive past them
+		return err
+	}
 	if !st.Archives() {
 		return nil
 	}

@@ -135,6 +135,8 @@ func timelineMutants() []mutant {
 			test: scene("TestRecoveryAfterUnnotedMove"), old: "lost, joined, archives}", new: "lost, joined, nil}"},
 		{name: "archive's move waits for entries that the members have", dir: archiver, file: "move.go", rests: "T4",
 			test: scene("TestMoveTakesEntriesFromMembers"), old: "case !ok ||", new: "case ok || !ok ||"},
+		{name: "archive restores an upload from before a rollback", dir: archiver, file: "strays.go", rests: "A7",
+			test: scene("TestRollbackPastUnrecordedObject"), old: "else if stray {", new: "else if stray && false {"},
 		{name: "archive at a deleted location counts for a recovery", dir: archive, file: "survey.go", rests: "A6",
 			test: scene("TestRecoveryWaitsAtBlankLocation"), old: "if blank {", new: "if false && blank {"},
 		{name: "archive abandons intact entries", dir: archive, file: "abandon.go", rests: "A3",

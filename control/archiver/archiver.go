@@ -178,7 +178,7 @@ type schedule struct {
 
 	attempt   attempt       // the last upload
 	leftovers []object.Name // see leftovers.go
-	strays    strayCheck    // the last one that found none
+	strays    strayCheck    // see strays.go
 	paged     uint64        // the stream's revision when its pages were last complete
 	recorded  time.Time     // when this node last wrote a record without a new object
 

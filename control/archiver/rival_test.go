@@ -380,3 +380,41 @@ func TestRollbackPastUnrecordedObject(t *testing.T) {
 		})
 	}
 }
+
+// The original of a copy may upload long after the copy's start, and stop before its record. The copy must notice that
+// object while it is idle, and before an upload of its own passes it.
+func TestLateUnrecordedObject(t *testing.T) {
+	for _, own := range []int{0, 10} {
+		t.Run(fmt.Sprint(own), func(t *testing.T) {
+			run(t, 1, func(t *testing.T, f *fixture) {
+				f.evict(10)
+				f.settle()
+				putFilesBack := f.hide("")
+				putFilesBack()
+				putDisksBack := f.saveDisks()
+				f.evict(5)
+				upload := f.hide("11-15-")
+				f.restart(func() {
+					putDisksBack()
+					f.hide("")
+					putFilesBack()
+				})
+				f.wantStanding(timeline.Owned)
+				if own == 0 {
+					upload()
+				}
+				f.store.BeforePut(func(name string, _ []byte) {
+					if strings.Contains(name, "11-20-") {
+						upload()
+					}
+				})
+				f.evict(own)
+				f.settle()
+				f.hide("11-20-")
+				if _, last := f.restorable(); last != 10 {
+					t.Errorf("a restore ends with entry %d of the original", last)
+				}
+			})
+		})
+	}
+}

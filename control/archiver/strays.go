@@ -3,12 +3,15 @@ package archiver
 import (
 	"context"
 	"errors"
+	"slices"
+	"time"
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
 )
 
 // Records show a fork, but a history may end between an upload and its record:
@@ -17,41 +20,54 @@ import (
 //  2. It is rolled back to the copies, and finds no rival.
 //  3. A restore follows the objects beyond the record, and returns entries that the stream does not have.
 //
-// So on each new timeline, a visit compares the objects after the archive's end with the stream.
+// So on each new timeline, a visit compares the objects after the archive's end with the stream. The original of a copy
+// may still be running, and take step 1 later. So the check is repeated, less and less often, and with each upload.
 
-// strayCheck says where and when a stream's objects were compared.
+// strayCheck says where and when a stream's objects are compared.
 type strayCheck struct {
 	at       state.LocationID
 	timeline timeline.ID
+	next     time.Time
+	pause    backoff.Delay
 }
 
-// findStrays marks the location as contested if an object beyond the archive's end is from another history.
+// findStrays compares the objects beyond the archive's end with the stream, if that is due.
 func (v *visit) findStrays(ctx context.Context) error {
-	st := v.stream
-	check := strayCheck{st.Location.ID, v.snapshot.Archive().Timelines.Current()}
-	if v.plan.strays == check || check.timeline == 0 || st.Contested {
+	st, check, own := v.stream, &v.plan.strays, v.snapshot.Archive().Timelines.Current()
+	if check.at != st.Location.ID || check.timeline != own {
+		*check = strayCheck{at: st.Location.ID, timeline: own, pause: backoff.Delay{Min: checkTicks * v.cfg.Tick, Max: scrubTicks * v.cfg.Tick}}
+	}
+	if time.Now().Before(check.next) || own == 0 || st.Contested {
 		return nil
 	}
 	listed, err := st.Folder.List(ctx, st.Extent().Last.ID+1)
 	if err != nil {
 		return err
 	}
-	for _, n := range listed.Names {
-		if stray, err := v.isStray(ctx, n); err != nil {
-			return err
-		} else if stray {
-			return v.change(ctx, state.ArchiveChanged{Action: state.Contest, Location: st.Location})
-		}
+	if err := v.contestStrays(ctx, listed.Names); err != nil {
+		return err
 	}
-	v.plan.strays = check
+	check.next = time.Now().Add(check.pause.Next())
 	return nil
 }
 
-// isStray reports whether the stream contradicts an object. One of this history has only committed entries, unless a
-// recovery has lost them.
+// contestStrays marks the location as contested if one of some objects is from another history.
+func (v *visit) contestStrays(ctx context.Context, listed []object.Name) error {
+	for _, n := range listed {
+		if stray, err := v.isStray(ctx, n); err != nil {
+			return err
+		} else if stray {
+			return v.change(ctx, state.ArchiveChanged{Action: state.Contest, Location: v.stream.Location})
+		}
+	}
+	return nil
+}
+
+// isStray reports whether an object beyond the archive's end is the first sign of another history. An object of this
+// history has only committed entries, unless a recovery has lost them.
 func (v *visit) isStray(ctx context.Context, n object.Name) (bool, error) {
 	st := v.stream
-	if n.Recovered < st.Config.Recovered {
+	if st.Contested || n.Last <= st.Extent().Last.ID || n.Recovered < st.Config.Recovered || slices.Contains(v.verified, n) {
 		return false, nil
 	}
 	commit, err := v.cfg.Engine.ReadPoint(ctx, st.ID, st.Config)

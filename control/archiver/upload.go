@@ -222,7 +222,7 @@ func (v *visit) awaitListed(ctx context.Context, st *archive.Stream, names []obj
 		if err == nil && slices.ContainsFunc(names, func(n object.Name) bool { return !slices.Contains(listed.Names, n) }) {
 			return archive.ErrNotListed
 		}
-		return err
+		return cmp.Or(err, v.contestStrays(ctx, listed.Names))
 	})
 }
 

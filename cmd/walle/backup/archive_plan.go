@@ -154,7 +154,7 @@ func (a *archived) doubts(j *job, until target) string {
 	}
 	if j.Last.ID > a.Record.Last.ID {
 		list = append(list, fmt.Sprintf("its record is older than the entries after %d, and lacks any later change "+
-			"of its name, columns or options", a.Record.Last.ID))
+			"of its name, columns or options. If a copy of the cluster may have uploaded them, use --until %[1]d", a.Record.Last.ID))
 	}
 	stray := func(n object.Name) bool { return n.Last > a.last.ID && n.Recovered >= a.Record.Recovered }
 	switch {

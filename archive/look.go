@@ -13,6 +13,9 @@ import (
 // and registers this node for its next start.
 func (o *Ownership) Look(ctx context.Context, at state.Location) error {
 	cfg, t := &o.service.cfg, o.tenure(at)
+	if o.HasTimeline(cfg.Catalog.Snapshot().Archive()) && o.Standing(at) <= timeline.Foreign { // so never during a recovery
+		o.service.saveMount()
+	}
 	root, err := o.service.Root(ctx, at)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/backoff"
 )
 
 // During a move, neither location has all entries, and the former one never has again. A restore has no catalog, and a
@@ -94,43 +95,84 @@ func (r Root) EndMove(ctx context.Context, line timeline.Line) error {
 // noteTimeout limits the wait for a former location, which may be gone for good.
 const noteTimeout = 10 * time.Second
 
+// Departure is what an operator has decided about the location that the cluster leaves.
+type Departure struct {
+	Force       bool                      // its objects are not moved, so it may be gone
+	WithoutNote bool                      // it need not take a note
+	OnNoNote    func(from state.Location) // called if the cluster leaves none; may be nil
+}
+
+// NoteError says that the location which the cluster would leave takes no note.
+type NoteError struct {
+	At  state.Location
+	Err error
+}
+
+func (e *NoteError) Error() string {
+	return fmt.Sprintf("%s takes no note of the move: %v", e.At.URL, e.Err)
+}
+
 // noteMove writes both notes. If the former location takes none, Look tries again as long as the cluster uses it.
-func (s *Service) noteMove(ctx context.Context, to state.Location, force bool) error {
-	a := s.cfg.Catalog.Snapshot().Archive()
-	from, ok := a.Location(a.Current)
-	if !ok {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
+func (s *Service) noteMove(ctx context.Context, a *state.Archive, to state.Location, how Departure) error {
+	limited, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
-	root, err := s.Root(ctx, to)
-	if err == nil && !force {
-		err = root.putNote(ctx, root.movedFrom(), from, a)
+	root, err := s.Root(limited, to)
+	if err == nil && !how.Force {
+		err = root.putNote(limited, root.movedFrom(), a.InUse()[0], a)
 	}
-	if err == nil {
-		s.noteDeparture(ctx, a, from, to)
+	if err != nil {
+		return s.unusable(ctx, s.cfg.Self, err)
+	}
+	return s.noteDeparture(ctx, a, to, how)
+}
+
+func (s *Service) noteDeparture(ctx context.Context, a *state.Archive, to state.Location, how Departure) error {
+	noted, err := s.writeAtFormer(ctx, a.InUse()[0], how, func(ctx context.Context, root Root) error {
+		return root.putNote(ctx, root.movedTo(a.Timelines.Current()), to, a)
+	})
+	if err == nil && !noted && how.OnNoNote != nil {
+		how.OnNoNote(a.InUse()[0])
 	}
 	return err
 }
 
-// noteDeparture writes the note at the former location, if the cluster can. The statement warns otherwise: see IsNoted.
-func (s *Service) noteDeparture(ctx context.Context, a *state.Archive, from, to state.Location) {
-	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
-	defer cancel()
-	s.Ownership.Learn(ctx)
-	if root, err := s.Root(ctx, from); err == nil && s.Ownership.Look(ctx, from) == nil && s.Ownership.CheckWrite(a, from) == nil {
-		_ = root.putNote(ctx, root.movedTo(a.Timelines.Current()), to, a)
-	}
+// checkDeparture fails as noteDeparture would, while the statement has changed nothing yet.
+func (s *Service) checkDeparture(ctx context.Context, a *state.Archive, how Departure) error {
+	_, err := s.writeAtFormer(ctx, a.InUse()[0], how, func(ctx context.Context, root Root) error {
+		name := root.Cluster + "/probes/" + probeName
+		defer func() { _ = root.Store.Remove(ctx, name) }() // it only takes space
+		return root.Store.Put(ctx, name, []byte(probeText))
+	})
+	return err
 }
 
-// IsNoted reports whether a former location is known to name the one to which the archive has moved.
-func (s *Service) IsNoted(ctx context.Context, from, to state.Location) bool {
-	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
+// writeAtFormer calls write if the cluster may change the location that it leaves. Without a note, that location looks
+// complete to a recovery from earlier snapshots. So a failure is a *NoteError, unless the operator has accepted it, or the
+// recovery would wait anyway: for a location that is gone, or because its cluster was Foreign (mayHaveLeftUnnoted).
+func (s *Service) writeAtFormer(
+	ctx context.Context, from state.Location, how Departure, write func(context.Context, Root) error,
+) (written bool, _ error) {
+	o := s.Ownership
+	limited, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
-	root, err := s.Root(ctx, from)
-	if err != nil {
-		return false
+	root, err := s.Root(limited, from)
+	if err == nil {
+		err = root.Check(limited)
 	}
-	note, err := root.moveNote(ctx, root.movedTo(s.cfg.Catalog.Snapshot().Archive().Timelines.Current()))
-	return err == nil && note != nil && note.Names(to)
+	gone := err != nil
+	for again := !gone; again; { // after a start, the cluster takes a moment to begin its timeline
+		o.Learn(limited)
+		err = cmp.Or(o.Look(limited, from), o.CheckWrite(s.cfg.Catalog.Snapshot().Archive(), from))
+		again = (err == errNoTimeline || errors.Is(err, state.ErrMovedOn)) && backoff.Sleep(limited, noteTimeout/20)
+	}
+	if err == nil {
+		err = write(limited, root)
+	}
+	switch {
+	case err == nil, how.WithoutNote, how.Force && gone, o.Standing(from) == timeline.Foreign:
+		return err == nil, nil
+	case ctx.Err() != nil:
+		return false, s.unusable(ctx, s.cfg.Self, err)
+	}
+	return false, &NoteError{from, err}
 }

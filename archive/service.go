@@ -19,6 +19,7 @@ import (
 type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
+	Meta    catalog.Meta
 	Self    replication.NodeID
 	Site    timeline.Site
 	Peers   rpc.Peers[replication.NodeID]

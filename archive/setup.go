@@ -24,12 +24,12 @@ import (
 const probeTimeout = 30 * time.Second
 
 // Set makes a location the cluster's archive, if every node can write and read there. If there was another one, the
-// objects move in the background. With force they do not: those that the new location lacks are given up.
+// objects move in the background. With Force they do not: those that the new location lacks are given up.
 //
 // The location is used only once every node has it in the catalog on its disk. So a node that knows of no archive can be
 // sure that nothing was evicted (A4), and any recovered catalog knows where the records are (A6).
-func (s *Service) Set(ctx context.Context, to state.Location, force bool) error {
-	c := s.cfg.Catalog
+func (s *Service) Set(ctx context.Context, to state.Location, how Departure) error {
+	c, force := s.cfg.Catalog, how.Force
 	snapshot, err := s.freshCatalog(ctx)
 	if err != nil {
 		return err
@@ -51,6 +51,11 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 			return err
 		}
 	}
+	if needsNote(snapshot, to) {
+		if err := s.checkDeparture(ctx, a, how); err != nil {
+			return err
+		}
+	}
 	created, err := s.probe(ctx, snapshot, to)
 	if err != nil {
 		return err
@@ -60,12 +65,19 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 			return err
 		}
 	}
-	return s.use(ctx, to, created, force)
+	return s.use(ctx, to, created, how)
+}
+
+// needsNote reports whether the cluster leaves a location for another, or for none. A recovery has yet to read the notes.
+func needsNote(s *state.Snapshot, to state.Location) bool {
+	from, ok := s.Archive().Location(s.Archive().Current)
+	_, recovering := s.AwaitsRemaining()
+	return ok && !recovering && (from.URL != to.URL || from.Endpoint != to.Endpoint)
 }
 
 // use makes a location the current one that the catalog has introduced. A move begins a timeline, so that any copy or
 // recovery from before it finds that the history has gone on.
-func (s *Service) use(ctx context.Context, to state.Location, created, force bool) error {
+func (s *Service) use(ctx context.Context, to state.Location, created bool, how Departure) error {
 	c, o := s.cfg.Catalog, s.Ownership
 	introduced := c.Snapshot()
 	a := introduced.Archive()
@@ -88,12 +100,12 @@ func (s *Service) use(ctx context.Context, to state.Location, created, force boo
 			return err
 		}
 	}
-	if _, recovering := introduced.AwaitsRemaining(); to.ID != a.Current && !recovering { // a recovery has yet to read the notes
-		if err := s.noteMove(ctx, to, force); err != nil {
-			return s.unusable(ctx, s.cfg.Self, err)
+	if now := c.Snapshot(); needsNote(introduced, to) && needsNote(now, to) {
+		if err := s.noteMove(ctx, now.Archive(), to, how); err != nil {
+			return err
 		}
 	}
-	if force {
+	if how.Force {
 		return s.propose(ctx, state.ArchiveChanged{Action: state.ForceLocation, Location: to})
 	}
 	return s.propose(ctx, state.ArchiveChanged{Action: state.UseLocation, Location: to})
@@ -131,19 +143,26 @@ func (s *Service) checkNotBlank(ctx context.Context, at state.Location) error {
 
 // Reset leaves the cluster without an archive, unless a stream needs it. It deletes no object. The cluster may get
 // another location later, so this one gets a note as after a move.
-func (s *Service) Reset(ctx context.Context) error {
+func (s *Service) Reset(ctx context.Context, how Departure) error {
 	snapshot, err := s.freshCatalog(ctx)
 	if err != nil {
 		return err
 	}
-	s.Ownership.Learn(ctx) // it asks only about locations in use
-	if err := s.propose(ctx, state.ArchiveChanged{Action: state.RemoveArchive}); err != nil {
+	remove := state.ArchiveChanged{Action: state.RemoveArchive}
+	if !needsNote(snapshot, state.Location{}) || snapshot.ClusterVersion() < state.Version8 {
+		return s.propose(ctx, remove)
+	}
+	a := *snapshot.Archive()
+	how.Force = true
+	if err := s.checkDeparture(ctx, &a, how); err != nil {
 		return err
 	}
-	if a := snapshot.Archive(); a.Current != 0 && a.Timelines.Current() != 0 {
-		s.noteDeparture(ctx, a, a.InUse()[0], state.Location{})
+	if err := s.propose(ctx, remove); err != nil {
+		return err
 	}
-	return nil
+	a.Timelines = s.cfg.Catalog.Snapshot().Archive().Timelines // the check may have waited for a new one
+	how.WithoutNote = true                                     // it is too late to refuse
+	return s.noteDeparture(ctx, &a, state.Location{}, how)
 }
 
 // SetDeleteAfter sets how long objects stay after a trim or a drop; 0 is the default.

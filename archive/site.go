@@ -59,3 +59,19 @@ func (r Root) UnregisterExcept(ctx context.Context, keep ...replication.NodeID) 
 	}
 	return nil
 }
+
+// metaMount is the node's record of its Site.Mount. A Foreign cluster cannot register in the archive, so only this tells
+// its recovery that a disk is no snapshot, and has missed no move.
+const metaMount = "archive-mount"
+
+// saveMount may fail: a recovery then asks the operator.
+func (s *Service) saveMount() {
+	if mount := s.cfg.Site.Mount; mount != "" && !s.isAtSavedMount() {
+		_ = s.cfg.Meta.SetMeta(metaMount, []byte(mount))
+	}
+}
+
+func (s *Service) isAtSavedMount() bool {
+	saved, ok, err := s.cfg.Meta.Meta(metaMount)
+	return err == nil && ok && string(saved) == s.cfg.Site.Mount
+}

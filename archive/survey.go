@@ -56,10 +56,20 @@ func (s *Service) Survey(ctx context.Context) (*Survey, error) {
 	case found.tree.MayBeClone(own, end):
 		return nil, found.ask(ctx, ends, fmt.Sprintf("a clone may have written timeline %s. If this cluster was running then, run %s. "+
 			"If a clone was, run %s FORCE", found.tree.Describe(end), ChooseStatement(end), ChooseStatement(found.tree.LastConfirmed(own, end))))
+	case s.mayHaveLeftUnnoted(ctx, found, end):
+		return nil, found.ask(ctx, ends, "this cluster could only read the archive, so a move would have left no note there. If the disks are "+
+			"snapshots from before a move, set the later location with ALTER CLUSTER. Otherwise run "+ChooseStatement(end))
 	case snapshot.ClusterVersion() < state.Version8 && end == 0:
 		return found, found.checkNoLaterLocation(ctx, 0)
 	}
 	return found, s.follow(ctx, found, ends[0], state.Evident)
+}
+
+// mayHaveLeftUnnoted reports whether the history ends with a timeline on which the cluster was Foreign, and this disk
+// may be a snapshot. A cluster at its registered site has only had no time to announce the timeline.
+func (s *Service) mayHaveLeftUnnoted(ctx context.Context, found *Survey, end timeline.ID) bool {
+	at, ok := found.Settings.Location(found.Settings.Current)
+	return ok && found.tree.IsMute(end) && !s.isAtSavedMount() && s.Ownership.Establish(ctx, at) <= timeline.Foreign
 }
 
 // ask returns a Doubt about some ends, which first names the moves on the way to them. A timeline that has gone on at an

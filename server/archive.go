@@ -22,7 +22,7 @@ const storeRetryTimeout = 5 * time.Second
 
 func (s *server) openArchive() {
 	s.archive = archive.Open(archive.Config{
-		Catalog: s.catalog, Engine: s.engine, Self: s.self.ID, Site: s.site(), Peers: s.net, Alive: s.reaches,
+		Catalog: s.catalog, Engine: s.engine, Meta: s.store, Self: s.self.ID, Site: s.site(), Peers: s.net, Alive: s.reaches,
 		Open: (&objectStores{data: s.cfg.Data}).open, Random: rand.Uint64, Logger: s.log, CacheBytes: s.cfg.archiveCache(),
 	})
 	s.archive.Register(&s.calls)
@@ -92,7 +92,7 @@ func (d *Demo) setArchive(ctx context.Context, s *server) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err
 	}
-	if err := s.archive.Set(ctx, state.Location{URL: dir}, false); err != nil {
+	if err := s.archive.Set(ctx, state.Location{URL: dir}, archive.Departure{WithoutNote: true}); err != nil { // the last one may be deleted
 		return err
 	}
 	fmt.Fprintf(d.Out, "  streams WITH (local_retention = '10s') keep their older entries in %s\n", dir)

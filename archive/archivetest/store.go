@@ -24,6 +24,7 @@ type Store struct {
 	Away   atomic.Bool  // all requests fail
 	Delay  atomic.Int64 // the time.Duration that each request takes
 	Frozen atomic.Bool  // objects with entries cannot be read, as in a cold storage class
+	Full   atomic.Bool  // nothing can be written
 
 	beforePut atomic.Pointer[func(name string, data []byte)]
 
@@ -61,6 +62,9 @@ func (s *Store) Put(ctx context.Context, name string, data []byte) error {
 		(*f)(name, data)
 	}
 	return s.do(ctx, request.Put, func() error {
+		if s.Full.Load() {
+			return fmt.Errorf("%s is full", s)
+		}
 		s.objects[name] = data
 		return nil
 	})

@@ -92,5 +92,11 @@ func (t Tree) Has(id ID) bool {
 // Was reports whether something has happened to a timeline.
 func (t Tree) Was(e Event, id ID) bool { return t.files[e.File(id)] }
 
+// IsMute reports whether a timeline has never written to the archive, or may not any more.
+func (t Tree) IsMute(id ID) bool {
+	unannounced := id != 0 && !t.files[FileOf(t.timelines[id])] && t.reach[id] == 0
+	return unannounced || t.Was(Abandoned, id)
+}
+
 // hasGoneOn reports whether the parent of a timeline has written a record after the fork.
 func (t Tree) hasGoneOn(child state.Timeline) bool { return t.reach[child.Parent] > child.Fork }

@@ -93,11 +93,11 @@ func TestTrimAndDrop(t *testing.T) {
 		f.Start(2)
 		f.wantFrom(25)
 
-		catalogtest.WantKind(t, f.Archives[0].Reset(f.Ctx), engine.KindInvalid)
+		catalogtest.WantKind(t, f.Archives[0].Reset(f.Ctx, archive.Departure{}), engine.KindInvalid)
 		_, err = f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 		f.must(err)
 		f.Await("an empty archive", func() bool { return len(f.objects())+len(f.store.Names("/records/")) == 0 })
-		f.must(f.Archives[0].Reset(f.Ctx))
+		f.must(f.Archives[0].Reset(f.Ctx, archive.Departure{}))
 	})
 }
 
@@ -188,7 +188,7 @@ func TestDamageBeforeEviction_Slow(t *testing.T) {
 func TestMove(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(200)
-		f.must(f.Archives[1].Set(f.Ctx, state.Location{URL: "second"}, false))
+		f.must(f.Archives[1].Set(f.Ctx, state.Location{URL: "second"}, archive.Departure{}))
 		f.append(20)
 		f.Await("one location", func() bool { return len(f.Catalogs[1].Snapshot().Archive().Locations) == 1 })
 		f.store.Away.Store(true)
@@ -201,7 +201,7 @@ func TestMove(t *testing.T) {
 func TestRefusedLocations(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		refused := func(url, why string) {
-			err := f.Archives[0].Set(f.Ctx, state.Location{URL: url}, false)
+			err := f.Archives[0].Set(f.Ctx, state.Location{URL: url}, archive.Departure{})
 			if !errors.As(err, new(*archive.SetupError)) || !strings.Contains(err.Error(), why) || f.Catalogs[0].Snapshot().Archive().Newest != 1 {
 				t.Errorf("%s: %v", url, err)
 			}
@@ -219,10 +219,10 @@ func TestRefusedLocations(t *testing.T) {
 func TestMoveAfterForce(t *testing.T) {
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
-		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first", Endpoint: "another address"}, true))
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first", Endpoint: "another address"}, archive.Departure{Force: true}))
 		f.settle()
-		catalogtest.WantKind(t, f.Archives[0].Set(f.Ctx, state.Location{URL: "first/in", Endpoint: "another address"}, false), engine.KindInvalid)
-		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false))
+		catalogtest.WantKind(t, f.Archives[0].Set(f.Ctx, state.Location{URL: "first/in", Endpoint: "another address"}, archive.Departure{}), engine.KindInvalid)
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, archive.Departure{}))
 		f.Await("one location", func() bool { return len(f.Catalogs[0].Snapshot().Archive().Locations) == 1 })
 		if len(f.store.Names("moved")) != 1 || len(f.Store("second").Names("moved")) != 0 {
 			t.Error("only the former location should tell a restore of the move")

@@ -18,7 +18,7 @@ import (
 func TestRefusedLocationIsNoArchive(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.Kill(2)
-		err := f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false)
+		err := f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, archive.Departure{})
 		if left := f.Store("second").Names("archive.json"); err == nil || len(left) > 0 {
 			t.Errorf("the result is %v, and the store has %v", err, left)
 		}

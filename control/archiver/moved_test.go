@@ -1,11 +1,13 @@
 package archiver_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
 )
@@ -41,7 +43,7 @@ func TestForkNamesMove(t *testing.T) {
 		f.loseAll(putBack)
 		f.recoverAndWait()
 		f.wantFinding(`has moved to "second"`)
-		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false))
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, archive.Departure{}))
 		f.choose(own.Current(), false)
 		f.wantFrom(1)
 	})
@@ -52,13 +54,13 @@ func TestRecoveryAfterReset(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		putBack := f.saveDisks()
 		f.settle()
-		f.must(f.Archives[0].Reset(f.Ctx))
+		f.must(f.Archives[0].Reset(f.Ctx, archive.Departure{}))
 		f.moveTo("second")
 		f.evict(10)
 		f.loseAll(putBack)
 		f.recoverAndWait()
 		f.wantFinding("has moved to an unknown location")
-		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false))
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, archive.Departure{}))
 		f.awaitRecovery()
 		f.wantFrom(1)
 	})
@@ -75,6 +77,51 @@ func TestRecoveryAfterUnnotedMove(t *testing.T) {
 		f.loseAll(putBack)
 		f.MovedTo = []state.Location{{URL: "second"}}
 		f.recoverOnFirst()
+		f.wantFrom(1)
+	})
+}
+
+// A location that takes no note must not be left without the operator's word, unless it is gone.
+func TestMoveNeedsNote(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
+		service, to := f.Archives[0], state.Location{URL: "second"}
+		wantRefusal := func(err error, locations int) {
+			t.Helper()
+			if a := f.Catalogs[0].Snapshot().Archive(); !errors.As(err, new(*archive.NoteError)) || a.Current != 1 || len(a.Locations) != locations {
+				t.Fatalf("the statement returns %v, and leaves %+v", err, a)
+			}
+		}
+		f.store.Full.Store(true)
+		wantRefusal(service.Reset(f.Ctx, archive.Departure{}), 1)
+		wantRefusal(service.Set(f.Ctx, to, archive.Departure{}), 1)
+		wantRefusal(service.Set(f.Ctx, to, archive.Departure{Force: true}), 1)
+		f.store.Full.Store(false)
+		f.evict(10)
+		f.Store("second").BeforePut(func(string, []byte) { f.store.Full.Store(true) }) // during the statement
+		wantRefusal(service.Set(f.Ctx, to, archive.Departure{}), 2)
+		f.must(service.Set(f.Ctx, to, archive.Departure{WithoutNote: true}))
+		f.moveTo("second")
+		f.wantFrom(1)
+		f.Store("second").Away.Store(true)
+		f.must(service.Set(f.Ctx, state.Location{URL: "third"}, archive.Departure{Force: true}))
+	})
+}
+
+// A cluster that only reads its archive may move without a note, so the recovery of its snapshots must ask.
+func TestRecoveryOfForeignClusterAsks(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.restartAt(elsewhere)
+		f.settle()
+		putBack := f.saveDisks()
+		f.moveTo("second")
+		f.evict(10)
+		f.loseAll(putBack)
+		f.startNextAt(timeline.Site{Home: elsewhere.Home, Mount: "a restored disk"})
+		f.recoverAndWait()
+		f.wantFinding("set the later location")
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, archive.Departure{}))
+		f.awaitRecovery()
 		f.wantFrom(1)
 	})
 }

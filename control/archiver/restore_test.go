@@ -90,7 +90,7 @@ func TestAbandonedRestoreIsSwept(t *testing.T) {
 // A stream must not get its name if the cluster has given up the location of its entries.
 func TestRestoreOutlivesItsLocation(t *testing.T) {
 	runRestore(t, func(f *fixture, r *catalog.Restore) {
-		f.must(f.Archives[0].Reset(f.Ctx))
+		f.must(f.Archives[0].Reset(f.Ctx, archive.Departure{}))
 		if _, err := r.Finish(f.Ctx); err == nil {
 			f.T.Fatal("the stream is restored without its archive")
 		}

@@ -111,7 +111,7 @@ func TestMoveBack(t *testing.T) {
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		for _, url := range []string{"second", "first"} {
-			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, false))
+			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, archive.Departure{}))
 			f.Await("one location", func() bool { return len(f.Catalogs[0].Snapshot().Archive().Locations) == 1 })
 		}
 		f.evict(10)
@@ -206,7 +206,7 @@ func TestHoleAfterFork(t *testing.T) {
 
 func (f *fixture) moveTo(url string) {
 	f.T.Helper()
-	f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, false))
+	f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, archive.Departure{}))
 	f.Await("one location", func() bool { return len(f.Catalogs[0].Snapshot().Archive().Locations) == 1 })
 }
 

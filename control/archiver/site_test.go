@@ -64,14 +64,14 @@ func TestCopyOnlyReads_Slow(t *testing.T) {
 		f.deleteAtOnce()
 		f.trim(15)
 		f.append(10)
-		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, true))
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, archive.Departure{Force: true}))
 		f.wantStanding(timeline.Foreign)
 		f.wantFrom(15)
 		if !f.finds(archive.ReadOnly) {
 			t.Error("there is no finding")
 		}
 		for _, url := range []string{"second", "first"} { // owning another location gives it no right to this one
-			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, url == "first"))
+			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, archive.Departure{Force: url == "first"}))
 			f.awaitLocal(41)
 		}
 		_, err := f.Catalogs[f.at].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
@@ -199,7 +199,7 @@ func TestCopyBelowMountPoint(t *testing.T) {
 			f.startNextAt(elsewhere)
 			mount = f.hide("")
 		})
-		f.Await("the statement", func() bool { return f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, false) == nil })
+		f.Await("the statement", func() bool { return f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, archive.Departure{}) == nil })
 		mount()
 		f.wantStanding(timeline.Foreign)
 	})

@@ -98,10 +98,10 @@ func TestRecoveryWaitsForLaterLocation(t *testing.T) {
 			if !f.desc().IsRecovering() {
 				t.Fatalf("the recovery does not wait for %q", url)
 			}
-			if err := f.Archives[0].Set(f.Ctx, state.Location{URL: "not mounted"}, false); engine.KindOf(err) != engine.KindInvalid {
+			if err := f.Archives[0].Set(f.Ctx, state.Location{URL: "not mounted"}, archive.Departure{}); engine.KindOf(err) != engine.KindInvalid {
 				t.Fatalf("setting an empty location returns %v", err)
 			}
-			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, false))
+			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, archive.Departure{}))
 			if notes := f.Store(url).Names("moved-from"); len(notes) > 0 {
 				t.Errorf("the recovery has written %q", notes)
 			}
@@ -149,7 +149,7 @@ func TestRecoveryWaitsAtBlankLocation(t *testing.T) {
 		if !f.desc().IsRecovering() || !f.finds(archive.Undecided) {
 			t.Fatal("the recovery does not wait")
 		}
-		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, true))
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, archive.Departure{Force: true}))
 		f.awaitRecovery()
 		f.wantFrom(1)
 	})
@@ -160,7 +160,7 @@ func TestForceEndsMove(t *testing.T) {
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.moveTo("second")
-		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, true))
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, archive.Departure{Force: true}))
 		f.Await("the end of the note", func() bool { return len(f.store.Names("moved")) == 0 })
 	})
 }
@@ -172,8 +172,10 @@ func TestMoveIsNoted(t *testing.T) {
 			run(t, 1, func(t *testing.T, f *fixture) {
 				f.evict(10)
 				f.restartAt(site)
-				f.moveTo("second")
-				if noted := f.Archives[0].IsNoted(f.Ctx, state.Location{ID: 1, URL: "first"}, state.Location{URL: "second"}); noted != want {
+				noted := true
+				how := archive.Departure{OnNoNote: func(state.Location) { noted = false }}
+				f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, how))
+				if noted != want || noted != (len(f.store.Names("moved")) > 0) {
 					t.Errorf("at %v, the move is noted: %v", site, noted)
 				}
 			})

@@ -51,7 +51,7 @@ func NewArchivedAs(t testing.TB, n int, version state.ClusterVersion) *Archived 
 	c.Jobs = func(i int) (stop func()) {
 		n := c.Nodes[i]
 		service := archive.Open(archive.Config{
-			Catalog: c.Catalogs[i], Engine: n.Engine, Self: n.Peer.ID, Site: c.Sites[i], Peers: n.Net, Alive: c.Alive(i),
+			Catalog: c.Catalogs[i], Engine: n.Engine, Meta: n.Store, Self: n.Peer.ID, Site: c.Sites[i], Peers: n.Net, Alive: c.Alive(i),
 			Open: func(_ context.Context, at state.Location) (archive.Store, error) {
 				return mount{c.Store(at.URL), &c.Unmounted[i]}, nil
 			},
@@ -69,7 +69,7 @@ func NewArchivedAs(t testing.TB, n int, version state.ClusterVersion) *Archived 
 		}
 	}
 	c.Found(n)
-	c.Await("an archive", func() bool { return c.Archives[0].Set(c.Ctx, state.Location{URL: "first"}, false) == nil })
+	c.Await("an archive", func() bool { return c.Archives[0].Set(c.Ctx, state.Location{URL: "first"}, archive.Departure{}) == nil })
 	return c
 }
 

@@ -96,7 +96,7 @@ func (d *diagnosis) archive(a *state.Archive) {
 			Reason: "The recovery of " + g.String() + " waits, because a record in the archive is missing or in doubt." + cause})
 	} else if _, waits := d.latest.AwaitsRemaining(); nodes != nil && waits {
 		d.add(Finding{Status: Degraded, Problem: ArchiveUndecided, NextStep: toDecideRecords,
-			Reason: "The recovery waits, because the archive has forked or moved since the catalog's last change." + cause})
+			Reason: "The recovery waits, because the archive may have forked or moved since the catalog's last change." + cause})
 	}
 	d.archiveOwner(a)
 	if _, g, cause := d.archiveFaults(ArchiveBehind); g.all > 0 {

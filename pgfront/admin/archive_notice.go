@@ -43,14 +43,8 @@ func noticeRelocation(s Session, before *state.Archive, to state.Location, force
 	}
 }
 
-// warnIfUnnoted says that the previous location does not lead to the new one.
-func warnIfUnnoted(ctx context.Context, s Session, before *state.Snapshot, to state.Location) {
-	service := s.Cluster().Archive
-	from, ok := before.Archive().Location(before.Archive().Current)
-	_, recovering := before.AwaitsRemaining()
-	if !ok || recovering || from.URL == to.URL && from.Endpoint == to.Endpoint || service.IsNoted(ctx, from, to) {
-		return
-	}
+// warnOfNoNote says that the previous location does not lead to the next one.
+func warnOfNoNote(s Session, from state.Location) {
 	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "\"%s\" has no note of the move", from.URL).
 		WithDetail("The cluster cannot write there. A restore from it, or a recovery from earlier snapshots, would miss all later entries.").
 		WithHint("Restore only from the new location, and give it to walle recover with --archive for such snapshots."))

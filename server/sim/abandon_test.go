@@ -275,7 +275,7 @@ func (h *holed) loseIndex() {
 
 func (h *holed) moveArchive() {
 	to := state.Location{URL: fmt.Sprint("store", h.world.newest().Archive().Newest)}
-	h.must(h.on(1).process.archive.Set(h.Context(), to, false))
+	h.must(h.on(1).process.archive.Set(h.Context(), to, archive.Departure{}))
 	h.await("the archive has moved", func() bool { return len(h.world.newest().Archive().Locations) == 1 })
 }
 

@@ -79,7 +79,7 @@ func (p *process) openArchive(e *engine.Engine, c *catalog.Catalog, logger *slog
 		return scale
 	}
 	p.archive = archive.Open(archive.Config{
-		Catalog: c, Engine: e, Self: p.host.self.ID, Site: p.host.nextSite(), Peers: p, Alive: p.reaches,
+		Catalog: c, Engine: e, Meta: p.disk, Self: p.host.self.ID, Site: p.host.nextSite(), Peers: p, Alive: p.reaches,
 		Random: p.draw, Logger: logger,
 		Open:       func(_ context.Context, at state.Location) (archive.Store, error) { return storeClient{p, at.URL}, nil },
 		CacheBytes: weights.cacheBytes, PageObjects: 1 + int(p.host.world.options.Seed%5),
@@ -156,7 +156,7 @@ func (a *archivist) setLocation(ctx context.Context) error {
 		return err
 	}
 	to := fmt.Sprint("store", int(a.session.catalog.Snapshot().Archive().Newest)+min(1, a.random.IntN(4)))
-	err := p.archive.Set(ctx, state.Location{URL: to}, false)
+	err := p.archive.Set(ctx, state.Location{URL: to}, archive.Departure{})
 	w.tell("%s sets the archive to %s: %v", p, to, err)
 	return err
 }

@@ -33,7 +33,7 @@ func withDormant(t *testing.T, dormant, versions int, test func(*sharing)) {
 		defer shut()
 		w, s := nodes[0].process.host.world, &sharing{T: t, nodes: nodes}
 		w.withStore(func(s *objectStore) { *s = objectStore{shared: bucket{}, outages: make(map[*host]int)} })
-		s.check(nodes[0].process.archive.Set(t.Context(), state.Location{URL: "store"}, false))
+		s.check(nodes[0].process.archive.Set(t.Context(), state.Location{URL: "store"}, archive.Departure{}))
 		req := state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Schema: w.schema()}
 		var err error
 		s.desc, _, err = nodes[0].catalog.CreateStream(t.Context(), w.share(req, 0))

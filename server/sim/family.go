@@ -313,7 +313,7 @@ func (f *family) relocate(c *relative, force bool) {
 	c.moves = append(c.moves, to)
 	f.must(c, fmt.Sprint("sets ", to.URL, ", with force ", force), func(ctx context.Context, s *session) error {
 		before := s.catalog.Snapshot().Archive().InUse()
-		err := s.process.archive.Set(ctx, to, force)
+		err := s.process.archive.Set(ctx, to, archive.Departure{Force: force})
 		if before != nil && s.process.archive.Ownership.Standing(before[0]) == timeline.Foreign {
 			c.unnoted = len(c.moves)
 		}

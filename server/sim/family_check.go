@@ -201,7 +201,7 @@ func (f *family) answer(ctx context.Context, s *session, was *state.Archive) err
 			return nil // the finding is about to change
 		}
 		f.count("recovery from before a move")
-		return service.Set(ctx, state.Location{URL: move[2]}, false)
+		return service.Set(ctx, state.Location{URL: move[2]}, archive.Departure{})
 	}
 	for _, own := range slices.Backward(was.Timelines.Line) {
 		if strings.Contains(question, own.ID.String()) {

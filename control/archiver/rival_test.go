@@ -398,8 +398,9 @@ func TestLateUnrecordedObject(t *testing.T) {
 					putDisksBack()
 					f.hide("")
 					putFilesBack()
+					f.startNextAt(rebooted) // an owner would delete the object as a leftover
 				})
-				f.wantStanding(timeline.Owned)
+				f.wantStanding(timeline.Unconfirmed)
 				if own == 0 {
 					upload()
 				}

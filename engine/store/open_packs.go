@@ -46,6 +46,12 @@ func valueBytes(entries []replication.Entry) (bytes int) {
 	return bytes
 }
 
+// fullAt returns the size up to which a stream's open pack takes further appends. It differs between streams, because
+// those of a partitioned log grow in step: one batch would have to close all their packs, on every node at once.
+func fullAt(stream replication.StreamID) int {
+	return packBytes - int(stream%16)*(packBytes/48)
+}
+
 // add adds an append to the pack of its stream. It reports false if the entries do not continue that pack, or do not
 // fit. A new pack must begin above the entry that stored returns.
 func (o *openPacks) add(w *replication.Write, stored func(replication.StreamID) replication.EntryID) bool {
@@ -58,6 +64,8 @@ func (o *openPacks) add(w *replication.Write, stored func(replication.StreamID) 
 	}
 	switch size := len(p.body) + bytes; {
 	case bytes == 0:
+	case p.count > 0 && size > fullAt(w.Stream):
+		return false
 	case size > packBytes, p.count > 0 && w.Entries[0].ID != p.last+1, p.count == 0 && w.Entries[0].ID <= stored(w.Stream):
 		return false
 	case size > cap(p.body):

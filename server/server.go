@@ -278,9 +278,9 @@ func (s *server) form(ctx context.Context) error {
 }
 
 func (s *server) openEngine(context.Context) (err error) {
-	synced := func(took time.Duration, replicas int) {
+	synced := func(took time.Duration, small bool) {
 		s.meters.Synced(took)
-		if replicas <= 2 { // larger batches share their wake-ups, and their tail gains from a quick monitor
+		if small { // larger batches share their wake-ups, and their tail gains from a quick monitor
 			sysmon.Request()
 		}
 	}

@@ -153,7 +153,7 @@ func (n *Node) Deliver(envelopes []replication.Envelope) {
 	for i := range envelopes {
 		if e := &envelopes[i]; e.To == n.config.Self && e.Msg != nil {
 			if s := n.shardOf(e.Stream); s.inbox.putMessage(e) {
-				s.attend(len(envelopes))
+				s.attend(len(envelopes), sizeOf(replication.EntriesOf(e.Msg)))
 			}
 		}
 	}

@@ -103,10 +103,13 @@ func (s *shard) rest() bool {
 	return true
 }
 
-// attend sees to a round, for a caller that is putting so many items into the inbox. A single item for an idle shard is
-// handled by the caller, since waking a thread costs more than that round.
-func (s *shard) attend(items int) {
-	if items > 1 || !s.tryRound() {
+// smallBytes is the size up to which the work on entries costs less than waking a thread.
+const smallBytes = 16 << 10
+
+// attend sees to a round, for a caller that is putting so many items into the inbox, about so many bytes of entries. A
+// single small item for an idle shard is handled by the caller. Anything more would delay its next read or sync.
+func (s *shard) attend(items, bytes int) {
+	if items > 1 || bytes > smallBytes || !s.tryRound() {
 		s.inbox.signal()
 	}
 }

@@ -20,5 +20,7 @@ func outboxMutants() []mutant {
 			old: "if err := r.Table.Save(state, batch); err != nil {", new: "if false {"},
 		{name: "outbox: a fenced relay judges its successor's state", dir: relay, file: "relay.go", rests: "O4", test: model,
 			old: "return state, batch, r.Stream.Renew()", new: "return state, batch, nil"},
+		{name: "outbox: a stray id is forgotten", dir: command, file: "order.go", rests: "rows keep their order",
+			test: test{command, "^TestSequenceSetBack_Slow$"}, old: "if recorded != nil || stray != nil {", new: "if false {"},
 	}
 }

@@ -1,7 +1,7 @@
 // Package outbox is the command walle outbox, which moves the rows of a PostgreSQL table into a stream.
 //
 // Start with package relay, which has the protocol. This package gives it a real table (table.go) and a real stream
-// (stream.go), checks that they fit (shape.go, columns.go), and begins again after each failure (runner.go).
+// (stream.go), checks that they fit (shape.go, order.go, columns.go), and begins again after each failure (runner.go).
 package outbox
 
 import (
@@ -55,9 +55,9 @@ func Command() *cobra.Command {
 order. The rows are DELETED from the table. Start the command on several
 machines: one relays, and the others stand by.
 
-TABLE is written as in SQL, and needs an identity column with an index. Its other
-columns must be those of the stream. The command keeps its state in the table
-TABLE_walle, which it creates.
+TABLE is written as in SQL, and needs an indexed column that is GENERATED ALWAYS
+AS IDENTITY. Its other columns must be those of the stream. The command keeps its
+state in the table TABLE_walle, which it creates.
 
 It waits while PostgreSQL or the cluster is away. The exit code is 0 after SIGINT
 or SIGTERM, 1 if a row or a column does not fit, and 4 if the stream is not what

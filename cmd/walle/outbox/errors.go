@@ -147,6 +147,7 @@ func errBadRow(id string, cause string) error {
 	return &problem{
 		text:   fmt.Sprintf("the row with id %s cannot be appended", id),
 		detail: cause,
-		hint:   "The row is still in the table. Update or delete it there, or alter the stream's column. Then start the relay again.",
+		hint: "The row is still in the table. Update or delete it there, or alter the stream's column. " +
+			"To keep a value that WALLE's type lacks, change the column's type to text in the table. Then start the relay again.",
 	}
 }

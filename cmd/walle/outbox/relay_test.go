@@ -153,7 +153,9 @@ func TestGuide_Slow(t *testing.T) {
 	o.database.await("SELECT wait_event_type FROM pg_stat_activity WHERE application_name = 'copier'", "Lock")
 	writer.run("COMMIT")
 	must(t, <-copied)
-	o.database.run("DELETE FROM customers WHERE name = '3'; INSERT INTO customers VALUES ('new', 7)")
-	o.walle.await(`SELECT doc FROM (SELECT DISTINCT ON (customer) * FROM events ORDER BY customer, entry_id DESC) AS latest
-		WHERE event = 'saved' ORDER BY customer`, o.database.run("SELECT to_jsonb(c) FROM customers AS c ORDER BY name"))
+	for _, change := range []string{"DELETE FROM customers WHERE name = '3'", "TRUNCATE customers"} {
+		o.database.run(change, "INSERT INTO customers VALUES ('new', 7)")
+		o.walle.await(`SELECT doc FROM (SELECT DISTINCT ON (customer) * FROM events ORDER BY customer, entry_id DESC) AS latest
+			WHERE event = 'saved' ORDER BY customer`, o.database.run("SELECT to_jsonb(c) FROM customers AS c ORDER BY name"))
+	}
 }

@@ -53,6 +53,19 @@ func idOf(rows []byte, line int) string {
 	return ""
 }
 
+// repeatedID returns an id that two rows of a batch have, or "".
+func repeatedID(rows []byte) string {
+	var previous []byte
+	for row := range bytes.Lines(rows) {
+		id, _, _ := bytes.Cut(row, []byte{'\t'})
+		if bytes.Equal(id, previous) {
+			return string(id)
+		}
+		previous = id
+	}
+	return ""
+}
+
 // numbered replaces the ids of the rows with the entry ids that follow an entry, and also returns the last of those.
 func numbered(rows []byte, after int64) (input []byte, last int64) {
 	input, last = make([]byte, 0, len(rows)+len(rows)/8), after

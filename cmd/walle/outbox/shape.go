@@ -12,10 +12,10 @@ import (
 
 // A shape is what PostgreSQL's catalog says about the outbox table.
 type shape struct {
-	schema, name, state string // the table's schema, the table and its state table, all quoted for SQL
-	role                string // the session's, quoted too
-	id                  string // the column that orders the rows
-	sequence            uint32 // of that column
+	schema, name, state string   // the table's schema, the table and its state table, all quoted for SQL
+	role                string   // the session's, quoted too
+	id                  string   // the column that orders the rows
+	sequence            sequence // of that column
 	columns             []column
 }
 
@@ -31,19 +31,6 @@ SELECT nspname, relname, current_user,
 	has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'DELETE'),
 	coalesce((SELECT min(conrelid::regclass::text) FROM pg_constraint WHERE confrelid = c.oid), '')
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = to_regclass($1)`
-
-// ascends is true for a row of pg_sequence if a later call of nextval, in any session, returns a greater number.
-const ascends = "seqcache = 1 AND seqincrement = 1 AND NOT seqcycle"
-
-// idQuery passes over a sequence with larger steps. With one, each process of Hibernate or Entity Framework reserves a
-// block of ids, and uses it at its own pace. The index need not be unique, which a partitioned table rarely allows.
-const idQuery = `
-SELECT attname, seqrelid, pg_get_serial_sequence($1, attname), ` + ascends + `,
-	attnotnull AND EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indkey[0] = attnum
-		AND pg_index_column_has_property(indexrelid, 1, 'orderable') AND indisvalid AND indpred IS NULL) AS indexed
-FROM (SELECT * FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped OFFSET 0) AS a
-JOIN pg_sequence ON seqrelid = pg_get_serial_sequence($1, attname)::regclass AND seqincrement <= 1
-ORDER BY indexed DESC, attnum LIMIT 1`
 
 // inspect returns the shape of a table, unless that cannot be an outbox.
 func inspect(ctx context.Context, conn *pgx.Conn, given string) (s shape, err error) {
@@ -70,32 +57,9 @@ func inspect(ctx context.Context, conn *pgx.Conn, given string) (s shape, err er
 		return s, &problem{text: fmt.Sprintf("role %s may not read and delete the rows of table %s", s.role, s.name),
 			hint: fmt.Sprintf("In PostgreSQL, run: GRANT SELECT, DELETE ON %s TO %s", s.name, s.role)}
 	}
-	if err := s.findID(ctx, conn); err != nil {
+	if s.columns, err = describe(ctx, conn, s.name); err != nil {
 		return s, err
 	}
-	s.columns, err = describe(ctx, conn, s.name)
+	err = s.findID(ctx, conn)
 	return s, err
-}
-
-func (s *shape) findID(ctx context.Context, conn *pgx.Conn) error {
-	var sequence string
-	var ascending, indexed bool
-	err := conn.QueryRow(ctx, idQuery, s.name).Scan(&s.id, &s.sequence, &sequence, &ascending, &indexed)
-	switch {
-	case errors.Is(err, pgx.ErrNoRows):
-		return &problem{text: fmt.Sprintf("table %s has no identity column that orders its rows", s.name),
-			detail: "Its sequence must belong to it, and count in steps of 1.",
-			hint: fmt.Sprintf("In PostgreSQL, run: ALTER TABLE %s ADD outbox_id bigint GENERATED ALWAYS AS IDENTITY; "+
-				"CREATE INDEX ON %[1]s (outbox_id)", s.name)}
-	case err != nil:
-		return err
-	case !indexed:
-		return &problem{text: fmt.Sprintf("column %q of table %s must be indexed and not null", s.id, s.name),
-			hint: fmt.Sprintf("In PostgreSQL, run: CREATE INDEX ON %s (%s); ALTER TABLE %[1]s ALTER %[2]s SET NOT NULL",
-				s.name, quote.Name(s.id))}
-	case !ascending:
-		return &problem{text: fmt.Sprintf("sequence %s can give a later row a lower id", sequence),
-			hint: fmt.Sprintf("In PostgreSQL, run: ALTER SEQUENCE %s CACHE 1 INCREMENT 1 NO MAXVALUE NO CYCLE", sequence)}
-	}
-	return nil
 }

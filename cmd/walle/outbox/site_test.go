@@ -139,6 +139,7 @@ func (s *site) newOutbox(t testing.TB, columns string) outbox {
 	o.from = "postgres://" + name + "@" + s.ports.Addr(0) + "/postgres?sslmode=disable"
 	o.database, o.walle = o.connect(s.server.DSN()+"&search_path="+name), o.connect(s.dsn("walle"))
 	o.database.run(`CREATE ROLE @ LOGIN; CREATE SCHEMA @; GRANT USAGE, CREATE ON SCHEMA @ TO @;
+		ALTER DEFAULT PRIVILEGES IN SCHEMA @ GRANT SELECT ON SEQUENCES TO @;
 		ALTER DEFAULT PRIVILEGES IN SCHEMA @ GRANT SELECT, DELETE ON TABLES TO @; CREATE TABLE outbox (` + columns + ")")
 	return o
 }

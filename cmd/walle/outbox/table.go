@@ -53,6 +53,7 @@ const createState = `CREATE TABLE %[1]s (
 	id text PRIMARY KEY DEFAULT left(gen_random_uuid()::text, 8),
 	state jsonb NOT NULL DEFAULT '{}',
 	first_id bigint,
+	stray_id bigint,
 	columns jsonb,
 	batch bytea);
 ALTER TABLE %[1]s ALTER batch SET STORAGE EXTERNAL;
@@ -172,6 +173,8 @@ func (t *table) Peek() (batch relay.Batch, err error) {
 		if err == nil && c.kept == 0 {
 			t.peekTime = time.Since(began)
 			_, err = t.conn.Exec(ctx, "COMMIT")
+		} else if err == nil {
+			err = t.checkIDs(ctx, c.rows)
 		}
 		t.peeked, t.hasMore, t.limit = c.kept, c.seen == t.limit || c.kept < c.seen, c.nextLimit(t.limit)
 		batch = relay.Batch{Columns: t.sent, Rows: c.rows}
@@ -186,15 +189,15 @@ func (t *table) beginUnchanged(ctx context.Context) error {
 	if err := beginWith(ctx, t.conn, beginSQL(t.timeout), t.name, t.columns); err != nil {
 		return err
 	}
-	var mine, ascending bool
-	err := t.conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+t.state+" WHERE id = $1 AND state = $2::jsonb), "+
-		"EXISTS (SELECT FROM pg_sequence WHERE seqrelid = $3 AND "+ascends+")", t.stateID, t.seen, t.sequence).Scan(&mine, &ascending)
+	var mine, ordered bool
+	err := t.conn.QueryRow(ctx, "SELECT "+stillOrdered+", EXISTS (SELECT FROM "+t.state+" WHERE id = $3 AND state = $4::jsonb)",
+		t.name, t.sequence.oid, t.stateID, t.seen).Scan(&ordered, &mine)
 	switch {
 	case err != nil:
 		return err
 	case !mine:
 		return errStateChanged
-	case !ascending:
+	case !ordered:
 		return errAltered
 	}
 	return nil

@@ -131,14 +131,20 @@ func (g *eraseGuide) order(id, values string) {
 	g.await(g.walle, "SELECT entry_id FROM walle.consumers WHERE name = 'feed'", id)
 }
 
-// replaceStream first misses a writer, and has to begin again.
+// replaceStream first misses a writer and then a reader, and has to begin again.
 func (g *eraseGuide) replaceStream() {
 	makeCopy, swap, finish := g.next(), g.next(), g.next()
+	refused := func(loss string) {
+		if out := g.run("set +e\n" + swap + "[ $? = 1 ]"); !strings.Contains(out, "NOT SWAPPED") {
+			g.t.Fatalf("the swap drops %s:\n%s", loss, out)
+		}
+	}
 	g.run(makeCopy)
 	g.order("81", "'c7', '"+erasedName+"', '"+erasedAddress+"'")
-	if out := g.run(swap); !strings.Contains(out, "NOT SWAPPED") {
-		g.t.Fatalf("the swap drops entry 81:\n%s", out)
-	}
+	refused("entry 81")
+	g.run(makeCopy)
+	execute(g.t, g.walle, "CLAIM CONSUMER billing", "RECEIVE FROM billing LIMIT 1", "ACK CONSUMER billing TO 6", "RELEASE CONSUMER billing")
+	refused("an acknowledgement")
 	unchanged := make(map[string]string)
 	for _, query := range []string{
 		"SELECT entry_id, term, appended_at, customer FROM orders",

@@ -17,7 +17,7 @@ import (
 //
 //  1. A restore with --as makes a copy beside the original. The original's consumers still have their names, so the copy
 //     only awaits them. It gets no retention either, which their holds could not stop.
-//  2. The user drops the original, and gives the copy its name.
+//  2. The user renames the original, repeats that restore as a check, drops the original, and gives the copy its name.
 //  3. The same restore without --as recognizes the copy by its chain, and adds the consumers and the retention.
 
 const eraseGuide = "docs/guide/erase.md"
@@ -140,6 +140,9 @@ func (r *restore) findErasureStep(ctx context.Context, j *job) error {
 				rangesOf(span{j.Last.ID, *tail}), name)
 		default:
 			j.erasure.besideOriginal = true
+			if err := r.checkUnchanged(ctx, j, name); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -20,7 +20,7 @@ func TestErase(t *testing.T) {
 	shared := startNode(t)
 	for name, test := range map[string]func(erasing){
 		"columns": erasing.columns, "bytes": erasing.bytes, "refusals": erasing.refusals, "swap": erasing.swap,
-		"backup after the swap": erasing.backupAfterSwap,
+		"backup after the swap": erasing.backupAfterSwap, "changes": erasing.changes,
 	} {
 		t.Run(name, func(t *testing.T) { test(erasing{&node{t: t, dsn: shared.dsn, conn: shared.conn}, t.TempDir()}) })
 	}
@@ -113,6 +113,24 @@ func (n erasing) refusals() {
 	n.want("SELECT count(*) FROM walle.streams WHERE name = 'r1'", "0")
 	n.backup(n.dir)
 	n.erase("--stream r --as r1 --erase kind --erase-key 1")
+}
+
+// A swap must not undo what has happened since the backup.
+func (n erasing) changes() {
+	n.exec("CREATE STREAM m (v text) WITH (writers = 'any')", "INSERT INTO m VALUES ('a'), ('b')",
+		"CREATE CONSUMER busy ON m WITH (readers = 'any')")
+	_, second, _ := strings.Cut(n.query("RECEIVE delivery.receipt FROM busy LIMIT 2 WAIT '1min'"), ", ")
+	for change, says := range map[string]string{
+		"ACK CONSUMER busy RECEIPTS '{" + second + "}'": `consumer "busy"`, // its position stays
+		"CREATE CONSUMER added ON m":                    `consumer "added"`,
+		"GRANT SELECT ON m TO PUBLIC":                   `grants of stream "m"`,
+	} {
+		n.backup(n.dir)
+		n.exec(change)
+		n.refuses("--stream m --as m1 --erase v --erase-entry 1", says)
+	}
+	n.backup(n.dir)
+	n.erase("--stream m --as m1 --erase v --erase-entry 1")
 }
 
 // A backup between the swap and the last step has neither the consumers nor the retention.

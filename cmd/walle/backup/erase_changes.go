@@ -1,0 +1,57 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+)
+
+// checkUnchanged returns an error if replacing the original, which now has this name, would undo a change or an
+// acknowledgement that the backup lacks. With --until, the user has asked for that.
+func (r *restore) checkUnchanged(ctx context.Context, j *job, name string) error {
+	if r.cut {
+		return nil
+	}
+	dump, err := r.cluster.dump(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(dump.Streams, func(s state.StreamDump) bool { return s.Name == name && sameDefinition(s, j.StreamDump) }) {
+		return fmt.Errorf("the columns, options or grants of stream %q have changed since the backup. Make a new backup", name)
+	}
+	all, err := r.cluster.consumers(ctx)
+	if err != nil {
+		return err
+	}
+	present, saved := consumersByKey(all[j.ID]), consumersByKey(j.Consumers)
+	for _, o := range slices.Concat(all[j.ID], j.Consumers) {
+		if !sameConsumer(present[o.key()], saved[o.key()]) {
+			return fmt.Errorf("consumer %q has moved or changed since the backup. Stop its readers, and make a new backup", o.Name)
+		}
+	}
+	return nil
+}
+
+// sameDefinition ignores the name, and what the cluster changes by itself.
+func sameDefinition(a, b state.StreamDump) bool {
+	a.Name, a.Archived, a.FormerColumns = b.Name, b.Archived, b.FormerColumns
+	return sameJSON(a, b)
+}
+
+// sameConsumer ignores what the stream's renaming changes, and the queue, in which deliveries time out. AckedAt shows
+// the jobs that workers have finished.
+func sameConsumer(a, b consumer) bool {
+	a.FormerNames, a.Queue = b.FormerNames, b.Queue
+	return sameJSON(a, b)
+}
+
+// sameJSON reports whether a backup would store two values alike.
+func sameJSON(a, b any) bool {
+	first, errFirst := json.Marshal(a)
+	second, errSecond := json.Marshal(b)
+	return errFirst == nil && errSecond == nil && bytes.Equal(first, second)
+}

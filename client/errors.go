@@ -43,6 +43,8 @@ const (
 	codeDenied     = "42501"
 	codeExists     = "23505"
 	codeOutOfRange = "22003"
+	codeDiskFull   = "53100"
+	codeNoMemory   = "53200"
 
 	codeSyntax      = "42601"
 	codeUnsupported = "0A000"

@@ -105,7 +105,7 @@ func (p *workPool) receive(ctx context.Context, f func(*conn) error) error { ret
 // report runs f on any connection.
 func (p *workPool) report(f func(*conn) error) error { return p.run(p.ctx, p.idleSpares, f) }
 
-// run repeats f until its error is not temporary.
+// run repeats f until its error is not temporary. A worker also waits for disk space and memory.
 func (p *workPool) run(ctx context.Context, spares <-chan *conn, f func(*conn) error) error {
 	return p.client.retry(ctx, p.consumer, func() error {
 		conn, err := p.acquire(ctx, spares)
@@ -114,7 +114,10 @@ func (p *workPool) run(ctx context.Context, spares <-chan *conn, f func(*conn) e
 		}
 		defer p.release(conn)
 		defer context.AfterFunc(p.ctx, conn.close)()
-		return f(conn)
+		if err = f(conn); hasCode(err, codeDiskFull, codeNoMemory) {
+			return conn.fail(err)
+		}
+		return err
 	})
 }
 

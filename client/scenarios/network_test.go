@@ -5,13 +5,30 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
+
+	"github.com/jackc/pgx/v5/pgproto3"
 )
 
 // network is a proxy for each node. It lets scenarios that share a cluster have faults of their own.
 type network struct {
-	url    string
-	silent atomic.Bool // a connection that carries data meanwhile never delivers any again
-	loss   atomic.Pointer[loss]
+	url     string
+	silent  atomic.Bool // a connection that carries data meanwhile never delivers any again
+	loss    atomic.Pointer[loss]
+	refusal atomic.Pointer[refusal]
+}
+
+// refusal answers the next statement that has the marker with an error, in the node's place.
+type refusal struct{ marker, code string }
+
+func (n *network) refuse(client net.Conn, data []byte) bool {
+	r := n.refusal.Load()
+	if r == nil || !bytes.Contains(data, []byte(r.marker)) || !n.refusal.CompareAndSwap(r, nil) {
+		return false
+	}
+	backend := pgproto3.NewBackend(client, client)
+	backend.Send(&pgproto3.ErrorResponse{Severity: "ERROR", Code: r.code, Message: "refused"})
+	backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
+	return backend.Flush() == nil
 }
 
 // loss breaks the next connection that sends the marker.
@@ -77,7 +94,7 @@ func (n *network) forward(from, to net.Conn, passes func([]byte) bool) {
 		if err != nil || !passes(buffer[:size]) {
 			return
 		}
-		if silenced = silenced || n.silent.Load(); !silenced {
+		if silenced = silenced || n.silent.Load(); !silenced && !n.refuse(from, buffer[:size]) {
 			_, _ = to.Write(buffer[:size]) // the other direction notices a closed connection
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -13,6 +15,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/client/clienttest"
+	"github.com/walle-log/walle/internal/port"
+	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 const (
@@ -177,6 +182,21 @@ var scenarios = map[string]func(*scene){
 		s.await(position, "1")
 		s.await("SELECT entry_id, state FROM walle.deliveries WHERE consumer = '@c'", "2 parked")
 	},
+	"work waits for space and memory": func(s *scene) {
+		s.sql(shared, workers)
+		s.network.refusal.Store(&refusal{"RECEIVE ", "53200"})
+		w := s.start("work")
+		s.sql("INSERT INTO @s VALUES ('a', 0)")
+		s.await(position, "1")
+		unused := s.network.refusal.Swap(&refusal{"ACK CONSUMER", "53100"})
+		s.sql("INSERT INTO @s VALUES ('b', 0)")
+		s.await(position, "2")
+		if unused != nil || s.network.refusal.Load() != nil {
+			s.Error("a statement was not refused")
+		}
+		w.stop()
+		w.said("job", 2)
+	},
 	"work skips no trimmed job": func(s *scene) {
 		s.sql(shared, workers, "INSERT INTO @s VALUES ('a', 0), ('b', 0)", "TRIM STREAM @s TO 2")
 		s.start("work").expect("error Trimmed")
@@ -258,6 +278,49 @@ func TestNodesFail_Slow(t *testing.T) {
 	round(4)
 	for _, v := range services {
 		v.worker.s.await(position, "4")
+	}
+}
+
+// TestAbandonedEntry_Slow fails unless a follower gets all entries before a lost one, and then the error.
+func TestAbandonedEntry_Slow(t *testing.T) {
+	packages(t)
+	t.Parallel()
+	archive := t.TempDir()
+	s := newScene(t, clienttest.Start(t).URL(), "", "abandoned")
+	s.sql("ALTER CLUSTER SET (archive = '"+archive+"')", owned+" WITH (writers = 'any', local_retention = '1ms')")
+	for _, next := range []string{"4", "7"} {
+		s.sql("INSERT INTO @s SELECT 'a', generate_series(1, 3)")
+		s.await("SELECT first_local_entry_id FROM walle.streams", next)
+	}
+	objects, err := filepath.Glob(archive + "/*/entries/*/*")
+	s.must(err)
+	s.must(os.Remove(objects[1]))
+	s.until(func() error { _, err := s.try("ALTER STREAM @s ABANDON ENTRIES 4 TO 6"); return err })
+	s.sql("INSERT INTO @s VALUES ('b', 7)")
+	for _, s.language = range languages {
+		f := s.start("follow")
+		f.expect("error XX001")
+		f.said("entry", 3)
+	}
+}
+
+// TestPool_Slow fails unless the packages warn of a pool, behind which their settings may not hold.
+func TestPool_Slow(t *testing.T) {
+	packages(t)
+	t.Parallel()
+	s := &scene{T: t, url: clienttest.Start(t).URL()}
+	dir, err := os.MkdirTemp("", "pool")
+	s.must(err)
+	defer os.RemoveAll(dir)
+	ports, err := port.Hold(1)
+	s.must(err)
+	defer ports.Close()
+	args, err := pgrig.Pooler(dir, ports.Addr(0), "walle = user=walle host="+strings.Replace(s.addresses()[0], ":", " port=", 1))
+	s.must(err)
+	s.launch(exec.Command(installed.Program(t, "pgbouncer"), args...))
+	for language, prefix := range map[string]string{"python": "", "typescript": "walle: "} {
+		pooled := newScene(t, "postgres://"+ports.Addr(0), language, "pooled")
+		pooled.start("follow").expect(prefix + "the URL leads to a pool")
 	}
 }
 

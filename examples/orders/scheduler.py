@@ -5,13 +5,13 @@ import sys
 
 import walle
 
-name = sys.argv[1]
+name, stop = sys.argv[1], walle.stop_on_signals()
 
 
 def report(claim: walle.Claim) -> None:
     reported = None
     while claim.active:
-        [sales] = client.query("SELECT count(*) AS orders, coalesce(sum(cents), 0) AS cents FROM orders")
+        [sales] = client.query("SELECT count(*) AS orders, coalesce(sum(cents), 0) AS cents FROM orders", stop=stop)
         if sales != reported:
             claim.append({**sales, "reporter": name})  # the stream refuses this from a former leader
             reported = sales
@@ -19,4 +19,4 @@ def report(claim: walle.Claim) -> None:
 
 
 with walle.Client(os.environ["CLUSTER_URL"]) as client:
-    client.lead("reports", report, name=name, lease=5, stop=walle.stop_on_signals())
+    client.lead("reports", report, name=name, lease=5, stop=stop)

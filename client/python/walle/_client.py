@@ -5,7 +5,8 @@ import re
 import signal
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from threading import Event
+from functools import cache
+from threading import Event, local
 from typing import Any, Self
 
 from ._errors import Error, Unavailable
@@ -103,20 +104,23 @@ class Client:
             raise ValueError("handlers must be from 1 to 10000, and grace cannot be negative")
         Worker(self._nodes, consumer, handler, name).run(handlers, grace, self._stopping(stop))
 
-    def query(self, sql: str, *params: object, timeout: float = 30) -> list[dict[str, Any]]:
-        """Run a SELECT or a CREATE … IF NOT EXISTS on any node. Write %s for a parameter, and %% for %."""
+    def query(self, sql: str, *params: object, timeout: float = 30, stop: Event | None = None) -> list[dict[str, Any]]:
+        """Run a SELECT or a CREATE … IF NOT EXISTS on any node. Write %s for a parameter, and %% for %.
+
+        After stop, it raises Unavailable.
+        """
         if not REPEATABLE.fullmatch(QUOTES_AND_COMMENTS.sub(" ", sql)):
             raise ValueError("query may repeat its statement, so it takes one SELECT or CREATE … IF NOT EXISTS")
-        with self._borrow(timeout, timeout) as session:
+        with self._borrow(timeout, timeout, self._stopping(stop)) as session:
 
             def attempt() -> list[dict[str, Any]]:
                 session.open()
                 return session.query(sql, *params)
 
-            return retry(attempt, lambda: now() >= session.deadline)
+            return retry(attempt, lambda: now() >= session.deadline or session.stopping())
 
     def close(self) -> None:
-        """Close the idle connections, and stop all calls of lead, follow and work."""
+        """Close the idle connections, and stop all calls of lead, follow, work and query."""
         self._closed = True
         with suppress(queue.Empty):
             while True:
@@ -140,7 +144,7 @@ class Client:
         return self._pools[os.getpid()]
 
     @contextmanager
-    def _borrow(self, timeout: float, patience: float) -> Iterator[Session]:
+    def _borrow(self, timeout: float, patience: float, stopping: Predicate = lambda: False) -> Iterator[Session]:
         if self._closed:
             raise Error("the client is closed")
         deadline = now() + timeout
@@ -149,7 +153,7 @@ class Client:
         except queue.Empty:
             raise Unavailable("all connections of the client are busy") from None
         try:
-            session.deadline, session.patience = deadline, patience
+            session.deadline, session.patience, session.stopping = deadline, patience, stopping
             session.close_if_stale()
             yield session
         finally:
@@ -163,14 +167,29 @@ def refuse_async(function: object) -> None:
         raise TypeError("an async function would never be awaited: wrap it in asyncio.run")
 
 
+@cache
 def stop_on_signals() -> Event:
-    """Return an event that SIGINT or SIGTERM sets. The same signal again ends the process."""
-    stop = Event()
+    """Return the event that SIGINT or SIGTERM sets in this process. The same signal again ends the process."""
+    stop, forking = Event(), local()
 
     def handle(number: int, _: object) -> None:
         signal.signal(number, signal.SIG_DFL)
         spawn(stop.set)  # the interrupted thread may hold the event's lock
 
-    signal.signal(signal.SIGINT, handle)
-    signal.signal(signal.SIGTERM, handle)
+    def block() -> None:  # Python would discard a signal that reaches the child before restore
+        forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, previous)
+
+    def unblock() -> None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, forking.mask)
+
+    def restore() -> None:
+        stop_on_signals.cache_clear()
+        for number, handler in previous.items():
+            if signal.getsignal(number) is handle:
+                signal.signal(number, handler or signal.SIG_DFL)
+        unblock()
+
+    previous = {number: signal.signal(number, handle) for number in (signal.SIGINT, signal.SIGTERM)}
+    if hasattr(os, "fork"):
+        os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=restore)
     return stop

@@ -81,7 +81,11 @@ class Follower:
             self.session.execute(f"BEGIN; DECLARE arrival CURSOR FOR {tail}; FETCH 1 FROM arrival; COMMIT")
         # Pages grow while they are quick, and are small again after a failure: entries may have megabytes.
         began, limit, self.limit = now(), self.limit, 1
-        rows = self.session.query(f"SELECT * FROM {stream} WHERE entry_id BETWEEN %s AND %s", last + 1, last + limit)
+        sql = f"SELECT * FROM {stream} WHERE entry_id BETWEEN %s AND %s"
+        try:
+            rows = self.session.query(sql, last + 1, last + limit)
+        except psycopg.errors.DataCorrupted:  # the entries before a lost one must arrive before its error
+            rows = self.session.query(sql, last + 1, last + 1)
         self.limit = min(MAX_PAGE, 2 * len(rows) + 8) if now() - began < 0.5 else max(1, limit // 2)
         return rows
 

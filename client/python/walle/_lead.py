@@ -179,8 +179,8 @@ def reign(candidate: Candidate, leader: Callable[[Claim], object], stopping: Pre
             spawn(claim._keep)
             if claim.active:
                 require_sync(leader(claim))
-        except (NotLeader, UnknownOutcome, Unavailable):
-            if claim.remaining:
+        except (NotLeader, UnknownOutcome, Unavailable) as error:
+            if claim.remaining and not (stopping() and isinstance(error, Unavailable)):
                 raise
         finally:
             lost = not claim.remaining

@@ -25,6 +25,7 @@ class Lease:
         self._asked = asked  # before the statement that has granted the period was sent
         self._period = period
         self._stopping = stopping
+        self._told_to_stop = False  # the holder has seen that it is not active, and may have stopped early
         self._clock = threading.RLock()  # no thread sees the lease expire while another extends it
 
     @property
@@ -36,7 +37,8 @@ class Lease:
     @property
     def active(self) -> bool:
         """Whether to go on working: the lease lasts, and the program is not shutting down."""
-        return self.remaining > 0 and not self._stopping()
+        self._told_to_stop = not self.remaining or self._stopping()
+        return not self._told_to_stop
 
     def sleep(self, seconds: float) -> bool:
         """Sleep, but only while active. Return active."""

@@ -32,6 +32,7 @@ PATIENCE = 10.0  # with a node that answers probes, but not the statement
 SETTINGS = """SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
     SET idle_session_timeout = 0; SET lock_timeout = '500ms'; SET fetch_timeout = '500ms'; SET append_timeout = '5s';
     SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'"""
+POOLED = "the URL leads to a pool, which can lose this session's settings and claims: list the nodes instead"
 
 # libpq reports no SQLSTATE for a login, so its text has to tell a wrong configuration from a failed node.
 REFUSED = re.compile(r"password|certificate|does not exist|not permitted|permission denied|invalid|require|with TLS")
@@ -64,7 +65,7 @@ def retry(attempt: Callable[[], T], give_up: Predicate) -> T:
             warn_at = now() + 30
         time.sleep(pause)
         pause = min(2 * pause, 0.2)
-    raise Unavailable(f"the cluster is unavailable: {last or 'the time is up'}")
+    raise Unavailable(f"the cluster is unavailable: {last or 'the call has timed out, or was stopped'}")
 
 
 class Nodes:
@@ -93,10 +94,12 @@ class Nodes:
 class Session:
     """A connection that can be opened again after a failure. One thread uses it at a time."""
 
-    def __init__(self, nodes: Nodes, name: str = "") -> None:
+    def __init__(self, nodes: Nodes, name: str = "", transient: tuple[str, ...] = ()) -> None:
         self.nodes, self.name, self.node = nodes, name, 0
+        self.transient = ("08", "57", "58030", "40001", *transient)  # SQLSTATEs that count as failures of the node
         self.patience = PATIENCE
         self.deadline = float("inf")  # for all statements
+        self.stopping: Predicate = lambda: False  # ends them as the deadline does
         self.stream_id = 0  # the value of shared_stream_id
         self.conn: psycopg.Connection[DictRow] | None = None
         self.refusals = 0
@@ -126,6 +129,8 @@ class Session:
         load_leniently(self.conn)
         try:
             self.execute(SETTINGS)
+            if self.conn.info.backend_pid != self.query("SELECT pg_backend_pid() AS pid")[0]["pid"]:
+                log.warning(POOLED)
         except psycopg.Error as error:
             self.close()
             if sqlstate(error) == "42704":
@@ -178,7 +183,7 @@ class Session:
             return answer.result()
         except psycopg.Error as error:
             columns_changed = error.diag.source_function == "RevalidateCachedQuery"
-            if conn.closed or columns_changed or sqlstate(error).startswith(("08", "57", "58030", "40001")):
+            if conn.closed or columns_changed or sqlstate(error).startswith(self.transient):
                 raise self.fail(error) from error
             raise
 
@@ -187,7 +192,7 @@ class Session:
         deadline = min(self.deadline, now() + self.patience)
         while not wait([answer], min(PROBE_AFTER, deadline - now())).done:
             left = deadline - now()
-            if left <= 0 or is_frozen(link, min(PROBE_AFTER, left)):
+            if left <= 0 or self.stopping() or is_frozen(link, min(PROBE_AFTER, left)):
                 return
 
 

@@ -8,7 +8,7 @@ from psycopg.abc import AdaptContext, Buffer
 from psycopg.adapt import Loader
 from psycopg.types.json import Json, Jsonb
 
-BYTEA, JSON, JSONB = 17, 114, 3802
+BYTEA, INTERVAL, JSON, JSONB = 17, 1186, 114, 3802
 JSON_ARRAY, JSONB_ARRAY = 199, 3807
 
 
@@ -34,6 +34,8 @@ class LenientLoader(Loader):
         self.standard = standard(oid, context)
 
     def load(self, data: Buffer) -> object:
+        if self.oid == INTERVAL and (b"mon" in bytes(data) or b"year" in bytes(data)):  # a timedelta has no months
+            return bytes(data).decode()
         try:
             return self.standard.load(data)
         except (psycopg.DataError, OverflowError, RecursionError, ValueError):

@@ -16,6 +16,7 @@ from ._stream import quote
 
 # The aliases keep these apart from columns of the stream that have the same names.
 COLUMNS = ", ".join(f'delivery.{name} AS "delivery.{name}"' for name in ("receipt", "attempt", "alone"))
+SHORTAGES = ("53100", "53200")  # of disk space and memory, which a worker waits out
 DESCRIBE_EVERY = 5  # ALTER CONSUMER may change the timeout
 LAST_REPORTS = 6  # how long a shutdown tries to report results
 
@@ -33,7 +34,7 @@ UNREADABLE = Verdict("RETRY", "ERROR %s", ("the handler has raised an error that
 
 
 class Job(Lease):
-    """An entry that a handler has. Once it is not active, stop by raising any error, which hands the job back."""
+    """An entry that a handler has. Once it is not active, stop, which hands the job back."""
 
     def __init__(self, row: DictRow, asked: float, timeout: float, stopping: Predicate) -> None:
         super().__init__(asked, timeout, stopping)
@@ -64,7 +65,7 @@ class Worker:
 
     def __init__(self, nodes: Nodes, consumer: str, handler: Callable[[Job], object], name: str) -> None:
         self.consumer, self.quoted, self.handler = consumer, quote(consumer), handler
-        self.receiver, self.reporter = Session(nodes, name), Session(nodes, name)
+        self.receiver, self.reporter = Session(nodes, name, SHORTAGES), Session(nodes, name, SHORTAGES)
         self.timeout, self.max_attempts, self.described_at = 1.0, 0, -math.inf
         self.changed = threading.Condition()  # guards jobs
         self.jobs: dict[Job, Verdict | None] = {}  # received and not reported; None until the handler has returned
@@ -132,7 +133,7 @@ class Worker:
         verdict = UNREADABLE  # if the error's own methods raise
         try:
             require_sync(self.handler(job))
-            verdict = ACK
+            verdict = HAND_BACK if job._told_to_stop else ACK
         except BaseException as error:  # noqa: BLE001 (it is the result of the job)
             verdict = judge(job, error)
             if verdict.params:
@@ -197,9 +198,8 @@ class Worker:
     def report(self) -> None:
         self.reporter.open()
         verdict, jobs = self.due()
-        asked, timeout = now(), self.timeout
+        asked, timeout, self.last_sent = now(), self.timeout, verdict
         refused = self.send(self.reporter, verdict, [job._receipt for job in jobs]) if jobs else set()
-        self.last_sent = verdict
         with self.changed:
             for job in jobs:
                 if verdict == RENEW and job._receipt not in refused:

@@ -4,9 +4,10 @@ import asyncio
 import json
 import logging
 import os
+import signal
 from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
-from threading import Event
+from threading import Event, Timer
 from unittest import TestCase
 
 import psycopg
@@ -48,6 +49,13 @@ if not os.fork():
     os._exit(client.query("SELECT pg_backend_pid()") == [parent])
 equal(os.wait()[1], 0)
 
+equal(walle.stop_on_signals(), walle.stop_on_signals())
+if not (child := os.fork()):
+    os._exit(Event().wait(60))
+os.kill(child, signal.SIGTERM)
+equal(os.wait()[1], signal.SIGTERM)
+equal(client.query("SELECT '1 mon'::interval AS a, '{1 year}'::interval[] AS b"), [{"a": "1 mon", "b": ["1 year"]}])
+
 with ThreadPoolExecutor(40) as threads:
     receipts = threads.map(lambda _: client.publish("py", {"k": "c"}), range(200))
     equal({receipt.version for receipt in receipts}, set(range(1, 201)))
@@ -59,6 +67,14 @@ client.query("CREATE STREAM IF NOT EXISTS py_led (docs jsonb[])")
 client.lead("py_led", lambda claim: claim.append({"docs": ["1", *docs]}))
 equal(next(client.follow("py_led")).row, {"docs": ["1", *docs]})
 raises(TypeError, client.lead, "py_led", lambda _: (row for row in rows))
+
+
+def query_until_signal(_: walle.Claim) -> None:
+    Timer(0.1, os.kill, (os.getpid(), signal.SIGTERM)).start()
+    client.query("SELECT * FROM tail('py') LIMIT 1", timeout=3600, stop=walle.stop_on_signals())
+
+
+client.lead("py_led", query_until_signal, stop=walle.stop_on_signals())
 
 
 class Unreadable(Exception):
@@ -91,6 +107,17 @@ logging.disable()
 client.work("py_worker", handle, stop=stop)
 parked = client.query("SELECT entry_id FROM walle.deliveries WHERE consumer = 'py_worker' AND state = 'parked'")
 equal({row["entry_id"] for row in parked}, {1, 2, 3, 4})
+
+
+def stop_early(job: walle.Job) -> None:
+    stop.set()
+    job.sleep(3600)
+
+
+stop.clear()
+client.query("CREATE CONSUMER IF NOT EXISTS py_stopper ON py_led WITH (readers = 'any')")
+client.work("py_stopper", stop_early, grace=0, stop=stop)
+equal(client.query("SELECT unfinished FROM walle.consumers WHERE name = 'py_stopper'"), [{"unfinished": 1}])
 
 unfinished = client.follow("py", wait=False)
 next(unfinished)

@@ -68,7 +68,10 @@ export class Follower<R> {
     const [began, limit] = [now(), this.#limit];
     this.#limit = 1;
     const sql = `SELECT * FROM ${stream} WHERE entry_id BETWEEN $1 AND $2`;
-    const rows = await this.session.query<StoredRow>(sql, [last + 1n, last + BigInt(limit)]);
+    const rows = await this.session.query<StoredRow>(sql, [last + 1n, last + BigInt(limit)]).catch((error: unknown) => {
+      if (!hasCode(error, "XX001")) throw error;
+      return this.session.query<StoredRow>(sql, [last + 1n, last + 1n]); // the entries before a lost one come first
+    });
     this.#limit = now() - began < 500 ? Math.min(MAX_PAGE, 2 * rows.length + 8) : Math.ceil(limit / 2);
     return rows;
   }

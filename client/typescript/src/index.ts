@@ -10,7 +10,8 @@ import { Publication } from "./publish.js";
 import { PATIENCE, Session } from "./session.js";
 import { type Stream, toRows } from "./stream.js";
 import type {
-  Claim, ClientOptions, Entry, FollowOptions, Job, LeadOptions, PublishOptions, Receipt, Row, Timed, WorkOptions,
+  Claim, ClientOptions, Entry, FollowOptions, Job, LeadOptions, PublishOptions, Receipt, Row, Stoppable, Timed,
+  WorkOptions,
 } from "./types.js";
 import { Worker } from "./work.js";
 
@@ -83,14 +84,16 @@ export class Client {
     await new Worker(this.#nodes, consumer, handler, name).run(handlers, graceMs, this.#stopped(signal));
   }
 
-  /** Runs a SELECT or a CREATE … IF NOT EXISTS on whichever node answers. */
-  async query<R = Row>(sql: string, params: unknown[] = [], { timeoutMs = 30_000 }: Timed = {}): Promise<R[]> {
+  /** Runs a SELECT or a CREATE … IF NOT EXISTS on whichever node answers. After the signal, it throws its reason. */
+  async query<R = Row>(sql: string, params: unknown[] = [], options: Timed & Stoppable = {}): Promise<R[]> {
+    const { timeoutMs = 30_000, signal } = options;
     if (!REPEATABLE.test(sql.replace(QUOTES_AND_COMMENTS, " "))) {
       throw new TypeError("query may repeat its statement, so it takes one SELECT or CREATE … IF NOT EXISTS");
     }
     return this.#pool.borrow(timeoutMs, timeoutMs, (session) => {
       const attempt = (): Promise<R[]> => session.open().then(() => session.query<R>(sql, params));
-      return this.#nodes.retry(attempt, () => now() >= session.deadline);
+      session.signal = signal;
+      return this.#nodes.retry(attempt, () => (signal?.throwIfAborted(), now() >= session.deadline));
     });
   }
 

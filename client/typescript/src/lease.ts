@@ -24,7 +24,8 @@ const MAX_TIMER = 1000;
 
 export class RenewedLease implements Lease {
   readonly #controller = new AbortController();
-  readonly signal: AbortSignal = this.#controller.signal;
+  #seenInactive = false;
+  #signalTaken = false;
   #timer?: NodeJS.Timeout;
 
   /** `asked` is a time before the statement that has granted the period was sent. */
@@ -37,7 +38,18 @@ export class RenewedLease implements Lease {
   }
 
   get active(): boolean {
-    return this.remainingMs > 0 && !this.signal.aborted;
+    this.#seenInactive = !this.remainingMs || this.#controller.signal.aborted;
+    return !this.#seenInactive;
+  }
+
+  get signal(): AbortSignal {
+    this.#signalTaken = true;
+    return this.#controller.signal;
+  }
+
+  /** Whether the holder may have stopped early, because it has learned that the lease is not active. */
+  get toldToStop(): boolean {
+    return this.#seenInactive || (this.#signalTaken && this.#controller.signal.aborted);
   }
 
   get renewalDue(): boolean {
@@ -46,7 +58,7 @@ export class RenewedLease implements Lease {
 
   async sleep(ms: number): Promise<boolean> {
     for (const deadline = now() + ms; this.active && now() < deadline; ) {
-      await delay(clamp(deadline - now(), 1, MAX_TIMER), null, { signal: this.signal }).catch(() => {});
+      await delay(clamp(deadline - now(), 1, MAX_TIMER), null, { signal: this.#controller.signal }).catch(() => {});
     }
     return this.active;
   }

@@ -20,7 +20,7 @@ export class Pool {
     if (!(timeoutMs >= 0)) throw new RangeError("timeoutMs must be a number, and not negative");
     const deadline = now() + timeoutMs;
     const session = this.#idle.pop() ?? (await this.#await(timeoutMs));
-    [session.deadline, session.patience] = [deadline, patience];
+    [session.deadline, session.patience, session.signal] = [deadline, patience, undefined];
     if (session.node !== session.nodes.preferred) session.close(); // another session has seen its node fail
     try {
       return await use(session);

@@ -14,6 +14,7 @@ export const PATIENCE = 10_000; // with a node that answers probes, but not the 
 const SETTINGS = `SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
   SET idle_session_timeout = 0; SET lock_timeout = '500ms'; SET fetch_timeout = '500ms'; SET append_timeout = '5s';
   SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'; SET client_encoding = 'UTF8'`;
+const POOLED = "the URL leads to a pool, which can lose this session's settings and claims: list the nodes instead";
 
 export const refusal = (error: unknown): pg.DatabaseError | undefined =>
   error instanceof pg.DatabaseError ? error : undefined;
@@ -54,12 +55,14 @@ export class Session {
   node = 0;
   patience = PATIENCE;
   deadline = Infinity; // for all statements
+  signal?: AbortSignal; // ends them as the deadline does
   streamId = 0n; // the value of shared_stream_id
   #link?: { client: pg.Client; socket: Socket };
   #ready = false;
   #refusals = 0;
 
-  constructor(readonly nodes: Nodes, readonly name?: string) {}
+  /** The transient SQLSTATEs count as failures of the node. */
+  constructor(readonly nodes: Nodes, readonly name?: string, readonly transient: string[] = []) {}
 
   get isOpen(): boolean {
     return this.#ready;
@@ -82,6 +85,8 @@ export class Session {
     this.#link = { client, socket };
     try {
       await this.#watch(client.connect().then(() => client.query(SETTINGS)), socket);
+      const { rows } = await this.#watch(client.query<Row>("SELECT pg_backend_pid() AS pid"), socket);
+      if ("processID" in client && client.processID !== rows[0]?.pid) this.nodes.warn(POOLED);
     } catch (error) {
       const failure = this.fail(error);
       if (error instanceof Error && hasCode(error, "42704")) error.message += ": the server is not WALLE 0.5 or later";
@@ -120,7 +125,7 @@ export class Session {
       const told = refusal(error);
       const nodeFailed = !told || told.severity === "FATAL" || hasCode(told, "08", "57", "58030", "40001");
       const columnsChanged = told?.routine === "RevalidateCachedQuery";
-      throw nodeFailed || columnsChanged ? this.fail(error) : error;
+      throw nodeFailed || columnsChanged || hasCode(told, ...this.transient) ? this.fail(error) : error;
     }
   }
 
@@ -130,7 +135,7 @@ export class Session {
     const step = (): number => Math.min(PROBE_AFTER, deadline - now());
     while (!(await settles(answer, step()))) {
       const unreachable = socket.connecting && now() - began > 2000;
-      const hopeless = unreachable || step() <= 0 || (await isFrozen(socket, step()));
+      const hopeless = unreachable || this.signal?.aborted || step() <= 0 || (await isFrozen(socket, step()));
       if (hopeless && !(await settles(answer, 1))) throw new Error("it does not respond");
     }
     return answer;

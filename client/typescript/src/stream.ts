@@ -24,7 +24,7 @@ export interface Stream {
   types: Map<string, number>; // of the columns
 }
 
-export type StoredRow = Row & { entry_id: bigint; term: bigint; appended_at: Date };
+export type StoredRow = Row & { entry_id: bigint; term: bigint; appended_at: string };
 
 export function quote(name: string): string {
   if (!name || name.includes("\0")) throw new TypeError(`${JSON.stringify(name)} is not a valid name`);

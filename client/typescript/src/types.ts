@@ -18,7 +18,7 @@ export interface Timed {
 }
 
 export interface Stoppable {
-  /** Ends the call in an orderly way, and without an error. */
+  /** Ends the call in an orderly way. Only query then throws. */
   signal?: AbortSignal;
 }
 
@@ -67,7 +67,7 @@ export interface Position {
 export interface Entry<R = Row> {
   entryId: bigint;
   position: Required<Position>;
-  appendedAt: Date;
+  appendedAt: string;
   row: R;
 }
 
@@ -96,11 +96,11 @@ export interface Claim extends Lease {
   append(rows: object | object[], options?: Timed): Promise<bigint>;
 }
 
-/** An entry that a handler has. Once it is not active, stop by throwing any error, which hands the job back. */
+/** An entry that a handler has. Once it is not active, stop, which hands the job back. */
 export interface Job<R = Row> extends Lease {
   readonly entryId: bigint;
   readonly term: bigint;
-  readonly appendedAt: Date;
+  readonly appendedAt: string;
   /** Counts from 1. */
   readonly attempt: number;
   readonly row: R;

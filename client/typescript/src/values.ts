@@ -5,7 +5,8 @@ import pg from "pg";
 
 const [BYTEA, INT8, JSON_TEXT, JSONB] = [17, 20, 114, 3802];
 const [TEXT_ARRAY, INT8_ARRAY, NUMERIC_ARRAY, JSON_ARRAY, JSONB_ARRAY] = [1009, 1016, 1231, 199, 3807];
-const [DATE, TIMESTAMP, DATE_ARRAY, TIMESTAMP_ARRAY] = [1082, 1114, 1182, 1115];
+// date, timestamp, timestamptz and interval stay text. A Date has no microseconds, and would assume the local zone.
+const [TIMES, TIME_ARRAYS] = [[1082, 1114, 1184, 1186], [1182, 1115, 1185, 1187]];
 
 // Node 20 has no JSON.rawJSON, so a bigint passes through JSON as a string with this prefix.
 const MARK = randomUUID();
@@ -54,11 +55,8 @@ const PARSERS: Record<number, Parser> = {
   [NUMERIC_ARRAY]: arrayOf(String),
   [JSON_ARRAY]: arrayOf(parseJSON),
   [JSONB_ARRAY]: arrayOf(parseJSON),
-  // These have no zone. A Date would take the local one, in which some times do not exist.
-  [DATE]: String,
-  [TIMESTAMP]: String,
-  [DATE_ARRAY]: arrayOf(String),
-  [TIMESTAMP_ARRAY]: arrayOf(String),
+  ...Object.fromEntries(TIMES.map((oid) => [oid, String])),
+  ...Object.fromEntries(TIME_ARRAYS.map((oid) => [oid, arrayOf(String)])),
 };
 
 export const getTypeParser = (oid: number): Parser => PARSERS[oid] ?? standardParser(oid);

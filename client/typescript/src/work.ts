@@ -10,6 +10,7 @@ import type { Job } from "./types.js";
 const COLUMNS = ["receipt", "attempt", "alone"].map((name) => `delivery.${name} AS "delivery.${name}"`).join();
 type ReceivedRow = StoredRow & { "delivery.receipt": string; "delivery.attempt": number; "delivery.alone": boolean };
 
+const SHORTAGES = ["53100", "53200"]; // of disk space and memory, which a worker waits out
 const DESCRIBE_EVERY = 5000; // ALTER CONSUMER may change the timeout
 const LAST_REPORTS = 6000; // how long a shutdown tries to report results
 
@@ -63,8 +64,8 @@ export class Worker<R> {
     readonly handler: (job: Job<R>) => unknown,
     name?: string,
   ) {
-    this.#receiver = new Session(nodes, name);
-    this.#reporter = new Session(nodes, name);
+    this.#receiver = new Session(nodes, name, SHORTAGES);
+    this.#reporter = new Session(nodes, name, SHORTAGES);
   }
 
   async run(handlers: number, graceMs: number, stopped: () => boolean): Promise<void> {
@@ -127,7 +128,7 @@ export class Worker<R> {
     try {
       const result = await this.handler(delivery.job);
       if (types.isGeneratorObject(result)) throw new TypeError("the handler has not run: it must not be a generator");
-      this.#decide(delivery, ACK);
+      this.#decide(delivery, delivery.job.toldToStop ? HAND_BACK : ACK);
     } catch (error) {
       this.#decide(delivery, judge(delivery.job, error));
       if (delivery.verdict?.verb === "POSTPONE") return;
@@ -194,8 +195,8 @@ export class Worker<R> {
     const [verdict, group] = this.#due();
     if (!group.length) return;
     const [asked, timeout] = [now(), this.#timeout];
-    const refused = await this.#send(this.#reporter, verdict, group.map((d) => d.receipt));
     this.#lastSent = verdict;
+    const refused = await this.#send(this.#reporter, verdict, group.map((d) => d.receipt));
     for (const delivery of group) {
       if (verdict === RENEW && !refused.has(delivery.receipt)) delivery.job.extend(asked, timeout);
       else delivery.job.end();

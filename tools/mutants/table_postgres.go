@@ -45,5 +45,7 @@ func postgresMutants() []mutant {
 			test: test{decide, "^TestKeeper$"}, old: "k.Name == me.Name", new: "k.Name != me.Name"},
 		{name: "postgres: single-user mode goes unnoticed without the seal", dir: decide, file: "join.go", rests: "P12", test: model,
 			old: "d.Past.Restarted ||", new: "false ||"},
+		{name: "postgres: a spool continues another's upload", dir: command + "/ledger", file: "resume.go", rests: "P8",
+			test: test{command, "^TestUploadsDoNotMix_Slow$"}, old: "s.Upload.Spool != spool.ID()", new: "!s.Upload.Pending()"},
 	}
 }

@@ -23,6 +23,21 @@ type Backup struct {
 	Time  time.Time `json:"time"`            // of the entry WAL.Last, by the cluster's clock
 }
 
+// BytesAfter estimates the size of the backup's entries after one.
+func (b Backup) BytesAfter(id int64) int64 {
+	return b.Bytes / (b.Data.Last - b.Data.First + 1) * (b.Data.Last - id)
+}
+
+// Upload is a backup that is complete in a server's spool, and not listed yet. Its WAL.Last and Time are not set.
+type Upload struct {
+	Backup
+	Server string `json:"server"`
+	Spool  string `json:"spool"` // its ID
+}
+
+// Pending reports whether there is an upload.
+func (u Upload) Pending() bool { return u.Spool != "" }
+
 // NewestBackup identifies the newest base backup by its last entry of WAL. It returns zero if there is none.
 func (s State) NewestBackup() int64 {
 	if len(s.Backups) == 0 {

@@ -26,6 +26,7 @@ type State struct {
 	Successor string       `json:"successor,omitempty"` // the name of the server to which that one has handed over
 	Pinned    string       `json:"pinned,omitempty"`    // while failovers are paused, the only server that may be promoted
 	Backups   []Backup     `json:"backups"`             // oldest first
+	Upload    Upload       `json:"upload,omitzero"`
 	Keeper    Keeper       `json:"keeper,omitzero"`
 }
 

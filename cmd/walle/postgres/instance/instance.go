@@ -36,6 +36,7 @@ type Config struct {
 //	DATA.walle/member.json   the Membership
 //	DATA.walle/new           a data directory that is not complete yet
 //	DATA.walle/config        this machine's configuration files, during a rewind or a clone
+//	DATA.walle/backup        the Spool
 //	DATA.walle/.s.PGSQL.*    the sockets of the server and of its feed
 type Instance struct {
 	Config

@@ -1,28 +1,36 @@
 package instance
 
 import (
-	"io"
 	"math"
 	"os"
 	"testing"
 )
 
-// A spool must leave no file, and must give up instead of returning a part when the disk runs short.
+// Only a spool that is complete and intact may stay. It must give up when the disk runs short.
 func TestSpool(t *testing.T) {
-	in := &Instance{private: t.TempDir()}
-	for reserve, want := range map[int64]int64{0: spoolBurst + 1, math.MaxInt64: 0} {
+	for name, c := range map[string]struct {
+		finish func(*Spool)
+		want   int // pieces
+	}{
+		"sealed":   {func(s *Spool) { s.Seal() }, 1},
+		"unsealed": {func(*Spool) {}, 0},
+		"full":     {func(s *Spool) { s.reserve = math.MaxInt64; s.Add([]byte{1}); s.Seal() }, 0},
+		"damaged":  {func(s *Spool) { _, _ = s.file.WriteAt([]byte{1}, 100); s.Seal() }, 0},
+	} {
+		in := &Instance{private: t.TempDir()}
 		s := in.NewSpool()
-		defer s.Close()
-		s.reserve = 0
 		s.Add(make([]byte, spoolBurst))
-		s.reserve = reserve
-		s.Add([]byte{1})
-		var got int64
-		if content, ok := s.Content(); ok {
-			got, _ = io.Copy(io.Discard, content)
+		c.finish(s)
+		s.Close()
+		got := 0
+		if left, ok := in.OpenSpool(); ok && left.ID() == s.ID() {
+			for data := range left.Pieces() {
+				got += len(data) / spoolBurst
+			}
+			left.Close()
 		}
-		if files, _ := os.ReadDir(in.private); got != want || len(files) > 0 {
-			t.Errorf("got %d bytes, want %d; files: %v", got, want, files)
+		if files, _ := os.ReadDir(in.private); got != c.want || len(files) != c.want {
+			t.Errorf("%s: got %d pieces, want %d; files: %v", name, got, c.want, files)
 		}
 	}
 }

@@ -52,7 +52,11 @@ func (w *Writer) Expire(ctx context.Context, keep Retention) error {
 	horizon := last.stored.Time.Add(-keep.window())
 	needed := decide.Keep(usable, horizon)
 	if keep.trims() && decide.Covers(needed, horizon) {
-		if err := errors.Join(w.trimBackups(ctx, needed[0].Data.First), w.trimWAL(ctx, needed[0].WAL.First)); err != nil {
+		err := w.trimBackups(ctx, needed[0].Data.First)
+		if IsHeld(err) { // a promotion must not wait for Resume
+			return nil
+		}
+		if err := errors.Join(err, w.trimWAL(ctx, needed[0].WAL.First)); err != nil {
 			return err
 		}
 	}
@@ -95,7 +99,7 @@ func (w *Writer) trimBackups(ctx context.Context, first int64) error {
 	if oldest, err := w.ledger.client.Oldest(ctx, w.ledger.backupStream()); err != nil || oldest >= first {
 		return err
 	}
-	claim, err := w.claimBackups(ctx)
+	claim, err := w.ledger.claimBackups(ctx, client.Options{Lease: w.Claim.Lease(), NoWait: w.State().Upload.Pending()})
 	if err != nil {
 		return err
 	}

@@ -1,12 +1,10 @@
 package supervisor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"time"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
@@ -17,8 +15,11 @@ import (
 
 const (
 	checkBackups   = 10 * time.Second
-	maxBackupDelay = 6 * time.Hour // after failures
+	maxBackupDelay = 6 * time.Hour   // after failures
+	minResume      = 2 * time.Minute // the least time that a server gets to resume its upload
 )
+
+var errInterrupted = errors.New("the upload of a base backup was interrupted")
 
 // backups takes a primary's base backups, one at a time.
 type backups struct {
@@ -35,7 +36,7 @@ func newBackups(p *primary) *backups {
 func (b *backups) takeFirst(ctx context.Context) error {
 	for len(b.writer.State().Backups) == 0 {
 		b.Log.Info("commits wait for the first base backup")
-		if err := b.take(ctx); err != nil {
+		if err := b.take(ctx, false); err != nil {
 			b.status.warnOf(aboutBackups, fmt.Errorf("commits wait for the first base backup: %w", err))
 			if !sleep(ctx, min(b.delay.Next(), 10*time.Minute)) {
 				return context.Cause(ctx)
@@ -66,7 +67,7 @@ func (b *backups) keep(ctx context.Context) {
 			}
 			return
 		case request := <-b.requests:
-			err = b.take(ctx)
+			err = b.take(ctx, true)
 			b.status.answer(request, err)
 		case <-time.After(b.delay.Next()):
 			err = b.takeIfDue(ctx)
@@ -82,6 +83,14 @@ func (b *backups) keep(ctx context.Context) {
 
 // takeIfDue takes a backup if the last one is too old, or has lost entries.
 func (b *backups) takeIfDue(ctx context.Context) error {
+	listed, err := b.writer.ListResumed(ctx)
+	if err != nil {
+		return err
+	}
+	if listed {
+		b.Log.Info("took a base backup", "resumed", true)
+		b.expire(ctx, b.writer)
+	}
 	usable, err := b.ledger.Backups(ctx, b.writer.State())
 	if err != nil {
 		return err
@@ -100,7 +109,7 @@ func (b *backups) takeIfDue(ctx context.Context) error {
 		}
 		return b.writer.SetKeeper(keep.Keeper)
 	}
-	return b.take(ctx)
+	return b.take(ctx, false)
 }
 
 func (b *backups) isDue(ctx context.Context, usable []decide.Backup) (bool, error) {
@@ -112,18 +121,26 @@ func (b *backups) isDue(ctx context.Context, usable []decide.Backup) (bool, erro
 		return false, nil
 	}
 	first, last, err := b.ledger.Interrupted(ctx, newest)
-	if retry := decide.RetryAt(first, last, min(b.BackupEvery, maxBackupDelay)); err == nil && time.Now().Before(retry) {
-		err = fmt.Errorf("the upload of a base backup was interrupted: the next attempt comes after %s", retry.Format(time.RFC3339))
+	if err != nil {
+		return false, err
 	}
-	return err == nil, err
+	limit := min(b.BackupEvery, maxBackupDelay)
+	if u, retry := b.writer.State().Upload, last.Add(max(limit, minResume)); u.Pending() && time.Now().Before(retry) {
+		return false, fmt.Errorf("%w: another is taken after %s, unless %q continues it",
+			errInterrupted, retry.Format(time.RFC3339), u.Server)
+	}
+	if retry := decide.RetryAt(first, last, limit); time.Now().Before(retry) {
+		return false, fmt.Errorf("%w: the next attempt comes after %s", errInterrupted, retry.Format(time.RFC3339))
+	}
+	return true, nil
 }
 
-func (b *backups) take(ctx context.Context) error {
+func (b *backups) take(ctx context.Context, requested bool) error {
 	if err := b.writer.Restate(); err != nil { // expiry goes by the time of the last entry
 		return err
 	}
 	b.expire(ctx, b.writer)
-	err := b.store(ctx)
+	err := b.withSpool(ctx, func(ctx context.Context) error { return b.store(ctx, requested) })
 	b.expire(ctx, b.writer)
 	if err != nil {
 		return fmt.Errorf("take a base backup: %w", err)
@@ -132,38 +149,25 @@ func (b *backups) take(ctx context.Context) error {
 	return nil
 }
 
-func (b *backups) store(ctx context.Context) error {
-	room, err := b.Admin.Room(ctx)
-	allowance := room.Allowance()
-	if err != nil {
-		allowance, err = math.MaxInt64, fmt.Errorf("a base backup could fill WALLE, whose free space is unknown: %w", err)
+func (b *backups) store(ctx context.Context, requested bool) error {
+	if err := b.resume(ctx); err != nil && !errors.Is(err, ledger.ErrNoRoom) { // the database may have shrunk
+		return err
 	}
-	b.status.warnOf(aboutRoom, err)
-	ctx, stop := b.whileRoom(ctx, room)
-	defer stop()
 	spool := b.in.NewSpool()
 	defer spool.Close()
-	err = b.writer.Backup(ctx, allowance, spool, func(out io.Writer) error {
-		end, err := b.run.Backup(ctx, out)
-		if err != nil {
-			return err
-		}
-		return poll(ctx, pollServer, func() (bool, error) { return b.writer.State().End >= end, nil })
+	return b.withRoom(ctx, aboutRoom, func(ctx context.Context, allowance int64) error {
+		return b.writer.Backup(ctx, ledger.Attempt{
+			Server: b.Name, Allowance: allowance, Requested: requested, Spool: spool,
+			Take: func(out io.Writer) error { return b.read(ctx, out) },
+		})
 	})
-	if err != nil {
-		return cmp.Or(context.Cause(ctx), err)
-	}
-	return nil
 }
 
-// whileRoom returns a context that ends if the nodes stay short of space for some seconds.
-func (b *backups) whileRoom(ctx context.Context, before decide.Room) (_ context.Context, stop func()) {
-	short := 0
-	return until(ctx, time.Second, ledger.ErrNoRoom, func(ctx context.Context) bool {
-		short++
-		if now, err := b.Admin.Room(ctx); err != nil || !before.Exhausted(now) {
-			short = 0
-		}
-		return short == 3
-	})
+// read is ledger.Attempt.Take.
+func (b *backups) read(ctx context.Context, out io.Writer) error {
+	end, err := b.run.Backup(ctx, out)
+	if err != nil {
+		return err
+	}
+	return poll(ctx, pollServer, func() (bool, error) { return b.writer.State().End >= end, nil })
 }

@@ -23,6 +23,7 @@ const (
 	aboutSettings
 	aboutTables
 	aboutBackups
+	aboutUpload
 	aboutRoom
 	aboutExpiry
 	aboutTrims

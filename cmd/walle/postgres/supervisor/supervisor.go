@@ -60,14 +60,18 @@ type supervisor struct {
 	status *status
 	member *member
 
-	kept     keptClaim   // belongs to the goroutine of Run
-	loggedIn atomic.Bool // the flags for the login have worked once
+	kept     keptClaim     // belongs to the goroutine of Run
+	spooling chan struct{} // see withSpool
+	loggedIn atomic.Bool   // the flags for the login have worked once
 }
 
 func newSupervisor(c *client.Client, in *instance.Instance, cfg Config) (*supervisor, error) {
 	m, err := in.Membership()
 	l := ledger.New(c, cfg.Stream, m.Seen)
-	return &supervisor{Config: cfg, in: in, ledger: l, status: newStatus(cfg), member: &member{in: in, ledger: l, now: m}}, err
+	return &supervisor{
+		Config: cfg, in: in, ledger: l, status: newStatus(cfg), member: &member{in: in, ledger: l, now: m},
+		spooling: make(chan struct{}, 1),
+	}, err
 }
 
 // Conflict is an error after which the operator has to choose between UseDirectory and UseStream.
@@ -115,6 +119,8 @@ func (s *supervisor) supervise(ctx context.Context, r roster.Roster) error {
 	}
 	defer s.status.exchange(r)()
 	defer s.kept.release()
+	_, stop := beside(ctx, s.keepResuming)
+	defer stop()
 	for pause := (backoff.Delay{Min: minPause, Max: maxPause}); ; {
 		began := time.Now()
 		err := s.step(ctx)

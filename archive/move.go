@@ -97,9 +97,9 @@ const noteTimeout = 10 * time.Second
 
 // Departure is what an operator has decided about the location that the cluster leaves.
 type Departure struct {
-	Force       bool                      // its objects are not moved, so it may be gone
-	WithoutNote bool                      // it need not take a note
-	OnNoNote    func(from state.Location) // called if the cluster leaves none; may be nil
+	Force     bool             // its objects are not moved, so it may be gone
+	NeedsNote bool             // the cluster stays if it cannot leave a note there
+	OnNoNote  func(*NoteError) // called if the cluster leaves none; may be nil
 }
 
 // NoteError says that the location which the cluster would leave takes no note.
@@ -127,31 +127,24 @@ func (s *Service) noteMove(ctx context.Context, a *state.Archive, to state.Locat
 }
 
 func (s *Service) noteDeparture(ctx context.Context, a *state.Archive, to state.Location, how Departure) error {
-	noted, err := s.writeAtFormer(ctx, a.InUse()[0], how, func(ctx context.Context, root Root) error {
+	return s.writeAtFormer(ctx, a.InUse()[0], how, func(ctx context.Context, root Root) error {
 		return root.putNote(ctx, root.movedTo(a.Timelines.Current()), to, a)
 	})
-	if err == nil && !noted && how.OnNoNote != nil {
-		how.OnNoNote(a.InUse()[0])
-	}
-	return err
 }
 
 // checkDeparture fails as noteDeparture would, while the statement has changed nothing yet.
 func (s *Service) checkDeparture(ctx context.Context, a *state.Archive, how Departure) error {
-	_, err := s.writeAtFormer(ctx, a.InUse()[0], how, func(ctx context.Context, root Root) error {
+	how.OnNoNote = nil
+	return s.writeAtFormer(ctx, a.InUse()[0], how, func(ctx context.Context, root Root) error {
 		name := root.Cluster + "/probes/" + probeName
 		defer func() { _ = root.Store.Remove(ctx, name) }() // it only takes space
 		return root.Store.Put(ctx, name, []byte(probeText))
 	})
-	return err
 }
 
 // writeAtFormer calls write if the cluster may change the location that it leaves. Without a note, that location looks
-// complete to a recovery from earlier snapshots. So a failure is a *NoteError, unless the operator has accepted it, or the
-// recovery would wait anyway: for a location that is gone, or because its cluster was Foreign (mayHaveLeftUnnoted).
-func (s *Service) writeAtFormer(
-	ctx context.Context, from state.Location, how Departure, write func(context.Context, Root) error,
-) (written bool, _ error) {
+// complete to a recovery from earlier snapshots. With NeedsNote, a failure is a *NoteError.
+func (s *Service) writeAtFormer(ctx context.Context, from state.Location, how Departure, write func(context.Context, Root) error) error {
 	o := s.Ownership
 	limited, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
@@ -159,8 +152,7 @@ func (s *Service) writeAtFormer(
 	if err == nil {
 		err = root.Check(limited)
 	}
-	gone := err != nil
-	for again := !gone; again; { // after a start, the cluster takes a moment to begin its timeline
+	for again := err == nil; again; { // after a start, the cluster takes a moment to begin its timeline
 		o.Learn(limited)
 		err = cmp.Or(o.Look(limited, from), o.CheckWrite(s.cfg.Catalog.Snapshot().Archive(), from))
 		again = (err == errNoTimeline || errors.Is(err, state.ErrMovedOn)) && backoff.Sleep(limited, noteTimeout/20)
@@ -169,10 +161,13 @@ func (s *Service) writeAtFormer(
 		err = write(limited, root)
 	}
 	switch {
-	case err == nil, how.WithoutNote, how.Force && gone, o.Standing(from) == timeline.Foreign:
-		return err == nil, nil
-	case ctx.Err() != nil:
-		return false, s.unusable(ctx, s.cfg.Self, err)
+	case err == nil:
+	case how.NeedsNote && ctx.Err() != nil:
+		return s.unusable(ctx, s.cfg.Self, err)
+	case how.NeedsNote:
+		return &NoteError{from, err}
+	case how.OnNoNote != nil:
+		how.OnNoNote(&NoteError{from, err})
 	}
-	return false, &NoteError{from, err}
+	return nil
 }

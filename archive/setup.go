@@ -51,7 +51,7 @@ func (s *Service) Set(ctx context.Context, to state.Location, how Departure) err
 			return err
 		}
 	}
-	if needsNote(snapshot, to) {
+	if how.NeedsNote && departs(snapshot, to) {
 		if err := s.checkDeparture(ctx, a, how); err != nil {
 			return err
 		}
@@ -68,8 +68,8 @@ func (s *Service) Set(ctx context.Context, to state.Location, how Departure) err
 	return s.use(ctx, to, created, how)
 }
 
-// needsNote reports whether the cluster leaves a location for another, or for none. A recovery has yet to read the notes.
-func needsNote(s *state.Snapshot, to state.Location) bool {
+// departs reports whether the cluster leaves a location for another, or for none. A recovery has yet to read the notes.
+func departs(s *state.Snapshot, to state.Location) bool {
 	from, ok := s.Archive().Location(s.Archive().Current)
 	_, recovering := s.AwaitsRemaining()
 	return ok && !recovering && (from.URL != to.URL || from.Endpoint != to.Endpoint)
@@ -100,7 +100,7 @@ func (s *Service) use(ctx context.Context, to state.Location, created bool, how 
 			return err
 		}
 	}
-	if now := c.Snapshot(); needsNote(introduced, to) && needsNote(now, to) {
+	if now := c.Snapshot(); departs(introduced, to) && departs(now, to) {
 		if err := s.noteMove(ctx, now.Archive(), to, how); err != nil {
 			return err
 		}
@@ -149,11 +149,10 @@ func (s *Service) Reset(ctx context.Context, how Departure) error {
 		return err
 	}
 	remove := state.ArchiveChanged{Action: state.RemoveArchive}
-	if !needsNote(snapshot, state.Location{}) || snapshot.ClusterVersion() < state.Version8 {
+	if !departs(snapshot, state.Location{}) || snapshot.ClusterVersion() < state.Version8 {
 		return s.propose(ctx, remove)
 	}
 	a := *snapshot.Archive()
-	how.Force = true
 	if err := s.checkDeparture(ctx, &a, how); err != nil {
 		return err
 	}
@@ -161,7 +160,7 @@ func (s *Service) Reset(ctx context.Context, how Departure) error {
 		return err
 	}
 	a.Timelines = s.cfg.Catalog.Snapshot().Archive().Timelines // the check may have waited for a new one
-	how.WithoutNote = true                                     // it is too late to refuse
+	how.NeedsNote = false                                      // it is too late to refuse
 	return s.noteDeparture(ctx, &a, state.Location{}, how)
 }
 

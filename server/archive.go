@@ -92,7 +92,7 @@ func (d *Demo) setArchive(ctx context.Context, s *server) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err
 	}
-	if err := s.archive.Set(ctx, state.Location{URL: dir}, archive.Departure{WithoutNote: true}); err != nil { // the last one may be deleted
+	if err := s.archive.Set(ctx, state.Location{URL: dir}, archive.Departure{}); err != nil {
 		return err
 	}
 	fmt.Fprintf(d.Out, "  streams WITH (local_retention = '10s') keep their older entries in %s\n", dir)

@@ -173,7 +173,7 @@ func TestMoveIsNoted(t *testing.T) {
 				f.evict(10)
 				f.restartAt(site)
 				noted := true
-				how := archive.Departure{OnNoNote: func(state.Location) { noted = false }}
+				how := archive.Departure{OnNoNote: func(*archive.NoteError) { noted = false }}
 				f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, how))
 				if noted != want || noted != (len(f.store.Names("moved")) > 0) {
 					t.Errorf("at %v, the move is noted: %v", site, noted)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
@@ -43,7 +44,7 @@ func alterArchive(ctx context.Context, s Session, stmt *AlterClusterStmt) error 
 		return err
 	}
 	if change.location != nil {
-		if err := relocateArchive(ctx, s, *change.location, stmt); err != nil {
+		if err := relocateArchive(ctx, s, *change.location, stmt.Force); err != nil {
 			return err
 		}
 	}
@@ -53,21 +54,25 @@ func alterArchive(ctx context.Context, s Session, stmt *AlterClusterStmt) error 
 	return s.Cluster().Archive.SetDeleteAfter(ctx, *change.deleteAfter)
 }
 
-func relocateArchive(ctx context.Context, s Session, to state.Location, stmt *AlterClusterStmt) error {
+func relocateArchive(ctx context.Context, s Session, to state.Location, force bool) error {
 	before, err := s.Cluster().Catalog.Refresh(ctx)
 	if err != nil {
 		return err
 	}
-	how := archive.Departure{Force: stmt.Force, WithoutNote: stmt.WithoutNote, OnNoNote: func(from state.Location) { warnOfNoNote(s, from) }}
+	how := archive.Departure{Force: force, NeedsNote: s.Hazards().Strict(),
+		OnNoNote: func(cause *archive.NoteError) { s.Hazards().Warn(hazard.UnnotedMove, unnotedMove(cause)) }}
 	if to.URL == "" {
 		err = s.Cluster().Archive.Reset(ctx, how)
 	} else {
 		err = s.Cluster().Archive.Set(ctx, to, how)
 	}
+	if cause, ok := errors.AsType[*archive.NoteError](err); ok {
+		return s.Hazards().Refuse(hazard.UnnotedMove, unnotedMove(cause).WithHint("Let the nodes write there, and repeat the statement."))
+	}
 	if err != nil {
 		return explainSetup(to, err)
 	}
-	noticeRelocation(s, before.Archive(), to, stmt.Force)
+	noticeRelocation(s, before.Archive(), to, force)
 	warnIfForeign(ctx, s)
 	return nil
 }
@@ -76,13 +81,6 @@ func explainSetup(to state.Location, err error) error {
 	if errors.Is(err, state.ErrMovedOn) {
 		return pgerror.Newf(pgerrcode.ObjectInUse, "another session has changed the archive at the same time").
 			WithHint("Look at walle.archive, and try again.")
-	}
-	if former, ok := errors.AsType[*archive.NoteError](err); ok {
-		return pgerror.Newf(pgerrcode.IOError, "cannot leave a note of the move at \"%s\"", former.At.URL).
-			WithDetail("Without it, a recovery from earlier snapshots would miss all later entries, and issue their ids again. Cause: %s.",
-				strings.TrimSuffix(former.Err.Error(), ".")).
-			WithHint("Let the nodes write there, and repeat the statement. Or add WITHOUT NOTE at its end, " +
-				"and then discard those snapshots, or recover them only with walle recover --archive.")
 	}
 	failed, ok := errors.AsType[*archive.SetupError](err)
 	if !ok {

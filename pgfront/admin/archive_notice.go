@@ -43,11 +43,12 @@ func noticeRelocation(s Session, before *state.Archive, to state.Location, force
 	}
 }
 
-// warnOfNoNote says that the previous location does not lead to the next one.
-func warnOfNoNote(s Session, from state.Location) {
-	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "\"%s\" has no note of the move", from.URL).
-		WithDetail("The cluster cannot write there. A restore from it, or a recovery from earlier snapshots, would miss all later entries.").
-		WithHint("Restore only from the new location, and give it to walle recover with --archive for such snapshots."))
+// unnotedMove says that the previous location does not lead to the next one.
+func unnotedMove(cause *archive.NoteError) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.Warning, "\"%s\" takes no note of the move", cause.At.URL).
+		WithDetail("A restore from it, or a recovery from earlier snapshots, would miss all later entries, and issue their ids again. Cause: %s.",
+			strings.TrimSuffix(cause.Err.Error(), ".")).
+		WithHint("Restore only from the new location, and give it to walle recover with --archive for such snapshots.")
 }
 
 // warnIfForeign says that nothing will be written to the current location.

@@ -57,11 +57,10 @@ func CreateCluster(ctx context.Context, s Session, stmt *CreateClusterStmt) erro
 // RESET without a name are about this cluster.
 type AlterClusterStmt struct {
 	sql.Source
-	Cluster     string
-	IfExists    bool
-	Action      sql.AlterAction
-	Force       bool // give up the previous locations of the archive
-	WithoutNote bool // leave the current one even if it takes no note of that
+	Cluster  string
+	IfExists bool
+	Action   sql.AlterAction
+	Force    bool // give up the previous locations of the archive
 }
 
 func (stmt *AlterClusterStmt) Parse(p *sql.Parser) {
@@ -72,7 +71,6 @@ func (stmt *AlterClusterStmt) Parse(p *sql.Parser) {
 	switch {
 	case p.Maybe("rename", "to"):
 		stmt.Action = sql.RenameStream{To: p.Identifier()}
-		return
 	case p.Maybe("reset"):
 		stmt.Action = sql.ResetOptions{Options: p.OptionNames()}
 	default:
@@ -81,8 +79,6 @@ func (stmt *AlterClusterStmt) Parse(p *sql.Parser) {
 		stmt.Action = sql.SetOptions{Options: options}
 		stmt.Force = (slices.ContainsFunc(options, isLocation) || slices.ContainsFunc(options, isTimeline)) && p.Maybe("force")
 	}
-	options, _ := stmt.options()
-	stmt.WithoutNote = slices.ContainsFunc(options, isLocation) && p.Maybe("without", "note")
 }
 
 // options returns those of SET or RESET.

@@ -43,6 +43,7 @@ const (
 	ChangedRetry
 	MovedColumns
 	ClaimedName
+	UnnotedMove
 )
 
 // table has the name of each kind, which programs and dashboards depend on, and what walle.health says of it.
@@ -78,6 +79,7 @@ var table = [...]struct{ name, risk string }{
 	ChangedRetry:  {"changed_retry", "a change of columns makes a retry differ from its entry"},
 	MovedColumns:  {"moved_columns", "values that go by position stand for other columns after DROP COLUMN"},
 	ClaimedName:   {"claimed_name", "a name becomes free while its leader may still act"},
+	UnnotedMove:   {"unnoted_move", "the archive has moved, and a recovery from earlier snapshots cannot know that"},
 }
 
 func (k Kind) String() string { return table[k].name }

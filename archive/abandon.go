@@ -18,8 +18,9 @@ import (
 )
 
 // Abandon gives up a whole run of entries of an archived stream that cannot be read, and keeps all others. It deletes no
-// object. If the members have lost the entries, they evict them once their neighbours are archived.
-func (s *Service) Abandon(ctx context.Context, d state.Desc, asked object.Span) error {
+// object. If the members have lost the entries, they evict them once their neighbours are archived. An object is given
+// up as a whole, which needs force if some of its frames are intact.
+func (s *Service) Abandon(ctx context.Context, d state.Desc, asked object.Span, force bool) error {
 	if err := s.cfg.Catalog.Requires(ctx, state.Version8, "ABANDON ENTRIES"); err != nil {
 		return err
 	}
@@ -37,6 +38,11 @@ func (s *Service) Abandon(ctx context.Context, d state.Desc, asked object.Span) 
 	}
 	if err := search.check(asked, whole); err != nil {
 		return err
+	}
+	if !force {
+		if err := search.checkRemains(ctx, whole); err != nil {
+			return err
+		}
 	}
 	step := &state.StreamArchived{ID: d.ID, Recovered: d.Config.Recovered, Step: state.ArchiveAbandoned}
 	step.First = whole.First
@@ -69,6 +75,7 @@ type lossSearch struct {
 	stream  *Stream
 	kept    object.Span
 	local   replication.EntryID // the entries below it are evicted
+	damaged []object.Name       // the unusable objects that it has come across
 }
 
 func (s *Service) searchLoss(ctx context.Context, d state.Desc) (*lossSearch, error) {
@@ -93,7 +100,7 @@ func (s *Service) searchLoss(ctx context.Context, d state.Desc) (*lossSearch, er
 		return nil, d.Ref().ErrorOf("alter", engine.KindNoStream)
 	}
 	st, err := s.Stream(ctx, fresh, now)
-	return &lossSearch{s, st, object.Span{First: max(b.First, now.Extent().First), Last: commit}, local.First}, auditError(err)
+	return &lossSearch{s, st, object.Span{First: max(b.First, now.Extent().First), Last: commit}, local.First, nil}, auditError(err)
 }
 
 func errNotArchiving() error {
@@ -176,7 +183,11 @@ func (l *lossSearch) readObject(ctx context.Context, id replication.EntryID) err
 		return err
 	}
 	if i, ok := m.Find(id); ok {
-		return st.Folder.ReadBack(ctx, m[i])
+		err := st.Folder.ReadBack(ctx, m[i])
+		if err != nil && !slices.Contains(l.damaged, m[i]) {
+			l.damaged = append(l.damaged, m[i])
+		}
+		return err
 	}
 	holes := m.Holes(SpanOf(st.Extent()))
 	return st.Folder.Missing(holes[sort.Search(len(holes), func(i int) bool { return holes[i].Last >= id })])

@@ -39,7 +39,7 @@
 //	timelines.go  the files of timelines; records.go picks the records of one, and site.go has the registrations
 //	survey.go     which timeline a recovery follows (A9)
 //	release4.go   what timeline 0 needs
-//	abandon.go    ABANDON ENTRIES, with chain.go; lost.go tells abandoned entries from damage
+//	abandon.go    ABANDON ENTRIES, with chain.go and remains.go; lost.go tells abandoned entries from damage
 //	setup.go      ALTER CLUSTER SET (archive = …); move.go tells a restore of a move
 //	import.go     a restore into the archive; inventory.go reads an archive without its cluster
 //	audit.go      reads all objects of a stream, for walle verify

@@ -22,7 +22,7 @@ func errAbandoned(d state.Desc, id replication.EntryID) error {
 	}
 	return &engine.Error{Op: "read", Stream: d.ID, Kind: engine.KindCorrupt, Entry: id, Err: storeError{engine.ErrAbandoned},
 		Detail: fmt.Sprintf("The entries %d to %d were lost, and an operator has abandoned them.", r.First, r.Last),
-		Hint:   fmt.Sprintf("%s. A consumer or a slot goes on after ALTER CONSUMER … RESTART FROM %d.", hint, r.Last+1)}
+		Hint:   fmt.Sprintf("%s. A consumer or a slot that has had all earlier entries goes on after ALTER CONSUMER … RESTART FROM %d.", hint, r.Last+1)}
 }
 
 // Holes lists the entries of a span that no object has, and that are not abandoned.

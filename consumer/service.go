@@ -149,6 +149,11 @@ type Status struct {
 	Progress  state.Progress // from which the rest follows
 }
 
+// AtAbandoned reports whether a single reader or a slot has come to abandoned entries. Workers pass over them.
+func (s Status) AtAbandoned() bool {
+	return s.Stream.Lost().Has(s.Entry+1) && !s.Progress.Log.HasWorkers()
+}
+
 // Status returns where a consumer stands, with every acknowledgement that was answered before the call. Its Lag is as
 // fresh as a read of the stream on this node.
 func (s Service) Status(ctx context.Context, d state.Desc) (Status, error) {

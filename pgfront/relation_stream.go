@@ -3,6 +3,7 @@ package pgfront
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"time"
@@ -270,7 +271,10 @@ func (r *streamRelation) countRange(entries relation.Span, b engine.Bounds,
 			return c, &engine.Error{Op: "read", Stream: r.desc.ID, Name: r.desc.Name, Kind: engine.KindNotHere, Entry: id}
 		}
 	}
-	return relation.RangeCount{Count: high - low + 1, Min: low, Max: high}, nil
+	// Abandoned entries are no error here: the client's Trim counts the whole stream, and it has to get rid of them.
+	now, _ := r.session.server.cfg.Catalog.Snapshot().StreamByID(r.desc.ID)
+	lost := now.Lost().Count(replication.EntryID(low), replication.EntryID(high))
+	return relation.RangeCount{Count: high - low + 1, Min: low, Max: high, Lost: lost}, nil
 }
 
 // narrow cuts req to the entries whose appended_at may lie in span. They follow
@@ -293,7 +297,9 @@ func (r *streamRelation) narrow(ctx context.Context, req *engine.ReadRequest, sp
 	within := engine.ReadRequest{Stream: r.desc.ID, Config: r.desc.Config, From: low, To: high, Local: req.Local, Aside: req.Aside}
 	if span.From != math.MinInt64 {
 		from, err := r.session.server.cfg.Engine.FirstSince(ctx, within, wall(span.From))
-		if err != nil {
+		if lost, ok := errors.AsType[*engine.Error](err); ok && errors.Is(err, engine.ErrAbandoned) {
+			from = min(lost.Entry, high+1) // the scan fails if it needs that entry
+		} else if err != nil {
 			return err
 		}
 		if from > low {
@@ -302,6 +308,9 @@ func (r *streamRelation) narrow(ctx context.Context, req *engine.ReadRequest, sp
 	}
 	if span.To != math.MaxInt64 {
 		behind, err := r.session.server.cfg.Engine.FirstSince(ctx, within, wall(span.To+1))
+		if errors.Is(err, engine.ErrAbandoned) { // as above
+			return nil
+		}
 		if err != nil {
 			return err
 		}

@@ -39,6 +39,9 @@ func (l *log) addLost(ctx context.Context, found map[string]latest, horizon repl
 				k.doubt += int64(lost.Last+1-lost.First) - counts[i]
 			case counts[i]+unknown > 0:
 				k = latest{version: k.version + counts[i], entry: lost.Last, doubt: unknown, unseen: readable[i] == 0}
+				if lost.Grown { // as above: an entry may have skipped versions for the earlier part of the range
+					k.doubt = int64(lost.Last+1-lost.First) - counts[i]
+				}
 				if k.unseen { // its versions may have begun among the trimmed entries
 					k.doubt += int64(l.first - 1)
 				}

@@ -13,6 +13,8 @@ type LostRange struct {
 	First, Last replication.EntryID
 	Chain       replication.Chain `json:",string"` // of entry Last
 	Until       int64             // none of the entries was appended later, in µs since 1970
+	// Grown says that some of the entries may have been appended after earlier ones were abandoned.
+	Grown bool `json:",omitempty"`
 }
 
 // End returns the last entry, without its term.
@@ -37,7 +39,7 @@ func (d Desc) Lost() LostRanges {
 // With adds the entries from first up to last.
 func (l LostRanges) With(first replication.EntryID, last engine.Mark) LostRanges {
 	var before, after LostRanges
-	added := LostRange{first, last.ID, last.Chain, last.AppendedAt}
+	added := LostRange{First: first, Last: last.ID, Chain: last.Chain, Until: last.AppendedAt}
 	for _, r := range l {
 		switch {
 		case r.Last+1 < added.First:
@@ -45,9 +47,10 @@ func (l LostRanges) With(first replication.EntryID, last engine.Mark) LostRanges
 		case r.First > added.Last+1:
 			after = append(after, r)
 		case r.Last > added.Last:
-			added = LostRange{min(r.First, added.First), r.Last, r.Chain, r.Until}
+			added = LostRange{min(r.First, added.First), r.Last, r.Chain, r.Until, r.Grown || added.Grown}
 		default:
 			added.First = min(r.First, added.First)
+			added.Grown = added.Grown || r.Grown || r.Last < added.Last
 		}
 	}
 	return slices.Concat(before, LostRanges{added}, after)
@@ -92,6 +95,23 @@ func (l LostRanges) Has(id replication.EntryID) bool {
 	return ok
 }
 
+// Count returns how many of the entries first..last are abandoned.
+func (l LostRanges) Count(first, last replication.EntryID) (n int64) {
+	for _, r := range l {
+		n += max(0, int64(min(r.Last, last))+1-int64(max(r.First, first)))
+	}
+	return n
+}
+
+// Reach returns how far a read of the entries first..last should go: it ends before an abandoned range, so that the
+// reader gets the entries on the way. If first is abandoned itself, the read has to fail, and Reach returns last.
+func (l LostRanges) Reach(first, last replication.EntryID) replication.EntryID {
+	if r, ok := l.Among(first, last); ok && r.First > first {
+		return r.First - 1
+	}
+	return last
+}
+
 // FirstRun returns the first run of the entries first..last that are not abandoned; from is above to if there is none.
 func (l LostRanges) FirstRun(first, last replication.EntryID) (from, to replication.EntryID) {
 	if r, ok := l.At(first); ok {
@@ -124,10 +144,11 @@ func (c *coder) lostRanges(l *LostRanges) {
 	if c.as < Version8 {
 		return
 	}
-	repeated(c, l, 11, func(r *LostRange) {
+	repeated(c, l, 12, func(r *LostRange) {
 		uvarint(c, &r.First)
 		uvarint(c, &r.Last)
 		fixed64(c, &r.Chain)
 		uvarint(c, &r.Until)
+		c.bool(&r.Grown)
 	})
 }

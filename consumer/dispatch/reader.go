@@ -26,7 +26,8 @@ func (s *Service) Read(ctx context.Context, r *consumer.Reader, want Demand, ren
 		if bounds.Commit > r.Position() || !time.Now().Before(want.Until) {
 			b := &Batch{service: s, target: t, stream: stream, recovered: r.Stream().Config.Recovered,
 				receipt: Receipt{history: historyOf(r.Log(), r.Stream())}}
-			for id := r.Position() + 1; id <= bounds.Commit && len(b.rest) < want.Limit; id++ {
+			last := stream.Lost().Reach(r.Position()+1, bounds.Commit)
+			for id := r.Position() + 1; id <= last && len(b.rest) < want.Limit; id++ {
 				b.rest = append(b.rest, queue.Delivery{ID: id})
 			}
 			return b, nil

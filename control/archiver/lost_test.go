@@ -1,6 +1,7 @@
 package archiver_test
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -65,7 +66,7 @@ func TestAbandonObject(t *testing.T) {
 		t.Run(how, func(t *testing.T) {
 			run(t, 1, func(t *testing.T, f *fixture) {
 				abandon := func(first, last replication.EntryID) error {
-					return f.Archives[0].Abandon(f.Ctx, f.desc(), object.Span{First: first, Last: last})
+					return f.Archives[0].Abandon(f.Ctx, f.desc(), object.Span{First: first, Last: last}, true)
 				}
 				f.evict(30)
 				f.keepLocal(time.Hour)
@@ -74,6 +75,15 @@ func TestAbandonObject(t *testing.T) {
 				f.audit()
 				for _, wrong := range [][2]replication.EntryID{{12, 20}, {11, 19}, {10, 20}, {11, 21}, {11, 33}, {31, 33}, {36, 40}} {
 					catalogtest.WantKind(t, abandon(wrong[0], wrong[1]), engine.KindInvalid)
+				}
+				if how == "altered frame" {
+					err := f.Archives[0].Abandon(f.Ctx, f.desc(), object.Span{First: 11, Last: 20}, false)
+					_, condition, _ := strings.Cut(catalogtest.WantKind(t, err, engine.KindInvalid).Hint, "BETWEEN")
+					var intact engine.ReadRequest
+					_, err = fmt.Sscanf(condition, "%d AND %d", &intact.From, &intact.To)
+					f.must(err)
+					_, err = f.read(intact)
+					f.must(err)
 				}
 				f.must(abandon(11, 20))
 				f.Await("no finding", func() bool { return !f.finds(archive.Damaged) })

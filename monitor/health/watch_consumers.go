@@ -127,7 +127,7 @@ func (w *consumerWatch) read(ctx context.Context, s suspect) error {
 	}
 	s.entry, s.problem = status.Entry, ""
 	switch {
-	case status.Lost, !s.log.HasWorkers() && status.Stream.Lost().Has(status.Entry+1):
+	case status.Lost, status.AtAbandoned():
 		s.problem = ConsumerLost
 	case s.mayHold && status.Lag > 0 && w.isExpired(ctx, status.Stream, status.Entry+1):
 		s.problem = ConsumerHolds

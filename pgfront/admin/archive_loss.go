@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/jackc/pgerrcode"
 
@@ -41,7 +42,7 @@ func abandonEntries(ctx context.Context, s Session, stmt *sql.AlterStream, actio
 	if warning != nil && s.Hazards().Strict() {
 		return s.Hazards().Refuse(hazard.LostConsumer, warning)
 	}
-	if err := s.Cluster().Archive.Abandon(ctx, d, lost); err != nil {
+	if err := s.Cluster().Archive.Abandon(ctx, d, lost, action.Force); err != nil {
 		return d.Ref().Named(err)
 	}
 	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "entries %d to %d of stream \"%s\" are abandoned", first, last, d.Name).
@@ -65,19 +66,48 @@ func errUnacknowledged(ctx context.Context, s Session, d state.Desc, lost object
 		WithHint("Workers pass over them. A single reader or a slot stops there, until ALTER CONSUMER … RESTART FROM %d.", lost.Last+1)
 }
 
+// checkRestartBehindLoss reports a hazard if a RESTART that is meant to pass abandoned entries would skip others too.
+func checkRestartBehindLoss(ctx context.Context, s Session, d state.Desc, from replication.EntryID) error {
+	stream, _ := s.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream)
+	lost, ok := stream.Lost().At(from - 1)
+	if !ok {
+		return nil
+	}
+	p, err := s.Cluster().Catalog.ProgressOf(ctx, d)
+	if err != nil {
+		return err
+	}
+	first, last := stream.Lost().FirstRun(max(p.Entry+1, stream.Extent().First), lost.Last)
+	if first > last {
+		return nil
+	}
+	return s.Hazards().Check(hazard.LostConsumer, pgerror.Newf(pgerrcode.Warning,
+		"consumer \"%s\" skips intact entries before the abandoned ones", d.Name).
+		WithDetail("It has not acknowledged the entries %d to %d.", first, last).
+		WithHint("To get them, run ALTER CONSUMER %s RESTART FROM %d, and read up to entry_id %d.", quote.Name(d.Name), first, last))
+}
+
 // NoticeArchivedDeleted names the archived entries that a statement has deleted: those of d below an entry.
 func NoticeArchivedDeleted(s Session, d state.Desc, below replication.EntryID) {
 	x := d.Extent()
 	last := min(x.Last.ID, below-1)
-	if from, until := d.Lost().FirstRun(x.First, last); from <= until {
-		flags := fmt.Sprintf("--stream %d --from %d", d.ID, from)
-		if below-1 > until { // the next object will begin after a hole
-			flags += fmt.Sprintf(" --until %d", until)
+	var holes state.LostRanges // a restore crosses the ranges in the stream's record, which a drop keeps and a trim removes
+	if _, trimmed := s.Cluster().Catalog.Snapshot().StreamByID(d.ID); trimmed {
+		holes = d.Lost()
+	}
+	var restores []string
+	for _, run := range holes.Runs(x.First, last) {
+		flags := fmt.Sprintf("--stream %d --from %d", d.ID, run.First)
+		if below-1 > run.Last { // the next object will begin after a hole
+			flags += fmt.Sprintf(" --until %d", run.Last)
 		}
+		restores = append(restores, flags+" --as NAME")
+	}
+	if restores != nil {
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
 			"the archived entries %d to %d of stream \"%s\" are deleted too", x.First, last, d.Name).
-			WithHint("For %s, walle restore can bring them back from the archive, with %s --as NAME.",
-				ageText(s.Cluster().Catalog.Snapshot().Archive().Grace()), flags))
+			WithHint("For %s, walle restore can bring them back from the archive, with %s.",
+				ageText(s.Cluster().Catalog.Snapshot().Archive().Grace()), strings.Join(restores, ", and under another name with ")))
 	}
 }
 

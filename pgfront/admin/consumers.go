@@ -246,6 +246,9 @@ func RestartConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer, fr
 		err = mayRestart(s, d)
 	}
 	if err == nil {
+		err = checkRestartBehindLoss(ctx, s, d, from)
+	}
+	if err == nil {
 		d, err = s.Cluster().Consumers().Restart(ctx, d, from)
 	}
 	return d, skipMissing(s, stmt.Consumer, stmt.IfExists, warnUnheard(s, err))

@@ -89,12 +89,12 @@ func (n *rangeNode) open(r *run, outer *frame) (Rows, error) {
 		if total.Count == 0 {
 			total.Min = c.Min
 		}
-		total.Count, total.Max = total.Count+c.Count, c.Max
+		total.Count, total.Lost, total.Max = total.Count+c.Count, total.Lost+c.Lost, c.Max
 	}
 	row := make([]Value, n.width+len(n.kinds))
 	for i, kind := range n.kinds {
 		if kind == "rows" {
-			row[n.width+i] = datum.Int(total.Count + pending)
+			row[n.width+i] = datum.Int(total.Count - total.Lost + pending)
 		} else if row[n.width+i], err = n.result(r.Ctx, rel, kind, total); err != nil {
 			return nil, err
 		}
@@ -106,7 +106,7 @@ func (n *rangeNode) result(ctx context.Context, rel relation.Relation, kind stri
 	c relation.RangeCount) (Value, error) {
 	switch {
 	case kind == "count":
-		return datum.Int(c.Count), nil
+		return datum.Int(c.Count - c.Lost), nil
 	case c.Count == 0:
 		return Value{}, nil
 	case kind == "min":

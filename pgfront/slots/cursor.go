@@ -3,6 +3,8 @@ package slots
 import (
 	"cmp"
 	"context"
+	"errors"
+	"strings"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -81,6 +83,10 @@ func published(d state.Desc) logical.Stream {
 
 // streamError says an error of reading the stream as subscribers expect it.
 func (c *cursor) streamError(err error) error {
+	if lost, ok := errors.AsType[*engine.Error](err); ok && errors.Is(err, engine.ErrAbandoned) && c.reader != nil {
+		// PostgreSQL fills a new table through a second slot, whose name the user does not know.
+		lost.Hint = strings.Replace(lost.Hint, "CONSUMER …", "CONSUMER "+quote.Name(c.slot.Name), 1)
+	}
 	switch engine.KindOf(err) {
 	case engine.KindNoStream:
 		return logical.ErrDropped(c.slot.Name)

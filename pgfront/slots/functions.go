@@ -60,7 +60,7 @@ func (m *Manager) Changes(ctx context.Context, req pgcatalog.ChangesRequest) ([]
 	if err := c.seek(ctx, plugin.Publication(), 0); err != nil {
 		return nil, err
 	}
-	last := min(logical.LSN(req.UpTo).Entry(), c.commit)
+	last := c.stream.Lost().Reach(c.after+1, min(logical.LSN(req.UpTo).Entry(), c.commit))
 	if last <= c.after {
 		return nil, nil
 	}

@@ -54,8 +54,11 @@ type (
 	CancelMove struct{}
 	// RecoverStream is RECOVER FROM n1, …: the stream goes on with these replicas alone.
 	RecoverStream struct{ Nodes []string }
-	// AbandonEntries is ABANDON ENTRIES a TO b.
-	AbandonEntries struct{ First, Last string }
+	// AbandonEntries is ABANDON ENTRIES a TO b [FORCE].
+	AbandonEntries struct {
+		First, Last string
+		Force       bool
+	}
 	// SetOwner is OWNER TO r.
 	SetOwner struct{ To Role }
 	// AddColumns is ADD [COLUMN] name type, ADD ….
@@ -89,7 +92,7 @@ func (s *AlterStream) Parse(p *Parser) {
 	case p.Maybe("abandon", "entries"):
 		first := p.Number()
 		p.Expect("to")
-		s.Action = AbandonEntries{First: first, Last: p.Number()}
+		s.Action = AbandonEntries{First: first, Last: p.Number(), Force: p.Maybe("force")}
 	case p.Maybe("rename", "column"), p.Maybe("rename"):
 		from := p.Identifier()
 		p.Expect("to")

@@ -202,7 +202,7 @@ func (w *schema) addPosition(ctx context.Context, d state.Desc, row []query.Valu
 	}
 	if d.Consumer.Unconfirmed {
 		row[consumerState] = datum.String("unconfirmed")
-	} else if status.Lost || d.Consumer.Plugin != "" && status.Recovered {
+	} else if status.Lost || status.AtAbandoned() || (d.Consumer.Plugin != "" && status.Recovered) {
 		row[consumerState] = datum.String("lost")
 	}
 }

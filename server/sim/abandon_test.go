@@ -36,6 +36,7 @@ type holed struct {
 	entries []holedEntry // by id
 	first   replication.EntryID
 	blind   bool // the index of keys may have lacked lost entries
+	steady  bool // no node restarts at random
 	workers dispatch.Target
 }
 
@@ -107,6 +108,28 @@ func TestAbandonKeepsVersions(t *testing.T) {
 	})
 }
 
+// An entry that has skipped versions may be lost too. They must stay skipped when the ranges grow into one.
+func TestAbandonedRangesMerge(t *testing.T) {
+	withHoled(t, 1, 1, func(h *holed) {
+		h.steady = true
+		archive := func(keys ...int) replication.EntryID {
+			h.publish(keys)
+			h.evict()
+			return h.last()
+		}
+		h.evict()
+		first, between, second := archive(1, 2, 3), archive(1), archive(0)
+		h.loseObjectWith(first)
+		h.loseObjectWith(second)
+		h.loseObjectWith(archive(0))
+		h.loseObjectWith(between)
+		if lost := h.stream().Lost(); len(lost) != 1 {
+			t.Fatalf("the ranges are %+v", lost)
+		}
+		archive(0)
+	})
+}
+
 func withHoled(t *testing.T, seed uint64, replicas int, test func(*holed)) {
 	with := calm(holedNodes, func(_, _ int) time.Duration { return 2 * time.Millisecond })
 	with.shared, with.keyed, with.keyBatch = true, true, 4
@@ -171,7 +194,8 @@ func (h *holed) publish(list []int) {
 				issued = e.version
 			}
 		}
-		exact := !h.blind && h.first == 1 && len(h.stream().Lost()) < 2
+		lost := h.stream().Lost()
+		exact := !h.blind && h.first == 1 && (lost == nil || (len(lost) == 1 && !lost[0].Grown))
 		if got := r.Versions[i]; got <= issued || (exact && got != issued+1) {
 			h.Fatalf("key %d gets version %d after %d", key, got, issued)
 		}
@@ -197,7 +221,11 @@ func (h *holed) evict() {
 
 func (h *holed) loseObject() {
 	h.evict()
-	id, lost := h.anyEntry(h.first, h.last()), object.Span{}
+	h.loseObjectWith(h.anyEntry(h.first, h.last()))
+}
+
+func (h *holed) loseObjectWith(id replication.EntryID) {
+	var lost object.Span
 	if h.entries[id].lost {
 		return
 	}
@@ -229,7 +257,7 @@ func (h *holed) loseOnMembers() {
 }
 
 func (h *holed) wantRefused(node int, entries object.Span) {
-	if err := h.on(node).process.archive.Abandon(h.withTimeout(), h.stream(), entries); engine.KindOf(err) != engine.KindInvalid {
+	if err := h.on(node).process.archive.Abandon(h.withTimeout(), h.stream(), entries, true); engine.KindOf(err) != engine.KindInvalid {
 		h.Fatalf("abandoning %v: %v", entries, err)
 	}
 }
@@ -241,13 +269,13 @@ func (h *holed) abandon(lost object.Span) {
 	if lost.Last == h.last() || !h.entries[lost.Last+1].lost {
 		h.wantRefused(h.anyNode(), object.Span{First: lost.First, Last: lost.Last + 1})
 	}
-	if err := h.on(h.anyNode()).process.archive.Abandon(h.withTimeout(), h.stream(), lost); err != nil {
+	if err := h.on(h.anyNode()).process.archive.Abandon(h.withTimeout(), h.stream(), lost, false); err != nil {
 		h.Fatalf("abandoning %v: %#v", lost, err)
 	}
 	for id := lost.First; id <= lost.Last; id++ {
 		h.entries[id].lost = true
 	}
-	if h.random.IntN(3) == 0 {
+	if !h.steady && h.random.IntN(3) == 0 {
 		h.restart()
 	}
 	h.awaitEvicted(lost.Last)

@@ -151,6 +151,8 @@ func timelineMutants() []mutant {
 			test: test{"server/sim", "^TestAbandonOnMembers$"}, old: "case err != nil || st.Config.Has(n):", new: "case err != nil && !st.Config.Has(n):"},
 		{name: "archive abandons a part of a loss", dir: archive, file: "abandon.go", rests: "A3",
 			test: scene("TestAbandonObject"), old: "case isPart:", new: "case isPart && false:"},
+		{name: "a skipped version is forgotten when abandoned ranges merge", dir: "sequencer", file: "lost.go", rests: "S12",
+			test: test{"server/sim", "^TestAbandonedRangesMerge$"}, old: "if lost.Grown {", new: "if false {"},
 		{name: "the version of an abandoned entry is issued again", dir: "sequencer", file: "lost.go", rests: "S12",
 			test: test{"server/sim", "^TestAbandonOnMembers$"}, old: "return l.version + l.doubt", new: "return l.version"},
 		{name: "archive loses history to entries that wait for their upload", dir: "control/retention", file: "archive.go", rests: "A3",

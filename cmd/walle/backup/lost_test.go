@@ -93,6 +93,8 @@ func TestAbandonedEntries_Slow(t *testing.T) {
 	n.refuses("SELECT entry_id FROM "+blind+" WHERE k = 3 AND version >= 4", dataCorrupted)
 	n.hinted("INSERT INTO "+blind+" (k, version) VALUES (9, 1)", "never issued")
 	n.exec("SET strict = off")
+	n.restore(append([]string{archived}, strings.Fields(n.hinted("DROP STREAM "+atEnd, "with (.*) NAME")[0]+" undropped")...)...)
+	n.wantReadable("undropped", "12----7")
 
 	removeFile(t, all+"/streams/"+n.query("SELECT stream_id FROM walle.streams WHERE name = 's'")+"-*/*", 0)
 	n.backup(all)
@@ -106,4 +108,45 @@ func TestAbandonedEntries_Slow(t *testing.T) {
 	restores("---7", none)
 	restores("4--7", part)
 	restores("-567", all)
+}
+
+// Readers must get the entries before an abandoned range, and no hint may cost them or those behind it.
+func TestAroundAbandonedEntries_Slow(t *testing.T) {
+	t.Parallel()
+	n, archived := startArchiving(t)
+	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', local_retention = '1ms')", "CREATE CONSUMER c ON s",
+		"SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+	for _, rows := range []string{"(1), (2)", "(3), (4)", "(5), (6)"} {
+		n.exec("INSERT INTO s VALUES " + rows)
+		n.awaitEvicted()
+	}
+	within := literal(n.query("SELECT appended_at::text FROM s WHERE entry_id = 3"))
+	removeFile(t, archived+"/*/entries/*/*", 1)
+	n.exec("ALTER STREAM s ABANDON ENTRIES 3 TO 4 FORCE")
+	n.want("SELECT count(*) FROM s", "4")
+	n.want("SELECT count(entry_id) FROM s WHERE entry_id > 3", "2")
+	n.want("SELECT k FROM s WHERE entry_id <= 2 AND appended_at < "+within, "1, 2")
+	n.want("SELECT k FROM s WHERE k = 5 AND appended_at >= "+within, "5")
+	n.refuses("SELECT k FROM s WHERE appended_at < "+within, "abandoned")
+	n.refuses("SELECT k FROM s WHERE appended_at >= "+within, "abandoned")
+
+	const changes = "SELECT count(*) FROM pg_logical_slot_get_changes('s', NULL, NULL)"
+	n.want(changes, "6")
+	_, err := n.conn.Exec(t.Context(), changes)
+	_, restart, _ := strings.Cut(err.(*pgconn.PgError).Hint, "after ")
+	n.exec(strings.TrimSuffix(restart, "."))
+	n.want(changes, "6")
+	n.exec(n.hinted("ALTER CONSUMER c RESTART FROM 5", "run (.*), and")[0], "CLAIM CONSUMER c")
+	n.want("RECEIVE k FROM c LIMIT 9", "1, 2")
+	n.exec("ACK CONSUMER c TO 2")
+	n.refuses("RECEIVE k FROM c LIMIT 9", "abandoned")
+	n.want("SELECT state FROM walle.consumers WHERE name = 'c'", "lost")
+	n.exec("SET strict = on", "ALTER CONSUMER c RESTART FROM 5")
+	n.want("RECEIVE k FROM c LIMIT 9", "5, 6")
+
+	for i, flags := range n.hinted("TRIM STREAM s TO 7", "with (.*) NAME, .* with (.*) NAME") {
+		name := fmt.Sprint("part", i)
+		n.restore(append([]string{archived}, strings.Fields(flags+" "+name)...)...)
+		n.wantReadable(name, []string{"12", "56"}[i])
+	}
 }

@@ -84,6 +84,7 @@ type Sized interface {
 type RangeCount struct {
 	Count    int64
 	Min, Max int64 // valid if Count > 0
+	Lost     int64 // how many of the counted ids have lost their rows
 }
 
 // TableFunc makes a relation from a function that lists its rows, for system relations.

@@ -51,14 +51,14 @@ func (s *shape) findID(ctx context.Context, conn *pgx.Conn) error {
 	repair := fmt.Sprintf("ALTER SEQUENCE %s CACHE 1 INCREMENT 1 NO MAXVALUE NO CYCLE; ALTER SEQUENCE %[1]s SET LOGGED; ", s.sequence.name)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		return s.errNoIdentity()
+		return s.errNoIdentity(ctx, conn)
 	case err != nil:
 		return err
 	case !indexed:
 		return &problem{text: fmt.Sprintf("column %q of table %s must be indexed", s.id, s.name),
 			hint: fmt.Sprintf("In PostgreSQL, run: CREATE INDEX ON %s (%s)", s.name, quote.Name(s.id))}
 	case cached:
-		return &problem{text: unordered, detail: "It has a CACHE. " + aboutTransactions, hint: s.hint(repair + s.renumber(byTransaction))}
+		return &problem{text: unordered, detail: "It has a CACHE. " + aboutTransactions, hint: s.hint(repair + s.renumber(byTransaction(s.id)))}
 	case descends:
 		return &problem{text: unordered, detail: "It descends.", hint: s.hint(repair + s.renumber(quote.Name(s.id)+" DESC"))}
 	case restarts:
@@ -98,24 +98,47 @@ func (t *table) checkIDs(ctx context.Context, rows []byte) error {
 		}
 		return &problem{text: fmt.Sprintf("id %d of table %s is out of step with sequence %s", *stray, t.name, t.sequence.name),
 			detail: fmt.Sprintf("%s If the sequence was set back below all waiting rows, that is: ORDER BY %s < %d, %[2]s", cause, quote.Name(t.id), *stray),
-			hint:   t.hint(t.renumber(byTransaction))}
+			hint:   t.hint(t.renumber(byTransaction(t.id)))}
 	}
 	if id := repeatedID(rows); id != "" {
-		return &problem{text: fmt.Sprintf("table %s has id %s twice", t.name, id), detail: cause, hint: t.hint(t.renumber(byTransaction))}
+		return &problem{text: fmt.Sprintf("table %s has id %s twice", t.name, id), detail: cause, hint: t.hint(t.renumber(byTransaction(t.id)))}
 	}
 	return nil
 }
 
-// byTransaction is the best order that is left when the ids have none. The places of rows are worse: VACUUM frees earlier ones.
-const (
-	byTransaction     = "age(xmin) DESC, cmin::text::bigint, ctid"
-	aboutTransactions = "The hint numbers the waiting rows by the first writes of their transactions, " +
-		"which can misplace those of overlapping transactions. If you know the exact order, change its ORDER BY."
-)
+// byTransaction is the best order that is left when the ids have none. The places of rows are worse: VACUUM frees earlier
+// ones, and a dump or a subscription then copies the rows in that order, with one statement.
+func byTransaction(id string) string { return "age(xmin) DESC, cmin::text::bigint, " + quote.Name(id) }
+
+const aboutTransactions = "The hint numbers the waiting rows by the first writes of their transactions, " +
+	"which can misplace those of overlapping transactions and of savepoints. If you know the exact order, change its ORDER BY."
+
+// serialQuery finds a column of table $1 whose default keeps rule 2. With larger steps, each process of Hibernate or
+// Entity Framework reserves a block of ids.
+const serialQuery = `SELECT attname, pg_get_serial_sequence($1, attname)
+FROM (SELECT * FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped OFFSET 0) AS a
+JOIN pg_sequence ON seqrelid = pg_get_serial_sequence($1, attname)::regclass
+WHERE seqcache = 1 AND seqincrement = 1 AND NOT seqcycle ORDER BY attnum LIMIT 1`
+
+// presentOrder returns and explains the best order for a table that breaks rule 1.
+func (s shape) presentOrder(ctx context.Context, conn *pgx.Conn) (order, about string, err error) {
+	var id, sequence string
+	if err = conn.QueryRow(ctx, serialQuery, s.name).Scan(&id, &sequence); errors.Is(err, pgx.ErrNoRows) {
+		return byTransaction("ctid"), aboutTransactions, nil
+	}
+	order = fmt.Sprintf("CASE WHEN (SELECT max(%s) FROM %s) <= (SELECT last_value FROM %s) THEN %[1]s END, %[4]s",
+		quote.Name(id), s.name, sequence, byTransaction(id))
+	return order, fmt.Sprintf("The hint numbers the waiting rows by column %q, or by their transactions if it is ahead of its sequence. "+
+		"If you know a better order, change its ORDER BY.", id), err
+}
 
 // errNoIdentity asks for a new column, so clients that write the present id keep working. Before release 17, PostgreSQL
 // cannot add an identity column to a partitioned table in one step.
-func (s shape) errNoIdentity() error {
+func (s shape) errNoIdentity(ctx context.Context, conn *pgx.Conn) error {
+	order, about, err := s.presentOrder(ctx, conn)
+	if err != nil {
+		return err
+	}
 	s.id = "outbox_id"
 	for _, taken := findColumn(s.columns, s.id); taken; _, taken = findColumn(s.columns, s.id) {
 		s.id += "_"
@@ -124,8 +147,8 @@ func (s shape) errNoIdentity() error {
 		"ALTER TABLE %[1]s ALTER %[2]s ADD GENERATED ALWAYS AS IDENTITY; CREATE INDEX ON %[1]s (%[2]s); ", s.name, s.id)
 	grant := fmt.Sprintf("EXECUTE 'GRANT SELECT ON ' || seq || %s; ", literal(" TO "+s.role))
 	return &problem{text: fmt.Sprintf("table %s has no identity column that is GENERATED ALWAYS", s.name),
-		detail: "In any other column, clients can choose ids, and so reorder the rows. " + aboutTransactions,
-		hint:   s.hint(add + s.renumber(byTransaction) + grant)}
+		detail: "In any other column, clients can choose ids, and so reorder the rows. " + about,
+		hint:   s.hint(add + s.renumber(order) + grant)}
 }
 
 // renumber returns statements for hint, which give the waiting rows new ids above all present ones. The loop's query is

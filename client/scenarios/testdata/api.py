@@ -7,6 +7,7 @@ import os
 import signal
 from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
 from threading import Event, Timer
 from unittest import TestCase
 
@@ -20,7 +21,8 @@ equal(client.query("SELECT current_setting('strict') AS strict"), [{"strict": "o
 client.query("""CREATE STREAM IF NOT EXISTS py (k text, doc jsonb, raw bytea, ids bigint[], at timestamptz,
     "5%%" int DEFAULT 7) WITH (writers = 'any', key = 'k')""")
 
-docs: list[object] = [[], {"a": [1]}, "text", 1, None]
+numbers = [2**64 - 1, 0.1, 1e-7, Decimal("-1234567890.0123456789"), Decimal("1e-400")]
+docs: list[object] = [[], {"a": numbers}, "text", 1, None]
 rows = [{"k": "a", "doc": doc, "raw": b"\0\xff", "ids": [2**63 - 1], "at": "infinity", "5%": 1} for doc in docs]
 equal(client.publish("py", *rows, {"k": "b", "raw": "\\x41"}), (6, 1))
 *found, last = (entry.row for entry in client.follow("py", wait=False))

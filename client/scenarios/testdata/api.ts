@@ -3,7 +3,7 @@
 import { deepEqual, rejects, throws } from "node:assert/strict";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { Client, NotLeader, type Claim, type Job, type Row, Unavailable } from "walle-client";
+import { Client, Decimal, NotLeader, type Claim, type Job, type Row, Unavailable } from "walle-client";
 
 const client = new Client("", { warn: () => {} });
 async function read(stream: string): Promise<Row[]> {
@@ -65,7 +65,8 @@ deepEqual(await read("ts_led"), many);
 
 await client.query("CREATE STREAM IF NOT EXISTS ts_jobs (doc jsonb, docs json[], n numeric[]) WITH (writers = 'any')");
 const id = 2n ** 63n - 1n;
-const doc = { id, others: [-id, 2 ** 53 - 1, 0.1 + 0.2, 6.02e23, `"${id}\\`, id, null] };
+const long = ["-1234567890.0123456789", String(2n ** 80n), `0.${"0".repeat(400)}1`].map((text) => new Decimal(text));
+const doc = { id, long, others: [-id, 2 ** 53 - 1, 0.1 + 0.2, 6.02e23, 1e-7, `"${id}\\`, id, null] };
 const exact = [doc, id].map((doc) => ({ doc, docs: ["1", [], doc, null], n: ["12345678901234567.89"] }));
 await client.publish("ts_jobs", exact);
 deepEqual(await read("ts_jobs"), exact);

@@ -15,6 +15,7 @@ import type {
 } from "./types.js";
 import { Worker } from "./work.js";
 
+export { Decimal } from "./decimal.js";
 export * from "./errors.js";
 export type * from "./types.js";
 

@@ -2,36 +2,51 @@
 
 import { randomUUID } from "node:crypto";
 import pg from "pg";
+import { Decimal } from "./decimal.js";
 
 const [BYTEA, INT8, JSON_TEXT, JSONB] = [17, 20, 114, 3802];
 const [TEXT_ARRAY, INT8_ARRAY, NUMERIC_ARRAY, JSON_ARRAY, JSONB_ARRAY] = [1009, 1016, 1231, 199, 3807];
 // date, timestamp, timestamptz and interval stay text. A Date has no microseconds, and would assume the local zone.
 const [TIMES, TIME_ARRAYS] = [[1082, 1114, 1184, 1186], [1182, 1115, 1185, 1187]];
 
-// Node 20 has no JSON.rawJSON, so a bigint passes through JSON as a string with this prefix.
+// Node 20 has no JSON.rawJSON, so a bigint or a Decimal passes through JSON as a string with this prefix.
 const MARK = randomUUID();
-const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, "g");
+const MARKED = new RegExp(`"${MARK}([^"]+)"`, "g");
+
+function mark(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  const original = this[key]; // before its toJSON
+  if (original instanceof Decimal) return MARK + original.text;
+  return typeof value === "bigint" ? `${MARK}${value}` : value;
+}
 
 function formatJSON(value: unknown): string | null {
   if (value === null || value === undefined) return null;
-  const text = JSON.stringify(value, (_, each: unknown) => (typeof each === "bigint" ? `${MARK}${each}` : each));
-  return text.replace(MARKED, "$1");
+  return JSON.stringify(value, mark).replace(MARKED, "$1");
 }
 
-/** Is like JSON.parse, but an integer of up to 20 digits that a number could round becomes a bigint. */
+const significantDigits = (text: string): string | undefined =>
+  /[1-9](\d*[1-9])?/.exec(text.replace(/\.|e.*/gi, ""))?.[0];
+
+function parseNumber(text: string): number | bigint | Decimal {
+  const near = Number(text);
+  if (/^-?\d{1,20}$/.test(text)) return Number.isSafeInteger(near) ? near : BigInt(text);
+  return significantDigits(String(near)) === significantDigits(text) ? near : new Decimal(text);
+}
+
+/** Is like JSON.parse, but rounds no number. */
 function parseJSON(text: string): unknown {
-  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  if (!/[\d.]{16}|\de[+-]?\d{3}/i.test(text)) return JSON.parse(text);
   let inString = false;
   const marked = text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
     if (token === '"') inString = !inString;
-    const rounded = !inString && /^-?\d{16,20}$/.test(token) && !Number.isSafeInteger(Number(token));
+    const rounded = !inString && token !== '"' && typeof parseNumber(token) !== "number";
     return rounded ? `"${MARK}${token}"` : token;
   });
   const root: Record<string, unknown> = { value: JSON.parse(marked) };
   const parents = [root]; // a reviver would overflow the stack on a deep document
   for (const parent of parents) {
     for (const [key, value] of Object.entries(parent)) {
-      if (typeof value === "string" && value.startsWith(MARK)) parent[key] = BigInt(value.slice(MARK.length));
+      if (typeof value === "string" && value.startsWith(MARK)) parent[key] = parseNumber(value.slice(MARK.length));
       else if (value && typeof value === "object") parents.push(value as typeof root);
     }
   }
@@ -69,5 +84,6 @@ export function encode(types: Map<string, number>, column: string, value: unknow
   }
   if (type === JSON_TEXT || type === JSONB) return formatJSON(value);
   if ((type === JSON_ARRAY || type === JSONB_ARRAY) && Array.isArray(value)) return value.map(formatJSON);
+  if (value instanceof Decimal) return value.text;
   return type === BYTEA && typeof value === "string" ? Buffer.from(value) : value;
 }

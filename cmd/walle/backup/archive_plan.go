@@ -153,8 +153,12 @@ func (a *archived) doubts(j *job, until target) string {
 		list = append(list, fmt.Sprintf("--from %d --until %d restores what was archived before", x.First, x.Last.ID))
 	}
 	if j.Last.ID > a.Record.Last.ID {
+		remedy := fmt.Sprintf("restore it apart, with --stream %s --until %d --as NAME", a.id(), a.Record.Last.ID)
+		if j.Base.ID >= a.Record.Last.ID { // it has no other entries
+			remedy = "do not use it"
+		}
 		list = append(list, fmt.Sprintf("its record is older than the entries after %d, and lacks any later change "+
-			"of its name, columns or options. If a copy of the cluster may have uploaded them, use --until %[1]d", a.Record.Last.ID))
+			"of its name, columns or options. If a copy of the cluster may have uploaded them, %s", a.Record.Last.ID, remedy))
 	}
 	stray := func(n object.Name) bool { return n.Last > a.last.ID && n.Recovered >= a.Record.Recovered }
 	switch {

@@ -137,13 +137,15 @@ func TestArchiveSelection(t *testing.T) {
 	h.add(5, "twice", object.Span{First: 2, Last: 10})
 	h.add(6, "empty", object.Span{First: 35, Last: 30})
 	wantSays(t, n.restore(h.dir, "--list"), "17-30", "dropped")
-	wantSays(t, n.restore(h.dir), `"gone" was dropped`, `is called "stream_4"`, "older than the entries after 10", "no roles or consumers")
+	wantSays(t, n.restore(h.dir), `"gone" was dropped`, `is called "stream_4"`, "older than the entries after 10", "no roles or consumers",
+		"--stream 5 --until 10 --as NAME")
 	n.wantStreams("empty 31-30, s 17-30, stream_4 1-30, twice 2-30")
 	n.want("SELECT term > 1::bigint << 61 FROM walle.backup('s') LIMIT 1", "t")
 
 	for want, args := range map[string][]string{
 		"1 1 30":  {"gone"},
 		"2 1 30":  {"2"},
+		"5 2 10":  {"5", "--until", "10"},
 		"3 17 30": {"s"},
 		"3 3 30":  {"s", "--from", "3"},
 		"3 21 24": {"s", "--from", "21", "--until", "25"},

@@ -42,6 +42,7 @@ func (c *claim) step(in replication.Input, number int) (o outcome, f *Failure) {
 	c.writer.Step(c.now, in, &out)
 	for range spins {
 		if c.writer.Deadline() > c.now {
+			c.forgetRewinds()
 			o.sends = out.Sends
 			return o, c.answers(&o, out.Replies, number)
 		}

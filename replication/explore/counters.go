@@ -74,3 +74,13 @@ func (n *node) renumber() {
 		n.pending[i].Seq -= synced
 	}
 }
+
+// forgetRewinds clears what a writer keeps only for Underway, which no scope sends. A repeated refusal would otherwise make
+// a new state each time.
+func (c *claim) forgetRewinds() {
+	peers := reflect.ValueOf(c.writer).Elem().FieldByName("peers")
+	for i := range peers.Len() {
+		open(peers.Index(i).FieldByName("rewinds")).SetZero()
+		open(peers.Index(i).FieldByName("sentAt")).SetZero()
+	}
+}

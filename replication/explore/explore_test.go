@@ -12,10 +12,10 @@ import (
 func TestSmall_Slow(t *testing.T) {
 	for i, s := range Small() {
 		t.Run(s.Name, func(t *testing.T) {
-			if i >= 2 {
+			if i >= 5 {
 				longtest.Only(t)
 			}
-			r, err := Search(s, Options{Cores: 2})
+			r, err := Search(s, Options{Cores: 2, Worlds: 5_000_000}) // a counter without a limit would never end
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -26,7 +26,7 @@ import (
 	"github.com/walle-log/walle/tools/longtest"
 )
 
-var abandonFlag = flag.Uint64("abandon", longtest.Or[uint64](6, 500), "the number of seeds of TestAbandonSeeds")
+var abandonFlag = flag.Uint64("abandon", 0, "the number of seeds of TestAbandonSeeds; 0 for the usual one")
 
 // holed is a shared stream that loses entries for good, which the worlds of TestSeeds never do. It has a model of its own.
 type holed struct {
@@ -51,7 +51,7 @@ const holedNodes, holedKeys = 5, 12
 // Whatever happens after entries are abandoned, all others must stay readable and reach the workers, no version may be
 // issued twice, and the archive must have no finding.
 func TestAbandonSeeds_Slow(t *testing.T) {
-	for seed := range *abandonFlag {
+	for seed := range cmp.Or(*abandonFlag, longtest.Or[uint64](6, 500)) {
 		runtime.GC()
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withHoled(t, seed, 1+2*int(seed/2%2), func(h *holed) {

@@ -133,6 +133,19 @@ func (b *bandwidth) works(c *connection) bool {
 	return !c.broken
 }
 
+// disconnect breaks all connections, as a restart of all nodes does.
+func (b *bandwidth) disconnect() {
+	for from := 0; b != nil && from < maxHosts; from++ {
+		for _, wire := range b.wires[from] {
+			for _, c := range []*connection{wire.live, wire.bulk} {
+				if c != nil {
+					c.broken = true
+				}
+			}
+		}
+	}
+}
+
 // flush sends the frames that the queue of c allows.
 func (b *bandwidth) flush(c *connection) {
 	for b.works(c) {

@@ -120,6 +120,7 @@ func (m *mover) recover(survivors []replication.NodeID) {
 		}
 	}
 	w.events.loseMessages()
+	w.bandwidth.disconnect()
 	if w.failure != nil {
 		return
 	}

@@ -244,6 +244,7 @@ func (h *holed) loseObjectWith(id replication.EntryID) {
 }
 
 func (h *holed) loseOnMembers() {
+	h.elapse(3 * time.Second) // an upload that is under way would save the entries
 	from := max(h.first, h.stream().Extent().Last.ID+1)
 	if from >= h.last() {
 		return

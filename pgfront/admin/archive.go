@@ -67,7 +67,8 @@ func relocateArchive(ctx context.Context, s Session, to state.Location, force bo
 		err = s.Cluster().Archive.Set(ctx, to, how)
 	}
 	if cause, ok := errors.AsType[*archive.NoteError](err); ok {
-		return s.Hazards().Refuse(hazard.UnnotedMove, unnotedMove(cause).WithHint("Let the nodes write there, and repeat the statement."))
+		return s.Hazards().Refuse(hazard.UnnotedMove, unnotedMove(cause).
+			WithHint("Unless that location belongs to another cluster, let the nodes write there, and repeat the statement."))
 	}
 	if err != nil {
 		return explainSetup(to, err)

@@ -357,7 +357,11 @@ func testFenced(t *testing.T, dsn string, usurper *pgx.Conn) {
 		t.Fatal(err)
 	}
 	notices := make(chan string, 10)
-	cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notices <- n.Code }
+	cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
+		if n.Code != "00000" { // the first claim may wait for the lease of an earlier test
+			notices <- n.Code
+		}
+	}
 	conn, err := pgx.ConnectConfig(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -51,6 +51,11 @@ func (w *Workload) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	if err := w.start(ctx, r, program); err != nil {
 		return err
 	}
+	for _, s := range w.service.Servers { // the mutant commits before there is a backup from which the others could start
+		if err := r.Site.Await(ctx, urlOf(s)); err != nil {
+			return err
+		}
+	}
 	if err := w.exec(ctx, "CREATE TABLE IF NOT EXISTS marks (id bigint PRIMARY KEY); CREATE EXTENSION IF NOT EXISTS amcheck"); err != nil {
 		return err
 	}

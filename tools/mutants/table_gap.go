@@ -35,7 +35,7 @@ func gapMutants() []mutant {
 			old: "min(first, w.commit+1)", new: "first"},
 		{name: "a trim goes into a gap", file: "trim.go", rests: "I6", hunter: scripts,
 			old: "if g.Lo < goal && goal <= g.Hi {\n\t\t\tgoal = g.Lo", new: "if false {\n\t\t\tgoal = g.Lo"},
-		{name: "what was trimmed elsewhere stays a gap for ever", file: "gap.go", rests: "progress",
+		{name: "what was trimmed elsewhere stays a gap for ever", file: "gap.go", rests: "progress", hunter: scripts,
 			old: "r.trim.wanted = max(r.trim.wanted, m.First)\n", new: ""},
 		{name: "news of a scrub are not heard", file: "replica.go", rests: "damage is a gap",
 			old: "r.damaged(in.First, in.Last, out)\n", new: ""},

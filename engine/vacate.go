@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -20,7 +21,7 @@ func (e *Engine) afterMove(id replication.StreamID, want *hosting) (moving bool)
 	return moving
 }
 
-// moveAgain is the pause after a copy could not make room.
+// moveAgain is the longest pause after a copy could not make room. The first are short, as its stream may need the replica.
 const moveAgain = 10 * time.Second
 
 // vacate begins to make room for a replica, and hosts it afterwards. The caller has the stream's lock.
@@ -32,9 +33,10 @@ func (e *Engine) vacate(id replication.StreamID, want hosting) {
 	e.vacating[id] = &want
 	e.mu.Unlock()
 	e.moves.Go(func() {
+		delay := backoff.Delay{Min: moveAgain / 20, Max: moveAgain}
 		for !e.tryVacate(id) {
 			select {
-			case <-time.After(moveAgain):
+			case <-time.After(delay.Next()):
 			case <-e.closing.Done():
 				return
 			}

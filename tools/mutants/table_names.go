@@ -11,7 +11,7 @@ func nameMutants() []mutant {
 			old: "d, ok, err = again.result(ctx, claim)\n", new: "d, ok, err = c.Find(ctx, name)\n"},
 		{name: "a DROP or RENAME does not wait for the writer's node", dir: "catalog", file: "statement.go", rests: "a name means one stream",
 			test: test{"server/sim", "^TestSequencerRefusesOutdatedColumns$"},
-			old: "\t\t\t\terr = c.awaitWriterInformed(ctx, out.Desc)\n", new: "\n"},
+			old:  "\t\t\t\terr = c.awaitWriterInformed(ctx, out.Desc)\n", new: "\n"},
 		{name: "a start forgets the tombstones that it reads", dir: "catalog", file: "follow.go", rests: "what is dropped is gone", hunter: nodes, quick: true,
 			old: "u.dropped = append(u.dropped, id)\n", new: "\n"},
 		{name: "a node that has missed trimmed tombstones keeps the replicas", dir: "catalog", file: "install.go", rests: "what is dropped is gone", hunter: nodes, quick: true,

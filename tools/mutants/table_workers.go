@@ -15,7 +15,7 @@ func workerMutants() []mutant {
 			test: inQueue, old: "q.cursor = min(q.cursor, surviving)", new: ""},
 		{name: "workers get the next entry of a key that is delayed", dir: queue, file: "intake.go", rests: "W2",
 			test: test{"consumer/queue", "^TestModel$"},
-			old: "if head == nil {", new: "if head == nil || head.Phase == Delayed {"},
+			old:  "if head == nil {", new: "if head == nil || head.Phase == Delayed {"},
 		{name: "workers' deliveries are forgotten at a takeover", dir: dispatch, file: "journal.go", rests: "W3",
 			old: "if p.AckedAt.IsZero() {", new: "if true {"},
 		{name: "workers have half of their timeout", dir: queue, file: "delivery.go", rests: "W4",

@@ -250,3 +250,18 @@ func TestRenameDuringFailedClaim(t *testing.T) {
 		time.Sleep(2 * time.Second)
 	})
 }
+
+// n8 has missed the change of the name, and wins the stream that had it. The claim must end with the one that has it now.
+func TestClaimByOutdatedName(t *testing.T) {
+	stageScene(t, calm(8, allNear), func(s *scene) {
+		s.createWritten(6, 7, 8)
+		mend := s.deafen(8, 1, 2, 3, 4, 5)
+		_, err := s.on(1).catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
+		s.must(err)
+		want := s.create(time.Second, 1, 2, 3)
+		time.AfterFunc(500*time.Millisecond, mend)
+		if _, got, err := s.on(8).claim(s.withTimeout(), "s", engine.Wait); err != nil || got.ID != want.ID {
+			s.Errorf("n8 claims stream %d, and the name means %d: %v", got.ID, want.ID, err)
+		}
+	})
+}

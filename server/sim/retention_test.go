@@ -80,3 +80,28 @@ func expectTrimmed(t *testing.T, s *session, after time.Duration) {
 		t.Errorf("%d replicas are not trimmed: %s", len(old), old[0])
 	}
 }
+
+// A consumer whose position cannot be read may need every entry.
+func TestHoldOfUnreachableConsumer(t *testing.T) {
+	stageScene(t, calm(4, allNear), func(s *scene) {
+		id, n1 := s.createWritten(1, 2, 3), s.on(1)
+		_, _, err := n1.catalog.CreateStream(s.Context(), state.CreateRequest{Name: "c", Members: s.names(4),
+			Consumer: &state.Consumer{Stream: id, Hold: true, Start: state.Position{Entry: 1}}})
+		s.must(err)
+		retain := func(age time.Duration, want int) {
+			s.Helper()
+			_, err := n1.catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Options: state.Options{Retention: state.Retention{Age: age}}})
+			s.must(err)
+			s.elapse(10 * time.Second)
+			if got, _, err := n1.read(s.Context(), "s", true); len(got) != want || err != nil {
+				s.Fatalf("%d entries are left, want %d: %v", len(got), want, err)
+			}
+		}
+		s.crash(4)
+		s.elapse(maxAge)
+		retain(time.Second, 3)
+		s.start(4)
+		<-s.on(4).catalog.CaughtUp()
+		retain(2*time.Second, 2)
+	})
+}

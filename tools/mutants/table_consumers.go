@@ -34,7 +34,8 @@ func consumerMutants() []mutant {
 		{name: "a consumer's hold is one entry short", dir: "catalog/state", file: "position.go", rests: holds,
 			old: "next := p.Entry + 1", new: "next := p.Entry + 2"},
 		{name: "a consumer that does not answer holds nothing", dir: "control/retention", file: "hold.go", rests: holds,
-			old: "	if err != nil {\n		return 0, err\n", new: "	if err != nil {\n		return limit, nil\n"},
+			test: test{"server/sim", "^TestHoldOfUnreachableConsumer$"},
+			old:  "	if err != nil {\n		return 0, err\n", new: "	if err != nil {\n		return limit, nil\n"},
 		{name: "a consumer's log is never trimmed", dir: "consumer", file: "reader.go", rests: "a consumer's log stays small",
 			old: "case last%every == 0:", new: "case false:"},
 	}

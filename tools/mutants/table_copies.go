@@ -3,10 +3,12 @@ package main
 // copyMutants delete or give up entries on partial knowledge, or break what a claim promises to its client.
 func copyMutants() []mutant {
 	return []mutant{
-		{name: "a former member deletes its copy before all members are complete", dir: "engine", file: "gate.go", rests: "copies are kept", hunter: nodes,
-			old: "if !s.Config.Complete(e.Reports(ctx, id, s.Config), s.Point) {", new: "if len(e.Reports(ctx, id, s.Config)) == 0 {"},
-		{name: "a copy is deleted before a recovered stream has its replicas again", dir: "engine", file: "gate.go", rests: "copies are kept", hunter: nodes,
-			old: " || len(s.Config.Members) < s.Replicas {", new: " {"},
+		{name: "a former member deletes its copy before all members are complete", dir: "engine", file: "gate.go", rests: "copies are kept",
+			test: test{"server/sim", "^TestCopyWaitsForAllMembers$"},
+			old:  "if !s.Config.Complete(e.Reports(ctx, id, s.Config), s.Point) {", new: "if len(e.Reports(ctx, id, s.Config)) == 0 {"},
+		{name: "a copy is deleted before a recovered stream has its replicas again", dir: "engine", file: "gate.go", rests: "copies are kept",
+			test: test{"server/sim", "^TestCopyWaitsForAllReplicas$"},
+			old:  " || len(s.Config.Members) < s.Replicas {", new: " {"},
 		{name: "a recovered catalog trusts the members that it knows", dir: "catalog/state", file: "recover_cluster.go", rests: "a recovery keeps all that remains",
 			test: test{"control/recovery", "^TestRecoverWithoutStreamsWaits$"},
 			old:  "\t\tif c.ComparesCopies {\n\t\t\td := ", new: "\t\tif len(remaining) == 0 {\n\t\t\td := "},

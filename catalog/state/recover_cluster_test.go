@@ -58,3 +58,16 @@ func TestLostInLongCatalog(t *testing.T) {
 		}
 	}
 }
+
+// A change that is lost may have moved a stream, so its recovery waits also for nodes that are not known as its members.
+func TestRecoveryAwaitsAllRemainingNodes(t *testing.T) {
+	f := NewFold([]Node{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}, {ID: 3, Name: "n3"}})
+	f.put(&Desc{ID: 20, Name: "s", Config: replication.Configuration{Number: 1, Members: []replication.NodeID{1, 2}}})
+	if out := f.recoverCluster(&ClusterRecovered{Survivor: 1, System: RecoveryGap, Lost: []replication.NodeID{2}, ComparesCopies: true}); out.Err != nil {
+		t.Fatal(out.Err)
+	}
+	d, _ := f.now.byID.Get(20)
+	if got, want := f.now.Awaited(*d), []replication.NodeID{1, 3}; !slices.Equal(got, want) {
+		t.Errorf("the stream waits for the nodes %v, not %v", got, want)
+	}
+}

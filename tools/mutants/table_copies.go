@@ -10,7 +10,7 @@ func copyMutants() []mutant {
 			test: test{"server/sim", "^TestCopyWaitsForAllReplicas$"},
 			old:  " || len(s.Config.Members) < s.Replicas {", new: " {"},
 		{name: "a recovered catalog trusts the members that it knows", dir: "catalog/state", file: "recover_cluster.go", rests: "a recovery keeps all that remains",
-			test: test{"control/recovery", "^TestRecoverWithoutStreamsWaits$"},
+			test: test{"catalog/state", "^TestRecoveryAwaitsAllRemainingNodes$"},
 			old:  "\t\tif c.ComparesCopies {\n\t\t\td := ", new: "\t\tif len(remaining) == 0 {\n\t\t\td := "},
 		{name: "a recovered catalog waits for a writer without a majority", dir: "catalog", file: "recover_cluster.go", rests: "a recovery keeps all that remains",
 			test: test{"control/recovery", "^TestRecoverClusterBesideWriter$"}, old: "engine.Force", new: "engine.NoWait"},

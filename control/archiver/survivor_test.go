@@ -1,6 +1,7 @@
 package archiver_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -148,6 +149,10 @@ func TestRecoveryWaitsAtBlankLocation(t *testing.T) {
 		f.settle()
 		if !f.desc().IsRecovering() || !f.finds(archive.Undecided) {
 			t.Fatal("the recovery does not wait")
+		}
+		own := f.Catalogs[0].Snapshot().Archive().Timelines.Current()
+		if err := f.Archives[0].Choose(f.Ctx, own, false); !errors.As(err, new(archive.Doubt)) {
+			t.Fatalf("naming the timeline must not end the wait: %v", err)
 		}
 		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, archive.Departure{Force: true}))
 		f.awaitRecovery()

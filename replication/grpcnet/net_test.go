@@ -352,6 +352,9 @@ func TestClose(t *testing.T) {
 		if strings.Contains(stack, "grpc.(*addrConn).connect") {
 			continue // gRPC cancels a dial, but does not wait for it
 		}
+		if strings.Contains(stack, "created by context.(*afterFuncCtx)") {
+			continue // it only cancels a context, and package context offers no way to wait for it
+		}
 		if strings.Contains(stack, "grpcnet.(*Net)") || strings.Contains(stack, "grpcnet.(*l") || strings.Contains(stack, "grpcnet.(*peer)") {
 			t.Errorf("left behind:\n%s", stack)
 		}

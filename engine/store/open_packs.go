@@ -46,9 +46,12 @@ func valueBytes(entries []replication.Entry) (bytes int) {
 	return bytes
 }
 
-// fullAt returns the size up to which a stream's open pack takes further appends. It differs between streams, because
-// those of a partitioned log grow in step: one batch would have to close all their packs, on every node at once.
-func fullAt(stream replication.StreamID) int {
+// fullAt returns the size up to which p takes further appends. For the first pack after a checkpoint, it differs between
+// streams: those of a partitioned log grow in step, so one batch would close all their packs, on every node at once.
+func (p *openPack) fullAt(stream replication.StreamID) int {
+	if p.added > len(p.body) {
+		return packBytes
+	}
 	return packBytes - int(stream%16)*(packBytes/48)
 }
 
@@ -64,7 +67,7 @@ func (o *openPacks) add(w *replication.Write, stored func(replication.StreamID) 
 	}
 	switch size := len(p.body) + bytes; {
 	case bytes == 0:
-	case p.count > 0 && size > fullAt(w.Stream):
+	case p.count > 0 && size > p.fullAt(w.Stream):
 		return false
 	case size > packBytes, p.count > 0 && w.Entries[0].ID != p.last+1, p.count == 0 && w.Entries[0].ID <= stored(w.Stream):
 		return false

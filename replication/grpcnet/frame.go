@@ -19,7 +19,7 @@ const wireVersion = 1
 // maxFrame is the largest frame that is sent or received, in bytes.
 const maxFrame = 64 << 20
 
-// maxMessage is the largest message. It leaves room for the smaller ones that share its frame.
+// maxMessage is the largest message. If it is sent whole, it leaves room for the smaller ones that share its frame.
 const maxMessage = maxFrame - 2<<20
 
 // copyBelow is the size above which a payload is sent from its own memory, and not copied into
@@ -217,9 +217,9 @@ func (c *coder) buffers(block *[]byte, pool mem.BufferPool) mem.BufferSlice {
 	return out
 }
 
-// blockPool keeps blocks of 2 KiB to 1 MiB, in powers of two. gRPC's own pools clear a block
+// blockPool keeps blocks of 2 KiB to 2 MiB, in powers of two. gRPC's own pools clear a block
 // before each use, which costs more than filling it.
-type blockPool struct{ tiers [10]sync.Pool }
+type blockPool struct{ tiers [11]sync.Pool }
 
 const smallestTier = 11 // 2 KiB
 

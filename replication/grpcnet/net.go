@@ -51,7 +51,7 @@ type Config struct {
 	ControlBytes int
 	LogBytes     int
 	BulkBytes    int
-	FrameBytes   int // how much a writer takes from a queue at once
+	FrameBytes   int // see outflow.Config
 
 	Ping        time.Duration // time between pings on the live lane
 	DeadAfter   time.Duration // how long a peer may be silent before its lane is opened again

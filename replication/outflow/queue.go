@@ -21,7 +21,7 @@ const (
 type Config struct {
 	// How many bytes may wait: of messages that are valid in any order, and of the others. Further ones are dropped.
 	ControlBytes, DataBytes int
-	// FrameBytes is the size beyond which no further flow has its turn in a frame.
+	// FrameBytes limits the part of a frame that no window limits: messages that are valid in any order, or all if Plain.
 	FrameBytes int
 	// Plain is for a receiver of release 0.4 or earlier: there are no pieces, no window and no notices.
 	Plain bool
@@ -46,7 +46,7 @@ type Queue struct {
 	window  window
 	control list
 
-	// While all ordered messages fit into the next frame, they are in direct, and there are no flows.
+	// While all ordered messages may fit into the next frame, they are in direct, and there are no flows.
 	direct      list
 	flows       map[Key]*flow
 	small, busy []*flow // each flow waits for its turn in one of these
@@ -85,7 +85,7 @@ func (q *Queue) Put(e *replication.Envelope, size int) {
 	switch i := (item{*e, size}); {
 	case !isOrdered(e.Msg):
 		q.putControl(i)
-	case len(q.flows) == 0 && q.direct.bytes+size <= min(q.cfg.FrameBytes, q.cfg.DataBytes):
+	case len(q.flows) == 0 && q.direct.bytes+size <= min(maxTurn, q.cfg.DataBytes):
 		q.direct.push(i)
 	default:
 		q.formFlows()
@@ -198,7 +198,7 @@ func (q *Queue) Take(now replication.Time, frame *Frame) {
 	if !q.cfg.Plain {
 		turn, uncut = q.window.turn(now), q.window.uncut(now)
 	}
-	if q.direct.bytes > turn {
+	if q.direct.bytes > max(turn, q.window.uncut(now)) { // what could leave as one message needs no turns
 		q.formFlows()
 	}
 	for q.control.len() > 0 && frame.Bytes < q.cfg.FrameBytes {
@@ -221,7 +221,7 @@ func (q *Queue) Take(now replication.Time, frame *Frame) {
 // takeTurns lets the flows of line add up to turn bytes each to frame, until they have added about total bytes.
 // A flow with more to send goes to the end of the busy ones.
 func (q *Queue) takeTurns(line *[]*flow, frame *Frame, total, turn, uncut int) {
-	end := frame.Bytes + min(total, q.cfg.FrameBytes)
+	end := frame.Bytes + total
 	for n := len(*line); n > 0 && frame.Bytes < end; n-- {
 		f := (*line)[0]
 		(*line)[0], *line = nil, (*line)[1:]

@@ -102,6 +102,34 @@ func TestOvertaking(t *testing.T) {
 	l.expect(t, renewal, replication.Prepare{}, entry(3), entry(2), entry(1), heartbeat)
 }
 
+// TestRoundOfManyStreams fails unless the appends of a round share one frame on a link that has just carried more, or if
+// they do on a link whose rate is not known, or to an older release, which has no window.
+func TestRoundOfManyStreams(t *testing.T) {
+	const streams, size = 512, 2 << 10
+	for _, c := range []struct {
+		plain bool
+		idle  time.Duration
+		want  int
+	}{
+		{false, 0, streams * size},
+		{false, time.Second, idleWindow / turnsPerWindow},
+		{true, 0, mib / 4},
+	} {
+		l, frame := newLink(c.plain), new(Frame)
+		for l.put(1, entry(1), 2*mib); l.Bytes() > 0; {
+			l.Take(l.now, frame)
+			l.Confirm(l.now, frame.Ask)
+		}
+		for s := range replication.StreamID(streams) {
+			l.put(s, entry(2), size)
+		}
+		l.Take(l.now.Add(c.idle), frame)
+		if frame.Bytes != c.want {
+			t.Errorf("%+v: the frame has %d bytes", c, frame.Bytes)
+		}
+	}
+}
+
 // TestFullQueue fails if a full queue grows, sends Appends that follow a hole, shuts out a small append of another
 // stream, or never takes a message above its limit.
 func TestFullQueue(t *testing.T) {

@@ -17,6 +17,9 @@ func (s *scene) createWritten(members ...int) replication.StreamID {
 		s.append(writer)
 	}
 	s.release(writer)
+	for _, n := range members { // one may learn of the stream only after its writer has left
+		s.await("each member has the entries", func() bool { return s.tail(n, id) == 3 })
+	}
 	s.elapse(time.Second)
 	return id
 }

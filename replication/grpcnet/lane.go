@@ -371,11 +371,11 @@ func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (stream, metadat
 
 // serve runs a stream that the peer opened.
 func (l *lane) serve(s grpc.ServerStream, met *sighting) error {
-	ctx, cancel := context.WithCancelCause(s.Context())
-	defer cancel(nil)
-	stop := context.AfterFunc(l.peer.ctx, func() { cancel(context.Cause(l.peer.ctx)) })
+	ctx, cancel := context.WithCancel(l.peer.ctx)
+	defer cancel()
+	stop := context.AfterFunc(s.Context(), cancel)
 	defer stop()
-	md, _ := metadata.FromIncomingContext(ctx)
+	md, _ := metadata.FromIncomingContext(s.Context())
 	ready := func() error { return s.SendHeader(l.net.handshakeFor(l.peer.ID).header()) }
 	_, err := l.run(ctx, l.net.marked(adapted(s, md), met), md, ready)
 	return err

@@ -352,9 +352,6 @@ func TestClose(t *testing.T) {
 		if strings.Contains(stack, "grpc.(*addrConn).connect") {
 			continue // gRPC cancels a dial, but does not wait for it
 		}
-		if strings.Contains(stack, "created by context.(*afterFuncCtx)") && endsSoon(stack) {
-			continue // it only cancels a context, and package context offers no way to wait for it
-		}
 		if strings.Contains(stack, "grpcnet.(*Net)") || strings.Contains(stack, "grpcnet.(*l") || strings.Contains(stack, "grpcnet.(*peer)") {
 			t.Errorf("left behind:\n%s", stack)
 		}
@@ -363,16 +360,4 @@ func TestClose(t *testing.T) {
 		t.Error("a call through a closed Net was answered")
 	}
 	a.Send([]replication.Envelope{{To: 2, Msg: replication.Probe{}}})
-}
-
-// endsSoon waits for the end of the goroutine that has this stack.
-func endsSoon(stack string) bool {
-	name, _, _ := strings.Cut(stack, "[")
-	all := make([]byte, 1<<20)
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		if !strings.Contains(string(all[:runtime.Stack(all, true)]), name+"[") {
-			return true
-		}
-	}
-	return false
 }

@@ -81,6 +81,9 @@ func (l *lane) run(ctx context.Context, s stream, md metadata.MD, ready func() e
 	if err := k.replace(ctx, before); err != nil {
 		return k, err
 	}
+	if l.probed {
+		l.peer.closeFailedCalls()
+	}
 	l.queue.start(!readsPieces(md))
 	if err := ready(); err != nil {
 		l.queue.stop()

@@ -1,6 +1,7 @@
 package grpcnet
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"runtime"
@@ -34,7 +35,7 @@ func (h *host) deliver(list []replication.Envelope) {
 // listen starts a node at addr. Missing handlers get defaults.
 func listen(t testing.TB, cfg Config, addr string, handlers Handlers) *host {
 	t.Helper()
-	cfg.RetryMin, cfg.RetryMax = time.Millisecond, 20*time.Millisecond
+	cfg.RetryMin, cfg.RetryMax = cmp.Or(cfg.RetryMin, time.Millisecond), cmp.Or(cfg.RetryMax, 20*time.Millisecond)
 	if cfg.Cluster == 0 {
 		cfg.Cluster = testCluster
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/outflow"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 )
 
 // Peer is another node.
@@ -97,6 +98,19 @@ func (p *peer) closeCallsLocked() {
 		}
 	}
 	p.calls, p.scans, p.pipes = nil, nil, nil
+}
+
+// closeFailedCalls closes those of these connections that could not be dialled. The live lane calls it when the peer is
+// back: until its next attempt, gRPC would answer every call with the old error.
+func (p *peer) closeFailedCalls() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, slot := range []**grpc.ClientConn{&p.calls, &p.scans, &p.pipes} {
+		if conn := *slot; conn != nil && conn.GetState() == connectivity.TransientFailure {
+			conn.Close()
+			*slot = nil
+		}
+	}
 }
 
 // send queues e for the peer.

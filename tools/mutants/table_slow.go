@@ -2,7 +2,7 @@ package main
 
 // slowMutants bring back timeouts that a slow link or disk never meets, and bytes that are sent for nothing.
 func slowMutants() []mutant {
-	const progress, traffic, outflow = "progress", "bytes are needed", "replication/outflow"
+	const progress, traffic, outflow, grpcnet = "progress", "bytes are needed", "replication/outflow", "replication/grpcnet"
 	scene := func(run string) test { return test{"replication/sim", run} }
 	return []mutant{
 		{name: "a claim gives up a tail that is on its way", file: "underway.go", rests: progress,
@@ -23,5 +23,7 @@ func slowMutants() []mutant {
 			test: test{outflow, "TestOvertaking"}, old: "return !m.IsRenewal()", new: "return len(m.Entries) > 0"},
 		{name: "a link's buffers take all that waits", dir: outflow, file: "window.go", rests: progress,
 			test: test{outflow, "TestWindow"}, old: "w.sent-w.confirmed >= size", new: "false"},
+		{name: "calls to a peer that is back wait for the next attempt to dial", dir: grpcnet, file: "lane.go", rests: progress,
+			test: test{grpcnet, "TestCallsToReturnedPeer"}, old: "\t\tl.peer.closeFailedCalls()\n", new: ""},
 	}
 }

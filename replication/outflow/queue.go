@@ -21,7 +21,7 @@ const (
 type Config struct {
 	// How many bytes may wait: of messages that are valid in any order, and of the others. Further ones are dropped.
 	ControlBytes, DataBytes int
-	// FrameBytes limits the part of a frame that no window limits: messages that are valid in any order, or all if Plain.
+	// FrameBytes is the size beyond which no further flow has its turn in a frame.
 	FrameBytes int
 	// Plain is for a receiver of release 0.4 or earlier: there are no pieces, no window and no notices.
 	Plain bool
@@ -221,7 +221,7 @@ func (q *Queue) Take(now replication.Time, frame *Frame) {
 // takeTurns lets the flows of line add up to turn bytes each to frame, until they have added about total bytes.
 // A flow with more to send goes to the end of the busy ones.
 func (q *Queue) takeTurns(line *[]*flow, frame *Frame, total, turn, uncut int) {
-	end := frame.Bytes + total
+	end := frame.Bytes + min(total, q.cfg.FrameBytes)
 	for n := len(*line); n > 0 && frame.Bytes < end; n-- {
 		f := (*line)[0]
 		(*line)[0], *line = nil, (*line)[1:]

@@ -130,6 +130,23 @@ func TestRoundOfManyStreams(t *testing.T) {
 	}
 }
 
+// TestBacklogLeavesInSmallFrames fails if the frames of a backlog grow with the window. A renewal waits behind them, and
+// a receiver that gets no whole frame for too long takes the sender for dead.
+func TestBacklogLeavesInSmallFrames(t *testing.T) {
+	l, frame := newLink(false), new(Frame)
+	for l.put(1, entry(1), 2*mib); l.Bytes() > 0; {
+		l.Take(l.now, frame)
+		l.Confirm(l.now, frame.Ask)
+	}
+	for s := range replication.StreamID(3 * mib / smallBytes) {
+		l.put(s, entry(2), smallBytes)
+	}
+	l.Take(l.now, frame)
+	if frame.Bytes != l.cfg.FrameBytes {
+		t.Errorf("the frame has %d bytes, want %d", frame.Bytes, l.cfg.FrameBytes)
+	}
+}
+
 // TestFullQueue fails if a full queue grows, sends Appends that follow a hole, shuts out a small append of another
 // stream, or never takes a message above its limit.
 func TestFullQueue(t *testing.T) {

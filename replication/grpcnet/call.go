@@ -95,7 +95,7 @@ func (n *Net) call(ctx context.Context, to replication.NodeID, method string, bo
 	}
 	var reply rawMessage
 	if err := receiveReply(ctx, s, &reply); err != nil {
-		return nil, answerError(s, err)
+		return nil, answerError(ctx, s, err)
 	}
 	var a answer
 	err = decode(reply.bytes, &a)
@@ -131,7 +131,7 @@ func (n *Net) ask(ctx context.Context, to replication.NodeID, method string, req
 func open(ctx context.Context, conn *grpc.ClientConn, method string, req layout) (grpc.ClientStream, error) {
 	s, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNotSent, streamError(err))
+		return nil, fmt.Errorf("%w: %w", ErrNotSent, callError(ctx, err))
 	}
 	if err := s.SendMsg(req); err != nil && err != io.EOF { // after io.EOF, RecvMsg returns the reason
 		return nil, err
@@ -140,7 +140,7 @@ func open(ctx context.Context, conn *grpc.ClientConn, method string, req layout)
 }
 
 // answerError returns why no answer came on s. It needs the trailer, so s must have ended.
-func answerError(s grpc.ClientStream, err error) error {
+func answerError(ctx context.Context, s grpc.ClientStream, err error) error {
 	if values := s.Trailer().Get(errorKey); len(values) == 1 {
 		e := new(Error)
 		if bad := decode([]byte(values[0]), e); bad != nil {
@@ -148,10 +148,19 @@ func answerError(s grpc.ClientStream, err error) error {
 		}
 		return e
 	}
-	if err = streamError(err); errors.Is(err, errNotAdmitted) {
+	if err = callError(ctx, err); errors.Is(err, errNotAdmitted) {
 		return fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
 	return err
+}
+
+// callError is streamError for a caller that can cancel ctx. gRPC has the same code for that as for a connection that
+// this node has closed.
+func callError(ctx context.Context, err error) error {
+	if status.Code(err) == codes.Canceled && ctx.Err() != nil {
+		return context.Canceled
+	}
+	return streamError(err)
 }
 
 // serveCall answers Call.

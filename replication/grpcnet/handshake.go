@@ -221,8 +221,7 @@ var (
 	errTooEarly    = errors.New("too early")
 )
 
-// streamError translates a gRPC error: the peer refused this node, the caller's context ended,
-// or the connection failed.
+// streamError translates a gRPC error: the peer refused this node, a deadline passed, or the connection failed.
 func streamError(err error) error {
 	if err == io.EOF {
 		return errEnded
@@ -234,8 +233,6 @@ func streamError(err error) error {
 	switch s.Code() {
 	case codes.FailedPrecondition, codes.InvalidArgument, codes.Unimplemented:
 		return fmt.Errorf("%w: %s", errNotAdmitted, s.Message())
-	case codes.Canceled:
-		return context.Canceled
 	case codes.DeadlineExceeded:
 		return context.DeadlineExceeded
 	}

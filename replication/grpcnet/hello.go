@@ -86,7 +86,7 @@ func (n *Net) hello(ctx context.Context, addr string, h Hello) (answer Hello, er
 	}
 	var in hello
 	if err := s.RecvMsg(&in); err != nil {
-		return answer, answerError(s, err)
+		return answer, answerError(ctx, s, err)
 	}
 	return answer, json.Unmarshal(in.json, &answer)
 }

@@ -1,6 +1,8 @@
 package grpcnet
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -36,4 +38,35 @@ func TestCallsToReturnedPeer(t *testing.T) {
 	handlers := Handlers{Call: echo, Scan: entries.scan, Pipe: func(_ replication.NodeID, p Pipe) { p.Recv() }}
 	join(t, caller, listen(t, Config{Self: away}, away.Addr, handlers))
 	expectReachable(true)
+}
+
+// TestClosedCallsAreNotCancelled fails if a call or a scan whose connection this node closes, as it does for a silent
+// peer, looks as if its caller had cancelled it, or as if it had not been sent.
+func TestClosedCallsAreNotCancelled(t *testing.T) {
+	caller := newHost(t, 1, Handlers{})
+	hang := func(ctx context.Context) error {
+		caller.peer(2).closeCalls()
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	join(t, caller, newHost(t, 2, Handlers{
+		Call: func(ctx context.Context, _ replication.NodeID, _ string, _ []byte) ([]byte, error) {
+			return nil, hang(ctx)
+		},
+		Scan: func(ctx context.Context, _ node.ScanRequest, _ func(*replication.Entry) error) error {
+			return hang(ctx)
+		},
+	}))
+	_, call := caller.Call(t.Context(), 2, "hang", nil)
+	scan, err := caller.Scan(t.Context(), 2, node.ScanRequest{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer scan.Close()
+	scan.Next()
+	for _, err := range []error{call, scan.Err()} {
+		if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, ErrNotSent) {
+			t.Errorf("got %v", err)
+		}
+	}
 }

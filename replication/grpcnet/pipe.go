@@ -32,8 +32,9 @@ func (n *Net) Pipe(ctx context.Context, to replication.NodeID) (Pipe, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	s, err := conn.NewStream(n.withHandshake(ctx, to), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, methodPipe)
 	if err != nil {
+		err = callError(ctx, err)
 		cancel()
-		return nil, fmt.Errorf("pipe to %v: %w", to, streamError(err))
+		return nil, fmt.Errorf("pipe to %v: %w", to, err)
 	}
 	return &pipe{stream: s, cancel: cancel}, nil
 }

@@ -85,12 +85,13 @@ func (n *Net) Scan(ctx context.Context, to replication.NodeID, req node.ScanRequ
 		cancel()
 		return nil, fmt.Errorf("scan of stream %d on %v: %w", req.Stream, to, err)
 	}
-	return &scanner{stream: s, cancel: cancel, req: req, node: to}, nil
+	return &scanner{stream: s, ctx: ctx, cancel: cancel, req: req, node: to}, nil
 }
 
 // scanner is a scan of another node. One goroutine uses it.
 type scanner struct {
 	stream grpc.ClientStream
+	ctx    context.Context // unlike that of stream, it outlasts the connection
 	cancel context.CancelFunc
 	req    node.ScanRequest
 	node   replication.NodeID
@@ -110,7 +111,7 @@ func (s *scanner) Next() bool {
 	for !s.rest.More() {
 		if err := receiveReply(s.stream.Context(), s.stream, &s.frame); err != nil {
 			if err != io.EOF {
-				s.fail(answerError(s.stream, err))
+				s.fail(answerError(s.ctx, s.stream, err))
 			}
 			s.done = true
 			return false

@@ -23,6 +23,10 @@ func slowMutants() []mutant {
 			test: test{outflow, "TestOvertaking"}, old: "return !m.IsRenewal()", new: "return len(m.Entries) > 0"},
 		{name: "a link's buffers take all that waits", dir: outflow, file: "window.go", rests: progress,
 			test: test{outflow, "TestWindow"}, old: "w.sent-w.confirmed >= size", new: "false"},
+		{name: "the frames of a backlog grow with the window", dir: outflow, file: "queue.go", rests: progress,
+			test: test{outflow, "TestBacklogLeavesInSmallFrames"}, old: "min(total, q.cfg.FrameBytes)", new: "total"},
+		{name: "a call on a closed connection looks cancelled", dir: grpcnet, file: "call.go", rests: progress,
+			test: test{grpcnet, "TestClosedCallsAreNotCancelled"}, old: "codes.Canceled && ctx.Err() != nil", new: "codes.Canceled"},
 		{name: "calls to a peer that is back wait for the next attempt to dial", dir: grpcnet, file: "lane.go", rests: progress,
 			test: test{grpcnet, "TestCallsToReturnedPeer"}, old: "\t\tl.peer.closeFailedCalls()\n", new: ""},
 	}

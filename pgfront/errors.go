@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -104,6 +105,7 @@ type described struct {
 	stream string // quoted, or what stands for it
 	node   string // of the holder, "" if not known
 	full   string // the disks that are full, "" if not known
+	remote bool   // this node is not a member of the stream
 }
 
 // conditions has a row for each kind.
@@ -260,6 +262,8 @@ func (e described) noQuorumHint() string {
 		return "Start the missing nodes: /readyz names them. If they are lost for good, use the command walle recover."
 	case e.Op == "read" && e.Entry != 0:
 		return "Start the other nodes. The gaps in walle.replicas show what each of them lacks."
+	case e.Op == "read" && e.remote:
+		return "This node has no replica. Try again, or connect to a node that has one: see walle.replicas."
 	case e.Op == "read":
 		return hintLocal
 	}
@@ -352,7 +356,10 @@ func (s *Server) explain(err error) *pgerror.Error {
 
 // describe looks e up in the table.
 func (s *Server) describe(e *engine.Error) *pgerror.Error {
-	if desc, ok := s.cfg.Catalog.Snapshot().StreamByID(e.Stream); ok {
+	snapshot, remote := s.cfg.Catalog.Snapshot(), false
+	if desc, ok := snapshot.StreamByID(e.Stream); ok {
+		self, _ := snapshot.Node(s.cfg.Node)
+		remote = !slices.Contains(desc.Config.Members, self.ID)
 		known := *e
 		known.Name, known.Consumer = cmp.Or(e.Name, desc.Name), desc.Consumer != nil
 		if e.Kind == engine.KindNoStream { // its members are starting or stopping, or have not heard of it yet
@@ -363,7 +370,7 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 		}
 		e = &known
 	}
-	d := described{Error: e}
+	d := described{Error: e, remote: remote}
 	switch {
 	case d.Name != "":
 		d.stream = `"` + quote.Line(d.Name) + `"`
@@ -372,7 +379,7 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 	default:
 		d.stream = fmt.Sprintf("number %d", uint64(e.Stream))
 	}
-	if n, ok := s.cfg.Catalog.Snapshot().NodeByID(e.Node); ok {
+	if n, ok := snapshot.NodeByID(e.Node); ok {
 		d.node = quote.Line(n.Name)
 	}
 	if e.Kind == engine.KindDiskFull {

@@ -34,8 +34,10 @@ const (
 	Version7 ClusterVersion = 7
 	// Version8 adds changes of columns, timelines of the archive, the option retries, and named writers of shared streams.
 	Version8 ClusterVersion = 8
+	// Version9 adds the formats of the release after 0.5.
+	Version9 ClusterVersion = 9
 	// VersionNewest is the newest version that this program supports.
-	VersionNewest = Version8
+	VersionNewest = Version9
 )
 
 // The first release reads a node's Version as plain text, so the cluster version

@@ -37,6 +37,7 @@
 //	route.go      how a sender finds the sequencer, and notices that it is gone
 //	pipe.go       the sender's end of a pipe
 //	remote.go     pipes between nodes; wire.go has their bytes
+//	detour.go     pipes through a third node, around a broken link
 //	pace.go       how they share a slow link; transfer.go keeps their requests from timing out on it
 //	inlet.go      the sequencer's end of a pipe
 //	sequencer.go  takes batches, decides, appends

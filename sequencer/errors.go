@@ -39,6 +39,9 @@ func changed(tail replication.EntryID) *engine.Error {
 // failed. See Session.Resume.
 var ErrBehind = errors.New("an earlier append of the session has failed")
 
+// errLinkIsBack is the cause with which a sender ends a detour that it no longer needs.
+var errLinkIsBack = errors.New("the link to the sequencer works again")
+
 // refusal returns an error of an append.
 func refusal(kind engine.Kind, detail string) *engine.Error {
 	return &engine.Error{Op: "append", Kind: kind, Detail: detail}

@@ -15,6 +15,7 @@ type opening struct {
 	stream  replication.StreamID
 	process uint64 // see Service
 	number  uint64 // rises with each pipe of the process
+	detour  detour
 }
 
 // inlet is the sequencer's end of a pipe.

@@ -73,6 +73,8 @@ type pipe struct {
 	advanced time.Time // of the last advance
 	tickets  uint64    // how many requests were set aside
 	answered bool      // at least once
+
+	drained chan struct{} // nil unless the pipe is to end as soon as it is empty: see leaveDetour
 }
 
 func (p *pipe) local() bool { return p.node == p.sender.service.cfg.Self }

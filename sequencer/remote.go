@@ -149,6 +149,13 @@ func (s *Service) Serve(from replication.NodeID, conn grpcnet.Pipe) {
 	if !stop() || err != nil || !ok {
 		return
 	}
+	if open.detour != (detour{}) {
+		if open.detour.to != s.cfg.Self {
+			s.passOn(conn, open.detour.to, message)
+			return
+		}
+		from = open.detour.from
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	r := &responder{batcher: batcher{wake: make(chan struct{}, 1)}, conn: conn}

@@ -19,10 +19,10 @@ func (d *sender) run() {
 	s := d.service
 	defer s.running.Done()
 	delay := backoff.Delay{Min: time.Millisecond, Max: 50 * time.Millisecond}
-	for r := (route{service: s, why: new(engine.Error)}); !d.retire(); {
+	r := route{service: s, why: new(engine.Error), misses: make(map[replication.NodeID]int)}
+	for !d.retire() {
 		if desc, ok := s.cfg.Catalog.Snapshot().StreamByID(d.stream); ok {
-			node, timeout := r.next(desc)
-			p := d.serve(desc, node, timeout)
+			p := d.serve(desc, r.next(desc))
 			r.note(p)
 			if p.answered {
 				delay.Reset()
@@ -46,15 +46,32 @@ type route struct {
 	last    replication.NodeID // the node of the last one
 	why     *engine.Error      // why that has ended
 	broken  int                // how many in a row have not ended cleanly
+
+	misses map[replication.NodeID]int // for each node, how many pipes to it have broken before they were ready
+}
+
+// attempt is a pipe to try.
+type attempt struct {
+	node    replication.NodeID // of the sequencer
+	hop     replication.NodeID // the node to dial; it differs from node for a detour
+	timeout time.Duration      // for a pipe to another node to get ready
 }
 
 func (r *route) note(p *pipe) {
 	r.last, r.why = p.node, p.why
+	if p.why.Err == errLinkIsBack {
+		delete(r.misses, p.node)
+	}
 	if !p.broken {
 		r.broken = 0
 		return
 	}
 	r.broken++
+	select {
+	case <-p.opened:
+	default:
+		r.misses[p.node]++
+	}
 	r.service.silent.Store(uint64(p.node))
 }
 
@@ -69,16 +86,17 @@ func (r *route) turn(stream replication.StreamID) time.Duration {
 	return each * time.Duration(max(0, slices.Index(desc.Config.Members, r.service.cfg.Self)))
 }
 
-// next returns the node to try next, and how long to wait for it.
-func (r *route) next(desc state.Desc) (node replication.NodeID, timeout time.Duration) {
+// next returns the pipe to try next.
+func (r *route) next(desc state.Desc) attempt {
 	cfg, lease := &r.service.cfg, desc.ClaimLease()
 	switch held := r.why.Kind == engine.KindHeld || r.why.Kind == engine.KindFenced; {
 	case held && r.why.Node != 0 && r.why.Node != r.last:
-		return r.why.Node, max(r.why.Remaining, lease/4) // when the lease is over, another member can claim the stream
-	case r.why.Kind == engine.KindNoQuorum && r.why.Node == r.last: // see endAfterFailure
-		return r.last, lease
+		// When the lease is over, another member can claim the stream.
+		return attempt{r.why.Node, r.firstHop(desc, r.why.Node), max(r.why.Remaining, lease/4)}
+	case r.why.Kind == engine.KindNoQuorum && r.why.Node == r.last: // see endAfterFailure and leaveDetour
+		return attempt{r.last, r.firstHop(desc, r.last), lease}
 	case desc.Config.Has(cfg.Self) && r.last != cfg.Self:
-		return cfg.Self, 0
+		return attempt{node: cfg.Self, hop: cfg.Self}
 	}
 	members := slices.Clone(desc.Config.Nodes())
 	for _, avoided := range []replication.NodeID{r.last, replication.NodeID(r.service.silent.Load())} {
@@ -86,23 +104,31 @@ func (r *route) next(desc state.Desc) (node replication.NodeID, timeout time.Dur
 			members = slices.DeleteFunc(members, func(n replication.NodeID) bool { return n == avoided })
 		}
 	}
-	return members[cfg.Random()%uint64(len(members))], lease / 4 * time.Duration(min(1+r.broken, 4))
+	member := members[cfg.Random()%uint64(len(members))]
+	return attempt{member, member, lease / 4 * time.Duration(min(1+r.broken, 4))}
 }
 
 // serve opens a pipe to a node, and returns it when it has ended.
-func (d *sender) serve(desc state.Desc, node replication.NodeID, timeout time.Duration) *pipe {
+func (d *sender) serve(desc state.Desc, to attempt) *pipe {
 	s := d.service
-	p := &pipe{sender: d, node: node, lease: desc.ClaimLease(), opened: make(chan struct{}), ended: make(chan struct{})}
+	p := &pipe{sender: d, node: to.node, lease: desc.ClaimLease(), opened: make(chan struct{}), ended: make(chan struct{})}
 	open := opening{stream: d.stream, process: s.process, number: s.pipes.Add(1)}
+	if to.hop != to.node {
+		open.detour = detour{from: s.cfg.Self, to: to.node}
+	}
 	var late <-chan time.Time
 	if p.local() {
 		p.link = s.attach(s.cfg.Self, open, p)
 	} else {
-		p.link, late = s.dial(node, open, p), time.After(timeout)
+		// However long the lease is, the requests must have time left for another attempt.
+		p.link, late = s.dial(to.hop, open, p), time.After(min(to.timeout, quorumTimeout))
 	}
 	select {
 	case <-p.opened:
 		p.use()
+		if to.hop != to.node {
+			s.running.Go(p.leaveDetour)
+		}
 		d.watch(p)
 	case <-p.ended:
 	case <-late:

@@ -95,7 +95,7 @@ func (d *sender) awaitRoomLocked(ctx context.Context, s *Session) error {
 // would be unknown too.
 func (d *sender) sendLocked(now time.Time) {
 	p := d.pipe
-	if p == nil || len(d.waiting) == 0 {
+	if p == nil || p.drainingLocked() || len(d.waiting) == 0 {
 		return
 	}
 	if d.sent.len() == 0 {

@@ -16,7 +16,7 @@ import (
 // A message is a series of records. Numbers are uvarints, and bytes follow their length. The first message of a sender
 // is its opening; all other records begin with their kind.
 //
-//	opening   | stream | process | number |
+//	opening   | stream | process | number | from | to |     the last two only for a detour, since state.Version9
 //	name      | 1 | name | catalog version |                 holds for the requests after it
 //	request   | 2 | timeout | flags | rows | row … | on conflict |   flags: 1 is DryRun, 2 is MustCompare
 //	condition | 8 | unchanged | timeout | … |                a request, since state.Version7
@@ -107,7 +107,12 @@ func bit(b bool) uint64 {
 	return 0
 }
 
-func (e *encoder) opening(o opening) { e.numbers(uint64(o.stream), o.process, o.number) }
+func (e *encoder) opening(o opening) {
+	e.numbers(uint64(o.stream), o.process, o.number)
+	if o.detour != (detour{}) {
+		e.numbers(uint64(o.detour.from), uint64(o.detour.to))
+	}
+}
 
 func (e *encoder) request(r *Request, version replication.EntryID) {
 	if r.Name != e.name || version != e.version {
@@ -222,6 +227,9 @@ type decoder struct {
 func (d *decoder) opening(message []byte) (o opening, ok bool) {
 	d.Decoder = codec.NewDecoder(message)
 	o = opening{stream: replication.StreamID(d.Uvarint()), process: d.Uvarint(), number: d.Uvarint()}
+	if d.More() {
+		o.detour = detour{from: replication.NodeID(d.Uvarint()), to: replication.NodeID(d.Uvarint())}
+	}
 	return o, d.Finish() == nil
 }
 

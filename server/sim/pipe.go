@@ -46,6 +46,9 @@ func (p *process) Pipe(ctx context.Context, to replication.NodeID) (grpcnet.Pipe
 	return here, nil
 }
 
+// Connected implements sequencer.Peers.
+func (p *process) Connected(id replication.NodeID) bool { return p.reaches(id) }
+
 // Send now and then breaks the pipe at this end, while the message is still on its way, and late.
 func (e *pipeEnd) Send(message []byte) error {
 	if e.open.Err() != nil {

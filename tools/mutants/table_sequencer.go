@@ -75,5 +75,5 @@ func sequencerMutants() []mutant {
 		list[i].name, list[i].dir = "sequencer: "+list[i].name, "sequencer"
 		list[i].hunter = cmp.Or(list[i].hunter, shared)
 	}
-	return list
+	return append(list, sessionMutants()...)
 }

@@ -1,0 +1,129 @@
+package sequencer
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/grpcnet"
+)
+
+// A sequencer keeps its claim as long as it reaches a majority, so one broken link can separate it from a sender for
+// good. If the sender reaches a majority too, some member reaches them both. The pipe then takes a detour:
+//
+//	sender on C ═══► member B ═══► sequencer on A
+//
+// B passes the messages on unread, and breaks each half of the pipe when the other half breaks. So a detour delivers a
+// prefix in each direction, like any pipe. Its opening names C, so that A still ends C's older pipe first (S2).
+//
+// Moving the sequencer to B would save a hop, but with two broken links there may be no member that all senders reach.
+
+// detour names the two ends of a pipe that leads through a third node. It is zero for a direct pipe.
+type detour struct{ from, to replication.NodeID }
+
+// linkProbeEvery is how often a sender on a detour checks whether the direct link works again.
+const linkProbeEvery = 5 * time.Second
+
+// firstHop returns the node to dial for a pipe to the holder of the claim: the holder itself, or another member. Each
+// miss moves on to the next candidate, since a node that counts as connected may still refuse new connections.
+func (r *route) firstHop(desc state.Desc, holder replication.NodeID) replication.NodeID {
+	cfg := &r.service.cfg
+	if holder == cfg.Self || cfg.Catalog.Snapshot().ClusterVersion() < state.Version9 {
+		return holder
+	}
+	hops := []replication.NodeID{holder}
+	for _, member := range desc.Config.Nodes() {
+		if member != holder && member != cfg.Self {
+			hops = append(hops, member)
+		}
+	}
+	hops = slices.DeleteFunc(hops, func(n replication.NodeID) bool { return !cfg.Peers.Connected(n) })
+	if len(hops) == 0 {
+		return holder
+	}
+	return hops[r.misses[holder]%len(hops)]
+}
+
+// passOn connects a pipe of another node to its destination. It returns when either half breaks, or the service closes.
+func (s *Service) passOn(sender grpcnet.Pipe, to replication.NodeID, opening []byte) {
+	ctx, cancel := context.WithCancel(s.closing)
+	defer cancel()
+	context.AfterFunc(ctx, sender.Close)
+	// The sender may give up while the destination is being dialled. Only a Recv notices that.
+	dialled := make(chan grpcnet.Pipe, 1)
+	s.running.Go(func() {
+		defer cancel()
+		destination, err := s.cfg.Peers.Pipe(ctx, to) // it breaks with ctx
+		if err == nil && destination.Send(opening) == nil {
+			dialled <- destination
+			copyMessages(sender, destination)
+		}
+	})
+	first, err := sender.Recv()
+	if err != nil {
+		return
+	}
+	select {
+	case destination := <-dialled:
+		if destination.Send(first) == nil {
+			copyMessages(destination, sender)
+		}
+	case <-ctx.Done():
+	}
+}
+
+// copyMessages passes messages on until one of the pipes breaks.
+func copyMessages(to, from grpcnet.Pipe) {
+	for {
+		message, err := from.Recv()
+		if err != nil || to.Send(message) != nil {
+			return
+		}
+	}
+}
+
+// leaveDetour ends a detour once the sequencer's node answers directly. It returns when the pipe has ended. No request
+// fails because of the change: the sender holds new requests back until those in the pipe have their answers.
+func (p *pipe) leaveDetour() {
+	d := p.sender
+	for linked := false; !linked; linked = d.service.responds(p.node) {
+		select {
+		case <-time.After(linkProbeEvery):
+		case <-p.ended:
+			return
+		}
+	}
+	drained := make(chan struct{}, 1)
+	d.mu.Lock()
+	p.drained = drained
+	d.sendLocked(time.Now())
+	d.mu.Unlock()
+	select {
+	case <-drained:
+		p.end(&engine.Error{Op: "append", Kind: engine.KindNoQuorum, Node: p.node, Err: errLinkIsBack})
+	case <-p.ended:
+	}
+}
+
+// drainingLocked reports whether new requests must wait for the next pipe, and signals drained once this one is empty.
+// A request that is aside postpones the draining, or else all sessions would wait for the archive.
+func (p *pipe) drainingLocked() bool {
+	d := p.sender
+	if p.drained == nil || len(d.aside.byTicket) > 0 {
+		return false
+	}
+	if d.sent.len() == 0 {
+		signal(p.drained)
+	}
+	return true
+}
+
+// responds reports whether a node answers over the direct link.
+func (s *Service) responds(node replication.NodeID) bool {
+	ctx, cancel := context.WithTimeout(s.closing, quorumTimeout)
+	defer cancel()
+	return s.cfg.Peers.Connected(node) && s.cfg.Engine.Status.Responds(ctx, node)
+}

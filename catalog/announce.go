@@ -16,20 +16,30 @@ import (
 type announcer struct{ catalog *Catalog }
 
 // run tells the cluster this node's addresses and versions, unless the catalog has
-// them already, and its region and zone once the cluster's version allows that.
+// them already. An older cluster version has no place for the node's region, zone or host, so run announces the node
+// again when the version has risen far enough.
 func (a *announcer) run(ctx context.Context) {
+	self := a.catalog.cfg.Self
+	announced := self.As(a.catalog.Snapshot().ClusterVersion())
 	if !a.retry(ctx) {
 		return
 	}
 	close(a.catalog.announced)
-	for replaced := a.catalog.Watch(); a.catalog.Snapshot().ClusterVersion() < state.VersionPlacement; replaced = a.catalog.Watch() {
+	for announced != self {
+		replaced := a.catalog.Watch()
+		if allowed := self.As(a.catalog.Snapshot().ClusterVersion()); allowed != announced {
+			if !a.retry(ctx) {
+				return
+			}
+			announced = allowed
+			continue
+		}
 		select {
 		case <-replaced:
 		case <-ctx.Done():
 			return
 		}
 	}
-	a.retry(ctx)
 }
 
 // retry tries until the catalog has what it can have of this node. It returns false if ctx
@@ -108,10 +118,7 @@ func (a *announcer) announceThrough(ctx context.Context, alone error) error {
 
 // serveAnnounce announces another node, which cannot do it itself.
 func (c *Catalog) serveAnnounce(ctx context.Context, body []byte) error {
-	n, err := state.DecodeNode(state.VersionPlacement, body)
-	if err != nil {
-		n, err = state.DecodeNode(state.VersionFirst, body) // from a node that does not know that all are upgraded
-	}
+	n, err := state.DecodeNode(body)
 	if err != nil {
 		return &engine.Error{Op: "announce", Kind: engine.KindInvalid, Err: err}
 	}

@@ -31,6 +31,7 @@ type Config struct {
 	AcceptRollback string        // the token of a refusal that the operator overrides
 	Region         string        // the node's location; "" if not given
 	Zone           string        // the part of the region that may fail as a whole
+	Host           string        // the name of the node's machine; "" for the host of its advertised address
 	Certs          string        // directory of the certificates; "" for no TLS
 	AcceptInsecure bool          // with Certs, also accepts clients and nodes without TLS
 	Password       string        // file with the first password of the role walle; "" for none
@@ -112,9 +113,9 @@ func (c *Config) Validate() error {
 		checkAdvertise("--advertise", c.Advertise), checkAdvertise("--advertise-sql", c.AdvertiseSQL))
 }
 
-// checkPlace returns an error unless --region and --zone can be written in statements.
+// checkPlace returns an error unless --region, --zone and --host-name can be written in statements.
 func (c *Config) checkPlace() error {
-	for _, p := range []struct{ flag, name string }{{"--region", c.Region}, {"--zone", c.Zone}} {
+	for _, p := range []struct{ flag, name string }{{"--region", c.Region}, {"--zone", c.Zone}, {"--host-name", c.Host}} {
 		if !Nameable(p.name) {
 			return fmt.Errorf("%s %q: a name has at most %d bytes, and no blanks, quotes, braces, commas, equals signs and backslashes", p.flag, p.name, state.NameMax)
 		}

@@ -49,6 +49,7 @@ type Node struct {
 	Version  string // version of its program
 	Region   string // where it stands; "" if that was not said
 	Zone     string // the part of its region that may fail as a whole
+	Host     string // the name that the operator gave its machine; usually "", so use HostName
 	// Newest is the newest cluster version that its program supports; 0 if it has not
 	// announced one.
 	Newest ClusterVersion

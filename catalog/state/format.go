@@ -23,6 +23,9 @@ func (c *coder) node(n *Node) {
 		c.string(&n.Region)
 		c.string(&n.Zone)
 	}
+	if c.as >= Version9 {
+		c.string(&n.Host)
+	}
 }
 
 func (c *coder) members(list *[]replication.NodeID) {

@@ -77,6 +77,9 @@ func (n Node) As(v ClusterVersion) Node {
 	if v < VersionPlacement {
 		n.Region, n.Zone = "", ""
 	}
+	if v < Version9 {
+		n.Host = ""
+	}
 	return n
 }
 
@@ -85,8 +88,14 @@ func EncodeNode(as ClusterVersion, n Node) []byte {
 	return encode(as, func(c *coder) { c.node(&n) })
 }
 
-// DecodeNode is the inverse of EncodeNode.
-func DecodeNode(as ClusterVersion, buf []byte) (n Node, err error) {
-	err = decode(as, buf, func(c *coder) { c.node(&n) })
-	return n, err
+// DecodeNode is the inverse of EncodeNode, for any version: the sender may not know that the cluster's has risen. Each
+// format only adds fields to the previous one, so at most one of them fits.
+func DecodeNode(buf []byte) (Node, error) {
+	for _, as := range []ClusterVersion{Version9, VersionPlacement, VersionFirst} {
+		var n Node
+		if decode(as, buf, func(c *coder) { c.node(&n) }) == nil {
+			return n, nil
+		}
+	}
+	return Node{}, ErrMalformed
 }

@@ -80,6 +80,9 @@ type SystemInfo struct {
 	Nodes    []Node
 }
 
+// systemInfoFormat never changes: a SystemInfo does not name its version, and nodes of older releases exchange it too.
+const systemInfoFormat = Version8
+
 func (info *SystemInfo) format(c *coder) {
 	c.configuration(&info.Config)
 	c.recovery(&info.Recovery)
@@ -89,12 +92,12 @@ func (info *SystemInfo) format(c *coder) {
 // EncodeSystemInfo returns the SystemInfo of s, encoded.
 func (s *Snapshot) EncodeSystemInfo() []byte {
 	info := SystemInfo{Config: s.system, Recovery: s.recovery, Nodes: s.Nodes()}
-	return encode(VersionNewest, info.format)
+	return encode(systemInfoFormat, info.format)
 }
 
 // DecodeSystemInfo is the inverse of EncodeSystemInfo.
 func DecodeSystemInfo(buf []byte) (info SystemInfo, err error) {
-	err = decode(VersionNewest, buf, info.format)
+	err = decode(systemInfoFormat, buf, info.format)
 	return info, err
 }
 

@@ -72,6 +72,7 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 	f.StringVar(&cfg.AcceptRollback, "accept-rollback", "", "start a data directory that was refused as a copy or an earlier state, and risk acknowledged entries; the refusal has the `token`")
 	f.StringVar(&cfg.Region, "region", "", "the `name` of the node's region: replicas are spread over regions")
 	f.StringVar(&cfg.Zone, "zone", "", "the `name` of the node's zone, a part of the region that may fail as a whole")
+	f.StringVar(&cfg.Host, "host-name", "", "the `name` of the node's machine: replicas are spread over hosts (default: the host of --advertise)")
 	f.StringVar(&cfg.Certs, "certs", "", "`directory` with the certificates of walle cert: clients and other nodes need TLS and a certificate (default: no TLS)")
 	f.BoolVar(&cfg.AcceptInsecure, "accept-insecure", false, "with --certs, also accept clients and nodes without TLS, while a cluster changes to it")
 	f.StringVar(&cfg.Password, "password-file", "", "`file` with the password that the role walle gets if it has none")

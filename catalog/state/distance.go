@@ -1,0 +1,70 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// HostName returns the name of the machine that n runs on: the name that the operator gave, or else the host of n's
+// advertised address. Names are compared as text, and never resolved.
+func (n Node) HostName() string {
+	if n.Host != "" {
+		return n.Host
+	}
+	host := n.PeerAddr
+	if colon := strings.LastIndexByte(host, ':'); colon >= 0 {
+		host = host[:colon]
+	}
+	return strings.Trim(host, "[]")
+}
+
+// Distance says how far two nodes are apart. A lower value is nearer. Wherever any of several peers can do a job, this
+// order chooses among them.
+type Distance int
+
+const (
+	SameNode Distance = iota
+	SameHost
+	SameZone
+	SameRegion
+	OtherRegion
+)
+
+// DistanceTo returns how far another node is from n. A zone lies within its region, and a host within its zone, so the
+// same name in two regions means two places. A missing label counts as one more name.
+func (n Node) DistanceTo(other Node) Distance {
+	switch {
+	case n.ID == other.ID:
+		return SameNode
+	case n.Region != other.Region:
+		return OtherRegion
+	case n.Zone != other.Zone:
+		return SameRegion
+	case n.HostName() != other.HostName():
+		return SameZone
+	}
+	return SameHost
+}
+
+// Distance returns how far two nodes are apart. A node that s does not know is as far away as any.
+func (s *Snapshot) Distance(from, to replication.NodeID) Distance {
+	i, j := s.nodeIndex(from), s.nodeIndex(to)
+	switch {
+	case from == to:
+		return SameNode
+	case i < 0 || j < 0:
+		return OtherRegion
+	}
+	return s.nodes[i].DistanceTo(s.nodes[j].Node)
+}
+
+// NearestFirst sorts nodes by their distance from a node. Nodes at the same distance keep their order, so a caller that
+// shuffles them first spreads its work over the nearest ones.
+func (s *Snapshot) NearestFirst(from replication.NodeID, nodes []replication.NodeID) {
+	slices.SortStableFunc(nodes, func(a, b replication.NodeID) int {
+		return cmp.Compare(s.Distance(from, a), s.Distance(from, b))
+	})
+}

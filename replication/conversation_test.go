@@ -224,6 +224,10 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 		for _, n := range s.which(t, d) {
 			s.stepNode(n, Space{Low: d.Cmd != "make-room", Blocked: d.Cmd == "fill-up"})
 		}
+	case "link-changed":
+		for _, n := range s.which(t, d) {
+			s.stepNode(n, LinkChanged{})
+		}
 	case "readers-leave", "readers-arrive":
 		for _, n := range s.which(t, d) {
 			s.stepNode(n, Readers{Present: d.Cmd == "readers-arrive"})

@@ -19,7 +19,7 @@ const (
 	pollAfter = 5 * time.Second
 	// pollSoon takes the place of pollAfter for a replica that is left behind.
 	pollSoon = 25 * time.Millisecond
-	// pollMax limits the pause between two such questions. While some members do not answer,
+	// pollMax limits the pause between two such questions. While some members do not answer or are behind,
 	// pollMaxUnanswered does.
 	pollMax           = 10 * time.Minute
 	pollMaxUnanswered = 30 * time.Second
@@ -30,12 +30,21 @@ const (
 // and each of these logs has reached the start of that term (durableTerm). Each replica then
 // took the entry from that term's writer before it promised a greater term, so every later
 // claim finds it. The questions change nothing on the other replicas. If an answer shows a
-// higher commit, the replica asks for a Summary.
+// higher commit, the replica asks for a Summary. If it shows a lower one, the replica sends its own.
 type measure struct {
 	at      Time
 	pause   time.Duration
 	answers []measured
+	unsure  bool // this replica or another one may be behind, even if all members have answered
 }
+
+// LinkChanged tells a Replica that a link of its node has come up or gone down. A writer may have been on the other
+// side, so a replica that hears none asks the other members now (testdata/commit/link_returns).
+type LinkChanged struct{}
+
+func (LinkChanged) input() {}
+
+func (m *measure) endPause() { m.at, m.unsure = 0, true }
 
 type measured struct {
 	node  NodeID
@@ -64,12 +73,12 @@ func (r *Replica) continueMeasure(now Time, out *Output) {
 	shortest, longest := measureAfter, measureMax
 	if r.flush <= r.commit {
 		shortest, longest = r.writerTimeout(), pollMax
-		if len(m.answers) < len(r.config.Nodes()) {
+		if m.unsure || len(m.answers) < len(r.config.Nodes()) {
 			longest = pollMaxUnanswered
 		}
 	}
 	m.pause = min(2*max(m.pause, shortest), longest)
-	m.at = now.Add(r.staggered(m.pause))
+	m.at, m.unsure = now.Add(r.staggered(m.pause)), false
 	m.answers = append(m.answers[:0], measured{r.self, r.durableTerm(), r.flush})
 	r.probeOthers(out)
 	r.raiseCommit(now, min(r.measuredCommit(), r.tail.ID)) // enough if there is only one member
@@ -100,10 +109,25 @@ func (r *Replica) measured(now Time, env Envelope, m Status, out *Output) {
 		*a = append(*a, measured{env.From, m.Last, m.Flush})
 		r.raiseCommit(now, min(r.measuredCommit(), r.tail.ID))
 		r.trim.wanted = max(r.trim.wanted, m.First)
+		r.offerSummary(now, env, m, out)
 	}
 	// A writer that holds a lease brings this replica up to date itself. After a summary it would need a new term for that.
 	if m.Commit > r.commit && (m.Remaining == 0 || !r.leftBehind() || now >= r.heardAt.Add(pollAfter)) {
 		r.answer(Envelope{From: env.From}, Summarize{}, out)
+	}
+}
+
+// offerSummary sends a Summary to a member that is behind, unless a writer may bring it up to date. That member may
+// have missed a whole claim, and would then not ask before its pause of up to pollMax has ended. This replica has heard
+// the claim, so its own pauses are short (testdata/commit/missed_claim).
+func (r *Replica) offerSummary(now Time, env Envelope, m Status, out *Output) {
+	if m.Commit >= r.commit || m.Tail > m.Commit { // with entries above its commit, a member soon asks by itself
+		return
+	}
+	r.measure.unsure = true
+	if m.Remaining == 0 && now >= r.heardAt.Add(pollAfter) {
+		env.Msg = Summarize{} // as if it had asked
+		r.summarize(env, out)
 	}
 }
 

@@ -183,6 +183,8 @@ func (r *Replica) Step(now Time, in Input, out *Output) {
 		r.configure(in.Config)
 	case Sources:
 		r.setSources(in.Nodes)
+	case LinkChanged:
+		r.measure.endPause()
 	case KeepTerms:
 		r.forgetting.keep = in.N
 	case Tick:

@@ -34,7 +34,10 @@ type Config struct {
 	// small that waking up for it cost more than the work. It must not block.
 	OnSync func(time.Duration, bool)
 	// Load returns the share of the machine's processor time that is in use; nil is an idle machine. It must not block.
-	Load   func() float64
+	Load func() float64
+	// Links returns a channel that is closed when a link to another node comes up or goes down. Nil if the transport
+	// does not report that.
+	Links  func() <-chan struct{}
 	Logger *slog.Logger
 }
 

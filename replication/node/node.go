@@ -77,6 +77,9 @@ func (n *Node) start() {
 		n.workers.Go(n.disk.run)
 	}
 	n.workers.Go(n.watchSpace)
+	if n.config.Links != nil {
+		n.workers.Go(n.watchLinks)
+	}
 	for range n.config.Limits.Readers {
 		n.workers.Go(n.readers.run)
 	}

@@ -1,0 +1,53 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// A sweep tells sweepBatch replicas of a changed link every sweepPause: 5,000 a second, or 100,000 in 20 s. Each of them
+// may send a question to its other members. Without the pauses, these would overflow the inboxes (Limits.Messages), and
+// appends would be dropped with them.
+const (
+	sweepBatch = 50
+	sweepPause = 10 * time.Millisecond
+)
+
+// watchLinks tells all replicas when a link has come up or gone down, until the node stops. Any link may matter to any
+// replica, because a writer need not be on a member. All changes during one sweep share the next, so a link that flaps
+// does not raise the pace.
+func (n *Node) watchLinks() {
+	for changed := n.config.Links(); ; {
+		select {
+		case <-changed:
+		case <-n.stopping:
+			return
+		}
+		changed = n.config.Links()
+		n.sweep()
+	}
+}
+
+func (n *Node) sweep() {
+	for batch := range slices.Chunk(n.Stored(), sweepBatch) {
+		select {
+		case <-time.After(sweepPause):
+		case <-n.stopping:
+			return
+		}
+		for _, s := range n.shards {
+			s.call(func() { s.linkChanged(batch) })
+		}
+	}
+}
+
+// linkChanged steps the replicas of those streams that belong to this shard.
+func (s *shard) linkChanged(streams []replication.StreamID) {
+	for _, id := range streams {
+		if r := s.replicas[id]; r != nil {
+			s.step(&r.slot, replication.LinkChanged{})
+		}
+	}
+}

@@ -204,6 +204,9 @@ func Open(cfg Config) (*Catalog, error) {
 			return nil, err
 		}
 	}
+	if err := c.cfg.Engine.Upkeep.AwaitAll(c.closing); err != nil {
+		return nil, err
+	}
 	committed, recalled := c.recall(f)
 	c.rememberSystem(systemOf(committed))
 	c.current.Store(&current{snapshot: recalled, replaced: make(chan struct{})})

@@ -136,6 +136,9 @@ func (c *Copies) serve(ctx context.Context, method string, body []byte) ([]byte,
 			_, _ = c.catalog.Refresh(ctx) // it ends the node, unless its own catalog still has a majority
 			err = &engine.Error{Op: "call", Kind: engine.KindNoQuorum, Err: state.ErrDiverged}
 		}
+		if err == nil {
+			err = c.awaitUpkeep(ctx, req.Streams)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -151,6 +154,15 @@ func (c *Copies) serve(ctx context.Context, method string, body []byte) ([]byte,
 		list = append(list, c.catalog.cfg.Engine.Copies(id, req.Sizes)...)
 	}
 	return json.Marshal(list)
+}
+
+// awaitUpkeep waits until this node's disk has what the snapshot says about some streams; with nil, about all.
+func (c *Copies) awaitUpkeep(ctx context.Context, streams []replication.StreamID) error {
+	upkeep := c.catalog.cfg.Engine.Upkeep
+	if streams == nil {
+		return upkeep.AwaitAll(ctx)
+	}
+	return upkeep.Await(ctx, streams...)
 }
 
 // discardHere deletes this node's newest copy of a stream, unless the stream may still need one.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -70,6 +71,9 @@ func (c *Catalog) recall(f *state.Fold) (committed, all *state.Snapshot) {
 //  4. The nodes apply the drop, and delete entries that were acknowledged.
 //
 // So it must not miss the tombstone of a dropped stream. If that was trimmed, see installSnapshot.
+//
+// Once it has caught up, it does not wait long for the disk, because sessions go on while that hangs, and need the
+// current names. Changes of replicas and saves are then finished later, in their order (package engine/upkeep).
 type updater struct {
 	catalog *Catalog
 	fold    *state.Fold
@@ -87,7 +91,7 @@ func (u *updater) run(ctx context.Context) {
 	for u.retry(ctx, u.step) {
 	}
 	if u.hosting && u.unsaved() > 0 {
-		u.save()
+		u.saveFully()
 	}
 }
 
@@ -212,6 +216,9 @@ func (u *updater) host() error {
 		}
 		u.lost = loss{}
 	}
+	if err := u.awaitReplicas(); err != nil {
+		return err
+	}
 	u.dropped, u.hosting = nil, true
 	u.catalog.cfg.Engine.Started()
 	u.catalog.show(u.fold.Snapshot())
@@ -221,6 +228,19 @@ func (u *updater) host() error {
 	}
 	u.saveIfDue()
 	return nil
+}
+
+// awaitReplicas waits for the overdue changes of replicas, unless the node can serve without them. It cannot when it
+// starts, or when a recovery of the catalog is about to search its disk.
+func (u *updater) awaitReplicas() error {
+	select {
+	case <-u.catalog.caughtUp:
+		if _, searching := u.fold.Now().Searching(); !searching {
+			return nil
+		}
+	default:
+	}
+	return u.catalog.cfg.Engine.Upkeep.AwaitAll(u.catalog.closing)
 }
 
 // scan is a scan of the system stream, which followAnew may end after some time.
@@ -368,7 +388,11 @@ func (u *updater) lose(ch state.Change, out state.Outcome) error {
 // adopt makes this node go by a stream's newest configuration. That of the system stream is saved
 // first: a node that has left it must not make an empty replica of it at its next start.
 func (u *updater) adopt(d state.Desc) error {
-	if d.ID == replication.SystemStream {
+	switch {
+	case d.ID != replication.SystemStream:
+	case u.fold.Now().ClusterVersion() < state.Version9 && d.Config.Old != nil && slices.Contains(d.Config.Members, u.catalog.cfg.Self.ID):
+		u.saveFully() // older releases let the old members go once the new ones show the configuration
+	default:
 		u.save()
 	}
 	return u.catalog.host(u.fold.Now(), d)
@@ -382,7 +406,7 @@ func (u *updater) clusterRecovered() error {
 	if err := u.host(); err != nil {
 		return err
 	}
-	u.save() // other nodes may need it: the log can begin with this change
+	u.saveFully() // other nodes may need it: the log can begin with this change
 	return nil
 }
 
@@ -402,7 +426,7 @@ func (u *updater) unsaved() int {
 }
 
 // saveIfDue has the fold saved. It waits for the first save, so that the node has a catalog before it gets replicas. It also
-// waits after many changes, or large ones: only then can they be trimmed.
+// waits after many changes, or large ones: only then can they be trimmed. But it queues no second save behind an overdue one.
 func (u *updater) saveIfDue() {
 	if !u.hosting || u.unsaved() == 0 {
 		return
@@ -410,15 +434,30 @@ func (u *updater) saveIfDue() {
 	c := u.catalog
 	many := u.unsaved() >= max(c.cfg.SaveEvery, u.fold.Now().LogCount())
 	large := u.unsavedBytes >= max(c.cfg.KeepBytes/2, int(c.saver.size.Load()))
-	if c.saved.Load() == 0 || many || large {
+	switch {
+	case c.saved.Load() == 0:
+		u.saveFully()
+	case (many || large) && !c.cfg.Engine.Upkeep.IsOverdue(replication.SystemStream):
 		u.save()
-	} else {
+	default:
 		c.saver.saveSoon(u.fold)
 	}
 }
 
-// save writes the fold to disk, and waits for that.
+// save writes the fold to disk, and waits for that unless the disk hangs. The write takes a turn of the system stream,
+// so this node makes or deletes its replica of that stream only afterwards.
 func (u *updater) save() {
+	c := u.catalog
+	u.unsavedBytes = 0
+	c.saver.saveSoon(u.fold)
+	_ = c.cfg.Engine.Upkeep.Do(replication.SystemStream, func() error { // if it fails, so do all later changes
+		c.saver.flush()
+		return nil
+	})
+}
+
+// saveFully writes the fold to disk, and waits until the disk has answered.
+func (u *updater) saveFully() {
 	u.unsavedBytes = 0
 	u.catalog.saver.saveSoon(u.fold)
 	u.catalog.saver.flush()

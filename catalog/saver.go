@@ -2,11 +2,13 @@ package catalog
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
 )
 
 // saver writes the fold to disk soon after every change. If the nodes with the system stream are lost, the saved fold
@@ -40,8 +42,7 @@ func (s *saver) run(ctx context.Context) {
 	}
 }
 
-// saveSoon has f saved as it is now. The next start continues after it, so the node must have deleted the replicas of
-// all streams that it has dropped.
+// saveSoon has f saved as it is now. The caller must have asked the engine to delete all streams that f has dropped.
 func (s *saver) saveSoon(f *state.Fold) {
 	s.next.Store(f.Encodable())
 	select {
@@ -59,9 +60,7 @@ func (s *saver) flush() {
 	if f == nil {
 		return
 	}
-	saved := f.Encode()
-	s.size.Store(int64(len(saved)))
-	if err := c.cfg.Meta.SetMeta(metaFold, saved); err != nil {
+	if err := s.write(f); err != nil {
 		c.cfg.Logger.Warn("the catalog could not be saved", "version", f.Now().Version(), "error", err)
 		return
 	}
@@ -70,4 +69,19 @@ func (s *saver) flush() {
 	case c.saves <- struct{}{}:
 	default: // the signal is pending already
 	}
+}
+
+// write writes f once the overdue changes of replicas are finished. The next start continues after f, so it would never
+// delete the replica of a stream that f has dropped. The changes of the system stream are left out, because they wait
+// for this write (updater.save).
+func (s *saver) write(f *state.Fold) error {
+	c := s.catalog
+	upkeep := c.cfg.Engine.Upkeep
+	streams := slices.DeleteFunc(upkeep.Overdue(), func(id replication.StreamID) bool { return id == replication.SystemStream })
+	if err := upkeep.Await(context.Background(), streams...); err != nil {
+		return err
+	}
+	saved := f.Encode()
+	s.size.Store(int64(len(saved)))
+	return c.cfg.Meta.SetMeta(metaFold, saved)
 }

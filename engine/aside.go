@@ -65,6 +65,9 @@ func (e *Engine) localCopy(req ReadRequest) (p *node.Progress, key replication.S
 	if p, ok := e.node.Progress(req.Stream); ok || req.Local {
 		return p, req.Stream, ok
 	}
+	if e.Upkeep.IsOverdue(req.Stream) { // the copy may be void, and not yet marked so
+		return nil, 0, false
+	}
 	if c, ok := e.node.InPlace(req.Stream); ok && !c.Void && c.Damage == nil {
 		return c.Progress(), c.Key, true
 	}

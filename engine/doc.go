@@ -32,6 +32,7 @@
 //	clock        the time of day on which a majority of the nodes agrees
 //	status       the state of replicas, writers and disks: Engine.Status
 //	scrub        checks of stored entries: Engine.Scrubber and Engine.Verifier
+//	upkeep       orders the changes of each replica, so that a hung disk holds up no caller: Engine.Upkeep
 //	restore      writes a log from a backup: Engine.Import
 //	enginetest   a cluster of engines for tests
 package engine

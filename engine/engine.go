@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/engine/status"
+	"github.com/walle-log/walle/engine/upkeep"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -90,6 +91,7 @@ type Engine struct {
 	Status   *status.Inspector
 	Scrubber *scrub.Scrubber
 	Verifier *scrub.Verifier
+	Upkeep   *upkeep.Queue
 	Tiers    Tiers
 	Limits   Limits
 	Blocked  status.Blocked
@@ -116,9 +118,6 @@ type Engine struct {
 	acked      map[replication.StreamID]*atomic.Uint64            // see acknowledgedBy
 	moved      map[replication.StreamID]replication.Configuration // of streams whose members have changed
 	sources    map[replication.StreamID]Sources
-	// changing has the streams whose replicas or copies are being made, stopped, moved or deleted, with a channel that
-	// is closed afterwards.
-	changing map[replication.StreamID]chan struct{}
 	// vacating has the streams whose copies are making room, with the replica to host afterwards, if any.
 	vacating map[replication.StreamID]*hosting
 }
@@ -132,7 +131,7 @@ func Open(c Config) (*Engine, error) {
 	n, err := node.Open(node.Config{
 		Self: c.Self, Storage: c.Storage, Transport: c.Transport, Clock: c.Clock,
 		Random: c.Random, OnFatal: c.OnFatal, OnSync: c.OnSync, Logger: c.Logger, RepairRate: c.RepairRate,
-		Limits: c.Queues, KeptTerms: c.KeptTerms, Load: c.Load,
+		Limits: c.Queues, KeptTerms: c.KeptTerms, Load: c.Load, Links: c.Links,
 	})
 	if err != nil {
 		return nil, err
@@ -140,9 +139,9 @@ func Open(c Config) (*Engine, error) {
 	e := &Engine{
 		cfg: c, node: n, claims: make(map[replication.StreamID]*Claim), superseded: make(map[replication.StreamID][]*Claim),
 		cache: make(map[replication.StreamID]boundsCache), acked: make(map[replication.StreamID]*atomic.Uint64),
-		moved:   make(map[replication.StreamID]replication.Configuration),
-		sources: make(map[replication.StreamID]Sources), changing: make(map[replication.StreamID]chan struct{}),
-		vacating: make(map[replication.StreamID]*hosting),
+		moved:    make(map[replication.StreamID]replication.Configuration),
+		sources:  make(map[replication.StreamID]Sources),
+		vacating: make(map[replication.StreamID]*hosting), Upkeep: upkeep.NewQueue(c.Logger),
 	}
 	e.opened, e.Tiers.engine, e.Limits.engine, e.takeovers.engine = time.Now(), e, e, e
 	e.started.Store(!c.Starting)
@@ -171,7 +170,9 @@ func (e *Engine) Close() error {
 	e.Scrubber.Wait()
 	e.Verifier.Wait()
 	defer e.moves.Wait() // they end with the node
-	return e.node.Close()
+	err := e.node.Close()
+	_ = e.Upkeep.AwaitAll(context.Background()) // overdue changes fail with the node, and the next start repeats them
+	return err
 }
 
 // uptime is for measurements. It is cheaper than Config.Clock, which has to run during a suspend.

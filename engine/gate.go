@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
@@ -52,7 +53,7 @@ func (t *Tiers) secure(id replication.StreamID, join Join) error {
 	if doubt == nil || e.closing.Err() != nil {
 		return e.closing.Err()
 	}
-	defer e.lock(id)()
+	defer e.Upkeep.Lock(id)()
 	if c, ok = e.node.Below(id, last); !ok {
 		return nil
 	}
@@ -107,7 +108,12 @@ func (e *Engine) Delete(id replication.StreamID) error {
 		claim.writer.Drop()
 	}
 	e.afterMove(id, nil)
-	defer e.lock(id)()
+	return e.Upkeep.Do(id, func() error { return e.eraseDropped(id) })
+}
+
+// eraseDropped deletes all copies of a dropped stream. The caller has the stream's turn.
+func (e *Engine) eraseDropped(id replication.StreamID) error {
+	e.afterMove(id, nil) // an overdue Host may have begun to make room since Delete
 	// The replica goes first, because its last writes may set entries aside.
 	if err := e.erase(id, []node.Copy{{Key: id}}, node.ReasonDropped); err != nil {
 		return err
@@ -128,7 +134,7 @@ func (e *Engine) Delete(id replication.StreamID) error {
 // deletes only the one that could be read, so that the next can be. config is the stream's; zero if the catalog does
 // not know the stream.
 func (e *Engine) Discard(id replication.StreamID, config replication.Configuration) (bool, error) {
-	defer e.lock(id)()
+	defer e.Upkeep.Lock(id)()
 	c, ok := newestOf(e.inactiveCopies(id))
 	if !ok || !slices.ContainsFunc(e.spare(id, config), func(s node.Copy) bool { return s.Key == c.Key }) {
 		return false, nil
@@ -169,14 +175,18 @@ func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Su
 			e.cfg.Logger.Warn("a copy may have entries that its stream has lost, and stays until an operator discards it", "stream", id)
 		}
 	}
-	defer e.lock(id)()
-	if e.Moved(id) > s.Config.Number { // this node may be a member again, and the copy its replica
-		return false, nil
-	}
-	if !slices.EqualFunc(e.spare(id, s.Config), copies, func(a, b node.Copy) bool { return a.Key == b.Key }) { // a void copy has moved, and a replica has its key
-		return false, nil
-	}
-	return true, e.erase(id, copied, node.ReasonCopied)
+	var erased atomic.Bool
+	err = e.Upkeep.Do(id, func() error {
+		if e.Moved(id) > s.Config.Number { // this node may be a member again, and the copy its replica
+			return nil
+		}
+		if !slices.EqualFunc(e.spare(id, s.Config), copies, func(a, b node.Copy) bool { return a.Key == b.Key }) {
+			return nil // a void copy has moved, and a replica has its key
+		}
+		defer erased.Store(true)
+		return e.erase(id, copied, node.ReasonCopied)
+	})
+	return erased.Load(), err
 }
 
 // spare lists the copies of a stream on this node that can be deleted at all. The damaged replica of a member
@@ -248,7 +258,7 @@ func (e *Engine) positionOn(ctx context.Context, member replication.NodeID, id r
 	return at, FromPeer(err)
 }
 
-// erase deletes copies of a stream. The caller has the stream's lock.
+// erase deletes copies of a stream. The caller has the stream's turn.
 func (e *Engine) erase(id replication.StreamID, copies []node.Copy, why node.Reason) error {
 	for _, c := range copies {
 		if err := e.node.Delete(c.Key, why); err != nil {

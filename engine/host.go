@@ -8,6 +8,9 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
+// The changes in this file, and the deletions in gate.go, take turns in Engine.Upkeep. If the disk hangs, they return
+// before they are finished.
+
 // Host makes this node hold a replica of a stream, with the entries that are stored for it. It is idempotent. If
 // a void copy is in the place of the replica, that is moved first, in the background.
 func (e *Engine) Host(id replication.StreamID, config replication.Configuration) error {
@@ -22,10 +25,23 @@ type hosting struct {
 
 // hostSoon hosts a replica at once, or in the background if a copy has to make room.
 func (e *Engine) hostSoon(id replication.StreamID, want hosting) error {
+	if !e.Upkeep.IsOverdue(id) && e.afterMove(id, &want) {
+		return nil
+	}
+	recovered := e.Recovered(id)
+	return e.Upkeep.Do(id, func() error {
+		if e.Upkeep.IsOverdue(id) && e.Recovered(id) != recovered {
+			return nil // the copy may be void by now, and the recovery has queued its own changes
+		}
+		return e.hostOrVacate(id, want)
+	})
+}
+
+// hostOrVacate is hostSoon for a caller that has the stream's turn.
+func (e *Engine) hostOrVacate(id replication.StreamID, want hosting) error {
 	if e.afterMove(id, &want) {
 		return nil
 	}
-	defer e.lock(id)()
 	err := node.ErrOccupied
 	if _, inTheWay := e.node.Below(id, want.join.GivenUp); !inTheWay {
 		err = e.host(id, want)
@@ -74,17 +90,15 @@ func (e *Engine) Freeze(id replication.StreamID) error {
 }
 
 func (e *Engine) stopReplica(id replication.StreamID, stop func(replication.StreamID) error, wanted func() bool) error {
-	if !wanted() || e.afterMove(id, nil) {
+	if !wanted() || (!e.Upkeep.IsOverdue(id) && e.afterMove(id, nil)) {
 		return nil
 	}
-	defer e.lock(id)()
-	if !wanted() {
-		return nil
-	}
-	if err := stop(id); err != nil {
-		return e.failure("leave", id, err)
-	}
-	return nil
+	return e.stopInTurn(id, func() error {
+		if !wanted() || e.afterMove(id, nil) {
+			return nil
+		}
+		return stop(id)
+	})
 }
 
 // Void sets aside for good this node's replica of a stream that goes on without it from configuration number on.
@@ -93,32 +107,20 @@ func (e *Engine) Void(id replication.StreamID, number replication.ConfigNumber) 
 	if c, ok := e.node.InPlace(id); ok && c.Void {
 		return nil // and it may be on the move, which takes long
 	}
-	defer e.lock(id)()
-	if err := e.node.SetVoid(id, number); err != nil {
+	return e.stopInTurn(id, func() error { return e.node.SetVoid(id, number) })
+}
+
+// stopInTurn runs a change that stops a stream's replica. Its writes may become overdue, but only once the replica has
+// stopped: after a recovery, no read may find entries there that the stream has lost.
+func (e *Engine) stopInTurn(id replication.StreamID, stop func() error) error {
+	stopped := func() bool {
+		_, running := e.node.Progress(id)
+		return !running
+	}
+	if err := e.Upkeep.DoAtLeast(id, stop, stopped); err != nil {
 		return e.failure("leave", id, err)
 	}
 	return nil
-}
-
-// lock waits until no other goroutine changes what this node has of a stream, and returns the function that lets
-// the next one do so.
-func (e *Engine) lock(id replication.StreamID) (unlock func()) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for e.changing[id] != nil {
-		changed := e.changing[id]
-		e.mu.Unlock()
-		<-changed
-		e.mu.Lock()
-	}
-	changed := make(chan struct{})
-	e.changing[id] = changed
-	return func() {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		delete(e.changing, id)
-		close(changed)
-	}
 }
 
 // Import begins to write the log of a stream that has no replica yet, with this node as its only member. For base, see
@@ -127,6 +129,9 @@ func (e *Engine) Import(id replication.StreamID, base replication.Entry) (*resto
 	config := replication.Configuration{Number: 1, Members: []replication.NodeID{e.cfg.Self}}
 	if err := e.Host(id, config); err != nil {
 		return nil, err
+	}
+	if err := e.Upkeep.Await(e.closing, id); err != nil {
+		return nil, e.failure("host", id, err)
 	}
 	return restore.Begin(restore.Config{
 		Self: e.cfg.Self, Node: e.node, Clock: e.cfg.Clock, Closing: e.closing,

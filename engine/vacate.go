@@ -24,7 +24,7 @@ func (e *Engine) afterMove(id replication.StreamID, want *hosting) (moving bool)
 // moveAgain is the longest pause after a copy could not make room. The first are short, as its stream may need the replica.
 const moveAgain = 10 * time.Second
 
-// vacate begins to make room for a replica, and hosts it afterwards. The caller has the stream's lock.
+// vacate begins to make room for a replica, and hosts it afterwards. The caller has the stream's turn.
 func (e *Engine) vacate(id replication.StreamID, want hosting) {
 	if e.afterMove(id, &want) {
 		return
@@ -53,7 +53,7 @@ func (e *Engine) tryVacate(id replication.StreamID) (over bool) {
 	}
 	e.mu.Unlock()
 	err := e.Tiers.secure(id, join)
-	defer e.lock(id)()
+	defer e.Upkeep.Lock(id)()
 	if err == nil {
 		err = e.node.MoveVoid(id)
 	}

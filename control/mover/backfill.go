@@ -34,8 +34,11 @@ func (m *Mover) closeBackfill(ctx context.Context, p *change, d state.Desc, r re
 // not need. The engine asks the members itself before it deletes. It reports whether nothing is left to do.
 func (m *Mover) releaseCopy(ctx context.Context, p *change, d state.Desc) (done bool) {
 	e := m.cfg.Engine
-	if !d.Config.Has(m.cfg.Self) && e.Leave(d.ID, d.Config) != nil {
-		return false // the node is stopping
+	if e.Upkeep.IsOverdue(d.ID) {
+		return false // the disk hangs
+	}
+	if !d.Config.Has(m.cfg.Self) && (e.Leave(d.ID, d.Config) != nil || e.Upkeep.IsOverdue(d.ID)) {
+		return false // the node is stopping, or the copy is not set aside yet
 	}
 	if !e.HasCopy(d.ID) {
 		return true

@@ -163,9 +163,19 @@ func (m *Mover) copied(config replication.Configuration, r reports, point replic
 }
 
 // catalogSaved holds back a move of the system stream, whose old members may be the only nodes that have saved the
-// catalog (catalog/trim.go). A new member saves it before it shows the configuration.
+// catalog (catalog/trim.go). A node saves it when it acts on the configuration, and reports its copies only after that.
 func (m *Mover) catalogSaved(ctx context.Context, d state.Desc) bool {
-	return d.ID != replication.SystemStream || m.majorityKnows(ctx, d.Config, turn)
+	if d.ID != replication.SystemStream {
+		return true
+	}
+	s := m.cfg.Catalog.Snapshot()
+	if s.ClusterVersion() < state.Version6 { // nodes may not report copies, but new members save before they show it
+		return m.majorityKnows(ctx, d.Config, turn)
+	}
+	ctx, cancel := context.WithTimeout(ctx, turn)
+	defer cancel()
+	saved := m.cfg.Catalog.Copies.At(ctx, s, d.Config.Nodes(), []replication.StreamID{d.ID})
+	return d.Config.Majority(func(n replication.NodeID) bool { return saved[n] != nil })
 }
 
 // revert proposes to end a move with the old members.

@@ -24,7 +24,7 @@ func (n *network) silent(from, to int) bool {
 	return l.cuts > 0 && time.Since(l.cut) >= silentFor
 }
 
-// Changed returns a channel that is closed when a process starts or ends.
+// Changed returns a channel that is closed when a process starts or ends, or a silent link is back.
 func (n *network) Changed() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -34,6 +34,10 @@ func (n *network) Changed() <-chan struct{} {
 func (n *network) notifyChanged() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.notifyChangedLocked()
+}
+
+func (n *network) notifyChangedLocked() {
 	close(n.changed)
 	n.changed = make(chan struct{})
 }

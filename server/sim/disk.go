@@ -95,6 +95,7 @@ type pending struct {
 // Wait implements node.Pending.
 func (p *pending) Wait() error {
 	time.Sleep(time.Until(p.ready))
+	p.disk.host.hangs.wait()
 	p.disk.host.sleepPaused()
 	d := p.disk
 	d.mu.Lock()

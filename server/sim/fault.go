@@ -103,9 +103,14 @@ func pauseOne(w *world, r *rand.Rand) {
 	}
 }
 
+// slowDisk makes a disk up to 35 times as slow, or hangs it.
 func slowDisk(w *world, r *rand.Rand) {
 	h := w.hosts[r.IntN(len(w.hosts))]
 	by := 1 + 50*r.Float64()
+	if by > 35 {
+		h.hangFor(between(r, 500*time.Millisecond, 3*time.Second))
+		return
+	}
 	w.tell("the disk of %s is %.0f times as slow", h, by)
 	h.setSlow(by)
 	w.lasts(r)

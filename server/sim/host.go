@@ -34,6 +34,7 @@ type host struct {
 	rate    float64       // speed of its clock
 	leaving atomic.Bool   // an operator has asked to drop it while it runs
 	room    atomic.Uint32 // a node.Room: that of its disk
+	hangs   hangs
 
 	mu     sync.Mutex    // guards the rest
 	state  diskImage     // content of the disk, while no process runs

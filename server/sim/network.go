@@ -24,7 +24,7 @@ type network struct {
 
 	mu      sync.Mutex            // guards the rest
 	links   [][]link              // from one host to another
-	changed chan struct{}         // closed when a process starts or ends
+	changed chan struct{}         // see Changed
 	muted   []replication.Message // messages of these types are lost
 	reset   time.Duration         // see resetNext
 }
@@ -64,6 +64,9 @@ func (n *network) cut(from, to int, by int) {
 		l.cut = time.Now()
 	}
 	l.cuts += by
+	if l.cuts == 0 && time.Since(l.cut) >= silentFor {
+		n.notifyChangedLocked()
+	}
 }
 
 // clear removes all blocks of a link.

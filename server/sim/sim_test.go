@@ -70,7 +70,7 @@ func TestSeeds(t *testing.T) {
 func allFaults() []string {
 	all := []string{
 		"drain", "removal of a drained node", "repair", "lost disk", "replacement", "discarded copy", "trim for size", "rise in vain",
-		"full disks", "delivery",
+		"full disks", "hung disk", "delivery",
 		"lost entries", "trim by time",
 		"recovery from 1", "recovery from 2", "recovery from 3", "recovery of the catalog", "recovery of an old catalog",
 	}

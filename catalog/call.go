@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -140,7 +141,7 @@ func (c *Catalog) serveRelay(ctx context.Context, body []byte) error {
 		c.writer.setRoute(route{}) // the writer may be reachable from here now
 	}
 	if c.writer.held() == nil && c.writer.knownRoute().node == 0 {
-		if holders, _ := c.cfg.Engine.Status.Holders(ctx, replication.SystemStream, c.system, false); len(holders) > 0 && holders[0] != c.cfg.Self.ID {
+		if holders, _ := c.cfg.Engine.Status.Holders(ctx, replication.SystemStream, c.system, status.HolderSearch{}); len(holders) > 0 && holders[0] != c.cfg.Self.ID {
 			c.writer.setRoute(route{node: holders[0]})
 		}
 	}

@@ -247,7 +247,8 @@ func (c *Catalog) awaitWriterInformed(ctx context.Context, d state.Desc) error {
 		// While the members delete their replicas, some refuse and others do not. If one is down as well, the
 		// question would wait for it, although the answers of the others are enough.
 		ask, cancel := context.WithTimeout(ctx, 20*wait)
-		holders, known := c.cfg.Engine.Status.Holders(ask, d.ID, d.Config, time.Since(began) < status.ElectionTime)
+		search := status.HolderSearch{Elected: time.Since(began) < status.ElectionTime, Dropped: !c.Snapshot().Has(d.ID)}
+		holders, known := c.cfg.Engine.Status.Holders(ask, d.ID, d.Config, search)
 		cancel()
 		holders = slices.DeleteFunc(holders, func(n replication.NodeID) bool { return n == c.cfg.Self.ID || c.hasHeard(ctx, n, version) })
 		if known && len(holders) == 0 {

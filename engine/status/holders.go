@@ -5,43 +5,89 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
-// ElectionTime is for how long a caller of Holders must repeat the question with elected before it may leave that out. See
+// ElectionTime is for how long a caller of Holders must repeat the question with Elected before it may leave that out. See
 // engine.Claim.Known.
 const ElectionTime = node.ElectionTime
 
-// Holders asks the members which nodes may have a session that appends to a stream now, those of newer claims first. With
-// elected, these include nodes whose claims have promises, and may be about to serve, or given up. known is
+// HolderSearch says what Holders has to allow for.
+type HolderSearch struct {
+	Elected bool // include nodes whose claims have promises, and may be about to serve, or given up
+	Dropped bool // the stream was dropped, so a member may have deleted its replica while its grant of a lease was valid
+}
+
+// Holders asks the members which nodes may have a session that appends to a stream now, those of newer claims first. known is
 // false if too few members answer: the writer's node may be missing.
-func (in *Inspector) Holders(ctx context.Context, id replication.StreamID, config replication.Configuration, elected bool) (holders []replication.NodeID, known bool) {
+func (in *Inspector) Holders(ctx context.Context, id replication.StreamID, config replication.Configuration, search HolderSearch) (holders []replication.NodeID, known bool) {
 	config = in.cfg.Newest(id, config)
 	for _, all := range []bool{false, true} {
+		began := in.cfg.Clock.Now()
 		answers := in.cfg.Ask(ctx, id, config, replication.Probe{}, all)
-		if holders, known = holdersIn(config, answers, elected); known {
+		if mayMissLease(answers, in.cfg.Clock.Now().Sub(began)) {
+			first := answers
+			answers = in.cfg.Ask(ctx, id, config, replication.Probe{}, all)
+			maps.DeleteFunc(answers, func(n replication.NodeID, a replication.Envelope) bool {
+				return search.isFree(a.Msg) && !search.isFree(first[n].Msg)
+			})
+		}
+		if holders, known = search.holdersIn(config, answers); known {
 			return holders, true
 		}
 	}
 	return holders, false
 }
 
-func holdersIn(config replication.Configuration, answers node.Answers, elected bool) (holders []replication.NodeID, known bool) {
-	free, held := make(map[replication.NodeID]bool), make(map[replication.NodeID]replication.Status)
-	for m, a := range answers {
-		switch a := a.Msg.(type) {
-		case replication.Refused:
-			free[m] = a.Reason == replication.RefusedUnknown
-		case replication.Status:
-			begins := elected && a.Lease > 0 && a.Last < a.Promised // it has promised, and no writer of that term has begun
-			if free[m] = a.Remaining == 0 && !begins; !free[m] {
-				held[m] = a
-			}
+// mayMissLease reports whether answers lie so far apart that they may hide a lease which has had no gap:
+//
+//  1. B and C have granted the lease. A is cut off from the writer, and answers that its grant has expired.
+//  2. The writer reaches A again, and loses B. It renews the lease with A and C.
+//  3. B's grant expires, and only then does the question reach B.
+//
+// The writer stops relying on B's grant a quarter of the lease before it expires, so a quicker round is safe; half of that
+// time is left for clock drift. After a slower round, a member counts as free only if it says so again. This is the
+// variant AskOnce of spec/names.pml.
+func mayMissLease(answers node.Answers, took time.Duration) bool {
+	for _, a := range answers {
+		if s, ok := a.Msg.(replication.Status); ok && s.Remaining == 0 && s.Lease > 0 && took >= s.Lease/8 {
+			return true
 		}
 	}
-	if config.Majority(func(n replication.NodeID) bool { return free[n] }) {
+	return false
+}
+
+// isFree reports whether a member has answered that it supports no claim.
+func (search HolderSearch) isFree(answer replication.Message) bool {
+	switch a := answer.(type) {
+	case replication.Refused:
+		return a.Reason == replication.RefusedUnknown
+	case replication.Status:
+		begins := search.Elected && a.Lease > 0 && a.Last < a.Promised // it has promised, and no writer of that term has begun
+		return a.Remaining == 0 && !begins
+	}
+	return false
+}
+
+func (search HolderSearch) holdersIn(config replication.Configuration, answers node.Answers) (holders []replication.NodeID, known bool) {
+	free, held := make(map[replication.NodeID]bool), make(map[replication.NodeID]replication.Status)
+	for m, a := range answers {
+		free[m] = search.isFree(a.Msg)
+		if s, ok := a.Msg.(replication.Status); ok && !free[m] {
+			held[m] = s
+		}
+	}
+	noWriter := config.Majority(func(n replication.NodeID) bool { return free[n] })
+	if search.Dropped {
+		// A writer may still rely on the grant of a deleted replica, and renew its lease with a member that is free now.
+		// So these two kinds of answers do not add up.
+		noWriter = config.Majority(func(n replication.NodeID) bool { return free[n] && answers.Took(n) }) ||
+			config.Majority(func(n replication.NodeID) bool { return free[n] && !answers.Took(n) })
+	}
+	if noWriter {
 		return nil, true
 	}
 	claims := slices.SortedFunc(maps.Values(held), func(a, b replication.Status) int { return cmp.Compare(b.Promised, a.Promised) })

@@ -11,7 +11,7 @@
 //
 // A node that is down or hangs is a normal result: every question has a timeout, and returns the answers that it has.
 //
-// Callers use the field Status of engine.Engine, and the tests are in that package.
+// Callers use the field Status of engine.Engine, and most tests are in that package.
 package status
 
 import (

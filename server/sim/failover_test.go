@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -198,7 +199,7 @@ func TestHoldersNameWriter(t *testing.T) {
 		if _, err := sessions[2].engine.Claim(ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Mode: engine.Force, Lease: time.Minute}); err == nil {
 			t.Fatal("a claim without a majority succeeds")
 		}
-		holders, known := sessions[3].engine.Status.Holders(t.Context(), d.ID, d.Config, false)
+		holders, known := sessions[3].engine.Status.Holders(t.Context(), d.ID, d.Config, status.HolderSearch{})
 		if !known || !slices.Contains(holders, nodeID(0)) {
 			t.Errorf("the writer is on one of %v, known %v", holders, known)
 		}

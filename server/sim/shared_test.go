@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -197,7 +198,7 @@ func TestSequencerRoundTrips(t *testing.T) {
 		takes("the first on another member", 1, 4)
 		takes("the next", 1, 2)
 		time.Sleep(3 * time.Second)
-		if holders, known := s.nodes[1].engine.Status.Holders(s.Context(), s.desc.ID, s.desc.Config, false); holders != nil || !known {
+		if holders, known := s.nodes[1].engine.Status.Holders(s.Context(), s.desc.ID, s.desc.Config, status.HolderSearch{}); holders != nil || !known {
 			s.Errorf("the lease of an idle stream is renewed by %v", holders)
 		}
 		takes("an append after a gap in the lease", 0, 3)

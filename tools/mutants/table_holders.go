@@ -1,0 +1,14 @@
+package main
+
+// holderMutants let a RENAME or DROP overlook a writer.
+func holderMutants() []mutant {
+	shifting := test{"engine/status", "^TestHoldersOfShiftingLease$"}
+	return []mutant{
+		{name: "one slow round shows that no lease is valid", dir: "engine/status", file: "holders.go", rests: "a name means one stream", test: shifting,
+			old: "took >= s.Lease/8", new: "took < 0"},
+		{name: "a member counts as free although it has missed the first round", dir: "engine/status", file: "holders.go", rests: "a name means one stream", test: shifting,
+			old: "search.isFree(a.Msg) && !search.isFree(first[n].Msg)", new: "first == nil"},
+		{name: "a deleted replica counts as one that has granted no lease", dir: "engine/status", file: "holders.go", rests: "a name means one stream", test: shifting,
+			old: "if search.Dropped {", new: "if false {"},
+	}
+}

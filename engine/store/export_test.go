@@ -29,3 +29,13 @@ func (s *Store) StopBackgroundCheckpoints() {
 	c.stop()
 	c.quit = make(chan struct{})
 }
+
+// Fail makes the store fail as if its disk had, which ends the calls that wait.
+func (s *Store) Fail(err error) { s.failure.fail(err) }
+
+// StreamsInMemory returns the length of the longest of the maps that the store keeps by stream.
+func (s *Store) StreamsInMemory() int {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	return max(len(s.extents), len(s.values), len(s.sizes.of), len(s.hot.bytes), len(s.open.streams()), len(s.trims.list()))
+}

@@ -12,17 +12,15 @@ import (
 // files, since many small ones cost more than they save.
 type hotStreams struct {
 	window  int // bytes of all streams after which counting starts again: the size of a memtable
+	hotAt   int // bytes of one window that make a stream hot
 	counted int
 	bytes   map[replication.StreamID]int
 	streams atomic.Pointer[[]replication.StreamID] // ascending
 	exist   atomic.Bool                            // a stream is hot, or will be at the end of this window
 }
 
-// hotBytes is how many bytes of one window make a stream hot.
-const hotBytes = 1 << 20
-
-func newHotStreams(window uint64) *hotStreams {
-	b := &hotStreams{window: int(window), bytes: make(map[replication.StreamID]int)}
+func newHotStreams(c Config) *hotStreams {
+	b := &hotStreams{window: int(c.MemTableBytes), hotAt: int(c.FileBytes / 8), bytes: make(map[replication.StreamID]int)}
 	b.streams.Store(new([]replication.StreamID))
 	return b
 }
@@ -31,7 +29,7 @@ func newHotStreams(window uint64) *hotStreams {
 func (b *hotStreams) written(stream replication.StreamID, bytes int) {
 	b.bytes[stream] += bytes
 	b.counted += bytes
-	if b.bytes[stream] >= hotBytes {
+	if b.bytes[stream] >= b.hotAt {
 		b.exist.Store(true)
 	}
 	if b.counted < b.window {
@@ -39,7 +37,7 @@ func (b *hotStreams) written(stream replication.StreamID, bytes int) {
 	}
 	var streams []replication.StreamID
 	for stream, bytes := range b.bytes {
-		if bytes >= hotBytes {
+		if bytes >= b.hotAt {
 			streams = append(streams, stream)
 		}
 	}

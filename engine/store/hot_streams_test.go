@@ -13,7 +13,7 @@ import (
 // more entries of the first stream arrive. Streams with few entries share tables, or there
 // would be too many.
 func TestTablesOfHotStreams(t *testing.T) {
-	s, err := Open(Config{Dir: "data", FS: vfs.NewMem(), MemTableBytes: 4 * hotBytes})
+	s, err := Open(Config{Dir: "data", FS: vfs.NewMem(), MemTableBytes: defaultFileBytes / 2})
 	if err != nil {
 		t.Fatal(err)
 	}

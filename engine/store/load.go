@@ -25,6 +25,7 @@ func (s *Store) Streams() (ids []replication.StreamID, err error) {
 	defer s.users.leave()
 	damage := s.list(stateSpace, func(id replication.StreamID) { ids = append(ids, id) })
 	if damage == nil {
+		s.reclaimer.findDropped(ids)
 		return ids, nil
 	}
 	if !errors.Is(damage, node.ErrDamaged) {

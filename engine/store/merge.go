@@ -35,12 +35,9 @@ type merger struct {
 }
 
 const (
-	// smallBlobBytes is the length of packs below which a blob file is small, unless the memtables are tiny.
-	smallBlobBytes = 2 << 20
 	// A pass begins with minSmallBlobs new small files. It compacts the keys around theirs too, so a large database
-	// waits until it has one small file for each usualBlobBytes.
-	minSmallBlobs  = 128
-	usualBlobBytes = 8 << 20
+	// waits until it has one small file for each Config.FileBytes.
+	minSmallBlobs = 128
 
 	// The limits of a round.
 	maxMergedBytes = 32 << 20
@@ -99,7 +96,7 @@ func (m *merger) awaitTurn(ctx context.Context) bool {
 func (m *merger) passIfDue(ctx context.Context) {
 	small := m.smallBlobs()
 	m.remaining = min(m.remaining, len(small))
-	if len(small)-m.remaining < max(minSmallBlobs, int(m.store.Size()/usualBlobBytes)) {
+	if len(small)-m.remaining < max(minSmallBlobs, int(m.store.Size()/m.store.config.FileBytes)) {
 		return
 	}
 	for len(small) > 0 {
@@ -126,7 +123,7 @@ func (m *merger) smallBlobs() (small []blobID) {
 	}
 	defer l.close()
 	slices.SortFunc(l.tables, func(a, b table) int { return bytes.Compare(a.Smallest.UserKey, b.Smallest.UserKey) })
-	limit, listed := min(smallBlobBytes, m.store.config.MemTableBytes/8), make(map[blobID]bool)
+	limit, listed := min(m.store.config.FileBytes/4, m.store.config.MemTableBytes/8), make(map[blobID]bool)
 	for _, t := range l.tables {
 		for _, id := range t.blobs {
 			if file, _ := l.blobs(id); file.values < limit && !listed[id] {

@@ -27,7 +27,8 @@ type Config struct {
 	// have to replay the journal of a process that had more memory.
 	MaxMemTableBytes uint64
 
-	OpenFiles int // maximum number of open tables and blob files; 0 is 4096
+	FileBytes uint64 // usual size of a new table or blob file; 0 is 8 MiB
+	OpenFiles int    // maximum number of open tables and blob files; 0 is 4096
 
 	// ValuesInTables keeps entries out of blob files until SeparateValues is called, unless some are there already.
 	// Release 0.2 can read blob files, but would misjudge the sizes of streams, and trim them too far.
@@ -53,10 +54,10 @@ type Config struct {
 const (
 	defaultCacheBytes    = 64 << 20
 	defaultMemTableBytes = 64 << 20
+	defaultFileBytes     = 8 << 20
 	minMemTableBytes     = 256 << 10
 	blockBytes           = 32 << 10    // of a block of a table or blob file, before compression
 	maxMemTables         = 4           // with this many, writes wait for a flush
-	maxSublevels         = 80          // with this many in L0, writes wait for a compaction
 	slowDisk             = time.Second // a change that takes longer is logged
 )
 
@@ -68,6 +69,7 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("cache of %d bytes, memtable of %d bytes", c.CacheBytes, c.MemTableBytes)
 	}
 	c.FS = cmp.Or(c.FS, vfs.Default)
+	c.FileBytes = cmp.Or(c.FileBytes, defaultFileBytes)
 	if c.CacheBytes == 0 {
 		c.CacheBytes = defaultCacheBytes
 	}
@@ -107,10 +109,10 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// values. A larger one would be rewritten more often, and a smaller one would add levels.
 		L0CompactionThreshold:     48,
 		L0CompactionFileThreshold: 2000,
-		L0StopWritesThreshold:     math.MaxInt32, // see awaitCompactions
+		L0StopWritesThreshold:     math.MaxInt32, // see level0
 		LBaseMaxBytes:             16 * int64(c.MemTableBytes),
 		// Use fewer and larger files: a log is read in long runs.
-		FlushSplitBytes: 8 << 20,
+		FlushSplitBytes: int64(c.FileBytes),
 		// Run one compaction at a time, so that appends keep a core; run a second one only
 		// if the first falls behind, and they do not compete for the last of the disk.
 		CompactionConcurrencyRange: func() (int, int) {
@@ -136,7 +138,7 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 	// A range deletion (a trim) frees its space once its memtable has been flushed and
 	// compacted. Do not wait until the memtable is full.
 	o.FlushDelayDeleteRange = 10 * time.Second
-	o.TargetFileSizes[0] = 8 << 20
+	o.TargetFileSizes[0] = int64(c.FileBytes)
 	for i := range o.Levels {
 		// Blocks are large, since scans read whole blocks and point reads are rare.
 		o.Levels[i].BlockSize = blockBytes

@@ -66,7 +66,7 @@ func (c *packCopier) add(it *pebble.Iterator) error {
 	if err := c.write(); err != nil {
 		return err
 	}
-	if c.unflushed < min(usualBlobBytes, c.store.config.MemTableBytes/2) {
+	if c.unflushed < min(c.store.config.FileBytes, c.store.config.MemTableBytes/2) {
 		return nil
 	}
 	c.unflushed = 0

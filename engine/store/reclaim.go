@@ -69,8 +69,19 @@ func (r *reclaimer) entryTables() []table {
 	return l.tables
 }
 
-// cutDead cuts out the dead tables of the streams that have tables of their own.
-func (r *reclaimer) cutDead() {
+// findDropped tells Store.trims of the streams that were dropped before the start, and still fill tables of their own.
+// Their keys never change again, so no compaction for new entries would come to them. hosted must be in order.
+//
+// A wrong guess loses nothing: cut checks that the entries are deleted, and a compaction keeps those that are not.
+func (r *reclaimer) findDropped(hosted []replication.StreamID) {
+	for stream := range r.streamsWithOwnTables() {
+		if _, found := slices.BinarySearch(hosted, stream); !found {
+			r.store.trims.found(stream, lastEntryID)
+		}
+	}
+}
+
+func (r *reclaimer) streamsWithOwnTables() map[replication.StreamID]bool {
 	alone := make(map[replication.StreamID]bool)
 	for _, t := range r.entryTables() {
 		low, _ := streamOfPrefix(t.Smallest.UserKey)
@@ -78,6 +89,12 @@ func (r *reclaimer) cutDead() {
 			alone[low] = true
 		}
 	}
+	return alone
+}
+
+// cutDead cuts out the dead tables of the streams that have tables of their own.
+func (r *reclaimer) cutDead() {
+	alone := r.streamsWithOwnTables()
 	for _, d := range r.store.trims.list() {
 		if !alone[d.stream] {
 			continue

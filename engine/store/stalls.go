@@ -46,26 +46,6 @@ func (s *stalls) totalLocked() time.Duration {
 	return s.ended + time.Since(s.since)
 }
 
-// stallPoll is how often a write that waits for compactions looks at level 0.
-const stallPoll = 10 * time.Millisecond
-
-// awaitCompactions holds a write back while level 0 is too deep, and compactions are about to change that. Pebble's own
-// limit would also wait for those that have no room, and so keep out the trim or the drop that makes some.
-func (s *Store) awaitCompactions() {
-	behind := func() bool {
-		return len(s.db.DebugCurrentVersion().L0SublevelFiles) >= maxSublevels &&
-			!s.room.lacking() && !s.damaged.due.Load() && s.failure.first() == nil
-	}
-	if !s.stalls.flushed.Swap(false) || !behind() {
-		return
-	}
-	s.stalls.begin("level 0 is too deep")
-	defer s.stalls.end()
-	for behind() {
-		time.Sleep(stallPoll)
-	}
-}
-
 // Stalled returns for how long writes have waited for flushes and compactions since Open, up to now.
 func (s *Store) Stalled() time.Duration {
 	s.stalls.mu.Lock()

@@ -105,7 +105,7 @@ func TestDirectTableFile(t *testing.T) {
 // Only a large flush of streams that are neither hot nor read may bypass the page cache.
 func TestCachePolicy(t *testing.T) {
 	const large = 16 << 20
-	p := cachePolicy{hot: newHotStreams(4 * large), large: large}
+	p := cachePolicy{hot: newHotStreams(Config{MemTableBytes: 4 * large, FileBytes: defaultFileBytes}), large: large}
 	flush := func(what string, bytes int64, bypass bool) {
 		p.flushBegins(bytes)
 		if p.bypass.Load() != bypass {
@@ -116,6 +116,6 @@ func TestCachePolicy(t *testing.T) {
 	p.read.Add(large / 8)
 	flush("after reads", large, false)
 	flush("without further reads", large, true)
-	p.hot.written(1, hotBytes)
+	p.hot.written(1, p.hot.hotAt)
 	flush("with a hot stream", large, false)
 }

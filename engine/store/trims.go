@@ -51,7 +51,7 @@ func (t *trims) trimmed(stream replication.StreamID, first replication.EntryID, 
 	t.trimmedLocked(stream, first, counted)
 }
 
-// found records a trim from before the start, which a Load has read. Once entries have been written it does nothing: the
+// found records a trim or a drop from before the start. Once entries have been written it does nothing: the
 // stream may have been dropped meanwhile, and hosted again with lower entries.
 func (t *trims) found(stream replication.StreamID, first replication.EntryID) {
 	t.mu.Lock()

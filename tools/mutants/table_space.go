@@ -31,6 +31,12 @@ func spaceMutants() []mutant {
 			test: test{"engine/store", "^TestDropFreesSpaceDeepInReserve$"}, old: "max(written, r.reserve/64)", new: "r.reserve"},
 		{name: "a compaction that does not fit is repeated", dir: "engine/store", file: "compaction_room.go", rests: "an idle node rests",
 			test: test{"engine/store", "^TestIdleStoreComesToRest$"}, old: "0 < r.need && r.need+r.owed.Load() <= free", new: "0 < r.need"},
+		{name: "writes wait for a compaction that is never asked for", dir: "engine/store", file: "level0.go", rests: "progress",
+			test: test{"engine/store", "^TestStartCompactsStaircase$"}, old: "len(sublevels) < manySublevels ||", new: "true ||"},
+		{name: "each stream leaves tables of its commit", dir: "engine/store", file: "level0.go", rests: "bounded files",
+			test: test{"engine/store", "^TestScatteredCommitsAreCompacted$"}, old: "l.compactIfScattered()", new: ""},
+		{name: "a start forgets what was dropped", dir: "engine/store", file: "load.go", rests: "bounded space",
+			test: test{"engine/store", "^TestPatterns_Slow$/drops"}, old: "s.reclaimer.findDropped(ids)", new: ""},
 		{name: "compactions do not notice that there is room", dir: "engine/store", file: "space.go", rests: frees,
 			test: test{"engine/store", "^TestCompactionsResumeWithRoom$"}, old: "s.room.grown(now.Free)", new: "false"},
 	}

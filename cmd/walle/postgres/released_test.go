@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-// A database that the last release runs must be taken over one supervisor at a time, even after a crash, and be handed
+// A database that release 0.4 runs must be taken over one supervisor at a time, even after a crash, and be handed
 // back. Each release must be able to use the other's backups.
 func TestReleased_Slow(t *testing.T) {
 	if os.Getenv("WALLE_RELEASED") == "" {

@@ -41,6 +41,11 @@ const (
 
 // Run runs the cluster until ctx ends or a node's storage fails.
 func (d *Demo) Run(ctx context.Context) error {
+	limit := time.Duration(d.Nodes)*demoDrain + stopGrace // the nodes stop one after another
+	return stopWithin(ctx, limit, d.Log, func() error { return d.run(ctx) })
+}
+
+func (d *Demo) run(ctx context.Context) error {
 	if d.Nodes < 1 || d.Nodes > demoNodesMost {
 		return fmt.Errorf("--nodes %d: from 1 to %d", d.Nodes, demoNodesMost)
 	}

@@ -10,20 +10,31 @@ import (
 func Run(ctx context.Context, cfg Config, log *slog.Logger) error {
 	n := newServer(cfg, log)
 	defer limitMemory(n.memory, log)()
-	if err := n.open(ctx); err != nil {
-		return n.closeAfter(ctx, err)
+	ending, end := context.WithCancel(ctx)
+	defer end()
+	defer context.AfterFunc(n.alive, end)()
+	err := stopWithin(ending, cfg.Drain+stopGrace, log, func() error { return n.run(ctx) })
+	if errors.Is(err, errStopHangs) {
+		return errors.Join(context.Cause(n.alive), err)
 	}
-	n.logLimits()
-	log.Info("node serves", "node", n.self.Name, "sql", n.sqlAddr(), "peer", n.net.Addr(), "version", cfg.Version)
-	n.notifyReady(ctx)
+	return err
+}
+
+func (s *server) run(ctx context.Context) error {
+	if err := s.open(ctx); err != nil {
+		return s.closeAfter(ctx, err)
+	}
+	s.logLimits()
+	s.log.Info("node serves", "node", s.self.Name, "sql", s.sqlAddr(), "peer", s.net.Addr(), "version", s.cfg.Version)
+	s.notifyReady(ctx)
 	select {
 	case <-ctx.Done():
-	case <-n.alive.Done():
-		return n.closeAfter(ctx, context.Cause(n.alive))
+	case <-s.alive.Done():
+		return s.closeAfter(ctx, context.Cause(s.alive))
 	}
-	log.Info("node stops", "node", n.self.Name)
-	n.notifyStopping()
-	return n.close()
+	s.log.Info("node stops", "node", s.self.Name)
+	s.notifyStopping()
+	return s.close()
 }
 
 // closeAfter closes a node whose start was ended by err or by the end of ctx, which is no

@@ -1,0 +1,41 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"runtime/pprof"
+	"strings"
+	"time"
+)
+
+// stopGrace is how long a node may take to stop, beyond the time for its sessions. With DefaultDrainTime, the sum stays
+// below the 30 s after which the systemd unit kills the process without a message.
+const stopGrace = 18 * time.Second
+
+var errStopHangs = errors.New("the node did not stop in time, most likely because its disk hangs or is very slow. " +
+	"Nothing that was acknowledged is lost: the next start replays the journal")
+
+// stopWithin returns the result of run, or errStopHangs if run has not returned within limit after the end of ctx.
+// The caller must then end the process.
+//
+// A call of the disk cannot be cancelled, and each part of a node waits for its calls before it closes. Giving up is as
+// safe as a crash.
+func stopWithin(ctx context.Context, limit time.Duration, log *slog.Logger, run func() error) error {
+	result := make(chan error, 1)
+	go func() { result <- run() }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-result:
+		return err
+	case <-time.After(limit):
+	}
+	var stacks strings.Builder
+	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1) // a Builder does not fail
+	log.Error("the node does not stop", "after", limit, "goroutines", stacks.String())
+	return errStopHangs
+}

@@ -21,10 +21,7 @@ func (c *Catalog) Requires(ctx context.Context, v state.ClusterVersion, what str
 			return nil
 		}
 		if old := slices.DeleteFunc(s.OlderThan(v), s.NeverRan); len(old) > 0 {
-			return &engine.Error{Op: "check", Kind: engine.KindUnsupported,
-				Detail: fmt.Sprintf("%s is not supported before all nodes are upgraded.", what),
-				Hint: fmt.Sprintf("Upgrade %s. Then cluster_version in walle.nodes is at least %d. If a node is lost for good, use DROP NODE … FORCE.",
-					s.NodeNames(old), v)}
+			return errTooOld(s, old, v, what)
 		}
 		select {
 		case <-replaced:
@@ -32,6 +29,25 @@ func (c *Catalog) Requires(ctx context.Context, v state.ClusterVersion, what str
 			return c.ended(ctx, "check")
 		}
 	}
+}
+
+// errTooOld says which nodes keep the cluster below version v, and what to do about them.
+func errTooOld(s *state.Snapshot, old []replication.NodeID, v state.ClusterVersion, what string) error {
+	outdated := slices.DeleteFunc(slices.Clone(old), s.HoldsVersion)
+	if len(outdated) == 0 {
+		return &engine.Error{Op: "check", Kind: engine.KindUnsupported,
+			Detail: fmt.Sprintf("%s needs cluster version %d, and the cluster is held at version %d.", what, v, s.ClusterVersion()),
+			Hint: fmt.Sprintf("Restart %s without --max-cluster-version, one node at a time. After that you cannot roll back.",
+				s.NodeNames(old))}
+	}
+	step := "Upgrade " + s.NodeNames(outdated)
+	if len(outdated) < len(old) {
+		step += ", and run all nodes without --max-cluster-version"
+	}
+	return &engine.Error{Op: "check", Kind: engine.KindUnsupported,
+		Detail: fmt.Sprintf("%s is not supported before all nodes are upgraded.", what),
+		Hint: fmt.Sprintf("%s. Then cluster_version in walle.nodes is at least %d. If a node is lost for good, use DROP NODE … FORCE.",
+			step, v)}
 }
 
 // requiresAll returns the error of the first requirement that the cluster does not meet.

@@ -49,6 +49,9 @@ type Config struct {
 	NotifySocket   string        // systemd's socket for messages from a service of Type=notify; "" for none
 	Repair         time.Duration // how long a node may be absent before its replicas are replaced; 0: for ever
 	Drain          time.Duration // how long running statements and transactions may take to end when the node stops
+
+	// MaxClusterVersion keeps the cluster's version from rising further, so that its nodes can roll back; 0 does not.
+	MaxClusterVersion state.ClusterVersion
 }
 
 const (
@@ -102,6 +105,11 @@ func (c *Config) Validate() error {
 	}
 	if c.Clients != 0 && (c.Clients < connectionsLeast || c.Clients > connectionsMost) {
 		return fmt.Errorf("--max-connections %d: from %d to %d", c.Clients, connectionsLeast, connectionsMost)
+	}
+	// A recovery raises the version to Version6, whatever the nodes have announced.
+	if v := c.MaxClusterVersion; v != 0 && (v < state.Version6 || v > state.VersionNewest) {
+		return fmt.Errorf("--max-cluster-version %d: from %d to %d. To keep the present version, give cluster_version of walle.nodes",
+			v, state.Version6, state.VersionNewest)
 	}
 	if c.Drain < 0 {
 		return fmt.Errorf("--drain-time %v is negative", c.Drain)

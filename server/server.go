@@ -304,12 +304,14 @@ func (s *server) openCatalog(context.Context) error {
 	if err := s.listenSQL(); err != nil { // so that its address can be announced
 		return err
 	}
+	newest := cmp.Or(s.cfg.MaxClusterVersion, state.VersionNewest)
 	c, err := catalog.Open(catalog.Config{
 		Engine: s.engine, Meta: s.store, Peers: s.net,
 		Self: state.Node{
 			ID: s.self.ID, Name: s.self.Name, PeerAddr: s.self.Addr,
 			SQLAddr: s.cfg.sqlAddress(s.sqlAddr(), s.self.Addr), Version: s.cfg.Version,
 			Region: s.cfg.Region, Zone: s.cfg.Zone, Host: s.cfg.Host,
+			Newest: newest, Holds: newest < state.VersionNewest,
 		},
 		Founders: catalogNodes(s.formation.founders), Random: rand.Uint64, OnFatal: s.leave, Logger: s.log, Others: s.peers.ids, Met: s.peers.meet,
 		Alive: s.reaches, RepairAfter: s.cfg.Repair, Number: s.formation.number,

@@ -53,6 +53,8 @@ type Node struct {
 	// Newest is the newest cluster version that its program supports; 0 if it has not
 	// announced one.
 	Newest ClusterVersion
+	// Holds says that its program supports more than Newest, but the operator keeps the cluster's version down.
+	Holds bool
 }
 
 // Limits of a stream's options.

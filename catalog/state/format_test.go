@@ -109,6 +109,9 @@ func filled[T any](pointer T, seed string) T {
 		for i := 0; p.To != nil && i < len(p.To.Columns); i++ {
 			p.To.Columns[i].Former = []Definition{*filled(new(Definition), seed)}
 		}
+	case *Node:
+		fillByKind(v, seed, random)
+		p.Holds = false // in every format, it is a part of the text of Version
 	case *Schema:
 		filled(&p.Columns, seed)
 		p.Key, p.Version, p.Unique = len(p.Columns), len(p.Columns)/2, uniquenesses[random%3]

@@ -41,8 +41,9 @@ const (
 )
 
 // The first release reads a node's Version as plain text, so the cluster version
-// is announced at its end: "v1.4.0 (cluster version 2)".
+// is announced at its end: "v1.4.0 (cluster version 2)". For the same reason, heldMark may precede that.
 const (
+	heldMark    = ", held"
 	versionMark = " (cluster version "
 	versionEnd  = ")"
 )
@@ -52,12 +53,16 @@ func (n *Node) announcedVersion() string {
 	if n.Newest == 0 {
 		return n.Version
 	}
-	return fmt.Sprint(n.Version, versionMark, uint32(n.Newest), versionEnd)
+	program := n.Version
+	if n.Holds {
+		program += heldMark
+	}
+	return fmt.Sprint(program, versionMark, uint32(n.Newest), versionEnd)
 }
 
 // setAnnouncedVersion is the inverse of announcedVersion.
 func (n *Node) setAnnouncedVersion(text string) {
-	n.Version, n.Newest = text, 0
+	n.Version, n.Newest, n.Holds = text, 0, false
 	at := strings.LastIndex(text, versionMark)
 	if at < 0 || !strings.HasSuffix(text, versionEnd) {
 		return
@@ -65,6 +70,9 @@ func (n *Node) setAnnouncedVersion(text string) {
 	number := text[at+len(versionMark) : len(text)-len(versionEnd)]
 	if v, err := strconv.ParseUint(number, 10, 32); err == nil {
 		n.Version, n.Newest = text[:at], ClusterVersion(v)
+	}
+	if n.Newest > 0 {
+		n.Version, n.Holds = strings.CutSuffix(n.Version, heldMark)
 	}
 }
 
@@ -76,6 +84,12 @@ func (s *Snapshot) OlderThan(v ClusterVersion) (old []replication.NodeID) {
 		}
 	}
 	return old
+}
+
+// HoldsVersion reports whether a node keeps the cluster's version below what its program supports.
+func (s *Snapshot) HoldsVersion(id replication.NodeID) bool {
+	n, _ := s.NodeByID(id)
+	return n.Holds
 }
 
 // NeverRan reports whether a node has not announced itself yet.

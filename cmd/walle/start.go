@@ -86,6 +86,7 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 	f.Float64Var(&cfg.Copy, "repair-rate", server.DefaultRepairRate, "how many `MiB` a second new and incomplete replicas on other nodes may fetch from this one; 0 is no limit")
 	f.DurationVar(&cfg.Repair, "repair-after", server.DefaultRepairAfter, "how long a node may be absent before other nodes get its replicas; 0 turns this off")
 	f.DurationVar(&cfg.Drain, "drain-time", server.DefaultDrainTime, "how long statements and transactions may continue after SIGTERM")
+	f.Uint32Var((*uint32)(&cfg.MaxClusterVersion), "max-cluster-version", 0, "hold the cluster at this `version`, so that an upgrade can be rolled back (default: it rises when the last node is upgraded)")
 	f.StringVar(&level, "log-level", "info", "debug, info, warn or error")
 	return cmd
 }

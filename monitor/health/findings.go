@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/internal/plural"
-	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -46,6 +45,7 @@ const (
 	SessionsNearLimit  Problem = "sessions_near_limit"
 	FoundsAlone        Problem = "founds_alone"
 	VersionsDiffer     Problem = "versions_differ"
+	VersionHeld        Problem = "version_held"
 	NodeDraining       Problem = "node_draining"
 
 	ClaimStalled  Problem = "claim_stalled"
@@ -114,6 +114,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.chores()
 	d.archive(s.latest.Archive())
 	d.versions()
+	d.heldVersion()
 	d.hazards()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })
 	if len(d.findings) == 0 || d.findings[0].Status == Well {
@@ -211,20 +212,6 @@ func (d *diagnosis) placement() {
 	if moving.all > 0 {
 		d.add(Finding{Problem: StreamsMoving, Reason: "Replicas of " + moving.String() + " are moving to other nodes.",
 			NextStep: "SELECT * FROM walle.changes shows the progress."}.about(&moving))
-	}
-}
-
-func (d *diagnosis) versions() {
-	var versions []string
-	for _, n := range d.nodes {
-		if n.Version != "" {
-			versions = append(versions, quote.Line(n.Version))
-		}
-	}
-	slices.Sort(versions)
-	if versions = slices.Compact(versions); len(versions) > 1 {
-		d.add(Finding{Problem: VersionsDiffer, Reason: "The nodes run different versions: " + list(versions) + ".",
-			NextStep: "Finish the upgrade. walle node list shows each node's version."})
 	}
 }
 

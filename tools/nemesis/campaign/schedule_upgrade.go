@@ -15,26 +15,33 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Upgrade takes the nodes from the program Config.Old to this source tree's, one at a time. All but one are upgraded and
-// rolled back first. Clients have to make progress after each step, and until the last one an upgraded node has to refuse
-// new formats. A cluster that was too old for the run's archive gets it in the end.
+// Upgrade takes the nodes from the program Config.Old to this source tree's, one at a time. They are upgraded and
+// rolled back first: all of them if the old cluster version can be held, and otherwise all but one. Clients have to make
+// progress after each step, and until the last one an upgraded node has to refuse new formats. A cluster that was too old
+// for the run's archive gets it in the end.
 func Upgrade(ctx context.Context, s *Scene) error {
 	type step struct {
 		node    *rig.Node
 		program string
+		flags   []string
 	}
+	canHold := s.Version >= state.Version6
 	var up, back, all []step
 	for i, n := range s.Cluster.Members() {
-		if i > 0 {
-			up, back = append(up, step{n, s.Nodes.Program}), slices.Insert(back, 0, step{n, s.Old})
+		trial := step{n, s.Nodes.Program, n.Flags}
+		if canHold {
+			trial.flags = append(slices.Clip(n.Flags), fmt.Sprint("--max-cluster-version=", s.Version))
 		}
-		all = append(all, step{n, s.Nodes.Program})
+		if canHold || i > 0 {
+			up, back = append(up, trial), slices.Insert(back, 0, step{n, s.Old, n.Flags})
+		}
+		all = append(all, step{n, s.Nodes.Program, n.Flags})
 	}
 	defer s.meanwhile(ctx)()
 	steps := slices.Concat(up, back, all)
 	for i, step := range steps {
 		// Every second node is killed: each program has to go on with what the other leaves after a crash.
-		if err := s.install(step.node, step.program, i%2 == 1); err != nil {
+		if err := s.install(step.node, step.program, step.flags, i%2 == 1); err != nil {
 			return err
 		}
 		check := rig.Exec("SELECT count(*) FROM walle.streams")
@@ -55,12 +62,12 @@ func Upgrade(ctx context.Context, s *Scene) error {
 }
 
 // install restarts a node with another program.
-func (s *Scene) install(n *rig.Node, program string, kill bool) error {
+func (s *Scene) install(n *rig.Node, program string, flags []string, kill bool) error {
 	if kill {
 		defer n.Kill()()
 	}
 	up, err := n.Stop()
-	n.Program = program
+	n.Program, n.Flags = program, flags
 	up()
 	return err
 }
@@ -71,8 +78,12 @@ func (s *Scene) refusesNewFormats(ctx context.Context, conn *pgx.Conn) error {
 	if s.Version >= state.Version7 {
 		sql = "CREATE STREAM relayed (k int) WITH (writers = 'any', key = 'k', retries = 'row')"
 	}
+	if s.Version >= state.Version8 {
+		sql = "CREATE STREAM regional WITH (independent = true)"
+	}
 	_, err := conn.Exec(ctx, sql)
-	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && refusal.Code == "0A000" && strings.HasPrefix(refusal.Hint, "Upgrade ") {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	if ok && refusal.Code == "0A000" && (strings.HasPrefix(refusal.Hint, "Upgrade ") || strings.Contains(refusal.Hint, "--max-cluster-version")) {
 		return nil
 	}
 	return fmt.Errorf("it does not refuse %q with the nodes to upgrade: %w", sql, cmp.Or(err, rig.ErrWrong))

@@ -22,7 +22,7 @@ func newFlags(cfg *campaign.Config, o *options) *flag.FlagSet {
 	f.StringVar(&o.faults, "faults", "*", "a `list` of names or patterns, such as kill,store-*; an unknown one prints all")
 	f.Uint64Var(&cfg.Seed, "seed", uint64(rand.Uint32()), "of the schedule and the clients")
 	f.BoolVar(&cfg.Mutant, "mutant", false, "plant the workloads' own faults, and fail unless they are caught")
-	f.DurationVar(&cfg.Duration, "duration", 5*time.Minute, "of mixed, storms and replace")
+	f.DurationVar(&cfg.Duration, "duration", 5*time.Minute, "of mixed, fleet, storms and replace")
 	f.DurationVar(&cfg.FaultTime, "fault-time", 6*time.Second, "the longest that a fault lasts")
 	f.DurationVar(&cfg.Patience, "patience", 10*time.Minute, "for one step of the operator, such as the copies for a new node")
 	f.StringVar(&o.rules, "rules", "deploy/prometheus/alerts.yml", "the `file` of the alert rules, for drill")
@@ -31,6 +31,7 @@ func newFlags(cfg *campaign.Config, o *options) *flag.FlagSet {
 	f.StringVar(&cfg.Old, "old", "", "the released `program`, for upgrade")
 	f.IntVar(&cfg.Nodes.Nodes, "nodes", 3, "how many nodes found the cluster: 3 or 5")
 	f.IntVar(&cfg.Nodes.Spares, "spares", 1, "how many more join it, so that replicas can move: 0 to 4")
+	f.StringVar(&o.layout, "layout", "", "`fleet` is twelve nodes with unequal disks on six hosts in three regions; it sets -spares")
 	f.StringVar(&o.nodeFlags, "node-flags", "--repair-after 3s --repair-rate 2", "more `flags` of walle start")
 	f.BoolVar(&cfg.Loopback, "loopback", false, "no network namespaces, even as root")
 	f.Int64Var(&cfg.Nodes.Disk, "disk", 512, "a node's disk, in `MiB` of memory; 0 takes plain directories, which cannot be filled")
@@ -43,6 +44,7 @@ func newFlags(cfg *campaign.Config, o *options) *flag.FlagSet {
 	f.DurationVar(&cfg.Pace, "pace", 10*time.Millisecond, "the mean pause of the busiest clients; the others follow in proportion")
 	f.DurationVar(&cfg.Lease, "lease", 2*time.Second, "of kv, sqlite, pgbench and outbox")
 	f.IntVar(&o.streams, "streams", 4, "of writers")
+	f.IntVar(&o.fill, "fill", 70, "the `percent` of each disk that cargo fills")
 	f.IntVar(&o.rate, "rate", 1000, "the entries a second of feed, subscribe and archive")
 	f.IntVar(&o.subscriptions, "subscriptions", 20, "of subscribe")
 
@@ -88,8 +90,23 @@ func configure(args []string, out io.Writer) (cfg campaign.Config, err error) {
 		err = fmt.Errorf("give 1 to %d -subscriptions", events.MaxSubscriptions)
 	case cfg.Pace <= 0 || cfg.Lease <= 0 || cfg.FaultTime <= 0:
 		err = errors.New("-pace, -lease and -fault-time must be positive")
+	case o.fill < 1 || o.fill > 85:
+		err = errors.New("give a -fill of 1 to 85 percent")
+	case o.layout == "":
+	case o.layout != "fleet" || name == "replace" || name == "upgrade":
+		err = errors.New("the only -layout is fleet, and the schedules replace and upgrade have none")
+	default:
+		useFleet(&cfg.Nodes)
 	}
 	return cfg, err
+}
+
+// useFleet gives the nodes the layout of a fleet. The default reserve would take a far greater part of these small disks
+// than of real ones, and leave no room for any move.
+func useFleet(nodes *rig.Config) {
+	nodes.Layout = rig.Fleet()
+	nodes.Spares = len(nodes.Layout) - nodes.Nodes
+	nodes.Flags = append([]string{"--min-free", "8MiB"}, nodes.Flags...)
 }
 
 func list(text string) []string {

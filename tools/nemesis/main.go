@@ -32,8 +32,8 @@ import (
 
 // options are the flags that are not part of campaign.Config.
 type options struct {
-	workloads, faults, nodeFlags, rules string
-	streams, subscriptions, rate        int
+	workloads, faults, nodeFlags, rules, layout string
+	streams, subscriptions, rate, fill          int
 }
 
 func (o options) allWorkloads() map[string]campaign.Workload {
@@ -48,6 +48,7 @@ func (o options) allWorkloads() map[string]campaign.Workload {
 		"feed":       &events.Feed{Stream: "orders", Rate: o.rate},
 		"subscribe":  &events.Subscribe{Feed: events.Feed{Stream: "events", Rate: o.rate}, Subscriptions: o.subscriptions},
 		"archive":    &events.Archive{Feed: events.Feed{Stream: "chronicle", Rate: o.rate}},
+		"cargo":      &events.Cargo{Percent: int64(o.fill)},
 		"catalog":    new(events.Catalog),
 		"idle-queue": new(events.IdleQueue),
 		"jobs":       new(jobs.Workload),
@@ -66,7 +67,10 @@ type schedule struct {
 
 func (o options) allSchedules() map[string]schedule {
 	const drill = "-spares 0 -node-flags= -loopback -disk 128 -workloads feed -rate 10 -pace 100ms"
+	const fleet = "-layout fleet -disk 128 -workloads cargo,writers,shared -streams 2 -pace 200ms -fault-time 20s " +
+		"-faults host-*,zone-*,region-*,kill,drain"
 	return map[string]schedule{
+		"fleet":   {campaign.Mixed, fleet},
 		"mixed":   {campaign.Mixed, ""},
 		"storms":  {campaign.Storms, ""},
 		"listed":  {campaign.Listed, ""},

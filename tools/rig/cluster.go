@@ -21,6 +21,7 @@ type Config struct {
 	Spares  int      // join it
 	Vacant  int      // machines stay down until Occupy
 	Disk    int64    // the bytes of each node's disk; 0 takes plain directories
+	Layout  []Slot   // has a place for each node, or is nil
 	Proxy   bool     // clients reach each node through a Proxy
 	Prefix  string   // of the nodes' names, for a second cluster of the site
 }
@@ -72,11 +73,16 @@ func (c *Cluster) addNode(name string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	disk, err := c.site.NewDisk(name, c.Config.Disk)
+	slot := Slot{DiskPercent: 100}
+	if c.Config.Layout != nil {
+		slot = c.Config.Layout[len(c.Nodes)]
+	}
+	disk, err := c.site.NewDisk(name, c.Config.Disk*slot.DiskPercent/100)
 	if err != nil {
 		return nil, err
 	}
 	n := c.newNode(host, name, disk)
+	n.Location = slot.Location
 	c.Nodes = append(c.Nodes, n)
 	if c.Config.Proxy {
 		n.Proxy, err = host.newProxy(proxyPort, n.SQL)

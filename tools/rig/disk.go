@@ -23,6 +23,7 @@ const (
 // A Disk holds the data of one node.
 type Disk struct {
 	dir    string
+	empty  int64 // the bytes that were free when it was new
 	Medium Medium
 	device *device // of a BlockDevice
 
@@ -31,6 +32,10 @@ type Disk struct {
 	mu    sync.Mutex // guards what follows
 	fills int        // number of faults that keep it full
 	freed time.Time  // when it was last full; zero if never
+
+	// The same for FillUpTo.
+	partialFills int
+	partlyFreed  time.Time
 }
 
 // NewDisk makes a disk of the best medium that this machine has, or a plain directory if size is 0.
@@ -68,6 +73,7 @@ func newDisk(dir string, size int64, m Medium) (*Disk, error) {
 	if err != nil {
 		return nil, fmt.Errorf("mount a disk of %d bytes: %w", size, err)
 	}
+	d.empty, _ = availableIn(dir) // where that fails, so does PercentUsed
 	return d, os.MkdirAll(d.Data(), 0o755)
 }
 
@@ -129,10 +135,13 @@ func (d *Disk) FillUpTo(left int64) (free func(), err error) {
 	if err != nil {
 		return func() {}, err
 	}
+	d.partialFills++
 	return func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.removeLocked(f.Name())
+		d.partialFills--
+		d.partlyFreed = time.Now()
 	}, errors.Join(allocate(f, available-left), f.Close())
 }
 
@@ -141,6 +150,20 @@ func (d *Disk) Available() (int64, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return availableIn(d.dir)
+}
+
+// PercentUsed returns how full the disk is.
+func (d *Disk) PercentUsed() (int64, error) {
+	free, err := d.Available()
+	return 100 - 100*free/max(d.empty, 1), err
+}
+
+// WasFilled reports whether Fill or FillUpTo takes space, or did so recently that a client may only now be told.
+func (d *Disk) WasFilled() bool {
+	const recently = 15 * time.Second
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.fills+d.partialFills > 0 || min(time.Since(d.freed), time.Since(d.partlyFreed)) < recently
 }
 
 // WasFull reports whether the disk is full, or was a moment ago.

@@ -31,6 +31,7 @@ type Node struct {
 	// These make its command line. Change them only while you hold the node down.
 	Program    string
 	Flags      []string
+	Location   Location
 	Peer       string
 	Advertises bool     // it listens for peers on all addresses of its host, and has --advertise
 	Joins      bool     // Introduce gives it --join, and not --cluster
@@ -61,7 +62,7 @@ func peerAddr(place int) string { return fmt.Sprint(network.PeerIP(place), ":", 
 func (n *Node) command() *exec.Cmd {
 	node := launch.Node{
 		Program: n.Program, Name: n.Name, Data: n.Disk.Data(), SQL: n.Host.Addr(sqlPort), Peer: n.Peer, HTTP: n.HTTP,
-		Flags: slices.Concat(n.seeds, n.Flags), Env: seaweedfs.Env(),
+		Flags: slices.Concat(n.seeds, n.Location.flags(), n.Flags), Env: seaweedfs.Env(),
 	}
 	if n.Host.site.Network != nil {
 		node.Flags = append(node.Flags, "--insecure")

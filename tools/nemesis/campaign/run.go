@@ -58,6 +58,8 @@ type Run struct {
 	tracked   []*Progress
 	faults    []Fault
 	symptoms  []string
+
+	demandsSpace bool
 }
 
 // Execute does a whole run, and returns an error if it has found a violation or was not possible.
@@ -176,6 +178,9 @@ func (r *Run) supervise(ctx context.Context) {
 		if r.Now()-last >= 30*time.Second {
 			last = r.Now()
 			r.Say("%s", r.countsLine())
+			if r.demandsSpace {
+				r.Say("%s", r.Fills())
+			}
 		}
 	}
 }

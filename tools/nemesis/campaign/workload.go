@@ -91,6 +91,7 @@ func (r *Run) Rest(ctx context.Context, paces int) bool {
 // Refused counts a client's error. One that means a bug in WALLE is a violation.
 func (r *Run) Refused(what string, err error) {
 	r.Count("refused "+what+" "+rig.Code(err), 1)
+	r.checkSpace(what, err)
 	if rig.IsBug(err) {
 		r.Fail("%s: %v", what, err)
 	}

@@ -41,6 +41,7 @@ type Config struct {
 	Scrub          float64       // MiB that the scrub reads in a second; 0 turns it off
 	Copy           float64       // MiB that replicas on other nodes fetch here in a second; 0 is no limit
 	MinFree        size.Bytes    // how much of the disk to keep free; 0 depends on the size of the disk
+	Memory         size.Bytes    // the node's part of the machine's memory; 0 is all of it
 	Queries        size.Bytes    // heap size above which queries keep no more data; 0 depends on the machine's memory
 	ArchiveCache   size.Bytes    // the part of Queries for archived entries; 0 depends on Queries
 	Clients        int           // connections at most; 0 leaves it to Files
@@ -90,7 +91,7 @@ func (c *Config) Validate() error {
 	for _, s := range []struct {
 		flag  string
 		value size.Bytes
-	}{{"--min-free", c.MinFree}, {"--query-memory", c.Queries}, {"--archive-cache", c.ArchiveCache}} {
+	}{{"--min-free", c.MinFree}, {"--memory", c.Memory}, {"--query-memory", c.Queries}, {"--archive-cache", c.ArchiveCache}} {
 		if s.value != 0 && s.value < sizeLeast {
 			return fmt.Errorf("%s is %d bytes, and has to be at least 1MiB: is its unit missing?", s.flag, s.value)
 		}

@@ -16,8 +16,12 @@ var goLimit = sync.OnceValue(budget.GoLimit)
 
 // memory returns the node's shares of the memory limit.
 func (c *Config) memory() budget.Shares {
+	limit := budget.MachineLimit()
+	if c.Memory > 0 {
+		limit = min(limit, int64(c.Memory))
+	}
 	return budget.Divide(budget.Config{
-		Limit: budget.MachineLimit(), GoLimit: goLimit(), Queries: int64(c.Queries), Nodes: c.Nodes,
+		Limit: limit, GoLimit: goLimit(), Queries: int64(c.Queries), Nodes: c.Nodes,
 	})
 }
 
@@ -26,7 +30,7 @@ func (c *Config) memory() budget.Shares {
 func limitMemory(m budget.Shares, log *slog.Logger) (stop func()) {
 	switch {
 	case m.Limit < budget.Least:
-		log.Warn("too little memory: the node may be killed under load; raise the limit of its container or service",
+		log.Warn("too little memory: the node may be killed under load; raise the limit of its container or service, or --memory",
 			"memory", size.Text(m.Limit), "needed", size.Text(budget.Least))
 	case m.Overdrawn():
 		log.Warn("the heap may outgrow the memory limit; lower or remove --query-memory and GOMEMLIMIT",

@@ -79,6 +79,7 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 	f.BoolVar(&cfg.Audit, "audit", false, "log who logs in or is refused, and who changes streams, roles and rights (default: with --certs)")
 	f.BoolVar(&cfg.Insecure, "insecure", false, "allow addresses other than loopback without authentication")
 	f.Var(&cfg.MinFree, "min-free", "stop accepting entries when less than this `size` is free on the disk, such as 512MiB (default: an eighth of the disk, at most 1GiB)")
+	f.Var(&cfg.Memory, "memory", "the `size` of the memory that the node plans with, if it shares its machine (default: that of the machine, container or service)")
 	f.Var(&cfg.Queries, "query-memory", "limit queries when the heap reaches this `size`, such as 2GiB (default: half of the memory)")
 	f.Var(&cfg.ArchiveCache, "archive-cache", "`size` of the cache of archived entries, a part of --query-memory (default: a quarter of that, at most 128MiB)")
 	f.IntVar(&cfg.Clients, "max-connections", 0, "how many `clients` may be connected at a time (default: 2000, or fewer if the process may not open enough files)")

@@ -77,7 +77,7 @@ func Start(cfg Config) (*Jobs, error) {
 	if err := cfg.complete(); err != nil {
 		return nil, err
 	}
-	clusters, err := remote.New(remote.Config{Catalog: cfg.Catalog, Meta: cfg.Meta, Ask: cfg.Ask, Logger: cfg.Logger})
+	clusters, err := remote.New(remote.Config{Self: cfg.Self, Catalog: cfg.Catalog, Meta: cfg.Meta, Ask: cfg.Ask, Logger: cfg.Logger})
 	if err != nil {
 		return nil, err
 	}

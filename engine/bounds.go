@@ -240,8 +240,8 @@ func (e *Engine) memberBounds(ctx context.Context, id replication.StreamID, conf
 	failed := e.absent("read", id)
 	unknown := false
 	var full *Bounds
-	for _, m := range e.otherMembers(config) {
-		b, err := e.askBounds(ctx, m, id, after, wait)
+	for members := e.otherMembers(config); len(members) > 0; members = members[1:] {
+		b, err := boundsQuestion{e, id, config, after, wait}.askFirst(ctx, members)
 		if err == nil {
 			if b, current := e.remember(id, config, b); current {
 				return b, nil

@@ -44,6 +44,7 @@ type boundsCache struct {
 	renewing bool            // renew was started for this value of until
 	// unanswered is true if no majority has answered the last question.
 	unanswered bool
+	compareAt  replication.Time // see boundsQuestion.compare
 }
 
 const (

@@ -47,7 +47,8 @@ type Config struct {
 	RepairRate int           // limit of what replicas on other nodes fetch here in a second, in bytes; 0 is no limit
 	ScrubEvery time.Duration // minimum time between the starts of two rounds of the scrub; 0 is ten minutes
 
-	KeptTerms func() int // see node.Config
+	KeptTerms func() int                  // see node.Config
+	Nearness  func() replication.Nearness // see node.Config
 	// Mixed reports whether a node of release 0.3 may be among the peers. Nil if none can.
 	Mixed func() bool
 }
@@ -79,6 +80,9 @@ func (c *Config) complete() error {
 	}
 	if c.Links == nil {
 		c.Links = func() <-chan struct{} { return nil }
+	}
+	if c.Nearness == nil {
+		c.Nearness = func() replication.Nearness { return nil }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -131,7 +135,7 @@ func Open(c Config) (*Engine, error) {
 	n, err := node.Open(node.Config{
 		Self: c.Self, Storage: c.Storage, Transport: c.Transport, Clock: c.Clock,
 		Random: c.Random, OnFatal: c.OnFatal, OnSync: c.OnSync, Logger: c.Logger, RepairRate: c.RepairRate,
-		Limits: c.Queues, KeptTerms: c.KeptTerms, Load: c.Load, Links: c.Links,
+		Limits: c.Queues, KeptTerms: c.KeptTerms, Load: c.Load, Links: c.Links, Nearness: c.Nearness,
 	})
 	if err != nil {
 		return nil, err
@@ -144,6 +148,7 @@ func Open(c Config) (*Engine, error) {
 		vacating: make(map[replication.StreamID]*hosting), Upkeep: upkeep.NewQueue(c.Logger),
 	}
 	e.opened, e.Tiers.engine, e.Limits.engine, e.takeovers.engine = time.Now(), e, e, e
+	e.responders.nearness = c.Nearness
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
 	e.Status = status.New(status.Config{

@@ -16,15 +16,15 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// otherMembers lists the members of c except this node, starting with a random one. That
-// spreads the reads. Members that keep reads waiting come last.
+// otherMembers lists the members of c except this node, in the order in which a read asks them. Of equal
+// members a random one is first, which spreads the reads.
 func (e *Engine) otherMembers(c replication.Configuration) []replication.NodeID {
 	others := slices.DeleteFunc(slices.Clone(c.Nodes()), func(m replication.NodeID) bool { return m == e.cfg.Self })
 	if n := len(others); n > 1 {
 		turn := int(e.cfg.Random() % uint64(n))
 		others = slices.Concat(others[turn:], others[:turn])
 	}
-	e.responders.lateLast(others)
+	e.responders.sort(others)
 	return others
 }
 
@@ -32,6 +32,8 @@ func (e *Engine) otherMembers(c replication.Configuration) []replication.NodeID 
 // each with its own context.
 type memberScan struct {
 	scan   node.Scanner
+	run    node.ScanRequest
+	opened time.Time
 	cancel context.CancelFunc
 	reader atomic.Pointer[context.Context] // of the latest call, which gets the reports of progress
 	filled chan page                       // gets the page that is being received; nil if none is
@@ -73,7 +75,7 @@ func (e *Engine) scanMember(ctx context.Context, member replication.NodeID, run 
 	}
 	life, cancel := context.WithCancel(e.closing)
 	stop := context.AfterFunc(ctx, cancel) // while it opens
-	m := &memberScan{cancel: cancel}
+	m := &memberScan{run: run, opened: time.Now(), cancel: cancel}
 	m.reader.Store(&ctx)
 	scan, err := e.cfg.Peers.Scan(progress.WithObserver(life, func() { progress.Report(*m.reader.Load()) }), member, run)
 	stop()

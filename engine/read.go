@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
@@ -98,6 +99,7 @@ type scanner struct {
 	remote   *memberScan              // an open scan of members[0], or nil
 	members  []replication.NodeID     // the other members; the first is tried next
 	listed   replication.ConfigNumber // the configuration that members is from
+	waited   time.Duration            // for the next page from the nearest member, in calls that were interrupted
 	// detour is the end of a run of entries that is read from a member because some turned
 	// out to be missing or damaged here; 0 if there is none.
 	detour replication.EntryID
@@ -371,6 +373,15 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 		}
 		return nil, &Error{Op: "read", Stream: s.req.Stream, Kind: kind, Entry: s.cursor(),
 			Err: errors.New("the entry is not on this member")}
+	}
+	s.returnToNearest()
+	if s.engine.responders.prefersFirst(s.members) {
+		if e := s.fromNearest(ctx); e != nil {
+			return e, nil
+		}
+		if ctx.Err() != nil {
+			return nil, s.engine.ended(ctx, "read", s.req.Stream)
+		}
 	}
 	var worst *Error
 	for range s.members {

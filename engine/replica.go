@@ -23,12 +23,16 @@ func (e *Engine) ReadWithin(req ReadRequest, bounds Bounds) Scanner { return e.n
 // question timeout. Like a read, it leaves out members whose replicas are void.
 func (e *Engine) CallMember(ctx context.Context, id replication.StreamID, config replication.Configuration, method string, body []byte) ([]byte, error) {
 	failed := errors.New("the stream has no other member")
-	for _, member := range e.otherMembers(e.newest(id, config)) {
+	members := e.otherMembers(e.newest(id, config))
+	for i, member := range members {
 		if failed = e.refuseVoid(ctx, member, id); failed != nil {
 			continue
 		}
 		limited, cancel := progress.WithTimeout(ctx, e.cfg.QuestionTimeout)
 		answer, err := e.cfg.Peers.Call(limited, member, method, body)
+		if limited.Err() != nil && ctx.Err() == nil && e.responders.prefersFirst(members[i:]) {
+			e.responders.passOver(member)
+		}
 		cancel()
 		failed = FromPeer(err)
 		if err == nil || ctx.Err() != nil {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -11,9 +12,14 @@ import (
 // responders knows which nodes answer reads. A node that hangs or loses power closes no connection, so every read that
 // chose it would wait for seconds. This decides only the order in which nodes are asked.
 type responders struct {
+	nearness func() replication.Nearness
+
 	mu     sync.Mutex           // guards what follows
 	late   []replication.NodeID // they have kept a read waiting, and have not answered since
 	latest replication.NodeID   // the last one that has told a stream's bounds
+	// passedOver has the nodes that are asked last although they are near, and until when. An answer does not end that,
+	// since a node that is behind, or whose disk is slow, still answers.
+	passedOver map[replication.NodeID]time.Time
 }
 
 // lateAfter is how long a node may keep a read waiting before other reads avoid it.
@@ -45,18 +51,60 @@ func (r *responders) toldBounds(n replication.NodeID) {
 	r.latest = n
 }
 
-// lateLast moves the late ones among nodes to the end.
-func (r *responders) lateLast(nodes []replication.NodeID) {
+// passOverFor is how long reads avoid a near node that has held one of them up.
+const passOverFor = 10 * time.Second
+
+// passOver notes that a near node has held a read up.
+func (r *responders) passOver(n replication.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	slices.SortStableFunc(nodes, func(a, b replication.NodeID) int { return slices.Index(r.late, a) - slices.Index(r.late, b) })
+	if r.passedOver == nil {
+		r.passedOver = make(map[replication.NodeID]time.Time)
+	}
+	r.passedOver[n] = time.Now().Add(passOverFor)
 }
 
-// latestFirst begins nodes with the one that has just told the bounds. Unlike that question, a scan has no timeout.
+// rankLocked returns the nearness of a node, or less than that of any node while it is passed over.
+func (r *responders) rankLocked(n replication.NodeID) int {
+	if until, ok := r.passedOver[n]; ok && time.Now().Before(until) {
+		return -1
+	}
+	return r.nearness()[n]
+}
+
+// sort puts the nearest nodes first. Of those that are equally near, the late ones come last.
+func (r *responders) sort(nodes []replication.NodeID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	slices.SortStableFunc(nodes, func(a, b replication.NodeID) int {
+		return cmp.Or(r.rankLocked(b)-r.rankLocked(a), slices.Index(r.late, a)-slices.Index(r.late, b))
+	})
+}
+
+// prefersFirst reports whether the first of nodes is nearer than another one that is not passed over.
+func (r *responders) prefersFirst(nodes []replication.NodeID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(nodes, func(n replication.NodeID) bool {
+		rank := r.rankLocked(n)
+		return 0 <= rank && rank < r.rankLocked(nodes[0])
+	})
+}
+
+// isNearer reports whether reads prefer a node to another one for its nearness.
+func (r *responders) isNearer(n, other replication.NodeID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.rankLocked(n) > r.rankLocked(other)
+}
+
+// latestFirst begins nodes with the one that has just told the bounds, unless that is farther away than the first. Unlike
+// that question, a scan has no timeout among members that are equally near.
 func (r *responders) latestFirst(nodes []replication.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if i := slices.Index(nodes, r.latest); i > 0 && !slices.Contains(r.late, r.latest) {
+	i := slices.Index(nodes, r.latest)
+	if i > 0 && !slices.Contains(r.late, r.latest) && r.rankLocked(r.latest) == r.rankLocked(nodes[0]) {
 		nodes[0], nodes[i] = nodes[i], nodes[0]
 	}
 }

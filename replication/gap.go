@@ -36,6 +36,7 @@ type backfill struct {
 	above   above  // the entry above the current gap, if the gap's chain is not known
 	ref     uint64 // number of the read of that entry; 0 if none is under way
 
+	near    Nearness
 	sources []NodeID // see Sources
 	ownCopy bool     // this replica has set entries in doubt aside, so its own node is a source too
 }

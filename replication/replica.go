@@ -185,6 +185,8 @@ func (r *Replica) Step(now Time, in Input, out *Output) {
 		r.setSources(in.Nodes)
 	case LinkChanged:
 		r.measure.endPause()
+	case Nearness:
+		r.setNearness(in)
 	case KeepTerms:
 		r.forgetting.keep = in.N
 	case Tick:

@@ -26,9 +26,10 @@ func (r *Replica) resumeBackfill() {
 	}
 }
 
-// donors lists the nodes to ask for the entries of a gap, the members first.
+// donors lists the nodes to ask for the entries of a gap: the members, the nearest first, and then the sources.
 func (r *Replica) donors() []NodeID {
 	donors := slices.Concat(r.config.Nodes(), r.backfill.sources)
+	r.backfill.near.Sort(donors[:len(donors)-len(r.backfill.sources)])
 	if r.backfill.ownCopy && !slices.Contains(r.backfill.sources, r.self) {
 		donors = append(donors, r.self)
 	}

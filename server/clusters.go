@@ -19,7 +19,9 @@ func (s *server) askCluster(ctx context.Context, addr string) (uint64, []state.N
 	}
 	var nodes []state.Node
 	for _, n := range answer.Serving {
-		nodes = append(nodes, state.Node{Name: n.Name, PeerAddr: n.PeerAddr, SQLAddr: n.SQLAddr})
+		nodes = append(nodes, state.Node{
+			Name: n.Name, PeerAddr: n.PeerAddr, SQLAddr: n.SQLAddr, Region: n.Region, Zone: n.Zone, Host: n.Host,
+		})
 	}
 	return answer.Cluster, nodes, nil
 }
@@ -43,17 +45,29 @@ func askError(ctx context.Context, err error) error {
 }
 
 // describe tells a node of another cluster which nodes of this one can take its clients: those that this
-// node reaches, and that run a release which knows about that.
+// node reaches, and that run a release which knows about that. Drained nodes take no writers, so they are listed only
+// if there are no others: the nearest node gets all clients.
 func (s *server) describe() (grpcnet.Hello, error) {
 	r := s.running.Load()
 	if r == nil || r.catalog == nil {
 		return grpcnet.Hello{}, &grpcnet.Error{Code: uint64(engine.KindNoQuorum), Message: rpc.ErrStarting.Error()}
 	}
-	answer := s.formation.hello()
-	for _, n := range r.catalog.Snapshot().Nodes() {
-		if n.Newest >= state.VersionPlacement && s.reaches(n.ID) {
-			answer.Serving = append(answer.Serving, grpcnet.Service{Name: n.Name, PeerAddr: n.PeerAddr, SQLAddr: n.SQLAddr})
+	answer, snapshot := s.formation.hello(), r.catalog.Snapshot()
+	var drained []grpcnet.Service
+	for _, n := range snapshot.Nodes() {
+		service := grpcnet.Service{
+			Name: n.Name, PeerAddr: n.PeerAddr, SQLAddr: n.SQLAddr, Region: n.Region, Zone: n.Zone, Host: n.Host,
 		}
+		switch {
+		case n.Newest < state.VersionPlacement || !s.reaches(n.ID):
+		case snapshot.Drained(n.ID):
+			drained = append(drained, service)
+		default:
+			answer.Serving = append(answer.Serving, service)
+		}
+	}
+	if answer.Serving == nil {
+		answer.Serving = drained
 	}
 	return answer, nil
 }

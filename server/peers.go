@@ -32,7 +32,8 @@ type addressBook struct {
 
 	stop    context.CancelFunc // nil before keep
 	running sync.WaitGroup
-	version atomic.Uint32 // of the cluster; 0 before keep
+	version atomic.Uint32                        // of the cluster; 0 before keep
+	near    atomic.Pointer[replication.Nearness] // nil before keep
 
 	mu     sync.Mutex // guards stored, and is held while the network's peers are edited
 	stored directory
@@ -126,6 +127,14 @@ func (b *addressBook) keptTerms() int {
 	return 128
 }
 
+// nearness is node.Config's.
+func (b *addressBook) nearness() replication.Nearness {
+	if near := b.near.Load(); near != nil {
+		return *near
+	}
+	return nil
+}
+
 // keep follows the catalog and the network until close. It calls leave if another node says that this
 // one was dropped.
 func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
@@ -142,6 +151,7 @@ func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
 			replaced, changed := c.Watch(), b.net.Changed()
 			version := c.Snapshot().ClusterVersion()
 			b.version.Store(uint32(version))
+			b.near.Store(new(c.Snapshot().Nearness(b.formation.self)))
 			upgraded := version >= state.Version6
 			b.net.RequireIncarnations(upgraded)
 			if upgraded { // no node can go back to an older release any more

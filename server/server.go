@@ -288,7 +288,7 @@ func (s *server) openEngine(context.Context) (err error) {
 		Self: s.self.ID, Storage: s.store, Transport: s.net, Peers: s.net, Links: s.net.Changed, Clock: s.clock,
 		Random: rand.Uint64, OnFatal: s.die, OnSync: synced, Logger: s.log,
 		Starting: true, ScrubBytes: int64(s.cfg.Scrub * (1 << 20)), RepairRate: int(s.cfg.Copy * (1 << 20)),
-		KeptTerms: s.peers.keptTerms, Mixed: s.peers.mixed, Load: new(cpuload.Meter).Share,
+		KeptTerms: s.peers.keptTerms, Mixed: s.peers.mixed, Nearness: s.peers.nearness, Load: new(cpuload.Meter).Share,
 		Queues: node.Limits{
 			WindowBytes: s.memory.InFlight, KeepBytes: s.memory.Kept, MessageBytes: s.memory.Inbox, DiskBytes: s.memory.DiskQueue,
 		},

@@ -68,3 +68,14 @@ func (s *Snapshot) NearestFirst(from replication.NodeID, nodes []replication.Nod
 		return cmp.Compare(s.Distance(from, a), s.Distance(from, b))
 	})
 }
+
+// Nearness returns the same order for the layers below the catalog.
+func (s *Snapshot) Nearness(from replication.NodeID) replication.Nearness {
+	near := make(replication.Nearness, len(s.nodes))
+	for i := range s.nodes {
+		if id := s.nodes[i].ID; id != from {
+			near[id] = int(OtherRegion - s.Distance(from, id))
+		}
+	}
+	return near
+}

@@ -36,6 +36,11 @@ func TestNearestFirst(t *testing.T) {
 	if want := []replication.NodeID{1, 2, 3, 4, unknown, 5}; !slices.Equal(nodes, want) {
 		t.Errorf("got %v, want %v", nodes, want)
 	}
+	others := []replication.NodeID{unknown, 5, 4, 3, 2}
+	s.Nearness(1).Sort(others)
+	if !slices.Equal(others, nodes[1:]) {
+		t.Errorf("the engine's order is %v, want %v", others, nodes[1:])
+	}
 }
 
 // Release 0.5 must be able to read where the system stream is, although it knows no hosts.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
 )
 
 // Ask asks the node at an address for the number of its cluster, and for the nodes there that serve clients.
@@ -19,6 +21,7 @@ type Ask func(ctx context.Context, addr string) (number uint64, nodes []state.No
 
 // Config configures Clusters. All fields are required.
 type Config struct {
+	Self    replication.NodeID
 	Catalog *catalog.Catalog
 	Meta    catalog.Meta
 	Ask     Ask
@@ -292,6 +295,16 @@ func (cs *Clusters) Reach(ctx context.Context, name string) Status {
 	case <-ctx.Done():
 	}
 	return cs.Status(name)
+}
+
+// NearestFirst returns nodes of another cluster in the order in which to offer them a client. Those at the same distance
+// are in random order.
+func (cs *Clusters) NearestFirst(nodes []state.Node) []state.Node {
+	self, _ := cs.cfg.Catalog.Snapshot().NodeByID(cs.cfg.Self)
+	nodes = slices.Clone(nodes)
+	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	slices.SortStableFunc(nodes, func(a, b state.Node) int { return int(self.DistanceTo(a) - self.DistanceTo(b)) })
+	return nodes
 }
 
 // NodeFailed records that a node of a cluster has not served a client. Others are preferred until the next answer

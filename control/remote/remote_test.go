@@ -125,3 +125,18 @@ func TestClusterDown(t *testing.T) {
 		}
 	})
 }
+
+// Clients must be spread over the nearest nodes of another cluster, and go to a far one last.
+func TestNearestFirst(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f, _, clusters := start(t, 1)
+		f.Agree()
+		first := map[string]int{}
+		for range 100 {
+			first[clusters[0].NearestFirst([]state.Node{{Name: "far", Region: "us"}, {Name: "a"}, {Name: "b"}})[0].Name]++
+		}
+		if first["far"] > 0 || len(first) != 2 {
+			t.Errorf("the first choices are %v", first)
+		}
+	})
+}

@@ -34,6 +34,7 @@ type Config struct {
 // Remote knows the nodes of other clusters. *remote.Clusters is one.
 type Remote interface {
 	Reach(ctx context.Context, name string) remote.Status
+	NearestFirst([]state.Node) []state.Node
 	NodeFailed(name string, node state.Node)
 }
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"sync"
 	"time"
@@ -58,8 +57,7 @@ func (r *relay) connect(startup *login.Startup) (*bufio.Reader, *pgerror.Error) 
 	defer cancel()
 	state := r.proxy.cfg.Remote.Reach(ctx, r.cluster)
 	why := state.Err
-	for _, i := range rand.Perm(len(state.Nodes)) {
-		node := state.Nodes[i]
+	for _, node := range r.proxy.cfg.Remote.NearestFirst(state.Nodes) {
 		from, err := r.try(ctx, node.SQLAddr, startup.RelayedTo(state.Number))
 		if err == nil {
 			return from, nil

@@ -33,6 +33,8 @@ func (f farNodes) Reach(context.Context, string) remote.Status {
 	return status
 }
 
+func (farNodes) NearestFirst(nodes []state.Node) []state.Node { return nodes }
+
 func (farNodes) NodeFailed(string, state.Node) {}
 
 // serveNode starts a node of a cluster, and returns its address and the requests that it gets.

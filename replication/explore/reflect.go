@@ -63,6 +63,10 @@ func appendValue(b []byte, v reflect.Value) []byte {
 			b = append(append(b, v.Elem().Type().Name()...), 0)
 		}
 		return appendValue(b, v.Elem())
+	case reflect.Map:
+		if v.IsNil() { // a Nearness, which no explored replica gets
+			return b
+		}
 	}
 	panic(fmt.Sprintf("a machine holds a %v", v.Type()))
 }
@@ -84,7 +88,7 @@ var (
 
 // deepen turns the shallow copy v into a deep one.
 func deepen(v reflect.Value) {
-	if flat(v.Type()) {
+	if flat(v.Type()) || (v.Kind() == reflect.Map && v.IsNil()) {
 		return
 	}
 	switch v.Kind() {

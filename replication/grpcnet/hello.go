@@ -39,6 +39,8 @@ type Service struct {
 	Name     string
 	PeerAddr string
 	SQLAddr  string
+
+	Region, Zone, Host string `json:",omitempty"` // release 0.5 neither sends nor reads them
 }
 
 // hello is the JSON of a Hello.

@@ -27,6 +27,8 @@ type Config struct {
 	// KeptTerms returns how many terms of a stream's history must stay: see replication.KeepTerms. Nil, or a result
 	// of 0, keeps all, as release 0.3 requires of the replicas that it talks to or opens.
 	KeptTerms func() int
+	// Nearness returns how near the other nodes are. It must not block. Nil, or a result of nil, prefers none.
+	Nearness func() replication.Nearness
 	// OnFatal is called once, by its own goroutine, when the storage has failed and the node
 	// acknowledges nothing any more. It must not call Close, which waits for it.
 	OnFatal func(error)
@@ -94,6 +96,9 @@ func (c *Config) complete() error {
 	}
 	if c.OnSync == nil {
 		c.OnSync = func(time.Duration, bool) {}
+	}
+	if c.Nearness == nil {
+		c.Nearness = func() replication.Nearness { return nil }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -48,4 +49,15 @@ func (n *Node) SetSources(stream replication.StreamID, nodes []replication.NodeI
 		return n.stopCause()
 	}
 	return nil
+}
+
+// nearnessEvery is how often a replica that gets messages is told how near the other nodes are. Each time, it tries its
+// nearest member again, so one that hangs costs a repair a tenth of its speed.
+const nearnessEvery = 10 * time.Second
+
+func (s *shard) tellNearness(r *replica) {
+	if near := s.node.config.Nearness(); near != nil {
+		r.nearnessAt = s.now.Add(nearnessEvery)
+		s.stepMachine(&r.slot, near)
+	}
 }

@@ -19,6 +19,7 @@ type replica struct {
 	later []gapsAt
 
 	audienceAt replication.Time // when the period of its audience ends
+	nearnessAt replication.Time // from when the machine gets the next Nearness
 	blockedBy  demand           // the write that did not fit on the disk, if any: see admit
 
 	// A copy that is set aside has no machine. Each of its reads and writes belongs to a stand-in: a replica

@@ -222,6 +222,9 @@ func (s *shard) deliver(m *slot, e *replication.Envelope) {
 	if _, begins := e.Msg.(replication.Begin); begins && s.node.config.KeptTerms != nil {
 		s.stepMachine(m, replication.KeepTerms{N: s.node.config.KeptTerms()})
 	}
+	if m.replica != nil && s.now >= m.replica.nearnessAt {
+		s.tellNearness(m.replica)
+	}
 	s.step(m, replication.Received{Envelope: *e})
 }
 

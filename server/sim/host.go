@@ -128,7 +128,7 @@ func (p *process) open() error {
 		Self: p.host.self.ID, Storage: p.disk, Transport: p, Peers: p, Links: p.host.world.net.Changed, Clock: p,
 		Random: p.draw, OnFatal: p.fatal, Logger: logger,
 		Starting: true, ScrubBytes: p.host.world.weights.scrubBytes(), ScrubEvery: scrubEvery,
-		KeptTerms: func() int { return 1 },
+		KeptTerms: func() int { return 1 }, Nearness: p.host.nearness(),
 	})
 	if err != nil {
 		return err
@@ -367,4 +367,13 @@ func (h *host) syncTime() time.Duration {
 		d = time.Duration(float64(d) * h.slow)
 	}
 	return d
+}
+
+// nearness makes a node prefer those of its own zone, in every fourth run.
+func (h *host) nearness() func() replication.Nearness {
+	if h.world.options.Seed%4 != 3 {
+		return nil
+	}
+	near := replication.Nearness{nodeID(h.index + 2): 1, nodeID(h.index - 2): 1}
+	return func() replication.Nearness { return near }
 }

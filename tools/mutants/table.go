@@ -9,6 +9,6 @@ func mutants() []mutant {
 		promiseMutants(), attemptMutants(), turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
-		healthMutants(), holderMutants(), eraseMutants(), linkMutants(), postgresMutants(), outboxMutants(),
+		healthMutants(), holderMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
 		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants(), timelineMutants())
 }

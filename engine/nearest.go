@@ -1,0 +1,147 @@
+package engine
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// A read that needs another node asks the nearest member, because bytes from another region are slow and cost money.
+// But then all reads of this node depend on that one member, which the writer's majority does not need. It may hang, or
+// be any amount behind, for ever. So a member that is preferred for its nearness has to keep up:
+//
+//	it does not tell the bounds    the next member is asked too, and the first answer counts     askFirst
+//	it does not send a page        the scan goes on with the next member                         fromNearest
+//	it tells of commits, but late  a majority is asked each second while a read follows          compare
+//
+// A member that has lost in one of the first two ways is passed over for a while: see responders.
+
+const (
+	// graceTime is how much later than a farther member the nearest one may tell of a commit. The writer tells both at
+	// the same time, so either may be first.
+	graceTime = 50 * time.Millisecond
+	// pageTimeout is how long the nearest member may take to send a page.
+	pageTimeout = 2 * lateAfter
+)
+
+// boundsQuestion asks for the bounds of a stream, as soon as its commit is above after, or else when wait has passed.
+type boundsQuestion struct {
+	engine *Engine
+	stream replication.StreamID
+	config replication.Configuration
+	after  replication.EntryID
+	wait   time.Duration
+}
+
+type boundsAnswer struct {
+	Bounds
+	err error
+}
+
+// askFirst asks the first of members. If that one is preferred for its nearness, the second may answer in its place. An
+// error is always that of the first.
+func (q boundsQuestion) askFirst(ctx context.Context, members []replication.NodeID) (Bounds, error) {
+	if !q.engine.responders.prefersFirst(members) {
+		return q.engine.askBounds(ctx, members[0], q.stream, q.after, q.wait)
+	}
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ask := func(member replication.NodeID) <-chan boundsAnswer {
+		answer := make(chan boundsAnswer, 1)
+		asking.Go(func() {
+			b, err := q.engine.askBounds(ctx, member, q.stream, q.after, q.wait)
+			answer <- boundsAnswer{b, err}
+		})
+		return answer
+	}
+	var (
+		began, late = time.Now(), time.After(lateAfter)
+		near        = ask(members[0])
+		far         <-chan boundsAnswer
+		farAnswer   boundsAnswer
+		overtaken   <-chan time.Time
+	)
+	for {
+		select {
+		case a := <-near:
+			switch {
+			case a.err != nil || q.wait == 0:
+			case a.Commit > q.after:
+				q.compare()
+			case time.Since(began) < q.wait/2: // a member stops waiting when its disk has stalled
+				q.engine.responders.passOver(members[0])
+			}
+			return a.Bounds, a.err
+		case <-late:
+			far = ask(members[1])
+		case farAnswer = <-far:
+			if farAnswer.err == nil && (q.wait == 0 || farAnswer.Commit > q.after) {
+				overtaken = time.After(graceTime)
+			}
+		case <-overtaken:
+			q.engine.responders.passOver(members[0])
+			return farAnswer.Bounds, nil
+		}
+	}
+}
+
+// compare asks a majority for the commit in the background, unless this node has done so within freshFor. Later
+// bounds include the answer.
+func (q boundsQuestion) compare() {
+	e := q.engine
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	c, known := e.cache[q.stream]
+	now := e.cfg.Clock.Now()
+	if !known || now < max(c.until, c.compareAt) || e.closing.Err() != nil {
+		return
+	}
+	c.compareAt = now.Add(freshFor)
+	e.cache[q.stream] = c
+	e.renewals.Go(func() { e.statuses(e.closing, q.stream, q.config, false, freshFor) })
+}
+
+// fromNearest is like fromMember, but gives up after pageTimeout, and then puts the member last. It returns nil if the
+// member has failed in any way. A follower interrupts its read for each heartbeat, so the time adds up over calls.
+func (s *scanner) fromNearest(ctx context.Context) *replication.Entry {
+	began := time.Now()
+	limited, cancel := context.WithTimeout(ctx, pageTimeout-s.waited)
+	defer cancel()
+	entry, err := s.fromMember(limited)
+	if err != nil && ctx.Err() != nil {
+		s.waited += time.Since(began)
+		return nil
+	}
+	s.waited = 0
+	if err == nil {
+		return entry
+	}
+	if limited.Err() != nil {
+		s.engine.responders.passOver(s.members[0])
+		s.members = append(s.members[1:], s.members[0])
+	}
+	_ = s.closeRemote() // the caller asks all members, and reports their errors
+	return nil
+}
+
+// returnToNearest ends the scan of a member if a nearer one deserves another try. Without that, one hiccup would send a
+// long read to another region for good. A scan that is under way is interrupted only rarely, because the entries on
+// their way are lost.
+func (s *scanner) returnToNearest() {
+	m := s.remote
+	if m == nil || m.filled != nil {
+		return
+	}
+	if underWay := m.run.From <= s.cursor() && s.cursor() <= m.run.To; underWay && time.Since(m.opened) < passOverFor {
+		return
+	}
+	members := s.engine.readFrom(s.req.Stream, s.req.Config)
+	if len(members) > 0 && s.engine.responders.isNearer(members[0], s.members[0]) {
+		_ = s.closeRemote() // its remaining entries are not needed
+		s.listMembers()
+	}
+}

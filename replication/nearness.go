@@ -1,0 +1,27 @@
+package replication
+
+import "slices"
+
+// Nearness says how near the other nodes are to this one. A higher value is nearer, and a node without a value is as
+// far away as any. It only decides which node is asked first, so no invariant depends on it. Many machines share one
+// Nearness, and none may change it.
+//
+// As an input, it makes a Replica fill its gaps from the nearest member. A replica turns to the next member when one
+// fails to help, and returns to the nearest with the next Nearness.
+type Nearness map[NodeID]int
+
+func (Nearness) input() {}
+
+// Sort puts the nearest nodes first. Nodes that are equally near keep their order.
+func (near Nearness) Sort(nodes []NodeID) {
+	slices.SortStableFunc(nodes, func(a, b NodeID) int { return near[b] - near[a] })
+}
+
+// setNearness does not interrupt a search for a node that can help. Otherwise the search might never reach the last one.
+func (r *Replica) setNearness(near Nearness) {
+	b := &r.backfill
+	b.near = near
+	if b.failed == 0 && slices.ContainsFunc(r.config.Nodes(), func(n NodeID) bool { return near[n] > near[b.from] }) {
+		b.next = 0
+	}
+}

@@ -72,7 +72,7 @@ func (s *Service) Resolve(ctx context.Context, id replication.StreamID, local re
 	if a, sure := s.beginning(before, id, local); sure {
 		return a, nil
 	}
-	fresh, err := s.cfg.Catalog.Refresh(ctx)
+	fresh, err := s.withEvictions(ctx, id)
 	if err != nil {
 		return engine.Archived{}, err
 	}
@@ -85,6 +85,22 @@ func (s *Service) Resolve(ctx context.Context, id replication.StreamID, local re
 	default:
 		return a, &engine.Error{Op: "read", Stream: id, Kind: engine.KindNoQuorum, Detail: "The stream is being recovered."}
 	}
+}
+
+// withEvictions returns a catalog in which all entries that a stream has evicted so far are archived. The members of an
+// independent stream can confirm that it is not archived at all, because nothing is evicted while the change that begins
+// its archiving is pending.
+func (s *Service) withEvictions(ctx context.Context, id replication.StreamID) (*state.Snapshot, error) {
+	membersSuffice := func(snapshot *state.Snapshot) bool {
+		d, _ := snapshot.StreamByID(id)
+		return d.Independent == state.On && d.Archived == nil
+	}
+	if membersSuffice(s.cfg.Catalog.Snapshot()) {
+		if confirmed, err := s.cfg.Catalog.Names.ConfirmLog(ctx, id); err != nil || membersSuffice(confirmed) {
+			return confirmed, err
+		}
+	}
+	return s.cfg.Catalog.Refresh(ctx)
 }
 
 // ResolveAll resolves the trims of all streams with at most one read of the catalog. That keeps Known up to date, and

@@ -110,6 +110,8 @@ func (c *Catalog) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.Relay, rpc.NoAnswer(c.serveRelay))
 	mux.Handle(rpc.Announce, rpc.NoAnswer(c.serveAnnounce))
 	mux.Handle(rpc.Reached, rpc.NoAnswer(c.serveReached))
+	mux.Handle(rpc.Unchanged, answerer(c.Names.isUnchanged).serve)
+	mux.Handle(rpc.Informed, answerer(c.Pending.isInformed).serve)
 	mux.Handle(rpc.System, c.serveSystem)
 	mux.Handle(rpc.Saved, c.serveSaved)
 	mux.Handle(rpc.Fetch, (&offer{meta: c.cfg.Meta}).serveFetch)

@@ -126,6 +126,8 @@ type Catalog struct {
 	Copies     *Copies
 	LeaseWaits LeaseWaits
 	Undone     *Undone
+	Names      Names
+	Pending    Pending
 
 	cfg     Config
 	system  replication.Configuration // configuration of the system stream
@@ -178,6 +180,7 @@ func Open(cfg Config) (*Catalog, error) {
 	}
 	c.Presence = &Presence{cfg: &c.cfg, small: time.Now(), absent: make(map[replication.NodeID]time.Time)}
 	c.Copies, c.saver = &Copies{c}, newSaver(c)
+	c.Names, c.Pending = Names{c}, Pending{c}
 	c.closing, c.stop = context.WithCancel(context.Background())
 	lost, err := lossAt(cfg.Meta)
 	if err != nil {

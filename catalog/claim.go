@@ -90,15 +90,18 @@ func (l *lookup) start(ctx context.Context) {
 	l.latest = answer
 	l.mu.Unlock()
 	go func() {
-		d, ok, err := l.catalog.FindFresh(ctx, l.name)
+		d, ok, err := l.catalog.Names.Find(ctx, l.name)
 		answer <- meaning{d, ok, err}
 	}()
 }
 
 // result returns what the last start has found, if a change of the name since then must have met the claim.
 func (l *lookup) result(ctx context.Context, claim *engine.Claim) (state.Desc, bool, error) {
-	if claim == nil || !claim.Known() {
+	if claim == nil { // the members have no replicas, and only the catalog can tell why
 		return l.catalog.FindFresh(ctx, l.name)
+	}
+	if !claim.Known() {
+		return l.catalog.Names.Find(ctx, l.name)
 	}
 	l.mu.Lock()
 	latest := l.latest

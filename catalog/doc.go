@@ -10,6 +10,7 @@
 //	follow.go      on every node: applies each entry, and publishes an immutable Snapshot
 //	host.go        creates and freezes this node's replicas as the fold says
 //	fresh.go       gets a Snapshot that is up to date
+//	names.go       asks the members of an independent stream instead; pending.go completes the changes of such a stream
 //	saver.go       saves the fold, so that trim.go can trim the system stream; install.go fetches a saved fold
 //
 // Work that takes many steps, such as moving a replica, is done by the jobs of package control. They read snapshots,

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,11 @@ func (c *Catalog) CreateStream(ctx context.Context, req state.CreateRequest) (d 
 	}
 	if err := c.checkCreate(ctx, req); err != nil {
 		return state.Desc{}, false, name.Named(err)
+	}
+	if _, independent := c.Snapshot().Witnesses(name); independent && req.IfNotExists && req.Options.Check() == nil {
+		if d, exists, err := c.Names.Find(ctx, name); exists || err != nil {
+			return d, false, err
+		}
 	}
 	ch, err := state.NewStream(c.Snapshot(), req, c.Presence.View())
 	if err != nil {
@@ -186,6 +192,8 @@ func (c *Catalog) change(ctx context.Context, op string, name state.Ref, guard G
 		if engine.KindOf(err) != engine.KindNoStream {
 			if err == nil {
 				err = c.awaitWriterInformed(ctx, out.Desc)
+			} else if errors.As(err, new(*state.ColumnError)) { // such as a column that a pending change has added
+				err = cmp.Or(c.Pending.awaitName(ctx, op, name), err)
 			}
 			return out.Desc, name.Named(err)
 		}
@@ -193,6 +201,9 @@ func (c *Catalog) change(ctx context.Context, op string, name state.Ref, guard G
 		// even belong to the same stream again.
 		d, ok = c.Snapshot().Find(name)
 		err = nil
+	}
+	if err == nil {
+		err = c.Pending.awaitName(ctx, op, name)
 	}
 	if err == nil {
 		err = name.ErrorOf(op, engine.KindNoStream)
@@ -239,6 +250,7 @@ func (e *UnheardError) Error() string {
 // A later claim sees the change by itself: see Claim.
 func (c *Catalog) awaitWriterInformed(ctx context.Context, d state.Desc) error {
 	c.spreadColumns(ctx, d)
+	c.Pending.awaitRecoveryKnown(ctx, d)
 	version, began := c.Snapshot().Version(), time.Now()
 	unheard := &UnheardError{Stream: d.Name, Consumer: d.Consumer != nil}
 	delay := backoff.Delay{Min: time.Millisecond, Max: 100 * time.Millisecond}

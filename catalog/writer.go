@@ -88,9 +88,22 @@ func (w *writer) release() error {
 // Propose makes a change. It returns the outcome once this node's snapshot shows the
 // change. It tries again until the outcome is known or ctx ends. If the request is
 // appended twice by that, it counts once.
+//
+// A change of an independent stream succeeds only once it is no longer pending. A change that needs a name which such a
+// change keeps reserved waits for that name.
 func (c *Catalog) Propose(ctx context.Context, op string, ch state.Change) (state.Outcome, error) {
-	req := state.RequestID(c.cfg.Random())
-	return c.request(ctx, op, req, state.EncodeChange(c.Snapshot().ClusterVersion(), req, ch))
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	for {
+		req := state.RequestID(c.cfg.Random())
+		out, err := c.request(ctx, op, req, state.EncodeChange(c.Snapshot().ClusterVersion(), req, ch))
+		if err == nil {
+			return out, c.Pending.await(ctx, op, out.Pending)
+		}
+		if !c.Pending.awaitFreed(ctx, err) {
+			return out, err
+		}
+	}
 }
 
 // request makes the change that body has. See Propose.

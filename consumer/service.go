@@ -68,7 +68,7 @@ func (s Service) Create(ctx context.Context, req CreateRequest) (d state.Desc, c
 		return s.Catalog.CreateStream(ctx, log)
 	}
 	if log.IfNotExists { // its From may have been trimmed since
-		if d, exists, err := s.Catalog.FreshConsumer(ctx, log.Name); exists || err != nil {
+		if d, exists, err := s.Catalog.Names.Find(ctx, state.Ref{Name: log.Name, Consumer: true}); exists || err != nil {
 			return d, false, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/archiver"
+	"github.com/walle-log/walle/control/enforcer"
 	"github.com/walle-log/walle/control/mover"
 	"github.com/walle-log/walle/control/recovery"
 	"github.com/walle-log/walle/control/remote"
@@ -101,6 +102,7 @@ func Start(cfg Config) (*Jobs, error) {
 	j := &Jobs{Remote: clusters, stop: stop}
 	for _, run := range []func(context.Context){
 		mover.NewPlanner(moves).Run, mover.New(moves).Run, recoverer.Run, trimmer.Run, archiving.Run, clusters.Run,
+		enforcer.Enforcer{Catalog: cfg.Catalog, Random: cfg.Random, Logger: cfg.Logger}.Run,
 	} {
 		j.running.Go(func() { run(ctx) })
 	}

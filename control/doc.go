@@ -10,6 +10,7 @@
 //	recovery   resumes streams that have lost a majority, once an operator has named the survivors
 //	retention  trims streams by age and size
 //	archiver   moves older entries to the archive, and deletes its objects after trims and drops
+//	enforcer   completes the pending changes of independent streams, once their members know of them
 //	remote     finds the nodes of other clusters, to which clients are relayed
 //
 // Every node runs every job, and the jobs never call each other. They are connected by the phase of a stream

@@ -40,11 +40,28 @@ func (s adminSession) StreamName(stmt sql.Statement, name sql.Name) (string, err
 func (s adminSession) FindStream(
 	ctx context.Context, stmt sql.Statement, name sql.Name, needs rights.Privileges,
 ) (state.Desc, error) {
-	desc, err := s.streamNamed(ctx, stmt, name, true)
+	desc, err := s.streamNamed(ctx, stmt, name, s.finderFor(stmt))
 	if err == nil && needs != 0 {
 		err = s.access.mayUse(&desc, needs)
 	}
 	return desc, err
+}
+
+// finderFor returns the fresh look-up for a statement. If the statement changes nothing, the members of an independent
+// stream can stand in for the catalog.
+func (s adminSession) finderFor(stmt sql.Statement) streamFinder {
+	c := s.server.cfg.Catalog
+	switch stmt := stmt.(type) {
+	case *sql.CreateConsumer:
+		if _, exists := c.Snapshot().Consumer(stmt.Consumer); exists && stmt.IfNotExists {
+			return c.Names.Stream
+		}
+	case *SettleStreamStmt:
+		if stmt.Writer == nil {
+			return c.Names.Stream
+		}
+	}
+	return c.Fresh
 }
 
 func (s adminSession) Holds(id replication.StreamID) bool {

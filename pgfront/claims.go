@@ -68,7 +68,7 @@ func (cs *claims) stillNamed(ctx context.Context, c *claim) error {
 	}
 	ctx, cancel := cs.waits.bound(ctx)
 	defer cancel()
-	now, ok, err := cs.catalog.FindFresh(ctx, c.desc().Ref())
+	now, ok, err := cs.catalog.Names.Find(ctx, c.desc().Ref())
 	if err == nil {
 		cs.waits.until = time.Time{}
 	}

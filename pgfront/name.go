@@ -46,31 +46,29 @@ func errNoRelation(stmt sql.Statement, n sql.Name) *pgerror.Error {
 
 // stream finds the stream that a verb names. The session needs some privileges on it.
 func (s *session) stream(ctx context.Context, stmt sql.Statement, n sql.Name, needs rights.Privileges) (state.Desc, error) {
-	desc, err := s.streamNamed(ctx, stmt, n, false)
+	desc, err := s.streamNamed(ctx, stmt, n, s.server.cfg.Catalog.Stream)
 	if err == nil {
 		err = s.access.mayUse(&desc, needs)
 	}
 	return desc, err
 }
 
-// streamNamed finds a stream of which the session may know. With fresh, what this node knows is not enough. It never is for a
-// stream that is hidden from the session: that takes as long as if there was none, and the right to see it may be new.
-func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Name, fresh bool) (state.Desc, error) {
+// streamFinder is one of the catalog's look-ups, which differ in how fresh they are.
+type streamFinder func(ctx context.Context, name string) (state.Desc, bool, error)
+
+// streamNamed finds a stream of which the session may know. For a stream that is hidden from the session it always asks the
+// catalog, once: that takes as long as if there was none, and the right to see it may be new.
+func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Name, find streamFinder) (state.Desc, error) {
 	name, err := s.streamName(stmt, n)
 	if err != nil {
 		return state.Desc{}, err
 	}
 	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	var desc state.Desc
-	var ok bool
-	if !fresh {
-		desc, ok, err = s.server.cfg.Catalog.Stream(bounded, name)
-		fresh = ok && !s.access.sees(&desc)
+	if known, ok := s.server.cfg.Catalog.Snapshot().Stream(name); ok && !s.access.sees(&known) {
+		find = s.server.cfg.Catalog.Fresh
 	}
-	if fresh {
-		desc, ok, err = s.server.cfg.Catalog.Fresh(bounded, name)
-	}
+	desc, ok, err := find(bounded, name)
 	switch {
 	case err != nil:
 		return desc, errDoubt(name, ended(bounded, err))

@@ -41,7 +41,7 @@ func (s *session) makePlan(p *prepared) error {
 	p.kind = s.server.kinds.kindOf(p.stmt)
 	made, err := p.kind.plan(s, p.stmt, p.types, r)
 	if fresh := r.newerCatalog(err); fresh != nil {
-		r = &resolver{session: s, snapshot: fresh, refreshed: true}
+		r = &resolver{session: s, snapshot: fresh}
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
 	}
 	if told, ok := err.(*pgerror.Error); ok && told.Code == pgerrcode.UndefinedTable && r.doubt != nil {
@@ -51,6 +51,7 @@ func (s *session) makePlan(p *prepared) error {
 		s.audit.statement(p, err)
 		return located(p.stmt, err)
 	}
+	r.running = true
 	p.plan, p.names, p.deps, p.from = made, r, r.used, r.snapshot.Version()
 	return nil
 }
@@ -58,11 +59,11 @@ func (s *session) makePlan(p *prepared) error {
 // refresh makes p ready to run once more. It plans p again if its streams have changed.
 func (s *session) refresh(p *prepared) error {
 	if p.names.needsFreshColumns() {
-		if _, err := s.server.freshCatalog(s.life.running()); err != nil {
+		if _, err := p.names.confirm(lookupTimeout, p.deps); err != nil {
 			return err
 		}
 	} else if p.names.wantsFreshNames() {
-		p.names.tryRefresh(listTimeout)
+		_, _ = p.names.confirm(listTimeout, p.deps) // a tail goes on with the names that this node knows
 	}
 	snapshot := s.server.cfg.Catalog.Snapshot()
 	p.names.reset(snapshot)

@@ -59,7 +59,11 @@ func (r *streamRelation) named(ctx context.Context, read func(*streamRelation) e
 		if !linearizable && engine.KindOf(err) != engine.KindNoStream || r.session.settings.ReadsLocal() {
 			return err
 		}
-		now, ok, unsure := cfg.Catalog.Fresh(ctx, r.desc.Name)
+		find := cfg.Catalog.Names.Stream
+		if engine.KindOf(err) == engine.KindNoStream { // only the catalog can tell why the members have no replicas
+			find = cfg.Catalog.Fresh
+		}
+		now, ok, unsure := find(ctx, r.desc.Name)
 		switch {
 		case unsure != nil:
 			return unsure

@@ -24,6 +24,10 @@ type resolver struct {
 	refreshed bool
 	// listed: it is for a list, as fresh as this node could get it.
 	listed bool
+	// running: the plan is made, so a name that is looked up now is a value, such as a parameter of tail().
+	running bool
+	// askedCatalog: the catalog has been asked about such a name, which serves for all others.
+	askedCatalog bool
 	// readsColumns: the plan reads a stream that has declared columns.
 	readsColumns bool
 	// follows: the plan has a tail.
@@ -35,7 +39,7 @@ type resolver struct {
 
 // reset makes the resolver of a plan look names up again, in the catalog as it is now.
 func (r *resolver) reset(now *state.Snapshot) {
-	*r = resolver{session: r.session, snapshot: now, readsColumns: r.readsColumns, follows: r.follows}
+	*r = resolver{session: r.session, snapshot: now, readsColumns: r.readsColumns, follows: r.follows, running: true}
 }
 
 func (r *resolver) now() *state.Snapshot {
@@ -74,6 +78,11 @@ func (r *resolver) lookup(name string) (state.Desc, bool) {
 			return state.Desc{}, false
 		}
 		r.snapshot = fresh
+		desc, ok = r.find(name)
+	}
+	if ok && r.running && !r.refreshed && !r.askedCatalog && (r.wantsFreshNames() || r.needsFreshColumns()) {
+		r.askedCatalog = desc.Independent != state.On
+		r.snapshot, _ = r.confirm(listTimeout, []dependency{{name: name}})
 		desc, ok = r.find(name)
 	}
 	if ok {
@@ -217,6 +226,9 @@ func streamDesc(desc state.Desc) *relation.Desc {
 	}
 	if desc.RowRetries == state.On {
 		d.Options = append(d.Options, "retries=row")
+	}
+	if desc.Independent == state.On {
+		d.Options = append(d.Options, "independent=true")
 	}
 	d.Options = appendLimits(d.Options, desc.Retention, "retention", "retention_bytes")
 	d.Options = appendLimits(d.Options, desc.Local, "local_retention", "local_bytes")

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -27,20 +28,34 @@ func (r *resolver) newerCatalog(failure error) *state.Snapshot {
 	case !suspect && !r.wantsFreshNames():
 		return nil
 	}
-	if fresh := r.tryRefresh(timeout); fresh.Version() != r.snapshot.Version() {
+	var fresh *state.Snapshot
+	if failure != nil { // the statement may have more names than the planner has come to
+		fresh, _ = r.session.server.refreshWithin(r.session.life.running(), timeout)
+	} else {
+		fresh, _ = r.confirm(timeout, r.used)
+	}
+	if fresh = cmp.Or(fresh, r.session.server.cfg.Catalog.Snapshot()); fresh.Version() != r.snapshot.Version() {
 		return fresh
 	}
 	return nil
 }
 
-// tryRefresh returns a fresh catalog, or what this node knows if it gets none in time.
-func (r *resolver) tryRefresh(timeout time.Duration) *state.Snapshot {
+// confirm returns a catalog that is fresh for some streams. If it gets none in time, it returns what this node knows, and
+// an error.
+func (r *resolver) confirm(timeout time.Duration, deps []dependency) (*state.Snapshot, error) {
+	var names []state.Ref
+	for _, d := range deps {
+		if d.consumer != "" {
+			names = append(names, state.Ref{Name: d.consumer, Consumer: true})
+		} else {
+			names = append(names, state.Ref{Name: d.name})
+		}
+	}
 	ctx, cancel := context.WithTimeout(r.session.life.running(), timeout)
 	defer cancel()
-	if fresh, err := r.session.server.cfg.Catalog.Refresh(ctx); err == nil {
-		return fresh
-	}
-	return r.session.server.cfg.Catalog.Snapshot()
+	c := r.session.server.cfg.Catalog
+	_, err := c.Names.Confirm(ctx, names...)
+	return c.Snapshot(), ended(ctx, err)
 }
 
 // wantsFreshNames reports whether a plan should know all renames. A tail continues from an id that its client got

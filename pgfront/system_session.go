@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -26,8 +27,8 @@ const (
 	anyRead
 )
 
-// overview returns the catalog for a relation of schema walle.
-func (s systemSession) overview(ctx context.Context, enough freshness) (*state.Snapshot, error) {
+// overview returns the catalog for a relation of schema walle. With names, it need be fresh only for those.
+func (s systemSession) overview(ctx context.Context, enough freshness, names ...state.Ref) (*state.Snapshot, error) {
 	known := s.server.cfg.Catalog.Snapshot()
 	usable := enough == anyRead && known.Version() > 0
 	if usable && s.settings.ReadsLocal() {
@@ -37,7 +38,7 @@ func (s systemSession) overview(ctx context.Context, enough freshness) (*state.S
 	if usable {
 		timeout = listTimeout
 	}
-	fresh, err := s.server.refreshWithin(ctx, timeout)
+	fresh, err := s.confirmWithin(ctx, timeout, names)
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return fresh, ended(ctx, err)
@@ -46,6 +47,20 @@ func (s systemSession) overview(ctx context.Context, enough freshness) (*state.S
 		return s.server.cfg.Catalog.Snapshot(), nil
 	}
 	return nil, errNoOverview
+}
+
+// confirmWithin asks the catalog about a name that is hidden from the session, as it does about one that nothing has.
+func (s systemSession) confirmWithin(ctx context.Context, timeout time.Duration, names []state.Ref) (*state.Snapshot, error) {
+	hidden := func(name state.Ref) bool {
+		d, ok := s.server.cfg.Catalog.Snapshot().Find(name)
+		return ok && !s.Sees(&d)
+	}
+	if len(names) == 0 || slices.ContainsFunc(names, hidden) {
+		return s.server.refreshWithin(ctx, timeout)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return s.server.cfg.Catalog.Names.Confirm(ctx, names...)
 }
 
 func (s *Server) refreshWithin(ctx context.Context, timeout time.Duration) (*state.Snapshot, error) {
@@ -79,8 +94,8 @@ func (s systemSession) FreshCatalog(ctx context.Context) (*state.Snapshot, error
 	return s.overview(ctx, onlyFresh)
 }
 
-func (s systemSession) KnownCatalog(ctx context.Context) (*state.Snapshot, error) {
-	return s.overview(ctx, anyRead)
+func (s systemSession) KnownCatalog(ctx context.Context, names ...state.Ref) (*state.Snapshot, error) {
+	return s.overview(ctx, anyRead, names...)
 }
 
 func (s systemSession) Linearizable() bool {

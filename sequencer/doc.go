@@ -20,7 +20,7 @@
 //	S3  A request that may have been taken is never sent again. Without an answer its outcome is unknown.
 //	S4  A pipe that ends cleanly has answered every request that was taken. The others go into the next pipe.
 //	S5  The sequencer checks that the request's name still means the stream.
-//	S6  It decides only with a valid lease. After a gap it renews the lease, and then reads the catalog afresh.
+//	S6  It decides only with a valid lease. After a gap it renews the lease, and then looks the stream up afresh.
 //	S7  After a request has failed, no request of its session that was made before Resume enters a pipe.
 //	S8  The sequencer takes no request long after its timeout, which does not run out during a transfer.
 //	S9  Once a Writer has settled its name, no sequencer appends a request of another Writer with that name.

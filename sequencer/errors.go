@@ -47,6 +47,23 @@ func refusal(kind engine.Kind, detail string) *engine.Error {
 	return &engine.Error{Op: "append", Kind: kind, Detail: detail}
 }
 
+// detailNoCatalog is part of the format of pipes. An error in a pipe names no stream, so only this text says that it is
+// the catalog which lacks a majority.
+const detailNoCatalog = "The stream's name cannot be checked: a majority of the nodes with the catalog does not answer."
+
+// withoutCatalog explains the error of a fresh look-up, if there is one.
+func withoutCatalog(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &engine.Error{Op: "append", Kind: engine.KindNoQuorum, Err: err, Detail: detailNoCatalog}
+}
+
+// LacksCatalog reports whether a request has failed because of the catalog's replicas, and not those of its stream.
+func LacksCatalog(err *engine.Error) bool {
+	return err.Detail == detailNoCatalog || err.Stream == replication.SystemStream
+}
+
 func behind() *engine.Error {
 	return &engine.Error{Op: "append", Kind: engine.KindBusy, Err: ErrBehind,
 		Detail: "An earlier append of this session has failed, so this one was not appended, to keep their order.",

@@ -117,7 +117,7 @@ func (q *sequencer) name(batch []job) (string, error) {
 	return d.Name, err
 }
 
-// confirm makes sure that the lease is valid, and then that this node knows all changes of the catalog.
+// confirm makes sure that the lease is valid, and then that this node knows all changes of the stream.
 func (q *sequencer) confirm() error {
 	ctx, cancel := context.WithTimeout(q.ctx, quorumTimeout)
 	defer cancel()
@@ -128,15 +128,14 @@ func (q *sequencer) confirm() error {
 		}
 	}
 	q.period = period
-	return q.refresh(ctx)
+	_, err := q.service.cfg.Catalog.Names.ConfirmLog(ctx, q.stream)
+	return withoutCatalog(err)
 }
 
+// refresh makes this node know all changes of the catalog, including pending ones that a sender may know.
 func (q *sequencer) refresh(ctx context.Context) error {
-	if _, err := q.service.cfg.Catalog.Refresh(ctx); err != nil {
-		return &engine.Error{Op: "append", Kind: engine.KindNoQuorum, Err: err,
-			Detail: "The stream's name cannot be checked: a majority of the nodes with the catalog does not answer."}
-	}
-	return nil
+	_, err := q.service.cfg.Catalog.Refresh(ctx)
+	return withoutCatalog(err)
 }
 
 // keep renews the lease while there are requests, and for one lease longer. It stops the sequencer when that has been

@@ -136,7 +136,8 @@ func (p *pipe) finish(why *engine.Error, untaken bool) {
 	}
 	p.why, p.broken = why, !untaken
 	close(p.ended)
-	if why.Kind != engine.KindHeld { // that only says where to try next
+	waitsForCatalog := p.broken && d.why != nil && LacksCatalog(d.why) // such a sequencer only seems unreachable
+	if why.Kind != engine.KindHeld && !waitsForCatalog {               // KindHeld only says where to try next
 		d.why = why
 	}
 	if d.pipe != p {

@@ -2,9 +2,11 @@ package sequencer
 
 import (
 	"context"
+	"errors"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -17,7 +19,7 @@ import (
 //     version of that catalog.
 //  2. The sequencer looks for a fence after that version.
 //
-// Settle returns once the present sequencer knows the fence. Later sequencers read the catalog afresh anyway (S6).
+// Settle returns once the present sequencer knows the fence. Later sequencers look the stream up afresh anyway (S6).
 //
 // A settled name stays closed to all sessions but the one that has settled it. Admitting those that take the name
 // afterwards would not do, because the proxy may also have held back the statement with which a session takes it.
@@ -81,9 +83,10 @@ func (w *Writer) Settle(ctx context.Context, req Request) error {
 	if err := w.service.CheckWriters(ctx); err != nil {
 		return err
 	}
-	out, err := w.service.cfg.Catalog.Propose(ctx, "alter", &state.WriterSettled{ID: req.Stream, Writer: w.id})
-	if engine.KindOf(err) == engine.KindUnknown { // it does no harm to settle twice
-		return refusal(engine.KindNoQuorum, "A majority of the nodes with the catalog does not answer.")
+	out, err := w.service.cfg.Catalog.Propose(ctx, "settle", &state.WriterSettled{ID: req.Stream, Writer: w.id})
+	if engine.KindOf(err) == engine.KindUnknown && !errors.Is(err, catalog.ErrPending) { // it does no harm to settle twice
+		return &engine.Error{Op: "settle", Stream: replication.SystemStream, Kind: engine.KindNoQuorum,
+			Detail: "A majority of the nodes with the catalog does not answer."}
 	}
 	if err != nil {
 		return err

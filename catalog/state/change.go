@@ -101,6 +101,7 @@ func (*StreamArchived) kind() byte   { return 23 }
 func (*GarbageDeleted) kind() byte   { return 24 }
 func (*ColumnsRedefined) kind() byte { return 25 }
 func (*WriterSettled) kind() byte    { return 26 }
+func (*ChangesEnforced) kind() byte  { return 27 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -156,6 +157,8 @@ func newChange(kind byte) Change {
 		return new(ColumnsRedefined)
 	case 26:
 		return new(WriterSettled)
+	case 27:
+		return new(ChangesEnforced)
 	}
 	return nil
 }

@@ -58,9 +58,10 @@ func (f *Fold) setColumns(e *replication.Entry, old *Desc, schema *Schema) Outco
 		return Outcome{Desc: *old, Err: err}
 	}
 	f.noteColumns(e, old, schema)
+	marks := f.markPending(&d)
 	f.revise(&d)
 	f.put(&d)
-	return Outcome{Desc: d}
+	return Outcome{Desc: d, Pending: marks}
 }
 
 func (c *ColumnsAltered) applyTo(old *Schema) (*Schema, error) {

@@ -97,8 +97,9 @@ func (f *Fold) startConsumer(e *replication.Entry, c *ConsumerStarted) Outcome {
 		return Outcome{Err: err}
 	}
 	d.Consumer = &next
+	marks := f.markPending(&d)
 	f.put(&d)
-	return Outcome{Desc: d}
+	return Outcome{Desc: d, Pending: marks}
 }
 
 // addConsumer makes a new stream the log of a consumer.

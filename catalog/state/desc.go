@@ -38,6 +38,9 @@ type Desc struct {
 	FormerColumns []FormerColumn // nil unless it is Shared
 	Fences        Fences         // empty unless it is Shared
 	Awaited       []string       // as in Inheritance, without the consumers that have been created since
+
+	// Redefined is the version of its last change that was marked as pending (pending_change.go); 0 if none was.
+	Redefined replication.EntryID
 }
 
 // Node describes a node of the cluster.

@@ -17,6 +17,7 @@
 //	format*.go, saved.go     the bytes of entries and of a saved fold; codec.go reads and writes them
 //	move.go, members.go      changes of members; pending_move.go and backfill.go are their aftermath
 //	plan.go                  which replicas to move next; place.go, topology.go and load.go choose the nodes
+//	independent.go           streams that work without the catalog; pending_change.go has how they are changed
 //	archive*.go              where the archive is, which entries it has, and which objects may be deleted
 //	recover*.go              the loss of a majority; survivors.go decides how a stream resumes
 //

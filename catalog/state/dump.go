@@ -45,6 +45,7 @@ type StreamDump struct {
 	Shared         bool               `json:",omitempty"`
 	Metrics        bool               `json:",omitempty"`
 	RowRetries     bool               `json:",omitempty"`
+	Independent    bool               `json:",omitempty"`
 	FormerColumns  []FormerColumn     `json:",omitempty"`
 
 	LocalRetentionMS int64 `json:",omitempty"`
@@ -94,6 +95,6 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
 		Metrics: d.Metrics == On, RowRetries: d.RowRetries == On, FormerColumns: d.FormerColumns,
 		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
-		Abandoned: d.Lost(),
+		Abandoned: d.Lost(), Independent: d.Independent == On,
 	}
 }

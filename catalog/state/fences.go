@@ -57,8 +57,9 @@ func (f *Fold) settleWriter(e *replication.Entry, c *WriterSettled) Outcome {
 		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
 	}
 	d.Fences = d.Fences.with(fence{c.Writer, e.ID})
+	marks := f.markPending(&d)
 	f.put(&d)
-	return Outcome{Desc: d}
+	return Outcome{Desc: d, Pending: marks}
 }
 
 func (ch *WriterSettled) format(c *coder) {

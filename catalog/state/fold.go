@@ -35,7 +35,8 @@ type Outcome struct {
 	Err     error // an *engine.Error if it had no effect
 	Repeats bool  // the request was seen before, so the entry had no effect
 
-	Consumers []Desc // those that were dropped with the stream
+	Consumers []Desc          // those that were dropped with the stream
+	Pending   []PendingChange // the marks that it has set or renewed
 }
 
 // NewFold returns the fold before the first entry: it has only the founders.
@@ -54,6 +55,7 @@ func NewFold(founders []Node) *Fold {
 		recovering:  btree.NewMap[replication.StreamID, *Desc](0),
 		archived:    btree.NewMap[replication.StreamID, *Desc](0),
 		garbage:     btree.NewMap[replication.StreamID, Garbage](0),
+		pending:     btree.NewMap[replication.StreamID, PendingChange](0),
 		owned:       btree.NewMap[rights.OID, int](0),
 		system:      SystemConfiguration(founders),
 		streams:     btree.NewMap[replication.NodeID, int](0),
@@ -89,6 +91,7 @@ func (f *Fold) Snapshot() *Snapshot {
 	s.recovering = copyMap(f.now.recovering)
 	s.archived = copyMap(f.now.archived)
 	s.garbage = copyMap(f.now.garbage)
+	s.pending = copyMap(f.now.pending)
 	s.owned = copyMap(f.now.owned)
 	s.placed = copySet(f.now.placed)
 	s.streams = copyMap(f.now.streams)
@@ -185,6 +188,8 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.archiveStream(e, c)
 	case *WriterSettled:
 		return f.settleWriter(e, c)
+	case *ChangesEnforced:
+		return f.enforceChanges(c)
 	case *GarbageDeleted:
 		return f.deleteGarbage(c)
 	}
@@ -284,8 +289,10 @@ func (f *Fold) drop(e *replication.Entry, c *StreamDropped) Outcome {
 	if d.Archived != nil {
 		f.noteGarbage(e, d.ID, everything)
 	}
+	consumers = f.dropConsumers(consumers)
+	marks := f.markDropped(*d, consumers)
 	f.remove(d)
-	return Outcome{Desc: *d, Consumers: f.dropConsumers(consumers)}
+	return Outcome{Desc: *d, Consumers: consumers, Pending: marks}
 }
 
 // remove takes d off all lists.
@@ -339,9 +346,10 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 	f.setOptions(&d, c.Options)
 	d.hold(c.Hold)
 	d.changeWorkers(c)
+	marks := f.markAltered(c, old, &d)
 	f.revise(&d)
 	f.replace(old, &d)
-	return Outcome{Desc: d}
+	return Outcome{Desc: d, Pending: marks}
 }
 
 // replace replaces the description of a stream.

@@ -81,6 +81,9 @@ func (c *coder) desc(d *Desc) {
 	if c.as >= Version7 {
 		optional(c, &d.Archived, c.archived)
 	}
+	if c.as >= Version9 {
+		uvarint(c, &d.Redefined)
+	}
 }
 
 func (c *coder) rewinds(list *[]Rewind) {

@@ -80,6 +80,7 @@ func sampleFold(as ClusterVersion, seed string) *Fold {
 	f := NewFold([]Node{*n})
 	f.put(d)
 	f.seen.add(7)
+	f.now.pending.Set(d.ID, *filled(new(PendingChange), seed))
 	s := &f.now
 	s.cluster, s.rights = as, s.rights.With(&rights.Change{Roles: []rights.Role{*filled(new(rights.Role), seed)}}, 3)
 	for i, field := range []any{&s.version, &s.nodes[0].state, &s.system, &s.dropped, &s.recovery, &s.unseen, &f.chain,

@@ -38,8 +38,8 @@ func (f *Fold) reserveName(stream *Desc) {
 
 // checkReserved returns an error if a name is reserved for a stream other than taker, which is 0 for a new one.
 func (s *Snapshot) checkReserved(op string, r Ref, taker replication.StreamID) (err error) {
-	if r.Consumer {
-		return nil
+	if err := s.checkPendingName(op, r, taker); err != nil || r.Consumer {
+		return err
 	}
 	s.reserved.Ascend(formerName{name: r.Name}, func(n formerName) bool {
 		if n.name != r.Name {

@@ -36,6 +36,12 @@ func (s *Snapshot) CheckUnused(n Node) *engine.Error {
 			Hint: fmt.Sprintf("Move them to other nodes first: ALTER NODE %s DRAIN. "+
 				"If its disk is lost for good: DROP NODE %[1]s FORCE.", quote.Name(n.Name))}
 	}
+	if dropped := s.DroppedOn(n.ID); len(dropped) > 0 {
+		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
+			Detail: fmt.Sprintf("The DROP of %q is pending, and the node may not know of it.", dropped[0].Label()),
+			Hint: fmt.Sprintf("Wait until walle.changes does not list it. "+
+				"If the node is lost for good: DROP NODE %s FORCE.", quote.Name(n.Name))}
+	}
 	return nil
 }
 

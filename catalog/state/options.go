@@ -20,6 +20,8 @@ type Options struct {
 	Metrics   Switch    // nodes export metrics with the stream's name
 	// RowRetries is retries = 'row': a group may repeat some versions and append others.
 	RowRetries Switch
+	// Independent lets a stream and its consumers work without the catalog: see independent.go.
+	Independent Switch
 }
 
 // with returns a stream's options after a change.
@@ -30,6 +32,7 @@ func (o Options) with(change Options) Options {
 	o.Local = o.Local.with(change.Local)
 	o.Metrics = cmp.Or(change.Metrics, o.Metrics, Off)
 	o.RowRetries = cmp.Or(change.RowRetries, o.RowRetries, Off)
+	o.Independent = cmp.Or(change.Independent, o.Independent, Off)
 	return o
 }
 
@@ -48,6 +51,7 @@ func (o Options) Requirements() []Requirement {
 		{o.Metrics == On, Version6, "The option metrics"},
 		{o.Local != Retention{}, Version7, "Archiving"},
 		{o.RowRetries == On, Version8, "The option retries"},
+		{o.Independent == On, Version9, "The option independent"},
 	}
 }
 
@@ -59,6 +63,9 @@ func (c *coder) laterOptions(o *Options) {
 	}
 	if c.as >= Version8 {
 		uvarint(c, &o.RowRetries)
+	}
+	if c.as >= Version9 {
+		uvarint(c, &o.Independent)
 	}
 }
 

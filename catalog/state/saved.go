@@ -12,6 +12,7 @@ type savedLists struct {
 	streams []*Desc
 	seen    []RequestID
 	garbage []Garbage
+	pending []PendingChange
 }
 
 // fold is the format of a saved fold. It begins with the cluster version, like an entry.
@@ -60,6 +61,9 @@ func (c *coder) fold(f *Fold, lists *savedLists) {
 		c.archive(&s.archive)
 		repeated(c, &lists.garbage, 5, c.garbage)
 	}
+	if c.as >= Version9 {
+		repeated(c, &lists.pending, 10, c.pendingChange)
+	}
 }
 
 func (c *coder) nameChange(n *NameChange) {
@@ -73,7 +77,8 @@ func (c *coder) nameChange(n *NameChange) {
 
 // Encode returns the saved form of f.
 func (f *Fold) Encode() []byte {
-	lists := savedLists{nodes: f.now.nodes, streams: f.now.byID.Values(), seen: f.seen.inOrder(), garbage: f.now.Garbage()}
+	lists := savedLists{nodes: f.now.nodes, streams: f.now.byID.Values(), seen: f.seen.inOrder(), garbage: f.now.Garbage(),
+		pending: f.now.PendingChanges()}
 	return encode(f.now.cluster, func(c *coder) { c.fold(f, &lists) })
 }
 
@@ -123,6 +128,9 @@ func decodeFold(buf []byte) (*Fold, error) {
 	}
 	for _, g := range lists.garbage {
 		f.now.garbage.Set(g.Stream, g)
+	}
+	for _, p := range lists.pending {
+		f.now.pending.Set(p.ID, p)
 	}
 	for _, r := range lists.seen {
 		f.seen.add(r)

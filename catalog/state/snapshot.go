@@ -41,6 +41,8 @@ type Snapshot struct {
 
 	nameChanges []NameChange // the oldest first; only appended to
 
+	pending sortedMap[replication.StreamID, PendingChange] // also of logs that are dropped
+
 	unsearched []replication.NodeID // those that a recovery of the catalog waits for: see search.go
 
 	archive  Archive

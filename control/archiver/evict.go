@@ -22,6 +22,9 @@ func (v *visit) evict(ctx context.Context) error {
 	if both.First > both.Last || !v.isRecorded() || !st.Archives() && both.First > st.Archived.Floor.ID {
 		return nil
 	}
+	if _, pending := v.cfg.Catalog.Snapshot().PendingChange(st.ID); pending {
+		return nil // members that do not know of the archiving would take an eviction for a trim
+	}
 	m, err := v.cfg.Archive.ManifestStart(ctx, st, both, 2*objectsPerStep)
 	if err != nil {
 		return err

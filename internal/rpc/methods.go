@@ -50,6 +50,10 @@ const (
 	System = "catalog/system" // → its configuration, its recovery and all nodes, encoded as in an entry
 	// Reached is answered once the node's snapshot of the catalog has a version.
 	Reached = "catalog/reached" // the version, as a uvarint →
+	// Unchanged asks a member of an independent log whether it knows no more of that log than the caller. Since state.Version9.
+	Unchanged = "catalog/unchanged" // the lineage and version of the caller's catalog, stream, configuration → 1 if so, else 0
+	// Informed is like Reached, but a node that has not caught up since its start says no. Since state.Version9.
+	Informed = "catalog/informed" // lineage, version → 1 if the node's catalog has that version, else 0
 	// Saved asks for the version of the catalog that a node has on disk.
 	Saved = "catalog/saved" // → the version, as a uvarint
 	// Fetch asks for a part of that catalog.
@@ -103,6 +107,7 @@ var requests = map[string]sizes{
 
 	Append: changeSize, Relay: changeSize, Announce: changeSize, Reached: changeSize,
 	System: anySize, Saved: anySize, Fetch: anySize, Copies: anySize, Discard: anySize,
+	Unchanged: words(4, 4), Informed: words(2, 2),
 
 	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
 	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveLacks: anySize, ArchiveOwned: anySize, ArchiveAcquired: anySize,

@@ -35,6 +35,8 @@ func TestReleasedMethods(t *testing.T) {
 		{Announce, "catalog/announce", 8 << 20, 8<<20 + 1},
 		{System, "catalog/system", 0, none},
 		{Reached, "catalog/reached", 1, 8<<20 + 1},
+		{Unchanged, "catalog/unchanged", 32, 24},
+		{Informed, "catalog/informed", 16, 8},
 		{Saved, "catalog/saved", 0, none},
 		{Fetch, "catalog/fetch", 3, none},
 		{Copies, "catalog/copies", 3, none},

@@ -129,6 +129,12 @@ func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDe
 	if req.Add, err = readAddedColumns(ctx, s, defs); err != nil {
 		return err
 	}
+	if hasAllColumns(ctx, s, name, defs) {
+		for _, def := range defs {
+			s.Notice("NOTICE", noticeColumnExists(name, def.Name))
+		}
+		return nil
+	}
 	for defs = slices.Clone(defs); len(defs) > 0; {
 		err := alterColumns(ctx, s, req)
 		i := skippedColumn(defs, err)

@@ -71,7 +71,7 @@ func createConsumer(ctx context.Context, s Session, req consumer.CreateRequest) 
 	if !req.Hold || refusal == nil {
 		return s.Cluster().Consumers().Create(ctx, req)
 	}
-	d, exists, err := s.Cluster().Catalog.FreshConsumer(ctx, req.Name)
+	d, exists, err := s.Cluster().Catalog.Names.Find(ctx, state.Ref{Name: req.Name, Consumer: true})
 	if err == nil && !(exists && req.IfNotExists) {
 		err = refusal
 	}

@@ -143,8 +143,10 @@ func ReassignOwned(ctx context.Context, s Session, stmt *sql.ReassignOwned) erro
 // DropOwned runs DROP OWNED.
 func DropOwned(ctx context.Context, s Session, stmt *sql.DropOwned) error {
 	var streams []rights.Stream
+	var roles []string
 	err := changeRights(ctx, s, true, func(e *rights.Edit) (err error) {
-		streams, err = e.DropOwned(roleNames(e, stmt.Roles))
+		roles = roleNames(e, stmt.Roles)
+		streams, err = e.DropOwned(roles)
 		return err
 	})
 	for _, stream := range slices.Backward(streams) { // the consumers first
@@ -153,5 +155,8 @@ func DropOwned(ctx context.Context, s Session, stmt *sql.DropOwned) error {
 		}
 		err = warnUnheard(s, s.Cluster().Catalog.DropExactly(ctx, stream, stmt.Cascade))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.Cluster().Catalog.Pending.AwaitOwned(ctx, roles)
 }

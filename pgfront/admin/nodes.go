@@ -96,7 +96,11 @@ func DropNode(ctx context.Context, s Session, stmt *DropNodeStmt) error {
 			return err
 		}
 	}
+	before := s.Cluster().Catalog.Snapshot()
 	_, err := s.Cluster().Catalog.ChangeNode(ctx, stmt.Node, state.NodeDropped, stmt.Force)
+	if n, _ := before.Node(stmt.Node); err == nil && stmt.Force {
+		warnLostMembers(s, before, slices.AppendSeq(before.DroppedOn(n.ID), before.Held(n.ID))...)
+	}
 	return err
 }
 

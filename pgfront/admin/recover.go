@@ -51,6 +51,7 @@ func recoverStream(ctx context.Context, s Session, name state.Ref, nodes []strin
 	if len(survivors) == 0 {
 		survivors = append(survivors, heirOf(s.Cluster(), d))
 	}
+	before := s.Cluster().Catalog.Snapshot()
 	if _, err := s.Cluster().Catalog.RecoverStream(ctx, d, survivors); err != nil {
 		return err
 	}
@@ -62,6 +63,7 @@ func recoverStream(ctx context.Context, s Session, name state.Ref, nodes []strin
 				"stopped or shows the new members: together they could still acknowledge appends.",
 			Hint: hintChanges,
 		})
+		warnLostMembers(s, before, d)
 	}
 	if r.void != nil {
 		s.Notice("WARNING", &pgerror.Error{

@@ -45,6 +45,7 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 		return nil
 	}
 	WarnFewMembers(s, d)
+	noticeDependent(s, d, req.Independent)
 	noticeUnits(s, stmt.Options, req.Options)
 	noticeLocalLimits(s, d, req.Options)
 	warnRetainedKeys(s, d, req.Retention)
@@ -237,6 +238,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	}
 	if err == nil && a.Place != nil {
 		noticeMove(s, d, *a.Place)
+		noticeDependent(s, d, a.Independent)
 	}
 	if err = warnUnheard(s, err); err == nil && leader != nil {
 		s.Hazards().Warn(hazard.ClaimedName, leader)

@@ -51,7 +51,7 @@ func checkNewStream(ctx context.Context, s Session, req state.CreateRequest) err
 	if !s.Hazards().Strict() || !cutsHistories(req.Schema, req.Retention) {
 		return nil
 	}
-	if _, exists, err := s.Cluster().Catalog.FindFresh(ctx, state.Ref{Name: req.Name}); exists || err != nil {
+	if _, exists, err := s.Cluster().Catalog.Names.Stream(ctx, req.Name); exists || err != nil {
 		return err
 	}
 	return s.Hazards().Refuse(hazard.ForgottenKeys, errTrimmedKeys(state.Desc{Name: req.Name, Schema: req.Schema}))
@@ -85,7 +85,7 @@ func checkNewConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, 
 	if !s.Hazards().Strict() {
 		return nil
 	}
-	if _, exists, err := s.Cluster().Catalog.FreshConsumer(ctx, req.Name); exists || err != nil {
+	if _, exists, err := s.Cluster().Catalog.Names.Find(ctx, state.Ref{Name: req.Name, Consumer: true}); exists || err != nil {
 		return err
 	}
 	if req.Workers != nil && req.Stream.Retention.Age > 0 && !req.Hold && !hasOption(stmt, "hold") {

@@ -49,7 +49,7 @@ func (t *streamTable) Scan(ctx context.Context, spec relation.ScanSpec) (relatio
 	if spec.Follow {
 		return nil, pgerror.Unsupported("following %s.%s", t.desc.Schema, t.desc.Name)
 	}
-	snapshot, err := t.session.KnownCatalog(ctx)
+	snapshot, err := t.session.KnownCatalog(ctx, namesIn(spec.Keys, ofStreams)...)
 	if err != nil {
 		return nil, err
 	}
@@ -65,6 +65,21 @@ func (t *streamTable) Scan(ctx context.Context, spec relation.ScanSpec) (relatio
 	}
 	rows, err := t.list(ctx, l)
 	return relation.RowsOf(rows...), err
+}
+
+const ofStreams, ofConsumers = false, true
+
+// namesIn returns the names that a query asks for in the first column of a relation; nil if it asks for all.
+func namesIn(keys []relation.IndexKey, consumers bool) (names []state.Ref) {
+	for _, key := range keys {
+		if key.Column != 0 {
+			continue
+		}
+		for _, name := range key.Values {
+			names = append(names, state.Ref{Name: name.Str(), Consumer: consumers})
+		}
+	}
+	return names
 }
 
 // pagedRows first lists only as many streams as the query expects to read. If it reads on, the rest follows.

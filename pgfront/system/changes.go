@@ -35,6 +35,7 @@ var errUnrecordedChanges = &pgerror.Error{
 }
 
 // listChanges shows the streams whose members change, and those that have to leave a node or have too few members.
+// Pending changes of independent streams follow.
 func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	snapshot, err := w.session.FreshCatalog(ctx)
 	if err != nil {
@@ -56,20 +57,36 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	changes := len(moving) + len(waiting)
 	moving = visible(w.session, moving)
 	all := slices.Concat(moving, visible(w.session, waiting))
-	if len(all) < changes { // operators take an empty result to mean that the next node may go
+	pending := slices.DeleteFunc(snapshot.PendingChanges(), func(mark state.PendingChange) bool {
+		return !w.session.Sees(new(snapshot.LogOf(mark)))
+	})
+	if len(all) < changes || len(pending) < len(snapshot.PendingChanges()) { // operators take an empty result to mean that the next node may go
 		w.session.Warn(errUnseenChanges)
 	}
 	if snapshot.ClusterVersion() < state.Version6 {
 		w.session.Warn(errUnrecordedChanges)
 	}
-	rows := make([][]query.Value, len(all))
-	return rows, cluster.InParallel(ctx, len(all), func(i int) {
-		if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.IsRecovering()) {
+	rows := make([][]query.Value, len(all)+len(pending))
+	return rows, cluster.InParallel(ctx, len(rows), func(i int) {
+		if i >= len(all) {
+			rows[i] = w.pendingRow(ctx, snapshot, pending[i-len(all)])
+		} else if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.IsRecovering()) {
 			rows[i] = w.backfillRow(ctx, snapshot, d)
 		} else {
 			rows[i] = w.changeRow(ctx, snapshot, d, i >= len(moving))
 		}
 	})
+}
+
+// pendingRow shows a change that waits for the members of an independent stream. A dropped stream needs no copies.
+func (w *schema) pendingRow(ctx context.Context, snapshot *state.Snapshot, mark state.PendingChange) []query.Value {
+	d, factor, copies := snapshot.LogOf(mark), 0, 0
+	if snapshot.Has(d.ID) {
+		factor, copies = snapshot.Factor(d), w.cluster.CopiesOf(ctx, d, cluster.AnyNode).Count(snapshot, d)
+	}
+	members := datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members))
+	return []query.Value{datum.String(d.Label()), members, members, datum.String("pending"), number(0),
+		datum.String(snapshot.PendingDetail(mark)), number(factor), number(copies)}
 }
 
 func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, d state.Desc, waits bool) []query.Value {

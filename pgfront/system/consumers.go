@@ -27,7 +27,7 @@ var consumersDesc = relation.SystemDesc("consumers", firstOID+30,
 	column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID),
 	column("paused", datum.BoolOID), text("due"), text("filter"), bigint("retry_for_ms"), bigint("max_in_flight"),
 	bigint("unfinished"), bigint("waiting"), bigint("scheduled"), column("next_due_at", datum.TimestamptzOID),
-	bigint("workers"), column("grantees", datum.TextArrayOID))
+	bigint("workers"), column("grantees", datum.TextArrayOID), column("independent", datum.BoolOID))
 
 // Columns of walle.consumers. For all but the first two, other nodes are asked.
 const (
@@ -41,6 +41,7 @@ const (
 	consumerReaders, consumerPaused                           = 23, 35
 	consumerUnfinished, consumerNextDue                       = 40, 43
 	consumerWorkers, consumerGrantees                         = 44, 45
+	consumerIndependent                                       = 46
 )
 
 // consumerTable is walle.consumers. A query for some names, or for some streams, asks about no other consumers.
@@ -55,7 +56,7 @@ func (consumerTable) HasIndex(column int) bool {
 
 func (t consumerTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
 	return relation.TableFunc(consumersDesc, func(ctx context.Context) ([][]query.Value, error) {
-		snapshot, err := t.session.KnownCatalog(ctx)
+		snapshot, err := t.session.KnownCatalog(ctx, namesIn(spec.Keys, ofConsumers)...)
 		if err != nil {
 			return nil, err
 		}
@@ -101,6 +102,7 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 		row := make([]query.Value, len(consumersDesc.Columns))
 		copy(row, w.consumerRow(l.snapshot, d))
 		row[consumerGrantees] = datum.TextArray(l.snapshot.Rights().Grantees(&d.Access))
+		row[consumerIndependent] = datum.Bool(l.snapshot.IsIndependent(d))
 		rows[i] = row
 		if readers {
 			w.addReader(bounded, l, d, row)

@@ -31,8 +31,9 @@ type Session interface {
 	MaySelect(*state.Desc) bool
 	// FreshCatalog returns the catalog with all changes up to now, or an error.
 	FreshCatalog(context.Context) (*state.Snapshot, error)
-	// KnownCatalog falls back to what this node knows, and warns the client of that.
-	KnownCatalog(context.Context) (*state.Snapshot, error)
+	// KnownCatalog falls back to what this node knows, and warns the client of that. If a query asks only about
+	// some names, the catalog need be fresh only for those.
+	KnownCatalog(ctx context.Context, names ...state.Ref) (*state.Snapshot, error)
 	// Linearizable reports whether reads must include all that was acknowledged before they began.
 	Linearizable() bool
 	Settings() []settings.Shown
@@ -97,7 +98,7 @@ var (
 		bigint("max_lease_ms"), text("key"), column("metrics", datum.BoolOID), text("writers"), text("sequencer"),
 		column("recovery_points", datum.Int8ArrayOID), text("key_constraint"),
 		bigint("local_retention_ms"), bigint("local_bytes"), bigint("first_local_entry_id"), bigint("last_archived_entry_id"),
-		bigint("archived_bytes"), bigint("first_archived_entry_id"), text("retries"))
+		bigint("archived_bytes"), bigint("first_archived_entry_id"), text("retries"), column("independent", datum.BoolOID))
 	writersDesc = relation.SystemDesc("writers", firstOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
 		column("since", datum.TimestamptzOID), column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID))
@@ -170,7 +171,7 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), keyOf(d),
 			datum.Bool(d.Metrics == state.On), writersOf(d), datum.Null, recoveryPoints(d), keyConstraintOf(d),
 			limit(d.Local.Age.Milliseconds()), limit(d.Local.Bytes), datum.Null, lastArchived, archivedBytes, firstArchived,
-			retriesOf(d),
+			retriesOf(d), datum.Bool(d.Independent == state.On),
 		}
 	}
 	const first, tail, copies, sequencer, firstLocal = 5, 6, 12, 17, 22

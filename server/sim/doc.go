@@ -31,6 +31,7 @@
 //	bucket.go    archive.Store in memory; bucket_faults.go has what happens to it
 //	clone.go     reboots, and a cluster from snapshots of all disks that uses the same archive
 //	family.go    with -forks: copies that run beside their original, rollbacks, adoptions, moves and FORCE
+//	independent.go  with -independent: streams whose members are cut off from the catalog, and mixed clusters
 //	fault.go     what happens to nodes and links
 //	space.go     in the seeds with consumers: disks that fill
 //	damage.go    in a sixth of the seeds: disks lose entries, in streams with a retention

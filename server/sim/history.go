@@ -63,6 +63,7 @@ type statement struct {
 	outcome      outcome
 	err          error
 	unheard      bool // the answer was a warning: the stream's writer may not know the change yet
+	independent  bool // its stream had that option, as far as its node knew
 	// known is a moment's order. The node knew all changes of names that had ended by
 	// then.
 	known int
@@ -209,7 +210,7 @@ func (h *history) end(s *statement, err error, at time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s.outcome, s.err, s.ended = outcomeOf(err), err, h.momentLocked(at)
-	if s.outcome == missing || s.outcome == done && s.fresh() {
+	if s.outcome == missing || s.outcome == done && s.fresh() && !s.usesIndependent() {
 		h.knowsLocked(s.node, s.began.order)
 	}
 	if s.outcome == done && s.verb.changesNames() {

@@ -138,7 +138,7 @@ func (p *process) open() error {
 	p.mu.Unlock()
 	e.Register(&p.calls)
 	c, err := catalog.Open(catalog.Config{
-		Engine: e, Meta: p.disk, Peers: p, Self: p.host.self, Founders: p.host.world.founders(),
+		Engine: e, Meta: p.disk, Peers: p, Self: p.host.announced(), Founders: p.host.world.founders(),
 		Random: p.draw, OnFatal: p.fatal, Logger: logger,
 		Lease: p.host.world.weights.lease, SaveEvery: p.host.world.weights.save, KeepChanges: p.host.world.weights.keep,
 		SavePause:   p.host.world.weights.savePause(),

@@ -15,9 +15,11 @@ import (
 // change must have produced a version, and each version must come from a change that a
 // client asked for.
 //
-// A statement that uses a claim may use the old name until the rename is acknowledged.
+// A statement that uses a claim may use the old name until the rename is acknowledged. So may one that uses an
+// independent stream: see outlived.
 func checkNames(statements []*statement, lastOrder int, versions []version) error {
 	c := nameCheck{versions: versions, made: make([]*statement, len(versions)), told: make([]int, lastOrder+2)}
+	c.repeated = make(map[int][]*statement)
 	ends := make([]*statement, lastOrder+2) // indexed by order
 	for _, s := range statements {
 		if s.outcome != open {
@@ -36,6 +38,9 @@ func checkNames(statements []*statement, lastOrder int, versions []version) erro
 		if s.outcome == done && s.verb.changesNames() {
 			c.made[at] = s
 		}
+		if s.outcome == missing && s.verb.changesNames() {
+			c.repeated[at] = append(c.repeated[at], s)
+		}
 		c.told[order] = max(c.told[order], at)
 	}
 	return c.explained(statements)
@@ -49,8 +54,9 @@ type version struct {
 
 type nameCheck struct {
 	versions []version
-	made     []*statement // the acknowledged statement that made each version, if there is one
-	told     []int        // indexed by order: the newest version that any client had been told of
+	made     []*statement         // the acknowledged statement that made each version, if there is one
+	told     []int                // indexed by order: the newest version that any client had been told of
+	repeated map[int][]*statement // by version: the drops and renames that have found no stream there
 }
 
 // tellsOfNames reports whether the answer to s says which stream has a name.
@@ -69,6 +75,9 @@ func (s *statement) tellsOfNames() bool {
 // find returns the oldest version that agrees with s, or that s may have made.
 func (c *nameCheck) find(s *statement) (at int, ok bool) {
 	for i := c.oldest(s); i < len(c.versions) && c.versions[i].at <= s.ended.at; i++ {
+		if s.usesIndependent() && c.fits(i, s) && (c.lost(i, s) || c.outlived(i, s)) {
+			continue
+		}
 		if c.fits(i, s) && !(s.claimed() && c.lost(i, s)) {
 			return i, true
 		}
@@ -80,7 +89,7 @@ func (c *nameCheck) find(s *statement) (at int, ok bool) {
 // node knows, which may be outdated.
 func (c *nameCheck) oldest(s *statement) int {
 	switch {
-	case s.claimed():
+	case s.claimed(), s.usesIndependent():
 		return 0
 	case s.fresh() || s.outcome == missing:
 		return c.told[s.began.order]

@@ -16,6 +16,7 @@ import (
 func (w *world) unsettled() (found []string) {
 	s, living := w.newest(), w.living()
 	filling := s.Backfilling()
+	found = pendingIn(s)
 	if _, searches := s.Searching(); searches {
 		found = append(found, "the recovery of the catalog waits for a node to search its disk")
 	}

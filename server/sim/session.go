@@ -122,7 +122,7 @@ func (s *session) stillNamed(ctx context.Context, c *engine.Claim, d state.Desc)
 	if valid && period == s.named[c] {
 		return nil
 	}
-	now, ok, err := s.catalog.Fresh(ctx, d.Name)
+	now, ok, err := s.catalog.Names.Stream(ctx, d.Name)
 	switch {
 	case err != nil:
 		return err
@@ -187,13 +187,17 @@ func (s *session) read(ctx context.Context, name string, linearizable bool) ([]e
 		if !linearizable && engine.KindOf(err) != engine.KindNoStream {
 			return entries, d, err
 		}
-		now, unsure := s.stream(ctx, name, s.catalog.Fresh) // this node's names may be outdated
+		find := s.catalog.Names.Stream
+		if engine.KindOf(err) == engine.KindNoStream {
+			find = s.catalog.Fresh
+		}
+		now, unsure := s.stream(ctx, name, find) // this node's names may be outdated
 		if unsure != nil {
 			return nil, d, unsure
 		}
 		same := now.ID == d.ID && now.Named == d.Named
 		if same && (engine.KindOf(err) != engine.KindNoStream || time.Since(began) > 2*time.Second) {
-			return entries, d, s.told(err)
+			return entries, now, s.told(err)
 		}
 		d = now
 	}

@@ -45,6 +45,7 @@ func (c *client) do(s *statement, f func(context.Context, *statement) (state.Des
 		s.unheard, err = true, nil
 	}
 	s.stream, s.entries, s.term, s.writer = madeBy(d), ran.entries, ran.term, ran.writer
+	s.independent = d.Independent == state.On
 	c.world.history.end(s, err, c.world.now())
 	c.follow(s)
 }
@@ -85,7 +86,8 @@ func (c *client) create() {
 	c.do(&statement{verb: create, name: c.name, age: limit.Age}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		d, _, err := c.session.catalog.CreateStream(ctx, c.world.share(state.CreateRequest{
 			Name: s.name, Members: members, Schema: c.world.schema(),
-			Options: state.Options{Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit, Local: local},
+			Options: state.Options{Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit, Local: local,
+				Independent: c.independence(s.number)},
 		}, s.number))
 		return d, err
 	})
@@ -258,7 +260,7 @@ func (c *client) begin(s *statement, told *sync.WaitGroup) bool {
 		if p.over.Err() != nil {
 			s.first, err = 0, errHungUp
 		}
-		s.stream = madeBy(d)
+		s.stream, s.independent = madeBy(d), d.Independent == state.On
 		c.world.history.end(s, err, c.world.now())
 	})
 	return true

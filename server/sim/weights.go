@@ -98,6 +98,7 @@ type weights struct {
 	consumed   bool             // the run has consumers
 	worked     bool             // it has a consumer with workers
 	shared     bool             // some streams are shared
+	mixed      bool             // one node begins with the last release
 	damaged    bool             // disks lose entries, and nodes scrub them
 	archive    *archiveWeights  // nil unless the run has an archive
 	limits     sequencer.Config // of sequencers
@@ -193,6 +194,9 @@ func (w *world) drawWeights() {
 	}
 	if w.options.Archive || hasArchive(w.options) {
 		w.weights.addArchive(w.chance(forArchive), w.options)
+	}
+	if w.options.Independent {
+		w.weights.addIndependence(w.options.Seed)
 	}
 	if w.weights.mayDamage(w.chance(forDamage)) {
 		w.weights.damage()

@@ -25,6 +25,8 @@ type Options struct {
 	Archive   bool // likewise for the archive
 	Slow      bool // likewise for links with a bandwidth
 	Forks     bool // a family of clusters that share an archive, instead of one cluster
+	// Independent makes most streams independent, and cuts their members off.
+	Independent bool
 }
 
 // Result is the result of a run.
@@ -55,6 +57,7 @@ type world struct {
 	positions positions
 	jobs      jobs
 	operating atomic.Bool // the operator is busy
+	upgraded  atomic.Bool // the old node of a mixed cluster has got the new release
 
 	mu      sync.Mutex      // guards the rest
 	over    chan struct{}   // closed when clients must stop
@@ -107,12 +110,12 @@ func (w *world) run() {
 	w.tryClone()
 }
 
-// awaitVersion waits until the cluster has the newest version. Before that, the entries of
+// awaitVersion waits until the cluster has its first version. Before that, the entries of
 // the catalog's log do not contain the name by which a stream was found.
 func (w *world) awaitVersion() {
 	w.within(healing, func() (old []string) {
 		for _, h := range w.hosts[:w.weights.hosts] {
-			if h.running().catalog.Snapshot().ClusterVersion() < state.VersionNewest {
+			if h.running().catalog.Snapshot().ClusterVersion() < w.weights.firstVersion() {
 				old = append(old, h.String())
 			}
 		}

@@ -33,7 +33,7 @@ func sequencerMutants() []mutant {
 		{name: "a request is decided without a lease", file: "lease.go", rests: "S6", hunter: scenes,
 			old: "!valid || period != q.period {", new: "valid && period != q.period {"},
 		{name: "the catalog is not read after a gap", file: "lease.go", rests: "S6", hunter: scenes,
-			old: "	return q.refresh(ctx)\n", new: "	return nil\n"},
+			old: "	_, err := q.service.cfg.Catalog.Names.ConfirmLog(ctx, q.stream)\n", new: "	var err error\n"},
 		{name: "a session goes on behind a failure", file: "session.go", rests: "S7",
 			old: "return r.failures != r.session.failures.Load()", new: "return false"},
 		{name: "a late request is taken", file: "sequencer.go", rests: "S8", test: inSim("TestSequencerDropsLateRequest"),

@@ -274,6 +274,9 @@ func (r *restore) options(j *job) ([]string, error) {
 	if j.RowRetries {
 		options = append(options, "retries 'row'")
 	}
+	if j.Independent {
+		options = append(options, "independent true")
+	}
 	if j.Shared {
 		options = append(options, "writers 'any'")
 	}

@@ -52,6 +52,7 @@ func (r *recovery) printRemains(left state.Left, joined []state.Node) {
 		line("lost", fmt.Sprintf("%s without a replica on the remaining nodes: %s", plural.Count(n, "stream", "streams"), output.ShortList(left.Gone)))
 	}
 	line("never again", fmt.Sprintf("%s must not run with their old data. Remove their data directories.", names))
+	line("", "If they are only cut off and still run, they can go on electing leaders of independent streams.")
 }
 
 // printUpgrades names the remaining nodes whose release cannot read a recovered catalog.

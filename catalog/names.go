@@ -1,0 +1,143 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// Names makes fresh look-ups for the statements that use a stream or a consumer, and do not change the catalog. For an
+// independent stream it asks the stream's members, and for all other names the catalog. Any goroutine may call it.
+type Names struct{ catalog *Catalog }
+
+const (
+	// membersFirst is how long only the members are asked. After that the catalog is asked as well: it may be the
+	// members that are far away or cut off.
+	membersFirst = 250 * time.Millisecond
+	// logsAtOnce is how many logs one look-up asks about at a time.
+	logsAtOnce = 64
+)
+
+var errUnconfirmed = errors.New("no majority of the members confirms this node's catalog")
+
+// Find finds a stream or a consumer in the snapshot that Confirm returns.
+func (n Names) Find(ctx context.Context, name state.Ref) (d state.Desc, ok bool, err error) {
+	s, err := n.Confirm(ctx, name)
+	if err != nil {
+		return state.Desc{}, false, name.Named(err)
+	}
+	d, ok = s.Find(name)
+	return d, ok, nil
+}
+
+// Stream is Find for a stream.
+func (n Names) Stream(ctx context.Context, name string) (d state.Desc, ok bool, err error) {
+	return n.Find(ctx, state.Ref{Name: name})
+}
+
+// Confirm returns a snapshot with every change of some names, and of their definitions, that had succeeded on any node
+// when the call began. Unlike that of Catalog.Refresh, it may be old in all other respects, including rights.
+func (n Names) Confirm(ctx context.Context, names ...state.Ref) (*state.Snapshot, error) {
+	return n.confirm(ctx, func(s *state.Snapshot) ([]state.Desc, bool) { return s.Witnesses(names...) })
+}
+
+// ConfirmLog is Confirm for the stream or the consumer with an id.
+func (n Names) ConfirmLog(ctx context.Context, log replication.StreamID) (*state.Snapshot, error) {
+	return n.confirm(ctx, func(s *state.Snapshot) ([]state.Desc, bool) {
+		d, _ := s.StreamByID(log) // the name of a missing log is empty, and has no witnesses
+		return s.Witnesses(d.Ref())
+	})
+}
+
+// confirmation is the answer of either the members or the catalog.
+type confirmation struct {
+	snapshot *state.Snapshot
+	err      error
+}
+
+func (n Names) confirm(ctx context.Context, witnesses func(*state.Snapshot) ([]state.Desc, bool)) (*state.Snapshot, error) {
+	known, reliable := n.reliableSnapshot()
+	logs, independent := witnesses(known)
+	if !reliable || !independent {
+		return n.catalog.Refresh(ctx)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answers := make(chan confirmation, 2)
+	go func() { answers <- confirmation{known, n.askMembers(ctx, known, logs)} }()
+	select {
+	case members := <-answers:
+		if members.err != nil {
+			return n.catalog.Refresh(ctx)
+		}
+		return known, nil
+	case <-time.After(membersFirst):
+	}
+	go func() {
+		fresh, err := n.catalog.Refresh(ctx)
+		answers <- confirmation{fresh, err}
+	}()
+	var failed error // that of the catalog, which has the last word
+	for range 2 {
+		switch answer := <-answers; answer.err {
+		case nil:
+			return answer.snapshot, nil
+		case errUnconfirmed:
+		default:
+			failed = answer.err
+		}
+	}
+	return nil, failed
+}
+
+// reliableSnapshot returns this node's snapshot, and whether that may stand in for the catalog. Before the node has
+// caught up it may not: the snapshot may lack a change that the node knew before its start, or have one that is never
+// committed. Nor may it once the node has heard of a recovery of the catalog that the snapshot lacks.
+func (n Names) reliableSnapshot() (*state.Snapshot, bool) {
+	select {
+	case <-n.catalog.caughtUp:
+		s := n.catalog.Snapshot()
+		return s, s.System().Recovered >= n.catalog.cfg.Engine.Recovered(replication.SystemStream)
+	default:
+		return n.catalog.Snapshot(), false
+	}
+}
+
+// askMembers returns errUnconfirmed unless, for each of some logs, a majority of the members knows no more of it than s.
+func (n Names) askMembers(ctx context.Context, s *state.Snapshot, logs []state.Desc) error {
+	asking, ctx := errgroup.WithContext(ctx)
+	asking.SetLimit(logsAtOnce)
+	for _, d := range logs {
+		asking.Go(func() error {
+			request := rpc.Encode(uint64(s.Lineage()), uint64(s.Version()), uint64(d.ID), uint64(d.Config.Number))
+			q := question{rpc.Unchanged, request, n.isUnchanged}
+			if !q.ask(ctx, &n.catalog.cfg, d.Config.Nodes(), d.Config.Majority) {
+				return errUnconfirmed
+			}
+			return nil
+		})
+	}
+	return asking.Wait()
+}
+
+// isUnchanged answers rpc.Unchanged. The asking node's members must be the newest that this node knows, or else:
+//
+//  1. The stream moves from A, B and C to D, E and F. A node that is cut off from the catalog misses that.
+//  2. The stream is renamed, which waits only for D, E and F.
+//  3. A and B have not heard of the rename, and confirm the old name to that node.
+//
+// No move ends before a majority of the old members has promised a term in a newer configuration. The engine is told
+// of that configuration before the replica can promise, and the snapshot may show it only later.
+func (n Names) isUnchanged(_ context.Context, request []uint64) bool {
+	lineage, version := state.Lineage(request[0]), replication.EntryID(request[1])
+	log, config := replication.StreamID(request[2]), replication.ConfigNumber(request[3])
+	moved := n.catalog.cfg.Engine.Moved(log) > config
+	s, reliable := n.reliableSnapshot()
+	return reliable && s.Lineage() == lineage && !moved && !s.ChangedSince(log, version)
+}

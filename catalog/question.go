@@ -1,0 +1,61 @@
+package catalog
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// question is a call that nodes answer with yes or no. A node that does not answer in time counts as saying no.
+type question struct {
+	method  string
+	request []byte
+	here    answerer // answers for this node
+}
+
+// answerer answers the words of a question's request.
+type answerer func(ctx context.Context, request []uint64) bool
+
+// serve is the rpc.Handler of a question.
+func (answer answerer) serve(ctx context.Context, request []byte) ([]byte, error) {
+	var yes uint64
+	if answer(ctx, rpc.Decode[uint64](request)) {
+		yes = 1
+	}
+	return rpc.Encode(yes), nil
+}
+
+// quorum reports whether some nodes are enough, like replication.Configuration.Majority.
+type quorum func(includes func(replication.NodeID) bool) bool
+
+// ask asks some nodes at once, and reports whether enough of them say yes. It returns as soon as that is decided.
+func (q question) ask(ctx context.Context, cfg *Config, nodes []replication.NodeID, enough quorum) bool {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	type answer struct {
+		node replication.NodeID
+		yes  bool
+	}
+	answers := make(chan answer, len(nodes))
+	agreed, mayAgree := make(map[replication.NodeID]bool), make(map[replication.NodeID]bool)
+	for _, n := range nodes {
+		mayAgree[n] = true
+		go func() { answers <- answer{n, q.askNode(ctx, cfg, n)} }()
+	}
+	for !enough(func(n replication.NodeID) bool { return agreed[n] }) {
+		if !enough(func(n replication.NodeID) bool { return mayAgree[n] }) {
+			return false
+		}
+		a := <-answers
+		agreed[a.node], mayAgree[a.node] = a.yes, a.yes
+	}
+	return true
+}
+
+func (q question) askNode(ctx context.Context, cfg *Config, n replication.NodeID) bool {
+	if n == cfg.Self.ID {
+		return q.here(ctx, rpc.Decode[uint64](q.request))
+	}
+	return rpc.CallWord(ctx, cfg.Peers, n, q.method, q.request) == 1
+}

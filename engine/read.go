@@ -95,6 +95,7 @@ type scanner struct {
 	commit   replication.EntryID // the highest entry known to be committed
 	begun    bool                // an entry has been returned
 	page     page
+	idle     idleWait
 	throttle node.Throttle
 	remote   *memberScan              // an open scan of members[0], or nil
 	members  []replication.NodeID     // the other members; the first is tried next
@@ -248,9 +249,12 @@ func (s *scanner) await(ctx context.Context) error {
 	}
 	commit, err := s.engine.WaitCommit(ctx, s.req.Stream, s.req.Config, s.cursor()-1)
 	if err != nil {
+		if ctx.Err() != nil && s.idle.interrupted(time.Now()) {
+			s.askInBackground()
+		}
 		return err
 	}
-	s.commit = commit
+	s.commit, s.idle = commit, idleWait{}
 	return nil
 }
 

@@ -2,7 +2,6 @@ package relay
 
 import (
 	"io"
-	"net"
 	"sync"
 )
 
@@ -15,7 +14,7 @@ var longBuffers = sync.Pool{New: func() any { return new([longPass]byte) }}
 
 // pass copies bytes from one connection to the other until from ends. A session that is idle, or sends short
 // statements, does not keep a large buffer. While a side does not read, nothing more is read from the other.
-func pass(to, from net.Conn) error {
+func pass(to io.Writer, from io.Reader) error {
 	short := make([]byte, shortPass)
 	buf := short
 	var long *[longPass]byte

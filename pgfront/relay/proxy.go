@@ -7,7 +7,8 @@
 //	       everything else
 //
 // The other node authenticates the client and has its session. So a relay knows neither statements nor transactions;
-// for what has to wait for them, it sends a login.Request. Start with Proxy.Serve.
+// for what has to wait for them, it sends a login.Request. It only looks for the answers to CLAIM (claims.go).
+// Start with Proxy.Serve.
 package relay
 
 import (

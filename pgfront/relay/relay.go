@@ -2,6 +2,7 @@ package relay
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -156,7 +157,10 @@ func (r *relay) run(from *bufio.Reader, ahead []byte) {
 		}
 	}()
 	if r.greet(from) == nil {
-		_ = pass(client, node) // whichever side has gone, both connections end
+		expectReceipt := func() { client.ExpectReceipt(claimReceiptTimeout, func() { client.Close() }) }
+		rest, _ := from.Peek(from.Buffered()) // cannot fail
+		answers := io.MultiReader(bytes.NewReader(rest), node)
+		_ = pass(&claimSpotter{to: client, spotted: expectReceipt}, answers) // whichever side has gone, both connections end
 	}
 	node.Close()
 	_ = client.SetReadDeadline(time.Unix(1, 0)) // ends the other direction
@@ -189,9 +193,7 @@ func (r *relay) greet(from *bufio.Reader) error {
 			}
 		}
 	}
-	rest, _ := from.Peek(from.Buffered()) // cannot fail
-	_, err := r.client.Write(rest)
-	return err
+	return nil
 }
 
 func (r *relay) setKey(key login.SessionKey) {

@@ -12,6 +12,8 @@ type Peer struct {
 	Unread  uint64        // bytes of its data that the system holds
 	Blocked bool          // it has acknowledged all that it was sent, and has no room for the rest
 
+	Retransmitting bool // the acknowledgement of something that it was sent is overdue
+
 	Received, Acknowledged uint64 // bytes from it and to it, so far
 }
 

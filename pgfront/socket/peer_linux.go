@@ -18,6 +18,7 @@ func peerOf(tcp *net.TCPConn) (p Peer, ok bool) {
 		Unread:   unread(tcp),
 		Blocked:  info.Unacked == 0 && info.Notsent_bytes > 0,
 		Received: info.Bytes_received, Acknowledged: info.Bytes_acked,
+		Retransmitting: info.Retransmits > 0,
 	}, true
 }
 

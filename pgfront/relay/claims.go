@@ -1,0 +1,68 @@
+package relay
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+	"time"
+)
+
+// A node closes the connection of a client whose machine never acknowledges the answer to its CLAIM, since it would
+// renew the claim for nobody. For a relayed client, it is the relay that acknowledges the answer. So the relay has to
+// recognize that answer, and do the same for its own connection.
+
+// claimReceiptTimeout is how long the acknowledgement may take. A relay does not know the lease, so this is what a node
+// allows with the default one.
+const claimReceiptTimeout = 5 * time.Second
+
+// claimTag begins the command tags of CLAIM STREAM and CLAIM CONSUMER.
+const claimTag = "CLAIM "
+
+const headerBytes = 5 // of a message: its kind and its length
+
+// claimSpotter passes a node's messages on, in pieces of any size. It calls spotted before it writes the command tag of
+// a CLAIM.
+type claimSpotter struct {
+	to      io.Writer
+	spotted func()
+
+	head []byte // the beginning of the current message, until it tells enough
+	skip int    // then: how many bytes of the message are still to come
+}
+
+func (s *claimSpotter) Write(piece []byte) (int, error) {
+	for rest := piece; len(rest) > 0; {
+		rest = rest[s.scan(rest):]
+	}
+	return s.to.Write(piece)
+}
+
+// scan consumes some bytes of the current message, and returns how many.
+func (s *claimSpotter) scan(data []byte) (n int) {
+	if s.skip > 0 {
+		n = min(s.skip, len(data))
+		s.skip -= n
+		return n
+	}
+	n = min(s.headBytes()-len(s.head), len(data))
+	s.head = append(s.head, data[:n]...)
+	if len(s.head) == s.headBytes() {
+		if bytes.Equal(s.head[headerBytes:], []byte(claimTag)) {
+			s.spotted()
+		}
+		s.skip, s.head = s.messageBytes()-len(s.head), s.head[:0]
+	}
+	return n
+}
+
+// headBytes returns how much of the current message is needed: its header, and the beginning of a command tag.
+func (s *claimSpotter) headBytes() int {
+	if len(s.head) < headerBytes || s.head[0] != 'C' {
+		return headerBytes
+	}
+	return min(headerBytes+len(claimTag), s.messageBytes())
+}
+
+func (s *claimSpotter) messageBytes() int {
+	return max(headerBytes, 1+int(binary.BigEndian.Uint32(s.head[1:])))
+}

@@ -243,6 +243,10 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	watcher := &claimWatcher{claim: c, permit: permit, server: s.server, out: &s.out, life: &s.life, audit: &s.audit}
 	s.server.watchers.add(watcher, &s.watchers)
 	answer := s.claimResult(ctx, stmt, c, desc)
+	if !o.quiet { // the node renews the lease
+		answer.urgent = true
+		s.server.expectClaimReceipt(s.conn, o.lease)
+	}
 	if reader == nil {
 		s.tx.pins.advance(desc.ID, c.Commit())
 	} else if known, ok := s.server.cfg.Engine.Known(reader.Stream().ID); ok {

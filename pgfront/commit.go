@@ -152,7 +152,7 @@ func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine
 func (s *session) appendSharedNow(ctx context.Context) (engine.AppendResult, error) {
 	g := s.tx.group
 	s.tx.group = group{}
-	r, err := s.shared.submit(ctx, &g, s.shared.request(&g))
+	r, err := s.shared.submit(ctx, &g, s.shared.request(&g)).await(ctx)
 	if err != nil || !s.out.reply.hasGaps() {
 		return r.AppendResult, err
 	}

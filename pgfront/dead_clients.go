@@ -6,11 +6,11 @@ import (
 	"github.com/walle-log/walle/pgfront/socket"
 )
 
-// watchPause is how often the server looks for dead connections.
+// watchPause is how often the server looks for dead connections, and for followers that are cut off.
 const watchPause = 5 * time.Second
 
-// watchSockets closes connections whose other end is gone, until stop is closed.
-func (s *Server) watchSockets(stop <-chan struct{}) {
+// watchClients closes connections whose other end is gone, and warns followers that are cut off, until stop is closed.
+func (s *Server) watchClients(stop <-chan struct{}) {
 	ticker := time.NewTicker(watchPause)
 	defer ticker.Stop()
 	for {
@@ -25,6 +25,10 @@ func (s *Server) watchSockets(stop <-chan struct{}) {
 				conn.Close()
 			}
 		}
+		for _, session := range s.sessionsNow() {
+			session.tailed.checkReach()
+			session.listened.checkReach()
+		}
 	}
 }
 
@@ -34,4 +38,21 @@ func (s *Server) socketsNow() (conns []*socket.Conn) {
 		conns = append(conns, session.conn)
 	}
 	return append(conns, s.relays.Sockets()...)
+}
+
+// The limits of the time in which a client's machine must acknowledge the answer to its CLAIM. Between them it is half
+// the lease. The lower one allows for three retransmissions.
+const minReceiptTimeout, maxReceiptTimeout = 2 * time.Second, 30 * time.Second
+
+// expectClaimReceipt closes a connection if the answer to a CLAIM, which is about to be written, never arrives. A
+// standby's machine may have died while it waited in line. Its node would renew the claim until the keepalives have
+// failed, and no program would lead for a minute.
+//
+// The lease still has to run out: perhaps only the acknowledgement was lost, and the client goes by valid_ms.
+func (s *Server) expectClaimReceipt(conn *socket.Conn, lease time.Duration) {
+	timeout := min(max(lease/2, minReceiptTimeout), maxReceiptTimeout)
+	conn.ExpectReceipt(timeout, func() {
+		s.cfg.Logger.Info("connection lost before the answer to a claim", "client", conn.RemoteAddr(), "silent", timeout)
+		conn.Close()
+	})
 }

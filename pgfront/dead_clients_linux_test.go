@@ -2,6 +2,7 @@ package pgfront_test
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"testing"
 
@@ -34,6 +35,31 @@ func TestDeadClient_Slow(t *testing.T) {
 	defer link.Close()
 	exec(t, other, "INSERT INTO news VALUES ('1')")
 	eventually(t, other, "1", "SELECT count(*)::text FROM walle.sessions")
+}
+
+// A standby whose machine has died must lose the claim that it wins, long before its keepalives fail. One that merely
+// does not read its answer must keep its claim.
+func TestDeadStandby_Slow(t *testing.T) {
+	t.Parallel()
+	s := serve(t, 1)
+	leader := s.connect(0)
+	exec(t, leader, "CREATE STREAM slow", "CREATE STREAM s", "CREATE STREAM busy", "CREATE CONSUMER c ON s")
+	standBy := func(object, then string) *net.TCPConn {
+		exec(t, leader, "CLAIM "+object)
+		conn := s.connect(0)
+		beginFollowing(t, conn, "CLAIM "+object+" WITH (lease = '1s', writer = 'standby')"+then)
+		eventually(t, leader, "active", fmt.Sprint("SELECT state FROM walle.sessions WHERE pid = ", conn.PgConn().PID()))
+		return conn.PgConn().Conn().(*net.TCPConn)
+	}
+	standBy("STREAM slow", "")
+	exec(t, leader, "RELEASE STREAM slow")
+	for object, then := range map[string]string{"STREAM s": "", "CONSUMER c": "", "STREAM busy": "; SELECT pg_sleep(60)"} {
+		hearNothing(t, standBy(object, then))
+		exec(t, leader, "RELEASE "+object)
+	}
+	eventually(t, leader, "2", "SELECT count(*)::text FROM walle.sessions")
+	exec(t, leader, "SET lock_timeout = '20s'", "CLAIM STREAM s", "CLAIM CONSUMER c", "CLAIM STREAM busy")
+	eventually(t, leader, "standby", "SELECT writer FROM walle.writers WHERE stream = 'slow'")
 }
 
 // hearNothing has the system drop what comes for conn, before it acknowledges any of it.

@@ -35,6 +35,8 @@
 //	claims          the streams that the session may append to              claims.go, claim_end.go
 //	claimWatcher    reports the loss of one claim                           claim_watcher.go
 //	sharedStreams   appends to shared streams                               shared.go
+//	overlappedInserts  those in a block that share a round trip             shared_overlap.go
+//	followedStreams warns a follower whose node is cut off                  follow_reach.go
 //	resolver        finds the relations that a plan names                   resolver*.go
 //	statements      prepared statements                                     prepared.go
 //	portals         portals and cursors                                     portal.go, cursor.go

@@ -266,6 +266,9 @@ func (s *session) execute(p *portal, most int64) error {
 	ctx, end := s.begin(p.prepared.activityText())
 	defer end()
 	began := s.tx.statementAt // COMMIT resets it
+	if s.tx.block {
+		s.overlapped.offer(p, most)
+	}
 	if !isPipelined(p.prepared.plan) {
 		if err := s.reserved.keep(); err != nil {
 			return err
@@ -312,6 +315,8 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 	switch {
 	case r == nil: // COPY has said everything itself
 		return nil
+	case r == postponed:
+		return nil
 	case r.insert != nil && r.rows == nil:
 		return s.out.sendOrLeaveGap(ctx, r.insert, most, p.formats)
 	case p.ended:
@@ -334,6 +339,9 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 	}
 	if r.insert != nil {
 		r.insert.all.addSpan(span{result: r.insert, from: from, to: s.out.Len(), most: most, formats: p.formats})
+	}
+	if r.urgent {
+		s.out.flush()
 	}
 	if !last || p.cursor != nil { // a cursor may go back
 		return nil

@@ -48,6 +48,7 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 	}
 	r.session.followers++
 	r.session.followed = true
+	r.session.tailed.add(r.desc.ID, r.session.settings.Wants("WARNING"))
 	r.session.server.cfg.Metrics.Tails.Add(1)
 	r.session.out.box.SetWriteTimeout(r.session.settings.Timeouts.Follower)
 	waiting := &follower{Scanner: scan, session: r.session, stream: r, end: r.session.life.await(), permit: r.permit()}
@@ -219,6 +220,7 @@ func (f *follower) Close() error {
 		<-f.waiting
 	}
 	f.session.server.cfg.Metrics.Tails.Add(-1)
+	f.session.tailed.remove(f.stream.desc.ID)
 	f.session.followers--
 	if f.session.followers == 0 {
 		f.session.out.box.SetWriteTimeout(0)
@@ -274,6 +276,8 @@ func (s *session) awaitEntries(ctx context.Context, stream *streamRelation, wait
 		case bounded && !time.Now().Before(until):
 			return relation.ErrPaused
 		case s.life.progress.recent(): // a heartbeat would say that no entry is on its way
+			continue
+		case !s.tailed.checkReach(): // this node cannot know that the streams are idle
 			continue
 		}
 		if err := s.heartbeat(stream); err != nil {

@@ -136,6 +136,7 @@ func (cs *channels) apply(ctx context.Context, c channelChange) error {
 	life, cancel := context.WithCancel(context.Background())
 	l.cancel = cancel
 	cs.listening[c.channel] = l
+	cs.session.listened.add(c.desc.ID, cs.session.settings.Wants("WARNING"))
 	go l.run(life, next)
 	return nil
 }
@@ -170,6 +171,7 @@ func (l *listener) run(ctx context.Context, next feed) {
 	defer close(l.done)
 	defer l.permit.close()
 	s := l.session
+	defer s.listened.remove(l.desc.ID)
 	for {
 		held, refused := l.permit.hold(ctx)
 		if refused != nil {

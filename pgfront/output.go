@@ -25,6 +25,7 @@ type output struct {
 
 	reply *reply        // nil unless the last messages wait for an append that has yet to start
 	kept  memory.Charge // of messages that cannot be sent because the reply has gaps
+	held  bool          // the results of some statements are still missing among the messages: see overlappedInserts
 
 	server   *Server
 	settings *settings.Session
@@ -37,7 +38,7 @@ type output struct {
 // flush hands the messages to the outbox, unless they have gaps. Those of a reply go too: an error of the append then
 // follows them, instead of replacing them.
 func (o *output) flush() {
-	if o.Len() == 0 || o.reply.hasGaps() {
+	if o.Len() == 0 || o.held || o.reply.hasGaps() {
 		return
 	}
 	_ = o.box.Send(o.Bytes()) // the session's loop finds an error of the connection

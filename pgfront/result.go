@@ -17,6 +17,7 @@ type result struct {
 	rows    relation.Rows // nil: it returns none
 	tag     string
 	counted bool // the tag ends in the number of rows
+	urgent  bool // its rows are sent at once, even if more statements have arrived
 	// insert is set if the result shows what an append has yet to assign. Then rows are a prediction; for a shared
 	// stream, nothing else is set.
 	insert *insertResult

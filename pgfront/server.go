@@ -216,7 +216,7 @@ func (s *Server) Serve(l net.Listener) error {
 	s.listeners[l] = struct{}{}
 	stop := make(chan struct{})
 	defer close(stop)
-	s.running.Go(func() { s.watchSockets(stop) })
+	s.running.Go(func() { s.watchClients(stop) })
 	s.running.Go(func() { s.pauses.watch(stop) })
 	s.running.Go(func() { s.watchCatalog(stop) })
 	s.mu.Unlock()

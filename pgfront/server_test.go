@@ -109,9 +109,10 @@ func (s *served) listen(c *catalog.Catalog, clusters *remote.Clusters, node *eng
 		Dir: segment.Disk(t.TempDir()), Logger: log}, c)
 	t.Cleanup(index.Close)
 	config.Keys = index
-	config.Sequencer = sequencer.Open(sequencer.Config{ // without pipes between the nodes
+	config.Sequencer = sequencer.Open(sequencer.Config{
 		Self: node.Peer.ID, Engine: node.Engine, Catalog: c, Keys: index, Dispatch: dispatch.Start,
-		Random: rand.Uint64, Logger: log})
+		Peers: node.Net, Random: rand.Uint64, Logger: log})
+	node.ServePipes(config.Sequencer.Serve)
 	t.Cleanup(config.Sequencer.Close)
 	for _, o := range s.options {
 		o(&config)

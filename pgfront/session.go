@@ -52,6 +52,7 @@ type session struct {
 
 	claims     claims
 	shared     sharedStreams
+	overlapped overlappedInserts
 	batch      batch
 	pipeline   pipeline
 	cadence    cadence
@@ -61,8 +62,10 @@ type session struct {
 	portals    portals
 	// insertPortal is the memory of the unnamed portal if that is an INSERT of parameters, without RETURNING.
 	insertPortal portal
-	followers    int  // open scans that follow a stream
-	followed     bool // the running statement has begun such a scan
+	followers    int             // open scans that follow a stream
+	followed     bool            // the running statement has begun such a scan
+	tailed       followedStreams // by those scans
+	listened     followedStreams // by channels
 	slots        slots.Manager
 	subscriber   *subscriber // nil unless the client has connected for logical replication
 
@@ -132,7 +135,8 @@ func (s *Server) makeSession(c *login.Client) *session {
 	session.out = output{server: s, settings: &session.settings, encoding: &session.encoding}
 	session.watch.session, session.ending = session, session.end
 	session.hazards = hazard.Guard{Recorder: s.hazards, Session: hazardSession{session}}
-	session.shared.session = session
+	session.shared.session, session.overlapped.session = session, session
+	session.tailed.out, session.listened.out = &session.out, &session.out
 	session.pipeline = pipeline{reader: c.Reader, conn: c.Conn, out: &session.out, shared: &session.shared, claims: &session.claims}
 	session.reserved = reservation{life: &session.life}
 	session.channels = channels{session: session, listening: make(map[string]*listener)}
@@ -204,6 +208,7 @@ func (s *session) serve() {
 
 // drop forgets the rows that were buffered and not committed, and the answers to them.
 func (s *session) drop() {
+	s.overlapped.drop()
 	s.portals.closeAll()
 	s.retries.close()
 	s.tx.group = group{}
@@ -216,6 +221,11 @@ func (s *session) loop() error {
 	for {
 		if err := cmp.Or(s.broken, s.out.Err()); err != nil {
 			return err
+		}
+		if s.overlapped.pending() {
+			if err := s.overlapped.beforeMessage(); err != nil {
+				return err
+			}
 		}
 		waits := !s.reader.Ready() || s.life.ending.Load()
 		if waits {

@@ -38,7 +38,7 @@ func (p pendingRows) decide(ctx context.Context) error {
 	if p.count == 0 || !slices.ContainsFunc(g.rules, undecided) {
 		return nil
 	}
-	r, err := p.stream.session.shared.try(ctx, g.trialUpTo(len(g.rules)))
+	r, err := p.stream.session.shared.try(ctx, g.trialUpTo(len(g.rules))).verdict(ctx)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (p pendingRows) vet(ctx context.Context, commit replication.EntryID) error 
 	if commit <= g.vetted || shared.defersChecks() || !slices.ContainsFunc(g.payloads, versioned) {
 		return nil
 	}
-	if err := shared.checkDuplicates(ctx, g.trialUpTo(p.count)); err != nil {
+	if err := shared.try(ctx, g.trialUpTo(p.count)).checkDuplicates(ctx); err != nil {
 		return err
 	}
 	if p.count == len(g.payloads) {

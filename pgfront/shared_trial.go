@@ -63,23 +63,28 @@ func (g *group) rowsByKey(n int) map[string][]int {
 
 // trialFrom returns the rows from start on, after the earlier rows with the same keys.
 func (g *group) trialFrom(start int) *group {
-	byKey, related := g.rowsByKey(start), make(map[string][]int)
-	for _, data := range g.payloads[start:] {
+	trial := &group{shared: g.shared, planned: g.planned}
+	g.copyRelated(trial, start, g.payloads[start:])
+	trial.payloads = append(trial.payloads, g.payloads[start:]...)
+	return trial
+}
+
+// copyRelated adds those of the first n rows of g to trial that have the key of one of rows.
+func (g *group) copyRelated(trial *group, n int, rows [][]byte) {
+	byKey, related := g.rowsByKey(n), make(map[string][]int)
+	for _, data := range rows {
 		if key := keyOf(g.desc().Schema, data); byKey[string(key)] != nil {
 			related[string(key)] = byKey[string(key)]
 		}
 	}
 	earlier := slices.Concat(slices.Collect(maps.Values(related))...)
 	slices.Sort(earlier)
-	trial := &group{shared: g.shared, planned: g.planned}
-	for n, i := range earlier {
+	for _, i := range earlier {
 		trial.payloads = append(trial.payloads, g.payloads[i])
 		if i < len(g.rules) {
-			trial.setRule(n, g.rules[i])
+			trial.setRule(len(trial.payloads)-1, g.rules[i])
 		}
 	}
-	trial.payloads = append(trial.payloads, g.payloads[start:]...)
-	return trial
 }
 
 // trialUpTo returns a copy of the first n rows.
@@ -88,26 +93,34 @@ func (g *group) trialUpTo(n int) *group {
 		payloads: slices.Clone(g.payloads[:n]), rules: slices.Clone(g.rules[:min(n, len(g.rules))])}
 }
 
-// try returns what the sequencer would answer now if trial were committed.
-func (all *sharedStreams) try(ctx context.Context, trial *group) (sequencer.Result, error) {
+// runningTrial is a trial that has been sent to the sequencer.
+type runningTrial struct{ submission }
+
+// try asks what the sequencer would answer now if trial were committed.
+func (all *sharedStreams) try(ctx context.Context, trial *group) runningTrial {
 	req := all.request(trial)
 	req.DryRun = true
-	r, err := all.submit(ctx, trial, req)
+	return runningTrial{all.submit(ctx, trial, req)}
+}
+
+// verdict waits for the answer.
+func (t runningTrial) verdict(ctx context.Context) (sequencer.Result, error) {
+	r, err := t.await(ctx)
 	switch {
 	case err == nil:
-		return r, all.checkSkipped(ctx, trial, r.Versions)
+		return r, t.all.checkSkipped(ctx, t.group, r.Versions)
 	case engine.KindOf(err) != engine.KindUnknown:
 		return r, err
 	case ctx.Err() != nil: // the outcome is known, since a trial appends nothing
 		return r, context.Cause(ctx)
 	}
-	return r, errUndecided(trial.desc())
+	return r, errUndecided(t.group.desc())
 }
 
-// checkDuplicates is try for a caller that only looks for keys and versions that exist. Another session may still fill
-// a hole before the commit.
-func (all *sharedStreams) checkDuplicates(ctx context.Context, trial *group) error {
-	if _, err := all.try(ctx, trial); !isHole(err) {
+// checkDuplicates is verdict for a caller that only looks for keys and versions that exist. Another session may still
+// fill a hole before the commit.
+func (t runningTrial) checkDuplicates(ctx context.Context) error {
+	if _, err := t.verdict(ctx); !isHole(err) {
 		return err
 	}
 	return nil
@@ -116,14 +129,20 @@ func (all *sharedStreams) checkDuplicates(ctx context.Context, trial *group) err
 // checkInserted returns an error if a row that a statement of a transaction block has added, from start on, has a
 // unique key or a version that exists.
 func (all *sharedStreams) checkInserted(ctx context.Context, start int) error {
+	if !all.needsCheck(start) {
+		return nil
+	}
+	return all.try(ctx, all.session.tx.group.trialFrom(start)).checkDuplicates(ctx)
+}
+
+// needsCheck reports whether checkInserted has to ask the sequencer.
+func (all *sharedStreams) needsCheck(start int) bool {
 	g := &all.session.tx.group
 	if g.shared == nil {
-		return nil
+		return false
 	}
-	if _, keyed := g.desc().Schema.KeyIndex(); !keyed || !g.mayConflict(start) || all.defersChecks() {
-		return nil
-	}
-	return all.checkDuplicates(ctx, g.trialFrom(start))
+	_, keyed := g.desc().Schema.KeyIndex()
+	return keyed && g.mayConflict(start) && !all.defersChecks()
 }
 
 // defersChecks reports whether duplicates are left to COMMIT.

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/jackc/pgerrcode"
@@ -18,7 +19,8 @@ func (s *session) simple(body []byte) error {
 	m := wire.NewBody(body)
 	text := string(m.CString())
 	s.portals.close("")
-	if err := s.simpleText(text, m.Valid()); err != nil {
+	failure := s.simpleText(text, m.Valid())
+	if err := cmp.Or(s.overlapped.beforeStatement(nil), failure); err != nil {
 		s.fail(err)
 	}
 	s.endQuery()
@@ -83,6 +85,9 @@ func (s *session) simpleStatement(stmt sql.Statement) error {
 	}
 	p := &portal{prepared: &prepared{stmt: stmt}}
 	if err := s.makePlan(p.prepared); err != nil {
+		return err
+	}
+	if err := s.overlapped.beforeStatement(p.prepared.plan); err != nil {
 		return err
 	}
 	if f, ok := p.prepared.plan.(*fetchPlan); ok {

@@ -313,7 +313,7 @@ func setConstraints(ctx context.Context, s *session, stmt *sql.SetConstraints) e
 	unchecked := s.tx.deferred
 	s.tx.deferred = stmt.Deferred && s.tx.block
 	if g := &s.tx.group; unchecked && !stmt.Deferred && g.shared != nil {
-		return s.shared.checkDuplicates(ctx, g.trialUpTo(len(g.payloads)))
+		return s.shared.try(ctx, g.trialUpTo(len(g.payloads))).checkDuplicates(ctx)
 	}
 	return nil
 }

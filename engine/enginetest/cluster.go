@@ -53,6 +53,8 @@ type Node struct {
 	// Tune, if set, changes the engine's configuration at the next start.
 	Tune func(*engine.Config)
 
+	pipes atomic.Pointer[func(replication.NodeID, grpcnet.Pipe)] // see ServePipes
+
 	cluster *Cluster
 	fs      *vfs.MemFS
 	hosted  map[replication.StreamID]replication.Configuration // the streams that Host gave to the node, also before its last start
@@ -216,7 +218,24 @@ func (n *Node) serve() {
 			return engine.Answer(ctx, calls, method, body)
 		},
 		Hello: func(context.Context, grpcnet.Hello) (grpcnet.Hello, error) { return grpcnet.Hello{}, nil },
+		Pipe: func(from replication.NodeID, pipe grpcnet.Pipe) {
+			if serve := n.pipes.Load(); serve != nil {
+				(*serve)(from, pipe)
+			}
+		},
 	})
+}
+
+// ServePipes sets the handler of the pipes that other nodes open. Without one, they break at once.
+func (n *Node) ServePipes(serve func(from replication.NodeID, pipe grpcnet.Pipe)) {
+	n.pipes.Store(&serve)
+}
+
+// Separate puts the nodes of a cluster in a bubble a round trip apart. Other connections stay as fast as they are.
+func (c *Cluster) Separate(trip time.Duration) {
+	for _, n := range c.Nodes {
+		c.Network.(*memnet.Network).SetLatency(n.Peer.Addr, trip/2)
+	}
 }
 
 // host makes the node hold its streams. After a restart the store does not know a replica

@@ -7,6 +7,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -41,8 +42,16 @@ func (n *Network) Listen(addr string) (net.Listener, error) {
 	}
 	l := &listener{addr: address(addr), conns: make(chan net.Conn)}
 	l.open, l.close = context.WithCancel(context.Background())
+	l.latency.Store(int64(Latency))
 	n.listeners[addr] = l
 	return l, nil
+}
+
+// SetLatency replaces Latency for all connections of the listener at addr, including those that are open.
+func (n *Network) SetLatency(addr string, latency time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.listeners[addr].latency.Store(int64(latency))
 }
 
 // Dial returns a connection once the listener at addr has accepted it.
@@ -58,8 +67,8 @@ func (n *Network) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	server, serverRelay := net.Pipe()
 	select {
 	case l.conns <- server:
-		n.relay(clientRelay, serverRelay)
-		n.relay(serverRelay, clientRelay)
+		n.relay(clientRelay, serverRelay, &l.latency)
+		n.relay(serverRelay, clientRelay, &l.latency)
 		return dialed{client, l.addr}, nil
 	case <-l.open.Done():
 	case <-ctx.Done():
@@ -70,7 +79,7 @@ func (n *Network) Dial(ctx context.Context, addr string) (net.Conn, error) {
 
 // relay carries one direction of a connection. When the sender has closed its end, the receiver gets the remaining
 // bytes, and then io.EOF.
-func (n *Network) relay(from, to net.Conn) {
+func (n *Network) relay(from, to net.Conn, latency *atomic.Int64) {
 	type chunk struct {
 		data []byte
 		due  time.Time
@@ -83,7 +92,7 @@ func (n *Network) relay(from, to net.Conn) {
 			if err != nil {
 				return
 			}
-			chunks <- chunk{bytes.Clone(buf[:size]), time.Now().Add(Latency)}
+			chunks <- chunk{bytes.Clone(buf[:size]), time.Now().Add(time.Duration(latency.Load()))}
 		}
 	})
 	n.relays.Go(func() {
@@ -112,6 +121,8 @@ type listener struct {
 	conns chan net.Conn
 	open  context.Context // ends at Close
 	close context.CancelFunc
+
+	latency atomic.Int64 // of its connections, in ns
 }
 
 func (l *listener) Accept() (net.Conn, error) {

@@ -232,14 +232,31 @@ func (c *callN) with(in []expr) expr {
 
 // isVolatile says whether evaluating e twice may give two answers.
 func isVolatile(e expr) bool {
+	return containsCall(e, func(c *callExpr) bool { return c.volatile })
+}
+
+// HasEffects reports whether evaluating the expressions may do more than compute values, as set_config does.
+func (e *Exprs) HasEffects() bool {
+	acts := func(c *callExpr) bool {
+		return c.volatile && c.name != "gen_random_uuid" && c.name != "random" && c.name != "clock_timestamp"
+	}
+	for _, value := range e.exprs {
+		if hasSubquery(value) || containsCall(value, acts) {
+			return true
+		}
+	}
+	return false
+}
+
+func containsCall(e expr, matches func(*callExpr) bool) bool {
 	return contains(e, func(e expr) bool {
 		switch e := e.(type) {
 		case *call1:
-			return e.volatile
+			return matches(&e.callExpr)
 		case *call2:
-			return e.volatile
+			return matches(&e.callExpr)
 		case *callN:
-			return e.volatile
+			return matches(&e.callExpr)
 		}
 		return false
 	})

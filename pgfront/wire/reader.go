@@ -92,6 +92,18 @@ func (r *Reader) Ready() bool {
 	return r.left == 0 && have >= 5 && have-1 >= int(binary.BigEndian.Uint32(r.buf[r.start+1:]))
 }
 
+// Peek returns what Message is going to return, if the message is Ready and has a valid length.
+func (r *Reader) Peek() (kind byte, body []byte, ok bool) {
+	if !r.Ready() {
+		return 0, nil, false
+	}
+	message := r.Rest()[:1+binary.BigEndian.Uint32(r.Rest()[1:])]
+	if len(message) < 5 {
+		return 0, nil, false
+	}
+	return message[0], message[5:], true
+}
+
 // Rest returns what was read ahead, for a connection that this Reader does not read any more.
 func (r *Reader) Rest() []byte { return r.buf[r.start:r.end] }
 

@@ -3,6 +3,9 @@ package main
 // sessionMutants break what keeps sessions going, or tells them the truth, while a link or a client has failed.
 func sessionMutants() []mutant {
 	const majority = "a healthy majority is enough"
+	alike, standby := test{"pgfront", "TestOverlappedInsertsAnswerAlike"}, test{"pgfront", "TestDeadStandby_Slow"}
+	cutOff := test{"pgfront", "TestFollowerIsCutOff"}
+	const ownAnswer, notIdle = "each statement gets its own answer", "a follower knows an idle stream from a lost one"
 	return []mutant{
 		{name: "sessions: only one way to the sequencer is tried", dir: "sequencer", file: "detour.go", rests: majority,
 			test: inSim("TestDetourAroundBrokenLink"), old: "hops[r.misses[holder]%len(hops)]", new: "hops[0]"},
@@ -12,5 +15,28 @@ func sessionMutants() []mutant {
 			test: inSim("TestDetourEndsWhenLinkIsBack"), old: "if d.sent.len() == 0 {", new: "if true {"},
 		{name: "sessions: a detour is kept for good", dir: "sequencer", file: "route.go", rests: "round trips",
 			test: inSim("TestDetourEndsWhenLinkIsBack"), old: "delete(r.misses, p.node)", new: ""},
+
+		{name: "sessions: a dead standby keeps its claim", dir: "pgfront", file: "claim.go", rests: majority,
+			test: standby, old: "s.server.expectClaimReceipt(s.conn, o.lease)", new: ""},
+		{name: "sessions: the answer to a claim waits for later statements", dir: "pgfront", file: "claim.go", rests: majority,
+			test: standby, old: "answer.urgent = true", new: ""},
+
+		{name: "sessions: a node that is cut off sends heartbeats", dir: "pgfront", file: "follow.go", rests: notIdle,
+			test: cutOff, old: "case !s.tailed.checkReach():", new: "case false:"},
+		{name: "sessions: a follower is warned again and again", dir: "pgfront", file: "follow_reach.go", rests: notIdle,
+			test: cutOff, old: " && !stream.cutOff", new: ""},
+		{name: "sessions: a follower with heartbeats never asks the members", dir: "engine", file: "read.go", rests: majority,
+			test: test{"pgfront", "TestFollowerOutOfWritersReach"}, old: "s.askInBackground()", new: ""},
+
+		{name: "sessions: each INSERT of a batch waits for its trial", dir: "pgfront", file: "extended.go", rests: "round trips",
+			test: test{"pgfront", "TestRoundTripsOfSharedStream"}, old: "s.overlapped.offer(p, most)", new: ""},
+		{name: "sessions: any statement runs ahead of a trial", dir: "pgfront", file: "shared_overlap.go", rests: ownAnswer,
+			test: alike, old: " && o.joinable(p.prepared.plan) != nil", new: ""},
+		{name: "sessions: a statement is prepared behind a failed trial", dir: "pgfront", file: "shared_overlap.go",
+			rests: ownAnswer, test: alike, old: "return isUnnamed\n", new: "return true\n"},
+		{name: "sessions: a failed trial leaves a later unnamed statement", dir: "pgfront", file: "shared_overlap.go",
+			rests: ownAnswer, test: alike, old: "insert.rewind(s)", new: ""},
+		{name: "sessions: a trial ignores the undecided rows", dir: "pgfront", file: "insert_shared.go", rests: ownAnswer,
+			test: alike, old: "p.addWithRules(undecided, rows)", new: ""},
 	}
 }

@@ -1,0 +1,243 @@
+package pgfront
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/wire"
+)
+
+// A driver's executemany sends hundreds of INSERTs without waiting for their results. If each of them waited for its
+// trial, a transaction would take one round trip to the sequencer for each row. So an INSERT with more input behind it
+// only starts its trial, and the session runs ahead, while it holds its output back:
+//
+//	input    Bind Execute    Bind Execute    Bind Execute    Sync
+//	trials        1 ───────────── 2 ───────────── 3 ─────────────────► one round trip
+//	output   BindComplete ▯  BindComplete ▯  BindComplete ▯  ReadyForQuery
+//
+// The session catches up before it waits for input, and before anything that it could not take back: it awaits the
+// trials in order, and writes each result into its place. If trial 2 fails, its error replaces all output from there on,
+// and the later messages are answered again, this time in a failed transaction. So the client gets the same answers as
+// if each INSERT had waited. The later rows may stay in the group, since a failed transaction can only roll them back.
+
+// overlappedInserts are the INSERTs of a transaction block that have yet to get their results.
+type overlappedInserts struct {
+	session *session
+	offered *postponedInsert // the running statement, if it may be postponed
+
+	inserts []*postponedInsert
+	passed  []passedMessage // all messages since the first of the inserts
+	// undecided has the rows of the inserts with ON CONFLICT. They enter the transaction's group when their trials have
+	// accepted them.
+	undecided group
+	bytes     int // about the size of all this
+	kept      memory.Charge
+}
+
+// postponedInsert is an INSERT whose trial is under way.
+type postponedInsert struct {
+	plan   *insertPlan
+	portal *portal // nil without RETURNING: the session may reuse that portal
+	most   int64   // as in Execute
+	finish func(context.Context) (*result, error)
+
+	// These describe the session when the INSERT had run.
+	statement *prepared
+	outputAt  int // the length of the output
+	passedAt  int // the length of passed
+	unnamed   *prepared
+	batch     batch
+}
+
+type passedMessage struct {
+	kind byte
+	body []byte
+}
+
+const (
+	// maxOverlapBytes limits the memory of a session that runs ahead. Each time it is reached costs a round trip.
+	maxOverlapBytes = 4 << 20
+	// These are about the sizes of a postponedInsert with its request, and of a passedMessage without its body.
+	postponedBytes, passedBytes = 1024, 32
+)
+
+// postponed stands for the result of a postponedInsert.
+var postponed = new(result)
+
+func (o *overlappedInserts) pending() bool { return len(o.inserts) > 0 }
+
+// joinable returns the plan of a statement that may run ahead of the pending inserts, or nil. That is an INSERT like
+// those, whose only effect is on the transaction's rows.
+func (o *overlappedInserts) joinable(plan statementPlan) *insertPlan {
+	if executed, ok := plan.(*executePlan); ok && !executed.args.HasEffects() {
+		plan = executed.inner.plan
+	}
+	if !isPipelined(plan) {
+		return nil
+	}
+	insert := plan.(*insertPlan)
+	if !insert.desc.Shared || insert.values.HasEffects() || (insert.returning != nil && insert.returning.HasEffects()) {
+		return nil
+	}
+	if o.pending() {
+		first := o.inserts[0].plan
+		if insert.desc.ID != first.desc.ID || insert.desc.Schema != first.desc.Schema || insert.onConflict != first.onConflict {
+			return nil
+		}
+	}
+	return insert
+}
+
+// hasRoom reports whether the session has the memory to run further ahead.
+func (o *overlappedInserts) hasRoom() bool {
+	size := o.bytes + o.session.out.Len()
+	return size < maxOverlapBytes && o.kept.Keep(o.session.account, int64(size)) == nil
+}
+
+// offer decides whether the portal that is about to run in a transaction block may be postponed. A statement that has
+// arrived alone gains nothing from that.
+func (o *overlappedInserts) offer(p *portal, most int64) {
+	s := o.session
+	o.offered = nil
+	if !o.pending() && !s.batch.several && !s.reader.BufferedOtherThan("SH") {
+		return
+	}
+	if plan := o.joinable(p.prepared.plan); plan != nil {
+		o.offered = &postponedInsert{plan: plan, statement: p.prepared, most: most}
+		if plan.returning != nil {
+			o.offered.portal = p
+		}
+	}
+}
+
+// await returns the result of the running INSERT, which finish makes once a trial has its answer. If the INSERT may be
+// postponed, it returns a stand-in at once.
+func (o *overlappedInserts) await(ctx context.Context, trial *group, finish func(context.Context) (*result, error)) (*result, error) {
+	s, insert := o.session, o.offered
+	if insert == nil {
+		return finish(ctx)
+	}
+	insert.finish, insert.outputAt, insert.passedAt = finish, s.out.Len(), len(o.passed)
+	insert.unnamed, insert.batch = s.statements[""], s.batch
+	o.bytes += postponedBytes
+	if !o.pending() || o.inserts[len(o.inserts)-1].statement.stmt != insert.statement.stmt {
+		o.bytes += int(insert.statement.stmt.Footprint())
+	}
+	for _, row := range trial.payloads {
+		o.bytes += passedBytes + len(row)
+	}
+	o.inserts, o.offered = append(o.inserts, insert), nil
+	s.out.held = true
+	return postponed, nil
+}
+
+// beforeMessage lets the session run ahead with the next message, or catches up. An error ends the session.
+func (o *overlappedInserts) beforeMessage() error {
+	s := o.session
+	if next, ok := o.peek(); ok && o.mayPass(next) && o.hasRoom() && !s.life.ending.Load() {
+		o.passed = append(o.passed, passedMessage{next.kind, bytes.Clone(next.body)})
+		o.bytes += passedBytes + len(next.body)
+		return nil
+	}
+	defer s.out.flush() // a Flush may have been passed
+	unanswered, err := o.catchUp()
+	if err != nil {
+		s.refuseMessage('E', err)
+	}
+	for _, m := range unanswered {
+		if err := s.message(m.kind, m.body); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// peek returns the next message, if it has arrived and is not a long one.
+func (o *overlappedInserts) peek() (next passedMessage, ok bool) {
+	s := o.session
+	if !s.reader.Ready() && s.conn.HasInput() {
+		_ = s.reader.Fill() // an error of the connection comes again with the next read
+	}
+	next.kind, next.body, ok = s.reader.Peek()
+	return next, ok
+}
+
+// mayPass reports whether catchUp could take the effects of a message back.
+func (o *overlappedInserts) mayPass(m passedMessage) bool {
+	body := wire.NewBody(m.body)
+	switch isUnnamed := len(body.CString()) == 0; m.kind {
+	case 'S', 'H', 'D':
+		return true
+	case 'P', 'B':
+		return isUnnamed
+	case 'E':
+		p := o.session.portals[""]
+		return isUnnamed && p != nil && p.result == nil && o.joinable(p.prepared.plan) != nil
+	}
+	return false
+}
+
+// beforeStatement is beforeMessage for the next statement of a Query; plan is nil at its end. An error is that of an
+// earlier statement, and ends the Query.
+func (o *overlappedInserts) beforeStatement(plan statementPlan) error {
+	if !o.pending() || (o.joinable(plan) != nil && o.hasRoom()) {
+		return nil
+	}
+	_, err := o.catchUp()
+	return err
+}
+
+// catchUp writes the results of the pending inserts. If one fails, it takes the session back to that INSERT, and returns
+// its error and the messages that have followed it.
+func (o *overlappedInserts) catchUp() (unanswered []passedMessage, err error) {
+	s, inserts, passed := o.session, o.inserts, o.passed
+	output, written := bytes.Clone(s.out.Bytes()), inserts[0].outputAt
+	o.drop()
+	for _, insert := range inserts {
+		s.out.Raw(output[written:insert.outputAt])
+		written = insert.outputAt
+		if err := insert.complete(s); err != nil {
+			insert.rewind(s)
+			return passed[insert.passedAt:], located(insert.statement.stmt, err)
+		}
+	}
+	s.out.Raw(output[written:])
+	return nil, nil
+}
+
+// drop forgets the pending inserts, and the output from the place of the first one's result.
+func (o *overlappedInserts) drop() {
+	if o.pending() {
+		o.session.out.Truncate(o.inserts[0].outputAt)
+	}
+	o.session.out.held = false
+	o.kept.Release()
+	*o = overlappedInserts{session: o.session}
+}
+
+// complete waits for the trial, and writes the result. The wait can be cancelled, and time out, like a statement.
+func (p *postponedInsert) complete(s *session) error {
+	ctx, end := s.begin(p.statement.activityText())
+	defer end()
+	r, err := p.finish(ctx)
+	if err != nil {
+		return ended(ctx, err)
+	}
+	if p.portal == nil {
+		s.out.sendTag(r.tag)
+		return nil
+	}
+	p.portal.result = r
+	return ended(ctx, s.executeIn(ctx, p.portal, p.most))
+}
+
+// rewind takes back what later messages have done to the session.
+func (p *postponedInsert) rewind(s *session) {
+	s.tx.latest, s.batch = p.statement.stmt, p.batch
+	s.portals.close("")
+	s.statements.remove("")
+	if p.unnamed != nil {
+		_ = s.keepStatement(p.unnamed) // if memory has become too short for it, its next Bind fails
+	}
+}

@@ -40,6 +40,7 @@ func (r *route) firstHop(desc state.Desc, holder replication.NodeID) replication
 			hops = append(hops, member)
 		}
 	}
+	cfg.Catalog.Snapshot().NearestFirst(cfg.Self, hops[1:])
 	hops = slices.DeleteFunc(hops, func(n replication.NodeID) bool { return !cfg.Peers.Connected(n) })
 	if len(hops) == 0 {
 		return holder

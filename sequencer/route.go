@@ -1,6 +1,7 @@
 package sequencer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -19,8 +20,7 @@ func (d *sender) run() {
 	s := d.service
 	defer s.running.Done()
 	delay := backoff.Delay{Min: time.Millisecond, Max: 50 * time.Millisecond}
-	r := route{service: s, why: new(engine.Error), misses: make(map[replication.NodeID]int)}
-	for !d.retire() {
+	for r := newRoute(s); !d.retire(); {
 		if desc, ok := s.cfg.Catalog.Snapshot().StreamByID(d.stream); ok {
 			p := d.serve(desc, r.next(desc))
 			r.note(p)
@@ -47,7 +47,15 @@ type route struct {
 	why     *engine.Error      // why that has ended
 	broken  int                // how many in a row have not ended cleanly
 
-	misses map[replication.NodeID]int // for each node, how many pipes to it have broken before they were ready
+	misses   map[replication.NodeID]int // for each node, how many pipes to it have broken before they were ready
+	failures map[replication.NodeID]int // and how many have ended since the last answer, without naming another holder
+}
+
+func newRoute(s *Service) *route {
+	return &route{
+		service: s, why: new(engine.Error),
+		misses: make(map[replication.NodeID]int), failures: make(map[replication.NodeID]int),
+	}
 }
 
 // attempt is a pipe to try.
@@ -59,6 +67,12 @@ type attempt struct {
 
 func (r *route) note(p *pipe) {
 	r.last, r.why = p.node, p.why
+	if p.answered {
+		clear(r.failures)
+	}
+	if p.why.Kind != engine.KindHeld {
+		r.failures[p.node]++
+	}
 	if p.why.Err == errLinkIsBack {
 		delete(r.misses, p.node)
 	}
@@ -72,7 +86,6 @@ func (r *route) note(p *pipe) {
 	default:
 		r.misses[p.node]++
 	}
-	r.service.silent.Store(uint64(p.node))
 }
 
 // turn returns how long this node lets other members go first. When a sequencer dies, all notice that together, and
@@ -98,14 +111,26 @@ func (r *route) next(desc state.Desc) attempt {
 	case desc.Config.Has(cfg.Self) && r.last != cfg.Self:
 		return attempt{node: cfg.Self, hop: cfg.Self}
 	}
-	members := slices.Clone(desc.Config.Nodes())
-	for _, avoided := range []replication.NodeID{r.last, replication.NodeID(r.service.silent.Load())} {
-		if len(members) > 1 {
-			members = slices.DeleteFunc(members, func(n replication.NodeID) bool { return n == avoided })
-		}
-	}
-	member := members[cfg.Random()%uint64(len(members))]
+	member := r.candidate(desc)
 	return attempt{member, member, lease / 4 * time.Duration(min(1+r.broken, 4))}
+}
+
+// candidate returns the member that is asked to become the sequencer: the nearest one that is connected. A member that
+// has failed goes to the end of the line, so that a near one cannot keep the sender from a far one that works.
+func (r *route) candidate(desc state.Desc) replication.NodeID {
+	cfg := &r.service.cfg
+	isAway := func(n replication.NodeID) bool { return n != cfg.Self && !cfg.Peers.Connected(n) }
+	members := desc.Config.Nodes()
+	first := cfg.Random() % uint64(len(members)) // among equals
+	members = slices.Concat(members[first:], members[:first])
+	cfg.Catalog.Snapshot().NearestFirst(cfg.Self, members)
+	return slices.MinFunc(members, func(a, b replication.NodeID) int {
+		return cmp.Or(
+			cmp.Compare(bit(a == r.last), bit(b == r.last)),
+			cmp.Compare(bit(isAway(a)), bit(isAway(b))),
+			cmp.Compare(r.failures[a], r.failures[b]),
+		)
+	})
 }
 
 // serve opens a pipe to a node, and returns it when it has ended.

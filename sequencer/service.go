@@ -46,7 +46,6 @@ type Service struct {
 	process  uint64        // tells this process's pipes from those of the node's earlier ones
 	pipes    atomic.Uint64 // how many it has opened
 	sessions atomic.Uint64 // likewise
-	silent   atomic.Uint64 // the node of the last one that broke, which senders avoid
 	closing  context.Context
 	stop     context.CancelFunc
 	running  sync.WaitGroup

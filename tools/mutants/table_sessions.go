@@ -15,6 +15,10 @@ func sessionMutants() []mutant {
 			test: inSim("TestDetourEndsWhenLinkIsBack"), old: "if d.sent.len() == 0 {", new: "if true {"},
 		{name: "sessions: a detour is kept for good", dir: "sequencer", file: "route.go", rests: "round trips",
 			test: inSim("TestDetourEndsWhenLinkIsBack"), old: "delete(r.misses, p.node)", new: ""},
+		{name: "sessions: the sequencer is chosen by lot", dir: "sequencer", file: "route.go", rests: "round trips",
+			test: inSim("TestSequencerIsNear"), old: "cfg.Catalog.Snapshot().NearestFirst(cfg.Self, members)", new: ""},
+		{name: "sessions: near members that fail are asked for ever", dir: "sequencer", file: "route.go", rests: majority,
+			test: inSim("TestSequencerIsNear"), old: "r.failures[p.node]++", new: ""},
 
 		{name: "sessions: a dead standby keeps its claim", dir: "pgfront", file: "claim.go", rests: majority,
 			test: standby, old: "s.server.expectClaimReceipt(s.conn, o.lease)", new: ""},

@@ -93,7 +93,11 @@ func (e *Engine) stopReplica(id replication.StreamID, stop func(replication.Stre
 	if !wanted() || (!e.Upkeep.IsOverdue(id) && e.afterMove(id, nil)) {
 		return nil
 	}
-	return e.stopInTurn(id, func() error {
+	stopped := func() bool {
+		_, running := e.node.Progress(id)
+		return !running
+	}
+	return e.stopInTurn(id, stopped, func() error {
 		if !wanted() || e.afterMove(id, nil) {
 			return nil
 		}
@@ -107,16 +111,13 @@ func (e *Engine) Void(id replication.StreamID, number replication.ConfigNumber) 
 	if c, ok := e.node.InPlace(id); ok && c.Void {
 		return nil // and it may be on the move, which takes long
 	}
-	return e.stopInTurn(id, func() error { return e.node.SetVoid(id, number) })
+	stopped := func() bool { return !e.node.RunsBefore(id, number) }
+	return e.stopInTurn(id, stopped, func() error { return e.node.SetVoid(id, number) })
 }
 
 // stopInTurn runs a change that stops a stream's replica. Its writes may become overdue, but only once the replica has
 // stopped: after a recovery, no read may find entries there that the stream has lost.
-func (e *Engine) stopInTurn(id replication.StreamID, stop func() error) error {
-	stopped := func() bool {
-		_, running := e.node.Progress(id)
-		return !running
-	}
+func (e *Engine) stopInTurn(id replication.StreamID, stopped func() bool, stop func() error) error {
 	if err := e.Upkeep.DoAtLeast(id, stop, stopped); err != nil {
 		return e.failure("leave", id, err)
 	}

@@ -28,6 +28,8 @@ type cluster struct {
 
 // network delivers messages at once.
 type network struct {
+	changed chan struct{} // a value tells one node that a link has changed
+
 	mu    sync.RWMutex // guards the rest
 	peers map[replication.NodeID]*node.Node
 	loses func() bool // called for each message, by many goroutines; nil loses none
@@ -104,7 +106,7 @@ func newCluster(t testing.TB, n int) *cluster {
 		config: replication.Configuration{Number: 1},
 		nodes:  make(map[replication.NodeID]*node.Node),
 		stores: make(map[replication.NodeID]*memory),
-		net:    &network{peers: make(map[replication.NodeID]*node.Node)},
+		net:    &network{changed: make(chan struct{}), peers: make(map[replication.NodeID]*node.Node)},
 		clock:  &clock{start: time.Now()},
 	}
 	for i := range n {
@@ -130,6 +132,7 @@ func (c *cluster) open(id replication.NodeID, limits node.Limits) *node.Node {
 		Random:    func() uint64 { return c.nonce.Add(1) << 32 },
 		Shards:    c.shards,
 		Limits:    limits,
+		Links:     func() <-chan struct{} { return c.net.changed },
 		OnFatal: func(err error) {
 			c.mu.Lock()
 			defer c.mu.Unlock()

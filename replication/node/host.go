@@ -62,6 +62,16 @@ func (n *Node) stopReplica(stream replication.StreamID, is func(*replication.Rep
 	return stopped, nil
 }
 
+// RunsBefore reports whether a replica of a stream runs that has promised no term in configuration number or a later one.
+func (n *Node) RunsBefore(stream replication.StreamID, number replication.ConfigNumber) (runs bool) {
+	s := n.shardOf(stream)
+	s.call(func() {
+		r := s.replicas[stream]
+		runs = r != nil && r.machine.State().Config.Number < number
+	})
+	return runs
+}
+
 func always(*replication.Replica) bool { return true }
 
 // queue gives the disk a job, after all writes of the stream's replica so far.

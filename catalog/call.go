@@ -114,6 +114,7 @@ func (c *Catalog) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.Informed, answerer(c.Pending.isInformed).serve)
 	mux.Handle(rpc.System, c.serveSystem)
 	mux.Handle(rpc.Saved, c.serveSaved)
+	mux.Handle(rpc.ReachedOn, rpc.NoAnswer(detour{c}.serve))
 	mux.Handle(rpc.Fetch, (&offer{meta: c.cfg.Meta}).serveFetch)
 	for _, method := range []string{rpc.Copies, rpc.Discard} {
 		mux.Handle(method, func(ctx context.Context, body []byte) ([]byte, error) { return c.Copies.serve(ctx, method, body) })

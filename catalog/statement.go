@@ -279,8 +279,7 @@ func (c *Catalog) awaitWriterInformed(ctx context.Context, d state.Desc) error {
 func (c *Catalog) hasHeard(ctx context.Context, n replication.NodeID, version replication.EntryID) bool {
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
-	err := c.AwaitVersionOn(ctx, n, version)
-	return err == nil || engine.KindOf(err) == engine.KindUnsupported // a node of the first release
+	return detour{c}.hasVersion(ctx, n, version)
 }
 
 // and returns a Guard that asks g first, and then next.

@@ -48,6 +48,8 @@ const (
 	Announce = "catalog/announce" // the node, encoded as in an entry →
 	// System asks which nodes hold the system stream.
 	System = "catalog/system" // → its configuration, its recovery and all nodes, encoded as in an entry
+	// ReachedOn makes the node ask a third one for Reached. Since state.Version9.
+	ReachedOn = "catalog/reached-on" // node, version →
 	// Reached is answered once the node's snapshot of the catalog has a version.
 	Reached = "catalog/reached" // the version, as a uvarint →
 	// Unchanged asks a member of an independent log whether it knows no more of that log than the caller. Since state.Version9.
@@ -105,7 +107,7 @@ var requests = map[string]sizes{
 
 	Scrubbed: {max: anySize.max, unit: wordSize}, Verified: words(2, 2), Verify: words(2, 2),
 
-	Append: changeSize, Relay: changeSize, Announce: changeSize, Reached: changeSize,
+	Append: changeSize, Relay: changeSize, Announce: changeSize, Reached: changeSize, ReachedOn: words(2, 2),
 	System: anySize, Saved: anySize, Fetch: anySize, Copies: anySize, Discard: anySize,
 	Unchanged: words(4, 4), Informed: words(2, 2),
 

@@ -33,6 +33,7 @@ func TestReleasedMethods(t *testing.T) {
 		{Append, "catalog/append", 8 << 20, 8<<20 + 1},
 		{Relay, "catalog/relay", 8 << 20, 8<<20 + 1},
 		{Announce, "catalog/announce", 8 << 20, 8<<20 + 1},
+		{ReachedOn, "catalog/reached-on", 16, 8},
 		{System, "catalog/system", 0, none},
 		{Reached, "catalog/reached", 1, 8<<20 + 1},
 		{Unchanged, "catalog/unchanged", 32, 24},

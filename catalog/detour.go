@@ -1,0 +1,68 @@
+package catalog
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// detour asks a node for its version of the catalog, if need be through a third node. With one broken link, a writer's
+// node keeps its lease and follows the catalog, but cannot tell the node of a RENAME so. Any node that follows the
+// catalog reaches some members of the system stream, so those pass the question on.
+type detour struct{ catalog *Catalog }
+
+// detourAfter is how long a node may take to answer before it is also asked through others.
+const detourAfter = directTimeout / 2
+
+// hasVersion reports whether the snapshot of node n shows a version before ctx ends.
+func (d detour) hasVersion(ctx context.Context, n replication.NodeID, version replication.EntryID) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	indirectly := sync.OnceValue(func() bool { return d.askOthers(ctx, n, version) })
+	late := time.AfterFunc(detourAfter, func() {
+		if indirectly() {
+			cancel()
+		}
+	})
+	defer late.Stop()
+	err := d.catalog.AwaitVersionOn(ctx, n, version)
+	firstRelease := engine.KindOf(err) == engine.KindUnsupported
+	return err == nil || firstRelease || indirectly()
+}
+
+// askOthers reports whether a member of the system stream confirms that node n has a version.
+func (d detour) askOthers(ctx context.Context, n replication.NodeID, version replication.EntryID) bool {
+	c := d.catalog
+	s := c.Snapshot()
+	if s.ClusterVersion() < state.Version9 {
+		return false
+	}
+	members, request := s.System().Nodes(), rpc.Encode(uint64(n), uint64(version))
+	answers, asked := make(chan error, len(members)), 0
+	for _, member := range members {
+		if member != n && member != c.cfg.Self.ID && c.cfg.Alive(member) {
+			asked++
+			go func() {
+				_, err := c.cfg.Peers.Call(ctx, member, rpc.ReachedOn, request)
+				answers <- err
+			}()
+		}
+	}
+	for range asked {
+		if <-answers == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// serve answers rpc.ReachedOn.
+func (d detour) serve(ctx context.Context, request []byte) error {
+	words := rpc.Decode[uint64](request)
+	return d.catalog.AwaitVersionOn(ctx, replication.NodeID(words[0]), replication.EntryID(words[1]))
+}

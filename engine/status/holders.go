@@ -96,11 +96,13 @@ func (search HolderSearch) holdersIn(config replication.Configuration, answers n
 			holders = append(holders, c.Claim.Node)
 		}
 	}
-	// A replica that has promised to a newer claim does not name the writer, which may go on with the others. Only a claim that a
-	// majority follows excludes that.
-	follows := func(n replication.NodeID) bool {
+	// A replica that has promised to a newer claim does not name the writer, which may go on with the others. That is
+	// excluded if each member of a majority follows the newest claim or has granted no lease: a claim that one member
+	// follows has fenced all older ones, and a newer one would need a member of this majority.
+	excludesOthers := func(n replication.NodeID) bool {
 		s, ok := held[n]
-		return ok && s.Claim == claims[0].Claim && s.Last == s.Promised
+		follows := ok && s.Claim == claims[0].Claim && s.Last == s.Promised
+		return follows || (free[n] && answers.Took(n))
 	}
-	return holders, config.Majority(follows) || !slices.ContainsFunc(config.Nodes(), func(n replication.NodeID) bool { return !free[n] && held[n].Claim.IsZero() })
+	return holders, config.Majority(excludesOthers) || !slices.ContainsFunc(config.Nodes(), func(n replication.NodeID) bool { return !free[n] && held[n].Claim.IsZero() })
 }

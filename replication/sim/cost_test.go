@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"math"
 	"testing"
 	"time"
 
@@ -14,13 +13,6 @@ func calmWorld(seed uint64) *world {
 	w.events = eventQueue{}
 	w.weights.quiet, w.weights.oldRelease, w.weights.limits = 0, 0, replication.Limits{}
 	return w
-}
-
-// pass lets time go by.
-func (w *world) pass(d time.Duration) {
-	end := w.now + instant(d)
-	w.scheduleAt(end, event{kind: eventResume}) // it does nothing, since the host is not paused
-	w.run(math.MaxInt, func() bool { return w.now >= end })
 }
 
 func (w *world) messagesSent() (n int) {

@@ -21,6 +21,8 @@
 //	client.go    every proposal gets exactly one reply, within its deadline
 //	traffic.go   where bytes take time (bandwidth.go), few are sent beyond those needed
 //	heal.go      progress, and equal logs in the end
+//	minority.go  the same while a minority stays broken
+//	quiet.go     a member that has missed a claim of a quiet stream catches up in time
 //
 // The package uses no goroutine, no map order and no real clock, so the same seed always gives
 // the same run. Start reading at run.go.

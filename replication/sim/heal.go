@@ -20,9 +20,9 @@ type healing struct {
 	mode    replication.ClaimMode
 	trimmed bool // session has told all replicas of all trims
 	room    spaceHealing
-	missed  bool       // there was something to repair
-	away    []*host    // hosts that stay down until the others have made progress
-	rival   *session   // a second claim at the same time, while some hosts are away
+	missed  bool // there was something to repair
+	broken  minority
+	rival   *session   // a second claim at the same time, while a minority is broken
 	pending []*session // claims of the fault phase that have not served yet
 }
 
@@ -42,7 +42,7 @@ const (
 	claimWithin  = 30 * time.Second
 	appendWithin = 10 * time.Second
 	settleWithin = 30 * time.Second
-	aloneWithin  = 11 * time.Minute // replicas that know of no missing entry ask at least every ten minutes
+	aloneWithin  = 90 * time.Second // replicas ask every 30 s while a member is behind, by clocks that may be slow
 	healGroups   = 5
 )
 
@@ -70,7 +70,7 @@ func (w *world) endFaults() {
 	}
 	g.room = w.healSpace()
 	w.retire()
-	g.keepAway()
+	g.breakMinority()
 	w.schedule(healLook, event{kind: eventHeal, host: -1})
 }
 
@@ -100,21 +100,13 @@ func (w *world) retire() {
 	}
 }
 
-// keepAway sometimes keeps a minority of the members down until the others have made progress
-// without them. It does not do so if entries are damaged, because these members may have the
-// only intact copy.
-func (g *healing) keepAway() {
+// breakMinority often gives a minority of the members lasting faults. It does not do so if entries are damaged, because
+// these members may have the only intact copy.
+func (g *healing) breakMinority() {
 	w := g.world
 	damaged := slices.ContainsFunc(w.hosts, func(h *host) bool { return len(h.disk.damaged) > 0 })
-	if g.stage != stageClaim || g.room != spaceAll || damaged || w.rand.IntN(3) > 0 {
-		return
-	}
-	maxAway := w.spare()
-	for _, i := range w.rand.Perm(len(w.hosts)) {
-		if h := w.hosts[i]; h.member && !h.paused && len(g.away) < maxAway {
-			h.crash()
-			g.away = append(g.away, h)
-		}
+	if g.stage == stageClaim && g.room == spaceAll && !damaged && w.rand.IntN(3) < 2 {
+		g.broken.strike(w)
 	}
 }
 
@@ -124,14 +116,6 @@ func (w *world) spare() int {
 		return 0
 	}
 	return (len(w.config.Members) - 1) / 2
-}
-
-// returnAway starts these members again.
-func (g *healing) returnAway() {
-	for _, h := range g.away {
-		h.start()
-	}
-	g.away = nil
 }
 
 // look checks the progress every few milliseconds.
@@ -266,15 +250,18 @@ func (g *healing) claim() {
 		w.fail(CheckProgress, "no claim succeeds for %v while healing; %d were tried", claimWithin, g.claims)
 	case s == nil || !s.alive():
 		h := w.hosts[w.rand.IntN(len(w.hosts))]
-		if h.up && !h.paused {
+		if g.mayClaimOn(h) {
 			g.claims++
 			g.session = w.open(h, g.mode, w.weights.leases[0], claimWithin)
 		}
-		if h := w.hosts[w.rand.IntN(len(w.hosts))]; h.up && !h.paused && len(g.away) > 0 && g.rival == nil {
+		if h := w.hosts[w.rand.IntN(len(w.hosts))]; g.mayClaimOn(h) && len(g.broken.hosts) > 0 && g.rival == nil {
 			g.rival = w.open(h, g.mode, w.weights.leases[0], claimWithin)
 		}
 	}
 }
+
+// mayClaimOn reports whether a claim on h has to succeed. It needs no disk there.
+func (g *healing) mayClaimOn(h *host) bool { return h.up && !h.paused && (h.hung || !g.broken.has(h)) }
 
 // makeRoom trims until the disks have room. Before that, groups are refused.
 func (g *healing) makeRoom() {
@@ -321,7 +308,6 @@ func (g *healing) append() {
 			g.trimmed = true
 		}
 		w.giveRoom()
-		g.returnAway()
 		g.enter(stageConverge)
 	case g.late(claimWithin + appendWithin):
 		w.fail(CheckProgress, "appends are not applied for %v while healing; %d of %d are", claimWithin+appendWithin, applied, healGroups)
@@ -342,6 +328,11 @@ func (g *healing) converge() {
 		g.session = w.open(w.writerHost(), g.mode, w.weights.leases[0], claimWithin)
 	}
 	why := w.differences()
+	if why == "" && len(g.broken.hosts) > 0 {
+		g.broken.mend()
+		g.enter(stageConverge)
+		return
+	}
 	if why == "" {
 		w.coverage.LongestHeal = max(w.coverage.LongestHeal, int64(w.now-g.began))
 		w.checkLogs()
@@ -361,7 +352,7 @@ func (w *world) differences() string {
 	known := w.ledger.frontier()
 	first := replication.EntryID(0)
 	for _, h := range w.hosts {
-		if !h.member {
+		if !h.member || w.healing.broken.has(h) {
 			continue
 		}
 		d := &h.disk.durable
@@ -380,7 +371,7 @@ func (w *world) differences() string {
 		}
 	}
 	for _, s := range w.sessions {
-		if s.alive() && len(s.open) > 0 {
+		if s.alive() && len(s.open) > 0 && !w.healing.broken.has(s.host) {
 			return fmt.Sprintf("%v has not answered proposals %v", s.claim, s.open)
 		}
 	}

@@ -21,6 +21,7 @@ type host struct {
 	life     int32
 	up       bool
 	paused   bool
+	hung     bool    // its disk answers nothing
 	deferred []event // events that wait for the end of the pause
 	clock    clock
 	wallSkew time.Duration
@@ -203,7 +204,7 @@ func (h *host) happen(e *event) {
 		}
 		return
 	}
-	if !h.up || e.life != h.life {
+	if !h.up || e.life != h.life || h.waitsForDisk(e) {
 		return
 	}
 	switch e.kind {

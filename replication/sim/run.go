@@ -45,6 +45,9 @@ func (w *world) play() {
 	if w.failure == nil && !w.healing.done() {
 		w.fail(CheckProgress, "%d steps were not enough to heal: stage %d", healSteps, w.healing.stage)
 	}
+	if w.failure == nil {
+		w.missClaim()
+	}
 }
 
 func (r Result) String() string {

@@ -1,0 +1,93 @@
+package sim
+
+import (
+	"slices"
+	"time"
+)
+
+// minority has the members whose faults do not end with the others. The rest must elect a writer, commit, and agree on
+// the log without them, within the usual limits. Only then are they repaired, so that their disks can be checked too.
+//
+// A member that is down is the easy case. One that half works still answers questions, or keeps claiming, and may hold
+// up a majority that would do well without it.
+type minority struct {
+	hosts []*host
+	mends []func()
+}
+
+// lastingFaults are the ways in which a member stays broken. Each returns its repair.
+var lastingFaults = [...]struct {
+	path   path
+	strike func(*host) (mend func())
+}{
+	{pathStaysDown, func(h *host) func() { h.crash(); return h.start }},
+	{pathStaysCutOff, (*host).cutOff},
+	{pathStaysDeaf, func(h *host) func() { return h.world.cutLinks(func(_, to *host) bool { return to == h }) }},
+	{pathStaysMute, func(h *host) func() { return h.world.cutLinks(func(from, _ *host) bool { return from == h }) }},
+	{pathStaysHalfLinked, (*host).cutOneLink},
+	{pathStaysHung, (*host).hangDisk},
+}
+
+// strike gives as many members a lasting fault as a majority can spare.
+func (m *minority) strike(w *world) {
+	for _, i := range w.rand.Perm(len(w.hosts)) {
+		if h := w.hosts[i]; h.member && !h.paused && len(m.hosts) < w.spare() {
+			fault := lastingFaults[w.rand.IntN(len(lastingFaults))]
+			if w.trace.on {
+				w.tracef("%v: %s", h.id, pathNames[fault.path])
+			}
+			w.covered(fault.path)
+			m.hosts, m.mends = append(m.hosts, h), append(m.mends, fault.strike(h))
+		}
+	}
+}
+
+func (m *minority) has(h *host) bool { return slices.Contains(m.hosts, h) }
+
+func (m *minority) mend() {
+	for _, mend := range m.mends {
+		mend()
+	}
+	*m = minority{}
+}
+
+func (w *world) cutLinks(cut func(from, to *host) bool) (mend func()) {
+	var o outage
+	for _, from := range w.hosts {
+		for _, to := range w.hosts {
+			if from != to && cut(from, to) {
+				w.link(from.index, to.index).cut++
+				o.links = append(o.links, from.index*len(w.hosts)+to.index)
+			}
+		}
+	}
+	return func() { o.end(w) }
+}
+
+func (h *host) cutOff() (mend func()) {
+	return h.world.cutLinks(func(from, to *host) bool { return from == h || to == h })
+}
+
+// cutOneLink separates h from the next host.
+func (h *host) cutOneLink() (mend func()) {
+	next := h.world.hosts[(h.index+1)%len(h.world.hosts)]
+	return h.world.cutLinks(func(from, to *host) bool { return (from == h && to == next) || (from == next && to == h) })
+}
+
+// hangDisk lets no sync or read of h end.
+func (h *host) hangDisk() (mend func()) {
+	h.hung = true
+	return func() { h.hung = false }
+}
+
+// hungRetry is how often an operation of a hung disk looks whether it can end.
+const hungRetry = 100 * time.Millisecond
+
+// waitsForDisk postpones e if it is the answer of a disk that hangs.
+func (h *host) waitsForDisk(e *event) bool {
+	waits := h.hung && (e.kind == eventSynced || e.kind == eventRead)
+	if waits {
+		h.world.schedule(hungRetry, *e)
+	}
+	return waits
+}

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/internal/progress"
@@ -27,9 +28,17 @@ func (w *weights) throttle(r *rand.Rand) {
 	w.inOrder, w.loss, w.spikes = true, 0, 0
 }
 
-// outlasts reports whether a renewal can wait in the buffer of a busy link for most of a lease. It waits about 100 ms.
-func (b bandwidth) outlasts(lease time.Duration) bool {
-	return b.link > 0 && lease < 250*time.Millisecond
+// jam is a time that bytes have spent in the buffer of a link.
+type jam struct{ from, to time.Duration }
+
+// outlasts reports whether a busy link can have cost a sequencer its lease while s ran: bytes have waited in a buffer
+// for half of the lease. The transport keeps that wait at about 100 ms, so longer leases have no excuse.
+func (n *network) outlasts(lease time.Duration, s *statement) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return lease < 250*time.Millisecond && slices.ContainsFunc(n.jams, func(j jam) bool {
+		return j.to-j.from >= lease/2 && j.from <= s.ended.at && s.began.at <= j.to
+	})
 }
 
 func timeFor(bytes, rate int) time.Duration {
@@ -65,6 +74,9 @@ func (n *network) occupy(from, to *host, bytes int) {
 	l := &n.links[from.index][to.index]
 	l.busy = later(l.busy, time.Now()).Add(timeFor(bytes, n.world.weights.bandwidth.link))
 	l.carried += bytes
+	if time.Until(l.busy) >= leaseStep/2 {
+		n.jams = append(n.jams, jam{n.world.now(), l.busy.Sub(n.world.began)})
+	}
 }
 
 // carryReply returns when all but the last part of a reply have arrived. Like grpcnet, it reports each part to the

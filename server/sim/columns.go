@@ -75,6 +75,36 @@ func (a *sharedAppend) rowsAgain(known *state.Schema) (rows [][]byte) {
 	return rows
 }
 
+// forgetsDefaults reports whether the retry a may be told that its row differs from the stored one, although the client
+// has given the same values. The rows must have different defaults in a column, and a recovery of the catalog must have
+// lost one of these before the answer.
+func (c *sequenceCheck) forgetsDefaults(a *sharedAppend, stored, retried []byte) bool {
+	if at, recovered := c.world.history.catalogRecovered(); !recovered || a.ended.at < at {
+		return false
+	}
+	d, _ := c.world.latest.StreamByID(a.desc.ID)
+	for i := versionColumn + 1; i <= versionColumn+1+c.world.keyClient.added; i++ { // the column "due", and all added ones
+		was, _ := row.Field(stored, i)
+		is, _ := row.Field(retried, i)
+		if !bytes.Equal(was, is) && !(knowsDefault(d.Schema, i, was) && knowsDefault(d.Schema, i, is)) {
+			return true
+		}
+	}
+	return false
+}
+
+// knowsDefault reports whether field is the present default of a column, or a former one. schema may be nil.
+func knowsDefault(schema *state.Schema, column int, field []byte) bool {
+	if schema == nil || column >= len(schema.Columns) {
+		return false
+	}
+	c := schema.Columns[column]
+	return bytes.Equal(field, defaultField(c)) || slices.ContainsFunc(c.Former, func(former state.Definition) bool {
+		c.Default = former.Default
+		return bytes.Equal(field, defaultField(c))
+	})
+}
+
 // redefine drops the last added column, or changes its type and default. If there is none, it adds one first.
 func (c *keyClient) redefine(ctx context.Context, s *session, d state.Desc) {
 	c.added++

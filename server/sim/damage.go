@@ -86,15 +86,42 @@ func (l *ledger) damage(h *host, id replication.StreamID, low, high replication.
 		return false
 	}
 	for _, c := range chains {
-		l.records[c].damagedOn = append(l.records[c].damagedOn, h)
+		r := l.records[c]
+		if r.damagedOn == nil {
+			r.damagedOn = make(map[*host]time.Duration)
+		}
+		r.damagedOn[h] = 0
 	}
 	return true
+}
+
+// noteRepair records that h has written the entry, if it had lost it.
+func (r *record) noteRepair(h *host) {
+	if _, damaged := r.damagedOn[h]; damaged {
+		r.damagedOn[h] = h.world.now()
+	}
+}
+
+// justRepairedOn reports whether h has repaired the entry so lately that a read from before may still report the damage.
+func (r *record) justRepairedOn(h *host) bool {
+	const longestRead = 5 * time.Second // on a node that pauses, or whose disk hangs
+	at := r.damagedOn[h]
+	return at > 0 && h.world.now()-at <= longestRead
+}
+
+// forgetDamageLocked records that h has deleted its copy of a stream. From then on no node may count on that copy.
+func (l *ledger) forgetDamageLocked(h *host, id replication.StreamID) {
+	for _, records := range l.lineageLocked(id).at {
+		for _, r := range records {
+			delete(r.damagedOn, h)
+		}
+	}
 }
 
 // withDamaged adds to the holders of an entry the disks that have lost it by damage. The host that deletes its copy
 // cannot know of these, and only has to leave one that is intact.
 func (r *record) withDamaged(holders []*host, deleting *host) []*host {
-	for _, h := range r.damagedOn {
+	for h := range r.damagedOn {
 		if len(holders) > 0 && h != deleting && !slices.Contains(holders, h) {
 			holders = append(holders, h)
 		}

@@ -122,7 +122,7 @@ func (c *client) use(h *host, name string) {
 			if s.verb == read && engine.KindOf(s.err) == engine.KindTrimmed && c.world.archivist != nil && !c.world.weights.unlimited {
 				continue // retention has overtaken a read of the archive
 			}
-			if s.outcome == unknown && shared && c.world.weights.bandwidth.outlasts(d.Lease) {
+			if s.verb == insert && s.outcome == unknown && shared && c.world.net.outlasts(d.Lease, s) {
 				continue // the sequencer seems dead
 			}
 			if s.outcome != done && s.outcome != exists && !sequencer.IsConflict(s.err) && // a unique key may be taken

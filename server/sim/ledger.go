@@ -37,7 +37,8 @@ type record struct {
 	evicted     time.Duration // when a replica first began after it while it was archived; 0: never
 	objects     []*blob       // those with it that another node has read back
 	trimAsked   time.Duration // when a client first asked to trim it; 0: never
-	damagedOn   []*host       // the disks that have lost it by damage, whether or not it is repaired
+	// damagedOn has the disks whose present copies have lost it by damage, and when each wrote it again; 0: not yet.
+	damagedOn map[*host]time.Duration
 }
 
 // lineage is all that was written of a stream. Several entries may have one id, so they form a tree.
@@ -134,6 +135,9 @@ func (l *ledger) changed(h *host, after *memstore.Store, writes []replication.Wr
 	}
 	for _, id := range suspects {
 		l.compareLocked(h, before, after, id)
+		if _, exists, _ := after.Load(id); !exists {
+			l.forgetDamageLocked(h, id)
+		}
 	}
 }
 
@@ -159,6 +163,7 @@ func (l *ledger) wroteLocked(h *host, before, after *memstore.Store, w *replicat
 				l.noteChangeLocked(h, e)
 			}
 		}
+		l.records[e.Chain].noteRepair(h)
 	}
 	if was, _, _ := before.Load(w.Stream); w.Commit > was.Commit {
 		for _, c := range readable(after, w.Stream, was.Commit+1, w.Commit) {
@@ -246,7 +251,7 @@ func (l *ledger) compareLocked(h *host, before, after *memstore.Store, id replic
 		named := !exists && h.world.now() <= l.named[namedCopy{h, r.stream}]
 		// A report of damage may reach the replica after the repair, and a read may overtake the write that fills a gap.
 		// The replica then fetches the entry once more.
-		refetched := exists && !trim && (slices.Contains(r.damagedOn, h) || inGap(durable.State.Gaps, r.ID) && inGap(now.State.Gaps, r.ID))
+		refetched := exists && !trim && inGap(now.State.Gaps, r.ID) && (r.justRepairedOn(h) || inGap(durable.State.Gaps, r.ID))
 		if r.committedBy == 0 || outdated || needless || named || refetched || slices.Contains(has, c) || holds(after, r) {
 			continue
 		}

@@ -27,6 +27,7 @@ type network struct {
 	changed chan struct{}         // see Changed
 	muted   []replication.Message // messages of these types are lost
 	reset   time.Duration         // see resetNext
+	jams    []jam                 // those that may matter to a lease
 }
 
 type link struct {

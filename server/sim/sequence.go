@@ -241,7 +241,7 @@ func (l *ledger) unsafe(a *sharedAppend) bool {
 	defer l.mu.Unlock()
 	return a.result.First == 0 && slices.ContainsFunc(a.observations(), func(o observation) bool {
 		durable := func(e *record) bool { // only entries that all members have get damaged
-			return e.evicted > 0 || e.damagedOn != nil || 2*len(l.holdersLocked(e)) > len(a.desc.Config.Members)
+			return e.evicted > 0 || 2*len(e.withDamaged(l.holdersLocked(e), nil)) > len(a.desc.Config.Members)
 		}
 		return o.version > 0 && !slices.ContainsFunc(l.withVersionLocked(o), durable)
 	})
@@ -280,9 +280,8 @@ func (a *sharedAppend) consistent() error {
 // dropped or recovered, no disk may ever learn of the commit.
 func (c *sequenceCheck) written(a *sharedAppend, o observation) bool {
 	_, exists := c.world.latest.StreamByID(a.desc.ID)
-	forgetsDefaults := slices.ContainsFunc(c.world.history.recoveries, func(r recovery) bool { return r.stream == replication.SystemStream })
 	return slices.ContainsFunc(c.world.ledger.withVersionLocked(o), func(e *record) bool {
-		agrees := o.data == nil || (parsePayload(e.Data) == parsePayload(o.data)) != o.differs || o.differs && forgetsDefaults
+		agrees := o.data == nil || (parsePayload(e.Data) == parsePayload(o.data)) != o.differs || (o.differs && c.forgetsDefaults(a, e.Data, o.data))
 		return agrees && e.written <= a.ended.at && (e.committedBy != 0 || !exists || c.recovered(a))
 	})
 }

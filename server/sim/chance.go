@@ -39,6 +39,7 @@ const (
 	forRequests
 	forSites
 	forBandwidth
+	forMinority
 )
 
 // between returns a time from low to high.

@@ -33,6 +33,8 @@
 //	family.go    with -forks: copies that run beside their original, rollbacks, adoptions, moves and FORCE
 //	independent.go  with -independent: streams whose members are cut off from the catalog, and mixed clusters
 //	fault.go     what happens to nodes and links
+//	hung_disk.go disks whose syncs do not end
+//	minority.go  in some seeds, and in all with -minority: a node stays broken, and the others must make progress
 //	space.go     in the seeds with consumers: disks that fill
 //	damage.go    in a sixth of the seeds: disks lose entries, in streams with a retention
 //	rise.go      a fault that is aimed at the terms which clients are told

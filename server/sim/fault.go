@@ -200,20 +200,37 @@ func cutOne(w *world, r *rand.Rand) {
 
 // part blocks the selected links for a while.
 func (w *world) part(r *rand.Rand, which string, cut func(from, to int) bool) {
+	mend := w.cutLinks(func(from, to *host) bool { return cut(from.index, to.index) })
+	w.lasts(r)
+	mend()
+	w.tell("the links %s are mended", which)
+}
+
+// lose crashes a host. undo starts it again.
+func lose(h *host) (undo func()) {
+	h.crash(h.world.chance(forFaults))
+	return h.start
+}
+
+// cutOff separates a host from all others until undo. Nothing tells them.
+func cutOff(h *host) (undo func()) {
+	return h.world.cutLinks(func(from, to *host) bool { return from == h || to == h })
+}
+
+// cutLinks blocks the selected links until undo.
+func (w *world) cutLinks(cut func(from, to *host) bool) (undo func()) {
 	each := func(by int) {
-		for from := range w.hosts {
-			for to := range w.hosts {
+		for _, from := range w.hosts {
+			for _, to := range w.hosts {
 				if from != to && cut(from, to) {
-					w.net.cut(from, to, by)
+					w.net.cut(from.index, to.index, by)
 					if by > 0 {
-						w.tell("cut from %s to %s", w.hosts[from], w.hosts[to])
+						w.tell("cut from %s to %s", from, to)
 					}
 				}
 			}
 		}
 	}
 	each(1)
-	w.lasts(r)
-	each(-1)
-	w.tell("the links %s are mended", which)
+	return func() { each(-1) }
 }

@@ -132,9 +132,12 @@ func (c *client) rename() {
 	if c.world.options.Small && c.random.IntN(2) == 0 { // its few names are nearly always taken
 		to = names[c.random.IntN(c.world.weights.names+1)]
 	}
-	if to == c.name {
-		return
+	if to != c.name {
+		c.renameTo(to)
 	}
+}
+
+func (c *client) renameTo(to string) {
 	c.do(&statement{verb: rename, name: c.name, to: to}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		return c.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: s.name, Rename: s.to})
 	})

@@ -24,6 +24,7 @@ type Options struct {
 	Workers   bool // likewise for consumers with readers = 'any'
 	Archive   bool // likewise for the archive
 	Slow      bool // likewise for links with a bandwidth
+	Minority  bool // likewise for a node that stays broken
 	Forks     bool // a family of clusters that share an archive, instead of one cluster
 	// Independent makes most streams independent, and cuts their members off.
 	Independent bool
@@ -102,6 +103,7 @@ func (w *world) run() {
 	}
 	w.awaitVersion()
 	w.play()
+	w.outlastMinority()
 	w.heal()
 	w.check()
 	for _, p := range w.processes() {

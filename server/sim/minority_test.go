@@ -1,0 +1,53 @@
+package sim
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/walle-log/walle/catalog"
+)
+
+// Each lasting fault, in a cluster without other faults. The seeds combine them with the effects of earlier ones.
+func TestMajorityIsEnough(t *testing.T) {
+	for _, fault := range lastingFaults {
+		t.Run(fault.name, func(t *testing.T) {
+			with := calm(3, allNear)
+			with.shared = true
+			stageScene(t, with, func(s *scene) {
+				writer, others := s.catalogRoles()
+				members := s.hosts(writer, others[0], others[1])
+				(&minority{world: s.world, random: s.world.chance(forMinority), fault: fault, members: members}).run()
+				s.mustSettle()
+			})
+		})
+	}
+}
+
+// The writer on n2 follows the catalog through n3. A RENAME on n1 must find that out, and end without a warning.
+func TestRenameAcrossBrokenLink(t *testing.T) {
+	stageScene(t, calm(3, allNear), func(s *scene) {
+		s.createWritten(1, 2, 3)
+		writer := s.claim(2)
+		defer s.deafen(1, 2)()
+		defer s.deafen(2, 1)()
+		s.elapse(silentFor) // n1 grants no lease any more
+		_, err := s.on(1).catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
+		s.must(err)
+		if s.tryAppend(writer) == nil {
+			s.Error("an entry is acknowledged under a name that the stream has lost")
+		}
+	})
+}
+
+// The writer on n6 hears from no member of the catalog. None of them may confirm that it knows of a RENAME.
+func TestRenameWithoutAnyLink(t *testing.T) {
+	stageScene(t, calm(7, allNear), func(s *scene) {
+		s.createWritten(7)
+		s.claim(6)
+		defer s.deafen(6, 1, 2, 3, 4, 5)()
+		_, err := s.on(1).catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
+		if !errors.As(err, new(*catalog.UnheardError)) {
+			s.Errorf("the RENAME does not warn: %v", err)
+		}
+	})
+}

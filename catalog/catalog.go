@@ -123,6 +123,7 @@ type Catalog struct {
 	// Limited has the streams that may keep fewer entries than before, for package control/retention.
 	Limited    *Queue
 	Presence   *Presence
+	Survey     *Survey
 	Copies     *Copies
 	LeaseWaits LeaseWaits
 	Undone     *Undone
@@ -179,6 +180,7 @@ func Open(cfg Config) (*Catalog, error) {
 		return nil, err
 	}
 	c.Presence = &Presence{cfg: &c.cfg, small: time.Now(), absent: make(map[replication.NodeID]time.Time)}
+	c.Survey = &Survey{cfg: &c.cfg, presence: c.Presence, turn: make(chan struct{}, 1)}
 	c.Copies, c.saver = &Copies{c}, newSaver(c)
 	c.Names, c.Pending = Names{c}, Pending{c}
 	c.closing, c.stop = context.WithCancel(context.Background())

@@ -17,7 +17,11 @@ func (c *Catalog) alterPlace(ctx context.Context, name state.Ref, ch *state.Stre
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
-		next, err := c.Moved(d, to)
+		view := c.Presence.View()
+		if to.Members == nil {
+			view = c.Survey.View(ctx, c.Snapshot(), 0, d)
+		}
+		next, err := c.Snapshot().Moved(d, to, view)
 		if err != nil {
 			return nil, err
 		}
@@ -59,14 +63,3 @@ func (c *Catalog) changeMembers(ctx context.Context, name state.Ref, of func(sta
 	out, err := c.Propose(ctx, "alter", ch)
 	return out.Desc, name.Named(err)
 }
-
-// Moved returns d as it is while its members change as a statement asks for, or with its present members
-// if they are right already.
-func (c *Catalog) Moved(d state.Desc, to state.Placement) (state.Desc, error) {
-	return c.Snapshot().Moved(d, to, c.Presence.View())
-}
-
-// Waiting lists the streams of s that do not move yet, but have a member on a node that is drained, dropped or absent
-// for long, or too few members. Each is returned as it will be while it moves. Config.Old is nil if there is
-// no other node for a replica.
-func (c *Catalog) Waiting(s *state.Snapshot) []state.Desc { return s.Waiting(c.Presence.View()) }

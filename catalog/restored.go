@@ -77,32 +77,37 @@ func (r *Restore) Finish(ctx context.Context) (state.Desc, error) {
 }
 
 func (r *Restore) propose(ctx context.Context, step state.RestoreStep) (state.Outcome, error) {
-	ch, err := r.change(step)
+	c := r.catalog
+	ch, err := r.change(step, c.Survey.View(ctx, c.Snapshot(), 0, r.alone()))
 	if err != nil {
 		return state.Outcome{}, err
 	}
-	return r.catalog.Propose(ctx, "restore", ch)
+	return c.Propose(ctx, "restore", ch)
 }
 
 // Preview describes the stream for its first record in the archive, which is written before Finish.
 func (r *Restore) Preview(now time.Time) (state.Desc, error) {
-	ch, err := r.change(state.RestoreDone)
+	ch, err := r.change(state.RestoreDone, r.catalog.Presence.View())
 	if err != nil {
 		return state.Desc{}, err
 	}
 	return ch.Preview(r.catalog.Snapshot(), now), nil
 }
 
-func (r *Restore) change(step state.RestoreStep) (*state.StreamRestored, error) {
+// alone describes the stream before Finish. This node has the entries already, so it stays a member if it can.
+func (r *Restore) alone() state.Desc {
+	here := replication.Configuration{Members: []replication.NodeID{r.catalog.cfg.Self.ID}}
+	return state.Desc{ID: r.ID, Name: r.req.Name, Regions: r.req.Regions, Config: here}
+}
+
+func (r *Restore) change(step state.RestoreStep, view state.View) (*state.StreamRestored, error) {
 	c := r.catalog
-	stream, err := state.NewStream(c.Snapshot(), r.req, c.Presence.View())
+	stream, err := state.NewStream(c.Snapshot(), r.req, view)
 	if err != nil {
 		return nil, err
 	}
-	// This node has the entries already, so it is a member if it can be.
-	d := state.Desc{Name: r.req.Name, Regions: r.req.Regions, Config: replication.Configuration{Members: []replication.NodeID{c.cfg.Self.ID}}}
 	to := state.Placement{Members: r.req.Members, Replicas: r.req.Replicas, Reset: r.req.Replicas == 0}
-	if stream.Members, err = c.Snapshot().Place(d, to, c.Presence.View()); err != nil {
+	if stream.Members, err = c.Snapshot().Place(r.alone(), to, view); err != nil {
 		return nil, err
 	}
 	// If the change to these members is taken back, only this node is left. The planner must then add others.

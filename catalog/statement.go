@@ -33,7 +33,8 @@ func (c *Catalog) CreateStream(ctx context.Context, req state.CreateRequest) (d 
 			return d, false, err
 		}
 	}
-	ch, err := state.NewStream(c.Snapshot(), req, c.Presence.View())
+	view := c.Survey.ViewOfDisks(ctx, c.Snapshot())
+	ch, err := state.NewStream(c.Snapshot(), req, view)
 	if err != nil {
 		return state.Desc{}, false, name.Named(err)
 	}

@@ -75,17 +75,8 @@ func (s Service) Create(ctx context.Context, req CreateRequest) (d state.Desc, c
 	if log.Consumer.Start, err = s.start(ctx, req.Stream, req.From, req.Restored); err != nil {
 		return state.Desc{}, false, err
 	}
-	if log.Members == nil && log.Regions == nil {
-		log.Regions = req.Stream.Regions
-		if replicas := len(req.Stream.Config.Members); log.Replicas == 0 && replicas > usualReplicas {
-			log.Replicas = replicas
-		}
-	}
 	return s.Catalog.CreateStream(ctx, log)
 }
-
-// usualReplicas is how many replicas a log gets by default.
-const usualReplicas = 3
 
 // Restart makes a consumer go on with entry from, First or End. A Reader that has claimed it is fenced, unless it calls
 // Reload. If the Reader's node does not confirm that in time, the error is a *catalog.UnheardError.

@@ -228,6 +228,10 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 		for _, n := range s.which(t, d) {
 			s.stepNode(n, LinkChanged{})
 		}
+	case "tighten": // the disk of a node has room for appends, but not for copies
+		for _, n := range s.which(t, d) {
+			s.stepNode(n, Space{Tight: true})
+		}
 	case "readers-leave", "readers-arrive":
 		for _, n := range s.which(t, d) {
 			s.stepNode(n, Readers{Present: d.Cmd == "readers-arrive"})

@@ -99,7 +99,7 @@ func (r *Replica) gapToFill() (g Gap, ok bool) {
 		if r.low && g.HiChain == 0 {
 			g.Lo = g.Hi
 		}
-		if !r.low || g.HiChain == 0 {
+		if !r.lacksRoomFor(g) || g.HiChain == 0 {
 			return g, true
 		}
 	}

@@ -46,6 +46,7 @@ type Replica struct {
 	unsaved     int       // bytes of entries written since then
 	saveAt      Time      // when to write the commit if no other write carries it
 	heardAt     Time      // when the writer was last heard; earlier after a start, to ask the others soon
+	tight       bool      // see Space
 	low         bool      // the disk is nearly full
 	blocked     bool      // see Space
 	unread      bool      // see Readers

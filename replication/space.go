@@ -1,6 +1,9 @@
 package replication
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A replica whose disk is nearly full keeps its promises. It still takes entries that are
 // on their way, and small writes: promises, Begins, trims. It asks for no back-fill, and
@@ -13,6 +16,7 @@ import "time"
 
 // Space tells a Replica whether its disk is nearly full.
 type Space struct {
+	Tight   bool // a new member must pause its copy, and leave the remaining room to appends
 	Low     bool
 	Blocked bool // no entries may be written
 }
@@ -26,12 +30,22 @@ const askFullAfter = 100 * time.Millisecond
 
 // space handles a change of the disk's state, and tells the writer that this replica obeys.
 func (r *Replica) space(in Space, out *Output) {
-	r.blocked = in.Blocked
+	r.blocked, r.tight = in.Blocked, in.Tight
 	if r.low == in.Low {
 		return
 	}
 	r.low = in.Low
 	r.tellWriter(out)
+}
+
+// lacksRoomFor reports whether the replica must not fill a gap now. The copy of a new member pauses earlier than a
+// replica that catches up. Once the old members have left, such a copy is known by its gap at the beginning of the log.
+func (r *Replica) lacksRoomFor(g Gap) bool {
+	isNew := r.config.Number > 1 && g.Lo <= max(r.state.First, 1)
+	if r.config.Old != nil && !slices.Contains(r.config.Old, r.self) {
+		isNew = true
+	}
+	return r.low || (r.tight && isNew)
 }
 
 // withheld reports whether the writer sends p nothing new because p's disk is nearly full. It

@@ -314,6 +314,7 @@ func (k *walk) fillSome() {
 	for _, id := range k.ids() {
 		if n := k.nodes[id]; k.fills && n.replica != nil && k.oneIn(4) {
 			space := Space{Low: k.oneIn(2), Blocked: k.oneIn(4)}
+			space.Tight = !space.Blocked
 			k.printf("%v: disk %+v", id, space)
 			k.stepNode(n, space)
 		}

@@ -29,6 +29,7 @@ type StreamCreated struct {
 	Options
 	Pinned   bool       // as in Desc
 	Regions  []string   // as in Desc
+	Follows  Follows    // as in Desc
 	Replicas int        // how many it should have, if there are too few nodes for them now; otherwise 0
 	Owner    rights.OID // 0 is rights.Bootstrap
 	Schema   *Schema    // as in Desc
@@ -71,6 +72,7 @@ type PlaceAltered struct {
 	Members []replication.NodeID // nil keeps them
 	Pinned  bool                 // as in Desc
 	Regions []string             // as in Desc
+	Follows Follows              // as in Desc
 	// Replicas is how many the stream should have, even if the change is reverted. It is stored from Version6 on.
 	Replicas int
 }

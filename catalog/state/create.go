@@ -45,12 +45,14 @@ func NewStream(s *Snapshot, req CreateRequest, v View) (*StreamCreated, error) {
 	if req.Shared || req.Consumer != nil && req.Consumer.Workers != nil {
 		defaults.Lease = LeaseShared
 	}
-	members, err := s.Place(Desc{Name: req.Name, Regions: req.Regions}, Placement{Members: req.Members, Replicas: req.Replicas}, v)
+	follows := s.inherit(&req, v)
+	d := Desc{Name: req.Name, Regions: req.Regions, Consumer: req.Consumer}
+	members, err := s.Place(d, Placement{Members: req.Members, Replicas: req.Replicas}, v)
 	if err != nil {
 		return nil, err
 	}
 	ch := &StreamCreated{Name: req.Name, Members: members, Options: defaults.with(req.Options),
-		Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner,
+		Pinned: req.Members != nil, Regions: req.Regions, Follows: follows, Owner: req.Owner,
 		Schema: req.Schema, Shared: req.Shared, Consumer: req.Consumer, Reads: req.Reads}
 	if req.Members == nil && req.Replicas == 0 && len(members) < replicasDefault {
 		ch.Replicas = replicasDefault

@@ -35,6 +35,9 @@ type Desc struct {
 	Archived    *Archived     // nil unless it is archived, or has ever been
 	Rewinds     []Rewind      // of its recoveries, the oldest first
 
+	Pins    []replication.NodeID // the named members of a Pinned stream, while one of them has a stand-in: see pins.go
+	Follows Follows              // zero unless it is the log of a consumer
+
 	FormerColumns []FormerColumn // nil unless it is Shared
 	Fences        Fences         // empty unless it is Shared
 	Awaited       []string       // as in Inheritance, without the consumers that have been created since

@@ -16,7 +16,8 @@
 //	change.go, fold.go       the kinds of changes, and their effects
 //	format*.go, saved.go     the bytes of entries and of a saved fold; codec.go reads and writes them
 //	move.go, members.go      changes of members; pending_move.go and backfill.go are their aftermath
-//	plan.go                  which replicas to move next; place.go, topology.go and load.go choose the nodes
+//	rank.go                  the one choice of nodes, by topology.go, room.go and load.go
+//	plan.go, repair.go       which replicas to move next, also for pins.go and follows.go; forecast.go looks ahead
 //	independent.go           streams that work without the catalog; pending_change.go has how they are changed
 //	archive*.go              where the archive is, which entries it has, and which objects may be deleted
 //	recover*.go              the loss of a majority; survivors.go decides how a stream resumes

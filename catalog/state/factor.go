@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"iter"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -43,68 +42,56 @@ func (s *Snapshot) ActiveNodes() (nodes int) {
 	return nodes
 }
 
-// lacking yields the streams that have fewer replicas than their Factor or a reverted PendingMove, and that do not move yet,
-// like waiting. It leaves out those that waiting yields.
-func (s *Snapshot) lacking(v View) iter.Seq[Desc] {
-	return func(yield func(Desc) bool) {
-		t := s.topology(v)
-		lacks := func(d *Desc) bool {
-			return d.Config.Old == nil && (d.PendingMove.Reverted || s.Factor(*d) > len(d.Config.Members)) && !t.leaves(d)
-		}
-		if d := s.SystemDesc(); lacks(&d) {
-			if d, _ = t.placeSystem(); !yield(d) {
-				return
-			}
-		}
-		s.fewer.Scan(func(_ replication.StreamID, d *Desc) bool {
-			if !lacks(d) {
-				return true
-			}
-			if members, _ := t.refilled(d); members != nil {
-				return yield(d.with(members, d.Config.Members))
-			}
-			return yield(*d)
-		})
+// lacking lists the streams that have fewer replicas than their Factor or a reverted PendingMove, and that do not move yet.
+// It leaves out those that evacuate lists.
+func (t *topology) lacking() (moves []Move) {
+	s := t.snapshot
+	lacks := func(d *Desc) bool {
+		return d.Config.Old == nil && (d.PendingMove.Reverted || s.Factor(*d) > len(d.Config.Members)) && !t.leaves(d)
 	}
+	if d := s.SystemDesc(); lacks(&d) {
+		d, _ = t.placeSystem()
+		moves = append(moves, Move{Desc: d})
+	}
+	s.fewer.Scan(func(_ replication.StreamID, d *Desc) bool {
+		if lacks(d) {
+			move, _ := t.refilled(d)
+			moves = append(moves, move)
+		}
+		return true
+	})
+	return moves
 }
 
 // refill begins to give streams the replicas that they lack since a recovery, or since they were made while there were too
 // few nodes, and tries reverted moves again. placeSystem does so for the system stream.
-func (t *topology) refill(v View) (steps []Change) {
-	enough := t.choices + choicesMax
-	t.snapshot.fewer.Scan(func(_ replication.StreamID, d *Desc) bool {
-		if v.Resting[d.ID].IsZero() {
-			steps = append(steps, t.refillStep(d)...)
+func (t *topology) refill(from *replication.StreamID) {
+	t.resume(t.snapshot.fewer, from, func(d *Desc) {
+		move, retries := t.refilled(d)
+		switch members := move.Config.Members; {
+		case move.Config.Old == nil:
+		case !retries:
+			t.begin(d, members, copiesAtOnce)
+		case t.wellOn(members) && t.admit(d, members, copiesAtOnce):
+			t.steps = append(t.steps, d.retry(members))
 		}
-		return t.choices < enough
 	})
-	return steps
 }
 
-// refillStep returns the step of refill for d, if it can begin now.
-func (t *topology) refillStep(d *Desc) []Change {
-	members, retries := t.refilled(d)
-	next := d.with(members, d.Config.Members)
-	if members == nil || retries && !t.wellOn(&next) || !t.takes(next.Config, copiesAtOnce) {
-		return nil
-	}
-	t.expect(d, members)
-	if retries {
-		return []Change{d.retry(members)}
-	}
-	return []Change{next.Step("")}
-}
-
-// refilled returns the members that d should get next, and whether that is another try of its PendingMove. They are nil if
-// there is no node for another replica.
-func (t *topology) refilled(d *Desc) (members []replication.NodeID, retries bool) {
+// refilled returns the next move of d, and whether that is another try of its PendingMove. If there is room for only some
+// of the missing replicas, the move adds these.
+func (t *topology) refilled(d *Desc) (move Move, retries bool) {
+	move.Desc = *d
 	if d.PendingMove.Reverted {
-		if members = t.requested(d); members != nil {
-			return members, true
+		if members := t.requested(d); members != nil {
+			return d.moveTo(members, t.shortage(d, members, noMargin)), true
 		}
 	}
-	if replicas := min(d.Recovery.TargetReplicas, t.usable(d)); replicas > len(d.Config.Members) {
-		return t.choose(d, replicas, true), false
+	for replicas := min(d.Recovery.TargetReplicas, t.usable(d)); replicas > len(d.Config.Members); replicas-- {
+		move = d.moveTo(t.place(request{Desc: d, replicas: replicas, keep: true, margin: noMargin}))
+		if move.Config.Old != nil {
+			break
+		}
 	}
-	return nil, false
+	return move, false
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func (m *model) lacking() (names []string) {
-	for d := range m.fold.now.lacking(View{}) {
+	for _, d := range m.fold.now.topology(View{}).lacking() {
 		names = append(names, d.Name)
 	}
 	return names

@@ -262,6 +262,7 @@ func (f *Fold) add(e *replication.Entry, c *StreamCreated, id replication.Stream
 		Named:     e.ID,
 		Pinned:    c.Pinned || f.now.cluster < VersionMembership,
 		Regions:   c.Regions,
+		Follows:   c.Follows,
 		Recovery:  Recovery{TargetReplicas: c.Replicas},
 		Access:    f.now.rights.NewStream(owner),
 		Schema:    c.Schema,
@@ -361,6 +362,7 @@ func (f *Fold) replace(old, d *Desc) {
 		f.load(old, -1)
 		f.load(d, 1)
 		d.Backfill = f.nextBackfill(old.Backfill, old.Config, d.Config)
+		d.Pins = f.nextPins(old, d)
 	}
 	f.put(d)
 }

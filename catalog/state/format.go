@@ -68,6 +68,10 @@ func (c *coder) desc(d *Desc) {
 	c.members(&d.Recovering.Nodes)
 	uvarint(c, &d.Recovering.Recoveries)
 	c.pendingMove(&d.PendingMove)
+	c.follows(&d.Follows)
+	if c.as >= Version9 {
+		c.members(&d.Pins)
+	}
 	c.bool(&d.Restoring)
 	uvarint(c, &d.MaxLease)
 	c.schema(&d.Schema)
@@ -141,6 +145,7 @@ func (c *coder) pendingMove(m *PendingMove) {
 		uvarint(c, &m.before.replicas)
 		c.bool(&m.before.pinned)
 		c.strings(&m.before.regions)
+		c.follows(&m.before.follows)
 	}
 }
 

@@ -63,6 +63,7 @@ func (ch *StreamCreated) format(c *coder) {
 		optional(c, &ch.Consumer, c.consumer)
 		if ch.Consumer != nil {
 			c.string(&ch.Reads)
+			c.follows(&ch.Follows)
 		}
 	}
 }
@@ -104,6 +105,7 @@ func (c *coder) placeAltered(p *PlaceAltered) {
 	c.members(&p.Members)
 	c.bool(&p.Pinned)
 	c.strings(&p.Regions)
+	c.follows(&p.Follows)
 	if c.as >= Version6 {
 		uvarint(c, &p.Replicas)
 	}

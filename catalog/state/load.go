@@ -7,29 +7,24 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Sizes is what the planner has heard of the sizes of replicas. nil says that all are empty.
-type Sizes struct {
-	Of   map[replication.StreamID]float64 // bytes of a replica
-	held map[replication.NodeID]float64   // bytes of all replicas on a node, when the moves under way have ended
-	room map[replication.NodeID]float64   // bytes that the node has left for more
-}
-
 // load is what a node has to carry.
 type load struct {
 	replicas float64
 	fill     float64 // the used part of its disk
 }
 
-// burden is what a node carries.
+// burden is what a node carries when the moves under way have ended.
 type burden struct {
-	bytes float64 // of its replicas
-	room  float64 // that is left for more
-	load
-	coming float64 // replicas that are copied to it, by effortOf
-}
+	replicas float64
+	bytes    float64 // of these replicas
+	capacity float64 // how many bytes of replicas the node can have
+	load     load    // as a multiple of the mean
+	coming   float64 // replicas that are copied to it, by effortOf
 
-// capacity is how many bytes of replicas the node can have.
-func (b *burden) capacity() float64 { return b.bytes + b.room + 1 }
+	measured bool    // the node has told what follows
+	free     float64 // a replica that leaves frees nothing until it is deleted, which may take long
+	reserve  float64
+}
 
 const (
 	// replicasMargin and fillMargin are how much more than the mean a move has to gain, so that nodes that
@@ -50,37 +45,46 @@ const (
 
 // weigh computes the loads of all nodes. Replicas that leave a node count no more.
 func (t *topology) weigh() {
-	s := t.snapshot
-	for i := range s.nodes {
-		n := &s.nodes[i]
-		b := &t.burdens[t.at[n.ID]]
-		b.replicas = float64(s.StreamsOn(n.ID))
-		if t.sizes != nil {
-			b.bytes, b.room = t.sizes.held[n.ID], t.sizes.room[n.ID]
+	var measured, room float64
+	for i := range t.sites {
+		s := &t.sites[i]
+		used := t.sizes.usage[s.id]
+		s.replicas, s.bytes = float64(t.snapshot.StreamsOn(s.id)), used.held
+		if disk, ok := t.sizes.Disks[s.id]; ok {
+			s.measured, s.free, s.reserve = true, disk.Free-used.incoming, disk.Reserve
+			s.capacity = s.bytes + max(s.free+used.outgoing-s.reserve, 1)
+			measured++
+			room += s.capacity - s.bytes
 		}
 	}
-	s.moving.Scan(func(_ replication.StreamID, d *Desc) bool {
+	for i := range t.sites {
+		if s := &t.sites[i]; !s.measured { // a node that is only slow must not look full
+			s.capacity = s.bytes + max(room, 1)/max(measured, 1)
+		}
+	}
+	t.snapshot.moving.Scan(func(_ replication.StreamID, d *Desc) bool {
 		for _, m := range d.Config.Nodes() {
-			b := &t.burdens[t.at[m]]
 			if !slices.Contains(d.Config.Members, m) {
-				b.replicas--
+				t.site(m).replicas--
 			} else if !slices.Contains(d.Config.Old, m) {
-				b.coming += t.effortOf(d)
+				t.site(m).coming += t.effortOf(d)
 			}
 		}
 		return true
 	})
+	t.average()
+}
+
+// average compares the nodes that take replicas with each other.
+func (t *topology) average() {
 	var nodes, bytes float64
-	t.least = load{replicas: math.Inf(1), fill: math.Inf(1)}
 	for i := range t.sites {
-		b := &t.burdens[i]
-		b.fill = b.bytes / b.capacity()
-		if t.sites[i].class == other {
-			t.capacity += b.capacity()
+		if s := &t.sites[i]; s.class == other {
 			nodes++
-			bytes += b.bytes
-			t.mean.replicas += b.replicas
-			t.mean.fill += b.fill
+			bytes += s.bytes
+			t.capacity += s.capacity
+			t.mean.replicas += s.replicas
+			t.mean.fill += s.bytes / s.capacity
 		}
 	}
 	t.mean.replicas /= max(nodes, 1)
@@ -89,36 +93,38 @@ func (t *topology) weigh() {
 	if bytes < nodes*bytesMin {
 		t.mean.fill = 0
 	}
+	t.least = load{replicas: math.Inf(1), fill: math.Inf(1)}
 	for i := range t.sites {
-		t.compare(i)
-		if s := &t.sites[i]; s.class == other {
-			t.least.replicas = min(t.least.replicas, s.load.replicas)
-			t.least.fill = min(t.least.fill, s.load.fill)
+		s := &t.sites[i]
+		t.setLoad(s)
+		if s.class == other {
+			t.least = load{min(t.least.replicas, s.load.replicas), min(t.least.fill, s.load.fill)}
 		}
 	}
 }
 
-// compare sets the load of a site.
-func (t *topology) compare(i int) {
-	b, s := &t.burdens[i], &t.sites[i]
-	s.load.replicas = b.replicas / max(t.mean.replicas, 1)
+func (t *topology) setLoad(s *site) {
+	s.load.replicas = s.replicas / max(t.mean.replicas, 1)
 	if t.mean.fill > 0 {
-		b.fill = b.bytes / b.capacity()
-		s.load.fill = b.fill / t.mean.fill
+		s.load.fill = s.bytes / s.capacity / t.mean.fill
 	}
-	s.busy = copyWeight * b.coming
-	if b.coming >= copiesAtOnce {
-		s.busy = busyWeight
+}
+
+// weight says how unwelcome a replica with a share is on a node: a large one where the disk is full, a small one
+// where there are many.
+func (s *site) weight(share load) float64 {
+	busy := copyWeight * s.coming
+	if s.coming >= copiesAtOnce {
+		busy = busyWeight
 	}
+	return share.replicas*(s.load.replicas+busy) + share.fill*(s.load.fill+busy)
 }
 
 // effortOf returns how much the copy of a stream counts towards copiesAtOnce. The change of a small stream hardly does
 // anything but wait for round trips, and the next plan.
 func (t *topology) effortOf(d *Desc) float64 {
-	if t.sizes != nil {
-		if size, known := t.sizes.Of[d.ID]; known && size <= smallBytes {
-			return smallEffort
-		}
+	if size, known := t.sizes.Of[d.ID]; known && size <= smallBytes {
+		return smallEffort
 	}
 	return 1
 }
@@ -134,34 +140,26 @@ func (t *topology) shareOf(d *Desc) load {
 
 // expect counts a move that begins.
 func (t *topology) expect(d *Desc, members []replication.NodeID) {
-	size := 0.0
-	if t.sizes != nil {
-		size = t.sizes.Of[d.ID]
+	size := t.sizes.Of[d.ID]
+	for _, m := range Except(d.Config.Members, members) {
+		s := t.site(m)
+		s.replicas--
+		s.bytes = max(s.bytes-size, 0)
+		t.setLoad(s)
 	}
-	change := func(n replication.NodeID, by float64) {
-		i := t.at[n]
-		b := &t.burdens[i]
-		b.replicas += by
-		b.bytes = max(b.bytes+by*size, 0)
-		b.room = max(b.room-by*size, 0)
-		if t.sizes != nil {
-			t.sizes.held[n], t.sizes.room[n] = b.bytes, b.room
-		}
-		if by > 0 {
-			b.coming += t.effortOf(d)
-		}
-		t.compare(i)
+	for _, m := range Except(members, d.Config.Nodes()) {
+		s := t.site(m)
+		s.replicas++
+		s.coming += t.effortOf(d)
+		t.book(s, size)
 	}
-	for _, m := range d.Config.Members {
-		if !slices.Contains(members, m) {
-			change(m, -1)
-		}
-	}
-	for _, m := range members {
-		if !d.Config.Has(m) {
-			change(m, 1)
-		}
-	}
+}
+
+// book counts bytes that a node is going to get.
+func (t *topology) book(s *site, bytes float64) {
+	s.bytes += bytes
+	s.free -= bytes
+	t.setLoad(s)
 }
 
 // relieved returns the members of a stream after a move of one replica to a node with less load. ok
@@ -171,29 +169,48 @@ func (t *topology) expect(d *Desc, members []replication.NodeID) {
 // count. Every move makes that sum smaller, and none makes the spread worse, so the moves come to an
 // end while the streams stay as they are. Rejected: to move for one of the two loads, whatever the
 // other one becomes. The next plan could move the replica back.
+//
+// A node that has grown into its margin hands over large replicas without a gain. They do not come back, since balance
+// leaves a wider margin.
 func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
-	share := t.shareOf(d)
-	for k, m := range d.Config.Members {
-		from := t.at[m]
-		if gain(share, t.sites[from].load, t.least, load{}) <= 0 {
+	share, large := t.shareOf(d), t.sizes.Of[d.ID] > smallBytes
+	for _, m := range d.Config.Members {
+		from := t.site(m)
+		urgent := large && from.isOvergrown()
+		if !urgent && gain(share, from.load, t.least, load{}) <= 0 {
 			continue
 		}
-		rest := *d
-		rest.Config.Members = slices.Delete(slices.Clone(d.Config.Members), k, k+1)
-		members := t.choose(&rest, len(d.Config.Members), true)
-		to := slices.IndexFunc(members, func(n replication.NodeID) bool { return !d.Config.Has(n) })
-		if to >= 0 && t.gains(share, from, t.at[members[to]]) && t.spread(d, members).compare(t.spread(d, d.Config.Members)) <= 0 {
-			return members, true
+		next, ok := t.movedOff(d, m, balanceMargin)
+		if !ok {
+			continue
+		}
+		to := t.site(Except(next, d.Config.Members)[0])
+		known := to.class == other && (to.measured || !large)
+		if urgent || (known && t.gainOf(share, from, to) > 0) {
+			return next, true
 		}
 	}
 	return nil, false
 }
 
-// gains reports whether it is worth to move a share of the load from one site to another. It adds more
+// isOvergrown reports whether the replicas that stay on a node have grown into its margin.
+func (s *site) isOvergrown() bool {
+	return s.measured && s.capacity < (beginReserves-1)*s.reserve+float64(1+growthMargin)*s.bytes
+}
+
+// movedOff returns the members of d with another node in place of one. ok is false if no node has room for the replica
+// without a loss of spread.
+func (t *topology) movedOff(d *Desc, from replication.NodeID, m margin) (members []replication.NodeID, ok bool) {
+	r := request{Desc: d, replicas: len(d.Config.Members), keep: true, without: []replication.NodeID{from}, margin: m}
+	members, shortage := t.place(r)
+	return members, len(members) == r.replicas && !shortage.Exists() && t.keepsSpread(d, members)
+}
+
+// gainOf returns what it is worth to move a share of the load from one site to another. It adds more
 // to a small disk than to a large one.
-func (t *topology) gains(share load, from, to int) bool {
-	disks := (t.capacity/t.burdens[from].capacity() + t.capacity/t.burdens[to].capacity()) / 2
-	return gain(share, t.sites[from].load, t.sites[to].load, load{share.replicas, share.fill * disks}) > 0
+func (t *topology) gainOf(share load, from, to *site) float64 {
+	disks := (t.capacity/from.capacity + t.capacity/to.capacity) / 2
+	return gain(share, from.load, to.load, load{share.replicas, share.fill * disks})
 }
 
 // gain returns what it is worth to move a share of the load between two nodes, whose loads become more
@@ -201,67 +218,4 @@ func (t *topology) gains(share load, from, to int) bool {
 func gain(share, from, to, step load) float64 {
 	return share.replicas*(from.replicas-to.replicas-step.replicas-replicasMargin) +
 		share.fill*(from.fill-to.fill-step.fill-fillMargin)
-}
-
-// weighedAtOnce is of how many streams the sizes are asked for with each plan.
-const weighedAtOnce = 1000
-
-// SizeQueries returns which nodes to ask for the sizes of the next streams, and the first stream after
-// these; 0 if there is none.
-func (s *Snapshot) SizeQueries(from replication.StreamID, v View) (ask map[replication.NodeID][]replication.StreamID, more replication.StreamID) {
-	ask = make(map[replication.NodeID][]replication.StreamID)
-	left := weighedAtOnce
-	s.byID.Ascend(from, func(id replication.StreamID, d *Desc) bool {
-		if left == 0 {
-			more = id
-			return false
-		}
-		left--
-		complete := d.Config.Members
-		if d.Config.Old != nil { // the new members have only a part
-			complete = d.Config.Old
-		}
-		if i := slices.IndexFunc(complete, func(m replication.NodeID) bool { return !v.isDown(m) }); i >= 0 {
-			ask[complete[i]] = append(ask[complete[i]], id)
-		}
-		return true
-	})
-	return ask, more
-}
-
-// FullyReplicated reports whether every node has a replica of every stream, so that none can move.
-func (s *Snapshot) FullyReplicated() bool {
-	return !slices.ContainsFunc(s.nodes, func(n stateNode) bool { return s.StreamsOn(n.ID) < s.byID.Len() })
-}
-
-// NodeIDs lists all nodes, also the dropped ones that still have replicas.
-func (s *Snapshot) NodeIDs() (ids []replication.NodeID) {
-	for _, n := range s.nodes {
-		ids = append(ids, n.ID)
-	}
-	return ids
-}
-
-// SumSizes sums up the sizes of the streams for their nodes. room has the free bytes beyond the reserve, of the nodes
-// that have answered.
-func (s *Snapshot) SumSizes(of map[replication.StreamID]float64, room map[replication.NodeID]uint64) *Sizes {
-	known := &Sizes{Of: of, held: make(map[replication.NodeID]float64), room: make(map[replication.NodeID]float64)}
-	nodes, sum := s.NodeIDs(), 0.0
-	for _, n := range nodes {
-		sum += float64(room[n])
-	}
-	for _, n := range nodes {
-		if free, answered := room[n]; answered {
-			known.room[n] = float64(free)
-		} else { // a node that is only slow must not look full
-			known.room[n] = sum / float64(max(len(room), 1))
-		}
-	}
-	s.byID.Scan(func(id replication.StreamID, d *Desc) bool {
-		for _, m := range d.Config.Members {
-			known.held[m] += of[id]
-		}
-		return true
-	})
-	return known
 }

@@ -2,7 +2,6 @@ package state
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 
@@ -14,7 +13,7 @@ import (
 // PlaceChange returns the change from d to next, which a statement has asked for with to, and whether it changes anything.
 // Unless the statement gives the number of replicas, a stream that has too few still gets more when there are nodes.
 func PlaceChange(d, next Desc, to Placement) (p *PlaceAltered, changes bool) {
-	p = &PlaceAltered{From: d.Config.Number, Pinned: next.Pinned, Regions: next.Regions}
+	p = &PlaceAltered{From: d.Config.Number, Pinned: next.Pinned, Regions: next.Regions, Follows: next.Follows}
 	if next.Config.Number != d.Config.Number {
 		p.Members = next.Config.Members
 	}
@@ -26,7 +25,8 @@ func PlaceChange(d, next Desc, to Placement) (p *PlaceAltered, changes bool) {
 	}
 	p.Replicas = max(p.Replicas, len(next.Config.Members))
 	resizes := p.Replicas != max(len(d.Config.Members), d.Recovery.TargetReplicas)
-	return p, resizes || p.Members != nil || next.Pinned != d.Pinned || !slices.Equal(next.Regions, d.Regions)
+	repins := next.Pinned != d.Pinned || d.Pins != nil
+	return p, resizes || repins || p.Members != nil || next.Follows != d.Follows || !slices.Equal(next.Regions, d.Regions)
 }
 
 func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
@@ -38,11 +38,17 @@ func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
 	if to.Regions != nil {
 		next.Regions = *to.Regions
 	}
+	next.Pinned = to.Members != nil
+	if d.Consumer != nil && s.cluster >= Version9 {
+		next.Follows = d.Follows.after(&d, to)
+	}
+	if next.Follows.Regions {
+		next.Regions = s.followedNow(d.Consumer, max(to.Replicas, len(d.Config.Members)), next.Regions, v)
+	}
 	members, err := s.Place(next, to, v)
 	if err != nil {
 		return d, err
 	}
-	next.Pinned = to.Members != nil
 	// A change to the same members replaces a PendingMove, and ends a Backfill that waits for more members.
 	waits := d.Recovery.TargetReplicas > 0 && (d.Recovery.Survivors != nil || d.Backfill.Open)
 	settles := d.PendingMove.Reverted || waits && (to.Replicas > 0 || to.Members != nil)
@@ -84,48 +90,4 @@ func (s *Snapshot) NodeNames(nodes []replication.NodeID) string {
 	}
 	slices.Sort(names)
 	return strings.Join(names, ", ")
-}
-
-// waiting yields the streams with a member that has to leave its node, and that do not move yet.
-// Each is returned as it will be while it moves. Config.Old is nil if there is no other node for a
-// replica. The system stream comes first.
-func (s *Snapshot) waiting(v View) iter.Seq[Desc] {
-	return func(yield func(Desc) bool) {
-		t := s.topology(v)
-		if d := s.SystemDesc(); d.Config.Old == nil && t.leaves(&d) {
-			d, _ = t.placeSystem()
-			if !yield(d) {
-				return
-			}
-		}
-		for _, d := range t.leaving(placed{}) {
-			next, ok := t.replaced(d)
-			if ok {
-				t.expect(d, next.Config.Members)
-			}
-			if !yield(next) {
-				return
-			}
-		}
-	}
-}
-
-// Waiting lists the streams that do not move yet, but have a member that has to leave its node, or too few members.
-// Each is returned as it will be while it moves. Config.Old is nil if there is no other node for a replica.
-func (s *Snapshot) Waiting(v View) []Desc {
-	return slices.AppendSeq(slices.Collect(s.waiting(v)), s.lacking(v))
-}
-
-// Leaving lists the streams that have to leave a node if it is drained or dropped, like Waiting.
-func (s *Snapshot) Leaving(id replication.NodeID) []Desc {
-	without := *s
-	without.nodes = slices.Clone(s.nodes)
-	without.nodes[s.nodeIndex(id)].state = NodeDraining
-	var list []Desc
-	for d := range without.waiting(View{}) {
-		if d.Config.Has(id) {
-			list = append(list, d)
-		}
-	}
-	return list
 }

@@ -105,3 +105,11 @@ func DecodeNode(buf []byte) (Node, error) {
 	}
 	return Node{}, ErrMalformed
 }
+
+// NodeIDs lists all nodes, also the dropped ones that still have replicas.
+func (s *Snapshot) NodeIDs() (ids []replication.NodeID) {
+	for _, n := range s.nodes {
+		ids = append(ids, n.ID)
+	}
+	return ids
+}

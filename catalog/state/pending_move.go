@@ -21,9 +21,12 @@ type placement struct {
 	replicas int // Recovery.TargetReplicas
 	pinned   bool
 	regions  []string
+	follows  Follows
 }
 
-func (d Desc) placement() placement { return placement{d.Recovery.TargetReplicas, d.Pinned, d.Regions} }
+func (d Desc) placement() placement {
+	return placement{d.Recovery.TargetReplicas, d.Pinned, d.Regions, d.Follows}
+}
 
 // RetryAfter is the time between two tries of a PendingMove. Appends may wait a moment in each try that fails.
 const RetryAfter = 10 * time.Second
@@ -34,7 +37,10 @@ func (d Desc) asked(p *PlaceAltered, cluster ClusterVersion) Desc {
 	if d.PendingMove.Members != nil {
 		before = d.PendingMove.before
 	}
-	d.Pinned, d.Regions = p.Pinned, p.Regions
+	d.Pinned, d.Regions, d.Follows = p.Pinned, p.Regions, p.Follows
+	if p.Members == nil { // a pinned stream has the members that the statement names
+		d.Pins = nil
+	}
 	if p.Members != nil {
 		d, fewest = d.with(p.Members, d.Config.Members), min(fewest, len(p.Members))
 	}
@@ -58,7 +64,7 @@ func (d Desc) afterStep(old replication.Configuration, stated bool) Desc {
 	case r.Members == nil || d.Config.Old != nil:
 	case stated: // CANCEL
 		d.Recovery.TargetReplicas, d.Pinned, d.Regions = r.before.replicas, r.before.pinned, r.before.regions
-		d.PendingMove = PendingMove{}
+		d.Follows, d.PendingMove = r.before.follows, PendingMove{}
 	case r.Reverted: // the step belongs to another change, such as a repair
 	case slices.Equal(d.Config.Members, old.Members):
 		d.PendingMove = PendingMove{}
@@ -71,15 +77,12 @@ func (d Desc) afterStep(old replication.Configuration, stated bool) Desc {
 // requested returns the members for another try of the PendingMove of d; nil if there are too few nodes. As in a change under
 // way, other nodes take the place of named ones that cannot keep a replica.
 func (t *topology) requested(d *Desc) []replication.NodeID {
-	from := *d
+	r := request{Desc: new(*d), replicas: len(d.PendingMove.Members), keep: d.Pinned, margin: noMargin}
 	if d.Pinned {
-		from.Config.Old = d.Config.Members
-		from.Config.Members = slices.DeleteFunc(slices.Clone(d.PendingMove.Members), func(m replication.NodeID) bool {
-			i, known := t.at[m]
-			return !known || !t.sites[i].stays
-		})
+		r.Config.Old, r.Config.Members = d.Config.Members, Except(d.PendingMove.Members, t.snapshot.dropped)
+		r.without = t.where(r.Config.Members, (*site).isLeft)
 	}
-	members := t.choose(&from, len(d.PendingMove.Members), d.Pinned)
+	members, _ := t.place(r)
 	stuck := d.Pinned && slices.Equal(members, d.Config.Members) && !slices.Equal(members, d.PendingMove.Members)
 	if stuck || len(members) < len(d.PendingMove.Members) {
 		return nil
@@ -90,7 +93,7 @@ func (t *topology) requested(d *Desc) []replication.NodeID {
 // retry returns the change that tries the PendingMove of d again, with members.
 func (d Desc) retry(members []replication.NodeID) *StreamAltered {
 	return &StreamAltered{ID: d.ID, Place: &PlaceAltered{
-		From: d.Config.Number, Members: members, Pinned: d.Pinned, Regions: d.Regions,
+		From: d.Config.Number, Members: members, Pinned: d.Pinned, Regions: d.Regions, Follows: d.Follows,
 		Replicas: max(d.Recovery.TargetReplicas, len(members)),
 	}}
 }

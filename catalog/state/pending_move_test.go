@@ -27,6 +27,12 @@ func (m *model) stream() Desc {
 	return d
 }
 
+func (m *model) refill() []Change {
+	t := m.fold.now.topology(m.view())
+	t.refill(new(replication.StreamID))
+	return t.steps
+}
+
 // reverted returns a cluster whose stream s was on some nodes, until a statement asked for others. That was reverted.
 func reverted(t *testing.T, on []replication.NodeID, to Placement) (m *model, before, asked Desc) {
 	m = newModel(t, 5, 0)
@@ -84,11 +90,11 @@ func TestRequestWaitsForNode(t *testing.T) {
 	asked := m.ask(Placement{Members: []string{"n0002"}})
 	m.apply(asked.with(asked.Config.Old, nil).Step(""))
 	m.away[2] = true
-	if steps := m.fold.now.topology(m.view()).refill(m.view()); steps != nil || m.lacking() == nil {
+	if steps := m.refill(); steps != nil || m.lacking() == nil {
 		t.Fatalf("the plan is %+v, and %q are listed", steps, m.lacking())
 	}
 	m.join(3, "n3")
-	m.apply(m.fold.now.topology(m.view()).refill(m.view())[0])
+	m.apply(m.refill()[0])
 	if d := m.stream(); !slices.Equal(d.Config.Members, []replication.NodeID{3}) {
 		t.Errorf("the stream has %v", d.Config)
 	}

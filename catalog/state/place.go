@@ -97,7 +97,8 @@ func (s *Snapshot) chosen(d Desc, to Placement, v View) ([]replication.NodeID, e
 		return nil, Invalid(fmt.Sprintf("%s, and %d%s can take them.",
 			plural.Count(replicas, "replica needs a node", "replicas need as many nodes"), usable, where), s.NodesHint())
 	}
-	return t.choose(&d, replicas, false), nil
+	members, _ := t.place(request{Desc: &d, replicas: replicas, margin: growthMargin}) // no statement fails for room
+	return members, nil
 }
 
 // NodesHint names the nodes that take replicas.

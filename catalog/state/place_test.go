@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// stand puts node i in a zone, written "region/zone".
+// stand puts node i in a zone, written "region/zone" or "region/zone/host".
 func (m *model) stand(id replication.NodeID, where string) {
 	m.t.Helper()
 	n, ok := m.fold.now.NodeByID(id)
@@ -19,6 +19,7 @@ func (m *model) stand(id replication.NodeID, where string) {
 		n = Node{ID: id, Name: fmt.Sprintf("n%04d", id), Newest: VersionNewest}
 	}
 	n.Region, n.Zone, _ = strings.Cut(where, "/")
+	n.Zone, n.Host, _ = strings.Cut(n.Zone, "/")
 	m.apply(&NodeAnnounced{Node: n})
 }
 
@@ -92,7 +93,7 @@ func TestSpreadIsBest(t *testing.T) {
 	for range 300 {
 		var zones []string
 		for range 3 + r.IntN(6) {
-			zones = append(zones, fmt.Sprintf("%d/%d", r.IntN(3), r.IntN(3)))
+			zones = append(zones, fmt.Sprintf("%d/%d/%d", r.IntN(3), r.IntN(3), r.IntN(2)))
 		}
 		m := zoned(t, zones...)
 		replicas := 1 + r.IntN(min(5, len(zones)))
@@ -101,7 +102,7 @@ func TestSpreadIsBest(t *testing.T) {
 			d.Config.Members = append(d.Config.Members, replication.NodeID(i+1))
 		}
 		top := m.fold.now.topology(View{})
-		got := top.choose(&d, replicas, false)
+		got := top.choose(request{Desc: &d, replicas: replicas}, false)
 		for set := range 1 << len(zones) {
 			var other []replication.NodeID
 			for i := range zones {

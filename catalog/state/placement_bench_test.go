@@ -29,7 +29,6 @@ func largeModel(b *testing.B) *model {
 	for i := range largeNodes {
 		m.stand(replication.NodeID(i+1), zoneOf(i))
 	}
-	m.sizes = &Sizes{Of: make(map[replication.StreamID]float64), held: make(map[replication.NodeID]float64), room: make(map[replication.NodeID]float64)}
 	const each = largeNodes / 3 // nodes in a region
 	for i := range largeStreams {
 		ch := &StreamCreated{Name: fmt.Sprintf("s%07d", i)}
@@ -38,13 +37,10 @@ func largeModel(b *testing.B) *model {
 		}
 		m.apply(ch)
 		size := float64(int64(1<<20) << (i / each % 10))
-		m.sizes.Of[replication.StreamID(m.fold.now.version)+firstStream] = size
-		for _, n := range ch.Members {
-			m.sizes.held[n] += size
-		}
+		m.sizes[replication.StreamID(m.fold.now.version)+firstStream] = size
 	}
 	for i := range largeNodes {
-		m.sizes.room[replication.NodeID(i+1)] = 1 << 40
+		m.setDisk(replication.NodeID(i+1), 1<<40)
 	}
 	return m
 }
@@ -54,7 +50,7 @@ func zoneOf(i int) string { return fmt.Sprintf("r%d/z%d", i%3, i%largeZones) }
 // clone returns a copy that can be changed.
 func (m *model) clone() *model {
 	return &model{t: m.t, fold: m.fold.Clone(), away: map[replication.NodeID]bool{},
-		sizes: &Sizes{Of: m.sizes.Of, held: maps.Clone(m.sizes.held), room: maps.Clone(m.sizes.room)}}
+		sizes: m.sizes, disks: maps.Clone(m.disks)}
 }
 
 // copying is a move under way.
@@ -78,10 +74,15 @@ type result struct {
 // nothing is left to do.
 func (m *model) play(done func(idle bool) bool) (r result) {
 	var moves []*copying
+	var view View
+	var summed replication.EntryID
 	coming := make(map[replication.NodeID]int)
 	for quiet := 0; !done(quiet > largeStreams/lookedAt && len(moves) == 0); {
 		began := time.Now()
-		steps := m.fold.now.Plan(m.view(), &m.from)
+		if summed != m.fold.now.version {
+			view, summed = m.view(), m.fold.now.version
+		}
+		steps := m.fold.now.Plan(view, &m.from)
 		planned := time.Since(began)
 		r.planning += planned
 		r.longest = max(r.longest, planned)
@@ -95,7 +96,7 @@ func (m *model) play(done func(idle bool) bool) (r result) {
 				for _, n := range move.Members {
 					if !(replication.Configuration{Members: move.Old}).Has(n) {
 						c.targets = append(c.targets, n)
-						c.left = m.sizes.Of[move.ID]
+						c.left = m.sizes[move.ID]
 						r.bytes += c.left
 						coming[n]++
 					}
@@ -122,8 +123,7 @@ func (m *model) play(done func(idle bool) bool) (r result) {
 			for _, n := range c.targets {
 				coming[n]--
 			}
-			d, _ := m.fold.now.Describe(c.stream)
-			m.apply(&StreamMoved{ID: c.stream, From: d.Config.Number, Members: d.Config.Members})
+			m.finish(c.stream)
 		}
 		moves = under
 	}
@@ -134,6 +134,7 @@ func (m *model) play(done func(idle bool) bool) (r result) {
 // much time the planner needs.
 func BenchmarkPlacement(b *testing.B) {
 	large := largeModel(b)
+	usage := large.view().Sizes.usage
 	report := func(b *testing.B, r result, needed float64) {
 		b.ReportMetric(r.took.Seconds(), "s-simulated")
 		b.ReportMetric(r.bytes/needed, "copied/needed")
@@ -153,7 +154,7 @@ func BenchmarkPlacement(b *testing.B) {
 				for i := range largeNodes {
 					if id := replication.NodeID(i + 1); lost(i) {
 						m.away[id] = true
-						needed += m.sizes.held[id]
+						needed += usage[id].held
 					}
 				}
 				r := m.play(func(bool) bool {
@@ -173,9 +174,9 @@ func BenchmarkPlacement(b *testing.B) {
 			for i := range 10 {
 				id := replication.NodeID(largeNodes + i + 1)
 				m.stand(id, zoneOf(i))
-				m.sizes.room[id] = 1<<40 + m.sizes.held[1]
+				m.setDisk(id, 1<<40)
 			}
-			needed := 10 * m.sizes.held[1] * largeNodes / (largeNodes + 10)
+			needed := 10 * usage[1].held * largeNodes / (largeNodes + 10)
 			report(b, m.play(func(idle bool) bool { return idle }), needed)
 		}
 	})

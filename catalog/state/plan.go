@@ -1,7 +1,6 @@
 package state
 
 import (
-	"iter"
 	"slices"
 	"strings"
 
@@ -14,37 +13,83 @@ const (
 	copiesAtOnce = 8
 	// extraAtOnce is the same for moves that only improve the spread or the balance.
 	extraAtOnce = 4
-	// lookedAt is how many streams a plan examines, and choicesMax for how many it looks for nodes. The
-	// next plan continues after them, so its time does not grow with the number of streams.
+	// lookedAt is how many streams a plan tries to improve, and choicesMax how often each part of it looks for nodes.
+	// The next plan continues after these streams.
 	lookedAt   = 2000
 	choicesMax = 400
 )
 
 // PlanCursor is where a plan ended, so that the next one continues there.
 type PlanCursor struct {
-	leaving placed               // in the streams that have to leave a node
-	all     replication.StreamID // in all streams
+	repair repairCursor
+	fewer  replication.StreamID // in the streams that lack replicas
+	all    replication.StreamID // in all streams
+	rounds [3]int               // how often each of these three has reached its end
 }
 
-// Plan returns the next changes of members. It depends only on the snapshot, the view, and where the plan
-// before ended, and its time does not grow with the number of streams.
-func (s *Snapshot) Plan(v View, from *PlanCursor) (steps []Change) {
+// HasLapped reports whether the plans since an earlier position have made a whole round over all streams.
+func (c PlanCursor) HasLapped(earlier PlanCursor) bool {
+	for i, began := range earlier.atBeginning() {
+		if rounds := c.rounds[i] - earlier.rounds[i]; rounds == 0 || (rounds == 1 && !began) {
+			return false
+		}
+	}
+	return true
+}
+
+func (c PlanCursor) atBeginning() [3]bool {
+	return [3]bool{c.repair.after == placed{}, c.fewer == 0, c.all == 0}
+}
+
+// Plan returns the next changes of members. It depends only on the snapshot, the view, and where the plan before ended.
+// The more urgent changes come first, and get the room.
+func (s *Snapshot) Plan(v View, from *PlanCursor) []Change {
 	t := s.topology(v)
 	for _, d := range s.Moving() {
 		if next, ok := t.redirected(d); ok {
 			t.expect(&d, next.Config.Members)
-			steps = append(steps, next.Step(""))
+			t.steps = append(t.steps, next.Step(""))
+		} else if next, ok := t.takenBack(d); ok {
+			t.steps = append(t.steps, next.Step(""))
 		}
 	}
 	for i := range s.nodes {
 		if n := &s.nodes[i]; n.state == NodeDropped && s.Replicas(n.ID) == 0 {
-			steps = append(steps, &NodeChanged{ID: n.ID, State: nodeRemoved})
+			t.steps = append(t.steps, &NodeChanged{ID: n.ID, State: nodeRemoved})
 		}
 	}
 	if d, ok := t.placeSystem(); ok {
-		steps = append(steps, d.Step(""))
+		t.steps = append(t.steps, d.Step(""))
 	}
-	return slices.Concat(steps, t.repair(from), t.refill(v), t.improve(from))
+	t.refill(&from.fewer)
+	t.repair(&from.repair)
+	t.improve(&from.all)
+	for i, ended := range from.atBeginning() {
+		if ended {
+			from.rounds[i]++
+		}
+	}
+	return t.steps
+}
+
+// begin adds the first step of a move to the plan, if admit allows it.
+func (t *topology) begin(d *Desc, members []replication.NodeID, atOnce float64) bool {
+	admitted := t.admit(d, members, atOnce)
+	if admitted {
+		t.steps = append(t.steps, d.with(members, d.Config.Members).Step(""))
+	}
+	return admitted
+}
+
+// admit counts a move as begun, unless it is too early for the stream, or a new member gets atOnce replicas already.
+func (t *topology) admit(d *Desc, members []replication.NodeID, atOnce float64) bool {
+	busy := t.where(members, func(s *site) bool { return s.coming >= atOnce && !d.Config.Has(s.id) })
+	if busy != nil || t.planned[d.ID] || d.IsRecovering() || !t.view.Resting[d.ID].IsZero() {
+		return false
+	}
+	t.planned[d.ID] = true
+	t.expect(d, members)
+	return true
 }
 
 // redirected returns a change under way with other nodes in place of the members that are dropped or absent for long:
@@ -52,142 +97,99 @@ func (s *Snapshot) Plan(v View, from *PlanCursor) (steps []Change) {
 //
 // The old members stay the same, so every majority of the next configuration meets every one of the present.
 func (t *topology) redirected(d Desc) (next Desc, ok bool) {
-	rest := d
-	rest.Config.Members = slices.DeleteFunc(slices.Clone(d.Config.Members), func(m replication.NodeID) bool { return t.sites[t.at[m]].gone })
-	if len(rest.Config.Members) == len(d.Config.Members) {
+	gone := t.where(d.Config.Members, (*site).isGone)
+	if gone == nil {
 		return d, false
 	}
-	switch members := t.choose(&rest, len(d.Config.Members), true); {
-	case slices.Equal(members, d.Config.Old):
-	case len(members) == len(d.Config.Members):
+	r := request{Desc: &d, replicas: len(d.Config.Members), keep: true, without: gone, margin: growthMargin}
+	switch members, shortage := t.place(r); {
+	case slices.Equal(members, d.Config.Old), t.narrowsByChoice(&d, members):
+	case len(members) == r.replicas && !shortage.Exists():
 		return d.with(members, d.Config.Old), true
-	case !slices.ContainsFunc(d.Config.Members, func(m replication.NodeID) bool {
-		s := &t.sites[t.at[m]]
-		return s.lost || s.gone && !slices.Contains(d.Config.Old, m)
-	}):
+	case t.where(gone, func(s *site) bool { return s.lost || !slices.Contains(d.Config.Old, s.id) }) == nil:
 		return d, false // only old members are absent, and the change can end without them
 	}
 	return d.with(d.Config.Old, nil), true
 }
 
-// repair moves replicas away from nodes that are drained, dropped or absent for long.
-func (t *topology) repair(from *PlanCursor) (steps []Change) {
-	left, enough := lookedAt, t.choices+choicesMax
-	for at, d := range t.leaving(from.leaving) {
-		if left == 0 || t.choices > enough {
-			return steps
-		}
-		from.leaving = at
-		left--
-		if next, ok := t.replaced(d); ok && t.takes(next.Config, copiesAtOnce) {
-			t.expect(d, next.Config.Members)
-			steps = append(steps, next.Step(""))
-		}
-	}
-	from.leaving = placed{}
-	return steps
+// narrowsByChoice reports whether other new members would turn a move that nothing forces into a loss of spread.
+func (t *topology) narrowsByChoice(d *Desc, members []replication.NodeID) bool {
+	old := d.Config.Old
+	forced := d.PendingMove.Members != nil || len(old) != len(members) || t.where(old, (*site).isLeft) != nil
+	return !forced && t.spread(d, members).compare(t.spread(d, old)) > 0
 }
 
-// improve moves replicas where that makes the spread of a stream better, or the nodes more equal.
-func (t *topology) improve(from *PlanCursor) (steps []Change) {
-	left, enough, more := lookedAt, t.choices+choicesMax, false
-	t.snapshot.byID.Ascend(from.all, func(id replication.StreamID, d *Desc) bool {
-		from.all = id
+// resume visits the next streams of a list, as many as one plan has time for, and advances the cursor.
+func (t *topology) resume(streams sortedMap[replication.StreamID, *Desc], from *replication.StreamID, visit func(*Desc)) {
+	left, enough, first := lookedAt, t.choices+choicesMax, *from
+	*from = 0
+	streams.Ascend(first, func(id replication.StreamID, d *Desc) bool {
 		if left == 0 || t.choices > enough {
-			more = true
+			*from = id
 			return false
 		}
 		left--
-		if d.Pinned || d.Config.Old != nil || d.PendingMove.Reverted || !t.wellOn(d) {
-			return true
-		}
-		members, ok := t.spreadOut(d)
-		if !ok {
-			members, ok = t.relieved(d)
-		}
-		if !ok {
-			return true
-		}
-		if next := d.with(members, d.Config.Members); t.takes(next.Config, extraAtOnce) {
-			t.expect(d, members)
-			steps = append(steps, next.Step(""))
-		}
+		visit(d)
 		return true
 	})
-	if !more {
-		from.all = 0
-	}
-	return steps
 }
 
-// leaving yields the streams that do not move yet, and that have a member which has to leave its node,
-// after a position.
-func (t *topology) leaving(after placed) iter.Seq2[placed, *Desc] {
-	return func(yield func(placed, *Desc) bool) {
-		var nodes []replication.NodeID
-		for i := range t.sites {
-			if n := t.sites[i].id; !t.sites[i].stays && n >= after.node {
-				nodes = append(nodes, n)
+// improve moves consumers after their streams, and other replicas wherever improved finds a better node.
+func (t *topology) improve(from *replication.StreamID) {
+	t.resume(t.snapshot.byID, from, func(d *Desc) {
+		if p, ok := t.following(d); ok {
+			if t.canChange(d) && (p.Members == nil || t.admit(d, p.Members, copiesAtOnce)) {
+				t.steps = append(t.steps, &StreamAltered{ID: d.ID, Place: p})
 			}
+		} else if members, ok := t.improved(d); ok {
+			t.begin(d, members, extraAtOnce)
 		}
-		slices.Sort(nodes)
-		for _, n := range nodes {
-			if n != after.node {
-				after.stream = 0
-			}
-			for d := range t.snapshot.on(n, after.stream) {
-				first := slices.IndexFunc(d.Config.Members, func(m replication.NodeID) bool { return !t.sites[t.at[m]].stays })
-				if d.Config.Old == nil && d.Config.Members[first] == n && !yield(placed{n, d.ID}, d) {
-					return
-				}
-			}
-		}
+	})
+}
+
+// improved returns better members for a stream that could also stay where it is.
+func (t *topology) improved(d *Desc) (members []replication.NodeID, ok bool) {
+	if d.Config.Old != nil || d.PendingMove.Reverted || !t.wellOn(d.Config.Members) {
+		return nil, false
 	}
-}
-
-// replaced returns d as it is while its members leave the nodes that they have to leave. ok is false if
-// there is no other node for them.
-func (t *topology) replaced(d *Desc) (next Desc, ok bool) {
-	members := t.choose(d, len(d.Config.Members), true)
-	if len(members) < len(d.Config.Members) || slices.Equal(members, d.Config.Members) {
-		return *d, false
+	// An absent member leaves before its successor has copied the entries. If that copy runs short of room, there is
+	// no move to take back, so the replica moves on.
+	if short := t.view.RunsShort(d); short.Exists() {
+		return t.movedOff(d, short.Node, growthMargin)
 	}
-	return d.with(members, d.Config.Members), true
-}
-
-// leaves reports whether a member of d has to leave its node.
-func (t *topology) leaves(d *Desc) bool {
-	return slices.ContainsFunc(d.Config.Members, func(m replication.NodeID) bool { return !t.sites[t.at[m]].stays })
-}
-
-// takes reports whether the new members may get one more replica each.
-func (t *topology) takes(c replication.Configuration, atOnce int) bool {
-	for _, m := range c.Members {
-		if !slices.Contains(c.Old, m) && t.burdens[t.at[m]].coming >= float64(atOnce) {
-			return false
-		}
+	if d.Pinned {
+		return t.returned(d)
 	}
-	return true
-}
-
-// wellOn reports whether all members of d are on nodes that are connected and keep them.
-func (t *topology) wellOn(d *Desc) bool {
-	for _, m := range d.Config.Members {
-		if s := &t.sites[t.at[m]]; s.class != other {
-			return false
-		}
+	if members, ok = t.spreadOut(d); ok {
+		return members, true
 	}
-	return true
+	return t.relieved(d)
 }
 
-// spreadOut returns the members of d with the best spread, if that is better than now.
+// wellOn reports whether all of some nodes are connected, and keep their replicas.
+func (t *topology) wellOn(nodes []replication.NodeID) bool {
+	return t.where(nodes, (*site).isClosed) == nil
+}
+
+// keepsSpread reports whether some members are spread at least as well as those of d.
+func (t *topology) keepsSpread(d *Desc, members []replication.NodeID) bool {
+	return t.spread(d, members).compare(t.spread(d, d.Config.Members)) <= 0
+}
+
+// spreadOut returns the members of d with the best spread for which there is room, if that is better than now.
 func (t *topology) spreadOut(d *Desc) (members []replication.NodeID, ok bool) {
 	now := t.spread(d, d.Config.Members)
 	if now == (spread{}) || t.bestSpread(d).compare(now) >= 0 {
 		return nil, false
 	}
-	members = t.choose(d, len(d.Config.Members), false)
-	return members, len(members) == len(d.Config.Members) && t.spread(d, members).compare(now) < 0
+	members, shortage := t.place(request{Desc: d, replicas: len(d.Config.Members), margin: growthMargin})
+	return members, len(members) == len(d.Config.Members) && !shortage.Exists() && t.spread(d, members).compare(now) < 0
+}
+
+// spreadKey is what the best spread of a stream depends on.
+type spreadKey struct {
+	regions  string
+	replicas int
 }
 
 // bestSpread returns the best spread that a stream with the regions and the number of replicas of d can have.
@@ -195,7 +197,7 @@ func (t *topology) bestSpread(d *Desc) spread {
 	w := spreadKey{strings.Join(d.Regions, ","), len(d.Config.Members)}
 	best, known := t.best[w]
 	if !known {
-		best = t.spread(d, t.choose(&Desc{Regions: d.Regions}, w.replicas, false))
+		best = t.spread(d, t.choose(request{Desc: &Desc{Regions: d.Regions}, replicas: w.replicas}, false))
 		t.best[w] = best
 	}
 	return best

@@ -17,11 +17,42 @@ type model struct {
 	fold  *Fold
 	away  map[replication.NodeID]bool
 	from  PlanCursor
-	sizes *Sizes
+	sizes map[replication.StreamID]float64
+	disks map[replication.NodeID]Disk // as they are without replicas
 }
 
 func (m *model) view() View {
-	return View{Away: func(n replication.NodeID) bool { return m.away[n] }, Down: func(n replication.NodeID) bool { return m.away[n] }, Sizes: m.sizes}
+	away := func(n replication.NodeID) bool { return m.away[n] }
+	if m.disks == nil {
+		return View{Away: away, Down: away}
+	}
+	sizes := m.fold.now.SumSizes(Sizes{Of: m.sizes, Disks: make(map[replication.NodeID]Disk)})
+	for n, disk := range m.disks {
+		used := sizes.usage[n]
+		disk.Free -= used.held - used.incoming + used.outgoing
+		sizes.Disks[n] = disk
+	}
+	return View{Away: away, Down: away, Sizes: sizes}
+}
+
+// setDisk gives a node a disk with a reserve of 1 GiB.
+func (m *model) setDisk(n replication.NodeID, bytes float64) {
+	if m.disks == nil {
+		m.disks = make(map[replication.NodeID]Disk)
+	}
+	m.disks[n] = Disk{Free: bytes, Total: bytes, Reserve: gib}
+}
+
+const gib = 1 << 30
+
+// finish ends the move of a stream, and its backfill.
+func (m *model) finish(id replication.StreamID) {
+	d, _ := m.fold.now.Describe(id)
+	if d.Config.Old != nil {
+		d = d.with(d.Config.Members, nil)
+		m.apply(d.Step(""))
+	}
+	m.apply(&StreamBackfilled{ID: id, From: d.Config.Number})
 }
 
 func newModel(t testing.TB, nodes, streams int) *model {
@@ -29,7 +60,7 @@ func newModel(t testing.TB, nodes, streams int) *model {
 	for i := range nodes {
 		founders = append(founders, Node{ID: replication.NodeID(i + 1), Name: fmt.Sprintf("n%04d", i+1), Newest: VersionNewest})
 	}
-	m := &model{t: t, fold: NewFold(founders), away: make(map[replication.NodeID]bool)}
+	m := &model{t: t, fold: NewFold(founders), away: make(map[replication.NodeID]bool), sizes: make(map[replication.StreamID]float64)}
 	m.fold.raiseVersion()
 	for i := range streams {
 		ch, err := NewStream(m.fold.Snapshot(), CreateRequest{Name: fmt.Sprint("s", i), Options: Options{Lease: time.Second}}, View{})
@@ -52,16 +83,22 @@ func (m *model) apply(c Change) {
 // runPlans plans until nothing is left to do, and returns how many replicas were copied.
 func (m *model) runPlans() (copied int) {
 	m.t.Helper()
+	since := m.from
 	for range 100_000 {
 		steps := m.fold.now.Plan(m.view(), &m.from)
-		if len(steps) == 0 && m.from == (PlanCursor{}) {
+		if len(steps) > 0 {
+			since = m.from
+		} else if m.from.HasLapped(since) {
 			return copied
 		}
 		for _, step := range steps {
 			m.apply(step)
-			if move, ok := step.(*StreamMoved); ok {
+			switch step := step.(type) {
+			case *StreamMoved:
 				copied++
-				m.apply(&StreamMoved{ID: move.ID, From: move.From + 1, Members: move.Members})
+				m.finish(step.ID)
+			case *StreamAltered:
+				m.finish(step.ID)
 			}
 		}
 	}
@@ -202,11 +239,9 @@ func TestPlanUsesNewZone(t *testing.T) {
 
 // No node may fill up while another is empty, and the moves must end.
 func TestPlanBalancesBytes(t *testing.T) {
-	const gib = 1 << 30
 	m := newModel(t, 5, 0)
-	m.sizes = &Sizes{Of: map[replication.StreamID]float64{}, held: map[replication.NodeID]float64{}, room: map[replication.NodeID]float64{}}
 	for id := range replication.NodeID(5) {
-		m.sizes.room[id+1] = 1000 * gib
+		m.setDisk(id+1, 1000*gib)
 	}
 	for i := range 100 {
 		size := float64(1 * gib)
@@ -216,14 +251,12 @@ func TestPlanBalancesBytes(t *testing.T) {
 		ch := &StreamCreated{Name: fmt.Sprint("s", i), Members: []replication.NodeID{replication.NodeID(i%10)/2 + 1}}
 		m.apply(ch)
 		d, _ := m.fold.now.Stream(ch.Name)
-		m.sizes.Of[d.ID] = size
-		m.sizes.held[ch.Members[0]] += size
-		m.sizes.room[ch.Members[0]] -= size
+		m.sizes[d.ID] = size
 	}
 	moved := m.runPlans()
 	var least, most float64 = 1e30, 0
-	for _, held := range m.sizes.held {
-		least, most = min(least, held), max(most, held)
+	for _, used := range m.view().Sizes.usage {
+		least, most = min(least, used.held), max(most, used.held)
 	}
 	if fewest, most := m.loads(); most-fewest > 4 {
 		t.Errorf("nodes have from %d to %d replicas", fewest, most)
@@ -236,18 +269,6 @@ func TestPlanBalancesBytes(t *testing.T) {
 	}
 }
 
-// A replica that is still being copied has only a part of the stream's size. If it were asked, its node
-// would seem to have room, and get the next stream too.
-func TestSizesOfCompleteReplicas(t *testing.T) {
-	m := newModel(t, 3, 0)
-	m.apply(&StreamCreated{Name: "s", Members: []replication.NodeID{3}})
-	d, _ := m.fold.now.Stream("s")
-	m.apply(d.with([]replication.NodeID{1}, d.Config.Members).Step(""))
-	if ask, _ := m.fold.now.SizeQueries(0, View{}); len(ask) != 1 || !slices.Equal(ask[3], []replication.StreamID{d.ID}) {
-		t.Errorf("asked are %v", ask)
-	}
-}
-
 // Moves must come to an end wherever the nodes stand, and however different their disks and streams are.
 func TestPlansEnd(t *testing.T) {
 	for seed := range uint64(100) {
@@ -257,9 +278,8 @@ func TestPlansEnd(t *testing.T) {
 			zones = append(zones, fmt.Sprintf("%d/%d", r.IntN(2), r.IntN(3)))
 		}
 		m := zoned(t, zones...)
-		m.sizes = &Sizes{Of: map[replication.StreamID]float64{}, held: map[replication.NodeID]float64{}, room: map[replication.NodeID]float64{}}
 		for i := range zones {
-			m.sizes.room[replication.NodeID(i+1)] = math.Exp2(34 + 10*r.Float64())
+			m.setDisk(replication.NodeID(i+1), math.Exp2(34+10*r.Float64()))
 		}
 		for i := range 60 {
 			ch := &StreamCreated{Name: fmt.Sprint("s", i)}
@@ -269,10 +289,7 @@ func TestPlansEnd(t *testing.T) {
 			slices.Sort(ch.Members)
 			m.apply(ch)
 			d, _ := m.fold.now.Stream(ch.Name)
-			m.sizes.Of[d.ID] = math.Exp2(20 + 13*r.Float64())
-			for _, n := range ch.Members {
-				m.sizes.held[n] += m.sizes.Of[d.ID]
-			}
+			m.sizes[d.ID] = math.Exp2(20 + 13*r.Float64())
 		}
 		if moved := m.runPlans(); moved > 240 {
 			t.Errorf("seed %d: %d moves of 60 streams", seed, moved)
@@ -283,7 +300,11 @@ func TestPlansEnd(t *testing.T) {
 // A node that does not answer in time must not look full, or its replicas would move away.
 func TestSizesOfSilentNode(t *testing.T) {
 	m := newModel(t, 2, 0)
-	if got := m.fold.now.SumSizes(nil, map[replication.NodeID]uint64{1: 80}); got.room[2] != 80 {
-		t.Errorf("the room is %v", got.room)
+	m.setDisk(1, 100*gib)
+	for i := range 10 {
+		m.put(fmt.Sprint("s", i), gib, replication.NodeID(i%2+1))
+	}
+	if moved := m.runPlans(); moved > 0 {
+		t.Errorf("%d replicas moved", moved)
 	}
 }

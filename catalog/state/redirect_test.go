@@ -54,3 +54,16 @@ func TestPlanLetsChangeEnd(t *testing.T) {
 		t.Errorf("the stream gets %v", next.Config)
 	}
 }
+
+// A move for balance whose new member is lost must not go on with a node that spreads the stream worse.
+func TestRedirectKeepsSpread(t *testing.T) {
+	m := zoned(t, "eu/a", "eu/b", "eu/c", "eu/c", "eu/a")
+	m.put("s", 0, 1, 2, 3)
+	d := m.stream()
+	m.apply(d.with([]replication.NodeID{1, 2, 4}, d.Config.Members).Step(""))
+	m.away[4] = true
+	m.planOnce()
+	if got := m.zones("s"); got != "eu/a eu/b eu/c" {
+		t.Errorf("the stream moves to %s", got)
+	}
+}

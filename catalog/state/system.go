@@ -37,7 +37,7 @@ func (t *topology) placeSystem() (next Desc, changes bool) {
 	}
 	members, ok := t.spreadOut(&d)
 	if replicas := t.systemReplicas(&d); replicas != len(d.Config.Members) || t.leaves(&d) {
-		members = t.choose(&d, replicas, true)
+		members, _ = t.place(request{Desc: &d, replicas: replicas, keep: true, margin: growthMargin})
 		ok = len(members) == replicas && !slices.Equal(members, d.Config.Members)
 	}
 	if !ok {
@@ -51,13 +51,13 @@ func (t *topology) placeSystem() (next Desc, changes bool) {
 func (t *topology) systemReplicas(d *Desc) int {
 	widest := t.snapshot.widest
 	most, nodes := cmp.Or(widest, SystemReplicasDefault), 0
-	if widest == 0 && t.young && max(len(d.Config.Members), d.Recovery.TargetReplicas) <= replicasDefault {
+	if widest == 0 && t.view.Young && max(len(d.Config.Members), d.Recovery.TargetReplicas) <= replicasDefault {
 		most = replicasDefault
 	}
 	for i := range t.sites {
 		site := &t.sites[i]
 		stays := site.stays || widest > 0 && !site.gone // a drain does not lower the number that a statement has set
-		if site.class == other || stays && d.Config.Has(site.id) {
+		if !site.isClosed() || stays && d.Config.Has(site.id) {
 			nodes++
 		}
 	}

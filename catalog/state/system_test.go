@@ -116,7 +116,7 @@ func TestLeaving(t *testing.T) {
 	m := newModel(t, 6, 40)
 	before := m.fold.Snapshot()
 	held := before.Replicas(1)
-	leaving := before.Leaving(1)
+	leaving := before.AfterDrain(View{}, 1).Moves
 	if len(leaving) != held {
 		t.Errorf("%d streams leave a node with %d replicas", len(leaving), held)
 	}

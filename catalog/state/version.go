@@ -127,5 +127,8 @@ func (f *Fold) raiseTo(v ClusterVersion) {
 	if f.now.cluster < Version6 && v >= Version6 {
 		f.guessBackfills()
 	}
+	if f.now.cluster < Version9 && v >= Version9 {
+		f.guessFollows()
+	}
 	f.now.cluster = max(f.now.cluster, v)
 }

@@ -129,7 +129,8 @@ func (o *nodeOptions) change(cmd *cobra.Command, statement string, outcome nodeS
 type draining struct {
 	state    string
 	replicas int    // that have to leave it
-	stuck    int    // of those, the ones for which there is no other node
+	stuck    int    // of those, the ones for which there is no other node, or none with room
+	noRoom   string // what one of the latter waits for
 	missing  uint64 // entries that are still to be copied
 }
 
@@ -139,7 +140,8 @@ const (
 	// them after a moment.
 	stuckTimeout = 5 * time.Second
 	// drainQuery costs a question to each replica that has not left.
-	drainQuery = `SELECT (SELECT state FROM walle.nodes WHERE name = $1), count(*), count(*) FILTER (WHERE members IS NULL), coalesce(sum(missing), 0)::bigint
+	drainQuery = `SELECT (SELECT state FROM walle.nodes WHERE name = $1), count(*), count(*) FILTER (WHERE members IS NULL), coalesce(sum(missing), 0)::bigint,
+		coalesce(max(detail) FILTER (WHERE detail LIKE '% of free space%'), '')
 		FROM walle.changes WHERE $1 = ANY (old_members)`
 )
 
@@ -178,7 +180,7 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 	for {
 		var d draining
 		var state *string
-		err := conn.QueryRow(ctx, drainQuery, node).Scan(&state, &d.replicas, &d.stuck, &d.missing)
+		err := conn.QueryRow(ctx, drainQuery, node).Scan(&state, &d.replicas, &d.stuck, &d.missing, &d.noRoom)
 		if state != nil {
 			d.state = *state
 		}
@@ -203,6 +205,9 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 			return errors.New("the node is not drained any more: another session has changed it")
 		case d.replicas == 0 || d.stuck < d.replicas:
 			stuckSince = time.Now()
+		case time.Since(stuckSince) > stuckTimeout && d.noRoom != "":
+			return fmt.Errorf("%s on node %s until other nodes have room: see walle.changes\n%s",
+				plural.Count(d.stuck, "replica stays", "replicas stay"), node, d.noRoom)
 		case time.Since(stuckSince) > stuckTimeout:
 			return fmt.Errorf("%s on node %s, because no other node is available. Add a node with walle start --join, or reduce the replicas of these streams: "+
 				"they are in walle.changes", plural.Count(d.stuck, "replica stays", "replicas stay"), node)

@@ -29,9 +29,12 @@
 // again later. If an old member is down, the move ends without it. If a new member is down but a majority answers, the
 // move may end too, and the stream stays in Backfilling with the former copy until that member is complete or replaced.
 //
-// Only the node that writes the catalog plans. Every node with a replica, a copy or the claim runs the Mover on the
-// stream, and these nodes take turns to propose, so a move does not depend on any one of them.
+// If a new member runs short of room, its node pauses the copy, and the Planner takes the move back.
 //
-// The choice of nodes is pure, and is in catalog/state (plan.go); sizes.go collects the sizes that it weighs.
+// Only the node that writes the catalog proposes plans, so that no room is given away twice. While there is no writer,
+// another node plans, and its first change makes one. Every node with a replica, a copy or the claim runs the Mover on
+// the stream, and these nodes take turns to propose, so a move does not depend on any one of them.
+//
+// The choice of nodes is pure, and is in catalog/state (plan.go); catalog.Survey collects the sizes that it weighs.
 // docs/internals/membership.md explains why no entry is lost.
 package mover

@@ -18,6 +18,9 @@ const (
 	planEvery = time.Second
 	// planSoon is the interval while replicas are moving, because others may be waiting for their turn.
 	planSoon = 100 * time.Millisecond
+	// surveyEvery is how often sizes are collected in a cluster at rest, and surveySoon while moves run or wait.
+	surveyEvery = 30 * time.Second
+	surveySoon  = 2 * time.Second
 	// proposedAtOnce is how many changes wait for the catalog's log at a time.
 	proposedAtOnce = 64
 )
@@ -28,11 +31,13 @@ const (
 type Planner struct {
 	cfg     Config
 	cursor  state.PlanCursor
-	survey  sizeSurvey
 	last    *state.Snapshot // of the last plan
 	lastAt  time.Time
+	worked  state.PlanCursor                                  // after the last plan with steps
+	hurries bool                                              // the round after that plan goes on, and may find more
+	stirred time.Time                                         // when a draft last had a step
 	repairs map[replication.StreamID]replication.ConfigNumber // moves under way because a node is absent
-	retried map[replication.StreamID]time.Time                // when a pending move was last tried
+	retried map[replication.StreamID]time.Time                // when a move was last tried again, or taken back for room
 }
 
 // NewPlanner returns a Planner that does nothing until Run.
@@ -64,28 +69,92 @@ func (p *Planner) Run(ctx context.Context) {
 
 // due reports whether a plan may find something new: a change under way has ended, or time has passed.
 func (p *Planner) due(s *state.Snapshot) bool {
-	return s != p.last || time.Since(p.lastAt) >= planEvery-planSoon/2
+	return s != p.last || p.hurries || time.Since(p.lastAt) >= planEvery-planSoon/2
 }
 
-// planOnce proposes the changes that s needs, and reports whether any are under way.
+// planOnce proposes the changes that s needs, and reports whether any are under way, or more are likely.
 func (p *Planner) planOnce(ctx context.Context, s *state.Snapshot) (busy bool) {
-	presence := p.cfg.Catalog.Presence
-	presence.Update(s)
-	writes := p.cfg.Catalog.IsWriter()
-	// If no node writes the catalog, proposing a change makes one of them the writer.
-	if s.ClusterVersion() < state.VersionMembership || !writes && (s.Settled(presence.IsAway) || p.cfg.Random()%8 > 0) {
+	c := p.cfg.Catalog
+	c.Presence.Update(s)
+	if s.ClusterVersion() < state.VersionMembership || !(c.IsWriter() || p.standsIn(ctx, s)) {
 		return false
 	}
-	v := presence.View()
 	maps.DeleteFunc(p.retried, func(_ replication.StreamID, tried time.Time) bool { return time.Since(tried) >= state.RetryAfter })
-	v.Sizes, v.Resting = p.survey.advance(ctx, p.cfg, s), p.retried
-	steps := append(s.Plan(v, &p.cursor), p.obsoleteRepairs(s)...)
-	p.propose(ctx, s, steps)
-	return len(steps) > 0 || writes && s.AnyMoving()
+	// A draft by the sizes at hand costs no messages. It only shows whether there is a reason to ask for fresh ones.
+	from := p.cursor
+	steps := p.plan(s, p.recentView(ctx, s))
+	if len(steps) > 0 {
+		if p.anotherWrites(ctx, s) {
+			return false
+		}
+		p.cursor, p.stirred = from, time.Now()
+		v := c.Survey.View(ctx, s, 0, streamsOf(s, steps)...)
+		steps = p.plan(s, v)
+		p.propose(ctx, s, v, steps)
+	}
+	if len(steps) > 0 {
+		p.worked = p.cursor
+	}
+	p.hurries = len(steps) == 0 && !p.cursor.HasLapped(p.worked)
+	return len(steps) > 0 || p.hurries || (c.IsWriter() && s.AnyMoving())
+}
+
+func (p *Planner) plan(s *state.Snapshot, v state.View) []state.Change {
+	v.Resting = p.retried
+	return append(s.Plan(v, &p.cursor), p.obsoleteRepairs(s)...)
+}
+
+// standsIn reports whether this node plans although it does not write the catalog. After the writer's restart, no node
+// does until the next change. So the first connected member of the catalog always looks for work. It may be broken or of
+// an older release, so the other nodes look now and then, too, while replicas are missing.
+func (p *Planner) standsIn(ctx context.Context, s *state.Snapshot) bool {
+	members := s.System().Members
+	if first := slices.IndexFunc(members, p.cfg.Alive); first >= 0 && members[first] == p.cfg.Self {
+		return true
+	}
+	return !s.Settled(p.cfg.Catalog.Presence.IsAway) && p.cfg.Random()%8 == 0 && !p.anotherWrites(ctx, s)
+}
+
+// anotherWrites reports whether another connected node writes the catalog, and so plans.
+func (p *Planner) anotherWrites(ctx context.Context, s *state.Snapshot) bool {
+	if p.cfg.Catalog.IsWriter() {
+		return false
+	}
+	w, ok := p.cfg.Engine.Status.CurrentWriter(ctx, replication.SystemStream, s.System())
+	return ok && w.Node != p.cfg.Self && p.cfg.Alive(w.Node)
+}
+
+// recentView returns the view for a draft.
+func (p *Planner) recentView(ctx context.Context, s *state.Snapshot) state.View {
+	c := p.cfg.Catalog
+	switch {
+	case s.AnyMoving() || !s.Settled(c.Presence.IsAway) || time.Since(p.stirred) < surveyEvery:
+		return c.Survey.View(ctx, s, surveySoon)
+	case s.FullyReplicated():
+		return c.Presence.View()
+	}
+	return c.Survey.View(ctx, s, surveyEvery)
+}
+
+// streamsOf lists the streams that the steps of a plan move.
+func streamsOf(s *state.Snapshot, steps []state.Change) (streams []state.Desc) {
+	for _, step := range steps {
+		var id replication.StreamID
+		switch step := step.(type) {
+		case *state.StreamMoved:
+			id = step.ID
+		case *state.StreamAltered:
+			id = step.ID
+		}
+		if d, ok := s.StreamByID(id); ok {
+			streams = append(streams, d)
+		}
+	}
+	return streams
 }
 
 // propose makes the changes of a plan for s.
-func (p *Planner) propose(ctx context.Context, s *state.Snapshot, steps []state.Change) {
+func (p *Planner) propose(ctx context.Context, s *state.Snapshot, v state.View, steps []state.Change) {
 	descs := make([]state.Desc, len(steps))
 	var proposing errgroup.Group
 	proposing.SetLimit(proposedAtOnce)
@@ -106,17 +175,20 @@ func (p *Planner) propose(ctx context.Context, s *state.Snapshot, steps []state.
 	_ = proposing.Wait() // it returns no errors
 	for _, d := range descs {
 		if before, ok := s.Describe(d.ID); ok && d.Name != "" {
-			p.note(s, before, d)
+			p.note(s, v, before, d)
 		}
 	}
 }
 
-// note logs a change that was made because a node is absent, and remembers a repair or another try.
-func (p *Planner) note(s *state.Snapshot, before, d state.Desc) {
+// note logs a change that was made because a node is absent or full, and remembers a repair or another try.
+func (p *Planner) note(s *state.Snapshot, v state.View, before, d state.Desc) {
 	log := p.cfg.Logger
 	switch {
 	case before.PendingMove.Reverted && !d.PendingMove.Reverted:
 		log.Info("a change of members is tried again", "stream", d.Name, "members", s.NodeNames(d.Config.Members))
+		p.retried[d.ID] = time.Now()
+	case d.Config.Old == nil && v.RunsShort(&before).Exists():
+		log.Warn("a change of members is reverted, because a node has no room for its copy", "stream", d.Name)
 		p.retried[d.ID] = time.Now()
 	case before.Config.Old != nil && d.Config.Old != nil:
 		log.Warn("a change of members continues with another node, because one is lost", "stream", d.Name, "members", s.NodeNames(d.Config.Members))

@@ -25,14 +25,16 @@ func (in *Inspector) serveSizes(ctx context.Context, request []byte) ([]byte, er
 	return rpc.Encode(in.sizesHere(ctx, rpc.Decode[replication.StreamID](request))...), nil
 }
 
-// sizesHere returns the sizes of this node's replicas. One that cannot be read counts as empty.
+// sizesHere returns the sizes of this node's replicas, also of former ones and of those that are being restored. One
+// that cannot be read counts as empty.
 func (in *Inspector) sizesHere(ctx context.Context, ids []replication.StreamID) []uint64 {
 	sizes := make([]uint64, len(ids))
+	storage, ok := in.cfg.Storage.(Sized)
 	for i, id := range ids {
-		if ctx.Err() != nil {
+		if !ok || ctx.Err() != nil {
 			break
 		}
-		sizes[i], _, _ = in.DiskUsage(id)
+		sizes[i], _ = storage.DiskUsage(id)
 	}
 	return sizes
 }

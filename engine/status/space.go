@@ -37,6 +37,11 @@ type spaceSeen struct {
 func (in *Inspector) Spaces(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
 	ctx, cancel := context.WithTimeout(ctx, spaceTimeout)
 	defer cancel()
+	return in.AwaitSpaces(ctx, nodes)
+}
+
+// AwaitSpaces is like Spaces, but waits until ctx ends.
+func (in *Inspector) AwaitSpaces(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
 	list := make([]NodeSpace, len(nodes))
 	var asking sync.WaitGroup
 	for i, n := range nodes {

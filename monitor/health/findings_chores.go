@@ -54,8 +54,8 @@ func (d *diagnosis) chores() {
 			NextStep: "If walle restore was interrupted, run it again."})
 	}
 	if g := d.choresOf(MoveStuck, d.nodes...); g.all > 0 {
-		d.add(Finding{Problem: MoveStuck, Reason: "Replicas of " + g.String() + " should move, but there is no node for them.",
-			NextStep: "Add a node, reduce the replicas, or cancel the change. SELECT * FROM walle.changes has the details."})
+		d.add(Finding{Problem: MoveStuck, Reason: "Replicas of " + g.String() + " should move, but there is no node for them, or none with room.",
+			NextStep: "Add a node or disk space, reduce the replicas, or cancel the change. SELECT * FROM walle.changes has the details."})
 	}
 	for _, n := range d.nodes {
 		if g := d.choresOf(VoidCopies, n); g.all > 0 {

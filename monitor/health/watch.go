@@ -65,9 +65,10 @@ func (c *Checker) lookAtStreams(snapshot *state.Snapshot, self replication.NodeI
 		}
 	}
 	draining := func(n replication.NodeID) bool { return snapshot.StateOf(n) == state.NodeDraining }
-	for _, d := range c.cfg.Catalog.Waiting(snapshot) {
+	for _, d := range snapshot.Waiting(c.cfg.Catalog.Survey.LastView()) {
+		ours := d.Config.Has(self) || d.Shortage.Exists() // perhaps only the planner's node knows the sizes
 		// Where a member has failed, the finding about that node or its copies says enough.
-		if d.Config.Old == nil && d.Config.Has(self) && (d.PendingMove.Reverted || slices.ContainsFunc(d.Config.Members, draining)) {
+		if d.Config.Old == nil && ours && (d.PendingMove.Reverted || slices.ContainsFunc(d.Config.Members, draining)) {
 			found.add(MoveStuck, d.ID)
 		}
 	}

@@ -318,7 +318,7 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 		s.Hazards().Warn(hazard.ClaimedName, reader)
 	}
 	if err == nil && a.Place != nil {
-		noticeMove(s, d, *a.Place)
+		noticeMove(ctx, s, d, *a.Place)
 	}
 	return warnUnheard(s, err)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
-	"github.com/walle-log/walle/replication"
 )
 
 // ExplainAlterStream explains a change of a stream's members.
@@ -40,13 +39,13 @@ func ExplainAlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) (
 		return explainRecovery(ctx, s.Cluster(), d, action.Nodes)
 	}
 	snapshot := s.Cluster().Catalog.Snapshot()
-	next := d
+	next, view := d, s.Cluster().Catalog.Survey.View(ctx, snapshot, 0, d)
 	if _, cancel := stmt.Action.(sql.CancelMove); cancel {
 		next, err = snapshot.MovedBack(d)
 	} else {
 		var a catalog.AlterRequest
 		if a, err = readAlteration(d.Ref(), stmt, stmt.Action); err == nil && a.Place != nil {
-			next, err = s.Cluster().Catalog.Moved(d, *a.Place)
+			next, err = snapshot.Moved(d, *a.Place, view)
 		}
 	}
 	if err != nil {
@@ -54,6 +53,9 @@ func ExplainAlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) (
 	}
 	top := &query.ExplainNode{Type: "Alter Stream", Relation: d.Name}
 	safe, reason := "yes", ""
+	if short := snapshot.Shortage(next, view); short.Exists() && d.Config.Old == nil && next.Config.Old != nil {
+		safe, reason = "no", cluster.DescribeShortage(snapshot, short)
+	}
 	if copies := s.Cluster().CopiesOf(ctx, d, cluster.AnyNode); !d.Config.Majority(copies.Answers) {
 		safe, reason = "no", "No majority of its replicas answers."
 	}
@@ -78,12 +80,12 @@ func ExplainAlterNode(ctx context.Context, s Session, stmt *AlterNodeStmt) (*que
 	if stmt.Discard != "" {
 		return top, explainDiscard(ctx, s.Cluster(), top, snapshot, n, stmt.Discard)
 	}
-	detail(top, "Safe", "yes") // a replica leaves after its entries were copied
-	detail(top, "Replicas", fmt.Sprint(snapshot.Replicas(n.ID)))
-	if !stmt.Drain {
-		return top, nil
+	if stmt.Drain {
+		return top, explainDrain(ctx, s.Cluster(), top, snapshot, n.ID)
 	}
-	return top, explainLeaving(ctx, s.Cluster(), top, snapshot, n.ID)
+	detail(top, "Safe", "yes")
+	detail(top, "Replicas", fmt.Sprint(snapshot.Replicas(n.ID)))
+	return top, nil
 }
 
 // ExplainDropNode says whether the cluster can do without a node.
@@ -125,16 +127,17 @@ func ExplainDropNode(ctx context.Context, s Session, stmt *DropNodeStmt) (*query
 		detail(top, "Safe", "yes")
 	}
 	detail(top, "Replicas", fmt.Sprint(held))
-	return top, explainLeaving(ctx, s.Cluster(), top, snapshot, n.ID)
+	return top, explainLeaving(ctx, s.Cluster(), top, snapshot, forecastDrain(ctx, s.Cluster(), snapshot, n.ID))
 }
 
 // explainLeaving adds to top where the replicas of a node would go.
 func explainLeaving(
-	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *state.Snapshot, node replication.NodeID,
+	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *state.Snapshot, f state.Forecast,
 ) error {
-	leaving := snapshot.Leaving(node)
-	detail(top, "No Other Node For", someNames(staying(leaving)))
-	return explainCopies(ctx, v, top, snapshot, leaving)
+	detail(top, "No Other Node For", someNames(f.NoNode))
+	detail(top, "No Room For", someNames(f.NoRoom))
+	detail(top, "Less Spread For", someNames(f.Narrowed))
+	return explainCopies(ctx, v, top, snapshot, f.Moves)
 }
 
 // explainCopies adds to top what is copied to each node when the members of streams change as described.

@@ -62,7 +62,7 @@ func AlterNode(ctx context.Context, s Session, stmt *AlterNodeStmt) error {
 			Message: fmt.Sprintf("node \"%s\" is %v already, skipping", stmt.Node, to),
 		})
 	case stmt.Drain:
-		noticeLeaving(s, stmt.Node)
+		noticeLeaving(ctx, s, stmt.Node)
 	}
 	return nil
 }
@@ -134,38 +134,33 @@ func errRuns(node string) error {
 }
 
 // noticeLeaving says whether the replicas of a node that is drained have a place to go.
-func noticeLeaving(s Session, node string) {
+func noticeLeaving(ctx context.Context, s Session, node string) {
 	snapshot := s.Cluster().Catalog.Snapshot()
 	n, ok := snapshot.Node(node)
 	if !ok {
 		return
 	}
-	leaving := snapshot.Leaving(n.ID)
-	if len(leaving) > 0 {
+	f := forecastDrain(ctx, s.Cluster(), snapshot, n.ID)
+	if snapshot.Replicas(n.ID) > 0 {
 		s.Notice("NOTICE", &pgerror.Error{
 			Code:    pgerrcode.SuccessfulCompletion,
 			Message: fmt.Sprintf("the replicas on node \"%s\" move to other nodes in the background", node),
 			Hint:    hintChanges,
 		})
 	}
-	if stuck := staying(leaving); stuck != nil {
+	if f.NoNode != nil {
 		s.Notice("WARNING", &pgerror.Error{
 			Code:    pgerrcode.Warning,
 			Message: fmt.Sprintf("some replicas stay on node \"%s\", because no other node can take them", node),
-			Detail:  fmt.Sprintf("Streams: %s.", someNames(stuck)),
+			Detail:  fmt.Sprintf("Streams: %s.", someNames(f.NoNode)),
 			Hint:    hintNoPlace,
 		})
 	}
-}
-
-// staying names those of the leaving streams for whose replicas there is no other node.
-func staying(leaving []state.Desc) (names []string) {
-	for _, d := range leaving {
-		if d.Config.Old == nil {
-			names = append(names, d.Label())
-		}
+	if f.NoRoom != nil {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "some replicas stay on node \"%s\" until other nodes have room", node).
+			WithDetail("%s Streams: %s.", describeMissing(f), someNames(f.NoRoom)).
+			WithHint("Add a node or disk space: EXPLAIN ALTER NODE %s DRAIN shows where. Or use ALTER NODE %[1]s CANCEL.", quote.Name(node)))
 	}
-	return names
 }
 
 const hintNoPlace = "Add a node with walle start --join, or reduce the replicas of these streams."

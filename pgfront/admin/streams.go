@@ -46,6 +46,7 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 	}
 	WarnFewMembers(s, d)
 	noticeDependent(s, d, req.Independent)
+	warnFullMember(ctx, s, d)
 	noticeUnits(s, stmt.Options, req.Options)
 	noticeLocalLimits(s, d, req.Options)
 	warnRetainedKeys(s, d, req.Retention)
@@ -237,7 +238,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 		}
 	}
 	if err == nil && a.Place != nil {
-		noticeMove(s, d, *a.Place)
+		noticeMove(ctx, s, d, *a.Place)
 		noticeDependent(s, d, a.Independent)
 	}
 	if err = warnUnheard(s, err); err == nil && leader != nil {
@@ -256,13 +257,17 @@ func mayRename(s Session, d state.Desc) error {
 }
 
 // noticeMove says what a statement about the members of a stream has begun.
-func noticeMove(s Session, d state.Desc, to state.Placement) {
+func noticeMove(ctx context.Context, s Session, d state.Desc, to state.Placement) {
 	if to.Replicas > 0 || to.Members != nil {
 		noticeEven(s, cluster.Noun(d), len(d.Config.Members))
 	}
 	if d.Config.Old != nil {
 		s.Notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion,
 			Message: fmt.Sprintf("the members of %s \"%s\" change in the background", cluster.Noun(d), d.Name), Hint: hintChanges})
+		warnMoveWaits(ctx, s, d)
+	}
+	if to.Regions != nil {
+		warnStayingConsumers(s, d)
 	}
 }
 

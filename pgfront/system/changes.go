@@ -42,14 +42,21 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 		return nil, err
 	}
 	system, searches := snapshot.Searching()
-	recovers := func(d state.Desc) bool { return d.IsRecovering() || searches && d.ID == system.ID }
-	waiting := slices.DeleteFunc(w.cluster.Catalog.Waiting(snapshot), recovers)
-	waits := make(map[replication.StreamID]bool, len(waiting))
-	for _, d := range waiting {
-		waits[d.ID] = true
+	view := w.cluster.Catalog.Presence.View()
+	moves := snapshot.Waiting(view)
+	if len(moves) > 0 || snapshot.AnyMoving() || len(snapshot.Backfilling()) > 0 {
+		view = w.cluster.Catalog.Survey.View(ctx, snapshot, 0)
+		moves = snapshot.Waiting(view)
+	}
+	var waiting []state.Desc
+	waits := make(map[replication.StreamID]*state.Move, len(moves))
+	for i, move := range moves {
+		if !move.IsRecovering() && !(searches && move.ID == system.ID) {
+			waiting, waits[move.ID] = append(waiting, move.Desc), &moves[i]
+		}
 	}
 	// A stream has one row: the next change includes what is left of the last one.
-	backfilling := slices.DeleteFunc(snapshot.Backfilling(), func(d state.Desc) bool { return waits[d.ID] })
+	backfilling := slices.DeleteFunc(snapshot.Backfilling(), func(d state.Desc) bool { return waits[d.ID] != nil })
 	moving := slices.Concat(snapshot.Moving(), backfilling)
 	if searches {
 		moving = slices.Insert(slices.DeleteFunc(moving, func(d state.Desc) bool { return d.ID == system.ID }), 0, system)
@@ -70,10 +77,15 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	return rows, cluster.InParallel(ctx, len(rows), func(i int) {
 		if i >= len(all) {
 			rows[i] = w.pendingRow(ctx, snapshot, pending[i-len(all)])
-		} else if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.IsRecovering()) {
-			rows[i] = w.backfillRow(ctx, snapshot, d)
-		} else {
-			rows[i] = w.changeRow(ctx, snapshot, d, i >= len(moving))
+			return
+		}
+		switch d := all[i]; {
+		case i >= len(moving):
+			rows[i] = w.changeRow(ctx, snapshot, *waits[d.ID], true)
+		case d.Config.Old == nil || d.IsRecovering():
+			rows[i] = w.backfillRow(ctx, snapshot, d, view.RunsShort(&d))
+		default:
+			rows[i] = w.changeRow(ctx, snapshot, state.Move{Desc: d, Shortage: view.RunsShort(&d)}, false)
 		}
 	})
 }
@@ -89,7 +101,8 @@ func (w *schema) pendingRow(ctx context.Context, snapshot *state.Snapshot, mark 
 		datum.String(snapshot.PendingDetail(mark)), number(factor), number(copies)}
 }
 
-func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, d state.Desc, waits bool) []query.Value {
+func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, move state.Move, waits bool) []query.Value {
+	d := move.Desc
 	c := w.cluster.CopiesOf(ctx, d, cluster.AnyNode)
 	missing, silent := uint64(0), ""
 	for _, m := range d.Config.Members {
@@ -102,6 +115,11 @@ func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, d stat
 	}
 	old, members, state, detail := datum.TextArray(cluster.NodeNames(snapshot, d.Config.Old)), datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), "copying", silent
 	switch {
+	case waits && move.Shortage.Exists():
+		old, members, state, missing = members, datum.Null, "waiting", 0
+		detail = waitsForRoom(snapshot, d, move.Shortage)
+	case move.Shortage.Exists():
+		detail = waitsForRoom(snapshot, d, move.Shortage)
 	case waits && d.Config.Old == nil && d.PendingMove.Reverted:
 		old, members, state, missing = members, datum.Null, "waiting", 0
 		detail = "The change was reverted, and there are too few nodes to try it again. Add a node, or use ALTER STREAM … CANCEL."
@@ -110,6 +128,8 @@ func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, d stat
 		detail = "There is no other node for a replica. Add a node, or reduce the replicas."
 	case waits && d.PendingMove.Reverted:
 		state, detail = "waiting", strings.TrimSpace("The change was reverted, and will be tried again. "+silent)
+	case waits && !(replication.Configuration{Members: d.Config.Old}).Majority(w.cluster.Alive):
+		state, detail = "waiting", "No majority of its replicas answers. Start their nodes."
 	case waits:
 		state, detail = "waiting", "Other streams are moved first."
 	case !d.Config.Served(c.Reports):
@@ -122,7 +142,7 @@ func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, d stat
 
 // backfillRow shows a stream that has its new members, which may not be complete yet, or that is being recovered. Its
 // old members are all nodes whose copies count.
-func (w *schema) backfillRow(ctx context.Context, snapshot *state.Snapshot, d state.Desc) []query.Value {
+func (w *schema) backfillRow(ctx context.Context, snapshot *state.Snapshot, d state.Desc, short state.Shortage) []query.Value {
 	sources := snapshot.Sources(d)
 	old := datum.TextArray(cluster.NodeNames(snapshot, slices.Concat(d.Config.Nodes(), sources.Former, sources.Lost)))
 	if d.IsRecovering() {
@@ -137,11 +157,18 @@ func (w *schema) backfillRow(ctx context.Context, snapshot *state.Snapshot, d st
 			detail = cmp.Or(detail, fmt.Sprintf("The replica on node %s does not answer.", cluster.NodeName(snapshot, m)))
 		}
 	}
+	if detail == "" && short.Exists() && missing > 0 {
+		detail = waitsForRoom(snapshot, d, short)
+	}
 	if detail == "" && !w.hasSources(snapshot, d) && c.LackEntries(d.Config.Members) {
 		detail = "None of the members has all entries. " + toGiveUp(d)
 	}
 	return []query.Value{datum.String(d.Label()), old, datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), datum.String("copying"), number(missing), datum.String(detail),
 		number(snapshot.Factor(d)), number(c.Count(snapshot, d))}
+}
+
+func waitsForRoom(snapshot *state.Snapshot, d state.Desc, short state.Shortage) string {
+	return cluster.DescribeShortage(snapshot, short) + " " + cluster.HintShortage(snapshot, d)
 }
 
 // hasSources reports whether other copies may still fill the gaps of d's members, so that a trim would be premature.

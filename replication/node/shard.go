@@ -27,6 +27,7 @@ type shard struct {
 	turn      sync.Mutex // guards the fields from here on; never unlocked after shutdown
 	replicas  map[replication.StreamID]*replica
 	room      Room
+	tight     bool                  // see Space.isTight
 	blocked   map[*replica]struct{} // see admit
 	writers   map[replication.ClaimID]*Writer
 	serving   map[replication.StreamID]*Writer // the last of writers that became ready

@@ -20,6 +20,9 @@ type Space struct {
 	Journal uint64 // so much of any write fits into space that the storage's journal has already
 }
 
+// isTight reports whether new members pause their copies. Half a reserve is then left for appends.
+func (s Space) isTight() bool { return s.Reserve > 0 && s.Free < s.Owed+s.Reserve+s.Reserve/2 }
+
 // Room is what Space means for replicas.
 type Room uint8
 
@@ -138,10 +141,10 @@ func (n *Node) watchSpace() {
 	}
 	for n.disk.written.awaitCheck(space.Room, n.stopping) {
 		n.disk.written.bytes.Store(0)
-		before := space.Room
+		before := space
 		space = n.disk.budget.check(n.config.Storage)
 		for _, s := range n.shards {
-			if space.Room != before {
+			if space.Room != before.Room || space.isTight() != before.isTight() {
 				s.inbox.putCall(s.updateRoom)
 			}
 			if s.hasBlocked.Load() {
@@ -153,11 +156,11 @@ func (n *Node) watchSpace() {
 
 // updateRoom tells every replica if the room has changed. Only the owner calls it.
 func (s *shard) updateRoom() {
-	room := s.node.config.Storage.Space().Room
-	if room == s.room {
+	space := s.node.config.Storage.Space()
+	if space.Room == s.room && space.isTight() == s.tight {
 		return
 	}
-	s.room = room
+	s.room, s.tight = space.Room, space.isTight()
 	for _, r := range s.replicas {
 		s.notifyReplica(r)
 	}
@@ -167,5 +170,6 @@ func (s *shard) updateRoom() {
 func (s *shard) notifyReplica(r *replica) {
 	low := s.node.lowFor(r.stream, s.room) || !s.node.disk.budget.space().holds(r.blockedBy)
 	r.progress.setFull(low)
-	s.step(&r.slot, replication.Space{Low: low, Blocked: r.blockedBy.bytes > 0})
+	tight := s.tight && !s.node.usesReserve(r.stream)
+	s.step(&r.slot, replication.Space{Tight: tight, Low: low, Blocked: r.blockedBy.bytes > 0})
 }

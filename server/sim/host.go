@@ -35,6 +35,7 @@ type host struct {
 	leaving atomic.Bool   // an operator has asked to drop it while it runs
 	room    atomic.Uint32 // a node.Room: that of its disk
 	hangs   hangs
+	tight   atomic.Bool // its disk has room for appends, but not for the copies of new members
 
 	mu     sync.Mutex    // guards the rest
 	state  diskImage     // content of the disk, while no process runs

@@ -17,6 +17,9 @@ func (d *disk) Space() node.Space {
 	}
 	room := node.Room(d.host.room.Load())
 	free := [...]uint64{node.RoomEnough: 4 * reserve, node.RoomLow: reserve / 4, node.RoomNone: reserve / 16}[room]
+	if room == node.RoomEnough && d.host.tight.Load() {
+		free = reserve + reserve/4
+	}
 	return node.Space{Free: free, Total: 8 * reserve, Reserve: reserve, Room: room}
 }
 
@@ -30,6 +33,10 @@ func fillDisks(w *world, r *rand.Rand) {
 			w.tell("the room on the disk of %s is %v", h, room)
 			h.room.Store(uint32(room))
 			defer h.room.Store(uint32(node.RoomEnough))
+		} else if h.index%2 == 0 {
+			w.tell("the disk of %s has no room for copies", h)
+			h.tight.Store(true)
+			defer h.tight.Store(false)
 		}
 	}
 	time.Sleep(noticeRoom)

@@ -10,6 +10,7 @@ func mutants() []mutant {
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
+		placementMutants(),
 		independentMutants(),
 		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants(), timelineMutants())
 }

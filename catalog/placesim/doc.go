@@ -1,0 +1,19 @@
+// Package placesim simulates placement. It runs the real planner and the real fold of package state on a seeded fleet,
+// through a year in which streams grow, hosts join, nodes are drained or lost, and hosts, zones and regions fail. Only
+// disks and copies are modelled, and there are no messages.
+//
+//	go test ./catalog/placesim -v                                            a sample of fleets, with their figures
+//	go test ./catalog/placesim -v -args -seed 7 -nodes 300 -streams 100000   one fleet
+//
+// The checks use nothing of the planner's own accounting:
+//
+//   - No copy reaches the line where a node would pause it, and no disk fills up to its reserve.
+//   - No move leaves the regions of its stream. None costs spread while a node is available that would keep it.
+//   - After each week, the moves end. A new planner, as after a restart, then finds nothing to do.
+//   - At rest, no replica stays on an absent or drained node, and no stream stays badly spread, if a suitable node has
+//     ample room. Pinned replicas are back on their nodes.
+//   - The bytes moved stay within a multiple of the least possible. The least is what has to leave the nodes that are
+//     drained, lost or absent, and what the nodes that join or return hold in the end. All other moves count against it.
+//
+// fleet_test.go is the model, year_test.go has the events, and checks_test.go the checks.
+package placesim

@@ -1,0 +1,163 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Follows says which parts of its placement a consumer takes from its stream, because no statement has set them. When
+// the stream's placement changes, the planner moves the consumer as a statement would. It is stored from Version9 on.
+type Follows struct {
+	Regions  bool
+	Replicas bool // three, or as many as the stream has if those are more
+}
+
+// after returns f after a statement about the members of the consumer d.
+func (f Follows) after(d *Desc, to Placement) Follows {
+	if to.Members != nil {
+		return Follows{}
+	}
+	if d.Pinned {
+		f = Follows{Regions: len(d.Regions) == 0, Replicas: len(d.Config.Members) == replicasDefault}
+	}
+	if to.Regions != nil {
+		f.Regions = len(*to.Regions) == 0
+	}
+	if to.Replicas > 0 || to.Reset {
+		f.Replicas = to.Reset
+	}
+	return f
+}
+
+// seemsToFollow guesses the Follows of a consumer from before Version9: equal settings count as inherited.
+func (d *Desc) seemsToFollow(stream *Desc) Follows {
+	return Follows{
+		Regions:  !d.Pinned && sameRegions(d.Regions, stream.Regions),
+		Replicas: !d.Pinned && d.wantedReplicas() == max(stream.wantedReplicas(), replicasDefault),
+	}
+}
+
+// guessFollows sets the Follows of all consumers, when the cluster gets Version9.
+func (f *Fold) guessFollows() {
+	for _, old := range f.now.consumers.Values() {
+		d := *old
+		stream, _ := f.now.StreamByID(d.Consumer.Stream) // a slot may have none
+		d.Follows = d.seemsToFollow(&stream)
+		f.put(&d)
+	}
+}
+
+func (d *Desc) wantedReplicas() int { return max(len(d.Config.Members), d.Recovery.TargetReplicas) }
+
+func sameRegions(a, b []string) bool {
+	return len(a) == len(b) && !slices.ContainsFunc(a, func(r string) bool { return !slices.Contains(b, r) })
+}
+
+// regionsToFollow returns the regions for the consumers of a stream. For a pinned stream these are the regions of the
+// named nodes, unless they have too few nodes for a consumer, or all nodes.
+func (s *Snapshot) regionsToFollow(stream *Desc) []string {
+	if !stream.Pinned || s.cluster < Version9 {
+		return stream.Regions
+	}
+	named := stream.Config.Members
+	if stream.PendingMove.Members != nil {
+		named = stream.PendingMove.Members
+	} else if stream.Pins != nil {
+		named = stream.Pins
+	}
+	var pinned Desc
+	for _, id := range named {
+		if n, ok := s.NodeByID(id); ok && !slices.Contains(pinned.Regions, n.Region) {
+			pinned.Regions = append(pinned.Regions, n.Region)
+		}
+	}
+	nodes := s.nodesFor(&pinned)
+	if slices.Contains(pinned.Regions, "") || nodes < max(len(named), replicasDefault) || nodes == s.nodesFor(stream) {
+		return stream.Regions
+	}
+	slices.Sort(pinned.Regions)
+	return pinned.Regions
+}
+
+// inherit gives a new consumer those parts of its stream's placement that req leaves open.
+func (s *Snapshot) inherit(req *CreateRequest, v View) Follows {
+	if req.Consumer == nil || req.Members != nil || req.Regions != nil {
+		return Follows{}
+	}
+	follows := Follows{Regions: true, Replicas: req.Replicas == 0}
+	stream, _ := s.StreamByID(req.Consumer.Stream)
+	if replicas := len(stream.Config.Members); follows.Replicas && replicas > replicasDefault {
+		req.Replicas = replicas
+	}
+	req.Regions = s.followedNow(req.Consumer, cmp.Or(req.Replicas, replicasDefault), stream.Regions, v)
+	return follows
+}
+
+// followedNow returns the regions that a statement gives a following consumer. While these have too few nodes for its
+// replicas, it returns the fallback, so that the statement does not fail. The planner sees to the rest.
+func (s *Snapshot) followedNow(c *Consumer, replicas int, fallback []string, v View) []string {
+	stream, _ := s.StreamByID(c.Stream)
+	regions := s.regionsToFollow(&stream)
+	if s.topology(v).usable(&Desc{Regions: regions}) < replicas {
+		return fallback
+	}
+	return regions
+}
+
+// following returns the change that gives a consumer the placement of its stream; nil if it has that placement. ok is
+// false if there are too few nodes for the change.
+func (t *topology) following(d *Desc) (p *PlaceAltered, ok bool) {
+	if d.Consumer == nil || d.Config.Old != nil || d.IsRecovering() {
+		return nil, false
+	}
+	stream, exists := t.snapshot.byID.Get(d.Consumer.Stream)
+	if !exists {
+		return nil, false
+	}
+	next, wanted := *d, d.wantedReplicas()
+	if d.Follows.Regions {
+		next.Regions = t.snapshot.regionsToFollow(stream)
+	}
+	if d.Follows.Replicas {
+		wanted = max(stream.wantedReplicas(), replicasDefault)
+	}
+	if sameRegions(next.Regions, d.Regions) && wanted == d.wantedReplicas() {
+		return nil, false
+	}
+	// Like a new consumer, it does with fewer replicas in regions that have fewer nodes, but never with fewer than its
+	// stream has.
+	replicas := min(wanted, max(t.snapshot.nodesFor(&next), len(stream.Config.Members)))
+	if replicas < wanted && !d.Follows.Replicas { // its own number does not fit there
+		return nil, false
+	}
+	members, _ := t.place(request{Desc: &next, replicas: replicas, margin: growthMargin})
+	p = &PlaceAltered{From: d.Config.Number, Regions: next.Regions, Replicas: wanted, Follows: d.Follows}
+	if !slices.Equal(members, d.Config.Members) {
+		p.Members = members
+	}
+	return p, len(members) == replicas
+}
+
+// StayingConsumers lists the consumers that have a replica outside the regions of a stream, and will not follow it.
+func (s *Snapshot) StayingConsumers(stream Desc) (list []Desc) {
+	outside := func(id replication.NodeID) bool {
+		n, _ := s.NodeByID(id)
+		return !stream.within(n.Region)
+	}
+	for d := range s.ConsumersOf(stream.ID) {
+		follows := d.Follows.Regions && (d.Follows.Replicas || d.wantedReplicas() <= s.nodesFor(&stream))
+		if !follows && slices.ContainsFunc(d.Config.Members, outside) {
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
+func (c *coder) follows(f *Follows) {
+	if c.as >= Version9 {
+		c.bool(&f.Regions)
+		c.bool(&f.Replicas)
+	}
+}

@@ -1,0 +1,251 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Every choice of nodes is a call of place: for CREATE, ALTER and a restore, for a drain, a repair and balance, and for
+// their EXPLAIN. It takes one node at a time, each time the one with the best rank. Hosts lie in zones, and zones in
+// regions, so these greedy steps arrive at the best spread.
+
+// request asks for the members of a stream.
+type request struct {
+	*Desc
+	replicas int
+	keep     bool                 // members stay even where another node would spread the replicas better
+	without  []replication.NodeID // members to replace, whatever the state of their nodes
+	margin   margin
+}
+
+// rank says how well a node suits the next replica of a stream. Less is better, and the fields count in their order.
+type rank struct {
+	class    class
+	distance Distance // from the pinned member that the replica stands in for
+	crowd    int      // the chosen replicas in the node's region, then in its zone, then on its host
+	fit      fit
+	weight   float64 // the node's load, or the bytes that it lacks
+	lot      uint64  // from the names, so that streams which are placed at the same time get different nodes
+}
+
+func (a *rank) less(b *rank) bool {
+	switch {
+	case a.class != b.class:
+		return a.class < b.class
+	case a.distance != b.distance:
+		return a.distance < b.distance
+	case a.crowd != b.crowd:
+		return a.crowd < b.crowd
+	case a.fit != b.fit:
+		return a.fit < b.fit
+	case a.weight != b.weight:
+		return a.weight < b.weight
+	}
+	return a.lot < b.lot
+}
+
+// class says whether a node is allowed to have a replica, and how reluctantly.
+type class uint8
+
+const (
+	never       class = iota
+	member            // it has a replica, which may stay
+	other             // it takes a new replica
+	unlocated         // its labels seem forgotten, so it may fail together with any other member
+	lastResort        // its replica should leave it, or it is not connected
+	full              // it has no room for the replica
+	drained           // it should have no replicas
+	drainedDown       // and is not connected either
+)
+
+// place returns the members that a stream should have, sorted; too few if there are not enough nodes. If it also
+// returns a shortage, the move to these members has to wait for room.
+//
+// Room ranks above spread, but a lack of room must not cost a stream the spread that it has. Otherwise a full zone
+// would silently turn into majorities in the other zones.
+func (t *topology) place(r request) ([]replication.NodeID, Shortage) {
+	best := t.choose(r, false)
+	shortage := t.shortage(r.Desc, best, r.margin)
+	if !shortage.Exists() {
+		return best, shortage
+	}
+	roomy := t.choose(r, true)
+	switch {
+	case r.Config.Members == nil: // a new stream cannot wait
+	case t.shortage(r.Desc, roomy, r.margin).Exists(), !t.canSettleFor(r, roomy, best):
+		return best, shortage
+	}
+	return roomy, Shortage{}
+}
+
+// canSettleFor reports whether some members are worth a move, while the best ones lack room.
+func (t *topology) canSettleFor(r request, members, best []replication.NodeID) bool {
+	if r.keep && Except(members, r.Config.Nodes()) == nil {
+		return false
+	}
+	for _, m := range members {
+		sameRegion := func(b replication.NodeID) bool { return t.site(b).region == t.site(m).region }
+		if r.Pinned && !slices.ContainsFunc(best, sameRegion) {
+			return false
+		}
+	}
+	now, then := t.spread(r.Desc, r.Config.Members), t.spread(r.Desc, members)
+	now.outside = then.outside // entering the stream's regions does not make up for a lost zone
+	return then.compare(now) <= 0 || then.compare(t.spread(r.Desc, best)) <= 0
+}
+
+// choose takes the nodes with the best ranks. Unless roomFirst is set, room only decides among nodes of equal spread.
+func (t *topology) choose(r request, roomFirst bool) []replication.NodeID {
+	t.choices++
+	t.classify(r)
+	clear(t.chosenIn)
+	members := make([]replication.NodeID, 0, r.replicas)
+	take := func(i int) {
+		s := &t.sites[i]
+		t.class[i] = never
+		t.chosenIn[s.region]++
+		t.chosenIn[s.zone]++
+		t.chosenIn[s.host]++
+		members = append(members, s.id)
+	}
+	var absent []*site // pinned members that need a stand-in
+	if r.keep && len(r.Config.Members) <= r.replicas {
+		for _, m := range r.Config.Members {
+			if i := t.index(m); t.class[i] == member {
+				take(i)
+			} else if r.Pinned {
+				absent = append(absent, &t.sites[i])
+			}
+		}
+	}
+	for len(members) < r.replicas {
+		var near *site
+		if len(absent) > 0 {
+			near, absent = absent[0], absent[1:]
+		}
+		i := t.pick(r, near, roomFirst)
+		if i < 0 {
+			break
+		}
+		take(i)
+	}
+	slices.Sort(members)
+	return members
+}
+
+// pick returns the index of the node with the best rank; -1 if none is left. near may be nil.
+func (t *topology) pick(r request, near *site, roomFirst bool) int {
+	name, share, need := xxhash.Sum64String(r.Name), t.shareOf(r.Desc), t.needOf(r.Desc, r.margin)
+	picked, best := -1, rank{class: drainedDown + 1}
+	for i := range t.sites {
+		s, next := &t.sites[i], rank{class: t.class[i]}
+		if next.class == never {
+			continue
+		}
+		if next.class == member && !r.keep {
+			next.class = other
+		}
+		if near != nil {
+			next.distance = s.distanceTo(near)
+		}
+		next.crowd = t.chosenIn[s.region]<<20 | t.chosenIn[s.zone]<<10 | t.chosenIn[s.host]
+		if best.less(&next) { // what follows can only make the rank worse
+			continue
+		}
+		next.fit, next.weight = need.fitOn(s)
+		switch {
+		case next.fit != fitsNot:
+			next.weight = s.weight(share)
+		case roomFirst:
+			next.class = max(next.class, full)
+		}
+		next.lot = (name ^ s.hash) * 0x9e3779b97f4a7c15
+		if next.less(&best) {
+			picked, best = i, next
+		}
+	}
+	return picked
+}
+
+// classify sets the classes of the nodes for a stream.
+func (t *topology) classify(r request) {
+	for i := range t.sites {
+		t.class[i] = never
+		if s := &t.sites[i]; r.within(s.regionName) {
+			t.class[i] = s.class
+		}
+	}
+	for _, m := range r.without {
+		t.class[t.index(m)] = never
+	}
+	for _, m := range r.Config.Old { // the change under way has a reason to leave them
+		if i := t.index(m); !t.sites[i].gone {
+			t.class[i] = lastResort
+		}
+	}
+	for _, m := range r.Config.Members {
+		i := t.index(m)
+		s := &t.sites[i]
+		switch inside := r.within(s.regionName); {
+		case s.lost || slices.Contains(r.without, m):
+		case inside && s.stays:
+			t.class[i] = member
+		case inside || r.keep:
+			t.class[i] = lastResort
+		}
+	}
+}
+
+// within reports whether a stream may have replicas in a region.
+func (d *Desc) within(region string) bool {
+	return len(d.Regions) == 0 || slices.Contains(d.Regions, region)
+}
+
+// usable returns how many nodes are allowed to have a replica of a stream.
+func (t *topology) usable(d *Desc) (usable int) {
+	t.classify(request{Desc: d})
+	for _, c := range t.class {
+		if c != never {
+			usable++
+		}
+	}
+	return usable
+}
+
+// spread says how far the replicas of a stream are apart. Less is better, the first field above all.
+type spread struct {
+	outside    int // replicas outside of the stream's regions
+	sameRegion int // pairs of replicas in one region
+	sameZone   int // pairs in one zone
+	sameHost   int // pairs on one host
+}
+
+func (a spread) compare(b spread) int {
+	return cmp.Or(a.outside-b.outside, a.sameRegion-b.sameRegion, a.sameZone-b.sameZone, a.sameHost-b.sameHost)
+}
+
+func (t *topology) spread(d *Desc, members []replication.NodeID) (sp spread) {
+	for k, m := range members {
+		a := t.site(m)
+		if !d.within(a.regionName) {
+			sp.outside++
+		}
+		for _, o := range members[:k] {
+			switch a.distanceTo(t.site(o)) {
+			case SameHost:
+				sp.sameHost++
+				fallthrough
+			case SameZone:
+				sp.sameZone++
+				fallthrough
+			case SameRegion:
+				sp.sameRegion++
+			}
+		}
+	}
+	return sp
+}

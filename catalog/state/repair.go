@@ -1,0 +1,102 @@
+package state
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// repairCursor is a position in a round over the streams that have to leave a node. A round has one pass for each number
+// of live members, the lowest first, so that scarce room goes to the streams that are closest to a loss.
+type repairCursor struct {
+	live  int    // the number of this pass
+	next  int    // the lowest number above live that this pass has seen; 0 if none
+	after placed // the last stream of this pass
+	// booked has the bytes of the moves that this round has put off because their nodes were busy. Later streams must not
+	// get that room. The map is never changed in place.
+	booked map[replication.NodeID]float64
+}
+
+// repair moves replicas away from nodes that are drained, dropped or absent for long.
+func (t *topology) repair(from *repairCursor) {
+	booked := make(map[replication.NodeID]float64)
+	maps.Copy(booked, from.booked)
+	for i := range t.sites {
+		t.book(&t.sites[i], booked[t.sites[i].id])
+	}
+	enough := t.choices + choicesMax
+	for d := range t.leaving(from) {
+		move := t.replaced(d)
+		if move.Config.Old != nil && t.canChange(d) && !t.begin(d, move.Config.Members, copiesAtOnce) {
+			for _, n := range Except(move.Config.Members, d.Config.Members) {
+				booked[n] += t.sizes.Of[d.ID]
+				t.book(t.site(n), t.sizes.Of[d.ID])
+			}
+		}
+		if t.choices > enough {
+			from.booked = booked
+			return
+		}
+	}
+}
+
+// leaving yields the rest of a round, without the streams that move already. It advances the cursor, and resets it at
+// the end of the round.
+func (t *topology) leaving(from *repairCursor) iter.Seq[*Desc] {
+	return func(yield func(*Desc) bool) {
+		nodes := t.where(t.snapshot.NodeIDs(), (*site).isLeft)
+		slices.Sort(nodes)
+		for t.pass(nodes, from, yield) {
+			*from = repairCursor{live: from.next}
+			if from.live == 0 {
+				return
+			}
+		}
+	}
+}
+
+// pass yields the rest of one pass over the streams on some nodes, and reports whether it has reached the end.
+func (t *topology) pass(nodes []replication.NodeID, from *repairCursor, yield func(*Desc) bool) bool {
+	for _, n := range nodes {
+		if n < from.after.node {
+			continue
+		}
+		if n > from.after.node {
+			from.after = placed{node: n}
+		}
+		for d := range t.snapshot.on(n, from.after.stream) {
+			from.after.stream = d.ID
+			if d.Config.Old != nil || t.where(d.Config.Members, (*site).isLeft)[0] != n {
+				continue
+			}
+			live := len(d.Config.Members) - len(t.where(d.Config.Members, (*site).isDown))
+			if live > from.live && (from.next == 0 || live < from.next) {
+				from.next = live
+			}
+			if live == from.live && !yield(d) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// replaced returns the move that takes the members of d off the nodes that they have to leave.
+func (t *topology) replaced(d *Desc) Move {
+	members, shortage := t.place(request{Desc: d, replicas: len(d.Config.Members), keep: true, margin: growthMargin})
+	if len(members) < len(d.Config.Members) || slices.Equal(members, d.Config.Members) {
+		return Move{Desc: *d}
+	}
+	return d.moveTo(members, shortage)
+}
+
+// leaves reports whether a member of d has to leave its node.
+func (t *topology) leaves(d *Desc) bool { return t.where(d.Config.Members, (*site).isLeft) != nil }
+
+// canChange reports whether d has the majority that a change of its members needs. Without it, a move would only hold
+// room and a turn that other streams can use.
+func (t *topology) canChange(d *Desc) bool {
+	return d.Config.Majority(func(n replication.NodeID) bool { return !t.site(n).gone })
+}

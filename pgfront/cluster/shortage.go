@@ -1,0 +1,33 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/internal/size"
+)
+
+// DescribeShortage names the node and the bytes for which a copy waits. walle node drain looks for "of free space".
+func DescribeShortage(snapshot *state.Snapshot, short state.Shortage) string {
+	return fmt.Sprintf("Node %s lacks %s of free space for the copy.", NodeName(snapshot, short.Node), size.Text(short.Bytes))
+}
+
+// HintShortage says what ends the wait of d for room. It offers nothing that deletes entries.
+func HintShortage(snapshot *state.Snapshot, d state.Desc) string {
+	stated := d.PendingMove.Members != nil
+	hint := "Enlarge its disk, or add a node beside it."
+	if stated && d.Pinned {
+		hint = "Enlarge its disk."
+	}
+	if stated && !d.Restoring {
+		return fmt.Sprintf("%s To give up the change: ALTER %s %s CANCEL.", hint, strings.ToUpper(Noun(d)), quote.Name(d.Name))
+	}
+	for _, n := range d.Config.Nodes() {
+		if snapshot.StateOf(n) == state.NodeDraining {
+			return fmt.Sprintf("%s To give up the drain: ALTER NODE %s CANCEL.", hint, quote.Name(NodeName(snapshot, n)))
+		}
+	}
+	return hint
+}

@@ -1,0 +1,66 @@
+package main
+
+// placementMutants put replicas on the wrong nodes, or leave them there.
+func placementMutants() []mutant {
+	const (
+		spread = "no move costs spread by choice"
+		room   = "no move fills a disk"
+		stated = "replicas are where statements want them"
+	)
+	return []mutant{
+		{name: "hosts do not count for the spread", dir: "catalog/state", file: "rank.go", rests: spread,
+			test: test{"catalog/state", "^TestRankSpreadsOverHosts$"},
+			old:  " | t.chosenIn[s.host]", new: ""},
+		{name: "a majority stays on one host", dir: "catalog/state", file: "rank.go", rests: spread,
+			test: test{"catalog/state", "^TestRankSpreadsOverHosts$"},
+			old:  "sp.sameHost++", new: ""},
+		{name: "a forgotten label makes a region", dir: "catalog/state", file: "topology.go", rests: spread,
+			test: test{"catalog/state", "^TestRankOfUnlabelledNodes$"},
+			old:  "t.sites[i].class = unlocated", new: ""},
+		{name: "a lack of room costs spread", dir: "catalog/state", file: "rank.go", rests: spread,
+			test: test{"catalog/state", "^TestRoomNeverCostsSpread$"},
+			old:  ", !t.canSettleFor(r, roomy, best):", new: ":"},
+		{name: "a redirected move costs spread", dir: "catalog/state", file: "plan.go", rests: spread,
+			test: test{"catalog/state", "^TestRedirectKeepsSpread$"},
+			old:  ", t.narrowsByChoice(&d, members):", new: ":"},
+		{name: "copies under way take no room", dir: "catalog/state", file: "load.go", rests: room,
+			test: test{"catalog/state", "^TestRoomCountsCopiesUnderWay$"},
+			old:  "disk.Free-used.incoming", new: "disk.Free"},
+		{name: "a plan gives the same room away twice", dir: "catalog/state", file: "load.go", rests: room,
+			test: test{"catalog/state", "^TestRoomCountsCopiesUnderWay$"},
+			old:  "s.free -= bytes", new: ""},
+		{name: "a less urgent stream takes the room", dir: "catalog/state", file: "repair.go", rests: room,
+			test: test{"catalog/state", "^TestRoomGoesToFewestCopies$"},
+			old:  "from.booked = booked", new: ""},
+		{name: "a move without room goes on", dir: "catalog/state", file: "plan.go", rests: room,
+			test: test{"catalog/state", "^TestRoomTakesMoveBack$"},
+			old:  "t.takenBack(d); ok", new: "t.takenBack(d); ok && false"},
+		{name: "a former copy needs its room again", dir: "catalog/state", file: "room.go", rests: room,
+			test: test{"catalog/state", "^TestRoomOfFormerCopy$"},
+			old:  "slices.Contains(n.stream.Backfill.Former, s.id)", new: "slices.Contains(n.stream.Backfill.Lost, s.id)"},
+		{name: "a node grows until it is full", dir: "catalog/state", file: "load.go", rests: room,
+			test: test{"catalog/state", "^TestRoomRelievesOvergrownNode$"},
+			old:  "large && from.isOvergrown()", new: "false"},
+		{name: "a stand-in may be far away", dir: "catalog/state", file: "rank.go", rests: stated,
+			test: test{"catalog/state", "^TestPinnedReplicaReturns$"},
+			old:  "next.distance = s.distanceTo(near)", new: ""},
+		{name: "pins are not saved", dir: "catalog/state", file: "format.go", rests: stated,
+			test: test{"catalog/state", "^TestPinnedReplicaReturns$"},
+			old:  "c.members(&d.Pins)", new: ""},
+		{name: "former pins outlive a statement", dir: "catalog/state", file: "pending_move.go", rests: stated,
+			test: test{"catalog/state", "^TestPinsAreReplaced$"},
+			old:  "d.Pins = nil", new: ""},
+		{name: "older consumers do not follow", dir: "catalog/state", file: "version.go", rests: stated,
+			test: test{"catalog/state", "^TestConsumersFollow$"},
+			old:  "f.guessFollows()", new: ""},
+		{name: "a node does not pause its copies", dir: "replication/node", file: "space.go", rests: room,
+			test: test{"server/sim", "^TestCopyPausesBeforeAppends$"},
+			old:  "s.tight && ", new: "s.tight && false && "},
+		{name: "a copy goes on once the old members have left", file: "space.go", rests: room,
+			test: test{"replication", "TestConversations/space/copy_pauses"},
+			old:  "r.config.Number > 1 &&", new: "false &&"},
+		{name: "only the catalog's writer plans", dir: "control/mover", file: "planner.go", rests: "progress",
+			test: test{"server/sim", "^TestBalanceWithoutWriterOfCatalog$"},
+			old:  "first >= 0 &&", new: "false &&"},
+	}
+}

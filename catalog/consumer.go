@@ -33,7 +33,7 @@ func (c *Catalog) StartConsumer(ctx context.Context, d state.Desc, stream replic
 		return state.Desc{}, err
 	}
 	out, err := c.Propose(ctx, "alter", &state.ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
-	if err == nil {
+	if err == nil && out.Pending == nil {
 		err = c.awaitWriterInformed(ctx, out.Desc)
 	}
 	return out.Desc, d.Ref().Named(err)

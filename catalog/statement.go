@@ -116,7 +116,7 @@ func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil
 	}
-	if err == nil {
+	if err == nil && out.Pending == nil {
 		err = c.awaitWriterInformed(ctx, out.Desc)
 	}
 	return state.Ref{Name: s.Name, Consumer: s.Consumer}.Named(err)
@@ -191,7 +191,7 @@ func (c *Catalog) change(ctx context.Context, op string, name state.Ref, guard G
 		var out state.Outcome
 		out, err = c.Propose(ctx, op, ch)
 		if engine.KindOf(err) != engine.KindNoStream {
-			if err == nil {
+			if err == nil && out.Pending == nil {
 				err = c.awaitWriterInformed(ctx, out.Desc)
 			} else if errors.As(err, new(*state.ColumnError)) { // such as a column that a pending change has added
 				err = cmp.Or(c.Pending.awaitName(ctx, op, name), err)
@@ -248,7 +248,7 @@ func (e *UnheardError) Error() string {
 //  2. On node A, x is renamed to y, and a new x is created.
 //  3. The session inserts into x, and the insert is acknowledged. But the entry is in y.
 //
-// A later claim sees the change by itself: see Claim.
+// A later claim sees the change by itself: see Claim. For a change that was pending, Pending.Enforce has waited already.
 func (c *Catalog) awaitWriterInformed(ctx context.Context, d state.Desc) error {
 	c.spreadColumns(ctx, d)
 	c.Pending.awaitRecoveryKnown(ctx, d)

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
@@ -21,11 +23,16 @@ type Enforcer struct {
 	Logger  *slog.Logger
 }
 
-// writerFirst is the least time for which the other nodes leave a change to the catalog's writer. They cannot leave it
-// for good: there may be no writer, or it may not reach the stream's members.
-const writerFirst = time.Second
+const (
+	// retryAfter is the least pause before a retry. The catalog's writer makes the first try, but every node retries: there
+	// may be no writer, or it may not reach the stream's members.
+	retryAfter = time.Second
+	// retriesAtOnce limits the retries of one node. When a region returns with hundreds of pending changes, questions about
+	// all of them from every node would keep its nodes from reading the catalog.
+	retriesAtOnce = 4
+)
 
-// Run runs the job until ctx ends. Each log has its own goroutine, so that one that is cut off does not delay the others.
+// Run runs the job until ctx ends, with a goroutine for each log that has a pending change.
 func (e Enforcer) Run(ctx context.Context) {
 	select {
 	case <-e.Catalog.CaughtUp():
@@ -34,6 +41,7 @@ func (e Enforcer) Run(ctx context.Context) {
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
+	retries := semaphore.NewWeighted(retriesAtOnce)
 	busy, finished := make(map[replication.StreamID]bool), make(chan replication.StreamID)
 	for {
 		replaced := e.Catalog.Watch()
@@ -43,7 +51,7 @@ func (e Enforcer) Run(ctx context.Context) {
 			}
 			busy[mark.ID] = true
 			running.Go(func() {
-				e.enforce(ctx, mark.ID)
+				e.enforce(ctx, mark.ID, retries)
 				select {
 				case finished <- mark.ID:
 				case <-ctx.Done():
@@ -60,17 +68,25 @@ func (e Enforcer) Run(ctx context.Context) {
 	}
 }
 
-// enforce tries until some node has completed the present changes of a log, or ctx ends.
-func (e Enforcer) enforce(ctx context.Context, log replication.StreamID) {
-	delay := backoff.Delay{Min: 10 * time.Millisecond, Max: time.Second}
-	for {
-		if !e.Catalog.IsWriter() && !backoff.Sleep(ctx, writerFirst+time.Duration(e.Random()%uint64(writerFirst))) {
+// enforce tries until some node has completed the present changes of a log, or ctx ends. A statement is waiting for the
+// writer's first try, which therefore does not queue behind the retries of other logs.
+func (e Enforcer) enforce(ctx context.Context, log replication.StreamID, retries *semaphore.Weighted) {
+	if e.Catalog.IsWriter() && e.try(ctx, log) {
+		return
+	}
+	for backoff.Sleep(ctx, retryAfter+time.Duration(e.Random()%uint64(retryAfter))) && retries.Acquire(ctx, 1) == nil {
+		complete := e.try(ctx, log)
+		retries.Release(1)
+		if complete {
 			return
 		}
-		err := e.Catalog.Pending.Enforce(ctx, log)
-		if err == nil || !delay.Wait(ctx) {
-			return
-		}
+	}
+}
+
+func (e Enforcer) try(ctx context.Context, log replication.StreamID) (complete bool) {
+	err := e.Catalog.Pending.Enforce(ctx, log)
+	if err != nil {
 		e.Logger.Debug("a change of an independent stream is still pending", "stream_id", log, "reason", err)
 	}
+	return err == nil
 }

@@ -44,6 +44,8 @@ func (s *server) serveHTTP(context.Context) error {
 		check := s.ready
 		if r.URL.Query().Has("caught_up") {
 			check = s.caughtUp
+		} else if r.URL.Query().Has("regional") {
+			check = s.readyInRegion
 		}
 		if err := check(r.Context()); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)

@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -28,6 +29,32 @@ func (s *server) ready(ctx context.Context) error {
 	if err := s.serves(ctx); err != nil {
 		return err
 	}
+	return s.checkDrained()
+}
+
+// noCatalogError says that too few of the nodes that keep the catalog work. The node itself may be well.
+type noCatalogError struct{ error }
+
+// readyInRegion is ready for a balancer whose clients use the independent streams of this node's region. It also passes
+// without the catalog, if the node can serve those streams.
+func (s *server) readyInRegion(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	region := make(chan health.Region, 1) // asked at once, because a silent catalog uses up the timeout
+	go func() { region <- s.sql.front.Cluster().Health.AskRegion(ctx, s.store.Identity().NodeID) }()
+	err := s.ready(ctx)
+	if !errors.As(err, new(noCatalogError)) {
+		cancel()
+		<-region
+		return err
+	}
+	if regional := (<-region).Serves(); regional != nil {
+		return fmt.Errorf("%w; and %w", err, regional)
+	}
+	return s.checkDrained()
+}
+
+func (s *server) checkDrained() error {
 	if s.catalog.Snapshot().Drained(s.store.Identity().NodeID) {
 		return errors.New("this node is drained")
 	}
@@ -63,11 +90,11 @@ func (s *server) serves(ctx context.Context) error {
 	case !synced:
 		return errors.New("the disk of this node does not sync: it hangs, or is very slow")
 	case !config.Majority(answers):
-		return fmt.Errorf("%d of the %d nodes that keep the catalog answer, and %d are needed: no answer from %s",
-			len(answering), len(config.Members), config.Quorum(), catalogNodesExcept(snapshot, answers))
+		return noCatalogError{fmt.Errorf("%d of the %d nodes that keep the catalog answer, and %d are needed: no answer from %s",
+			len(answering), len(config.Members), config.Quorum(), catalogNodesExcept(snapshot, answers))}
 	case !config.Majority(syncs):
-		return fmt.Errorf("the disks of %d of the %d nodes that keep the catalog sync, and %d are needed: no sync on %s",
-			len(syncing), len(config.Members), config.Quorum(), catalogNodesExcept(snapshot, syncs))
+		return noCatalogError{fmt.Errorf("the disks of %d of the %d nodes that keep the catalog sync, and %d are needed: no sync on %s",
+			len(syncing), len(config.Members), config.Quorum(), catalogNodesExcept(snapshot, syncs))}
 	}
 	select {
 	case <-s.catalog.CaughtUp():

@@ -29,3 +29,33 @@ func TestDrainedIsNotReady_Slow(t *testing.T) {
 	})
 	second.until("caught up", func() bool { return get(list[1].http, "/readyz?caught_up") == "ok\n" })
 }
+
+// Without the catalog's majority, only a balancer inside the region may keep a node that serves independent streams.
+func TestRegionalReadiness_Slow(t *testing.T) {
+	t.Parallel()
+	list := nodes(t, 2)
+	far := list[0].launch(t, append(list[0].alone(), "--region", "us")...)
+	list[0].wantServing(far)
+	near := list[1].launch(t, "--join", list[0].peer, "--region", "eu")
+	near.until("was ready", func() bool { return get(list[1].http, "/readyz?regional") == "ok\n" })
+	conn, err := pgx.Connect(t.Context(), "postgres://walle@"+list[1].sql+"/walle")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	near.until("created the stream", func() bool {
+		_, err := conn.Exec(t.Context(), "CREATE STREAM IF NOT EXISTS s WITH (regions = '{eu}', replicas = 1, independent = true)")
+		return err == nil
+	})
+	if err := far.cmd.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	near.until("lost the catalog", func() bool {
+		code, _ := fetch(list[1].http, "/readyz")
+		return code == http.StatusServiceUnavailable
+	})
+	near.until("was ready for its region", func() bool { return get(list[1].http, "/readyz?regional") == "ok\n" })
+	if _, err := conn.Exec(t.Context(), "CLAIM STREAM s; INSERT INTO s VALUES ('x')"); err != nil {
+		t.Error(err)
+	}
+}

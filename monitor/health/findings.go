@@ -39,6 +39,7 @@ const (
 	Damage             Problem = "damage"
 	MissingCopies      Problem = "missing_copies"
 	StreamsMoving      Problem = "streams_moving"
+	ChangePending      Problem = "change_pending"
 	ClockWrong         Problem = "clock_wrong"
 	CertificateExpired Problem = "certificate_expired"
 	CertificateExpires Problem = "certificate_expires"
@@ -111,6 +112,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.lost()
 	d.progress()
 	d.placement()
+	d.pendingChanges()
 	d.chores()
 	d.archive(s.latest.Archive())
 	d.versions()
@@ -178,13 +180,13 @@ func (d *diagnosis) availability() {
 		if unavailable.all > 0 {
 			reason += " Appends fail for " + unavailable.String() + "."
 		}
-		d.add(Finding{Status: Down, Problem: NoMajority, Reason: reason, NextStep: recovery}.about(unavailable))
+		d.add(Finding{Status: Down, Problem: NoMajority, Reason: reason + d.aboutIndependent(), NextStep: recovery}.about(unavailable))
 	case d.copies.recovering.all > 0:
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: d.toFinishRecovery(),
 			Reason: "Appends fail for " + unavailable.String() + ", and a recovery has not finished."}.about(unavailable))
 	case unavailable.all > 0:
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: recovery,
-			Reason: "Appends fail for " + unavailable.String() + ": no majority of the replicas can take them.",
+			Reason: "Appends fail for " + unavailable.String() + ": no majority of the replicas can take them." + d.aboutIndependent(),
 		}.about(unavailable))
 	}
 }

@@ -9,7 +9,7 @@ func mutants() []mutant {
 		promiseMutants(), attemptMutants(), turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
-		healthMutants(), holderMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
+		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
 		placementMutants(),
 		independentMutants(),
 		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants(), timelineMutants())

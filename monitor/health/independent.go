@@ -1,0 +1,130 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/replication"
+)
+
+// independence says what becomes of the independent streams while nodes are cut off.
+type independence struct {
+	continuing group // they work without the catalog
+	beyond     group // a majority of their members is silent, and may be working on the other side of a partition
+}
+
+// survives reports whether enough members of a log work, and for a consumer also enough members of its stream.
+func survives(snapshot *state.Snapshot, d *state.Desc, works func(replication.NodeID, replication.StreamID) bool) bool {
+	logs, independent := snapshot.Witnesses(d.Ref())
+	return independent && !slices.ContainsFunc(logs, func(log state.Desc) bool {
+		return !log.Config.Majority(func(n replication.NodeID) bool { return works(n, log.ID) })
+	})
+}
+
+func (s *survey) independence(viewer Viewer) (found independence) {
+	// A node that has started without the catalog confirms no names.
+	confirms := func(n replication.NodeID, log replication.StreamID) bool {
+		return s.accepts(n, log) && s.byID[n].report.CaughtUp
+	}
+	silent := func(n replication.NodeID, _ replication.StreamID) bool {
+		return s.byID[n] != nil && (s.byID[n].absence == NodeHung || s.byID[n].absence == NodeDown)
+	}
+	var d state.Desc // one for all, since Viewer.Sees moves it to the heap
+	for d = range s.snapshot.Logs() {
+		switch {
+		case !s.snapshot.IsIndependent(d):
+		case survives(s.snapshot, &d, confirms):
+			found.continuing.add(&d, 0, viewer)
+		case survives(s.snapshot, &d, silent):
+			found.beyond.add(&d, 0, viewer)
+		}
+	}
+	return found
+}
+
+// aboutIndependent returns the sentences, each after a space, that a finding about a lost majority has for independent streams.
+func (d *diagnosis) aboutIndependent() (sentences string) {
+	found := d.independence(d.viewer)
+	if d.copies.catalogDown && found.continuing.all > 0 {
+		sentences += " Independent streams go on without the catalog: " + found.continuing.String() + "."
+	}
+	if found.beyond.all > 0 {
+		sentences += " If the missing nodes are only cut off, independent streams go on there: " + found.beyond.String() + "."
+	}
+	return sentences
+}
+
+// pendingChanges reports the changes of independent streams that wait for absent members. Others take only a moment.
+func (d *diagnosis) pendingChanges() {
+	answers := func(n replication.NodeID) bool { return d.byID[n] != nil && d.byID[n].absence == "" }
+	var waiting group
+	for _, mark := range d.snapshot.PendingChanges() {
+		if log := d.snapshot.LogOf(mark); !log.Config.Majority(answers) {
+			waiting.add(&log, 0, d.viewer)
+		}
+	}
+	if waiting.all > 0 {
+		d.add(Finding{Problem: ChangePending, NextStep: state.HintPending,
+			Reason: "A change of " + waiting.String() + " is pending, because no majority of the members answers."})
+	}
+}
+
+// Region is what a node has heard from the nodes of its own region.
+type Region struct {
+	snapshot *state.Snapshot
+	self     replication.NodeID
+	working  map[replication.NodeID]bool // has all nodes of the region: true if one has read the catalog, and its disk syncs
+}
+
+// AskRegion asks the nodes of this node's region, until all have answered or ctx ends.
+func (c *Checker) AskRegion(ctx context.Context, self replication.NodeID) Region {
+	r := Region{snapshot: c.cfg.Catalog.Snapshot(), self: self, working: make(map[replication.NodeID]bool)}
+	own, _ := r.snapshot.NodeByID(self)
+	nodes := slices.DeleteFunc(newSurvey(r.snapshot).nodes, func(n *nodeState) bool { return n.Region != own.Region })
+	works := make([]bool, len(nodes))
+	var asking sync.WaitGroup
+	for i, n := range nodes {
+		asking.Go(func() {
+			report, err := c.ask(ctx, n, request{})
+			works[i] = err == nil && report.CaughtUp && c.cfg.Engine.Status.Synced(ctx, n.ID)
+		})
+	}
+	asking.Wait()
+	for i, n := range nodes {
+		r.working[n.ID] = works[i]
+	}
+	return r
+}
+
+// Serves returns nil if the node can serve at least half of the independent streams that have their majority in its region.
+// If it had to serve all, one broken stream would take the whole region out of its balancer. If one were enough, a stream
+// with a single replica would keep an isolated node in the balancer. The error names no stream.
+func (r Region) Serves() error {
+	if !r.working[r.self] {
+		return errors.New("this node has not read the catalog since its start, or its disk does not sync")
+	}
+	inRegion := func(n replication.NodeID) bool { _, ok := r.working[n]; return ok }
+	var regional, served int
+	for d := range r.snapshot.Logs() {
+		if d.Consumer != nil || !r.snapshot.IsIndependent(d) || !d.Config.Majority(inRegion) {
+			continue
+		}
+		regional++
+		if !d.IsRecovering() && d.Config.Majority(func(n replication.NodeID) bool { return r.working[n] }) {
+			served++
+		}
+	}
+	switch {
+	case regional == 0:
+		return errors.New("the region of this node has no independent stream")
+	case 2*served < regional:
+		return fmt.Errorf("this node reaches a working majority for %d of the %s in its region",
+			served, plural.Count(regional, "independent stream", "independent streams"))
+	}
+	return nil
+}

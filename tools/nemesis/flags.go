@@ -22,7 +22,7 @@ func newFlags(cfg *campaign.Config, o *options) *flag.FlagSet {
 	f.StringVar(&o.faults, "faults", "*", "a `list` of names or patterns, such as kill,store-*; an unknown one prints all")
 	f.Uint64Var(&cfg.Seed, "seed", uint64(rand.Uint32()), "of the schedule and the clients")
 	f.BoolVar(&cfg.Mutant, "mutant", false, "plant the workloads' own faults, and fail unless they are caught")
-	f.DurationVar(&cfg.Duration, "duration", 5*time.Minute, "of mixed, fleet, storms and replace")
+	f.DurationVar(&cfg.Duration, "duration", 5*time.Minute, "of mixed, fleet, island, storms and replace")
 	f.DurationVar(&cfg.FaultTime, "fault-time", 6*time.Second, "the longest that a fault lasts")
 	f.DurationVar(&cfg.Patience, "patience", 10*time.Minute, "for one step of the operator, such as the copies for a new node")
 	f.StringVar(&o.rules, "rules", "deploy/prometheus/alerts.yml", "the `file` of the alert rules, for drill")
@@ -92,6 +92,10 @@ func configure(args []string, out io.Writer) (cfg campaign.Config, err error) {
 		err = errors.New("-pace, -lease and -fault-time must be positive")
 	case o.fill < 1 || o.fill > 85:
 		err = errors.New("give a -fill of 1 to 85 percent")
+	case name == "island" && (o.layout != "" || cfg.Nodes.Nodes != 3):
+		err = errors.New("the schedule island has its own -layout and -nodes")
+	case name == "island":
+		useIsland(&cfg.Nodes)
 	case o.layout == "":
 	case o.layout != "fleet" || name == "replace" || name == "upgrade":
 		err = errors.New("the only -layout is fleet, and the schedules replace and upgrade have none")
@@ -107,6 +111,12 @@ func useFleet(nodes *rig.Config) {
 	nodes.Layout = rig.Fleet()
 	nodes.Spares = len(nodes.Layout) - nodes.Nodes
 	nodes.Flags = append([]string{"--min-free", "8MiB"}, nodes.Flags...)
+}
+
+// useIsland gives the nodes the smallest layout in which a region has three nodes, but not the catalog's majority.
+func useIsland(nodes *rig.Config) {
+	nodes.Layout, nodes.Home = rig.Fleet()[:7], "eu"
+	nodes.Spares = len(nodes.Layout) - nodes.Nodes
 }
 
 func list(text string) []string {

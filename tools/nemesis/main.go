@@ -69,7 +69,10 @@ func (o options) allSchedules() map[string]schedule {
 	const drill = "-spares 0 -node-flags= -loopback -disk 128 -workloads feed -rate 10 -pace 100ms"
 	const fleet = "-layout fleet -disk 128 -workloads cargo,writers,shared -streams 2 -pace 200ms -fault-time 20s " +
 		"-faults host-*,zone-*,region-*,kill,drain"
+	// No node is killed on an island, because a node does not start to serve without the catalog.
+	const island = "-workloads kv,writers,shared -streams 2 -pace 100ms -faults kv-kill,kv-pause,kv-wipe,pause"
 	return map[string]schedule{
+		"island":  {campaign.Island, island},
 		"fleet":   {campaign.Mixed, fleet},
 		"mixed":   {campaign.Mixed, ""},
 		"storms":  {campaign.Storms, ""},

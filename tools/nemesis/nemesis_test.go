@@ -93,6 +93,7 @@ func TestPlantedFaults_Slow(t *testing.T) {
 		{"subscribe", "listed", "-faults= -subscriptions 1", true},
 		{"feed", "drill", "-faults kill -rules ../../deploy/prometheus/alerts.yml", true},
 		{"cargo", "listed", "-layout fleet -disk 128 -fill 30 -faults host-kill,host-kill" + partitions, true},
+		{"shared", "island", "-faults= -duration 10s" + partitions, true},
 		{"sqlite", "listed", "-faults sqlite-isolate,sqlite-isolate" + partitions, true},
 		{"kv", "listed", "-faults kv-isolate,kv-isolate,kv-isolate" + partitions, true},
 		{"pgbench", "listed", "-faults pg-lose-primary" + partitions + " -lease 2s", true},
@@ -122,7 +123,7 @@ func TestPatches(t *testing.T) {
 // TestFlags fails if a command line that would test less than it seems to is accepted.
 func TestFlags(t *testing.T) {
 	for _, line := range []string{"sturm", "-seed 1 storms", "upgrade", "-old walle", "-workloads kv,kv", "-archive yes", "-nodes 2",
-		"-layout flat", "replace -layout fleet", "fleet -fill 100"} {
+		"-layout flat", "island -layout fleet", "replace -layout fleet", "fleet -fill 100"} {
 		if _, err := configure(strings.Fields(line), io.Discard); err == nil {
 			t.Errorf("%q is accepted", line)
 		}

@@ -22,6 +22,7 @@ type Config struct {
 	Vacant  int      // machines stay down until Occupy
 	Disk    int64    // the bytes of each node's disk; 0 takes plain directories
 	Layout  []Slot   // has a place for each node, or is nil
+	Home    string   // the region of the layout in which the clients and their streams stay; "" is all
 	Proxy   bool     // clients reach each node through a Proxy
 	Prefix  string   // of the nodes' names, for a second cluster of the site
 }
@@ -121,6 +122,15 @@ func (c *Cluster) Introduce(n *Node) {
 // Members returns the nodes that are not vacant.
 func (c *Cluster) Members() []*Node { return members(c.Nodes) }
 
+// Near returns the members that clients use: those of the Home region, if there is one.
+func (c *Cluster) Near() []*Node { return members(c.Machines()) }
+
+// Machines is Near with the vacant machines, which may join later.
+func (c *Cluster) Machines() []*Node {
+	far := func(n *Node) bool { return c.Config.Home != "" && n.Location.Region != c.Config.Home }
+	return slices.DeleteFunc(slices.Clone(c.Nodes), far)
+}
+
 func members(nodes []*Node) []*Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool { return !n.IsMember() })
 }
@@ -137,7 +147,7 @@ func (c *Cluster) Medium() Medium {
 // URL is for a client that takes the first node that answers. It includes the vacant machines, which may join later.
 func (c *Cluster) URL() string {
 	var addrs []string
-	for _, n := range c.Nodes {
+	for _, n := range c.Machines() {
 		addrs = append(addrs, n.SQL)
 	}
 	return urlOf(strings.Join(addrs, ","))

@@ -58,7 +58,7 @@ func (o *Operator) on(n *rig.Node, steps ...rig.Step) error {
 // depends on timing.
 func (o *Operator) Anywhere(what string, steps ...rig.Step) error {
 	return o.Insist(what, func() error {
-		nodes := slices.DeleteFunc(o.run.Cluster.Members(), func(n *rig.Node) bool { return n.Outcast.Load() })
+		nodes := slices.DeleteFunc(o.run.Cluster.Near(), func(n *rig.Node) bool { return n.Outcast.Load() })
 		return o.on(nodes[rand.N(len(nodes))], steps...)
 	})
 }

@@ -47,6 +47,9 @@ type Stream struct {
 // AddStream runs the statements that create a stream, which may be repeated, and makes it known to the faults.
 func (r *Run) AddStream(ctx context.Context, s Stream, statements ...string) error {
 	r.streams = append(r.streams, s)
+	if r.Nodes.Home != "" {
+		statements = append(statements, "ALTER STREAM "+s.Name+" SET (regions = '{"+r.Nodes.Home+"}')")
+	}
 	if r.Archive != "" {
 		statements = append(statements, s.limit()...)
 	}

@@ -40,7 +40,7 @@ type doubt struct {
 
 func (r run) newProgram(s *stream, who string) *program {
 	return &program{
-		run: r, stream: s, who: who, rand: r.Rand(who), mode: "FORCE",
+		run: r, stream: s, who: who, rand: r.Rand(who), mode: r.force(),
 		cursor: cursor{stream: s, who: who}, belief: belief{stream: s, who: who, now: r.Now},
 	}
 }
@@ -61,7 +61,7 @@ func (p *program) live(ctx context.Context) {
 
 // session is one connection, from the claim to its end.
 func (p *program) session(ctx context.Context) {
-	if members := p.run.Cluster.Members(); p.rand.IntN(4) > 0 {
+	if members := p.run.Cluster.Near(); p.rand.IntN(4) > 0 {
 		p.node = members[(slices.Index(members, p.node)+1)%len(members)]
 	} else {
 		p.node = p.run.anyNode(p.rand)
@@ -76,7 +76,7 @@ func (p *program) session(ctx context.Context) {
 		p.mode = []string{"FORCE", "NOWAIT", "WAIT"}[p.rand.IntN(3)]
 	}
 	err = p.claim(ctx, conn, lease+p.stream.patience()) // the old lease has to expire
-	p.mode = "FORCE"
+	p.mode = p.run.force()
 	if err != nil || p.catchUp(ctx, conn) != nil || p.settle(ctx, conn) != nil {
 		return
 	}

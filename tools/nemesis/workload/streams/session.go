@@ -46,8 +46,16 @@ func (r run) openAt(ctx context.Context, n *rig.Node, settings map[string]string
 }
 
 func (r run) anyNode(random *rand.Rand) *rig.Node {
-	members := r.Cluster.Members()
+	members := r.Cluster.Near()
 	return members[random.IntN(len(members))]
+}
+
+// force is the mode of a claim that wants to take its stream. FORCE needs the catalog, which a home region may not reach.
+func (r run) force() string {
+	if r.Nodes.Home != "" {
+		return "WAIT"
+	}
+	return "FORCE"
 }
 
 // together pauses a client until the next multiple of so many paces. All clients that do so wake at once, and race.

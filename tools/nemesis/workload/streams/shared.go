@@ -29,7 +29,7 @@ func (w *Shared) Prepare(ctx context.Context, r *campaign.Run) error {
 		if err := w.create(ctx, s, bySize); err != nil {
 			return err
 		}
-		for _, n := range r.Cluster.Nodes {
+		for _, n := range r.Cluster.Machines() {
 			p := &publisher{run: w.run, stream: s, who: "publisher at " + n.Name, node: n, rand: r.Rand(name + n.Name)}
 			w.clients = append(w.clients, p.live)
 		}

@@ -91,7 +91,7 @@ func (w *set) Work(ctx context.Context) {
 	for _, live := range w.clients {
 		working.Go(func() { live(ctx) })
 	}
-	for _, n := range w.run.Cluster.Nodes {
+	for _, n := range w.run.Cluster.Machines() {
 		r := &reader{run: w.run, node: n, rand: w.run.Rand("reader at " + n.Name)}
 		for _, s := range w.streams {
 			r.cursors = append(r.cursors, cursor{stream: s})

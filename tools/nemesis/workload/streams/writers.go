@@ -34,7 +34,7 @@ func (w *Writers) Prepare(ctx context.Context, r *campaign.Run) error {
 		}
 	}
 	relayed := &stream{Stream: &history.Stream{Name: "relay"}, replicas: r.Nodes.Nodes}
-	for _, n := range r.Cluster.Nodes {
+	for _, n := range r.Cluster.Machines() {
 		p := w.run.newProgram(relayed, "runner at "+n.Name)
 		p.node, w.clients = n, append(w.clients, p.relay, p.belief.serve)
 	}

@@ -24,11 +24,18 @@ type Pending struct {
 	columns []pgconn.FieldDescription // that values are for; nil for a stream of bytes
 	values  [][]byte                  // a value for each column, or the data of each entry
 	cost    int64
-	ordered bool // later appends may depend on it
+	ordered bool    // later appends may depend on it
+	series  *series // if set, only the later appends of this series depend on it
 
 	done     chan struct{}
 	position Position
 	err      error
+}
+
+// series is a run of ordered appends that must have no gap, such as the parts of a snapshot. If one of them is refused for
+// lack of space, the rest fail too, and the claim goes on. Either all appends of a claim have a series, or none has.
+type series struct {
+	refusal error // guarded by Claim.mu
 }
 
 // entries is how many entries p appends.
@@ -123,6 +130,8 @@ func (c *Claim) enqueue(ctx context.Context, p *Pending) error {
 		return context.Cause(c.ctx)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
+	case p.series != nil && p.series.refusal != nil:
+		return p.series.refusal
 	}
 	c.backlog.Add(p.cost)
 	if c.unsent = append(c.unsent, p); len(c.unsent) == 1 {

@@ -28,6 +28,9 @@ type Client struct {
 	preferred atomic.Int32     // index of the host to try first
 	lookups   atomic.Uint32    // rotates the addresses of a host that has several
 
+	signsOfLife sync.Map // a node's address -> the *atomic.Uint64 of its watchdogs
+	queries     gate     // for the queries of which each replica or follower makes its own
+
 	written, scanned positions
 
 	ctx  context.Context // ends with Close
@@ -60,7 +63,7 @@ func New(connString string) (*Client, error) {
 
 // NewFromConfig is like New, for a configuration from pgx.ParseConfig that you have adjusted, such as its TLS settings.
 func NewFromConfig(config *pgx.ConnConfig) *Client {
-	c := &Client{hosts: splitHosts(&config.Config), pipelines: make(map[stream]*pipeline)}
+	c := &Client{hosts: splitHosts(&config.Config), pipelines: make(map[stream]*pipeline), queries: make(gate, maxIdle)}
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	return c
 }
@@ -108,6 +111,12 @@ func (c *Client) ask(ctx context.Context, s stream, f func(*conn) error) error {
 	ctx, cancel := either(ctx, c.ctx)
 	defer cancel()
 	return c.retry(ctx, s, func() error { return c.borrow(ctx, f) })
+}
+
+// askInTurn is like ask, for queries that hundreds of replicas may make at the same moment.
+func (c *Client) askInTurn(ctx context.Context, s stream, f func(*conn) error) error {
+	defer c.queries.enter(ctx)()
+	return c.ask(ctx, s, f)
 }
 
 const maxIdle = 4

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -135,6 +136,8 @@ func (c *Client) connectTo(ctx context.Context, host int32) (*conn, error) {
 	}
 	conn.socket, conn.handshake = raw.Conn, time.Since(began)
 	conn.pid = raw.PID
+	signs, _ := c.signsOfLife.LoadOrStore(dialed.address, new(atomic.Uint64))
+	conn.signsOfLife = signs.(*atomic.Uint64)
 	conn.redial = func(ctx context.Context) (net.Conn, error) {
 		return base.DialFunc(ctx, dialed.network, dialed.address)
 	}

@@ -28,6 +28,8 @@ var (
 	ErrCorrupt = errors.New("the log is corrupt")
 	// ErrRebuild is for the function passed to [Replica.Update] to return, if it has left the state invalid.
 	ErrRebuild = errors.New("the state must be rebuilt")
+	// ErrNotEmpty means that [Client.Import] has found commands or a snapshot in the stream.
+	ErrNotEmpty = errors.New("the stream already has a state")
 	// ErrClosed means that the Client or the Replica was closed.
 	ErrClosed = errors.New("closed")
 )
@@ -43,6 +45,7 @@ const (
 	codeDenied     = "42501"
 	codeExists     = "23505"
 	codeOutOfRange = "22003"
+	codeBadValue   = "22023"
 	codeDiskFull   = "53100"
 	codeNoMemory   = "53200"
 

@@ -235,6 +235,7 @@ func (r *reader) heartbeat() error {
 	case time.Since(r.idleSince) < auditEvery:
 		return nil
 	}
+	defer r.client.queries.enter(r.ctx)()
 	err := r.client.borrow(r.ctx, func(conn *conn) error {
 		conn.watch(probeAfter, time.Second)
 		e, err := r.stream.extent(conn)

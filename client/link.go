@@ -38,6 +38,7 @@ type link struct {
 type request struct {
 	appends []*Pending
 	first   int64 // id of their first entry
+	doomed  bool  // it follows a request that was refused for lack of space; its appends have failed with that one
 	cost    int64
 	release bool
 	asked   time.Duration // before it was sent
@@ -91,7 +92,9 @@ func (l *link) serve() error {
 
 	var unanswered []*Pending
 	for _, r := range l.requests {
-		unanswered = append(unanswered, r.appends...)
+		if !r.doomed {
+			unanswered = append(unanswered, r.appends...)
+		}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -297,6 +300,9 @@ func (l *link) answered(a answer) error {
 	l.worked = l.worked || a.err == nil || r.appends != nil
 	l.lastTerm = max(l.lastTerm, a.term)
 	switch {
+	case r.doomed:
+	case hasCode(a.err, codeDiskFull) && r.appends != nil && r.appends[0].series != nil:
+		l.refuseAllLocked(r, a.err)
 	case a.err != nil:
 		return l.refusedLocked(r, a.err)
 	case r.appends != nil:
@@ -310,6 +316,22 @@ func (l *link) answered(a answer) error {
 		l.renewed(renewal{r.asked, a.valid})
 	}
 	return nil
+}
+
+// refuseAllLocked fails the appends of a request that has found no space, and all appends behind it. Those that were sent
+// have ids behind a gap, so the node refuses them before it sees the next append, which fills the gap.
+func (l *link) refuseAllLocked(refused request, err error) {
+	failed := slices.Clone(refused.appends)
+	for i := range l.requests {
+		if r := &l.requests[i]; r.appends != nil {
+			failed, r.doomed = append(failed, r.appends...), true
+		}
+	}
+	for _, p := range append(failed, l.unsent...) {
+		p.series.refusal = err
+		l.settle(p, Position{}, err)
+	}
+	l.unsent, l.next = nil, refused.first
 }
 
 // refusedLocked handles an error that another node would give too.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ func (r *Replica) Propose(ctx context.Context, command []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	last, err := g.submit(ctx, frame(command)...)
+	last, err := g.submit(ctx, new(series), frame(command)...)
 	if err != nil {
 		return nil, err
 	}
@@ -44,12 +45,8 @@ func (r *Replica) Update(ctx context.Context, change func(commit func(command []
 		return err
 	}
 	defer g.unlock()
-	if g.last != nil {
-		select {
-		case <-g.last.done:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+	if err := g.awaitApplied(ctx); err != nil {
+		return err
 	}
 	m := r.machine
 	m.mu.Lock()
@@ -67,7 +64,8 @@ func (r *Replica) Update(ctx context.Context, change func(commit func(command []
 		m.publishLocked()
 		g.considerSnapshot()
 	}()
-	err = change(g.commitLocked)
+	commands := new(series)
+	err = change(func(command []byte) (Position, error) { return g.commitLocked(commands, command) })
 	return err
 }
 
@@ -118,6 +116,7 @@ func (g *reign) run(ctx context.Context) {
 	var workers sync.WaitGroup
 	workers.Go(g.applyAll)
 	workers.Go(func() { g.snapshotWhenDue(ctx) })
+	workers.Go(func() { g.guardSnapshot(ctx) })
 	<-ctx.Done()
 	_ = g.claim.resignSoon() // otherwise its lease expires
 	g.turn <- struct{}{}
@@ -146,14 +145,32 @@ func (g *reign) acquire(ctx context.Context, lock chan<- struct{}) error {
 	}
 }
 
+// awaitApplied waits until all proposals are applied, or have failed. The caller has the turn.
+func (g *reign) awaitApplied(ctx context.Context) error {
+	if g.last == nil {
+		return nil
+	}
+	select {
+	case <-g.last.done:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
 // submit appends entries with no others between them, and returns the last one. After an error, that one was not sent.
-func (g *reign) submit(ctx context.Context, entries ...[]byte) (*proposal, error) {
+func (g *reign) submit(ctx context.Context, s *series, entries ...[]byte) (*proposal, error) {
 	if err := g.lock(ctx); err != nil {
 		return nil, err
 	}
 	defer g.unlock()
+	return g.submitInTurn(ctx, s, entries...)
+}
+
+// submitInTurn is submit for a caller that has the turn.
+func (g *reign) submitInTurn(ctx context.Context, s *series, entries ...[]byte) (*proposal, error) {
 	for _, data := range entries {
-		pending, err := g.send(ctx, data)
+		pending, err := g.send(ctx, s, data)
 		if err != nil {
 			return nil, err
 		}
@@ -163,9 +180,11 @@ func (g *reign) submit(ctx context.Context, entries ...[]byte) (*proposal, error
 	return g.last, nil
 }
 
-// send is Claim.Send, except that a caller who gives up does not end the claim.
-func (g *reign) send(ctx context.Context, data []byte) (*Pending, error) {
-	p := &Pending{values: [][]byte{data}, cost: int64(len(data)) + entryOverhead, ordered: true, done: make(chan struct{})}
+// send is Claim.Send, except that neither a caller that gives up nor a full disk ends the claim.
+func (g *reign) send(ctx context.Context, s *series, data []byte) (*Pending, error) {
+	p := &Pending{
+		values: [][]byte{data}, cost: int64(len(data)) + entryOverhead, ordered: true, series: s, done: make(chan struct{}),
+	}
 	return p, g.claim.enqueue(ctx, p)
 }
 
@@ -188,17 +207,30 @@ func (g *reign) applyAll() {
 }
 
 // commitLocked appends a command that the state has applied itself. The caller has the turn and the machine's lock.
-func (g *reign) commitLocked(command []byte) (Position, error) {
-	var last *Pending
+func (g *reign) commitLocked(s *series, command []byte) (Position, error) {
+	var parts []*Pending
+	var unsent error
 	for _, data := range frame(command) {
-		var err error
-		if last, err = g.send(context.Background(), data); err != nil {
-			return Position{}, err
+		var part *Pending
+		if part, unsent = g.send(context.Background(), s, data); unsent != nil {
+			break
+		}
+		parts = append(parts, part)
+	}
+	m, err := g.replica.machine, error(nil)
+	reached := m.at
+	for _, part := range parts {
+		<-part.done // the end of the lease limits this
+		if err = part.err; err == nil {
+			reached = part.position
 		}
 	}
-	at, err := last.Wait(context.Background()) // the end of the lease limits this
-	if err == nil {
-		g.replica.machine.appliedLocked(at, len(command))
+	switch err = cmp.Or(unsent, err); {
+	case err == nil:
+		m.appliedLocked(reached, len(command))
+		return reached, nil
+	case hasCode(err, codeDiskFull) && !errors.Is(err, ErrUnknown):
+		m.at = reached // the reign goes on, and Sync must not wait for the parts that have found space
 	}
-	return at, err
+	return Position{}, err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Replica keeps one instance of a replicated state machine up to date. It follows the log and campaigns; when it wins it
@@ -15,6 +16,7 @@ type Replica struct {
 	stream  stream
 	opts    Options
 	machine *machine
+	driver  driver
 
 	ctx      context.Context
 	stop     context.CancelCauseFunc
@@ -24,6 +26,25 @@ type Replica struct {
 	crowned  event                 // reign was set
 	observed atomic.Pointer[Leader]
 	tails    tailQueue
+
+	first   atomic.Int64 // the stream's first entry, as far as it is known
+	trimmed event        // first has changed
+}
+
+// driver is how a replica learns of entries and leaders, and gets its claim. A [solo] has sessions of its own for that,
+// and a partition shares them with others.
+type driver interface {
+	// watch runs beside the replica until that stops, and keeps observed and first up to date.
+	watch()
+	// follow applies the log until this instance has won the claim.
+	follow() (*Claim, error)
+	// catchUp applies the log up to the tail of a new claim. Even without new entries it compares the last one, which a
+	// recovery may have replaced.
+	catchUp(ctx context.Context, tail int64) error
+	// tail asks the cluster for the last entry, which the state is then going to reach.
+	tail() (int64, error)
+	// standBack lets other instances go first in the next election.
+	standBack(ctx context.Context)
 }
 
 var errReplicaClosed = fmt.Errorf("the replica is %w", ErrClosed)
@@ -37,11 +58,8 @@ func (c *Client) Replicate(ctx context.Context, name string, state State, opts O
 	if err := state.check(); err != nil {
 		return nil, err
 	}
-	r := &Replica{client: c, stream: stream(name), opts: opts, finished: make(chan struct{})}
-	r.opts.Create, r.opts.NoWait = false, false
-	r.machine = &machine{stream: r.stream, state: state, at: state.Applied, applied: state.Applied}
-	r.machine.reached.Store(state.Applied.Entry)
-	r.observed.Store(new(Leader))
+	r := newReplica(c, stream(name), state, opts)
+	r.driver = &solo{Replica: r}
 	if err := r.open(ctx, opts.Create); err != nil {
 		return nil, err
 	}
@@ -53,6 +71,15 @@ func (c *Client) Replicate(ctx context.Context, name string, state State, opts O
 		return nil, err
 	}
 	return r, nil
+}
+
+func newReplica(c *Client, s stream, state State, opts Options) *Replica {
+	r := &Replica{client: c, stream: s, opts: opts, finished: make(chan struct{})}
+	r.opts.Create, r.opts.NoWait = false, false
+	r.machine = &machine{stream: s, state: state, at: state.Applied, applied: state.Applied}
+	r.machine.reached.Store(state.Applied.Entry)
+	r.observed.Store(new(Leader))
+	return r
 }
 
 // open ties the replica to the stream that has the name now.
@@ -83,6 +110,18 @@ func (r *Replica) open(ctx context.Context, create bool) error {
 		}
 		return nil
 	})
+}
+
+// openIndependent is like open, but a stream that it creates is independent. An existing one needs no right to create.
+func (r *Replica) openIndependent(ctx context.Context, create bool) error {
+	err := r.open(ctx, false)
+	if !create || !hasCode(err, codeNoStream) {
+		return err
+	}
+	if err := r.client.ask(ctx, r.stream, func(conn *conn) error { return r.stream.createIndependent(conn) }); err != nil {
+		return err
+	}
+	return r.open(ctx, false)
 }
 
 // warnOfRetention warns if retention may trim the stream. That is no error, since snapshots may be frequent enough.
@@ -124,6 +163,26 @@ func (r *Replica) Lead(ctx context.Context) (context.Context, error) {
 		return nil, err
 	}
 	return g.claim.Context(), nil
+}
+
+// Resign ends this instance's leadership, once the commands in flight have their outcomes, so that another instance can
+// lead at once. The replica goes on following, and leads again if no other instance does. If it does not lead, Resign
+// does nothing.
+func (r *Replica) Resign(ctx context.Context) error {
+	g := r.reign.Load()
+	if g == nil {
+		return nil
+	}
+	r.driver.standBack(ctx)
+	return g.claim.Resign(ctx)
+}
+
+// Lag is the number of entries that this instance knows to be in the log, and has not applied yet. It makes no request.
+func (r *Replica) Lag() int64 {
+	if g := r.reign.Load(); g != nil {
+		raise(&r.machine.tail, g.claim.Tail())
+	}
+	return r.machine.lag()
 }
 
 // Leader tells where to send a request that this instance cannot serve. It is a hint, and zero if no leader is known.
@@ -168,11 +227,11 @@ func (r *Replica) leading() (*reign, error) {
 
 func (r *Replica) run() {
 	defer close(r.finished)
-	var observer sync.WaitGroup
-	defer observer.Wait()
-	observer.Go(r.observe)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	watcher.Go(r.driver.watch)
 	for r.ctx.Err() == nil {
-		claim, err := r.follow()
+		claim, err := r.driver.follow()
 		if err == nil {
 			err = r.lead(claim)
 		}
@@ -191,37 +250,44 @@ func (r *Replica) run() {
 	}
 }
 
-func (r *Replica) observe() {
-	for l, err := range r.client.Observe(r.ctx, string(r.stream)) {
-		r.observed.Store(&l)
-		if err != nil && r.ctx.Err() == nil && !hasCode(err, codeNoStream) {
-			r.client.log().Warn("walle: cannot tell who leads", "stream", string(r.stream), "error", err)
-		}
+// extent asks the cluster where the stream begins and ends.
+func (r *Replica) extent(ctx context.Context) (e extent, err error) {
+	err = r.client.ask(ctx, r.stream, func(conn *conn) (err error) {
+		e, err = r.stream.extent(conn)
+		return err
+	})
+	if err != nil {
+		return extent{}, err
 	}
+	return e, r.noteExtent(e)
 }
 
-// follow applies the log until this instance has won the claim.
-func (r *Replica) follow() (*Claim, error) {
-	if r.opts.ReadOnly {
-		return nil, r.replay(r.ctx, forever)
+// noteExtent fails if e is that of another stream.
+func (r *Replica) noteExtent(e extent) error {
+	if e.last.Stream != r.machine.fingerprint {
+		return r.stream.replaced()
 	}
-	ctx, cancel := context.WithCancel(r.ctx)
-	defer cancel()
-	var claim *Claim
-	var campaignErr error
-	var campaign sync.WaitGroup
-	campaign.Go(func() {
-		defer cancel()
-		claim, campaignErr = r.client.Campaign(ctx, string(r.stream), r.opts)
+	raise(&r.machine.tail, e.last.Entry)
+	if r.first.Swap(e.first) != e.first {
+		r.trimmed.notify()
+	}
+	return nil
+}
+
+var errBehind = errors.New("its state has not reached the end of the log within a lease")
+
+// yieldIfBehind gives up a new claim unless the state reaches its tail within a lease. That takes a timer, since Apply
+// may hang. A lone instance loses nothing by it: it campaigns again when it has caught up.
+func (r *Replica) yieldIfBehind(claim *Claim) {
+	tail := claim.Tail()
+	raise(&r.machine.tail, tail)
+	timer := time.AfterFunc(claim.Lease(), func() {
+		if r.machine.reached.Load() < tail {
+			r.client.log().Warn("walle: giving up the claim", "stream", string(r.stream), "error", errBehind)
+			claim.retire(errBehind)
+		}
 	})
-	err := r.replay(ctx, forever)
-	interrupted := ctx.Err() != nil && !isStateError(err)
-	cancel()
-	campaign.Wait()
-	if interrupted {
-		return claim, campaignErr
-	}
-	return claim, err
+	context.AfterFunc(claim.Context(), func() { timer.Stop() })
 }
 
 // lead applies the rest of the log, and then serves proposals until the claim ends.
@@ -231,8 +297,7 @@ func (r *Replica) lead(claim *Claim) error {
 	if claim.identity.fingerprint() != r.machine.fingerprint {
 		return r.stream.replaced()
 	}
-	// This is needed even without new entries: it compares the last one, which a recovery may have replaced.
-	if err := r.replay(ctx, present); err != nil {
+	if err := r.driver.catchUp(ctx, claim.Tail()); err != nil {
 		if ctx.Err() != nil && !isStateError(err) {
 			return nil
 		}
@@ -269,7 +334,7 @@ func (r *Replica) replay(ctx context.Context, until int64) error {
 		switch {
 		case findErr != nil:
 			return findErr
-		case m == tried || m.Entry <= r.machine.position().Entry:
+		case m == tried, m.Entry <= r.machine.position().Entry && err != errImported:
 			return fmt.Errorf("%w, and no snapshot covers them", err)
 		}
 		tried = m

@@ -71,3 +71,14 @@ func (c *Client) retry(ctx context.Context, s stream, attempt func() error) erro
 	}
 	return context.Cause(ctx)
 }
+
+// sleep returns false if ctx ends before d has passed.
+func sleep(ctx context.Context, d time.Duration) bool {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}

@@ -23,7 +23,7 @@ const defaultSnapshotBytes = 64 << 20
 // commands. Each begins with the ID, so that the parts of an abandoned snapshot are ignored.
 type mark struct {
 	ID          uint64
-	Entry, Term int64 // of the last command that the snapshot contains
+	Entry, Term int64 // of the last command that the snapshot contains, or of a later anchor
 	Parts, Size int64
 	Hash        [sha256.Size]byte
 }
@@ -44,15 +44,25 @@ func (m mark) partHeader() []byte { return binary.BigEndian.AppendUint64([]byte{
 
 // Snapshot takes a snapshot now, and trims the log up to it. Only the leader can; other instances get ErrNotLeader.
 // You rarely need it: the leader takes snapshots by itself, as Options.SnapshotBytes says.
+//
+// If the log has no command yet, the other instances restore this snapshot, so they get whatever data the leader has
+// started with. [Client.Import] does that without depending on which instance leads.
 func (r *Replica) Snapshot(ctx context.Context) error {
 	if r.machine.state.Snapshot == nil {
-		return errors.New("State.Snapshot is nil")
+		return errNoSnapshots
 	}
 	g, err := r.leading()
 	if err != nil {
 		return err
 	}
-	_, taken, err := g.snapshot(ctx)
+	if _, err := g.importState(ctx); err != ErrNotEmpty {
+		return err
+	}
+	e, err := r.extent(ctx)
+	if err != nil {
+		return err
+	}
+	_, taken, err := g.snapshot(ctx, max(e.first-1, 2)) // new instances look for a snapshot only if entry 1 is trimmed
 	if err != nil {
 		return err
 	}
@@ -64,6 +74,7 @@ func (g *reign) trim(ctx context.Context, m mark) error {
 	if m.Entry == 0 {
 		return nil
 	}
+	defer g.replica.client.queries.enter(ctx)()
 	return g.claim.Trim(ctx, m.Entry)
 }
 
@@ -99,7 +110,7 @@ func (g *reign) snapshotWhenDue(ctx context.Context) {
 			}
 		}
 		var previous mark
-		if previous, last, err = g.snapshot(ctx); err == nil {
+		if previous, last, err = g.snapshot(ctx, 0); err == nil {
 			err = g.trim(ctx, previous)
 		}
 	}
@@ -131,13 +142,33 @@ func (r *Replica) recallSnapshot(ctx context.Context) (mark, error) {
 	return last, err
 }
 
-// snapshot appends a snapshot of the present state.
-func (g *reign) snapshot(ctx context.Context) (previous, taken mark, err error) {
+// anchor returns an entry that changes no state: an empty part of no snapshot. It gives a snapshot a position where no
+// command does.
+func anchor() []byte { return mark{}.partHeader() }
+
+// snapshot appends a snapshot of the present state. If the last command lies before the entry least, the snapshot gets
+// an anchor.
+func (g *reign) snapshot(ctx context.Context, least int64) (previous, taken mark, err error) {
 	if err := g.acquire(ctx, g.snapshotting); err != nil {
 		return mark{}, mark{}, err
 	}
 	defer func() { <-g.snapshotting }()
-	w := &snapshotWriter{ctx: ctx, reign: g, hash: sha256.New()}
+	w := &snapshotWriter{ctx: ctx, submit: g.submit, hash: sha256.New()}
+	if g.replica.machine.lastApplied().Entry < least {
+		return g.writeSnapshot(w, anchor())
+	}
+	return g.writeSnapshot(w)
+}
+
+// writeSnapshot appends the anchors, and then a snapshot. The caller holds the lock snapshotting.
+func (g *reign) writeSnapshot(w *snapshotWriter, anchors ...[]byte) (previous, taken mark, err error) {
+	if len(anchors) > 0 {
+		at, err := w.commit(anchors...)
+		if err != nil {
+			return mark{}, mark{}, err
+		}
+		w.mark.Entry, w.mark.Term = at.Entry, at.Term
+	}
 	previous, write, err := g.capture(&w.mark)
 	if err != nil {
 		return mark{}, mark{}, err
@@ -147,14 +178,11 @@ func (g *reign) snapshot(ctx context.Context) (previous, taken mark, err error) 
 		return mark{}, mark{}, fmt.Errorf("write a snapshot: %w", err)
 	}
 	w.hash.Sum(w.mark.Hash[:0])
-	end, err := g.submit(ctx, w.mark.encode())
-	if err == nil {
-		_, err = end.wait(ctx)
-	}
+	_, err = w.commit(w.mark.encode())
 	return previous, w.mark, err
 }
 
-// capture calls State.Snapshot between two commands, and notes that position in next.
+// capture calls State.Snapshot between two commands, and notes that position in next, unless next has a later one.
 func (g *reign) capture(next *mark) (previous mark, write func(io.Writer) error, err error) {
 	m := g.replica.machine
 	m.mu.Lock()
@@ -162,7 +190,11 @@ func (g *reign) capture(next *mark) (previous mark, write func(io.Writer) error,
 	if _, err := g.replica.leading(); err != nil { // the state may be invalid or broken
 		return mark{}, nil, err
 	}
-	*next = mark{ID: rand.Uint64(), Entry: m.applied.Entry, Term: m.applied.Term}
+	if m.applied.Entry > next.Entry {
+		next.Entry, next.Term = m.applied.Entry, m.applied.Term
+	}
+	next.ID = max(rand.Uint64(), 1) // 0 is that of anchors
+	m.captured = next.ID
 	if write, err = m.state.Snapshot(); err != nil {
 		return mark{}, nil, fmt.Errorf("take a snapshot: %w", err)
 	}
@@ -171,17 +203,30 @@ func (g *reign) capture(next *mark) (previous mark, write func(io.Writer) error,
 
 // snapshotWriter appends the parts of a snapshot. It has at most two in flight, so that commands do not queue behind it.
 type snapshotWriter struct {
-	ctx   context.Context
-	reign *reign
-	mark  mark
-	hash  hash.Hash
-	last  *proposal
+	ctx    context.Context
+	submit func(context.Context, *series, ...[]byte) (*proposal, error)
+	series series
+	mark   mark
+	hash   hash.Hash
+	last   *proposal
+}
+
+// commit appends entries, and waits until the machine has consumed them. It returns the position of the last one.
+func (w *snapshotWriter) commit(entries ...[]byte) (Position, error) {
+	last, err := w.submit(w.ctx, &w.series, entries...)
+	if err != nil {
+		return Position{}, err
+	}
+	if _, err := last.wait(w.ctx); err != nil {
+		return Position{}, err
+	}
+	return last.pending.position, nil
 }
 
 func (w *snapshotWriter) Write(p []byte) (n int, err error) {
 	for data := range slices.Chunk(p, partBytes) {
 		previous := w.last
-		if w.last, err = w.reign.submit(w.ctx, append(w.mark.partHeader(), data...)); err != nil {
+		if w.last, err = w.submit(w.ctx, &w.series, append(w.mark.partHeader(), data...)); err != nil {
 			return n, err
 		}
 		w.hash.Write(data)
@@ -200,7 +245,7 @@ const kindOfEntry = "substr(data, 1, 1)"
 // search runs a query that may scan the whole log before it returns its row.
 func (r *Replica) search(ctx context.Context, sql string) (row [][]byte, err error) {
 	limit := patience
-	err = r.client.ask(ctx, r.stream, func(conn *conn) error {
+	err = r.client.askInTurn(ctx, r.stream, func(conn *conn) error {
 		conn.watch(probeAfter, limit)
 		limit = min(4*limit, time.Hour)
 		result, err := conn.query(sql)

@@ -15,7 +15,8 @@ import (
 type State struct {
 	// Applied is the position of a state that has survived a restart: the last one that Apply, Restore or the commit of
 	// Update gave it. Store it atomically with the state. Neither needs to be synced, since an older state with its older
-	// position is as good. The zero Position means that the state is empty.
+	// position is as good. The zero Position means that the state is empty: to begin with existing data, use
+	// [Client.Import].
 	Applied Position
 
 	// Apply applies a committed command, which is yours to keep. It is called on every instance, in the order of the log.
@@ -54,6 +55,7 @@ const (
 	kindLastPart    = 0xfb
 	kindSnapshot    = 0xfc // a part of a snapshot
 	kindSnapshotEnd = 0xfd
+	kindImport      = 0xfe // begins an import; release 0.5 stops at it
 )
 
 // partBytes is the size of the parts of large commands and of snapshots.
@@ -82,16 +84,35 @@ type machine struct {
 	mu       sync.Mutex // held while a function of the state runs; guards the next block
 	state    State
 	at       Position // of the last entry that was consumed
-	applied  Position // of the last command
+	applied  Position // of the last command, or of a later snapshot
 	partial  []byte   // the parts so far of a large command
 	invalid  bool     // the state must be rebuilt
 	snapshot mark     // the last one that was seen
+	captured uint64   // the ID of the last snapshot of this very state
 
 	broken atomic.Pointer[stateError] // Apply has failed, perhaps halfway; set under mu
 
 	reached  atomic.Int64 // at.Entry, or -1 if the state is unusable; for those who must not wait for the state
 	progress event        // reached has changed
 	logged   atomic.Int64 // bytes of commands since the last snapshot
+	tail     atomic.Int64 // the last entry that is known to be in the log
+	imported atomic.Int64 // the entry of an imported snapshot that the machine has met in the log
+}
+
+// raise sets v to at least n.
+func raise(v *atomic.Int64, n int64) {
+	for old := v.Load(); old < n && !v.CompareAndSwap(old, n); old = v.Load() {
+	}
+}
+
+// lag is how many of the known entries the state lacks.
+func (m *machine) lag() int64 { return max(m.tail.Load()-max(m.reached.Load(), 0), 0) }
+
+// lastApplied is the position that a snapshot would get.
+func (m *machine) lastApplied() Position {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.applied
 }
 
 // position is where reading continues.
@@ -118,7 +139,11 @@ func (m *machine) withdrawLocked() { m.reached.Store(-1) }
 func (m *machine) consume(at Position, data []byte) (result any, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	raise(&m.tail, at.Entry)
 	command, complete, err := m.decodeLocked(data)
+	if err == errImported {
+		return nil, err
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: entry %d of stream %q %v", ErrCorrupt, at.Entry, string(m.stream), err)
 	}
@@ -143,7 +168,7 @@ func (m *machine) appliedLocked(at Position, size int) {
 
 // decodeLocked drops the parts of a large command if anything else follows them: its leader has given up, or died.
 func (m *machine) decodeLocked(data []byte) (command []byte, complete bool, err error) {
-	if len(data) == 0 || data[0] < kindCommand || data[0] > kindSnapshotEnd {
+	if len(data) == 0 || data[0] < kindCommand || data[0] > kindImport {
 		return nil, false, errors.New("was not written by Replicate")
 	}
 	kind, body, before := data[0], data[1:], m.partial
@@ -160,12 +185,32 @@ func (m *machine) decodeLocked(data []byte) (command []byte, complete bool, err 
 		m.partial = append(before, body...)
 		return m.partial, kind == kindLastPart, nil
 	case kindSnapshotEnd:
-		if m.snapshot, err = decodeMark(data); err != nil {
-			return nil, false, err
-		}
-		m.logged.Store(0)
+		return nil, false, m.noteSnapshotLocked(data)
 	}
 	return nil, false, nil
+}
+
+// errImported says that the state must be restored, like one whose next entries were trimmed.
+var errImported = fmt.Errorf("%w: the log begins with imported data", ErrTrimmed)
+
+// noteSnapshotLocked takes the end of a snapshot. A snapshot that no command precedes has data from elsewhere.
+func (m *machine) noteSnapshotLocked(data []byte) error {
+	end, err := decodeMark(data)
+	if err != nil {
+		return err
+	}
+	if m.applied.Entry == 0 && end.Entry > 0 {
+		m.imported.Store(end.Entry)
+		if end.ID != m.captured {
+			return errImported
+		}
+	}
+	if end.Entry > m.applied.Entry {
+		m.applied = Position{m.fingerprint, end.Entry, end.Term}
+	}
+	m.snapshot = end
+	m.logged.Store(0)
+	return nil
 }
 
 // restore replaces the state, which then is at the given position. The zero position empties it.

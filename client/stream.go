@@ -118,6 +118,16 @@ func (s stream) create(conn *conn, options ...string) error {
 	return err
 }
 
+// createIndependent creates a stream that needs only its own members. If the cluster does not have that option yet, it
+// creates an ordinary stream.
+func (s stream) createIndependent(conn *conn, options ...string) error {
+	err := s.create(conn, append(options, "independent = true")...)
+	if hasCode(err, codeUnsupported, codeBadValue, codeSyntax) {
+		return s.create(conn, options...)
+	}
+	return err
+}
+
 // identity is the stream that a name means.
 type identity struct{ id, createdAt int64 }
 

@@ -14,14 +14,11 @@ import (
 func (r *Replica) Sync(ctx context.Context) error {
 	ctx, cancel := either(ctx, r.ctx)
 	defer cancel()
-	tail, err := r.tails.get(ctx, func() (Position, error) { return r.client.Tail(r.ctx, string(r.stream)) })
+	tail, err := r.tails.get(ctx, r.driver.tail)
 	if err != nil {
 		return err
 	}
-	if tail.Stream != r.machine.fingerprint {
-		return r.stream.replaced()
-	}
-	return r.machine.await(ctx, tail.Entry)
+	return r.machine.await(ctx, tail)
 }
 
 // tailQueue lets concurrent calls share a request for the tail. A call cannot join the request in flight, whose answer
@@ -34,11 +31,11 @@ type tailQueue struct {
 
 type tailRequest struct {
 	done chan struct{}
-	tail Position
+	tail int64
 	err  error
 }
 
-func (q *tailQueue) get(ctx context.Context, ask func() (Position, error)) (Position, error) {
+func (q *tailQueue) get(ctx context.Context, ask func() (int64, error)) (int64, error) {
 	q.mu.Lock()
 	if q.next == nil {
 		q.next = &tailRequest{done: make(chan struct{})}
@@ -50,11 +47,11 @@ func (q *tailQueue) get(ctx context.Context, ask func() (Position, error)) (Posi
 	case <-r.done:
 		return r.tail, r.err
 	case <-ctx.Done():
-		return Position{}, context.Cause(ctx)
+		return 0, context.Cause(ctx)
 	}
 }
 
-func (q *tailQueue) send(r *tailRequest, ask func() (Position, error)) {
+func (q *tailQueue) send(r *tailRequest, ask func() (int64, error)) {
 	q.inFlight.Lock()
 	defer q.inFlight.Unlock()
 	q.mu.Lock()

@@ -15,11 +15,17 @@ import (
 // A frozen node breaks no connection, and its kernel answers TCP keepalives. So a connection watches for silence while
 // an answer is due. After a short silence it probes the node on a second connection, which tells a frozen or unreachable
 // node from a slow statement. After a long one it gives up anyway: the node may be cut off from its peers.
+//
+// Whatever the node sends on another connection of the client makes a probe needless. So a hundred waiting claims cost
+// no more probes than one.
 type watchdog struct {
 	probeAfter time.Duration // the receiving goroutine owns these two
 	patience   time.Duration
 
+	signsOfLife *atomic.Uint64 // counts the reads and probes that have succeeded, on all connections to the node
+
 	idle       atomic.Bool  // no answer is due
+	asleep     atomic.Bool  // Read waits without a deadline, because no answer is due
 	due        atomic.Int64 // when idle last became false
 	uploaded   atomic.Int64 // when a large request last made progress
 	probeDelay atomic.Int64 // is added to probeAfter during a large transfer
@@ -41,24 +47,42 @@ func (w *watchdog) watch(probeAfter, patience time.Duration) {
 }
 
 // expect says whether an answer is due. One is, unless this is called.
-func (w *watchdog) expect(due bool) {
-	if due && w.idle.Load() {
-		w.due.Store(int64(now()))
+func (c *conn) expect(due bool) {
+	if due && c.idle.Load() {
+		c.due.Store(int64(now()))
 	}
-	w.idle.Store(!due)
+	c.idle.Store(!due)
+	if due && c.asleep.Swap(false) {
+		_ = c.socket.SetReadDeadline(time.Now().Add(claimProbeAfter / 4)) // a closed socket fails the Read anyway
+	}
+}
+
+// sleepIfIdle removes the deadline of the next read while no answer is due, and reports whether it has done so. The order
+// of its steps matters: either it sees that an answer has become due, or expect sees asleep, and sets a deadline later.
+func (c *conn) sleepIfIdle() bool {
+	if !c.idle.Load() {
+		return false
+	}
+	_ = c.socket.SetReadDeadline(time.Time{}) // as in expect
+	c.asleep.Store(true)
+	return c.idle.Load()
 }
 
 func (c *conn) buffered() io.Reader { return bufio.NewReaderSize(c, 64<<10) }
 
 // Read reads from the socket, and fails if the node is silent for too long.
 func (c *conn) Read(p []byte) (int, error) {
-	var began, alive time.Duration // of the silence; the last successful probe
+	var began, alive time.Duration // of the silence; the node's last sign of life
 	var verdict error
+	signs := c.signsOfLife.Load()
 	for wait := c.probeAfter / 4; ; {
-		_ = c.socket.SetReadDeadline(time.Now().Add(wait)) // a closed socket fails the Read, too
+		if verdict != nil || !c.sleepIfIdle() {
+			_ = c.socket.SetReadDeadline(time.Now().Add(wait)) // a closed socket fails the Read, too
+		}
 		n, err := c.socket.Read(p)
 		switch {
 		case n > 0:
+			c.signsOfLife.Add(1)
 			return n, nil
 		case !errors.Is(err, os.ErrDeadlineExceeded) || c.closed.Load():
 			return 0, err
@@ -66,6 +90,9 @@ func (c *conn) Read(p []byte) (int, error) {
 			return 0, verdict
 		case began == 0:
 			began = now() - wait
+		}
+		if latest := c.signsOfLife.Load(); latest != signs {
+			signs, alive = latest, now()-wait
 		}
 		since := max(began, time.Duration(c.due.Load()))
 		switch {
@@ -103,5 +130,6 @@ func (c *conn) probe() error {
 	if pghost.Frozen(ctx, c.redial) {
 		return errFrozen
 	}
+	c.signsOfLife.Add(1)
 	return nil
 }

@@ -1,0 +1,98 @@
+package client
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+)
+
+// Import makes existing data the first state of a stream, before any instance replicates it. write writes the data as a
+// snapshot, which each instance then gets through State.Restore. An instance that has the data already can pass the
+// returned position as State.Applied instead.
+//
+// Import fails with ErrNotEmpty if the stream has a command or a complete import, and with ErrNotLeader while another
+// program holds it. After any other error, call it again: the data is imported whole or not at all. With Options.Create it
+// creates an independent stream. The role needs INSERT, SELECT and TRUNCATE.
+func (c *Client) Import(ctx context.Context, name string, write func(io.Writer) error, opts Options) (Position, error) {
+	if write == nil {
+		return Position{}, errors.New("the function that writes the data is nil")
+	}
+	r := newReplica(c, stream(name), State{
+		Apply:    func(Position, []byte) (any, error) { return nil, ErrNotEmpty },
+		Snapshot: func() (func(io.Writer) error, error) { return write, nil },
+	}, opts)
+	r.opts.NoWait, r.opts.SnapshotBytes = true, -1
+	r.ctx, r.stop = context.WithCancelCause(ctx)
+	defer r.stop(errReplicaClosed)
+	taken, err := runImport(r, opts.Create)
+	if err != nil {
+		return Position{}, fmt.Errorf("import into stream %q: %w", name, err)
+	}
+	return Position{r.machine.fingerprint, taken.Entry, taken.Term}, nil
+}
+
+// runImport lets a replica lead for the time of one import.
+func runImport(r *Replica, create bool) (mark, error) {
+	if err := r.openIndependent(r.ctx, create); err != nil {
+		return mark{}, err
+	}
+	if err := checkEmpty(r); err != nil { // so that a running service gives ErrNotEmpty too
+		return mark{}, err
+	}
+	claim, err := r.client.Campaign(r.ctx, string(r.stream), r.opts)
+	if err != nil {
+		return mark{}, err
+	}
+	var reigning sync.WaitGroup
+	defer reigning.Wait()
+	defer claim.resignSoon()
+	if err := checkEmpty(r); err != nil {
+		return mark{}, err
+	}
+	g := newReign(r, claim)
+	r.reign.Store(g)
+	reigning.Go(func() { g.run(claim.Context()) })
+	return g.importState(r.ctx)
+}
+
+// checkEmpty reads the log, which may only have the remains of imports that have failed.
+func checkEmpty(r *Replica) error {
+	err := r.consume(r.ctx, present)
+	if errors.Is(err, ErrTrimmed) || errors.Is(err, ErrNotEmpty) {
+		return ErrNotEmpty
+	}
+	return err
+}
+
+// importState appends a snapshot to a log without commands, and otherwise returns ErrNotEmpty.
+//
+//	1 opening │ 2 anchor │ 3 part │ 4 part │ 5 end (entry 2)
+//
+// It then trims the opening, because instances of release 0.5 look for a snapshot only after a trim. One that
+// reads the opening stops, and does not go on without the data. Commands wait meanwhile, since another instance would
+// apply them to an empty state.
+func (g *reign) importState(ctx context.Context) (mark, error) {
+	if err := g.acquire(ctx, g.snapshotting); err != nil {
+		return mark{}, err
+	}
+	defer func() { <-g.snapshotting }()
+	if err := g.lock(ctx); err != nil {
+		return mark{}, err
+	}
+	defer g.unlock()
+	if err := g.awaitApplied(ctx); err != nil {
+		return mark{}, err
+	}
+	if g.replica.machine.lastApplied().Entry > 0 {
+		return mark{}, ErrNotEmpty
+	}
+	w := &snapshotWriter{ctx: ctx, submit: g.submitInTurn, hash: sha256.New()}
+	_, taken, err := g.writeSnapshot(w, []byte{kindImport}, anchor())
+	if err != nil {
+		return mark{}, err
+	}
+	return taken, g.trim(ctx, taken)
+}

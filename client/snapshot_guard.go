@@ -1,0 +1,63 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// A TRIM by an operator, or retention, can take the only snapshot. The running instances still have the state, but none
+// could start again. So the leader checks each new beginning of its stream, and replaces a snapshot that is gone.
+
+// guardSnapshot runs until ctx ends. After a failure it tries again at growing intervals: the parts of each attempt
+// take space, and a full disk is the usual reason for a TRIM.
+func (g *reign) guardSnapshot(ctx context.Context) {
+	r := g.replica
+	checked, pause := int64(0), time.Second
+	for r.trimmed.await(ctx, func() bool { return r.first.Load() != checked }) == nil {
+		first := r.first.Load()
+		err := g.ensureSnapshot(ctx, first)
+		if err != nil && ctx.Err() == nil {
+			r.client.log().Error("walle: a new instance could not start from this stream; keep the running ones alive",
+				"stream", string(r.stream), "first_entry_id", first, "error", err)
+		}
+		if err == nil || err == errNoSnapshots {
+			checked, pause = first, time.Second
+			continue
+		}
+		if !sleep(ctx, pause) {
+			return
+		}
+		pause = min(2*pause, time.Minute)
+	}
+}
+
+var errNoSnapshots = errors.New("State.Snapshot is nil")
+
+// covers reports whether the snapshot and the entries from first on make up the whole state.
+func (m mark) covers(first int64) bool { return m.Entry+1 >= first }
+
+// ensureSnapshot sees to it that an empty instance can start from the stream, which begins at first.
+func (g *reign) ensureSnapshot(ctx context.Context, first int64) error {
+	r, m := g.replica, g.replica.machine
+	if first <= 1 { // an import may have been interrupted before its trim
+		return g.trim(ctx, mark{Entry: m.imported.Load()})
+	}
+	m.mu.Lock()
+	seen := m.snapshot
+	m.mu.Unlock()
+	if seen.covers(first) {
+		return nil
+	}
+	// A state that has survived a restart has not seen the last snapshot.
+	if stored, err := r.lastSnapshot(ctx); err != nil || stored.covers(first) {
+		return err
+	}
+	if m.state.Snapshot == nil {
+		return errNoSnapshots
+	}
+	r.client.log().Warn("walle: entries were trimmed that no snapshot covers; taking a new one",
+		"stream", string(r.stream), "first_entry_id", first)
+	_, _, err := g.snapshot(ctx, first)
+	return err
+}

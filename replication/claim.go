@@ -85,6 +85,7 @@ func (w *Writer) probe(now Time, out *Output) {
 		return
 	}
 	w.round.step, w.round.at = stepProbing, now.Add(claimRetry)
+	w.turn.probedAt, w.turn.shown = now, w.nextProbe(now) != Probe{}
 	w.adoptConfig()
 	for i := range w.peers {
 		p := &w.peers[i]
@@ -107,6 +108,7 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 		return
 	}
 	p.status = &m
+	w.wake(now)
 	w.round.seen = max(w.round.seen, m.Promised)
 	var shortest time.Duration
 	for i := range w.peers {
@@ -120,7 +122,8 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 	open := func(p *peer) bool { return !w.heldBy(p.status) && !w.yields(p.status) }
 	switch {
 	case m.Promised == w.round.seen && m.Promised > 0 && (w.expired == m.Promised || w.forcesAtOnce()) && open(p),
-		w.majority(func(p *peer) bool { return p.status != nil && open(p) }):
+		// The others' answers may be from before a release, and their lines out of date (testdata/turns/continue).
+		!w.yields(&m) && w.majority(func(p *peer) bool { return p.status != nil && open(p) }):
 		w.prepare(now, out)
 	case w.majority(open): // the missing answers decide
 	case w.cfg.Mode == ClaimWait:

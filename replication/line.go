@@ -10,9 +10,11 @@ import (
 // Waiting claims take turns by numbered tickets, as in Lamport's bakery algorithm:
 //
 //  1. a claim finds the stream held. It takes a ticket above the last one that the replicas have seen
-//  2. it shows that ticket in each of its Probes, and so keeps its place in the line of each replica
-//  3. when the stream becomes free, each replica calls the first claim of its line, by sending it a Status
-//  4. other claims see in their Status that a lower ticket is waiting, and yield
+//  2. it shows that ticket in each of its Probes, and so keeps its place in the line of each replica. While the stream
+//     has a writer, it sleeps between rare Probes
+//  3. when the stream becomes free, each replica wakes the claims of its line, by sending them a Status
+//  4. all but the first see in their Status that a lower ticket is waiting, and yield. They now probe often, so the
+//     replica soon knows which claims are dead, and calls the first of the others
 //
 // This file has the replica's side, and turn.go the claim's. A line only advises claims when to ask for promises. It is
 // not stored, no replica refuses anything because of it, and no invariant depends on it.
@@ -22,7 +24,7 @@ import (
 
 const (
 	// absentAfter is the silence after which a waiting claim is passed over, and so the longest delay that dead claims
-	// cause. A live one probes once in claimRetry, however long the answers take.
+	// cause. One that is awake probes once in claimRetry, however long the answers take.
 	absentAfter = claimRetry * 7 / 4
 	// TicketGrace is how long a program may pause between two claims, and still count as waiting.
 	TicketGrace = time.Second
@@ -67,16 +69,31 @@ type line struct {
 	last   uint64  // see LineStatus
 	called ClaimID // the claim that was last told that the stream is free; zero while the stream is held
 	due    Time    // when callNext has to look again
+	awake  Time    // until then a silent claim may be asleep; Never while the stream is held
 }
 
 type place struct {
 	ticket   Ticket
 	claim    ClaimID
 	name     string
-	absentAt Time // from then on the claim is passed over. TicketGrace later, the place is forgotten
+	absentAt Time // from then on the claim is passed over, unless it may be asleep
+	left     bool // the claim has ended, or has missed its turn
 }
 
-func (p place) forgotten(now Time) bool { return now >= p.absentAt.Add(TicketGrace) }
+func (p place) forgotten(now Time) bool {
+	if p.left {
+		return now >= p.absentAt.Add(TicketGrace)
+	}
+	return now >= p.absentAt.Add(standbyPause+TicketGrace)
+}
+
+// absentAt is when a claim is passed over.
+func (l *line) absentAt(p place) Time {
+	if p.left {
+		return p.absentAt
+	}
+	return max(p.absentAt, l.awake)
+}
 
 // enter adds a place, or replaces the one with the same ticket.
 func (l *line) enter(p place) {
@@ -101,7 +118,7 @@ func (l *line) remove(gone func(place) bool) {
 // next returns the first place whose claim is present, or the zero place.
 func (l *line) next(now Time) place {
 	for _, p := range l.places {
-		if now < p.absentAt {
+		if now < l.absentAt(p) && !p.forgotten(now) {
 			return p
 		}
 	}
@@ -145,7 +162,7 @@ func (r *Replica) probe(now Time, env Envelope, m Probe, out *Output) {
 func (r *Replica) passOver(now Time, c ClaimID) {
 	for i := range r.line.places {
 		if p := &r.line.places[i]; p.claim == c {
-			p.absentAt = now
+			p.absentAt, p.left = now, true
 		}
 	}
 	if c == r.state.Claim {
@@ -164,16 +181,34 @@ func (r *Replica) callNext(now Time, out *Output) {
 		l.remove(func(p place) bool { return p.forgotten(now) })
 	}
 	if left := r.remaining(now); left > 0 {
-		l.called, l.due = ClaimID{}, min(l.due, now.Add(left))
+		l.called, l.due, l.awake = ClaimID{}, min(l.due, now.Add(left)), Never
 		return
 	}
+	if l.awake == Never {
+		r.wakeLine(now, out)
+	}
 	next := l.next(now)
+	for i := 0; i < len(l.places) && l.places[i].ticket.before(next.ticket); i++ {
+		l.places[i].left = true // so that it does not delay the next turn too
+	}
 	if next.ticket.IsZero() {
 		return
 	}
-	l.due = min(l.due, next.absentAt)
+	l.due = min(l.due, l.absentAt(next))
 	if l.called != next.claim {
 		l.called = next.claim
 		r.answer(Envelope{From: next.claim.Node, Claim: next.claim}, r.status(now), out)
+	}
+}
+
+// wakeLine tells the claims behind the next one that the stream is free. Waking them one by one would cost absentAfter
+// for each that is dead.
+func (r *Replica) wakeLine(now Time, out *Output) {
+	r.line.awake = now.Add(absentAfter)
+	next, status := r.line.next(now), r.status(now)
+	for _, p := range r.line.places {
+		if !p.left && p.claim != next.claim {
+			r.answer(Envelope{From: p.claim.Node, Claim: p.claim}, status, out)
+		}
 	}
 }

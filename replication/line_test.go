@@ -14,7 +14,7 @@ func TestLineIsBounded(t *testing.T) {
 	if got := r.status(0).Line; got != want {
 		t.Errorf("the line is %+v, want %+v", got, want)
 	}
-	for r.Deadline() < Time(3*TicketGrace) {
+	for r.Deadline() < Time(3*TicketGrace+standbyPause) {
 		r.Step(r.Deadline(), Tick{}, &out)
 	}
 	if r.line.places != nil || r.line.deadline() != Never {

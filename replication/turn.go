@@ -1,6 +1,9 @@
 package replication
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // This file has the claim's side of taking turns: see line.go.
 
@@ -8,6 +11,8 @@ const (
 	// ticketShown is how long a claim shows its ticket after the members have last told it to wait. A claim that can
 	// send but not receive would otherwise stay first for ever, and never take its turn (testdata/turns/deaf).
 	ticketShown = 500 * time.Millisecond
+	// standbyPause is how often a sleeping claim probes. That keeps its place, and makes up for lost calls.
+	standbyPause = time.Second
 	// A ClaimNoWait claim yields at most yieldsMax times. The pause doubles from yieldPause, and all pauses together
 	// outlast absentAfter.
 	yieldsMax  = 6
@@ -19,6 +24,9 @@ type turn struct {
 	ticket    Ticket
 	showUntil Time // see ticketShown
 	yields    int  // ClaimNoWait: how often it has yielded
+	probedAt  Time // when it last probed the members
+	shown     bool // those Probes had its ticket
+	near      bool // the members have answered its first Probes within claimRetry
 }
 
 // Ticket is the ticket of a waiting claim; zero if it has none.
@@ -48,13 +56,30 @@ func (w *Writer) waitInLine(now Time, remaining time.Duration) {
 	if w.majority(func(p *peer) bool { return p.status != nil && p.status.Follows() }) {
 		w.round.attempt = 0 // an earlier conflict is decided, and gives no right to outrank the next claim
 	}
+	w.turn.near = w.turn.near || w.round.probes == 1
+	shownFor := ticketShown
+	if w.maySleep() {
+		w.round.at, shownFor = max(now, w.turn.probedAt.Add(standbyPause)), standbyPause+ticketShown
+	}
 	switch {
 	case now >= w.turn.showUntil:
 		w.round.at = now // to enter the lines
 	case remaining > 0: // replicas of release 0.4 call no claim
 		w.round.at = min(w.round.at, now.Add(remaining+w.jitter(heldJitter)))
 	}
-	w.turn.showUntil = now.Add(ticketShown)
+	w.turn.showUntil = now.Add(shownFor)
+}
+
+// maySleep reports whether the claim can leave it to the replicas to tell it of its turn: it is in their lines, and all
+// that have answered follow a writer. A distant claim stays awake, since it could not answer a call within absentAfter.
+func (w *Writer) maySleep() bool {
+	unsettled := func(p peer) bool { return p.status != nil && !(w.heldBy(p.status) && p.status.Follows()) }
+	return w.cfg.Sleeps && w.turn.near && w.turn.shown && !slices.ContainsFunc(w.peers, unsettled)
+}
+
+// wake ends a claim's sleep when a Status arrives. If that has no news, waitInLine lets the claim sleep on.
+func (w *Writer) wake(now Time) {
+	w.round.at = min(w.round.at, max(now, w.turn.probedAt.Add(claimRetry)))
 }
 
 func (w *Writer) lastTicket() (number uint64) {

@@ -59,7 +59,7 @@ func (w *world) openAttempt(
 	w.covered(pathClaim)
 	s.writer = replication.NewWriter(replication.WriterConfig{
 		Self: h.id, Stream: stream, Config: h.known, Claim: s.claim, Holder: replication.ClientHolder("sim", attempt),
-		Mode: mode, Lease: lease, Quiet: quiet, Turn: uint8(w.nonce), Limits: w.weights.limits,
+		Mode: mode, Lease: lease, Quiet: quiet, Sleeps: w.nonce%4 != 0, Turn: uint8(w.nonce), Limits: w.weights.limits,
 	})
 	s.phase = s.writer.Phase()
 	s.step(replication.Tick{})

@@ -62,7 +62,7 @@ func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Write
 			Stream: req.Stream, Mode: nodeModes[req.Mode],
 			Newest: func() replication.Configuration { return e.newest(req.Stream, req.Config) },
 			Lease:  req.Lease, Holder: req.holder(), Quiet: req.Quiet, Shared: req.Shared,
-			Place: req.Place, Begun: req.Begun, Elected: req.Elected,
+			Place: req.Place, Sleeps: req.Sleeps, Begun: req.Begun, Elected: req.Elected,
 		})
 		if err == nil {
 			return w, nil
@@ -410,6 +410,9 @@ func (c *Claim) Renew(ctx context.Context) error {
 		}
 	}
 }
+
+// StartRenewal is like Renew, but does not wait.
+func (c *Claim) StartRenewal() { c.writer.Renew() }
 
 // Quieten ends the automatic renewal of the lease, as ClaimRequest.Quiet does. Unlike after Drop, the holder can still
 // release it.

@@ -154,7 +154,7 @@ func Open(c Config) (*Engine, error) {
 	e.Status = status.New(status.Config{
 		Self: c.Self, Node: n, Storage: c.Storage, Peers: decodingPeers{c.Peers}, Clock: c.Clock,
 		Closing: e.closing, Timeout: c.QuestionTimeout, Failure: e.partFailure, Ended: e.partEnded,
-		Newest: e.newest, Ask: e.ask, Statuses: e.statuses, Serving: e.serving,
+		Newest: e.newest, Ask: e.ask, Statuses: e.statuses, Serving: e.serving, Links: c.Links,
 	})
 	e.Verifier = scrub.NewVerifier(scrub.Config{
 		Self: c.Self, Node: n, Storage: c.Storage, Peers: decodingPeers{c.Peers}, Clock: c.Clock, Logger: c.Logger,

@@ -40,6 +40,7 @@ type claim struct {
 	removed         bool        // from the session's claims; the session's goroutine owns it
 	counted         bool        // its program counts the lease: it has a token, or renews by itself
 	releasedAtClose bool        // even if it is counted
+	sharing         sharing
 	mustReclaim     atomic.Bool // an error has told the client to claim again, and nothing has succeeded since
 
 	// These are for a consumer. The session's goroutine owns them.
@@ -230,6 +231,7 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	c := &claim{Claim: got, reader: reader, writer: o.writer, meters: s.server.cfg.Metrics, permit: permit}
 	c.counted = o.quiet || !o.attempt.IsZero()
 	c.releasedAtClose = s.settings.Get(settings.ClosesToRelease) == "on"
+	c.sharing.on = s.settings.Custom(settings.SharesSession) == "on"
 	if reader != nil && s.settings.Get(settings.ChecksGaps) != "on" {
 		c.delivery = consumer.NewDelivery(reader)
 	}
@@ -272,7 +274,8 @@ func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mo
 	place := s.claims.waited.take(desc.ID)
 	got, err := s.server.cfg.Engine.Claim(ctx, engine.ClaimRequest{
 		Stream: desc.ID, Config: desc.Config, Mode: mode, Place: place, FinishTakeover: true,
-		Lease: o.lease, Writer: o.writer, Attempt: o.attempt, Quiet: o.quiet, Begun: wait.begun, Elected: elected,
+		Sleeps: s.server.cfg.Catalog.Snapshot().ClusterVersion() >= state.Version9,
+		Lease:  o.lease, Writer: o.writer, Attempt: o.attempt, Quiet: o.quiet, Begun: wait.begun, Elected: elected,
 	})
 	reason := wait.end()
 	if err != nil {
@@ -330,7 +333,7 @@ func renewClaim(ctx context.Context, s *session, c *claim) error {
 	}
 	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", *c.desc())
 	defer cancel()
-	if err := c.Renew(ctx); err != nil {
+	if err := s.claims.renew(ctx, c); err != nil {
 		return ended(ctx, c.note(err))
 	}
 	if c.delivery != nil {

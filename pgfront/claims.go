@@ -36,6 +36,9 @@ func (cs *claims) find(ctx context.Context, desc state.Desc) (*claim, error) {
 	if c == nil {
 		return nil, notClaimed(desc)
 	}
+	if c.sharing.on && c.desc().Name != desc.Name { // the statement is meant for the stream that had this name before
+		return nil, notClaimed(desc)
+	}
 	err := c.Err()
 	if err == nil {
 		if c.desc().Name != desc.Name {

@@ -36,7 +36,8 @@ var consumerConditions = map[engine.Kind]condition{
 		says("It needs entry %s, and the lowest entry kept is %s.", described.entry, described.firstID),
 		says("To go on without them, use ALTER CONSUMER %s RESTART.", described.quotedName)},
 	engine.KindDiskFull: {sameCode, says("the disks of a majority of the replicas of consumer %s are full", described.name),
-		described.disks, says("Nothing was acknowledged. TRIM STREAM and DROP STREAM give back space, and delete archived entries too.")},
+		described.disks, says("Nothing was acknowledged. TRIM STREAM and DROP STREAM give back space, and delete archived entries too. " +
+			keepDatabaseLogs)},
 	engine.KindMoving: {sameCode, says("the members of consumer %s are changing already", described.name),
 		nil, says("Wait until walle.changes does not list it, or use ALTER CONSUMER %s CANCEL.", described.quotedName)},
 	engine.KindNotMoving: {sameCode, says("the members of consumer %s are not changing", described.name), nil, nil},

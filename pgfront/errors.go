@@ -134,7 +134,7 @@ var conditions = map[engine.Kind]condition{
 		nil, says("The append was not made. Repeat the transaction.")},
 	engine.KindDiskFull: {pgerrcode.DiskFull, says("the disks of a majority of the replicas of stream %s are full", described.name),
 		described.disks, says("Nothing was appended. TRIM STREAM and DROP STREAM give back space; once there is enough, appends work again. " +
-			"Both delete archived entries too, which a lower local_bytes does not.")},
+			"Both delete archived entries too, which a lower local_bytes does not. " + keepDatabaseLogs)},
 	engine.KindCancelled:    {pgerrcode.QueryCanceled, says("canceling statement due to user request"), nil, nil},
 	engine.KindShuttingDown: {pgerrcode.AdminShutdown, says("the node is shutting down"), nil, says("Connect to another node.")},
 	engine.KindCorrupt: {pgerrcode.DataCorrupted, described.corrupt,
@@ -412,3 +412,6 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 	}
 	return withConsumerFacts(out, e)
 }
+
+// keepDatabaseLogs follows the advice to trim streams.
+const keepDatabaseLogs = "Do not trim a database's log, such as a stream of Replicate: it may have the only snapshot."

@@ -198,12 +198,15 @@ func (l *listener) run(ctx context.Context, next feed) {
 func (l *listener) followCommits(ctx context.Context) (feed, error) {
 	e := l.session.server.cfg.Engine
 	b, err := e.Bounds(ctx, l.desc.ID, l.desc.Config)
-	seen := b.Commit
+	seen, batch := b.Commit, l.session.settings.Timeouts.Batch
 	return func(ctx context.Context) error {
 		tail, err := e.WaitCommit(ctx, l.desc.ID, l.desc.Config, seen)
 		if err == nil && ctx.Err() == nil && tail > seen {
 			seen = tail
 			l.notify(fmt.Sprint(uint64(tail)))
+			if batch > 0 {
+				backoff.Sleep(ctx, batch)
+			}
 		}
 		return err
 	}, err

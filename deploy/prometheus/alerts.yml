@@ -204,7 +204,7 @@ groups:
           summary: The disk of {{ $labels.instance }} is full.
           description: >-
             The node takes no new entries. TRIM or DROP streams, delete other files, or enlarge the disk
-            (docs/operations/disk-full.md). It resumes without a restart.
+            (docs/operations/disk-full.md). Do not trim a database's log. It resumes without a restart.
 
       - alert: WalleDiskFills
         expr: |

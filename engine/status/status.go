@@ -41,6 +41,8 @@ type Config struct {
 	Ask func(ctx context.Context, id replication.StreamID, config replication.Configuration, m replication.Message, all bool) node.Answers
 	// Statuses is Ask for a Probe, with its own timeout. It leaves out void replicas.
 	Statuses func(ctx context.Context, id replication.StreamID, config replication.Configuration, all bool, within time.Duration) map[replication.NodeID]replication.Status
+	// Links returns a channel that is closed when a link to another node comes up or goes down.
+	Links func() <-chan struct{}
 	// Serving returns the claim of this node that has a nonce; the zero Claim unless it serves.
 	Serving func(id replication.StreamID, nonce uint64) Claim
 

@@ -15,7 +15,8 @@ import (
 // a program change nothing. One goroutine at a time uses it.
 //
 // It asks the members when the state of a replica has changed, when the lease may have expired, and otherwise once
-// in watchPauseMax: the replica here may be cut off, and a lease may begin again after a gap.
+// in watchRest. It asks once in watchPauseMax while a change could pass the watched replicas by: the one here may be cut
+// off, and without a writer a lease may begin again after a gap.
 type WriterWatch struct {
 	inspector *Inspector
 	stream    replication.StreamID
@@ -25,11 +26,16 @@ type WriterWatch struct {
 	doubts   int                // how many looks in a row have decided nothing
 	pause    backoff.Delay      // a change reaches the replicas one after the other, so the first pauses are short
 	versions map[replication.NodeID]uint64
+
+	inStep    bool             // the watched replicas follow the writer, so their state changes if it is released or replaced
+	links     <-chan struct{}  // closed when a link has changed
+	waryUntil replication.Time // the watch does not rest before then, since a link has changed
 }
 
 const (
 	watchPauseMin = 5 * time.Millisecond
 	watchPauseMax = time.Second
+	watchRest     = 10 * time.Second
 	// watchOverdue is the pause while a lease should have expired, and the members do not agree on that yet.
 	watchOverdue = 20 * time.Millisecond
 	// watchDoubts is after how many undecided looks all members are asked: one of the quickest may be behind.
@@ -42,7 +48,7 @@ func (in *Inspector) WatchWriter(
 ) (*WriterWatch, error) {
 	w := &WriterWatch{
 		inspector: in, stream: id, pause: backoff.Delay{Min: watchPauseMin, Max: watchPauseMax},
-		versions: make(map[replication.NodeID]uint64),
+		versions: make(map[replication.NodeID]uint64), links: in.cfg.Links(),
 	}
 	for began := time.Now(); ; w.pause.Wait(ctx) {
 		answered := w.look(ctx, config)
@@ -60,10 +66,13 @@ func (in *Inspector) WatchWriter(
 // Writer returns the writer as it was when the watch found it; the zero Writer if there is none.
 func (w *WriterWatch) Writer() Writer { return writerOf(w.followed, w.followed.Promised) }
 
-// Update waits until the writer may have changed, at most for about a second, and finds out.
+// Update waits until the writer may have changed, at most for watchRest, and finds out.
 func (w *WriterWatch) Update(ctx context.Context, config replication.Configuration) error {
 	in, pause := w.inspector, w.pause.Next()
 	if !w.followed.Claim.IsZero() {
+		if w.inStep && in.cfg.Clock.Now() >= w.waryUntil {
+			pause = watchRest
+		}
 		pause = min(pause, max(w.until.Sub(in.cfg.Clock.Now()), watchOverdue))
 	}
 	if w.awaitChange(ctx, in.cfg.Newest(w.stream, config), pause) {
@@ -97,6 +106,7 @@ func (w *WriterWatch) look(ctx context.Context, config replication.Configuration
 
 // decide updates the writer, and reports whether the answers are enough for that.
 func (w *WriterWatch) decide(config replication.Configuration, answers map[replication.NodeID]replication.Status) bool {
+	w.inStep = false
 	for _, n := range config.Nodes() {
 		s := answers[n]
 		remaining := replication.Reached(config, func(n replication.NodeID) (replication.Time, bool) {
@@ -106,6 +116,9 @@ func (w *WriterWatch) decide(config replication.Configuration, answers map[repli
 			continue
 		}
 		w.until = w.inspector.cfg.Clock.Now() + remaining
+		here := answers[w.inspector.cfg.Self]
+		_, hosted := w.inspector.cfg.Node.Progress(w.stream)
+		w.inStep = !hosted || (here.Claim == s.Claim && here.Follows() && here.Remaining > 0)
 		switch {
 		case s.Holder.IsNode():
 			w.followed = replication.Status{}
@@ -140,12 +153,23 @@ func (w *WriterWatch) awaitChange(ctx context.Context, config replication.Config
 	var asking sync.WaitGroup
 	for i, n := range nodes {
 		asking.Go(func() {
-			if versions[i] = in.nextVersion(ctx, n, w.stream, w.versions[n]); versions[i] != 0 {
-				cancel()
+			defer cancel()
+			began := time.Now()
+			if versions[i] = in.nextVersion(ctx, n, w.stream, w.versions[n]); versions[i] == 0 {
+				backoff.Sleep(ctx, watchPauseMax-time.Since(began)) // that node is not watched, so the watch cannot rest
 			}
 		})
 	}
-	<-ctx.Done()
+	var links <-chan struct{}
+	if pause > watchPauseMax {
+		links = w.links
+	}
+	select {
+	case <-ctx.Done():
+	case <-links:
+		w.links, w.waryUntil = in.cfg.Links(), in.cfg.Clock.Now().Add(watchRest)
+		cancel()
+	}
 	asking.Wait()
 	changed := false
 	for i, n := range nodes {
@@ -180,7 +204,7 @@ func (in *Inspector) nextVersion(ctx context.Context, n replication.NodeID, id r
 
 // serveVersion answers rpc.StateVersion.
 func (in *Inspector) serveVersion(ctx context.Context, request []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, watchPauseMax)
+	ctx, cancel := context.WithTimeout(ctx, watchRest)
 	defer cancel()
 	w := rpc.Decode[uint64](request)
 	return rpc.Encode(in.nextVersion(ctx, in.cfg.Self, replication.StreamID(w[0]), w[1])), nil

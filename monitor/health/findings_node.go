@@ -75,7 +75,7 @@ func (n *nodeState) describeDisk(viewer Viewer) (reason, step string) {
 
 func freeSpace(n *nodeState) string {
 	return fmt.Sprintf("Free space on %v: TRIM or DROP streams (with their archived entries), delete other files, or enlarge the disk. "+
-		"No restart is needed.", n)
+		"Do not trim a database's log, such as a stream of Replicate. No restart is needed.", n)
 }
 
 // links reports the nodes that answer like n does, but are not connected to it. Each pair is reported once.

@@ -148,6 +148,15 @@ func (s *Session) show(d *definition) string {
 // Get is the value of a parameter that there is.
 func (s *Session) Get(name string) string { return s.show(s.table.byName[name]) }
 
+// Custom is the value of a parameter of the client's own; empty if it was not set.
+func (s *Session) Custom(name string) string {
+	d, err := s.lookup(name)
+	if err != nil {
+		return ""
+	}
+	return s.show(d)
+}
+
 // Number is the value of a number, in its unit.
 func (s *Session) Number(name string) int64 {
 	n, _ := ParseNumber(s.Get(name), s.table.byName[name].unit) // it was checked when it was set

@@ -177,6 +177,10 @@ const (
 	ClosesToRelease = "walle_client.closes_to_release"
 )
 
+// SharesSession is on in a session that many writers share. Its claims are renewed together, and none serves under another
+// name than that of its CLAIM. It is a custom setting, which pg_settings does not list.
+const SharesSession = "walle_client.shares_session"
+
 // batchInterval has such a name too, so a client can set it on a node of any release.
 const batchInterval = "walle_client.batch_interval"
 

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Options are those of Campaign and Replicate. The zero value is valid.
+// Options are those of Campaign, Replicate, ReplicatePartitions and Import. The zero value is valid.
 type Options struct {
 	// Name is what others see of this program while it leads, such as its address. At most 4 KiB.
 	Name string
@@ -55,8 +55,13 @@ func (c *Client) Campaign(ctx context.Context, name string, opts Options) (*Clai
 	if err != nil {
 		return nil, err
 	}
-	claim := newClaim(cand, won, columns)
-	if err := c.spawn(func() { claim.run(won.conn) }); err != nil {
+	return cand.hold(won, columns)
+}
+
+// hold returns the claim that keeps a grant.
+func (c *candidate) hold(won *grant, columns []pgconn.FieldDescription) (*Claim, error) {
+	claim := newClaim(c, won, columns)
+	if err := c.client.spawn(func() { claim.run(won.conn) }); err != nil {
 		claim.end(err)
 		won.conn.terminate()
 		return nil, err
@@ -73,6 +78,14 @@ type candidate struct {
 	opts     Options
 	token    string
 	attempt  int64
+	route    *route // nil unless the claim is a partition's
+}
+
+func (c *candidate) connect(ctx context.Context) (*conn, error) {
+	if c.route != nil {
+		return c.route.connect(ctx)
+	}
+	return c.client.connect(ctx)
 }
 
 // object is what CLAIM, RENEW and ACK name.

@@ -173,12 +173,7 @@ func (c *Claim) whyInvalid() error {
 	return c.ended(errExpired)
 }
 
-func (c *Claim) wakeSender() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
+func (c *Claim) wakeSender() { signal(c.wake) }
 
 // renewed extends the lease.
 func (c *Claim) renewed(r renewal) {

@@ -15,13 +15,14 @@ import (
 )
 
 // Client talks to one cluster. Each claim, follower and observer has a connection of its own, and so has each stream
-// that it publishes to.
+// that it publishes to. The replicas of [Partitions] share theirs.
 type Client struct {
 	// Logger receives a warning when the cluster stays unreachable or background work fails, and a debug message for
 	// each retry. If it is nil, slog.Default is used. Set it before you use the Client.
 	Logger *slog.Logger
 	// BatchInterval lets a node collect new entries for up to this long before it sends them to a follower. On a busy
-	// stream that saves processor time on both sides. Nodes of release 0.4 ignore it. Set it before you use the Client.
+	// stream that saves processor time on both sides. Nodes of release 0.4 ignore it. For [Partitions], zero means
+	// 100 ms. Set it before you use the Client.
 	BatchInterval time.Duration
 
 	hosts     []*pgconn.Config // one for each host of the connection string
@@ -29,15 +30,18 @@ type Client struct {
 	lookups   atomic.Uint32    // rotates the addresses of a host that has several
 
 	signsOfLife sync.Map // a node's address -> the *atomic.Uint64 of its watchdogs
-	queries     gate     // for the queries of which each replica or follower makes its own
+	queries     *gate    // for the queries of which each replica or follower makes its own
+
+	nextWarning atomic.Int64 // by now(); a thousand partitions that retry must not each say so
 
 	written, scanned positions
 
 	ctx  context.Context // ends with Close
 	stop context.CancelCauseFunc
 
-	mu        sync.Mutex           // guards idle and pipelines, and orders additions to running before Close
+	mu        sync.Mutex           // guards what follows, and orders additions to running before Close
 	idle      []*conn              // for short queries
+	hasSpares bool                 // closeSpares is going to run
 	pipelines map[stream]*pipeline // of Publish
 	running   sync.WaitGroup       // claims, replicas and pipelines
 }
@@ -63,7 +67,7 @@ func New(connString string) (*Client, error) {
 
 // NewFromConfig is like New, for a configuration from pgx.ParseConfig that you have adjusted, such as its TLS settings.
 func NewFromConfig(config *pgx.ConnConfig) *Client {
-	c := &Client{hosts: splitHosts(&config.Config), pipelines: make(map[stream]*pipeline), queries: make(gate, maxIdle)}
+	c := &Client{hosts: splitHosts(&config.Config), pipelines: make(map[stream]*pipeline), queries: newGate(maxIdle)}
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	return c
 }
@@ -119,7 +123,13 @@ func (c *Client) askInTurn(ctx context.Context, s stream, f func(*conn) error) e
 	return c.ask(ctx, s, f)
 }
 
-const maxIdle = 4
+// A client keeps maxIdle connections for short queries. During a burst it keeps up to maxSpare, for a short time: logins
+// would add to the load that has made the queries slow.
+const (
+	maxIdle   = 4
+	maxSpare  = 32
+	spareTime = 3 * time.Second
+)
 
 // borrow lends f a connection, which is closed if ctx ends. If f succeeds, the connection is kept for reuse.
 func (c *Client) borrow(ctx context.Context, f func(*conn) error) error {
@@ -157,9 +167,21 @@ func (c *Client) release(conn *conn) {
 	conn.watch(probeAfter, patience)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.idle) == maxIdle || c.ctx.Err() != nil {
+	if len(c.idle) == maxSpare || c.ctx.Err() != nil {
 		conn.close()
 		return
 	}
 	c.idle = append(c.idle, conn)
+	if len(c.idle) > maxIdle && !c.hasSpares {
+		c.hasSpares = true
+		time.AfterFunc(spareTime, c.closeSpares)
+	}
+}
+
+func (c *Client) closeSpares() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for c.hasSpares = false; len(c.idle) > maxIdle; c.idle = c.idle[1:] {
+		c.idle[0].close()
+	}
 }

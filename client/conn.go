@@ -26,8 +26,15 @@ type conn struct {
 	redial    func(context.Context) (net.Conn, error) // opens another connection to the same node
 	pid       uint32                                  // as the login has reported it
 	declared  bool
-	limited   bool // it has logged that a limit is reached, which each RECEIVE repeats
+	limited   bool              // it has logged that a limit is reached, which each RECEIVE repeats
+	prefix    string            // of the names of its statements, if it shares a session
+	prepared  map[string]string // the names of the statements of sendPrepared, by their text
 	watchdog
+}
+
+func (c *conn) isShared() bool {
+	_, shared := c.socket.(*seat)
+	return shared
 }
 
 // close drops the connection. The node does not release the session's claim.
@@ -60,7 +67,7 @@ func (c *conn) terminate() {
 
 // fail turns the failure of the node into a temporary error, and steers the next attempt to another node.
 func (c *conn) fail(err error) error {
-	if !c.closed.Load() {
+	if !c.closed.Load() && !c.isShared() { // a shared session judges its node by itself
 		c.client.avoid(c.host)
 	}
 	c.close()
@@ -98,15 +105,35 @@ func (c *conn) send(sql string, args ...any) { c.sendAs(binaryFormat, sql, args.
 
 // sendAs is send with the format of the results; nil is text.
 func (c *conn) sendAs(format []int16, sql string, args ...any) {
+	c.wire.SendParse(&pgproto3.Parse{Query: sql})
+	c.wire.SendBind(&pgproto3.Bind{Parameters: asText(args), ResultFormatCodes: format})
+	c.wire.SendDescribe(&pgproto3.Describe{ObjectType: 'P'})
+	c.wire.SendExecute(&pgproto3.Execute{})
+	c.wire.SendSync(&pgproto3.Sync{})
+}
+
+// sendPrepared is like send for a statement that is run often, but sends no Sync. After an error the connection is
+// unusable, since the statement may not have been prepared.
+func (c *conn) sendPrepared(sql string, args ...any) {
+	name, known := c.prepared[sql]
+	if !known {
+		if c.prepared == nil {
+			c.prepared = make(map[string]string)
+		}
+		name = fmt.Sprint("query", len(c.prepared))
+		c.prepared[sql] = name
+		c.wire.SendParse(&pgproto3.Parse{Name: name, Query: sql})
+	}
+	c.wire.SendBind(&pgproto3.Bind{PreparedStatement: name, Parameters: asText(args), ResultFormatCodes: binaryFormat})
+	c.wire.SendExecute(&pgproto3.Execute{})
+}
+
+func asText(args []any) [][]byte {
 	params := make([][]byte, len(args))
 	for i, arg := range args {
 		params[i] = fmt.Append([]byte{}, arg)
 	}
-	c.wire.SendParse(&pgproto3.Parse{Query: sql})
-	c.wire.SendBind(&pgproto3.Bind{Parameters: params, ResultFormatCodes: format})
-	c.wire.SendDescribe(&pgproto3.Describe{ObjectType: 'P'})
-	c.wire.SendExecute(&pgproto3.Execute{})
-	c.wire.SendSync(&pgproto3.Sync{})
+	return params
 }
 
 // result is the first row of a statement, or nil, and its columns.

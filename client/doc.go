@@ -8,6 +8,7 @@
 //   - [Client.Follow] yields the entries of a stream, in order, as they are committed.
 //   - [Client.Observe] reports who leads.
 //   - [Client.Replicate] combines the three: it keeps a state machine on all instances of a service.
+//     [Client.ReplicatePartitions] does so for thousands of streams, and spreads their leaders.
 //
 // Three more need no leader:
 //

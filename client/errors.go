@@ -45,6 +45,7 @@ const (
 	codeDenied     = "42501"
 	codeExists     = "23505"
 	codeOutOfRange = "22003"
+	codeRepeat     = "40001"
 	codeBadValue   = "22023"
 	codeDiskFull   = "53100"
 	codeNoMemory   = "53200"
@@ -69,7 +70,7 @@ func (e serverError) Error() string {
 
 // isNodeFailure reports whether the error is about the node or the session, and not about the statement.
 func (e serverError) isNodeFailure() bool {
-	return pghost.NodeFailed(e) || e.SeverityUnlocalized == "FATAL" || hasCode(e, "57014", "40001")
+	return pghost.NodeFailed(e) || e.SeverityUnlocalized == "FATAL" || hasCode(e, "57014", codeRepeat)
 }
 
 // sqlState is empty unless err comes from the cluster.

@@ -38,3 +38,11 @@ func (e *event) await(ctx context.Context, condition func() bool) error {
 	}
 	return nil
 }
+
+// signal wakes the one goroutine that waits on a channel with a capacity of 1, now or at its next wait.
+func signal(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}

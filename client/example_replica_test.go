@@ -204,3 +204,42 @@ func ExampleReplica_Close() {
 	fmt.Println(replica.Close()) // now it is safe to close the state's files
 	// Output: <nil>
 }
+
+func ExampleReplica_Resign() {
+	c := connect()
+	defer c.Close()
+	anna, ben := instances(c, "resigning", new(atomic.Int64), new(atomic.Int64))
+	for ben.Confirm(ctx) != nil { // anna leads again if ben is not ready in time
+		check(anna.Resign(ctx))
+		check(ben.Sync(ctx))
+	}
+	fmt.Println(ben.Leader().Name)
+	// Output: ben
+}
+
+func ExampleReplica_Lag() {
+	c := connect()
+	defer c.Close()
+	leader, follower := instances(c, "lagging", new(atomic.Int64), new(atomic.Int64))
+	_, err := leader.Propose(ctx, []byte("abc"))
+	check(err)
+	check(follower.Sync(ctx))
+	fmt.Println(follower.Lag())
+	// Output: 0
+}
+
+func ExampleClient_Import() {
+	c := connect()
+	defer c.Close()
+	_, err := c.Import(ctx, "imported", func(w io.Writer) error {
+		_, err := fmt.Fprint(w, 1000) // as State.Snapshot would write it
+		return err
+	}, client.Options{Create: true})
+	if !errors.Is(err, client.ErrNotEmpty) { // else an earlier start has imported it
+		check(err)
+	}
+	var n atomic.Int64
+	_, err = c.Replicate(ctx, "imported", counter(&n), client.Options{})
+	fmt.Println(n.Load(), err)
+	// Output: 1000 <nil>
+}

@@ -26,3 +26,9 @@ func (c *Claim) Token() string { return c.candidate.token }
 func (r *Replica) AwaitEntry(ctx context.Context, entry int64) error {
 	return r.machine.await(ctx, entry)
 }
+
+// Fetch is what a partition does when it is notified of an entry, without applying the result.
+func (r *Replica) Fetch(ctx context.Context, entry int64) error {
+	_, err := r.driver.(*partition).fetch(ctx, r.machine.position(), entry, true)
+	return err
+}

@@ -2,27 +2,40 @@ package client
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
 
-// gate lets as many goroutines work at a time as it has capacity, so that a burst of queries shares a few connections.
-// Work that is slow gives up its place and goes on: a stream without a majority must not hold up the others.
-type gate chan struct{}
+// gate lets a few goroutines work at a time, so that a burst of queries shares a few connections.
+//
+// Work that is slow gives up its place and goes on: a stream without a majority must not hold up the others. If all work
+// is slow, because the cluster is far away or overloaded, places are kept longer, so that about four times as many work.
+type gate struct {
+	places chan struct{}
+	took   atomic.Int64 // the duration of the work that has ended last
+}
 
-// gateTime is how long one piece of work keeps its place at most.
-const gateTime = 50 * time.Millisecond
+// The limits of the time for which work keeps its place.
+const (
+	minGateTime = 50 * time.Millisecond
+	maxGateTime = time.Second
+)
+
+func newGate(places int) *gate { return &gate{places: make(chan struct{}, places)} }
 
 // enter waits for a place, or for the end of ctx.
-func (g gate) enter(ctx context.Context) (leave func()) {
+func (g *gate) enter(ctx context.Context) (leave func()) {
 	select {
-	case g <- struct{}{}:
+	case g.places <- struct{}{}:
 	case <-ctx.Done():
 		return func() {}
 	}
-	slow := time.AfterFunc(gateTime, func() { <-g })
+	began := time.Now()
+	slow := time.AfterFunc(min(max(time.Duration(g.took.Load())/4, minGateTime), maxGateTime), func() { <-g.places })
 	return func() {
+		g.took.Store(int64(time.Since(began)))
 		if slow.Stop() {
-			<-g
+			<-g.places
 		}
 	}
 }

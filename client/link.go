@@ -73,8 +73,21 @@ func newLink(c *Claim, conn *conn) *link {
 // period for a move.
 func (c *Claim) renewEvery() time.Duration { return time.Duration(c.period.Load()) / 6 }
 
+// renewAfter is the time until the link's next renewal. The claims of a shared session renew at the same moments, so that
+// the node asks the members once for all. They can do so half as often, since that session gives up on a stall sooner.
+func (l *link) renewAfter() time.Duration {
+	if beat := l.Lease() / 4; l.conn.isShared() {
+		return min(beat-now()%beat, 3*l.renewEvery())
+	}
+	return l.renewEvery()
+}
+
 func (c *Claim) watch(conn *conn) {
-	conn.watch(claimProbeAfter, min(max(time.Duration(c.period.Load())/3, 2*claimProbeAfter), patience))
+	probeAfter := claimProbeAfter
+	if route := c.candidate.route; route != nil {
+		probeAfter = route.pool.probeAfter()
+	}
+	conn.watch(probeAfter, min(max(time.Duration(c.period.Load())/3, 2*claimProbeAfter), patience))
 }
 
 // serve returns when the connection is no longer usable. If the error is temporary, the claim can move.
@@ -107,7 +120,7 @@ func (l *link) serve() error {
 }
 
 func (l *link) sendAll(ctx context.Context) {
-	renew := time.NewTimer(l.renewEvery())
+	renew := time.NewTimer(l.renewAfter())
 	defer renew.Stop()
 	for {
 		batch := l.nextBatch()
@@ -122,7 +135,7 @@ func (l *link) sendAll(ctx context.Context) {
 		case <-l.wake:
 		case <-renew.C:
 			l.renewDue.Store(true)
-			renew.Reset(l.renewEvery())
+			renew.Reset(l.renewAfter())
 		case <-ctx.Done():
 			return
 		}
@@ -238,7 +251,7 @@ func (l *link) prepare(columns []pgconn.FieldDescription, returning bool) string
 	if returning {
 		sql.WriteString(" RETURNING term")
 	}
-	name := fmt.Sprint("insert", len(l.prepared))
+	name := fmt.Sprint(l.conn.prefix, "insert", len(l.prepared))
 	l.prepared[kind] = name
 	l.conn.wire.SendParse(&pgproto3.Parse{Name: name, Query: sql.String(), ParameterOIDs: slices.Clone(oids)})
 	return name

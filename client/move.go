@@ -8,7 +8,7 @@ import (
 
 // move claims the stream again, on the node that answers first, and settles the appends that are in doubt.
 func (c *Claim) move() (*conn, error) {
-	conn, err := c.candidate.client.connect(c.life)
+	conn, err := c.candidate.connect(c.life)
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"iter"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
@@ -53,7 +52,7 @@ func (s stream) listen(conn *conn, report func(Leader) bool) error {
 	timer := time.AfterFunc(auditEvery, func() { _, _ = conn.Write(check) }) // if that fails, so does receive
 	defer timer.Stop()
 	conn.watch(auditEvery+probeAfter, auditEvery+patience)
-	conn.send("LISTEN " + pgx.Identifier{"writer:" + string(s)}.Sanitize())
+	conn.send("LISTEN " + (writerChannel + s).sql())
 	for err = conn.flush(); err == nil; {
 		var msg pgproto3.BackendMessage
 		msg, err = conn.receive()
@@ -61,9 +60,9 @@ func (s stream) listen(conn *conn, report func(Leader) bool) error {
 		case *pgproto3.ReadyForQuery:
 			timer.Reset(auditEvery)
 		case *pgproto3.NotificationResponse:
-			var l Leader
-			if json.Unmarshal([]byte(msg.Payload), &l) != nil {
-				return fmt.Errorf("cannot observe stream %q, because a stream is named %q", string(s), msg.Channel)
+			l, err := s.leaderOf(msg)
+			if err != nil {
+				return err
 			}
 			if !report(l) {
 				return errBreak
@@ -71,4 +70,14 @@ func (s stream) listen(conn *conn, report func(Leader) bool) error {
 		}
 	}
 	return err
+}
+
+// writerChannel precedes the name of a stream in the channel that tells of its writer.
+const writerChannel = "writer:"
+
+func (s stream) leaderOf(msg *pgproto3.NotificationResponse) (l Leader, _ error) {
+	if json.Unmarshal([]byte(msg.Payload), &l) != nil {
+		return l, fmt.Errorf("cannot observe stream %q, because a stream is named %q", string(s), msg.Channel)
+	}
+	return l, nil
 }

@@ -32,7 +32,7 @@ type Replica struct {
 }
 
 // driver is how a replica learns of entries and leaders, and gets its claim. A [solo] has sessions of its own for that,
-// and a partition shares them with others.
+// and a [partition] shares them with others.
 type driver interface {
 	// watch runs beside the replica until that stops, and keeps observed and first up to date.
 	watch()
@@ -241,11 +241,8 @@ func (r *Replica) run() {
 		if err == nil && r.ctx.Err() == nil {
 			err = r.rebuild()
 		}
-		if hasCode(err, codeNoStream) && !errors.Is(err, ErrDiverged) {
-			err = r.stream.diverged("it was dropped or renamed: %w", err)
-		}
 		if err != nil {
-			r.stop(err)
+			r.stop(r.stream.divergedIfGone(err))
 		}
 	}
 }

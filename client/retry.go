@@ -56,7 +56,8 @@ func (c *Client) retry(ctx context.Context, s stream, attempt func() error) erro
 		}
 		level := slog.LevelDebug
 		last = err
-		if time.Now().After(warnAt) {
+		if time.Now().After(warnAt) && int64(now()) >= c.nextWarning.Load() {
+			c.nextWarning.Store(int64(now() + time.Second))
 			level, warnAt = slog.LevelWarn, time.Now().Add(warnEvery)
 		}
 		c.log().Log(ctx, level, "walle: retrying", "stream", string(s), "error", err)

@@ -80,10 +80,7 @@ func (g *reign) trim(ctx context.Context, m mark) error {
 
 func (g *reign) considerSnapshot() {
 	if at := g.snapshotAt.Load(); at > 0 && g.replica.machine.logged.Load() >= at {
-		select {
-		case g.snapshotDue <- struct{}{}:
-		default:
-		}
+		signal(g.snapshotDue)
 	}
 }
 

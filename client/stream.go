@@ -109,6 +109,14 @@ func (s stream) diverged(format string, args ...any) error {
 
 func (s stream) replaced() error { return s.diverged("it was recreated or restored") }
 
+// divergedIfGone explains the error of a stream that has existed before.
+func (s stream) divergedIfGone(err error) error {
+	if hasCode(err, codeNoStream) && !errors.Is(err, ErrDiverged) {
+		return s.diverged("it was dropped or renamed: %w", err)
+	}
+	return err
+}
+
 func (s stream) create(conn *conn, options ...string) error {
 	sql := "CREATE STREAM IF NOT EXISTS " + s.sql()
 	if len(options) > 0 {
@@ -134,8 +142,10 @@ type identity struct{ id, createdAt int64 }
 // fingerprint is Position.Stream. Users store it, so it can never change. The id alone repeats in other clusters.
 func (i identity) fingerprint() int64 { return i.createdAt ^ i.id<<32 }
 
+const identifyStream = "SELECT stream_id, created_at FROM walle.streams WHERE name = $1"
+
 func (s stream) identify(conn *conn) (identity, error) {
-	r, err := conn.query("SELECT stream_id, created_at FROM walle.streams WHERE name = $1", s)
+	r, err := conn.query(identifyStream, s)
 	switch {
 	case err != nil:
 		return identity{}, err

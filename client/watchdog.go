@@ -91,14 +91,13 @@ func (c *conn) Read(p []byte) (int, error) {
 		case began == 0:
 			began = now() - wait
 		}
-		if latest := c.signsOfLife.Load(); latest != signs {
-			signs, alive = latest, now()-wait
-		}
 		since := max(began, time.Duration(c.due.Load()))
 		switch {
 		case c.idle.Load():
 		case now()-max(since, time.Duration(c.uploaded.Load())) > c.patience:
 			verdict = errLate
+		case c.signsOfLife.Load() != signs:
+			signs, alive = c.signsOfLife.Load(), now()-wait
 		case now()-max(since, alive) > c.probeAfter+time.Duration(c.probeDelay.Load()):
 			verdict, alive = c.probe(), now()
 		}
@@ -127,7 +126,8 @@ func (c *conn) Write(p []byte) (written int, err error) {
 func (c *conn) probe() error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.probeAfter+min(2*c.handshake, time.Second))
 	defer cancel()
-	if pghost.Frozen(ctx, c.redial) {
+	signs := c.signsOfLife.Load()
+	if pghost.Frozen(ctx, c.redial) && c.signsOfLife.Load() == signs {
 		return errFrozen
 	}
 	c.signsOfLife.Add(1)

@@ -6,7 +6,7 @@ import "slices"
 // could have.
 func mutants() []mutant {
 	return slices.Concat(foundMutants(), simulatorMutants(), healerMutants(), livenessMutants(),
-		promiseMutants(), attemptMutants(), turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
+		promiseMutants(), attemptMutants(), partitionMutants(), turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),

@@ -1,0 +1,166 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// A hand-over is a resignation at a good moment: the successor is ready, and claims as soon as it is notified.
+
+const (
+	// maxHandOvers is how many partitions of an instance are between two leaders at a time.
+	maxHandOvers = 4
+	// handOverTimeout limits the wait for one successor.
+	handOverTimeout = 2 * time.Second
+	// rosterSettles is how long the roster has to stay the same before leaders follow it.
+	rosterSettles = time.Second
+	// maxRejoins is how many claims return to shared sessions at each look.
+	maxRejoins = 16
+)
+
+// handOverDelay keeps a partition from being offered again and again to an instance that does not get it. rebalance
+// owns it.
+type handOverDelay struct{ until, length time.Duration }
+
+func (d *handOverDelay) extend(most time.Duration) {
+	d.length = min(max(2*d.length, 2*time.Second), most)
+	d.until = now() + d.length
+}
+
+// HandOver prepares a shutdown. This instance stops campaigning for good, and gives its partitions to the others, a few
+// at a time, each when its successor has caught up. Keep serving requests meanwhile: the replicas go on following, and
+// know the new leaders. A partition that no other instance has is only resigned.
+//
+// If ctx ends first, the instance keeps the remaining partitions until Close.
+func (ps *Partitions) HandOver(ctx context.Context) error {
+	ctx, cancel := either(ctx, ps.ctx)
+	defer cancel()
+	ps.leaving.Store(true)
+	ps.presence.announceNow(ctx, func(self *instance) bool { return self == nil || len(self.streams) == 0 })
+	for {
+		fewAtATime(ctx, ps.led(), func(p *partition) {
+			switch roster := ps.presence.roster.Load(); roster.preferred[p.stream] {
+			case "", ps.presence.self:
+				p.resignAndWait(ctx, false)
+			default:
+				if roster.successor(p.stream) != "" {
+					p.resignAndWait(ctx, true)
+				}
+			}
+		})
+		left := ps.led()
+		if len(left) == 0 {
+			return nil
+		}
+		if !sleep(ctx, lookEvery) {
+			return fmt.Errorf("this instance still leads %d of its partitions, such as %q: %w",
+				len(left), string(left[0].stream), context.Cause(ctx))
+		}
+	}
+}
+
+// led returns the partitions that this instance leads.
+func (ps *Partitions) led() (led []*partition) {
+	for _, p := range ps.list() {
+		if g := p.reign.Load(); g != nil && g.claim.Context().Err() == nil {
+			led = append(led, p)
+		}
+	}
+	return led
+}
+
+func fewAtATime(ctx context.Context, partitions []*partition, f func(*partition)) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	places := make(chan struct{}, maxHandOvers)
+	for _, p := range partitions {
+		places <- struct{}{}
+		if ctx.Err() != nil {
+			return
+		}
+		running.Go(func() {
+			f(p)
+			<-places
+		})
+	}
+}
+
+// resignAndWait resigns and, if there is a successor, waits until a later term has a leader.
+func (p *partition) resignAndWait(ctx context.Context, hasSuccessor bool) {
+	g := p.reign.Load()
+	if g == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
+	defer cancel()
+	term := max(g.claim.Term(), p.observed.Load().Term)
+	if g.claim.Resign(ctx) == nil && hasSuccessor { // after an error, the lease expires
+		_ = p.newLeader.await(ctx, func() bool { return p.observed.Load().Term > term }) // the wait only sets the pace
+	}
+}
+
+// rebalance hands partitions to the instances that should lead them, and brings claims back to the shared sessions.
+func (ps *Partitions) rebalance() {
+	for sleep(ps.ctx, 2*lookEvery) && !ps.leaving.Load() {
+		var due []*partition
+		emptying, rejoined := ps.claims.shrink(), 0
+		for _, p := range ps.led() {
+			if p.betterLeader() != "" {
+				due = append(due, p)
+			} else if g := p.reign.Load(); g != nil && rejoined < maxRejoins && p.candidate.route.rejoin(g.claim, emptying) {
+				rejoined++
+			}
+		}
+		fewAtATime(ps.ctx, due, (*partition).offer)
+	}
+}
+
+// betterLeader returns the instance that should take the partition from this one now, or the empty string.
+func (p *partition) betterLeader() string {
+	roster, g := p.group.presence.roster.Load(), p.reign.Load()
+	name := roster.successor(p.stream)
+	if name == "" || name == p.group.presence.self || g == nil || now() < p.handOver.until {
+		return ""
+	}
+	// The partition may have come here because that instance has died.
+	heard := roster.instances[name].heard
+	alive := heard > time.Duration(p.wonAt.Load()) && now()-heard < 2*p.group.presence.interval
+	preferred := name == roster.preferred[p.stream] && now()-roster.since > rosterSettles
+	stuck := p.Lag() > 0 && now()-time.Duration(p.currentAt.Load()) > max(g.claim.Lease(), maxLag)
+	if alive && (preferred || stuck) {
+		return name
+	}
+	return ""
+}
+
+// offer hands the partition over, unless a program waits in line for it, which would get it instead.
+func (p *partition) offer() {
+	if p.hasStandbys() {
+		p.handOver.extend(defaultLease)
+		return
+	}
+	name := p.betterLeader()
+	if name == "" {
+		return
+	}
+	p.resignAndWait(p.ctx, true)
+	if p.observed.Load().Name == name {
+		p.handOver = handOverDelay{}
+	} else {
+		p.handOver.extend(time.Minute)
+	}
+}
+
+// hasStandbys also returns true if that cannot be found out.
+func (p *partition) hasStandbys() bool {
+	ctx, cancel := context.WithTimeout(p.ctx, handOverTimeout)
+	defer cancel()
+	var alone result
+	err := p.client.askInTurn(ctx, p.stream, func(conn *conn) (err error) {
+		alone, err = conn.query("SELECT term FROM walle.writers WHERE stream = $1 AND standbys = '{}'", p.stream)
+		return err
+	})
+	return err != nil || alone.row == nil
+}

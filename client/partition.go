@@ -1,0 +1,221 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	mathrand "math/rand/v2"
+	"sync/atomic"
+	"time"
+)
+
+// partition drives one replica of [Partitions]. It has no session of its own. Notifications tell it of entries and
+// leaders (partition_watch.go), it fetches entries when its state is ready for them (partition_fetch.go), and it claims
+// its stream when that has no writer. The goroutine that applies entries also campaigns, so a state that hangs never wins.
+type partition struct {
+	*Replica
+	group     *Partitions
+	candidate candidate // all its claims have one token, so that none waits for the lease of an earlier one
+	opened    chan struct{}
+	wake      chan struct{} // follow has something to look at
+
+	urgent      atomic.Bool          // a Sync waits for the next fetch
+	listening   atomic.Pointer[conn] // nil before the first LISTEN
+	attentive   atomic.Bool          // its LISTEN is in force
+	recoveries  atomic.Int64         // how many the stream has had
+	compared    atomic.Int64         // the value of recoveries when the state was last found to fit the log; at first -1
+	vacantSince atomic.Int64         // by now(); zero unless the stream is known to have no writer
+	newLeader   event
+
+	// Times by now(), for the spreading of leaders.
+	wonAt        atomic.Int64
+	declineUntil atomic.Int64 // it has resigned, and wants no hand-over before then
+	currentAt    atomic.Int64 // the state has all entries that were known shortly before then
+	goal         int64        // the tail at that time; the announcer owns it
+	handOver     handOverDelay
+}
+
+const (
+	// successorLead is the head start of the instance that should lead a partition. It only matters if that one fails to.
+	successorLead = 600 * time.Millisecond
+	// declineFor is how long a partition stays away from an instance that has resigned it.
+	declineFor = time.Minute
+	// maxCampaigns is how many partitions of an instance claim at a time. Renewals wait behind these claims.
+	maxCampaigns = 12
+)
+
+func newPartition(group *Partitions, s stream, state State) *partition {
+	r := newReplica(group.client, s, state, group.opts)
+	p := &partition{Replica: r, group: group, opened: make(chan struct{}), wake: make(chan struct{}, 1)}
+	p.candidate = candidate{
+		client: r.client, stream: s, opts: r.opts, token: rand.Text(), route: &route{pool: group.claims, stream: s},
+	}
+	p.compared.Store(-1)
+	r.driver = p
+	r.ctx, r.stop = context.WithCancelCause(group.ctx)
+	return p
+}
+
+// start opens the stream, and runs the replica until it stops.
+func (p *partition) start() {
+	leave := p.client.queries.enter(p.ctx)
+	err := p.openIndependent(p.ctx, p.group.opts.Create)
+	leave()
+	if err == nil {
+		_, err = p.refresh()
+	}
+	if err != nil {
+		p.stop(err)
+	}
+	close(p.opened)
+	p.run()
+}
+
+func (p *partition) isCompared() bool { return p.compared.Load() == p.recoveries.Load() }
+
+func (p *partition) tail() (int64, error) {
+	<-p.opened
+	tail, err := p.refresh()
+	if err != nil {
+		return 0, err
+	}
+	p.urgent.Store(true)
+	signal(p.wake)
+	return tail, p.machine.progress.await(p.ctx, p.isCompared)
+}
+
+func (p *partition) standBack(ctx context.Context) {
+	p.declineUntil.Store(int64(now() + declineFor))
+	p.group.presence.announceNow(ctx, func(self *instance) bool { return !self.isReady(p.stream) })
+}
+
+func (p *partition) declines(at time.Duration) bool { return at < time.Duration(p.declineUntil.Load()) }
+
+func (p *partition) follow() (*Claim, error) {
+	began := now()
+	var fetchAt, retryAt, pause time.Duration
+	for p.ctx.Err() == nil {
+		next := time.Duration(forever)
+		if urgent := p.urgent.Swap(false); p.machine.lag() > 0 || !p.isCompared() {
+			if next = fetchAt; urgent || now() >= next {
+				fetchAt = now() + p.group.batchInterval
+				if err := p.applyKnown(); err != nil {
+					return nil, err
+				}
+				continue
+			}
+		}
+		campaignAt := max(p.campaignAt(began), retryAt)
+		if campaignAt == forever {
+			pause = 0
+		}
+		if now() < campaignAt {
+			p.sleepUntil(min(next, campaignAt))
+			continue
+		}
+		if claim, err := p.campaign(); claim != nil || err != nil {
+			return claim, err
+		}
+		pause = min(max(2*pause, 20*time.Millisecond), time.Second)
+		retryAt = now() + pause
+	}
+	return nil, context.Cause(p.ctx)
+}
+
+func (p *partition) sleepUntil(t time.Duration) {
+	var due <-chan time.Time
+	if t != forever {
+		due = time.After(t - now())
+	}
+	select {
+	case <-due:
+	case <-p.wake:
+	case <-p.ctx.Done():
+	}
+}
+
+func (p *partition) mayCampaign() bool {
+	return p.vacantSince.Load() != 0 && !p.opts.ReadOnly && !p.group.leaving.Load()
+}
+
+// campaignAt is when this instance should claim the stream, which it has been following since the given time.
+func (p *partition) campaignAt(following time.Duration) time.Duration {
+	since, roster := max(time.Duration(p.vacantSince.Load()), following), p.group.presence.roster.Load()
+	switch self := p.group.presence.self; {
+	case !p.mayCampaign():
+		return forever
+	case p.declines(now()):
+		return since + standBackFor
+	case roster.preferred[p.stream] == self, roster.successor(p.stream) == self:
+		return since
+	}
+	return since + successorLead + mathrand.N(successorLead/3)
+}
+
+// campaign tries once to get the claim. It returns neither a claim nor an error if a later try may succeed.
+func (p *partition) campaign() (*Claim, error) {
+	// This also waits for a majority of the stream's members, without which the CLAIM would stall a shared session.
+	if _, err := p.refresh(); err != nil {
+		return nil, err
+	}
+	if err := p.applyKnown(); err != nil {
+		return nil, err
+	}
+	select {
+	case p.group.campaigns <- struct{}{}:
+		defer func() { <-p.group.campaigns }()
+	case <-p.ctx.Done():
+		return nil, context.Cause(p.ctx)
+	}
+	if !p.mayCampaign() {
+		return nil, nil
+	}
+	claim, err := p.claim()
+	if isTemporary(err) || hasCode(err, codeHeld, codeFenced) {
+		p.client.log().Debug("walle: retrying", "stream", string(p.stream), "error", err)
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	lower(&p.group.claims.lease, claim.Lease())
+	p.wonAt.Store(int64(now()))
+	p.yieldIfBehind(claim)
+	return claim, nil
+}
+
+// claim is not interrupted when the replica stops: a claim that is abandoned halfway would leave a lease behind. The
+// watchdog limits it.
+func (p *partition) claim() (*Claim, error) {
+	cand := p.candidate
+	p.candidate.attempt += attemptsPerClaim
+	conn, err := cand.connect(p.ctx)
+	if err != nil {
+		return nil, err
+	}
+	won, err := cand.claim(conn, "NOWAIT")
+	switch {
+	case err == nil && p.ctx.Err() != nil:
+		_, _ = conn.query("RELEASE " + cand.object()) // otherwise its lease expires
+		conn.close()
+		return nil, context.Cause(p.ctx)
+	case err == nil:
+		return cand.hold(won, nil)
+	case hasCode(err, codeHeld):
+		conn.close()
+	default:
+		conn.terminate()
+	}
+	return nil, err
+}
+
+// attemptsPerClaim is the range of attempts that each claim has for its moves.
+const attemptsPerClaim = 1 << 30
+
+// behindFor returns how long the state has lacked an entry that is known. Only the announcer calls it.
+func (p *partition) behindFor(at time.Duration) time.Duration {
+	if lag := p.Lag(); lag == 0 || p.machine.reached.Load() >= p.goal {
+		p.goal = p.machine.tail.Load()
+		p.currentAt.Store(int64(at))
+	}
+	return at - time.Duration(p.currentAt.Load())
+}

@@ -1,0 +1,68 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+const (
+	// surveyEvery is how often one query looks for what no notification tells: a trim, a rename or a recovery.
+	surveyEvery = 5 * time.Second
+	// surveyDoubts is how many partitions without a leader listen anew after each survey. A node that is cut off reports
+	// that there are no leaders; a new LISTEN fails there, and so moves the whole session to another node.
+	surveyDoubts = 8
+)
+
+// survey compares partitions with what one node knows. A stream without a majority only delays it.
+func survey(ctx context.Context, c *Client, partitions []*partition) error {
+	unseen, names := make(map[string]*partition), []string{}
+	for _, p := range partitions {
+		if p.listening.Load() != nil && p.ctx.Err() == nil {
+			unseen[string(p.stream)], names = p, append(names, string(p.stream))
+		}
+	}
+	array, err := pgtype.NewMap().Encode(pgtype.TextArrayOID, pgtype.TextFormatCode, names, nil)
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	var rows [][][]byte
+	leave := c.queries.enter(ctx)
+	err = c.borrow(ctx, func(conn *conn) (err error) {
+		conn.watch(probeAfter, 4*patience)
+		conn.sendPrepared(readWhatNodeKnows)
+		conn.sendPrepared(describeStreams+"ANY ($1::text[])", string(array))
+		conn.wire.SendSync(&pgproto3.Sync{})
+		_, rows, err = conn.rows()
+		return err
+	})
+	leave()
+	if err != nil {
+		return err
+	}
+	vacant := make(map[*partition]bool) // a map, so that each survey picks others
+	for _, row := range rows[1:] {      // the first is that of readWhatNodeKnows
+		p, d := unseen[string(row[0])], descriptionOf(row)
+		if p == nil || d.recoveries != p.recoveries.Load() || (d.first != 0 && p.noteExtent(d.extent) != nil) {
+			continue
+		}
+		delete(unseen, string(p.stream))
+		if p.machine.lag() > 0 {
+			signal(p.wake)
+		}
+		if since := time.Duration(p.vacantSince.Load()); since != 0 && now()-since > auditEvery {
+			vacant[p] = true
+		}
+	}
+	for p := range vacant {
+		if len(unseen) < surveyDoubts {
+			unseen[string(p.stream)] = p
+		}
+	}
+	for _, p := range unseen {
+		p.listenAgain()
+	}
+	return nil
+}

@@ -1,0 +1,185 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// sessionPool hands out the seats of shared sessions. Claims and LISTEN have a pool each: notifications would hide the
+// silence by which a claim's session notices a stall.
+type sessionPool struct {
+	client  *Client
+	prepare func(*conn) error   // runs on each new session
+	cleanUp func(stream) string // the statements to run when a seat is closed
+	width   int                 // how many sessions it opens before they are full, so that statements run side by side
+
+	lease     atomic.Int64 // the shortest of its claims; zero if it has none
+	claimTime atomic.Int64 // how long the quickest CLAIM has taken; zero before the first
+	slowest   atomic.Int64 // how long the slowest of the recent requests has taken
+	seated    atomic.Int64 // counts the seats, to give their statements different names
+
+	ctx     context.Context // outlasts the client's, because claims still resign when that has ended
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	mu       sync.Mutex // guards sessions
+	sessions []*sharedSession
+}
+
+const (
+	// fewSeats is the number of seats in each session from which a pool grows to its width.
+	fewSeats = 16
+	// maxSeats is well below a session's limit of 1,000 channels, of which a partition takes two.
+	maxSeats = 350
+)
+
+func newClaimPool(c *Client, lease time.Duration) *sessionPool {
+	p := &sessionPool{client: c, width: 6, cleanUp: func(stream) string { return "" }}
+	p.prepare = func(conn *conn) error {
+		if _, err := conn.query("SET walle_client.shares_session = on"); err != nil {
+			return err
+		}
+		return conn.declare()
+	}
+	p.lease.Store(int64(lease))
+	p.ctx, p.stop = context.WithCancel(context.Background())
+	return p
+}
+
+func newListenPool(c *Client, batchInterval time.Duration) *sessionPool {
+	p := &sessionPool{client: c, width: 3}
+	p.prepare = func(conn *conn) error {
+		_, err := conn.query(fmt.Sprint("SET walle_client.batch_interval = ", batchInterval.Milliseconds()))
+		return err
+	}
+	p.cleanUp = func(s stream) string { return "UNLISTEN " + s.sql() + "; UNLISTEN " + (writerChannel + s).sql() }
+	p.ctx, p.stop = context.WithCancel(context.Background())
+	return p
+}
+
+// close ends the sessions. No seat may be in use.
+func (p *sessionPool) close() {
+	p.stop()
+	p.running.Wait()
+}
+
+// lower sets v to d, if that is less or v is zero.
+func lower(v *atomic.Int64, d time.Duration) {
+	for old := v.Load(); (old == 0 || int64(d) < old) && !v.CompareAndSwap(old, int64(d)); old = v.Load() {
+	}
+}
+
+// leaseShare returns the n-th part of the lease, within the limits of a claim's watchdog.
+func (p *sessionPool) leaseShare(n int64) time.Duration {
+	if lease := p.lease.Load(); lease != 0 {
+		return min(max(time.Duration(lease/n), 2*claimProbeAfter), patience)
+	}
+	return patience
+}
+
+// probeAfter is longer than for a single claim, because a false alarm moves hundreds.
+func (p *sessionPool) probeAfter() time.Duration { return p.leaseShare(10) / 2 }
+
+// patience is how long a session waits for a reply. When a renewal is sent, half of the lease is left. That is enough
+// for two sessions to fail, and for a move to a session of the claim's own. While all replies are slow it waits longer:
+// the cluster is overloaded then, and moves would only add to that.
+func (p *sessionPool) patience() time.Duration {
+	return min(max(p.leaseShare(10), 4*time.Duration(p.slowest.Load())), p.leaseShare(4))
+}
+
+// noteReply records how long a request has taken.
+func (p *sessionPool) noteReply(took time.Duration, claimed bool) {
+	p.slowest.Store(max(int64(took), p.slowest.Load()/32*31))
+	if claimed {
+		lower(&p.claimTime, took)
+	}
+}
+
+// capacity is how many seats a session has. Between regions they are fewer, so that all its claims can move in a small
+// part of the lease.
+func (p *sessionPool) capacity() int {
+	if claimTime := p.claimTime.Load(); claimTime != 0 {
+		return int(min(max(p.lease.Load()/8/claimTime, fewSeats), maxSeats))
+	}
+	return maxSeats
+}
+
+// connect returns a connection whose socket is a seat.
+func (p *sessionPool) connect(ctx context.Context, name stream) (*conn, error) {
+	seat := p.reserve(name)
+	select {
+	case <-seat.session.opened:
+	case <-seat.ctx.Done():
+		return nil, context.Cause(seat.ctx)
+	case <-ctx.Done():
+		seat.closeWith("")
+		return nil, temporaryError{ctx.Err()}
+	}
+	return &conn{
+		client: p.client, host: seat.session.conn.host, socket: seat, wire: pgproto3.NewFrontend(seat, seat),
+		declared: true, prefix: fmt.Sprint(p.seated.Add(1), "_"),
+	}, nil
+}
+
+// splitLocked separates the sessions that are needed, with room for one more seat, from those that have become surplus.
+func (p *sessionPool) splitLocked() (needed, surplus []*sharedSession) {
+	p.sessions = slices.DeleteFunc(p.sessions, func(s *sharedSession) bool { return s.ctx.Err() != nil })
+	seats := 0
+	for _, s := range p.sessions {
+		seats += s.occupied()
+	}
+	n := min(max(seats/p.capacity()+1, p.width), len(p.sessions))
+	return p.sessions[:n], p.sessions[n:]
+}
+
+// shrink closes the surplus sessions that are empty, and returns the others, which their claims should leave.
+func (p *sessionPool) shrink() (emptying []*sharedSession) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, surplus := p.splitLocked()
+	for _, s := range surplus {
+		if s.occupied() == 0 {
+			s.end(nil)
+		} else {
+			emptying = append(emptying, s)
+		}
+	}
+	return emptying
+}
+
+// reserve takes a seat in the emptiest session, or in a new one.
+func (p *sessionPool) reserve(name stream) *seat {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.sessions {
+		s.evict(name)
+	}
+	needed, _ := p.splitLocked()
+	var chosen *sharedSession
+	fewest := p.capacity()
+	if len(needed) < p.width {
+		fewest = fewSeats
+	}
+	for _, s := range needed {
+		if n := s.occupied(); n < fewest {
+			chosen, fewest = s, n
+		}
+	}
+	if chosen == nil {
+		chosen = newSharedSession(p)
+		p.sessions = append(p.sessions, chosen)
+		p.running.Go(chosen.run)
+	}
+	seat := &seat{session: chosen, stream: name, arrived: make(chan struct{}, 1)}
+	seat.ctx, seat.leave = context.WithCancelCause(chosen.ctx)
+	chosen.mu.Lock()
+	defer chosen.mu.Unlock()
+	chosen.seats[name] = seat
+	return seat
+}

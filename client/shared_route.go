@@ -1,0 +1,79 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// route decides whether the claims of one partition use a shared session. A claim gets a session of its own if it has
+// held up a shared one, or if two have failed under it in quick succession: several streams may have stalled, and its
+// lease would not last until each of them is found.
+type route struct {
+	pool   *sessionPool
+	stream stream
+
+	mu         sync.Mutex    // guards what follows
+	last       *conn         // nil if it has been judged
+	waryUntil  time.Duration // by now(); until then, another failure is the second
+	aloneUntil time.Duration
+	aloneFor   time.Duration // doubles if the claim has to leave again soon
+}
+
+const maxAlone = 5 * time.Minute
+
+func (r *route) connect(ctx context.Context) (conn *conn, err error) {
+	if r.staysAlone() {
+		conn, err = r.pool.client.connect(ctx)
+	} else {
+		conn, err = r.pool.connect(ctx, r.stream)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.last = conn
+	return conn, err
+}
+
+// staysAlone judges how the last connection has ended.
+func (r *route) staysAlone() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.last == nil {
+		return now() < r.aloneUntil
+	}
+	seat, shared := r.last.socket.(*seat)
+	soon := 4 * r.pool.leaseShare(10)
+	switch {
+	case !shared:
+	case seat.blamed.Load() && now() < r.aloneUntil+r.aloneFor:
+		r.aloneFor = min(2*r.aloneFor, maxAlone)
+		r.aloneUntil = now() + r.aloneFor
+	case seat.blamed.Load(), seat.wasCutOff() && now() < r.waryUntil:
+		r.aloneFor = 2 * soon
+		r.aloneUntil = now() + r.aloneFor
+	case seat.wasCutOff():
+		r.waryUntil = now() + soon
+	}
+	r.last = nil
+	return now() < r.aloneUntil
+}
+
+// rejoin makes a claim move if its time alone is over, or its session is among those that are being emptied. It reports
+// whether it has done so. It takes a fresh renewal, which shows that the stream works and leaves time for the move.
+func (r *route) rejoin(claim *Claim, emptying []*sharedSession) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.last == nil {
+		return false
+	}
+	if seat, shared := r.last.socket.(*seat); shared && !slices.Contains(emptying, seat.session) {
+		return false
+	}
+	if now() < r.aloneUntil || claim.Remaining() < claim.Lease()*5/8 {
+		return false
+	}
+	r.last.close()
+	r.last, r.aloneUntil = nil, now()
+	return true
+}

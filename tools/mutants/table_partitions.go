@@ -1,0 +1,46 @@
+package main
+
+// partitionMutants break the replicas of package client, and what the nodes do for thousands of them.
+func partitionMutants() []mutant {
+	const (
+		dir      = "client"
+		whole    = "every instance has the whole state"
+		ownLog   = "a state gets only the commands of its own log"
+		idleCost = "what is idle costs next to nothing"
+	)
+	client := func(name string) test { return test{dir, "^Test" + name + "$"} }
+	return []mutant{
+		{name: "replicas: a series goes on behind a refused part", dir: dir, file: "link.go", rests: whole,
+			test: client("RefusalForSpace"), old: "p.series.refusal = err", new: "p.series.refusal = nil"},
+		{name: "replicas: a full disk ends the claim", dir: dir, file: "link.go", rests: "progress",
+			test: client("RefusalForSpace"), old: "r.appends[0].series != nil:", new: "false:"},
+		{name: "replicas: a follower passes over an import", dir: dir, file: "state.go", rests: whole,
+			test: client("SnapshotOfPreloadedState"), old: "if end.ID != m.captured {", new: "if false {"},
+		{name: "replicas: an import keeps entry 1", dir: dir, file: "import.go", rests: whole,
+			test: client("Import"), old: "return taken, g.trim(ctx, taken)", new: "return taken, nil"},
+		{name: "replicas: a snapshot has a trimmed position", dir: dir, file: "snapshot.go", rests: whole,
+			test: client("TrimmedSnapshotIsReplaced_Slow"), old: ".Entry < least {", new: ".Entry < 0 {"},
+		{name: "replicas: each connection probes by itself", dir: dir, file: "watchdog.go", rests: idleCost,
+			test: client("ProbesAreShared"), old: "case c.signsOfLife.Load() != signs:", new: "case false && signs > 0:"},
+		{name: "replicas: a fetch does not compare the last entry", dir: dir, file: "partition_fetch.go", rests: ownLog,
+			test: client("FailingPartitions"), old: "case entries[0].Position != at:", new: "case false:"},
+		{name: "replicas: a fetch trusts the name", dir: dir, file: "partition_fetch.go", rests: ownLog,
+			test: client("RenamedPartition"), old: "found.fingerprint() != at.Stream,", new: "found.id < 0,"},
+		{name: "replicas: a shared claim follows a rename", dir: dir, file: "shared_pool.go", rests: ownLog,
+			test: client("RenamedPartition"), old: "shares_session = on", new: "shares_session = off"},
+		{name: "replicas: a stalled stream keeps its shared session", dir: dir, file: "shared_route.go", rests: "progress",
+			test: client("StalledPartitions_Slow"), old: "if r.staysAlone() {", new: "if false {"},
+		{name: "replicas: loads have no bound", dir: dir, file: "roster.go", rests: "leaders are even",
+			test: client("Spread"), old: " && room[b.instance] >= whole {", new: " {"},
+		{name: "standbys: a shared session renews an abandoned claim", dir: "pgfront", file: "claim_sharing.go", rests: "progress",
+			test: test{"pgfront", "^TestSharedSessionRenews$"}, old: "other.sharing.wanted = false", new: "other.sharing.wanted = true"},
+		{name: "standbys: a waiting claim never sleeps", file: "turn.go", rests: idleCost, hunter: scripts,
+			old: "if w.maySleep() {", new: "if false {"},
+		{name: "standbys: a sleeping claim counts as dead", file: "line.go", rests: "fairness", hunter: scripts,
+			old: "return max(p.absentAt, l.awake)", new: "return p.absentAt"},
+		{name: "standbys: only the first claim is woken", file: "line.go", rests: "progress", hunter: scripts,
+			old: "if !p.left && p.claim != next.claim {", new: "if false && p.claim != next.claim {"},
+		{name: "standbys: old answers outvote the line", file: "claim.go", rests: "fairness", hunter: scripts,
+			old: "!w.yields(&m) && ", new: ""},
+	}
+}

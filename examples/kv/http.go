@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"hash/crc32"
 	"io"
 	"net/http"
 
@@ -12,30 +13,34 @@ import (
 
 const maxValueBytes = 64 << 20
 
-// service serves GET, PUT and DELETE of /KEY.
-type service struct {
+// partition serves GET, PUT and DELETE of /KEY, for its share of the keys.
+type partition struct {
 	store   *store
 	replica *client.Replica
 }
 
-func newHandler(store *store, replica *client.Replica) http.Handler {
-	s := &service{store, replica}
+func newHandler(partitions []*partition) http.Handler {
+	of := func(r *http.Request) *partition {
+		return partitions[crc32.ChecksumIEEE([]byte(r.PathValue("key")))%uint32(len(partitions))]
+	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{key...}", s.get)
-	mux.HandleFunc("PUT /{key...}", s.put)
-	mux.HandleFunc("DELETE /{key...}", s.delete)
+	mux.HandleFunc("GET /{key...}", func(w http.ResponseWriter, r *http.Request) { of(r).get(w, r) })
+	mux.HandleFunc("PUT /{key...}", func(w http.ResponseWriter, r *http.Request) { of(r).put(w, r) })
+	mux.HandleFunc("DELETE /{key...}", func(w http.ResponseWriter, r *http.Request) { of(r).delete(w, r) })
 	return mux
 }
 
+func (p *partition) key(r *http.Request) []byte { return p.store.key(userStart + r.PathValue("key")) }
+
 // get is linearizable without a round trip: while the lease is valid, no other instance can have written.
-func (s *service) get(w http.ResponseWriter, r *http.Request) {
-	if err := s.replica.Confirm(r.Context()); err != nil {
-		s.fail(w, r, err)
+func (p *partition) get(w http.ResponseWriter, r *http.Request) {
+	if err := p.replica.Confirm(r.Context()); err != nil {
+		p.fail(w, r, err)
 		return
 	}
-	value, closer, err := s.store.db.Get(userKey(r.PathValue("key")))
+	value, closer, err := p.store.db.Get(p.key(r))
 	if err != nil {
-		s.fail(w, r, err)
+		p.fail(w, r, err)
 		return
 	}
 	defer closer.Close()
@@ -43,36 +48,36 @@ func (s *service) get(w http.ResponseWriter, r *http.Request) {
 	w.Write(value)
 }
 
-func (s *service) put(w http.ResponseWriter, r *http.Request) {
+func (p *partition) put(w http.ResponseWriter, r *http.Request) {
 	value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxValueBytes))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	s.write(w, r, func(b *pebble.Batch) error { return b.Set(userKey(r.PathValue("key")), value, nil) })
+	p.write(w, r, func(b *pebble.Batch) error { return b.Set(p.key(r), value, nil) })
 }
 
-func (s *service) delete(w http.ResponseWriter, r *http.Request) {
-	s.write(w, r, func(b *pebble.Batch) error { return b.Delete(userKey(r.PathValue("key")), nil) })
+func (p *partition) delete(w http.ResponseWriter, r *http.Request) {
+	p.write(w, r, func(b *pebble.Batch) error { return b.Delete(p.key(r), nil) })
 }
 
 // write appends a batch to the log, and answers when it is on a majority of the nodes and in the local store.
-func (s *service) write(w http.ResponseWriter, r *http.Request, fill func(*pebble.Batch) error) {
+func (p *partition) write(w http.ResponseWriter, r *http.Request, fill func(*pebble.Batch) error) {
 	var batch pebble.Batch
 	err := fill(&batch)
 	if err == nil {
-		_, err = s.replica.Propose(r.Context(), batch.Repr())
+		_, err = p.replica.Propose(r.Context(), batch.Repr())
 	}
 	if err != nil {
-		s.fail(w, r, err)
+		p.fail(w, r, err)
 		return
 	}
 	w.WriteHeader(http.StatusNoContent)
 }
 
 // fail answers with an error. Only after 504 can a write still have taken effect.
-func (s *service) fail(w http.ResponseWriter, r *http.Request, err error) {
-	leader := s.replica.Leader().Name
+func (p *partition) fail(w http.ResponseWriter, r *http.Request, err error) {
+	leader := p.replica.Leader().Name
 	switch {
 	case errors.Is(err, pebble.ErrNotFound):
 		http.Error(w, "no such key", http.StatusNotFound)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"net/http"
 	"strings"
@@ -22,9 +23,17 @@ func TestMain(m *testing.M) { exampletest.Main(m, main) }
 
 // TestKills fails if an acknowledged write is missing after a leader or a node is killed, after a restart that has
 // lost the memtable, or on an instance that was down while the log was trimmed.
-func TestKills(t *testing.T) {
+func TestKills(t *testing.T) { testKills(t, "kv") }
+
+// TestKillsWithPartitions_Slow also fails if restoring one partition harms another.
+func TestKillsWithPartitions_Slow(t *testing.T) {
+	testKills(t, fmt.Sprintf("kv_%d_of_3", crc32.ChecksumIEEE([]byte("filler"))%3+1), "--partitions", "3")
+}
+
+// testKills needs the stream that has the key "filler".
+func testKills(t *testing.T, stream string, flags ...string) {
 	cluster := clienttest.Start(t)
-	flags := []string{"-url", cluster.URL(), "-lease", "1s", "-snapshot-bytes", "2000"}
+	flags = append(flags, "-url", cluster.URL(), "-lease", "1s", "-snapshot-bytes", "2000")
 	want := map[string]string{} // an empty value stands for a deleted key
 	write := func(i *exampletest.Instance, key, value string) {
 		t.Helper()
@@ -62,7 +71,7 @@ func TestKills(t *testing.T) {
 	check(anna)
 
 	write(anna, "apple", "")
-	exampletest.AwaitTrim(t, cluster.URL(), "kv", func() { write(anna, "filler", strings.Repeat("x", 500)) })
+	exampletest.AwaitTrim(t, cluster.URL(), stream, func() { write(anna, "filler", strings.Repeat("x", 500)) })
 	if err := cluster.Kill("n1"); err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +90,7 @@ func TestRestore(t *testing.T) {
 	defer s.db.Close()
 	set := func(entry int64, key string) {
 		var b pebble.Batch
-		err := b.Set(userKey(key), nil, nil)
+		err := b.Set(s.key(userStart+key), nil, nil)
 		if _, applyErr := s.apply(client.Position{Entry: entry}, b.Repr()); err != nil || applyErr != nil {
 			t.Fatal(err, applyErr)
 		}
@@ -91,7 +100,7 @@ func TestRestore(t *testing.T) {
 		state, err := s.state()
 		got := fmt.Sprint(state.Applied.Entry)
 		for _, key := range []string{"a", "b"} {
-			if _, closer, err := s.db.Get(userKey(key)); err == nil {
+			if _, closer, err := s.db.Get(s.key(userStart + key)); err == nil {
 				got += " " + key
 				closer.Close()
 			}

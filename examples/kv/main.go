@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"log"
 	"net"
 	"net/http"
@@ -35,6 +36,7 @@ func run() (err error) {
 	stream := flag.String("stream", "kv", "the stream that is the log")
 	listen := flag.String("listen", "127.0.0.1:8001", "HTTP address; other instances redirect to it")
 	dir := flag.String("dir", "", "Pebble's directory (default: kv-data/PORT)")
+	count := flag.Uint("partitions", 0, "split the keys among this many streams, each with its own leader")
 	opts := client.Options{Create: true}
 	flag.DurationVar(&opts.Lease, "lease", 2*time.Second, "how long a dead leader delays its successor")
 	flag.Int64Var(&opts.SnapshotBytes, "snapshot-bytes", 64<<20, "snapshot and trim after this many bytes of writes")
@@ -55,30 +57,59 @@ func run() (err error) {
 	}
 	// The store is never closed, since requests may still be reading it. The flush only shortens the next replay.
 	defer func() { err = errors.Join(err, store.db.Flush()) }()
-	state, err := store.state()
-	if err != nil {
-		return err
-	}
 
 	walle, err := client.New(*url)
 	if err != nil {
 		return err
 	}
 	defer walle.Close() // resigns, so that a successor need not wait for the lease
-	replica, err := walle.Replicate(ctx, *stream, state, opts)
-	if err != nil {
-		return err
+	stores := split(store, *stream, *count)
+	replicate := func(name string, state client.State) (*client.Replica, error) {
+		return walle.Replicate(ctx, name, state, opts)
+	}
+	if *count > 0 {
+		all, err := walle.ReplicatePartitions(ctx, *stream, nil, opts)
+		if err != nil {
+			return err
+		}
+		defer all.Close() // hands the partitions over, while requests are still served
+		replicate = all.Add
+	}
+
+	running, fail := context.WithCancelCause(context.Background())
+	defer fail(nil)
+	var partitions []*partition
+	for _, s := range stores {
+		state, err := s.state()
+		if err != nil {
+			return err
+		}
+		replica, err := replicate(s.stream, state)
+		if err != nil {
+			return err
+		}
+		context.AfterFunc(replica.Context(), func() { fail(context.Cause(replica.Context())) })
+		partitions = append(partitions, &partition{s, replica})
 	}
 
 	log.Printf("serving on http://%s", opts.Name)
-	failed := make(chan error, 1)
-	go func() { failed <- http.Serve(listener, newHandler(store, replica)) }()
+	go func() { fail(http.Serve(listener, newHandler(partitions))) }()
 	select {
 	case <-ctx.Done():
 		return nil
-	case <-replica.Context().Done():
-		return context.Cause(replica.Context())
-	case err := <-failed:
-		return err
+	case <-running.Done():
+		return context.Cause(running)
 	}
+}
+
+// split returns the stores of the partitions. Their names include the count, since that decides where a key belongs.
+func split(whole *store, stream string, count uint) (stores []*store) {
+	if count == 0 {
+		return []*store{{whole.db, whole.dir, stream, ""}}
+	}
+	for i := range count {
+		part := fmt.Sprintf("_%d_of_%d", i+1, count)
+		stores = append(stores, &store{whole.db, whole.dir, stream + part, part + "_"})
+	}
+	return stores
 }

@@ -22,27 +22,29 @@ import (
 // Each batch also stores its position in the log. A crash loses the memtables, and leaves the data as it was after
 // some earlier batch, together with that batch's position. The replica then replays the log from there.
 type store struct {
-	db  *pebble.DB
-	dir string
+	db     *pebble.DB
+	dir    string
+	stream string
+	prefix string // of all its keys, since partitions share the database
 }
 
 // The position sorts before the users' keys, which lie in [userStart, userEnd).
-var (
-	positionKey        = []byte("applied")
-	userStart, userEnd = []byte("k"), []byte("l")
+const (
+	positionKey        = "applied"
+	userStart, userEnd = "k", "l"
 )
 
-func userKey(key string) []byte { return []byte(string(userStart) + key) }
+func (s *store) key(name string) []byte { return []byte(s.prefix + name) }
 
 func openStore(dir string) (*store, error) {
 	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true})
-	return &store{db, dir}, err
+	return &store{db: db, dir: dir}, err
 }
 
 // state describes the store to Replicate.
 func (s *store) state() (client.State, error) {
 	state := client.State{Apply: s.apply, Snapshot: s.snapshot, Restore: s.restore}
-	value, closer, err := s.db.Get(positionKey)
+	value, closer, err := s.db.Get(s.key(positionKey))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return state, nil
 	} else if err != nil {
@@ -64,7 +66,7 @@ func (s *store) apply(at client.Position, command []byte) (any, error) {
 	if err := batch.SetRepr(bytes.Clone(command)); err != nil { // Pebble reuses a batch's memory
 		return nil, err
 	}
-	if err := batch.Set(positionKey, encodePosition(at), nil); err != nil {
+	if err := batch.Set(s.key(positionKey), encodePosition(at), nil); err != nil {
 		return nil, err
 	}
 	return nil, batch.Commit(pebble.NoSync)
@@ -75,7 +77,7 @@ type pair struct{ Key, Value []byte }
 
 func (s *store) snapshot() (func(io.Writer) error, error) {
 	// An iterator does not see later writes.
-	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: userStart, UpperBound: userEnd})
+	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: s.key(userStart), UpperBound: s.key(userEnd)})
 	if err != nil {
 		return nil, err
 	}
@@ -90,22 +92,22 @@ func (s *store) snapshot() (func(io.Writer) error, error) {
 
 // restore writes the snapshot as one table and ingests it, so neither a reader nor a crash sees half of it.
 func (s *store) restore(at client.Position, r io.Reader) error {
-	path := filepath.Join(s.dir, "restoring")
+	path := filepath.Join(s.dir, "restoring"+s.prefix)
 	file, err := vfs.Default.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
 	opts := sstable.WriterOptions{TableFormat: s.db.TableFormat()}
 	table := sstable.NewWriter(objstorageprovider.NewFileWritable(file), opts)
-	if err := errors.Join(fillTable(table, at, r), table.Close()); err != nil {
+	if err := errors.Join(s.fillTable(table, at, r), table.Close()); err != nil {
 		return err
 	}
 	return s.db.Ingest(context.Background(), []string{path})
 }
 
-func fillTable(table *sstable.Writer, at client.Position, r io.Reader) error {
+func (s *store) fillTable(table *sstable.Writer, at client.Position, r io.Reader) error {
 	// The deletion hides only older keys, not those in the same table.
-	err := errors.Join(table.Set(positionKey, encodePosition(at)), table.DeleteRange(userStart, userEnd))
+	err := errors.Join(table.Set(s.key(positionKey), encodePosition(at)), table.DeleteRange(s.key(userStart), s.key(userEnd)))
 	for pairs := gob.NewDecoder(r); err == nil; {
 		var p pair
 		if err = pairs.Decode(&p); err == io.EOF {

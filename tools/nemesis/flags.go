@@ -42,7 +42,7 @@ func newFlags(cfg *campaign.Config, o *options) *flag.FlagSet {
 	f.DurationVar(&cfg.StoreLatency, "store-latency", rig.StoreLatency, "of each request to s3")
 
 	f.DurationVar(&cfg.Pace, "pace", 10*time.Millisecond, "the mean pause of the busiest clients; the others follow in proportion")
-	f.DurationVar(&cfg.Lease, "lease", 2*time.Second, "of kv, sqlite, pgbench and outbox")
+	f.DurationVar(&cfg.Lease, "lease", 2*time.Second, "of kv, partitions, sqlite, pgbench and outbox")
 	f.IntVar(&o.streams, "streams", 4, "of writers")
 	f.IntVar(&o.fill, "fill", 70, "the `percent` of each disk that cargo fills")
 	f.IntVar(&o.rate, "rate", 1000, "the entries a second of feed, subscribe and archive")

@@ -53,6 +53,7 @@ func (o options) allWorkloads() map[string]campaign.Workload {
 		"idle-queue": new(events.IdleQueue),
 		"jobs":       new(jobs.Workload),
 		"kv":         &example.Workload{Example: example.KV},
+		"partitions": &example.Workload{Example: example.Partitioned()},
 		"sqlite":     &example.Workload{Example: example.SQLite},
 		"pgbench":    database,
 		"outbox":     &pgbench.Outbox{Database: database},

@@ -3,6 +3,7 @@
 package example
 
 import (
+	"fmt"
 	"net/url"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 // An Example describes a service. It is in examples/NAME, and has the stream NAME.
 type Example struct {
 	name          string
+	partitions    int    // if not 0, it is examples/kv with that many streams
 	snapshotBytes string // small, so that the log is trimmed often
 
 	put   func(key, value string) request
@@ -41,6 +43,24 @@ var KV = Example{
 		"return max(c.leaseEnd()-now(), 0)": "return time.Hour",
 		"func() { c.end(errExpired) }":      "func() {}",
 	}},
+}
+
+// Partitioned returns the key-value store with partitions.
+func Partitioned() Example {
+	e := KV
+	e.name, e.partitions, e.snapshotBytes = "partitions", 24, "1000"
+	return e
+}
+
+// program returns the example's directory, the flags that select its streams, and some of those streams.
+func (e Example) program() (dir string, flags, streams []string) {
+	if e.partitions == 0 {
+		return "examples/" + e.name, nil, []string{e.name}
+	}
+	for i := range 3 { // more would draw all the faults of streams to this workload
+		streams = append(streams, fmt.Sprintf("%s_%d_of_%d", e.name, i+1, e.partitions))
+	}
+	return "examples/kv", []string{"-stream", e.name, "-partitions", fmt.Sprint(e.partitions)}, streams
 }
 
 // SQLite is the replicated SQLite.

@@ -46,14 +46,15 @@ func (w *Workload) Prepare(ctx context.Context, r *campaign.Run) error {
 	if !r.Plant(history.ErrStale.Error()) {
 		w.Mutant = nil
 	}
-	program, err := r.Build("examples/"+w.name, w.Mutant)
+	dir, flags, streams := w.program()
+	program, err := r.Build(dir, w.Mutant)
 	if err != nil {
 		return err
 	}
 	data := func(s *rig.Server) string { return r.Site.Path(s.Name) }
 	w.service = campaign.Service{Name: w.name, Instances: 3, Data: data, Command: func(s *rig.Server) *exec.Cmd {
-		return exec.Command(program, "-url", r.Cluster.URL(), "-listen", s.Host.Addr(0), "-dir", data(s),
-			"-lease", r.Lease.String(), "-snapshot-bytes", w.snapshotBytes)
+		return exec.Command(program, append([]string{"-url", r.Cluster.URL(), "-listen", s.Host.Addr(0), "-dir", data(s),
+			"-lease", r.Lease.String(), "-snapshot-bytes", w.snapshotBytes}, flags...)...)
 	}}
 	if err := r.StartService(&w.service); err != nil {
 		return err
@@ -69,7 +70,18 @@ func (w *Workload) Prepare(ctx context.Context, r *campaign.Run) error {
 	if _, err := await(ctx, "write", w.service.Servers, func(s *rig.Server) bool { return w.write(ctx, s, hotKey()) }); err != nil {
 		return err
 	}
-	return r.AddStream(ctx, campaign.Stream{Name: w.name, Replicas: 3, Local: "local_retention = '2s'"})
+	for i := range 4 * w.partitions { // so that their streams exist
+		key := fmt.Sprint("first", i)
+		if _, err := await(ctx, "write", w.service.Servers, func(s *rig.Server) bool { return w.write(ctx, s, key) }); err != nil {
+			return err
+		}
+	}
+	for _, name := range streams {
+		if err := r.AddStream(ctx, campaign.Stream{Name: name, Replicas: 3, Local: "local_retention = '2s'"}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Work runs the clients until ctx ends.
@@ -107,7 +119,11 @@ func hotKey() string { return fmt.Sprint("hot", rand.N(hotKeys)) }
 
 // Judge audits each instance, and checks the history.
 func (w *Workload) Judge(ctx context.Context) error {
-	err := w.audit(ctx)
+	audit := w.audit
+	if w.partitions > 0 {
+		audit = w.auditPartitions
+	}
+	err := audit(ctx)
 	w.run.Say("%s: %v", w.name, &w.history)
 	return errors.Join(err, w.history.Check(w.run.Site.Dir))
 }
@@ -119,29 +135,58 @@ func (w *Workload) audit(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		keys := w.history.Keys()
-		group, reading := errgroup.WithContext(ctx)
-		group.SetLimit(auditors)
-		ask := func(what string, try func(*rig.Server) bool) {
-			group.Go(func() error {
-				_, err := await(reading, what, []*rig.Server{leader}, try)
-				return err
-			})
-		}
-		ask("check itself", func(s *rig.Server) bool { return w.verify(reading, s) })
-		for _, key := range keys {
-			ask("read "+key, func(s *rig.Server) bool { return w.read(reading, s, key) })
-		}
-		if err := group.Wait(); err != nil {
+		if err := w.readAll(ctx, leader); err != nil {
 			return err
 		}
-		w.run.Say("%s has answered for %d keys", leader, len(keys))
 		if _, err := leader.Stop(); err != nil {
 			return err
 		}
 		left = slices.DeleteFunc(left, func(s *rig.Server) bool { return s == leader })
 	}
 	return context.Cause(ctx)
+}
+
+// auditPartitions reads every key from every instance. An instance leads all partitions only while it runs alone.
+func (w *Workload) auditPartitions(ctx context.Context) error {
+	starts := []func(){func() {}}
+	for _, s := range w.service.Servers[1:] {
+		start, err := s.Stop()
+		if err != nil {
+			return err
+		}
+		starts = append(starts, start)
+	}
+	for i, s := range w.service.Servers {
+		starts[i]()
+		if err := w.readAll(ctx, s); err != nil {
+			return err
+		}
+		if _, err := s.Stop(); err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}
+
+func (w *Workload) readAll(ctx context.Context, leader *rig.Server) error {
+	keys := w.history.Keys()
+	group, reading := errgroup.WithContext(ctx)
+	group.SetLimit(auditors)
+	ask := func(what string, try func(*rig.Server) bool) {
+		group.Go(func() error {
+			_, err := await(reading, what, []*rig.Server{leader}, try)
+			return err
+		})
+	}
+	ask("check itself", func(s *rig.Server) bool { return w.verify(reading, s) })
+	for _, key := range keys {
+		ask("read "+key, func(s *rig.Server) bool { return w.read(reading, s, key) })
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	w.run.Say("%s has answered for %d keys", leader, len(keys))
+	return nil
 }
 
 // await returns the first server for which try succeeds.

@@ -8,9 +8,9 @@ import (
 
 // idleWait is a follower's wait for the next entry, across its interruptions.
 //
-// A replica that the writer does not reach learns of no commits, so WaitCommit asks a majority after a second, and then
-// at growing intervals. But a follower interrupts WaitCommit for each heartbeat, or at the timeout of each FETCH. If that
-// happens more than once a second, WaitCommit never asks, and one broken link makes a busy stream look idle for good.
+// A replica that the writer does not reach catches up only about every ten seconds. So WaitCommit asks a majority
+// after a second, and then at growing intervals. But a follower interrupts WaitCommit for each heartbeat, or at the
+// timeout of each FETCH. If that happens more than once a second, WaitCommit never asks, and a busy stream looks idle.
 type idleWait struct {
 	delay backoff.Delay
 	askAt time.Time // zero before the first interruption

@@ -91,7 +91,7 @@ func testCutOff(t *testing.T, text string, beats bool) {
 	})
 }
 
-// Frequent heartbeats must not keep a follower from the entries of a writer that does not reach the follower's node.
+// Frequent heartbeats must not delay the entries of a writer that does not reach the follower's node.
 func TestFollowerOutOfWritersReach(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 3)
@@ -103,7 +103,7 @@ func TestFollowerOutOfWritersReach(t *testing.T) {
 		s.nodes.Lose(func(e replication.Envelope) bool { return e.From != e.To && e.From != n2 && e.To != n2 })
 		for range 3 {
 			exec(t, writer, "INSERT INTO s VALUES ('1')")
-			if got := listen(10 * time.Second); got != (heard{beats: true, news: 1}) {
+			if got := listen(3 * time.Second); got != (heard{beats: true, news: 1}) {
 				t.Fatalf("the follower hears %+v", got)
 			}
 		}

@@ -24,6 +24,8 @@ func sessionMutants() []mutant {
 			test: standby, old: "s.server.expectClaimReceipt(s.conn, o.lease)", new: ""},
 		{name: "sessions: the answer to a claim waits for later statements", dir: "pgfront", file: "claim.go", rests: majority,
 			test: standby, old: "answer.urgent = true", new: ""},
+		{name: "sessions: a relay keeps a dead standby", dir: "pgfront/relay", file: "claims.go", rests: majority,
+			test: test{"pgfront/relay", "TestDeadStandby_Slow"}, old: "s.spotted()", new: ""},
 
 		{name: "sessions: a node that is cut off sends heartbeats", dir: "pgfront", file: "follow.go", rests: notIdle,
 			test: cutOff, old: "case !s.tailed.checkReach():", new: "case false:"},

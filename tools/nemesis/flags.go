@@ -110,7 +110,7 @@ func configure(args []string, out io.Writer) (cfg campaign.Config, err error) {
 func useFleet(nodes *rig.Config) {
 	nodes.Layout = rig.Fleet()
 	nodes.Spares = len(nodes.Layout) - nodes.Nodes
-	nodes.Flags = append([]string{"--min-free", "8MiB"}, nodes.Flags...)
+	nodes.Flags = append([]string{"--min-free", "8MiB", "--memory", "512MiB"}, nodes.Flags...)
 }
 
 // useIsland gives the nodes the smallest layout in which a region has three nodes, but not the catalog's majority.

@@ -34,7 +34,7 @@ type crate struct {
 	tail  int64 // the last entry that is known to be committed
 }
 
-const largeEntry, smallEntry = 64 << 10, 16
+const largeEntry, smallEntry = 256 << 10, 16
 
 // entry returns the data of an entry, which does not compress.
 func (c *crate) entry(id int64) []byte {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -13,7 +14,7 @@ import (
 // be any amount behind, for ever. So a member that is preferred for its nearness has to keep up:
 //
 //	it does not tell the bounds    the next member is asked too, and the first answer counts     askFirst
-//	it does not send a page        the scan goes on with the next member                         fromNearest
+//	it does not send a page        the scan goes on with the next member                         fromFirst
 //	it tells of commits, but late  a majority is asked each second while a read follows          compare
 //
 // A member that has lost in one of the first two ways is passed over for a while: see responders.
@@ -22,7 +23,7 @@ const (
 	// graceTime is how much later than a farther member the nearest one may tell of a commit. The writer tells both at
 	// the same time, so either may be first.
 	graceTime = 50 * time.Millisecond
-	// pageTimeout is how long the nearest member may take to send a page.
+	// pageTimeout is how long a member may keep a scan waiting, if there is another one to ask.
 	pageTimeout = 2 * lateAfter
 )
 
@@ -105,27 +106,34 @@ func (q boundsQuestion) compare() {
 	e.renewals.Go(func() { e.statuses(e.closing, q.stream, q.config, false, freshFor) })
 }
 
-// fromNearest is like fromMember, but gives up after pageTimeout, and then puts the member last. It returns nil if the
-// member has failed in any way. A follower interrupts its read for each heartbeat, so the time adds up over calls.
-func (s *scanner) fromNearest(ctx context.Context) *replication.Entry {
-	began := time.Now()
-	limited, cancel := context.WithTimeout(ctx, pageTimeout-s.waited)
-	defer cancel()
-	entry, err := s.fromMember(limited)
-	if err != nil && ctx.Err() != nil {
-		s.waited += time.Since(began)
+// fromFirst is like fromMember, but gives up on a member that holds the scan up, and puts it last. A member that is
+// preferred for its nearness has to send a page within pageTimeout. Any other one only has to send some bytes, since the
+// next link may be just as slow. fromFirst returns nil if the member has failed in any way.
+func (s *scanner) fromFirst(ctx context.Context) *replication.Entry {
+	ctx = progress.WithObserver(ctx, func() { s.receiving.Store(true) })
+	for {
+		began := time.Now()
+		limited, cancel := context.WithTimeout(ctx, pageTimeout-s.waited)
+		entry, err := s.fromMember(limited)
+		timedOut := limited.Err() != nil
+		cancel()
+		if err != nil && ctx.Err() != nil { // a follower interrupts its read for each heartbeat, so the time adds up
+			s.waited += time.Since(began)
+			return nil
+		}
+		s.waited = 0
+		switch receiving := s.receiving.Swap(false); {
+		case err == nil:
+			return entry
+		case timedOut && receiving && !s.engine.responders.prefersFirst(s.members):
+			continue
+		case timedOut:
+			s.engine.responders.passOver(s.members[0])
+			s.members = append(s.members[1:], s.members[0])
+		}
+		_ = s.closeRemote() // the caller asks all members, and reports their errors
 		return nil
 	}
-	s.waited = 0
-	if err == nil {
-		return entry
-	}
-	if limited.Err() != nil {
-		s.engine.responders.passOver(s.members[0])
-		s.members = append(s.members[1:], s.members[0])
-	}
-	_ = s.closeRemote() // the caller asks all members, and reports their errors
-	return nil
 }
 
 // returnToNearest ends the scan of a member if a nearer one deserves another try. Without that, one hiccup would send a

@@ -20,8 +20,9 @@ type regional struct {
 	writer       *engine.Claim
 	near         replication.NodeID
 
-	callsHang, scansHang atomic.Bool // those to the near member
-	trickles             atomic.Bool // the near member tells of one more commit with each answer
+	callsHang, scansHang atomic.Bool  // those to the near member
+	trickles             atomic.Bool  // the near member tells of one more commit with each answer
+	retreat              atomic.Int64 // 1 makes it as far away as the others
 	farScans             atomic.Int64
 }
 
@@ -32,7 +33,7 @@ func newRegional(t *testing.T) *regional {
 	r.near = r.Nodes[nearMember].Peer.ID
 	r.Nodes[reader].Stop()
 	r.Nodes[reader].Tune = func(c *engine.Config) {
-		c.Nearness = func() replication.Nearness { return replication.Nearness{r.near: 1} }
+		c.Nearness = func() replication.Nearness { return replication.Nearness{r.near: int(1 - r.retreat.Load())} }
 		r.Peers, c.Peers = c.Peers, r
 	}
 	r.Nodes[reader].Start()
@@ -131,6 +132,26 @@ func TestFollowBesideMemberThatIsBehind(t *testing.T) {
 		if n := r.farScans.Load(); n > 0 {
 			t.Errorf("%d scans of far members after the near one has caught up", n)
 		}
+	})
+}
+
+// Among equal members, too, a follower must leave a silent one, although its heartbeats keep interrupting the wait.
+func TestFollowBesideSilentMember(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		r := newRegional(t)
+		s := r.follow()
+		r.retreat.Store(1)
+		r.scansHang.Store(true)
+		r.mustAppend(r.writer, 1)
+		for range 5 {
+			ctx, cancel := context.WithTimeout(r.ctx, 200*time.Millisecond)
+			arrived := s.Next(ctx)
+			cancel()
+			if arrived {
+				return
+			}
+		}
+		t.Errorf("no entry after a second: %v", s.Err())
 	})
 }
 

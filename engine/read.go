@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/engine/store"
@@ -88,19 +89,20 @@ func (s *scanner) listMembers() {
 // come in pages. A page comes from the local store if this node has the entries, else from
 // a scan of another member. For a replica with gaps, both take turns.
 type scanner struct {
-	engine   *Engine
-	req      ReadRequest
-	low      replication.EntryID // low..high are the entries still to be returned
-	high     replication.EntryID
-	commit   replication.EntryID // the highest entry known to be committed
-	begun    bool                // an entry has been returned
-	page     page
-	idle     idleWait
-	throttle node.Throttle
-	remote   *memberScan              // an open scan of members[0], or nil
-	members  []replication.NodeID     // the other members; the first is tried next
-	listed   replication.ConfigNumber // the configuration that members is from
-	waited   time.Duration            // for the next page from the nearest member, in calls that were interrupted
+	engine    *Engine
+	req       ReadRequest
+	low       replication.EntryID // low..high are the entries still to be returned
+	high      replication.EntryID
+	commit    replication.EntryID // the highest entry known to be committed
+	begun     bool                // an entry has been returned
+	page      page
+	idle      idleWait
+	throttle  node.Throttle
+	remote    *memberScan              // an open scan of members[0], or nil
+	members   []replication.NodeID     // the other members; the first is tried next
+	listed    replication.ConfigNumber // the configuration that members is from
+	waited    time.Duration            // for the next page from members[0], in calls that were interrupted
+	receiving atomic.Bool              // bytes of that page have arrived
 	// detour is the end of a run of entries that is read from a member because some turned
 	// out to be missing or damaged here; 0 if there is none.
 	detour replication.EntryID
@@ -379,8 +381,8 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 			Err: errors.New("the entry is not on this member")}
 	}
 	s.returnToNearest()
-	if s.engine.responders.prefersFirst(s.members) {
-		if e := s.fromNearest(ctx); e != nil {
+	if s.engine.responders.hasFallback(s.members) {
+		if e := s.fromFirst(ctx); e != nil {
 			return e, nil
 		}
 		if ctx.Err() != nil {

@@ -17,7 +17,7 @@ type responders struct {
 	mu     sync.Mutex           // guards what follows
 	late   []replication.NodeID // they have kept a read waiting, and have not answered since
 	latest replication.NodeID   // the last one that has told a stream's bounds
-	// passedOver has the nodes that are asked last although they are near, and until when. An answer does not end that,
+	// passedOver has the nodes that are asked last however near they are, and until when. An answer does not end that,
 	// since a node that is behind, or whose disk is slow, still answers.
 	passedOver map[replication.NodeID]time.Time
 }
@@ -51,10 +51,10 @@ func (r *responders) toldBounds(n replication.NodeID) {
 	r.latest = n
 }
 
-// passOverFor is how long reads avoid a near node that has held one of them up.
+// passOverFor is how long reads avoid a node that has held one of them up.
 const passOverFor = 10 * time.Second
 
-// passOver notes that a near node has held a read up.
+// passOver notes that a node has held a read up.
 func (r *responders) passOver(n replication.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -91,6 +91,13 @@ func (r *responders) prefersFirst(nodes []replication.NodeID) bool {
 	})
 }
 
+// hasFallback reports whether nodes has a second one that is not passed over.
+func (r *responders) hasFallback(nodes []replication.NodeID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(nodes) > 1 && slices.ContainsFunc(nodes[1:], func(n replication.NodeID) bool { return r.rankLocked(n) >= 0 })
+}
+
 // isNearer reports whether reads prefer a node to another one for its nearness.
 func (r *responders) isNearer(n, other replication.NodeID) bool {
 	r.mu.Lock()
@@ -98,8 +105,7 @@ func (r *responders) isNearer(n, other replication.NodeID) bool {
 	return r.rankLocked(n) > r.rankLocked(other)
 }
 
-// latestFirst begins nodes with the one that has just told the bounds, unless that is farther away than the first. Unlike
-// that question, a scan has no timeout among members that are equally near.
+// latestFirst begins nodes with the one that has just told the bounds, unless that is farther away than the first.
 func (r *responders) latestFirst(nodes []replication.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

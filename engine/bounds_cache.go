@@ -45,6 +45,7 @@ type boundsCache struct {
 	// unanswered is true if no majority has answered the last question.
 	unanswered bool
 	compareAt  replication.Time // see boundsQuestion.compare
+	askBothAt  replication.Time // see boundsQuestion.headStart; 0 if no question was interrupted
 }
 
 const (

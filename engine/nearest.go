@@ -60,7 +60,7 @@ func (q boundsQuestion) askFirst(ctx context.Context, members []replication.Node
 		return answer
 	}
 	var (
-		began, late = time.Now(), time.After(lateAfter)
+		began, late = time.Now(), time.After(q.headStart())
 		near        = ask(members[0])
 		far         <-chan boundsAnswer
 		farAnswer   boundsAnswer
@@ -70,6 +70,11 @@ func (q boundsQuestion) askFirst(ctx context.Context, members []replication.Node
 		select {
 		case a := <-near:
 			switch {
+			case a.err != nil && overtaken != nil:
+				q.engine.responders.passOver(members[0])
+				return farAnswer.Bounds, nil
+			case ctx.Err() != nil && time.Since(began) < freshFor:
+				q.noteInterruption()
 			case a.err != nil || q.wait == 0:
 			case a.Commit > q.after:
 				q.compare()
@@ -87,6 +92,31 @@ func (q boundsQuestion) askFirst(ctx context.Context, members []replication.Node
 			q.engine.responders.passOver(members[0])
 			return farAnswer.Bounds, nil
 		}
+	}
+}
+
+// headStart returns how long the nearest member has before the next one is asked. A follower with frequent heartbeats
+// interrupts every question before lateAfter, so some time after an interruption one question goes to both at once.
+func (q boundsQuestion) headStart() time.Duration {
+	e := q.engine
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	c := e.cache[q.stream]
+	if c.askBothAt == 0 || e.cfg.Clock.Now() < c.askBothAt {
+		return lateAfter
+	}
+	c.askBothAt = 0
+	e.cache[q.stream] = c
+	return 0
+}
+
+func (q boundsQuestion) noteInterruption() {
+	e := q.engine
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if c, known := e.cache[q.stream]; known && c.askBothAt == 0 {
+		c.askBothAt = e.cfg.Clock.Now().Add(lateAfter)
+		e.cache[q.stream] = c
 	}
 }
 
@@ -141,15 +171,14 @@ func (s *scanner) fromFirst(ctx context.Context) *replication.Entry {
 // their way are lost.
 func (s *scanner) returnToNearest() {
 	m := s.remote
-	if m == nil || m.filled != nil {
-		return
-	}
-	if underWay := m.run.From <= s.cursor() && s.cursor() <= m.run.To; underWay && time.Since(m.opened) < passOverFor {
+	underWay := m != nil && m.run.From <= s.cursor() && s.cursor() <= m.run.To
+	if len(s.members) == 0 || (underWay && (m.filled != nil || time.Since(m.opened) < passOverFor)) {
 		return
 	}
 	members := s.engine.readFrom(s.req.Stream, s.req.Config)
 	if len(members) > 0 && s.engine.responders.isNearer(members[0], s.members[0]) {
 		_ = s.closeRemote() // its remaining entries are not needed
 		s.listMembers()
+		s.waited = 0
 	}
 }

@@ -135,23 +135,26 @@ func TestFollowBesideMemberThatIsBehind(t *testing.T) {
 	})
 }
 
-// Among equal members, too, a follower must leave a silent one, although its heartbeats keep interrupting the wait.
+// A follower must leave a silent member although its heartbeats keep interrupting the wait: the nearest one for the
+// bounds, and any one for the entries.
 func TestFollowBesideSilentMember(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		r := newRegional(t)
-		s := r.follow()
-		r.retreat.Store(1)
-		r.scansHang.Store(true)
-		r.mustAppend(r.writer, 1)
-		for range 5 {
-			ctx, cancel := context.WithTimeout(r.ctx, 200*time.Millisecond)
-			arrived := s.Next(ctx)
-			cancel()
-			if arrived {
-				return
+		for retreat := range int64(2) {
+			r := newRegional(t)
+			s := r.follow()
+			r.retreat.Store(retreat)
+			r.callsHang.Store(retreat == 0)
+			r.scansHang.Store(true)
+			r.mustAppend(r.writer, 1)
+			for began, arrived := time.Now(), false; !arrived; {
+				if time.Since(began) >= time.Second {
+					t.Fatalf("case %d: no entry after a second: %v", retreat, s.Err())
+				}
+				ctx, cancel := context.WithTimeout(r.ctx, 100*time.Millisecond)
+				arrived = s.Next(ctx)
+				cancel()
 			}
 		}
-		t.Errorf("no entry after a second: %v", s.Err())
 	})
 }
 

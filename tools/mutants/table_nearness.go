@@ -17,6 +17,8 @@ func nearnessMutants() []mutant {
 			test: test{"engine", "^TestFollowBesideSlowMember$"}, old: "\tq.compare()", new: ""},
 		{name: "each heartbeat restarts the wait for a silent member", dir: "engine", file: "nearest.go", rests: majority,
 			test: test{"engine", "^TestFollowBesideSilentMember$"}, old: "s.waited += ", new: "s.waited = "},
+		{name: "each heartbeat restarts the head start of the near member", dir: "engine", file: "nearest.go", rests: majority,
+			test: test{"engine", "^TestFollowBesideSilentMember$"}, old: "q.noteInterruption()", new: ""},
 		{name: "a follower stays with a far member", dir: "engine", file: "read.go", rests: near, test: follow,
 			old: "s.returnToNearest()", new: ""},
 		{name: "a gap is filled from a far member", file: "nearness.go", rests: near,

@@ -27,7 +27,7 @@ func TestStatusAndMetrics_Slow(t *testing.T) {
 	for _, n := range w.nodes {
 		w.processes = append(w.processes, n.launch(t, "--cluster", clusterFlag(w.nodes)))
 	}
-	w.wantStatus([]string{"--wait"}, exitOK, "WELL", "All 3 nodes answer")
+	w.wantStatus([]string{"--wait"}, exitOK, "WELL", "All 3 nodes answer", "All nodes share one host")
 	conn, err := pgx.Connect(t.Context(), "postgres://walle@"+w.nodes[2].sql+"/walle")
 	if err != nil {
 		t.Fatal(err)

@@ -47,6 +47,7 @@ const (
 	FoundsAlone        Problem = "founds_alone"
 	VersionsDiffer     Problem = "versions_differ"
 	VersionHeld        Problem = "version_held"
+	MixedLabels        Problem = "mixed_labels"
 	NodeDraining       Problem = "node_draining"
 
 	ClaimStalled  Problem = "claim_stalled"
@@ -116,6 +117,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.chores()
 	d.archive(s.latest.Archive())
 	d.versions()
+	d.labels()
 	d.heldVersion()
 	d.hazards()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })

@@ -82,6 +82,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		deliveryTable{w},
 		queueTable{w},
 		relation.TableFunc(archiveDesc, w.listArchive),
+		relation.TableFunc(survivalDesc, w.listSurvival),
 	}
 }
 

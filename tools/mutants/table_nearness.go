@@ -1,6 +1,6 @@
 package main
 
-// nearnessMutants fetch entries from far away, or let a near node hold reads up.
+// nearnessMutants fetch entries from far away, let a near node hold reads up, or promise that a loss is harmless.
 func nearnessMutants() []mutant {
 	const near, majority = "nearness", "a healthy majority is enough"
 	read, follow := test{"engine", "^TestReadFromNearest$"}, test{"engine", "^TestFollowBesideMemberThatIsBehind$"}
@@ -23,5 +23,9 @@ func nearnessMutants() []mutant {
 			old: "s.returnToNearest()", new: ""},
 		{name: "a gap is filled from a far member", file: "nearness.go", rests: near,
 			test: test{"engine", "^TestRepairFromNearest$"}, old: "near[b] - near[a]", new: "near[a] - near[b]"},
+		{name: "a node that is down counts towards survival", dir: "monitor/survival", file: "survival.go", rests: "true notes",
+			test: test{"monitor/survival", "^TestStopped$"}, old: "!v.Down(n))\n", new: "true)\n"},
+		{name: "unknown room is enough for a repair", dir: "monitor/survival", file: "survival.go", rests: "true notes",
+			test: test{"monitor/survival", "^TestRoomToRepair$"}, old: "l.Repair = Unknown", new: "l.Repair = Possible"},
 	}
 }

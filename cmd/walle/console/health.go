@@ -3,8 +3,13 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/monitor/survival"
 )
 
 // Statuses of walle.health, which the console also gives to nodes, streams and replicas. They are CSS classes too.
@@ -55,18 +60,19 @@ func loadVerdict(ctx context.Context, s *session, _ params) (any, error) {
 
 // node is a row of walle.nodes.
 type node struct {
-	Name, Address, Version, State, Region, Zone string
-	Alive, KeepsCatalog                         bool
-	Streams, FreeBytes                          *int64
+	Name, Address, Version, State, Region, Zone, Host string
+	Alive, KeepsCatalog                               bool
+	Streams, FreeBytes                                *int64
 
 	Status, Label string `db:"-"`
 }
 
+// listNodes reads the host by way of JSON, because a node of release 0.5 lacks that column.
 func listNodes(ctx context.Context, s *session) ([]node, error) {
 	nodes, err := selectAll[node](ctx, s,
 		`SELECT name, sql_addr, version, state, coalesce(region, ''), coalesce(zone, ''),
-       alive, keeps_catalog, streams, free_bytes
-FROM walle.nodes ORDER BY region, zone, name`)
+       coalesce(to_jsonb(n) ->> 'host', '') AS host, alive, keeps_catalog, streams, free_bytes
+FROM walle.nodes n ORDER BY region, zone, host, name`)
 	if err != nil {
 		return nil, err
 	}
@@ -99,15 +105,24 @@ func (n *node) judge(findings []finding) {
 	}
 }
 
-// zone is the nodes of one zone. Its name is empty if they have no location.
-type zone struct {
+// location is the cluster, a region, a zone or a host. Its name is empty if its nodes lack that label.
+type location struct {
 	Name  string
-	Nodes []node
+	Parts []*location
+	Nodes []node // of a host
+}
+
+// part returns the part with a name, and adds it if it is new. Names have to come in order.
+func (l *location) part(name string) *location {
+	if len(l.Parts) == 0 || l.Parts[len(l.Parts)-1].Name != name {
+		l.Parts = append(l.Parts, &location{Name: name})
+	}
+	return l.Parts[len(l.Parts)-1]
 }
 
 type healthView struct {
 	Verdict verdict
-	Zones   []zone
+	Cluster location
 }
 
 // loadHealth shows the verdict even if the nodes cannot be listed, and the other way round.
@@ -118,14 +133,20 @@ func loadHealth(ctx context.Context, s *session, _ params) (any, error) {
 	nodes, err := listNodes(ctx, s)
 	for _, n := range nodes {
 		n.judge(view.Verdict.Findings)
-		name := strings.Trim(n.Region+" / "+n.Zone, " /")
-		if len(view.Zones) == 0 || view.Zones[len(view.Zones)-1].Name != name {
-			view.Zones = append(view.Zones, zone{Name: name})
-		}
-		last := &view.Zones[len(view.Zones)-1]
-		last.Nodes = append(last.Nodes, n)
+		host := view.Cluster.part(n.Region).part(n.Zone).part(n.Host)
+		host.Nodes = append(host.Nodes, n)
 	}
 	return view, cmp.Or(verdictErr, err)
+}
+
+// loadSurvival has nothing to show on a node of release 0.5.
+func loadSurvival(ctx context.Context, s *session, _ params) (any, error) {
+	const undefinedTable = "42P01"
+	losses, err := selectAll[survival.Loss](ctx, s, survival.Query)
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && refusal.Code == undefinedTable {
+		err = nil
+	}
+	return some(survival.Summarize(losses), err)
 }
 
 // move is a row of walle.changes.

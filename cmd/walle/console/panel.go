@@ -22,7 +22,8 @@ type loader func(context.Context, *session, params) (any, error)
 func panels(h *history, lags *lagHistory) map[string]loader {
 	return map[string]loader{
 		"health": loadHealth, "verdict": loadVerdict, "charts": h.loadCharts, "moves": loadMoves,
-		"streams": loadStreams, "summary": loadSummary, "replicas": loadReplicas, "terms": loadTerms,
+		"survival": loadSurvival,
+		"streams":  loadStreams, "summary": loadSummary, "replicas": loadReplicas, "terms": loadTerms,
 		"columns": loadColumns, "entries": loadEntries, "entry": loadEntry, "fields": loadEntry,
 		"consumers": loadConsumers, "writers": loadWriters, "sessions": loadSessions,
 		"consumer": loadConsumer, "lag": lags.loadCharts, "deliveries": loadDeliveries, "parked": loadParked,

@@ -224,7 +224,8 @@ func testOverview(u user) {
 	u.keys("1")
 	// A busy machine may really have a slow disk.
 	u.until(`/The cluster is well|Disk slow/.test($(".verdict").innerText)`)
-	u.see("#health", "eu / eu-a n1", "eu / eu-c n3")
+	u.see("#health", "Region eu Zone eu-a Host 127.0.0.1 n1", "Zone eu-c Host 127.0.0.1 n3")
+	u.see("#survival", "All nodes share one host")
 	u.see("#streams", "shop-2")
 	u.until(`$$("#consumers tbody tr").map(r => r.dataset.key) == "billing,mailer"`)
 	u.until(`$$("#charts canvas").length == 4`)

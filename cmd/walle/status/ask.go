@@ -82,7 +82,8 @@ func askHost(ctx context.Context, cfg *pgx.ConnConfig) (a answer) {
 	if err == nil && len(findings) == 0 {
 		a.err = errors.New("walle.health is empty")
 	} else if err == nil {
-		a.report = report{Status: findings[0].Status, Host: a.host, Findings: findings}
+		a.report = report{Status: findings[0].Status, Host: a.host, Findings: findings, source: cfg}
+		a.report.deadline, _ = ctx.Deadline()
 	}
 	return a
 }

@@ -41,7 +41,9 @@ func Command() *cobra.Command {
 		Use:   "status",
 		Short: "Say whether the cluster is well, why not, and what to do next",
 		Long: `Prints a verdict, its reasons and the next step. It asks all hosts of --dsn at
-once, and answers within two seconds even if nodes hang.
+once, and answers within two seconds even if nodes hang. It also says whether
+the cluster would survive the loss of a host, a zone or a region, which never
+changes the exit code.
 
 Exit codes:
   0  well      all nodes answer, all copies are complete, and all work advances
@@ -81,6 +83,7 @@ func (o *options) run(ctx context.Context, out output.Printer, stderr io.Writer)
 	if err != nil {
 		return err
 	}
+	r.addSurvival(ctx)
 	switch err := r.print(out); {
 	case err != nil:
 		return err

@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/monitor/health"
+	"github.com/walle-log/walle/monitor/survival"
 )
 
 // The verdicts besides degraded.
@@ -25,6 +29,12 @@ type report struct {
 	Status   string    `json:"status"`
 	Host     string    `json:"host,omitempty"` // that has answered
 	Findings []finding `json:"findings"`
+
+	Survival     []survival.Summary `json:"survival,omitempty"`
+	survivalLate bool               // the host has not told that by the deadline
+
+	source   *pgx.ConnConfig // of Host
+	deadline time.Time       // for all its answers
 }
 
 // finding is a row of walle.health.
@@ -58,6 +68,7 @@ func (r report) nodesWell() bool {
 // These limits keep the report on a screen of 80 by 24 characters.
 const (
 	width       = 79
+	bodyLines   = 22
 	reasonLines = 12
 	stepLines   = 6
 )
@@ -67,7 +78,8 @@ func (r report) print(out output.Printer) error {
 		return out.Object(r)
 	}
 	err := out.Line(r.headline())
-	for _, line := range r.body() {
+	body := r.body()
+	for _, line := range append(body, r.survivalLines(bodyLines-len(body))...) {
 		err = cmp.Or(err, out.Line(output.Plain, line))
 	}
 	return err

@@ -12,13 +12,14 @@ import (
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/monitor/health"
+	"github.com/walle-log/walle/monitor/survival"
 )
 
 const degraded = "degraded"
 
 // However much is wrong, the report fits a screen, and a name cannot control the terminal.
 func TestReportFitsScreen(t *testing.T) {
-	r := report{Status: degraded, Host: "db:7432"}
+	r := report{Status: degraded, Host: "db:7432", Survival: []survival.Summary{{Text: "All streams survive."}}}
 	for i := range 40 {
 		r.Findings = append(r.Findings, finding{Status: degraded, Problem: health.NodeDown,
 			Reason:   fmt.Sprintf("Node n%d\x1b[2J is down. %s", i, strings.Repeat("More words. ", 10)),

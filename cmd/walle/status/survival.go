@@ -1,0 +1,51 @@
+package status
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/monitor/survival"
+)
+
+// addSurvival asks the host that has given the verdict what the cluster survives, in the time that the verdict has left.
+// No failure changes the verdict: the host may run an older release, or need longer for a large cluster.
+func (r *report) addSurvival(ctx context.Context) {
+	if r.Status == down {
+		return
+	}
+	ctx, cancel := context.WithDeadline(ctx, r.deadline)
+	defer cancel()
+	losses, err := readLosses(ctx, r.source)
+	r.Survival, r.survivalLate = survival.Summarize(losses), err != nil && !time.Now().Before(r.deadline)
+}
+
+func readLosses(ctx context.Context, cfg *pgx.ConnConfig) ([]survival.Loss, error) {
+	conn, err := client.Connect(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close(ctx)
+	rows, _ := conn.Query(ctx, survival.Query, pgx.QueryExecModeExec) // rows has the error too
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[survival.Loss])
+}
+
+// survivalLines returns the last part of the report. If that needs more lines than are left, it only says where to look.
+func (r report) survivalLines(left int) []string {
+	if r.Survival == nil && !r.survivalLate {
+		return nil
+	}
+	lines := []string{"", "What the cluster survives:"}
+	for _, s := range r.Survival {
+		lines = append(lines, item(s.Text)...)
+	}
+	if r.survivalLate || len(lines) > left {
+		lines = []string{"", "SELECT * FROM walle.survival shows what the cluster survives."}
+	}
+	if len(lines) > left {
+		return nil
+	}
+	return lines
+}

@@ -1,0 +1,37 @@
+package system
+
+import (
+	"context"
+	"time"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/monitor/survival"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+var survivalDesc = relation.SystemDesc("survival", firstOID+50,
+	text("kind"), text("name"), column("nodes", datum.TextArrayOID), bigint("stopped_streams"),
+	column("examples", datum.TextArrayOID), column("stops_catalog", datum.BoolOID), text("repair"), bigint("missing_bytes"))
+
+// survivalSizesAge is how old the sizes of disks and streams may be in walle.survival.
+const survivalSizesAge = 5 * time.Second
+
+// listSurvival has rows only for those who watch over the cluster. Like walle.health, it needs no majority.
+func (w *schema) listSurvival(ctx context.Context) ([][]query.Value, error) {
+	actor, err := w.session.Actor()
+	if err != nil || !actor.Has(rights.PgReadAllStats) {
+		return nil, err
+	}
+	snapshot := w.cluster.Catalog.Snapshot()
+	losses, err := survival.Assess(ctx, snapshot, w.cluster.Catalog.Survey.View(ctx, snapshot, survivalSizesAge))
+	rows := make([][]query.Value, len(losses))
+	for i, l := range losses {
+		rows[i] = []query.Value{
+			datum.String(string(l.Kind)), textOrNull(l.Name), datum.TextArray(l.Nodes), number(l.Stopped),
+			datum.TextArray(l.Examples), datum.Bool(l.StopsCatalog), datum.String(string(l.Repair)), number(l.MissingBytes),
+		}
+	}
+	return rows, err
+}

@@ -72,6 +72,9 @@ func (m *minority) run() {
 		m.demand(broken, name, m.create)
 		m.demand(broken, name, write)
 	}
+	if w.weights.shared {
+		defer m.keepAppending(broken, "shared")()
+	}
 	writer := m.client(broken, "claimed")
 	writer.claim()
 	time.Sleep(between(m.random, 0, time.Second))
@@ -92,7 +95,22 @@ func (m *minority) run() {
 		m.moveAway(name)
 	}
 	m.useAll(m.members[1:], streams)
-	w.tell("the majority has made progress, and %s is repaired", broken)
+	w.tell("%s is repaired", broken)
+}
+
+// keepAppending keeps the sequencer on h busy until stop. An idle one would let its lease expire, and be in no node's way.
+func (m *minority) keepAppending(h *host, name string) (stop func()) {
+	w, p := m.world, h.running()
+	ctx, stop := context.WithCancel(p.serving)
+	c := &client{world: w, number: minorityClient + 1, random: w.chance(forMinority, 1), patient: true}
+	w.calls.start("the busy client", func() {
+		c.with(p, name, func(c *client) {
+			for ; ctx.Err() == nil; time.Sleep(500 * time.Millisecond) {
+				c.insert()
+			}
+		})
+	})
+	return stop
 }
 
 // rotate gives the name of a writer's stream to a new one. The checker of names finds an append that misses this.
@@ -116,6 +134,9 @@ func (m *minority) useAll(hosts []*host, streams []string) {
 // moveAway demands that a stream can leave the broken node.
 func (m *minority) moveAway(name string) {
 	w, to := m.world, state.Placement{Members: namesOfHosts(m.members[1:])}
+	if m.fault.serves { // a writer on the broken node must reach a majority of the new members too
+		to.Members = to.Members[1:]
+	}
 	m.demand(m.members[1], name, func(c *client) {
 		c.do(&statement{verb: move, name: name}, func(ctx context.Context, _ *statement) (state.Desc, error) {
 			return c.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: name, Place: &to})

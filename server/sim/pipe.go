@@ -73,7 +73,10 @@ func (e *pipeEnd) send(message []byte, late time.Duration) {
 	from.world.net.connection(from, to, func() {
 		time.Sleep(late)
 		e.peer.arrive(number, message)
-	}, e.Close)
+	}, func() {
+		e.Close()
+		e.peer.Close() // its pings have had no answer for as long
+	})
 }
 
 func (e *pipeEnd) arrive(number int, message []byte) {

@@ -131,21 +131,34 @@ func (s *session) claimResult(ctx context.Context, stmt sql.Statement, c *claim,
 // leaseBound returns how long claims would wait after a recovery. A lease that is longer than that counts in full only if
 // every member has granted it. If one does not, the catalog has to note the lease, which makes all later recoveries slower.
 // A claim with a token has it noted at once, or its successor would have to do that while a node is down.
+// The claim of an independent stream waits for the catalog only if a member has not granted the lease, and the catalog is
+// within reach.
 func (s *session) leaseBound(ctx context.Context, c *claim, desc state.Desc) time.Duration {
 	if c.Lease() <= desc.LeaseBound() {
 		return desc.LeaseBound()
 	}
 	absent := func(n replication.NodeID) bool { return !s.server.cfg.Alive(n) }
-	if c.Attempt().IsZero() && !slices.ContainsFunc(desc.Config.Nodes(), absent) {
+	note := func(ctx context.Context) time.Duration {
+		ctx, cancel := context.WithTimeout(ctx, noteWait)
+		defer cancel()
+		return s.server.cfg.Catalog.NoteLease(ctx, desc, c.Lease())
+	}
+	known := s.server.cfg.Catalog.Snapshot()
+	independent, hasToken := known.IsIndependent(desc), !c.Attempt().IsZero()
+	unanimous := false
+	if (independent || !hasToken) && !slices.ContainsFunc(desc.Config.Nodes(), absent) {
 		ctx, cancel := context.WithTimeout(ctx, unanimousWait)
 		defer cancel()
-		if c.AwaitUnanimous(ctx, time.Since(s.tx.statementAt)) {
-			return desc.LeaseBound()
-		}
+		unanimous = c.AwaitUnanimous(ctx, time.Since(s.tx.statementAt))
 	}
-	ctx, cancel := context.WithTimeout(ctx, noteWait)
-	defer cancel()
-	return s.server.cfg.Catalog.NoteLease(ctx, desc, c.Lease())
+	switch {
+	case independent && !known.System().Majority(s.server.cfg.Alive):
+	case !unanimous:
+		return note(ctx)
+	case hasToken:
+		go note(context.Background()) // it ends after noteWait, or when the catalog closes
+	}
+	return desc.LeaseBound()
 }
 
 var claimModes = map[sql.ClaimMode]engine.Mode{

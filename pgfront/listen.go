@@ -52,13 +52,20 @@ type channels struct {
 // goroutine.
 const maxChannels = 1000
 
-// listen runs LISTEN. A stream that has the channel's very name comes first.
+// listen runs LISTEN. A stream that has the channel's very name comes first. Only the catalog can rule out that there is
+// one, so for the writer of an independent stream, the streams that this node knows have to do.
 func listen(ctx context.Context, s *session, stmt *sql.Listen) (err error) {
 	c := channelChange{channel: stmt.Channel, listen: true}
-	c.desc, err = s.stream(ctx, stmt, sql.Name{Name: stmt.Channel, Location: -1}, rights.Select)
 	name, ofWriter := strings.CutPrefix(stmt.Channel, sql.WriterChannel)
-	if ofWriter && err != nil && s.server.explain(err).Code == pgerrcode.UndefinedTable {
-		c.writer = true
+	known := s.server.cfg.Catalog.Snapshot()
+	_, shadowed := known.Stream(stmt.Channel)
+	target, _ := known.Stream(name)
+	c.writer = ofWriter && !shadowed && target.Independent == state.On && s.access.sees(&target)
+	if !c.writer {
+		c.desc, err = s.stream(ctx, stmt, sql.Name{Name: stmt.Channel, Location: -1}, rights.Select)
+		c.writer = ofWriter && err != nil && s.server.explain(err).Code == pgerrcode.UndefinedTable
+	}
+	if c.writer {
 		c.desc, err = s.stream(ctx, stmt, sql.Name{Name: name, Location: -1}, rights.Select)
 	}
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/control/archiver"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 	"github.com/walle-log/walle/tools/longtest"
 )
@@ -350,5 +351,34 @@ func TestIndependentWithArchive(t *testing.T) {
 		if entries, _, err := r.on(8).read(r.within(patience), "s", true); err != nil || len(entries) != 2 {
 			r.Errorf("a read has %d entries, want 2: %v", len(entries), err)
 		}
+	})
+}
+
+// A claim begins while n6 waits for the other members. If n6 had looked for the writer before, it would miss that claim.
+func TestIndependentClaimWhilePending(t *testing.T) {
+	stageRegion(t, state.CreateRequest{}, func(r region) {
+		r.must(r.alter(catalog.AlterRequest{Options: state.Options{Lease: time.Minute}}))
+		r.elapse(patience)
+		r.cutFromCatalog(8)
+		mend := r.cutFromCatalog(7)
+		_, err := r.on(1).catalog.AlterStream(r.within(patience*2/3), catalog.AlterRequest{Name: "s", Rename: "other"})
+		r.want(catalog.ErrPending, err)
+		r.claim(8)
+		mend()
+		r.want(state.ErrNamePending, r.reuseName())
+	})
+}
+
+// A move can be reverted without its new members, so they must not confirm a name alone.
+func TestIndependentRevertedMove(t *testing.T) {
+	stageRegionWith(t, calm(8, allNear), state.CreateRequest{Members: []string{"n1", "n2", "n3"}}, func(r region) {
+		r.world.net.mute(replication.Prepare{}) // so that the move cannot end
+		r.move(6, 7, 8)
+		r.elapse(20 * near)
+		r.cutFromCatalog(6, 7, 8)
+		r.world.net.mute()
+		r.await("the move is reverted", func() bool { return r.stream().Config.Old == nil })
+		r.must(r.rename())
+		r.wantUnconfirmed(8, streamS)
 	})
 }

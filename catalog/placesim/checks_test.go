@@ -66,13 +66,16 @@ func (f *fleet) checkMove(d state.Desc) {
 	}
 }
 
-// rest lets the moves end, and checks where the replicas are then.
-func (f *fleet) rest() {
-	f.settle()
+func (f *fleet) checkNewPlanner() {
 	f.cursor = state.PlanCursor{}
 	if f.settle() > 0 {
 		f.failf("a new planner moves replicas of a fleet at rest")
 	}
+}
+
+// rest lets the moves end, and checks where the replicas are then.
+func (f *fleet) rest() {
+	f.settle()
 	// The search for a better node is slow, so a large fleet gets a sample.
 	stride := 1 + len(f.streams)/100
 	for i := f.week % stride; i < len(f.streams); i += stride {

@@ -9,7 +9,7 @@
 //
 //   - No copy reaches the line where a node would pause it, and no disk fills up to its reserve.
 //   - No move leaves the regions of its stream. None costs spread while a node is available that would keep it.
-//   - After each week, the moves end. A new planner, as after a restart, then finds nothing to do.
+//   - After each week, the moves end. A new planner, as after a restart, finds nothing to do in a fleet at rest.
 //   - At rest, no replica stays on an absent or drained node, and no stream stays badly spread, if a suitable node has
 //     ample room. Pinned replicas are back on their nodes.
 //   - The bytes moved stay within a multiple of the least possible. The least is what has to leave the nodes that are

@@ -72,7 +72,6 @@ func newFleet(t *testing.T, seed uint64, nodes, streams int) *fleet {
 	for fillOf(f.nodes) < firstFill {
 		f.grow(func(*stream) float64 { return 0.08 })
 		f.provide()
-		f.settle()
 		if len(f.nodes) > len(founders) { // the smallest zone limits the fill
 			break
 		}
@@ -97,7 +96,9 @@ func (f *fleet) liveYear() {
 		f.create(len(f.streams) / 200)
 		f.grow(func(s *stream) float64 { return s.growth })
 		f.provide()
-		f.rest()
+		if f.week%13 == 0 {
+			f.checkNewPlanner()
+		}
 		if f.random.IntN(3) == 0 {
 			pick(f, events)(pick(f, f.where((*node).serves)))
 		}
@@ -169,17 +170,26 @@ func (f *fleet) neighbours(n *node, within state.Distance) []*node {
 }
 
 // provide is the operator, who watches zones and not disks: the planner has to keep each disk from filling. Only in a
-// zone with up to five hosts, where the spread leaves it little choice, a single host counts too.
+// zone with up to five hosts, where the spread leaves it little choice, a single host counts too. Hosts are bought in
+// batches, also for the zones that would need them soon. provide returns with the fleet at rest.
 func (f *fleet) provide() {
-	for _, n := range f.where((*node).serves) {
+	serving, limit := f.where((*node).serves), highFill
+	if slices.ContainsFunc(serving, func(n *node) bool { return fillOf(f.neighbours(n, state.SameZone)) > highFill }) {
+		limit = highFill - 0.05
+	}
+	var added []*node
+	for _, n := range serving {
 		zone, hosts := f.neighbours(n, state.SameZone), make(map[string]bool)
 		for _, o := range zone {
 			hosts[o.Host] = true
 		}
-		if fillOf(zone) > highFill || (len(hosts) <= 5 && fillOf(f.neighbours(n, state.SameHost)) > 0.9) {
-			f.join(n)
+		isNew := func(o *node) bool { return slices.Contains(added, o) }
+		hostIsFull := len(hosts) <= 5 && fillOf(f.neighbours(n, state.SameHost)) > 0.85 && !slices.ContainsFunc(zone, isNew)
+		if fillOf(zone) > limit || hostIsFull {
+			added = append(added, f.announceHost(n)...)
 		}
 	}
+	f.shift(added)
 }
 
 // join adds a host to the zone of n.

@@ -109,6 +109,10 @@ func (s *Snapshot) AfterLoss(v View, lost []replication.NodeID) Forecast {
 func (t *topology) forecast(leaving []replication.NodeID) (f Forecast) {
 	unplaced := make([]float64, len(t.sites))
 	for _, move := range slices.Concat(t.evacuate(), t.evacuateLater()) {
+		stays := func(n replication.NodeID) bool { return slices.Contains(move.Config.Members, n) }
+		for move.Config.Old != nil && slices.ContainsFunc(leaving, stays) { // the move has replaced another member
+			move = t.assumeReplaced(new(move.with(move.Config.Members, nil)))
+		}
 		switch d, _ := t.snapshot.Describe(move.ID); {
 		case !slices.ContainsFunc(leaving, d.Config.Has):
 		case !t.canChange(&d):

@@ -84,8 +84,8 @@ func (t *topology) place(r request) ([]replication.NodeID, Shortage) {
 
 // canSettleFor reports whether some members are worth a move, while the best ones lack room.
 func (t *topology) canSettleFor(r request, members, best []replication.NodeID) bool {
-	if r.keep && Except(members, r.Config.Nodes()) == nil {
-		return false
+	if r.keep && len(Except(members, r.Config.Nodes())) < len(Except(best, r.Config.Nodes())) {
+		return false // they include a node that has to be left, which flatters their spread
 	}
 	for _, m := range members {
 		sameRegion := func(b replication.NodeID) bool { return t.site(b).region == t.site(m).region }

@@ -11,8 +11,9 @@ import (
 // Majorities on one host are mended, and balance makes no new ones.
 func TestRankSpreadsOverHosts(t *testing.T) {
 	m := zoned(t, "//h1", "//h1", "//h2", "//h2", "//h3", "//h3")
-	for i := range 24 {
-		m.put(fmt.Sprint("s", i), 0, 1, 2, 3)
+	for i := range 12 { // balance has no reason to move these
+		m.put(fmt.Sprint("a", i), 0, 1, 2, 3)
+		m.put(fmt.Sprint("b", i), 0, 4, 5, 6)
 	}
 	m.runPlans()
 	for d := range m.fold.now.Streams() {

@@ -89,7 +89,33 @@ func (t *topology) replaced(d *Desc) Move {
 	if len(members) < len(d.Config.Members) || slices.Equal(members, d.Config.Members) {
 		return Move{Desc: *d}
 	}
+	if shortage.Exists() {
+		if fewer, ok := t.replacedOne(d); ok {
+			return d.moveTo(fewer, Shortage{})
+		}
+	}
 	return d.moveTo(members, shortage)
+}
+
+// replacedOne returns the members of d after one of several has left its node, if there is room for that. The spread
+// decides which member that is, and then an absent one comes first. A dropped one cannot stay.
+func (t *topology) replacedOne(d *Desc) (members []replication.NodeID, ok bool) {
+	leaving := t.where(d.Config.Members, (*site).isLeft)
+	gone := t.where(leaving, (*site).isGone)
+	for _, m := range slices.Concat(gone, Except(leaving, gone)) {
+		later := Except(leaving, []replication.NodeID{m})
+		if later == nil || t.where(later, func(s *site) bool { return s.lost }) != nil {
+			continue
+		}
+		rest := *d
+		rest.Config.Members = Except(d.Config.Members, later)
+		move := t.replaced(&rest)
+		next := Except(slices.Concat(move.Config.Members, later), nil)
+		if move.Config.Old != nil && (members == nil || t.spread(d, next).compare(t.spread(d, members)) < 0) {
+			members = next
+		}
+	}
+	return members, members != nil
 }
 
 // leaves reports whether a member of d has to leave its node.

@@ -153,3 +153,17 @@ func TestForecastIncludesMoves(t *testing.T) {
 		t.Errorf("the forecast is %+v", f)
 	}
 }
+
+// Two of five members are away, and there is room for one more replica only. It must not go to the host of a member
+// while other hosts merely lack room.
+func TestRoomForPartOfRepair(t *testing.T) {
+	m := zoned(t, "/a/1", "/a/2", "/b/3", "/c/4", "/d/5", "/a/1", "/b/7", "/b/8").withDisks(99, 99, 99, 99, 99, 99, 5, 5)
+	m.put("s", 10*gib, 1, 2, 3, 4, 5)
+	m.away[4], m.away[5] = true, true
+	m.endsOn("s", 1, 2, 3, 4, 5)
+	m.setDisk(7, 99*gib)
+	m.runPlans()
+	if c := m.stream().Config; !c.Has(7) || c.Has(6) {
+		t.Errorf("the stream has %v", c)
+	}
+}

@@ -124,6 +124,11 @@ func (c *conn) sendPrepared(sql string, args ...any) {
 		c.prepared[sql] = name
 		c.wire.SendParse(&pgproto3.Parse{Name: name, Query: sql})
 	}
+	c.execute(name, args...)
+}
+
+// execute buffers a run of a statement that has been parsed.
+func (c *conn) execute(name string, args ...any) {
 	c.wire.SendBind(&pgproto3.Bind{PreparedStatement: name, Parameters: asText(args), ResultFormatCodes: binaryFormat})
 	c.wire.SendExecute(&pgproto3.Execute{})
 }

@@ -36,7 +36,11 @@ func (c *Client) Import(ctx context.Context, name string, write func(io.Writer) 
 
 // runImport lets a replica lead for the time of one import.
 func runImport(r *Replica, create bool) (mark, error) {
-	if err := r.openIndependent(r.ctx, create); err != nil {
+	err := r.client.ask(r.ctx, r.stream, func(conn *conn) error { return r.stream.ensureBytes(conn, create) })
+	if err != nil {
+		return mark{}, err
+	}
+	if err := r.open(r.ctx, false); err != nil {
 		return mark{}, err
 	}
 	if err := checkEmpty(r); err != nil { // so that a running service gives ErrNotEmpty too

@@ -27,6 +27,7 @@ type partition struct {
 	newLeader   event
 
 	// Times by now(), for the spreading of leaders.
+	slowFrom     atomic.Int64 // from then on its state counts as slow; zero after a fetch that was applied quickly
 	wonAt        atomic.Int64
 	declineUntil atomic.Int64 // it has resigned, and wants no hand-over before then
 	currentAt    atomic.Int64 // the state has all entries that were known shortly before then
@@ -37,6 +38,8 @@ type partition struct {
 const (
 	// successorLead is the head start of the instance that should lead a partition. It only matters if that one fails to.
 	successorLead = 600 * time.Millisecond
+	// slowApply is how long a state may take for the entries of one fetch, and still be ready to lead.
+	slowApply = 500 * time.Millisecond
 	// declineFor is how long a partition stays away from an instance that has resigned it.
 	declineFor = time.Minute
 	// maxCampaigns is how many partitions of an instance claim at a time. Renewals wait behind these claims.
@@ -57,17 +60,32 @@ func newPartition(group *Partitions, s stream, state State) *partition {
 
 // start opens the stream, and runs the replica until it stops.
 func (p *partition) start() {
-	leave := p.client.queries.enter(p.ctx)
-	err := p.openIndependent(p.ctx, p.group.opts.Create)
-	leave()
-	if err == nil {
-		_, err = p.refresh()
-	}
-	if err != nil {
+	if err := p.open(); err != nil {
 		p.stop(err)
 	}
 	close(p.opened)
 	p.run()
+}
+
+// open is like [Replica.open], with fewer requests, since an instance opens thousands of streams when it starts.
+func (p *partition) open() error {
+	var d description
+	err := p.client.askInTurn(p.ctx, p.stream, func(conn *conn) (err error) {
+		if err := p.stream.ensureBytes(conn, p.group.opts.Create); err != nil {
+			return err
+		}
+		d, err = p.stream.describe(conn)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if d.hasRetention {
+		p.logRetention()
+	}
+	p.machine.tieTo(d.last.Stream)
+	p.recoveries.Store(d.recoveries)
+	return p.noteExtent(d.extent)
 }
 
 func (p *partition) isCompared() bool { return p.compared.Load() == p.recoveries.Load() }
@@ -92,12 +110,15 @@ func (p *partition) declines(at time.Duration) bool { return at < time.Duration(
 
 func (p *partition) follow() (*Claim, error) {
 	began := now()
-	var fetchAt, retryAt, pause time.Duration
+	var restUntil, fetchAt, retryAt, pause time.Duration // fetchAt is zero until the partition has taken a turn
 	for p.ctx.Err() == nil {
 		next := time.Duration(forever)
 		if urgent := p.urgent.Swap(false); p.machine.lag() > 0 || !p.isCompared() {
+			if !urgent && p.isCompared() && fetchAt == 0 {
+				fetchAt = max(restUntil, p.group.fetches.take())
+			}
 			if next = fetchAt; urgent || now() >= next {
-				fetchAt = now() + p.group.batchInterval
+				fetchAt, restUntil = 0, now()+p.group.batchInterval
 				if err := p.applyKnown(); err != nil {
 					return nil, err
 				}
@@ -211,11 +232,15 @@ func (p *partition) claim() (*Claim, error) {
 // attemptsPerClaim is the range of attempts that each claim has for its moves.
 const attemptsPerClaim = 1 << 30
 
-// behindFor returns how long the state has lacked an entry that is known. Only the announcer calls it.
-func (p *partition) behindFor(at time.Duration) time.Duration {
-	if lag := p.Lag(); lag == 0 || p.machine.reached.Load() >= p.goal {
+// isReady reports whether this instance could take the partition over at once. Only the announcer calls it.
+func (p *partition) isReady(at time.Duration) bool {
+	lag := p.Lag()
+	if lag == 0 || p.machine.reached.Load() >= p.goal {
 		p.goal = p.machine.tail.Load()
 		p.currentAt.Store(int64(at))
 	}
-	return at - time.Duration(p.currentAt.Load())
+	slowFrom := time.Duration(p.slowFrom.Load())
+	slow := lag > 0 && slowFrom != 0 && at > slowFrom && p.reign.Load() == nil
+	stale := at-time.Duration(p.currentAt.Load()) > p.group.batchInterval+maxLag
+	return !slow && !stale && p.isCompared() && p.attentive.Load() && !p.declines(at)
 }

@@ -3,7 +3,10 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 )
@@ -18,12 +21,31 @@ const (
 	maxFetchEntries = 8192
 	maxFetchBytes   = 4 << 20
 
-	// fetchEntries returns the entries $2 to $4. The state has those up to $3, so their data is left out.
-	fetchEntries = "SELECT entry_id, term, CASE WHEN entry_id > $3::bigint THEN data END " +
-		"FROM tail($1, $2) WHERE entry_id <= $4::bigint"
-	// readWhatNodeKnows spares the rest of a request the round trips of linearizable reads.
-	readWhatNodeKnows = "SELECT set_config('read_consistency', 'default', true)"
+	// fetchEntries returns the entries $1 to $3. The state has those up to $2, so their data is left out.
+	fetchEntries = "SELECT entry_id, term, CASE WHEN entry_id > $2::bigint THEN data END FROM %s " +
+		"WHERE entry_id BETWEEN $1::bigint AND $3::bigint"
+	// setConsistency holds for the rest of a request.
+	setConsistency = "SELECT set_config('read_consistency', $1, true)"
+
+	// The partitions of an instance take turns, fetchSpacing apart. So if many are busy, each fetches more entries at a
+	// time, and following takes little from the appends. None waits longer than maxFetchDelay.
+	fetchSpacing  = 5 * time.Millisecond
+	maxFetchDelay = time.Second
 )
+
+// fetchTurns hands out the times of the fetches for which no caller waits.
+type fetchTurns struct {
+	mu   sync.Mutex
+	next time.Duration // by now()
+}
+
+func (t *fetchTurns) take() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	at := min(max(t.next, now()), now()+maxFetchDelay)
+	t.next = at + fetchSpacing
+	return at
+}
 
 var errUnusual = errors.New("the entries cannot be fetched")
 
@@ -35,8 +57,13 @@ func (p *partition) applyKnown() error {
 	if compared && m.reached.Load() >= tail {
 		return nil
 	}
-	if err := p.apply(p.ctx, tail, !compared); err != nil {
+	began := now()
+	p.slowFrom.CompareAndSwap(0, int64(began+slowApply))
+	if err := p.apply(p.ctx, tail, !compared && m.position().Entry > 0); err != nil {
 		return err
+	}
+	if now() < began+slowApply || m.lag() == 0 {
+		p.slowFrom.Store(0)
 	}
 	m.tail.CompareAndSwap(tail, m.reached.Load()) // a recovery may have lost entries that were announced
 	p.compared.Store(recoveries)
@@ -49,6 +76,9 @@ func (p *partition) catchUp(ctx context.Context, tail int64) error { return p.ap
 // apply brings the state at least to the entry until, or to the end of the log.
 func (p *partition) apply(ctx context.Context, until int64, linearizable bool) error {
 	entries, err := p.fetch(ctx, p.machine.position(), until, linearizable)
+	if err == errUnusual && !linearizable { // the node may be behind the one that has announced the entries
+		return p.apply(ctx, until, true)
+	}
 	for i := 0; i < len(entries) && err == nil && ctx.Err() == nil; i++ {
 		_, err = p.machine.consume(entries[i].Position, entries[i].Data)
 	}
@@ -73,22 +103,31 @@ func (p *partition) fetch(ctx context.Context, at Position, until int64, lineari
 	case from < p.first.Load():
 		return nil, errUnusual
 	}
-	var found identity
+	consistency := "default"
+	if linearizable {
+		consistency = "linearizable"
+	}
+	named := 0
 	defer p.client.queries.enter(ctx)()
 	err = p.client.borrow(ctx, func(conn *conn) (err error) {
-		if !linearizable {
-			conn.sendPrepared(readWhatNodeKnows)
+		// The node's own catalog shows, without a round trip, what the name has meant there before and after the read.
+		identify := func() {
+			conn.sendPrepared(setConsistency, "local")
+			conn.sendPrepared(identifyStream, p.stream)
 		}
-		conn.sendPrepared(fetchEntries, p.stream.sql(), from, at.Entry, until)
-		conn.sendPrepared(identifyStream, p.stream) // afterwards, so that the name has meant this stream during the read
+		identify()
+		conn.sendPrepared(setConsistency, consistency)
+		conn.wire.SendParse(&pgproto3.Parse{Query: fmt.Sprintf(fetchEntries, p.stream.sql())})
+		conn.execute("", from, at.Entry, until)
+		identify()
 		conn.wire.SendSync(&pgproto3.Sync{})
-		entries, found, err = receiveFetched(conn, at.Stream)
+		entries, named, err = receiveFetched(conn, at.Stream)
 		return err
 	})
 	switch {
 	case err != nil:
 		return nil, err
-	case found.fingerprint() != at.Stream, int64(len(entries)) != until-from+1:
+	case named != 2, int64(len(entries)) != until-from+1:
 		return nil, errUnusual
 	case at.Entry == 0:
 		return entries, nil
@@ -98,7 +137,8 @@ func (p *partition) fetch(ctx context.Context, at Position, until int64, lineari
 	return entries[1:], nil
 }
 
-func receiveFetched(conn *conn, fingerprint int64) (entries []Entry, found identity, err error) {
+// receiveFetched tells the rows apart by their width. It also counts how often the name has meant the right stream.
+func receiveFetched(conn *conn, fingerprint int64) (entries []Entry, named int, err error) {
 	size := 0
 	for err = conn.flush(); err == nil; {
 		var msg pgproto3.BackendMessage
@@ -107,21 +147,19 @@ func receiveFetched(conn *conn, fingerprint int64) (entries []Entry, found ident
 		case *pgproto3.DataRow:
 			switch v := msg.Values; len(v) {
 			case 2:
-				found = identity{bigint(v[0]), bigint(v[1])}
+				if (identity{bigint(v[0]), bigint(v[1])}).fingerprint() == fingerprint {
+					named++
+				}
 			case 3:
 				at := Position{fingerprint, bigint(v[0]), bigint(v[1])}
 				entries, size = append(entries, Entry{Position: at, Data: slices.Clone(v[2])}), size+len(v[2])
 			}
 			if size > maxFetchBytes {
-				err = errUnusual
-			}
-		case *pgproto3.ParameterStatus:
-			if msg.Name == "walle.heartbeat" { // the node waits for entries that another one has announced
-				err = errUnusual
+				err = errors.New("the entries are too large to be kept in memory")
 			}
 		case *pgproto3.ReadyForQuery:
-			return entries, found, nil
+			return entries, named, nil
 		}
 	}
-	return nil, identity{}, err
+	return nil, 0, err
 }

@@ -10,36 +10,42 @@ import (
 
 // description is a row of walle.streams.
 type description struct {
-	extent     // without the last term; first is 0 if the node cannot tell
-	recoveries int64
+	extent       // without the last term; first is 0 if the node cannot tell
+	recoveries   int64
+	hasRetention bool
 }
 
 const describeStreams = "SELECT name, stream_id, created_at, first_entry_id, tail_entry_id, " +
-	"cardinality(recovery_points)::bigint FROM walle.streams WHERE name = "
+	"cardinality(recovery_points)::bigint, greatest(retention_ms, retention_bytes) FROM walle.streams WHERE name = "
 
 func descriptionOf(row [][]byte) description {
-	id := identity{bigint(row[1]), bigint(row[2])}
-	return description{extent{bigint(row[3]), Position{Stream: id.fingerprint(), Entry: bigint(row[4])}}, bigint(row[5])}
+	last := Position{Stream: identity{bigint(row[1]), bigint(row[2])}.fingerprint(), Entry: bigint(row[4])}
+	return description{extent{bigint(row[3]), last}, bigint(row[5]), bigint(row[6]) > 0}
 }
 
-// refresh asks a majority of the stream's members where it begins and ends, and waits until they answer.
+// describe needs a majority of the stream's members.
+func (s stream) describe(conn *conn) (description, error) {
+	conn.sendPrepared(describeStreams+"$1", s)
+	conn.wire.SendSync(&pgproto3.Sync{})
+	_, rows, err := conn.rows()
+	if err != nil {
+		return description{}, err
+	}
+	if len(rows) == 1 && descriptionOf(rows[0]).first != 0 {
+		return descriptionOf(rows[0]), nil
+	}
+	if _, err := s.identify(conn); err != nil {
+		return description{}, err
+	}
+	return description{}, conn.fail(errors.New("it cannot tell where the stream ends"))
+}
+
+// refresh asks where the stream begins and ends, until a majority of its members answers.
 func (p *partition) refresh() (tail int64, err error) {
 	var d description
-	err = p.client.askInTurn(p.ctx, p.stream, func(conn *conn) error {
-		conn.sendPrepared(describeStreams+"$1", p.stream)
-		conn.wire.SendSync(&pgproto3.Sync{})
-		_, rows, err := conn.rows()
-		if err != nil {
-			return err
-		}
-		if len(rows) == 0 || descriptionOf(rows[0]).first == 0 {
-			if _, err := p.stream.identify(conn); err != nil {
-				return err
-			}
-			return conn.fail(errors.New("it cannot tell where the stream ends"))
-		}
-		d = descriptionOf(rows[0])
-		return nil
+	err = p.client.askInTurn(p.ctx, p.stream, func(conn *conn) (err error) {
+		d, err = p.stream.describe(conn)
+		return err
 	})
 	if err != nil {
 		return 0, p.stream.divergedIfGone(err)

@@ -25,6 +25,7 @@ type Partitions struct {
 	claims, listeners *sessionPool
 	campaigns         chan struct{} // has an element for each partition that is claiming its stream
 	replays           *gate
+	fetches           fetchTurns
 	leaving           atomic.Bool
 
 	ctx      context.Context
@@ -237,8 +238,7 @@ func (ps *Partitions) report() (streams, behind []stream) {
 			continue
 		}
 		streams = append(streams, p.stream)
-		lags := p.behindFor(at) > ps.batchInterval+lookEvery
-		if lags || !p.isCompared() || !p.attentive.Load() || p.declines(at) {
+		if !p.isReady(at) {
 			behind = append(behind, p.stream)
 		}
 	}

@@ -90,12 +90,8 @@ func (r *Replica) open(ctx context.Context, create bool) error {
 				return err
 			}
 		}
-		columns, err := r.stream.columns(conn)
-		if err != nil {
+		if err := r.stream.ensureBytes(conn, false); err != nil {
 			return err
-		}
-		if !holdsBytes(columns) {
-			return fmt.Errorf("stream %q has columns, but Replicate needs a stream of bytes", string(r.stream))
 		}
 		if err := r.warnOfRetention(conn); err != nil {
 			return err
@@ -104,24 +100,23 @@ func (r *Replica) open(ctx context.Context, create bool) error {
 		if err != nil {
 			return err
 		}
-		r.machine.fingerprint = id.fingerprint()
-		if r.machine.at.Stream == 0 {
-			r.machine.at.Stream = id.fingerprint()
-		}
+		r.machine.tieTo(id.fingerprint())
 		return nil
 	})
 }
 
-// openIndependent is like open, but a stream that it creates is independent. An existing one needs no right to create.
-func (r *Replica) openIndependent(ctx context.Context, create bool) error {
-	err := r.open(ctx, false)
-	if !create || !hasCode(err, codeNoStream) {
-		return err
+// ensureBytes fails unless the stream is one of bytes. With create, a missing one is created as an independent stream.
+func (s stream) ensureBytes(conn *conn, create bool) error {
+	columns, err := s.columns(conn)
+	if create && hasCode(err, codeNoStream) {
+		if err = s.createIndependent(conn); err == nil {
+			columns, err = s.columns(conn)
+		}
 	}
-	if err := r.client.ask(ctx, r.stream, func(conn *conn) error { return r.stream.createIndependent(conn) }); err != nil {
-		return err
+	if err == nil && !holdsBytes(columns) {
+		return fmt.Errorf("stream %q has columns, but Replicate needs a stream of bytes", string(s))
 	}
-	return r.open(ctx, false)
+	return err
 }
 
 // warnOfRetention warns if retention may trim the stream. That is no error, since snapshots may be frequent enough.
@@ -132,10 +127,14 @@ func (r *Replica) warnOfRetention(conn *conn) error {
 		return nil
 	}
 	if err == nil && found.row != nil {
-		r.client.log().Warn("walle: retention may trim the only snapshot of the state; use ALTER STREAM … "+
-			"RESET (retention, retention_bytes)", "stream", string(r.stream))
+		r.logRetention()
 	}
 	return err
+}
+
+func (r *Replica) logRetention() {
+	r.client.log().Warn("walle: retention may trim the only snapshot of the state; use ALTER STREAM … "+
+		"RESET (retention, retention_bytes)", "stream", string(r.stream))
 }
 
 // Close stops the replica, and resigns if it leads. No function of the state runs afterwards. It returns the error that

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,6 +114,11 @@ func (m *machine) lastApplied() Position {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.applied
+}
+
+// tieTo names the stream whose entries the machine gets. It precedes all other calls.
+func (m *machine) tieTo(fingerprint int64) {
+	m.fingerprint, m.at.Stream = fingerprint, cmp.Or(m.at.Stream, fingerprint)
 }
 
 // position is where reading continues.

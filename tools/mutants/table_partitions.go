@@ -25,7 +25,7 @@ func partitionMutants() []mutant {
 		{name: "replicas: a fetch does not compare the last entry", dir: dir, file: "partition_fetch.go", rests: ownLog,
 			test: client("FailingPartitions"), old: "case entries[0].Position != at:", new: "case false:"},
 		{name: "replicas: a fetch trusts the name", dir: dir, file: "partition_fetch.go", rests: ownLog,
-			test: client("RenamedPartition"), old: "found.fingerprint() != at.Stream,", new: "found.id < 0,"},
+			test: client("RenamedPartition"), old: "named != 2,", new: "named < 0,"},
 		{name: "replicas: a shared claim follows a rename", dir: dir, file: "shared_pool.go", rests: ownLog,
 			test: client("RenamedPartition"), old: "shares_session = on", new: "shares_session = off"},
 		{name: "replicas: a stalled stream keeps its shared session", dir: dir, file: "shared_route.go", rests: "progress",

@@ -105,6 +105,7 @@ func (w *world) old() (found []string) {
 // use demands that a stream can be created, claimed, written and read.
 func (c *client) use(h *host, name string) {
 	c.session, c.name = newSession(h.running()), name
+	was, _ := c.session.catalog.Snapshot().Stream(name)
 	for _, step := range []func(){c.create, c.claim, c.insert, func() { c.read(true) }, c.release} {
 		before := len(c.world.history.statements)
 		d, shared := c.sharedStream()
@@ -125,12 +126,23 @@ func (c *client) use(h *host, name string) {
 			if s.verb == insert && s.outcome == unknown && shared && c.world.net.outlasts(d.Lease, s) {
 				continue // the sequencer seems dead
 			}
+			if !shared && c.world.lostToMover(was, s) {
+				return
+			}
 			if s.outcome != done && s.outcome != exists && !sequencer.IsConflict(s.err) && // a unique key may be taken
 				!(shared && (s.verb == claim || s.verb == release)) {
 				c.world.fail("all works again", "%v", s)
 			}
 		}
 	}
+}
+
+// lostToMover reports whether an insert has an unknown outcome because a busy link has cost the writer its lease while
+// the members changed. A mover rightly claims a stream without a lease. was is the stream before the writer's claim.
+func (w *world) lostToMover(was state.Desc, s *statement) bool {
+	now, ok := w.newest().StreamByID(was.ID)
+	moved := ok && (was.Config.Old != nil || now.Config.Number != was.Config.Number)
+	return s.verb == insert && s.outcome == unknown && moved && w.net.outlasts(was.Lease, s)
 }
 
 // strays lists the replicas on a disk whose streams do not exist. A recovered catalog may have lost a stream, or its DROP.

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -74,7 +75,8 @@ func (n Names) confirm(ctx context.Context, witnesses func(*state.Snapshot) ([]s
 	select {
 	case members := <-answers:
 		if members.err != nil {
-			return n.catalog.Refresh(ctx)
+			fresh, err := n.catalog.Refresh(ctx)
+			return fresh, withoutMembers(err)
 		}
 		return known, nil
 	case <-time.After(membersFirst):
@@ -93,7 +95,19 @@ func (n Names) confirm(ctx context.Context, witnesses func(*state.Snapshot) ([]s
 			failed = answer.err
 		}
 	}
-	return nil, failed
+	return nil, withoutMembers(failed)
+}
+
+// withoutMembers adds to the catalog's error, if there is one, that the members were asked in vain too.
+func withoutMembers(err error) error {
+	failed, ok := errors.AsType[*engine.Error](err)
+	if !ok || failed.Kind != engine.KindNoQuorum {
+		return err
+	}
+	told := *failed
+	told.Detail = "The stream is independent, but too few of its members answer, or they know a change that this node has missed."
+	told.Hint = "Connect to another of its members. walle.replicas shows which of them answer."
+	return &told
 }
 
 // reliableSnapshot returns this node's snapshot, and whether that may stand in for the catalog. Before the node has

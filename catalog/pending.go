@@ -89,7 +89,7 @@ func (p Pending) isInformed(ctx context.Context, request []uint64) bool {
 }
 
 // await waits until the changes of some marks are no longer pending. Package control/enforcer sees to that. If ctx ends
-// first, the error is of KindUnknown.
+// first, or the members have long been absent, the error is of KindUnknown.
 func (p Pending) await(ctx context.Context, op string, marks []state.PendingChange) error {
 	for len(marks) > 0 {
 		replaced, s := p.catalog.Watch(), p.catalog.Snapshot()
@@ -98,18 +98,33 @@ func (p Pending) await(ctx context.Context, op string, marks []state.PendingChan
 			marks = marks[1:]
 			continue
 		}
+		if p.membersAreGone(s, now) {
+			return pendingError(op, s, now, ErrPending)
+		}
 		select {
 		case <-replaced:
 		case <-time.After(directTimeout):
 			p.catalog.followAnew() // this node may not hear from the writer of the system stream
 		case <-ctx.Done():
-			return &engine.Error{Op: op, Stream: replication.SystemStream, Kind: engine.KindUnknown,
-				Err:    fmt.Errorf("%w: %w", ErrPending, context.Cause(ctx)),
-				Detail: "The catalog has the change, but the stream is independent, and may go on as before. " + s.PendingDetail(now),
-				Hint:   state.HintPending}
+			return pendingError(op, s, now, fmt.Errorf("%w: %w", ErrPending, context.Cause(ctx)))
 		}
 	}
 	return nil
+}
+
+// longAbsence is how long a majority of the members must have been absent before statements stop waiting for them.
+// Otherwise it would take hours to drop the streams of a region that is lost.
+const longAbsence = time.Minute
+
+func (p Pending) membersAreGone(s *state.Snapshot, mark state.PendingChange) bool {
+	return !s.LogOf(mark).Config.Majority(func(n replication.NodeID) bool {
+		return p.catalog.cfg.Alive(n) || s.StateOf(n) == state.NodeDropped || !p.catalog.Presence.isAbsentFor(n, longAbsence)
+	})
+}
+
+func pendingError(op string, s *state.Snapshot, mark state.PendingChange, cause error) error {
+	return &engine.Error{Op: op, Stream: replication.SystemStream, Kind: engine.KindUnknown, Err: cause, Hint: state.HintPending,
+		Detail: "The catalog has the change, but the stream is independent, and may go on as before. " + s.PendingDetail(mark)}
 }
 
 // awaitName is await for the marks that concern a name. A statement that finds nothing to do calls it: the statement may

@@ -56,8 +56,12 @@ func (p *Presence) isDown(n replication.NodeID) bool {
 
 // IsAway reports whether a node has been absent for so long that its replicas are replaced.
 func (p *Presence) IsAway(n replication.NodeID) bool {
+	return p.cfg.RepairAfter > 0 && p.isAbsentFor(n, p.cfg.RepairAfter)
+}
+
+func (p *Presence) isAbsentFor(n replication.NodeID, least time.Duration) bool {
 	p.mu.Lock()
 	since, absent := p.absent[n]
 	p.mu.Unlock()
-	return absent && p.cfg.RepairAfter > 0 && time.Since(since) > p.cfg.RepairAfter
+	return absent && time.Since(since) > least
 }

@@ -177,6 +177,10 @@ func (c *Catalog) gaveUp(ctx context.Context, op string, a *attempt) error {
 		err.Kind = engine.KindUnknown
 		err.Hint = hintUnknown
 	}
+	if a.unknown && !c.Snapshot().System().Majority(c.cfg.Alive) {
+		err.Detail = "The change needs a majority of the nodes with the catalog, which this node does not reach."
+		err.Hint = "Connect to a node whose /readyz passes, and repeat the statement there, with IF EXISTS or IF NOT EXISTS."
+	}
 	return err
 }
 

@@ -55,6 +55,13 @@ func errDoubt(name string, why error) *pgerror.Error {
 		Hint:   hintLocal}
 }
 
+// errNeedsCatalog takes the place of errDoubt for an independent stream, which other statements go on finding.
+func errNeedsCatalog(statement, name string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.CannotConnectNow, "no majority of the catalog's replicas answers").
+		WithDetail("This %s needs the catalog, although stream \"%s\" is independent.", statement, name).
+		WithHint("Nothing was done. Try again when /readyz passes: it names the nodes that do not answer.")
+}
+
 // errUnsure is errDoubt for a consumer.
 func errUnsure(name string, why error) error {
 	if told, ok := errors.AsType[*pgerror.Error](why); ok {

@@ -65,11 +65,15 @@ func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Nam
 	}
 	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	if known, ok := s.server.cfg.Catalog.Snapshot().Stream(name); ok && !s.access.sees(&known) {
+	known, exists := s.server.cfg.Catalog.Snapshot().Stream(name)
+	hidden := exists && !s.access.sees(&known)
+	if hidden {
 		find = s.server.cfg.Catalog.Fresh
 	}
 	desc, ok, err := find(bounded, name)
 	switch {
+	case err != nil && ctx.Err() == nil && !hidden && known.Independent == state.On && s.server.caughtUp():
+		return desc, errNeedsCatalog(stmt.Tag(), name)
 	case err != nil:
 		return desc, errDoubt(name, ended(bounded, err))
 	case !s.access.mayFind(&desc, ok):

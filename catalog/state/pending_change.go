@@ -87,7 +87,8 @@ func (s *Snapshot) PendingDetail(p PendingChange) string {
 
 // HintPending says what ends a pending change.
 const HintPending = "The change completes by itself when these nodes can be reached; until then walle.changes lists it. " +
-	"If they are lost for good, use ALTER STREAM … RECOVER FROM, or for a dropped stream DROP NODE … FORCE."
+	"If they are lost for good, first use RECOVER FROM or DROP for every stream and consumer that has lost its majority, " +
+	"although each DROP stays pending. Then use DROP NODE … FORCE for each lost node."
 
 // ErrNamePending is in the chain of the error about a name that a pending change keeps reserved.
 var ErrNamePending = errors.New("a pending change keeps the name reserved")

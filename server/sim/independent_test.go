@@ -256,6 +256,12 @@ func TestIndependentFence(t *testing.T) {
 func TestIndependentLostMembers(t *testing.T) {
 	stageRegion(t, state.CreateRequest{}, func(r region) {
 		r.crash(7, 8)
+		r.elapse(70 * time.Second)
+		began := time.Now()
+		r.want(catalog.ErrPending, r.drop())
+		if took := time.Since(began); took >= patience {
+			r.Errorf("DROP waits %v for members that have long been absent", took)
+		}
 		for _, node := range r.names(7, 8) {
 			r.want(catalog.ErrPending, r.drop())
 			if _, err := r.on(1).catalog.ChangeNode(r.Context(), node, state.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {

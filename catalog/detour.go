@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -23,16 +22,24 @@ const detourAfter = directTimeout / 2
 func (d detour) hasVersion(ctx context.Context, n replication.NodeID, version replication.EntryID) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	indirectly := sync.OnceValue(func() bool { return d.askOthers(ctx, n, version) })
+	answer := make(chan bool, 1)
 	late := time.AfterFunc(detourAfter, func() {
-		if indirectly() {
+		confirmed := d.askOthers(ctx, n, version)
+		answer <- confirmed
+		if confirmed {
 			cancel()
 		}
 	})
 	defer late.Stop()
 	err := d.catalog.AwaitVersionOn(ctx, n, version)
 	firstRelease := engine.KindOf(err) == engine.KindUnsupported
-	return err == nil || firstRelease || indirectly()
+	if err == nil || firstRelease {
+		return true
+	}
+	if late.Stop() { // the direct call has failed early
+		late.Reset(0)
+	}
+	return <-answer
 }
 
 // askOthers reports whether a member of the system stream confirms that node n has a version.

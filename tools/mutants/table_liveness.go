@@ -30,7 +30,7 @@ func livenessMutants() []mutant {
 		{name: "hung disk: no change becomes overdue", dir: upkeep, file: "queue.go", rests: progress,
 			test: inSim("TestMajorityIsEnough/hung"), old: "case <-time.After(wait):", new: "case <-time.After(wait + time.Hour):"},
 		{name: "lasting link: a writer's node is only asked directly", dir: "catalog", file: "detour.go", rests: progress,
-			test: inSim("TestRenameAcrossBrokenLink"), old: "firstRelease || indirectly()", new: "firstRelease"},
+			test: inSim("TestRenameAcrossBrokenLink"), old: "return <-answer\n", new: "return false\n"},
 		{name: "lasting link: a third node answers for the writer's", dir: "catalog", file: "detour.go", rests: "names",
 			test: inSim("TestRenameWithoutAnyLink"), old: "<-answers == nil {", new: "<-answers == nil || true {"},
 		{name: "lasting link: a member without a lease leaves the writer unknown", dir: "engine/status", file: "holders.go", rests: progress,

@@ -46,12 +46,12 @@ func (p *Presence) View() state.View {
 	return state.View{Away: p.IsAway, Down: p.isDown, Young: time.Since(p.small) < state.SystemGrowsAfter}
 }
 
-// isDown reports whether a node was not connected at the last Update.
+// isDown reports whether a node was not connected at the last Update, and still is not.
 func (p *Presence) isDown(n replication.NodeID) bool {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	_, absent := p.absent[n]
-	return absent
+	p.mu.Unlock()
+	return absent && !p.cfg.Alive(n)
 }
 
 // IsAway reports whether a node has been absent for so long that its replicas are replaced.

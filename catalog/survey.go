@@ -64,13 +64,15 @@ func (v *Survey) View(ctx context.Context, s *state.Snapshot, maxAge time.Durati
 	if last := v.last.Load(); last != nil && last.began.After(called) && last.version >= s.Version() {
 		return v.viewWith(last)
 	}
-	next := &surveyed{began: time.Now(), version: s.Version()}
+	next, lastRound := &surveyed{began: time.Now(), version: s.Version()}, v.roundAt
 	sizes := v.measureStreams(ctx, s, slices.Concat(interest, s.Moving(), s.Backfilling()))
 	// The disks come last, so that bytes which are copied meanwhile count twice rather than not at all.
 	sizes.Disks = v.measureDisks(ctx, s, surveyTimeout).sizes.Disks
 	next.sizes = s.SumSizes(sizes)
 	if ctx.Err() == nil {
 		v.last.Store(next)
+	} else {
+		v.roundAt = lastRound
 	}
 	return v.viewWith(next)
 }

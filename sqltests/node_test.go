@@ -67,7 +67,8 @@ func TestNodeCommand_Slow(t *testing.T) {
 		}
 	}
 	for statement, want := range map[string]string{
-		"ALTER NODE n3 DRAIN":  `^Alter Node on n3\n  Safe: yes\n  Replicas: 2\n  ->  Copy on n4\n        Replicas: 2\n        Entries to Copy: \d+\n        Bytes to Copy: \d+$`,
+		"ALTER NODE n3 DRAIN": `^Alter Node on n3\n  Safe: yes\n  Replicas: 2\n  ->  Copy on n4\n        Replicas: 2\n        Entries to Copy: \d+\n        Bytes to Copy: \d+` +
+			`(\n  ->  Disk on n[124]\n        Fill Now: \d+%\n        Fill Afterwards: \d+%){3}$`,
 		"ALTER NODE n3 CANCEL": `^Alter Node on n3\n  Safe: yes\n  Replicas: 2$`,
 		"DROP NODE n3":         `^Drop Node on n3\n  Running: yes\n  Safe: no\n  Reason: The node has replicas. Move them first: ALTER NODE n3 DRAIN.\n`,
 		"DROP NODE n3 FORCE":   `^Drop Node on n3\n  Running: yes\n  Safe: no\n  Reason: The node runs.`,

@@ -169,7 +169,7 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 		return err
 	}
 	defer func() { conn.Close(context.WithoutCancel(ctx)) }()
-	if _, err := conn.Exec(ctx, "ALTER NODE "+quoted(node)+" DRAIN"); err != nil {
+	if err := beginDrain(ctx, conn, node); err != nil {
 		return client.Explain(err)
 	}
 	stuckSince := time.Now()
@@ -218,6 +218,17 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// beginDrain runs the statement. That asks the nodes for their room after the drain has begun, so an interrupt lets it go
+// on for a moment: the user should learn whether replicas move.
+func beginDrain(ctx context.Context, conn *pgx.Conn, node string) error {
+	const grace = 3 * time.Second
+	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })()
+	_, err := conn.Exec(patient, "ALTER NODE "+quoted(node)+" DRAIN")
+	return err
 }
 
 // reconnect replaces a session whose node has gone.

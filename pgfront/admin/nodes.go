@@ -140,6 +140,8 @@ func noticeLeaving(ctx context.Context, s Session, node string) {
 	if !ok {
 		return
 	}
+	ctx, cancel := context.WithTimeout(ctx, roomTimeout)
+	defer cancel()
 	f := forecastDrain(ctx, s.Cluster(), snapshot, n.ID)
 	if snapshot.Replicas(n.ID) > 0 {
 		s.Notice("NOTICE", &pgerror.Error{

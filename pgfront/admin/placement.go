@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgerrcode"
 
@@ -17,6 +18,9 @@ import (
 )
 
 // This file tells whether replicas can go where a statement sends them.
+
+// roomTimeout is how long a statement that has begun a move waits for the sizes, in order to warn of a lack of room.
+const roomTimeout = time.Second
 
 func forecastDrain(ctx context.Context, v *cluster.View, snapshot *state.Snapshot, node replication.NodeID) state.Forecast {
 	return snapshot.AfterDrain(v.Catalog.Survey.View(ctx, snapshot, 0), node)
@@ -80,6 +84,8 @@ func describeMissing(f state.Forecast) string {
 func warnMoveWaits(ctx context.Context, s Session, d state.Desc) {
 	c := s.Cluster().Catalog
 	snapshot := c.Snapshot()
+	ctx, cancel := context.WithTimeout(ctx, roomTimeout)
+	defer cancel()
 	view := c.Survey.View(ctx, snapshot, 0, d)
 	short := view.RunsShort(&d)
 	if now, _ := snapshot.StreamByID(d.ID); now.PendingMove.Reverted { // the planner was faster

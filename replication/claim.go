@@ -112,7 +112,7 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 	w.round.seen = max(w.round.seen, m.Promised)
 	var shortest time.Duration
 	for i := range w.peers {
-		if s := w.peers[i].status; w.heldBy(s) {
+		if s := w.peers[i].status; w.heldBy(s) && w.reserved(s) {
 			if shortest == 0 || s.Remaining < shortest {
 				shortest = s.Remaining
 			}
@@ -140,8 +140,17 @@ func (w *Writer) reserved(s *Status) bool { return s.Remaining > 0 && s.Promised
 
 // heldBy reports whether a replica with status s lets this claim wait for another.
 func (w *Writer) heldBy(s *Status) bool {
-	return s != nil && w.reserved(s) && s.Claim != w.cfg.Claim &&
+	return s != nil && (w.reserved(s) || w.awaitsRival(s)) && s.Claim != w.cfg.Claim &&
 		!w.passes(s) && !w.cfg.Holder.Succeeds(s.Holder)
+}
+
+// awaitsRival reports whether a claim with force counts a replica as reserved because the claim that has its promise
+// holds another one. A replica whose disk hangs never begins that term, and grants no lease. Together with one
+// that has the whole tail, it would be a majority that lets this claim interrupt the other again: see passes.
+func (w *Writer) awaitsRival(s *Status) bool {
+	return w.cfg.Mode == ClaimForce && slices.ContainsFunc(w.peers, func(other peer) bool {
+		return other.status != nil && other.status.Claim == s.Claim && w.reserved(other.status)
+	})
 }
 
 // passes reports whether this claim may take a replica with status s from another claim.

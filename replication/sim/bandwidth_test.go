@@ -125,6 +125,24 @@ func TestSlowClaimsWithForce(t *testing.T) {
 	s.await("the first leads", 2*sceneLease, first.serving)
 }
 
+// TestSlowForceBesideHungDisk is the same with a third replica whose disk hangs. It promises each term, but never
+// begins it, and so grants no lease. That must not look like a free replica.
+func TestSlowForceBesideHungDisk(t *testing.T) {
+	s := newSlowScene(t)
+	writer := s.lead(1)
+	mend := s.hosts[1].cutOff()
+	s.appendLarge(writer, 1)
+	s.pass(time.Second)
+	writer.close(false)
+	mend()
+	s.hosts[0].hangDisk()
+	first := s.open(s.hosts[1], replication.ClaimForce, sceneLease, time.Hour)
+	s.pass(largeTime / 2)
+	second := s.open(s.hosts[1], replication.ClaimForce, sceneLease, time.Hour)
+	s.await("the second leads", 2*sceneLease+largeTime, second.serving)
+	s.await("the first leads", 2*sceneLease, first.serving)
+}
+
 // TestSlowTakeover fails if a takeover needs more than the lease and twice the time of the tail's bytes. The standbys
 // have to read the tail, or to put it back, or they compete.
 func TestSlowTakeover(t *testing.T) {

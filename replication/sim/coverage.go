@@ -150,12 +150,7 @@ const (
 	pathInLine
 	pathLeftLine
 	pathTurnOffered
-	pathStaysDown
-	pathStaysCutOff
-	pathStaysDeaf
-	pathStaysMute
-	pathStaysHalfLinked
-	pathStaysHung
+	pathStaysBroken
 	pathMissedClaim
 	paths
 )
@@ -179,8 +174,7 @@ var pathNames = [paths]string{
 	"a lost host came back with its replica", "a lost host came back as a member, with its old replica",
 	"an attempt served while the lease of an earlier one ran", "an attempt was stale",
 	"a claim waited in line", "a claim left the line", "a free stream was kept for a waiting claim",
-	"a member stayed down", "a member stayed cut off", "a member stayed deaf", "a member stayed mute",
-	"a member kept a broken link", "a member kept a hung disk", "a member missed a whole claim of a quiet stream",
+	"a member stayed broken", "a member missed a whole claim of a quiet stream",
 }
 
 // faultKinds is the number of kinds of faults.

@@ -17,15 +17,15 @@ type minority struct {
 
 // lastingFaults are the ways in which a member stays broken. Each returns its repair.
 var lastingFaults = [...]struct {
-	path   path
+	name   string
 	strike func(*host) (mend func())
 }{
-	{pathStaysDown, func(h *host) func() { h.crash(); return h.start }},
-	{pathStaysCutOff, (*host).cutOff},
-	{pathStaysDeaf, func(h *host) func() { return h.world.cutLinks(func(_, to *host) bool { return to == h }) }},
-	{pathStaysMute, func(h *host) func() { return h.world.cutLinks(func(from, _ *host) bool { return from == h }) }},
-	{pathStaysHalfLinked, (*host).cutOneLink},
-	{pathStaysHung, (*host).hangDisk},
+	{"stays down", func(h *host) func() { h.crash(); return h.start }},
+	{"stays cut off", (*host).cutOff},
+	{"stays deaf", func(h *host) func() { return h.world.cutLinks(func(_, to *host) bool { return to == h }) }},
+	{"stays mute", func(h *host) func() { return h.world.cutLinks(func(from, _ *host) bool { return from == h }) }},
+	{"keeps a broken link", (*host).cutOneLink},
+	{"keeps a hung disk", (*host).hangDisk},
 }
 
 // strike gives as many members a lasting fault as a majority can spare.
@@ -34,9 +34,9 @@ func (m *minority) strike(w *world) {
 		if h := w.hosts[i]; h.member && !h.paused && len(m.hosts) < w.spare() {
 			fault := lastingFaults[w.rand.IntN(len(lastingFaults))]
 			if w.trace.on {
-				w.tracef("%v: %s", h.id, pathNames[fault.path])
+				w.tracef("%v %s", h.id, fault.name)
 			}
-			w.covered(fault.path)
+			w.covered(pathStaysBroken)
 			m.hosts, m.mends = append(m.hosts, h), append(m.mends, fault.strike(h))
 		}
 	}

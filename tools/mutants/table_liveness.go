@@ -29,6 +29,8 @@ func livenessMutants() []mutant {
 			test: test{"replication/sim", "TestSeeds"}, old: "r.offerSummary(now, env, m, out)", new: ""},
 		{name: "hung disk: no change becomes overdue", dir: upkeep, file: "queue.go", rests: progress,
 			test: inSim("TestMajorityIsEnough/hung"), old: "case <-time.After(wait):", new: "case <-time.After(wait + time.Hour):"},
+		{name: "hung disk: claims with force interrupt each other", file: "claim.go", rests: progress,
+			test: test{"replication/sim", "TestSlowForceBesideHungDisk"}, old: " || w.awaitsRival(s))", new: ")"},
 		{name: "lasting link: a writer's node is only asked directly", dir: "catalog", file: "detour.go", rests: progress,
 			test: inSim("TestRenameAcrossBrokenLink"), old: "return <-answer\n", new: "return false\n"},
 		{name: "lasting link: a third node answers for the writer's", dir: "catalog", file: "detour.go", rests: "names",

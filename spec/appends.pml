@@ -44,30 +44,35 @@ hidden byte g;
 
 active proctype Writer() {
     do
-    :: d_step { proposed < GROUPS -> proposed++ }
-    :: d_step { !closed && sent < proposed -> sent++ }
+    :: d_step { proposed < GROUPS -> proposed++; printf("group %d is proposed\n", proposed) }
+    :: d_step { !closed && sent < proposed -> sent++; printf("group %d is sent\n", sent) }
     :: d_step { !closed && reaching(acknowledged, endOf(answered + 1)) >= 2 ->
            answered++;
            outcome[answered] = Applied;
-           check(I3, reaching(flush, endOf(answered)) >= 2) }
+           check(I3, reaching(flush, endOf(answered)) >= 2);
+           printf("group %d is Applied\n", answered) }
 
     /* It is fenced, or has waited too long. Only a group that has never left it is surely not applied. */
-    :: closed = true
+    :: d_step { closed = true; printf("the writer gives up\n") }
     :: d_step { closed && answered < proposed ->
            answered++;
-           outcome[answered] = (answered > sent || rejected(PlainFailure) -> NotApplied : Unknown) }
+           outcome[answered] = (answered > sent || rejected(PlainFailure) -> NotApplied : Unknown);
+           printf("group %d is %e\n", answered, outcome[answered]) }
     od
 }
 
 proctype Replica(byte r) {
     do
-    :: d_step { !has(promises, r) && tail[r] < endOf(sent) -> tail[r] = tail[r] + (rejected(SplitGroup) -> 1 : GROUP) }
-    :: flush[r] = tail[r]   /* a sync */
-    :: tail[r] = flush[r]   /* a crash */
-    :: acknowledged[r] = (rejected(AckBeforeSync) -> tail[r] : flush[r])
+    :: d_step { !has(promises, r) && tail[r] < endOf(sent) -> tail[r] = tail[r] + (rejected(SplitGroup) -> 1 : GROUP);
+           printf("n%d writes up to %d\n", r, tail[r]) }
+    :: d_step { flush[r] = tail[r]; printf("n%d syncs\n", r) }
+    :: d_step { tail[r] = flush[r]; printf("n%d crashes\n", r) }
+    :: d_step { acknowledged[r] = (rejected(AckBeforeSync) -> tail[r] : flush[r]);
+           printf("n%d acknowledges %d\n", r, acknowledged[r]) }
 
     /* It promises the next term. The sync of the promise makes the whole log durable. */
-    :: d_step { !isMajority(promises, ALL) -> add(promises, r); flush[r] = tail[r]; chosen = max(chosen, tail[r]) }
+    :: d_step { !isMajority(promises, ALL) -> add(promises, r); flush[r] = tail[r]; chosen = max(chosen, tail[r]);
+           printf("n%d promises the next term, with tail %d\n", r, tail[r]) }
     od
 }
 

@@ -109,13 +109,15 @@ inline release() {
 proctype Link(byte t, r) {
     do
     /* Prepare, and its answer. */
-    :: d_step { R.promised < t && !isStale(t, R.promised) -> raisePromise() }
+    :: d_step { R.promised < t && !isStale(t, R.promised) -> raisePromise();
+           printf("n%d promises term %d to attempt %d\n", r, t, C.attempt) }
     :: d_step { R.promised == t && !R.answered && (R.answerIn == 0 || rejected(ForceDoesNotWait)) ->
            R.answered = true;
-           C.promises = C.promises + !elected }
+           C.promises = C.promises + !elected;
+           printf("n%d answers w%d\n", r, t) }
 
     /* A Begin or Append whose answer is lost. */
-    :: d_step { follows(R) -> grantLease(R) }
+    :: d_step { follows(R) -> grantLease(R); printf("n%d grants w%d the lease\n", r, t) }
 
     /* One that a majority answers. A complete claim tells the replicas that all earlier leases have ended. */
     :: d_step { follows(R) && follows(Neighbour) && !C.over ->
@@ -123,9 +125,10 @@ proctype Link(byte t, r) {
            for (i : 1 .. TERMS) { check(I8, sameProgram(i, t) || claims[i].valid == 0) }
            C.valid = LEASE;
            C.complete = RELEASES && C.attempt;
-           releases = releases | (RELEASES && t > 1 -> only(t - 1) : 0) }
+           releases = releases | (RELEASES && t > 1 -> only(t - 1) : 0);
+           printf("w%d relies on a lease from n%d and its neighbour\n", t, r) }
 
-    :: d_step { has(releases, t) -> release() }
+    :: d_step { has(releases, t) -> release(); printf("n%d gets the Release of term %d\n", r, t) }
     od
 }
 
@@ -135,8 +138,10 @@ proctype Program(byte t) {
     :: d_step { RELEASES && (C.attempt -> C.complete : elected) ->
            for (i : 1 .. TERMS) { claims[i].valid = (i == t || isLater(t, i) -> 0 : claims[i].valid) }
            C.over = true;
-           add(releases, t) }
-    :: d_step { rejected(ReleaseOfAttempt) && elected && C.valid == 0 -> C.over = true; add(releases, t) }
+           add(releases, t);
+           printf("w%d releases\n", t) }
+    :: d_step { rejected(ReleaseOfAttempt) && elected && C.valid == 0 -> C.over = true; add(releases, t);
+           printf("the node of w%d releases\n", t) }
     fi;
     false
 }
@@ -147,7 +152,8 @@ proctype Restarts(byte r) {
     :: d_step { RESTARTS && R.promised > 0 ->
            R.awaited = R.promised - 1;
            R.answerIn = (R.wait && !rejected(RestartForgetsWait) -> LEASE : 0);
-           R.lease = (R.begun && !R.released -> LEASE : 0) }
+           R.lease = (R.begun && !R.released -> LEASE : 0);
+           printf("n%d restarts\n", r) }
     od
 }
 
@@ -158,7 +164,7 @@ proctype Clock() {
     :: d_step {
            for (i : 0 .. REPLICAS - 1) { tick(replica[i].lease); tick(replica[i].answerIn) }
            for (i : 1 .. TERMS) { tick(claims[i].valid) }
-           skip }
+           printf("a tick passes\n") }
     od
 }
 

@@ -173,32 +173,36 @@ inline truncate(otherTermAtI, end) {
 
 proctype Proposals(byte t) {
     do
-    :: d_step { W.start && W.tail < ENTRIES -> W.tail++ }
+    :: d_step { W.start && W.tail < ENTRIES -> W.tail++; printf("w%d proposes %d@%d\n", t, W.tail, t) }
     od
 }
 
 proctype Link(byte t, r) {
     do
     /* Prepare. Its answer is lost, or reaches the claim. */
-    :: d_step { R.promised < t -> R.promised = t; R.toNoClaim = false }
-    :: d_step { obeys && !W.start && !has(W.promises, r) -> receivePromise() }
+    :: d_step { R.promised < t -> R.promised = t; R.toNoClaim = false; printf("n%d promises term %d\n", r, t) }
+    :: d_step { obeys && !W.start && !has(W.promises, r) -> receivePromise();
+           printf("w%d gets the promise of n%d; the best log ends at %d\n", t, r, W.tail) }
 
     /* Begin. */
     :: d_step { obeys && W.start && !begun ->
            truncate(W.history[i], W.start - 1);
            for (i : 1 .. BEYOND) { R.history[i] = W.history[i] }
-           acknowledge() }
+           acknowledge();
+           printf("n%d begins term %d, with tail %d\n", r, t, R.tail) }
 
     /* Append. */
     :: d_step { obeys && begun && R.tail < W.tail ->
            R.tail++;
            R.entry[R.tail] = W.history[R.tail];
-           acknowledge() }
+           acknowledge();
+           printf("n%d appends %d@%d from w%d\n", r, R.tail, R.entry[R.tail], t) }
 
     /* A jump over a committed entry. The replica has a gap, and votes at once. */
     :: d_step { GAPS && obeys && begun && R.tail < W.tail && knownIn(R.tail + 1, t) ->
            R.tail++;
-           acknowledge() }
+           acknowledge();
+           printf("n%d jumps to %d for w%d\n", r, R.tail, t) }
     od
 }
 
@@ -240,18 +244,23 @@ proctype Repair(byte r, id) {
     /* It finds the commit: a majority has the entry in complete logs of one term. */
     :: d_step { !committed[id] && min(R.tail, Left.tail) >= id && termOf(R) == termOf(Left) && isComplete(R) && isComplete(Left) ->
            lastBegun = max(R.history[BEYOND], Left.history[BEYOND]);
-           commit(id, R.history[id], lastBegun) }
+           commit(id, R.history[id], lastBegun);
+           printf("n%d finds %d@%d committed\n", r, id, committed[id]) }
 
-    :: d_step { GAPS && committed[id] -> adoptSummary(committedIn[id]) }
-    :: d_step { GAPS && mayKnow(left, id) -> adoptSummary(Left.promised) }
-    :: d_step { GAPS && mayKnow(right, id) -> adoptSummary(Right.promised) }
+    :: d_step { GAPS && committed[id] -> adoptSummary(committedIn[id]);
+           printf("n%d adopts an old summary up to %d\n", r, id) }
+    :: d_step { GAPS && mayKnow(left, id) -> adoptSummary(Left.promised);
+           printf("n%d adopts the summary of n%d up to %d\n", r, left, id) }
+    :: d_step { GAPS && mayKnow(right, id) -> adoptSummary(Right.promised);
+           printf("n%d adopts the summary of n%d up to %d\n", r, right, id) }
 
-    :: d_step { endsGap && offers(Left) -> fetch(left) }
-    :: d_step { endsGap && offers(Right) -> fetch(right) }
+    :: d_step { endsGap && offers(Left) -> fetch(left); printf("n%d fetches %d from n%d\n", r, id, left) }
+    :: d_step { endsGap && offers(Right) -> fetch(right); printf("n%d fetches %d from n%d\n", r, id, right) }
 
     :: d_step { TRIMS && id == R.base + 1 && id <= R.tail && (mayKnow(r, id) || rejected(TrimUncommitted)) ->
            R.base = id;
-           R.entry[id] = 0 }
+           R.entry[id] = 0;
+           printf("n%d trims %d\n", r, id) }
 
     /* Damage becomes a gap. */
     :: d_step { DAMAGE && mayKnow(r, id) && count(keeps, id) >= 2 ->
@@ -259,7 +268,8 @@ proctype Repair(byte r, id) {
            if
            :: rejected(WiderGap) && id < R.tail && mayKnow(r, id + 1) -> R.entry[id + 1] = 0
            :: else
-           fi }
+           fi;
+           printf("n%d cannot read %d\n", r, id) }
     od
 }
 

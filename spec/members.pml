@@ -78,9 +78,10 @@ inline findVoters() {
 
 proctype Mover() {
     do
-    :: d_step { newest == 1 -> newest = 2 }
-    :: d_step { newest == 2 && (served || rejected(LeaveBeforeServed)) -> newest = 3; final = NEW }
-    :: d_step { newest == 2 -> newest = 3; final = OLD }
+    :: d_step { newest == 1 -> newest = 2; printf("the move begins\n") }
+    :: d_step { newest == 2 && (served || rejected(LeaveBeforeServed)) -> newest = 3; final = NEW;
+           printf("the move ends\n") }
+    :: d_step { newest == 2 -> newest = 3; final = OLD; printf("the move is taken back\n") }
 
     /* The former member deletes its copy when every member is complete. */
     :: d_step { newest == 3 && committed ->
@@ -88,16 +89,17 @@ proctype Mover() {
            if
            :: (final & voters & (rejected(VotesAsCopies) -> final : copies)) == final -> copies = copies & final
            :: else
-           fi }
+           fi;
+           printf("%d copies are kept\n", size(copies)) }
     od
 }
 
 proctype Claimant(byte t) {
     do
-    :: d_step { !W.config && newest >= 1 -> W.config = 1 }
-    :: d_step { !W.config && newest >= 2 -> W.config = 2 }
-    :: d_step { !W.config && newest >= 3 -> W.config = 3 }
-    :: d_step { W.elected && !W.entry -> W.entry = t }      /* it proposes the entry */
+    :: d_step { !W.config && newest >= 1 -> W.config = 1; printf("w%d claims in configuration 1\n", t) }
+    :: d_step { !W.config && newest >= 2 -> W.config = 2; printf("w%d claims in configuration 2\n", t) }
+    :: d_step { !W.config && newest >= 3 -> W.config = 3; printf("w%d claims in configuration 3\n", t) }
+    :: d_step { W.elected && !W.entry -> W.entry = t; printf("w%d proposes 1@%d\n", t, t) }
     od
 }
 
@@ -138,15 +140,19 @@ proctype Link(byte t, r) {
     :: d_step { W.config && has(nodesOf(W.config), r) && R.promised < t &&
                 (W.config >= R.config || rejected(PromiseToOldConfig)) ->
            R.promised = t;
-           R.config = max(R.config, W.config) }
-    :: d_step { R.promised == t && !W.elected && !has(W.promises, r) -> receivePromise() }
+           R.config = max(R.config, W.config);
+           printf("n%d promises term %d\n", r, t) }
+    :: d_step { R.promised == t && !W.elected && !has(W.promises, r) -> receivePromise();
+           printf("w%d gets the promise of n%d\n", t, r) }
 
     /* Begin, if the chosen log was empty. */
-    :: d_step { obeys && R.term < t && (W.entry == 0 || W.entry == t) -> adopt(0, false) }
+    :: d_step { obeys && R.term < t && (W.entry == 0 || W.entry == t) -> adopt(0, false);
+           printf("n%d begins term %d with an empty log\n", r, t) }
 
     /* The entry arrives, or the replica jumps over it. */
-    :: d_step { obeys && W.entry -> adopt(W.entry, true) }
-    :: d_step { obeys && R.entry != W.entry && committed && committedIn <= t -> adopt(W.entry, false) }
+    :: d_step { obeys && W.entry -> adopt(W.entry, true); printf("n%d stores 1@%d from w%d\n", r, R.entry, t) }
+    :: d_step { obeys && R.entry != W.entry && committed && committedIn <= t -> adopt(W.entry, false);
+           printf("n%d jumps over the entry for w%d\n", r, t) }
     od
 }
 

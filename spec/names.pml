@@ -166,16 +166,21 @@ inline endJob() {
 proctype Catalog() {
     byte changes, moves;
     do
-    :: d_step { changes < CHANGES -> change(true) }
-    :: d_step { changes < CHANGES && SWITCHES -> change(false) }
+    :: d_step { changes < CHANGES -> change(true); printf("entry %d: a change, with the option on\n", newest) }
+    :: d_step { changes < CHANGES && SWITCHES -> change(false);
+           printf("entry %d: a change, with the option off\n", newest) }
     :: d_step { moves < MOVES && !moving ->                     /* a move begins */
            moves++;
-           configure(catalog[0].members << moves, catalog[newest].old) }
+           configure(catalog[0].members << moves, catalog[newest].old);
+           printf("entry %d: a move begins\n", newest) }
     :: d_step { moving && served == catalog[newest].config ->   /* it ends */
-           configure(catalog[newest].members, catalog[newest].members) }
+           configure(catalog[newest].members, catalog[newest].members);
+           printf("entry %d: the move ends\n", newest) }
     :: d_step { moving ->                                       /* it is taken back */
-           configure(catalog[newest].old, catalog[newest].old) }
-    :: d_step { newest > 0 && catalog[newest].recovery < RECOVERIES -> recover() }
+           configure(catalog[newest].old, catalog[newest].old);
+           printf("entry %d: the move is taken back\n", newest) }
+    :: d_step { newest > 0 && catalog[newest].recovery < RECOVERIES -> recover();
+           printf("entry %d: a recovery loses the entry before\n", newest) }
     od
 }
 
@@ -197,13 +202,17 @@ proctype Job() {
     :: d_step { phase == Idle && lastChange > succeeded ->
            awaited = lastChange;
            awaitedIn = newest;
-           phase = (pending == awaited -> FIRST : Holders) }
-    :: d_step { phase == Holders && !wereFree && roundDone -> wereFree = answered; answered = 0 }
-    :: d_step { phaseDone && phase != LAST -> phase = LAST; wereFree = 0; answered = 0 }
+           phase = (pending == awaited -> FIRST : Holders);
+           printf("the job awaits entry %d\n", awaited) }
+    :: d_step { phase == Holders && !wereFree && roundDone -> wereFree = answered; answered = 0;
+           printf("the job asks for the holder again\n") }
+    :: d_step { phaseDone && phase != LAST -> phase = LAST; wereFree = 0; answered = 0;
+           printf("the job begins its second phase\n") }
     :: d_step { phaseDone && phase == LAST ->
            succeeded = (rejected(ClearAnyMark) -> lastChange : awaited);
            pending = (pending == succeeded -> 0 : pending);
-           endJob() }
+           endJob();
+           printf("the change of entry %d succeeds\n", succeeded) }
     od
 }
 
@@ -224,26 +233,34 @@ proctype Member(byte n) {
     byte readPoint;     /* the end of the catalog when the node started */
     do
     /* It applies the next entry: first to its replica, then to its snapshot. */
-    :: d_step { follows(n) && catalog[shown[n] + 1].config > view(n).config -> add(ahead, n) }
-    :: d_step { follows(n) -> shown[n]++; remove(ahead, n) }
+    :: d_step { follows(n) && catalog[shown[n] + 1].config > view(n).config -> add(ahead, n);
+           printf("the replica of n%d gets the next configuration\n", n) }
+    :: d_step { follows(n) -> shown[n]++; remove(ahead, n); printf("n%d applies entry %d\n", n, shown[n]) }
 
     /* It restarts with an old saved catalog, and catches up. */
-    :: d_step { restarts < RESTARTS -> restarts++; add(starting, n); remove(ahead, n); shown[n] = 0; readPoint = newest }
-    :: d_step { has(starting, n) -> remove(starting, n); shown[n] = readPoint; readPoint = 0 }
+    :: d_step { restarts < RESTARTS -> restarts++; add(starting, n); remove(ahead, n); shown[n] = 0; readPoint = newest;
+           printf("n%d restarts\n", n) }
+    :: d_step { has(starting, n) -> remove(starting, n); shown[n] = readPoint; readPoint = 0;
+           printf("n%d catches up to entry %d\n", n, shown[n]) }
 
     /* It grants the lease, and the grant expires. ASSUMED: a whole lease does not fit between its two answers to the job. */
-    :: d_step { APPENDS && !has(granted, n) && inConfig(n, claimedIn) -> add(granted, n) }
-    :: d_step { has(granted, n) && !betweenAnswers(n) -> remove(granted, n); noteGapInLease() }
+    :: d_step { APPENDS && !has(granted, n) && inConfig(n, claimedIn) -> add(granted, n);
+           printf("n%d grants the lease\n", n) }
+    :: d_step { has(granted, n) && !betweenAnswers(n) -> remove(granted, n); noteGapInLease();
+           printf("the grant of n%d expires\n", n) }
 
     /* It answers the lookup. */
     :: d_step { asking && catalog[asked].independent && inConfig(n, asked) && knowsNoMore(n) &&
-                (!has(starting, n) || rejected(StartingAnswers)) -> add(agreeing, n) }
+                (!has(starting, n) || rejected(StartingAnswers)) -> add(agreeing, n);
+           printf("n%d confirms the lookup\n", n) }
 
     /* It answers the job. A starting node also shows uncommitted entries of its disk, so it may have any version. */
     :: d_step { phase == Members && inConfig(n, awaitedIn) &&
-                (has(starting, n) -> rejected(StartingConfirms) : hasApplied(n)) -> add(answered, n) }
+                (has(starting, n) -> rejected(StartingConfirms) : hasApplied(n)) -> add(answered, n);
+           printf("n%d tells the job that it has the change\n", n) }
     :: d_step { APPENDS && phase == Holders && inConfig(n, awaitedIn) && !has(granted, n) &&
-                (!wereFree || has(wereFree, n)) -> add(answered, n) }
+                (!wereFree || has(wereFree, n)) -> add(answered, n);
+           printf("n%d tells the job that it has granted no lease\n", n) }
     od
 }
 
@@ -256,7 +273,8 @@ proctype Mover() {
                voters = voters | (replicaConfig(i) == catalog[newest].config -> only(i) : 0)
            }
            served = (isQuorum(voters, newest) -> catalog[newest].config : served);
-           noteGapInLease() }
+           noteGapInLease();
+           printf("a term has served in configuration %d\n", served) }
     od
 }
 
@@ -272,23 +290,28 @@ inline endLookup(result) {
 
 proctype Session() {
     do
-    :: d_step { shown[WRITER] < newest -> shown[WRITER]++ }
+    :: d_step { shown[WRITER] < newest -> shown[WRITER]++;
+           printf("the session's node applies entry %d\n", shown[WRITER]) }
 
     /* Its term rises into the configuration that its node knows. The lease continues without a gap. */
     :: d_step { APPENDS && view(WRITER).config > catalog[claimedIn].config ->
            granted = granted | (leaseValid -> view(WRITER).members | view(WRITER).old : 0);
            claimedIn = shown[WRITER];
-           noteGapInLease() }
+           noteGapInLease();
+           printf("the session's term rises\n") }
 
     /* A lookup, for a claim, for an append after a gap in the lease, or for a linearizable read. The search skips the
        lookups that cannot go wrong: those without a lease, on a node that knows every change that has succeeded. */
     :: d_step { !asking && (leaseValid || shown[WRITER] < succeeded || rejected(LookupBeforeLease)) ->
-           asking = true; asked = shown[WRITER]; owed = succeeded; leasedThroughout = leaseValid }
-    :: d_step { asking && confirmed -> endLookup(asked) }
-    :: d_step { asking -> shown[WRITER] = newest; endLookup(newest) }   /* it asks the catalog instead */
+           asking = true; asked = shown[WRITER]; owed = succeeded; leasedThroughout = leaseValid;
+           printf("a lookup begins at entry %d\n", asked) }
+    :: d_step { asking && confirmed -> endLookup(asked); printf("the lookup ends, confirmed by the members\n") }
+    :: d_step { asking -> shown[WRITER] = newest; endLookup(newest);
+           printf("the lookup ends, answered by the catalog\n") }
 
     /* An append, which checks only the node's own snapshot. */
-    :: d_step { named -> check(InformedWriter, shown[WRITER] >= succeeded) }
+    :: d_step { named -> check(InformedWriter, shown[WRITER] >= succeeded);
+           printf("the session appends, knowing entry %d\n", shown[WRITER]) }
     od
 }
 

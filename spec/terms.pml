@@ -3,7 +3,7 @@
  *
  * Claims ask three replicas for promises, at any term. A replica can crash at any time, and then forgets what it has not
  * synced. Each line that begins with :: is a step, which can happen whenever the condition before its arrow holds. Spin tries
- * all orders of all steps.
+ * all orders of all steps. The printf of a step is for the replay of a counterexample.
  */
 #include "common.pml"
 
@@ -38,12 +38,13 @@ byte writerOf[TERMS + 1];   /* the claim whose client has been told each term as
 proctype Claimant(byte c) {
     do
     /* It begins a round at a higher term, or rises. */
-    :: d_step { C.term < TERMS -> C.term++; C.promises = 0 }
+    :: d_step { C.term < TERMS -> C.term++; C.promises = 0; printf("claim %d tries term %d\n", c, C.term) }
 
     /* It has won the term. */
     :: d_step { isMajority(C.promises, ALL) || (C.promises && rejected(TokenBeforeMajority)) ->
            check(I1, writerOf[C.term] == 0 || writerOf[C.term] == c);
-           writerOf[C.term] = c }
+           writerOf[C.term] = c;
+           printf("claim %d tells its client term %d\n", c, C.term) }
     od
 }
 
@@ -52,17 +53,19 @@ proctype Link(byte c, r) {
     /* Prepare. */
     :: d_step { C.term > memory[r].term || (C.term == memory[r].term && rejected(PromiseTwice)) ->
            memory[r].term = C.term;
-           memory[r].to = c }
+           memory[r].to = c;
+           printf("n%d promises term %d to claim %d\n", r, C.term, c) }
 
     /* Promise. */
-    :: d_step { isForClaim(memory[r]) && (isForClaim(disk[r]) || rejected(AnswerBeforeSync)) -> add(C.promises, r) }
+    :: d_step { isForClaim(memory[r]) && (isForClaim(disk[r]) || rejected(AnswerBeforeSync)) -> add(C.promises, r);
+           printf("claim %d gets the promise of n%d\n", c, r) }
     od
 }
 
 proctype Disk(byte r) {
     do
-    :: d_step { disk[r].term = memory[r].term; disk[r].to = memory[r].to }  /* a sync */
-    :: d_step { memory[r].term = disk[r].term; memory[r].to = disk[r].to }  /* a crash */
+    :: d_step { disk[r].term = memory[r].term; disk[r].to = memory[r].to; printf("n%d syncs\n", r) }
+    :: d_step { memory[r].term = disk[r].term; memory[r].to = disk[r].to; printf("n%d crashes\n", r) }
     od
 }
 

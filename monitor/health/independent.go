@@ -79,6 +79,7 @@ type Region struct {
 	snapshot *state.Snapshot
 	self     replication.NodeID
 	working  map[replication.NodeID]bool // has all nodes of the region: true if one has read the catalog, and its disk syncs
+	ahead    []replication.NodeID        // those with a newer catalog than snapshot
 }
 
 // AskRegion asks the nodes of this node's region, until all have answered or ctx ends.
@@ -91,12 +92,16 @@ func (c *Checker) AskRegion(ctx context.Context, self replication.NodeID) Region
 	for i, n := range nodes {
 		asking.Go(func() {
 			report, err := c.ask(ctx, n, request{})
+			n.report = report
 			works[i] = err == nil && report.CaughtUp && c.cfg.Engine.Status.Synced(ctx, n.ID)
 		})
 	}
 	asking.Wait()
 	for i, n := range nodes {
 		r.working[n.ID] = works[i]
+		if n.report.Catalog > r.snapshot.Version() {
+			r.ahead = append(r.ahead, n.ID)
+		}
 	}
 	return r
 }
@@ -104,20 +109,28 @@ func (c *Checker) AskRegion(ctx context.Context, self replication.NodeID) Region
 // Serves returns nil if the node can serve at least half of the independent streams that have their majority in its region.
 // If it had to serve all, one broken stream would take the whole region out of its balancer. If one were enough, a stream
 // with a single replica would keep an isolated node in the balancer. The error names no stream.
+//
+// A member with a newer catalog may know a change that this node has missed, and then refuses to confirm the stream's name.
+// One such stream is enough to fail the check, because the node with the region's newest catalog can serve it instead.
 func (r Region) Serves() error {
 	if !r.working[r.self] {
 		return errors.New("this node has not read the catalog since its start, or its disk does not sync")
 	}
 	inRegion := func(n replication.NodeID) bool { _, ok := r.working[n]; return ok }
+	confirms := func(n replication.NodeID) bool { return r.working[n] && !slices.Contains(r.ahead, n) }
 	var regional, served int
 	for d := range r.snapshot.Logs() {
 		if d.Consumer != nil || !r.snapshot.IsIndependent(d) || !d.Config.Majority(inRegion) {
 			continue
 		}
 		regional++
-		if !d.IsRecovering() && d.Config.Majority(func(n replication.NodeID) bool { return r.working[n] }) {
-			served++
+		if d.IsRecovering() || !d.Config.Majority(func(n replication.NodeID) bool { return r.working[n] }) {
+			continue
 		}
+		if !d.Config.Majority(confirms) {
+			return errors.New("other nodes of the region have a newer catalog than this one")
+		}
+		served++
 	}
 	switch {
 	case regional == 0:

@@ -84,3 +84,15 @@ func TestRegionServes(t *testing.T) {
 		}
 	}
 }
+
+// A node that has missed a change must leave the balancer once too few members would confirm its names.
+func TestRegionWithNewerCatalog(t *testing.T) {
+	r := Region{snapshot: twoRegions(t), self: 1, working: map[replication.NodeID]bool{1: true, 2: true, 3: true}, ahead: nodeIDs{2}}
+	if err := r.Serves(); err != nil {
+		t.Error(err)
+	}
+	r.ahead = nodeIDs{2, 3}
+	if r.Serves() == nil {
+		t.Error("it is ready behind a majority")
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/codec"
@@ -30,6 +31,8 @@ type report struct {
 	Opening  bool      // it is still starting, and all other fields are zero
 	CaughtUp bool      // it has read the catalog since it started
 	Started  time.Time // identifies its process
+
+	Catalog replication.EntryID `json:",omitempty"` // the version of its snapshot, from state.Version9 on
 
 	Syncs    node.SyncTimes
 	Unsynced bool // its disk has not completed the sync that the request has asked for
@@ -96,6 +99,9 @@ func (c *Checker) describe() report {
 		if !c.cfg.Alive(n.ID) {
 			r.Unconnected = append(r.Unconnected, n.ID)
 		}
+	}
+	if s := c.cfg.Catalog.Snapshot(); s.ClusterVersion() >= state.Version9 {
+		r.Catalog = s.Version()
 	}
 	r.Hazards = c.Hazards.recent(now)
 	if c.cfg.Certificates != nil {

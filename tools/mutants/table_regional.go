@@ -8,6 +8,8 @@ func regionalMutants() []mutant {
 			test: test{dir, "^TestRegionServes$"}, old: "2*served < regional", new: "served == 0"},
 		{name: "a node is ready for its region before it has caught up", dir: dir, file: file, rests: rests,
 			test: test{dir, "^TestRegionServes$"}, old: "if !r.working[r.self] {", new: "if false {"},
+		{name: "a node that has missed a change is ready for its region", dir: dir, file: file, rests: rests,
+			test: test{dir, "^TestRegionWithNewerCatalog$"}, old: " && !slices.Contains(r.ahead, n)", new: ""},
 		{name: "a stream is said to go on with members that confirm no names", dir: dir, file: file, rests: rests,
 			test: test{dir, "^TestStreamsThatGoOn$"}, old: "s.accepts(n, log) && s.byID[n].report.CaughtUp", new: "s.accepts(n, log)"},
 	}

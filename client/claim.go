@@ -137,7 +137,7 @@ func (c *Claim) Trim(ctx context.Context, first int64) error {
 	// Reading the stream makes the node refuse the statement if the name passes to another stream meanwhile.
 	sql := fmt.Sprintf("TRIM STREAM %[1]s TO (SELECT $1::bigint FROM (SELECT count(*) FROM %[1]s) AS guard, walle.streams "+
 		"WHERE name = $2 AND stream_id = $3::bigint)", c.stream.sql())
-	return c.candidate.client.ask(ctx, c.stream, func(conn *conn) error {
+	return c.candidate.client.askInTurn(ctx, c.stream, func(conn *conn) error {
 		if !c.Valid() {
 			return c.whyInvalid()
 		}

@@ -31,6 +31,7 @@ type Client struct {
 
 	signsOfLife sync.Map // a node's address -> the *atomic.Uint64 of its watchdogs
 	queries     *gate    // for the queries of which each replica or follower makes its own
+	retries     *gate    // for those of them that keep failing
 
 	nextWarning atomic.Int64 // by now(); a thousand partitions that retry must not each say so
 
@@ -67,7 +68,8 @@ func New(connString string) (*Client, error) {
 
 // NewFromConfig is like New, for a configuration from pgx.ParseConfig that you have adjusted, such as its TLS settings.
 func NewFromConfig(config *pgx.ConnConfig) *Client {
-	c := &Client{hosts: splitHosts(&config.Config), pipelines: make(map[stream]*pipeline), queries: newGate(maxIdle)}
+	c := &Client{hosts: splitHosts(&config.Config), pipelines: make(map[stream]*pipeline)}
+	c.queries, c.retries = newGate(maxIdle), newGate(maxIdle)
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	return c
 }
@@ -117,10 +119,22 @@ func (c *Client) ask(ctx context.Context, s stream, f func(*conn) error) error {
 	return c.retry(ctx, s, func() error { return c.borrow(ctx, f) })
 }
 
-// askInTurn is like ask, for queries that hundreds of replicas may make at the same moment.
+// askInTurn is like ask, for queries that hundreds of replicas may make at the same moment. Each attempt waits for its
+// turn, or the retries of an overload would keep it going. Queries that have failed on several nodes have a line of their
+// own, so that streams without a majority do not hold up the others.
 func (c *Client) askInTurn(ctx context.Context, s stream, f func(*conn) error) error {
-	defer c.queries.enter(ctx)()
-	return c.ask(ctx, s, f)
+	ctx, cancel := either(ctx, c.ctx)
+	defer cancel()
+	attempts := 0
+	return c.retry(ctx, s, func() error {
+		line := c.queries
+		if attempts >= min(len(c.hosts), 3) {
+			line = c.retries
+		}
+		attempts++
+		defer line.enter(ctx)()
+		return c.borrow(ctx, f)
+	})
 }
 
 // A client keeps maxIdle connections for short queries. During a burst it keeps up to maxSpare, for a short time: logins

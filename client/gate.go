@@ -12,7 +12,7 @@ import (
 // is slow, because the cluster is far away or overloaded, places are kept longer, so that about four times as many work.
 type gate struct {
 	places chan struct{}
-	took   atomic.Int64 // the duration of the work that has ended last
+	took   atomic.Int64 // how long the slowest of the recent pieces of work has taken
 }
 
 // The limits of the time for which work keeps its place.
@@ -33,7 +33,7 @@ func (g *gate) enter(ctx context.Context) (leave func()) {
 	began := time.Now()
 	slow := time.AfterFunc(min(max(time.Duration(g.took.Load())/4, minGateTime), maxGateTime), func() { <-g.places })
 	return func() {
-		g.took.Store(int64(time.Since(began)))
+		g.took.Store(max(int64(time.Since(began)), g.took.Load()/4*3))
 		if slow.Stop() {
 			<-g.places
 		}

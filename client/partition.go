@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	mathrand "math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -16,6 +17,7 @@ type partition struct {
 	group     *Partitions
 	candidate candidate // all its claims have one token, so that none waits for the lease of an earlier one
 	opened    chan struct{}
+	started   func()        // lets another partition start
 	wake      chan struct{} // follow has something to look at
 
 	urgent      atomic.Bool          // a Sync waits for the next fetch
@@ -60,6 +62,8 @@ func newPartition(group *Partitions, s stream, state State) *partition {
 
 // start opens the stream, and runs the replica until it stops.
 func (p *partition) start() {
+	p.started = sync.OnceFunc(p.group.starts.enter(p.ctx))
+	defer p.started()
 	if err := p.open(); err != nil {
 		p.stop(err)
 	}

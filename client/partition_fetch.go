@@ -29,7 +29,7 @@ const (
 
 	// The partitions of an instance take turns, fetchSpacing apart. So if many are busy, each fetches more entries at a
 	// time, and following takes little from the appends. None waits longer than maxFetchDelay.
-	fetchSpacing  = 5 * time.Millisecond
+	fetchSpacing  = 10 * time.Millisecond
 	maxFetchDelay = time.Second
 )
 
@@ -108,8 +108,7 @@ func (p *partition) fetch(ctx context.Context, at Position, until int64, lineari
 		consistency = "linearizable"
 	}
 	named := 0
-	defer p.client.queries.enter(ctx)()
-	err = p.client.borrow(ctx, func(conn *conn) (err error) {
+	err = p.client.askInTurn(ctx, p.stream, func(conn *conn) (err error) {
 		// The node's own catalog shows, without a round trip, what the name has meant there before and after the read.
 		identify := func() {
 			conn.sendPrepared(setConsistency, "local")

@@ -102,6 +102,7 @@ func (p *partition) listen(conn *conn) error {
 			if answers == 2 {
 				_, err = p.refresh() // for the entries from before the LISTEN
 				p.attentive.Store(true)
+				p.started()
 			}
 		case *pgproto3.NotificationResponse:
 			err = p.notified(msg)

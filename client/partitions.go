@@ -24,6 +24,7 @@ type Partitions struct {
 
 	claims, listeners *sessionPool
 	campaigns         chan struct{} // has an element for each partition that is claiming its stream
+	starts            *gate         // so that the first partitions lead before the last are opened
 	replays           *gate
 	fetches           fetchTurns
 	leaving           atomic.Bool
@@ -67,7 +68,7 @@ func (c *Client) ReplicatePartitions(
 	ps := &Partitions{
 		client: c, opts: opts, batchInterval: cmp.Or(max(c.BatchInterval, 0), defaultBatchInterval),
 		presence: newPresence(c, service, opts), campaigns: make(chan struct{}, maxCampaigns), replays: newGate(2),
-		finished: make(chan struct{}), byName: make(map[stream]*partition),
+		starts: newGate(8), finished: make(chan struct{}), byName: make(map[stream]*partition),
 	}
 	ps.presence.report, ps.presence.changed = ps.report, ps.wakeVacant
 	if !opts.ReadOnly {

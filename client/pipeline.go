@@ -245,7 +245,9 @@ func (p *pipeline) receiveAll() error {
 			}
 		case *pgproto3.NoticeResponse:
 			o.uncompared = o.uncompared || isUncompared(msg)
-			p.client.log().Warn("walle: "+msg.Message, "stream", string(p.stream), "detail", msg.Detail, "hint", msg.Hint)
+			if msg.Severity != "DEBUG" { // with those, a node checks that its client is still connected
+				p.client.log().Warn("walle: "+msg.Message, "stream", string(p.stream), "detail", msg.Detail, "hint", msg.Hint)
+			}
 		case *pgproto3.ErrorResponse:
 			refusal := newServerError(msg)
 			if refusal.SeverityUnlocalized == "FATAL" {

@@ -74,7 +74,6 @@ func (g *reign) trim(ctx context.Context, m mark) error {
 	if m.Entry == 0 {
 		return nil
 	}
-	defer g.replica.client.queries.enter(ctx)()
 	return g.claim.Trim(ctx, m.Entry)
 }
 

@@ -27,7 +27,7 @@ type WriterWatch struct {
 	pause    backoff.Delay      // a change reaches the replicas one after the other, so the first pauses are short
 	versions map[replication.NodeID]uint64
 
-	inStep    bool             // the watched replicas follow the writer, so their state changes if it is released or replaced
+	inStep    bool             // the watched replicas agree with the majority, so a release or a claim changes their state
 	links     <-chan struct{}  // closed when a link has changed
 	waryUntil replication.Time // the watch does not rest before then, since a link has changed
 }
@@ -69,6 +69,9 @@ func (w *WriterWatch) Writer() Writer { return writerOf(w.followed, w.followed.P
 // Update waits until the writer may have changed, at most for watchRest, and finds out.
 func (w *WriterWatch) Update(ctx context.Context, config replication.Configuration) error {
 	in, pause := w.inspector, w.pause.Next()
+	if w.inStep {
+		pause = watchPauseMax
+	}
 	if !w.followed.Claim.IsZero() {
 		if w.inStep && in.cfg.Clock.Now() >= w.waryUntil {
 			pause = watchRest
@@ -106,6 +109,8 @@ func (w *WriterWatch) look(ctx context.Context, config replication.Configuration
 
 // decide updates the writer, and reports whether the answers are enough for that.
 func (w *WriterWatch) decide(config replication.Configuration, answers map[replication.NodeID]replication.Status) bool {
+	here, answered := answers[w.inspector.cfg.Self]
+	_, hosted := w.inspector.cfg.Node.Progress(w.stream)
 	w.inStep = false
 	for _, n := range config.Nodes() {
 		s := answers[n]
@@ -116,8 +121,6 @@ func (w *WriterWatch) decide(config replication.Configuration, answers map[repli
 			continue
 		}
 		w.until = w.inspector.cfg.Clock.Now() + remaining
-		here := answers[w.inspector.cfg.Self]
-		_, hosted := w.inspector.cfg.Node.Progress(w.stream)
 		w.inStep = !hosted || (here.Claim == s.Claim && here.Follows() && here.Remaining > 0)
 		switch {
 		case s.Holder.IsNode():
@@ -129,7 +132,7 @@ func (w *WriterWatch) decide(config replication.Configuration, answers map[repli
 	}
 	over := config.Blocks(func(n replication.NodeID) bool { s, ok := answers[n]; return ok && !w.mayHold(s) })
 	if over {
-		w.followed = replication.Status{}
+		w.followed, w.inStep = replication.Status{}, answered && here.Lease == 0 && here.Remaining == 0
 	}
 	return over
 }

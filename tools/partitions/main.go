@@ -91,6 +91,11 @@ func (b *bench) run(walle, boat string, names []string) error {
 			return err
 		}
 	}
+	began := time.Now()
+	if err := b.walle.await(allLed); err != nil {
+		return err
+	}
+	fmt.Printf("%d streams are created and led after %v\n", b.partitions, time.Since(began).Round(time.Millisecond))
 	for _, name := range names {
 		if err := b.settle(); err != nil {
 			return fmt.Errorf("before %s: %w", name, err)

@@ -18,6 +18,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/internal/rpc"
@@ -63,6 +64,8 @@ var ErrNoQuorum = errors.New("no quorum")
 // Inspector asks the questions of one node, and answers those of the others. Any goroutine may call it.
 type Inspector struct {
 	cfg Config
+
+	watches atomic.Int64 // how many WriterWatches are in Update
 
 	mu     sync.Mutex // guards spaces
 	spaces map[replication.NodeID]spaceSeen

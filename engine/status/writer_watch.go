@@ -38,6 +38,9 @@ const (
 	watchRest     = 10 * time.Second
 	// watchOverdue is the pause while a lease should have expired, and the members do not agree on that yet.
 	watchOverdue = 20 * time.Millisecond
+	// Pauses grow with each watchCrowd watches of a node. Otherwise the polls for a thousand streams that have lost their
+	// writers in an overload would keep that overload going.
+	watchCrowd = 100
 	// watchDoubts is after how many undecided looks all members are asked: one of the quickest may be behind.
 	watchDoubts = 4
 )
@@ -72,6 +75,8 @@ func (w *WriterWatch) Update(ctx context.Context, config replication.Configurati
 	if w.inStep {
 		pause = watchPauseMax
 	}
+	pause = min(pause*time.Duration(1+in.watches.Add(1)/watchCrowd), watchRest)
+	defer in.watches.Add(-1)
 	if !w.followed.Claim.IsZero() {
 		if w.inStep && in.cfg.Clock.Now() >= w.waryUntil {
 			pause = watchRest
@@ -132,7 +137,7 @@ func (w *WriterWatch) decide(config replication.Configuration, answers map[repli
 	}
 	over := config.Blocks(func(n replication.NodeID) bool { s, ok := answers[n]; return ok && !w.mayHold(s) })
 	if over {
-		w.followed, w.inStep = replication.Status{}, answered && here.Lease == 0 && here.Remaining == 0
+		w.followed, w.inStep = replication.Status{}, answered && here.Remaining == 0
 	}
 	return over
 }

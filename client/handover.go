@@ -43,6 +43,9 @@ func (ps *Partitions) HandOver(ctx context.Context) error {
 		fewAtATime(ctx, ps.led(), func(p *partition) {
 			switch roster := ps.presence.roster.Load(); roster.preferred[p.stream] {
 			case "", ps.presence.self:
+				if err := p.leaveSnapshot(ctx); err != nil {
+					p.stop(err)
+				}
 				p.resignAndWait(ctx, false)
 			default:
 				if roster.successor(p.stream) != "" {

@@ -55,7 +55,7 @@ func newPartition(group *Partitions, s stream, state State) *partition {
 		client: r.client, stream: s, opts: r.opts, token: rand.Text(), route: &route{pool: group.claims, stream: s},
 	}
 	p.compared.Store(-1)
-	r.driver = p
+	r.driver, r.followerDelay = p, group.batchInterval+maxFetchDelay+lookEvery
 	r.ctx, r.stop = context.WithCancelCause(group.ctx)
 	return p
 }
@@ -191,7 +191,7 @@ func (p *partition) campaign() (*Claim, error) {
 	case <-p.ctx.Done():
 		return nil, context.Cause(p.ctx)
 	}
-	if !p.mayCampaign() {
+	if !p.mayCampaign() || !sleep(p.ctx, p.group.claims.strain()) {
 		return nil, nil
 	}
 	claim, err := p.claim()

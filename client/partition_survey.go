@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -9,12 +10,36 @@ import (
 )
 
 const (
-	// surveyEvery is how often one query looks for what no notification tells: a trim, a rename or a recovery.
+	// surveyEvery is how often a leader looks for what no notification tells: a trim, a rename or a recovery.
 	surveyEvery = 5 * time.Second
 	// surveyDoubts is how many partitions without a leader listen anew after each survey. A node that is cut off reports
 	// that there are no leaders; a new LISTEN fails there, and so moves the whole session to another node.
-	surveyDoubts = 8
+	surveyDoubts = 2
+	// surveySize limits the streams of one query, for each of which the node asks the members.
+	surveySize = 100
 )
+
+// surveyAll surveys the partitions that this instance leads in each round, and the others in turns.
+func (ps *Partitions) surveyAll() {
+	for round := 0; ps.ctx.Err() == nil; round++ {
+		var due []*partition
+		all := ps.list()
+		for i, p := range all {
+			if p.reign.Load() != nil || (i+round)%(1+len(all)/surveySize) == 0 {
+				due = append(due, p)
+			}
+		}
+		if len(due) == 0 {
+			sleep(ps.ctx, lookEvery)
+		}
+		for some := range slices.Chunk(due, surveySize) {
+			sleep(ps.ctx, surveyEvery*time.Duration(len(some))/time.Duration(len(due)))
+			if err := survey(ps.ctx, ps.client, some); err != nil && !isTemporary(err) {
+				ps.client.log().Warn("walle: cannot check the partitions' streams", "error", err)
+			}
+		}
+	}
+}
 
 // survey compares partitions with what one node knows. A stream without a majority only delays it.
 func survey(ctx context.Context, c *Client, partitions []*partition) error {

@@ -105,11 +105,7 @@ func (ps *Partitions) run() {
 		ps.running.Go(func() { ps.presence.announceAll(ps.ctx) })
 		ps.running.Go(ps.rebalance)
 	}
-	for sleep(ps.ctx, surveyEvery) {
-		if err := survey(ps.ctx, ps.client, ps.list()); err != nil && !isTemporary(err) {
-			ps.client.log().Warn("walle: cannot check the partitions' streams", "error", err)
-		}
-	}
+	ps.surveyAll()
 	ps.list() // takes the lock, so an Add has either started its partition by now, or fails
 	ps.running.Wait()
 }

@@ -261,7 +261,6 @@ func TestPartitionSnapshotIsReplaced_Slow(t *testing.T) {
 	f.awaitLead(a)
 	f.propose(a, "a", "b")
 	f.part(0).exec("TRIM STREAM %s TO 3")
-	f.part(0).awaitSnapshot()
-	ben := f.join("ben", 1, long)
+	ben := f.join("ben", 1, long) // it has to wait for the new snapshot
 	f.wantState(ben.replicas[0], ben.texts[0], "ab")
 }

@@ -20,6 +20,8 @@ type presence struct {
 	stream   stream
 	create   bool
 	self     string
+	run      string // tells this instance from another with the same name
+	twins    sync.Once
 	interval time.Duration                     // between two announcements if nothing changes
 	report   func() (streams, behind []stream) // what to announce, in sorted lists
 	changed  func()                            // is called after each new roster
@@ -35,6 +37,7 @@ type presence struct {
 // announcement is an entry of that stream, as JSON. Later releases may add fields.
 type announcement struct {
 	Instance string   `json:"instance"`
+	Run      string   `json:"run"`
 	ValidMS  int64    `json:"valid_ms"`
 	Streams  []stream `json:"streams,omitzero"` // nil if they have not changed; empty if the instance is leaving
 	Behind   []stream `json:"behind,omitempty"`
@@ -49,6 +52,7 @@ func newPresence(c *Client, service string, opts Options) *presence {
 		client: c, stream: stream(service + "_instances"), create: opts.Create, self: cmp.Or(opts.Name, rand.Text()),
 		interval: min(max(cmp.Or(opts.Lease, defaultLease)/5, lookEvery), defaultLease/5), due: make(chan struct{}, 1),
 	}
+	p.run = rand.Text()
 	p.roster.Store(new(roster))
 	return p
 }
@@ -118,6 +122,12 @@ func setOf(list []stream) map[stream]bool {
 }
 
 func (p *presence) hear(a *announcement) {
+	if a.Instance == p.self && a.Run != p.run {
+		p.twins.Do(func() {
+			p.client.log().Warn("walle: another instance has the same Options.Name, so leaders are neither spread nor found",
+				"name", p.self)
+		})
+	}
 	if a.Asks && a.Instance != p.self {
 		p.asked.Store(true)
 		signal(p.due)
@@ -184,7 +194,9 @@ func (p *presence) announceAll(ctx context.Context) {
 		}
 		p.forgetSilent()
 		streams, behind := p.report()
-		a := announcement{Instance: p.self, ValidMS: p.interval.Milliseconds() * 7 / 2, Behind: behind, Asks: p.lacks.Swap(false)}
+		a := announcement{
+			Instance: p.self, Run: p.run, ValidMS: p.interval.Milliseconds() * 7 / 2, Behind: behind, Asks: p.lacks.Swap(false),
+		}
 		if p.asked.Swap(false) || a.Asks || toldStreams == nil || !slices.Equal(streams, toldStreams) {
 			a.Streams = append([]stream{}, streams...)
 			toldStreams = a.Streams

@@ -81,6 +81,7 @@ type reign struct {
 	snapshotting chan struct{} // a lock
 	snapshotDue  chan struct{}
 	snapshotAt   atomic.Int64 // the value of machine.logged at which the next one is due
+	guarded      atomic.Int64 // the first entry for which guardSnapshot has done its work
 }
 
 // proposal is an entry on its way to the log and the machine.
@@ -117,6 +118,7 @@ func (g *reign) run(ctx context.Context) {
 	workers.Go(g.applyAll)
 	workers.Go(func() { g.snapshotWhenDue(ctx) })
 	workers.Go(func() { g.guardSnapshot(ctx) })
+	workers.Go(func() { g.trimFailedImport(ctx) })
 	<-ctx.Done()
 	_ = g.claim.resignSoon() // otherwise its lease expires
 	g.turn <- struct{}{}

@@ -18,6 +18,8 @@ type Replica struct {
 	machine *machine
 	driver  driver
 
+	followerDelay time.Duration // how long a healthy follower may wait before it reads an entry
+
 	ctx      context.Context
 	stop     context.CancelCauseFunc
 	finished chan struct{} // closed when run has returned
@@ -28,7 +30,7 @@ type Replica struct {
 	tails    tailQueue
 
 	first   atomic.Int64 // the stream's first entry, as far as it is known
-	trimmed event        // first has changed
+	trimmed event        // first has changed, or was checked
 }
 
 // driver is how a replica learns of entries and leaders, and gets its claim. A [solo] has sessions of its own for that,
@@ -138,14 +140,15 @@ func (r *Replica) logRetention() {
 }
 
 // Close stops the replica, and resigns if it leads. No function of the state runs afterwards. It returns the error that
-// had stopped the replica before, if any.
+// had stopped the replica before, if any, or ErrTrimmed if it could not replace a snapshot that was trimmed.
 func (r *Replica) Close() error {
+	unsaved := r.leaveSnapshot(r.ctx)
 	r.stop(errReplicaClosed)
 	<-r.finished
 	if err := context.Cause(r.ctx); !errors.Is(err, ErrClosed) {
 		return err
 	}
-	return nil
+	return unsaved
 }
 
 // Context returns a context that ends when the replica stops. Its context.Cause is ErrClosed, ErrDiverged, ErrTrimmed,
@@ -321,7 +324,7 @@ func (r *Replica) rebuild() error {
 // replay applies the log up to an entry. If the next one was trimmed, it continues from the last snapshot.
 func (r *Replica) replay(ctx context.Context, until int64) error {
 	trimmed := func(err error) bool { return errors.Is(err, ErrTrimmed) && !isStateError(err) }
-	for tried := (mark{}); ; {
+	for tried, waited := (mark{}), time.Duration(0); ; {
 		err := r.consume(ctx, until)
 		if !trimmed(err) {
 			return err
@@ -331,9 +334,15 @@ func (r *Replica) replay(ctx context.Context, until int64) error {
 		case findErr != nil:
 			return findErr
 		case m == tried, m.Entry <= r.machine.position().Entry && err != errImported:
-			return fmt.Errorf("%w, and no snapshot covers them", err)
+			running := r.ctx != nil // Replicate itself reports the error at once
+			if !running || r.machine.state.Restore == nil || waited >= replacementTime {
+				return fmt.Errorf("%w, and no snapshot covers them", err)
+			}
+			sleep(ctx, time.Second)
+			waited += time.Second
+			continue
 		}
-		tried = m
+		tried, waited = m, 0
 		if err := r.restore(ctx, m); err != nil && !trimmed(err) { // else a newer snapshot may have replaced it
 			return err
 		}

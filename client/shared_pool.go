@@ -93,6 +93,11 @@ func (p *sessionPool) patience() time.Duration {
 	return min(max(p.leaseShare(10), 4*time.Duration(p.slowest.Load())), p.leaseShare(4))
 }
 
+// strain is how long a campaign should wait, because replies have been slow enough to endanger the present claims.
+func (p *sessionPool) strain() time.Duration {
+	return min(time.Duration(p.slowest.Load())-p.leaseShare(10)/2, p.leaseShare(10))
+}
+
 // noteReply records how long a request has taken.
 func (p *sessionPool) noteReply(took time.Duration, claimed bool) {
 	p.slowest.Store(max(int64(took), p.slowest.Load()/32*31))

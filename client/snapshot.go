@@ -55,7 +55,8 @@ func (r *Replica) Snapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := g.importState(ctx); err != ErrNotEmpty {
+	// The state may simply be empty, so this must not stop the instances of release 0.5, as Import does.
+	if _, err := g.importState(ctx, anchor()); err != ErrNotEmpty {
 		return err
 	}
 	e, err := r.extent(ctx)
@@ -66,6 +67,7 @@ func (r *Replica) Snapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	sleep(ctx, r.followerDelay-r.machine.sinceLastCommand()) // or healthy followers would have to restore the snapshot
 	return g.trim(ctx, taken)
 }
 

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -13,8 +14,8 @@ import (
 // take space, and a full disk is the usual reason for a TRIM.
 func (g *reign) guardSnapshot(ctx context.Context) {
 	r := g.replica
-	checked, pause := int64(0), time.Second
-	for r.trimmed.await(ctx, func() bool { return r.first.Load() != checked }) == nil {
+	pause := time.Second
+	for r.trimmed.await(ctx, func() bool { return r.first.Load() != g.guarded.Load() }) == nil {
 		first := r.first.Load()
 		err := g.ensureSnapshot(ctx, first)
 		if err != nil && ctx.Err() == nil {
@@ -22,7 +23,9 @@ func (g *reign) guardSnapshot(ctx context.Context) {
 				"stream", string(r.stream), "first_entry_id", first, "error", err)
 		}
 		if err == nil || err == errNoSnapshots {
-			checked, pause = first, time.Second
+			pause = time.Second
+			g.guarded.Store(first)
+			r.trimmed.notify()
 			continue
 		}
 		if !sleep(ctx, pause) {
@@ -30,6 +33,26 @@ func (g *reign) guardSnapshot(ctx context.Context) {
 		}
 		pause = min(2*pause, time.Minute)
 	}
+}
+
+// replacementTime is how long instances wait for the leader to replace a snapshot.
+const replacementTime = 15 * time.Second
+
+// leaveSnapshot lets a leader that is about to stop look for a trim once more: it may be the last instance.
+func (r *Replica) leaveSnapshot(ctx context.Context) error {
+	g, err := r.leading()
+	if err != nil {
+		return nil
+	}
+	brief, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	_, _ = r.extent(brief) // without an answer, the last one counts
+	ctx, cancel = context.WithTimeout(ctx, replacementTime)
+	defer cancel()
+	if r.trimmed.await(ctx, func() bool { return r.first.Load() <= max(g.guarded.Load(), 1) }) != nil {
+		return fmt.Errorf("%w: stream %q may have no snapshot that covers them", ErrTrimmed, string(r.stream))
+	}
+	return nil
 }
 
 var errNoSnapshots = errors.New("State.Snapshot is nil")

@@ -85,3 +85,35 @@ func TestSnapshotOfPreloadedState(t *testing.T) {
 	f.ok(a.Snapshot(f.ctx))
 	f.wantState(f.replicate(&next, client.Options{}), &next, "olda")
 }
+
+// TestCloseAfterTrim fails if the last instance stops without replacing a snapshot that has just been trimmed.
+func TestCloseAfterTrim(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	anna := f.join("anna", 1, long)
+	for f, instance := range map[*fixture]struct {
+		replica *client.Replica
+		close   func(*client.Replica) error
+	}{
+		f:         {f.replicate(new(text), client.Options{}), (*client.Replica).Close},
+		f.part(0): {anna.replicas[0], func(*client.Replica) error { return anna.Close() }},
+	} {
+		f.awaitLead(instance.replica)
+		f.propose(instance.replica, "a", "b")
+		f.exec("TRIM STREAM %s TO 3")
+		f.ok(instance.close(instance.replica))
+		var next text
+		f.wantState(f.replicate(&next, client.Options{}), &next, "ab")
+	}
+}
+
+// TestFailedImportIsTrimmed fails if a service keeps the opening of a failed import, at which release 0.5 would stop.
+func TestFailedImportIsTrimmed(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	c := f.client()
+	_, err := c.Import(f.ctx, f.stream, writing("x", context.Canceled), client.Options{})
+	f.fails(err, context.Canceled, "")
+	f.propose(f.lead(new(text), client.Options{}), "a")
+	f.poll("the opening is trimmed", func() bool { first, _ := c.Oldest(f.ctx, f.stream); return first > 1 })
+}

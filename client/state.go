@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // State is a deterministic state machine. Its functions, and the one passed to [Replica.Update], never run at the same
@@ -82,22 +83,24 @@ type machine struct {
 	stream      stream
 	fingerprint int64
 
-	mu       sync.Mutex // held while a function of the state runs; guards the next block
-	state    State
-	at       Position // of the last entry that was consumed
-	applied  Position // of the last command, or of a later snapshot
-	partial  []byte   // the parts so far of a large command
-	invalid  bool     // the state must be rebuilt
-	snapshot mark     // the last one that was seen
-	captured uint64   // the ID of the last snapshot of this very state
+	mu        sync.Mutex // held while a function of the state runs; guards the next block
+	state     State
+	at        Position  // of the last entry that was consumed
+	applied   Position  // of the last command, or of a later snapshot
+	appliedAt time.Time // when the last command was applied
+	partial   []byte    // the parts so far of a large command
+	invalid   bool      // the state must be rebuilt
+	snapshot  mark      // the last one that was seen
+	captured  uint64    // the ID of the last snapshot of this very state
 
 	broken atomic.Pointer[stateError] // Apply has failed, perhaps halfway; set under mu
 
-	reached  atomic.Int64 // at.Entry, or -1 if the state is unusable; for those who must not wait for the state
-	progress event        // reached has changed
-	logged   atomic.Int64 // bytes of commands since the last snapshot
-	tail     atomic.Int64 // the last entry that is known to be in the log
-	imported atomic.Int64 // the entry of an imported snapshot that the machine has met in the log
+	reached   atomic.Int64 // at.Entry, or -1 if the state is unusable; for those who must not wait for the state
+	progress  event        // reached has changed
+	logged    atomic.Int64 // bytes of commands since the last snapshot
+	tail      atomic.Int64 // the last entry that is known to be in the log
+	importing atomic.Bool  // it has met the opening of an import, and no snapshot since
+	imported  atomic.Int64 // the entry of an imported snapshot that the machine has met in the log
 }
 
 // raise sets v to at least n.
@@ -114,6 +117,12 @@ func (m *machine) lastApplied() Position {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.applied
+}
+
+func (m *machine) sinceLastCommand() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Since(m.appliedAt)
 }
 
 // tieTo names the stream whose entries the machine gets. It precedes all other calls.
@@ -168,7 +177,7 @@ func (m *machine) consume(at Position, data []byte) (result any, err error) {
 }
 
 func (m *machine) appliedLocked(at Position, size int) {
-	m.at, m.applied, m.partial = at, at, nil
+	m.at, m.applied, m.partial, m.appliedAt = at, at, nil, time.Now()
 	m.logged.Add(int64(size) + entryOverhead)
 }
 
@@ -190,6 +199,8 @@ func (m *machine) decodeLocked(data []byte) (command []byte, complete bool, err 
 		}
 		m.partial = append(before, body...)
 		return m.partial, kind == kindLastPart, nil
+	case kindImport:
+		m.importing.Store(true)
 	case kindSnapshotEnd:
 		return nil, false, m.noteSnapshotLocked(data)
 	}
@@ -215,6 +226,7 @@ func (m *machine) noteSnapshotLocked(data []byte) error {
 		m.applied = Position{m.fingerprint, end.Entry, end.Term}
 	}
 	m.snapshot = end
+	m.importing.Store(false)
 	m.logged.Store(0)
 	return nil
 }

@@ -68,7 +68,7 @@ type schedule struct {
 
 func (o options) allSchedules() map[string]schedule {
 	const drill = "-spares 0 -node-flags= -loopback -disk 128 -workloads feed -rate 10 -pace 100ms"
-	const fleet = "-layout fleet -disk 128 -workloads cargo,writers,shared -streams 2 -pace 200ms -fault-time 20s " +
+	const fleet = "-layout fleet -disk 128 -workloads cargo,writers,shared -streams 2 -pace 500ms -fault-time 20s " +
 		"-faults host-*,zone-*,region-*,kill,drain"
 	// No node is killed on an island, because a node does not start to serve without the catalog.
 	const island = "-workloads kv,writers,shared -streams 2 -pace 100ms -faults kv-kill,kv-pause,kv-wipe,pause"

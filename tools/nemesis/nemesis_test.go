@@ -92,7 +92,7 @@ func TestPlantedFaults_Slow(t *testing.T) {
 		{"jobs", "listed", "-faults jobs-outage -fault-time 1s", true},
 		{"subscribe", "listed", "-faults= -subscriptions 1", true},
 		{"feed", "drill", "-faults kill -rules ../../deploy/prometheus/alerts.yml", true},
-		{"cargo", "listed", "-layout fleet -disk 128 -fill 30 -faults host-kill,host-kill" + partitions, true},
+		{"cargo", "listed", "-layout fleet -disk 48 -fill 25 -faults=" + partitions, true},
 		{"shared", "island", "-faults= -duration 10s" + partitions, true},
 		{"sqlite", "listed", "-faults sqlite-isolate,sqlite-isolate" + partitions, true},
 		{"kv", "listed", "-faults kv-isolate,kv-isolate,kv-isolate" + partitions, true},

@@ -80,9 +80,19 @@ func (w *Cargo) Prepare(ctx context.Context, r *campaign.Run) error {
 		}
 	}
 	if r.Plant(campaign.NoSpace) {
-		w.crates[0].large = r.Nodes.Disk // it outgrows every disk
+		w.overfill(ctx)
 	}
 	return nil
+}
+
+// overfill plants a fault: one stream grows until the run notices that it is refused.
+func (w *Cargo) overfill(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, w.run.Patience)
+	defer cancel()
+	w.crates[0].large = w.run.Nodes.Disk
+	for !w.run.Failed() && w.run.Rest(ctx, 1) {
+		w.run.Refused("cargo", w.run.Cluster.Nodes[0].Do(ctx, w.append(w.crates[0])))
+	}
 }
 
 // emptiest returns the node with the emptiest disk in each region, and whether one of these is full enough.

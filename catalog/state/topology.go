@@ -106,10 +106,11 @@ func (s *Snapshot) topology(v View) *topology {
 		}
 		return domains[l]
 	}
+	located := s.Located()
 	for i := range s.nodes {
 		n := &s.nodes[i]
-		region := number(label{0, n.Region})
-		zone := number(label{region, n.Zone})
+		region := number(label{0, located[i].Region})
+		zone := number(label{region, located[i].Zone})
 		gone := n.state == NodeDropped || v.isAway(n.ID)
 		t.sites[i] = site{
 			id: n.ID, hash: xxhash.Sum64String(n.Name),
@@ -119,8 +120,8 @@ func (s *Snapshot) topology(v View) *topology {
 		}
 	}
 	t.chosenIn = make([]int, len(domains)+1)
-	t.markUnlocated(func(i int) (domain, domain, string) { return 0, t.sites[i].region, s.nodes[i].Region })
-	t.markUnlocated(func(i int) (domain, domain, string) { return t.sites[i].region, t.sites[i].zone, s.nodes[i].Zone })
+	t.markUnlocated(func(i int) (domain, domain, string) { return 0, t.sites[i].region, located[i].Region })
+	t.markUnlocated(func(i int) (domain, domain, string) { return t.sites[i].region, t.sites[i].zone, located[i].Zone })
 	t.weigh()
 	return t
 }

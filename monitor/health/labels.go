@@ -25,9 +25,9 @@ func mixedLabels(nodes []state.Node) (notes []Finding) {
 		})
 		switch {
 		case n.Region == "" && slices.ContainsFunc(nodes, hasRegion):
-			note.Reason = fmt.Sprintf("Node %s has no --region, but other nodes have. It may be left without replicas.", name)
+			note.Reason = fmt.Sprintf("Node %s has no --region, but other nodes have. Replicas may be spread badly.", name)
 		case n.Zone == "" && slices.ContainsFunc(nodes, hasZone):
-			note.Reason = fmt.Sprintf("Node %s has no --zone, but other nodes have. It may be left without replicas.", name)
+			note.Reason = fmt.Sprintf("Node %s has no --zone, but other nodes have. Replicas may be spread badly.", name)
 		case rival >= 0 && !isLoopback(n.HostName()): // on loopback, the labels are a trial
 			note.Reason = fmt.Sprintf("Nodes %s and %s share host %s, but name different zones or regions.",
 				quote.Line(labelled[rival].Name), name, quote.Line(n.HostName()))

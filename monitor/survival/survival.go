@@ -97,7 +97,7 @@ func (k Kind) domains(s *state.Snapshot) map[string][]state.Node {
 
 // located lists the nodes that belong to the cluster, and have said where they are.
 func located(s *state.Snapshot) []state.Node {
-	return slices.DeleteFunc(s.Nodes(), func(n state.Node) bool { return s.StateOf(n.ID) == state.NodeDropped || n.Newest == 0 })
+	return slices.DeleteFunc(s.Located(), func(n state.Node) bool { return s.StateOf(n.ID) == state.NodeDropped || n.Newest == 0 })
 }
 
 // zoneOf names a node's zone together with its region, since regions may use the same names for their zones.

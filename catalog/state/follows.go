@@ -55,9 +55,11 @@ func sameRegions(a, b []string) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(r string) bool { return !slices.Contains(b, r) })
 }
 
-// regionsToFollow returns the regions for the consumers of a stream. For a pinned stream these are the regions of the
-// named nodes, unless they have too few nodes for a consumer, or all nodes.
-func (s *Snapshot) regionsToFollow(stream *Desc) []string {
+// regionsToFollow returns the regions for a consumer of a stream. For a pinned stream these are the regions of the named
+// nodes, unless they have too few nodes for the replicas, or all nodes. Nobody has confined the consumer to them, so it
+// gets another region for its stand-ins while too many of their nodes are drained or absent.
+func (t *topology) regionsToFollow(stream *Desc, replicas int) []string {
+	s := t.snapshot
 	if !stream.Pinned || s.cluster < Version9 {
 		return stream.Regions
 	}
@@ -73,12 +75,29 @@ func (s *Snapshot) regionsToFollow(stream *Desc) []string {
 			pinned.Regions = append(pinned.Regions, n.Region)
 		}
 	}
-	nodes := s.nodesFor(&pinned)
-	if slices.Contains(pinned.Regions, "") || nodes < max(len(named), replicasDefault) || nodes == s.nodesFor(stream) {
+	if slices.Contains(pinned.Regions, "") || s.nodesFor(&pinned) < max(replicas, replicasDefault) {
+		return stream.Regions
+	}
+	for i := 0; i < len(t.sites) && t.stayingIn(&pinned) < replicas; i++ {
+		if n := &t.sites[i]; n.stays && stream.within(n.regionName) && !pinned.within(n.regionName) {
+			pinned.Regions = append(pinned.Regions, n.regionName)
+		}
+	}
+	if slices.Contains(pinned.Regions, "") || s.nodesFor(&pinned) == s.nodesFor(stream) {
 		return stream.Regions
 	}
 	slices.Sort(pinned.Regions)
 	return pinned.Regions
+}
+
+// stayingIn counts the nodes in the regions of d that may keep their replicas.
+func (t *topology) stayingIn(d *Desc) (nodes int) {
+	for i := range t.sites {
+		if n := &t.sites[i]; n.stays && d.within(n.regionName) {
+			nodes++
+		}
+	}
+	return nodes
 }
 
 // inherit gives a new consumer those parts of its stream's placement that req leaves open.
@@ -99,8 +118,9 @@ func (s *Snapshot) inherit(req *CreateRequest, v View) Follows {
 // replicas, it returns the fallback, so that the statement does not fail. The planner sees to the rest.
 func (s *Snapshot) followedNow(c *Consumer, replicas int, fallback []string, v View) []string {
 	stream, _ := s.StreamByID(c.Stream)
-	regions := s.regionsToFollow(&stream)
-	if s.topology(v).usable(&Desc{Regions: regions}) < replicas {
+	t := s.topology(v)
+	regions := t.regionsToFollow(&stream, replicas)
+	if t.usable(&Desc{Regions: regions}) < replicas {
 		return fallback
 	}
 	return regions
@@ -117,11 +137,11 @@ func (t *topology) following(d *Desc) (p *PlaceAltered, ok bool) {
 		return nil, false
 	}
 	next, wanted := *d, d.wantedReplicas()
-	if d.Follows.Regions {
-		next.Regions = t.snapshot.regionsToFollow(stream)
-	}
 	if d.Follows.Replicas {
 		wanted = max(stream.wantedReplicas(), replicasDefault)
+	}
+	if d.Follows.Regions {
+		next.Regions = t.regionsToFollow(stream, wanted)
 	}
 	if sameRegions(next.Regions, d.Regions) && wanted == d.wantedReplicas() {
 		return nil, false

@@ -35,6 +35,11 @@ func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
 			Detail: fmt.Sprintf("They change from %s to %s.", s.NodeNames(d.Config.Old), s.NodeNames(d.Config.Members))}
 	}
 	next := d
+	if d.Follows.Regions {
+		if stream, _ := s.StreamByID(d.Consumer.Stream); stream.Pinned { // the regions of its pins restrict no statement
+			next.Regions = stream.Regions
+		}
+	}
 	if to.Regions != nil {
 		next.Regions = *to.Regions
 	}

@@ -131,10 +131,24 @@ func (t *topology) choose(r request, roomFirst bool) []replication.NodeID {
 		if i < 0 {
 			break
 		}
+		if t.chosenIn[t.sites[i].host] > 0 && t.trustUnlocated() {
+			i = t.pick(r, near, roomFirst)
+		}
 		take(i)
 	}
 	slices.Sort(members)
 	return members
+}
+
+// trustUnlocated lets the unlocated nodes compete like others, and reports whether there are any. A node that may share
+// a zone with a member is better than one that certainly shares a host.
+func (t *topology) trustUnlocated() (found bool) {
+	for i, c := range t.class {
+		if c == unlocated {
+			t.class[i], found = other, true
+		}
+	}
+	return found
 }
 
 // pick returns the index of the node with the best rank; -1 if none is left. near may be nil.

@@ -35,7 +35,8 @@ func TestRankOfUnlabelledNodes(t *testing.T) {
 		want  int // replicas on the first node
 	}{
 		{[]string{"", "eu/a", "eu/b", "eu/c"}, 0},
-		{[]string{"eu", "eu/a", "eu/a", "eu/b", "eu/b"}, 0},
+		{[]string{"eu//1", "eu/a/2", "eu/a/3", "eu/b/4", "eu/b/5"}, 0},
+		{[]string{"eu//1", "eu/a/2", "eu/a/2", "eu/b/3", "eu/b/3"}, 10}, // the only third host
 		{[]string{"", "eu/a", "eu/b"}, 10},
 		{[]string{"", "", "eu/a", "eu/b", "us/a", "us/b"}, 5},
 	} {
@@ -134,5 +135,25 @@ func TestConsumersFollow(t *testing.T) {
 		}
 		move(Placement{Regions: new([]string), Replicas: 5}, map[string]string{"plain": both})
 		move(Placement{Members: []string{"n0001", "n0002", "n0003"}}, map[string]string{"plain": eu})
+	}
+}
+
+// The regions that a consumer takes from the pins of its stream must block neither its repair nor a statement.
+func TestConsumerOfPinnedStream(t *testing.T) {
+	m := zoned(t, "eu/a", "eu/b", "eu/c", "us/a", "ap/a")
+	stream := m.create(CreateRequest{Name: "s", Members: []string{"n0001", "n0002", "n0003"}})
+	m.create(CreateRequest{Name: "c", Consumer: &Consumer{Stream: stream.ID}})
+	for i, want := range []string{"eu/a eu/b us/a", "eu/a eu/b eu/c"} {
+		m.away[3] = i == 0
+		m.runPlans()
+		if d, _ := m.fold.now.Consumer("c"); m.zonesOf(d.Config) != want {
+			t.Errorf("the consumer is in %s, want %s", m.zonesOf(d.Config), want)
+		}
+	}
+	d, _ := m.fold.now.Consumer("c")
+	for _, to := range []Placement{{Replicas: 5}, {Members: []string{"n0004"}}} {
+		if _, err := m.fold.now.Moved(d, to, View{}); err != nil {
+			t.Errorf("%+v: %v", to, err)
+		}
 	}
 }

@@ -89,12 +89,29 @@ func (t *topology) replaced(d *Desc) Move {
 	if len(members) < len(d.Config.Members) || slices.Equal(members, d.Config.Members) {
 		return Move{Desc: *d}
 	}
+	if shortage.Exists() && t.restoresLostDisk(d, members) {
+		shortage = Shortage{}
+	}
 	if shortage.Exists() {
 		if fewer, ok := t.replacedOne(d); ok {
 			return d.moveTo(fewer, Shortage{})
 		}
 	}
 	return d.moveTo(members, shortage)
+}
+
+// restoresLostDisk reports whether new members replace dropped ones, and end up not much fuller than the others. Such
+// a copy needs no margin. Otherwise a cluster that is nearly full could not replace a dead disk with an equal one.
+func (t *topology) restoresLostDisk(d *Desc, members []replication.NodeID) bool {
+	if t.where(Except(d.Config.Members, members), func(s *site) bool { return !s.lost }) != nil {
+		return false
+	}
+	roomiest := 0.0
+	for _, m := range t.where(d.Config.Members, func(s *site) bool { return !s.lost }) {
+		roomiest = max(roomiest, t.site(m).free)
+	}
+	tooFull := func(s *site) bool { return s.free-t.sizes.Of[d.ID] < max(roomiest/2, continueReserves*s.reserve) }
+	return t.keepsSpread(d, members) && t.where(Except(members, d.Config.Members), tooFull) == nil
 }
 
 // replacedOne returns the members of d after one of several has left its node, if there is room for that. The spread

@@ -167,3 +167,13 @@ func TestRoomForPartOfRepair(t *testing.T) {
 		t.Errorf("the stream has %v", c)
 	}
 }
+
+// An equal disk replaces a dropped one even without a margin. A smaller one does not fill up for that.
+func TestRoomOfReplacedDisk(t *testing.T) {
+	m := newModel(t, 4, 0).withDisks(100, 100, 100, 95)
+	m.put("s", 92*gib, 1, 2, 3)
+	m.apply(&NodeChanged{ID: 3, State: NodeDropped})
+	m.endsOn("s", 1, 2, 3)
+	m.setDisk(4, 100*gib)
+	m.endsOn("s", 1, 2, 4)
+}

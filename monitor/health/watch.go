@@ -66,9 +66,10 @@ func (c *Checker) lookAtStreams(snapshot *state.Snapshot, self replication.NodeI
 	}
 	draining := func(n replication.NodeID) bool { return snapshot.StateOf(n) == state.NodeDraining }
 	for _, d := range snapshot.Waiting(c.cfg.Catalog.Survey.LastView()) {
-		ours := d.Config.Has(self) || d.Shortage.Exists() // perhaps only the planner's node knows the sizes
-		// Where a member has failed, the finding about that node or its copies says enough.
-		if d.Config.Old == nil && ours && (d.PendingMove.Reverted || slices.ContainsFunc(d.Config.Members, draining)) {
+		// Where a member has failed and no node is left, the finding about that node or its copies says enough.
+		asked := d.PendingMove.Reverted || slices.ContainsFunc(d.Config.Members, draining)
+		// Any node reports a shortage, since perhaps only the planner's node knows the sizes.
+		if d.Shortage.Exists() || (d.Config.Old == nil && d.Config.Has(self) && asked) {
 			found.add(MoveStuck, d.ID)
 		}
 	}

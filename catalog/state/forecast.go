@@ -67,6 +67,9 @@ func (t *topology) evacuateLater() (moves []Move) {
 
 func (t *topology) assumeReplaced(d *Desc) Move {
 	move := t.replaced(d)
+	if p, ok := t.following(d); ok && p.Members != nil && t.where(p.Members, (*site).isLeft) == nil {
+		move = d.moveTo(p.Members, Shortage{}) // the consumer gets other regions
+	}
 	if move.Config.Old != nil && t.canChange(d) {
 		t.expect(d, move.Config.Members)
 	}

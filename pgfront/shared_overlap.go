@@ -100,10 +100,12 @@ func (o *overlappedInserts) hasRoom() bool {
 func (o *overlappedInserts) offer(p *portal, most int64) {
 	s := o.session
 	o.offered = nil
-	if !o.pending() && !s.batch.several && !s.reader.BufferedOtherThan("SH") {
+	plan := o.joinable(p.prepared.plan)
+	if plan == nil {
 		return
 	}
-	if plan := o.joinable(p.prepared.plan); plan != nil {
+	// With TLS, the reader gets one record at a time, and libpq sends each statement in a record of its own.
+	if o.pending() || s.batch.several || s.reader.BufferedOtherThan("SH") || s.conn.HasInput() {
 		o.offered = &postponedInsert{plan: plan, statement: p.prepared, most: most}
 		if plan.returning != nil {
 			o.offered.portal = p
@@ -156,8 +158,10 @@ func (o *overlappedInserts) beforeMessage() error {
 // peek returns the next message, if it has arrived and is not a long one.
 func (o *overlappedInserts) peek() (next passedMessage, ok bool) {
 	s := o.session
-	if !s.reader.Ready() && s.conn.HasInput() {
-		_ = s.reader.Fill() // an error of the connection comes again with the next read
+	for !s.reader.Ready() && s.conn.HasInput() { // a message may span several TLS records
+		if s.reader.Fill() != nil {
+			break // the message is a long one, or the next read gets the connection's error again
+		}
 	}
 	next.kind, next.body, ok = s.reader.Peek()
 	return next, ok

@@ -56,7 +56,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	if len(c.peeked) > 0 {
 		n := copy(p, c.peeked)
 		c.peeked = c.peeked[n:]
-		return n, nil
+		return n + c.pollTLS(p[n:]), nil
 	}
 	return c.tls.Read(p)
 }
@@ -69,11 +69,17 @@ func (c *Conn) HasInput() bool {
 	}
 	if len(c.peeked) == 0 { // TLS has buffers of its own, and records without data
 		var first [1]byte
-		c.below.polling = true
-		n, _ := c.tls.Read(first[:]) // an error of the connection comes again with the next Read
-		c.below.polling, c.peeked = false, first[:n]
+		c.peeked = first[:c.pollTLS(first[:])]
 	}
 	return len(c.peeked) > 0
+}
+
+// pollTLS reads from a TLS record that has arrived, without waiting for one.
+func (c *Conn) pollTLS(p []byte) int {
+	c.below.polling = true
+	n, _ := c.tls.Read(p) // an error of the connection comes again with the next Read
+	c.below.polling = false
+	return n
 }
 
 func (c *Conn) Write(p []byte) (int, error) {

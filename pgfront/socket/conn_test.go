@@ -3,12 +3,12 @@
 package socket
 
 import (
-	"io"
 	"runtime"
 	"testing"
 )
 
-// TestHasInputTLS: HasInput finds data in the socket and in the buffers of TLS, and loses none.
+// TestHasInputTLS: HasInput finds data in the socket and in the buffers of TLS, and loses none. The next Read returns
+// more than the byte that HasInput has taken.
 func TestHasInputTLS(t *testing.T) {
 	server, client := securePair(t)
 	for range 2 {
@@ -26,7 +26,7 @@ func TestHasInputTLS(t *testing.T) {
 				t.Errorf("no input before %q", want)
 			}
 			got := make([]byte, len(want))
-			if _, err := io.ReadFull(server, got); err != nil || string(got) != want {
+			if _, err := server.Read(got); err != nil || string(got) != want {
 				t.Fatalf("read %q, want %q: %v", got, want, err)
 			}
 		}

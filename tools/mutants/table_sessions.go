@@ -36,6 +36,8 @@ func sessionMutants() []mutant {
 
 		{name: "sessions: each INSERT of a batch waits for its trial", dir: "pgfront", file: "extended.go", rests: "round trips",
 			test: test{"pgfront", "TestRoundTripsOfSharedStream"}, old: "s.overlapped.offer(p, most)", new: ""},
+		{name: "sessions: a batch ends with its TLS record", dir: "pgfront", file: "shared_overlap.go", rests: "round trips",
+			test: test{"pgfront", "TestRoundTripsWithTLS"}, old: " || s.conn.HasInput()", new: ""},
 		{name: "sessions: any statement runs ahead of a trial", dir: "pgfront", file: "shared_overlap.go", rests: ownAnswer,
 			test: alike, old: " && o.joinable(p.prepared.plan) != nil", new: ""},
 		{name: "sessions: a statement is prepared behind a failed trial", dir: "pgfront", file: "shared_overlap.go",

@@ -127,6 +127,7 @@ func (t *topology) forecast(leaving []replication.NodeID) (f Forecast) {
 			f.NoNode = append(f.NoNode, d.Label())
 		default:
 			f.Moves = append(f.Moves, move.Desc)
+			d.Regions = nil // a consumer may get other regions with its move
 			if len(move.Config.Members) == len(d.Config.Members) && !t.keepsSpread(&d, move.Config.Members) {
 				f.Narrowed = append(f.Narrowed, d.Label())
 			}

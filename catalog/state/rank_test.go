@@ -143,8 +143,8 @@ func TestConsumerOfPinnedStream(t *testing.T) {
 	m := zoned(t, "eu/a", "eu/b", "eu/c", "us/a", "ap/a")
 	stream := m.create(CreateRequest{Name: "s", Members: []string{"n0001", "n0002", "n0003"}})
 	m.create(CreateRequest{Name: "c", Consumer: &Consumer{Stream: stream.ID}})
-	if f := m.fold.now.AfterDrain(View{}, 3); f.NoNode != nil {
-		t.Errorf("a drain is said to leave %q behind", f.NoNode)
+	if f := m.fold.now.AfterDrain(View{}, 3); f.NoNode != nil || f.Narrowed != nil {
+		t.Errorf("a drain is said to leave %q behind, and to narrow %q", f.NoNode, f.Narrowed)
 	}
 	for i, want := range []string{"eu/a eu/b us/a", "eu/a eu/b eu/c"} {
 		m.away[3] = i == 0

@@ -137,7 +137,12 @@ func (s *sharedSession) sendAll() {
 	}
 }
 
+// maxFailures is how many errors in a row, such as a missing majority, are put down to the node. Fewer concern only their
+// seats: moving hundreds of others would deepen an overload.
+const maxFailures = 4
+
 func (s *sharedSession) receiveAll() error {
+	failures := 0
 	var reply []byte
 	claimed := false // it is that of a CLAIM that has succeeded
 	for {
@@ -148,6 +153,7 @@ func (s *sharedSession) receiveAll() error {
 		}
 		switch msg := msg.(type) {
 		case *pgproto3.NotificationResponse:
+			failures = 0
 			s.notify(msg)
 			continue
 		case *pgproto3.NoticeResponse:
@@ -157,8 +163,14 @@ func (s *sharedSession) receiveAll() error {
 			claimed = bytes.HasPrefix(msg.CommandTag, []byte("CLAIM"))
 		case *pgproto3.ErrorResponse:
 			if refusal := newServerError(msg); refusal.isNodeFailure() && !hasCode(refusal, codeRepeat) {
-				return refusal
+				failures++
+				if failures == maxFailures || refusal.SeverityUnlocalized == "FATAL" {
+					return refusal
+				}
+				s.blame(refusal)
 			}
+		case *pgproto3.DataRow:
+			failures = 0
 		}
 		if reply, err = msg.Encode(reply); err != nil {
 			return err

@@ -90,6 +90,9 @@ func (p *sessionPool) probeAfter() time.Duration { return p.leaseShare(10) / 2 }
 // for two sessions to fail, and for a move to a session of the claim's own. While all replies are slow it waits longer:
 // the cluster is overloaded then, and moves would only add to that.
 func (p *sessionPool) patience() time.Duration {
+	if p.lease.Load() == 0 {
+		return 3 * patience // no lease depends on it, and the node limits a LISTEN by itself
+	}
 	return min(max(p.leaseShare(10), 4*time.Duration(p.slowest.Load())), p.leaseShare(4))
 }
 

@@ -23,7 +23,8 @@ type route struct {
 
 const maxAlone = 5 * time.Minute
 
-func (r *route) connect(ctx context.Context) (conn *conn, err error) {
+func (r *route) connect(ctx context.Context) (_ *conn, err error) {
+	var conn *conn
 	if r.staysAlone() {
 		conn, err = r.pool.client.connect(ctx)
 	} else {

@@ -29,7 +29,7 @@ func partitionMutants() []mutant {
 		{name: "replicas: a shared claim follows a rename", dir: dir, file: "shared_pool.go", rests: ownLog,
 			test: client("RenamedPartition"), old: "shares_session = on", new: "shares_session = off"},
 		{name: "replicas: a stalled stream keeps its shared session", dir: dir, file: "shared_route.go", rests: "progress",
-			test: client("StalledPartitions_Slow"), old: "if r.staysAlone() {", new: "if false {"},
+			test: client("Route"), old: "case seat.blamed.Load(), ", new: "case "},
 		{name: "replicas: loads have no bound", dir: dir, file: "roster.go", rests: "leaders are even",
 			test: client("Spread"), old: " && room[b.instance] >= whole {", new: " {"},
 		{name: "standbys: a shared session renews an abandoned claim", dir: "pgfront", file: "claim_sharing.go", rests: "progress",

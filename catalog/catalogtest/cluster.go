@@ -94,7 +94,7 @@ func (c *Cluster) Open(i int) {
 	c.T.Helper()
 	var founders []state.Node
 	for _, n := range c.Nodes[:c.Founders] {
-		founders = append(founders, state.Node{ID: n.Peer.ID, Name: n.Peer.Name})
+		founders = append(founders, state.Node{ID: n.Peer.ID, Name: n.Peer.Name, PeerAddr: n.Peer.Addr})
 	}
 	n := c.Nodes[i]
 	cat, err := catalog.Open(catalog.Config{
@@ -180,7 +180,7 @@ func (c *Cluster) RecoverOn(i int, lost ...int) {
 	}
 	var founders []state.Node
 	for _, n := range c.Nodes[:c.Founders] {
-		founders = append(founders, state.Node{ID: n.Peer.ID, Name: n.Peer.Name})
+		founders = append(founders, state.Node{ID: n.Peer.ID, Name: n.Peer.Name, PeerAddr: n.Peer.Addr})
 	}
 	s, err := catalog.Inspect(disk, disk, founders)
 	if err == nil {

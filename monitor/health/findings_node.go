@@ -74,7 +74,7 @@ func (n *nodeState) describeDisk(viewer Viewer) (reason, step string) {
 }
 
 func freeSpace(n *nodeState) string {
-	return fmt.Sprintf("Free space on %v: TRIM or DROP streams (with their archived entries), delete other files, or enlarge the disk. "+
+	return fmt.Sprintf("Free space on %v: enlarge the disk, delete other files, or TRIM or DROP streams (with their archived entries). "+
 		"Do not trim a database's log, such as a stream of Replicate. No restart is needed.", n)
 }
 

@@ -3,7 +3,7 @@
 //
 //	go run ./tools/mutants               all of them; prints a table of what caught each
 //	go run ./tools/mutants -quick        those that the first few seeds catch
-//	go run ./tools/mutants -tenth 3      a tenth of those that are always caught soon, as in CI
+//	go run ./tools/mutants -sample 3      a sample of those that are always caught soon, as in CI
 //	go run ./tools/mutants -run lease    those whose name matches
 package main
 
@@ -36,7 +36,7 @@ func run(args []string) error {
 	match := flags.String("run", "", "only mutants whose name matches this `expression`")
 	slow := flags.Bool("slow", false, "only those that a quick hunt leaves out")
 	quick := flags.Bool("quick", false, "only those that the first few seeds catch")
-	tenth := flags.Int("tenth", -1, "only this `part`, from 0 to 9, of those that are always caught soon")
+	sample := flags.Int("sample", -1, "only this `part`, from 0 to 19, of those that are always caught soon")
 	by := flags.String("by", "", "another `hunter` for all of the protocol: seeds, scripts or worlds")
 	flags.StringVar(&o.root, "root", ".", "`directory` of the module")
 	flags.IntVar(&o.seeds, "seeds", 20000, "how many seeds each mutant may survive")
@@ -57,8 +57,8 @@ func run(args []string) error {
 		o.seeds = quickSeeds
 	}
 	list := mutants()
-	if *tenth >= 0 {
-		list = tenthOf(list, *tenth)
+	if *sample >= 0 {
+		list = sampleOf(list, *sample)
 	}
 	var chosen []mutant
 	for _, m := range list {

@@ -52,17 +52,17 @@ func exists(t *testing.T, named test) bool {
 	return false
 }
 
-// TestTenths fails if CI would never hunt a certain mutant, or could fail by chance on another one.
-func TestTenths(t *testing.T) {
+// TestSamples fails if CI would never hunt a certain mutant, or could fail by chance on another one.
+func TestSamples(t *testing.T) {
 	hunts := make(map[string]int)
-	for n := range 10 {
-		for _, m := range tenthOf(mutants(), n) {
+	for n := range samples {
+		for _, m := range sampleOf(mutants(), n) {
 			hunts[m.name]++
 		}
 	}
 	for _, m := range mutants() {
 		if n := hunts[m.name]; n > 1 || (n == 1) != m.isCertain() {
-			t.Errorf("mutant %q is in %d tenths", m.name, n)
+			t.Errorf("mutant %q is in %d samples", m.name, n)
 		}
 	}
 }

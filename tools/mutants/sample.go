@@ -12,8 +12,11 @@ func (m *mutant) isCertain() bool {
 	return scripted || m.quick && m.hunter == seeds
 }
 
-// tenthOf returns part n of ten of the certain mutants. Those of one program stay together, so a part needs few builds.
-func tenthOf(all []mutant, n int) (part []mutant) {
+// samples is into how many parts the certain mutants are divided. A run of CI hunts one of them.
+const samples = 20
+
+// sampleOf returns part n of the certain mutants. Those of one program stay together, so a part needs few builds.
+func sampleOf(all []mutant, n int) (part []mutant) {
 	certain := slices.DeleteFunc(slices.Clone(all), func(m mutant) bool { return !m.isCertain() })
 	slices.SortStableFunc(certain, func(a, b mutant) int {
 		ofA, _ := a.program()
@@ -21,7 +24,7 @@ func tenthOf(all []mutant, n int) (part []mutant) {
 		return cmp.Compare(ofA, ofB)
 	})
 	for i, m := range certain {
-		if i*10/len(certain) == n {
+		if i*samples/len(certain) == n {
 			part = append(part, m)
 		}
 	}

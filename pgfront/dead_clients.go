@@ -51,8 +51,9 @@ const minReceiptTimeout, maxReceiptTimeout = 2 * time.Second, 30 * time.Second
 // The lease still has to run out: perhaps only the acknowledgement was lost, and the client goes by valid_ms.
 func (s *Server) expectClaimReceipt(conn *socket.Conn, lease time.Duration) {
 	timeout := min(max(lease/2, minReceiptTimeout), maxReceiptTimeout)
+	log := s.cfg.Logger // the timer must not keep a closed server in memory
 	conn.ExpectReceipt(timeout, func() {
-		s.cfg.Logger.Info("connection lost before the answer to a claim", "client", conn.RemoteAddr(), "silent", timeout)
+		log.Info("connection lost before the answer to a claim", "client", conn.RemoteAddr(), "silent", timeout)
 		conn.Close()
 	})
 }

@@ -21,7 +21,7 @@ import (
 // object. If the members have lost the entries, they evict them once their neighbours are archived. An object is given
 // up as a whole, which needs force if some of its frames are intact.
 func (s *Service) Abandon(ctx context.Context, d state.Desc, asked object.Span, force bool) error {
-	if err := s.cfg.Catalog.Requires(ctx, state.Version8, "ABANDON ENTRIES"); err != nil {
+	if err := s.cfg.Catalog.Versions.Requires(ctx, state.Version8, "ABANDON ENTRIES"); err != nil {
 		return err
 	}
 	search, err := s.searchLoss(ctx, d)

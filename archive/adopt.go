@@ -29,7 +29,7 @@ func (e *RivalError) Error() string {
 // It may fail with ErrNoArchive, ErrRecovering, a *RivalError or a *SetupError.
 func (o *Ownership) Adopt(ctx context.Context, force bool) (abandoned []timeline.ID, err error) {
 	if force {
-		if err := o.service.cfg.Catalog.Requires(ctx, state.Version8, "ADOPT ARCHIVE FORCE"); err != nil {
+		if err := o.service.cfg.Catalog.Versions.Requires(ctx, state.Version8, "ADOPT ARCHIVE FORCE"); err != nil {
 			return nil, err
 		}
 	}

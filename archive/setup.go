@@ -178,7 +178,7 @@ func (s *Service) propose(ctx context.Context, ch state.ArchiveChanged) error {
 }
 
 func (s *Service) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
-	if err := s.cfg.Catalog.Requires(ctx, state.Version7, "An archive"); err != nil {
+	if err := s.cfg.Catalog.Versions.Requires(ctx, state.Version7, "An archive"); err != nil {
 		return nil, err
 	}
 	return s.cfg.Catalog.Refresh(ctx)

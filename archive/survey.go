@@ -128,7 +128,7 @@ func (s *Service) Choose(ctx context.Context, id timeline.ID, force bool) error 
 const hintTimelines = "Name a timeline that walle status lists."
 
 func (s *Service) follow(ctx context.Context, found *Survey, to timeline.ID, choice state.Choice) error {
-	if err := s.cfg.Catalog.Requires(ctx, state.Version8, "A timeline of the archive"); err != nil {
+	if err := s.cfg.Catalog.Versions.Requires(ctx, state.Version8, "A timeline of the archive"); err != nil {
 		return err
 	}
 	a := found.Settings

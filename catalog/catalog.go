@@ -118,6 +118,8 @@ func (c *Config) complete() error {
 // Catalog is one node's copy of the catalog, and the means to change it. Any goroutine may
 // call it.
 type Catalog struct {
+	Statements *Statements
+	Versions   *Versions
 	// Changed has the streams whose members may have changed, for package control/mover.
 	Changed *Queue
 	// Limited has the streams that may keep fewer entries than before, for package control/retention.
@@ -148,8 +150,6 @@ type Catalog struct {
 	saves     chan struct{}        // capacity 1: signals that the catalog was saved
 
 	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got, or that was committed here at the start
-
-	rightsQueue rightsQueue
 }
 
 // current is a snapshot with a channel that is closed when a newer one replaces it.
@@ -168,9 +168,9 @@ func Open(cfg Config) (*Catalog, error) {
 		cfg: cfg, writer: writer{claiming: make(chan struct{}, 1)},
 		announced: make(chan struct{}), caughtUp: make(chan struct{}), saves: make(chan struct{}, 1),
 		Changed: newQueue(), Limited: newQueue(),
-		rightsQueue: rightsQueue{running: make(chan struct{}, 1)},
-		LeaseWaits:  LeaseWaits{begun: make(chan struct{}, 1), ends: make(map[state.RecoveryID]time.Time)},
+		LeaseWaits: LeaseWaits{begun: make(chan struct{}, 1), ends: make(map[state.RecoveryID]time.Time)},
 	}
+	c.Statements, c.Versions = newStatements(c), &Versions{c}
 	f, err := c.load()
 	if err != nil {
 		return nil, err

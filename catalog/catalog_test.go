@@ -61,19 +61,19 @@ func TestStreams(t *testing.T) {
 			claim.Drop()
 		}
 		f.Agree()
-		_, _, err := f.Catalogs[2].CreateStream(f.Ctx, state.CreateRequest{Name: "s0"})
+		_, _, err := f.Catalogs[2].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s0"})
 		catalogtest.WantKind(t, err, engine.KindExists)
-		d, created, err := f.Catalogs[2].CreateStream(f.Ctx, state.CreateRequest{Name: "s0", IfNotExists: true})
+		d, created, err := f.Catalogs[2].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s0", IfNotExists: true})
 		if err != nil || created || d.Name != "s0" {
 			t.Fatalf("%+v, %v, %v", d, created, err)
 		}
 
-		if dropped, err := f.Catalogs[1].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s0"}}); err != nil || !dropped {
+		if dropped, err := f.Catalogs[1].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s0"}}); err != nil || !dropped {
 			t.Fatal(dropped, err)
 		}
-		_, err = f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s0"}})
+		_, err = f.Catalogs[0].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s0"}})
 		catalogtest.WantKind(t, err, engine.KindNoStream)
-		if dropped, err := f.Catalogs[2].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s0"}, IfExists: true}); err != nil || dropped {
+		if dropped, err := f.Catalogs[2].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s0"}, IfExists: true}); err != nil || dropped {
 			t.Fatal(dropped, err)
 		}
 		f.Agree()
@@ -94,16 +94,16 @@ func TestAlter(t *testing.T) {
 		d := f.Create(0, "a")
 		f.Create(0, "b")
 		lease := 3 * time.Second
-		got, err := f.Catalogs[1].AlterStream(f.Ctx, catalog.AlterRequest{Name: "a", Rename: "c", Options: state.Options{Lease: lease}})
+		got, err := f.Catalogs[1].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "a", Rename: "c", Options: state.Options{Lease: lease}})
 		if err != nil || got.Name != "c" || got.Lease != lease || got.ID != d.ID {
 			t.Fatalf("%+v, %v", got, err)
 		}
-		_, err = f.Catalogs[2].AlterStream(f.Ctx, catalog.AlterRequest{Name: "c", Rename: "b"})
+		_, err = f.Catalogs[2].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "c", Rename: "b"})
 		catalogtest.WantKind(t, err, engine.KindExists)
-		_, err = f.Catalogs[2].AlterStream(f.Ctx, catalog.AlterRequest{Name: "a", Rename: "x"})
+		_, err = f.Catalogs[2].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "a", Rename: "x"})
 		catalogtest.WantKind(t, err, engine.KindNoStream)
 		long := 2 * state.LeaseMax
-		_, err = f.Catalogs[2].AlterStream(f.Ctx, catalog.AlterRequest{Name: "c", Options: state.Options{Lease: long}})
+		_, err = f.Catalogs[2].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "c", Options: state.Options{Lease: long}})
 		catalogtest.WantKind(t, err, engine.KindInvalid)
 		f.Agree()
 	})
@@ -126,12 +126,12 @@ func TestCreateRefused(t *testing.T) {
 			{Name: "s", Options: state.Options{Lease: time.Millisecond}},
 			{Name: "s", Options: state.Options{Lease: 2 * time.Hour}},
 		} {
-			_, _, err := f.Catalogs[0].CreateStream(f.Ctx, req)
+			_, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, req)
 			if e := catalogtest.WantKind(t, err, engine.KindInvalid); e.Detail == "" {
 				t.Fatalf("%+v is refused without a reason", req)
 			}
 		}
-		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n3"}})
+		d, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n3"}})
 		if err != nil || !slices.Equal(d.Config.Members, []replication.NodeID{f.Nodes[2].Peer.ID}) {
 			t.Fatalf("%+v, %v", d, err)
 		}
@@ -180,7 +180,7 @@ func TestOneWins(t *testing.T) {
 			var wg sync.WaitGroup
 			for i := range 30 {
 				wg.Go(func() {
-					d, created, err := f.Catalogs[i%3].CreateStream(f.Ctx, state.CreateRequest{Name: name})
+					d, created, err := f.Catalogs[i%3].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: name})
 					switch {
 					case err == nil && created:
 						winners <- d.ID
@@ -230,7 +230,7 @@ func TestNoQuorum(t *testing.T) {
 		f.Kill(2)
 		ctx, cancel := context.WithTimeout(f.Ctx, 300*time.Millisecond)
 		defer cancel()
-		_, _, err := f.Catalogs[0].CreateStream(ctx, state.CreateRequest{Name: "b"})
+		_, _, err := f.Catalogs[0].Statements.CreateStream(ctx, state.CreateRequest{Name: "b"})
 		if k := engine.KindOf(err); k != engine.KindCancelled && k != engine.KindUnknown {
 			t.Fatal(err)
 		}
@@ -291,7 +291,7 @@ func TestManyStreams_Slow(t *testing.T) {
 		for w := range workers {
 			wg.Go(func() {
 				for i := from + w; i < to; i += workers {
-					if _, _, err := f.Catalogs[i%3].CreateStream(f.Ctx, state.CreateRequest{Name: fmt.Sprintf("s%05d", i)}); err != nil {
+					if _, _, err := f.Catalogs[i%3].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: fmt.Sprintf("s%05d", i)}); err != nil {
 						t.Error(err)
 						return
 					}

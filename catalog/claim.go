@@ -20,10 +20,10 @@ type Try func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim,
 // the name finds the claim there, and waits until this node knows of the change (awaitWriterInformed). An
 // earlier change is seen by the second look-up. So the session never appends under a name that belongs to another
 // stream. try passes elected on to the engine, so that the second look-up costs no time.
-func (c *Catalog) Claim(ctx context.Context, name state.Ref, mode engine.Mode, try Try) (*engine.Claim, state.Desc, error) {
-	find := c.Find
+func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mode, try Try) (*engine.Claim, state.Desc, error) {
+	find := st.catalog.Find
 	if mode == engine.Force { // fencing the writer of the wrong stream could not be undone
-		find = c.FindFresh
+		find = st.catalog.FindFresh
 	}
 	d, ok, err := find(ctx, name)
 	for ok && err == nil {
@@ -33,15 +33,15 @@ func (c *Catalog) Claim(ctx context.Context, name state.Ref, mode engine.Mode, t
 		if d.Shared {
 			return nil, d, name.Named(state.Invalid("A shared stream cannot be claimed.", "Append to it without a claim."))
 		}
-		if d, err = c.awaitRestored(ctx, d); err != nil {
+		if d, err = st.awaitRestored(ctx, d); err != nil {
 			break
 		}
-		if d, err = c.AwaitRecovered(ctx, d); err != nil {
+		if d, err = st.catalog.AwaitRecovered(ctx, d); err != nil {
 			break
 		}
-		again := lookup{catalog: c, name: name}
-		claim, failed := c.tryWhileNamed(ctx, d, func(named context.Context, d state.Desc) (*engine.Claim, error) {
-			d, err := c.awaitLeases(named, d, mode)
+		again := lookup{catalog: st.catalog, name: name}
+		claim, failed := st.tryWhileNamed(ctx, d, func(named context.Context, d state.Desc) (*engine.Claim, error) {
+			d, err := st.awaitLeases(named, d, mode)
 			if err != nil {
 				return nil, err
 			}
@@ -54,7 +54,7 @@ func (c *Catalog) Claim(ctx context.Context, name state.Ref, mode engine.Mode, t
 		d, ok, err = again.result(ctx, claim)
 		same := err == nil && ok && d.ID == tried
 		switch {
-		case same && claim != nil && c.LeaseWait(d) == 0: // it may have been recovered while the claim waited
+		case same && claim != nil && st.catalog.LeaseWait(d) == 0: // it may have been recovered while the claim waited
 			return claim, d, nil
 		case same && claim == nil && mode == engine.NoWait:
 			return nil, d, name.Named(&engine.Error{Op: "claim", Stream: d.ID, Kind: engine.KindNoQuorum,
@@ -115,10 +115,10 @@ var errRenamed = errors.New("the name means another stream now")
 
 // tryWhileNamed calls try with a context that ends when d loses its name. Otherwise a
 // claim could wait for a stream that is gone. The error is then of KindNoStream.
-func (c *Catalog) tryWhileNamed(ctx context.Context, d state.Desc, try func(context.Context, state.Desc) (*engine.Claim, error)) (*engine.Claim, error) {
+func (st *Statements) tryWhileNamed(ctx context.Context, d state.Desc, try func(context.Context, state.Desc) (*engine.Claim, error)) (*engine.Claim, error) {
 	named, cancel := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
-	watching.Go(func() { c.watchName(named, d, cancel) })
+	watching.Go(func() { st.watchName(named, d, cancel) })
 	defer watching.Wait()
 	defer cancel(nil)
 	claim, err := try(named, d)
@@ -129,10 +129,10 @@ func (c *Catalog) tryWhileNamed(ctx context.Context, d state.Desc, try func(cont
 }
 
 // watchName calls cancel when d's name belongs to another stream, or to none.
-func (c *Catalog) watchName(ctx context.Context, d state.Desc, cancel context.CancelCauseFunc) {
+func (st *Statements) watchName(ctx context.Context, d state.Desc, cancel context.CancelCauseFunc) {
 	for {
-		replaced := c.Watch()
-		if now, ok := c.Snapshot().Find(d.Ref()); !ok || now.ID != d.ID {
+		replaced := st.catalog.Watch()
+		if now, ok := st.catalog.Snapshot().Find(d.Ref()); !ok || now.ID != d.ID {
 			cancel(errRenamed)
 			return
 		}

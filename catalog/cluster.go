@@ -12,33 +12,33 @@ func (c *Catalog) Number() uint64 { return c.cfg.Number }
 
 // ChangeCluster makes a change, and waits until the other nodes that can be reached know it: a client
 // may connect to any of them next.
-func (c *Catalog) ChangeCluster(ctx context.Context, ch *state.ClusterChanged) error {
-	if err := c.Requires(ctx, state.VersionPlacement, "Naming other clusters"); err != nil {
+func (st *Statements) ChangeCluster(ctx context.Context, ch *state.ClusterChanged) error {
+	if err := st.catalog.Versions.Requires(ctx, state.VersionPlacement, "Naming other clusters"); err != nil {
 		return err
 	}
-	if _, err := c.Propose(ctx, "change", ch); err != nil {
+	if _, err := st.catalog.Propose(ctx, "change", ch); err != nil {
 		return err
 	}
-	c.spread(ctx)
+	st.spread(ctx)
 	return nil
 }
 
 // spread returns once the other nodes know all changes that this one knows, or after a second. It returns
 // the names of those that have not said so.
-func (c *Catalog) spread(ctx context.Context) (unheard []string) {
+func (st *Statements) spread(ctx context.Context) (unheard []string) {
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
-	s := c.Snapshot()
+	s := st.catalog.Snapshot()
 	var telling sync.WaitGroup
 	nodes := s.Nodes()
 	failed := make([]bool, len(nodes))
 	for i, n := range nodes {
 		switch {
-		case n.ID == c.cfg.Self.ID || s.StateOf(n.ID) == state.NodeDropped:
-		case !c.cfg.Alive(n.ID):
+		case n.ID == st.cfg.Self.ID || s.StateOf(n.ID) == state.NodeDropped:
+		case !st.cfg.Alive(n.ID):
 			failed[i] = true
 		default: // a node that does not answer learns it later
-			telling.Go(func() { failed[i] = c.AwaitVersionOn(ctx, n.ID, s.Version()) != nil })
+			telling.Go(func() { failed[i] = st.catalog.AwaitVersionOn(ctx, n.ID, s.Version()) != nil })
 		}
 	}
 	telling.Wait()

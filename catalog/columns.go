@@ -20,8 +20,8 @@ type ColumnsRequest struct {
 
 // AlterColumns changes the columns of a stream, all or none, and returns its new description. Like AlterStream it
 // waits until the stream's writer knows. If the columns do not allow the change, the error has a *ColumnError.
-func (c *Catalog) AlterColumns(ctx context.Context, req ColumnsRequest) (state.Desc, error) {
-	if err := c.Requires(ctx, state.Version6, "A change of columns"); err != nil {
+func (st *Statements) AlterColumns(ctx context.Context, req ColumnsRequest) (state.Desc, error) {
+	if err := st.catalog.Versions.Requires(ctx, state.Version6, "A change of columns"); err != nil {
 		return state.Desc{}, engine.Named(err, req.Name)
 	}
 	ch := state.ColumnsAltered{Named: req.Name, Add: slices.Clone(req.Add), Rename: req.Rename}
@@ -36,7 +36,7 @@ func (c *Catalog) AlterColumns(ctx context.Context, req ColumnsRequest) (state.D
 	if req.Rename.From != "" {
 		req.Guard = req.Guard.and(state.MayRenameColumn)
 	}
-	return c.change(ctx, "alter", state.Ref{Name: req.Name}, req.Guard, func(d state.Desc) state.Change {
+	return st.change(ctx, "alter", state.Ref{Name: req.Name}, req.Guard, func(d state.Desc) state.Change {
 		ch.ID = d.ID
 		return &ch
 	})
@@ -46,13 +46,13 @@ const redefining = "Dropping or altering a column"
 
 // RedefineColumns is AlterColumns for any change that extends the columns of a stream. edit makes the change in a copy of
 // them. It is called again if another change comes first.
-func (c *Catalog) RedefineColumns(ctx context.Context, name string, guard Guard, edit func(*state.Schema) error) (state.Desc, error) {
-	ctx, cancel := c.bounded(ctx)
+func (st *Statements) RedefineColumns(ctx context.Context, name string, guard Guard, edit func(*state.Schema) error) (state.Desc, error) {
+	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
-	if err := c.Requires(ctx, state.Version8, redefining); err != nil {
+	if err := st.catalog.Versions.Requires(ctx, state.Version8, redefining); err != nil {
 		return state.Desc{}, engine.Named(err, name)
 	}
-	if _, err := c.Refresh(ctx); err != nil { // edit must not refuse a change because of old columns
+	if _, err := st.catalog.Refresh(ctx); err != nil { // edit must not refuse a change because of old columns
 		return state.Desc{}, engine.Named(err, name)
 	}
 	var ch *state.ColumnsRedefined
@@ -61,7 +61,7 @@ func (c *Catalog) RedefineColumns(ctx context.Context, name string, guard Guard,
 		return err
 	})
 	for {
-		d, err := c.change(ctx, "alter", state.Ref{Name: name}, guard, func(state.Desc) state.Change { return ch })
+		d, err := st.change(ctx, "alter", state.Ref{Name: name}, guard, func(state.Desc) state.Change { return ch })
 		if engine.KindOf(err) != engine.KindMoving {
 			return d, err
 		}
@@ -69,7 +69,7 @@ func (c *Catalog) RedefineColumns(ctx context.Context, name string, guard Guard,
 }
 
 // checkSchema returns an error if a new stream cannot have s.
-func (c *Catalog) checkSchema(ctx context.Context, s *state.Schema) error {
+func (st *Statements) checkSchema(ctx context.Context, s *state.Schema) error {
 	if s == nil {
 		return nil
 	}
@@ -77,12 +77,12 @@ func (c *Catalog) checkSchema(ctx context.Context, s *state.Schema) error {
 		return err
 	}
 	if s.IsRedefined() {
-		return c.Requires(ctx, state.Version8, redefining)
+		return st.catalog.Versions.Requires(ctx, state.Version8, redefining)
 	}
 	if s.IsUnique() {
-		return c.Requires(ctx, state.Version7, "A unique key")
+		return st.catalog.Versions.Requires(ctx, state.Version7, "A unique key")
 	}
-	return c.Requires(ctx, state.Version6, "A stream with columns")
+	return st.catalog.Versions.Requires(ctx, state.Version6, "A stream with columns")
 }
 
 // spreadTimeout is how long spreadColumns waits for a node.
@@ -95,17 +95,17 @@ const ColumnsGrace = spreadTimeout / 2
 // spreadColumns waits until the connected nodes know of a change of d, if d has columns. A statement is planned with
 // the local catalog, so a client that continues on another node would otherwise find the old columns there. A node that
 // does not answer is left behind: old columns read a row correctly, or fail.
-func (c *Catalog) spreadColumns(ctx context.Context, d state.Desc) {
+func (st *Statements) spreadColumns(ctx context.Context, d state.Desc) {
 	if d.Schema == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
-	version := c.Snapshot().Version()
+	version := st.catalog.Snapshot().Version()
 	var asking sync.WaitGroup
-	for _, n := range c.others() {
+	for _, n := range st.catalog.others() {
 		asking.Go(func() {
-			heard := c.cfg.Alive(n) && c.hasHeard(ctx, n, version)
+			heard := st.cfg.Alive(n) && st.hasHeard(ctx, n, version)
 			if !heard && d.Shared && d.Schema.IsRedefined() {
 				<-ctx.Done() // see ColumnsGrace
 			}

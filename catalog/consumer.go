@@ -18,23 +18,23 @@ func (c *Catalog) FreshConsumer(ctx context.Context, name string) (state.Desc, b
 }
 
 // DropConsumer deletes a consumer, also one that is claimed. Its errors are those of Drop.
-func (c *Catalog) DropConsumer(ctx context.Context, name string, guard Guard) error {
-	_, err := c.Drop(ctx, DropRequest{Ref: state.Ref{Name: name, Consumer: true}, Guard: guard})
+func (st *Statements) DropConsumer(ctx context.Context, name string, guard Guard) error {
+	_, err := st.Drop(ctx, DropRequest{Ref: state.Ref{Name: name, Consumer: true}, Guard: guard})
 	return err
 }
 
 // StartConsumer gives a consumer a new Start in a stream, and binds it to that stream if it has none. It returns once
 // the node of the consumer's reader knows; if that takes too long, it returns an *UnheardError. If the stream has
 // been dropped or recovered since at was chosen, it fails with KindInvalid.
-func (c *Catalog) StartConsumer(ctx context.Context, d state.Desc, stream replication.StreamID, at state.Position) (state.Desc, error) {
-	ctx, cancel := c.bounded(ctx)
+func (st *Statements) StartConsumer(ctx context.Context, d state.Desc, stream replication.StreamID, at state.Position) (state.Desc, error) {
+	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
-	if err := c.awaitRemaining(ctx); err != nil { // the StartID is made like an id
+	if err := st.awaitRemaining(ctx); err != nil { // the StartID is made like an id
 		return state.Desc{}, err
 	}
-	out, err := c.Propose(ctx, "alter", &state.ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
+	out, err := st.catalog.Propose(ctx, "alter", &state.ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
 	if err == nil && out.Pending == nil {
-		err = c.awaitWriterInformed(ctx, out.Desc)
+		err = st.awaitWriterInformed(ctx, out.Desc)
 	}
 	return out.Desc, d.Ref().Named(err)
 }

@@ -95,7 +95,7 @@ const HintOrphaned = "To read them, connect to the node, and SET read_consistenc
 
 // Discard deletes the newest copy of a stream that is set aside on a node, because an operator says so.
 func (c *Copies) Discard(ctx context.Context, s *state.Snapshot, n state.Node, id replication.StreamID) error {
-	if err := c.catalog.Requires(ctx, state.Version6, "DISCARD"); err != nil {
+	if err := c.catalog.Versions.Requires(ctx, state.Version6, "DISCARD"); err != nil {
 		return err
 	}
 	_, err := c.call(ctx, n.ID, rpc.Discard, newCopiesRequest(s, id))

@@ -5,7 +5,8 @@
 // The catalog is the fold of the system stream, whose entries are changes. Package catalog/state has the changes and
 // the fold. This package connects them to the engine:
 //
-//	statement.go   CreateStream and the like check a request, and make a change      start here
+//	statement.go   Statements checks a request, and makes a change                   start here
+//	version.go     Versions says whether all nodes support it
 //	writer.go      Propose appends the change, or sends it to the node that writes the system stream (call.go)
 //	follow.go      on every node: applies each entry, and publishes an immutable Snapshot
 //	host.go        creates and freezes this node's replicas as the fold says

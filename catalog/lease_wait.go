@@ -13,11 +13,11 @@ import (
 // NoteLease makes claims wait for a lease after any later recovery of d, so that a writer can rely on all of it while
 // a member is down. It returns the LeaseBound to go by: the old one if the catalog cannot be changed now. While the
 // cluster is being upgraded, nothing can be noted, and writers rely on their leases as they did before.
-func (c *Catalog) NoteLease(ctx context.Context, d state.Desc, lease time.Duration) time.Duration {
-	if c.Snapshot().ClusterVersion() < state.Version6 {
+func (st *Statements) NoteLease(ctx context.Context, d state.Desc, lease time.Duration) time.Duration {
+	if st.catalog.Snapshot().ClusterVersion() < state.Version6 {
 		return lease
 	}
-	out, err := c.Propose(ctx, "claim", &state.LeaseNoted{ID: d.ID, Lease: lease})
+	out, err := st.catalog.Propose(ctx, "claim", &state.LeaseNoted{ID: d.ID, Lease: lease})
 	if err != nil {
 		return d.LeaseBound()
 	}
@@ -52,8 +52,8 @@ func (c *Catalog) LeaseWait(d state.Desc) time.Duration {
 }
 
 // awaitLeases returns the stream's description once sessions may claim it.
-func (c *Catalog) awaitLeases(ctx context.Context, d state.Desc, mode engine.Mode) (state.Desc, error) {
-	for left := c.LeaseWait(d); left > 0; left = c.LeaseWait(d) {
+func (st *Statements) awaitLeases(ctx context.Context, d state.Desc, mode engine.Mode) (state.Desc, error) {
+	for left := st.catalog.LeaseWait(d); left > 0; left = st.catalog.LeaseWait(d) {
 		if mode == engine.NoWait {
 			return d, &engine.Error{Op: "claim", Stream: d.ID, Kind: engine.KindHeld, Remaining: left,
 				Detail: LeaseWaitDetail(left), Hint: "Use CLAIM STREAM without NOWAIT. FORCE does not shorten the wait."}
@@ -61,9 +61,9 @@ func (c *Catalog) awaitLeases(ctx context.Context, d state.Desc, mode engine.Mod
 		select {
 		case <-time.After(min(left, time.Second)):
 		case <-ctx.Done():
-			return d, c.ended(ctx, "claim")
+			return d, st.catalog.ended(ctx, "claim")
 		}
-		if now, ok := c.Snapshot().StreamByID(d.ID); ok {
+		if now, ok := st.catalog.Snapshot().StreamByID(d.ID); ok {
 			d = now
 		}
 	}

@@ -8,20 +8,20 @@ import (
 )
 
 // alterPlace carries out an AlterRequest with a Place. ch has the other changes of the stream.
-func (c *Catalog) alterPlace(ctx context.Context, name state.Ref, ch *state.StreamAltered, to state.Placement, guard Guard) (state.Desc, error) {
-	if err := c.Requires(ctx, state.VersionPlacement, "A change of the members"); err != nil {
+func (st *Statements) alterPlace(ctx context.Context, name state.Ref, ch *state.StreamAltered, to state.Placement, guard Guard) (state.Desc, error) {
+	if err := st.catalog.Versions.Requires(ctx, state.VersionPlacement, "A change of the members"); err != nil {
 		return state.Desc{}, name.Named(err)
 	}
 	others := *ch != (state.StreamAltered{Named: ch.Named})
-	return c.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
+	return st.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
-		view := c.Presence.View()
+		view := st.catalog.Presence.View()
 		if to.Members == nil {
-			view = c.Survey.View(ctx, c.Snapshot(), 0, d)
+			view = st.catalog.Survey.View(ctx, st.catalog.Snapshot(), 0, d)
 		}
-		next, err := c.Snapshot().Moved(d, to, view)
+		next, err := st.catalog.Snapshot().Moved(d, to, view)
 		if err != nil {
 			return nil, err
 		}
@@ -35,21 +35,21 @@ func (c *Catalog) alterPlace(ctx context.Context, name state.Ref, ch *state.Stre
 }
 
 // CancelMove takes back a change of a stream's members that has not ended, or that waits for another try.
-func (c *Catalog) CancelMove(ctx context.Context, name state.Ref, guard Guard) (state.Desc, error) {
-	return c.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
+func (st *Statements) CancelMove(ctx context.Context, name state.Ref, guard Guard) (state.Desc, error) {
+	return st.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
-		back, err := c.Snapshot().MovedBack(d)
+		back, err := st.catalog.Snapshot().MovedBack(d)
 		return back.Step(name.Name), err
 	})
 }
 
 // changeMembers proposes what of returns for a stream; nil changes nothing.
-func (c *Catalog) changeMembers(ctx context.Context, name state.Ref, of func(state.Desc) (state.Change, error)) (state.Desc, error) {
-	ctx, cancel := c.bounded(ctx)
+func (st *Statements) changeMembers(ctx context.Context, name state.Ref, of func(state.Desc) (state.Change, error)) (state.Desc, error) {
+	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
-	d, ok, err := c.FindFresh(ctx, name)
+	d, ok, err := st.catalog.FindFresh(ctx, name)
 	if err == nil && !ok {
 		err = name.ErrorOf("alter", engine.KindNoStream)
 	}
@@ -60,6 +60,6 @@ func (c *Catalog) changeMembers(ctx context.Context, name state.Ref, of func(sta
 	if err != nil || ch == nil {
 		return d, name.Named(err)
 	}
-	out, err := c.Propose(ctx, "alter", ch)
+	out, err := st.catalog.Propose(ctx, "alter", ch)
 	return out.Desc, name.Named(err)
 }

@@ -11,11 +11,11 @@ import (
 
 // Admit adds a new node to the cluster, unless n.Newest is set and below the cluster's version. The node
 // announces the rest about itself when it runs.
-func (c *Catalog) Admit(ctx context.Context, n state.Node) error {
-	if err := c.Requires(ctx, state.VersionMembership, "A new node"); err != nil {
+func (st *Statements) Admit(ctx context.Context, n state.Node) error {
+	if err := st.catalog.Versions.Requires(ctx, state.VersionMembership, "A new node"); err != nil {
 		return err
 	}
-	s, err := c.Refresh(ctx)
+	s, err := st.catalog.Refresh(ctx)
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (c *Catalog) Admit(ctx context.Context, n state.Node) error {
 	if _, ok := s.NodeByID(n.ID); ok { // the answer to its first request was lost
 		return nil
 	}
-	_, err = c.Propose(ctx, "join", &state.NodeAnnounced{Node: n})
+	_, err = st.catalog.Propose(ctx, "join", &state.NodeAnnounced{Node: n})
 	return err
 }
 
@@ -39,15 +39,15 @@ func (c *Catalog) Admit(ctx context.Context, n state.Node) error {
 const changeOfNodes = "A change of the nodes"
 
 // FindNode finds a node that can get a state, in a fresh snapshot.
-func (c *Catalog) FindNode(ctx context.Context, name string, to state.NodeState) (*state.Snapshot, state.Node, error) {
-	requires := c.Requires
+func (st *Statements) FindNode(ctx context.Context, name string, to state.NodeState) (*state.Snapshot, state.Node, error) {
+	requires := st.catalog.Versions.Requires
 	if to == state.NodeDropped {
-		requires = c.requiresOfRunning
+		requires = st.catalog.Versions.requiresOfRunning
 	}
 	if err := requires(ctx, state.VersionMembership, changeOfNodes); err != nil {
 		return nil, state.Node{}, err
 	}
-	s, err := c.Refresh(ctx)
+	s, err := st.catalog.Refresh(ctx)
 	if err != nil {
 		return nil, state.Node{}, err
 	}
@@ -60,28 +60,28 @@ func (c *Catalog) FindNode(ctx context.Context, name string, to state.NodeState)
 
 // ChangeNode changes the state of a node: it is drained, made active again, or dropped. changed is
 // false if the node has that state already. A node with replicas is dropped only with force.
-func (c *Catalog) ChangeNode(ctx context.Context, name string, to state.NodeState, force bool) (changed bool, err error) {
-	s, n, err := c.FindNode(ctx, name, to)
+func (st *Statements) ChangeNode(ctx context.Context, name string, to state.NodeState, force bool) (changed bool, err error) {
+	s, n, err := st.FindNode(ctx, name, to)
 	if err != nil || s.StateOf(n.ID) == to {
 		return false, err
 	}
 	if to == state.NodeDropped {
-		if err := c.droppable(ctx, s, n, force); err != nil {
+		if err := st.droppable(ctx, s, n, force); err != nil {
 			return false, err
 		}
-		if err := c.upgradeWithoutLost(ctx, state.VersionMembership, changeOfNodes); err != nil {
+		if err := st.catalog.Versions.upgradeWithoutLost(ctx, state.VersionMembership, changeOfNodes); err != nil {
 			return false, err
 		}
 		if !force && s.ClusterVersion() >= state.Version6 {
 			to = state.NodeDroppedIfUnused
 		}
 	}
-	_, err = c.Propose(ctx, "alter", &state.NodeChanged{ID: n.ID, State: to})
+	_, err = st.catalog.Propose(ctx, "alter", &state.NodeChanged{ID: n.ID, State: to})
 	return err == nil, err
 }
 
-func (c *Catalog) droppable(ctx context.Context, s *state.Snapshot, n state.Node, force bool) error {
-	if n.ID == c.cfg.Self.ID {
+func (st *Statements) droppable(ctx context.Context, s *state.Snapshot, n state.Node, force bool) error {
+	if n.ID == st.cfg.Self.ID {
 		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
 			Detail: "This session is connected to it.", Hint: "Connect to another node."}
 	}
@@ -91,7 +91,7 @@ func (c *Catalog) droppable(ctx context.Context, s *state.Snapshot, n state.Node
 	if err := s.CheckUnused(n); err != nil {
 		return err
 	}
-	if names := c.Copies.Orphaned(ctx, s, n.ID); names != nil {
+	if names := st.catalog.Copies.Orphaned(ctx, s, n.ID); names != nil {
 		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name, Hint: HintOrphaned,
 			Detail: fmt.Sprintf("Its void copies may have entries that a recovery has lost, such as those of %q.", names[0])}
 	}
@@ -105,17 +105,17 @@ func (c *Catalog) Here() iter.Seq[state.Desc] {
 
 // SizeSystem sets how many nodes keep the catalog, from 1 to SystemReplicasMax; 0 lets the catalog choose. It
 // does not wait until the replicas have moved.
-func (c *Catalog) SizeSystem(ctx context.Context, replicas int) error {
-	if err := c.Requires(ctx, state.Version6, "A number of the catalog's replicas"); err != nil {
+func (st *Statements) SizeSystem(ctx context.Context, replicas int) error {
+	if err := st.catalog.Versions.Requires(ctx, state.Version6, "A number of the catalog's replicas"); err != nil {
 		return err
 	}
-	s, err := c.Refresh(ctx)
+	s, err := st.catalog.Refresh(ctx)
 	if err != nil {
 		return err
 	}
 	if active := s.ActiveNodes(); replicas > active {
 		return state.Invalid(fmt.Sprintf("%d replicas need as many nodes, and %d can take them.", replicas, active), s.NodesHint())
 	}
-	_, err = c.Propose(ctx, "alter", &state.SystemSized{Replicas: replicas})
+	_, err = st.catalog.Propose(ctx, "alter", &state.SystemSized{Replicas: replicas})
 	return err
 }

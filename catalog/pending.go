@@ -49,7 +49,7 @@ func (p Pending) Enforce(ctx context.Context, log replication.StreamID) error {
 		return errUninformed
 	}
 	if majorityRemains { // otherwise no writer can append
-		if err := c.awaitWriterInformed(ctx, d); err != nil {
+		if err := c.Statements.awaitWriterInformed(ctx, d); err != nil {
 			return err
 		}
 	}

@@ -13,19 +13,19 @@ import (
 
 // RecoverStream lets a stream that has lost a majority of its replicas for good go on with the copies of survivors. d is
 // the stream as the caller has checked it. Entries that only other nodes have are lost, also if they were acknowledged.
-func (c *Catalog) RecoverStream(ctx context.Context, d state.Desc, survivors []replication.NodeID) (state.Desc, error) {
+func (st *Statements) RecoverStream(ctx context.Context, d state.Desc, survivors []replication.NodeID) (state.Desc, error) {
 	needs := state.Version6
 	// The earlier kind of recovery compares no copies, so it is only for clusters in which an older release runs.
-	older := len(c.runningOlder(c.Snapshot())) > 0
+	older := len(st.catalog.Versions.runningOlder(st.catalog.Snapshot())) > 0
 	if older && len(survivors) <= state.SurvivorsMax && state.Except(survivors, d.Config.Nodes()) == nil {
 		needs = state.VersionPlacement
 	}
-	if err := c.upgradeWithoutLost(ctx, needs, "Recovery"); err != nil {
+	if err := st.catalog.Versions.upgradeWithoutLost(ctx, needs, "Recovery"); err != nil {
 		return state.Desc{}, d.Ref().Named(err)
 	}
-	out, err := c.Propose(ctx, "alter", &state.StreamRecovered{ID: d.ID, Named: d.Name, From: d.Config.Number, Survivors: survivors})
+	out, err := st.catalog.Propose(ctx, "alter", &state.StreamRecovered{ID: d.ID, Named: d.Name, From: d.Config.Number, Survivors: survivors})
 	if err == nil {
-		out.Desc, err = c.AwaitRecovered(ctx, out.Desc)
+		out.Desc, err = st.catalog.AwaitRecovered(ctx, out.Desc)
 	}
 	return out.Desc, d.Ref().Named(err)
 }
@@ -81,9 +81,9 @@ func (c *Catalog) RecoveringDetail(s *state.Snapshot, d state.Desc) string {
 // awaitRemaining returns once all remaining nodes have followed a recovery of the catalog. Until then no stream may be
 // dropped, because it is not known which have entries. Nor may one be created: if the catalog is recovered again, from a node
 // that has missed this recovery, the same ids are given out again.
-func (c *Catalog) awaitRemaining(ctx context.Context) error {
+func (st *Statements) awaitRemaining(ctx context.Context) error {
 	for late := time.After(recoveryTimeout); ; {
-		replaced, s := c.Watch(), c.Snapshot()
+		replaced, s := st.catalog.Watch(), st.catalog.Snapshot()
 		d, waits := s.AwaitsRemaining()
 		if !waits {
 			return nil
@@ -91,9 +91,9 @@ func (c *Catalog) awaitRemaining(ctx context.Context) error {
 		select {
 		case <-replaced:
 		case <-late:
-			return &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name, Detail: c.RecoveringDetail(s, d), Hint: state.HintRecovering}
+			return &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name, Detail: st.catalog.RecoveringDetail(s, d), Hint: state.HintRecovering}
 		case <-ctx.Done():
-			return c.ended(ctx, "read")
+			return st.catalog.ended(ctx, "read")
 		}
 	}
 }

@@ -12,8 +12,8 @@ import (
 )
 
 // awaitRestored returns d once it is not Restoring.
-func (c *Catalog) awaitRestored(ctx context.Context, d state.Desc) (state.Desc, error) {
-	d, err := c.awaitWhile(ctx, "claim", d, func(d state.Desc) bool { return d.Restoring })
+func (st *Statements) awaitRestored(ctx context.Context, d state.Desc) (state.Desc, error) {
+	d, err := st.catalog.awaitWhile(ctx, "claim", d, func(d state.Desc) bool { return d.Restoring })
 	if err == nil && d.Restoring {
 		err = &engine.Error{Op: "claim", Kind: engine.KindNoQuorum, Stream: d.ID, Detail: state.RestoringDetail,
 			Hint: "walle.changes shows what the stream waits for. To do with one copy, use ALTER STREAM … SET (replicas = 1)."}
@@ -38,21 +38,21 @@ type Restore struct {
 
 // BeginRestore makes the id of a stream whose entries are going to be written on this node. If access is not
 // nil, the stream gets it together with its name.
-func (c *Catalog) BeginRestore(ctx context.Context, req state.CreateRequest, access *rights.Access) (*Restore, error) {
-	err := c.Requires(ctx, state.Version6, "Restoring a stream") // older nodes would let a Restoring stream be claimed
+func (st *Statements) BeginRestore(ctx context.Context, req state.CreateRequest, access *rights.Access) (*Restore, error) {
+	err := st.catalog.Versions.Requires(ctx, state.Version6, "Restoring a stream") // older nodes would let a Restoring stream be claimed
 	if err == nil {
-		err = c.checkCreate(ctx, req)
+		err = st.checkCreate(ctx, req)
 	}
 	if err == nil {
-		err = c.awaitCaughtUp(ctx)
+		err = st.catalog.awaitCaughtUp(ctx)
 	}
 	if err == nil {
-		err = c.awaitRemaining(ctx)
+		err = st.awaitRemaining(ctx)
 	}
 	if err != nil {
 		return nil, engine.Named(err, req.Name)
 	}
-	r := &Restore{catalog: c, req: req, access: access}
+	r := &Restore{catalog: st.catalog, req: req, access: access}
 	out, err := r.propose(ctx, state.RestoreBegun)
 	if err != nil {
 		return nil, engine.Named(err, req.Name)
@@ -72,7 +72,7 @@ func (r *Restore) RaiseTerm(seen replication.Term, now time.Time) replication.Te
 // has to call Abandon; if the outcome is unknown, the stream may keep its name even so.
 func (r *Restore) Finish(ctx context.Context) (state.Desc, error) {
 	out, err := r.propose(ctx, state.RestoreDone)
-	r.catalog.spreadColumns(ctx, out.Desc)
+	r.catalog.Statements.spreadColumns(ctx, out.Desc)
 	return out.Desc, engine.Named(err, r.req.Name)
 }
 
@@ -120,23 +120,23 @@ func (r *Restore) change(step state.RestoreStep, view state.View) (*state.Stream
 }
 
 // Abandon deletes what has been written, in the background. After Finish it has no effect.
-func (r *Restore) Abandon() { r.catalog.abandonRestore(r.ID) }
+func (r *Restore) Abandon() { r.catalog.Statements.abandonRestore(r.ID) }
 
 // abandonEvery is the time between two tries to abandon a restore.
 const abandonEvery = time.Second
 
 // abandonRestore repeats its proposal until it is decided. If the node stops before that, its next start
 // does the same.
-func (c *Catalog) abandonRestore(id replication.StreamID) {
-	c.running.Go(func() {
-		for c.closing.Err() == nil {
-			_, err := c.Propose(c.closing, "restore", &state.StreamRestored{Step: state.RestoreAbandoned, ID: id})
+func (st *Statements) abandonRestore(id replication.StreamID) {
+	st.catalog.running.Go(func() {
+		for st.catalog.closing.Err() == nil {
+			_, err := st.catalog.Propose(st.catalog.closing, "restore", &state.StreamRestored{Step: state.RestoreAbandoned, ID: id})
 			if err == nil || engine.KindOf(err) == engine.KindNoStream {
 				return
 			}
 			select {
 			case <-time.After(abandonEvery):
-			case <-c.closing.Done():
+			case <-st.catalog.closing.Done():
 			}
 		}
 	})
@@ -146,6 +146,6 @@ func (c *Catalog) abandonRestore(id replication.StreamID) {
 func (u *updater) abandonRestores() {
 	for _, id := range u.fold.Now().RestoresOn(u.catalog.cfg.Self.ID) {
 		u.catalog.cfg.Logger.Info("a restore was interrupted: its entries are deleted", "stream", fmt.Sprint(id))
-		u.catalog.abandonRestore(id)
+		u.catalog.Statements.abandonRestore(id)
 	}
 }

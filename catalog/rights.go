@@ -14,32 +14,32 @@ import (
 // ChangeRights makes a change of roles and rights in the name of a role. edit computes it; it is called again if
 // another statement was faster. The change is in force on this node when ChangeRights returns, and
 // on all others but those that it names: they could not be reached.
-func (c *Catalog) ChangeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) (unheard []string, err error) {
-	ctx, cancel := c.bounded(ctx)
+func (st *Statements) ChangeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) (unheard []string, err error) {
+	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
-	if err := c.Requires(ctx, state.VersionRoles, "A change of roles or rights"); err != nil {
+	if err := st.catalog.Versions.Requires(ctx, state.VersionRoles, "A change of roles or rights"); err != nil {
 		return nil, err
 	}
-	leave, ok := c.rightsQueue.enter(ctx, by)
+	leave, ok := st.rightsQueue.enter(ctx, by)
 	if !ok {
-		return nil, c.ended(ctx, "change")
+		return nil, st.catalog.ended(ctx, "change")
 	}
 	defer leave()
 	for {
-		changed, err := c.changeRights(ctx, by, edit)
+		changed, err := st.changeRights(ctx, by, edit)
 		switch {
 		case errors.Is(err, state.ErrRightsMovedOn):
 		case err != nil || !changed:
 			return nil, err
 		default:
-			return c.spread(ctx), nil
+			return st.spread(ctx), nil
 		}
 	}
 }
 
 // changeRights computes a change from the newest state, and proposes it.
-func (c *Catalog) changeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) (changed bool, err error) {
-	s, err := c.Refresh(ctx)
+func (st *Statements) changeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) (changed bool, err error) {
+	s, err := st.catalog.Refresh(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -58,7 +58,7 @@ func (c *Catalog) changeRights(ctx context.Context, by rights.OID, edit func(*ri
 		return false, nil
 	}
 	if slices.ContainsFunc(ch.Roles, func(r rights.Role) bool { return r.HasQuota() }) {
-		if err := c.Requires(ctx, state.Version6, "A quota of a role"); err != nil {
+		if err := st.catalog.Versions.Requires(ctx, state.Version6, "A quota of a role"); err != nil {
 			return false, err
 		}
 	}
@@ -66,6 +66,6 @@ func (c *Catalog) changeRights(ctx context.Context, by rights.OID, edit func(*ri
 	if size := len(state.EncodeChange(s.ClusterVersion(), 0, entry)); size > rpc.MaxChange {
 		return false, state.Invalid(fmt.Sprintf("The change has %d bytes.", size), "Change the rights of fewer roles or streams at a time.")
 	}
-	_, err = c.Propose(ctx, "change", entry)
+	_, err = st.catalog.Propose(ctx, "change", entry)
 	return true, err
 }

@@ -16,41 +16,53 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
+// Statements carries out what clients ask of the catalog. Each method checks a request, proposes a change, and waits
+// until the change is in effect. Following and writing the system stream is left to Catalog. Any goroutine may call it.
+type Statements struct {
+	catalog     *Catalog
+	cfg         *Config
+	rightsQueue rightsQueue
+}
+
+func newStatements(c *Catalog) *Statements {
+	return &Statements{catalog: c, cfg: &c.cfg, rightsQueue: rightsQueue{running: make(chan struct{}, 1)}}
+}
+
 // CreateStream creates a stream, and returns once this node's Snapshot has it. With
 // IfNotExists, an existing stream is returned, and created is false.
-func (c *Catalog) CreateStream(ctx context.Context, req state.CreateRequest) (d state.Desc, created bool, err error) {
+func (st *Statements) CreateStream(ctx context.Context, req state.CreateRequest) (d state.Desc, created bool, err error) {
 	name := state.Ref{Name: req.Name, Consumer: req.Consumer != nil}
-	ctx, cancel := c.bounded(ctx)
+	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
-	if err := c.awaitCaughtUp(ctx); err != nil {
+	if err := st.catalog.awaitCaughtUp(ctx); err != nil {
 		return state.Desc{}, false, name.Named(err)
 	}
-	if err := c.checkCreate(ctx, req); err != nil {
+	if err := st.checkCreate(ctx, req); err != nil {
 		return state.Desc{}, false, name.Named(err)
 	}
-	if _, independent := c.Snapshot().Witnesses(name); independent && req.IfNotExists && req.Options.Check() == nil {
-		if d, exists, err := c.Names.Find(ctx, name); exists || err != nil {
+	if _, independent := st.catalog.Snapshot().Witnesses(name); independent && req.IfNotExists && req.Options.Check() == nil {
+		if d, exists, err := st.catalog.Names.Find(ctx, name); exists || err != nil {
 			return d, false, err
 		}
 	}
-	view := c.Survey.ViewOfDisks(ctx, c.Snapshot())
-	ch, err := state.NewStream(c.Snapshot(), req, view)
+	view := st.catalog.Survey.ViewOfDisks(ctx, st.catalog.Snapshot())
+	ch, err := state.NewStream(st.catalog.Snapshot(), req, view)
 	if err != nil {
 		return state.Desc{}, false, name.Named(err)
 	}
-	d, exists := c.Snapshot().Find(name)
+	d, exists := st.catalog.Snapshot().Find(name)
 	if exists { // it may have been dropped on another node
-		d, exists, err = c.FindFresh(ctx, name)
+		d, exists, err = st.catalog.FindFresh(ctx, name)
 	}
 	if err == nil && !exists {
-		err = c.awaitRemaining(ctx)
+		err = st.awaitRemaining(ctx)
 	}
 	if err == nil && !exists {
 		var out state.Outcome
-		out, err = c.Propose(ctx, "create", ch)
+		out, err = st.catalog.Propose(ctx, "create", ch)
 		d, exists = out.Desc, engine.KindOf(err) == engine.KindExists
 		if !exists {
-			c.spreadColumns(ctx, d)
+			st.spreadColumns(ctx, d)
 			return d, err == nil, name.Named(err)
 		}
 		err = nil
@@ -65,15 +77,15 @@ func (c *Catalog) CreateStream(ctx context.Context, req state.CreateRequest) (d 
 }
 
 // checkCreate returns an error if the cluster cannot have the stream that req asks for.
-func (c *Catalog) checkCreate(ctx context.Context, req state.CreateRequest) error {
-	if err := c.checkSchema(ctx, req.Schema); err != nil {
+func (st *Statements) checkCreate(ctx context.Context, req state.CreateRequest) error {
+	if err := st.checkSchema(ctx, req.Schema); err != nil {
 		return err
 	}
 	_, keyed := req.Schema.KeyIndex()
 	if _, versioned := req.Schema.VersionIndex(); versioned != (req.Shared && keyed) {
 		return state.Invalid("A stream has a version column exactly if it is shared and has a key.", "")
 	}
-	if err := c.requiresAll(ctx, req.Requirements()); err != nil || req.Consumer == nil {
+	if err := st.catalog.Versions.requiresAll(ctx, req.Requirements()); err != nil || req.Consumer == nil {
 		return err
 	}
 	return state.CheckNames(req.Consumer.FormerNames, "former names of a consumer's stream", state.FormerNamesMax)
@@ -94,8 +106,8 @@ type DropRequest struct {
 
 // Drop deletes a stream or a consumer. Its id is never used again. It returns once nothing can be appended to it any
 // more; if that takes too long, it returns an *UnheardError.
-func (c *Catalog) Drop(ctx context.Context, req DropRequest) (dropped bool, err error) {
-	_, err = c.change(ctx, "drop", req.Ref, req.Guard, func(d state.Desc) state.Change {
+func (st *Statements) Drop(ctx context.Context, req DropRequest) (dropped bool, err error) {
+	_, err = st.change(ctx, "drop", req.Ref, req.Guard, func(d state.Desc) state.Change {
 		return &state.StreamDropped{ID: d.ID, Named: req.Name, Cascade: req.Cascade}
 	})
 	if req.IfExists && engine.KindOf(err) == engine.KindNoStream {
@@ -106,18 +118,18 @@ func (c *Catalog) Drop(ctx context.Context, req DropRequest) (dropped bool, err 
 }
 
 // DropExactly deletes a stream unless it is gone, or has another name by now. Its errors are those of Drop.
-func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool) error {
-	ctx, cancel := c.bounded(ctx)
+func (st *Statements) DropExactly(ctx context.Context, s rights.Stream, cascade bool) error {
+	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
-	if err := c.awaitRemaining(ctx); err != nil {
+	if err := st.awaitRemaining(ctx); err != nil {
 		return err
 	}
-	out, err := c.Propose(ctx, "drop", &state.StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
+	out, err := st.catalog.Propose(ctx, "drop", &state.StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil
 	}
 	if err == nil && out.Pending == nil {
-		err = c.awaitWriterInformed(ctx, out.Desc)
+		err = st.awaitWriterInformed(ctx, out.Desc)
 	}
 	return state.Ref{Name: s.Name, Consumer: s.Consumer}.Named(err)
 }
@@ -140,7 +152,7 @@ type AlterRequest struct {
 // session that has claimed the stream uses the new name; if that takes too long, it
 // returns an *UnheardError. It does not wait until replicas have moved: Config.Old of
 // the result is nil unless they are moving.
-func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (state.Desc, error) {
+func (st *Statements) AlterStream(ctx context.Context, req AlterRequest) (state.Desc, error) {
 	name := state.Ref{Name: req.Name, Consumer: req.Consumer}
 	ch := state.StreamAltered{Name: req.Rename, Named: req.Name, Options: req.Options, Hold: req.Hold,
 		Retries: req.Retries, Flow: req.Flow, Confirm: req.Confirm}
@@ -148,20 +160,20 @@ func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (state.Desc
 		if err := state.CheckName(req.Rename); err != nil {
 			return state.Desc{}, err
 		}
-		req.Guard = req.Guard.and(func(d state.Desc) error { return c.Snapshot().MayRename(d) })
+		req.Guard = req.Guard.and(func(d state.Desc) error { return st.catalog.Snapshot().MayRename(d) })
 	}
 	if err := req.Options.Check(); err != nil {
 		return state.Desc{}, name.Named(err)
 	}
 	controls := state.Requirement{Used: req.Retries.For != 0 || req.Flow != state.Flow{} || req.Confirm,
 		Version: state.Version8, Feature: "This change of a consumer"}
-	if err := c.requiresAll(ctx, append(req.Requirements(), controls)); err != nil {
+	if err := st.catalog.Versions.requiresAll(ctx, append(req.Requirements(), controls)); err != nil {
 		return state.Desc{}, name.Named(err)
 	}
 	if req.Place != nil {
-		return c.alterPlace(ctx, name, &ch, *req.Place, req.Guard)
+		return st.alterPlace(ctx, name, &ch, *req.Place, req.Guard)
 	}
-	return c.change(ctx, "alter", name, req.Guard, func(d state.Desc) state.Change {
+	return st.change(ctx, "alter", name, req.Guard, func(d state.Desc) state.Change {
 		ch.ID = d.ID
 		return &ch
 	})
@@ -169,14 +181,14 @@ func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (state.Desc
 
 // change changes the stream that has a name. If the name has moved to another stream when
 // the change is applied, the change has no effect, and is tried again on that stream.
-func (c *Catalog) change(ctx context.Context, op string, name state.Ref, guard Guard, of func(state.Desc) state.Change) (state.Desc, error) {
-	ctx, cancel := c.bounded(ctx)
+func (st *Statements) change(ctx context.Context, op string, name state.Ref, guard Guard, of func(state.Desc) state.Change) (state.Desc, error) {
+	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
-	d, ok, err := c.find(ctx, name)
+	d, ok, err := st.find(ctx, name)
 	for ok && err == nil {
 		if err := guard.check(d); err != nil {
 			if engine.KindOf(err) == engine.KindNoStream {
-				if _, _, unsure := c.FindFresh(ctx, name); unsure != nil {
+				if _, _, unsure := st.catalog.FindFresh(ctx, name); unsure != nil {
 					return state.Desc{}, unsure
 				}
 			}
@@ -184,27 +196,27 @@ func (c *Catalog) change(ctx context.Context, op string, name state.Ref, guard G
 		}
 		ch := of(d)
 		if _, drops := ch.(*state.StreamDropped); drops {
-			if err := c.awaitRemaining(ctx); err != nil {
+			if err := st.awaitRemaining(ctx); err != nil {
 				return state.Desc{}, err
 			}
 		}
 		var out state.Outcome
-		out, err = c.Propose(ctx, op, ch)
+		out, err = st.catalog.Propose(ctx, op, ch)
 		if engine.KindOf(err) != engine.KindNoStream {
 			if err == nil && out.Pending == nil {
-				err = c.awaitWriterInformed(ctx, out.Desc)
+				err = st.awaitWriterInformed(ctx, out.Desc)
 			} else if errors.As(err, new(*state.ColumnError)) { // such as a column that a pending change has added
-				err = cmp.Or(c.Pending.awaitName(ctx, op, name), err)
+				err = cmp.Or(st.catalog.Pending.awaitName(ctx, op, name), err)
 			}
 			return out.Desc, name.Named(err)
 		}
 		// The snapshot includes the refused entry, so it is fresh enough. The name may
 		// even belong to the same stream again.
-		d, ok = c.Snapshot().Find(name)
+		d, ok = st.catalog.Snapshot().Find(name)
 		err = nil
 	}
 	if err == nil {
-		err = c.Pending.awaitName(ctx, op, name)
+		err = st.catalog.Pending.awaitName(ctx, op, name)
 	}
 	if err == nil {
 		err = name.ErrorOf(op, engine.KindNoStream)
@@ -221,11 +233,11 @@ func (g Guard) check(d state.Desc) error {
 
 // find finds the stream that a statement wants to change. Before VersionNames an entry
 // does not contain the name, so the name must be looked up afresh.
-func (c *Catalog) find(ctx context.Context, name state.Ref) (state.Desc, bool, error) {
-	if c.Snapshot().ClusterVersion() < state.VersionNames {
-		return c.FindFresh(ctx, name)
+func (st *Statements) find(ctx context.Context, name state.Ref) (state.Desc, bool, error) {
+	if st.catalog.Snapshot().ClusterVersion() < state.VersionNames {
+		return st.catalog.FindFresh(ctx, name)
 	}
-	return c.Find(ctx, name)
+	return st.catalog.Find(ctx, name)
 }
 
 // UnheardError means that a change was made, but that the node of the stream's writer did
@@ -249,10 +261,10 @@ func (e *UnheardError) Error() string {
 //  3. The session inserts into x, and the insert is acknowledged. But the entry is in y.
 //
 // A later claim sees the change by itself: see Claim. For a change that was pending, Pending.Enforce has waited already.
-func (c *Catalog) awaitWriterInformed(ctx context.Context, d state.Desc) error {
-	c.spreadColumns(ctx, d)
-	c.Pending.awaitRecoveryKnown(ctx, d)
-	version, began := c.Snapshot().Version(), time.Now()
+func (st *Statements) awaitWriterInformed(ctx context.Context, d state.Desc) error {
+	st.spreadColumns(ctx, d)
+	st.catalog.Pending.awaitRecoveryKnown(ctx, d)
+	version, began := st.catalog.Snapshot().Version(), time.Now()
 	unheard := &UnheardError{Stream: d.Name, Consumer: d.Consumer != nil}
 	delay := backoff.Delay{Min: time.Millisecond, Max: 100 * time.Millisecond}
 	for ctx.Err() == nil {
@@ -260,15 +272,15 @@ func (c *Catalog) awaitWriterInformed(ctx context.Context, d state.Desc) error {
 		// While the members delete their replicas, some refuse and others do not. If one is down as well, the
 		// question would wait for it, although the answers of the others are enough.
 		ask, cancel := context.WithTimeout(ctx, 20*wait)
-		search := status.HolderSearch{Elected: time.Since(began) < status.ElectionTime, Dropped: !c.Snapshot().Has(d.ID)}
-		holders, known := c.cfg.Engine.Status.Holders(ask, d.ID, d.Config, search)
+		search := status.HolderSearch{Elected: time.Since(began) < status.ElectionTime, Dropped: !st.catalog.Snapshot().Has(d.ID)}
+		holders, known := st.cfg.Engine.Status.Holders(ask, d.ID, d.Config, search)
 		cancel()
-		holders = slices.DeleteFunc(holders, func(n replication.NodeID) bool { return n == c.cfg.Self.ID || c.hasHeard(ctx, n, version) })
+		holders = slices.DeleteFunc(holders, func(n replication.NodeID) bool { return n == st.cfg.Self.ID || st.hasHeard(ctx, n, version) })
 		if known && len(holders) == 0 {
 			return nil
 		}
 		if len(holders) > 0 {
-			n, _ := c.Snapshot().NodeByID(holders[0])
+			n, _ := st.catalog.Snapshot().NodeByID(holders[0])
 			unheard.Node = n.Name
 		}
 		backoff.Sleep(ctx, wait)
@@ -277,10 +289,10 @@ func (c *Catalog) awaitWriterInformed(ctx context.Context, d state.Desc) error {
 }
 
 // hasHeard reports whether another node's snapshot shows a version.
-func (c *Catalog) hasHeard(ctx context.Context, n replication.NodeID, version replication.EntryID) bool {
+func (st *Statements) hasHeard(ctx context.Context, n replication.NodeID, version replication.EntryID) bool {
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
-	return detour{c}.hasVersion(ctx, n, version)
+	return detour{st.catalog}.hasVersion(ctx, n, version)
 }
 
 // and returns a Guard that asks g first, and then next.

@@ -31,7 +31,7 @@ func TestTrimByBytes(t *testing.T) {
 			for len(note) < 30_000 {
 				note += rand.Text()
 			}
-			if _, err := f.Catalogs[0].ChangeRights(f.Ctx, rights.Bootstrap, func(e *rights.Edit) error { return e.SetRole("walle", note) }); err != nil {
+			if _, err := f.Catalogs[0].Statements.ChangeRights(f.Ctx, rights.Bootstrap, func(e *rights.Edit) error { return e.SetRole("walle", note) }); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -22,10 +22,10 @@ func TestUniqueWaitsForUpgrade(t *testing.T) {
 		req := state.CreateRequest{Name: "s", Shared: true, Schema: &state.Schema{
 			Key: 2, Version: 1, Unique: state.Unique, Columns: []state.Column{{Name: "version"}, {Name: "k"}},
 		}}
-		_, _, err := c.CreateStream(f.Ctx, req)
+		_, _, err := c.Statements.CreateStream(f.Ctx, req)
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
-		_, err = c.BeginRestore(f.Ctx, req, nil)
+		_, err = c.Statements.BeginRestore(f.Ctx, req, nil)
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
-		catalogtest.WantKind(t, c.CheckConditions(f.Ctx), engine.KindUnsupported)
+		catalogtest.WantKind(t, c.Versions.CheckConditions(f.Ctx), engine.KindUnsupported)
 	})
 }

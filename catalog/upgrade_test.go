@@ -19,7 +19,7 @@ func TestDropNodesThatWereNotUpgraded(t *testing.T) {
 		f := catalogtest.FoundedBy(t, 6, 0, 0)
 		f.FoundHalfUpgraded(5, 3)
 		for _, name := range []string{"n4", "n5"} {
-			if _, err := f.Catalogs[0].ChangeNode(f.Ctx, name, state.NodeDropped, true); err != nil {
+			if _, err := f.Catalogs[0].Statements.ChangeNode(f.Ctx, name, state.NodeDropped, true); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -43,7 +43,7 @@ func TestDropNodeWaitsForRunningNodes(t *testing.T) {
 		if _, err := f.Catalogs[0].Propose(f.Ctx, "announce", &state.NodeAnnounced{Node: state.Node{ID: f.Nodes[3].Peer.ID, Name: "n4", Version: "first"}}); err != nil {
 			t.Fatal(err)
 		}
-		_, err := f.Catalogs[0].ChangeNode(f.Ctx, "n5", state.NodeDropped, true)
+		_, err := f.Catalogs[0].Statements.ChangeNode(f.Ctx, "n5", state.NodeDropped, true)
 		if hint := catalogtest.WantKind(t, err, engine.KindUnsupported).Hint; !strings.HasPrefix(hint, "Upgrade n4.") {
 			t.Errorf("the hint is %q", hint)
 		}
@@ -64,7 +64,7 @@ func TestLimitsWaitForUpgrade(t *testing.T) {
 			t.Fatal(err)
 		}
 		set := func(setting string) error {
-			_, err := c.ChangeRights(f.Ctx, rights.Bootstrap, func(e *rights.Edit) error { return e.SetRole("walle", setting) })
+			_, err := c.Statements.ChangeRights(f.Ctx, rights.Bootstrap, func(e *rights.Edit) error { return e.SetRole("walle", setting) })
 			return err
 		}
 		if err := set("work_mem=1MB"); err != nil {
@@ -72,16 +72,16 @@ func TestLimitsWaitForUpgrade(t *testing.T) {
 		}
 		catalogtest.WantKind(t, set("max_streams=1"), engine.KindUnsupported)
 		catalogtest.WantKind(t, set("query_memory=1MB"), engine.KindUnsupported)
-		_, _, err := c.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Options: state.Options{MaxLease: time.Second}})
+		_, _, err := c.Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Options: state.Options{MaxLease: time.Second}})
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
 		columns := []state.Column{{Name: "a"}}
-		_, _, err = c.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Schema: &state.Schema{Columns: columns}})
+		_, _, err = c.Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Schema: &state.Schema{Columns: columns}})
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
-		_, err = c.AlterColumns(f.Ctx, catalog.ColumnsRequest{Name: "s", Add: columns})
+		_, err = c.Statements.AlterColumns(f.Ctx, catalog.ColumnsRequest{Name: "s", Add: columns})
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
-		_, err = c.AlterStream(f.Ctx, catalog.AlterRequest{Name: f.Create(0, "s").Name, Options: state.Options{MaxLease: time.Second}})
+		_, err = c.Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: f.Create(0, "s").Name, Options: state.Options{MaxLease: time.Second}})
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
-		_, err = c.BeginRestore(f.Ctx, state.CreateRequest{Name: "r"}, nil) // its one replica would take appends
+		_, err = c.Statements.BeginRestore(f.Ctx, state.CreateRequest{Name: "r"}, nil) // its one replica would take appends
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
 	})
 }

@@ -10,13 +10,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
+// Versions refuses the features that some node of the cluster does not support yet.
+type Versions struct{ catalog *Catalog }
+
 // Requires returns an error if a node does not support version v, which what needs. In a
 // new cluster it waits until all nodes have announced themselves.
-func (c *Catalog) Requires(ctx context.Context, v state.ClusterVersion, what string) error {
-	ctx, cancel := c.bounded(ctx)
+func (vs *Versions) Requires(ctx context.Context, v state.ClusterVersion, what string) error {
+	ctx, cancel := vs.catalog.bounded(ctx)
 	defer cancel()
 	for {
-		replaced, s := c.Watch(), c.Snapshot()
+		replaced, s := vs.catalog.Watch(), vs.catalog.Snapshot()
 		if s.ClusterVersion() >= v {
 			return nil
 		}
@@ -26,7 +29,7 @@ func (c *Catalog) Requires(ctx context.Context, v state.ClusterVersion, what str
 		select {
 		case <-replaced:
 		case <-ctx.Done():
-			return c.ended(ctx, "check")
+			return vs.catalog.ended(ctx, "check")
 		}
 	}
 }
@@ -51,53 +54,53 @@ func errTooOld(s *state.Snapshot, old []replication.NodeID, v state.ClusterVersi
 }
 
 // requiresAll returns the error of the first requirement that the cluster does not meet.
-func (c *Catalog) requiresAll(ctx context.Context, list []state.Requirement) (err error) {
+func (vs *Versions) requiresAll(ctx context.Context, list []state.Requirement) (err error) {
 	for _, r := range list {
 		if r.Used && err == nil {
-			err = c.Requires(ctx, r.Version, r.Feature)
+			err = vs.Requires(ctx, r.Version, r.Feature)
 		}
 	}
 	return err
 }
 
 // CheckSessionCalls returns an error unless all nodes can answer calls about their sessions.
-func (c *Catalog) CheckSessionCalls(ctx context.Context) error {
-	return c.Requires(ctx, state.Version6, "A list of the sessions of all nodes")
+func (vs *Versions) CheckSessionCalls(ctx context.Context) error {
+	return vs.Requires(ctx, state.Version6, "A list of the sessions of all nodes")
 }
 
 // CheckAttempts returns an error unless all nodes understand claims with a token.
-func (c *Catalog) CheckAttempts(ctx context.Context) error {
-	return c.Requires(ctx, state.Version6, "A claim with a token")
+func (vs *Versions) CheckAttempts(ctx context.Context) error {
+	return vs.Requires(ctx, state.Version6, "A claim with a token")
 }
 
 // CheckConditions returns an error unless all nodes can decide a conditional append to a shared stream.
-func (c *Catalog) CheckConditions(ctx context.Context) error {
-	return c.Requires(ctx, state.Version7, "An append that depends on a read of a shared stream")
+func (vs *Versions) CheckConditions(ctx context.Context) error {
+	return vs.Requires(ctx, state.Version7, "An append that depends on a read of a shared stream")
 }
 
 // CheckDeadlines returns an error unless the appends of all nodes to shared streams expire.
-func (c *Catalog) CheckDeadlines(ctx context.Context) error {
-	return c.Requires(ctx, state.Version7, "SETTLE STREAM")
+func (vs *Versions) CheckDeadlines(ctx context.Context) error {
+	return vs.Requires(ctx, state.Version7, "SETTLE STREAM")
 }
 
 // CheckWorkers returns an error unless all nodes know receipts, and consumers with workers.
-func (c *Catalog) CheckWorkers(ctx context.Context) error {
-	if c.Snapshot().ClusterVersion() >= state.Version7 { // each statement of a worker asks
+func (vs *Versions) CheckWorkers(ctx context.Context) error {
+	if vs.catalog.Snapshot().ClusterVersion() >= state.Version7 { // each statement of a worker asks
 		return nil
 	}
-	return c.Requires(ctx, state.Version7, "RECEIVE, with its receipts and readers = 'any',")
+	return vs.Requires(ctx, state.Version7, "RECEIVE, with its receipts and readers = 'any',")
 }
 
 // requiresOfRunning is like Requires, but leaves out the nodes that are not connected.
-func (c *Catalog) requiresOfRunning(ctx context.Context, v state.ClusterVersion, what string) error {
-	ctx, cancel := c.bounded(ctx)
+func (vs *Versions) requiresOfRunning(ctx context.Context, v state.ClusterVersion, what string) error {
+	ctx, cancel := vs.catalog.bounded(ctx)
 	defer cancel()
-	for replaced := c.Watch(); c.Snapshot().ClusterVersion() < v; replaced = c.Watch() {
-		s, err := c.Refresh(ctx)
+	for replaced := vs.catalog.Watch(); vs.catalog.Snapshot().ClusterVersion() < v; replaced = vs.catalog.Watch() {
+		s, err := vs.catalog.Refresh(ctx)
 		if err != nil {
 			return err
 		}
-		running := c.runningOlder(s)
+		running := vs.runningOlder(s)
 		if s.ClusterVersion() >= v || len(running) == 0 {
 			return nil
 		}
@@ -109,23 +112,23 @@ func (c *Catalog) requiresOfRunning(ctx context.Context, v state.ClusterVersion,
 		select {
 		case <-replaced:
 		case <-ctx.Done():
-			return c.ended(ctx, "check")
+			return vs.catalog.ended(ctx, "check")
 		}
 	}
 	return nil
 }
 
 // runningOlder lists the connected nodes that are not known to support Version6.
-func (c *Catalog) runningOlder(s *state.Snapshot) []replication.NodeID {
-	return slices.DeleteFunc(s.OlderThan(state.Version6), func(n replication.NodeID) bool { return !c.cfg.Alive(n) })
+func (vs *Versions) runningOlder(s *state.Snapshot) []replication.NodeID {
+	return slices.DeleteFunc(s.OlderThan(state.Version6), func(n replication.NodeID) bool { return !vs.catalog.cfg.Alive(n) })
 }
 
 // upgradeWithoutLost gives the cluster at least version v, if the nodes that run allow it. v is Version6 at most.
-func (c *Catalog) upgradeWithoutLost(ctx context.Context, v state.ClusterVersion, what string) error {
-	if err := c.requiresOfRunning(ctx, v, what); err != nil || c.Snapshot().ClusterVersion() >= v {
+func (vs *Versions) upgradeWithoutLost(ctx context.Context, v state.ClusterVersion, what string) error {
+	if err := vs.requiresOfRunning(ctx, v, what); err != nil || vs.catalog.Snapshot().ClusterVersion() >= v {
 		return err
 	}
-	req := state.RequestID(c.cfg.Random())
-	_, err := c.request(ctx, "alter", req, state.EncodeChange(state.Version6, req, &state.VersionRaised{}))
+	req := state.RequestID(vs.catalog.cfg.Random())
+	_, err := vs.catalog.request(ctx, "alter", req, state.EncodeChange(state.Version6, req, &state.VersionRaised{}))
 	return err
 }

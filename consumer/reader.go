@@ -25,21 +25,21 @@ type Reader struct {
 
 // Claim claims a consumer. Of req it uses the mode and what describes the claimant; a Lease of 0 is the consumer's. It
 // fails with KindTrimmed if the consumer is lost, with ErrUnconfirmed if it is that, and otherwise as
-// catalog.Catalog.Claim does.
+// catalog.Statements.Claim does.
 func (s Service) Claim(ctx context.Context, name string, req engine.ClaimRequest) (*Reader, error) {
 	try := func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 		req := req
 		req.Stream, req.Config, req.Elected, req.Lease = d.ID, d.Config, elected, cmp.Or(req.Lease, d.ClaimLease())
 		return s.Engine.Claim(ctx, req)
 	}
-	claim, d, err := s.Catalog.Claim(ctx, state.Ref{Name: name, Consumer: true}, req.Mode, try)
+	claim, d, err := s.Catalog.Statements.Claim(ctx, state.Ref{Name: name, Consumer: true}, req.Mode, try)
 	if err != nil {
 		return nil, err
 	}
 	return s.Resume(ctx, claim, d)
 }
 
-// Resume makes a Reader of a claim that catalog.Catalog.Claim has just returned. If it fails, it ends the claim.
+// Resume makes a Reader of a claim that catalog.Statements.Claim has just returned. If it fails, it ends the claim.
 func (s Service) Resume(ctx context.Context, claim *engine.Claim, d state.Desc) (*Reader, error) {
 	r := &Reader{Claim: claim, service: s, at: state.Progress{Log: d}}
 	if err := r.Reload(ctx); err != nil {

@@ -56,7 +56,7 @@ type CreateRequest struct {
 // Create creates a consumer. With IfNotExists it returns one that has the name already, and created is false.
 func (s Service) Create(ctx context.Context, req CreateRequest) (d state.Desc, created bool, err error) {
 	if req.Workers != nil {
-		if err := s.Catalog.CheckWorkers(ctx); err != nil {
+		if err := s.Catalog.Versions.CheckWorkers(ctx); err != nil {
 			return d, false, err
 		}
 	}
@@ -65,7 +65,7 @@ func (s Service) Create(ctx context.Context, req CreateRequest) (d state.Desc, c
 		Unconfirmed: req.Unconfirmed, FormerNames: req.FormerNames, Workers: req.Workers}
 	log.Reads = req.Stream.Name
 	if req.Stream.ID == 0 {
-		return s.Catalog.CreateStream(ctx, log)
+		return s.Catalog.Statements.CreateStream(ctx, log)
 	}
 	if log.IfNotExists { // its From may have been trimmed since
 		if d, exists, err := s.Catalog.Names.Find(ctx, state.Ref{Name: log.Name, Consumer: true}); exists || err != nil {
@@ -75,7 +75,7 @@ func (s Service) Create(ctx context.Context, req CreateRequest) (d state.Desc, c
 	if log.Consumer.Start, err = s.start(ctx, req.Stream, req.From, req.Restored); err != nil {
 		return state.Desc{}, false, err
 	}
-	return s.Catalog.CreateStream(ctx, log)
+	return s.Catalog.Statements.CreateStream(ctx, log)
 }
 
 // Restart makes a consumer go on with entry from, First or End. A Reader that has claimed it is fenced, unless it calls
@@ -97,7 +97,7 @@ func (s Service) restart(ctx context.Context, d, stream state.Desc, from replica
 	if err != nil {
 		return d, err
 	}
-	return s.Catalog.StartConsumer(ctx, d, stream.ID, at)
+	return s.Catalog.Statements.StartConsumer(ctx, d, stream.ID, at)
 }
 
 // start returns the position before entry from.

@@ -141,7 +141,7 @@ func (s *session) leaseBound(ctx context.Context, c *claim, desc state.Desc) tim
 	note := func(ctx context.Context) time.Duration {
 		ctx, cancel := context.WithTimeout(ctx, noteWait)
 		defer cancel()
-		return s.server.cfg.Catalog.NoteLease(ctx, desc, c.Lease())
+		return s.server.cfg.Catalog.Statements.NoteLease(ctx, desc, c.Lease())
 	}
 	known := s.server.cfg.Catalog.Snapshot()
 	independent, hasToken := known.IsIndependent(desc), !c.Attempt().IsZero()
@@ -187,7 +187,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 	}
 	o, err := readClaimOptions(stmt, desc, s.access.role())
 	if err == nil && !o.attempt.IsZero() {
-		err = ended(ctx, s.server.cfg.Catalog.CheckAttempts(ctx))
+		err = ended(ctx, s.server.cfg.Catalog.Versions.CheckAttempts(ctx))
 	}
 	if err != nil {
 		return nil, err
@@ -219,7 +219,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc state.Desc) (*result, error) {
 	var o claimOptions
 	mode := claimModes[stmt.Mode]
-	got, desc, err := s.server.cfg.Catalog.Claim(ctx, desc.Ref(), mode, func(ctx context.Context, desc state.Desc, elected func()) (*engine.Claim, error) {
+	got, desc, err := s.server.cfg.Catalog.Statements.Claim(ctx, desc.Ref(), mode, func(ctx context.Context, desc state.Desc, elected func()) (*engine.Claim, error) {
 		var err error
 		if o, err = readClaimOptions(stmt, desc, s.access.role()); err != nil {
 			return nil, err

@@ -106,7 +106,7 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 	if err != nil {
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "the columns cannot be restored: %v", err)
 	}
-	restore, err := s.server.cfg.Catalog.BeginRestore(ctx, req, access)
+	restore, err := s.server.cfg.Catalog.Statements.BeginRestore(ctx, req, access)
 	if err != nil {
 		return ended(ctx, err)
 	}

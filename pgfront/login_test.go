@@ -26,7 +26,7 @@ func addRole(t testing.TB, c *catalog.Catalog, name, secret string, o rights.Rol
 		}
 		o.Verifier = &verifier
 	}
-	if _, err := c.ChangeRights(t.Context(), rights.Bootstrap, func(e *rights.Edit) error { return e.CreateRole(name, o) }); err != nil {
+	if _, err := c.Statements.ChangeRights(t.Context(), rights.Bootstrap, func(e *rights.Edit) error { return e.CreateRole(name, o) }); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -46,7 +46,7 @@ func (p *people) add(role string, attributes rights.Attributes) {
 // change changes rights in the name of the superuser.
 func (s *served) change(edit func(*rights.Edit) error) {
 	s.t.Helper()
-	if _, err := s.catalogs[0].ChangeRights(context.Background(), rights.Bootstrap, edit); err != nil {
+	if _, err := s.catalogs[0].Statements.ChangeRights(context.Background(), rights.Bootstrap, edit); err != nil {
 		s.t.Fatal(err)
 	}
 }

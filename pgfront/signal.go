@@ -61,7 +61,7 @@ func (s systemSession) Sessions() []activity.Session { return s.server.activity.
 func (s systemSession) ClusterSessions(ctx context.Context) ([]activity.Session, error) {
 	snapshot, err := s.KnownCatalog(ctx)
 	if err == nil {
-		err = s.server.cfg.Catalog.CheckSessionCalls(ctx)
+		err = s.server.cfg.Catalog.Versions.CheckSessionCalls(ctx)
 	}
 	if err != nil {
 		return nil, ended(ctx, err)

@@ -54,7 +54,7 @@ func afterOrigin(origin time.Time, since time.Duration) time.Time {
 // or never will be. Then reads on this node find the committed ones. Those requests must have had no longer timeout
 // than req, which has no rows.
 func (s *Service) AwaitDecided(ctx context.Context, req Request) error {
-	if err := s.cfg.Catalog.CheckDeadlines(ctx); err != nil {
+	if err := s.cfg.Catalog.Versions.CheckDeadlines(ctx); err != nil {
 		return err
 	}
 	backoff.Sleep(ctx, req.Timeout+grace)

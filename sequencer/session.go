@@ -114,7 +114,7 @@ func (s *Session) Append(ctx context.Context, req Request, done func(Result)) er
 		return engine.Named(err, req.Name)
 	}
 	if req.Unchanged != nil {
-		if err := s.service.cfg.Catalog.CheckConditions(ctx); err != nil {
+		if err := s.service.cfg.Catalog.Versions.CheckConditions(ctx); err != nil {
 			return err
 		}
 	}

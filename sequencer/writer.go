@@ -57,7 +57,7 @@ func (s *Service) CheckWriters(ctx context.Context) error {
 	if s.cfg.Catalog.Snapshot().ClusterVersion() >= state.Version8 { // each append of a Writer asks
 		return nil
 	}
-	return s.cfg.Catalog.Requires(ctx, state.Version8, "A named writer of a shared stream")
+	return s.cfg.Catalog.Versions.Requires(ctx, state.Version8, "A named writer of a shared stream")
 }
 
 // sign returns the signature for a request, or an error of KindFenced.

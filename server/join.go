@@ -172,7 +172,7 @@ func admitTo(ctx context.Context, c *catalog.Catalog, n state.Node) error {
 		return &engine.Error{Op: "join", Kind: engine.KindInvalid,
 			Detail: fmt.Sprintf("Its data directory is a copy of that of node %s.", other.Name), Hint: "Start it with an empty one."}
 	}
-	return c.Admit(ctx, n)
+	return c.Statements.Admit(ctx, n)
 }
 
 // refusalOf returns the text for the node that may not join.

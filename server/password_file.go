@@ -153,7 +153,7 @@ func (p *firstPassword) retry(ctx context.Context) {
 
 func (p *firstPassword) set(ctx context.Context) error {
 	var before string
-	_, err := p.catalog.ChangeRights(ctx, rights.Bootstrap, func(e *rights.Edit) error {
+	_, err := p.catalog.Statements.ChangeRights(ctx, rights.Bootstrap, func(e *rights.Edit) error {
 		if before = e.By.Role.Verifier; before != "" {
 			return nil
 		}

@@ -154,7 +154,7 @@ func (c *Cluster) Start(i int) {
 func (c *Cluster) Join(i, through int) {
 	c.T.Helper()
 	n := c.Nodes[i].Peer
-	if err := c.Catalogs[through].Admit(c.Ctx, state.Node{ID: n.ID, Name: n.Name, PeerAddr: n.Addr}); err != nil {
+	if err := c.Catalogs[through].Statements.Admit(c.Ctx, state.Node{ID: n.ID, Name: n.Name, PeerAddr: n.Addr}); err != nil {
 		c.T.Fatal(err)
 	}
 	c.Open(i)

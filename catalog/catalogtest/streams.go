@@ -16,7 +16,7 @@ import (
 // Create creates a stream on node i.
 func (c *Cluster) Create(i int, name string) state.Desc {
 	c.T.Helper()
-	d, created, err := c.Catalogs[i].CreateStream(c.Ctx, state.CreateRequest{Name: name})
+	d, created, err := c.Catalogs[i].Statements.CreateStream(c.Ctx, state.CreateRequest{Name: name})
 	if err != nil || !created {
 		c.T.Fatalf("create %q on n%d: created %v, %v", name, i+1, created, err)
 	}
@@ -26,7 +26,7 @@ func (c *Cluster) Create(i int, name string) state.Desc {
 // Place creates stream s on some nodes, with entries that all of them have.
 func (c *Cluster) Place(members []string, texts ...string) state.Desc {
 	c.T.Helper()
-	d, _, err := c.Catalogs[0].CreateStream(c.Ctx, state.CreateRequest{Name: "s", Members: members, Options: state.Options{Lease: state.LeaseMin}})
+	d, _, err := c.Catalogs[0].Statements.CreateStream(c.Ctx, state.CreateRequest{Name: "s", Members: members, Options: state.Options{Lease: state.LeaseMin}})
 	if err != nil {
 		c.T.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func (c *Cluster) Place(members []string, texts ...string) state.Desc {
 // Move changes the members of a stream, and waits until that is complete.
 func (c *Cluster) Move(name string, members ...string) state.Desc {
 	c.T.Helper()
-	d, err := c.Catalogs[0].AlterStream(c.Ctx, catalog.AlterRequest{Name: name, Place: &state.Placement{Members: members}})
+	d, err := c.Catalogs[0].Statements.AlterStream(c.Ctx, catalog.AlterRequest{Name: name, Place: &state.Placement{Members: members}})
 	if err != nil {
 		c.T.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func (c *Cluster) TrimSystem(i int) {
 		}
 		name := fmt.Sprintf("%d after %d", n, before)
 		c.Create(i, name)
-		if _, err := cat.Drop(c.Ctx, catalog.DropRequest{Ref: state.Ref{Name: name}}); err != nil {
+		if _, err := cat.Statements.Drop(c.Ctx, catalog.DropRequest{Ref: state.Ref{Name: name}}); err != nil {
 			c.T.Fatal(err)
 		}
 	}
@@ -144,7 +144,7 @@ func (c *Cluster) PlaceOnJoined() state.Desc {
 // BeginRestore begins to restore a stream on node i, and writes n entries.
 func (c *Cluster) BeginRestore(i int, name string, n int) *catalog.Restore {
 	c.T.Helper()
-	r, err := c.Catalogs[i].BeginRestore(c.Ctx, state.CreateRequest{Name: name}, nil)
+	r, err := c.Catalogs[i].Statements.BeginRestore(c.Ctx, state.CreateRequest{Name: name}, nil)
 	if err != nil {
 		c.T.Fatal(err)
 	}

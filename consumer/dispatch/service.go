@@ -157,7 +157,7 @@ func (t Target) request(c call, ring func()) sequencer.Request {
 // ask sends a call once.
 func (s *Service) ask(ctx context.Context, t Target, c call, ring func()) (r reply, err error) {
 	if c.Verb >= Postpone {
-		if err := s.Catalog.Requires(ctx, state.Version8, "This statement"); err != nil {
+		if err := s.Catalog.Versions.Requires(ctx, state.Version8, "This statement"); err != nil {
 			return r, err
 		}
 	}

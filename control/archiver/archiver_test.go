@@ -94,7 +94,7 @@ func TestTrimAndDrop(t *testing.T) {
 		f.wantFrom(25)
 
 		catalogtest.WantKind(t, f.Archives[0].Reset(f.Ctx, archive.Departure{}), engine.KindInvalid)
-		_, err = f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+		_, err = f.Catalogs[0].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 		f.must(err)
 		f.Await("an empty archive", func() bool { return len(f.objects())+len(f.store.Names("/records/")) == 0 })
 		f.must(f.Archives[0].Reset(f.Ctx, archive.Departure{}))

@@ -19,7 +19,7 @@ import (
 // archiveAnother creates a second stream, and waits for its record.
 func (f *fixture) archiveAnother() state.Desc {
 	f.T.Helper()
-	d, _, err := f.Catalogs[f.at].CreateStream(f.Ctx, state.CreateRequest{
+	d, _, err := f.Catalogs[f.at].Statements.CreateStream(f.Ctx, state.CreateRequest{
 		Name: "other", Options: state.Options{Lease: state.LeaseMin, Local: state.Retention{Age: time.Millisecond}},
 	})
 	f.must(err)
@@ -264,7 +264,7 @@ func TestOwnRecordAfterRecovery(t *testing.T) {
 		f.recoverOnFirst()
 		f.deleteAtOnce()
 		f.moveTo("second")
-		_, err := f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: other.Ref()})
+		_, err := f.Catalogs[0].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: other.Ref()})
 		f.must(err)
 		f.settle()
 		f.moveTo("first")

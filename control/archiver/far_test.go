@@ -125,12 +125,12 @@ func TestPacedTrimsAreRecorded(t *testing.T) {
 	run(t, 1, func(t *testing.T, f *fixture) {
 		const streams = 16
 		c := f.Catalogs[0]
-		_, err := c.ChangeRights(f.Ctx, rights.Bootstrap, func(e *rights.Edit) error { return e.CreateRole("shop", rights.RoleOptions{}) })
+		_, err := c.Statements.ChangeRights(f.Ctx, rights.Bootstrap, func(e *rights.Edit) error { return e.CreateRole("shop", rights.RoleOptions{}) })
 		f.must(err)
 		shop, _ := c.Snapshot().Rights().ByName("shop")
 		f.must(f.Archives[0].SetDeleteAfter(f.Ctx, 20*controltest.ArchiveScale.Tick))
 		for i := range streams {
-			d, _, err := c.CreateStream(f.Ctx, state.CreateRequest{
+			d, _, err := c.Statements.CreateStream(f.Ctx, state.CreateRequest{
 				Name: fmt.Sprint("s", i), Owner: shop.OID,
 				Options: state.Options{Lease: state.LeaseMin, Local: state.Retention{Age: time.Millisecond}},
 			})

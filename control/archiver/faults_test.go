@@ -85,7 +85,7 @@ func TestRevivedStreamIsNotDropped(t *testing.T) {
 		f.evict(10)
 		f.settle()
 		f.Kill(0)
-		_, err := f.Catalogs[1].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+		_, err := f.Catalogs[1].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 		f.must(err)
 		f.Await("the mark", func() bool { return len(f.store.Names("dropped")) == 1 })
 		f.recoverOnFirst()
@@ -171,7 +171,7 @@ func TestDelayRaisedDuringSweep(t *testing.T) {
 				_ = f.Archives[0].SetDeleteAfter(f.Ctx, time.Hour) // a failure shows below
 			}
 		})
-		_, err := f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+		_, err := f.Catalogs[0].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 		f.must(err)
 		f.Await("the sweep", func() bool { return f.Catalogs[0].Snapshot().Archive().Grace() == time.Hour })
 		f.settle()

@@ -33,7 +33,7 @@ func runAs(t *testing.T, nodes int, version state.ClusterVersion, test func(*tes
 	enginetest.Run(t, func(t *testing.T) {
 		f := &fixture{Archived: controltest.NewArchivedAs(t, nodes, version), at: nodes - 1}
 		f.store = f.Store("first")
-		_, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{
+		_, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{
 			Name: "s", Members: []string{"n1", "n2", "n3"}[:min(nodes, 3)], Options: state.Options{Lease: state.LeaseMin},
 		})
 		f.must(err)
@@ -60,7 +60,7 @@ func (f *fixture) desc() state.Desc {
 
 func (f *fixture) set(o state.Options) {
 	f.T.Helper()
-	_, err := f.Catalogs[f.at].AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Options: o})
+	_, err := f.Catalogs[f.at].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Options: o})
 	f.must(err)
 }
 

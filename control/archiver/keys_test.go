@@ -22,7 +22,7 @@ func TestVersionsOfEvictedKeys(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		const text, bigint = 25, 20
 		columns := []state.Column{{Name: "k", Type: text, NotNull: true}, {Name: state.VersionColumn, Type: bigint, NotNull: true}}
-		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{
+		d, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{
 			Name: "events", Shared: true, Schema: &state.Schema{Columns: columns, Key: 1, Version: 2},
 			Options: state.Options{Local: state.Retention{Age: time.Millisecond}},
 		})

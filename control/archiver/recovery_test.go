@@ -23,7 +23,7 @@ func (f *fixture) recoverFrom(nodes ...int) {
 	for _, i := range nodes {
 		survivors = append(survivors, f.Nodes[i].Peer.ID)
 	}
-	_, err := f.Catalogs[f.at].RecoverStream(f.Ctx, f.desc(), survivors)
+	_, err := f.Catalogs[f.at].Statements.RecoverStream(f.Ctx, f.desc(), survivors)
 	f.must(err)
 }
 
@@ -90,7 +90,7 @@ func TestFormerMemberKeepsWhatArchiveLacks_Slow(t *testing.T) {
 		d := f.desc()
 		f.AwaitCopied(d.ID, d.Config, 5)
 		f.Kill(0)
-		_, err := f.Catalogs[f.at].AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n2", "n3", "n4"}}})
+		_, err := f.Catalogs[f.at].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n2", "n3", "n4"}}})
 		f.must(err)
 		f.Await("the new members", func() bool { return f.desc().Config.Old == nil })
 		f.evict(25)
@@ -110,7 +110,7 @@ func TestRecoveredCatalogFindsStreamsAndColumns(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		columns := []state.Column{{Name: "a", Type: 25, Typmod: -1}, {Name: "b", Type: 25, Typmod: -1}}
 		create := func(name string) state.Desc {
-			d, _, err := f.Catalogs[f.at].CreateStream(f.Ctx, state.CreateRequest{
+			d, _, err := f.Catalogs[f.at].Statements.CreateStream(f.Ctx, state.CreateRequest{
 				Name: name, Schema: &state.Schema{Columns: columns[:1]},
 				Options: state.Options{Lease: state.LeaseMin, Local: state.Retention{Age: time.Millisecond}},
 			})
@@ -120,14 +120,14 @@ func TestRecoveredCatalogFindsStreamsAndColumns(t *testing.T) {
 		known := create("known")
 		f.settle()
 		f.Kill(0)
-		_, err := f.Catalogs[f.at].AlterColumns(f.Ctx, catalog.ColumnsRequest{Name: "known", Add: columns[1:]})
+		_, err := f.Catalogs[f.at].Statements.AlterColumns(f.Ctx, catalog.ColumnsRequest{Name: "known", Add: columns[1:]})
 		f.must(err)
 		missed, dropped := create("missed"), create("dropped")
 		for _, d := range []state.Desc{known, missed, dropped} {
 			f.Append(f.at, d, "x", "y")
 		}
 		f.Await("the records", func() bool { return len(f.store.Names("/records/")) == 3 })
-		_, err = f.Catalogs[f.at].Drop(f.Ctx, catalog.DropRequest{Ref: dropped.Ref()})
+		_, err = f.Catalogs[f.at].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: dropped.Ref()})
 		f.must(err)
 		f.settle()
 		f.recoverOnFirst()

@@ -19,7 +19,7 @@ func runRestore(t *testing.T, test func(*fixture, *catalog.Restore)) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := &fixture{Archived: controltest.NewArchived(t, 3)}
 		f.store = f.Store("first")
-		r, err := f.Catalogs[0].BeginRestore(f.Ctx, state.CreateRequest{Name: "s", Options: state.Options{Lease: state.LeaseMin}}, nil)
+		r, err := f.Catalogs[0].Statements.BeginRestore(f.Ctx, state.CreateRequest{Name: "s", Options: state.Options{Lease: state.LeaseMin}}, nil)
 		f.must(err)
 		var e replication.Entry
 		log, err := f.engine().Import(r.ID, e)

@@ -301,7 +301,7 @@ func TestRivalStopsDeletion(t *testing.T) {
 				f.forkAsRival()
 			}
 		})
-		_, err := f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+		_, err := f.Catalogs[0].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 		f.must(err)
 		f.awaitDispute()
 		f.settle()

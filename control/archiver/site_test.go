@@ -74,7 +74,7 @@ func TestCopyOnlyReads_Slow(t *testing.T) {
 			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, archive.Departure{Force: url == "first"}))
 			f.awaitLocal(41)
 		}
-		_, err := f.Catalogs[f.at].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+		_, err := f.Catalogs[f.at].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 		f.must(err)
 		f.wantStanding(timeline.Foreign)
 		if after := f.store.Names(""); !slices.Equal(after, before) {
@@ -211,7 +211,7 @@ func TestCloneDropsOnItsTimeline(t *testing.T) {
 		f.evict(10)
 		own := f.ownTimeline()
 		f.restartAt(rebooted)
-		_, err := f.Catalogs[f.at].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+		_, err := f.Catalogs[f.at].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 		f.must(err)
 		f.settle()
 		if f.holding(own).Dropped || !f.holding(f.ownTimeline()).Dropped {

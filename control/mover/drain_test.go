@@ -14,12 +14,12 @@ import (
 func drain(f *catalogtest.Cluster, i, through int) {
 	f.T.Helper()
 	c, name := f.Catalogs[through], f.Nodes[i].Peer.Name
-	if _, err := c.ChangeNode(f.Ctx, name, state.NodeDraining, false); err != nil {
+	if _, err := c.Statements.ChangeNode(f.Ctx, name, state.NodeDraining, false); err != nil {
 		f.T.Fatal(err)
 	}
 	for {
 		changed := c.Watch()
-		_, err := c.ChangeNode(f.Ctx, name, state.NodeDropped, false)
+		_, err := c.Statements.ChangeNode(f.Ctx, name, state.NodeDropped, false)
 		if err == nil {
 			break
 		}

@@ -14,14 +14,14 @@ import (
 func TestNewMembersDie(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := controltest.New(t, 6)
-		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
+		d, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		f.Agree()
 		old := d.Config.Members
 		f.Kill(5) // so that the copies are never complete
-		if d, err = f.Catalogs[0].AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n4", "n5", "n6"}}}); err != nil {
+		if d, err = f.Catalogs[0].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n4", "n5", "n6"}}}); err != nil {
 			t.Fatal(err)
 		}
 		f.Await("a term with the new members", func() bool { return d.Config.Served(f.Nodes[0].Engine.Reports(f.Ctx, d.ID, d.Config)) })

@@ -18,7 +18,7 @@ func TestRestore(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := controltest.New(t, 3)
 		f.Create(0, "taken")
-		_, err := f.Catalogs[1].BeginRestore(f.Ctx, state.CreateRequest{Name: "taken"}, nil)
+		_, err := f.Catalogs[1].Statements.BeginRestore(f.Ctx, state.CreateRequest{Name: "taken"}, nil)
 		catalogtest.WantKind(t, err, engine.KindExists)
 
 		r := f.BeginRestore(1, "s", 1000)
@@ -66,7 +66,7 @@ func TestRestoreTakenBack(t *testing.T) {
 		if _, err := r.Finish(f.Ctx); err != nil {
 			t.Fatal(err)
 		}
-		d, err := f.Catalogs[0].CancelMove(f.Ctx, state.Ref{Name: "s"}, nil)
+		d, err := f.Catalogs[0].Statements.CancelMove(f.Ctx, state.Ref{Name: "s"}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +74,7 @@ func TestRestoreTakenBack(t *testing.T) {
 			t.Fatalf("the replication factor is %d with %v", factor, d.Config)
 		}
 		claim := func() error {
-			_, _, err := f.Catalogs[0].Claim(f.Ctx, state.Ref{Name: "s"}, engine.NoWait,
+			_, _, err := f.Catalogs[0].Statements.Claim(f.Ctx, state.Ref{Name: "s"}, engine.NoWait,
 				func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 					req := engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: time.Minute, Elected: elected}
 					return f.Nodes[0].Engine.Claim(ctx, req)

@@ -18,7 +18,7 @@ func TestReturnAfterTrim(t *testing.T) {
 		stays, dropped, moved := f.Create(0, "stays"), f.Create(0, "dropped"), f.Create(0, "moved")
 		f.Agree()
 		f.Kill(2)
-		if _, err := f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "dropped"}}); err != nil {
+		if _, err := f.Catalogs[0].Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "dropped"}}); err != nil {
 			t.Fatal(err)
 		}
 		f.Move("moved", "n1", "n2")

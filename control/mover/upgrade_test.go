@@ -22,7 +22,7 @@ func TestChangeDuringUpgrade(t *testing.T) {
 		if _, err := f.Catalogs[0].Propose(f.Ctx, "announce", &state.NodeAnnounced{Node: older}); err != nil {
 			t.Fatal(err)
 		}
-		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
+		d, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -31,7 +31,7 @@ func TestChangeDuringUpgrade(t *testing.T) {
 		f.Close(1)
 		f.Nodes[1].Stop()
 		f.Append(3, d, "a", "b")
-		if d, err = f.Catalogs[0].AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n2", "n3", "n4"}}}); err != nil {
+		if d, err = f.Catalogs[0].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n2", "n3", "n4"}}}); err != nil {
 			t.Fatal(err)
 		}
 		reports := make(map[replication.NodeID]replication.Report)
@@ -47,7 +47,7 @@ func TestChangeDuringUpgrade(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if _, err := f.Catalogs[0].ChangeNode(f.Ctx, "n5", state.NodeDropped, true); err != nil {
+		if _, err := f.Catalogs[0].Statements.ChangeNode(f.Ctx, "n5", state.NodeDropped, true); err != nil {
 			t.Fatal(err)
 		}
 		s := f.Agree()

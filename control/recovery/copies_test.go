@@ -26,7 +26,7 @@ func TestVoidCopyStays(t *testing.T) {
 		f.Kill(1)
 		f.Kill(2)
 		f.Start(0)
-		d, err := f.Catalogs[3].RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
+		d, err := f.Catalogs[3].Statements.RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +68,7 @@ func TestDiscardOneOfTwoCopies(t *testing.T) {
 			f.Kill(1)
 			f.Kill(2)
 			f.Start(0)
-			if _, err := f.Catalogs[3].RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
+			if _, err := f.Catalogs[3].Statements.RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
 				t.Fatal(err)
 			}
 			f.Start(1)
@@ -110,7 +110,7 @@ func TestSurvivorStaysFrozen(t *testing.T) {
 		c, survivors, ended := f.Catalogs[4], f.IDs()[:3], make(chan struct{})
 		go func() {
 			defer close(ended)
-			_, _ = c.RecoverStream(ctx, d, survivors) // it waits for n2
+			_, _ = c.Statements.RecoverStream(ctx, d, survivors) // it waits for n2
 		}()
 		const former, member = 0, 2
 		for _, i := range []int{former, member} {
@@ -159,13 +159,13 @@ func TestRecoverOldCatalog(t *testing.T) {
 		all := f.Agree()
 		f.AwaitCopied(replication.SystemStream, all.System(), all.Version())
 		f.Kill(0)
-		if _, err := f.Catalogs[1].AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n2", "n3", "n4"}}}); err != nil {
+		if _, err := f.Catalogs[1].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n2", "n3", "n4"}}}); err != nil {
 			t.Fatal(err)
 		}
 		moved := f.AwaitComplete(3, "s", 3)
 		f.Append(3, moved, "after")
 		f.AwaitCopied(moved.ID, moved.Config, 2)
-		unknown, _, err := f.Catalogs[3].CreateStream(f.Ctx, state.CreateRequest{Name: "unknown", Members: []string{"n4"}})
+		unknown, _, err := f.Catalogs[3].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "unknown", Members: []string{"n4"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -175,9 +175,9 @@ func TestRecoverOldCatalog(t *testing.T) {
 		}
 		f.RecoverOn(0, 1, 2)
 		f.Open(0)
-		_, _, err = f.Catalogs[0].Claim(f.Ctx, state.Ref{Name: "s"}, engine.Wait, nil)
+		_, _, err = f.Catalogs[0].Statements.Claim(f.Ctx, state.Ref{Name: "s"}, engine.Wait, nil)
 		catalogtest.WantKind(t, err, engine.KindNoQuorum)
-		if _, err := f.Catalogs[0].ChangeNode(f.Ctx, "n4", state.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
+		if _, err := f.Catalogs[0].Statements.ChangeNode(f.Ctx, "n4", state.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
 			t.Fatalf("the node for which the recovery waits is dropped without force: %v", err)
 		}
 		if len(f.Catalogs[0].Snapshot().StillNeeded(f.Nodes[3].Peer.ID)) != 1 {
@@ -201,10 +201,10 @@ func TestDropNodeWithVoidCopy(t *testing.T) {
 		f.Kill(3)
 		f.Start(0)
 		c := f.Catalogs[0]
-		if _, err := c.RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
+		if _, err := c.Statements.RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.ChangeNode(f.Ctx, "n4", state.NodeDraining, false); err != nil {
+		if _, err := c.Statements.ChangeNode(f.Ctx, "n4", state.NodeDraining, false); err != nil {
 			t.Fatal(err)
 		}
 		f.Start(3)
@@ -212,7 +212,7 @@ func TestDropNodeWithVoidCopy(t *testing.T) {
 		s := f.Agree()
 		n4, _ := s.Node("n4")
 		f.Await("a connection", func() bool { return f.Alive(0)(n4.ID) })
-		_, err := c.ChangeNode(f.Ctx, "n4", state.NodeDropped, false)
+		_, err := c.Statements.ChangeNode(f.Ctx, "n4", state.NodeDropped, false)
 		if e := catalogtest.WantKind(t, err, engine.KindNodeInUse); e.Hint != catalog.HintOrphaned {
 			t.Fatal(e.Detail)
 		}
@@ -220,7 +220,7 @@ func TestDropNodeWithVoidCopy(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.Close(3)
-		if _, err := c.ChangeNode(f.Ctx, "n4", state.NodeDropped, false); err != nil {
+		if _, err := c.Statements.ChangeNode(f.Ctx, "n4", state.NodeDropped, false); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -20,7 +20,7 @@ func TestLeaseWaitAfterRecovery(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := controltest.FoundedBy(t, 5, 5, 1)
 		claim := func(ctx context.Context, node int, name string, mode engine.Mode) error {
-			_, _, err := f.Catalogs[node].Claim(ctx, state.Ref{Name: name}, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
+			_, _, err := f.Catalogs[node].Statements.Claim(ctx, state.Ref{Name: name}, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 				return f.Nodes[node].Engine.Claim(ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Mode: mode, Lease: time.Second, Elected: elected})
 			})
 			return err
@@ -28,7 +28,7 @@ func TestLeaseWaitAfterRecovery(t *testing.T) {
 		f.Await("the newest version", func() bool { return f.Catalogs[3].Snapshot().ClusterVersion() == state.VersionNewest })
 		short := state.LeaseMin
 		for name, lease := range map[string]time.Duration{"long": time.Hour, "short": short} {
-			d, _, err := f.Catalogs[3].CreateStream(f.Ctx, state.CreateRequest{Name: name, Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: lease}})
+			d, _, err := f.Catalogs[3].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: name, Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: lease}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -36,7 +36,7 @@ func TestLeaseWaitAfterRecovery(t *testing.T) {
 			f.Append(3, d, "a")
 			f.AwaitCopied(d.ID, d.Config, 1)
 		}
-		if _, err := f.Catalogs[3].AlterStream(f.Ctx, catalog.AlterRequest{Name: "long", Options: state.Options{Lease: short}}); err != nil {
+		if _, err := f.Catalogs[3].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "long", Options: state.Options{Lease: short}}); err != nil {
 			t.Fatal(err)
 		}
 		f.Kill(1)
@@ -47,7 +47,7 @@ func TestLeaseWaitAfterRecovery(t *testing.T) {
 		go func() { waited <- claim(waiting, 3, "long", engine.Force) }()
 		stream := func(name string) state.Desc { d, _ := f.Catalogs[3].Snapshot().Stream(name); return d }
 		for _, name := range []string{"long", "short"} {
-			if _, err := f.Catalogs[3].RecoverStream(f.Ctx, stream(name), []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
+			if _, err := f.Catalogs[3].Statements.RecoverStream(f.Ctx, stream(name), []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
 				t.Fatal(err)
 			}
 		}

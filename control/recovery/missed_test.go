@@ -23,7 +23,7 @@ func TestRecoverMissedEndOfRestore(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := controltest.FoundedBy(t, 4, 3, 0)
 		f.PlaceOnJoined()
-		restore, err := f.Catalogs[3].BeginRestore(f.Ctx, state.CreateRequest{Name: "restored", Members: []string{"n4"}}, nil)
+		restore, err := f.Catalogs[3].Statements.BeginRestore(f.Ctx, state.CreateRequest{Name: "restored", Members: []string{"n4"}}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,7 +50,7 @@ func TestRecoverMissedEmptyStream(t *testing.T) {
 		f := controltest.FoundedBy(t, 4, 3, 0)
 		f.PlaceOnJoined()
 		f.Kill(0)
-		d, _, err := f.Catalogs[3].CreateStream(f.Ctx, state.CreateRequest{Name: "leader", Members: []string{"n4"}})
+		d, _, err := f.Catalogs[3].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "leader", Members: []string{"n4"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -140,7 +140,7 @@ func TestRecoverWithoutStreamsWaits(t *testing.T) {
 		f.AwaitCatalogCopied()
 		f.Close(0)
 		f.Kill(0)
-		d, _, err := f.Catalogs[3].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n4"}})
+		d, _, err := f.Catalogs[3].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n4"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -153,10 +153,10 @@ func TestRecoverWithoutStreamsWaits(t *testing.T) {
 		<-f.Catalogs[0].CaughtUp()
 		brief, cancel := context.WithTimeout(f.Ctx, 200*time.Millisecond)
 		defer cancel()
-		if _, _, err := f.Catalogs[0].CreateStream(brief, state.CreateRequest{Name: "new"}); err == nil {
+		if _, _, err := f.Catalogs[0].Statements.CreateStream(brief, state.CreateRequest{Name: "new"}); err == nil {
 			t.Fatal("a stream was created before n4 has heard of the recovery")
 		}
-		_, err = f.Catalogs[0].ChangeNode(f.Ctx, "n4", state.NodeDropped, false)
+		_, err = f.Catalogs[0].Statements.ChangeNode(f.Ctx, "n4", state.NodeDropped, false)
 		catalogtest.WantKind(t, err, engine.KindNodeInUse)
 		f.Start(3)
 		f.WantEntries(0, f.AwaitComplete(0, fmt.Sprint("lost_and_found_", d.ID), 1), "kept")
@@ -178,9 +178,9 @@ func TestRecoverWaitsBeforeCreateAndDrop(t *testing.T) {
 		c, req := f.Catalogs[0], state.CreateRequest{Name: "new"}
 		var errs [3]error
 		var statements sync.WaitGroup
-		statements.Go(func() { _, _, errs[0] = c.CreateStream(f.Ctx, req) })
-		statements.Go(func() { _, errs[1] = c.BeginRestore(f.Ctx, req, nil) })
-		statements.Go(func() { _, errs[2] = c.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}}) })
+		statements.Go(func() { _, _, errs[0] = c.Statements.CreateStream(f.Ctx, req) })
+		statements.Go(func() { _, errs[1] = c.Statements.BeginRestore(f.Ctx, req, nil) })
+		statements.Go(func() { _, errs[2] = c.Statements.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}}) })
 		statements.Wait()
 		for _, err := range errs {
 			catalogtest.WantKind(t, err, engine.KindNoQuorum)
@@ -200,7 +200,7 @@ func TestRecoverMissedConsumers(t *testing.T) {
 		create := func(req state.CreateRequest) state.Desc {
 			t.Helper()
 			req.Members = []string{"n4"}
-			d, _, err := f.Catalogs[3].CreateStream(f.Ctx, req)
+			d, _, err := f.Catalogs[3].Statements.CreateStream(f.Ctx, req)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -233,7 +233,7 @@ func TestRecoverMissedConsumers(t *testing.T) {
 			t.Error("the old consumer goes on, although it may have been restarted")
 		}
 		at := state.Position{Recovered: f.AwaitComplete(0, "s", 1).Config.Recovered}
-		if old, err := c.StartConsumer(f.Ctx, old, s.ID, at); err != nil || old.Consumer.Unconfirmed {
+		if old, err := c.Statements.StartConsumer(f.Ctx, old, s.ID, at); err != nil || old.Consumer.Unconfirmed {
 			t.Errorf("after a restart: %+v, %v", old.Consumer, err)
 		}
 	})

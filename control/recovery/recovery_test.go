@@ -19,7 +19,7 @@ import (
 func TestRecoverStream(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := controltest.New(t, 5)
-		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
+		d, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,16 +32,16 @@ func TestRecoverStream(t *testing.T) {
 		f.Kill(2)
 		f.Start(0)
 
-		if d, err = f.Catalogs[3].RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
+		if d, err = f.Catalogs[3].Statements.RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
 			t.Fatal(err)
 		}
 		f.Append(3, d, "new")
 		for {
-			_, err = f.Catalogs[3].AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n1", "n2", "n3"}}})
+			_, err = f.Catalogs[3].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n1", "n2", "n3"}}})
 			if engine.KindOf(err) != engine.KindMoving {
 				break
 			}
-			_, _ = f.Catalogs[3].CancelMove(f.Ctx, state.Ref{Name: "s"}, nil) // the planner was faster
+			_, _ = f.Catalogs[3].Statements.CancelMove(f.Ctx, state.Ref{Name: "s"}, nil) // the planner was faster
 			<-time.After(time.Millisecond)
 		}
 		if err != nil {
@@ -118,7 +118,7 @@ func TestRecoverCluster(t *testing.T) {
 func TestRecoverWithoutCatalog(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := controltest.FoundedBy(t, 5, 3, 0)
-		if err := f.Catalogs[0].SizeSystem(f.Ctx, 3); err != nil {
+		if err := f.Catalogs[0].Statements.SizeSystem(f.Ctx, 3); err != nil {
 			t.Fatal(err)
 		}
 		f.Join(3, 0)

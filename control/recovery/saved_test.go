@@ -24,7 +24,7 @@ func TestRecoverFromJoinedNode(t *testing.T) {
 				f.SavePause = pause
 				f.Agree()
 				create := func(name string) {
-					if _, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: name, Members: []string{"n1"}}); err != nil {
+					if _, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: name, Members: []string{"n1"}}); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -64,7 +64,7 @@ func TestUndoneCatalogSurvivesCrash(t *testing.T) {
 		}
 		f.Open(1)
 		f.Agree()
-		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n2"}, Shared: true})
+		d, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n2"}, Shared: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,7 +96,7 @@ func TestRecoverWithoutSavedCatalog(t *testing.T) {
 		f := controltest.FoundedBy(t, 2, 1, 0)
 		f.Join(1, 0)
 		f.Agree()
-		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n2"}})
+		d, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n2"}})
 		if err != nil {
 			t.Fatal(err)
 		}

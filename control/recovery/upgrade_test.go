@@ -14,9 +14,9 @@ func TestRecoverStreamBeforeUpgrade(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := controltest.FoundedBy(t, 4, 0, 0)
 		f.FoundHalfUpgraded(3, 2)
-		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n3"}})
+		d, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n3"}})
 		if err == nil {
-			d, err = f.Catalogs[0].RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
+			d, err = f.Catalogs[0].Statements.RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -36,9 +36,9 @@ func TestRecoverStreamRaisesVersion(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.Await("the end of the link to n3", func() bool { return !f.Alive(0)(older.ID) })
-		d, _, err := c.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n3"}})
+		d, _, err := c.Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n3"}})
 		if err == nil {
-			d, err = c.RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
+			d, err = c.Statements.RecoverStream(f.Ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
 		}
 		if err != nil || len(d.Rewinds) != 1 {
 			t.Fatalf("the recoveries of the stream are %v: %v", d.Rewinds, err)

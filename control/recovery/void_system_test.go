@@ -43,7 +43,7 @@ func TestVoidCatalogIsNotRead(t *testing.T) {
 		f.RecoverOn(0, 2, 3, 4)
 		f.Open(0)
 		f.Agree()
-		if err := f.Catalogs[0].SizeSystem(f.Ctx, 1); err != nil {
+		if err := f.Catalogs[0].Statements.SizeSystem(f.Ctx, 1); err != nil {
 			t.Fatal(err)
 		}
 		f.Start(1)

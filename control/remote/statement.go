@@ -40,7 +40,7 @@ func (cs *Clusters) Rename(ctx context.Context, name, to string) error {
 	if err := state.CheckName(to); err != nil {
 		return err
 	}
-	return cs.cfg.Catalog.ChangeCluster(ctx, &state.ClusterChanged{Name: name, To: state.Cluster{Name: to}})
+	return cs.cfg.Catalog.Statements.ChangeCluster(ctx, &state.ClusterChanged{Name: name, To: state.Cluster{Name: to}})
 }
 
 // NameSelf gives this cluster a name, in place of the one that it may have.
@@ -56,12 +56,12 @@ func (cs *Clusters) NameSelf(ctx context.Context, name string) error {
 	if i := slices.IndexFunc(s.Clusters(), func(o state.Cluster) bool { return o.IsSelf() }); i >= 0 {
 		ch.Name = s.Clusters()[i].Name
 	}
-	return cs.cfg.Catalog.ChangeCluster(ctx, ch)
+	return cs.cfg.Catalog.Statements.ChangeCluster(ctx, ch)
 }
 
 // Drop removes the name of a cluster. The sessions on it go on.
 func (cs *Clusters) Drop(ctx context.Context, name string) error {
-	return cs.cfg.Catalog.ChangeCluster(ctx, &state.ClusterChanged{Name: name})
+	return cs.cfg.Catalog.Statements.ChangeCluster(ctx, &state.ClusterChanged{Name: name})
 }
 
 func (cs *Clusters) set(ctx context.Context, name string, to state.Cluster, connect bool) error {
@@ -85,7 +85,7 @@ func (cs *Clusters) set(ctx context.Context, name string, to state.Cluster, conn
 			return err
 		}
 	}
-	err = cs.cfg.Catalog.ChangeCluster(ctx, &state.ClusterChanged{Name: name, To: to})
+	err = cs.cfg.Catalog.Statements.ChangeCluster(ctx, &state.ClusterChanged{Name: name, To: to})
 	if err == nil && connect {
 		cs.Reach(ctx, to.Name) // its nodes have just answered
 	}

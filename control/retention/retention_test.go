@@ -23,7 +23,7 @@ func TestRetentionRemovedDuringPass(t *testing.T) {
 		c := f.Catalogs[0]
 		f.Create(0, "s")
 		limit := func(bytes int64) state.Desc {
-			d, err := c.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Options: state.Options{Retention: state.Retention{Bytes: bytes}}})
+			d, err := c.Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Options: state.Options{Retention: state.Retention{Bytes: bytes}}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -55,7 +55,7 @@ func TestRetentionRemovedDuringPass(t *testing.T) {
 func TestRetentionPassesToOtherMembers(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := catalogtest.New(t, 3)
-		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Options: state.Options{Retention: state.Retention{Bytes: 1}}})
+		d, _, err := f.Catalogs[0].Statements.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Options: state.Options{Retention: state.Retention{Bytes: 1}}})
 		if err != nil {
 			t.Fatal(err)
 		}

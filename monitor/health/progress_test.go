@@ -182,7 +182,7 @@ func TestStalledMove(t *testing.T) {
 	runScene(t, func(s *scene) {
 		s.Append(0, s.stream, slices.Repeat([]string{strings.Repeat("x", 700_000)}, 4)...)
 		lose[replication.Fetched](s, 3)
-		_, err := s.Catalogs[0].AlterStream(s.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n1", "n2", "n4"}}})
+		_, err := s.Catalogs[0].Statements.AlterStream(s.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n1", "n2", "n4"}}})
 		s.must(err)
 		s.after(40 * time.Second)
 		s.after(30*time.Second, "repair_stalled n4", "move_stalled")
@@ -214,7 +214,7 @@ func TestEntriesOnNoMember(t *testing.T) {
 		s.Kill(1)
 		s.Kill(2)
 		s.Lose(nil)
-		_, err := s.Catalogs[3].RecoverStream(s.Ctx, s.stream, []replication.NodeID{survivor})
+		_, err := s.Catalogs[3].Statements.RecoverStream(s.Ctx, s.stream, []replication.NodeID{survivor})
 		s.must(err)
 
 		f := s.after(20*time.Second, "node_down n2", "node_down n3", "missing_copies")[2]

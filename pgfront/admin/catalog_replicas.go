@@ -20,7 +20,7 @@ func sizeCatalog(ctx context.Context, s Session, stmt *AlterClusterStmt) error {
 	if err := checkThisCluster(s, stmt, "catalog_replicas"); err != nil {
 		return err
 	}
-	if err := s.Cluster().Catalog.SizeSystem(ctx, replicas); err != nil {
+	if err := s.Cluster().Catalog.Statements.SizeSystem(ctx, replicas); err != nil {
 		return err
 	}
 	if replicas > 0 {

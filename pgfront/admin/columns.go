@@ -160,7 +160,7 @@ func alterColumns(ctx context.Context, s Session, req catalog.ColumnsRequest) er
 		}
 		return refuseChangedRetry(s, risk)
 	}
-	_, err := s.Cluster().Catalog.AlterColumns(ctx, req)
+	_, err := s.Cluster().Catalog.Statements.AlterColumns(ctx, req)
 	if err == nil && risk != nil {
 		s.Hazards().Warn(hazard.ChangedRetry, risk)
 	}

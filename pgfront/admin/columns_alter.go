@@ -21,7 +21,7 @@ func redefineColumns(ctx context.Context, s Session, name string, actions []sql.
 	actions = slices.Clone(actions)
 	slices.SortStableFunc(actions, func(a, b sql.ColumnAction) int { return a.Pass() - b.Pass() })
 	var e columnsEdit
-	_, err := s.Cluster().Catalog.RedefineColumns(ctx, name, s.MustOwn, func(schema *state.Schema) error {
+	_, err := s.Cluster().Catalog.Statements.RedefineColumns(ctx, name, s.MustOwn, func(schema *state.Schema) error {
 		e = columnsEdit{session: s, stream: name, schema: schema}
 		before := slices.Clone(schema.Columns)
 		for _, a := range actions {

@@ -178,7 +178,7 @@ func DropConsumer(ctx context.Context, s Session, stmt *sql.DropConsumer) error 
 		return err
 	}
 	s.WillDrop(ref)
-	err = warnUnheard(s, s.Cluster().Catalog.DropConsumer(ctx, stmt.Consumer, s.MustOwn))
+	err = warnUnheard(s, s.Cluster().Catalog.Statements.DropConsumer(ctx, stmt.Consumer, s.MustOwn))
 	if err == nil && reader != nil {
 		s.Hazards().Warn(hazard.ClaimedName, reader)
 	}
@@ -205,7 +205,7 @@ func AlterConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) (err
 	name := state.Ref{Name: stmt.Consumer, Consumer: true}
 	switch action := stmt.Action.(type) {
 	case sql.CancelMove:
-		_, err = s.Cluster().Catalog.CancelMove(ctx, name, s.MustOwn)
+		_, err = s.Cluster().Catalog.Statements.CancelMove(ctx, name, s.MustOwn)
 	case sql.RecoverStream:
 		err = recoverStream(ctx, s, name, action.Nodes)
 	case sql.SetOwner:
@@ -224,7 +224,7 @@ func AlterConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) (err
 
 // GrantConsumer runs GRANT and REVOKE USAGE ON CONSUMER.
 func GrantConsumer(ctx context.Context, s Session, stmt *sql.GrantConsumer) error {
-	if err := s.Cluster().Catalog.Requires(ctx, state.Version8, "A grant on a consumer"); err != nil {
+	if err := s.Cluster().Catalog.Versions.Requires(ctx, state.Version8, "A grant on a consumer"); err != nil {
 		return err
 	}
 	return changeRights(ctx, s, stmt.Revoke, func(e *rights.Edit) error {
@@ -313,7 +313,7 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 			return err
 		}
 	}
-	d, err := s.Cluster().Catalog.AlterStream(ctx, a)
+	d, err := s.Cluster().Catalog.Statements.AlterStream(ctx, a)
 	if err == nil && reader != nil {
 		s.Hazards().Warn(hazard.ClaimedName, reader)
 	}

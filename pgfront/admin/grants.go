@@ -153,7 +153,7 @@ func DropOwned(ctx context.Context, s Session, stmt *sql.DropOwned) error {
 		if err != nil {
 			break
 		}
-		err = warnUnheard(s, s.Cluster().Catalog.DropExactly(ctx, stream, stmt.Cascade))
+		err = warnUnheard(s, s.Cluster().Catalog.Statements.DropExactly(ctx, stream, stmt.Cascade))
 	}
 	if err != nil {
 		return err

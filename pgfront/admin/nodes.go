@@ -52,7 +52,7 @@ func AlterNode(ctx context.Context, s Session, stmt *AlterNodeStmt) error {
 	if stmt.Drain {
 		to = state.NodeDraining
 	}
-	changed, err := s.Cluster().Catalog.ChangeNode(ctx, stmt.Node, to, false)
+	changed, err := s.Cluster().Catalog.Statements.ChangeNode(ctx, stmt.Node, to, false)
 	switch {
 	case err != nil:
 		return err
@@ -84,7 +84,7 @@ func (stmt *DropNodeStmt) Object() string { return stmt.Node }
 // DropNode runs DROP NODE.
 func DropNode(ctx context.Context, s Session, stmt *DropNodeStmt) error {
 	if stmt.Force {
-		snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, state.NodeDropped)
+		snapshot, n, err := s.Cluster().Catalog.Statements.FindNode(ctx, stmt.Node, state.NodeDropped)
 		other := n.Name != s.Cluster().Node // the catalog refuses to drop this one, whatever its streams need
 		if err == nil && other {
 			err = checkLoss(ctx, s.Cluster(), snapshot, n)
@@ -97,7 +97,7 @@ func DropNode(ctx context.Context, s Session, stmt *DropNodeStmt) error {
 		}
 	}
 	before := s.Cluster().Catalog.Snapshot()
-	_, err := s.Cluster().Catalog.ChangeNode(ctx, stmt.Node, state.NodeDropped, stmt.Force)
+	_, err := s.Cluster().Catalog.Statements.ChangeNode(ctx, stmt.Node, state.NodeDropped, stmt.Force)
 	if n, _ := before.Node(stmt.Node); err == nil && stmt.Force {
 		warnLostMembers(s, before, slices.AppendSeq(before.DroppedOn(n.ID), before.Held(n.ID))...)
 	}

@@ -42,7 +42,7 @@ func restoreQueue(ctx context.Context, s Session, stmt *sql.CreateConsumer, req 
 			WithHint("To go on, use ALTER CONSUMER %s RESUME.", quote.Name(d.Name)))
 		return nil
 	}
-	_, err = s.Cluster().Catalog.AlterStream(ctx,
+	_, err = s.Cluster().Catalog.Statements.AlterStream(ctx,
 		alteration{Name: d.Name, Consumer: true, Flow: state.Flow{Paused: state.Off}, Guard: s.MustOwn})
 	return warnUnheard(s, err)
 }

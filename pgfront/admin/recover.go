@@ -52,7 +52,7 @@ func recoverStream(ctx context.Context, s Session, name state.Ref, nodes []strin
 		survivors = append(survivors, heirOf(s.Cluster(), d))
 	}
 	before := s.Cluster().Catalog.Snapshot()
-	if _, err := s.Cluster().Catalog.RecoverStream(ctx, d, survivors); err != nil {
+	if _, err := s.Cluster().Catalog.Statements.RecoverStream(ctx, d, survivors); err != nil {
 		return err
 	}
 	if r.lost != nil {

@@ -22,7 +22,7 @@ import (
 // that yet.
 func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.Edit) error) error {
 	var notices []*rights.Error
-	unheard, err := s.Cluster().Catalog.ChangeRights(ctx, s.Role(), func(e *rights.Edit) error {
+	unheard, err := s.Cluster().Catalog.Statements.ChangeRights(ctx, s.Role(), func(e *rights.Edit) error {
 		err := edit(e)
 		notices = e.Notices
 		return err

@@ -36,7 +36,7 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 	if err := checkNewStream(ctx, s, req); err != nil {
 		return err
 	}
-	d, created, err := s.Cluster().Catalog.CreateStream(ctx, req)
+	d, created, err := s.Cluster().Catalog.Statements.CreateStream(ctx, req)
 	if err != nil {
 		return explainColumns("", err)
 	}
@@ -116,7 +116,7 @@ func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 		return err
 	}
 	s.WillDrop(req.Ref)
-	dropped, err := s.Cluster().Catalog.Drop(ctx, req)
+	dropped, err := s.Cluster().Catalog.Statements.Drop(ctx, req)
 	if err = warnUnheard(s, err); err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	}
 	switch action := stmt.Action.(type) {
 	case sql.CancelMove:
-		_, err = s.Cluster().Catalog.CancelMove(ctx, state.Ref{Name: name}, s.MustOwn)
+		_, err = s.Cluster().Catalog.Statements.CancelMove(ctx, state.Ref{Name: name}, s.MustOwn)
 	case sql.RecoverStream:
 		err = recoverStream(ctx, s, state.Ref{Name: name}, action.Nodes)
 	case sql.AbandonEntries:
@@ -227,7 +227,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 		return err
 	}
 	expired := findExpiry(ctx, s, name, a.Retention)
-	d, err := s.Cluster().Catalog.AlterStream(ctx, a)
+	d, err := s.Cluster().Catalog.Statements.AlterStream(ctx, a)
 	if err == nil {
 		noticeUnits(s, set.Options, a.Options)
 		noticeLocalLimits(s, d, a.Options)

@@ -50,14 +50,14 @@ func (c *cursor) mayBeOwnSync(d state.Desc) bool {
 func (c *cursor) interrupt(ctx context.Context, sync state.Desc) error {
 	known := c.manager.Cluster.Catalog
 	if sync.Consumer.Stream == 0 {
-		return known.DropConsumer(ctx, sync.Name, nil)
+		return known.Statements.DropConsumer(ctx, sync.Name, nil)
 	}
 	progress, err := known.ProgressOf(ctx, sync)
 	if err != nil {
 		return err
 	}
 	at := state.Position{Entry: progress.Entry, Recovered: sync.Consumer.Start.Recovered}
-	_, err = known.StartConsumer(ctx, sync, c.stream.ID, at)
+	_, err = known.Statements.StartConsumer(ctx, sync, c.stream.ID, at)
 	return err
 }
 

@@ -191,7 +191,7 @@ func (m *Manager) Drop(ctx context.Context, c logical.DropSlot) error {
 	case !isLost(err): // nobody can use a lost slot
 		return describe(d.Name, err)
 	}
-	return describe(d.Name, m.Cluster.Catalog.DropConsumer(ctx, d.Name, func(now state.Desc) error {
+	return describe(d.Name, m.Cluster.Catalog.Statements.DropConsumer(ctx, d.Name, func(now state.Desc) error {
 		if now.ID != d.ID {
 			return errNoSlot(d.Name)
 		}

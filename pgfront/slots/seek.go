@@ -136,7 +136,7 @@ func (c *cursor) start(ctx context.Context, after replication.EntryID) error {
 		return err
 	}
 	at := state.Position{Entry: after, Recovered: history.Recovered}
-	bound, err := known.StartConsumer(ctx, c.reader.Log(), c.stream.ID, at)
+	bound, err := known.Statements.StartConsumer(ctx, c.reader.Log(), c.stream.ID, at)
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func newCluster(t *testing.T, retention time.Duration) *cluster {
 	req.Retention.Age = retention
 	req.Schema = &state.Schema{Key: 1, Columns: []state.Column{{Name: "key", NotNull: true}}}
 	var err error
-	c.events, _, err = c.Catalogs[0].CreateStream(c.Ctx, req)
+	c.events, _, err = c.Catalogs[0].Statements.CreateStream(c.Ctx, req)
 	c.must(err)
 	_, _, err = c.consumers(0).Create(c.Ctx, consumer.CreateRequest{
 		CreateRequest: state.CreateRequest{Name: "reader"}, Stream: c.events, Hold: true,
@@ -125,7 +125,7 @@ func (c *cluster) liveDay(number int) {
 	}
 	c.must(writer.Release(c.Ctx))
 	c.must(reader.Release(c.Ctx))
-	_, err = c.Catalogs[i].Drop(c.Ctx, catalog.DropRequest{Ref: scratch.Ref()})
+	_, err = c.Catalogs[i].Statements.Drop(c.Ctx, catalog.DropRequest{Ref: scratch.Ref()})
 	c.must(err)
 }
 

@@ -144,7 +144,7 @@ func withHoled(t *testing.T, seed uint64, replicas int, test func(*holed)) {
 		req := s.world.share(state.CreateRequest{Name: "s", Members: s.names(h.members...), Schema: s.world.schema()}, 0)
 		req.Local.Age, req.Lease = time.Hour, time.Second
 		on := s.on(1)
-		d, _, err := on.catalog.CreateStream(s.Context(), req)
+		d, _, err := on.catalog.Statements.CreateStream(s.Context(), req)
 		s.must(err)
 		crew := consumer.CreateRequest{Stream: d, Workers: &state.Workers{Ordered: seed%2 == 0, Retries: state.DefaultRetries()}}
 		crew.Name, crew.Members = crewName, s.names(1, 2, 3, 4, 5)
@@ -169,7 +169,7 @@ func (h *holed) client() *sharing {
 }
 
 func (h *holed) alter(o state.Options) {
-	_, err := h.on(1).catalog.AlterStream(h.Context(), catalog.AlterRequest{Name: "s", Options: o})
+	_, err := h.on(1).catalog.Statements.AlterStream(h.Context(), catalog.AlterRequest{Name: "s", Options: o})
 	h.must(err)
 }
 
@@ -343,7 +343,7 @@ func (h *holed) recover() {
 	h.blind = true
 	h.crash(gone...)
 	h.elapse(3 * time.Second)
-	_, err := h.on(survivor).catalog.RecoverStream(h.withTimeout(), h.stream(), idsOf(h.hosts(survivor)))
+	_, err := h.on(survivor).catalog.Statements.RecoverStream(h.withTimeout(), h.stream(), idsOf(h.hosts(survivor)))
 	h.must(err)
 	h.elapse(3 * time.Second)
 	h.start(gone...)

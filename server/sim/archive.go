@@ -131,7 +131,7 @@ func (a *archivist) act(ctx context.Context) error {
 	case n < 3 || n < 12 && !d.Archives():
 		limits := localLimits(a.random)
 		limits.Age, limits.Bytes = cmp.Or(limits.Age, state.NoLimit), cmp.Or(limits.Bytes, state.NoLimit)
-		_, err := a.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: d.Name, Options: state.Options{Local: limits}})
+		_, err := a.session.catalog.Statements.AlterStream(ctx, catalog.AlterRequest{Name: d.Name, Options: state.Options{Local: limits}})
 		a.world.tell("stream %d gets the local limits %+v: %v", d.ID, limits, err)
 		return err
 	}
@@ -194,7 +194,7 @@ func (o *operator) repeatLost(ctx context.Context) error {
 		case revived && known:
 			o.drop()
 		case revived:
-			_, _ = o.session.catalog.Drop(ctx, catalog.DropRequest{Ref: d.Ref(), Cascade: true})
+			_, _ = o.session.catalog.Statements.Drop(ctx, catalog.DropRequest{Ref: d.Ref(), Cascade: true})
 		case first > 0 && known:
 			w.count("repeated trim")
 			o.trimTo(first)

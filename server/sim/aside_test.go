@@ -36,7 +36,7 @@ func withDormant(t *testing.T, dormant, versions int, test func(*sharing)) {
 		s.check(nodes[0].process.archive.Set(t.Context(), state.Location{URL: "store"}, archive.Departure{}))
 		req := state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Schema: w.schema()}
 		var err error
-		s.desc, _, err = nodes[0].catalog.CreateStream(t.Context(), w.share(req, 0))
+		s.desc, _, err = nodes[0].catalog.Statements.CreateStream(t.Context(), w.share(req, 0))
 		s.check(err)
 		s.must(s.append(0, s.events(0, slices.Sorted(slices.Values(slices.Repeat(keysBelow(dormant), versions)))...)))
 		s.elapse(2 * time.Second) // otherwise the index reads the archive, and fills the cache
@@ -68,7 +68,7 @@ func (s *sharing) check(err error) {
 }
 
 func (s *sharing) keepLocal(age time.Duration) {
-	_, err := s.nodes[0].catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Options: state.Options{Local: state.Retention{Age: age}}})
+	_, err := s.nodes[0].catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Options: state.Options{Local: state.Retention{Age: age}}})
 	s.check(err)
 }
 

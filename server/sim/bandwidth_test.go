@@ -60,7 +60,7 @@ func (s *scene) share(name string, members ...int) state.Desc {
 	req.Schema = s.world.schema()
 	req = s.world.share(req, 0)
 	req.Lease = time.Second
-	d, _, err := s.on(1).catalog.CreateStream(s.Context(), req)
+	d, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(), req)
 	s.must(err)
 	s.elapse(time.Second) // all nodes hear of it
 	s.must(<-s.publish(1, d, 1))
@@ -288,7 +288,7 @@ func TestSlowLinkSavedCatalog(t *testing.T) {
 			req := state.CreateRequest{Name: fmt.Sprint("s", created), Members: s.names(1)}
 			req.Schema = s.world.schema()
 			req.Schema.Columns[payloadColumn].Default = make([]byte, bytes)
-			_, _, err := s.on(1).catalog.CreateStream(s.Context(), req)
+			_, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(), req)
 			s.must(err)
 		}
 		for range largeBytes / scale / 50_000 {
@@ -298,7 +298,7 @@ func TestSlowLinkSavedCatalog(t *testing.T) {
 			create(0)
 		}
 		s.elapse(time.Second)
-		s.must(s.on(1).catalog.Admit(s.Context(), s.host(2).self))
+		s.must(s.on(1).catalog.Statements.Admit(s.Context(), s.host(2).self))
 		s.transfers(1, 1, func() {
 			s.start(2)
 			s.await("n2 has caught up", func() bool {

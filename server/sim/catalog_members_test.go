@@ -13,7 +13,7 @@ import (
 func TestMoveOfCatalogIsPassedOn(t *testing.T) {
 	stageScene(t, calm(7, equal), func(s *scene) {
 		s.crash(6, 7)
-		s.must(s.on(1).catalog.SizeSystem(s.Context(), 3))
+		s.must(s.on(1).catalog.Statements.SizeSystem(s.Context(), 3))
 		s.await("the catalog has moved", func() bool { c := s.world.newest().System(); return c.Old == nil && len(c.Members) == 3 })
 		s.elapse(5 * time.Second)
 		moved := s.world.newest().System()
@@ -37,7 +37,7 @@ func TestMemberMissesWholeMoveOfCatalog(t *testing.T) {
 		s.join(4)
 		s.crash(3)
 		s.host(3).loseDisk()
-		_, err := s.on(1).catalog.ChangeNode(s.Context(), "n3", state.NodeDropped, true)
+		_, err := s.on(1).catalog.Statements.ChangeNode(s.Context(), "n3", state.NodeDropped, true)
 		s.must(err)
 		s.await("the move has begun", func() bool { return s.world.newest().System().Old != nil })
 		if s.on(4).engine.Hosts(replication.SystemStream) {

@@ -129,7 +129,7 @@ func (c *clone) discard(ctx context.Context) error {
 	}
 	for d := range s.catalog.Snapshot().Archived() {
 		if c.random.IntN(2) == 0 {
-			_, _ = s.catalog.Drop(ctx, catalog.DropRequest{Ref: d.Ref(), Cascade: true})
+			_, _ = s.catalog.Statements.Drop(ctx, catalog.DropRequest{Ref: d.Ref(), Cascade: true})
 		} else {
 			_, _ = s.engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: d.Config, First: d.Extent().Last.ID + 1})
 		}

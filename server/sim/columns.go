@@ -109,7 +109,7 @@ func knowsDefault(schema *state.Schema, column int, field []byte) bool {
 func (c *keyClient) redefine(ctx context.Context, s *session, d state.Desc) {
 	c.added++
 	name, drops := fmt.Sprint("c", c.added), c.random.IntN(4) == 0
-	altered, err := s.catalog.RedefineColumns(ctx, d.Name, nil, func(schema *state.Schema) error {
+	altered, err := s.catalog.Statements.RedefineColumns(ctx, d.Name, nil, func(schema *state.Schema) error {
 		if last := schema.Columns[len(schema.Columns)-1]; last.Tag == 0 || last.Dropped {
 			schema.Columns = append(schema.Columns, state.Column{Name: name, Tag: state.TagOf(state.Column{Name: name})})
 		}
@@ -166,7 +166,7 @@ func (c *keyClient) alter(ctx context.Context, s *session, d state.Desc) {
 	} else {
 		req.Add = []state.Column{{Name: name}}
 	}
-	altered, err := s.catalog.AlterColumns(ctx, req)
+	altered, err := s.catalog.Statements.AlterColumns(ctx, req)
 	c.world.tell("%s alters the columns of %s, %+v: %v", s.process, d.Name, req, err)
 	if err != nil || s.process.over.Err() != nil {
 		return

@@ -14,7 +14,7 @@ import (
 )
 
 func (s *sharing) addColumn() {
-	_, err := s.nodes[0].catalog.AlterColumns(s.Context(), catalog.ColumnsRequest{Name: "s", Add: []state.Column{{Name: "added"}}})
+	_, err := s.nodes[0].catalog.Statements.AlterColumns(s.Context(), catalog.ColumnsRequest{Name: "s", Add: []state.Column{{Name: "added"}}})
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func (s *sharing) addColumn() {
 
 // redefine changes the column of addColumn.
 func (s *sharing) redefine(node int, change func(*state.Column)) state.Desc {
-	d, err := s.nodes[node].catalog.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
+	d, err := s.nodes[node].catalog.Statements.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
 		change(&schema.Columns[schema.Index("added")])
 		return nil
 	})
@@ -90,7 +90,7 @@ func TestSequencerRefusesOutdatedColumns(t *testing.T) {
 			mend := cutOff(s.nodes[3].process.host)
 			s.elapse(silence)
 			early := planned(s.desc.Schema)
-			altered, err := s.nodes[0].catalog.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
+			altered, err := s.nodes[0].catalog.Statements.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
 				defaultTo("new")(&schema.Columns[len(schema.Columns)-1])
 				return nil
 			})

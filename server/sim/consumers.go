@@ -156,14 +156,14 @@ func (r *reader) restart(d state.Desc, from replication.EntryID) {
 func (r *reader) drop() {
 	ctx, cancel := r.statement()
 	defer cancel()
-	r.told(r.session.catalog.DropConsumer(ctx, r.name, nil), "drop")
+	r.told(r.session.catalog.Statements.DropConsumer(ctx, r.name, nil), "drop")
 }
 
 func (r *reader) move() {
 	ctx, cancel := r.statement()
 	defer cancel()
 	to := state.Placement{Members: r.members()}
-	_, err := r.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: r.name, Consumer: true, Place: &to})
+	_, err := r.session.catalog.Statements.AlterStream(ctx, catalog.AlterRequest{Name: r.name, Consumer: true, Place: &to})
 	r.told(err, "move to %v", to.Members)
 }
 

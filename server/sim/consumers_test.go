@@ -16,14 +16,14 @@ func TestUncommittedRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, shut := startWorld(1, calm(4, func(_, _ int) time.Duration { return 2 * time.Millisecond }))
 		defer shut()
-		stream, _, err := nodes[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s"})
+		stream, _, err := nodes[0].catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: "s"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		writes := func(s *session) bool { return s.engine.HasClaim(replication.SystemStream) }
 		writer := nodes[slices.IndexFunc(nodes, writes)]
 		h := writer.process.host
-		d, _, err := writer.catalog.CreateStream(t.Context(),
+		d, _, err := writer.catalog.Statements.CreateStream(t.Context(),
 			state.CreateRequest{Name: "c", Members: []string{"n4"}, Consumer: &state.Consumer{Stream: stream.ID}})
 		if err != nil {
 			t.Fatal(err)
@@ -35,7 +35,7 @@ func TestUncommittedRestart(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
-		_, _ = writer.catalog.StartConsumer(ctx, d, stream.ID, state.Position{Entry: 7}) // it gets no majority
+		_, _ = writer.catalog.Statements.StartConsumer(ctx, d, stream.ID, state.Position{Entry: 7}) // it gets no majority
 		lose(h)()
 		time.Sleep(time.Second)
 		_, starting := h.running().parts()

@@ -83,7 +83,7 @@ func (k *worker) alter(req catalog.AlterRequest) error {
 	ctx, cancel := k.statement()
 	defer cancel()
 	req.Name, req.Consumer = k.name, true
-	_, err := k.session.catalog.AlterStream(ctx, req)
+	_, err := k.session.catalog.Statements.AlterStream(ctx, req)
 	k.told(err, "alter with %+v, confirm %t", req.Flow, req.Confirm)
 	return err
 }

@@ -61,7 +61,7 @@ func TestStartDeletesDroppedStream(t *testing.T) {
 	stageScene(t, calm(3, allNear), func(s *scene) {
 		id := s.createWritten(1, 2, 3)
 		s.crash(3)
-		_, err := s.on(1).catalog.Drop(s.Context(), catalog.DropRequest{Ref: s.stream().Ref()})
+		_, err := s.on(1).catalog.Statements.Drop(s.Context(), catalog.DropRequest{Ref: s.stream().Ref()})
 		s.must(err)
 		s.start(3)
 		<-s.on(3).catalog.CaughtUp()

@@ -54,7 +54,7 @@ func TestTrimsByTimeMeetHole(t *testing.T) {
 
 // appendOneByOne creates a stream with n entries, each of which has a time of its own.
 func appendOneByOne(t *testing.T, s *session, r state.Retention, n replication.EntryID) state.Desc {
-	d, _, err := s.catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Options: state.Options{Retention: r, Lease: time.Minute}})
+	d, _, err := s.catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: "s", Options: state.Options{Retention: r, Lease: time.Minute}})
 	if err == nil {
 		_, _, err = s.claim(t.Context(), d.Name, engine.Wait)
 	}

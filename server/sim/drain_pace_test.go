@@ -23,7 +23,7 @@ func TestDrainOfSmallStreams_Slow(t *testing.T) {
 		s, ctx := sessions[0], t.Context()
 		for i := range 60 {
 			name, answered := fmt.Sprint("s", i), make(chan error, 1)
-			_, _, err := s.catalog.CreateStream(ctx, state.CreateRequest{Name: name, Members: []string{"n1", "n2", "n3"}})
+			_, _, err := s.catalog.Statements.CreateStream(ctx, state.CreateRequest{Name: name, Members: []string{"n1", "n2", "n3"}})
 			if err == nil {
 				_, _, err = s.claim(ctx, name, engine.Wait)
 			}
@@ -41,7 +41,7 @@ func TestDrainOfSmallStreams_Slow(t *testing.T) {
 			}
 		}
 		began := time.Now()
-		if _, err := s.catalog.ChangeNode(ctx, "n3", state.NodeDraining, false); err != nil {
+		if _, err := s.catalog.Statements.ChangeNode(ctx, "n3", state.NodeDraining, false); err != nil {
 			t.Fatal(err)
 		}
 		for changed := s.catalog.Watch(); s.catalog.Snapshot().StreamsOn(nodeID(2)) > 0; changed = s.catalog.Watch() {

@@ -14,7 +14,7 @@ func TestDroppedNodeGetsReplica(t *testing.T) {
 	stageScene(t, calm(6, equal), func(s *scene) {
 		mend := s.deafen(2, 6) // the statement waits for the list of n6's void copies
 		dropped := s.world.calls.start("DROP NODE", func() {
-			if _, err := s.on(2).catalog.ChangeNode(s.Context(), "n6", state.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
+			if _, err := s.on(2).catalog.Statements.ChangeNode(s.Context(), "n6", state.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
 				s.Errorf("DROP NODE: %v. The node has the only replica of a stream", err)
 			}
 		})

@@ -51,9 +51,9 @@ func TestExemptionForLostDefaults(t *testing.T) {
 			added := state.Column{Name: "added", Default: []byte(value)}
 			return &state.Schema{Columns: []state.Column{{Name: "key"}, {Name: "payload"}, {Name: "version"}, added}}
 		}
-		d, _, err := s.on(1).catalog.CreateStream(s.Context(), state.CreateRequest{Name: "s", Schema: schemaWith("former")})
+		d, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(), state.CreateRequest{Name: "s", Schema: schemaWith("former")})
 		s.must(err)
-		_, err = s.on(1).catalog.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
+		_, err = s.on(1).catalog.Statements.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
 			schema.Columns[versionColumn+1].Redefine(state.Definition{Default: []byte("present")})
 			return nil
 		})

@@ -31,7 +31,7 @@ func TestCatalogOutlivesWriter(t *testing.T) {
 				}
 				defer loss.lose(sessions[writer].process.host)()
 				lost := time.Now()
-				if _, _, err := sessions[(writer+1)%5].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s"}); err != nil {
+				if _, _, err := sessions[(writer+1)%5].catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: "s"}); err != nil {
 					t.Fatal(err)
 				}
 				if took := time.Since(lost); took > loss.most {
@@ -52,7 +52,7 @@ func TestManyWaitForDeadWriter_Slow(t *testing.T) {
 			sessions, shut := apart(seed, 5, equal)
 			defer shut()
 			writer := sessions[0]
-			_, _, err := writer.catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Replicas: 3, Options: state.Options{Lease: lease}})
+			_, _, err := writer.catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: "s", Replicas: 3, Options: state.Options{Lease: lease}})
 			if err == nil {
 				_, _, err = writer.claim(t.Context(), "s", engine.Wait)
 			}
@@ -86,7 +86,7 @@ func TestDeafWriterLosesStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()
-		_, _, err := sessions[3].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: time.Second}})
+		_, _, err := sessions[3].catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: time.Second}})
 		if err == nil {
 			_, _, err = sessions[3].claim(t.Context(), "s", engine.Wait)
 		}
@@ -111,7 +111,7 @@ func TestDeafClaimGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()
-		_, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: time.Second}})
+		_, _, err := sessions[0].catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: time.Second}})
 		if err == nil {
 			_, _, err = sessions[0].claim(t.Context(), "s", engine.Wait)
 		}
@@ -148,7 +148,7 @@ func TestFarNodeFollowsCatalog(t *testing.T) {
 		sessions, shut := far(7) // n6 and n7 have no replica of the catalog
 		defer shut()
 		for range 3 {
-			if _, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint("s", time.Now().UnixMicro())}); err != nil {
+			if _, _, err := sessions[0].catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint("s", time.Now().UnixMicro())}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(10 * roundTrip)
@@ -164,7 +164,7 @@ func TestHoldersNameWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()
-		d, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: time.Minute}})
+		d, _, err := sessions[0].catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: time.Minute}})
 		if err == nil {
 			_, _, err = sessions[0].claim(t.Context(), "s", engine.Wait)
 		}
@@ -195,7 +195,7 @@ func TestFormerWriterSendsChanges(t *testing.T) {
 		defer shut()
 		create := func(node int, name string) time.Duration {
 			began := time.Now()
-			if _, _, err := sessions[node].catalog.CreateStream(t.Context(), state.CreateRequest{Name: name}); err != nil {
+			if _, _, err := sessions[node].catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: name}); err != nil {
 				t.Fatalf("n%d: %v", node+1, err)
 			}
 			return time.Since(began)

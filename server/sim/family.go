@@ -161,7 +161,7 @@ func (f *family) onStream(c *relative, what string, command func(context.Context
 	req := state.CreateRequest{Name: names[f.random.IntN(2)], IfNotExists: true}
 	req.Lease, req.Local.Age = time.Second, time.Millisecond
 	f.must(c, what+" "+req.Name, func(ctx context.Context, s *session) error {
-		d, _, err := s.catalog.CreateStream(ctx, req)
+		d, _, err := s.catalog.Statements.CreateStream(ctx, req)
 		if err != nil {
 			return err
 		}
@@ -207,7 +207,7 @@ func (f *family) drop(c *relative) {
 	f.onStream(c, "drops", func(ctx context.Context, s *session, d state.Desc) error {
 		delete(c.streams, d.ID)
 		f.cuts[d.ID] = append(f.cuts[d.ID], c)
-		_, err := s.catalog.Drop(ctx, catalog.DropRequest{Ref: d.Ref()})
+		_, err := s.catalog.Statements.Drop(ctx, catalog.DropRequest{Ref: d.Ref()})
 		return err
 	})
 }

@@ -14,7 +14,7 @@ import (
 // grant makes a role with the number of the statement, and lets it read the stream.
 func (c *client) grant() {
 	c.do(&statement{verb: grant, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
-		_, err := c.session.catalog.ChangeRights(ctx, rights.Bootstrap, func(e *rights.Edit) error {
+		_, err := c.session.catalog.Statements.ChangeRights(ctx, rights.Bootstrap, func(e *rights.Edit) error {
 			if err := e.CreateRole(s.grantee(), rights.RoleOptions{}); err != nil {
 				return err
 			}

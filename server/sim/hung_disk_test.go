@@ -13,7 +13,7 @@ import (
 
 func (s *scene) dropStream() {
 	s.Helper()
-	_, err := s.on(1).catalog.Drop(s.Context(), catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+	_, err := s.on(1).catalog.Statements.Drop(s.Context(), catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 	s.must(err)
 }
 
@@ -27,7 +27,7 @@ func (s *scene) moveFully(members ...int) {
 // mustFollowCatalog demands that a node has the newest catalog within two seconds.
 func (s *scene) mustFollowCatalog(n int) {
 	s.Helper()
-	_, _, err := s.on(1).catalog.CreateStream(s.Context(), state.CreateRequest{Name: "later"})
+	_, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(), state.CreateRequest{Name: "later"})
 	s.must(err)
 	ctx, cancel := context.WithTimeout(s.Context(), 2*time.Second)
 	defer cancel()
@@ -63,7 +63,7 @@ func TestCatalogOutlastsHungDisk(t *testing.T) {
 		"many_changes": func(s *scene) {
 			for i := range 30 {
 				lease := state.Options{Lease: time.Duration(2+i) * time.Second}
-				_, err := s.on(1).catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Options: lease})
+				_, err := s.on(1).catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Options: lease})
 				s.must(err)
 			}
 		},

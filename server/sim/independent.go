@@ -91,7 +91,7 @@ func switchIndependence(w *world, r *rand.Rand) {
 		defer p.sessions.Done()
 		ctx, cancel := context.WithTimeout(p.serving, time.Second)
 		defer cancel()
-		_, err := newSession(p).catalog.AlterStream(ctx, req)
+		_, err := newSession(p).catalog.Statements.AlterStream(ctx, req)
 		w.tell("%s sets independent of %s to %t: %v", p, req.Name, req.Independent == state.On, err)
 	})
 }

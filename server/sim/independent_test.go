@@ -43,7 +43,7 @@ func stageRegion(t *testing.T, req state.CreateRequest, script func(region)) {
 func stageRegionWith(t *testing.T, w weights, req state.CreateRequest, script func(region)) {
 	stageScene(t, w, func(s *scene) {
 		req.Name, req.Independent, req.Lease = "s", state.On, time.Second
-		_, _, err := s.on(1).catalog.CreateStream(s.Context(), req)
+		_, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(), req)
 		s.must(err)
 		s.elapse(time.Second)
 		script(region{s})
@@ -76,7 +76,7 @@ const patience = 4 * time.Second
 
 func (r region) alter(req catalog.AlterRequest) error {
 	req.Name = "s"
-	_, err := r.on(1).catalog.AlterStream(r.within(patience), req)
+	_, err := r.on(1).catalog.Statements.AlterStream(r.within(patience), req)
 	return err
 }
 
@@ -87,12 +87,12 @@ func (r region) turnOff() error {
 }
 
 func (r region) drop() error {
-	_, err := r.on(1).catalog.Drop(r.within(patience), catalog.DropRequest{Ref: streamS, IfExists: true, Cascade: true})
+	_, err := r.on(1).catalog.Statements.Drop(r.within(patience), catalog.DropRequest{Ref: streamS, IfExists: true, Cascade: true})
 	return err
 }
 
 func (r region) reuseName() error {
-	_, _, err := r.on(1).catalog.CreateStream(r.within(patience), state.CreateRequest{Name: "s", Members: r.names(1, 2, 3)})
+	_, _, err := r.on(1).catalog.Statements.CreateStream(r.within(patience), state.CreateRequest{Name: "s", Members: r.names(1, 2, 3)})
 	return err
 }
 
@@ -131,7 +131,7 @@ func TestIndependentGoesOn(t *testing.T) {
 		if entries, _, err := r.on(8).read(ctx, "s", true); err != nil || len(entries) != 2 {
 			r.Errorf("a linearizable read has %d entries: %v", len(entries), err)
 		}
-		_, _, err := r.on(8).catalog.CreateStream(ctx, state.CreateRequest{Name: "s", IfNotExists: true})
+		_, _, err := r.on(8).catalog.Statements.CreateStream(ctx, state.CreateRequest{Name: "s", IfNotExists: true})
 		r.must(err)
 		_, _, err = r.on(8).catalog.Names.Find(ctx, consumerC)
 		r.must(err)
@@ -170,7 +170,7 @@ func TestIndependentColumnIsPending(t *testing.T) {
 	stageRegion(t, state.CreateRequest{Schema: &state.Schema{Columns: []state.Column{{Name: "a"}}}}, func(r region) {
 		r.cutFromCatalog(6, 7, 8)
 		for range 2 {
-			_, err := r.on(1).catalog.AlterColumns(r.within(time.Second), catalog.ColumnsRequest{Name: "s", Add: []state.Column{{Name: "b"}}})
+			_, err := r.on(1).catalog.Statements.AlterColumns(r.within(time.Second), catalog.ColumnsRequest{Name: "s", Add: []state.Column{{Name: "b"}}})
 			r.want(catalog.ErrPending, err)
 		}
 	})
@@ -264,10 +264,10 @@ func TestIndependentLostMembers(t *testing.T) {
 		}
 		for _, node := range r.names(7, 8) {
 			r.want(catalog.ErrPending, r.drop())
-			if _, err := r.on(1).catalog.ChangeNode(r.Context(), node, state.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
+			if _, err := r.on(1).catalog.Statements.ChangeNode(r.Context(), node, state.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
 				r.Fatalf("DROP NODE without FORCE: %v", err)
 			}
-			_, err := r.on(1).catalog.ChangeNode(r.Context(), node, state.NodeDropped, true)
+			_, err := r.on(1).catalog.Statements.ChangeNode(r.Context(), node, state.NodeDropped, true)
 			r.must(err)
 		}
 		r.must(r.reuseName())
@@ -323,14 +323,14 @@ func TestIndependentOptionLost(t *testing.T) {
 		r.elapse(time.Second)
 		r.crash(1)
 		for range 10 { // so that the members' catalogs stay ahead of the recovered one
-			_, err := r.on(2).catalog.AlterStream(r.Context(), catalog.AlterRequest{Name: "s", Options: state.Options{Independent: state.On}})
+			_, err := r.on(2).catalog.Statements.AlterStream(r.Context(), catalog.AlterRequest{Name: "s", Options: state.Options{Independent: state.On}})
 			r.must(err)
 		}
 		r.elapse(time.Second)
 		r.crash(2, 3, 4, 5)
 		r.must(r.host(1).recoverCatalog(r.hosts(2, 3, 4, 5)))
 		r.start(1)
-		_, err := r.on(1).catalog.AlterStream(r.withTimeout(), catalog.AlterRequest{Name: "s", Rename: "other"})
+		_, err := r.on(1).catalog.Statements.AlterStream(r.withTimeout(), catalog.AlterRequest{Name: "s", Rename: "other"})
 		r.must(err)
 		r.wantUnconfirmed(8, streamS)
 	})
@@ -367,7 +367,7 @@ func TestIndependentClaimWhilePending(t *testing.T) {
 		r.elapse(patience)
 		r.cutFromCatalog(8)
 		mend := r.cutFromCatalog(7)
-		_, err := r.on(1).catalog.AlterStream(r.within(patience*2/3), catalog.AlterRequest{Name: "s", Rename: "other"})
+		_, err := r.on(1).catalog.Statements.AlterStream(r.within(patience*2/3), catalog.AlterRequest{Name: "s", Rename: "other"})
 		r.want(catalog.ErrPending, err)
 		r.claim(8)
 		mend()

@@ -26,5 +26,5 @@ func (h *host) admitted(by *process) bool {
 	defer by.sessions.Done()
 	ctx, cancel := context.WithTimeout(by.serving, 5*time.Second)
 	defer cancel()
-	return by.catalog.Admit(ctx, h.self) == nil
+	return by.catalog.Statements.Admit(ctx, h.self) == nil
 }

@@ -101,7 +101,7 @@ func (s *session) recover(ctx context.Context, d state.Desc, named []*host) erro
 	}
 	w.tell("%s recovers stream %d (%q, %v) from %v", s.process, d.ID, d.Name, w.describe(d.Config), survivors)
 	w.recovers(d.ID, survivors)
-	_, err := s.catalog.RecoverStream(ctx, d, slices.Sorted(slices.Values(idsOf(survivors))))
+	_, err := s.catalog.Statements.RecoverStream(ctx, d, slices.Sorted(slices.Values(idsOf(survivors))))
 	if err == nil {
 		w.count(fmt.Sprint("recovery from ", min(len(survivors), 3)))
 	}

@@ -24,7 +24,7 @@ type load struct {
 
 func newLoad(t *testing.T, s *session) *load {
 	l := &load{t: t, session: s}
-	_, _, err := s.catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: 10 * time.Second}})
+	_, _, err := s.catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: 10 * time.Second}})
 	if err == nil {
 		_, _, err = s.claim(t.Context(), "s", engine.Wait)
 	}
@@ -51,7 +51,7 @@ func (l *load) run(d time.Duration) {
 
 // change changes the members, as n2 asks for it.
 func (l *load) change(by *session, members ...string) {
-	if _, err := by.catalog.AlterStream(l.t.Context(), catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: members}}); err != nil {
+	if _, err := by.catalog.Statements.AlterStream(l.t.Context(), catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: members}}); err != nil {
 		l.t.Fatal(err)
 	}
 }
@@ -170,7 +170,7 @@ func TestCatalogGrowsInCrash(t *testing.T) {
 		w.net = newNetwork(w, 3)
 		w.hosts[0].start()
 		for i := range 9 { // n1 saves the catalog, and trims its log
-			if _, _, err := newSession(w.hosts[0].running()).catalog.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint("s", i)}); err != nil {
+			if _, _, err := newSession(w.hosts[0].running()).catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint("s", i)}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -194,7 +194,7 @@ func TestCatalogGrowsInCrash(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		for _, h := range w.hosts {
-			if _, _, err := newSession(h.running()).catalog.CreateStream(t.Context(), state.CreateRequest{Name: h.self.Name}); err != nil {
+			if _, _, err := newSession(h.running()).catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: h.self.Name}); err != nil {
 				t.Errorf("no stream can be created on %v: %v", h, err)
 			}
 		}
@@ -221,7 +221,7 @@ func TestIdleNodeMissesMoveOfCatalog(t *testing.T) {
 			}
 		}
 		isolate(1)
-		if err := first.SizeSystem(t.Context(), 3); err != nil {
+		if err := first.Statements.SizeSystem(t.Context(), 3); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(50 * time.Second)

@@ -139,7 +139,7 @@ func (m *minority) moveAway(name string) {
 	}
 	m.demand(m.members[1], name, func(c *client) {
 		c.do(&statement{verb: move, name: name}, func(ctx context.Context, _ *statement) (state.Desc, error) {
-			return c.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: name, Place: &to})
+			return c.session.catalog.Statements.AlterStream(ctx, catalog.AlterRequest{Name: name, Place: &to})
 		})
 	})
 	left := w.within(progressWithin, func() []string {
@@ -190,7 +190,7 @@ func (m *minority) create(c *client) {
 		req := state.CreateRequest{Name: s.name, Members: namesOfHosts(m.members), Shared: s.name == "shared"}
 		req.Lease = 2*time.Second + time.Duration(s.number)*time.Microsecond // see madeBy
 		req.Independent = c.independence(s.number)
-		d, _, err := c.session.catalog.CreateStream(ctx, req)
+		d, _, err := c.session.catalog.Statements.CreateStream(ctx, req)
 		return d, err
 	})
 }

@@ -31,7 +31,7 @@ func TestRenameAcrossBrokenLink(t *testing.T) {
 		defer s.deafen(1, 2)()
 		defer s.deafen(2, 1)()
 		s.elapse(silentFor) // n1 grants no lease any more
-		_, err := s.on(1).catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
+		_, err := s.on(1).catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
 		s.must(err)
 		if s.tryAppend(writer) == nil {
 			s.Error("an entry is acknowledged under a name that the stream has lost")
@@ -45,7 +45,7 @@ func TestRenameWithoutAnyLink(t *testing.T) {
 		s.createWritten(7)
 		s.claim(6)
 		defer s.deafen(6, 1, 2, 3, 4, 5)()
-		_, err := s.on(1).catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
+		_, err := s.on(1).catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
 		if !errors.As(err, new(*catalog.UnheardError)) {
 			s.Errorf("the RENAME does not warn: %v", err)
 		}

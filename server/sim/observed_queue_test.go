@@ -93,7 +93,7 @@ func TestDispatcherRests(t *testing.T) {
 	})
 	withCrew(t, 2*time.Millisecond, func(c *crew) {
 		alter := func(flow state.Flow) {
-			if _, err := c.nodes[1].catalog.AlterStream(c.Context(), catalog.AlterRequest{Name: crewName, Consumer: true, Flow: flow}); err != nil {
+			if _, err := c.nodes[1].catalog.Statements.AlterStream(c.Context(), catalog.AlterRequest{Name: crewName, Consumer: true, Flow: flow}); err != nil {
 				c.Fatal(err)
 			}
 		}

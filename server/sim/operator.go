@@ -67,7 +67,7 @@ func (o *operator) setState(h *host, to state.NodeState) {
 	o.retry(func(ctx context.Context) error {
 		s, err := o.session.catalog.Refresh(ctx)
 		if err == nil && s.StateOf(h.self.ID) != to {
-			_, err = o.session.catalog.ChangeNode(ctx, h.self.Name, to, true)
+			_, err = o.session.catalog.Statements.ChangeNode(ctx, h.self.Name, to, true)
 		}
 		return err
 	})
@@ -100,7 +100,7 @@ func (o *operator) remove(h *host) (dropped bool) {
 		}
 		if dropped = s.StateOf(h.self.ID) == state.NodeDropped; !dropped && s.Drained(h.self.ID) {
 			h.leaving.Store(true)
-			dropped, err = o.session.catalog.ChangeNode(ctx, h.self.Name, state.NodeDropped, false)
+			dropped, err = o.session.catalog.Statements.ChangeNode(ctx, h.self.Name, state.NodeDropped, false)
 		}
 		if engine.KindOf(err) == engine.KindNodeInUse && o.session.process.host != h { // it has void copies, or has got a replica meanwhile
 			return nil
@@ -163,7 +163,7 @@ func (o *operator) addNode() {
 	w := o.world
 	for _, h := range w.hosts[w.weights.hosts+w.weights.joining:] {
 		if h.spare() {
-			o.retry(func(ctx context.Context) error { return o.session.catalog.Admit(ctx, h.self) })
+			o.retry(func(ctx context.Context) error { return o.session.catalog.Statements.Admit(ctx, h.self) })
 			h.start()
 			h.leave()
 			w.count("replacement")
@@ -188,7 +188,7 @@ func (o *operator) rescue(ctx context.Context) error {
 		switch o.name = d.Name; {
 		case !errors.Is(o.session.recover(ctx, d, survivors), errNothingLeft):
 		case madeBy(d) == 0: // clients do not know it
-			_, _ = o.session.catalog.Drop(ctx, catalog.DropRequest{Ref: d.Ref(), Cascade: true})
+			_, _ = o.session.catalog.Statements.Drop(ctx, catalog.DropRequest{Ref: d.Ref(), Cascade: true})
 		default:
 			o.drop()
 		}
@@ -269,7 +269,7 @@ func (o *operator) moveAway(name string) {
 				members = append(members, h.self.Name)
 			}
 		}
-		_, err := o.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: name, Place: &state.Placement{Members: members}})
+		_, err := o.session.catalog.Statements.AlterStream(ctx, catalog.AlterRequest{Name: name, Place: &state.Placement{Members: members}})
 		return err
 	})
 }
@@ -383,7 +383,7 @@ func (o *operator) trimHoles(ctx context.Context) error {
 		if hole := o.world.hole(d); hole > 0 {
 			o.name = d.Name
 			if d.Consumer != nil {
-				_ = o.session.catalog.DropConsumer(ctx, d.Name, nil)
+				_ = o.session.catalog.Statements.DropConsumer(ctx, d.Name, nil)
 			} else if madeBy(d) == 0 { // clients do not know it
 				_, _ = o.session.trim(ctx, d.Name, hole+1)
 			} else {

@@ -24,7 +24,7 @@ func TestCopyPausesBeforeAppends(t *testing.T) {
 		s.elapse(noticeRoom)
 		writer = s.claim(1)
 		pause := func() {
-			_, err := s.on(1).catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: d.Name, Place: &state.Placement{Members: s.names(4)}})
+			_, err := s.on(1).catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: d.Name, Place: &state.Placement{Members: s.names(4)}})
 			s.must(err)
 			s.elapse(20 * time.Second)
 			s.append(writer)
@@ -34,7 +34,7 @@ func TestCopyPausesBeforeAppends(t *testing.T) {
 		}
 		pause()
 		s.world.setRoom(node.RoomLow)
-		_, err := s.on(1).catalog.CancelMove(s.Context(), d.Ref(), nil)
+		_, err := s.on(1).catalog.Statements.CancelMove(s.Context(), d.Ref(), nil)
 		s.must(err)
 		s.await("n4 has deleted its part", func() bool { e := s.on(4).engine; return !e.Hosts(d.ID) && !e.HasCopy(d.ID) })
 		s.world.setRoom(node.RoomEnough)
@@ -52,7 +52,7 @@ func TestBalanceWithoutWriterOfCatalog(t *testing.T) {
 		s.host(4).tight.Store(true)
 		s.elapse(5 * time.Second)
 		for i := range 4 {
-			_, _, err := s.on(1).catalog.CreateStream(s.Context(), state.CreateRequest{Name: fmt.Sprint("s", i)})
+			_, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(), state.CreateRequest{Name: fmt.Sprint("s", i)})
 			s.must(err)
 		}
 		s.elapse(5 * time.Second)

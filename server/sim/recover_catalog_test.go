@@ -19,7 +19,7 @@ func TestRecoveryUndoesDrop(t *testing.T) {
 		writer, followers := s.catalogRoles()
 		survivor := followers[0]
 		s.missCommit(survivor, replication.SystemStream, func() error {
-			_, err := s.on(writer).catalog.Drop(s.Context(), catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+			_, err := s.on(writer).catalog.Statements.Drop(s.Context(), catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 			return err
 		})
 		s.elapse(time.Second)
@@ -43,7 +43,7 @@ func TestOperatorDropsLostNodeAgain(t *testing.T) {
 	stageScene(t, with, func(s *scene) {
 		writer, followers := s.catalogRoles()
 		survivor, lost, o := followers[0], s.host(4), s.operator()
-		s.missCommit(survivor, replication.SystemStream, func() error { return s.on(writer).catalog.Admit(s.Context(), lost.self) })
+		s.missCommit(survivor, replication.SystemStream, func() error { return s.on(writer).catalog.Statements.Admit(s.Context(), lost.self) })
 		s.crash(survivor)
 		lost.start()
 		lose(lost)

@@ -19,7 +19,7 @@ func TestRecoverFromCatalogWithGap(t *testing.T) {
 		survivor, others := w.hosts[2], w.hosts[:2]
 		survivor.shut()
 		for i := range 5 {
-			if _, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint("s", i)}); err != nil {
+			if _, _, err := sessions[0].catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint("s", i)}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -42,7 +42,7 @@ func TestDispatcherRecoversAroundGap(t *testing.T) {
 			s.Fatal("the record is not on all disks")
 		}
 		s.crash(4, 5)
-		_, err = on.catalog.RecoverStream(s.Context(), log, idsOf(s.hosts(6)))
+		_, err = on.catalog.Statements.RecoverStream(s.Context(), log, idsOf(s.hosts(6)))
 		s.must(err)
 
 		var again []replication.EntryID

@@ -27,7 +27,7 @@ func TestReadDuringRecovery(t *testing.T) {
 	// beginRecovery returns when n6 knows of a recovery, which waits for n7.
 	beginRecovery := func(s *scene, d state.Desc) {
 		c := s.on(1).catalog
-		s.world.calls.start("RECOVER FROM", func() { _, _ = c.RecoverStream(s.Context(), d, idsOf(s.hosts(7))) })
+		s.world.calls.start("RECOVER FROM", func() { _, _ = c.Statements.RecoverStream(s.Context(), d, idsOf(s.hosts(7))) })
 		s.await("n6 knows of the recovery", func() bool { now, _ := s.on(6).catalog.Snapshot().Stream("s"); return now.IsRecovering() })
 	}
 	read := func(s *scene, d state.Desc) {

@@ -27,7 +27,7 @@ func renamed(t *testing.T, lease time.Duration, trip func(from, to int) time.Dur
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := apart(0, 8, trip)
 		defer shut()
-		if _, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n6", "n7", "n8"}, Options: state.Options{Lease: lease}}); err != nil {
+		if _, _, err := sessions[0].catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n6", "n7", "n8"}, Options: state.Options{Lease: lease}}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -58,9 +58,9 @@ func (r *renaming) cutCatalog() {
 // rename gives the name to another stream.
 func (r *renaming) rename() {
 	c := r.sessions[0].catalog
-	_, err := c.AlterStream(r.t.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
+	_, err := c.Statements.AlterStream(r.t.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
 	if _, r.warned = errors.AsType[*catalog.UnheardError](err); err == nil || r.warned {
-		_, _, err = c.CreateStream(r.t.Context(), state.CreateRequest{Name: "s"})
+		_, _, err = c.Statements.CreateStream(r.t.Context(), state.CreateRequest{Name: "s"})
 	}
 	if err != nil {
 		r.t.Error(err)
@@ -256,7 +256,7 @@ func TestClaimByOutdatedName(t *testing.T) {
 	stageScene(t, calm(8, allNear), func(s *scene) {
 		s.createWritten(6, 7, 8)
 		mend := s.deafen(8, 1, 2, 3, 4, 5)
-		_, err := s.on(1).catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
+		_, err := s.on(1).catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
 		s.must(err)
 		want := s.create(time.Second, 1, 2, 3)
 		time.AfterFunc(500*time.Millisecond, mend)

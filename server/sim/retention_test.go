@@ -25,7 +25,7 @@ func TestManyNewLimits(t *testing.T) {
 		var altering sync.WaitGroup
 		for _, name := range names {
 			altering.Go(func() {
-				if _, err := s.catalog.AlterStream(t.Context(), catalog.AlterRequest{Name: name, Options: state.Options{Retention: state.Retention{Age: maxAge}}}); err != nil {
+				if _, err := s.catalog.Statements.AlterStream(t.Context(), catalog.AlterRequest{Name: name, Options: state.Options{Retention: state.Retention{Age: maxAge}}}); err != nil {
 					t.Error(err)
 				}
 			})
@@ -51,7 +51,7 @@ func fillStreams(t *testing.T, s *session, r state.Retention) []string {
 	names := make([]string, 60)
 	for i := range names {
 		names[i] = fmt.Sprint("s", i)
-		_, _, err := s.catalog.CreateStream(ctx, state.CreateRequest{Name: names[i], Options: state.Options{Retention: r}})
+		_, _, err := s.catalog.Statements.CreateStream(ctx, state.CreateRequest{Name: names[i], Options: state.Options{Retention: r}})
 		if err == nil {
 			_, _, err = s.claim(ctx, names[i], engine.Wait)
 		}
@@ -85,12 +85,12 @@ func expectTrimmed(t *testing.T, s *session, after time.Duration) {
 func TestHoldOfUnreachableConsumer(t *testing.T) {
 	stageScene(t, calm(4, allNear), func(s *scene) {
 		id, n1 := s.createWritten(1, 2, 3), s.on(1)
-		_, _, err := n1.catalog.CreateStream(s.Context(), state.CreateRequest{Name: "c", Members: s.names(4),
+		_, _, err := n1.catalog.Statements.CreateStream(s.Context(), state.CreateRequest{Name: "c", Members: s.names(4),
 			Consumer: &state.Consumer{Stream: id, Hold: true, Start: state.Position{Entry: 1}}})
 		s.must(err)
 		retain := func(age time.Duration, want int) {
 			s.Helper()
-			_, err := n1.catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Options: state.Options{Retention: state.Retention{Age: age}}})
+			_, err := n1.catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Options: state.Options{Retention: state.Retention{Age: age}}})
 			s.must(err)
 			s.elapse(10 * time.Second)
 			if got, _, err := n1.read(s.Context(), "s", true); len(got) != want || err != nil {

@@ -127,7 +127,7 @@ func (s *scene) connect(a, b int) {
 // join admits a node through n1, and starts it.
 func (s *scene) join(n int) {
 	s.Helper()
-	s.must(s.on(1).catalog.Admit(s.Context(), s.host(n).self))
+	s.must(s.on(1).catalog.Statements.Admit(s.Context(), s.host(n).self))
 	s.start(n)
 	<-s.on(n).catalog.CaughtUp()
 }
@@ -135,7 +135,7 @@ func (s *scene) join(n int) {
 // create creates the stream "s".
 func (s *scene) create(lease time.Duration, members ...int) state.Desc {
 	s.Helper()
-	d, _, err := s.on(1).catalog.CreateStream(s.Context(), state.CreateRequest{Name: "s", Members: s.names(members...), Options: state.Options{Lease: lease}})
+	d, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(), state.CreateRequest{Name: "s", Members: s.names(members...), Options: state.Options{Lease: lease}})
 	s.must(err)
 	return d
 }
@@ -180,7 +180,7 @@ func (s *scene) release(writer *session) {
 // move begins to change the members of "s".
 func (s *scene) move(members ...int) {
 	s.Helper()
-	_, err := s.on(1).catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: s.names(members...)}})
+	_, err := s.on(1).catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: s.names(members...)}})
 	s.must(err)
 }
 

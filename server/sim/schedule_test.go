@@ -30,7 +30,7 @@ func (c *crew) schedule(times ...time.Time) {
 }
 
 func (c *crew) pause(node int, to state.Switch) error {
-	_, err := c.nodes[node].catalog.AlterStream(c.Context(), catalog.AlterRequest{Name: crewName, Consumer: true, Flow: state.Flow{Paused: to}})
+	_, err := c.nodes[node].catalog.Statements.AlterStream(c.Context(), catalog.AlterRequest{Name: crewName, Consumer: true, Flow: state.Flow{Paused: to}})
 	return err
 }
 

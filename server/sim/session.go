@@ -69,7 +69,7 @@ func notClaimed(d state.Desc) error {
 
 // claim is CLAIM STREAM.
 func (s *session) claim(ctx context.Context, name string, mode engine.Mode) (*engine.Claim, state.Desc, error) {
-	c, d, err := s.catalog.Claim(ctx, state.Ref{Name: name}, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
+	c, d, err := s.catalog.Statements.Claim(ctx, state.Ref{Name: name}, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 		if err := s.releaseOld(ctx, d.ID); err != nil {
 			return nil, err
 		}

@@ -27,7 +27,7 @@ func TestSequencerIsNear(t *testing.T) {
 		for i := range 6 {
 			req := state.CreateRequest{Name: fmt.Sprint("s", i), Members: []string{"n1", "n2", "n3", "n4", "n5"}}
 			req.Schema = w.schema()
-			desc, _, err := nodes[sender].catalog.CreateStream(t.Context(), w.share(req, 0))
+			desc, _, err := nodes[sender].catalog.Statements.CreateStream(t.Context(), w.share(req, 0))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -15,7 +15,7 @@ import (
 // it tries to rise. It must end its pipes before the senders give them up, or the outcome of their requests is unknown.
 func TestSequencerWaitsToRise(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
-		_, err := s.nodes[0].catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Options: state.Options{Lease: 200 * time.Millisecond}})
+		_, err := s.nodes[0].catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Options: state.Options{Lease: 200 * time.Millisecond}})
 		if err != nil {
 			s.Fatal(err)
 		}

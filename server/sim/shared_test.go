@@ -33,7 +33,7 @@ func withShared(t *testing.T, trip time.Duration, test func(*sharing)) {
 		defer shut()
 		req := state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}}
 		req.Schema = nodes[0].process.host.world.schema()
-		desc, _, err := nodes[0].catalog.CreateStream(t.Context(), nodes[0].process.host.world.share(req, 0))
+		desc, _, err := nodes[0].catalog.Statements.CreateStream(t.Context(), nodes[0].process.host.world.share(req, 0))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -138,7 +138,7 @@ func TestSequencerHandsOver(t *testing.T) {
 		},
 		"drain": func(s *sharing) {
 			c, n1 := s.nodes[1].catalog, s.nodes[0].process.host.self
-			if _, err := c.ChangeNode(s.Context(), n1.Name, state.NodeDraining, false); err != nil {
+			if _, err := c.Statements.ChangeNode(s.Context(), n1.Name, state.NodeDraining, false); err != nil {
 				s.Error(err)
 			}
 			for !c.Snapshot().Drained(n1.ID) {
@@ -216,7 +216,7 @@ func TestSequencerRowRetries(t *testing.T) {
 		s.must(s.append(3, s.rows(sequencer.SkipSame, first)))
 		for _, option := range []state.Switch{state.On, state.Off} {
 			change := catalog.AlterRequest{Name: "s", Options: state.Options{RowRetries: option}}
-			if _, err := s.nodes[3].catalog.AlterStream(s.Context(), change); err != nil {
+			if _, err := s.nodes[3].catalog.Statements.AlterStream(s.Context(), change); err != nil {
 				s.Fatal(err)
 			}
 			r := s.append(3, s.rows(sequencer.SkipSame, first, s.row(2, 0, 8)))
@@ -291,14 +291,14 @@ func TestSequencerVersions(t *testing.T) {
 		check("[0] from 0, unchecked", s.rows(same, s.row(1, 1, 9)))
 		check("[4 1] from 8", s.rows(fail, s.row(1, 0, 0), s.row(2, 0, 0)))
 
-		if _, err := s.nodes[1].catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "t"}); err != nil {
+		if _, err := s.nodes[1].catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "t"}); err != nil {
 			s.Fatal(err)
 		}
 		check("no such stream", s.next(3))
 		renamed := s.next(3)
 		renamed.Name = "t"
 		check("[3] from 10", renamed)
-		if _, err := s.nodes[1].catalog.Drop(s.Context(), catalog.DropRequest{Ref: state.Ref{Name: "t"}}); err != nil {
+		if _, err := s.nodes[1].catalog.Statements.Drop(s.Context(), catalog.DropRequest{Ref: state.Ref{Name: "t"}}); err != nil {
 			s.Fatal(err)
 		}
 		check("no such stream", renamed)
@@ -360,7 +360,7 @@ func TestSequencerMissedRename(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		time.Sleep(3 * time.Second)
 		mend := cutOff(s.nodes[0].process.host)
-		_, err := s.nodes[1].catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "t"})
+		_, err := s.nodes[1].catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "t"})
 		mend()
 		if r := s.append(0, s.next(0)); err != nil || engine.KindOf(r.Err) != engine.KindNoStream {
 			s.Errorf("the rename ends with %v, and the append under the old name with %v", err, r.Err)

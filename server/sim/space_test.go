@@ -32,10 +32,10 @@ func TestHoldEndsOnFullDisks(t *testing.T) {
 			return err
 		},
 		"hold = false": func(h *heldStream) error {
-			_, err := h.service().Catalog.AlterStream(h.t.Context(), catalog.AlterRequest{Name: "c", Consumer: true, Hold: state.Off})
+			_, err := h.service().Catalog.Statements.AlterStream(h.t.Context(), catalog.AlterRequest{Name: "c", Consumer: true, Hold: state.Off})
 			return err
 		},
-		"DROP CONSUMER": func(h *heldStream) error { return h.service().Catalog.DropConsumer(h.t.Context(), "c", nil) },
+		"DROP CONSUMER": func(h *heldStream) error { return h.service().Catalog.Statements.DropConsumer(h.t.Context(), "c", nil) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -199,7 +199,7 @@ func fillBehindHolder(t *testing.T) (_ *heldStream, shut func()) {
 		}
 		return <-answered
 	}
-	stream, _, err := s.catalog.CreateStream(ctx, state.CreateRequest{Name: "s", Members: members, Options: state.Options{Retention: state.Retention{Age: maxAge}}})
+	stream, _, err := s.catalog.Statements.CreateStream(ctx, state.CreateRequest{Name: "s", Members: members, Options: state.Options{Retention: state.Retention{Age: maxAge}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ func TestSupersededClaimEnds(t *testing.T) {
 	}{
 		{"move", func(s *scene) { s.move(3) }, engine.KindFenced},
 		{"drop", func(s *scene) {
-			_, err := s.on(1).catalog.Drop(s.Context(), catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+			_, err := s.on(1).catalog.Statements.Drop(s.Context(), catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 			s.must(err)
 		}, engine.KindNoStream},
 	} {

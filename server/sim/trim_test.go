@@ -17,7 +17,7 @@ import (
 func createSome(t *testing.T, s *session, prefix string) {
 	t.Helper()
 	for i := range 5 {
-		if _, _, err := s.catalog.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint(prefix, i)}); err != nil {
+		if _, _, err := s.catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint(prefix, i)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -45,7 +45,7 @@ func TestJoinPastHoleInCatalog(t *testing.T) {
 			lose(lost)
 			lost.loseDisk()
 			time.Sleep(2 * time.Second)
-			if _, err := newSession(by.running()).catalog.ChangeNode(t.Context(), lost.self.Name, state.NodeDropped, true); err != nil {
+			if _, err := newSession(by.running()).catalog.Statements.ChangeNode(t.Context(), lost.self.Name, state.NodeDropped, true); err != nil {
 				t.Fatal(err)
 			}
 			if !next.admitted(by.running()) {

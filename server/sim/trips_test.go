@@ -75,7 +75,7 @@ func TestNearestMajority(t *testing.T) {
 		sessions, shut := apart(0, 5, func(from, to int) time.Duration { return between[from/2][to/2] * time.Millisecond })
 		defer shut()
 		ctx := context.Background()
-		if _, _, err := sessions[0].catalog.CreateStream(ctx, state.CreateRequest{Name: "s", Replicas: 5, Options: state.Options{Lease: 10 * time.Second}}); err != nil {
+		if _, _, err := sessions[0].catalog.Statements.CreateStream(ctx, state.CreateRequest{Name: "s", Replicas: 5, Options: state.Options{Lease: 10 * time.Second}}); err != nil {
 			t.Fatal(err)
 		}
 		for writer, want := range map[int]time.Duration{0: 40 * time.Millisecond, 3: 40 * time.Millisecond, 4: 80 * time.Millisecond} {
@@ -138,7 +138,7 @@ func TestRoundTrips(t *testing.T) {
 			}
 		}
 		const lease = 10 * time.Second
-		if _, _, err := sessions[0].catalog.CreateStream(ctx, state.CreateRequest{Name: "s", Replicas: 3, Options: state.Options{Lease: lease}}); err != nil {
+		if _, _, err := sessions[0].catalog.Statements.CreateStream(ctx, state.CreateRequest{Name: "s", Replicas: 3, Options: state.Options{Lease: lease}}); err != nil {
 			t.Fatal(err)
 		}
 		takes("the first claim", 3, claim(0))

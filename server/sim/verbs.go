@@ -84,7 +84,7 @@ func (c *client) create() {
 	members, lease := c.members(), time.Duration(1+c.random.IntN(20))*leaseStep
 	limit, local := c.retention(), c.localLimits()
 	c.do(&statement{verb: create, name: c.name, age: limit.Age}, func(ctx context.Context, s *statement) (state.Desc, error) {
-		d, _, err := c.session.catalog.CreateStream(ctx, c.world.share(state.CreateRequest{
+		d, _, err := c.session.catalog.Statements.CreateStream(ctx, c.world.share(state.CreateRequest{
 			Name: s.name, Members: members, Schema: c.world.schema(),
 			Options: state.Options{Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit, Local: local,
 				Independent: c.independence(s.number)},
@@ -122,7 +122,7 @@ func (c *client) members() (list []string) {
 
 func (c *client) drop() {
 	c.do(&statement{verb: drop, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
-		_, err := c.session.catalog.Drop(ctx, catalog.DropRequest{Ref: state.Ref{Name: s.name}, Cascade: true})
+		_, err := c.session.catalog.Statements.Drop(ctx, catalog.DropRequest{Ref: state.Ref{Name: s.name}, Cascade: true})
 		return state.Desc{}, err
 	})
 }
@@ -139,7 +139,7 @@ func (c *client) rename() {
 
 func (c *client) renameTo(to string) {
 	c.do(&statement{verb: rename, name: c.name, to: to}, func(ctx context.Context, s *statement) (state.Desc, error) {
-		return c.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: s.name, Rename: s.to})
+		return c.session.catalog.Statements.AlterStream(ctx, catalog.AlterRequest{Name: s.name, Rename: s.to})
 	})
 }
 
@@ -305,8 +305,8 @@ func (c *client) move() {
 	to, back := state.Placement{Members: c.members()}, c.random.IntN(4) == 0
 	c.do(&statement{verb: move, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		if back {
-			return c.session.catalog.CancelMove(ctx, state.Ref{Name: s.name}, nil)
+			return c.session.catalog.Statements.CancelMove(ctx, state.Ref{Name: s.name}, nil)
 		}
-		return c.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: s.name, Place: &to})
+		return c.session.catalog.Statements.AlterStream(ctx, catalog.AlterRequest{Name: s.name, Place: &to})
 	})
 }

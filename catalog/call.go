@@ -180,7 +180,7 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 			c.cfg.Met(info.Nodes)
 			// These fail only when the node stops.
 			if info.Recovery.Voids(c.cfg.Self.ID) {
-				_ = c.cfg.Engine.Void(replication.SystemStream, info.Config.Recovered)
+				_ = c.cfg.Engine.Replicas.Void(replication.SystemStream, info.Config.Recovered)
 			}
 			_ = c.applySystemConfig(info.Config)
 			c.rememberSystem(&systemAnswer{info.Config.Number, body})
@@ -239,7 +239,7 @@ func (c *Catalog) applySystemConfig(config replication.Configuration) error {
 	if !config.Has(self) || e.Moved(replication.SystemStream) != config.Number {
 		return nil
 	}
-	return e.Host(replication.SystemStream, config)
+	return e.Replicas.Host(replication.SystemStream, config)
 }
 
 func (c *Catalog) others() (others []replication.NodeID) {

@@ -192,7 +192,7 @@ func Open(cfg Config) (*Catalog, error) {
 	if lost.System > c.system.Number {
 		c.system = lost.alone(cfg.Self.ID)
 	} else if f.Now().SystemDesc().Recovery.Voids(cfg.Self.ID) { // otherwise the node would read the changes that the recovery has undone
-		if err := c.cfg.Engine.Void(replication.SystemStream, f.Now().System().Recovered); err != nil {
+		if err := c.cfg.Engine.Replicas.Void(replication.SystemStream, f.Now().System().Recovered); err != nil {
 			return nil, err
 		}
 	}
@@ -205,7 +205,7 @@ func Open(cfg Config) (*Catalog, error) {
 		return nil, err
 	}
 	if c.system.Has(c.cfg.Self.ID) {
-		if err := c.cfg.Engine.Host(replication.SystemStream, c.system); err != nil {
+		if err := c.cfg.Engine.Replicas.Host(replication.SystemStream, c.system); err != nil {
 			return nil, err
 		}
 	}

@@ -78,7 +78,7 @@ func TestStreams(t *testing.T) {
 		}
 		f.Agree()
 		for i, n := range f.Nodes {
-			if n.Engine.Hosts(d.ID) {
+			if n.Engine.Replicas.Hosts(d.ID) {
 				t.Fatalf("n%d still hosts the dropped stream", i+1)
 			}
 		}
@@ -259,7 +259,7 @@ func TestRestart(t *testing.T) {
 			t.Fatalf("before:\n%s\nafter:\n%s", before, after)
 		}
 		for d := range f.Catalogs[0].Snapshot().Streams() {
-			if !f.Nodes[0].Engine.Hosts(d.ID) {
+			if !f.Nodes[0].Engine.Replicas.Hosts(d.ID) {
 				t.Fatalf("stream %q is not hosted after a restart", d.Name)
 			}
 		}

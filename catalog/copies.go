@@ -147,11 +147,11 @@ func (c *Copies) serve(ctx context.Context, method string, body []byte) ([]byte,
 		return nil, c.discardHere(s, req.Streams[0])
 	}
 	if req.Streams == nil {
-		req.Streams = c.catalog.cfg.Engine.Stored()
+		req.Streams = c.catalog.cfg.Engine.Replicas.Stored()
 	}
 	var list []engine.Copy
 	for _, id := range req.Streams {
-		list = append(list, c.catalog.cfg.Engine.Copies(id, req.Sizes)...)
+		list = append(list, c.catalog.cfg.Engine.Replicas.Copies(id, req.Sizes)...)
 	}
 	return json.Marshal(list)
 }
@@ -169,12 +169,12 @@ func (c *Copies) awaitUpkeep(ctx context.Context, streams []replication.StreamID
 func (c *Copies) discardHere(s *state.Snapshot, id replication.StreamID) error {
 	self := c.catalog.cfg.Self
 	d, _ := s.Describe(id)
-	usable := slices.ContainsFunc(c.catalog.cfg.Engine.Copies(id, false), engine.Copy.Usable)
+	usable := slices.ContainsFunc(c.catalog.cfg.Engine.Replicas.Copies(id, false), engine.Copy.Usable)
 	if d.IsRecovering() || usable && slices.Contains(d.Backfill.Former, self.ID) {
 		return state.Invalid(fmt.Sprintf("The members of the stream may still need the copy on node %s.", self.Name),
 			"The node deletes it by itself when they are complete. walle.changes shows the progress.")
 	}
-	discarded, err := c.catalog.cfg.Engine.Discard(id, d.Config)
+	discarded, err := c.catalog.cfg.Engine.Replicas.Discard(id, d.Config)
 	if err == nil && !discarded {
 		return state.Invalid(fmt.Sprintf("Node %s has no copy of the stream that is set aside.", self.Name),
 			"walle.replicas shows the copies. To remove the replica of a member, use ALTER STREAM … SET (members = …).")

@@ -188,7 +188,7 @@ const hostsAtOnce = 256
 // host makes and deletes replicas on this node so that they match the fold.
 func (u *updater) host() error {
 	for _, id := range u.dropped {
-		if err := u.catalog.cfg.Engine.Delete(id); err != nil {
+		if err := u.catalog.cfg.Engine.Replicas.Delete(id); err != nil {
 			return err
 		}
 	}
@@ -197,9 +197,9 @@ func (u *updater) host() error {
 	for d := range u.fold.Now().Logs() {
 		hosts.Go(func() error { return u.catalog.host(u.fold.Now(), d) })
 	}
-	for _, id := range u.catalog.cfg.Engine.Stored() {
+	for _, id := range u.catalog.cfg.Engine.Replicas.Stored() {
 		if !u.fold.Now().Has(id) { // a recovered catalog has lost it: see search
-			hosts.Go(func() error { return u.catalog.cfg.Engine.SetAside(id) })
+			hosts.Go(func() error { return u.catalog.cfg.Engine.Replicas.SetAside(id) })
 		}
 	}
 	if err := hosts.Wait(); err != nil {
@@ -417,7 +417,7 @@ func (u *updater) delete(id replication.StreamID) error {
 		u.dropped = append(u.dropped, id)
 		return nil
 	}
-	return u.catalog.cfg.Engine.Delete(id)
+	return u.catalog.cfg.Engine.Replicas.Delete(id)
 }
 
 // unsaved returns how many changes are not in the catalog on disk.

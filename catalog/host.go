@@ -11,12 +11,12 @@ import (
 func (c *Catalog) host(s *state.Snapshot, d state.Desc) error {
 	e, self := c.cfg.Engine, c.cfg.Self.ID
 	if d.Recovery.Voids(self) {
-		if err := e.Void(d.ID, d.Config.Recovered); err != nil {
+		if err := e.Replicas.Void(d.ID, d.Config.Recovered); err != nil {
 			return err
 		}
 	}
 	if d.IsRecovering() {
-		return e.Freeze(d.ID)
+		return e.Replicas.Freeze(d.ID)
 	}
 	if d.Config.Number > 1 {
 		if err := errors.Join(e.Configure(d.ID, d.Config), e.SetSources(d.ID, s.Sources(d))); err != nil {
@@ -32,5 +32,5 @@ func (c *Catalog) host(s *state.Snapshot, d state.Desc) error {
 	if d.Archived != nil && slices.Contains(d.Recovery.Survivors, self) {
 		return e.Tiers.HostSurvivor(d.ID, d.Config, d.Archived.Join)
 	}
-	return e.Host(d.ID, d.Config)
+	return e.Replicas.Host(d.ID, d.Config)
 }

@@ -36,7 +36,7 @@ func (u *updater) installSnapshot(ctx context.Context, first replication.EntryID
 			return err
 		}
 	}
-	u.dropped = append(u.dropped, f.Now().DroppedSince(u.fold.Now(), c.cfg.Engine.Stored())...)
+	u.dropped = append(u.dropped, f.Now().DroppedSince(u.fold.Now(), c.cfg.Engine.Replicas.Stored())...)
 	u.fold, u.hosting = f, false
 	c.waiting.abandon()
 	return c.applySystemConfig(f.Now().System())

@@ -13,7 +13,7 @@ import (
 // wantGone waits until a node has deleted its replica of a stream.
 func wantGone(f *catalogtest.Cluster, i int, id replication.StreamID) {
 	f.T.Helper()
-	for tick := time.NewTicker(time.Millisecond); f.Nodes[i].Engine.Hosts(id); {
+	for tick := time.NewTicker(time.Millisecond); f.Nodes[i].Engine.Replicas.Hosts(id); {
 		select {
 		case <-tick.C:
 		case <-f.Ctx.Done():

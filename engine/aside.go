@@ -120,25 +120,25 @@ func (c Copy) Status() replication.Status {
 }
 
 // HasCopy reports whether this node has a copy of a stream that is set aside, or damaged.
-func (e *Engine) HasCopy(id replication.StreamID) bool {
-	return len(e.node.Aside(id)) > 0 || e.node.Quarantined(id) != nil
+func (rs *Replicas) HasCopy(id replication.StreamID) bool {
+	return len(rs.node.Aside(id)) > 0 || rs.node.Quarantined(id) != nil
 }
 
 // inactiveCopies lists the copies of a stream that are set aside here, and its replica if that is damaged.
-func (e *Engine) inactiveCopies(id replication.StreamID) []node.Copy {
-	copies := e.node.Aside(id)
-	if why := e.node.Quarantined(id); why != nil {
+func (rs *Replicas) inactiveCopies(id replication.StreamID) []node.Copy {
+	copies := rs.node.Aside(id)
+	if why := rs.node.Quarantined(id); why != nil {
 		copies = append(slices.Clip(copies), node.Copy{Key: id, Damage: why})
 	}
 	return copies
 }
 
 // Copies describes the copies of a stream that this node keeps.
-func (e *Engine) Copies(id replication.StreamID, sizes bool) (list []Copy) {
-	for _, c := range e.inactiveCopies(id) {
+func (rs *Replicas) Copies(id replication.StreamID, sizes bool) (list []Copy) {
+	for _, c := range rs.inactiveCopies(id) {
 		d := describe(c)
 		d.Moved = c.Key != id
-		if storage, ok := e.cfg.Storage.(status.Sized); ok && sizes {
+		if storage, ok := rs.engine.cfg.Storage.(status.Sized); ok && sizes {
 			d.Bytes, _ = storage.DiskUsage(c.Key) // not known is 0
 		}
 		list = append(list, d)
@@ -163,7 +163,7 @@ func describe(c node.Copy) Copy {
 }
 
 // CopiesAside counts the copies of a stream that are set aside on this node.
-func (e *Engine) CopiesAside(id replication.StreamID) int { return len(e.node.Aside(id)) }
+func (rs *Replicas) CopiesAside(id replication.StreamID) int { return len(rs.node.Aside(id)) }
 
 // Quarantined returns why the replica on this node takes no part in its stream; nil if it does, or if there is none.
-func (e *Engine) Quarantined(id replication.StreamID) error { return e.node.Quarantined(id) }
+func (rs *Replicas) Quarantined(id replication.StreamID) error { return rs.node.Quarantined(id) }

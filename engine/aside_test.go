@@ -32,7 +32,7 @@ func TestMoveOfVoidCopyIsCutShort(t *testing.T) {
 		}
 		n.Stop()
 		n.Start()
-		if err := n.Engine.Void(stream, 2); err != nil {
+		if err := n.Engine.Replicas.Void(stream, 2); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := f.tryRead(0, engine.ReadRequest{Local: true, Aside: true}, 1, 100); got != 100 || err != nil {

@@ -8,6 +8,7 @@
 // # Types
 //
 //	Engine    one for each node; start reading here
+//	Replicas  hosts, sets aside and deletes the node's replicas
 //	Claim     the right to append: predicted entry ids, back-pressure
 //	Scanner   committed entries, from this node's replica or from another member's
 //	Error     the only error type, compared by Kind
@@ -33,6 +34,6 @@
 //	status       the state of replicas, writers and disks: Engine.Status
 //	scrub        checks of stored entries: Engine.Scrubber and Engine.Verifier
 //	upkeep       orders the changes of each replica, so that a hung disk holds up no caller: Engine.Upkeep
-//	restore      writes a log from a backup: Engine.Import
+//	restore      writes a log from a backup: Replicas.Import
 //	enginetest   a cluster of engines for tests
 package engine

@@ -92,6 +92,7 @@ func (c *Config) complete() error {
 
 // Engine gives access to all streams from one node. Any goroutine may call it.
 type Engine struct {
+	Replicas *Replicas
 	Status   *status.Inspector
 	Scrubber *scrub.Scrubber
 	Verifier *scrub.Verifier
@@ -110,7 +111,6 @@ type Engine struct {
 	closing context.Context // ends at Close
 	stop    context.CancelFunc
 	started atomic.Bool
-	moves   sync.WaitGroup // of void copies
 
 	renewals sync.WaitGroup // of entries of cache; they start under mu
 
@@ -122,8 +122,6 @@ type Engine struct {
 	acked      map[replication.StreamID]*atomic.Uint64            // see acknowledgedBy
 	moved      map[replication.StreamID]replication.Configuration // of streams whose members have changed
 	sources    map[replication.StreamID]Sources
-	// vacating has the streams whose copies are making room, with the replica to host afterwards, if any.
-	vacating map[replication.StreamID]*hosting
 }
 
 // Open restores the replicas that the storage holds, and runs them. The caller still owns
@@ -143,10 +141,11 @@ func Open(c Config) (*Engine, error) {
 	e := &Engine{
 		cfg: c, node: n, claims: make(map[replication.StreamID]*Claim), superseded: make(map[replication.StreamID][]*Claim),
 		cache: make(map[replication.StreamID]boundsCache), acked: make(map[replication.StreamID]*atomic.Uint64),
-		moved:    make(map[replication.StreamID]replication.Configuration),
-		sources:  make(map[replication.StreamID]Sources),
-		vacating: make(map[replication.StreamID]*hosting), Upkeep: upkeep.NewQueue(c.Logger),
+		moved:   make(map[replication.StreamID]replication.Configuration),
+		sources: make(map[replication.StreamID]Sources),
+		Upkeep:  upkeep.NewQueue(c.Logger),
 	}
+	e.Replicas = &Replicas{engine: e, node: n, vacating: make(map[replication.StreamID]*hosting)}
 	e.opened, e.Tiers.engine, e.Limits.engine, e.takeovers.engine = time.Now(), e, e, e
 	e.responders.nearness = c.Nearness
 	e.started.Store(!c.Starting)
@@ -174,7 +173,7 @@ func (e *Engine) Close() error {
 	defer e.renewals.Wait()
 	e.Scrubber.Wait()
 	e.Verifier.Wait()
-	defer e.moves.Wait() // they end with the node
+	defer e.Replicas.moves.Wait() // they end with the node
 	err := e.node.Close()
 	_ = e.Upkeep.AwaitAll(context.Background()) // overdue changes fail with the node, and the next start repeats them
 	return err
@@ -192,15 +191,6 @@ func (e *Engine) Started() { e.started.Store(true) }
 
 // Held returns how much memory the claims on this node use.
 func (e *Engine) Held() node.Held { return e.node.Held() }
-
-// Stored lists the streams that have a replica on this node, damaged or not, or a copy that is set aside.
-func (e *Engine) Stored() []replication.StreamID { return e.node.Stored() }
-
-// Hosts reports whether this node holds a replica of a stream, damaged or not.
-func (e *Engine) Hosts(id replication.StreamID) bool {
-	_, ok := e.node.Progress(id)
-	return ok || e.node.Quarantined(id) != nil
-}
 
 // UseReserve lets a stream's entries use the reserve of this node's disk: see node.Node.UseReserve.
 func (e *Engine) UseReserve(id replication.StreamID) { e.node.UseReserve(id) }

@@ -417,7 +417,7 @@ func TestUnhosted(t *testing.T) {
 		f := newFixture(t, 3)
 		f.mustAppend(f.claim(0, engine.Wait, long), 10)
 		for _, n := range f.Nodes {
-			if err := n.Engine.Delete(stream); err != nil {
+			if err := n.Engine.Replicas.Delete(stream); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -515,7 +515,7 @@ func TestReadNamesMissingEntry(t *testing.T) {
 		}
 		defer scan.Close()
 		for _, n := range f.Nodes {
-			if err := n.Engine.Delete(stream); err != nil {
+			if err := n.Engine.Replicas.Delete(stream); err != nil {
 				t.Fatal(err)
 			}
 		}

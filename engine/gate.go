@@ -25,14 +25,14 @@ func (t *Tiers) Evict(ctx context.Context, req TrimRequest) error {
 	return err
 }
 
-// HostSurvivor is Engine.Host for a survivor of a recovery. It gives up entries only once they are safe elsewhere.
+// HostSurvivor is Replicas.Host for a survivor of a recovery. It gives up entries only once they are safe elsewhere.
 func (t *Tiers) HostSurvivor(id replication.StreamID, config replication.Configuration, join Join) error {
 	if join.Alone {
-		if err := t.engine.Void(id, config.Recovered-1); err != nil { // the log that RaiseTo begins has that number
+		if err := t.engine.Replicas.Void(id, config.Recovered-1); err != nil { // the log that RaiseTo begins has that number
 			return err
 		}
 	}
-	return t.engine.hostSoon(id, hosting{config, join})
+	return t.engine.Replicas.hostSoon(id, hosting{config, join})
 }
 
 var errStarting = errors.New("the node is still starting")
@@ -74,7 +74,7 @@ func (t *Tiers) findInArchive(c node.Copy, join Join) error {
 	if join.Unsure {
 		compared = last
 	}
-	own, _, err := t.engine.lastPosition(c, compared)
+	own, _, err := t.engine.Replicas.lastPosition(c, compared)
 	if err != nil {
 		return err
 	}
@@ -88,58 +88,42 @@ func (t *Tiers) findInArchive(c node.Copy, join Join) error {
 }
 
 // lastPosition returns the position of the last entry up to last that a copy has; ok is false if there is none.
-func (e *Engine) lastPosition(c node.Copy, last replication.EntryID) (at replication.Position, ok bool, err error) {
-	return node.FirstPosition(e.cfg.Storage.Scan(node.ScanRequest{Stream: c.Key, From: 1, To: last, Descending: true, NoData: true}))
+func (rs *Replicas) lastPosition(c node.Copy, last replication.EntryID) (at replication.Position, ok bool, err error) {
+	return node.FirstPosition(rs.engine.cfg.Storage.Scan(node.ScanRequest{Stream: c.Key, From: 1, To: last, Descending: true, NoData: true}))
 }
 
 // Delete removes what this node has of a stream whose DROP the catalog has committed: its claim, its replica
 // and all copies.
-func (e *Engine) Delete(id replication.StreamID) error {
-	e.mu.Lock()
-	claims := e.superseded[id]
-	if claim := e.claims[id]; claim != nil {
-		claims = append(claims, claim)
-	}
-	delete(e.claims, id)
-	delete(e.superseded, id)
-	e.mu.Unlock()
-	for _, claim := range claims {
-		claim.deleted.Store(true)
-		claim.writer.Drop()
-	}
-	e.afterMove(id, nil)
-	return e.Upkeep.Do(id, func() error { return e.eraseDropped(id) })
+func (rs *Replicas) Delete(id replication.StreamID) error {
+	rs.engine.dropClaims(id)
+	rs.afterMove(id, nil)
+	return rs.engine.Upkeep.Do(id, func() error { return rs.eraseDropped(id) })
 }
 
 // eraseDropped deletes all copies of a dropped stream. The caller has the stream's turn.
-func (e *Engine) eraseDropped(id replication.StreamID) error {
-	e.afterMove(id, nil) // an overdue Host may have begun to make room since Delete
+func (rs *Replicas) eraseDropped(id replication.StreamID) error {
+	rs.afterMove(id, nil) // an overdue Host may have begun to make room since Delete
 	// The replica goes first, because its last writes may set entries aside.
-	if err := e.erase(id, []node.Copy{{Key: id}}, node.ReasonDropped); err != nil {
+	if err := rs.erase(id, []node.Copy{{Key: id}}, node.ReasonDropped); err != nil {
 		return err
 	}
-	if err := e.erase(id, e.inactiveCopies(id), node.ReasonDropped); err != nil {
+	if err := rs.erase(id, rs.inactiveCopies(id), node.ReasonDropped); err != nil {
 		return err
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	delete(e.cache, id)
-	delete(e.acked, id)
-	delete(e.moved, id)
-	delete(e.sources, id)
+	rs.engine.forgetDropped(id)
 	return nil
 }
 
 // Discard deletes the copy of a stream that an operator has named, and reports whether there was one. Of several it
 // deletes only the one that could be read, so that the next can be. config is the stream's; zero if the catalog does
 // not know the stream.
-func (e *Engine) Discard(id replication.StreamID, config replication.Configuration) (bool, error) {
-	defer e.Upkeep.Lock(id)()
-	c, ok := newestOf(e.inactiveCopies(id))
-	if !ok || !slices.ContainsFunc(e.spare(id, config), func(s node.Copy) bool { return s.Key == c.Key }) {
+func (rs *Replicas) Discard(id replication.StreamID, config replication.Configuration) (bool, error) {
+	defer rs.engine.Upkeep.Lock(id)()
+	c, ok := newestOf(rs.inactiveCopies(id))
+	if !ok || !slices.ContainsFunc(rs.spare(id, config), func(s node.Copy) bool { return s.Key == c.Key }) {
 		return false, nil
 	}
-	return true, e.erase(id, []node.Copy{c}, node.ReasonDiscarded)
+	return true, rs.erase(id, []node.Copy{c}, node.ReasonDiscarded)
 }
 
 // Successors describes the members that have taken over a stream.
@@ -152,53 +136,53 @@ type Successors struct {
 // DeleteCopied deletes those copies of a stream of which every member holds every entry. It asks the members after the copies
 // were set aside. done is false if it has to be called again, because a member is not complete, does not answer, or
 // has yet to verify its entries. Copies with entries that the stream does not have stay.
-func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Successors) (done bool, err error) {
-	copies := e.spare(id, s.Config)
+func (rs *Replicas) DeleteCopied(ctx context.Context, id replication.StreamID, s Successors) (done bool, err error) {
+	copies := rs.spare(id, s.Config)
 	if len(copies) == 0 || s.Config.Old != nil || len(s.Config.Members) < s.Replicas {
 		return true, nil // the next configuration calls again
 	}
-	if !s.Config.Complete(e.Reports(ctx, id, s.Config), s.Point) {
+	if !s.Config.Complete(rs.engine.Reports(ctx, id, s.Config), s.Point) {
 		return false, nil
 	}
-	if !e.Verifier.MembersVerified(ctx, id, s.Config) {
+	if !rs.engine.Verifier.MembersVerified(ctx, id, s.Config) {
 		return false, nil
 	}
 	var copied []node.Copy
 	for _, c := range copies {
-		held, err := e.membersHold(ctx, c, s)
+		held, err := rs.membersHold(ctx, c, s)
 		if err != nil {
 			return false, err
 		}
 		if held {
 			copied = append(copied, c)
 		} else {
-			e.cfg.Logger.Warn("a copy may have entries that its stream has lost, and stays until an operator discards it", "stream", id)
+			rs.engine.cfg.Logger.Warn("a copy may have entries that its stream has lost, and stays until an operator discards it", "stream", id)
 		}
 	}
 	var erased atomic.Bool
-	err = e.Upkeep.Do(id, func() error {
-		if e.Moved(id) > s.Config.Number { // this node may be a member again, and the copy its replica
+	err = rs.engine.Upkeep.Do(id, func() error {
+		if rs.engine.Moved(id) > s.Config.Number { // this node may be a member again, and the copy its replica
 			return nil
 		}
-		if !slices.EqualFunc(e.spare(id, s.Config), copies, func(a, b node.Copy) bool { return a.Key == b.Key }) {
+		if !slices.EqualFunc(rs.spare(id, s.Config), copies, func(a, b node.Copy) bool { return a.Key == b.Key }) {
 			return nil // a void copy has moved, and a replica has its key
 		}
 		defer erased.Store(true)
-		return e.erase(id, copied, node.ReasonCopied)
+		return rs.erase(id, copied, node.ReasonCopied)
 	})
 	return erased.Load(), err
 }
 
 // spare lists the copies of a stream on this node that can be deleted at all. The damaged replica of a member
 // cannot: the node would forget that it has promised and acknowledged something, and vote with an empty one.
-func (e *Engine) spare(id replication.StreamID, config replication.Configuration) []node.Copy {
-	member := e.newest(id, config).Has(e.cfg.Self)
-	return slices.DeleteFunc(slices.Clone(e.inactiveCopies(id)), func(c node.Copy) bool { return member && !c.Void })
+func (rs *Replicas) spare(id replication.StreamID, config replication.Configuration) []node.Copy {
+	member := rs.engine.newest(id, config).Has(rs.engine.cfg.Self)
+	return slices.DeleteFunc(slices.Clone(rs.inactiveCopies(id)), func(c node.Copy) bool { return member && !c.Void })
 }
 
 // membersHold reports whether the log of the members, which are complete, includes that of c. Equal chains at
 // one entry show that for all entries before it.
-func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bool, error) {
+func (rs *Replicas) membersHold(ctx context.Context, c node.Copy, s Successors) (bool, error) {
 	if c.Damage != nil { // what it has is not known, and only a recovery loses entries
 		return s.Config.Recovered == 0, nil
 	}
@@ -211,7 +195,7 @@ func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bo
 	// The ids of a tail were committed when it was cut off. Without a recovery since, the members or the archive have
 	// those entries, and any that differ from them were never committed.
 	if c.IsTail() && c.Log.State.Config.Number >= s.Config.Recovered && c.Log.Tail.ID <= s.Point {
-		err := e.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, c.Log.Tail.ID, replication.Position{})
+		err := rs.engine.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, c.Log.Tail.ID, replication.Position{})
 		return err == nil, err
 	}
 	// Beyond its commit, a copy has entries that are committed up to Point, or never will be. But those of a void copy may
@@ -220,7 +204,7 @@ func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bo
 	if c.Void {
 		last = c.Log.Tail.ID
 	}
-	own, ok, err := e.lastPosition(c, last)
+	own, ok, err := rs.lastPosition(c, last)
 	switch {
 	case errors.Is(err, node.ErrDamaged):
 		return s.Config.Recovered == 0, nil
@@ -229,25 +213,25 @@ func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bo
 	case own.ID > s.Point:
 		return false, nil
 	}
-	theirs, err := e.positionOn(ctx, s.Config.Members[0], c.Stream(), own.ID)
+	theirs, err := rs.positionOn(ctx, s.Config.Members[0], c.Stream(), own.ID)
 	if KindOf(err) == KindTrimmed {
 		if c.Void { // its entries may be others than those that were trimmed
 			return false, nil
 		}
-		err = e.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, own.ID, own) // they may be only evicted
+		err = rs.engine.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, own.ID, own) // they may be only evicted
 		return err == nil, err
 	}
 	return err == nil && theirs == own, err
 }
 
 // positionOn returns the position of a committed entry in the replica of a member.
-func (e *Engine) positionOn(ctx context.Context, member replication.NodeID, id replication.StreamID, entry replication.EntryID) (at replication.Position, err error) {
-	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
+func (rs *Replicas) positionOn(ctx context.Context, member replication.NodeID, id replication.StreamID, entry replication.EntryID) (at replication.Position, err error) {
+	ctx, cancel := context.WithTimeout(ctx, rs.engine.cfg.QuestionTimeout)
 	defer cancel()
 	req := node.ScanRequest{Stream: id, From: entry, To: entry, NoData: true}
-	if member == e.cfg.Self {
-		err = e.ServeScan(ctx, req, func(e *replication.Entry) error { at = e.Position(); return nil })
-	} else if scan, failed := e.cfg.Peers.Scan(ctx, member, req); failed != nil {
+	if member == rs.engine.cfg.Self {
+		err = rs.engine.ServeScan(ctx, req, func(e *replication.Entry) error { at = e.Position(); return nil })
+	} else if scan, failed := rs.engine.cfg.Peers.Scan(ctx, member, req); failed != nil {
 		err = failed
 	} else {
 		at, _, err = node.FirstPosition(scan)
@@ -259,13 +243,13 @@ func (e *Engine) positionOn(ctx context.Context, member replication.NodeID, id r
 }
 
 // erase deletes copies of a stream. The caller has the stream's turn.
-func (e *Engine) erase(id replication.StreamID, copies []node.Copy, why node.Reason) error {
+func (rs *Replicas) erase(id replication.StreamID, copies []node.Copy, why node.Reason) error {
 	for _, c := range copies {
-		if err := e.node.Delete(c.Key, why); err != nil {
-			return e.failure("delete", id, err)
+		if err := rs.node.Delete(c.Key, why); err != nil {
+			return rs.engine.failure("delete", id, err)
 		}
 		if c.Key == id {
-			e.Verifier.Forget(id)
+			rs.engine.Verifier.Forget(id)
 		}
 	}
 	return nil

@@ -2,19 +2,40 @@ package engine
 
 import (
 	"errors"
+	"sync"
 
 	"github.com/walle-log/walle/engine/restore"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
-// The changes in this file, and the deletions in gate.go, take turns in Engine.Upkeep. If the disk hangs, they return
-// before they are finished.
+// Replicas starts, stops and deletes this node's replicas, and keeps the copies that are set aside. Any goroutine may
+// call it.
+//
+// The changes of one stream take turns in Engine.Upkeep. If the disk hangs, they return before they are finished.
+type Replicas struct {
+	engine *Engine
+	node   *node.Node
+	moves  sync.WaitGroup // of void copies
+
+	mu sync.Mutex
+	// vacating has the streams whose copies are making room, with the replica to host afterwards, if any.
+	vacating map[replication.StreamID]*hosting
+}
+
+// Stored lists the streams that have a replica on this node, damaged or not, or a copy that is set aside.
+func (rs *Replicas) Stored() []replication.StreamID { return rs.node.Stored() }
+
+// Hosts reports whether this node holds a replica of a stream, damaged or not.
+func (rs *Replicas) Hosts(id replication.StreamID) bool {
+	_, ok := rs.node.Progress(id)
+	return ok || rs.node.Quarantined(id) != nil
+}
 
 // Host makes this node hold a replica of a stream, with the entries that are stored for it. It is idempotent. If
 // a void copy is in the place of the replica, that is moved first, in the background.
-func (e *Engine) Host(id replication.StreamID, config replication.Configuration) error {
-	return e.hostSoon(id, hosting{config: config})
+func (rs *Replicas) Host(id replication.StreamID, config replication.Configuration) error {
+	return rs.hostSoon(id, hosting{config: config})
 }
 
 // hosting describes the replica that a node should have.
@@ -24,81 +45,81 @@ type hosting struct {
 }
 
 // hostSoon hosts a replica at once, or in the background if a copy has to make room.
-func (e *Engine) hostSoon(id replication.StreamID, want hosting) error {
-	if !e.Upkeep.IsOverdue(id) && e.afterMove(id, &want) {
+func (rs *Replicas) hostSoon(id replication.StreamID, want hosting) error {
+	if !rs.engine.Upkeep.IsOverdue(id) && rs.afterMove(id, &want) {
 		return nil
 	}
-	recovered := e.Recovered(id)
-	return e.Upkeep.Do(id, func() error {
-		if e.Upkeep.IsOverdue(id) && e.Recovered(id) != recovered {
+	recovered := rs.engine.Recovered(id)
+	return rs.engine.Upkeep.Do(id, func() error {
+		if rs.engine.Upkeep.IsOverdue(id) && rs.engine.Recovered(id) != recovered {
 			return nil // the copy may be void by now, and the recovery has queued its own changes
 		}
-		return e.hostOrVacate(id, want)
+		return rs.hostOrVacate(id, want)
 	})
 }
 
 // hostOrVacate is hostSoon for a caller that has the stream's turn.
-func (e *Engine) hostOrVacate(id replication.StreamID, want hosting) error {
-	if e.afterMove(id, &want) {
+func (rs *Replicas) hostOrVacate(id replication.StreamID, want hosting) error {
+	if rs.afterMove(id, &want) {
 		return nil
 	}
 	err := node.ErrOccupied
-	if _, inTheWay := e.node.Below(id, want.join.GivenUp); !inTheWay {
-		err = e.host(id, want)
+	if _, inTheWay := rs.node.Below(id, want.join.GivenUp); !inTheWay {
+		err = rs.host(id, want)
 	}
 	if errors.Is(err, node.ErrOccupied) {
-		e.vacate(id, want)
+		rs.vacate(id, want)
 	} else if err != nil {
-		return e.failure("host", id, err)
+		return rs.engine.failure("host", id, err)
 	}
 	return nil
 }
 
 // host makes or restores the replica, and tells it what has changed while it did not run.
-func (e *Engine) host(id replication.StreamID, want hosting) error {
+func (rs *Replicas) host(id replication.StreamID, want hosting) error {
 	config := want.config
 	if want.join.After.ID > 0 {
-		if err := e.node.RaiseTo(id, config, want.join.After); err != nil {
+		if err := rs.node.RaiseTo(id, config, want.join.After); err != nil {
 			return err
 		}
 	}
-	e.Verifier.NoteEmpty(id, config)
-	if err := e.node.Host(id, config); err != nil {
+	rs.engine.Verifier.NoteEmpty(id, config)
+	if err := rs.node.Host(id, config); err != nil {
 		return err
 	}
-	if config = e.newest(id, config); config.Number == 1 {
+	if config = rs.engine.newest(id, config); config.Number == 1 {
 		return nil
 	}
-	return errors.Join(e.node.Configure(id, config), e.node.SetSources(id, e.sourcesOf(id).all()))
+	return errors.Join(rs.node.Configure(id, config), rs.node.SetSources(id, rs.engine.sourcesOf(id).all()))
 }
 
 // Leave sets aside this node's replica of a stream that has other members in config. It keeps the claim of a
 // session here. It does nothing if this node knows a newer configuration, in which the replica may count.
-func (e *Engine) Leave(id replication.StreamID, config replication.Configuration) error {
-	return e.stopReplica(id, e.node.SetAside, func() bool { return e.Moved(id) <= config.Number })
+func (rs *Replicas) Leave(id replication.StreamID, config replication.Configuration) error {
+	return rs.stopReplica(id, rs.node.SetAside, func() bool { return rs.engine.Moved(id) <= config.Number })
 }
 
 // SetAside stops this node's replica of a stream until the next Host or restart.
-func (e *Engine) SetAside(id replication.StreamID) error {
-	return e.stopReplica(id, e.node.SetAside, func() bool { return true })
+func (rs *Replicas) SetAside(id replication.StreamID) error {
+	return rs.stopReplica(id, rs.node.SetAside, func() bool { return true })
 }
 
 // Freeze sets aside this node's replica of a stream for a recovery. It does not change until the next Host, even if
 // the node restarts. Releases without recoveries of that kind cannot load it.
-func (e *Engine) Freeze(id replication.StreamID) error {
-	return e.stopReplica(id, e.node.Freeze, func() bool { return true })
+func (rs *Replicas) Freeze(id replication.StreamID) error {
+	return rs.stopReplica(id, rs.node.Freeze, func() bool { return true })
 }
 
-func (e *Engine) stopReplica(id replication.StreamID, stop func(replication.StreamID) error, wanted func() bool) error {
-	if !wanted() || (!e.Upkeep.IsOverdue(id) && e.afterMove(id, nil)) {
+func (rs *Replicas) stopReplica(id replication.StreamID, stop func(replication.StreamID) error, wanted func() bool) error {
+	if !wanted() || (!rs.engine.Upkeep.IsOverdue(id) && rs.afterMove(id, nil)) {
 		return nil
 	}
 	stopped := func() bool {
-		_, running := e.node.Progress(id)
+		_, running := rs.node.Progress(id)
 		return !running
 	}
-	return e.stopInTurn(id, stopped, func() error {
-		if !wanted() || e.afterMove(id, nil) {
+	return rs.stopInTurn(id, stopped, func() error {
+		if !wanted() || rs.afterMove(id, nil) {
 			return nil
 		}
 		return stop(id)
@@ -107,36 +128,36 @@ func (e *Engine) stopReplica(id replication.StreamID, stop func(replication.Stre
 
 // Void sets aside for good this node's replica of a stream that goes on without it from configuration number on.
 // It keeps a replica of a later configuration.
-func (e *Engine) Void(id replication.StreamID, number replication.ConfigNumber) error {
-	if c, ok := e.node.InPlace(id); ok && c.Void {
+func (rs *Replicas) Void(id replication.StreamID, number replication.ConfigNumber) error {
+	if c, ok := rs.node.InPlace(id); ok && c.Void {
 		return nil // and it may be on the move, which takes long
 	}
-	stopped := func() bool { return !e.node.RunsBefore(id, number) }
-	return e.stopInTurn(id, stopped, func() error { return e.node.SetVoid(id, number) })
+	stopped := func() bool { return !rs.node.RunsBefore(id, number) }
+	return rs.stopInTurn(id, stopped, func() error { return rs.node.SetVoid(id, number) })
 }
 
 // stopInTurn runs a change that stops a stream's replica. Its writes may become overdue, but only once the replica has
 // stopped: after a recovery, no read may find entries there that the stream has lost.
-func (e *Engine) stopInTurn(id replication.StreamID, stopped func() bool, stop func() error) error {
-	if err := e.Upkeep.DoAtLeast(id, stop, stopped); err != nil {
-		return e.failure("leave", id, err)
+func (rs *Replicas) stopInTurn(id replication.StreamID, stopped func() bool, stop func() error) error {
+	if err := rs.engine.Upkeep.DoAtLeast(id, stop, stopped); err != nil {
+		return rs.engine.failure("leave", id, err)
 	}
 	return nil
 }
 
 // Import begins to write the log of a stream that has no replica yet, with this node as its only member. For base, see
 // restore.Begin.
-func (e *Engine) Import(id replication.StreamID, base replication.Entry) (*restore.Import, error) {
-	config := replication.Configuration{Number: 1, Members: []replication.NodeID{e.cfg.Self}}
-	if err := e.Host(id, config); err != nil {
+func (rs *Replicas) Import(id replication.StreamID, base replication.Entry) (*restore.Import, error) {
+	config := replication.Configuration{Number: 1, Members: []replication.NodeID{rs.engine.cfg.Self}}
+	if err := rs.Host(id, config); err != nil {
 		return nil, err
 	}
-	if err := e.Upkeep.Await(e.closing, id); err != nil {
-		return nil, e.failure("host", id, err)
+	if err := rs.engine.Upkeep.Await(rs.engine.closing, id); err != nil {
+		return nil, rs.engine.failure("host", id, err)
 	}
 	return restore.Begin(restore.Config{
-		Self: e.cfg.Self, Node: e.node, Clock: e.cfg.Clock, Closing: e.closing,
-		GroupEntries: e.cfg.GroupEntries, GroupBytes: e.cfg.GroupBytes, KeptTerms: e.cfg.KeptTerms,
-		Failure: e.partFailure, Ended: e.partEnded,
+		Self: rs.engine.cfg.Self, Node: rs.node, Clock: rs.engine.cfg.Clock, Closing: rs.engine.closing,
+		GroupEntries: rs.engine.cfg.GroupEntries, GroupBytes: rs.engine.cfg.GroupBytes, KeptTerms: rs.engine.cfg.KeptTerms,
+		Failure: rs.engine.partFailure, Ended: rs.engine.partEnded,
 	}, id, config, base), nil
 }

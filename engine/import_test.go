@@ -50,7 +50,7 @@ func TestImport(t *testing.T) {
 			if trimmed > 0 {
 				base = all[trimmed-1]
 			}
-			in, err := e.Import(id, base)
+			in, err := e.Replicas.Import(id, base)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -104,7 +104,7 @@ func TestManyTerms(t *testing.T) {
 		n.Tune = func(c *engine.Config) { c.KeptTerms = func() int { return kept } }
 		n.Wrap = func(s node.Storage) node.Storage { return stateMeter{s, written} }
 		n.Start()
-		in, err := n.Engine.Import(stream+1, replication.Entry{})
+		in, err := n.Engine.Replicas.Import(stream+1, replication.Entry{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -162,7 +162,7 @@ func TestImportRefuses(t *testing.T) {
 			seal(replication.Entry{ID: 1, AppendedAt: 5, GroupEnd: true}),
 			seal(replication.Entry{ID: 1, Term: 1, GroupEnd: true, Data: make([]byte, 17<<20)}),
 		} {
-			in, err := f.Nodes[0].Engine.Import(stream+1, replication.Entry{})
+			in, err := f.Nodes[0].Engine.Replicas.Import(stream+1, replication.Entry{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -171,7 +171,7 @@ func TestImportRefuses(t *testing.T) {
 			}
 			in.Close()
 		}
-		in, _ := f.Nodes[0].Engine.Import(stream+1, replication.Entry{})
+		in, _ := f.Nodes[0].Engine.Replicas.Import(stream+1, replication.Entry{})
 		open := seal(replication.Entry{ID: 1, Term: 2, AppendedAt: 5})
 		if err := in.Add(f.ctx, open); err != nil {
 			t.Fatal(err)

@@ -27,7 +27,7 @@ func TestLeaveAndReturn(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := e.Leave(stream, others); err != nil || !e.Hosts(stream) {
+		if err := e.Replicas.Leave(stream, others); err != nil || !e.Replicas.Hosts(stream) {
 			t.Fatalf("the replica is deleted: %v", err)
 		}
 	})
@@ -59,7 +59,7 @@ func TestReadIgnoresVoidReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.configure(again, 2, 3, 4)
-		if err := f.Nodes[3].Engine.Host(stream, again); err != nil {
+		if err := f.Nodes[3].Engine.Replicas.Host(stream, again); err != nil {
 			t.Fatal(err)
 		}
 		f.Nodes[0].Start()
@@ -116,7 +116,7 @@ func TestReadBeforeFirstClaim(t *testing.T) {
 		next := replication.Configuration{Number: 3, Members: f.Configuration(2, 3, 4).Members, Old: alone.Members, Recovered: 2}
 		f.configure(next, 2, 3, 4)
 		for _, n := range []int{3, 4} {
-			if err := f.Nodes[n].Engine.Host(stream, next); err != nil {
+			if err := f.Nodes[n].Engine.Replicas.Host(stream, next); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -184,7 +184,7 @@ func TestReadOutlivesLeave(t *testing.T) {
 		n.Wrap = func(s node.Storage) node.Storage {
 			return leaving{s, func() {
 				once.Do(func() {
-					if err := errors.Join(n.Engine.Configure(stream, others), n.Engine.Leave(stream, others)); err != nil {
+					if err := errors.Join(n.Engine.Configure(stream, others), n.Engine.Replicas.Leave(stream, others)); err != nil {
 						t.Error(err)
 					}
 				})

@@ -132,3 +132,29 @@ func (e *Engine) Forget(id replication.StreamID) {
 	delete(e.cache, id)
 	delete(e.acked, id)
 }
+
+// dropClaims ends the claims on a dropped stream.
+func (e *Engine) dropClaims(id replication.StreamID) {
+	e.mu.Lock()
+	claims := e.superseded[id]
+	if claim := e.claims[id]; claim != nil {
+		claims = append(claims, claim)
+	}
+	delete(e.claims, id)
+	delete(e.superseded, id)
+	e.mu.Unlock()
+	for _, claim := range claims {
+		claim.deleted.Store(true)
+		claim.writer.Drop()
+	}
+}
+
+// forgetDropped removes all that the engine remembers of a dropped stream.
+func (e *Engine) forgetDropped(id replication.StreamID) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.cache, id)
+	delete(e.acked, id)
+	delete(e.moved, id)
+	delete(e.sources, id)
+}

@@ -127,7 +127,7 @@ func (t *Tiers) Local(id replication.StreamID) (b Bounds, hosted bool) {
 
 // ChainOn returns the chain of an entry that a survivor's frozen copy knows to be committed.
 func (t *Tiers) ChainOn(ctx context.Context, n replication.NodeID, id replication.StreamID, entry replication.EntryID) (replication.Chain, error) {
-	at, err := t.engine.positionOn(ctx, n, id, entry)
+	at, err := t.engine.Replicas.positionOn(ctx, n, id, entry)
 	return at.Chain, err
 }
 

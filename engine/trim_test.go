@@ -242,7 +242,7 @@ func TestBeforeOfDeletedStream(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 1)
 		e := f.Nodes[0].Engine
-		if err := e.Delete(stream); err != nil {
+		if err := e.Replicas.Delete(stream); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := e.Tiers.Before(f.ctx, stream, f.config, 5); engine.KindOf(err) != engine.KindNoQuorum {

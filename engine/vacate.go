@@ -12,11 +12,11 @@ import (
 // give up archived entries. Making room takes as long as reading the copy, so it happens in the background.
 
 // afterMove reports whether a copy of a stream is making room. If so, it sets the replica to host afterwards; nil is none.
-func (e *Engine) afterMove(id replication.StreamID, want *hosting) (moving bool) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if _, moving = e.vacating[id]; moving {
-		e.vacating[id] = want
+func (rs *Replicas) afterMove(id replication.StreamID, want *hosting) (moving bool) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if _, moving = rs.vacating[id]; moving {
+		rs.vacating[id] = want
 	}
 	return moving
 }
@@ -25,19 +25,19 @@ func (e *Engine) afterMove(id replication.StreamID, want *hosting) (moving bool)
 const moveAgain = 10 * time.Second
 
 // vacate begins to make room for a replica, and hosts it afterwards. The caller has the stream's turn.
-func (e *Engine) vacate(id replication.StreamID, want hosting) {
-	if e.afterMove(id, &want) {
+func (rs *Replicas) vacate(id replication.StreamID, want hosting) {
+	if rs.afterMove(id, &want) {
 		return
 	}
-	e.mu.Lock()
-	e.vacating[id] = &want
-	e.mu.Unlock()
-	e.moves.Go(func() {
+	rs.mu.Lock()
+	rs.vacating[id] = &want
+	rs.mu.Unlock()
+	rs.moves.Go(func() {
 		delay := backoff.Delay{Min: moveAgain / 20, Max: moveAgain}
-		for !e.tryVacate(id) {
+		for !rs.tryVacate(id) {
 			select {
 			case <-time.After(delay.Next()):
-			case <-e.closing.Done():
+			case <-rs.engine.closing.Done():
 				return
 			}
 		}
@@ -45,34 +45,34 @@ func (e *Engine) vacate(id replication.StreamID, want hosting) {
 }
 
 // tryVacate reports whether the work is over: it has succeeded, or the replica is not wanted any more.
-func (e *Engine) tryVacate(id replication.StreamID) (over bool) {
+func (rs *Replicas) tryVacate(id replication.StreamID) (over bool) {
 	var join Join
-	e.mu.Lock()
-	if want := e.vacating[id]; want != nil {
+	rs.mu.Lock()
+	if want := rs.vacating[id]; want != nil {
 		join = want.join
 	}
-	e.mu.Unlock()
-	err := e.Tiers.secure(id, join)
-	defer e.Upkeep.Lock(id)()
+	rs.mu.Unlock()
+	err := rs.engine.Tiers.secure(id, join)
+	defer rs.engine.Upkeep.Lock(id)()
 	if err == nil {
-		err = e.node.MoveVoid(id)
+		err = rs.node.MoveVoid(id)
 	}
-	e.mu.Lock()
-	want := e.vacating[id]
+	rs.mu.Lock()
+	want := rs.vacating[id]
 	if over = want == nil || err == nil && want.join == join; over { // another recovery may have changed it
-		delete(e.vacating, id)
+		delete(rs.vacating, id)
 	}
-	e.mu.Unlock()
+	rs.mu.Unlock()
 	if over || errors.Is(err, errStarting) {
-		e.Blocked.Set(id, nil)
+		rs.engine.Blocked.Set(id, nil)
 	} else {
-		e.Blocked.Set(id, err)
+		rs.engine.Blocked.Set(id, err)
 	}
 	if over && want != nil {
-		err = e.host(id, *want)
+		err = rs.host(id, *want)
 	}
-	if err != nil && e.closing.Err() == nil {
-		e.cfg.Logger.Warn("this node cannot make its replica of a stream", "stream", id, "reason", err)
+	if err != nil && rs.engine.closing.Err() == nil {
+		rs.engine.cfg.Logger.Warn("this node cannot make its replica of a stream", "stream", id, "reason", err)
 	}
 	return over
 }

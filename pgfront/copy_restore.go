@@ -254,7 +254,7 @@ func (r *restoreIn) skipLost(ctx context.Context, end replication.Entry) error {
 func (r *restoreIn) begin(ctx context.Context, base replication.Entry) (err error) {
 	r.term = r.restore.RaiseTerm(base.Term, r.engine.TimeOfDay(time.Now()))
 	r.last = base.Position()
-	if r.log, err = r.engine.Import(r.restore.ID, base); err != nil || r.archive == nil {
+	if r.log, err = r.engine.Replicas.Import(r.restore.ID, base); err != nil || r.archive == nil {
 		return err
 	}
 	if column, keyed := r.schema.KeyIndex(); keyed && r.keys != nil {

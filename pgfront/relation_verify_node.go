@@ -50,7 +50,7 @@ func (s *session) verifyNode(ctx context.Context) (rows [][]query.Value, err err
 
 // faultsOf returns the runs of a replica that are not whole. Entry 0 stands for its state.
 func faultsOf(ctx context.Context, e *engine.Engine, d state.Desc) (faults []scrub.Run, err error) {
-	if why := e.Quarantined(d.ID); why != nil {
+	if why := e.Replicas.Quarantined(d.ID); why != nil {
 		return []scrub.Run{{State: scrub.RunDamaged, Err: why}}, nil
 	}
 	if d.Consumer == nil && d.ID != replication.SystemStream {

@@ -148,7 +148,7 @@ func (c *Cluster) BeginRestore(i int, name string, n int) *catalog.Restore {
 	if err != nil {
 		c.T.Fatal(err)
 	}
-	in, err := c.Nodes[i].Engine.Import(r.ID, replication.Entry{})
+	in, err := c.Nodes[i].Engine.Replicas.Import(r.ID, replication.Entry{})
 	if err != nil {
 		c.T.Fatal(err)
 	}

@@ -184,7 +184,7 @@ func TestVoidCopyAfterMissedTrim_Slow(t *testing.T) {
 				f.texts = texts
 				f.recoverOnFirst()
 				f.wantFrom(c.trim)
-				if keeps := f.engine().HasCopy(f.desc().ID); keeps != c.keeps {
+				if keeps := f.engine().Replicas.HasCopy(f.desc().ID); keeps != c.keeps {
 					t.Errorf("the survivor keeps a copy: %v", keeps)
 				}
 			})

@@ -48,7 +48,7 @@ func TestSurvivorKeepsWhatArchiveLacks_Slow(t *testing.T) {
 				f.settle()
 				f.at = 0
 				if !lost {
-					if f.engine().HasCopy(f.desc().ID) {
+					if f.engine().Replicas.HasCopy(f.desc().ID) {
 						t.Error("a copy is kept without a reason")
 					}
 					return
@@ -97,11 +97,11 @@ func TestFormerMemberKeepsWhatArchiveLacks_Slow(t *testing.T) {
 		undo := f.damage(f.objects()[0], damages["deleted"])
 		f.Start(0)
 		<-time.After(20 * time.Second)
-		if !f.Nodes[0].Engine.HasCopy(d.ID) {
+		if !f.Nodes[0].Engine.Replicas.HasCopy(d.ID) {
 			t.Fatal("the last copy is deleted")
 		}
 		undo()
-		f.Await("the end of the copy", func() bool { return !f.Nodes[0].Engine.HasCopy(d.ID) })
+		f.Await("the end of the copy", func() bool { return !f.Nodes[0].Engine.Replicas.HasCopy(d.ID) })
 	})
 }
 
@@ -273,7 +273,7 @@ func TestRecoveredCatalogFindsRecovery_Slow(t *testing.T) {
 				f.append(5)
 				f.wantFrom(1)
 				f.settle()
-				if d := f.desc(); !f.Nodes[5].Engine.HasCopy(d.ID) || d.Surviving(state.Position{Entry: 30}) > 5 {
+				if d := f.desc(); !f.Nodes[5].Engine.Replicas.HasCopy(d.ID) || d.Surviving(state.Position{Entry: 30}) > 5 {
 					t.Errorf("the void copy is gone, or a consumer would skip entries after the rewinds %v", d.Rewinds)
 				}
 			})
@@ -302,7 +302,7 @@ func TestSecondSurvivorKeepsWhatArchiveLacks_Slow(t *testing.T) {
 		f.at = 2
 		f.Start(0)
 		<-time.After(5 * time.Second)
-		f.must(f.Nodes[0].Engine.Freeze(f.desc().ID)) // as after walle recover, before it can hear of the eviction
+		f.must(f.Nodes[0].Engine.Replicas.Freeze(f.desc().ID)) // as after walle recover, before it can hear of the eviction
 		f.Start(1)
 		f.recoverFrom(0, 1)
 		f.Start(4)

@@ -22,7 +22,7 @@ func runRestore(t *testing.T, test func(*fixture, *catalog.Restore)) {
 		r, err := f.Catalogs[0].Statements.BeginRestore(f.Ctx, state.CreateRequest{Name: "s", Options: state.Options{Lease: state.LeaseMin}}, nil)
 		f.must(err)
 		var e replication.Entry
-		log, err := f.engine().Import(r.ID, e)
+		log, err := f.engine().Replicas.Import(r.ID, e)
 		f.must(err)
 		objects, err := f.Archives[0].Import(f.Ctx, r, e, controltest.ArchiveScale.ObjectBytes)
 		f.must(err)

@@ -37,17 +37,17 @@ func (m *Mover) releaseCopy(ctx context.Context, p *change, d state.Desc) (done 
 	if e.Upkeep.IsOverdue(d.ID) {
 		return false // the disk hangs
 	}
-	if !d.Config.Has(m.cfg.Self) && (e.Leave(d.ID, d.Config) != nil || e.Upkeep.IsOverdue(d.ID)) {
+	if !d.Config.Has(m.cfg.Self) && (e.Replicas.Leave(d.ID, d.Config) != nil || e.Upkeep.IsOverdue(d.ID)) {
 		return false // the node is stopping, or the copy is not set aside yet
 	}
-	if !e.HasCopy(d.ID) {
+	if !e.Replicas.HasCopy(d.ID) {
 		return true
 	}
 	if !m.findPoint(ctx, p, d) {
 		return false
 	}
 	members := engine.Successors{Config: d.Config, Point: p.point, Replicas: d.Recovery.TargetReplicas}
-	done, err := e.DeleteCopied(ctx, d.ID, members)
+	done, err := e.Replicas.DeleteCopied(ctx, d.ID, members)
 	if err != nil && ctx.Err() == nil {
 		m.cfg.Logger.Debug("a copy that is set aside is not deleted yet", "stream", d.Name, "reason", err)
 	}

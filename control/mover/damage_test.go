@@ -51,7 +51,7 @@ func TestReplaceDamagedReplica(t *testing.T) {
 			t.Fatal("no replica is damaged")
 		}
 		f.Move("s", "n1", "n2")
-		f.Await("the removal of the replica", func() bool { return !f.Nodes[2].Engine.Hosts(d.ID) })
+		f.Await("the removal of the replica", func() bool { return !f.Nodes[2].Engine.Replicas.Hosts(d.ID) })
 		if d = f.Move("s", "n1", "n2", "n3"); isDamaged(f, d) {
 			t.Error("the replica is still damaged")
 		}

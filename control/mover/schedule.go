@@ -55,7 +55,7 @@ func (m *Mover) followCatalog(ctx context.Context) {
 	for ctx.Err() == nil {
 		for _, id := range m.cfg.Catalog.Changed.Take(ctx) {
 			d, ok := m.cfg.Catalog.Snapshot().Describe(id)
-			if ok && !d.IsRecovering() && (d.Config.Old != nil || e.Upkeep.IsOverdue(id) || e.Hosts(id) || e.HasCopy(id) || e.HasClaim(id)) {
+			if ok && !d.IsRecovering() && (d.Config.Old != nil || e.Upkeep.IsOverdue(id) || e.Replicas.Hosts(id) || e.Replicas.HasCopy(id) || e.HasClaim(id)) {
 				m.moveWriter(ctx, id)
 				m.visitSoon(id)
 			}

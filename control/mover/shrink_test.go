@@ -36,7 +36,7 @@ func TestShrinkRepairsDamage(t *testing.T) {
 					t.Errorf("n1 has %d entries, not %d", len(got), len(want))
 				}
 				former := f.Nodes[2].Engine
-				f.Await("the deletion of the copy", func() bool { return !former.Hosts(d.ID) && !former.HasCopy(d.ID) })
+				f.Await("the deletion of the copy", func() bool { return !former.Replicas.Hosts(d.ID) && !former.Replicas.HasCopy(d.ID) })
 			})
 		})
 	}

@@ -28,11 +28,11 @@ func TestReturnAfterTrim(t *testing.T) {
 		f.Start(2)
 		f.Agree()
 		e := f.Nodes[2].Engine
-		if e.Hosts(dropped.ID) || !e.Hosts(stays.ID) || !e.Hosts(missed.ID) {
+		if e.Replicas.Hosts(dropped.ID) || !e.Replicas.Hosts(stays.ID) || !e.Replicas.Hosts(missed.ID) {
 			t.Errorf("after its return n3 has a replica of a dropped stream: %v; of one that stayed: %v; of a new one: %v",
-				e.Hosts(dropped.ID), e.Hosts(stays.ID), e.Hosts(missed.ID))
+				e.Replicas.Hosts(dropped.ID), e.Replicas.Hosts(stays.ID), e.Replicas.Hosts(missed.ID))
 		}
-		f.Await("the removal of the replica", func() bool { return !e.Hosts(moved.ID) })
+		f.Await("the removal of the replica", func() bool { return !e.Replicas.Hosts(moved.ID) })
 		f.Join(3, 2)
 		f.Agree()
 		f.Create(3, "by the new node")

@@ -48,7 +48,7 @@ func TestVoidCopyStays(t *testing.T) {
 		if got, want := readAside(f, 1, d), []string{"known", "lost"}; !slices.Equal(got, want) {
 			t.Errorf("the void copy has %q, not %q", got, want)
 		}
-		if err := f.Catalogs[0].Copies.Discard(f.Ctx, s, n2, d.ID); err != nil || f.Nodes[1].Engine.HasCopy(d.ID) {
+		if err := f.Catalogs[0].Copies.Discard(f.Ctx, s, n2, d.ID); err != nil || f.Nodes[1].Engine.Replicas.HasCopy(d.ID) {
 			t.Fatalf("the copy is not discarded: %v", err)
 		}
 		catalogtest.WantKind(t, f.Catalogs[0].Copies.Discard(f.Ctx, s, n2, d.ID), engine.KindInvalid)
@@ -89,7 +89,7 @@ func TestDiscardOneOfTwoCopies(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if f.Nodes[1].Engine.HasCopy(d.ID) {
+		if f.Nodes[1].Engine.Replicas.HasCopy(d.ID) {
 			t.Error("a copy is left")
 		}
 	})
@@ -103,7 +103,7 @@ func TestSurvivorStaysFrozen(t *testing.T) {
 		d := f.Place([]string{"n1", "n2", "n3"}, "a", "b")
 		f.Kill(1)
 		d = f.Move("s", "n2", "n3", "n4")
-		f.Await("a former copy", func() bool { return !f.Nodes[0].Engine.Hosts(d.ID) })
+		f.Await("a former copy", func() bool { return !f.Nodes[0].Engine.Replicas.Hosts(d.ID) })
 		d, _ = f.Agree().Stream("s")
 
 		ctx, cancel := context.WithCancel(f.Ctx)
@@ -121,7 +121,7 @@ func TestSurvivorStaysFrozen(t *testing.T) {
 		for _, i := range []int{former, member} {
 			f.Kill(i)
 			f.Nodes[i].Start()
-			if e := f.Nodes[i].Engine; e.Hosts(d.ID) || !e.HasCopy(d.ID) {
+			if e := f.Nodes[i].Engine; e.Replicas.Hosts(d.ID) || !e.Replicas.HasCopy(d.ID) {
 				t.Errorf("the copy on n%d is not set aside after a restart", i+1)
 			}
 			f.Open(i)

@@ -15,13 +15,13 @@ import (
 // stream would issue them again.
 func (r *Recoverer) search(ctx context.Context, s *state.Snapshot) (done bool) {
 	undone := cmp.Or(r.cfg.Catalog.Undone.Snapshot(), s)
-	for _, id := range slices.Sorted(slices.Values(r.cfg.Engine.Stored())) {
+	for _, id := range slices.Sorted(slices.Values(r.cfg.Engine.Replicas.Stored())) {
 		var was *state.Desc
 		if d, ok := undone.StreamByID(id); ok {
 			was = &d
 		}
 		missing := s.MayHaveLost(id) || was != nil && s.Undescribed(id)
-		if !missing || !slices.ContainsFunc(r.cfg.Engine.Copies(id, false), engine.Copy.Usable) {
+		if !missing || !slices.ContainsFunc(r.cfg.Engine.Replicas.Copies(id, false), engine.Copy.Usable) {
 			continue
 		}
 		if !r.addAgain(ctx, id, was) {

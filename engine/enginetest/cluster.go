@@ -246,7 +246,7 @@ func (n *Node) host() {
 		return
 	}
 	for id, config := range n.hosted {
-		if err := n.Engine.Host(id, config); err != nil {
+		if err := n.Engine.Replicas.Host(id, config); err != nil {
 			n.cluster.t.Fatal(err)
 		}
 	}

@@ -7,7 +7,7 @@
 // So entries keep their terms, times, groups and chains, and the replica checks and stores them like those of any
 // writer. The next claim gets a greater term.
 //
-// Start with Import. Callers get one from engine.Engine.Import.
+// Start with Import. Callers get one from engine.Replicas.Import.
 package restore
 
 import (

@@ -137,7 +137,7 @@ func (c *Checker) Gauges() (g Gauges) {
 	for _, n := range s.nodes {
 		switch {
 		case n.Name == c.cfg.Node:
-			self, n.report, n.replicas = n, c.describe(), c.holdings(c.cfg.Engine.Stored())
+			self, n.report, n.replicas = n, c.describe(), c.holdings(c.cfg.Engine.Replicas.Stored())
 		case !c.cfg.Alive(n.ID):
 			n.absence = NodeDown
 		case polled != nil && polled.byID[n.ID] != nil:
@@ -180,7 +180,7 @@ func (c *Checker) countReplicas(g *Gauges, snapshot *state.Snapshot, self *nodeS
 			g.Complete++
 		}
 	}
-	for _, id := range c.cfg.Engine.Stored() {
-		g.Aside += c.cfg.Engine.CopiesAside(id)
+	for _, id := range c.cfg.Engine.Replicas.Stored() {
+		g.Aside += c.cfg.Engine.Replicas.CopiesAside(id)
 	}
 }

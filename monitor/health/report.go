@@ -76,7 +76,7 @@ func (c *Checker) answer(ctx context.Context, req request) report {
 	// An idle disk shows only now that it hangs. There is no need to wait for one that is overdue already.
 	synced := c.cfg.Engine.Status.SyncTimes().Oldest < stalledSync && c.cfg.Engine.Status.SyncedHere(ctx)
 	r := c.describe()
-	r.Unsynced, r.Replicas, r.Chores = !synced, c.holdings(c.cfg.Engine.Stored()), c.lastChores()
+	r.Unsynced, r.Replicas, r.Chores = !synced, c.holdings(c.cfg.Engine.Replicas.Stored()), c.lastChores()
 	r.Gaps = c.settledGaps()
 	return r
 }

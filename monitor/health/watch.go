@@ -74,8 +74,8 @@ func (c *Checker) lookAtStreams(snapshot *state.Snapshot, self replication.NodeI
 		}
 	}
 	e := c.cfg.Engine
-	for _, id := range e.Stored() {
-		if e.CopiesAside(id) > 0 && slices.ContainsFunc(e.Copies(id, false), func(c engine.Copy) bool { return c.Void }) {
+	for _, id := range e.Replicas.Stored() {
+		if e.Replicas.CopiesAside(id) > 0 && slices.ContainsFunc(e.Replicas.Copies(id, false), func(c engine.Copy) bool { return c.Void }) {
 			found.add(VoidCopies, id)
 		}
 	}

@@ -40,7 +40,7 @@ func TestMemberMissesWholeMoveOfCatalog(t *testing.T) {
 		_, err := s.on(1).catalog.Statements.ChangeNode(s.Context(), "n3", state.NodeDropped, true)
 		s.must(err)
 		s.await("the move has begun", func() bool { return s.world.newest().System().Old != nil })
-		if s.on(4).engine.Hosts(replication.SystemStream) {
+		if s.on(4).engine.Replicas.Hosts(replication.SystemStream) {
 			s.Fatal("n4 has heard of the move")
 		}
 		s.crash(4)

@@ -31,11 +31,11 @@ func TestCopyWaitsForAllMembers(t *testing.T) {
 		s.crash(3)
 		s.moveAndWait(2, 3, 4)
 		former := s.on(1).engine
-		if former.Hosts(id) || !former.HasCopy(id) {
+		if former.Replicas.Hosts(id) || !former.Replicas.HasCopy(id) {
 			s.Fatalf("n1 has no copy set aside while n3 is down, in %s", s.world.describe(s.stream().Config))
 		}
 		s.start(3)
-		s.await("n1 has deleted its copy", func() bool { return !former.HasCopy(id) })
+		s.await("n1 has deleted its copy", func() bool { return !former.Replicas.HasCopy(id) })
 	})
 }
 
@@ -48,11 +48,11 @@ func TestCopyWaitsForAllReplicas(t *testing.T) {
 		s.start(4)
 		s.elapse(20 * time.Second)
 		returned := s.on(4).engine
-		if !returned.HasCopy(id) {
+		if !returned.Replicas.HasCopy(id) {
 			s.Fatalf("n4 has deleted its copy in %s", s.world.describe(s.stream().Config))
 		}
 		s.start(5, 6)
-		s.await("n4 has deleted its copy", func() bool { return !returned.HasCopy(id) })
+		s.await("n4 has deleted its copy", func() bool { return !returned.Replicas.HasCopy(id) })
 	})
 }
 
@@ -65,7 +65,7 @@ func TestStartDeletesDroppedStream(t *testing.T) {
 		s.must(err)
 		s.start(3)
 		<-s.on(3).catalog.CaughtUp()
-		if e := s.on(3).engine; slices.Contains(e.Stored(), id) || e.HasCopy(id) {
+		if e := s.on(3).engine; slices.Contains(e.Replicas.Stored(), id) || e.Replicas.HasCopy(id) {
 			s.Error("n3 still has the dropped stream")
 		}
 	})

@@ -55,7 +55,7 @@ func (s *scene) reconnect(n int) {
 // wantTailKept demands that n6 has entry 2 in a void copy.
 func (s *scene) wantTailKept(id replication.StreamID) {
 	s.Helper()
-	copies := s.on(6).engine.Copies(id, false)
+	copies := s.on(6).engine.Replicas.Copies(id, false)
 	if !slices.ContainsFunc(copies, func(c engine.Copy) bool { return c.Void && c.First == 2 && c.Tail == 2 }) {
 		s.Fatalf("the replica on n6 ends at entry %d, and its other copies are %+v", s.tail(6, id), copies)
 	}
@@ -68,7 +68,7 @@ func (s *scene) wantSettled(id replication.StreamID, entries int) {
 	if got, _, err := s.on(9).read(s.Context(), "s", true); len(got) != entries || err != nil {
 		s.Errorf("a read returns %d of %d entries, %v", len(got), entries, err)
 	}
-	if copies := s.on(6).engine.Copies(id, false); len(copies) > 0 {
+	if copies := s.on(6).engine.Replicas.Copies(id, false); len(copies) > 0 {
 		s.Errorf("n6 keeps %+v", copies)
 	}
 	log, err := s.world.catalogLog()

@@ -117,7 +117,7 @@ func TestRecoveryWaitsForHungSurvivor(t *testing.T) {
 		id := s.createWritten(1, 2, 3)
 		resume := s.host(3).hangDisk()
 		defer resume()
-		s.must(s.on(3).engine.Freeze(id))
+		s.must(s.on(3).engine.Replicas.Freeze(id))
 		time.AfterFunc(100*time.Millisecond, resume)
 		n3 := s.host(3).self.ID
 		copies := s.on(1).catalog.Copies.At(s.Context(), s.world.newest(), []replication.NodeID{n3}, []replication.StreamID{id})

@@ -36,7 +36,7 @@ func TestCopyPausesBeforeAppends(t *testing.T) {
 		s.world.setRoom(node.RoomLow)
 		_, err := s.on(1).catalog.Statements.CancelMove(s.Context(), d.Ref(), nil)
 		s.must(err)
-		s.await("n4 has deleted its part", func() bool { e := s.on(4).engine; return !e.Hosts(d.ID) && !e.HasCopy(d.ID) })
+		s.await("n4 has deleted its part", func() bool { e := s.on(4).engine; return !e.Replicas.Hosts(d.ID) && !e.Replicas.HasCopy(d.ID) })
 		s.world.setRoom(node.RoomEnough)
 		pause()
 		s.host(4).tight.Store(false)

@@ -38,7 +38,7 @@ func TestSupersededClaimEnds(t *testing.T) {
 				s.world.net.mute()
 				s.must(old.Err())
 				c.leave(s)
-				s.await("n2 has deleted its replica", func() bool { e := s.on(2).engine; return !e.Hosts(d.ID) && !e.HasCopy(d.ID) })
+				s.await("n2 has deleted its replica", func() bool { e := s.on(2).engine; return !e.Replicas.Hosts(d.ID) && !e.Replicas.HasCopy(d.ID) })
 				if err := old.Renew(s.withTimeout()); engine.KindOf(err) != c.want {
 					s.Errorf("the renewal of the old claim: %v", err)
 				}

@@ -48,7 +48,7 @@ func archiveMutants() []mutant {
 		{name: "archive evicts entries for those of another history", dir: archiver, file: "evict.go", rests: "A2",
 			test: scene("TestNoEvictionForAnotherHistory"), old: "if scan.Entry().Chain != n.Chain {", new: "if false {"},
 		{name: "archive's damage costs a former member its copy", dir: "engine", file: "gate.go", rests: "A2",
-			test: scene("TestFormerMemberKeepsWhatArchiveLacks_Slow"), old: "err = e.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, own.ID, own)", new: "err = nil"},
+			test: scene("TestFormerMemberKeepsWhatArchiveLacks_Slow"), old: "err = rs.engine.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, own.ID, own)", new: "err = nil"},
 		{name: "archive's missing record loses the later objects", dir: "control/recovery", file: "archive.go", rests: "A6",
 			test: scene("TestRecoveryWaitsForMissingRecord"), old: "return nil, found.checkNothingFollows(ctx, d)", new: "return nil, nil"},
 		{name: "archive's damage costs a void copy with later entries", dir: "engine", file: "gate.go", rests: "A6",

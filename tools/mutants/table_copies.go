@@ -5,7 +5,7 @@ func copyMutants() []mutant {
 	return []mutant{
 		{name: "a former member deletes its copy before all members are complete", dir: "engine", file: "gate.go", rests: "copies are kept",
 			test: test{"server/sim", "^TestCopyWaitsForAllMembers$"},
-			old:  "if !s.Config.Complete(e.Reports(ctx, id, s.Config), s.Point) {", new: "if len(e.Reports(ctx, id, s.Config)) == 0 {"},
+			old:  "if !s.Config.Complete(rs.engine.Reports(ctx, id, s.Config), s.Point) {", new: "if len(rs.engine.Reports(ctx, id, s.Config)) == 0 {"},
 		{name: "a copy is deleted before a recovered stream has its replicas again", dir: "engine", file: "gate.go", rests: "copies are kept",
 			test: test{"server/sim", "^TestCopyWaitsForAllReplicas$"},
 			old:  " || len(s.Config.Members) < s.Replicas {", new: " {"},

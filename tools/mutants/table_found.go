@@ -27,7 +27,7 @@ func foundMutants() []mutant {
 			test: inSim("TestReadWhatOneSurvivorHas"), old: "config.SinceRecovery(answers[n].Last)", new: "true"},
 		{name: "a superseded claim does not hear of new members", dir: "engine", file: "membership.go", rests: progress,
 			test: inSim("TestSupersededClaimEnds/move"), old: "\te.moveSuperseded(id)\n", new: ""},
-		{name: "a superseded claim outlasts the DROP of its stream", dir: "engine", file: "gate.go", rests: progress,
+		{name: "a superseded claim outlasts the DROP of its stream", dir: "engine", file: "membership.go", rests: progress,
 			test: inSim("TestSupersededClaimEnds/drop"), old: "claims := e.superseded[id]", new: "var claims []*Claim"},
 		{name: "a void copy that has moved keeps its node from surviving", dir: "catalog/state", file: "survivors.go", rests: progress,
 			test: test{"catalog/state", "TestGoOn"}, old: "return !c.Moved", new: "return true"},

@@ -6,7 +6,7 @@ func livenessMutants() []mutant {
 	return []mutant{
 		{name: "hung disk: the catalog waits for a deletion", dir: "engine", file: "gate.go", rests: progress,
 			test: inSim("TestCatalogOutlastsHungDisk/^drop"),
-			old:  "return e.Upkeep.Do(id, func() error { return e.eraseDropped(id) })", new: "return e.eraseDropped(id)"},
+			old:  "return rs.engine.Upkeep.Do(id, func() error { return rs.eraseDropped(id) })", new: "return rs.eraseDropped(id)"},
 		{name: "hung disk: the catalog waits until a replica is set aside", dir: "engine", file: "host.go", rests: progress,
 			test: inSim("TestCatalogOutlastsHungDisk/recovery"), old: "DoAtLeast(id, stop, stopped)", new: "DoAtLeast(id, stop, func() bool { return false })"},
 		{name: "hung disk: the catalog waits for a save", dir: "catalog", file: "follow.go", rests: progress,

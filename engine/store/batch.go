@@ -3,6 +3,7 @@ package store
 import (
 	"slices"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -46,7 +47,7 @@ func (b *Batch) own() {
 // than size. That takes half of the time that Next takes for them. A pack that the scan reads from end to end is not
 // cut at size.
 func (s *scanner) AddPack(b *Batch, size int) {
-	c, start, end, step := s.cursor, s.cursor.pack.first(), s.cursor.pack.last, replication.EntryID(1)
+	c, start, end, step := s.cursor, s.cursor.pack.First(), s.cursor.pack.Last, replication.EntryID(1)
 	if s.descending {
 		start, end, step = end, start, -step
 	}
@@ -61,10 +62,10 @@ func (s *scanner) AddPack(b *Batch, size int) {
 
 // addWholePack copies the pack at once, and compares the checksums of its entries unless it is known to be intact.
 func (c *cursor) addWholePack(b *Batch, step replication.EntryID) {
-	stored, start := c.pack.body, len(b.data)
+	stored, start := c.pack.Body, len(b.data)
 	b.data = append(b.data, stored...)
-	c.pack.body = b.data[start:]
-	hash := c.pack.hash()
+	c.pack.Body = b.data[start:]
+	hash := c.pack.Hash()
 	c.intact = c.store.intact.has(hash)
 	if step == 1 {
 		c.addRest(b)
@@ -74,17 +75,17 @@ func (c *cursor) addWholePack(b *Batch, step replication.EntryID) {
 	if c.err == nil {
 		c.store.intact.add(hash)
 	}
-	c.pack.body, c.intact = stored, false
+	c.pack.Body, c.intact = stored, false
 }
 
 // addRest appends the entries of the pack after its first. It leaves a damaged one to addNext.
 func (c *cursor) addRest(b *Batch) {
 	p, n := &c.pack, len(b.Entries)
-	entries := slices.Grow(b.Entries, p.count-1)[:n+p.count-1]
-	id, start := c.entry.ID, p.end(0)
-	for i := 1; i < p.count; i++ {
-		e, end := &entries[n], p.end(i)
-		if start > end || end > len(p.body) || decodeEntry(e, id+1, p.body[start:end]) != nil || !c.intact && e.Check() != nil {
+	entries := slices.Grow(b.Entries, p.Count-1)[:n+p.Count-1]
+	id, start := c.entry.ID, p.End(0)
+	for i := 1; i < p.Count; i++ {
+		e, end := &entries[n], p.End(i)
+		if start > end || end > len(p.Body) || format.DecodeEntry(e, id+1, p.Body[start:end]) != nil || !c.intact && e.Check() != nil {
 			break
 		}
 		id, start, n = id+1, end, n+1

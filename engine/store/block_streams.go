@@ -4,6 +4,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -29,8 +30,8 @@ func onlyStream(id replication.StreamID) []pebble.BlockPropertyFilter {
 type streamOfPoint struct{}
 
 func (streamOfPoint) MapPointKey(key sstable.InternalKey, _ []byte) (sstable.BlockInterval, error) {
-	id, ok := streamOfPrefix(key.UserKey)
-	if !ok || key.UserKey[0] == metaSpace {
+	id, ok := format.StreamOfPrefix(key.UserKey)
+	if !ok || key.UserKey[0] == format.MetaSpace {
 		return sstable.BlockInterval{}, nil
 	}
 	return sstable.BlockInterval{Lower: uint64(id), Upper: uint64(id) + 1}, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/engine/store/journal"
 	"github.com/walle-log/walle/replication"
 )
@@ -190,7 +191,7 @@ func (c *checkpointer) save(start journal.Start) error {
 	if err != nil {
 		return err
 	}
-	if err := s.db.Set(appendMetaKey(nil, startRecord), value, pebble.NoSync); err != nil {
+	if err := s.db.Set(format.AppendMetaKey(nil, startRecord), value, pebble.NoSync); err != nil {
 		return err
 	}
 	c.saved = start
@@ -206,7 +207,7 @@ func readStart(path string, options *pebble.Options) (start journal.Start, err e
 		return start, err
 	}
 	defer db.Close() // it was only read
-	value, closer, err := db.Get(appendMetaKey(nil, startRecord))
+	value, closer, err := db.Get(format.AppendMetaKey(nil, startRecord))
 	if err != nil {
 		return start, fmt.Errorf("the node's record %q: %w", startRecord, err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -40,7 +41,7 @@ func (c *compactor) awaitIdle() {
 func TestCompactParts(t *testing.T) {
 	s := sharedTable(t)
 	defer mustClose(t, s)
-	if err := errors.Join(s.Compact(), s.files.excise(entriesUpTo(2, lastEntryID))); err != nil || s.Metrics().NumVirtual() != 2 {
+	if err := errors.Join(s.Compact(), s.files.excise(entriesUpTo(2, format.LastEntryID))); err != nil || s.Metrics().NumVirtual() != 2 {
 		t.Fatalf("%d parts: %v", s.Metrics().NumVirtual(), err)
 	}
 	if err := s.reclaimer.compactParts(); err != nil {

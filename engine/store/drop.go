@@ -5,12 +5,13 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
 // Drop deletes all data of a stream. It does not wait for the disk: see node.Storage.
 func (s *Store) Drop(stream replication.StreamID) error {
-	_, err := s.submit(&change{kind: dropStream, stream: stream}, false)
+	_, err := s.submit(&format.Change{Kind: format.DropStream, Stream: stream}, false)
 	return err
 }
 
@@ -21,9 +22,9 @@ func (f *filling) drop(stream replication.StreamID) error {
 	delete(f.store.extents, stream)
 	delete(f.store.values, stream)
 	return errors.Join(
-		f.batch.Delete(appendStreamKey(nil, stateSpace, stream), nil),
-		f.batch.Delete(appendStreamKey(nil, commitSpace, stream), nil),
-		f.store.deleteEntries(f.batch, stream, 0, lastEntryID))
+		f.batch.Delete(format.AppendStreamKey(nil, format.StateSpace, stream), nil),
+		f.batch.Delete(format.AppendStreamKey(nil, format.CommitSpace, stream), nil),
+		f.store.deleteEntries(f.batch, stream, 0, format.LastEntryID))
 }
 
 // fewPacks is up to how many packs are deleted one by one. A range deletion would be less
@@ -37,7 +38,7 @@ const maxRangeDeletions = 512
 // deleteEntries adds to b, an indexed batch, the deletion of all packs whose last entry is
 // in low..high.
 func (s *Store) deleteEntries(b *pebble.Batch, stream replication.StreamID, low, high replication.EntryID) error {
-	first, after := appendEntryKey(nil, stream, low), appendEntryKeyAfter(nil, stream, high)
+	first, after := format.AppendEntryKey(nil, stream, low), format.AppendEntryKeyAfter(nil, stream, high)
 	keys, err := fewKeys(b, stream, low, high)
 	if err != nil || len(keys) > fewPacks {
 		s.pace.rangeDeletions.Add(1)
@@ -55,7 +56,7 @@ func (s *Store) deleteEntries(b *pebble.Batch, stream replication.StreamID, low,
 // stream's blocks, so it meets no damage that findDamageAtCuts has missed.
 func fewKeys(b *pebble.Batch, stream replication.StreamID, low, high replication.EntryID) (keys [][]byte, err error) {
 	it, err := b.NewIter(&pebble.IterOptions{
-		LowerBound: appendEntryKey(nil, stream, low), UpperBound: keyAfter(appendEntryKey(nil, stream, high)),
+		LowerBound: format.AppendEntryKey(nil, stream, low), UpperBound: keyAfter(format.AppendEntryKey(nil, stream, high)),
 		PointKeyFilters: onlyStream(stream),
 	})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -39,12 +40,12 @@ func TestFewPacksAreDeletedOneByOne(t *testing.T) {
 	for packs, ranges := range map[int]int{0: 0, 1: 0, fewPacks: 0, fewPacks + 1: 1} {
 		b := s.db.NewIndexedBatch()
 		for id := range packs {
-			if err := b.Set(appendEntryKey(nil, 7, replication.EntryID(id+1)), nil, nil); err != nil {
+			if err := b.Set(format.AppendEntryKey(nil, 7, replication.EntryID(id+1)), nil, nil); err != nil {
 				t.Fatal(err)
 			}
 		}
 		before := int(b.Count())
-		if err := s.deleteEntries(b, 7, 0, lastEntryID); err != nil {
+		if err := s.deleteEntries(b, 7, 0, format.LastEntryID); err != nil {
 			t.Fatal(err)
 		}
 		got := 0

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -31,7 +32,7 @@ func (x extents) exclude(stream replication.StreamID, low, high replication.Entr
 	case !ok:
 		return
 	case low == e.low && high == e.high:
-		e = extent{low: lastEntryID}
+		e = extent{low: format.LastEntryID}
 	case low == e.low:
 		e.low = high + 1
 	case high == e.high:
@@ -49,20 +50,20 @@ func (f *filling) extentOf(stream replication.StreamID) (extent, error) {
 	if err := f.index(); err != nil {
 		return extent{}, err
 	}
-	c, err := f.store.newCursor(f.batch, stream, 0, lastEntryID)
+	c, err := f.store.newCursor(f.batch, stream, 0, format.LastEntryID)
 	if err != nil {
 		return extent{}, err
 	}
-	e := extent{low: lastEntryID}
+	e := extent{low: format.LastEntryID}
 	if c.enter(c.it.First(), 0) {
-		e.low = c.pack.first()
+		e.low = c.pack.First()
 	}
-	if c.err == nil && c.enter(c.it.Last(), lastEntryID) {
-		e.high = c.pack.last
+	if c.err == nil && c.enter(c.it.Last(), format.LastEntryID) {
+		e.high = c.pack.Last
 	}
 	switch err := errors.Join(c.err, c.close()); {
 	case errors.Is(err, node.ErrDamaged):
-		return extent{high: lastEntryID}, nil
+		return extent{high: format.LastEntryID}, nil
 	case err != nil:
 		return extent{}, err
 	}
@@ -93,12 +94,12 @@ func (f *filling) erase(stream replication.StreamID, low, high replication.Entry
 		return err
 	}
 	for _, r := range rest {
-		f.store.backlog.Add(int64(len(r.value)))
-		key := appendEntryKey(nil, stream, r.last)
+		f.store.backlog.Add(int64(len(r.Value)))
+		key := format.AppendEntryKey(nil, stream, r.Last)
 		if !isTrim { // after a trim, the older pack is as good as the new one: see tableDeletions
 			err = f.batch.Delete(key, nil)
 		}
-		if err := errors.Join(err, f.batch.Set(key, r.value, nil)); err != nil {
+		if err := errors.Join(err, f.batch.Set(key, r.Value, nil)); err != nil {
 			return err
 		}
 	}
@@ -113,7 +114,7 @@ func (f *filling) truncate(w *replication.Write) error {
 	if err != nil || w.Above >= e.high {
 		return err
 	}
-	if err := f.erase(w.Stream, w.Above+1, lastEntryID); err != nil {
+	if err := f.erase(w.Stream, w.Above+1, format.LastEntryID); err != nil {
 		return err
 	}
 	keys, err := fewKeys(f.batch, w.Stream, w.Above, w.Above)
@@ -121,7 +122,7 @@ func (f *filling) truncate(w *replication.Write) error {
 		return ignoreDamage(err)
 	}
 	f.store.extents.include(w.Stream, w.Above, w.Above)
-	return f.batch.Set(appendEntryKey(nil, w.Stream, w.Above), nil, nil)
+	return f.batch.Set(format.AppendEntryKey(nil, w.Stream, w.Above), nil, nil)
 }
 
 // endsWithout tells whether a log can end with entry id although that entry is not stored: it is
@@ -135,20 +136,20 @@ func endsWithout(st *replication.State, id replication.EntryID) bool {
 
 // leftovers returns the entries outside low..high of the packs at both ends, as far as they can be
 // read.
-func (f *filling) leftovers(stream replication.StreamID, low, high replication.EntryID) (rest []remainder, err error) {
-	c, err := f.store.newCursor(f.batch, stream, low, lastEntryID)
+func (f *filling) leftovers(stream replication.StreamID, low, high replication.EntryID) (rest []format.Remainder, err error) {
+	c, err := f.store.newCursor(f.batch, stream, low, format.LastEntryID)
 	if err != nil {
 		return nil, err
 	}
-	if c.enter(c.it.First(), low) && c.pack.has(low-1) {
-		rest = append(rest, c.pack.part(c.pack.first(), low-1))
+	if c.enter(c.it.First(), low) && c.pack.Has(low-1) {
+		rest = append(rest, c.pack.Part(c.pack.First(), low-1))
 	}
-	if c.pack.last < high && (c.err == nil || errors.Is(c.err, node.ErrDamaged)) {
+	if c.pack.Last < high && (c.err == nil || errors.Is(c.err, node.ErrDamaged)) {
 		c.err = nil
-		c.enter(c.it.SeekGE(appendEntryKey(nil, stream, high)), high)
+		c.enter(c.it.SeekGE(format.AppendEntryKey(nil, stream, high)), high)
 	}
-	if c.pack.has(high) && c.pack.has(high+1) {
-		rest = append(rest, c.pack.part(high+1, c.pack.last))
+	if c.pack.Has(high) && c.pack.Has(high+1) {
+		rest = append(rest, c.pack.Part(high+1, c.pack.Last))
 	}
 	if err = c.err; errors.Is(err, node.ErrDamaged) {
 		err = nil // entries above high in a damaged pack stay as they are

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -11,12 +12,12 @@ import (
 // keys lists the last entry of each pack of a stream.
 func keys(t *testing.T, s *Store, stream replication.StreamID) (ids []replication.EntryID) {
 	t.Helper()
-	c, err := s.newCursor(s.db, stream, 0, lastEntryID)
+	c, err := s.newCursor(s.db, stream, 0, format.LastEntryID)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for ok := c.it.First(); ok; ok = c.it.Next() {
-		id, _ := entryOfKey(c.it.Key())
+		id, _ := format.EntryOfKey(c.it.Key())
 		ids = append(ids, id)
 	}
 	if err := c.close(); err != nil {
@@ -79,7 +80,7 @@ func TestCutThroughDamage(t *testing.T) {
 			if test.above < 4 {
 				damaged = 4
 			}
-			s.change(t, appendEntryKey(nil, 6, damaged), func(v []byte) { v[1]++ })
+			s.change(t, format.AppendEntryKey(nil, 6, damaged), func(v []byte) { v[1]++ })
 			if _, err := s.Apply([]replication.Write{{Stream: 6, Truncate: true, Above: test.above}}, false); err != nil {
 				t.Fatal(err)
 			}
@@ -133,9 +134,9 @@ func TestCutAtLostEntry(t *testing.T) {
 					s.closePacks(t)
 				}
 			}
-			err := s.db.Delete(appendEntryKey(nil, 6, 8), nil)
+			err := s.db.Delete(format.AppendEntryKey(nil, 6, 8), nil)
 			if test.marked {
-				err = errors.Join(err, s.db.Delete(appendEntryKey(nil, 6, 12), nil), s.db.Set(appendEntryKey(nil, 6, 8), nil, nil))
+				err = errors.Join(err, s.db.Delete(format.AppendEntryKey(nil, 6, 12), nil), s.db.Set(format.AppendEntryKey(nil, 6, 8), nil, nil))
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -179,7 +180,7 @@ func TestExtents(t *testing.T) {
 	check("a trim", replication.Write{Below: 2}, extent{2, 4})
 	check("a cut", replication.Write{Truncate: true, Above: 3}, extent{2, 3})
 	check("a jump", replication.Write{Entries: entry(9)}, extent{2, 9})
-	check("a trim beyond the end", replication.Write{Below: 100}, extent{low: lastEntryID})
+	check("a trim beyond the end", replication.Write{Below: 100}, extent{low: format.LastEntryID})
 	check("a new begin", replication.Write{Entries: entry(100)}, extent{100, 100})
 }
 

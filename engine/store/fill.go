@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -16,17 +17,17 @@ type filling struct {
 }
 
 // fill adds a change to b. It returns b, or a batch that has replaced it.
-func (s *Store) fill(b *pebble.Batch, c *change) (*pebble.Batch, error) {
+func (s *Store) fill(b *pebble.Batch, c *format.Change) (*pebble.Batch, error) {
 	f := filling{store: s, batch: b}
-	switch c.kind {
-	case setRecord:
-		return b, b.Set(appendMetaKey(nil, c.name), c.value, nil)
-	case dropStream:
-		err := f.drop(c.stream)
+	switch c.Kind {
+	case format.SetRecord:
+		return b, b.Set(format.AppendMetaKey(nil, c.Name), c.Value, nil)
+	case format.DropStream:
+		err := f.drop(c.Stream)
 		return f.batch, err
 	}
-	for i := range c.writes {
-		w := &c.writes[i]
+	for i := range c.Writes {
+		w := &c.Writes[i]
 		if err := f.add(w); err != nil {
 			return nil, fmt.Errorf("stream %d, write %d: %w", w.Stream, w.Seq, err)
 		}
@@ -37,7 +38,7 @@ func (s *Store) fill(b *pebble.Batch, c *change) (*pebble.Batch, error) {
 // add adds w to the batch. Pebble applies the operations of a batch in order, so an entry
 // that is set after a range deletion over its key is kept.
 func (f *filling) add(w *replication.Write) error {
-	if w.Truncate && w.Above < lastEntryID {
+	if w.Truncate && w.Above < format.LastEntryID {
 		if err := f.truncate(w); err != nil {
 			return err
 		}
@@ -60,8 +61,8 @@ func (f *filling) add(w *replication.Write) error {
 		return err
 	}
 	if w.State != nil {
-		last.state = encodeState(w.Stream, w.State)
-		return f.batch.Set(appendStreamKey(nil, stateSpace, w.Stream), last.state, nil)
+		last.state = format.EncodeState(w.Stream, w.State)
+		return f.batch.Set(format.AppendStreamKey(nil, format.StateSpace, w.Stream), last.state, nil)
 	}
 	return nil
 }
@@ -75,13 +76,13 @@ func (f *filling) addEntries(stream replication.StreamID, entries []replication.
 	f.store.extents.include(stream, low, high)
 	f.store.trims.written(stream, low)
 	for len(entries) > 0 {
-		n, bytes := 1, entryValueSize(&entries[0])
-		for ; n < len(entries) && isConsecutive(entries[:n+1]) && bytes+entryValueSize(&entries[n]) <= packBytes; n++ {
-			bytes += entryValueSize(&entries[n])
+		n, bytes := 1, format.EntryValueSize(&entries[0])
+		for ; n < len(entries) && format.IsConsecutive(entries[:n+1]) && bytes+format.EntryValueSize(&entries[n]) <= format.PackBytes; n++ {
+			bytes += format.EntryValueSize(&entries[n])
 		}
-		op := f.batch.SetDeferred(entryKeySize, packSize(n, bytes))
-		appendEntryKey(op.Key[:0], stream, entries[n-1].ID)
-		encodePack(op.Value, entries[:n])
+		op := f.batch.SetDeferred(format.EntryKeySize, format.PackSize(n, bytes))
+		format.AppendEntryKey(op.Key[:0], stream, entries[n-1].ID)
+		format.EncodePack(op.Value, entries[:n])
 		if err := op.Finish(); err != nil {
 			return err
 		}
@@ -129,7 +130,7 @@ func batchSize(writes []replication.Write) int {
 	for i := range writes {
 		n += 64
 		for j := range writes[i].Entries {
-			n += entryValueSize(&writes[i].Entries[j]) + 8
+			n += format.EntryValueSize(&writes[i].Entries[j]) + 8
 		}
 	}
 	return n

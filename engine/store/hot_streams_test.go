@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -48,9 +49,9 @@ func TestTablesOfHotStreams(t *testing.T) {
 		}
 		for _, table := range slices.Concat(levels...) {
 			low, high := table.Smallest.UserKey, table.Largest.UserKey
-			if id, ok := entryOfKey(low); ok && id >= from {
-				first, _ := streamOfPrefix(low)
-				last, _ := streamOfPrefix(high)
+			if id, ok := format.EntryOfKey(low); ok && id >= from {
+				first, _ := format.StreamOfPrefix(low)
+				last, _ := format.StreamOfPrefix(high)
 				tables = append(tables, [2]replication.StreamID{first, last})
 			}
 		}

@@ -1,11 +1,6 @@
 package store
 
-import (
-	"encoding/binary"
-	"sync/atomic"
-
-	"github.com/cespare/xxhash/v2"
-)
+import "sync/atomic"
 
 // intactPacks remembers the hashes of packs in which every entry had the right checksum. Hashing a pack takes a quarter
 // of the time that checking its small entries does, and notices a changed byte just as well. The hash covers all that
@@ -17,12 +12,3 @@ type intactPacks [1 << 16]atomic.Uint64
 func (s *intactPacks) slot(hash uint64) *atomic.Uint64 { return &s[hash%uint64(len(s))] }
 func (s *intactPacks) add(hash uint64)                 { s.slot(hash).Store(hash) }
 func (s *intactPacks) has(hash uint64) bool            { return hash != 0 && s.slot(hash).Load() == hash }
-
-// hash covers the ids, the bounds and the values of the pack's entries.
-func (p *pack) hash() uint64 {
-	var parts [24]byte
-	binary.LittleEndian.PutUint64(parts[0:], uint64(p.last))
-	binary.LittleEndian.PutUint64(parts[8:], xxhash.Sum64(p.ends))
-	binary.LittleEndian.PutUint64(parts[16:], xxhash.Sum64(p.body))
-	return xxhash.Sum64(parts[:])
-}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -14,22 +15,22 @@ func TestIntactPackIsCheckedAfterChange(t *testing.T) {
 	for id := range replication.EntryID(4) {
 		e := &replication.Entry{ID: id + 1, Term: 1, Data: []byte("data")}
 		e.Seal(0)
-		entries, size = append(entries, *e), size+entryValueSize(e)
+		entries, size = append(entries, *e), size+format.EntryValueSize(e)
 	}
-	value := make([]byte, packSize(len(entries), size))
-	encodePack(value, entries)
+	value := make([]byte, format.PackSize(len(entries), size))
+	format.EncodePack(value, entries)
 
 	store := &Store{intact: new(intactPacks)}
 	read := func(s *Store, last replication.EntryID, value []byte) error {
-		p, err := decodePack(last, value)
+		p, err := format.DecodePack(last, value)
 		if err != nil {
 			return err
 		}
-		c := &cursor{store: s, from: 1, to: last, pack: p, entry: replication.Entry{ID: p.first()}}
+		c := &cursor{store: s, from: 1, to: last, pack: p, entry: replication.Entry{ID: p.First()}}
 		(&scanner{cursor: c}).AddPack(&Batch{}, 1<<20)
 		return c.err
 	}
-	if p, _ := decodePack(4, value); read(store, 4, value) != nil || !store.intact.has(p.hash()) {
+	if p, _ := format.DecodePack(4, value); read(store, 4, value) != nil || !store.intact.has(p.Hash()) {
 		t.Fatal("an intact pack is not remembered")
 	}
 	if read(store, 5, value) == nil {

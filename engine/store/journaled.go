@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/engine/store/journal"
 	"github.com/walle-log/walle/engine/store/synced"
 	"github.com/walle-log/walle/replication"
@@ -32,9 +33,9 @@ type journaled struct {
 const maxUnawaited = 1 << 20
 
 // submit adds c to the journal, and makes it visible. Store.writing must be held.
-func (j *journaled) submit(c *change, sync bool) (node.Pending, error) {
-	if !c.isEmpty() {
-		size := j.writer.Append(c.appendTo)
+func (j *journaled) submit(c *format.Change, sync bool) (node.Pending, error) {
+	if !c.IsEmpty() {
+		size := j.writer.Append(c.AppendTo)
 		j.unawaited += size
 		j.store.backlog.Add(int64(size))
 	}
@@ -46,7 +47,7 @@ func (j *journaled) submit(c *change, sync bool) (node.Pending, error) {
 		j.unawaited = 0
 		end := j.writer.End()
 		j.awaited.Store(end)
-		return &pendingRecord{journaled: j, end: end, raisesMark: len(c.writes) > 0}, nil
+		return &pendingRecord{journaled: j, end: end, raisesMark: len(c.Writes) > 0}, nil
 	case j.unawaited > min(maxUnawaited, int(j.store.config.MemTableBytes)/4):
 		j.unawaited = 0
 		return done{}, j.sync(j.writer.End())
@@ -55,17 +56,17 @@ func (j *journaled) submit(c *change, sync bool) (node.Pending, error) {
 }
 
 // apply puts a change into open packs or into Pebble's memtable.
-func (j *journaled) apply(c *change) error {
-	for i := range c.writes {
-		if err := j.applyWrite(&c.writes[i]); err != nil {
+func (j *journaled) apply(c *format.Change) error {
+	for i := range c.Writes {
+		if err := j.applyWrite(&c.Writes[i]); err != nil {
 			return err
 		}
 	}
-	switch c.kind {
-	case applyWrites:
+	switch c.Kind {
+	case format.ApplyWrites:
 		return nil
-	case dropStream:
-		if err := j.closePack(c.stream); err != nil {
+	case format.DropStream:
+		if err := j.closePack(c.Stream); err != nil {
 			return err
 		}
 	}
@@ -96,7 +97,7 @@ func (j *journaled) lastStored(stream replication.StreamID) replication.EntryID 
 	if e, known := j.store.extents[stream]; known {
 		return e.high
 	}
-	return lastEntryID
+	return format.LastEntryID
 }
 
 func (j *journaled) closePack(stream replication.StreamID) error {
@@ -104,7 +105,7 @@ func (j *journaled) closePack(stream replication.StreamID) error {
 }
 
 func (j *journaled) writeToPebble(w replication.Write) error {
-	_, err := j.store.applyToPebble(&change{kind: applyWrites, writes: []replication.Write{w}}, false)
+	_, err := j.store.applyToPebble(&format.Change{Kind: format.ApplyWrites, Writes: []replication.Write{w}}, false)
 	return err
 }
 

@@ -1,11 +1,11 @@
 package store
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -27,8 +27,6 @@ type lastValues struct{ state, commit []byte }
 // bytes as damaged.
 var lostValue = []byte{}
 
-var errLost = errors.New("it was lost with a damaged block of the database")
-
 // remember keeps what Load has read of a stream. Once something has been written it does
 // nothing: the stream may have changed, or may have been dropped, since Load read it.
 func (s *Store) remember(stream replication.StreamID, l *replication.Loaded) {
@@ -46,7 +44,7 @@ func (s *Store) remember(stream replication.StreamID, l *replication.Loaded) {
 	if _, known := s.extents[stream]; known { // during a replay, there may be entries below the first
 		return
 	}
-	e := extent{low: lastEntryID}
+	e := extent{low: format.LastEntryID}
 	if l.Tail != nil {
 		e = extent{low: min(l.State.First, l.Tail.ID), high: l.Tail.ID}
 	}
@@ -59,11 +57,11 @@ func (s *Store) valuesOf(stream replication.StreamID) (*lastValues, error) {
 	if v, ok := s.values[stream]; ok {
 		return v, nil
 	}
-	state, err := s.valueAt(appendStreamKey(nil, stateSpace, stream))
+	state, err := s.valueAt(format.AppendStreamKey(nil, format.StateSpace, stream))
 	if err != nil {
 		return nil, err
 	}
-	commit, err := s.valueAt(appendStreamKey(nil, commitSpace, stream))
+	commit, err := s.valueAt(format.AppendStreamKey(nil, format.CommitSpace, stream))
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/sstable/blob"
+
+	"github.com/walle-log/walle/engine/store/format"
 )
 
 // layout lists files of the database as they were at one moment. Pebble deletes none of them until close.
@@ -38,8 +40,8 @@ type blobFile struct {
 }
 
 var (
-	allEntries = pebble.KeyRange{Start: []byte{entrySpace}, End: []byte{entrySpace + 1}}
-	noKeys     = pebble.KeyRange{Start: []byte{0}, End: []byte{metaSpace}}
+	allEntries = pebble.KeyRange{Start: []byte{format.EntrySpace}, End: []byte{format.EntrySpace + 1}}
+	noKeys     = pebble.KeyRange{Start: []byte{0}, End: []byte{format.MetaSpace}}
 )
 
 // layoutOf returns the tables with keys in a span. It uses DebugCurrentVersion, since only that tells where the
@@ -126,5 +128,5 @@ func IsTableOfEntries(content []byte) bool {
 	}
 	defer it.Close()
 	first := it.First()
-	return first != nil && first.K.UserKey[0] == entrySpace
+	return first != nil && first.K.UserKey[0] == format.EntrySpace
 }

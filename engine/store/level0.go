@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/walle-log/walle/engine/store/format"
 )
 
 // level0 limits the sublevels of Pebble's level 0, each of which adds to the cost of every read.
@@ -75,7 +77,7 @@ func (l level0) compactIfDeep() int {
 // compactIfScattered has the states and commits compacted if they are in many tables. If no flush connects the streams,
 // each one leaves a low pile of tiny tables, and Pebble would collect thousands of those.
 func (l level0) compactIfScattered() {
-	span, tables := pebble.KeyRange{Start: []byte{stateSpace}, End: []byte{entrySpace}}, 0
+	span, tables := pebble.KeyRange{Start: []byte{format.StateSpace}, End: []byte{format.EntrySpace}}, 0
 	for _, sublevel := range l.store.db.DebugCurrentVersion().L0SublevelFiles {
 		for t := range sublevel.All() {
 			if contains(span, t.Smallest().UserKey) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -23,7 +24,7 @@ func (s *Store) Streams() (ids []replication.StreamID, err error) {
 		return nil, err
 	}
 	defer s.users.leave()
-	damage := s.list(stateSpace, func(id replication.StreamID) { ids = append(ids, id) })
+	damage := s.list(format.StateSpace, func(id replication.StreamID) { ids = append(ids, id) })
 	if damage == nil {
 		s.reclaimer.findDropped(ids)
 		return ids, nil
@@ -32,7 +33,7 @@ func (s *Store) Streams() (ids []replication.StreamID, err error) {
 		return nil, damage
 	}
 	s.config.Logger.Error("the list of streams is damaged", "error", damage.Error())
-	if err := s.list(entrySpace, func(id replication.StreamID) { ids = append(ids, id) }); err != nil {
+	if err := s.list(format.EntrySpace, func(id replication.StreamID) { ids = append(ids, id) }); err != nil {
 		s.config.Logger.Error("the list of streams with entries is damaged", "error", err.Error())
 	}
 	slices.Sort(ids)
@@ -49,18 +50,18 @@ func (s *Store) list(space byte, found func(replication.StreamID)) error {
 	var damage error
 	lost := 0
 	for valid := it.First(); valid; {
-		id, ok := streamOfPrefix(it.Key())
-		if space != entrySpace && len(it.Value()) == 0 {
+		id, ok := format.StreamOfPrefix(it.Key())
+		if space != format.EntrySpace && len(it.Value()) == 0 {
 			lost++ // the stream may have been here or not
-		} else if ok && (space != stateSpace || len(it.Key()) == streamKeySize) {
+		} else if ok && (space != format.StateSpace || len(it.Key()) == format.StreamKeySize) {
 			found(id)
 		} else {
 			damage = errors.Join(damage, fmt.Errorf("%w: key %x", node.ErrDamaged, it.Key()))
 		}
-		if !ok || space == stateSpace || id == math.MaxUint64 {
+		if !ok || space == format.StateSpace || id == math.MaxUint64 {
 			valid = it.Next()
 		} else {
-			valid = it.SeekGE(appendStreamKey(nil, space, id+1))
+			valid = it.SeekGE(format.AppendStreamKey(nil, space, id+1))
 		}
 	}
 	if lost > 0 {
@@ -120,10 +121,10 @@ func (s *Store) rememberAll() {
 func (s *Store) load(stream replication.StreamID) (l replication.Loaded, ok bool, err error) {
 	state := func(value []byte) (err error) {
 		ok = true
-		l.State, err = decodeState(stream, value)
+		l.State, err = format.DecodeState(stream, value)
 		return err
 	}
-	err = s.getOf(stream, stateSpace, state)
+	err = s.getOf(stream, format.StateSpace, state)
 	if err == nil {
 		l.Commit, err = s.commitOf(stream)
 	}
@@ -132,7 +133,7 @@ func (s *Store) load(stream replication.StreamID) (l replication.Loaded, ok bool
 	}
 	found := l.Tail != nil || l.Commit > 0
 	if err == nil && !ok && found { // the stream's first write may have happened in between
-		err = s.getOf(stream, stateSpace, state)
+		err = s.getOf(stream, format.StateSpace, state)
 	}
 	if err == nil && !ok && found {
 		err = &CorruptError{Stream: stream, Err: errors.New("there are entries, but no state")}
@@ -149,7 +150,7 @@ func (s *Store) load(stream replication.StreamID) (l replication.Loaded, ok bool
 // is reported as damage.
 func (s *Store) getOf(stream replication.StreamID, space byte, decode func(value []byte) error) error {
 	var damage error
-	err := s.get(appendStreamKey(nil, space, stream), func(value []byte) error {
+	err := s.get(format.AppendStreamKey(nil, space, stream), func(value []byte) error {
 		damage = decode(value)
 		return nil
 	})
@@ -179,7 +180,7 @@ func (s *Store) readError(stream replication.StreamID, id replication.EntryID, e
 // Without a known end of the log the replica could not take part at all, while a damaged
 // entry can be fetched from other members.
 func (s *Store) tail(stream replication.StreamID, st *replication.State, commit replication.EntryID) (tail *replication.Entry, err error) {
-	c, err := s.readCursor(stream, 0, lastEntryID)
+	c, err := s.readCursor(stream, 0, format.LastEntryID)
 	if err != nil {
 		return nil, err
 	}

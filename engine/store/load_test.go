@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -67,9 +68,9 @@ func (s *Store) change(t *testing.T, key []byte, change func(value []byte)) {
 
 // last returns the value of entry 4 within the value of the pack of all four.
 func last(t *testing.T, value []byte) []byte {
-	p, err := decodePack(4, value)
+	p, err := format.DecodePack(4, value)
 	if err == nil {
-		value, _, err = p.values(4, 4)
+		value, _, err = p.Values(4, 4)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -80,11 +81,11 @@ func last(t *testing.T, value []byte) []byte {
 // Damage to the state of one stream must not hide other streams, and must never make the
 // stream look as if it did not exist.
 func TestLoadDamaged(t *testing.T) {
-	stateKey := appendStreamKey(nil, stateSpace, 6)
+	stateKey := format.AppendStreamKey(nil, format.StateSpace, 6)
 	flip := func(at int) func([]byte) { return func(v []byte) { v[at] ^= 4 } }
 	for name, spoil := range map[string]func(t *testing.T, s *Store){
 		"state":  func(t *testing.T, s *Store) { s.change(t, stateKey, flip(20)) },
-		"commit": func(t *testing.T, s *Store) { s.change(t, appendStreamKey(nil, commitSpace, 6), flip(4)) },
+		"commit": func(t *testing.T, s *Store) { s.change(t, format.AppendStreamKey(nil, format.CommitSpace, 6), flip(4)) },
 		"no state": func(t *testing.T, s *Store) {
 			if err := s.db.Delete(stateKey, pebble.NoSync); err != nil {
 				t.Fatal(err)
@@ -98,10 +99,10 @@ func TestLoadDamaged(t *testing.T) {
 			}
 		},
 		"sum of the last entry": func(t *testing.T, s *Store) {
-			s.change(t, appendEntryKey(nil, 6, 4), func(v []byte) { last(t, v)[18] ^= 4 })
+			s.change(t, format.AppendEntryKey(nil, 6, 4), func(v []byte) { last(t, v)[18] ^= 4 })
 		},
 		"chain of the last entry": func(t *testing.T, s *Store) {
-			s.change(t, appendEntryKey(nil, 6, 4), func(v []byte) { last(t, v)[26] ^= 4 })
+			s.change(t, format.AppendEntryKey(nil, 6, 4), func(v []byte) { last(t, v)[26] ^= 4 })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -131,7 +132,7 @@ func TestLoadDamaged(t *testing.T) {
 // end of the log is known. Then the replica may take part, and fetches the data.
 func TestLoadDamagedTail(t *testing.T) {
 	s := threeStreams(t)
-	s.change(t, appendEntryKey(nil, 6, 4), func(v []byte) { last(t, v)[entryHeaderSize] ^= 1 })
+	s.change(t, format.AppendEntryKey(nil, 6, 4), func(v []byte) { last(t, v)[format.EntryHeaderSize] ^= 1 })
 	good, _, err := s.Load(5)
 	if err != nil {
 		t.Fatal(err)

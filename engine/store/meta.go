@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/walle-log/walle/engine/store/datadir"
+	"github.com/walle-log/walle/engine/store/format"
 )
 
 // ownerRecord is the name of the meta record that binds the database to its directory.
@@ -63,11 +64,11 @@ func (s *Store) SetMeta(name string, value []byte) error {
 // RefreshMeta is like SetMeta for a record that is replaced all the time. It saves a write of the disk: in return, damage
 // to the new value can pass for a torn write for about a second longer (seal.go).
 func (s *Store) RefreshMeta(name string, value []byte) error {
-	return s.setRecord(&change{kind: setRecord, name: "user/" + name, value: value, refresh: true})
+	return s.setRecord(&format.Change{Kind: format.SetRecord, Name: "user/" + name, Value: value, Refresh: true})
 }
 
 func (s *Store) getMeta(name string) (value []byte, ok bool, err error) {
-	err = s.get(appendMetaKey(nil, name), func(v []byte) error {
+	err = s.get(format.AppendMetaKey(nil, name), func(v []byte) error {
 		value, ok = append([]byte(nil), v...), true
 		return nil
 	})
@@ -78,10 +79,10 @@ func (s *Store) getMeta(name string) (value []byte, ok bool, err error) {
 }
 
 func (s *Store) setMeta(name string, value []byte) error {
-	return s.setRecord(&change{kind: setRecord, name: name, value: value})
+	return s.setRecord(&format.Change{Kind: format.SetRecord, Name: name, Value: value})
 }
 
-func (s *Store) setRecord(c *change) error {
+func (s *Store) setRecord(c *format.Change) error {
 	p, err := s.submit(c, true)
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -44,7 +45,7 @@ func TestLargeEntriesOfNextStream(t *testing.T) {
 	}
 	for _, stream := range []replication.StreamID{1, 3} {
 		for _, id := range []replication.EntryID{1, entries, entries + 1} {
-			c, err := s.newCursor(s.db, stream, id, lastEntryID)
+			c, err := s.newCursor(s.db, stream, id, format.LastEntryID)
 			if err != nil {
 				t.Fatal(err)
 			}

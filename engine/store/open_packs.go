@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -28,7 +29,7 @@ type openPacks struct {
 func newOpenPacks() *openPacks { return &openPacks{of: make(map[replication.StreamID]*openPack)} }
 
 type openPack struct {
-	pack
+	format.Pack
 	commit replication.EntryID // 0 if Pebble has the newest
 	shared bool                // a reader may still use the memory of pack
 	added  int                 // bytes since the last checkpoint
@@ -36,12 +37,12 @@ type openPack struct {
 
 // isAppend reports whether w has only consecutive entries and a commit.
 func isAppend(w *replication.Write) bool {
-	return w.State == nil && !w.Truncate && w.Below == 0 && isConsecutive(w.Entries)
+	return w.State == nil && !w.Truncate && w.Below == 0 && format.IsConsecutive(w.Entries)
 }
 
 func valueBytes(entries []replication.Entry) (bytes int) {
 	for i := range entries {
-		bytes += entryValueSize(&entries[i])
+		bytes += format.EntryValueSize(&entries[i])
 	}
 	return bytes
 }
@@ -49,10 +50,10 @@ func valueBytes(entries []replication.Entry) (bytes int) {
 // fullAt returns the size up to which p takes further appends. For the first pack after a checkpoint, it differs between
 // streams: those of a partitioned log grow in step, so one batch would close all their packs, on every node at once.
 func (p *openPack) fullAt(stream replication.StreamID) int {
-	if p.added > len(p.body) {
-		return packBytes
+	if p.added > len(p.Body) {
+		return format.PackBytes
 	}
-	return packBytes - int(stream%16)*(packBytes/48)
+	return format.PackBytes - int(stream%16)*(format.PackBytes/48)
 }
 
 // add adds an append to the pack of its stream. It reports false if the entries do not continue that pack, or do not
@@ -65,21 +66,21 @@ func (o *openPacks) add(w *replication.Write, stored func(replication.StreamID) 
 		p = new(openPack)
 		o.of[w.Stream] = p
 	}
-	switch size := len(p.body) + bytes; {
+	switch size := len(p.Body) + bytes; {
 	case bytes == 0:
-	case p.count > 0 && size > p.fullAt(w.Stream):
+	case p.Count > 0 && size > p.fullAt(w.Stream):
 		return false
-	case size > packBytes, p.count > 0 && w.Entries[0].ID != p.last+1, p.count == 0 && w.Entries[0].ID <= stored(w.Stream):
+	case size > format.PackBytes, p.Count > 0 && w.Entries[0].ID != p.Last+1, p.Count == 0 && w.Entries[0].ID <= stored(w.Stream):
 		return false
-	case size > cap(p.body):
-		p.body = append(make([]byte, 0, min(max(size, 2*p.added), packBytes)), p.body...)
+	case size > cap(p.Body):
+		p.Body = append(make([]byte, 0, min(max(size, 2*p.added), format.PackBytes)), p.Body...)
 	}
 	for i := range w.Entries {
-		p.body = appendEntry(p.body, &w.Entries[i])
-		p.ends = binary.LittleEndian.AppendUint32(p.ends, uint32(len(p.body)))
-		p.last = w.Entries[i].ID
+		p.Body = format.AppendEntry(p.Body, &w.Entries[i])
+		p.Ends = binary.LittleEndian.AppendUint32(p.Ends, uint32(len(p.Body)))
+		p.Last = w.Entries[i].ID
 	}
-	p.count += len(w.Entries)
+	p.Count += len(w.Entries)
 	p.added += bytes
 	if w.Commit != 0 {
 		p.commit = w.Commit
@@ -91,14 +92,14 @@ func (o *openPacks) add(w *replication.Write, stored func(replication.StreamID) 
 // in both places.
 func (o *openPacks) close(stream replication.StreamID, write func(replication.Write) error) error {
 	p := o.of[stream]
-	if p == nil || p.count == 0 && p.commit == 0 {
+	if p == nil || p.Count == 0 && p.commit == 0 {
 		return nil
 	}
-	o.entries = slices.Grow(o.entries, p.count)
-	entries := o.entries[:p.count]
+	o.entries = slices.Grow(o.entries, p.Count)
+	entries := o.entries[:p.Count]
 	defer clear(entries)
 	for i := range entries {
-		if err := decodeEntry(&entries[i], p.first()+replication.EntryID(i), p.body[p.end(i-1):p.end(i)]); err != nil {
+		if err := format.DecodeEntry(&entries[i], p.First()+replication.EntryID(i), p.Body[p.End(i-1):p.End(i)]); err != nil {
 			return err
 		}
 	}
@@ -108,9 +109,9 @@ func (o *openPacks) close(stream replication.StreamID, write func(replication.Wr
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if p.shared {
-		p.pack = pack{}
+		p.Pack = format.Pack{}
 	}
-	*p = openPack{pack: pack{ends: p.ends[:0], body: p.body[:0]}, added: p.added}
+	*p = openPack{Pack: format.Pack{Ends: p.Ends[:0], Body: p.Body[:0]}, added: p.added}
 	return nil
 }
 
@@ -118,7 +119,7 @@ func (o *openPacks) close(stream replication.StreamID, write func(replication.Wr
 func (o *openPacks) release(stream replication.StreamID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if p := o.of[stream]; p.added >= packBytes {
+	if p := o.of[stream]; p.added >= format.PackBytes {
 		p.added = 0
 		return
 	}
@@ -146,14 +147,14 @@ func (o *openPacks) commitOf(stream replication.StreamID) replication.EntryID {
 
 // snapshot returns the open pack of a stream if it has entries up to last, and otherwise an empty pack. It calls view
 // at the same moment, to open an iterator of Pebble.
-func (o *openPacks) snapshot(stream replication.StreamID, last replication.EntryID, view func()) pack {
+func (o *openPacks) snapshot(stream replication.StreamID, last replication.EntryID, view func()) format.Pack {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	view()
 	p := o.of[stream]
-	if p == nil || p.count == 0 || p.first() > last {
-		return pack{}
+	if p == nil || p.Count == 0 || p.First() > last {
+		return format.Pack{}
 	}
 	p.shared = true
-	return p.pack
+	return p.Pack
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"testing"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -16,7 +17,7 @@ func TestPacksOfStreamsInStep(t *testing.T) {
 		closed := 0
 		write := func(w replication.Write) error {
 			closed++
-			if size := valueBytes(w.Entries); w.Entries[0].ID > 1 && size < packBytes-2*len(data) {
+			if size := valueBytes(w.Entries); w.Entries[0].ID > 1 && size < format.PackBytes-2*len(data) {
 				t.Fatalf("stream %d closes a pack of %d bytes at entry %d", w.Stream, size, id)
 			}
 			return nil

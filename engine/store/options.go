@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/engine/store/sector"
 )
 
@@ -173,14 +174,14 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 // Only the values of entries go into blob files. Hot streams have files of their own: see hotStreams.
 func spanPolicy(hot *hotStreams) pebble.SpanPolicyFunc {
 	return func(start []byte) (pebble.SpanPolicy, []byte, error) {
-		for _, space := range []byte{stateSpace, commitSpace, entrySpace} {
+		for _, space := range []byte{format.StateSpace, format.CommitSpace, format.EntrySpace} {
 			if start[0] < space {
 				return pebble.SpanPolicy{ValueStoragePolicy: pebble.ValueStorageLowReadLatency}, []byte{space}, nil
 			}
 		}
-		if stream, ok := streamOfPrefix(start); ok {
+		if stream, ok := format.StreamOfPrefix(start); ok {
 			if end := hot.tableEnd(stream); end > 0 {
-				return pebble.SpanPolicy{}, appendStreamKey(nil, entrySpace, end), nil
+				return pebble.SpanPolicy{}, format.AppendStreamKey(nil, format.EntrySpace, end), nil
 			}
 		}
 		return pebble.SpanPolicy{}, nil, nil

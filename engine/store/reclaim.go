@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -76,7 +77,7 @@ func (r *reclaimer) entryTables() []table {
 func (r *reclaimer) findDropped(hosted []replication.StreamID) {
 	for stream := range r.streamsWithOwnTables() {
 		if _, found := slices.BinarySearch(hosted, stream); !found {
-			r.store.trims.found(stream, lastEntryID)
+			r.store.trims.found(stream, format.LastEntryID)
 		}
 	}
 }
@@ -84,8 +85,8 @@ func (r *reclaimer) findDropped(hosted []replication.StreamID) {
 func (r *reclaimer) streamsWithOwnTables() map[replication.StreamID]bool {
 	alone := make(map[replication.StreamID]bool)
 	for _, t := range r.entryTables() {
-		low, _ := streamOfPrefix(t.Smallest.UserKey)
-		if high, _ := streamOfPrefix(t.Largest.UserKey); low == high {
+		low, _ := format.StreamOfPrefix(t.Smallest.UserKey)
+		if high, _ := format.StreamOfPrefix(t.Largest.UserKey); low == high {
 			alone[low] = true
 		}
 	}
@@ -149,7 +150,7 @@ func (r *reclaimer) compactDead(dead []deadEntries, tables []table, urgent bool)
 // its first entry. Afterwards old and new entries have the same keys, and only a compaction can tell them apart.
 func (r *reclaimer) cutEarlierReplica(stream replication.StreamID) {
 	if !r.store.config.ReadOnly {
-		r.warnKept(r.cut(stream, lastEntryID))
+		r.warnKept(r.cut(stream, format.LastEntryID))
 	}
 }
 
@@ -175,7 +176,7 @@ func (r *reclaimer) cut(stream replication.StreamID, dead replication.EntryID) e
 		return err
 	}
 	if it.First() {
-		_, id := splitEntryKey(it.Key())
+		_, id := format.SplitEntryKey(it.Key())
 		err = fmt.Errorf("entry %d of stream %d is not deleted", id, stream)
 	}
 	if err := errors.Join(err, it.Close()); err != nil {

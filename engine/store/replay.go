@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/walle-log/walle/engine/store/datadir"
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/engine/store/journal"
 	"github.com/walle-log/walle/engine/store/synced"
 	"github.com/walle-log/walle/replication"
@@ -123,7 +124,7 @@ func (j *journaled) replay(end uint64) error {
 	j.store.replaying = true
 	defer func() { j.store.replaying = false }()
 	err := j.dir.Replay(j.checkpoints.saved, end, func(record []byte) error {
-		c, err := decodeChange(record)
+		c, err := format.DecodeChange(record)
 		if err != nil {
 			return fmt.Errorf("a record of the journal: %w", err)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/walle-log/walle/engine/store/datadir"
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/engine/store/synced"
 	"github.com/walle-log/walle/replication"
 )
@@ -25,8 +26,8 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 	}
 	defer s.users.leave()
 	// The key of the pack with entry to may be above that entry.
-	span := pebble.KeyRange{Start: appendEntryKey(nil, stream, from), End: appendEntryKeyAfter(nil, stream, lastEntryID)}
-	last := appendEntryKey(nil, stream, to)
+	span := pebble.KeyRange{Start: format.AppendEntryKey(nil, stream, from), End: format.AppendEntryKeyAfter(nil, stream, format.LastEntryID)}
+	last := format.AppendEntryKey(nil, stream, to)
 	l, err := s.files.layoutOf(span)
 	if err != nil {
 		return err
@@ -100,7 +101,7 @@ func (s *Store) RereadStart() error {
 		}
 		s.config.Logger.Warn("replaced a damaged log", "error", firstLine(damage))
 	}
-	span := pebble.KeyRange{Start: []byte{metaSpace}, End: []byte{entrySpace}}
+	span := pebble.KeyRange{Start: []byte{format.MetaSpace}, End: []byte{format.EntrySpace}}
 	l, err := s.files.layoutOf(span)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store/datadir"
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -81,7 +82,7 @@ func (v *salvager) replacedSince(gone uint64) bool {
 func (v *salvager) findDamageAtCuts(writes []replication.Write) {
 	for i := range writes {
 		w := &writes[i]
-		if w.Truncate && w.Above < lastEntryID {
+		if w.Truncate && w.Above < format.LastEntryID {
 			v.touch(w.Stream, w.Above+1)
 		}
 		if len(w.Entries) > 0 {
@@ -97,7 +98,7 @@ func (v *salvager) touch(stream replication.StreamID, id replication.EntryID) {
 		return
 	}
 	for _, id := range []replication.EntryID{id - 1, id} {
-		if c, err := v.store.newCursor(v.store.db, stream, id, lastEntryID); err == nil {
+		if c, err := v.store.newCursor(v.store.db, stream, id, format.LastEntryID); err == nil {
 			c.enter(c.it.First(), id)
 			c.it.Close() // the write will meet the same error
 		}
@@ -124,14 +125,14 @@ func (v *salvager) replaceTable(t *damagedFile) (replaced bool, err error) {
 }
 
 func (v *salvager) replaceKeysOf(t *damagedFile) error {
-	if t.low[0] == metaSpace {
+	if t.low[0] == format.MetaSpace {
 		return errors.New("it holds records of the node, which must not be lost")
 	}
 	if err := v.store.dir.Keep(t.path); err != nil {
 		return err
 	}
 	span := pebble.KeyRange{Start: t.low, End: t.high}
-	if t.low[0] != entrySpace {
+	if t.low[0] != format.EntrySpace {
 		return v.replaceSpan(span, func(to *sstable.Writer) (int, error) {
 			c := valueCopier{store: v.store, table: t, to: to, next: t.low}
 			err := c.run()
@@ -167,8 +168,8 @@ func (v *salvager) replaceSpan(span pebble.KeyRange, write func(*sstable.Writer)
 		return err
 	}
 	defer s.files.disk.Remove(path) // if this fails, the next replacement overwrites the file
-	format := s.db.FormatMajorVersion().MaxTableFormat()
-	w := sstable.NewWriter(objstorageprovider.NewFileWritable(file), s.files.options.MakeWriterOptions(0, format))
+	tableFormat := s.db.FormatMajorVersion().MaxTableFormat()
+	w := sstable.NewWriter(objstorageprovider.NewFileWritable(file), s.files.options.MakeWriterOptions(0, tableFormat))
 	keys, err := write(w)
 	if err := errors.Join(err, w.Close()); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -88,15 +89,15 @@ func (v *salvager) copyEntries(span pebble.KeyRange, to *sstable.Writer) (keys i
 
 // streamsIn lists the streams that have a state and may have entries in a span.
 func (v *salvager) streamsIn(span pebble.KeyRange) (ids []replication.StreamID, err error) {
-	first, _ := splitEntryKey(span.Start)
-	last, _ := splitEntryKey(span.End)
+	first, _ := format.SplitEntryKey(span.Start)
+	last, _ := format.SplitEntryKey(span.End)
 	it, err := v.store.db.NewIter(&pebble.IterOptions{
-		LowerBound: appendStreamKey(nil, stateSpace, first), UpperBound: keyAfter(appendStreamKey(nil, stateSpace, last))})
+		LowerBound: format.AppendStreamKey(nil, format.StateSpace, first), UpperBound: keyAfter(format.AppendStreamKey(nil, format.StateSpace, last))})
 	if err != nil {
 		return nil, err
 	}
 	for valid := it.First(); valid; valid = it.Next() {
-		if id, ok := streamOfKey(it.Key()); ok && len(it.Value()) > 0 { // without its state a replica is damaged anyway
+		if id, ok := format.StreamOfKey(it.Key()); ok && len(it.Value()) > 0 { // without its state a replica is damaged anyway
 			ids = append(ids, id)
 		}
 	}
@@ -206,7 +207,7 @@ func (c *entryCopier) keep(r *tableReader) error {
 
 // copy copies the current pack of a table, or the part of it that can be trusted.
 func (c *entryCopier) copy(r *tableReader) error {
-	stream, last := splitEntryKey(r.key.UserKey)
+	stream, last := format.SplitEntryKey(r.key.UserKey)
 	if err := c.enterLog(stream); err != nil {
 		return err
 	}
@@ -217,11 +218,11 @@ func (c *entryCopier) copy(r *tableReader) error {
 	if err != nil {
 		return err
 	}
-	p, err := decodePack(last, value)
+	p, err := format.DecodePack(last, value)
 	if err != nil {
-		p = pack{last: last, count: 1} // an entry that cannot be read
+		p = format.Pack{Last: last, Count: 1} // an entry that cannot be read
 	}
-	low, high := max(p.first(), c.log.copied+1), last // a pack that was in doubt may overlap this one
+	low, high := max(p.First(), c.log.copied+1), last // a pack that was in doubt may overlap this one
 	if slices.ContainsFunc(c.damaged, func(d *tableReader) bool { return d.mayHaveReplaced(r.key) }) {
 		deleted := slices.ContainsFunc(c.damaged, func(d *tableReader) bool { return d.mayHaveDeleted(r.key) })
 		if deleted && !c.log.neverCut {
@@ -229,13 +230,13 @@ func (c *entryCopier) copy(r *tableReader) error {
 		}
 		low, high = c.log.verified(&p, low)
 	}
-	if low == p.first() && high == last {
+	if low == p.First() && high == last {
 		return c.set(last, value)
 	}
-	if low > last || !contains(c.span, appendEntryKey(nil, stream, high)) {
+	if low > last || !contains(c.span, format.AppendEntryKey(nil, stream, high)) {
 		high = 0
 	}
-	if trimmed := c.log.extent.low; last >= trimmed && (high < last || low > max(trimmed, p.first())) {
+	if trimmed := c.log.extent.low; last >= trimmed && (high < last || low > max(trimmed, p.First())) {
 		if err := c.keep(r); err != nil {
 			return err
 		}
@@ -243,22 +244,22 @@ func (c *entryCopier) copy(r *tableReader) error {
 	if low > high {
 		return nil
 	}
-	return c.set(high, p.part(low, high).value)
+	return c.set(high, p.Part(low, high).Value)
 }
 
 // verified returns the entries of a pack, from low on, that belong to the log: they are not trimmed, and have the term
 // that the history gives them, if it still has one. Two entries with the same id and term are the same (I4). A replica
 // without its state never runs again, so all its entries are kept.
-func (l *copiedLog) verified(p *pack, low replication.EntryID) (from, to replication.EntryID) {
+func (l *copiedLog) verified(p *format.Pack, low replication.EntryID) (from, to replication.EntryID) {
 	if l.stateLost {
-		return low, p.last
+		return low, p.Last
 	}
 	from = max(low, l.extent.low)
-	for to = from - 1; to < min(p.last, l.extent.high); to++ {
+	for to = from - 1; to < min(p.Last, l.extent.high); to++ {
 		var e replication.Entry
-		value, _, err := p.values(to+1, to+1)
-		if err != nil || decodeEntry(&e, to+1, value) != nil {
-			l.unsure = min(p.last, l.extent.high) // it may stand for a lost end
+		value, _, err := p.Values(to+1, to+1)
+		if err != nil || format.DecodeEntry(&e, to+1, value) != nil {
+			l.unsure = min(p.Last, l.extent.high) // it may stand for a lost end
 			break
 		}
 		if e.ID >= l.forgotten && e.Term != l.history.TermAt(e.ID) {
@@ -271,7 +272,7 @@ func (l *copiedLog) verified(p *pack, low replication.EntryID) (from, to replica
 func (c *entryCopier) set(last replication.EntryID, value []byte) error {
 	c.log.copied = last
 	c.keys++
-	return c.to.Set(appendEntryKey(nil, c.log.stream, last), value)
+	return c.to.Set(format.AppendEntryKey(nil, c.log.stream, last), value)
 }
 
 // enterLog makes a stream the current one, and ends those before it.
@@ -287,19 +288,19 @@ func (c *entryCopier) enterLog(stream replication.StreamID) (err error) {
 
 func newCopiedLog(s *Store, stream replication.StreamID) (*copiedLog, error) {
 	var st replication.State
-	err := s.getOf(stream, stateSpace, func(value []byte) (err error) {
-		st, err = decodeState(stream, value)
+	err := s.getOf(stream, format.StateSpace, func(value []byte) (err error) {
+		st, err = format.DecodeState(stream, value)
 		return err
 	})
 	if err != nil && !errors.Is(err, node.ErrDamaged) {
 		return nil, err
 	}
-	l := &copiedLog{stream: stream, history: st.History, stateLost: err != nil, extent: extent{max(st.First, 1), lastEntryID}}
+	l := &copiedLog{stream: stream, history: st.History, stateLost: err != nil, extent: extent{max(st.First, 1), format.LastEntryID}}
 	l.forgotten, l.neverCut = st.History.Forgotten(st.First), st.Config.NeverShared()
 	if e, known := s.extents[stream]; known {
 		l.extent.high, l.exact = e.high, true
-	} else if v, err := s.storedCommit(stream); err == nil && v.end != unknownEnd {
-		l.extent.high, l.exact = v.end, true
+	} else if v, err := s.storedCommit(stream); err == nil && v.End != format.UnknownEnd {
+		l.extent.high, l.exact = v.End, true
 	}
 	return l, nil
 }
@@ -331,7 +332,7 @@ func (c *entryCopier) lostEnd() replication.EntryID {
 	for _, d := range c.damaged {
 		end = max(end, d.lastLost(l.stream, max(l.copied+1, l.extent.low), l.extent.high))
 	}
-	lastStream, after := splitEntryKey(c.span.End)
+	lastStream, after := format.SplitEntryKey(c.span.End)
 	if end == 0 || l.stream != lastStream {
 		return end
 	}
@@ -346,7 +347,7 @@ func (c *entryCopier) goesOn(from replication.EntryID) bool {
 	if from == 0 { // the span includes the highest id
 		return false
 	}
-	beyond, err := c.store.newCursor(c.store.db, c.log.stream, from, lastEntryID)
+	beyond, err := c.store.newCursor(c.store.db, c.log.stream, from, format.LastEntryID)
 	if err != nil {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -76,7 +77,7 @@ func (c *valueCopier) skip() error {
 	after := c.table.high
 	if readable != nil {
 		after = readable
-		end, _ = streamOfPrefix(readable)
+		end, _ = format.StreamOfPrefix(readable)
 	}
 	if after[0] != space { // tables of older releases may have both
 		return fmt.Errorf("the last streams of space %d may be among those that cannot be read", space)
@@ -86,7 +87,7 @@ func (c *valueCopier) skip() error {
 	}
 	for id := from; id < end; id++ {
 		value := lostValue
-		if v := c.store.values[id]; v != nil && space == stateSpace {
+		if v := c.store.values[id]; v != nil && space == format.StateSpace {
 			value = v.state
 		} else if v != nil {
 			value = v.commit
@@ -94,7 +95,7 @@ func (c *valueCopier) skip() error {
 		if value == nil {
 			continue
 		}
-		if err := c.set(appendStreamKey(nil, space, id), value); err != nil {
+		if err := c.set(format.AppendStreamKey(nil, space, id), value); err != nil {
 			return err
 		}
 	}
@@ -112,7 +113,7 @@ func (c *valueCopier) find(from, end replication.StreamID) (key []byte, err erro
 			return damaged, err
 		}
 		seen := nothing
-		for valid := it.SeekGE(appendStreamKey(nil, c.next[0], replication.StreamID(id))); valid; valid = it.Prev() {
+		for valid := it.SeekGE(format.AppendStreamKey(nil, c.next[0], replication.StreamID(id))); valid; valid = it.Prev() {
 			key, seen = bytes.Clone(it.Key()), readable
 		}
 		err = it.Close()
@@ -126,8 +127,8 @@ func (c *valueCopier) find(from, end replication.StreamID) (key []byte, err erro
 
 // streamAfter returns the lowest stream whose key is not below key.
 func streamAfter(key []byte) replication.StreamID {
-	id, _ := streamOfPrefix(key)
-	if len(key) > streamKeySize {
+	id, _ := format.StreamOfPrefix(key)
+	if len(key) > format.StreamKeySize {
 		id++
 	}
 	return id

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -69,7 +70,7 @@ func TestDamagePausesCompactions(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	entries := entriesUpTo(1, lastEntryID)
+	entries := entriesUpTo(1, format.LastEntryID)
 	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(entries.Start, entries.End))
 	if err != nil {
 		t.Fatal(err)

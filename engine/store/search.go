@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -23,7 +24,7 @@ func search(bad, high, stride replication.EntryID, look func(replication.EntryID
 		to := bad + (high-bad+1)/2
 		if !beyond {
 			to = bad + min(stride, high-bad)
-			stride = 4 * min(stride, lastEntryID/8)
+			stride = 4 * min(stride, format.LastEntryID/8)
 		}
 		seen, err := look(to)
 		switch {
@@ -52,7 +53,7 @@ const maxAboveCommit = 1 << 20
 func (s *Store) lastFromBelow(stream replication.StreamID, commit replication.EntryID) (*cursor, error) {
 	var c *cursor
 	found, err := search(max(commit, 1)-1, commit+maxAboveCommit, 1, func(id replication.EntryID) (seen probeResult, err error) {
-		if c, err = s.readCursor(stream, 0, lastEntryID); err != nil {
+		if c, err = s.readCursor(stream, 0, format.LastEntryID); err != nil {
 			return damaged, err
 		}
 		if c.seek(id) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -20,25 +21,25 @@ func (s *Store) DiskUsage(stream replication.StreamID) (uint64, error) {
 	}
 	defer s.users.leave()
 	var size uint64
-	rest := entriesUpTo(stream, lastEntryID)
+	rest := entriesUpTo(stream, format.LastEntryID)
 	err := s.withStretches(stream, usageEffort, func(m *sizer, all []stretch, complete bool) (err error) {
 		size, err = m.total(all)
 		if complete {
 			rest.Start = rest.End
 		} else if len(all) > 0 {
-			rest.Start = appendEntryKeyAfter(nil, stream, all[len(all)-1].last)
+			rest.Start = format.AppendEntryKeyAfter(nil, stream, all[len(all)-1].last)
 		}
 		return err
 	})
 	if pebble.IsCorruptionError(err) { // a stream that is being repaired has a size too
-		size, rest, err = 0, entriesUpTo(stream, lastEntryID), nil
+		size, rest, err = 0, entriesUpTo(stream, format.LastEntryID), nil
 	}
 	if err != nil {
 		return 0, err
 	}
 	more, err := s.files.tableBytes(rest.Start, rest.End)
-	open := s.open.snapshot(stream, lastEntryID, func() {})
-	return size + more + compressedSize(open.body), err
+	open := s.open.snapshot(stream, format.LastEntryID, func() {})
+	return size + more + compressedSize(open.Body), err
 }
 
 // SeekSize returns the first entry of from..to from which on these entries take at most so many bytes when they are
@@ -75,7 +76,7 @@ func (s *Store) withStretches(
 ) error {
 	known := s.sizes.lock(stream)
 	defer known.mu.Unlock()
-	it, err := s.packsUpTo(stream, lastEntryID)
+	it, err := s.packsUpTo(stream, format.LastEntryID)
 	if err != nil {
 		return err
 	}

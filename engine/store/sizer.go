@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -122,19 +123,19 @@ func (m *sizer) fitPacks(st *stretch, left uint64) (beyond replication.EntryID, 
 // fitEntries counts the entries of a pack from entry to down. It returns the highest one that does not fit into left,
 // or the one below the pack, and what is still left if all of them fit.
 func (m *sizer) fitEntries(to replication.EntryID, left uint64) (beyond replication.EntryID, stillLeft uint64, err error) {
-	if !m.it.SeekGE(appendEntryKey(nil, m.stream, to)) {
+	if !m.it.SeekGE(format.AppendEntryKey(nil, m.stream, to)) {
 		return to, left, m.it.Error()
 	}
 	value, err := m.store.files.valueOf(m.it)
 	if err != nil {
 		return 0, 0, err
 	}
-	_, last := splitEntryKey(m.it.Key())
-	p, _ := decodePack(last, value) // a malformed pack has no entries
+	_, last := format.SplitEntryKey(m.it.Key())
+	p, _ := format.DecodePack(last, value) // a malformed pack has no entries
 	compressed := compressedSize(value)
-	for ; p.has(to); to-- {
-		entry, _, _ := p.values(to, to)
-		size := scale(compressed, uint64(len(entry)), uint64(len(p.body)))
+	for ; p.Has(to); to-- {
+		entry, _, _ := p.Values(to, to)
+		size := scale(compressed, uint64(len(entry)), uint64(len(p.Body)))
 		if size > left {
 			return to, 0, nil
 		}
@@ -214,8 +215,8 @@ func (c *compression) endBlock() {
 
 // walk visits the packs whose last entries are from..to, until visit returns false. It reads no blob file.
 func (m *sizer) walk(from, to replication.EntryID, visit func(last replication.EntryID, v pebble.LazyValue) bool) error {
-	for valid := m.it.SeekGE(appendEntryKey(nil, m.stream, from)); valid; valid = m.it.Next() {
-		if _, last := splitEntryKey(m.it.Key()); last > to || !visit(last, m.it.LazyValue()) {
+	for valid := m.it.SeekGE(format.AppendEntryKey(nil, m.stream, from)); valid; valid = m.it.Next() {
+		if _, last := format.SplitEntryKey(m.it.Key()); last > to || !visit(last, m.it.LazyValue()) {
 			break
 		}
 	}

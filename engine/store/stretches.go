@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -57,14 +58,14 @@ type streamSize struct {
 }
 
 // applied records what c has changed. It must be called after c has become visible.
-func (s *sizes) applied(c *change) {
+func (s *sizes) applied(c *format.Change) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.kind == dropStream {
-		delete(s.of, c.stream)
+	if c.Kind == format.DropStream {
+		delete(s.of, c.Stream)
 	}
-	for i := range c.writes {
-		w := &c.writes[i]
+	for i := range c.Writes {
+		w := &c.Writes[i]
 		known := s.of[w.Stream]
 		if known == nil {
 			continue
@@ -73,7 +74,7 @@ func (s *sizes) applied(c *change) {
 		if len(w.Entries) > 0 {
 			known.changed = min(known.changed, w.Entries[0].ID)
 		}
-		if w.Truncate && w.Above < lastEntryID {
+		if w.Truncate && w.Above < format.LastEntryID {
 			known.changed = min(known.changed, w.Above+1)
 		}
 	}
@@ -92,7 +93,7 @@ func (s *sizes) lock(stream replication.StreamID) *streamSize {
 	known.mu.Lock()
 	s.mu.Lock()
 	changed, trimmed := known.changed, known.trimmed
-	known.changed, known.trimmed = lastEntryID, false
+	known.changed, known.trimmed = format.LastEntryID, false
 	s.mu.Unlock()
 	known.stretches = slices.DeleteFunc(known.stretches, func(st stretch) bool { return st.last >= changed })
 	known.cut = known.cut || trimmed
@@ -109,7 +110,7 @@ func (k *streamSize) update(m *sizer, effort int) (complete bool, err error) {
 	for _, st := range k.stretches {
 		total, next = total+st.plain, st.last+1
 	}
-	err = m.walk(next, lastEntryID, func(last replication.EntryID, v pebble.LazyValue) bool {
+	err = m.walk(next, format.LastEntryID, func(last replication.EntryID, v pebble.LazyValue) bool {
 		k.stretches = extend(k.stretches, last, uint64(v.Len()), total/stretchesOfStream)
 		total, effort = total+uint64(v.Len()), effort-keyEffort-len(v.ValueOrHandle)
 		return effort > 0
@@ -119,9 +120,9 @@ func (k *streamSize) update(m *sizer, effort int) (complete bool, err error) {
 
 // trim removes the stretches below the stream's first pack, and measures again the one that has it.
 func (k *streamSize) trim(m *sizer) error {
-	first := lastEntryID
+	first := format.LastEntryID
 	if m.it.First() {
-		_, first = splitEntryKey(m.it.Key())
+		_, first = format.SplitEntryKey(m.it.Key())
 	} else if err := m.it.Error(); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -54,10 +55,10 @@ func newDeletionsCollector() pebble.BlockPropertyCollector { return new(deletion
 func (*deletionsCollector) Name() string { return tableDeletions }
 
 func (c *deletionsCollector) AddPointKey(key sstable.InternalKey, _ []byte) error {
-	if key.Kind() == pebble.InternalKeyKindSet || key.UserKey[0] != entrySpace {
+	if key.Kind() == pebble.InternalKeyKindSet || key.UserKey[0] != format.EntrySpace {
 		return nil
 	}
-	stream, id := splitEntryKey(key.UserKey)
+	stream, id := format.SplitEntryKey(key.UserKey)
 	c.keys = binary.AppendUvarint(binary.AppendUvarint(c.keys, uint64(stream)), uint64(id))
 	return nil
 }

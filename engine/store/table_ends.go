@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -52,10 +53,10 @@ type streamEnd struct {
 func newEndsCollector() pebble.BlockPropertyCollector { return new(endsCollector) }
 
 func (c *endsCollector) AddPointKey(key sstable.InternalKey, _ []byte) error {
-	if key.UserKey[0] != entrySpace {
+	if key.UserKey[0] != format.EntrySpace {
 		return nil
 	}
-	stream, id := splitEntryKey(key.UserKey)
+	stream, id := format.SplitEntryKey(key.UserKey)
 	if n := len(c.ends); n == 0 || c.ends[n-1].stream != stream {
 		c.ends = append(c.ends, streamEnd{stream: stream})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -211,14 +212,14 @@ func (r *tableReader) mayHaveReplaced(key sstable.InternalKey) bool {
 	if key.SeqNum() >= r.LargestSeqNum || !contains(r.span, key.UserKey) {
 		return false
 	}
-	stream, id := splitEntryKey(key.UserKey)
+	stream, id := format.SplitEntryKey(key.UserKey)
 	_, has := r.ends[stream]
 	return r.lostDeletions || (has || r.ends == nil) && r.hasLost(stream, id, id)
 }
 
 // mayHaveDeleted narrows mayHaveReplaced to what can change an entry: a deletion, with or without a new value.
 func (r *tableReader) mayHaveDeleted(key sstable.InternalKey) bool {
-	stream, id := splitEntryKey(key.UserKey)
+	stream, id := format.SplitEntryKey(key.UserKey)
 	return r.mayHaveReplaced(key) && (r.lostDeletions || r.deleted == nil || r.deleted[packKey{stream, id}])
 }
 
@@ -235,7 +236,7 @@ func (r *tableReader) lastLost(stream replication.StreamID, low, high replicatio
 
 // hasLost reports whether some of the keys low..high of a stream cannot be read.
 func (r *tableReader) hasLost(stream replication.StreamID, low, high replication.EntryID) bool {
-	first, last := appendEntryKey(nil, stream, low), appendEntryKey(nil, stream, high)
+	first, last := format.AppendEntryKey(nil, stream, low), format.AppendEntryKey(nil, stream, high)
 	return slices.ContainsFunc(r.lost, func(lost pebble.KeyRange) bool {
 		return bytes.Compare(lost.Start, last) <= 0 && bytes.Compare(first, lost.End) < 0
 	})

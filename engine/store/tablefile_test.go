@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -57,7 +58,7 @@ func TestFlushWritesLargePieces(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer crashed.Close()
-	scan, found := crashed.Scan(node.ScanRequest{Stream: 1, From: 1, To: lastEntryID}), 0
+	scan, found := crashed.Scan(node.ScanRequest{Stream: 1, From: 1, To: format.LastEntryID}), 0
 	for scan.Next() {
 		found++
 	}

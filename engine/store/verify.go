@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -51,7 +52,7 @@ func (s *Store) VerifiedStreams() ([]replication.StreamID, error) {
 	}
 	defer s.users.leave()
 	var ids []replication.StreamID
-	for _, space := range []byte{stateSpace, commitSpace, entrySpace} {
+	for _, space := range []byte{format.StateSpace, format.CommitSpace, format.EntrySpace} {
 		err := s.list(space, func(id replication.StreamID) { ids = append(ids, id) })
 		if err != nil && !errors.Is(err, node.ErrDamaged) {
 			return nil, err
@@ -88,9 +89,9 @@ func (s *Store) Verify(stream replication.StreamID, from Bookmark) (*Verifier, e
 // loadState reads and checks the state and the commit.
 func (v *Verifier) loadState() error {
 	there := false
-	state := v.store.getOf(v.stream, stateSpace, func(value []byte) (err error) {
+	state := v.store.getOf(v.stream, format.StateSpace, func(value []byte) (err error) {
 		there = true
-		v.state, err = decodeState(v.stream, value)
+		v.state, err = format.DecodeState(v.stream, value)
 		return err
 	})
 	var commit error
@@ -153,7 +154,7 @@ func inconsistencies(st *replication.State, commit replication.EntryID) (wrong [
 
 // findTail finds the last entry, and also the first one if the state cannot be read.
 func (v *Verifier) findTail() error {
-	c, err := v.store.readCursor(v.stream, 0, lastEntryID)
+	c, err := v.store.readCursor(v.stream, 0, format.LastEntryID)
 	if err != nil {
 		return err
 	}
@@ -203,7 +204,7 @@ func (v *Verifier) Step(bytes int64) (read int64, found []Damage, done bool, err
 }
 
 func (v *Verifier) step(bytes int64) (read int64, done bool, err error) {
-	to := lastEntryID
+	to := format.LastEntryID
 	for _, g := range v.state.Gaps {
 		if g.Lo <= v.next && v.next <= g.Hi {
 			v.passGap(g)
@@ -237,7 +238,7 @@ func (v *Verifier) step(bytes int64) (read int64, done bool, err error) {
 		return read, false, c.err
 	case ok: // there are more entries
 		return read, false, nil
-	case to != lastEntryID: // the range ended before a gap
+	case to != format.LastEntryID: // the range ended before a gap
 		if v.next <= to {
 			v.report(v.next, to, "missing")
 			v.next, v.known = to+1, false
@@ -305,7 +306,7 @@ func (v *Verifier) passDamage(to replication.EntryID, damage *CorruptError) (don
 	}
 	v.report(v.next, last, "%v", damage.Err)
 	v.next, v.known = last+1, false
-	return !behind && to == lastEntryID
+	return !behind && to == format.LastEntryID
 }
 
 // lowest returns the lowest entry, not below next, from which all stored entries up to

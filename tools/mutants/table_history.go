@@ -18,7 +18,7 @@ func historyMutants() []mutant {
 			old: "isTrim := low == 0", new: "isTrim := false"},
 		{name: "a table without its footer costs every stream within its bounds", dir: "engine/store", file: "commit.go",
 			rests: "no loss", test: test{"engine/store", "TestStreamWithinTableWithoutFooter"},
-			old: "v.end = e.high", new: "_ = e"},
+			old: "v.End = e.high", new: "_ = e"},
 		{name: "old terms are never forgotten", file: "log.go", rests: "bounded state", hunter: scripts,
 			old: "r.state.History = r.shortened(m.History, out)", new: "r.state.History = m.History"},
 		{name: "a log that is older than the history drops what it knows to be committed", file: "log.go", rests: "I5", hunter: scripts,

@@ -1,4 +1,4 @@
-package store
+package format
 
 import (
 	"bytes"
@@ -32,7 +32,7 @@ func TestStateFields(t *testing.T) {
 	frozen := st
 	frozen.Config.Old, frozen.Config.Recovered = nil, 0
 	for _, want := range []replication.State{st, settled, frozen} {
-		got, err := decodeState(5, encodeState(5, &want))
+		got, err := DecodeState(5, EncodeState(5, &want))
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%v\n got %+v\nwant %+v", err, got, want)
 		}
@@ -61,23 +61,23 @@ func checkNoZero(t *testing.T, v reflect.Value, path string) {
 // Damage anywhere in a value must be detected, and so must a value under a wrong key.
 func TestDamagedState(t *testing.T) {
 	st := exampleState()
-	value := encodeState(5, &st)
+	value := EncodeState(5, &st)
 	for i := range value {
 		for bit := range 8 {
 			bad := bytes.Clone(value)
 			bad[i] ^= 1 << bit
-			if _, err := decodeState(5, bad); err == nil {
+			if _, err := DecodeState(5, bad); err == nil {
 				t.Fatalf("bit %d of byte %d makes no difference", bit, i)
 			}
 		}
-		if _, err := decodeState(5, value[:i]); err == nil {
+		if _, err := DecodeState(5, value[:i]); err == nil {
 			t.Fatalf("%d bytes of %d make a state", i, len(value))
 		}
 	}
-	if _, err := decodeState(6, value); err == nil {
+	if _, err := DecodeState(6, value); err == nil {
 		t.Fatal("stream 6 took the state of stream 5")
 	}
-	if _, err := decodeCommit(6, encodeCommit(5, commitValue{commit: 1})); err == nil {
+	if _, err := DecodeCommit(6, EncodeCommit(5, CommitValue{Commit: 1})); err == nil {
 		t.Fatal("stream 6 took the commit of stream 5")
 	}
 }
@@ -87,16 +87,16 @@ func TestDamagedState(t *testing.T) {
 func TestDamagedValue(t *testing.T) {
 	e := replication.Entry{ID: 7, Term: 3, AppendedAt: -9, GroupEnd: true, Data: []byte("some data")}
 	e.Seal(77)
-	value := make([]byte, entryValueSize(&e))
+	value := make([]byte, EntryValueSize(&e))
 	encodeEntry(value, &e)
 	var got replication.Entry
-	if err := decodeEntry(&got, 7, value); err != nil || got.Check() != nil || !reflect.DeepEqual(got, e) {
+	if err := DecodeEntry(&got, 7, value); err != nil || got.Check() != nil || !reflect.DeepEqual(got, e) {
 		t.Fatalf("%v\n got %+v\nwant %+v", err, got, e)
 	}
 	for i := range value {
 		bad := bytes.Clone(value)
 		bad[i] ^= 4
-		err := decodeEntry(&got, 7, bad)
+		err := DecodeEntry(&got, 7, bad)
 		if err == nil {
 			err = got.Check()
 		}
@@ -104,7 +104,7 @@ func TestDamagedValue(t *testing.T) {
 			t.Fatalf("byte %d makes no difference", i)
 		}
 	}
-	if err := decodeEntry(&got, 8, value); err != nil || got.Check() == nil {
+	if err := DecodeEntry(&got, 8, value); err != nil || got.Check() == nil {
 		t.Fatalf("entry 7 passes for entry 8: %v", err)
 	}
 }
@@ -114,11 +114,11 @@ func TestDamagedValue(t *testing.T) {
 func FuzzDecodeState(tf *testing.F) {
 	f := fuzztest.Varied(tf)
 	st := exampleState()
-	f.Add(encodeState(5, &st)[1:])
+	f.Add(EncodeState(5, &st)[1:])
 	f.Add([]byte{})
 	// Later fields that are there, but have no value.
 	st.Config.Old, st.Config.Recovered, st.Frozen = nil, 0, false
-	first := encodeState(5, &st)[1:]
+	first := EncodeState(5, &st)[1:]
 	first = first[:len(first)-sealSize]
 	for _, size := range []int{4, 4 + 8, 4 + 8 + 1} {
 		f.Add(append(bytes.Clone(first), make([]byte, size+sealSize)...))
@@ -127,11 +127,11 @@ func FuzzDecodeState(tf *testing.F) {
 		// Add the checksum here: otherwise hardly any input would be accepted.
 		body = body[:max(0, len(body)-sealSize)]
 		value := appendSeal(append([]byte{stateVersion}, body...), 5)
-		st, err := decodeState(5, value)
+		st, err := DecodeState(5, value)
 		if err != nil {
 			return
 		}
-		if again := encodeState(5, &st); !bytes.Equal(again, value) {
+		if again := EncodeState(5, &st); !bytes.Equal(again, value) {
 			t.Fatalf("%x decodes to %+v, which encodes to %x", value, st, again)
 		}
 	})
@@ -141,25 +141,25 @@ func FuzzDecodeState(tf *testing.F) {
 func FuzzDecodeChange(tf *testing.F) {
 	f := fuzztest.Varied(tf)
 	entries, _ := examplePack()
-	for _, c := range []change{
-		{kind: dropStream, stream: 300},
-		{kind: setRecord, name: "name", value: []byte("value")},
-		{kind: applyWrites, writes: []replication.Write{
+	for _, c := range []Change{
+		{Kind: DropStream, Stream: 300},
+		{Kind: SetRecord, Name: "name", Value: []byte("value")},
+		{Kind: ApplyWrites, Writes: []replication.Write{
 			{Stream: 1, Truncate: true, State: &replication.State{First: 3}, Below: 3},
 			{Stream: 2, Entries: entries, Commit: 6},
 		}},
 	} {
-		if got, err := decodeChange(c.appendTo(nil)); err != nil || !reflect.DeepEqual(got, c) {
+		if got, err := DecodeChange(c.AppendTo(nil)); err != nil || !reflect.DeepEqual(got, c) {
 			tf.Fatalf("%+v decodes to %+v, %v", c, got, err)
 		}
-		f.Add(c.appendTo(nil))
+		f.Add(c.AppendTo(nil))
 	}
 	f.Fuzz(func(t *testing.T, record []byte) {
-		c, err := decodeChange(record)
+		c, err := DecodeChange(record)
 		if err != nil {
 			return
 		}
-		if again, err := decodeChange(c.appendTo(nil)); err != nil || !bytes.Equal(again.appendTo(nil), c.appendTo(nil)) {
+		if again, err := DecodeChange(c.AppendTo(nil)); err != nil || !bytes.Equal(again.AppendTo(nil), c.AppendTo(nil)) {
 			t.Fatalf("%+v decodes to %+v, %v", c, again, err)
 		}
 	})
@@ -174,31 +174,31 @@ func examplePack() (entries []replication.Entry, value []byte) {
 		e.Seal(prev.Chain)
 		prev = e.Position()
 		entries = append(entries, *e)
-		size += entryValueSize(e)
+		size += EntryValueSize(e)
 	}
-	value = make([]byte, packSize(3, size))
-	encodePack(value, entries)
+	value = make([]byte, PackSize(3, size))
+	EncodePack(value, entries)
 	return entries, value
 }
 
 // Each part of a pack must equal a pack that was made of its entries alone.
 func TestPartOfPack(t *testing.T) {
 	entries, value := examplePack()
-	p, err := decodePack(7, value)
-	if err != nil || p.first() != 5 || p.last != 7 {
-		t.Fatalf("%d..%d, %v", p.first(), p.last, err)
+	p, err := DecodePack(7, value)
+	if err != nil || p.First() != 5 || p.Last != 7 {
+		t.Fatalf("%d..%d, %v", p.First(), p.Last, err)
 	}
 	for from := 0; from < 3; from++ {
 		for to := from + 1; to <= 3; to++ {
 			size := 0
 			for _, e := range entries[from:to] {
-				size += entryValueSize(&e)
+				size += EntryValueSize(&e)
 			}
-			want := make([]byte, packSize(to-from, size))
-			encodePack(want, entries[from:to])
+			want := make([]byte, PackSize(to-from, size))
+			EncodePack(want, entries[from:to])
 			last := entries[to-1].ID
-			if got := p.part(entries[from].ID, last); got.last != last || !bytes.Equal(got.value, want) {
-				t.Errorf("%d..%d: got %x at %d, want %x", entries[from].ID, last, got.value, got.last, want)
+			if got := p.Part(entries[from].ID, last); got.Last != last || !bytes.Equal(got.Value, want) {
+				t.Errorf("%d..%d: got %x at %d, want %x", entries[from].ID, last, got.Value, got.Last, want)
 			}
 		}
 	}
@@ -213,21 +213,21 @@ func FuzzDecodePack(tf *testing.F) {
 	f.Add(value[:packHeaderSize])
 	f.Add(value[packHeaderSize+4*3:]) // begins with a single entry
 	f.Fuzz(func(t *testing.T, value []byte) {
-		p, err := decodePack(7, value)
+		p, err := DecodePack(7, value)
 		if err != nil {
 			return
 		}
 		var entries []replication.Entry
-		for id := p.first(); id <= p.last; id++ {
-			value, _, err := p.values(id, id)
+		for id := p.First(); id <= p.Last; id++ {
+			value, _, err := p.Values(id, id)
 			e := new(replication.Entry)
-			if err != nil || decodeEntry(e, id, value) != nil {
+			if err != nil || DecodeEntry(e, id, value) != nil {
 				return
 			}
 			entries = append(entries, *e)
 		}
 		again := make([]byte, len(value))
-		encodePack(again, entries)
+		EncodePack(again, entries)
 		if !bytes.Equal(again, value) {
 			t.Fatalf("%x decodes to %+v, which encode to %x", value, entries, again)
 		}

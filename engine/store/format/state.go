@@ -1,4 +1,4 @@
-package store
+package format
 
 import (
 	"encoding/binary"
@@ -18,13 +18,14 @@ const (
 )
 
 var (
+	errLost     = errors.New("it was lost with a damaged block of the database")
 	errShort    = errors.New("value ends too early")
 	errTrailing = errors.New("value goes on after its end")
 	errSeal     = errors.New("value does not match its checksum")
 )
 
-// encodeState returns the value of a stream's state.
-func encodeState(stream replication.StreamID, st *replication.State) []byte {
+// EncodeState returns the value of a stream's state.
+func EncodeState(stream replication.StreamID, st *replication.State) []byte {
 	b := make([]byte, 0, 160+len(st.Holder)+8*len(st.Config.Members)+16*len(st.History)+40*len(st.Gaps))
 	b = append(b, stateVersion)
 	b = appendWord(b, st.Config.Number)
@@ -77,8 +78,8 @@ func encodeState(stream replication.StreamID, st *replication.State) []byte {
 	return appendSeal(b, stream)
 }
 
-// decodeState is the inverse of encodeState. It keeps nothing of value.
-func decodeState(stream replication.StreamID, value []byte) (st replication.State, err error) {
+// DecodeState is the inverse of EncodeState. It keeps nothing of value.
+func DecodeState(stream replication.StreamID, value []byte) (st replication.State, err error) {
 	body, err := checkSeal(stream, value, stateVersion)
 	if err != nil {
 		return st, err

@@ -1,4 +1,4 @@
-package store
+package format
 
 import (
 	"encoding/binary"
@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// change is one call of Apply, Drop or SetMeta, and one record of the journal. Numbers are uvarints, and [x] is a
+// Change is one call of Apply, Drop or SetMeta, and one record of the journal. Numbers are uvarints, and [x] is a
 // length and then x:
 //
 //	| 1 | write | write …
@@ -20,22 +20,22 @@ import (
 //
 // The flags say which fields of a write are there. A step is the difference from the previous entry's id, or from 0.
 // A state and an entry have the form of their values in Pebble.
-type change struct {
-	kind   changeKind
-	writes []replication.Write
-	stream replication.StreamID
-	name   string
-	value  []byte
+type Change struct {
+	Kind   changeKind
+	Writes []replication.Write
+	Stream replication.StreamID
+	Name   string
+	Value  []byte
 
-	refresh bool // see RefreshMeta; not stored
+	Refresh bool // see RefreshMeta; not stored
 }
 
 type changeKind byte
 
 const (
-	applyWrites changeKind = iota + 1
-	dropStream
-	setRecord
+	ApplyWrites changeKind = iota + 1
+	DropStream
+	SetRecord
 )
 
 const (
@@ -46,18 +46,18 @@ const (
 	hasEntries
 )
 
-func (c *change) isEmpty() bool { return c.kind == applyWrites && len(c.writes) == 0 }
+func (c *Change) IsEmpty() bool { return c.Kind == ApplyWrites && len(c.Writes) == 0 }
 
-func (c *change) appendTo(b []byte) []byte {
-	b = append(b, byte(c.kind))
-	switch c.kind {
-	case dropStream:
-		return binary.AppendUvarint(b, uint64(c.stream))
-	case setRecord:
-		return appendSized(appendSized(b, []byte(c.name)), c.value)
+func (c *Change) AppendTo(b []byte) []byte {
+	b = append(b, byte(c.Kind))
+	switch c.Kind {
+	case DropStream:
+		return binary.AppendUvarint(b, uint64(c.Stream))
+	case SetRecord:
+		return appendSized(appendSized(b, []byte(c.Name)), c.Value)
 	}
-	for i := range c.writes {
-		b = appendWrite(b, &c.writes[i])
+	for i := range c.Writes {
+		b = appendWrite(b, &c.Writes[i])
 	}
 	return b
 }
@@ -83,7 +83,7 @@ func appendWrite(b []byte, w *replication.Write) []byte {
 	}
 	if w.State != nil {
 		b[flags] |= hasState
-		b = appendSized(b, encodeState(w.Stream, w.State))
+		b = appendSized(b, EncodeState(w.Stream, w.State))
 	}
 	if len(w.Entries) > 0 {
 		b[flags] |= hasEntries
@@ -93,34 +93,34 @@ func appendWrite(b []byte, w *replication.Write) []byte {
 	for i := range w.Entries {
 		e := &w.Entries[i]
 		b, prev = binary.AppendUvarint(b, uint64(e.ID-prev)), e.ID
-		b = appendEntry(binary.AppendUvarint(b, uint64(entryValueSize(e))), e)
+		b = AppendEntry(binary.AppendUvarint(b, uint64(EntryValueSize(e))), e)
 	}
 	return b
 }
 
-// appendEntry appends e's value.
-func appendEntry(b []byte, e *replication.Entry) []byte {
-	start, size := len(b), entryValueSize(e)
+// AppendEntry appends e's value.
+func AppendEntry(b []byte, e *replication.Entry) []byte {
+	start, size := len(b), EntryValueSize(e)
 	b = slices.Grow(b, size)[:start+size]
 	encodeEntry(b[start:], e)
 	return b
 }
 
-// decodeChange is the inverse of appendTo. The result points into record.
-func decodeChange(record []byte) (change, error) {
+// DecodeChange is the inverse of AppendTo. The result points into record.
+func DecodeChange(record []byte) (Change, error) {
 	d := codec.NewDecoder(record)
-	c := change{kind: changeKind(d.Byte())}
-	switch c.kind {
-	case applyWrites:
+	c := Change{Kind: changeKind(d.Byte())}
+	switch c.Kind {
+	case ApplyWrites:
 		for d.More() {
-			c.writes = append(c.writes, decodeWrite(&d))
+			c.Writes = append(c.Writes, decodeWrite(&d))
 		}
-	case dropStream:
-		c.stream = replication.StreamID(d.Uvarint())
-	case setRecord:
-		c.name, c.value = string(d.Bytes()), d.Bytes()
+	case DropStream:
+		c.Stream = replication.StreamID(d.Uvarint())
+	case SetRecord:
+		c.Name, c.Value = string(d.Bytes()), d.Bytes()
 	default:
-		d.Fail(fmt.Errorf("unknown kind %d", c.kind))
+		d.Fail(fmt.Errorf("unknown kind %d", c.Kind))
 	}
 	return c, d.Finish()
 }
@@ -138,7 +138,7 @@ func decodeWrite(d *codec.Decoder) replication.Write {
 		w.Commit = replication.EntryID(d.Uvarint())
 	}
 	if flags&hasState != 0 {
-		state, err := decodeState(w.Stream, d.Bytes())
+		state, err := DecodeState(w.Stream, d.Bytes())
 		if err != nil {
 			d.Fail(err)
 		}
@@ -147,11 +147,11 @@ func decodeWrite(d *codec.Decoder) replication.Write {
 	if flags&hasEntries == 0 {
 		return w
 	}
-	w.Entries = make([]replication.Entry, d.Count(entryHeaderSize))
+	w.Entries = make([]replication.Entry, d.Count(EntryHeaderSize))
 	var id replication.EntryID
 	for i := range w.Entries {
 		id += replication.EntryID(d.Uvarint())
-		if err := decodeEntry(&w.Entries[i], id, d.Bytes()); err != nil {
+		if err := DecodeEntry(&w.Entries[i], id, d.Bytes()); err != nil {
 			d.Fail(err)
 		}
 	}

@@ -1,4 +1,4 @@
-package store
+package format
 
 import (
 	"encoding/binary"
@@ -9,14 +9,14 @@ import (
 
 const (
 	entryVersion    = 1
-	entryHeaderSize = 34
+	EntryHeaderSize = 34
 	flagGroupEnd    = 1 << 0
 )
 
-// entryValueSize is the size of e's value.
-func entryValueSize(e *replication.Entry) int { return entryHeaderSize + len(e.Data) }
+// EntryValueSize is the size of e's value.
+func EntryValueSize(e *replication.Entry) int { return EntryHeaderSize + len(e.Data) }
 
-// encodeEntry writes e's value into dst, which must have entryValueSize bytes. The id is
+// encodeEntry writes e's value into dst, which must have EntryValueSize bytes. The id is
 // in the key.
 func encodeEntry(dst []byte, e *replication.Entry) {
 	dst[0] = entryVersion
@@ -28,14 +28,14 @@ func encodeEntry(dst []byte, e *replication.Entry) {
 	binary.LittleEndian.PutUint64(dst[10:], uint64(e.AppendedAt))
 	binary.LittleEndian.PutUint64(dst[18:], uint64(e.Sum))
 	binary.LittleEndian.PutUint64(dst[26:], uint64(e.Chain))
-	copy(dst[entryHeaderSize:], e.Data)
+	copy(dst[EntryHeaderSize:], e.Data)
 }
 
-// decodeEntry decodes the value of entry id into e. Data points into value. It does not
+// DecodeEntry decodes the value of entry id into e. Data points into value. It does not
 // compare the entry's checksum; Entry.Check does.
-func decodeEntry(e *replication.Entry, id replication.EntryID, value []byte) error {
-	if len(value) < entryHeaderSize {
-		return fmt.Errorf("value of %d bytes is shorter than its header of %d", len(value), entryHeaderSize)
+func DecodeEntry(e *replication.Entry, id replication.EntryID, value []byte) error {
+	if len(value) < EntryHeaderSize {
+		return fmt.Errorf("value of %d bytes is shorter than its header of %d", len(value), EntryHeaderSize)
 	}
 	if value[0] != entryVersion {
 		return fmt.Errorf("value has version %d, not %d", value[0], entryVersion)
@@ -49,6 +49,6 @@ func decodeEntry(e *replication.Entry, id replication.EntryID, value []byte) err
 	e.AppendedAt = int64(binary.LittleEndian.Uint64(value[10:]))
 	e.Sum = replication.Sum(binary.LittleEndian.Uint64(value[18:]))
 	e.Chain = replication.Chain(binary.LittleEndian.Uint64(value[26:]))
-	e.Data = value[entryHeaderSize:len(value):len(value)]
+	e.Data = value[EntryHeaderSize:len(value):len(value)]
 	return nil
 }

@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"go/ast"
 	"slices"
 	"strings"
 	"testing"
@@ -73,6 +74,20 @@ func TestClientImports(t *testing.T) {
 				t.Errorf("%s imports %s: the client needs only pgx and the standard library", f.name, p)
 			}
 		}
+	}
+}
+
+// TestNoRowsDecodedByOldProtocol fails where the source uses the types that GO-2026-4518 is about: see SECURITY.md.
+func TestNoRowsDecodedByOldProtocol(t *testing.T) {
+	for _, f := range goFiles(t) {
+		if !slices.Contains(f.imports(), "github.com/jackc/pgproto3/v2") {
+			continue
+		}
+		f.selectors(func(sel *ast.SelectorExpr, _, name string) {
+			if slices.Contains([]string{"DataRow", "Frontend", "NewFrontend"}, name) {
+				t.Errorf("%s: %s of pgproto3/v2 panics on a malformed row: use pgx/v5", f.at(sel.Pos()), name)
+			}
+		})
 	}
 }
 

@@ -1,4 +1,5 @@
-# podman build -t walle .      or docker build -f Containerfile -t walle .
+# podman build --pull -t walle .      or docker build --pull -f Containerfile -t walle .
+# With --pull, the build gets the newest patch release of Go.
 FROM docker.io/library/golang:1.26-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./

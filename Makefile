@@ -1,5 +1,5 @@
 # The commands of the README and of CI; plain go does the rest.
-.PHONY: demo install program test test-slow long bench ci release nemesis explore nodes deploy
+.PHONY: demo install program test test-slow long bench ci site release nemesis explore nodes deploy
 
 # Without the tag, Pebble compiles a zstd in C that the store never uses. The compiler and the linker are a third faster
 # without debug information and with fewer garbage collections. The flags are in the environment, so that the tests
@@ -58,9 +58,15 @@ bench:
 ci:
 	.ci/run
 
-# Tarballs and packages for amd64 and arm64, into dist.
+# The manual with search and the reference of all commands, into _site. MKDOCS=serve shows it on http://127.0.0.1:8000.
+MKDOCS = build
+site: program
+	WALLE_PROGRAM='$(or $(WALLE_PROGRAM),$(CURDIR)/walle)' tools/site/python -m mkdocs $(MKDOCS) -f tools/site/mkdocs.yml
+
+# Tarballs and packages for amd64 and arm64, the wheel and the npm tarball, into dist.
 release:
 	packaging/release $(ARCHS)
+	packaging/clients
 
 # Real processes under all faults for 5 minutes; as root, else on loopback with fewer. ARGS='-duration 30m' for longer.
 nemesis:

@@ -7,12 +7,70 @@ on:
   schedule:
     - cron: "17 3 * * 1"
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
 
 jobs:
+  # The jobs come from .ci/run, which fails if one of its steps is in none of them.
+  plan:
+    runs-on: ubuntu-24.04
+    outputs:
+      jobs: ${{ steps.list.outputs.jobs }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/tools
+      - id: list
+        run: |
+          jobs=$(.ci/run --jobs)
+          echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
+
+  run:
+    name: ${{ matrix.steps }}
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        steps: ${{ fromJSON(needs.plan.outputs.jobs) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    container:
+      image: buildpack-deps:bookworm # .ci/run installs Debian 12's packages, as root
+      options: --init --shm-size 1g
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests of upgrades build earlier releases
+      - uses: ./.github/actions/tools
+      - id: go
+        run: echo "version=$(go env GOVERSION)" >>"$GITHUB_OUTPUT"
+      # Only what is compiled is cached. With the downloads, the jobs would evict each other's caches.
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/go-build
+            ~/.cache/walle-ci/ccache
+            ~/.cache/walle-ci/walle-*
+          key: job${{ strategy.job-index }}-${{ steps.go.outputs.version }}-${{ hashFiles('**/go.sum', '.ci/*') }}
+      - run: go clean -testcache # Go does not know all the programs that a test runs
+      - run: xargs .ci/run install modules <<<"$STEPS"
+        shell: bash
+        env:
+          STEPS: ${{ matrix.steps }}
+
+  # The one result for a branch's protection to require. A skipped job would count as passed, so this one always runs.
   checks:
+    needs: run
+    if: always()
+    runs-on: ubuntu-24.04
+    steps:
+      - run: test "$RESULT" = success
+        env:
+          RESULT: ${{ needs.run.result }}
+
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:
@@ -22,24 +80,14 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
-      - run: git config --global --add safe.directory '*'
-      - uses: actions/setup-go@v5
-        with:
-          go-version-file: go.mod
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: .ci/run
-        timeout-minutes: 45
+      - uses: ./.github/actions/tools
+      - run: .ci/run install
       - run: make long
-        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
 
   vulnerabilities:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
-        with:
-          go-version-file: go.mod
+      - uses: ./.github/actions/tools
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -tags pebblegozstd ./...

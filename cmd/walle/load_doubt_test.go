@@ -101,3 +101,19 @@ func TestLoadResumesWithOtherColumns_Slow(t *testing.T) {
 		}
 	}
 }
+
+// TestLoadSkipsItsOwnLease_Slow fails if a load waits for the lease of its lost session, or leaves one behind.
+func TestLoadSkipsItsOwnLease_Slow(t *testing.T) {
+	t.Parallel()
+	n := nodes(t, 1)[0]
+	n.wantServing(n.launch(t, n.alone()...))
+	conn := n.dial(t)
+	for _, delivered := range []bool{true, false} {
+		name := fmt.Sprint("delivered_", delivered)
+		execute(t, conn, "CREATE STREAM "+name+" WITH (lease = '1h')")
+		proxy := &cutter{node: n.sql, delivered: delivered, meanwhile: func() {}}
+		launch(t, "load", "--dsn", proxy.listen(t), name, inputFile(t, name, "a\nb\n")).wantExit(exitOK, "2 lines are in stream")
+		wantLines(t, conn, name, []string{"a", "b"})
+		execute(t, conn, "CLAIM STREAM "+name+" NOWAIT")
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/cmd/walle/terminal"
@@ -74,7 +75,7 @@ The exit code is 0 if all lines are in the stream, otherwise 1.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := o.run(cmd, args[0], args[1:])
 			if err == context.Canceled {
-				return errInterrupted
+				return appender.ErrInterrupted
 			}
 			return err
 		},
@@ -92,8 +93,6 @@ The exit code is 0 if all lines are in the stream, otherwise 1.`,
 	cmd.MarkFlagsMutuallyExclusive("skip-existing", "from-row")
 	return cmd
 }
-
-var errInterrupted = errors.New("interrupted")
 
 func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	bar := terminal.NewByteBar(cmd.ErrOrStderr())
@@ -125,17 +124,20 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	s.columns, s.streamID = columns != nil, p.streamID
 	r := &reader{say: say, columns: s.columns}
 	show := showProgress(cmd, bar, r, s.inputs)
+	cluster := newSQLSession(cfg, stream, say)
+	defer cluster.Close()
 	l := &loader{
-		connect: func(ctx context.Context) (session, claim, error) { return openSession(ctx, cfg, stream, columns) },
-		begin:   s.mark,
-		store:   s.file.write,
-		feed:    startFeed(batchSize(columns), func(yield func([]byte) bool) error { return r.read(s.inputs, yield) }),
-		say:     say,
+		appender: &cluster.Appender,
+		connect:  func(ctx context.Context) (session, claim, error) { return cluster.open(ctx, columns) },
+		begin:    s.mark,
+		store:    s.file.write,
+		feed:     startFeed(batchSize(columns), func(yield func([]byte) bool) error { return r.read(s.inputs, yield) }),
+		say:      say,
 	}
 	l.progress = func(n int64) { show(plural.Count(n, l.mark.unit(), l.mark.unit()+"s")) }
 	defer l.feed.stop()
 	if o.table.skipExisting {
-		f := &filler{connect: l.connect, feed: l.feed, streamID: p.streamID, say: say, progress: show}
+		f := &filler{appender: l.appender, connect: l.connect, feed: l.feed, streamID: p.streamID, progress: show}
 		if err := f.run(cmd.Context()); err != nil {
 			return f.explain(err, cmd)
 		}
@@ -206,7 +208,7 @@ func (l *loader) explain(err error, cmd *cobra.Command, file markFile) error {
 	}
 	err = client.Explain(err)
 	if cmd.Context().Err() != nil {
-		err = errInterrupted
+		err = appender.ErrInterrupted
 	}
 	if !l.reconciled || !l.saved {
 		return err

@@ -8,10 +8,9 @@
 //  2. The mark, a file next to the first input, records the batch as pending.
 //  3. The session commits the batch.
 //
-// If the answer to step 3 is lost, the next session's claim decides the outcome. A term has only one writer, so the
-// batch is in the stream if its entries have its term, whatever other writers have appended. A role that may not read
-// terms compares the data instead. The next session also checks that the earlier batches are still there: a recovery
-// after the loss of a majority can drop acknowledged entries.
+// If the answer to step 3 is lost, the next session finds the batch by its term: see package appender. A role that may
+// not read terms compares the data instead. The next session also checks that the earlier batches are still there: a
+// recovery after the loss of a majority can drop acknowledged entries.
 //
 // Start with loader.run. reconcile.go has the reasoning of a new session. A feed reads ahead of the loader, through
 // input.go (files and compression) and lines.go.

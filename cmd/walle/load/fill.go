@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
 
+	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/load/table"
 	"github.com/walle-log/walle/internal/plural"
@@ -29,10 +30,10 @@ func hasUniqueKey(columns []table.Column) bool {
 // filler takes the place of the loader for --skip-existing: it appends the rows whose unique keys the stream lacks. A
 // row that is sent twice is skipped too. So it needs no mark, and simply sends a batch again if it gets no answer.
 type filler struct {
+	appender *appender.Appender
 	connect  func(context.Context) (session, claim, error)
 	feed     *feed
 	streamID int64 // for which the input was checked
-	say      func(text string)
 	progress func(what string)
 
 	claim          claim // of the first session
@@ -42,41 +43,22 @@ type filler struct {
 
 // run returns nil once the keys of all rows of the feed are in the stream.
 func (f *filler) run(ctx context.Context) error {
-	for lost := 1; ; lost++ {
-		s, err := f.open(ctx)
-		if err != nil {
-			return err
-		}
-		before := f.rows
-		err = f.useSession(ctx, s)
-		s.close()
-		if f.rows > before {
-			lost = 1
-		}
-		if !isLost(err) || ctx.Err() != nil || lost == maxLostSessions {
-			return err
-		}
-		f.say(fmt.Sprintf("%v. The load continues with another session", err))
-	}
-}
-
-func (f *filler) open(ctx context.Context) (shared *sharedSession, err error) {
-	first := f.claim.streamID == 0
-	err = persist(ctx, first, func() error {
+	return f.appender.Retry(ctx, func() (progressed bool, err error) {
 		s, c, err := f.connect(ctx)
 		if err != nil {
-			return err
+			return false, err
 		}
-		if shared, _ = s.(*sharedSession); shared == nil || c.streamID != f.streamID {
-			s.close()
-			return conflict("the name %s has passed to another stream since the command began", c.stream)
+		shared, ok := s.(*sharedSession)
+		if !ok || c.ID != f.streamID {
+			return false, conflict("the name %s has passed to another stream since the command began", c.Name)
 		}
-		if first {
+		if f.claim.ID == 0 {
 			f.claim, f.recoveries = c, shared.recoveries
 		}
-		return nil
+		before := f.rows
+		err = f.useSession(ctx, shared)
+		return f.rows > before, err
 	})
-	return shared, err
 }
 
 func (f *filler) useSession(ctx context.Context, s *sharedSession) error {
@@ -92,7 +74,7 @@ func (f *filler) useSession(ctx context.Context, s *sharedSession) error {
 		rows = rows[:min(len(rows), fillRows, math.MaxUint16/len(columns))]
 		appended, err := insertMissing(ctx, s, columns, rows)
 		if err != nil {
-			return s.classify(err)
+			return err
 		}
 		f.rows, f.appended = f.rows+int64(len(rows)), f.appended+appended
 		f.feed.discard(len(rows))
@@ -102,7 +84,7 @@ func (f *filler) useSession(ctx context.Context, s *sharedSession) error {
 	if err == nil && n != f.recoveries {
 		return errors.New("the stream has been recovered, which may have dropped some of the rows")
 	}
-	return s.classify(err)
+	return err
 }
 
 // insertMissing returns how many of rows it has appended.
@@ -117,16 +99,16 @@ func insertMissing(ctx context.Context, s *sharedSession, columns []table.Column
 	}
 	b := new(pgconn.Batch)
 	b.ExecParams("BEGIN ISOLATION LEVEL READ COMMITTED", nil, nil, nil, nil)
-	b.ExecParams(fmt.Sprintf("SET LOCAL shared_stream_id = '%d'", s.id), nil, nil, nil, nil)
-	b.ExecParams("INSERT INTO "+s.stream+" VALUES "+strings.Join(tuples, ",")+" ON CONFLICT DO NOTHING", values, nil, inBinary, nil)
-	results, err := s.conn.PgConn().ExecBatch(ctx, b).ReadAll()
+	b.ExecParams(fmt.Sprintf("SET LOCAL shared_stream_id = '%d'", s.Stream.ID), nil, nil, nil, nil)
+	b.ExecParams("INSERT INTO "+s.Quoted()+" VALUES "+strings.Join(tuples, ",")+" ON CONFLICT DO NOTHING", values, nil, inBinary, nil)
+	results, err := s.Conn.PgConn().ExecBatch(ctx, b).ReadAll()
 	if err != nil {
 		return 0, err
 	}
-	if err := s.form.confirm(ctx, s.conn); err != nil {
+	if err := s.form.confirm(ctx, s.Conn); err != nil {
 		return 0, err
 	}
-	return results[len(results)-1].CommandTag.RowsAffected(), s.sqlSession.commit(ctx)
+	return results[len(results)-1].CommandTag.RowsAffected(), s.Commit(ctx)
 }
 
 func (f *filler) explain(err error, cmd *cobra.Command) error {
@@ -134,7 +116,7 @@ func (f *filler) explain(err error, cmd *cobra.Command) error {
 		return err
 	}
 	if cmd.Context().Err() != nil {
-		err = errInterrupted
+		err = appender.ErrInterrupted
 	}
 	return fmt.Errorf("%w\nTo continue, with the same input: %s", client.Explain(err), commandLine(cmd))
 }
@@ -142,7 +124,7 @@ func (f *filler) explain(err error, cmd *cobra.Command) error {
 // finish reports success, and removes the mark that a failed load of the same files has left.
 func (f *filler) finish(out io.Writer, s start) error {
 	_, err := fmt.Fprintf(out, "%s appended to stream %s, and %s\n", plural.Count(f.appended, "row was", "rows were"),
-		f.claim.stream, plural.Count(f.rows-f.appended, "key was there already", "keys were there already"))
+		f.claim.Name, plural.Count(f.rows-f.appended, "key was there already", "keys were there already"))
 	m, _ := s.file.read() // a file that is no mark stays
 	if err == nil && m != nil && m.belongsTo(f.claim) && slices.Equal(m.Inputs, s.newMark(f.claim, 0).Inputs) {
 		return s.file.remove()

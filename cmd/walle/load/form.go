@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/cmd/walle/load/table"
 	"github.com/walle-log/walle/pgfront/copyformat"
 )
@@ -115,7 +116,7 @@ func (f rowForm) confirm(ctx context.Context, conn *pgx.Conn) error {
 	dropped, err := pgx.CollectRows(rows, pgx.RowTo[int16])
 	for _, c := range f.columns {
 		if slices.Contains(dropped, c.Number) {
-			return lostError{fmt.Errorf("column %q has been dropped", c.Name)}
+			return appender.LostError(fmt.Sprintf("column %q has been dropped", c.Name))
 		}
 	}
 	return err

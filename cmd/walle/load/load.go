@@ -3,26 +3,19 @@ package load
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/walle-log/walle/cmd/walle/appender"
 )
 
-const (
-	// retryTimeout is how long the load tries to open another session: a node may have stopped, and its claims must
-	// first expire.
-	retryTimeout = time.Minute
-	retryEvery   = 200 * time.Millisecond
-	// maxLostSessions is how many sessions in a row may be lost without appending anything.
-	maxLostSessions = 10
-	// graceTime is how long a commit may still take after an interrupt, so that its outcome is known.
-	graceTime = 5 * time.Second
-)
+// graceTime is how long a batch may still take after an interrupt, so that its outcome is known, and the session lives
+// to release the claim.
+const graceTime = 5 * time.Second
 
 // loader appends lines to a stream. Only one goroutine may use it.
 type loader struct {
+	appender *appender.Appender
 	connect  func(context.Context) (session, claim, error)
 	begin    func(context.Context, claim) (*mark, error) // returns the mark of an earlier run, or a new one
 	store    func(*mark) error
@@ -44,46 +37,17 @@ type loader struct {
 // run returns nil once all lines of the feed are in the stream.
 func (l *loader) run(ctx context.Context) error {
 	l.passed = newDigest()
-	for lost := 1; ; lost++ {
-		if err := l.open(ctx); err != nil {
-			return err
+	return l.appender.Retry(ctx, func() (progressed bool, err error) {
+		if l.session, l.claim, err = l.connect(ctx); err != nil {
+			return false, err
 		}
 		before := l.passed.lines
-		err := l.useSession(ctx)
-		l.session.close()
+		err = l.useSession(ctx)
 		if l.reconciled && err != nil && l.saved {
 			_ = l.save() // the stored mark is right, too; it only leaves more to find out
 		}
-		if l.passed.lines > before {
-			lost = 1
-		}
-		if !isLost(err) || ctx.Err() != nil || lost == maxLostSessions {
-			return err
-		}
-		l.say(fmt.Sprintf("%v. The load continues with another session", err))
-	}
-}
-
-func (l *loader) open(ctx context.Context) error {
-	return persist(ctx, l.mark == nil, func() (err error) {
-		l.session, l.claim, err = l.connect(ctx)
-		return err
+		return l.passed.lines > before, err
 	})
-}
-
-// persist calls try until it loses no session. If no host accepts the first connection, the address is probably wrong.
-func persist(ctx context.Context, first bool, try func() error) error {
-	for began := time.Now(); ; {
-		err := try()
-		_, unreachable := errors.AsType[*pgconn.ConnectError](err)
-		if !isLost(err) || unreachable && first || ctx.Err() != nil || time.Since(began) > retryTimeout {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryEvery):
-		}
-	}
 }
 
 // useSession appends the remaining lines, as long as the session lasts.
@@ -120,36 +84,33 @@ func (l *loader) useSession(ctx context.Context) (err error) {
 
 // append appends the next lines of the feed as one batch.
 func (l *loader) append(ctx context.Context, lines [][]byte) error {
+	late, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(graceTime, cancel) })()
+	defer l.session.wait()
 	m := l.mark
-	term, err := l.session.stage(ctx, m.Entry+1, lines)
+	term, err := l.session.stage(late, m.Entry+1, lines)
 	if err != nil {
 		return err
 	}
 	if term.RecoveredSince(m.Term) {
-		return lostError{errors.New("the stream has been recovered")} // the next session checks what is left
+		return appender.LostError("the stream has been recovered") // the next session checks what is left
 	}
 	after := l.passed.with(lines)
 	m.Pending = &pending{run: run{Line: m.Lines + 1, Entry: m.Entry + 1, Lines: int64(len(lines)), Term: term}, Digest: after.sum()}
-	m.Pending.Columns = l.claim.columns
-	s, shared := l.session.(*sharedSession)
-	if shared {
-		m.Pending.Writer = s.writer
-	}
+	m.Pending.Columns, m.Pending.Writer = l.claim.columns, l.appender.Writer
 	if err := l.save(); err != nil {
 		m.Pending = nil
 		return err
 	}
-	late, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(graceTime, cancel) })()
 	switch err = l.session.commit(late); {
 	case err == nil:
-		if shared { // only the last run is needed
+		if s, shared := l.session.(*sharedSession); shared { // only the last run is needed
 			m.Runs, m.Pending.Entry = nil, s.last-m.Pending.Lines+1
 		}
 		m.confirm()
 		l.pass(lines, after)
-	case notApplied(err):
+	case appender.IsRefusal(err):
 		m.Pending = nil
 	}
 	return err

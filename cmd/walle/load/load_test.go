@@ -11,10 +11,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -41,7 +43,7 @@ type world struct {
 var (
 	created   = time.Date(2026, 1, 2, 3, 4, 5, 6000, time.UTC)
 	errKilled = errors.New("killed")
-	errLost   = lostError{errors.New("connection lost")}
+	errLost   = appender.LostError("connection lost")
 	errFenced = &pgconn.PgError{Severity: "ERROR", Code: "WA001"}
 )
 
@@ -105,11 +107,11 @@ func (w *world) commit(context.Context) error {
 	return w.step("answer")
 }
 
-func (w *world) count(_ context.Context, r run) (found, trimmed int64, err error) {
+func (w *world) Count(_ context.Context, r appender.Span) (found, trimmed int64, err error) {
 	if !w.canRead {
 		panic("the role may not read")
 	}
-	for id := r.Entry; id <= r.lastEntry(); id++ {
+	for id := r.First; id <= r.Last; id++ {
 		if id <= w.trimmed {
 			trimmed++
 		} else if w.entries[id-1].term == r.Term {
@@ -132,15 +134,16 @@ func (w *world) compare(_ context.Context, first int64, lines [][]byte) (compari
 	return result, w.step("read")
 }
 
-func (w *world) close() {}
+func (w *world) wait() {}
 
 // load runs a load in batches of two lines.
 func (w *world) load(fromLine int64, lines ...string) error {
 	w.killed = false
 	w.loader = &loader{
+		appender: &appender.Appender{Warn: func(error) {}},
 		connect: func(context.Context) (session, claim, error) {
 			w.term++
-			return w, claim{"s", 7, created, w.term, w.tail(), w.canRead, 0}, nil
+			return w, claim{Stream: appender.Stream{Name: "s", ID: 7, Created: created, Term: w.term, Tail: w.tail(), CanRead: w.canRead}}, nil
 		},
 		begin: func(_ context.Context, c claim) (*mark, error) {
 			if w.stored == nil || fromLine > 0 {
@@ -258,8 +261,24 @@ func TestFromLine(t *testing.T) {
 
 // A load must give up if its sessions are lost again and again.
 func TestNoProgress(t *testing.T) {
-	w := &world{fault: func(string) error { return errLost }}
-	w.want(t, w.load(0, sixLines...), "connection lost", "")
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{fault: func(string) error { return errLost }}
+		w.want(t, w.load(0, sixLines...), "connection lost", "")
+	})
+}
+
+// A load that loses a session with each batch must go on for hours, because it makes progress.
+func TestSlowProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{fault: func(step string) error {
+			if step != "answer" {
+				return nil
+			}
+			<-time.After(time.Hour)
+			return errLost
+		}}
+		w.want(t, w.load(0, sixLines...), "", "abcdef")
+	})
 }
 
 // The mark is as release 0.2 has written it after the lines a and b.
@@ -292,7 +311,9 @@ func TestLegacyMark(t *testing.T) {
 
 // TestRandomFaults fails if a load reports success without each line being in the stream once and in order, or
 // wrongly says that lines were dropped. All lines are equal, and so are the entries of other writers.
-func TestRandomFaults(t *testing.T) {
+func TestRandomFaults(t *testing.T) { synctest.Test(t, testRandomFaults) }
+
+func testRandomFaults(t *testing.T) {
 	dropped := regexp.MustCompile(`dropped lines (\d+) to`)
 	input := slices.Repeat([]string{"x"}, 15)
 	completed := 0

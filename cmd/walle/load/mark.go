@@ -3,7 +3,7 @@ package load
 import (
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/doubt"
+	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -38,12 +38,16 @@ type run struct {
 
 func (r run) lastEntry() int64 { return r.Entry + r.Lines - 1 }
 
+func (r run) span() appender.Span {
+	return appender.Span{First: r.Entry, Last: r.lastEntry(), Term: r.Term}
+}
+
 // pending is the batch after Lines, if it may or may not be in the stream. Its entries would follow Entry.
 type pending struct {
 	run
-	Digest  uint64       `json:"digest"`            // of the input up to the end of the batch
-	Writer  doubt.Writer `json:"writer,omitempty"`  // of a shared stream
-	Columns uint64       `json:"columns,omitempty"` // as in mark
+	Digest  uint64          `json:"digest"`            // of the input up to the end of the batch
+	Writer  appender.Writer `json:"writer,omitempty"`  // of a shared stream
+	Columns uint64          `json:"columns,omitempty"` // as in mark
 }
 
 // legacy reports whether release 0.2 wrote the mark. It recorded no id of the stream, no terms, no runs and no
@@ -63,7 +67,7 @@ func (m *mark) appended() int64 { return m.Lines - m.Skipped }
 
 // belongsTo reports whether the mark is of the claimed stream, which may have been renamed since.
 func (m *mark) belongsTo(c claim) bool {
-	return m.Created.Equal(c.created) && (m.StreamID == c.streamID || m.legacy() && m.Stream == c.stream)
+	return m.Created.Equal(c.Created) && (m.StreamID == c.ID || m.legacy() && m.Stream == c.Name)
 }
 
 // confirm records that the pending batch is in the stream.

@@ -72,15 +72,13 @@ func (p *preparation) prepare(ctx context.Context) ([]table.Column, error) {
 
 // connected calls use with a session that has no claim.
 func (p *preparation) connected(ctx context.Context, use func(*pgx.Conn) error) error {
-	cfg := client.ForWriter(p.cfg)
-	cfg.RuntimeParams["read_consistency"] = "linearizable"
-	return client.Explain(persist(ctx, true, func() (err error) {
-		s := new(sqlSession)
-		if s.conn, err = client.Connect(ctx, cfg); err != nil {
-			return s.classify(err)
+	s := newSQLSession(p.cfg, p.stream, p.say)
+	defer s.Close()
+	return client.Explain(s.Retry(ctx, func() (bool, error) {
+		if err := s.Connect(ctx); err != nil {
+			return false, err
 		}
-		defer s.close()
-		return s.classify(use(s.conn))
+		return false, use(s.Conn)
 	}))
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/internal/plural"
 )
 
@@ -21,7 +22,7 @@ func conflict(format string, args ...any) error { return conflictError(fmt.Sprin
 func (l *loader) errUndecidable(first, last int64, reason string) error {
 	return conflict("cannot tell whether %ss %d to %d of the input are in stream %s: %s.\n"+
 		"--from-%[1]s %[2]d appends them, perhaps a second time; --from-%[1]s %[6]d leaves them out",
-		l.mark.unit(), first, last, l.claim.stream, reason, last+1)
+		l.mark.unit(), first, last, l.claim.Name, reason, last+1)
 }
 
 const columnsChanged = "their append got no answer, and the stream's columns have changed since"
@@ -44,7 +45,7 @@ func (l *loader) reconcile(ctx context.Context) error {
 	m := l.mark
 	if !m.belongsTo(l.claim) {
 		return conflict("stream %s is not the one to which the load was appending: it was created again, restored, "+
-			"or is in another cluster.\n--restart appends all lines", l.claim.stream)
+			"or is in another cluster.\n--restart appends all lines", l.claim.Name)
 	}
 	if m.legacy() && l.passed.lines > m.Lines { // the last session was lost among trimmed entries
 		return errors.New("the session was lost while it compared the input with the stream")
@@ -63,7 +64,7 @@ func (l *loader) reconcile(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.Stream, m.StreamID, m.Entry, m.Term = l.claim.stream, l.claim.streamID, l.claim.tail, l.claim.term
+	m.Stream, m.StreamID, m.Entry, m.Term = l.claim.Name, l.claim.ID, l.claim.Tail, l.claim.Term
 	if !l.reconciled && m.Lines > 0 {
 		l.say(fmt.Sprintf("the load continues after %s %d", m.unit(), m.Lines))
 		l.saved = m.appended() > 0
@@ -99,7 +100,7 @@ func (l *loader) passOverMark(ctx context.Context) error {
 // checkAppended returns an error unless the stream still has the lines that were acknowledged, or has trimmed them.
 func (l *loader) checkAppended(ctx context.Context) error {
 	m, c := l.mark, l.claim
-	recovered := c.term.RecoveredSince(m.Term)
+	recovered := c.Term.RecoveredSince(m.Term)
 	undecidable := func(reason string) error { return l.errUndecidable(m.Skipped+1, m.Lines, reason) }
 	// Without a recovery, only a data directory that was replaced by an older copy can cause this.
 	const rolledBack = "the stream has lost entries that were acknowledged"
@@ -110,7 +111,7 @@ func (l *loader) checkAppended(ctx context.Context) error {
 		return l.checkShared(ctx, s)
 	case recovered && !m.legacy():
 		return l.checkSurvivors(ctx)
-	case c.tail < m.Entry:
+	case c.Tail < m.Entry:
 		return undecidable(rolledBack)
 	case recovered: // at some time; the mark does not say whether it is older
 		if result, err := l.session.compare(ctx, m.Entry, [][]byte{l.last}); err != nil || result == equal {
@@ -133,7 +134,7 @@ func (l *loader) checkAppended(ctx context.Context) error {
 // appended and trimmed since. An entry that has its old term proves that all entries before it have survived.
 func (l *loader) checkSurvivors(ctx context.Context) error {
 	m := l.mark
-	if !l.claim.canRead {
+	if !l.claim.CanRead {
 		return l.errUndecidable(m.Skipped+1, m.Lines,
 			"a recovery may have dropped them, and the role needs the right SELECT to check")
 	}
@@ -141,11 +142,11 @@ func (l *loader) checkSurvivors(ctx context.Context) error {
 	survived, possible := m.Skipped, m.Lines
 	for _, r := range m.Runs {
 		kept := r
-		kept.Lines = min(r.Lines, l.claim.tail-r.Entry+1)
+		kept.Lines = min(r.Lines, l.claim.Tail-r.Entry+1)
 		var found, trimmed int64
 		if kept.Lines > 0 {
 			var err error
-			if found, trimmed, err = l.session.count(ctx, kept); err != nil {
+			if found, trimmed, err = l.session.Count(ctx, kept.span()); err != nil {
 				return err
 			}
 		}
@@ -163,7 +164,7 @@ func (l *loader) checkSurvivors(ctx context.Context) error {
 			"a recovery may have dropped them, and their entries cannot be checked any more")
 	case survived < m.Lines:
 		return conflict("a recovery has dropped %ss %d to %d of the input from stream %s.\n"+
-			"--from-%[1]s %[2]d appends them again, and continues", m.unit(), survived+1, m.Lines, l.claim.stream)
+			"--from-%[1]s %[2]d appends them again, and continues", m.unit(), survived+1, m.Lines, l.claim.Name)
 	}
 	return nil
 }
@@ -200,25 +201,20 @@ func (l *loader) settlePending(ctx context.Context) error {
 // findPending compares the pending batch with the entries that it would be.
 func (l *loader) findPending(ctx context.Context, lines [][]byte) (comparison, error) {
 	p, c := l.mark.Pending, l.claim
-	switch s, shared := l.session.(*sharedSession); {
-	case shared:
+	if s, shared := l.session.(*sharedSession); shared {
 		return l.findShared(ctx, s, lines)
-	case c.tail < p.lastEntry():
-		return different, nil
-	case c.term == p.Term+1: // there has been no other writer
-		return equal, nil
-	case !c.canRead:
+	}
+	found, err := c.Has(ctx, p.span(), l.session.Count)
+	switch {
+	case errors.Is(err, appender.ErrCannotRead):
 		result, err := l.session.compare(ctx, p.Entry, lines)
 		if err == nil && result == different && c.hasOtherColumns(p.Columns) {
 			err = l.errUndecidable(p.Line, p.Line+p.Lines-1, columnsChanged)
 		}
 		return result, err
-	}
-	found, trimmed, err := l.session.count(ctx, p.run)
-	switch {
-	case trimmed == p.Lines:
-		return allTrimmed, err
-	case trimmed+found == p.Lines:
+	case errors.Is(err, appender.ErrTrimmed):
+		return allTrimmed, nil
+	case found:
 		return equal, err
 	}
 	return different, err
@@ -229,7 +225,7 @@ func (l *loader) findPending(ctx context.Context, lines [][]byte) (comparison, e
 func (l *loader) settleLegacy(ctx context.Context) error {
 	m := l.mark
 	entry := func() int64 { return m.Entry + 1 + l.passed.lines - m.Lines } // that of the next line
-	for step := int64(batchLines); entry() <= l.claim.tail && step > 0; {
+	for step := int64(batchLines); entry() <= l.claim.Tail && step > 0; {
 		lines, err := l.feed.peek(ctx, 1)
 		if errors.Is(err, io.EOF) {
 			break
@@ -237,7 +233,7 @@ func (l *loader) settleLegacy(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		lines = lines[:min(int64(len(lines)), l.claim.tail-entry()+1, step)]
+		lines = lines[:min(int64(len(lines)), l.claim.Tail-entry()+1, step)]
 		result, err := l.session.compare(ctx, entry(), lines)
 		if err != nil {
 			return err

@@ -20,9 +20,9 @@ type start struct {
 
 // mark returns the mark of an earlier run of the load, or a new one.
 func (s start) mark(ctx context.Context, c claim) (*mark, error) {
-	if c.streamID != s.streamID {
+	if c.ID != s.streamID {
 		return nil, conflict("the name %s has passed to another stream since the command began. Nothing was appended",
-			c.stream)
+			c.Name)
 	}
 	if s.fromLine > 0 {
 		return s.newMark(c, s.fromLine-1), s.file.checkReplaceable()
@@ -33,7 +33,7 @@ func (s start) mark(ctx context.Context, c claim) (*mark, error) {
 		return nil, err
 	case m == nil:
 		return s.newMark(c, 0), s.checkOtherMarks(ctx, c)
-	case m.Stream != c.stream && !m.belongsTo(c):
+	case m.Stream != c.Name && !m.belongsTo(c):
 		return nil, conflict("%s belongs to another load that is not complete: of %q into stream %s.\n"+
 			"Finish that load, or name another file with --resume", s.file, m.Inputs, m.Stream)
 	}
@@ -41,7 +41,7 @@ func (s start) mark(ctx context.Context, c claim) (*mark, error) {
 }
 
 func (s start) newMark(c claim, skipped int64) *mark {
-	m := &mark{Stream: c.stream, StreamID: c.streamID, Created: c.created, Term: c.term, Rows: s.columns}
+	m := &mark{Stream: c.Name, StreamID: c.ID, Created: c.Created, Term: c.Term, Rows: s.columns}
 	m.Lines, m.Skipped = skipped, skipped
 	for _, in := range s.inputs {
 		m.Inputs = append(m.Inputs, absolute(in.name))

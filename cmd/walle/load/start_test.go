@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/cmd/walle/appender"
 )
 
 // TestStart stops a load of the file log after one line, and checks what other command lines make of its mark.
@@ -14,9 +16,9 @@ func TestStart(t *testing.T) {
 	for name, text := range map[string]string{"log": "new\n", "log.1": "a\nb\n", "other": "c\n"} {
 		writeFile(t, name, text)
 	}
-	stream := claim{stream: "s", streamID: 7, created: created, term: 1}
+	stream := claim{Stream: appender.Stream{Name: "s", ID: 7, Created: created, Term: 1}}
 	renamed, another := stream, stream
-	renamed.stream, another.stream, another.streamID = "t", "u", 8
+	renamed.Name, another.Name, another.ID = "t", "u", 8
 	m := start{inputs: inputsOf(t, "log")}.newMark(stream, 0)
 	m.Lines, m.Digest = 1, newDigest().with([][]byte{[]byte("a")}).sum()
 	if err := markFile("log.load").write(m); err != nil {
@@ -43,14 +45,14 @@ func TestStart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.streamID = c.c.streamID
+		s.streamID = c.c.ID
 		m, err := s.mark(t.Context(), c.c)
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = fmt.Sprint("after line ", m.Lines)
 		}
 		if !strings.Contains(got, c.want) {
-			t.Errorf("%+v %s into %s: %s, want %s", c.o, c.files, c.c.stream, got, c.want)
+			t.Errorf("%+v %s into %s: %s, want %s", c.o, c.files, c.c.Name, got, c.want)
 		}
 	}
 }
@@ -58,7 +60,7 @@ func TestStart(t *testing.T) {
 // Rows that were made for one stream must not go to another, whose columns may be in another order.
 func TestNameMovesBeforeClaim(t *testing.T) {
 	for _, s := range []start{{streamID: 7}, {streamID: 7, fromLine: 1}} {
-		_, err := s.mark(t.Context(), claim{stream: "s", streamID: 8, created: created, term: 1})
+		_, err := s.mark(t.Context(), claim{Stream: appender.Stream{Name: "s", ID: 8, Created: created, Term: 1}})
 		if !strings.Contains(fmt.Sprint(err), "has passed to another stream") {
 			t.Errorf("%+v: %v", s, err)
 		}
@@ -70,7 +72,7 @@ func TestLegacyMarkOfRenamedFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFile(t, "log.load", `{"inputs":["/log"],"stream":"s","created_at":"2026-01-02T03:04:05.000006Z","lines":0}`)
 	s := start{inputs: inputsOf(t, writeFile(t, "log.1", "a\n")), file: "log.1.load", streamID: 7}
-	_, err := s.mark(t.Context(), claim{stream: "s", streamID: 7, created: created, term: 2})
+	_, err := s.mark(t.Context(), claim{Stream: appender.Stream{Name: "s", ID: 7, Created: created, Term: 2}})
 	if !strings.Contains(fmt.Sprint(err), "--resume log.load") {
 		t.Error(err)
 	}

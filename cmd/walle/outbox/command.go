@@ -6,7 +6,6 @@ package outbox
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -101,7 +100,7 @@ func (o *options) check(cmd *cobra.Command, args []string) error {
 }
 
 func (o *options) run(cmd *cobra.Command, _ []string) (err error) {
-	r := &runner{options: o, token: rand.Text(), log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
+	r := &runner{options: o, log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
 	if r.database, err = o.databaseConfig(); err != nil {
 		return fmt.Errorf("--from: %w", err)
 	}

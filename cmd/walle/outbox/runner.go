@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/outbox/relay"
 	"github.com/walle-log/walle/internal/backoff"
@@ -22,8 +23,7 @@ type runner struct {
 	log             *slog.Logger
 	metrics         metrics
 
-	token    string // with attempt, lets a new claim skip the lease of the previous one
-	attempt  int64
+	claimant appender.Claimant
 	failures int // since the relay last worked or stood by
 }
 
@@ -152,11 +152,11 @@ var writerLabel = regexp.MustCompile(`(?s) \(outbox (.*) ([0-9a-f]{8})\)$`)
 
 // awaitClaim stands by until the stream is free.
 func (r *runner) awaitClaim(ctx context.Context, t *table, s *stream) (relay.Claim, error) {
-	label := fmt.Sprintf("%s (outbox %s %s)", r.name, t.name, t.stateID)
+	r.claimant.Name = fmt.Sprintf("%s (outbox %s %s)", r.name, t.name, t.stateID)
+	r.claimant.Lease, r.claimant.Renews = r.lease, true
 	for round := 0; ; round++ {
 		// Only NOWAIT tells that the node has no majority, so it takes turns with WAIT.
-		r.attempt++
-		claim, err := s.claim(ctx, claimRequest{wait: round%2 == 1, writer: label, token: r.token, attempt: r.attempt, lease: r.lease})
+		claim, err := s.claim(ctx, &r.claimant, round%2 == 1)
 		if client.Code(err) != codeHeld {
 			return claim, err
 		}

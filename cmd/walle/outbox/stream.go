@@ -14,34 +14,36 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/outbox/relay"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// A stream is the relay.Stream in a real cluster. It cannot be a Claim of package client, because it has to keep a
-// transaction open while PostgreSQL commits.
+// A stream is the relay.Stream in a real cluster.
 type stream struct {
 	name, quoted string
 	timeout      time.Duration
 	columns      []column
-	tail         int64  // at the time of the claim
 	stopRenewing func() // nil without a claim
 
-	mu   sync.Mutex // guards what follows; the renewals share the connection
-	conn *pgx.Conn
-	lost error // why a renewal has failed
+	mu       sync.Mutex // guards what follows; the renewals share the connection
+	appender appender.Appender
+	conn     *pgx.Conn // of appender
+	lost     error     // why a renewal has failed
 }
 
 const streamSettings = `SET client_encoding = 'UTF8'; SET DateStyle = ISO; SET IntervalStyle = postgres;
 SET read_consistency = 'linearizable'; SET lock_timeout = '1s'`
 
-func openStream(ctx context.Context, cfg *pgx.ConnConfig, name string, timeout time.Duration) (_ *stream, err error) {
+func openStream(ctx context.Context, cfg *pgx.ConnConfig, name string, timeout time.Duration) (*stream, error) {
 	s := &stream{name: name, quoted: pgx.Identifier{name}.Sanitize(), timeout: timeout}
-	if s.conn, err = client.Connect(ctx, client.ForWriter(cfg)); err != nil {
+	s.appender = appender.Appender{Config: cfg, Stream: appender.Stream{Name: name}}
+	if err := s.appender.Connect(ctx); err != nil {
 		return nil, at("WALLE", err)
 	}
+	s.conn = s.appender.Conn
 	if err := s.exec(ctx, streamSettings); err != nil {
 		s.close()
 		return nil, err
@@ -67,13 +69,10 @@ func (s *stream) exec(ctx context.Context, sql string) error {
 
 // close drops a staged batch, and releases the claim if it can. Otherwise the lease expires.
 func (s *stream) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), minTimeout)
-	defer cancel()
 	if s.stopRenewing != nil {
 		s.stopRenewing()
-		_, _ = s.conn.Exec(ctx, "ROLLBACK; RELEASE STREAM "+s.quoted)
 	}
-	_ = s.conn.Close(ctx)
+	s.appender.Close()
 }
 
 func (s *stream) describe() error {
@@ -107,26 +106,10 @@ func (s *stream) create(table shape, key string) error {
 // literal quotes a string for WALLE, in which a backslash is never special.
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-type claimRequest struct {
-	wait          bool // up to lock_timeout
-	writer, token string
-	attempt       int64
-	lease         time.Duration // 0 is the stream's
-}
-
 // claim claims the stream, and keeps renewing the lease. The node does not do that, so a frozen relay is replaced.
-func (s *stream) claim(ctx context.Context, req claimRequest) (relay.Claim, error) {
-	mode := map[bool]string{true: "WAIT", false: "NOWAIT"}[req.wait]
-	var lease *string
-	if req.lease != 0 {
-		lease = new(fmt.Sprint(req.lease.Milliseconds(), "ms"))
-	}
-	claim := relay.Claim{Name: s.name}
-	var leaseMillis int64
-	err := s.do(ctx, func(ctx context.Context) error {
-		return s.conn.QueryRow(ctx, "CLAIM STREAM "+s.quoted+" "+mode+" WITH (renew = 'client', writer = $1, token = $2, attempt = $3, lease = $4)",
-			req.writer, req.token, req.attempt, lease).Scan(nil, &claim.Term, nil, &s.tail, &leaseMillis, nil)
-	})
+func (s *stream) claim(ctx context.Context, c *appender.Claimant, wait bool) (relay.Claim, error) {
+	err := s.do(ctx, func(ctx context.Context) error { return s.appender.Claim(ctx, c, wait) })
+	claim := relay.Claim{Name: s.name, Term: int64(s.appender.Stream.Term)}
 	if client.Code(err) == codeShared {
 		err = &problem{text: fmt.Sprintf("stream %q is shared, and a relay must be its stream's only writer", s.name),
 			hint: "Give the name of a new stream, and --create."}
@@ -134,12 +117,12 @@ func (s *stream) claim(ctx context.Context, req claimRequest) (relay.Claim, erro
 	if err != nil {
 		return claim, err
 	}
-	s.keepRenewing(time.Duration(leaseMillis) * time.Millisecond)
+	s.keepRenewing(s.appender.Stream.Lease)
 	// If the name has passed to another stream by now, the relay's first Renew fails.
 	if claim.Stream, err = s.identify(); err != nil {
 		return claim, err
 	}
-	if claim.Tail, err = s.Mark(s.tail); err != nil {
+	if claim.Tail, err = s.Mark(s.appender.Stream.Tail); err != nil {
 		return claim, err
 	}
 	return claim, s.describe() // the columns may have changed during the wait
@@ -173,12 +156,8 @@ func (s *stream) failure() error {
 
 // identify includes the time of creation, because other clusters have the same ids.
 func (s *stream) identify() (string, error) {
-	var id int64
-	var created time.Time
-	err := s.do(context.Background(), func(ctx context.Context) error {
-		return s.conn.QueryRow(ctx, "SELECT stream_id, created_at FROM walle.streams WHERE name = $1", s.name).Scan(&id, &created)
-	})
-	return fmt.Sprintf("%d-%x", id, created.UnixMicro()), err
+	err := s.do(context.Background(), s.appender.Identify)
+	return fmt.Sprintf("%d-%x", s.appender.Stream.ID, s.appender.Stream.Created.UnixMicro()), err
 }
 
 func (s *stream) writer() (name string, err error) {
@@ -189,7 +168,7 @@ func (s *stream) writer() (name string, err error) {
 }
 
 func (s *stream) Renew() error  { return s.exec(context.Background(), "RENEW STREAM "+s.quoted) }
-func (s *stream) Commit() error { return s.exec(context.Background(), "COMMIT") }
+func (s *stream) Commit() error { return s.do(context.Background(), s.appender.Commit) }
 
 // markQuery also finds the last trimmed entry, so the tail has a mark when retention has emptied the stream. That entry is
 // the first row of walle.backup, which alone has a stream_id, and whose term is not its own.
@@ -200,12 +179,12 @@ func (s *stream) Mark(entry int64) (mark relay.Mark, err error) {
 	if entry == 0 {
 		return relay.Mark{}, nil
 	}
-	local := map[bool]int{true: 1}[entry == s.tail] // a takeover does not depend on the archive
+	local := map[bool]int{true: 1}[entry == s.appender.Stream.Tail] // a takeover does not depend on the archive
 	err = s.do(context.Background(), func(ctx context.Context) error {
 		mark, err = scanMark(entry, s.conn.QueryRow(ctx, fmt.Sprintf(markQuery, literal(s.quoted), entry, local)))
 		return err
 	})
-	if errors.Is(err, pgx.ErrNoRows) && entry < s.tail {
+	if errors.Is(err, pgx.ErrNoRows) && entry < s.appender.Stream.Tail {
 		return relay.Mark{Entry: entry}, nil
 	}
 	return mark, err

@@ -82,11 +82,11 @@ func (o options) run(cmd *cobra.Command, name string, entries []string) (receipt
 	if err != nil {
 		return receipt{}, err
 	}
-	w, err := newWriter(ctx, cfg, name, output.Warner(cmd))
+	w, err := newWriter(ctx, cfg, name, o.wait, output.Warner(cmd))
 	if err != nil {
 		return receipt{}, err
 	}
-	defer w.close()
+	defer w.Close()
 	w.target.input = reading{format: o.format, warn: output.Warner(cmd), warned: make(map[string]bool)}
 	var rows []row
 	switch {
@@ -98,7 +98,7 @@ func (o options) run(cmd *cobra.Command, name string, entries []string) (receipt
 	if err != nil {
 		return receipt{}, err
 	}
-	if err := w.begin(ctx, o.wait); err != nil {
+	if err := w.enter(ctx); err != nil {
 		return receipt{}, err
 	}
 	if rows != nil {

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/walle-log/walle/cmd/walle/appender"
 )
 
 const (
@@ -31,7 +33,7 @@ func interruptible[T any](ctx context.Context, read func() (T, error)) (T, error
 	case err := <-done:
 		return value, err
 	case <-ctx.Done():
-		return zero, errInterrupted
+		return zero, appender.ErrInterrupted
 	}
 }
 
@@ -62,8 +64,8 @@ func (w *writer) appendLines(ctx context.Context, in io.Reader) error {
 		switch err := cmp.Or(parseErr, readErr, ctx.Err()); {
 		case err == io.EOF:
 			return nil
-		case err == context.Canceled, err == errInterrupted:
-			return fmt.Errorf("%w\n%s", errInterrupted, w.progress(next))
+		case err == context.Canceled, err == appender.ErrInterrupted:
+			return fmt.Errorf("%w\n%s", appender.ErrInterrupted, w.progress(next))
 		case err != nil:
 			return fmt.Errorf("line %d: %w\n%s", next, err, w.progress(next))
 		}

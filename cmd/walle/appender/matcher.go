@@ -1,4 +1,4 @@
-package doubt
+package appender
 
 // matcher finds a sequence in a stream of values, by the algorithm of Knuth, Morris and Pratt.
 type matcher[T comparable] struct {

@@ -1,4 +1,4 @@
-package doubt
+package appender
 
 import (
 	"fmt"

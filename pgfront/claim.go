@@ -243,9 +243,9 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	}
 	c := &claim{Claim: got, reader: reader, writer: o.writer, meters: s.server.cfg.Metrics, permit: permit}
 	c.counted = o.quiet || !o.attempt.IsZero()
-	c.releasedAtClose = s.settings.Get(settings.ClosesToRelease) == "on"
+	c.releasedAtClose = s.released.promises(settings.ClosesToRelease, &s.settings, stmt)
 	c.sharing.on = s.settings.Custom(settings.SharesSession) == "on"
-	if reader != nil && s.settings.Get(settings.ChecksGaps) != "on" {
+	if reader != nil && !s.released.promises(settings.ChecksGaps, &s.settings, stmt) {
 		c.delivery = consumer.NewDelivery(reader)
 	}
 	c.meters.Writers.Add(1)

@@ -42,11 +42,12 @@
 //	portals         portals and cursors                                     portal.go, cursor.go
 //	channels        LISTEN                                                  listen.go
 //	subscriber      the commands of logical replication                     replication.go
+//	releasedClient  the rules that clients of earlier releases rely on      released_client.go
 //	reservation     its part of the memory for large messages               reservation.go
 //	roleShare       what all sessions of its role use of the node           role_share.go
 //
-// One goroutine per connection, the session's, runs everything. The outbox's goroutine writes what had to wait. Each
-// claimWatcher has two more.
+// One goroutine per connection, the session's, runs everything. The outbox's goroutine writes what had to wait. A
+// claimWatcher has none while its claim is held: the server's goroutine that watches the catalog visits all of them.
 //
 // # The packages below
 //

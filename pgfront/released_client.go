@@ -1,28 +1,63 @@
 package pgfront
 
 import (
+	"regexp"
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// releasedClient are the settings with which package client of releases 0.3 and 0.4 connects.
-var releasedClient = []login.Setting{
-	{Name: "client_encoding", Value: "UTF8"}, {Name: "read_consistency", Value: "linearizable"},
-	{Name: "statement_timeout", Value: "0"}, {Name: "idle_session_timeout", Value: "0"},
-	{Name: "lock_timeout", Value: "2s"}, {Name: "heartbeat_interval", Value: "250ms"},
-}
+// Some released clients rely on rules that they cannot ask for, and do not say who they are. This file has every place
+// where a node recognizes one. A rule that weakens a check needs both the client's settings at the login and its exact
+// statement, and applies to that statement alone, so that no other program gets it by accident.
+//
+//	client                    recognized by                 gets
+//	package client            its settings                  progressSignal, which any client can ignore
+//	the same, in 0.3 and 0.4  these, and its CLAIM          the two settings that later releases turn on themselves
+//	walle load, 0.3 and 0.4   its setting, and its INSERT   duplicates that are left to COMMIT
+//
+// The packages for Python and TypeScript and the other commands ask for all that they need.
 
-// isGoClient reports whether a client connects with these settings, as later releases of the package still do.
-func isGoClient(given []login.Setting) bool {
-	return !slices.ContainsFunc(releasedClient, func(s login.Setting) bool { return !slices.Contains(given, s) })
-}
+// releasedClient says which clients log in as a session's client has.
+type releasedClient struct{ likePackage, likeLoad bool }
 
-// withImpliedSettings adds what those releases rely on, but cannot say. Whatever a client does say takes precedence.
-func withImpliedSettings(given []login.Setting) []login.Setting {
-	if !isGoClient(given) {
-		return given
+func recognizeClient(given []login.Setting) releasedClient {
+	has := func(name, value string) bool { return slices.Contains(given, login.Setting{Name: name, Value: value}) }
+	linearizable := has("read_consistency", "linearizable")
+	return releasedClient{
+		likeLoad: linearizable,
+		likePackage: linearizable && has("client_encoding", "UTF8") && has("statement_timeout", "0") &&
+			has("idle_session_timeout", "0") && has("lock_timeout", "2s") && has("heartbeat_interval", "250ms"),
 	}
-	return append([]login.Setting{{Name: settings.ChecksGaps, Value: "on"}, {Name: settings.ClosesToRelease, Value: "on"}}, given...)
+}
+
+// promises reports whether settings.ChecksGaps or settings.ClosesToRelease holds for a claim. A value that the client
+// or its role has given takes precedence.
+func (c releasedClient) promises(name string, current *settings.Session, claim *sql.ClaimStream) bool {
+	return current.Get(name) == "on" || (c.likePackage && !current.IsGiven(name) && isClaimOfPackage(claim))
+}
+
+// isClaimOfPackage reports whether the options are renew = 'client', token = $1, attempt = $2, writer = $3, and
+// perhaps lease = $4.
+func isClaimOfPackage(claim *sql.ClaimStream) bool {
+	form := ""
+	for _, opt := range claim.Options {
+		if opt.Expression != nil {
+			opt.Value = "$"
+		}
+		form += opt.Name + "=" + opt.Value + " "
+	}
+	const usual = "renew=client token=$ attempt=$ writer=$ "
+	return form == usual || form == usual+"lease=$ "
+}
+
+var probeOfLoad = regexp.MustCompile(`^INSERT INTO ("[^"]*")+ VALUES \(\$1(, \$\d+)*\) RETURNING ("[^"]*")+(, ("[^"]*")+)*$`)
+
+// isProbeOfLoad reports whether the running statement is the one with which walle load resumes: it inserts rows that
+// exist, reads from RETURNING how they are stored, and rolls back. The load prepares it with a Parse message.
+func (c releasedClient) isProbeOfLoad(prepared statements, running *insertPlan) bool {
+	p := prepared["stored"]
+	return c.likeLoad && p != nil && p.plan == running && p.source == nil && probeOfLoad.MatchString(p.stmt.Text())
 }

@@ -40,6 +40,7 @@ type session struct {
 	access         access
 	audit          auditTrail
 	hazards        hazard.Guard
+	released       releasedClient
 
 	account      *memory.Account // what the session keeps in memory
 	settingsKept memory.Charge
@@ -98,7 +99,7 @@ func (s *Server) newSession(c *login.Client) (*session, error) {
 	session.settings.SetSuperuser(session.access.provedSuperuser())
 	session.openAccount()
 	session.takeRoleDefaults()
-	for _, given := range withImpliedSettings(c.Settings) {
+	for _, given := range c.Settings {
 		if err := session.settings.Request(given.Name, given.Value); err != nil {
 			return nil, err
 		}
@@ -106,7 +107,8 @@ func (s *Server) newSession(c *login.Client) (*session, error) {
 	session.settings.Apply()
 	session.life.renewScope()
 	session.open()
-	if isGoClient(c.Settings) {
+	session.released = recognizeClient(c.Settings)
+	if session.released.likePackage {
 		session.life.progress.out = &session.out
 	}
 	if err := s.register(session); err != nil { // from here on other sessions find it

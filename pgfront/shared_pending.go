@@ -59,7 +59,7 @@ func (p pendingRows) decide(ctx context.Context) error {
 func (p pendingRows) vet(ctx context.Context, commit replication.EntryID) error {
 	g, shared := p.group, &p.stream.session.shared
 	versioned := func(data []byte) bool { return versionOf(g.desc().Schema, data) != 0 }
-	if commit <= g.vetted || shared.defersChecks() || !slices.ContainsFunc(g.payloads, versioned) {
+	if commit <= g.vetted || shared.session.tx.deferred || !slices.ContainsFunc(g.payloads, versioned) {
 		return nil
 	}
 	if err := shared.try(ctx, g.trialUpTo(p.count)).checkDuplicates(ctx); err != nil {

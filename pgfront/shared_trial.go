@@ -142,16 +142,7 @@ func (all *sharedStreams) needsCheck(start int) bool {
 		return false
 	}
 	_, keyed := g.desc().Schema.KeyIndex()
-	return keyed && g.mayConflict(start) && !all.defersChecks()
-}
-
-// defersChecks reports whether duplicates are left to COMMIT.
-//
-// To resume, walle load of release 0.4 inserts rows that exist, reads from RETURNING how they are stored, and rolls
-// back. It does not say who it is, so it is recognized by the name of that statement and by its setting.
-func (all *sharedStreams) defersChecks() bool {
-	s := all.session
-	return s.tx.deferred || (s.statements["stored"] != nil && s.settings.Get("read_consistency") == "linearizable")
+	return keyed && g.mayConflict(start) && !all.session.tx.deferred
 }
 
 // mayConflict reports whether a row from start on needs a trial. A version that follows one of an earlier row does not,

@@ -148,6 +148,12 @@ func (s *Session) show(d *definition) string {
 // Get is the value of a parameter that there is.
 func (s *Session) Get(name string) string { return s.show(s.table.byName[name]) }
 
+// IsGiven reports whether the client or its role has given a value to a parameter that there is.
+func (s *Session) IsGiven(name string) bool {
+	_, source := s.values.get(s.table.byName[name])
+	return source != "default"
+}
+
 // Custom is the value of a parameter of the client's own; empty if it was not set.
 func (s *Session) Custom(name string) string {
 	d, err := s.lookup(name)

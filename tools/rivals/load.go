@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -20,7 +21,7 @@ type figure struct {
 	value float64
 }
 
-// A load is what a system does in one turn, on a new log. It returns no figures if the system cannot run it.
+// A load is what a system does in one turn, usually on a new log. It returns no figures if the system cannot run it.
 type load interface {
 	run(ctx context.Context, o *options, s system, log string) ([]figure, error)
 }
@@ -31,19 +32,22 @@ var (
 	window   = appends{contest.Rate("1 KiB appends, 1,000 in flight"), 1, 1000}
 )
 
+var loadNames = []string{"one", "sessions", "window", "copy", "jobs", "locks", "queries", "statements", "followers"}
+
 // loadsNamed returns all loads if there are no names.
 func loadsNamed(names []string) (list []load, err error) {
 	if len(names) == 0 {
-		return []load{one, sessions, window, bulk{}, leasedJobs, lockedJobs}, nil
+		names = loadNames
 	}
 	for _, name := range names {
-		l := map[string]load{
-			"one": one, "sessions": sessions, "window": window, "copy": bulk{}, "jobs": leasedJobs, "locks": lockedJobs,
+		l := map[string][]load{
+			"one": {one}, "sessions": {sessions}, "window": {window}, "copy": {bulk{}}, "jobs": {leasedJobs}, "locks": {lockedJobs},
+			"queries": queries(), "statements": scripts(), "followers": {followers{}},
 		}[name]
 		if l == nil {
-			return nil, fmt.Errorf("there is no load %q: there are one, sessions, window, jobs, locks and copy, which also scans", name)
+			return nil, fmt.Errorf("there is no load %q: there are %s", name, strings.Join(loadNames, ", "))
 		}
-		list = append(list, l)
+		list = append(list, l...)
 	}
 	return list, nil
 }
@@ -79,6 +83,22 @@ func (a appends) run(ctx context.Context, o *options, s system, log string) ([]f
 	if err != nil || len(list) == 0 {
 		return nil, err
 	}
+	all, took, err := runSessions(ctx, o, list)
+	if err != nil {
+		return nil, err
+	}
+	if a.Cost {
+		slices.Sort(all)
+		return []figure{
+			{a.Metric, 1000 * contest.Median(all).Seconds()},
+			{contest.Cost("one 1 KiB append, p99", "%.2f ms"), 1000 * all[len(all)*99/100].Seconds()},
+		}, nil
+	}
+	return []figure{{a.Metric, float64(len(all)*list[0].entries) / took.Seconds()}}, nil
+}
+
+// runSessions runs sessions side by side for a turn, and returns the latencies of all their requests.
+func runSessions(ctx context.Context, o *options, list []*session) (all []time.Duration, took time.Duration, err error) {
 	awaitIdle(ctx, o.settle)
 	var group errgroup.Group
 	latencies, began := make([][]time.Duration, len(list)), time.Now()
@@ -88,18 +108,9 @@ func (a appends) run(ctx context.Context, o *options, s system, log string) ([]f
 			return err
 		})
 	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	took, all := time.Since(began), slices.Concat(latencies...)
-	if a.Cost {
-		slices.Sort(all)
-		return []figure{
-			{a.Metric, 1000 * contest.Median(all).Seconds()},
-			{contest.Cost("one 1 KiB append, p99", "%.2f ms"), 1000 * all[len(all)*99/100].Seconds()},
-		}, nil
-	}
-	return []figure{{a.Metric, float64(len(all)*list[0].entries) / took.Seconds()}}, nil
+	err = group.Wait()
+	took = time.Since(began)
+	return slices.Concat(latencies...), took, err
 }
 
 // bulk is one COPY, and then the first scan of its rows.

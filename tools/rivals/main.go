@@ -2,6 +2,7 @@
 //
 //	go run ./tools/rivals -walle ./walle
 //	go run ./tools/rivals -walle ./walle -against postgresql -rounds 5 copy
+//	go run ./tools/rivals -walle ./walle -against postgresql -duration 1s -settle 400ms queries statements followers
 //
 // It starts three servers of each system on loopback, and removes them and their data at the end. Each system syncs an
 // entry on two servers before it acknowledges it. The systems take turns, and only the ratios within a round count.
@@ -11,6 +12,8 @@
 //
 //	load      the loads; session: the loop that keeps appends in flight
 //	jobs      the load of workers, and how each system serves it
+//	application, followers
+//	          what applications send to streams with columns and keys
 //	walle, postgresql, nats, valkey
 //	          how each is started and appended to; sql: the client of the first two
 package main
@@ -37,6 +40,8 @@ type options struct {
 	duration   time.Duration
 	settle     time.Duration
 	rows, jobs int
+	events     int
+	followers  int
 	loads      []string
 }
 
@@ -47,12 +52,14 @@ func main() {
 	flag.StringVar(&o.against, "against", "postgresql,valkey,nats", "the other `systems`")
 	flag.StringVar(&o.dir, "dir", os.TempDir(), "`directory` for the servers' data, on the disk to measure")
 	flag.IntVar(&o.rounds, "rounds", 3, "how often each system runs each load")
-	flag.DurationVar(&o.duration, "duration", 3*time.Second, "how long a turn of appends lasts")
+	flag.DurationVar(&o.duration, "duration", 3*time.Second, "how long a turn of appends or statements lasts")
 	flag.DurationVar(&o.settle, "settle", 3*time.Second, "the longest wait for an idle machine before a turn")
 	flag.IntVar(&o.rows, "rows", 500_000, "how many rows a turn of copy writes and scans")
 	flag.IntVar(&o.jobs, "jobs", 100_000, "the backlog of a turn of jobs or locks, which ends early if that is done")
+	flag.IntVar(&o.events, "events", 1_000_000, "how many rows queries and statements read from")
+	flag.IntVar(&o.followers, "followers", 1000, "how many sessions follow a key each")
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "usage: rivals [flags] [one] [sessions] [window] [copy] [jobs] [locks]")
+		fmt.Fprintf(os.Stderr, "usage: rivals [flags] [%s]\n", strings.Join(loadNames, "] ["))
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -96,6 +103,9 @@ func (o *options) entrants() ([]entrant, error) {
 func (o *options) run(ctx context.Context, s *rig.Site) error {
 	if o.rounds < 1 || o.rows < 1 || o.jobs < batchSize || o.duration <= 0 {
 		return errors.New("-rounds, -rows and -duration must be positive, and -jobs at least a batch")
+	}
+	if o.followers < 1 || o.events < 1 || o.events%eventsPerKey != 0 {
+		return fmt.Errorf("-followers must be positive, and -events a positive multiple of %d", eventsPerKey)
 	}
 	loads, err := loadsNamed(o.loads)
 	if err != nil {

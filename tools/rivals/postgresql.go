@@ -38,6 +38,11 @@ func (p *postgresql) start(ctx context.Context, s *rig.Site) (string, error) {
 	}
 	p.sqlClient = sqlClient{addr: hosts[0].Addr(0), url: all[0].DSN(), shared: true, create: []string{
 		"CREATE TABLE IF NOT EXISTS {log} (entry_id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, data bytea)"}}
+	p.schema.before = []string{
+		"CREATE TABLE orders (entry_id bigserial, id bigint PRIMARY KEY, kind text, body jsonb)",
+		"CREATE TABLE events (entry_id bigserial PRIMARY KEY, " + eventColumns + ")",
+	}
+	p.schema.after = []string{"CREATE INDEX ON events (k, entry_id)", "VACUUM ANALYZE events", "CHECKPOINT"}
 	return versionWhenReady(ctx, func(ctx context.Context) error {
 		return p.holds(ctx, "SELECT count(*) = 2 FROM pg_stat_replication WHERE sync_state = 'quorum'")
 	}, filepath.Join(pg.Bin, "postgres"), "--version")

@@ -11,6 +11,7 @@ type walle struct {
 	sqlClient
 	program string
 	old     bool // it may lack workers
+	nodes   []*rig.Node
 }
 
 func (w *walle) start(ctx context.Context, s *rig.Site) (string, error) {
@@ -24,5 +25,10 @@ func (w *walle) start(ctx context.Context, s *rig.Site) (string, error) {
 	}
 	n := cluster.Nodes[0]
 	w.sqlClient = sqlClient{addr: n.SQL, url: n.URL(), create: []string{"CREATE STREAM {log}", "CLAIM STREAM {log}"}}
+	w.nodes = cluster.Nodes
+	w.schema.before = []string{
+		"CREATE STREAM orders (id bigint PRIMARY KEY, kind text, body jsonb) WITH (writers = 'any')",
+		"CREATE STREAM events (" + eventColumns + ") WITH (writers = 'any', key = 'k')",
+	}
 	return versionWhenReady(ctx, func(ctx context.Context) error { return n.Do(ctx) }, w.program, "version")
 }

@@ -24,6 +24,9 @@
 #ifndef DAMAGE
 #define DAMAGE 0        /* 1: committed entries become unreadable, but never their last copy */
 #endif
+#ifndef FORGETS
+#define FORGETS 0       /* 1: histories forget their old terms */
+#endif
 
 mtype = {
     LongestLog,         /* a claim chooses the longest log */
@@ -35,6 +38,7 @@ mtype = {
     SummaryNoPromise,   /* a replica adopts a summary without promising its term */
     UncheckedFetch,     /* a gap is filled without checking the chain */
     TrimUncommitted,    /* a replica trims entries that it does not know to be committed */
+    ForgetAtCommit,     /* a history forgets the terms of all committed entries, even while a member is away */
     WiderGap            /* the gap of a damaged entry includes the entry above it */
 };
 
@@ -49,6 +53,7 @@ typedef Replica {
     bool toNoClaim;         /* the promise came with a summary */
     byte history[BEYOND + 1];
     byte entry[ENTRIES + 1];    /* the term of each stored entry; 0 in a gap, up to the base, and above the tail */
+    byte complete;          /* it has reported that it has the log up to here, and knows it to be committed */
     byte base;
     byte tail
 };
@@ -63,6 +68,7 @@ typedef Writer {
 
 Replica replica[3];
 Writer writer[TERMS + 1];
+byte forgotten;             /* the history that a Begin carries may lack the terms up to this id */
 
 /* What an observer of all messages knows. */
 byte committed[ENTRIES + 1];    /* the term of each committed entry */
@@ -187,6 +193,8 @@ proctype Link(byte t, r) {
     /* Begin. */
     :: d_step { obeys && W.start && !begun ->
            truncate(W.history[i], W.start - 1);
+           /* Where it cannot compare its log, it keeps only what it knows to be committed, and fetches the rest. */
+           for (i : R.complete + 1 .. min(forgotten, R.tail)) { R.entry[i] = 0 }
            for (i : 1 .. BEYOND) { R.history[i] = W.history[i] }
            acknowledge();
            printf("n%d begins term %d, with tail %d\n", r, t, R.tail) }
@@ -261,6 +269,13 @@ proctype Repair(byte r, id) {
            R.base = id;
            R.entry[id] = 0;
            printf("n%d trims %d\n", r, id) }
+
+    /* It forgets the term of an entry that every member has reported as complete. */
+    :: d_step { FORGETS && id == R.complete + 1 && mayKnow(r, id) && keeps(r, id) -> R.complete = id;
+           printf("n%d is complete up to %d\n", r, id) }
+    :: d_step { id > forgotten && R.complete >= id && (min(Left.complete, Right.complete) >= id || rejected(ForgetAtCommit)) ->
+           forgotten = id;
+           printf("n%d forgets the terms up to %d\n", r, id) }
 
     /* Damage becomes a gap. */
     :: d_step { DAMAGE && mayKnow(r, id) && count(keeps, id) >= 2 ->

@@ -23,6 +23,7 @@ var scopes = []struct {
 	{"log", "TERMS=3 ENTRIES=2", long},
 	{"log", "TERMS=3 ENTRIES=1 GAPS=1 TRIMS=1", long},
 	{"log", "TERMS=2 ENTRIES=2 GAPS=1 TRIMS=1 DAMAGE=1", long},
+	{"log", "TERMS=2 ENTRIES=2 GAPS=1 FORGETS=1", long},
 	{"leases", "TERMS=2", small},
 	{"leases", "TERMS=3 REPLICAS=1", small},
 	{"leases", "TERMS=3 RESTARTS=0", long},
@@ -30,6 +31,7 @@ var scopes = []struct {
 	{"members", "TERMS=2", small},
 	{"members", "TERMS=3 REPLICAS=1", small},
 	{"members", "TERMS=4 REPLICAS=1", long},
+	{"recovery", "BOUND=2 LEASE=4", small},
 	{"names", "CHANGES=1 RESTARTS=1", small},
 	{"names", "CHANGES=3 SWITCHES=1 REPLICAS=1", small},
 	{"names", "CHANGES=1 MOVES=1 REPLICAS=1 APPENDS=0", small},
@@ -38,6 +40,9 @@ var scopes = []struct {
 	{"names", "CHANGES=1 MOVES=1 APPENDS=0", long},
 	{"names", "CHANGES=1 MOVES=1 REPLICAS=1 RESTARTS=1", long},
 	{"names", "CHANGES=1 MOVES=2 REPLICAS=1 APPENDS=0", long},
+	{"holders", "CLAIMS=2 TERMS=2", small},
+	{"holders", "CLAIMS=2 TERMS=3", long},
+	{"holders", "CLAIMS=3 TERMS=2", long},
 }
 
 // A variant is a rejected design. Its definitions lie within one of the scopes, so the design is what makes it fail.
@@ -47,6 +52,7 @@ type variant struct {
 }
 
 var variants = []variant{
+	{"terms", "AddressByNode", "", "I0", long},
 	{"terms", "AnswerBeforeSync", "", "I1", small},
 	{"terms", "PromiseTwice", "", "I1", long},
 	{"terms", "TokenBeforeMajority", "", "I1", long},
@@ -64,6 +70,7 @@ var variants = []variant{
 	{"log", "SummaryNoPromise", "TERMS=2 GAPS=1", "I5", long},
 	{"log", "UncheckedFetch", "TERMS=2 DAMAGE=1", "I6", long},
 	{"log", "TrimUncommitted", "TERMS=1 TRIMS=1", "I3", long},
+	{"log", "ForgetAtCommit", "TERMS=2 FORGETS=1", "I5", long},
 	{"log", "WiderGap", "TERMS=1 DAMAGE=1", "I5", small},
 
 	{"leases", "ForceDoesNotWait", "", "I8", long},
@@ -78,6 +85,10 @@ var variants = []variant{
 	{"members", "VotesAsCopies", "", "I5", long},
 	{"members", "TrustCatalog", "REPLICAS=1", "I5", small},
 
+	{"recovery", "SurvivorsOnly", "", "I8", long},
+	{"recovery", "WholeLease", "", "I8", long},
+	{"recovery", "LeaseInCatalog", "", "I8", long},
+
 	{"names", "FreeAtOnce", "APPENDS=0", "FreshLookup", small},
 	{"names", "HoldersOnly", "APPENDS=0", "FreshLookup", long},
 	{"names", "HoldersFirst", "", "InformedWriter", small},
@@ -91,6 +102,10 @@ var variants = []variant{
 	{"names", "StartingConfirms", "RESTARTS=1 APPENDS=0", "FreshLookup", long},
 	{"names", "LookupByVersion", "CHANGES=2 RECOVERIES=1 APPENDS=0", "FreshLookup", long},
 	{"names", "AwaitByVersion", "CHANGES=2 RECOVERIES=1 APPENDS=0", "FreshLookup", long},
+
+	{"holders", "AnyMajority", "", "FoundWriter", long},
+	{"holders", "PromiseFollows", "", "FoundWriter", long},
+	{"holders", "AllSuffice", "", "FoundWriter", long},
 }
 
 // The invariants must hold in every state of each scope.

@@ -1,5 +1,6 @@
 /*
- * Terms: a term has at most one writer (I1). This is the smallest model, and the one to read first.
+ * Terms: a term has at most one writer (I1), and a claim gets only the answers that are meant for it (I0). Read this
+ * model first.
  *
  * Claims ask three replicas for promises, at any term. A replica can crash at any time, and then forgets what it has not
  * synced. Each line that begins with :: is a step, which can happen whenever the condition before its arrow holds. Spin tries
@@ -15,12 +16,13 @@
 #endif
 
 mtype = {
+    AddressByNode,      /* an answer is addressed to the node of its claim, without the claim's nonce */
     AnswerBeforeSync,   /* a replica answers before its promise is durable */
     PromiseTwice,       /* it promises its present term to a second claim */
     TokenBeforeMajority /* a client is told a term that its claim is only trying to get */
 };
 
-hidden byte I1;
+hidden byte I0, I1;
 
 #define ALL 7           /* the set of all three replicas */
 
@@ -33,7 +35,10 @@ Claim claims[CLAIMS + 1];
 byte writerOf[TERMS + 1];   /* the claim whose client has been told each term as its token */
 
 #define C claims[c]
-#define isForClaim(promise)  (promise.term == C.term && promise.to == c)
+
+/* Claims 1 and 2 are on the same node, for example before and after its restart. */
+#define address(claim)       (rejected(AddressByNode) -> (claim + 1) / 2 : claim)
+#define isForClaim(promise)  (promise.term == C.term && address(promise.to) == address(c))
 
 proctype Claimant(byte c) {
     do
@@ -57,7 +62,9 @@ proctype Link(byte c, r) {
            printf("n%d promises term %d to claim %d\n", r, C.term, c) }
 
     /* Promise. */
-    :: d_step { isForClaim(memory[r]) && (isForClaim(disk[r]) || rejected(AnswerBeforeSync)) -> add(C.promises, r);
+    :: d_step { isForClaim(memory[r]) && (isForClaim(disk[r]) || rejected(AnswerBeforeSync)) ->
+           check(I0, memory[r].to == c);
+           add(C.promises, r);
            printf("claim %d gets the promise of n%d\n", c, r) }
     od
 }

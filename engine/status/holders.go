@@ -104,5 +104,31 @@ func (search HolderSearch) holdersIn(config replication.Configuration, answers n
 		follows := ok && s.Claim == claims[0].Claim && s.Last == s.Promised
 		return follows || (free[n] && answers.Took(n))
 	}
-	return holders, config.Majority(excludesOthers) || !slices.ContainsFunc(config.Nodes(), func(n replication.NodeID) bool { return !free[n] && held[n].Claim.IsZero() })
+	isSilent := func(n replication.NodeID) bool { return !free[n] && held[n].Claim.IsZero() }
+	allSuffice := !slices.ContainsFunc(config.Nodes(), isSilent) && !mayHideWriter(config, answers, claims)
+	return holders, config.Majority(excludesOthers) || allSuffice
+}
+
+// mayHideWriter reports whether a writer may go on, although none of the claims that the members name is its own:
+//
+//  1. A and B have granted the lease, and then promise a newer claim, which dies. C's grant has expired.
+//  2. The writer reaches C again, so its lease rests on B and C.
+//  3. A's grant expires, and the writer rises with A and C. Its lease has had no gap.
+//
+// This is the variant AllSuffice of spec/holders.pml.
+func mayHideWriter(config replication.Configuration, answers node.Answers, claims []replication.Status) bool {
+	var newest, lastBegun replication.Term
+	for _, c := range claims {
+		newest, lastBegun = max(newest, c.Promised), max(lastBegun, c.Last)
+	}
+	mayHide := func(n replication.NodeID) bool {
+		s, _ := answers[n].Msg.(replication.Status)
+		return s.Remaining > 0 && s.Last < s.Promised
+	}
+	isBehind := func(n replication.NodeID) bool {
+		s, hasReplica := answers[n].Msg.(replication.Status)
+		namesLastWriter := s.Remaining > 0 && s.Last == s.Promised && s.Last == lastBegun
+		return hasReplica && s.Promised < newest && !namesLastWriter
+	}
+	return config.Majority(mayHide) && slices.ContainsFunc(config.Nodes(), isBehind)
 }

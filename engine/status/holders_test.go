@@ -62,3 +62,27 @@ func TestHoldersOfShiftingLease(t *testing.T) {
 		}
 	}
 }
+
+// Members that have promised a newer claim no longer name the writer whose lease they have granted.
+func TestHoldersBehindNewerClaim(t *testing.T) {
+	expired := replication.Status{Promised: 1, Last: 1, Claim: replication.ClaimID{Node: 9, Nonce: 1}, Lease: time.Second}
+	granted := expired
+	granted.Remaining = time.Second
+	promised := granted
+	promised.Promised, promised.Claim.Node = 2, 8
+	config := replication.Configuration{Number: 1, Members: []replication.NodeID{1, 2, 3}}
+	for _, test := range []struct {
+		name  string
+		third replication.Status
+		known bool
+	}{
+		{"names the writer", granted, true},
+		{"has fenced the writer", promised, true},
+		{"would obey the writer again", expired, false},
+	} {
+		answers := node.Answers{1: {Msg: promised}, 2: {Msg: promised}, 3: {Msg: test.third}}
+		if holders, known := (HolderSearch{}).holdersIn(config, answers); known != test.known {
+			t.Errorf("the third member %s: holders %v, known %v", test.name, holders, known)
+		}
+	}
+}

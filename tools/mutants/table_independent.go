@@ -34,6 +34,16 @@ func independentMutants() []mutant {
 		{name: "the consumer of an independent stream asks only its own members",
 			dir: "catalog/state", file: "independent.go", rests: safe, test: inSim("TestIndependentConsumerAsksStream"),
 			old: "logs = append(logs, stream)", new: "_ = stream"},
+	}
+}
+
+// pendingMutants break the rules by which a change waits until an independent stream obeys it.
+func pendingMutants() []mutant {
+	const safe, live = "a name means one stream", "a stream needs only its members"
+	return []mutant{
+		{name: "the search for the writer ends although a newer claim hides it",
+			dir: "engine/status", file: "holders.go", rests: safe, test: test{"engine/status", "^TestHoldersBehindNewerClaim$"},
+			old: " && !mayHideWriter(config, answers, claims)", new: ""},
 		{name: "a change of an independent stream does not wait for the members",
 			dir: "catalog", file: "pending.go", rests: safe, test: inSim("TestIndependentChangeIsPending"),
 			old: "!q.ask(ctx, &c.cfg, d.Config.Nodes(), enough)", new: "q.here == nil"},
@@ -64,7 +74,7 @@ func independentMutants() []mutant {
 		{name: "a change of an independent stream looks for the writer before the members know",
 			dir: "catalog", file: "pending.go", rests: safe, test: inSim("TestIndependentClaimWhilePending"),
 			old: "q := p.informedOf(s.Lineage(), mark.Last)\n",
-			new: "q := p.informedOf(s.Lineage(), mark.Last)\nif err := st.awaitWriterInformed(ctx, d); err != nil { return err }\nmajorityRemains = false\n"},
+			new: "q := p.informedOf(s.Lineage(), mark.Last)\nif err := c.Statements.awaitWriterInformed(ctx, d); err != nil { return err }\nmajorityRemains = false\n"},
 		{name: "the new members alone confirm an independent stream that moves",
 			dir: "catalog", file: "names.go", rests: safe, test: inSim("TestIndependentRevertedMove"),
 			old: "d.Config.Nodes(), d.Config.Majority)", new: "d.Config.Nodes(), replication.Configuration{Members: d.Config.Members}.Majority)"},

@@ -98,6 +98,7 @@ func fold(
 	if p.AckedAt.IsZero() { // the log is empty, or from before a restart
 		return q, nil
 	}
+	q.Now.Wall = p.AckedAt.UnixMicro()
 	var head state.Dispatch
 	req := engine.ReadRequest{Stream: p.Log.ID, Config: p.Log.Config, From: last, To: last}
 	if err := readRecords(ctx, e, req, func(r state.Dispatch) error { head = r; return nil }); err != nil {

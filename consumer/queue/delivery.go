@@ -125,7 +125,11 @@ func (q *Queue) FindFinished(id replication.EntryID, token uint64) (*Item, Verdi
 func (q *Queue) Ack(it *Item) { q.finish(it) }
 
 // Renew starts the timeout of an Item that Find has returned again. It stays as long even if the option was lowered.
-func (q *Queue) Renew(it *Item) { q.move(it, InFlight, max(it.Wait, q.Retries.Timeout)) }
+func (q *Queue) Renew(it *Item) {
+	since := it.Since // it tells how long the handler has been running
+	q.move(it, InFlight, max(it.Wait, q.Retries.Timeout))
+	it.Since = since
+}
 
 // GrowingDelay stands for the delay that Retries give.
 const GrowingDelay time.Duration = -1

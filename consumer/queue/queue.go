@@ -42,7 +42,7 @@ type Item struct {
 	Attempts int
 	Worker   Worker        // of the last attempt
 	Error    string        // of the last attempt that failed
-	Since    int64         // the wall clock in µs when the Phase began or was renewed; only for people
+	Since    int64         // the wall clock in µs when the Phase began; only for people
 	Wait     time.Duration // its timeout or its delay
 
 	due      time.Duration // when Wait ends, by Time.Clock

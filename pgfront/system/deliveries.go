@@ -46,6 +46,7 @@ type deliveryRows struct {
 	name      string       // of the current one
 	errors    bool         // the session may see its errors, which often quote entries
 	items     []*queue.Item
+	recorded  queue.Time    // of their last record
 	kept      memory.Charge // for items
 	row       []query.Value
 	err       error
@@ -62,7 +63,7 @@ func (r *deliveryRows) Next(ctx context.Context) bool {
 	it := r.items[0]
 	since, due, failure := time.UnixMicro(it.Since), datum.Null, datum.Null
 	if it.Wait > 0 {
-		due = datum.Time(since.Add(it.Wait))
+		due = datum.Time(it.DueAt(r.recorded))
 	}
 	worker, node := datum.Null, datum.Null
 	if it.Worker != (queue.Worker{}) {
@@ -97,7 +98,7 @@ func (r *deliveryRows) load(ctx context.Context, d state.Desc) error {
 	if err := r.kept.Keep(r.session.Account(), bytes); err != nil {
 		return err
 	}
-	r.items = items
+	r.items, r.recorded = items, q.Now
 	slices.SortFunc(r.items, func(a, b *queue.Item) int { return cmp.Compare(a.ID, b.ID) })
 	return nil
 }

@@ -22,6 +22,9 @@ type WorkOptions struct {
 	Grace time.Duration
 	// Text makes [Entry.Raw] return PostgreSQL's text format, for programs that pass values on without knowing their types.
 	Text bool
+	// TimeLimit is how long a handler may run. After that its context ends, and its attempt has failed. Work no longer
+	// waits for that handler, nor counts it among Handlers, so the entry may come again while it still runs. Zero is no limit.
+	TimeLimit time.Duration
 }
 
 const (
@@ -51,8 +54,8 @@ const (
 func (c *Client) Work(
 	ctx context.Context, consumer string, opts WorkOptions, handle func(context.Context, Entry) error,
 ) error {
-	if opts.Handlers < 0 || opts.Handlers > maxBatch || opts.Grace < 0 {
-		return fmt.Errorf("invalid options: Handlers must be from 0 to %d, and Grace cannot be negative", maxBatch)
+	if opts.Handlers < 0 || opts.Handlers > maxBatch || opts.Grace < 0 || opts.TimeLimit < 0 {
+		return fmt.Errorf("invalid options: Handlers must be from 0 to %d, and Grace and TimeLimit cannot be negative", maxBatch)
 	}
 	opts.Handlers, opts.Grace = max(opts.Handlers, 1), cmp.Or(opts.Grace, defaultGrace)
 	ctx, cancel := either(ctx, c.ctx)
@@ -165,6 +168,7 @@ func (w *worker) attempt(working, ctx context.Context, d delivery) verdict {
 	d.entry.deadline.Store(int64(d.asked + d.timeout))
 	ctx, lose := context.WithCancelCause(ctx)
 	var keeper sync.WaitGroup
+	defer d.entry.deadline.Store(0) // for a handler that is abandoned
 	defer keeper.Wait()
 	running, returned := context.WithCancel(context.Background())
 	defer returned()
@@ -174,9 +178,28 @@ func (w *worker) attempt(working, ctx context.Context, d delivery) verdict {
 			return verdictOf(err, true)
 		}
 	}
-	err := w.handle(ctx, d.entry)
+	err := w.handleInTime(ctx, d.entry)
 	stopped := working.Err() != nil && errors.Is(err, context.Canceled) // the handler has used the context of Work
 	return verdictOf(err, stopped || ctx.Err() != nil || d.entry.Remaining() == 0)
+}
+
+// handleInTime calls the handler, and abandons it at the time limit.
+func (w *worker) handleInTime(ctx context.Context, e Entry) error {
+	if w.opts.TimeLimit == 0 {
+		return w.handle(ctx, e)
+	}
+	exceeded := fmt.Errorf("the handler has exceeded its time limit of %v", w.opts.TimeLimit)
+	ctx, abandon := context.WithCancelCause(ctx)
+	defer abandon(nil)
+	result := make(chan error, 1)
+	go func() { result <- w.handle(ctx, e) }()
+	select {
+	case err := <-result:
+		return err
+	case <-time.After(w.opts.TimeLimit):
+		abandon(exceeded)
+		return exceeded
+	}
 }
 
 // awaitOthers returns once d is the worker's only entry. The worker keeps d meanwhile, or each other worker would get d

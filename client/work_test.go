@@ -110,8 +110,11 @@ func TestWorkRenews_Slow(t *testing.T) {
 		return nil
 	})
 	f.until("the entry is out", func() bool { return f.deliveryField("due_at") != "" })
-	first := f.deliveryField("due_at")
+	first, since := f.deliveryField("due_at + interval '200ms'"), f.deliveryField("since")
 	f.until("it is renewed", func() bool { return f.deliveryField("due_at") > first && f.deliveryField("state") == "in_flight" })
+	if now := f.deliveryField("since"); now != since && f.deliveryField("attempts") == "1" {
+		t.Errorf("the renewal has moved since from %s to %s", since, now)
+	}
 	network.cut(true)
 	f.until("the handler is stopped", lost.Load)
 	network.cut(false)
@@ -310,4 +313,22 @@ func TestConsumeBatches(t *testing.T) {
 	if got := f.consumerField("entry_id"); got != fmt.Sprint(handled) {
 		t.Errorf("the position is %s, want %d", got, handled)
 	}
+}
+
+// TestWorkTimeLimit fails if a hung handler keeps its entry, uses no attempt, or holds up its worker.
+func TestWorkTimeLimit(t *testing.T) {
+	t.Parallel()
+	f := newQueue(t, 1, "timeout = '10min', max_attempts = 2")
+	var told atomic.Int32
+	stop := f.work(f.client(), client.WorkOptions{TimeLimit: 20 * time.Millisecond}, func(ctx context.Context, _ client.Entry) error {
+		<-ctx.Done()
+		told.Add(1)
+		<-t.Context().Done()
+		return nil
+	})
+	f.until("the entry is parked", func() bool { return f.deliveryField("state") == "parked" && told.Load() == 2 })
+	if got := f.deliveryField("error"); got != "the handler has exceeded its time limit of 20ms" {
+		t.Errorf("the error is %q", got)
+	}
+	stop()
 }

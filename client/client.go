@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Client talks to one cluster. Each claim, follower and observer has a connection of its own, and so has each stream
-// that it publishes to. The replicas of [Partitions] share theirs.
+// Client talks to one cluster. Each claim and observer has a connection of its own, and so has each stream that it
+// publishes to. The followers of a stream share a few connections, and so do the replicas of [Partitions].
 type Client struct {
 	// Logger receives a warning when the cluster stays unreachable or background work fails, and a debug message for
 	// each retry. If it is nil, slog.Default is used. Set it before you use the Client.
@@ -44,7 +44,8 @@ type Client struct {
 	idle      []*conn              // for short queries
 	hasSpares bool                 // closeSpares is going to run
 	pipelines map[stream]*pipeline // of Publish
-	running   sync.WaitGroup       // claims, replicas and pipelines
+	followers map[stream]*followers
+	running   sync.WaitGroup // claims, replicas and pipelines
 }
 
 const demoURL = "postgres://app@127.0.0.1:7432,127.0.0.1:7442,127.0.0.1:7452/walle"
@@ -68,7 +69,7 @@ func New(connString string) (*Client, error) {
 
 // NewFromConfig is like New, for a configuration from pgx.ParseConfig that you have adjusted, such as its TLS settings.
 func NewFromConfig(config *pgx.ConnConfig) *Client {
-	c := &Client{hosts: splitHosts(&config.Config), pipelines: make(map[stream]*pipeline)}
+	c := &Client{hosts: splitHosts(&config.Config), pipelines: make(map[stream]*pipeline), followers: make(map[stream]*followers)}
 	c.queries, c.retries = newGate(maxIdle), newGate(maxIdle)
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	return c

@@ -123,3 +123,22 @@ func ExampleConsumeOptions() {
 	}))
 	// Output: cannot read broken.png
 }
+
+func ExampleClient_FollowKey() {
+	execute("CREATE STREAM tracking (parcel int, state text) WITH (writers = 'any', key = 'parcel')")
+	execute("INSERT INTO tracking VALUES (7, 'sent'), (8, 'sent'), (7, 'delivered')")
+	c := connect()
+	defer c.Close()
+	for entry, err := range c.FollowKey(ctx, "tracking", 7, client.Position{}) {
+		check(err)
+		var state string
+		check(entry.Scan(nil, &state))
+		fmt.Println(entry.Entry, state)
+		if state == "delivered" {
+			break
+		}
+	}
+	// Output:
+	// 1 sent
+	// 3 delivered
+}

@@ -33,7 +33,13 @@ type Entry struct {
 // The sequence ends with an error: the cause of ctx, ErrTrimmed, ErrDiverged, or one from the cluster. It never skips
 // an entry, and never continues in another stream that has got the name.
 func (c *Client) Follow(ctx context.Context, name string, after Position) iter.Seq2[Entry, error] {
-	return c.entries(ctx, stream(name), after, forever)
+	return c.follow(ctx, stream(name), nil, after)
+}
+
+// FollowKey is like Follow, but yields only the entries that have a key. The key can have any form that pgx accepts as a
+// parameter. Thousands of followers of one stream need only a few connections, and a slow one holds up no other.
+func (c *Client) FollowKey(ctx context.Context, name string, key any, after Position) iter.Seq2[Entry, error] {
+	return c.follow(ctx, stream(name), &key, after)
 }
 
 // Read is like Follow, but ends after the entries that were acknowledged when it began.
@@ -78,21 +84,27 @@ var errBreak = errors.New("the loop has ended")
 
 func (c *Client) entries(ctx context.Context, s stream, after Position, until int64) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		ctx, cancel := either(ctx, c.ctx)
-		defer cancel()
-		r := &reader{client: c, ctx: ctx, stream: s, at: after, until: until, yield: yield}
-		r.fromOldest = after == Position{}
-		if after.Entry < 0 {
-			yield(Entry{}, fmt.Errorf("a position cannot have the negative entry %d", after.Entry))
-			return
-		}
-		err := c.ask(ctx, s, r.read)
-		if hasCode(err, codeNoStream) && r.at.Stream != 0 {
-			err = s.diverged("it was dropped or renamed: %w", err)
-		}
-		if err != nil && err != errBreak {
-			yield(Entry{}, err)
-		}
+		c.iterate(ctx, s, after, until, yield, func(r *reader) error { return c.ask(r.ctx, s, r.read) })
+	}
+}
+
+// iterate lets run drive a new reader, and yields the error with which it ends.
+func (c *Client) iterate(
+	ctx context.Context, s stream, after Position, until int64, yield func(Entry, error) bool, run func(*reader) error,
+) {
+	if after.Entry < 0 {
+		yield(Entry{}, fmt.Errorf("a position cannot have the negative entry %d", after.Entry))
+		return
+	}
+	ctx, cancel := either(ctx, c.ctx)
+	defer cancel()
+	r := &reader{client: c, ctx: ctx, stream: s, at: after, fromOldest: after == Position{}, until: until, yield: yield}
+	err := run(r)
+	if r.at.Stream != 0 {
+		err = s.divergedIfGone(err)
+	}
+	if err != nil && err != errBreak {
+		yield(Entry{}, err)
 	}
 }
 
@@ -117,20 +129,9 @@ type reader struct {
 // read continues on a connection. It begins at the last entry again, to see that it is still the same.
 func (r *reader) read(conn *conn) error {
 	r.conn, r.verified, r.idleSince, r.missing = conn, false, time.Time{}, false
-	e, err := r.stream.extent(conn)
-	if err == nil {
-		err = r.check(e)
-	}
+	e, err := r.locate(conn)
 	if err != nil {
 		return err
-	}
-	r.at.Stream = e.last.Stream
-	if r.fromOldest {
-		r.at.Entry = e.first - 1
-	}
-	if r.at.Entry+1 < e.first {
-		return fmt.Errorf("%w: stream %q begins at entry %d, and entry %d is needed",
-			ErrTrimmed, string(r.stream), e.first, r.at.Entry+1)
 	}
 	if r.until == present {
 		r.until = e.last.Entry
@@ -153,6 +154,26 @@ func (r *reader) read(conn *conn) error {
 		err = temporaryError{err} // the next attempt sees whether an entry that is needed has gone
 	}
 	return interruptedIf(r.at != began || !r.idleSince.IsZero(), err)
+}
+
+// locate checks that the stream keeps the entries after the position, and completes the position.
+func (r *reader) locate(conn *conn) (extent, error) {
+	e, err := r.stream.extent(conn)
+	if err == nil {
+		err = r.check(e)
+	}
+	if err != nil {
+		return e, err
+	}
+	r.at.Stream = e.last.Stream
+	if r.fromOldest {
+		r.at.Entry = e.first - 1
+	}
+	if r.at.Entry+1 < e.first {
+		return e, fmt.Errorf("%w: stream %q begins at entry %d, and entry %d is needed",
+			ErrTrimmed, string(r.stream), e.first, r.at.Entry+1)
+	}
+	return e, nil
 }
 
 func (c *conn) askForBatches() (err error) {
@@ -187,23 +208,23 @@ func (r *reader) entry(e Entry) error {
 	case e.Entry == r.at.Entry && e.Term == r.at.Term:
 		return nil
 	case e.Entry == r.at.Entry || e.Term < r.at.Term:
-		return r.stream.diverged("entry %d has term %d, and the position has term %d", e.Entry, e.Term, r.at.Term)
+		return r.wrongTerm(e.Position)
 	case e.Entry != r.at.Entry+1:
 		return r.conn.fail(fmt.Errorf("it has sent entry %d after entry %d", e.Entry, r.at.Entry))
 	case e.Term != r.at.Term && r.at.Term != 0 && !r.idleSince.IsZero():
 		// A recovery during the pause may have replaced the last entry. Starting again compares it.
 		return temporaryError{errors.New("the stream has a new term")}
 	}
-	e.Stream = r.at.Stream
-	if r.versioned {
-		e.Version = bigint(e.row.values[0])
-		e.row.columns, e.row.values = e.row.columns[1:], e.row.values[1:]
-	}
+	e.complete(r.at.Stream, r.versioned)
 	r.at, r.fromOldest, r.idleSince, r.missing = e.Position, false, time.Time{}, false
 	if !r.yield(e, nil) {
 		return errBreak
 	}
 	return nil
+}
+
+func (r *reader) wrongTerm(e Position) error {
+	return r.stream.diverged("entry %d has term %d, and the position has term %d", e.Entry, e.Term, r.at.Term)
 }
 
 // verify checks, once the scan has begun, that the name has not passed to another stream just before that. It
@@ -253,8 +274,8 @@ func (r *reader) heartbeat() error {
 const epoch = 946_684_800_000_000
 
 // scan runs a query that returns all columns of a stream. After an error the connection is unusable.
-func (c *conn) scan(sql string, heartbeat func() error, visit func(Entry) error) error {
-	c.send(sql)
+func (c *conn) scan(sql string, heartbeat func() error, visit func(Entry) error, args ...any) error {
+	c.send(sql, args...)
 	var columns []pgconn.FieldDescription // nil for a stream of bytes
 	err := c.flush()
 	for err == nil {

@@ -19,6 +19,25 @@ type row struct {
 	scanned *positions // of its Client
 }
 
+// complete adds what a scanned row does not say about itself: its stream, and whether its first column is the version.
+func (e *Entry) complete(stream int64, versioned bool) {
+	e.Stream = stream
+	if versioned {
+		e.Version = bigint(e.row.values[0])
+		e.row.columns, e.row.values = e.row.columns[1:], e.row.values[1:]
+	}
+}
+
+// size estimates the bytes that an entry takes in memory.
+func (e Entry) size() int {
+	_, values := e.Raw()
+	bytes := 160 + 24*len(values)
+	for _, v := range values {
+		bytes += len(v)
+	}
+	return bytes
+}
+
 // typeMaps exist because a pgtype.Map is not safe for concurrent use.
 var typeMaps = sync.Pool{New: func() any { return pgtype.NewMap() }}
 

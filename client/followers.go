@@ -1,0 +1,138 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"sync"
+	"sync/atomic"
+)
+
+// pageReaders is how many followers of one stream may read a page at the same time.
+const pageReaders = 2
+
+// followers are a client's followers of one stream. Each reads pages until it has reached the tail, and then takes its
+// entries from their common feed. If it falls behind the feed, it reads pages again. Ids have no holes, so a position is
+// enough to change from one source to the other without a gap.
+//
+// Most programs have one follower of a stream. So one follower without a key reads from a connection of its own, which
+// is faster when it is behind.
+type followers struct {
+	client    *Client
+	stream    stream
+	count     int // guarded by Client.mu
+	hasDirect atomic.Bool
+	reading   chan struct{} // holds a token for each follower that reads a page
+
+	mu   sync.Mutex
+	feed *feed // the newest
+}
+
+// follow is Follow, or FollowKey if key is not nil.
+func (c *Client) follow(ctx context.Context, s stream, key *any, after Position) iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		all, leave := c.followersOf(s)
+		defer leave()
+		if key == nil && all.hasDirect.CompareAndSwap(false, true) {
+			defer all.hasDirect.Store(false)
+			c.entries(ctx, s, after, forever)(yield)
+			return
+		}
+		c.iterate(ctx, s, after, forever, yield, func(r *reader) error { return all.serve(newPager(r, key)) })
+	}
+}
+
+func (c *Client) followersOf(s stream) (all *followers, leave func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.followers[s] == nil {
+		c.followers[s] = &followers{client: c, stream: s, reading: make(chan struct{}, pageReaders)}
+	}
+	all = c.followers[s]
+	all.count++
+	return all, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		all.count--
+		if all.count == 0 {
+			delete(c.followers, s)
+		}
+	}
+}
+
+// serve runs one follower's loop.
+func (all *followers) serve(p *pager) error {
+	for {
+		next, err := all.readPage(p)
+		if err != nil {
+			return err
+		}
+		for _, e := range next.entries {
+			if p.ctx.Err() != nil {
+				return context.Cause(p.ctx)
+			}
+			if !p.yield(e, nil) {
+				return errBreak
+			}
+		}
+		if next.isLast {
+			if err := all.serveFromFeed(p.reader, next.schema, next.wanted); err != errLeftFeed {
+				return err
+			}
+		}
+	}
+}
+
+// readPage keeps its turn while it retries, so that an outage does not make a thousand followers connect.
+func (all *followers) readPage(p *pager) (next page, err error) {
+	select {
+	case all.reading <- struct{}{}:
+		defer func() { <-all.reading }()
+	case <-p.ctx.Done():
+		return page{}, context.Cause(p.ctx)
+	}
+	err = all.client.ask(p.ctx, all.stream, func(conn *conn) (err error) {
+		next, err = p.next(conn)
+		return err
+	})
+	return next, err
+}
+
+func (all *followers) serveFromFeed(r *reader, sc schema, wanted filter) error {
+	f := all.join(sc, r.at)
+	defer all.leave(f)
+	for {
+		e, err := f.next(r.ctx, &r.at, wanted)
+		if err != nil {
+			return err
+		}
+		if !r.yield(e, nil) {
+			return errBreak
+		}
+	}
+}
+
+// join returns a feed of the given schema. If there is none, it starts one after a position.
+func (all *followers) join(sc schema, after Position) *feed {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.feed == nil || !all.feed.schema.equal(sc) || all.feed.hasEnded() {
+		ctx, stop := context.WithCancel(context.Background())
+		all.feed = newFeed(sc, after, stop)
+		go all.client.entries(ctx, all.stream, after, forever)(all.feed.add)
+	}
+	all.feed.users++
+	return all.feed
+}
+
+func (all *followers) leave(f *feed) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	f.users--
+	if f.users > 0 {
+		return
+	}
+	f.stop()
+	if all.feed == f {
+		all.feed = nil
+	}
+}

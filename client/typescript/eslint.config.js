@@ -1,8 +1,8 @@
-import js from "@eslint/js";
-import { defineConfig } from "eslint/config";
-import ts from "typescript-eslint";
+const js = require("@eslint/js");
+const { defineConfig } = require("eslint/config");
+const ts = require("typescript-eslint");
 
-export default defineConfig(
+module.exports = defineConfig(
   { ignores: ["**/dist"] },
   {
     files: ["**/*.ts"],

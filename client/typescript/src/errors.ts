@@ -6,7 +6,7 @@ export class WalleError extends Error {
 /** No node has served the call in time. Nothing was appended. */
 export class Unavailable extends WalleError {}
 
-/** The rows may or may not be in the stream. */
+/** The rows may or may not be in the stream, or a statement of execute may or may not have run. */
 export class UnknownOutcome extends WalleError {}
 
 /** A unique key exists, or a version is not the next one of its key. Nothing was appended. */
@@ -36,3 +36,6 @@ export class Postpone extends WalleError {
     if (Number.isNaN(this.delayMs)) throw new RangeError("the delay is not a number");
   }
 }
+
+/** A leader's follow without wait was stopped before the end of the stream. Leave it to lead. */
+export class Stopped extends WalleError {}

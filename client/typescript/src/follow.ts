@@ -1,99 +1,123 @@
-import { Diverged, Trimmed } from "./errors.js";
-import { now } from "./lease.js";
-import { Temporary } from "./nodes.js";
-import { hasCode, isTrimmed, type Session } from "./session.js";
-import { describe, quote, type StoredRow } from "./stream.js";
-import type { Entry, Position } from "./types.js";
+// The followers of a client.
+//
+//     own reads, on three shared sessions           the feed, on one session
+//     ------------------------------------>|[page][page][page]|<- LISTEN
+//     new and slow followers                 followers that     followers that wait,
+//                                            are a bit behind   by key
+//
+// A follower has no queue, only a position and one page. Both sources return the page that begins at that position, so
+// the follower can change between them at any time without a gap.
 
-const MAX_PAGE = 512;
+import type { Cursor } from "./cursor.js";
+import { Feed } from "./feed.js";
+import { clamp } from "./lease.js";
+import type { Nodes } from "./nodes.js";
+import { entryIdOf, type FullPosition, MAX_PAGE_BYTES, type Page, toEntry } from "./page.js";
+import { Pool } from "./pool.js";
+import { PATIENCE } from "./session.js";
+import type { Entry } from "./types.js";
 
-/**
- * Reads page by page, so the node keeps nothing for a slow reader, and each page has the present columns.
- * The reads are linearizable, so a node that is cut off from its peers fails them, and does not seem idle.
- */
-export class Follower<R> {
-  #at: Required<Position>;
-  #fromOldest: boolean;
-  #tail?: bigint; // at the last check
-  #limit = 1;
+const READERS = 3;
+const CLOSE_READERS_AFTER = 2000;
+const ALL_PAGES_BYTES = 32 << 20;
 
-  constructor(readonly session: Session, readonly name: string, after?: Position) {
-    const { entryId, term = 0n, stream = 0n } = after ?? { entryId: 0n };
-    if (entryId < 0) throw new RangeError(`a position cannot have the negative entry ${entryId}`);
-    this.#at = { entryId: BigInt(entryId), term: BigInt(term), stream: BigInt(stream) }; // pg returns them as strings
-    this.#fromOldest = !after;
+/** What the followers of one stream share. Streams share nothing, so one that is unavailable holds up no other. */
+class Hub {
+  followers = 0;
+  #feed?: Feed;
+  readonly #readers: Pool;
+  #idle?: NodeJS.Timeout;
+
+  constructor(readonly nodes: Nodes, readonly name: string) {
+    this.#readers = new Pool(nodes, READERS);
   }
 
-  async *run(wait: boolean, stopped: () => boolean): AsyncGenerator<Entry<R>, void> {
-    const next = async (): Promise<StoredRow[]> =>
-      (await this.session.nodes.persist(() => this.#page(), stopped)) ?? [];
+  /** The bytes that a follower's page may have. */
+  get budget(): number {
+    return clamp(ALL_PAGES_BYTES / this.followers, 1, MAX_PAGE_BYTES);
+  }
+
+  /** Reads one follower's next page. It keeps the session through failures, so that only a few followers retry. */
+  async read(cursor: Cursor, signal: AbortSignal): Promise<Page | undefined> {
+    if (signal.aborted) return undefined;
     try {
-      await next();
-      const end = wait ? Infinity : (this.#tail ?? 0);
-      while (this.#at.entryId < end && !stopped()) {
-        for (const { entry_id: entryId, term, appended_at: appendedAt, ...row } of await next()) {
-          if (stopped() || entryId > end) return;
-          [this.#at, this.#fromOldest] = [{ ...this.#at, entryId, term }, false];
-          yield { entryId, position: this.#at, appendedAt, row: row as R };
+      return await this.#readers.borrow({ timeoutMs: Infinity, patience: PATIENCE, signal }, (session) =>
+        this.nodes.persist(() => cursor.next(session, this.budget), () => signal.aborted),
+      );
+    } catch (error) {
+      if (error !== signal.reason) throw error;
+    } finally {
+      clearTimeout(this.#idle);
+      this.#idle = setTimeout(() => this.#readers.closeIdle(), CLOSE_READERS_AFTER).unref();
+    }
+  }
+
+  join(at: FullPosition): Feed {
+    if (this.followers === 1) this.#readers.closeIdle();
+    if (!this.#feed || this.#feed.ended) this.#feed = new Feed(this.nodes, this.name, at, () => this.followers);
+    return this.#feed;
+  }
+
+  close(): void {
+    clearTimeout(this.#idle);
+    this.#feed?.end();
+    this.#readers.close();
+  }
+}
+
+export class Followers {
+  readonly #hubs = new Map<string, Hub>();
+
+  constructor(readonly nodes: Nodes) {}
+
+  /** Yields the entries after the cursor. Returns true at their end, and false if the signal has come first. */
+  async *run<R>(cursor: Cursor, wait: boolean, signal: AbortSignal): AsyncGenerator<Entry<R>, boolean> {
+    const hub = this.#hubs.get(cursor.name) ?? new Hub(this.nodes, cursor.name);
+    this.#hubs.set(cursor.name, hub);
+    hub.followers++;
+    try {
+      if (!(await hub.read(cursor, signal))) return false;
+      const end = wait ? Infinity : cursor.stream!.tail;
+      for await (const page of pages(hub, cursor, end, signal)) {
+        for (const row of page.rows) {
+          if (entryIdOf(row) > end) return true;
+          if (signal.aborted) return false;
+          yield toEntry<R>(page, row, page.end.stream);
         }
       }
+      return cursor.at.entryId >= end;
     } finally {
-      this.session.close();
+      if (--hub.followers === 0) {
+        this.#hubs.delete(cursor.name);
+        hub.close();
+      }
     }
   }
 
-  /** Returns the next rows, if any. The first call only checks the position. */
-  async #page(): Promise<StoredRow[]> {
-    await this.session.open();
-    try {
-      const rows = this.#tail === undefined ? [] : await this.#read();
-      await this.#check(); // afterwards, so that it covers a recovery or a rename just before the read
-      return rows[0]?.entry_id === this.#at.entryId + 1n ? rows : [];
-    } catch (cause) {
-      if (hasCode(cause, "42P01") && this.#at.stream) throw this.#diverged("was dropped or renamed");
-      if (!isTrimmed(cause)) throw cause;
-      this.session.close();
-      this.#tail = undefined; // the check tells whether an entry that is needed has gone
-      throw new Temporary(String(cause));
-    }
+  close(): void {
+    for (const hub of this.#hubs.values()) hub.close();
   }
+}
 
-  async #read(): Promise<StoredRow[]> {
-    const [stream, last] = [quote(this.name), this.#at.entryId];
-    if (last === this.#tail) {
-      const tail = `SELECT entry_id FROM tail('${stream.replaceAll("'", "''")}', ${last + 1n})`;
-      await this.session.execute(`BEGIN; DECLARE arrival CURSOR FOR ${tail}; FETCH 1 FROM arrival; COMMIT`);
-    }
-    // Pages grow while they are quick, and are small again after a failure: entries may have megabytes.
-    const [began, limit] = [now(), this.#limit];
-    this.#limit = 1;
-    const sql = `SELECT * FROM ${stream} WHERE entry_id BETWEEN $1 AND $2`;
-    const rows = await this.session.query<StoredRow>(sql, [last + 1n, last + BigInt(limit)]).catch((error: unknown) => {
-      if (!hasCode(error, "XX001")) throw error;
-      return this.session.query<StoredRow>(sql, [last + 1n, last + 1n]); // the entries before a lost one come first
-    });
-    this.#limit = now() - began < 500 ? Math.min(MAX_PAGE, 2 * rows.length + 8) : Math.ceil(limit / 2);
-    return rows;
+/** Yields pages up to an entry, which may be Infinity, or until the signal. */
+async function* pages(hub: Hub, cursor: Cursor, end: number | bigint, signal: AbortSignal): AsyncGenerator<Page> {
+  // The tail before the last read. The present one of a busy stream is always ahead, so the follower would never join.
+  let tail = cursor.stream!.tail;
+  while (cursor.at.entryId < end && !signal.aborted) {
+    if (cursor.at.entryId >= tail) yield* sharedPages(hub, cursor, signal);
+    const known = cursor.stream!.tail;
+    const page = await hub.read(cursor, signal);
+    if (!page) return;
+    tail = page.end === page.after ? cursor.stream!.tail : known;
+    yield page;
   }
+}
 
-  /** Throws unless the stream continues the position. */
-  async #check(): Promise<void> {
-    const { first, tail, fingerprint } = await describe(this.session, this.name);
-    const { term, stream } = this.#at;
-    const entryId = this.#fromOldest ? first - 1n : this.#at.entryId;
-    if (stream && stream !== fingerprint) throw this.#diverged("was recreated or restored");
-    if (entryId > tail) throw this.#diverged(`ends at entry ${tail}, before the position ${entryId}`);
-    if (entryId + 1n < first) {
-      throw new Trimmed(`stream "${this.name}" begins at entry ${first}, and entry ${entryId + 1n} is needed`);
-    }
-    const sql = `SELECT 1 FROM ${quote(this.name)} WHERE entry_id = $1 AND term <> $2`;
-    if (term && entryId >= first && (await this.session.query(sql, [entryId, term])).length) {
-      throw this.#diverged(`has another term at entry ${entryId} than the position`);
-    }
-    [this.#at, this.#tail] = [{ entryId, term, stream: fingerprint }, tail];
-  }
-
-  #diverged(how: string): Diverged {
-    return new Diverged(`stream "${this.name}" ${how}`);
+/** Yields the feed's pages for as long as it has those that the follower needs. */
+async function* sharedPages(hub: Hub, cursor: Cursor, signal: AbortSignal): AsyncGenerator<Page> {
+  const feed = hub.join(cursor.at);
+  for (let page; (page = await feed.next(cursor.at, cursor.key?.comparable, hub.budget, signal)); ) {
+    cursor.advance(page.end);
+    yield page;
   }
 }

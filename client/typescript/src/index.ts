@@ -1,32 +1,39 @@
 // Lead, publish, follow and work on a WALLE cluster.
 
-import { WalleError } from "./errors.js";
-import { Follower } from "./follow.js";
-import { Candidate, reign } from "./lead.js";
-import { now } from "./lease.js";
+import { Candidate } from "./candidate.js";
+import { consume } from "./consume.js";
+import { Cursor } from "./cursor.js";
+import { Stopped, WalleError } from "./errors.js";
+import { Followers } from "./follow.js";
+import { insideLeader, reign } from "./lead.js";
 import { Nodes } from "./nodes.js";
-import { Pool } from "./pool.js";
+import { observe } from "./observe.js";
+import { closedError, Pool } from "./pool.js";
 import { Publication } from "./publish.js";
-import { PATIENCE, Session } from "./session.js";
+import { queue } from "./queue.js";
+import { PATIENCE, Session, SHORTAGES } from "./session.js";
+import { interruptible, linkedTo } from "./signals.js";
+import { repeatable, run } from "./statement.js";
 import { type Stream, toRows } from "./stream.js";
 import type {
-  Claim, ClientOptions, Entry, FollowOptions, Job, LeadOptions, PublishOptions, Receipt, Row, Stoppable, Timed,
-  WorkOptions,
+  CallOptions, Claim, ClaimedEntry, ClientOptions, ConsumeOptions, Entry, FollowOptions, Job, Leader, LeadOptions,
+  PublishOptions, Queue, Receipt, Result, Row, Stoppable, WorkOptions,
 } from "./types.js";
 import { Worker } from "./work.js";
 
 export { Decimal } from "./decimal.js";
 export * from "./errors.js";
+export { formatPosition, parsePosition } from "./position.js";
+export { stopOnSignals } from "./signals.js";
 export type * from "./types.js";
 
-const REPEATABLE =
-  /^\s*(SELECT|WITH(?![^;]*\bINSERT\b)|CREATE\s+(STREAM|CONSUMER)\s+IF\s+NOT\s+EXISTS)\b[^;]*(;\s*)?$/i;
-const QUOTES_AND_COMMENTS = /\b[Ee]'(?:\\.|''|[^'\\])*'|'[^']*'|"[^"]*"|--[^\n]*|\/\*.*?\*\//gs;
+const POOL_SIZE = 16;
 
 /** Talks to one cluster. It connects when it needs to. */
 export class Client {
   readonly #nodes: Nodes;
   readonly #pool: Pool;
+  readonly #followers: Followers;
   readonly #streams = new Map<string, Stream>();
   readonly #closed = new AbortController();
 
@@ -36,7 +43,8 @@ export class Client {
    */
   constructor(url = "", options: ClientOptions = {}) {
     this.#nodes = new Nodes(url, options);
-    this.#pool = new Pool(this.#nodes);
+    this.#pool = new Pool(this.#nodes, POOL_SIZE);
+    this.#followers = new Followers(this.#nodes);
   }
 
   /**
@@ -44,11 +52,20 @@ export class Client {
    * After a lost claim, lead waits for the next. Otherwise it releases the stream, and ends as the leader has.
    */
   async lead(stream: string, leader: (claim: Claim) => unknown, options: LeadOptions = {}): Promise<void> {
-    const stop = AbortSignal.any([this.#closed.signal, ...(options.signal ? [options.signal] : [])]);
-    for (let lost = true; lost; ) {
-      const candidate = new Candidate(new Session(this.#nodes), stream, options.name, options.leaseMs);
-      lost = await reign(candidate, leader, stop).finally(() => candidate.session.close());
-    }
+    await this.#untilStopped(options, async (stop) => {
+      for (let lost = true; lost; ) {
+        const candidate = new Candidate(new Session(this.#nodes), "STREAM", stream, options);
+        lost = await reign(candidate, leader, stop).finally(() => candidate.session.close());
+      }
+    });
+  }
+
+  /**
+   * Yields the present leader of a stream, or null, and then each change. Quick changes may be merged. The result is a
+   * hint, good for routing requests: only its claim tells a program that it leads.
+   */
+  observe(stream: string, { signal }: Stoppable = {}): AsyncGenerator<Leader | null, void> {
+    return interruptible((left) => observe(this.#nodes, stream, this.#closed.signal, signal, left));
   }
 
   /**
@@ -58,19 +75,46 @@ export class Client {
   async publish(stream: string, rows: object | object[], options: PublishOptions = {}): Promise<Receipt> {
     const { idempotent = false, timeoutMs = 30_000 } = options;
     const copies = toRows(rows);
-    return this.#pool.borrow(timeoutMs, PATIENCE, (session) =>
+    return this.#pool.borrow({ timeoutMs, patience: PATIENCE }, (session) =>
       new Publication(session, this.#streams, stream, idempotent).run(copies),
     );
   }
 
-  /** Yields a stream's entries, once each and in order, or throws Trimmed or Diverged. */
-  follow<R = Row>(stream: string, { after, wait = true, signal }: FollowOptions = {}): AsyncGenerator<Entry<R>, void> {
-    const stopped = this.#stopped(signal);
-    return new Follower<R>(new Session(this.#nodes), stream, after).run(wait, () => {
+  /** Yields a stream's entries, once each and in order, or throws Trimmed or Diverged. Followers share connections. */
+  follow<R = Row>(stream: string, options: FollowOptions = {}): AsyncGenerator<Entry<R>, void> {
+    const { after, key, wait = true, signal } = options;
+    // A customer's id that is missing by mistake must not show the entries of all customers.
+    if ("key" in options && (key === undefined || key === null)) throw new TypeError(`the key is ${key}`);
+    const cursor = new Cursor(stream, after, key);
+    if (!wait) return this.#follow(cursor, false, signal);
+    return interruptible((left) => this.#follow<R>(cursor, true, signal, left));
+  }
+
+  async *#follow<R>(
+    cursor: Cursor, wait: boolean, signal?: AbortSignal, left?: AbortSignal,
+  ): AsyncGenerator<Entry<R>, void> {
+    const stop = linkedTo(this.#closed.signal, signal, left);
+    try {
+      const complete = yield* this.#followers.run<R>(cursor, wait, stop.signal);
+      if (complete || wait) return;
       // A part of the stream must not pass for the whole.
-      if (!wait && this.#closed.signal.aborted) throw new WalleError("the client is closed");
-      return stopped();
-    });
+      if (this.#closed.signal.aborted) throw closedError();
+      if (insideLeader()) throw new Stopped(`the replay of "${cursor.name}" was stopped before its end`);
+    } finally {
+      stop.abort();
+    }
+  }
+
+  /**
+   * Calls the handler for each entry of a consumer with one reader, in order, after the stored position. Other programs
+   * wait to take over. An entry may come twice. Returning acknowledges it, and throwing ends consume.
+   */
+  async consume<R = Row>(
+    consumer: string, handler: (entry: ClaimedEntry<R>) => unknown, options: ConsumeOptions = {},
+  ): Promise<void> {
+    const candidate = new Candidate(new Session(this.#nodes, undefined, SHORTAGES), "CONSUMER", consumer, options);
+    await this.#untilStopped(options, (stop) => consume(candidate, handler, stop, options.untilEmpty ?? false))
+      .finally(() => candidate.session.close());
   }
 
   /**
@@ -78,40 +122,62 @@ export class Client {
    * Throwing fails the attempt, except for Postpone and Park. After the signal, work waits for its handlers.
    */
   async work<R = Row>(consumer: string, handler: (job: Job<R>) => unknown, options: WorkOptions = {}): Promise<void> {
-    const { handlers = 1, graceMs = 10_000, name, signal } = options;
-    if (!(Number.isInteger(handlers) && handlers >= 1 && handlers <= 10_000 && graceMs >= 0)) {
-      throw new RangeError("handlers must be from 1 to 10000, and graceMs cannot be negative");
-    }
-    await new Worker(this.#nodes, consumer, handler, name).run(handlers, graceMs, this.#stopped(signal));
+    await this.#untilStopped(options, (stop) => new Worker(this.#nodes, consumer, handler, options, stop).run());
   }
 
-  /** Runs a SELECT or a CREATE … IF NOT EXISTS on whichever node answers. After the signal, it throws its reason. */
-  async query<R = Row>(sql: string, params: unknown[] = [], options: Timed & Stoppable = {}): Promise<R[]> {
-    const { timeoutMs = 30_000, signal } = options;
-    if (!REPEATABLE.test(sql.replace(QUOTES_AND_COMMENTS, " "))) {
-      throw new TypeError("query may repeat its statement, so it takes one SELECT or CREATE … IF NOT EXISTS");
-    }
-    return this.#pool.borrow(timeoutMs, timeoutMs, (session) => {
-      const attempt = (): Promise<R[]> => session.open().then(() => session.query<R>(sql, params));
-      session.signal = signal;
-      return this.#nodes.retry(attempt, () => (signal?.throwIfAborted(), now() >= session.deadline));
+  /** Returns the controls of a consumer with readers = 'any'. It does not connect. */
+  queue(consumer: string): Queue {
+    return queue(consumer, (sql, params, options) => this.#repeat(sql, params, options));
+  }
+
+  /**
+   * Runs a SELECT, a CREATE OR ALTER or a CREATE … IF NOT EXISTS on whichever node answers. After the signal, it throws
+   * the signal's reason.
+   */
+  async query<R = Row>(sql: string, params: unknown[] = [], options: CallOptions = {}): Promise<R[]> {
+    const [harmless, ...more] = repeatable(sql);
+    if (harmless && !more.length) return this.#repeat(sql, params, options);
+    const allowed = "one SELECT or CREATE … IF NOT EXISTS, or a CREATE OR ALTER";
+    throw new TypeError(`query may repeat its statement, so it takes ${allowed}: use execute for others`);
+  }
+
+  /**
+   * Runs any statements, on a session that ends with the call. If the node fails before it answers, they are repeated
+   * if query would take each of them. Otherwise execute throws UnknownOutcome.
+   */
+  async execute<R = Row>(sql: string, params: unknown[] = [], options: CallOptions = {}): Promise<Result<R>> {
+    return this.#borrow(options, async (session) => {
+      session.close(); // a publish may have tied the session to its stream
+      try {
+        const result = await run<R>(session, sql, params, repeatable(sql).every(Boolean));
+        if (session.inTransaction) throw new WalleError("the transaction has no COMMIT, so it is rolled back");
+        return result;
+      } finally {
+        session.close();
+      }
     });
   }
 
-  /** Closes the idle connections, and stops all calls of lead, follow and work. */
+  /** Closes the idle connections, and stops all calls of lead, observe, follow, consume and work. */
   close(): void {
     this.#closed.abort();
+    this.#followers.close();
     this.#pool.close();
   }
 
-  #stopped(signal?: AbortSignal): () => boolean {
-    return () => this.#closed.signal.aborted || signal?.aborted === true;
+  async #repeat<R>(sql: string, params: unknown[], options: CallOptions = {}): Promise<R[]> {
+    return (await this.#borrow(options, (session) => run<R>(session, sql, params, true))).rows;
   }
-}
 
-/** Returns a signal that SIGINT or SIGTERM aborts. The same one again ends the process. */
-export function stopOnSignals(): AbortSignal {
-  const controller = new AbortController();
-  for (const name of ["SIGINT", "SIGTERM"]) process.once(name, () => controller.abort());
-  return controller.signal;
+  #borrow<T>({ timeoutMs = 30_000, signal }: CallOptions, use: (session: Session) => Promise<T>): Promise<T> {
+    return this.#pool.borrow({ timeoutMs, patience: timeoutMs, signal }, (session) => {
+      session.signal = signal;
+      return use(session);
+    });
+  }
+
+  async #untilStopped({ signal }: Stoppable, call: (stop: AbortSignal) => Promise<void>): Promise<void> {
+    const stop = linkedTo(this.#closed.signal, signal);
+    await call(stop.signal).finally(() => stop.abort());
+  }
 }

@@ -1,52 +1,19 @@
-import { randomUUID } from "node:crypto";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { setTimeout as delay } from "node:timers/promises";
-import { NotLeader, Unavailable, UnknownOutcome } from "./errors.js";
+import type { Candidate, Grant } from "./candidate.js";
+import { NotLeader, Stopped, Unavailable, UnknownOutcome } from "./errors.js";
 import { clamp, now, RenewedLease } from "./lease.js";
 import { hasCode, leavesDoubt, PATIENCE, refusal, type Session } from "./session.js";
+import { causedBy, onAbort } from "./signals.js";
 import { describe, insert, knows, quote, type Stream, toRows } from "./stream.js";
 import type { Claim, Row, Timed } from "./types.js";
 
 const LOST = ["WA001", "55000", "42P01", "42501"]; // fenced, not claimed, dropped, revoked
 
-type ClaimRow = Record<"term" | "tail_entry_id" | "lease_ms" | "valid_ms", bigint>;
-type Renewal = [asked: number, period: number];
-type Grant = { stream: Stream; term: bigint; tail: bigint; renewal: Renewal };
+const leaderCall = new AsyncLocalStorage<{ running: boolean }>();
 
-/** What all attempts to get and keep one claim share. With its token, none waits for the lease of an earlier one. */
-export class Candidate {
-  readonly #token = randomUUID();
-  #attempt = 0;
-
-  constructor(readonly session: Session, readonly stream: string, readonly name = "", private leaseMs?: number) {}
-
-  /** Waits in line for a moment. Only NOWAIT tells a stream that is held from a node without a majority. */
-  async campaign(): Promise<Grant | undefined> {
-    return (await this.claim("NOWAIT")) ?? this.claim("WAIT");
-  }
-
-  async claim(mode: "WAIT" | "NOWAIT"): Promise<Grant | undefined> {
-    await this.session.open();
-    const options = "renew = 'client', token = $1, attempt = $2, writer = $3, lease = $4";
-    const params = [this.#token, ++this.#attempt, this.name, this.leaseMs === undefined ? null : `${this.leaseMs}ms`];
-    try {
-      const sql = `CLAIM STREAM ${quote(this.stream)} ${mode} WITH (${options})`;
-      const row = (await this.session.query<ClaimRow>(sql, params))[0]!;
-      this.leaseMs = Number(row.lease_ms); // a shorter one would cut short the lease that it succeeds
-      const stream = await describe(this.session, this.stream);
-      // This shows that the name still means the claimed stream, and replaces the time that waiting has used up.
-      return { stream, term: row.term, tail: row.tail_entry_id, renewal: await this.renew() };
-    } catch (error) {
-      if (hasCode(error, "55P03")) return undefined;
-      throw hasCode(error, "WA001", "WA002", "55000") ? this.session.fail(error) : error;
-    }
-  }
-
-  async renew(): Promise<Renewal> {
-    const asked = now();
-    const [row] = await this.session.query<ClaimRow>(`RENEW STREAM ${quote(this.stream)}`);
-    return [asked, Number(row!.valid_ms)];
-  }
-}
+/** Reports whether the caller is a part of a leader's function that has not returned yet. */
+export const insideLeader = (): boolean => leaderCall.getStore()?.running === true;
 
 class MovingClaim extends RenewedLease implements Claim {
   readonly term: bigint;
@@ -157,25 +124,27 @@ class MovingClaim extends RenewedLease implements Claim {
 /** Waits for the claim, and calls the leader. Returns whether the claim was lost. */
 export async function reign(candidate: Candidate, leader: (c: Claim) => unknown, stop: AbortSignal): Promise<boolean> {
   const { nodes } = candidate.session;
-  let grant: Grant | undefined;
-  while (!grant && !stop.aborted) grant = await nodes.persist(() => candidate.campaign(), () => stop.aborted);
+  const grant = await candidate.campaign(stop);
   if (!grant) return false;
   const claim = new MovingClaim(candidate, grant);
-  const interrupt = (): void => claim.interrupt();
-  stop.addEventListener("abort", interrupt);
+  const forget = onAbort(stop, () => claim.interrupt());
   void claim.keep();
+  const call = { running: true };
   let lost: boolean;
   try {
-    if (claim.active && !stop.aborted) await leader(claim);
+    if (claim.active) await leaderCall.run(call, leader, claim);
   } catch (error) {
-    const aborted = claim.signal.aborted && error instanceof Error && error.name === "AbortError";
+    // Libraries have errors of their own for an aborted request, so any error may come from the loss of the claim.
+    const excused = error instanceof Stopped || (!claim.remainingMs && claim.toldToStop);
     const deposed = !claim.remainingMs && [NotLeader, UnknownOutcome, Unavailable].some((e) => error instanceof e);
-    if (!aborted && !deposed) throw error;
+    const expected = deposed || causedBy(claim.signal, error) || causedBy(stop, error);
+    if (!expected && !excused) throw error;
+    if (!expected) nodes.warn(`the leader of "${candidate.target}" was interrupted`, error);
   } finally {
-    lost = !claim.remainingMs;
-    stop.removeEventListener("abort", interrupt);
+    [lost, call.running] = [!claim.remainingMs, false];
+    forget();
     await claim.resign();
   }
-  if (lost) nodes.warn(`no longer the leader of "${candidate.stream}": ${claim.reason}`);
+  if (lost) nodes.warn(`no longer the leader of "${candidate.target}": ${claim.reason}`);
   return lost;
 }

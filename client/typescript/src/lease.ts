@@ -29,7 +29,7 @@ export class RenewedLease implements Lease {
   #timer?: NodeJS.Timeout;
 
   /** `asked` is a time before the statement that has granted the period was sent. */
-  constructor(private asked: number, protected period: number) {
+  constructor(private asked: number, public period: number) {
     this.#watch();
   }
 

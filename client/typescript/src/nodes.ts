@@ -1,9 +1,17 @@
+import { hostname } from "node:os";
+import { basename } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Unavailable } from "./errors.js";
 import { now } from "./lease.js";
+import { Endpoint } from "./tls.js";
 import type { ClientOptions } from "./types.js";
 
 const DEMO = "postgres://app@127.0.0.1:7432,127.0.0.1:7442,127.0.0.1:7452/walle";
+
+const program = `${basename(process.argv[1] ?? "node").slice(0, 20)}@${hostname()}`.replace(/[^ -~]/g, "?");
+
+/** The default name of sessions, leaders and workers. It fits the 63 ASCII characters of an application_name. */
+export const PROGRAM_NAME = `${program.slice(0, 55)}:${process.pid}`;
 
 /** A failure that another attempt, on another node, may cure. It is never thrown to the user. */
 export class Temporary extends Error {}
@@ -26,15 +34,15 @@ function split(url: string): string[] {
 
 /** The nodes of a cluster, and which of them all sessions of a client try first. */
 export class Nodes {
-  readonly urls: string[];
+  readonly endpoints: Endpoint[];
   preferred = 0;
 
   constructor(url: string, readonly options: ClientOptions) {
-    this.urls = split(url);
+    this.endpoints = split(url).map((each) => new Endpoint(each, options.ssl, (message) => this.warn(message)));
   }
 
   avoid(node: number): void {
-    if (this.preferred === node) this.preferred = (node + 1) % this.urls.length;
+    if (this.preferred === node) this.preferred = (node + 1) % this.endpoints.length;
   }
 
   warn(message: string, ...cause: [unknown?]): void {

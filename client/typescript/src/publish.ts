@@ -1,9 +1,9 @@
 import { Conflict, UnknownOutcome, WalleError } from "./errors.js";
+import { storedKey } from "./key.js";
 import { now } from "./lease.js";
 import { hasCode, leavesDoubt, refusal, type Session } from "./session.js";
 import { describe, insert, knows, quote, type Stream } from "./stream.js";
 import type { Receipt, Row } from "./types.js";
-import { encode } from "./values.js";
 
 /** Reports whether the stream would recognize all rows if they came again. */
 const canRepeat = (stream: Stream, rows: Row[]): boolean =>
@@ -38,7 +38,20 @@ export class Publication {
     }
   }
 
+  /** Rows that do not fit the cached columns get a second try, because the stream may have been recreated. */
   async #attempt(rows: Row[]): Promise<Receipt> {
+    const cached = this.known.has(this.name);
+    try {
+      return await this.#insert(rows);
+    } catch (error) {
+      const misfit = error instanceof TypeError || error instanceof RangeError || hasCode(error, "42703", "22P");
+      if (!cached || !misfit) throw error;
+      this.known.delete(this.name);
+      return this.#insert(rows);
+    }
+  }
+
+  async #insert(rows: Row[]): Promise<Receipt> {
     const stream = await this.#target(rows);
     // With a version, ON CONFLICT compares the values too.
     if (stream.unique) rows = rows.map((row) => ({ ...row, version: row.version ?? 1 }));
@@ -60,7 +73,7 @@ export class Publication {
       throw new WalleError("without a unique key or versions they cannot be sent again", { cause });
     }
     this.#doubt = stream;
-    return this.#find(stream, stream.key!, rows.at(-1)!);
+    return this.#find(stream.fingerprint, rows.at(-1)!);
   }
 
   /** Looks the stream up, and ties the session to it. */
@@ -85,13 +98,15 @@ export class Publication {
     return stream;
   }
 
-  /** Gets the receipt of a row that the node has skipped. */
-  async #find(stream: Stream, key: string, row: Row): Promise<Receipt> {
+  /** Gets the receipt of a row that the node has skipped. The key's type may have changed since it was cached. */
+  async #find(fingerprint: bigint, row: Row): Promise<Receipt> {
+    const stream = await this.#lookUp();
+    const key = stream.key!;
     const [found] = await this.session.query<Receipt>(
       `SELECT entry_id AS "entryId", version FROM ${quote(this.name)} WHERE ${quote(key)} = $1 AND version = $2`,
-      [encode(stream.types, key, row[key]), row.version],
+      [await storedKey(this.session, stream, row[key]), row.version],
     );
-    if (found && (await this.#lookUp()).fingerprint === stream.fingerprint) return found;
+    if (found && (await this.#lookUp()).fingerprint === fingerprint) return found;
     throw new WalleError("the entry of an earlier attempt cannot be found");
   }
 }

@@ -1,20 +1,26 @@
 // Connections that fail instead of hanging, and move from node to node.
 
+import { EventEmitter } from "node:events";
 import { connect, Socket } from "node:net";
 import pg from "pg";
-import { clamp, now } from "./lease.js";
-import { type Nodes, Temporary } from "./nodes.js";
-import type { Row } from "./types.js";
+import { now } from "./lease.js";
+import { type Nodes, PROGRAM_NAME, Temporary } from "./nodes.js";
+import { settles } from "./signals.js";
+import { isTLSFailure } from "./tls.js";
+import type { ClientOptions, Row, Warning } from "./types.js";
 import { getTypeParser } from "./values.js";
 
 const PROBE_AFTER = 750; // of silence; the probe then has as long
 export const PATIENCE = 10_000; // with a node that answers probes, but not the statement
+const MAX_DISCARDED = 4 << 20; // bytes of a result; beyond them, a new connection is cheaper
 
 // A healthy node ends each of these waits well within PATIENCE.
 const SETTINGS = `SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
-  SET idle_session_timeout = 0; SET lock_timeout = '500ms'; SET fetch_timeout = '500ms'; SET append_timeout = '5s';
+  SET idle_session_timeout = 0; SET lock_timeout = '500ms'; SET append_timeout = '5s';
   SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'; SET client_encoding = 'UTF8'`;
 const POOLED = "the URL leads to a pool, which can lose this session's settings and claims: list the nodes instead";
+
+export const SHORTAGES = ["53100", "53200"]; // of disk space and memory, which work and consume wait out
 
 export const refusal = (error: unknown): pg.DatabaseError | undefined =>
   error instanceof pg.DatabaseError ? error : undefined;
@@ -26,17 +32,9 @@ export const isTrimmed = (error: unknown): boolean => refusal(error)?.constraint
 export const leavesDoubt = (error: unknown): boolean =>
   error instanceof Temporary ? !hasCode(error.cause, "57P03", "57014", "40001", "0A000") : hasCode(error, "XX000");
 
-/** Reports whether a promise settles in time. If this process was paused, answers that have arrived still count. */
-export function settles(promise: Promise<unknown>, ms: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => setImmediate(resolve, false), clamp(ms, 1, 2 ** 31 - 1));
-    const done = (): void => {
-      clearTimeout(timer);
-      resolve(true);
-    };
-    promise.then(done, done);
-  });
-}
+/** Rows as the node has sent them, and about how much memory they take. */
+export type RawRows = { fields: pg.FieldDef[]; rows: RawRow[]; bytes: number };
+export type RawRow = (string | null)[];
 
 /**
  * Asks the node for GSS encryption on a new connection, which it declines before any login. Only silence counts: a
@@ -51,7 +49,7 @@ async function isFrozen({ remoteAddress, remotePort }: Socket, ms: number): Prom
 }
 
 /** A connection that can be opened again after a failure. It runs one statement at a time. */
-export class Session {
+export class Session extends EventEmitter<{ notification: [payload: string]; warning: [Warning]; close: [] }> {
   node = 0;
   patience = PATIENCE;
   deadline = Infinity; // for all statements
@@ -62,38 +60,55 @@ export class Session {
   #refusals = 0;
 
   /** The transient SQLSTATEs count as failures of the node. */
-  constructor(readonly nodes: Nodes, readonly name?: string, readonly transient: string[] = []) {}
+  constructor(readonly nodes: Nodes, readonly name?: string, readonly transient: string[] = []) {
+    super();
+  }
 
   get isOpen(): boolean {
     return this.#ready;
+  }
+
+  get inTransaction(): boolean {
+    return this.#link?.client.getTransactionStatus() === "T";
   }
 
   /** Connects to the preferred node, unless the session is open. */
   async open(): Promise<void> {
     if (this.#ready) return;
     [this.node, this.streamId] = [this.nodes.preferred, 0n];
+    try {
+      await this.nodes.endpoints[this.node]!.negotiate((url, ssl) => this.#connect(url, ssl));
+    } catch (error) {
+      const failure = this.fail(error);
+      if (error instanceof Error && hasCode(error, "42704")) error.message += ": the server is not WALLE 0.5 or later";
+      const refused = hasCode(error, "28", "3D", "22", "42") || isTLSFailure(error) || /password/.test(String(error));
+      throw refused && ++this.#refusals >= this.nodes.endpoints.length ? error : failure; // one may be misconfigured
+    }
+    [this.#ready, this.#refusals] = [this.#link !== undefined, 0];
+  }
+
+  async #connect(connectionString: string, ssl: ClientOptions["ssl"]): Promise<void> {
+    this.close();
     const socket = new Socket();
     const client = new pg.Client({
-      connectionString: this.nodes.urls[this.node],
-      ssl: this.nodes.options.ssl,
+      connectionString,
+      ssl,
       application_name: this.name,
+      fallback_application_name: PROGRAM_NAME,
       types: { getTypeParser },
       stream: () => socket,
     });
     client.on("error", () => this.#link?.client === client && this.close());
-    client.on("notice", (n) => n.severity === "WARNING" && this.nodes.warn(`${n.message} ${n.hint ?? ""}`));
+    client.on("notification", ({ payload = "" }) => this.emit("notification", payload));
+    client.on("notice", ({ severity, code = "", message = "", detail, hint }) => {
+      if (severity !== "WARNING") return;
+      this.nodes.warn([message, detail, hint].filter(Boolean).join("\n  "));
+      this.emit("warning", { code, message, detail, hint });
+    });
     this.#link = { client, socket };
-    try {
-      await this.#watch(client.connect().then(() => client.query(SETTINGS)), socket);
-      const { rows } = await this.#watch(client.query<Row>("SELECT pg_backend_pid() AS pid"), socket);
-      if ("processID" in client && client.processID !== rows[0]?.pid) this.nodes.warn(POOLED);
-    } catch (error) {
-      const failure = this.fail(error);
-      if (error instanceof Error && hasCode(error, "42704")) error.message += ": the server is not WALLE 0.5 or later";
-      const refused = hasCode(error, "28", "3D", "22", "42") || /certificate|password|support SSL/.test(String(error));
-      throw refused && ++this.#refusals >= this.nodes.urls.length ? error : failure; // one may be misconfigured
-    }
-    [this.#ready, this.#refusals] = [this.#link !== undefined, 0];
+    await this.#watch(client.connect().then(() => client.query(SETTINGS)), socket);
+    const { rows } = await this.#watch(client.query<Row>("SELECT pg_backend_pid() AS pid"), socket);
+    if ("processID" in client && client.processID !== rows[0]?.pid) this.nodes.warn(POOLED);
   }
 
   close(): void {
@@ -101,6 +116,7 @@ export class Session {
     [this.#link, this.#ready] = [undefined, false];
     link?.client.end().catch(() => {});
     link?.socket.destroy(); // end would wait for a frozen node
+    this.emit("close");
   }
 
   fail(cause: unknown): Temporary {
@@ -113,16 +129,45 @@ export class Session {
     return (await this.execute(sql, params)).rows as R[];
   }
 
+  /** Returns the result of the last statement. */
   async execute(sql: string, params: unknown[] = []): Promise<pg.QueryResult> {
+    return [await this.#send((client) => client.query(sql, params))].flat().at(-1)!;
+  }
+
+  /**
+   * Returns the first rows of a result, up to the one that reaches the budget of bytes. A LIMIT alone bounds no memory,
+   * because huge entries may follow small ones. If much more than the budget arrives, the session is closed.
+   */
+  scan(text: string, values: unknown[], budget: number): Promise<RawRows> {
+    const config = { text, values, rowMode: "array", types: { getTypeParser: () => String } };
+    const kept: RawRows = { fields: [], rows: [], bytes: 0 };
+    let discarded = 0;
+    return this.#send((client) => new Promise((resolve, reject) => {
+      const query = client.query(new pg.Query<RawRow>(config));
+      query.on("error", reject).on("end", () => resolve(kept)).on("row", (row, result) => {
+        const bytes = row.reduce((sum, value) => sum + 32 + (value?.length ?? 0), 0);
+        if (kept.bytes < budget) {
+          [kept.fields, kept.bytes] = [result!.fields, kept.bytes + bytes];
+          kept.rows.push(row);
+        } else if ((discarded += bytes) > MAX_DISCARDED && this.#link?.client === client) {
+          resolve(kept);
+          this.close();
+        }
+      });
+    }));
+  }
+
+  async #send<T>(request: (client: pg.Client) => Promise<T>): Promise<T> {
     if (!this.#link) throw this.fail("the connection is closed");
     try {
-      return await this.#watch(this.#link.client.query(sql, params), this.#link.socket);
+      return await this.#watch(request(this.#link.client), this.#link.socket);
     } catch (error) {
       if (error instanceof TypeError) { // the driver cannot encode a parameter
         this.close();
         throw error;
       }
       const told = refusal(error);
+      if (told?.code === "08P01" && told.severity === "ERROR") throw error; // the parameters do not fit
       const nodeFailed = !told || told.severity === "FATAL" || hasCode(told, "08", "57", "58030", "40001");
       const columnsChanged = told?.routine === "RevalidateCachedQuery";
       throw nodeFailed || columnsChanged || hasCode(told, ...this.transient) ? this.fail(error) : error;

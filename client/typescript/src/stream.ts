@@ -1,3 +1,5 @@
+import type { FieldDef } from "pg";
+import { isOpaque, kindOf } from "./json.js";
 import { Temporary } from "./nodes.js";
 import type { Session } from "./session.js";
 import type { Row } from "./types.js";
@@ -21,7 +23,7 @@ export interface Stream {
   key: string | null;
   shared: boolean;
   unique: boolean;
-  types: Map<string, number>; // of the columns
+  columns: Map<string, FieldDef>;
 }
 
 export type StoredRow = Row & { entry_id: bigint; term: bigint; appended_at: string };
@@ -33,22 +35,31 @@ export function quote(name: string): string {
 
 export async function describe(session: Session, name: string): Promise<Stream> {
   const { fields } = await session.execute(`SELECT * FROM ${quote(name)} WHERE entry_id < 0`);
-  const [row] = await session.query<Omit<Stream, "types">>(DESCRIBE, [name]);
+  const [row] = await session.query<Omit<Stream, "columns">>(DESCRIBE, [name]);
   if (!row) throw new Temporary(`"${name}" is not listed in walle.streams`);
-  return { ...row, types: new Map(fields.map((field) => [field.name, field.dataTypeID])) };
+  const columns = new Map(fields.map((field) => [field.name, field]));
+  if (row.key !== null && !columns.has(row.key)) throw new Temporary(`the key of "${name}" has just changed`);
+  return { ...row, columns };
 }
 
-export const toRows = (rows: object | object[]): Row[] => [rows].flat().map((row) => ({ ...row }));
+export function toRows(rows: object | object[]): Row[] {
+  return [rows].flat().map((row: unknown) => {
+    if (typeof row === "object" && row && !isOpaque(row)) return { ...row };
+    throw new TypeError(`a row is an object with a property for each column, not ${kindOf(row)}`);
+  });
+}
 
 export const knows = (stream: Stream, rows: Row[]): boolean =>
-  rows.every((row) => Object.keys(row).every((column) => stream.types.has(column)));
+  rows.every((row) => Object.keys(row).every((column) => stream.columns.has(column)));
 
 /** Returns an INSERT and its parameters. A column that a row leaves out gets its default. */
 export function insert(stream: Stream, rows: Row[]): [string, unknown[]] {
   const columns = [...new Set(rows.flatMap((row) => Object.keys(row)))];
   const params: unknown[] = [];
-  const place = (row: Row, c: string): string =>
-    Object.hasOwn(row, c) && row[c] !== undefined ? `$${params.push(encode(stream.types, c, row[c]))}` : "DEFAULT";
+  const place = (row: Row, column: string): string => {
+    if (!Object.hasOwn(row, column) || row[column] === undefined) return "DEFAULT";
+    return `$${params.push(encode(row[column], stream.columns.get(column)?.dataTypeID, `column "${column}"`))}`;
+  };
   const values = rows.map((row) => `(${columns.map((column) => place(row, column)).join()})`);
   if (params.length === 0 || params.length > MAX_PARAMETERS) {
     throw new RangeError(`an append needs from 1 to ${MAX_PARAMETERS} values, not ${params.length}`);

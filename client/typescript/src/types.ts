@@ -18,15 +18,22 @@ export interface Timed {
 }
 
 export interface Stoppable {
-  /** Ends the call in an orderly way. Only query then throws. */
+  /** Ends the call in an orderly way. Calls that return a result then throw. */
   signal?: AbortSignal;
 }
 
+export interface CallOptions extends Timed, Stoppable {}
+
 export interface LeadOptions extends Stoppable {
-  /** What others see of this program while it leads, such as its address. */
+  /** What others see of this program while it leads, such as its address. The default is program@host:pid. */
   name?: string;
   /** How long the others wait if this program crashes. The default is the stream's lease. */
   leaseMs?: number;
+}
+
+export interface ConsumeOptions extends LeadOptions {
+  /** Returns at the end of the stream, instead of waiting for new entries. */
+  untilEmpty?: boolean;
 }
 
 export interface PublishOptions extends Timed {
@@ -39,6 +46,8 @@ export interface FollowOptions extends Stoppable {
   after?: Position;
   /** If false, the loop ends after the entries that were acknowledged when it began. */
   wait?: boolean;
+  /** Yields only the entries with this key, converted as by publish. For all, leave it out: undefined is an error. */
+  key?: unknown;
 }
 
 export interface WorkOptions extends Stoppable {
@@ -46,8 +55,57 @@ export interface WorkOptions extends Stoppable {
   handlers?: number;
   /** How long jobs stay active after the signal. The default is 10,000. */
   graceMs?: number;
-  /** The worker that walle.deliveries shows. */
+  /** The worker that walle.deliveries shows. The default is the application_name, or else program@host:pid. */
   name?: string;
+  /** After this time a job fails its attempt, and work abandons the handler. The default is no limit. */
+  timeLimitMs?: number;
+  /** Returns once all jobs are done, parked, behind a parked one, postponed, scheduled for later, or paused. */
+  untilEmpty?: boolean;
+}
+
+/** What execute returns: the rows of the last statement, and the warnings of all. */
+export interface Result<R = Row> {
+  rows: R[];
+  warnings: Warning[];
+}
+
+export interface Warning {
+  /** The SQLSTATE. */
+  code: string;
+  message: string;
+  detail?: string;
+  hint?: string;
+}
+
+/** The writer of a stream. */
+export interface Leader {
+  /** Rises with each new leader, and when a claim moves to another node. */
+  term: bigint;
+  name: string;
+  /** The node to which it is connected. */
+  node: string;
+}
+
+export type EntryIds = bigint | number | readonly (bigint | number)[];
+
+/**
+ * Controls a consumer with readers = 'any', for all its workers. That needs ownership of the consumer.
+ *
+ * Methods that take ids return those of the jobs that they have changed. If a node fails before it has answered, the
+ * call is repeated, and its result lacks the jobs that the first try has changed.
+ */
+export interface Queue {
+  /** Stops the deliveries. Workers finish the jobs that they have, and then wait. */
+  pause(options?: CallOptions): Promise<void>;
+  resume(options?: CallOptions): Promise<void>;
+  /** Limits how many jobs all workers together have at a time. Zero removes the limit. */
+  setMaxInFlight(limit: number, options?: CallOptions): Promise<void>;
+  /** Gives up waiting, delayed, scheduled and parked jobs. It leaves out those that are with a worker. */
+  cancel(ids: EntryIds, options?: CallOptions): Promise<bigint[]>;
+  /** Ends the delay of jobs that have failed or were postponed. */
+  runNow(ids: EntryIds, options?: CallOptions): Promise<bigint[]>;
+  /** Delivers parked jobs again, with all their attempts. */
+  retry(ids: EntryIds, options?: CallOptions): Promise<bigint[]>;
 }
 
 /** Where the last row of a publish is. It has a version if the stream has a key. */
@@ -105,3 +163,6 @@ export interface Job<R = Row> extends Lease {
   readonly attempt: number;
   readonly row: R;
 }
+
+/** An entry of consume, with the reader's lease. Once that is not active, stop: the entry comes again. */
+export interface ClaimedEntry<R = Row> extends Entry<R>, Lease {}

@@ -1,57 +1,16 @@
 // How values pass between JavaScript and columns, where node-postgres alone would change them.
 
-import { randomUUID } from "node:crypto";
+import { types } from "node:util";
 import pg from "pg";
 import { Decimal } from "./decimal.js";
+import { formatJSON, kindOf, parseJSON } from "./json.js";
 
-const [BYTEA, INT8, JSON_TEXT, JSONB] = [17, 20, 114, 3802];
+export const [INT8, VARCHAR, TIMESTAMPTZ, NUMERIC] = [20, 1043, 1184, 1700];
+const [BYTEA, TEXT, JSON_TEXT, DATE, TIME, TIMESTAMP, UUID, JSONB] = [17, 25, 114, 1082, 1083, 1114, 2950, 3802];
+const [TEXTS, FLOATS] = [[TEXT, VARCHAR, 19, 1042], [700, 701]]; // with name and char; real and double precision
 const [TEXT_ARRAY, INT8_ARRAY, NUMERIC_ARRAY, JSON_ARRAY, JSONB_ARRAY] = [1009, 1016, 1231, 199, 3807];
 // date, timestamp, timestamptz and interval stay text. A Date has no microseconds, and would assume the local zone.
-const [TIMES, TIME_ARRAYS] = [[1082, 1114, 1184, 1186], [1182, 1115, 1185, 1187]];
-
-// Node 20 has no JSON.rawJSON, so a bigint or a Decimal passes through JSON as a string with this prefix.
-const MARK = randomUUID();
-const MARKED = new RegExp(`"${MARK}([^"]+)"`, "g");
-
-function mark(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  const original = this[key]; // before its toJSON
-  if (original instanceof Decimal) return MARK + original.text;
-  return typeof value === "bigint" ? `${MARK}${value}` : value;
-}
-
-function formatJSON(value: unknown): string | null {
-  if (value === null || value === undefined) return null;
-  return JSON.stringify(value, mark).replace(MARKED, "$1");
-}
-
-const significantDigits = (text: string): string | undefined =>
-  /[1-9](\d*[1-9])?/.exec(text.replace(/\.|e.*/gi, ""))?.[0];
-
-function parseNumber(text: string): number | bigint | Decimal {
-  const near = Number(text);
-  if (/^-?\d{1,20}$/.test(text)) return Number.isSafeInteger(near) ? near : BigInt(text);
-  return significantDigits(String(near)) === significantDigits(text) ? near : new Decimal(text);
-}
-
-/** Is like JSON.parse, but rounds no number. */
-function parseJSON(text: string): unknown {
-  if (!/[\d.]{16}|\de[+-]?\d{3}/i.test(text)) return JSON.parse(text);
-  let inString = false;
-  const marked = text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
-    if (token === '"') inString = !inString;
-    const rounded = !inString && token !== '"' && typeof parseNumber(token) !== "number";
-    return rounded ? `"${MARK}${token}"` : token;
-  });
-  const root: Record<string, unknown> = { value: JSON.parse(marked) };
-  const parents = [root]; // a reviver would overflow the stack on a deep document
-  for (const parent of parents) {
-    for (const [key, value] of Object.entries(parent)) {
-      if (typeof value === "string" && value.startsWith(MARK)) parent[key] = parseNumber(value.slice(MARK.length));
-      else if (value && typeof value === "object") parents.push(value as typeof root);
-    }
-  }
-  return root.value;
-}
+const [TIMES, TIME_ARRAYS] = [[DATE, TIMESTAMP, TIMESTAMPTZ, 1186], [1182, 1115, 1185, 1187]];
 
 type Parser = (text: string) => unknown;
 const standardParser = pg.types.getTypeParser as (oid: number) => Parser;
@@ -76,14 +35,79 @@ const PARSERS: Record<number, Parser> = {
 
 export const getTypeParser = (oid: number): Parser => PARSERS[oid] ?? standardParser(oid);
 
-/** Returns a parameter that reads back as the value. The driver alone would store [] in a jsonb column as {}. */
-export function encode(types: Map<string, number>, column: string, value: unknown): unknown {
-  const type = types.get(column);
-  if (type === INT8 && typeof value === "number" && !Number.isSafeInteger(value)) {
-    throw new RangeError(`the number ${value} for column "${column}" is not an exact integer: pass a bigint`);
+/** The types of arrays, and of their elements. Those of other arrays need no special care. */
+const ELEMENTS: Record<number, number> = {
+  [TEXT_ARRAY]: TEXT, [INT8_ARRAY]: INT8, [JSON_ARRAY]: JSON_TEXT, [JSONB_ARRAY]: JSONB, 1001: BYTEA, 1003: TEXT,
+  1014: TEXT, 1015: VARCHAR, 1021: 700, 1022: 701, 1115: TIMESTAMP, 1182: DATE, 1183: TIME,
+};
+const OTHER = 0;
+
+const isBytes = (value: unknown): value is ArrayBufferLike | ArrayBufferView =>
+  types.isAnyArrayBuffer(value) || ArrayBuffer.isView(value);
+
+/**
+ * Returns a parameter that the node stores as the value, or throws. The driver alone would store [] in a jsonb column
+ * as {}, and so an ArrayBuffer in any. The type is unknown for the parameters of a query. Errors name the target.
+ */
+export function encode(value: unknown, type: number | undefined, target: string): unknown {
+  if (value === null || value === undefined) return null;
+  if (type === JSON_TEXT || type === JSONB) return formatJSON(value, target, true);
+  switch (typeof value) {
+    case "string":
+      if (/\p{Surrogate}/u.test(value)) throw new TypeError(`${target} cannot store half of a surrogate pair`);
+      return type === BYTEA ? Buffer.from(value) : value;
+    case "number":
+      if (type === INT8 && !Number.isSafeInteger(value)) {
+        throw new RangeError(`the number ${value} for ${target} is not an exact integer: pass a bigint`);
+      }
+      return Object.is(value, -0) && FLOATS.includes(type ?? OTHER) ? "-0" : value;
+    case "bigint":
+    case "boolean":
+      return value;
+    case "object":
+      return encodeObject(value, type, target);
+    default:
+      return refuse(value, target);
   }
-  if (type === JSON_TEXT || type === JSONB) return formatJSON(value);
-  if ((type === JSON_ARRAY || type === JSONB_ARRAY) && Array.isArray(value)) return value.map(formatJSON);
+}
+
+function refuse(value: unknown, target: string): never {
+  throw new TypeError(`${target} cannot store ${kindOf(value)}: convert it first`);
+}
+
+function encodeObject(value: object, type: number | undefined, target: string): unknown {
+  const takesText = type === undefined || type === BYTEA || TEXTS.includes(type);
   if (value instanceof Decimal) return value.text;
-  return type === BYTEA && typeof value === "string" ? Buffer.from(value) : value;
+  if (types.isBoxedPrimitive(value)) return encode(value.valueOf(), type, target);
+  if (types.isDate(value)) return Number.isNaN(value.getTime()) ? refuse(value, target) : encodeDate(value, type);
+  if (isBytes(value)) {
+    // The node takes bytes for the binary form of the type, so an integer would store "1234" as 825373492.
+    if (!takesText && !(type === UUID && value.byteLength === 16)) refuse(value, target);
+    return ArrayBuffer.isView(value) ? value : Buffer.from(value);
+  }
+  if (Array.isArray(value) && type !== BYTEA) {
+    if (type !== undefined && TIMES.includes(type)) refuse(value, target); // their input skips braces
+    return encodeArray(value, type && (takesText ? TEXT : (ELEMENTS[type] ?? OTHER)), target);
+  }
+  if ("toPostgres" in value && typeof value.toPostgres === "function") return value;
+  const json = formatJSON(value, target, type === BYTEA);
+  if (type === BYTEA) return Buffer.from(json); // as text, its backslashes would be escapes
+  if (type !== undefined && json.startsWith('"')) return encode(JSON.parse(json), type, target); // such as a URL
+  return takesText || !/^[{[]/.test(json) ? json : refuse(value, target);
+}
+
+function encodeArray(values: unknown[], type: number | undefined, target: string): unknown[] {
+  return values.map((value) => {
+    if (type === JSON_TEXT || type === JSONB) return encode(value, type, target);
+    if (isBytes(value) && type !== BYTEA && type !== undefined) refuse(value, target); // it would become its hex digits
+    return Array.isArray(value) ? encodeArray(value, type, target) : encode(value, type, target);
+  });
+}
+
+/** The driver writes the local time, and cuts the seconds off the offset that a zone had before standard time. */
+function encodeDate(date: Date, type = OTHER): Date | string {
+  if ([DATE, TIME, TIMESTAMP].includes(type) || date.getSeconds() === date.getUTCSeconds()) return date;
+  const year = date.getUTCFullYear();
+  const text = date.toISOString().replace(/^[+-]?\d+/, String(year < 1 ? 1 - year : year).padStart(4, "0"));
+  return year < 1 ? `${text} BC` : text;
 }

@@ -1,18 +1,26 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { inspect, types } from "node:util";
 import { Park, Postpone, Trimmed, WalleError } from "./errors.js";
 import { clamp, now, RenewedLease } from "./lease.js";
 import { type Nodes, Temporary } from "./nodes.js";
-import { isTrimmed, PATIENCE, Session, settles } from "./session.js";
+import { isTrimmed, PATIENCE, Session, SHORTAGES } from "./session.js";
+import { causedBy, settles } from "./signals.js";
 import { quote, type StoredRow } from "./stream.js";
-import type { Job } from "./types.js";
+import type { Job, WorkOptions } from "./types.js";
 
 // The aliases keep these apart from columns of the stream that have the same names.
 const COLUMNS = ["receipt", "attempt", "alone"].map((name) => `delivery.${name} AS "delivery.${name}"`).join();
 type ReceivedRow = StoredRow & { "delivery.receipt": string; "delivery.attempt": number; "delivery.alone": boolean };
 
-const SHORTAGES = ["53100", "53200"]; // of disk space and memory, which a worker waits out
 const DESCRIBE_EVERY = 5000; // ALTER CONSUMER may change the timeout
 const LAST_REPORTS = 6000; // how long a shutdown tries to report results
+const TIME_SLICE = 5; // how long handlers may be started without a turn of the event loop
+
+// Jobs that are scheduled, postponed, parked or behind a parked one do not count as waiting. Failed ones do.
+const IS_EMPTY = `SELECT 1 FROM walle.consumers
+  WHERE name = $1 AND in_flight = 0 AND (paused OR oldest_waiting_at IS NULL)`;
+
+class Overdue extends WalleError {}
 
 /** What a worker says about a job. Equal verdicts share a statement. */
 type Verdict = { verb: string; clause?: string; value?: string };
@@ -31,14 +39,14 @@ function toDelivery<R>(received: ReceivedRow, lease: RenewedLease): Delivery<R> 
 
 /** Includes the causes, without which fetch says only "fetch failed". */
 function explain(error: unknown, depth = 3): string {
-  if (!(error instanceof Error)) return inspect(error);
+  if (!(error instanceof Error || types.isNativeError(error))) return inspect(error);
   const cause: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
   return cause && depth ? `${String(error)}: ${explain(cause, depth - 1)}` : String(error);
 }
 
-function judge(job: Job<unknown>, error: unknown): Verdict {
+function judge(job: Job<unknown>, error: unknown, stop: AbortSignal): Verdict {
   if (error instanceof Postpone) return { verb: "POSTPONE", clause: "AFTER $2", value: `${error.delayMs} ms` };
-  if (!job.active) return HAND_BACK;
+  if (!job.active || (causedBy(stop, error) && !(error instanceof Park))) return HAND_BACK;
   const value = explain(error).slice(0, 1024).replaceAll("\0", "?");
   return { verb: error instanceof Park ? "PARK" : "RETRY", clause: "ERROR $2", value };
 }
@@ -62,17 +70,23 @@ export class Worker<R> {
     readonly nodes: Nodes,
     readonly consumer: string,
     readonly handler: (job: Job<R>) => unknown,
-    name?: string,
+    readonly options: WorkOptions,
+    readonly stop: AbortSignal,
   ) {
-    this.#receiver = new Session(nodes, name, SHORTAGES);
-    this.#reporter = new Session(nodes, name, SHORTAGES);
+    this.#receiver = new Session(nodes, options.name, SHORTAGES);
+    this.#reporter = new Session(nodes, options.name, SHORTAGES);
   }
 
-  async run(handlers: number, graceMs: number, stopped: () => boolean): Promise<void> {
+  async run(): Promise<void> {
+    const { handlers = 1, graceMs = 10_000, timeLimitMs = Infinity } = this.options;
+    if (!(Number.isInteger(handlers) && handlers >= 1 && handlers <= 10_000 && graceMs >= 0)) {
+      throw new RangeError("handlers must be from 1 to 10000, and graceMs cannot be negative");
+    }
+    if (!(timeLimitMs > 0)) throw new RangeError("timeLimitMs must be positive");
     const reporting = this.#reportAll();
     reporting.catch(() => (this.#finished = true));
     try {
-      await this.#receiveAll(handlers, () => stopped() || this.#finished);
+      await this.#receiveAll(handlers, () => this.stop.aborted || this.#finished);
     } finally {
       this.#receiver.close();
       const returned = (): boolean => [...this.#held].every((d) => d.verdict);
@@ -106,14 +120,37 @@ export class Worker<R> {
       // A worker that cannot report takes no jobs. A RECEIVE is not interrupted: its jobs would have to time out.
       await this.#wait(() => ending() || (this.#held.size < handlers && this.#reporter.isOpen));
       const batch = await this.nodes.persist(() => this.#receive(handlers - this.#held.size), ending);
-      for (const delivery of batch ?? []) await this.#start(delivery, ending);
+      if (batch?.length) await this.#startAll(batch, ending);
+      else if (this.options.untilEmpty && (await this.nodes.persist(() => this.#isEmpty(), ending))) return;
+    }
+  }
+
+  async #isEmpty(): Promise<boolean> {
+    await this.#receiver.open();
+    return !this.#held.size && (await this.#receiver.query(IS_EMPTY, [this.consumer])).length > 0;
+  }
+
+  /**
+   * Handlers that compute run one after the other, and together they may take longer than the timeout. So the reporter
+   * gets its turn between them, to acknowledge the finished jobs, and to renew those that have not begun.
+   */
+  async #startAll(batch: Delivery<R>[], ending: () => boolean): Promise<void> {
+    for (const delivery of batch) this.#held.add(delivery);
+    let sliceEnd = now() + TIME_SLICE;
+    for (const delivery of batch) {
+      if (now() > sliceEnd) {
+        await nextTurn();
+        await this.#wait(() => ending() || !batch.some((d) => d.job.renewalDue), this.#timeout / 3);
+        sliceEnd = now() + TIME_SLICE;
+      }
+      await this.#start(delivery, ending);
+      await new Promise((resolve) => process.nextTick(resolve)); // the handler may compute after its first awaits
     }
   }
 
   /** Starts a handler. A job that may be what kills its workers runs alone, so that it is parked alone. */
   async #start(delivery: Delivery<R>, ending: () => boolean): Promise<void> {
     const { job, alone } = delivery;
-    this.#held.add(delivery);
     if (alone && job.attempt >= this.#maxAttempts && this.#held.size > 1) {
       this.#decide(delivery, HAND_BACK); // if it waited here, a neighbour's crash would park it
       return this.#wait(() => ending() || !this.#held.size, this.#timeout);
@@ -126,14 +163,24 @@ export class Worker<R> {
 
   async #handle(delivery: Delivery<R>): Promise<void> {
     try {
-      const result = await this.handler(delivery.job);
+      const result = await this.#withinLimit(delivery);
       if (types.isGeneratorObject(result)) throw new TypeError("the handler has not run: it must not be a generator");
       this.#decide(delivery, delivery.job.toldToStop ? HAND_BACK : ACK);
     } catch (error) {
-      this.#decide(delivery, judge(delivery.job, error));
+      this.#decide(delivery, judge(delivery.job, error, this.stop));
+      if (error instanceof Overdue) delivery.job.end();
       if (delivery.verdict?.verb === "POSTPONE") return;
       this.nodes.warn(`entry ${delivery.job.entryId} of "${this.consumer}" has failed`, error);
     }
+  }
+
+  /** Calls the handler, and abandons it at the time limit: a call that hangs must not stall the whole worker. */
+  async #withinLimit({ job }: Delivery<R>): Promise<unknown> {
+    const { timeLimitMs = Infinity } = this.options;
+    if (timeLimitMs === Infinity) return this.handler(job);
+    const result = Promise.resolve().then(() => this.handler(job));
+    if (await settles(result, timeLimitMs)) return result;
+    throw new Overdue(`the handler has exceeded its time limit of ${timeLimitMs} ms`);
   }
 
   async #describe(): Promise<void> {
@@ -153,7 +200,7 @@ export class Worker<R> {
   async #receive(limit: number): Promise<Delivery<R>[]> {
     await this.#receiver.open();
     if (now() - this.#describedAt > DESCRIBE_EVERY) await this.#describe();
-    const wait = Math.ceil(Math.min(500, this.#timeout / 4));
+    const wait = Math.ceil(Math.min(this.options.untilEmpty ? 20 : 500, this.#timeout / 4));
     const sql = `RECEIVE *, ${COLUMNS} FROM ${quote(this.consumer)} LIMIT ${limit} WAIT '${wait}ms'`;
     let asked = now();
     let rows = await this.#receiver.query<ReceivedRow>(sql).catch((cause: unknown) => {

@@ -1,0 +1,56 @@
+// Checks which settings connect to a node with TLS, and to one without.
+
+import { match } from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { Client } from "walle-client";
+import { startNode } from "walle-client/testing";
+
+const walle = process.env.WALLE_PROGRAM ?? "walle";
+process.chdir(process.argv[2]);
+for (const args of ["ca", "node n1 127.0.0.1", "user walle", "ca --dir other"]) {
+  execFileSync(walle, ["cert", ...args.split(" ")]);
+}
+writeFileSync("secure", '#!/bin/sh\nexec "$PROGRAM" "$@" --certs certs\n', { mode: 0o700 });
+process.env.PROGRAM = walle;
+const nodes = await Promise.all([startNode({ program: "./secure" }), startNode()]);
+const [secure, plain] = nodes.map((node) => node.url.replace("sslmode=disable", ""));
+const misnamed = secure.replace("127.0.0.1", "127.1"); // the same address, under a name that the certificate lacks
+
+const user = { PGSSLCERT: "certs/user.walle.crt", PGSSLKEY: "certs/user.walle.key" };
+const trusting = { ...user, PGSSLROOTCERT: "certs/ca.crt" };
+const foreign = { ...user, PGSSLROOTCERT: "other/ca.crt" };
+const CASES: [string, Record<string, string>, RegExp][] = [
+  [secure, trusting, /^TLS$/],
+  [secure, { ...trusting, PGSSLMODE: "verify-full" }, /^TLS$/],
+  [`${secure}sslmode=require`, trusting, /^TLS$/],
+  [`${secure}sslmode=prefer`, trusting, /^TLS$/],
+  [`${secure}sslmode=verify-full&sslrootcert=certs/ca.crt`, foreign, /^TLS$/],
+  [`${misnamed}sslmode=verify-ca`, trusting, /^TLS$/],
+  [`${secure}sslmode=no-verify`, user, /^TLS$/],
+  [`${secure}sslmode=require&uselibpqcompat=true`, user, /^TLS$/],
+  [secure, user, /PGSSLROOTCERT/],
+  [`${secure}sslmode=prefer`, user, /PGSSLROOTCERT/],
+  [`${secure}sslmode=require`, user, /PGSSLROOTCERT/],
+  [`${secure}sslmode=verify-ca`, foreign, /certificate/],
+  [`${secure}sslrootcert=other/ca.crt`, { ...trusting, PGSSLMODE: "no-verify" }, /certificate/],
+  [`${misnamed}sslmode=require`, trusting, /does not match/],
+  [`${misnamed}sslmode=verify-full`, trusting, /does not match/],
+  [`${secure}sslmode=disable`, trusting, /only connections with TLS/],
+  [`${secure}sslrootcert=missing`, user, /^Error: ENOENT/],
+  [plain, foreign, /^plain$/],
+  [plain, { PGSSLMODE: "prefer" }, /^plain$/],
+  [`${plain}sslmode=allow`, {}, /^plain$/],
+  [`${plain}sslmode=require`, {}, /does not support SSL/],
+  [`${plain}ssl=true`, { PGSSLMODE: "prefer" }, /does not support SSL/],
+];
+for (const [url, variables, want] of CASES) {
+  Object.assign(process.env, variables);
+  const client = new Client(url);
+  const got = await client.query("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()")
+    .then(([row]) => (row.ssl ? "TLS" : "plain"), String);
+  match(got, want, `${url} with ${JSON.stringify(variables)}: ${got}`);
+  client.close();
+  for (const name of Object.keys(variables)) delete process.env[name];
+}
+await Promise.all(nodes.map((node) => node.close()));

@@ -1,0 +1,61 @@
+import { randomUUID } from "node:crypto";
+import { now } from "./lease.js";
+import { PROGRAM_NAME } from "./nodes.js";
+import { hasCode, type Session } from "./session.js";
+import { describe, quote, type Stream } from "./stream.js";
+import type { LeadOptions } from "./types.js";
+
+type ClaimRow = Record<"term" | "tail_entry_id" | "lease_ms" | "valid_ms", bigint> & { stream: string };
+type Renewal = [asked: number, period: number];
+export type Grant = { stream: Stream; term: bigint; tail: bigint; renewal: Renewal };
+
+/** What all attempts to get and keep one claim share. With its token, none waits for the lease of an earlier one. */
+export class Candidate {
+  readonly object: string; // as statements name it
+  readonly #token = randomUUID();
+  readonly #name: string;
+  #leaseMs?: number;
+  #attempt = 0;
+
+  constructor(
+    readonly session: Session,
+    readonly kind: "STREAM" | "CONSUMER",
+    readonly target: string,
+    { name = PROGRAM_NAME, leaseMs }: LeadOptions,
+  ) {
+    this.object = `${kind} ${quote(target)}`;
+    [this.#name, this.#leaseMs] = [name, leaseMs];
+  }
+
+  /** Waits in line until the signal. Only NOWAIT tells a claim that is held from a node without a majority. */
+  async campaign(stop: AbortSignal): Promise<Grant | undefined> {
+    const attempt = async (): Promise<Grant | undefined> => (await this.claim("NOWAIT")) ?? this.claim("WAIT");
+    let grant: Grant | undefined;
+    while (!grant && !stop.aborted) grant = await this.session.nodes.persist(attempt, () => stop.aborted);
+    return grant;
+  }
+
+  async claim(mode: "WAIT" | "NOWAIT"): Promise<Grant | undefined> {
+    await this.session.open();
+    const options = "renew = 'client', token = $1, attempt = $2, writer = $3, lease = $4";
+    const sql = `CLAIM ${this.object} ${mode} WITH (${options})`;
+    const lease = this.#leaseMs === undefined ? null : `${this.#leaseMs}ms`;
+    try {
+      const row = (await this.session.query<ClaimRow>(sql, [this.#token, ++this.#attempt, this.#name, lease]))[0]!;
+      this.#leaseMs = Number(row.lease_ms); // a shorter one would cut short the lease that it succeeds
+      const stream = await describe(this.session, this.kind === "STREAM" ? this.target : row.stream);
+      // This shows that the name still means what was claimed, and replaces the time that waiting has used up.
+      return { stream, term: row.term, tail: row.tail_entry_id, renewal: await this.renew() };
+    } catch (error) {
+      if (hasCode(error, "55P03")) return undefined;
+      const streamRenamed = this.kind === "CONSUMER" && hasCode(error, "42P01");
+      throw streamRenamed || hasCode(error, "WA001", "WA002", "55000") ? this.session.fail(error) : error;
+    }
+  }
+
+  async renew(): Promise<Renewal> {
+    const asked = now();
+    const [row] = await this.session.query<ClaimRow>(`RENEW ${this.object}`);
+    return [asked, Number(row!.valid_ms)];
+  }
+}

@@ -1,0 +1,90 @@
+// libpq's sslmode and certificate files. Unlike in libpq, every mode verifies the node, unless the user turns that off.
+
+import { readFileSync } from "node:fs";
+import type { ClientOptions } from "./types.js";
+
+type SSL = ClientOptions["ssl"];
+type Connect = (url: string, ssl: SSL) => Promise<void>;
+
+const FILES = { sslrootcert: "ca", sslcert: "cert", sslkey: "key" };
+const PARAMETERS = ["sslmode", ...Object.keys(FILES)];
+const MODES = ["disable", "prefer", "require", "verify-ca", "verify-full", "no-verify"];
+
+/** Reports whether the two sides have not agreed on TLS, which another attempt would not change. */
+export const isTLSFailure = (error: unknown): boolean =>
+  /certificate|support SSL|sslnegotiation|(SSL|PEM|DECODER) routines|, open '/.test(String(error));
+
+/** A node's URL and TLS settings. The URL takes precedence over the client's option, and that over the variables. */
+export class Endpoint {
+  readonly #url: string; // without the parameters that are handled here
+  readonly #parameters: URLSearchParams;
+  readonly #option: SSL;
+  readonly #mode?: string;
+  #warned = false;
+
+  constructor(url: string, option: SSL, readonly warn: (message: string) => void) {
+    const given = (this.#parameters = new URL(url).searchParams);
+    const inURL = PARAMETERS.some((name) => given.get(name));
+    const inherited = MODES.find((mode) => mode === process.env.PGSSLMODE);
+    const handled = new RegExp(`(?<=\\?(.*&)?)(${[...PARAMETERS, "ssl"].join("|")})=[^&]*`, "g");
+    [this.#url, this.#option] = inURL ? [url.replace(handled, ""), undefined] : [url, option];
+    if (inURL) this.#mode = given.get("sslmode") || (inherited === "verify-ca" ? inherited : "verify-full");
+    else if (option !== undefined) this.#mode = option ? "verify-full" : "disable";
+    else this.#mode = inherited;
+  }
+
+  /** Calls connect, and calls it again with other settings where the mode allows a second choice. */
+  async negotiate(connect: Connect): Promise<void> {
+    if (this.#mode === "disable") return connect(this.#url, false);
+    try {
+      await (this.#mode ? this.#encrypt(connect) : connect(this.#url, undefined));
+    } catch (error) {
+      const optional = this.#mode === "prefer" || this.#mode === "allow";
+      if (optional && /does not support SSL/.test(String(error))) return connect(this.#url, false);
+      if (!this.#mode && /TLS|no encryption/.test(String(error))) return this.#encrypt(connect);
+      throw error;
+    }
+  }
+
+  async #encrypt(connect: Connect): Promise<void> {
+    try {
+      await connect(this.#url, this.#settings(process.env));
+    } catch (error) {
+      if (!isTLSFailure(error)) throw error;
+      if (await this.#connectsWithoutVariables(connect)) return;
+      if (/unable to (verify|get)|self.signed/.test(String(error))) {
+        (error as Error).message += ": name the cluster's ca.crt in sslrootcert or PGSSLROOTCERT";
+      }
+      throw error;
+    }
+  }
+
+  /** Release 0.5 ignored PGSSLROOTCERT and its like, so a program may have set them only for its PostgreSQL. */
+  async #connectsWithoutVariables(connect: Connect): Promise<boolean> {
+    const { PGSSLROOTCERT, PGSSLCERT, PGSSLKEY } = process.env;
+    if (!this.#mode || !(PGSSLROOTCERT || PGSSLCERT || PGSSLKEY)) return false;
+    try {
+      await connect(this.#url, this.#settings({}));
+    } catch {
+      return false;
+    }
+    if (!this.#warned) this.warn("PGSSLROOTCERT, PGSSLCERT and PGSSLKEY are ignored, because they do not fit the node");
+    return (this.#warned = true);
+  }
+
+  /** Reads the files for each connection, since certificates are renewed. */
+  #settings(environment: NodeJS.ProcessEnv): SSL {
+    if (typeof this.#option === "object") return this.#option;
+    const files: Record<string, Buffer> = {};
+    for (const [parameter, field] of Object.entries(FILES)) {
+      const path = this.#parameters.get(parameter) || environment[`PG${parameter.toUpperCase()}`];
+      if (path && path !== "system") files[field] = readFileSync(path);
+    }
+    const mode = this.#mode;
+    const lax = this.#parameters.get("uselibpqcompat") === "true" && (mode === "prefer" || mode === "require");
+    if (files.ca && (mode === "verify-ca" || (lax && mode === "require"))) {
+      return { ...files, checkServerIdentity: () => undefined };
+    }
+    return lax || mode === "no-verify" ? { ...files, rejectUnauthorized: false } : files;
+  }
+}

@@ -127,10 +127,13 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 // HurryShutdown turns a smart shutdown into a fast one. It would admit no clients, and wait forever for our own session.
 func (s *Server) HurryShutdown() {
-	if s.hasStatus("stopping") {
+	if s.Stopping() {
 		_ = s.process.Signal(syscall.SIGINT)
 	}
 }
+
+// Stopping reports whether a shutdown is under way.
+func (s *Server) Stopping() bool { return s.hasStatus("stopping") }
 
 // Open reports whether the server admits sessions. It needs none itself.
 func (s *Server) Open() bool { return s.hasStatus("ready") }

@@ -28,6 +28,7 @@ func (s *supervisor) serve(ctx context.Context, state decide.State) (err error) 
 	}
 	r.spawn(func() error { return s.watchReplay(r) })
 	r.spawn(func() error { return s.passReloads(r) })
+	r.spawn(func() error { return s.watchShutdown(r) })
 	alive, cancel := either(ctx, r.ctx)
 	defer cancel()
 	w, replayed, err := (&standby{supervisor: s, run: r, yields: decide.Yields{}}).standBy(alive, state)

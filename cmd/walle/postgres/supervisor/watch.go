@@ -16,6 +16,8 @@ const (
 	loginEvery = 10 * time.Second
 	minSilence = 5 * time.Second  // after which a server counts as hung, if the lease is shorter
 	maxIO      = 30 * time.Second // for a write to the disk, or for WAL to leave the primary
+
+	maxFarewell = 3 * time.Second // for other replication clients to finish at a shutdown
 )
 
 // watch keeps track of the stream and the server. It fails if the stream loses entries (P9), or the machine hangs.
@@ -38,6 +40,22 @@ func (s *supervisor) watch(r *run) error {
 		hung.Stop()
 		if err := s.probe(r); err != nil { // after the stream was read, so that the lag is not overstated
 			return err
+		}
+	}
+	return nil
+}
+
+// watchShutdown disconnects the replication clients that hold up a shutdown. PostgreSQL writes its last record only when
+// each logical client has confirmed all changes, and each base backup is complete. Until then, there is no primary.
+// Disconnecting them beforehand would not do: they could return, and a prompt client would miss its last changes.
+func (s *supervisor) watchShutdown(r *run) error {
+	for running := time.Now(); sleep(r.ctx, pollStream); {
+		if !r.Stopping() {
+			running = time.Now()
+		} else if time.Since(running) > maxFarewell {
+			for _, sender := range r.EndOtherSenders() {
+				s.Log.Warn("disconnecting a replication client that delays the shutdown", "process", sender)
+			}
 		}
 	}
 	return nil

@@ -22,5 +22,15 @@ func outboxMutants() []mutant {
 			old: "return state, batch, r.Stream.Renew()", new: "return state, batch, nil"},
 		{name: "outbox: a stray id is forgotten", dir: command, file: "order.go", rests: "rows keep their order",
 			test: test{command, "^TestSequenceSetBack_Slow$"}, old: "if recorded != nil || stray != nil {", new: "if false {"},
+		{name: "outbox: a consumer's column may be left out", dir: command, file: "match.go", rests: "no job is early or skipped",
+			test: test{command, "^TestNeededColumns_Slow$"}, old: `if len(t.omitted) == 0 {`, new: `if true {`},
+		{name: "outbox: a business table is emptied", dir: command, file: "pairing.go", rests: "deletion needs consent",
+			test: test{command, "^TestSerialIDs_Slow$"}, old: `if t.always || !t.has`, new: `if true || !t.has`},
+		{name: "outbox: a dry run creates the state table", dir: command, file: "runner.go", rests: "a dry run changes nothing",
+			test: test{command, "^TestDryRun_Slow$"}, old: `if !r.dryRun {`, new: `if true {`},
+		{name: "outbox: the relay never yields a lock", dir: command, file: "table.go", rests: "migrations succeed",
+			test: test{command, "^TestMigrations_Slow$"}, old: `t.name, yieldLocks)`, new: `t.name, "")`},
+		{name: "outbox: a dump omits the relay's privileges", dir: command, file: "state_table.go", rests: "a restored database works",
+			test: test{command, "^TestDumps_Slow$"}, old: `; REVOKE REFERENCES ON %[1]s FROM CURRENT_USER`, new: ``},
 	}
 }

@@ -120,41 +120,11 @@ func findColumn(columns []column, name string) (column, bool) {
 	return column{}, false
 }
 
-// matchColumns returns the names of the columns to send. The id is among them only if the stream has it.
-func matchColumns(table shape, stream string, targets []column) (names []string, err error) {
-	if err := table.checkNames(); err != nil {
-		return nil, err
+func namesOf(columns []column) (names []string) {
+	for _, c := range columns {
+		names = append(names, c.Name)
 	}
-	targets = slices.DeleteFunc(slices.Clone(targets), func(c column) bool { return slices.Contains(systemColumns, c.Name) })
-	for _, c := range table.columns {
-		switch target, found := findColumn(targets, c.Name); {
-		case !found && c.Name == table.id:
-		case !found:
-			return nil, &problem{
-				text: fmt.Sprintf("table %s has column %q, which stream %q lacks", table.name, c.Name, stream),
-				hint: fmt.Sprintf("Rename or drop it on both sides, or add it. In WALLE, run: ALTER STREAM %s ADD COLUMN %s %s",
-					quote.Name(stream), quote.Name(c.Name), c.streamType()),
-			}
-		case !c.fits(target):
-			return nil, &problem{
-				text:   fmt.Sprintf("column %q is %s in table %s, and %s in stream %q", c.Name, c.declared, table.name, target.declared, stream),
-				detail: "Its values could change on the way.",
-				hint:   c.typeHint(stream, target),
-			}
-		default:
-			names = append(names, c.Name)
-		}
-	}
-	for _, target := range targets {
-		if !slices.Contains(names, target.Name) {
-			return nil, &problem{
-				text: fmt.Sprintf("stream %q has column %q, which table %s lacks", stream, target.Name, table.name),
-				hint: fmt.Sprintf("Drop it on both sides, or add it. In PostgreSQL, run: ALTER TABLE %s ADD COLUMN %s %s",
-					table.name, quote.Name(target.Name), target.declared),
-			}
-		}
-	}
-	return names, nil
+	return names
 }
 
 // typeHint says how a stream gets a column that c fits. Dropping the target would hide values that readers have yet to get.
@@ -164,7 +134,7 @@ func (c column) typeHint(stream string, target column) string {
 			quote.Name(stream), quote.Name(c.Name), c.streamType())
 	}
 	return fmt.Sprintf("Change the table's type to %s. Or, unless the column is the key or a consumer depends on it, "+
-		"keep the old values under another name, which the table then needs too. "+
+		"keep the old values under another name. "+
 		"In WALLE, run: ALTER STREAM %s RENAME COLUMN %s TO %s; ALTER STREAM %[2]s ADD COLUMN %[3]s %[5]s",
 		target.declared, quote.Name(stream), quote.Name(c.Name), quote.Name("old_"+c.Name), c.streamType())
 }

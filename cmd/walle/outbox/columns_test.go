@@ -70,7 +70,9 @@ func TestTypes_Slow(t *testing.T) {
 		selection := fmt.Sprintf("SELECT %s IS NULL, %[1]s, %s FROM ", one, many)
 		want[selection] = o.database.run(selection + o.table + " ORDER BY id")
 	}
+	o.dryRun("--create", "--key=id")
 	o.drain("--create", "--key=id")
+	o.dryRun()
 	o.drain()
 	for selection, rows := range want {
 		o.walle.want(selection+quote.Delimited(o.stream)+" ORDER BY entry_id", rows)
@@ -94,11 +96,7 @@ func TestOtherTypes_Slow(t *testing.T) {
 		o.database.run("CREATE TABLE " + o.table + " (" + identity + "v " + words[0] + ")")
 		o.walle.run("CREATE STREAM " + o.stream + " (v " + words[2] + ")")
 		if words[1] == ">" {
-			p := o.start("--drain").fails(1, "could change")
-			p.followHint()
-			if strings.Contains(p.wait().Error(), "RENAME") {
-				o.start("--drain").fails(1, `has column "old_v"`).followHint()
-			}
+			o.refuses(1, "could change").followHint()
 		}
 		o.drain()
 	}

@@ -1,7 +1,8 @@
 // Package outbox is the command walle outbox, which moves the rows of a PostgreSQL table into a stream.
 //
 // Start with package relay, which has the protocol. This package gives it a real table (table.go) and a real stream
-// (stream.go), checks that they fit (shape.go, order.go, columns.go), and begins again after each failure (runner.go).
+// (stream.go), checks that they fit (shape.go, order.go, match.go, pairing.go), and begins again after each failure
+// (runner.go) or change of the primary (primary.go). dry_run.go makes the same checks without a write.
 package outbox
 
 import (
@@ -33,6 +34,8 @@ type options struct {
 	name, http           string
 	lease, poll, timeout time.Duration
 
+	dryRun, moveExisting bool
+
 	drain     bool
 	accepting bool
 	accept    int64
@@ -51,19 +54,20 @@ func Command() *cobra.Command {
 		Use:   "outbox [flags] --from URL TABLE STREAM",
 		Short: "Move the rows of a PostgreSQL table into a stream, exactly once",
 		Long: `Move the committed rows of a PostgreSQL table into a stream, exactly once and in
-order. The rows are DELETED from the table. Start the command on several
-machines: one relays, and the others stand by.
+order. ALL rows are DELETED from the table, so begin with --dry-run. Start the
+command on several machines: one relays, and the others stand by.
 
-TABLE is written as in SQL, and needs an indexed column that is GENERATED ALWAYS
-AS IDENTITY. Its other columns must be those of the stream. The command keeps its
-state in the table TABLE_walle, which it creates.
+TABLE is written as in SQL, and needs an indexed identity or serial column. The
+stream must have all its other columns, and may have further optional ones. The
+command keeps its state in the table TABLE_walle, which it creates.
 
 It waits while PostgreSQL or the cluster is away. The exit code is 0 after SIGINT
 or SIGTERM, 1 if a row or a column does not fit, and 4 if the stream is not what
 the state expects, as after a restore. Then the message explains --accept.`,
-		Example: `  walle outbox --from postgres://relay@pg1,pg2/shop --create --key customer outbox orders`,
-		Args:    o.check,
-		RunE:    o.run,
+		Example: `  walle outbox --from postgres://relay@pg1,pg2/shop --create --key customer --dry-run outbox orders
+  walle outbox --from postgres://relay@pg1,pg2/shop --create --key customer outbox orders`,
+		Args: o.check,
+		RunE: o.run,
 	}
 	f := cmd.Flags()
 	o.cluster.Register(f)
@@ -76,6 +80,8 @@ the state expects, as after a restore. Then the message explains --accept.`,
 	f.DurationVar(&o.lease, "lease", 0, "how long standbys wait for a relay that has failed (default: the stream's lease)")
 	f.DurationVar(&o.poll, "poll", 50*time.Millisecond, "the pause before looking for new rows")
 	f.DurationVar(&o.timeout, "timeout", 15*time.Second, "connect again if a server takes longer to answer")
+	f.BoolVar(&o.dryRun, "dry-run", false, "check everything, count the rows that would be moved and deleted, and change nothing")
+	f.BoolVar(&o.moveExisting, "move-existing", false, "confirm the first start on a table that has rows and a serial or BY DEFAULT id")
 	f.BoolVar(&o.drain, "drain", false, "exit when the table is empty")
 	f.Int64Var(&o.accept, "accept", 0, "accept the stream as it is, if it ends with this `entry_id`, and exit")
 	return cmd
@@ -88,6 +94,8 @@ func (o *options) check(cmd *cobra.Command, args []string) error {
 		return errors.New("give a database, a table and a stream: walle outbox --from URL TABLE STREAM")
 	case o.key != "" && !o.create:
 		return errors.New("--key needs --create")
+	case o.dryRun && o.accepting:
+		return errors.New("give either --dry-run or --accept")
 	case o.lease != 0 && (o.lease < 100*time.Millisecond || o.lease > time.Hour):
 		return errors.New("--lease must be from 100ms to 1h")
 	case o.poll < time.Millisecond:
@@ -100,19 +108,19 @@ func (o *options) check(cmd *cobra.Command, args []string) error {
 }
 
 func (o *options) run(cmd *cobra.Command, _ []string) (err error) {
-	r := &runner{options: o, log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
+	r := &runner{options: o, out: cmd.OutOrStdout(), log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
 	if r.database, err = o.databaseConfig(); err != nil {
 		return fmt.Errorf("--from: %w", err)
 	}
 	if r.nodes, err = o.cluster.Config(nil); err != nil {
 		return err
 	}
-	if o.http != "" && !o.accepting {
+	if o.http != "" && !o.accepting && !o.dryRun {
 		listener, err := net.Listen("tcp", o.http)
 		if err != nil {
 			return fmt.Errorf("--http: %w", err)
 		}
-		defer r.metrics.serve(listener, r.database, o)()
+		defer r.metrics.serve(listener, o)()
 	}
 	if os.Getenv("GOGC") == "" {
 		defer debug.SetGCPercent(debug.SetGCPercent(gcPercent))

@@ -56,15 +56,20 @@ func hasClass(err error, classes ...string) bool {
 	return len(code) == 5 && slices.Contains(classes, code[:2])
 }
 
-// at says which side an error comes from.
+// A sideError says which side it comes from.
+type sideError struct{ error }
+
+func (e sideError) Unwrap() error { return e.error }
+
+// at names the side in an error, unless a step on the other side has done so.
 func at(side string, err error) error {
 	switch {
-	case err == nil || errors.As(err, new(*problem)):
+	case err == nil || errors.As(err, new(*problem)) || errors.As(err, new(sideError)):
 		return err
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%s has not answered in time: %w", side, err)
+		return sideError{fmt.Errorf("%s has not answered in time: %w", side, err)}
 	}
-	return fmt.Errorf("%s: %w", side, err)
+	return sideError{fmt.Errorf("%s: %w", side, err)}
 }
 
 func (o *options) explain(err error) error {
@@ -140,6 +145,19 @@ func errTwoTables(table, stream, writer string) error {
 		text:   fmt.Sprintf("stream %q is fed by a table other than %s of this database", stream, table),
 		detail: fmt.Sprintf("Its writer is %q.", writer),
 		hint:   "Give each table a stream of its own.",
+	}
+}
+
+func errShared(stream string) error {
+	return &problem{text: fmt.Sprintf("stream %q is shared, and a relay must be its stream's only writer", stream),
+		hint: "Give the name of a new stream, and --create."}
+}
+
+func errStoredColumn(text string, batch relay.Batch) error {
+	return &problem{
+		text:   text,
+		detail: "A batch that has left the table has the columns " + columnList(batch.Columns) + ".",
+		hint:   "Add the column again or give it its former name, and run the relay once. Then repeat your change.",
 	}
 }
 

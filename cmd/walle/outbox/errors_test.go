@@ -11,15 +11,16 @@ import (
 func TestCommandLine(t *testing.T) {
 	const from = "--dsn 127.0.0.1:1 --from postgres://u:hunter2@127.0.0.1:1/d"
 	for line, want := range map[string]string{
-		"t s":                         "give a database",
-		from + " t":                   "give a database",
-		from + " t s --key k":         "--key needs --create",
-		from + " t s --lease 1ms":     "--lease",
-		from + " t s --poll 0":        "--poll",
-		from + " t s --timeout 1s":    "--timeout",
-		from + " t s --http nonsense": "--http",
-		from + "?sslmode=never t s":   "--from: ",
-		"--from u:hunter2@host t s":   "--from: expected postgres://",
+		"t s":                              "give a database",
+		from + " t":                        "give a database",
+		from + " t s --key k":              "--key needs --create",
+		from + " t s --lease 1ms":          "--lease",
+		from + " t s --dry-run --accept 1": "either",
+		from + " t s --poll 0":             "--poll",
+		from + " t s --timeout 1s":         "--timeout",
+		from + " t s --http nonsense":      "--http",
+		from + "?sslmode=never t s":        "--from: ",
+		"--from u:hunter2@host t s":        "--from: expected postgres://",
 	} {
 		cmd := Command()
 		cmd.SetArgs(strings.Fields(line))
@@ -45,13 +46,16 @@ func TestUnfitTables_Slow(t *testing.T) {
 		{"ALTER TABLE outbox SET UNLOGGED", "not a logged table", "ALTER TABLE outbox SET LOGGED"},
 		{"CREATE TABLE lines (id bigint REFERENCES outbox ON DELETE CASCADE)", "lines has a foreign key", "DROP TABLE lines"},
 		{"CREATE TABLE outbox_walle (n int)", "not a relay's state", "DROP TABLE outbox_walle"},
-		{"ALTER TABLE outbox ENABLE ROW LEVEL SECURITY", "row-level security", "ALTER ROLE @ BYPASSRLS"},
+		{"ALTER TABLE outbox ENABLE ROW LEVEL SECURITY", "row-level security", ""},
 		{"CREATE RULE keep AS ON DELETE TO outbox DO INSTEAD NOTHING", "would delete 0", "DROP RULE keep ON outbox"},
 	} {
 		t.Run(c.change, func(t *testing.T) {
 			o := newOutbox(t, identity+"n int")
 			o.insert(1, 1)
 			o.database.run(c.change)
+			if !strings.Contains(c.change, "RULE") { // a dry run only names it
+				o.start("--create", "--dry-run").fails(1, c.says)
+			}
 			if p := o.start("--create", "--drain").fails(1, c.says); c.cure == "" {
 				p.followHint()
 			}
@@ -70,11 +74,11 @@ func TestBadRows_Slow(t *testing.T) {
 	o.walle.run("CREATE STREAM @ (n int NOT NULL, body text)")
 	o.database.run(`INSERT INTO outbox (n, body) VALUES (1, ''), (NULL, ''), (3000000000, ''),
 		(4, repeat('x', 17 << 20)), (5, ''), (6, repeat('x', 2 << 20)), (7, '')`)
-	o.start().fails(1, "row with id 2 ", `"n"`, "23502")
+	o.refuses(1, "row with id 2 ").fails(1, `"n"`, "23502")
 	o.database.run("UPDATE outbox SET n = 2 WHERE id = 2")
-	o.start().fails(1, "row with id 3 ", "column n", "22003")
+	o.refuses(1, "row with id 3 ").fails(1, "column n", "22003")
 	o.walle.run("ALTER STREAM @ ALTER COLUMN n TYPE bigint")
-	o.start().fails(1, "row with id 4 ", "54000")
+	o.refuses(1, "row with id 4 ").fails(1, "54000")
 	o.database.run("DELETE FROM outbox WHERE id = 4")
 	o.drain()
 	o.has("1 2 3000000000 5 6 7")
@@ -82,7 +86,7 @@ func TestBadRows_Slow(t *testing.T) {
 	o.database.run("CREATE DATABASE @ ENCODING SQL_ASCII TEMPLATE template0")
 	o.from, o.stream = o.server.Database(o.name), o.name+"ascii"
 	o.connect(o.from).run("CREATE TABLE outbox (" + identity + `v text); INSERT INTO outbox (v) VALUES ('a'), (E'\xff'), ('c')`)
-	o.start("--create").fails(1, "row with id 2 ", "22021")
+	o.refuses(1, "row with id 2 ", "--create").fails(1, "22021")
 }
 
 // TestInfiniteInterval_Slow fails if a value that only newer releases of PostgreSQL have is changed, or is not named.
@@ -93,12 +97,11 @@ func TestInfiniteInterval_Slow(t *testing.T) {
 		t.Skip("intervals are finite before PostgreSQL 17")
 	}
 	o.database.run("INSERT INTO outbox (n, v) VALUES (1, '1 day'), (2, 'infinity'), (3, '-infinity')")
-	o.start("--create").fails(1, "row with id 2 ", "column v", "infinity", "Update or delete it")
+	o.refuses(1, "row with id 2 ", "--create").fails(1, "column v", "infinity", "Update or delete it")
 	o.database.run("UPDATE outbox SET v = NULL WHERE id = 2")
-	o.start().fails(1, "row with id 3 ", "type to text in the table")
+	o.refuses(1, "row with id 3 ").fails(1, "type to text in the table")
 	o.database.run("ALTER TABLE outbox ALTER v TYPE text")
 	o.start().fails(1, "could change").followHint()
-	o.start().fails(1, `has column "old_v"`).followHint()
 	o.drain()
 	o.walle.want("SELECT n, v FROM @ ORDER BY entry_id", "1|1 day 2|null 3|-infinity")
 }
@@ -108,7 +111,10 @@ func TestAlteredWhileRunning_Slow(t *testing.T) {
 	t.Parallel()
 	for change, says := range map[string]string{
 		"ALTER TABLE outbox ADD extra int":              `table @.outbox has column "extra"`,
-		"ALTER STREAM @ ADD COLUMN extra int":           `stream "@" has column "extra"`,
+		"ALTER STREAM @ DROP COLUMN v":                  "drop one from the table first",
+		"ALTER TABLE outbox RENAME v TO w":              "run: ALTER STREAM @ RENAME COLUMN v TO w",
+		"ALTER STREAM @ RENAME COLUMN v TO w":           "ALTER TABLE @.outbox RENAME COLUMN v TO w",
+		"ALTER TABLE outbox ENABLE ROW LEVEL SECURITY":  "BYPASSRLS",
 		"ALTER TABLE outbox ALTER v TYPE numeric(12,4)": `column "v" is numeric(12,4)`,
 		"ALTER TABLE outbox ALTER id SET CACHE 20":      "outbox_id_seq",
 	} {
@@ -142,9 +148,9 @@ func TestWrongPairs_Slow(t *testing.T) {
 	otherStream.stream += "other"
 	otherStream.start("--create").fails(exitConflict, `feeds stream "@", not "@other"`)
 	o.walle.run("CREATE STREAM @other (n int)", "CREATE STREAM @shared (n int) WITH (writers = 'any')")
-	otherStream.start().fails(exitConflict, `feeds stream "@", not "@other"`)
+	otherStream.refuses(exitConflict, `feeds stream "@", not "@other"`)
 	otherTable.stream = o.stream
-	otherTable.start().fails(1, "fed by a table other than @.outbox", o.name+".outbox")
+	otherTable.refuses(1, "fed by a table other than @.outbox").fails(1, o.name+".outbox")
 	o.insert(2, 2)
 	o.has("1 2")
 	o.database.want("SELECT state->'term' FROM outbox_walle", term)
@@ -152,7 +158,7 @@ func TestWrongPairs_Slow(t *testing.T) {
 	right.stop()
 	otherTable.start().fails(exitConflict, "has entries 1 to 2", "a stream of its own")
 	otherTable.stream += "shared"
-	otherTable.start().fails(1, "is shared")
+	otherTable.refuses(1, "is shared")
 	otherTable.stream = otherTable.name
 	otherTable.drain("--create")
 	otherTable.has("9")
@@ -163,7 +169,7 @@ func TestWrongPairs_Slow(t *testing.T) {
 	o.database.run("ALTER TABLE " + o.table + " RENAME TO renamed")
 	o.table, o.stream = "renamed", o.name+"renamed"
 	o.walle.run("ALTER STREAM @ RENAME TO @renamed")
-	o.start().fails(exitConflict, "drop its new state table, and rename the old one")
+	o.refuses(exitConflict, "drop its new state table, and rename the old one")
 	o.database.run("DROP TABLE renamed_walle; ALTER TABLE outbox_walle RENAME TO renamed_walle")
 	o.drain()
 }
@@ -202,7 +208,7 @@ func TestBatchRestored_Slow(t *testing.T) {
 	o.drain()
 	o.walle.run("TRIM STREAM @ TO 3")
 	o.database.run("DELETE FROM outbox_walle; INSERT INTO outbox_walle TABLE saved")
-	p := o.start().fails(exitConflict, "rows that were meant for entry 1,")
+	p := o.refuses(exitConflict, "rows that were meant for entry 1,")
 	o.database.want("SELECT convert_from(batch, 'UTF8') FROM outbox_walle", "1\t1\n")
 	o.database.run("UPDATE outbox_walle SET batch = NULL")
 	p.followHint()
@@ -233,14 +239,14 @@ func TestStreamRestored_Slow(t *testing.T) {
 	o.insert(3, 4)
 	o.drain()
 	restore()
-	o.start().fails(exitConflict, "The stream lacks entries 3 to 4").followHint()
+	o.refuses(exitConflict, "The stream lacks entries 3 to 4").followHint()
 	o.insert(3, 4)
 	o.drain()
 	o.has("1 2 3 4")
 
 	restore()
 	o.walle.run("CLAIM STREAM @", "INSERT INTO @ VALUES (8), (9)", "RELEASE STREAM @")
-	o.start().fails(exitConflict, "Entry 4 is trimmed, or is not the one that was relayed").followHint()
+	o.refuses(exitConflict, "Entry 4 is trimmed, or is not the one that was relayed").followHint()
 	o.walle.run("TRIM STREAM @ TO 5")
 	o.insert(5, 5)
 	o.drain()

@@ -21,14 +21,20 @@ import (
 // metrics watch the table on a connection of their own, so they stay right while the relay stands by or is stuck.
 type metrics struct {
 	relaying atomic.Bool
-	watched  atomic.Pointer[shape] // nil until the relay has found the table
+	watched  atomic.Pointer[source] // nil until the relay has found the table
 	backlog  backlog
+}
+
+// A source is where a session of the relay has found the table.
+type source struct {
+	shape
+	database *pgx.ConnConfig
 }
 
 const watchEvery = time.Second
 
 // serve watches the table and answers /metrics, until stop.
-func (m *metrics) serve(listener net.Listener, database *pgx.ConnConfig, o *options) (stop func()) {
+func (m *metrics) serve(listener net.Listener, o *options) (stop func()) {
 	registry := prometheus.NewRegistry()
 	gauge := func(name, help string, value func() float64) {
 		opts := prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"stream": strings.ToValidUTF8(o.stream, "?")}}
@@ -47,7 +53,7 @@ func (m *metrics) serve(listener net.Listener, database *pgx.ConnConfig, o *opti
 	running.Go(func() { _ = server.Serve(listener) })
 	running.Go(func() {
 		for backoff.Sleep(ctx, watchEvery) {
-			m.watch(ctx, database, o.timeout)
+			m.watch(ctx, o.timeout)
 		}
 	})
 	return func() {
@@ -58,16 +64,18 @@ func (m *metrics) serve(listener net.Listener, database *pgx.ConnConfig, o *opti
 }
 
 // watch returns after any failure, which the relay has too and reports. Rows that were waiting keep ageing meanwhile.
-func (m *metrics) watch(ctx context.Context, database *pgx.ConnConfig, timeout time.Duration) {
-	if m.watched.Load() == nil {
+// It also returns when the relay has connected again, perhaps to another server.
+func (m *metrics) watch(ctx context.Context, timeout time.Duration) {
+	watched := m.watched.Load()
+	if watched == nil {
 		return
 	}
-	conn, err := pgx.ConnectConfig(ctx, database)
+	conn, err := pgx.ConnectConfig(ctx, watched.database)
 	if err != nil {
 		return
 	}
 	defer conn.Close(ctx)
-	for {
+	for m.watched.Load() == watched {
 		began := time.Now()
 		if m.observe(ctx, conn, timeout) != nil || !backoff.Sleep(ctx, max(watchEvery, pausePerPoll*time.Since(began))) {
 			return
@@ -83,7 +91,7 @@ func (m *metrics) observe(ctx context.Context, conn *pgx.Conn, timeout time.Dura
 	defer cancel()
 	table := m.watched.Load()
 	var lowest, highest *int64
-	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginSQL(timeout)}, func(tx pgx.Tx) error {
+	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginSQL(timeout) + "; " + yieldLocks}, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, fmt.Sprintf(waitingQuery, quote.Delimited(table.id), table.name, table.state)).Scan(&lowest, &highest)
 	})
 	switch {

@@ -79,7 +79,9 @@ func TestCancelledCommit_Slow(t *testing.T) {
 	o.walle.run("ALTER STREAM @ RENAME COLUMN n TO m")
 	release()
 	p.fails(1, `has the columns "n"`, "give it its former name")
+	o.start("--dry-run").fails(1, `has the columns "n"`)
 	o.walle.run("ALTER STREAM @ RENAME COLUMN m TO n")
+	o.dryRun().said("2 rows from the state table")
 	o.drain()
 	o.has("1 2")
 }
@@ -106,12 +108,16 @@ func (o outbox) awaitMetrics(patterns ...string) {
 func TestChangesDuringBatch_Slow(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
-	o.start("--create")
+	o.drain("--create")
+	o.database.run(`CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0
+		AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
+		CREATE TRIGGER hold AFTER UPDATE ON outbox_walle EXECUTE FUNCTION hold()`)
+	o.start()
 	blocker, late := o.connect(o.server.DSN()), o.connect(o.server.DSN())
 	o.insert(0, 0)
 	during := func(before, change func()) {
 		o.database.await("SELECT batch, (SELECT count(*) FROM outbox) FROM outbox_walle", "null|0")
-		blocker.run("BEGIN; LOCK @.outbox_walle IN SHARE MODE")
+		blocker.run("BEGIN; SELECT pg_advisory_xact_lock(1)")
 		before()
 		o.database.await("SELECT wait_event_type FROM pg_stat_activity WHERE usename = '@'", "Lock")
 		change()
@@ -134,7 +140,7 @@ func TestGuide_Slow(t *testing.T) {
 	must(t, err)
 	blocks := regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
 	setUp, trigger, copyRows := blocks[0][1], blocks[1][1], blocks[2][1]
-	words := strings.Fields(regexp.MustCompile(`walle outbox --from \S+ (.*)`).FindStringSubmatch(string(guide))[1])
+	words := strings.Fields(regexp.MustCompile(`walle outbox --from \S+ --dry-run (.*)`).FindStringSubmatch(string(guide))[1])
 	flags := words[:len(words)-2]
 	o.table, o.stream, o.from = words[len(flags)], words[len(flags)+1], strings.Replace(o.from, o.name+"@", "relay@", 1)
 	t.Cleanup(func() {
@@ -142,6 +148,11 @@ func TestGuide_Slow(t *testing.T) {
 		o.walle.run("DROP STREAM events")
 	})
 	o.database.run("SET search_path = public", setUp)
+	for line := range strings.Lines(o.dryRun(flags...).output.String()) {
+		if !strings.Contains(string(guide), line) {
+			t.Errorf("the guide lacks this line of the dry run: %s", line)
+		}
+	}
 	o.start(flags...)
 	o.walle.await("SELECT event, doc FROM events WHERE customer = 'anna'", `ordered|{"total": 12}`)
 
@@ -153,7 +164,12 @@ func TestGuide_Slow(t *testing.T) {
 	o.database.await("SELECT wait_event_type FROM pg_stat_activity WHERE application_name = 'copier'", "Lock")
 	writer.run("COMMIT")
 	must(t, <-copied)
-	for _, change := range []string{"DELETE FROM customers WHERE name = '3'", "TRUNCATE customers"} {
+	o.database.run(`CREATE FUNCTION derive() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			UPDATE customers SET n = 10 WHERE n = 8; DELETE FROM customers WHERE n = 9;
+			INSERT INTO customers VALUES ('6', 11) ON CONFLICT DO NOTHING; RETURN NULL; END $$;
+		CREATE TRIGGER before_capture AFTER UPDATE OR DELETE ON customers FOR EACH ROW EXECUTE FUNCTION derive()`)
+	const derived = "UPDATE customers SET n = name::int + 4 WHERE name IN ('4', '5'); DELETE FROM customers WHERE name IN ('3', '6')"
+	for _, change := range []string{derived, "TRUNCATE customers"} {
 		o.database.run(change, "INSERT INTO customers VALUES ('new', 7)")
 		o.walle.await(`SELECT doc FROM (SELECT DISTINCT ON (customer) * FROM events ORDER BY customer, entry_id DESC) AS latest
 			WHERE event = 'saved' ORDER BY customer`, o.database.run("SELECT to_jsonb(c) FROM customers AS c ORDER BY name"))

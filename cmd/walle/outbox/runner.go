@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"regexp"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -21,6 +23,7 @@ type runner struct {
 	*options
 	database, nodes *pgx.ConnConfig
 	log             *slog.Logger
+	out             io.Writer // for the report of a dry run
 	metrics         metrics
 
 	claimant appender.Claimant
@@ -28,7 +31,7 @@ type runner struct {
 }
 
 const (
-	maxFailures = 5 // in a row, after which --drain and --accept give up
+	maxFailures = 5 // in a row, after which --drain, --accept and --dry-run give up
 	warnEvery   = 10 * time.Second
 
 	// Beside an old snapshot, a poll of an empty table reads all its dead rows. So the pause grows with the time that
@@ -43,15 +46,20 @@ func (r *runner) run(ctx context.Context) error {
 	for {
 		err := r.session(ctx)
 		r.metrics.relaying.Store(false)
-		r.failures++
+		yielded := client.Code(err) == codeHeld // to a transaction in PostgreSQL, whose end even --drain awaits
+		if !yielded {
+			r.failures++
+		}
 		switch {
 		case err == nil, ctx.Err() != nil && r.endless():
 			return nil
 		case ctx.Err() != nil:
 			return errors.New("interrupted")
+		case client.Code(err) == codeDenied:
+			return r.explain(r.diagnose(ctx, err))
 		case isPermanent(err), !r.endless() && r.failures == maxFailures:
 			return r.explain(err)
-		case r.failures == 1 || time.Since(warned) > warnEvery:
+		case (r.failures == 1 && !yielded) || time.Since(warned) > warnEvery:
 			r.log.Warn("connecting again", "error", r.explain(err))
 			warned = time.Now()
 			delay.Reset()
@@ -61,21 +69,73 @@ func (r *runner) run(ctx context.Context) error {
 	}
 }
 
-func (r *runner) endless() bool { return !r.drain && !r.accepting }
+func (r *runner) endless() bool { return !r.drain && !r.accepting && !r.dryRun }
 
-// session relays with one connection to each side, and one claim.
+// session works with one connection to each side.
 func (r *runner) session(ctx context.Context) error {
 	t, err := openTable(ctx, r.database, r.table, r.timeout)
 	if err != nil {
 		return err
 	}
 	defer t.close()
-	r.metrics.watched.Store(new(t.shape))
+	if !r.dryRun {
+		if err := r.prepare(t); err != nil {
+			return err
+		}
+	}
 	s, err := openStream(ctx, r.nodes, r.stream, r.timeout)
 	if err != nil {
 		return err
 	}
 	defer s.close()
+	if r.dryRun {
+		return dryRun{r.options, t, s, r.out}.run(ctx)
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel(nil)
+	watching.Go(func() { cancel(watchPrimary(ctx, r.database, t.server, r.timeout, r.log)) })
+	err = r.claimAndRelay(ctx, t, s)
+	if err != nil && errors.Is(context.Cause(ctx), errFormerPrimary) {
+		return at("PostgreSQL", errFormerPrimary)
+	}
+	return err
+}
+
+// prepare gives an admitted table its state.
+func (r *runner) prepare(t *table) error {
+	if err := r.admit(t); err != nil {
+		return err
+	}
+	r.moveExisting = true // rows may arrive before a later session has paired the table
+	if err := t.ensureState(); err != nil {
+		return err
+	}
+	if roles, err := t.shareState(); err != nil { // no reason to stop the events
+		r.log.Warn("could not grant SELECT on the state table, which pg_dump needs", "table", t.state, "error", err)
+	} else if roles != "" {
+		r.log.Info("granted SELECT on the state table, for pg_dump", "table", t.state, "roles", roles)
+	}
+	r.metrics.watched.Store(&source{t.shape, r.database})
+	return nil
+}
+
+// diagnose finds the reason for a denial, since PostgreSQL's own error has no hint.
+func (r *runner) diagnose(ctx context.Context, denial error) error {
+	t, err := openTable(ctx, r.database, r.table, r.timeout)
+	if err == nil {
+		t.close()
+	}
+	if errors.As(err, new(*problem)) {
+		return err
+	}
+	return denial
+}
+
+// claimAndRelay lasts for one claim.
+func (r *runner) claimAndRelay(ctx context.Context, t *table, s *stream) error {
 	if err := r.ensureStream(t, s); err != nil {
 		return err
 	}
@@ -83,7 +143,7 @@ func (r *runner) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rel := relay.Relay{Table: t, Stream: s, Claim: claim}
+	rel := relay.Relay{Table: t, Stream: checkedStream{s, t}, Claim: claim}
 	if r.accepting {
 		return r.acceptStream(rel)
 	}
@@ -100,6 +160,12 @@ func (r *runner) moveRows(ctx context.Context, rel relay.Relay, t *table, s *str
 		return err
 	}
 	r.log.Info("relaying", "table", t.name, "stream", r.stream, "term", state.Term, "last_entry_id", state.End.Entry)
+	if len(t.omitted) > 0 {
+		r.log.Warn("the table lacks columns of the stream, which get their default or null", "columns", namesOf(t.omitted))
+	}
+	if !t.always {
+		r.log.Info("clients can choose ids, and order is promised only for generated ids", "column", t.id)
+	}
 	for ctx.Err() == nil {
 		var moved bool
 		if state, moved, err = rel.Move(state); err != nil {
@@ -121,30 +187,6 @@ func (r *runner) moveRows(ctx context.Context, rel relay.Relay, t *table, s *str
 	}
 	_, err = rel.Forget(state)
 	return errors.Join(ctx.Err(), err)
-}
-
-// ensureStream creates a missing stream, unless the table has had one: an empty stream would only be in the way of a
-// restore. Before the table is paired with a stream, it also checks that they fit.
-func (r *runner) ensureStream(t *table, s *stream) error {
-	state, _, err := t.Load()
-	if err != nil {
-		return err
-	}
-	pairing := state.Stream == "" || r.accepting
-	err = s.describe()
-	missing := client.Code(err) == codeNoRelation
-	switch {
-	case missing && !pairing:
-		return errStreamGone(t.name, r.stream, state)
-	case missing && !r.create:
-		return &problem{text: fmt.Sprintf("stream %q does not exist", r.stream), hint: "Give --create to make it from the table's columns."}
-	case missing:
-		err = s.create(t.shape, r.key)
-	}
-	if err == nil && pairing {
-		_, err = matchColumns(t.shape, r.stream, s.columns)
-	}
-	return err
 }
 
 // writerLabel matches the name under which a relay claims. It has the table, and the id of that table's state.

@@ -15,6 +15,7 @@ type shape struct {
 	schema, name, state string   // the table's schema, the table and its state table, all quoted for SQL
 	role                string   // the session's, quoted too
 	id                  string   // the column that orders the rows
+	always              bool     // that column is GENERATED ALWAYS
 	sequence            sequence // of that column
 	columns             []column
 }
@@ -28,15 +29,15 @@ const tableQuery = `
 SELECT nspname, relname, current_user,
 	relkind IN ('r', 'p') AND NOT EXISTS (SELECT FROM pg_class WHERE relpersistence <> 'p'
 		AND oid IN (SELECT relid FROM pg_partition_tree(c.oid) UNION ALL SELECT c.oid)),
-	has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'DELETE'),
+	has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'DELETE'), row_security_active(c.oid),
 	coalesce((SELECT min(conrelid::regclass::text) FROM pg_constraint WHERE confrelid = c.oid), '')
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = to_regclass($1)`
 
 // inspect returns the shape of a table, unless that cannot be an outbox.
 func inspect(ctx context.Context, conn *pgx.Conn, given string) (s shape, err error) {
 	var schema, name, role, referrer string
-	var logged, allowed bool
-	err = conn.QueryRow(ctx, tableQuery, given).Scan(&schema, &name, &role, &logged, &allowed, &referrer)
+	var logged, allowed, filtered bool
+	err = conn.QueryRow(ctx, tableQuery, given).Scan(&schema, &name, &role, &logged, &allowed, &filtered, &referrer)
 	s.schema, s.role = quote.Name(schema), quote.Name(role)
 	s.name, s.state = s.schema+"."+quote.Name(name), s.schema+"."+quote.Name(name+stateSuffix)
 	switch {
@@ -56,10 +57,18 @@ func inspect(ctx context.Context, conn *pgx.Conn, given string) (s shape, err er
 	case !allowed:
 		return s, &problem{text: fmt.Sprintf("role %s may not read and delete the rows of table %s", s.role, s.name),
 			hint: fmt.Sprintf("In PostgreSQL, run: GRANT SELECT, DELETE ON %s TO %s", s.name, s.role)}
+	case filtered:
+		return s, s.errRowSecurity(s.name)
 	}
 	if s.columns, err = describe(ctx, conn, s.name); err != nil {
 		return s, err
 	}
 	err = s.findID(ctx, conn)
 	return s, err
+}
+
+func (s shape) errRowSecurity(table string) error {
+	return &problem{text: fmt.Sprintf("row-level security applies to role %s on table %s", s.role, table),
+		detail: "A policy could hide rows, which would then arrive late or never.",
+		hint:   fmt.Sprintf("Disable it for this table, or exempt the role as a superuser. In PostgreSQL, run: ALTER ROLE %s BYPASSRLS", s.role)}
 }

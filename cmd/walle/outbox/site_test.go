@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -213,11 +214,16 @@ func (o outbox) args(flags ...string) []string {
 	return append([]string{"--dsn", o.dsn("walle"), "--from", o.from, o.table, o.stream}, flags...)
 }
 
+// restricted is a flag that leaves the relay only the privileges of its role in WALLE. The name of a user would not do
+// that, since clients are not authenticated here.
+func (o outbox) restricted() string { return "--dsn=" + o.dsn("walle") + "&strict=on&role=" + o.name }
+
 // A process is the command, within the test's process.
 type process struct {
 	outbox
 	cancel context.CancelFunc
 	wait   func() error
+	output *bytes.Buffer // complete after wait
 }
 
 func (o outbox) start(flags ...string) process {
@@ -225,8 +231,10 @@ func (o outbox) start(flags ...string) process {
 	cmd := Command()
 	cmd.SilenceUsage = true
 	cmd.SetArgs(o.args(flags...))
-	cmd.SetErr(o.Output())
-	p := process{o, cancel, sync.OnceValue(func() error { return cmd.ExecuteContext(ctx) })}
+	output := new(bytes.Buffer)
+	cmd.SetOut(output)
+	cmd.SetErr(io.MultiWriter(o.Output(), output))
+	p := process{o, cancel, sync.OnceValue(func() error { return cmd.ExecuteContext(ctx) }), output}
 	go func() { _ = p.wait() }()
 	o.Cleanup(func() { _ = p.wait() })
 	return p
@@ -256,6 +264,24 @@ func (p process) fails(wantCode int, parts ...string) process {
 		}
 	}
 	return p
+}
+
+// refuses expects the same failure of a dry run and of a real one.
+func (o outbox) refuses(wantCode int, says string, flags ...string) process {
+	o.Helper()
+	o.start(append(flags, "--dry-run")...).fails(wantCode, says)
+	return o.start(append(flags, "--drain")...).fails(wantCode, says)
+}
+
+// said waits for the end of the command, with these parts in its output.
+func (p process) said(parts ...string) {
+	p.Helper()
+	_ = p.wait()
+	for _, part := range parts {
+		if !strings.Contains(p.output.String(), strings.ReplaceAll(part, "@", p.name)) {
+			p.Fatalf("want %q in:\n%s", part, p.output)
+		}
+	}
 }
 
 var instruction = regexp.MustCompile(`HINT: .*(?:In PostgreSQL, run: (.*)|In WALLE, run: (.*)|run this command once with (.*)\.)$`)

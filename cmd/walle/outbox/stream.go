@@ -111,8 +111,7 @@ func (s *stream) claim(ctx context.Context, c *appender.Claimant, wait bool) (re
 	err := s.do(ctx, func(ctx context.Context) error { return s.appender.Claim(ctx, c, wait) })
 	claim := relay.Claim{Name: s.name, Term: int64(s.appender.Stream.Term)}
 	if client.Code(err) == codeShared {
-		err = &problem{text: fmt.Sprintf("stream %q is shared, and a relay must be its stream's only writer", s.name),
-			hint: "Give the name of a new stream, and --create."}
+		err = errShared(s.name)
 	}
 	if err != nil {
 		return claim, err
@@ -223,11 +222,7 @@ func (s *stream) explainRefusal(batch relay.Batch, err error) error {
 		return err
 	}
 	if refusal.Code == codeNoColumn {
-		return &problem{
-			text:   refusal.Message,
-			detail: "A batch that has left the table has the columns " + columnList(batch.Columns) + ".",
-			hint:   "Add the column again or give it its former name, and run the relay once. Then repeat your change.",
-		}
+		return errStoredColumn(refusal.Message, batch)
 	}
 	place := copyPlace.FindStringSubmatch(strings.TrimPrefix(refusal.Where, "COPY "+s.name))
 	if place == nil || !isPermanent(err) {

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/outbox/relay"
 	"github.com/walle-log/walle/internal/quote"
 )
@@ -24,9 +23,15 @@ type table struct {
 	timeout time.Duration
 	warning string // the last one from the server
 
-	stateID string   // tells this table from one of the same name in another database
-	seen    string   // the state as it was last loaded or written
-	sent    []string // the columns of new batches
+	// What inspect has found.
+	server          string // its serverID
+	hasState        bool   // the state table exists
+	found           record
+	hasUnpairedRows bool // the table has rows, and no record of a stream
+
+	stateID string // the id of the state's row; empty if there is none
+	seen    string // the state as it was last loaded or written
+	mapping        // of new batches
 
 	limit    int           // of rows, for the next Peek
 	peeked   int           // rows of the last Peek
@@ -48,18 +53,20 @@ SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL jit
 
 func beginSQL(timeout time.Duration) string { return fmt.Sprintf(beginFormat, timeout.Milliseconds()) }
 
-// createState makes the state table with its one row. A batch lives too briefly to be worth compressing.
-const createState = `CREATE TABLE %[1]s (
-	id text PRIMARY KEY DEFAULT left(gen_random_uuid()::text, 8),
-	state jsonb NOT NULL DEFAULT '{}',
-	first_id bigint,
-	stray_id bigint,
-	columns jsonb,
-	batch bytea);
-ALTER TABLE %[1]s ALTER batch SET STORAGE EXTERNAL;
-COMMENT ON TABLE %[1]s IS 'The state of walle outbox. It may hold rows that are not in the stream yet.';
-INSERT INTO %[1]s DEFAULT VALUES`
+// yieldLocks makes the relay give way long before PostgreSQL would look for a deadlock, and perhaps end a migration:
+//
+//  1. The migration updates the waiting rows, or locks a partition or the state table.
+//  2. The relay locks the outbox, and waits for the migration.
+//  3. The migration alters the outbox, and waits for the relay.
+const yieldLocks = "SET LOCAL lock_timeout = '200ms'"
 
+// lockSQL takes the lock that a DELETE needs, before the transaction has a snapshot or any other lock. So the relay can
+// simply wait for most migrations. The second LOCK is for partitions.
+func (t *table) lockSQL() string {
+	return fmt.Sprintf("LOCK ONLY %s IN ROW EXCLUSIVE MODE; %s; LOCK %[1]s IN ROW EXCLUSIVE MODE", t.name, yieldLocks)
+}
+
+// openTable connects and inspects. It writes nothing.
 func openTable(ctx context.Context, cfg *pgx.ConnConfig, name string, timeout time.Duration) (_ *table, err error) {
 	t := &table{timeout: timeout, limit: 4}
 	cfg = cfg.Copy()
@@ -71,17 +78,29 @@ func openTable(ctx context.Context, cfg *pgx.ConnConfig, name string, timeout ti
 	if t.conn, err = pgx.ConnectConfig(ctx, cfg); err != nil {
 		return nil, at("PostgreSQL", err)
 	}
-	err = t.do(func(ctx context.Context) (err error) {
-		if t.shape, err = inspect(ctx, t.conn, name); err != nil {
-			return err
-		}
-		return t.ensureState(ctx)
-	})
-	if err != nil {
+	if err := t.inspect(name); err != nil {
 		t.close()
 		return nil, err
 	}
 	return t, nil
+}
+
+// inspect checks the outbox and its state table, in one snapshot.
+func (t *table) inspect(name string) error {
+	return t.transact(func(ctx context.Context) (err error) {
+		if _, err := t.conn.Exec(ctx, yieldLocks); err != nil {
+			return err
+		}
+		if t.shape, err = inspect(ctx, t.conn, name); err != nil {
+			return err
+		}
+		if t.found, t.hasState, err = t.inspectState(ctx, t.conn); err != nil {
+			return err
+		}
+		t.stateID = t.found.id
+		return t.conn.QueryRow(ctx, "SELECT "+serverID+", $1 AND EXISTS (TABLE "+t.name+")", t.found.state.Stream == "").
+			Scan(&t.server, &t.hasUnpairedRows)
+	})
 }
 
 // do runs one step within the timeout. A signal does not interrupt it, so a relay finishes its batch.
@@ -94,34 +113,18 @@ func (t *table) do(step func(context.Context) error) error {
 func (t *table) close()      { _ = t.do(t.conn.Close) }
 func (t *table) ping() error { return t.do(t.conn.Ping) }
 
-// match chooses the columns of new batches. It inspects the table again, which may have changed while the relay stood by.
-func (t *table) match(s *stream) error {
-	return t.do(func(ctx context.Context) (err error) {
-		if t.shape, err = inspect(ctx, t.conn, t.name); err != nil {
+// transact is do in a transaction.
+func (t *table) transact(step func(context.Context) error) error {
+	return t.do(func(ctx context.Context) error {
+		if _, err := t.conn.Exec(ctx, beginSQL(t.timeout)); err != nil {
 			return err
 		}
-		t.sent, err = matchColumns(t.shape, s.name, s.columns)
-		return err
+		if err := step(ctx); err != nil {
+			_, _ = t.conn.Exec(ctx, "ROLLBACK") // if this fails, so does the next step
+			return err
+		}
+		return t.commit(ctx)
 	})
-}
-
-func (t *table) ensureState(ctx context.Context) error {
-	var exists bool
-	if err := t.conn.QueryRow(ctx, "SELECT to_regclass($1) IS NOT NULL", t.state).Scan(&exists); err != nil || exists {
-		return err
-	}
-	_, err := t.conn.Exec(ctx, beginSQL(t.timeout)+"; "+fmt.Sprintf(createState, t.state))
-	switch client.Code(err) {
-	case codeDenied:
-		return &problem{text: fmt.Sprintf("role %s may not create the state table %s", t.role, t.state),
-			hint: fmt.Sprintf("Only the first start needs this. In PostgreSQL, run: GRANT CREATE ON SCHEMA %s TO %s", t.schema, t.role)}
-	case codeDuplicate, codeTableExists, codeTypeExists:
-		return fmt.Errorf("another relay may just have created the state table: %v", err)
-	}
-	if err != nil {
-		return err
-	}
-	return t.commit(ctx)
 }
 
 // commit fails unless the commit is durable. If the wait for a synchronous standby is cancelled, PostgreSQL reports
@@ -135,37 +138,29 @@ func (t *table) commit(ctx context.Context) error {
 	return err
 }
 
-func (t *table) Load() (state relay.State, batch relay.Batch, err error) {
-	err = t.do(func(ctx context.Context) error {
-		if _, err := t.conn.Exec(ctx, beginSQL(t.timeout)); err != nil {
-			return err
+func (t *table) Load() (relay.State, relay.Batch, error) {
+	var r record
+	err := t.transact(func(ctx context.Context) (err error) {
+		if r, err = t.readState(ctx, t.conn); err == nil && r.id != t.stateID {
+			return errStateChanged
 		}
-		rows, _ := t.conn.Query(ctx, "SELECT id, state::text, state, columns, batch FROM "+t.state)
-		_, err := pgx.CollectExactlyOneRow(rows, func(row pgx.CollectableRow) (any, error) {
-			return nil, row.Scan(&t.stateID, &t.seen, &state, &batch.Columns, &batch.Rows)
-		})
-		if errors.Is(err, pgx.ErrNoRows) || errors.Is(err, pgx.ErrTooManyRows) || client.Code(err) == codeNoColumn {
-			return &problem{text: fmt.Sprintf("table %s is not a relay's state, which is one row", t.state),
-				hint: "Rename or drop it. The relay then creates a new one."}
-		}
-		if err != nil {
-			return err
-		}
-		return t.commit(ctx)
+		return err
 	})
-	return state, batch, err
+	t.seen = r.text
+	return r.state, r.batch, err
 }
 
 // Peek leaves its transaction open for Take, if it returns rows. That transaction locks no row yet, so a relay that
 // freezes while it receives or stages a batch does not block its successor.
 func (t *table) Peek() (batch relay.Batch, err error) {
 	err = t.do(func(ctx context.Context) error {
-		if err := t.beginUnchanged(ctx); err != nil {
+		stray, err := t.beginUnchanged(ctx)
+		if err != nil {
 			return err
 		}
 		var c collector
 		began := time.Now()
-		_, err := t.conn.PgConn().CopyTo(ctx, &c, fmt.Sprintf("COPY (SELECT %s, %s FROM %s ORDER BY 1 LIMIT %d) TO STDOUT",
+		_, err = t.conn.PgConn().CopyTo(ctx, &c, fmt.Sprintf("COPY (SELECT %s, %s FROM %s ORDER BY 1 LIMIT %d) TO STDOUT",
 			quote.Delimited(t.id), columnList(t.sent), t.name, t.limit))
 		if isAboutValues(err) {
 			return t.blameRow(ctx, c.seen, err)
@@ -174,7 +169,7 @@ func (t *table) Peek() (batch relay.Batch, err error) {
 			t.peekTime = time.Since(began)
 			_, err = t.conn.Exec(ctx, "COMMIT")
 		} else if err == nil {
-			err = t.checkIDs(ctx, c.rows)
+			err = t.checkIDs(ctx, c.rows, stray)
 		}
 		t.peeked, t.hasMore, t.limit = c.kept, c.seen == t.limit || c.kept < c.seen, c.nextLimit(t.limit)
 		batch = relay.Batch{Columns: t.sent, Rows: c.rows}
@@ -184,23 +179,26 @@ func (t *table) Peek() (batch relay.Batch, err error) {
 }
 
 // beginUnchanged begins a transaction in which the table is as this session knows it. It also checks the state, because
-// behind a pooler an idle relay would not otherwise notice that the database was restored.
-func (t *table) beginUnchanged(ctx context.Context) error {
-	if err := beginWith(ctx, t.conn, beginSQL(t.timeout), t.name, t.columns); err != nil {
-		return err
+// behind a pooler an idle relay would not otherwise notice that the database was restored. It returns the recorded stray id.
+func (t *table) beginUnchanged(ctx context.Context) (stray *int64, err error) {
+	if err := beginWith(ctx, t.conn, beginSQL(t.timeout)+"; "+t.lockSQL(), t.name, t.columns); err != nil {
+		return nil, err
 	}
-	var mine, ordered bool
-	err := t.conn.QueryRow(ctx, "SELECT "+stillOrdered+", EXISTS (SELECT FROM "+t.state+" WHERE id = $3 AND state = $4::jsonb)",
-		t.name, t.sequence.oid, t.stateID, t.seen).Scan(&ordered, &mine)
+	var writable, mine, ordered bool
+	err = t.conn.QueryRow(ctx,
+		"SELECT "+isWritable+", "+stillOrdered+", count(*) > 0, min(stray_id) FROM "+t.state+" WHERE id = $4 AND state = $5::jsonb",
+		t.name, t.sequence.oid, t.always, t.stateID, t.seen).Scan(&writable, &ordered, &mine, &stray)
 	switch {
 	case err != nil:
-		return err
+		return nil, err
+	case !writable:
+		return nil, errFormerPrimary
 	case !mine:
-		return errStateChanged
+		return nil, errStateChanged
 	case !ordered:
-		return errAltered
+		return nil, errAltered
 	}
-	return nil
+	return stray, nil
 }
 
 // blameRow names the row that PostgreSQL has failed to send after some others, such as one that is not valid UTF-8.
@@ -214,15 +212,7 @@ func (t *table) blameRow(ctx context.Context, others int, cause error) error {
 }
 
 func (t *table) Save(state relay.State, batch relay.Batch) error {
-	return t.do(func(ctx context.Context) error {
-		if _, err := t.conn.Exec(ctx, beginSQL(t.timeout)); err != nil {
-			return err
-		}
-		if err := t.write(ctx, state, batch); err != nil {
-			return err
-		}
-		return t.commit(ctx)
-	})
+	return t.transact(func(ctx context.Context) error { return t.write(ctx, state, batch) })
 }
 
 func (t *table) Take(state relay.State, batch relay.Batch) error {

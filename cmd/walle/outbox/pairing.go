@@ -1,0 +1,50 @@
+package outbox
+
+import (
+	"fmt"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+)
+
+// The first start pairs a table with a stream, and so does --accept. These checks come before either side is changed.
+
+// admit refuses a first start that may be a mistake. Nearly every business table has a serial id, and so has an outbox
+// whose rows another program has sent and marked. Tables whose id is GENERATED ALWAYS have always been admitted.
+func (o *options) admit(t *table) error {
+	if t.always || !t.hasUnpairedRows || o.moveExisting {
+		return nil
+	}
+	return &problem{
+		text:   fmt.Sprintf("table %s is not empty, and has never been relayed", t.name),
+		detail: "The relay would publish and DELETE all its rows, including any that are marked as sent. --dry-run counts them.",
+		hint:   "Use a separate table as the outbox. If every row is an event that has yet to be sent, add --move-existing.",
+	}
+}
+
+func (o *options) isPairing(t *table) bool { return t.found.state.Stream == "" || o.accepting }
+
+// findStream reports whether the stream has to be created. It refuses that if the table has had a stream: an empty one
+// would only be in the way of a restore.
+func (o *options) findStream(t *table, s *stream) (missing bool, err error) {
+	switch err := s.describe(); {
+	case client.Code(err) != codeNoRelation:
+		return false, err
+	case !o.isPairing(t):
+		return false, errStreamGone(t.name, o.stream, t.found.state)
+	case !o.create:
+		return false, &problem{text: fmt.Sprintf("stream %q does not exist", o.stream), hint: "Give --create to make it from the table's columns."}
+	}
+	return true, nil
+}
+
+// ensureStream creates a missing stream. Before the table is paired with a stream, it also checks that they fit.
+func (o *options) ensureStream(t *table, s *stream) error {
+	missing, err := o.findStream(t, s)
+	if missing {
+		err = s.create(t.shape, o.key)
+	}
+	if err != nil || !o.isPairing(t) {
+		return err
+	}
+	return t.match(s)
+}

@@ -3,6 +3,7 @@ package decide
 import (
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,6 +76,13 @@ func TestJoin(t *testing.T) {
 		if got, err := Join(c.state, c.dir, c.major); got != c.want {
 			t.Errorf("%s: got %q, %v, want %q", name, got, err, c.want)
 		}
+	}
+}
+
+// The refusal of an upgraded directory must not send the operator back to the old programs.
+func TestJoinUpgraded(t *testing.T) {
+	if _, err := Join(stream, Directory{Database: Database{8, 18, segment}}, 18); err == nil || !strings.Contains(err.Error(), "new stream") {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -62,6 +62,8 @@ func Common(s State, d Directory) wal.Position {
 func Join(s State, d Directory, major int) (Step, error) {
 	altered := d.Altered() || d.hasForeignWAL(s)
 	switch {
+	case !s.Empty() && d.Major > s.Major:
+		return "", fmt.Errorf("it has PostgreSQL %d, and the stream has %d: after pg_upgrade, use a new stream", d.Major, s.Major)
 	case !s.Empty() && s.Major != major:
 		return "", fmt.Errorf("the database needs PostgreSQL %d, but the programs have version %d: set --bin", s.Major, major)
 	case s.Empty() && !d.Empty && (d.Invalid || d.Copied || d.End == 0):

@@ -335,6 +335,8 @@ func (u *updater) gain(ch state.Change, d state.Desc) error {
 		return u.catalog.host(u.fold.Now(), d)
 	case *state.StreamMoved:
 		return u.adopt(d)
+	case *state.StreamDefined:
+		return u.gain(&ch.Altered, d)
 	case *state.StreamAltered:
 		if ch.Place != nil && ch.Place.Members != nil {
 			return u.adopt(d)
@@ -374,6 +376,8 @@ func (u *updater) lose(ch state.Change, out state.Outcome) error {
 		}
 	case *state.StreamArchived, *state.WriterSettled:
 		return nil // no job waits for it
+	case *state.StreamDefined:
+		return u.lose(&ch.Altered, out)
 	case *state.StreamAltered:
 		if ch.Retention != (state.Retention{}) || ch.Hold == state.Off {
 			u.catalog.Limited.add(limitedBy(d))

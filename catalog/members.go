@@ -17,21 +17,30 @@ func (st *Statements) alterPlace(ctx context.Context, name state.Ref, ch *state.
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
-		view := st.catalog.Presence.View()
-		if to.Members == nil {
-			view = st.catalog.Survey.View(ctx, st.catalog.Snapshot(), 0, d)
-		}
-		next, err := st.catalog.Snapshot().Moved(d, to, view)
+		place, changes, err := st.planPlace(ctx, d, to)
 		if err != nil {
 			return nil, err
 		}
-		place, changes := state.PlaceChange(d, next, to)
 		if !changes && !others {
 			return nil, nil
 		}
 		ch.ID, ch.Place = d.ID, place
 		return ch, nil
 	})
+}
+
+// planPlace chooses the nodes for a placement of d, and reports whether that changes anything.
+func (st *Statements) planPlace(ctx context.Context, d state.Desc, to state.Placement) (*state.PlaceAltered, bool, error) {
+	view := st.catalog.Presence.View()
+	if to.Members == nil {
+		view = st.catalog.Survey.View(ctx, st.catalog.Snapshot(), 0, d)
+	}
+	next, err := st.catalog.Snapshot().Moved(d, to, view)
+	if err != nil {
+		return nil, false, err
+	}
+	place, changes := state.PlaceChange(d, next, to)
+	return place, changes, nil
 }
 
 // CancelMove takes back a change of a stream's members that has not ended, or that waits for another try.

@@ -104,6 +104,7 @@ func (*GarbageDeleted) kind() byte   { return 24 }
 func (*ColumnsRedefined) kind() byte { return 25 }
 func (*WriterSettled) kind() byte    { return 26 }
 func (*ChangesEnforced) kind() byte  { return 27 }
+func (*StreamDefined) kind() byte    { return 28 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -161,6 +162,8 @@ func newChange(kind byte) Change {
 		return new(WriterSettled)
 	case 27:
 		return new(ChangesEnforced)
+	case 28:
+		return new(StreamDefined)
 	}
 	return nil
 }

@@ -41,10 +41,7 @@ func NewStream(s *Snapshot, req CreateRequest, v View) (*StreamCreated, error) {
 	if err := cmp.Or(CheckName(req.Name), req.Options.Check()); err != nil {
 		return nil, err
 	}
-	defaults := Options{Lease: LeaseDefault}
-	if req.Shared || req.Consumer != nil && req.Consumer.Workers != nil {
-		defaults.Lease = LeaseShared
-	}
+	defaults := Options{Lease: req.DefaultLease()}
 	follows := s.inherit(&req, v)
 	d := Desc{Name: req.Name, Regions: req.Regions, Consumer: req.Consumer}
 	members, err := s.Place(d, Placement{Members: req.Members, Replicas: req.Replicas}, v)

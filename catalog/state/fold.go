@@ -150,6 +150,8 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.drop(e, c)
 	case *StreamAltered:
 		return f.alter(e, c)
+	case *StreamDefined:
+		return f.define(e, c)
 	case *ColumnsRedefined:
 		return f.redefineColumns(e, c)
 	case *ColumnsAltered:
@@ -321,24 +323,15 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 	if !ok {
 		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
 	}
-	if err := f.now.checkArchived(c.Options, old.Consumer); err != nil {
+	if err := f.checkAltered(old, c); err != nil {
 		return Outcome{Desc: *old, Err: err}
 	}
 	d := *old
 	if c.Name != "" && c.Name != old.Name {
 		d.rename(e, c.Name)
-		if _, taken := f.now.Find(d.Ref()); taken {
-			return Outcome{Err: existsError("alter", d.Ref())}
-		}
-		if err := f.now.checkReserved("alter", d.Ref(), d.ID); err != nil {
-			return Outcome{Err: err}
-		}
 	}
-	if p := c.Place; p != nil {
-		if err := f.follows(old, p.From, p.Members); err != nil {
-			return Outcome{Desc: *old, Err: err}
-		}
-		d = d.asked(p, f.now.cluster)
+	if c.Place != nil {
+		d = d.asked(c.Place, f.now.cluster)
 	}
 	if d.Name != old.Name {
 		f.noteName(e, old, d.Name)
@@ -351,6 +344,26 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 	f.revise(&d)
 	f.replace(old, &d)
 	return Outcome{Desc: d, Pending: marks}
+}
+
+// checkAltered returns an error if a stream cannot be changed as c says.
+func (f *Fold) checkAltered(d *Desc, c *StreamAltered) error {
+	if err := f.now.checkArchived(c.Options, d.Consumer); err != nil {
+		return err
+	}
+	if c.Name != "" && c.Name != d.Name {
+		name := Ref{Name: c.Name, Consumer: d.Consumer != nil}
+		if _, taken := f.now.Find(name); taken {
+			return existsError("alter", name)
+		}
+		if err := f.now.checkReserved("alter", name, d.ID); err != nil {
+			return err
+		}
+	}
+	if c.Place != nil {
+		return f.follows(d, c.Place.From, c.Place.Members)
+	}
+	return nil
 }
 
 // replace replaces the description of a stream.

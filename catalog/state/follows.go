@@ -63,14 +63,8 @@ func (t *topology) regionsToFollow(stream *Desc, replicas int) []string {
 	if !stream.Pinned || s.cluster < Version9 {
 		return stream.Regions
 	}
-	named := stream.Config.Members
-	if stream.PendingMove.Members != nil {
-		named = stream.PendingMove.Members
-	} else if stream.Pins != nil {
-		named = stream.Pins
-	}
 	var pinned Desc
-	for _, id := range named {
+	for _, id := range stream.intendedMembers() {
 		if n, ok := s.NodeByID(id); ok && !slices.Contains(pinned.Regions, n.Region) {
 			pinned.Regions = append(pinned.Regions, n.Region)
 		}

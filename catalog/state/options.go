@@ -10,8 +10,8 @@ import (
 // Options are the settings of a stream that a statement can change without moving a replica. The same type describes a
 // stream, and a change of it. In a change a zero field keeps the setting, and NoLimit removes a limit.
 //
-// A new option needs a line in each of with, Requirements and laterOptions, and a row in pgfront/admin's streamOptions.
-// Add it to StreamDump if a backup should keep it.
+// A new option needs a line in each of with, Requirements and laterOptions, and rows in pgfront/admin's streamOptions
+// and pgfront/definition's options. Add it to StreamDump if a backup should keep it.
 type Options struct {
 	Lease     time.Duration // the default lease of claims, but see Desc.ClaimLease
 	MaxLease  time.Duration // the longest lease that a claim may have; 0: LeaseMax

@@ -109,7 +109,7 @@ func knowsDefault(schema *state.Schema, column int, field []byte) bool {
 func (c *keyClient) redefine(ctx context.Context, s *session, d state.Desc) {
 	c.added++
 	name, drops := fmt.Sprint("c", c.added), c.random.IntN(4) == 0
-	altered, err := s.catalog.Statements.RedefineColumns(ctx, d.Name, nil, func(schema *state.Schema) error {
+	altered, err := c.editColumns(ctx, s, d, func(schema *state.Schema) error {
 		if last := schema.Columns[len(schema.Columns)-1]; last.Tag == 0 || last.Dropped {
 			schema.Columns = append(schema.Columns, state.Column{Name: name, Tag: state.TagOf(state.Column{Name: name})})
 		}
@@ -128,6 +128,19 @@ func (c *keyClient) redefine(ctx context.Context, s *session, d state.Desc) {
 		defer all.mu.Unlock()
 		all.redefinitions = append(all.redefinitions, redefinition{altered, c.world.now()})
 	}
+}
+
+// editColumns makes a change as ALTER does, or every other time as CREATE OR ALTER does. That change is based on d, which
+// may be old: it must then be overtaken, or it would undo columns that checkAltered expects.
+func (c *keyClient) editColumns(ctx context.Context, s *session, d state.Desc, edit func(*state.Schema) error) (state.Desc, error) {
+	if c.added%2 == 0 || s.catalog.Snapshot().ClusterVersion() < state.Version9 {
+		return s.catalog.Statements.RedefineColumns(ctx, d.Name, nil, edit)
+	}
+	columns, err := state.Redefined(d, edit)
+	if err != nil {
+		return state.Desc{}, err
+	}
+	return s.catalog.Statements.Define(ctx, d, catalog.AlterRequest{Options: state.Options{Metrics: state.On}}, columns.To)
 }
 
 // redefinition is the result of a successful call of RedefineColumns.

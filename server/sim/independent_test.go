@@ -176,6 +176,21 @@ func TestIndependentColumnIsPending(t *testing.T) {
 	})
 }
 
+// Neither CREATE OR ALTER nor its repetition, which finds nothing to do, may succeed while the change is pending.
+func TestIndependentDefinitionIsPending(t *testing.T) {
+	stageRegion(t, state.CreateRequest{Schema: &state.Schema{Columns: []state.Column{{Name: "a"}}}}, func(r region) {
+		mend, c := r.cutFromCatalog(6, 7, 8), r.on(1).catalog
+		d, _ := c.Snapshot().Stream("s")
+		r.must(r.on(6).catalog.Statements.AwaitDefined(r.within(time.Second), d.Ref()))
+		columns := &state.Schema{Columns: []state.Column{{Name: "a"}, {Name: "b", Tag: 1}}}
+		_, err := c.Statements.Define(r.within(time.Second), d, catalog.AlterRequest{}, columns)
+		r.want(catalog.ErrPending, err)
+		r.want(catalog.ErrPending, c.Statements.AwaitDefined(r.within(time.Second), d.Ref()))
+		mend()
+		r.must(c.Statements.AwaitDefined(r.within(patience), d.Ref()))
+	})
+}
+
 // A majority knows the change, but the writer's node does not, and keeps its lease.
 func TestIndependentWaitsForWriter(t *testing.T) {
 	stageRegion(t, state.CreateRequest{}, func(r region) {

@@ -1,0 +1,43 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+)
+
+// ErrOvertaken means that Define has changed nothing, because another change of the stream came first.
+var ErrOvertaken = errors.New("the definition has changed since it was compared")
+
+// Define applies req and new columns to a stream or a consumer in one entry, provided that it is still defined as in
+// compared. The caller has checked its rights, and that the cluster has state.Version9. columns may be nil, and req
+// does not rename. Like AlterStream, Define waits until the stream's writer knows.
+func (st *Statements) Define(ctx context.Context, compared state.Desc, req AlterRequest, columns *state.Schema) (_ state.Desc, err error) {
+	ctx, cancel := st.catalog.bounded(ctx)
+	defer cancel()
+	ch := &state.StreamDefined{From: compared.DefinitionSum(), Columns: columns, Altered: state.StreamAltered{
+		ID: compared.ID, Named: compared.Name, Options: req.Options, Hold: req.Hold, Retries: req.Retries, Flow: req.Flow}}
+	if req.Place != nil {
+		if ch.Altered.Place, _, err = st.planPlace(ctx, compared, *req.Place); err != nil {
+			return state.Desc{}, compared.Ref().Named(err)
+		}
+	}
+	out, err := st.catalog.Propose(ctx, "alter", ch)
+	switch {
+	case out.Err == state.ErrMovedOn, engine.KindOf(err) == engine.KindNoStream:
+		return state.Desc{}, ErrOvertaken
+	case err == nil && out.Pending == nil:
+		err = st.awaitWriterInformed(ctx, out.Desc)
+	}
+	return out.Desc, compared.Ref().Named(err)
+}
+
+// AwaitDefined waits until no change of a name is pending. A definition that finds nothing to do calls it instead of
+// Define, because it may be repeating one that has ended with ErrPending.
+func (st *Statements) AwaitDefined(ctx context.Context, name state.Ref) error {
+	ctx, cancel := st.catalog.bounded(ctx)
+	defer cancel()
+	return name.Named(st.catalog.Pending.awaitName(ctx, "alter", name))
+}

@@ -53,7 +53,7 @@ func (s adminSession) finderFor(stmt sql.Statement) streamFinder {
 	c := s.server.cfg.Catalog
 	switch stmt := stmt.(type) {
 	case *sql.CreateConsumer:
-		if _, exists := c.Snapshot().Consumer(stmt.Consumer); exists && stmt.IfNotExists {
+		if _, exists := c.Snapshot().Consumer(stmt.Consumer); exists && (stmt.IfNotExists || stmt.OrAlter) {
 			return c.Names.Stream
 		}
 	case *SettleStreamStmt:

@@ -26,7 +26,7 @@ func newStatementTable() statementTable {
 		task(unlisten, anyRole, none),
 
 		// Streams
-		command(admin.CreateStream, perObject, ddl),
+		command(admin.CreateStream, perObject, ddl).explain(admin.ExplainCreateStream),
 		command(admin.AlterStream, superuser, ddl).when(admin.IsRecovery).explain(admin.ExplainAlterStream),
 		command(admin.AlterStream, perObject, ddl).explain(admin.ExplainAlterStream),
 		command(admin.DropStream, perObject, ddl),
@@ -37,7 +37,7 @@ func newStatementTable() statementTable {
 		planned(planReceive, perObject, writes|notInBlock),
 		planned(planReceipts, perObject, writes|notInBlock),
 		planned(planControl, perObject, ddl),
-		planned(planCreateConsumer, perObject, ddl),
+		planned(planCreateConsumer, perObject, ddl).explain(admin.ExplainCreateConsumer),
 		planned(planRestart, perObject, ddl).when(isRestart),
 		command(admin.AlterConsumer, superuser, ddl).when(admin.IsConsumerRecovery),
 		command(admin.AlterConsumer, perObject, ddl),

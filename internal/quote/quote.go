@@ -18,21 +18,27 @@ func Name(name string) string {
 }
 
 // Delimited returns a name in double quotes. Control characters become Unicode escapes.
-func Delimited(name string) string {
-	name = strings.ReplaceAll(name, `"`, `""`)
-	if !strings.ContainsFunc(name, isControl) {
-		return `"` + name + `"`
+func Delimited(name string) string { return enclose(name, `"`) }
+
+func enclose(text, mark string) string {
+	text = strings.ReplaceAll(text, mark, mark+mark)
+	if !strings.ContainsFunc(text, isControl) {
+		return mark + text + mark
 	}
 	var b strings.Builder
-	for _, r := range strings.ReplaceAll(name, `\`, `\\`) {
+	for _, r := range strings.ReplaceAll(text, `\`, `\\`) {
 		if isControl(r) {
 			fmt.Fprintf(&b, `\%04X`, r)
 		} else {
 			b.WriteRune(r)
 		}
 	}
-	return `U&"` + b.String() + `"`
+	return "U&" + mark + b.String() + mark
 }
+
+// Literal returns text as an SQL string constant. Control characters become Unicode escapes, so the constant keeps its
+// value if a file's line endings are converted.
+func Literal(text string) string { return enclose(text, "'") }
 
 func isPlain(name string) bool {
 	for i, c := range name {

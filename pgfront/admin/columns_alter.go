@@ -18,40 +18,15 @@ import (
 
 // redefineColumns carries out an ALTER STREAM that drops or alters columns, and may add some too.
 func redefineColumns(ctx context.Context, s Session, name string, actions []sql.ColumnAction) error {
-	actions = slices.Clone(actions)
-	slices.SortStableFunc(actions, func(a, b sql.ColumnAction) int { return a.Pass() - b.Pass() })
 	var e columnsEdit
 	_, err := s.Cluster().Catalog.Statements.RedefineColumns(ctx, name, s.MustOwn, func(schema *state.Schema) error {
-		e = columnsEdit{session: s, stream: name, schema: schema}
-		before := slices.Clone(schema.Columns)
-		for _, a := range actions {
-			if err := e.apply(ctx, a); err != nil {
-				return err
-			}
-		}
-		if err := rowcodec.Check(schema); err != nil {
-			return err
-		}
-		if err := refuseChangedRetry(s, e.risk); err != nil {
-			return err
-		}
-		if e.moved = errMoved(name, before, schema.Columns); e.moved != nil && s.Hazards().Strict() {
-			return s.Hazards().Refuse(hazard.MovedColumns, e.moved)
-		}
-		return nil
+		e = columnsEdit{session: s, stream: name}
+		return e.applyAll(ctx, schema, actions)
 	})
 	if err := warnUnheard(s, explainColumns(name, err)); err != nil {
 		return err
 	}
-	for _, notice := range e.notices {
-		s.Notice("NOTICE", notice)
-	}
-	if e.risk != nil {
-		s.Hazards().Warn(hazard.ChangedRetry, e.risk)
-	}
-	if e.moved != nil {
-		s.Hazards().Warn(hazard.MovedColumns, e.moved)
-	}
+	e.report()
 	return nil
 }
 
@@ -84,6 +59,42 @@ type columnsEdit struct {
 }
 
 const hintOtherColumn = "Add another column, and drop this one."
+
+// applyAll changes schema. For a strict session, it refuses the hazards of the change.
+func (e *columnsEdit) applyAll(ctx context.Context, schema *state.Schema, actions []sql.ColumnAction) error {
+	actions = slices.Clone(actions)
+	slices.SortStableFunc(actions, func(a, b sql.ColumnAction) int { return a.Pass() - b.Pass() })
+	s, before := e.session, slices.Clone(schema.Columns)
+	e.schema = schema
+	for _, a := range actions {
+		if err := e.apply(ctx, a); err != nil {
+			return err
+		}
+	}
+	if err := rowcodec.Check(schema); err != nil {
+		return err
+	}
+	if err := refuseChangedRetry(s, e.risk); err != nil {
+		return err
+	}
+	if e.moved = errMoved(e.stream, before, schema.Columns); e.moved != nil && s.Hazards().Strict() {
+		return s.Hazards().Refuse(hazard.MovedColumns, e.moved)
+	}
+	return nil
+}
+
+// report sends the notices and the warnings, once the change is made.
+func (e *columnsEdit) report() {
+	for _, notice := range e.notices {
+		e.session.Notice("NOTICE", notice)
+	}
+	if e.risk != nil {
+		e.session.Hazards().Warn(hazard.ChangedRetry, e.risk)
+	}
+	if e.moved != nil {
+		e.session.Hazards().Warn(hazard.MovedColumns, e.moved)
+	}
+}
 
 func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
 	i := e.schema.Index(a.Name)

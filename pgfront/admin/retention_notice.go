@@ -110,6 +110,13 @@ func findExpiry(ctx context.Context, s Session, name string, r state.Retention) 
 	return x
 }
 
+// mayExpire reports whether a limit would remove entries of d now, or whether that cannot be ruled out.
+func mayExpire(ctx context.Context, s Session, d state.Desc, limit state.Retention) bool {
+	x := findExpiry(ctx, s, d.Name, limit)
+	unmeasured := s.MustOwn(d) != nil || (limit.Bytes > 0 && d.Archives() && x.of > 0)
+	return x.entries > 0 || x.uncounted || unmeasured
+}
+
 func (x expiry) notice(s Session, stream string) {
 	switch {
 	case x.entries > 0 && x.held:

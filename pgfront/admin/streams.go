@@ -13,36 +13,61 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/definition"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// CreateStream runs CREATE STREAM.
+// CreateStream runs CREATE [OR ALTER] STREAM.
 func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error {
+	c, err := streamCreation(ctx, s, stmt)
+	if err != nil {
+		return err
+	}
+	if stmt.OrAlter {
+		return c.createOrAlter(ctx)
+	}
+	return c.createOrSkip(ctx, pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists, skipping", c.name().Name))
+}
+
+// streamCreation reads CREATE STREAM. With OR ALTER, the right to create matters only if the stream is new.
+func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*creation, error) {
 	name, err := s.StreamName(stmt, stmt.Stream)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	owner, err := s.MayCreate()
-	if err != nil {
-		return err
+	owner, refusal := s.MayCreate()
+	if refusal != nil && !stmt.OrAlter {
+		return nil, refusal
 	}
-	req := state.CreateRequest{Name: name, IfNotExists: stmt.IfNotExists, Owner: owner}
+	req := state.CreateRequest{Name: name, IfNotExists: stmt.IfNotExists || stmt.OrAlter, Owner: owner}
 	if err := readCreation(ctx, s, &req, stmt); err != nil {
-		return err
+		return nil, err
 	}
-	if err := checkNewStream(ctx, s, req); err != nil {
-		return err
+	c := &creation{session: s, stmt: stmt, stated: definition.Stated{Request: req, Columns: stmt.Columns, Options: stmt.Options}}
+	c.mayCreate = func() error { return cmp.Or(refusal, checkNewStream(ctx, s, req)) }
+	c.create = func() (state.Desc, bool, error) {
+		if err := c.mayCreate(); err != nil {
+			return state.Desc{}, false, err
+		}
+		return createStream(ctx, s, stmt, req)
 	}
-	d, created, err := s.Cluster().Catalog.Statements.CreateStream(ctx, req)
-	if err != nil {
-		return explainColumns("", err)
-	}
-	if !created {
-		s.Notice("NOTICE", pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists, skipping", name))
+	c.checkSame = func(d state.Desc) error {
+		if stmt.OrAlter && !s.Sees(&d) { // the role learns no more than from CREATE STREAM
+			return cmp.Or[error](refusal, d.Ref().ErrorOf("create", engine.KindExists))
+		}
 		return nil
+	}
+	return c, explainColumns("", c.name().Named(req.Schema.Check()))
+}
+
+// createStream creates a stream, and tells the client what it should know of the new stream.
+func createStream(ctx context.Context, s Session, stmt *sql.CreateStream, req state.CreateRequest) (state.Desc, bool, error) {
+	d, created, err := s.Cluster().Catalog.Statements.CreateStream(ctx, req)
+	if err != nil || !created {
+		return d, false, explainColumns("", err)
 	}
 	WarnFewMembers(s, d)
 	noticeDependent(s, d, req.Independent)
@@ -53,7 +78,7 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 	if req.Replicas > 0 || req.Members != nil || req.Regions != nil {
 		noticeEven(s, "stream", len(d.Config.Members))
 	}
-	return nil
+	return d, true, nil
 }
 
 // WarnFewMembers warns if a new stream has fewer members than it should have, because nodes are absent, or outside
@@ -217,9 +242,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 		}
 		a.Guard = func(d state.Desc) error { return mayRename(s, d) }
 	case sets:
-		a.Guard = func(d state.Desc) error {
-			return cmp.Or(s.MustOwn(d), CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease)), checkRetries(a.RowRetries, d.Schema))
-		}
+		a.Guard = func(d state.Desc) error { return cmp.Or(s.MustOwn(d), checkSetOptions(d, a)) }
 	default:
 		a.Guard = s.MustOwn
 	}
@@ -229,22 +252,34 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	expired := findExpiry(ctx, s, name, a.Retention)
 	d, err := s.Cluster().Catalog.Statements.AlterStream(ctx, a)
 	if err == nil {
-		noticeUnits(s, set.Options, a.Options)
-		noticeLocalLimits(s, d, a.Options)
-		expired.notice(s, name)
-		warnRetainedKeys(s, d, a.Retention)
-		for c := range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
-			warnUnheld(s, c, a.Retention)
-		}
-	}
-	if err == nil && a.Place != nil {
-		noticeMove(ctx, s, d, *a.Place)
-		noticeDependent(s, d, a.Independent)
+		reportOptions(ctx, s, d, set, a, expired)
 	}
 	if err = warnUnheard(s, err); err == nil && leader != nil {
 		s.Hazards().Warn(hazard.ClaimedName, leader)
 	}
 	return err
+}
+
+// checkSetOptions returns an error if new options do not fit the others of a stream or a consumer.
+func checkSetOptions(d state.Desc, a alteration) error {
+	return cmp.Or(CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease)), checkRetries(a.RowRetries, d.Schema))
+}
+
+// reportOptions tells the client what follows from the options that it has changed.
+func reportOptions(ctx context.Context, s Session, d state.Desc, set sql.SetOptions, a alteration, expired expiry) {
+	noticeUnits(s, set.Options, a.Options)
+	noticeLocalLimits(s, d, a.Options)
+	expired.notice(s, d.Name)
+	warnRetainedKeys(s, d, a.Retention)
+	for c := range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
+		warnUnheld(s, c, a.Retention)
+	}
+	if a.Place != nil {
+		noticeMove(ctx, s, d, *a.Place)
+	}
+	if a.Place != nil && d.Consumer == nil {
+		noticeDependent(s, d, a.Independent)
+	}
 }
 
 // mayRename returns an error unless the session may give another name to a stream.

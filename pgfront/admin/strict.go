@@ -101,5 +101,5 @@ func checkNewConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, 
 	return s.Hazards().Refuse(hazard.SkippedBacklog, pgerror.Newf(pgerrcode.Warning,
 		"new consumer \"%s\" would skip entries %d to %d of stream \"%s\"", req.Name, first, last, req.Stream.Name).
 		WithDetail("It may be replacing a consumer that was dropped or lost.").
-		WithHint("Create it once, without IF NOT EXISTS."))
+		WithHint("Create it once, without IF NOT EXISTS or OR ALTER."))
 }

@@ -14,6 +14,7 @@ type ColumnDef struct {
 	Name        string
 	Type        *pg_query.TypeName
 	NotNull     bool
+	Nullable    bool           // it says NULL
 	Collated    bool           // it has COLLATE, with the order that all texts have
 	Default     *pg_query.Node // made only of constants; nil if there is none
 	IfNotExists bool           // of ADD COLUMN
@@ -64,11 +65,10 @@ func (p *Parser) asTableStatement(beginning string, end int) *pg_query.Node {
 func (p *Parser) columnDef(n *pg_query.ColumnDef) (def ColumnDef, unique []UniqueKey) {
 	def = ColumnDef{Name: n.GetColname(), Type: n.GetTypeName(), Collated: n.GetCollClause() != nil}
 	p.refuseColumnOptions(n)
-	nullable := false
 	for _, node := range n.GetConstraints() {
 		switch c := node.GetConstraint(); c.GetContype() {
 		case pg_query.ConstrType_CONSTR_NULL:
-			nullable = true
+			def.Nullable = true
 		case pg_query.ConstrType_CONSTR_NOTNULL:
 			def.NotNull = true
 		case pg_query.ConstrType_CONSTR_UNIQUE, pg_query.ConstrType_CONSTR_PRIMARY:
@@ -83,7 +83,7 @@ func (p *Parser) columnDef(n *pg_query.ColumnDef) (def ColumnDef, unique []Uniqu
 			p.refuseConstraint(c)
 		}
 	}
-	if nullable && def.NotNull {
+	if def.Nullable && def.NotNull {
 		p.failAt(n.GetLocation(), pgerror.Newf(pgerrcode.SyntaxError,
 			"conflicting NULL/NOT NULL declarations for column \"%s\"", def.Name))
 	}

@@ -5,6 +5,7 @@ import "strings"
 // consumerVerbs are part of every grammar. A consumer is claimed, renewed and released with the statements of a stream.
 var consumerVerbs = []Syntax{
 	NewSyntax[CreateConsumer]("CREATE CONSUMER"),
+	NewSyntax[CreateConsumer]("CREATE OR ALTER CONSUMER"),
 	NewSyntax[AlterConsumer]("ALTER CONSUMER"),
 	NewSyntax[DropConsumer]("DROP CONSUMER"),
 	NewSyntax[Receive]("RECEIVE"),
@@ -39,6 +40,7 @@ type CreateConsumer struct {
 	Source
 	Consumer    string
 	IfNotExists bool
+	OrAlter     bool // CREATE OR ALTER, which excludes IfNotExists
 	Stream      Name
 	From        Start
 	Options     []Option
@@ -93,7 +95,7 @@ type AckConsumer struct {
 }
 
 func (s *CreateConsumer) Parse(p *Parser) {
-	s.IfNotExists = p.Maybe("if", "not", "exists")
+	s.OrAlter, s.IfNotExists = p.creationMode(&s.Source)
 	s.Consumer = p.Identifier()
 	p.Expect("on")
 	s.Stream, s.From = p.Name(), p.start()

@@ -79,6 +79,7 @@ type CreateStream struct {
 	Source
 	Stream      Name
 	IfNotExists bool
+	OrAlter     bool        // CREATE OR ALTER, which excludes IfNotExists
 	Columns     []ColumnDef // nil for a stream of bytes
 	Unique      []UniqueKey
 	Options     []Option

@@ -1,8 +1,11 @@
 package sql
 
+import "strings"
+
 // streamVerbs are part of every grammar.
 var streamVerbs = []Syntax{
 	NewSyntax[CreateStream]("CREATE STREAM"),
+	NewSyntax[CreateStream]("CREATE OR ALTER STREAM"),
 	NewSyntax[AlterStream]("ALTER STREAM"),
 	NewSyntax[DropStream]("DROP STREAM"),
 	NewSyntax[ClaimStream]("CLAIM STREAM"),
@@ -30,7 +33,7 @@ func (s *DropStream) Parse(p *Parser) {
 }
 
 func (s *CreateStream) Parse(p *Parser) {
-	s.IfNotExists = p.Maybe("if", "not", "exists")
+	s.OrAlter, s.IfNotExists = p.creationMode(&s.Source)
 	s.Stream = p.Name()
 	if p.at(p.next, '(') {
 		s.Columns, s.Unique = p.columnDefs()
@@ -38,6 +41,15 @@ func (s *CreateStream) Parse(p *Parser) {
 	if p.Maybe("with") {
 		s.Options = p.Options()
 	}
+}
+
+// creationMode reads what CREATE does if the name exists. Like OR REPLACE in PostgreSQL, OR ALTER is not part of the tag.
+func (p *Parser) creationMode(src *Source) (orAlter, ifNotExists bool) {
+	if noun, ok := strings.CutPrefix(src.tag, "CREATE OR ALTER "); ok {
+		src.tag = "CREATE " + noun
+		return true, false
+	}
+	return false, p.Maybe("if", "not", "exists")
 }
 
 // AlterAction is one of the types below.

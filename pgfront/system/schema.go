@@ -83,6 +83,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		queueTable{w},
 		relation.TableFunc(archiveDesc, w.listArchive),
 		relation.TableFunc(survivalDesc, w.listSurvival),
+		relation.TableFunc(definitionsDesc, w.listDefinitions),
 	}
 }
 

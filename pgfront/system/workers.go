@@ -3,11 +3,10 @@ package system
 import (
 	"context"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/definition"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
@@ -21,7 +20,7 @@ func (w *schema) addWorkers(ctx context.Context, l listing, d state.Desc, row []
 		number(o.MaxAttempts), milliseconds(o.Delay), milliseconds(o.MaxDelay)})
 	var due, filter string
 	if stream, ok := l.snapshot.StreamByID(d.Consumer.Stream); ok && w.session.Sees(&stream) {
-		due, filter = columnName(stream.Schema, o.Due), filterText(stream.Schema, o.Filter)
+		due, filter = definition.ColumnName(stream.Schema, o.Due), definition.FilterText(stream.Schema, o.Filter, datum.QuoteLiteral)
 	}
 	copy(row[consumerPaused:], []query.Value{datum.Bool(o.Paused == state.On), textOrNull(due), textOrNull(filter),
 		limit(o.For.Milliseconds()), limit(int64(o.MaxInFlight))})
@@ -37,25 +36,6 @@ func (w *schema) addWorkers(ctx context.Context, l listing, d state.Desc, row []
 	if o.Paused == state.On {
 		row[consumerState] = datum.String("paused")
 	}
-}
-
-// columnName returns "" if there is no column at a position.
-func columnName(schema *state.Schema, position int) string {
-	if schema == nil || position < 1 || position > len(schema.Columns) {
-		return ""
-	}
-	return schema.Columns[position-1].Name
-}
-
-func filterText(schema *state.Schema, f *state.Filter) string {
-	if f == nil {
-		return ""
-	}
-	constants := make([]string, len(f.Texts))
-	for i, text := range f.Texts {
-		constants[i] = datum.QuoteLiteral(text)
-	}
-	return quote.Name(columnName(schema, f.Column)) + " IN (" + strings.Join(constants, ", ") + ")"
 }
 
 // addBacklog adds the totals, and with census also those for which the stream is read.

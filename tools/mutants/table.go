@@ -11,6 +11,6 @@ func mutants() []mutant {
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
 		placementMutants(), answerMutants(), appenderMutants(),
-		independentMutants(), pendingMutants(), feedMutants(),
+		independentMutants(), definitionMutants(), pendingMutants(), feedMutants(),
 		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants(), timelineMutants())
 }

@@ -1,0 +1,234 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/definition"
+	"github.com/walle-log/walle/pgfront/hazard"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
+)
+
+// CreateConsumer runs CREATE [OR ALTER] CONSUMER. from is the value of its FROM.
+func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, from replication.EntryID) error {
+	req, err := readConsumerRequest(ctx, s, stmt, from)
+	if err != nil {
+		return err
+	}
+	c := consumerCreation(ctx, s, stmt, req)
+	switch {
+	case stmt.OrAlter:
+		return c.createOrAlter(ctx)
+	case hasOption(stmt, "queue"):
+		if err := c.mayCreate(); err != nil {
+			return err
+		}
+		return restoreQueue(ctx, s, stmt, req)
+	}
+	return c.createOrSkip(ctx, pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, skipping", req.Name))
+}
+
+func readConsumerRequest(
+	ctx context.Context, s Session, stmt *sql.CreateConsumer, from replication.EntryID,
+) (req consumer.CreateRequest, err error) {
+	stream, err := s.FindStream(ctx, stmt, stmt.Stream, rights.Select)
+	if err != nil {
+		return req, err
+	}
+	if req, err = readConsumer(ctx, s, stmt, stream); err != nil {
+		return req, err
+	}
+	for _, opt := range stmt.Options {
+		if stmt.OrAlter && !definition.IsOption(opt.Name) {
+			return req, sql.OptionError(stmt, opt, fmt.Sprintf("option \"%s\" is for a restore, and not part of a definition", opt.Name)).
+				WithHint("Leave out the option, or OR ALTER.")
+		}
+	}
+	req.From = from
+	return req, nil
+}
+
+func consumerCreation(ctx context.Context, s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest) *creation {
+	stated := req.CreateRequest
+	stated.Consumer = &state.Consumer{Stream: req.Stream.ID, Hold: req.Hold, Workers: req.Workers}
+	c := &creation{session: s, stmt: stmt, stated: definition.Stated{Request: stated, Options: stmt.Options}}
+	c.mayCreate = func() error { return cmp.Or(mayCreateConsumer(s, req), checkNewConsumer(ctx, s, stmt, req)) }
+	c.create = func() (state.Desc, bool, error) {
+		if err := c.mayCreate(); err != nil {
+			return state.Desc{}, false, err
+		}
+		d, created, err := createConsumer(ctx, s, req)
+		if created {
+			reportNewConsumer(s, stmt, req, d)
+		}
+		return d, created, err
+	}
+	c.checkSame = func(d state.Desc) error { return checkSameConsumer(s, stated, d, req.Stream) }
+	return c
+}
+
+// checkSameConsumer returns an error unless the existing consumer d delivers the entries that a statement asks for.
+func checkSameConsumer(s Session, stated state.CreateRequest, d, stream state.Desc) error {
+	switch workers := stated.Consumer.Workers; {
+	case d.Consumer.Stream != stream.ID: // the caller would read one stream, and acknowledge for the other
+		return pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, but not on stream \"%s\"",
+			d.Name, stream.Name).WithHint("Consumers of all streams share one namespace. Choose another name.")
+	case workers != nil && !d.HasWorkers():
+		return pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, but has one reader", d.Name).
+			WithHint(hintReplaceConsumer)
+	case workers != nil && selectsOthers(workers, d.Consumer.Workers):
+		return errOtherSelection(s, stated, d, stream)
+	}
+	return nil
+}
+
+// reportNewConsumer tells the client what it should know of the consumer that it has created.
+func reportNewConsumer(s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest, d state.Desc) {
+	if d.HasWorkers() && !req.Restored {
+		noticeRetries(s, d)
+	}
+	if req.From != consumer.End && !req.Restored {
+		noticeBacklog(s, d, req.Stream)
+	}
+	WarnFewMembers(s, d)
+	if !hasOption(stmt, "hold") {
+		warnUnheld(s, d, req.Stream.Retention)
+	}
+	if req.IfNotExists && req.From == consumer.End {
+		warnSkipped(s, d, req.Stream)
+	}
+}
+
+// noticeBacklog says with how many entries a new consumer begins, if there are any. Choosing its start has told this
+// node where the stream ends.
+func noticeBacklog(s Session, d, stream state.Desc) {
+	known, _ := s.Cluster().Engine.Known(stream.ID)
+	start := d.Consumer.Start.Entry
+	if known.Commit <= start {
+		return
+	}
+	entries, detail := plural.Count(uint64(known.Commit-start), "entry", "entries"), "They are delivered"
+	if d.HasWorkers() && d.Consumer.Workers.Filter != nil {
+		entries, detail = "up to "+entries, "Those that match its WHERE are delivered"
+	}
+	s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "consumer \"%s\" begins with %s of stream \"%s\"", d.Name, entries, stream.Name).
+		WithDetail("%s even if another consumer has finished them.", detail).
+		WithHint("To skip them, run ALTER CONSUMER %s RESTART FROM %d before it is read.", quote.Name(d.Name), known.Commit+1))
+}
+
+// createConsumer creates a consumer. With IF NOT EXISTS, a role that may not hold entries still finds one that does.
+func createConsumer(ctx context.Context, s Session, req consumer.CreateRequest) (d state.Desc, created bool, err error) {
+	refusal := mayHold(s, req.Stream)
+	if !req.Hold || refusal == nil {
+		return s.Cluster().Consumers().Create(ctx, req)
+	}
+	d, exists, err := s.Cluster().Catalog.Names.Find(ctx, state.Ref{Name: req.Name, Consumer: true})
+	if err == nil && !(exists && req.IfNotExists) {
+		err = refusal
+	}
+	return d, false, err
+}
+
+// readConsumer reads the options and the filter of CREATE CONSUMER.
+func readConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, stream state.Desc) (req consumer.CreateRequest, err error) {
+	req.Stream, req.Name, req.IfNotExists, req.Owner = stream, stmt.Consumer, stmt.IfNotExists || stmt.OrAlter, s.Role()
+	req.Workers, err = readWorkers(stmt, stream)
+	req.Hold = hasOption(stmt, "due")
+	for _, opt := range stmt.Options {
+		err = cmp.Or(err, readConsumerOption(&req, stmt, opt))
+	}
+	switch err = cmp.Or(err, CheckLease(req.Lease, req.MaxLease)); {
+	case err != nil:
+	case hasOption(stmt, "due") && !req.Hold:
+		err = errDueUnheld
+	case stmt.Filter != nil && req.Workers == nil:
+		err = pgerror.Unsupported("WHERE for a consumer with one reader").WithHint("Add the option readers = 'any'.")
+	case stmt.Filter != nil:
+		req.Workers.Filter, err = readFilter(ctx, s, stream, stmt.Filter)
+	}
+	return req, err
+}
+
+func hasOption(stmt *sql.CreateConsumer, name string) bool {
+	return slices.ContainsFunc(stmt.Options, func(o sql.Option) bool { return o.Name == name })
+}
+
+// warnSkipped tells which entries a new consumer skips. With IF NOT EXISTS it may replace one that has gone.
+func warnSkipped(s Session, d, stream state.Desc) {
+	known, _ := s.Cluster().Engine.Known(stream.ID)
+	first, last := max(known.First, 1), d.Consumer.Start.Entry
+	if first > last {
+		return
+	}
+	detail := "A program that runs this at every start skips entries again whenever its consumer was dropped."
+	if s.Cluster().Catalog.Snapshot().MayHaveLostConsumers(stream) {
+		detail = "A restore or a recovery may have lost an earlier consumer of this name."
+	}
+	s.Hazards().Warn(hazard.SkippedBacklog, &pgerror.Error{
+		Code:    pgerrcode.Warning,
+		Message: fmt.Sprintf("new consumer \"%s\" skips entries %d to %d of stream \"%s\"", d.Name, first, last, stream.Name),
+		Detail:  detail,
+		Hint: fmt.Sprintf("If its reader has not processed them all, "+
+			"run ALTER CONSUMER %s RESTART FROM the first one that it needs.", quote.Name(d.Name)),
+	})
+}
+
+// ErrAwaited is the error of CreateConsumer for a consumer that a restore has yet to create.
+var ErrAwaited = errors.New("the consumer is being restored")
+
+// mayCreateConsumer returns an error if a request does what is left to a restore.
+func mayCreateConsumer(s Session, req consumer.CreateRequest) error {
+	switch {
+	case req.FormerNames != nil && s.MustOwn(req.Stream) != nil: // otherwise any reader could block names
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of the stream to reserve names for it")
+	case !req.Restored && slices.Contains(req.Stream.Awaited, req.Name):
+		return ErrAwaited
+	}
+	return nil
+}
+
+func readConsumerOption(req *consumer.CreateRequest, stmt sql.Statement, opt sql.Option) (err error) {
+	switch {
+	case opt.Name == "hold":
+		req.Hold, err = flagOption(stmt, opt)
+	case isWorkerOption(opt): // see readWorkers
+	case opt.Name == "restored":
+		req.Restored, err = flagOption(stmt, opt)
+	case opt.Name == "unconfirmed":
+		req.Unconfirmed, err = flagOption(stmt, opt)
+	case opt.Name == "former_names":
+		if req.FormerNames, err = memberNames(opt.Value); err != nil {
+			err = sql.InvalidValue(stmt, opt, "List the names like '{orders,sales}'.")
+		}
+	case streamOptions[opt.Name].ofConsumer:
+		err = ReadCreateOption(&req.CreateRequest, stmt, opt)
+	default:
+		err = errConsumerOption(stmt, opt)
+	}
+	return err
+}
+
+func errConsumerOption(stmt sql.Statement, opt sql.Option) error {
+	return sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of a consumer", opt.Name))
+}
+
+// mayHold returns an error unless the session owns a stream. Otherwise any reader could fill the disks.
+func mayHold(s Session, stream state.Desc) error {
+	if s.MustOwn(stream) == nil {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of the stream to hold its entries").
+		WithHint("The stream's owner can use ALTER CONSUMER … SET (hold = true), or create a consumer with the option due.")
+}

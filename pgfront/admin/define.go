@@ -1,0 +1,217 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/definition"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// creation is a CREATE STREAM or a CREATE CONSUMER that has been read. Its methods deal with a name that exists already.
+type creation struct {
+	session Session
+	stmt    sql.Statement
+	stated  definition.Stated
+
+	// mayCreate returns an error if the session may not create the stream or the consumer.
+	mayCreate func() error
+	// create creates it. With IF NOT EXISTS and OR ALTER, it may return the existing one instead.
+	create func() (d state.Desc, created bool, err error)
+	// checkSame returns an error if the statement cannot mean the existing stream or consumer.
+	checkSame func(state.Desc) error
+}
+
+func (c *creation) name() state.Ref {
+	return state.Ref{Name: c.stated.Request.Name, Consumer: c.stated.Request.Consumer != nil}
+}
+
+// compare returns the differences between the statement and d. Only with readsEntries does it find out whether a first
+// retention would remove entries.
+func (c *creation) compare(ctx context.Context, d state.Desc, readsEntries bool) definition.Differences {
+	s, stated := c.session, c.stated
+	stated.SetDefault = func(column *state.Column, constant *pg_query.Node) error {
+		return readDefault(ctx, s, column, constant)
+	}
+	stated.Expires = func(limit state.Retention) bool { return readsEntries && mayExpire(ctx, s, d, limit) }
+	return definition.Compare(stated, s.Cluster().Catalog.Snapshot(), d)
+}
+
+// createOrSkip runs the statement without OR ALTER. skipping is its notice for a name that exists.
+func (c *creation) createOrSkip(ctx context.Context, skipping *pgerror.Error) error {
+	d, created, err := c.create()
+	if err != nil || created {
+		return err
+	}
+	if err := c.checkSame(d); err != nil {
+		return err
+	}
+	c.session.Notice("NOTICE", skipping)
+	if c.session.Sees(&d) {
+		c.warnIgnored(d, c.compare(ctx, d, false))
+	}
+	return nil
+}
+
+// warnIgnored names the differences that IF NOT EXISTS ignores. They are no hazard, so strict programs go on.
+func (c *creation) warnIgnored(d state.Desc, ignored definition.Differences) {
+	if len(ignored) == 0 {
+		return
+	}
+	warning := pgerror.Newf(pgerrcode.Warning, "%s \"%s\" exists with another definition, and stays as it is", cluster.Noun(d), d.Name).
+		WithDetail("%s", ignored.Facts())
+	hasStatement := c.session.Cluster().Catalog.Snapshot().ClusterVersion() >= state.Version9
+	switch script := ignored.Script(); {
+	case script == "":
+		warning.Hint = hintStatePresent
+	case hasStatement && len(ignored.With(definition.Applied)) == len(ignored):
+		warning.Hint = "Use CREATE OR ALTER instead of IF NOT EXISTS, or run: " + script
+	default:
+		warning.Hint = hintOnPurpose + script
+	}
+	c.session.Notice("WARNING", warning)
+}
+
+const (
+	hintStatePresent = "State the present definition, which walle schema prints."
+	hintOnPurpose    = "To change it on purpose, run: "
+)
+
+// createOrAlter runs CREATE OR ALTER. It begins again only after another statement has succeeded with the same name, so
+// of many sessions that state the same, one makes the change and the others find nothing to do.
+func (c *creation) createOrAlter(ctx context.Context) error {
+	if err := requireCreateOrAlter(ctx, c.session); err != nil {
+		return err
+	}
+	for {
+		d, exists, err := c.session.Cluster().Catalog.Names.Find(ctx, c.name())
+		if err != nil {
+			return err
+		}
+		if !exists {
+			var created bool
+			if d, created, err = c.create(); err != nil || created {
+				return err
+			}
+		}
+		change, err := c.plan(ctx, d)
+		if err != nil {
+			return err
+		}
+		if err := change.apply(ctx); !errors.Is(err, catalog.ErrOvertaken) {
+			return err
+		}
+	}
+}
+
+func requireCreateOrAlter(ctx context.Context, s Session) error {
+	err := s.Cluster().Catalog.Versions.Requires(ctx, state.Version9, "CREATE OR ALTER")
+	if refused, ok := errors.AsType[*engine.Error](err); ok && refused.Kind == engine.KindUnsupported {
+		refused.Hint += " Until then, use CREATE … IF NOT EXISTS, whose warning has the ALTER statements to run."
+	}
+	return err
+}
+
+// redefinition is what CREATE OR ALTER does to an existing stream or consumer.
+type redefinition struct {
+	session       Session
+	present       state.Desc
+	applied, kept definition.Differences
+
+	set     sql.SetOptions
+	options alteration
+	columns columnsEdit // its schema is nil if the columns stay
+}
+
+// plan compares the statement with d, and checks the changes for rights and hazards as ALTER does.
+func (c *creation) plan(ctx context.Context, d state.Desc) (*redefinition, error) {
+	if err := c.checkSame(d); err != nil {
+		return nil, err
+	}
+	s, differences := c.session, c.compare(ctx, d, true)
+	if impossible := differences.With(definition.Impossible); len(impossible) > 0 {
+		return nil, errImpossible(d, impossible[0])
+	}
+	r := &redefinition{session: s, present: d, columns: columnsEdit{session: s, stream: d.Name},
+		applied: differences.With(definition.Applied),
+		kept:    append(differences.With(definition.Kept), unstatedSelection(c.stated.Request, d)...)}
+	if len(r.applied) == 0 {
+		return r, nil
+	}
+	if err := s.MustOwn(d); err != nil {
+		if refused, ok := errors.AsType[*pgerror.Error](err); ok {
+			err = refused.WithDetail("%s", r.applied.Facts())
+		}
+		return nil, err
+	}
+	return r, r.readActions(ctx, c.stmt)
+}
+
+func errImpossible(d state.Desc, diff definition.Difference) error {
+	hint := "Nothing was changed. walle schema prints the present definition. Add another column, " +
+		"or create another stream and fill it with INSERT … SELECT."
+	if d.Consumer != nil {
+		hint = hintReplaceConsumer
+	}
+	return pgerror.Newf(pgerrcode.FeatureNotSupported, "%s \"%s\" cannot be altered as stated: %s", cluster.Noun(d), d.Name, diff.Fact).
+		WithDetail("%s", diff.Reason).WithHint("%s", hint)
+}
+
+// readActions turns the applied differences into new options and columns.
+func (r *redefinition) readActions(ctx context.Context, stmt sql.Statement) (err error) {
+	s, d := r.session, r.present
+	var actions []sql.ColumnAction
+	actions, r.set = r.applied.Actions()
+	if r.options, err = readAlteration(d.Ref(), stmt, r.set); err != nil {
+		return err
+	}
+	if d.Consumer != nil {
+		return cmp.Or(mayAlterConsumer(s, d, r.options), checkSetOptions(d, r.options))
+	}
+	if actions != nil {
+		_, err = state.Redefined(d, func(schema *state.Schema) error { return r.columns.applyAll(ctx, schema, actions) })
+	}
+	return cmp.Or(explainColumns(d.Name, err), checkSetOptions(d, r.options), checkRetention(ctx, s, d.Name, r.options.Retention))
+}
+
+// apply makes the change, and tells the client what was done and what was not.
+func (r *redefinition) apply(ctx context.Context) error {
+	s, d := r.session, r.present
+	if err := r.commit(ctx); err != nil {
+		return err
+	}
+	for _, diff := range r.kept {
+		warning := pgerror.Newf(pgerrcode.Warning, "%s \"%s\" is not as stated: %s", cluster.Noun(d), d.Name, diff.Fact)
+		warning.Detail, warning.Hint = diff.Reason, hintStatePresent
+		if diff.Alter != "" {
+			warning.Hint = hintOnPurpose + diff.Alter + ";"
+		}
+		s.Notice("WARNING", warning)
+	}
+	return nil
+}
+
+func (r *redefinition) commit(ctx context.Context) error {
+	s, statements := r.session, r.session.Cluster().Catalog.Statements
+	if len(r.applied) == 0 {
+		return statements.AwaitDefined(ctx, r.present.Ref())
+	}
+	d, err := statements.Define(ctx, r.present, r.options, r.columns.schema)
+	if err := warnUnheard(s, explainColumns(r.present.Name, err)); err != nil {
+		return err
+	}
+	s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "altered %s \"%s\"", cluster.Noun(d), d.Name).
+		WithDetail("%s", r.applied.Script()))
+	r.columns.report()
+	reportOptions(ctx, s, d, r.set, r.options, expiry{})
+	return nil
+}

@@ -1,0 +1,103 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/definition"
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// A consumer's WHERE and due never change, because the entries that it has passed over count as done. The messages here
+// show a way to another selection that neither repeats nor skips a job.
+
+const hintReplaceConsumer = "Under another name, finished entries would be delivered again. To avoid that, stop appending until " +
+	"this consumer's lag in walle.consumers is 0, create the new one FROM END, and drop this one."
+
+// errOtherSelection is the error for a statement that gives the existing consumer d another due or WHERE.
+func errOtherSelection(s Session, stated state.CreateRequest, d, stream state.Desc) error {
+	err := pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, but with another due or WHERE", d.Name).
+		WithDetail("These cannot be changed. walle.consumers has the present ones.")
+	asked, has := *stated.Consumer.Workers, d.Consumer.Workers
+	if asked.Due != 0 && asked.Due != has.Due || has.Filter != nil && asked.Filter.Column != has.Filter.Column {
+		return err.WithHint(hintReplaceConsumer)
+	}
+	err.Hint = "Keep its WHERE as it was."
+	if has.Filter == nil || valuesBeyond(has.Filter, asked.Filter) != nil {
+		err.Hint += " Let its workers acknowledge the entries that you no longer want."
+	}
+	if asked.Filter = valuesBeyond(asked.Filter, has.Filter); asked.Filter == nil {
+		return err
+	}
+	if has.Ordered {
+		err.Detail += " The entries of a key are in order only within one consumer."
+	}
+	snapshot, verb := s.Cluster().Catalog.Snapshot(), "CREATE OR ALTER CONSUMER "
+	if snapshot.ClusterVersion() < state.Version9 {
+		verb = "CREATE CONSUMER IF NOT EXISTS "
+	}
+	stated.Name = siblingName(snapshot, d, &asked)
+	stated.Consumer = &state.Consumer{Hold: stated.Consumer.Hold, Workers: &asked}
+	err.Hint += " Add a consumer for only the new values, which gets their earlier entries too: " +
+		verb + definition.ConsumerText(stated, stream) + ";"
+	return err
+}
+
+// valuesBeyond returns the filter for what f selects and other does not, or nil if that is nothing. A nil other
+// selects everything.
+func valuesBeyond(f, other *state.Filter) *state.Filter {
+	beyond := &state.Filter{Column: f.Column}
+	for i, value := range f.Values {
+		if other != nil && !slices.Contains(other.Values, value) {
+			beyond.Values, beyond.Texts = append(beyond.Values, value), append(beyond.Texts, f.Texts[i])
+		}
+	}
+	if beyond.Values == nil {
+		return nil
+	}
+	return beyond
+}
+
+// siblingName returns a free name like that of the consumer d. If an earlier hint has been followed, the values of that
+// sibling leave the filter of asked, or their jobs would run twice; if that leaves none, the result is that sibling.
+func siblingName(snapshot *state.Snapshot, d state.Desc, asked *state.Workers) string {
+	for n := 2; ; n++ {
+		suffix := fmt.Sprint("_", n)
+		name := strings.ToValidUTF8(d.Name[:min(len(d.Name), state.NameMax-len(suffix))], "") + suffix
+		sibling, taken := snapshot.Consumer(name)
+		if !taken {
+			return name
+		}
+		if !sibling.HasWorkers() || sibling.Consumer.Stream != d.Consumer.Stream {
+			continue
+		}
+		if covered := sibling.Consumer.Workers.Filter; covered != nil && covered.Column == asked.Filter.Column {
+			if asked.Filter = valuesBeyond(asked.Filter, covered); asked.Filter == nil {
+				asked.Filter = covered
+				return name
+			}
+		}
+	}
+}
+
+// unstatedSelection returns the WHERE and the due that d has, and that CREATE OR ALTER leaves out. Like all that is not
+// stated they stay, but the program would wait in vain for the other entries.
+func unstatedSelection(stated state.CreateRequest, d state.Desc) (kept definition.Differences) {
+	if !d.HasWorkers() || stated.Consumer.Workers == nil {
+		return nil
+	}
+	asked, has := stated.Consumer.Workers, d.Consumer.Workers
+	if asked.Filter == nil && has.Filter != nil {
+		kept = append(kept, definition.Difference{Verdict: definition.Kept, Fact: "it has a WHERE",
+			Reason: "That cannot be changed. The other entries need a consumer of their own."})
+	}
+	if asked.Due == 0 && has.Due != 0 {
+		kept = append(kept, definition.Difference{Verdict: definition.Kept, Fact: "it has the option \"due\"",
+			Reason: "That cannot be changed. Its entries still wait for their time."})
+	}
+	return kept
+}

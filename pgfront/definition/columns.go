@@ -1,0 +1,191 @@
+package definition
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// compareColumns matches the stated columns with the present ones by their names.
+func (c *comparison) compareColumns() {
+	stated, present := c.stated.Request.Schema, c.desc.Schema
+	if stated == nil {
+		return
+	}
+	if present == nil {
+		c.note(Impossible, "it was created without columns", "Its entries stay plain bytes.")
+		return
+	}
+	c.compareKey()
+	var positions []int
+	for _, def := range c.stated.Columns {
+		wants := stated.Columns[stated.Index(def.Name)]
+		if i := present.Index(def.Name); i >= 0 {
+			c.compareColumn(def, wants, i)
+			positions = append(positions, i)
+		} else if c.compareMissing(def, wants) {
+			positions = append(positions, len(present.Columns))
+		}
+	}
+	if !slices.IsSorted(positions) {
+		c.note(Kept, "its columns are in another order", "Columns are added at the end, and never move. "+
+			"State them in the order of SELECT *, or a program that goes by position mixes up their values.")
+	}
+}
+
+// note adds a difference that no ALTER removes.
+func (c *comparison) note(v Verdict, fact, reason string) {
+	c.found = append(c.found, Difference{Verdict: v, Fact: fact, Reason: reason})
+}
+
+// columnChange returns the difference that an action of ALTER removes.
+func (c *comparison) columnChange(def sql.ColumnDef, verb sql.ColumnVerb, predicate, action string) Difference {
+	if verb != sql.AddColumn {
+		action = "ALTER COLUMN " + quote.Name(def.Name) + " " + action
+	}
+	return Difference{Fact: columnFact(def.Name, predicate), Alter: c.alter(action),
+		column: &sql.ColumnAction{Verb: verb, ColumnDef: def}}
+}
+
+func columnFact(name, predicate string) string {
+	return "column " + quote.Delimited(name) + " " + predicate
+}
+
+func (c *comparison) compareKey() {
+	const reason = "The key of a stream cannot be changed."
+	stated, present := c.stated.Request.Schema, c.desc.Schema
+	if stated.Key == 0 {
+		return
+	}
+	name := stated.Columns[stated.Key-1].Name
+	switch key, keyed := present.KeyIndex(); {
+	case !keyed || key != present.Index(name) && key != c.formerIndex(name):
+		c.note(Impossible, columnFact(name, "is not its key"), reason)
+	case stated.IsUnique() && !present.IsUnique():
+		c.note(Impossible, columnFact(name, "is not unique"), reason)
+	case !stated.IsUnique() && present.IsUnique():
+		c.note(Kept, columnFact(name, "is unique"), reason)
+	}
+}
+
+// formerIndex returns the index of the column that has lost a name by RENAME, or -1. Only shared streams remember that.
+func (c *comparison) formerIndex(name string) int {
+	for _, former := range c.desc.FormerColumns {
+		if former.Name == name {
+			return former.Index
+		}
+	}
+	return -1
+}
+
+// compareMissing handles a stated column that the stream lacks, and reports whether it is to be added.
+func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column) bool {
+	diff := c.columnChange(def, sql.AddColumn, "is missing", "ADD COLUMN "+columnText(wants))
+	dropped := slices.ContainsFunc(c.desc.Schema.Columns, func(has state.Column) bool { return has.Name == def.Name })
+	needsValues := wants.NotNull && wants.Default == nil
+	switch {
+	case dropped || c.formerIndex(def.Name) >= 0:
+		diff.Verdict, diff.Fact = Kept, columnFact(def.Name, "was dropped or renamed")
+		diff.Reason = "A former version of the program must not bring it back."
+		if c.desc.Shared || needsValues { // ALTER would refuse it
+			diff.Alter = ""
+		}
+	case needsValues:
+		diff.Verdict, diff.Alter = Impossible, ""
+		diff.Reason = "A new column that is NOT NULL needs a DEFAULT, for the existing entries."
+	}
+	c.found = append(c.found, diff)
+	return diff.Verdict == Applied
+}
+
+func (c *comparison) compareColumn(def sql.ColumnDef, wants state.Column, index int) {
+	has := c.desc.Schema.Columns[index]
+	if has.Type != wants.Type || has.Typmod != wants.Typmod {
+		diff := c.compareType(def, wants, &has)
+		c.found = append(c.found, diff)
+		if diff.Verdict == Impossible {
+			return
+		}
+	}
+	switch {
+	case wants.NotNull && !has.NotNull:
+		c.note(Kept, columnFact(def.Name, "allows nulls"), "A column never becomes NOT NULL, because entries may have nulls in it.")
+	case !wants.NotNull && has.NotNull && index+1 != c.desc.Schema.Key:
+		diff := c.columnChange(def, sql.DropNotNull, "is NOT NULL", "DROP NOT NULL")
+		if !def.Nullable {
+			diff.Verdict, diff.Reason = Kept, "Allowing nulls cannot be undone, so the column has to be stated with NULL."
+		}
+		c.found = append(c.found, diff)
+	}
+	if def.Default != nil {
+		c.compareDefault(def, has)
+	}
+}
+
+// compareType judges two different types. If the stated one is applied, it gives that type to has.
+func (c *comparison) compareType(def sql.ColumnDef, wants state.Column, has *state.Column) Difference {
+	to := datum.OID(wants.Type)
+	diff := c.columnChange(def, sql.SetType, fmt.Sprintf("has type %s, not %s", typeText(*has), typeText(wants)), "TYPE "+typeText(wants))
+	widens, narrows := rowcodec.Widens(has, to, wants.Typmod), rowcodec.Widens(&wants, datum.OID(has.Type), has.Typmod)
+	switch {
+	case widens && narrows && to != datum.TextOID: // two programs would change it back and forth
+		diff.Verdict, diff.Reason = Kept, "Both types have the same values."
+	case widens:
+		_ = rowcodec.Widen(has, to, wants.Typmod) // the action fails in the same way
+	case narrows:
+		diff.Verdict, diff.Alter, diff.Reason = Kept, "", "A column is never narrowed, because entries may have larger values."
+	default:
+		diff.Verdict, diff.Alter, diff.Reason = Impossible, "", "Entries are never rewritten, so a type can only be widened."
+	}
+	return diff
+}
+
+// compareDefault compares two defaults as values of the type that the column is going to have.
+func (c *comparison) compareDefault(def sql.ColumnDef, has state.Column) {
+	wants := has
+	wants.Default, wants.DefaultText = nil, ""
+	if err := c.stated.SetDefault(&wants, def.Default); err != nil {
+		c.note(Impossible, columnFact(def.Name, "cannot have that default"), "Its type is "+typeText(has)+".")
+		return
+	}
+	if from, to := defaultText(has), defaultText(wants); from != to {
+		c.found = append(c.found, c.columnChange(def, sql.SetDefault, "has the default "+from+", not "+to, "SET DEFAULT "+to))
+	}
+}
+
+// columnText declares a column, except for the constraint of a key.
+func columnText(c state.Column) string {
+	words := []string{quote.Name(c.Name), typeText(c)}
+	if c.NotNull {
+		words = append(words, "NOT NULL")
+	}
+	if c.Default != nil {
+		words = append(words, "DEFAULT", defaultText(c))
+	}
+	return strings.Join(words, " ")
+}
+
+func typeText(c state.Column) string { return datum.FormatType(datum.OID(c.Type), c.Typmod) }
+
+// defaultText prints the value of a default. Column.DefaultText also depends on how the value was once written.
+func defaultText(c state.Column) string {
+	if c.Default == nil {
+		return "NULL"
+	}
+	t := datum.OID(c.Type)
+	value, err := rowcodec.ReadValue(&c, c.Default)
+	if err != nil || datum.IsReg(t) || t == datum.BoolOID {
+		return c.DefaultText
+	}
+	text := datum.NewCodec(datum.DefaultStyle(), nil).Text(t, value)
+	if (datum.IsInteger(t) || t == datum.NumericOID) && strings.Trim(text, "-.0123456789") == "" {
+		return text
+	}
+	return quote.Literal(text)
+}

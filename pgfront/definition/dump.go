@@ -1,0 +1,81 @@
+package definition
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+)
+
+// Statement is one step of a dump.
+type Statement struct {
+	Kind     string // "create", "owner" or "grant"
+	Stream   string // "" for the rights on the schema and the database, and for default privileges
+	Consumer string // "" unless it is about a consumer of Stream
+	Text     string // without a semicolon at its end
+}
+
+// Dump returns the statements that define the visible streams, their consumers and all rights, in an order in which
+// they can run. The result depends on names only, so clusters with the same definitions have the same dump.
+func Dump(snapshot *state.Snapshot, sees func(*state.Desc) bool) []Statement {
+	d := dump{snapshot: snapshot, roles: roles{snapshot.Rights()}}
+	d.hasRoles = slices.ContainsFunc(d.roles.Roles(), func(r *rights.Role) bool { return r.OID >= rights.FirstOID })
+	for stream := range snapshot.Streams() {
+		if !sees(&stream) {
+			continue
+		}
+		d.addLog(Statement{Stream: stream.Name}, stream)
+		byName := func(a, b state.Desc) int { return cmp.Compare(a.Name, b.Name) }
+		for _, consumer := range slices.SortedFunc(snapshot.ConsumersOf(stream.ID), byName) {
+			if consumer.Consumer.Plugin == "" { // a replication slot is created by its subscriber
+				d.addLog(Statement{Stream: stream.Name, Consumer: consumer.Name}, consumer)
+			}
+		}
+	}
+	d.addContainer("SCHEMA public", rights.Schemas, rights.Initial().Schema, d.roles.Schema)
+	d.addContainer("DATABASE walle", rights.Databases, rights.Initial().Database, d.roles.Database)
+	d.add(Statement{}, "grant", d.roles.defaultGrants()...) // last, or the streams above would get them
+	return d.statements
+}
+
+// dump is one call of Dump.
+type dump struct {
+	snapshot   *state.Snapshot
+	roles      roles
+	hasRoles   bool // besides the predefined ones. Until then, it goes without saying that walle is the owner
+	statements []Statement
+}
+
+func (d *dump) add(about Statement, kind string, texts ...string) {
+	for _, text := range texts {
+		about.Kind, about.Text = kind, text
+		d.statements = append(d.statements, about)
+	}
+}
+
+// addLog adds a stream or a consumer.
+func (d *dump) addLog(about Statement, log state.Desc) {
+	name, owner := quote.Name(log.Name), log.Access.Owner
+	d.add(about, "create", createText(d.snapshot, log))
+	if d.hasRoles || owner != rights.Bootstrap {
+		d.add(about, "owner", either(log.Consumer == nil, "ALTER STREAM ", "ALTER CONSUMER ")+name+" OWNER TO "+d.roles.name(owner))
+	}
+	if log.Consumer == nil {
+		d.add(about, "grant", d.roles.grants("TABLE "+name, owner, rights.DefaultACL(rights.Streams, owner), log.Access.List(rights.Streams))...)
+		return
+	}
+	for _, grantee := range d.roles.Grantees(&log.Access) {
+		d.add(about, "grant", "GRANT USAGE ON CONSUMER "+name+" TO "+quote.Name(grantee))
+	}
+}
+
+// addContainer adds the rights on the schema or the database, as far as they are not those of a new cluster.
+func (d *dump) addContainer(object string, kind rights.Kind, initial, present rights.Access) {
+	if present.Owner != initial.Owner {
+		d.add(Statement{}, "owner", "ALTER "+object+" OWNER TO "+d.roles.name(present.Owner))
+		initial = initial.WithOwner(present.Owner)
+	}
+	d.add(Statement{}, "grant", d.roles.grants(object, present.Owner, initial.List(kind), present.List(kind))...)
+}

@@ -1,0 +1,101 @@
+package definition
+
+import (
+	"strings"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+)
+
+func noun(req state.CreateRequest) string { return either(req.Consumer != nil, "CONSUMER", "STREAM") }
+
+// createText returns the CREATE OR ALTER statement for d.
+func createText(snapshot *state.Snapshot, d state.Desc) string {
+	s, inherited := presentOf(snapshot, d), snapshot.Inherited(d)
+	if inherited.Replicas || d.Pinned {
+		s.Replicas = 0
+	}
+	if inherited.Regions {
+		s.Regions = nil
+	}
+	if s.Lease != s.DefaultLease() { // ALTER can leave max_lease below the lease, which CREATE refuses
+		s.Lease = d.ClaimLease()
+	}
+	return "CREATE OR ALTER " + noun(s.CreateRequest) + " " + s.text()
+}
+
+// ConsumerText returns what follows CREATE CONSUMER in the statement for a request.
+func ConsumerText(req state.CreateRequest, stream state.Desc) string {
+	req.Reads = stream.Name
+	return subject{req, stream.Schema}.text()
+}
+
+// text prints a definition from its name on.
+func (s subject) text() string {
+	text := quote.Name(s.Name)
+	if s.Consumer != nil {
+		text += " ON " + quote.Name(s.Reads)
+	}
+	if s.Schema != nil {
+		text += " (\n    " + strings.Join(declarations(s.Schema), ",\n    ") + "\n)"
+	}
+	if assignments := s.assignments(); assignments != nil {
+		text += " WITH (" + strings.Join(assignments, ", ") + ")"
+	}
+	if filter := s.workers().Filter; filter != nil {
+		text += " WHERE " + FilterText(s.columns, filter, quote.Literal)
+	}
+	return text
+}
+
+func declarations(schema *state.Schema) (list []string) {
+	for i, c := range schema.Columns {
+		switch {
+		case c.Dropped, i+1 == schema.Version:
+		case i+1 == schema.Key && schema.IsUnique():
+			c.NotNull = false // the constraint implies it
+			list = append(list, columnText(c)+" "+string(schema.Unique))
+		default:
+			list = append(list, columnText(c))
+		}
+	}
+	return list
+}
+
+// assignments lists the options that differ from their defaults.
+func (s subject) assignments() (list []string) {
+	var plain subject
+	plain.Lease = s.DefaultLease()
+	if s.hasWorkers() {
+		_, keyed := s.columns.KeyIndex()
+		scheduled := s.workers().Due != 0
+		workers := &state.Workers{Ordered: keyed && !scheduled, Retries: state.DefaultRetries()}
+		plain.Consumer, list = &state.Consumer{Hold: scheduled, Workers: workers}, []string{"readers = 'any'"}
+	}
+	for _, o := range options {
+		if value := o.value(s); value != o.value(plain) {
+			list = append(list, o.name+" = "+value)
+		}
+	}
+	return list
+}
+
+// ColumnName returns the name of the column at a position, from 1, or "" if there is none.
+func ColumnName(schema *state.Schema, position int) string {
+	if schema == nil || position < 1 || position > len(schema.Columns) {
+		return ""
+	}
+	return schema.Columns[position-1].Name
+}
+
+// FilterText returns what follows WHERE, or "" if f is nil. literal quotes the constants.
+func FilterText(schema *state.Schema, f *state.Filter, literal func(string) string) string {
+	if f == nil {
+		return ""
+	}
+	constants := make([]string, len(f.Texts))
+	for i, text := range f.Texts {
+		constants[i] = literal(text)
+	}
+	return quote.Name(ColumnName(schema, f.Column)) + " IN (" + strings.Join(constants, ", ") + ")"
+}

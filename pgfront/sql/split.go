@@ -1,0 +1,28 @@
+package sql
+
+// Lexeme is a token of a script, for a program that sends the statements one by one.
+type Lexeme struct {
+	Start, End int  // bytes of the script
+	Bare       bool // it is not in quotes
+}
+
+// Split returns the tokens of each statement of a script, without the semicolons. It does not parse them. A quote or a
+// comment without an end is the last token, so Parse reports it when it is given that statement.
+func Split(script string) (statements [][]Lexeme, err error) {
+	s, refusal := scan(script, len(script))
+	if refusal != nil {
+		return nil, refusal
+	}
+	for rest := s.tokens; len(rest) > 0; {
+		var p piece
+		p, rest = s.cut(rest)
+		var lexemes []Lexeme
+		for _, t := range p.tokens {
+			lexemes = append(lexemes, Lexeme{int(t.start), int(t.end), t.kind == tokenWord || t.kind == tokenPunct})
+		}
+		if lexemes != nil {
+			statements = append(statements, lexemes)
+		}
+	}
+	return statements, nil
+}

@@ -1,0 +1,26 @@
+package system
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/pgfront/definition"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+var definitionsDesc = relation.SystemDesc("definitions", firstOID+60,
+	bigint("step"), text("kind"), text("stream"), text("consumer"), text("statement"))
+
+// listDefinitions never falls back to an old catalog: its statements would undo the later changes.
+func (w *schema) listDefinitions(ctx context.Context) (rows [][]query.Value, err error) {
+	snapshot, err := w.session.FreshCatalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for i, s := range definition.Dump(snapshot, w.session.Sees) {
+		rows = append(rows, []query.Value{
+			number(i + 1), datum.String(s.Kind), textOrNull(s.Stream), textOrNull(s.Consumer), datum.String(s.Text)})
+	}
+	return rows, nil
+}

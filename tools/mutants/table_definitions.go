@@ -1,0 +1,17 @@
+package main
+
+// definitionMutants let CREATE OR ALTER lose entries, apply half a change, or succeed too early.
+func definitionMutants() []mutant {
+	const harmless, whole = "a former definition does no harm", "a definition is applied as a whole"
+	folds := test{"catalog/state", "^TestDefine"}
+	return []mutant{
+		{name: "define: an overtaken comparison counts", dir: "catalog/state", file: "define.go", rests: harmless, test: folds,
+			old: "old.DefinitionSum() != c.From", new: "false"},
+		{name: "define: columns change although an option fails", dir: "catalog/state", file: "define.go", rests: whole, test: folds,
+			old: "f.checkAltered(old, &c.Altered); err != nil", new: "f.checkAltered(old, &c.Altered); false"},
+		{name: "define: new columns are not awaited", dir: "catalog/state", file: "define.go", rests: whole, test: folds,
+			old: "out.Pending == nil", new: "false"},
+		{name: "define: a retention is shortened", dir: "pgfront/definition", file: "compare.go", rests: harmless,
+			test: test{"pgfront", "^TestDefineAtOnce$"}, old: "wants > 0 && wants < has", new: "false"},
+	}
+}

@@ -14,13 +14,10 @@ type consumerDetails struct {
 	consumer
 	CreatedAt       time.Time `json:"created_at"`
 	Ordered         bool
-	TimeoutMS       *int64 `json:"timeout_ms"`
-	MaxAttempts     *int64 `json:"max_attempts"`
-	InFlight        *int64 `json:"in_flight"`
-	Delayed         *int64
+	TimeoutMS       *int64     `json:"timeout_ms"`
+	MaxAttempts     *int64     `json:"max_attempts"`
 	OldestWaitingAt *time.Time `json:"oldest_waiting_at"`
 	Due, Filter     string
-	Scheduled       *int64
 	RetryForMS      *int64 `json:"retry_for_ms"`
 	MaxInFlight     *int64 `json:"max_in_flight"`
 }

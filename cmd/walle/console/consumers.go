@@ -17,11 +17,36 @@ type consumer struct {
 	Entry                                        *int64 `json:"entry_id"`
 	Lag, Parked                                  *int64
 	Workers, Unfinished, Waiting                 *int64
+	Delayed, Scheduled                           *int64
+	InFlight                                     *int64     `json:"in_flight"`
+	NextDueAt                                    *time.Time `json:"next_due_at"`
 	Hold                                         bool
 	AckedAt                                      *time.Time `json:"acked_at"`
 }
 
 func (c consumer) HasWorkers() bool { return c.Readers == "any" }
+
+// Overdue counts the entries that are due and not done. The lag of a queue also has finished and scheduled entries.
+func (c consumer) Overdue() *int64 {
+	if c.Unfinished == nil {
+		return c.Lag
+	}
+	return new(max(0, *c.Unfinished-orZero(c.Scheduled)))
+}
+
+// Blocked counts the entries that wait behind a parked entry of their key: the unfinished ones in no other state.
+func (c consumer) Blocked() int64 {
+	if c.Unfinished == nil || orZero(c.Parked) == 0 {
+		return 0
+	}
+	return max(0, *c.Overdue()-*c.Parked-orZero(c.Waiting)-orZero(c.InFlight)-orZero(c.Delayed))
+}
+
+// byUrgency puts the consumers that need a person first, and then sorts by Overdue. It uses JSON for the same reason as
+// selectConsumers.
+const byUrgency = `state IN ('lost', 'unavailable', 'unconfirmed') DESC,
+  coalesce((to_json(c)->>'parked')::bigint, 0) > 0 DESC,
+  coalesce((to_json(c)->>'unfinished')::bigint - (to_json(c)->>'scheduled')::bigint, lag) DESC NULLS LAST, name`
 
 func (c consumer) Condition() condition {
 	if c.State == "idle" && orZero(c.Waiting) > 0 {
@@ -46,30 +71,30 @@ func (c consumer) Condition() condition {
 }
 
 type consumersView struct {
-	Consumers []consumer
-	MaxLag    int64  // at least 1; the scale of the bars
-	Next      string // the name after which the next page begins; "" on the last page
+	Consumers  []consumer
+	MaxOverdue int64  // at least 1; the scale of the bars
+	Next       string // the name after which the next page begins; "" on the last page
 }
 
-// loadConsumers lists those of one stream or of all, by name or with the greatest lag first.
+// loadConsumers lists those of one stream or of all, by name or with the most urgent first.
 func loadConsumers(ctx context.Context, s *session, q params) (any, error) {
 	where, limit := "name > "+literal(q.Get("after")), limitOf(q, consumersPerPage)
 	if name := q.Get("stream"); name != "" {
 		where += " AND stream = " + literal(name)
 	}
-	order := "state IN ('lost', 'unavailable', 'unconfirmed') DESC, lag DESC NULLS LAST, name"
+	order := byUrgency
 	if q.Get("order") != "lag" {
 		// The names are in the catalog. The node then asks other nodes only about the consumers of this page.
 		names := fmt.Sprintf("SELECT name FROM walle.consumers WHERE %s ORDER BY name LIMIT %d", where, limit+1)
 		where, order = "name = ANY (ARRAY("+names+"))", "name"
 	}
 	list, err := selectConsumers[consumer](ctx, s, fmt.Sprintf("WHERE %s ORDER BY %s LIMIT %d", where, order, limit+1))
-	view := consumersView{Consumers: list, MaxLag: 1}
+	view := consumersView{Consumers: list, MaxOverdue: 1}
 	if len(list) > limit {
 		view.Consumers, view.Next = list[:limit], list[limit-1].Name
 	}
 	for _, c := range view.Consumers {
-		view.MaxLag = max(view.MaxLag, orZero(c.Lag))
+		view.MaxOverdue = max(view.MaxOverdue, orZero(c.Overdue()))
 	}
 	return some(view, err)
 }

@@ -23,6 +23,7 @@ func TestBrowser(t *testing.T) {
 	w.run(t, "details", testDetails)
 	w.run(t, "consumers", testConsumers)
 	w.run(t, "workers", testWorkers)
+	w.run(t, "urgency", testUrgency)
 	w.run(t, "leaders", testLeaders)
 	w.run(t, "SQL", testSQLPage)
 	w.run(t, "overview", testOverview)
@@ -379,7 +380,7 @@ func testWorkers(u user) {
 	u.sql("RETRY CONSUMER packer RECEIPTS '{"+receipt+"}' ERROR '502 from the warehouse:\n<b>Bad Gateway</b>'",
 		"RESET application_name")
 	u.open("/consumers")
-	u.see("[data-key=packer]", "1 parked", "workers: 1", "3,000 unfinished")
+	u.see("[data-key=packer]", "1 parked", "workers: 1", "3,000")
 	u.press("[data-key=packer] a")
 	u.see("#summary", "3,000", "Each key is in order")
 	u.see("#parked", "<b>Bad Gateway</b>")
@@ -390,4 +391,26 @@ func testWorkers(u user) {
 	u.sql("DROP CONSUMER packer")
 	u.open("/consumer", "consumer", "billing")
 	u.see("#summary", "billing-1", "1,200")
+}
+
+// One parked job ranks above a long backlog, and that ranks above any number of reminders that are not due.
+func testUrgency(u user) {
+	u.sql("CREATE STREAM trials (customer int, ends timestamptz) WITH (writers = 'any', key = 'customer')",
+		"INSERT INTO trials SELECT 1, now() + interval '14 days 1 hour' FROM generate_series(1, 5000)",
+		"CREATE CONSUMER a_reminders ON trials WITH (readers = 'any', due = 'ends')",
+		"CREATE CONSUMER b_reader ON trials FROM 4001", "CREATE CONSUMER c_welcome ON trials FROM 4997 WITH (readers = 'any')")
+	var receipt string
+	must(u.T, u.writer.QueryRow(u.Context(), "RECEIVE delivery.receipt FROM c_welcome LIMIT 9 WAIT '1min'").Scan(&receipt))
+	u.sql("PARK CONSUMER c_welcome RECEIPTS '{"+receipt+"}'", "RECEIVE FROM c_welcome")
+	u.open("/consumers", "stream", "trials", "order", "lag")
+	u.until(`$$("#consumers tbody tr").map(row => row.dataset.key).join() == "c_welcome,b_reader,a_reminders"`)
+	u.see("[data-key=c_welcome]", "1 parked", "3 waiting behind")
+	u.see("[data-key=a_reminders]", "next due in 14", "5,000 scheduled")
+	u.shoot("consumers-urgent")
+	u.open("/consumer", "consumer", "c_welcome")
+	u.see("#summary", "3 entries wait behind a parked one")
+	u.open("/consumer", "consumer", "a_reminders")
+	u.see("#summary", "Next due in 14")
+	u.shoot("consumer-scheduled")
+	u.sql("DROP STREAM trials CASCADE")
 }

@@ -107,7 +107,9 @@ func (s stream) diverged(format string, args ...any) error {
 	return fmt.Errorf("%w: stream %q: %w", ErrDiverged, string(s), fmt.Errorf(format, args...))
 }
 
-func (s stream) replaced() error { return s.diverged("it was recreated or restored") }
+func (s stream) replaced() error {
+	return s.diverged("it was recreated or restored (after an erasure, see docs/guide/erase.md for how to go on)")
+}
 
 // divergedIfGone explains the error of a stream that has existed before.
 func (s stream) divergedIfGone(err error) error {

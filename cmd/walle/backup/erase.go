@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/backup/erase"
@@ -111,7 +112,8 @@ func (x *erasure) nextStep() string {
 		return "Swap the copy with the original, and run this command without --as for the consumers and the retention: see " +
 			eraseGuide
 	}
-	return "Backups, the archive and the nodes' disks may still have the old values: see " + eraseGuide
+	return "A follower continues from a saved position only after you set the position's stream to 0. " +
+		"Backups, the archive and the nodes' disks may still have the old values: see " + eraseGuide
 }
 
 // findErasureStep looks for the original and for the erased stream in the cluster.
@@ -143,9 +145,34 @@ func (r *restore) findErasureStep(ctx context.Context, j *job) error {
 			if err := r.checkUnchanged(ctx, j, name); err != nil {
 				return err
 			}
+			if err := r.warnLostIndex(ctx, j, name); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// warnLostIndex says what goes with the original if it has abandoned entries. The index of the copy is built from its
+// entries, so only the index of the original can tell which keys the abandoned ones had.
+func (r *restore) warnLostIndex(ctx context.Context, j *job, original string) error {
+	if _, keyed := j.Schema.KeyIndex(); !keyed {
+		return nil
+	}
+	files, err := j.folder.cover(ctx, j.Base, j.Last)
+	for _, f := range slices.Backward(files) {
+		if !f.lost {
+			continue
+		}
+		effect := fmt.Sprintf("every look-up by key fails without a bound such as entry_id > %d", f.last.ID)
+		if _, versioned := j.Schema.VersionIndex(); versioned {
+			effect += ", versions may skip numbers, and a new key can be the hazard lost_versions"
+		}
+		r.bar.Line(fmt.Sprintf("WARNING: stream %q: its index will not know the keys of the abandoned entries, so %s. "+
+			"Try your programs on it before you drop %q: see %s", j.as, effect, original, eraseGuide))
+		break
+	}
+	return err
 }
 
 // awaitsSwap reports whether the job makes an erased copy whose original is still there.

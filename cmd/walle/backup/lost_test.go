@@ -150,3 +150,23 @@ func TestAroundAbandonedEntries_Slow(t *testing.T) {
 		n.wantReadable(name, []string{"12", "56"}[i])
 	}
 }
+
+// Nobody must learn only after the swap that look-ups of the erased copy fail.
+func TestEraseWarnsOfLostIndex_Slow(t *testing.T) {
+	t.Parallel()
+	n, archived := startArchiving(t)
+	n.exec("CREATE STREAM s (k int, v text) WITH (writers = 'any', key = 'k', local_retention = '1ms')")
+	for k := range 2 {
+		n.exec(fmt.Sprintf("INSERT INTO s VALUES (%d, 'secret')", k+1))
+		n.awaitEvicted()
+	}
+	removeFile(t, archived+"/*/entries/*/*", 1)
+	n.exec("ALTER STREAM s ABANDON ENTRIES 2 TO 2 FORCE", "INSERT INTO s VALUES (3, 'secret')")
+	e := erasing{n, t.TempDir()}
+	n.backup(e.dir)
+	for range 2 { // the second run is the check right before the original is dropped
+		e.erase("--stream s --as erased --erase-key 3 --erase v", "entry_id > 2", `before you drop "s"`)
+	}
+	n.refuses("SELECT entry_id FROM erased WHERE k = 1", dataCorrupted)
+	n.want("SELECT entry_id FROM erased WHERE k = 3 AND entry_id > 2", "3")
+}

@@ -27,6 +27,7 @@ type conn struct {
 	pid       uint32                                  // as the login has reported it
 	declared  bool
 	limited   bool              // it has logged that a limit is reached, which each RECEIVE repeats
+	defining  bool              // it runs a statement of Define
 	prefix    string            // of the names of its statements, if it shares a session
 	prepared  map[string]string // the names of the statements of sendPrepared, by their text
 	watchdog
@@ -176,8 +177,8 @@ func (c *conn) rows() (columns []pgconn.FieldDescription, rows [][][]byte, err e
 		case *pgproto3.NoticeResponse:
 			if msg.ConstraintName != "" {
 				c.client.log().Warn("walle: "+msg.Message, "hazard", msg.ConstraintName, "detail", msg.Detail, "hint", msg.Hint)
-			} else if msg.Code == codeLimit && !c.limited {
-				c.limited = true
+			} else if (msg.Code == codeLimit && !c.limited) || (c.defining && msg.Severity == "WARNING") {
+				c.limited = c.limited || msg.Code == codeLimit
 				c.client.log().Warn("walle: "+msg.Message, "detail", msg.Detail, "hint", msg.Hint)
 			}
 		case *pgproto3.ReadyForQuery:

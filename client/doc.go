@@ -10,12 +10,13 @@
 //   - [Client.Replicate] combines the three: it keeps a state machine on all instances of a service.
 //     [Client.ReplicatePartitions] does so for thousands of streams, and spreads their leaders.
 //
-// Three more need no leader:
+// Four more need no leader:
 //
 //   - [Client.Publish] appends to a shared stream, which has any number of writers.
 //   - [Client.Consume] hands a stream's entries to a function, and keeps its position in the cluster.
 //   - [Client.Work] shares a stream's entries among many handlers and programs, and retries those that fail.
 //     A [Queue] pauses, limits and cancels that work.
+//   - [Client.Define] creates or alters the streams and consumers that a program needs.
 //
 // Every call moves on to another node when one dies, hangs or has no majority, and keeps trying until its context
 // ends. An error that no other node would cure, such as a missing stream or privilege, wraps a *pgconn.PgError.

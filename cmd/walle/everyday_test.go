@@ -116,7 +116,7 @@ func TestEverydayCommands_Slow(t *testing.T) {
 		{"work controls", testWorkControls}, {"work input", testWorkInput},
 		{"altering", testAltering}, {"nodes", testNodes}, {"closed pipe", testClosedPipe}, {"lost commit", testLostCommit},
 		{"lost commit with a key", testLostCommitWithKey}, {"lost commit with a rival", testLostCommitWithRival},
-		{"renamed column", testRenamedColumn}, {"fenced append", testFencedAppend},
+		{"renamed column", testRenamedColumn}, {"fenced append", testFencedAppend}, {"schema", testSchema},
 		{"failover", testFailover}, // last, because it kills a node
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(shell{t, all}) })

@@ -27,6 +27,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/postgres"
 	"github.com/walle-log/walle/cmd/walle/publish"
 	"github.com/walle-log/walle/cmd/walle/recovery"
+	"github.com/walle-log/walle/cmd/walle/schema"
 	"github.com/walle-log/walle/cmd/walle/status"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/cmd/walle/tail"
@@ -130,6 +131,7 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 		outbox.Command(),
 		withSubcommands(consumers.Command()),
 		work.Command(),
+		schema.Command(),
 	)
 	addGroup(root, "Elect a leader:", lead.Command(), writers.Command(), postgres.Command())
 	addGroup(root, "Watch a cluster:",

@@ -24,12 +24,13 @@ const exitNoConnection = 2
 
 func sqlCommand() *cobra.Command {
 	var cluster client.Flags
-	var statements []string
+	var sources []query.Source
 	cmd := &cobra.Command{
-		Use:   "sql [-c STATEMENT]… [-- OPTION…]",
+		Use:   "sql [-c STATEMENT | -f FILE]… [-- OPTION…]",
 		Short: "Run SQL statements, or open psql",
-		Long: `With -c, run statements in one session and print their results. The first error
-ends the command. This needs no psql.
+		Long: `With -c or -f, run statements in one session and print their results. The first
+error ends the command, and names its line in the file. The statements before it
+stay in effect. This needs no psql.
 
 Otherwise open psql, PostgreSQL's terminal. Options after -- are passed to psql,
 which then also runs the statements of -c.
@@ -38,7 +39,7 @@ Without --dsn the command uses PGHOST, PGPORT, PGUSER, PGDATABASE and similar
 variables. The defaults are those of "walle demo" and "walle start".`,
 		Example: `  walle sql -c 'SELECT name, alive FROM walle.nodes'
   walle sql --dsn app@10.0.0.1:7432,10.0.0.2:7432 --certs certs
-  walle sql -- -f schema.sql`,
+  walle sql -f schema.sql`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 				args = args[:dash]
@@ -53,14 +54,17 @@ variables. The defaults are those of "walle demo" and "walle start".`,
 				// --url also takes the name of a database.
 				cluster.DSN, args = "", append([]string{"--dbname", cluster.DSN}, args...)
 			}
-			if len(statements) > 0 && len(args) == 0 {
-				return runStatements(cmd, cluster, statements)
+			if len(sources) > 0 && len(args) == 0 {
+				return runStatements(cmd, cluster, sources)
 			}
 			if output.New(cmd).JSON {
-				return errors.New("--json needs -c, and cannot be combined with options of psql")
+				return errors.New("--json needs -c or -f, and cannot be combined with options of psql")
 			}
-			for _, statement := range statements {
-				args = append(args, "-c", statement)
+			for _, source := range sources {
+				if source.IsFile { // psql would go on after an error
+					return errors.New("-f takes one file, and cannot be combined with arguments for psql; repeat -f for each file")
+				}
+				args = append(args, "-c", source.Argument)
 			}
 			return runPsql(cluster, args)
 		},
@@ -68,7 +72,7 @@ variables. The defaults are those of "walle demo" and "walle start".`,
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
 		return fmt.Errorf("%w; options of psql come after --", err)
 	})
-	cmd.Flags().StringArrayVarP(&statements, "command", "c", nil, "run this `statement`; can be repeated")
+	query.RegisterSources(cmd.Flags(), &sources)
 	output.Register(cmd.Flags())
 	output.RegisterFull(cmd.Flags())
 	cluster.Register(cmd.Flags())
@@ -88,7 +92,7 @@ func onlyNames(args []string, hasDatabase bool) error {
 		case client.IsURL(arg), conninfo.MatchString(arg):
 			return errors.New("give the address of the cluster once, after --dsn")
 		case strings.HasSuffix(arg, ".sql"):
-			return errors.New("a file of statements needs psql's option -f: walle sql -- -f FILE")
+			return errors.New("a file of statements needs the option -f: walle sql -f FILE")
 		case strings.ContainsAny(arg, " \t\n;\\"), i > 1, i > 0 && hasDatabase:
 			return errors.New("each statement needs -c, and quotes: walle sql -c 'STATEMENT'")
 		}
@@ -97,8 +101,14 @@ func onlyNames(args []string, hasDatabase bool) error {
 }
 
 // runStatements has the exit codes of psql -c.
-func runStatements(cmd *cobra.Command, cluster client.Flags, statements []string) error {
-	cfg, err := cluster.PsqlConfig(output.Warner(cmd))
+func runStatements(cmd *cobra.Command, cluster client.Flags, sources []query.Source) error {
+	statements, err := query.Read(sources, cmd.InOrStdin())
+	if err != nil {
+		return err
+	}
+	var running query.Statement
+	warn := output.Warner(cmd)
+	cfg, err := cluster.PsqlConfig(func(notice string) { warn(running.Place() + notice) })
 	if err != nil {
 		return &exit.Error{Code: exitNoConnection, Err: err}
 	}
@@ -107,7 +117,8 @@ func runStatements(cmd *cobra.Command, cluster client.Flags, statements []string
 		return &exit.Error{Code: exitNoConnection, Err: client.Explain(err)}
 	}
 	defer conn.Close(context.WithoutCancel(cmd.Context()))
-	err = client.Explain(query.Run(cmd.Context(), conn, statements, cmd.InOrStdin(), output.New(cmd)))
+	begin := func(s query.Statement) { running = s }
+	err = client.Explain(query.Run(cmd.Context(), conn, statements, cmd.InOrStdin(), output.New(cmd), begin))
 	if err != nil && conn.IsClosed() {
 		return &exit.Error{Code: exitNoConnection, Err: err}
 	}

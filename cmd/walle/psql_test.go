@@ -26,12 +26,12 @@ func TestSQL_Slow(t *testing.T) {
 	launch(t, "sql", "--url", "eu", "--", "-c", "SELECT 1").wantExit(exitOK, "options: --dbname eu -c SELECT 1\n")
 	launch(t, "sql", "--dsn", "postgres://h:port").wantExit(exitNoConnection, "expected host:port")
 	launch(t, "sql", "-c", "SELECT 1", "--", "-At").wantExit(exitOK, "options: -At -c SELECT 1\n")
-	launch(t, "sql", "-f", "file").wantExit(exitRefused, "options of psql come after --")
+	launch(t, "sql", "-A").wantExit(exitRefused, "options of psql come after --")
 
 	// psql takes its arguments for a database and a role, so it would succeed without running them.
 	launch(t, "sql", "host=h port=1", "anna").wantExit(exitOK, "options: host=h port=1 anna\n")
 	launch(t, "sql", "--dsn", "h", "CREATE STREAM s").wantExit(exitRefused, "needs -c")
 	launch(t, "sql", "--dsn", "h", "TABLE", "s").wantExit(exitRefused, "needs -c")
 	launch(t, "sql", "-c", "BEGIN", "SELECT 1").wantExit(exitRefused, "needs -c")
-	launch(t, "sql", "--dsn", "h", "schema.sql").wantExit(exitRefused, "-- -f FILE")
+	launch(t, "sql", "--dsn", "h", "schema.sql").wantExit(exitRefused, "sql -f FILE")
 }

@@ -78,10 +78,10 @@ func (c *creation) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	case err == nil:
 		return output.New(cmd).Result(result, "created consumer "+quote.Word(name))
 	case c.ifNotExists && c.exists(cmd, conn, name):
-		if c.where != "" || cmd.Flags().Changed("due") { // the node compares those with the existing consumer's
-			if err := create("CREATE CONSUMER IF NOT EXISTS "); err != nil {
-				return err
-			}
+		// The node warns of options that differ. Only another selection of entries is an error.
+		err := create("CREATE CONSUMER IF NOT EXISTS ")
+		if err != nil && (c.where != "" || cmd.Flags().Changed("due")) {
+			return err
 		}
 		return output.New(cmd).Result(result, "consumer "+quote.Word(name)+" already exists")
 	}

@@ -1,4 +1,4 @@
-// Package query runs the statements of walle sql -c. It reads the protocol's messages itself, because a statement may
+// Package query runs the statements of walle sql -c and -f. It reads the protocol's messages itself, because a statement may
 // be of any kind: several in one string, a COPY in either direction, or a tail that never ends.
 package query
 
@@ -20,10 +20,10 @@ import (
 )
 
 // Run runs statements in turn until one fails. A COPY FROM STDIN reads in. When ctx ends, the running statement is
-// cancelled, and Run still waits for its outcome.
-func Run(ctx context.Context, conn *pgx.Conn, statements []string, in io.Reader, p output.Printer) error {
+// cancelled, and Run still waits for its outcome. begin is called before each statement.
+func Run(ctx context.Context, conn *pgx.Conn, statements []Statement, in io.Reader, p output.Printer, begin func(Statement)) error {
 	for _, statement := range statements {
-		if strings.HasPrefix(strings.TrimSpace(statement), `\`) {
+		if strings.HasPrefix(strings.TrimSpace(statement.Text), `\`) {
 			return errors.New("backslash commands need psql: walle sql -- -c '…'")
 		}
 	}
@@ -31,11 +31,12 @@ func Run(ctx context.Context, conn *pgx.Conn, statements []string, in io.Reader,
 	defer context.AfterFunc(ctx, func() { _ = conn.PgConn().CancelRequest(patient) })() // a second signal ends all
 	for _, statement := range statements {
 		if ctx.Err() != nil {
-			return errors.New("interrupted")
+			return statement.locate(errors.New("interrupted"))
 		}
+		begin(statement)
 		e := &exchange{conn: conn.PgConn(), in: in, printer: p, record: output.Record{Types: conn.TypeMap()}}
-		if err := cmp.Or(e.run(patient, statement), e.endTable()); err != nil {
-			return err
+		if err := cmp.Or(e.run(patient, statement.Text), e.endTable()); err != nil {
+			return statement.locate(err)
 		}
 	}
 	if conn.PgConn().TxStatus() != 'I' {

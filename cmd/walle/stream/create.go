@@ -1,6 +1,8 @@
 package stream
 
 import (
+	"strings"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
@@ -51,6 +53,10 @@ func (c *creation) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	result := map[string]any{"stream": name, "created": err == nil}
 	switch {
 	case c.ifNotExists && client.Code(err) == "42P07":
+		compare := strings.Replace(statement, "CREATE STREAM", "CREATE STREAM IF NOT EXISTS", 1) // it warns of differences
+		if err := conn.PgConn().ExecParams(cmd.Context(), compare, nil, nil, nil, nil).Read().Err; err != nil {
+			return err
+		}
 		return output.New(cmd).Result(result, "stream "+quote.Word(name)+" already exists")
 	case err != nil:
 		return err

@@ -1,0 +1,99 @@
+// Package schema is walle schema, which prints the statements of walle.definitions as a file.
+package schema
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+)
+
+const undefinedTable = "42P01"
+
+// selection says which statements are printed.
+type selection struct {
+	streams               []string // none: all
+	noOwner, noPrivileges bool
+}
+
+// Command returns walle schema.
+func Command() *cobra.Command {
+	var cluster client.Flags
+	var chosen selection
+	cmd := &cobra.Command{
+		Use:   "schema [STREAM…]",
+		Short: "Print the definitions of streams and consumers as SQL",
+		Long: `Print streams and their consumers as CREATE OR ALTER statements, with their
+owners and grants. Keep the output in version control, and apply it with
+"walle sql -f". It has no roles, entries, positions or replication slots.`,
+		Example: `  walle schema > schema.sql
+  walle sql --dsn staging:7432 -f schema.sql
+  walle schema orders --no-owner --no-privileges`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			chosen.streams = args
+			warn := output.Warner(cmd)
+			return cluster.Resume(cmd.Context(), client.Resumption{Warn: warn, Work: func(conn *pgx.Conn) error {
+				script, err := chosen.read(cmd.Context(), conn, warn)
+				if err != nil {
+					return err
+				}
+				_, err = io.WriteString(cmd.OutOrStdout(), script)
+				return err
+			}})
+		},
+	}
+	cmd.Flags().BoolVar(&chosen.noOwner, "no-owner", false, "leave out the statements that set owners")
+	cmd.Flags().BoolVar(&chosen.noPrivileges, "no-privileges", false, "leave out GRANT and REVOKE")
+	cluster.Register(cmd.Flags())
+	return cmd
+}
+
+// statement is a row of walle.definitions.
+type statement struct{ Kind, Stream, Text string }
+
+func (s selection) read(ctx context.Context, conn *pgx.Conn, warn func(string)) (string, error) {
+	rows, _ := conn.Query(ctx, "SELECT kind, coalesce(stream, ''), statement FROM walle.definitions ORDER BY step")
+	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[statement]) // it also returns the query's error
+	if client.Code(err) == undefinedTable {
+		return "", errors.New("the node runs a release that cannot list definitions; connect to an upgraded node")
+	}
+	if err != nil {
+		return "", err
+	}
+	for _, name := range s.streams {
+		if !slices.ContainsFunc(all, func(st statement) bool { return st.Kind == "create" && st.Stream == name }) {
+			return "", fmt.Errorf("stream %q does not exist", name)
+		}
+	}
+	var seesAll bool
+	err = conn.QueryRow(ctx, "SELECT pg_has_role('pg_monitor', 'USAGE') OR pg_has_role('pg_read_all_data', 'USAGE')").Scan(&seesAll)
+	if err == nil && !seesAll && len(s.streams) == 0 {
+		warn("these are only the streams that your role may see; a member of pg_monitor sees all")
+	}
+	return script(slices.DeleteFunc(all, s.excludes)), err
+}
+
+func (s selection) excludes(st statement) bool {
+	otherStream := len(s.streams) > 0 && !slices.Contains(s.streams, st.Stream)
+	return otherStream || (s.noOwner && st.Kind == "owner") || (s.noPrivileges && st.Kind == "grant")
+}
+
+// script makes a paragraph for each stream.
+func script(statements []statement) string {
+	var b strings.Builder
+	for i, st := range statements {
+		if i > 0 && st.Stream != statements[i-1].Stream {
+			b.WriteString("\n")
+		}
+		b.WriteString(st.Text + ";\n")
+	}
+	return b.String()
+}

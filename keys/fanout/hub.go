@@ -1,0 +1,60 @@
+package fanout
+
+import (
+	"sync"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Topic is what the subscriptions of one reader have in common.
+type Topic struct {
+	Stream replication.StreamID
+	Column int // of the key, as row.Field counts
+	// Config keeps the followers that come after a recovery away from a reader of the former history.
+	Config replication.ConfigNumber
+}
+
+// Request describes a subscription.
+type Request struct {
+	Topic
+	Keys [][]byte // as they are stored
+	// Last is an entry that is reported whatever its key is, for a follower that ends there; 0 is none.
+	Last replication.EntryID
+	// Queue is how many ids may wait for the follower.
+	Queue int
+	// Open is called if the topic has no reader. It returns a scan that follows the stream from the entry after its
+	// Commit, and must not wait.
+	Open func() engine.Scanner
+}
+
+// Hub has the readers of one node. The zero value is ready, and any goroutine may use it. It needs no Close, because
+// a reader ends with its last subscription.
+type Hub struct {
+	mu      sync.Mutex // guards readers; it is locked before the mutex of a reader
+	readers map[Topic]*reader
+}
+
+// Subscribe begins a subscription, which the caller must close.
+func (h *Hub) Subscribe(req Request) *Subscription {
+	s := &Subscription{req: req, changed: make(chan struct{}, 1)}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if r := h.readers[req.Topic]; r != nil && r.join(s) {
+		return s
+	}
+	if h.readers == nil {
+		h.readers = make(map[Topic]*reader)
+	}
+	h.readers[req.Topic] = startReader(s, h.forget)
+	return s
+}
+
+// forget removes a reader that has ended, unless a newer one has taken its place.
+func (h *Hub) forget(r *reader) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.readers[r.topic] == r {
+		delete(h.readers, r.topic)
+	}
+}

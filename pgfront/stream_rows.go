@@ -37,11 +37,14 @@ type streamRows struct {
 	err   error
 }
 
+// fewestBatched is the number of rows from which batches save more time than their memory costs.
+const fewestBatched = 32
+
 // newRows returns the rows for the entries of a scan, with the columns that spec asks for.
 func (r *streamRelation) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRows {
 	rows := &streamRows{scan: scan, stream: r, permit: r.permit(), own: make([]query.Value, len(r.rel.Columns))}
 	rows.meters, rows.readers = r.session.server.cfg.Metrics, r.session.claims.beginScan(&r.desc, spec)
-	rows.batch.off = rows.readers != nil || spec.Follow
+	rows.batch.off = rows.readers != nil || spec.Follow || (spec.Limit > 0 && spec.Limit < fewestBatched)
 	rows.batch.header = spec.Columns == nil || slices.Contains(spec.Columns[:dataColumn], true)
 	if r.desc.Schema == nil {
 		rows.bytes, rows.prefilters = needsData(spec), spec.Prefilters

@@ -11,8 +11,8 @@
 // Two checks make sure that the index hides no entry:
 //
 //   - Each block of a file has a checksum. A damaged segment is discarded with all after it, and built again.
-//   - A segment has the chain of its last entry, which covers the whole log up to there. Each look-up compares it with
-//     the replica. So the index need not know about recoveries, restores or replaced replicas.
+//   - A segment has the chain of its last entry, which covers the whole log up to there. A look-up compares it with
+//     the replica, once for each replica. So the index need not know about recoveries, restores or replaced replicas.
 //
 // A node without a replica, or whose index is far behind, has a member do the look-up.
 //
@@ -22,6 +22,7 @@
 //	evicted.go  segments of entries that are only in the archive; copy.go takes them from another member
 //	search.go   candidates
 //	scanner.go  a look-up
+//	follow.go   its new entries, which package fanout finds for all followers at once
 //	archived.go its archived candidates
 //	lost.go     abandoned entries
 //	import.go   segments of a stream that is restored into the archive

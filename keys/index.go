@@ -12,12 +12,13 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys/fanout"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Config configures an index. All but Logger and Batch are required.
+// Config configures an index. All but Logger, Batch and CacheBytes are required.
 type Config struct {
 	Self    replication.NodeID
 	Engine  *engine.Engine
@@ -27,6 +28,8 @@ type Config struct {
 
 	// Batch is how many new entries of a stream are indexed without delay; 0 is 1024. The other sizes follow from it.
 	Batch int
+	// CacheBytes is the memory for blocks of the segments; 0 keeps none.
+	CacheBytes int
 }
 
 const (
@@ -46,6 +49,9 @@ type Index struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 	signal  chan struct{} // woken is not empty
+
+	blocks    segment.Blocks
+	followers fanout.Hub
 
 	mu      sync.Mutex // guards what follows
 	streams map[replication.StreamID]*stream
@@ -68,6 +74,7 @@ func newIndex(cfg Config) *Index {
 	x := &Index{cfg: cfg, signal: make(chan struct{}, 1), woken: make(map[replication.StreamID]bool)}
 	x.fetches, x.imports = make(chan struct{}, fetchesAtOnce), make(map[replication.StreamID]*stream)
 	x.closing, x.stop = context.WithCancel(context.Background())
+	x.blocks = segment.NewBlocks(cfg.CacheBytes)
 	x.load()
 	return x
 }

@@ -47,9 +47,9 @@ func (d *watchedDisk) Space() node.Space {
 	return node.Space{}
 }
 
-func newFixture(t testing.TB, nodes int, dir string) *fixture {
+func newFixture(t testing.TB, nodes int, dir string, otherMembers ...int) *fixture {
 	f := &fixture{TB: t, cluster: enginetest.New(t, nodes)}
-	f.config = f.cluster.Configuration(0)
+	f.config = f.cluster.Configuration(append(otherMembers, 0)...)
 	f.cluster.Host(testStream, f.config)
 	n := f.cluster.Nodes[0]
 	var err error
@@ -204,6 +204,18 @@ func TestOtherHistory(t *testing.T) {
 			f.wantIndexed(len(f.keys))
 			f.check(f.index, 1, 1)
 		}
+	})
+}
+
+// TestReplacedReplica: that a segment has matched one replica says nothing about the next.
+func TestReplacedReplica(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		former, next := newFixture(t, 1, t.TempDir()), newFixture(t, 1, t.TempDir())
+		former.append(100, 3)
+		former.check(former.index, 1, 1)
+		next.append(100, 7)
+		former.index.cfg.Engine, former.index.cfg.Storage = next.index.cfg.Engine, next.disk
+		next.check(former.index, 1, 1)
 	})
 }
 

@@ -67,10 +67,12 @@ type scanner struct {
 
 	planned    replication.EntryID   // the end of the current part; 0 between two
 	candidates []replication.EntryID // of the part, after those of reading
-	received   []replication.Entry   // of the part, from a member or the archive
+	received   []replication.Entry   // of the part, from the picker, a member or the archive
 	evicted    replication.EntryID   // the candidates up to it are read from the archive
 	archived   engine.ArchiveScan    // nil until one is
-	reading    engine.Scanner        // a run of the part, or the new entries that it follows; or nil
+	reading    engine.Scanner        // a run of the part, or nil
+	picker     engine.Picker
+	following
 
 	entry     *replication.Entry // the last one that was returned; nil before the first
 	entrySize int                // of the last one that was read
@@ -82,6 +84,7 @@ func (x *Index) newScanner(req Request, entries span) *scanner {
 	for _, key := range req.Keys {
 		s.keys[string(key)], s.hashes = true, append(s.hashes, segment.HashOf(key))
 	}
+	s.picker = engine.NewPicker(x.cfg.Engine, req.ReadRequest)
 	slices.Sort(s.hashes)
 	s.hashes, s.entrySize = slices.Compact(s.hashes), runBytes
 	return s
@@ -94,6 +97,7 @@ func (s *scanner) Err() error                  { return s.err }
 
 func (s *scanner) Close() error {
 	s.rest, s.req.Follow = span{1, 0}, false
+	s.unsubscribe()
 	return s.dropPart()
 }
 
@@ -149,12 +153,12 @@ func (s *scanner) step(ctx context.Context) (*replication.Entry, error) {
 	case len(s.candidates) > 0 && s.candidates[0] <= s.evicted:
 		return nil, s.readEvicted(ctx)
 	case len(s.candidates) > 0:
-		s.read(s.nextRun())
+		return nil, s.readCandidates(ctx)
 	case s.planned != 0:
 		s.rest = s.order.after(s.rest, s.planned)
 		return nil, s.dropPart()
 	case s.rest.empty():
-		s.follow()
+		return nil, s.follow(ctx)
 	case ctx.Err() != nil:
 		return nil, s.cancelled(ctx)
 	default:
@@ -165,6 +169,19 @@ func (s *scanner) step(ctx context.Context) (*replication.Entry, error) {
 
 func (s *scanner) cancelled(ctx context.Context) error {
 	return &engine.Error{Op: "read", Stream: s.req.Stream, Kind: engine.KindCancelled, Err: context.Cause(ctx)}
+}
+
+// readCandidates takes the next candidates from the replica on this node, or else begins a read that finds them anywhere.
+func (s *scanner) readCandidates(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return s.cancelled(ctx)
+	}
+	s.received = s.picker.Pick(ctx, s.candidates)
+	s.candidates = s.candidates[len(s.received):]
+	if len(s.received) == 0 {
+		s.read(s.nextRun())
+	}
+	return nil
 }
 
 // nextRun takes the next candidates that are so close together that it is faster to read all entries between them.
@@ -181,12 +198,6 @@ func (s *scanner) read(run span) {
 	req := engine.ReadRequest{Stream: s.req.Stream, Config: s.req.Config,
 		From: run.low, To: run.high, Descending: s.req.Descending}
 	s.reading = s.index.cfg.Engine.ReadWithin(req, engine.Bounds{Commit: run.high})
-}
-
-// follow goes on with the entries that were not committed when the look-up began.
-func (s *scanner) follow() {
-	req := engine.ReadRequest{Stream: s.req.Stream, Config: s.req.Config, From: s.rest.low, To: s.req.To, Follow: true}
-	s.reading, s.req.Follow = s.index.cfg.Engine.ReadWithin(req, engine.Bounds{Commit: s.rest.high}), false
 }
 
 // plan begins the next part.

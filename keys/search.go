@@ -105,7 +105,7 @@ func (s *stream) findVerified(list []segment.Segment, q *search) error {
 		if q.order == descending {
 			i = len(list) - 1 - i
 		}
-		if err := q.in(s.index.cfg.Dir, list[i]); s.discardDamaged(err) {
+		if err := q.in(s.index, list[i]); s.discardDamaged(err) {
 			return errStale
 		} else if err != nil {
 			return err
@@ -114,9 +114,21 @@ func (s *stream) findVerified(list []segment.Segment, q *search) error {
 	return nil
 }
 
+// comparison says that a replica has a committed entry. That stays true: a replica never replaces committed entries (I5),
+// and one that takes its place after a recovery has another Progress.
+type comparison struct {
+	replica *node.Progress
+	entry   replication.Position
+}
+
 // verify checks that a segment, and with it all before, was made from the entries that the stream has now.
 func (s *stream) verify(ctx context.Context, seg segment.Segment) error {
 	cfg := &s.index.cfg
+	replica, hosted := cfg.Engine.Progress(s.id)
+	now, committed := comparison{replica, seg.Last}, hosted && !replica.Gone() && seg.Last.ID <= replica.Commit()
+	if last := s.verified.Load(); committed && last != nil && *last == now {
+		return nil
+	}
 	at, err := firstPosition(cfg.Storage.Scan(node.ScanRequest{Stream: s.id, From: seg.Last.ID, To: seg.Last.ID, NoData: true}))
 	if err != nil {
 		if archived := cfg.Engine.Tiers.Archived(s.id, 1); seg.Last.ID <= archived.Last.ID {
@@ -130,11 +142,14 @@ func (s *stream) verify(ctx context.Context, seg segment.Segment) error {
 		s.discard(seg)
 		return errStale
 	}
+	if committed {
+		s.verified.Store(new(now))
+	}
 	return nil
 }
 
 // in adds the candidates of a segment.
-func (q *search) in(dir segment.Dir, seg segment.Segment) error {
+func (q *search) in(x *Index, seg segment.Segment) error {
 	covered := span{seg.First(), seg.Last.ID}
 	if q.part.within(covered).empty() {
 		return nil
@@ -146,10 +161,7 @@ func (q *search) in(dir segment.Dir, seg segment.Segment) error {
 		q.cut()
 		return nil
 	}
-	r, err := segment.Open(dir, seg)
-	if err != nil {
-		return err
-	}
+	r := x.blocks.Search(x.cfg.Dir, seg)
 	for _, h := range q.hashes {
 		if s := q.part.within(covered); !s.empty() {
 			q.ids = r.Append(q.ids, h, s.low, s.high, q.most, q.order == descending)

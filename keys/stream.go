@@ -18,7 +18,8 @@ type stream struct {
 	id     replication.StreamID
 	column int
 
-	archived *state.Archived // as Index.run has last seen it
+	archived *state.Archived            // as Index.run has last seen it
+	verified atomic.Pointer[comparison] // the last one that verify has made
 
 	// While fetching is true, the goroutine of fetch owns the next three fields. Otherwise Index.run does.
 	fetching atomic.Bool

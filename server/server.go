@@ -330,7 +330,9 @@ func (s *server) openCatalog(context.Context) error {
 		return err
 	}
 	s.keyFiles = segment.NewCache(segment.Disk(filepath.Join(s.cfg.Data, "keys")))
-	s.keys = keys.Open(keys.Config{Self: s.self.ID, Engine: s.engine, Storage: s.store, Dir: s.keyFiles, Logger: s.log}, c)
+	s.keys = keys.Open(keys.Config{
+		Self: s.self.ID, Engine: s.engine, Storage: s.store, Dir: s.keyFiles, Logger: s.log, CacheBytes: s.memory.KeyBlocks,
+	}, c)
 	s.sequencer = sequencer.Open(sequencer.Config{
 		Self: s.self.ID, Engine: s.engine, Catalog: c, Keys: s.keys, Peers: s.net, Random: rand.Uint64, Logger: s.log,
 		Dispatch: dispatch.Start, CacheBytes: s.memory.Versions,

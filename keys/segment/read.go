@@ -24,10 +24,12 @@ func (e *DamagedError) Unwrap() error { return e.Err }
 // Reader searches one segment. After an error its results mean nothing, and Close returns the error.
 type Reader struct {
 	segment Segment
-	file    File
+	dir     Dir
+	kept    Blocks
+	file    File // nil until a block is read from it
 	seed    uint64
 	levels  []level // the records first
-	blocks  [maxLevels]block
+	buffers [maxLevels]block
 	err     error
 }
 
@@ -38,37 +40,58 @@ const maxLevels = 3
 type level struct {
 	start   int // the number of its first block in the file
 	records int
-	loaded  int // which of its blocks is in memory; -1: none
+	loaded  int    // which of its blocks is in memory; -1: none
+	content *block // of that block
 }
 
 var readers = sync.Pool{New: func() any { return new(Reader) }}
 
 // Open opens a segment.
 func Open(dir Dir, s Segment) (*Reader, error) {
-	name := s.Name()
-	file, err := dir.Open(name)
-	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
-		return nil, err
-	} else if err != nil {
-		return nil, &DamagedError{s, err}
+	r := newReader(dir, s, nil)
+	if !r.openFile() {
+		return nil, r.Close()
 	}
+	return r, nil
+}
+
+func newReader(dir Dir, s Segment, kept Blocks) *Reader {
 	r := readers.Get().(*Reader)
-	r.segment, r.file, r.seed, r.levels, r.err = s, file, xxhash.Sum64String(name), r.levels[:0], nil
+	r.segment, r.dir, r.kept, r.file, r.levels, r.err = s, dir, kept, nil, r.levels[:0], nil
 	for start, records := 0, s.Len(); ; start, records = start+blocksOf(records), blocksOf(records) {
 		r.levels = append(r.levels, level{start: start, records: records, loaded: -1})
 		if records <= blockRecords {
-			return r, nil
+			return r
 		}
 	}
+}
+
+// openFile opens the file unless it is open, and returns false after any error.
+func (r *Reader) openFile() bool {
+	if r.file != nil || r.err != nil {
+		return r.err == nil
+	}
+	name := r.segment.Name()
+	file, err := r.dir.Open(name)
+	if err != nil {
+		r.err = err
+		return false
+	}
+	r.file, r.seed = file, xxhash.Sum64String(name)
+	return true
 }
 
 // Close returns the first error of the reader, which must not be used afterwards.
 func (r *Reader) Close() error {
 	defer readers.Put(r)
-	if err := errors.Join(r.err, r.file.Close()); err != nil {
-		return &DamagedError{r.segment, err}
+	err := r.err
+	if r.file != nil {
+		err = errors.Join(err, r.file.Close())
 	}
-	return nil
+	if err == nil || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+		return err
+	}
+	return &DamagedError{r.segment, err}
 }
 
 // Append appends up to most of the entries from..to whose keys have a hash: the first ones, or the last ones.
@@ -77,12 +100,11 @@ func (r *Reader) Append(ids []replication.EntryID, h Hash, from, to replication.
 	most int, last bool) []replication.EntryID {
 	first := r.segment.First()
 	low, high := uint64(h)|uint64(from-first), uint64(h)|uint64(to-first)
-	i := r.search(func(record uint64) bool { return record >= low })
-	end := r.search(func(record uint64) bool { return record > high })
-	if last {
-		i = max(i, end-most)
+	i, records := r.search(func(record uint64) bool { return record >= low }), r.segment.Len()
+	if last && i < records && r.record(i) <= high {
+		i = max(i, r.search(func(record uint64) bool { return record > high })-most)
 	}
-	for end = min(end, i+most); i < end; i++ {
+	for end := min(records, i+most); i < end && r.record(i) <= high; i++ {
 		ids = append(ids, first+replication.EntryID(r.record(i)%MaxEntries))
 	}
 	return ids
@@ -118,15 +140,27 @@ func (r *Reader) record(i int) uint64 { return r.load(0, i/blockRecords).record(
 
 // load returns block n of level l.
 func (r *Reader) load(l, n int) *block {
-	b, level := &r.blocks[l], &r.levels[l]
-	if level.loaded == n || r.err != nil {
-		return b
+	level := &r.levels[l]
+	if level.loaded != n {
+		level.loaded, level.content = n, r.kept.get(&r.segment, level.start+n)
 	}
-	level.loaded, n = n, level.start+n
+	if level.content == nil {
+		level.content = &r.buffers[l]
+		r.read(level.content, level.start+n)
+	}
+	return level.content
+}
+
+// read reads block n of the file into b, and checks it.
+func (r *Reader) read(b *block, n int) {
+	if !r.openFile() {
+		return
+	}
 	if read, err := r.file.ReadAt(b[:], int64(n)*blockBytes); read < blockBytes {
 		r.err = fmt.Errorf("block %d: %w", n, err)
 	} else if b.record(blockRecords) != b.checksum(r.seed, n) {
 		r.err = fmt.Errorf("block %d: wrong checksum", n)
+	} else {
+		r.kept.add(&r.segment, n, b)
 	}
-	return b
 }

@@ -45,6 +45,7 @@ type Shares struct {
 
 	Statements int // the cache of parsed texts
 	Versions   int // the sequencers' cache
+	KeyBlocks  int // the cache of the index of keys
 	Archiving  int // objects that are being written
 }
 
@@ -62,7 +63,7 @@ func Divide(c Config) Shares {
 		MemTable: share(64), BlockCache: share(64),
 		InFlight: min(16<<20, share(32)), Kept: share(32), Inbox: max(largestMessage, share(64)), DiskQueue: share(128),
 		PeerLog: max(largestMessage, share(48)), PeerBulk: share(32),
-		Statements: share(64), Versions: share(32), Archiving: share(64),
+		Statements: share(64), Versions: share(32), KeyBlocks: share(16), Archiving: share(64),
 	}
 }
 

@@ -19,7 +19,7 @@ func TestAmpleMemory(t *testing.T) {
 		want := Shares{
 			Limit: test.Limit, Heap: test.heap * mib, Queries: test.queries * mib, Messages: test.queries * mib / 2,
 			MemTable: 64 * mib, BlockCache: 64 * mib, InFlight: 16 * mib, Kept: 32 * mib, Inbox: 64 * mib,
-			DiskQueue: 128 * mib, PeerLog: 48 * mib, PeerBulk: 32 * mib, Statements: 64 * mib, Versions: 32 * mib,
+			DiskQueue: 128 * mib, PeerLog: 48 * mib, PeerBulk: 32 * mib, Statements: 64 * mib, Versions: 32 * mib, KeyBlocks: 16 * mib,
 			Archiving: 64 * mib,
 		}
 		if got := Divide(test.Config); got != want || got.Overdrawn() {

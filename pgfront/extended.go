@@ -45,10 +45,13 @@ func (s *session) parseMessage(body []byte) error {
 		}
 	}
 	p := &prepared{name: name, stmt: stmt, types: types}
-	if name != "" {
+	if name == "" {
+		err = s.plans.planUnnamed(p, text)
+	} else {
 		p.made = time.Now()
+		err = s.makePlan(p)
 	}
-	if err := s.makePlan(p); err != nil {
+	if err != nil {
 		return err
 	}
 	if err := s.keepStatement(p); err != nil {

@@ -19,6 +19,8 @@ type querySession struct {
 	session *session
 	style   query.Style // of the settings
 	roles   seenRoles
+
+	readClock bool // TransactionTime was called since planCache has reset this
 }
 
 // seenRoles is the roles as the session sees them, made from those of the catalog.
@@ -43,6 +45,7 @@ func (q *querySession) ServerStart() time.Time { return q.session.server.started
 
 // TransactionTime is when the transaction began. A plan that reads 'now' may be the first to ask.
 func (q *querySession) TransactionTime() time.Time {
+	q.readClock = true
 	tx := &q.session.tx
 	if tx.began.IsZero() {
 		tx.began = q.ClockTime()

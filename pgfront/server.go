@@ -72,7 +72,7 @@ type Config struct {
 	StartupTimeout time.Duration   // for a client to send its user name; 0: 1 min
 	QueryMemory    int64           // bytes of heap beyond which statements fail that keep rows; 0 is 2 GiB
 	MessageMemory  int64           // bytes for large messages and rows in transit; 0 is half of QueryMemory
-	CacheBytes     int             // limit of the cache of parsed texts; 0 is 64 MiB
+	CacheBytes     int             // limit of the cache of parsed texts; 0 is 64 MiB. Kept plans get another quarter
 	Temp           *tempfile.Space // for what statements have no memory for; nil: they fail with 53200
 	ReleaseTimeout time.Duration   // for giving back the streams of a session that ends; 0: 5 s
 	Logger         *slog.Logger
@@ -126,6 +126,7 @@ type Server struct {
 	cluster   *cluster.View
 	kinds     statementTable
 	cache     *sql.Cache
+	plans     planBudget
 	started   time.Time
 	settings  *settings.Table
 	memory    *memory.Limit // of all statements
@@ -188,6 +189,7 @@ func New(c Config) (*Server, error) {
 	s.relays = relay.New(relay.Config{Remote: c.Remote, Certificates: c.Certificates, AcceptInsecure: c.AcceptInsecure})
 	s.cache = sql.NewCache(sql.CacheLimits{Entries: cachedTexts, Bytes: c.CacheBytes}, s.kinds.grammar()...)
 	s.shares.byRole = make(map[rights.OID]*roleShare)
+	s.plans.release(int64(c.CacheBytes) / 4)
 	s.budget = newMessageBudget(c.MessageMemory, s.memory)
 	s.settings = settings.NewTable(settings.Node{Name: c.Node, Version: c.Version, DataDirectory: c.DataDirectory,
 		Address: c.Address, TLS: c.Certificates != nil, MaxConnections: c.MaxConnections, Reserved: c.Reserved})

@@ -60,6 +60,7 @@ type session struct {
 	channels   channels
 	watchers   sync.WaitGroup // counts the claims whose end is still to be reported
 	statements statements
+	plans      planCache
 	portals    portals
 	// insertPortal is the memory of the unnamed portal if that is an INSERT of parameters, without RETURNING.
 	insertPortal portal
@@ -137,7 +138,7 @@ func (s *Server) makeSession(c *login.Client) *session {
 	session.out = output{server: s, settings: &session.settings, encoding: &session.encoding}
 	session.watch.session, session.ending = session, session.end
 	session.hazards = hazard.Guard{Recorder: s.hazards, Session: hazardSession{session}}
-	session.shared.session, session.overlapped.session = session, session
+	session.shared.session, session.overlapped.session, session.plans.session = session, session, session
 	session.tailed.out, session.listened.out = &session.out, &session.out
 	session.pipeline = pipeline{reader: c.Reader, conn: c.Conn, out: &session.out, shared: &session.shared, claims: &session.claims}
 	session.reserved = reservation{life: &session.life}
@@ -176,6 +177,7 @@ func (s *session) open() {
 func (s *session) serve() {
 	err := s.loop()
 	s.drop()
+	s.plans.clear()
 	s.reserved.release()
 	defer s.account.Close()
 	told := (*pgerror.Error)(nil)

@@ -28,6 +28,7 @@ func (s settingsOwner) ReportSetting(name, value string) {
 
 // SettingsChanged makes the session go by the settings as they are now.
 func (s settingsOwner) SettingsChanged() {
+	s.plans.clear()
 	s.access.become(s.settings.Get("session_authorization"), s.settings.Get("role"))
 	s.out.role.Store(uint32(s.access.role()))
 	s.view.style = pgcatalog.StyleOf(s.view)

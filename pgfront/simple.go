@@ -36,6 +36,11 @@ func (s *session) simpleText(text string, valid bool) error {
 			return err
 		}
 	}
+	generic := newGenericQuery(text)
+	if p := s.plans.bind(generic); p != nil && !s.failedRefuses(p.prepared.stmt) {
+		s.tx.latest, s.batch.several = p.prepared.stmt, false
+		return runSimple(s, p)
+	}
 	statements, err := s.server.cache.Parse(text)
 	if err != nil {
 		return err
@@ -51,7 +56,7 @@ func (s *session) simpleText(text string, valid bool) error {
 	}
 	s.batch.several = len(statements) > 1
 	for _, stmt := range statements {
-		if err := s.simpleStatement(stmt); err != nil {
+		if err := s.simpleStatement(stmt, generic); err != nil {
 			return err
 		}
 	}
@@ -74,8 +79,8 @@ func countQuery(s *session, kept *memory.Charge, text string, statements []sql.S
 	return kept.Keep(s.account, size)
 }
 
-// simpleStatement runs one statement of a Query.
-func (s *session) simpleStatement(stmt sql.Statement) error {
+// simpleStatement runs one statement of a Query. generic may be nil.
+func (s *session) simpleStatement(stmt sql.Statement, generic *genericQuery) error {
 	s.tx.latest = stmt
 	if s.failedRefuses(stmt) {
 		return errInFailed
@@ -84,9 +89,14 @@ func (s *session) simpleStatement(stmt sql.Statement) error {
 		return &pgerror.Error{Code: pgerrcode.UndefinedParameter, Message: "there is no parameter $1"}
 	}
 	p := &portal{prepared: &prepared{stmt: stmt}}
-	if err := s.makePlan(p.prepared); err != nil {
+	if err := s.plans.planSimple(p.prepared, generic); err != nil {
 		return err
 	}
+	return runSimple(s, p)
+}
+
+// runSimple describes and runs a planned statement of a Query.
+func runSimple(s *session, p *portal) error {
 	if err := s.overlapped.beforeStatement(p.prepared.plan); err != nil {
 		return err
 	}
@@ -102,7 +112,7 @@ func (s *session) simpleStatement(stmt sql.Statement) error {
 	if p.result != nil && p.result.rows != nil {
 		err = errors.Join(err, p.result.rows.Close())
 	}
-	if _, tail := stmt.(*sql.TailStream); tail && errors.Is(err, errCancelled) {
+	if _, tail := p.prepared.stmt.(*sql.TailStream); tail && errors.Is(err, errCancelled) {
 		return errUnseenTail
 	}
 	return err

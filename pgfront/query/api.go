@@ -193,6 +193,10 @@ func (p *Prepared) MayRun() error { return p.env.mayRead(p.reads) }
 // ParamTypes returns the inferred types of $1, $2 …
 func (p *Prepared) ParamTypes() []OID { return p.params.types }
 
+// CastsParams reports whether a function converts a parameter. That may happen for each row, whereas a literal is
+// converted once.
+func (p *Prepared) CastsParams() bool { return p.params.cast }
+
 // Exprs is a planned list of scalar expressions.
 type Exprs struct {
 	fields []Field

@@ -90,6 +90,9 @@ func (a *analyzer) castCall(e expr, t OID, typmod int32, cast *pgdata.Cast, ctx 
 	if !ok {
 		return nil, pgerror.Unsupported("cast from %s to %s", datum.TypeName(OID(cast.Source)), datum.TypeName(t))
 	}
+	if _, isParam := e.(*paramRef); isParam {
+		a.params.cast = true
+	}
 	args := []expr{e}
 	if cast.Args > 1 {
 		args = append(args, newConstant(datum.Int(int64(typmod)), datum.Int4OID))

@@ -13,6 +13,7 @@ const maxParams = 65535
 // params are the types of $1, $2 …: given, or taken from the first context that wants one.
 type params struct {
 	types []OID
+	cast  bool // see Prepared.CastsParams
 }
 
 func (p *params) typeOf(n int) OID {

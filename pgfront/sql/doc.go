@@ -28,6 +28,7 @@
 //
 // Most rows of a long VALUES are read here and not by PostgreSQL's parser, which takes much longer for them: see
 // rows.go. A SELECT that differs from an earlier one only in its integers is not parsed at all: see shape.go.
+// generic.go goes further for the usual statements, and lets queries with different literals share a plan.
 //
 // # Why a text cannot kill the node
 //

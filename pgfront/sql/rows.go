@@ -123,18 +123,27 @@ func plainNumber(sign, digits string, at int32) *pg_query.Node {
 		}
 		return pg_query.MakeAConstIntNode(n, at)
 	}
-	if strings.Trim(digits, "0123456789.") != "" {
+	if !isDecimal(digits) {
 		return nil
 	}
 	return constant(&pg_query.A_Const{Val: &pg_query.A_Const_Fval{Fval: &pg_query.Float{Fval: sign + digits}}, Location: at})
 }
 
-// plainString is a string between quotes, which are doubled in it. One that goes on in the next line has
-// other quotes too.
+func isDecimal(number string) bool { return strings.Trim(number, "0123456789.") == "" }
+
 func plainString(text string, at int32) *pg_query.Node {
+	if content, ok := maybePlainText(text); ok {
+		return pg_query.MakeAConstStrNode(content, at)
+	}
+	return nil
+}
+
+// maybePlainText returns the content of a string between quotes, which are doubled in it. A string that goes on in the
+// next line has other quotes too.
+func maybePlainText(text string) (content string, ok bool) {
 	inner := text[1 : len(text)-1]
 	if text[0] != '\'' || strings.Count(inner, "'") != 2*strings.Count(inner, "''") {
-		return nil
+		return "", false
 	}
-	return pg_query.MakeAConstStrNode(strings.ReplaceAll(inner, "''", "'"), at)
+	return strings.ReplaceAll(inner, "''", "'"), true
 }

@@ -1,5 +1,7 @@
 package sql
 
+import "strings"
+
 // token is one lexical element of a query. Whitespace and comments are none.
 type token struct {
 	kind       tokenKind
@@ -37,7 +39,8 @@ func (s *scanned) is(t token, c byte) bool {
 
 // isWord tells whether t is a plain word, given in lower case.
 func (s *scanned) isWord(t token, word string) bool {
-	return t.kind == tokenWord && int(t.end-t.start) == len(word) && lower(s.text(t)) == word
+	// A letter beyond ASCII that folds to one within it has more bytes, so the lengths rule it out.
+	return t.kind == tokenWord && int(t.end-t.start) == len(word) && strings.EqualFold(s.text(t), word)
 }
 
 // lower folds an identifier as PostgreSQL does: ASCII alone, so that the two

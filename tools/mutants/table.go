@@ -8,6 +8,7 @@ func mutants() []mutant {
 	return slices.Concat(foundMutants(), simulatorMutants(), healerMutants(), livenessMutants(),
 		promiseMutants(), attemptMutants(), partitionMutants(), turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
+		lookUpMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
 		placementMutants(), answerMutants(), appenderMutants(),

@@ -69,6 +69,14 @@ func (c *Codec) parseClientText(typ OID, data []byte) (Value, error) {
 	return c.ParseText(typ, string(text))
 }
 
+// ParseArgument is Parse for a valid text in UTF-8.
+func (c *Codec) ParseArgument(typ OID, text string) (Value, error) {
+	if v, ok := c.smallDocument(typ, String(text).Bytes()); ok {
+		return v, nil
+	}
+	return c.ParseText(typ, text)
+}
+
 // smallDocument reads a short jsonb without building its tree, since most go straight into a row.
 func (c *Codec) smallDocument(typ OID, data []byte) (v Value, ok bool) {
 	if typ != JSONBOID || len(data) > 4<<10 {

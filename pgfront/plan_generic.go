@@ -1,0 +1,138 @@
+package pgfront
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// Drivers such as psycopg2 write parameters into the text of a simple query. The plan cache takes them out again, and runs
+// the plan of the generic statement, with the literals as its arguments. That needs neither the parser nor the planner.
+// The shortcut reports no errors of its own: a query that it cannot serve is parsed and planned as it was written.
+
+// genericQuery is a simple query in the terms of the plan cache.
+type genericQuery struct {
+	sql.Generic
+	types []query.OID // of the literals; 0 for a string, whose type follows from its place
+	key   planKey
+}
+
+// newGenericQuery returns nil if the query has no generic form.
+func newGenericQuery(text string) *genericQuery {
+	generic, ok := sql.MaybeGeneric(text)
+	if !ok {
+		return nil
+	}
+	g := &genericQuery{Generic: generic, types: make([]query.OID, len(generic.Literals))}
+	for i, l := range g.Literals {
+		if !l.IsString {
+			g.types[i] = numberType(l.Text)
+		}
+	}
+	g.key = newPlanKey(g.Text, g.types)
+	g.key.generic = true
+	return g
+}
+
+// numberType is the type that the planner gives to a number.
+func numberType(literal string) query.OID {
+	switch n, err := strconv.ParseInt(literal, 10, 64); {
+	case err != nil:
+		return datum.NumericOID
+	case n == int64(int32(n)):
+		return datum.Int4OID
+	}
+	return datum.Int8OID
+}
+
+// bind returns a portal of the kept plan for g, or nil. g may be nil.
+func (c *planCache) bind(g *genericQuery) *portal {
+	if g == nil {
+		return nil
+	}
+	kept := c.find(g.key)
+	if kept == nil {
+		return nil
+	}
+	s, args := c.session, make([]query.Value, len(g.Literals))
+	tally := memory.Tally{Room: memory.Room{Node: s.server.memory, Account: s.account}}
+	for i, t := range kept.params() {
+		text := g.Literals[i].Text
+		if t == datum.ByteaOID && strings.LastIndexByte(text, '\\') > 0 { // the planner may have a notice: see noteBackslashes
+			return nil
+		}
+		v, err := s.codec.ParseArgument(t, text)
+		if err != nil || tally.Add(v) != nil {
+			return nil
+		}
+		args[i] = v
+	}
+	p := &portal{prepared: new(*kept), args: args}
+	p.prepared.stmt = g.AsWritten(kept.stmt)
+	return p
+}
+
+// planSimple is makePlan for a query that bind has not served. g is its generic form, or nil.
+func (c *planCache) planSimple(p *prepared, g *genericQuery) error {
+	reusable, err := c.plan(p)
+	if reusable && g != nil {
+		c.learn(g, p.stmt.Footprint())
+	}
+	return err
+}
+
+// learn plans a generic statement when it comes for the second time, so that a query that is never repeated is planned
+// only once.
+func (c *planCache) learn(g *genericQuery, bytes int64) {
+	server := c.session.server
+	if _, known := c.plans[g.key]; known || !c.recent.repeats(g.key) || server.plans.left.Load() < bytes {
+		return
+	}
+	kept := keptPlan{bytes: bytes}
+	if stmt, err := server.cache.ParseOne(g.Text); err == nil {
+		p := &prepared{stmt: stmt, types: g.types}
+		if reusable, _ := c.plan(p); reusable && standsForLiterals(p) {
+			kept.prepared = p
+		}
+	}
+	c.keep(g.key, kept)
+}
+
+// standsForLiterals reports whether a plan does with its parameters what it would do with literals, and as fast.
+func standsForLiterals(p *prepared) bool {
+	if selected, ok := p.plan.(*selectPlan); ok && selected.prepared.CastsParams() {
+		return false
+	}
+	return !slices.ContainsFunc(p.params(), func(t query.OID) bool { return !slices.Contains(literalTypes, t) })
+}
+
+// literalTypes are those whose texts mean the same as literals and as parameters. That of an interval depends on its
+// column's modifier, and that of a regclass on the plan's catalog.
+var literalTypes = []query.OID{
+	datum.BoolOID, datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.Float4OID, datum.Float8OID, datum.NumericOID,
+	datum.TextOID, datum.VarcharOID, datum.BPCharOID, datum.ByteaOID, datum.UUIDOID, datum.JSONOID, datum.JSONBOID,
+	datum.DateOID, datum.TimestampOID, datum.TimestamptzOID,
+}
+
+// recentKeys are the hashes of the last texts that have missed the cache.
+type recentKeys struct {
+	hashes [maxKeptPlans]uint32
+	next   int
+}
+
+// repeats notes a key, and reports whether it was noted before.
+func (r *recentKeys) repeats(key planKey) bool {
+	hash := uint32(xxhash.Sum64String(key.text))
+	if slices.Contains(r.hashes[:], hash) {
+		return true
+	}
+	r.hashes[r.next], r.next = hash, (r.next+1)%len(r.hashes)
+	return false
+}

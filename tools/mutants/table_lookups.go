@@ -1,0 +1,21 @@
+package main
+
+// lookUpMutants break the shortcuts of small reads: the shared reader of followers, kept blocks, and kept plans.
+func lookUpMutants() []mutant {
+	const sameEntries, sameAnswers = "a look-up returns what a scan does", "a client cannot tell a kept plan from a new one"
+	followers, plans := test{"keys", "^TestFollowers$"}, test{"pgfront", "^TestKeptPlans_Slow$"}
+	return []mutant{
+		{name: "shortcut: a follower skips the entries before its subscription", dir: "keys", file: "follow.go",
+			rests: sameEntries, test: followers, old: "case wanted.low < s.subscription.First():", new: "case false:"},
+		{name: "shortcut: a full subscription passes the entry that did not fit", dir: "keys/fanout", file: "reader.go",
+			rests: sameEntries, test: followers, old: "s.endedAfter = r.passed", new: "s.endedAfter = r.passed + 1"},
+		{name: "shortcut: a kept block serves another segment", dir: "keys/segment", file: "blocks.go",
+			rests: sameEntries, test: followers, old: " && kept.segment == *s", new: ""},
+		{name: "shortcut: a comparison holds for the next replica", dir: "keys", file: "search.go",
+			rests: sameEntries, test: test{"keys", "^TestReplacedReplica$"}, old: "*last == now", new: "last.entry == now.entry"},
+		{name: "shortcut: a plan outlives its settings", dir: "pgfront", file: "settings_owner.go",
+			rests: sameAnswers, test: plans, old: "s.plans.clear()", new: ""},
+		{name: "shortcut: a plan keeps the time of day", dir: "pgfront", file: "plan_cache.go",
+			rests: sameAnswers, test: plans, old: " && !view.readClock", new: ""},
+	}
+}

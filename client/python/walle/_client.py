@@ -1,28 +1,37 @@
 import inspect
 import os
-import queue
-import re
-import signal
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
-from functools import cache
-from threading import Event, local
+from collections.abc import Callable, Generator, Iterator
+from concurrent.futures import Future
+from contextlib import closing, contextmanager, suppress
 from typing import Any, Self
 
-from ._errors import Error, Unavailable
-from ._follow import Entry, Follower, Position
+from ._consume import Delivery, consume
+from ._errors import Closed
+from ._feed import Feeds
+from ._follow import STOP_CHECK, Follower
+from ._handlers import Handlers
 from ._lead import Candidate, Claim, reign
-from ._lease import Predicate, now
+from ._lease import Predicate, Stop, now
+from ._observe import Leader, Observer
+from ._pool import Pool
 from ._publish import Publication, Receipt
-from ._session import PATIENCE, Nodes, Session, retry, spawn
+from ._queue import TIMEOUT, Queue
+from ._reader import Entry, Position
+from ._session import PATIENCE, Nodes, Session
+from ._statements import Result, execute, repeatable
 from ._stream import Row, Stream, check_rows
-from ._work import Job, Worker
+from ._threads import Threads
+from ._work import SHORTAGES, Job, Worker, WorkOptions
 
 POOL_SIZE = 16
-REPEATABLE = re.compile(
-    r"\s*(SELECT|WITH(?![^;]*\bINSERT\b)|CREATE\s+(STREAM|CONSUMER)\s+IF\s+NOT\s+EXISTS)\b[^;]*(;\s*)?", re.IGNORECASE
-)
-QUOTES_AND_COMMENTS = re.compile(r"""\b[Ee]'(?:\\.|''|[^'\\])*'|'[^']*'|"[^"]*"|--[^\n]*|/\*.*?\*/""", re.DOTALL)
+
+
+class Resources:
+    """What a client has once in each process: a fork lacks its parent's threads, and must not use its sockets."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        self.pool, self.feeds = Pool(nodes, POOL_SIZE), Feeds(nodes)
+        self.callers = Threads(POOL_SIZE)  # use the pool for AsyncClient
 
 
 class Client:
@@ -35,7 +44,7 @@ class Client:
     def __init__(self, url: str = "") -> None:
         self._nodes = Nodes(url)
         self._streams: dict[str, Stream] = {}
-        self._pools: dict[int, queue.LifoQueue[Session]] = {}  # by process: a fork must not use its parent's sockets
+        self._by_process: dict[int, Resources] = {}
         self._closed = False
 
     def lead(
@@ -45,12 +54,12 @@ class Client:
         *,
         name: str = "",
         lease: float | None = None,
-        stop: Event | None = None,
+        stop: Stop | None = None,
     ) -> None:
         """Call leader whenever this program is elected. It must return once its claim is not active.
 
         After a lost claim, lead waits for the next. Otherwise it releases the stream, and ends as leader has. Others
-        see the name, and wait for the lease (by default the stream's) if this program crashes.
+        see the name (by default program@host:pid), and wait for the lease (by default the stream's) after a crash.
         """
         refuse_async(leader)
         while reign(Candidate(Session(self._nodes), stream, name, lease), leader, self._stopping(stop)):
@@ -62,27 +71,34 @@ class Client:
         If a node fails before it answers, rows with a unique key or a version are repeated until the outcome is known;
         others raise UnknownOutcome. With idempotent, it is no Conflict if the stream has the same rows already.
         """
-        check_rows(rows)
-        with self._borrow(timeout, PATIENCE) as session:
-            return Publication(session, self._streams, stream, idempotent).run(rows)
+        return self._publish(stream, rows, idempotent, timeout, None)
 
     def follow(
-        self, stream: str, after: Position | None = None, *, wait: bool = True, stop: Event | None = None
+        self,
+        stream: str,
+        after: Position | None = None,
+        *,
+        key: object = None,
+        wait: bool = True,
+        stop: Stop | None = None,
     ) -> Iterator[Entry]:
         """Yield the entries after a position, or from the oldest, once each and in order, or raise Trimmed or Diverged.
 
-        Without wait, it ends after the entries that were acknowledged when it began.
+        With a key, only the entries of that key. Without wait, it ends after the entries that were acknowledged when it
+        began; if it is stopped before that inside a leader's function, it raises Stopped.
         """
-        after = None if after is None else Position(*after)  # from JSON or a table, it is a list or a tuple
-        if after and after.entry_id < 0:
-            raise ValueError(f"a position cannot have the negative entry {after.entry_id}")
+        steps = self._steps(Follower(stream, after, key, wait), stop)
 
-        def stopping() -> bool:
-            if self._closed and not wait:  # a part of the stream must not pass for the whole
-                raise Error("the client is closed")
-            return (wait and self._closed) or (stop is not None and stop.is_set())
+        def entries() -> Iterator[Entry]:
+            with closing(steps):
+                for step in steps:
+                    if isinstance(step, Entry):
+                        yield step
+                    else:
+                        with suppress(TimeoutError):
+                            step.exception(STOP_CHECK)
 
-        return Follower(Session(self._nodes), stream, after).run(wait, stopping)
+        return entries()
 
     def work(
         self,
@@ -91,40 +107,79 @@ class Client:
         *,
         handlers: int = 1,
         grace: float = 10,
+        time_limit: float | None = None,
+        until_empty: bool = False,
         name: str = "",
-        stop: Event | None = None,
+        stop: Stop | None = None,
     ) -> None:
         """Call handler for the jobs of a consumer with readers = 'any', on up to so many threads. A job may come twice.
 
         Returning acknowledges the job. Raising fails the attempt, except for Postpone and Park. After stop, work waits
         for the handlers, whose jobs stay active for the grace. walle.deliveries shows the name.
+
+        At the time limit the attempt fails, the job is no longer active, and another thread replaces the handler's.
+        With until_empty, work returns once all jobs are done, parked, postponed or scheduled for later.
         """
         refuse_async(handler)
-        if not 1 <= handlers <= 10_000 or not grace >= 0:
-            raise ValueError("handlers must be from 1 to 10000, and grace cannot be negative")
-        Worker(self._nodes, consumer, handler, name).run(handlers, grace, self._stopping(stop))
+        options = WorkOptions(handlers, grace, time_limit, until_empty, name)
+        with closing(Handlers(handler)) as threads:
+            Worker(self._nodes, consumer, threads.start, options, self._stopping(stop)).run()
 
-    def query(self, sql: str, *params: object, timeout: float = 30, stop: Event | None = None) -> list[dict[str, Any]]:
-        """Run a SELECT or a CREATE … IF NOT EXISTS on any node. Write %s for a parameter, and %% for %.
+    def consume(
+        self,
+        consumer: str,
+        handler: Callable[[Delivery], object],
+        *,
+        name: str = "",
+        lease: float | None = None,
+        until_empty: bool = False,
+        stop: Stop | None = None,
+    ) -> None:
+        """Call handler on this thread for each entry after a consumer's position, in order. Other programs stand by.
 
-        After stop, it raises Unavailable.
+        Returning acknowledges the entry, in the background, so the last ones may come again after a failure. An error
+        of the handler ends consume. With until_empty, so does the end of the stream.
         """
-        if not REPEATABLE.fullmatch(QUOTES_AND_COMMENTS.sub(" ", sql)):
-            raise ValueError("query may repeat its statement, so it takes one SELECT or CREATE … IF NOT EXISTS")
-        with self._borrow(timeout, timeout, self._stopping(stop)) as session:
+        refuse_async(handler)
+        candidate = Candidate(Session(self._nodes, name, SHORTAGES), consumer, name, lease, "CONSUMER")
+        consume(candidate, handler, until_empty, self._stopping(stop))
 
-            def attempt() -> list[dict[str, Any]]:
-                session.open()
-                return session.query(sql, *params)
+    def observe(self, stream: str, *, stop: Stop | None = None) -> Generator[Leader | None, None, None]:
+        """Yield the present leader of a stream or None, then each change. Changes in quick succession may be merged.
 
-            return retry(attempt, lambda: now() >= session.deadline or session.stopping())
+        It is a hint, good for routing requests: only Claim.active tells a program that it leads.
+        """
+        return Observer(Session(self._nodes), stream, self._stopping(stop)).run()
+
+    def queue(self, consumer: str) -> Queue:
+        """Return the controls of a consumer with workers."""
+        return Queue(consumer, lambda sql: self._repeat(sql, (), TIMEOUT, None))
+
+    def query(self, sql: str, *params: object, timeout: float = 30, stop: Stop | None = None) -> list[dict[str, Any]]:
+        """Run a SELECT, CREATE OR ALTER or CREATE … IF NOT EXISTS on any node. Write %s for a parameter, and %% for %.
+
+        After stop, it raises Stopped, a kind of Unavailable.
+        """
+        if repeatable(sql) != [True]:
+            takes = "one SELECT, CREATE OR ALTER or CREATE … IF NOT EXISTS"
+            raise ValueError(f"query may repeat its statement, so it takes {takes}: use execute for others")
+        return self._repeat(sql, params, timeout, stop)
+
+    def execute(self, sql: str, *params: object, timeout: float = 30, stop: Stop | None = None) -> Result:
+        """Run any statements in a session of their own. Write %s for a parameter, and %% for %.
+
+        If a node fails before it answers, they are repeated if query would take each. Others raise UnknownOutcome.
+        """
+        self._check_open()
+        session = Session(self._nodes)
+        session.limit(timeout, timeout, self._stopping(stop))
+        return execute(session, sql, params)
 
     def close(self) -> None:
-        """Close the idle connections, and stop all calls of lead, follow, work and query."""
+        """Close the idle connections, and stop all calls that take a stop."""
         self._closed = True
-        with suppress(queue.Empty):
-            while True:
-                self._pool().get_nowait().close()
+        self._resources().pool.close()
+        self._resources().feeds.pool.close()
 
     def __enter__(self) -> Self:
         return self
@@ -132,64 +187,45 @@ class Client:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _stopping(self, stop: Event | None) -> Predicate:
+    def _publish(
+        self, stream: str, rows: tuple[Row, ...], idempotent: bool, timeout: float, stop: Stop | None
+    ) -> Receipt:
+        check_rows(rows)
+        with self._borrow(timeout, PATIENCE, lambda: stop is not None and stop.is_set()) as session:
+            return Publication(session, self._streams, stream, idempotent).run(rows)
+
+    def _steps(self, follower: Follower, stop: Stop | None) -> Generator[Entry | Future[list[Entry]], None, None]:
+        yield from follower.steps(self._resources().feeds, self._stopping(stop), lambda: self._closed)
+
+    def _repeat(self, sql: str, params: tuple[object, ...], timeout: float, stop: Stop | None) -> list[dict[str, Any]]:
+        with self._borrow(timeout, timeout, self._stopping(stop)) as session:
+
+            def attempt() -> list[dict[str, Any]]:
+                session.open()
+                return session.query(sql, *params)
+
+            return session.retry(attempt)
+
+    def _stopping(self, stop: Stop | None) -> Predicate:
         return lambda: self._closed or (stop is not None and stop.is_set())
 
-    def _pool(self) -> queue.LifoQueue[Session]:
-        if os.getpid() not in self._pools:
-            pool: queue.LifoQueue[Session] = queue.LifoQueue()
-            for _ in range(POOL_SIZE):
-                pool.put(Session(self._nodes))
-            self._pools.setdefault(os.getpid(), pool)
-        return self._pools[os.getpid()]
+    def _check_open(self) -> None:
+        if self._closed:
+            raise Closed("the client is closed")
+
+    def _resources(self) -> Resources:
+        pid = os.getpid()
+        return self._by_process.get(pid) or self._by_process.setdefault(pid, Resources(self._nodes))
 
     @contextmanager
-    def _borrow(self, timeout: float, patience: float, stopping: Predicate = lambda: False) -> Iterator[Session]:
-        if self._closed:
-            raise Error("the client is closed")
+    def _borrow(self, timeout: float, patience: float, stopping: Predicate) -> Iterator[Session]:
+        self._check_open()
         deadline = now() + timeout
-        try:
-            session = self._pool().get(timeout=timeout)
-        except queue.Empty:
-            raise Unavailable("all connections of the client are busy") from None
-        try:
-            session.deadline, session.patience, session.stopping = deadline, patience, stopping
-            session.close_if_stale()
+        with self._resources().pool.borrow(timeout) as session:
+            session.limit(deadline - now(), patience, stopping)
             yield session
-        finally:
-            if self._closed:
-                session.close()
-            self._pool().put(session)
 
 
 def refuse_async(function: object) -> None:
     if inspect.iscoroutinefunction(function):
-        raise TypeError("an async function would never be awaited: wrap it in asyncio.run")
-
-
-@cache
-def stop_on_signals() -> Event:
-    """Return the event that SIGINT or SIGTERM sets in this process. The same signal again ends the process."""
-    stop, forking = Event(), local()
-
-    def handle(number: int, _: object) -> None:
-        signal.signal(number, signal.SIG_DFL)
-        spawn(stop.set)  # the interrupted thread may hold the event's lock
-
-    def block() -> None:  # Python would discard a signal that reaches the child before restore
-        forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, previous)
-
-    def unblock() -> None:
-        signal.pthread_sigmask(signal.SIG_SETMASK, forking.mask)
-
-    def restore() -> None:
-        stop_on_signals.cache_clear()
-        for number, handler in previous.items():
-            if signal.getsignal(number) is handle:
-                signal.signal(number, handler or signal.SIG_DFL)
-        unblock()
-
-    previous = {number: signal.signal(number, handle) for number in (signal.SIGINT, signal.SIGTERM)}
-    if hasattr(os, "fork"):
-        os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=restore)
-    return stop
+        raise TypeError("an async function would never be awaited: use AsyncClient")

@@ -12,6 +12,18 @@ class Unavailable(Error):
     """No node has served the call in time. Nothing was appended."""
 
 
+class Stopped(Unavailable):
+    """A query, or a leader's replay, was stopped before its end. Leave it to lead, work or consume."""
+
+
+class ReplayStopped(Stopped):
+    """lead absorbs this even if only the replay's stop is set."""
+
+
+class Closed(Error):
+    """The client was closed."""
+
+
 class UnknownOutcome(Error):
     """The rows may or may not be in the stream."""
 
@@ -53,7 +65,20 @@ class Temporary(Exception):
 def require_sync(result: object) -> None:
     """Refuse the result of an async def or a generator, whose body has not run."""
     if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
-        raise TypeError("the function has not run: it must not yield, and an async one needs asyncio.run")
+        raise TypeError("the function has not run: it must not yield, and an async one needs AsyncClient")
+
+
+def stems_from_stop(error: BaseException | None) -> bool:
+    """Report whether a stopped call or a closed client has caused an error."""
+    seen = set()
+    while error is not None and id(error) not in seen:
+        if isinstance(error, BaseExceptionGroup):
+            return all(map(stems_from_stop, error.exceptions))
+        if isinstance(error, Stopped | Closed):
+            return True
+        seen.add(id(error))
+        error = error.__cause__
+    return False
 
 
 def sqlstate(error: BaseException | None) -> str:

@@ -3,16 +3,30 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import closing, suppress
+from contextvars import ContextVar
 from typing import NamedTuple
 
 import psycopg
 
-from ._errors import Error, NotLeader, Temporary, Unavailable, UnknownOutcome, leaves_doubt, require_sync, sqlstate
+from ._errors import (
+    Error,
+    NotLeader,
+    ReplayStopped,
+    Temporary,
+    Unavailable,
+    UnknownOutcome,
+    leaves_doubt,
+    require_sync,
+    sqlstate,
+    stems_from_stop,
+)
 from ._lease import TICK, Lease, Predicate, elapsed, now
-from ._session import PATIENCE, Session, log, retry, spawn
+from ._session import PATIENCE, Session, default_name, log, retry
 from ._stream import Row, Stream, check_rows, describe, quote
+from ._threads import spawn
 
 LOST = ("WA001", "55000", "42P01", "42501")  # fenced, not claimed, dropped, revoked
+LEADING = ContextVar("leading", default=False)  # true inside a leader's function
 
 
 class Grant(NamedTuple):
@@ -26,10 +40,19 @@ class Grant(NamedTuple):
 class Candidate:
     """What all attempts to get and keep one claim share. With its token, none waits for the lease of an earlier one."""
 
-    def __init__(self, session: Session, stream: str, name: str, lease: float | None) -> None:
-        self.session, self.stream, self.name = session, stream, name
+    def __init__(self, session: Session, stream: str, name: str, lease: float | None, kind: str = "STREAM") -> None:
+        self.session, self.stream, self.name = session, stream, name or default_name()
+        self.quoted, self.object = quote(stream), f"{kind} {quote(stream)}"
         self.lease = None if lease is None else f"{round(lease * 1000)}ms"
         self.token, self.attempt = secrets.token_hex(16), 0
+
+    def await_grant(self, stopping: Predicate) -> Grant | None:
+        """Return None after a stop."""
+        with suppress(Unavailable):
+            while not (grant := retry(self.campaign, stopping)):
+                pass
+            return grant
+        return None
 
     def campaign(self) -> Grant | None:
         """Wait in line for a moment. Only NOWAIT tells a stream that is held from a node without a majority."""
@@ -40,22 +63,23 @@ class Candidate:
         self.attempt += 1
         options = "renew = 'client', token = %s, attempt = %s, writer = %s, lease = %s"
         try:
-            sql = f"CLAIM STREAM {quote(self.stream)} {mode} WITH ({options})"
+            sql = f"CLAIM {self.object} {mode} WITH ({options})"
             [row] = self.session.query(sql, self.token, self.attempt, self.name, self.lease)
             self.lease = f"{row['lease_ms']}ms"  # a shorter one would cut short the lease that it succeeds
-            stream = describe(self.session, self.stream)
+            stream = describe(self.session, row["stream"])
             # This shows that the name still means the claimed stream, and replaces the time that waiting has used up.
             return Grant(stream, row["term"], row["tail_entry_id"], *self.renew())
         except psycopg.Error as error:
             if sqlstate(error) == "55P03":
                 return None
-            if sqlstate(error) in ("WA001", "WA002", "55000"):
+            stream_renamed = sqlstate(error) == "42P01" and self.object.startswith("CONSUMER")
+            if stream_renamed or sqlstate(error) in ("WA001", "WA002", "55000"):
                 raise self.session.fail(error) from error
             raise
 
     def renew(self) -> tuple[float, float]:
         asked = now()
-        [row] = self.session.query(f"RENEW STREAM {quote(self.stream)}")
+        [row] = self.session.query(f"RENEW {self.object}")
         return asked, row["valid_ms"] / 1000
 
 
@@ -166,23 +190,35 @@ class Claim(Lease):
                 self._session.query(f"RELEASE STREAM {quote(self._stream.name)}")
 
 
+def absorb(error: Exception, claim: Claim, stopping: bool) -> bool:
+    """Report whether a leader's error only says that its time is over. Warn where that is in doubt."""
+    lost = not claim.remaining
+    if lost and isinstance(error, NotLeader | UnknownOutcome | Unavailable):
+        return True
+    if stopping and (isinstance(error, Unavailable) or stems_from_stop(error)):
+        return True
+    if isinstance(error, ReplayStopped) or (lost and claim._told_to_stop):
+        log.warning("the leader of %r has ended with %r", claim._stream.name, error)
+        return True
+    return False
+
+
 def reign(candidate: Candidate, leader: Callable[[Claim], object], stopping: Predicate) -> bool:
     """Wait for the claim, and call the leader. Return whether the claim was lost."""
     with closing(candidate.session):
-        try:
-            while not (grant := retry(candidate.campaign, stopping)):
-                pass
-        except Unavailable:
+        grant = candidate.await_grant(stopping)
+        if not grant:
             return False
-        claim = Claim(candidate, grant, stopping)
+        claim, outside = Claim(candidate, grant, stopping), LEADING.set(True)
         try:
             spawn(claim._keep)
             if claim.active:
                 require_sync(leader(claim))
-        except (NotLeader, UnknownOutcome, Unavailable) as error:
-            if claim.remaining and not (stopping() and isinstance(error, Unavailable)):
+        except Exception as error:
+            if not absorb(error, claim, stopping()):
                 raise
         finally:
+            LEADING.reset(outside)
             lost = not claim.remaining
             claim._resign()
         if lost:

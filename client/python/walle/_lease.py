@@ -1,10 +1,17 @@
 import threading
 import time
 from collections.abc import Callable
+from typing import Protocol
 
 Predicate = Callable[[], bool]
 
 TICK = 0.05  # how often a wait checks for a stop or a deadline
+
+
+class Stop(Protocol):
+    """An Event of threading, multiprocessing or asyncio."""
+
+    def is_set(self) -> bool: ...
 
 
 def now() -> float:

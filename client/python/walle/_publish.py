@@ -5,9 +5,8 @@ from typing import NamedTuple
 import psycopg
 
 from ._errors import Conflict, Error, Temporary, UnknownOutcome, leaves_doubt, sqlstate
-from ._lease import now
-from ._session import Session, retry
-from ._stream import Row, Stream, describe, quote
+from ._session import Session
+from ._stream import Row, Stream, describe, key_type, quote
 from ._values import encode
 
 
@@ -36,7 +35,7 @@ class Publication:
 
     def run(self, rows: Sequence[Row]) -> Receipt:
         try:
-            return retry(lambda: self.attempt(rows), lambda: now() >= self.session.deadline)
+            return self.session.retry(lambda: self.attempt(rows))
         except Exception as error:
             # A version that is taken stays so, but a hole may be filled before the earlier attempt arrives.
             if self.doubt and sqlstate(error) != "23505":
@@ -94,7 +93,9 @@ class Publication:
     def find(self, stream: Stream, row: Row) -> Receipt:
         """Get the receipt of a row that the node has skipped."""
         assert stream.key
-        sql = f"SELECT entry_id, version FROM {quote(self.name)} WHERE {quote(stream.key)} = %s AND version = %s"
+        stored = f"%s::{key_type(self.session, stream, rounding=True)}"  # what the INSERT has made of the key
+        condition = f"{quote(stream.key)} = {stored} AND version = %s::bigint"
+        sql = f"SELECT entry_id, version FROM {quote(self.name)} WHERE {condition}"
         found = self.session.query(sql, encode(row.get(stream.key), stream.types.get(stream.key)), row["version"])
         if not found or self.look_up().fingerprint != stream.fingerprint:
             raise Error("the entry of an earlier attempt cannot be found")

@@ -5,7 +5,7 @@ import os
 import re
 import socket
 import struct
-import threading
+import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import Future, wait
@@ -13,11 +13,14 @@ from contextlib import suppress
 from typing import Any, TypeVar
 
 import psycopg
+from psycopg import waiting
+from psycopg.abc import PQGen
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.rows import DictRow, dict_row
 
-from ._errors import Temporary, Unavailable, sqlstate
+from ._errors import Stopped, Temporary, Unavailable, sqlstate
 from ._lease import Predicate, now
+from ._threads import spawn
 from ._values import load_leniently
 
 T = TypeVar("T")
@@ -27,6 +30,7 @@ log = logging.getLogger("walle")
 DEMO = "postgres://app@127.0.0.1:7432,127.0.0.1:7442,127.0.0.1:7452/walle"
 PROBE_AFTER = 0.75  # of silence; the probe then has as long
 PATIENCE = 10.0  # with a node that answers probes, but not the statement
+LOGIN_PATIENCE = 12  # after wrong passwords from this address, a node delays each login by up to 10 s
 
 # A healthy node ends each of these waits well within PATIENCE.
 SETTINGS = """SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
@@ -36,35 +40,41 @@ POOLED = "the URL leads to a pool, which can lose this session's settings and cl
 
 # libpq reports no SQLSTATE for a login, so its text has to tell a wrong configuration from a failed node.
 REFUSED = re.compile(r"password|certificate|does not exist|not permitted|permission denied|invalid|require|with TLS")
+THROTTLED = "too many failed attempts to log in"
 
 
-def spawn(function: Callable[[], T]) -> Future[T]:
-    """Run a function on a new thread. An executor would refuse that once the main thread has ended."""
-    future: Future[T] = Future()
+def default_name() -> str:
+    """Return program@host:pid, within the 63 bytes of an application_name."""
+    script = os.path.basename((sys.argv or [""])[0].removesuffix(os.sep + "__main__.py"))
+    program = "python" if script in ("", "-", "-c", "-m") else script
+    place = f"@{socket.gethostname()[:40]}:{os.getpid()}"
+    return (program[: 63 - len(place)] + place).encode("ascii", "replace").decode()
 
-    def run() -> None:
-        try:
-            future.set_result(function())
-        except BaseException as error:  # noqa: BLE001 (the future raises it)
-            future.set_exception(error)
 
-    threading.Thread(target=run, name="walle", daemon=True).start()
-    return future
+class Backoff:
+    """The growing pauses between attempts, with a warning now and then."""
+
+    def __init__(self) -> None:
+        self.pause, self.warn_at = 0.002, now() + 2
+
+    def wait(self, error: Exception) -> None:
+        if now() > self.warn_at:
+            log.warning("retrying: %s", error)
+            self.warn_at = now() + 30
+        time.sleep(self.pause)
+        self.pause = min(2 * self.pause, 0.2)
 
 
 def retry(attempt: Callable[[], T], give_up: Predicate) -> T:
     """Repeat an attempt until its error is not Temporary. Raise Unavailable once give_up is true."""
-    pause, warn_at, last = 0.002, now() + 2, None
+    backoff, last = Backoff(), None
     while not give_up():
         try:
             return attempt()
         except Temporary as error:
             last = error
-        if now() > warn_at:
-            log.warning("retrying: %s", last)
-            warn_at = now() + 30
-        time.sleep(pause)
-        pause = min(2 * pause, 0.2)
+        if not give_up():
+            backoff.wait(last)
     raise Unavailable(f"the cluster is unavailable: {last or 'the call has timed out, or was stopped'}")
 
 
@@ -76,6 +86,7 @@ class Nodes:
             url = DEMO
         given: dict[str, Any] = conninfo_to_dict(url)
         given.setdefault("dbname", os.getenv("PGDATABASE", "walle"))
+        self.timeout_is_default = "connect_timeout" not in given and "PGCONNECT_TIMEOUT" not in os.environ
         given.setdefault("connect_timeout", os.getenv("PGCONNECT_TIMEOUT", "2"))
         given["client_encoding"] = "UTF8"
         texts = {key: given.get(key) or os.getenv("PG" + key.upper()) for key in ("host", "hostaddr", "port")}
@@ -86,9 +97,23 @@ class Nodes:
         self.all = [make_conninfo(**given | {k: v[i % len(v)] for k, v in lists.items()}) for i in range(count)]
         self.preferred = 0
 
+    def delays_logins(self, node: int) -> bool:
+        """Report whether a login that has timed out deserves more time, because the node is not frozen."""
+        given = conninfo_to_dict(self.all[node])
+        address = str(given.get("hostaddr") or given.get("host") or "localhost"), int(given.get("port") or 5432)
+        return self.timeout_is_default and not is_frozen(address, PROBE_AFTER / 2)
+
     def avoid(self, node: int) -> None:
         if self.preferred == node:
             self.preferred = (node + 1) % len(self.all)
+
+
+class Connection(psycopg.Connection[DictRow]):
+    # Early releases of psycopg 3.1 wait with select, which fails once a web server has 1,024 sockets open.
+    if waiting.wait is waiting.wait_select:
+
+        def wait(self, gen: PQGen[T], timeout: float | None = 1) -> T:
+            return waiting.wait_selector(gen, self.pgconn.socket, timeout)
 
 
 class Session:
@@ -110,16 +135,10 @@ class Session:
             return
         self.node, self.stream_id = self.nodes.preferred, 0
         try:
-            self.conn = psycopg.Connection.connect(
-                self.nodes.all[self.node],
-                autocommit=True,
-                row_factory=dict_row,
-                prepare_threshold=None,  # a prepared statement fails when its columns change
-                application_name=self.name or None,
-            )
+            self.conn = self._log_in()
         except psycopg.OperationalError as error:
             self.nodes.avoid(self.node)
-            if REFUSED.search(str(error)):
+            if REFUSED.search(str(error)) and THROTTLED not in str(error):
                 self.refusals += 1
                 if self.refusals >= len(self.nodes.all):  # one node alone may be misconfigured
                     raise
@@ -135,6 +154,40 @@ class Session:
             self.close()
             if sqlstate(error) == "42704":
                 error.args = (f"{error}: the server is not WALLE 0.5 or later",)
+            raise
+
+    def _log_in(self) -> psycopg.Connection[DictRow]:
+        def connect(timeout: int | None) -> psycopg.Connection[DictRow]:
+            return Connection.connect(
+                make_conninfo(self.nodes.all[self.node], connect_timeout=timeout),
+                autocommit=True,
+                row_factory=dict_row,
+                prepare_threshold=None,  # a prepared statement fails when its columns change
+                application_name=self.name or None,
+                fallback_application_name=default_name(),
+            )
+
+        try:
+            return connect(None)
+        except psycopg.OperationalError as error:
+            # If a host has several addresses, the error has the class of the last failure, and the texts of all.
+            if "timeout expired" not in str(error) or self.gives_up() or not self.nodes.delays_logins(self.node):
+                raise
+        return connect(round(max(2, min(LOGIN_PATIENCE, self.deadline - now()))))
+
+    def limit(self, timeout: float, patience: float, stopping: Predicate) -> None:
+        self.deadline, self.patience, self.stopping = now() + timeout, patience, stopping
+
+    def gives_up(self) -> bool:
+        return now() >= self.deadline or self.stopping()
+
+    def retry(self, attempt: Callable[[], T]) -> T:
+        """Repeat an attempt until the session's deadline or stop."""
+        try:
+            return retry(attempt, self.gives_up)
+        except Unavailable as error:
+            if self.stopping():
+                raise Stopped("the call was stopped") from error
             raise
 
     def close(self) -> None:
@@ -178,7 +231,7 @@ class Session:
                 if abandoned or conn.closed:
                     self.close()
         if abandoned:
-            raise self.fail("it does not respond")
+            raise Temporary("the call was stopped") if self.stopping() else self.fail("it does not respond")
         try:
             return answer.result()
         except psycopg.Error as error:
@@ -192,19 +245,22 @@ class Session:
         deadline = min(self.deadline, now() + self.patience)
         while not wait([answer], min(PROBE_AFTER, deadline - now())).done:
             left = deadline - now()
-            if left <= 0 or self.stopping() or is_frozen(link, min(PROBE_AFTER, left)):
+            if left <= 0 or self.stopping():
                 return
+            with suppress(OSError):  # the connection is broken, which the statement is about to report
+                if is_frozen(link.getpeername(), min(PROBE_AFTER, left)):
+                    return
 
 
-def is_frozen(link: socket.socket, timeout: float) -> bool:
+def is_frozen(address: tuple[str, int] | str, timeout: float) -> bool:
     """Ask the node for GSS encryption on a new connection, which it declines before any login.
 
     Only silence counts: a node that shuts down refuses new connections while it still serves the old ones.
     """
+    if isinstance(address, str | bytes):  # a Unix socket leads to a proxy, which would answer in the node's place
+        return False
     try:
-        with socket.socket(link.family) as probe:
-            probe.settimeout(timeout)
-            probe.connect(link.getpeername())
+        with socket.create_connection(address[:2], timeout) as probe:
             probe.sendall(struct.pack("!ii", 8, 80877104))
             probe.recv(1)
     except OSError as error:

@@ -1,9 +1,10 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 
 from ._errors import Temporary
-from ._session import Session
-from ._values import encode
+from ._session import Session, log
+from ._values import encode, lacks_zone
 
 Row = Mapping[str, object]
 
@@ -40,6 +41,8 @@ class Stream:
     shared: bool
     unique: bool
     types: dict[str, int]  # of the columns
+    modifiers: dict[str, int]  # their lengths and precisions, as PostgreSQL encodes them
+    unbounded: list[str]  # the columns whose values may be large
 
     def knows(self, rows: Sequence[Row]) -> bool:
         return all(column in self.types for row in rows for column in row)
@@ -50,12 +53,36 @@ class Stream:
         params = [encode(row[c], self.types.get(c)) for row in rows for c in columns if c in row]
         if not 0 < len(params) <= MAX_PARAMETERS:
             raise ValueError(f"an append needs from 1 to {MAX_PARAMETERS} values, not {len(params)}")
+        for column in columns:
+            if any(lacks_zone(row.get(column), self.types.get(column)) for row in rows):
+                warn_once_of_zone(self.name, column)
         values = "), (".join(", ".join("%s" if c in row else "DEFAULT" for c in columns) for row in rows)
         return f"INSERT INTO {quote(self.name)} ({', '.join(map(quote, columns))}) VALUES ({values})", params
 
 
+@lru_cache(1024)
+def warn_once_of_zone(stream: str, column: str) -> None:
+    advice = "so the session's TimeZone applies, by default UTC: give it a tzinfo, as in datetime.now(UTC)"
+    log.warning("a datetime for column %r of %r has no time zone, %s", column, stream, advice)
+
+
 def describe(session: Session, name: str) -> Stream:
-    columns = session.execute(f"SELECT * FROM {quote(name)} WHERE entry_id < 0").description or []
+    cursor = session.execute(f"SELECT * FROM {quote(name)} WHERE entry_id < 0")
+    columns, result = cursor.description or [], cursor.pgresult
+    assert result
     for row in session.query(DESCRIBE, name):
-        return Stream(**row, types={column.name: column.type_code for column in columns})
+        return Stream(
+            **row,
+            types={column.name: column.type_code for column in columns},
+            modifiers={column.name: result.fmod(i) for i, column in enumerate(columns)},
+            unbounded=[column.name for column in columns if column.internal_size is None],
+        )
     raise Temporary(f"{name!r} is not listed in walle.streams")
+
+
+def key_type(session: Session, stream: Stream, rounding: bool) -> str:
+    """Return the key's type for a cast. With rounding, it has the column's length or precision."""
+    if stream.key not in stream.types:
+        raise Temporary("the key has just been renamed")
+    modifier = stream.modifiers[stream.key] if rounding else -1
+    return str(session.query(f"SELECT format_type({stream.types[stream.key]}, {modifier}) AS name")[0]["name"])

@@ -2,6 +2,7 @@
 
 import json
 import re
+from datetime import UTC, datetime, time
 from decimal import Decimal
 from typing import Any
 from uuid import uuid4
@@ -12,11 +13,13 @@ from psycopg.adapt import Loader
 from psycopg.types.json import Json, Jsonb
 
 BYTEA, INTERVAL, JSON, JSONB = 17, 1186, 114, 3802
-JSON_ARRAY, JSONB_ARRAY = 199, 3807
+BYTEA_ARRAY, JSON_ARRAY, JSONB_ARRAY = 1001, 199, 3807
+TIMESTAMPTZ, TIMESTAMPTZ_ARRAY = 1184, 1185
 
 # json.dumps cannot write a Decimal, so that passes through it as a string with this prefix.
 MARK = str(uuid4())
 MARKED = re.compile(f'"{MARK}([^"]+)"')
+CONVERTED_KEY = re.compile(r'"([-+.e\d]+|true|false|null|NaN|-?Infinity)":')  # perhaps it was not a str
 
 
 def mark_decimal(value: object) -> str:
@@ -31,13 +34,71 @@ def parse_fraction(text: str) -> float | Decimal:
     return near if repr(near) == text or Decimal(repr(near)) == Decimal(text) else Decimal(text)
 
 
+def refuse_equal_names(members: list[tuple[str, object]]) -> None:
+    if len(dict(members)) < len(members):
+        raise ValueError("two keys of a dict have the same name in JSON, like 1 and '1', so a value would be lost")
+
+
+def to_json(value: object) -> str:
+    text = json.dumps(value, default=mark_decimal)
+    if CONVERTED_KEY.search(text):
+        json.loads(text, object_pairs_hook=refuse_equal_names)
+    return MARKED.sub(r"\1", text)
+
+
 def encode(value: object, column_type: int | None) -> object:
     """Return a parameter that reads back as the value."""
     if column_type in (JSON, JSONB) and value is not None and not isinstance(value, Json | Jsonb):
-        return MARKED.sub(r"\1", json.dumps(value, default=mark_decimal))
-    if column_type in (JSON_ARRAY, JSONB_ARRAY) and isinstance(value, list):
-        return [encode(element, JSON) for element in value]
-    return value.encode() if column_type == BYTEA and isinstance(value, str) else value
+        return to_json(value)
+    if column_type == BYTEA and isinstance(value, dict | list | tuple):
+        return to_json(value).encode()
+    if column_type == BYTEA and isinstance(value, str):
+        return value.encode()
+    if isinstance(value, memoryview):  # psycopg may take the number of its items for that of its bytes
+        return value.tobytes()
+    return encode_array(value, column_type) if isinstance(value, list) else value
+
+
+def encode_array(array: list[object], column_type: int | None) -> list[object]:
+    if column_type in (JSON_ARRAY, JSONB_ARRAY):
+        return [encode(element, JSON) for element in array]
+    if len({element.tzinfo is None for element in elements(array) if isinstance(element, datetime | time)}) > 1:
+        raise ValueError("a list has times with and without a zone, and psycopg would drop the zones")
+    element_type = BYTEA if column_type == BYTEA_ARRAY else None
+    return [encode(part, column_type if isinstance(part, list) else element_type) for part in array]
+
+
+def lacks_zone(value: object, column_type: int | None) -> bool:
+    if column_type not in (TIMESTAMPTZ, TIMESTAMPTZ_ARRAY):
+        return False
+    return any(isinstance(element, datetime) and element.utcoffset() is None for element in elements(value))
+
+
+def elements(value: object) -> list[object]:
+    """Flatten an array, without its nulls."""
+    if isinstance(value, list):
+        return [element for part in value for element in elements(part)]
+    return [] if value is None else [value]
+
+
+def comparable(key: object) -> object:
+    """Return a value that equals another where the node finds the keys equal."""
+    if isinstance(key, datetime) and key.tzinfo:  # Python confuses the two hours at the end of summer time
+        return key - datetime.min.replace(tzinfo=UTC)
+    return "NaN" if isinstance(key, Decimal) and key.is_nan() else key
+
+
+def copy_row(row: dict[str, Any]) -> dict[str, Any]:
+    """Copy the lists and dicts of a row that followers share. deepcopy is slow, and fails on deeply nested JSON."""
+    row = row.copy()
+    shallow: list[Any] = [row]
+    while shallow:
+        container = shallow.pop()
+        for place, value in container.items() if isinstance(container, dict) else enumerate(container):
+            if isinstance(value, (dict, list)):
+                container[place] = value.copy()
+                shallow.append(container[place])
+    return row
 
 
 class LenientLoader(Loader):

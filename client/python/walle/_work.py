@@ -1,24 +1,44 @@
 import math
 import threading
 from collections.abc import Callable
+from concurrent.futures import Future
 from contextlib import closing, suppress
+from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
+from itertools import takewhile
 from typing import Any, NamedTuple
 
 import psycopg
 from psycopg.rows import DictRow
 
-from ._errors import Error, Park, Postpone, Temporary, Trimmed, Unavailable, is_trimmed, require_sync
+from ._errors import Error, Park, Postpone, Temporary, Trimmed, Unavailable, is_trimmed, stems_from_stop
 from ._lease import TICK, Lease, Predicate, now
-from ._session import PATIENCE, Nodes, Session, log, retry, spawn
+from ._session import PATIENCE, Nodes, Session, log, retry
 from ._stream import quote
+from ._threads import spawn
 
 # The aliases keep these apart from columns of the stream that have the same names.
 COLUMNS = ", ".join(f'delivery.{name} AS "delivery.{name}"' for name in ("receipt", "attempt", "alone"))
 SHORTAGES = ("53100", "53200")  # of disk space and memory, which a worker waits out
 DESCRIBE_EVERY = 5  # ALTER CONSUMER may change the timeout
 LAST_REPORTS = 6  # how long a shutdown tries to report results
+IS_EMPTY = "SELECT 1 FROM walle.consumers WHERE name = %s AND in_flight = 0 AND (paused OR oldest_waiting_at IS NULL)"
+
+
+@dataclass(frozen=True)
+class WorkOptions:
+    handlers: int
+    grace: float
+    time_limit: float | None
+    until_empty: bool
+    name: str
+
+    def __post_init__(self) -> None:
+        if not 1 <= self.handlers <= 10_000 or not self.grace >= 0:
+            raise ValueError("handlers must be from 1 to 10000, and grace cannot be negative")
+        if self.time_limit is not None and not self.time_limit > 0:
+            raise ValueError("time_limit must be positive, or None")
 
 
 class Verdict(NamedTuple):
@@ -47,10 +67,10 @@ class Job(Lease):
         self._alone: bool = row.pop("delivery.alone")
 
 
-def judge(job: Job, error: BaseException) -> Verdict:
+def judge(job: Job, error: BaseException, stopping: bool) -> Verdict:
     if isinstance(error, Postpone):
         return Verdict("POSTPONE", f"AFTER '{error.milliseconds} milliseconds'")
-    if not job.active:
+    if not job.active or (stopping and stems_from_stop(error)):
         return HAND_BACK
     text = f"{type(error).__name__}: {error}"[:1024]
     text = text.encode(errors="replace").decode().replace("\0", "?")
@@ -58,29 +78,40 @@ def judge(job: Job, error: BaseException) -> Verdict:
 
 
 class Worker:
-    """One call of work. The caller's thread receives as many jobs as there are idle handlers, and each gets a thread.
+    """One call of work. The caller's thread receives as many jobs as there are idle handlers, and starts them.
 
     Another thread renews the jobs and reports their results, on a connection that no waiting RECEIVE occupies.
     """
 
-    def __init__(self, nodes: Nodes, consumer: str, handler: Callable[[Job], object], name: str) -> None:
-        self.consumer, self.quoted, self.handler = consumer, quote(consumer), handler
-        self.receiver, self.reporter = Session(nodes, name, SHORTAGES), Session(nodes, name, SHORTAGES)
+    def __init__(
+        self,
+        nodes: Nodes,
+        consumer: str,
+        launch: Callable[[Job], Future[None]],
+        options: WorkOptions,
+        stopping: Predicate,
+    ) -> None:
+        self.consumer, self.quoted, self.options, self.stopping = consumer, quote(consumer), options, stopping
+        self.launch = launch  # starts the handler, on a thread or as a task
+        self.receiver, self.reporter = Session(nodes, options.name, SHORTAGES), Session(nodes, options.name, SHORTAGES)
         self.timeout, self.max_attempts, self.described_at = 1.0, 0, -math.inf
-        self.changed = threading.Condition()  # guards jobs
+        self.changed = threading.Condition()  # guards jobs and deadlines
         self.jobs: dict[Job, Verdict | None] = {}  # received and not reported; None until the handler has returned
+        self.deadlines: dict[Job, float] = {}  # of the handlers whose results still count, earliest first
         self.last_sent = ACK
         self.failure: Exception | None = None
-        self.grace_over = self.finished = False
+        self.grace_over = self.finished = self.emptied = False
 
-    def run(self, handlers: int, grace: float, stopping: Predicate) -> None:
+    def run(self) -> None:
         reporting = spawn(self.report_all)
         try:
             with closing(self.receiver), suppress(Unavailable):
-                self.receive_all(handlers, lambda: stopping() or self.failure is not None)
+                self.receive_all(
+                    self.options.handlers, lambda: self.stopping() or self.emptied or self.failure is not None
+                )
         finally:
             try:
-                self.wait(lambda: all(self.jobs.values()), grace)
+                self.wait(lambda: all(self.jobs.values()), self.options.grace)
                 self.grace_over = True
                 self.wait(lambda: all(self.jobs.values()))
                 self.wait(lambda: not self.jobs or reporting.done(), LAST_REPORTS)
@@ -95,8 +126,20 @@ class Worker:
     def wait(self, condition: Predicate, timeout: float = math.inf) -> None:
         deadline = now() + timeout
         with self.changed:
-            while not condition() and now() < deadline:
+            while True:
+                self.fail_overdue()
+                if condition() or now() >= deadline:
+                    return
                 self.changed.wait(min(TICK, self.timeout / 6))
+
+    def fail_overdue(self) -> None:
+        """Give up on the handlers that have passed the time limit. They may never return, so nothing waits for them."""
+        for job in list(takewhile(lambda job: self.deadlines[job] <= now(), self.deadlines)):
+            text = f"the handler has exceeded its time limit of {self.options.time_limit:g}s"
+            log.error("entry %d of %r has failed: %s", job.entry_id, self.consumer, text)
+            del self.deadlines[job]
+            job._end()
+            self.note(job, HAND_BACK if self.grace_over else Verdict("RETRY", "ERROR %s", (text,)))
 
     def note(self, job: Job, verdict: Verdict | None) -> None:
         with self.changed:
@@ -122,22 +165,27 @@ class Worker:
             if job._alone:
                 self.wait(lambda: ending() or len(self.jobs) == 1, self.timeout)
             if job.active and not ending():
-                started = spawn(partial(self.handle, job))
+                started = self.launch(job)
+                with self.changed:
+                    self.deadlines[job] = now() + (self.options.time_limit or math.inf)
+                started.add_done_callback(partial(self.finish, job))
         finally:
             if not started:
                 self.note(job, HAND_BACK)
         if job._alone:
             self.wait(lambda: ending() or job not in self.jobs)
 
-    def handle(self, job: Job) -> None:
-        verdict = UNREADABLE  # if the error's own methods raise
+    def finish(self, job: Job, result: Future[None]) -> None:
+        with self.changed:
+            if self.deadlines.pop(job, None) is None:
+                return
+        error, verdict = result.exception(), UNREADABLE  # if the error's own methods raise
+        if error is None:
+            return self.note(job, HAND_BACK if job._told_to_stop else ACK)
         try:
-            require_sync(self.handler(job))
-            verdict = HAND_BACK if job._told_to_stop else ACK
-        except BaseException as error:  # noqa: BLE001 (it is the result of the job)
-            verdict = judge(job, error)
+            verdict = judge(job, error, self.stopping())
             if verdict.params:
-                log.exception("entry %d of %r has failed", job.entry_id, self.consumer)
+                log.error("entry %d of %r has failed", job.entry_id, self.consumer, exc_info=error)
         finally:
             self.note(job, verdict)
 
@@ -157,13 +205,15 @@ class Worker:
         self.receiver.open()
         if now() - self.described_at > DESCRIBE_EVERY:
             self.describe()
-        asked, wait_ms = now(), math.ceil(min(0.5, self.timeout / 4) * 1000)
+        asked, wait_ms = now(), math.ceil(min(0.02 if self.options.until_empty else 0.5, self.timeout / 4) * 1000)
         try:
             rows = self.receiver.query(f"RECEIVE *, {COLUMNS} FROM {self.quoted} LIMIT {limit} WAIT '{wait_ms}ms'")
         except psycopg.Error as error:
             if is_trimmed(error):
                 raise Trimmed(str(error)) from error
             raise
+        if self.options.until_empty and not rows and not self.jobs:
+            self.emptied = bool(self.receiver.query(IS_EMPTY, self.consumer))
         if rows and now() - asked > self.timeout / 2:  # little of the timeout is certain to be left
             asked = now()
             refused = self.send(self.receiver, RENEW, [row["delivery.receipt"] for row in rows])

@@ -1,0 +1,34 @@
+"""query and execute."""
+
+import asyncio
+
+from scene import Scene, until
+
+import walle
+
+
+class Statements(Scene):
+    async def test_execute_returns_warnings(self):
+        self.create()
+        result = await self.aio.execute(
+            f"SET strict = off; INSERT INTO {self.name} VALUES (7) ON CONFLICT DO NOTHING; SELECT 1 AS one"
+        )
+        self.assertEqual(result.rows, [{"one": 1}])
+        self.assertEqual(["ON CONFLICT" in warning.message for warning in result.warnings], [True])
+        self.assertEqual((await self.aio.execute("SHOW strict")).rows, [{"strict": "on"}])
+        self.assertRaisesRegex(walle.Error, "no COMMIT", self.sql, "BEGIN; INSERT INTO @ VALUES (8)")
+        self.assertEqual(self.sql("SELECT n FROM @"), [(7,)])
+
+    def test_execute_repeats_no_insert(self):
+        self.create()
+        sql = "BEGIN; INSERT INTO @ VALUES (1); COMMIT; SELECT pg_terminate_backend(pg_backend_pid()), pg_sleep(60)"
+        self.assertRaises(walle.UnknownOutcome, self.sql, sql)
+        self.assertEqual(self.sql("SELECT n FROM @"), [(1,)])
+
+    async def test_cancelled_queries_free_their_sessions(self):
+        queries = asyncio.gather(*(self.aio.query("SELECT pg_sleep(3600)", timeout=3600) for _ in range(40)))
+        await asyncio.to_thread(until, lambda: self.sessions() == 16)
+        with self.assertRaises(walle.Unavailable):
+            await self.aio.query("SELECT 1", timeout=0.01)
+        await self.cancel(queries)
+        self.assertEqual(await self.aio.query("SELECT %s AS n", 1), [{"n": 1}])

@@ -1,0 +1,145 @@
+"""The bridge between asyncio and the threads that talk to the cluster.
+
+Leases are kept on threads on purpose: a handler that blocks the event loop costs no claim and no job.
+"""
+
+import asyncio
+import inspect
+import threading
+from collections.abc import Awaitable, Callable
+from concurrent.futures import Future
+from contextlib import suppress
+from contextvars import copy_context
+from typing import Any, TypeVar
+
+from ._errors import Error, Stopped, Unavailable
+from ._lease import TICK, Lease, Stop, now
+from ._threads import Threads, settle, spawn
+
+T = TypeVar("T")
+
+
+def watch(future: Future[Any]) -> asyncio.Future[None]:
+    """Tell the loop when a future is done. Unlike with wrap_future, nobody has to fetch its error."""
+    loop = asyncio.get_running_loop()
+    done: asyncio.Future[None] = loop.create_future()
+
+    def wake(_: object) -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            loop.call_soon_threadsafe(done.set_result, None)
+
+    future.add_done_callback(wake)
+    return done
+
+
+async def wait_for(done: asyncio.Future[None], timeout: float | None = None) -> bool:
+    if not done.done():
+        await asyncio.wait([done], timeout=timeout)  # before Python 3.11.3, asyncio.timeout fails in a cancelled task
+    return done.done()
+
+
+class Cancellation(threading.Event):
+    """The stop of a blocking call. It is set if the task has left, or if the program's own stop is set."""
+
+    def __init__(self, stop: Stop | None) -> None:
+        super().__init__()
+        self.stop = stop
+
+    def is_set(self) -> bool:
+        return super().is_set() or (self.stop is not None and self.stop.is_set())
+
+
+async def call(threads: Threads, function: Callable[[float, Stop], T], timeout: float, stop: Stop | None = None) -> T:
+    """Run a blocking call, which gets what is left of the timeout, and its stop."""
+    deadline, cancellation = now() + timeout, Cancellation(stop)
+    future = threads.submit(lambda: function(max(0, deadline - now()), cancellation))
+    done = watch(future)
+    try:
+        if not await wait_for(done, timeout) and future.cancel():
+            raise Unavailable("all connections of the client are busy")
+        await wait_for(done)
+        return future.result()
+    finally:
+        future.cancel()
+        cancellation.set()
+
+
+class Tasks:
+    """Runs one blocking call of lead, work or consume on a thread, and the program's functions as tasks of the loop.
+
+    It is also the stop of that call.
+    """
+
+    def __init__(self, stop: Stop | None) -> None:
+        self.loop, self.context, self.cancellation = asyncio.get_running_loop(), copy_context(), Cancellation(stop)
+        caller = asyncio.current_task()
+        assert caller
+        self.caller, self.earlier_cancellations = caller, caller.cancelling()
+        self.running: dict[asyncio.Task[None], Lease] = {}  # owned by the loop, like the two below
+        self.cancelled: set[asyncio.Task[None]] = set()  # the loop refers to tasks only weakly
+        self.abandoned = False
+
+    def is_set(self) -> bool:
+        # asyncio.run cancels all tasks at once, so a handler may notice the shutdown before the caller does.
+        return self.cancellation.is_set() or self.caller.cancelling() > self.earlier_cancellations
+
+    async def run(self, function: Callable[[], None]) -> None:
+        """The first cancellation waits for an orderly end. After another, the thread cleans up by itself."""
+        future = spawn(function)
+        done = watch(future)
+        try:
+            await self.supervise(done)
+        except asyncio.CancelledError:
+            self.cancellation.set()
+            await self.supervise(done)
+            raise
+        finally:
+            self.cancellation.set()
+            self.abandoned = True
+            self.cancel_inactive()
+        future.result()
+
+    async def supervise(self, done: asyncio.Future[None]) -> None:
+        while not await wait_for(done, TICK):
+            self.cancel_inactive()
+
+    def cancel_inactive(self) -> None:
+        for task, lease in list(self.running.items()):
+            if not task.done() and (self.abandoned or not lease.active):
+                lease._told_to_stop = True
+                del self.running[task]
+                self.cancelled.add(task)
+                task.cancel()
+
+    def start(self, lease: Lease, function: Callable[[], Awaitable[object]]) -> Future[None]:
+        """From the thread, start a task that is cancelled once the lease is not active."""
+        result: Future[None] = Future()
+
+        async def handle() -> None:
+            if self.abandoned or not lease.active:
+                return settle(result, Stopped("the function was not started"))
+            try:
+                running = function()
+                if not inspect.isawaitable(running):
+                    raise TypeError("AsyncClient needs an async function: use Client for one that blocks")
+                await running
+                settle(result, None)  # at once, since the loop may be busy with other handlers before it calls finish
+            except Exception as error:  # noqa: BLE001 (the thread judges it)
+                settle(result, error)
+
+        def finish(task: asyncio.Task[None]) -> None:
+            expected = task in self.cancelled or self.is_set()
+            self.running.pop(task, None)
+            self.cancelled.discard(task)
+            if task.cancelled():
+                settle(result, (Stopped if expected else Error)("the function's task was cancelled"))
+            else:
+                settle(result, task.exception())
+
+        def create() -> None:
+            task = self.loop.create_task(handle(), context=self.context.copy())
+            self.running[task] = lease
+            task.add_done_callback(finish)
+
+        self.loop.call_soon_threadsafe(create)
+        return result

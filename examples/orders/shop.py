@@ -6,7 +6,9 @@ import re
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from socket import SHUT_RDWR
 from threading import Event, Lock, Thread
+from urllib.parse import parse_qsl, urlencode
 from uuid import UUID
 
 import psycopg
@@ -14,6 +16,8 @@ import psycopg
 import walle
 
 PRICES = {"apples": 350, "pears": 420, "cherries": 790}
+STREAMS = ("orders", "mails", "reports")
+RELOAD = "event: reload\nid:\ndata:\n\n"  # tells a page that it cannot resume
 
 # A repeated request adds no order. It still writes, so that its answer waits until the first commit is durable.
 PLACE = "INSERT INTO orders VALUES (%s, %s, %s, %s, now() + %s::interval) ON CONFLICT (id) DO UPDATE SET id = orders.id"
@@ -55,18 +59,35 @@ class Shop(BaseHTTPRequestHandler):
         self.end_headers()
 
     def send_events(self) -> None:
+        """An event's id has the positions in all streams. The browser sends the last id back when it reconnects."""
         gone, writing = Event(), Lock()
+        positions = dict(parse_qsl(self.headers.get("Last-Event-ID", "")))
+        self.wfile.write(b"retry: 500\n\n")
 
         def forward(stream: str) -> None:
-            for entry in client.follow(stream, stop=gone):
+            try:
+                after = walle.Position.decode(positions[stream]) if stream in positions else None
+                for entry in client.follow(stream, after, stop=gone):
+                    with writing, suppress(OSError):
+                        positions[stream] = entry.position.encode()
+                        event_id, data = urlencode(positions, safe=":"), json.dumps(entry.row, default=str)
+                        self.wfile.write(f"event: {stream}\nid: {event_id}\ndata: {data}\n\n".encode())
+            except (ValueError, walle.Trimmed, walle.Diverged):
                 with writing, suppress(OSError):
-                    self.wfile.write(f"event: {stream}\ndata: {json.dumps(entry.row, default=str)}\n\n".encode())
+                    self.wfile.write(RELOAD.encode())
+            finally:
+                with suppress(OSError):  # the page must not go on without one of its streams
+                    self.connection.shutdown(SHUT_RDWR)
 
-        for stream in ("orders", "mails", "reports"):
+        for stream in STREAMS:
             Thread(target=forward, args=[stream], daemon=True).start()
         with suppress(OSError):
             self.rfile.read(1)  # returns when the browser leaves
         gone.set()
 
 
-ThreadingHTTPServer(("127.0.0.1", int(os.environ["PORT"])), Shop).serve_forever()
+class Server(ThreadingHTTPServer):
+    request_queue_size = 1024  # after a restart, all pages reconnect at once
+
+
+Server(("127.0.0.1", int(os.environ["PORT"])), Shop).serve_forever()

@@ -63,4 +63,4 @@ class Lead(Scene):
                 raise ConnectionAbortedError
 
         with self.assertRaises(KeyError):
-            await self.aio.lead(self.name, lead, lease=0.5)
+            await self.aio.lead(self.name, lead, lease=1)

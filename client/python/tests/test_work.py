@@ -43,7 +43,7 @@ class Work(Scene):
         self.jobs(1)
         stop = threading.Event()
         self.client.work(self.name, lambda _: (stop.set(), self.client.query("SELECT 1", stop=stop)), stop=stop)
-        self.assertEqual(self.deliveries("attempts"), [(0,)])
+        self.assertEqual(self.sql("RECEIVE delivery.attempt FROM @"), [(1,)])
 
     async def test_cancelled_worker_finishes_its_jobs(self):
         self.jobs(100)
@@ -70,7 +70,7 @@ class Work(Scene):
             await started.wait()
 
         asyncio.run(main())
-        self.assertEqual(self.deliveries("attempts"), [(0,)])
+        self.assertEqual(self.sql("RECEIVE delivery.attempt FROM @"), [(1,)])
 
     async def test_queue_controls(self):
         self.jobs(3)

@@ -52,6 +52,7 @@ def execute(session: Session, sql: str, params: tuple[object, ...]) -> Result:
 
     def attempt() -> Result:
         session.open()
+        session.execute("RESET lock_timeout; RESET fetch_timeout")  # only the timeout of the call limits a wait
         assert session.conn
         warnings.clear()
         session.conn.add_notice_handler(collect)

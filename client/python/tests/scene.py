@@ -55,10 +55,15 @@ class Scene(unittest.IsolatedAsyncioTestCase):
     def sessions(self):
         return self.sql("SELECT count(*) FROM pg_stat_activity WHERE application_name = '@'")[0][0]
 
-    async def feed_waits(self, after):
-        """Wait until a follower of self.aio depends on the shared session for the entry after this one."""
+    async def feed_waits(self, after, followers=1):
+        """Wait until followers of self.aio depend on the shared session for the entry after this one."""
         feed = self.aio._client._resources().feeds.get(self.name)
-        await asyncio.to_thread(until, lambda: feed.waiting and feed.window.end.entry_id == after)
+
+        def waits():
+            with feed.lock:
+                return len(feed.waiting) >= followers and feed.window.end.entry_id == after
+
+        await asyncio.to_thread(until, waits)
 
     async def cancel(self, task):
         task.cancel()

@@ -6,6 +6,7 @@ import resource
 import socket
 import threading
 import tracemalloc
+from concurrent import futures
 from datetime import UTC, datetime
 from uuid import UUID
 
@@ -101,7 +102,7 @@ class Follow(Scene):
         with self.assertRaisesRegex(walle.Error, "has no key"):
             await anext(self.aio.follow(self.name, key=1))
         leaving, staying = (asyncio.create_task(take(self.aio.follow(self.name), 1)) for _ in range(2))
-        await self.feed_waits(0)
+        await self.feed_waits(0, followers=2)
         await self.cancel(leaving)
         self.sql("DROP STREAM @")
         with self.assertRaises(walle.Diverged):
@@ -115,6 +116,14 @@ class Follow(Scene):
         self.addCleanup(tracemalloc.stop)
         self.assertEqual(sum(1 for _ in self.client.follow(self.name, wait=False)), 121)
         self.assertLess(tracemalloc.get_traced_memory()[1], 12e6)
+
+    def test_turn_begins_at_once(self):
+        self.create()
+        self.fill(1)
+        threads = self.client._resources().feeds.threads
+        submit = threads.submit
+        threads.submit = lambda turn: futures.wait([submit(turn)], 0.02)  # the new thread runs before its caller
+        self.assertEqual(next(self.client.follow(self.name)).entry_id, 1)
 
     def test_many_columns(self):
         self.create(", ".join(f"c{i} text" for i in range(1590)))

@@ -19,6 +19,16 @@ class Statements(Scene):
         self.assertRaisesRegex(walle.Error, "no COMMIT", self.sql, "BEGIN; INSERT INTO @ VALUES (8)")
         self.assertEqual(self.sql("SELECT n FROM @"), [(7,)])
 
+    def test_create_or_alter(self):
+        define = f"CREATE OR ALTER STREAM {self.name} (n int) WITH (retention = '90d')"
+        result = self.client.execute(f"{define};\n-- it's a file\nCREATE OR ALTER CONSUMER {self.name} ON {self.name};")
+        self.assertEqual(result, ([], []))
+        self.assertIn("ADD COLUMN", str(self.client.query("EXPLAIN " + define.replace("n int", "n int, m int"))))
+        [warning] = self.client.execute(define.replace("90d", "1d")).warnings
+        self.assertIn("ALTER STREAM", warning.hint)
+        with self.assertLogs("walle"):
+            self.client.query(define.replace("90d", "1d"))
+
     def test_execute_repeats_no_insert(self):
         self.create()
         sql = "BEGIN; INSERT INTO @ VALUES (1); COMMIT; SELECT pg_terminate_backend(pg_backend_pid()), pg_sleep(60)"

@@ -119,36 +119,34 @@ class Feed:
             if entries is not None or just_checked:
                 return self.waiting.append(request)
         if not self.backlog:
-            self.shared.threads.submit(self.take_shared_turn)
+            self.shared.threads.submit(self.take_turn)
         self.backlog.append(request)
 
-    def take_shared_turn(self) -> None:
-        with self.shared.pool.borrow() as session:
-            self.take_turn(session, Backoff())
+    def take_turn(self, backoff: Backoff | None = None) -> None:
+        """Try once to read a page for the first request of the backlog, and arrange the next turn.
 
-    def take_separate_turn(self, failure: Temporary, backoff: Backoff) -> None:
-        """A stream that fails keeps off the shared sessions, where it would hold up the other streams."""
-        backoff.wait(failure)
-        with closing(Session(self.shared.nodes)) as session:
-            self.take_turn(session, backoff)
-
-    def take_turn(self, session: Session, backoff: Backoff) -> None:
-        """Try once to read a page for the first request of the backlog, and arrange the next turn."""
-        request, failure = self.backlog[0], None
+        After a failure, the turns have a backoff, and keep off the shared sessions so as not to hold up other streams.
+        """
+        with self.lock:
+            request, failure = self.backlog[0], None
         try:
-            self.read_for(request, session)
+            with closing(Session(self.shared.nodes)) if backoff else self.shared.pool.borrow() as session:
+                self.read_for(request, session)
         except Temporary as error:
             failure = error
         except Exception as error:  # noqa: BLE001 (the follower raises it)
-            session.close()
             settle(request.answer, error)
         with self.lock:
             self.backlog.popleft()
             if failure:
                 self.backlog.append(request)
-                spawn(lambda: self.take_separate_turn(failure, backoff))
+                spawn(lambda: self.take_turn_after(failure, backoff or Backoff()))
             elif self.backlog:
-                self.shared.threads.submit(self.take_shared_turn)
+                self.shared.threads.submit(self.take_turn)
+
+    def take_turn_after(self, failure: Temporary, backoff: Backoff) -> None:
+        backoff.wait(failure)
+        self.take_turn(backoff)
 
     def read_for(self, request: Request, session: Session) -> None:
         reader, answer = request

@@ -170,7 +170,8 @@ class Reader:
         stream = describe(session, self.name)
         entry_id = stream.first - 1 if self.from_oldest else self.at.entry_id
         if self.at.stream not in (0, stream.fingerprint):
-            raise Diverged(f"stream {self.name!r} was recreated or restored")
+            advice = "after an erasure, see docs/guide/erase.md for how to go on"
+            raise Diverged(f"stream {self.name!r} was recreated or restored ({advice})")
         if entry_id > stream.tail:
             raise Diverged(f"stream {self.name!r} ends at entry {stream.tail}, before the position {entry_id}")
         if entry_id + 1 < stream.first:

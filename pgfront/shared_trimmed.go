@@ -50,7 +50,7 @@ func (r *streamRelation) watchHistories(scan engine.Scanner, spec relation.ScanS
 		return scan
 	}
 	for _, wanted := range spec.Keys {
-		if wanted.Column == r.rel.Key.Column {
+		if wanted.Column == r.rel.Key.Column && !wanted.Inferred {
 			h := &historyScan{Scanner: scan, stream: r, descending: spec.Descending, oldest: make(map[string]int64)}
 			h.keys = storedKeys(r.desc.Schema, wanted.Values)
 			for _, key := range h.keys {

@@ -31,6 +31,7 @@ type streamRows struct {
 
 	ahead []replication.Entry // taken from scan; those before at are gone
 	at    int
+	begun bool // scan has returned an entry, so no trim can move its start any more
 	row   []query.Value
 	own   []query.Value
 	batch streamBatch
@@ -148,7 +149,7 @@ func (r *streamRows) turn(ctx context.Context) bool {
 		return true
 	}
 	if r.scan.Next(ctx) {
-		r.row = r.own
+		r.row, r.begun = r.own, true
 		e := r.scan.Entry()
 		r.ahead, r.at = r.scan.Ahead(), 0
 		r.meters.Read(e, r.ahead)

@@ -186,9 +186,12 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 		src.plan = &workTableNode{of: c.recursive}
 		return src, nil
 	}
-	c.uses++
+	*c.uses++
+	if c.volatile {
+		a.volatile++ // a WITH query that reads this one is volatile too
+	}
 	if often && c.volatile {
-		c.uses++
+		*c.uses++
 	}
 	// The item's own frame is the one around siblings, which is one level out of s.
 	src.plan = &cteNode{cte: c, levels: levels}

@@ -42,7 +42,8 @@ func (a *analyzer) with(w *pg_query.WithClause, s *scope) error {
 		if stmt == nil {
 			return pgerror.Unsupported("data-modifying WITH").At(def.Location)
 		}
-		c, volatile := &cte{name: def.Ctename}, a.volatile
+		c, volatile := &cte{name: def.Ctename, uses: new(0)}, a.volatile
+		c.materialized = def.Ctematerialized == pg_query.CTEMaterialize_CTEMaterializeAlways
 		if w.Recursive && syntax.RefersTo(stmt, def.Ctename) {
 			if err := a.recursiveCTE(c, def, stmt, s); err != nil {
 				return err

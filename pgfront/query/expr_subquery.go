@@ -312,15 +312,15 @@ type hashedRows struct {
 	null       bool
 	nulls, all [][]Value
 	buf        []byte
+	listed     []Value // see subqueryValues
 }
 
 // probe looks x up among the rows of the subquery.
 func (x *quantifiedQuery) probe(f *frame) (Value, error) {
-	v, err := f.run.share(x.q, func() (any, error) { return x.hash(f) })
+	h, err := x.hashed(f)
 	if err != nil {
 		return Value{}, err
 	}
-	h := v.(*hashedRows)
 	if h.empty {
 		return datum.Bool(false), nil
 	}
@@ -341,6 +341,15 @@ func (x *quantifiedQuery) probe(f *frame) (Value, error) {
 		return Value{}, nil
 	}
 	return datum.Bool(false), nil
+}
+
+// hashed returns the rows of the subquery, which runs at the first call.
+func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
+	v, err := f.run.share(x.q, func() (any, error) { return x.hash(f) })
+	if err != nil {
+		return nil, err
+	}
+	return v.(*hashedRows), nil
 }
 
 func (x *quantifiedQuery) hash(f *frame) (*hashedRows, error) {
@@ -365,6 +374,8 @@ func (x *quantifiedQuery) hash(f *frame) (*hashedRows, error) {
 			if !ok {
 				h.nulls = append(h.nulls, h.all[len(h.all)-1])
 			}
+		} else if err := h.list(x.keys[0].right, f); err != nil {
+			return false, err
 		}
 		return true, b.AddRow(row)
 	})

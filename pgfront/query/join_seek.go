@@ -38,7 +38,7 @@ func (it *joinRows) seek(p joinPair) error {
 			}
 			values, err := it.values(short, short.keys[i])
 			if err == nil {
-				scan.seek(at, values)
+				scan.seek(relation.IndexKey{Column: at, Values: values})
 			}
 			return err
 		}
@@ -100,25 +100,30 @@ func (it *scanRows) seeks(column int) bool {
 		return counts && it.spans[0].From != it.spans[0].To
 	}
 	indexed, ok := implements[relation.Indexed](it.rel)
-	return ok && len(it.spec.Keys) == 0 && indexed.HasIndex(column)
+	return ok && (len(it.spec.Keys) == 0 || it.spec.Keys[0].Inferred) && indexed.HasIndex(column)
 }
 
 // seek has the scan leave out rows without one of the values.
-func (it *scanRows) seek(column int, values []Value) {
-	if column != it.rel.Desc().EntryID {
-		it.spec.Keys = []relation.IndexKey{{Column: column, Values: values}}
+func (it *scanRows) seek(key relation.IndexKey) {
+	if key.Column != it.rel.Desc().EntryID {
+		if len(it.spec.Keys) == 0 || len(key.Values) <= len(it.spec.Keys[0].Values) {
+			it.spec.Keys = []relation.IndexKey{key}
+		}
 		return
 	}
 	stats, _ := implements[relation.RangeStats](it.rel)
-	kept, err := stats.CountRange(it.f.run.Ctx, relation.FullSpan())
 	span := it.spans[0]
+	kept, err := stats.CountRange(it.f.run.Ctx, span)
 	switch {
-	case err != nil, span.From > 0 && span.From < kept.Min: // the scan has this error, or that of trimmed entries
+	case err != nil:
+		it.err = err
 		return
-	case kept.Count < worthSeeking*int64(len(values)):
+	case span.From > 0 && span.From < kept.Min: // the scan reports the trimmed entries
+		return
+	case kept.Count < worthSeeking*int64(len(key.Values)):
 		return
 	}
-	it.spans = spansOf(pointsOf(values), span.Intersect(relation.Span{From: kept.Min, To: math.MaxInt64}))
+	it.spans = spansOf(pointsOf(key.Values), span.Intersect(relation.Span{From: kept.Min, To: math.MaxInt64}))
 	it.many = len(it.spans) >= manySpans
 	if it.spec.Descending {
 		slices.Reverse(it.spans)

@@ -11,7 +11,9 @@ type cte struct {
 	name    string
 	columns []outColumn
 	q       *query
-	uses    int
+	uses    *int // shared with the copies that hints make
+	// materialized is AS MATERIALIZED, which keeps hints out.
+	materialized bool
 	// volatile says that each reading has other rows, so there must be one only.
 	volatile bool
 	// steps are the recursions around it in whose each step the rows are others.
@@ -37,10 +39,11 @@ func (n *cteNode) explain(x *explainer) *ExplainNode {
 }
 
 func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
-	for range n.levels {
+	// A hint may have taken an uncorrelated subquery further out than it was written, and that needs no frames.
+	for i := 0; i < n.levels && outer != nil; i++ {
 		outer = outer.outer
 	}
-	if n.cte.uses < 2 || n.cte.q.correlated || len(n.cte.steps) > 0 {
+	if *n.cte.uses < 2 || n.cte.q.correlated || len(n.cte.steps) > 0 {
 		return n.cte.q.plan.open(r, outer)
 	}
 	v, err := r.share(n.cte, func() (any, error) {

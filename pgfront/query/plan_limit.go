@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"math/bits"
 
 	"github.com/jackc/pgerrcode"
 
@@ -84,7 +85,8 @@ func countOf(e expr, f *frame, absent int64, code, word string) (int64, error) {
 
 type limitRows struct {
 	Rows
-	left, skip int64 // left is -1 without a limit
+	left, skip int64  // left is -1 without a limit
+	passed     uint64 // rows of the offset that were read
 	ties       []sortKey
 	last       []Value // keys of the last row within the limit
 	f          frame
@@ -95,6 +97,10 @@ func (it *limitRows) Next(ctx context.Context) bool {
 	for ; it.skip > 0; it.skip-- {
 		if !it.Rows.Next(ctx) {
 			return false
+		}
+		it.passed++
+		if bits.OnesCount64(it.passed) == 1 { // rows that cannot skip are asked less and less often
+			it.skip -= relation.Skip(it.Rows, it.skip-1)
 		}
 	}
 	if it.left == 0 {

@@ -71,14 +71,15 @@ func outerKey(e expr) (joinKey, bool) {
 
 func isOuterColumn(e expr) bool { _, is := e.(*outerColumn); return is }
 
-// isPoint says whether p finds by entry_id or by key what belongs to an enclosing row: nothing is quicker.
+// isPoint says whether p finds by entry_id or by key what belongs to an enclosing row: nothing is quicker. A hint
+// does not count, since it may have reached only one branch of a UNION.
 func isPoint(p planNode) bool {
 	if s, ok := p.(*scanNode); ok {
-		if key := s.keyCondition(); key != nil && contains(key, isOuterColumn) {
+		if key := s.keyCondition(); key != nil && contains(key, isOuterColumn) && !s.isInferred(key) {
 			return true
 		}
 		return slices.ContainsFunc(s.bounds, func(b bound) bool {
-			return !b.onTime && (b.op == "=" || b.op == "any") && readsOuter(b.value)
+			return !b.onTime && (b.op == "=" || b.op == "any") && readsOuter(b.value) && !s.isInferred(b.cond)
 		})
 	}
 	return slices.ContainsFunc(p.children(), isPoint)

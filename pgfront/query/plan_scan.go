@@ -16,6 +16,7 @@ type scanNode struct {
 	used   []bool // columns that anything looks at
 	bounds []bound
 	filter []expr
+	hints  []expr // those conditions of bounds and filter that a step above checks again: see hint
 	desc   bool
 	limit  []expr // LIMIT and OFFSET, if the scan may stop after their sum
 	follow bool
@@ -142,10 +143,14 @@ func (n *scanNode) ranges(f *frame) (spans []relation.Span, appended relation.Sp
 		return spans, appended, err
 	}
 	asked, _, err := n.within(f, slices.DeleteFunc(slices.Clone(n.bounds), func(b bound) bool { return b.implied }))
-	if err != nil || len(asked) > 0 && asked[0].From > 0 {
+	if err != nil || len(asked) == 0 || asked[0].From > 0 {
 		return spans, appended, err
 	}
-	kept, err := stats.CountRange(f.run.Ctx, relation.FullSpan())
+	// At SERIALIZABLE a count is a read, so it must end where the statement's own bounds do.
+	kept, err := stats.CountRange(f.run.Ctx, relation.Span{From: asked[0].From, To: asked[len(asked)-1].To})
+	if kept.Count == 0 && !n.follow && !slices.Contains(spans, relation.FullSpan()) { // a full span has Pending rows too
+		return nil, appended, err
+	}
 	return fromKept(spans, kept), appended, err
 }
 
@@ -277,7 +282,7 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 		}
 	}
 	spec := relation.ScanSpec{AppendedAt: appended, Descending: n.desc, Follow: n.follow, Columns: n.used,
-		Prefilters: prefiltersOf(n.filter, &f), Keys: indexKeysOf(rel, n.filter, &f), FirstName: n.firstName(&f), Extreme: n.extreme}
+		Prefilters: prefiltersOf(n.filter, &f), Keys: n.indexKeys(rel, &f), FirstName: n.firstName(&f), Extreme: n.extreme}
 	spec.Resumes, spec.Returned, spec.Versions = n.follow && n.resumes(appended), n.returned, n.versionSpan(&f)
 	if spec.Limit, err = n.limitHint(&f); err != nil {
 		return nil, err
@@ -285,7 +290,19 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 	it := &scanRows{rel: rel, spec: spec, spans: spans, filter: conjunction(n.filter), f: f}
 	it.many = len(spans) >= manySpans && !n.follow
 	it.batched = !it.many && !mayHaveEffects(it.filter)
+	it.dense = len(n.filter) == n.timeBounds()
+	n.seekInferred(it)
 	return it, nil
+}
+
+// timeBounds counts the bounds on appended_at, which are in the filter too.
+func (n *scanNode) timeBounds() (count int) {
+	for _, b := range n.bounds {
+		if b.onTime {
+			count++
+		}
+	}
+	return count
 }
 
 // limitHint is LIMIT + OFFSET, 0 if there is no limit or rows are filtered by more than their time, key or name,
@@ -294,12 +311,7 @@ func (n *scanNode) limitHint(f *frame) (int64, error) {
 	if len(n.limit) == 0 {
 		return 0, nil
 	}
-	found := 0
-	for _, b := range n.bounds {
-		if b.onTime {
-			found++
-		}
-	}
+	found := n.timeBounds()
 	if len(n.filter) > found && (n.keyCondition() != nil || n.nameCondition() != nil) {
 		found++
 	}

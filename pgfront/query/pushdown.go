@@ -24,7 +24,7 @@ func push(p planNode, conds []expr) planNode {
 	if len(down) > 0 {
 		p = pushSimple(p, down)
 	}
-	p = filtered(p, here)
+	p = filteredAbove(p, here)
 	if len(once) > 0 {
 		p = &oneTimeFilterNode{input: p, cond: conjunction(once)}
 	}
@@ -48,8 +48,11 @@ func pushSimple(p planNode, conds []expr) planNode {
 	case *projectNode:
 		return n.restrict(conds)
 	}
-	return filtered(p, conds)
+	return filteredAbove(p, conds)
 }
+
+// filteredAbove applies conditions that cannot move into p. The scans of p get them as hints.
+func filteredAbove(p planNode, conds []expr) planNode { return filtered(hinted(p, conds), conds) }
 
 // restrict pushes conditions on columns that are only handed through.
 func (n *projectNode) restrict(conds []expr) planNode {
@@ -73,7 +76,7 @@ func (n *projectNode) restrict(conds []expr) planNode {
 			down = append(down, below)
 		}
 	}
-	return filtered(&projectNode{input: push(n.input, down), exprs: n.exprs}, above)
+	return filteredAbove(&projectNode{input: push(n.input, down), exprs: n.exprs}, above)
 }
 
 // deepen makes an expression for one frame further in.

@@ -8,16 +8,16 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// indexKeysOf reads the conditions of a filter as values of indexed columns.
-func indexKeysOf(rel relation.Relation, filter []expr, f *frame) []relation.IndexKey {
+// indexKeys reads the conditions of the filter as values of indexed columns. It leaves inferred ones to seekInferred.
+func (n *scanNode) indexKeys(rel relation.Relation, f *frame) []relation.IndexKey {
 	indexed, ok := implements[relation.Indexed](rel)
 	if !ok {
 		return nil
 	}
 	var list []relation.IndexKey
-	for _, e := range filter {
+	for _, e := range n.filter {
 		terms := keyTermsOf(e)
-		if terms == nil || !indexed.HasIndex(terms[0].column) {
+		if terms == nil || !indexed.HasIndex(terms[0].column) || n.isInferred(e) {
 			continue
 		}
 		if values, ok := valuesOf(terms, f); ok {
@@ -27,19 +27,51 @@ func indexKeysOf(rel relation.Relation, filter []expr, f *frame) []relation.Inde
 	return list
 }
 
-// keyCondition returns the condition of the filter by which a stream's index finds the rows, or nil.
-func (n *scanNode) keyCondition() expr {
-	indexed, ok := implements[relation.Indexed](n.rel)
-	if !ok || n.rel.Desc().EntryID < 0 {
-		return nil
-	}
+// isInferred reports whether a condition is a hint, or takes its values from IN (SELECT …).
+func (n *scanNode) isInferred(cond expr) bool {
+	return slices.Contains(n.hints, cond) || contains(cond, isQuantifiedQuery)
+}
+
+// seekInferred makes a scan that has not begun look up the keys or ids of an inferred condition, unless it reads few
+// entries anyway.
+func (n *scanNode) seekInferred(it *scanRows) {
 	for _, e := range n.filter {
+		if len(it.spec.Keys) > 0 || !n.isInferred(e) || !n.looksUp(e) {
+			continue
+		}
 		terms := keyTermsOf(e)
-		if terms != nil && indexed.HasIndex(terms[0].column) && !slices.ContainsFunc(terms, keyTerm.isPattern) {
-			return e
+		if !it.seeks(terms[0].column) {
+			continue
+		}
+		values, ok := valuesOf(terms, &it.f)
+		if span := it.spans[0]; ok && span.To-max(span.From, 0) >= worthSeeking*int64(len(values)) {
+			it.seek(relation.IndexKey{Column: terms[0].column, Values: values, Inferred: true})
 		}
 	}
-	return nil
+}
+
+// looksUp reports whether a condition lists keys or ids of a stream's entries.
+func (n *scanNode) looksUp(cond expr) bool {
+	terms, entryID := keyTermsOf(cond), n.rel.Desc().EntryID
+	if terms == nil || entryID < 0 || slices.ContainsFunc(terms, keyTerm.isPattern) {
+		return false
+	}
+	indexed, ok := implements[relation.Indexed](n.rel)
+	return terms[0].column == entryID || ok && indexed.HasIndex(terms[0].column)
+}
+
+// keyCondition returns the condition of the filter by which a stream's index finds the rows, or nil.
+func (n *scanNode) keyCondition() (inferred expr) {
+	for _, e := range n.filter {
+		switch {
+		case !n.looksUp(e) || keyTermsOf(e)[0].column == n.rel.Desc().EntryID:
+		case !n.isInferred(e):
+			return e
+		case inferred == nil && !n.follow:
+			inferred = e
+		}
+	}
+	return inferred
 }
 
 // keyTerm compares a column with something that is the same for all rows.
@@ -65,6 +97,10 @@ func keyTermsOf(e expr) (terms []keyTerm) {
 	case *quantified:
 		if !e.all && e.compare.name == "=" && datum.HashCompatible(e.left.typ(), e.slot.t) {
 			return keyTermOf(e.left, "any", e.array)
+		}
+	case *quantifiedQuery:
+		if len(e.keys) == 1 {
+			return keyTermOf(e.keys[0].left, "any", &subqueryValues{in: e})
 		}
 	case *call2:
 		switch {
@@ -118,27 +154,6 @@ func bareColumn(e expr) *column {
 	case *relabel:
 		if e.typ() != datum.BPCharOID { // which ignores trailing spaces
 			return bareColumn(e.arg)
-		}
-	}
-	return nil
-}
-
-// firstByKey returns the input of an aggregation that needs only the first or the last entry of a key; else nil.
-func firstByKey(n *aggNode) planNode {
-	scan, ok := n.input.(*scanNode)
-	if !ok || n.grouped || len(n.calls) == 0 || scan.follow || scan.keyCondition() == nil {
-		return nil
-	}
-	desc := scan.rel.Desc()
-	rising := []int{desc.EntryID, desc.AppendedAt, scan.versionColumn()}
-	for _, name := range []string{"min", "max"} {
-		other := func(c *aggCall) bool {
-			return !slices.ContainsFunc(rising, func(i int) bool { return c.text == name+"("+(&column{index: i}).String()+")" })
-		}
-		if !slices.ContainsFunc(n.calls, other) {
-			first, one := *scan, &constant{value: datum.Int(1), t: datum.Int8OID, typmod: -1}
-			first.desc, first.limit, first.extreme = name == "max", []expr{one}, true
-			return &limitNode{input: &first, limit: one}
 		}
 	}
 	return nil

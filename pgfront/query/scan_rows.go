@@ -24,6 +24,7 @@ type scanRows struct {
 	err    error
 
 	batched bool // see batch.go
+	dense   bool // the rows that pass the filter follow each other: see skip.go
 
 	many   bool
 	joined []relation.Span // of the present scan, if it is for more than one

@@ -170,12 +170,11 @@ func (b *selectBuilder) aggregate() error {
 			return pgerror.Newf(pgerrcode.GroupingError, "subquery uses ungrouped column \"%s\" from outer query", c.name)
 		}
 	}
-	if first := firstByKey(n); first != nil {
-		n.input = first
-	}
 	b.plan = n
 	if r := rangeOf(n); r != nil { // a count over a bare range needs no scan
 		b.plan = r
+	} else if !n.grouped {
+		n.input = onlyEnds(n.input, n.calls)
 	}
 	b.groupingSlot = n.width + len(level.aggs) + len(b.groupBy)
 	if err := b.regroup(); err != nil {
@@ -183,7 +182,7 @@ func (b *selectBuilder) aggregate() error {
 	}
 	n.groupings = b.groupings
 	if b.having != nil {
-		b.plan = &filterNode{input: b.plan, cond: b.having}
+		b.plan = &filterNode{input: hinted(b.plan, conjuncts(b.having)), cond: b.having}
 	}
 	b.s.width += len(level.aggs) + len(b.groupBy) + len(b.groupings)
 	return nil

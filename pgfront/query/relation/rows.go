@@ -41,3 +41,18 @@ func (r *memoryRows) Next(context.Context) bool {
 func (r *memoryRows) Row() []datum.Value { return r.row }
 func (r *memoryRows) Err() error         { return nil }
 func (r *memoryRows) Close() error       { r.rows = nil; return nil }
+
+// Skipper is implemented by Rows that can pass over rows without reading them.
+type Skipper interface {
+	// Skip passes over up to n rows after the current one, and returns how many. It is called only when Next has just
+	// returned true.
+	Skip(n int64) int64
+}
+
+// Skip calls Skip if rows are a Skipper.
+func Skip(rows Rows, n int64) int64 {
+	if s, ok := rows.(Skipper); ok && n > 0 {
+		return s.Skip(n)
+	}
+	return 0
+}

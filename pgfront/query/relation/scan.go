@@ -58,4 +58,6 @@ type ScanSpec struct {
 type IndexKey struct {
 	Column int
 	Values []datum.Value
+	// Inferred says that the planner has derived the values. The read must raise no hazard that one of all rows would not.
+	Inferred bool
 }

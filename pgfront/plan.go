@@ -120,7 +120,7 @@ func planUnsupported(_ *session, stmt *sql.Unsupported, _ []query.OID, _ *resolv
 
 // env is what query plans and runs in.
 func (s *session) env(r *resolver, types []query.OID) query.Env {
-	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
+	return query.Env{Resolver: r, Session: s.view, ParamTypes: types, Workers: s.server.workers,
 		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.access.mayRead,
 		Snapshot: func() relation.Snapshot { return s.newSnapshot() },
 		NoteTail: func() { r.follows = true }}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime"
 	"sync"
 	"time"
 
@@ -26,6 +27,7 @@ import (
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/query/parallel"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 	"github.com/walle-log/walle/pgfront/relay"
 	"github.com/walle-log/walle/pgfront/settings"
@@ -71,6 +73,7 @@ type Config struct {
 	Reserved       int             // of these, for the user postgres
 	StartupTimeout time.Duration   // for a client to send its user name; 0: 1 min
 	QueryMemory    int64           // bytes of heap beyond which statements fail that keep rows; 0 is 2 GiB
+	Processors     int             // that scans share with appends; 0 is all that the process may use
 	MessageMemory  int64           // bytes for large messages and rows in transit; 0 is half of QueryMemory
 	CacheBytes     int             // limit of the cache of parsed texts; 0 is 64 MiB. Kept plans get another quarter
 	Temp           *tempfile.Space // for what statements have no memory for; nil: they fail with 53200
@@ -95,6 +98,9 @@ func (c *Config) complete() error {
 	}
 	if c.QueryMemory == 0 {
 		c.QueryMemory = 2 << 30
+	}
+	if c.Processors == 0 {
+		c.Processors = runtime.GOMAXPROCS(0)
 	}
 	if c.MessageMemory == 0 {
 		c.MessageMemory = c.QueryMemory / 2
@@ -130,6 +136,7 @@ type Server struct {
 	started   time.Time
 	settings  *settings.Table
 	memory    *memory.Limit // of all statements
+	workers   *parallel.Pool
 	budget    *messageBudget
 	logins    *login.Authenticator
 	shares    roleShares
@@ -190,6 +197,7 @@ func New(c Config) (*Server, error) {
 	s.cache = sql.NewCache(sql.CacheLimits{Entries: cachedTexts, Bytes: c.CacheBytes}, s.kinds.grammar()...)
 	s.shares.byRole = make(map[rights.OID]*roleShare)
 	s.plans.release(int64(c.CacheBytes) / 4)
+	s.workers = parallel.NewPool(c.Processors, s.memory)
 	s.budget = newMessageBudget(c.MessageMemory, s.memory)
 	s.settings = settings.NewTable(settings.Node{Name: c.Node, Version: c.Version, DataDirectory: c.DataDirectory,
 		Address: c.Address, TLS: c.Certificates != nil, MaxConnections: c.MaxConnections, Reserved: c.Reserved})

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
@@ -40,6 +41,7 @@ type served struct {
 	alive       func(replication.NodeID) bool // as in catalog.Config
 	repairAfter time.Duration
 	newest      state.ClusterVersion // that the nodes announce
+	archive     archive.Store        // nil if the cluster never gets one
 }
 
 // serve starts n nodes. They end with the test.
@@ -86,25 +88,39 @@ func (s *served) open(node *enginetest.Node, founders []state.Node) {
 			t.Errorf("close the catalog of %s: %v", node.Peer.Name, err)
 		}
 	})
-	jobs, err := control.Start(control.Config{
-		Catalog: c, Engine: node.Engine, Meta: node.Store, Self: node.Peer.ID, Random: rand.Uint64, Alive: s.alive,
-	})
+	config := control.Config{Catalog: c, Engine: node.Engine, Meta: node.Store, Self: node.Peer.ID, Random: rand.Uint64, Alive: s.alive}
+	service := s.openArchive(c, node)
+	if s.archive != nil {
+		config.Archive = service
+	}
+	jobs, err := control.Start(config)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(jobs.Close)
-	s.listen(c, jobs.Remote, node)
+	s.listen(c, jobs.Remote, service, node)
 }
 
-func (s *served) listen(c *catalog.Catalog, clusters *remote.Clusters, node *enginetest.Node) {
+func (s *served) openArchive(c *catalog.Catalog, node *enginetest.Node) *archive.Service {
+	service := archive.Open(archive.Config{
+		Catalog: c, Engine: node.Engine, Meta: node.Store, Self: node.Peer.ID, Site: timeline.Site{Home: node.Peer.Name},
+		Peers: node.Net, Random: rand.Uint64, Logger: slog.New(slog.DiscardHandler),
+		Alive: func(replication.NodeID) bool { return true },
+		Open:  func(context.Context, state.Location) (archive.Store, error) { return s.archive, nil },
+	})
+	service.Register(node.Calls)
+	s.t.Cleanup(service.Close)
+	return service
+}
+
+func (s *served) listen(c *catalog.Catalog, clusters *remote.Clusters, service *archive.Service, node *enginetest.Node) {
 	t := s.t
 	config := pgfront.Config{Catalog: c, Remote: clusters, Engine: node.Engine, Peers: node.Net, Node: node.Peer.Name, Version: "test", MaxConnections: 20, ReleaseTimeout: time.Second}
 	if os.Getenv("WALLE_TEST_LOG") != "" {
 		config.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	log := slog.New(slog.DiscardHandler)
-	config.Archive = archive.Open(archive.Config{Catalog: c, Engine: node.Engine, Logger: log}) // without a store
-	t.Cleanup(config.Archive.Close)
+	config.Archive = service
 	index := keys.Open(keys.Config{Self: node.Peer.ID, Engine: node.Engine, Storage: node.Store,
 		Dir: segment.Disk(t.TempDir()), Logger: log}, c)
 	t.Cleanup(index.Close)

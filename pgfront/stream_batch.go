@@ -7,27 +7,59 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/replication"
 )
 
-// streamBatch is what streamRows need to turn the entries of a page into rows, many at a time.
-type streamBatch struct {
-	// off is set for a consumer, which must know exactly how far its reader has come, and for a tail, of which a node
-	// may have thousands.
-	off    bool
-	header bool // the query uses entry_id, term or appended_at
+// entryDecoder turns entries into rows, and leaves out those that fail a prefilter. It uses nothing of the session, so
+// any one goroutine may have it.
+type entryDecoder struct {
+	columns    []bool               // as in relation.ScanSpec
+	width      int                  // of a row
+	header     bool                 // the query uses entry_id, term or appended_at
+	bytes      bool                 // the query uses the column data of a stream of bytes
+	prefilters []relation.Prefilter // on the entry itself
+
+	// Declared columns are decoded in two steps: those that tests look at, and for rows that pass, the others that the
+	// query uses. A decoder is nil if it would have no column.
+	tests          []relation.Prefilter
+	tested, others *rowcodec.Decoder
+
 	buffer relation.BatchBuffer
 	data   [][]byte // of each row's entry
 }
 
+func (r *streamRelation) newEntryDecoder(columns []bool, prefilters []relation.Prefilter) entryDecoder {
+	d := entryDecoder{columns: columns, width: len(r.rel.Columns)}
+	d.header = columns == nil || slices.Contains(columns[:dataColumn], true)
+	if r.desc.Schema == nil {
+		d.bytes, d.prefilters = columns == nil || columns[dataColumn], prefilters
+		return d
+	}
+	tested, others := make([]bool, d.width), make([]bool, d.width)
+	for _, p := range prefilters {
+		tested[p.Column] = true
+		if p.Column < dataColumn {
+			d.prefilters = append(d.prefilters, p)
+		} else {
+			d.tests = append(d.tests, p)
+		}
+	}
+	for i := range others {
+		others[i] = !tested[i] && (columns == nil || columns[i])
+	}
+	d.tested, d.others = r.decoderOf(tested[dataColumn:]), r.decoderOf(others[dataColumn:])
+	return d
+}
+
 // Batch implements relation.Batched. It stays within the current page.
 func (r *streamRows) Batch(_ context.Context, most int) (rows [][]query.Value) {
-	most = min(most, relation.BatchRows(len(r.own)))
-	for len(rows) == 0 && most > 0 && r.at < len(r.ahead) && !r.batch.off {
+	most = min(most, relation.BatchRows(r.width))
+	for len(rows) == 0 && most > 0 && r.at < len(r.ahead) && !r.single {
 		end := min(r.at+most, len(r.ahead))
 		var err error
 		if rows, err = r.rowsOf(r.ahead[r.at:end]); err != nil {
-			r.batch.off = true // Next returns the rows before the malformed entry, and then names it
+			r.single = true // Next returns the rows before the malformed entry, and then names it
 			return nil
 		}
 		r.at = end
@@ -36,15 +68,14 @@ func (r *streamRows) Batch(_ context.Context, most int) (rows [][]query.Value) {
 }
 
 // rowsOf returns the rows of those entries that pass the prefilters.
-func (r *streamRows) rowsOf(entries []replication.Entry) ([][]query.Value, error) {
-	b := &r.batch
-	rows, data := b.buffer.Rows(len(entries), len(r.own)), slices.Grow(b.data[:0], len(entries))
+func (r *entryDecoder) rowsOf(entries []replication.Entry) ([][]query.Value, error) {
+	rows, data := r.buffer.Rows(len(entries), r.width), slices.Grow(r.data[:0], len(entries))
 	for i := range entries {
 		e, row := &entries[i], rows[len(data)]
 		if r.prefilters != nil && !r.passes(e) {
 			continue
 		}
-		if b.header {
+		if r.header {
 			setHeader(row, e)
 		}
 		if r.bytes {
@@ -52,7 +83,7 @@ func (r *streamRows) rowsOf(entries []replication.Entry) ([][]query.Value, error
 		}
 		data = append(data, e.Data)
 	}
-	rows, b.data = rows[:len(data)], data
+	rows, r.data = rows[:len(data)], data
 	if r.tested != nil {
 		if err := r.tested.DecodeAll(data, rows, dataColumn); err != nil {
 			return nil, err

@@ -2,8 +2,12 @@ package pgfront
 
 import (
 	"math"
+	"slices"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/replication"
 )
 
 // unread returns the entries after the current page. ok is false unless they are consecutive, and nobody needs to see
@@ -14,13 +18,13 @@ func (r *streamRows) unread() (_ engine.Range, ok bool) {
 		scan = pinned.Scanner
 	}
 	rest, ok := engine.RangeOf(scan)
-	return rest, ok && r.begun && !r.batch.off
+	return rest, ok && !r.single
 }
 
 // Skip implements relation.Skipper. It does not skip in a stream with abandoned entries, whose ids have no rows.
 func (r *streamRows) Skip(n int64) int64 {
 	rest, ok := r.unread()
-	if !ok {
+	if !ok || !r.begun {
 		return 0
 	}
 	inPage := min(n, int64(len(r.ahead)-r.at))
@@ -32,4 +36,58 @@ func (r *streamRows) Skip(n int64) int64 {
 	beyond := min(n-inPage, rest.Len())
 	rest.Skip(beyond)
 	return inPage + beyond
+}
+
+// Unread implements relation.Divisible.
+func (r *streamRows) Unread() int64 {
+	if rest, ok := r.unread(); ok {
+		return rest.Len()
+	}
+	return 0
+}
+
+// Division implements relation.Divisible. It is asked before each part, and so checks the permit as turn does.
+func (r *streamRows) Division() (relation.Division, bool) {
+	rest, ok := r.unread()
+	if !ok || !r.begun || r.at < len(r.ahead) || r.permit.check() != nil {
+		return relation.Division{}, false
+	}
+	d := relation.Division{Next: int64(rest.Next()), Length: rest.PartLength(), Appending: rest.Appending()}
+	return d, d.Length > 0
+}
+
+// NewPart implements relation.Divisible.
+func (r *streamRows) NewPart() relation.Part {
+	rest, _ := r.unread()
+	return &streamPart{reader: rest.NewPart(), decoder: r.stream.newEntryDecoder(r.columns, slices.Concat(r.prefilters, r.tests))}
+}
+
+// Pass implements relation.Divisible.
+func (r *streamRows) Pass(part relation.Part) {
+	p := part.(*streamPart)
+	rest, _ := r.unread()
+	rest.Skip(p.count)
+	r.meters.ReadInParallel(p.bytes)
+}
+
+// streamPart implements relation.Part.
+type streamPart struct {
+	reader  *engine.Part
+	decoder entryDecoder
+	count   int64 // of the entries that were read last
+	bytes   int   // of their data
+}
+
+func (p *streamPart) Read(span relation.Span, add func([][]query.Value) bool) bool {
+	entries := p.reader.Read(replication.EntryID(span.From), replication.EntryID(span.To))
+	p.count, p.bytes = int64(len(entries)), 0
+	for batch := range slices.Chunk(entries, max(relation.BatchRows(p.decoder.width), 1)) {
+		if rows, err := p.decoder.rowsOf(batch); err != nil || !add(rows) {
+			return false
+		}
+		for i := range batch {
+			p.bytes += len(batch[i].Data)
+		}
+	}
+	return entries != nil
 }

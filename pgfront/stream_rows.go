@@ -19,22 +19,19 @@ type streamRows struct {
 	meters        *metrics.Meters
 	before, after [][]query.Value
 	stream        *streamRelation
-	bytes         bool                 // the query uses the column data of a stream of bytes
-	prefilters    []relation.Prefilter // on the entry itself
-	permit        permit               // to read the stream; it is checked for each page
-	readers       *readerScan          // nil unless the session has claimed a consumer
+	permit        permit      // to read the stream; it is checked for each page
+	readers       *readerScan // nil unless the session has claimed a consumer
 
-	// Declared columns are decoded in two steps: those that tests look at, and for rows that pass, the others that the
-	// query uses. A decoder is nil if it would have no column.
-	tests          []relation.Prefilter
-	tested, others *rowcodec.Decoder
+	entryDecoder
+	// single turns batches off: for a consumer, which must know exactly how far its reader has come, for a tail, of
+	// which a node may have thousands, and for a few rows.
+	single bool
 
 	ahead []replication.Entry // taken from scan; those before at are gone
 	at    int
 	begun bool // scan has returned an entry, so no trim can move its start any more
 	row   []query.Value
 	own   []query.Value
-	batch streamBatch
 	err   error
 }
 
@@ -45,25 +42,8 @@ const fewestBatched = 32
 func (r *streamRelation) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRows {
 	rows := &streamRows{scan: scan, stream: r, permit: r.permit(), own: make([]query.Value, len(r.rel.Columns))}
 	rows.meters, rows.readers = r.session.server.cfg.Metrics, r.session.claims.beginScan(&r.desc, spec)
-	rows.batch.off = rows.readers != nil || spec.Follow || (spec.Limit > 0 && spec.Limit < fewestBatched)
-	rows.batch.header = spec.Columns == nil || slices.Contains(spec.Columns[:dataColumn], true)
-	if r.desc.Schema == nil {
-		rows.bytes, rows.prefilters = needsData(spec), spec.Prefilters
-		return rows
-	}
-	tested, others := make([]bool, len(rows.own)), make([]bool, len(rows.own))
-	for _, p := range spec.Prefilters {
-		tested[p.Column] = true
-		if p.Column < dataColumn {
-			rows.prefilters = append(rows.prefilters, p)
-		} else {
-			rows.tests = append(rows.tests, p)
-		}
-	}
-	for i := range others {
-		others[i] = !tested[i] && (spec.Columns == nil || spec.Columns[i])
-	}
-	rows.tested, rows.others = r.decoderOf(tested[dataColumn:]), r.decoderOf(others[dataColumn:])
+	rows.entryDecoder = r.newEntryDecoder(spec.Columns, spec.Prefilters)
+	rows.single = rows.readers != nil || spec.Follow || (spec.Limit > 0 && spec.Limit < fewestBatched)
 	return rows
 }
 
@@ -107,7 +87,7 @@ func (r *streamRows) passesTests() bool {
 }
 
 // passes checks the conditions that need no row.
-func (r *streamRows) passes(e *replication.Entry) bool {
+func (r *entryDecoder) passes(e *replication.Entry) bool {
 	for i := range r.prefilters {
 		p := &r.prefilters[i]
 		n := int64(0)
@@ -222,6 +202,6 @@ func (r *streamRows) Row() []query.Value { return r.row }
 func (r *streamRows) Err() error         { return r.err }
 
 func (r *streamRows) Close() error {
-	r.ahead, r.batch = nil, streamBatch{}
+	r.ahead, r.buffer, r.data = nil, relation.BatchBuffer{}, nil
 	return r.scan.Close()
 }

@@ -14,7 +14,8 @@ import (
 // A batch with a malformed entry must neither skip it nor lose the rows before it.
 func TestBatchLeavesMalformedEntryToNext(t *testing.T) {
 	schema := &state.Schema{Columns: []state.Column{{Type: uint32(datum.TextOID)}}}
-	rows := &streamRows{own: make([]query.Value, dataColumn+1), others: rowcodec.NewDecoder(schema, nil)}
+	rows := &streamRows{own: make([]query.Value, dataColumn+1)}
+	rows.entryDecoder = entryDecoder{width: len(rows.own), others: rowcodec.NewDecoder(schema, nil)}
 	rows.stream = &streamRelation{desc: state.Desc{Schema: schema}}
 	for i, data := range []string{"\x02a", "\x02b", "\x02c", "\x09short", "\x02e"} {
 		rows.ahead = append(rows.ahead, replication.Entry{ID: replication.EntryID(i + 1), Data: []byte(data)})

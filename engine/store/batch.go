@@ -22,6 +22,13 @@ func (b *Batch) Size() int { return len(b.data) + entryOverhead*len(b.Entries) }
 // Reset drops the entries, and keeps their memory for the next ones.
 func (b *Batch) Reset() { b.Entries, b.data = b.Entries[:0], b.data[:0] }
 
+// Reserve makes room in an empty batch for so many entries with a total Size of size.
+func (b *Batch) Reserve(entries, size int) {
+	if cap(b.Entries) < entries {
+		b.Entries, b.data = make([]replication.Entry, 0, entries), make([]byte, 0, max(0, size-entryOverhead*entries))
+	}
+}
+
 // Add appends a copy of e.
 func (b *Batch) Add(e *replication.Entry) {
 	*b.next() = *e

@@ -26,6 +26,7 @@ type Meters struct {
 
 	appends                     [len(appendOutcomes)]atomic.Uint64
 	entries, bytes, read, fails atomic.Uint64
+	readInParallel              atomic.Uint64
 	waiting                     atomic.Int64
 
 	appendTime, syncTime, renewTime prometheus.Histogram
@@ -98,6 +99,8 @@ func (m *Meters) collect(out Scrape) {
 	out.Counter("walle_appended_entries_total", "Entries in committed appends.", float64(m.entries.Load()))
 	out.Counter("walle_appended_bytes_total", "Bytes of data in committed appends.", float64(m.bytes.Load()))
 	out.Counter("walle_read_bytes_total", "Bytes of data in the entries that sessions have read.", float64(m.read.Load()))
+	out.Counter("walle_parallel_read_bytes_total", "The part of walle_read_bytes_total that scans have read in parallel.",
+		float64(m.readInParallel.Load()))
 	out.Gauge("walle_writers", "Claims that sessions of this node hold.", float64(m.Writers.Load()))
 	out.Gauge("walle_claims_waiting", "Claims that sessions of this node are waiting for.", float64(m.waiting.Load()))
 	out.Gauge("walle_followers", "Reads that follow a stream.", float64(m.Tails.Load()))
@@ -121,6 +124,12 @@ func (m *Meters) Read(first *replication.Entry, rest []replication.Entry) {
 		bytes += len(rest[i].Data)
 	}
 	m.read.Add(uint64(bytes))
+}
+
+// ReadInParallel records the data of entries that a parallel scan has read.
+func (m *Meters) ReadInParallel(bytes int) {
+	m.read.Add(uint64(bytes))
+	m.readInParallel.Add(uint64(bytes))
 }
 
 // Synced records a sync of the disk.

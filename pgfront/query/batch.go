@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -19,6 +20,26 @@ import (
 // mayHaveEffects reports whether it may matter when e is evaluated. e may be nil.
 func mayHaveEffects(e expr) bool { return e != nil && (isVolatile(e) || hasSubquery(e)) }
 
+// feed passes all rows of in to add. With batched, it passes many at a time where it can.
+func feed(run *run, in Rows, batched bool, add func([][]Value) error) error {
+	single := make([][]Value, 1)
+	for in.Next(run.Ctx) {
+		if err := run.Tick(); err != nil {
+			return err
+		}
+		single[0] = in.Row()
+		for rows := single; len(rows) > 0; rows = relation.BatchOf(run.Ctx, in, math.MaxInt) {
+			if err := add(rows); err != nil {
+				return err
+			}
+			if !batched {
+				break
+			}
+		}
+	}
+	return nil
+}
+
 func (r *result) Batch(ctx context.Context, most int) [][]Value {
 	defer pgerror.Recover(&r.err)
 	if r.err != nil {
@@ -30,7 +51,7 @@ func (r *result) Batch(ctx context.Context, most int) [][]Value {
 
 func (it *scanRows) Batch(ctx context.Context, most int) (rows [][]Value) {
 	for len(rows) == 0 && it.batched && it.err == nil && ctx.Err() == nil {
-		if rows = relation.BatchOf(ctx, it.in, most); len(rows) == 0 || it.filter == nil {
+		if rows = relation.BatchOf(ctx, it.in, most); len(rows) == 0 || it.filter == nil || it.parts.Filtered() {
 			break
 		}
 		rows, it.err = passing(it.filter, &it.f, rows)
@@ -88,7 +109,7 @@ func (it *projectRows) Batch(ctx context.Context, most int) [][]Value {
 func pickSmall(columns []expr, row, out []Value) bool {
 	for i, c := range columns {
 		v := row[c.(*column).index]
-		if v.Kind() >= datum.KindNumeric || len(v.Str()) > smallValue {
+		if v.Kind() >= datum.KindNumeric && large(v) || len(v.Str()) > smallValue {
 			return false
 		}
 		out[i] = v

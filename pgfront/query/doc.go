@@ -20,6 +20,7 @@
 //	memory     what statements may keep; tempfile: what they put into files
 //	tochar     the patterns of to_char and to_date
 //	relation   what is read: the interfaces of relations and scans
+//	parallel   workers that read and filter ahead of a long scan
 //	overload   which function, operator or cast a call means
 //	syntax     questions to the parser's tree that need no types
 //	pgcatalog  the relations of pg_catalog and information_schema, and what names mean

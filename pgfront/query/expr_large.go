@@ -19,8 +19,11 @@ func large(v Value) bool {
 	case datum.KindString:
 		return len(v.Str()) >= longText
 	case datum.KindNumeric:
-		return v.Numeric().Coeff.BitLen() >= longNumber
+		return !v.IsSmallNumeric() && v.Numeric().Coeff.BitLen() >= longNumber
 	case datum.KindArray, datum.KindRecord, datum.KindJSON:
+		if text, ok := v.JSONText(); ok && len(text) < longList {
+			return false
+		}
 		return v.Exceeds(longList)
 	}
 	return false

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"math"
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 )
 
@@ -148,27 +146,7 @@ func (w *groupWork) collect(in Rows) error {
 	case len(w.node.keys) == 0 && len(w.sets) == 1:
 		add = w.addToOne
 	}
-	return cmp.Or(w.feed(in, add), in.Err(), in.Close())
-}
-
-// feed passes all rows of in to add, in batches where it can.
-func (w *groupWork) feed(in Rows, add func([][]Value) error) error {
-	run, single, batched := w.f.run, make([][]Value, 1), !w.node.mayHaveEffects()
-	for in.Next(run.Ctx) {
-		if err := run.Tick(); err != nil {
-			return err
-		}
-		single[0] = in.Row()
-		for rows := single; len(rows) > 0; rows = relation.BatchOf(run.Ctx, in, math.MaxInt) {
-			if err := add(rows); err != nil {
-				return err
-			}
-			if !batched {
-				break
-			}
-		}
-	}
-	return nil
+	return cmp.Or(feed(w.f.run, in, !w.node.mayHaveEffects(), add), in.Err(), in.Close())
 }
 
 func (n *aggNode) mayHaveEffects() bool {
@@ -252,8 +230,8 @@ type groupWork struct {
 	aggs   []*aggInput
 	index  []map[string]*group // by key, for each set
 	groups []*group
-	last   []lastGroup // of each set
-	recent [32]numberedGroup
+	last   []lastGroup       // of each set
+	recent [61]numberedGroup // a prime, so that all bytes of a key count
 	keys   []Value
 	buf    []byte
 	later  []*hashedFiles // of each set: rows with their keys behind them
@@ -318,18 +296,37 @@ func (n *aggNode) appendKey(buf []byte, set []int, keys []Value) []byte {
 	return buf
 }
 
-// numberedGroup is a group whose only key is a whole number.
+// numberedGroup is a group whose only key has a number: see keyNumber.
 type numberedGroup struct {
 	key   int64
 	group *group
 }
 
-// groupOf is find with a cache for a key that is one whole number, which saves encoding and hashing it.
+// keyNumber returns a number that no other value of v's type has, for a whole number, a time, or a short text.
+func keyNumber(v Value) (n int64, ok bool) {
+	if v.Kind() != datum.KindString {
+		return v.Int(), v.Kind() == datum.KindInt || v.Kind() == datum.KindTime
+	}
+	text := v.Str()
+	if len(text) > 7 {
+		return 0, false
+	}
+	n = 1
+	for i := range len(text) {
+		n = n<<8 | int64(text[i])
+	}
+	return n, true
+}
+
+// groupOf is find with a cache for a single key that has a number, which saves encoding and hashing it.
 func (w *groupWork) groupOf(set int) (g *group, err error) {
-	if len(w.sets) != 1 || len(w.keys) != 1 || w.keys[0].Kind() != datum.KindInt {
+	if len(w.sets) != 1 || len(w.keys) != 1 {
 		return w.find(set)
 	}
-	key := w.keys[0].Int()
+	key, ok := keyNumber(w.keys[0])
+	if !ok {
+		return w.find(set)
+	}
 	slot := &w.recent[uint64(key)%uint64(len(w.recent))]
 	if slot.group == nil || slot.key != key {
 		slot.key = key

@@ -287,7 +287,7 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 	if spec.Limit, err = n.limitHint(&f); err != nil {
 		return nil, err
 	}
-	it := &scanRows{rel: rel, spec: spec, spans: spans, filter: conjunction(n.filter), f: f}
+	it := &scanRows{rel: rel, spec: spec, spans: spans, conds: n.filter, filter: conjunction(n.filter), f: f}
 	it.many = len(spans) >= manySpans && !n.follow
 	it.batched = !it.many && !mayHaveEffects(it.filter)
 	it.dense = len(n.filter) == n.timeBounds()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/heap"
 	"math"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
@@ -100,6 +101,7 @@ type sortNode struct {
 	input   planNode
 	keys    []sortKey
 	limit   []expr            // LIMIT and OFFSET, nil if there is none
+	on      []expr            // the columns of a DISTINCT ON right above, which needs only the first row of each key; or nil
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
@@ -122,6 +124,9 @@ func (n *sortNode) explain(x *explainer) *ExplainNode {
 	out.detail("Sort Key", keys...)
 	if n.limit != nil {
 		out.detail("Sort Method", "top-N heapsort")
+	}
+	if n.on != nil {
+		out.detail("Sort Method", "first row of each key")
 	}
 	x.files(out, &n.spilled)
 	x.input(out, &n.input)
@@ -152,36 +157,47 @@ func (n *sortNode) open(r *run, outer *frame) (Rows, error) {
 func (n *sortNode) collect(in Rows, f *frame, s *firstRows) (width int, err error) {
 	var computed []expr
 	var wide []Value // a row with computed behind it
-	for in.Next(f.run.Ctx) {
-		f.row = in.Row()
+	offer := s.offer
+	if n.on != nil {
+		offer = newFirstOfEachKey(&s.rowSorter, n.on).offer
+	}
+	batched := !slices.ContainsFunc(n.keys, func(k sortKey) bool { return mayHaveEffects(k.e) })
+	err = feed(f.run, in, batched, func(rows [][]Value) error {
 		if s.at == nil {
-			width = len(f.row)
-			for _, k := range n.keys {
-				if c, ok := k.e.(*column); ok {
-					s.at = append(s.at, c.index)
-					continue
-				}
-				s.at = append(s.at, width+len(computed))
-				computed = append(computed, k.e)
-			}
+			width = len(rows[0])
+			s.at, computed = n.keyColumns(width)
 			wide = make([]Value, width+len(computed))
 		}
-		if err := f.run.Tick(); err != nil {
-			return 0, err
-		}
-		row := f.row
-		if computed != nil {
-			copy(wide, row)
-			if err := evalAll(computed, f, wide[width:]); err != nil {
-				return 0, err
+		for _, row := range rows {
+			if computed != nil {
+				copy(wide, row)
+				f.row, row = row, wide
+				if err := evalAll(computed, f, wide[width:]); err != nil {
+					return err
+				}
 			}
-			row = wide
+			if err := f.run.Tick(); err != nil {
+				return err
+			}
+			if err := offer(row); err != nil {
+				return err
+			}
 		}
-		if err := s.offer(row); err != nil {
-			return 0, err
+		return nil
+	})
+	return width, cmp.Or(err, in.Err())
+}
+
+// keyColumns returns the column of each key, and the keys that have to be computed behind a row of some width.
+func (n *sortNode) keyColumns(width int) (at []int, computed []expr) {
+	for _, k := range n.keys {
+		if c, ok := k.e.(*column); ok {
+			at = append(at, c.index)
+		} else {
+			at, computed = append(at, width+len(computed)), append(computed, k.e)
 		}
 	}
-	return width, in.Err()
+	return at, computed
 }
 
 // firstRows is a sorter that keeps only as many rows as will be read, in a heap with the last one

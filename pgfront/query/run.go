@@ -65,11 +65,16 @@ func (r *run) share(key any, build func() (any, error)) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.keep(key, v)
+	return v, nil
+}
+
+// keep stores v under key. If v is an io.Closer, it is closed with the run.
+func (r *run) keep(key, v any) {
 	if r.shared == nil {
 		r.shared = map[any]any{}
 	}
 	r.shared[key] = v
-	return v, nil
 }
 
 // close ends what the statement's shared parts still read from.
@@ -143,11 +148,17 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 	if len(p.reads) > 0 && p.env.Snapshot != nil {
 		r.snapshot, r.follows = p.env.Snapshot(), p.Follows()
 	}
-	it, err := p.root.open(r, nil)
+	it, err := r.open(p.root)
 	if err != nil {
 		return nil, cmp.Or(err, r.close())
 	}
 	return &result{run: r, it: it}, nil
+}
+
+// open turns a panic into an error, so that the run is closed after that too.
+func (r *run) open(root planNode) (rows Rows, err error) {
+	defer pgerror.Recover(&err)
+	return root.open(r, nil)
 }
 
 // result hands the context of each call down to the plan.
@@ -193,7 +204,8 @@ func (e *Exprs) Eval(ctx context.Context, args []Value, row []Value) (out []Valu
 	if len(e.reads) > 0 && e.env.Snapshot != nil {
 		f.run.snapshot = e.env.Snapshot()
 	}
-	if err := cmp.Or(evalAll(e.exprs, f, out), f.run.close()); err != nil {
+	defer func() { err = cmp.Or(err, f.run.close()) }()
+	if err := evalAll(e.exprs, f, out); err != nil {
 		return nil, err
 	}
 	return out, nil

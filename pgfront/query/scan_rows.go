@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/parallel"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
@@ -18,9 +19,11 @@ type scanRows struct {
 	rel    relation.Relation
 	spec   relation.ScanSpec
 	spans  []relation.Span // still to be read
-	filter expr
+	conds  []expr          // of the plan
+	filter expr            // all of conds
 	f      frame
 	in     Rows
+	parts  *parallel.Scan // the same as in, or nil
 	err    error
 
 	batched bool // see batch.go
@@ -82,7 +85,9 @@ func (it *scanRows) begin(ctx context.Context) {
 	if it.in, it.err = it.rel.Scan(ctx, spec); it.err != nil {
 		it.in = nil
 		it.separate(ctx)
+		return
 	}
+	it.prepareLong()
 }
 
 // end is called when the present scan has no more rows.
@@ -90,8 +95,7 @@ func (it *scanRows) end(ctx context.Context) {
 	if it.err = it.in.Err(); it.err == relation.ErrPaused {
 		return
 	}
-	it.err = cmp.Or(it.err, it.in.Close())
-	it.in = nil
+	it.err = cmp.Or(it.err, it.closeInput())
 	it.separate(ctx)
 }
 
@@ -130,9 +134,14 @@ func (it *scanRows) nextRow(ctx context.Context) bool {
 		if err == nil && it.many && !it.wanted() {
 			continue
 		}
+		if err == nil && it.parts.Filtered() {
+			return true
+		}
 		var pass Value
 		if filter != nil && err == nil {
-			pass, err = filter.eval(f)
+			if pass, err = filter.eval(f); err != nil && it.prefiltersNull() {
+				continue
+			}
 		}
 		if err != nil {
 			it.err = err
@@ -143,6 +152,12 @@ func (it *scanRows) nextRow(ctx context.Context) bool {
 		}
 	}
 	return false
+}
+
+// prefiltersNull reports whether the row has null in the column of a prefilter. A relation leaves out most such rows, but
+// not the first of a page. AND goes on after a null, and its error must not depend on where pages and parts begin.
+func (it *scanRows) prefiltersNull() bool {
+	return slices.ContainsFunc(it.spec.Prefilters, func(p relation.Prefilter) bool { return it.f.row[p.Column].IsNull() })
 }
 
 // wanted tells whether the row is of a span and not from between two. It takes the row out of its
@@ -179,7 +194,13 @@ func (it *scanRows) Close() error {
 	if it.in == nil {
 		return nil
 	}
+	it.spans = nil
+	return it.closeInput()
+}
+
+func (it *scanRows) closeInput() error {
 	in := it.in
-	it.in, it.spans = nil, nil
+	delete(it.f.run.shared, it.parts)
+	it.in, it.parts = nil, nil
 	return in.Close()
 }

@@ -300,11 +300,14 @@ func (b *selectBuilder) finish() (*query, error) {
 		q.plan = &distinctNode{input: q.plan, types: columnTypes(q.columns)}
 	}
 	if len(keys) > 0 {
-		by, limit := keys, sortLimit(b.stmt, b.limit, b.offset)
+		sort := &sortNode{input: q.plan, keys: keys, limit: sortLimit(b.stmt, b.limit, b.offset)}
 		if on != nil {
-			by, limit = alsoBy(keys, on), nil
+			sort.keys, sort.limit = alsoBy(keys, on), nil
 		}
-		q.plan = &sortNode{input: q.plan, keys: by, limit: limit}
+		if !slices.ContainsFunc(b.on, isVolatile) { // a volatile key has another value in ORDER BY
+			sort.on = on
+		}
+		q.plan = sort
 	}
 	if on != nil {
 		q.plan = &distinctNode{input: q.plan, on: on, sorted: len(keys) > 0}

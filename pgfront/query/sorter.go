@@ -62,7 +62,11 @@ func (s *rowSorter) compareRows(a, b []Value) int {
 func (s *rowSorter) add(row []Value) error {
 	s.rows = append(s.rows, sorted{s.arena.clone(row), s.added})
 	s.added++
-	size := datum.RowSize(row)
+	return s.grow(datum.RowSize(row))
+}
+
+// grow counts more bytes in the rows, and writes a run if they no longer fit.
+func (s *rowSorter) grow(size int64) error {
 	s.size += size
 	if s.kept.Fits(size) {
 		return nil

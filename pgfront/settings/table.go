@@ -125,6 +125,7 @@ var meanings = []meaning{
 	{name: "default_transaction_isolation", text: "The isolation level of new transactions."},
 	{name: "default_transaction_read_only", text: "Whether new transactions may append."},
 	{name: "lock_timeout", text: "How long CLAIM waits for another writer; 0 is for ever."},
+	{name: "max_parallel_workers_per_gather", text: "How many workers may read ahead of one long scan; 0 is none."},
 	{name: "search_path", text: "Schemas in which names without one are looked up."},
 	{name: "statement_timeout", text: "How long a statement may take; 0 is for ever."},
 	{name: "temp_file_limit", text: "How much disk space a statement may use for temporary files; -1 is no limit."},

@@ -147,6 +147,9 @@ func (a *applier) apply(b *batch, jobs []diskJob, bytes int) error {
 		a.mark(b, jobs[i].owner, w.Seq)
 		a.cost += jobs[i].cost
 		sync = sync || !w.Lazy
+		if len(w.Entries) > 0 {
+			d.headroom.appended(b.began)
+		}
 	}
 	d.health.applying.begin(b.began)
 	pending, err := a.store(&jobs[0], sync)

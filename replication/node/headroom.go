@@ -18,6 +18,8 @@ type headroom struct {
 
 	rate  atomic.Int64 // bytes a second that the last window allows each reader
 	until atomic.Int64 // when that ends
+
+	quietAt atomic.Int64 // when Node.Appending turns false
 }
 
 const (
@@ -44,6 +46,15 @@ func (h *headroom) wrote(now replication.Time, writes, bytes int) {
 	h.until.Store(int64(now.Add(3 * headroomWindow)))
 	h.since, h.writes, h.bytes = now, 0, 0
 }
+
+// quietAfter is how long after its last entry a node expects more.
+const quietAfter = time.Second
+
+// Appending reports whether the node has stored entries within the last quietAfter.
+func (n *Node) Appending() bool { return int64(n.config.Clock.Now()) < n.disk.headroom.quietAt.Load() }
+
+// appended notes a write with entries.
+func (h *headroom) appended(now replication.Time) { h.quietAt.Store(int64(now.Add(quietAfter))) }
 
 // pause is how long a background reader should pause after so many bytes.
 func (h *headroom) pause(now replication.Time, bytes int) time.Duration {

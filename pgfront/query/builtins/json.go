@@ -89,6 +89,11 @@ func access(find func(j *datum.JSON, key Value) *datum.JSON, asText bool) Fn2 {
 				return v, nil
 			}
 		}
+		if key.Kind() == datum.KindArray {
+			if v, ok := datum.PathOfText(doc, key.Array().Elems, asText); ok {
+				return v, nil
+			}
+		}
 		j, err := jsonOf(c.Types[0], doc)
 		if err != nil {
 			return Value{}, err
@@ -435,7 +440,7 @@ func changed(v []Value, create, insert, after bool) (Value, error) {
 func jsonFunctions() map[string]any {
 	m := map[string]any{
 		"jsonb_contains":   bool2(jsonbContains),
-		"jsonb_contained":  bool2(func(a, b Value) bool { return jsonContains(b.JSON(), a.JSON()) }),
+		"jsonb_contained":  bool2(func(a, b Value) bool { return jsonbContains(b, a) }),
 		"jsonb_exists":     bool2(jsonbHasKey),
 		"jsonb_exists_any": hasKeys(false), "jsonb_exists_all": hasKeys(true),
 		"jsonb_concat": Fn2(jsonConcat), "jsonb_delete_idx": Fn2(deleteIndex),

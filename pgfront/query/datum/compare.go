@@ -2,6 +2,7 @@ package datum
 
 import (
 	"cmp"
+	"encoding/binary"
 	"strings"
 )
 
@@ -210,10 +211,7 @@ func AppendKey(buf []byte, typ OID, v Value) []byte {
 }
 
 func appendIntKey(buf []byte, n int64) []byte {
-	for shift := 0; shift < 64; shift += 8 {
-		buf = append(buf, byte(n>>shift))
-	}
-	return buf
+	return binary.LittleEndian.AppendUint64(buf, uint64(n))
 }
 
 func appendSizedKey(buf []byte, s string) []byte {

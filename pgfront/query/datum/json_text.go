@@ -48,6 +48,13 @@ func (v Value) JSONText() (text string, ok bool) {
 	return (*jsonText)(v.ptr).text, true
 }
 
+// DropTree frees the tree of a jsonb that is held as text. It is built again if it is needed.
+func (v Value) DropTree() {
+	if _, ok := v.JSONText(); ok {
+		(*jsonText)(v.ptr).tree = nil
+	}
+}
+
 // appendJSONB prints a jsonb.
 func appendJSONB(buf []byte, v Value) []byte {
 	if text, ok := v.JSONText(); ok {
@@ -62,9 +69,33 @@ func MemberOfText(doc Value, key string, asText bool) (v Value, ok bool) {
 	if !ok {
 		return Null, false
 	}
-	switch member, ok := printedMember(text, key); {
-	case !ok || member == "" || asText && member == "null":
-		return Null, ok
+	member, ok := printedMember(text, key)
+	if !ok {
+		return Null, false
+	}
+	return printedValue(member, asText)
+}
+
+// PathOfText is MemberOfText for #> and #>>. A path through an array needs the tree.
+func PathOfText(doc Value, path []Value, asText bool) (v Value, ok bool) {
+	text, ok := doc.JSONText()
+	for i := 0; i < len(path) && ok && text != ""; i++ {
+		if path[i].IsNull() || text[0] == '[' {
+			return Null, false
+		}
+		text, ok = printedMember(text, path[i].Str())
+	}
+	if !ok {
+		return Null, false
+	}
+	return printedValue(text, asText)
+}
+
+// printedValue returns a result of printedMember as jsonb or as text. ok is false if the tree is needed.
+func printedValue(member string, asText bool) (v Value, ok bool) {
+	switch {
+	case member == "" || asText && member == "null":
+		return Null, true
 	case !asText:
 		return new(jsonText).set(member), true
 	case member[0] != '"':
@@ -89,24 +120,50 @@ func TextHasKey(doc Value, key string) (has, ok bool) {
 // TextContains is @> for a jsonb that is held as text. ok is false if the tree is needed.
 func TextContains(doc Value, want *JSON) (contains, ok bool) {
 	text, ok := doc.JSONText()
-	if !ok || text[0] != '{' || want.Kind != JSONObject {
+	if !ok || want.Kind < JSONArray { // at the top, an array contains a scalar too
 		return false, false
 	}
+	return printedContains(text, want)
+}
+
+// printedHasMembers is printedContains for an object.
+func printedHasMembers(text string, want *JSON) (has, ok bool) {
 	for i, key := range want.Keys {
 		member, ok := printedMember(text, key)
 		if !ok || member == "" {
 			return false, ok
 		}
-		if same, ok := printedEquals(member, want.Elems[i]); !ok || !same {
+		if contains, ok := printedContains(member, want.Elems[i]); !ok || !contains {
 			return false, ok
 		}
 	}
-	return true, true
+	return text[0] == '{', true
 }
 
-// printedEquals compares a text of AppendJSON with a scalar. ok is false if the text cannot tell.
-func printedEquals(text string, want *JSON) (same, ok bool) {
+// printedHasElement reports whether some element of a printed array contains want.
+func printedHasElement(text string, want *JSON) (has, ok bool) {
+	for at := 1; at < len(text)-1; {
+		end := printedEnd(text, at)
+		if contains, ok := printedContains(text[at:end], want); !ok || contains {
+			return contains, ok
+		}
+		at = end + len(", ")
+	}
+	return false, true
+}
+
+// printedContains reports whether a text of AppendJSON has the kind of want, and contains it. ok is false if the text
+// cannot tell.
+func printedContains(text string, want *JSON) (contains, ok bool) {
 	switch want.Kind {
+	case JSONObject:
+		return printedHasMembers(text, want)
+	case JSONArray:
+		contains, ok = text[0] == '[', true
+		for i := 0; i < len(want.Elems) && contains && ok; i++ {
+			contains, ok = printedHasElement(text, want.Elems[i])
+		}
+		return contains, ok
 	case JSONNull:
 		return text == "null", true
 	case JSONBool:
@@ -122,7 +179,7 @@ func printedEquals(text string, want *JSON) (same, ok bool) {
 			return false, text[0] != '-' && !isDigit(text[0])
 		}
 		order, ok := CompareSmall(&d, want.Number)
-		return order == 0, ok
+		return ok && order == 0, ok || d.Negative != want.Number.Negative && !want.Number.IsZero()
 	}
 	return false, false
 }
@@ -160,11 +217,7 @@ func printedEnd(text string, at int) int {
 	for depth := 0; at < len(text); at++ {
 		switch text[at] {
 		case '"':
-			for at++; at < len(text) && text[at] != '"'; at++ {
-				if text[at] == '\\' {
-					at++
-				}
-			}
+			at = closingQuote(text, at)
 		case '{', '[':
 			depth++
 		case '}', ']':
@@ -179,4 +232,17 @@ func printedEnd(text string, at int) int {
 		}
 	}
 	return len(text)
+}
+
+// closingQuote returns the position of the quote that ends the string which opens at a position.
+func closingQuote(text string, at int) int {
+	if n := strings.IndexByte(text[at+1:], '"'); n >= 0 && text[at+n] != '\\' {
+		return at + 1 + n
+	}
+	for at++; at < len(text) && text[at] != '"'; at++ {
+		if text[at] == '\\' {
+			at++
+		}
+	}
+	return at
 }

@@ -122,6 +122,9 @@ func (v Value) Bytes() []byte {
 	return unsafe.Slice((*byte)(v.ptr), int(v.num))
 }
 
+// IsSmallNumeric reports whether v is a numeric whose digits are known to fit into 64 bits, without a look at them.
+func (v Value) IsSmallNumeric() bool { return v.kind == KindNumeric && v.num != 0 }
+
 // IsTrue says whether a boolean is true, and not false or null.
 func (v Value) IsTrue() bool { return v.kind == KindBool && v.num != 0 }
 

@@ -1,0 +1,69 @@
+package query
+
+import "github.com/walle-log/walle/pgfront/query/datum"
+
+// firstOfEachKey feeds the sorter of DISTINCT ON. Of the rows with one key, it keeps only the one that sorts first, so
+// time and memory depend on the number of keys. When the sorter writes a run to a file, the keys are forgotten, and the
+// distinctNode above removes the duplicates between runs.
+type firstOfEachKey struct {
+	*rowSorter
+	on      []*column
+	places  map[string]int // of each key's row in rowSorter.rows
+	numbers map[int64]int  // likewise for a key that is one whole number, which saves encoding it
+	key     []byte
+}
+
+// placeSize is about the memory for a key's place, beside the key.
+const placeSize = 48
+
+func newFirstOfEachKey(s *rowSorter, on []expr) *firstOfEachKey {
+	d := &firstOfEachKey{rowSorter: s, places: map[string]int{}, numbers: map[int64]int{}}
+	for _, e := range on {
+		d.on = append(d.on, e.(*column))
+	}
+	return d
+}
+
+func (d *firstOfEachKey) offer(row []Value) error {
+	if len(d.rows) == 0 {
+		clear(d.places)
+		clear(d.numbers)
+	}
+	place := d.placeOf(row)
+	if place == len(d.rows) {
+		d.rows = append(d.rows, sorted{row: datum.CloneRow(row)}) // no arena, which would keep replaced values
+		return d.grow(datum.RowSize(row) + placeSize + int64(len(d.key)))
+	}
+	kept := d.rows[place].row
+	if d.compareRows(row, kept) >= 0 {
+		return nil
+	}
+	growth := int64(0)
+	for i, v := range row {
+		if v.Kind() != datum.KindInt || kept[i].Kind() != datum.KindInt {
+			growth += v.Size() - kept[i].Size()
+			v = v.Clone()
+		}
+		kept[i] = v
+	}
+	return d.grow(growth)
+}
+
+// placeOf returns the place of the row's key. A new key gets the place after the last row.
+func (d *firstOfEachKey) placeOf(row []Value) (place int) {
+	var known bool
+	if v := row[d.on[0].index]; len(d.on) == 1 && v.Kind() == datum.KindInt {
+		if place, known = d.numbers[v.Int()]; !known {
+			place, d.numbers[v.Int()] = len(d.rows), len(d.rows)
+		}
+		return place
+	}
+	d.key = d.key[:0]
+	for _, c := range d.on {
+		d.key = datum.AppendKey(d.key, c.t, row[c.index])
+	}
+	if place, known = d.places[string(d.key)]; !known {
+		place, d.places[string(d.key)] = len(d.rows), len(d.rows)
+	}
+	return place
+}

@@ -1,0 +1,13 @@
+package main
+
+// scanMutants make the fast paths of queries change an answer.
+func scanMutants() []mutant {
+	const rests = "a query returns what a plain scan does"
+	compared := test{"pgfront", "^TestFastPathsMatchPlainScan$"}
+	return []mutant{
+		{name: "a part that has failed counts as read", dir: "pgfront/query/parallel", file: "part.go",
+			rests: rests, test: test{"pgfront/query/parallel", "^TestScan$"}, old: "ok := false", new: "ok := true"},
+		{name: "a hint passes DISTINCT ON another column", dir: "pgfront/query", file: "pushdown_hint.go",
+			rests: rests, test: compared, old: "n.on == nil || h.isAmong(n.on)", new: "true"},
+	}
+}

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"slices"
+
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -35,6 +37,9 @@ func prefilterOf(e expr, f *frame) (p relation.Prefilter, ok bool) {
 	if col := bareColumn(c.left); col != nil && c.name == "=" && equalByBytes(c.left.typ(), c.right.typ()) {
 		return relation.Prefilter{Column: col.index, Kind: relation.PrefilterWhole, Text: value.Str()}, true
 	}
+	if col, text := excerptOf(c, value); col != nil {
+		return relation.Prefilter{Column: col.index, Kind: relation.PrefilterExcerpt, Text: text}, true
+	}
 	if p.Op, ok = prefilterComparisons[c.ints]; !ok {
 		return p, false
 	}
@@ -54,6 +59,37 @@ func prefilterOf(e expr, f *frame) (p relation.Prefilter, ok bool) {
 		return p, ofPair(&p, left, f)
 	}
 	return p, false
+}
+
+// excerptOf reads doc @> value and doc ->> key = value. It returns the column of the document, and a text without which
+// the document cannot satisfy the condition. For any other condition, the column is nil.
+func excerptOf(c *call2, value Value) (*column, string) {
+	doc := documentOf(c.left)
+	switch {
+	case doc == nil || large(value):
+	case c.name == "@>" && c.right.typ() == datum.JSONBOID:
+		return doc, value.JSON().Excerpt()
+	case c.name == "=" && equalByBytes(c.left.typ(), c.right.typ()):
+		if quoted := datum.AppendJSONString(nil, value.Str()); len(quoted) == len(value.Str())+len(`""`) { // no escapes
+			return doc, value.Str()
+		}
+	}
+	return nil, ""
+}
+
+// documentOf returns the jsonb column of which e selects a part, in a way that cannot fail; else nil.
+func documentOf(e expr) *column {
+	switch e := e.(type) {
+	case *column:
+		if e.t == datum.JSONBOID {
+			return e
+		}
+	case *call2:
+		if slices.Contains([]string{"->", "->>", "#>", "#>>"}, e.name) && isConstantOrParam(e.right) {
+			return documentOf(e.left)
+		}
+	}
+	return nil
 }
 
 // equalByBytes reports whether values of two types are equal just if their bytes are.

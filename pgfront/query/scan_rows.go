@@ -139,7 +139,7 @@ func (it *scanRows) nextRow(ctx context.Context) bool {
 		}
 		var pass Value
 		if filter != nil && err == nil {
-			if pass, err = filter.eval(f); err != nil && it.prefiltersNull() {
+			if pass, err = filter.eval(f); err != nil && it.failsPrefilter() {
 				continue
 			}
 		}
@@ -154,10 +154,13 @@ func (it *scanRows) nextRow(ctx context.Context) bool {
 	return false
 }
 
-// prefiltersNull reports whether the row has null in the column of a prefilter. A relation leaves out most such rows, but
-// not the first of a page. AND goes on after a null, and its error must not depend on where pages and parts begin.
-func (it *scanRows) prefiltersNull() bool {
-	return slices.ContainsFunc(it.spec.Prefilters, func(p relation.Prefilter) bool { return it.f.row[p.Column].IsNull() })
+// failsPrefilter reports whether the row fails a prefilter whose condition may be null for it. A relation leaves out most
+// such rows, but not the first of a page. AND goes on after a null, and its error must not depend on where pages begin.
+func (it *scanRows) failsPrefilter() bool {
+	return slices.ContainsFunc(it.spec.Prefilters, func(p relation.Prefilter) bool {
+		v := it.f.row[p.Column]
+		return v.IsNull() || (p.Kind == relation.PrefilterExcerpt && !p.Admits(v))
+	})
 }
 
 // wanted tells whether the row is of a span and not from between two. It takes the row out of its

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// partsPerReader lets a reader go on while the session has not taken its last part yet.
-	partsPerReader = 2
+	// partsPerReader lets a reader go on while the session has not taken its last parts yet.
+	partsPerReader = 3
 	// partsPerTurn is how many parts a worker reads before it returns to the pool, so that other scans get workers too,
 	// and its processor is free for whatever has arrived from the network.
 	partsPerTurn = 16

@@ -1,6 +1,10 @@
 package relation
 
-import "github.com/walle-log/walle/pgfront/query/datum"
+import (
+	"strings"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
 
 // Prefilter is a condition on one column, as simple as most filters over streams are. A relation that
 // stores its rows in another form applies it before it makes values of a row, and skips the rows that fail.
@@ -10,7 +14,7 @@ type Prefilter struct {
 	N      int64 // the divisor of PrefilterRemainder, the position of PrefilterByte
 	Op     Comparison
 	Value  int64
-	Text   string // that a text or bytea is equal to, for PrefilterWhole
+	Text   string // for PrefilterWhole and PrefilterExcerpt
 }
 
 // PrefilterKind says what of a column is compared.
@@ -22,6 +26,7 @@ const (
 	PrefilterLength                         // of a bytea
 	PrefilterByte                           // of a bytea that is long enough
 	PrefilterWhole                          // a text, bytea or uuid; Op is Equal
+	PrefilterExcerpt                        // a jsonb, whose printed form must have Text somewhere
 )
 
 // Comparison is an operator that compares a number with Prefilter.Value.
@@ -45,6 +50,9 @@ func (p *Prefilter) Admits(v datum.Value) bool {
 		return p.Passes(v.Int())
 	case p.Kind == PrefilterWhole:
 		return v.Str() == p.Text
+	case p.Kind == PrefilterExcerpt:
+		text, printed := v.JSONText()
+		return !printed || strings.Contains(text, p.Text)
 	case p.Kind == PrefilterRemainder:
 		return p.Passes(v.Int() % p.N)
 	case p.Kind == PrefilterLength:

@@ -39,6 +39,7 @@ func fileName(cmd *cobra.Command) string {
 }
 
 func page(cmd *cobra.Command) string {
+	cmd.InitDefaultVersionFlag() // cobra adds it only to the command that runs
 	flags := flagList(cmd.LocalFlags()) + flagList(cmd.InheritedFlags())
 	var commands strings.Builder
 	for _, sub := range subcommands(cmd) {

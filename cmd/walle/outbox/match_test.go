@@ -57,9 +57,10 @@ func TestNeededColumns_Slow(t *testing.T) {
 				o.walle.run(c.later)
 				o.insert(2, 2)
 			}
+			o.start("--dry-run").fails(1, says)
 			p.fails(1, `has column "A b"`, says)
 			o.walle.want("SELECT count(*) FROM @ WHERE n = 2", "0")
-			o.start("--dry-run").fails(1, says).followHint()
+			p.followHint()
 			o.drain()
 		})
 	}

@@ -18,8 +18,8 @@ type consumer struct {
 	Lag, Parked                                  *int64
 	Workers, Unfinished, Waiting                 *int64
 	Delayed, Scheduled                           *int64
-	InFlight                                     *int64     `json:"in_flight"`
-	NextDueAt                                    *time.Time `json:"next_due_at"`
+	InFlight                                     *int64 `json:"in_flight"`
+	NextDueAt                                    string `json:"next_due_at"`
 	Hold                                         bool
 	AckedAt                                      *time.Time `json:"acked_at"`
 }
@@ -32,6 +32,16 @@ func (c consumer) Overdue() *int64 {
 		return c.Lag
 	}
 	return new(max(0, *c.Unfinished-orZero(c.Scheduled)))
+}
+
+// NextDue returns nil if no entry is due within a century. Programs write "never" as a year that a time.Duration cannot
+// reach, or that has too many digits for the JSON form of a time.Time.
+func (c consumer) NextDue() *time.Time {
+	due, err := time.Parse(time.RFC3339, c.NextDueAt)
+	if err != nil || due.After(time.Now().AddDate(100, 0, 0)) {
+		return nil
+	}
+	return &due
 }
 
 // Blocked counts the entries that wait behind a parked entry of their key: the unfinished ones in no other state.

@@ -102,12 +102,13 @@ func onlyNames(args []string, hasDatabase bool) error {
 
 // runStatements has the exit codes of psql -c.
 func runStatements(cmd *cobra.Command, cluster client.Flags, sources []query.Source) error {
-	statements, err := query.Read(sources, cmd.InOrStdin())
+	warn := output.Warner(cmd)
+	statements, err := query.Read(sources, cmd.InOrStdin(), warn)
 	if err != nil {
 		return err
 	}
 	var running query.Statement
-	warn := output.Warner(cmd)
+	cluster.Hints = true // such as the ALTER for a value that a definition has kept
 	cfg, err := cluster.PsqlConfig(func(notice string) { warn(running.Place() + notice) })
 	if err != nil {
 		return &exit.Error{Code: exitNoConnection, Err: err}

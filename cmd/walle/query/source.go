@@ -26,11 +26,14 @@ func RegisterSources(flags *pflag.FlagSet, list *[]Source) {
 }
 
 // Read returns the statements of all sources.
-func Read(sources []Source, stdin io.Reader) (all []Statement, err error) {
+func Read(sources []Source, stdin io.Reader, warn func(string)) (all []Statement, err error) {
 	for _, source := range sources {
 		statements, err := source.read(stdin)
 		if err != nil {
 			return nil, err
+		}
+		if len(statements) == 0 { // a failed walle schema leaves such a file
+			warn(source.Argument + " has no statements")
 		}
 		all = append(all, statements...)
 	}

@@ -69,11 +69,11 @@ type expiry struct {
 }
 
 // findExpiry is called before the limits change, because the trim follows at once.
-func findExpiry(ctx context.Context, s Session, name string, r state.Retention) (x expiry) {
+func findExpiry(ctx context.Context, s Session, name string, r state.Retention, timeout time.Duration) (x expiry) {
 	if r.Age <= 0 && r.Bytes <= 0 {
 		return x
 	}
-	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	e := s.Cluster().Engine
 	d, _, err := s.Cluster().Catalog.Stream(ctx, name)
@@ -112,7 +112,7 @@ func findExpiry(ctx context.Context, s Session, name string, r state.Retention) 
 
 // mayExpire reports whether a limit would remove entries of d now, or whether that cannot be ruled out.
 func mayExpire(ctx context.Context, s Session, d state.Desc, limit state.Retention) bool {
-	x := findExpiry(ctx, s, d.Name, limit)
+	x := findExpiry(ctx, s, d.Name, limit, 10*expiryTimeout) // the answer decides, so a busy node gets more time
 	unmeasured := s.MustOwn(d) != nil || (limit.Bytes > 0 && d.Archives() && x.of > 0)
 	return x.entries > 0 || x.uncounted || unmeasured
 }

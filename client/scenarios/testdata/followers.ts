@@ -52,6 +52,7 @@ for (let i = 0; i < 2; i++) {
   deepEqual(await take(quick, 12), range(tail + 1, (tail += 12)));
 }
 deepEqual(await take(slow, 24), range(tail - 23, tail));
+await take(stuck, 1);
 
 // A trim overtakes a follower that does not read, and not one whose key is quiet. The key's name does not matter.
 await admin.execute("ALTER STREAM events RENAME COLUMN k TO customer");
@@ -60,7 +61,7 @@ for (const follower of [keyed[1], quick, slow]) deepEqual(await take(follower, 1
 await admin.execute(`SET strict = off; TRIM STREAM events TO ${tail}`);
 await admin.publish("events", { customer: 1 });
 deepEqual(await quiet, [tail + 2]);
-await rejects(stuck.next(), Trimmed);
+await rejects(take(stuck, 3), Trimmed); // neither its page nor the feed has kept all those megabytes
 
 // A visitor leaves while its response waits for an entry.
 const response = Readable.from(web.follow("events", { key: 1 }));

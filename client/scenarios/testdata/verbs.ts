@@ -128,6 +128,14 @@ void suite("verbs", { concurrency: true }, () => {
     await rejects(client.query("SELECT $1, $2", [1]), { code: "08P01" });
   });
 
+  void test("a former definition keeps the longer retention, and says so", async () => {
+    await client.query("CREATE OR ALTER STREAM mails (id text) WITH (retention = '90d')");
+    const definition = "CREATE OR ALTER STREAM mails (id text, kind text) WITH (retention = '1d')";
+    match(JSON.stringify(await client.query(`EXPLAIN ${definition}`)), /kind/);
+    match(JSON.stringify((await client.execute(definition)).warnings), /retention/);
+    deepEqual(await client.query("SELECT kind FROM mails"), []);
+  });
+
   void test("a position passes through text", () => {
     const position = { entryId: 2n ** 62n, term: 3n, stream: -5n };
     deepEqual(parsePosition(formatPosition(position)), position);

@@ -23,7 +23,7 @@ class HandlerFailed extends Error {}
 class Turn<R> {
   readonly lease: RenewedLease;
   readonly #session: Session;
-  readonly #pager = new Pager();
+  readonly #pager = new Pager(1); // more rows might close the session in every turn, if they are huge
   #unacknowledged?: bigint; // the last entry that was handled
   #acknowledgedAt = now();
 

@@ -9,6 +9,11 @@ import type { Position } from "./types.js";
 /** How many entries one statement searches for a key. A node whose index is behind has to scan them in time. */
 const MAX_SEARCH = 1n << 20n;
 
+type Hints = {
+  announced?: bigint; // an entry of which a notification has told
+  described?: Stream; // by another follower, after this one has asked for its page
+};
+
 /**
  * A position in a stream, which advances page by page, on any session. So the node keeps nothing for a slow reader, and
  * each page has the present columns. The reads are linearizable, so a node that is cut off from its peers fails them,
@@ -19,7 +24,7 @@ export class Cursor {
   stream?: Stream; // at the last check
   key?: { text: string; comparable: string }; // from the first check on
   #fromOldest: boolean;
-  readonly #pager = new Pager();
+  readonly #pager = new Pager(16);
 
   constructor(readonly name: string, after?: Position, readonly givenKey?: unknown) {
     const { entryId, term = 0n, stream = 0n } = after ?? { entryId: 0n };
@@ -32,15 +37,16 @@ export class Cursor {
     if (to.entryId > this.at.entryId) [this.at, this.#fromOldest] = [to, false];
   }
 
-  /** Returns the next page. It only checks the position, unless the last check or `announced` tells of more entries. */
-  async next(session: Session, budget: number, announced = 0n): Promise<Page> {
+  /** Returns the next page. It only checks the position, unless the last check or a hint tells of more entries. */
+  async next(session: Session, budget: number, { announced = 0n, described }: Hints): Promise<Page> {
     await session.open();
     try {
       const known = this.stream;
       const behind = known && (this.at.entryId < known.tail || this.at.entryId < announced);
       const page = behind ? await this.#read(session, known, budget) : undefined;
       await session.open(); // rows far beyond the budget close the session
-      await this.#check(session); // afterwards, so that it covers a recovery or a rename just before the read
+      // The check comes afterwards, so that it covers a recovery or a rename just before the read.
+      await this.#check(session, described && !page ? described : await describe(session, this.name));
       if (page?.after.entryId !== this.at.entryId || known?.key !== this.stream?.key) return emptyPage(this.at);
       this.advance(page.end);
       return page;
@@ -90,12 +96,13 @@ export class Cursor {
   }
 
   /** Throws unless the stream continues the position. */
-  async #check(session: Session): Promise<void> {
-    const found = await describe(session, this.name);
+  async #check(session: Session, found: Stream): Promise<void> {
     const { first, tail, fingerprint } = found;
     const { term, stream } = this.at;
     const entryId = this.#fromOldest ? first - 1n : this.at.entryId;
-    if (stream && stream !== fingerprint) throw this.#diverged("was recreated or restored");
+    if (stream && stream !== fingerprint) {
+      throw this.#diverged("was recreated or restored (after an erasure, see docs/guide/erase.md for how to go on)");
+    }
     if (entryId > tail) throw this.#diverged(`ends at entry ${tail}, before the position ${entryId}`);
     if (entryId + 1n < first) {
       throw new Trimmed(`stream "${this.name}" begins at entry ${first}, and entry ${entryId + 1n} is needed`);

@@ -115,7 +115,7 @@ export class Feed {
   async #run(listener: Listener, cursor: Cursor): Promise<void> {
     const read = async (): Promise<Page> => {
       await listener.open(); // before the read, so that no entry falls between the two
-      return cursor.next(listener.session, MAX_PAGE_BYTES, BigInt(listener.take() ?? 0));
+      return cursor.next(listener.session, MAX_PAGE_BYTES, { announced: BigInt(listener.take() ?? 0) });
     };
     while (!this.ended) {
       const page = await listener.session.nodes.persist(read, () => this.ended);

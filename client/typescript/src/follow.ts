@@ -10,11 +10,12 @@
 
 import type { Cursor } from "./cursor.js";
 import { Feed } from "./feed.js";
-import { clamp } from "./lease.js";
+import { clamp, now } from "./lease.js";
 import type { Nodes } from "./nodes.js";
 import { entryIdOf, type FullPosition, MAX_PAGE_BYTES, type Page, toEntry } from "./page.js";
 import { Pool } from "./pool.js";
-import { PATIENCE } from "./session.js";
+import { PATIENCE, type Session } from "./session.js";
+import type { Stream } from "./stream.js";
 import type { Entry } from "./types.js";
 
 const READERS = 3;
@@ -25,6 +26,7 @@ const ALL_PAGES_BYTES = 32 << 20;
 class Hub {
   followers = 0;
   #feed?: Feed;
+  #described?: Stream; // after a restart, one description serves all the followers that have lined up before it
   readonly #readers: Pool;
   #idle?: NodeJS.Timeout;
 
@@ -40,9 +42,17 @@ class Hub {
   /** Reads one follower's next page. It keeps the session through failures, so that only a few followers retry. */
   async read(cursor: Cursor, signal: AbortSignal): Promise<Page | undefined> {
     if (signal.aborted) return undefined;
+    let asked = now();
+    const attempt = async (session: Session): Promise<Page> => {
+      const described = this.#described && this.#described.asked > asked ? this.#described : undefined;
+      asked = now();
+      const page = await cursor.next(session, this.budget, { described });
+      this.#described = cursor.stream;
+      return page;
+    };
     try {
       return await this.#readers.borrow({ timeoutMs: Infinity, patience: PATIENCE, signal }, (session) =>
-        this.nodes.persist(() => cursor.next(session, this.budget), () => signal.aborted),
+        this.nodes.persist(() => attempt(session), () => signal.aborted),
       );
     } catch (error) {
       if (error !== signal.reason) throw error;

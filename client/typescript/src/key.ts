@@ -5,14 +5,22 @@ import type { Session } from "./session.js";
 import type { Stream } from "./stream.js";
 import { encode, NUMERIC, TIMESTAMPTZ, VARCHAR } from "./values.js";
 
+const typeNames = new Map<string, string>(); // they are the same in all clusters
+
+async function typeName(session: Session, oid: number, modifier: number): Promise<string> {
+  const sql = `SELECT format_type(${oid}, ${modifier}) AS name`;
+  if (!typeNames.has(sql)) typeNames.set(sql, (await session.query<{ name: string }>(sql))[0]!.name);
+  return typeNames.get(sql)!;
+}
+
 /** Returns the node's text for the key that a row with this value gets, after the column's casts and rounding. */
 export async function storedKey(session: Session, stream: Stream, value: unknown): Promise<string> {
   if (stream.key === null) throw new WalleError(`stream "${stream.name}" has no key`);
   const { dataTypeID: oid, dataTypeModifier: modifier } = stream.columns.get(stream.key)!;
   const parameter = encode(value, oid, `key "${stream.key}"`);
-  const [type] = await session.query<{ name: string }>("SELECT format_type($1, $2) AS name", [oid, modifier]);
+  const type = await typeName(session, oid, modifier);
   // A cast to varchar(n) would cut a long text down to another key. The column cuts only spaces.
-  const cast = oid === VARCHAR ? `greatest($1::text::${type!.name}::text, rtrim($1::text))` : `$1::${type!.name}`;
+  const cast = oid === VARCHAR ? `greatest($1::text::${type}::text, rtrim($1::text))` : `$1::${type}`;
   return (await session.scan(`SELECT ${cast}`, [parameter], Infinity)).rows[0]![0]!;
 }
 

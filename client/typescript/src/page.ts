@@ -33,7 +33,11 @@ export function toEntry<R>({ fields }: RawRows, raw: RawRow, stream: bigint): En
 
 /** Chooses how many rows to ask for. Pages grow while they are quick and small, and have one row after a failure. */
 export class Pager {
-  #limit = 1;
+  #limit: number;
+
+  constructor(firstLimit: number) {
+    this.#limit = firstLimit;
+  }
 
   /** Runs the statement that sql returns for a limit. `whole` tells that neither limit nor budget has cut the rows. */
   async read(

@@ -1,5 +1,6 @@
 import type { FieldDef } from "pg";
 import { isOpaque, kindOf } from "./json.js";
+import { now } from "./lease.js";
 import { Temporary } from "./nodes.js";
 import type { Session } from "./session.js";
 import type { Row } from "./types.js";
@@ -15,6 +16,7 @@ const DESCRIBE = `SELECT name, stream_id::bigint AS id, first_entry_id AS first,
 
 /** The stream that a name has meant at one moment. */
 export interface Stream {
+  asked: number; // a time before that moment
   name: string;
   id: bigint;
   fingerprint: bigint; // unlike the id, it does not repeat in other clusters
@@ -34,12 +36,13 @@ export function quote(name: string): string {
 }
 
 export async function describe(session: Session, name: string): Promise<Stream> {
+  const asked = now();
   const { fields } = await session.execute(`SELECT * FROM ${quote(name)} WHERE entry_id < 0`);
-  const [row] = await session.query<Omit<Stream, "columns">>(DESCRIBE, [name]);
+  const [row] = await session.query<Omit<Stream, "asked" | "columns">>(DESCRIBE, [name]);
   if (!row) throw new Temporary(`"${name}" is not listed in walle.streams`);
   const columns = new Map(fields.map((field) => [field.name, field]));
   if (row.key !== null && !columns.has(row.key)) throw new Temporary(`the key of "${name}" has just changed`);
-  return { ...row, columns };
+  return { ...row, asked, columns };
 }
 
 export function toRows(rows: object | object[]): Row[] {

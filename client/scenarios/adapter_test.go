@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"os/signal"
 	"strconv"
@@ -40,7 +41,10 @@ func TestMain(m *testing.M) {
 			a.lines <- strings.Fields(in.Text())
 		}
 	}()
-	verbs := map[string]func(context.Context) error{"publish": a.publish, "lead": a.lead, "follow": a.follow, "work": a.work}
+	verbs := map[string]func(context.Context) error{
+		"publish": a.publish, "lead": a.lead, "follow": a.follow, "key": a.followKey, "observe": a.observe,
+		"consume": a.consume, "queue": a.queue, "work": a.work,
+	}
 	err = verbs[os.Args[2]](ctx)
 	if ctx.Err() != nil {
 		err = nil
@@ -118,7 +122,15 @@ func (a adapter) lead(ctx context.Context) error {
 }
 
 func (a adapter) follow(ctx context.Context) error {
-	for e, err := range a.Follow(ctx, a.name, client.Position{Entry: a.args[0], Term: a.args[1], Stream: a.args[2]}) {
+	return show(a.Follow(ctx, a.name, client.Position{Entry: a.args[0], Term: a.args[1], Stream: a.args[2]}))
+}
+
+func (a adapter) followKey(ctx context.Context) error {
+	return show(a.FollowKey(ctx, a.name, a.args[0], client.Position{}))
+}
+
+func show(entries iter.Seq2[client.Entry, error]) error {
+	for e, err := range entries {
 		if err != nil {
 			return err
 		}
@@ -130,8 +142,52 @@ func (a adapter) follow(ctx context.Context) error {
 	return nil
 }
 
+func (a adapter) observe(ctx context.Context) error {
+	for leader, err := range a.Observe(ctx, a.name) {
+		switch {
+		case err != nil:
+			return err
+		case leader.Term == 0:
+			fmt.Println("nobody")
+		default:
+			fmt.Println("leader", leader.Term)
+		}
+	}
+	return nil
+}
+
+func (a adapter) consume(ctx context.Context) error {
+	return a.Consume(ctx, a.name, client.ConsumeOptions{Lease: 3 * time.Second}, func(ctx context.Context, e client.Entry) error {
+		var k string
+		var n int64
+		report(e.Scan(&k, &n), "entry", e.Entry)
+		return spend(ctx, k, n)
+	})
+}
+
+func (a adapter) queue(ctx context.Context) error {
+	q := a.Queue(a.name)
+	for line := range a.lines {
+		var changed []int64
+		var err error
+		switch line[0] {
+		case "pause":
+			err = q.Pause(ctx)
+		case "resume":
+			err = q.Resume(ctx)
+		case "cancel":
+			changed, err = q.Cancel(ctx, number(line[1]))
+		case "retry":
+			changed, err = q.Retry(ctx, number(line[1]))
+		}
+		report(err, "changed", len(changed))
+	}
+	return nil
+}
+
 func (a adapter) work(ctx context.Context) error {
-	return a.Work(ctx, a.name, client.WorkOptions{Handlers: 4, Grace: 2 * time.Second}, handle)
+	limit := time.Duration(a.args[0]) * time.Millisecond
+	return a.Work(ctx, a.name, client.WorkOptions{Handlers: 4, Grace: 2 * time.Second, TimeLimit: limit}, handle)
 }
 
 func handle(ctx context.Context, e client.Entry) error {
@@ -151,8 +207,12 @@ func handle(ctx context.Context, e client.Entry) error {
 	case "crash":
 		os.Exit(1)
 	}
+	return spend(ctx, k, n)
+}
+
+func spend(ctx context.Context, k string, ms int64) error {
 	select {
-	case <-time.After(time.Duration(n) * time.Millisecond):
+	case <-time.After(time.Duration(ms) * time.Millisecond):
 		fmt.Println("finished", k)
 		return nil
 	case <-ctx.Done():

@@ -9,8 +9,13 @@
 //	URL publish S                       K N [idempotent] published ID
 //	URL lead S LEASE_MS                 K N              leading TAIL TERM, appended ID, deposed
 //	URL follow S [ENTRY TERM STREAM]                     entry ID K N TERM STREAM
-//	URL work C                                           job K ATTEMPT ID, finished K, interrupted K
+//	URL key S N                                          the same, for the key N
+//	URL observe S                                        leader TERM, nobody
+//	URL consume C                                        entry ID, finished K, interrupted K
+//	URL queue C                         CONTROL [ID]     changed COUNT
+//	URL work C [LIMIT_MS]                                job K ATTEMPT ID, finished K, interrupted K
 //
 // A worker has four handlers and a grace of two seconds. A job takes N milliseconds, unless its K is fail, park,
-// postpone or crash. An error is printed as "error KIND", and the orderly end after SIGTERM as "stopped".
+// postpone or crash. So does an entry of consume, whose lease is 3 s. A CONTROL is pause, resume, cancel or retry.
+// An error is printed as "error KIND", and the orderly end after SIGTERM as "stopped".
 package scenarios

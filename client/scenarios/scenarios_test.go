@@ -197,6 +197,60 @@ var scenarios = map[string]func(*scene){
 		w.stop()
 		w.said("job", 2)
 	},
+	"work is limited and controlled": func(s *scene) {
+		s.sql(shared, workers, "INSERT INTO @s VALUES ('endless', 3600000), ('cancelled', 0)")
+		q := s.start("queue")
+		q.ask("pause", "changed 0")
+		s.await("SELECT state FROM walle.consumers WHERE name = '@c'", "paused")
+		w := s.start("work", "300")
+		q.ask("cancel 2", "changed 1")
+		s.network.loss.Store(&loss{marker: "RESUME"})
+		q.ask("resume", "changed 0")
+		w.expect("job endless 2")
+		w.expect("interrupted endless")
+		s.await("SELECT state, attempts, error LIKE '%time limit%' FROM walle.deliveries "+
+			"WHERE consumer = '@c' AND entry_id = 1", "parked 2 t")
+		q.ask("retry 1", "changed 1")
+		w.expect("job endless 1")
+		w.said("job cancelled", 0)
+	},
+	"consume goes on at the stored position": func(s *scene) {
+		s.sql(shared, "CREATE CONSUMER @c ON @s", "INSERT INTO @s VALUES ('a', 0), ('b', 0), ('endless', 3600000)")
+		s.network.loss.Store(&loss{marker: "ACK CONSUMER"})
+		first := s.start("consume")
+		s.await(position, "2")
+		second := s.start("consume")
+		first.stop()
+		second.expect("entry 3")
+		second.said("finished", 0)
+		s.sql("ALTER CONSUMER @c RESTART FROM 2")
+		second.expect("interrupted endless")
+		second.expect("entry 2")
+		s.sql("DROP CONSUMER @c")
+		second.expect("error 42704")
+	},
+	"follow takes a key": func(s *scene) {
+		s.sql(owned+" WITH (writers = 'any', key = 'n')", "INSERT INTO @s VALUES ('a', 7), ('b', 70)")
+		f := s.start("key", "7")
+		f.expect("entry 1 a 7")
+		s.sql("INSERT INTO @s VALUES ('c', 70), ('d', 7)")
+		f.expect("entry 4 d 7")
+		f.stop()
+		f.said("entry", 2)
+	},
+	"observe sees leaders come and go": func(s *scene) {
+		s.sql(owned)
+		s.network.loss.Store(&loss{marker: "LISTEN"})
+		o := s.start("observe")
+		o.expect("nobody")
+		l := s.start("lead", "60000")
+		l.expect("leading 0")
+		o.expect("leader")
+		l.stop()
+		o.expect("nobody")
+		s.sql("DROP STREAM @s")
+		o.expect("error 42P01")
+	},
 	"work skips no trimmed job": func(s *scene) {
 		s.sql(shared, workers, "INSERT INTO @s VALUES ('a', 0), ('b', 0)", "TRIM STREAM @s TO 2")
 		s.start("work").expect("error Trimmed")

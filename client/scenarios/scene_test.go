@@ -145,7 +145,7 @@ func (s *scene) script(name string, args ...string) *program {
 // start runs the adapter.
 func (s *scene) start(verb string, args ...string) *program {
 	name := s.stream
-	if verb == "work" {
+	if verb == "work" || verb == "consume" || verb == "queue" {
 		name += " c"
 	}
 	return s.script("adapter", append([]string{s.network.url, verb, name}, args...)...)

@@ -59,10 +59,24 @@ def handle(job: walle.Job) -> None:
             raise walle.Postpone(0.2)
         case "crash":
             os._exit(1)
-    if not job.sleep(job.row["n"] / 1000):
-        say("interrupted", k)
+    spend(job)
+
+
+def consume(entry: walle.Delivery) -> None:
+    say("entry", entry.entry_id)
+    spend(entry)
+
+
+def spend(task: walle.Job | walle.Delivery) -> None:
+    if not task.sleep(task.row["n"] / 1000):
+        say("interrupted", task.row["k"])
         raise InterruptedError
-    say("finished", k)
+    say("finished", task.row["k"])
+
+
+def follow(after: walle.Position | None, key: str | None = None) -> None:
+    for e in client.follow(name, after, key=key, stop=stop):
+        say("entry", e.entry_id, e.row["k"], e.row["n"], e.position.term, e.position.stream)
 
 
 try:
@@ -74,10 +88,19 @@ try:
             threading.Thread(target=read_input, daemon=True).start()
             client.lead(name, lead, lease=int(args[0]) / 1000, stop=stop)
         case "follow":
-            for e in client.follow(name, walle.Position(*map(int, args)) if args else None, stop=stop):
-                say("entry", e.entry_id, e.row["k"], e.row["n"], e.position.term, e.position.stream)
+            follow(walle.Position(*map(int, args)) if args else None)
+        case "key":
+            follow(None, args[0])
+        case "observe":
+            for leader in client.observe(name, stop=stop):
+                say(f"leader {leader.term}" if leader else "nobody")
+        case "consume":
+            client.consume(name, consume, lease=3, stop=stop)
+        case "queue":
+            for control, *ids in map(str.split, sys.stdin):
+                say("changed", len(getattr(client.queue(name), control)(*map(int, ids)) or ()))
         case "work":
-            client.work(name, handle, handlers=4, grace=2, stop=stop)
+            client.work(name, handle, handlers=4, grace=2, time_limit=int(args[0]) / 1000 if args else None, stop=stop)
     say("stopped")
 except Exception as failure:  # noqa: BLE001
     report(failure)

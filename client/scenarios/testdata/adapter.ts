@@ -1,7 +1,9 @@
 // The adapter of the TypeScript package: see ../doc.go.
 
 import { createInterface } from "node:readline";
-import { type Claim, Client, type Job, Park, Postpone, stopOnSignals } from "walle-client";
+import {
+  type Claim, Client, type FollowOptions, type Job, type Lease, Park, Postpone, stopOnSignals,
+} from "walle-client";
 
 type Pair = { k: string; n: bigint };
 
@@ -26,28 +28,49 @@ async function lead(claim: Claim): Promise<void> {
 }
 
 async function handle(job: Job<Pair>): Promise<void> {
-  const { k, n } = job.row;
+  const { k } = job.row;
   say("job", k, job.attempt, job.entryId);
   if (k === "fail") throw new Error("bad \0\udcff '%s $1 bytes" + "é".repeat(5000));
   if (k === "park") throw new Park("hopeless");
   if (k === "postpone") throw new Postpone(200);
   if (k === "crash") process.exit(1);
-  const finished = await job.sleep(Number(n));
+  await spend(job, job.row);
+}
+
+async function spend(lease: Lease, { k, n }: Pair): Promise<void> {
+  const finished = await lease.sleep(Number(n));
   say(finished ? "finished" : "interrupted", k);
   if (!finished) throw new Error("interrupted");
 }
 
+async function follow(options: FollowOptions): Promise<void> {
+  for await (const e of client.follow<Pair>(name, { ...options, signal })) {
+    say("entry", e.entryId, e.row.k, e.row.n, e.position.term, e.position.stream);
+  }
+}
+
 const verbs: Record<string, () => Promise<void>> = {
   lead: () => client.lead(name, lead, { leaseMs: Number(args[0]), signal }),
-  work: () => client.work(name, handle, { handlers: 4, graceMs: 2000, signal }),
+  work: () =>
+    client.work(name, handle, { handlers: 4, graceMs: 2000, timeLimitMs: Number(args[0] ?? Infinity), signal }),
   async publish() {
     for await (const line of createInterface({ input: process.stdin })) await append(line).catch(report);
   },
   async follow() {
     const [entryId, term, stream] = args.map(BigInt);
-    const after = args.length ? { entryId, term, stream } : undefined;
-    for await (const e of client.follow<Pair>(name, { after, signal })) {
-      say("entry", e.entryId, e.row.k, e.row.n, e.position.term, e.position.stream);
+    await follow({ after: args.length ? { entryId, term, stream } : undefined });
+  },
+  key: () => follow({ key: args[0] }),
+  consume: () =>
+    client.consume<Pair>(name, (e) => (say("entry", e.entryId), spend(e, e.row)), { leaseMs: 3000, signal }),
+  async observe() {
+    for await (const leader of client.observe(name, { signal })) say(leader ? `leader ${leader.term}` : "nobody");
+  },
+  async queue() {
+    for await (const line of createInterface({ input: process.stdin })) {
+      const [[control, id], queue] = [line.split(" "), client.queue(name)];
+      const changed = await (id ? queue[control as "cancel"](BigInt(id)) : queue[control as "pause"]());
+      say("changed", changed?.length ?? 0);
     }
   },
 };

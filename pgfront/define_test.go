@@ -113,7 +113,7 @@ func TestDefinitionsRoundTrip(t *testing.T) {
 		ALTER STREAM "a; 'b'" DROP gone, ALTER n TYPE bigint, ALTER x TYPE numeric(9,3), ADD j jsonb DEFAULT '{"a":1}';
 		CREATE STREAM keyed ("K" text) WITH (writers = 'any', key = 'K', retries = 'row');
 		CREATE CONSUMER later ON "a; 'b'" WITH (readers = 'any', due = 'at', timeout = '90s', max_attempts = 2, retry_for = '1d',
-			retry_delay = '5ms', max_retry_delay = '1h', max_in_flight = 7, paused) WHERE t IN ('x''', E'\n');
+			retry_delay = '5ms', max_retry_delay = '1h', max_in_flight = 7) WHERE t IN ('x''', E'\n');
 		CREATE CONSUMER loose ON keyed WITH (readers = 'any', ordered = false, replicas = 1);
 		CREATE CONSUMER "One" ON keyed WITH (hold, lease = '1s');
 		ALTER STREAM keyed OWNER TO anna; ALTER CONSUMER loose OWNER TO zoe; GRANT USAGE ON CONSUMER loose TO anna, public;
@@ -142,6 +142,10 @@ func TestDefinitionsRoundTrip(t *testing.T) {
 			}
 			if err != nil {
 				t.Fatal(err)
+			}
+			exec(t, conn, "ALTER CONSUMER later PAUSE")
+			if schemaOf(t, conn) != dump {
+				t.Error("a pause has become part of the definition")
 			}
 			return dump, observed + row
 		}

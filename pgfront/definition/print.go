@@ -21,6 +21,10 @@ func createText(snapshot *state.Snapshot, d state.Desc) string {
 	if s.Lease != s.DefaultLease() { // ALTER can leave max_lease below the lease, which CREATE refuses
 		s.Lease = d.ClaimLease()
 	}
+	if s.hasWorkers() { // a file with an operator's pause would stop the workers again in every deployment
+		s.Consumer = new(*s.Consumer)
+		s.Consumer.Workers = s.workers().With(state.Retries{}, state.Flow{Paused: state.Off})
+	}
 	return "CREATE OR ALTER " + noun(s.CreateRequest) + " " + s.text()
 }
 

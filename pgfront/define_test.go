@@ -79,6 +79,18 @@ func TestDefineAtOnce(t *testing.T) {
 	})
 }
 
+// If the former definition brought a renamed column back, its readers would silently get nulls.
+func TestDefineAfterRename(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.Version9).connect(0)
+		const former = "CREATE OR ALTER STREAM s (email text)"
+		exec(t, conn, former, "ALTER STREAM s RENAME COLUMN email TO address", former)
+		if got := schemaOf(t, conn); strings.Contains(got, "email") {
+			t.Error(got)
+		}
+	})
+}
+
 // An older node could not read the entry. The way that the error recommends must lead to the stated definition.
 func TestDefineAtVersion8(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/replication"
@@ -22,6 +23,26 @@ const nameChangesMax = 4096
 
 // NameChanges lists the most recent changes, the oldest first. The caller must not change them.
 func (s *Snapshot) NameChanges() []NameChange { return s.nameChanges }
+
+// ColumnKnownAs returns the index of the column of d that has a name, or else of the last one that has lost the name by
+// RENAME, or -1. Unless the stream is shared, a former name is known only while it is among the NameChanges.
+func (s *Snapshot) ColumnKnownAs(d Desc, name string) int {
+	if i := d.Schema.Index(name); i >= 0 || d.Schema == nil || name == "" {
+		return i
+	}
+	for _, former := range d.FormerColumns {
+		if former.Name == name {
+			return former.Index
+		}
+	}
+	for _, c := range slices.Backward(s.nameChanges) {
+		isColumn := c.Column > 0 && c.Column <= len(d.Schema.Columns) // the snapshot may be newer than d
+		if c.ID == d.ID && c.From == name && isColumn {
+			return c.Column - 1
+		}
+	}
+	return -1
+}
 
 // noteName records that e has renamed a stream, or dropped it if to is "".
 func (f *Fold) noteName(e *replication.Entry, d *Desc, to string) {

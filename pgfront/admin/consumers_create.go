@@ -47,6 +47,10 @@ func readConsumerRequest(
 	if err != nil {
 		return req, err
 	}
+	snapshot := s.Cluster().Catalog.Snapshot()
+	if _, exists := snapshot.Consumer(stmt.Consumer); exists && stmt.OrAlter {
+		stmt = withPresentNames(*stmt, snapshot, stream)
+	}
 	if req, err = readConsumer(ctx, s, stmt, stream); err != nil {
 		return req, err
 	}
@@ -58,6 +62,28 @@ func readConsumerRequest(
 	}
 	req.From = from
 	return req, nil
+}
+
+// withPresentNames replaces the former names of columns in WHERE and due. An existing consumer follows its columns
+// through a RENAME, so the statement that has created it still means the same.
+func withPresentNames(stmt sql.CreateConsumer, snapshot *state.Snapshot, stream state.Desc) *sql.CreateConsumer {
+	present := func(name string) string {
+		if i := snapshot.ColumnKnownAs(stream, name); i >= 0 && !stream.Schema.Columns[i].Dropped {
+			return stream.Schema.Columns[i].Name
+		}
+		return name
+	}
+	if stmt.Filter != nil {
+		stmt.Filter = new(*stmt.Filter)
+		stmt.Filter.Column = present(stmt.Filter.Column)
+	}
+	stmt.Options = slices.Clone(stmt.Options)
+	for i, opt := range stmt.Options {
+		if opt.Name == "due" {
+			stmt.Options[i].Value = present(opt.Value)
+		}
+	}
+	return &stmt
 }
 
 func consumerCreation(ctx context.Context, s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest) *creation {

@@ -65,7 +65,7 @@ func (c *comparison) compareKey() {
 	}
 	name := stated.Columns[stated.Key-1].Name
 	switch key, keyed := present.KeyIndex(); {
-	case !keyed || key != present.Index(name) && key != c.formerIndex(name):
+	case !keyed || key != c.snapshot.ColumnKnownAs(c.desc, name):
 		c.note(Impossible, columnFact(name, "is not its key"), reason)
 	case stated.IsUnique() && !present.IsUnique():
 		c.note(Impossible, columnFact(name, "is not unique"), reason)
@@ -74,23 +74,13 @@ func (c *comparison) compareKey() {
 	}
 }
 
-// formerIndex returns the index of the column that has lost a name by RENAME, or -1. Only shared streams remember that.
-func (c *comparison) formerIndex(name string) int {
-	for _, former := range c.desc.FormerColumns {
-		if former.Name == name {
-			return former.Index
-		}
-	}
-	return -1
-}
-
 // compareMissing handles a stated column that the stream lacks, and reports whether it is to be added.
 func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column) bool {
 	diff := c.columnChange(def, sql.AddColumn, "is missing", "ADD COLUMN "+columnText(wants))
 	dropped := slices.ContainsFunc(c.desc.Schema.Columns, func(has state.Column) bool { return has.Name == def.Name })
 	needsValues := wants.NotNull && wants.Default == nil
 	switch {
-	case dropped || c.formerIndex(def.Name) >= 0:
+	case dropped || c.snapshot.ColumnKnownAs(c.desc, def.Name) >= 0:
 		diff.Verdict, diff.Fact = Kept, columnFact(def.Name, "was dropped or renamed")
 		diff.Reason = "A former version of the program must not bring it back."
 		if c.desc.Shared || needsValues { // ALTER would refuse it

@@ -52,7 +52,7 @@ type Differences []Difference
 // Compare returns the differences between a statement and d, which is in the snapshot. For a consumer, the caller
 // has checked that both read the same stream, with the same WHERE and due.
 func Compare(stated Stated, snapshot *state.Snapshot, d state.Desc) Differences {
-	c := comparison{stated: stated, desc: d, present: presentOf(snapshot, d), follows: snapshot.Inherited(d)}
+	c := comparison{stated: stated, snapshot: snapshot, desc: d, present: presentOf(snapshot, d), follows: snapshot.Inherited(d)}
 	c.compareColumns()
 	c.compareOptions()
 	c.comparePlacement()
@@ -61,11 +61,12 @@ func Compare(stated Stated, snapshot *state.Snapshot, d state.Desc) Differences 
 
 // comparison is one call of Compare.
 type comparison struct {
-	stated  Stated
-	desc    state.Desc
-	present subject
-	follows state.Follows
-	found   Differences
+	stated   Stated
+	snapshot *state.Snapshot
+	desc     state.Desc
+	present  subject
+	follows  state.Follows
+	found    Differences
 }
 
 // alter returns the ALTER statement with an action.
@@ -95,6 +96,9 @@ func (c *comparison) compareOptions() {
 			continue
 		case o.class == fixed:
 			diff = Difference{Verdict: Impossible, Fact: fact, Reason: "That option cannot be changed."}
+		case o.name == "lease" && c.exceedsMaxLease():
+			diff.Verdict, diff.Reason = Kept, "That lease exceeds the present max_lease."
+			diff.Alter = c.alter("SET (" + assignment + ", max_lease = " + durationText(c.stated.Request.Lease, unset) + ")")
 		default:
 			if diff.Reason = c.lossBy(o.name); diff.Reason != "" {
 				diff.Verdict = Kept
@@ -102,6 +106,12 @@ func (c *comparison) compareOptions() {
 		}
 		c.found = append(c.found, diff)
 	}
+}
+
+// exceedsMaxLease reports whether the stated lease is above a max_lease that the statement leaves as it is.
+func (c *comparison) exceedsMaxLease() bool {
+	stated := c.stated.Request
+	return stated.MaxLease == 0 && c.desc.MaxLease > 0 && stated.Lease > c.desc.MaxLease
 }
 
 // lossBy says how the stated value of an option could lose entries, or returns "".

@@ -11,6 +11,8 @@ func definitionMutants() []mutant {
 			old: "f.checkAltered(old, &c.Altered); err != nil", new: "f.checkAltered(old, &c.Altered); false"},
 		{name: "define: new columns are not awaited", dir: "catalog/state", file: "define.go", rests: whole, test: folds,
 			old: "out.Pending == nil", new: "false"},
+		{name: "define: a renamed column comes back", dir: "pgfront/definition", file: "columns.go", rests: harmless,
+			test: test{"pgfront", "^TestDefineAfterRename$"}, old: "c.snapshot.ColumnKnownAs(c.desc, def.Name) >= 0", new: "false"},
 		{name: "define: a retention is shortened", dir: "pgfront/definition", file: "compare.go", rests: harmless,
 			test: test{"pgfront", "^TestDefineAtOnce$"}, old: "wants > 0 && wants < has", new: "false"},
 	}

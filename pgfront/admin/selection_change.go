@@ -41,10 +41,30 @@ func errOtherSelection(s Session, stated state.CreateRequest, d, stream state.De
 		verb = "CREATE CONSUMER IF NOT EXISTS "
 	}
 	stated.Name = siblingName(snapshot, d, &asked)
-	stated.Consumer = &state.Consumer{Hold: stated.Consumer.Hold, Workers: &asked}
+	asked.Due, asked.Ordered = has.Due, has.Ordered // the statement need not repeat them, and no ALTER could add them
+	stated.Consumer = &state.Consumer{Hold: stated.Consumer.Hold || has.Due != 0, Workers: &asked}
+	if other := otherSelector(snapshot, stream, stated); other != "" {
+		err.Hint += fmt.Sprintf(" If consumer \"%s\" does the same work, leave out the new values that it selects already.", other)
+	}
 	err.Hint += " Add a consumer for only the new values, which gets their earlier entries too: " +
 		verb + definition.ConsumerText(stated, stream) + ";"
 	return err
+}
+
+// otherSelector returns the name of another consumer whose WHERE has a value of the proposed one, or "". Only the user
+// knows whether that consumer is a sibling under a name of their own choice.
+func otherSelector(snapshot *state.Snapshot, stream state.Desc, proposed state.CreateRequest) string {
+	wanted := proposed.Consumer.Workers.Filter
+	isWanted := func(value string) bool { return slices.Contains(wanted.Values, value) }
+	for c := range snapshot.ConsumersOf(stream.ID) {
+		if c.Name == proposed.Name || !c.HasWorkers() {
+			continue
+		}
+		if f := c.Consumer.Workers.Filter; f != nil && f.Column == wanted.Column && slices.ContainsFunc(f.Values, isWanted) {
+			return c.Name
+		}
+	}
+	return ""
 }
 
 // valuesBeyond returns the filter for what f selects and other does not, or nil if that is nothing. A nil other

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/plural"
@@ -69,17 +70,22 @@ type expiry struct {
 }
 
 // findExpiry is called before the limits change, because the trim follows at once.
-func findExpiry(ctx context.Context, s Session, name string, r state.Retention, timeout time.Duration) (x expiry) {
+func findExpiry(ctx context.Context, s Session, name string, r state.Retention) (x expiry) {
 	if r.Age <= 0 && r.Bytes <= 0 {
 		return x
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
 	defer cancel()
-	e := s.Cluster().Engine
 	d, _, err := s.Cluster().Catalog.Stream(ctx, name)
 	if err != nil || s.MustOwn(d) != nil { // the change reports it
 		return x
 	}
+	return measureExpiry(ctx, s, d, r)
+}
+
+// measureExpiry checks no privilege, and waits until ctx ends.
+func measureExpiry(ctx context.Context, s Session, d state.Desc, r state.Retention) (x expiry) {
+	e := s.Cluster().Engine
 	if r.Bytes > 0 && !d.Extent().Empty() { // only the store has the size of each object
 		return expiry{uncounted: true, archived: fmt.Sprintf("The limit applies to the archived entries %d to %d, which take %s.",
 			d.Archived.First, d.Archived.Last.ID, plural.Count(d.Archived.Bytes, "byte", "bytes"))}
@@ -110,10 +116,21 @@ func findExpiry(ctx context.Context, s Session, name string, r state.Retention, 
 	return x
 }
 
-// mayExpire reports whether a limit would remove entries of d now, or whether that cannot be ruled out.
-func mayExpire(ctx context.Context, s Session, d state.Desc, limit state.Retention) bool {
-	x := findExpiry(ctx, s, d.Name, limit, 10*expiryTimeout) // the answer decides, so a busy node gets more time
-	unmeasured := s.MustOwn(d) != nil || (limit.Bytes > 0 && d.Archives() && x.of > 0)
+// mayExpire reports whether a limit would remove entries of a stream now, or whether that cannot be ruled out. A role that
+// neither owns nor reads the stream must not learn the age or the size of its entries, and always gets true.
+func mayExpire(ctx context.Context, s Session, stmt sql.Statement, d state.Desc, limit state.Retention) bool {
+	ctx, cancel := context.WithTimeout(ctx, 10*expiryTimeout) // the answer decides, so a busy node gets more time
+	defer cancel()
+	var needs rights.Privileges
+	if s.MustOwn(d) != nil {
+		needs = rights.Select
+	}
+	d, err := s.FindStream(ctx, stmt, sql.Name{Name: d.Name}, needs)
+	if err != nil {
+		return true
+	}
+	x := measureExpiry(ctx, s, d, limit)
+	unmeasured := limit.Bytes > 0 && d.Archives() && x.of > 0
 	return x.entries > 0 || x.uncounted || unmeasured
 }
 

@@ -249,7 +249,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	if err := checkRetention(ctx, s, name, a.Retention); err != nil {
 		return err
 	}
-	expired := findExpiry(ctx, s, name, a.Retention, expiryTimeout)
+	expired := findExpiry(ctx, s, name, a.Retention)
 	d, err := s.Cluster().Catalog.Statements.AlterStream(ctx, a)
 	if err == nil {
 		reportOptions(ctx, s, d, set, a, expired)

@@ -92,6 +92,15 @@ class Follow(Scene):
         self.fill(1)
         self.assertEqual(next(self.client.follow(self.name)).row, {"n": 1})
 
+    async def test_errors_stay_with_their_followers(self):
+        self.create(key="n")
+        self.fill(3)
+        options = [{"key": "x"}, {"key": 2}, {"after": (9,)}, {}, {"after": (1, 99)}, {"after": (2,)}] * 5
+        calls = (take(self.aio.follow(self.name, **option), 1) for option in options)
+        results = await asyncio.gather(*calls, return_exceptions=True)
+        found = [result[0] if isinstance(result, list) else type(result).__name__ for result in results]
+        self.assertEqual(found, ["InvalidTextRepresentation", 2, "Diverged", 1, "Diverged", 3] * 5)
+
     def test_key_is_not_cut(self):
         self.create("k varchar(1)", key="k")
         self.fill(1)

@@ -11,67 +11,21 @@ import threading
 from collections import deque
 from concurrent.futures import Future
 from contextlib import closing
-from typing import NamedTuple
 from weakref import WeakValueDictionary
 
+from ._batch import Batch, Request
 from ._errors import Diverged, Temporary, Trimmed, Unavailable
 from ._lease import now
 from ._pool import Pool
 from ._reader import Entry, Page, Position, Reader
 from ._session import Backoff, Nodes, Session, retry
 from ._threads import Threads, settle, spawn
-from ._values import comparable
+from ._window import Window
 
 BACKLOG_SESSIONS = 2  # for all streams of a client
-WINDOW_PAGES, WINDOW_BYTES = 256, 8 << 20
 CHECK_EVERY = 4  # seconds after which an idle feed checks that its node has a majority, and the stream is the same
+BATCH_SIZE = 200  # requests
 LINGER = 2  # seconds for which a feed goes on without a request
-
-
-class Request(NamedTuple):
-    reader: Reader
-    answer: Future[list[Entry]]  # the follower cancels it when it leaves
-
-
-class Window:
-    """The latest pages of a stream, without a gap. Each has an index by key, in which None stands for all entries."""
-
-    def __init__(self, at: Position) -> None:
-        self.start = self.end = at
-        self.pages: deque[tuple[Page, dict[object, list[Entry]]]] = deque()
-        self.size = 0
-
-    def add(self, page: Page, key: str | None) -> None:
-        index: dict[object, list[Entry]] = {None: page.entries}
-        if key:
-            for entry in page.entries:
-                index.setdefault(comparable(entry.row[key]), []).append(entry)
-        self.pages.append((page, index))
-        self.end, self.size = page.end, self.size + page.size
-        while len(self.pages) > (WINDOW_PAGES if self.size <= WINDOW_BYTES else 1):
-            oldest, _ = self.pages.popleft()
-            self.start, self.size = oldest.end, self.size - oldest.size
-
-    def has_passed(self, at: Position) -> bool:
-        return at.stream == self.start.stream and at.entry_id < self.start.entry_id
-
-    def take(self, reader: Reader) -> list[Entry] | None:
-        """Advance a reader to its next entries, or else to the end. Return None if its position is not in here."""
-        at, known, unread = reader.at, self.end, []
-        for page, index in reversed(self.pages):
-            if page.end.entry_id <= at.entry_id:
-                break
-            seen = at.entry_id - page.after.entry_id
-            known = page.entries[seen - 1].position if seen > 0 else page.after
-            unread.append((page, index))
-        same_term = at.term == known.term or 0 in (at.term, known.term)
-        if (at.entry_id, at.stream) != (known.entry_id, known.stream) or not same_term:
-            return None
-        for page, index in reversed(unread):
-            reader.advance(page.end)
-            if entries := [entry for entry in index.get(comparable(reader.key), ()) if entry.entry_id > at.entry_id]:
-                return entries
-        return []
 
 
 class Feeds:
@@ -95,7 +49,8 @@ class Feed:
         self.lock = threading.Lock()  # guards the fields below
         self.window: Window | None = None  # while a thread runs follow_tail
         self.waiting: list[Request] = []  # for that thread's next page or check
-        self.backlog: deque[Request] = deque()  # the first is having its turn
+        self.backlog: deque[Request] = deque()
+        self.taking_turns = False
         self.used_at = now()
 
     def ask(self, reader: Reader) -> Future[list[Entry]]:
@@ -118,53 +73,59 @@ class Feed:
             # If a checked position is not in the window, the feed is behind, or has yet to notice a recovery.
             if entries is not None or just_checked:
                 return self.waiting.append(request)
-        if not self.backlog:
+        if not self.taking_turns:
             self.shared.threads.submit(self.take_turn)
+            self.taking_turns = True
         self.backlog.append(request)
 
     def take_turn(self, backoff: Backoff | None = None) -> None:
-        """Try once to read a page for the first request of the backlog, and arrange the next turn.
+        """Serve the first requests of the backlog, and arrange the next turn.
 
         After a failure, the turns have a backoff, and keep off the shared sessions so as not to hold up other streams.
         """
         with self.lock:
-            request, failure = self.backlog[0], None
+            first = [self.backlog.popleft() for _ in range(min(len(self.backlog), BATCH_SIZE))]
+        batch = Batch([request for request in first if not request.answer.cancelled()])
         try:
             with closing(Session(self.shared.nodes)) if backoff else self.shared.pool.borrow() as session:
-                self.read_for(request, session)
-        except Temporary as error:
-            failure = error
-        except Exception as error:  # noqa: BLE001 (the follower raises it)
-            settle(request.answer, error)
+                session.stopping = lambda: self.shared.pool.closed or all(request.answer.done() for request in first)
+                if not session.stopping():
+                    batch.read(session)
+                if batch.found_nothing and not self.window:
+                    session.close()  # a lone follower needs only one connection
+                    self.open_window(max(request.reader.at for request in batch.found_nothing))
+        except Exception as error:  # noqa: BLE001 (the followers raise it)
+            for request in first:
+                settle(request.answer, error)
         with self.lock:
-            self.backlog.popleft()
-            if failure:
-                self.backlog.append(request)
-                spawn(lambda: self.take_turn_after(failure, backoff or Backoff()))
+            self.requeue(batch)
+            self.taking_turns = bool(self.backlog)
+            if self.backlog and batch.failed:
+                spawn(lambda: self.take_turn_after(batch.failed.popitem()[1], backoff or Backoff()))
             elif self.backlog:
                 self.shared.threads.submit(self.take_turn)
+
+    def requeue(self, batch: Batch) -> None:
+        """Requests that had no turn keep their places, and those that have failed go last. The lock is held."""
+        for request in reversed(batch.requests):
+            if self.shared.pool.closed or request.answer.done():
+                settle(request.answer, [])
+            elif request in batch.found_nothing:
+                self.route(request, just_checked=request.reader.at_tail())
+            elif request in batch.failed:
+                self.backlog.append(request)
+            else:
+                self.backlog.appendleft(request)
 
     def take_turn_after(self, failure: Temporary, backoff: Backoff) -> None:
         backoff.wait(failure)
         self.take_turn(backoff)
 
-    def read_for(self, request: Request, session: Session) -> None:
-        reader, answer = request
-        session.stopping = lambda: self.shared.pool.closed or answer.cancelled()
-        if session.stopping():
-            return settle(answer, [])
-        wants_new_entries = reader.has_history()
-        entries = reader.next_page(session).entries
-        if entries or not wants_new_entries:
-            settle(answer, entries)
-            return
+    def open_window(self, at: Position) -> None:
         with self.lock:
-            if not self.window:
-                session.close()  # a lone follower needs only one connection
-                window, self.used_at = Window(reader.at), now()
-                spawn(lambda: self.follow_tail(window))
-                self.window = window
-            self.route(request, just_checked=reader.at_tail())
+            window, self.used_at = Window(at), now()
+            spawn(lambda: self.follow_tail(window))
+            self.window = window
 
     def is_unused(self) -> bool:
         with self.lock:
@@ -177,7 +138,7 @@ class Feed:
         try:
             with closing(session):
                 while True:
-                    page = retry(lambda: reader.next_page(session, CHECK_EVERY), self.is_unused)
+                    page = retry(lambda: reader.confirm(session, reader.fetch(session, CHECK_EVERY)), self.is_unused)
                     self.distribute(window, page, reader.stream.key if reader.stream else None)
         except Exception as error:  # noqa: BLE001 (the followers raise it)
             with self.lock:

@@ -1,6 +1,8 @@
 """Reads a stream page by page, so the node keeps nothing for a slow reader, and each page has the present columns."""
 
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, NamedTuple, Self
@@ -92,27 +94,40 @@ class Reader:
         if to.entry_id > self.at.entry_id:
             self.at, self.from_oldest = to, False
 
-    def next_page(self, session: Session, wait: int = 0) -> Page:
-        """Return the next page, which may be empty. At the tail, wait so many seconds for an entry."""
+    def fetch(self, session: Session, wait: int = 0) -> Page | None:
+        """Read a page for confirm, if there is one. At the tail, wait so many seconds for an entry."""
+        with self.using(session):
+            if self.stream and (not self.at_tail() or (wait and self.await_entry(session, wait))):
+                return self.read(session, self.stream)
+        return None
+
+    def confirm(self, session: Session, page: Page | None) -> Page:
+        """Check the position, and advance over the page. The result is empty if the page does not count.
+
+        The check comes after the read, so that it covers a recovery or a rename just before that.
+        """
+        with self.using(session):
+            before, stream = self.stream, self.check(session)
+        if not before or not page or page.after != self.at or before.key != stream.key:
+            return Page(self.at, self.at, [])
+        self.advance(page.end)
+        return page
+
+    @contextmanager
+    def using(self, session: Session) -> Iterator[None]:
+        """Open the session, and translate its errors."""
         session.open()
-        before, page = self.stream, None
         try:
-            if before and (not self.at_tail() or (wait and self.await_entry(session, wait))):
-                page = self.read(session, before)
-            stream = self.check(session)  # afterwards, so that it covers a recovery or a rename just before the read
+            yield
         except psycopg.Error as error:
             if sqlstate(error) == "42P01" and self.at.stream:
                 raise Diverged(f"stream {self.name!r} was dropped or renamed") from error
-            columns_changed = before and sqlstate(error) in ("42703", "42883")
+            columns_changed = self.stream and sqlstate(error) in ("42703", "42883")
             if not is_trimmed(error) and not columns_changed:
                 raise
             session.close()
             self.stream = None  # the check tells whether an entry that is needed has gone
             raise Temporary(error) from error
-        if not before or not page or page.after != self.at or before.key != stream.key:
-            return Page(self.at, self.at, [])
-        self.advance(page.end)
-        return page
 
     def await_entry(self, session: Session, seconds: int) -> bool:
         literal = quote(self.name).replace("'", "''")

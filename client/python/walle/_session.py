@@ -7,9 +7,9 @@ import socket
 import struct
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future, wait
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from typing import Any, TypeVar
 
 import psycopg
@@ -128,6 +128,7 @@ class Session:
         self.stream_id = 0  # the value of shared_stream_id
         self.conn: psycopg.Connection[DictRow] | None = None
         self.refusals = 0
+        self.answers: dict[object, psycopg.Cursor[DictRow]] | None = None  # see sharing_answers
 
     def open(self) -> None:
         """Connect to the preferred node, unless the session is open."""
@@ -192,6 +193,8 @@ class Session:
 
     def close(self) -> None:
         conn, self.conn = self.conn, None
+        if self.answers:
+            self.answers.clear()
         if conn:
             conn.close()
 
@@ -215,7 +218,26 @@ class Session:
         cursor = self.execute(sql, *params)
         return cursor.fetchall() if cursor.description else []
 
+    @contextmanager
+    def sharing_answers(self) -> Iterator[None]:
+        """Run equal queries only once, for callers that accept any answer from after the beginning of this block."""
+        self.answers = {}
+        try:
+            yield
+        finally:
+            self.answers = None
+
     def execute(self, sql: str, *params: object) -> psycopg.Cursor[DictRow]:
+        if self.answers is None or not all(type(param) in (int, str) for param in params):
+            return self._execute(sql, params)  # other values may be equal in Python, but not in SQL
+        cursor = self.answers.get((sql, params))
+        if cursor is None:
+            cursor = self.answers[sql, params] = self._execute(sql, params)
+        elif cursor.rownumber:
+            cursor.scroll(0, "absolute")
+        return cursor
+
+    def _execute(self, sql: str, params: tuple[object, ...]) -> psycopg.Cursor[DictRow]:
         """Run a statement. It gets a thread, because psycopg has no deadline, and hangs if it tries to cancel."""
         conn = self.conn
         assert conn, "the session is not open"

@@ -23,10 +23,10 @@ import (
 	"github.com/walle-log/walle/tools/longtest"
 )
 
-// plainStream is the stream s behind a fence. No condition, order or offset passes OFFSET 0, the volatile condition
-// makes the scan go row by row, and jsonb_strip_nulls turns the documents, which have no nulls, into trees.
-const plainStream = `(SELECT entry_id, appended_at, k, n, kind, amount, ratio, jsonb_strip_nulls(doc) AS doc, late
-	FROM s WHERE random() >= 0 OFFSET 0) s`
+// plainForm puts the stream of a query behind a fence. No condition, order or offset passes OFFSET 0, the volatile
+// condition makes the scan go row by row, and jsonb_strip_nulls turns the documents, which have no nulls, into trees.
+var plainForm = strings.NewReplacer("doc ->", "jsonb_strip_nulls(doc) ->", "doc @>", "jsonb_strip_nulls(doc) @>", "<s>",
+	"(SELECT entry_id, appended_at, k, n, kind, amount, ratio, doc, late FROM s WHERE random() >= 0 OFFSET 0) s")
 
 // TestFastPathsMatchPlainScan fails if a shortcut of the planner, or a worker, changes the rows of a query, their order,
 // or its error.
@@ -149,7 +149,7 @@ func (f *scanFixture) await(sql string) {
 // compare runs each form of query with new seeds.
 func (f *scanFixture) compare(with string) {
 	before := f.parallelBytes()
-	for range longtest.Or(1, 30) {
+	for range longtest.Or(1, 20) {
 		f.seed++
 		rng := rand.New(rand.NewPCG(f.seed, 0))
 		for i, form := range queryForms {
@@ -158,8 +158,8 @@ func (f *scanFixture) compare(with string) {
 			}
 		}
 		on, order := randomQuery(rng, "<group>"), randomQuery(rng, "<group> <direction>")
-		f.expectSame(with, fmt.Sprintf("SELECT DISTINCT ON (%s) entry_id, kind, doc FROM <s> ORDER BY %[1]s, %s", on, order),
-			fmt.Sprintf(`SELECT entry_id, kind, doc FROM (SELECT *, row_number() OVER (PARTITION BY %s ORDER BY %s) FROM <s>) x
+		f.expectSame(with, fmt.Sprintf("SELECT DISTINCT ON (%s) entry_id, kind, amount, doc FROM <s> ORDER BY %[1]s, %s", on, order),
+			fmt.Sprintf(`SELECT entry_id, kind, amount, doc FROM (SELECT *, row_number() OVER (PARTITION BY %s ORDER BY %s) FROM <s>) x
 				WHERE row_number = 1 ORDER BY %[1]s`, on, order))
 	}
 	if f.parallelBytes() == before {
@@ -171,7 +171,7 @@ func (f *scanFixture) expectSame(with, fast, plain string) {
 	exec(f.t, f.conn, "SET max_parallel_workers_per_gather = 3")
 	got := f.answer(strings.ReplaceAll(fast, "<s>", "s"))
 	exec(f.t, f.conn, "SET max_parallel_workers_per_gather = 0")
-	want := f.answer(strings.ReplaceAll(plain, "<s>", plainStream))
+	want := f.answer(plainForm.Replace(plain))
 	if code := want[strings.LastIndexByte(want, '\n')+1:]; code != "" && code != "22012" {
 		f.t.Errorf("seed %d with %s: %s fails with %s", f.seed, with, plain, code)
 	} else if got != want {

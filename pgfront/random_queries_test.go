@@ -10,7 +10,7 @@ import (
 // brackets is replaced by one of queryWords, or by a number below it. <s> is the stream.
 var queryForms = []string{
 	"SELECT entry_id, kind, amount, doc FROM <s> WHERE <filter> ORDER BY entry_id <direction>",
-	"SELECT entry_id, n FROM <s> WHERE (<filter>) IS TRUE AND <failing>",
+	"SELECT entry_id, n FROM <s> WHERE CASE WHEN <filter> THEN <failing> END",
 	"SELECT count(*), sum(ratio), avg(amount), md5(string_agg(kind, '')) FROM <s> WHERE <filter> OR <filter>",
 	"SELECT <group>, count(*), sum(ratio), sum(amount), max(doc ->> 'name') FROM <s> GROUP BY 1",
 	"SELECT entry_id, doc FROM <s> ORDER BY <group> <direction>, amount <direction> LIMIT <30>",

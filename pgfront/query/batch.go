@@ -109,7 +109,7 @@ func (it *projectRows) Batch(ctx context.Context, most int) [][]Value {
 func pickSmall(columns []expr, row, out []Value) bool {
 	for i, c := range columns {
 		v := row[c.(*column).index]
-		if v.Kind() >= datum.KindNumeric && large(v) || len(v.Str()) > smallValue {
+		if (v.Kind() >= datum.KindNumeric && !v.IsSmallNumeric() && large(v)) || len(v.Str()) > smallValue {
 			return false
 		}
 		out[i] = v

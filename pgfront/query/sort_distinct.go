@@ -11,13 +11,15 @@ type firstOfEachKey struct {
 	places  map[string]int // of each key's row in rowSorter.rows
 	numbers map[int64]int  // likewise for a key that is one whole number, which saves encoding it
 	key     []byte
+
+	duplicates int // rows whose key was known; the others are in rowSorter.added
 }
 
 // placeSize is about the memory for a key's place, beside the key.
 const placeSize = 48
 
 func newFirstOfEachKey(s *rowSorter, on []expr) *firstOfEachKey {
-	d := &firstOfEachKey{rowSorter: s, places: map[string]int{}, numbers: map[int64]int{}}
+	d := &firstOfEachKey{rowSorter: s}
 	for _, e := range on {
 		d.on = append(d.on, e.(*column))
 	}
@@ -26,27 +28,27 @@ func newFirstOfEachKey(s *rowSorter, on []expr) *firstOfEachKey {
 
 func (d *firstOfEachKey) offer(row []Value) error {
 	if len(d.rows) == 0 {
-		clear(d.places)
-		clear(d.numbers)
+		d.places, d.numbers = nil, nil
+		if d.duplicates >= d.added/4 { // after a run with fewer, looking for them costs more than sorting them
+			d.places, d.numbers = map[string]int{}, map[int64]int{}
+		}
+	}
+	if d.places == nil {
+		return d.add(row)
 	}
 	place := d.placeOf(row)
 	if place == len(d.rows) {
-		d.rows = append(d.rows, sorted{row: datum.CloneRow(row)}) // no arena, which would keep replaced values
-		return d.grow(datum.RowSize(row) + placeSize + int64(len(d.key)))
+		kept := make([]Value, len(row)) // no arena, which would keep replaced values
+		d.rows = append(d.rows, sorted{kept, d.added})
+		d.added++
+		empty := datum.RowSize(kept) + placeSize + int64(len(d.key))
+		return d.grow(empty + datum.OverwriteRow(kept, row))
 	}
-	kept := d.rows[place].row
-	if d.compareRows(row, kept) >= 0 {
-		return nil
+	d.duplicates++
+	if kept := d.rows[place].row; d.compareRows(row, kept) < 0 {
+		return d.grow(datum.OverwriteRow(kept, row))
 	}
-	growth := int64(0)
-	for i, v := range row {
-		if v.Kind() != datum.KindInt || kept[i].Kind() != datum.KindInt {
-			growth += v.Size() - kept[i].Size()
-			v = v.Clone()
-		}
-		kept[i] = v
-	}
-	return d.grow(growth)
+	return nil
 }
 
 // placeOf returns the place of the row's key. A new key gets the place after the last row.

@@ -46,9 +46,11 @@ func CompareSmall(a, b *apd.Decimal) (order int, ok bool) {
 	if !okX || !okY || a.Negative != b.Negative {
 		return 0, false
 	}
-	scale := max(Scale(a), Scale(b))
-	x, okX = shiftSmall(x, scale-Scale(a))
-	y, okY = shiftSmall(y, scale-Scale(b))
+	if a.Exponent != b.Exponent {
+		scale := max(Scale(a), Scale(b))
+		x, okX = shiftSmall(x, scale-Scale(a))
+		y, okY = shiftSmall(y, scale-Scale(b))
+	}
 	if a.Negative {
 		x, y = y, x
 	}

@@ -167,6 +167,24 @@ func CloneRow(row []Value) []Value {
 	return kept
 }
 
+// OverwriteRow is CloneRow into kept, whose memory it reuses. kept must hold nulls or the result of an earlier call, and
+// nothing else may refer to its values. It returns by how much the memory of kept has grown.
+func OverwriteRow(kept, row []Value) (growth int64) {
+	for i, v := range row {
+		switch old := kept[i]; {
+		case v.ptr == nil && old.ptr == nil:
+			kept[i] = v
+		case v.IsSmallNumeric() && old.kind == KindNumeric:
+			old.Numeric().Set(v.Numeric())
+		case v.kind == KindNumeric: // Clone may share it
+			kept[i], growth = Numeric(new(apd.Decimal).Set(v.Numeric())), growth+v.Size()-old.Size()
+		default:
+			kept[i], growth = v.Clone(), growth+v.Size()-old.Size()
+		}
+	}
+	return growth
+}
+
 // Exceeds tells whether a list or document is made of more than n values, at any depth; a long
 // text counts as several. It looks no further than it must.
 func (v Value) Exceeds(n int) bool { return v.without(&n) }

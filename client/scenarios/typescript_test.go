@@ -16,6 +16,7 @@ func TestTypeScript_Slow(t *testing.T) {
 		"verbs":     {"dist/verbs.js"},
 		"followers": {"dist/followers.js", longtest.Or("30", "1000")},
 		"tls":       {"dist/tls.js", t.TempDir()},
+		"bundlers":  {"--conditions=module", "dist/bundlers.js"},
 		"jest":      {"jest/node_modules/.bin/jest", "--cacheDirectory", t.TempDir(), "--config", "jest/package.json"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -2,7 +2,8 @@
 
 import { match } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { createPrivateKey } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
 import { Client } from "walle-client";
 import { startNode } from "walle-client/testing";
 
@@ -20,7 +21,16 @@ const misnamed = secure.replace("127.0.0.1", "127.1"); // the same address, unde
 const user = { PGSSLCERT: "certs/user.walle.crt", PGSSLKEY: "certs/user.walle.key" };
 const trusting = { ...user, PGSSLROOTCERT: "certs/ca.crt" };
 const foreign = { ...user, PGSSLROOTCERT: "other/ca.crt" };
-const CASES: [string, Record<string, string>, RegExp][] = [
+
+// The variables may be meant for PostgreSQL, with a key that only libpq can open.
+const encryption = { type: "pkcs8", format: "pem", cipher: "aes-128-cbc", passphrase: "secret" } as const;
+writeFileSync("locked.key", createPrivateKey(readFileSync(user.PGSSLKEY)).export(encryption));
+const admin = new Client(`${secure}sslrootcert=certs/ca.crt&sslcert=${user.PGSSLCERT}&sslkey=${user.PGSSLKEY}`);
+await admin.execute("CREATE ROLE app LOGIN PASSWORD 'only-for-this-test'");
+admin.close();
+const withPassword = secure.replace("walle@", "app:only-for-this-test@");
+
+const CASES: [url: string, variables: Record<string, string>, want: RegExp, ssl?: boolean][] = [
   [secure, trusting, /^TLS$/],
   [secure, { ...trusting, PGSSLMODE: "verify-full" }, /^TLS$/],
   [`${secure}sslmode=require`, trusting, /^TLS$/],
@@ -29,6 +39,10 @@ const CASES: [string, Record<string, string>, RegExp][] = [
   [`${misnamed}sslmode=verify-ca`, trusting, /^TLS$/],
   [`${secure}sslmode=no-verify`, user, /^TLS$/],
   [`${secure}sslmode=require&uselibpqcompat=true`, user, /^TLS$/],
+  [`${secure}ssl=true`, trusting, /^TLS$/],
+  [`${withPassword}sslrootcert=certs/ca.crt`, { ...user, PGSSLKEY: "locked.key" }, /^TLS$/],
+  [`${secure}sslmode=no-verify&sslmode=verify-full`, user, /PGSSLROOTCERT/],
+  [`${misnamed}sslrootcert=certs/ca.crt`, { ...user, PGSSLMODE: "verify-ca" }, /does not match/],
   [secure, user, /PGSSLROOTCERT/],
   [`${secure}sslmode=prefer`, user, /PGSSLROOTCERT/],
   [`${secure}sslmode=require`, user, /PGSSLROOTCERT/],
@@ -43,10 +57,13 @@ const CASES: [string, Record<string, string>, RegExp][] = [
   [`${plain}sslmode=allow`, {}, /^plain$/],
   [`${plain}sslmode=require`, {}, /does not support SSL/],
   [`${plain}ssl=true`, { PGSSLMODE: "prefer" }, /does not support SSL/],
+  [`${plain}ssl=true&sslmode=prefer`, {}, /does not support SSL/],
+  [`${plain}sslmode=prefer`, {}, /does not support SSL/, true],
+  [`${plain}sslmode=disable&sslmode=require`, {}, /does not support SSL/],
 ];
-for (const [url, variables, want] of CASES) {
+for (const [url, variables, want, ssl] of CASES) {
   Object.assign(process.env, variables);
-  const client = new Client(url);
+  const client = new Client(url, { ssl });
   const got = await client.query("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()")
     .then(([row]) => (row.ssl ? "TLS" : "plain"), String);
   match(got, want, `${url} with ${JSON.stringify(variables)}: ${got}`);

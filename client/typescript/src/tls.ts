@@ -12,25 +12,27 @@ const MODES = ["disable", "prefer", "require", "verify-ca", "verify-full", "no-v
 
 /** Reports whether the two sides have not agreed on TLS, which another attempt would not change. */
 export const isTLSFailure = (error: unknown): boolean =>
-  /certificate|support SSL|sslnegotiation|(SSL|PEM|DECODER) routines|, open '/.test(String(error));
+  /certificate|support SSL|sslnegotiation|(SSL|PEM|DECODER|Provider|encoding) routines|, open '/.test(String(error));
 
 /** A node's URL and TLS settings. The URL takes precedence over the client's option, and that over the variables. */
 export class Endpoint {
   readonly #url: string; // without the parameters that are handled here
-  readonly #parameters: URLSearchParams;
+  readonly #parameters: Map<string, string>; // of a repeated parameter the last one counts, as in libpq
   readonly #option: SSL;
   readonly #mode?: string;
+  readonly #optional: boolean; // a node without TLS will do
   #warned = false;
 
   constructor(url: string, option: SSL, readonly warn: (message: string) => void) {
-    const given = (this.#parameters = new URL(url).searchParams);
-    const inURL = PARAMETERS.some((name) => given.get(name));
-    const inherited = MODES.find((mode) => mode === process.env.PGSSLMODE);
+    const given = (this.#parameters = new Map(new URL(url).searchParams));
+    const demanded = ["true", "1"].includes(given.get("ssl") ?? "");
+    const inURL = demanded || PARAMETERS.some((name) => given.get(name));
     const handled = new RegExp(`(?<=\\?(.*&)?)(${[...PARAMETERS, "ssl"].join("|")})=[^&]*`, "g");
     [this.#url, this.#option] = inURL ? [url.replace(handled, ""), undefined] : [url, option];
-    if (inURL) this.#mode = given.get("sslmode") || (inherited === "verify-ca" ? inherited : "verify-full");
+    if (inURL) this.#mode = given.get("sslmode") || "verify-full";
     else if (option !== undefined) this.#mode = option ? "verify-full" : "disable";
-    else this.#mode = inherited;
+    else this.#mode = MODES.find((mode) => mode === process.env.PGSSLMODE);
+    this.#optional = (this.#mode === "prefer" || this.#mode === "allow") && !demanded && !option;
   }
 
   /** Calls connect, and calls it again with other settings where the mode allows a second choice. */
@@ -39,8 +41,7 @@ export class Endpoint {
     try {
       await (this.#mode ? this.#encrypt(connect) : connect(this.#url, undefined));
     } catch (error) {
-      const optional = this.#mode === "prefer" || this.#mode === "allow";
-      if (optional && /does not support SSL/.test(String(error))) return connect(this.#url, false);
+      if (this.#optional && /does not support SSL/.test(String(error))) return connect(this.#url, false);
       if (!this.#mode && /TLS|no encryption/.test(String(error))) return this.#encrypt(connect);
       throw error;
     }

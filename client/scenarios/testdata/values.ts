@@ -33,12 +33,21 @@ class Secret {
     return this.#value;
   }
 }
+class Sealed {
+  readonly #value = 1;
+  open(): number {
+    return this.#value;
+  }
+}
+class Preferences {
+  validate(): void {}
+}
 const circle: Record<string, unknown> = {};
 circle.self = circle;
 const bytes = new TextEncoder().encode("-1234-");
 const LOST = [new Blob(["a"]), new Map([[1, 2]]), new Set([1]), new WeakMap(), Promise.resolve(1), /a/, new Error("a"),
   new URLSearchParams("a=1"), new Response("a"), Readable.from("a"), [1].values(), new Secret(), Symbol("a"),
-  new Date(NaN), circle];
+  new Date(NaN), circle, new (class extends Sealed {})()];
 
 const TABLE: [unknown, Expected][] = [
   ...["", "é😀", "\\x41", 'a"\\', "NULL", "12", "2026-03-29", "a".repeat(32)].map(string),
@@ -65,10 +74,12 @@ const TABLE: [unknown, Expected][] = [
   [new SharedArrayBuffer(1), { bytea: "\\x00" }],
   [new URL("app://a/b"), { ...scalar("app://a/b", '"app://a/b"'), bytea: hex('"app://a/b"') }],
   [{}, object("{}")],
+  [{ a: new Preferences() }, object('{"a":{}}')],
+  [{ a: new Float32Array([1.5]) }, object('{"a":{"0":1.5}}')],
   [{ days: 1, none: undefined }, object('{"days":1}')],
   [{ path: 'C:\\a"\n' }, object('{"path":"C:\\\\a\\"\\n"}')],
   [{ id: 2n ** 60n }, { ...json('{"id":1152921504606846976}'), bytea: hex('{"id":1152921504606846976}') }],
-  ...[() => 1, { a: NaN }, { a: [() => 1] }, { a: bytes.buffer }, { a: bytes }, ...LOST, ...LOST.map((a) => ({ a }))]
+  ...[() => 1, { a: NaN }, { a: [() => 1] }, { a: bytes.buffer }, ...LOST, ...LOST.map((a) => ({ a }))]
     .map((value): [unknown, Expected] => [value, {}]),
 ];
 

@@ -21,10 +21,16 @@ export function kindOf(value: unknown): string {
 export function isOpaque(value: object): boolean {
   const builtIn = [types.isNativeError, types.isMap, types.isSet, types.isPromise, types.isArrayBufferView];
   if (builtIn.some((is) => is(value)) || Symbol.asyncIterator in value) return true;
-  if (Object.keys(value).length) return false;
+  return !Object.keys(value).length && (Symbol.toStringTag in value || hidesState(value));
+}
+
+/** Reports whether one of an object's classes has getters, an iterator or private fields. Methods are no state. */
+function hidesState(value: object): boolean {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (!prototype || !Object.getPrototypeOf(prototype)) return false;
-  return Symbol.toStringTag in value || Reflect.ownKeys(prototype).length > 1; // more than a constructor
+  const hasGetters = Object.values(Object.getOwnPropertyDescriptors(prototype)).some((property) => "get" in property);
+  const hasPrivateFields = String(prototype.constructor).includes("this.#"); // only the source shows them
+  return hasGetters || hasPrivateFields || Symbol.iterator in prototype || hidesState(prototype);
 }
 
 /** Reports whether JSON.stringify would lose a value. Methods and undefined properties are no data. */
@@ -42,6 +48,7 @@ export function formatJSON(root: unknown, target: string, longNumbers: boolean):
     const value: unknown = types.isBoxedPrimitive(given) ? (given as object).valueOf() : given;
     if (longNumbers && original instanceof Decimal) return MARK + original.text;
     if (longNumbers && typeof value === "bigint") return `${MARK}${value}`;
+    if (original !== root && types.isTypedArray(value)) return value; // its JSON has each element, by index
     const isInvalidDate = value === null && types.isDate(original);
     if (!isInvalidDate && !isLost(value, original !== root && !Array.isArray(this))) return value;
     const advice = original instanceof Blob ? "pass await blob.arrayBuffer() to a bytea" : "convert it first";

@@ -51,7 +51,9 @@ export async function startNode({ program = process.env.WALLE_PROGRAM || "walle"
 
 async function servedAddress(stderr: Readable): Promise<string> {
   let log = "";
-  const address = (): string | undefined => /msg="node serves".* sql=(\S+) /.exec(log)?.[1];
+  // A new node serves a moment before it raises the cluster's version, which most statements need.
+  const address = (): string | undefined =>
+    log.includes("cluster_version=") ? /msg="node serves".* sql=(\S+) /.exec(log)?.[1] : undefined;
   const decided = new Promise<void>((resolve) => {
     stderr.setEncoding("utf8").on("close", resolve).on("data", (text: string) => {
       log += text;

@@ -1,6 +1,8 @@
 """Followers share connections, yet each gets exactly its own entries."""
 
 import asyncio
+import gc
+import multiprocessing
 import pickle
 import resource
 import socket
@@ -10,7 +12,7 @@ from concurrent import futures
 from datetime import UTC, datetime
 from uuid import UUID
 
-from scene import Scene
+from scene import PATIENCE, Scene, until
 
 import walle
 
@@ -100,6 +102,24 @@ class Follow(Scene):
         results = await asyncio.gather(*calls, return_exceptions=True)
         found = [result[0] if isinstance(result, list) else type(result).__name__ for result in results]
         self.assertEqual(found, ["InvalidTextRepresentation", 2, "Diverged", 1, "Diverged", 3] * 5)
+
+    def test_fork_continues_a_follower(self):
+        self.create()
+        self.fill(1)
+        follower = self.client.follow(self.name)
+        next(follower)
+        self.fill(1)
+        child = multiprocessing.get_context("fork").Process(target=next, args=[follower], daemon=True)
+        child.start()
+        child.join(PATIENCE)
+        self.assertEqual(child.exitcode, 0)
+
+    def test_dropped_client_keeps_no_session(self):
+        self.create()
+        gc.disable()
+        self.addCleanup(gc.enable)
+        self.assertEqual(list(walle.Client(self.url).follow(self.name, wait=False)), [])
+        until(lambda: not self.sessions())
 
     def test_key_is_not_cut(self):
         self.create("k varchar(1)", key="k")

@@ -195,7 +195,7 @@ class Client:
             return Publication(session, self._streams, stream, idempotent).run(rows)
 
     def _steps(self, follower: Follower, stop: Stop | None) -> Generator[Entry | Future[list[Entry]], None, None]:
-        yield from follower.steps(self._resources().feeds, self._stopping(stop), lambda: self._closed)
+        yield from follower.steps(lambda: self._resources().feeds, self._stopping(stop), lambda: self._closed)
 
     def _repeat(self, sql: str, params: tuple[object, ...], timeout: float, stop: Stop | None) -> list[dict[str, Any]]:
         with self._borrow(timeout, timeout, self._stopping(stop)) as session:

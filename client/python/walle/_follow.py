@@ -1,4 +1,4 @@
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from concurrent.futures import Future
 
 from ._errors import Closed, ReplayStopped
@@ -23,13 +23,15 @@ class Follower:
         self.reader, self.wait, self.in_leader = Reader(name, after, key), wait, LEADING.get()
 
     def steps(
-        self, feeds: Feeds, stopping: Predicate, closed: Predicate
+        self, feeds: Callable[[], Feeds], stopping: Predicate, closed: Predicate
     ) -> Generator[Entry | Future[list[Entry]], None, None]:
         """Yield the entries, and between them futures for which the caller has to wait a while."""
-        reader, feed = self.reader, feeds.get(self.reader.name)
+        reader, feed = self.reader, feeds().get(self.reader.name)
         while self.wait or not reader.has_history():
             if stopping():
                 return self.end_early(closed())
+            if feed.shared is not feeds():  # this is a fork, which lacks the feed's threads
+                feed = feeds().get(reader.name)
             answer = feed.ask(reader)
             try:
                 while not answer.done():

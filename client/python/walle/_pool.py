@@ -25,6 +25,7 @@ class Pool:
             session.close_if_stale()
             yield session
         finally:
+            session.stopping = lambda: False  # a cycle through the borrower would keep a dropped client connected
             self.idle.put(session)
             if self.closed:
                 self.close()

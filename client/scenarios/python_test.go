@@ -20,7 +20,7 @@ func newestPython(t *testing.T) string { return filepath.Join(packages(t), "newe
 func TestPython_Slow(t *testing.T) {
 	oldest, newest := packages(t), newestPython(t)
 	t.Parallel()
-	core := []string{"test_values", "test_follow", "test_work", "test_lead", "test_statements", "test_guide"}
+	core := []string{"test_values", "test_follow", "test_work", "test_lead", "test_cancel", "test_statements", "test_guide"}
 	var running sync.WaitGroup
 	defer running.Wait()
 	for name, run := range map[string]func(*scene){

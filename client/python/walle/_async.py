@@ -10,6 +10,7 @@ from typing import Any, Self, TypeVar
 
 from ._client import Client
 from ._consume import Delivery
+from ._errors import NotLeader, UnknownOutcome
 from ._follow import STOP_CHECK, Follower
 from ._lead import LEADING, Claim
 from ._lease import Lease, Stop, now
@@ -19,7 +20,7 @@ from ._queue import TIMEOUT, Queue
 from ._reader import Entry, Position
 from ._statements import Result
 from ._stream import Row
-from ._tasks import Cancellation, Tasks, call, wait_for, watch
+from ._tasks import Cancellation, Tasks, call, note_informed, wait_for, watch
 from ._threads import Threads
 from ._work import Job, Worker, WorkOptions
 
@@ -36,7 +37,10 @@ class AsyncLease:
     @property
     def active(self) -> bool:
         """Whether to go on working: the lease lasts, and the program is not shutting down."""
-        return self._lease.active
+        active = self._lease.active
+        if not active:
+            note_informed(self._lease)
+        return active
 
     @property
     def remaining(self) -> float:
@@ -84,6 +88,9 @@ class AsyncClaim(AsyncLease):
             return await call(self._appender, lambda left, _: self._lease.append(*rows, timeout=left), timeout)
         except asyncio.CancelledError:
             self._lease._lose("an append was cancelled")
+            raise
+        except (NotLeader, UnknownOutcome):
+            note_informed(self._lease)
             raise
 
 

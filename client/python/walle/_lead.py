@@ -192,6 +192,8 @@ class Claim(Lease):
 
 def absorb(error: Exception, claim: Claim, stopping: bool) -> bool:
     """Report whether a leader's error only says that its time is over. Warn where that is in doubt."""
+    if isinstance(error, ExceptionGroup):  # as from a TaskGroup
+        return all(absorb(each, claim, stopping) for each in error.exceptions)
     lost = not claim.remaining
     if lost and isinstance(error, NotLeader | UnknownOutcome | Unavailable):
         return True

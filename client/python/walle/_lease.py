@@ -59,6 +59,10 @@ class Lease:
             if self.remaining:
                 self._asked, self._period = asked, period
 
+    def _interrupt(self) -> None:
+        """Record that the holder was made to stop. The lease lasts, but is no longer active."""
+        self._stopping, self._told_to_stop = lambda: True, True
+
     def _end(self) -> None:
         self._extend(0, 0)
 

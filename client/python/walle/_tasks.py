@@ -9,7 +9,7 @@ import threading
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from contextlib import suppress
-from contextvars import copy_context
+from contextvars import ContextVar, copy_context
 from typing import Any, TypeVar
 
 from ._errors import Error, Stopped, Unavailable
@@ -17,6 +17,8 @@ from ._lease import TICK, Lease, Stop, now
 from ._threads import Threads, settle, spawn
 
 T = TypeVar("T")
+
+CLEAN_UP_TIME = 5  # seconds for which a task that is ending already is not cancelled
 
 
 def watch(future: Future[Any]) -> asyncio.Future[None]:
@@ -64,6 +66,39 @@ async def call(threads: Threads, function: Callable[[float, Stop], T], timeout: 
         cancellation.set()
 
 
+class Holder:
+    """Decides when to cancel the task that holds a lease.
+
+    The task may learn of the end first: from active, from a failed append, or because asyncio.run cancels all tasks.
+    It is then probably in its finally block, which a cancellation would abort, so it gets some time.
+    """
+
+    def __init__(self, task: asyncio.Task[None], lease: Lease) -> None:
+        self.task, self.lease = task, lease
+        self.spared_until: float | None = None
+
+    def spare(self) -> None:
+        self.spared_until = self.spared_until or now() + CLEAN_UP_TIME
+
+    def is_due(self) -> bool:
+        if self.lease.active:
+            return False
+        if self.task.cancelling() and self.lease.remaining:  # a mere timeout must not prolong a lost lease's task
+            self.spare()
+        return self.spared_until is None or now() >= self.spared_until
+
+
+HOLDER: ContextVar[Holder] = ContextVar("holder")
+
+
+def note_informed(lease: Lease) -> None:
+    """Record that the calling task knows that a lease is not active. Only the holder's own task counts."""
+    holder = HOLDER.get(None)
+    with suppress(RuntimeError):  # the caller is on a thread without a loop
+        if holder and holder.lease is lease and holder.task is asyncio.current_task():
+            holder.spare()
+
+
 class Tasks:
     """Runs one blocking call of lead, work or consume on a thread, and the program's functions as tasks of the loop.
 
@@ -75,7 +110,7 @@ class Tasks:
         caller = asyncio.current_task()
         assert caller
         self.caller, self.earlier_cancellations = caller, caller.cancelling()
-        self.running: dict[asyncio.Task[None], Lease] = {}  # owned by the loop, like the two below
+        self.running: dict[asyncio.Task[None], Holder] = {}  # owned by the loop, like the two below
         self.cancelled: set[asyncio.Task[None]] = set()  # the loop refers to tasks only weakly
         self.abandoned = False
 
@@ -104,9 +139,9 @@ class Tasks:
             self.cancel_inactive()
 
     def cancel_inactive(self) -> None:
-        for task, lease in list(self.running.items()):
-            if not task.done() and (self.abandoned or not lease.active):
-                lease._told_to_stop = True
+        for task, holder in list(self.running.items()):
+            if not task.done() and (self.abandoned or holder.is_due()):
+                holder.lease._interrupt()
                 del self.running[task]
                 self.cancelled.add(task)
                 task.cancel()
@@ -118,14 +153,20 @@ class Tasks:
         async def handle() -> None:
             if self.abandoned or not lease.active:
                 return settle(result, Stopped("the function was not started"))
+            task, failure = asyncio.current_task(), None
+            assert task
+            self.running[task] = Holder(task, lease)
+            HOLDER.set(self.running[task])
             try:
                 running = function()
                 if not inspect.isawaitable(running):
                     raise TypeError("AsyncClient needs an async function: use Client for one that blocks")
                 await running
-                settle(result, None)  # at once, since the loop may be busy with other handlers before it calls finish
             except Exception as error:  # noqa: BLE001 (the thread judges it)
-                settle(result, error)
+                failure = error
+            if self.is_set() and task.cancelling():  # the function has caught a shutdown's cancellation
+                lease._interrupt()
+            settle(result, failure)  # at once, since the loop may be busy with other handlers before it calls finish
 
         def finish(task: asyncio.Task[None]) -> None:
             expected = task in self.cancelled or self.is_set()
@@ -137,9 +178,7 @@ class Tasks:
                 settle(result, task.exception())
 
         def create() -> None:
-            task = self.loop.create_task(handle(), context=self.context.copy())
-            self.running[task] = lease
-            task.add_done_callback(finish)
+            self.loop.create_task(handle(), context=self.context.copy()).add_done_callback(finish)
 
         self.loop.call_soon_threadsafe(create)
         return result

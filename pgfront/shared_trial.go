@@ -99,7 +99,7 @@ type runningTrial struct{ submission }
 // try asks what the sequencer would answer now if trial were committed.
 func (all *sharedStreams) try(ctx context.Context, trial *group) runningTrial {
 	req := all.request(trial)
-	req.DryRun = true
+	req.DryRun, req.Early = true, all.session.tx.block // BEGIN has waited for the session's own appends
 	return runningTrial{all.submit(ctx, trial, req)}
 }
 

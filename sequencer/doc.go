@@ -28,6 +28,7 @@
 //	S11 A request that needs the archive is set aside, with the later ones of its session and of its keys. It is not
 //	    taken until it resumes, and passes S5 to S10 again.
 //	S12 A version that an abandoned entry may have is issued only on demand, and the result says so.
+//	S13 A dry run whose keys have no entry in flight sees only what is committed, so its answer may leave at once.
 //
 // Start at Session.Append, then follow a request:
 //
@@ -45,7 +46,7 @@
 //	expiry.go     deadlines, and AwaitDecided
 //	writer.go     names of writers, and their fences
 //	columns.go    rows that were made with outdated columns
-//	flight.go     answers in order
+//	flight.go     answers in order; early.go lets some dry runs overtake
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
 //	lost.go       the versions of keys with abandoned entries
 //	aside.go      requests that wait for the archive; fetch.go reads it, and sender_aside.go expects their answers

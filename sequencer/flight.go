@@ -3,6 +3,7 @@ package sequencer
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/walle-log/walle/engine"
 )
@@ -11,6 +12,7 @@ import (
 type decision struct {
 	answer
 	inlet   *inlet
+	due     time.Time     // the deadline of the request
 	appends bool          // the engine has its rows, and reports their outcome
 	aside   bool          // the request is set aside, and gets another decision later
 	refusal *engine.Error // if set, the request is not taken, and the pipe ends here
@@ -126,6 +128,13 @@ func (f *flight) empty() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.decisions.len() == 0
+}
+
+// onTime reports whether appends are in flight, and the oldest one is within its timeout.
+func (f *flight) onTime() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.decisions.len() > 0 && time.Now().Before(f.decisions.all()[0].due)
 }
 
 // await waits until all appends have their outcomes.

@@ -26,12 +26,14 @@ type inlet struct {
 	replier   replier
 	ended     atomic.Bool // none of its requests is taken any more (S2)
 	tickets   uint64      // how many its sender knows to have been set aside; only the sequencer's goroutine uses it
+	requests  uint64      // how many it has received; the sequencer's mutex guards it
 }
 
 // job is a request that a sequencer has.
 type job struct {
 	Request
 	inlet   *inlet
+	number  uint64              // among the requests of its pipe, from 1
 	version replication.EntryID // of the sender's catalog
 	drift   time.Duration       // by how much its deadline has arrived early on purpose
 
@@ -42,7 +44,7 @@ type job struct {
 
 // decision returns an empty decision about j.
 func (j *job) decision() decision {
-	d := decision{inlet: j.inlet}
+	d := decision{inlet: j.inlet, due: j.deadline}
 	if j.delay != nil && j.delay.ticket != 0 {
 		d.late = &late{j.delay.ticket, j.delay.traffic.Use()}
 	}
@@ -99,6 +101,10 @@ func (in *inlet) putAll(jobs []job) {
 		return
 	}
 	q.mu.Lock()
+	for i := range jobs {
+		in.requests++
+		jobs[i].number = in.requests
+	}
 	q.queue = append(q.queue, jobs...)
 	q.mu.Unlock()
 	signal(q.wake)

@@ -33,6 +33,8 @@ type replier interface {
 	answer(a *answer)
 	// aside says that that request is set aside instead, and gives it the next ticket.
 	aside()
+	// early brings the answer to a request ahead of its turn. number counts the requests of the pipe, from 1.
+	early(number uint64, a *answer)
 	// ring passes on Round.Ring.
 	ring()
 	// advance says that the requests wait for a transfer that has made progress.
@@ -71,6 +73,7 @@ type pipe struct {
 	broken   bool      // it has not ended cleanly
 	heard    time.Time // of the last answer or advance, or of the request that ended a time without any
 	advanced time.Time // of the last advance
+	requests uint64    // how many were sent
 	tickets  uint64    // how many requests were set aside
 	answered bool      // at least once
 

@@ -130,6 +130,8 @@ func (r *responder) ring()            { r.add((*encoder).ring) }
 func (r *responder) advance()         { r.add((*encoder).advance) }
 func (r *responder) abort()           { r.conn.Close() }
 
+func (r *responder) early(number uint64, a *answer) { r.add(func(e *encoder) { e.early(number, a) }) }
+
 func (r *responder) end(why *engine.Error) {
 	r.add(func(e *encoder) { e.end(why) })
 	time.AfterFunc(farewell, r.conn.Close)

@@ -110,6 +110,7 @@ func (d *sender) sendLocked(now time.Time) {
 			continue
 		}
 		d.sent.push(r)
+		p.requests++
 		p.link.put(&r.Request, version)
 	}
 	clear(d.waiting)

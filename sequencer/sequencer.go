@@ -231,8 +231,12 @@ func (q *sequencer) decide(j *job) error {
 		rows = nil
 	}
 	d.appends, d.seen = len(rows) > 0, q.next-1+replication.EntryID(len(rows))
-	if err := q.flight.add(d); err != nil || !d.appends {
+	if err := q.flight.add(d); err != nil {
 		return err
+	}
+	if !d.appends {
+		q.maybeAnswerEarly(j, &d.answer)
+		return nil
 	}
 	// With First, the engine refuses every append after one that it has refused. A short timeout is up to the sender:
 	// here it would end the claim for everybody.

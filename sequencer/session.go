@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
@@ -23,6 +24,8 @@ type Request struct {
 	Given      []row.Set     // for each row with SkipSame, the fields that are no defaults: see state.Schema.Repeats. May be nil
 	Timeout    time.Duration // for the outcome, including any takeover; 0 is 10 s
 	DryRun     bool          // decide and answer, but append nothing
+	// Early lets the answer to a DryRun overtake those to earlier requests. It has no effect before state.Version9.
+	Early bool
 	// MustCompare makes the request a dry run if its result is Unchecked or Doubtful. It needs state.Version8.
 	MustCompare bool
 	// Unchanged, if set, makes the append conditional: the stream must still end at that entry, counting the appends in
@@ -125,6 +128,7 @@ func (s *Session) Append(ctx context.Context, req Request, done func(Result)) er
 			return engine.Named(err, req.Name)
 		}
 	}
+	req.Early = req.Early && req.DryRun && s.service.cfg.Catalog.Snapshot().ClusterVersion() >= state.Version9
 	req.Timeout, req.sessionNumber = cmp.Or(req.Timeout, timeoutDefault), s.number
 	r := &request{Request: req, session: s, failures: s.resumed.Load(), bytes: req.size(), traffic: archive.TrafficOf(ctx), done: done}
 	for {

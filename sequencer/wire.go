@@ -18,7 +18,7 @@ import (
 //
 //	opening   | stream | process | number | from | to |     the last two only for a detour, since state.Version9
 //	name      | 1 | name | catalog version |                 holds for the requests after it
-//	request   | 2 | timeout | flags | rows | row … | on conflict |   flags: 1 is DryRun, 2 is MustCompare
+//	request   | 2 | timeout | flags | rows | row … | on conflict |   flags: 1 is DryRun, 2 is MustCompare, 4 is Early
 //	condition | 8 | unchanged | timeout | … |                a request, since state.Version7
 //	deadline  | 10 | time since the origin |                 of the requests after it, since state.Version7
 //	given     | 20 | sets | set … |                          of the next request, since state.Version8
@@ -38,6 +38,7 @@ import (
 //	advance   | 16 |                                         see transfer.go; since state.Version8
 //	aside     | 23 |                                         only for a request with a session
 //	late      | 24 | ticket | entries | requests | bytes | answer |   for such a request
+//	early     | 25 | number | answer |                       only for a request that is Early, since state.Version9
 //	failed    | 6 | error |
 //	end       | 7 | error |
 //	error     | kind | node | remaining | entry | detail | hint | cause |
@@ -66,6 +67,7 @@ const (
 	recordSession
 	recordAside
 	recordLate
+	recordEarly
 )
 
 // encoder writes the messages of one direction.
@@ -130,7 +132,7 @@ func (e *encoder) request(r *Request, version replication.EntryID) {
 	} else {
 		e.numbers(recordRequest)
 	}
-	e.numbers(uint64(r.Timeout), bit(r.DryRun)+2*bit(r.MustCompare), uint64(len(r.Rows)))
+	e.numbers(uint64(r.Timeout), bit(r.DryRun)+2*bit(r.MustCompare)+4*bit(r.Early), uint64(len(r.Rows)))
 	for _, data := range r.Rows {
 		e.bytes(data)
 	}
@@ -155,6 +157,11 @@ func (e *encoder) aside()   { e.numbers(recordAside) }
 func (e *encoder) ring()    { e.numbers(recordRing) }
 func (e *encoder) echo()    { e.numbers(recordEcho) }
 func (e *encoder) advance() { e.numbers(recordAdvance) }
+
+func (e *encoder) early(number uint64, a *answer) {
+	e.numbers(recordEarly, number)
+	e.answer(a)
+}
 
 func (e *encoder) answer(a *answer) {
 	if l := a.late; l != nil {
@@ -279,7 +286,7 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 func (d *decoder) request(stream replication.StreamID) Request {
 	r := Request{Stream: stream, Name: d.name, Timeout: time.Duration(d.Uvarint())}
 	flags := d.Uvarint()
-	r.DryRun, r.MustCompare = flags&1 != 0, flags&2 != 0
+	r.DryRun, r.MustCompare, r.Early = flags&1 != 0, flags&2 != 0, flags&4 != 0
 	r.Given, d.given = d.given, nil
 	r.deadline, r.signature, r.Planned, r.sessionNumber = d.deadline, d.signature, d.planned, d.session
 	r.Rows = allocate(&d.freeRows, d.Count(1), 64)
@@ -312,6 +319,12 @@ func (d *decoder) replies(message []byte, r replier) bool {
 			}
 		case kind == recordAside:
 			r.aside()
+		case kind == recordEarly:
+			number := d.Uvarint()
+			if !d.readAnswer(d.Uvarint()) {
+				return false
+			}
+			r.early(number, &d.answer)
 		case kind == recordRing:
 			r.ring()
 		case kind == recordAdvance:

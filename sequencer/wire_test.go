@@ -19,6 +19,7 @@ func (r *recorder) ready(n replication.ConfigNumber) { *r = append(*r, n) }
 func (r *recorder) answer(a *answer)                 { *r = append(*r, *a) }
 func (r *recorder) end(why *engine.Error)            { *r = append(*r, why) }
 func (r *recorder) aside()                           { *r = append(*r, "aside") }
+func (r *recorder) early(n uint64, a *answer)        { *r = append(*r, n, *a) }
 func (r *recorder) ring()                            { *r = append(*r, "ring") }
 func (r *recorder) advance()                         { *r = append(*r, "advance") }
 func (r *recorder) abort()                           {}
@@ -29,6 +30,7 @@ func sampleJobs() (jobs []job, message []byte) {
 		{Request: Request{Name: "s", Rows: [][]byte{{}}, OnConflict: []OnConflict{2}, DryRun: true}, version: 7},
 		{Request: Request{Name: "t", Rows: [][]byte{{3}}, Unchanged: new(replication.EntryID(4))}, version: 9},
 		{Request: Request{Name: "t", Rows: [][]byte{{3}}, MustCompare: true}, version: 9},
+		{Request: Request{Name: "t", Rows: [][]byte{{3}}, DryRun: true, Early: true}, version: 9},
 	}
 	var e encoder
 	for i := range jobs {
@@ -48,6 +50,7 @@ func sampleReplies() (told recorder, message []byte) {
 		r.answer(&answer{Result: Result{Reply: []byte{1}}})
 		r.aside()
 		r.answer(&answer{seen: 5, late: &late{1, archive.Use{Entries: 2, Requests: 3, Bytes: 4}}})
+		r.early(7, &answer{Result: Result{Versions: []int64{1}}, seen: 3})
 		r.ring()
 		r.advance()
 		r.answer(&answer{seen: 5})

@@ -35,7 +35,7 @@ const (
 	// Version8 adds changes of columns, timelines of the archive, the option retries, and named writers of shared streams.
 	Version8 ClusterVersion = 8
 	// Version9 adds independent streams, the hosts of nodes, pins that outlast a stand-in, consumers that follow their
-	// stream, detours around broken links, and CREATE OR ALTER.
+	// stream, detours around broken links, early answers of sequencers, and CREATE OR ALTER.
 	Version9 ClusterVersion = 9
 	// VersionNewest is the newest version that this program supports.
 	VersionNewest = Version9

@@ -195,6 +195,7 @@ func (c *client) nextAppend(d state.Desc) *sharedAppend {
 		a.request.Timeout = scaled(r, 2*(w.weights.delay+w.weights.sync), 2*time.Second)
 		a.request.Timeout += time.Duration(r.IntN(2)) * 2 * time.Second
 		a.request.DryRun, kind = r.IntN(30) == 0, appendKinds.draw(r)
+		a.request.Early = a.request.DryRun
 		if kind != insertAgain && r.IntN(6) == 0 {
 			a.request.Unchanged = new(w.appends.guessEnd(d.ID))
 		}

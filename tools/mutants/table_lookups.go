@@ -1,6 +1,6 @@
 package main
 
-// lookUpMutants break the shortcuts of small reads: the shared reader of followers, kept blocks, and kept plans.
+// lookUpMutants break the shortcuts of small statements: the followers' reader, kept blocks and plans, early answers.
 func lookUpMutants() []mutant {
 	const sameEntries, sameAnswers = "a look-up returns what a scan does", "a client cannot tell a kept plan from a new one"
 	followers, plans := test{"keys", "^TestFollowers$"}, test{"pgfront", "^TestKeptPlans_Slow$"}
@@ -13,6 +13,8 @@ func lookUpMutants() []mutant {
 			rests: sameEntries, test: followers, old: " && kept.segment == *s", new: ""},
 		{name: "shortcut: a comparison holds for the next replica", dir: "keys", file: "search.go",
 			rests: sameEntries, test: test{"keys", "^TestReplacedReplica$"}, old: "*last == now", new: "last.entry == now.entry"},
+		{name: "shortcut: an early answer rests on an entry in flight", dir: "sequencer", file: "early.go",
+			rests: "S13", test: test{"server/sim", "^TestEarlyAnswers$"}, old: "p.latest.entry > commit", new: "false"},
 		{name: "shortcut: a plan outlives its settings", dir: "pgfront", file: "settings_owner.go",
 			rests: sameAnswers, test: plans, old: "s.plans.clear()", new: ""},
 		{name: "shortcut: a plan keeps the time of day", dir: "pgfront", file: "plan_cache.go",

@@ -1,0 +1,40 @@
+package sequencer
+
+import "slices"
+
+// The answers of a pipe keep their order, so a dry run waits for the appends of all other sessions before it. On a busy
+// stream, a transaction would then wait for two commits: that of others at its INSERT, and its own.
+//
+// But a decision about keys without an entry in flight rests only on committed entries, and stays true whatever becomes of
+// the flight. So the sequencer sends a copy of that answer ahead (S13):
+//
+//	requests   1: append a    2: dry run b    3: dry run a
+//	answers                   early 2                         … commit …    1    2    3
+//
+// The request keeps its place in the pipe, like one that has timed out, and the sender drops its second answer.
+
+// maybeAnswerEarly sends a copy of the answer to j, if j allows that, and the answer waits for appends without need.
+// Behind an overdue append the answer does wait: the transaction then fails for certain, and not with an unknown COMMIT.
+func (q *sequencer) maybeAnswerEarly(j *job, a *answer) {
+	if !j.Early || len(j.parsed) == 0 || j.Unchanged != nil || a.Err != nil || !q.flight.onTime() {
+		return
+	}
+	commit := q.claim.Commit()
+	if !slices.ContainsFunc(j.parsed, func(p parsed) bool { return p.latest.entry > commit }) {
+		j.inlet.replier.early(j.number, &answer{Result: a.Result, seen: commit})
+	}
+}
+
+func (p *pipe) early(number uint64, a *answer) {
+	d := p.sender
+	d.service.cfg.Engine.Acknowledge(d.stream, p.recovered, a.seen)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	sent, later := d.sent.all(), p.requests-number // sent has the newest requests of the pipe
+	if d.pipe != p || later >= uint64(len(sent)) {
+		return
+	}
+	if r := sent[len(sent)-1-int(later)]; r.Early {
+		r.answer(a.Result)
+	}
+}

@@ -37,11 +37,11 @@ func (q *Queue) Owes(e Entry) bool {
 	return q.Awaits(e) && e.Due <= q.Now.Wall && q.byKey[string(e.Key)] == nil
 }
 
-// DueAt returns the earliest end of an Item's timeout or delay, given the time of the last record.
+// DueAt returns the earliest end of a folded Item's timeout or delay, given the time of the last record.
 func (it *Item) DueAt(now Time) time.Time {
 	due := it.Since + it.Wait.Microseconds()
 	if it.Phase == InFlight { // only the queue's clock shows a renewal
-		due = max(due, now.Wall+(it.due-now.Clock).Microseconds())
+		due = max(due, now.Wall+(it.recorded-now.Clock).Microseconds())
 	}
 	return time.UnixMicro(due)
 }

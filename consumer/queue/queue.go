@@ -46,6 +46,7 @@ type Item struct {
 	Wait     time.Duration // its timeout or its delay
 
 	due      time.Duration // when Wait ends, by Time.Clock
+	recorded time.Duration // due as the log has it, before Resume has started the timeout again
 	putOffTo int64         // when its last postponement ends or has ended, by Time.Wall; 0 if it has had none
 	failedAt time.Duration // when its first attempt failed, by Time.Clock
 	timeouts int           // since a worker last reported a failure

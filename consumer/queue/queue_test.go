@@ -81,6 +81,26 @@ func TestFold(t *testing.T) {
 	wantBatch(t, next.Receive(Worker{}, 9), "[]")
 }
 
+// The end of a timeout that walle.deliveries shows must move with a renewal, but not with the records of other entries.
+func TestDueAt(t *testing.T) {
+	q, shown := ordered("abc"), ordered("")
+	q.Receive(Worker{}, 3)
+	q.elapse(10 * time.Second)
+	q.Renew(q.items[2])
+	q.elapse(10 * time.Second)
+	q.Ack(q.items[3])
+	if err := shown.Fold(q.Record(true), false); err != nil {
+		t.Fatal(err)
+	}
+	shown.Now.Wall = shown.Now.Clock.Microseconds()
+	shown.Resume(shown.Cursor())
+	for id, want := range map[replication.EntryID]int64{1: 30, 2: 40} {
+		if got := shown.items[id].DueAt(shown.Now).Unix(); got != want {
+			t.Errorf("entry %d is due at second %d, want %d", id, got, want)
+		}
+	}
+}
+
 // The entries behind a stuck key must neither take memory nor stop other keys, and must all come in order afterwards.
 func TestStuckKey(t *testing.T) {
 	const stuck = 20_000

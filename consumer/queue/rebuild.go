@@ -28,6 +28,7 @@ func (q *Queue) Resume(surviving replication.EntryID) {
 		it.givenUp = min(it.givenUp, q.cursor)
 		q.followers += len(it.next)
 		q.recount(it)
+		it.recorded = it.due
 	}
 	q.starting = slices.Collect(q.Items(InFlight))
 	q.StartTimeouts()

@@ -18,6 +18,8 @@ func workerMutants() []mutant {
 			old:  "if head == nil {", new: "if head == nil || head.Phase == Delayed {"},
 		{name: "workers' deliveries are forgotten at a takeover", dir: dispatch, file: "journal.go", rests: "W3",
 			old: "if p.AckedAt.IsZero() {", new: "if true {"},
+		{name: "workers' timeouts seem to begin again with each record", dir: queue, file: "observe.go", rests: "W4",
+			test: test{"consumer/queue", "^TestDueAt$"}, old: "it.recorded-now.Clock", new: "it.due-now.Clock"},
 		{name: "workers have half of their timeout", dir: queue, file: "delivery.go", rests: "W4",
 			old: "it.due = q.Now.Clock + it.Wait", new: "it.due = q.Now.Clock + it.Wait/2"},
 		{name: "workers' timeouts do not begin again at a takeover", dir: queue, file: "rebuild.go", rests: "W4",

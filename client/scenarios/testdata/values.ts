@@ -72,7 +72,7 @@ const TABLE: [unknown, Expected][] = [
   [new DataView(bytes.buffer, 1, 4), texts("1234")],
   [bytes.slice(1, 5).buffer, texts("1234")],
   [new SharedArrayBuffer(1), { bytea: "\\x00" }],
-  [new URL("app://a/b"), { ...scalar("app://a/b", '"app://a/b"'), bytea: hex('"app://a/b"') }],
+  [new URL("app://a/b"), { ...scalar("app://a/b"), ...object('"app://a/b"') }],
   [{}, object("{}")],
   [{ a: new Preferences() }, object('{"a":{}}')],
   [{ a: new Float32Array([1.5]) }, object('{"a":{"0":1.5}}')],

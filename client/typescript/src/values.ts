@@ -92,8 +92,9 @@ function encodeObject(value: object, type: number | undefined, target: string): 
   if ("toPostgres" in value && typeof value.toPostgres === "function") return value;
   const json = formatJSON(value, target, type === BYTEA);
   if (type === BYTEA) return Buffer.from(json); // as text, its backslashes would be escapes
-  if (type !== undefined && json.startsWith('"')) return encode(JSON.parse(json), type, target); // such as a URL
-  return takesText || !/^[{[]/.test(json) ? json : refuse(value, target);
+  if (takesText) return json; // with the quotes of a string, as the driver writes it: stored keys depend on that
+  if (json.startsWith('"')) return encode(JSON.parse(json), type, target); // such as a library's date
+  return /^[{[]/.test(json) ? refuse(value, target) : json;
 }
 
 function encodeArray(values: unknown[], type: number | undefined, target: string): unknown[] {

@@ -5,6 +5,7 @@ import os
 import resource
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from test_starlette import event, live_page
@@ -34,7 +35,8 @@ client.publish(stream, {"n": 0})
 with live_page(url, stream) as (server, request):
     request("/status").read()
     report_idle("no pages", server)
-    began, pages = time.monotonic(), [request("/events") for _ in range(int(count))]
+    with ThreadPoolExecutor(200) as browsers:
+        began, pages = time.monotonic(), list(browsers.map(request, ["/events"] * int(count)))
     for n in range(6):
         assert all(event(page)[1] == str(n) for page in pages)
         print(f"entry {n} has reached all pages after {time.monotonic() - began:.3f} s")

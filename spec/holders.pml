@@ -16,16 +16,21 @@
 #ifndef TERMS
 #define TERMS 3
 #endif
+#ifndef DROPPED
+#define DROPPED 0           /* members may delete their replicas */
+#endif
 
 mtype = {
     AnyMajority,    /* the claims that any majority names are all that may append */
     PromiseFollows, /* a member that has only promised the newest claim counts as following it */
-    AllSuffice      /* the answers of all members are always enough */
+    AllSuffice,     /* the answers of all members are always enough */
+    DeletedIsFree   /* a member that has deleted its replica hides no writer */
 };
 
 hidden byte FoundWriter;    /* a writer that appends without a lookup was named to the search */
 
 #define ALL 7               /* the set of all three members */
+#define DELETED 255         /* as a promise: the replica obeys no claim any more, but the writer still counts its grant */
 
 typedef Member {
     byte promised;
@@ -77,6 +82,9 @@ proctype Link(byte c, n) {
     /* Begin, or a heartbeat. */
     :: d_step { obeys(n, c) -> M.last = C.won; M.grant = c; printf("n%d grants claim %d the lease\n", n, c) }
 
+    :: d_step { DROPPED && M.promised != DELETED -> M.promised = DELETED; M.claim = 0; M.last = 0;
+           printf("n%d deletes its replica\n", n) }
+
     /* A grant on which the writer has relied does not expire within a quick round. */
     :: d_step { M.grant == c && !(searching && steady == c) ->
            M.grant = 0;
@@ -89,7 +97,8 @@ proctype Link(byte c, n) {
 
 /* ---- The search ---- */
 
-#define isFree(n, _)     (has(answered, n) && !answer[n].grant)
+#define isDeleted(n, _)  (answer[n].promised == DELETED)
+#define isFree(n, _)     (has(answered, n) && !answer[n].grant && !isDeleted(n, _))
 #define names(n, c)      (answer[n].grant && answer[n].claim == c)
 #define isNewer(m, n)    (answer[m].grant && answer[m].promised > answer[n].promised)
 #define hasBegun(n)      (answer[n].last == answer[n].promised || rejected(PromiseFollows))
@@ -98,12 +107,12 @@ proctype Link(byte c, n) {
 #define prevails(n, _)   (isNewest(n) && excludes(0, n) + excludes(1, n) + excludes(2, n) >= 2)
 
 /* Members that have only promised a newer claim may hide the writer. A member that is behind them could take it back. */
-#define mayHide(n, _)    (answer[n].grant && !hasBegun(n))
+#define mayHide(n, _)    ((answer[n].grant && !hasBegun(n)) || (isDeleted(n, _) && !rejected(DeletedIsFree)))
 #define namesLast(n)     (answer[n].grant && hasBegun(n) && answer[n].last >= max(answer[0].last, max(answer[1].last, answer[2].last)))
 #define isBehind(n, _)   ((isNewer(0, n) || isNewer(1, n) || isNewer(2, n)) && !namesLast(n))
-#define hidesWriter      (count(mayHide, _) >= 2 && count(isBehind, _) > 0 && !rejected(AllSuffice))
+#define hidesWriter      (count(mayHide, _) >= 2 && count(isBehind, _) + count(isDeleted, _) > 0 && !rejected(AllSuffice))
 
-#define noWriter  (count(isFree, _) >= 2)
+#define noWriter  (count(isFree, _) >= 2 || count(isDeleted, _) >= 2)
 #define known     (noWriter || count(prevails, _) > 0 || (answered == ALL && !hidesWriter) || \
                    (rejected(AnyMajority) && isMajority(answered, ALL)))
 
@@ -116,7 +125,7 @@ proctype Question(byte n) {
            answer[n].promised = M.promised;
            answer[n].claim = (M.grant -> M.claim : 0);
            answer[n].last = (M.grant -> M.last : 0);
-           answer[n].grant = (M.grant != 0);
+           answer[n].grant = (M.grant != 0 && M.promised != DELETED);
            printf("n%d answers the search\n", n) }
     od
 }

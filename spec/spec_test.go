@@ -43,6 +43,7 @@ var scopes = []struct {
 	{"holders", "CLAIMS=2 TERMS=2", small},
 	{"holders", "CLAIMS=2 TERMS=3", long},
 	{"holders", "CLAIMS=3 TERMS=2", long},
+	{"holders", "CLAIMS=2 TERMS=3 DROPPED=1", long},
 }
 
 // A variant is a rejected design. Its definitions lie within one of the scopes, so the design is what makes it fail.
@@ -106,6 +107,7 @@ var variants = []variant{
 	{"holders", "AnyMajority", "", "FoundWriter", long},
 	{"holders", "PromiseFollows", "", "FoundWriter", long},
 	{"holders", "AllSuffice", "", "FoundWriter", long},
+	{"holders", "DeletedIsFree", "DROPPED=1", "FoundWriter", long},
 }
 
 // The invariants must hold in every state of each scope.

@@ -105,7 +105,7 @@ func (search HolderSearch) holdersIn(config replication.Configuration, answers n
 		return follows || (free[n] && answers.Took(n))
 	}
 	isSilent := func(n replication.NodeID) bool { return !free[n] && held[n].Claim.IsZero() }
-	allSuffice := !slices.ContainsFunc(config.Nodes(), isSilent) && !mayHideWriter(config, answers, claims)
+	allSuffice := !slices.ContainsFunc(config.Nodes(), isSilent) && !search.mayHideWriter(config, answers, claims)
 	return holders, config.Majority(excludesOthers) || allSuffice
 }
 
@@ -115,20 +115,24 @@ func (search HolderSearch) holdersIn(config replication.Configuration, answers n
 //  2. The writer reaches C again, so its lease rests on B and C.
 //  3. A's grant expires, and the writer rises with A and C. Its lease has had no gap.
 //
-// This is the variant AllSuffice of spec/holders.pml.
-func mayHideWriter(config replication.Configuration, answers node.Answers, claims []replication.Status) bool {
+// After a DROP, B also hides the writer by deleting its replica. B may have helped the writer to any term before that, so
+// C need not be behind. The doubt ends when a majority has deleted the stream, or when A's grant expires.
+//
+// These are the variants AllSuffice and DeletedIsFree of spec/holders.pml.
+func (search HolderSearch) mayHideWriter(config replication.Configuration, answers node.Answers, claims []replication.Status) bool {
 	var newest, lastBegun replication.Term
 	for _, c := range claims {
 		newest, lastBegun = max(newest, c.Promised), max(lastBegun, c.Last)
 	}
+	isDeleted := func(n replication.NodeID) bool { return search.Dropped && !answers.Took(n) }
 	mayHide := func(n replication.NodeID) bool {
 		s, _ := answers[n].Msg.(replication.Status)
-		return s.Remaining > 0 && s.Last < s.Promised
+		return isDeleted(n) || (s.Remaining > 0 && s.Last < s.Promised)
 	}
 	isBehind := func(n replication.NodeID) bool {
 		s, hasReplica := answers[n].Msg.(replication.Status)
 		namesLastWriter := s.Remaining > 0 && s.Last == s.Promised && s.Last == lastBegun
 		return hasReplica && s.Promised < newest && !namesLastWriter
 	}
-	return config.Majority(mayHide) && slices.ContainsFunc(config.Nodes(), isBehind)
+	return config.Majority(mayHide) && (slices.ContainsFunc(config.Nodes(), isBehind) || slices.ContainsFunc(config.Nodes(), isDeleted))
 }

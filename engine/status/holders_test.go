@@ -84,5 +84,11 @@ func TestHoldersBehindNewerClaim(t *testing.T) {
 		if holders, known := (HolderSearch{}).holdersIn(config, answers); known != test.known {
 			t.Errorf("the third member %s: holders %v, known %v", test.name, holders, known)
 		}
+		for _, deleted := range []replication.NodeID{1, 2} {
+			answers[deleted] = replication.Envelope{Msg: replication.Refused{Reason: replication.RefusedUnknown}}
+			if _, known := (HolderSearch{Dropped: true}).holdersIn(config, answers); known != (deleted == 2) {
+				t.Errorf("the third member %s, and %d replicas are deleted: known %v", test.name, deleted, known)
+			}
+		}
 	}
 }

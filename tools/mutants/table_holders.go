@@ -10,5 +10,7 @@ func holderMutants() []mutant {
 			old: "search.isFree(a.Msg) && !search.isFree(first[n].Msg)", new: "first == nil"},
 		{name: "a deleted replica counts as one that has granted no lease", dir: "engine/status", file: "holders.go", rests: "a name means one stream", test: shifting,
 			old: "if search.Dropped {", new: "if false {"},
+		{name: "a deleted replica hides no writer", dir: "engine/status", file: "holders.go", rests: "a name means one stream",
+			test: test{"engine/status", "^TestHoldersBehindNewerClaim$"}, old: "search.Dropped && !answers.Took(n)", new: "false"},
 	}
 }

@@ -43,7 +43,7 @@ func pendingMutants() []mutant {
 	return []mutant{
 		{name: "the search for the writer ends although a newer claim hides it",
 			dir: "engine/status", file: "holders.go", rests: safe, test: test{"engine/status", "^TestHoldersBehindNewerClaim$"},
-			old: " && !mayHideWriter(config, answers, claims)", new: ""},
+			old: " && !search.mayHideWriter(config, answers, claims)", new: ""},
 		{name: "a change of an independent stream does not wait for the members",
 			dir: "catalog", file: "pending.go", rests: safe, test: inSim("TestIndependentChangeIsPending"),
 			old: "!q.ask(ctx, &c.cfg, d.Config.Nodes(), enough)", new: "q.here == nil"},

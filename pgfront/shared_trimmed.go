@@ -105,10 +105,9 @@ func (h *historyScan) see(e *replication.Entry) {
 // check warns of a key whose oldest entry has been seen, but only of one in each statement.
 func (h *historyScan) check(key []byte) {
 	r, first := h.stream, h.oldest[string(key)]
-	if first == 1 || first == math.MaxInt64 || r.warnedAt.Equal(r.session.tx.statementAt) {
+	if h.refusal != nil || first == 1 || first == math.MaxInt64 || r.warnedAt.Equal(r.session.tx.statementAt) {
 		return
 	}
-	r.warnedAt = r.session.tx.statementAt
 	text := keyText(&r.desc.Schema.Columns[r.desc.Schema.Key-1], key)
 	h.refusal = r.session.hazards.Check(hazard.TrimmedHistory, pgerror.Newf(pgerrcode.Warning,
 		"the first entries of a key of stream \"%s\" have been trimmed", r.desc.Name).
@@ -116,4 +115,7 @@ func (h *historyScan) check(key []byte) {
 		WithHint("State that is computed from its entries lacks the earlier ones. "+
 			"To read only what is kept, give entry_id a lower bound.").
 		WithFact("first_version", first))
+	if h.refusal == nil { // a refusal must come again: a scan that fails to list a subquery's keys leaves the error to its filter
+		r.warnedAt = r.session.tx.statementAt
+	}
 }

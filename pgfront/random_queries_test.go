@@ -15,6 +15,9 @@ var queryForms = []string{
 	"SELECT <group>, count(*), sum(ratio), sum(amount), max(doc ->> 'name') FROM <s> GROUP BY 1",
 	"SELECT entry_id, doc FROM <s> ORDER BY <group> <direction>, amount <direction> LIMIT <30>",
 	"SELECT <ends> FROM <s> WHERE <filter>",
+	"WITH w AS (SELECT k, appended_at, entry_id FROM <s> WHERE <filter>) SELECT <ends> FROM w WHERE k > <50>",
+	"SELECT id FROM (SELECT n, entry_id AS id FROM <s> WHERE <filter>) x ORDER BY id <direction> LIMIT <9> OFFSET <9>",
+	"SELECT entry_id FROM <s> WHERE EXISTS (SELECT FROM generate_series(<50>, 400, 21) g WHERE <match>)",
 	"SELECT entry_id, n + 1 FROM <s> ORDER BY entry_id <direction> LIMIT <9> OFFSET <3300>",
 	"SELECT sum(n) FROM (SELECT n FROM <s> WHERE <filter> OFFSET <300>) x",
 	"SELECT sum(n) FROM (SELECT n FROM <s> WHERE appended_at <= now() OFFSET <3300>) x",
@@ -35,7 +38,8 @@ var queryForms = []string{
 
 var queryWords = map[string][]string{
 	"direction": {"ASC", "DESC"},
-	"union":     {"UNION ALL", "UNION", "EXCEPT"},
+	"union":     {"UNION ALL", "UNION", "EXCEPT", "INTERSECT"},
+	"match":     {"g = k", "g + 1 = entry_id", "g = n AND g = k", "g = k + 1", "g = k AND g > n"},
 	"join":      {"JOIN", "LEFT JOIN", "FULL JOIN"},
 	"group":     {"k", "n", "kind", "amount", "late", "doc -> 'n'"},
 	"sets":      {"k", "k, kind", "ROLLUP (k)", "k, CUBE (kind)"},

@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -11,30 +12,52 @@ import (
 // onlyEnds returns a cheaper input for aggregates that are all min or max of columns that rise along a scan: they need
 // only the first or the last row that passes its filter. For other aggregates, it returns input itself.
 func onlyEnds(input planNode, calls []*aggCall) planNode {
-	if once, ok := input.(*oneTimeFilterNode); ok {
-		return withInput(once, onlyEnds(once.input, calls))
+	if len(calls) == 0 {
+		return input
 	}
-	scan, ok := input.(*scanNode)
-	if !ok || len(calls) == 0 || scan.follow || scan.rel.Desc().EntryID < 0 {
+	filter, alike := commonFilter(calls)
+	scan, ok := maybeWrappedScan(filteredAbove(input, filter))
+	if !alike || !ok {
 		return input
 	}
 	minima, maxima := countOverRising("min", calls, scan), countOverRising("max", calls, scan)
 	switch len(calls) {
 	case minima:
-		return endOf(*scan, false)
+		return endOf(scan, false)
 	case maxima:
-		return endOf(*scan, true)
+		return endOf(scan, true)
 	case minima + maxima:
-		return &endsNode{first: endOf(*scan, false), last: endOf(*scan, true)}
+		return &endsNode{first: endOf(scan, false), last: endOf(scan, true)}
 	}
 	return input
 }
 
+// commonFilter returns the conditions of FILTER. ok is false unless all calls have the same, and these may be evaluated twice.
+func commonFilter(calls []*aggCall) (conds []expr, ok bool) {
+	first := calls[0].filter
+	if first == nil {
+		return nil, !slices.ContainsFunc(calls, func(c *aggCall) bool { return c.filter != nil })
+	}
+	differs := func(c *aggCall) bool { return c.filter == nil || c.filter.String() != first.String() }
+	return conjuncts(first), !mayHaveEffects(first) && !slices.ContainsFunc(calls, differs)
+}
+
 // countOverRising counts the calls of an aggregate whose argument is a column that rises along the scan.
-func countOverRising(aggregate string, calls []*aggCall, scan *scanNode) (count int) {
-	rising := []int{scan.rel.Desc().EntryID, scan.rel.Desc().AppendedAt, scan.versionColumn()}
+func countOverRising(aggregate string, calls []*aggCall, scan wrappedScan) (count int) {
+	desc := scan.rel.Desc()
+	rising := []int{desc.EntryID, desc.AppendedAt}
+	// A transaction's own row may have a version, but no entry_id yet, and an extreme scan that uses both leaves it out.
+	// Such a scan serves only the plainest form, the first or the latest entry of a key.
+	isOther := func(c *aggCall) bool { return !strings.HasPrefix(c.text, aggregate+"(") }
+	usesEntry := slices.Contains(scan.used[desc.EntryID:max(desc.EntryID, desc.AppendedAt)+1], true)
+	if !usesEntry || (len(scan.steps) == 0 && !slices.ContainsFunc(calls, isOther)) {
+		rising = append(rising, scan.versionColumn())
+	}
 	for _, c := range calls {
-		if slices.ContainsFunc(rising, func(i int) bool { return c.text == aggregate+"("+(&column{index: i}).String()+")" }) {
+		if isOther(c) {
+			continue
+		}
+		if index, ok := scan.maybeColumn(c.args[0]); ok && slices.Contains(rising, index) {
 			count++
 		}
 	}
@@ -42,10 +65,13 @@ func countOverRising(aggregate string, calls []*aggCall, scan *scanNode) (count 
 }
 
 // endOf returns the plan for the first or the last row of a scan.
-func endOf(scan scanNode, last bool) planNode {
-	one := newConstant(datum.Int(1), datum.Int8OID)
-	scan.desc, scan.limit, scan.extreme = last, []expr{one}, true
-	return &limitNode{input: &scan, limit: one}
+func endOf(w wrappedScan, last bool) planNode {
+	scan, one := *w.scanNode, newConstant(datum.Int(1), datum.Int8OID)
+	scan.desc, scan.extreme = last, true
+	if len(w.steps) == 0 {
+		scan.limit = []expr{one}
+	}
+	return &limitNode{input: w.around(scan), limit: one}
 }
 
 // endsNode has the first and the last row of a scan. If there is no first row, it does not search the entries again.

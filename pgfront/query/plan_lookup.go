@@ -99,16 +99,23 @@ type lookup struct {
 	single bool                 // they cannot be
 }
 
-func (n *lookupNode) open(r *run, outer *frame) (Rows, error) {
+// state returns the lookup of a run. It first hashes the rows, if at least hashAfter have been looked at.
+func (n *lookupNode) state(r *run, outer *frame, hashAfter int) (*lookup, error) {
 	v, err := r.share(n, func() (any, error) { return &lookup{}, nil })
 	if err != nil {
 		return nil, err
 	}
 	l := v.(*lookup)
-	if l.rows == nil && !l.single && l.looked >= manyLooked {
-		if err := n.hash(l, r, outer); err != nil {
-			return nil, err
-		}
+	if l.rows == nil && !l.single && l.looked >= hashAfter {
+		err = n.hash(l, r, outer)
+	}
+	return l, err
+}
+
+func (n *lookupNode) open(r *run, outer *frame) (Rows, error) {
+	l, err := n.state(r, outer, manyLooked)
+	if err != nil {
+		return nil, err
 	}
 	f := frame{outer: outer, run: r}
 	if l.rows != nil {

@@ -90,7 +90,7 @@ func (n *scanNode) boundOf(e expr) (bound, bool) {
 	}
 	typed := isNumber(value.typ())
 	if onTime {
-		typed = value.typ() == datum.TimestamptzOID
+		typed = value.typ() == datum.TimestamptzOID || (datum.IsMoment(value.typ()) && !n.follow)
 	}
 	if !typed || !isFixed(value) {
 		return bound{}, false
@@ -174,6 +174,9 @@ func (n *scanNode) within(f *frame, bounds []bound) (spans []relation.Span, appe
 	listed := false
 	for _, b := range bounds {
 		v, err := b.value.eval(f)
+		if err != nil && slices.Contains(n.hints, b.cond) { // the condition itself has this error, if a row reaches it
+			continue
+		}
 		if err != nil {
 			return nil, appended, err
 		}
@@ -191,7 +194,7 @@ func (n *scanNode) within(f *frame, bounds []bound) (spans []relation.Span, appe
 			}
 			points, listed = these, true
 		case b.onTime:
-			appended = appended.Intersect(spanOf(b.op, v.Int()))
+			appended = appended.Intersect(spanOf(b.op, f.run.Zoned(b.value.typ(), v).Int()))
 		default:
 			span = span.Intersect(entriesOf(b.op, v))
 		}

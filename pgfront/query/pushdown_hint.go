@@ -7,7 +7,7 @@ import (
 )
 
 // hint is a copy of a condition on one column, on its way down to the scans that can use it to read fewer entries. It
-// passes steps that push does not: WITH, UNION, GROUP BY, DISTINCT and windows.
+// passes steps that push does not: WITH, set operations, GROUP BY, DISTINCT and windows.
 //
 // The condition itself stays where it is. So a hint may be dropped anywhere, and it may pass a step whenever the rows
 // that it removes from the step's input affect only rows that the condition removes from the output. The statement has
@@ -24,6 +24,7 @@ func hinted(p planNode, conds []expr) planNode {
 		if h, ok := hintOf(cond); ok {
 			p = h.apply(p)
 		}
+		p = hinted(p, existsHints(cond))
 	}
 	return p
 }
@@ -52,8 +53,8 @@ func (h hint) apply(p planNode) planNode {
 	switch n := p.(type) {
 	case *scanNode:
 		return h.toScan(n)
-	case *cteNode:
-		return h.toCTE(n)
+	case *setOpNode:
+		return h.toSetOp(n)
 	case *appendNode:
 		return h.toUnion(n)
 	case *joinNode:
@@ -75,6 +76,8 @@ func (h hint) below(p planNode) (_ hint, ok bool) {
 	switch n := p.(type) {
 	case *frameNode:
 		return hint{cond: deepen(h.cond), column: h.column}, true
+	case *cteNode:
+		return h, !n.cte.volatile && !n.cte.materialized && !contains(h.cond, isOuterColumn)
 	case *oneTimeFilterNode, *dropColumnsNode:
 		return h, true
 	case *filterNode:
@@ -107,6 +110,10 @@ func withInput(p, input planNode) planNode {
 		return &frameNode{input: input}
 	case *oneTimeFilterNode:
 		return &oneTimeFilterNode{input: input, cond: n.cond}
+	case *cteNode: // this reader gets a WITH query of its own, since other readers may need other rows
+		own, q := *n.cte, *n.cte.q
+		own.q, q.plan = &q, input
+		return &cteNode{cte: &own, levels: n.levels}
 	case *dropColumnsNode:
 		return &dropColumnsNode{input: input, width: n.width}
 	case *filterNode:
@@ -180,17 +187,14 @@ func (h hint) toScan(n *scanNode) planNode {
 	return out
 }
 
-// toCTE gives this reader a WITH query of its own, since other readers may need other rows.
-func (h hint) toCTE(n *cteNode) planNode {
-	if n.cte.volatile || n.cte.materialized || contains(h.cond, isOuterColumn) {
+// toSetOp narrows both sides, since INTERSECT and EXCEPT relate only equal rows.
+func (h hint) toSetOp(n *setOpNode) planNode {
+	out := *n
+	out.left, out.right = h.apply(n.left), h.apply(n.right)
+	if out.left == n.left && out.right == n.right {
 		return n
 	}
-	own, q := *n.cte, *n.cte.q
-	if q.plan = h.apply(q.plan); q.plan == n.cte.q.plan {
-		return n
-	}
-	own.q = &q
-	return &cteNode{cte: &own, levels: n.levels}
+	return &out
 }
 
 func (h hint) toUnion(n *appendNode) planNode {

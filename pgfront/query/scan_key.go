@@ -102,6 +102,8 @@ func keyTermsOf(e expr) (terms []keyTerm) {
 		if len(e.keys) == 1 {
 			return keyTermOf(e.keys[0].left, "any", &subqueryValues{in: e})
 		}
+	case *existsHint:
+		return keyTermOf(e.operand, "any", e.values)
 	case *call2:
 		switch {
 		case e.op == nil || e.name == "=" && !e.hashes():

@@ -364,6 +364,11 @@ func (b *selectBuilder) checkDistinct(q *query) error {
 func (b *selectBuilder) useScanOrder(distinct bool) {
 	scans := scansOf(b.plan)
 	if scans == nil {
+		stopsEarly := b.limit != nil && !distinct && b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES
+		volatile := slices.ContainsFunc(b.targets, func(t target) bool { return isVolatile(t.e) })
+		if ordered, ok := maybeInEntryOrder(b.plan, b.order); ok && stopsEarly && !volatile {
+			b.plan, b.order = ordered, nil
+		}
 		return
 	}
 	scan := scans[0]

@@ -88,6 +88,9 @@ func timeOrder(left, right OID) (Ordering, bool) {
 	}, true
 }
 
+// Zoned returns the timestamptz to which a date, timestamp or timestamptz is equal.
+func (s *Statement) Zoned(t OID, v Value) Value { return moment(&Call{Statement: s}, t, v, true) }
+
 // moment brings a date or timestamp to a timestamp, or if zoned to a timestamptz.
 func moment(c *Call, t OID, v Value, zoned bool) Value {
 	us := v.Micros()

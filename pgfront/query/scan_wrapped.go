@@ -1,0 +1,72 @@
+package query
+
+import "slices"
+
+// wrappedScan is the scan of a stream below steps that only filter its rows and choose columns, as a simple subquery or
+// WITH query does. Those steps keep the order of the scan, so a reader of the first or last rows can stop early.
+type wrappedScan struct {
+	*scanNode
+	steps []planNode // the outermost first
+}
+
+// maybeWrappedScan returns the scan whose rows p has. ok is false for a tail, and if it matters how many rows a step sees.
+func maybeWrappedScan(p planNode) (w wrappedScan, ok bool) {
+	for ; treatsRowsAlone(p); p = p.children()[0] {
+		w.steps = append(w.steps, p)
+	}
+	w.scanNode, ok = p.(*scanNode)
+	return w, ok && !w.follow && w.rel.Desc().EntryID >= 0
+}
+
+// treatsRowsAlone reports whether a step makes at most one row of each row of its input, whatever the other rows are.
+func treatsRowsAlone(p planNode) bool {
+	switch n := p.(type) {
+	case *frameNode, *oneTimeFilterNode:
+		return true
+	case *filterNode:
+		return !isVolatile(n.cond)
+	case *projectNode:
+		return !slices.ContainsFunc(n.exprs, isVolatile)
+	case *cteNode:
+		return !n.cte.volatile && !n.cte.materialized
+	}
+	return false
+}
+
+// maybeColumn returns the column of the scan that e is, an expression over the rows of the outermost step.
+func (w wrappedScan) maybeColumn(e expr) (index int, ok bool) {
+	c, ok := e.(*column)
+	for _, step := range w.steps {
+		if project, projects := step.(*projectNode); projects && ok {
+			c, ok = project.exprs[c.index].(*column)
+		}
+	}
+	if !ok {
+		return 0, false
+	}
+	return c.index, true
+}
+
+// around returns a copy of the steps that reads another scan.
+func (w wrappedScan) around(scan scanNode) (p planNode) {
+	p = &scan
+	for _, step := range slices.Backward(w.steps) {
+		p = withInput(step, p)
+	}
+	return p
+}
+
+// maybeInEntryOrder returns a plan that has the rows of p in the order of keys without sorting them, if that is the order
+// of a wrapped scan's entry_id. Rows whose entry_id is still null come after the others in a forward scan.
+func maybeInEntryOrder(p planNode, keys []sortKey) (_ planNode, ok bool) {
+	w, ok := maybeWrappedScan(p)
+	if !ok || len(keys) != 1 || keys[0].nullsFirst != keys[0].desc {
+		return nil, false
+	}
+	if index, ok := w.maybeColumn(keys[0].e); !ok || index != w.rel.Desc().EntryID {
+		return nil, false
+	}
+	scan := *w.scanNode
+	scan.desc = keys[0].desc
+	return w.around(scan), true
+}

@@ -119,13 +119,16 @@ func (s *stream) findVerified(list []segment.Segment, q *search) error {
 type comparison struct {
 	replica *node.Progress
 	entry   replication.Position
+	// recovered is the last recovery of which the node had heard. Without any, evictedPosition takes the entry on trust.
+	recovered replication.ConfigNumber
 }
 
 // verify checks that a segment, and with it all before, was made from the entries that the stream has now.
 func (s *stream) verify(ctx context.Context, seg segment.Segment) error {
 	cfg := &s.index.cfg
 	replica, hosted := cfg.Engine.Progress(s.id)
-	now, committed := comparison{replica, seg.Last}, hosted && !replica.Gone() && seg.Last.ID <= replica.Commit()
+	now := comparison{replica, seg.Last, cfg.Engine.Recovered(s.id)}
+	committed := hosted && !replica.Gone() && seg.Last.ID <= replica.Commit()
 	if last := s.verified.Load(); committed && last != nil && *last == now {
 		return nil
 	}

@@ -13,6 +13,8 @@ func lookUpMutants() []mutant {
 			rests: sameEntries, test: followers, old: " && kept.segment == *s", new: ""},
 		{name: "shortcut: a comparison holds for the next replica", dir: "keys", file: "search.go",
 			rests: sameEntries, test: test{"keys", "^TestReplacedReplica$"}, old: "*last == now", new: "last.entry == now.entry"},
+		{name: "shortcut: a comparison outlasts the news of a recovery", dir: "keys", file: "search.go",
+			rests: sameEntries, test: test{"keys", "^TestLateNewsOfRecovery$"}, old: "cfg.Engine.Recovered(s.id)", new: "0"},
 		{name: "shortcut: an early answer rests on an entry in flight", dir: "sequencer", file: "early.go",
 			rests: "S13", test: test{"server/sim", "^TestEarlyAnswers$"}, old: "p.latest.entry > commit", new: "false"},
 		{name: "shortcut: a plan outlives its settings", dir: "pgfront", file: "settings_owner.go",

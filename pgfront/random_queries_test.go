@@ -14,6 +14,7 @@ var queryForms = []string{
 	"SELECT count(*), sum(ratio), avg(amount), md5(string_agg(kind, '')) FROM <s> WHERE <filter> OR <filter>",
 	"SELECT <group>, count(*), sum(ratio), sum(amount), max(doc ->> 'name') FROM <s> GROUP BY 1",
 	"SELECT entry_id, doc FROM <s> ORDER BY <group> <direction>, amount <direction> LIMIT <30>",
+	"SELECT k, n FROM <s> WHERE <filter> ORDER BY <group> <direction> NULLS FIRST, entry_id DESC LIMIT <90> OFFSET <9>",
 	"SELECT <ends> FROM <s> WHERE <filter>",
 	"WITH w AS (SELECT k, appended_at, entry_id FROM <s> WHERE <filter>) SELECT <ends> FROM w WHERE k > <50>",
 	"SELECT id FROM (SELECT n, entry_id AS id FROM <s> WHERE <filter>) x ORDER BY id <direction> LIMIT <9> OFFSET <9>",

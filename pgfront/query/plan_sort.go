@@ -161,6 +161,10 @@ func (n *sortNode) collect(in Rows, f *frame, s *firstRows) (width int, err erro
 	if n.on != nil {
 		offer = newFirstOfEachKey(&s.rowSorter, n.on).offer
 	}
+	var cut *cutoff
+	if s.most > 0 && !slices.ContainsFunc(n.keys, func(k sortKey) bool { return bareColumn(k.e) == nil }) {
+		cut = newCutoff(in, n.keys[0])
+	}
 	batched := !slices.ContainsFunc(n.keys, func(k sortKey) bool { return mayHaveEffects(k.e) })
 	err = feed(f.run, in, batched, func(rows [][]Value) error {
 		if s.at == nil {
@@ -183,6 +187,7 @@ func (n *sortNode) collect(in Rows, f *frame, s *firstRows) (width int, err erro
 				return err
 			}
 		}
+		cut.follow(s)
 		return nil
 	})
 	return width, cmp.Or(err, in.Err())

@@ -159,7 +159,7 @@ func (it *scanRows) nextRow(ctx context.Context) bool {
 func (it *scanRows) failsPrefilter() bool {
 	return slices.ContainsFunc(it.spec.Prefilters, func(p relation.Prefilter) bool {
 		v := it.f.row[p.Column]
-		return v.IsNull() || (p.Kind == relation.PrefilterExcerpt && !p.Admits(v))
+		return (v.IsNull() || p.Kind == relation.PrefilterExcerpt) && !p.Admits(v)
 	})
 }
 

@@ -14,7 +14,8 @@ type Prefilter struct {
 	N      int64 // the divisor of PrefilterRemainder, the position of PrefilterByte
 	Op     Comparison
 	Value  int64
-	Text   string // for PrefilterWhole and PrefilterExcerpt
+	Text   string                 // for PrefilterWhole and PrefilterExcerpt
+	Test   func(datum.Value) bool // for PrefilterTest; any goroutine may call it
 }
 
 // PrefilterKind says what of a column is compared.
@@ -27,6 +28,7 @@ const (
 	PrefilterByte                           // of a bytea that is long enough
 	PrefilterWhole                          // a text, bytea or uuid; Op is Equal
 	PrefilterExcerpt                        // a jsonb, whose printed form must have Text somewhere
+	PrefilterTest                           // any value of a declared column, null included
 )
 
 // Comparison is an operator that compares a number with Prefilter.Value.
@@ -44,6 +46,8 @@ const (
 // Admits says whether a row with such a value of the column may satisfy the condition.
 func (p *Prefilter) Admits(v datum.Value) bool {
 	switch {
+	case p.Kind == PrefilterTest:
+		return p.Test(v)
 	case v.IsNull():
 		return false
 	case p.Kind == PrefilterNumber:

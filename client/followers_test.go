@@ -27,7 +27,7 @@ func TestManyFollowers(t *testing.T) {
 	network.limit = 6
 	var followers sync.WaitGroup
 	for key := range versions {
-		f.exec(fmt.Sprint("INSERT INTO %s SELECT n::text, 'pen' FROM generate_series(1, ", keys, ") n"))
+		f.exec(fmt.Sprintf("INSERT INTO %%s SELECT n::text, 'pen' FROM generate_series(1, %d) n", keys))
 		if key == versions/2 {
 			network.cut(true)
 			network.cut(false)

@@ -164,7 +164,6 @@ func (s *scanner) step(ctx context.Context) (*replication.Entry, error) {
 	default:
 		return nil, s.plan(ctx)
 	}
-	return nil, nil
 }
 
 func (s *scanner) cancelled(ctx context.Context) error {

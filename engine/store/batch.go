@@ -44,7 +44,7 @@ func (b *Batch) next() *replication.Entry {
 // own copies the data of the last entry.
 func (b *Batch) own() {
 	e, start := &b.Entries[len(b.Entries)-1], len(b.data)
-	if b.data == nil { // a short read would spend more on growing than on copying
+	if b.data == nil && len(e.Data) > 0 { // a short read would spend more on growing than on copying
 		const mostGuessed = 8 << 10
 		b.data = make([]byte, 0, min(mostGuessed, cap(b.Entries)*len(e.Data)*9/8))
 	}

@@ -241,11 +241,12 @@ func (c *client) begin(s *statement, told *sync.WaitGroup) bool {
 	case <-started:
 	case <-p.over.Done():
 	}
-	if p.over.Err() != nil || err != nil {
-		if p.over.Err() != nil {
-			err = errHungUp
-		}
-		c.world.history.end(s, err, c.world.now())
+	failure := errHungUp
+	if p.over.Err() == nil { // otherwise the call may still set err
+		failure = err
+	}
+	if failure != nil {
+		c.world.history.end(s, failure, c.world.now())
 		c.follow(s)
 		return false
 	}

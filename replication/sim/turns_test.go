@@ -90,7 +90,7 @@ func TestTurnsAreFair_Slow(t *testing.T) {
 		for i := range sessions {
 			sessions[i] = w.waiter(i)
 		}
-		for range programs * share {
+		takeTurn := func() {
 			w.until(t, func() bool { return slices.ContainsFunc(sessions, (*session).serving) })
 			i := slices.IndexFunc(sessions, (*session).serving)
 			turns[i]++
@@ -102,9 +102,20 @@ func TestTurnsAreFair_Slow(t *testing.T) {
 			}
 			sessions[i] = w.waiter(i)
 		}
+		// At first all compete for a free stream. On a fast network, a loser of that race can miss several rounds.
+		for slices.Min(turns) == 0 {
+			takeTurn()
+			if slices.Max(turns) == share {
+				t.Fatalf("a program does not get its first turn: %v", turns)
+			}
+		}
+		clear(turns)
+		for range programs * share {
+			takeTurn()
+		}
 		t.Logf("turns: %v", turns)
-		if slices.Min(turns) < share*8/10 {
-			t.Error("a program gets less than 80% of its share")
+		if slices.Min(turns) < share*9/10 {
+			t.Error("a program gets less than 90% of its share")
 		}
 	})
 }

@@ -99,7 +99,6 @@ func (m *merger) passIfDue(ctx context.Context) {
 	if len(small)-m.remaining < max(minSmallBlobs, int(m.store.Size()/m.store.config.FileBytes)) {
 		return
 	}
-	arrived := 0 // small files that appends have made between the rounds; the pass has not tried those
 	for len(small) > 0 {
 		r, err := m.planRound(small)
 		if err == nil {
@@ -109,19 +108,11 @@ func (m *merger) passIfDue(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			m.store.config.Logger.Warn("some small files are not merged for now", "error", firstLine(err))
 		}
-		before := m.smallBlobs()
 		if !m.awaitTurn(ctx) {
 			return
 		}
-		arrived += countNew(before, m.smallBlobs())
 	}
-	m.remaining = max(0, len(m.smallBlobs())-arrived)
-}
-
-// countNew counts the files that are newer than all earlier ones.
-func countNew(earlier, now []blobID) int {
-	newest := slices.Max(append(earlier, 0))
-	return len(slices.DeleteFunc(now, func(id blobID) bool { return id <= newest }))
+	m.remaining = len(m.smallBlobs())
 }
 
 // smallBlobs lists the small blob files in the order of their keys, so that a round takes neighbors.

@@ -199,7 +199,8 @@ func (w *workload) checkAtRest() {
 		got, most int
 	}{
 		{"bytes on the disk", int(w.store.Size()), bytes*5/4 + 16*memTable},
-		{"files", int(m.Total().TablesCount) + int(m.BlobFiles.LiveCount), 3*bytes/usualFile + 400},
+		// A load may end just before the merger's next pass, which waits for a small file for each usualFile on the disk.
+		{"files", int(m.Total().TablesCount) + int(m.BlobFiles.LiveCount), 5*bytes/usualFile + 400},
 		{"streams in memory", w.store.StreamsInMemory(), streams + 500},
 		{"reads of the disk for an entry", reads, 200},
 	} {

@@ -213,7 +213,7 @@ func (e *Engine) localBounds(ctx context.Context, id replication.StreamID, after
 			return Bounds{}, noStream("read", id)
 		}
 		var late <-chan time.Time
-		if p.Tail() > p.Flush() || p.Full() || e.node.Stalled() {
+		if p.AwaitsDisk() || p.Full() || e.node.Stalled() {
 			late = time.After(time.Until(checkDisk))
 		}
 		select {

@@ -97,7 +97,10 @@ func (d *disk) full() bool { return d.queued.Load() > d.limit }
 func (d *disk) run() {
 	b := &batch{synced: make([][]synced, len(d.shards))}
 	for jobs, bytes := d.jobs.take(nil); len(jobs) > 0; jobs, bytes = d.jobs.take(jobs) {
+		b.began = d.clock.Now()
+		d.health.applying.begin(b.began)
 		err := d.applier.apply(b, jobs, bytes)
+		d.health.applying.end()
 		clear(jobs)
 		if err != nil {
 			d.stop(err)
@@ -135,7 +138,6 @@ func (a *applier) apply(b *batch, jobs []diskJob, bytes int) error {
 		return nil
 	}
 	a.batches++
-	b.began = d.clock.Now()
 	sync := false
 	for i := range jobs {
 		if jobs[i].owner == nil {
@@ -151,9 +153,7 @@ func (a *applier) apply(b *batch, jobs []diskJob, bytes int) error {
 			d.headroom.appended(b.began)
 		}
 	}
-	d.health.applying.begin(b.began)
 	pending, err := a.store(&jobs[0], sync)
-	d.health.applying.end()
 	if err != nil {
 		return fmt.Errorf("apply a batch of %d writes: %w", len(jobs), err)
 	}

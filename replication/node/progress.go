@@ -15,7 +15,7 @@ import (
 type Progress struct {
 	first, commit, flush, tail atomic.Uint64
 	gaps                       atomic.Pointer[[]replication.Gap]
-	gone, full                 atomic.Bool
+	gone, full, saving         atomic.Bool
 
 	waited  atomic.Bool   // changed has been handed out since the last change
 	mu      sync.Mutex    // guards what follows
@@ -40,6 +40,15 @@ func (p *Progress) Flush() replication.EntryID { return replication.EntryID(p.fl
 
 // Tail is the last entry received. It may not be durable yet.
 func (p *Progress) Tail() replication.EntryID { return replication.EntryID(p.tail.Load()) }
+
+// AwaitsDisk reports whether the replica has entries or a state, such as a promise, that are not durable yet.
+func (p *Progress) AwaitsDisk() bool { return p.Tail() > p.Flush() || p.saving.Load() }
+
+func (p *Progress) setSaving(saving bool) {
+	if p.saving.Swap(saving) != saving {
+		p.wakeWaiters()
+	}
+}
 
 // Gaps returns the committed entries that are missing here, in ascending order. The caller must
 // not change the slice.

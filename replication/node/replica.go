@@ -1,6 +1,10 @@
 package node
 
-import "github.com/walle-log/walle/replication"
+import (
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
 
 // replica is a replication.Replica with the data that its owner keeps for it. The shard's owner
 // owns it, except for progress and disk.
@@ -16,7 +20,7 @@ type replica struct {
 	// gaps are the durable gaps. later holds those of writes that are not durable yet, oldest
 	// first.
 	gaps  []replication.Gap
-	later []gapsAt
+	later []writtenState
 
 	audienceAt replication.Time // when the period of its audience ends
 	nearnessAt replication.Time // from when the machine gets the next Nearness
@@ -28,10 +32,11 @@ type replica struct {
 	fetch   *replication.Envelope // the request that the read answers
 }
 
-// gapsAt holds the gaps that a replica has from write seq on.
-type gapsAt struct {
+// writtenState describes the state that a replica has from write seq on.
+type writtenState struct {
 	seq  uint64
 	gaps []replication.Gap
+	lazy bool // nothing waits for it, so an idle disk never syncs it
 }
 
 func newReplica(s *shard, stream replication.StreamID, m *replication.Replica, gaps []replication.Gap) *replica {
@@ -54,8 +59,8 @@ func (r *replica) due() replication.Time {
 // wrote remembers what w changes when it becomes durable.
 func (r *replica) wrote(w *replication.Write) {
 	if w.State != nil {
-		r.later = append(r.later, gapsAt{seq: w.Seq, gaps: w.State.Gaps})
-		r.progress.changeState()
+		r.later = append(r.later, writtenState{seq: w.Seq, gaps: w.State.Gaps, lazy: w.Lazy})
+		r.stateChanged()
 	}
 }
 
@@ -64,8 +69,14 @@ func (r *replica) synced(seq uint64) {
 	for len(r.later) > 0 && r.later[0].seq <= seq {
 		r.setGaps(r.later[0].gaps)
 		r.later = r.later[1:]
-		r.progress.changeState()
+		r.stateChanged()
 	}
+}
+
+// stateChanged tells readers that a state was written, or has become durable.
+func (r *replica) stateChanged() {
+	r.progress.changeState()
+	r.progress.setSaving(slices.ContainsFunc(r.later, func(s writtenState) bool { return !s.lazy }))
 }
 
 func (r *replica) setGaps(gaps []replication.Gap) {

@@ -94,6 +94,50 @@ func TestCatalogOutlastsHungDisk(t *testing.T) {
 	}
 }
 
+// The first thing that hangs on n3 is the deletion of a replica, so no batch of writes ever begins. n3 must notice that
+// all the same, and read the entries of its own writer from the other members.
+func TestReadBehindHungDeletion(t *testing.T) {
+	stageScene(t, calm(3, allNear), func(s *scene) {
+		s.createWritten(1, 2, 3)
+		other, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(), state.CreateRequest{Name: "other"})
+		s.must(err)
+		writer := s.claim(3)
+		defer s.release(writer)
+		s.elapse(time.Second)
+		defer s.host(3).hangDisk()()
+		s.must(s.on(3).engine.Replicas.Delete(other.ID)) // a DROP would first make n3 write to the catalog
+		s.append(writer)
+
+		ctx, cancel := context.WithTimeout(s.Context(), time.Second)
+		defer cancel()
+		if entries, _, err := writer.read(ctx, "s", false); err != nil || len(entries) != 4 {
+			s.Errorf("n3 reads %d of 4 entries: %v", len(entries), err)
+		}
+	})
+}
+
+// A follower has waited on n3 for long when the disk hangs. n3 cannot store its promise to the next writer, so no entry
+// arrives there to wake the follower.
+func TestIdleTailNoticesHungDisk(t *testing.T) {
+	stageScene(t, calm(3, allNear), func(s *scene) {
+		id := s.createWritten(1, 2, 3)
+		ctx, cancel := context.WithCancel(s.Context())
+		defer cancel()
+		woken := make(chan error, 1)
+		go func() {
+			_, err := s.on(3).engine.WaitCommit(ctx, id, s.stream().Config, 3)
+			woken <- err
+		}()
+		s.elapse(70 * time.Second)
+		defer s.host(3).hangDisk()()
+		writer := s.claim(1)
+		defer s.release(writer)
+		s.append(writer)
+		time.AfterFunc(time.Second, cancel)
+		s.must(<-woken)
+	})
+}
+
 // The deletion of a dropped stream is overdue, while other writes succeed. If n3 saved its catalog now, it would never see
 // the DROP again after a crash, and would keep the replica for ever.
 func TestSaveWaitsForOverdueDrop(t *testing.T) {

@@ -24,6 +24,8 @@ func outboxMutants() []mutant {
 			test: test{command, "^TestSequenceSetBack_Slow$"}, old: "if recorded != nil || stray != nil {", new: "if false {"},
 		{name: "outbox: a consumer's column may be left out", dir: command, file: "match.go", rests: "no job is early or skipped",
 			test: test{command, "^TestNeededColumns_Slow$"}, old: `if len(t.omitted) == 0 {`, new: `if true {`},
+		{name: "outbox: a renamed id becomes null", dir: command, file: "match.go", rests: "values arrive unchanged",
+			test: test{command, "^TestRenamedID_Slow$"}, old: `t.sendsID = sends`, new: ``},
 		{name: "outbox: a business table is emptied", dir: command, file: "pairing.go", rests: "deletion needs consent",
 			test: test{command, "^TestSerialIDs_Slow$"}, old: `if t.always || !t.has`, new: `if true || !t.has`},
 		{name: "outbox: a dry run creates the state table", dir: command, file: "runner.go", rests: "a dry run changes nothing",

@@ -185,7 +185,7 @@ type dryTable struct {
 	record
 }
 
-func (t dryTable) Load() (relay.State, relay.Batch, error) { return t.state, t.batch, nil }
+func (t dryTable) Load() (relay.State, relay.Batch, error) { return t.state.State, t.batch, nil }
 func (dryTable) Save(relay.State, relay.Batch) error       { return nil }
 
 type dryStream struct{ dryRun }

@@ -38,8 +38,24 @@ func (t *table) match(s *stream) error {
 		if t.mapping, err = mapColumns(t.shape, s.name, s.columns); err != nil {
 			return err
 		}
+		if err := t.matchID(s.name); err != nil {
+			return err
+		}
 		return t.checkOmitted(s)
 	})
+}
+
+// matchID fails if the id has lost its column in the stream, and a spare one may be that column under another name.
+func (t *table) matchID(stream string) error {
+	id, _ := findColumn(t.columns, t.id)
+	sends := slices.Contains(t.sent, t.id)
+	if t.sendsID && !sends && slices.ContainsFunc(t.omitted, id.fits) {
+		p := t.errNoTarget(t.name, stream, id)
+		p.detail += fmt.Sprintf(". To stop sending the id, PostgreSQL needs: UPDATE %s %s", t.state, forgetID)
+		return p
+	}
+	t.sendsID = sends
+	return nil
 }
 
 // mapColumns fails unless each column of the table has a place among the stream's columns.
@@ -73,7 +89,7 @@ func mapColumns(table shape, stream string, targets []column) (m mapping, err er
 
 // errNoTarget advises a rename if the stream has a spare column that c fits. After a rename, adding c would get the
 // relay going too, but readers of the former name would silently get nulls.
-func (m mapping) errNoTarget(table, stream string, c column) error {
+func (m mapping) errNoTarget(table, stream string, c column) *problem {
 	p := &problem{text: fmt.Sprintf("table %s has column %q, which stream %q lacks", table, c.Name, stream)}
 	add := fmt.Sprintf("ALTER STREAM %s ADD COLUMN %s %s", quote.Name(stream), quote.Name(c.Name), c.streamType())
 	i := slices.IndexFunc(m.omitted, func(target column) bool { return target.declared == c.streamType() })

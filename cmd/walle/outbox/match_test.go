@@ -65,3 +65,38 @@ func TestNeededColumns_Slow(t *testing.T) {
 		})
 	}
 }
+
+// TestRenamedID_Slow fails if entries get nulls instead of ids after a rename on one side. The stream need not have a
+// column for the id, so only the state can tell that from a new column.
+func TestRenamedID_Slow(t *testing.T) {
+	t.Parallel()
+	for _, side := range []string{"table", "stream"} {
+		t.Run(side, func(t *testing.T) {
+			o := newOutbox(t, identity+"n int")
+			o.walle.run("CREATE STREAM @ (id bigint, n int, note text)")
+			first := func() { o.database.run("ALTER TABLE outbox RENAME id TO event") }
+			second := func() { o.walle.run("ALTER STREAM @ RENAME COLUMN id TO event") }
+			if side == "stream" {
+				first, second = second, first
+			}
+			p := o.start()
+			o.insert(1, 1)
+			o.has("1")
+			first()
+			o.insert(2, 2)
+			o.start("--dry-run").fails(1, "looks like a rename")
+			p.fails(1, "looks like a rename")
+			o.start().fails(1, "looks like a rename")
+			second()
+			o.drain()
+			o.walle.want("SELECT event FROM @ ORDER BY entry_id", "1 2")
+
+			o.walle.run("ALTER STREAM @ DROP COLUMN event")
+			o.insert(3, 3)
+			o.start().fails(1, forgetID)
+			o.database.run("UPDATE outbox_walle " + forgetID)
+			o.drain()
+			o.has("1 2 3")
+		})
+	}
+}

@@ -30,7 +30,7 @@ func (o *options) findStream(t *table, s *stream) (missing bool, err error) {
 	case client.Code(err) != codeNoRelation:
 		return false, err
 	case !o.isPairing(t):
-		return false, errStreamGone(t.name, o.stream, t.found.state)
+		return false, errStreamGone(t.name, o.stream, t.found.state.State)
 	case !o.create:
 		return false, &problem{text: fmt.Sprintf("stream %q does not exist", o.stream), hint: "Give --create to make it from the table's columns."}
 	}

@@ -34,11 +34,20 @@ const stateQuery = `SELECT t IS NOT NULL, has_schema_privilege(to_regnamespace($
 	coalesce(has_any_column_privilege(t, 'INSERT'), false), coalesce(row_security_active(t), false)
 FROM to_regclass($1) AS t`
 
+// storedState is the column "state".
+type storedState struct {
+	relay.State
+	SendsID bool `json:"sends_id,omitempty"` // the stream had a column for the id when the columns were last matched
+}
+
+// forgetID is the part of an UPDATE that clears SendsID.
+const forgetID = "SET state = state - 'sends_id'"
+
 // A record is the row of the state table. It is zero if there is none.
 type record struct {
 	id    string // tells this outbox from one of the same name in another database
 	text  string // the state as JSON
-	state relay.State
+	state storedState
 	batch relay.Batch
 	stray *int64 // see checkIDs
 }

@@ -31,6 +31,7 @@ type table struct {
 
 	stateID string // the id of the state's row; empty if there is none
 	seen    string // the state as it was last loaded or written
+	sendsID bool   // as in storedState
 	mapping        // of new batches
 
 	limit    int           // of rows, for the next Peek
@@ -97,7 +98,7 @@ func (t *table) inspect(name string) error {
 		if t.found, t.hasState, err = t.inspectState(ctx, t.conn); err != nil {
 			return err
 		}
-		t.stateID = t.found.id
+		t.stateID, t.sendsID = t.found.id, t.found.state.SendsID
 		return t.conn.QueryRow(ctx, "SELECT "+serverID+", $1 AND EXISTS (TABLE "+t.name+")", t.found.state.Stream == "").
 			Scan(&t.server, &t.hasUnpairedRows)
 	})
@@ -146,8 +147,8 @@ func (t *table) Load() (relay.State, relay.Batch, error) {
 		}
 		return err
 	})
-	t.seen = r.text
-	return r.state, r.batch, err
+	t.seen, t.sendsID = r.text, r.state.SendsID
+	return r.state.State, r.batch, err
 }
 
 // Peek leaves its transaction open for Take, if it returns rows. That transaction locks no row yet, so a relay that
@@ -238,7 +239,7 @@ func (t *table) Take(state relay.State, batch relay.Batch) error {
 
 // write replaces the state that this session has seen. The batch is sent in binary, which halves it.
 func (t *table) write(ctx context.Context, state relay.State, batch relay.Batch) error {
-	next, _ := json.Marshal(state) // numbers and strings never fail
+	next, _ := json.Marshal(storedState{state, t.sendsID}) // numbers and strings never fail
 	columns, _ := json.Marshal(batch.Columns)
 	updated, err := t.conn.PgConn().ExecParams(ctx,
 		"UPDATE "+t.state+" SET batch = $1, columns = $2, first_id = nullif($3, '')::bigint, state = $4 WHERE id = $5 AND state = $6",

@@ -275,3 +275,15 @@ func TestListenRevoked(t *testing.T) {
 		notified("3")
 	})
 }
+
+// A client without authentication acts as walle. SET ROLE must take that away, even if the client gave the role's name.
+func TestSetRoleToOwnName(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		app := serve(t, 1).connect(0)
+		exec(t, app, "SET ROLE app", "CREATE STREAM s", "RESET ROLE", "CREATE ROLE app", "GRANT INSERT ON s TO app", "SET ROLE app")
+		if got := run(app, "SELECT * FROM s"); !strings.HasPrefix(got, "42501") {
+			t.Errorf("after SET ROLE: %q", got)
+		}
+		exec(t, app, "RESET ROLE", "SELECT * FROM s")
+	})
+}

@@ -91,6 +91,19 @@ func TestDefineAfterRename(t *testing.T) {
 	})
 }
 
+// A former version of a program must not bring back a limit that was removed, although no entry is beyond it yet.
+func TestDefineAfterLiftedLimit(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.Version9).connect(0)
+		const former = "CREATE OR ALTER STREAM s WITH (retention = '1d', retention_bytes = '1GB')"
+		const limits = "SELECT format('%s/%s', retention_ms, retention_bytes) FROM walle.streams"
+		exec(t, conn, "CREATE STREAM s WITH (retention = '1d')", "ALTER STREAM s SET (retention = -1, retention_bytes = -1)", former)
+		eventually(t, conn, "/1073741824", limits) // there had been no limit of bytes
+		exec(t, conn, "ALTER STREAM s RESET (retention_bytes)", "ALTER STREAM s SET (retention = '1h')", former)
+		eventually(t, conn, "86400000/", limits)
+	})
+}
+
 // An older node could not read the entry. The way that the error recommends must lead to the stated definition.
 func TestDefineAtVersion8(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

@@ -51,3 +51,19 @@ func TestDefineIsConditional(t *testing.T) {
 		t.Errorf("a current definition: %+v", out)
 	}
 }
+
+// A node must know after a restart that a limit was removed.
+func TestDefineRemembersLiftedLimits(t *testing.T) {
+	l, id, _ := withIndependent(t)
+	limits := Retention{Age: time.Hour, Bytes: 1 << 30}
+	for _, change := range []Retention{limits, {Age: NoLimit}, {Age: NoLimit, Bytes: NoLimit}} {
+		l.add(&StreamAltered{ID: id, Options: Options{Retention: change}})
+	}
+	saved, err := decodeFold(l.fold.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d, _ := saved.now.StreamByID(id); d.FormerRetention != limits {
+		t.Errorf("the former limits are %+v", d.FormerRetention)
+	}
+}

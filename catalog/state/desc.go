@@ -42,6 +42,10 @@ type Desc struct {
 	Fences        Fences         // empty unless it is Shared
 	Awaited       []string       // as in Inheritance, without the consumers that have been created since
 
+	// FormerRetention has the last limits that the stream had before its latest ALTER, from Version9 on. It tells a limit that was
+	// removed from one that was never set, so that CREATE OR ALTER does not bring it back.
+	FormerRetention Retention
+
 	// Redefined is the version of its last change that was marked as pending (pending_change.go); 0 if none was.
 	Redefined replication.EntryID
 }

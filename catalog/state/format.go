@@ -87,6 +87,7 @@ func (c *coder) desc(d *Desc) {
 	}
 	if c.as >= Version9 {
 		uvarint(c, &d.Redefined)
+		c.retention(&d.FormerRetention)
 	}
 }
 

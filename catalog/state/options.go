@@ -119,6 +119,9 @@ func (d Desc) AllowsLease(lease time.Duration) bool { return d.MaxLease == 0 || 
 // setOptions changes the options of a stream. A new MaxLease may take from a claim the right to its lease, so
 // Snapshot.Rights changes as it does for a REVOKE.
 func (f *Fold) setOptions(d *Desc, change Options) {
+	if f.now.cluster >= Version9 {
+		d.FormerRetention = d.FormerRetention.with(d.Retention)
+	}
 	d.Options = d.Options.with(change)
 	if change.MaxLease != 0 {
 		f.now.rights = new(*f.now.rights)

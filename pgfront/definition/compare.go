@@ -116,22 +116,24 @@ func (c *comparison) exceedsMaxLease() bool {
 
 // lossBy says how the stated value of an option could lose entries, or returns "".
 func (c *comparison) lossBy(option string) string {
-	has, wants := c.desc.Retention, c.stated.Request.Retention
+	had, has, wants := c.desc.FormerRetention, c.desc.Retention, c.stated.Request.Retention
 	switch {
 	case option == "retention":
-		return c.lossByLimit(int64(has.Age), int64(wants.Age), state.Retention{Age: wants.Age})
+		return c.lossByLimit(int64(had.Age), int64(has.Age), int64(wants.Age), state.Retention{Age: wants.Age})
 	case option == "retention_bytes":
-		return c.lossByLimit(has.Bytes, wants.Bytes, state.Retention{Bytes: wants.Bytes})
+		return c.lossByLimit(had.Bytes, has.Bytes, wants.Bytes, state.Retention{Bytes: wants.Bytes})
 	case option == "hold" && c.desc.Consumer.Hold:
 		return "Without the hold, retention could remove entries that the consumer needs."
 	}
 	return ""
 }
 
-func (c *comparison) lossByLimit(has, wants int64, limit state.Retention) string {
+func (c *comparison) lossByLimit(had, has, wants int64, limit state.Retention) string {
 	switch {
 	case wants > 0 && wants < has:
 		return "A lower limit could remove entries that a later version of the program needs."
+	case wants > 0 && has == 0 && had > 0:
+		return "The stream's limit was removed, so all of its entries may be needed."
 	case wants > 0 && has == 0 && c.stated.Expires(limit):
 		return "The stream may have entries beyond that limit, which would be removed now."
 	}

@@ -13,6 +13,8 @@ func definitionMutants() []mutant {
 			old: "out.Pending == nil", new: "false"},
 		{name: "define: a renamed column comes back", dir: "pgfront/definition", file: "columns.go", rests: harmless,
 			test: test{"pgfront", "^TestDefineAfterRename$"}, old: "c.snapshot.ColumnKnownAs(c.desc, def.Name) >= 0", new: "false"},
+		{name: "define: a removed limit comes back", dir: "pgfront/definition", file: "compare.go", rests: harmless,
+			test: test{"pgfront", "^TestDefineAfterLiftedLimit$"}, old: "has == 0 && had > 0", new: "false"},
 		{name: "define: a retention is shortened", dir: "pgfront/definition", file: "compare.go", rests: harmless,
 			test: test{"pgfront", "^TestDefineAtOnce$"}, old: "wants > 0 && wants < has", new: "false"},
 	}

@@ -67,6 +67,19 @@ func (b bandwidth) writeTime(writes []replication.Write) (d time.Duration) {
 	return d
 }
 
+// transferTime is how long a link needs for all that was written of a stream.
+func (w *world) transferTime(stream replication.StreamID) time.Duration {
+	w.ledger.mu.Lock()
+	defer w.ledger.mu.Unlock()
+	b, bytes := w.weights.bandwidth, 0
+	for _, r := range w.ledger.records {
+		if r.stream == stream {
+			bytes += b.sizeOf(stream, r.Entry)
+		}
+	}
+	return timeFor(bytes, b.link)
+}
+
 // occupy puts bytes into the buffer of a link. They delay all that is sent from now on, until they have left it.
 func (n *network) occupy(from, to *host, bytes int) {
 	n.mu.Lock()

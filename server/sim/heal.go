@@ -116,6 +116,7 @@ func (c *client) use(h *host, name string) {
 			before++
 			step()
 		}
+		sequencerSeemsDead := false
 		for _, s := range c.world.history.statements[before:] {
 			if engine.KindOf(s.err) == engine.KindNameReserved { // its stream was renamed, and has consumers
 				return
@@ -124,7 +125,11 @@ func (c *client) use(h *host, name string) {
 				continue // retention has overtaken a read of the archive
 			}
 			if s.verb == insert && s.outcome == unknown && shared && c.world.net.outlasts(d.Lease, s) {
-				continue // the sequencer seems dead
+				sequencerSeemsDead = true
+				continue
+			}
+			if sequencerSeemsDead && errors.Is(s.err, sequencer.ErrBehind) {
+				continue
 			}
 			if !shared && c.world.lostToMover(was, s) {
 				return

@@ -126,7 +126,8 @@ func (m *minority) useAll(hosts []*host, streams []string) {
 	for _, name := range streams {
 		for _, h := range hosts {
 			m.demand(h, name, write)
-			m.demand(h, name, func(c *client) { c.read(true) })
+			d, _ := m.world.newest().Stream(name) // h may have to read all of it from another node
+			m.demandWithin(progressWithin+m.world.transferTime(d.ID), h, name, func(c *client) { c.read(true) })
 		}
 	}
 }
@@ -155,9 +156,14 @@ func (m *minority) moveAway(name string) {
 
 // demand repeats some statements in new sessions on h until all succeed, and fails the run if that takes too long.
 func (m *minority) demand(h *host, name string, statements func(*client)) {
+	m.demandWithin(progressWithin, h, name, statements)
+}
+
+func (m *minority) demandWithin(limit time.Duration, h *host, name string, statements func(*client)) {
 	w := m.world
-	for end := time.Now().Add(progressWithin); !w.failed(); time.Sleep(retryAfter) {
+	for end := time.Now().Add(limit); !w.failed(); time.Sleep(retryAfter) {
 		c, before := m.client(h, name), len(w.history.by(minorityClient))
+		c.timeout = limit
 		statements(c)
 		made, late := w.history.by(minorityClient)[before:], time.Now().After(end)
 		c.leave()

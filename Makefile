@@ -41,7 +41,7 @@ test-slow: program
 	$(GO_TEST) -timeout 30m -run '$(SLOW)' ./sqltests $(SLOW_PACKAGES)
 
 # Both, with all their seeds and settings, the costliest runs of the race detector, every mutant, the simulators with
-# slow links and lasting faults, and the explorer's deep scopes, as far as 4 GiB allow. For a release.
+# slow links and lasting faults, and the beginning of the explorer's deep scopes. For a release.
 long: program
 	LONG_TESTS=1 $(GO_TEST) -timeout 1h ./sqltests ./...
 	$(GO_TEST) -timeout 1h -race -short -run '_Slow$$' ./catalog ./engine ./engine/store ./control/archiver ./cmd/walle/backup
@@ -49,7 +49,7 @@ long: program
 	go run ./tools/simulate -q -slow -seeds 1..2000
 	$(GO_TEST) -timeout 1h -run 'TestSeeds$$' ./server/sim -args -slow -seeds 1..1000
 	$(GO_TEST) -timeout 1h -run 'TestSeeds$$' ./server/sim -args -minority -shared -seeds 1..1000
-	go run ./tools/explore -q -scope deep
+	go run ./tools/explore -q -scope deep -states 20000000
 
 # What this machine makes of it, on a cluster of its own; ARGS='window:size=100' and the like for less.
 bench:

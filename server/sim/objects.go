@@ -195,7 +195,9 @@ func (w *world) checkEvicted() error {
 			return fmt.Errorf("entry %v of stream %d was evicted at %v, and is not among %+v at %q", r.Entry, d.ID, r.evicted, x, at.URL)
 		}
 		for _, other := range l.streams[r.stream].at[r.ID] {
-			if other.committedBy > 0 && other.Term > r.Term {
+			// A recovery that has lost a committed entry may commit a survivor's older one in its place.
+			lostBefore := other.evicted == 0 && other.written < r.evicted && recoveryOf(other.committedBy) < recoveryOf(r.committedBy)
+			if other.committedBy > 0 && other.Term > r.Term && !lostBefore {
 				return fmt.Errorf("entry %v of stream %d was evicted at %v, and %v has its id", r.Entry, d.ID, r.evicted, other.Entry)
 			}
 		}

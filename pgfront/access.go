@@ -100,9 +100,6 @@ func (ac *access) become(user, role string) {
 		ac.current = ac.session
 	case ac.names[1] != role:
 		ac.current = ac.roleNamed(role)
-		if r, ok := ac.roles().ByName(role); ok && ac.believed { // its own name would stand for walle
-			ac.current = r.OID
-		}
 	}
 	ac.names = [2]string{user, role}
 }

@@ -276,14 +276,21 @@ func TestListenRevoked(t *testing.T) {
 	})
 }
 
-// A client without authentication acts as walle. SET ROLE must take that away, even if the client gave the role's name.
+// Without authentication, a client's own name stands for walle. A client that means the role of that name must be told.
 func TestSetRoleToOwnName(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		app := serve(t, 1).connect(0)
-		exec(t, app, "SET ROLE app", "CREATE STREAM s", "RESET ROLE", "CREATE ROLE app", "GRANT INSERT ON s TO app", "SET ROLE app")
-		if got := run(app, "SELECT * FROM s"); !strings.HasPrefix(got, "42501") {
-			t.Errorf("after SET ROLE: %q", got)
+		var warnings []*pgconn.Notice
+		s := serve(t, 1)
+		app := s.connect(0, collectWarnings(&warnings))
+		exec(t, app, "SET ROLE app", "CREATE ROLE app", "CREATE ROLE other", "SET ROLE other", "DISCARD ALL")
+		s.connect(0, collectWarnings(&warnings))
+		if len(warnings) != 0 {
+			t.Fatalf("too early: %+v", warnings[0])
 		}
-		exec(t, app, "RESET ROLE", "SELECT * FROM s")
+		exec(t, app, "SET ROLE app", "SET SESSION AUTHORIZATION app", "CREATE STREAM s")
+		if len(warnings) != 2 {
+			t.Errorf("%d warnings", len(warnings))
+		}
+		exec(t, s.connect(0, func(c *pgx.ConnConfig) { c.RuntimeParams["role"] = "app" }), "SELECT * FROM s")
 	})
 }

@@ -77,7 +77,18 @@ func (s settingsOwner) checkBecomes(name string, from rights.OID, may func(*righ
 	if !ok {
 		return errRoleGone
 	}
-	return may(a, to)
+	if err := may(a, to); err != nil {
+		return err
+	}
+	if r, ok := s.access.roles().ByName(name); ok && s.access.believed && r.OID != to {
+		s.out.notice("WARNING", &pgerror.Error{
+			Code:    pgerrcode.Warning,
+			Message: "the session has the privileges of \"walle\", not those of role \"" + name + "\"",
+			Detail:  "Without authentication, the name that the client has connected with stands for walle.",
+			Hint:    "To act as that role, connect with another user name.",
+		})
+	}
+	return nil
 }
 
 // RoleRequested gives the running statement a line in the audit trail, be it SET or a query that calls set_config.

@@ -51,7 +51,7 @@ func (t *table) matchID(stream string) error {
 	sends := slices.Contains(t.sent, t.id)
 	if t.sendsID && !sends && slices.ContainsFunc(t.omitted, id.fits) {
 		p := t.errNoTarget(t.name, stream, id)
-		p.detail += fmt.Sprintf(". To stop sending the id, PostgreSQL needs: UPDATE %s %s", t.state, forgetID)
+		p.hint = fmt.Sprintf("If you have dropped the stream's column, confirm that in PostgreSQL: UPDATE %s %s. %s", t.state, forgetID, p.hint)
 		return p
 	}
 	t.sendsID = sends
@@ -92,18 +92,22 @@ func mapColumns(table shape, stream string, targets []column) (m mapping, err er
 func (m mapping) errNoTarget(table, stream string, c column) *problem {
 	p := &problem{text: fmt.Sprintf("table %s has column %q, which stream %q lacks", table, c.Name, stream)}
 	add := fmt.Sprintf("ALTER STREAM %s ADD COLUMN %s %s", quote.Name(stream), quote.Name(c.Name), c.streamType())
-	i := slices.IndexFunc(m.omitted, func(target column) bool { return target.declared == c.streamType() })
-	if i < 0 {
-		i = slices.IndexFunc(m.omitted, c.fits)
+	spare := slices.DeleteFunc(slices.Clone(m.omitted), func(target column) bool { return target.declared != c.streamType() })
+	if len(spare) == 0 {
+		spare = slices.DeleteFunc(slices.Clone(m.omitted), func(target column) bool { return !c.fits(target) })
 	}
-	if i < 0 {
+	if len(spare) == 0 {
 		p.detail = "The relay does not stop if you add a column to the stream first, and drop one from the table first."
 		p.hint = "Drop it from the table, or add it to the stream. In WALLE, run: " + add
 		return p
 	}
-	other := quote.Name(m.omitted[i].Name)
 	p.detail = fmt.Sprintf("Only the stream has %s, so this looks like a rename. If %q is a new column, the stream needs: %s",
 		columnList(namesOf(m.omitted)), c.Name, add)
+	if len(spare) > 1 { // a wrong guess would put values into an unrelated column
+		p.hint = "If you have renamed a column on one side, run the same RENAME COLUMN on the other."
+		return p
+	}
+	other := quote.Name(spare[0].Name)
 	p.hint = fmt.Sprintf("If you have renamed the stream's column, rename the table's too: ALTER TABLE %s RENAME COLUMN %s TO %s. "+
 		"If you have renamed the table's, rename the stream's. In WALLE, run: ALTER STREAM %s RENAME COLUMN %[3]s TO %[2]s",
 		table, quote.Name(c.Name), other, quote.Name(stream))

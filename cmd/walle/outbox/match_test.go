@@ -80,10 +80,10 @@ func TestRenamedID_Slow(t *testing.T) {
 				first, second = second, first
 			}
 			p := o.start()
-			o.insert(1, 1)
-			o.has("1")
+			o.database.await("SELECT count(to_regclass('outbox_walle'))", "1")
+			o.database.await("SELECT state->>'sends_id' FROM outbox_walle", "true")
 			first()
-			o.insert(2, 2)
+			o.insert(1, 2)
 			o.start("--dry-run").fails(1, "looks like a rename")
 			p.fails(1, "looks like a rename")
 			o.start().fails(1, "looks like a rename")
@@ -91,9 +91,9 @@ func TestRenamedID_Slow(t *testing.T) {
 			o.drain()
 			o.walle.want("SELECT event FROM @ ORDER BY entry_id", "1 2")
 
-			o.walle.run("ALTER STREAM @ DROP COLUMN event")
+			o.walle.run("ALTER STREAM @ DROP COLUMN event", "ALTER STREAM @ ADD COLUMN remark text")
 			o.insert(3, 3)
-			o.start().fails(1, forgetID)
+			o.start().fails(1, forgetID, "the same RENAME COLUMN")
 			o.database.run("UPDATE outbox_walle " + forgetID)
 			o.drain()
 			o.has("1 2 3")

@@ -156,8 +156,14 @@ func (r *runner) moveRows(ctx context.Context, rel relay.Relay, t *table, s *str
 	if err != nil {
 		return err
 	}
+	sentID := t.sendsID
 	if err := t.match(s); err != nil {
 		return err
+	}
+	if t.sendsID != sentID { // the id may be renamed before the first batch
+		if err := t.saveSendsID(state); err != nil {
+			return err
+		}
 	}
 	r.log.Info("relaying", "table", t.name, "stream", r.stream, "term", state.Term, "last_entry_id", state.End.Entry)
 	if len(t.omitted) > 0 {

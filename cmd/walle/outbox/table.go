@@ -216,6 +216,17 @@ func (t *table) Save(state relay.State, batch relay.Batch) error {
 	return t.transact(func(ctx context.Context) error { return t.write(ctx, state, batch) })
 }
 
+// saveSendsID writes the present state again, and keeps the stored batch.
+func (t *table) saveSendsID(state relay.State) error {
+	return t.transact(func(ctx context.Context) error {
+		r, err := t.readState(ctx, t.conn)
+		if err != nil {
+			return err
+		}
+		return t.write(ctx, state, r.batch)
+	})
+}
+
 func (t *table) Take(state relay.State, batch relay.Batch) error {
 	return t.do(func(ctx context.Context) error {
 		if err := t.write(ctx, state, batch); err != nil {

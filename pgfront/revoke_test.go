@@ -283,7 +283,8 @@ func TestSetRoleToOwnName(t *testing.T) {
 		s := serve(t, 1)
 		app := s.connect(0, collectWarnings(&warnings))
 		exec(t, app, "SET ROLE app", "CREATE ROLE app", "CREATE ROLE other", "SET ROLE other", "DISCARD ALL")
-		s.connect(0, collectWarnings(&warnings))
+		// libpq gives up if a warning comes before AuthenticationOk.
+		s.connect(0, collectWarnings(&warnings), func(c *pgx.ConnConfig) { c.RuntimeParams["role"] = "app" })
 		if len(warnings) != 0 {
 			t.Fatalf("too early: %+v", warnings[0])
 		}
@@ -291,6 +292,5 @@ func TestSetRoleToOwnName(t *testing.T) {
 		if len(warnings) != 2 {
 			t.Errorf("%d warnings", len(warnings))
 		}
-		exec(t, s.connect(0, func(c *pgx.ConnConfig) { c.RuntimeParams["role"] = "app" }), "SELECT * FROM s")
 	})
 }

@@ -77,10 +77,12 @@ func (s settingsOwner) checkBecomes(name string, from rights.OID, may func(*righ
 	if !ok {
 		return errRoleGone
 	}
-	if err := may(a, to); err != nil {
-		return err
-	}
-	if r, ok := s.access.roles().ByName(name); ok && s.access.believed && r.OID != to {
+	return may(a, to)
+}
+
+// RoleSet warns if a name does not stand for the role that has it.
+func (s settingsOwner) RoleSet(name string) {
+	if r, ok := s.access.roles().ByName(name); ok && s.access.believed && r.OID != s.access.roleNamed(name) {
 		s.out.notice("WARNING", &pgerror.Error{
 			Code:    pgerrcode.Warning,
 			Message: "the session has the privileges of \"walle\", not those of role \"" + name + "\"",
@@ -88,7 +90,6 @@ func (s settingsOwner) checkBecomes(name string, from rights.OID, may func(*righ
 			Hint:    "To act as that role, connect with another user name.",
 		})
 	}
-	return nil
 }
 
 // RoleRequested gives the running statement a line in the audit trail, be it SET or a query that calls set_config.

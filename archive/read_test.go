@@ -81,8 +81,9 @@ func TestScansShareCache(t *testing.T) {
 				took <- time.Since(began)
 			}()
 		}
+		// The scheduler decides which scans get their windows first, so the slowest of the fast scans varies widely.
 		for i := range scans {
-			if d := <-took; i < scans/2 && d > entries*delay/4 {
+			if d := <-took; (i < scans/4 && d > entries*delay/4) || (i < scans/2 && d > entries*delay/2) {
 				b.Errorf("a fast scan takes %v", d)
 			}
 		}

@@ -151,9 +151,10 @@ func TestFarNodeFollowsCatalog(t *testing.T) {
 			if _, _, err := sessions[0].catalog.Statements.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint("s", time.Now().UnixMicro())}); err != nil {
 				t.Fatal(err)
 			}
+			created := sessions[0].catalog.Snapshot().Version() // the nodes make later changes of their own
 			time.Sleep(10 * roundTrip)
-			if now, there := sessions[0].catalog.Snapshot().Version(), sessions[6].catalog.Snapshot().Version(); there != now {
-				t.Errorf("the catalog has version %d, and %d on n7", now, there)
+			if there := sessions[6].catalog.Snapshot().Version(); there < created {
+				t.Errorf("the catalog had version %d, and has %d on n7", created, there)
 			}
 		}
 	})

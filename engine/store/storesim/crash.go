@@ -39,9 +39,8 @@ func (s *Storage) Crash(mayLose func(replication.EntryID) bool) (seq uint64, los
 
 // end simulates the end of the process, and leaves on the disk what would survive it.
 func (s *Storage) end() error {
-	if s.disk.failure() == nil && !s.disk.hit() && s.rand.IntN(8) == 0 {
+	if s.disk.failure() == nil && !s.disk.disarm() && s.rand.IntN(8) == 0 {
 		s.stats.Stops.Add(1)
-		s.disk.fail(nil)
 		if err := s.store.Close(); err != nil {
 			return fmt.Errorf("close: %w", err)
 		}
@@ -85,8 +84,7 @@ func (s *Storage) restart() error {
 		s.disk.fail(nth(1 + s.rand.IntN(60)))
 	}
 	err := s.open()
-	if !s.disk.hit() {
-		s.disk.fail(nil)
+	if !s.disk.disarm() {
 		return err
 	}
 	s.stats.FailedOpens.Add(1)

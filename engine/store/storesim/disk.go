@@ -53,6 +53,14 @@ func (d *disk) fail(f fault) {
 	d.fails, d.struck = f, false
 }
 
+// disarm withdraws the fault, and reports whether it has struck. That is one step, or a compaction could meet the fault in between.
+func (d *disk) disarm() (struck bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.fails = nil
+	return d.struck
+}
+
 // die makes all changes fail from now on.
 func (d *disk) die() {
 	d.mu.Lock()

@@ -13,12 +13,15 @@ import (
 // TestExplore_Slow fails if any order of commits, crashes, takeovers, unknown outcomes and failovers loses, doubles, invents or
 // reorders a row or stops a relay, or if a side can lose commits that matter without a conflict.
 func TestExplore_Slow(t *testing.T) {
-	for name, b := range map[string]budget{
+	budgets := map[string]budget{
 		"takeovers": longtest.Or(budget{rows: "abc", claims: 2}, budget{rows: "abc", claims: 3}),
 		"faults":    longtest.Or(budget{rows: "ab", claims: 2, faults: 2}, budget{rows: "ab", claims: 3, faults: 2}),
 		"losses":    longtest.Or(budget{rows: "ab", claims: 2, backups: 1, losses: 1}, budget{rows: "ab", claims: 2, backups: 1, losses: 2}),
-	} {
+	}
+	// The order is fixed, because a broken relay can make a search endless before another one has found the fault.
+	for _, name := range []string{"faults", "takeovers", "losses"} {
 		t.Run(name, func(t *testing.T) {
+			b := budgets[name]
 			e := &explorer{T: t, seed: maphash.MakeSeed(), visited: map[uint64]bool{}}
 			e.visit(world{log: log{id: "s"}, left: b})
 			t.Logf("%d states, %d with a conflict", len(e.visited), e.conflicts)

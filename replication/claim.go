@@ -101,7 +101,7 @@ func (w *Writer) probe(now Time, out *Output) {
 // from the replica on this node, which saves a round trip. If that replica is behind, the others refuse
 // the term that follows its own, and the next round has a greater one.
 func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
-	if m.Lease == 0 && !m.Claim.IsZero() {
+	if m.LeasesEnded() {
 		w.expired = max(w.expired, m.Promised)
 	}
 	if w.round.step != stepProbing || !w.weighAttempt(m) {
@@ -175,9 +175,11 @@ func (w *Writer) outranks(s *Status) bool {
 		!w.majority(func(p *peer) bool { return p.status != nil && p.status.Claim == s.Claim })
 }
 
-// heldBack ends a round because another claim holds the stream.
+// heldBack ends a round because another claim holds the stream. A node's own claim is about to be released, so a
+// client's ClaimNoWait tries again, for up to noWaitRounds.
 func (w *Writer) heldBack(now Time, wait time.Duration, out *Output) {
-	if w.cfg.Mode == ClaimNoWait {
+	behindNode := w.refusal.Holder.IsNode() && !w.cfg.Holder.IsNode()
+	if w.cfg.Mode == ClaimNoWait && !behindNode {
 		w.fail()
 		return
 	}

@@ -329,8 +329,11 @@ func (s *stage) claim(t *testing.T, d *datadriven.TestData) {
 	s.tick()
 }
 
-// holder describes a claim with the arguments token=, attempt= and role=.
+// holder describes a claim with the arguments token=, attempt= and role=, or internal for a node's own claim.
 func holder(t *testing.T, d *datadriven.TestData, name string) Holder {
+	if d.HasArg("internal") {
+		return NodeHolder(name)
+	}
 	var token string
 	var number, role int
 	d.MaybeScanArgs(t, "token", &token)

@@ -103,7 +103,7 @@ func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d state.
 	}
 	replica := report.Status
 	out.Flag("walle_stream_has_writer", "1 while this node's replica follows a writer with a valid lease.",
-		replica.Remaining > 0 && replica.Follows(), "stream", d.Name)
+		replica.Remaining > 0 && replica.Follows() && !replica.Holder.IsNode(), "stream", d.Name)
 	if replica.Follows() {
 		out.Gauge("walle_stream_term", "Term of the last writer that this node's replica has followed.",
 			float64(replica.Last), "stream", d.Name)

@@ -23,11 +23,12 @@ type Writer struct {
 }
 
 // WriterOf finds the writer of a stream in the answers of Replicas. A claim that is still waiting, or
-// has failed, is not the writer, although replicas may have promised it the greatest term.
+// has failed, is not the writer, although replicas may have promised it the greatest term. Nor is the claim
+// with which a node starts a term.
 func (in *Inspector) WriterOf(ctx context.Context, id replication.StreamID, config replication.Configuration, replicas []Replica) (Writer, bool) {
 	config = in.cfg.Newest(id, config)
 	for _, s := range leases(replicas) {
-		if superseded(s, config, replicas) {
+		if s.Holder.IsNode() || released(s, replicas) || superseded(s, config, replicas) {
 			continue
 		}
 		term := s.Promised
@@ -76,6 +77,11 @@ func leases(replicas []Replica) (list []replication.Status) {
 		return cmp.Or(cmp.Compare(followed(b), followed(a)), cmp.Compare(b.Remaining, a.Remaining))
 	})
 	return slices.CompactFunc(list, func(a, b replication.Status) bool { return a.Claim == b.Claim && a.Last == b.Last })
+}
+
+// released reports whether another replica knows that the lease which s shows was given back.
+func released(s replication.Status, replicas []Replica) bool {
+	return slices.ContainsFunc(replicas, func(r Replica) bool { return r.Status.LeasesEnded() && r.Status.Promised >= s.Promised })
 }
 
 // superseded reports whether a later term has begun than the one that s has promised, or a majority

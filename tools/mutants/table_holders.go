@@ -1,6 +1,6 @@
 package main
 
-// holderMutants let a RENAME or DROP overlook a writer.
+// holderMutants let a RENAME or DROP overlook a writer, or see one that does not exist.
 func holderMutants() []mutant {
 	shifting := test{"engine/status", "^TestHoldersOfShiftingLease$"}
 	return []mutant{
@@ -12,5 +12,11 @@ func holderMutants() []mutant {
 			old: "if search.Dropped {", new: "if false {"},
 		{name: "a deleted replica hides no writer", dir: "engine/status", file: "holders.go", rests: "a name means one stream",
 			test: test{"engine/status", "^TestHoldersBehindNewerClaim$"}, old: "search.Dropped && !answers.Took(n)", new: "false"},
+		{name: "a node's own claim counts as a writer", dir: "engine/status", file: "writer.go", rests: "progress",
+			test: test{"engine", "^TestClaimOfNodeIsNoWriter$"}, old: "s.Holder.IsNode() || ", new: ""},
+		{name: "a replica that has missed a release shows a writer", dir: "engine/status", file: "writer.go", rests: "progress",
+			test: test{"engine", "^TestReleasedClaimIsNoWriter$"}, old: "r.Status.Promised >= s.Promised", new: "r.Status.Promised > s.Promised"},
+		{name: "an earlier release hides a writer", dir: "engine/status", file: "writer.go", rests: "a name means one stream",
+			test: test{"engine", "^TestEarlierReleaseHidesNoWriter$"}, old: " && r.Status.Promised >= s.Promised", new: ""},
 	}
 }

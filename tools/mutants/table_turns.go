@@ -5,6 +5,8 @@ func turnMutants() []mutant {
 	return []mutant{
 		{name: "a claim goes out of turn", file: "turn.go", rests: "fairness", hunter: scripts,
 			old: "s.Line.Next.before(w.turn.ticket)", new: "false"},
+		{name: "NOWAIT takes a node's own claim for a writer", file: "claim.go", rests: "progress", hunter: scripts,
+			old: "w.refusal.Holder.IsNode() &&", new: "false &&"},
 		{name: "a replica calls no claim for its turn", file: "line.go", rests: "progress", hunter: scripts,
 			old: "if l.called != next.claim {", new: "if false {"},
 		{name: "a dead claim keeps its turn", file: "line.go", rests: "progress", hunter: scripts,

@@ -12,12 +12,18 @@ type Configure struct{ Config Configuration }
 
 func (Configure) input() {}
 
-// configure makes the next round use c, and starts it now.
+// configure makes the next round use c, and starts it now. A writer that releases only needs to finish a rise, since
+// it has no term to release until then (testdata/members/release_while_rising). It has given up its lease, so it never
+// passes a recovery: see fenceIfRecovered.
 func (w *Writer) configure(now Time, c Configuration) {
-	if c.Number <= max(w.cfg.Config.Number, w.newer.Number) || w.phase != Claiming && w.phase != Serving {
+	releasing := w.phase == Releasing
+	if c.Number <= max(w.cfg.Config.Number, w.newer.Number) || w.final() || releasing && c.Recovered > w.cfg.Config.Recovered {
 		return
 	}
 	w.newer = c
+	if releasing && w.opened() {
+		return
+	}
 	w.round.step, w.round.at = stepBackOff, now
 	w.dirty = true
 }

@@ -33,5 +33,9 @@ func membersMutants() []mutant {
 			old: "r.trim.wanted = min(r.trim.wanted, r.heardCommit+1)", new: ""},
 		{name: "a writer keeps its members", file: "writer.go", rests: "progress", quick: true,
 			old: "w.configure(now, in.Config)", new: "_ = in"},
+		{name: "a releasing writer does not finish its rise", file: "membership.go", rests: "progress", hunter: scripts,
+			old: "if releasing && w.opened() {", new: "if releasing {"},
+		{name: "a releasing writer rises after a recovery", file: "membership.go", rests: "I8", hunter: scripts,
+			old: " || releasing && c.Recovered > w.cfg.Config.Recovered", new: ""},
 	}
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -287,12 +288,7 @@ func (e *Engine) awaitPoint(ctx context.Context, id replication.StreamID, config
 
 // leased reports whether a writer may still hold the lease.
 func leased(answers map[replication.NodeID]replication.Status) bool {
-	for _, s := range answers {
-		if s.Remaining > 0 {
-			return true
-		}
-	}
-	return false
+	return len(replication.Statuses(slices.Collect(maps.Values(answers))).Reserving()) > 0
 }
 
 // StartTerm lets a term begin on a stream that has no writer, with the newest configuration: it claims the stream and

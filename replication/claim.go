@@ -47,6 +47,8 @@ type round struct {
 	seen    Term // the greatest term seen
 	chosen  Promise
 	tail    tailRead // recovering: how far the end of the chosen log is read
+
+	behindNode int // ClaimNoWait: how often it has waited for a node's own claim
 }
 
 // continueRound does the next step of the round when its time has come.
@@ -74,10 +76,13 @@ func (w *Writer) continueRound(now Time, out *Output) {
 // an answer or of agreement.
 const noWaitRounds = 10
 
+// behindNodeMax is how many rounds a ClaimNoWait claim waits for a node's own claim. They outlast its lease of a second.
+const behindNodeMax = 12
+
 // probe asks all members for their status. It does not disturb a live writer.
 func (w *Writer) probe(now Time, out *Output) {
 	w.round.probes++
-	if w.cfg.Mode == ClaimNoWait && w.round.probes > noWaitRounds+w.turn.yields {
+	if w.cfg.Mode == ClaimNoWait && w.round.probes > noWaitRounds+w.turn.yields+w.round.behindNode {
 		if !w.majority(func(p *peer) bool { return p.status != nil }) {
 			w.refusal = Refused{} // a lease that only a minority knows of is not the reason
 		}
@@ -101,7 +106,7 @@ func (w *Writer) probe(now Time, out *Output) {
 // from the replica on this node, which saves a round trip. If that replica is behind, the others refuse
 // the term that follows its own, and the next round has a greater one.
 func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
-	if m.LeasesEnded() {
+	if m.leasesEnded() {
 		w.expired = max(w.expired, m.Promised)
 	}
 	if w.round.step != stepProbing || !w.weighAttempt(m) {
@@ -176,12 +181,14 @@ func (w *Writer) outranks(s *Status) bool {
 }
 
 // heldBack ends a round because another claim holds the stream. A node's own claim is about to be released, so a
-// client's ClaimNoWait tries again, for up to noWaitRounds.
+// client's ClaimNoWait tries again.
 func (w *Writer) heldBack(now Time, wait time.Duration, out *Output) {
-	behindNode := w.refusal.Holder.IsNode() && !w.cfg.Holder.IsNode()
-	if w.cfg.Mode == ClaimNoWait && !behindNode {
-		w.fail()
-		return
+	if w.cfg.Mode == ClaimNoWait {
+		if !w.refusal.Holder.IsNode() || w.cfg.Holder.IsNode() || w.round.behindNode == behindNodeMax {
+			w.fail()
+			return
+		}
+		w.round.behindNode++
 	}
 	w.round.step = stepBackOff
 	w.round.at = now.Add(wait + w.jitter(heldJitter))

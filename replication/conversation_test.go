@@ -273,6 +273,8 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 	case "trust": // prints how long the owner may still trust the lease
 		w := s.writer(t, d, 0)
 		s.printf("%s trusts its lease for %v", s.names[w], max(0, w.ValidUntil().Sub(s.now)))
+	case "refusal": // prints why the claim does not succeed
+		s.printf("%v", s.writer(t, d, 0).Refusal())
 	case "evict": // evict w1 keep=0: the writer's owner is short of memory
 		var keep int
 		d.ScanArgs(t, "keep", &keep)

@@ -32,7 +32,3 @@ func (w *Writer) RivalToken() Term {
 // Follows reports whether the replica follows s.Claim in term s.Promised. The claim has won that
 // term then, because it sends Begin only after the promises of a majority.
 func (s Status) Follows() bool { return s.Last == s.Promised && !s.Claim.IsZero() }
-
-// LeasesEnded reports whether the replica knows that all leases up to term s.Promised have ended, even if other
-// replicas have not heard of the release.
-func (s Status) LeasesEnded() bool { return s.Lease == 0 && !s.Claim.IsZero() }

@@ -220,14 +220,13 @@ func (r reports) answered(n replication.NodeID) bool {
 	return ok
 }
 
-// leased reports whether a replica has granted a lease that has not expired.
+// leased reports whether a replica has granted a lease that has not ended.
 func (r reports) leased() bool {
+	var statuses replication.Statuses
 	for _, report := range r {
-		if report.Status.Remaining > 0 {
-			return true
-		}
+		statuses = append(statuses, report.Status)
 	}
-	return false
+	return len(statuses.Reserving()) > 0
 }
 
 // needTerm reports whether the stream has no writer, and a survivor of its recovery has promised no term since. The

@@ -3,11 +3,14 @@ package mover_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/replication"
 )
 
 // Appends must not wait for new members that are lost, also when a term has served with them already.
@@ -37,5 +40,26 @@ func TestNewMembersDie(t *testing.T) {
 				t.Fatalf("the change is not taken back: %v", d.Config)
 			}
 		}
+	})
+}
+
+// A replica that has missed a release must not delay a move until the lease would have expired.
+func TestMoveAfterMissedRelease(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := controltest.New(t, 4)
+		d := f.Place([]string{"n1", "n2", "n3"}, "a")
+		writer, behind := f.Nodes[0].Engine, f.Nodes[2].Peer.ID
+		claim, err := writer.Claim(f.Ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: time.Hour})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.Await("a lease of n3", func() bool { return writer.Reports(f.Ctx, d.ID, d.Config)[behind].Status.Remaining > time.Minute })
+		f.Lose(func(e replication.Envelope) bool {
+			return e.Stream == d.ID && e.To == behind && e.Config == d.Config.Number
+		})
+		if err := claim.Release(f.Ctx); err != nil {
+			t.Fatal(err)
+		}
+		f.Move("s", "n1", "n3", "n4")
 	})
 }

@@ -28,7 +28,7 @@ type Writer struct {
 func (in *Inspector) WriterOf(ctx context.Context, id replication.StreamID, config replication.Configuration, replicas []Replica) (Writer, bool) {
 	config = in.cfg.Newest(id, config)
 	for _, s := range leases(replicas) {
-		if s.Holder.IsNode() || released(s, replicas) || superseded(s, config, replicas) {
+		if s.Holder.IsNode() || superseded(s, config, replicas) {
 			continue
 		}
 		term := s.Promised
@@ -44,13 +44,25 @@ func (in *Inspector) WriterOf(ctx context.Context, id replication.StreamID, conf
 	return Writer{}, false
 }
 
-// CurrentWriter is WriterOf for the first majority that answers. Unlike Replicas, it does not wait for a member that is down.
+// CurrentWriter is WriterOf for the first majority that answers.
 func (in *Inspector) CurrentWriter(ctx context.Context, id replication.StreamID, config replication.Configuration) (Writer, bool) {
-	var replicas []Replica
+	return in.WriterOf(ctx, id, config, in.FirstMajority(ctx, id, config))
+}
+
+// FirstMajority is like Replicas, but does not wait for a member that is down.
+func (in *Inspector) FirstMajority(ctx context.Context, id replication.StreamID, config replication.Configuration) (replicas []Replica) {
 	for n, s := range in.cfg.Statuses(ctx, id, in.cfg.Newest(id, config), false, in.cfg.Timeout) {
 		replicas = append(replicas, Replica{Node: n, Reached: true, Hosted: true, Status: s})
 	}
-	return in.WriterOf(ctx, id, config, replicas)
+	return replicas
+}
+
+// Of returns the statuses of some replicas.
+func Of(replicas []Replica) (list replication.Statuses) {
+	for _, r := range replicas {
+		list = append(list, r.Status)
+	}
+	return list
 }
 
 func writerOf(s replication.Status, term replication.Term) Writer {
@@ -61,12 +73,8 @@ func writerOf(s replication.Status, term replication.Term) Writer {
 
 // leases returns the statuses of the replicas that reserve the stream for a claim. Those that
 // follow their claim come first, and of those the ones with the newest term and the longest lease.
-func leases(replicas []Replica) (list []replication.Status) {
-	for _, r := range replicas {
-		if r.Status.Remaining > 0 && !r.Status.Claim.IsZero() {
-			list = append(list, r.Status)
-		}
-	}
+func leases(replicas []Replica) replication.Statuses {
+	list := Of(replicas).Reserving()
 	followed := func(s replication.Status) replication.Term {
 		if s.Follows() {
 			return s.Promised
@@ -77,11 +85,6 @@ func leases(replicas []Replica) (list []replication.Status) {
 		return cmp.Or(cmp.Compare(followed(b), followed(a)), cmp.Compare(b.Remaining, a.Remaining))
 	})
 	return slices.CompactFunc(list, func(a, b replication.Status) bool { return a.Claim == b.Claim && a.Last == b.Last })
-}
-
-// released reports whether another replica knows that the lease which s shows was given back.
-func released(s replication.Status, replicas []Replica) bool {
-	return slices.ContainsFunc(replicas, func(r Replica) bool { return r.Status.LeasesEnded() && r.Status.Promised >= s.Promised })
 }
 
 // superseded reports whether a later term has begun than the one that s has promised, or a majority

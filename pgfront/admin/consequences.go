@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -73,9 +74,10 @@ func leaderWarning(ctx context.Context, s Session, ref state.Ref) (warning *pger
 	if !ok || d.Sequenced() || s.Holds(d.ID) || s.MustOwn(d) != nil {
 		return nil, nil
 	}
-	w, ok := view.Engine.Status.CurrentWriter(ctx, d.ID, d.Config)
+	replicas := view.Engine.Status.FirstMajority(ctx, d.ID, d.Config)
+	w, ok := view.Engine.Status.WriterOf(ctx, d.ID, d.Config, replicas)
 	if !ok {
-		return nil, nil
+		return fencedWarning(s, d, status.Of(replicas).FencedLease())
 	}
 	who, node := quote.Line(w.Name), cluster.NodeName(view.Catalog.Snapshot(), w.Node)
 	if s.Hazards().Strict() {
@@ -94,4 +96,18 @@ func leaderWarning(ctx context.Context, s Session, ref state.Ref) (warning *pger
 		WithDetail("Writer \"%s\" on node %s has a lease of %v.", who, node, w.Lease).
 		WithHint("Wait for that long before another stream gets this name, or both may have a leader. "+
 			"The new stream's terms begin at 1.").WithFact("lease_ms", w.Lease.Milliseconds()), nil
+}
+
+// fencedWarning is leaderWarning for a stream whose last leader was fenced, and has that much of its lease left.
+func fencedWarning(s Session, d state.Desc, left time.Duration) (warning *pgerror.Error, refusal error) {
+	if left == 0 {
+		return nil, nil
+	}
+	left = left.Truncate(time.Millisecond) + time.Millisecond
+	warning = pgerror.Newf(pgerrcode.Warning, "the former leader of %s \"%s\" may still act", cluster.Noun(d), d.Name).
+		WithDetail("Another claim has fenced it, but its lease runs for another %v.", left).WithFact("lease_ms", left.Milliseconds())
+	if s.Hazards().Strict() {
+		return nil, s.Hazards().Refuse(hazard.ClaimedName, warning.WithHint("Wait for that long, and try again."))
+	}
+	return warning.WithHint("Wait for that long before another %s gets this name, or both may have a leader.", cluster.Noun(d)), nil
 }

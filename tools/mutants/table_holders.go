@@ -14,9 +14,14 @@ func holderMutants() []mutant {
 			test: test{"engine/status", "^TestHoldersBehindNewerClaim$"}, old: "search.Dropped && !answers.Took(n)", new: "false"},
 		{name: "a node's own claim counts as a writer", dir: "engine/status", file: "writer.go", rests: "progress",
 			test: test{"engine", "^TestClaimOfNodeIsNoWriter$"}, old: "s.Holder.IsNode() || ", new: ""},
-		{name: "a replica that has missed a release shows a writer", dir: "engine/status", file: "writer.go", rests: "progress",
-			test: test{"engine", "^TestReleasedClaimIsNoWriter$"}, old: "r.Status.Promised >= s.Promised", new: "r.Status.Promised > s.Promised"},
-		{name: "an earlier release hides a writer", dir: "engine/status", file: "writer.go", rests: "a name means one stream",
-			test: test{"engine", "^TestEarlierReleaseHidesNoWriter$"}, old: " && r.Status.Promised >= s.Promised", new: ""},
+		{name: "a replica that has missed a release shows a writer", dir: "replication", file: "leases.go", rests: "progress",
+			test: test{"engine", "^TestReleasedClaimIsNoWriter$"}, old: "other.Promised >= s.Promised", new: "other.Promised > s.Promised"},
+		{name: "an earlier release hides a writer", dir: "replication", file: "leases.go", rests: "a name means one stream",
+			test: test{"engine", "^TestEarlierReleaseHidesNoWriter$"}, old: " && other.Promised >= s.Promised", new: ""},
+		{name: "a replica that has missed a release delays a move", dir: "control/mover", file: "mover.go", rests: "progress",
+			test: test{"control/mover", "^TestMoveAfterMissedRelease$"}, old: "len(statuses.Reserving()) > 0",
+			new: "slices.ContainsFunc(statuses, func(s replication.Status) bool { return s.Remaining > 0 })"},
+		{name: "a fenced writer's lease is overlooked", dir: "replication", file: "leases.go", rests: "a name means one stream",
+			test: test{"replication", "^TestFencedLease$"}, old: "other.Last >= s.Promised", new: "other.Last >= s.Last"},
 	}
 }

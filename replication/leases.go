@@ -1,0 +1,36 @@
+package replication
+
+import (
+	"slices"
+	"time"
+)
+
+// Statuses are the answers of some of a stream's replicas. Together they tell more about its leases than each does alone.
+type Statuses []Status
+
+// leasesEnded reports whether the replica knows that all leases up to term s.Promised were given back or have expired.
+func (s Status) leasesEnded() bool { return s.Lease == 0 && !s.Claim.IsZero() }
+
+// Reserving returns those that keep the stream for a claim. It leaves out the replicas that have missed a release of
+// which another one knows.
+func (all Statuses) Reserving() (list Statuses) {
+	for _, s := range all {
+		released := slices.ContainsFunc(all, func(other Status) bool { return other.leasesEnded() && other.Promised >= s.Promised })
+		if s.Remaining > 0 && !s.Claim.IsZero() && !released {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// FencedLease is how long a fenced writer may still rely on its lease; 0 if there is none. The replicas no longer know
+// its name. They reserve the stream for the claim that has fenced it, until claimHoldOff after the end of that lease.
+func (all Statuses) FencedLease() (left time.Duration) {
+	for _, s := range all.Reserving() {
+		begun := slices.ContainsFunc(all, func(other Status) bool { return other.Last >= s.Promised })
+		if !begun && !s.Holder.IsNode() { // a node's own claim never uses force
+			left = max(left, s.Remaining-claimHoldOff)
+		}
+	}
+	return left
+}

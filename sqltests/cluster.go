@@ -82,6 +82,13 @@ func startCluster(ctx context.Context, c *Cluster, n int) (*Cluster, error) {
 	if err := c.StartAll(ctx); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
+	// A node serves before the catalog has its first entries. A test that took the majority away then would find none.
+	const announced = "SELECT count(nullif(sql_addr, '')) = count(*) FROM walle.nodes"
+	for i := range n {
+		if err := c.await(ctx, i+1, announced); err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
+	}
 	return c, nil
 }
 
@@ -148,26 +155,31 @@ func (c *Cluster) start(node int) error {
 }
 
 func (c *Cluster) serving(ctx context.Context, node int) error {
-	return awaitSQL(ctx, c.nodes[node-1].Process, c.DSN(node))
+	return c.await(ctx, node, "SELECT true")
 }
 
-// awaitSQL waits until a server answers a query.
-func awaitSQL(ctx context.Context, server *launch.Process, dsn string) error {
+// await waits until a node answers a query with true.
+func (c *Cluster) await(ctx context.Context, node int, query string) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	return server.Await(ctx, func(ctx context.Context) error {
+	return c.nodes[node-1].Process.Await(ctx, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
-		s, err := Open(ctx, dsn, Simple)
+		s, err := Open(ctx, c.DSN(node), Simple)
 		if err != nil {
 			return err
 		}
 		defer closeSession(ctx, &session{Session: s})
-		res, err := s.Exec(ctx, "SELECT 1", nil)
-		if err == nil && res.Failed {
-			err = errors.New(res.Error)
+		res, err := s.Exec(ctx, query, nil)
+		switch {
+		case err != nil:
+			return err
+		case res.Failed:
+			return errors.New(res.Error)
+		case *res.Rows[0][0] != "t":
+			return fmt.Errorf("not true yet: %s", query)
 		}
-		return err
+		return nil
 	})
 }
 

@@ -13,11 +13,12 @@ type Configure struct{ Config Configuration }
 func (Configure) input() {}
 
 // configure makes the next round use c, and starts it now. A writer that releases only needs to finish a rise, since
-// it has no term to release until then (testdata/members/release_while_rising). It has given up its lease, so it never
-// passes a recovery: see fenceIfRecovered.
+// it has no term to release until then (testdata/members/release_while_rising). It does not if it may have a successor,
+// which it could fence (testdata/members/release_without_lease).
 func (w *Writer) configure(now Time, c Configuration) {
 	releasing := w.phase == Releasing
-	if c.Number <= max(w.cfg.Config.Number, w.newer.Number) || w.final() || releasing && c.Recovered > w.cfg.Config.Recovered {
+	mayHaveSuccessor := now >= w.validUntil || c.Recovered > w.cfg.Config.Recovered
+	if c.Number <= max(w.cfg.Config.Number, w.newer.Number) || w.final() || releasing && mayHaveSuccessor {
 		return
 	}
 	w.newer = c

@@ -36,6 +36,8 @@ func membersMutants() []mutant {
 		{name: "a releasing writer does not finish its rise", file: "membership.go", rests: "progress", hunter: scripts,
 			old: "if releasing && w.opened() {", new: "if releasing {"},
 		{name: "a releasing writer rises after a recovery", file: "membership.go", rests: "I8", hunter: scripts,
-			old: " || releasing && c.Recovered > w.cfg.Config.Recovered", new: ""},
+			old: " || c.Recovered > w.cfg.Config.Recovered", new: ""},
+		{name: "a releasing writer rises without a lease", file: "membership.go", rests: "progress", hunter: scripts,
+			old: "now >= w.validUntil || ", new: ""},
 	}
 }

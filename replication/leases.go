@@ -23,13 +23,13 @@ func (all Statuses) Reserving() (list Statuses) {
 	return list
 }
 
-// FencedLease is how long a fenced writer may still rely on its lease; 0 if there is none. The replicas no longer know
+// FencedLease is the longest that a fenced writer may rely on its lease; 0 if there is none. The replicas no longer know
 // its name. They reserve the stream for the claim that has fenced it, until claimHoldOff after the end of that lease.
 func (all Statuses) FencedLease() (left time.Duration) {
 	for _, s := range all.Reserving() {
 		begun := slices.ContainsFunc(all, func(other Status) bool { return other.Last >= s.Promised })
-		if !begun && !s.Holder.IsNode() { // a node's own claim never uses force
-			left = max(left, s.Remaining-claimHoldOff)
+		if !begun && s.Remaining > claimHoldOff && !s.Holder.IsNode() { // a node's own claim never uses force
+			left = max(left, s.Remaining)
 		}
 	}
 	return left

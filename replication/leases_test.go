@@ -9,7 +9,7 @@ func TestFencedLease(t *testing.T) {
 	status := func(promised, last Term, lease, remaining time.Duration) Status {
 		return Status{Claim: ClaimID{Node: 1, Nonce: uint64(promised)}, Promised: promised, Last: last, Lease: lease, Remaining: remaining}
 	}
-	forced := status(3, 2, time.Second, time.Minute+claimHoldOff)
+	forced := status(3, 2, time.Second, time.Minute)
 	ofNode := status(3, 2, time.Second, time.Second)
 	ofNode.Holder = NodeHolder("resolver")
 	for _, c := range []struct {

@@ -105,7 +105,7 @@ func fencedWarning(s Session, d state.Desc, left time.Duration) (warning *pgerro
 	}
 	left = left.Truncate(time.Millisecond) + time.Millisecond
 	warning = pgerror.Newf(pgerrcode.Warning, "the former leader of %s \"%s\" may still act", cluster.Noun(d), d.Name).
-		WithDetail("Another claim has fenced it, but its lease runs for another %v.", left).WithFact("lease_ms", left.Milliseconds())
+		WithDetail("The replicas have promised a newer term, but its lease may run for another %v.", left).WithFact("lease_ms", left.Milliseconds())
 	if s.Hazards().Strict() {
 		return nil, s.Hazards().Refuse(hazard.ClaimedName, warning.WithHint("Wait for that long, and try again."))
 	}

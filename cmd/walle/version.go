@@ -6,7 +6,7 @@ import (
 )
 
 // release is the version of this source. Between two releases it ends in -dev.
-const release = "v0.6.0-dev"
+const release = "v0.7.0-dev"
 
 // version returns the version that Go has derived from a tag. Without one, it returns release, and the commit if that
 // is known.

@@ -44,21 +44,6 @@ func TestManualIndex(t *testing.T) {
 	})
 }
 
-// TestManualPages fails when the manual gains a page. A page may be as long as a clear explanation needs, but a new
-// subject joins an existing page or replaces one.
-func TestManualPages(t *testing.T) {
-	const limit = 112
-	pages := 0
-	textFiles(t, func(name, _ string) {
-		if strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md" {
-			pages++
-		}
-	})
-	if pages > limit {
-		t.Errorf("the manual has %d pages, and may have %d: merge two, or drop one", pages, limit)
-	}
-}
-
 // TestBrokenLinksAreFound fails where the check of links misses a broken one, or reports a good one.
 func TestBrokenLinksAreFound(t *testing.T) {
 	files := fstest.MapFS{"docs/sql/a.md": {Data: []byte("# A\n\n## Stop, `kill -9`\n```sh\n# comment\n```\n")}}

@@ -129,6 +129,14 @@ func (g *group) cut(n int) {
 	g.payloads, g.rules = g.payloads[:n], g.rules[:min(n, len(g.rules))]
 }
 
+// rollbackTo returns to the rows of a savepoint. What the client has been told of those rows since then stays true.
+func (g *group) rollbackTo(saved group) {
+	if !saved.empty() && saved.claim == g.claim {
+		saved.promised, saved.stamp = g.promised, g.stamp
+	}
+	*g = saved
+}
+
 // request is what engine is asked for. The group is empty afterwards.
 func (g *group) request(timeout time.Duration) engine.AppendRequest {
 	req := engine.AppendRequest{Payloads: g.payloads, Stamp: g.stamp, Timeout: timeout}

@@ -142,7 +142,7 @@ func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
 		return nil, 0, err
 	}
 	if within.fixed && within.commit == 0 { // a request cannot say that
-		buffered, err := r.ownRows(ctx, spec, within)
+		buffered, _, err := r.ownRows(ctx, spec, within)
 		return relation.RowsOf(buffered...), 0, err
 	}
 	scan, err := within.pin.read(ctx, r, req, spec.Keys)
@@ -152,7 +152,7 @@ func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
 	if !within.fixed {
 		within.commit = scan.Commit()
 	}
-	buffered, err := r.ownRows(ctx, spec, within)
+	buffered, before, err := r.ownRows(ctx, spec, within)
 	if err != nil {
 		_ = scan.Close() // it has read nothing
 		return nil, 0, err
@@ -161,16 +161,14 @@ func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
 		spec.Entries.From = int64(req.From)
 	}
 	rows := r.newRows(r.watchHistories(scan, spec), spec)
-	if spec.Descending {
-		rows.before = buffered
-	} else {
-		rows.after = buffered
-	}
+	rows.before, rows.after = buffered[:before], buffered[before:]
 	return rows, scan.Commit(), nil
 }
 
-// ownRows returns the rows of the transaction that a scan shows, in its order. within.commit must be set.
-func (r *streamRelation) ownRows(ctx context.Context, spec relation.ScanSpec, within extent) (rows [][]query.Value, err error) {
+// ownRows returns the rows of the transaction that a scan shows, in its order, and how many of them precede the
+// committed rows. within.commit must be set.
+func (r *streamRelation) ownRows(ctx context.Context, spec relation.ScanSpec,
+	within extent) (rows [][]query.Value, before int, err error) {
 	if r.desc.Shared {
 		rows, err = r.pending(within.buffered).decoded(ctx, spec, within.commit)
 	} else {
@@ -178,8 +176,12 @@ func (r *streamRelation) ownRows(ctx context.Context, spec relation.ScanSpec, wi
 	}
 	if spec.Descending {
 		slices.Reverse(rows)
+		before = len(rows)
 	}
-	return rows, err
+	if r.desc.Shared && spec.Arrange != nil {
+		before = spec.Arrange(rows)
+	}
+	return rows, before, err
 }
 
 // request is what engine is asked for. An end that is not bounded is 0.

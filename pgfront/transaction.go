@@ -298,7 +298,8 @@ func rollbackTo(_ context.Context, s *session, stmt *sql.RollbackTo) error {
 	p := s.tx.savepoints[i]
 	s.tx.keepSavepoints(s.account, i+1)
 	s.portals.rollbackTo(i)
-	s.tx.group, s.tx.failed, s.tx.channels = p.group, false, s.tx.channels[:p.channels]
+	s.tx.group.rollbackTo(p.group)
+	s.tx.failed, s.tx.channels = false, s.tx.channels[:p.channels]
 	s.tx.deferred = p.deferred
 	s.settings.RollbackTo(p.settings)
 	return nil

@@ -58,13 +58,18 @@ func (a *analyzer) aggregate(f *overload.Function, args []expr, c *pg_query.Func
 	if err != nil {
 		return nil, err
 	}
+	volatile := call.isVolatile()
 	for _, have := range s.level.aggs {
-		if have.text == call.text {
+		if have.text == call.text && (!volatile || s.clause == clauseOrder || s.clause == clauseWindow) {
 			return &computed{slot: &have.slot, t: result, text: have.text}, nil
 		}
 	}
 	s.level.aggs = append(s.level.aggs, call)
-	return &computed{slot: &call.slot, t: result, text: call.text}, nil
+	return &computed{slot: &call.slot, t: result, text: call.text, volatile: volatile}, nil
+}
+
+func (c *aggCall) isVolatile() bool {
+	return isVolatile(c.filter) || slices.ContainsFunc(placesOf(c.args, c.order), func(e *expr) bool { return isVolatile(*e) })
 }
 
 // aggregateLevel is how many levels out the query is to which a call of an aggregate belongs: the nearest

@@ -265,6 +265,8 @@ func (a *analyzer) caseExpr(c *pg_query.CaseExpr, s *scope) (expr, error) {
 			return nil, err
 		}
 	}
+	var shared draws
+	operand = shared.share(operand)
 	out := &caseExpr{}
 	var results []expr
 	for _, w := range c.Args {
@@ -291,7 +293,7 @@ func (a *analyzer) caseExpr(c *pg_query.CaseExpr, s *scope) (expr, error) {
 		return nil, err
 	}
 	out.fallback, out.results, out.t = list[0], list[1:], t
-	return out, nil
+	return shared.around(out), nil
 }
 
 func (a *analyzer) caseCondition(operand expr, when *pg_query.CaseWhen, s *scope) (expr, error) {

@@ -173,12 +173,16 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 			return nil, err
 		}
 	}
-	often := false // it is read from within an expression
-	for sc := s; levels > 0 && sc != nil && sc.ctes[c.name] != c; sc = sc.outer {
-		if c.recursive != nil || c.q.correlated {
-			sc.useOuter()
+	// The reader depends on whatever the WITH query does. home is beside its definition: it may be the next WITH query.
+	home := s
+	for range levels {
+		if c.varies() {
+			home.useOuter()
 		}
-		often = often || sc.outer != nil && !sc.outer.lateral
+		home = home.outer
+	}
+	if c.recursive == nil && c.q.correlated {
+		home.useOuter()
 	}
 	a.steps = append(a.steps, c.steps...)
 	if c.recursive != nil {
@@ -190,12 +194,23 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 	if c.volatile {
 		a.volatile++ // a WITH query that reads this one is volatile too
 	}
-	if often && c.volatile {
+	if c.volatile && s.mayRepeat(!follows(c.q.plan)) { // the rows of a tail would be kept for ever
 		*c.uses++
 	}
 	// The item's own frame is the one around siblings, which is one level out of s.
 	src.plan = &cteNode{cte: c, levels: levels}
 	return src, nil
+}
+
+// mayRepeat reports whether an item of FROM may be opened more than once: within an expression or a recursion, or, if
+// lateral counts, for each row of the items to its left.
+func (s *scope) mayRepeat(lateral bool) bool {
+	for _, c := range s.ctes {
+		if c.recursive != nil {
+			return true
+		}
+	}
+	return s.outer != nil && (!s.outer.lateral || (lateral && len(s.outer.names.entries) > 0) || s.outer.mayRepeat(lateral))
 }
 
 // queryNames is what a subquery makes visible.

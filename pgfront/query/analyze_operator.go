@@ -171,10 +171,12 @@ func (a *analyzer) nullIf(x *pg_query.A_Expr, s *scope) (expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &nullIf{arg: equal.left, equal: equal}, nil // as it was converted to compare
+	var shared draws
+	equal.left = shared.share(equal.left) // as it was converted to compare
+	return shared.around(&nullIf{arg: equal.left, equal: equal}), nil
 }
 
-// between makes two comparisons, or four when it is symmetric.
+// between makes two comparisons, or four when it is symmetric. As in PostgreSQL, each evaluates the operand.
 func (a *analyzer) between(x *pg_query.A_Expr, s *scope) (expr, error) {
 	bounds := x.Rexpr.GetList().GetItems()
 	if len(bounds) != 2 {
@@ -231,8 +233,10 @@ func (a *analyzer) inList(name string, x *pg_query.A_Expr, s *scope) (expr, erro
 		return e, err
 	}
 	var args []expr
+	var shared draws
+	left = shared.share(left)
 	for i, item := range items {
-		if i > 0 { // each comparison converts its own left operand
+		if i > 0 && shared == nil { // each comparison converts its own left operand
 			if left, err = a.expr(x.Lexpr, s); err != nil {
 				return nil, err
 			}
@@ -244,9 +248,9 @@ func (a *analyzer) inList(name string, x *pg_query.A_Expr, s *scope) (expr, erro
 		args = append(args, cmp)
 	}
 	if len(args) == 1 {
-		return args[0], nil
+		return shared.around(args[0]), nil
 	}
-	return &junction{or: !all, args: args}, nil
+	return shared.around(&junction{or: !all, args: args}), nil
 }
 
 // inArray handles lists without variables; nil if the list is not one.

@@ -61,7 +61,7 @@ func (a *analyzer) orderedSet(name string, c *pg_query.FuncCall, s *scope) (expr
 	}
 	call.text = "WITHIN GROUP " + call.describe(f.Name) + " OF " + joinStrings(call.direct)
 	s.level.aggs = append(s.level.aggs, call)
-	return &computed{slot: &call.slot, t: f.ResultType, text: call.text}, nil
+	return &computed{slot: &call.slot, t: f.ResultType, text: call.text, volatile: call.isVolatile()}, nil
 }
 
 // withinOrder analyzes what WITHIN GROUP orders by. Literals of unknown type stay that: the

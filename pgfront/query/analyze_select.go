@@ -31,7 +31,7 @@ func (a *analyzer) queryWith(stmt *pg_query.SelectStmt, outer *scope, visible ma
 		return nil, pgerror.Unsupported("FOR UPDATE and FOR SHARE").
 			WithHint("Entries never change; a plain SELECT reads what is committed.")
 	}
-	s := &scope{outer: outer, level: &levelState{}, ctes: visible}
+	s, volatile := &scope{outer: outer, level: &levelState{}, ctes: visible}, a.volatile
 	if stmt.WithClause != nil {
 		s.ctes = map[string]*cte{}
 		maps.Copy(s.ctes, visible)
@@ -52,7 +52,8 @@ func (a *analyzer) queryWith(stmt *pg_query.SelectStmt, outer *scope, visible ma
 	if err != nil {
 		return nil, err
 	}
-	q.correlated = s.usesOuter
+	q.plan = withRedrawn(q.plan, stmt.WithClause, s)
+	q.correlated, q.volatile = s.usesOuter, a.volatile > volatile
 	return q, nil
 }
 
@@ -453,8 +454,9 @@ func (a *analyzer) limits(stmt *pg_query.SelectStmt, s *scope) (limit, offset ex
 	return limit, offset, err
 }
 
+// sortLimit returns LIMIT and OFFSET for a step below the limit, which evaluates them again; nil if it must not.
 func sortLimit(stmt *pg_query.SelectStmt, limit, offset expr) []expr {
-	if limit == nil || stmt.LimitOption == pg_query.LimitOption_LIMIT_OPTION_WITH_TIES {
+	if limit == nil || stmt.LimitOption == pg_query.LimitOption_LIMIT_OPTION_WITH_TIES || isVolatile(limit) || isVolatile(offset) {
 		return nil
 	}
 	return []expr{limit, offset}

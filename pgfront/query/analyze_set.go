@@ -42,12 +42,12 @@ func (a *analyzer) setFunction(f *overload.Function, args []expr, c *pg_query.Fu
 		}
 	}
 	same := slices.IndexFunc(s.level.sets, func(have *setCall) bool { return have.text == call.text })
-	if same >= 0 && s.clause != clauseSelect && !slices.ContainsFunc(call.args, isVolatile) {
+	if same >= 0 && s.clause != clauseSelect {
 		call = s.level.sets[same]
 	} else {
 		s.level.sets = append(s.level.sets, call)
 	}
-	out := &computed{slot: &call.slot, t: f.ResultType, text: call.text}
+	out := &computed{slot: &call.slot, t: f.ResultType, text: call.text, volatile: slices.ContainsFunc(call.args, isVolatile)}
 	if len(call.shape) > 1 || f.ResultType == datum.RecordOID {
 		out.t, out.shape = datum.RecordOID, call.shape
 	}

@@ -96,6 +96,8 @@ func (a *analyzer) quantifiedQuery(q *query, l *pg_query.SubLink, s *scope) (exp
 	if err != nil {
 		return nil, err
 	}
+	var shared draws
+	left = shared.share(left)
 	name := "="
 	if len(l.OperName) > 0 {
 		names := syntax.Names(l.OperName)
@@ -107,12 +109,12 @@ func (a *analyzer) quantifiedQuery(q *query, l *pg_query.SubLink, s *scope) (exp
 		return nil, err
 	}
 	if name != "<>" || !out.all {
-		return out.comparing(compare), nil
+		return shared.around(out.comparing(compare)), nil
 	}
 	// <> ALL is NOT IN, which can be hashed.
 	out.all = false
 	out.slots, compare, err = a.compareWithRow("=", left, q, l.Location)
-	return &negation{arg: out.comparing(compare)}, err
+	return shared.around(&negation{arg: out.comparing(compare)}), err
 }
 
 // compareWithRow makes left op row for a row of the query, which is read from the slots. left is

@@ -32,6 +32,8 @@ type windowFrame struct {
 	exclude    exclusion
 }
 
+var defaultFrame = windowFrame{start: frameBound{unbounded: true, preceding: true}}
+
 type frameMode uint8
 
 const (
@@ -106,7 +108,8 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 	}
 	w.text = w.describe(f.Name)
 	s.level.windows = append(s.level.windows, w)
-	return &computed{slot: &w.slot, t: f.ResultType, text: w.text}, nil
+	volatile := slices.ContainsFunc(w.args, isVolatile) || (w.agg != nil && w.agg.isVolatile())
+	return &computed{slot: &w.slot, t: f.ResultType, text: w.text, volatile: volatile}, nil
 }
 
 // windowDef reads the definition, following a name to the WINDOW clause.
@@ -182,7 +185,7 @@ const (
 
 func (a *analyzer) windowFrame(w *windowCall, def *pg_query.WindowDef, s *scope) error {
 	opts := def.FrameOptions
-	w.frame = windowFrame{start: frameBound{unbounded: true, preceding: true}}
+	w.frame = defaultFrame
 	if opts&frameNonDefault == 0 {
 		return nil
 	}
@@ -225,8 +228,7 @@ func (a *analyzer) frameOffset(w *windowCall, b *frameBound, n *pg_query.Node, a
 		b.offset, err = a.coerce(b.offset, datum.Int8OID, -1, overload.AssignmentCast, syntax.Location(n))
 	}
 	if err == nil && (contains(b.offset, readsRow) || len(s.level.outerUses) > uses) {
-		word := map[frameMode]string{rowsFrame: "ROWS", groupsFrame: "GROUPS", rangeFrame: "RANGE"}[w.frame.mode]
-		return pgerror.Newf(pgerrcode.InvalidColumnReference, "argument of %s must not contain variables", word).At(syntax.Location(n))
+		return pgerror.Newf(pgerrcode.InvalidColumnReference, "argument of %s must not contain variables", w.frame.mode).At(syntax.Location(n))
 	}
 	return err
 }
@@ -242,10 +244,38 @@ func readsRow(e expr) bool {
 
 func (w *windowCall) describe(name string) string {
 	var b strings.Builder
-	b.WriteString(name + "(" + joinStrings(w.args) + ") OVER (PARTITION BY " + joinStrings(w.partition) + " ORDER BY")
+	b.WriteString(name + "(" + joinStrings(w.args) + ")")
+	if w.agg != nil && w.agg.filter != nil {
+		b.WriteString(" FILTER " + w.agg.filter.String())
+	}
+	b.WriteString(" OVER (PARTITION BY " + joinStrings(w.partition) + " ORDER BY")
 	for _, k := range w.order {
 		b.WriteString(" " + k.String())
 	}
+	if w.frame != defaultFrame {
+		b.WriteString(" " + w.frame.String())
+	}
 	b.WriteString(")")
 	return b.String()
+}
+
+func (f windowFrame) String() string {
+	exclusions := map[exclusion]string{excludeCurrent: " EXCLUDE CURRENT ROW", excludeGroup: " EXCLUDE GROUP", excludeTies: " EXCLUDE TIES"}
+	return f.mode.String() + " BETWEEN " + f.start.String() + " AND " + f.end.String() + exclusions[f.exclude]
+}
+
+func (m frameMode) String() string { return [...]string{"RANGE", "ROWS", "GROUPS"}[m] }
+
+func (b frameBound) String() string {
+	direction := " FOLLOWING"
+	if b.preceding {
+		direction = " PRECEDING"
+	}
+	switch {
+	case b.unbounded:
+		return "UNBOUNDED" + direction
+	case b.offset != nil:
+		return b.offset.String() + direction
+	}
+	return "CURRENT ROW"
 }

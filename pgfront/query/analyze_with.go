@@ -124,7 +124,7 @@ func (a *analyzer) recursiveCTE(c *cte, def *pg_query.CommonTableExpr, stmt *pg_
 		exprs[i] = e
 	}
 	node := &recursiveNode{start: start.plan, step: projected(step.plan, exprs), all: stmt.All, of: c.recursive}
-	c.q = &query{plan: node, columns: start.columns, correlated: start.correlated || step.correlated}
+	c.q = &query{plan: withRedrawn(node, stmt.WithClause, around), columns: start.columns, correlated: start.correlated || step.correlated}
 	own := c.recursive
 	c.recursive = nil
 	a.steps = slices.DeleteFunc(a.steps, func(r *recursion) bool { return r == own })

@@ -161,6 +161,8 @@ type query struct {
 	columns []outColumn
 	// correlated says that the plan reads rows of enclosing queries.
 	correlated bool
+	// volatile says that it calls a volatile function, at any depth.
+	volatile bool
 }
 
 // outColumn is a column of a query's result.
@@ -176,6 +178,7 @@ type outColumn struct {
 }
 
 func columnOf(name string, e expr, s *scope) outColumn {
+	e = asWritten(e)
 	c := outColumn{name: name, t: e.typ(), typmod: typmodOf(e), shape: recordShape(e)}
 	if ref, ok := e.(*column); ok {
 		for _, entry := range s.names.entries {

@@ -230,9 +230,15 @@ func (c *callN) with(in []expr) expr {
 	return &out
 }
 
-// isVolatile says whether evaluating e twice may give two answers.
+// isVolatile says whether evaluating e twice may give two answers. An uncorrelated subquery runs only once. e may be nil.
 func isVolatile(e expr) bool {
-	return containsCall(e, func(c *callExpr) bool { return c.volatile })
+	return contains(e, func(e expr) bool {
+		if c := callOf(e); c != nil {
+			return c.volatile
+		}
+		q := queryOf(e)
+		return q != nil && q.volatile && q.correlated
+	})
 }
 
 // HasEffects reports whether evaluating the expressions may do more than compute values, as set_config does.
@@ -250,14 +256,20 @@ func (e *Exprs) HasEffects() bool {
 
 func containsCall(e expr, matches func(*callExpr) bool) bool {
 	return contains(e, func(e expr) bool {
-		switch e := e.(type) {
-		case *call1:
-			return matches(&e.callExpr)
-		case *call2:
-			return matches(&e.callExpr)
-		case *callN:
-			return matches(&e.callExpr)
-		}
-		return false
+		c := callOf(e)
+		return c != nil && matches(c)
 	})
+}
+
+// callOf returns nil if e is not a call.
+func callOf(e expr) *callExpr {
+	switch e := e.(type) {
+	case *call1:
+		return &e.callExpr
+	case *call2:
+		return &e.callExpr
+	case *callN:
+		return &e.callExpr
+	}
+	return nil
 }

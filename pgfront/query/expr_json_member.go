@@ -20,7 +20,7 @@ func overCast(e expr) expr {
 		return e
 	}
 	cast, ok := c.left.(*textCast)
-	if !ok || datum.Category(cast.arg.typ()) != 'S' || isVolatile(cast) {
+	if !ok || datum.Category(cast.arg.typ()) != 'S' || isVolatile(c) {
 		return e
 	}
 	return &castMember{call2: c, text: cast, asText: c.name == "->>"}

@@ -330,7 +330,7 @@ func (x *extreme) with(in []expr) expr { return &extreme{args: in, t: x.t, sign:
 // nullIf is NULLIF: the first operand unless the comparison says that they are equal.
 type nullIf struct {
 	arg   expr
-	equal *call2
+	equal expr
 }
 
 func (n *nullIf) typ() OID { return n.arg.typ() }
@@ -350,5 +350,5 @@ func (n *nullIf) eval(f *frame) (Value, error) {
 func (n *nullIf) String() string { return "NULLIF(" + n.equal.String() + ")" }
 func (n *nullIf) inputs() []expr { return []expr{n.arg, n.equal} }
 func (n *nullIf) with(in []expr) expr {
-	return &nullIf{arg: in[0], equal: in[1].(*call2)}
+	return &nullIf{arg: in[0], equal: in[1]}
 }

@@ -95,12 +95,14 @@ func (a *analyzer) rowOperator(name string, left, right expr, at int32) (expr, e
 		list, err := pairs(name)
 		return &junction{or: name == "<>", args: list}, err
 	case "<", "<=", ">", ">=":
+		var shared draws
+		l, r = shared.share(l).(*rowExpr), shared.share(r).(*rowExpr)
 		equals, err := pairs("=")
 		if err != nil {
 			return nil, err
 		}
 		last, err := pairs(name[:1])
-		return &rowComparison{name: name, equals: equals, last: last, allow: len(name) == 2}, err
+		return shared.around(&rowComparison{name: name, equals: equals, last: last, allow: len(name) == 2}), err
 	}
 	return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", name).
 		WithHint("Row comparison operators must be associated with btree operator families.").At(at)

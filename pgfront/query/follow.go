@@ -76,7 +76,7 @@ func (seen tailUses) of(p planNode) (use tailUse, err error) {
 // overTails checks a step that reads tails. use combines its inputs.
 func overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
 	switch n := p.(type) {
-	case *frameNode, *filterNode, *oneTimeFilterNode, *projectNode, *projectSetNode, *dropColumnsNode, *cteNode:
+	case *frameNode, *filterNode, *oneTimeFilterNode, *projectNode, *projectSetNode, *dropColumnsNode, *cteNode, *withNode:
 		return use, nil
 	case *emptyNode:
 		return tailUse{}, nil

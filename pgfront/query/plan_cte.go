@@ -22,6 +22,9 @@ type cte struct {
 	recursive *recursion
 }
 
+// varies reports whether the query's rows depend on an enclosing query's row, or on the step of a recursion.
+func (c *cte) varies() bool { return c.recursive != nil || c.q.correlated || len(c.steps) > 0 }
+
 // cteNode reads a WITH query. Its plan was analyzed levels frames further out.
 type cteNode struct {
 	cte    *cte
@@ -43,7 +46,7 @@ func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
 	for i := 0; i < n.levels && outer != nil; i++ {
 		outer = outer.outer
 	}
-	if *n.cte.uses < 2 || n.cte.q.correlated || len(n.cte.steps) > 0 {
+	if *n.cte.uses < 2 || (n.cte.varies() && !n.cte.volatile) {
 		return n.cte.q.plan.open(r, outer)
 	}
 	v, err := r.share(n.cte, func() (any, error) {

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
@@ -20,14 +21,15 @@ func onlyEnds(input planNode, calls []*aggCall) planNode {
 	if !alike || !ok {
 		return input
 	}
-	minima, maxima := countOverRising("min", calls, scan), countOverRising("max", calls, scan)
+	minima, maxima := risingArguments("min", calls, scan), risingArguments("max", calls, scan)
 	switch len(calls) {
-	case minima:
-		return endOf(scan, false)
-	case maxima:
-		return endOf(scan, true)
-	case minima + maxima:
-		return &endsNode{first: endOf(scan, false), last: endOf(scan, true)}
+	case len(minima):
+		return endOf(scan, minima, false)
+	case len(maxima):
+		return endOf(scan, maxima, true)
+	case len(minima) + len(maxima):
+		all := slices.Concat(minima, maxima)
+		return &endsNode{first: endOf(scan, all, false), last: endOf(scan, all, true)}
 	}
 	return input
 }
@@ -42,36 +44,71 @@ func commonFilter(calls []*aggCall) (conds []expr, ok bool) {
 	return conjuncts(first), !mayHaveEffects(first) && !slices.ContainsFunc(calls, differs)
 }
 
-// countOverRising counts the calls of an aggregate whose argument is a column that rises along the scan.
-func countOverRising(aggregate string, calls []*aggCall, scan wrappedScan) (count int) {
-	desc := scan.rel.Desc()
-	rising := []int{desc.EntryID, desc.AppendedAt}
-	// A transaction's own row may have a version, but no entry_id yet, and an extreme scan that uses both leaves it out.
-	// Such a scan serves only the plainest form, the first or the latest entry of a key.
-	isOther := func(c *aggCall) bool { return !strings.HasPrefix(c.text, aggregate+"(") }
-	usesEntry := slices.Contains(scan.used[desc.EntryID:max(desc.EntryID, desc.AppendedAt)+1], true)
-	if !usesEntry || (len(scan.steps) == 0 && !slices.ContainsFunc(calls, isOther)) {
-		rising = append(rising, scan.versionColumn())
-	}
+// risingArguments returns those arguments of an aggregate's calls that are columns which rise along the scan.
+func risingArguments(aggregate string, calls []*aggCall, scan wrappedScan) (args []expr) {
+	rising := []int{scan.rel.Desc().EntryID, scan.rel.Desc().AppendedAt, scan.versionColumn()}
 	for _, c := range calls {
-		if isOther(c) {
+		if !strings.HasPrefix(c.text, aggregate+"(") {
 			continue
 		}
 		if index, ok := scan.maybeColumn(c.args[0]); ok && slices.Contains(rising, index) {
-			count++
+			args = append(args, c.args[0])
 		}
 	}
-	return count
+	return args
 }
 
-// endOf returns the plan for the first or the last row of a scan.
-func endOf(w wrappedScan, last bool) planNode {
+// endOf returns the plan for the first or the last values of some rising columns.
+func endOf(w wrappedScan, columns []expr, last bool) planNode {
 	scan, one := *w.scanNode, newConstant(datum.Int(1), datum.Int8OID)
-	scan.desc, scan.extreme = last, true
+	// A transaction's own row may have a version but no entry_id yet, and an extreme scan that uses both leaves it out.
+	isVersion := func(e expr) bool { index, _ := w.maybeColumn(e); return index == w.versionColumn() }
+	scan.desc, scan.extreme = last, !slices.ContainsFunc(columns, isVersion)
 	if len(w.steps) == 0 {
 		scan.limit = []expr{one}
 	}
-	return &limitNode{input: w.around(scan), limit: one}
+	return &endNode{input: w.around(scan), columns: columns}
+}
+
+// endNode has the rows of its input up to the first that has values in all of some columns. Only a transaction's own
+// rows can precede that one.
+type endNode struct {
+	input   planNode
+	columns []expr
+}
+
+func (n *endNode) children() []planNode { return []planNode{n.input} }
+
+func (n *endNode) estimate(x *explainer) Estimate {
+	return (&limitNode{input: n.input, limit: newConstant(datum.Int(1), datum.Int8OID)}).estimate(x)
+}
+
+func (n *endNode) explain(x *explainer) *ExplainNode {
+	out := &ExplainNode{Type: "Limit"}
+	x.input(out, &n.input)
+	return out
+}
+
+func (n *endNode) open(r *run, outer *frame) (Rows, error) {
+	in, err := n.input.open(r, outer)
+	if err != nil {
+		return nil, err
+	}
+	return &endRows{Rows: in, columns: n.columns}, nil
+}
+
+type endRows struct {
+	Rows
+	columns []expr
+	done    bool
+}
+
+func (it *endRows) Next(ctx context.Context) bool {
+	if it.done || !it.Rows.Next(ctx) {
+		return false
+	}
+	it.done = !slices.ContainsFunc(it.columns, func(c expr) bool { return it.Row()[c.(*column).index].IsNull() })
+	return true
 }
 
 // endsNode has the first and the last row of a scan. If there is no first row, it does not search the entries again.
@@ -94,7 +131,7 @@ func (n *endsNode) open(r *run, outer *frame) (Rows, error) {
 		if err != nil {
 			return nil, err
 		}
-		if in.Next(r.Ctx) {
+		for in.Next(r.Ctx) {
 			rows = append(rows, datum.CloneRow(in.Row()))
 		}
 		if err := cmp.Or(in.Err(), in.Close()); err != nil {

@@ -91,7 +91,7 @@ func (n *joinNode) setConds(conds []expr) {
 
 func (n *joinNode) keyOf(e expr) (joinKey, bool) {
 	c, ok := e.(*call2)
-	if !ok || !c.hashes() || hasSubquery(e) {
+	if !ok || !c.hashes() || mayHaveEffects(e) {
 		return joinKey{}, false
 	}
 	switch {

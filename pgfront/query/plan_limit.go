@@ -24,7 +24,7 @@ func (n *limitNode) children() []planNode { return []planNode{n.input} }
 func (n *limitNode) estimate(x *explainer) Estimate {
 	e := n.input.estimate(x)
 	count := func(n expr, unknown float64) float64 {
-		if n == nil || readsOuter(n) {
+		if n == nil || readsOuter(n) || isVolatile(n) {
 			return unknown
 		}
 		v, err := n.eval(&frame{run: x.run})

@@ -18,7 +18,8 @@ type scanNode struct {
 	filter []expr
 	hints  []expr // those conditions of bounds and filter that a step above checks again: see hint
 	desc   bool
-	limit  []expr // LIMIT and OFFSET, if the scan may stop after their sum
+	order  []sortKey // of the ORDER BY that the scan replaces, or nil
+	limit  []expr    // LIMIT and OFFSET, if the scan may stop after their sum
 	follow bool
 	from   expr // first entry of tail()
 	name   expr // of the stream of tail(), unless it is a literal
@@ -293,6 +294,9 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 	it := &scanRows{rel: rel, spec: spec, spans: spans, conds: n.filter, filter: conjunction(n.filter), f: f}
 	it.many = len(spans) >= manySpans && !n.follow
 	it.batched = !it.many && !mayHaveEffects(it.filter)
+	if n.order != nil {
+		it.spec.Arrange = func(pending [][]Value) int { return arrangePending(pending, n.order, it.f) }
+	}
 	it.dense = len(n.filter) == n.timeBounds()
 	n.seekInferred(it)
 	return it, nil

@@ -83,11 +83,10 @@ func (c *windowCall) keys() []sortKey {
 	return append(keys, c.order...)
 }
 
-// sameWindow tells whether both have the same partitions in the same order. What is volatile has
-// other values each time.
+// sameWindow tells whether both have the same partitions in the same order.
 func (c *windowCall) sameWindow(d *windowCall) bool {
 	return len(c.partition) == len(d.partition) && slices.EqualFunc(c.keys(), d.keys(), func(a, b sortKey) bool {
-		return a.String() == b.String() && !isVolatile(a.e)
+		return a.String() == b.String()
 	})
 }
 

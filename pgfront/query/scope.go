@@ -478,6 +478,8 @@ type computed struct {
 	t     OID
 	text  string
 	shape []outColumn // of a record, nil if unknown
+	// volatile says that another call with the same text may have another result.
+	volatile bool
 }
 
 func (c *computed) typ() OID                     { return c.t }

@@ -43,8 +43,8 @@ type selectBuilder struct {
 }
 
 func (b *selectBuilder) build() (*query, error) {
-	for _, step := range []func() error{b.group, b.analyzeHaving, b.settleTargets, b.orderBy, b.distinctOn, b.analyzeLimits,
-		b.aggregate, b.windows, b.expand} {
+	for _, step := range []func() error{b.separateTargets, b.group, b.analyzeHaving, b.settleTargets, b.orderBy, b.distinctOn,
+		b.analyzeLimits, b.aggregate, b.windows, b.expand} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -74,7 +74,7 @@ func (b *selectBuilder) listReference(n *pg_query.Node, clause string, inputFirs
 			if t.name != name {
 				continue
 			}
-			if found >= 0 && b.targets[found].e.String() != t.e.String() {
+			if found >= 0 && asWritten(b.targets[found].e).String() != asWritten(t.e).String() {
 				return nil, pgerror.Newf(pgerrcode.AmbiguousColumn, "%s \"%s\" is ambiguous", clause, name).At(ref.Location)
 			}
 			if found < 0 {
@@ -207,12 +207,15 @@ func (b *selectBuilder) windows() error {
 	if len(calls) == 0 {
 		return nil
 	}
+	var keys []*expr
 	for _, c := range calls {
+		keys = append(keys, placesOf(c.partition, c.order)...)
 		b.expandFor(c.partition)
 		for _, k := range c.order {
 			b.expandFor([]expr{k.e})
 		}
 	}
+	b.drawKeys(keys)
 	for i, c := range calls {
 		c.slot = b.s.width + i
 	}
@@ -229,6 +232,7 @@ func (b *selectBuilder) expand() error {
 		keys = append(keys[:len(keys):len(keys)], k.e)
 	}
 	if len(calls) > 0 && b.on != nil && len(b.order) > 0 && !slices.ContainsFunc(keys, readsSet(calls)) {
+		b.drawKeys(placesOf(b.on, b.order))
 		b.plan = &distinctNode{input: &sortNode{input: b.plan, keys: alsoBy(b.order, b.on)}, on: b.on, sorted: true}
 		b.on, b.order, b.chosen = nil, nil, true
 	}
@@ -270,8 +274,7 @@ func (b *selectBuilder) expandCalls(calls []*setCall) {
 // finish projects, removes duplicates, sorts and limits.
 func (b *selectBuilder) finish() (*query, error) {
 	q := &query{}
-	exprs := make([]expr, 0, len(b.targets)+len(b.order))
-	for _, t := range b.targets {
+	for i, t := range b.targets {
 		e, err := b.a.unknownToText(t.e)
 		if err != nil {
 			return nil, err
@@ -280,7 +283,7 @@ func (b *selectBuilder) finish() (*query, error) {
 		if lit, ok := t.e.(*constant); ok && lit.t == datum.UnknownOID {
 			c.literal = lit
 		}
-		q.columns, exprs = append(q.columns, c), append(exprs, e)
+		q.columns, b.targets[i].e = append(q.columns, c), e
 	}
 	distinct := len(b.stmt.DistinctClause) > 0 && !b.chosen
 	if distinct {
@@ -290,6 +293,11 @@ func (b *selectBuilder) finish() (*query, error) {
 	}
 	b.useScanOrder(distinct)
 	b.useNameOrder(distinct)
+	sorted := b.sortBeforeEffects(distinct)
+	exprs := make([]expr, len(b.targets))
+	for i, t := range b.targets {
+		exprs[i] = t.e
+	}
 	p := &projection{exprs: exprs, index: &exprIndex{}}
 	if len(b.order) > 0 || len(b.on) > 0 {
 		p.index = indexExprs(exprs)
@@ -299,17 +307,14 @@ func (b *selectBuilder) finish() (*query, error) {
 	if distinct && on == nil {
 		q.plan = &distinctNode{input: q.plan, types: columnTypes(q.columns)}
 	}
-	if len(keys) > 0 {
-		sort := &sortNode{input: q.plan, keys: keys, limit: sortLimit(b.stmt, b.limit, b.offset)}
+	if len(keys) > 0 && !sorted {
+		sort := &sortNode{input: q.plan, keys: keys, on: on, limit: sortLimit(b.stmt, b.limit, b.offset)}
 		if on != nil {
 			sort.keys, sort.limit = alsoBy(keys, on), nil
 		}
-		if !slices.ContainsFunc(b.on, isVolatile) { // a volatile key has another value in ORDER BY
-			sort.on = on
-		}
 		q.plan = sort
 	}
-	if on != nil {
+	if on != nil && !sorted {
 		q.plan = &distinctNode{input: q.plan, on: on, sorted: len(keys) > 0}
 	}
 	q.plan = limited(q.plan, b.stmt, b.limit, b.offset, keys)
@@ -385,6 +390,9 @@ func (b *selectBuilder) useScanOrder(distinct bool) {
 				s.desc = true
 			}
 		}
+		for _, s := range scans {
+			s.order = slices.Clone(b.order)
+		}
 		if b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES {
 			b.order = nil
 		}
@@ -398,6 +406,9 @@ func (b *selectBuilder) useScanOrder(distinct bool) {
 // its reverse. It is unique, so whatever comes behind it does not matter. appended_at goes the same
 // way, but several rows may have one. The version of a single key is as good as entry_id.
 func followsEntries(keys []sortKey, scan *scanNode) bool {
+	if !scan.follow && slices.ContainsFunc(keys, func(k sortKey) bool { return isVolatile(k.e) }) {
+		return false // arrangePending would evaluate it again
+	}
 	d := scan.rel.Desc()
 	for _, k := range keys {
 		c, ok := k.e.(*column)
@@ -422,7 +433,7 @@ type projection struct {
 // place returns the column of e, which is appended if it has none.
 func (p *projection) place(e expr) expr {
 	i := p.index.find(e)
-	if i < 0 || isVolatile(e) {
+	if i < 0 {
 		i = len(p.exprs)
 		p.exprs = append(p.exprs, e)
 		p.index.add(e, i)

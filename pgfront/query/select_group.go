@@ -137,6 +137,9 @@ func (b *selectBuilder) aggregate() error {
 		return nil
 	}
 	b.expandFor(b.groupBy)
+	for _, c := range level.aggs {
+		b.drawArguments(c)
+	}
 	n := &aggNode{input: b.plan, width: b.s.width, calls: level.aggs, keys: b.groupBy, sets: b.sets, grouped: b.sets != nil}
 	if n.sets == nil {
 		n.sets = [][]int{nil}

@@ -29,6 +29,9 @@ type ScanSpec struct {
 	AppendedAt Span
 	// Descending reverses the order of entry_id.
 	Descending bool
+	// Arrange sorts the Pending rows, and returns how many of them come before the committed ones. If it is nil, they
+	// continue the log.
+	Arrange func(pending [][]datum.Value) (before int)
 	// Limit is the number of rows after which the reader will stop, 0 if unknown. It is a hint: rows outside of
 	// AppendedAt do not count.
 	Limit int64

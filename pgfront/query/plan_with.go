@@ -1,0 +1,35 @@
+package query
+
+import pg_query "github.com/pganalyze/pg_query_go/v5"
+
+// withNode is a query with a volatile WITH query that varies. All readers of that WITH query share its rows, but only
+// until the query is opened again, for the next outer row or the next step of a recursion.
+type withNode struct {
+	input planNode
+	cte   *cte
+}
+
+// withRedrawn completes the plan of a query whose WITH clause, which may be nil, was analyzed into s.
+func withRedrawn(p planNode, w *pg_query.WithClause, s *scope) planNode {
+	for _, n := range w.GetCtes() {
+		if c := s.ctes[n.GetCommonTableExpr().Ctename]; c.volatile && c.varies() {
+			p = &withNode{input: p, cte: c}
+		}
+	}
+	return p
+}
+
+func (n *withNode) children() []planNode              { return []planNode{n.input} }
+func (n *withNode) estimate(x *explainer) Estimate    { return x.estimateInputs(n) }
+func (n *withNode) explain(x *explainer) *ExplainNode { return x.describe(n.input) }
+
+func (n *withNode) open(r *run, outer *frame) (Rows, error) {
+	if former, ok := r.shared[n.cte].(*sharedRows); ok {
+		delete(r.shared, n.cte)
+		former.kept.clear()
+		if err := former.Close(); err != nil {
+			return nil, err
+		}
+	}
+	return n.input.open(r, outer)
+}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -246,6 +247,7 @@ func (s *scanner) await(ctx context.Context) error {
 	if s.cursor() <= s.commit {
 		return nil
 	}
+	turn.Of(ctx).Rest()
 	if s.req.Local {
 		return s.awaitLocal(ctx)
 	}
@@ -380,6 +382,7 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 		return nil, &Error{Op: "read", Stream: s.req.Stream, Kind: kind, Entry: s.cursor(),
 			Err: errors.New("the entry is not on this member")}
 	}
+	turn.Of(ctx).Pause()
 	s.returnToNearest()
 	if s.engine.responders.hasFallback(s.members) {
 		if e := s.fromFirst(ctx); e != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -85,6 +86,7 @@ func (s *scanner) nextArchived(ctx context.Context) (*replication.Entry, error) 
 		s.throttle.Wait(ctx, e.cfg.Clock, 0, e.node.Headroom(maxPageBytes))
 	}
 	run := ArchiveRun{From: s.low, To: min(s.high, s.evicted-1), Descending: s.req.Descending}
+	turn.Of(ctx).Pause()
 	entries, err := s.readArchive(ctx, run)
 	if ctx.Err() != nil || e.closing.Err() != nil {
 		return nil, e.ended(ctx, "read", s.req.Stream)

@@ -30,7 +30,7 @@ func (r Range) PartLength() int64 {
 }
 
 // Appending reports whether this node has stored new entries lately.
-func (r Range) Appending() bool { return r.scan.engine.node.Appending() }
+func (e *Engine) Appending() bool { return e.node.Appending() }
 
 // Part reads entries of a Range ahead of its scanner, on any one goroutine at a time. It reads only this node's replica,
 // and leaves all failures to the scanner.

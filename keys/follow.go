@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys/fanout"
 	"github.com/walle-log/walle/replication"
 )
@@ -58,6 +59,7 @@ func (s *scanner) readNew(run span) {
 
 // awaitCandidates takes the next part from the subscription.
 func (s *scanner) awaitCandidates(ctx context.Context, wanted span) error {
+	turn.Of(ctx).Rest()
 	news, ok := s.subscription.Next(ctx)
 	if !ok {
 		return s.cancelled(ctx)

@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/copyformat"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -101,6 +102,7 @@ type copyIn struct {
 	atomic  bool   // all rows go into one group, although there is no transaction block
 	rest    []byte // what has arrived of a row
 	ended   bool   // the rows have: what follows is passed over
+	steps   turn.Counter
 	place   copyformat.Place
 	columns []string                                         // of the input
 	block   []byte                                           // for payloads to come
@@ -147,6 +149,10 @@ func (in *copyIn) receive(ctx context.Context) error {
 		if len(in.rest) <= wire.ShortMax {
 			s.reserved.release()
 		}
+		refills := !s.reader.Ready()
+		if refills && !s.conn.HasInput() {
+			s.life.turns.Pause()
+		}
 		kind, body, err := s.reader.Message()
 		var long *wire.LongError
 		if errors.As(err, &long) {
@@ -164,6 +170,9 @@ func (in *copyIn) receive(ctx context.Context) error {
 		}
 		switch kind {
 		case 'd':
+			if refills {
+				turn.Step(ctx)
+			}
 			if err := in.readRows(ctx, body, false); err != nil {
 				return err
 			}
@@ -203,6 +212,7 @@ func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	}
 	whole := len(buf)
 	for {
+		in.steps.Tick(ctx)
 		fields, n, err := in.reader.Row(buf, last)
 		if err == io.EOF {
 			in.ended = true
@@ -332,6 +342,8 @@ func (in *copyIn) room(n int) []byte {
 
 // append starts to append the group.
 func (in *copyIn) append(ctx context.Context) error {
+	in.session.server.turns.NoteLogUse(time.Now())
+	in.session.life.turns.Pause() // the group may have to wait for those in flight
 	if slices.Contains(in.plan.given.places, in.plan.given.version) {
 		in.running.Wait() // the sequencer would go on after a group whose version it has refused
 	}
@@ -408,6 +420,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 	if err == nil && !in.own.empty() {
 		err = in.append(ctx)
 	}
+	s.life.turns.Pause()
 	in.running.Wait() // each append has its own timeout
 	s.shared.warnOfDoubt()
 	if err == nil {

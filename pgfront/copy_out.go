@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/copyformat"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -24,7 +25,9 @@ func (p *copyPlan) copyTo(ctx context.Context) error {
 		return err
 	}
 	n := int64(0)
+	var steps turn.Counter
 	for r.rows.Next(ctx) {
+		steps.Tick(ctx)
 		row := r.rows.Row()
 		if err := s.reserved.holdRow(ctx, row); err != nil {
 			return err

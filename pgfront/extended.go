@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
 )
 
@@ -269,6 +270,9 @@ func (s *session) execute(p *portal, most int64) error {
 	ctx, end := s.begin(p.prepared.activityText())
 	defer end()
 	began := s.tx.statementAt // COMMIT resets it
+	if usesLog(p.prepared.audited().stmt) {
+		s.server.turns.NoteLogUse(began)
+	}
 	if s.tx.block {
 		s.overlapped.offer(p, most)
 	}
@@ -295,6 +299,15 @@ func (s *session) execute(p *portal, most int64) error {
 	s.audit.statement(p.prepared.audited(), err)
 	s.timeStatement(p, began)
 	return err
+}
+
+// usesLog tells the statements for which the node keeps processors free, even if it stores none of their entries.
+func usesLog(stmt sql.Statement) bool {
+	switch stmt.(type) {
+	case *sql.Insert, *sql.RenewStream, *sql.ClaimStream:
+		return true
+	}
+	return false
 }
 
 // isPipelined tells what does not wait for the appends before it.

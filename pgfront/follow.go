@@ -149,7 +149,11 @@ func (f *follower) awaitBatch(ctx context.Context) bool {
 		return true
 	}
 	known, ok := f.session.server.cfg.Engine.Known(f.stream.desc.ID)
-	return !ok || f.last != known.Commit || backoff.Sleep(ctx, time.Until(f.nextBatch))
+	if !ok || f.last != known.Commit {
+		return true
+	}
+	f.session.life.turns.Rest()
+	return backoff.Sleep(ctx, time.Until(f.nextBatch))
 }
 
 // wait waits for the next entry, as long as the role may read the stream.
@@ -234,6 +238,7 @@ func (f *follower) Close() error {
 
 // AwaitTails is query.TailWaiter's.
 func (q *querySession) AwaitTails(ctx context.Context, ready <-chan struct{}) error {
+	q.session.life.turns.Rest()
 	return q.session.awaitEntries(ctx, nil, func(ctx context.Context) error {
 		select {
 		case <-ready:

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -357,7 +358,9 @@ func (in *insertion) addQuery(ctx context.Context, args []query.Value) error {
 		return err
 	}
 	defer rows.Close()
+	var steps turn.Counter
 	for rows.Next(ctx) {
+		steps.Tick(ctx)
 		row := rows.Row()
 		if in.plan.desc.Schema == nil { // the entry is the value itself
 			row = datum.CloneRow(row)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
@@ -20,6 +21,7 @@ import (
 type lifecycle struct {
 	conn     net.Conn
 	ending   atomic.Bool    // leaving or stopped is set
+	turns    *turn.Taker    // of all statements
 	progress progressSignal // gets the reports of all statements
 
 	mu       sync.Mutex // guards what follows
@@ -44,7 +46,8 @@ type sessionStatus struct {
 
 // renewScope makes the context that statements run in, until one is cancelled.
 func (l *lifecycle) renewScope() {
-	l.scope, l.cancel = context.WithCancelCause(progress.WithObserver(context.Background(), l.progress.send))
+	observed := progress.WithObserver(context.Background(), l.progress.send)
+	l.scope, l.cancel = context.WithCancelCause(turn.With(observed, l.turns))
 }
 
 // begin says that a statement with this text starts. Until end, its context can be cancelled.
@@ -72,6 +75,7 @@ func (l *lifecycle) resumeLocked() context.Context {
 
 // end says that the statement has ended, and which state the session is in.
 func (l *lifecycle) end(state string) {
+	l.turns.Rest()
 	l.mu.Lock()
 	l.busy, l.status.state = false, state
 	l.mu.Unlock()

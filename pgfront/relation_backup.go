@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -126,6 +127,7 @@ func (b *backupRows) Next(ctx context.Context) bool {
 		b.stream = 0
 		return true
 	}
+	turn.Step(ctx)
 	if b.err = b.permit.check(); b.err != nil || !b.scan.Next(ctx) {
 		return false
 	}

@@ -33,6 +33,7 @@ func (r *reservation) hold(ctx context.Context, size int64) error {
 	}
 	taken := r.budget.tryAcquire(more)
 	if !taken {
+		r.life.turns.Pause()
 		defer r.life.setState(r.life.setState(waitsForMemory))
 		var err error
 		if taken, err = r.budget.await(ctx, more); err != nil {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -82,6 +83,7 @@ func (s *session) sendRows(ctx context.Context, p *portal, most int64) (n int64,
 	fields := p.prepared.plan.columns()
 	ids := s.claims.returnedIDs(fields)
 	most = cmp.Or(most, math.MaxInt64)
+	var steps turn.Counter
 	for n < most {
 		rows := relation.BatchOf(ctx, p.result.rows, int(min(most-n, math.MaxInt)))
 		if len(rows) == 0 {
@@ -91,6 +93,7 @@ func (s *session) sendRows(ctx context.Context, p *portal, most int64) (n int64,
 			rows = [][]query.Value{p.result.rows.Row()}
 		}
 		for i, row := range rows {
+			steps.Tick(ctx)
 			if err := s.reserved.holdRow(ctx, row); err != nil {
 				return n, false, err
 			}

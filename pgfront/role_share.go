@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 	"github.com/walle-log/walle/pgfront/settings"
@@ -72,5 +73,7 @@ func (s *session) openAccount() {
 	if quotaOf(s.access.roles(), s.access.signedIn).Superuser {
 		s.temp = s.server.cfg.Temp
 	}
+	s.life.turns = s.server.turns.NewTaker(turn.Role(s.access.signedIn))
+	s.conn.OnStall(s.life.turns.Pause)
 	s.reserved.budget, s.reserved.account = share.budget, s.account
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/metrics"
@@ -73,7 +74,7 @@ type Config struct {
 	Reserved       int             // of these, for the user postgres
 	StartupTimeout time.Duration   // for a client to send its user name; 0: 1 min
 	QueryMemory    int64           // bytes of heap beyond which statements fail that keep rows; 0 is 2 GiB
-	Processors     int             // that scans share with appends; 0 is all that the process may use
+	Processors     int             // that statements share with appends; 0 is all that the process may use
 	MessageMemory  int64           // bytes for large messages and rows in transit; 0 is half of QueryMemory
 	CacheBytes     int             // limit of the cache of parsed texts; 0 is 64 MiB. Kept plans get another quarter
 	Temp           *tempfile.Space // for what statements have no memory for; nil: they fail with 53200
@@ -136,6 +137,7 @@ type Server struct {
 	started   time.Time
 	settings  *settings.Table
 	memory    *memory.Limit // of all statements
+	turns     *turn.Scheduler
 	workers   *parallel.Pool
 	budget    *messageBudget
 	logins    *login.Authenticator
@@ -169,6 +171,7 @@ func New(c Config) (*Server, error) {
 	}
 	s := &Server{
 		cfg: c, started: time.Now(), memory: memory.NewLimit(c.QueryMemory),
+		turns:     turn.NewScheduler(c.Processors, c.Engine.Appending),
 		listeners: make(map[net.Listener]struct{}),
 		sessions:  make(map[int32]*session), conns: make(map[net.Conn]struct{}), drained: make(chan struct{}),
 	}
@@ -197,7 +200,7 @@ func New(c Config) (*Server, error) {
 	s.cache = sql.NewCache(sql.CacheLimits{Entries: cachedTexts, Bytes: c.CacheBytes}, s.kinds.grammar()...)
 	s.shares.byRole = make(map[rights.OID]*roleShare)
 	s.plans.release(int64(c.CacheBytes) / 4)
-	s.workers = parallel.NewPool(c.Processors, s.memory)
+	s.workers = parallel.NewPool(s.memory)
 	s.budget = newMessageBudget(c.MessageMemory, s.memory)
 	s.settings = settings.NewTable(settings.Node{Name: c.Node, Version: c.Version, DataDirectory: c.DataDirectory,
 		Address: c.Address, TLS: c.Certificates != nil, MaxConnections: c.MaxConnections, Reserved: c.Reserved})

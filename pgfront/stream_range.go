@@ -46,13 +46,13 @@ func (r *streamRows) Unread() int64 {
 	return 0
 }
 
-// Division implements relation.Divisible. It is asked before each part, and so checks the permit as turn does.
+// Division implements relation.Divisible. It is asked before each part, and so checks the permit as nextPage does.
 func (r *streamRows) Division() (relation.Division, bool) {
 	rest, ok := r.unread()
 	if !ok || !r.begun || r.at < len(r.ahead) || r.permit.check() != nil {
 		return relation.Division{}, false
 	}
-	d := relation.Division{Next: int64(rest.Next()), Length: rest.PartLength(), Appending: rest.Appending()}
+	d := relation.Division{Next: int64(rest.Next()), Length: rest.PartLength()}
 	return d, d.Length > 0
 }
 

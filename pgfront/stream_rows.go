@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -74,7 +75,7 @@ func (r *streamRows) Next(ctx context.Context) bool {
 		}
 		return r.show(e)
 	}
-	return r.turn(ctx)
+	return r.nextPage(ctx)
 }
 
 func (r *streamRows) passesTests() bool {
@@ -120,8 +121,11 @@ func (r *entryDecoder) passes(e *replication.Entry) bool {
 	return true
 }
 
-// turn moves on when no entry is at hand.
-func (r *streamRows) turn(ctx context.Context) bool {
+// nextPage moves on when no entry is at hand.
+func (r *streamRows) nextPage(ctx context.Context) bool {
+	if r.begun {
+		turn.Step(ctx)
+	}
 	if r.err = r.permit.check(); r.err != nil {
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
@@ -77,9 +78,18 @@ func (s *rowSorter) grow(size int64) error {
 	return s.flush()
 }
 
+// sort sorts the rows in memory, in turns.
+func (s *rowSorter) sort() {
+	var steps turn.Counter
+	slices.SortFunc(s.rows, func(a, b sorted) int {
+		steps.Tick(s.run.Ctx)
+		return s.compare(a, b)
+	})
+}
+
 // flush makes a run of the rows in memory.
 func (s *rowSorter) flush() error {
-	slices.SortFunc(s.rows, s.compare)
+	s.sort()
 	file := s.run.rowFile(s.spilled)
 	for _, r := range s.rows {
 		if err := cmp.Or(s.run.Tick(), file.Add(r.row)); err != nil {
@@ -127,7 +137,7 @@ func (s *rowSorter) keep(file *tempfile.RowFile, level int) error {
 // finish returns the rows in their order. Nothing is added any more.
 func (s *rowSorter) finish() (Rows, error) {
 	if s.runs == nil {
-		slices.SortFunc(s.rows, s.compare)
+		s.sort()
 		return &keptRows{rows: s.rows}, nil
 	}
 	if err := s.flush(); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -40,6 +41,7 @@ func (s *source) Next(ctx context.Context) (*logical.Table, []replication.Entry,
 	if err := s.manager.Session.Reserve(ctx, 0); err != nil {
 		return nil, nil, err
 	}
+	turn.Step(ctx)
 	if !s.scan.Next(ctx) {
 		return nil, nil, s.streamError(s.scan.Err())
 	}

@@ -18,6 +18,7 @@ type Conn struct {
 	net.Conn           // TCP
 	tls      *tls.Conn // nil before the handshake
 	below    *transport
+	sender   *sender
 	peeked   []byte // what HasInput has taken from tls
 
 	keepalive  Keepalive    // owned by the goroutine that calls Tune
@@ -25,18 +26,18 @@ type Conn struct {
 }
 
 // New takes over a TCP connection.
-func New(conn net.Conn) *Conn { return &Conn{Conn: conn} }
+func New(conn net.Conn) *Conn { return &Conn{Conn: conn, sender: newSender(conn)} }
 
 // AcceptTLS does the server's half of the handshake. ahead is what has already been read of the client's half.
 func (c *Conn) AcceptTLS(config *tls.Config, ahead []byte) error {
-	c.below = &transport{Conn: c.Conn, ahead: slices.Clone(ahead)}
+	c.below = &transport{Conn: c.Conn, sender: c.sender, ahead: slices.Clone(ahead)}
 	c.tls = tls.Server(c.below, config)
 	return c.tls.Handshake()
 }
 
 // ConnectTLS does the client's half of the handshake.
 func (c *Conn) ConnectTLS(config *tls.Config) error {
-	c.below = &transport{Conn: c.Conn}
+	c.below = &transport{Conn: c.Conn, sender: c.sender}
 	c.tls = tls.Client(c.below, config)
 	return c.tls.Handshake()
 }
@@ -84,7 +85,7 @@ func (c *Conn) pollTLS(p []byte) int {
 
 func (c *Conn) Write(p []byte) (int, error) {
 	if c.tls == nil {
-		return c.Conn.Write(p)
+		return c.sender.Write(p)
 	}
 	return c.tls.Write(p)
 }
@@ -116,6 +117,7 @@ func (c *Conn) Linger() {
 // transport is the TCP connection below TLS.
 type transport struct {
 	net.Conn
+	sender  *sender
 	ahead   []byte       // was read before the handshake began
 	polling bool         // a read does not wait
 	timeout atomic.Int64 // how long a write may make no progress, in ns; 0 is no limit
@@ -134,7 +136,7 @@ func (t *transport) Read(p []byte) (int, error) {
 }
 
 func (t *transport) Write(p []byte) (int, error) {
-	rest, err := WriteWithin(t.Conn, p, time.Duration(t.timeout.Load()))
+	rest, err := WriteWithin(t.sender, p, time.Duration(t.timeout.Load()))
 	if err != nil {
 		return len(p) - len(rest), err
 	}

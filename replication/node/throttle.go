@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -23,6 +24,7 @@ type Throttle struct {
 func (c *Throttle) Wait(ctx context.Context, clock Clock, pressure, headroom time.Duration) {
 	worked := time.Duration(clock.Now() - c.Since)
 	if pause := max(min(pressure, maxPauseRatio*worked), headroom-worked); pause > 0 {
+		turn.Of(ctx).Pause()
 		over := time.NewTimer(pause)
 		defer over.Stop()
 		select {

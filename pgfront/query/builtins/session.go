@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
@@ -95,6 +96,7 @@ func randomUUID(*Call) (Value, error) {
 
 // pgSleep waits, but no longer than the statement may run.
 func pgSleep(c *Call, seconds Value) (Value, error) {
+	turn.Of(c.Ctx).Pause()
 	timer := time.NewTimer(time.Duration(min(max(seconds.Float(), 0), 1e9) * float64(time.Second)))
 	defer timer.Stop()
 	select {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
@@ -45,11 +46,18 @@ func (s *Statement) zoneOf(name string) (*time.Location, error) {
 }
 
 // Tick is called in every loop that may run long; it looks at the context now and then, and
-// often enough that a few slow rows in between do not delay a cancel.
+// often enough that a few slow rows in between do not delay a cancel. It may wait for a turn.
 func (s *Statement) Tick() error {
 	s.Ticks++
 	if s.Ticks&15 != 0 {
 		return nil
+	}
+	return s.look()
+}
+
+func (s *Statement) look() error {
+	if s.Ticks&127 == 0 {
+		turn.Step(s.Ctx)
 	}
 	return s.Ctx.Err()
 }
@@ -59,6 +67,7 @@ func (s *Statement) Interrupted() error {
 	if s.Ctx == nil {
 		return nil
 	}
+	turn.Step(s.Ctx)
 	if err := s.Ctx.Err(); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
@@ -23,6 +24,7 @@ func (l *Limit) RunDetached(ctx context.Context, compute func() (datum.Value, er
 		value datum.Value
 		err   error
 	}
+	turn.LongStep(ctx)
 	done := make(chan outcome, 1)
 	go func() {
 		var o outcome

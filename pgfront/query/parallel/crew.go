@@ -4,13 +4,14 @@ import (
 	"context"
 	"sync"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
 const (
 	// partsPerReader lets a reader go on while the session has not taken its last parts yet.
 	partsPerReader = 3
-	// partsPerTurn is how many parts a worker reads before it returns to the pool, so that other scans get workers too,
+	// partsPerTurn is how many parts a worker reads before it ends its turn, so that other scans get workers too,
 	// and its processor is free for whatever has arrived from the network.
 	partsPerTurn = 16
 )
@@ -33,9 +34,9 @@ type crew struct {
 }
 
 // startCrew returns nil if parts are not worth it, or the node has no processors or memory for them now.
-func startCrew(c *Config, source relation.Divisible) *crew {
+func startCrew(ctx context.Context, c *Config, source relation.Divisible) *crew {
 	d, ok := source.Division()
-	workers := min(c.Workers, c.Pool.maxWorkers(d.Appending))
+	workers := min(c.Workers, turn.Of(ctx).MostSpares())
 	if !ok || workers < 1 {
 		return nil
 	}
@@ -59,16 +60,16 @@ func startCrew(c *Config, source relation.Divisible) *crew {
 
 // advance returns the next part, and reuses the previous one. It returns nil if the source has to go on by itself.
 func (w *crew) advance(ctx context.Context) *part {
-	d, ok := w.source.Division()
-	most := w.Pool.maxWorkers(d.Appending)
-	if !ok || most < 1 {
+	turn.Step(ctx)
+	turns := turn.Of(ctx)
+	if _, ok := w.source.Division(); !ok || turns.MostSpares() < 1 {
 		return nil
 	}
 	w.schedule()
 	if w.returned == w.scheduled {
 		return nil
 	}
-	w.hire(most)
+	w.hire(turns)
 	p := w.parts[w.returned%len(w.parts)]
 	if !w.await(ctx, p) {
 		return nil
@@ -92,26 +93,30 @@ func (w *crew) schedule() {
 	}
 }
 
-// hire starts workers for the waiting parts, while the node has fewer than most.
-func (w *crew) hire(most int) {
+// hire starts workers for the waiting parts, while the node has spare turns.
+func (w *crew) hire(turns *turn.Taker) {
 	for range min(len(w.todo), w.Workers-int(w.workers.Load())) {
-		if !w.Pool.workers.addUpTo(1, most) {
+		spare, ok := turns.MaybeSpare()
+		if !ok {
 			return
 		}
 		w.workers.Add(1)
-		w.running.Go(w.work)
+		w.running.Go(func() { w.work(spare) })
 	}
 }
 
 // work is a worker. It never waits for the session, so an idle cursor has no workers.
-func (w *crew) work() {
+func (w *crew) work(spare turn.Spare) {
 	defer w.workers.Add(-1)
-	defer w.Pool.workers.Add(-1)
+	defer spare.End()
 	for range partsPerTurn {
 		select {
 		case p := <-w.todo:
 			p.read(w.ctx)
 		default:
+			return
+		}
+		if spare.Wanted() {
 			return
 		}
 	}

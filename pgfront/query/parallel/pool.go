@@ -13,26 +13,14 @@ const (
 	memoryShare = 16
 )
 
-// Pool limits the workers and the parts of all scans of a node. Any goroutine may use it.
+// Pool limits the parts of all scans of a node. Any goroutine may use it.
 type Pool struct {
-	processors int
-	memory     *memory.Limit
-	workers    counter // that run now
-	parts      counter // that crews hold
+	memory *memory.Limit
+	parts  counter // that crews hold
 }
 
-// NewPool returns the pool of a node with so many processors.
-func NewPool(processors int, limit *memory.Limit) *Pool {
-	return &Pool{processors: processors, memory: limit}
-}
-
-// maxWorkers leaves one processor to the scan's session, and half of them to appends while there are any.
-func (p *Pool) maxWorkers(appending bool) int {
-	if appending {
-		return p.processors/2 - 1
-	}
-	return p.processors - 1
-}
+// NewPool returns the pool of a node.
+func NewPool(limit *memory.Limit) *Pool { return &Pool{memory: limit} }
 
 // reserveParts returns how many of the wanted parts there is memory for. The caller subtracts them from p.parts later.
 func (p *Pool) reserveParts(wanted int) int {

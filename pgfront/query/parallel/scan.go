@@ -104,7 +104,7 @@ func (s *Scan) fill(ctx context.Context) bool {
 func (s *Scan) nextPart(ctx context.Context) bool {
 	if s.crew == nil && s.pages >= s.pause {
 		s.pages, s.pause = 0, min(2*s.pause, maxPause)
-		s.crew = startCrew(&s.config, s.source)
+		s.crew = startCrew(ctx, &s.config, s.source)
 	}
 	if s.crew != nil {
 		s.part = s.crew.advance(ctx)

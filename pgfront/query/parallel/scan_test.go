@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -26,7 +27,7 @@ func (n *numbers) Unread() int64                              { return n.last - 
 func (n *numbers) NewPart() relation.Part                     { return &numbersPart{panicAt: n.panicAt} }
 
 func (n *numbers) Division() (relation.Division, bool) {
-	return relation.Division{Next: n.at + 1, Length: 7, Appending: n.appending}, true
+	return relation.Division{Next: n.at + 1, Length: 7}, true
 }
 
 func (n *numbers) Pass(p relation.Part) {
@@ -59,24 +60,27 @@ func TestScan(t *testing.T) {
 		"a reader that stops early":    {numbers{last: 5000}, 8, 1 << 30, true},
 		"a part that panics":           {numbers{last: 1000, panicAt: 100}, 8, 1 << 30, true},
 		"appends with many processors": {numbers{last: 1000, appending: true}, 4, 1 << 30, true},
-		"appends with few processors":  {numbers{last: 1000, appending: true}, 3, 1 << 30, false},
+		"appends with few processors":  {numbers{last: 1000, appending: true}, 2, 1 << 30, false},
 		"little memory":                {numbers{last: 1000}, 8, 32 << 20, false},
 	} {
-		pool := NewPool(c.processors, memory.NewLimit(c.memory))
+		turns := turn.NewScheduler(c.processors, func() bool { return c.source.appending })
+		ctx := turn.With(t.Context(), turns.NewTaker(1))
+		pool := NewPool(memory.NewLimit(c.memory))
 		scan := NewScan(&c.source, Config{Pool: pool, Workers: 4, Columns: []bool{true}})
 		for want := int64(1); want <= 1000; want++ {
-			if !scan.Next(t.Context()) || scan.Row()[0].Int() != want {
+			if !scan.Next(ctx) || scan.Row()[0].Int() != want {
 				t.Fatalf("%s: row %d is missing", name, want)
 			}
 		}
-		if scan.Next(t.Context()) != (c.source.last > 1000) || scan.Close() != nil {
+		if scan.Next(ctx) != (c.source.last > 1000) || scan.Close() != nil {
 			t.Errorf("%s: the scan does not end where its source does", name)
 		}
 		if n := c.source.inParts; (c.parallel && n < 900) || (!c.parallel && n > 0) {
 			t.Errorf("%s: %d rows were read in parts", name, n)
 		}
-		if pool.parts.Load() != 0 || pool.workers.Load() != 0 {
-			t.Errorf("%s: %d parts and %d workers are left", name, pool.parts.Load(), pool.workers.Load())
+		turn.Of(ctx).Rest()
+		if pool.parts.Load() != 0 || len(turns.Demands()) != 0 {
+			t.Errorf("%s: %d parts and the turns %v are left", name, pool.parts.Load(), turns.Demands())
 		}
 	}
 }

@@ -19,9 +19,8 @@ type Divisible interface {
 
 // Division says how to divide the unread entries of a scan.
 type Division struct {
-	Next      int64 // the id of the first, in the direction of the scan
-	Length    int64 // how many entries a part should have at most
-	Appending bool  // the node needs processors for appends
+	Next   int64 // the id of the first, in the direction of the scan
+	Length int64 // how many entries a part should have at most
 }
 
 // Part reads some entries of Divisible rows. Any one goroutine at a time may use it.

@@ -1,0 +1,23 @@
+// Package turn keeps long statements from delaying appends.
+//
+// Go schedules a join and a renewal as equals, so each running query would add a time slice of 10 ms to every step of an
+// append. Therefore a statement that has computed for a moment goes on only in a turn, and a node has few of these:
+//
+//	role a   s1 s2 s3 ─┐                 ┌─ turn ─ processor
+//	role b   s4 ───────┼─ in rotation ───┼─ turn ─ processor
+//	role c   s5 s6 ────┘                 └─ turn ─ processor
+//	appends, renewals, short statements ────────── processor
+//
+// The rules:
+//
+//  1. While the log is in use, one processor in four, and at least one, is left without turns. With a single
+//     processor, turns leave pauses.
+//  2. Roles get turns in rotation. Within a role, every other turn goes to a statement that has had none yet, so a
+//     query of 5 ms does not wait behind hundreds of scans.
+//  3. A turn expires by itself. A statement that blocks, or forgets its turn, holds up no other.
+//  4. A worker of a parallel scan gets only a turn that no statement wants, and never waits for one.
+//
+// A session's Taker travels in the context of its statements. Code that may compute at length calls Step, and must not
+// hold a lock that an append needs. Code that is about to wait calls Pause or Rest. All of them do nothing if the context
+// has no Taker, as in the work that a node does for its log.
+package turn

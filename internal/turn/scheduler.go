@@ -1,0 +1,160 @@
+package turn
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// length is how long a statement computes before it lines up again.
+	length = 3 * time.Millisecond
+	// expiry is when a turn that was not given back stops counting.
+	expiry = 4 * length
+	// longExpiry replaces it for work that is known to compute, but cannot call Step.
+	longExpiry = 250 * time.Millisecond
+	// gap is the pause after each length of work on a single processor.
+	gap = length / 3
+	// logQuiet is how long after an append or a renewal the node expects another.
+	logQuiet = time.Second
+)
+
+// Role is the OID of a role.
+type Role uint32
+
+// Scheduler hands out the turns of a node. Any goroutine may call it. Its times count from its creation.
+type Scheduler struct {
+	processors int
+	storing    func() bool
+	created    time.Time
+	quietAt    atomic.Int64 // see NoteLogUse
+
+	mu       sync.Mutex // guards what follows, and the times of tickets
+	held     []*ticket
+	waiting  rotation
+	worked   time.Duration // in turns, since the last gap
+	gapUntil time.Duration
+	timer    *time.Timer // calls dispatch while statements wait
+}
+
+// ticket is one turn, from when it is asked for.
+type ticket struct {
+	role           Role
+	first          bool          // its statement has had no turn yet
+	granted        chan struct{} // closed when the turn begins
+	asked          time.Duration
+	began, expires time.Duration
+}
+
+// NewScheduler returns the scheduler for so many processors. storing reports whether the node's replicas have stored
+// entries within the last second, which may come from the sessions of other nodes.
+func NewScheduler(processors int, storing func() bool) *Scheduler {
+	return &Scheduler{processors: processors, storing: storing, created: time.Now()}
+}
+
+func (s *Scheduler) now() time.Duration { return time.Since(s.created) }
+
+// NoteLogUse says that a session has begun an append or a renewal at this time. It seldom writes, so that the
+// processors can share the cache line.
+func (s *Scheduler) NoteLogUse(at time.Time) {
+	if quietAt := at.Sub(s.created) + logQuiet; int64(quietAt) > s.quietAt.Load() {
+		s.quietAt.Store(int64(quietAt + logQuiet/16))
+	}
+}
+
+// capacity returns how many turns there are, and how many processors they may fill. While the log is idle there are more
+// turns than processors, since some of their holders wait for the disk.
+func (s *Scheduler) capacity(now time.Duration) (turns, processors int) {
+	if int64(now) >= s.quietAt.Load() && !s.storing() {
+		return 2 * s.processors, s.processors
+	}
+	processors = s.processors - max(1, s.processors/4)
+	return max(1, processors), processors
+}
+
+// exchange ends one ticket, whether it is held or waits, and lines another up. Either may be nil.
+func (s *Scheduler) exchange(ended, next *ticket) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.now()
+	if i := slices.Index(s.held, ended); i >= 0 {
+		s.held = slices.Delete(s.held, i, i+1)
+		s.worked += now - ended.began
+	} else if ended != nil {
+		s.waiting.remove(ended)
+	}
+	if next != nil {
+		next.asked = now
+		s.waiting.add(next)
+	}
+	s.dispatchLocked(now)
+}
+
+func (s *Scheduler) dispatch() { s.exchange(nil, nil) }
+
+// dispatchLocked grants the turns that are free. If statements still wait, it makes sure that it runs again.
+func (s *Scheduler) dispatchLocked(now time.Duration) {
+	s.held = slices.DeleteFunc(s.held, func(t *ticket) bool { return t.expires <= now })
+	turns, processors := s.capacity(now)
+	if processors == 0 && s.worked >= length {
+		s.worked, s.gapUntil = 0, now+gap
+	}
+	for now >= s.gapUntil && len(s.held) < turns && !s.waiting.empty() {
+		t := s.waiting.next()
+		t.began, t.expires = now, now+expiry
+		s.held = append(s.held, t)
+		close(t.granted)
+	}
+	if s.waiting.empty() {
+		return
+	}
+	again := expiry
+	if now < s.gapUntil {
+		again = s.gapUntil - now
+	}
+	if s.timer == nil {
+		s.timer = time.AfterFunc(again, s.dispatch)
+	} else {
+		s.timer.Reset(again)
+	}
+}
+
+func (s *Scheduler) extend(t *ticket) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t.expires = t.began + longExpiry
+}
+
+// Demand is what the statements of one role ask of the processors at a moment.
+type Demand struct {
+	Role    Role
+	Holding int           // turns
+	Waiting int           // statements
+	Longest time.Duration // that one of them has waited for its next turn
+}
+
+// Demands lists the roles that hold or wait for turns, the greatest demand first.
+func (s *Scheduler) Demands() []Demand {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, byRole := s.now(), make(map[Role]Demand)
+	s.dispatchLocked(now)
+	for _, l := range s.waiting.lines {
+		d := Demand{Role: l.role}
+		for _, t := range slices.Concat(l.first, l.later) {
+			d.Waiting, d.Longest = d.Waiting+1, max(d.Longest, now-t.asked)
+		}
+		byRole[l.role] = d
+	}
+	for _, t := range s.held {
+		d := byRole[t.role]
+		d.Role, d.Holding = t.role, d.Holding+1
+		byRole[t.role] = d
+	}
+	return slices.SortedFunc(maps.Values(byRole), func(a, b Demand) int {
+		return cmp.Or(cmp.Compare(b.Holding+b.Waiting, a.Holding+a.Waiting), cmp.Compare(a.Role, b.Role))
+	})
+}

@@ -1,0 +1,74 @@
+package socket
+
+import (
+	"cmp"
+	"net"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+// sender writes to a TCP connection, and knows when a write has to wait for the other end. The duration of a write does
+// not tell that: a large one takes long although the client reads.
+type sender struct {
+	net.Conn
+	raw     syscall.RawConn       // nil if Conn has to write, and no wait is noticed
+	attempt func(fd uintptr) bool // writeRest, made a value once and not with each write
+	stalled atomic.Pointer[time.Time]
+
+	mu      sync.Mutex // held during a write; guards what follows
+	onStall func()
+	rest    []byte
+	err     error
+}
+
+func newSender(conn net.Conn) *sender {
+	s := &sender{Conn: conn, raw: rawConn(conn), onStall: func() {}}
+	s.attempt = s.writeRest
+	return s
+}
+
+func (s *sender) Write(p []byte) (int, error) {
+	if s.raw == nil {
+		return s.Conn.Write(p)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.rest, s.err = p, nil
+	err := s.raw.Write(s.attempt)
+	n := len(p) - len(s.rest)
+	s.rest = nil
+	s.stalled.Store(nil)
+	return n, cmp.Or(err, s.err)
+}
+
+// writeRest returns false if it has to be called again, once the socket has room.
+func (s *sender) writeRest(fd uintptr) (done bool) {
+	for len(s.rest) > 0 && s.err == nil {
+		var n int
+		n, s.err = writeSome(fd, s.rest)
+		s.rest = s.rest[n:]
+		if n == 0 && s.err == nil {
+			s.stalled.Store(new(time.Now()))
+			s.onStall()
+			return false
+		}
+	}
+	return true
+}
+
+// OnStall sets a function that a write calls before it waits for the other end. The function must not write.
+func (c *Conn) OnStall(f func()) {
+	c.sender.mu.Lock()
+	defer c.sender.mu.Unlock()
+	c.sender.onStall = f
+}
+
+// Stalled returns for how long a write has made no progress, or 0. Any goroutine may call it.
+func (c *Conn) Stalled() time.Duration {
+	if since := c.sender.stalled.Load(); since != nil {
+		return time.Since(*since)
+	}
+	return 0
+}

@@ -42,7 +42,8 @@ func newFlags(cfg *campaign.Config, o *options) *flag.FlagSet {
 	f.DurationVar(&cfg.StoreLatency, "store-latency", rig.StoreLatency, "of each request to s3")
 
 	f.DurationVar(&cfg.Pace, "pace", 10*time.Millisecond, "the mean pause of the busiest clients; the others follow in proportion")
-	f.DurationVar(&cfg.Lease, "lease", 2*time.Second, "of kv, partitions, sqlite, pgbench and outbox")
+	f.DurationVar(&cfg.Lease, "lease", 2*time.Second, "of services and leaders; the faults slow-* and crawl-* are in proportion")
+	f.IntVar(&o.partitions, "partitions", 200, "of many-leaders")
 	f.IntVar(&o.streams, "streams", 4, "of writers")
 	f.IntVar(&o.fill, "fill", 70, "the `percent` of each disk that cargo fills")
 	f.IntVar(&o.rate, "rate", 1000, "the entries a second of feed, subscribe and archive")
@@ -90,6 +91,8 @@ func configure(args []string, out io.Writer) (cfg campaign.Config, err error) {
 		err = fmt.Errorf("give 1 to %d -subscriptions", events.MaxSubscriptions)
 	case cfg.Pace <= 0 || cfg.Lease <= 0 || cfg.FaultTime <= 0:
 		err = errors.New("-pace, -lease and -fault-time must be positive")
+	case o.partitions < 1:
+		err = errors.New("-partitions must be positive")
 	case o.fill < 1 || o.fill > 85:
 		err = errors.New("give a -fill of 1 to 85 percent")
 	case name == "island" && (o.layout != "" || cfg.Nodes.Nodes != 3):

@@ -25,6 +25,7 @@ import (
 	"github.com/walle-log/walle/tools/nemesis/workload/events"
 	"github.com/walle-log/walle/tools/nemesis/workload/example"
 	"github.com/walle-log/walle/tools/nemesis/workload/jobs"
+	"github.com/walle-log/walle/tools/nemesis/workload/leaders"
 	"github.com/walle-log/walle/tools/nemesis/workload/pgbench"
 	"github.com/walle-log/walle/tools/nemesis/workload/streams"
 	"github.com/walle-log/walle/tools/rig"
@@ -32,31 +33,33 @@ import (
 
 // options are the flags that are not part of campaign.Config.
 type options struct {
-	workloads, faults, nodeFlags, rules, layout string
-	streams, subscriptions, rate, fill          int
+	workloads, faults, nodeFlags, rules, layout    string
+	streams, subscriptions, rate, fill, partitions int
 }
 
 func (o options) allWorkloads() map[string]campaign.Workload {
 	database := new(pgbench.Workload)
 	return map[string]campaign.Workload{
-		"writers":    &streams.Writers{Streams: o.streams},
-		"large":      new(streams.Large),
-		"dormant":    new(streams.Dormant),
-		"shared":     new(streams.Shared),
-		"retention":  new(streams.Retention),
-		"names":      new(streams.Names),
-		"feed":       &events.Feed{Stream: "orders", Rate: o.rate},
-		"subscribe":  &events.Subscribe{Feed: events.Feed{Stream: "events", Rate: o.rate}, Subscriptions: o.subscriptions},
-		"archive":    &events.Archive{Feed: events.Feed{Stream: "chronicle", Rate: o.rate}},
-		"cargo":      &events.Cargo{Percent: int64(o.fill)},
-		"catalog":    new(events.Catalog),
-		"idle-queue": new(events.IdleQueue),
-		"jobs":       new(jobs.Workload),
-		"kv":         &example.Workload{Example: example.KV},
-		"partitions": &example.Workload{Example: example.Partitioned()},
-		"sqlite":     &example.Workload{Example: example.SQLite},
-		"pgbench":    database,
-		"outbox":     &pgbench.Outbox{Database: database},
+		"writers":      &streams.Writers{Streams: o.streams},
+		"large":        new(streams.Large),
+		"dormant":      new(streams.Dormant),
+		"shared":       new(streams.Shared),
+		"retention":    new(streams.Retention),
+		"names":        new(streams.Names),
+		"feed":         &events.Feed{Stream: "orders", Rate: o.rate},
+		"subscribe":    &events.Subscribe{Feed: events.Feed{Stream: "events", Rate: o.rate}, Subscriptions: o.subscriptions},
+		"archive":      &events.Archive{Feed: events.Feed{Stream: "chronicle", Rate: o.rate}},
+		"cargo":        &events.Cargo{Percent: int64(o.fill)},
+		"catalog":      new(events.Catalog),
+		"idle-queue":   new(events.IdleQueue),
+		"jobs":         new(jobs.Workload),
+		"leaders":      &leaders.Programs{Packages: os.Getenv("WALLE_PACKAGES")},
+		"many-leaders": &leaders.Partitions{Count: o.partitions},
+		"kv":           &example.Workload{Example: example.KV},
+		"partitions":   &example.Workload{Example: example.Partitioned()},
+		"sqlite":       &example.Workload{Example: example.SQLite},
+		"pgbench":      database,
+		"outbox":       &pgbench.Outbox{Database: database},
 	}
 }
 
@@ -72,7 +75,10 @@ func (o options) allSchedules() map[string]schedule {
 		"-faults host-*,zone-*,region-*,kill,drain"
 	// No node is killed on an island, because a node does not start to serve without the catalog.
 	const island = "-workloads kv,writers,shared -streams 2 -pace 100ms -faults kv-kill,kv-pause,kv-wipe,pause"
+	const slow = "-workloads leaders,many-leaders -lease 10s -node-flags= " +
+		"-faults slow-*,crawl-*,leaders-*,members,drain-fully,deploy"
 	return map[string]schedule{
+		"slow":    {campaign.Slow, slow},
 		"island":  {campaign.Island, island},
 		"fleet":   {campaign.Mixed, fleet},
 		"mixed":   {campaign.Mixed, ""},

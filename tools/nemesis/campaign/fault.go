@@ -26,6 +26,8 @@ const (
 	Links      Lane = "links"
 	Disks      Lane = "disks"
 	Objects    Lane = "objects"
+	Speed      Lane = "speed"      // all nodes are slow
+	Elections  Lane = "elections"  // a workload replaces its own leaders, which must not disturb others
 	Operations Lane = "operations" // an operator does one thing at a time, so no two disks are lost or damaged at once
 )
 
@@ -49,7 +51,7 @@ func Surely(steps ...func()) func() error {
 // clusterFaults returns the faults of the nodes and the store that this run can have.
 func (r *Run) clusterFaults() []Fault {
 	nodes := r.nodeGroup()
-	faults := slices.Concat(nodes.processFaults(Processes), nodes.linkFaults(Links), r.domainFaults())
+	faults := slices.Concat(nodes.processFaults(Processes), nodes.linkFaults(Links), r.domainFaults(), r.slowFaults())
 	add := func(possible bool, lane Lane, name string, prepare func(*Scene) error, strike func(*Scene) (Strike, error)) {
 		if possible {
 			faults = append(faults, Fault{name, lane, strike, prepare})
@@ -86,6 +88,7 @@ func (r *Run) clusterFaults() []Fault {
 	add(spare && streams, Operations, "members", nil, changeMembers)
 	add(spare && streams, Operations, "replicas", nil, addReplica)
 	add(spare, Operations, "drain", nil, drainInVain)
+	add(spare, Operations, "drain-fully", nil, drainFully)
 	add(spare, Operations, "decommission", nil, decommission)
 	add(true, Operations, "wipe", nil, wipe)
 	add(streams, Operations, "wipe-restart", nil, wipeAndRestart)

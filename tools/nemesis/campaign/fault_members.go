@@ -59,12 +59,30 @@ func drainInVain(s *Scene) (Strike, error) {
 	return s.drain(func(n *rig.Node) error { return s.Operator.Execute("ALTER NODE " + n.Name + " CANCEL") })
 }
 
+// drainFully drains the node that has the most writers, waits until they have had to leave, and lets the node return.
+func drainFully(s *Scene) (Strike, error) {
+	const busiest = "SELECT name FROM walle.nodes LEFT JOIN walle.writers w ON w.node = name " +
+		"GROUP BY name ORDER BY count(w.node) DESC, name LIMIT 1"
+	var name string
+	if err := s.Operator.Anywhere("count the writers", rig.Scan(busiest, &name)); err != nil {
+		return Strike{}, err
+	}
+	cancel := func() error { return s.Operator.Execute("ALTER NODE " + name + " CANCEL") }
+	if err := s.Operator.Execute("ALTER NODE " + name + " DRAIN"); err != nil {
+		return Strike{}, err
+	}
+	return Strike{What: name + " is drained", Heal: cancel}, s.awaitDrained(name)
+}
+
+func (s *Scene) awaitDrained(node string) error {
+	return s.Operator.Anywhere("drain "+node, rig.NoRows("SELECT format('%s is %s, with %s streams', name, state, streams) "+
+		"FROM walle.nodes WHERE name = '"+node+"' AND state <> 'drained'"))
+}
+
 // decommission drains a node completely, drops it, and adds a new one in its place.
 func decommission(s *Scene) (Strike, error) {
 	return s.drain(func(n *rig.Node) error {
-		drained := rig.NoRows(fmt.Sprintf("SELECT format('%%s is %%s, with %%s streams', name, state, streams) "+
-			"FROM walle.nodes WHERE name = '%s' AND state <> 'drained'", n.Name))
-		if err := s.Operator.Anywhere("drain "+n.Name, drained); err != nil {
+		if err := s.awaitDrained(n.Name); err != nil {
 			return err
 		}
 		n.Outcast.Store(true) // it ends when it learns that it is dropped

@@ -57,6 +57,7 @@ type Run struct {
 	streams   []Stream
 	tracked   []*Progress
 	faults    []Fault
+	struck    faultLog
 	symptoms  []string
 
 	demandsSpace bool

@@ -144,6 +144,7 @@ func (s *Scene) inject(ctx context.Context, f Fault, label string, lasts time.Du
 
 // during calls observe while a fault is in effect.
 func (s *Scene) during(f Fault, observe func(Strike) error) error {
+	defer s.struck.begin(f, s.Now)()
 	st, err := f.Strike(s)
 	if err == nil {
 		s.Count("fault "+f.Name, 1)

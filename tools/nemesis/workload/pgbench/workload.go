@@ -153,7 +153,7 @@ func (w *Workload) removeOldDirectories() {
 }
 
 func (w *Workload) mark(ctx context.Context, s *rig.Server, conn *pgx.Conn) error {
-	for w.run.Rest(ctx, 1) {
+	for committed := false; w.run.Rest(ctx, 1); {
 		sent, standby := w.run.Now(), conn.PgConn().ParameterStatus("in_hot_standby") == "on"
 		sql, arg := "INSERT INTO marks VALUES ($1) RETURNING id", w.next.Add(1)
 		if standby {
@@ -162,10 +162,14 @@ func (w *Workload) mark(ctx context.Context, s *rig.Server, conn *pgx.Conn) erro
 		rows, _ := conn.Query(ctx, sql, arg)
 		ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
 		if err != nil {
+			if committed && ctx.Err() == nil {
+				w.run.LeaderFailed(sent, fmt.Sprintf("%s has stopped being the primary: %v", s, err))
+			}
 			return err
 		}
 		w.commits.Saw(ids...)
 		if !standby {
+			committed = true
 			w.progress.Leader.Store(s)
 			w.progress.Succeeded(sent)
 		}

@@ -1,0 +1,84 @@
+package campaign
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A leader has to stay, come and go as docs/guarantees/leaders.md says, unless the run has an excuse. Excuses follow from
+// the faults that were injected, and not from measured delays: a bug that makes the nodes slow would excuse itself.
+
+const (
+	// minPromisedLease is the shortest lease that is judged. A busy machine misses a twentieth of a shorter one by itself.
+	minPromisedLease = 5 * time.Second
+	// aftermath is for how many leases a fault may have an effect after its end.
+	aftermath = 2
+)
+
+// moves are the routine operations that move the members of a stream or the session of its leader.
+var moves = []string{"members", "replicas", "drain", "drain-fully", "deploy"}
+
+// excuse returns why leaders may fail during these faults, or "" if they may not.
+func excuse(faults []Fault) string {
+	var crawling, moving bool
+	for _, f := range faults {
+		switch {
+		case slices.Contains(moves, f.Name):
+			moving = true
+		case f.Lane == Speed:
+			crawling = crawling || strings.HasPrefix(f.Name, "crawl-")
+		case f.Lane != Elections:
+			return "a failure"
+		}
+	}
+	if crawling && moving {
+		return "a move on crawling nodes"
+	}
+	return ""
+}
+
+// faultLog remembers when faults were in effect. It is safe for concurrent use.
+type faultLog struct {
+	mu     sync.Mutex
+	faults []Fault
+	ended  []time.Duration // of each fault, by Run.Now; forever while it lasts
+}
+
+func (l *faultLog) begin(f Fault, now func() time.Duration) (end func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := len(l.faults)
+	l.faults, l.ended = append(l.faults, f), append(l.ended, now()+forever)
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.ended[i] = now()
+	}
+}
+
+func (l *faultLog) since(t time.Duration) (faults []Fault) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i, f := range l.faults {
+		if l.ended[i] >= t {
+			faults = append(faults, f)
+		}
+	}
+	return faults
+}
+
+// LeaderFailed reports a leader that has not stayed, come or gone, between a time of Run.Now and the present. That is
+// counted by its cause, and is a violation if it has none.
+func (r *Run) LeaderFailed(since time.Duration, what string) {
+	faults := r.struck.since(since - aftermath*r.Lease)
+	switch cause := excuse(faults); {
+	case cause != "":
+		r.Count("leaders excused by "+cause, 1)
+	case r.Lease < minPromisedLease:
+		r.Count("leaders excused by a short lease", 1)
+	default:
+		r.Fail("without a cause, during %v: %s", faults, what)
+	}
+}

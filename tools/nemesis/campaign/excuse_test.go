@@ -1,0 +1,30 @@
+package campaign
+
+import (
+	"io"
+	"testing"
+	"time"
+)
+
+// TestExcuses fails if slow nodes, routine work or a fault of long ago excuse a lost claim, or if a failure does not.
+func TestExcuses(t *testing.T) {
+	slow, crawl := Fault{Name: "slow-cpus", Lane: Speed}, Fault{Name: "crawl-cpus", Lane: Speed}
+	deploy, kill := Fault{Name: "deploy", Lane: Operations}, Fault{Name: "kill-all", Lane: Processes}
+	for _, c := range []struct {
+		faults  []Fault
+		excused bool
+	}{
+		{nil, false}, {[]Fault{crawl}, false}, {[]Fault{slow, deploy}, false},
+		{[]Fault{crawl, deploy}, true}, {[]Fault{slow, kill}, true},
+	} {
+		r := &Run{Config: Config{Lease: 10 * time.Second}, Report: NewReport(io.Discard)}
+		r.struck.begin(kill, r.Now)()
+		for _, f := range c.faults {
+			r.struck.begin(f, r.Now)
+		}
+		r.LeaderFailed(time.Hour, "a claim is lost")
+		if r.Failed() == c.excused {
+			t.Errorf("during %v, the violations are %q", c.faults, r.Violations())
+		}
+	}
+}

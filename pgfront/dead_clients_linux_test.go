@@ -37,6 +37,26 @@ func TestDeadClient_Slow(t *testing.T) {
 	eventually(t, other, "1", "SELECT count(*)::text FROM walle.sessions")
 }
 
+// A client that dies with a full socket gets no keepalives, and must still lose its session. One that only pauses its
+// reading for as long must keep it.
+func TestDeadReader_Slow(t *testing.T) {
+	t.Parallel()
+	s := serve(t, 1)
+	admin := s.connect(0)
+	stopReading := func() *pgx.Conn {
+		conn := s.connect(0)
+		exec(t, conn, "SET tcp_keepalives_idle = 1", "SET tcp_keepalives_interval = 1", "SET tcp_keepalives_count = 1")
+		beginFollowing(t, conn, "SELECT repeat('x', 10000) FROM generate_series(1, 100000)")
+		return conn
+	}
+	paused, dead := stopReading(), stopReading()
+	exec(t, admin, "SELECT pg_sleep(2)") // the sockets fill; if they have not, the client dies with data in flight
+	hearNothing(t, dead.PgConn().Conn().(*net.TCPConn))
+	defer paused.PgConn().Conn().Close()
+	eventually(t, admin, fmt.Sprint(paused.PgConn().PID()),
+		"SELECT coalesce(string_agg(pid::text, ','), '') FROM walle.sessions WHERE pid <> pg_backend_pid()")
+}
+
 // A standby whose machine has died must lose the claim that it wins, long before its keepalives fail. One that merely
 // does not read its answer must keep its claim.
 func TestDeadStandby_Slow(t *testing.T) {

@@ -33,13 +33,13 @@ func (c *Conn) Tune(k Keepalive) {
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
 		// A connection that refuses is broken, which the next read will say.
 		_ = tcp.SetKeepAliveConfig(k.Probes)
-		_ = setUserTimeout(tcp, k.UserTimeout)
+		tuneRetries(tcp, k)
 	}
 }
 
-// Dead reports whether the other end has left data unacknowledged for longer than the keepalives allow. Any goroutine
-// may call it. The system probes idle connections only: while it has something to retransmit, it tries for a quarter
-// of an hour, during which a dead client would keep its claim.
+// Dead reports whether the other end has owed an answer for longer than the keepalives allow. Any goroutine may call it.
+// The system sends keepalives on idle connections only. While it has data to retransmit, or data for which the other end
+// has no room, it tries for a quarter of an hour or more, during which a dead client would keep its claim.
 func (c *Conn) Dead() (silent time.Duration, dead bool) {
 	tcp, ok := c.Conn.(*net.TCPConn)
 	limit := time.Duration(c.maxSilence.Load())

@@ -2,35 +2,36 @@ package socket
 
 import (
 	"net"
-	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// unacknowledged returns for how long the other end has said nothing although it was sent something;
-// 0 if it owes no answer. A client that is there but does not read answers, and owes none.
+// unacknowledged returns for how long the other end has said nothing although it owes an answer, to data or to window
+// probes; otherwise 0. A client that is there but does not read answers each probe.
 func unacknowledged(tcp *net.TCPConn) time.Duration {
 	info := tcpInfo(tcp)
-	if info == nil || info.Unacked == 0 {
+	if info == nil || (info.Unacked == 0 && info.Probes < lostWindowProbes) {
 		return 0
 	}
 	return time.Duration(info.Last_ack_recv) * time.Millisecond
 }
 
-// tcpUserTimeout is TCP_USER_TIMEOUT of linux/tcp.h.
-const tcpUserTimeout = 18
+// lostWindowProbes is how many window probes in a row must be unanswered. One says nothing: probes may be two minutes
+// apart, and the answer to the last one may be on its way.
+const lostWindowProbes = 3
 
-// setUserTimeout bounds for how long what was sent may stay unacknowledged.
-func setUserTimeout(conn *net.TCPConn, d time.Duration) error {
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		return err
+// tuneRetries sets the user timeout, and keeps window probes frequent enough for a dead client to miss lostWindowProbes
+// within its allowed silence. Linux before 6.15 refuses the latter, and lets their interval double up to two minutes.
+func tuneRetries(conn *net.TCPConn, k Keepalive) {
+	interval := 2 * time.Minute
+	if silence := k.maxSilence(); silence > 0 {
+		interval = min(max(silence/(lostWindowProbes+1), time.Second), interval)
 	}
-	failed := error(nil)
-	err = raw.Control(func(fd uintptr) {
-		failed = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, int(d.Milliseconds()))
-	})
-	if err != nil {
-		return err
+	if raw, err := conn.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) {
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(k.UserTimeout.Milliseconds()))
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_RTO_MAX_MS, int(interval.Milliseconds()))
+		})
 	}
-	return failed
 }

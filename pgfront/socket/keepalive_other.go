@@ -10,5 +10,5 @@ import (
 // unacknowledged is not known.
 func unacknowledged(*net.TCPConn) time.Duration { return 0 }
 
-// setUserTimeout does nothing: the system does not know of it.
-func setUserTimeout(*net.TCPConn, time.Duration) error { return nil }
+// tuneRetries does nothing: the system has no such options.
+func tuneRetries(*net.TCPConn, Keepalive) {}

@@ -2,6 +2,7 @@ package pgfront_test
 
 import (
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -37,6 +38,29 @@ func TestSharedSessionRenews(t *testing.T) {
 			renewA()
 		}
 		exec(t, rival, "CLAIM STREAM b NOWAIT")
+	})
+}
+
+// TestSharedSessionRenewsSlowly fails if slow members make each claim of a shared session take a round trip of its own.
+func TestSharedSessionRenewsSlowly(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		shared := s.connect(0)
+		exec(t, shared, "SET walle_client.shares_session = on")
+		var renewals []string
+		for i := range 8 {
+			stream := fmt.Sprint("STREAM s", i)
+			exec(t, shared, "CREATE "+stream, "CLAIM "+stream+" WITH (renew = 'client')", "RENEW "+stream)
+			renewals = append(renewals, "RENEW "+stream)
+		}
+		const roundTrip = 800 * time.Millisecond
+		s.nodes.Separate(roundTrip)
+		<-time.After(2500 * time.Millisecond)
+		began := time.Now()
+		exec(t, shared, renewals...)
+		if took := time.Since(began); took < roundTrip || took > 4*roundTrip {
+			t.Errorf("the renewals have taken %v of simulated time", took)
+		}
 	})
 }
 

@@ -24,6 +24,7 @@ type claims struct {
 	hazards  hazard.Guard
 	byStream map[replication.StreamID]*claim
 	waited   keptPlace
+	round    renewalRound
 	last     atomic.Pointer[claim] // of the last entry that was appended
 	consumes bool                  // the session has claimed or read a consumer at some time
 	lastScan *readerScan           // the last one that has begun since then

@@ -81,11 +81,19 @@ type candidate struct {
 	route    *route // nil unless the claim is a partition's
 }
 
-func (c *candidate) connect(ctx context.Context) (*conn, error) {
+// reconnect returns the connection for a move.
+func (c *candidate) reconnect(ctx context.Context) (*conn, error) {
 	if c.route != nil {
-		return c.route.connect(ctx)
+		return c.route.connect(ctx, c.route.pool.isSlow())
 	}
 	return c.client.connect(ctx)
+}
+
+// noteStep records how long the members have taken to answer.
+func (c *candidate) noteStep(took time.Duration) {
+	if c.route != nil {
+		c.route.pool.steps.note(took)
+	}
 }
 
 // object is what CLAIM, RENEW and ACK name.

@@ -33,6 +33,9 @@ type Client struct {
 	queries     *gate    // for the queries of which each replica or follower makes its own
 	retries     *gate    // for those of them that keep failing
 
+	stalls pace // of probes
+	delays pace // of answers that were late, or nearly so
+
 	nextWarning atomic.Int64 // by now(); a thousand partitions that retry must not each say so
 
 	written, scanned positions

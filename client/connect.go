@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	connectTimeout = 5 * time.Second        // for one host, unless connect_timeout is set
+	connectTimeout = 5 * time.Second        // for one host, unless connect_timeout is set; it grows with Client.delays
 	stagger        = 100 * time.Millisecond // head start of a host over the next one
 )
 
@@ -39,7 +39,6 @@ func splitHosts(config *pgconn.Config) (hosts []*pgconn.Config) {
 		h := config.Copy()
 		pghost.Set(h, host)
 		h.Database = cmp.Or(h.Database, "walle")
-		h.ConnectTimeout = cmp.Or(h.ConnectTimeout, connectTimeout)
 		h.RuntimeParams = make(map[string]string)
 		maps.Copy(h.RuntimeParams, config.RuntimeParams)
 		maps.Copy(h.RuntimeParams, sessionSettings)
@@ -52,7 +51,7 @@ func splitHosts(config *pgconn.Config) (hosts []*pgconn.Config) {
 func (c *Client) avoid(host int32) { c.preferred.CompareAndSwap(host, (host+1)%int32(len(c.hosts))) }
 
 // connect returns a connection to the host that answers first. Each host gets a head start over the next one, so a
-// frozen node costs little time.
+// frozen node costs little time. While all nodes stall, the head start grows: each login would otherwise load them all.
 func (c *Client) connect(ctx context.Context) (*conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -67,7 +66,7 @@ func (c *Client) connect(ctx context.Context) (*conn, error) {
 		var next <-chan time.Time
 		if int(started) < len(c.hosts) {
 			host := (first + started) % int32(len(c.hosts))
-			started, next = started+1, time.After(stagger)
+			started, next = started+1, time.After(max(stagger, c.stalls.recent()))
 			go func() {
 				conn, err := c.connectTo(ctx, host)
 				select {
@@ -106,6 +105,7 @@ func isRefusal(err error) bool {
 func (c *Client) connectTo(ctx context.Context, host int32) (*conn, error) {
 	base := c.hosts[host]
 	config := base.Copy()
+	config.ConnectTimeout = cmp.Or(base.ConnectTimeout, max(connectTimeout, 2*c.delays.recent()))
 	conn := &conn{client: c, host: host}
 	config.LookupFunc = func(ctx context.Context, name string) ([]string, error) {
 		addrs, err := base.LookupFunc(ctx, name)
@@ -122,6 +122,9 @@ func (c *Client) connectTo(ctx context.Context, host int32) (*conn, error) {
 	}
 	began := time.Now()
 	pg, err := pgconn.ConnectConfig(ctx, config)
+	if took := time.Since(began); took > connectTimeout/4*3 {
+		c.delays.note(took)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -135,6 +135,7 @@ func (c *candidate) awaitTurn(ctx context.Context) (*turn, error) {
 		candidate: c, conn: conn, stream: stream(g.row[streamColumn]), progress: make(chan struct{}, 1),
 		start: Position{Stream: g.identity.fingerprint(), Entry: bigint(g.row[nextColumn]) - 1}, renewal: g.renewal,
 	}
+	conn.watch(probeAfter, max(patience, g.valid/3))
 	t.acknowledged = t.start.Entry
 	t.handled.Store(t.start.Entry)
 	t.deadline.Store(int64(g.asked + g.valid))

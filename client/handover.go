@@ -130,12 +130,18 @@ func (p *partition) betterLeader() string {
 	// The partition may have come here because that instance has died.
 	heard := roster.instances[name].heard
 	alive := heard > time.Duration(p.wonAt.Load()) && now()-heard < 2*p.group.presence.interval
-	preferred := name == roster.preferred[p.stream] && now()-roster.since > rosterSettles
+	preferred := name == roster.preferred[p.stream] && p.group.hasSettled(roster)
 	stuck := p.Lag() > 0 && now()-time.Duration(p.currentAt.Load()) > max(g.claim.Lease(), maxLag)
 	if alive && (preferred || stuck) {
 		return name
 	}
 	return ""
+}
+
+// hasSettled reports whether leaders should follow a roster. If announcements are held up, all instances drop out of it,
+// and return one after the other. The first to return must not get the partitions of the others.
+func (ps *Partitions) hasSettled(r *roster) bool {
+	return r.instances[ps.presence.self] != nil && now()-r.since > max(rosterSettles, 10*ps.claims.steps.recent())
 }
 
 // offer hands the partition over, unless a program waits in line for it, which would get it instead.

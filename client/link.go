@@ -65,7 +65,7 @@ const claimProbeAfter = 75 * time.Millisecond
 
 func newLink(c *Claim, conn *conn) *link {
 	conn.expect(false)
-	c.watch(conn)
+	c.watch(conn, 1)
 	return &link{Claim: c, conn: conn, next: c.Tail() + 1, window: newWindow(), prepared: make(map[insert]string)}
 }
 
@@ -76,18 +76,24 @@ func (c *Claim) renewEvery() time.Duration { return time.Duration(c.period.Load(
 // renewAfter is the time until the link's next renewal. The claims of a shared session renew at the same moments, so that
 // the node asks the members once for all. They can do so half as often, since that session gives up on a stall sooner.
 func (l *link) renewAfter() time.Duration {
-	if beat := l.Lease() / 4; l.conn.isShared() {
-		return min(beat-now()%beat, 3*l.renewEvery())
+	if !l.conn.isShared() {
+		return l.renewEvery()
 	}
-	return l.renewEvery()
+	beat := l.Lease() / 4
+	if l.candidate.route.pool.isSlow() { // a move needs more of the lease
+		beat /= 2
+	}
+	return min(beat-now()%beat, 3*l.renewEvery())
 }
 
-func (c *Claim) watch(conn *conn) {
+// watch sets the timeouts of a connection on which an answer takes a number of times as long as that of a renewal.
+func (c *Claim) watch(conn *conn, times time.Duration) {
 	probeAfter := claimProbeAfter
 	if route := c.candidate.route; route != nil {
 		probeAfter = route.pool.probeAfter()
 	}
-	conn.watch(probeAfter, min(max(time.Duration(c.period.Load())/3, 2*claimProbeAfter), patience))
+	late := max(time.Duration(c.period.Load())/3, 2*claimProbeAfter)
+	conn.watchWithin(times*probeAfter, times*patience, times*late)
 }
 
 // serve returns when the connection is no longer usable. If the error is temporary, the claim can move.
@@ -326,6 +332,7 @@ func (l *link) answered(a answer) error {
 		return errReleased
 	default:
 		l.renewing = false
+		l.candidate.noteStep(now() - r.asked)
 		l.renewed(renewal{r.asked, a.valid})
 	}
 	return nil

@@ -75,7 +75,7 @@ func (s *quietSocket) Read([]byte) (int, error) {
 // TestProbesAreShared fails if a silent connection probes a node that is talking on another, or never probes.
 func TestProbesAreShared(t *testing.T) {
 	probes := func(signs uint64) (n int) {
-		c := &conn{redial: func(context.Context) (net.Conn, error) { n++; return nil, net.ErrClosed }}
+		c := &conn{client: new(Client), redial: func(context.Context) (net.Conn, error) { n++; return nil, net.ErrClosed }}
 		c.signsOfLife = new(atomic.Uint64)
 		c.watch(4*time.Millisecond, time.Hour)
 		c.socket = &quietSocket{timeouts: 10, meanwhile: func() {

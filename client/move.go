@@ -8,12 +8,12 @@ import (
 
 // move claims the stream again, on the node that answers first, and settles the appends that are in doubt.
 func (c *Claim) move() (*conn, error) {
-	conn, err := c.candidate.connect(c.life)
+	conn, err := c.candidate.reconnect(c.life)
 	if err != nil {
 		return nil, err
 	}
 	defer context.AfterFunc(c.life, conn.close)()
-	c.watch(conn)
+	c.watch(conn, 2) // a claim takes several steps, and a further move would begin them again
 	g, err := c.candidate.claim(conn, "NOWAIT")
 	switch {
 	case hasCode(err, codeHeld):

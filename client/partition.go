@@ -213,7 +213,7 @@ func (p *partition) campaign() (*Claim, error) {
 func (p *partition) claim() (*Claim, error) {
 	cand := p.candidate
 	p.candidate.attempt += attemptsPerClaim
-	conn, err := cand.connect(p.ctx)
+	conn, err := cand.route.connect(p.ctx, false)
 	if err != nil {
 		return nil, err
 	}

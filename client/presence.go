@@ -220,7 +220,7 @@ func (p *presence) publish(ctx context.Context, a announcement) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, publishPatience)
 	defer cancel()
 	_, err = p.client.Publish(ctx, string(p.stream), Event{Data: data})
 	return err

@@ -146,7 +146,7 @@ func (s *sharedSession) receiveAll() error {
 	var reply []byte
 	claimed := false // it is that of a CLAIM that has succeeded
 	for {
-		s.conn.watch(s.pool.probeAfter(), s.pool.patience())
+		s.pool.watch(s.conn)
 		msg, err := s.conn.wire.Receive()
 		if err != nil {
 			return err

@@ -22,6 +22,7 @@ type sessionPool struct {
 	lease     atomic.Int64 // the shortest of its claims; zero if it has none
 	claimTime atomic.Int64 // how long the quickest CLAIM has taken; zero before the first
 	slowest   atomic.Int64 // how long the slowest of the recent requests has taken
+	steps     pace         // of renewals, also those of claims that have sessions of their own
 	seated    atomic.Int64 // counts the seats, to give their statements different names
 
 	ctx     context.Context // outlasts the client's, because claims still resign when that has ended
@@ -86,15 +87,33 @@ func (p *sessionPool) leaseShare(n int64) time.Duration {
 // probeAfter is longer than for a single claim, because a false alarm moves hundreds.
 func (p *sessionPool) probeAfter() time.Duration { return p.leaseShare(10) / 2 }
 
-// patience is how long a session waits for a reply. When a renewal is sent, half of the lease is left. That is enough
-// for two sessions to fail, and for a move to a session of the claim's own. While all replies are slow it waits longer:
+// watch sets how long a session waits for a reply. When a renewal is sent, half of the lease is left. That is enough
+// for two sessions to fail, and for a move to a session of the claim's own. While replies are slow it waits longer:
 // the cluster is overloaded then, and moves would only add to that.
-func (p *sessionPool) patience() time.Duration {
-	if p.lease.Load() == 0 {
-		return 3 * patience // no lease depends on it, and the node limits a LISTEN by itself
+func (p *sessionPool) watch(conn *conn) {
+	lease := time.Duration(p.lease.Load())
+	if lease == 0 {
+		conn.watch(p.probeAfter(), listenPatience)
+		return
 	}
-	return min(max(p.leaseShare(10), 4*time.Duration(p.slowest.Load())), p.leaseShare(4))
+	slowest := max(time.Duration(p.slowest.Load()), p.steps.recent())
+	conn.watchWithin(p.probeAfter(), max(p.leaseShare(10), 4*slowest), max(lease/4, p.leaseShare(4)))
 }
+
+// listenPatience is long, since no lease depends on a LISTEN, and the node limits it by itself.
+const listenPatience = 3 * patience
+
+// turnPatience is how long a seat waits for its turn. That is longer than a healthy session waits for a reply, so that a
+// stall is blamed only on the seat that causes it.
+func (p *sessionPool) turnPatience() time.Duration {
+	if p.lease.Load() == 0 {
+		return forever
+	}
+	return p.leaseShare(10) * 3 / 2
+}
+
+// isSlow reports whether the claims of a session would lose their leases if they moved one after the other.
+func (p *sessionPool) isSlow() bool { return p.steps.recent() > p.leaseShare(40) }
 
 // strain is how long a campaign should wait, because replies have been slow enough to endanger the present claims.
 func (p *sessionPool) strain() time.Duration {
@@ -106,6 +125,7 @@ func (p *sessionPool) noteReply(took time.Duration, claimed bool) {
 	p.slowest.Store(max(int64(took), p.slowest.Load()/32*31))
 	if claimed {
 		lower(&p.claimTime, took)
+		p.steps.note(took / 2) // it syncs twice
 	}
 }
 

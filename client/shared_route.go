@@ -23,11 +23,14 @@ type route struct {
 
 const maxAlone = 5 * time.Minute
 
-func (r *route) connect(ctx context.Context) (_ *conn, err error) {
-	var conn *conn
-	if r.staysAlone() {
+// connect returns a seat, or a session of the claim's own. A claim in a hurry prefers the latter, because a shared session
+// runs one CLAIM after the other.
+func (r *route) connect(ctx context.Context, inHurry bool) (conn *conn, err error) {
+	alone := r.staysAlone()
+	if alone || inHurry {
 		conn, err = r.pool.client.connect(ctx)
-	} else {
+	}
+	if !alone && conn == nil { // the nodes may have no further sessions
 		conn, err = r.pool.connect(ctx, r.stream)
 	}
 	r.mu.Lock()
@@ -71,7 +74,7 @@ func (r *route) rejoin(claim *Claim, emptying []*sharedSession) bool {
 	if seat, shared := r.last.socket.(*seat); shared && !slices.Contains(emptying, seat.session) {
 		return false
 	}
-	if now() < r.aloneUntil || claim.Remaining() < claim.Lease()*5/8 {
+	if now() < r.aloneUntil || r.pool.isSlow() || claim.Remaining() < claim.Lease()*5/8 {
 		return false
 	}
 	r.last.close()

@@ -108,15 +108,14 @@ func takesTurn(statement []byte) bool {
 	return string(verb) == "CLAIM" || string(verb) == "RELEASE" || string(verb) == "LISTEN"
 }
 
-// awaitTurn closes the seat if the line is so long that its lease would suffer. It waits longer than the session does
-// for a reply, so that a stall is blamed only on the seat that causes it.
+// awaitTurn closes the seat if the line is so long that its lease would suffer.
 func (s *seat) awaitTurn() error {
 	select {
 	case s.session.turn <- struct{}{}:
 		return nil
 	case <-s.ctx.Done():
 		return context.Cause(s.ctx)
-	case <-time.After(s.session.pool.patience() * 2):
+	case <-time.After(s.session.pool.turnPatience()):
 		s.blamed.Store(true)
 		s.closeWith("")
 		return errCrowded

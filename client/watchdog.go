@@ -2,25 +2,26 @@ package client
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"io"
 	"os"
 	"sync/atomic"
 	"time"
-
-	"github.com/walle-log/walle/internal/pghost"
 )
 
 // A frozen node breaks no connection, and its kernel answers TCP keepalives. So a connection watches for silence while
 // an answer is due. After a short silence it probes the node on a second connection, which tells a frozen or unreachable
-// node from a slow statement. After a long one it gives up anyway: the node may be cut off from its peers.
+// node from a slow statement (probe.go). After a long one it gives up anyway: the node may be cut off from its peers.
+//
+// Both times grow while the cluster is slow. A wait that was given up counts as a slow answer, so the next attempt waits
+// twice as long, and a statement that is merely slow succeeds in the end.
 //
 // Whatever the node sends on another connection of the client makes a probe needless. So a hundred waiting claims cost
 // no more probes than one.
 type watchdog struct {
-	probeAfter time.Duration // the receiving goroutine owns these two
-	patience   time.Duration
+	probeAfter  time.Duration // the receiving goroutine owns these three
+	patience    time.Duration
+	maxPatience time.Duration // up to which patience may grow
 
 	signsOfLife *atomic.Uint64 // counts the reads and probes that have succeeded, on all connections to the node
 
@@ -43,7 +44,26 @@ var (
 )
 
 func (w *watchdog) watch(probeAfter, patience time.Duration) {
-	w.probeAfter, w.patience = probeAfter, patience
+	w.watchWithin(probeAfter, patience, forever)
+}
+
+// watchWithin is for a connection that has to be given up in time for a lease to be renewed elsewhere.
+func (w *watchdog) watchWithin(probeAfter, patience, maxPatience time.Duration) {
+	w.probeAfter, w.patience, w.maxPatience = probeAfter, patience, maxPatience
+}
+
+// timeouts returns probeAfter and patience at the cluster's present pace.
+func (c *conn) timeouts() (probeAfter, patience time.Duration) {
+	stall := c.client.stalls.recent()
+	patience = min(max(c.patience, 4*stall, 2*c.client.delays.recent()), c.maxPatience)
+	return max(c.probeAfter, min(2*stall, patience/2)), patience
+}
+
+// noteSilence records a wait that has used up most of the usual patience. Shorter ones are intended, as that of a standby.
+func (c *conn) noteSilence(silence time.Duration) {
+	if silence > c.patience/4*3 {
+		c.client.delays.note(silence)
+	}
 }
 
 // expect says whether an answer is due. One is, unless this is called.
@@ -73,6 +93,7 @@ func (c *conn) buffered() io.Reader { return bufio.NewReaderSize(c, 64<<10) }
 // Read reads from the socket, and fails if the node is silent for too long.
 func (c *conn) Read(p []byte) (int, error) {
 	var began, alive time.Duration // of the silence; the node's last sign of life
+	var silence, patience time.Duration
 	var verdict error
 	signs := c.signsOfLife.Load()
 	for wait := c.probeAfter / 4; ; {
@@ -83,23 +104,28 @@ func (c *conn) Read(p []byte) (int, error) {
 		switch {
 		case n > 0:
 			c.signsOfLife.Add(1)
+			c.noteSilence(silence)
 			return n, nil
 		case !errors.Is(err, os.ErrDeadlineExceeded) || c.closed.Load():
 			return 0, err
 		case verdict != nil:
+			c.noteSilence(silence)
 			return 0, verdict
 		case began == 0:
 			began = now() - wait
 		}
 		since := max(began, time.Duration(c.due.Load()))
+		probeAfter, grown := c.timeouts()
+		silence, patience = now()-max(since, time.Duration(c.uploaded.Load())), max(patience, grown)
 		switch {
 		case c.idle.Load():
-		case now()-max(since, time.Duration(c.uploaded.Load())) > c.patience:
+			silence = 0
+		case silence > patience:
 			verdict = errLate
 		case c.signsOfLife.Load() != signs:
 			signs, alive = c.signsOfLife.Load(), now()-wait
-		case now()-max(since, alive) > c.probeAfter+time.Duration(c.probeDelay.Load()):
-			verdict, alive = c.probe(), now()
+		case now()-max(since, alive) > probeAfter+time.Duration(c.probeDelay.Load()):
+			verdict, alive = c.probe(min(probeAfter+min(2*c.handshake, time.Second), patience-silence)), now()
 		}
 		if verdict != nil { // one more look: it may be this process that was paused
 			wait = 5 * time.Millisecond
@@ -120,16 +146,4 @@ func (c *conn) Write(p []byte) (written int, err error) {
 	}
 	n, err := c.socket.Write(p)
 	return written + n, err
-}
-
-// probe returns errFrozen if the node does not answer on a second connection.
-func (c *conn) probe() error {
-	ctx, cancel := context.WithTimeout(context.Background(), c.probeAfter+min(2*c.handshake, time.Second))
-	defer cancel()
-	signs := c.signsOfLife.Load()
-	if pghost.Frozen(ctx, c.redial) && c.signsOfLife.Load() == signs {
-		return errFrozen
-	}
-	c.signsOfLife.Add(1)
-	return nil
 }

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 )
@@ -15,6 +17,21 @@ type network struct {
 	silent  atomic.Bool // a connection that carries data meanwhile never delivers any again
 	loss    atomic.Pointer[loss]
 	refusal atomic.Pointer[refusal]
+	stalled sync.RWMutex // is locked while no node answers
+}
+
+// stall holds back all data, also that of new connections, until a time after begin has returned.
+func (n *network) stall(d time.Duration, begin func()) {
+	n.stalled.Lock()
+	defer n.stalled.Unlock()
+	begin()
+	<-time.After(d)
+}
+
+func (n *network) deliver(to net.Conn, data []byte) {
+	n.stalled.RLock()
+	defer n.stalled.RUnlock()
+	_, _ = to.Write(data) // the other direction notices a closed connection
 }
 
 // refusal answers the next statement that has the marker with an error, in the node's place.
@@ -95,7 +112,7 @@ func (n *network) forward(from, to net.Conn, passes func([]byte) bool) {
 			return
 		}
 		if silenced = silenced || n.silent.Load(); !silenced && !n.refuse(from, buffer[:size]) {
-			_, _ = to.Write(buffer[:size]) // the other direction notices a closed connection
+			n.deliver(to, buffer[:size])
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -120,6 +121,23 @@ var scenarios = map[string]func(*scene){
 			s.Errorf("term %s follows term %s", next, term)
 		}
 		s.await(keys, "answer-lost request-lost")
+	},
+	"lead stays on its node while all stall": func(s *scene) {
+		s.sql(owned)
+		l := s.start("lead", "60000")
+		l.expect("leading 0")
+		s.until(func() error { // a busy machine may give the leader a real reason to move
+			l.ask("before 1", "appended")
+			s.network.stall(2200*time.Millisecond, func() { l.send("during 2") })
+			l.expect("appended")
+			l.ask("after 3", "appended")
+			terms := strings.Fields(s.sql("SELECT term FROM @s ORDER BY entry_id DESC LIMIT 3"))
+			if terms[0] != terms[2] {
+				return fmt.Errorf("the claim has moved: the last entries have the terms %v", terms)
+			}
+			return nil
+		})
+		l.said("deposed", 0)
 	},
 	"lead ends with its lease": func(s *scene) {
 		s.sql(owned)

@@ -66,18 +66,24 @@ func NodeFailed(err error) bool {
 // Frozen reports whether a node leaves a new connection unanswered until ctx ends. TCP keepalives do not notice a frozen
 // process, because its kernel answers them.
 //
-// The probe asks for GSS encryption, which a node declines before any login. Only a timeout counts: a node that shuts
-// down refuses new connections while it still serves the old ones.
+// Only a timeout counts: a node that shuts down refuses new connections while it still serves the old ones.
 func Frozen(ctx context.Context, dial func(context.Context) (net.Conn, error)) bool {
-	conn, err := dial(ctx)
-	if err == nil {
-		defer conn.Close()
-		defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
-		request, _ := new(pgproto3.GSSEncRequest).Encode(nil) // it never fails
-		if _, err = conn.Write(request); err == nil {
-			_, err = conn.Read(make([]byte, 1))
-		}
-	}
-	failure, ok := errors.AsType[net.Error](err)
+	failure, ok := errors.AsType[net.Error](Probe(ctx, dial))
 	return ok && failure.Timeout()
+}
+
+// Probe returns nil if a node answers a new connection. It asks for GSS encryption, which a node declines before any login.
+func Probe(ctx context.Context, dial func(context.Context) (net.Conn, error)) error {
+	conn, err := dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
+	request, _ := new(pgproto3.GSSEncRequest).Encode(nil) // it never fails
+	if _, err := conn.Write(request); err != nil {
+		return err
+	}
+	_, err = conn.Read(make([]byte, 1))
+	return err
 }

@@ -135,9 +135,11 @@ class Claim(Lease):
 
         def attempt() -> None:
             # A renewal is due after a sixth of the period, and late after another third. That leaves half for a move.
-            self._session.patience = min(max(self._period / 3, 0.15), PATIENCE)
+            late = min(max(self._period / 3, 0.15), PATIENCE)
             if not self._session.conn:
+                self._session.patience = 2 * late  # a claim takes several steps, which a further move would begin again
                 self._move()
+            self._session.patience = late
             if self._renewal_due():
                 self._extend(*self._candidate.renew())
             if not self.remaining:

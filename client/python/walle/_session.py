@@ -4,11 +4,10 @@ import logging
 import os
 import re
 import socket
-import struct
 import sys
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future, wait
+from concurrent.futures import FIRST_COMPLETED, Future, wait
 from contextlib import contextmanager, suppress
 from typing import Any, TypeVar
 
@@ -20,6 +19,7 @@ from psycopg.rows import DictRow, dict_row
 
 from ._errors import Stopped, Temporary, Unavailable, sqlstate
 from ._lease import Predicate, now
+from ._probe import Address, has_witness, is_frozen
 from ._threads import spawn
 from ._values import load_leniently
 
@@ -31,6 +31,7 @@ DEMO = "postgres://app@127.0.0.1:7432,127.0.0.1:7442,127.0.0.1:7452/walle"
 PROBE_AFTER = 0.75  # of silence; the probe then has as long
 PATIENCE = 10.0  # with a node that answers probes, but not the statement
 LOGIN_PATIENCE = 12  # after wrong passwords from this address, a node delays each login by up to 10 s
+STALLED_LOGIN_PATIENCE = 5  # while no node answers promptly
 
 # A healthy node ends each of these waits well within PATIENCE.
 SETTINGS = """SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
@@ -97,11 +98,20 @@ class Nodes:
         self.all = [make_conninfo(**given | {k: v[i % len(v)] for k, v in lists.items()}) for i in range(count)]
         self.preferred = 0
 
-    def delays_logins(self, node: int) -> bool:
-        """Report whether a login that has timed out deserves more time, because the node is not frozen."""
+    def address(self, node: int) -> Address:
         given = conninfo_to_dict(self.all[node])
-        address = str(given.get("hostaddr") or given.get("host") or "localhost"), int(given.get("port") or 5432)
-        return self.timeout_is_default and not is_frozen(address, PROBE_AFTER / 2)
+        return str(given.get("hostaddr") or given.get("host") or "localhost"), int(given.get("port") or 5432)
+
+    def has_witness(self) -> bool:
+        return has_witness([self.address(node) for node in range(len(self.all))], PROBE_AFTER / 2)
+
+    def further_patience(self, node: int) -> float:
+        """Return the time for another try after a login has timed out, or 0 if the next node is the better choice."""
+        if not self.timeout_is_default:
+            return 0
+        if not is_frozen(self.address(node), PROBE_AFTER / 2):
+            return LOGIN_PATIENCE
+        return 0 if self.has_witness() else STALLED_LOGIN_PATIENCE
 
     def avoid(self, node: int) -> None:
         if self.preferred == node:
@@ -172,9 +182,11 @@ class Session:
             return connect(None)
         except psycopg.OperationalError as error:
             # If a host has several addresses, the error has the class of the last failure, and the texts of all.
-            if "timeout expired" not in str(error) or self.gives_up() or not self.nodes.delays_logins(self.node):
+            if "timeout expired" not in str(error) or self.gives_up():
                 raise
-        return connect(round(max(2, min(LOGIN_PATIENCE, self.deadline - now()))))
+            if not (patience := self.nodes.further_patience(self.node)):
+                raise
+        return connect(round(max(2, min(patience, self.deadline - now()))))
 
     def limit(self, timeout: float, patience: float, stopping: Predicate) -> None:
         self.deadline, self.patience, self.stopping = now() + timeout, patience, stopping
@@ -264,30 +276,22 @@ class Session:
 
     def _watch(self, answer: Future[T], link: socket.socket) -> None:
         """Return when the answer has come, or it is time to give up on the node."""
+
+        def should_leave() -> bool:
+            with suppress(OSError):  # the connection is broken, which the statement is about to report
+                return is_frozen(link.getpeername(), PROBE_AFTER) and self.nodes.has_witness()
+            return False
+
         deadline = min(self.deadline, now() + self.patience)
         while not wait([answer], min(PROBE_AFTER, deadline - now())).done:
             left = deadline - now()
             if left <= 0 or self.stopping():
                 return
-            with suppress(OSError):  # the connection is broken, which the statement is about to report
-                if is_frozen(link.getpeername(), min(PROBE_AFTER, left)):
-                    return
-
-
-def is_frozen(address: tuple[str, int] | str, timeout: float) -> bool:
-    """Ask the node for GSS encryption on a new connection, which it declines before any login.
-
-    Only silence counts: a node that shuts down refuses new connections while it still serves the old ones.
-    """
-    if isinstance(address, str | bytes):  # a Unix socket leads to a proxy, which would answer in the node's place
-        return False
-    try:
-        with socket.create_connection(address[:2], timeout) as probe:
-            probe.sendall(struct.pack("!ii", 8, 80877104))
-            probe.recv(1)
-    except OSError as error:
-        return isinstance(error, TimeoutError)
-    return False
+            verdict = spawn(should_leave)
+            either: list[Future[Any]] = [answer, verdict]
+            wait(either, left, FIRST_COMPLETED)
+            if verdict.done() and verdict.result():
+                return
 
 
 def log_notice(notice: psycopg.errors.Diagnostic) -> None:

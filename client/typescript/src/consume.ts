@@ -30,7 +30,7 @@ class Turn<R> {
   constructor(readonly candidate: Candidate, readonly grant: Grant, readonly handler: Handler<R>) {
     this.lease = new RenewedLease(...grant.renewal);
     this.#session = candidate.session;
-    this.#session.patience = clamp(this.lease.period / 3, 2000, PATIENCE);
+    this.#session.patience = clamp(this.lease.period / 2, 2000, PATIENCE); // RECEIVE waits for up to a sixth
   }
 
   /** Returns when the signal aborts or, with untilEmpty, at the stream's end. Throws if the turn is lost. */

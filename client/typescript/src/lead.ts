@@ -82,8 +82,12 @@ class MovingClaim extends RenewedLease implements Claim {
   async #run(action?: () => Promise<void>, deadline = Infinity): Promise<void> {
     const attempt = async (): Promise<void> => {
       // A renewal is due after a sixth of the period, and late after another third. That leaves half for a move.
-      this.#session.patience = clamp(this.period / 3, 150, PATIENCE);
-      if (!this.#session.isOpen) await this.#move();
+      const late = clamp(this.period / 3, 150, PATIENCE);
+      if (!this.#session.isOpen) {
+        this.#session.patience = 2 * late; // a claim takes several steps, which a further move would begin again
+        await this.#move();
+      }
+      this.#session.patience = late;
       if (this.renewalDue) this.extend(...(await this.#candidate.renew()));
       if (!this.remainingMs) throw this.#lose(this.reason);
       await action?.();

@@ -3,6 +3,7 @@ import { basename } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Unavailable } from "./errors.js";
 import { now } from "./lease.js";
+import type { Address } from "./probe.js";
 import { Endpoint } from "./tls.js";
 import type { ClientOptions } from "./types.js";
 
@@ -32,13 +33,21 @@ function split(url: string): string[] {
   return urls;
 }
 
+function addressOf(url: string): Address {
+  const { hostname, port, searchParams } = new URL(url);
+  const host = searchParams.get("host") || hostname.replace(/^\[|\]$/g, "");
+  return { host, port: Number(searchParams.get("port") || port || process.env.PGPORT || 5432) };
+}
+
 /** The nodes of a cluster, and which of them all sessions of a client try first. */
 export class Nodes {
   readonly endpoints: Endpoint[];
+  readonly addresses: Address[];
   preferred = 0;
 
   constructor(url: string, readonly options: ClientOptions) {
     this.endpoints = split(url).map((each) => new Endpoint(each, options.ssl, (message) => this.warn(message)));
+    this.addresses = split(url).map(addressOf);
   }
 
   avoid(node: number): void {

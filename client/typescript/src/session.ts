@@ -1,10 +1,11 @@
 // Connections that fail instead of hanging, and move from node to node.
 
 import { EventEmitter } from "node:events";
-import { connect, Socket } from "node:net";
+import { Socket } from "node:net";
 import pg from "pg";
 import { now } from "./lease.js";
 import { type Nodes, PROGRAM_NAME, Temporary } from "./nodes.js";
+import { hasWitness, isFrozen } from "./probe.js";
 import { settles } from "./signals.js";
 import { isTLSFailure } from "./tls.js";
 import type { ClientOptions, Row, Warning } from "./types.js";
@@ -35,18 +36,6 @@ export const leavesDoubt = (error: unknown): boolean =>
 /** Rows as the node has sent them, and about how much memory they take. */
 export type RawRows = { fields: pg.FieldDef[]; rows: RawRow[]; bytes: number };
 export type RawRow = (string | null)[];
-
-/**
- * Asks the node for GSS encryption on a new connection, which it declines before any login. Only silence counts: a
- * node that shuts down refuses new connections while it still serves the old ones.
- */
-async function isFrozen({ remoteAddress, remotePort }: Socket, ms: number): Promise<boolean> {
-  if (!remotePort) return false;
-  const probe = connect(remotePort, remoteAddress);
-  probe.write(Buffer.from("0000000804d21630", "hex"));
-  const reply = new Promise((resolve) => probe.on("data", resolve).on("error", resolve).on("close", resolve));
-  return !(await settles(reply, ms).finally(() => probe.destroy()));
-}
 
 /** A connection that can be opened again after a failure. It runs one statement at a time. */
 export class Session extends EventEmitter<{ notification: [payload: string]; warning: [Warning]; close: [] }> {
@@ -178,9 +167,15 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
     const began = now();
     const deadline = Math.min(this.deadline, began + this.patience);
     const step = (): number => Math.min(PROBE_AFTER, deadline - now());
+    const shouldLeave = async (): Promise<boolean> => {
+      const { addresses } = this.nodes;
+      const verdict = isFrozen(socket, PROBE_AFTER).then((frozen) => frozen && hasWitness(addresses, PROBE_AFTER / 2));
+      const first = Promise.race([verdict, answer.then(() => false)]);
+      return (await settles(first, deadline - now())) && first;
+    };
     while (!(await settles(answer, step()))) {
       const unreachable = socket.connecting && now() - began > 2000;
-      const hopeless = unreachable || this.signal?.aborted || step() <= 0 || (await isFrozen(socket, step()));
+      const hopeless = unreachable || this.signal?.aborted || step() <= 0 || (await shouldLeave());
       if (hopeless && !(await settles(answer, 1))) throw new Error("it does not respond");
     }
     return answer;

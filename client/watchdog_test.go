@@ -1,0 +1,81 @@
+package client
+
+import (
+	"context"
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// fakeNode returns how long the answer takes to a probe that arrives at a time.
+type fakeNode func(at time.Duration) time.Duration
+
+// connTo returns a connection to the first of the nodes, which is good only for probes.
+func connTo(nodes ...fakeNode) *conn {
+	c, began := &conn{client: new(Client)}, time.Now()
+	for _, node := range nodes {
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+			near, far := net.Pipe()
+			go func() {
+				if _, err := io.ReadFull(far, make([]byte, 8)); err == nil && sleep(ctx, node(time.Since(began))) {
+					_, _ = far.Write([]byte("N")) // the probe may have given up
+				}
+			}()
+			return near, nil
+		}
+		c.client.hosts = append(c.client.hosts, &pgconn.Config{Host: "/socket", DialFunc: dial})
+	}
+	c.redial, c.signsOfLife = dialers(context.Background(), c.client.hosts[0])[0], new(atomic.Uint64)
+	c.watch(claimProbeAfter, patience)
+	return c
+}
+
+// TestProbe fails if a node is left although no other is better, if a frozen one is not left quickly, or if a stall of all
+// nodes does not postpone the next probe.
+func TestProbe(t *testing.T) {
+	healthy := func(time.Duration) time.Duration { return time.Millisecond }
+	frozen := func(time.Duration) time.Duration { return time.Hour }
+	throttled := func(at time.Duration) time.Duration { return at / (100 * time.Millisecond) * time.Second }
+	for name, c := range map[string]struct {
+		nodes     []fakeNode
+		want      error
+		postponed bool
+	}{
+		"a slow statement":          {[]fakeNode{healthy, healthy}, nil, false},
+		"one node answers":          {[]fakeNode{frozen, frozen, healthy}, errFrozen, false},
+		"all stall":                 {[]fakeNode{frozen, frozen, frozen}, nil, true},
+		"another runs for a moment": {[]fakeNode{frozen, throttled}, nil, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			conn, began := connTo(c.nodes...), time.Now()
+			err := conn.probe(claimProbeAfter)
+			next, _ := conn.timeouts()
+			if took := time.Since(began); err != c.want || took > time.Second/4 || (next > claimProbeAfter) != c.postponed {
+				t.Errorf("%s: the verdict is %v after %v, and the next probe comes after %v", name, err, took, next)
+			}
+		})
+	}
+}
+
+// TestPatience fails unless patience doubles after each late answer, stays within a claim's limit, and returns to normal.
+func TestPatience(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &conn{client: new(Client)}
+		c.watchWithin(probeAfter, patience, 5*patience)
+		for _, want := range []time.Duration{patience, 2 * patience, 4 * patience, 5 * patience} {
+			if _, got := c.timeouts(); got != want {
+				t.Fatalf("the patience is %v, want %v", got, want)
+			}
+			c.noteSilence(want)
+		}
+		<-time.After(time.Minute)
+		if _, got := c.timeouts(); got != patience {
+			t.Errorf("a minute later, the patience is %v", got)
+		}
+	})
+}

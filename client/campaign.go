@@ -111,7 +111,7 @@ type grant struct {
 	term     int64
 	tail     int64
 	lease    time.Duration
-	row      [][]byte // of its RENEW
+	row      [][]byte // of its CLAIM or RENEW
 	renewal
 }
 
@@ -177,29 +177,45 @@ func (c *candidate) wait(conn *conn) (*grant, error) {
 	}
 }
 
-// claim makes one attempt.
-func (c *candidate) claim(conn *conn, mode string) (*grant, error) {
-	if err := conn.declare(); err != nil {
-		return nil, err
-	}
+// sendClaim buffers the next attempt.
+func (c *candidate) sendClaim(conn *conn, mode string) {
 	c.attempt++
 	options, args := "renew = 'client', token = $1, attempt = $2, writer = $3", []any{c.token, c.attempt, c.opts.Name}
 	if c.opts.Lease != 0 {
 		options, args = options+", lease = $4", append(args, fmt.Sprintf("%dms", c.opts.Lease.Milliseconds()))
 	}
-	claimed, err := conn.query(fmt.Sprintf("CLAIM %s %s WITH (%s)", c.object(), mode, options), args...)
+	conn.send(fmt.Sprintf("CLAIM %s %s WITH (%s)", c.object(), mode, options), args...)
+}
+
+// receiveGrant returns the result of sendClaim. It lacks the identity, and the time at which it was asked for.
+func (c *conn) receiveGrant() (*grant, error) {
+	_, rows, err := c.rows()
 	if hasCode(err, codeStale) {
 		return nil, temporaryError{err}
 	}
 	if err != nil {
 		return nil, err
 	}
-	g := &grant{conn: conn}
-	g.term, g.tail = bigint(claimed.row[termColumn]), bigint(claimed.row[tailColumn])
-	g.lease = milliseconds(claimed.row[leaseColumn])
+	row := rows[0]
+	return &grant{
+		conn: c, row: row, term: bigint(row[termColumn]), tail: bigint(row[tailColumn]),
+		lease: milliseconds(row[leaseColumn]), renewal: renewal{valid: milliseconds(row[validColumn])},
+	}, nil
+}
+
+// claim makes one attempt.
+func (c *candidate) claim(conn *conn, mode string) (*grant, error) {
+	if err := conn.declare(); err != nil {
+		return nil, err
+	}
+	c.sendClaim(conn, mode)
+	g, err := conn.receiveGrant()
+	if err != nil {
+		return nil, err
+	}
 	name := c.stream
 	if c.consumes {
-		name = stream(claimed.row[streamColumn])
+		name = stream(g.row[streamColumn])
 	}
 	if g.identity, err = name.identify(conn); err != nil {
 		return nil, err

@@ -25,6 +25,7 @@ type conn struct {
 	handshake time.Duration                           // how long the login took
 	redial    func(context.Context) (net.Conn, error) // opens another connection to the same node
 	pid       uint32                                  // as the login has reported it
+	drained   bool                                    // the node was drained at the login
 	declared  bool
 	limited   bool              // it has logged that a limit is reached, which each RECEIVE repeats
 	defining  bool              // it runs a statement of Define

@@ -61,14 +61,18 @@ func (c *Client) connect(ctx context.Context) (*conn, error) {
 	}
 	outcomes := make(chan outcome)
 	first, started := c.preferred.Load(), int32(0)
+	headStart := max(stagger, c.stalls.recent())
 	var errs []error
 	for len(errs) < len(c.hosts) {
 		var next <-chan time.Time
 		if int(started) < len(c.hosts) {
 			host := (first + started) % int32(len(c.hosts))
-			started, next = started+1, time.After(max(stagger, c.stalls.recent()))
+			started, next = started+1, time.After(headStart)
 			go func() {
 				conn, err := c.connectTo(ctx, host)
+				if err == nil && conn.drained { // it is idle, and would often win, only to refuse a claim
+					sleep(ctx, time.Duration(len(c.hosts)-1)*headStart)
+				}
 				select {
 				case outcomes <- outcome{conn, err}:
 				case <-ctx.Done():
@@ -139,6 +143,7 @@ func (c *Client) connectTo(ctx context.Context, host int32) (*conn, error) {
 	}
 	conn.socket, conn.handshake = raw.Conn, time.Since(began)
 	conn.pid = raw.PID
+	conn.drained = raw.ParameterStatuses["in_hot_standby"] == "on"
 	signs, _ := c.signsOfLife.LoadOrStore(dialed.address, new(atomic.Uint64))
 	conn.signsOfLife = signs.(*atomic.Uint64)
 	conn.redial = func(ctx context.Context) (net.Conn, error) {

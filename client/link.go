@@ -126,7 +126,8 @@ func (l *link) serve() error {
 }
 
 func (l *link) sendAll(ctx context.Context) {
-	renew := time.NewTimer(l.renewAfter())
+	age := time.Duration(l.period.Load()) - (l.leaseEnd() - now()) // a slow move has used up some of its lease
+	renew := time.NewTimer(min(l.renewAfter(), l.renewEvery()-age))
 	defer renew.Stop()
 	for {
 		batch := l.nextBatch()

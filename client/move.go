@@ -2,7 +2,9 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 )
 
@@ -14,7 +16,7 @@ func (c *Claim) move() (*conn, error) {
 	}
 	defer context.AfterFunc(c.life, conn.close)()
 	c.watch(conn, 2) // a claim takes several steps, and a further move would begin them again
-	g, err := c.candidate.claim(conn, "NOWAIT")
+	g, err := c.candidate.reclaim(conn)
 	switch {
 	case hasCode(err, codeHeld):
 		err = c.held(conn, err)
@@ -33,6 +35,32 @@ func (c *Claim) move() (*conn, error) {
 		return nil, err
 	}
 	return conn, nil
+}
+
+// reclaim is like claim, for a move, which has only the rest of a lease. So nothing but the CLAIM waits for other nodes.
+// Its row does not say which stream the name has meant. The node's own catalog does, if it is the same before and after.
+func (c *candidate) reclaim(conn *conn) (*grant, error) {
+	if err := conn.declare(); err != nil {
+		return nil, err
+	}
+	asked := now()
+	c.stream.sendLocalIdentify(conn)
+	c.sendClaim(conn, "NOWAIT")
+	c.stream.sendLocalIdentify(conn)
+	before, err := conn.receiveIdentity()
+	if err != nil {
+		return nil, err
+	}
+	g, refusal := conn.receiveGrant()
+	after, err := conn.receiveIdentity()
+	if err := cmp.Or(refusal, err); err != nil {
+		return nil, err
+	}
+	if before != after || after == (identity{}) {
+		return nil, temporaryError{errors.New("the name has changed its meaning during the claim")}
+	}
+	g.identity, g.asked = after, asked
+	return g, nil
 }
 
 // held returns the error of a move that has met another claim. That one may yet fail; if it does not, the lease runs out.

@@ -97,7 +97,7 @@ func (p *sessionPool) watch(conn *conn) {
 		return
 	}
 	slowest := max(time.Duration(p.slowest.Load()), p.steps.recent())
-	conn.watchWithin(p.probeAfter(), max(p.leaseShare(10), 4*slowest), max(lease/4, p.leaseShare(4)))
+	conn.watchWithin(p.probeAfter(), max(p.leaseShare(10), 4*slowest), max(lease*2/5, p.leaseShare(4)))
 }
 
 // listenPatience is long, since no lease depends on a LISTEN, and the node limits it by itself.

@@ -6,6 +6,29 @@ import (
 	"time"
 )
 
+// TestSlowMove fails if a claim on slow nodes waits in a shared session for its move, or on quick nodes does not.
+func TestSlowMove(t *testing.T) {
+	c, err := New("") // TestMain names the cluster
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	pool := newClaimPool(c, defaultLease)
+	defer pool.close()
+	cand := &candidate{client: c, route: &route{pool: pool}}
+	for _, step := range []time.Duration{time.Millisecond, defaultLease} {
+		cand.noteStep(step)
+		conn, err := cand.reconnect(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn.close()
+		if conn.isShared() != (step == time.Millisecond) {
+			t.Errorf("after a renewal of %v, the move shares a session: %v", step, conn.isShared())
+		}
+	}
+}
+
 // TestRoute fails if a claim that has stalled a session, or has lost two, joins the next shared one, or if one failed
 // session gives all its claims sessions of their own.
 func TestRoute(t *testing.T) {

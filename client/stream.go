@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 )
 
 // Position names an entry. Store it with whatever you derive from the entries, to continue from there. It is
@@ -158,6 +159,22 @@ func (s stream) identify(conn *conn) (identity, error) {
 		return identity{}, err
 	}
 	return identity{}, temporaryError{errors.New("the stream is not listed in walle.streams")}
+}
+
+// sendLocalIdentify buffers the question which stream has the name, as far as the node knows without asking others.
+func (s stream) sendLocalIdentify(conn *conn) {
+	conn.wire.SendParse(&pgproto3.Parse{Query: "SELECT set_config('read_consistency', 'local', true)"}) // until the Sync
+	conn.execute("")
+	conn.send(identifyStream, s)
+}
+
+// receiveIdentity returns the result of sendLocalIdentify, which is zero if the node knows no such stream.
+func (c *conn) receiveIdentity() (identity, error) {
+	_, rows, err := c.rows()
+	if err != nil || len(rows) < 2 {
+		return identity{}, err
+	}
+	return identity{bigint(rows[1][0]), bigint(rows[1][1])}, nil
 }
 
 // systemColumns come first in every stream: entry_id, term and appended_at.

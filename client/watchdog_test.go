@@ -79,3 +79,24 @@ func TestPatience(t *testing.T) {
 		}
 	})
 }
+
+// TestLocalIdentify fails if a move's look at the node's own catalog weakens the later reads of its session.
+func TestLocalIdentify(t *testing.T) {
+	c, err := New("") // TestMain names the cluster
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	var shown result
+	err = c.ask(t.Context(), "missing", func(conn *conn) (err error) {
+		stream("missing").sendLocalIdentify(conn)
+		if _, err := conn.receiveIdentity(); err != nil {
+			return err
+		}
+		shown, err = conn.query("SHOW read_consistency")
+		return err
+	})
+	if err != nil || string(shown.row[0]) != "linearizable" {
+		t.Errorf("reads are %s: %v", shown.row, err)
+	}
+}

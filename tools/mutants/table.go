@@ -6,7 +6,8 @@ import "slices"
 // could have.
 func mutants() []mutant {
 	return slices.Concat(foundMutants(), simulatorMutants(), healerMutants(), scanMutants(), valueMutants(), livenessMutants(),
-		promiseMutants(), attemptMutants(), partitionMutants(), turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
+		promiseMutants(), attemptMutants(), partitionMutants(), patienceMutants(),
+		turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		lookUpMutants(),
 		processorMutants(),

@@ -22,7 +22,7 @@ from ._errors import (
 )
 from ._lease import TICK, Lease, Predicate, elapsed, now
 from ._session import PATIENCE, Session, default_name, log, retry
-from ._stream import Row, Stream, check_rows, describe, quote
+from ._stream import Row, Stream, check_rows, describe, keeps_name, quote
 from ._threads import spawn
 
 LOST = ("WA001", "55000", "42P01", "42501")  # fenced, not claimed, dropped, revoked
@@ -58,7 +58,8 @@ class Candidate:
         """Wait in line for a moment. Only NOWAIT tells a stream that is held from a node without a majority."""
         return self.claim("NOWAIT") or self.claim("WAIT")
 
-    def claim(self, mode: str) -> Grant | None:
+    def claim(self, mode: str, known: Stream | None = None) -> Grant | None:
+        """Make one attempt. A move knows its stream, and has no time to ask slow nodes for it again."""
         self.session.open()
         self.attempt += 1
         options = "renew = 'client', token = %s, attempt = %s, writer = %s, lease = %s"
@@ -66,7 +67,7 @@ class Candidate:
             sql = f"CLAIM {self.object} {mode} WITH ({options})"
             [row] = self.session.query(sql, self.token, self.attempt, self.name, self.lease)
             self.lease = f"{row['lease_ms']}ms"  # a shorter one would cut short the lease that it succeeds
-            stream = describe(self.session, row["stream"])
+            stream = known if known and keeps_name(self.session, known) else describe(self.session, row["stream"])
             # This shows that the name still means the claimed stream, and replaces the time that waiting has used up.
             return Grant(stream, row["term"], row["tail_entry_id"], *self.renew())
         except psycopg.Error as error:
@@ -155,7 +156,7 @@ class Claim(Lease):
 
     def _move(self) -> None:
         try:
-            grant = self._candidate.claim("NOWAIT")
+            grant = self._candidate.claim("NOWAIT", self._stream)
         except psycopg.Error as error:
             raise self._lose(error) from error
         if not grant:  # the other claim may yet fail; if it does not, the lease runs out

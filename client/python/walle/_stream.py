@@ -11,9 +11,9 @@ Row = Mapping[str, object]
 MAX_PARAMETERS = 65535
 
 # The fingerprint is that of the Go client, so programs can exchange their positions.
-DESCRIBE = """SELECT name, stream_id AS id, first_entry_id AS first, tail_entry_id AS tail, key,
-    writers = 'any' AS shared, key_constraint IS NOT NULL AS unique,
-    ((extract(epoch FROM created_at) - 946684800) * 1000000)::bigint # (stream_id::bigint << 32) AS fingerprint
+FINGERPRINT = "((extract(epoch FROM created_at) - 946684800) * 1000000)::bigint # (stream_id::bigint << 32)"
+DESCRIBE = f"""SELECT name, stream_id AS id, first_entry_id AS first, tail_entry_id AS tail, key,
+    writers = 'any' AS shared, key_constraint IS NOT NULL AS unique, {FINGERPRINT} AS fingerprint
     FROM walle.streams WHERE name = %s"""
 
 
@@ -78,6 +78,17 @@ def describe(session: Session, name: str) -> Stream:
             unbounded=[column.name for column in columns if column.internal_size is None],
         )
     raise Temporary(f"{name!r} is not listed in walle.streams")
+
+
+def keeps_name(session: Session, stream: Stream) -> bool:
+    """Report whether the stream still has its name, as far as the node knows without asking others."""
+    session.execute("SET read_consistency = 'local'")
+    try:
+        sql = f"SELECT name FROM walle.streams WHERE name = %s AND {FINGERPRINT} = %s"
+        return bool(session.query(sql, stream.name, stream.fingerprint))
+    finally:
+        if session.conn:
+            session.execute("SET read_consistency = 'linearizable'")
 
 
 def key_type(session: Session, stream: Stream, rounding: bool) -> str:

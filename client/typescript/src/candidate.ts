@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { now } from "./lease.js";
 import { PROGRAM_NAME } from "./nodes.js";
 import { hasCode, type Session } from "./session.js";
-import { describe, quote, type Stream } from "./stream.js";
+import { describe, keepsName, quote, type Stream } from "./stream.js";
 import type { LeadOptions } from "./types.js";
 
 type ClaimRow = Record<"term" | "tail_entry_id" | "lease_ms" | "valid_ms", bigint> & { stream: string };
@@ -35,7 +35,8 @@ export class Candidate {
     return grant;
   }
 
-  async claim(mode: "WAIT" | "NOWAIT"): Promise<Grant | undefined> {
+  /** Makes one attempt. A move knows its stream, and has no time to ask slow nodes for it again. */
+  async claim(mode: "WAIT" | "NOWAIT", known?: Stream): Promise<Grant | undefined> {
     await this.session.open();
     const options = "renew = 'client', token = $1, attempt = $2, writer = $3, lease = $4";
     const sql = `CLAIM ${this.object} ${mode} WITH (${options})`;
@@ -43,7 +44,8 @@ export class Candidate {
     try {
       const row = (await this.session.query<ClaimRow>(sql, [this.#token, ++this.#attempt, this.#name, lease]))[0]!;
       this.#leaseMs = Number(row.lease_ms); // a shorter one would cut short the lease that it succeeds
-      const stream = await describe(this.session, this.kind === "STREAM" ? this.target : row.stream);
+      const name = this.kind === "STREAM" ? this.target : row.stream;
+      const stream = known && (await keepsName(this.session, known)) ? known : await describe(this.session, name);
       // This shows that the name still means what was claimed, and replaces the time that waiting has used up.
       return { stream, term: row.term, tail: row.tail_entry_id, renewal: await this.renew() };
     } catch (error) {

@@ -100,7 +100,7 @@ class MovingClaim extends RenewedLease implements Claim {
   }
 
   async #move(): Promise<void> {
-    const grant = await this.#candidate.claim("NOWAIT").catch((error: unknown) => {
+    const grant = await this.#candidate.claim("NOWAIT", this.#stream).catch((error: unknown) => {
       throw refusal(error) ? this.#lose(error) : error;
     });
     this.#adopt(grant?.stream ?? (await describe(this.#session, this.#stream.name)));

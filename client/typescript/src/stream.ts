@@ -9,9 +9,9 @@ import { encode } from "./values.js";
 const MAX_PARAMETERS = 65535;
 
 // The fingerprint is that of the Go client, so programs can exchange their positions.
+const FINGERPRINT = "((extract(epoch FROM created_at) - 946684800) * 1000000)::bigint # (stream_id::bigint << 32)";
 const DESCRIBE = `SELECT name, stream_id::bigint AS id, first_entry_id AS first, tail_entry_id AS tail, key,
-  writers = 'any' AS shared, key_constraint IS NOT NULL AS unique,
-  ((extract(epoch FROM created_at) - 946684800) * 1000000)::bigint # (stream_id::bigint << 32) AS fingerprint
+  writers = 'any' AS shared, key_constraint IS NOT NULL AS unique, ${FINGERPRINT} AS fingerprint
   FROM walle.streams WHERE name = $1`;
 
 /** The stream that a name has meant at one moment. */
@@ -43,6 +43,17 @@ export async function describe(session: Session, name: string): Promise<Stream> 
   const columns = new Map(fields.map((field) => [field.name, field]));
   if (row.key !== null && !columns.has(row.key)) throw new Temporary(`the key of "${name}" has just changed`);
   return { ...row, asked, columns };
+}
+
+/** Reports whether the stream still has its name, as far as the node knows without asking others. */
+export async function keepsName(session: Session, { name, fingerprint }: Stream): Promise<boolean> {
+  await session.execute("SET read_consistency = 'local'");
+  try {
+    const sql = `SELECT name FROM walle.streams WHERE name = $1 AND ${FINGERPRINT} = $2`;
+    return (await session.query(sql, [name, fingerprint])).length > 0;
+  } finally {
+    if (session.isOpen) await session.execute("SET read_consistency = 'linearizable'");
+  }
 }
 
 export function toRows(rows: object | object[]): Row[] {

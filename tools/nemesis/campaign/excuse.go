@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A leader has to stay, come and go as docs/guarantees/leaders.md says, unless the run has an excuse. Excuses follow from
+// A leader has to stay, come and go as the manual promises, unless the run has an excuse. Excuses follow from
 // the faults that were injected, and not from measured delays: a bug that makes the nodes slow would excuse itself.
 
 const (

@@ -1,4 +1,4 @@
-// Package leaders holds the real clients to the three promises of docs/guarantees/leaders.md: a healthy leader stays, a
+// Package leaders holds the real clients to the manual's three promises: a healthy leader stays, a
 // free stream gets one, and a hung one goes. The run decides which failures have a cause: see campaign.Run.LeaderFailed.
 package leaders
 

@@ -25,16 +25,13 @@ type subscriber struct {
 	broken  error // why the session cannot go on; only Receive sets it
 }
 
-// subscriberTimeout is how long a subscriber waits to be let in by a node that may be cut off.
-const subscriberTimeout = 2 * time.Second
-
 // admitSubscriber refuses a subscriber that this node cannot serve. On 57P03, libpq tries the next of its hosts. After
 // any later error it would come back to this one.
 func (s *Server) admitSubscriber() error {
 	if s.isDrained() {
 		return errDrained(s.cfg.Node)
 	}
-	if _, err := s.refreshWithin(context.Background(), subscriberTimeout); err != nil {
+	if _, err := s.refreshWithin(context.Background(), lookupTimeout); err != nil {
 		return errNoOverview
 	}
 	return nil

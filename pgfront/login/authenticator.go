@@ -3,6 +3,7 @@ package login
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -46,12 +47,13 @@ type Catalog interface {
 
 // Authenticator logs in the clients of one node. Any goroutine may call its methods.
 type Authenticator struct {
-	cfg      Config
-	slots    *slots
-	backlog  pendingLimit
-	perRole  roleCounts
-	throttle *throttle
-	insecure insecureClients
+	cfg       Config
+	slots     *slots
+	backlog   pendingLimit
+	perRole   roleCounts
+	throttle  *throttle
+	throttled atomic.Int64 // pending logins that the throttle holds up
+	insecure  insecureClients
 
 	mu       sync.Mutex // guards what follows
 	stopping bool

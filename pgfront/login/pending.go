@@ -94,6 +94,20 @@ func (p *Pending) admit(startup Startup) (*Client, error) {
 	return c, nil
 }
 
+// stepDeadline returns when the client has to have answered what it is sent now. A silent client soon loses a place
+// that others need. One on a slow link keeps it, because each of the few steps of a login has its own time.
+func (p *Pending) stepDeadline() time.Time {
+	scarce := !p.hasSlot || p.auth.backlog.crowded()
+	if soon := time.Now().Add(shortTimeout); scarce && soon.Before(p.deadline) {
+		return soon
+	}
+	return p.deadline
+}
+
+// nextStep gives the client the time for another step before its StartupMessage. Unlike readUntil, it lets a Request pass
+// while the node stops.
+func (p *Pending) nextStep() error { return p.conn.SetReadDeadline(p.stepDeadline()) }
+
 // readUntil sets the time by which the client has to answer, unless Stop has ended that time for all.
 func (p *Pending) readUntil(t time.Time) error {
 	if err := p.conn.SetReadDeadline(t); err != nil {

@@ -183,6 +183,9 @@ func (p *Pending) ask(message pgproto3.BackendMessage) ([]byte, error) {
 	if err := p.tell(message); err != nil {
 		return nil, err
 	}
+	if err := p.readUntil(p.stepDeadline()); err != nil {
+		return nil, err
+	}
 	kind, body, err := p.reader.Message()
 	switch {
 	case errors.Is(err, wire.ErrLength), errors.As(err, new(*wire.LongError)):

@@ -28,7 +28,7 @@ const (
 	// operator may use the reserved slots, whether there is such a role or not.
 	operator    = "postgres"
 	maxOverflow = 64
-	// shortTimeout is how long a login may take in the overflow, or while many are pending.
+	// shortTimeout is how long a client may take for each step of its login in the overflow, or while many are pending.
 	shortTimeout = 2 * time.Second
 )
 
@@ -115,5 +115,5 @@ func (l pendingLimit) leave() {
 	}
 }
 
-// crowded reports whether a new login gets only shortTimeout.
+// crowded reports whether the next step of a login gets only shortTimeout.
 func (l pendingLimit) crowded() bool { return len(l) > cap(l)/8 }

@@ -90,12 +90,8 @@ func (p *Pending) readStartup() (Startup, error) {
 // begin sets the deadline of the login, and upgrades to TLS if the client starts with it.
 func (p *Pending) begin() error {
 	p.reader = wire.NewReader(p.conn)
-	timeout := p.auth.cfg.Timeout
-	if !p.hasSlot || p.auth.backlog.crowded() {
-		timeout = min(timeout, shortTimeout)
-	}
-	p.deadline = time.Now().Add(timeout)
-	if err := p.conn.SetReadDeadline(p.deadline); err != nil || p.auth.cfg.Certificates == nil {
+	p.deadline = time.Now().Add(p.auth.cfg.Timeout)
+	if err := p.nextStep(); err != nil || p.auth.cfg.Certificates == nil {
 		return err
 	}
 	return p.startDirectTLS()

@@ -2,6 +2,7 @@ package login
 
 import (
 	"errors"
+	"hash/maphash"
 	"net"
 	"net/netip"
 	"os"
@@ -16,13 +17,16 @@ import (
 )
 
 // throttle slows down clients that guess passwords. After some failures, everybody who tries the same role from the
-// same address waits for a moment. The same happens to an address from which many roles are tried. Clients at other
-// addresses do not wait, so guesses cannot lock a role out.
+// same address waits for a moment. The same happens to an address from which many roles are tried. For an address, each
+// role counts once however often it fails: a team that retries an old password must not delay the others behind its
+// proxy. Clients at other addresses do not wait, so guesses cannot lock a role out.
 //
 // A client waits before it is asked for its password, so one with the right password waits too. A pause after a wrong
 // one would be useless: a guesser need not wait for the answer. All clients may have the address of a proxy, so they
 // wait side by side, and queue only when there are many.
 type throttle struct {
+	seed maphash.Seed
+
 	mu sync.Mutex // guards what follows
 	// recent has the last failures, and older those before them. These are forgotten when recent is full.
 	recent, older map[origin]*failures
@@ -36,17 +40,25 @@ type origin struct {
 
 // failures are those of one origin.
 type failures struct {
-	free  int // how many have no consequence
-	count int
+	free  int          // how many have no consequence
+	count int          // of wrong passwords for a role, or of roles for an address
+	roles []failedRole // of an address: the latest ones, oldest first
 	last  time.Time
 	next  time.Time // when the next client may be asked at the earliest
+}
+
+// failedRole is the last wrong password of one role at an address.
+type failedRole struct {
+	name uint64 // a hash, which takes less memory
+	at   time.Time
 }
 
 const (
 	maxOrigins     = 5_000            // in each map
 	forgetAfter    = time.Minute      // without another failure
 	freeForRole    = 3                // failures without a consequence
-	freeForAddress = 30               // the same for all roles together
+	freeForAddress = 10               // roles that may fail without a consequence for the others
+	keptRoles      = 16               // enough to reach maxPause
 	maxQueue       = 10 * time.Second // a client that would have to wait longer is refused
 	maxRate        = 50               // how many clients of an origin are asked in a second
 	// The first pause doubles with each failure.
@@ -55,7 +67,7 @@ const (
 )
 
 func newThrottle() *throttle {
-	return &throttle{recent: make(map[origin]*failures), older: make(map[origin]*failures)}
+	return &throttle{seed: maphash.MakeSeed(), recent: make(map[origin]*failures), older: make(map[origin]*failures)}
 }
 
 // originsOf returns the origins of an attempt: the role at the address, and the address. A client with an IPv6 address
@@ -86,7 +98,7 @@ func (t *throttle) turn(of [2]origin, now time.Time) (at time.Time, ok bool) {
 		return at, false
 	}
 	for _, o := range of {
-		if f := t.find(o, now); f != nil {
+		if f := t.find(o, now); f != nil && f.pause() > 0 {
 			f.next = at.Add(time.Second / maxRate)
 		}
 	}
@@ -123,13 +135,29 @@ func (t *throttle) failed(of [2]origin, now time.Time) {
 		if f == nil {
 			f = &failures{free: [2]int{freeForRole, freeForAddress}[i]}
 		}
-		f.count++
+		if i == 0 {
+			f.count++
+		} else {
+			f.countRole(failedRole{maphash.String(t.seed, of[0].role), now})
+		}
 		f.last = now
 		if len(t.recent) >= maxOrigins {
 			t.recent, t.older = make(map[origin]*failures), t.recent
 		}
 		t.recent[o] = f
 	}
+}
+
+// countRole notes a failure at an address, and forgets the roles that have not failed for a while.
+func (f *failures) countRole(role failedRole) {
+	f.roles = slices.DeleteFunc(f.roles, func(r failedRole) bool {
+		return r.name == role.name || role.at.Sub(r.at) > forgetAfter
+	})
+	if len(f.roles) == keptRoles {
+		f.roles = slices.Delete(f.roles, 0, 1)
+	}
+	f.roles = append(f.roles, role)
+	f.count = len(f.roles)
 }
 
 // succeeded forgets the failures of a role at an address, whose user has found the password. Those of the address
@@ -156,6 +184,11 @@ func (p *Pending) awaitTurn(of [2]origin) error {
 	case at == now:
 		return nil
 	}
+	// A client that waits is a pending login. Those of one role must not take the places of all others.
+	defer p.auth.throttled.Add(-1)
+	if p.auth.throttled.Add(1) > int64(max(1, cap(p.auth.backlog)/2)) {
+		return ErrThrottled
+	}
 	if err := p.readUntil(at); err != nil {
 		return err
 	}
@@ -165,5 +198,5 @@ func (p *Pending) awaitTurn(of [2]origin) error {
 	case !errors.Is(err, os.ErrDeadlineExceeded):
 		return err
 	}
-	return p.readUntil(p.deadline)
+	return nil
 }

@@ -64,3 +64,22 @@ func TestThrottleMany(t *testing.T) {
 		t.Errorf("a neighbour address waits until %v, %v", at.Sub(now), ok)
 	}
 }
+
+// A role that fails again and again must not delay another one behind the same proxy, even if some of its programs have
+// the new password, or many roles have failed there long ago.
+func TestThrottleSparesOtherRoles(t *testing.T) {
+	a, now, proxy := newThrottle(), time.Unix(1e9, 0), at("10.0.0.1:1")
+	reports := originsOf(proxy, "reports")
+	for i := range 1000 {
+		now = now.Add(time.Second)
+		a.turn(reports, now)
+		a.failed(reports, now)
+		if i%10 == 0 {
+			a.succeeded(reports)
+			a.failed(originsOf(proxy, fmt.Sprint("typo", i)), now)
+		}
+		if at, ok := a.turn(originsOf(proxy, "payments"), now); !ok || at != now {
+			t.Fatalf("after %d failures, another role waits for %v, %v", i, at.Sub(now), ok)
+		}
+	}
+}

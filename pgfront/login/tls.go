@@ -63,13 +63,15 @@ func (p *Pending) answerSSLRequest() error {
 // startTLS makes the handshake. ahead is what the client has sent of it already.
 func (p *Pending) startTLS(ahead []byte) error {
 	conn, set := p.conn, p.auth.cfg.Certificates.Current()
-	if err := conn.AcceptTLS(set.ServerConfig(applicationProtocol), ahead); err != nil {
+	config := set.ServerConfig(applicationProtocol)
+	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return nil, p.nextStep() }
+	if err := conn.AcceptTLS(config, ahead); err != nil {
 		return fmt.Errorf("TLS handshake: %w", err)
 	}
 	state, _ := conn.TLS()
 	p.tls = &handshake{state, set}
 	p.reader.Continue(conn)
-	return nil
+	return p.nextStep()
 }
 
 // ErrNoTLS is the error of RequestTLS if the node declines. The connection can go on without TLS.

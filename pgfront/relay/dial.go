@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/socket"
 )
@@ -15,6 +16,7 @@ func (p *Proxy) dial(ctx context.Context, addr string) (*socket.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	progress.Report(ctx)
 	conn := socket.New(tcp)
 	if p.cfg.Certificates == nil {
 		return conn, nil
@@ -31,5 +33,6 @@ func (p *Proxy) dial(ctx context.Context, addr string) (*socket.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
+	progress.Report(ctx)
 	return conn, nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
@@ -46,15 +47,15 @@ func (r *relay) session() (*socket.Conn, login.SessionKey) {
 }
 
 const (
-	// connectTimeout is how long a client waits for a node of another cluster.
+	// connectTimeout is how long a client waits while no node of another cluster answers.
 	connectTimeout = 5 * time.Second
-	// nodeTimeout is how long one of these nodes may take to answer, before the next one is tried.
+	// nodeTimeout is how long one of these nodes may take for each step of connecting, before the next one is tried.
 	nodeTimeout = 2 * time.Second
 )
 
 // connect finds a node that takes the client, and returns the reader of what that node says.
 func (r *relay) connect(startup *login.Startup) (*bufio.Reader, *pgerror.Error) {
-	ctx, cancel := context.WithTimeout(r.proxy.running, connectTimeout)
+	ctx, cancel := progress.WithTimeout(r.proxy.running, connectTimeout)
 	defer cancel()
 	state := r.proxy.cfg.Remote.Reach(ctx, r.cluster)
 	why := state.Err
@@ -88,7 +89,7 @@ func errUnreachable(cluster string, why error) *pgerror.Error {
 
 // try sends the client's StartupMessage to a node, and waits for the first answer.
 func (r *relay) try(ctx context.Context, addr string, startup []byte) (*bufio.Reader, error) {
-	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 	conn, err := r.proxy.dial(ctx, addr)
 	if err != nil {

@@ -67,6 +67,7 @@ func MaybeGeneric(query string) (g Generic, ok bool) {
 // AsWritten returns the statement that was parsed from g.Text, with the text of the original query, for those who watch
 // the session. It is not for planning, since its locations are those of g.Text.
 func (g *Generic) AsWritten(parsed Statement) Statement {
+	g.original.fingerprint = parsed.Fingerprint()
 	if s, ok := parsed.(*Select); ok {
 		return &Select{Source: g.original, Stmt: s.Stmt}
 	}
@@ -83,8 +84,8 @@ type generalizer struct {
 	literals []Literal
 }
 
-func (b *generalizer) isOneOf(i int, words ...string) bool {
-	return i < len(b.tokens) && slices.ContainsFunc(words, func(word string) bool { return b.isWord(b.tokens[i], word) })
+func (p piece) isOneOf(i int, words ...string) bool {
+	return i < len(p.tokens) && slices.ContainsFunc(words, func(word string) bool { return p.isWord(p.tokens[i], word) })
 }
 
 func (b *generalizer) isOperator(i int, operators ...string) bool {

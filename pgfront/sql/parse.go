@@ -128,5 +128,9 @@ func (p piece) source() (Source, *pgerror.Error) {
 	} else {
 		src.shown = cmp.Or(p.withoutToken(), p.withoutCredentials())
 	}
+	if src.isSecret() { // a secret may be written like a name, and its hash would let others test their guesses
+		p = pieceOf(src.shown)
+	}
+	src.fingerprint = p.fingerprint()
 	return src, nil
 }

@@ -10,6 +10,9 @@ type Statement interface {
 	Tag() string
 	// Text is the statement's own text, from its first to its last token.
 	Text() string
+	// Fingerprint and Normalized are a hash and the text of the statement without its values.
+	Fingerprint() uint64
+	Normalized() string
 	// Offset is where Text begins in the query, in bytes.
 	Offset() int
 	// Footprint estimates how many bytes the statement takes in memory.
@@ -32,6 +35,8 @@ type Source struct {
 	tag    string // of an OwnStatement
 	tokens int
 	shown  string // the text without a password; "" if there is none
+
+	fingerprint uint64
 }
 
 // Name is the name of a stream or of another relation, as it was written.

@@ -62,6 +62,11 @@ func (st *Statements) changeRights(ctx context.Context, by rights.OID, edit func
 			return false, err
 		}
 	}
+	if slices.ContainsFunc(ch.Roles, func(r rights.Role) bool { return r.MaxStoredBytes() != rights.NoLimit }) {
+		if err := st.catalog.Versions.Requires(ctx, state.Version10, "The quota max_stored_bytes"); err != nil {
+			return false, err
+		}
+	}
 	entry := &state.RightsChanged{From: s.Rights().Version, Change: ch, WithinQuotas: !e.By.Super()}
 	if size := len(state.EncodeChange(s.ClusterVersion(), 0, entry)); size > rpc.MaxChange {
 		return false, state.Invalid(fmt.Sprintf("The change has %d bytes.", size), "Change the rights of fewer roles or streams at a time.")

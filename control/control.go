@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/control/archiver"
 	"github.com/walle-log/walle/control/enforcer"
 	"github.com/walle-log/walle/control/mover"
+	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/control/recovery"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/control/retention"
@@ -68,6 +69,7 @@ func (c *Config) complete() error {
 // Jobs are the running jobs of one node.
 type Jobs struct {
 	Remote *remote.Clusters
+	Quotas *quota.Keeper
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -89,9 +91,10 @@ func Start(cfg Config) (*Jobs, error) {
 	recoverer := recovery.New(recovery.Config{
 		Catalog: cfg.Catalog, Engine: cfg.Engine, Archive: cfg.Archive, Self: cfg.Self, Alive: cfg.Alive, Logger: cfg.Logger,
 	})
+	quotas := &quota.Keeper{Catalog: cfg.Catalog, Engine: cfg.Engine, Alive: cfg.Alive}
 	trimmer := retention.New(retention.Config{
 		Catalog: cfg.Catalog, Engine: cfg.Engine, Archive: cfg.Archive, Self: cfg.Self,
-		Alive: cfg.Alive, Every: cfg.RetainEvery, Random: cfg.Random, Logger: cfg.Logger,
+		Alive: cfg.Alive, Every: cfg.RetainEvery, Quotas: quotas, Random: cfg.Random, Logger: cfg.Logger,
 	})
 	archiving := archiver.New(archiver.Config{
 		Catalog: cfg.Catalog, Engine: cfg.Engine, Archive: cfg.Archive, Self: cfg.Self,
@@ -99,9 +102,9 @@ func Start(cfg Config) (*Jobs, error) {
 	})
 
 	ctx, stop := context.WithCancel(context.Background())
-	j := &Jobs{Remote: clusters, stop: stop}
+	j := &Jobs{Remote: clusters, Quotas: quotas, stop: stop}
 	for _, run := range []func(context.Context){
-		mover.NewPlanner(moves).Run, mover.New(moves).Run, recoverer.Run, trimmer.Run, archiving.Run, clusters.Run,
+		mover.NewPlanner(moves).Run, mover.New(moves).Run, recoverer.Run, trimmer.Run, archiving.Run, clusters.Run, quotas.Run,
 		enforcer.Enforcer{Catalog: cfg.Catalog, Random: cfg.Random, Logger: cfg.Logger}.Run,
 	} {
 		j.running.Go(func() { run(ctx) })

@@ -9,11 +9,12 @@
 //	mover      changes the members of streams: drains nodes, replaces lost ones, and balances
 //	recovery   resumes streams that have lost a majority, once an operator has named the survivors
 //	retention  trims streams by age and size
+//	quota      measures what the streams of each role store, for max_stored_bytes
 //	archiver   moves older entries to the archive, and deletes its objects after trims and drops
 //	enforcer   completes the pending changes of independent streams, once their members know of them
 //	remote     finds the nodes of other clusters, to which clients are relayed
 //
-// Every node runs every job, and the jobs never call each other. They are connected by the phase of a stream
+// Every node runs every job, and no job waits for another. They are connected by the phase of a stream
 // (state.Desc.Phase; package catalog/state has the picture): recovery takes a stream from Recovering to Backfilling, and
 // the mover handles all other phases. So a recovery ends like any change of members.
 //

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,7 +59,7 @@ func (c *claim) check() error {
 
 // Append is engine.Claim's, as long as the claim is permitted.
 func (c *claim) Append(ctx context.Context, req engine.AppendRequest, done func(engine.AppendResult)) error {
-	err := c.check()
+	err := cmp.Or(c.check(), c.checkStored(&req))
 	if err == nil {
 		err = c.Claim.Append(ctx, req, done)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -18,7 +17,7 @@ import (
 // claims are the streams that a session has claimed. claim_end.go has how they end.
 type claims struct {
 	catalog  *catalog.Catalog
-	meters   *metrics.Meters
+	meter    *meter
 	waits    *quorumWaits
 	notice   func(severity string, e *pgerror.Error) // the session's
 	hazards  hazard.Guard
@@ -96,7 +95,7 @@ func (cs *claims) stillNamed(ctx context.Context, c *claim) error {
 // the claim has in doubt. Then an error must not say that nothing is in the stream,
 // as those about a lost lease or a lost claim do.
 func (cs *claims) forAppend(ctx context.Context, desc state.Desc, ids bool) (_ *claim, err error) {
-	defer func() { countFailedAppend(cs.meters, err) }()
+	defer func() { countFailedAppend(cs.meter.node, err) }()
 	if c := cs.byStream[desc.ID]; ids && c != nil && c.Valid() == 0 && engine.KindOf(c.Err()) != engine.KindNoStream {
 		if err := cs.waits.decided(ctx, c); err != nil {
 			return nil, err
@@ -117,7 +116,7 @@ func (cs *claims) answered(c *claim, r engine.AppendResult) error {
 		cs.last.Store(c)
 		c.mustReclaim.Store(false)
 	}
-	countAppend(cs.meters, r)
+	countAppend(cs.meter, c.desc().Name, r)
 	return c.note(r.Err)
 }
 

@@ -365,6 +365,7 @@ func (in *copyIn) append(ctx context.Context) error {
 // startGroup starts to append g. Unless it returns an error, it calls done once.
 func (in *copyIn) startGroup(ctx context.Context, g *group, done func(error)) error {
 	s, c := in.session, g.claim
+	s.meter.countGroup(g)
 	if g.shared != nil {
 		return s.shared.start(ctx, g, s.shared.request(g), func(r sequencer.Result) { done(r.Err) })
 	}

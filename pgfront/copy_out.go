@@ -36,6 +36,7 @@ func (p *copyPlan) copyTo(ctx context.Context) error {
 			return err
 		}
 		n++
+		s.meter.cost.Rows++
 		if err := s.out.spill(&s.tx.group); err != nil {
 			return err
 		}

@@ -27,6 +27,7 @@
 //	reply           those of them that wait for an append                   reply.go, reply_results.go
 //	access          the role that it acts as, and what that role may do     access.go, permission.go
 //	auditTrail      its lines in the audit trail                            audit.go
+//	meter           counts its statements, and logs the slow ones           meter.go
 //	transaction     its state and savepoints                                transaction.go
 //	pins            the streams as the transaction has first read them      isolation*.go, snapshot.go
 //	group           the rows that the transaction is going to append        group.go, close_group.go

@@ -14,8 +14,10 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/internal/size"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/replication"
@@ -422,3 +424,12 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 
 // keepDatabaseLogs follows the advice to trim streams.
 const keepDatabaseLogs = "Do not trim a database's log, such as a stream of Replicate: it may have the only snapshot."
+
+// errStoredQuota has the code of a full disk, which programs know how to wait out.
+func errStoredQuota(stream string, excess quota.Excess) error {
+	return pgerror.Newf(pgerrcode.DiskFull, "the owner of stream \"%s\" has reached its quota of stored bytes", quote.Line(stream)).
+		WithDetail("The streams of role \"%s\" take %s, and its max_stored_bytes is %s.",
+			quote.Line(excess.Role), size.Text(excess.Stored), size.Text(excess.Limit)).
+		WithHint("Nothing was appended. TRIM STREAM, DROP STREAM and a lower local_bytes give back space, and a superuser "+
+			"can raise the quota with ALTER ROLE %s SET max_stored_bytes. %s", quote.Name(excess.Role), keepDatabaseLogs)
+}

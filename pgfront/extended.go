@@ -289,6 +289,7 @@ func (s *session) execute(p *portal, most int64) error {
 			return ended(ctx, err)
 		}
 	}
+	s.meter.begin()
 	err := s.executeIn(ctx, p, most)
 	if err != nil {
 		err = ended(ctx, err)
@@ -297,7 +298,9 @@ func (s *session) execute(p *portal, most int64) error {
 		s.tx.pins = nil // it has ended the transaction, and later reads must see its effect
 	}
 	s.audit.statement(p.prepared.audited(), err)
-	s.timeStatement(p, began)
+	took := time.Since(began)
+	s.meter.end(p, took, err)
+	s.timeStatement(p, took)
 	return err
 }
 
@@ -344,6 +347,7 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 	}
 	from := s.out.Len()
 	n, last, err := s.sendRows(ctx, p, most)
+	s.meter.cost.Rows += n
 	if err != nil {
 		return located(stmt, err)
 	}

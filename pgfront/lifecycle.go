@@ -23,6 +23,7 @@ type lifecycle struct {
 	ending   atomic.Bool    // leaving or stopped is set
 	turns    *turn.Taker    // of all statements
 	progress progressSignal // gets the reports of all statements
+	awaited  uint64         // counts the calls of await; the session's goroutine owns it
 
 	mu       sync.Mutex // guards what follows
 	scope    context.Context
@@ -181,6 +182,7 @@ func (l *lifecycle) await() (end func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.awaiting++
+	l.awaited++
 	if l.leaving {
 		l.stopLocked()
 	}

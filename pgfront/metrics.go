@@ -16,18 +16,18 @@ import (
 // This file decides under which labels the work of sessions is counted.
 
 // countAppend counts the outcome of an append that has started.
-func countAppend(m *metrics.Meters, r engine.AppendResult) {
+func countAppend(m *meter, stream string, r engine.AppendResult) {
 	if r.Err == nil {
-		m.Appended(int(r.Last-r.First+1), r.Bytes, r.Took)
+		m.appended(stream, int(r.Last-r.First+1), r.Bytes, r.Took)
 	} else {
-		countFailedAppend(m, r.Err)
+		countFailedAppend(m.node, r.Err)
 	}
 }
 
 // countSharedAppend is countAppend for a shared stream. Rows that ON CONFLICT has skipped do not count.
-func countSharedAppend(m *metrics.Meters, req sequencer.Request, r sequencer.Result, took time.Duration) {
+func countSharedAppend(m *meter, req sequencer.Request, r sequencer.Result, took time.Duration) {
 	if r.Err != nil || req.DryRun {
-		countFailedAppend(m, r.Err)
+		countFailedAppend(m.node, r.Err)
 		return
 	}
 	entries, bytes := 0, 0
@@ -36,7 +36,7 @@ func countSharedAppend(m *metrics.Meters, req sequencer.Request, r sequencer.Res
 			entries, bytes = entries+1, bytes+len(row)
 		}
 	}
-	m.Appended(entries, bytes, took)
+	m.appended(req.Name, entries, bytes, took)
 }
 
 // countFailedAppend counts an append that has ended with err, unless that is nil or a cancellation.
@@ -118,9 +118,9 @@ func endOfClaim(c *claim, revoked error) metrics.ClaimEnd {
 }
 
 // timeStatement records how long a portal has run. One that follows a stream runs as long as its client likes.
-func (s *session) timeStatement(p *portal, began time.Time) {
+func (s *session) timeStatement(p *portal, took time.Duration) {
 	if !s.followed && s.followers == 0 {
-		s.server.cfg.Metrics.Ran(kindForMetrics(p.prepared), time.Since(began))
+		s.server.cfg.Metrics.Ran(kindForMetrics(p.prepared), took)
 	}
 	s.followed = false
 }

@@ -144,6 +144,7 @@ func (s *Server) watchCatalog(stop <-chan struct{}) {
 		changed, drained := s.rightsNow.set(now), s.isDrained()
 		if changed {
 			s.shares.forgetDropped(now)
+			s.cluster.Usage.Local.ForgetDropped(now)
 			for _, session := range s.sessionsNow() {
 				if _, exists := now.ByOID(session.access.signedIn); !exists {
 					session.life.expel(errRoleGone)

@@ -34,6 +34,8 @@ type portal struct {
 	declared sql.Statement // the DECLARE, if it was one
 	role     rights.OID    // that runs it
 	kept     memory.Charge
+
+	suspended *call // nil unless Execute has left rows for later
 }
 
 // newPortal returns a portal for Bind, which has closed the unnamed one.
@@ -59,6 +61,10 @@ func (p *portal) count(s *session, message int) error {
 // close frees what the portal keeps.
 func (p *portal) close() {
 	p.kept.Release()
+	if p.suspended != nil {
+		p.suspended.record()
+		p.suspended = nil
+	}
 	if p.result != nil && p.result.rows != nil {
 		_ = p.result.rows.Close() // an error of the rows was returned by Err before
 	}

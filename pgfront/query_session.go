@@ -78,3 +78,17 @@ func (q *querySession) PreparedStatements() []pgcatalog.PreparedStatement {
 
 // Channels lists what the session listens to.
 func (q *querySession) Channels() []string { return q.session.channels.names() }
+
+// ResetStatements is pg_stat_statements_reset.
+func (q *querySession) ResetStatements(role, database query.OID, queryID int64) error {
+	actor, err := q.session.access.actor()
+	switch {
+	case err != nil:
+		return err
+	case !actor.Super():
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for function pg_stat_statements_reset")
+	case database == 0 || database == pgcatalog.DatabaseOID:
+		q.session.server.cluster.Usage.Local.Reset(rights.OID(role), uint64(queryID))
+	}
+	return nil
+}

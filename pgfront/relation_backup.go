@@ -10,7 +10,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -72,7 +71,7 @@ func (r *streamRelation) Backup(first, format int64, local bool) relation.Relati
 func (r *backupRelation) Desc() *relation.Desc { return backupDesc }
 
 func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relation.Rows, error) {
-	rows := &backupRows{meters: r.stream.session.server.cfg.Metrics}
+	rows := &backupRows{meter: &r.stream.session.meter}
 	err := r.stream.named(ctx, func(s *streamRelation) error {
 		if s.desc.Schema != nil && r.format < backupFormatColumns {
 			return errOldBackupFormat(s.desc.Name)
@@ -110,7 +109,7 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 }
 
 type backupRows struct {
-	meters  *metrics.Meters
+	meter   *meter
 	permit  permit
 	err     error
 	scan    engine.Scanner
@@ -134,7 +133,7 @@ func (b *backupRows) Next(ctx context.Context) bool {
 	e := b.scan.Entry()
 	b.show(e)
 	b.ahead = b.scan.Ahead()
-	b.meters.Read(e, b.ahead)
+	b.meter.readPage(e, b.ahead)
 	return true
 }
 

@@ -111,6 +111,11 @@ func (r *resolver) systemRelations() []relation.Relation {
 
 // Relation is relation.Resolver's.
 func (r *resolver) Relation(schema, name string) (relation.Relation, bool) {
+	if schema == schemaPublic && system.IsAlsoPublic(name) {
+		if _, isStream := r.find(name); !isStream {
+			schema = schemaWalle
+		}
+	}
 	switch schema {
 	case schemaPublic:
 		if desc, ok := r.lookup(name); ok {

@@ -17,12 +17,14 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/hazard"
@@ -38,11 +40,12 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Config is what a server is made of. Catalog, Remote, Engine, Archive, Peers, Node and Version are
+// Config is what a server is made of. Catalog, Remote, Quotas, Engine, Archive, Peers, Node and Version are
 // required.
 type Config struct {
 	Catalog *catalog.Catalog
 	Remote  *remote.Clusters
+	Quotas  *quota.Keeper
 	Engine  *engine.Engine
 	Archive *archive.Service
 	Keys    *keys.Index // nil: look-ups by key scan
@@ -65,6 +68,8 @@ type Config struct {
 	Metrics *metrics.Meters // nil: the server has its own
 
 	Audit bool // writes the audit trail to Logger
+	// SlowStatement is the default of log_min_duration_statement; 0 logs nothing.
+	SlowStatement time.Duration
 
 	DataDirectory string // as SHOW says it
 	Address       string // where clients connect, as SHOW port says it
@@ -85,8 +90,8 @@ type Config struct {
 }
 
 func (c *Config) complete() error {
-	if c.Catalog == nil || c.Remote == nil || c.Engine == nil || c.Archive == nil || c.Peers == nil || c.Node == "" || c.Version == "" {
-		return errors.New("pgfront: Catalog, Remote, Engine, Peers, Node and Version are required")
+	if c.Catalog == nil || c.Remote == nil || c.Quotas == nil || c.Engine == nil || c.Archive == nil || c.Peers == nil || c.Node == "" || c.Version == "" {
+		return errors.New("pgfront: Catalog, Remote, Quotas, Engine, Peers, Node and Version are required")
 	}
 	if c.Database == "" {
 		c.Database = "walle"
@@ -149,6 +154,8 @@ type Server struct {
 	pauses    pauses
 	hazards   *hazard.Recorder
 
+	slowAppends chan struct{} // see meter.appended
+
 	running sync.WaitGroup // connections
 	drained chan struct{}  // closed once the server stops and has no session
 
@@ -176,17 +183,20 @@ func New(c Config) (*Server, error) {
 		sessions:  make(map[int32]*session), conns: make(map[net.Conn]struct{}), drained: make(chan struct{}),
 	}
 	s.cluster = &cluster.View{
-		Catalog: c.Catalog, Remote: c.Remote, Engine: c.Engine, Archive: c.Archive,
+		Catalog: c.Catalog, Remote: c.Remote, Quotas: c.Quotas, Engine: c.Engine, Archive: c.Archive,
 		Node: c.Node, Database: c.Database, Alive: c.Alive,
 	}
 	s.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
+	s.cluster.Usage = &usage.Cluster{Self: c.Node, Local: usage.NewLedger(), Peers: c.Peers}
 	s.cluster.Health = health.NewChecker(health.Config{
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
 		FoundsAlone: c.FoundsAlone, Archive: &c.Archive.Findings, Queues: s.cluster.Dispatch,
+		Quotas: c.Quotas, Load: health.Load{Demands: s.turns.Demands, Totals: s.cluster.Usage.Local.Totals},
 	})
 	s.hazards = hazard.NewRecorder(c.Metrics, &s.cluster.Health.Hazards)
 	s.cluster.History = &metrics.History{Node: c.Node, Peers: c.Peers}
+	s.slowAppends = make(chan struct{}, maxSlowAppends)
 	s.kinds = newStatementTable()
 	s.logins = login.NewAuthenticator(login.Config{
 		Catalog: loginCatalog{c.Catalog}, Database: c.Database,
@@ -203,7 +213,8 @@ func New(c Config) (*Server, error) {
 	s.workers = parallel.NewPool(s.memory)
 	s.budget = newMessageBudget(c.MessageMemory, s.memory)
 	s.settings = settings.NewTable(settings.Node{Name: c.Node, Version: c.Version, DataDirectory: c.DataDirectory,
-		Address: c.Address, TLS: c.Certificates != nil, MaxConnections: c.MaxConnections, Reserved: c.Reserved})
+		Address: c.Address, TLS: c.Certificates != nil, MaxConnections: c.MaxConnections, Reserved: c.Reserved,
+		SlowStatement: c.SlowStatement})
 	return s, nil
 }
 

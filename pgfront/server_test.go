@@ -18,7 +18,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control"
-	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/keys"
@@ -98,7 +97,7 @@ func (s *served) open(node *enginetest.Node, founders []state.Node) {
 		t.Fatal(err)
 	}
 	t.Cleanup(jobs.Close)
-	s.listen(c, jobs.Remote, service, node)
+	s.listen(c, jobs, service, node)
 }
 
 func (s *served) openArchive(c *catalog.Catalog, node *enginetest.Node) *archive.Service {
@@ -113,9 +112,9 @@ func (s *served) openArchive(c *catalog.Catalog, node *enginetest.Node) *archive
 	return service
 }
 
-func (s *served) listen(c *catalog.Catalog, clusters *remote.Clusters, service *archive.Service, node *enginetest.Node) {
+func (s *served) listen(c *catalog.Catalog, jobs *control.Jobs, service *archive.Service, node *enginetest.Node) {
 	t := s.t
-	config := pgfront.Config{Catalog: c, Remote: clusters, Engine: node.Engine, Peers: node.Net, Node: node.Peer.Name, Version: "test", MaxConnections: 20, ReleaseTimeout: time.Second}
+	config := pgfront.Config{Catalog: c, Remote: jobs.Remote, Quotas: jobs.Quotas, Engine: node.Engine, Peers: node.Net, Node: node.Peer.Name, Version: "test", MaxConnections: 20, ReleaseTimeout: time.Second}
 	if os.Getenv("WALLE_TEST_LOG") != "" {
 		config.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
@@ -138,6 +137,7 @@ func (s *served) listen(c *catalog.Catalog, clusters *remote.Clusters, service *
 		t.Fatal(err)
 	}
 	front.Activity().Register(node.Calls)
+	front.Cluster().Usage.Register(node.Calls)
 	l, err := s.newListener()
 	if err != nil {
 		t.Fatal(err)

@@ -39,6 +39,7 @@ type session struct {
 	since          time.Time
 	access         access
 	audit          auditTrail
+	meter          meter
 	hazards        hazard.Guard
 	released       releasedClient
 
@@ -136,6 +137,8 @@ func (s *Server) makeSession(c *login.Client) *session {
 		life: lifecycle{conn: c.Conn},
 	}
 	session.out = output{server: s, settings: &session.settings, encoding: &session.encoding}
+	role := s.cluster.Usage.Local.Role(c.Role)
+	session.meter = meter{session: session, node: s.cfg.Metrics, role: role, acting: role}
 	session.watch.session, session.ending = session, session.end
 	session.hazards = hazard.Guard{Recorder: s.hazards, Session: hazardSession{session}}
 	session.shared.session, session.overlapped.session, session.plans.session = session, session, session
@@ -168,7 +171,7 @@ func (s *session) open() {
 	s.out.box, s.out.account = outbox.New(s.conn, limit), s.account
 	s.waits = quorumWaits{settings: &s.settings, box: s.out.box}
 	s.claims = claims{
-		catalog: s.server.cfg.Catalog, meters: s.server.cfg.Metrics, waits: &s.waits, notice: s.out.notice,
+		catalog: s.server.cfg.Catalog, meter: &s.meter, waits: &s.waits, notice: s.out.notice,
 		hazards: s.hazards, byStream: make(map[replication.StreamID]*claim),
 	}
 }

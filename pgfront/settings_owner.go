@@ -39,6 +39,7 @@ func (s settingsOwner) SettingsChanged() {
 	s.shared.setWriter(s.settings.Get("shared_writer"))
 	s.conn.Tune(s.settings.Keepalive())
 	s.life.setApplication(s.settings.Get("application_name"))
+	s.meter.slow.Store(int64(s.settings.Slow))
 }
 
 // CheckRole returns an error if SET ROLE must not change to a role.

@@ -148,6 +148,8 @@ func (s *session) changeSlot(function, slot string, change func() error) error {
 	return s.audit.slot(function, slot, err)
 }
 
+func (s slotsSession) CountRead(bytes int) { s.meter.read(bytes) }
+
 func (s *session) mayChangeSlots() error {
 	if s.settings.ReadOnly() {
 		return pgerror.Newf(pgerrcode.ReadOnlySQLTransaction, "cannot use a replication slot in a read-only transaction")

@@ -67,7 +67,8 @@ func (r *streamRows) Pass(part relation.Part) {
 	p := part.(*streamPart)
 	rest, _ := r.unread()
 	rest.Skip(p.count)
-	r.meters.ReadInParallel(p.bytes)
+	r.meter.read(p.bytes)
+	r.meter.node.ReadInParallel(p.bytes)
 }
 
 // streamPart implements relation.Part.

@@ -6,7 +6,6 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -17,7 +16,7 @@ import (
 // streamRows are the rows of a scan, with rows in memory before and after them.
 type streamRows struct {
 	scan          engine.Scanner
-	meters        *metrics.Meters
+	meter         *meter
 	before, after [][]query.Value
 	stream        *streamRelation
 	permit        permit      // to read the stream; it is checked for each page
@@ -42,7 +41,7 @@ const fewestBatched = 32
 // newRows returns the rows for the entries of a scan, with the columns that spec asks for.
 func (r *streamRelation) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRows {
 	rows := &streamRows{scan: scan, stream: r, permit: r.permit(), own: make([]query.Value, len(r.rel.Columns))}
-	rows.meters, rows.readers = r.session.server.cfg.Metrics, r.session.claims.beginScan(&r.desc, spec)
+	rows.meter, rows.readers = &r.session.meter, r.session.claims.beginScan(&r.desc, spec)
 	rows.entryDecoder = r.newEntryDecoder(spec.Columns, spec.Prefilters)
 	rows.single = rows.readers != nil || spec.Follow || (spec.Limit > 0 && spec.Limit < fewestBatched)
 	return rows
@@ -136,7 +135,7 @@ func (r *streamRows) nextPage(ctx context.Context) bool {
 		r.row, r.begun = r.own, true
 		e := r.scan.Entry()
 		r.ahead, r.at = r.scan.Ahead(), 0
-		r.meters.Read(e, r.ahead)
+		r.meter.readPage(e, r.ahead)
 		if r.readers != nil {
 			r.readers.passed(e.ID)
 		}

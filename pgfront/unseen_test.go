@@ -89,7 +89,7 @@ func TestUnseenInCatalogs(t *testing.T) {
 				}
 			}
 		}
-		if seen != 7 { // definitions, streams, replicas, writers, sessions, cluster_sessions, survival
+		if seen != 9 { // definitions, streams, replicas, writers, sessions, cluster_sessions, survival, and the two of statements
 			t.Errorf("pg_monitor sees the stream in %d relations of schema walle", seen)
 		}
 	})

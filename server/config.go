@@ -36,6 +36,7 @@ type Config struct {
 	AcceptInsecure bool          // with Certs, also accepts clients and nodes without TLS
 	Password       string        // file with the first password of the role walle; "" for none
 	Audit          bool          // writes the audit trail to the log
+	SlowStatement  time.Duration // the default of log_min_duration_statement; 0 logs nothing
 	Bare           bool          // none of --node, --data and --cluster was given
 	Insecure       bool          // allows other addresses than loopback
 	Scrub          float64       // MiB that the scrub reads in a second; 0 turns it off

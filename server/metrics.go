@@ -61,7 +61,7 @@ func (s *server) metrics() *prometheus.Registry {
 	}
 	s.scrubMetrics(r)
 	r.MustRegister(metrics.Collector(s.collectNode), metrics.Collector(s.collectPeers), s.streamMetrics())
-	r.MustRegister(s.clock.metrics(), metrics.Collector(s.collectArchive))
+	r.MustRegister(s.clock.metrics(), metrics.Collector(s.collectArchive), s.roleMetrics())
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }

@@ -48,6 +48,7 @@ func (s *server) serveSQL(context.Context) error {
 	front, err := pgfront.New(pgfront.Config{
 		Catalog: s.catalog, Remote: s.jobs.Remote, Engine: s.engine, Keys: s.keys, Sequencer: s.sequencer, Peers: s.net,
 		Archive: s.archive, Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
+		Quotas: s.jobs.Quotas, SlowStatement: s.cfg.SlowStatement,
 		Certificates: s.certificates(), Audit: s.cfg.Audit, AcceptInsecure: s.cfg.AcceptInsecure,
 		MaxConnections: s.files.connections, Reserved: reservedConnections,
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: s.memory.Queries, Alive: s.reaches, Temp: temp,
@@ -59,6 +60,7 @@ func (s *server) serveSQL(context.Context) error {
 	s.sql.front = front
 	front.Activity().Register(&s.calls)
 	front.Cluster().Health.Register(&s.calls)
+	front.Cluster().Usage.Register(&s.calls)
 	s.calls.Handle(rpc.Metrics, front.Cluster().History.ServeCall)
 	s.sql.running.Go(func() {
 		if err := front.Serve(s.sql.listener); err != nil {

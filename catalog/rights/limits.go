@@ -25,6 +25,8 @@ const (
 	MaxStreams = "max_streams"
 	// QueryMemory is how much memory the role's sessions may keep on each node.
 	QueryMemory = "query_memory"
+	// MaxStoredBytes is how much the role's streams may store. The value is a whole number with one of PostgreSQL's units.
+	MaxStoredBytes = "max_stored_bytes"
 )
 
 // Setting returns the value that ALTER ROLE … SET has given to a parameter.
@@ -52,6 +54,20 @@ func (r *Role) MaxStreams() int {
 		return NoLimit
 	}
 	return max(n, NoLimit)
+}
+
+// MaxStoredBytes returns how many bytes the role's streams may store, or NoLimit.
+func (r *Role) MaxStoredBytes() int64 {
+	value, set := r.Setting(MaxStoredBytes)
+	if !set {
+		return NoLimit
+	}
+	digits := strings.TrimRight(value, "kMGTB")
+	n, err := strconv.ParseInt(digits, 10, 64)
+	if err != nil || n < 0 {
+		return NoLimit
+	}
+	return n << (10 * (1 + slices.Index([]string{"kB", "MB", "GB", "TB"}, value[len(digits):])))
 }
 
 func (r *Role) settingsSize() (bytes int) {

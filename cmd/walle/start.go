@@ -76,6 +76,7 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 	f.StringVar(&cfg.Certs, "certs", "", "`directory` with the certificates of walle cert: clients and other nodes need TLS and a certificate (default: no TLS)")
 	f.BoolVar(&cfg.AcceptInsecure, "accept-insecure", false, "with --certs, also accept clients and nodes without TLS, while a cluster changes to it")
 	f.StringVar(&cfg.Password, "password-file", "", "`file` with the password that the role walle gets if it has none")
+	f.DurationVar(&cfg.SlowStatement, "log-slow", 0, "log statements and appends that take this long: the default of log_min_duration_statement")
 	f.BoolVar(&cfg.Audit, "audit", false, "log who logs in or is refused, and who changes streams, roles and rights (default: with --certs)")
 	f.BoolVar(&cfg.Insecure, "insecure", false, "allow addresses other than loopback without authentication")
 	f.Var(&cfg.MinFree, "min-free", "stop accepting entries when less than this `size` is free on the disk, such as 512MiB (default: an eighth of the disk, at most 1GiB)")

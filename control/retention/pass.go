@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/timetable"
 	"github.com/walle-log/walle/replication"
 )
@@ -93,4 +94,27 @@ func (t *Trimmer) nextPass(ctx context.Context, last pass) pass {
 func (t *Trimmer) isFirstLive(d state.Desc) bool {
 	members := d.Config.Nodes()
 	return !slices.ContainsFunc(members[:slices.Index(members, t.cfg.Self)], t.cfg.Alive)
+}
+
+// runRelief trims the streams of roles that have reached their max_stored_bytes, as often as those on a low disk, until
+// ctx ends. A pass would not do: it spreads the streams of all roles over minutes.
+func (t *Trimmer) runRelief(ctx context.Context) {
+	for took := time.Duration(0); ctx.Err() == nil; {
+		backoff.Sleep(ctx, max(t.cfg.Every/64, 10*took))
+		began := time.Now()
+		t.relieve(ctx)
+		took = time.Since(began)
+	}
+}
+
+func (t *Trimmer) relieve(ctx context.Context) {
+	reached := t.cfg.Quotas.Reached()
+	if len(reached) == 0 {
+		return
+	}
+	for d := range t.cfg.Catalog.Snapshot().Held(t.cfg.Self) {
+		if _, full := reached[d.Access.Owner]; full && d.Retention != (state.Retention{}) && t.isFirstLive(d) {
+			t.trimOrLog(ctx, d)
+		}
+	}
 }

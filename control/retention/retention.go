@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/timetable"
 	"github.com/walle-log/walle/replication"
@@ -20,6 +21,7 @@ type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
 	Archive *archive.Service
+	Quotas  *quota.Keeper
 	Self    replication.NodeID
 	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
 	Every   time.Duration                 // between two passes
@@ -43,6 +45,7 @@ func (t *Trimmer) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() { t.runPasses(ctx) })
 	running.Go(func() { t.trimLimited(ctx) })
+	running.Go(func() { t.runRelief(ctx) })
 	running.Wait()
 }
 

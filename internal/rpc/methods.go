@@ -89,6 +89,8 @@ const (
 	Metrics = "metrics" // → JSON
 	// Sessions lists or signals a node's sessions.
 	Sessions = "sessions" // JSON → JSON
+	// Usage asks what roles and statements have used of a node. Release 0.6 answers with an error.
+	Usage = "usage" // JSON → JSON
 )
 
 const (
@@ -113,7 +115,7 @@ var requests = map[string]sizes{
 
 	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
 	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveLacks: anySize, ArchiveOwned: anySize, ArchiveAcquired: anySize,
-	Keys: anySize, KeysOrIDs: anySize, Health: anySize, Metrics: anySize, Sessions: anySize,
+	Keys: anySize, KeysOrIDs: anySize, Health: anySize, Metrics: anySize, Sessions: anySize, Usage: anySize,
 }
 
 // sizes are the multiples of unit from min to max, in bytes.

@@ -5,7 +5,8 @@
 // replicas of each stream (copies.go), and puts the result into words (findings.go). It needs no majority and no fresh
 // catalog, and waits about a second at most, so it works best when the cluster works worst. What takes longer to
 // find, such as lost consumers, each node looks for in the background (watch.go), and adds to its report. Work that does
-// not advance is a finding whatever its cause (progress.go).
+// not advance is a finding whatever its cause (progress.go). A node that is overloaded (load.go) may answer late, and does
+// not count as hung (late.go).
 //
 // Start at Checker.Check.
 package health
@@ -19,6 +20,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/certs"
+	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -28,7 +30,9 @@ type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
 	Archive *archive.Findings
-	Queues  Queues // may be nil
+	Queues  Queues        // may be nil
+	Quotas  *quota.Keeper // may be nil
+	Load    Load
 	Peers   catalog.Peers
 	Node    string                        // this node's name
 	Alive   func(replication.NodeID) bool // whether a node is this one, or connected to it
@@ -52,6 +56,8 @@ type Checker struct {
 	cfg     Config
 	started time.Time
 	moves   moveWatch
+	load    loadWatch
+	late    lateNodes
 
 	chores   atomic.Pointer[chores] // the result of Watch
 	polled   atomic.Pointer[survey] // the result of Poll
@@ -59,7 +65,10 @@ type Checker struct {
 }
 
 // NewChecker returns the checker of a node that has just started.
-func NewChecker(cfg Config) *Checker { return &Checker{cfg: cfg, started: time.Now()} }
+func NewChecker(cfg Config) *Checker {
+	return &Checker{cfg: cfg, started: time.Now(), load: loadWatch{Load: cfg.Load},
+		late: lateNodes{missed: make(chan replication.NodeID, 64)}}
+}
 
 // Viewer says what the findings may reveal. The verdict is the same for all viewers.
 type Viewer struct {

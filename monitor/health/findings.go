@@ -30,6 +30,7 @@ const (
 	StreamsUnavailable Problem = "streams_unavailable"
 	NodeDown           Problem = "node_down"
 	NodeHung           Problem = "node_hung"
+	NodeOverloaded     Problem = "node_overloaded"
 	NodeStarting       Problem = "node_starting"
 	LinkDown           Problem = "link_down"
 	DiskHung           Problem = "disk_hung"
@@ -44,6 +45,7 @@ const (
 	CertificateExpired Problem = "certificate_expired"
 	CertificateExpires Problem = "certificate_expires"
 	SessionsNearLimit  Problem = "sessions_near_limit"
+	QuotaReached       Problem = "quota_reached"
 	FoundsAlone        Problem = "founds_alone"
 	VersionsDiffer     Problem = "versions_differ"
 	VersionHeld        Problem = "version_held"
@@ -105,7 +107,7 @@ type diagnosis struct {
 func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d := &diagnosis{survey: s, copies: copies, viewer: viewer}
 	d.availability()
-	for _, step := range []func(*nodeState){d.nodeFault, d.links, d.nodeCopies, d.nodeUpkeep} {
+	for _, step := range []func(*nodeState){d.nodeFault, d.nodeLoad, d.links, d.nodeCopies, d.nodeUpkeep} {
 		for _, n := range s.nodes {
 			step(n)
 		}
@@ -120,6 +122,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.labels()
 	d.heldVersion()
 	d.hazards()
+	d.quotas()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })
 	if len(d.findings) == 0 || d.findings[0].Status == Well {
 		return append([]Finding{d.allWell()}, d.findings...)

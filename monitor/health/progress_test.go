@@ -7,16 +7,19 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/catalogtest"
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -25,6 +28,7 @@ type scene struct {
 	*catalogtest.Cluster
 	checkers [5]*Checker
 	queues   [5]stuckQueue
+	waiting  [5]atomic.Int64 // statements of the first superuser that wait for a turn
 	stream   state.Desc
 	clients  sync.WaitGroup
 }
@@ -47,7 +51,10 @@ func runScene(t *testing.T, test func(*scene)) {
 func (s *scene) watch(i int) {
 	n := s.Nodes[i]
 	c := NewChecker(Config{Catalog: s.Catalogs[i], Engine: n.Engine, Archive: new(archive.Findings), Peers: n.Net,
-		Node: n.Peer.Name, Alive: s.Alive(i), Sessions: func() int64 { return 0 }, Queues: &s.queues[i]})
+		Node: n.Peer.Name, Alive: s.Alive(i), Sessions: func() int64 { return 0 }, Queues: &s.queues[i],
+		Load: Load{Demands: func() []turn.Demand {
+			return []turn.Demand{{Role: turn.Role(rights.Bootstrap), Waiting: int(s.waiting[i].Load())}}
+		}}})
 	c.Register(n.Calls)
 	s.checkers[i] = c
 	s.clients.Go(func() { c.Watch(s.Ctx) })

@@ -45,7 +45,8 @@ type report struct {
 	CertificateLeft         *time.Duration
 	FoundsAlone             bool // see Config
 
-	Hazards []Hazard `json:",omitempty"`
+	Overload *overload `json:",omitempty"`
+	Hazards  []Hazard  `json:",omitempty"`
 
 	Stalls stalls                                     `json:",omitempty"`
 	Gaps   map[replication.StreamID][]replication.Gap `json:",omitempty"` // with Replicas: see settledGaps
@@ -88,7 +89,7 @@ func (c *Checker) describe() report {
 		Started: c.started, Syncs: e.Status.SyncTimes(), Space: e.Status.SpaceHere(), damageReport: damageOf(e.Scrubber.Totals()),
 		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone,
 		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second), Archive: reportArchive(c.cfg.Archive.List(), now),
-		Blocked: e.Blocked.List(), Stalls: c.stalls(),
+		Blocked: e.Blocked.List(), Stalls: c.stalls(), Overload: c.load.found.Load(),
 	}
 	select {
 	case <-c.cfg.Catalog.CaughtUp():

@@ -9,7 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
@@ -36,6 +38,7 @@ type survey struct {
 	byID     map[replication.NodeID]*nodeState
 	// commits has the highest commit of each stream that a member has reported at first.
 	commits map[replication.StreamID]replication.EntryID
+	reached map[rights.OID]quota.Excess // as this node has measured
 }
 
 // nodeState is what is known of one node.
@@ -43,6 +46,7 @@ type nodeState struct {
 	state.Node
 	absence  Problem // NodeDown, NodeHung or NodeStarting if it has given no report
 	older    bool    // it answers, but its release has no reports
+	late     bool    // it is overloaded and has not answered in time, so report is an earlier one
 	report   report
 	replicas holdings // nil if it was not asked for them; then they count as complete
 }
@@ -63,6 +67,9 @@ func (c *Checker) survey(ctx context.Context, snapshot *state.Snapshot, req requ
 	ctx, cancel := context.WithTimeout(ctx, askTimeout+time.Duration(snapshot.Len())*askPerStream)
 	defer cancel()
 	s := newSurvey(snapshot)
+	if c.cfg.Quotas != nil {
+		s.reached = c.cfg.Quotas.Reached()
+	}
 	var asking sync.WaitGroup
 	for _, n := range s.nodes {
 		asking.Go(func() {
@@ -70,7 +77,14 @@ func (c *Checker) survey(ctx context.Context, snapshot *state.Snapshot, req requ
 			n.report, err = c.ask(ctx, n, req)
 			_, n.older = errors.AsType[*grpcnet.Error](err)
 			n.absence = c.absenceOf(ctx, n, err)
-			if req.Replicas && n.absence == "" {
+			if err == nil {
+				c.late.note(n.ID, n.report)
+			} else if n.absence == NodeHung {
+				n.report, n.late = c.late.maybeStandIn(n.ID)
+			}
+			if n.late {
+				n.absence = ""
+			} else if req.Replicas && n.absence == "" {
 				n.replicas, n.report.Replicas = n.report.Replicas, nil
 				if n.older {
 					n.replicas = c.cfg.Engine.Status.HoldingsOn(ctx, n.ID, s.streamsOn(n.ID))
@@ -153,7 +167,7 @@ func (s *survey) compare() map[*nodeState]holdings {
 		s.commits[d.ID] = commit
 		for _, id := range members {
 			n := s.byID[id]
-			if n == nil || n.fault() != "" && n.fault() != DiskSlow {
+			if n == nil || n.late || n.fault() != "" && n.fault() != DiskSlow {
 				continue
 			}
 			if h, ok := n.replicas[d.ID]; !ok || h.Commit < commit && !h.Damaged {
@@ -174,7 +188,7 @@ func (n *nodeState) fault() Problem { return cmp.Or(n.absence, n.report.disk()) 
 func (s *survey) calmSince(earlier *survey) bool {
 	return !slices.ContainsFunc(s.nodes, func(n *nodeState) bool {
 		before := earlier.byID[n.ID]
-		return n.fault() != "" || slices.ContainsFunc(n.report.Unconnected, s.has) ||
+		return n.fault() != "" || n.late || slices.ContainsFunc(n.report.Unconnected, s.has) ||
 			before == nil || !before.report.Started.Equal(n.report.Started)
 	})
 }

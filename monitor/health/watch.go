@@ -30,12 +30,14 @@ const (
 	watchPerStream = 200 * time.Microsecond
 )
 
-// Watch looks for chores until ctx ends. The node runs it once.
+// Watch looks for chores and overload until ctx ends. The node runs it once.
 func (c *Checker) Watch(ctx context.Context) {
-	var queues sync.WaitGroup
-	defer queues.Wait()
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { c.load.run(ctx) })
+	running.Go(func() { c.late.run(ctx, c.cfg.Peers) })
 	if c.cfg.Queues != nil {
-		queues.Go(func() { c.cfg.Queues.Watch(ctx) })
+		running.Go(func() { c.cfg.Queues.Watch(ctx) })
 	}
 	consumers := consumerWatch{cfg: c.cfg}
 	for ctx.Err() == nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/replication"
 )
 
 // Meters are the counters and histograms of one node. Any goroutine may use them.
@@ -117,20 +116,11 @@ func (m *Meters) Appended(entries, bytes int, took time.Duration) {
 // AppendFailed records an append that is not known to be committed.
 func (m *Meters) AppendFailed(outcome AppendOutcome) { m.appends[outcome].Add(1) }
 
-// Read records a page of entries that a session has read.
-func (m *Meters) Read(first *replication.Entry, rest []replication.Entry) {
-	bytes := len(first.Data)
-	for i := range rest {
-		bytes += len(rest[i].Data)
-	}
-	m.read.Add(uint64(bytes))
-}
+// Read records the data of entries that a session has read.
+func (m *Meters) Read(bytes int) { m.read.Add(uint64(bytes)) }
 
-// ReadInParallel records the data of entries that a parallel scan has read.
-func (m *Meters) ReadInParallel(bytes int) {
-	m.read.Add(uint64(bytes))
-	m.readInParallel.Add(uint64(bytes))
-}
+// ReadInParallel records that a parallel scan has read some of those bytes.
+func (m *Meters) ReadInParallel(bytes int) { m.readInParallel.Add(uint64(bytes)) }
 
 // Synced records a sync of the disk.
 func (m *Meters) Synced(took time.Duration) { m.syncTime.Observe(took.Seconds()) }

@@ -14,10 +14,12 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -30,6 +32,8 @@ type View struct {
 	Dispatch *dispatch.Service
 	Health   *health.Checker
 	History  *metrics.History
+	Usage    *usage.Cluster
+	Quotas   *quota.Keeper
 	Node     string // this node's name
 	Database string // the cluster's name to clients
 	// Alive reports whether a node is this one or connected to it.

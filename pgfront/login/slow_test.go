@@ -33,6 +33,7 @@ func (c slowConn) Write(p []byte) (int, error) {
 // smallNode has so few slots that a single pending login crowds it. It runs in a synctest bubble.
 type smallNode struct {
 	auth    *login.Authenticator
+	certs   *certs.Set
 	running sync.WaitGroup
 }
 
@@ -42,13 +43,13 @@ func newSmallNode(t *testing.T) *smallNode {
 	catalog.AddRole(t, "payments", "secret", rights.RoleOptions{Set: rights.Login})
 	config := logintest.Config(catalog)
 	config.Certificates, config.MaxConnections, config.Reserved, config.Timeout = ca.Open("n1"), 8, 0, time.Minute
-	n := &smallNode{auth: login.NewAuthenticator(config)}
+	n := &smallNode{auth: login.NewAuthenticator(config), certs: config.Certificates.Current()}
 	t.Cleanup(n.running.Wait)
 	return n
 }
 
 func (n *smallNode) logIn(role string, roundTrip time.Duration) error {
-	config, err := pgconn.ParseConfig("postgres://" + role + ":secret@127.0.0.1/walle?sslmode=require")
+	config, err := pgconn.ParseConfig("postgres://" + role + ":secret@127.0.0.1/walle?sslmode=disable")
 	if err != nil {
 		return err
 	}
@@ -61,7 +62,9 @@ func (n *smallNode) logIn(role string, roundTrip time.Duration) error {
 				logintest.Echo(c)
 			}
 		})
-		return slowConn{near, roundTrip}, nil
+		// The handshake of pgx would wait on a mutex, which stops the clock of a bubble.
+		conn := socket.New(slowConn{near, roundTrip})
+		return conn, login.RequestTLS(conn, n.certs)
 	}
 	conn, err := pgconn.ConnectConfig(context.Background(), config)
 	if err == nil {

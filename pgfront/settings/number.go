@@ -91,7 +91,7 @@ func (d *definition) parseNumber(text string) (string, error) {
 	}
 	if d.kind == settingInteger {
 		n = math.RoundToEven(n)
-		if n > math.MaxInt32 || n < math.MinInt32 {
+		if n > max(d.max, math.MaxInt32) || n < math.MinInt32 {
 			return "", d.invalid(text, "Value exceeds integer range.")
 		}
 	}

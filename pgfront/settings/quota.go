@@ -16,7 +16,10 @@ func quotaSettings() []*definition {
 		return &definition{name: name, value: "-1", context: "superuser", kind: settingInteger, unit: unit, min: -1, max: math.MaxInt32,
 			quota: true, works: true, unlisted: true, text: text}
 	}
+	stored := quota(rights.MaxStoredBytes, "B", "How much the role's streams may store before appends to them fail; -1 is no limit.")
+	stored.max = 1 << 53 // the largest that a float64 holds exactly
 	return []*definition{
+		stored,
 		quota(rights.MaxStreams, "", "How many streams the role may own; -1 is no limit."),
 		quota(rights.QueryMemory, "kB", "How much memory the role's sessions may keep on each node; -1 is no limit."),
 	}

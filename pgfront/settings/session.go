@@ -21,8 +21,9 @@ import (
 // Session holds the settings of one session. They change through set, reset and change only: so a rollback finds
 // the values from before, and the session goes by the new ones at once. The session's goroutine owns it.
 type Session struct {
-	Timeouts Timeouts // to read only
-	Strict   bool     // to read only
+	Timeouts Timeouts      // to read only
+	Strict   bool          // to read only
+	Slow     time.Duration // log_min_duration_statement, to read only
 
 	table *Table
 	owner Owner
@@ -92,6 +93,7 @@ func (s *Session) Apply() {
 	s.Timeouts = Timeouts{Statement: of("statement_timeout"), Lock: of("lock_timeout"), Append: of("append_timeout"),
 		Fetch: of("fetch_timeout"), Follower: of("follower_timeout"), Heartbeat: of("heartbeat_interval"),
 		Idle: of("idle_session_timeout"), IdleInBlock: of("idle_in_transaction_session_timeout"), Batch: of(batchInterval)}
+	s.Slow = of("log_min_duration_statement")
 	s.Strict = s.Get("strict") == "on"
 	s.isolates = s.Get("enforce_isolation") == "on"
 	s.workMem = min(s.Number("work_mem")<<10, maxWorkMem)

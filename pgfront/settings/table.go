@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgerrcode"
 
@@ -21,7 +22,8 @@ type Node struct {
 	Address        string // where clients connect
 	TLS            bool
 	MaxConnections int
-	Reserved       int // of these, for superusers
+	Reserved       int           // of these, for superusers
+	SlowStatement  time.Duration // the default of log_min_duration_statement; 0 logs nothing
 }
 
 // Table is every parameter there is, by name in lower case. It never changes, and all sessions of a node share it.
@@ -67,6 +69,9 @@ func NewTable(c Node) *Table {
 	for name, value := range serverSettings(c) {
 		d := t.byName[name]
 		d.value, d.works = value, true
+	}
+	if d := t.byName["log_min_duration_statement"]; c.SlowStatement > 0 {
+		d.value = d.format(min(float64(c.SlowStatement.Milliseconds()), d.max))
 	}
 	slices.SortFunc(t.list, func(a, b *definition) int {
 		return cmp.Compare(strings.ToLower(a.name), strings.ToLower(b.name))
@@ -125,6 +130,7 @@ var meanings = []meaning{
 	{name: "default_transaction_isolation", text: "The isolation level of new transactions."},
 	{name: "default_transaction_read_only", text: "Whether new transactions may append."},
 	{name: "lock_timeout", text: "How long CLAIM waits for another writer; 0 is for ever."},
+	{name: "log_min_duration_statement", text: "How long a statement or an append must take to be logged; -1 logs none."},
 	{name: "max_parallel_workers_per_gather", text: "How many workers may read ahead of one long scan; 0 is none."},
 	{name: "search_path", text: "Schemas in which names without one are looked up."},
 	{name: "statement_timeout", text: "How long a statement may take; 0 is for ever."},

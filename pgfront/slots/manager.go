@@ -48,6 +48,8 @@ type Session interface {
 	Hazards() hazard.Guard
 	// Reserve waits for the memory to send an entry of this size, and gives back what was reserved before.
 	Reserve(ctx context.Context, size int) error
+	// CountRead counts the data of entries that the session has read.
+	CountRead(bytes int)
 	// OID is that of a stream's table.
 	OID(replication.StreamID) datum.OID
 	// MayServe returns an error if this node must not hold claims. Any goroutine may call it.

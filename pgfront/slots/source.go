@@ -46,10 +46,12 @@ func (s *source) Next(ctx context.Context) (*logical.Table, []replication.Entry,
 		return nil, nil, s.streamError(s.scan.Err())
 	}
 	s.page = append(append(s.page[:0], *s.scan.Entry()), s.scan.Ahead()...)
-	largest := 0
+	largest, all := 0, 0
 	for i := range s.page {
 		largest = max(largest, len(s.page[i].Data))
+		all += len(s.page[i].Data)
 	}
+	s.manager.Session.CountRead(all)
 	if err := s.manager.Session.Reserve(ctx, largest); err != nil {
 		return nil, nil, err
 	}

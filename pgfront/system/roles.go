@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -11,30 +13,66 @@ import (
 )
 
 var rolesDesc = relation.SystemDesc("roles", firstOID+10,
-	text("name"), bigint("streams"), bigint("max_streams"), bigint("memory_bytes"), bigint("query_memory_bytes"))
+	text("name"), bigint("streams"), bigint("max_streams"), bigint("memory_bytes"), bigint("query_memory_bytes"),
+	bigint("stored_bytes"), bigint("max_stored_bytes"),
+	bigint("statements"), double("statement_ms"), bigint("appended_bytes"), bigint("read_bytes"))
 
-// listRoles shows the quotas of roles, and what they use. A role sees itself and those whose privileges it has,
-// unless it watches over the cluster.
-func (w *schema) listRoles(ctx context.Context) (rows [][]query.Value, err error) {
-	watcher, err := w.session.Actor()
+// roleTable shows the quotas of roles, and what they use. It asks other nodes only for the columns that a query reads.
+type roleTable struct{ *schema }
+
+func (roleTable) Desc() *relation.Desc { return rolesDesc }
+
+func (t roleTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	list := func(ctx context.Context) ([][]query.Value, error) { return t.list(ctx, listing{columns: spec.Columns}) }
+	return relation.TableFunc(rolesDesc, list).Scan(ctx, spec)
+}
+
+func (t roleTable) list(ctx context.Context, l listing) (rows [][]query.Value, err error) {
+	watcher, err := t.session.Actor()
 	if err != nil {
 		return nil, err
 	}
-	snapshot, err := w.session.KnownCatalog(ctx)
+	snapshot, err := t.session.KnownCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range snapshot.Rights().Roles() {
-		predefined := r.OID < rights.FirstOID && r.OID != rights.Bootstrap && snapshot.Owned(r.OID) == 0
-		if predefined || !watcher.Has(r.OID) && !watcher.Has(rights.PgReadAllStats) {
-			continue
+	const storedBytes, firstTotal, lastTotal = 5, 7, 10
+	roles := visibleRoles(snapshot, watcher)
+	var stored map[rights.OID]int64
+	if l.needs(storedBytes, storedBytes) {
+		stored = t.cluster.Quotas.Stored(ctx, roles)
+	}
+	var totals map[rights.OID]usage.Totals
+	if l.needs(firstTotal, lastTotal) {
+		var silent []string
+		totals, silent = t.cluster.Usage.Totals(ctx, snapshot)
+		for _, node := range silent {
+			t.session.WarnSilent(node, "what its sessions have used is not counted")
+		}
+	}
+	for _, r := range roles {
+		used, size := totals[r.OID], datum.Null
+		if bytes, known := stored[r.OID]; known {
+			size = number(bytes)
 		}
 		rows = append(rows, []query.Value{
 			datum.String(r.Name), number(snapshot.Owned(r.OID)), quota(int64(r.MaxStreams())),
-			number(w.session.MemoryOf(r.OID)), quota(settings.QueryMemory(r)),
+			number(t.session.MemoryOf(r.OID)), quota(settings.QueryMemory(r)), size, quota(r.MaxStoredBytes()),
+			number(used.Calls), exactMilliseconds(used.Time), number(used.AppendedBytes), number(used.ReadBytes),
 		})
 	}
-	return rows, nil
+	return rows, ctx.Err()
+}
+
+// visibleRoles returns a role itself and those whose privileges it has, or all if it watches over the cluster.
+func visibleRoles(snapshot *state.Snapshot, watcher *rights.Actor) (roles []*rights.Role) {
+	for _, r := range snapshot.Rights().Roles() {
+		predefined := r.OID < rights.FirstOID && r.OID != rights.Bootstrap && snapshot.Owned(r.OID) == 0
+		if !predefined && (watcher.Has(r.OID) || watcher.Has(rights.PgReadAllStats)) {
+			roles = append(roles, r)
+		}
+	}
+	return roles
 }
 
 // quota is null if there is none.

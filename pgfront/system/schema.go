@@ -75,7 +75,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		relation.TableFunc(changesDesc, w.listChanges),
 		relation.TableFunc(clustersDesc, w.listClusters),
 		relation.TableFunc(clusterSessionsDesc, w.listClusterSessions),
-		relation.TableFunc(rolesDesc, w.listRoles),
+		roleTable{w},
 		relation.TableFunc(healthDesc, w.listHealth),
 		relation.TableFunc(metricsDesc, w.listMetrics),
 		consumerTable{w},
@@ -84,6 +84,9 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		relation.TableFunc(archiveDesc, w.listArchive),
 		relation.TableFunc(survivalDesc, w.listSurvival),
 		relation.TableFunc(definitionsDesc, w.listDefinitions),
+		relation.TableFunc(statementsDesc, w.listStatements),
+		relation.TableFunc(statementsInfoDesc, w.listStatementsInfo),
+		relation.TableFunc(clusterStatementsDesc, w.listClusterStatements),
 	}
 }
 

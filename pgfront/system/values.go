@@ -21,6 +21,10 @@ func number[N ~int | ~int64 | ~uint64](n N) query.Value { return datum.Int(int64
 
 func milliseconds(d time.Duration) query.Value { return datum.Int(d.Milliseconds()) }
 
+func exactMilliseconds(d time.Duration) query.Value {
+	return datum.Float(float64(d) / float64(time.Millisecond))
+}
+
 // limit is a limit of a stream; null if there is none.
 func limit(n int64) query.Value {
 	if n == 0 {

@@ -14,6 +14,6 @@ func mutants() []mutant {
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
 		placementMutants(), answerMutants(), appenderMutants(),
-		independentMutants(), definitionMutants(), pendingMutants(), feedMutants(),
+		independentMutants(), definitionMutants(), pendingMutants(), feedMutants(), roleMutants(),
 		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants(), timelineMutants())
 }

@@ -21,7 +21,7 @@ func TestRoles(t *testing.T) {
 		"CREATE USER saver IN ROLE pg_read_all_data", "GRANT team TO app WITH ADMIN OPTION",
 		"ALTER ROLE app SET work_mem = '8MB'", "GRANT CREATE ON SCHEMA public TO team",
 		"REVOKE TEMPORARY ON DATABASE walle FROM PUBLIC",
-		"ALTER ROLE team SET max_streams = 0", "ALTER ROLE app SET query_memory = '64MB'",
+		"ALTER ROLE team SET max_streams = 0", "ALTER ROLE app SET query_memory = '64MB'", "ALTER ROLE team SET max_stored_bytes = 0",
 		"CREATE STREAM capped WITH (lease = '8s')", "ALTER STREAM capped SET (max_lease = '2s', metrics, independent)",
 		"CREATE STREAM relayed (k int) WITH (writers = 'any', key = 'k', retries = 'row')",
 		"CREATE STREAM plain", "CREATE STREAM closed", "REVOKE ALL ON closed FROM walle",
@@ -44,7 +44,7 @@ func TestRoles(t *testing.T) {
 		"SELECT relname, pg_get_userbyid(relowner), relacl FROM pg_class WHERE relnamespace = 2200 ORDER BY 1",
 		"SELECT nspacl FROM pg_namespace WHERE nspname = 'public'",
 		"SELECT datacl FROM pg_database",
-		"SELECT name, streams, max_streams, query_memory_bytes FROM walle.roles ORDER BY 1",
+		"SELECT name, streams, max_streams, query_memory_bytes, max_stored_bytes FROM walle.roles ORDER BY 1",
 		"SELECT name, lease_ms, max_lease_ms, metrics, retries, independent FROM walle.streams ORDER BY 1",
 		"SELECT pg_get_userbyid(defaclrole), defaclnamespace, defaclacl FROM pg_default_acl ORDER BY 1",
 	} {

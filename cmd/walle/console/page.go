@@ -26,6 +26,7 @@ func pages() map[string]page {
 		"/consumers": {"consumers", "Consumers", "consumers"},
 		"/consumer":  {"consumer", "", "consumers"},
 		"/leaders":   {"leaders", "Leaders and sessions", "leaders"},
+		"/roles":     {"roles", "Roles and statements", "roles"},
 		"/sql":       {"sql", "SQL", "sql"},
 	}
 }

@@ -11,7 +11,7 @@ import (
 //  1. It runs in a READ ONLY transaction, in which the node refuses appends and all changes of the catalog.
 //  2. It is sent with the extended protocol, so it is one statement, and cannot end that transaction and go on.
 //  3. The checks below refuse what such a transaction allows, but would disturb other sessions: CLAIM, which can fence
-//     a writer, and the functions that send signals.
+//     a writer, and the functions that send signals or reset statistics.
 //
 // This prevents accidents, and harm from a link that someone has sent. The role's privileges are the real limit.
 
@@ -40,13 +40,13 @@ func checkReadOnly(sql string) error {
 }
 
 // signal also matches identifiers with Unicode escapes, which can spell any name.
-var signal = regexp.MustCompile(`(?i)pg_(cancel|terminate)_backend|u&"`)
+var signal = regexp.MustCompile(`(?i)pg_(cancel|terminate)_backend|pg_stat_statements_reset|u&"`)
 
 func checkNoSignal(sql string) error {
 	if found := signal.FindString(sql); found != "" {
 		return &problem{
 			Title:  "The console is read-only",
-			Detail: "With " + found + ", a query could end other sessions.",
+			Detail: "With " + found + ", a query could disturb other sessions.",
 			Hint:   hintWrites,
 		}
 	}

@@ -25,6 +25,7 @@ func TestBrowser(t *testing.T) {
 	w.run(t, "workers", testWorkers)
 	w.run(t, "urgency", testUrgency)
 	w.run(t, "leaders", testLeaders)
+	w.run(t, "roles", testRoles)
 	w.run(t, "SQL", testSQLPage)
 	w.run(t, "overview", testOverview)
 	w.run(t, "markup", testMarkup)
@@ -191,6 +192,15 @@ func testConsumers(u user) {
 	u.see("[data-key=billing]", "hold", "Active 1,200", "billing-1 on n3")
 	u.see("[data-key=mailer]", "No reader 10")
 	u.look("consumers")
+}
+
+func testRoles(u user) {
+	u.sql(`CREATE ROLE "<b>tenant"`, `ALTER ROLE "<b>tenant" SET max_stored_bytes = 0`, `SELECT pg_sleep(0.3) AS "<i>"`)
+	u.keys("6")
+	u.see("#roles", "<b>tenant Quota reached", "walle")
+	u.see("#statements", `walle SELECT pg_sleep($1) AS "<i>" 1 0`)
+	u.look("roles")
+	u.sql(`DROP ROLE "<b>tenant"`)
 }
 
 func testLeaders(u user) {

@@ -51,7 +51,8 @@ type finding struct {
 func (r report) unsettled() *finding {
 	absent := []health.Problem{health.NodeDown, health.NodeHung, health.NodeStarting, health.LinkDown, health.DiskHung}
 	for _, f := range r.Findings {
-		if f.Status == down || f.Streams != nil || slices.Contains(absent, f.Problem) {
+		late := f.Problem == health.NodeOverloaded && f.Status != well // its copies are not known
+		if f.Status == down || f.Streams != nil || late || slices.Contains(absent, f.Problem) {
 			return &f
 		}
 	}

@@ -145,6 +145,19 @@ func terminateBackend(c *Call, v []Value) (Value, error) {
 	return datum.Bool(done), err
 }
 
+// resetStatements is pg_stat_statements_reset.
+func resetStatements(c *Call, given []Value) (Value, error) {
+	s, ok := c.Catalog.Session.(pgcatalog.SessionObjects)
+	if !ok {
+		return datum.String(""), nil
+	}
+	var args [3]int64 // those that are left out are 0
+	for i, v := range given {
+		args[i] = v.Int()
+	}
+	return datum.String(""), s.ResetStatements(datum.OID(args[0]), datum.OID(args[1]), args[2])
+}
+
 // address is host(inet): addresses here are those of clients, not of networks.
 func address(_ *Call, v Value) (Value, error) { return v, nil }
 
@@ -180,9 +193,10 @@ func sessionFunctions() map[string]any {
 			return datum.String(""), c.Catalog.Session.Unlock(c.Ctx)
 		}),
 		"pg_cancel_backend": Fn1(cancelBackend), "pg_terminate_backend": FnN(terminateBackend),
-		"pg_blocking_pids":        Fn1(func(*Call, Value) (Value, error) { return datum.ArrayValue(datum.NewArray(datum.Int4OID, nil)), nil }),
-		"pg_is_in_recovery":       constantValue(datum.Bool(false)),
-		"pg_last_wal_receive_lsn": constantValue(Value{}), "pg_last_wal_replay_lsn": constantValue(Value{}),
+		"pg_stat_statements_reset": FnN(resetStatements),
+		"pg_blocking_pids":         Fn1(func(*Call, Value) (Value, error) { return datum.ArrayValue(datum.NewArray(datum.Int4OID, nil)), nil }),
+		"pg_is_in_recovery":        constantValue(datum.Bool(false)),
+		"pg_last_wal_receive_lsn":  constantValue(Value{}), "pg_last_wal_replay_lsn": constantValue(Value{}),
 		"pg_last_xact_replay_timestamp": constantValue(Value{}),
 		// A transaction is numbered by the microsecond in which it began.
 		"pg_current_xact_id":             ofSession(func(s pgcatalog.Session) Value { return datum.Int(s.TransactionTime().UnixMicro()) }),

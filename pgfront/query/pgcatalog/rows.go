@@ -57,8 +57,8 @@ func listClasses(cat Catalog) []record {
 	return list
 }
 
-// firstDatabaseOID is the OID of the database that the session is connected to.
-const firstDatabaseOID = 16384
+// DatabaseOID is the OID of the database that the session is connected to.
+const DatabaseOID = 16384
 
 func listDatabases(cat Catalog) []record {
 	names := []string{}
@@ -68,7 +68,7 @@ func listDatabases(cat Catalog) []record {
 	state, _ := cat.Rights()
 	var list []record
 	for i, name := range names {
-		oid := OID(firstDatabaseOID)
+		oid := OID(DatabaseOID)
 		if i > 0 { // another cluster, whose OID stays when others come and go
 			oid = 1<<30 + OID(crc32.ChecksumIEEE([]byte(name))>>2)
 		}

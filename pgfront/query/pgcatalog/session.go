@@ -60,6 +60,8 @@ type SessionObjects interface {
 	CancelBackend(pid int32) (bool, error)
 	// TerminateBackend ends such a session.
 	TerminateBackend(pid int32) (bool, error)
+	// ResetStatements is pg_stat_statements_reset; 0 matches any role, database or statement.
+	ResetStatements(role, database OID, queryID int64) error
 }
 
 // Cursor is a row of pg_cursors.

@@ -88,7 +88,7 @@ func tableOf[T any](desc *relation.Desc, list func(context.Context) ([]T, error)
 func (cat Catalog) slotRecord(s Slot) record {
 	rec := record{
 		"slot_name": text(s.Name), "plugin": text(s.Plugin), "slot_type": text("logical"),
-		"datoid": oidValue(firstDatabaseOID), "database": cat.databaseName(), "temporary": datum.Bool(s.Temporary),
+		"datoid": oidValue(DatabaseOID), "database": cat.databaseName(), "temporary": datum.Bool(s.Temporary),
 		"active": datum.Bool(s.PID != 0), "confirmed_flush_lsn": lsnOrNull(s.Confirmed), "two_phase": datum.Bool(false),
 	}
 	if s.PID != 0 {

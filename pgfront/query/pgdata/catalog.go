@@ -171,12 +171,20 @@ func (c *Catalog) loadProcs() {
 		p.Signature = c.signature(p.Name, p.Args)
 		c.Procs = append(c.Procs, p)
 	}
+	c.Procs = append(c.Procs, resetStatements())
 	for i := range c.Procs {
 		p := &c.Procs[i]
 		c.procByOID[p.OID] = p
 		name := qualified(p.Schema, p.Name)
 		c.procByName[name] = append(c.procByName[name], p)
 	}
+}
+
+// resetStatements is the function of the extension pg_stat_statements, which is built in here, and not in the dump.
+func resetStatements() Proc {
+	const name, oid, bigint, void = "pg_stat_statements_reset", 26, 20, 2278
+	return Proc{OID: 15000, Name: name, Src: name, Signature: name + "(oid,oid,int8)", Kind: 'f', Strict: true, Volatile: 'v',
+		Result: void, Args: []uint32{oid, oid, bigint}, ArgNames: []string{"userid", "dbid", "queryid"}, Defaults: []string{"0", "0", "0"}}
 }
 
 func (c *Catalog) signature(name string, args []uint32) string {

@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"errors"
+	"math"
 	"strings"
 	"time"
 
@@ -19,21 +20,42 @@ type Admin struct {
 	Session func(context.Context, func(*pgx.Conn) error) error // calls a function with a new session
 }
 
-// Room measures the nodes that keep the backups.
+// Room measures the nodes that keep the backups, and what the quota of their owner leaves.
 func (a Admin) Room(ctx context.Context) (room decide.Room, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	var measured int64
 	err = a.Session(ctx, func(conn *pgx.Conn) error {
-		return conn.QueryRow(ctx, `SELECT count(free_bytes),
+		err := conn.QueryRow(ctx, `SELECT count(free_bytes),
 			       coalesce(min(free_bytes - min_free_bytes) FILTER (WHERE NOT disk_full), 0), coalesce(min(local_bytes), 0)
 			  FROM walle.streams s, walle.nodes n WHERE s.name = $1 AND n.name = ANY (s.members)`,
 			a.Name+backupSuffix).Scan(&measured, &room.Free, &room.Local)
+		if err != nil {
+			return err
+		}
+		left, err := quotaLeft(ctx, conn, a.Name+backupSuffix)
+		room.Free = min(room.Free, left)
+		return err
 	})
 	if err == nil && measured == 0 {
 		err = errors.New("walle.nodes shows no free_bytes: grant pg_read_all_stats to the role in --dsn")
 	}
 	return room, err
+}
+
+// quotaLeft returns how many more bytes the owner of a stream may store. Without a quota, the node measures nothing.
+func quotaLeft(ctx context.Context, conn *pgx.Conn, stream string) (left int64, err error) {
+	const ofOwner = ` FROM walle.roles WHERE max_stored_bytes IS NOT NULL
+		AND name = (SELECT pg_get_userbyid(relowner) FROM pg_class WHERE relname = $1 AND relnamespace = 'public'::regnamespace)`
+	var limit, stored int64
+	if err = conn.QueryRow(ctx, "SELECT max_stored_bytes"+ofOwner, stream).Scan(&limit); err == nil {
+		err = conn.QueryRow(ctx, "SELECT coalesce(stored_bytes, 0)"+ofOwner, stream).Scan(&stored)
+	}
+	refusal, refused := errors.AsType[*pgconn.PgError](err)
+	if errors.Is(err, pgx.ErrNoRows) || (refused && refusal.Code == "42703") { // release 0.6 lacks the columns
+		return math.MaxInt64, nil
+	}
+	return max(0, limit-stored), err
 }
 
 // SetAside renames the two streams, and creates empty ones with the same placement and local limits. It returns the new

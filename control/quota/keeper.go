@@ -1,0 +1,192 @@
+// Package quota measures how many bytes the streams of each role store, and knows which roles have reached their
+// max_stored_bytes. It deletes nothing and refuses nothing: sessions ask it before an append, so renewals, trims and the
+// logs of consumers never meet it.
+//
+// Each node measures by itself, by asking the members of the streams (measure.go), and keeps the result in memory. So
+// the quota needs no writer of the catalog, and lags by the time between two measurements. Without a quota and without
+// a question from walle.roles or a scrape, nothing is measured.
+//
+// Start at Keeper.BeforeAppend.
+package quota
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/beat"
+	"github.com/walle-log/walle/replication"
+)
+
+// A measurement takes time in proportion to the number of streams, and so does the pause before the next one.
+const (
+	checkEvery = time.Second
+	// busyPerStream is for a role to whose streams this node's sessions append, and counts that role's streams.
+	busyPerStream = time.Millisecond
+	// idlePerStream is for the other roles, and counts the streams of all roles.
+	idlePerStream = 20 * time.Millisecond
+)
+
+// Keeper has one node's measurements. Any goroutine may call it.
+type Keeper struct {
+	Catalog *catalog.Catalog
+	Engine  *engine.Engine
+	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
+
+	inUse  atomic.Bool // some role has a quota
+	owners sync.Map    // rights.OID → *owner
+}
+
+// owner is what is known of one role.
+type owner struct {
+	last     atomic.Pointer[measurement] // never nil
+	appended atomic.Bool                 // a session has tried to append since Run measured last
+}
+
+func (k *Keeper) owner(role rights.OID) *owner {
+	known, ok := k.owners.Load(role)
+	if !ok {
+		fresh := new(owner)
+		fresh.last.Store(new(measurement))
+		known, _ = k.owners.LoadOrStore(role, fresh)
+	}
+	return known.(*owner)
+}
+
+// isOlder reports whether the last measurement began more than perStream for each of some streams ago.
+func (o *owner) isOlder(streams int, perStream time.Duration) bool {
+	return time.Since(o.last.Load().began) >= time.Duration(streams)*perStream
+}
+
+// Excess describes a role that has reached its quota.
+type Excess struct {
+	Role          string
+	Stored, Limit int64 // bytes
+}
+
+// excess compares with the quota as it is now, so a higher one applies at once.
+func (k *Keeper) excess(r *rights.Role) (e Excess, reached bool) {
+	e = Excess{Role: r.Name, Limit: r.MaxStoredBytes()}
+	if e.Limit == rights.NoLimit {
+		return e, false
+	}
+	e.Stored = k.owner(r.OID).last.Load().bytes
+	return e, e.Stored >= e.Limit
+}
+
+// BeforeAppend reports whether the owner of a stream has reached its quota, and makes Run measure that role soon.
+func (k *Keeper) BeforeAppend(stream replication.StreamID) (e Excess, reached bool) {
+	if !k.inUse.Load() {
+		return e, false
+	}
+	s := k.Catalog.Snapshot()
+	d, _ := s.StreamByID(stream)
+	r, ok := s.Rights().ByOID(d.Access.Owner)
+	if !ok {
+		return e, false
+	}
+	if o := k.owner(r.OID); !o.appended.Load() {
+		o.appended.Store(true)
+	}
+	return k.excess(r)
+}
+
+// Reached returns the roles that have reached their quotas.
+func (k *Keeper) Reached() map[rights.OID]Excess {
+	if !k.inUse.Load() {
+		return nil
+	}
+	all := make(map[rights.OID]Excess)
+	for _, r := range k.Catalog.Snapshot().Rights().Roles() {
+		if e, reached := k.excess(r); reached {
+			all[r.OID] = e
+		}
+	}
+	return all
+}
+
+// Stored returns how many bytes the streams of some roles store. It leaves out a role if no member of one of its streams
+// has answered.
+func (k *Keeper) Stored(ctx context.Context, roles []*rights.Role) map[rights.OID]int64 {
+	return k.stored(ctx, roles, func(s *state.Snapshot, role rights.OID) bool {
+		return k.owner(role).isOlder(s.Owned(role), busyPerStream)
+	})
+}
+
+// StoredLately is Stored for a caller that asks again and again, and so accepts older measurements.
+func (k *Keeper) StoredLately(ctx context.Context, roles []*rights.Role) map[rights.OID]int64 {
+	return k.stored(ctx, roles, k.isOutdated)
+}
+
+func (k *Keeper) isOutdated(s *state.Snapshot, role rights.OID) bool {
+	return k.owner(role).isOlder(s.Len(), idlePerStream)
+}
+
+// isDue reports whether Run has to measure a role now.
+func (k *Keeper) isDue(s *state.Snapshot, role rights.OID) bool {
+	o := k.owner(role)
+	return (o.isOlder(s.Owned(role), busyPerStream) && o.appended.Swap(false)) || k.isOutdated(s, role)
+}
+
+// stored first measures the roles that are due.
+func (k *Keeper) stored(ctx context.Context, roles []*rights.Role, due func(*state.Snapshot, rights.OID) bool) map[rights.OID]int64 {
+	s := k.Catalog.Snapshot()
+	for role, m := range k.measure(ctx, s, slices.DeleteFunc(slices.Clone(roles), func(r *rights.Role) bool { return !due(s, r.OID) })) {
+		if last := &k.owner(role).last; ctx.Err() == nil && !m.began.Before(last.Load().began) {
+			last.Store(m)
+		}
+	}
+	all := make(map[rights.OID]int64)
+	for _, r := range roles {
+		if m := k.owner(r.OID).last.Load(); m.complete {
+			all[r.OID] = m.bytes
+		}
+	}
+	return all
+}
+
+// Run measures the roles that have a quota, until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
+	var seen *rights.State
+	var limited []*rights.Role
+	var tick <-chan time.Time
+	for {
+		changed := k.Catalog.Watch()
+		if now := k.Catalog.Snapshot().Rights(); now != seen {
+			seen, limited = now, k.adopt(now)
+		}
+		if tick == nil && len(limited) > 0 {
+			k.stored(ctx, limited, k.isDue)
+			tick = time.After(beat.Next(checkEvery))
+		}
+		select {
+		case <-changed:
+		case <-tick:
+			tick = nil
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// adopt forgets the roles that were dropped, and returns those that have a quota.
+func (k *Keeper) adopt(roles *rights.State) (limited []*rights.Role) {
+	for role := range k.owners.Range {
+		if _, exists := roles.ByOID(role.(rights.OID)); !exists {
+			k.owners.Delete(role)
+		}
+	}
+	for _, r := range roles.Roles() {
+		if r.MaxStoredBytes() != rights.NoLimit {
+			limited = append(limited, r)
+		}
+	}
+	k.inUse.Store(len(limited) > 0)
+	return limited
+}

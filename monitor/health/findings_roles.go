@@ -1,0 +1,62 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/internal/quote"
+)
+
+// nodeLoad reports a node that has more work than processors. While it answers in time, that is only a note: statements
+// wait for their turns, and appends do not.
+func (d *diagnosis) nodeLoad(n *nodeState) {
+	o := n.report.Overload
+	if o == nil {
+		return
+	}
+	f := Finding{Problem: NodeOverloaded, Node: n.Name}
+	symptom := "long statements wait for a processor"
+	if o.Delay >= longDelay {
+		symptom = fmt.Sprintf("its work waits %v for a processor", o.Delay.Round(10*time.Millisecond))
+	} else if d.viewer.Monitors {
+		symptom = fmt.Sprint(o.Waiting, " ", symptom)
+	}
+	if n.late {
+		f.Status, symptom = Degraded, "it answers late, and "+symptom
+	}
+	f.Reason = fmt.Sprintf("Node %v is overloaded: %s.", n, symptom)
+	f.NextStep = fmt.Sprintf("Do not restart %v. Check its machine for other processes, swapping and a limit on its processors, "+
+		"and its clients for a storm of logins.", n)
+	if role, ok := d.snapshot.Rights().ByOID(o.Role); ok {
+		if d.viewer.Monitors {
+			f.Reason += fmt.Sprintf(" Role \"%s\" causes the most load.", quote.Line(role.Name))
+		}
+		f.NextStep = fmt.Sprintf("Do not restart %v. Find the statements in walle.cluster_sessions, and cancel them or run "+
+			"them on another node: see docs/operations/usage.md.", n)
+	}
+	d.add(f)
+}
+
+// namedRoles limits the roles that a finding names.
+const namedRoles = 5
+
+// quotas reports the roles that have reached their max_stored_bytes. The cluster does what it was told, so it is well.
+func (d *diagnosis) quotas() {
+	if len(d.reached) == 0 || !d.viewer.Monitors {
+		return
+	}
+	var names []string
+	for _, excess := range d.reached {
+		names = append(names, `"`+quote.Line(excess.Role)+`"`)
+	}
+	slices.Sort(names)
+	if more := len(names) - namedRoles; more > 0 {
+		names = append(names[:namedRoles], fmt.Sprint(more, " more"))
+	}
+	d.add(Finding{Problem: QuotaReached,
+		Reason: fmt.Sprintf("Appends fail for the streams of %s %s: they have reached max_stored_bytes.",
+			plural.Form(len(names), "role", "roles"), list(names)),
+		NextStep: "walle.roles has the sizes. Free space or raise the quota: see docs/sql/roles.md."})
+}

@@ -1,0 +1,110 @@
+package health
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/beat"
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/monitor/usage"
+)
+
+// Load tells what the sessions of a node ask of it. With the zero Load, no role is named.
+type Load struct {
+	Demands func() []turn.Demand
+	Totals  func() map[rights.OID]usage.Totals
+}
+
+// overload is the part of a report that says that the node has more work than processors.
+type overload struct {
+	Delay   time.Duration // that a goroutine waits for a processor
+	Waiting int           // statements that wait for a turn
+	Role    rights.OID    // that causes most of it; 0 if no role stands out
+}
+
+const (
+	// A node is overloaded if most of its last loadSamples were, so that a burst or a single pause is no finding.
+	loadSamples = 5
+	sampleEvery = time.Second
+
+	longDelay           = 100 * time.Millisecond
+	waitingPerProcessor = 4
+)
+
+// loadWatch finds out whether this node is overloaded. The goroutine of run owns it, except for found.
+type loadWatch struct {
+	Load
+	found atomic.Pointer[overload] // nil unless it is
+
+	samples []*overload // oldest first; nil for a calm one
+	// totals are those at the first overloaded sample, and since is its time. They are kept until all samples are calm.
+	totals map[rights.OID]usage.Totals
+	since  time.Time
+}
+
+func (w *loadWatch) run(ctx context.Context) {
+	for {
+		pause := beat.Next(sampleEvery)
+		due := time.Now().Add(pause)
+		if !backoff.Sleep(ctx, pause) {
+			return
+		}
+		runtime.Gosched() // a goroutine that a timer wakes passes the queue
+		w.add(w.sample(time.Since(due)))
+	}
+}
+
+func (w *loadWatch) add(sample *overload) {
+	w.samples = append(w.samples[max(0, len(w.samples)+1-loadSamples):], sample)
+	overloaded := slices.DeleteFunc(slices.Clone(w.samples), func(o *overload) bool { return o == nil })
+	if len(overloaded) > loadSamples/2 {
+		w.found.Store(overloaded[len(overloaded)-1])
+		return
+	}
+	w.found.Store(nil)
+	if len(overloaded) == 0 {
+		w.totals = nil
+	}
+}
+
+// sample returns nil if the node is calm.
+func (w *loadWatch) sample(delay time.Duration) *overload {
+	o := &overload{Delay: delay}
+	var demands []turn.Demand
+	if w.Demands != nil {
+		demands = w.Demands()
+	}
+	for _, d := range demands {
+		o.Waiting += d.Waiting
+	}
+	switch {
+	case o.Waiting < waitingPerProcessor*runtime.GOMAXPROCS(0) && delay < longDelay:
+		return nil
+	case o.Waiting > 0:
+		o.Role = rights.OID(demands[0].Role)
+	case w.Totals != nil:
+		o.Role = w.busiestRole()
+	}
+	return o
+}
+
+// busiestRole is for statements that are too short to take turns. It returns the role whose statements have run longest
+// during the overload, if they have run for at least half of it.
+func (w *loadWatch) busiestRole() (busiest rights.OID) {
+	now := w.Totals()
+	if w.totals == nil {
+		w.totals, w.since = now, time.Now()
+	}
+	longest := time.Since(w.since) / 2
+	for role, t := range now {
+		if ran := t.Time - w.totals[role].Time; ran > longest {
+			busiest, longest = role, ran
+		}
+	}
+	return busiest
+}

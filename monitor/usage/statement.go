@@ -1,0 +1,171 @@
+package usage
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog/rights"
+)
+
+const (
+	// maxStatements limits the statements of all roles on a node. With their texts they take at most 8 MiB.
+	maxStatements = 5000
+	// An eviction takes one in evictedShare of a role's statements, and multiplies the weights of the others by decay.
+	evictedShare = 20
+	decay        = 0.99
+)
+
+// Form is a statement without its values. It is an sql.Statement.
+type Form interface {
+	Fingerprint() uint64
+	Normalized() string
+}
+
+// Cost is what one or more calls of a statement have taken.
+type Cost struct {
+	Time                   time.Duration
+	Rows, Errors           int64
+	ReadBytes              int64
+	Entries, AppendedBytes int64 // that the statement has given to its transaction
+}
+
+// Add adds another cost to c.
+func (c *Cost) Add(more Cost) {
+	c.Time += more.Time
+	c.Rows += more.Rows
+	c.Errors += more.Errors
+	c.ReadBytes += more.ReadBytes
+	c.Entries += more.Entries
+	c.AppendedBytes += more.AppendedBytes
+}
+
+// Statement sums up one role's calls of one Form. Nodes exchange it as JSON, so a field keeps its name.
+type Statement struct {
+	Role        rights.OID
+	Fingerprint uint64
+	Text        string
+	Calls       int64
+	Cost
+	Min, Max      time.Duration
+	Mean, Squares float64 // of the times in ns, as in Welford's method
+
+	weight float64 // like Time, but it decays
+}
+
+// Deviation is the standard deviation of the calls' times.
+func (s *Statement) Deviation() time.Duration {
+	return time.Duration(math.Sqrt(s.Squares / float64(s.Calls)))
+}
+
+func (s *Statement) addCall(c Cost) {
+	s.Calls++
+	s.Add(c)
+	s.Min, s.Max = min(s.Min, c.Time), max(s.Max, c.Time)
+	took, before := float64(c.Time), s.Mean
+	s.Mean += (took - before) / float64(s.Calls)
+	s.Squares += (took - before) * (took - s.Mean)
+	s.weight += took
+}
+
+// Record adds a call of a statement.
+func (r *Role) Record(form Form, c Cost) {
+	fingerprint := form.Fingerprint()
+	if r.addCall(fingerprint, c, nil) {
+		return
+	}
+	r.ledger.makeRoom()
+	r.addCall(fingerprint, c, &Statement{Role: r.OID, Fingerprint: fingerprint, Text: form.Normalized(), Min: c.Time})
+}
+
+// addCall adds a call to a known statement, or else to fresh. It returns false if there is neither.
+func (r *Role) addCall(fingerprint uint64, c Cost, fresh *Statement) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.statements[fingerprint]
+	if s == nil {
+		if fresh == nil || r.statements == nil {
+			return false
+		}
+		s, r.statements[fingerprint] = fresh, fresh
+		r.ledger.kept.Add(1)
+	}
+	s.addCall(c)
+	return true
+}
+
+// makeRoom evicts some statements if the ledger is full. It takes them from the role that has the most, so a role
+// whose statements all differ displaces only its own.
+func (l *Ledger) makeRoom() {
+	l.evicting.Lock()
+	defer l.evicting.Unlock()
+	for l.kept.Load() >= maxStatements {
+		roles := l.allRoles()
+		if len(roles) == 0 { // they have just been dropped
+			return
+		}
+		slices.MaxFunc(roles, func(a, b *Role) int { return cmp.Compare(a.count(), b.count()) }).evict()
+		l.mu.Lock()
+		l.info.Evictions++
+		l.mu.Unlock()
+	}
+}
+
+func (r *Role) count() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.statements)
+}
+
+// evict drops the statements that have taken the least time lately.
+func (r *Role) evict() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := slices.SortedFunc(maps.Values(r.statements), func(a, b *Statement) int { return cmp.Compare(a.weight, b.weight) })
+	for i, s := range all {
+		s.weight *= decay
+		if i <= len(all)/evictedShare {
+			r.removeLocked(s)
+		}
+	}
+}
+
+func (r *Role) removeLocked(s *Statement) {
+	delete(r.statements, s.Fingerprint)
+	r.ledger.kept.Add(-1)
+}
+
+// visit calls do for each statement, with its role's lock.
+func (l *Ledger) visit(do func(*Role, *Statement)) {
+	for _, r := range l.allRoles() {
+		r.mu.Lock()
+		for _, s := range r.statements {
+			do(r, s)
+		}
+		r.mu.Unlock()
+	}
+}
+
+// Statements lists all statements, those with the most time first.
+func (l *Ledger) Statements() []Statement {
+	list := make([]Statement, 0, l.kept.Load())
+	l.visit(func(_ *Role, s *Statement) { list = append(list, *s) })
+	slices.SortFunc(list, func(a, b Statement) int { return cmp.Compare(b.Time, a.Time) })
+	return list
+}
+
+// Reset forgets the statements with a role and a fingerprint; 0 matches any. The totals of roles stay.
+func (l *Ledger) Reset(role rights.OID, fingerprint uint64) {
+	l.visit(func(r *Role, s *Statement) {
+		if (role == 0 || role == s.Role) && (fingerprint == 0 || fingerprint == s.Fingerprint) {
+			r.removeLocked(s)
+		}
+	})
+	if role == 0 && fingerprint == 0 {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.info = Info{Since: time.Now()}
+	}
+}

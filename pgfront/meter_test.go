@@ -1,0 +1,59 @@
+package pgfront_test
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/pgfront"
+)
+
+// logLines is a log from which a test receives each line.
+type logLines chan string
+
+func (l logLines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+// The log must name the statements and appends that are slow, no others, and none of their values.
+func TestSlowLog(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		lines := make(logLines, 100)
+		conn := serve(t, 1, func(c *pgfront.Config) { c.Logger = slog.New(slog.NewTextHandler(lines, nil)) }).connect(0)
+		exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s", "SELECT pg_sleep(9)", "SET log_min_duration_statement = '2s'",
+			"SELECT pg_sleep(1)", "SELECT pg_sleep(3), 'secret'", "SET log_min_duration_statement = 0", "INSERT INTO s VALUES ('secret')")
+		for _, want := range []string{"duration=3s rows=1", "SET log_min", `"INSERT INTO s VALUES ($1)"`, "stream=s entries=1 bytes=6"} {
+			if line := <-lines; !strings.Contains(line, want) || !strings.Contains(line, "role=app") || strings.Contains(line, "secret") {
+				t.Errorf("got %s, want %s", line, want)
+			}
+		}
+	})
+}
+
+// A role's usage must add up over all nodes. A follower's wait is no time spent, and a portal is one call however it is fetched.
+func TestUsage(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		writer, reader := s.connect(0), s.connect(1)
+		exec(t, writer, "CREATE STREAM s WITH (writers = 'any')", "INSERT INTO s VALUES ('12345'), ('678')", "SELECT pg_sleep(100)")
+		exec(t, reader, "SELECT data FROM s", "SELECT pg_sleep(100)", "SET statement_timeout = '100s'")
+		_, err := reader.Exec(t.Context(), "TAIL STREAM s")
+		wantError(t, "a tail", err, "57014")
+		eventually(t, s.connect(2), "2 8 8", "SELECT concat_ws(' ', round(statement_ms / 1e5), appended_bytes, read_bytes) FROM walle.roles")
+
+		front := reader.PgConn().Frontend()
+		front.Send(&pgproto3.Parse{Query: "SELECT generate_series(1, 9)"})
+		front.Send(&pgproto3.Bind{})
+		front.Send(&pgproto3.Execute{MaxRows: 2})
+		front.Send(&pgproto3.Execute{MaxRows: 2})
+		front.Send(&pgproto3.Sync{})
+		if err := front.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, writer, "1 4", "SELECT calls || ' ' || rows FROM walle.cluster_statements WHERE query LIKE '%series%'")
+	})
+}

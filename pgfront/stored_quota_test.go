@@ -1,0 +1,73 @@
+package pgfront_test
+
+import (
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine/enginetest"
+)
+
+// fillQuota gives the role tenant a claimed stream that exceeds its quota, and a shared one. It returns the session of
+// the claim, and one on another node.
+func fillQuota(t *testing.T) (leader, other *pgx.Conn) {
+	s := serveVersion(t, 3, state.Version10)
+	leader, other = s.connect(0), s.connect(1)
+	exec(t, leader, "CREATE ROLE tenant", "ALTER ROLE tenant SET max_stored_bytes = '50kB'", "GRANT CREATE ON SCHEMA public TO tenant",
+		"CREATE STREAM free WITH (writers = 'any')", "SET ROLE tenant",
+		"CREATE STREAM log WITH (retention = '30s')", "CREATE STREAM events (k int) WITH (writers = 'any', key = 'k')",
+		"CREATE STREAM plain WITH (writers = 'any')", "CREATE CONSUMER c ON log",
+		"INSERT INTO events (k, version) VALUES (1, 1)", "CLAIM STREAM log",
+		"INSERT INTO log SELECT sha512(n::text::bytea) FROM generate_series(1, 2000) n", "SELECT pg_sleep(3)")
+	refused(t, leader, "INSERT INTO log VALUES ('x')", "53100")
+	return leader, other
+}
+
+func refused(t *testing.T, conn *pgx.Conn, text, code string) {
+	t.Helper()
+	_, err := conn.Exec(t.Context(), text)
+	wantError(t, text, err, code)
+}
+
+// The quota must refuse new entries in the role's streams, on every node and from every role, and nothing else.
+func TestStoredQuota(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		leader, other := fillQuota(t)
+		refused(t, other, "INSERT INTO events (k) VALUES (2)", "53100")
+		refused(t, other, "INSERT INTO plain VALUES ('x')", "53100")
+		refused(t, other, "BEGIN; INSERT INTO events (k) VALUES (2); COMMIT", "53100")
+		// 53100 would tell a program that retries that its rows are not in the stream.
+		refused(t, leader, "INSERT INTO log (entry_id, data) VALUES (2000, 'x')", "23505")
+		refused(t, other, "INSERT INTO events (k, version) VALUES (1, 1)", "23505")
+		exec(t, other, "INSERT INTO events (k, version) VALUES (1, 1) ON CONFLICT DO NOTHING", "INSERT INTO free VALUES ('x')")
+		eventually(t, other, "well", "SELECT status FROM walle.health WHERE problem = 'quota_reached' AND reason LIKE '%tenant%'")
+		exec(t, leader, "RENEW STREAM log", "CLAIM CONSUMER c", "SELECT * FROM log", "ACK CONSUMER c TO 5")
+		eventually(t, other, "2000 1 0", "SELECT concat_ws(' ', count(*), (SELECT count(*) FROM events), (SELECT count(*) FROM plain)) FROM log")
+		eventually(t, leader, "true 51200", "SELECT (stored_bytes BETWEEN 120000 AND 200000) || ' ' || max_stored_bytes FROM walle.roles")
+	})
+}
+
+// Each way out must let the role append again within seconds.
+func TestStoredQuotaWaysOut(t *testing.T) {
+	for _, way := range []string{
+		"TRIM STREAM log TO 1990", "DROP STREAM log CASCADE", "ALTER STREAM log OWNER TO walle",
+		"ALTER ROLE tenant SET max_stored_bytes = '30TB'", "ALTER ROLE tenant RESET max_stored_bytes",
+		"SELECT pg_sleep(30)", // for the retention, long before its next pass
+	} {
+		t.Run(way, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				leader, other := fillQuota(t)
+				exec(t, other, way, "SELECT pg_sleep(3)")
+				exec(t, leader, "INSERT INTO events (k) VALUES (2)")
+			})
+		})
+	}
+}
+
+// A node of release 0.6 would not enforce the quota.
+func TestStoredQuotaNeedsVersion(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		refused(t, serveVersion(t, 1, state.Version9).connect(0), "ALTER ROLE walle SET max_stored_bytes = '1GB'", "0A000")
+	})
+}

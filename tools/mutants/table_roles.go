@@ -1,0 +1,25 @@
+package main
+
+// roleMutants let one role disturb others, hide which one it was, or make its quota give a wrong answer.
+func roleMutants() []mutant {
+	const apart, notApplied, login = "roles are kept apart", "53100 is not applied", "pgfront/login"
+	quota := test{"pgfront", "^TestStoredQuota$"}
+	return []mutant{
+		{name: "each wrong password counts against the address", dir: login, file: "throttle.go", rests: apart,
+			test: test{login, "^TestThrottleSparesOtherRoles$"}, old: "r.name == role.name || ", new: ""},
+		{name: "throttled logins take all places", dir: login, file: "throttle.go", rests: apart,
+			test: test{login, "^TestThrottledClientsLeaveRoom$"}, old: "cap(p.auth.backlog)/2", new: "cap(p.auth.backlog)"},
+		{name: "a TLS handshake is no progress of a login", dir: login, file: "tls.go", rests: "slow is not dead",
+			test: test{login, "^TestSlowLink$"}, old: "nil, p.nextStep()", new: "nil, nil"},
+		{name: "a dry run beyond the quota is acknowledged", dir: "pgfront", file: "stored_quota.go", rests: notApplied,
+			test: quota, old: "|| skipsAll(r):", new: "|| r.First == 0:"},
+		{name: "the quota refuses the retry of an append", dir: "pgfront", file: "stored_quota.go", rests: notApplied,
+			test: quota, old: " || skipsAll(r):", new: ":"},
+		{name: "retention ignores a quota that is reached", dir: "control/retention", file: "pass.go", rests: "progress",
+			test: test{"pgfront", "^TestStoredQuotaWaysOut$"}, old: "t.relieve(ctx)", new: ""},
+		{name: "a token is part of a fingerprint", dir: "pgfront/sql", file: "parse.go", rests: apart,
+			test: test{"pgfront/sql", "^TestNormalized$"}, old: "p = pieceOf(src.shown)", new: ""},
+		{name: "a frozen node stays overloaded", dir: "monitor/health", file: "late.go", rests: "well means progress",
+			test: test{"monitor/health", "^TestOverloadedIsNotHung$"}, old: "received) < lateTimeout", new: "received) < time.Hour"},
+	}
+}

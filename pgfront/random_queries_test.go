@@ -35,9 +35,21 @@ var queryForms = []string{
 	"SELECT * FROM (SELECT k, entry_id FROM <s> ORDER BY amount LIMIT 500) x WHERE <outside>",
 	"WITH w AS (SELECT * FROM generate_series(0, 60, 3) g <join> <s> ON g = k) SELECT g, entry_id FROM w WHERE <outside> ORDER BY 2",
 	"SELECT g, (SELECT c FROM (SELECT k, count(*) AS c FROM <s> GROUP BY k) x WHERE k = g) FROM generate_series(48, 50) g",
+	"SELECT entry_id, n FROM <s> WHERE <where> ORDER BY entry_id <direction>, n LIMIT <300>",
+	"WITH w AS (SELECT *, 1 / (k + 1) FROM <s>) SELECT count(*), sum(n), min(entry_id) FROM w WHERE <where>",
+	"SELECT g, entry_id FROM generate_series(<400>, 3300, 700) g <loop> <s> ON <near> ORDER BY 1, 2",
+	"SELECT count(*), sum(g), sum(n) FROM generate_series(1, <50>, 3) g, (VALUES ('k<7>')) v(x), <s> WHERE n = g AND kind = x",
+	"SELECT count(*), sum(k) FROM generate_series(1, 60) g <join> <s> ON n = g JOIN (VALUES ('k<7>')) v(x) ON kind = x",
 }
 
 var queryWords = map[string][]string{
+	"loop": {"JOIN", "LEFT JOIN"},
+	"near": {"entry_id BETWEEN g - <9> AND g + <9>", "k = g % 50 OR k = g % 7", "entry_id = g OR g < 200 AND k = 1",
+		"entry_id = g AND k > <50> OR entry_id = g AND n > <100>"},
+	"where": {"<range> OR <range>", "<2> = 0 OR <range>", "NOT (<range> OR <range>)", "(<where>) AND (<where>)",
+		"CASE WHEN <2> = 0 THEN <range> ELSE <range> END"},
+	"range": {"entry_id < <600>", "entry_id BETWEEN <3000> AND <3000>", "(entry_id, k) >= (<3100>, <50>)", "k = <50>",
+		"k = NULL", "appended_at::date = current_date - <2>", "appended_at > (SELECT max(appended_at) FROM <s> WHERE entry_id < <3000>)"},
 	"direction": {"ASC", "DESC"},
 	"union":     {"UNION ALL", "UNION", "EXCEPT", "INTERSECT"},
 	"match":     {"g = k", "g + 1 = entry_id", "g = n AND g = k", "g = k + 1", "g = k AND g > n"},

@@ -127,6 +127,7 @@ func (a *analyzer) outerAggregate(c *pg_query.FuncCall, s *scope, level int) (ex
 	if !ok {
 		return nil, pgerror.Newf(pgerrcode.InternalError, "aggregate %s is not computed", e)
 	}
+	at.noteInnerRead(agg)
 	return &outerColumn{level: level, slot: agg.slot, t: agg.t, typmod: -1, name: agg.text}, nil
 }
 

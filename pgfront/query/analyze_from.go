@@ -39,7 +39,7 @@ func (a *analyzer) from(items []*pg_query.Node, s *scope) (planNode, error) {
 			p = src.plan
 		} else {
 			j := &joinNode{kind: innerJoin, left: p, right: src.plan, leftWidth: s.width, rightWidth: src.width, lateral: src.lateral,
-				leftFollows: follows(p), rightFollows: follows(src.plan)}
+				leftFollows: follows(p), rightFollows: follows(src.plan), lateralReads: siblings.innerReads}
 			j.setConds(nil)
 			p = j
 		}
@@ -273,7 +273,7 @@ func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) 
 		return nil, err
 	}
 	node := &joinNode{kind: kind, left: left.plan, right: right.plan, leftWidth: left.width, rightWidth: right.width, lateral: right.lateral,
-		leftFollows: follows(left.plan), rightFollows: follows(right.plan)}
+		leftFollows: follows(left.plan), rightFollows: follows(right.plan), lateralReads: inner.innerReads}
 	on := &scope{outer: siblings.apart(true), clause: clauseOn, width: left.width + right.width}
 	on.names = left.names
 	on.names.columns = slices.Clone(on.names.columns)

@@ -80,7 +80,7 @@ func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, er
 		return nil, err
 	}
 	if alone && s.usesOuter {
-		p = newLookup(p, conds)
+		p = newLookup(p, s.width, conds)
 	} else {
 		p = push(p, conds)
 	}

@@ -38,19 +38,20 @@ func (a *analyzer) subLink(l *pg_query.SubLink, s *scope) (expr, error) {
 // withoutList drops the select list: EXISTS does not evaluate it.
 func (q *query) withoutList() *query {
 	if p, ok := q.plan.(*projectNode); ok {
-		bare := *q
-		bare.plan = p.input
-		return &bare
+		q.plan = p.input
 	}
+	q.columns = nil
 	return q
 }
 
 // subquery plans the query of an expression, one level below s. Only EXISTS can do without the end of its rows.
 func (a *analyzer) subquery(l *pg_query.SubLink, s *scope) (*query, error) {
+	before := len(s.original().innerReads)
 	q, err := a.query(l.Subselect.GetSelectStmt(), s)
 	if err != nil {
 		return nil, err
 	}
+	q.outerReads, a.subqueries = s.original().innerReads[before:], append(a.subqueries, q)
 	endless, err := a.checkTails(q.plan)
 	if endless && err == nil && l.SubLinkType != pg_query.SubLinkType_EXISTS_SUBLINK {
 		err = errEndless("a subquery in an expression")

@@ -44,6 +44,7 @@ func (a *analyzer) with(w *pg_query.WithClause, s *scope) error {
 		}
 		c, volatile := &cte{name: def.Ctename, uses: new(0)}, a.volatile
 		c.materialized = def.Ctematerialized == pg_query.CTEMaterialize_CTEMaterializeAlways
+		c.notMaterialized = def.Ctematerialized == pg_query.CTEMaterialize_CTEMaterializeNever
 		if w.Recursive && syntax.RefersTo(stmt, def.Ctename) {
 			if err := a.recursiveCTE(c, def, stmt, s); err != nil {
 				return err

@@ -28,6 +28,8 @@ type analyzer struct {
 	volatile int
 	// reads are the relations that were named so far.
 	reads []relation.Relation
+	// subqueries are those in expressions that have not been simplified yet.
+	subqueries []*query
 	// hasTail says that tail() was called so far.
 	hasTail bool
 	// constants counts the values of the plan that can be much larger than their text.
@@ -70,7 +72,7 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 		}
 	}
 	markReturned(q.plan)
-	return &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: q.plan, reads: a.reads}, nil
+	return &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: a.simplify(q.plan), reads: a.reads}, nil
 }
 
 // assignUnknown gives literals and parameters whose type nothing tells that of the column of
@@ -129,6 +131,7 @@ func (a *analyzer) prepareExprs(nodes []*pg_query.Node, targets []Target) (*Expr
 		out.exprs = append(out.exprs, e)
 		out.fields = append(out.fields, fieldsOf([]outColumn{{name: targets[i].Name, t: e.typ(), typmod: typmodOf(e)}})...)
 	}
+	a.simplify(nil)
 	out.reads = a.reads
 	return out, nil
 }
@@ -151,6 +154,7 @@ func (a *analyzer) prepareReturning(list []*pg_query.Node, rel *relation.Desc) (
 		out.exprs = append(out.exprs, e)
 		columns = append(columns, columnOf(t.name, e, s))
 	}
+	a.simplify(nil)
 	out.fields, out.reads = fieldsOf(columns), a.reads
 	return out, nil
 }
@@ -163,6 +167,11 @@ type query struct {
 	correlated bool
 	// volatile says that it calls a volatile function, at any depth.
 	volatile bool
+	// outerReads are the columns that a subquery reads of the row for which it is evaluated.
+	outerReads []expr
+	// remembers says that a correlated subquery keeps its results by the values of memoKeys: see memo.
+	remembers bool
+	memoKeys  []expr
 }
 
 // outColumn is a column of a query's result.

@@ -105,10 +105,7 @@ func (b *buffer) row(i int) ([]Value, error) {
 // load reads a page of the file, which is never the last one.
 func (b *buffer) load(number int) error {
 	p, arena := &b.pages[number], rowArena{size: maxArena / 4}
-	in, err := b.file.RowsFrom(p.at)
-	if err != nil {
-		return err
-	}
+	in := b.file.RowsBetween(p.at, b.file.Size())
 	rows := make([][]Value, b.pages[number+1].first-p.first)
 	for i := range rows {
 		if !in.Next(b.run.Ctx) {

@@ -12,6 +12,7 @@
 // package has not is refused with 0A000 and its name; nothing is approximated.
 //
 // Where to start: api.go (how a session calls it), expr.go (expressions), plan.go (plan nodes).
+// simplify.go rewrites a finished plan, and where.go decides which entries a scan reads.
 // Iterators return one row at a time; batch.go has the shortcut for simple scans.
 // What needs neither expressions nor plans has packages of its own, which know only those before them:
 //

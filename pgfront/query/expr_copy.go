@@ -10,7 +10,7 @@ func isPortable(e expr, r *run) bool {
 		case *constant, *paramRef:
 			v, err := e.eval(&frame{run: r})
 			return err != nil || large(v) || hasNames(e.typ())
-		case *column, *call1, *call2, *callN, *castMember, *junction, *negation, *nullTest, *boolTest, *distinctTest,
+		case *column, *call1, *call2, *callN, *castMember, *attempt, *junction, *negation, *nullTest, *boolTest, *distinctTest,
 			*caseExpr, *coalesce, *extreme, *nullIf, *relabel, *textCast, *modifier, *arrayExpr, *subscript, *quantified:
 			return hasNames(e.typ())
 		}

@@ -62,6 +62,9 @@ func (s subplan) each(f *frame, visit func(row []Value) (bool, error)) (err erro
 
 // once returns what compute returns, remembered for the run if the query is uncorrelated.
 func (s subplan) once(f *frame, compute func() (Value, error)) (Value, error) {
+	if s.q.correlated && s.q.remembers {
+		return s.q.remembered(f, compute)
+	}
 	if s.q.correlated {
 		return compute()
 	}

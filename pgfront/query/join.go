@@ -3,9 +3,11 @@ package query
 import (
 	"cmp"
 	"context"
+	"math"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
 // Sides that come in the order of their entry_ids are passed by each other (join_merge.go). Any other
@@ -26,15 +28,22 @@ const joinPartBits = 4
 
 // joinSide is one side of a join while it is read.
 type joinSide struct {
-	at, width int    // its columns in a joined row
-	keys      []expr // over its own rows
-	all       bool   // rows without a match are returned, too
-	follows   bool   // it has no end
-	rows      [][]Value
-	passed    int  // so many of rows were taken
-	rest      Rows // behind rows; nil once it has ended
-	kept      memory.Budget
-	arena     rowArena
+	rowLayout
+	at      int       // its first column in a joined row
+	keys    []expr    // over its own rows
+	all     bool      // rows without a match are returned, too
+	follows bool      // it has no end
+	rows    [][]Value // packed
+	whole   []Value   // one of rows, unpacked
+	size    int64     // of rows, if they were not packed
+	full    bool      // memory holds no more of them
+	batch   [][]Value // taken from rest, but not passed yet
+	batches bool      // rest has just returned a row, and may have a batch
+	passed  int       // so many of rows were taken
+	rest    Rows      // behind rows; nil once it has ended
+	kept    memory.Budget
+	sieves  []*sieve
+	arena   rowArena
 }
 
 // joinPair is what has to be joined.
@@ -57,10 +66,9 @@ type joinRows struct {
 	merge   *joinMerge // for sides in the order of their entry_ids, or nil
 	kept    *joinSide  // in memory
 	passing *joinSide
-	first   map[string]int32 // row of kept by its key, nil without keys
-	next    []int32          // row with the same key behind each; -1 behind the last
-	matched []bool           // of the kept rows, if they are all returned
-	looked  int              // at so many of these for those without a match
+	table   *rowIndex // of the kept rows; nil without keys
+	matched []bool    // of the kept rows, if they are all returned
+	looked  int       // at so many of these for those without a match
 
 	inRow bool  // a passing row is looked at
 	match int32 // the next row that may match it, -1 for none
@@ -86,9 +94,10 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	it := &joinRows{node: n, cond: conjunction(n.rest), f: frame{outer: outer, run: r}, out: make([]Value, n.leftWidth+n.rightWidth)}
 	pair := joinPair{
-		left: &joinSide{width: n.leftWidth, rest: left, all: n.kind == leftJoin || n.kind == fullJoin,
+		left: &joinSide{rowLayout: n.leftColumns.layout(n.leftWidth), rest: left, all: n.kind == leftJoin || n.kind == fullJoin,
 			follows: n.leftFollows, kept: r.NewBudget("join").At(&n.left)},
-		right: &joinSide{at: n.leftWidth, width: n.rightWidth, rest: right, all: n.kind == rightJoin || n.kind == fullJoin,
+		right: &joinSide{at: n.leftWidth, rowLayout: n.rightColumns.layout(n.rightWidth), rest: right,
+			all:     n.kind == rightJoin || n.kind == fullJoin,
 			follows: n.rightFollows, kept: r.NewBudget("join").At(&n.right)},
 	}
 	for _, k := range n.keys {
@@ -103,6 +112,10 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 
 // begin finds the side to keep.
 func (it *joinRows) begin(p joinPair) error {
+	if it.node.narrows && it.merge == nil {
+		p.left.addSieves()
+		p.right.addSieves()
+	}
 	if err := it.seek(p); err != nil {
 		return err
 	}
@@ -110,7 +123,8 @@ func (it *joinRows) begin(p joinPair) error {
 		it.mergeWith(p)
 		return nil
 	}
-	for _, most := range []int64{min(joinAhead, it.f.run.WorkMem), it.f.run.WorkMem} {
+	for most, more := int64(joinAhead), true; more; most += most / 2 {
+		more = false
 		for _, sides := range [][2]*joinSide{{p.right, p.left}, {p.left, p.right}} {
 			if sides[0].follows && !sides[1].follows {
 				continue
@@ -120,8 +134,9 @@ func (it *joinRows) begin(p joinPair) error {
 				return err
 			}
 			if ended {
-				return it.keep(sides[0], sides[1])
+				return cmp.Or(it.keep(sides[0], sides[1]), it.fillSieves())
 			}
+			more = more || !sides[0].full
 		}
 	}
 	switch {
@@ -135,21 +150,46 @@ func (it *joinRows) begin(p joinPair) error {
 
 // read keeps rows until they take so many bytes, and tells whether there are more.
 func (s *joinSide) read(r *run, most int64) (ended bool, err error) {
-	for s.rest != nil && s.kept.Used < most {
+	var packed []Value
+	for s.rest != nil && s.size < most && !s.full {
 		if err := r.Tick(); err != nil {
 			return false, err
 		}
-		if !s.rest.Next(r.Ctx) {
+		row, more := s.fetch(r.Ctx)
+		if !more {
 			err = cmp.Or(s.rest.Err(), s.rest.Close())
 			s.rest = nil
 			return true, err
 		}
-		s.rows = append(s.rows, s.arena.clone(s.rest.Row()))
-		if !s.kept.Fits(datum.RowSize(s.rest.Row()) + joinRowSize) {
-			break
-		}
+		packed = s.pack(packed[:0], row)
+		s.rows = append(s.rows, s.arena.clone(packed))
+		size := datum.RowSize(packed) + joinRowSize
+		s.size, s.full = s.size+size+int64(s.width-len(packed))*datum.Null.Size(), !s.kept.Fits(size)
 	}
 	return s.rest == nil, nil
+}
+
+// fetch takes a row of rest.
+func (s *joinSide) fetch(ctx context.Context) (row []Value, more bool) {
+	if len(s.batch) == 0 && s.batches {
+		s.batch = relation.BatchOf(ctx, s.rest, math.MaxInt)
+	}
+	if len(s.batch) > 0 {
+		row, s.batch = s.batch[0], s.batch[1:]
+		return row, true
+	}
+	if s.batches = s.rest.Next(ctx); !s.batches {
+		return nil, false
+	}
+	return s.rest.Row(), true
+}
+
+// unpacked returns one of rows. It is valid until the next call.
+func (s *joinSide) unpacked(i int) []Value {
+	if s.whole == nil {
+		s.whole = make([]Value, s.width)
+	}
+	return s.unpack(s.whole, s.rows[i])
 }
 
 // joinRowSize is what it takes to find a row, beside the row.
@@ -159,28 +199,24 @@ const joinRowSize = 64
 func (it *joinRows) keep(kept, passing *joinSide) error {
 	it.kept, it.passing, it.inRow = kept, passing, false
 	passing.passed = 0
-	it.matched, it.looked, it.first, it.next = nil, 0, nil, nil
+	it.matched, it.looked, it.table = nil, 0, nil
 	if kept.all {
 		it.matched = make([]bool, len(kept.rows))
 	}
 	if len(kept.keys) == 0 {
 		return nil
 	}
-	it.first, it.next = make(map[string]int32, len(kept.rows)), make([]int32, len(kept.rows))
-	for i := len(kept.rows) - 1; i >= 0; i-- { // so that rows of one key are found in their order
-		ok, err := it.keyOf(kept, kept.rows[i])
-		if err != nil {
+	it.table = &rowIndex{next: make([]int32, 0, len(kept.rows))}
+	for i := range kept.rows {
+		ok, err := it.keyOf(kept, kept.unpacked(i))
+		if err := cmp.Or(err, it.f.run.Tick()); err != nil {
 			return err
 		}
-		if !ok {
-			continue
+		if ok {
+			it.table.add(it.key)
+		} else {
+			it.table.addWithoutKey()
 		}
-		next, found := it.first[string(it.key)]
-		if !found {
-			next = -1
-		}
-		it.next[i] = next
-		it.first[string(it.key)] = int32(i)
 	}
 	return nil
 }
@@ -233,29 +269,32 @@ func (it *joinRows) nextPassing(ctx context.Context) bool {
 	if !more {
 		return it.fail(err)
 	}
-	copy(it.out[s.at:], row)
-	if it.merge != nil {
-		if err := it.reach(ctx, row); err != nil {
-			return it.fail(err)
-		}
-	}
-	it.inRow, it.hit, it.match = true, false, -1
-	if it.first == nil {
-		if len(it.kept.rows) > 0 {
-			it.match = 0
-		}
-		return true
-	}
-	ok, err := it.keyOf(s, row)
-	if err != nil {
+	if it.match, err = it.firstMatch(ctx, row); err != nil {
 		return it.fail(err)
 	}
-	if ok {
-		if i, found := it.first[string(it.key)]; found {
-			it.match = i
+	it.inRow, it.hit = it.match >= 0 || s.all, false
+	if it.inRow {
+		for _, c := range s.columns {
+			it.out[s.at+c] = row[c]
 		}
 	}
 	return true
+}
+
+// firstMatch returns the first kept row that may match a passing one, or -1.
+func (it *joinRows) firstMatch(ctx context.Context, row []Value) (int32, error) {
+	if it.merge != nil {
+		if err := it.reach(ctx, row); err != nil {
+			return -1, err
+		}
+	}
+	if it.table == nil {
+		return int32(min(len(it.kept.rows), 1)) - 1, nil
+	}
+	if ok, err := it.keyOf(it.passing, row); !ok {
+		return -1, err
+	}
+	return it.table.first(it.key), nil
 }
 
 // next takes a row of the side.
@@ -263,11 +302,12 @@ func (s *joinSide) next(ctx context.Context) (row []Value, more bool, err error)
 	switch {
 	case s.passed < len(s.rows):
 		s.passed++
-		return s.rows[s.passed-1], true, nil
+		return s.unpacked(s.passed - 1), true, nil
 	case s.rest == nil:
 		return nil, false, nil
-	case s.rest.Next(ctx):
-		return s.rest.Row(), true, nil
+	}
+	if row, more = s.fetch(ctx); more {
+		return row, true, nil
 	}
 	return nil, false, s.rest.Err()
 }
@@ -285,14 +325,14 @@ func (it *joinRows) nextMatch() bool {
 		return true
 	}
 	switch {
-	case it.next != nil:
-		it.match = it.next[i]
+	case it.table != nil:
+		it.match = it.table.next[i]
 	case int(i)+1 < len(it.kept.rows):
 		it.match++
 	default:
 		it.match = -1
 	}
-	copy(it.out[it.kept.at:], it.kept.rows[i])
+	it.kept.unpack(it.out[it.kept.at:], it.kept.rows[i])
 	if it.cond != nil {
 		it.f.row = it.out
 		v, err := it.cond.eval(&it.f)
@@ -314,7 +354,7 @@ func (it *joinRows) nextUnmatched() bool {
 	for ; it.looked < len(it.matched); it.looked++ {
 		if !it.matched[it.looked] {
 			clear(it.out[it.passing.at : it.passing.at+it.passing.width])
-			copy(it.out[it.kept.at:], it.kept.rows[it.looked])
+			it.kept.unpack(it.out[it.kept.at:], it.kept.rows[it.looked])
 			it.row = it.out
 			it.looked++
 			return true
@@ -355,7 +395,7 @@ func (it *joinRows) Close() error {
 	for _, s := range sides {
 		err = cmp.Or(err, s.close())
 	}
-	it.kept, it.passing, it.todo, it.first, it.next = nil, nil, nil, nil, nil
+	it.kept, it.passing, it.todo, it.table = nil, nil, nil, nil
 	return err
 }
 

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"math"
 
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 )
@@ -44,6 +45,7 @@ func filled(files []*tempfile.RowFile) (n int) {
 func (s *joinSide) of(r *run, file *tempfile.RowFile) *joinSide {
 	out := *s
 	out.rows, out.arena, out.rest, out.kept = nil, rowArena{}, file.LastRows(), r.NewBudget(s.kept.What).At(s.kept.Site)
+	out.size, out.full, out.sieves = 0, false, nil
 	return &out
 }
 
@@ -72,22 +74,23 @@ func (it *joinRows) split(s *joinSide, depth int) ([]*tempfile.RowFile, error) {
 
 // drain hands over all rows of a side.
 func (s *joinSide) drain(r *run, put func([]Value) error) error {
-	for i, row := range s.rows {
-		if err := put(row); err != nil {
+	for i := range s.rows {
+		if err := put(s.unpacked(i)); err != nil {
 			return err
 		}
 		s.rows[i] = nil
 	}
 	s.rows = nil
-	for s.rest != nil && s.rest.Next(r.Ctx) {
-		if err := cmp.Or(r.Tick(), put(s.rest.Row())); err != nil {
+	for s.rest != nil {
+		row, more := s.fetch(r.Ctx)
+		if !more {
+			return cmp.Or(s.rest.Err(), s.close())
+		}
+		if err := cmp.Or(r.Tick(), put(row)); err != nil {
 			return err
 		}
 	}
-	if s.rest == nil {
-		return nil
-	}
-	return cmp.Or(s.rest.Err(), s.close())
+	return nil
 }
 
 // joinAgain is a left side that is read once for each piece of the right one.
@@ -113,8 +116,8 @@ func (it *joinRows) pieces(p joinPair) error {
 func (it *joinRows) nextPiece() (more bool, err error) {
 	a := it.again
 	if !a.last {
-		it.kept.rows, it.kept.kept.Used = nil, 0
-		if _, err := it.kept.read(it.f.run, it.f.run.WorkMem); err != nil {
+		it.kept.rows, it.kept.kept.Used, it.kept.full = nil, 0, false
+		if _, err := it.kept.read(it.f.run, math.MaxInt64); err != nil {
 			return false, err
 		}
 		it.node.spilled.Began()

@@ -82,7 +82,7 @@ func byEntryID(rows Rows, n int) (ordered, once bool) {
 // mergeWith begins to pass the right side by the left one.
 func (it *joinRows) mergeWith(p joinPair) {
 	it.merge.side = p.right
-	it.passing, it.kept = p.left, &joinSide{at: p.right.at, width: p.right.width}
+	it.passing, it.kept = p.left, &joinSide{at: p.right.at, rowLayout: wholeRows(p.right.width)}
 	if len(it.node.keys) > 1 {
 		it.cond = conjunction(it.node.conds)
 	}

@@ -1,131 +1,188 @@
 package query
 
 import (
-	"math"
+	"cmp"
+	"context"
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// A join need not read all of a side that is found by its keys. If the other side is short, it is
-// read first, and the scan looks up its keys: entry_ids or keys in a stream, relations in the catalogs.
+// A join need not read all of a side. If the other side is short, that is read first, and its rows are the known values
+// with which the join's conditions tell where to read.
 
-// worthSeeking is how many entries a stream has to have for each that is looked up.
-const worthSeeking = 16
-
-// seek narrows a side by the keys of the other one, if that saves reading it all.
+// seek narrows one side by the rows of the other. It tries the keys first, which usually leave the fewest entries.
 func (it *joinRows) seek(p joinPair) error {
-	for _, sides := range [][2]*joinSide{{p.left, p.right}, {p.right, p.left}} {
-		short, long := sides[0], sides[1]
-		if long.all || short.follows {
-			continue
-		}
-		for i, key := range long.keys {
-			c := bareColumn(key)
-			if c == nil {
-				continue
-			}
-			scan, at := scanOf(long.rest, c.index)
-			if scan == nil || !scan.seeks(at) {
-				continue
-			}
-			ended, err := short.read(it.f.run, min(joinAhead, it.f.run.WorkMem))
-			if err != nil {
-				return err
-			}
-			if !ended {
-				break
-			}
-			values, err := it.values(short, short.keys[i])
-			if err == nil {
-				scan.seek(relation.IndexKey{Column: at, Values: values})
-			}
+	if !it.node.narrows {
+		return nil
+	}
+	orders := [][2]*joinSide{{p.left, p.right}, {p.right, p.left}}
+	orders = slices.DeleteFunc(orders, func(sides [2]*joinSide) bool { return sides[0].follows || sides[1].all })
+	for _, sides := range orders {
+		if done, err := it.seekKeys(sides[0], sides[1]); done || err != nil {
 			return err
+		}
+	}
+	if scan, _ := scanOf(p.left.rest, 0, nil); scan != nil && scan.filter == nil && slices.Contains(scan.spans, relation.FullSpan()) {
+		slices.Reverse(orders) // a whole stream is seldom short, and cannot be narrowed once it has been tried
+	}
+	for _, sides := range orders {
+		if it.cond != nil && it.merge == nil && it.seekRanges(sides[0], sides[1]) {
+			break
 		}
 	}
 	return nil
 }
 
-// values evaluates a key for all rows of a side.
-func (it *joinRows) values(s *joinSide, key expr) ([]Value, error) {
-	values := make([]Value, len(s.rows))
-	for i, row := range s.rows {
-		it.f.row = row
-		v, err := key.eval(&it.f)
-		if err != nil {
-			return nil, err
+func (it *joinRows) seekKeys(short, long *joinSide) (done bool, err error) {
+	for i, key := range long.keys {
+		if bareColumn(key) == nil {
+			continue
 		}
-		values[i] = v
+		c := comparison{column: bareColumn(key).index, operand: key, op: "=", t: short.keys[i].typ()}
+		scan, by := long.scanFor(&c, nil)
+		if by != byEntry && by != byKey {
+			continue
+		}
+		if _, joins := short.rest.(*joinRows); joins && by == byKey && scan.beatsLookups(2) { // and its sieve should come first
+			continue
+		}
+		if ended, err := short.read(it.f.run, joinAhead); !ended || err != nil {
+			return false, err
+		}
+		if by == byKey && len(short.rows) >= manySpans && scan.beatsLookups(len(short.rows)) {
+			continue
+		}
+		values := make([]Value, len(short.rows))
+		for row := range values {
+			it.f.row = short.unpacked(row)
+			if values[row], err = short.keys[i].eval(&it.f); err != nil {
+				return false, err
+			}
+		}
+		s := locator{rel: scan.rel, f: &it.f}.among(by, c, values)
+		if it.node.inferred {
+			scan.narrowInferred(s)
+		} else {
+			scan.narrow(s)
+		}
+		return true, nil
 	}
-	return values, nil
+	return false, nil
 }
 
-// scanOf returns the scan whose column is handed through as a column of rows, and which one it is
-// there; nil if there is none. A row may be left out by this column if nothing but an equality is asked
-// of it: then the null that an outer join has in its place is left out, too.
-func scanOf(rows Rows, n int) (scan *scanRows, at int) {
-	switch r := rows.(type) {
-	case *scanRows:
-		return r, n
-	case *filterRows:
-		return scanOf(r.Rows, n)
-	case *dropColumnsRows:
-		return scanOf(r.Rows, n)
-	case *instrumentedRows:
-		return scanOf(r.Rows, n)
-	case *projectRows:
-		if c, ok := r.exprs[n].(*column); ok {
-			return scanOf(r.in, c.index)
-		}
-	case *joinRows:
-		if r.passing != nil || len(r.todo) == 0 {
-			return nil, 0
-		}
-		p := r.todo[0]
-		if n < p.right.at {
-			return scanOf(p.left.rest, n)
-		}
-		return scanOf(p.right.rest, n-p.right.at)
+// seekRanges uses the conditions other than the keys, such as BETWEEN.
+func (it *joinRows) seekRanges(short, long *joinSide) (done bool) {
+	t := termOf(it.cond, short.knows)
+	var scan *scanRows
+	useful := func(c comparison) bool {
+		c.column -= long.at
+		found, _ := long.scanFor(&c, isVolatile)
+		scan = cmp.Or(scan, found)
+		return found != nil && found == scan
 	}
-	return nil, 0
-}
-
-// seeks tells whether the scan has not begun, and need not read all rows if it is told values of a column.
-func (it *scanRows) seeks(column int) bool {
-	if it.in != nil || len(it.spans) != 1 || it.spec.Follow {
+	if !t.limits(useful) {
 		return false
 	}
-	if column == it.rel.Desc().EntryID {
-		_, counts := implements[relation.RangeStats](it.rel)
-		return counts && it.spans[0].From != it.spans[0].To
+	ended, err := short.read(it.f.run, joinAhead)
+	if err != nil { // under a LIMIT, the join may never get to this row
+		short.failAtEnd(err)
 	}
-	indexed, ok := implements[relation.Indexed](it.rel)
-	return ok && (len(it.spec.Keys) == 0 || it.spec.Keys[0].Inferred) && indexed.HasIndex(column)
+	if !ended || err != nil {
+		return false
+	}
+	l := locator{rel: scan.rel, f: &it.f, column: func(column int) int {
+		if found, at := scanOf(long.rest, column-long.at, isVolatile); found == scan {
+			return at
+		}
+		return -1
+	}}
+	it.f.row = it.out
+	each := make([]selection, len(short.rows))
+	for i, packed := range short.rows {
+		if it.f.run.Tick() != nil {
+			return true
+		}
+		short.unpack(it.out[short.at:], packed)
+		each[i] = l.locate(t)
+	}
+	scan.narrowInferred(unite(each))
+	return true
 }
 
-// seek has the scan leave out rows without one of the values.
-func (it *scanRows) seek(key relation.IndexKey) {
-	if key.Column != it.rel.Desc().EntryID {
-		if len(it.spec.Keys) == 0 || len(key.Values) <= len(it.spec.Keys[0].Values) {
-			it.spec.Keys = []relation.IndexKey{key}
+// knows reports whether an expression over the joined row follows from a row of this side.
+func (s *joinSide) knows(e expr) bool {
+	low, high, reads := columnRange(e)
+	_, lists := e.(*subqueryValues)
+	return !mayHaveEffects(e) && !lists && (!reads || (low >= s.at && high < s.at+s.width))
+}
+
+// scanFor returns the scan that a comparison of the side's rows can narrow, or nil. It makes c refer to the scan's column.
+func (s *joinSide) scanFor(c *comparison, stops func(expr) bool) (scan *scanRows, by access) {
+	if c.column < 0 || c.column >= s.width {
+		return nil, noAccess
+	}
+	if scan, c.column = scanOf(s.rest, c.column, stops); scan == nil || !scan.mayNarrow() {
+		return nil, noAccess
+	}
+	by = accessOf(scan.rel, *c)
+	hasKeys := len(scan.spec.Keys) > 0 && !scan.spec.Keys[0].Inferred
+	if by == noAccess || by == byVersion || (by == byKey && hasKeys) {
+		return nil, noAccess
+	}
+	return scan, by
+}
+
+// failAtEnd makes the side end with an error, after the rows that it has read.
+func (s *joinSide) failAtEnd(err error) {
+	if s.rest == nil { // else the statement was cancelled, which the next read finds too
+		s.rest = &failedRows{base{err: err}}
+	}
+}
+
+type failedRows struct{ base }
+
+func (*failedRows) Next(context.Context) bool { return false }
+func (*failedRows) Close() error              { return nil }
+
+// scanOf returns the scan whose column is handed through as a column of rows, and which one it is there; nil if there is
+// none. It passes no step with an expression that stops it.
+//
+// Without stops, it also passes the side that an outer join fills up. A row may be left out there by an equality on
+// the column, because the null in its place does not satisfy that either.
+func scanOf(rows Rows, n int, stops func(expr) bool) (scan *scanRows, at int) {
+	passes := func(exprs ...expr) bool { return stops == nil || !slices.ContainsFunc(exprs, stops) }
+	switch r := rows.(type) {
+	case *scanRows:
+		if passes(r.conds...) {
+			return r, n
 		}
-		return
+	case *filterRows:
+		if passes(r.cond) {
+			return scanOf(r.Rows, n, stops)
+		}
+	case *dropColumnsRows:
+		return scanOf(r.Rows, n, stops)
+	case *instrumentedRows:
+		return scanOf(r.Rows, n, stops)
+	case *projectRows:
+		if n >= len(r.exprs) || !passes(r.exprs...) {
+			break
+		}
+		if c, ok := r.exprs[n].(*column); ok {
+			return scanOf(r.in, c.index, stops)
+		}
+	case *joinRows:
+		if r.passing != nil || len(r.todo) == 0 || !passes(r.node.conds...) {
+			break
+		}
+		side, other := r.todo[0].left, r.todo[0].right
+		if n >= other.at {
+			side, other = other, side
+		}
+		if stops == nil || !other.all {
+			return scanOf(side.rest, n-side.at, stops)
+		}
 	}
-	stats, _ := implements[relation.RangeStats](it.rel)
-	span := it.spans[0]
-	kept, err := stats.CountRange(it.f.run.Ctx, span)
-	switch {
-	case err != nil:
-		it.err = err
-		return
-	case span.From > 0 && span.From < kept.Min: // the scan reports the trimmed entries
-		return
-	case kept.Count < worthSeeking*int64(len(key.Values)):
-		return
-	}
-	it.spans = spansOf(pointsOf(key.Values), span.Intersect(relation.Span{From: kept.Min, To: math.MaxInt64}))
-	it.many = len(it.spans) >= manySpans
-	if it.spec.Descending {
-		slices.Reverse(it.spans)
-	}
+	return nil, 0
 }

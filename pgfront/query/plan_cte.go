@@ -12,8 +12,8 @@ type cte struct {
 	columns []outColumn
 	q       *query
 	uses    *int // shared with the copies that hints make
-	// materialized is AS MATERIALIZED, which keeps hints out.
-	materialized bool
+	// materialized is AS MATERIALIZED, which keeps hints out. notMaterialized is AS NOT MATERIALIZED.
+	materialized, notMaterialized bool
 	// volatile says that each reading has other rows, so there must be one only.
 	volatile bool
 	// steps are the recursions around it in whose each step the rows are others.
@@ -29,6 +29,13 @@ func (c *cte) varies() bool { return c.recursive != nil || c.q.correlated || len
 type cteNode struct {
 	cte    *cte
 	levels int
+}
+
+// reading returns a reader with a WITH query of its own, since other readers may need other rows.
+func (n *cteNode) reading(plan planNode) *cteNode {
+	own, q := *n.cte, *n.cte.q
+	own.q, q.plan = &q, plan
+	return &cteNode{cte: &own, levels: n.levels}
 }
 
 func (n *cteNode) children() []planNode { return []planNode{n.cte.q.plan} }

@@ -17,7 +17,7 @@ func onlyEnds(input planNode, calls []*aggCall) planNode {
 		return input
 	}
 	filter, alike := commonFilter(calls)
-	scan, ok := maybeWrappedScan(filteredAbove(input, filter))
+	scan, ok := maybeWrappedScan(filtered(input, filter))
 	if !alike || !ok {
 		return input
 	}

@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -18,7 +19,9 @@ func (n *filterNode) estimate(x *explainer) Estimate { return n.input.estimate(x
 
 func (n *filterNode) explain(x *explainer) *ExplainNode {
 	out := x.describe(n.input)
-	out.Details = append(out.Details, ExplainDetail{"Filter", x.text(n.cond)})
+	if filter := (ExplainDetail{"Filter", x.text(n.cond)}); !slices.Contains(out.Details, filter) { // as a hint
+		out.Details = append(out.Details, filter)
+	}
 	x.subqueries(out, n.cond)
 	return out
 }

@@ -22,6 +22,13 @@ type joinNode struct {
 	leftWidth   int
 	rightWidth  int
 	lateral     bool
+	// lateralReads are the columns of the left side that a lateral right side reads.
+	lateralReads []expr
+	// leftColumns and rightColumns are those that the join or a step above reads. It keeps no others.
+	leftColumns, rightColumns columnSet
+	ordered                   bool // a joinChain has made it
+	inferred                  bool // it has other keys than the statement has written for it
+	narrows                   bool // a short side tells the other one where to read
 	// leftFollows and rightFollows tell of a side whether it reads a tail.
 	leftFollows, rightFollows bool
 	// tails is set for a lateral right side that has no end.

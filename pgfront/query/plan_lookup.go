@@ -1,10 +1,15 @@
 package query
 
 import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/query/tempfile"
 )
 
 // lookupNode has the rows of a FROM clause that belong to a row of an enclosing query, by equalities
@@ -15,6 +20,9 @@ type lookupNode struct {
 	all  planNode  // reads what may belong to any
 	keys []joinKey // left is over the enclosing rows, right over a row of all
 	rest []expr    // what a row of all has to satisfy beside the keys
+
+	layout  rowLayout
+	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
 func (n *lookupNode) children() []planNode { return []planNode{n.each, n.all} }
@@ -24,6 +32,7 @@ func (n *lookupNode) estimate(x *explainer) Estimate { return n.each.estimate(x)
 // explain describes both ways to the rows.
 func (n *lookupNode) explain(x *explainer) *ExplainNode {
 	out := &ExplainNode{Type: "Hash Lookup"}
+	x.files(out, &n.spilled)
 	out.detail("Hash Cond", x.equalities(n.keys))
 	out.detail("Join Filter", x.all(n.rest))
 	x.input(out, &n.each)
@@ -34,8 +43,8 @@ func (n *lookupNode) explain(x *explainer) *ExplainNode {
 }
 
 // newLookup plans WHERE over from, which reads no enclosing query itself.
-func newLookup(from planNode, conds []expr) planNode {
-	n := &lookupNode{each: push(from, conds)}
+func newLookup(from planNode, width int, conds []expr) planNode {
+	n := &lookupNode{each: push(from, conds), layout: wholeRows(width)}
 	var own []expr
 	for _, c := range conds {
 		k, ok := outerKey(c)
@@ -46,6 +55,11 @@ func newLookup(from planNode, conds []expr) planNode {
 			n.rest = append(n.rest, c)
 		default:
 			own = append(own, c)
+		}
+	}
+	for _, c := range commonEqualities(n.rest) {
+		if k, ok := outerKey(c); ok {
+			n.keys = append(n.keys, k)
 		}
 	}
 	if n.keys == nil || follows(from) || isPoint(n.each) {
@@ -71,15 +85,14 @@ func outerKey(e expr) (joinKey, bool) {
 
 func isOuterColumn(e expr) bool { _, is := e.(*outerColumn); return is }
 
-// isPoint says whether p finds by entry_id or by key what belongs to an enclosing row: nothing is quicker. A hint
-// does not count, since it may have reached only one branch of a UNION.
+// isPoint says whether p finds by entry_id or by key what belongs to an enclosing row: nothing is quicker.
 func isPoint(p planNode) bool {
 	if s, ok := p.(*scanNode); ok {
-		if key := s.keyCondition(); key != nil && contains(key, isOuterColumn) && !s.isInferred(key) {
+		if key := s.keyTerm(); key != nil && contains(key.written, isOuterColumn) {
 			return true
 		}
 		return slices.ContainsFunc(s.bounds, func(b bound) bool {
-			return !b.onTime && (b.op == "=" || b.op == "any") && readsOuter(b.value) && !s.isInferred(b.cond)
+			return !b.onTime && b.op == "=" && readsOuter(b.value)
 		})
 	}
 	return slices.ContainsFunc(p.children(), isPoint)
@@ -94,92 +107,122 @@ const (
 
 // lookup is the state of a lookupNode in a run.
 type lookup struct {
-	looked int                  // at so many rows for single ones
-	rows   map[string][][]Value // by key, once they are hashed
-	single bool                 // they cannot be
+	looked  int  // at so many rows for single ones
+	buildAt int  // the table is built when looked reaches this
+	large   bool // the rows exceed work_mem
+	table   lookupTable
+	key     []byte
 }
 
-// state returns the lookup of a run. It first hashes the rows, if at least hashAfter have been looked at.
-func (n *lookupNode) state(r *run, outer *frame, hashAfter int) (*lookup, error) {
-	v, err := r.share(n, func() (any, error) { return &lookup{}, nil })
-	if err != nil {
-		return nil, err
+func (n *lookupNode) state(r *run) *lookup {
+	l, ok := r.shared[n].(*lookup)
+	if !ok {
+		l = &lookup{buildAt: manyLooked}
+		r.keep(n, l)
 	}
-	l := v.(*lookup)
-	if l.rows == nil && !l.single && l.looked >= hashAfter {
-		err = n.hash(l, r, outer)
-	}
-	return l, err
+	return l
 }
 
 func (n *lookupNode) open(r *run, outer *frame) (Rows, error) {
-	l, err := n.state(r, outer, manyLooked)
-	if err != nil {
-		return nil, err
+	l := n.state(r)
+	if l.looked >= l.buildAt {
+		if err := n.build(l, r, outer); err != nil {
+			return nil, err
+		}
 	}
-	f := frame{outer: outer, run: r}
-	if l.rows != nil {
-		if key, ok, err := keyOver(n.keys, false, &f, nil); err == nil {
-			it := relation.RowsOf()
-			if ok {
-				it = relation.RowsOf(l.rows[string(key)]...)
-			}
-			if n.rest == nil {
-				return it, nil
-			}
-			return &filterRows{Rows: it, cond: conjunction(n.rest), f: f}, nil
+	if l.table != nil {
+		it := &foundRows{layout: n.layout, cond: conjunction(n.rest), f: frame{outer: outer, run: r}}
+		key, ok, err := keyOver(n.keys, false, &it.f, l.key[:0])
+		switch {
+		case ok:
+			l.key, it.packed = key, l.table.rows(key)
+			return it, nil
+		case err == nil:
+			return relation.RowsOf(), nil
 		}
 		// It is an error only if there is a row to compare with.
 	}
+	began := r.Ticks
 	in, err := n.each.open(r, outer)
 	if err != nil {
 		return nil, err
 	}
-	return &lookedRows{Rows: in, lookup: l, run: r, began: r.Ticks}, nil
+	return &lookedRows{Rows: in, lookup: l, run: r, began: began}, nil
 }
 
-// hash reads all rows. If that fails, because of a row that belongs to none or for want of memory,
-// the rows are looked for one by one as before.
-func (n *lookupNode) hash(l *lookup, r *run, outer *frame) error {
-	rows, err := n.read(r, outer)
-	if err != nil {
-		l.single = true
-		return r.Ctx.Err()
+// build reads all rows into a table. If they exceed work_mem, they go to a file, but only once single look-ups have cost
+// as much as reading them all. After any other error, which may be about a row that belongs to no enclosing one, the rows
+// are looked for one by one as before.
+func (n *lookupNode) build(l *lookup, r *run, outer *frame) error {
+	read := n.readIntoMemory
+	if l.large {
+		read = n.readIntoFile
 	}
-	l.rows = rows
-	return nil
+	l.buildAt = math.MaxInt
+	switch table, err := read(r, outer); {
+	case err == nil:
+		l.table = table
+	case errors.Is(err, errTableFull) && r.env.Temp != nil:
+		l.large, l.buildAt = true, l.looked+int(min(n.all.estimate(&explainer{run: r}).Total/rowCost, math.MaxInt32))
+	}
+	return r.Ctx.Err()
 }
 
-func (n *lookupNode) read(r *run, outer *frame) (rows map[string][][]Value, err error) {
+// readAll passes each row whose key is not null to add.
+func (n *lookupNode) readAll(r *run, outer *frame, add func(key []byte, packed []Value) error) error {
 	in, err := n.all.open(r, outer)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer func() {
-		if cerr := in.Close(); err == nil {
-			err = cerr
+	f := frame{outer: outer, run: r}
+	var key []byte
+	var packed []Value
+	err = feed(r, in, true, func(rows [][]Value) (err error) {
+		for _, f.row = range rows {
+			var ok bool
+			if key, ok, err = keyOver(n.keys, true, &f, key[:0]); ok {
+				packed = n.layout.pack(packed[:0], f.row)
+				err = add(key, packed)
+			}
+			if err := cmp.Or(err, r.Tick()); err != nil {
+				return err
+			}
 		}
-	}()
-	rows = map[string][][]Value{}
-	b, f, key, ok := r.NewBudget("subquery").At(n), frame{outer: outer, run: r}, []byte(nil), false
-	for in.Next(r.Ctx) {
-		f.row = in.Row()
-		if key, ok, err = keyOver(n.keys, true, &f, key[:0]); err != nil {
-			return nil, err
-		}
-		if !ok {
-			continue
-		}
-		if err := b.AddRow(f.row); err != nil {
-			return nil, err
-		}
-		if err := b.AddBytes(int64(len(key)) + 64); err != nil {
-			return nil, err
-		}
-		rows[string(key)] = append(rows[string(key)], datum.CloneRow(f.row))
-	}
-	return rows, in.Err()
+		return nil
+	})
+	return cmp.Or(err, in.Err(), in.Close())
 }
+
+// foundRows are the rows of a table that belong to one enclosing row.
+type foundRows struct {
+	base
+	packed Rows
+	layout rowLayout
+	cond   expr // may be nil
+	f      frame
+}
+
+func (it *foundRows) Next(ctx context.Context) bool {
+	for it.packed.Next(ctx) {
+		if it.row == nil {
+			it.row = make([]Value, it.layout.width)
+		}
+		it.f.row = it.layout.unpack(it.row, it.packed.Row())
+		passes, err := datum.Bool(true), it.f.run.Tick()
+		if err == nil && it.cond != nil {
+			passes, err = it.cond.eval(&it.f)
+		}
+		if err != nil {
+			return it.fail(err)
+		}
+		if passes.IsTrue() {
+			return true
+		}
+	}
+	return it.fail(it.packed.Err())
+}
+
+func (it *foundRows) Close() error { return it.packed.Close() }
 
 // lookedRows are the rows that belong to one enclosing row; it counts what is looked at for them.
 type lookedRows struct {

@@ -9,14 +9,14 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// scanNode reads a relation. Conditions on entry_id become the bounds of the scan, those on
-// appended_at a hint; everything else is filtered row by row.
+// scanNode reads a relation. Its bounds say which entries the statement asks for. Its filter is checked row by row, and
+// may narrow the scan further: see where.go.
 type scanNode struct {
 	rel    relation.Relation
 	used   []bool // columns that anything looks at
 	bounds []bound
 	filter []expr
-	hints  []expr // those conditions of bounds and filter that a step above checks again: see hint
+	terms  []scanTerm // of the filter, without the bounds
 	desc   bool
 	order  []sortKey // of the ORDER BY that the scan replaces, or nil
 	limit  []expr    // LIMIT and OFFSET, if the scan may stop after their sum
@@ -24,19 +24,34 @@ type scanNode struct {
 	from   expr // first entry of tail()
 	name   expr // of the stream of tail(), unless it is a literal
 
+	narrows  bool // it uses inferred terms
 	returned bool // see relation.ScanSpec
 	extreme  bool // likewise
 }
 
-// bound is a condition on entry_id or appended_at whose other side does not depend on the
-// row.
+// origin is where a condition of a scan comes from.
+type origin uint8
+
+const (
+	stated   origin = iota
+	implicit        // it follows from a condition on another relation of a join
+	hinted          // a step above checks it again: see hint
+)
+
+// bound is a plain comparison of entry_id or appended_at. One of entry_id is exact, and so is not in the filter.
 type bound struct {
+	comparison
 	onTime bool
-	op     string // = < <= > >= or "any": one of the elements of an array
-	value  expr
-	cond   expr // all of it
-	// implied says that it follows from a condition on another relation.
-	implied bool
+	cond   expr
+	origin origin
+}
+
+// scanTerm is a condition of the filter that may tell where to read.
+type scanTerm struct {
+	term
+	written expr
+	// inferred is false if the condition plainly names keys, as the read of a key's history does.
+	inferred bool
 }
 
 func newScan(rel relation.Relation) *scanNode {
@@ -45,88 +60,84 @@ func newScan(rel relation.Relation) *scanNode {
 
 func (n *scanNode) children() []planNode { return nil }
 
-// restrict returns a scan that keeps only what satisfies conds.
-func (n *scanNode) restrict(conds []expr) planNode {
+func (n *scanNode) clone() *scanNode {
 	out := *n
-	out.bounds, out.filter = slices.Clone(n.bounds), slices.Clone(n.filter)
-	for _, c := range conds {
-		c, implied := plainCondition(c)
-		b, ok := n.boundOf(c)
-		b.implied = implied
-		if ok {
-			out.bounds = append(out.bounds, b)
-		}
-		if !ok || b.onTime {
-			out.filter = append(out.filter, c)
-		}
-	}
+	out.bounds, out.filter, out.terms = slices.Clip(n.bounds), slices.Clip(n.filter), slices.Clip(n.terms)
 	return &out
 }
 
-// boundOf reads a condition as a bound.
-func (n *scanNode) boundOf(e expr) (bound, bool) {
-	if q, ok := e.(*quantified); ok && !q.all && q.compare.name == "=" {
-		onTime, ok := n.boundColumn(q.left)
-		if ok && !onTime && isNumber(q.slot.t) && isFixed(q.array) {
-			return bound{op: "any", value: q.array, cond: e}, true
-		}
-		return bound{}, false
-	}
-	c, ok := e.(*call2)
-	if !ok || c.op == nil {
-		return bound{}, false
-	}
-	op, value := c.name, c.right
-	onTime, ok := n.boundColumn(c.left)
-	if !ok {
-		op, value = commuted(op), c.left
-		if onTime, ok = n.boundColumn(c.right); !ok {
-			return bound{}, false
+// restrict returns a scan that keeps only what satisfies conds.
+func (n *scanNode) restrict(conds []expr) planNode {
+	out := n.clone()
+	for _, c := range conds {
+		if c, implied := plainCondition(c); implied {
+			out.add(c, implicit)
+		} else {
+			out.add(c, stated)
 		}
 	}
-	switch op {
-	case "=", "<", "<=", ">", ">=":
-	default:
-		return bound{}, false
-	}
-	typed := isNumber(value.typ())
-	if onTime {
-		typed = value.typ() == datum.TimestamptzOID || (datum.IsMoment(value.typ()) && !n.follow)
-	}
-	if !typed || !isFixed(value) {
-		return bound{}, false
-	}
-	return bound{onTime: onTime, op: op, value: value, cond: e}, true
+	return out
 }
 
-// boundColumn says whether e is the relation's entry_id or appended_at.
-func (n *scanNode) boundColumn(e expr) (onTime, ok bool) {
-	c, isColumn := withoutWidening(e).(*column)
-	if !isColumn {
-		return false, false
+func (n *scanNode) add(cond expr, from origin) {
+	t, plain, by := termOf(cond, isFixed), isPlain(cond), noAccess
+	if plain && t.kind == comparedTerm {
+		by = accessOf(n.rel, t.comparison)
 	}
-	desc := n.rel.Desc()
-	switch c.index {
-	case desc.EntryID:
-		return false, true
-	case desc.AppendedAt:
-		return true, true
+	if from == hinted {
+		cond = attempted(cond)
 	}
-	return false, false
+	onTime := by == byTime && !t.isList && bareColumn(t.operand) != nil && (t.t == datum.TimestamptzOID || !n.follow)
+	switch {
+	case by == byEntry || onTime:
+		n.bounds = append(n.bounds, bound{t.comparison, onTime, cond, from})
+	case !t.isTrue():
+		onEntries := t.limits(n.finds(byEntry, byTime))
+		inferred := from == hinted || !plain || onEntries || contains(cond, isQuantifiedQuery)
+		n.terms = append(n.terms, scanTerm{t, cond, inferred})
+	}
+	if by != byEntry {
+		n.filter = append(n.filter, cond)
+	}
 }
 
-func commuted(op string) string {
-	switch op {
-	case "<":
-		return ">"
-	case "<=":
-		return ">="
-	case ">":
-		return "<"
-	case ">=":
-		return "<="
+// finds returns a test for the comparisons that the relation answers in one of some ways.
+func (n *scanNode) finds(ways ...access) func(comparison) bool {
+	return func(c comparison) bool { return slices.Contains(ways, accessOf(n.rel, c)) }
+}
+
+// isNarrowedBy reports whether a term may save reading entries of a stream.
+func (n *scanNode) isNarrowedBy(t term) bool {
+	return n.rel.Desc().EntryID >= 0 && (t.limits(n.finds(byEntry)) || t.limits(n.finds(byTime)) || t.limits(n.isKeyValue))
+}
+
+func (n *scanNode) isKeyValue(c comparison) bool {
+	return !c.isPattern() && accessOf(n.rel, c) == byKey
+}
+
+// keyTerm returns the term by which a stream's index finds the rows, or nil.
+func (n *scanNode) keyTerm() (inferred *scanTerm) {
+	for i := range n.terms {
+		switch t := &n.terms[i]; {
+		case n.rel.Desc().EntryID < 0 || !t.limits(n.isKeyValue) || t.mayBeRuledOut():
+		case !t.inferred:
+			return t
+		case inferred == nil && n.narrows:
+			inferred = t
+		}
 	}
-	return op
+	return inferred
+}
+
+// versionColumn returns the column of the version if the scan looks up a single key; else -1. Among the entries of one
+// key, the version rises with entry_id.
+func (n *scanNode) versionColumn() int {
+	if key := n.rel.Desc().Key; key != nil && key.Version > 0 && !n.follow {
+		if t := n.keyTerm(); t != nil && t.kind == comparedTerm && !t.isList {
+			return key.Version
+		}
+	}
+	return -1
 }
 
 // isFixed says whether e has one value for all rows of a scan.
@@ -135,171 +146,108 @@ func isFixed(e expr) bool {
 	return !reads && !isVolatile(e) && !contains(e, func(e expr) bool { _, is := e.(*slot); return is })
 }
 
-// ranges evaluates the bounds: the spans of entry_id to read, ascending and disjoint, and
-// the span of appended_at.
-func (n *scanNode) ranges(f *frame) (spans []relation.Span, appended relation.Span, err error) {
+// ranges evaluates the bounds: the spans of entry_id to read, and the span of appended_at. It is an error to ask for
+// trimmed entries, but only a stated bound does that.
+func (n *scanNode) ranges(f *frame) (spans relation.Spans, appended relation.Span, err error) {
 	spans, appended, err = n.within(f, n.bounds)
 	stats, counts := implements[relation.RangeStats](f.run.view(n.rel))
-	if err != nil || !counts || !slices.ContainsFunc(n.bounds, func(b bound) bool { return b.implied }) {
+	isDerived := func(b bound) bool { return b.origin != stated }
+	if err != nil || !counts || !slices.ContainsFunc(n.bounds, isDerived) {
 		return spans, appended, err
 	}
-	asked, _, err := n.within(f, slices.DeleteFunc(slices.Clone(n.bounds), func(b bound) bool { return b.implied }))
+	asked, _, err := n.within(f, slices.DeleteFunc(slices.Clone(n.bounds), isDerived))
 	if err != nil || len(asked) == 0 || asked[0].From > 0 {
 		return spans, appended, err
 	}
 	// At SERIALIZABLE a count is a read, so it must end where the statement's own bounds do.
-	kept, err := stats.CountRange(f.run.Ctx, relation.Span{From: asked[0].From, To: asked[len(asked)-1].To})
+	kept, err := stats.CountRange(f.run.Ctx, asked.Hull())
 	if kept.Count == 0 && !n.follow && !slices.Contains(spans, relation.FullSpan()) { // a full span has Pending rows too
 		return nil, appended, err
 	}
 	return fromKept(spans, kept), appended, err
 }
 
-// fromKept leaves trimmed entries out of spans. It is an error to ask for them, but not to read a
-// relation whose bounds follow from conditions on another one.
-func fromKept(spans []relation.Span, kept relation.RangeCount) []relation.Span {
-	if kept.Count == 0 {
-		return spans
-	}
-	spans = slices.DeleteFunc(spans, func(s relation.Span) bool { return s.To < kept.Min })
-	if len(spans) > 0 && spans[0].From < kept.Min {
-		spans[0].From = relation.FullSpan().From // more may be trimmed before it is read
-	}
-	return spans
-}
-
 // within evaluates some of the bounds.
-func (n *scanNode) within(f *frame, bounds []bound) (spans []relation.Span, appended relation.Span, err error) {
-	span, appended := relation.FullSpan(), relation.FullSpan()
-	var points []int64
-	listed := false
+func (n *scanNode) within(f *frame, bounds []bound) (spans relation.Spans, appended relation.Span, err error) {
+	var all selection
 	for _, b := range bounds {
-		v, err := b.value.eval(f)
-		if err != nil && slices.Contains(n.hints, b.cond) { // the condition itself has this error, if a row reaches it
-			continue
+		s, err := locator{rel: n.rel, f: f}.compare(b.comparison)
+		if (err != nil && b.origin != hinted) || s.isEmpty() {
+			return nil, relation.FullSpan(), err
 		}
-		if err != nil {
-			return nil, appended, err
-		}
-		if v.IsNull() {
-			return nil, appended, nil
-		}
-		switch {
-		case b.op == "any":
-			these := pointsOf(v.Array().Elems)
-			if listed {
-				these = slices.DeleteFunc(these, func(p int64) bool {
-					_, found := slices.BinarySearch(points, p)
-					return !found
-				})
-			}
-			points, listed = these, true
-		case b.onTime:
-			appended = appended.Intersect(spanOf(b.op, f.run.Zoned(b.value.typ(), v).Int()))
-		default:
-			span = span.Intersect(entriesOf(b.op, v))
-		}
+		all.intersect(s)
 	}
+	appended = all.along(byTime).Hull()
 	if n.from != nil {
 		v, err := n.from.eval(f)
 		if err != nil {
 			return nil, appended, err
 		}
 		if !v.IsNull() {
-			span = span.Intersect(relation.Span{From: max(v.Int(), 0), To: math.MaxInt64})
+			all.intersect(selectionOf(byEntry, spanOf(">=", max(v.Int(), 0))))
 		} else if accepts, _ := f.run.env.Session.Setting("tail_accepts_null"); accepts != "on" {
 			return nil, appended, errNullStart
 		}
 	}
-	if listed {
-		return spansOf(points, span), appended, nil
-	}
-	if span.Empty() || appended.Empty() {
+	if all.isEmpty() {
 		return nil, appended, nil
 	}
-	return []relation.Span{span}, appended, nil
-}
-
-func spanOf(op string, n int64) relation.Span {
-	s := relation.FullSpan()
-	switch op {
-	case "=":
-		return relation.Span{From: n, To: n}
-	case ">=":
-		s.From = n
-	case "<=":
-		s.To = n
-	case ">":
-		if n == math.MaxInt64 {
-			return relation.Span{From: 1, To: 0}
-		}
-		s.From = n + 1
-	case "<":
-		if n == math.MinInt64 {
-			return relation.Span{From: 1, To: 0}
-		}
-		s.To = n - 1
-	}
-	return s
-}
-
-func pointsOf(values []Value) []int64 {
-	var points []int64
-	for _, e := range values {
-		if n, order := nearestInteger(e); !e.IsNull() && order == 0 {
-			points = append(points, n)
-		}
-	}
-	slices.Sort(points)
-	return slices.Compact(points)
-}
-
-// spansOf makes spans of points, joining neighbours.
-func spansOf(points []int64, within relation.Span) []relation.Span {
-	var spans []relation.Span
-	for _, p := range points {
-		if p < within.From || p > within.To {
-			continue
-		}
-		if last := len(spans) - 1; last >= 0 && spans[last].To+1 == p {
-			spans[last].To = p
-			continue
-		}
-		spans = append(spans, relation.Span{From: p, To: p})
-	}
-	return spans
+	return all.along(byEntry), appended, nil
 }
 
 func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
-	f := frame{outer: outer, run: r}
-	spans, appended, err := n.ranges(&f)
+	it := &scanRows{conds: n.filter, filter: conjunction(n.filter), f: frame{outer: outer, run: r}}
+	f := &it.f
+	spans, appended, err := n.ranges(f)
 	if err != nil {
 		return nil, err
 	}
-	if n.desc {
-		slices.Reverse(spans)
-	}
-	rel := r.view(n.rel)
+	it.rel = r.view(n.rel)
 	if n.name != nil {
-		if rel, err = n.stream(&f); err != nil {
+		if it.rel, err = n.stream(f); err != nil {
 			return nil, err
 		}
 	}
-	spec := relation.ScanSpec{AppendedAt: appended, Descending: n.desc, Follow: n.follow, Columns: n.used,
-		Prefilters: prefiltersOf(n.filter, &f), Keys: n.indexKeys(rel, &f), FirstName: n.firstName(&f), Extreme: n.extreme}
-	spec.Resumes, spec.Returned, spec.Versions = n.follow && n.resumes(appended), n.returned, n.versionSpan(&f)
-	if spec.Limit, err = n.limitHint(&f); err != nil {
+	it.spec = relation.ScanSpec{AppendedAt: appended, Descending: n.desc, Follow: n.follow, Columns: n.used,
+		Prefilters: prefiltersOf(n.filter, f), FirstName: n.firstName(f), Extreme: n.extreme}
+	it.spec.Resumes, it.spec.Returned = n.follow && n.resumes(appended), n.returned
+	if it.spec.Limit, err = n.limitHint(f); err != nil {
 		return nil, err
 	}
-	it := &scanRows{rel: rel, spec: spec, spans: spans, conds: n.filter, filter: conjunction(n.filter), f: f}
-	it.many = len(spans) >= manySpans && !n.follow
-	it.batched = !it.many && !mayHaveEffects(it.filter)
 	if n.order != nil {
 		it.spec.Arrange = func(pending [][]Value) int { return arrangePending(pending, n.order, it.f) }
 	}
 	it.dense = len(n.filter) == n.timeBounds()
-	n.seekInferred(it)
+	it.listed = len(spans) != 1 || spans[0].From == spans[0].To
+	it.readSpans(spans)
+	n.applyTerms(it)
 	return it, nil
+}
+
+// applyTerms narrows a scan by its filter. A scan that has keys runs no subquery to find others.
+func (n *scanNode) applyTerms(it *scanRows) {
+	l := locator{rel: it.rel, f: &it.f}
+	var named, inferred selection
+	for _, t := range n.terms {
+		if !t.inferred {
+			named.intersect(l.locate(t.term))
+		}
+	}
+	it.spec.Keys = named.keys
+	if n.narrows && it.mayNarrow() {
+		for _, t := range n.terms {
+			if t.inferred && (len(named.keys)+len(inferred.keys) == 0 || !contains(t.written, listsRows)) {
+				inferred.intersect(l.locate(t.term))
+			}
+		}
+		named.keys = nil
+		inferred.intersect(named)
+		it.narrowInferred(inferred)
+		named = inferred
+	}
+	if versions := named.spans[byVersion]; len(versions) > 0 && n.versionColumn() >= 0 {
+		it.spec.Versions = new(versions.Hull())
+	}
 }
 
 // timeBounds counts the bounds on appended_at, which are in the filter too.
@@ -319,7 +267,7 @@ func (n *scanNode) limitHint(f *frame) (int64, error) {
 		return 0, nil
 	}
 	found := n.timeBounds()
-	if len(n.filter) > found && (n.keyCondition() != nil || n.nameCondition() != nil) {
+	if len(n.filter) > found && (n.keyTerm() != nil || n.nameCondition() != nil) {
 		found++
 	}
 	if len(n.filter) > found {

@@ -24,8 +24,9 @@ func (n *withNode) estimate(x *explainer) Estimate    { return x.estimateInputs(
 func (n *withNode) explain(x *explainer) *ExplainNode { return x.describe(n.input) }
 
 func (n *withNode) open(r *run, outer *frame) (Rows, error) {
-	if former, ok := r.shared[n.cte].(*sharedRows); ok {
-		delete(r.shared, n.cte)
+	former, ok := r.shared[n.cte].(*sharedRows)
+	delete(r.shared, n.cte)
+	if ok {
 		former.kept.clear()
 		if err := former.Close(); err != nil {
 			return nil, err

@@ -24,7 +24,7 @@ func push(p planNode, conds []expr) planNode {
 	if len(down) > 0 {
 		p = pushSimple(p, down)
 	}
-	p = filteredAbove(p, here)
+	p = filtered(p, here)
 	if len(once) > 0 {
 		p = &oneTimeFilterNode{input: p, cond: conjunction(once)}
 	}
@@ -38,7 +38,7 @@ func pushSimple(p planNode, conds []expr) planNode {
 	case *frameNode:
 		deeper := make([]expr, len(conds))
 		for i, c := range conds {
-			deeper[i] = deepen(c)
+			deeper[i] = deepen(c, 1)
 		}
 		return &frameNode{input: pushSimple(n.input, deeper)}
 	case *joinNode:
@@ -48,11 +48,8 @@ func pushSimple(p planNode, conds []expr) planNode {
 	case *projectNode:
 		return n.restrict(conds)
 	}
-	return filteredAbove(p, conds)
+	return filtered(p, conds)
 }
-
-// filteredAbove applies conditions that cannot move into p. The scans of p get them as hints.
-func filteredAbove(p planNode, conds []expr) planNode { return filtered(hinted(p, conds), conds) }
 
 // restrict pushes conditions on columns that are only handed through.
 func (n *projectNode) restrict(conds []expr) planNode {
@@ -76,15 +73,15 @@ func (n *projectNode) restrict(conds []expr) planNode {
 			down = append(down, below)
 		}
 	}
-	return filteredAbove(&projectNode{input: push(n.input, down), exprs: n.exprs}, above)
+	return filtered(&projectNode{input: push(n.input, down), exprs: n.exprs}, above)
 }
 
-// deepen makes an expression for one frame further in.
-func deepen(e expr) expr {
+// deepen makes an expression for some frames further in.
+func deepen(e expr, frames int) expr {
 	return rewrite(e, func(e expr) expr {
 		if c, ok := e.(*outerColumn); ok {
 			out := *c
-			out.level++
+			out.level += frames
 			return &out
 		}
 		return nil

@@ -56,13 +56,18 @@ func (r *run) view(rel relation.Relation) relation.Relation {
 	return r.snapshot.View(rel, r.follows)
 }
 
-// share returns what was stored under key, or stores what build returns.
+// share returns what was stored under key, or stores what build returns. It stores an error too: a hint ignores
+// the error of its subquery, which must neither run again for each row nor succeed for the condition itself.
 func (r *run) share(key any, build func() (any, error)) (any, error) {
 	if v, ok := r.shared[key]; ok {
-		return v, nil
+		err, _ := v.(error)
+		return v, err
 	}
 	v, err := build()
 	if err != nil {
+		if err != relation.ErrPaused && r.Ctx.Err() == nil {
+			r.keep(key, err)
+		}
 		return nil, err
 	}
 	r.keep(key, v)

@@ -1,6 +1,10 @@
 package query
 
-import "github.com/walle-log/walle/pgfront/query/datum"
+import (
+	"math"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
 
 // existsHint follows from EXISTS (SELECT … WHERE inner = operand): the operand is one of the subquery's values of inner.
 // It only tells a scan what to look up. As a filter it passes all rows, since EXISTS checks them anyway.
@@ -28,13 +32,8 @@ func existsHints(cond expr) (hints []expr) {
 		return nil
 	}
 	for _, key := range lookup.keys {
-		operand := rewrite(key.left, func(e expr) expr {
-			if c, ok := e.(*outerColumn); ok && c.level == 1 && c.slot == nil {
-				return &column{index: c.index, t: c.t, typmod: -1, name: c.name}
-			}
-			return nil
-		})
-		hints = append(hints, &existsHint{operand: operand, values: &lookupValues{of: lookup, key: key.right}})
+		operand := slotsAsColumns(asEnclosing(key.left))
+		hints = append(hints, &existsHint{operand: operand, values: &lookupValues{of: exists.q, key: key.right}})
 	}
 	return hints
 }
@@ -43,7 +42,7 @@ func existsHints(cond expr) (hints []expr) {
 // rows are read only once.
 type lookupValues struct {
 	leaf
-	of  *lookupNode
+	of  *query
 	key expr // over a row of the lookup
 }
 
@@ -52,16 +51,29 @@ func (v *lookupValues) with([]expr) expr { return v }
 func (v *lookupValues) String() string   { return "(hashed SubPlan)" }
 
 func (v *lookupValues) eval(f *frame) (Value, error) {
-	l, err := v.of.state(f.run, f, 0)
-	if err != nil {
-		return Value{}, err
+	plan := v.of.plan
+	if measured, ok := plan.(*instrumentedNode); ok {
+		plan = measured.planNode
 	}
-	if l.single || len(l.rows) > maxListed {
+	n, ok := plan.(*lookupNode)
+	if !ok {
 		return Value{}, errNotListed
 	}
-	values := make([]Value, 0, len(l.rows))
-	for _, rows := range l.rows {
-		value, err := v.key.eval(&frame{row: rows[0], outer: f, run: f.run})
+	l := n.state(f.run)
+	if !l.large && l.buildAt != math.MaxInt {
+		if err := n.build(l, f.run, f); err != nil {
+			return Value{}, err
+		}
+	}
+	table, ok := l.table.(*memoryTable)
+	if !ok || len(table.chains) > maxListed {
+		return Value{}, errNotListed
+	}
+	var values []Value
+	inner := &frame{row: make([]Value, n.layout.width), outer: f, run: f.run}
+	for _, chain := range table.chains {
+		n.layout.unpack(inner.row, datum.ReadRow(table.encoded[chain.first], nil))
+		value, err := v.key.eval(inner)
 		if err != nil {
 			return Value{}, err
 		}

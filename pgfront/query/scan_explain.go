@@ -12,7 +12,7 @@ import (
 // the filter lets through.
 func (n *scanNode) estimate(x *explainer) Estimate {
 	e := Estimate{Rows: n.rowsWithin(x)}
-	key := n.keyCondition()
+	key := n.keyTerm()
 	if key != nil {
 		e.Rows = min(e.Rows, keyRows)
 	}
@@ -25,7 +25,7 @@ func (n *scanNode) estimate(x *explainer) Estimate {
 	}
 	e.Width = widthOfTypes(types)
 	for _, cond := range n.filter {
-		if cond != key {
+		if key == nil || cond != key.written {
 			e = e.filtered(cond)
 		}
 	}
@@ -64,7 +64,7 @@ func (n *scanNode) rowsWithin(x *explainer) float64 {
 	}
 	for _, b := range n.bounds { // on what is known only with another row
 		switch {
-		case b.op == "=" && !b.onTime:
+		case b.op == "=" && !b.isList && !b.onTime:
 			rows = min(rows, 1)
 		default:
 			rows *= otherShare
@@ -86,9 +86,9 @@ func (n *scanNode) explain(x *explainer) *ExplainNode {
 	}
 	var conds []expr
 	filter := n.filter
-	if key := n.keyCondition(); key != nil {
-		out.Type, conds = "Key Index Scan", []expr{key}
-		filter = slices.DeleteFunc(slices.Clone(filter), func(e expr) bool { return e == key })
+	if key := n.keyTerm(); key != nil {
+		out.Type, conds = "Key Index Scan", []expr{key.written}
+		filter = slices.DeleteFunc(slices.Clone(filter), func(e expr) bool { return e == key.written })
 	}
 	if name := n.nameCondition(); name != nil {
 		conds = []expr{name}
@@ -105,6 +105,11 @@ func (n *scanNode) explain(x *explainer) *ExplainNode {
 	}
 	for _, b := range n.bounds {
 		conds = append(conds, b.cond)
+	}
+	for _, t := range n.terms {
+		if n.narrows && t.inferred && n.isNarrowedBy(t.term) && !slices.Contains(conds, t.written) && !contains(t.written, listsRows) {
+			conds = append(conds, t.written)
+		}
 	}
 	out.detail("Index Cond", x.all(conds))
 	n.explainEntries(x, out)

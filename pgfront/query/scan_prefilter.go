@@ -34,6 +34,11 @@ func prefilterOf(e expr, f *frame) (p relation.Prefilter, ok bool) {
 	if !ok || value.IsNull() {
 		return p, false
 	}
+	if col := bareColumn(c.left); col != nil && col.t == datum.DateOID && c.right.typ() == datum.TimestampOID { // date + interval
+		op, compares := prefilterComparisons[intOps[c.name]]
+		days, rest := value.Int()/day.Microseconds(), value.Int()%day.Microseconds()
+		return relation.Prefilter{Column: col.index, Op: op, Value: days}, compares && rest == 0
+	}
 	if col := bareColumn(c.left); col != nil && c.name == "=" && equalByBytes(c.left.typ(), c.right.typ()) {
 		return relation.Prefilter{Column: col.index, Kind: relation.PrefilterWhole, Text: value.Str()}, true
 	}

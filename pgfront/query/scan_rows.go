@@ -29,6 +29,7 @@ type scanRows struct {
 	batched bool // see batch.go
 	dense   bool // the rows that pass the filter follow each other: see skip.go
 
+	listed bool // its bounds name single entries
 	many   bool
 	joined []relation.Span // of the present scan, if it is for more than one
 	rows   int64           // that other scans have read

@@ -45,3 +45,9 @@ func (h *hashedRows) list(value expr, f *frame) error {
 }
 
 func isQuantifiedQuery(e expr) bool { _, is := e.(*quantifiedQuery); return is }
+
+// listsRows reports whether e compares a column with the rows of a subquery.
+func listsRows(e expr) bool {
+	_, exists := e.(*existsHint)
+	return exists || isQuantifiedQuery(e)
+}

@@ -51,22 +51,35 @@ func (w wrappedScan) maybeColumn(e expr) (index int, ok bool) {
 func (w wrappedScan) around(scan scanNode) (p planNode) {
 	p = &scan
 	for _, step := range slices.Backward(w.steps) {
-		p = withInput(step, p)
+		p = mapInputs(step, func(planNode) planNode { return p })
 	}
 	return p
 }
 
+// versionColumn is that of the scan once the conditions of the steps have reached it.
+func (w wrappedScan) versionColumn() int {
+	if key := w.rel.Desc().Key; len(w.steps) > 0 && key != nil && key.Version > 0 {
+		s := simplifier{simplifies: true, narrows: true, effort: maxEffort}
+		w, _ = maybeWrappedScan(s.step(w.steps[0], demand{}))
+	}
+	return w.scanNode.versionColumn()
+}
+
 // maybeInEntryOrder returns a plan that has the rows of p in the order of keys without sorting them, if that is the order
-// of a wrapped scan's entry_id. Rows whose entry_id is still null come after the others in a forward scan.
+// of a wrapped scan.
 func maybeInEntryOrder(p planNode, keys []sortKey) (_ planNode, ok bool) {
 	w, ok := maybeWrappedScan(p)
-	if !ok || len(keys) != 1 || keys[0].nullsFirst != keys[0].desc {
-		return nil, false
-	}
-	if index, ok := w.maybeColumn(keys[0].e); !ok || index != w.rel.Desc().EntryID {
+	if !ok || len(keys) == 0 {
 		return nil, false
 	}
 	scan := *w.scanNode
-	scan.desc = keys[0].desc
-	return w.around(scan), true
+	scan.desc, scan.order = keys[0].desc, slices.Clone(keys)
+	for i, key := range keys {
+		index, ok := w.maybeColumn(key.e)
+		if !ok {
+			return nil, false
+		}
+		scan.order[i].e = &column{index: index, t: key.e.typ(), typmod: -1}
+	}
+	return w.around(scan), followsEntries(scan.order, &scan)
 }

@@ -27,6 +27,8 @@ type scope struct {
 	// usesOuter says that something below refers to an enclosing query, so that the plan
 	// must be opened anew for each row of that query.
 	usesOuter bool
+	// innerReads are the columns of this level that subqueries and LATERAL items read. Copies of a scope have none.
+	innerReads []expr
 	// copyOf is the scope of which this is one for a part of its expressions.
 	copyOf *scope
 	// nearest, if set, is how many queries out the nearest is to which a name has referred.
@@ -175,6 +177,18 @@ func findColumn(list []nameColumn, name string, at int32) (expr, error) {
 	return found, nil
 }
 
+func (s *scope) original() *scope {
+	for s.copyOf != nil {
+		s = s.copyOf
+	}
+	return s
+}
+
+func (s *scope) noteInnerRead(column expr) {
+	s = s.original()
+	s.innerReads = append(s.innerReads, column)
+}
+
 func (s *scope) useOuter() {
 	for ; s != nil; s = s.copyOf {
 		s.usesOuter = true
@@ -203,6 +217,7 @@ func (s *scope) outward(e expr, level int) expr {
 	return rewrite(e, func(e expr) expr {
 		switch e := e.(type) {
 		case *column:
+			at.noteInnerRead(e)
 			return &outerColumn{level: level, index: e.index, t: e.t, typmod: e.typmod, name: e.name, shape: e.shape}
 		case *outerColumn:
 			out := *e

@@ -185,7 +185,7 @@ func (b *selectBuilder) aggregate() error {
 	}
 	n.groupings = b.groupings
 	if b.having != nil {
-		b.plan = &filterNode{input: hinted(b.plan, conjuncts(b.having)), cond: b.having}
+		b.plan = &filterNode{input: b.plan, cond: b.having}
 	}
 	b.s.width += len(level.aggs) + len(b.groupBy) + len(b.groupings)
 	return nil

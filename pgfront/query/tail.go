@@ -55,7 +55,7 @@ var errNullStart = pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "the
 // resumes reports whether the conditions of a tail seem to say where it begins, in a form that is only a filter: a time, or a
 // comparison of entry_id that is not a bound, as in $1 IS NULL OR entry_id > $1.
 func (n *scanNode) resumes(appended relation.Span) bool {
-	isID := func(e expr) bool { onTime, ok := n.boundColumn(e); return ok && !onTime }
+	isID := func(e expr) bool { c, ok := e.(*column); return ok && c.index == n.rel.Desc().EntryID }
 	compares := func(e expr) bool {
 		c, ok := e.(*call2)
 		return ok && strings.ContainsAny(c.name, "<>") && c.name != "<>" && (contains(c.left, isID) || contains(c.right, isID))

@@ -7,7 +7,7 @@ func scanMutants() []mutant {
 	return []mutant{
 		{name: "a part that has failed counts as read", dir: "pgfront/query/parallel", file: "part.go",
 			rests: rests, test: test{"pgfront/query/parallel", "^TestScan$"}, old: "ok := false", new: "ok := true"},
-		{name: "a hint passes DISTINCT ON another column", dir: "pgfront/query", file: "pushdown_hint.go",
+		{name: "a hint passes DISTINCT ON another column", dir: "pgfront/query", file: "simplify_hint.go",
 			rests: rests, test: compared, old: "n.on == nil || h.isAmong(n.on)", new: "true"},
 		{name: "a trimmed history is refused only once", dir: "pgfront", file: "shared_trimmed.go",
 			rests: rests, test: test{"pgfront", "^TestRewordedForms$"}, old: "if h.refusal == nil {", new: "if true {"},

@@ -62,6 +62,11 @@ func (d *Desc) Number(index int) int {
 	return number
 }
 
+// IsDeclared reports whether a column is one that a stream's owner has declared. It may miss a single bytea.
+func (d *Desc) IsDeclared(column int) bool {
+	return d.AppendedAt >= 0 && column > d.AppendedAt && !slices.Equal(d.Columns[d.AppendedAt+1:], DataColumns)
+}
+
 // Key is the indexed column of a stream.
 type Key struct {
 	Column int

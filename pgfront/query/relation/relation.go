@@ -49,6 +49,14 @@ type RangeStats interface {
 	CountRange(ctx context.Context, entries Span) (RangeCount, error)
 }
 
+// Log is implemented by the view of a stream, for a scan that wants to read fewer entries than it has asked for.
+type Log interface {
+	// MaySkip reports whether a scan may leave out entries that its reader would drop anyway.
+	MaySkip(ctx context.Context, spec ScanSpec) bool
+	// EntriesDuring returns the ids within entries whose appended_at may be among times. It must follow a CountRange.
+	EntriesDuring(ctx context.Context, entries Span, times Spans) (Spans, error)
+}
+
 // Pending is implemented by a view whose last rows may have null as their entry_id, because they are not committed.
 // CountRange leaves those out.
 type Pending interface {

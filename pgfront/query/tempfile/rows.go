@@ -3,6 +3,7 @@ package tempfile
 import (
 	"context"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -49,33 +50,26 @@ func (l *RowFile) Drop() {
 }
 
 // Rows reads the list from its beginning. Nothing is added meanwhile.
-func (l *RowFile) Rows() *RowReader { return &RowReader{of: l} }
+func (l *RowFile) Rows() *RowReader { return l.RowsBetween(0, math.MaxInt64) }
 
 // Size is how many bytes the rows take.
 func (l *RowFile) Size() int64 { return int64(len(l.blocks))*BlockSize + int64(len(l.tail)) }
 
-// RowsFrom reads from a row on whose place is known: what Size was before it was added.
-func (l *RowFile) RowsFrom(at int64) (*RowReader, error) {
-	r, skip := &RowReader{of: l, next: int(at / BlockSize)}, int(at%BlockSize)
-	if !r.has(skip) {
-		return nil, r.err
-	}
-	r.unread = r.unread[skip:]
-	return r, nil
-}
+// RowsBetween reads the rows from one place up to another. A row's place is what Size was before it was added.
+func (l *RowFile) RowsBetween(from, to int64) *RowReader { return &RowReader{of: l, at: from, end: to} }
 
 // LastRows is Rows for the last time: to close them gives the blocks back.
-func (l *RowFile) LastRows() *RowReader { return &RowReader{of: l, last: true} }
+func (l *RowFile) LastRows() *RowReader { return &RowReader{of: l, end: math.MaxInt64, last: true} }
 
 // RowReader are the rows of a RowFile.
 type RowReader struct {
-	row    []datum.Value
-	err    error
-	of     *RowFile
-	last   bool
-	next   int    // of its blocks; behind them comes the tail
-	buf    []byte // what was read
-	unread []byte // of buf
+	row     []datum.Value
+	err     error
+	of      *RowFile
+	last    bool
+	at, end int64  // of the bytes that are not in buf yet
+	buf     []byte // what was read
+	unread  []byte // of buf
 }
 
 func (r *RowReader) Next(context.Context) bool {
@@ -97,18 +91,17 @@ func (r *RowReader) has(n int) bool {
 		return true
 	}
 	r.buf = append(r.buf[:0], r.unread...)
-	for len(r.buf) < n && r.next <= len(r.of.blocks) {
-		if r.next == len(r.of.blocks) {
-			r.buf = append(r.buf, r.of.tail...)
-		} else {
-			at := len(r.buf)
-			r.buf = slices.Grow(r.buf, BlockSize)[:at+BlockSize]
-			if _, err := r.of.in.file.ReadAt(r.buf[at:], r.of.blocks[r.next]*BlockSize); err != nil {
-				r.err = tempError("read", err)
-				return false
-			}
+	for end := min(r.end, r.of.Size()); len(r.buf) < n && r.at < end; {
+		block, offset, have := int(r.at/BlockSize), r.at%BlockSize, len(r.buf)
+		size := int(min(BlockSize-offset, end-r.at))
+		r.buf = slices.Grow(r.buf, size)[:have+size]
+		if block == len(r.of.blocks) {
+			copy(r.buf[have:], r.of.tail[offset:])
+		} else if _, err := r.of.in.file.ReadAt(r.buf[have:], r.of.blocks[block]*BlockSize+offset); err != nil {
+			r.err = tempError("read", err)
+			return false
 		}
-		r.next++
+		r.at += int64(size)
 	}
 	r.unread = r.buf
 	return len(r.buf) >= n

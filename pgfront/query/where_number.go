@@ -66,3 +66,26 @@ func nearestInteger(number Value) (n int64, order int) {
 	}
 	return number.Int(), 0
 }
+
+func spanOf(op string, n int64) relation.Span {
+	s := relation.FullSpan()
+	switch op {
+	case "=":
+		return relation.Span{From: n, To: n}
+	case ">=":
+		s.From = n
+	case "<=":
+		s.To = n
+	case ">":
+		if n == math.MaxInt64 {
+			return relation.Span{From: 1, To: 0}
+		}
+		s.From = n + 1
+	case "<":
+		if n == math.MinInt64 {
+			return relation.Span{From: 1, To: 0}
+		}
+		s.To = n - 1
+	}
+	return s
+}

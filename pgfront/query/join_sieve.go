@@ -1,0 +1,75 @@
+package query
+
+import (
+	"hash/maphash"
+	"math/bits"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+// sieve tells a scan below a join which values of a key the other side has. The scan drops most other rows before it
+// decodes their columns, and before lower joins work on them. So a condition on the last relation of a query thins out the
+// first one, whatever the order of the joins.
+//
+// A scan takes its prefilters when it begins, which is before the join knows the side that it keeps. So both sides get
+// sieves that admit everything, and the join fills those of the passing side. Workers may be reading them.
+type sieve struct {
+	key  int                      // among those of the join
+	bits atomic.Pointer[[]uint64] // one for each hash; the length is a power of two
+}
+
+// addSieves is called before the side is read. No step up to the join may fail for a row, or else the statement's error
+// would depend on when the sieve is filled.
+func (s *joinSide) addSieves() {
+	for i, key := range s.keys {
+		c := bareColumn(key)
+		if s.all || c == nil || !isExact(c.t) {
+			continue
+		}
+		scan, at := scanOf(s.rest, c.index, mayFail)
+		if scan == nil || !scan.mayNarrow() || !scan.rel.Desc().IsDeclared(at) {
+			continue
+		}
+		added := &sieve{key: i}
+		s.sieves = append(s.sieves, added)
+		scan.spec.Prefilters = append(scan.spec.Prefilters, relation.Prefilter{Column: at, Kind: relation.PrefilterTest, Test: added.admits})
+	}
+}
+
+// fillSieves is called when all rows of the kept side are in memory.
+func (it *joinRows) fillSieves() error {
+	for _, s := range it.passing.sieves {
+		set := make([]uint64, 1<<bits.Len(uint(len(it.kept.rows)/4)))
+		for i := range it.kept.rows {
+			it.f.row = it.kept.unpacked(i)
+			if v, err := it.kept.keys[s.key].eval(&it.f); err == nil { // else an earlier key of the row was null
+				word, bit := bitOf(v, set)
+				*word |= bit
+			}
+			if err := it.f.run.Tick(); err != nil {
+				return err
+			}
+		}
+		s.bits.Store(&set)
+	}
+	return nil
+}
+
+func (s *sieve) admits(v Value) bool {
+	set := s.bits.Load()
+	if set == nil {
+		return true
+	}
+	word, bit := bitOf(v, *set)
+	return *word&bit != 0
+}
+
+func bitOf(v Value, set []uint64) (word *uint64, bit uint64) {
+	hash := uint64(v.Int()) * 0x9e3779b97f4a7c15 >> 28
+	if v.Kind() == datum.KindString {
+		hash = maphash.String(keySeed, v.Str())
+	}
+	return &set[hash>>6&uint64(len(set)-1)], 1 << (hash & 63)
+}

@@ -1,0 +1,119 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+// A scan's bounds say which entries the statement asks for, and it is an error if those were trimmed. Before the scan
+// begins, other conditions and joins may narrow it further. That only saves time: it neither adds nor hides such an error.
+
+// worthSeeking is how many entries a stream has to have for each that is looked up.
+const worthSeeking = 16
+
+// fewSpans are looked up even in a short stream.
+const fewSpans = 4
+
+// mayNarrow reports whether the scan has not begun, and is not a mere list of entries.
+func (it *scanRows) mayNarrow() bool {
+	return it.in == nil && it.err == nil && !it.spec.Follow && len(it.spans) > 0 && !it.listed
+}
+
+// keyCost is how many small entries are read in the time that it takes to look up a key.
+const keyCost = 32
+
+// beatsLookups reports whether reading all of the scan is faster than looking up so many keys. Keys with versions are
+// always looked up, because that is how a trimmed history is noticed.
+func (it *scanRows) beatsLookups(keys int) bool {
+	stats, counts := implements[relation.RangeStats](it.rel)
+	if key := it.rel.Desc().Key; !counts || key == nil || key.Version > 0 || len(it.spans) > 1 {
+		return false
+	}
+	kept, err := stats.CountRange(it.f.run.Ctx, it.spans[0])
+	return err == nil && kept.Count < keyCost*int64(keys)
+}
+
+// narrow makes the scan leave out rows that are not in s.
+func (it *scanRows) narrow(s selection) {
+	for _, key := range s.keys {
+		if have := it.spec.Keys; len(have) == 0 || (have[0].Inferred && len(key.Values) <= len(have[0].Values)) {
+			it.spec.Keys = []relation.IndexKey{key}
+		}
+	}
+	if it.rel.Desc().EntryID < 0 || (s.spans[byEntry] == nil && s.spans[byTime] == nil) {
+		return
+	}
+	spans := relation.Union(it.spans...)
+	spans, it.err = it.entriesWithin(spans, s)
+	it.readSpans(spans)
+}
+
+// narrowInferred is narrow for keys that the statement has not named for this scan.
+func (it *scanRows) narrowInferred(s selection) {
+	first, last := it.spans[0], it.spans[len(it.spans)-1]
+	entries := max(first.To, last.To) - max(min(first.From, last.From), 0)
+	s.keys = slices.DeleteFunc(s.keys, func(key relation.IndexKey) bool { return entries < worthSeeking*int64(len(key.Values)) })
+	for i := range s.keys {
+		s.keys[i].Inferred = true
+	}
+	it.narrow(s)
+}
+
+// readSpans sets the entries that the scan reads.
+func (it *scanRows) readSpans(spans relation.Spans) {
+	it.spans, it.many = spans, len(spans) >= manySpans && !it.spec.Follow
+	it.batched = !it.many && !mayHaveEffects(it.filter)
+	if it.spec.Descending {
+		slices.Reverse(it.spans)
+	}
+}
+
+// entriesWithin returns those of the asked entries that the scan has to read for s.
+func (it *scanRows) entriesWithin(asked relation.Spans, s selection) (relation.Spans, error) {
+	ctx, spec := it.f.run.Ctx, it.spec
+	spec.Entries = asked.Hull()
+	stats, counts := implements[relation.RangeStats](it.rel)
+	log, isLog := implements[relation.Log](it.rel)
+	if !counts || (isLog && !log.MaySkip(ctx, spec)) {
+		return asked, nil
+	}
+	kept, err := stats.CountRange(ctx, spec.Entries)
+	if spec.Entries.From > 0 && (err != nil || spec.Entries.From < kept.Min) { // the scan fails if it needs those entries
+		return asked, nil
+	}
+	if err != nil || kept.Count == 0 {
+		return asked, err
+	}
+	spans := s.along(byEntry)
+	if times := s.spans[byTime]; times != nil && isLog {
+		if len(times) >= manySpans { // each takes two searches
+			times = relation.Spans{times.Hull()}
+		}
+		during, err := log.EntriesDuring(ctx, spec.Entries, times)
+		if err != nil {
+			return asked, err
+		}
+		spans = spans.Intersect(during)
+	}
+	if spans = fromKept(spans, kept); len(spans) > 0 && spans[0].From == kept.Min {
+		spans[0].From = spec.Entries.From // that entry is the next to be trimmed
+	}
+	spans = asked.Intersect(spans)
+	if len(spans) > fewSpans && kept.Count < worthSeeking*int64(len(spans)) {
+		return asked, nil
+	}
+	return spans, nil
+}
+
+// fromKept leaves trimmed entries out of spans.
+func fromKept(spans relation.Spans, kept relation.RangeCount) relation.Spans {
+	if kept.Count == 0 {
+		return spans
+	}
+	spans = slices.DeleteFunc(spans, func(s relation.Span) bool { return s.To < kept.Min })
+	if len(spans) > 0 && spans[0].From < kept.Min {
+		spans[0].From = relation.FullSpan().From // more may be trimmed before it is read
+	}
+	return spans
+}

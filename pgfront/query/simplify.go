@@ -1,0 +1,247 @@
+package query
+
+import (
+	"cmp"
+	"slices"
+)
+
+// simplifier rewrites a finished plan from the top down. Each step learns what the steps above demand of it, and passes
+// that on to its inputs. On the way, a WITH query with one reader takes that reader's place, columns that nobody reads
+// are no longer computed, and joins are put in order.
+//
+// The plan that analysis has made is valid as it is, and alone decides which entries the statement asks for. The
+// simplifier changes none of its steps, which several readers may share: it returns copies.
+type simplifier struct {
+	// The settings enable_simplify, enable_narrowing and enable_join_planning.
+	simplifies, narrows, plansJoins bool
+
+	effort  int      // that is left
+	pending []*query // subqueries and shared WITH queries, which are simplified on their own
+	seen    map[*query]bool
+}
+
+// maxEffort bounds the steps and hints that are visited for one statement. WITH queries that each read the previous one
+// twice would double them every time.
+const maxEffort = 100_000
+
+// demand is what the steps above need of a step's rows.
+type demand struct {
+	columns columnSet
+	hints   []hint
+}
+
+// simplify returns a faster plan for p, which may be nil, and replaces the plans of the subqueries analyzed so far.
+func (a *analyzer) simplify(p planNode) planNode {
+	if p == nil && len(a.subqueries) == 0 {
+		return nil
+	}
+	s := &simplifier{simplifies: a.enabled("enable_simplify"), narrows: a.enabled("enable_narrowing"),
+		plansJoins: a.enabled("enable_join_planning"), effort: maxEffort, pending: a.subqueries}
+	a.subqueries = nil
+	p = s.step(p, demand{})
+	var plans []planNode
+	for len(plans) < len(s.pending) {
+		q, d := s.pending[len(plans)], demand{}
+		if len(q.columns) == 0 {
+			d.columns = columnSet{}
+		}
+		plans = append(plans, s.step(q.plan, d))
+	}
+	for i, q := range s.pending {
+		if q.correlated && s.plansJoins && !q.volatile && !a.hasTail {
+			q.remembers, q.memoKeys = true, q.dependencies()
+		}
+		q.plan = plans[i]
+	}
+	return p
+}
+
+func (a *analyzer) enabled(setting string) bool {
+	if a.env.Session == nil {
+		return true
+	}
+	value, _ := a.env.Session.Setting(setting) // a session without the setting has the default
+	return value != "off"
+}
+
+// step returns a plan with those rows of p that satisfy the hints, and perhaps others. Columns that are not demanded may
+// be null.
+func (s *simplifier) step(p planNode, d demand) planNode {
+	s.effort -= 1 + len(d.hints)
+	if s.effort < 0 {
+		return p
+	}
+	if !s.simplifies {
+		d = demand{}
+	}
+	switch n := p.(type) {
+	case *scanNode:
+		return s.scan(n, d)
+	case *cteNode:
+		return s.cte(n, d)
+	case *joinNode:
+		return s.join(n, d)
+	case *lookupNode:
+		return checking(s.lookup(n, d.columns), d.hints)
+	}
+	below := demand{columns: columnsBelow(p, d.columns), hints: hintsFrom(p)}
+	var stopped []hint
+	for _, h := range d.hints {
+		if passed, ok := h.below(p); ok {
+			below.hints = append(below.hints, passed)
+		} else {
+			stopped = append(stopped, h)
+		}
+	}
+	if n, ok := p.(*projectNode); ok {
+		p = n.computing(d.columns)
+	}
+	p = mapInputs(p, func(input planNode) planNode { return s.step(input, below) })
+	if s.simplifies {
+		s.deferErrors(p)
+	}
+	return checking(p, stopped)
+}
+
+func (s *simplifier) scan(n *scanNode, d demand) planNode {
+	if n.follow { // a bound would say where the tail begins
+		return checking(n, d.hints)
+	}
+	out := n.clone()
+	for _, h := range d.hints {
+		narrows := n.isNarrowedBy(termOf(h.cond, isFixed))
+		if narrows && h.narrowed != nil {
+			*h.narrowed++
+		}
+		if narrows || h.isWorthChecking() {
+			out.add(h.cond, hinted)
+		}
+	}
+	out.narrows, out.used = s.narrows, out.reading(d.columns)
+	return out
+}
+
+// cte inlines a WITH query by PostgreSQL's rules. Otherwise its readers share its rows, except for a reader whose hints
+// narrow a scan: that one gets a WITH query of its own.
+func (s *simplifier) cte(n *cteNode, d demand) planNode {
+	c := n.cte
+	_, recurses := c.q.plan.(*recursiveNode)
+	isOpen := s.simplifies && !c.volatile && !c.materialized && !recurses
+	inlines := isOpen && (*c.uses < 2 || c.notMaterialized || c.varies())
+	if inlines && (n.levels == 0 || !c.q.correlated) { // it needs no other frames than its reader has
+		return s.step(c.q.plan, d)
+	}
+	d.hints = slices.DeleteFunc(slices.Clone(d.hints), func(h hint) bool { return contains(h.cond, isOuterColumn) })
+	if inlines {
+		return n.reading(s.step(c.q.plan, d))
+	}
+	if isOpen && len(d.hints) > 0 {
+		if plan, ok := s.maybeNarrower(c.q.plan, d); ok {
+			return n.reading(plan)
+		}
+	}
+	if s.seen == nil {
+		s.seen = map[*query]bool{}
+	}
+	if !s.seen[c.q] {
+		s.seen[c.q], s.pending = true, append(s.pending, c.q)
+	}
+	return n
+}
+
+// maybeNarrower is like step, but ok is false unless a hint has narrowed a scan.
+func (s *simplifier) maybeNarrower(p planNode, d demand) (_ planNode, ok bool) {
+	total := func() (sum int) {
+		for _, h := range d.hints {
+			sum += *h.narrowed
+		}
+		return sum
+	}
+	for i, h := range d.hints {
+		d.hints[i].narrowed = cmp.Or(h.narrowed, new(0))
+	}
+	before := total()
+	p = s.step(p, d)
+	return p, total() > before
+}
+
+func (s *simplifier) lookup(n *lookupNode, columns columnSet) planNode {
+	out := *n
+	out.each = s.step(n.each, demand{columns: columns})
+	if !s.plansJoins {
+		return out.each
+	}
+	columns = columns.with(n.rest...)
+	for _, key := range n.keys {
+		columns = columns.with(key.right)
+	}
+	out.all, out.layout = s.step(n.all, demand{columns: columns}), columns.layout(n.layout.width)
+	return &out
+}
+
+// mapInputs returns a copy of a step with other inputs. It leaves joins, lookups and steps without inputs as they are.
+func mapInputs(p planNode, replace func(planNode) planNode) planNode {
+	var inputs []*planNode
+	switch n := p.(type) {
+	case *cteNode:
+		return n.reading(replace(n.cte.q.plan))
+	case *appendNode:
+		n = new(*n)
+		p, n.inputs = n, slices.Clone(n.inputs)
+		for i := range n.inputs {
+			inputs = append(inputs, &n.inputs[i])
+		}
+	case *frameNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *oneTimeFilterNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *filterNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *projectNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *projectSetNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *dropColumnsNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *windowNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *sortNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *distinctNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *aggNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *limitNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *endNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *withNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.input}
+	case *endsNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.first, &n.last}
+	case *setOpNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.left, &n.right}
+	case *recursiveNode:
+		n = new(*n)
+		p, inputs = n, []*planNode{&n.start, &n.step}
+	}
+	for _, input := range inputs {
+		*input = replace(*input)
+	}
+	return p
+}

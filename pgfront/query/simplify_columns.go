@@ -1,0 +1,164 @@
+package query
+
+import "slices"
+
+// columnSet marks some columns of a row. It may be shorter than the row. The nil set has all columns.
+type columnSet []bool
+
+func (s columnSet) has(column int) bool { return s == nil || (column < len(s) && s[column]) }
+
+// with returns a set that also has the columns which some expressions read, also from within subqueries.
+func (s columnSet) with(exprs ...expr) columnSet {
+	if s == nil {
+		return nil
+	}
+	s = slices.Clone(s)
+	var visit func(expr) bool
+	visit = func(e expr) bool {
+		switch e := e.(type) {
+		case *column:
+			s.add(e.index)
+		case *computed:
+			s.add(*e.slot)
+		}
+		if q := queryOf(e); q != nil {
+			for _, read := range q.outerReads {
+				visit(read)
+			}
+		}
+		return true
+	}
+	for _, e := range exprs {
+		walk(e, visit)
+	}
+	return s
+}
+
+func (s *columnSet) add(column int) {
+	if column >= len(*s) {
+		*s = append(*s, make(columnSet, column+1-len(*s))...)
+	}
+	(*s)[column] = true
+}
+
+// split returns the sets for the first columns of the row, and for the others.
+func (s columnSet) split(width int) (first, others columnSet) {
+	width = min(width, len(s))
+	return s[:width], s[width:]
+}
+
+func (s columnSet) layout(width int) rowLayout {
+	l := rowLayout{width: width}
+	for i := range width {
+		if s.has(i) {
+			l.columns = append(l.columns, i)
+		}
+	}
+	return l
+}
+
+// rowLayout says how a step keeps rows of which only some columns are read: it packs those columns together.
+type rowLayout struct {
+	width   int // of a whole row
+	columns []int
+}
+
+func wholeRows(width int) rowLayout { return columnSet(nil).layout(width) }
+
+// pack appends the columns of a whole row to packed.
+func (l rowLayout) pack(packed, row []Value) []Value {
+	for _, c := range l.columns {
+		packed = append(packed, row[c])
+	}
+	return packed
+}
+
+// unpack puts packed columns into their places in a whole row, and returns that row.
+func (l rowLayout) unpack(row, packed []Value) []Value {
+	for i, c := range l.columns {
+		row[c] = packed[i]
+	}
+	return row
+}
+
+// columnsBelow returns the columns that a step needs of its inputs, to have some columns of its own.
+func columnsBelow(p planNode, columns columnSet) columnSet {
+	var reads []expr
+	switch n := p.(type) {
+	case *frameNode, *oneTimeFilterNode, *dropColumnsNode, *appendNode, *endsNode, *withNode:
+	case *filterNode:
+		reads = []expr{n.cond}
+	case *endNode:
+		reads = n.columns
+	case *limitNode:
+		reads = keyExprs(n.ties)
+	case *sortNode:
+		reads = append(keyExprs(n.keys), n.on...)
+	case *distinctNode:
+		if n.on == nil {
+			return nil
+		}
+		reads = n.on
+	case *projectNode:
+		for i, e := range n.exprs {
+			if columns.has(i) || callsVolatile(e) {
+				reads = append(reads, e)
+			}
+		}
+		columns = columnSet{}
+	case *projectSetNode:
+		for _, c := range n.calls {
+			reads = append(reads, c.args...)
+		}
+	case *windowNode:
+		for _, c := range n.calls {
+			c.eachExpr(func(e *expr) { reads = append(reads, *e) })
+		}
+	case *aggNode:
+		columns, reads = append(columnSet{}, n.keep...), slices.Clone(n.keys)
+		for _, c := range n.calls {
+			reads = append(reads, slices.Concat(c.args, c.direct, keyExprs(c.order), []expr{c.filter})...)
+		}
+	default:
+		return nil
+	}
+	return columns.with(reads...)
+}
+
+func keyExprs(keys []sortKey) (exprs []expr) {
+	for _, k := range keys {
+		exprs = append(exprs, k.e)
+	}
+	return exprs
+}
+
+// callsVolatile reports whether e may call a volatile function, even in a subquery that runs only once.
+func callsVolatile(e expr) bool {
+	return isVolatile(e) || contains(e, func(e expr) bool { return queryOf(e) != nil && queryOf(e).volatile })
+}
+
+// computing returns a projection that computes only some of its columns, and the volatile ones.
+func (n *projectNode) computing(columns columnSet) *projectNode {
+	if columns == nil {
+		return n
+	}
+	out := *n
+	out.exprs = slices.Clone(n.exprs)
+	for i, e := range n.exprs {
+		if _, handsThrough := e.(*column); !handsThrough && !columns.has(i) && !callsVolatile(e) {
+			out.exprs[i] = newConstant(Value{}, e.typ())
+		}
+	}
+	return &out
+}
+
+// reading returns the columns that a stream's scan has to decode for its reader and itself. It keeps the entry's own
+// columns and the version if the statement names them, because hazards and pending rows depend on that.
+func (n *scanNode) reading(columns columnSet) []bool {
+	desc, used := n.rel.Desc(), slices.Clone(n.used)
+	columns = columns.with(append(keyExprs(n.order), n.filter...)...)
+	for i := desc.AppendedAt + 1; i < len(used) && desc.AppendedAt >= 0; i++ {
+		used[i] = used[i] && (columns.has(i) || (desc.Key != nil && i == desc.Key.Version))
+	}
+	return used
+}

@@ -1,0 +1,41 @@
+package pgfront
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+// MaySkip is relation.Log's. A consumer may acknowledge only what its scans have passed. A local read succeeds up to the
+// first entry that the node lacks, but counting its entries would fail.
+func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
+	if v.session.claims.consumes && spec.Returned && !spec.Descending && spec.Entries.From > 0 {
+		return false
+	}
+	if !v.session.settings.ReadsLocal() {
+		return true
+	}
+	b, err := v.bounds(ctx)
+	if err == nil {
+		_, err = v.countRange(spec.Entries, b, 0)
+	}
+	return err == nil
+}
+
+// EntriesDuring is relation.Log's.
+func (v *streamView) EntriesDuring(ctx context.Context, entries relation.Span, times relation.Spans) (relation.Spans, error) {
+	var found []relation.Span
+	if len(v.payloads(v.buffered)) > 0 { // the transaction's own rows are not in the log yet
+		found = append(found, relation.Span{From: int64(v.commit) + 1, To: math.MaxInt64})
+	}
+	for _, span := range times {
+		req := v.found.request(relation.ScanSpec{Entries: entries})
+		if err := v.found.narrow(ctx, &req, span); err != nil {
+			return nil, err
+		}
+		found = append(found, relation.Span{From: int64(req.From), To: cmp.Or(int64(req.To), math.MaxInt64)})
+	}
+	return relation.Union(found...), nil
+}

@@ -90,7 +90,7 @@ func (r *Replica) catchUp(now Time, env Envelope, m Summary, out *Output) {
 		}
 	}
 	if m.Term > r.state.Promised || m.Term == r.state.Promised && !same {
-		r.raisePromise(now, m.Term, ClaimID{}, "", 0)
+		r.raisePromise(now, m.Term, ClaimID{}, r.awaitedProgram(now), 0)
 	}
 	if !same {
 		r.state.History = m.History
@@ -101,4 +101,18 @@ func (r *Replica) catchUp(now Time, env Envelope, m Summary, out *Output) {
 	r.write(w, Envelope{Msg: m}, out)
 	r.promisedSeq = r.lastSeq // a promise that is repeated must describe this log
 	r.raiseCommit(now, c.ID)
+}
+
+// awaitedProgram returns the last attempt if all leases that may still run here are those of its program; otherwise "".
+// A Summary names no claim, and the replica keeps this holder in its place (testdata/attempt/summary):
+//
+//  1. A hangs, and the program moves its claim from A to B.
+//  2. A returns, and takes the new term from a Summary. Its next promise has to wait for the lease that it has granted.
+//  3. B dies. The program's next attempt needs A's promise, and must not wait out its own lease.
+func (r *Replica) awaitedProgram(now Time) Holder {
+	awaitsOthers := now < r.answerAt && !r.begun() && !r.state.Claim.IsZero()
+	if awaitsOthers || r.state.Holder.Attempt().IsZero() {
+		return ""
+	}
+	return r.state.Holder
 }

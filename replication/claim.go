@@ -12,9 +12,6 @@ const (
 	heldJitter = 5 * time.Millisecond
 	// recoverTimeout is how long a round waits for the next piece of the log's end.
 	recoverTimeout = 2 * time.Second
-	// riseDelay is how long a serving writer leaves a minority to another claim before it takes
-	// that minority back.
-	riseDelay = claimHoldOff + 100*time.Millisecond
 	// backOffMin and backOffMax limit the pause after two claims have blocked each other.
 	backOffMin = 10 * time.Millisecond
 	backOffMax = 8 * time.Second
@@ -41,14 +38,16 @@ type round struct {
 	step    step
 	at      Time // when to continue without further answers
 	asked   Time // when the members were asked for their promises
-	giveUp  Time // preparing: when to try unreadable logs again, or to start over if a replica has refused; recovering: when to start over
+	giveUp  Time // preparing: when to try unreadable logs again, or to start over if a replica has refused; later: when to start over
 	attempt int
 	probes  int  // how often the members were probed
 	seen    Term // the greatest term seen
 	chosen  Promise
 	tail    tailRead // recovering: how far the end of the chosen log is read
 
-	behindNode int // ClaimNoWait: how often it has waited for a node's own claim
+	awaitsOwner bool // see Writer.rise
+	workedAt    Time // when a majority last worked for the claim: see storing.go
+	behindNode  int  // ClaimNoWait: how often it has waited for a node's own claim
 }
 
 // continueRound does the next step of the round when its time has come.
@@ -67,10 +66,15 @@ func (w *Writer) continueRound(now Time, out *Output) {
 	case stepRecovering:
 		w.awaitRest(now, out)
 	case stepBeginning: // serve keeps sending Begin
-		w.round.at = now.Add(recoverTimeout)
-		w.startOver(now)
+		w.awaitBegin(now, out)
 	}
 }
+
+// retryAt is when a round repeats the questions that it asks now. Slow nodes are asked less often.
+func (w *Writer) retryAt(now Time) Time { return now.Add(max(claimRetry, w.pace.Trips(1)/4)) }
+
+// giveUpAt is when a round stops waiting for the answers to those questions.
+func (w *Writer) giveUpAt(now Time) Time { return now.Add(w.pace.Stretch(recoverTimeout)) }
 
 // noWaitRounds is how often a ClaimNoWait claim probes the members before it fails for lack of
 // an answer or of agreement.
@@ -89,12 +93,14 @@ func (w *Writer) probe(now Time, out *Output) {
 		w.fail()
 		return
 	}
-	w.round.step, w.round.at = stepProbing, now.Add(claimRetry)
+	w.round.step, w.round.at = stepProbing, w.retryAt(now)
 	w.turn.probedAt, w.turn.shown = now, w.nextProbe(now) != Probe{}
 	w.adoptConfig()
 	for i := range w.peers {
 		p := &w.peers[i]
-		p.status = nil
+		if now >= p.statusEnd {
+			p.status = nil
+		}
 		w.send(p, w.nextProbe(now), out)
 	}
 }
@@ -113,6 +119,9 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 		return
 	}
 	p.status = &m
+	if w.pace > 0 { // the answers of slow nodes do not arrive between the same two probes
+		p.statusEnd = now.Add(w.pace.Trips(1))
+	}
 	w.wake(now)
 	w.round.seen = max(w.round.seen, m.Promised)
 	var shortest time.Duration
@@ -198,13 +207,16 @@ func (w *Writer) heldBack(now Time, wait time.Duration, out *Output) {
 func (w *Writer) prepare(now Time, out *Output) {
 	w.adoptConfig()
 	w.term = max(w.term, w.round.seen, w.cfg.Config.leastTerm()) + 1
-	w.round.step, w.round.at, w.round.asked = stepPreparing, now.Add(claimRetry), now
-	w.round.giveUp = now.Add(recoverTimeout)
+	w.round.step, w.round.at, w.round.asked = stepPreparing, w.retryAt(now), now
+	w.round.giveUp, w.round.awaitsOwner = w.giveUpAt(now), false
+	if w.pace > 0 { // heardStoring will take a while
+		w.worked(now)
+	}
 	w.round.tail.slow = false
 	for i := range w.peers {
 		p := &w.peers[i]
 		*p = peer{node: p.node, unreadable: p.unreadable}
-		w.sendPrepare(p, out)
+		w.sendPrepare(now, p, out)
 	}
 }
 
@@ -216,12 +228,12 @@ func (w *Writer) Elected() bool {
 // sendPrepare asks p for its promise. If a majority already follows this writer, it uses force:
 // a replica that is reached only by an old, fenced writer would otherwise stay with that one
 // for ever.
-func (w *Writer) sendPrepare(p *peer, out *Output) {
+func (w *Writer) sendPrepare(now Time, p *peer, out *Output) {
 	if w.expired > 0 {
 		w.send(p, Release{Term: w.expired}, out)
 	}
 	force := w.cfg.Mode == ClaimForce && w.phase == Claiming || w.serving() && w.opened()
-	w.send(p, Prepare{Term: w.term, Holder: w.cfg.Holder, Lease: w.cfg.Lease, Force: force}, out)
+	w.send(p, Prepare{Term: w.term, Holder: w.cfg.Holder, Lease: w.cfg.Lease, Force: force || w.mayOverrule(now, p)}, out)
 }
 
 // promised counts promises. A majority decides the round; later promises join it.
@@ -229,7 +241,7 @@ func (w *Writer) promised(now Time, p *peer, m Promise, out *Output) {
 	if m.Term != w.term || p.promise != nil || w.round.step != stepPreparing && w.round.step != stepRecovering && !w.opened() {
 		return
 	}
-	p.promise = &m
+	p.promise, p.owing = &m, owing{}
 	if m.Base.ID >= w.base.ID {
 		w.base = mark{m.Base, m.BaseAt}
 		w.first = max(w.first, m.Base.ID+1)
@@ -260,20 +272,21 @@ func (w *Writer) count(now Time, out *Output) {
 // prepareAgain asks the members that have not answered. If no other majority forms in time, it
 // also counts the logs that could not be read, to try them again.
 func (w *Writer) prepareAgain(now Time, out *Output) {
-	w.round.at = now.Add(claimRetry)
+	w.round.at = w.retryAt(now)
 	for i := range w.peers {
-		switch p := &w.peers[i]; {
-		case p.promise != nil:
-		case w.hopes(now, p):
-			w.sendPrepare(p, out)
-		default: // each Prepare holds off other claims, and this one may not hear the promise
-			w.send(p, Probe{}, out)
+		// Each Prepare holds off other claims, so it is not for a replica whose promise this claim may not hear.
+		if p := &w.peers[i]; p.promise == nil && w.hopes(now, p) {
+			w.sendPrepare(now, p, out)
 		}
+	}
+	w.probeOwing(now, out)
+	if w.isStoring(now) {
+		w.holdOthersOff(now, out)
 	}
 	if now < w.round.giveUp {
 		return
 	}
-	w.round.giveUp = now.Add(recoverTimeout)
+	w.round.giveUp = w.giveUpAt(now)
 	for i := range w.peers {
 		w.peers[i].unreadable = false
 	}
@@ -281,7 +294,7 @@ func (w *Writer) prepareAgain(now Time, out *Output) {
 	if w.round.step == stepPreparing {
 		w.startOver(now)
 	}
-	if w.round.step == stepPreparing && w.cfg.Mode == ClaimNoWait && w.phase == Claiming {
+	if w.round.step == stepPreparing && w.cfg.Mode == ClaimNoWait && w.phase == Claiming && !w.isStoring(now) {
 		w.fail()
 	}
 }
@@ -348,6 +361,10 @@ func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 	if w.phase == Claiming && (w.round.step == stepProbing || w.round.step == stepBackOff) {
 		return // the refusal belongs to an earlier round
 	}
+	if counted := w.round.step == stepPreparing || w.round.step == stepBeginning && p.promise != nil; counted && w.mayOverrule(now, p) {
+		w.prepare(now, out)
+		return
+	}
 	if w.phase == Releasing && len(w.queue.waiting) == 0 {
 		// Nothing is left to fence: a replica that follows another claim is what the release asks for.
 		if m.Reason == RefusedTerm {
@@ -357,7 +374,7 @@ func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 	}
 	w.refusal, p.refusedBy = m, m.Claim
 	p.refusedFor = m.Promised
-	if w.serving() && w.fencedBy(m.Claim) {
+	if w.serving() && w.fencedBy(m.Claim) && !w.keepsOldMembers(now, m.Claim) {
 		w.fence(out)
 		return
 	}
@@ -369,11 +386,11 @@ func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 	case w.serving() && w.round.step == stepIdle:
 		// Another claim may be getting a majority, or it may have died. Ask the other
 		// replicas at once, and wait before taking this one back.
-		w.heartbeatNow()
+		w.heartbeatUnlessQuiet()
 		w.riseLater(now)
 	case !lost && w.phase == Claiming && w.round.step == stepPreparing:
 		// Two claims may have blocked each other, and the replicas that have not answered may be dead.
-		w.round.giveUp = min(w.round.giveUp, now.Add(claimRetry<<min(w.round.attempt, 4)))
+		w.round.giveUp = min(w.round.giveUp, now.Add(claimRetry<<min(w.round.attempt, 4)+w.pace.Trips(1)))
 		w.round.at = min(w.round.at, w.round.giveUp)
 	case !lost:
 	case w.serving():
@@ -416,19 +433,6 @@ func (w *Writer) jitter(d time.Duration) time.Duration {
 	return time.Duration(h % uint64(d))
 }
 
-// rise takes a new term for a serving writer, because its members change, or because a minority has
-// promised a greater term to a claim that did not succeed. The log and the terms of its entries stay. The lease is this
-// writer's own, so it need not be waited for.
-func (w *Writer) rise(now Time, out *Output) {
-	w.prepare(now, out)
-}
-
-// riseLater waits before rising, so that the other claim can succeed or die.
-func (w *Writer) riseLater(now Time) {
-	w.round.attempt++
-	w.round.step, w.round.at = stepBackOff, now.Add(riseDelay+w.jitter(riseDelay))
-}
-
 // begin opens the term: new entries belong to it from here on. serve sends Begin to the
 // replicas that promised.
 func (w *Writer) begin(now Time) {
@@ -436,12 +440,28 @@ func (w *Writer) begin(now Time) {
 	w.start, w.startAt = w.window.tail()+1, now
 	w.history = w.history.UpTo(w.window.tail()).Extend(w.term, w.start)
 	must(w.history.check() == nil, "I2", "stream %d: %v", w.cfg.Stream, w.history)
-	w.round.step, w.round.at = stepBeginning, now.Add(recoverTimeout)
+	w.round.step, w.round.at, w.round.giveUp = stepBeginning, w.retryAt(now), w.giveUpAt(now)
 	w.dirty = true
 	for i := range w.peers {
 		if p := &w.peers[i]; p.refused == RefusedLease {
 			p.refused = 0 // it may join when that lease has expired
 		}
+	}
+}
+
+// awaitBegin asks why Begin is not answered yet, and starts over when that has lasted long.
+func (w *Writer) awaitBegin(now Time, out *Output) {
+	overdue := now >= w.round.giveUp
+	if overdue {
+		w.round.giveUp = w.giveUpAt(now)
+	}
+	w.round.at = w.round.giveUp
+	if now < w.startAt.Add(storeTimeout) {
+		w.round.at = min(w.round.at, w.retryAt(now))
+		w.probeOwing(now, out)
+	}
+	if overdue && !w.isStoring(now) {
+		w.startOver(now)
 	}
 }
 
@@ -455,7 +475,7 @@ func (w *Writer) completeRound(now Time) {
 	}
 	w.refusal = Refused{}
 	for i := range w.peers {
-		w.peers[i].unreadable = false
+		w.peers[i].unreadable, w.peers[i].owing = false, owing{}
 	}
 	if slices.ContainsFunc(w.peers, func(p peer) bool { return p.refused != 0 }) {
 		w.riseLater(now)

@@ -40,6 +40,7 @@
 //	position     an entry id and the chain (checksum) of everything up to it
 //	round        one attempt of a claim at one term (in package node: one turn of an owner's loop)
 //	incarnation  one run of a node's data directory; its mark rises as it syncs (package incarnation)
+//	pace         how long round trips take while most nodes are slow; timeouts grow with it
 //	to rise      a serving writer takes a greater term and keeps its log
 //
 // # How it goes

@@ -152,10 +152,13 @@ func (r *Replica) probe(now Time, env Envelope, m Probe, out *Output) {
 		return
 	}
 	if !m.Ticket.IsZero() {
-		r.line.enter(place{ticket: m.Ticket, claim: env.Claim, name: m.Name, absentAt: now.Add(absentAfter)})
+		r.line.enter(place{ticket: m.Ticket, claim: env.Claim, name: m.Name, absentAt: r.absentAt(now)})
 	}
 	r.answer(env, r.status(now), out)
 }
+
+// absentAt is when a claim that is heard or called now is passed over.
+func (r *Replica) absentAt(now Time) Time { return now.Add(absentAfter + r.pace.Trips(1)) }
 
 // passOver keeps a claim that has ended from delaying others. Its place stays for now, because its program may be about
 // to claim again, and would be missing among the Standbys in between.
@@ -204,7 +207,7 @@ func (r *Replica) callNext(now Time, out *Output) {
 // wakeLine tells the claims behind the next one that the stream is free. Waking them one by one would cost absentAfter
 // for each that is dead.
 func (r *Replica) wakeLine(now Time, out *Output) {
-	r.line.awake = now.Add(absentAfter)
+	r.line.awake = r.absentAt(now)
 	next, status := r.line.next(now), r.status(now)
 	for _, p := range r.line.places {
 		if !p.left && p.claim != next.claim {

@@ -111,24 +111,10 @@ func (r *Replica) measured(now Time, env Envelope, m Status, out *Output) {
 		r.trim.wanted = max(r.trim.wanted, m.First)
 		r.offerSummary(now, env, m, out)
 	}
-	if r.expectsSuccessor(now, m) {
-		r.measure.unsure = true
-		return
-	}
 	// A writer that holds a lease brings this replica up to date itself. After a summary it would need a new term for that.
 	if m.Commit > r.commit && (m.Remaining == 0 || !r.leftBehind() || now >= r.heardAt.Add(pollAfter)) {
 		r.answer(Envelope{From: env.From}, Summarize{}, out)
 	}
-}
-
-// expectsSuccessor reports whether another member follows a later attempt of the program whose lease still runs here.
-// The replica then waits a while for that attempt, because a Summary names no holder (testdata/attempt/summary):
-//
-//  1. A hangs, and the program moves its claim from A to B.
-//  2. A returns, and takes the new term from a Summary. It no longer knows whose lease it has granted.
-//  3. B dies. The program's next attempt needs A's promise, and has to wait out its own lease.
-func (r *Replica) expectsSuccessor(now Time, m Status) bool {
-	return m.Remaining > 0 && m.Holder.Succeeds(r.state.Holder) && now < min(r.leaseEnd, r.heardAt.Add(pollMaxUnanswered))
 }
 
 // offerSummary sends a Summary to a member that is behind, unless a writer may bring it up to date. That member may

@@ -21,7 +21,9 @@ const (
 // peer is what a writer knows of one member during the current term.
 type peer struct {
 	node       NodeID
-	status     *Status  // probing: its answer
+	status     *Status // probing: its answer
+	statusEnd  Time    // on slow nodes: until then that answer outlasts the next Probe
+	owing      owing
 	promise    *Promise // its promise of the term
 	unreadable bool     // its log could not be read in the last round
 	refused    Reason   // why it takes no part in the term; 0 if it may take part
@@ -47,7 +49,7 @@ type peer struct {
 	renewed     Time // sentAt as of the last renewal: see Writer.underway
 	movedAt     Time // when entries last moved towards it on a slow link
 	leaseFrom   Time // when the newest message that it answered was sent
-	heardAt     Time // when it answered a question of a deaf writer, or of a claim that got no promise
+	heardAt     Time // when it answered a question of a deaf writer
 	silent      bool // it has not answered a deaf writer for the length of a lease
 	retryAt     Time // when to ask again about something unanswered
 	tries       int  // how often in a row, without an answer
@@ -93,11 +95,14 @@ func (w *Writer) serve(now Time, p *peer, out *Output) {
 	case p.promise == nil:
 		if now >= p.retryAt {
 			p.scheduleRetry(now)
-			w.sendPrepare(p, out)
+			w.sendPrepare(now, p, out)
 		}
 	case !p.following:
 		if now >= p.retryAt {
 			p.scheduleRetry(now)
+			if w.round.step == stepBeginning { // only Begin renews the lease during its own sync
+				p.retryAt = min(p.retryAt, now+w.beat())
+			}
 			w.send(p, w.beginFor(now, p), out)
 		}
 	default:
@@ -137,18 +142,15 @@ func (w *Writer) ask(now Time, p *peer, out *Output) {
 
 // heard lets p take part again, after an answer to a question.
 func (w *Writer) heard(now Time, p *peer) {
-	switch {
-	case p.silent:
+	if p.silent {
 		p.silent, p.heardAt, p.heartbeatAt, w.dirty = false, now, 0, true
 		p.retryAt, p.tries = 0, 0
-	case w.round.step == stepPreparing && !w.hopes(now, p):
-		p.heardAt = now
 	}
 }
 
 // hopes reports whether a claim or a rise still expects p's promise.
 func (w *Writer) hopes(now Time, p *peer) bool {
-	return now < max(w.round.asked, p.heardAt).Add(recoverTimeout)
+	return now < w.giveUpAt(max(w.round.asked, p.owing.heardAt))
 }
 
 // beginFor makes the Begin for p. It tells p where its log diverges from the writer's: the
@@ -261,6 +263,11 @@ func boxed(m Append, out *Output) Message {
 // beat is the longest time between two renewals of the lease.
 func (w *Writer) beat() Time { return Time(max(w.cfg.Lease/4, min(heartbeatMin, w.cfg.Lease/4*3))) }
 
+// RenewAgain is how often an owner repeats Renew for as long as it waits for the lease, since messages may be lost.
+func RenewAgain(lease time.Duration) time.Duration {
+	return min(max(lease/16, heartbeatMin), resendMax)
+}
+
 // heartbeatAfter is the time of the next heartbeat: see WriterConfig.Turn.
 func (w *Writer) heartbeatAfter(now Time) Time {
 	beat := w.beat()
@@ -288,7 +295,7 @@ func (w *Writer) appended(now Time, p *peer, m Appended, out *Output) {
 	switch {
 	case !p.following:
 		p.following, p.flush, p.next = true, m.Flush, m.Flush+1
-		p.flushEnd = w.window.offset(m.Flush)
+		p.flushEnd, p.owing = w.window.offset(m.Flush), owing{}
 		p.tries, p.retryAt, p.heartbeatAt = 0, Never, 0
 		w.dirty = true
 	case m.Flush > p.flush:

@@ -22,6 +22,20 @@ func (r *Replica) remaining(now Time) time.Duration {
 	return max(0, max(r.leaseEnd, r.holdOff).Sub(now))
 }
 
+// RestartWait is how much longer the replica waits only because of its restart: no writer has renewed the lease since,
+// and it may have expired long before.
+func (r *Replica) RestartWait(now Time) time.Duration {
+	if !r.restarted {
+		return 0
+	}
+	return max(0, max(r.leaseEnd, r.answerAt).Sub(now))
+}
+
+// holdOthersOff gives the promised claim time for its next message.
+func (r *Replica) holdOthersOff(now Time) {
+	r.holdOff = max(now, r.answerAt).Add(r.pace.Stretch(claimHoldOff))
+}
+
 // begun reports whether the writer of the promised term has made this log a prefix of its own.
 func (r *Replica) begun() bool {
 	n := len(r.state.History)
@@ -40,6 +54,7 @@ func (r *Replica) prepare(now Time, env Envelope, m Prepare, out *Output) {
 	case r.obeys(m.Term, env.Claim):
 		if !r.begun() { // a repeated Prepare: the answer was lost, or is still waiting
 			r.openPrepare = &env
+			r.holdOthersOff(now) // also while the promise is being synced (testdata/claim/slow_disks)
 		}
 	case m.Term <= r.state.Promised:
 		r.contested = r.contested || m.Term == r.state.Promised
@@ -62,7 +77,8 @@ func (r *Replica) promise(now Time, env Envelope, m Prepare, out *Output) {
 	r.raisePromise(now, m.Term, env.Claim, m.Holder, m.Lease)
 	r.state.Config = r.config
 	r.state.Frozen = false
-	r.holdOff, r.contested = max(now, r.answerAt).Add(claimHoldOff), false
+	r.contested = false
+	r.holdOthersOff(now)
 	r.write(Write{State: r.stateCopy()}, Envelope{}, out)
 	r.promisedSeq, r.openPrepare = r.lastSeq, &env
 	if live && former != env.Claim {
@@ -86,6 +102,9 @@ func (r *Replica) raisePromise(now Time, t Term, c ClaimID, holder Holder, lease
 		wait = max(wait, r.state.Lease)
 		r.awaited = r.state.Promised
 	}
+	if succeeds && r.state.Claim.IsZero() { // see awaitedProgram
+		r.leaseEnd, r.answerAt = r.answerAt, 0
+	}
 	if c != r.state.Claim && !succeeds {
 		r.answerAt = max(r.answerAt, r.leaseEnd)
 		r.leaseEnd = 0
@@ -106,7 +125,7 @@ func (r *Replica) answerPrepare(now Time, out *Output) {
 	r.openPrepare = nil
 	must(r.flush == r.tail.ID, "I3", "stream %d promises term %d with tail %v not durable beyond %d", r.stream, m.Term, r.tail, r.flush)
 	r.assertHistory()
-	r.holdOff = now.Add(claimHoldOff)
+	r.holdOthersOff(now)
 	r.answer(env, Promise{
 		Term: m.Term, History: r.state.History.UpTo(r.tail.ID), Tail: r.tail, TailAt: r.tailAt,
 		Commit: r.commit, Base: r.state.Base, BaseAt: r.state.BaseAt,
@@ -137,7 +156,7 @@ func (r *Replica) release(env Envelope, m Release, out *Output) {
 
 // grantLease grants the promised writer its full lease, from now on.
 func (r *Replica) grantLease(now Time) {
-	r.heardAt = now
+	r.heardAt, r.restarted = now, false
 	r.measure.at, r.measure.pause = 0, 0
 	if !r.state.Released {
 		r.leaseEnd = now.Add(r.state.Lease)

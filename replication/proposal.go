@@ -34,6 +34,7 @@ func (w *Writer) propose(now Time, in Propose, out *Output) {
 		out.Replies = append(out.Replies, Reply{Ref: in.Ref, Outcome: NotApplied, Why: why})
 		return
 	}
+	w.ownerAsked(now)
 	w.lastAt = max(w.lastAt, in.Wall)
 	w.piggyback = now < w.committedAt.Add(w.commitDelay)
 	t := w.NextTerm()
@@ -55,7 +56,7 @@ func (w *Writer) refuses(now Time, in Propose) Cause {
 	for _, d := range in.Payloads {
 		size += len(d)
 	}
-	stuck := len(w.queue.waiting) > 0 && now > w.Advanced().Add(quorumTimeout)
+	stuck := len(w.queue.waiting) > 0 && now > w.Advanced().Add(w.pace.Stretch(quorumTimeout))
 	switch {
 	case w.phase == Fenced:
 		return CauseFenced
@@ -90,6 +91,12 @@ func (w *Writer) advance(now Time, out *Output) {
 	w.validUntil = max(w.validUntil, leaseFrom.Add(w.cfg.Lease*3/4))
 	if 0 < before && before < now && now < w.validUntil {
 		w.period++
+	}
+	if leaseFrom >= w.askedAt {
+		w.renewed(now)
+	}
+	if w.validUntil > before && len(w.queue.waiting) > 0 && now < w.committedAt.Add(storeTimeout) {
+		w.worked(now) // the entries wait only for disks
 	}
 	c := Reached(w.cfg.Config, func(n NodeID) (EntryID, bool) { p := w.peer(n); return p.flush, p.following })
 	if c+1 < w.start {

@@ -51,7 +51,7 @@ func (w *Writer) choose(now Time, out *Output) {
 
 // awaitPiece gives the round its full time for the next piece of the tail.
 func (w *Writer) awaitPiece(now Time) {
-	w.round.giveUp = now.Add(recoverTimeout << min(w.round.tail.timeouts, 2))
+	w.round.giveUp = now.Add(w.pace.Stretch(recoverTimeout) << min(w.round.tail.timeouts, 2))
 }
 
 // tailMoved records that a part of the tail has arrived, or is on its way. The tail has a limited size, so this ends.
@@ -97,7 +97,7 @@ func (w *Writer) holdOthersOff(now Time, out *Output) {
 	w.round.tail.heldAt = now
 	for i := range w.peers {
 		if p := &w.peers[i]; p.promise != nil {
-			w.sendPrepare(p, out)
+			w.sendPrepare(now, p, out)
 		}
 	}
 }
@@ -126,7 +126,7 @@ func (w *Writer) fetchNearby(now Time, out *Output) {
 // committed entry below, to learn the chain.
 func (w *Writer) fetchRest(now Time, out *Output) {
 	t, want := &w.round.tail, w.window.base.ID
-	w.round.at, t.askAt = now.Add(claimRetry), now.Add(claimRetry<<min(t.repeats, 3))
+	w.round.at, t.askAt = now.Add(claimRetry), now.Add(claimRetry<<min(t.repeats, 3)+w.pace.Trips(1))
 	for range w.peers {
 		if p := &w.peers[t.source%len(w.peers)]; w.holdsRest(p) {
 			w.send(p, Fetch{Term: w.term, From: min(w.commit+1, want), To: want, MaxBytes: w.cfg.Limits.Batch}, out)

@@ -40,6 +40,8 @@ type Replica struct {
 	answerAt  Time // until then leases of earlier terms may run, so no promise is answered
 	awaited   Term // the last of those terms
 
+	restarted bool // it has granted no lease since it was restored
+
 	promisedSeq uint64    // the write that a promise waits for: its own, or that of a later summary
 	openPrepare *Envelope // the Prepare that is not yet answered
 	saved       EntryID   // the commit as last written
@@ -58,6 +60,7 @@ type Replica struct {
 	measure     measure
 	forgetting  forgetting
 	line        line
+	pace        Pace
 }
 
 // pending is a write on its way to the disk.
@@ -117,8 +120,9 @@ func RestoreReplica(self NodeID, stream StreamID, l Loaded, now Time) *Replica {
 	case r.begun():
 		r.leaseEnd = now.Add(r.state.Lease)
 	default: // the claim may begin any moment
-		r.holdOff = max(now, r.answerAt).Add(claimHoldOff)
+		r.holdOthersOff(now)
 	}
+	r.restarted = true
 	// Ask the other members at once what was committed before the restart.
 	r.heardAt = now - Time(measureAfter)
 	return r

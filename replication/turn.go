@@ -44,7 +44,17 @@ func (w *Writer) nextProbe(now Time) Message {
 // lease or hold-off does not yield, since the waiting claims cannot use the stream anyway.
 func (w *Writer) yields(s *Status) bool {
 	return s != nil && !w.reserved(s) && s.Line.Next.before(w.turn.ticket) &&
-		w.cfg.Mode != ClaimForce && w.turn.yields < yieldsMax
+		w.cfg.Mode != ClaimForce && w.turn.yields < yieldsMax && !w.holdsAny()
+}
+
+// holdsAny reports whether a replica keeps the stream for this claim, or for an earlier attempt of its program. During a
+// move, the new members are free all the same, and call a standby. If the claim yielded there, both would wait for its
+// lease to expire (testdata/turns/own_lease).
+func (w *Writer) holdsAny() bool {
+	return slices.ContainsFunc(w.peers, func(p peer) bool {
+		s := p.status
+		return s != nil && w.reserved(s) && (s.Claim == w.cfg.Claim || w.cfg.Holder.Succeeds(s.Holder))
+	})
 }
 
 // waitInLine makes a ClaimWait claim wait. It stays at stepProbing, so that a replica can call it at any moment. The
@@ -57,9 +67,9 @@ func (w *Writer) waitInLine(now Time, remaining time.Duration) {
 		w.round.attempt = 0 // an earlier conflict is decided, and gives no right to outrank the next claim
 	}
 	w.turn.near = w.turn.near || w.round.probes == 1
-	shownFor := ticketShown
+	shownFor := w.pace.Stretch(ticketShown)
 	if w.maySleep() {
-		w.round.at, shownFor = max(now, w.turn.probedAt.Add(standbyPause)), standbyPause+ticketShown
+		w.round.at, shownFor = max(now, w.turn.probedAt.Add(standbyPause)), standbyPause+shownFor
 	}
 	switch {
 	case now >= w.turn.showUntil:
@@ -72,14 +82,15 @@ func (w *Writer) waitInLine(now Time, remaining time.Duration) {
 
 // maySleep reports whether the claim can leave it to the replicas to tell it of its turn: it is in their lines, and all
 // that have answered follow a writer. A distant claim stays awake, since it could not answer a call within absentAfter.
+// On slow nodes the replicas wait longer, and frequent probes would make them slower still.
 func (w *Writer) maySleep() bool {
 	unsettled := func(p peer) bool { return p.status != nil && !(w.heldBy(p.status) && p.status.Follows()) }
-	return w.cfg.Sleeps && w.turn.near && w.turn.shown && !slices.ContainsFunc(w.peers, unsettled)
+	return w.cfg.Sleeps && (w.turn.near || w.pace > 0) && w.turn.shown && !slices.ContainsFunc(w.peers, unsettled)
 }
 
 // wake ends a claim's sleep when a Status arrives. If that has no news, waitInLine lets the claim sleep on.
 func (w *Writer) wake(now Time) {
-	w.round.at = min(w.round.at, max(now, w.turn.probedAt.Add(claimRetry)))
+	w.round.at = min(w.round.at, max(now, w.retryAt(w.turn.probedAt)))
 }
 
 func (w *Writer) lastTicket() (number uint64) {

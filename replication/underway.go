@@ -36,7 +36,8 @@ func (m Append) IsRenewal() bool { return m.Prev.ID == 0 && len(m.Entries) == 0 
 func (w *Writer) Advanced() Time { return max(w.committedAt, w.movedAt) }
 
 // Moved is when entries last moved without a commit: a part of the tail was read, or they travelled towards a majority.
-func (w *Writer) Moved() Time { return w.movedAt }
+// It also rises while a majority stores the term of a claim.
+func (w *Writer) Moved() Time { return max(w.movedAt, w.round.workedAt) }
 
 // underway handles the notice that entries to or from p are on their way.
 func (w *Writer) underway(now Time, p *peer, out *Output) {
@@ -75,7 +76,7 @@ func (w *Writer) moved(now Time, p *peer) {
 	})
 	w.movedAt = max(w.movedAt, at)
 	if w.round.step == stepBeginning {
-		w.round.at = max(w.round.at, at.Add(recoverTimeout))
+		w.round.giveUp = max(w.round.giveUp, w.giveUpAt(at))
 	}
 	if w.phase == Releasing && len(w.queue.waiting) > 0 {
 		w.closeBy = max(w.closeBy, at.Add(releaseTimeout))

@@ -89,6 +89,7 @@ type Writer struct {
 	phase Phase
 	round round
 	turn  turn
+	pace  Pace
 	peers []peer        // one for each node of the configuration, in its order
 	newer Configuration // the configuration of the next term, if it is another
 
@@ -108,6 +109,7 @@ type Writer struct {
 	piggyback   bool          // the last append came in time to carry the commit before it
 	lastAt      int64         // AppendedAt of the tail
 	validUntil  Time          // end of the lease: until then no other claim can be served
+	askedAt     Time          // Quiet: of the owner's oldest request that has not renewed the lease yet; Never if there is none
 	period      uint64        // how often the lease has ended and begun again
 	deaf        bool          // at the last Tick: see isDeaf
 	queue       queue
@@ -122,7 +124,7 @@ type Writer struct {
 // NewWriter returns a claim. It starts with its first Tick.
 func NewWriter(cfg WriterConfig) *Writer {
 	cfg.Limits = cfg.Limits.withDefaults()
-	w := &Writer{cfg: cfg, dirty: true, first: 1, queue: queue{due: Never}, closeBy: Never, commitDelay: commitDelayMin}
+	w := &Writer{cfg: cfg, dirty: true, first: 1, queue: queue{due: Never}, closeBy: Never, askedAt: Never, commitDelay: commitDelayMin}
 	w.turn.ticket = cfg.Ticket
 	for _, n := range cfg.Config.Nodes() {
 		w.peers = append(w.peers, peer{node: n})
@@ -164,6 +166,22 @@ func (w *Writer) ValidUntil() Time {
 	return w.validUntil
 }
 
+// LapsedAt is when the lease has run out, whatever the phase; 0 if it has not.
+func (w *Writer) LapsedAt(now Time) Time {
+	if now <= w.validUntil {
+		return 0
+	}
+	return w.validUntil
+}
+
+// RenewalDue is from when on the writer waits for a majority to renew its lease; Never if a Quiet one has not been asked.
+func (w *Writer) RenewalDue() Time {
+	if w.cfg.Quiet {
+		return w.askedAt
+	}
+	return w.validUntil.Add(-w.cfg.Lease/4*3) + w.beat()
+}
+
 // UnanimousUntil is like ValidUntil, for the lease that every member has granted; 0 if there is none.
 func (w *Writer) UnanimousUntil() Time {
 	from := Never
@@ -202,8 +220,9 @@ func (w *Writer) Step(now Time, in Input, out *Output) {
 		w.tick(now, out)
 	case TrimTo:
 		w.trimTo(in.First)
-		w.heartbeatNow()
+		w.heartbeatUnlessQuiet()
 	case Renew:
+		w.ownerAsked(now)
 		w.heartbeatNow()
 	case Quieten:
 		w.quieten()
@@ -246,6 +265,14 @@ func (w *Writer) heartbeatNow() {
 	}
 }
 
+// heartbeatUnlessQuiet is for news that the owner has not caused. Every Append renews the lease, so a Quiet writer
+// leaves such news to its next one (testdata/lease/quiet_trim).
+func (w *Writer) heartbeatUnlessQuiet() {
+	if !w.cfg.Quiet {
+		w.heartbeatNow()
+	}
+}
+
 // quieten cancels the heartbeats that would only renew the lease.
 func (w *Writer) quieten() {
 	w.cfg.Quiet = true
@@ -285,6 +312,7 @@ func (w *Writer) receive(now Time, env Envelope, out *Output) {
 	switch m := env.Msg.(type) {
 	case Status:
 		w.heard(now, p)
+		w.heardStoring(now, p, m)
 		if w.phase == Claiming {
 			w.probed(now, p, m, out)
 		}
@@ -363,7 +391,8 @@ func (w *Writer) beginClose(now Time, in Close, out *Output) {
 		w.close(CauseClosed, out)
 	case w.phase == Serving:
 		w.phase = Releasing
-		w.closeBy = now.Add(releaseTimeout)
+		w.closeBy = now.Add(w.pace.Stretch(releaseTimeout))
+		w.ownerAsked(now)
 		w.dirty = true
 	}
 }

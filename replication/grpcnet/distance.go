@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"github.com/walle-log/walle/replication"
 )
 
 // farAway is from which round trip on a connection counts as one between regions.
@@ -25,6 +27,9 @@ func (p *peer) measure(roundTrip time.Duration) time.Duration {
 	p.distance.Store(int64(distance))
 	return distance
 }
+
+// Pace returns how slow the nodes are, by the pings of the live lanes.
+func (n *Net) Pace() replication.Pace { return n.gauge.Pace() }
 
 // tcp is the real Network. It tunes the connections between regions.
 type tcp struct{}

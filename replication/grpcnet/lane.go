@@ -200,6 +200,9 @@ func (k *link) answer(list []replication.Envelope, begun joiner) ([]replication.
 			k.answered.Store(int64(m.SentAt))
 			roundTrip := l.net.now().Sub(m.SentAt)
 			l.rtt.Store(int64(roundTrip))
+			if l == l.peer.live {
+				l.net.gauge.Observe(l.peer.ID, roundTrip)
+			}
 			notices = append(notices, l.queue.confirm(m.SentAt, l.peer.measure(roundTrip))...)
 		case piece:
 			whole, err := begun.join(&e, m)

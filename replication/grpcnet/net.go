@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/incarnation"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/replication/pace"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
@@ -137,6 +138,7 @@ type Net struct {
 	cluster     atomic.Uint64
 	insecure    atomic.Uint64                                // connections without TLS, in spite of certificates
 	peers       atomic.Pointer[map[replication.NodeID]*peer] // replaced as a whole, under mu
+	gauge       pace.Gauge
 
 	witness              witness
 	incarnationsRequired atomic.Bool

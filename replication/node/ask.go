@@ -58,7 +58,7 @@ func (n *Node) AskAs(ctx context.Context, id replication.ClaimID, stream replica
 		answers: make(Answers, len(config.Members)),
 		done:    make(chan struct{}),
 	}
-	again := time.NewTicker(askAgain)
+	again := time.NewTicker(max(askAgain, n.config.Pace().Trips(1)/2))
 	defer again.Stop()
 	for open := s.inbox.putCall(func() { s.ask(a) }); open; {
 		select {

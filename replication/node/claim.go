@@ -92,7 +92,8 @@ func refusedCause(r replication.Refused) replication.Cause {
 // error is the context's cause. An attempt is dropped instead: its program may still rely on
 // the lease of an earlier one, which a release would end too.
 //
-// For as long as the claim lasts, ctx gets a report of progress whenever its entries move on a slow link.
+// For as long as the claim lasts, ctx gets a report of progress whenever its entries move on a slow link, and
+// while slow nodes store its term.
 func (n *Node) Claim(ctx context.Context, req ClaimRequest) (*Writer, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)

@@ -164,7 +164,7 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 	w.releaseUnknown()
 	status := w.Status()
 	status.Phase = w.machine.Phase()
-	status.ValidUntil = 0
+	status.ValidUntil, status.LapsedAt = 0, w.machine.LapsedAt(s.now)
 	w.setStatus(status, err)
 	w.becomeReady()
 	w.lose()

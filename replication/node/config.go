@@ -29,6 +29,8 @@ type Config struct {
 	KeptTerms func() int
 	// Nearness returns how near the other nodes are. It must not block. Nil, or a result of nil, prefers none.
 	Nearness func() replication.Nearness
+	// Pace returns how slow the nodes are. It is called for every step of a machine. Nil is the usual speed.
+	Pace func() replication.Pace
 	// OnFatal is called once, by its own goroutine, when the storage has failed and the node
 	// acknowledges nothing any more. It must not call Close, which waits for it.
 	OnFatal func(error)
@@ -99,6 +101,9 @@ func (c *Config) complete() error {
 	}
 	if c.Nearness == nil {
 		c.Nearness = func() replication.Nearness { return nil }
+	}
+	if c.Pace == nil {
+		c.Pace = func() replication.Pace { return 0 }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

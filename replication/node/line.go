@@ -2,6 +2,7 @@ package node
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -35,4 +36,15 @@ func (n *Node) Standbys(stream replication.StreamID) []replication.Standby {
 		}
 	})
 	return list
+}
+
+// RestartWait is replication.Replica.RestartWait of this node's replica of a stream; 0 if it has none.
+func (n *Node) RestartWait(stream replication.StreamID) (left time.Duration) {
+	s := n.shardOf(stream)
+	s.call(func() {
+		if r := s.replicas[stream]; r != nil {
+			left = r.machine.RestartWait(s.now)
+		}
+	})
+	return left
 }

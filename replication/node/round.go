@@ -237,9 +237,11 @@ func (s *shard) step(m *slot, in replication.Input) {
 // stepMachine steps a machine and collects its outputs.
 func (s *shard) stepMachine(m *slot, in replication.Input) {
 	if m.replica != nil {
+		m.replica.machine.SetPace(s.node.config.Pace())
 		m.replica.machine.Step(s.now, in, &s.out)
 		s.collectReplica(m.replica)
 	} else {
+		m.writer.machine.SetPace(s.node.config.Pace())
 		m.writer.machine.Step(s.now, in, &s.out)
 		for _, r := range s.out.Replies {
 			s.answer(m.writer, r)

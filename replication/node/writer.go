@@ -79,6 +79,8 @@ type WriterStatus struct {
 	ValidUntil replication.Time // end of the lease, on this node's Clock: no other claim can complete before
 
 	UnanimousUntil replication.Time // end of the lease that every member has granted
+	RenewalDue     replication.Time // see replication.Writer.RenewalDue
+	LapsedAt       replication.Time // once the claim has ended: the end of its lease, if that came first; otherwise 0
 }
 
 // AppendOptions holds the settings of an append.
@@ -203,7 +205,7 @@ func (w *Writer) Quieten() {
 // Release finishes what is in flight and gives the lease back, so that the next claim need not
 // wait. If ctx ends first, the writer is dropped.
 func (w *Writer) Release(ctx context.Context) error {
-	w.shard.inbox.putCommand(command{writer: w, kind: commandRelease})
+	w.StartRelease()
 	select {
 	case <-w.Lost():
 	case <-ctx.Done():
@@ -214,6 +216,11 @@ func (w *Writer) Release(ctx context.Context) error {
 		return err
 	}
 	return nil
+}
+
+// StartRelease is like Release, but does not wait. Without a majority, the writer ends after some seconds.
+func (w *Writer) StartRelease() {
+	w.shard.inbox.putCommand(command{writer: w, kind: commandRelease})
 }
 
 // Drop stops the writer at once, without a release. The outcome of what is in flight is
@@ -249,6 +256,7 @@ func (w *Writer) publish() {
 		ValidUntil: w.machine.ValidUntil(),
 
 		UnanimousUntil: w.machine.UnanimousUntil(),
+		RenewalDue:     w.machine.RenewalDue(),
 	}, nil)
 }
 

@@ -3,8 +3,8 @@ package main
 // attemptMutants break the succession of a program's attempts.
 func attemptMutants() []mutant {
 	return []mutant{
-		{name: "a replica that returns forgets the token of its lease", file: "measure.go", rests: "progress",
-			test: test{"replication", "TestConversations/attempt/summary"}, old: "if r.expectsSuccessor(now, m) {", new: "if false {"},
+		{name: "a replica that returns forgets the token of its lease", file: "catchup.go", rests: "progress",
+			test: test{"replication", "TestConversations/attempt/summary"}, old: "if awaitsOthers ||", new: "if true || awaitsOthers ||"},
 		{name: "a replica promises to a stale attempt", file: "promise.go", rests: "progress", hunter: scripts,
 			old: "case r.state.Holder.Succeeds(m.Holder):", new: "case false:"},
 		{name: "an attempt succeeds other programs", file: "promise.go", rests: "I8", quick: true,

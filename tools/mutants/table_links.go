@@ -4,7 +4,7 @@ package main
 func linkMutants() []mutant {
 	list := []mutant{
 		{name: "a timeout ignores progress", dir: "internal/progress", file: "progress.go",
-			old: "timer.Reset(timeout)", new: "_ = timer"},
+			old: "reported = time.Now()\n\t}", new: "}"},
 		{name: "a pipe fills the buffers of its link", dir: "sequencer", file: "pace.go",
 			old: "return p.marks.len() >= p.window\n", new: "return false\n"},
 		{name: "a sequencer is idle while a request arrives", dir: "sequencer", file: "pace.go",

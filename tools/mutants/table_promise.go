@@ -53,7 +53,7 @@ func promiseMutants() []mutant {
 		{name: "a promise goes on waiting for a lease that was given back", file: "promise.go", rests: "progress", hunter: scripts,
 			old: "r.answerAt, r.state.Wait = 0, 0", new: "r.state.Wait = 0"},
 		{name: "a writer that rises says too early that its former lease is over", file: "claim.go", rests: "I8", hunter: scripts,
-			old: "w.round.step, w.round.at = stepBeginning, now.Add(recoverTimeout)\n", new: "w.expired, w.round.step, w.round.at = w.term-1, stepBeginning, now.Add(recoverTimeout)\n"},
+			old: "w.wonTerm = w.term\n", new: "w.expired, w.wonTerm = w.term-1, w.term\n"},
 		{name: "a claim does not say which leases its majority has outlasted", file: "claim.go", rests: "progress", hunter: scripts,
 			old: "w.expired = w.term - 1", new: "w.expired += 0"},
 		{name: "a claim does not pass on that a lease was given back", file: "claim.go", rests: "progress", hunter: scripts,

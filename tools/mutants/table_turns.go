@@ -12,7 +12,7 @@ func turnMutants() []mutant {
 		{name: "a replica calls no claim for its turn", file: "line.go", rests: "progress", hunter: scripts,
 			old: "if l.called != next.claim {", new: "if false {"},
 		{name: "a dead claim keeps its turn", file: "line.go", rests: "progress", hunter: scripts,
-			old: "absentAt: now.Add(absentAfter)", new: "absentAt: now.Add(time.Hour)"},
+			old: "absentAt: r.absentAt(now)", new: "absentAt: now.Add(time.Hour)"},
 		{name: "a deaf claim keeps its turn", file: "turn.go", rests: "progress", hunter: scripts,
 			old: " || now >= w.turn.showUntil {", new: " {"},
 		{name: "a claim that ends in its turn holds others off", file: "line.go", rests: "progress", hunter: scripts,

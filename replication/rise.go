@@ -1,0 +1,73 @@
+package replication
+
+import (
+	"slices"
+	"time"
+)
+
+// A serving writer rises to a new term because its members change, or because a minority has promised a greater term to
+// a claim that did not succeed. The log and the terms of its entries stay. The lease is this writer's own, so it need not
+// be waited for, but it cannot be renewed until the new term has begun.
+
+// riseDelay is how long a serving writer leaves a minority to another claim before it takes that minority back.
+const riseDelay = claimHoldOff + 100*time.Millisecond
+
+// riseLater waits before rising, so that the other claim can succeed or die.
+func (w *Writer) riseLater(now Time) {
+	w.round.attempt++
+	w.round.step, w.round.at = stepBackOff, now.Add(riseDelay+w.jitter(riseDelay))
+}
+
+// rise begins the round, unless a Quiet writer has to wait for its owner. A new term brings a new lease, which only the
+// owner may ask for: otherwise each failed claim of a standby would keep a hung leader in place
+// (testdata/lease/quiet_rise). And a rise is best begun just after a renewal, when the lease has most time left for it.
+func (w *Writer) rise(now Time, out *Output) {
+	moves := w.newer.Number > w.cfg.Config.Number
+	if !w.cfg.Quiet || w.phase == Releasing || moves || !w.opened() || w.round.awaitsOwner {
+		w.prepare(now, out)
+		return
+	}
+	w.round.awaitsOwner, w.round.at = true, Never
+	if len(w.queue.waiting) > 0 {
+		w.ownerAsked(now)
+	}
+}
+
+// ownerAsked records a request that will renew the lease. A rise waits for that only briefly, because the replicas that
+// still follow may be no working majority.
+func (w *Writer) ownerAsked(now Time) {
+	if w.cfg.Quiet {
+		w.askedAt = min(w.askedAt, now)
+	}
+	if w.round.awaitsOwner {
+		w.round.at = min(w.round.at, now.Add(max(w.pace.Trips(2), min(riseDelay, w.cfg.Lease/8))))
+	}
+}
+
+// renewed records that a majority has granted that request.
+func (w *Writer) renewed(now Time) {
+	w.askedAt = Never
+	if w.round.awaitsOwner {
+		w.round.at = now
+	}
+}
+
+// mayOverrule reports whether the writer may take p from any other claim: p is joining the stream, and has granted the
+// writer no lease that would keep other claims away.
+//
+//  1. The stream moves from A, B and C to A, D and E.
+//  2. A standby finds D and E free, and gets their promises. It cannot win, since A, B and C refuse it.
+//  3. The writer needs D or E to rise. If it gave way, or only waited, it would lose its lease (testdata/members/stale_rival).
+//
+// A claim with force still fences the writer, by the old members.
+func (w *Writer) mayOverrule(now Time, p *peer) bool {
+	old := w.cfg.Config.Old
+	return w.serving() && now < w.validUntil && old != nil && !slices.Contains(old, p.node)
+}
+
+// keepsOldMembers reports whether the writer can outlast claim c during a move, whatever the new members have promised.
+// c has not won yet, since this writer's lease is valid, and cannot win without a majority of the old members.
+func (w *Writer) keepsOldMembers(now Time, c ClaimID) bool {
+	old := w.cfg.Config.Old
+	return now < w.validUntil && old != nil && !majority(old, func(n NodeID) bool { return w.peer(n).refusedBy == c })
+}

@@ -103,7 +103,7 @@ func (a *announcer) announceThrough(ctx context.Context, alone error) error {
 		if n.ID == a.catalog.cfg.Self.ID {
 			continue
 		}
-		call, cancel := context.WithTimeout(ctx, callTimeout)
+		call, cancel := context.WithTimeout(ctx, a.catalog.cfg.Engine.Patience.For(callTimeout))
 		_, err := a.catalog.cfg.Peers.Call(call, n.ID, rpc.Announce, body)
 		cancel()
 		if err == nil {

@@ -87,7 +87,7 @@ func (c *Catalog) sendChange(ctx context.Context, to route, body []byte) error {
 	if to.relayed {
 		method, timeout = rpc.Relay, relayTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout+time.Duration(len(body))*timePerByte)
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.Engine.Patience.ForWrite(timeout)+time.Duration(len(body))*timePerByte)
 	defer cancel()
 	_, err := c.cfg.Peers.Call(ctx, to.node, method, body)
 	if err == nil {
@@ -167,7 +167,7 @@ func (c *Catalog) serveRelay(ctx context.Context, body []byte) error {
 // It reports whether there is news.
 func (c *Catalog) findSystem(ctx context.Context) bool {
 	before := c.cfg.Engine.Moved(replication.SystemStream)
-	ctx, cancel := context.WithTimeout(ctx, directTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.Engine.Patience.For(directTimeout))
 	defer cancel()
 	var asking sync.WaitGroup
 	for _, n := range c.others() {
@@ -273,7 +273,7 @@ func (c *Catalog) serveReached(ctx context.Context, body []byte) error {
 
 // AwaitVersionOn returns once another node's snapshot shows a version.
 func (c *Catalog) AwaitVersionOn(ctx context.Context, node replication.NodeID, version replication.EntryID) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.Engine.Patience.For(callTimeout))
 	defer cancel()
 	_, err := c.cfg.Peers.Call(ctx, node, rpc.Reached, binary.AppendUvarint(nil, uint64(version)))
 	return engine.FromPeer(err)

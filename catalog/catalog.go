@@ -11,7 +11,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -260,7 +259,7 @@ func (c *Catalog) Announced() <-chan struct{} { return c.announced }
 // without progress if ctx has no deadline.
 func (c *Catalog) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); !ok {
-		timeout, cancel := progress.WithTimeoutCause(ctx, c.cfg.Timeout, errTimeout)
+		timeout, cancel := c.cfg.Engine.Patience.WithTimeoutCause(ctx, c.cfg.Timeout, errTimeout)
 		stop := context.AfterFunc(c.closing, cancel)
 		return timeout, func() { stop(); cancel() }
 	}

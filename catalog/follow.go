@@ -259,11 +259,12 @@ func (u *updater) follow(ctx context.Context) error {
 	defer end()
 	before := u.fold.Now().Version()
 	s := &scan{end: end}
-	s.protect(u.timeout)
+	patience := u.catalog.cfg.Engine.Patience
+	s.protect(u.timeout + patience.Pace().Trips(3))
 	u.catalog.scan.Store(s)
-	ctx = progress.WithObserver(ctx, func() { s.protect(scanTimeout) })
+	ctx = progress.WithObserver(ctx, func() { s.protect(patience.For(scanTimeout)) })
 	err := u.read(ctx, engine.ReadRequest{Follow: true})
-	u.timeout = min(2*max(u.timeout, followDelay), scanTimeout)
+	u.timeout = min(2*max(u.timeout, followDelay), patience.For(scanTimeout))
 	if u.fold.Now().Version() > before {
 		u.timeout = 0
 	}

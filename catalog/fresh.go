@@ -34,6 +34,7 @@ const refreshEvery = 5 * time.Second
 func (c *Catalog) keepFresh(ctx context.Context) {
 	for backoff.Sleep(ctx, refreshEvery) {
 		_, _ = c.Refresh(ctx) // the next one makes up for it
+		c.writer.keepPace(ctx, c.cfg.Engine.Patience.For(c.cfg.Lease))
 	}
 }
 

@@ -31,7 +31,7 @@ type quorum func(includes func(replication.NodeID) bool) bool
 
 // ask asks some nodes at once, and reports whether enough of them say yes. It returns as soon as that is decided.
 func (q question) ask(ctx context.Context, cfg *Config, nodes []replication.NodeID, enough quorum) bool {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cfg.Engine.Patience.For(callTimeout))
 	defer cancel()
 	type answer struct {
 		node replication.NodeID

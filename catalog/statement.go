@@ -271,7 +271,7 @@ func (st *Statements) awaitWriterInformed(ctx context.Context, d state.Desc) err
 		wait := delay.Next()
 		// While the members delete their replicas, some refuse and others do not. If one is down as well, the
 		// question would wait for it, although the answers of the others are enough.
-		ask, cancel := context.WithTimeout(ctx, 20*wait)
+		ask, cancel := context.WithTimeout(ctx, st.cfg.Engine.Patience.For(20*wait))
 		search := status.HolderSearch{Elected: time.Since(began) < status.ElectionTime, Dropped: !st.catalog.Snapshot().Has(d.ID)}
 		holders, known := st.cfg.Engine.Status.Holders(ask, d.ID, d.Config, search)
 		cancel()
@@ -290,7 +290,7 @@ func (st *Statements) awaitWriterInformed(ctx context.Context, d state.Desc) err
 
 // hasHeard reports whether another node's snapshot shows a version.
 func (st *Statements) hasHeard(ctx context.Context, n replication.NodeID, version replication.EntryID) bool {
-	ctx, cancel := context.WithTimeout(ctx, directTimeout)
+	ctx, cancel := context.WithTimeout(ctx, st.cfg.Engine.Patience.For(directTimeout))
 	defer cancel()
 	return detour{st.catalog}.hasVersion(ctx, n, version)
 }

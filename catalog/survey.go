@@ -107,7 +107,7 @@ func (v *Survey) connected(nodes []replication.NodeID) []replication.NodeID {
 }
 
 func (v *Survey) measureDisks(ctx context.Context, s *state.Snapshot, timeout time.Duration) *surveyed {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, v.cfg.Engine.Patience.For(timeout))
 	defer cancel()
 	disks := make(map[replication.NodeID]state.Disk)
 	next := &surveyed{began: time.Now(), sizes: &state.Sizes{Disks: disks}}

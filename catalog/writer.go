@@ -85,6 +85,17 @@ func (w *writer) release() error {
 	return nil
 }
 
+// keepPace releases the claim if its lease is far from the one that suits the nodes' pace, and reports whether it has.
+// The next change claims again. A lease that is too short is never valid, and one that is too long delays a failover.
+func (w *writer) keepPace(ctx context.Context, suitable time.Duration) bool {
+	claim := w.held()
+	if claim == nil || suitable < 2*claim.Lease() && claim.Lease() < 2*suitable {
+		return false
+	}
+	claim.Abandon(ctx)
+	return true
+}
+
 // Propose makes a change. It returns the outcome once this node's snapshot shows the
 // change. It tries again until the outcome is known or ctx ends. If the request is
 // appended twice by that, it counts once.
@@ -214,11 +225,11 @@ func (c *Catalog) claimSystem(ctx context.Context, mode engine.Mode) error {
 	if c.writer.held() != nil || c.writer.knownRoute().node != 0 {
 		return errTryAgain
 	}
-	try, cancel := progress.WithTimeout(ctx, claimTimeout)
+	try, cancel := progress.WithTimeout(ctx, c.cfg.Engine.Patience.For(claimTimeout))
 	defer cancel()
 	claim, err := c.cfg.Engine.Claim(try, engine.ClaimRequest{
-		Stream: replication.SystemStream, Config: c.system, Mode: mode, Lease: c.cfg.Lease,
-		Writer: "catalog on " + c.cfg.Self.Name,
+		Stream: replication.SystemStream, Config: c.system, Mode: mode,
+		Lease: c.cfg.Engine.Patience.For(c.cfg.Lease), Writer: "catalog on " + c.cfg.Self.Name,
 	})
 	switch {
 	case err == nil && c.writer.set(claim):
@@ -275,6 +286,9 @@ func (c *Catalog) setHolderOf(held error) {
 
 // appendChange appends body under claim and waits for the outcome.
 func (c *Catalog) appendChange(ctx context.Context, claim *engine.Claim, body []byte) error {
+	if c.writer.keepPace(ctx, c.cfg.Engine.Patience.For(c.cfg.Lease)) {
+		return errTryAgain
+	}
 	done := make(chan error, 1)
 	err := claim.Append(ctx, engine.AppendRequest{Payloads: [][]byte{body}}, func(r engine.AppendResult) { done <- r.Err })
 	late := time.NewTicker(claim.Lease())

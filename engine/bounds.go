@@ -282,7 +282,7 @@ func (e *Engine) memberBounds(ctx context.Context, id replication.StreamID, conf
 // ask sends m to all nodes of config. It returns once a majority has answered, or with all once
 // every node has, or after the question timeout.
 func (e *Engine) ask(ctx context.Context, id replication.StreamID, config replication.Configuration, m replication.Message, all bool) node.Answers {
-	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, e.Patience.question())
 	defer cancel()
 	defer context.AfterFunc(e.closing, cancel)()
 	return e.node.Ask(ctx, id, config, m, all)

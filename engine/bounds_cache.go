@@ -190,13 +190,13 @@ func (e *Engine) markStale(id replication.StreamID) {
 func (e *Engine) ReadPoint(ctx context.Context, id replication.StreamID, config replication.Configuration) (replication.EntryID, error) {
 	heard := e.cfg.Clock.Now()
 	point := replication.EntryID(math.MaxUint64)
-	all, within := false, e.cfg.QuestionTimeout
+	all, within := false, e.Patience.question()
 	delay := backoff.Delay{Min: 100 * time.Millisecond, Max: freshFor}
 	for {
 		config = e.newest(id, config)
 		answers := e.statuses(ctx, id, config, all, within)
 		if all && !isMajority(answers, config) { // the short wait proves nothing on a long or busy link
-			answers = e.statuses(ctx, id, config, false, e.cfg.QuestionTimeout)
+			answers = e.statuses(ctx, id, config, false, e.Patience.question())
 		}
 		enough := isMajority(answers, config)
 		if enough {
@@ -211,7 +211,7 @@ func (e *Engine) ReadPoint(ctx context.Context, id replication.StreamID, config 
 		case ctx.Err() != nil || e.closing.Err() != nil:
 			return 0, e.ended(ctx, "read", id)
 		case !enough && e.Moved(id) > config.Number: // the members have changed meanwhile: ask the new ones
-		case !enough && e.cfg.Clock.Now().Sub(heard) >= e.cfg.QuestionTimeout:
+		case !enough && e.cfg.Clock.Now().Sub(heard) >= e.Patience.question():
 			return 0, &Error{Op: "read", Stream: id, Kind: KindNoQuorum,
 				Err: fmt.Errorf("%d of %d members answer", len(answers), len(config.Nodes()))}
 		case enough && !leased(answers):
@@ -219,7 +219,7 @@ func (e *Engine) ReadPoint(ctx context.Context, id replication.StreamID, config 
 				return 0, err
 			}
 		}
-		all, within = true, e.cfg.QuestionTimeout/4 // another answer may show a lower entry
+		all, within = true, e.Patience.question()/4 // another answer may show a lower entry
 	}
 }
 
@@ -296,7 +296,7 @@ func leased(answers map[replication.NodeID]replication.Status) bool {
 // Its lease must outlast a round trip, or it never serves.
 func (e *Engine) StartTerm(ctx context.Context, id replication.StreamID, config replication.Configuration) error {
 	c, err := e.Claim(ctx, ClaimRequest{
-		Stream: id, Config: config, Mode: NoWait, Lease: e.cfg.QuestionTimeout, Writer: resolver, internal: true,
+		Stream: id, Config: config, Mode: NoWait, Lease: e.Patience.question(), Writer: resolver, internal: true,
 	})
 	switch KindOf(err) {
 	case KindHeld, KindFenced:

@@ -27,6 +27,7 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 		}
 		return nil, err
 	}
+	reportWon(ctx)
 	e.compareClock(ctx)
 	ready := w.Status()
 	next := ready.Next
@@ -53,7 +54,7 @@ const hostTimeout = 2 * time.Second
 
 // claimHosted claims a stream. It tries again while members may still learn of the stream.
 func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Writer, error) {
-	timeout := time.NewTimer(hostTimeout)
+	timeout := time.NewTimer(e.Patience.ForWrite(hostTimeout))
 	defer timeout.Stop()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -394,6 +395,8 @@ func (c *Claim) Renew(ctx context.Context) error {
 	// The writer relies on three quarters of the lease, counted from its request.
 	want := c.engine.cfg.Clock.Now().Add(c.lease / 4 * 3)
 	c.writer.Renew()
+	again := time.NewTicker(max(replication.RenewAgain(c.lease), c.engine.Patience.Pace().Trips(1)/2))
+	defer again.Stop()
 	for {
 		changed := c.writer.Changed()
 		if err := c.Err(); err != nil {
@@ -404,6 +407,8 @@ func (c *Claim) Renew(ctx context.Context) error {
 		}
 		select {
 		case <-changed:
+		case <-again.C:
+			c.writer.Renew()
 		case <-c.writer.Lost():
 		case <-ctx.Done():
 			return c.engine.ended(ctx, "renew", c.stream)
@@ -434,9 +439,13 @@ func (c *Claim) Release(ctx context.Context) error {
 // Abandon ends a claim of which the client has not been told. An attempt keeps its lease, because the program may still
 // rely on that of an earlier one, which a release would end too.
 func (c *Claim) Abandon(ctx context.Context) {
-	if !c.attempt.IsZero() || c.Release(ctx) != nil {
+	if !c.attempt.IsZero() {
 		c.Drop()
+		return
 	}
+	defer c.forget()
+	c.writer.StartRelease()
+	_ = await(ctx, c.Lost()) // the end of ctx is often the reason to abandon the claim, so the release goes on
 }
 
 // Drop ends the claim without telling the members: the lease expires by itself.

@@ -49,6 +49,7 @@ type Config struct {
 
 	KeptTerms func() int                  // see node.Config
 	Nearness  func() replication.Nearness // see node.Config
+	Pace      func() replication.Pace     // see node.Config
 	// Mixed reports whether a node of release 0.3 may be among the peers. Nil if none can.
 	Mixed func() bool
 }
@@ -84,6 +85,9 @@ func (c *Config) complete() error {
 	if c.Nearness == nil {
 		c.Nearness = func() replication.Nearness { return nil }
 	}
+	if c.Pace == nil {
+		c.Pace = func() replication.Pace { return 0 }
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -99,6 +103,7 @@ type Engine struct {
 	Upkeep   *upkeep.Queue
 	Tiers    Tiers
 	Limits   Limits
+	Patience Patience
 	Blocked  status.Blocked
 
 	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
@@ -133,7 +138,7 @@ func Open(c Config) (*Engine, error) {
 	n, err := node.Open(node.Config{
 		Self: c.Self, Storage: c.Storage, Transport: c.Transport, Clock: c.Clock,
 		Random: c.Random, OnFatal: c.OnFatal, OnSync: c.OnSync, Logger: c.Logger, RepairRate: c.RepairRate,
-		Limits: c.Queues, KeptTerms: c.KeptTerms, Load: c.Load, Links: c.Links, Nearness: c.Nearness,
+		Limits: c.Queues, KeptTerms: c.KeptTerms, Load: c.Load, Links: c.Links, Nearness: c.Nearness, Pace: c.Pace,
 	})
 	if err != nil {
 		return nil, err
@@ -146,13 +151,13 @@ func Open(c Config) (*Engine, error) {
 		Upkeep:  upkeep.NewQueue(c.Logger),
 	}
 	e.Replicas = &Replicas{engine: e, node: n, vacating: make(map[replication.StreamID]*hosting)}
-	e.opened, e.Tiers.engine, e.Limits.engine, e.takeovers.engine = time.Now(), e, e, e
+	e.opened, e.Tiers.engine, e.Limits.engine, e.Patience.engine, e.takeovers.engine = time.Now(), e, e, e, e
 	e.responders.nearness = c.Nearness
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
 	e.Status = status.New(status.Config{
 		Self: c.Self, Node: n, Storage: c.Storage, Peers: decodingPeers{c.Peers}, Clock: c.Clock,
-		Closing: e.closing, Timeout: c.QuestionTimeout, Failure: e.partFailure, Ended: e.partEnded,
+		Closing: e.closing, Timeout: e.Patience.question, Failure: e.partFailure, Ended: e.partEnded,
 		Newest: e.newest, Ask: e.ask, Statuses: e.statuses, Serving: e.serving, Links: c.Links,
 	})
 	e.Verifier = scrub.NewVerifier(scrub.Config{

@@ -226,7 +226,7 @@ func (rs *Replicas) membersHold(ctx context.Context, c node.Copy, s Successors) 
 
 // positionOn returns the position of a committed entry in the replica of a member.
 func (rs *Replicas) positionOn(ctx context.Context, member replication.NodeID, id replication.StreamID, entry replication.EntryID) (at replication.Position, err error) {
-	ctx, cancel := context.WithTimeout(ctx, rs.engine.cfg.QuestionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, rs.engine.Patience.question())
 	defer cancel()
 	req := node.ScanRequest{Stream: id, From: entry, To: entry, NoData: true}
 	if member == rs.engine.cfg.Self {

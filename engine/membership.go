@@ -67,8 +67,8 @@ func (e *Engine) HasClaim(id replication.StreamID) bool {
 	return c != nil && c.Err() == nil
 }
 
-// Waiting reports whether appends of this node's writer of a stream wait to be committed, and the last
-// entry that is.
+// Waiting reports whether this node's writer of a stream waits for a majority, to commit appends or to renew its lease.
+// It also returns the last committed entry.
 func (e *Engine) Waiting(id replication.StreamID) (commit replication.EntryID, waiting bool) {
 	e.mu.Lock()
 	c := e.claims[id]
@@ -77,7 +77,7 @@ func (e *Engine) Waiting(id replication.StreamID) (commit replication.EntryID, w
 		return 0, false
 	}
 	commit = c.Commit()
-	return commit, commit+1 < c.Next()
+	return commit, commit+1 < c.Next() || e.cfg.Clock.Now() >= c.writer.Status().RenewalDue
 }
 
 // MoveClaim moves the stream's writer on this node, if there is one, to the newest configuration. A

@@ -156,7 +156,7 @@ func (e *Engine) askBounds(ctx context.Context, member replication.NodeID, id re
 	if err := e.refuseVoid(ctx, member, id); err != nil {
 		return Bounds{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, wait+e.cfg.QuestionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, wait+e.Patience.question())
 	defer cancel()
 	defer e.responders.expect(member, wait).Stop()
 	request := rpc.Encode(uint64(id), uint64(after), uint64(wait.Milliseconds()))

@@ -28,7 +28,7 @@ func (e *Engine) CallMember(ctx context.Context, id replication.StreamID, config
 		if failed = e.refuseVoid(ctx, member, id); failed != nil {
 			continue
 		}
-		limited, cancel := progress.WithTimeout(ctx, e.cfg.QuestionTimeout)
+		limited, cancel := progress.WithTimeout(ctx, e.Patience.question())
 		answer, err := e.cfg.Peers.Call(limited, member, method, body)
 		if limited.Err() != nil && ctx.Err() == nil && e.responders.prefersFirst(members[i:]) {
 			e.responders.passOver(member)

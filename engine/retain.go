@@ -171,7 +171,7 @@ func (l Limits) agreedWall(ctx context.Context, config replication.Configuration
 func agreed[T replication.EntryID | replication.Time](
 	ctx context.Context, e *Engine, config replication.Configuration, method string, here rpc.Handler, request []byte,
 ) T {
-	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, e.Patience.question())
 	defer cancel()
 	nodes := config.Nodes()
 	numbers := make([]T, len(nodes))

@@ -78,6 +78,9 @@ func (t *takeovers) start(req ClaimRequest) {
 
 // finish returns once this claim or another has committed the tail. After a failure, the next claim starts anew.
 func (t *takeovers) finish(req ClaimRequest) {
+	if commit, flush, ok := t.ends(req); ok && commit >= flush { // the claim has waited for slow disks, not for a tail
+		return
+	}
 	ctx, cancel := progress.WithTimeout(t.engine.closing, takeoverTimeout)
 	defer cancel()
 	t.running.Go(func() {
@@ -103,7 +106,7 @@ func (t *takeovers) awaitCommit(ctx context.Context, req ClaimRequest) {
 func (t *takeovers) ends(req ClaimRequest) (commit, flush replication.EntryID, ok bool) {
 	e := t.engine
 	config := e.newest(req.Stream, req.Config)
-	answers := e.statuses(e.closing, req.Stream, config, false, e.cfg.QuestionTimeout)
+	answers := e.statuses(e.closing, req.Stream, config, false, e.Patience.question())
 	for _, s := range answers {
 		commit, flush = max(commit, s.Commit), max(flush, s.Flush)
 	}

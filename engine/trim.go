@@ -51,7 +51,7 @@ func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID
 // trimReplicas deletes the entries below req.First from the members, and returns the lowest that a majority keeps.
 func (e *Engine) trimReplicas(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
 	e.tellWriter(req)
-	first, err := e.trimOnce(ctx, req, false, e.cfg.QuestionTimeout)
+	first, err := e.trimOnce(ctx, req, false, e.Patience.ForWrite(e.cfg.QuestionTimeout))
 	if err == nil && first == 0 {
 		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindUnknown, Err: errors.New("no majority of the members answers"),
 			Hint: "Repeat the statement. A trim can safely be repeated."}
@@ -95,7 +95,8 @@ func (e *Engine) trimOnce(ctx context.Context, req TrimRequest, all bool, within
 	}
 	limited, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	answers := e.ask(limited, req.Stream, config, replication.Trim{First: req.First}, all)
+	defer context.AfterFunc(e.closing, cancel)()
+	answers := e.node.Ask(limited, req.Stream, config, replication.Trim{First: req.First}, all)
 	if ctx.Err() != nil || e.closing.Err() != nil {
 		return 0, e.ended(ctx, "trim", req.Stream)
 	}

@@ -19,10 +19,13 @@ const ClaimName = "sequencer"
 // quorumTimeout limits each wait for a majority that is not the wait of an append.
 const quorumTimeout = 3 * time.Second
 
+// quorumTimeout is the constant, with more time for slow nodes.
+func (s *Service) quorumTimeout() time.Duration { return s.cfg.Engine.Patience.ForWrite(quorumTimeout) }
+
 // begin claims the stream. It does not wait for another lease: the error names the node that has it.
 func (q *sequencer) begin() (err error) {
 	cfg := &q.service.cfg
-	ctx, cancel := progress.WithTimeout(q.ctx, quorumTimeout)
+	ctx, cancel := progress.WithTimeout(q.ctx, q.service.quorumTimeout())
 	defer cancel()
 	select {
 	case <-cfg.Catalog.CaughtUp():
@@ -107,7 +110,7 @@ func (q *sequencer) name(batch []job) (string, error) {
 	d, err := q.described()
 	knowsMore := func(j job) bool { return (j.Name != d.Name && j.version > version) || j.announcesFence(version) }
 	if err == nil && slices.ContainsFunc(batch, knowsMore) {
-		ctx, cancel := context.WithTimeout(q.ctx, quorumTimeout)
+		ctx, cancel := context.WithTimeout(q.ctx, q.service.quorumTimeout())
 		defer cancel()
 		if err = q.refresh(ctx); err == nil {
 			d, err = q.described()
@@ -119,7 +122,7 @@ func (q *sequencer) name(batch []job) (string, error) {
 
 // confirm makes sure that the lease is valid, and then that this node knows all changes of the stream.
 func (q *sequencer) confirm() error {
-	ctx, cancel := context.WithTimeout(q.ctx, quorumTimeout)
+	ctx, cancel := context.WithTimeout(q.ctx, q.service.quorumTimeout())
 	defer cancel()
 	period, valid := q.claim.Period()
 	for ; !valid; period, valid = q.claim.Period() {
@@ -177,7 +180,7 @@ func (q *sequencer) keep() {
 			timer.Reset(lease / 4)
 			if err := q.renew(); err == nil {
 				leased = time.Now()
-			} else if time.Since(leased) > max(lease, quorumTimeout) {
+			} else if time.Since(leased) > max(lease, q.service.quorumTimeout()) {
 				q.stop(withoutMajority(err))
 			} else if q.replaced() {
 				q.stop(refusal(engine.KindNotClaimed, "Another node has claimed the stream."))
@@ -225,7 +228,7 @@ func (q *sequencer) handOver() {
 		why = asError(cause)
 	}
 	q.enter(stopping)
-	ctx, cancel := context.WithTimeout(context.Background(), quorumTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), q.service.quorumTimeout())
 	defer cancel()
 	if q.flight.await(ctx) != nil {
 		q.claim.Drop()

@@ -186,7 +186,7 @@ func (v *versions) compare(
 	if wrong == nil || err != nil || known.Version() >= q.sendersVersion {
 		return wrong, unchecked, err
 	}
-	bounded, cancel := context.WithTimeout(ctx, quorumTimeout)
+	bounded, cancel := context.WithTimeout(ctx, q.service.quorumTimeout())
 	defer cancel()
 	if err := q.refresh(bounded); err != nil {
 		return nil, false, err

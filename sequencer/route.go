@@ -146,7 +146,7 @@ func (d *sender) serve(desc state.Desc, to attempt) *pipe {
 		p.link = s.attach(s.cfg.Self, open, p)
 	} else {
 		// However long the lease is, the requests must have time left for another attempt.
-		p.link, late = s.dial(to.hop, open, p), time.After(min(to.timeout, quorumTimeout))
+		p.link, late = s.dial(to.hop, open, p), time.After(min(to.timeout, d.service.quorumTimeout()))
 	}
 	select {
 	case <-p.opened:
@@ -174,7 +174,7 @@ func (d *sender) watch(p *pipe) {
 		case !owes || p.local():
 		case silence < p.lease/2:
 			again = time.After(p.lease/2 - silence)
-		case silence >= quorumTimeout && p.abandoned():
+		case silence >= d.service.quorumTimeout() && p.abandoned():
 			return
 		default:
 			again = time.After(p.lease / 8)
@@ -211,7 +211,7 @@ func (d *sender) lost(p *pipe) (lost, answers bool) {
 	_, answers = reports[p.node]
 	busy := <-responds // a large group may keep an overloaded node from both answering and renewing
 	silence, owes := p.silence()
-	alive := answers || busy && silence < quorumTimeout
+	alive := answers || busy && silence < d.service.quorumTimeout()
 	return owes && silence >= p.lease/4*3 && desc.Config.Majority(func(n replication.NodeID) bool {
 		r, ok := reports[n]
 		return ok && (r.Status.Claim.Node != p.node || !alive && r.Status.Remaining <= p.lease/3)
@@ -221,7 +221,7 @@ func (d *sender) lost(p *pipe) (lost, answers bool) {
 // refuseRenamed fails the waiting requests whose names do not mean the stream any more.
 func (d *sender) refuseRenamed() {
 	d.refuse(func(r *request) *engine.Error { r.doubted = true; return nil })
-	ctx, cancel := context.WithTimeout(d.service.closing, quorumTimeout)
+	ctx, cancel := context.WithTimeout(d.service.closing, d.service.quorumTimeout())
 	defer cancel()
 	fresh, err := d.service.cfg.Catalog.Refresh(ctx)
 	if err != nil {

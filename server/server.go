@@ -286,7 +286,7 @@ func (s *server) openEngine(context.Context) (err error) {
 	}
 	s.engine, err = engine.Open(engine.Config{
 		Self: s.self.ID, Storage: s.store, Transport: s.net, Peers: s.net, Links: s.net.Changed, Clock: s.clock,
-		Random: rand.Uint64, OnFatal: s.die, OnSync: synced, Logger: s.log,
+		Random: rand.Uint64, OnFatal: s.die, OnSync: synced, Logger: s.log, Pace: s.net.Pace,
 		Starting: true, ScrubBytes: int64(s.cfg.Scrub * (1 << 20)), RepairRate: int(s.cfg.Copy * (1 << 20)),
 		KeptTerms: s.peers.keptTerms, Mixed: s.peers.mixed, Nearness: s.peers.nearness, Load: new(cpuload.Meter).Share,
 		Queues: node.Limits{

@@ -47,7 +47,7 @@ const loadTimeout = 10 * time.Second
 
 // Start folds the log of a consumer that has just been claimed, and returns its dispatcher.
 func (l Limits) Start(ctx context.Context, seat sequencer.Seat) (sequencer.Dispatcher, error) {
-	loading, cancel := progress.WithTimeout(ctx, loadTimeout)
+	loading, cancel := progress.WithTimeout(ctx, seat.Engine.Patience.For(loadTimeout))
 	defer cancel()
 	p, err := seat.Catalog.ProgressAt(loading, seat.Log, seat.Claim.Tail())
 	if err != nil {

@@ -104,7 +104,7 @@ func (m *Mover) advanceMove(ctx context.Context, p *change, d state.Desc, r repo
 	}
 	ours := m.ourTurn(p, d.Config)
 	switch {
-	case ours && time.Since(p.heard) > revertAfter:
+	case ours && time.Since(p.heard) > m.cfg.Engine.Patience.For(revertAfter):
 		m.revert(ctx, d)
 	case !m.ensureTerm(ctx, p, d, r):
 	case !p.served:
@@ -127,7 +127,7 @@ func (m *Mover) ensureTerm(ctx context.Context, p *change, d state.Desc, r repor
 	}
 	// After a failed claim, the reports no longer show that a term began in this configuration. The members may have
 	// stopped visiting the stream by then, so a former member starts a term once each of them has had its turn.
-	lastTurn := d.Config.Old == nil && time.Since(p.since) >= time.Duration(len(d.Config.Members))*turn
+	lastTurn := d.Config.Old == nil && time.Since(p.since) >= time.Duration(len(d.Config.Members))*m.turn()
 	if (m.ourTurn(p, d.Config) || lastTurn) && !r.leased() {
 		m.startTerm(ctx, d)
 	}
@@ -136,7 +136,7 @@ func (m *Mover) ensureTerm(ctx context.Context, p *change, d state.Desc, r repor
 
 // startTerm claims and releases a stream without a writer.
 func (m *Mover) startTerm(ctx context.Context, d state.Desc) {
-	ctx, cancel := progress.WithTimeout(ctx, termTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, m.cfg.Engine.Patience.For(termTimeout))
 	defer cancel()
 	_ = m.cfg.Engine.StartTerm(ctx, d.ID, d.Config) // the next visit sees whether it has worked
 }
@@ -147,7 +147,7 @@ func (m *Mover) findPoint(ctx context.Context, p *change, d state.Desc) bool {
 	if p.served {
 		return true
 	}
-	ctx, cancel := progress.WithTimeout(ctx, revertAfter)
+	ctx, cancel := progress.WithTimeout(ctx, m.cfg.Engine.Patience.For(revertAfter))
 	defer cancel()
 	point, err := m.cfg.Engine.ReadPoint(ctx, d.ID, d.Config)
 	p.served, p.point = err == nil, point
@@ -172,7 +172,7 @@ func (m *Mover) catalogSaved(ctx context.Context, d state.Desc) bool {
 	if s.ClusterVersion() < state.Version6 { // nodes may not report copies, but new members save before they show it
 		return m.majorityKnows(ctx, d.Config, turn)
 	}
-	ctx, cancel := context.WithTimeout(ctx, turn)
+	ctx, cancel := context.WithTimeout(ctx, m.turn())
 	defer cancel()
 	saved := m.cfg.Catalog.Copies.At(ctx, s, d.Config.Nodes(), []replication.StreamID{d.ID})
 	return d.Config.Majority(func(n replication.NodeID) bool { return saved[n] != nil })
@@ -202,11 +202,14 @@ func (m *Mover) connected(config replication.Configuration) replication.Configur
 	return replication.Configuration{Number: config.Number, Members: nodes, Recovered: config.Recovered}
 }
 
+// turn is the constant at the nodes' pace.
+func (m *Mover) turn() time.Duration { return m.cfg.Engine.Patience.For(turn) }
+
 // ourTurn reports whether this node should propose the next step. The connected nodes take turns, in the order of the
 // configuration.
 func (m *Mover) ourTurn(p *change, config replication.Configuration) bool {
 	at := slices.Index(m.connected(config).Members, m.cfg.Self)
-	return at >= 0 && time.Since(p.since) >= time.Duration(at)*turn
+	return at >= 0 && time.Since(p.since) >= time.Duration(at)*m.turn()
 }
 
 // newMembersLost reports whether a majority of the old members is present, but no majority of the new ones.

@@ -211,7 +211,7 @@ func (p *Planner) canStart(ctx context.Context, step state.Change) bool {
 		d, _ := p.cfg.Catalog.Snapshot().StreamByID(m.ID)
 		return !d.IsRecovering() // the fold would refuse the step
 	}
-	ctx, cancel := context.WithTimeout(ctx, turn)
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.Engine.Patience.For(turn))
 	defer cancel()
 	version := p.cfg.Catalog.Snapshot().Version()
 	return !slices.ContainsFunc(m.Members, func(n replication.NodeID) bool {

@@ -7,11 +7,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// During a move, an append needs a majority of the new members too. So the writer's node has two duties that cannot
+// During a move, an append or a renewal needs a majority of the new members too. So the writer's node has two duties that cannot
 // wait for the next visit: it moves the writer to each new configuration, and reverts the move if new members are lost.
 
 const (
-	// stallTimeout is how long appends may wait for new members, and how often that is checked. It is not shorter,
+	// stallTimeout is how long the writer may wait for new members, and how often that is checked. It is not shorter,
 	// because a broken connection is back within that time, and a new member may have been copying for hours.
 	stallTimeout = 250 * time.Millisecond
 	// answerTimeout is how long the new members then have to answer.
@@ -109,7 +109,7 @@ func (m *Mover) forgetWriter(w *writer) bool {
 	return true
 }
 
-// waitsForLost reports whether appends have stalled because new members are not connected, or do not answer.
+// waitsForLost reports whether the writer has stalled because new members are not connected, or do not answer.
 func (m *Mover) waitsForLost(ctx context.Context, w *writer, config replication.Configuration) bool {
 	commit, waiting := m.cfg.Engine.Waiting(w.id)
 	if !waiting || commit != w.commit {
@@ -121,7 +121,7 @@ func (m *Mover) waitsForLost(ctx context.Context, w *writer, config replication.
 	case newMembersLost(config, m.cfg.Alive):
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, m.cfg.Engine.Patience.For(answerTimeout))
 	defer cancel()
 	return newMembersLost(config, reports(m.cfg.Engine.Reports(ctx, w.id, config)).answered)
 }
@@ -130,7 +130,7 @@ func (m *Mover) waitsForLost(ctx context.Context, w *writer, config replication.
 // to it earlier would stall. Once a majority has answered, the other members get a grace period, because a replica
 // accepts nothing from a writer whose configuration it does not know.
 func (m *Mover) majorityKnows(ctx context.Context, config replication.Configuration, grace time.Duration) bool {
-	ctx, cancel := context.WithTimeout(ctx, turn)
+	ctx, cancel := context.WithTimeout(ctx, m.turn())
 	defer cancel()
 	c := m.cfg.Catalog
 	version, nodes := c.Snapshot().Version(), config.Nodes()

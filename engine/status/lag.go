@@ -80,7 +80,7 @@ func (in *Inspector) commitsOfMembers(ctx context.Context, streams map[replicati
 		}
 	}
 	delete(shared, in.cfg.Self)
-	ctx, cancel := progress.WithTimeout(ctx, in.cfg.Timeout)
+	ctx, cancel := progress.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
 	reported := make(map[replication.NodeID]commits)
 	var asking sync.WaitGroup

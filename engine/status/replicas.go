@@ -59,7 +59,7 @@ func (in *Inspector) damageOf(ctx context.Context, member replication.NodeID, id
 	if member == in.cfg.Self {
 		return in.damageHere(id)
 	}
-	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
 	why, err := in.cfg.Peers.Call(ctx, member, rpc.Damage, rpc.Encode(id))
 	if err != nil || len(why) == 0 {

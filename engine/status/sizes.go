@@ -15,7 +15,7 @@ func (in *Inspector) Sizes(ctx context.Context, member replication.NodeID, ids [
 	if member == in.cfg.Self {
 		return in.sizesHere(ctx, ids), nil
 	}
-	ctx, cancel := progress.WithTimeout(ctx, in.cfg.Timeout)
+	ctx, cancel := progress.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
 	return rpc.CallWords(ctx, in.cfg.Peers, member, rpc.Sizes, rpc.Encode(ids...), len(ids))
 }

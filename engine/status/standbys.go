@@ -16,7 +16,7 @@ func (in *Inspector) Standbys(ctx context.Context, id replication.StreamID, w Wr
 	case in.cfg.Self:
 		return in.standbysHere(ctx, id), true
 	}
-	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
 	list, err := rpc.CallJSON[[]replication.Standby](ctx, in.cfg.Peers, w.lineAt, rpc.Standbys, id)
 	return list, err == nil

@@ -33,8 +33,8 @@ type Config struct {
 	Storage node.Storage
 	Peers   rpc.Peers[replication.NodeID]
 	Clock   node.Clock
-	Closing context.Context // ends when the engine closes
-	Timeout time.Duration   // how long to wait for another node's answer
+	Closing context.Context      // ends when the engine closes
+	Timeout func() time.Duration // how long to wait for another node's answer
 
 	// Newest returns the newest known configuration of a stream, at least the given one.
 	Newest func(replication.StreamID, replication.Configuration) replication.Configuration
@@ -85,6 +85,7 @@ func (in *Inspector) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.Damage, in.serveDamage)
 	mux.Handle(rpc.ClaimTerm, in.serveClaim(rpc.ClaimTerm))
 	mux.Handle(rpc.ClaimSince, in.serveClaim(rpc.ClaimSince))
+	mux.Handle(rpc.RestartWait, in.serveRestartWait)
 	mux.Handle(rpc.Standbys, rpc.JSON(in.standbysHere))
 	mux.Handle(rpc.StateVersion, in.serveVersion)
 }

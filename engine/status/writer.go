@@ -51,7 +51,7 @@ func (in *Inspector) CurrentWriter(ctx context.Context, id replication.StreamID,
 
 // FirstMajority is like Replicas, but does not wait for a member that is down.
 func (in *Inspector) FirstMajority(ctx context.Context, id replication.StreamID, config replication.Configuration) (replicas []Replica) {
-	for n, s := range in.cfg.Statuses(ctx, id, in.cfg.Newest(id, config), false, in.cfg.Timeout) {
+	for n, s := range in.cfg.Statuses(ctx, id, in.cfg.Newest(id, config), false, in.cfg.Timeout()) {
 		replicas = append(replicas, Replica{Node: n, Reached: true, Hosted: true, Status: s})
 	}
 	return replicas
@@ -115,7 +115,7 @@ func (in *Inspector) askClaim(ctx context.Context, method string, id replication
 	if c.Node == in.cfg.Self {
 		return in.claimHere(method, id, c.Nonce)
 	}
-	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
 	return rpc.CallWord(ctx, in.cfg.Peers, c.Node, method, rpc.Encode(uint64(id), c.Nonce))
 }

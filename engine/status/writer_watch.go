@@ -60,7 +60,7 @@ func (in *Inspector) WatchWriter(
 			return nil, in.cfg.Ended(ctx, "listen", id)
 		case answered && (w.doubts == 0 || w.doubts > watchDoubts): // else a writer may be about to complete a rise
 			return w, nil
-		case !answered && time.Since(began) >= in.cfg.Timeout:
+		case !answered && time.Since(began) >= in.cfg.Timeout():
 			return nil, in.cfg.Failure("listen", id, ErrNoQuorum)
 		}
 	}
@@ -100,10 +100,10 @@ func (w *WriterWatch) Update(ctx context.Context, config replication.Configurati
 func (w *WriterWatch) look(ctx context.Context, config replication.Configuration) bool {
 	in := w.inspector
 	config = in.cfg.Newest(w.stream, config)
-	answers := in.cfg.Statuses(ctx, w.stream, config, false, in.cfg.Timeout)
+	answers := in.cfg.Statuses(ctx, w.stream, config, false, in.cfg.Timeout())
 	decided := w.decide(config, answers)
 	if !decided && w.doubts >= watchDoubts {
-		decided = w.decide(config, in.cfg.Statuses(ctx, w.stream, config, true, in.cfg.Timeout/4))
+		decided = w.decide(config, in.cfg.Statuses(ctx, w.stream, config, true, in.cfg.Timeout()/4))
 	}
 	w.doubts++
 	if decided {

@@ -9,6 +9,7 @@ package progress
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -37,12 +38,32 @@ func WithTimeout(parent context.Context, timeout time.Duration) (context.Context
 
 // WithTimeoutCause is WithTimeout with another cause.
 func WithTimeoutCause(parent context.Context, timeout time.Duration, cause error) (context.Context, context.CancelFunc) {
+	return WithLimit(parent, func() time.Duration { return timeout }, cause)
+}
+
+// WithLimit is WithTimeoutCause for a timeout that may grow meanwhile. limit is asked again when the time is up.
+func WithLimit(parent context.Context, limit func() time.Duration, cause error) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
-	timer := time.AfterFunc(timeout, func() { cancel(cause) })
-	restart := func() {
-		if ctx.Err() == nil {
-			timer.Reset(timeout)
+	var (
+		mu       sync.Mutex // guards the next two
+		reported = time.Now()
+		timer    *time.Timer
+	)
+	mu.Lock()
+	defer mu.Unlock()
+	timer = time.AfterFunc(limit(), func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if left := limit() - time.Since(reported); left > 0 && ctx.Err() == nil {
+			timer.Reset(left)
+		} else {
+			cancel(cause)
 		}
+	})
+	restart := func() {
+		mu.Lock()
+		defer mu.Unlock()
+		reported = time.Now()
 	}
 	return WithObserver(ctx, restart), func() {
 		cancel(nil)

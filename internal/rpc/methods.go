@@ -28,6 +28,8 @@ const (
 	ClaimTerm = "engine/token" // stream, nonce → term
 	// ClaimSince asks when a claim began to serve, in µs since 1970; 0 unless it serves.
 	ClaimSince = "engine/since" // stream, nonce → time
+	// RestartWait asks a member how much longer it waits for a lease only because it has restarted.
+	RestartWait = "engine/restart-wait" // stream → nanoseconds
 	// Standbys asks a member for the claims that wait for a stream.
 	Standbys = "engine/standbys" // JSON → JSON
 	// StateVersion asks for the version of a replica's state, once it is not the known one; 0 after a second.
@@ -105,7 +107,7 @@ var requests = map[string]sizes{
 	Bounds: words(3, 3), Within: words(3, 3), Wall: anySize, Clock: anySize,
 
 	Space: anySize, Sizes: words(0, MaxStreams), Synced: anySize, Commits: words(0, MaxStreams), Damage: words(1, 1),
-	ClaimTerm: words(2, 2), ClaimSince: words(2, 2), StateVersion: words(2, 2), Standbys: anySize,
+	ClaimTerm: words(2, 2), ClaimSince: words(2, 2), StateVersion: words(2, 2), Standbys: anySize, RestartWait: words(1, 1),
 
 	Scrubbed: {max: anySize.max, unit: wordSize}, Verified: words(2, 2), Verify: words(2, 2),
 

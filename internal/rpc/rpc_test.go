@@ -25,6 +25,7 @@ func TestReleasedMethods(t *testing.T) {
 		{Damage, "engine/damage", 8, 0},
 		{ClaimTerm, "engine/token", 16, 8},
 		{ClaimSince, "engine/since", 16, 8},
+		{RestartWait, "engine/restart-wait", 8, 16},
 		{Standbys, "engine/standbys", 1, none},
 		{StateVersion, "engine/version", 16, 8},
 		{Scrubbed, "engine/scrubbed", 1 << 20, 9},

@@ -20,7 +20,11 @@ func (st *Statements) Define(ctx context.Context, compared state.Desc, req Alter
 	ch := &state.StreamDefined{From: compared.DefinitionSum(), Columns: columns, Altered: state.StreamAltered{
 		ID: compared.ID, Named: compared.Name, Options: req.Options, Hold: req.Hold, Retries: req.Retries, Flow: req.Flow}}
 	if req.Place != nil {
-		if ch.Altered.Place, _, err = st.planPlace(ctx, compared, *req.Place); err != nil {
+		ch.Altered.Place, _, err = st.planPlace(ctx, compared, *req.Place)
+		if err == state.ErrMovedOn {
+			return state.Desc{}, ErrOvertaken
+		}
+		if err != nil {
 			return state.Desc{}, compared.Ref().Named(err)
 		}
 	}

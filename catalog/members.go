@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -29,7 +30,8 @@ func (st *Statements) alterPlace(ctx context.Context, name state.Ref, ch *state.
 	})
 }
 
-// planPlace chooses the nodes for a placement of d, and reports whether that changes anything.
+// planPlace chooses the nodes for a placement of d, and reports whether that changes anything. If a move
+// gives way, planPlace takes it back and returns state.ErrMovedOn.
 func (st *Statements) planPlace(ctx context.Context, d state.Desc, to state.Placement) (*state.PlaceAltered, bool, error) {
 	view := st.catalog.Presence.View()
 	if to.Members == nil {
@@ -38,6 +40,10 @@ func (st *Statements) planPlace(ctx context.Context, d state.Desc, to state.Plac
 	next, err := st.catalog.Snapshot().Moved(d, to, view)
 	if err != nil {
 		return nil, false, err
+	}
+	if d.Config.Old != nil {
+		_, err := st.catalog.Propose(ctx, "alter", &state.StreamMoved{ID: d.ID, From: d.Config.Number, Members: d.Config.Old})
+		return nil, false, cmp.Or[error](err, state.ErrMovedOn)
 	}
 	place, changes := state.PlaceChange(d, next, to)
 	return place, changes, nil
@@ -54,21 +60,31 @@ func (st *Statements) CancelMove(ctx context.Context, name state.Ref, guard Guar
 	})
 }
 
-// changeMembers proposes what of returns for a stream; nil changes nothing.
+// changeMembers proposes what of returns for a stream; nil changes nothing. It asks of again if another change of
+// the members comes first.
 func (st *Statements) changeMembers(ctx context.Context, name state.Ref, of func(state.Desc) (state.Change, error)) (state.Desc, error) {
 	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
+	for {
+		d, err := st.tryChangeMembers(ctx, name, of)
+		if err != state.ErrMovedOn {
+			return d, name.Named(err)
+		}
+	}
+}
+
+func (st *Statements) tryChangeMembers(ctx context.Context, name state.Ref, of func(state.Desc) (state.Change, error)) (state.Desc, error) {
 	d, ok, err := st.catalog.FindFresh(ctx, name)
 	if err == nil && !ok {
 		err = name.ErrorOf("alter", engine.KindNoStream)
 	}
 	if err != nil {
-		return state.Desc{}, name.Named(err)
+		return state.Desc{}, err
 	}
 	ch, err := of(d)
 	if err != nil || ch == nil {
-		return d, name.Named(err)
+		return d, err
 	}
 	out, err := st.catalog.Propose(ctx, "alter", ch)
-	return out.Desc, name.Named(err)
+	return out.Desc, err
 }

@@ -29,7 +29,20 @@ func PlaceChange(d, next Desc, to Placement) (p *PlaceAltered, changes bool) {
 	return p, resizes || repins || p.Members != nil || next.Follows != d.Follows || !slices.Equal(next.Regions, d.Regions)
 }
 
+// givesWay reports whether d moves only to balance the nodes, or to spread it better. No statement has asked for that
+// move, and the stream is well on its old members.
+func (s *Snapshot) givesWay(d Desc, v View) bool {
+	mustLeave := func(n replication.NodeID) bool { return s.StateOf(n) != NodeActive || v.isDown(n) }
+	return s.cluster >= Version6 && d.PendingMove.Members == nil && !d.IsRecovering() &&
+		len(d.Config.Old) == len(d.Config.Members) && !slices.ContainsFunc(d.Config.Old, mustLeave)
+}
+
+// Moved returns d after a statement about its members. If d is moving and there is no error, that move gives way to
+// the statement, and the caller has to take it back first.
 func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
+	if s.givesWay(d, v) {
+		d = d.with(d.Config.Old, nil)
+	}
 	if d.Config.Old != nil {
 		return d, &engine.Error{Op: "alter", Kind: engine.KindMoving, Name: d.Name, Consumer: d.Consumer != nil,
 			Detail: fmt.Sprintf("They change from %s to %s.", s.NodeNames(d.Config.Old), s.NodeNames(d.Config.Members))}

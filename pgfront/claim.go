@@ -148,7 +148,7 @@ func (s *session) leaseBound(ctx context.Context, c *claim, desc state.Desc) tim
 	independent, hasToken := known.IsIndependent(desc), !c.Attempt().IsZero()
 	unanimous := false
 	if (independent || !hasToken) && !slices.ContainsFunc(desc.Config.Nodes(), absent) {
-		ctx, cancel := context.WithTimeout(ctx, unanimousWait)
+		ctx, cancel := context.WithTimeout(ctx, unanimousWait+s.server.cfg.Engine.Patience.Pace().Trips(1))
 		defer cancel()
 		unanimous = c.AwaitUnanimous(ctx, time.Since(s.tx.statementAt))
 	}
@@ -172,7 +172,7 @@ const noWaitTimeout = 2 * time.Second
 // bounded ends ctx after a time in which a majority should have answered op.
 func (s *Server) bounded(ctx context.Context, most time.Duration, op string, desc state.Desc) (context.Context, context.CancelFunc) {
 	cause := s.describe(&engine.Error{Op: op, Stream: desc.ID, Name: desc.Name, Kind: engine.KindNoQuorum,
-		Detail: fmt.Sprintf("No majority answered within %v.", most), Hint: "Look at walle.replicas, and try again."})
+		Detail: fmt.Sprintf("No majority answered within %v.", most.Round(time.Millisecond)), Hint: "Look at walle.replicas, and try again."})
 	return progress.WithTimeoutCause(ctx, most, cause)
 }
 
@@ -195,13 +195,13 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 	}
 	if stmt.Mode == sql.ClaimNoWait {
 		var cancel context.CancelFunc
-		ctx, cancel = s.server.bounded(ctx, noWaitTimeout, "claim", desc)
+		ctx, cancel = s.server.bounded(ctx, s.server.cfg.Engine.Patience.For(noWaitTimeout), "claim", desc)
 		defer cancel()
 	}
 	// A shorter statement_timeout wins, even if a busy node lets both timers fire at once.
 	if t := s.settings.Timeouts; t.Lock > 0 && (t.Statement == 0 || t.Lock <= t.Statement) {
 		var cancel context.CancelFunc
-		ctx, cancel = progress.WithTimeoutCause(ctx, t.Lock, errLockTimeout)
+		ctx, cancel = s.server.cfg.Engine.Patience.WithLockTimeout(ctx, t.Lock, errLockTimeout)
 		defer cancel()
 	}
 	s.noticeLeaseWait(desc, claimModes[stmt.Mode])
@@ -297,6 +297,9 @@ func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mo
 	}
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil, err // the name is looked up again
+	}
+	if engine.KindOf(err) == engine.KindHeld {
+		return nil, wait.explainHeld(ctx, err)
 	}
 	if capped, ok := errors.AsType[*leaseCapped](context.Cause(ctx)); ok && err != nil {
 		return nil, capped

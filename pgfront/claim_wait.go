@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,6 +35,7 @@ type claimWait struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
 	reason  string // read after done
+	plain   string // a kind of wait that no restart has caused, so a standby need not ask again
 }
 
 // claimLook is how often a claimWait asks the replicas.
@@ -102,7 +104,26 @@ func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 			plural.Count(len(w.desc.Config.Members), "member", "members"), plural.Form(reached, "answers", "answer"))
 	}
 	writer, written := cfg.Engine.Status.WriterOf(ctx, w.desc.ID, w.desc.Config, replicas)
-	return w.blocker(replicas, writer, written)
+	kind, reason = w.blocker(replicas, writer, written)
+	if kind != w.plain {
+		restart := w.session.server.cluster.RestartDetail(ctx, w.desc.ID, w.desc.Config.Nodes()...)
+		if restart != "" {
+			return kind, strings.TrimSpace(reason + " " + restart)
+		}
+		w.plain = kind
+	}
+	return kind, reason
+}
+
+// explainHeld adds to the error of NOWAIT that the lease runs because of a restart, if that is so. It asks only
+// the replica on this node: NOWAIT must not wait for a member that hangs.
+func (w *claimWait) explainHeld(ctx context.Context, err error) error {
+	held, _ := errors.AsType[*engine.Error](err)
+	explained := *held
+	server := w.session.server
+	self, _ := server.cfg.Catalog.Snapshot().Node(server.cfg.Node)
+	explained.Detail = server.cluster.RestartDetail(ctx, w.desc.ID, self.ID)
+	return &explained
 }
 
 // blocker says what holds up a claim that reaches a majority. Replicas that have promised the stream to the claim report

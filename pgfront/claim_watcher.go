@@ -76,7 +76,7 @@ func (w *claimWatcher) check(drained bool) {
 	if err := w.checkPermitLocked(); err != nil {
 		w.claim.Drop() // the lease runs out: the client may go by valid_ms until it has heard of the error
 		w.revoked = true
-		w.claim.meters.ClaimEnded(endOfClaim(w.claim, err))
+		w.recordEnd(err)
 		w.notify(err)
 		return
 	}
@@ -112,7 +112,7 @@ func (w *claimWatcher) reportLoss() {
 		return
 	}
 	c, err := w.claim, w.claim.Err()
-	c.meters.ClaimEnded(endOfClaim(c, nil))
+	w.recordEnd(nil)
 	w.audit.loss(c, err)
 	switch engine.KindOf(err) {
 	case engine.KindNotClaimed, engine.KindShuttingDown:

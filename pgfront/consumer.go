@@ -59,7 +59,7 @@ func (s *session) claimed(ctx context.Context, stmt sql.Statement, n sql.Name) (
 
 // findConsumer finds a consumer, if the session may read it.
 func findConsumer(ctx context.Context, s *session, name string) (state.Desc, error) {
-	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
+	bounded, cancel := context.WithTimeout(ctx, s.server.cfg.Engine.Patience.For(lookupTimeout))
 	defer cancel()
 	d, ok, err := s.server.cfg.Catalog.FindConsumer(bounded, name)
 	if ok && !s.access.sees(&d) { // as in streamNamed

@@ -335,6 +335,9 @@ func (e described) holderDetail() string {
 	if e.Remaining > 0 {
 		fmt.Fprintf(&b, ", whose lease runs for another %v unless it is renewed", e.Remaining.Round(time.Millisecond))
 	}
+	if e.Kind == engine.KindHeld && e.Detail != "" {
+		return b.String() + ". " + e.Detail
+	}
 	return b.String() + "."
 }
 
@@ -419,6 +422,7 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 	if c.hint != nil && out.Hint == "" {
 		out.Hint = c.hint(d)
 	}
+	s.blameSlowness(out, d)
 	return withConsumerFacts(out, e)
 }
 

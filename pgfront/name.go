@@ -63,7 +63,7 @@ func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Nam
 	if err != nil {
 		return state.Desc{}, err
 	}
-	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
+	bounded, cancel := context.WithTimeout(ctx, s.server.cfg.Engine.Patience.For(lookupTimeout))
 	defer cancel()
 	known, exists := s.server.cfg.Catalog.Snapshot().Stream(name)
 	hidden := exists && !s.access.sees(&known)

@@ -51,7 +51,7 @@ func (r *resolver) confirm(timeout time.Duration, deps []dependency) (*state.Sna
 			names = append(names, state.Ref{Name: d.name})
 		}
 	}
-	ctx, cancel := context.WithTimeout(r.session.life.running(), timeout)
+	ctx, cancel := context.WithTimeout(r.session.life.running(), r.session.server.cfg.Engine.Patience.For(timeout))
 	defer cancel()
 	c := r.session.server.cfg.Catalog
 	_, err := c.Names.Confirm(ctx, names...)
@@ -97,7 +97,7 @@ const lookupTimeout = 5 * time.Second
 
 // freshCatalog is the catalog with all that happened before the call.
 func (s *Server) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
-	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
+	bounded, cancel := context.WithTimeout(ctx, s.cfg.Engine.Patience.For(lookupTimeout))
 	defer cancel()
 	fresh, err := s.cfg.Catalog.Refresh(bounded)
 	return fresh, ended(bounded, err)

@@ -56,6 +56,26 @@ const (
 
 var claimEnds = []ClaimEnd{EndReleased, EndAbandoned, EndFenced, EndRevoked, EndDropped}
 
+// ClaimLoss is why a session has lost a claim that it has not released. docs/guarantees/leaders.md explains each.
+type ClaimLoss string
+
+const (
+	LossNotRenewed   ClaimLoss = "not_renewed"
+	LossNoMajority   ClaimLoss = "no_majority"
+	LossSessionEnded ClaimLoss = "session_ended"
+	LossNodeStopped  ClaimLoss = "node_stopped"
+	LossForced       ClaimLoss = "forced"
+	LossRevoked      ClaimLoss = "revoked"
+	LossMaxLease     ClaimLoss = "max_lease"
+	LossDropped      ClaimLoss = "dropped"
+	LossRecovery     ClaimLoss = "recovery"
+)
+
+var claimLosses = []ClaimLoss{
+	LossNotRenewed, LossNoMajority, LossSessionEnded, LossNodeStopped, LossForced, LossRevoked, LossMaxLease, LossDropped,
+	LossRecovery,
+}
+
 // Refusal is why a client has got no session.
 type Refusal string
 

@@ -30,7 +30,8 @@ type Meters struct {
 
 	appendTime, syncTime, renewTime prometheus.Histogram
 	statementTime                   [len(statementKinds)]prometheus.Observer
-	claims, ends, errors, refusals  *prometheus.CounterVec
+	claims, ends, losses            *prometheus.CounterVec
+	errors, refusals                *prometheus.CounterVec
 	hazards                         *prometheus.CounterVec
 }
 
@@ -77,6 +78,10 @@ func (m *Meters) registerCounters() {
 	m.ends = counter("walle_claims_ended_total", "Claims of sessions that have ended.", "reason")
 	for _, reason := range claimEnds {
 		m.ends.WithLabelValues(string(reason))
+	}
+	m.losses = counter("walle_claims_lost_total", "Claims that sessions have lost without releasing them.", "cause")
+	for _, cause := range claimLosses {
+		m.losses.WithLabelValues(string(cause))
 	}
 	m.errors = counter("walle_errors_total", "Errors sent to sessions, by SQLSTATE class, without cancellations.", "class")
 	for _, class := range errorClasses {
@@ -147,6 +152,9 @@ func (m *Meters) ClaimEnded(reason ClaimEnd) {
 	m.Writers.Add(-1)
 	m.ends.WithLabelValues(string(reason)).Inc()
 }
+
+// ClaimLost records the cause of an end that was a loss.
+func (m *Meters) ClaimLost(cause ClaimLoss) { m.losses.WithLabelValues(string(cause)).Inc() }
 
 // Failed records an error that a session is sent.
 func (m *Meters) Failed(sqlstate string) {

@@ -133,7 +133,7 @@ func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, move s
 	case waits:
 		state, detail = "waiting", "Other streams are moved first."
 	case !d.Config.Served(c.Reports):
-		state = "starting"
+		state, detail = "starting", cmp.Or(detail, w.cluster.RestartDetail(ctx, d.ID, d.Config.Old...))
 	case detail == "" && !w.hasSources(snapshot, d) && c.LackEntries(d.Config.Old):
 		detail = "None of the old members has all entries. " + toGiveUp(d)
 	}

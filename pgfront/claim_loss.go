@@ -1,0 +1,43 @@
+package pgfront
+
+import (
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/metrics"
+)
+
+// recordEnd counts the end of a claim. If that is a loss, it also logs and counts the cause. revoked is the error of
+// the claim's permit, if that has ended it.
+func (w *claimWatcher) recordEnd(revoked error) {
+	c := w.claim
+	end := endOfClaim(c, revoked)
+	c.meters.ClaimEnded(end)
+	if cause, lost := w.causeOfLoss(end); lost {
+		c.meters.ClaimLost(cause)
+		w.server.cfg.Logger.Info("a session has lost its claim", "stream", c.desc().Label(), "writer", c.writer,
+			"term", uint64(c.Term()), "cause", string(cause), "token", !c.Attempt().IsZero())
+	}
+}
+
+var lossByEnding = map[engine.Ending]metrics.ClaimLoss{
+	engine.EndedByForce: metrics.LossForced, engine.EndedByRecovery: metrics.LossRecovery,
+	engine.EndedUnrenewed: metrics.LossNotRenewed, engine.EndedUnanswered: metrics.LossNoMajority,
+}
+
+// causeOfLoss returns false if the program has released the claim, or has taken it to another session.
+func (w *claimWatcher) causeOfLoss(end metrics.ClaimEnd) (cause metrics.ClaimLoss, lost bool) {
+	switch ending := w.claim.Ending(); {
+	case end == metrics.EndDropped:
+		return metrics.LossDropped, true
+	case end == metrics.EndRevoked:
+		return metrics.LossRevoked, true
+	case w.claim.capped.Load() != nil:
+		return metrics.LossMaxLease, true
+	case ending == engine.EndedBySuccessor, ending == engine.EndedHere && end == metrics.EndReleased:
+		return "", false
+	case ending != engine.EndedHere:
+		return lossByEnding[ending], true
+	case w.server.isDrained() || w.server.isStopping():
+		return metrics.LossNodeStopped, true
+	}
+	return metrics.LossSessionEnded, true
+}

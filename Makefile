@@ -49,6 +49,8 @@ long: program
 	go run ./tools/simulate -q -slow -seeds 1..2000
 	$(GO_TEST) -timeout 1h -run 'TestSeeds$$' ./server/sim -args -slow -seeds 1..1000
 	$(GO_TEST) -timeout 1h -run 'TestSeeds$$' ./server/sim -args -minority -shared -seeds 1..1000
+	go run ./tools/simulate -q -leaders -seeds 1..5000
+	$(GO_TEST) -timeout 1h -run 'TestSeeds$$' ./server/sim -args -leaders -seeds 1..1000
 	go run ./tools/explore -q -scope deep -states 10000000
 
 # What this machine makes of it, on a cluster of its own; ARGS='window:size=100' and the like for less.

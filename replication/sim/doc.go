@@ -22,6 +22,7 @@
 //	traffic.go   where bytes take time (bandwidth.go), few are sent beyond those needed
 //	heal.go      progress, and equal logs in the end
 //	minority.go  the same while a minority stays broken
+//	elections.go with Options.Leaders, in place of both phases: on slow nodes, leaders stay, come and go
 //	quiet.go     a member that has missed a claim of a quiet stream catches up in time
 //
 // The package uses no goroutine, no map order and no real clock, so the same seed always gives

@@ -83,6 +83,7 @@ func (h *host) begin() {
 		}
 		h.replica = replication.NewReplica(h.id, stream, h.known, h.now())
 	}
+	h.replica.SetPace(w.pace())
 	h.seen, h.pieces = seen{}, nil
 	h.look()
 	h.arm()
@@ -91,6 +92,11 @@ func (h *host) begin() {
 		w.covered(pathRestartLow)
 	}
 	h.lookAtSpace()
+}
+
+// pace chooses what a node has measured. That differs between the nodes, and may be too low.
+func (w *world) pace() replication.Pace {
+	return replication.PaceOf(between(w.rand, w.weights.trip*2/3, w.weights.trip))
 }
 
 // clockRate chooses how fast a clock runs, often at the limit of the assumption.

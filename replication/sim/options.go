@@ -21,6 +21,7 @@ type Options struct {
 	Crash   CrashPoint
 	Forget  bool // aim at forgotten terms, whatever the seed chooses
 	Slow    bool // give links a bandwidth and disks a rate, likewise
+	Leaders bool // all nodes are slow, and leaders must stay, come and go: see elections.go
 
 	// Storage makes the storage on which a member keeps its replica; its random choices must
 	// come from the seed. If it is nil, only the model is used.
@@ -158,5 +159,6 @@ const (
 	CheckTraffic   Checker = "bytes are needed"      // entries cross a link many times
 	CheckSpin      Checker = "machines rest"         // a machine asks for endless steps at one time
 	CheckProgress  Checker = "progress"              // after healing: claim, append, commit
+	CheckLeaders   Checker = "leaders"               // see package tenure
 	CheckConverge  Checker = "replicas converge"     // after healing: equal logs, no gaps
 )

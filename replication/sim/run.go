@@ -36,6 +36,10 @@ func (w *world) play() {
 			w.fail(CheckAssertion, "%v\n%s", r, debug.Stack())
 		}
 	}()
+	if w.elections != nil {
+		w.elections.play()
+		return
+	}
 	w.run(w.options.Steps, func() bool { return false })
 	if w.failure != nil {
 		return

@@ -46,21 +46,30 @@ func (w *world) open(h *host, mode replication.ClaimMode, lease, patience time.D
 func (w *world) openAttempt(
 	h *host, mode replication.ClaimMode, lease, patience time.Duration, attempt replication.Attempt,
 ) *session {
+	s := w.openClaim(h, replication.WriterConfig{
+		Holder: replication.ClientHolder("sim", attempt), Mode: mode, Lease: lease,
+		Quiet: w.healing == nil && w.chance(w.weights.quiet), Sleeps: w.nonce%4 != 3,
+	})
+	s.claimBy = w.now + instant(patience)
+	return s
+}
+
+// openClaim makes a session on h. cfg has what the client chooses, and openClaim adds the rest.
+func (w *world) openClaim(h *host, cfg replication.WriterConfig) *session {
 	w.nonce++
-	quiet := w.healing == nil && w.chance(w.weights.quiet)
-	s := &session{claimBy: w.now + instant(patience), quiet: quiet, world: w, index: len(w.sessions), host: h,
-		claim: replication.ClaimID{Node: h.id, Nonce: w.nonce}, attempt: attempt}
+	s := &session{quiet: cfg.Quiet, world: w, index: len(w.sessions), host: h,
+		claim: replication.ClaimID{Node: h.id, Nonce: w.nonce}, attempt: cfg.Holder.Attempt()}
 	w.sessions = append(w.sessions, s)
 	h.sessions = append(h.sessions, s)
 	if w.trace.on {
-		w.tracef("claim %v begins, %v, lease %v, attempt %d of program %d", s.claim, mode, lease,
-			attempt.Number, attempt.Program[0])
+		w.tracef("claim %v begins, %v, lease %v, attempt %d of program %d", s.claim, cfg.Mode, cfg.Lease,
+			s.attempt.Number, s.attempt.Program[0])
 	}
 	w.covered(pathClaim)
-	s.writer = replication.NewWriter(replication.WriterConfig{
-		Self: h.id, Stream: stream, Config: h.known, Claim: s.claim, Holder: replication.ClientHolder("sim", attempt),
-		Mode: mode, Lease: lease, Quiet: quiet, Sleeps: w.nonce%4 != 0, Turn: uint8(w.nonce), Limits: w.weights.limits,
-	})
+	cfg.Self, cfg.Stream, cfg.Config, cfg.Claim = h.id, stream, h.known, s.claim
+	cfg.Turn, cfg.Limits = uint8(w.nonce), w.weights.limits
+	s.writer = replication.NewWriter(cfg)
+	s.writer.SetPace(w.pace())
 	s.phase = s.writer.Phase()
 	s.step(replication.Tick{})
 	return s

@@ -47,6 +47,7 @@ type weights struct {
 	silentRot        bool               // disks do not notice damage, and return changed bytes
 	capacity         int                // about how many bytes of entries fit on a disk; 0: disks are never full
 	readers          float64            // chance for each action of a client that readers arrive or leave somewhere
+	trip             time.Duration      // nodes measure round trips of up to this long
 	oldRelease       replication.NodeID // this node, if it exists, neither sends nor gets hints
 }
 

@@ -25,6 +25,7 @@ type world struct {
 	mover     *mover                    // nil if the members never change
 	forgetter *forgetter                // nil in most runs
 	bandwidth *bandwidth                // nil if bytes take no time
+	elections *elections                // nil without Options.Leaders
 	hosts     []*host
 	links     []link // index: from*len(hosts)+to
 	clients   []*client
@@ -57,6 +58,10 @@ type timer struct {
 func newWorld(o Options) *world {
 	r := rand.New(rand.NewPCG(o.Seed, 0x77616c6c65))
 	w := &world{options: o, rand: r, trace: newTrace(o)}
+	if o.Leaders {
+		w.elections = newElections(w)
+		return w
+	}
 	members := o.Nodes
 	if members == 0 {
 		members = [...]int{1, 3, 3, 3, 3, 5}[r.IntN(6)]
@@ -65,7 +70,9 @@ func newWorld(o Options) *world {
 	if o.Storage != nil && r.IntN(2) == 0 { // more than a block of a table
 		w.weights.payloadMax += r.IntN(2000)
 	}
-	w.config = replication.Configuration{Number: 1}
+	if o.Seed%16 == 5 && w.weights.on&FaultDelay != 0 { // the nodes take themselves for slow
+		w.weights.trip = 2 * replication.UsualTrip
+	}
 	n := members + r.IntN(2) // sometimes one node without a replica, for writers only
 	w.mover = newMover(o)
 	if w.forgetter = newForgetter(o); w.forgetter != nil {
@@ -77,6 +84,22 @@ func newWorld(o Options) *world {
 		n = min(maxHosts, n+1+w.mover.rand.IntN(2))
 		w.weights.on = (w.weights.on | FaultMove) &^ (FaultDamage | FaultRot)
 	}
+	w.addHosts(n, members)
+	if w.mover != nil {
+		w.schedule(between(w.mover.rand, 0, w.mover.every), event{kind: eventMove, host: -1})
+	}
+	w.startHosts()
+	for i := range w.weights.clients {
+		w.clients = append(w.clients, &client{world: w, index: i, program: w.newProgram(i)})
+		w.schedule(between(r, 0, w.weights.pace), event{kind: eventClient, host: -1, ref: uint64(i)})
+	}
+	w.schedule(w.faultPause(), event{kind: eventFault, host: -1})
+	return w
+}
+
+// addHosts makes n hosts, of which the first ones are the members.
+func (w *world) addHosts(n, members int) {
+	w.config = replication.Configuration{Number: 1}
 	for i := range n {
 		h := &host{world: w, index: i, id: replication.NodeID(i + 1), member: i < members, disk: newDisk()}
 		if h.member {
@@ -86,9 +109,11 @@ func newWorld(o Options) *world {
 	}
 	if w.mover != nil {
 		w.mover.world, w.mover.decided = w, []replication.Configuration{w.config}
-		w.schedule(between(w.mover.rand, 0, w.mover.every), event{kind: eventMove, host: -1})
 	}
-	w.links = make([]link, n*n)
+}
+
+func (w *world) startHosts() {
+	w.links = make([]link, len(w.hosts)*len(w.hosts))
 	w.ledger = ledger{world: w, logs: make(map[point]replication.Chain), writers: make(map[replication.Term]replication.ClaimID),
 		promises: make(map[replication.Term][maxHosts]bool)}
 	w.leases.world = w
@@ -99,12 +124,11 @@ func newWorld(o Options) *world {
 		h.room, h.disk.silent = w.newRoom(), w.weights.silentRot
 		h.start()
 	}
-	for i := range w.weights.clients {
-		w.clients = append(w.clients, &client{world: w, index: i, program: w.newProgram(i)})
-		w.schedule(between(r, 0, w.weights.pace), event{kind: eventClient, host: -1, ref: uint64(i)})
-	}
-	w.schedule(w.faultPause(), event{kind: eventFault, host: -1})
-	return w
+}
+
+// after calls f after d.
+func (w *world) after(d time.Duration, f func()) {
+	w.schedule(d, event{kind: eventFrame, host: -1, arrived: f})
 }
 
 // schedule makes e happen after d.

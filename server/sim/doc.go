@@ -32,6 +32,7 @@
 //	clone.go     reboots, and a cluster from snapshots of all disks that uses the same archive
 //	family.go    with -forks: copies that run beside their original, rollbacks, adoptions, moves and FORCE
 //	independent.go  with -independent: streams whose members are cut off from the catalog, and mixed clusters
+//	elections.go with -leaders: all nodes are slow (slowness.go), and programs (candidate.go) must keep and get the lead
 //	fault.go     what happens to nodes and links
 //	hung_disk.go disks whose syncs do not end
 //	minority.go  in some seeds, and in all with -minority: a node stays broken, and the others must make progress

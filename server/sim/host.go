@@ -22,6 +22,7 @@ import (
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/pace"
 	"github.com/walle-log/walle/sequencer"
 )
 
@@ -82,7 +83,8 @@ type process struct {
 	stop     context.CancelFunc
 	sessions sync.WaitGroup
 	calls    rpc.Mux
-	lanes    sync.Map // of laneKey to *lane
+	gauge    pace.Gauge // only slow worlds feed it
+	lanes    sync.Map   // of laneKey to *lane
 
 	mu        sync.Mutex // guards the rest
 	random    *rand.Rand
@@ -129,7 +131,7 @@ func (p *process) open() error {
 		Self: p.host.self.ID, Storage: p.disk, Transport: p, Peers: p, Links: p.host.world.net.Changed, Clock: p,
 		Random: p.draw, OnFatal: p.fatal, Logger: logger,
 		Starting: true, ScrubBytes: p.host.world.weights.scrubBytes(), ScrubEvery: scrubEvery,
-		KeptTerms: func() int { return 1 }, Nearness: p.host.nearness(),
+		KeptTerms: func() int { return 1 }, Nearness: p.host.nearness(), Pace: p.gauge.Pace,
 	})
 	if err != nil {
 		return err
@@ -364,6 +366,9 @@ func (h *host) syncTime() time.Duration {
 	defer h.mu.Unlock()
 	r := h.world.chance(forSyncs, uint64(h.index), uint64(h.world.now()))
 	d := between(r, h.world.weights.sync/10, h.world.weights.sync)
+	if s := h.world.slowness.Load(); s != nil {
+		d = between(r, s.Sync, 2*s.Sync) // with the wait for the sync before it
+	}
 	if h.slow > 0 {
 		d = time.Duration(float64(d) * h.slow)
 	}

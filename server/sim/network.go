@@ -128,6 +128,9 @@ func (n *network) way(from, to *host) (d time.Duration, lost, ok bool) {
 	if weights.trip != nil {
 		d = weights.trip(from.index, to.index) / 2
 	}
+	if s := n.world.slowness.Load(); s != nil {
+		d = between(r, s.Delay/2, s.Delay)
+	}
 	if r.Float64() < weights.spikes {
 		d += about(r, 50*weights.delay)
 	}

@@ -20,6 +20,7 @@ type session struct {
 	engine  *engine.Engine
 	catalog *catalog.Catalog
 	attempt replication.Attempt // of the next claim; zero if its client has no token
+	options engine.ClaimRequest // further settings of its claims
 	claims  map[replication.StreamID]*engine.Claim
 	named   map[*engine.Claim]uint64 // the period of the lease in which the stream had its name
 	shared  *sharedSession           // nil before the first append to a shared stream
@@ -35,7 +36,7 @@ const lookupTimeout = 5 * time.Second
 
 // stream finds a stream by its name, with one of the catalog's methods for that.
 func (s *session) stream(ctx context.Context, name string, find func(context.Context, string) (state.Desc, bool, error)) (state.Desc, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := s.engine.Patience.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	d, ok, err := find(ctx, name)
 	if err == nil && !ok {
@@ -73,10 +74,10 @@ func (s *session) claim(ctx context.Context, name string, mode engine.Mode) (*en
 		if err := s.releaseOld(ctx, d.ID); err != nil {
 			return nil, err
 		}
-		return s.engine.Claim(ctx, engine.ClaimRequest{
-			Stream: d.ID, Config: d.Config, Mode: mode, Lease: d.Lease, Writer: s.process.String(), Elected: elected,
-			Attempt: s.attempt,
-		})
+		req := s.options
+		req.Stream, req.Config, req.Mode, req.Lease = d.ID, d.Config, mode, d.Lease
+		req.Writer, req.Attempt, req.Elected = s.process.String(), s.attempt, elected
+		return s.engine.Claim(ctx, req)
 	})
 	if err == nil {
 		s.claims[d.ID] = c

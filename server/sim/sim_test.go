@@ -29,6 +29,7 @@ var (
 	slowFlag  = flag.Bool("slow", false, "all links have a bandwidth, and all disks a rate")
 	aloneFlag = flag.Bool("independent", false, "most streams are independent, and their members get cut off")
 	staysFlag = flag.Bool("minority", false, "only worlds in which a node stays broken")
+	leadFlag  = flag.Bool("leaders", false, "all nodes are slow, and leaders must stay, come and go")
 	sameFlag  = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
 )
 
@@ -59,7 +60,7 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	t.Logf("runs with each fault: %v", struck)
-	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !*tiersFlag && !*slowFlag && !*staysFlag && !*forksFlag && !*aloneFlag && !t.Failed() {
+	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !*tiersFlag && !*slowFlag && !*staysFlag && !*forksFlag && !*aloneFlag && !*leadFlag && !t.Failed() {
 		for _, fault := range allFaults() {
 			if struck[fault] == 0 {
 				t.Errorf("no run has had the fault %q", fault)
@@ -102,14 +103,14 @@ func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
 	same = true
 	for i := range *timesFlag {
 		o := Options{Seed: seed, Small: *smallFlag, Consumers: *aimedFlag, Workers: *crewFlag, Archive: *tiersFlag,
-			Slow: *slowFlag, Minority: *staysFlag, Forks: *forksFlag, Independent: *aloneFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
+			Slow: *slowFlag, Minority: *staysFlag, Forks: *forksFlag, Independent: *aloneFlag, Leaders: *leadFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
 		r := Run(o, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		for fault := range r.Struck {
 			struck[fault]++
 		}
 		if r.Failure != nil {
-			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -archive=%t -slow=%t -minority=%t -forks=%t -independent=%t -seeds %d -times 50",
-				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, *tiersFlag, *slowFlag, *staysFlag, *forksFlag, *aloneFlag, seed)
+			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -archive=%t -slow=%t -minority=%t -forks=%t -independent=%t -leaders=%t -seeds %d -times 50",
+				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, *tiersFlag, *slowFlag, *staysFlag, *forksFlag, *aloneFlag, *leadFlag, seed)
 			return false
 		}
 		if *logsFlag {

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/tenure"
 )
 
 // Options configure a run.
@@ -28,6 +29,7 @@ type Options struct {
 	Forks     bool // a family of clusters that share an archive, instead of one cluster
 	// Independent makes most streams independent, and cuts their members off.
 	Independent bool
+	Leaders     bool // all nodes are slow, and leaders must stay, come and go
 }
 
 // Result is the result of a run.
@@ -60,6 +62,8 @@ type world struct {
 	operating atomic.Bool // the operator is busy
 	upgraded  atomic.Bool // the old node of a mixed cluster has got the new release
 
+	slowness atomic.Pointer[tenure.Slowness] // of all nodes; if set, it replaces the weights of syncs and delays
+
 	mu      sync.Mutex      // guards the rest
 	over    chan struct{}   // closed when clients must stop
 	failure error           // the first failure
@@ -79,9 +83,12 @@ func Run(o Options, bubble func(func())) (r Result) {
 			r.Story = w.history.story()
 		}
 	}()
-	if o.Forks {
+	switch {
+	case o.Forks:
 		bubble(w.runFamily)
-	} else {
+	case o.Leaders:
+		bubble(w.runElections)
+	default:
 		bubble(w.run)
 	}
 	return r

@@ -9,7 +9,7 @@ func mutants() []mutant {
 		promiseMutants(), attemptMutants(), partitionMutants(), patienceMutants(),
 		turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
-		lookUpMutants(), plannerMutants(),
+		lookUpMutants(), tenureMutants(), plannerMutants(),
 		processorMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),

@@ -7,6 +7,7 @@
 //	go run ./tools/simulate -disk pebble       with the real store below each node
 //	go run ./tools/simulate -forget            every run is aimed at forgotten terms
 //	go run ./tools/simulate -slow              every run has slow links and disks
+//	go run ./tools/simulate -leaders           all nodes are slow, and leaders must stay, come and go
 //	go run ./tools/simulate -seeds 1..50 -steps 300 -crash-each
 //	                                           each seed again for every write, with a crash there
 package main
@@ -41,6 +42,7 @@ func run(args []string) error {
 	nodes := flags.Int("nodes", 0, "members: 1, 3 or 5; 0 lets the seed choose")
 	steps := flags.Int("steps", 0, "machine steps of the fault phase (default 3000)")
 	without := flags.String("without", "", "kinds of faults to switch off, or all: "+sim.NoFaults.String())
+	leaders := flags.Bool("leaders", false, "make all nodes slow, and check that leaders stay, come and go")
 	slow := flags.Bool("slow", false, "give the links of every run a bandwidth, and its disks a rate")
 	forget := flags.Bool("forget", false, "aim every run at forgotten terms")
 	disk := flags.String("disk", "model", "what a node keeps its replica on: model, or pebble for the real store on files in memory that crash and fail")
@@ -56,7 +58,7 @@ func run(args []string) error {
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	options := sim.Options{Nodes: *nodes, Steps: *steps, Forget: *forget, Slow: *slow}
+	options := sim.Options{Nodes: *nodes, Steps: *steps, Forget: *forget, Slow: *slow, Leaders: *leaders}
 	var stats storesim.Stats
 	switch *disk {
 	case "model":
@@ -150,6 +152,9 @@ func explain(options sim.Options, seed uint64, last int, shrink bool) error {
 	}
 	if options.Crash.Write != 0 {
 		replay += " -crash " + options.Crash.String()
+	}
+	if options.Leaders {
+		replay += " -leaders"
 	}
 	if options.Slow {
 		replay += " -slow"

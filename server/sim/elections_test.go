@@ -1,0 +1,180 @@
+package sim
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/tenure"
+)
+
+// On slow nodes a healthy leader must stay, a hung one must go, and a free stream must get a leader.
+func TestLeaders_Slow(t *testing.T) {
+	for seed := uint64(1); seed <= 40 && !t.Failed(); seed++ {
+		r := Run(Options{Seed: seed, Leaders: true}, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
+		if r.Failure != nil {
+			t.Errorf("go test ./server/sim -run TestSeeds -args -leaders -seeds %d: %v", seed, r.Failure)
+		}
+	}
+}
+
+var fiveQuickNodes = weights{hosts: 5, sync: time.Millisecond, delay: time.Millisecond, inOrder: true}
+
+// lead returns a claim of "s" with renew = 'client', and its session.
+func (s *scene) lead(n int) (*engine.Claim, *session) {
+	s.Helper()
+	leader := s.on(n)
+	leader.options.Quiet = true
+	c, _, err := leader.claim(s.Context(), "s", engine.Wait)
+	s.must(err)
+	return c, leader
+}
+
+// renewInTime fails if a renewal returns after the end of the lease.
+func (s *scene) renewInTime(c *engine.Claim) {
+	s.Helper()
+	end := time.Now().Add(c.Valid())
+	s.must(c.Renew(s.withTimeout()))
+	if late := time.Since(end); late > 0 {
+		s.Fatalf("the lease is renewed %v after its end", late)
+	}
+}
+
+// A RENEW whose messages are lost must return once the links are back.
+func TestRenewalIsRepeated(t *testing.T) {
+	stageScene(t, fiveQuickNodes, func(s *scene) {
+		s.create(10*time.Second, 1, 2, 3)
+		c, _ := s.lead(1)
+		s.elapse(time.Second)
+		time.AfterFunc(1500*time.Millisecond, cutOff(s.host(1)))
+		s.renewInTime(c)
+	})
+}
+
+// A leader that only renews must keep its lease when the new members of a move stop answering.
+func TestMoveIsRevertedForRenewal(t *testing.T) {
+	stageScene(t, fiveQuickNodes, func(s *scene) {
+		s.create(5*time.Second, 1, 2, 3)
+		c, leader := s.lead(1)
+		s.append(leader)
+		s.world.net.mute(replication.Fetch{})
+		s.move(1, 4, 5)
+		s.elapse(time.Second)
+		s.renewInTime(c)
+		if s.stream().Config.Old == nil {
+			s.Fatal("the move has ended too early")
+		}
+		defer cutOff(s.host(4))()
+		defer cutOff(s.host(5))()
+		s.elapse(time.Second / 2)
+		s.renewInTime(c)
+	})
+}
+
+// A move that no statement has asked for must give way to ALTER STREAM. One that a statement has asked for must not.
+func TestBalanceGivesWay(t *testing.T) {
+	stageScene(t, fiveQuickNodes, func(s *scene) {
+		d := s.create(time.Second, 1, 2, 3)
+		s.append(s.claim(1))
+		s.world.net.mute(replication.Fetch{})
+		balance := &state.StreamMoved{ID: d.ID, From: d.Config.Number, Old: d.Config.Members,
+			Members: []replication.NodeID{nodeID(0), nodeID(1), nodeID(3)}}
+		_, err := s.on(1).catalog.Propose(s.Context(), "alter", balance)
+		s.must(err)
+		s.move(1, 2, 5)
+		_, err = s.on(1).catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Place: &state.Placement{Replicas: 5}})
+		if engine.KindOf(err) != engine.KindMoving {
+			s.Errorf("a second ALTER STREAM gets %v", err)
+		}
+		s.world.net.mute()
+		s.await("the stream has the members of the statement", func() bool {
+			return slices.Equal(s.stream().Config.Nodes(), []replication.NodeID{nodeID(0), nodeID(1), nodeID(4)})
+		})
+	})
+}
+
+// The catalog must work when round trips outlast its usual lease, and fail over quickly again once they no longer do.
+func TestCatalogKeepsPace(t *testing.T) {
+	stageScene(t, fiveQuickNodes, func(s *scene) {
+		defer s.world.stop()
+		s.world.slowDown(tenure.Slowness{Sync: time.Millisecond, Delay: time.Second})
+		s.create(time.Second, 1, 2, 3)
+		s.world.slowness.Store(nil)
+		s.elapse(20 * time.Second)
+		s.move(1, 2, 4)
+		w, _ := s.on(1).engine.Status.CurrentWriter(s.Context(), replication.SystemStream, s.world.newest().System())
+		if w.Lease != time.Second {
+			s.Errorf("the catalog's lease is %v", w.Lease)
+		}
+	})
+}
+
+// A member must tell that it waits for a lease only because of its restart, until a writer renews that lease.
+func TestRestartWait(t *testing.T) {
+	stageScene(t, fiveQuickNodes, func(s *scene) {
+		d := s.create(10*time.Second, 1, 2, 3)
+		c, _ := s.lead(1)
+		s.elapse(time.Minute)
+		s.crash(2)
+		s.start(2)
+		s.elapse(time.Second)
+		nodes, left := s.on(4).engine.Status.RestartWaits(s.Context(), d.ID, d.Config.Members)
+		if !slices.Equal(nodes, []replication.NodeID{nodeID(1)}) || left.Round(time.Second) != 9*time.Second {
+			s.Errorf("%v wait for %v", nodes, left)
+		}
+		s.must(c.Renew(s.Context()))
+		s.elapse(time.Second)
+		if nodes, _ := s.on(4).engine.Status.RestartWaits(s.Context(), d.ID, d.Config.Members); nodes != nil {
+			s.Errorf("after a renewal, %v still blame their restart", nodes)
+		}
+	})
+}
+
+// Each way to lose a claim must be told from the others.
+func TestEndings(t *testing.T) {
+	for want, end := range map[engine.Ending]func(*scene, *engine.Claim){
+		engine.EndedHere:      func(_ *scene, c *engine.Claim) { c.Drop() },
+		engine.EndedUnrenewed: func(s *scene, _ *engine.Claim) { s.claim(2) },
+		engine.EndedByForce: func(s *scene, _ *engine.Claim) {
+			_, _, err := s.on(2).claim(s.Context(), "s", engine.Force)
+			s.must(err)
+		},
+		engine.EndedUnanswered: func(s *scene, c *engine.Claim) {
+			defer cutOff(s.host(1))()
+			c.StartRenewal()
+			s.claim(2)
+			c.Drop()
+		},
+	} {
+		stageScene(t, fiveQuickNodes, func(s *scene) {
+			s.create(5*time.Second, 1, 2, 3)
+			c, _ := s.lead(1)
+			s.elapse(time.Second)
+			end(s, c)
+			<-c.Lost()
+			if got := c.Ending(); got != want {
+				s.Errorf("the ending is %d, want %d", got, want)
+			}
+		})
+	}
+}
+
+// A claim that is won too late for its statement must leave no lease.
+func TestAbandonedClaimIsReleased(t *testing.T) {
+	stageScene(t, fiveQuickNodes, func(s *scene) {
+		s.create(time.Minute, 1, 2, 3)
+		c, _ := s.lead(1)
+		timedOut, cancel := context.WithCancel(s.Context())
+		cancel()
+		c.Abandon(timedOut)
+		s.elapse(time.Second)
+		_, _, err := s.on(2).claim(s.Context(), "s", engine.NoWait)
+		s.must(err)
+	})
+}

@@ -7,7 +7,7 @@
 #define has(set, n)     (((set) >> (n)) & 1)
 #define add(set, n)     set = set | only(n)
 #define remove(set, n)  set = set & ~only(n)
-#define size(set)       (has(set, 0) + has(set, 1) + has(set, 2) + has(set, 3))
+#define size(set)       (has(set, 0) + has(set, 1) + has(set, 2) + has(set, 3) + has(set, 4))
 
 #define isMajority(set, members)  (2 * size((set) & (members)) > size(members))
 

@@ -27,12 +27,16 @@
 #ifndef RELEASES
 #define RELEASES 1      /* 0: leases only expire */
 #endif
+#ifndef SUMMARIES
+#define SUMMARIES 0     /* 1: a replica may take any later term from a Summary */
+#endif
 
 mtype = {
     ForceDoesNotWait,   /* FORCE is answered at once */
     RestartForgetsWait, /* a replica does not store that its promise still waits for a lease */
     AnyRelease,         /* a late Release ends the wait for a later lease */
     TokenWithoutNumber, /* any claim with the token succeeds any other */
+    SummaryKeepsHolder, /* a Summary keeps the holder even while the lease of another program is awaited */
     ReleaseOfAttempt    /* a node releases an attempt whose client is gone */
 };
 
@@ -41,6 +45,7 @@ hidden byte I8;
 typedef Replica {
     /* On disk. */
     byte promised;
+    byte holder;        /* the term of the claim that it names; less than promised after a Summary */
     bool begun;
     bool released;
     bool wait;          /* an earlier lease was running when it promised */
@@ -72,6 +77,7 @@ byte releases;          /* the set of the terms for which a Release has been sen
 #define isLater(t, u)      (sameProgram(t, u) && claims[t].attempt > claims[u].attempt)
 #define succeeds(t, u)     (rejected(TokenWithoutNumber) -> sameProgram(t, u) : isLater(t, u))
 #define isStale(t, u)      (isLater(u, t) && !rejected(TokenWithoutNumber))
+#define summarized         (R.holder < R.promised)
 #define elected            (2 * C.promises > REPLICAS)
 #define follows(x)         (elected && x.promised == t && x.answered)
 
@@ -79,14 +85,23 @@ hidden byte i;
 
 /* A successor takes over the running lease. Any other claim waits for it. */
 inline raisePromise() {
-    R.answerIn = (succeeds(t, R.promised) && R.begun -> 0 : R.answerIn);
+    R.answerIn = (succeeds(t, R.holder) && R.begun -> 0 : R.answerIn);
     R.wait = (R.answerIn > 0 && R.wait) || R.lease > 0;
     R.awaited = (R.lease > 0 -> R.promised : R.awaited);
     if
-    :: !succeeds(t, R.promised) -> R.answerIn = max(R.answerIn, R.lease); R.lease = 0
+    :: !succeeds(t, R.holder) -> R.answerIn = max(R.answerIn, R.lease); R.lease = 0
+    :: succeeds(t, R.holder) && summarized -> R.lease = R.answerIn; R.answerIn = 0
     :: else
     fi;
-    R.promised = t; R.answered = false; R.begun = false; R.released = false
+    R.promised = t; R.holder = t; R.answered = false; R.begun = false; R.released = false
+}
+
+/* A Summary names no claim. The replica keeps the holder if it waits for no other program. */
+inline takeSummary() {
+    i = (R.answerIn == 0 || R.begun || summarized || rejected(SummaryKeepsHolder) -> R.holder : 0);
+    R.holder = 0;
+    raisePromise();
+    R.holder = i
 }
 
 inline grantLease(x) {
@@ -101,7 +116,7 @@ inline release() {
     :: else
     fi;
     if
-    :: t >= R.promised && R.promised > 0 -> R.released = true; R.lease = 0
+    :: t >= R.promised && R.promised > 0 && !summarized -> R.released = true; R.lease = 0
     :: else
     fi
 }
@@ -109,9 +124,9 @@ inline release() {
 proctype Link(byte t, r) {
     do
     /* Prepare, and its answer. */
-    :: d_step { R.promised < t && !isStale(t, R.promised) -> raisePromise();
+    :: d_step { R.promised < t && !isStale(t, R.holder) -> raisePromise();
            printf("n%d promises term %d to attempt %d\n", r, t, C.attempt) }
-    :: d_step { R.promised == t && !R.answered && (R.answerIn == 0 || rejected(ForceDoesNotWait)) ->
+    :: d_step { R.holder == t && !summarized && !R.answered && (R.answerIn == 0 || rejected(ForceDoesNotWait)) ->
            R.answered = true;
            C.promises = C.promises + !elected;
            printf("n%d answers w%d\n", r, t) }
@@ -128,6 +143,7 @@ proctype Link(byte t, r) {
            releases = releases | (RELEASES && t > 1 -> only(t - 1) : 0);
            printf("w%d relies on a lease from n%d and its neighbour\n", t, r) }
 
+    :: d_step { SUMMARIES && R.promised < t -> takeSummary(); printf("n%d takes term %d from a Summary\n", r, t) }
     :: d_step { has(releases, t) -> release(); printf("n%d gets the Release of term %d\n", r, t) }
     od
 }

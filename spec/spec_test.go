@@ -28,6 +28,9 @@ var scopes = []struct {
 	{"leases", "TERMS=3 REPLICAS=1", small},
 	{"leases", "TERMS=3 RESTARTS=0", long},
 	{"leases", "TERMS=4 REPLICAS=1 LEASE=2", long},
+	{"leases", "TERMS=4 REPLICAS=1 SUMMARIES=1", long},
+	{"rise", "TERMS=4 REPLICAS=1", small},
+	{"rise", "TERMS=2", long},
 	{"members", "TERMS=2", small},
 	{"members", "TERMS=3 REPLICAS=1", small},
 	{"members", "TERMS=4 REPLICAS=1", long},
@@ -79,6 +82,12 @@ var variants = []variant{
 	{"leases", "AnyRelease", "TERMS=3 REPLICAS=1", "I8", long},
 	{"leases", "TokenWithoutNumber", "TERMS=3 REPLICAS=1", "I8", small},
 	{"leases", "ReleaseOfAttempt", "TERMS=3 REPLICAS=1", "I8", long},
+	{"leases", "SummaryKeepsHolder", "TERMS=4 REPLICAS=1 SUMMARIES=1", "I8", long},
+
+	{"rise", "NewMembersFence", "TERMS=4 REPLICAS=1", "Stays", small},
+	{"rise", "ForceWithoutLease", "TERMS=4 REPLICAS=1", "Stays", long},
+	{"rise", "RiseEndsLease", "TERMS=4 REPLICAS=1", "I8", long},
+	{"rise", "RiseOverOthers", "TERMS=4 REPLICAS=1", "I5", long},
 
 	{"members", "NewMembersAlone", "", "I5", long},
 	{"members", "LeaveBeforeServed", "", "I5", small},

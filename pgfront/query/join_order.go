@@ -25,7 +25,6 @@ type chainRelation struct {
 type chainCond struct {
 	expr
 	needs relationSet // must be joined before it is evaluated
-	waits bool        // it may fail, and needs all relations up to its own join
 }
 
 // relationSet has a bit for each relation of a chain.
@@ -53,7 +52,7 @@ func maybeConnectedFirst(n *joinNode, hints []hint) (_ planNode, ok bool) {
 		}
 	}
 	order := c.order()
-	if slices.IsSorted(order) {
+	if slices.IsSorted(order) || c.guardsErrors() {
 		return nil, false
 	}
 	return c.plan(order), true
@@ -69,7 +68,9 @@ func (c *joinChain) collect(p planNode, width, frames, room int) {
 		if n.kind == innerJoin && !n.lateral && !follows(n) && room > 1 {
 			c.collect(n.left, n.leftWidth, frames, room-1)
 			c.collect(n.right, n.rightWidth, frames, 1)
-			c.addConds(n, frames)
+			for _, cond := range n.conds {
+				c.conds = append(c.conds, chainCond{deepen(cond, -frames), c.readBy(cond)})
+			}
 			return
 		}
 	}
@@ -80,23 +81,47 @@ func (c *joinChain) collect(p planNode, width, frames, room int) {
 	c.width += width
 }
 
-// addConds adds the conditions of the join that has brought in the last relation. One that may fail must not meet rows
-// that earlier joins would have removed, so it waits for all of them. But a join evaluates its keys for all rows of its
-// sides, so a key need not wait if no earlier condition is about its relations.
-func (c *joinChain) addConds(n *joinNode, frames int) {
-	var filtered relationSet
+// guardsErrors reports whether the written order may keep rows from an expression that would fail for them: from a
+// condition by an earlier join, or from a relation's own filter or columns by a look-up.
+func (c *joinChain) guardsErrors() bool {
+	joined := columnSet{}
 	for _, cond := range c.conds {
-		filtered |= cond.needs
-	}
-	for _, cond := range n.conds {
-		needs := c.readBy(cond)
-		_, isKey := n.keyOf(cond)
-		waits := mayFail(cond) && (!isKey || needs&filtered != 0)
-		if waits {
-			needs = 1<<len(c.relations) - 1
+		if mayRejectRow(cond.expr) {
+			return true
 		}
-		c.conds = append(c.conds, chainCond{deepen(cond, -frames), needs, waits})
+		joined = joined.with(cond.expr)
 	}
+	return slices.ContainsFunc(c.relations, func(r chainRelation) bool {
+		if scan, ok := r.plan.(*scanNode); ok && scan.rel.Desc().EntryID >= 0 {
+			if d := scan.rel.Desc(); !joined.has(r.at+d.EntryID) && (d.Key == nil || !joined.has(r.at+d.Key.Column)) {
+				return false
+			}
+		}
+		return rejectsRows(r.plan)
+	})
+}
+
+// rejectsRows is mayRejectRow for the steps that a join's look-up passes.
+func rejectsRows(p planNode) bool {
+	var exprs []expr
+	switch n := p.(type) {
+	case *scanNode:
+		exprs = n.filter
+	case *filterNode:
+		exprs = []expr{n.cond}
+	case *projectNode:
+		exprs = n.exprs
+	case *joinNode:
+		exprs = n.conds
+	case *cteNode:
+		if *n.cte.uses > 1 { // its rows are shared, unless they vary
+			return n.cte.varies()
+		}
+	case *frameNode, *oneTimeFilterNode, *dropColumnsNode:
+	default:
+		return false
+	}
+	return slices.ContainsFunc(exprs, mayRejectRow) || slices.ContainsFunc(p.children(), rejectsRows)
 }
 
 func (c *joinChain) readBy(e expr) (set relationSet) {
@@ -122,23 +147,10 @@ func (c *joinChain) order() (order []int) {
 				}
 			}
 		}
-		allowed := c.allowedAfter(joined)
-		next := bits.TrailingZeros64(uint64(cmp.Or(hashed&allowed, connected&allowed, allowed)))
+		next := bits.TrailingZeros64(uint64(cmp.Or(hashed, connected, ^joined)))
 		order, joined = append(order, next), joined|1<<next
 	}
 	return order
-}
-
-// allowedAfter returns the relations that may be joined next. The relation of an equality that waits must come after all
-// earlier ones: another join would take the equality for its key, and evaluate it for all rows of a side.
-func (c *joinChain) allowedAfter(joined relationSet) relationSet {
-	allowed := ^joined
-	for _, cond := range c.conds {
-		if own := cond.needs &^ (cond.needs >> 1); cond.waits && isEquality(cond.expr) && cond.needs&^joined != own {
-			allowed &^= own
-		}
-	}
-	return allowed
 }
 
 func (c *joinChain) plan(order []int) planNode {

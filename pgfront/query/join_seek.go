@@ -44,14 +44,17 @@ func (it *joinRows) seekKeys(short, long *joinSide) (done bool, err error) {
 		if by != byEntry && by != byKey {
 			continue
 		}
-		if _, joins := short.rest.(*joinRows); joins && by == byKey && scan.beatsLookups(2) { // and its sieve should come first
-			continue
+		// A sieve shows that no row can fail which a look-up would have left out.
+		mayScan := by == byKey && !slices.ContainsFunc(long.keys, mayFail) &&
+			slices.ContainsFunc(long.sieves, func(s *sieve) bool { return s.key == i })
+		if _, joins := short.rest.(*joinRows); joins && mayScan && scan.beatsLookups(2) { // it is tiny: let it thin out that join
+			return true, nil
 		}
 		if ended, err := short.read(it.f.run, joinAhead); !ended || err != nil {
 			return false, err
 		}
-		if by == byKey && len(short.rows) >= manySpans && scan.beatsLookups(len(short.rows)) {
-			continue
+		if mayScan && len(short.rows) >= manySpans && scan.beatsLookups(len(short.rows)) {
+			return true, nil
 		}
 		values := make([]Value, len(short.rows))
 		for row := range values {

@@ -119,7 +119,7 @@ func (s *simplifier) deferring(p planNode, index int, spares bool) planNode {
 	case *projectNode:
 		e := n.exprs[index]
 		c, handsThrough := e.(*column)
-		if !handsThrough && spares && mayFail(e) && !isComputed(e) && !mayHaveEffects(e) && e.typ() != datum.RecordOID {
+		if !handsThrough && spares && mayFail(e) && !mayHaveEffects(e) && e.typ() != datum.RecordOID {
 			n = new(*n)
 			n.exprs = slices.Clone(n.exprs)
 			n.exprs[index] = &deferred{e}

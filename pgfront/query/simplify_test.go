@@ -93,6 +93,8 @@ func TestJoinPlanning(t *testing.T) {
 			"475", 5 * keptEntries},
 		{"select count(*) from (values (1)) a(x), (values (1)) b(x), (values (1, '1'), (2, 'no')) c(x, y), (values (1)) d(x) " +
 			"where b.x = c.x and c.y::int = d.x and a.x = d.x", "1", 0},
+		{"select count(*) from (values (1)) a(x), (values (201)) b(x), s where a.x < term and b.x = entry_id and 1 / (term - 30) = 0",
+			"1", 1},
 		{"select sum((select sum((select count(*) from generate_series(1, 99) g where g > a + b)) from (values (1), (1)) v(b))) " +
 			"from generate_series(1, 2) a", "386", 0},
 	} {

@@ -15,7 +15,7 @@ func plannerMutants() []mutant {
 		{name: "every day has 24 hours", dir: dir, file: "where_time.go", rests: rests,
 			test: test{dir, "^TestTimesOfClocks$"}, old: "span.To = last + shift", new: "span.To = last"},
 		{name: "a cast goes ahead of the join that guards it", dir: dir, file: "join_order.go", rests: rests,
-			test: test{dir, "^TestJoinPlanning$"}, old: "waits := mayFail(cond) &&", new: "waits := false &&"},
+			test: test{dir, "^TestJoinPlanning$"}, old: " || c.guardsErrors()", new: ""},
 		{name: "a subquery's result outlives the rows further out", dir: dir, file: "subquery_memo.go", rests: rests,
 			test: test{dir, "^TestJoinPlanning$"}, old: "m != nil && m.frame == f", new: "m != nil"},
 	}

@@ -77,6 +77,8 @@ func (r *entryDecoder) rowsOf(entries []replication.Entry) ([][]query.Value, err
 		}
 		if r.header {
 			setHeader(row, e)
+		} else {
+			row[entryColumn] = datum.Int(int64(e.ID))
 		}
 		if r.bytes {
 			row[dataColumn] = datum.Bytes(e.Data)

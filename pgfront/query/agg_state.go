@@ -95,6 +95,7 @@ func (s *aggState) addColumn(f *frame, b *memory.Budget, rows [][]Value) error {
 	for _, row := range rows {
 		if arg := row[s.column.index:][:1:1]; !arg[0].IsNull() {
 			if err := s.agg.Add(&s.info, arg); err != nil {
+				f.row = row
 				return err
 			}
 		}

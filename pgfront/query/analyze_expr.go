@@ -33,6 +33,8 @@ func (a *analyzer) expr(n *pg_query.Node, s *scope) (expr, error) {
 		return a.nullTest(n.NullTest, s)
 	case *pg_query.Node_BooleanTest:
 		return a.booleanTest(n.BooleanTest, s)
+	case *pg_query.Node_JsonIsPredicate:
+		return a.jsonTest(n.JsonIsPredicate, s)
 	case *pg_query.Node_TypeCast:
 		return a.typeCast(n.TypeCast, s)
 	case *pg_query.Node_FuncCall:

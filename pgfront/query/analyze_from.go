@@ -76,7 +76,7 @@ func (a *analyzer) fromItem(n *pg_query.Node, siblings *scope) (*source, error) 
 	case *pg_query.Node_JoinExpr:
 		src, err = a.join(n.JoinExpr, siblings)
 	case *pg_query.Node_RangeTableSample:
-		return nil, pgerror.Unsupported("TABLESAMPLE").At(n.RangeTableSample.Location)
+		return a.tableSample(n.RangeTableSample, siblings)
 	default:
 		return nil, pgerror.Unsupported("FROM item %s", typeString(n))
 	}

@@ -133,11 +133,8 @@ func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope) e
 	inner := *s
 	inner.clause = clauseWindow
 	for _, n := range def.PartitionClause {
-		e, err := a.expr(n, &inner)
+		e, err := a.windowKey(n, &inner)
 		if err != nil {
-			return err
-		}
-		if e, err = a.unknownToText(e); err != nil {
 			return err
 		}
 		if !datum.Comparable(e.typ()) {
@@ -147,11 +144,8 @@ func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope) e
 	}
 	for _, n := range def.OrderClause {
 		by := n.GetSortBy()
-		e, err := a.expr(by.Node, &inner)
+		e, err := a.windowKey(by.Node, &inner)
 		if err != nil {
-			return err
-		}
-		if e, err = a.unknownToText(e); err != nil {
 			return err
 		}
 		key, err := newSortKey(e, by)
@@ -164,6 +158,22 @@ func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope) e
 	}
 	s.usesOuter = s.usesOuter || inner.usesOuter
 	return a.windowFrame(w, def, s)
+}
+
+// windowKey analyzes an expression of PARTITION BY or ORDER BY only once, however many calls name its window.
+func (a *analyzer) windowKey(n *pg_query.Node, s *scope) (expr, error) {
+	if e := s.level.windowKeys[n]; e != nil {
+		return e, nil
+	}
+	e, err := a.expr(n, s)
+	if err != nil {
+		return nil, err
+	}
+	if s.level.windowKeys == nil {
+		s.level.windowKeys = map[*pg_query.Node]expr{}
+	}
+	s.level.windowKeys[n], err = a.unknownToText(e)
+	return s.level.windowKeys[n], err
 }
 
 // Bits of WindowDef.frame_options, as in PostgreSQL's parsenodes.h.

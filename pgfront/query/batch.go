@@ -55,6 +55,7 @@ func (it *scanRows) Batch(ctx context.Context, most int) (rows [][]Value) {
 			break
 		}
 		rows, it.err = passing(it.filter, &it.f, rows)
+		it.err = atEntry(it.err, it, it.f.row)
 	}
 	return rows
 }
@@ -92,6 +93,7 @@ func (it *projectRows) Batch(ctx context.Context, most int) [][]Value {
 		return nil
 	}
 	in := relation.BatchOf(ctx, it.in, min(most, relation.BatchRows(len(it.exprs))))
+	it.batch = in
 	out := it.buffer.Rows(len(in), len(it.exprs))
 	for i, row := range in {
 		if pickSmall(it.exprs, row, out[i]) {

@@ -146,7 +146,8 @@ func (w *groupWork) collect(in Rows) error {
 	case len(w.node.keys) == 0 && len(w.sets) == 1:
 		add = w.addToOne
 	}
-	return cmp.Or(feed(w.f.run, in, !w.node.mayHaveEffects(), add), in.Err(), in.Close())
+	err := feed(w.f.run, in, !w.node.mayHaveEffects(), add)
+	return cmp.Or(atEntry(err, in, w.f.row), in.Err(), in.Close())
 }
 
 func (n *aggNode) mayHaveEffects() bool {

@@ -49,7 +49,7 @@ func (it *filterRows) Next(ctx context.Context) bool {
 			err = it.f.run.Tick()
 		}
 		if err != nil {
-			it.err = err
+			it.err = atEntry(err, it.Rows, it.f.row)
 			return false
 		}
 		if v.IsTrue() {

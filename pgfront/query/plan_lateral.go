@@ -37,7 +37,7 @@ func (it *lateralRows) Next(ctx context.Context) bool {
 			copy(it.out, it.left.Row())
 			outer := &frame{row: it.out[:it.node.leftWidth], outer: it.f.outer, run: it.f.run}
 			it.right, it.err = it.node.right.open(it.f.run, outer)
-			it.hit = false
+			it.hit, it.err = false, atEntry(it.err, it, it.out)
 		case it.right.Next(ctx):
 			copy(it.out[it.node.leftWidth:], it.right.Row())
 			if it.matches() {
@@ -65,7 +65,7 @@ func (it *lateralRows) matches() bool {
 	}
 	it.f.row = it.out
 	v, err := it.cond.eval(&it.f)
-	it.err = err
+	it.err = atEntry(err, it, it.out)
 	return err == nil && v.IsTrue()
 }
 

@@ -57,7 +57,8 @@ type projectRows struct {
 
 	batched bool // see batch.go
 	buffer  relation.BatchBuffer
-	failed  error // in a batch
+	batch   [][]Value // of in, from which the rows in buffer were made
+	failed  error     // in a batch
 }
 
 func (it *projectRows) Next(ctx context.Context) bool {
@@ -69,7 +70,7 @@ func (it *projectRows) Next(ctx context.Context) bool {
 	}
 	it.f.row = it.in.Row()
 	if err := evalRow(it.exprs, &it.f, it.row); err != nil {
-		return it.fail(err)
+		return it.fail(atEntry(err, it.in, it.f.row))
 	}
 	return true
 }

@@ -53,7 +53,7 @@ func (it *projectSetRows) Next(ctx context.Context) bool {
 				return it.fail(it.in.Err())
 			}
 			if err := it.start(); err != nil {
-				return it.fail(err)
+				return it.fail(atEntry(err, it.in, it.f.row))
 			}
 		}
 		any, err := it.step()

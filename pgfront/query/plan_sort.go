@@ -177,7 +177,7 @@ func (n *sortNode) collect(in Rows, f *frame, s *firstRows) (width int, err erro
 				copy(wide, row)
 				f.row, row = row, wide
 				if err := evalAll(computed, f, wide[width:]); err != nil {
-					return err
+					return atEntry(err, in, f.row)
 				}
 			}
 			if err := f.run.Tick(); err != nil {

@@ -28,7 +28,9 @@ func (it *scanRows) prepareLong() {
 		it.filter = ownCopy(cond, r)
 		c.NewFilter = func() parallel.Filter { return newWorkerFilter(cond, r) }
 	}
-	if c.Workers > 0 {
+	if c.Workers > 0 && it.sample == nil {
+		c.Columns = slices.Clone(c.Columns)
+		c.Columns[it.rel.Desc().EntryID] = true // for atEntry
 		it.parts = parallel.NewScan(source, c)
 		it.in = it.parts
 		r.keep(it.parts, it.parts) // a step that fails may not close its input, and the pool must get its parts back

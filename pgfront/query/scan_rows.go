@@ -26,8 +26,9 @@ type scanRows struct {
 	parts  *parallel.Scan // the same as in, or nil
 	err    error
 
-	batched bool // see batch.go
-	dense   bool // the rows that pass the filter follow each other: see skip.go
+	batched bool    // see batch.go
+	dense   bool    // the rows that pass the filter follow each other: see skip.go
+	sample  *sample // whose gaps are skipped, or nil
 
 	listed bool // its bounds name single entries
 	many   bool
@@ -66,6 +67,9 @@ func (it *scanRows) Next(ctx context.Context) bool {
 
 // begin begins the scan of the next span, or of several.
 func (it *scanRows) begin(ctx context.Context) {
+	if it.err = it.beginSample(); it.err != nil {
+		return
+	}
 	spec, n := it.spec, 1
 	switch {
 	case !it.many:
@@ -145,11 +149,14 @@ func (it *scanRows) nextRow(ctx context.Context) bool {
 			}
 		}
 		if err != nil {
-			it.err = err
+			it.err = atEntry(err, it, f.row)
 			return false
 		}
 		if filter == nil || pass.IsTrue() {
 			return true
+		}
+		if it.sample != nil {
+			it.skipGap()
 		}
 	}
 	return false

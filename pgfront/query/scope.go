@@ -457,6 +457,7 @@ type levelState struct {
 	sets    []*setCall
 	// namedWindows are those of the WINDOW clause.
 	namedWindows map[string]*pg_query.WindowDef
+	windowKeys   map[*pg_query.Node]expr
 	// after says that expressions are evaluated after aggregation; outerUses are the columns
 	// that subqueries refer to from there.
 	after     bool

@@ -32,10 +32,11 @@ var Load = sync.OnceValue(func() *Table {
 		timeFunctions(), intervalFunctions(), jsonFunctions(), arrayFunctions(), sessionFunctions(), catalogFunctions(),
 		boolFunctions(), extractFunctions(), trigFunctions(), realFunctions(), tocharFunctions(), jsonpathFunctions(),
 		rowFunctions(), bucketFunctions(), jsonEditFunctions(), identFunctions(), regexpPositionFunctions(), encodingFunctions(),
-		walFunctions(), jsonRecordFunctions(), sequenceFunctions(), replicationFunctions(),
+		walFunctions(), jsonRecordFunctions(), sequenceFunctions(), replicationFunctions(), validityFunctions(),
 	} {
 		maps.Copy(t.scalars, list)
 	}
+	t.UsesSession["pg_input_is_valid"] = true
 	return t
 })
 

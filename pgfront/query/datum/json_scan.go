@@ -11,6 +11,27 @@ func validJSON(s string) error {
 	return err
 }
 
+// KindOfJSON checks a text without building its tree, and returns the kind of its outermost value.
+func KindOfJSON(s string) (kind JSONKind, valid bool) {
+	scan := jsonScan{text: s}
+	if !scan.document() {
+		return 0, false
+	}
+	switch s[scan.space(0)] {
+	case '{':
+		return JSONObject, true
+	case '[':
+		return JSONArray, true
+	case '"':
+		return JSONString, true
+	case 't', 'f':
+		return JSONBool, true
+	case 'n':
+		return JSONNull, true
+	}
+	return JSONNumber, true
+}
+
 // ScanMember finds a member of a JSON object without building its tree, and checks all of
 // the text while it does so; of equal keys the last counts. plain is false if the text is not
 // valid, or has what type jsonb looks at more closely (escaped characters by number, numbers

@@ -163,7 +163,7 @@ func FunctionName(names []string) (string, bool) {
 		return names[0], true
 	case len(names) == 2 && names[0] == "pg_catalog":
 		return names[1], true
-	case len(names) == 2 && names[0] == "information_schema":
+	case len(names) == 2 && (names[0] == "information_schema" || names[0] == "walle"):
 		return strings.Join(names, "."), true
 	}
 	return strings.Join(names, "."), false

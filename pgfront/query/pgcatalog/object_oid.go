@@ -174,28 +174,33 @@ func (cat Catalog) classOID(parts []string) (OID, error) {
 // would end the process.
 const maxTypeText = 1000
 
-// typeOID reads a type as it stands in a cast.
 func (cat Catalog) typeOID(text string) (OID, error) {
+	t, _, err := cat.ParseType(text)
+	return t, err
+}
+
+// ParseType reads a type and its modifier as they stand in a cast.
+func (cat Catalog) ParseType(text string) (OID, int32, error) {
 	invalid := pgerror.Newf(pgerrcode.SyntaxError, "invalid type name \"%s\"", text)
 	if strings.TrimSpace(text) == "" || len(text) > maxTypeText {
-		return 0, invalid
+		return 0, 0, invalid
 	}
 	tree, err := pg_query.Parse("SELECT CAST(NULL AS " + text + ")")
 	if err != nil {
 		if _, open := pg_query.Parse("SELECT NULL::" + text); open != nil {
 			err = open // does not mention the parenthesis
 		}
-		return 0, pgerror.Newf(pgerrcode.SyntaxError, "%v", err)
+		return 0, 0, pgerror.Newf(pgerrcode.SyntaxError, "%v", err)
 	}
 	cast := onlyTarget(tree).GetTypeCast()
 	if cast == nil || cast.Arg.GetAConst() == nil || cast.TypeName.Setof {
-		return 0, invalid
+		return 0, 0, invalid
 	}
-	t, _, err := cat.Type(cast.TypeName)
+	t, typmod, err := cat.Type(cast.TypeName)
 	if e, ok := err.(*pgerror.Error); ok {
 		e.Position = 0 // was that within text
 	}
-	return t, err
+	return t, typmod, err
 }
 
 // onlyTarget returns what a SELECT of one column is about, nil if there is anything else.

@@ -111,6 +111,7 @@ func load() *Catalog {
 	}
 	c.loadTypes()
 	c.loadProcs()
+	c.addProcs()
 	c.loadOperators()
 	c.loadCasts()
 	return c

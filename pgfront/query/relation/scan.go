@@ -37,7 +37,8 @@ type ScanSpec struct {
 	Limit int64
 	// Extreme says that the reader takes the first row for a minimum or a maximum, so Pending rows with null must not come.
 	Extreme bool
-	// Columns says which columns will be looked at; the others may be left null. Nil is all.
+	// Columns says which columns will be looked at; the others may be left null, except entry_id, which errors name.
+	// Nil is all.
 	Columns []bool
 	// Prefilters are conditions of the reader: it will look at no row that fails one. They are a
 	// hint: the reader filters again.

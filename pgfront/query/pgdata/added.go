@@ -1,0 +1,16 @@
+package pgdata
+
+// addProcs lets calls find the functions that PostgreSQL 15 lacks. They have no rows in pg_proc.
+func (c *Catalog) addProcs() {
+	add := func(name string, volatility byte, result string, args ...string) {
+		p := &Proc{Name: name, Kind: 'f', Strict: true, Volatile: volatility, Result: c.typeByName[result].OID}
+		for _, arg := range args {
+			p.Args = append(p.Args, c.typeByName[arg].OID)
+		}
+		p.Signature = c.signature(name, p.Args)
+		c.procByName[name] = append(c.procByName[name], p)
+	}
+	add("pg_input_is_valid", 's', "bool", "text", "text")
+	add("walle.json", 'i', "jsonb", "bytea")
+	add("walle.json", 'i', "jsonb", "text")
+}

@@ -82,6 +82,7 @@ type worker struct {
 	*campaign
 	pg    *postgres
 	node  *postgres // of WALLE; nil if package query answers
+	panel *panel    // answers in a campaign over plans; else nil
 	found *findings
 }
 
@@ -91,6 +92,10 @@ func (w *worker) try(ctx context.Context, n int64, statement *node) error {
 		w.coverage.note(statement, d.theirs)
 		w.found.ran(err == nil)
 		return err
+	}
+	if d.kind == undecided {
+		w.found.ran(false)
+		return nil
 	}
 	if d.kind == refused {
 		w.found.refuse(d.ours.text)
@@ -107,7 +112,7 @@ func (w *worker) try(ctx context.Context, n int64, statement *node) error {
 	if d, err = w.compare(ctx, small.String()); err != nil {
 		return err
 	}
-	if d.kind == same { // PostgreSQL took too long this time
+	if d.kind == same || d.kind == undecided { // PostgreSQL took too long this time
 		w.found.ran(true)
 		return nil
 	}
@@ -132,6 +137,8 @@ func (w *worker) mutant(n int64, statement *node, d difference) {
 const (
 	same    = ""
 	refused = "refused"
+	// undecided says that there is no difference, and no rows to compare either.
+	undecided = "undecided"
 )
 
 // decides are the forms that must not evaluate all of their operands.
@@ -140,7 +147,7 @@ var decides = map[string]bool{"CASE": true, "CASE of a value": true, "COALESCE":
 // explain finds out whether a difference is only in which parts are evaluated: one side's error
 // is that of a part, and the other side has it too when the part stands alone.
 func (w *worker) explain(ctx context.Context, statement *node, d *difference) error {
-	if d.theirs.code == d.ours.code || d.ours.code == "XX000" || d.ours.code == "57014" {
+	if w.panel != nil || d.theirs.code == d.ours.code || d.ours.code == "XX000" || d.ours.code == "57014" {
 		return nil
 	}
 	name := "an error of what is not needed"
@@ -179,10 +186,14 @@ func (w *worker) explain(ctx context.Context, statement *node, d *difference) er
 type difference struct {
 	kind         string
 	theirs, ours answer
+	released     bool // theirs is of the previous release, not of PostgreSQL
 }
 
 // compare asks both sides. What takes PostgreSQL too long is passed over.
 func (w *worker) compare(ctx context.Context, sql string) (difference, error) {
+	if w.panel != nil {
+		return w.panel.compare(ctx, sql)
+	}
 	theirs, err := w.pg.ask(ctx, sql)
 	if err != nil || theirs.code == "57014" {
 		return difference{kind: same}, err

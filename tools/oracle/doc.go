@@ -13,6 +13,9 @@
 //	                                            on a table; -only prints the statements that make a case's stream
 //	go run ./tools/oracle -walle ./walle -transactions -n 1000
 //	                                            interleaved transactions of two or three sessions on a shared stream
+//	go run ./tools/oracle -walle ./walle -plans [-released ./walle-0.6]
+//	                                            nested, correlated and volatile queries, each also without the planner's
+//	                                            steps and with a small work_mem; errors and hazards beside that release's
 //	go run ./tools/oracle a.sql b.sql           PostgreSQL runs these files; every SELECT in them is answered
 //	                                            here too, over PostgreSQL's tables
 //
@@ -24,5 +27,6 @@
 // statement.go and correlated.go make statements, postgres.go and local.go answer them, campaign.go runs and
 // compares, shrink.go makes cases small. script.go runs files, mutant.go changes
 // queries that there are. table.go makes columns and rows, and streams.go runs them. interleaving.go makes transactions,
-// transactions.go runs them, and judge.go says which answers are valid.
+// transactions.go runs them, and judge.go says which answers are valid. nested.go makes queries from the grammar in
+// nested_forms.go, and plans.go runs them over the streams of fixture.go.
 package main

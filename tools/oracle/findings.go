@@ -61,7 +61,11 @@ func (f *findings) add(known listed, n int64, small *node, d difference) {
 		f.kinds[reason+name] = k
 	}
 	k.count++
-	example := fmt.Sprintf("  %s\n    PostgreSQL: %v\n    WALLE:      %v", small, d.theirs, d.ours)
+	other := "PostgreSQL:"
+	if d.released {
+		other = "released:"
+	}
+	example := fmt.Sprintf("  %s\n    %-11s %v\n    WALLE:      %v", small, other, d.theirs, d.ours)
 	if k.example == "" || len(example) < len(k.example) {
 		k.example = example
 	}

@@ -35,11 +35,16 @@ func run(args []string) error {
 	dsn := flags.String("dsn", "", "ask this `server` instead of starting one")
 	program := flags.String("walle", "", "compare streams with columns in a node of this `program` with tables")
 	interleaved := flags.Bool("transactions", false, "with -walle: run -n interleavings of transactions on a shared stream")
+	plans := flags.Bool("plans", false, "with -walle: run nested queries, also without the planner's steps and with a small work_mem")
+	released := flags.String("released", "", "with -plans: compare errors and warnings with this `program` of the previous release")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if *interleaved && *program == "" {
-		return errors.New("-transactions needs -walle")
+	if (*interleaved || *plans) && *program == "" {
+		return errors.New("-transactions and -plans need -walle")
+	}
+	if *released != "" && !*plans {
+		return errors.New("-released needs -plans")
 	}
 	if *change != "" {
 		var err error
@@ -67,6 +72,9 @@ func run(args []string) error {
 	}
 	if *program != "" {
 		run = func(ctx context.Context) (*findings, error) { return c.streams(ctx, *program) }
+	}
+	if *plans {
+		run = func(ctx context.Context) (*findings, error) { return c.plans(ctx, *program, *released) }
 	}
 	found, err := run(ctx)
 	if err != nil {

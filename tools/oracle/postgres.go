@@ -7,14 +7,16 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // An answer is what a client sees: the columns' types and the rows as text, or an error.
 type answer struct {
-	types []uint32
-	rows  []string
-	code  string // SQLSTATE, empty if there was no error
-	text  string // of the error
+	types    []uint32
+	rows     []string
+	code     string // SQLSTATE, empty if there was no error
+	text     string // of the error
+	warnings []string
 }
 
 // shownLength is how much of an answer is printed.
@@ -28,7 +30,7 @@ func (a answer) String() string {
 	if len(rows) > shownLength {
 		rows = rows[:shownLength] + "…"
 	}
-	return fmt.Sprintf("%v %s", a.types, rows)
+	return strings.Join(append([]string{fmt.Sprintf("%v %s", a.types, rows)}, a.warnings...), "; WARNING: ")
 }
 
 // isRefused says whether it is that something is not built.
@@ -54,7 +56,10 @@ func rowText(values []*string) string {
 }
 
 // A postgres answers over one connection.
-type postgres struct{ conn *pgconn.PgConn }
+type postgres struct {
+	conn     *pgconn.PgConn
+	warnings []string // of the present statement
+}
 
 // settings that both sides start with.
 var settings = [][2]string{
@@ -73,23 +78,38 @@ func connect(ctx context.Context, dsn string) (*postgres, error) {
 
 // dial connects to PostgreSQL or to WALLE with the campaign's settings, and runs some statements.
 func dial(ctx context.Context, dsn string, statements ...string) (*postgres, error) {
-	conn, err := pgconn.Connect(ctx, dsn)
+	config, err := pgconn.ParseConfig(dsn)
 	if err != nil {
+		return nil, err
+	}
+	p := &postgres{}
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { p.warnings = append(p.warnings, n.Message) }
+	if p.conn, err = pgconn.ConnectConfig(ctx, config); err != nil {
 		return nil, err
 	}
 	setup := []string{"set client_min_messages = error", "set statement_timeout = '2s'", "set work_mem = '64MB'"}
 	for _, s := range settings {
 		setup = append(setup, fmt.Sprintf("set %s = '%s'", s[0], s[1]))
 	}
-	if _, err := conn.Exec(ctx, strings.Join(append(setup, statements...), ";")).ReadAll(); err != nil {
+	if _, err := p.conn.Exec(ctx, strings.Join(append(setup, statements...), ";")).ReadAll(); err != nil {
 		return nil, fmt.Errorf("setup: %w", err)
 	}
-	return &postgres{conn}, nil
+	return p, nil
 }
 
 // ask runs one statement in the extended protocol, with parameters and results in text.
 func (p *postgres) ask(ctx context.Context, sql string, args ...string) (answer, error) {
-	res := p.conn.ExecParams(ctx, sql, parameters(args), nil, nil, nil)
+	return p.askTyped(ctx, sql, parameters(args), nil)
+}
+
+// askBound is ask for a statement that may use two parameters of type bigint: $1 is 5, and $2 is null.
+func (p *postgres) askBound(ctx context.Context, sql string) (answer, error) {
+	return p.askTyped(ctx, sql, [][]byte{[]byte("5"), nil}, []uint32{pgtype.Int8OID, pgtype.Int8OID})
+}
+
+func (p *postgres) askTyped(ctx context.Context, sql string, args [][]byte, types []uint32) (answer, error) {
+	p.warnings = nil
+	res := p.conn.ExecParams(ctx, sql, args, types, nil, nil)
 	var out answer
 	for res.NextRow() {
 		var row []*string
@@ -107,6 +127,7 @@ func (p *postgres) ask(ctx context.Context, sql string, args ...string) (answer,
 		out.types = append(out.types, f.DataTypeOID)
 	}
 	_, err := res.Close()
+	out.warnings = p.warnings
 	var failed *pgconn.PgError
 	if errors.As(err, &failed) {
 		return answer{code: failed.Code, text: failed.Message}, nil

@@ -1,0 +1,114 @@
+package main
+
+// simplest are the select lists with which a query of each kind is shrunk.
+var simplest = map[string]string{
+	"rows": "select entry_id, appended_at, k, x", "column": "select k", "value": "select max(k)", "existence": "select",
+}
+
+// forms is the grammar of nested.go. A word in braces is another entry, a part that nesting.part makes, or a list of
+// alternatives. @ is one alias throughout its form. Every LIMIT follows a total order, so that there is one right answer.
+var forms = map[string][]string{
+	"rows": {
+		"select @.entry_id, @.appended_at, @.k, @.x FROM{where}",
+		"select @.entry_id, @.appended_at, @.k, {number} FROM{where}",
+		"select {own}.entry_id, {any}.appended_at, {number}, {number} FROM{where}",
+		"select @.entry_id, @.appended_at, {own}.k, {number} FROM{where} order by {order}{limit}",
+		"select distinct @.k, {moment}, @.k, {number} FROM{where}",
+		"select distinct on (3) @.entry_id, @.appended_at, @.k, {number} FROM{where} order by 3, {order}",
+		"select {min|max}(@.entry_id), max(@.appended_at), @.k, {aggregate} FROM{where} group by {@.k|@.k|rollup (@.k)}",
+		"select count(*), min(@.appended_at), @.k, {outer} FROM{where} group by @.k having {@.k|count(*)} {op} {outer}",
+		"select {min|max}(@.entry_id), {min|max}(@.appended_at), {outer}, {outer} FROM{where}",
+		"select @.entry_id, @.appended_at, @.k, {window} over (partition by {number} order by {number}) FROM{where}",
+	},
+	"column": {"select {number} FROM{where}", "select {own}.{id} FROM{where}", "select {aggregate} FROM{where} group by @.k"},
+	"value": {
+		"select {aggregate} FROM{where}", "select {aggregate} FROM where {link}{| and @.x > 2}",
+		"select coalesce({aggregate}, 0) + {outer} FROM where {link} and {condition}",
+		"select {aggregate} FROM where {link} having count(*) {op} 1",
+		"select {number} FROM{where} order by 1{direction} limit 1",
+	},
+	"existence": {
+		"select FROM where {link}", "select 1 FROM where {link} and {condition}", "select {number} FROM{where}",
+		"select {aggregate} FROM where {link}", "select FROM where {link}{limit}",
+	},
+	"step": { // of the recursive query @
+		"select entry_id, appended_at, k, (x + {outer}) % 3 from @",
+		"select s.entry_id, s.appended_at, s.k, s.x from @ join {stream} s on s.{id} = @.x",
+		"(with p as (select * from @) select entry_id, appended_at, k, (select max(x) + 1 from p) % 4 from p)",
+	},
+	"on": {
+		"LEFT.{id} = RIGHT.{id}", "LEFT.{id} = RIGHT.{id}", "LEFT.{id} = RIGHT.{id} and {condition}", "{condition}",
+		"RIGHT.entry_id between LEFT.{id} - 1 and LEFT.{id} + 1", "RIGHT.appended_at {op} LEFT.appended_at",
+		"(LEFT.k = RIGHT.k and {condition} or LEFT.k = RIGHT.k and {condition})",
+	},
+	"filter": {"", " where {condition}", " where {condition}", " where {link}", " where {condition} and {condition}"},
+	"link":   {"{own}.{id} = {outer}"},
+	"plain condition": {
+		"{link}", "{own}.{id} = {any}.{id}", "{own}.{id} = {own}.{id}", "{number} {op} {number}", "{number} is {|not }null",
+		"{own}.{id} {op} {outer}", "{outer} {op} {own}.entry_id", "{own}.entry_id {|not }between {outer} and {outer} + 4",
+		"{own}.{id} {|not }in ({outer}, {outer}, {n})", "{own}.{id} is {|not }distinct from {outer}",
+		"({condition} or {condition})", "({condition} or {condition} and {condition})", "not ({condition})",
+		"({outer} is null or {own}.{id} {op} {outer})", "({own}.entry_id < {n} or {own}.entry_id > {outer})",
+		"({own}.x > 2 and {condition} or {own}.x > 2{| and $1 > 3})", "{outer} {op} {outer}",
+		"{own}.appended_at {op} {moment}", "{own}.appended_at::date {op} {moment}::date{|| + 1| - 1}",
+		"date_trunc('{day|microseconds}', {own}.appended_at) {op} date_trunc('{day|microseconds}', {moment})",
+		"({own}.appended_at, {own}.entry_id) {op} ({moment}, {outer})", "({own}.{id}, {own}.{id}) {op} ({outer}, {outer})",
+	},
+	"subquery condition": {
+		"exists ({existence})", "not exists ({existence})", "{own}.{id} {op} ({value})",
+		"{own}.{id} {in|in|not in|> any|<= all} ({column})",
+	},
+	"plain number": {
+		"{own}.{id}", "{own}.{id}", "{own}.x", "{any}.{id}", "{outer}", "({number} {+|-} {number})", "({own}.{id} % 3)",
+		"coalesce({own}.x, {number})", "case when {condition} then {number} end", "(60 {+|-|/} {own}.x)",
+	},
+	"subquery number": {"({value})", "({value})", "cardinality(array({column}))::int8"},
+	"aggregate": {
+		"count(*)", "{min|max|count}({own}.{id})", "sum({own}.x + {number})::int8", "count(distinct {own}.{id})",
+		"count({own}.k) filter (where {condition})",
+	},
+	"window":    {"rank()", "count(*)", "max({number})"},
+	"constant":  {"{n}::int8", "{n}::int8", "{n}::int8", "{n}::int8", "$1", "{$1|$2|null::int8}"},
+	"id":        {"entry_id", "k", "x"},
+	"op":        {"=", "<>", "<", "<=", ">", ">="},
+	"direction": {"", "", " desc", " desc", " desc nulls last", " nulls first"},
+	"order":     {"1{direction}, 2, 3, 4", "2{direction}, 1{direction}, 3, 4", "4{direction}, 3, 2, 1"},
+	"limit":     {" limit {n}", " limit 1", " limit abs({outer})", " limit 3 offset abs({outer})"},
+
+	// These read the stream that does not fit into a small work_mem. None compares each row with all others.
+	"large": {
+		"select count(*), sum(r.x) from large r where {|not }exists (select from large s where {pair})",
+		"select sum((select {count|min|sum}(s.x) from large s where {pair})) from large r",
+		"select count(*), sum(r.x * s.k) from large r {|left |right |full }join large s on {pair}{where}",
+		"select count(*), sum(t.x) from large r, {stream} t, large s where {pair} and t.{id} = s.{id} and {condition}",
+		"select r.{id}, {aggregate}, {aggregate} from large r{where} group by {1|rollup (1)} order by 2 desc, 3, 1 limit 9",
+		"select r.entry_id, {window} over (partition by r.{id} order by {number}) from large r order by 2, 1 offset 690",
+		"select count(*), sum(x) from (select k, x from large r{where} {union|intersect all|except} select x, k from large) u",
+	},
+	"pair": {"s.{id} = r.{id}", "s.{id} = r.{id} and s.{id} {op} r.{id}", "s.{id} = r.{id} + 1 and s.x % 3 = 0"},
+
+	// tick counts its calls within the statement, so one call more or less changes all later values.
+	"tick": {"set_config('application_name', (current_setting('application_name')::int + 1)::text, true)::int"},
+	"drawn": {
+		"({tick} * 7 % 5)", "({tick} % 3)", "({tick} * 5 % 11)", "(select {tick} % 4 + r.entry_id % 2)",
+		"case {drawn} when 0 then 5 when 1 then {drawn} when 2 then 3 else 1 end", "coalesce(nullif({drawn}, 1), 9)",
+		"(({drawn}, {drawn}) {op} (1, {drawn}))::int", "({drawn} {|not }in (1, 2))::int", "({drawn} between 1 and 3)::int",
+		"greatest({drawn}, 2)", "({drawn} is distinct from 1)::int", "(array[{drawn}, 4])[1 + {drawn} % 2]",
+		"coalesce(('[1]'::text::jsonb ->> {drawn}::text)::int, 2)",
+		"(with w as (select {drawn} + r.entry_id as d) select p.d + 2 * q.d from w p, w q)",
+	},
+	"counting": {"select array(select q::text from ({drawing}) q), {tick}"},
+	"drawing": {
+		"select {drawn}, {drawn} from {stream} r", "select r.entry_id from {stream} r where {drawn} > 1",
+		"select {drawn} as d, r.entry_id from {stream} r order by {d|1}{direction}, 2{| limit 3}",
+		"select {drawn} from {stream} r order by r.x, r.entry_id{| limit 3| limit 2 offset 2}",
+		"select distinct {drawn} from {stream} r order by 1",
+		"select distinct on (1) {drawn}, r.entry_id from {stream} r order by 1, 2",
+		"select {drawn}, count(*) from {stream} r group by 1 order by 1",
+		"select sum({drawn}), sum({drawn}) from {stream} r", "select array_agg(distinct {drawn}) from {stream} r",
+		"select rank() over w, count(*) over w, r.entry_id from {stream} r window w as (order by {drawn}) order by 3",
+		"select r.entry_id from {stream} r order by r.x, 1 {limit|limit 2 offset} {tick}",
+		"select d, d from (select {drawn} as d from {stream} r) s where d > 1 or d = 0",
+		"with w as (select {drawn} as d, r.k from {stream} r) select {d|1|d + d} from w where k > {n} / 4",
+	},
+}

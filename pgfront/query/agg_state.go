@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"encoding/binary"
 
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -11,8 +12,8 @@ import (
 // aggState feeds one aggregator: DISTINCT and ORDER BY are seen to before it.
 type aggState struct {
 	*aggInput
-	agg  builtins.Aggregator
-	seen map[string]struct{}
+	agg    builtins.Aggregator
+	number uint32 // among the states of its aggInput
 	// later are the rows that come to the aggregator in order, at the end: all of them with ORDER BY,
 	// and with DISTINCT those for which seen has no room.
 	later *rowSorter
@@ -20,24 +21,34 @@ type aggState struct {
 
 // aggInput is what the states of an aggregate share: each row is for one group after the other.
 type aggInput struct {
-	call  *aggCall
-	info  builtins.Call
-	args  []Value
-	alone bool // there is no other group at the same time, so that it may use files
-	key   []byte
-	// column is the argument, if that is all of a strict aggregate: no FILTER, DISTINCT or ORDER BY. Otherwise it is nil.
-	column *column
+	call   *aggCall
+	info   builtins.Call
+	args   []Value
+	alone  bool // there is no other group at the same time, so that it may use files
+	key    []byte
+	states uint32   // how many were made
+	seen   keyTable // for DISTINCT: the number of a state, and arguments that it has had
+	// only is the argument, if that is all of a strict aggregate: no FILTER, DISTINCT or ORDER BY. Otherwise it is nil.
+	only   expr
+	column *column // the same, if it is a column
 }
 
 func newAggInput(c *aggCall, alone bool) *aggInput {
 	in := &aggInput{call: c, args: make([]Value, len(c.args), len(c.args)+len(c.order)), info: builtins.Call{Types: typesOf(c.args)}, alone: alone}
 	if len(c.args) == 1 && c.strict && c.filter == nil && !c.distinct && c.order == nil {
+		in.only = c.args[0]
 		in.column, _ = c.args[0].(*column)
 	}
 	return in
 }
 
-func (in *aggInput) state() aggState { return aggState{aggInput: in, agg: in.call.make()} }
+func (in *aggInput) state() aggState {
+	if in.alone {
+		in.seen = keyTable{}
+	}
+	in.states++
+	return aggState{aggInput: in, agg: in.call.make(), number: in.states}
+}
 
 // evalArgs evaluates the arguments for the frame's row; ok is false if the row does not count.
 func (s *aggState) evalArgs(f *frame) (ok bool, err error) {
@@ -69,10 +80,12 @@ func (s *aggState) remove(f *frame) error {
 
 // add feeds the frame's row to the aggregate.
 func (s *aggState) add(f *frame, b *memory.Budget) error {
-	if s.column != nil {
-		if s.args[0] = f.row[s.column.index]; s.args[0].IsNull() {
-			return nil
+	if s.only != nil {
+		v, err := s.only.eval(f)
+		if err != nil || v.IsNull() {
+			return err
 		}
+		s.args[0] = v
 	} else if ok, err := s.evalArgs(f); !ok || err != nil {
 		return err
 	}
@@ -106,26 +119,24 @@ func (s *aggState) addColumn(f *frame, b *memory.Budget, rows [][]Value) error {
 // fresh says whether the arguments have not been seen before. Without room to remember them, that is
 // found out later.
 func (s *aggState) fresh(f *frame, b *memory.Budget) (bool, error) {
-	s.key = s.key[:0]
+	s.key = binary.LittleEndian.AppendUint32(s.key[:0], s.number)
 	for i, v := range s.args {
 		s.key = datum.AppendKey(s.key, s.info.Types[i], v)
 	}
-	if _, ok := s.seen[string(s.key)]; ok {
+	known, hash := s.seen.find(s.key)
+	if known >= 0 {
 		return false, nil
 	}
 	if s.later != nil {
 		return false, s.postpone(f, b)
 	}
-	if !b.Fits(int64(len(s.key)) + 64) {
+	if !b.Fits(int64(len(s.key)) + keySize) {
 		if !s.alone || f.run.env.Temp == nil {
 			return false, b.Refusal()
 		}
 		return false, s.postpone(f, b)
 	}
-	if s.seen == nil {
-		s.seen = map[string]struct{}{}
-	}
-	s.seen[string(s.key)] = struct{}{}
+	s.seen.add(s.key, hash)
 	return true, nil
 }
 

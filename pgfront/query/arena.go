@@ -41,3 +41,19 @@ func (a *rowArena) bytes(b []byte) []byte {
 	a.text = append(a.text, b...)
 	return a.text[at:len(a.text):len(a.text)]
 }
+
+// slab hands out zero values from pieces of memory that grow, so that many cost few allocations.
+type slab[T any] struct {
+	free []T
+	size int // of the last piece
+}
+
+func (s *slab[T]) take(n int) []T {
+	if len(s.free) < n {
+		s.size = max(min(2*s.size, 256), n)
+		s.free = make([]T, s.size)
+	}
+	taken := s.free[:n:n]
+	s.free = s.free[n:]
+	return taken
+}

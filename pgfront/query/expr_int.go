@@ -19,6 +19,9 @@ const (
 	intQuotient
 	intSum // of a bigint and another number, as intDifference is
 	intDifference
+	int4Sum // whose result is an integer, as for the next two
+	int4Difference
+	int4Product
 )
 
 var intOps = map[string]intOp{
@@ -26,10 +29,15 @@ var intOps = map[string]intOp{
 	"%": intRemainder, "/": intQuotient, "+": intSum, "-": intDifference,
 }
 
+var int4Ops = map[string]intOp{"+": int4Sum, "-": int4Difference, "*": int4Product}
+
 // intOpOf returns the intOp that an operator is over operands of these types.
 func intOpOf(name string, left, right OID) intOp {
 	op := intOps[name]
+	narrow := func(t OID) bool { return t == datum.Int2OID || t == datum.Int4OID }
 	switch {
+	case int4Ops[name] != noIntOp && narrow(left) && narrow(right) && (left == datum.Int4OID || right == datum.Int4OID):
+		return int4Ops[name]
 	case op >= intSum && left != datum.Int8OID && right != datum.Int8OID: // the result has to fit into a smaller type
 		return noIntOp
 	case datum.IsInteger(left) && datum.IsInteger(right), op < intRemainder && left == right && datum.IsMoment(left):
@@ -68,6 +76,12 @@ func (op intOp) apply(a, b int64) (v Value, ok bool) {
 		if b > 0 {
 			return datum.Int(a / b), true
 		}
+	case int4Sum:
+		return maybeInt4(a + b)
+	case int4Difference:
+		return maybeInt4(a - b)
+	case int4Product:
+		return maybeInt4(a * b)
 	case intSum:
 		if sum := a + b; (sum > a) == (b > 0) {
 			return datum.Int(sum), true
@@ -79,3 +93,5 @@ func (op intOp) apply(a, b int64) (v Value, ok bool) {
 	}
 	return Value{}, false
 }
+
+func maybeInt4(n int64) (v Value, ok bool) { return datum.Int(n), n == int64(int32(n)) }

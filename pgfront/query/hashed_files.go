@@ -37,11 +37,11 @@ func (h *hashedFiles) add(key []byte, row []Value) error {
 type hashedPart struct {
 	file  *tempfile.RowFile
 	depth int
-	set   []int // of an aggregation's keys
+	set   int // of an aggregation's grouping sets
 }
 
 // parts lists the files; a nil hashedFiles has none.
-func (h *hashedFiles) parts(set []int) (list []hashedPart) {
+func (h *hashedFiles) parts(set int) (list []hashedPart) {
 	if h == nil {
 		return nil
 	}

@@ -1,7 +1,6 @@
 package query
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -57,30 +56,16 @@ func (n *aggNode) explain(x *explainer) *ExplainNode {
 	return out
 }
 
-// What a group takes beside its row, and each of its aggregates: estimates.
-const (
-	groupSize = 96
-	stateSize = 128
-	// manyGroups is for how many groups a table is made at once.
-	manyGroups = 4096
-)
-
-// group is one group of one grouping set.
-type group struct {
-	row  []Value // of the output
-	aggs []aggState
-}
-
 func (n *aggNode) open(r *run, outer *frame) (Rows, error) {
 	f := frame{outer: outer, run: r}
 	in, err := n.input.open(r, outer)
 	if err != nil {
 		return nil, err
 	}
-	w := newGroupWork(n, &f, n.sets)
+	w := newGroupWork(n, &f, 0, len(n.sets))
 	if err := w.collect(in); err != nil {
 		if w.budget.Refused && n.grouped && r.env.Temp != nil {
-			return &sortedGroups{node: n, f: f, aggs: n.aggInputs(true)}, nil
+			return &sortedGroups{groupLayout: newGroupLayout(n, true), f: f}, nil
 		}
 		return nil, err
 	}
@@ -103,15 +88,15 @@ func (it *hashedGroups) Next(context.Context) bool {
 	}
 	g := it.work.groups[0]
 	it.work.groups = it.work.groups[1:]
-	it.row, it.err = g.row, it.work.node.finish(g, it.work.f)
+	it.row, it.err = it.work.finish(g, it.work.f)
 	return it.err == nil
 }
 
 // turn makes groups of the rows in the next file.
 func (it *hashedGroups) turn() error {
 	part := it.todo[0]
-	w := newGroupWork(it.work.node, it.work.f, [][]int{part.set})
-	w.depth, w.index[0] = part.depth, make(map[string]*group, min(part.file.Count, manyGroups))
+	w := newGroupWork(it.work.node, it.work.f, part.set, 1)
+	w.depth = part.depth
 	if err := w.collect(part.file.LastRows()); err != nil {
 		return err
 	}
@@ -124,14 +109,16 @@ func (it *hashedGroups) Close() error {
 	return nil
 }
 
-func newGroupWork(n *aggNode, f *frame, sets [][]int) *groupWork {
-	w := &groupWork{node: n, f: f, sets: sets, budget: f.run.NewBudget("aggregate").At(n), aggs: n.aggInputs(!n.grouped), keys: make([]Value, len(n.keys))}
+// newGroupWork returns the work for count of the node's grouping sets.
+func newGroupWork(n *aggNode, f *frame, first, count int) *groupWork {
+	w := &groupWork{groupLayout: newGroupLayout(n, !n.grouped), f: f, sets: make([]setGroups, count), keys: make([]Value, len(n.keys))}
+	w.budget = f.run.NewBudget("aggregate").At(n)
 	w.budget.Grows = !n.grouped
-	w.index, w.last, w.later = make([]map[string]*group, len(sets)), make([]lastGroup, len(sets)), make([]*hashedFiles, len(sets))
-	for i, set := range sets {
-		w.index[i] = map[string]*group{}
-		if len(set) == 0 {
-			w.group(i, nil)
+	for i := range w.sets {
+		s := &w.sets[i]
+		s.number, s.keys = first+i, n.sets[first+i]
+		if len(s.keys) == 0 {
+			w.begin(s)
 		}
 	}
 	return w
@@ -202,48 +189,33 @@ func (w *groupWork) count(rows [][]Value) error {
 
 // parts are the rows that have no group yet.
 func (w *groupWork) parts() (list []hashedPart) {
-	for i, set := range w.sets {
-		list = append(list, w.later[i].parts(set)...)
+	for _, s := range w.sets {
+		list = append(list, s.later.parts(s.number)...)
 	}
 	return list
 }
 
-// finish puts the aggregates into the group's row.
-func (n *aggNode) finish(g *group, f *frame) error {
-	f.row = g.row // what direct arguments may read
-	for i := range g.aggs {
-		v, err := g.aggs[i].finish(f)
-		if err != nil {
-			return err
-		}
-		g.row[n.width+i] = v
-	}
-	return nil
-}
-
 // groupWork makes groups of rows, as long as there is room for more of them. Rows of other groups come later.
 type groupWork struct {
-	node   *aggNode
+	groupLayout
 	f      *frame
-	sets   [][]int
+	sets   []setGroups
 	budget memory.Budget
 	full   bool
-	aggs   []*aggInput
-	index  []map[string]*group // by key, for each set
-	groups []*group
-	last   []lastGroup       // of each set
+	groups []*group          // of all sets
 	recent [61]numberedGroup // a prime, so that all bytes of a key count
 	keys   []Value
 	buf    []byte
-	later  []*hashedFiles // of each set: rows with their keys behind them
-	depth  int            // greater than 0: the input is such rows
-	row    []Value
+	depth  int // greater than 0: the input is rows that were postponed
 }
 
-// lastGroup is the group of the last row: the next one is often of the same.
-type lastGroup struct {
-	key   []byte
-	group *group
+// setGroups are the groups of one grouping set.
+type setGroups struct {
+	number int   // among the node's sets
+	keys   []int // among the node's keys
+	index  keyTable
+	groups []*group     // by their numbers in index
+	later  *hashedFiles // packed rows
 }
 
 // add puts the frame's row into its group of each set.
@@ -254,13 +226,10 @@ func (w *groupWork) add() error {
 	if err := w.makeKeys(); err != nil {
 		return err
 	}
-	for i, set := range w.sets {
-		g := w.last[i].group
-		if g == nil || len(set) > 0 {
-			var err error
-			if g, err = w.groupOf(i); err != nil {
-				return err
-			}
+	for i := range w.sets {
+		g, err := w.groupOf(&w.sets[i])
+		if err != nil {
+			return err
 		}
 		if g == nil {
 			continue
@@ -278,14 +247,7 @@ func (w *groupWork) makeKeys() error {
 	if w.depth == 0 {
 		return evalAll(w.node.keys, w.f, w.keys)
 	}
-	width := len(w.f.row) - len(w.keys)
-	copy(w.keys, w.f.row[width:])
-	w.f.row = w.f.row[:width]
-	for i, k := range w.node.keys {
-		if c, ok := k.(*column); ok {
-			w.keys[i] = w.f.row[c.index]
-		}
-	}
+	w.f.row = w.packer().unpack(w.f.row, w.keys)
 	return nil
 }
 
@@ -320,7 +282,7 @@ func keyNumber(v Value) (n int64, ok bool) {
 }
 
 // groupOf is find with a cache for a single key that has a number, which saves encoding and hashing it.
-func (w *groupWork) groupOf(set int) (g *group, err error) {
+func (w *groupWork) groupOf(set *setGroups) (g *group, err error) {
 	if len(w.sets) != 1 || len(w.keys) != 1 {
 		return w.find(set)
 	}
@@ -337,43 +299,42 @@ func (w *groupWork) groupOf(set int) (g *group, err error) {
 }
 
 // find returns the group of a set for the row's keys; nil if its rows come later.
-func (w *groupWork) find(set int) (*group, error) {
-	w.buf = w.node.appendKey(w.buf[:0], w.sets[set], w.keys)
-	last := &w.last[set]
-	if last.group != nil && bytes.Equal(last.key, w.buf) {
-		return last.group, nil
+func (w *groupWork) find(s *setGroups) (*group, error) {
+	if len(s.keys) == 0 {
+		return s.groups[0], nil
 	}
-	g := w.index[set][string(w.buf)]
-	if g == nil && w.full {
-		return nil, w.postpone(set)
+	w.buf = w.node.appendKey(w.buf[:0], s.keys, w.keys)
+	number, hash := s.index.find(w.buf)
+	if number >= 0 {
+		return s.groups[number], nil
 	}
-	if g == nil {
-		n := w.node
-		g = w.group(set, w.buf)
-		n.fill(g, w.sets[set], w.f.row, w.keys)
-		if !w.budget.Fits(datum.RowSize(g.row) + int64(len(w.buf)) + groupSize + stateSize*int64(len(n.calls))) {
-			if w.f.run.env.Temp == nil || n.grows() {
-				return nil, w.budget.Refusal()
-			}
-			w.full = true
+	if w.full {
+		return nil, w.postpone(s)
+	}
+	s.index.add(w.buf, hash)
+	g := w.begin(s)
+	if !w.budget.Fits(datum.RowSize(g.values) + int64(len(w.buf)) + groupSize + stateSize*int64(len(g.aggs))) {
+		if w.f.run.env.Temp == nil || w.node.grows() {
+			return nil, w.budget.Refusal()
 		}
+		w.full = true
 	}
-	last.key, last.group = append(last.key[:0], w.buf...), g
 	return g, nil
 }
 
+// begin adds a group for the row's keys.
+func (w *groupWork) begin(s *setGroups) *group {
+	g := w.newGroup(s.number, w.f.row, w.keys)
+	s.groups, w.groups = append(s.groups, g), append(w.groups, g)
+	return g
+}
+
 // postpone puts the row into the file of its key.
-func (w *groupWork) postpone(set int) error {
-	if w.later[set] == nil {
-		w.later[set] = &hashedFiles{run: w.f.run, depth: w.depth, spilled: w.node.spilled}
+func (w *groupWork) postpone(s *setGroups) error {
+	if s.later == nil {
+		s.later = &hashedFiles{run: w.f.run, depth: w.depth, spilled: w.node.spilled}
 	}
-	w.row = append(append(w.row[:0], w.f.row...), w.keys...)
-	for i, k := range w.node.keys {
-		if _, ok := k.(*column); ok {
-			w.row[len(w.f.row)+i] = Value{} // it is in the row
-		}
-	}
-	return w.later[set].add(w.buf, w.row)
+	return s.later.add(w.buf, w.packer().pack(w.f.row, w.keys))
 }
 
 // grows tells whether a group takes more memory with each of its rows. Then the groups are made one after the other
@@ -382,54 +343,4 @@ func (n *aggNode) grows() bool {
 	return slices.ContainsFunc(n.calls, func(c *aggCall) bool {
 		return builtins.Collects(c.make()) || c.distinct || c.order != nil
 	})
-}
-
-func (w *groupWork) group(set int, key []byte) *group {
-	g := w.node.newGroup(w.sets[set], w.aggs)
-	w.index[set][string(key)] = g
-	w.groups = append(w.groups, g)
-	return g
-}
-
-// aggInputs are shared by all groups. If one is alone, there is no other at the same time.
-func (n *aggNode) aggInputs(alone bool) []*aggInput {
-	list := make([]*aggInput, len(n.calls))
-	for i, c := range n.calls {
-		list[i] = newAggInput(c, alone)
-	}
-	return list
-}
-
-// newGroup makes a group without rows.
-func (n *aggNode) newGroup(set []int, aggs []*aggInput) *group {
-	first := n.width + len(n.calls) + len(n.keys)
-	g := &group{row: make([]Value, first+len(n.groupings)), aggs: make([]aggState, len(aggs))}
-	for i, keys := range n.groupings {
-		g.row[first+i] = groupingValue(keys, set)
-	}
-	for i, in := range aggs {
-		g.aggs[i] = in.state()
-	}
-	return g
-}
-
-// fill keeps what later expressions may read of the group's first row.
-func (n *aggNode) fill(g *group, set []int, row, keys []Value) {
-	for i, keep := range n.keep {
-		if keep {
-			g.row[i] = row[i].Clone()
-		}
-	}
-	for k := range n.keys {
-		c, isColumn := n.keys[k].(*column)
-		switch {
-		case !slices.Contains(set, k) && isColumn:
-			g.row[c.index] = Value{} // not a key of this grouping set
-		case !slices.Contains(set, k):
-		case isColumn && !g.row[c.index].IsNull():
-			g.row[n.width+len(n.calls)+k] = g.row[c.index]
-		default:
-			g.row[n.width+len(n.calls)+k] = keys[k].Clone()
-		}
-	}
 }

@@ -65,7 +65,7 @@ func (it *distinctRows) Next(ctx context.Context) bool {
 			if it.Rows.Err() != nil {
 				return false
 			}
-			if it.todo = append(it.later.parts(nil), it.todo...); len(it.todo) == 0 {
+			if it.todo = append(it.later.parts(0), it.todo...); len(it.todo) == 0 {
 				return false
 			}
 			it.err = it.turn()
@@ -138,6 +138,6 @@ func (it *distinctRows) makeKey() error {
 func (it *distinctRows) Err() error { return cmp.Or(it.err, it.Rows.Err()) }
 
 func (it *distinctRows) Close() error {
-	dropParts(append(it.later.parts(nil), it.todo...))
+	dropParts(append(it.later.parts(0), it.todo...))
 	return it.Rows.Close()
 }

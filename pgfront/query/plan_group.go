@@ -9,12 +9,13 @@ import (
 // each row. The input is read again and sorted by the keys, so that only one group at a time is in memory.
 type sortedGroups struct {
 	base
-	node *aggNode
+	groupLayout
 	f    frame
-	aggs []*aggInput
-	next int    // of the node's sets
-	set  []int  // the present one
-	in   Rows   // its rows, each with its keys behind it; nil between two sets
+	next int     // of the node's sets
+	set  []int   // the present one
+	all  *buffer // the packed rows, if there are several sets: a volatile input would give each of them other rows
+	in   Rows    // the packed rows in the order of the set; nil between two sets
+	keys []Value
 	more bool   // in is on a row that belongs to the next group
 	last []byte // the key of the present group
 	key  []byte
@@ -45,65 +46,88 @@ func (it *sortedGroups) Next(ctx context.Context) bool {
 	return false
 }
 
-// sort reads the input, and sorts it by the keys of the present set.
-func (it *sortedGroups) sort() error {
+// sort sorts the input by the keys of the present set.
+func (it *sortedGroups) sort() (err error) {
 	n, r := it.node, it.f.run
-	in, err := n.input.open(r, it.f.outer)
+	b := r.NewBudget("aggregate").At(n)
+	s := rowSorter{run: r, kept: &b, spilled: n.spilled}
+	for _, k := range it.set {
+		s.by, s.at = append(s.by, sortKey{e: n.keys[k]}), append(s.at, it.packer().keys[k])
+	}
+	if len(n.sets) == 1 {
+		err = it.read(s.add)
+	} else {
+		err = it.readKept(s.add)
+	}
+	if err == nil {
+		it.in, err = s.finish()
+	}
+	return err
+}
+
+// read passes the packed rows of the input to add.
+func (it *sortedGroups) read(add func([]Value) error) error {
+	r := it.f.run
+	in, err := it.node.input.open(r, it.f.outer)
 	if err != nil {
 		return err
 	}
-	b, row := r.NewBudget("aggregate").At(n), []Value(nil)
-	s := rowSorter{run: r, kept: &b, spilled: n.spilled}
-	for in.Next(r.Ctx) {
+	it.keys = make([]Value, len(it.node.keys))
+	for err == nil && in.Next(r.Ctx) {
 		it.f.row = in.Row()
-		width := len(it.f.row)
-		if row == nil {
-			row = make([]Value, width+len(n.keys))
-			for _, k := range it.set {
-				s.by, s.at = append(s.by, sortKey{e: n.keys[k]}), append(s.at, width+k)
-			}
-		}
-		copy(row, it.f.row)
-		if err := cmp.Or(r.Tick(), evalAll(n.keys, &it.f, row[width:]), s.add(row)); err != nil {
-			return err
+		if err = atEntry(evalAll(it.node.keys, &it.f, it.keys), in, it.f.row); err == nil {
+			err = cmp.Or(r.Tick(), add(it.packer().pack(it.f.row, it.keys)))
 		}
 	}
-	if err := cmp.Or(in.Err(), in.Close()); err != nil {
-		return err
+	return cmp.Or(err, in.Err(), in.Close())
+}
+
+// readKept is like read, but passes the same rows each time.
+func (it *sortedGroups) readKept(add func([]Value) error) (err error) {
+	r := it.f.run
+	if it.all == nil {
+		it.all = r.buffer("grouping sets", it.node, it.node.spilled)
+		err = it.read(it.all.add)
 	}
-	it.in, err = s.finish()
-	return err
+	rows := it.all.rows()
+	for err == nil && rows.Next(r.Ctx) {
+		err = cmp.Or(r.Tick(), add(rows.Row()))
+	}
+	return cmp.Or(err, rows.Err())
 }
 
 // group makes the row of the next group.
 func (it *sortedGroups) group(ctx context.Context) bool {
-	n := it.node
-	g, b := n.newGroup(it.set, it.aggs), it.f.run.NewGrowingBudget("aggregate").At(n)
-	for first := true; it.more; it.more = it.in.Next(ctx) {
-		row := it.in.Row()
-		width := len(row) - len(n.keys)
-		it.key = n.appendKey(it.key[:0], it.set, row[width:])
-		if first {
-			n.fill(g, it.set, row[:width], row[width:])
-			it.last, it.key, first = it.key, it.last, false
-		} else if string(it.key) != string(it.last) {
+	if it.more {
+		it.last = it.unpack(it.last)
+	}
+	g, b := it.newGroup(it.next-1, it.f.row, it.keys), it.f.run.NewGrowingBudget("aggregate").At(it.node)
+	for ; it.more; it.more = it.in.Next(ctx) {
+		if it.key = it.unpack(it.key); string(it.key) != string(it.last) {
 			break
 		}
-		it.f.row = row[:width]
 		for i := range g.aggs {
 			if err := cmp.Or(it.f.run.Tick(), g.aggs[i].add(&it.f, &b)); err != nil {
 				return it.fail(err)
 			}
 		}
 	}
-	if err := cmp.Or(it.in.Err(), n.finish(g, &it.f)); err != nil {
-		return it.fail(err)
+	if it.err = it.in.Err(); it.err == nil {
+		it.row, it.err = it.finish(g, &it.f)
 	}
-	it.row = g.row
-	return true
+	return it.err == nil
+}
+
+// unpack puts the current row into the frame, and returns its hash key in buf.
+func (it *sortedGroups) unpack(buf []byte) []byte {
+	it.f.row = it.packer().unpack(it.in.Row(), it.keys)
+	return it.node.appendKey(buf[:0], it.set, it.keys)
 }
 
 func (it *sortedGroups) Close() error {
+	if it.all != nil {
+		it.all.clear()
+	}
 	if it.in == nil {
 		return nil
 	}

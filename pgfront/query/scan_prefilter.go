@@ -2,6 +2,7 @@ package query
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -45,6 +46,9 @@ func prefilterOf(e expr, f *frame) (p relation.Prefilter, ok bool) {
 	if col, text := excerptOf(c, value); col != nil {
 		return relation.Prefilter{Column: col.index, Kind: relation.PrefilterExcerpt, Text: text}, true
 	}
+	if col, test := textTestOf(c, value.Str()); test != nil {
+		return relation.Prefilter{Column: col.index, Kind: relation.PrefilterTest, Test: test}, true
+	}
 	if p.Op, ok = prefilterComparisons[c.ints]; !ok {
 		return p, false
 	}
@@ -64,6 +68,25 @@ func prefilterOf(e expr, f *frame) (p relation.Prefilter, ok bool) {
 		return p, ofPair(&p, left, f)
 	}
 	return p, false
+}
+
+// textTestOf reads column <> text and column LIKE text. It returns a test that each matching value passes, or nil.
+func textTestOf(c *call2, text string) (*column, func(Value) bool) {
+	col := bareColumn(c.left)
+	switch {
+	case col == nil || c.left.typ() != datum.TextOID || c.right.typ() != datum.TextOID:
+	case c.name == "<>":
+		return col, func(v Value) bool { return !v.IsNull() && v.Str() != text }
+	case c.name == "~~" && len(text) < 256 && !strings.Contains(text, `\`): // an escape at the end is an error
+		longest := ""
+		for part := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '%' || r == '_' }) {
+			if len(part) > len(longest) {
+				longest = part
+			}
+		}
+		return col, func(v Value) bool { return !v.IsNull() && strings.Contains(v.Str(), longest) }
+	}
+	return nil, nil
 }
 
 // excerptOf reads doc @> value and doc ->> key = value. It returns the column of the document, and a text without which

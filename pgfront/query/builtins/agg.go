@@ -77,6 +77,10 @@ func (a *intSum) total() *apd.Decimal {
 		high, _ = bits.Sub64(0, high, borrow)
 	}
 	d := &apd.Decimal{Negative: neg}
+	if high == 0 {
+		d.Coeff.SetUint64(low)
+		return d
+	}
 	d.Coeff.SetUint64(high)
 	d.Coeff.Lsh(&d.Coeff, 64)
 	d.Coeff.Add(&d.Coeff, new(apd.BigInt).SetUint64(low))

@@ -29,7 +29,8 @@ func numericValue(d *apd.Decimal, err error) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	if d.Form == apd.Finite && d.NumDigits()+int64(d.Exponent) > 131072 {
+	small := d.Exponent <= 0 && d.Coeff.IsUint64()
+	if !small && d.Form == apd.Finite && d.NumDigits()+int64(d.Exponent) > 131072 {
 		return Value{}, pgerror.Newf(pgerrcode.NumericValueOutOfRange, "value overflows numeric format")
 	}
 	return datum.Numeric(d), nil

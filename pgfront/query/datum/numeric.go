@@ -138,6 +138,9 @@ func appendNumeric(buf []byte, d *apd.Decimal) []byte {
 	if d.Negative {
 		buf = append(buf, '-')
 	}
+	if d.Exponent == 0 && d.Coeff.IsUint64() {
+		return strconv.AppendUint(buf, d.Coeff.Uint64(), 10)
+	}
 	if d.Exponent >= 0 {
 		buf = d.Coeff.Append(buf, 10)
 		for range d.Exponent {

@@ -21,6 +21,9 @@ func isNaN(d *apd.Decimal) bool { return d.Form == apd.NaN || d.Form == apd.NaNS
 
 // AddNumeric returns a+b.
 func AddNumeric(a, b *apd.Decimal) *apd.Decimal {
+	if sum, ok := addSmall(a, b, false); ok {
+		return sum
+	}
 	switch {
 	case isNaN(a) || isNaN(b):
 		return nan()
@@ -46,7 +49,12 @@ func NegNumeric(a *apd.Decimal) *apd.Decimal {
 }
 
 // SubNumeric returns a-b.
-func SubNumeric(a, b *apd.Decimal) *apd.Decimal { return AddNumeric(a, NegNumeric(b)) }
+func SubNumeric(a, b *apd.Decimal) *apd.Decimal {
+	if difference, ok := addSmall(a, b, true); ok {
+		return difference
+	}
+	return AddNumeric(a, NegNumeric(b))
+}
 
 // MulNumeric returns a*b.
 func MulNumeric(a, b *apd.Decimal) *apd.Decimal {
@@ -100,6 +108,9 @@ func specialDiv(a, b *apd.Decimal) (*apd.Decimal, error, bool) {
 }
 
 func quotient(a, b *apd.Decimal, scale int, round bool) *apd.Decimal {
+	if out, ok := quotientSmall(a, b, scale, round); ok {
+		return out
+	}
 	num := new(apd.BigInt).Set(&a.Coeff)
 	den := new(apd.BigInt).Set(&b.Coeff)
 	// a/b = (ca/cb) * 10^(sb-sa); wanted: that times 10^scale, as an integer.
@@ -134,6 +145,10 @@ func divScale(a, b *apd.Decimal) int {
 func leading(d *apd.Decimal) (weight, digit int) {
 	if d.IsZero() {
 		return 0, 0
+	}
+	var buf [5]uint16
+	if digits, weight, ok := smallBaseDigits(&buf, d); ok {
+		return weight, int(digits[0])
 	}
 	s := d.Coeff.String()
 	power := len(s) - 1 + int(d.Exponent) // of the first decimal digit

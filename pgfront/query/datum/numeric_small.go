@@ -57,6 +57,56 @@ func CompareSmall(a, b *apd.Decimal) (order int, ok bool) {
 	return cmp.Compare(x, y), okX && okY
 }
 
+// addSmall returns a+b, or with subtract a-b.
+func addSmall(a, b *apd.Decimal, subtract bool) (sum *apd.Decimal, ok bool) {
+	scale := max(Scale(a), Scale(b))
+	x, okX := scaledSmall(a, scale)
+	y, okY := scaledSmall(b, scale)
+	if !okX || !okY {
+		return nil, false
+	}
+	if subtract {
+		y = -y
+	}
+	sum = &apd.Decimal{Negative: x+y < 0, Exponent: int32(-scale)}
+	sum.Coeff.SetUint64(uint64(max(x+y, -x-y)))
+	return sum, true
+}
+
+// scaledSmall returns d as a whole number with scale digits after its point. d has no more than these.
+func scaledSmall(d *apd.Decimal, scale int) (_ int64, ok bool) {
+	n, small := smallCoeff(d)
+	n, ok = shiftSmall(n, scale-Scale(d))
+	ok = ok && small && n < smallPowers[smallDigits]
+	if d.Negative {
+		return -int64(n), ok
+	}
+	return int64(n), ok
+}
+
+// quotientSmall is quotient for a result whose digits fit into 64 bits.
+func quotientSmall(a, b *apd.Decimal, scale int, round bool) (_ *apd.Decimal, ok bool) {
+	x, okX := smallCoeff(a)
+	y, okY := smallCoeff(b)
+	zeros := Scale(b) - Scale(a) + scale
+	x, ok = shiftSmall(x, max(zeros-smallDigits, 0))
+	if !ok || !okX || !okY || zeros < 0 {
+		return nil, false
+	}
+	high, low := bits.Mul64(x, smallPowers[min(zeros, smallDigits)])
+	if high >= y {
+		return nil, false
+	}
+	n, rest := bits.Div64(high, low, y)
+	carry := uint64(0)
+	if round && 2*rest >= y {
+		n, carry = bits.Add64(n, 1, 0)
+	}
+	out := &apd.Decimal{Negative: a.Negative != b.Negative && n != 0, Exponent: int32(-scale)}
+	out.Coeff.SetUint64(n)
+	return out, carry == 0
+}
+
 // setSmallNumeric reads digits with an optional minus and point into d.
 func setSmallNumeric(d *apd.Decimal, s string) bool {
 	n, digits, point := uint64(0), 0, len(s)-1

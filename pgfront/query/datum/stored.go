@@ -148,6 +148,8 @@ func (r *StoredReader) ReadColumn(t OID, fields [][]byte, rows [][]Value, column
 			*v = Int(int64(int32(be.Uint32(data))))
 		case t == Int8OID && len(data) == 8:
 			*v = Int(int64(be.Uint64(data)))
+		case t == Int2OID && len(data) == 2:
+			*v = Int(int64(int16(be.Uint16(data))))
 		case t == TimestamptzOID && len(data) == 8:
 			*v = Micros(int64(be.Uint64(data)))
 		case t == TextOID:

@@ -71,7 +71,7 @@ select current_setting('nosuch')
 select set_config('application_name', 'x', false)
 select txid_current() > 0 -- refused
 select nextval('x') -- refused
-select * from s tablesample system (10) -- refused
+select * from s tablesample system (100)
 select * from s for share -- refused
 select 1 into x -- refused
 select lower(x) from (values ('ÄÖ'), (E'\u0130')) v(x)

@@ -105,6 +105,10 @@ func (w *worker) try(ctx context.Context, n int64, statement *node) error {
 		w.mutant(n, statement, d)
 		return nil
 	}
+	if w.panel != nil && d.ours.code == "57014" { // each attempt to shrink it would take as long
+		w.found.add(w.listed, n, statement, d)
+		return nil
+	}
 	small, err := w.shrink(ctx, statement, d)
 	if err != nil {
 		return err

@@ -114,7 +114,7 @@ func (p *panel) openReleased(ctx context.Context, c *campaign, program string) e
 	if err != nil {
 		return err
 	}
-	if p.released, err = p.dial(ctx, dsn, ""); err != nil {
+	if p.released, err = p.dial(ctx, dsn, "set statement_timeout = '200ms'"); err != nil {
 		return err
 	}
 	theirs, err := readFixture(ctx, p.released)
@@ -140,7 +140,7 @@ func (p *panel) startNode(ctx context.Context, program string, seed uint64) (dsn
 }
 
 func (p *panel) dial(ctx context.Context, dsn, set string) (*postgres, error) {
-	session, err := dial(ctx, dsn, "set application_name = '0'; set client_min_messages = warning; set statement_timeout = '30s'", set)
+	session, err := dial(ctx, dsn, "set application_name = '0'; set client_min_messages = warning; set statement_timeout = '5s'", set)
 	if err == nil {
 		p.closers = append(p.closers, func() error { return session.conn.Close(ctx) })
 	}

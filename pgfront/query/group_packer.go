@@ -5,7 +5,7 @@ import "slices"
 // groupPacker narrows the rows that an aggregation puts aside to the columns that it reads, followed by the keys that are
 // not columns. A stream's rows have a place for each of its columns, of which there may be hundreds.
 type groupPacker struct {
-	columns      []int // of the input
+	input        rowLayout
 	keys         []int // where each key is in a packed row
 	narrow, wide []Value
 }
@@ -14,11 +14,11 @@ func (l *groupLayout) packer() *groupPacker {
 	if l.packed != nil {
 		return l.packed
 	}
-	p := &groupPacker{columns: l.node.inputColumns(), wide: make([]Value, l.node.width)}
-	width := len(p.columns)
+	p := &groupPacker{input: columnsBelow(l.node, nil).layout(l.node.width), wide: make([]Value, l.node.width)}
+	width := len(p.input.columns)
 	for _, key := range l.node.keys {
 		if c, ok := key.(*column); ok {
-			p.keys = append(p.keys, slices.Index(p.columns, c.index))
+			p.keys = append(p.keys, slices.Index(p.input.columns, c.index))
 		} else {
 			p.keys = append(p.keys, width)
 			width++
@@ -28,41 +28,9 @@ func (l *groupLayout) packer() *groupPacker {
 	return p
 }
 
-// inputColumns lists the columns that groups keep or aggregates read. A correlated subquery may read any.
-func (n *aggNode) inputColumns() (columns []int) {
-	exprs := slices.Clone(n.keys)
-	for _, c := range n.calls {
-		exprs = append(append(exprs, c.filter), c.args...)
-		for _, k := range c.order {
-			exprs = append(exprs, k.e)
-		}
-	}
-	read := slices.Clone(n.keep)
-	for _, e := range exprs {
-		walk(e, func(e expr) bool {
-			switch e := e.(type) {
-			case *column:
-				read[e.index] = true
-			case *computed:
-				read[*e.slot] = true
-			}
-			return true
-		})
-	}
-	all := slices.ContainsFunc(exprs, correlates)
-	for i := range n.width {
-		if all || read[i] {
-			columns = append(columns, i)
-		}
-	}
-	return columns
-}
-
 // pack returns a row that is valid until the next call.
 func (p *groupPacker) pack(row, keys []Value) []Value {
-	for i, column := range p.columns {
-		p.narrow[i] = row[column]
-	}
+	p.input.pack(p.narrow[:0], row)
 	for k, i := range p.keys {
 		p.narrow[i] = keys[k]
 	}
@@ -71,11 +39,8 @@ func (p *groupPacker) pack(row, keys []Value) []Value {
 
 // unpack is the inverse of pack. It stores the keys in keys.
 func (p *groupPacker) unpack(packed, keys []Value) []Value {
-	for i, column := range p.columns {
-		p.wide[column] = packed[i]
-	}
 	for k, i := range p.keys {
 		keys[k] = packed[i]
 	}
-	return p.wide
+	return p.input.unpack(p.wide, packed)
 }

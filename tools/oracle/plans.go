@@ -17,7 +17,7 @@ import (
 // variants are the settings under which a query must have the same answer.
 var variants = []struct{ name, set string }{
 	{"", ""},
-	{" without the planner's steps", "--set enable_simplify = off; set enable_narrowing = off; set enable_join_planning = off"},
+	{" without the planner's steps", "set enable_simplify = off; set enable_narrowing = off; set enable_join_planning = off"},
 	{" with a small work_mem", "set work_mem = '64kB'"},
 }
 
@@ -173,7 +173,8 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 			return d, nil
 		}
 	}
-	if d.ours = usual; p.released != nil {
+	d.ours = usual
+	if p.released != nil && (usual.code != "" || usual.warnings != nil || strings.Contains(sql, "trimmed_")) {
 		if old, err := p.compareReleased(ctx, sql, d); err != nil || old.kind != same {
 			return old, err
 		}
@@ -199,15 +200,17 @@ func (p *panel) compareReleased(ctx context.Context, sql string, now difference)
 	}
 	wasWrong := old.code == "" && now.theirs.code == "" && (&difference{theirs: now.theirs, ours: old}).classify(false) != same
 	d := difference{theirs: old, ours: now.ours, released: true}
+	// Of several streams, a plan may need fewer than the former one did.
+	oneStream := strings.Count(sql, "trimmed_") == 1
 	switch {
 	case wasWrong:
 	case old.code == "" && d.ours.code != "":
 		d.kind = "begins to fail with " + d.ours.code
-	case old.isTrimmed() && d.ours.code == "":
+	case oneStream && old.isTrimmed() && d.ours.code == "":
 		d.kind = "no longer fails on trimmed entries"
 	case old.code == "" && len(d.ours.warnings) > 0 && len(old.warnings) == 0:
 		d.kind = "begins to warn"
-	case old.code == "" && len(d.ours.warnings) == 0 && len(old.warnings) > 0:
+	case oneStream && old.code == "" && len(d.ours.warnings) == 0 && len(old.warnings) > 0:
 		d.kind = "no longer warns"
 	}
 	return d, err

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"testing"
+
+	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
+)
+
+// TestTransactions_Slow fails if interleaved transactions get an answer that PostgreSQL could not give.
+func TestTransactions_Slow(t *testing.T) {
+	c, program := newTestCampaign(t, 60)
+	if err := c.transactions(t.Context(), program, t.Output()); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestPlans_Slow fails if a nested query has another answer than in PostgreSQL, under any of the planner's settings.
+func TestPlans_Slow(t *testing.T) {
+	c, program := newTestCampaign(t, 500)
+	found, err := c.plans(t.Context(), program, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found.unlisted() > 0 || found.agreed < c.count/2 {
+		found.print(t.Output(), true, false)
+		t.Fail()
+	}
+}
+
+func newTestCampaign(t *testing.T, count int) (*campaign, string) {
+	program := os.Getenv("WALLE_PROGRAM")
+	if program == "" {
+		t.Skip("set WALLE_PROGRAM")
+	}
+	o, err := sqltests.StartOracle(t.Context(), installed.Reference())
+	if errors.Is(err, installed.ErrNoServer) {
+		installed.Need(t, err)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { o.Close() })
+	return &campaign{dsn: o.DSN(), seed: 1, count: count, only: -1}, program
+}

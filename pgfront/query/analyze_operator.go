@@ -176,12 +176,15 @@ func (a *analyzer) nullIf(x *pg_query.A_Expr, s *scope) (expr, error) {
 	return shared.around(&nullIf{arg: equal.left, equal: equal}), nil
 }
 
-// between makes two comparisons, or four when it is symmetric. As in PostgreSQL, each evaluates the operand.
+// between makes two comparisons, or four when it is symmetric. As in PostgreSQL, each evaluates the operand, unless it
+// is large.
 func (a *analyzer) between(x *pg_query.A_Expr, s *scope) (expr, error) {
 	bounds := x.Rexpr.GetList().GetItems()
 	if len(bounds) != 2 {
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "BETWEEN needs two bounds")
 	}
+	var shared draws
+	var v expr
 	within := func(low, high *pg_query.Node, not bool) (expr, error) {
 		ops := [2]string{">=", "<="}
 		if not {
@@ -189,9 +192,14 @@ func (a *analyzer) between(x *pg_query.A_Expr, s *scope) (expr, error) {
 		}
 		var args []expr
 		for i, bound := range []*pg_query.Node{low, high} {
-			v, err := a.expr(x.Lexpr, s)
-			if err != nil {
-				return nil, err
+			if shared == nil {
+				var err error
+				if v, err = a.expr(x.Lexpr, s); err != nil {
+					return nil, err
+				}
+				if isLargeOperand(v) {
+					v = shared.share(v)
+				}
 			}
 			b, err := a.expr(bound, s)
 			if err != nil {
@@ -208,13 +216,13 @@ func (a *analyzer) between(x *pg_query.A_Expr, s *scope) (expr, error) {
 	not := x.Kind == pg_query.A_Expr_Kind_AEXPR_NOT_BETWEEN || x.Kind == pg_query.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM
 	there, err := within(bounds[0], bounds[1], not)
 	if err != nil || x.Kind == pg_query.A_Expr_Kind_AEXPR_BETWEEN || x.Kind == pg_query.A_Expr_Kind_AEXPR_NOT_BETWEEN {
-		return there, err
+		return shared.around(there), err
 	}
 	back, err := within(bounds[1], bounds[0], not)
 	if err != nil {
 		return nil, err
 	}
-	return &junction{or: !not, args: []expr{there, back}}, nil
+	return shared.around(&junction{or: !not, args: []expr{there, back}}), nil
 }
 
 // inList makes an array comparison of what is constant and has one type, and ORs (or ANDs)

@@ -1,30 +1,30 @@
 package query
 
+import "strconv"
+
 // Some forms compare one operand several times: CASE x WHEN …, NULLIF, IN and the comparison of rows. They are planned
-// with a copy of the operand in each comparison, so that the planner sees plain conditions. The copies of a volatile
-// operand must have one value, so they share a draw.
+// with a copy of the operand in each comparison, so that the planner sees plain conditions. Two kinds of operand are
+// shared instead: a volatile one must have one value, and a large one would multiply with each form around it.
 
-// draw is the value of a volatile operand during one evaluation of its form.
-type draw struct {
-	value Value
-	known bool
-}
+// maxCopied is the number of parts from which an operand is large.
+const maxCopied = 500
 
-// draws are those of one form.
+func isLargeOperand(e expr) bool { return countNodes(e, maxCopied) == maxCopied }
+
+// draws are the shared operands of one form.
 type draws []*draw
 
 // share returns an operand that may be copied within the form. A row stays a row, since it is compared field by field.
 func (d *draws) share(operand expr) expr {
 	return rewrite(operand, func(e expr) expr {
-		if !isVolatile(e) {
-			return e
-		}
 		if _, isRow := e.(*rowExpr); isRow {
 			return nil
 		}
-		shared := &sharedOperand{expr: e, draw: &draw{}}
-		*d = append(*d, shared.draw)
-		return shared
+		if !isLargeOperand(e) && !isVolatile(e) {
+			return e
+		}
+		*d = append(*d, &draw{number: len(*d) + 1, operand: e})
+		return (*d)[len(*d)-1]
 	})
 }
 
@@ -33,38 +33,52 @@ func (d draws) around(form expr) expr {
 	if len(d) == 0 {
 		return form
 	}
-	return &drawingForm{expr: form, draws: d}
-}
-
-// sharedOperand is evaluated by the first comparison that needs it.
-type sharedOperand struct {
-	expr
-	draw *draw
-}
-
-func (o *sharedOperand) inputs() []expr      { return []expr{o.expr} }
-func (o *sharedOperand) with(in []expr) expr { return &sharedOperand{expr: in[0], draw: o.draw} }
-
-func (o *sharedOperand) eval(f *frame) (_ Value, err error) {
-	if !o.draw.known {
-		o.draw.value, err = o.expr.eval(f)
-		o.draw.known = err == nil
+	out := &drawingForm{expr: form, draws: d}
+	for _, shared := range d {
+		out.operands = append(out.operands, shared.operand)
 	}
-	return o.draw.value, err
+	return out
 }
 
-// drawingForm makes the shared operands within it draw again for each evaluation.
+// draw stands for a shared operand. The first comparison that needs the operand evaluates it.
+type draw struct {
+	leaf
+	number  int
+	operand expr // as the form that is being evaluated has it
+	value   Value
+	known   bool
+}
+
+func (d *draw) typ() OID         { return d.operand.typ() }
+func (d *draw) String() string   { return "$operand" + strconv.Itoa(d.number) }
+func (d *draw) with([]expr) expr { return d }
+
+func (d *draw) eval(f *frame) (_ Value, err error) {
+	if !d.known {
+		d.value, err = d.operand.eval(f)
+		d.known = err == nil
+	}
+	return d.value, err
+}
+
+func isDraw(e expr) bool { _, is := e.(*draw); return is }
+
+// drawingForm is a form with its shared operands.
 type drawingForm struct {
 	expr
-	draws draws
+	draws    draws
+	operands []expr
 }
 
-func (d *drawingForm) inputs() []expr      { return []expr{d.expr} }
-func (d *drawingForm) with(in []expr) expr { return d.draws.around(in[0]) }
+func (d *drawingForm) String() string {
+	return "(" + d.expr.String() + " OF " + joinStrings(d.operands) + ")"
+}
+func (d *drawingForm) inputs() []expr      { return append([]expr{d.expr}, d.operands...) }
+func (d *drawingForm) with(in []expr) expr { return &drawingForm{in[0], d.draws, in[1:]} }
 
 func (d *drawingForm) eval(f *frame) (Value, error) {
-	for _, operand := range d.draws {
-		operand.known = false
+	for i, shared := range d.draws {
+		shared.operand, shared.known = d.operands[i], false
 	}
 	return d.expr.eval(f)
 }

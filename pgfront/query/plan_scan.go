@@ -143,7 +143,7 @@ func (n *scanNode) versionColumn() int {
 // isFixed says whether e has one value for all rows of a scan.
 func isFixed(e expr) bool {
 	_, _, reads := columnRange(e)
-	return !reads && !isVolatile(e) && !contains(e, func(e expr) bool { _, is := e.(*slot); return is })
+	return !reads && !isVolatile(e) && !contains(e, func(e expr) bool { return isSlot(e) || isDraw(e) })
 }
 
 // ranges evaluates the bounds: the spans of entry_id to read, and the span of appended_at. It is an error to ask for

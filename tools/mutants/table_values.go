@@ -8,7 +8,7 @@ func valueMutants() []mutant {
 		{name: "the reader of a correlated WITH query runs once", dir: "pgfront/query", file: "analyze_from.go",
 			rests: rests, test: scripts, old: "if c.recursive == nil && c.q.correlated {", new: "if false {"},
 		{name: "CASE draws its operand for each branch", dir: "pgfront/query", file: "expr_once.go",
-			rests: rests, test: scripts, old: "o.draw.known = err == nil", new: "o.draw.known = false"},
+			rests: rests, test: scripts, old: "d.known = err == nil", new: "d.known = false"},
 		{name: "a volatile WITH query keeps the rows of the first outer row", dir: "pgfront/query", file: "plan_with.go",
 			rests: rests, test: scripts, old: "c.volatile && c.varies()", new: "false"},
 		{name: "a sort draws its own OFFSET", dir: "pgfront/query", file: "analyze_select.go",

@@ -54,6 +54,11 @@ func (s nesting) part(word string) *node {
 		return s.fill(s.formOf("plain number", "subquery number"), "1")
 	case "condition":
 		return s.fill(s.formOf("plain condition", "subquery condition"), "true", "false")
+	case "drawn":
+		if s.depth == 0 || s.chance(30) {
+			return s.part("single draw")
+		}
+		return s.below().fill(s.oneOf("form with draws"))
 	case "where":
 		return s.fill(s.oneOf("filter"), "")
 	case "rows", "column", "value", "existence":

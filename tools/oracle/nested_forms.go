@@ -62,7 +62,10 @@ var forms = map[string][]string{
 		"{own}.{id}", "{own}.{id}", "{own}.x", "{any}.{id}", "{outer}", "({number} {+|-} {number})", "({own}.{id} % 3)",
 		"coalesce({own}.x, {number})", "case when {condition} then {number} end", "(60 {+|-|/} {own}.x)",
 	},
-	"subquery number": {"({value})", "({value})", "cardinality(array({column}))::int8"},
+	"subquery number": {
+		"({value})", "({value})", "cardinality(array({column}))::int8",
+		"(with p as ({column}), q(n) as (select count(*) from p) select {n from q|(select n from q)|a.n + b.n from q a, q b})",
+	},
 	"aggregate": {
 		"count(*)", "{min|max|count}({own}.{id})", "sum({own}.x + {number})::int8", "count(distinct {own}.{id})",
 		"count({own}.k) filter (where {condition})",
@@ -89,8 +92,10 @@ var forms = map[string][]string{
 
 	// tick counts its calls within the statement, so one call more or less changes all later values.
 	"tick": {"set_config('application_name', (current_setting('application_name')::int + 1)::text, true)::int"},
-	"drawn": {
+	"single draw": {
 		"({tick} * 7 % 5)", "({tick} % 3)", "({tick} * 5 % 11)", "(select {tick} % 4 + r.entry_id % 2)",
+	},
+	"form with draws": {
 		"case {drawn} when 0 then 5 when 1 then {drawn} when 2 then 3 else 1 end", "coalesce(nullif({drawn}, 1), 9)",
 		"(({drawn}, {drawn}) {op} (1, {drawn}))::int", "({drawn} {|not }in (1, 2))::int", "({drawn} between 1 and 3)::int",
 		"greatest({drawn}, 2)", "({drawn} is distinct from 1)::int", "(array[{drawn}, 4])[1 + {drawn} % 2]",

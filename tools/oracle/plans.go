@@ -73,6 +73,7 @@ func (p *panel) statement(rng *rand.Rand) *node {
 		s.own = []string{"r"}
 		return queryNode("large", s.part("large"))
 	case roll < 8:
+		s.depth = 2
 		return queryNode("volatile", s.part("counting"))
 	case roll < 30:
 		label, s.relations = "trimmed", []string{"trimmed_a", "trimmed_b", "trimmed_c"}

@@ -106,7 +106,7 @@ var forms = map[string][]string{
 	"drawing": {
 		"select {drawn}, {drawn} from {stream} r", "select r.entry_id from {stream} r where {drawn} > 1",
 		"select {drawn} as d, r.entry_id from {stream} r order by {d|1}{direction}, 2{| limit 3}",
-		"select {drawn} from {stream} r order by r.x, r.entry_id{| limit 3| limit 2 offset 2}",
+		"select {drawn} + {tick} from {stream} r order by r.x, r.entry_id{| limit 3| limit 2 offset 2}",
 		"select distinct {drawn} from {stream} r order by 1",
 		"select distinct on (1) {drawn}, r.entry_id from {stream} r order by 1, 2",
 		"select {drawn}, count(*) from {stream} r group by 1 order by 1",

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -161,6 +162,7 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 		return difference{kind: undecided}, err
 	}
 	var usual answer
+	allFail := true
 	for i, v := range variants {
 		if d.ours, err = p.ours[i].askBound(ctx, sql); err != nil {
 			return d, err
@@ -168,6 +170,7 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 		if i == 0 {
 			usual = d.ours
 		}
+		allFail = allFail && d.ours.code != ""
 		kind := d.classify(false)
 		if kind != same && !d.ours.dependsOnPlan() && (d.ours.code != "" || !d.theirs.dependsOnPlan()) {
 			d.kind = kind + v.name
@@ -175,7 +178,9 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 		}
 	}
 	d.ours = usual
-	if p.released != nil && (usual.code != "" || usual.warnings != nil || strings.Contains(sql, "trimmed_")) {
+	// Release 0.6 ran a WITH query that reads a correlated one only once, and so missed errors that every plan has.
+	asksRelease := p.released != nil && (!allFail || !chainedWith.MatchString(sql))
+	if asksRelease && (usual.code != "" || usual.warnings != nil || strings.Contains(sql, "trimmed_")) {
 		if old, err := p.compareReleased(ctx, sql, d); err != nil || old.kind != same {
 			return old, err
 		}
@@ -185,6 +190,8 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 	}
 	return d, nil
 }
+
+var chainedWith = regexp.MustCompile(`with p as|\) , w\d|with .*with |with .*(union|intersect|except)`)
 
 // dependsOnPlan reports whether an answer is an error that another right plan need not have.
 func (a answer) dependsOnPlan() bool { return a.code == pgerrcode.DivisionByZero || a.isTrimmed() }

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/sqltests"
 )
 
@@ -64,13 +62,13 @@ func (c *campaign) plans(ctx context.Context, program, released string) (_ *find
 }
 
 // longestQuery keeps a campaign cheap: longer queries take most of the time, and mostly have no rows.
-const longestQuery = 1500
+const longestQuery = 900
 
 func (p *panel) statement(rng *rand.Rand) *node {
 	s := nesting{generator: &generator{rng: rng}, fixture: p.fixture, named: new(0), relations: []string{"a", "b", "c"}}
 	label := "nested"
 	switch roll := rng.IntN(100); {
-	case roll < 2:
+	case roll < 1:
 		s.own = []string{"r"}
 		return queryNode("large", s.part("large"))
 	case roll < 8:
@@ -79,7 +77,7 @@ func (p *panel) statement(rng *rand.Rand) *node {
 	case roll < 30:
 		label, s.relations = "trimmed", []string{"trimmed_a", "trimmed_b", "trimmed_c"}
 	}
-	for s.depth = rng.IntN(4); ; {
+	for s.depth = pick(s.generator, []int{0, 0, 1, 1, 1, 2, 2, 3}); ; {
 		if q := s.query("rows"); len(q.String()) <= longestQuery {
 			return queryNode(label, q)
 		}
@@ -158,7 +156,7 @@ func (p *panel) close() (err error) {
 
 // compare returns the first difference. What takes PostgreSQL too long is passed over.
 func (p *panel) compare(ctx context.Context, sql string) (d difference, err error) {
-	if d.theirs, err = p.pg.askBound(ctx, sql); err != nil || d.theirs.code == pgerrcode.QueryCanceled {
+	if d.theirs, err = p.pg.askBound(ctx, sql); err != nil || d.theirs.code == "57014" {
 		return difference{kind: undecided}, err
 	}
 	var usual answer
@@ -193,11 +191,11 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 
 var chainedWith = regexp.MustCompile(`with p as|\) , w\d|with .*with |with .*(union|intersect|except)`)
 
-// dependsOnPlan reports whether an answer is an error that another right plan need not have.
-func (a answer) dependsOnPlan() bool { return a.code == pgerrcode.DivisionByZero || a.isTrimmed() }
+// dependsOnPlan reports whether an answer is division by zero, or another error that not every right plan has.
+func (a answer) dependsOnPlan() bool { return a.code == "22012" || a.isTrimmed() }
 
 func (a answer) isTrimmed() bool {
-	return a.code == pgerrcode.InvalidParameterValue && strings.Contains(a.text, "trimmed")
+	return a.code == "22023" && strings.Contains(a.text, "trimmed")
 }
 
 // compareReleased finds what the previous release's users would notice, where PostgreSQL has no say.

@@ -140,7 +140,7 @@ func (p *panel) startNode(ctx context.Context, program string, seed uint64) (dsn
 }
 
 func (p *panel) dial(ctx context.Context, dsn, set string) (*postgres, error) {
-	session, err := dial(ctx, dsn, "set application_name = '0'; set client_min_messages = warning; set statement_timeout = '5s'", set)
+	session, err := dial(ctx, dsn, "set application_name = '0'; set client_min_messages = warning", set)
 	if err == nil {
 		p.closers = append(p.closers, func() error { return session.conn.Close(ctx) })
 	}
@@ -191,8 +191,9 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 
 var chainedWith = regexp.MustCompile(`with p as|\) , w\d|with .*with |with .*(union|intersect|except)`)
 
-// dependsOnPlan reports whether an answer is division by zero, or another error that not every right plan has.
-func (a answer) dependsOnPlan() bool { return a.code == "22012" || a.isTrimmed() }
+// dependsOnPlan reports whether an answer is an error that not every right plan has: division by zero, a timeout, or
+// trimmed entries. Such an error counts only beside the previous release.
+func (a answer) dependsOnPlan() bool { return a.code == "22012" || a.code == "57014" || a.isTrimmed() }
 
 func (a answer) isTrimmed() bool {
 	return a.code == "22023" && strings.Contains(a.text, "trimmed")

@@ -201,7 +201,7 @@ func New(c Config) (*Server, error) {
 	s.logins = login.NewAuthenticator(login.Config{
 		Catalog: loginCatalog{c.Catalog}, Database: c.Database,
 		Certificates: c.Certificates, AcceptInsecure: c.AcceptInsecure,
-		MaxConnections: c.MaxConnections, Reserved: c.Reserved, Timeout: c.StartupTimeout,
+		MaxConnections: c.MaxConnections, Reserved: c.Reserved, Timeout: c.StartupTimeout, Turns: s.turns,
 		OnRequest: s.serveRequest, Audit: s.audit, Logger: c.Logger,
 	})
 	s.activity = &activity.Cluster{Self: c.Node, Local: localSessions{s}, Peers: c.Peers}

@@ -68,6 +68,15 @@ func LongStep(ctx context.Context) {
 	}
 }
 
+// Take waits for a turn at once, without a grace. It is for work that is short, but arrives by the thousand.
+func (t *Taker) Take(ctx context.Context) {
+	t.mu.Lock()
+	t.afterLong = true
+	t.mu.Unlock()
+	t.begun.Store(true)
+	t.proceed(ctx, t.scheduler.now())
+}
+
 // Counter calls Step for a loop whose rounds are too short for a look at the clock.
 type Counter uint
 

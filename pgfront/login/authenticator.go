@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
 )
@@ -25,8 +26,9 @@ type Config struct {
 	AcceptInsecure bool
 
 	MaxConnections int
-	Reserved       int           // of MaxConnections, for superusers; may be 0
-	Timeout        time.Duration // for a login
+	Reserved       int             // of MaxConnections, for superusers; may be 0
+	Timeout        time.Duration   // for a login
+	Turns          *turn.Scheduler // for TLS handshakes
 
 	OnRequest func(Request)                    // returns when the request has been handled
 	Audit     func(event string, about ...any) // writes a line of the audit trail

@@ -97,11 +97,12 @@ func (p *Pending) admit(startup Startup) (*Client, error) {
 // stepDeadline returns when the client has to have answered what it is sent now. A silent client soon loses a place
 // that others need. One on a slow link keeps it, because each of the few steps of a login has its own time.
 func (p *Pending) stepDeadline() time.Time {
-	scarce := !p.hasSlot || p.auth.backlog.crowded()
-	if soon := time.Now().Add(shortTimeout); scarce && soon.Before(p.deadline) {
-		return soon
+	now := time.Now()
+	patience := p.auth.backlog.patience(p.deadline.Sub(now))
+	if !p.hasSlot {
+		patience = min(patience, shortTimeout)
 	}
-	return p.deadline
+	return now.Add(patience)
 }
 
 // nextStep gives the client the time for another step before its StartupMessage. Unlike readUntil, it lets a Request pass

@@ -28,7 +28,7 @@ const (
 	// operator may use the reserved slots, whether there is such a role or not.
 	operator    = "postgres"
 	maxOverflow = 64
-	// shortTimeout is how long a client may take for each step of its login in the overflow, or while many are pending.
+	// shortTimeout is how long a client may take for each step of its login in the overflow, or when no more may be pending.
 	shortTimeout = 2 * time.Second
 )
 
@@ -115,5 +115,10 @@ func (l pendingLimit) leave() {
 	}
 }
 
-// crowded reports whether the next step of a login gets only shortTimeout.
-func (l pendingLimit) crowded() bool { return len(l) > cap(l)/8 }
+// patience returns how long a client may take for the next step of its login: the fewer places are left, the less.
+func (l pendingLimit) patience(most time.Duration) time.Duration {
+	if pending := len(l); pending > 0 {
+		return min(most, shortTimeout*time.Duration(cap(l))/time.Duration(pending))
+	}
+	return most
+}

@@ -18,6 +18,8 @@ const (
 	recordHandshake = 0x16
 	// applicationProtocol is PostgreSQL's name among the protocols that TLS may carry.
 	applicationProtocol = "postgresql"
+	// noRole takes the turns of all handshakes.
+	noRole = 0
 )
 
 // handshake is the outcome of a TLS handshake.
@@ -64,8 +66,14 @@ func (p *Pending) answerSSLRequest() error {
 func (p *Pending) startTLS(ahead []byte) error {
 	conn, set := p.conn, p.auth.cfg.Certificates.Current()
 	config := set.ServerConfig(applicationProtocol)
-	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return nil, p.nextStep() }
-	if err := conn.AcceptTLS(config, ahead); err != nil {
+	// The answer to the client's hello is the most that a login computes. Hundreds at once would delay appends.
+	turns := p.auth.cfg.Turns.NewTaker(noRole)
+	defer turns.Rest()
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		turns.Take(hello.Context())
+		return nil, p.nextStep()
+	}
+	if err := conn.AcceptTLS(config, ahead, turns.Rest); err != nil {
 		return fmt.Errorf("TLS handshake: %w", err)
 	}
 	state, _ := conn.TLS()

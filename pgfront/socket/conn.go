@@ -29,8 +29,10 @@ type Conn struct {
 func New(conn net.Conn) *Conn { return &Conn{Conn: conn, sender: newSender(conn)} }
 
 // AcceptTLS does the server's half of the handshake. ahead is what has already been read of the client's half.
-func (c *Conn) AcceptTLS(config *tls.Config, ahead []byte) error {
-	c.below = &transport{Conn: c.Conn, sender: c.sender, ahead: slices.Clone(ahead)}
+// beforeRead is called whenever the handshake may have to wait for the client.
+func (c *Conn) AcceptTLS(config *tls.Config, ahead []byte, beforeRead func()) error {
+	c.below = &transport{Conn: c.Conn, sender: c.sender, ahead: slices.Clone(ahead), beforeRead: beforeRead}
+	defer func() { c.below.beforeRead = nil }()
 	c.tls = tls.Server(c.below, config)
 	return c.tls.Handshake()
 }
@@ -117,16 +119,20 @@ func (c *Conn) Linger() {
 // transport is the TCP connection below TLS.
 type transport struct {
 	net.Conn
-	sender  *sender
-	ahead   []byte       // was read before the handshake began
-	polling bool         // a read does not wait
-	timeout atomic.Int64 // how long a write may make no progress, in ns; 0 is no limit
+	sender     *sender
+	ahead      []byte       // was read before the handshake began
+	beforeRead func()       // nil except in AcceptTLS
+	polling    bool         // a read does not wait
+	timeout    atomic.Int64 // how long a write may make no progress, in ns; 0 is no limit
 }
 
 func (t *transport) Read(p []byte) (int, error) {
 	if len(t.ahead) == 0 {
 		if t.polling && !readable(t.Conn) {
 			return 0, os.ErrDeadlineExceeded // TLS can go on after this error
+		}
+		if t.beforeRead != nil {
+			t.beforeRead()
 		}
 		return t.Conn.Read(p)
 	}

@@ -34,7 +34,7 @@ func securePair(t *testing.T) (*Conn, *tls.Conn) {
 	shaken := make(chan error, 1)
 	go func() { shaken <- reader.Handshake() }()
 	server := New(conn)
-	if err := server.AcceptTLS(ca.Open("n1").Current().ServerConfig(), nil); err != nil {
+	if err := server.AcceptTLS(ca.Open("n1").Current().ServerConfig(), nil, func() {}); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-shaken; err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/password"
 	"github.com/walle-log/walle/pgfront/socket"
@@ -89,6 +90,7 @@ func (noStreams) All() iter.Seq[rights.Stream]      { return slices.Values([]rig
 // Config returns the configuration of a node without certificates that takes 20 connections.
 func Config(catalog *Catalog) login.Config {
 	return login.Config{
+		Turns:   turn.NewScheduler(2, func() bool { return false }),
 		Catalog: catalog, Database: "walle", MaxConnections: 20, Timeout: time.Minute,
 		OnRequest: func(login.Request) {}, Audit: func(string, ...any) {}, Logger: slog.New(slog.DiscardHandler),
 	}

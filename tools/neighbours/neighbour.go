@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -13,7 +14,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // neighbour is a load: some sessions, each of which repeats a round.
@@ -112,27 +115,39 @@ func (n neighbour) run(ctx context.Context, c *cluster) error {
 		return err
 	}
 	fmt.Println()
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
+	ctx, stop := context.WithCancel(ctx)
 	var rounds atomic.Int64
 	var running sync.WaitGroup
-	for _, s := range sessions {
-		running.Go(func() {
-			for ; ; rounds.Add(1) {
-				if err := n.round(ctx, s); err != nil {
-					stop(err)
-					return
-				}
-			}
-		})
+	failures := make([]error, len(sessions))
+	for i, s := range sessions {
+		running.Go(func() { failures[i] = n.repeat(ctx, s, &rounds) })
 	}
 	_, err = io.Copy(io.Discard, os.Stdin)
-	err = errors.Join(err, context.Cause(ctx))
-	stop(nil)
+	stop()
 	running.Wait()
 	fmt.Println(rounds.Load())
-	return err
+	return cmp.Or(err, cmp.Or(failures...))
 }
+
+// repeat runs rounds until ctx ends. A node may refuse the neighbour's work for lack of resources: then it tries again.
+func (n neighbour) repeat(ctx context.Context, s session, rounds *atomic.Int64) error {
+	for {
+		err := n.round(ctx, s)
+		refusal, refused := errors.AsType[*pgconn.PgError](err)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err == nil:
+			rounds.Add(1)
+		case refused && (pgerrcode.IsInsufficientResources(refusal.Code) || refusal.Code == pgerrcode.CannotConnectNow):
+			firstRefusal.Do(func() { fmt.Fprintf(os.Stderr, "%s tries again after %v\n", n.name, err) })
+		default:
+			return err
+		}
+	}
+}
+
+var firstRefusal sync.Once
 
 func (n neighbour) connect(ctx context.Context, c *cluster) (sessions []session, err error) {
 	for range n.sessions {

@@ -41,17 +41,20 @@ func TestStatusAndMetrics_Slow(t *testing.T) {
 func (w *watched) countsWork() {
 	w.exec("CREATE STREAM orders WITH (metrics = true)", "CREATE STREAM secret", "CREATE ROLE clerk",
 		"GRANT SELECT ON orders TO clerk", "CLAIM STREAM orders", "INSERT INTO orders VALUES ('abc'), ('de')",
-		"RENEW STREAM orders", "SELECT data FROM orders", "CREATE CONSUMER billing ON orders WITH (readers = 'any')")
+		"RENEW STREAM orders", "SELECT data FROM orders", "CREATE CONSUMER billing ON orders WITH (readers = 'any')",
+		"ALTER ROLE walle SET max_stored_bytes = '100kB'")
 	if _, err := w.conn.Exec(w.t.Context(), "INSERT INTO secret VALUES ('x')"); err == nil {
 		w.t.Fatal("appended without a claim")
 	}
 	page := w.wantMetrics(`walle_appends_total{outcome="committed"} 1`, `walle_appends_total{outcome="rejected"} 1`,
 		"walle_appended_entries_total 2", "walle_appended_bytes_total 5", "walle_read_bytes_total 5",
 		"walle_append_duration_seconds_count 1", "walle_renew_duration_seconds_count 1", "walle_writers 1",
-		`walle_statement_duration_seconds_count{kind="ddl"} 5`, `walle_errors_total{class="55"} 1`,
+		`walle_statement_duration_seconds_count{kind="ddl"} 6`, `walle_errors_total{class="55"} 1`,
 		`walle_claims_total{mode="wait",outcome="won"} 1`, `walle_sessions{state="idle"} 1`, "walle_ready 1",
 		`walle_stream_tail_entry_id{stream="orders"} 2`, `walle_stream_has_writer{stream="orders"} 1`,
 		`walle_consumer_lag_entries{consumer="billing",stream="orders"} 2`,
+		`walle_role_appended_bytes_total{role="walle"} 5`, `walle_role_read_bytes_total{role="walle"} 5`,
+		`walle_role_max_stored_bytes{role="walle"} 102400`,
 		`walle_replicas{state="complete"} 4`, "walle_streams_underreplicated 0", `walle_peer_up{peer="n1"} 1`)
 	if strings.Contains(page, "secret") {
 		w.t.Error("the metrics name a stream without the option")

@@ -55,6 +55,7 @@ func TestReleasedMethods(t *testing.T) {
 		{Health, "health", 2, none},
 		{Metrics, "metrics", 0, none},
 		{Sessions, "sessions", 2, none},
+		{Usage, "usage", 2, none},
 	}
 	if len(released) != len(requests) {
 		t.Errorf("the table has %d methods, and this test %d", len(requests), len(released))

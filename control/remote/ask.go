@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -29,6 +30,9 @@ func (cs *Clusters) askAll(ctx context.Context, addresses []string) []answer {
 		asking.Go(func() {
 			number, nodes, err := cs.cfg.Ask(ctx, addr)
 			answers[i] = answer{addr, number, nodes, err}
+			if err == nil {
+				time.AfterFunc(lateTimeout, cancel)
+			}
 		})
 	}
 	asking.Wait()

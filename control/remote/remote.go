@@ -123,8 +123,10 @@ const (
 	// askEvery is how often another cluster is asked for its nodes, and askAgain how often while none answers.
 	askEvery = 10 * time.Second
 	askAgain = 2 * time.Second
-	// askTimeout is how long a node of another cluster may take to answer.
-	askTimeout = 2 * time.Second
+	// askTimeout is how long a node of another cluster may take to answer, with the round trips of a new connection.
+	// Once one has answered, the others get at most lateTimeout more.
+	askTimeout  = 5 * time.Second
+	lateTimeout = 2 * time.Second
 )
 
 // update starts and stops the goroutines that poll, so that they match the catalog.

@@ -92,6 +92,16 @@ func (l *lifecycle) running() context.Context {
 	return context.Background()
 }
 
+// runningFor returns for how long the statement has run; 0 if there is none, or it waits without a limit.
+func (l *lifecycle) runningFor() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.status.state != "active" || l.awaiting > 0 {
+		return 0
+	}
+	return time.Since(l.status.since)
+}
+
 // seen is what walle.sessions shows.
 func (l *lifecycle) seen() sessionStatus {
 	l.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -140,4 +141,13 @@ func (m *meter) log(event string, took time.Duration, about ...any) {
 	s := m.session
 	s.server.cfg.Logger.With(s.audit.who...).
 		With("application", s.life.seen().application, "duration", took.Round(time.Microsecond)).Warn(event, about...)
+}
+
+// runningTimes is health.Load's Running.
+func (s *Server) runningTimes() map[rights.OID]time.Duration {
+	times := make(map[rights.OID]time.Duration)
+	for _, session := range s.sessionsNow() {
+		times[session.access.signedIn] += session.life.runningFor()
+	}
+	return times
 }

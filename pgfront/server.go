@@ -192,7 +192,7 @@ func New(c Config) (*Server, error) {
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
 		FoundsAlone: c.FoundsAlone, Archive: &c.Archive.Findings, Queues: s.cluster.Dispatch,
-		Quotas: c.Quotas, Load: health.Load{Demands: s.turns.Demands, Totals: s.cluster.Usage.Local.Totals},
+		Quotas: c.Quotas, Load: health.Load{Demands: s.turns.Demands, Totals: s.cluster.Usage.Local.Totals, Running: s.runningTimes},
 	})
 	s.hazards = hazard.NewRecorder(c.Metrics, &s.cluster.Health.Hazards)
 	s.cluster.History = &metrics.History{Node: c.Node, Peers: c.Peers}

@@ -18,6 +18,8 @@ import (
 type Load struct {
 	Demands func() []turn.Demand
 	Totals  func() map[rights.OID]usage.Totals
+	// Running returns for how long each role's unfinished statements have run together.
+	Running func() map[rights.OID]time.Duration
 }
 
 // overload is the part of a report that says that the node has more work than processors.
@@ -42,8 +44,8 @@ type loadWatch struct {
 	found atomic.Pointer[overload] // nil unless it is
 
 	samples []*overload // oldest first; nil for a calm one
-	// totals are those at the first overloaded sample, and since is its time. They are kept until all samples are calm.
-	totals map[rights.OID]usage.Totals
+	// totals are the roles' times at the first overloaded sample, and since is its time. They are kept until all samples are calm.
+	totals map[rights.OID]time.Duration
 	since  time.Time
 }
 
@@ -93,16 +95,19 @@ func (w *loadWatch) sample(delay time.Duration) *overload {
 	return o
 }
 
-// busiestRole is for statements that are too short to take turns. It returns the role whose statements have run longest
-// during the overload, if they have run for at least half of it.
+// busiestRole is for statements that wait for no turn: they are short, or the machine is so slow that their turns expire.
+// It returns the role whose statements have run longest during the overload, if they have run for at least half of it.
 func (w *loadWatch) busiestRole() (busiest rights.OID) {
-	now := w.Totals()
+	now := w.Running()
+	for role, t := range w.Totals() {
+		now[role] += t.Time
+	}
 	if w.totals == nil {
 		w.totals, w.since = now, time.Now()
 	}
 	longest := time.Since(w.since) / 2
 	for role, t := range now {
-		if ran := t.Time - w.totals[role].Time; ran > longest {
+		if ran := t - w.totals[role]; ran > longest {
 			busiest, longest = role, ran
 		}
 	}

@@ -49,12 +49,15 @@ func TestOverloadedIsNotHung(t *testing.T) {
 }
 
 // One pause is no overload. A lasting one is blamed on the role that is busy now, not on one that was.
-func TestOverloadByShortStatements(t *testing.T) {
+func TestOverloadWithoutTurns(t *testing.T) {
 	var busy time.Duration
-	w := loadWatch{Load: Load{Totals: func() map[rights.OID]usage.Totals {
-		busy += time.Minute
-		return map[rights.OID]usage.Totals{1: {Time: time.Hour}, 2: {Time: busy}}
-	}}}
+	w := loadWatch{Load: Load{
+		Totals: func() map[rights.OID]usage.Totals { return map[rights.OID]usage.Totals{1: {Time: time.Hour}} },
+		Running: func() map[rights.OID]time.Duration {
+			busy += time.Minute
+			return map[rights.OID]time.Duration{2: busy}
+		},
+	}}
 	for i, delay := range []time.Duration{time.Minute, 0, longDelay, 0, longDelay} {
 		if w.found.Load() != nil {
 			t.Fatalf("overloaded after %d samples", i)

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -139,7 +138,7 @@ func (n neighbour) repeat(ctx context.Context, s session, rounds *atomic.Int64) 
 			return nil
 		case err == nil:
 			rounds.Add(1)
-		case refused && (pgerrcode.IsInsufficientResources(refusal.Code) || refusal.Code == pgerrcode.CannotConnectNow):
+		case refused && (refusal.Code == "53200" || refusal.Code == "57P03"):
 			firstRefusal.Do(func() { fmt.Fprintf(os.Stderr, "%s tries again after %v\n", n.name, err) })
 		default:
 			return err

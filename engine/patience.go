@@ -62,9 +62,12 @@ func (p Patience) WithLockTimeout(ctx context.Context, timeout time.Duration, ca
 		if won.Load() { // only the second look-up of its name is left, which may wait for a write of the catalog
 			return max(timeout, p.Pace().Trips(10)+p.ForWrite(0))
 		}
-		return max(timeout, p.Pace().Trips(3))
+		return max(timeout, p.Pace().Trips(2), min(p.ForWrite(0), firstReport))
 	}, cause)
 }
+
+// firstReport is by when a claim reports that slow disks are storing its term.
+const firstReport = 200 * time.Millisecond
 
 type wonKey struct{}
 

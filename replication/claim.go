@@ -209,7 +209,9 @@ func (w *Writer) prepare(now Time, out *Output) {
 	w.term = max(w.term, w.round.seen, w.cfg.Config.leastTerm()) + 1
 	w.round.step, w.round.at, w.round.asked = stepPreparing, w.retryAt(now), now
 	w.round.giveUp, w.round.awaitsOwner = w.giveUpAt(now), false
-	if w.pace > 0 { // heardStoring will take a while
+	// On slow nodes heardStoring takes a while. And claims that have collided need the time for another round: with
+	// equal timeouts they would all end, begin again and collide again, in step.
+	if w.pace > 0 || w.round.attempt > 0 {
 		w.worked(now)
 	}
 	w.round.tail.slow = false
@@ -460,7 +462,13 @@ func (w *Writer) awaitBegin(now Time, out *Output) {
 		w.round.at = min(w.round.at, w.retryAt(now))
 		w.probeOwing(now, out)
 	}
-	if overdue && !w.isStoring(now) {
+	switch {
+	case !overdue:
+	case w.phase == Claiming && w.pace.Trips(2) > w.cfg.Lease && w.majority(w.hasStored):
+		// Each grant has lapsed when it arrives. To go on would only keep away the claims with longer leases.
+		w.refusal = Refused{}
+		w.fail()
+	case !w.isStoring(now):
 		w.startOver(now)
 	}
 }

@@ -22,7 +22,7 @@ const (
 	Claiming  Phase = iota
 	Serving         // it is the writer
 	Fenced          // another claim has a greater term at a majority, or succeeds this one; final
-	Failed          // a ClaimNoWait claim found the stream held, or no majority; or an attempt is stale; final
+	Failed          // a ClaimNoWait claim found the stream held, or no majority; an attempt is stale; or round trips outlast the lease; final
 	Releasing       // it takes no more appends and gives its lease back
 	Closed          // released, or closed by its owner; final
 )

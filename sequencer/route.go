@@ -133,6 +133,9 @@ func (r *route) candidate(desc state.Desc) replication.NodeID {
 	})
 }
 
+// startTrips is how many round trips a pipe needs at most to a sequencer that has to claim its stream first.
+const startTrips = 6
+
 // serve opens a pipe to a node, and returns it when it has ended.
 func (d *sender) serve(desc state.Desc, to attempt) *pipe {
 	s := d.service
@@ -146,7 +149,7 @@ func (d *sender) serve(desc state.Desc, to attempt) *pipe {
 		p.link = s.attach(s.cfg.Self, open, p)
 	} else {
 		// However long the lease is, the requests must have time left for another attempt.
-		p.link, late = s.dial(to.hop, open, p), time.After(min(to.timeout, d.service.quorumTimeout()))
+		p.link, late = s.dial(to.hop, open, p), time.After(min(to.timeout+s.cfg.Engine.Patience.Pace().Trips(startTrips), s.quorumTimeout()))
 	}
 	select {
 	case <-p.opened:

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -176,5 +177,46 @@ func TestAbandonedClaimIsReleased(t *testing.T) {
 		s.elapse(time.Second)
 		_, _, err := s.on(2).claim(s.Context(), "s", engine.NoWait)
 		s.must(err)
+	})
+}
+
+// A claim whose lease lapses within a round trip can never serve. It must fail, and not keep others from the stream.
+func TestLeaseShorterThanTrip(t *testing.T) {
+	stageScene(t, fiveQuickNodes, func(s *scene) {
+		defer s.world.stop()
+		s.create(300*time.Millisecond, 1, 2, 3)
+		s.world.slowDown(tenure.Slowness{Sync: time.Millisecond, Delay: 300 * time.Millisecond})
+		s.elapse(5 * time.Second)
+		if _, _, err := s.on(1).claim(s.withTimeout(), "s", engine.Wait); engine.KindOf(err) != engine.KindNoQuorum {
+			s.Errorf("the claim ends with %v", err)
+		}
+	})
+}
+
+// Candidates that begin together, and have the same short timeout, must not collide for ever.
+func TestCandidatesInStep(t *testing.T) {
+	with := fiveQuickNodes
+	with.trip = func(int, int) time.Duration { return 180 * time.Millisecond }
+	stageScene(t, with, func(s *scene) {
+		s.create(time.Minute, 1, 2, 3)
+		s.elapse(time.Second)
+		ctx, elected := context.WithCancel(s.withTimeout())
+		defer elected()
+		var candidates sync.WaitGroup
+		for n := 1; n <= 3; n++ {
+			candidates.Go(func() {
+				for session := s.on(n); ctx.Err() == nil; {
+					limited, cancel := session.engine.Patience.WithLockTimeout(ctx, 600*time.Millisecond, errLockTimeout)
+					if _, _, err := session.claim(limited, "s", engine.Wait); err == nil {
+						elected()
+					}
+					cancel()
+				}
+			})
+		}
+		candidates.Wait()
+		if ctx.Err() != context.Canceled {
+			s.Error("no candidate wins")
+		}
 	})
 }

@@ -38,7 +38,7 @@ type noCatalogError struct{ error }
 // readyInRegion is ready for a balancer whose clients use the independent streams of this node's region. It also passes
 // without the catalog, if the node can serve those streams.
 func (s *server) readyInRegion(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout+s.engine.Patience.Pace().Trips(2))
 	defer cancel()
 	region := make(chan health.Region, 1) // asked at once, because a silent catalog uses up the timeout
 	go func() { region <- s.sql.front.Cluster().Health.AskRegion(ctx, s.store.Identity().NodeID) }()
@@ -71,7 +71,7 @@ func (s *server) serves(ctx context.Context) error {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout+s.engine.Patience.Pace().Trips(2))
 	defer cancel()
 	snapshot := s.catalog.Snapshot()
 	config := snapshot.System()
@@ -121,7 +121,7 @@ func (s *server) caughtUp(ctx context.Context) error {
 	if err := s.serves(ctx); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, caughtUpTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.engine.Patience.For(caughtUpTimeout))
 	defer cancel()
 	snapshot, err := s.catalog.Refresh(ctx)
 	if err != nil {

@@ -30,6 +30,7 @@ const (
 	StreamsUnavailable Problem = "streams_unavailable"
 	NodeDown           Problem = "node_down"
 	NodeHung           Problem = "node_hung"
+	NodesSlow          Problem = "nodes_slow"
 	NodeOverloaded     Problem = "node_overloaded"
 	NodeStarting       Problem = "node_starting"
 	LinkDown           Problem = "link_down"
@@ -123,6 +124,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.heldVersion()
 	d.hazards()
 	d.quotas()
+	d.slowNodes()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })
 	if len(d.findings) == 0 || d.findings[0].Status == Well {
 		return append([]Finding{d.allWell()}, d.findings...)

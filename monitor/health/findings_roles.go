@@ -39,6 +39,15 @@ func (d *diagnosis) nodeLoad(n *nodeState) {
 	d.add(f)
 }
 
+// slowNodes notes that round trips are long. The cluster works, but short leases do not.
+func (d *diagnosis) slowNodes() {
+	if trip := d.pace.Trips(1); trip > 0 {
+		d.add(Finding{Problem: NodesSlow,
+			Reason:   fmt.Sprintf("The nodes are slow: a round trip to a majority of them takes %v.", trip.Round(10*time.Millisecond)),
+			NextStep: "Do not restart them. Check their network and processors, and the leases: see docs/guarantees/leaders.md."})
+	}
+}
+
 // namedRoles limits the roles that a finding names.
 const namedRoles = 5
 

@@ -32,9 +32,10 @@ const (
 // survey is what the nodes have said at one time.
 type survey struct {
 	at       time.Time
-	snapshot *state.Snapshot // at the start
-	latest   *state.Snapshot // at the end
-	nodes    []*nodeState    // by name, without those that were dropped
+	pace     replication.Pace // as this node has measured
+	snapshot *state.Snapshot  // at the start
+	latest   *state.Snapshot  // at the end
+	nodes    []*nodeState     // by name, without those that were dropped
 	byID     map[replication.NodeID]*nodeState
 	// commits has the highest commit of each stream that a member has reported at first.
 	commits map[replication.StreamID]replication.EntryID
@@ -64,9 +65,11 @@ func newSurvey(snapshot *state.Snapshot) *survey {
 
 // survey asks all nodes at the same time.
 func (c *Checker) survey(ctx context.Context, snapshot *state.Snapshot, req request) *survey {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout+time.Duration(snapshot.Len())*askPerStream)
+	pace := c.cfg.Engine.Patience.Pace()
+	ctx, cancel := context.WithTimeout(ctx, askTimeout+pace.Trips(2)+time.Duration(snapshot.Len())*askPerStream)
 	defer cancel()
 	s := newSurvey(snapshot)
+	s.pace = pace
 	if c.cfg.Quotas != nil {
 		s.reached = c.cfg.Quotas.Reached()
 	}
@@ -135,7 +138,7 @@ func (s *survey) streamsOn(n replication.NodeID) map[replication.StreamID]replic
 func (c *Checker) surveyReplicas(ctx context.Context) *survey {
 	s := c.survey(ctx, c.cfg.Catalog.Snapshot(), request{Replicas: true})
 	behind := s.compare()
-	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
+	ctx, cancel := context.WithTimeout(ctx, awaitTimeout+s.pace.Trips(2))
 	defer cancel()
 	var asking sync.WaitGroup
 	for n, want := range behind {

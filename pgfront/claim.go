@@ -26,16 +26,18 @@ import (
 // claim is a stream or a consumer that the session has claimed.
 type claim struct {
 	*engine.Claim
-	known  atomic.Pointer[state.Desc] // see desc
-	reader *consumer.Reader           // nil unless it is a consumer; the session's goroutine owns it
-	writer string
-	meters *metrics.Meters
-	given  atomic.Bool                 // Release has been called
-	told   atomic.Bool                 // the client knows that the claim is lost
-	last   atomic.Int64                // the last entry that was appended with it, 0 if none was
-	capped atomic.Pointer[leaseCapped] // set once the lease exceeds max_lease; that is final
-	permit permit                      // to append; the session's goroutine owns it
-	named  uint64                      // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
+	known     atomic.Pointer[state.Desc] // see desc
+	reader    *consumer.Reader           // nil unless it is a consumer; the session's goroutine owns it
+	writer    string
+	meters    *metrics.Meters
+	given     atomic.Bool                 // Release has been called
+	replaced  atomic.Bool                 // its session has claimed the stream again
+	restarted atomic.Bool                 // its reader was told that the consumer was restarted, or its stream recovered
+	told      atomic.Bool                 // the client knows that the claim is lost
+	last      atomic.Int64                // the last entry that was appended with it, 0 if none was
+	capped    atomic.Pointer[leaseCapped] // set once the lease exceeds max_lease; that is final
+	permit    permit                      // to append; the session's goroutine owns it
+	named     uint64                      // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
 
 	warned          hazard.Once // the session's goroutine owns it
 	removed         bool        // from the session's claims; the session's goroutine owns it
@@ -86,6 +88,9 @@ func (c *claim) note(err error) error {
 	}
 	switch engine.KindOf(err) {
 	case engine.KindFenced:
+		if c.Err() == nil { // the error is the reader's
+			c.restarted.Store(true)
+		}
 		c.told.Store(true)
 		c.mustReclaim.Store(true)
 	case engine.KindUnknown:
@@ -198,8 +203,9 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 		ctx, cancel = s.server.bounded(ctx, s.server.cfg.Engine.Patience.For(noWaitTimeout), "claim", desc)
 		defer cancel()
 	}
-	// A shorter statement_timeout wins, even if a busy node lets both timers fire at once.
-	if t := s.settings.Timeouts; t.Lock > 0 && (t.Statement == 0 || t.Lock <= t.Statement) {
+	slow := slowClaim{session: s, desc: desc}
+	ctx = slow.observe(ctx)
+	if t := s.settings.Timeouts; locksFirst(t) {
 		var cancel context.CancelFunc
 		ctx, cancel = s.server.cfg.Engine.Patience.WithLockTimeout(ctx, t.Lock, errLockTimeout)
 		defer cancel()
@@ -211,9 +217,15 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 	for {
 		r, err := claimNamed(ctx, s, stmt, desc)
 		if !errors.As(err, new(*leaseCapped)) { // else max_lease was lowered meanwhile: the options are read again
-			return r, err
+			return r, slow.correct(err)
 		}
 	}
+}
+
+// locksFirst reports whether lock_timeout applies. A shorter statement_timeout wins, even if a busy node lets both timers
+// fire at once.
+func locksFirst(t settings.Timeouts) bool {
+	return t.Lock > 0 && (t.Statement == 0 || t.Lock <= t.Statement)
 }
 
 // claimNamed claims the stream that has the name of desc.

@@ -87,6 +87,7 @@ func (cs *claims) makeWay(ctx context.Context, desc state.Desc, next replication
 				return err
 			}
 		}
+		c.replaced.Store(true)
 		c.counted = c.counted && !c.isSpent()
 		return cs.leave(ctx, desc.ID, " If another client has claimed it, a pool shares this session: use session mode.")
 	case next.Role != c.Attempt().Role:
@@ -97,6 +98,7 @@ func (cs *claims) makeWay(ctx context.Context, desc state.Desc, next replication
 		return &engine.Error{Op: "claim", Stream: desc.ID, Kind: engine.KindStale, Attempt: c.Attempt().Number}
 	}
 	cs.remove(desc.ID)
+	c.replaced.Store(true)
 	c.Drop()
 	return await(ctx, c.Lost()) // as in detach
 }

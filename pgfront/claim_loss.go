@@ -23,16 +23,19 @@ var lossByEnding = map[engine.Ending]metrics.ClaimLoss{
 	engine.EndedUnrenewed: metrics.LossNotRenewed, engine.EndedUnanswered: metrics.LossNoMajority,
 }
 
-// causeOfLoss returns false if the program has released the claim, or has taken it to another session.
+// causeOfLoss returns false if the program has released the claim, or has replaced it by another.
 func (w *claimWatcher) causeOfLoss(end metrics.ClaimEnd) (cause metrics.ClaimLoss, lost bool) {
+	givenUp := end == metrics.EndReleased || end == metrics.EndAbandoned && w.claim.replaced.Load()
 	switch ending := w.claim.Ending(); {
 	case end == metrics.EndDropped:
-		return metrics.LossDropped, true
+		return metrics.LossDropped, !w.claim.told.Load() // unless this session has dropped it
 	case end == metrics.EndRevoked:
 		return metrics.LossRevoked, true
 	case w.claim.capped.Load() != nil:
 		return metrics.LossMaxLease, true
-	case ending == engine.EndedBySuccessor, ending == engine.EndedHere && end == metrics.EndReleased:
+	case w.claim.reader != nil && w.claim.restarted.Load():
+		return metrics.LossRestarted, true
+	case ending == engine.EndedBySuccessor, givenUp && (ending == engine.EndedHere || ending == engine.EndedUnrenewed):
 		return "", false
 	case ending != engine.EndedHere:
 		return lossByEnding[ending], true

@@ -123,6 +123,9 @@ func (w *claimWait) explainHeld(ctx context.Context, err error) error {
 	server := w.session.server
 	self, _ := server.cfg.Catalog.Snapshot().Node(server.cfg.Node)
 	explained.Detail = server.cluster.RestartDetail(ctx, w.desc.ID, self.ID)
+	if explained.Detail != "" {
+		explained.Hint = "Wait for the lease to end. FORCE has to wait for it too."
+	}
 	return &explained
 }
 

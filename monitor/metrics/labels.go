@@ -69,11 +69,12 @@ const (
 	LossMaxLease     ClaimLoss = "max_lease"
 	LossDropped      ClaimLoss = "dropped"
 	LossRecovery     ClaimLoss = "recovery"
+	LossRestarted    ClaimLoss = "restarted"
 )
 
 var claimLosses = []ClaimLoss{
 	LossNotRenewed, LossNoMajority, LossSessionEnded, LossNodeStopped, LossForced, LossRevoked, LossMaxLease, LossDropped,
-	LossRecovery,
+	LossRecovery, LossRestarted,
 }
 
 // Refusal is why a client has got no session.

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/progress"
@@ -65,7 +63,7 @@ func (c *slowClaim) correct(err error) error {
 	switch told := server.explain(err); {
 	case told.Message == errStatementTimeout.Message && locksFirst(c.session.settings.Timeouts):
 		return withDetail(errLockTimeout, told.Detail) // it was due first, and programs repeat the CLAIM after it
-	case told.Code == pgerrcode.CannotConnectNow && c.worked.Load() && server.cfg.Engine.Patience.Slowness() == "" &&
+	case c.worked.Load() && server.cfg.Engine.Patience.Slowness() == "" &&
 		c.desc.Config.Majority(server.cfg.Alive) && strings.HasPrefix(told.Message, "no majority of the replicas"):
 		return pgerror.Newf(told.Code, "the replicas of %s \"%s\" are slow", cluster.Noun(c.desc), quote.Line(c.desc.Name)).
 			WithDetail("A majority has answered, but has not stored the claim in time.").WithHint(hintSlow)

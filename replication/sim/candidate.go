@@ -57,7 +57,7 @@ func (c *candidate) act() {
 	switch s := c.session; {
 	case c.hung || s.host.paused:
 	case !s.alive():
-		if crashed := s.phase == replication.Serving || s.phase == replication.Claiming; !crashed || c.watch.Leader() != c.number {
+		if crashed := s.phase == replication.Serving || s.phase == replication.Claiming; !crashed || c.watch.Writer() != c.number {
 			c.watch.Lost(c.now(), c.number, s.phase)
 		}
 		c.claim(replication.ClaimWait)

@@ -54,13 +54,13 @@ func (e *elections) play() {
 		incidents = append(incidents, e.moveMembers, e.moveMembers, e.resetLinks, (*candidate).moveSession)
 	}
 	for range incidentsPerRun {
-		e.until(func() bool { return e.watch.Leader() != 0 })
+		e.until(func() bool { return e.watch.Writer() != 0 })
 		e.pass(between(w.rand, e.Lease/2, e.Lease))
 		if w.failure == nil {
-			incidents[w.rand.IntN(len(incidents))](e.candidates[e.watch.Leader()-1])
+			incidents[w.rand.IntN(len(incidents))](e.candidates[e.watch.Writer()-1])
 		}
 	}
-	e.until(func() bool { return e.watch.Leader() != 0 })
+	e.until(func() bool { return e.watch.Writer() != 0 })
 	e.pass(e.Lease)
 }
 
@@ -98,28 +98,28 @@ func (e *elections) anyHost() *host {
 	}
 }
 
-func (e *elections) release(leader *candidate) {
+func (e *elections) release(writer *candidate) {
 	e.watch.Depose(e.now(), tenure.Released)
-	leader.session.close(true)
+	writer.session.close(true)
 }
 
-func (e *elections) force(leader *candidate) {
+func (e *elections) force(writer *candidate) {
 	e.watch.Depose(e.now(), tenure.Forced)
-	rival := e.candidates[leader.number%len(e.candidates)]
+	rival := e.candidates[writer.number%len(e.candidates)]
 	rival.session.close(false)
 	rival.claim(replication.ClaimForce)
 }
 
 // hang stops the leader's program. Another session goes on trimming the stream.
-func (e *elections) hang(leader *candidate) {
+func (e *elections) hang(writer *candidate) {
 	e.watch.Depose(e.now(), tenure.Hung)
-	leader.hung = true
-	for s := leader.session; e.watch.Leader() == 0 && e.world.failure == nil; e.pass(e.Lease / 3) {
+	writer.hung = true
+	for s := writer.session; e.watch.Writer() == 0 && e.world.failure == nil; e.pass(e.Lease / 3) {
 		if s.serving() {
 			s.trimTo(s.writer.Commit() + 1)
 		}
 	}
-	leader.hung = false
+	writer.hung = false
 }
 
 // claimForNode makes the brief claim with which a node starts a term.
@@ -134,9 +134,9 @@ func (e *elections) claimForNode(*candidate) {
 }
 
 // restart restarts a host, which may be the leader's.
-func (e *elections) restart(leader *candidate) {
+func (e *elections) restart(writer *candidate) {
 	h := e.anyHost()
-	if e.watch.Leader() == leader.number && h == leader.session.host && leader.program == nil {
+	if e.watch.Writer() == writer.number && h == writer.session.host && writer.program == nil {
 		e.watch.Depose(e.now(), tenure.NodeFailed)
 	}
 	e.watch.Prolong(e.now()) // a claim on h may have begun
@@ -154,7 +154,7 @@ func (e *elections) resetLinks(*candidate) {
 }
 
 // moveMembers replaces some members. In half of the moves, something else happens meanwhile.
-func (e *elections) moveMembers(leader *candidate) {
+func (e *elections) moveMembers(writer *candidate) {
 	w, m := e.world, e.world.mover
 	var members []replication.NodeID
 	for _, i := range w.rand.Perm(maxHosts)[:3] {
@@ -164,7 +164,7 @@ func (e *elections) moveMembers(leader *candidate) {
 	e.decide(replication.Configuration{Members: members, Old: w.config.Members})
 	if meanwhile := []func(*candidate){e.release, e.claimForNode, e.restart, (*candidate).moveSession}; w.rand.IntN(2) == 0 {
 		e.pass(between(w.rand, 0, 3*e.Step()))
-		meanwhile[w.rand.IntN(len(meanwhile))](leader)
+		meanwhile[w.rand.IntN(len(meanwhile))](writer)
 	}
 	for w.failure == nil && !(m.served && w.config.Copied(m.reports, m.point)) {
 		m.ask()

@@ -36,7 +36,7 @@ const (
 type Watch struct {
 	lease, step time.Duration
 
-	leader     int           // 0 if there is none
+	writer     int           // 0 if there is none
 	validUntil time.Duration // the end of the leader's lease, as its program counts it
 	former     int           // the last leader, until its program has noticed the loss
 	cause      Cause         // of the last loss
@@ -49,18 +49,18 @@ func NewWatch(now, lease, step time.Duration) *Watch {
 	return &Watch{lease: lease, step: step, cause: Released, freeAt: now}
 }
 
-// Leader returns the program that leads; 0 if none does.
-func (w *Watch) Leader() int { return w.leader }
+// Writer returns the program that leads; 0 if none does.
+func (w *Watch) Writer() int { return w.writer }
 
 // Leads records that a claim or a renewal has told a program that it leads until validUntil.
 func (w *Watch) Leads(now time.Duration, program int, validUntil time.Duration) {
 	if w.Check(now) != nil || program == w.former {
 		return
 	}
-	if w.leader != 0 && w.leader != program {
-		w.broken = fmt.Errorf("stays: at %v program %d takes the stream from program %d", now, program, w.leader)
+	if w.writer != 0 && w.writer != program {
+		w.broken = fmt.Errorf("stays: at %v program %d takes the stream from program %d", now, program, w.writer)
 	}
-	w.leader, w.validUntil = program, max(w.validUntil, validUntil)
+	w.writer, w.validUntil = program, max(w.validUntil, validUntil)
 }
 
 // Lost records that a program has been told that its claim has ended, or has given the claim up.
@@ -68,7 +68,7 @@ func (w *Watch) Lost(now time.Duration, program int, told any) {
 	if program == w.former {
 		w.former = 0
 	}
-	if program == w.leader && w.broken == nil {
+	if program == w.writer && w.broken == nil {
 		w.broken = fmt.Errorf("stays: at %v program %d loses its claim without a cause: %v", now, program, told)
 	}
 }
@@ -76,7 +76,7 @@ func (w *Watch) Lost(now time.Duration, program int, told any) {
 // Depose gives the leader a cause to lose its claim.
 func (w *Watch) Depose(now time.Duration, cause Cause) {
 	_ = w.Check(now) // a lease that has lapsed before is not excused
-	w.former, w.leader, w.validUntil, w.cause, w.freeAt = w.leader, 0, 0, cause, now
+	w.former, w.writer, w.validUntil, w.cause, w.freeAt = w.writer, 0, 0, cause, now
 	if cause != Released {
 		w.Prolong(now)
 	}
@@ -89,9 +89,9 @@ func (w *Watch) Prolong(now time.Duration) { w.freeAt = max(w.freeAt, now+w.leas
 func (w *Watch) Check(now time.Duration) error {
 	switch {
 	case w.broken != nil:
-	case w.leader != 0 && now > w.validUntil:
-		w.broken = fmt.Errorf("stays: at %v the lease of program %d has lapsed without a cause", w.validUntil, w.leader)
-	case w.leader == 0 && now > w.freeAt+ElectionSteps*w.step+time.Second:
+	case w.writer != 0 && now > w.validUntil:
+		w.broken = fmt.Errorf("stays: at %v the lease of program %d has lapsed without a cause", w.validUntil, w.writer)
+	case w.writer == 0 && now > w.freeAt+ElectionSteps*w.step+time.Second:
 		promise := "comes"
 		if w.cause == Hung {
 			promise = "goes"

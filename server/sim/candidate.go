@@ -66,7 +66,7 @@ func (c *candidate) run() {
 func (c *candidate) ended(p *process, err error) {
 	c.elections.world.tell("%s leaves %s: %v", c, p, err)
 	c.elections.note(func(watch *tenure.Watch, now time.Duration) {
-		if watch.Leader() == c.number && (err == errMoves || p.serving.Err() != nil) {
+		if watch.Writer() == c.number && (err == errMoves || p.serving.Err() != nil) {
 			if !c.attempt.IsZero() {
 				return
 			}
@@ -84,7 +84,7 @@ func (c *candidate) lead(ctx context.Context, s *session) error {
 		return err
 	}
 	w.tell("%s has claimed on %s in term %d", c, s.process, claim.Term())
-	if e.leader() == c { // it has moved
+	if e.writer() == c { // it has moved
 		c.leads(s.process.trusts(claim))
 	}
 	for appends := c.random.IntN(2) == 0; ; {
@@ -155,7 +155,7 @@ func (c *candidate) obey(ctx context.Context, s *session, claim *engine.Claim, o
 func (c *candidate) trimUntilReplaced(ctx context.Context, s *session, claim *engine.Claim) {
 	e := c.elections
 	config := e.stream().Config.Number
-	for first := replication.EntryID(2); ctx.Err() == nil && claim.Err() == nil && e.leader() == nil; first++ {
+	for first := replication.EntryID(2); ctx.Err() == nil && claim.Err() == nil && e.writer() == nil; first++ {
 		if first <= claim.Commit()+1 {
 			_, _ = s.trim(ctx, contested, first) // only its effect on the lease matters
 		}

@@ -69,11 +69,11 @@ func (e *elections) play(candidates int) {
 		incidents = append(incidents, e.moveMembers, e.moveMembers, e.drain, e.resetLinks, e.moveSession)
 	}
 	for range incidentsPerRun {
-		if leader := e.awaitLeader(); leader != nil {
-			incidents[e.random.IntN(len(incidents))](leader)
+		if writer := e.awaitWriter(); writer != nil {
+			incidents[e.random.IntN(len(incidents))](writer)
 		}
 	}
-	e.awaitLeader()
+	e.awaitWriter()
 }
 
 // note tells the watch of something that happens now, and checks the promises.
@@ -88,21 +88,21 @@ func (e *elections) note(tell func(watch *tenure.Watch, now time.Duration)) {
 	}
 }
 
-// leader returns nil if no program leads, or the run has failed.
-func (e *elections) leader() (c *candidate) {
+// writer returns nil if no program leads, or the run has failed.
+func (e *elections) writer() (c *candidate) {
 	e.note(func(watch *tenure.Watch, _ time.Duration) {
-		if n := watch.Leader(); n != 0 {
+		if n := watch.Writer(); n != 0 {
 			c = e.candidates[n-1]
 		}
 	})
 	return c
 }
 
-// awaitLeader returns a program that has led for a while.
-func (e *elections) awaitLeader() *candidate {
-	e.await("a program leads", func() bool { return e.leader() != nil })
+// awaitWriter returns a program that has led for a while.
+func (e *elections) awaitWriter() *candidate {
+	e.await("a program leads", func() bool { return e.writer() != nil })
 	time.Sleep(between(e.random, e.Lease/4, e.Lease))
-	return e.leader()
+	return e.writer()
 }
 
 // await fails the run unless something happens within the time of an incident.
@@ -139,15 +139,15 @@ func (e *elections) stream() state.Desc {
 }
 
 // command makes the leader do something in place of its next renewal.
-func (e *elections) command(leader *candidate, o order) {
+func (e *elections) command(writer *candidate, o order) {
 	e.world.count(string(o))
-	leader.orders <- o
-	e.await("the leader obeys", func() bool { return len(leader.orders) == 0 })
+	writer.orders <- o
+	e.await("the leader obeys", func() bool { return len(writer.orders) == 0 })
 }
 
-func (e *elections) release(leader *candidate)     { e.command(leader, orderRelease) }
-func (e *elections) moveSession(leader *candidate) { e.command(leader, orderMove) }
-func (e *elections) hang(leader *candidate)        { e.command(leader, orderHang) }
+func (e *elections) release(writer *candidate)     { e.command(writer, orderRelease) }
+func (e *elections) moveSession(writer *candidate) { e.command(writer, orderMove) }
+func (e *elections) hang(writer *candidate)        { e.command(writer, orderHang) }
 
 // restart stops or crashes a node, which may be the leader's, and waits until it has caught up again.
 func (e *elections) restart(*candidate) {
@@ -176,7 +176,7 @@ func (e *elections) resetLinks(*candidate) {
 }
 
 // moveMembers chooses other members. In half of the moves, something else happens meanwhile.
-func (e *elections) moveMembers(leader *candidate) {
+func (e *elections) moveMembers(writer *candidate) {
 	w := e.world
 	w.count("move")
 	var members []string
@@ -189,7 +189,7 @@ func (e *elections) moveMembers(leader *candidate) {
 	})
 	if meanwhile := []func(*candidate){e.release, e.restart, e.moveSession}; e.random.IntN(2) == 0 {
 		time.Sleep(between(e.random, 0, 5*e.Step()))
-		meanwhile[e.random.IntN(len(meanwhile))](leader)
+		meanwhile[e.random.IntN(len(meanwhile))](writer)
 	}
 	e.await("the move has ended", func() bool { return e.stream().Phase() == state.PhaseStable })
 }

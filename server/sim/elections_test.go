@@ -30,11 +30,11 @@ var fiveQuickNodes = weights{hosts: 5, sync: time.Millisecond, delay: time.Milli
 // lead returns a claim of "s" with renew = 'client', and its session.
 func (s *scene) lead(n int) (*engine.Claim, *session) {
 	s.Helper()
-	leader := s.on(n)
-	leader.options.Quiet = true
-	c, _, err := leader.claim(s.Context(), "s", engine.Wait)
+	writer := s.on(n)
+	writer.options.Quiet = true
+	c, _, err := writer.claim(s.Context(), "s", engine.Wait)
 	s.must(err)
-	return c, leader
+	return c, writer
 }
 
 // renewInTime fails if a renewal returns after the end of the lease.
@@ -62,8 +62,8 @@ func TestRenewalIsRepeated(t *testing.T) {
 func TestMoveIsRevertedForRenewal(t *testing.T) {
 	stageScene(t, fiveQuickNodes, func(s *scene) {
 		s.create(5*time.Second, 1, 2, 3)
-		c, leader := s.lead(1)
-		s.append(leader)
+		c, writer := s.lead(1)
+		s.append(writer)
 		s.world.net.mute(replication.Fetch{})
 		s.move(1, 4, 5)
 		s.elapse(time.Second)

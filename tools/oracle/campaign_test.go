@@ -43,5 +43,5 @@ func newTestCampaign(t *testing.T, count int) (*campaign, string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { o.Close() })
-	return &campaign{dsn: o.DSN(), seed: 1, count: count, only: -1}, program
+	return &campaign{dsn: o.DSN(), seed: 1, count: count, only: -1, coverage: &coverage{called: map[string]int{}}}, program
 }

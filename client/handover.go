@@ -108,11 +108,11 @@ func (p *partition) resignAndWait(ctx context.Context, hasSuccessor bool) {
 func (ps *Partitions) rebalance() {
 	for sleep(ps.ctx, 2*lookEvery) && !ps.leaving.Load() {
 		var due []*partition
-		emptying, rejoined := ps.claims.shrink(), 0
+		emptying, rejoined, calm := ps.claims.shrink(), 0, ps.claims.isCalm()
 		for _, p := range ps.led() {
 			if p.betterLeader() != "" {
 				due = append(due, p)
-			} else if g := p.reign.Load(); g != nil && rejoined < maxRejoins && p.candidate.route.rejoin(g.claim, emptying) {
+			} else if g := p.reign.Load(); calm && g != nil && rejoined < maxRejoins && p.candidate.route.rejoin(g.claim, emptying) {
 				rejoined++
 			}
 		}

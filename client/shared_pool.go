@@ -115,6 +115,14 @@ func (p *sessionPool) turnPatience() time.Duration {
 // isSlow reports whether the claims of a session would lose their leases if they moved one after the other.
 func (p *sessionPool) isSlow() bool { return p.steps.recent() > p.leaseShare(40) }
 
+// isCalm reports whether this is a good time for moves that can wait: the nodes are far from slow, and no CLAIM is running.
+func (p *sessionPool) isCalm() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	isClaiming := func(s *sharedSession) bool { return s.ctx.Err() == nil && len(s.turn) > 0 }
+	return p.steps.recent() < p.leaseShare(40)*3/4 && !slices.ContainsFunc(p.sessions, isClaiming)
+}
+
 // strain is how long a campaign should wait, because replies have been slow enough to endanger the present claims.
 func (p *sessionPool) strain() time.Duration {
 	return min(time.Duration(p.slowest.Load())-p.leaseShare(10)/2, p.leaseShare(10))

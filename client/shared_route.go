@@ -74,7 +74,7 @@ func (r *route) rejoin(claim *Claim, emptying []*sharedSession) bool {
 	if seat, shared := r.last.socket.(*seat); shared && !slices.Contains(emptying, seat.session) {
 		return false
 	}
-	if now() < r.aloneUntil || r.pool.isSlow() || claim.Remaining() < claim.Lease()*5/8 {
+	if now() < r.aloneUntil || claim.Remaining() < claim.Lease()*5/8 {
 		return false
 	}
 	r.last.close()

@@ -85,7 +85,10 @@ func (p *sessionPool) leaseShare(n int64) time.Duration {
 }
 
 // probeAfter is longer than for a single claim, because a false alarm moves hundreds.
-func (p *sessionPool) probeAfter() time.Duration { return p.leaseShare(10) / 2 }
+// It grows with the renewals: a node that is busy with them answers probes more slowly than an idle witness.
+func (p *sessionPool) probeAfter() time.Duration {
+	return min(max(p.leaseShare(10)/2, 2*p.steps.recent()), p.leaseShare(4))
+}
 
 // watch sets how long a session waits for a reply. When a renewal is sent, half of the lease is left. That is enough
 // for two sessions to fail, and for a move to a session of the claim's own. While replies are slow it waits longer:

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/pgfront"
+	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/server"
 )
 
@@ -56,6 +57,8 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 			for _, c := range complaints {
 				log.Warn(c)
 			}
+			// Otherwise the first query computes for 50 ms. In a rolling restart, that is the query of a leader that moves here.
+			go builtins.Load()
 			return server.Run(cmd.Context(), cfg, log)
 		},
 	}

@@ -96,6 +96,8 @@ func (c *Config) complete() error {
 
 // Engine gives access to all streams from one node. Any goroutine may call it.
 type Engine struct {
+	peerLender atomic.Pointer[Lender] // see LendToPeers
+
 	Replicas *Replicas
 	Status   *status.Inspector
 	Scrubber *scrub.Scrubber

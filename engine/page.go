@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/internal/idle"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -14,8 +15,7 @@ import (
 const (
 	firstPageBytes = 16 << 10
 	maxPageBytes   = 256 << 10
-	// maxFollowPageBytes is the limit for a read that follows: a node may have thousands of
-	// them, and each keeps its page while it waits.
+	// maxFollowPageBytes is the limit for a read that follows: a node may have thousands of them.
 	maxFollowPageBytes = 128 << 10
 	maxPageEntries     = 8192
 	// firstPageEntries is the initial capacity of the first page, in entries.
@@ -31,6 +31,9 @@ type page struct {
 	bytes int // size limit of the next page
 	limit int // size limit of every page
 	few   int // how many entries the reader needs at a time; 0 is as many as fit
+
+	memory *admission
+	shelf  idle.Buffer[store.Batch]
 }
 
 // packScanner is a scanner of the local store, which copies many entries at a time.
@@ -59,12 +62,8 @@ func (p *page) rest() []replication.Entry {
 // load fills p with the first entries of run that follow each other without a hole. If an
 // error comes after the first entry, the load of the next page returns it.
 func (p *page) load(storage node.Storage, run node.ScanRequest) error {
-	others := replication.EntryID(p.count() - 1)
-	if run.Descending {
-		run.From = max(run.From, run.To-min(run.To, others))
-	} else {
-		run.To = min(run.To, run.From+others)
-	}
+	run = shorten(run, p.count())
+	run.Gate = p.memory
 	it := storage.Scan(run)
 	p.fill(it, run)
 	err := it.Err()
@@ -75,6 +74,35 @@ func (p *page) load(storage node.Storage, run node.ScanRequest) error {
 		return nil
 	}
 	return err
+}
+
+// shorten returns the first count entries of run, in its direction.
+func shorten(run node.ScanRequest, count int) node.ScanRequest {
+	others := replication.EntryID(count - 1)
+	if run.Descending {
+		run.From = max(run.From, run.To-min(run.To, others))
+	} else {
+		run.To = min(run.To, run.From+others)
+	}
+	return run
+}
+
+// shelve leaves the memory of a consumed page to the garbage collector, unless that is little. The next fill takes it
+// back if it is still there, and was not made for a large entry.
+func (p *page) shelve() {
+	switch size := p.Capacity(); {
+	case size > 4*maxPageBytes:
+		p.Batch, p.at = store.Batch{}, 0
+	case size > firstPageBytes:
+		p.shelf.Put(&p.Batch)
+		p.at = 0
+	}
+}
+
+// hasRoom reports whether the page may take another entry. Beyond the size of a first page, it needs a loan.
+func (p *page) hasRoom() bool {
+	size := p.Size()
+	return size < firstPageBytes || (size < p.bytes && p.memory.admitsAhead(2*p.limit))
 }
 
 // receive is like load, for the scan of a member. If ctx ends first, the entries keep arriving, and the next call takes
@@ -105,6 +133,9 @@ func (p *page) receive(ctx context.Context, m *memberScan, run node.ScanRequest)
 func (p *page) fill(it node.Scanner, run node.ScanRequest) {
 	p.bytes = max(firstPageBytes, min(p.bytes*4, p.limit))
 	count := p.count()
+	if p.Entries == nil {
+		p.shelf.Take(&p.Batch)
+	}
 	p.Reset()
 	p.at, p.few = 0, 0
 	if p.Entries == nil {
@@ -112,7 +143,7 @@ func (p *page) fill(it node.Scanner, run node.ScanRequest) {
 	}
 	packs, hasPacks := it.(packScanner)
 	want := firstOf(run)
-	for len(p.Entries) < count && p.Size() < p.bytes && it.Next() && it.Entry().ID == want {
+	for len(p.Entries) < count && p.hasRoom() && it.Next() && it.Entry().ID == want {
 		p.Add(it.Entry())
 		if hasPacks {
 			packs.AddPack(&p.Batch, p.bytes)

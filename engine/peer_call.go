@@ -110,7 +110,11 @@ func (e *Engine) ServeScan(ctx context.Context, req node.ScanRequest, send func(
 		return ToPeer(&Error{Op: "read", Stream: req.Stream, Kind: KindNoQuorum, Entry: req.To,
 			Err: fmt.Errorf("this member knows the commit up to %d", commit)})
 	}
+	if l := e.peerLender.Load(); l != nil {
+		read.Memory = *l
+	}
 	s := e.newScanner(read, Bounds{First: p.First(), Commit: commit})
+	defer s.Close()
 	s.here = true
 	sent := false
 	for s.Next(ctx) {

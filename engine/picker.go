@@ -5,12 +5,13 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
 // Picker reads scattered entries of this node's replica, many with one iterator of the store. It is a shortcut that
-// knows no errors: it stops before an entry that is trimmed, damaged or not here. The caller reads that entry with
+// knows no errors: it stops before an entry that is large, trimmed, damaged or not here. The caller reads that entry with
 // a Scanner, which asks a member or the archive, reports the damage, or says what is wrong. One goroutine uses it.
 type Picker struct {
 	engine   *Engine
@@ -48,6 +49,10 @@ func (p *Picker) Pick(ctx context.Context, ids []replication.EntryID) []replicat
 	if p.batch.Entries == nil {
 		p.batch.Entries = make([]replication.Entry, 0, len(ids))
 	}
+	if p.req.Memory != nil {
+		run.Gate = smallOnly{}
+		turn.Step(ctx)
+	}
 	it := e.cfg.Storage.Scan(run)
 	defer it.Close() // each entry that was picked has been checked
 	for _, id := range ids {
@@ -57,6 +62,13 @@ func (p *Picker) Pick(ctx context.Context, ids []replication.EntryID) []replicat
 		p.batch.Add(it.Entry())
 	}
 	return p.batch.Entries
+}
+
+// Rest frees the entries of the last pick before a wait, unless they are few.
+func (p *Picker) Rest() {
+	if p.batch.Capacity() > firstPageBytes {
+		p.batch = store.Batch{}
+	}
 }
 
 // localRun returns the committed entries between start and end that the replica holds, up to its first gap.

@@ -76,6 +76,7 @@ func (e *Engine) newScanner(req ReadRequest, bounds Bounds) *scanner {
 	if !req.Follow {
 		s.high, s.page.limit = min(s.high, bounds.Commit), maxPageBytes
 	}
+	s.memory.lender, s.page.memory = req.Memory, &s.memory
 	s.listMembers()
 	return s
 }
@@ -97,6 +98,7 @@ type scanner struct {
 	commit    replication.EntryID // the highest entry known to be committed
 	begun     bool                // an entry has been returned
 	page      page
+	memory    admission
 	idle      idleWait
 	throttle  node.Throttle
 	remote    *memberScan              // an open scan of members[0], or nil
@@ -124,6 +126,7 @@ func (s *scanner) Err() error                { return s.err }
 func (s *scanner) Close() error {
 	s.low, s.high, s.page = 1, 0, page{}
 	s.closeArchived()
+	defer s.memory.repay()
 	return s.closeRemote()
 }
 
@@ -217,12 +220,18 @@ func (s *scanner) nextReplicated(ctx context.Context) (*replication.Entry, error
 		if err := s.await(ctx); err != nil {
 			return nil, err
 		}
+		if err := s.awaitMemory(ctx); err != nil {
+			return nil, err
+		}
 		here, err := s.localRun()
 		if err != nil {
 			return nil, err
 		}
 		if here.From > here.To {
 			e, err := s.nextRemote(ctx)
+			if err == node.ErrNotAdmitted {
+				continue
+			}
 			if err == nil || s.here || !s.engine.hasMoved(ctx, s.req.Stream, s.listed, KindOf(err) == KindNoStream) {
 				return e, err
 			}
@@ -232,7 +241,9 @@ func (s *scanner) nextReplicated(ctx context.Context) (*replication.Entry, error
 		if err := s.closeRemote(); err != nil {
 			return nil, err
 		}
-		if err := s.page.load(s.engine.cfg.Storage, here); err != nil || s.page.empty() {
+		if err := s.page.load(s.engine.cfg.Storage, here); errors.Is(err, node.ErrNotAdmitted) {
+			continue
+		} else if err != nil || s.page.empty() {
 			if err := s.missing(here.Stream, err); err != nil {
 				return nil, err
 			}
@@ -394,12 +405,18 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 	}
 	var worst *Error
 	for range s.members {
+		if s.isRefused() {
+			break
+		}
 		e, err := s.fromMember(ctx)
 		if err == nil {
 			return e, nil
 		}
 		if ctx.Err() != nil || s.engine.closing.Err() != nil {
 			return nil, s.engine.ended(ctx, "read", s.req.Stream)
+		}
+		if s.isRefused() {
+			break
 		}
 		if cerr := s.closeRemote(); cerr != nil {
 			err = errors.Join(err, cerr)
@@ -411,6 +428,9 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 			break
 		}
 		s.members = append(s.members[1:], s.members[0])
+	}
+	if s.isRefused() {
+		return nil, node.ErrNotAdmitted
 	}
 	if worst == nil {
 		return nil, s.nowhere()
@@ -454,7 +474,7 @@ func (s *scanner) fromMember(ctx context.Context) (*replication.Entry, error) {
 	run := s.remoteRun()
 	for fresh := false; ; {
 		if s.remote == nil {
-			r, err := s.engine.scanMember(ctx, s.members[0], run)
+			r, err := s.engine.scanMember(ctx, s.members[0], s.admitRemote(run))
 			if err != nil {
 				return nil, err
 			}

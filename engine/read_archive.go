@@ -39,6 +39,10 @@ func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 	if e := s.page.pop(s.cursor()); e != nil {
 		return e, nil
 	}
+	s.dropConsumed()
+	if s.req.Memory != nil && s.begun && s.cursor() <= s.commit {
+		turn.Step(ctx)
+	}
 	if s.cursor() >= s.evicted {
 		s.closeArchived() // a follower may go on for days
 		e, err := s.nextReplicated(ctx)

@@ -54,6 +54,7 @@ func (p *Part) Read(from, to replication.EntryID) []replication.Entry {
 	b, count := &p.batch, int(to-from+1)
 	b.Reset()
 	b.Reserve(count, partBytes+partBytes/8)
+	run.Gate = smallOnly{}
 	it := p.scan.engine.cfg.Storage.Scan(run)
 	packs, hasPacks := it.(packScanner)
 	for want := firstOf(run); it.Next() && it.Entry().ID == want && b.Size()+len(it.Entry().Data) < maxPartBytes; {

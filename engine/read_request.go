@@ -33,6 +33,8 @@ type ReadRequest struct {
 	// Aside makes a Local read use the copy that is set aside on this node, the newest if there are several. Its entries
 	// may be others than those of the stream.
 	Aside bool
+	// Memory admits the pages of a client's read, which then also takes turns. It is nil for the node's own reads.
+	Memory Lender
 }
 
 // Scanner is an iterator over committed entries: in order, without holes, each with its

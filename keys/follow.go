@@ -53,12 +53,14 @@ func (s *scanner) follow(ctx context.Context) error {
 
 // readNew scans entries that need not be committed yet.
 func (s *scanner) readNew(run span) {
-	req := engine.ReadRequest{Stream: s.req.Stream, Config: s.req.Config, From: run.low, To: run.high, Follow: true}
+	req := engine.ReadRequest{Stream: s.req.Stream, Config: s.req.Config, From: run.low, To: run.high, Follow: true,
+		Memory: s.req.Memory}
 	s.reading = s.index.cfg.Engine.ReadWithin(req, engine.Bounds{})
 }
 
 // awaitCandidates takes the next part from the subscription.
 func (s *scanner) awaitCandidates(ctx context.Context, wanted span) error {
+	s.picker.Rest()
 	turn.Of(ctx).Rest()
 	news, ok := s.subscription.Next(ctx)
 	if !ok {

@@ -74,7 +74,8 @@ type scanner struct {
 	picker     engine.Picker
 	following
 
-	entry     *replication.Entry // the last one that was returned; nil before the first
+	entry     *replication.Entry // the current one
+	begun     bool               // an entry has been returned
 	entrySize int                // of the last one that was read
 	err       error
 }
@@ -122,6 +123,7 @@ func (s *scanner) Next(ctx context.Context) bool {
 	if engine.KindOf(s.err) == engine.KindCancelled {
 		s.err = nil
 	}
+	s.entry = nil // it would keep its page in memory during a wait
 	for s.err == nil && (s.reading != nil || !s.rest.empty() || s.req.Follow) {
 		e, err := s.step(ctx)
 		if err != nil {
@@ -129,7 +131,7 @@ func (s *scanner) Next(ctx context.Context) bool {
 		} else if e != nil {
 			s.rest, s.entrySize = s.order.after(s.rest, e.ID), e.Size()
 			if s.keys[string(keyOf(e, s.req.Column))] {
-				s.entry = e
+				s.entry, s.begun = e, true
 				return true
 			}
 		}
@@ -195,7 +197,7 @@ func (s *scanner) nextRun() span {
 
 func (s *scanner) read(run span) {
 	req := engine.ReadRequest{Stream: s.req.Stream, Config: s.req.Config,
-		From: run.low, To: run.high, Descending: s.req.Descending}
+		From: run.low, To: run.high, Descending: s.req.Descending, Memory: s.req.Memory}
 	s.reading = s.index.cfg.Engine.ReadWithin(req, engine.Bounds{Commit: run.high})
 }
 
@@ -262,11 +264,10 @@ func (s *scanner) skipTrimmed(ctx context.Context, err error) error {
 	if !ok || e.Kind != engine.KindTrimmed || s.req.From != 0 || s.rest.empty() || e.First <= s.rest.low {
 		return err
 	}
-	begun := s.entry != nil
-	if begun && !s.req.Descending {
+	if s.begun && !s.req.Descending {
 		return err
 	}
-	if !begun && e.First > s.rest.high { // the stream need not have been empty at any time
+	if !s.begun && e.First > s.rest.high { // the stream need not have been empty at any time
 		b, err := s.index.cfg.Engine.Readable(ctx, s.req.ReadRequest)
 		if err != nil {
 			return err

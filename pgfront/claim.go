@@ -264,6 +264,7 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	c.meters.Writers.Add(1)
 	c.rename(desc)
 	s.claims.byStream[desc.ID] = c
+	s.claims.count.Store(int32(len(s.claims.byStream)))
 	if reader != nil && !s.claims.consumes {
 		s.claims.consumes = true
 		s.out.box.SetFailed(false) // nobody has looked at it so far

@@ -22,6 +22,7 @@ type claims struct {
 	notice   func(severity string, e *pgerror.Error) // the session's
 	hazards  hazard.Guard
 	byStream map[replication.StreamID]*claim
+	count    atomic.Int32 // of byStream, for other goroutines
 	waited   keptPlace
 	round    renewalRound
 	last     atomic.Pointer[claim] // of the last entry that was appended
@@ -58,6 +59,7 @@ func (cs *claims) remove(stream replication.StreamID) {
 	if c := cs.byStream[stream]; c != nil {
 		c.removed = true
 		delete(cs.byStream, stream)
+		cs.count.Store(int32(len(cs.byStream)))
 	}
 }
 

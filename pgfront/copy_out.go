@@ -37,10 +37,10 @@ func (p *copyPlan) copyTo(ctx context.Context) error {
 		}
 		n++
 		s.meter.cost.Rows++
-		if err := s.out.spill(&s.tx.group); err != nil {
+		if err := s.out.spillRows(&s.tx.group); err != nil {
 			return err
 		}
-		if s.reserved.size > 0 {
+		if s.reserved.held() {
 			s.reserved.release()
 			out.scratch = nil
 		}

@@ -39,16 +39,17 @@
 //	overlappedInserts  those in a block that share a round trip             shared_overlap.go
 //	followedStreams warns a follower whose node is cut off                  follow_reach.go
 //	resolver        finds the relations that a plan names                   resolver*.go
-//	statements      prepared statements                                     prepared.go
+//	statements      prepared statements                                     prepared.go, kept_statement.go
 //	portals         portals and cursors                                     portal.go, cursor.go
 //	channels        LISTEN                                                  listen.go
 //	subscriber      the commands of logical replication                     replication.go
 //	releasedClient  the rules that clients of earlier releases rely on      released_client.go
-//	reservation     its part of the memory for large messages               reservation.go
+//	reservation     its loans for a large message or row                    reservation.go
 //	roleShare       what all sessions of its role use of the node           role_share.go
 //
 // One goroutine per connection, the session's, runs everything. The outbox's goroutine writes what had to wait. A
 // claimWatcher has none while its claim is held: the server's goroutine that watches the catalog visits all of them.
+// Another one, the steward, ends sessions whose clients do not read while memory is short.
 //
 // # The packages below
 //

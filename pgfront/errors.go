@@ -33,11 +33,8 @@ var (
 	errIdleInBlock      = &pgerror.Error{Code: pgerrcode.IdleInTransactionSessionTimeout, Message: "terminating connection due to idle-in-transaction timeout"}
 	errNoOverview       = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "cannot tell the state of the cluster", Detail: errOldList.Detail,
 		Hint: "Try again, or on another node. /readyz names the nodes that do not answer."}
-	errClientGone  = &pgerror.Error{Code: pgerrcode.ConnectionFailure, Message: "connection to client lost"}
-	errInFailed    = &pgerror.Error{Code: pgerrcode.InFailedSQLTransaction, Message: "current transaction is aborted, commands ignored until end of transaction block"}
-	errBudgetSpent = &pgerror.Error{Code: pgerrcode.OutOfMemory, Message: "out of memory",
-		Detail: "Other sessions use the memory for large messages and rows, and have not freed any for 30 seconds.",
-		Hint:   "Try again later, or start the node with a larger --query-memory."}
+	errClientGone = &pgerror.Error{Code: pgerrcode.ConnectionFailure, Message: "connection to client lost"}
+	errInFailed   = &pgerror.Error{Code: pgerrcode.InFailedSQLTransaction, Message: "current transaction is aborted, commands ignored until end of transaction block"}
 )
 
 // errDrained is the error of a claim on a drained node.

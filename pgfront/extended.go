@@ -248,6 +248,10 @@ func (s *session) endQuery() {
 		s.commitImplicit()
 	}
 	s.batch = batch{}
+	s.life.turns.Rest()
+	if len(s.portals) == 0 {
+		s.account.RepayAll()
+	}
 }
 
 // flushMessage sends what there is.

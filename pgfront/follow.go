@@ -46,6 +46,7 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 	if err != nil {
 		return nil, err
 	}
+	r.session.conn.CapUnsent(r.session.server.cfg.unsentCap())
 	r.session.followers++
 	r.session.followed = true
 	r.session.tailed.add(r.desc.ID, r.session.settings.Wants("WARNING"))
@@ -256,6 +257,7 @@ func (s *session) awaitEntries(ctx context.Context, stream *streamRelation, wait
 		return err
 	}
 	s.out.flush()
+	s.out.endRows()
 	if err := s.out.box.Err(); err != nil {
 		return err
 	}

@@ -41,10 +41,8 @@ func costOf(kind byte) int64 {
 	return 4
 }
 
-const (
-	copyCost = 5 // of a row of COPY … FROM
-	rowCost  = 5 // of a row that is sent
-)
+// copyCost is the same for a row of COPY … FROM.
+const copyCost = 5
 
 // refusal is why a message was not read. What is left of it has to be skipped.
 type refusal struct{ reason error }
@@ -76,7 +74,7 @@ func (s *session) receive() (kind byte, body []byte, err error) {
 func (s *session) receiveLong(ctx context.Context, kind byte, size int) ([]byte, error) {
 	err := checkLength(kind, size)
 	if err == nil {
-		err = s.reserved.hold(ctx, costOf(kind)*int64(size))
+		err = s.reserved.hold(ctx, &s.reserved.message, costOf(kind)*int64(size))
 	}
 	if err != nil {
 		return nil, &refusal{err}

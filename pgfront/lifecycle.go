@@ -14,14 +14,16 @@ import (
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/memory"
 )
 
 // lifecycle is what a session does at the moment, and whether it has to end. Other goroutines
 // cancel the session's statement, end the session and list it through its methods.
 type lifecycle struct {
 	conn     net.Conn
-	ending   atomic.Bool    // leaving or stopped is set
-	turns    *turn.Taker    // of all statements
+	ending   atomic.Bool // leaving or stopped is set
+	turns    *turn.Taker // of all statements
+	account  *memory.Account
 	progress progressSignal // gets the reports of all statements
 	awaited  uint64         // counts the calls of await; the session's goroutine owns it
 
@@ -76,7 +78,6 @@ func (l *lifecycle) resumeLocked() context.Context {
 
 // end says that the statement has ended, and which state the session is in.
 func (l *lifecycle) end(state string) {
-	l.turns.Rest()
 	l.mu.Lock()
 	l.busy, l.status.state = false, state
 	l.mu.Unlock()
@@ -106,15 +107,11 @@ func (l *lifecycle) runningFor() time.Duration {
 func (l *lifecycle) seen() sessionStatus {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.status
-}
-
-// setState changes the state that others see, and returns the one before.
-func (l *lifecycle) setState(state string) (before string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	before, l.status.state = l.status.state, state
-	return before
+	status := l.status
+	if l.busy && l.account.Waits() {
+		status.state = waitsForMemory
+	}
+	return status
 }
 
 // setApplication changes the name of the client's program that others see.

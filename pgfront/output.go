@@ -15,13 +15,18 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
 )
 
 // output gathers a session's messages, and hands them to its outbox. The session's goroutine owns it.
 type output struct {
 	wire.Buffer
-	box *outbox.Outbox
+	box  *outbox.Outbox
+	conn *socket.Conn
+
+	gathering memory.Loan // for more rows than spillEarlyAt
+	spilled   bool        // the statement has sent some of its rows
 
 	reply *reply        // nil unless the last messages wait for an append that has yet to start
 	kept  memory.Charge // of messages that cannot be sent because the reply has gaps
@@ -52,9 +57,41 @@ func (o *output) flush() {
 const (
 	// spillAt is how much output is gathered before it is sent unasked.
 	spillAt = 64 << 10
+	// spillEarlyAt replaces it for rows while the node is short of memory.
+	spillEarlyAt = 16 << 10
 	// spillReplyAt is the same for output that waits for an append.
 	spillReplyAt = 256 << 10
 )
+
+// gathers returns how many bytes of rows need no call of spillRows.
+func (o *output) gathers() int {
+	if o.gathering.Bytes() > 0 {
+		return spillAt
+	}
+	return spillEarlyAt
+}
+
+// spillRows is spill within a result, which may be longer than the client cares to read.
+func (o *output) spillRows(g *group) error {
+	if o.reply != nil || o.Len() < o.gathers() {
+		return o.spill(g)
+	}
+	if o.gathering.Try(3*spillAt) && o.Len() < spillAt { // the buffer as it grows, and the socket
+		return nil
+	}
+	if o.spilled || o.gathering.Bytes() == 0 {
+		o.conn.CapUnsent(o.server.cfg.unsentCap())
+	}
+	o.spilled = true
+	o.flush()
+	return o.box.Err()
+}
+
+// endRows says that no more rows follow for now.
+func (o *output) endRows() {
+	o.gathering.Repay()
+	o.spilled = false
+}
 
 // spill sends the messages if they are many. g is the transaction's group.
 func (o *output) spill(g *group) error {

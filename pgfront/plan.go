@@ -2,7 +2,6 @@ package pgfront
 
 import (
 	"context"
-	"slices"
 
 	"github.com/jackc/pgerrcode"
 
@@ -39,6 +38,7 @@ func (c *funcPlan) run(ctx context.Context, args []query.Value) (*result, error)
 func (s *session) makePlan(p *prepared) error {
 	r := &resolver{session: s, snapshot: s.server.cfg.Catalog.Snapshot()}
 	p.kind = s.server.kinds.kindOf(p.stmt)
+	s.view.readClock = false
 	made, err := p.kind.plan(s, p.stmt, p.types, r)
 	if fresh := r.newerCatalog(err); fresh != nil {
 		r = &resolver{session: s, snapshot: fresh}
@@ -51,7 +51,7 @@ func (s *session) makePlan(p *prepared) error {
 		s.audit.statement(p, err)
 		return located(p.stmt, err)
 	}
-	r.running = true
+	r.running, p.readClock = true, s.view.readClock
 	p.plan, p.names, p.deps, p.from = made, r, r.used, r.snapshot.Version()
 	return nil
 }
@@ -68,27 +68,23 @@ func (s *session) refresh(p *prepared) error {
 	snapshot := s.server.cfg.Catalog.Snapshot()
 	p.names.reset(snapshot)
 	if snapshot.Version() != p.from && p.names.outdates(p.deps) {
-		return s.replan(p)
+		return s.replan(p, p.params(), hashFields(p.columns()))
 	}
 	p.from = snapshot.Version()
 	return nil
 }
 
 // replan replaces the plan of p. The client has been told the types of its parameters and its result, so they stay.
-func (s *session) replan(p *prepared) error {
-	next := &prepared{stmt: p.stmt, types: p.params()}
+func (s *session) replan(p *prepared, params []query.OID, result uint64) error {
+	next := &prepared{stmt: p.stmt, types: params}
 	if err := s.makePlan(next); err != nil {
 		return err
 	}
-	if !slices.EqualFunc(p.columns(), next.columns(), sameField) {
+	if hashFields(next.columns()) != result {
 		return errResultChanged
 	}
-	p.plan, p.names, p.deps, p.from = next.plan, next.names, next.deps, next.from
+	p.kind, p.plan, p.names, p.deps, p.from = next.kind, next.plan, next.names, next.deps, next.from
 	return nil
-}
-
-func sameField(a, b query.Field) bool {
-	return a.Name == b.Name && a.Type == b.Type && a.Typmod == b.Typmod
 }
 
 // errResultChanged makes drivers prepare the statement again. They know it by its code and routine.
@@ -120,7 +116,7 @@ func planUnsupported(_ *session, stmt *sql.Unsupported, _ []query.OID, _ *resolv
 
 // env is what query plans and runs in.
 func (s *session) env(r *resolver, types []query.OID) query.Env {
-	return query.Env{Resolver: r, Session: s.view, ParamTypes: types, Workers: s.server.workers,
+	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
 		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.access.mayRead,
 		Snapshot: func() relation.Snapshot { return s.newSnapshot() },
 		NoteTail: func() { r.follows = true }}

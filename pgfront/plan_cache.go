@@ -2,9 +2,9 @@ package pgfront
 
 import (
 	"encoding/binary"
-	"sync/atomic"
 
 	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -16,7 +16,7 @@ import (
 // that has read the clock for a literal such as 'today', or that has to ask other nodes about names and columns.
 type planCache struct {
 	session *session
-	plans   map[planKey]keptPlan
+	plans   map[planKey]*keptPlan
 	catalog replication.EntryID // the version that the plans were made with
 	recent  recentKeys          // see learn
 }
@@ -35,27 +35,11 @@ func newPlanKey(text string, types []query.OID) planKey {
 	return planKey{text: text, types: string(packed)}
 }
 
-type keptPlan struct {
-	prepared *prepared // nil for a generic statement that cannot stand for its queries
-	bytes    int64
-}
+// keptPlan has a statement without a plan if that is generic, and cannot stand for its queries.
+type keptPlan = memory.Spare[prepared]
 
 // maxKeptPlans limits the plans of one session.
 const maxKeptPlans = 64
-
-// planBudget is the memory that the caches of all sessions may still take. It is apart from the sessions' accounts, where
-// kept plans could make a statement fail.
-type planBudget struct{ left atomic.Int64 }
-
-func (b *planBudget) release(bytes int64) { b.left.Add(bytes) }
-
-func (b *planBudget) acquire(bytes int64) bool {
-	if b.left.Add(-bytes) >= 0 {
-		return true
-	}
-	b.release(bytes)
-	return false
-}
 
 // planUnnamed is makePlan for the unnamed statement, which was parsed from text.
 func (c *planCache) planUnnamed(p *prepared, text string) error {
@@ -65,26 +49,20 @@ func (c *planCache) planUnnamed(p *prepared, text string) error {
 		return nil
 	}
 	reusable, err := c.plan(p)
-	if reusable {
-		c.keep(key, keptPlan{new(*p), p.stmt.Footprint()})
+	if reusable && c.recent.repeats(key) { // pricing would slow down texts that never come again
+		c.keep(key, new(*p))
 	}
 	return err
 }
 
 // plan is makePlan after a call of find. It reports whether the plan may be kept.
 func (c *planCache) plan(p *prepared) (reusable bool, err error) {
-	view := c.session.view
-	view.readClock = false
 	if err := c.session.makePlan(p); err != nil {
 		return false, err
 	}
-	switch p.plan.(type) {
-	case *selectPlan, *insertPlan:
-		r := p.names
-		asksOthers := r.refreshed || r.listed || r.follows || r.needsFreshColumns()
-		return !asksOthers && !view.readClock && p.from == c.catalog && p.stmt.Footprint() <= fewBytes, nil
-	}
-	return false, nil
+	r := p.names
+	asksOthers := r.refreshed || r.listed || r.follows || r.needsFreshColumns()
+	return p.isRepeatable() && !asksOthers && p.from == c.catalog && p.stmt.Footprint() <= fewBytes, nil
 }
 
 // find returns a kept plan in the state of a new one, or nil. The caller must use a copy of the result.
@@ -94,8 +72,8 @@ func (c *planCache) find(key planKey) *prepared {
 		c.clear()
 		c.catalog = snapshot.Version()
 	}
-	p := c.plans[key].prepared
-	if p == nil {
+	p := c.get(key)
+	if p == nil || p.plan == nil {
 		return nil
 	}
 	p.names.reset(snapshot)
@@ -105,25 +83,31 @@ func (c *planCache) find(key planKey) *prepared {
 	return p
 }
 
-// keep adds a plan if the node has the memory. In a full cache it replaces a random one.
-func (c *planCache) keep(key planKey, plan keptPlan) {
+// get returns nil if the key was not kept, or the node has dropped its plan.
+func (c *planCache) get(key planKey) *prepared {
+	if kept := c.plans[key]; kept != nil {
+		return kept.Get()
+	}
+	return nil
+}
+
+// keep adds a plan for a key that has none. In a full cache it replaces a random one.
+func (c *planCache) keep(key planKey, p *prepared) {
 	for other := range c.plans {
 		if len(c.plans) < maxKeptPlans {
 			break
 		}
 		c.remove(other)
 	}
-	if !c.session.server.plans.acquire(plan.bytes) {
-		return
-	}
 	if c.plans == nil {
-		c.plans = make(map[planKey]keptPlan)
+		c.plans = make(map[planKey]*keptPlan)
 	}
-	c.plans[key] = plan
+	c.plans[key] = new(keptPlan)
+	c.plans[key].Keep(c.session.account, p, p.stmt.Footprint()+p.price())
 }
 
 func (c *planCache) remove(key planKey) {
-	c.session.server.plans.release(c.plans[key].bytes)
+	c.plans[key].Release()
 	delete(c.plans, key)
 }
 

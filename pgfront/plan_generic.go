@@ -83,23 +83,23 @@ func (c *planCache) bind(g *genericQuery) *portal {
 func (c *planCache) planSimple(p *prepared, g *genericQuery) error {
 	reusable, err := c.plan(p)
 	if reusable && g != nil {
-		c.learn(g, p.stmt.Footprint())
+		c.learn(g, p.stmt)
 	}
 	return err
 }
 
 // learn plans a generic statement when it comes for the second time, so that a query that is never repeated is planned
 // only once.
-func (c *planCache) learn(g *genericQuery, bytes int64) {
+func (c *planCache) learn(g *genericQuery, written sql.Statement) {
 	server := c.session.server
-	if _, known := c.plans[g.key]; known || !c.recent.repeats(g.key) || server.plans.left.Load() < bytes {
+	if c.get(g.key) != nil || !c.recent.repeats(g.key) {
 		return
 	}
-	kept := keptPlan{bytes: bytes}
+	kept := &prepared{stmt: written}
 	if stmt, err := server.cache.ParseOne(g.Text); err == nil {
 		p := &prepared{stmt: stmt, types: g.types}
 		if reusable, _ := c.plan(p); reusable && standsForLiterals(p) {
-			kept.prepared = p
+			kept = p
 		}
 	}
 	c.keep(g.key, kept)

@@ -1,20 +1,21 @@
 package pgfront
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
 // prepare runs PREPARE: what it names is what Parse would.
-func prepare(_ context.Context, s *session, stmt *sql.Prepare) error {
+func prepare(ctx context.Context, s *session, stmt *sql.Prepare) error {
+	turn.Step(ctx)
 	if err := s.statements.checkNew(stmt.Name); err != nil {
 		return err
 	}
@@ -30,27 +31,6 @@ func prepare(_ context.Context, s *session, stmt *sql.Prepare) error {
 		return err
 	}
 	return s.keepStatement(p)
-}
-
-// fewBytes is how much memory the unnamed statement or portal, or a running query, may take without being counted.
-const fewBytes = 64 << 10
-
-// keepStatement makes a statement one that the client can use, if there is memory for it.
-func (s *session) keepStatement(p *prepared) error {
-	size := cmp.Or(p.source, p.stmt).Footprint() + int64(len(p.name))
-	if executes, ok := p.plan.(*executePlan); ok { // it outlives a DEALLOCATE of that statement
-		size += executes.inner.stmt.Footprint()
-	}
-	s.statements.remove(p.name)
-	if p.name != "" || size > fewBytes {
-		s.reserved.release()
-		if err := p.kept.Keep(s.account, size); err != nil {
-			return err
-		}
-	}
-	p.names.reset(nil) // each run takes the catalog anew, and an old snapshot would stay in memory until then
-	s.statements[p.name] = p
-	return nil
 }
 
 // typeOf resolves the name of a type, by way of a cast.

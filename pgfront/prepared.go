@@ -12,7 +12,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
@@ -38,7 +37,8 @@ type prepared struct {
 	deps  []dependency
 	from  replication.EntryID // the version of the catalog that deps were checked with
 
-	kept   memory.Charge
+	readClock bool // the plan has a literal such as 'today'
+
 	made   time.Time
 	source sql.Statement // the PREPARE that made it, if one did
 }
@@ -76,31 +76,35 @@ func (p *prepared) activityText() string {
 
 // statements are the prepared statements of one session by name. The unnamed one lasts until the
 // next Parse.
-type statements map[string]*prepared
+type statements map[string]keptStatement
 
 func (ss statements) find(name string) (*prepared, error) {
-	p := ss[name]
+	k, ok := ss[name]
 	switch {
-	case p != nil:
-		return p, nil
+	case ok:
+		return k.planned()
 	case name == "":
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidSQLStatementName, Message: "unnamed prepared statement does not exist"}
 	}
-	return nil, &pgerror.Error{Code: pgerrcode.InvalidSQLStatementName, Message: fmt.Sprintf("prepared statement \"%s\" does not exist", name)}
+	return nil, errNoStatement(name)
+}
+
+func errNoStatement(name string) error {
+	return &pgerror.Error{Code: pgerrcode.InvalidSQLStatementName, Message: fmt.Sprintf("prepared statement \"%s\" does not exist", name)}
 }
 
 // findBytes is find without a copy of the name.
 func (ss statements) findBytes(name []byte) (*prepared, error) {
-	if p := ss[string(name)]; p != nil {
-		return p, nil
+	if k, ok := ss[string(name)]; ok {
+		return k.planned()
 	}
 	return ss.find(string(name))
 }
 
 // remove forgets a statement, if there is one of that name.
 func (ss statements) remove(name string) {
-	if p := ss[name]; p != nil {
-		p.kept.Release()
+	if k, ok := ss[name]; ok {
+		k.release()
 		delete(ss, name)
 	}
 }
@@ -113,7 +117,7 @@ func (ss statements) removeAll() {
 
 // checkNew makes sure that no statement has this name.
 func (ss statements) checkNew(name string) error {
-	if ss[name] == nil {
+	if _, exists := ss[name]; !exists {
 		return nil
 	}
 	return &pgerror.Error{Code: pgerrcode.DuplicatePreparedStatement, Message: fmt.Sprintf("prepared statement \"%s\" already exists", name)}
@@ -125,8 +129,8 @@ func deallocate(_ context.Context, s *session, stmt *sql.Deallocate) error {
 		ss.removeAll()
 		return nil
 	}
-	if _, err := ss.find(stmt.Name); err != nil {
-		return err
+	if _, exists := ss[stmt.Name]; !exists {
+		return errNoStatement(stmt.Name)
 	}
 	ss.remove(stmt.Name)
 	return nil

@@ -20,7 +20,7 @@ type querySession struct {
 	style   query.Style // of the settings
 	roles   seenRoles
 
-	readClock bool // TransactionTime was called since planCache has reset this
+	readClock bool // TransactionTime was called since makePlan has reset this
 }
 
 // seenRoles is the roles as the session sees them, made from those of the catalog.

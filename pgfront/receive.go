@@ -99,6 +99,7 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 	if warning := explainEmpty(rc.consumer, batch); warning != nil {
 		s.out.notice("WARNING", warning)
 	}
+	batch.Memory = &s.pages
 	rows := &receivedRows{Rows: rc.stream.newRows(batch, relation.ScanSpec{Columns: rc.columns.used}),
 		sources: rc.columns.sources, batch: batch, consumer: t.Log.ID}
 	return &result{rows: rows, tag: "RECEIVE", counted: true}, nil

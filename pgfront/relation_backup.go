@@ -9,7 +9,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -87,7 +86,7 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 		}
 		base.GroupEnd = true
 		from := max(base.ID+1, replication.EntryID(max(r.first, 1)))
-		scan, err := e.Read(ctx, engine.ReadRequest{Stream: s.desc.ID, Config: s.desc.Config, From: from})
+		scan, err := e.Read(ctx, engine.ReadRequest{Stream: s.desc.ID, Config: s.desc.Config, From: from, Memory: &s.session.pages})
 		if err != nil {
 			return err
 		}
@@ -126,7 +125,7 @@ func (b *backupRows) Next(ctx context.Context) bool {
 		b.stream = 0
 		return true
 	}
-	turn.Step(ctx)
+	b.ahead, b.row = nil, [len(b.row)]query.Value{} // the scan may wait for memory
 	if b.err = b.permit.check(); b.err != nil || !b.scan.Next(ctx) {
 		return false
 	}

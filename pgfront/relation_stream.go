@@ -189,7 +189,7 @@ func (r *streamRelation) request(spec relation.ScanSpec) engine.ReadRequest {
 	req := engine.ReadRequest{
 		Stream: r.desc.ID, Config: r.desc.Config, Descending: spec.Descending, Follow: spec.Follow,
 		NoData: !needsData(spec), Few: int(min(spec.Limit, math.MaxInt32)),
-		Local: r.session.settings.ReadsLocal(), Aside: r.session.settings.ReadsAside(),
+		Local: r.session.settings.ReadsLocal(), Aside: r.session.settings.ReadsAside(), Memory: &r.session.pages,
 	}
 	if spec.Entries.From > 0 {
 		req.From = replication.EntryID(spec.Entries.From)

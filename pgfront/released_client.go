@@ -59,5 +59,5 @@ var probeOfLoad = regexp.MustCompile(`^INSERT INTO ("[^"]*")+ VALUES \(\$1(, \$\
 // exist, reads from RETURNING how they are stored, and rolls back. The load prepares it with a Parse message.
 func (c releasedClient) isProbeOfLoad(prepared statements, running *insertPlan) bool {
 	p := prepared["stored"]
-	return c.likeLoad && p != nil && p.plan == running && p.source == nil && probeOfLoad.MatchString(p.stmt.Text())
+	return c.likeLoad && p.hasPlan(running) && p.source == nil && probeOfLoad.MatchString(p.stmt.Text())
 }

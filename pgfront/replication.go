@@ -61,6 +61,7 @@ func (c *subscriber) run(text string) (is bool, err error) {
 func (c *subscriber) runCommand(ctx context.Context, cmd logical.Command) error {
 	s := c.session
 	if start, ok := cmd.(logical.Start); ok {
+		s.conn.CapUnsent(s.server.cfg.unsentCap())
 		return s.audit.slot(start.Tag(), start.Slot, c.startReplication(ctx, start))
 	}
 	s.watch.start()

@@ -3,102 +3,104 @@ package pgfront
 import (
 	"context"
 
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/wire"
 )
 
-// reservation is the part of the server's messageBudget that a session has for a large message or row.
+// reservation is the memory that a session has borrowed for its current large message or row.
 type reservation struct {
-	budget  *messageBudget
-	account *memory.Account
-	charge  memory.Charge // of size
-	life    *lifecycle    // shows that the session waits
-	size    int64         // what the session may use
-	taken   int64         // what it has to give back: less than size if the heap had room
+	account      *memory.Account
+	most         int64         // that one message or row counts
+	charge       memory.Charge // for the role's quota
+	message, row memory.Loan
 }
 
-// waitsForMemory is the state of a session that waits for room.
+// waitsForMemory is the state of a session that waits for a loan.
 const waitsForMemory = "waiting for memory"
 
-// hold makes the reservation at least size. It may have to wait, until ctx ends.
-func (r *reservation) hold(ctx context.Context, size int64) error {
-	size = min(size, r.budget.limit)
-	more := size - r.size
-	if more <= 0 {
-		return nil
-	}
-	if err := r.charge.Count(r.account, size); err != nil {
-		return err
-	}
-	taken := r.budget.tryAcquire(more)
-	if !taken {
-		r.life.turns.Pause()
-		defer r.life.setState(r.life.setState(waitsForMemory))
-		var err error
-		if taken, err = r.budget.await(ctx, more); err != nil {
-			_ = r.charge.Count(r.account, r.size) // a smaller size is never refused
-			return ended(ctx, err)
-		}
-	}
-	r.size = size
-	r.account.Admitted.Store(size)
-	if taken {
-		r.taken += more
-	}
-	return nil
+func newReservation(a *memory.Account, most int64) reservation {
+	return reservation{account: a, most: most,
+		message: memory.Loan{Account: a, Purpose: memory.Message}, row: memory.Loan{Account: a, Purpose: memory.Read}}
 }
 
-// confirm is called before more bytes of a large message are read. If the session was let in only because the heap had
-// room, and that is gone, it waits for its turn again.
-func (r *reservation) confirm(ctx context.Context, bytes int64) error {
-	if r.taken == r.size || r.budget.memory.Fits(bytes) {
-		return nil
+func (r *reservation) held() bool { return r.charge.Bytes() > 0 }
+
+// hold makes sure that the session has borrowed size bytes for the purpose of a loan. The page of a scan has usually
+// paid for its row already. hold may have to wait, until ctx ends.
+func (r *reservation) hold(ctx context.Context, loan *memory.Loan, size int64) error {
+	size = min(size, r.most)
+	if err := r.charge.Count(r.account, max(size, r.charge.Bytes())); err != nil {
+		return err
 	}
-	size := r.size
-	r.release()
-	return r.hold(ctx, size)
+	others := r.account.Borrowed(loan.Purpose) - loan.Bytes()
+	return r.releaseAfter(ctx, loan.Await(ctx, size-others))
+}
+
+// confirm is called before more bytes of a large message are read.
+func (r *reservation) confirm(ctx context.Context, bytes int64) error {
+	return r.releaseAfter(ctx, r.message.Confirm(ctx, bytes))
+}
+
+// releaseAfter leaves the queue if a wait has failed.
+func (r *reservation) releaseAfter(ctx context.Context, err error) error {
+	if err != nil {
+		r.release()
+	}
+	return ended(ctx, err)
 }
 
 // release gives all of the reservation back.
 func (r *reservation) release() {
-	if r.taken > 0 {
-		r.budget.give(r.taken)
+	if r.held() {
+		r.message.Repay()
+		r.row.Repay()
+		r.charge.Release()
 	}
-	if r.size > 0 {
-		r.account.Admitted.Store(0)
-	}
-	r.charge.Release()
-	r.size, r.taken = 0, 0
 }
 
 // keep is called when the content of a large message will stay in memory, or be in use for as long as
 // the client likes. It fails if there is too much on the heap. The session has no reservation afterwards.
 func (r *reservation) keep() error {
-	if r.size == 0 {
+	if !r.held() {
 		return nil
 	}
 	r.release()
-	return r.budget.memory.Check()
+	return r.account.Role().Check()
 }
 
 // holdInput makes room for a row of COPY of which size bytes have arrived.
 func (r *reservation) holdInput(ctx context.Context, size int) error {
 	need := copyCost * int64(size)
-	if size <= wire.ShortMax || need <= r.size {
+	if size <= wire.ShortMax || need <= r.message.Bytes() {
 		return nil
 	}
-	return r.hold(ctx, max(need, 2*r.size))
+	return r.hold(ctx, &r.message, max(need, 2*r.message.Bytes()))
 }
 
 // holdRow makes room for a row that is sent, if it is large.
 func (r *reservation) holdRow(ctx context.Context, row []query.Value) error {
-	size := int64(0)
+	size := 0
 	for _, v := range row {
-		size += int64(len(v.Str()))
+		size += len(v.Str())
 	}
+	return r.holdOutput(ctx, size)
+}
+
+func (r *reservation) holdOutput(ctx context.Context, size int) error {
 	if size <= wire.ShortMax {
 		return nil
 	}
-	return r.hold(ctx, rowCost*size)
+	return r.hold(ctx, &r.row, engine.EntryCost*int64(size))
+}
+
+// pageLender lends an account's memory to the scans of package engine.
+type pageLender struct {
+	account *memory.Account
+	purpose memory.Purpose // of large entries
+}
+
+func (l *pageLender) NewLoans() (large, ahead engine.Loan) {
+	return &memory.Loan{Account: l.account, Purpose: l.purpose}, &memory.Loan{Account: l.account, Purpose: memory.Ahead}
 }

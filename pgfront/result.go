@@ -104,10 +104,10 @@ func (s *session) sendRows(ctx context.Context, p *portal, most int64) (n int64,
 				id.sent(row)
 			}
 			n++
-			if i+1 < len(rows) && s.out.Len() < spillAt {
+			if i+1 < len(rows) && s.out.Len() < s.out.gathers() {
 				continue
 			}
-			if err := s.out.spill(&s.tx.group); err != nil {
+			if err := s.out.spillRows(&s.tx.group); err != nil {
 				return n, false, err
 			}
 			s.reserved.release()

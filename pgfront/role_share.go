@@ -14,7 +14,6 @@ import (
 // has logged in counts: SET ROLE must not lead around a quota.
 type roleShare struct {
 	memory *memory.Role
-	budget *messageBudget
 	temp   *tempfile.Space
 }
 
@@ -31,7 +30,7 @@ func (s *Server) shareOf(role rights.OID) *roleShare {
 	share := s.shares.byRole[role]
 	if share == nil {
 		counted := s.memory.NewRole(func() memory.Quota { return quotaOf(s.cfg.Catalog.Snapshot().Rights(), role) })
-		share = &roleShare{memory: counted, budget: s.budget.forRole(counted), temp: s.cfg.Temp.ForRole()}
+		share = &roleShare{memory: counted, temp: s.cfg.Temp.ForRole()}
 		s.shares.byRole[role] = share
 	}
 	return share
@@ -75,5 +74,6 @@ func (s *session) openAccount() {
 	}
 	s.life.turns = s.server.turns.NewTaker(turn.Role(s.access.signedIn))
 	s.conn.OnStall(s.life.turns.Pause)
-	s.reserved.budget, s.reserved.account = share.budget, s.account
+	s.reserved, s.pages = newReservation(s.account, s.server.cfg.MessageMemory), pageLender{s.account, memory.Read}
+	s.life.account = s.account
 }

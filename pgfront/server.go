@@ -30,7 +30,6 @@ import (
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/query/memory"
-	"github.com/walle-log/walle/pgfront/query/parallel"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 	"github.com/walle-log/walle/pgfront/relay"
 	"github.com/walle-log/walle/pgfront/settings"
@@ -80,11 +79,14 @@ type Config struct {
 	StartupTimeout time.Duration   // for a client to send its user name; 0: 1 min
 	QueryMemory    int64           // bytes of heap beyond which statements fail that keep rows; 0 is 2 GiB
 	Processors     int             // that statements share with appends; 0 is all that the process may use
-	MessageMemory  int64           // bytes for large messages and rows in transit; 0 is half of QueryMemory
-	CacheBytes     int             // limit of the cache of parsed texts; 0 is 64 MiB. Kept plans get another quarter
+	MessageMemory  int64           // bytes that large messages can always borrow; 0 is half of QueryMemory
+	CacheBytes     int             // limit of the cache of parsed texts; 0 is 64 MiB
 	Temp           *tempfile.Space // for what statements have no memory for; nil: they fail with 53200
 	ReleaseTimeout time.Duration   // for giving back the streams of a session that ends; 0: 5 s
 	Logger         *slog.Logger
+
+	// NoteSockets is told by how many bytes the memory of the sockets has grown or shrunk. It may be nil.
+	NoteSockets func(more int64)
 
 	FoundsAlone bool // see health.Config
 }
@@ -138,13 +140,10 @@ type Server struct {
 	cluster   *cluster.View
 	kinds     statementTable
 	cache     *sql.Cache
-	plans     planBudget
 	started   time.Time
 	settings  *settings.Table
 	memory    *memory.Limit // of all statements
 	turns     *turn.Scheduler
-	workers   *parallel.Pool
-	budget    *messageBudget
 	logins    *login.Authenticator
 	shares    roleShares
 	relays    *relay.Proxy
@@ -177,7 +176,7 @@ func New(c Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		cfg: c, started: time.Now(), memory: memory.NewLimit(c.QueryMemory),
+		cfg: c, started: time.Now(), memory: memory.NewLimit(c.QueryMemory, c.MessageMemory),
 		turns:     turn.NewScheduler(c.Processors, c.Engine.Appending),
 		listeners: make(map[net.Listener]struct{}),
 		sessions:  make(map[int32]*session), conns: make(map[net.Conn]struct{}), drained: make(chan struct{}),
@@ -209,9 +208,8 @@ func New(c Config) (*Server, error) {
 	s.relays = relay.New(relay.Config{Remote: c.Remote, Certificates: c.Certificates, AcceptInsecure: c.AcceptInsecure})
 	s.cache = sql.NewCache(sql.CacheLimits{Entries: cachedTexts, Bytes: c.CacheBytes}, s.kinds.grammar()...)
 	s.shares.byRole = make(map[rights.OID]*roleShare)
-	s.plans.release(int64(c.CacheBytes) / 4)
-	s.workers = parallel.NewPool(s.memory)
-	s.budget = newMessageBudget(c.MessageMemory, s.memory)
+	peers := s.memory.NewRole(func() memory.Quota { return memory.Quota{Bytes: -1} })
+	c.Engine.LendToPeers(&pageLender{peers.NewAccount(), memory.Serve})
 	s.settings = settings.NewTable(settings.Node{Name: c.Node, Version: c.Version, DataDirectory: c.DataDirectory,
 		Address: c.Address, TLS: c.Certificates != nil, MaxConnections: c.MaxConnections, Reserved: c.Reserved,
 		SlowStatement: c.SlowStatement})
@@ -241,6 +239,7 @@ func (s *Server) Serve(l net.Listener) error {
 	stop := make(chan struct{})
 	defer close(stop)
 	s.running.Go(func() { s.watchClients(stop) })
+	s.running.Go(func() { (&steward{server: s}).run(stop) })
 	s.running.Go(func() { s.pauses.watch(stop) })
 	s.running.Go(func() { s.watchCatalog(stop) })
 	s.mu.Unlock()

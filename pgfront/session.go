@@ -47,7 +47,8 @@ type session struct {
 	settingsKept memory.Charge
 	temp         *tempfile.Space // its role's part of it
 
-	reserved reservation // of the server's messageBudget
+	reserved reservation
+	pages    pageLender
 	settings settings.Session
 	codec    *query.Codec   // for values, as the settings say
 	encoding clientEncoding // of texts, as the settings say
@@ -90,7 +91,7 @@ type session struct {
 	ending func() // end, made a value once and not with each statement
 }
 
-func (s *Server) newSession(c *login.Client) (*session, error) {
+func (s *Server) newSession(c *login.Client) (_ *session, err error) {
 	if c.Replication {
 		if err := s.admitSubscriber(); err != nil {
 			return nil, err
@@ -100,6 +101,11 @@ func (s *Server) newSession(c *login.Client) (*session, error) {
 	session.access = newAccess(s.cfg.Catalog, c)
 	session.settings.SetSuperuser(session.access.provedSuperuser())
 	session.openAccount()
+	defer func() {
+		if err != nil {
+			session.account.Close()
+		}
+	}()
 	session.takeRoleDefaults()
 	for _, given := range c.Settings {
 		if err := session.settings.Request(given.Name, given.Value); err != nil {
@@ -144,7 +150,6 @@ func (s *Server) makeSession(c *login.Client) *session {
 	session.shared.session, session.overlapped.session, session.plans.session = session, session, session
 	session.tailed.out, session.listened.out = &session.out, &session.out
 	session.pipeline = pipeline{reader: c.Reader, conn: c.Conn, out: &session.out, shared: &session.shared, claims: &session.claims}
-	session.reserved = reservation{life: &session.life}
 	session.channels = channels{session: session, listening: make(map[string]*listener)}
 	session.slots = slots.Manager{Cluster: s.cluster, Session: slotsSession{session}}
 	if c.Replication {
@@ -169,6 +174,7 @@ func (s *session) open() {
 	limit := outbox.DefaultLimits
 	limit.LowMemory = func() bool { return s.account.Role().Crowded() }
 	s.out.box, s.out.account = outbox.New(s.conn, limit), s.account
+	s.out.conn, s.out.gathering = s.conn, memory.Loan{Account: s.account, Purpose: memory.Ahead}
 	s.waits = quorumWaits{settings: &s.settings, box: s.out.box}
 	s.claims = claims{
 		catalog: s.server.cfg.Catalog, meter: &s.meter, waits: &s.waits, notice: s.out.notice,
@@ -182,6 +188,7 @@ func (s *session) serve() {
 	s.drop()
 	s.plans.clear()
 	s.reserved.release()
+	s.account.RepayAll()
 	defer s.account.Close()
 	told := (*pgerror.Error)(nil)
 	broken := err
@@ -203,8 +210,13 @@ func (s *session) serve() {
 	s.claims.close(err == nil, s.server.cfg.ReleaseTimeout)
 	s.out.box.Close(broken)
 	if told != nil && told == s.out.box.Err() {
-		s.server.cfg.Logger.Warn("disconnected a client that follows a stream and does not read", "pid", s.pid, "client", s.conn.RemoteAddr())
-		s.out.box.SendFarewell(farewell.Bytes())
+		s.server.cfg.Logger.Warn("disconnected a client that follows a stream and does not read",
+			"pid", s.pid, "client", s.conn.RemoteAddr(), "role", s.user, "short_of_memory", told == errStuck)
+		var unsent memory.Charge
+		_ = unsent.Count(s.account, s.out.box.Unsent()) // only for the steward, which may cut the farewell short
+		if !s.out.box.SendFarewell(farewell.Bytes()) && told == errStuck {
+			s.conn.Reset()
+		}
 	}
 	if told != nil {
 		s.conn.Linger()
@@ -358,7 +370,15 @@ func (s *session) begin(text string) (ctx context.Context, end func()) {
 	return bounded, func() { cancel(); s.end() }
 }
 
-func (s *session) end() { s.life.end(s.tx.state()) }
+func (s *session) end() {
+	s.out.endRows()
+	if s.batch.several { // the statements of one Query share their grace
+		s.life.turns.Pause()
+	} else {
+		s.life.turns.Rest()
+	}
+	s.life.end(s.tx.state())
+}
 
 // interrupt cancels what the session is doing. Any goroutine may call it.
 func (s *session) interrupt(cause *pgerror.Error) {

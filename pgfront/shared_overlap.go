@@ -121,7 +121,7 @@ func (o *overlappedInserts) await(ctx context.Context, trial *group, finish func
 		return finish(ctx)
 	}
 	insert.finish, insert.outputAt, insert.passedAt = finish, s.out.Len(), len(o.passed)
-	insert.unnamed, insert.batch = s.statements[""], s.batch
+	insert.unnamed, insert.batch = s.statements[""].prepared, s.batch
 	o.bytes += postponedBytes
 	if !o.pending() || o.inserts[len(o.inserts)-1].statement.stmt != insert.statement.stmt {
 		o.bytes += int(insert.statement.stmt.Footprint())

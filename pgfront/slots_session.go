@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/logical"
@@ -17,7 +18,6 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/slots"
-	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -49,11 +49,10 @@ func (s slotsSession) Identity() slots.Identity {
 
 func (s slotsSession) Reserve(ctx context.Context, size int) error {
 	s.reserved.release()
-	if size <= wire.ShortMax {
-		return nil
-	}
-	return s.reserved.hold(ctx, rowCost*int64(size))
+	return s.reserved.holdOutput(ctx, size)
 }
+
+func (s slotsSession) Lender() engine.Lender { return &s.pages }
 
 func (s slotsSession) MayServe() error {
 	if s.server.isDrained() {

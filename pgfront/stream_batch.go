@@ -8,6 +8,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -55,8 +56,12 @@ func (r *streamRelation) newEntryDecoder(columns []bool, prefilters []relation.P
 // Batch implements relation.Batched. It stays within the current page.
 func (r *streamRows) Batch(_ context.Context, most int) (rows [][]query.Value) {
 	most = min(most, relation.BatchRows(r.width))
-	for len(rows) == 0 && most > 0 && r.at < len(r.ahead) && !r.single {
-		end := min(r.at+most, len(r.ahead))
+	small := len(r.ahead)
+	if small > 0 && len(r.ahead[small-1].Data) > wire.ShortMax { // the buffers of batches would keep it in memory
+		small--
+	}
+	for len(rows) == 0 && most > 0 && r.at < small && !r.single {
+		end := min(r.at+most, small)
 		var err error
 		if rows, err = r.rowsOf(r.ahead[r.at:end]); err != nil {
 			r.single = true // Next returns the rows before the malformed entry, and then names it

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -122,15 +121,13 @@ func (r *entryDecoder) passes(e *replication.Entry) bool {
 
 // nextPage moves on when no entry is at hand.
 func (r *streamRows) nextPage(ctx context.Context) bool {
-	if r.begun {
-		turn.Step(ctx)
-	}
 	if r.err = r.permit.check(); r.err != nil {
 		return false
 	}
 	if r.nextOf(&r.before) {
 		return true
 	}
+	r.forgetPage()
 	if r.scan.Next(ctx) {
 		r.row, r.begun = r.own, true
 		e := r.scan.Entry()
@@ -150,6 +147,12 @@ func (r *streamRows) nextPage(ctx context.Context) bool {
 		return false
 	}
 	return r.nextOf(&r.after)
+}
+
+// forgetPage drops what points into the page, so that its memory is free while the scan waits.
+func (r *streamRows) forgetPage() {
+	r.ahead, r.at = nil, 0
+	clear(r.own)
 }
 
 // show completes the row of e. It returns false if e is not a row of the stream's columns.

@@ -52,7 +52,10 @@ type savepoint struct {
 // addRow adds a row to a group. That of a transaction block stays in memory as long as the
 // client likes, so there has to be room on the heap.
 func (s *session) addRow(g *group, payload []byte) error {
-	const step = 1 << 20
+	step := 1 << 20
+	if s.tx.block {
+		step = 32 << 10
+	}
 	if size := g.bytes + len(payload); g == &s.tx.group && g.bytes/step != size/step {
 		count := s.tx.rowsKept.Count
 		if s.tx.block {

@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/server/budget"
 )
 
 // sqlServer serves clients.
@@ -53,6 +54,7 @@ func (s *server) serveSQL(context.Context) error {
 		MaxConnections: s.files.connections, Reserved: reservedConnections,
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: s.memory.Queries, Alive: s.reaches, Temp: temp,
 		Metrics: s.meters, FoundsAlone: s.wouldFoundAlone(), CacheBytes: s.memory.Statements, MessageMemory: s.memory.Messages,
+		NoteSockets: budget.NoteSockets,
 	})
 	if err != nil {
 		return err

@@ -13,6 +13,8 @@ import (
 // Batch is an engine.Scanner of the entries that a worker has received. It holds one page of them at a time, so a batch
 // may be larger than a session's memory. The zero value is empty.
 type Batch struct {
+	Memory engine.Lender // admits the pages; it may be set before the first Next
+
 	service   *Service
 	target    Target
 	stream    state.Desc
@@ -98,7 +100,7 @@ func (b *Batch) beginRun() {
 		n++
 	}
 	b.scanned = b.rest[n-1].ID
-	req := engine.ReadRequest{Stream: b.stream.ID, Config: b.stream.Config, From: b.rest[0].ID, To: b.scanned}
+	req := engine.ReadRequest{Stream: b.stream.ID, Config: b.stream.Config, From: b.rest[0].ID, To: b.scanned, Memory: b.Memory}
 	b.scan = b.service.Engine.ReadWithin(req, engine.Bounds{Commit: b.scanned})
 }
 

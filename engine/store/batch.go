@@ -19,6 +19,9 @@ const entryOverhead = 64
 // Size is how much memory the batch takes, about.
 func (b *Batch) Size() int { return len(b.data) + entryOverhead*len(b.Entries) }
 
+// Capacity is how much memory the batch keeps after a Reset, about.
+func (b *Batch) Capacity() int { return cap(b.data) + entryOverhead*cap(b.Entries) }
+
 // Reset drops the entries, and keeps their memory for the next ones.
 func (b *Batch) Reset() { b.Entries, b.data = b.Entries[:0], b.data[:0] }
 

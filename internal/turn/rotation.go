@@ -1,10 +1,14 @@
 package turn
 
-import "slices"
+import (
+	"slices"
+	"sync/atomic"
+)
 
 // rotation orders the tickets that wait, by rule 2.
 type rotation struct {
-	lines []*line // none is empty, and the first is served next
+	lines  []*line      // none is empty, and the first is served next
+	firsts atomic.Int32 // tickets in all line.first; it is read without the lock
 }
 
 // line has the waiting tickets of one role.
@@ -34,14 +38,24 @@ func (r *rotation) lineOf(role Role) *line {
 	return r.lines[i]
 }
 
+func (r *rotation) count(t *ticket, more int32) {
+	if t.first {
+		r.firsts.Add(more)
+	}
+}
+
 func (r *rotation) add(t *ticket) {
 	queue := r.lineOf(t.role).queue(t.first)
 	*queue = append(*queue, t)
+	r.count(t, 1)
 }
 
 func (r *rotation) remove(t *ticket) {
 	queue := r.lineOf(t.role).queue(t.first)
-	*queue = slices.DeleteFunc(*queue, func(other *ticket) bool { return other == t })
+	if i := slices.Index(*queue, t); i >= 0 {
+		*queue = slices.Delete(*queue, i, i+1)
+		r.count(t, -1)
+	}
 	r.lines = slices.DeleteFunc(r.lines, (*line).empty)
 }
 
@@ -55,5 +69,6 @@ func (r *rotation) next() *ticket {
 	if !l.empty() {
 		r.lines = append(r.lines, l)
 	}
+	r.count(t, -1)
 	return t
 }

@@ -11,8 +11,12 @@ import (
 // its first step free. Otherwise hundreds of sessions that repeat a scan would fill all processors with their grace.
 const grace = 2 * time.Millisecond
 
+// herd is how many statements may wait for their first turn before new ones lose their grace in the same way. A thousand
+// scans that begin at once would have two seconds of it.
+const herd = 32
+
 // Taker takes the turns of one session. Any goroutine may call it, and a nil Taker takes none. Within its grace, a
-// statement touches nothing that other sessions write.
+// statement takes no lock of the node.
 type Taker struct {
 	scheduler *Scheduler
 	role      Role
@@ -118,7 +122,7 @@ func (t *Taker) lineUp(now time.Duration) *ticket {
 	defer t.mu.Unlock()
 	ended := t.stopLocked(now)
 	free := grace - t.spent
-	if t.afterLong || t.hadTurn {
+	if t.afterLong || t.hadTurn || t.scheduler.waiting.firsts.Load() > herd {
 		free = 0
 	}
 	if isFirst := !t.begun.Swap(true); isFirst || free > 0 {

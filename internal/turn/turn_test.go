@@ -174,3 +174,15 @@ func TestWorkersYield(t *testing.T) {
 		}
 	})
 }
+
+func TestHerdHasNoGrace(t *testing.T) {
+	onNode(t, 2, func(t *testing.T, n *node) {
+		for range 300 {
+			n.running.Go(func() { n.compute(n.session(0), time.Hour) })
+			<-time.After(round)
+		}
+		if spent := time.Duration(n.spent[0].Load()); spent > 100*grace {
+			t.Errorf("the statements have computed for %v", spent)
+		}
+	})
+}

@@ -38,6 +38,7 @@ func (c *Encoder) Transaction(t *Table, e *replication.Entry) error {
 	if err != nil {
 		return err
 	}
+	defer clear(row) // it would keep a large entry in memory
 	buf := c.Plugin.begin(c.buf[:0], e)
 	begun := len(buf)
 	if t != c.described {

@@ -287,19 +287,16 @@ func (o *Outbox) write() {
 	defer o.mu.Unlock()
 	var out wire.Buffer
 	for o.err == nil {
-		out.Truncate(0)
 		o.collectLocked(&out)
 		switch {
 		case out.Len() > 0:
 			o.notFull.Broadcast()
 			o.writeLocked(out.Bytes())
+			out.Reset()
 		case o.closed && o.lenLocked() == 0 && !o.writing:
 			return
 		default:
 			o.work.Wait()
-		}
-		if cap(out.Bytes()) > o.limit.Bytes {
-			out = wire.Buffer{}
 		}
 	}
 	o.items, o.head, o.bytes, o.urgent = nil, 0, 0, nil
@@ -311,8 +308,10 @@ func (o *Outbox) collectLocked(out *wire.Buffer) {
 	if o.writing {
 		return
 	}
-	out.Raw(o.urgent)
-	o.urgent = o.urgent[:0]
+	if len(o.urgent) > 0 { // an idle writer must not take its large buffer back
+		out.Raw(o.urgent)
+		o.urgent = o.urgent[:0]
+	}
 	if !o.held {
 		for _, message := range o.latest {
 			out.Raw(message)
@@ -357,12 +356,17 @@ func (o *Outbox) writeLocked(messages []byte) {
 const farewellTimeout = 30 * time.Second
 
 // SendFarewell sends a client that was too slow the rest of the unfinished message, and then the reason of
-// its disconnection.
-func (o *Outbox) SendFarewell(why []byte) {
-	if o.conn.SetWriteDeadline(time.Now().Add(farewellTimeout)) == nil {
-		_, _ = o.conn.Write(append(o.unsent, why...)) // it is about to be closed
+// its disconnection. It reports whether the socket has taken both.
+func (o *Outbox) SendFarewell(why []byte) bool {
+	if o.conn.SetWriteDeadline(time.Now().Add(farewellTimeout)) != nil {
+		return false
 	}
+	_, err := (&net.Buffers{o.unsent, why}).WriteTo(o.conn)
+	return err == nil
 }
+
+// Unsent returns how many bytes a closed outbox keeps for SendFarewell.
+func (o *Outbox) Unsent() int64 { return int64(len(o.unsent)) }
 
 // Empty reports whether all messages have been written, or are being written.
 func (o *Outbox) Empty() bool {

@@ -9,7 +9,6 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
-	"github.com/walle-log/walle/pgfront/query/parallel"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
@@ -36,10 +35,8 @@ type Env struct {
 	Temp *tempfile.Space
 	// Memory bounds what all statements of the process keep; nil for no bound.
 	Memory *memory.Limit
-	// Account counts it for the role of the session; nil for no count.
+	// Account counts it for the role of the session; with nil, scans have no workers.
 	Account *memory.Account
-	// Workers read ahead of long scans; nil for none.
-	Workers *parallel.Pool
 	// MayRead returns an error if the session must not read a relation. It is asked for all relations that a
 	// statement names, each time the statement starts; nil allows all.
 	MayRead func(relation.Relation) error

@@ -216,6 +216,7 @@ func (c *callN) eval(f *frame) (Value, error) {
 	}
 	if slices.ContainsFunc(c.scratch, c.slowWith) {
 		args := slices.Clone(c.scratch)
+		clear(c.scratch) // the plan would keep them in memory
 		return c.detach(f.run, copySize(args...), func(info *builtins.Call) (Value, error) { return c.fn(info, args) })
 	}
 	c.info.Statement = &f.run.Statement

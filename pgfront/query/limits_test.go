@@ -118,7 +118,7 @@ func TestGrowth_Slow(t *testing.T) {
 // runUntil runs a statement to its end with a small work_mem, on a node with little more memory.
 func runUntil(ctx context.Context, sql string) error {
 	env := memEnv()
-	env.WorkMem, env.Memory = 4<<20, memory.NewLimit(0)
+	env.WorkMem, env.Memory = 4<<20, memory.NewLimit(0, 0)
 	env.Memory.Collect() // or the garbage of earlier statements would become room
 	env.Memory.Bytes = env.Memory.Heap() + (16 << 20)
 	p, err := PlanText(sql, env)

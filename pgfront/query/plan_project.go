@@ -65,6 +65,7 @@ func (it *projectRows) Next(ctx context.Context) bool {
 	if it.failed != nil {
 		return it.fail(it.failed)
 	}
+	clear(it.row) // or a large entry would stay in memory while the scan waits
 	if !it.in.Next(ctx) {
 		return it.fail(it.in.Err())
 	}

@@ -23,7 +23,7 @@ func (it *scanRows) prepareLong() {
 	if !ok || it.many || it.spec.Limit > 0 || it.spec.Returned && it.filter == nil || source.Unread() < longScan {
 		return
 	}
-	c := parallel.Config{Pool: r.env.Workers, Workers: r.maxWorkers(), Columns: it.spec.Columns, Descending: it.spec.Descending}
+	c := parallel.Config{Account: r.env.Account, Workers: r.maxWorkers(), Columns: it.spec.Columns, Descending: it.spec.Descending}
 	if cond := conjunction(it.conds); cond != nil && isPortable(cond, r) {
 		it.filter = ownCopy(cond, r)
 		c.NewFilter = func() parallel.Filter { return newWorkerFilter(cond, r) }
@@ -33,13 +33,13 @@ func (it *scanRows) prepareLong() {
 		c.Columns[it.rel.Desc().EntryID] = true // for atEntry
 		it.parts = parallel.NewScan(source, c)
 		it.in = it.parts
-		r.keep(it.parts, it.parts) // a step that fails may not close its input, and the pool must get its parts back
+		r.keep(it.parts, it.parts) // a step that fails may not close its input, and the workers must end
 	}
 }
 
 // maxWorkers returns how many workers one scan may have.
 func (r *run) maxWorkers() int {
-	if r.env.Workers == nil {
+	if r.env.Account == nil {
 		return 0
 	}
 	text, _ := r.env.Session.Setting("max_parallel_workers_per_gather") // it exists, and SET has checked it

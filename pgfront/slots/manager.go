@@ -50,6 +50,8 @@ type Session interface {
 	Reserve(ctx context.Context, size int) error
 	// CountRead counts the data of entries that the session has read.
 	CountRead(bytes int)
+	// Lender admits the pages of the session's scans.
+	Lender() engine.Lender
 	// OID is that of a stream's table.
 	OID(replication.StreamID) datum.OID
 	// MayServe returns an error if this node must not hold claims. Any goroutine may call it.

@@ -6,7 +6,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -28,6 +27,7 @@ type source struct {
 func (c *cursor) read(ctx context.Context, last replication.EntryID) (*source, error) {
 	scan, err := c.manager.Cluster.Engine.Read(ctx, engine.ReadRequest{
 		Stream: c.stream.ID, Config: c.stream.Config, From: c.after + 1, To: last, Follow: true,
+		Memory: c.manager.Session.Lender(),
 	})
 	if err != nil {
 		return nil, c.streamError(err)
@@ -41,7 +41,6 @@ func (s *source) Next(ctx context.Context) (*logical.Table, []replication.Entry,
 	if err := s.manager.Session.Reserve(ctx, 0); err != nil {
 		return nil, nil, err
 	}
-	turn.Step(ctx)
 	if !s.scan.Next(ctx) {
 		return nil, nil, s.streamError(s.scan.Err())
 	}

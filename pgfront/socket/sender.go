@@ -16,6 +16,9 @@ type sender struct {
 	raw     syscall.RawConn       // nil if Conn has to write, and no wait is noticed
 	attempt func(fd uintptr) bool // writeRest, made a value once and not with each write
 	stalled atomic.Pointer[time.Time]
+	reason  atomic.Pointer[error] // see GiveUp
+	capped  atomic.Bool           // see CapUnsent
+	queued  atomic.Int64          // what KernelBytes has last found, and what was written since
 
 	mu      sync.Mutex // held during a write; guards what follows
 	onStall func()
@@ -49,6 +52,7 @@ func (s *sender) writeRest(fd uintptr) (done bool) {
 		var n int
 		n, s.err = writeSome(fd, s.rest)
 		s.rest = s.rest[n:]
+		s.queued.Add(int64(n))
 		if n == 0 && s.err == nil {
 			s.stalled.Store(new(time.Now()))
 			s.onStall()

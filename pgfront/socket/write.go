@@ -12,17 +12,20 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
-// WriteWithin writes as long as the client reads something within timeout; 0 is no limit. After a timeout it returns
-// a *pgerror.Error and the bytes that can still be written. With TLS there are none: it cannot resume a write.
+// WriteWithin writes as long as the client reads something within timeout; 0 is no limit. After a timeout or GiveUp it
+// returns a *pgerror.Error and the bytes that can still be written. With TLS there are none: it cannot resume a write.
 func WriteWithin(conn net.Conn, messages []byte, timeout time.Duration) (rest []byte, err error) {
-	if timeout == 0 {
-		_, err = conn.Write(messages)
-		return nil, err
-	}
 	if c, ok := conn.(*Conn); ok && c.tls != nil {
 		c.below.timeout.Store(int64(timeout))
 		defer c.below.timeout.Store(0)
 		_, err = c.tls.Write(messages)
+		return nil, err
+	}
+	if timeout == 0 {
+		n, err := conn.Write(messages)
+		if err != nil && reasonOf(conn) != nil {
+			return messages[n:], reasonOf(conn)
+		}
 		return nil, err
 	}
 	for len(messages) > 0 && err == nil {
@@ -34,6 +37,8 @@ func WriteWithin(conn net.Conn, messages []byte, timeout time.Duration) (rest []
 		messages = messages[n:]
 		switch {
 		case !errors.Is(err, os.ErrDeadlineExceeded):
+		case reasonOf(conn) != nil:
+			return messages, reasonOf(conn)
 		case n > 0:
 			err = nil
 		default:

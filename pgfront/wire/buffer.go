@@ -6,19 +6,21 @@ import (
 
 	"github.com/jackc/pgproto3/v2"
 
+	"github.com/walle-log/walle/internal/idle"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 // Buffer gathers messages for a client. The zero value is empty. One goroutine
 // uses it.
 type Buffer struct {
-	buf []byte
-	err error
+	buf   []byte
+	err   error
+	large idle.Buffer[[]byte] // buf, after a Reset that has found it large
 }
 
 // Send adds a message. One that cannot be encoded is left out, and Err says so.
 func (b *Buffer) Send(m pgproto3.BackendMessage) {
-	buf, err := m.Encode(b.buf)
+	buf, err := m.Encode(b.room())
 	if err != nil {
 		b.err = fmt.Errorf("encode %T: %w", m, err)
 		return
@@ -43,7 +45,8 @@ func (b *Buffer) Err() error { return b.err }
 // appends the body and hands the result to End. It saves the copy that building
 // a message apart would cost.
 func (b *Buffer) Begin(kind byte) (buf []byte, mark int) {
-	return append(b.buf, kind, 0, 0, 0, 0), len(b.buf)
+	buf = b.room()
+	return append(buf, kind, 0, 0, 0, 0), len(buf)
 }
 
 // End completes the message that Begin started. A message that is abandoned
@@ -54,7 +57,7 @@ func (b *Buffer) End(buf []byte, mark int) {
 }
 
 // Raw adds bytes that are whole messages already.
-func (b *Buffer) Raw(messages []byte) { b.buf = append(b.buf, messages...) }
+func (b *Buffer) Raw(messages []byte) { b.buf = append(b.room(), messages...) }
 
 // Len is how many bytes there are.
 func (b *Buffer) Len() int { return len(b.buf) }
@@ -65,13 +68,26 @@ func (b *Buffer) Bytes() []byte { return b.buf }
 // Truncate drops what was added after the buffer had n bytes.
 func (b *Buffer) Truncate(n int) { b.buf = b.buf[:n] }
 
-// keptCapacity is how much memory an empty buffer holds on to.
-const keptCapacity = 256 << 10
+// room returns the buffer to append to.
+func (b *Buffer) room() []byte {
+	if b.buf == nil {
+		b.large.Take(&b.buf)
+	}
+	return b.buf
+}
 
-// Reset empties the buffer.
+// keptCapacity is how much memory an empty buffer holds on to.
+const keptCapacity = 8 << 10
+
+// Reset empties the buffer. A larger one is used again only if it was needed, and until the garbage is collected.
 func (b *Buffer) Reset() {
+	used := len(b.buf)
 	b.buf = b.buf[:0]
-	if cap(b.buf) > keptCapacity {
+	switch size := cap(b.buf); {
+	case size <= keptCapacity:
+	case size > 2*bufferSize && used < size/4:
 		b.buf = nil
+	default:
+		b.large.Put(&b.buf)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/walle-log/walle/internal/idle"
 )
 
 const (
@@ -17,7 +19,7 @@ const (
 
 	// bufferSize is what is read at once; longer messages get memory of their own.
 	bufferSize = 64 << 10
-	// startupSize is bufferSize before a session is let in: anybody can open many connections, and say nothing.
+	// startupSize is bufferSize before a session is let in, and while its client sends little.
 	startupSize = 5 + StartupMax
 	// ShortMax is how long a message may be that Message returns at once.
 	ShortMax = bufferSize - 5
@@ -40,22 +42,22 @@ type Reader struct {
 	src        io.Reader
 	buf        []byte // what was read: the part start..end is not consumed
 	start, end int
-	max        int    // bytes that a message may have
-	long       []byte // the body of a message that is longer than buf
-	left       int    // bytes of a long message that have not been read
+	max        int                 // bytes that a message may have
+	small      []byte              // buf, unless that has bufferSize
+	large      idle.Buffer[[]byte] // of bufferSize, while buf is small
+	long       idle.Buffer[[]byte] // for the body of a message that is longer than that
+	calm       bool                // small would have held the last read
+	left       int                 // bytes of a long message that have not been read
 }
 
 // NewReader reads from src. Until Admit, messages are at most StartupMax long.
 func NewReader(src io.Reader) *Reader {
-	return &Reader{src: src, buf: make([]byte, startupSize), max: StartupMax}
+	small := make([]byte, startupSize)
+	return &Reader{src: src, buf: small, small: small, max: StartupMax}
 }
 
 // Admit allows long messages from now on.
-func (r *Reader) Admit() {
-	buf := make([]byte, bufferSize)
-	r.start, r.end = 0, copy(buf, r.buf[r.start:r.end])
-	r.buf, r.max = buf, lengthMax
-}
+func (r *Reader) Admit() { r.max = lengthMax }
 
 // First returns the first byte of the next message, without consuming it.
 func (r *Reader) First() (byte, error) {
@@ -141,12 +143,56 @@ func (r *Reader) Fill() error {
 		copy(r.buf, r.buf[r.start:r.end])
 		r.start, r.end = 0, r.end-r.start
 	}
-	if r.end == len(r.buf) {
+	if r.end == len(r.buf) && !r.grow() {
 		return ErrFull
+	}
+	_, err := r.read()
+	return err
+}
+
+// read waits for input. It changes to the large buffer when the small one is full, and back when the client sends little.
+func (r *Reader) read() (int, error) {
+	if r.end == 0 && r.calm && len(r.buf) == bufferSize {
+		r.large.Put(&r.buf)
+		r.buf = r.small
 	}
 	n, err := r.src.Read(r.buf[r.end:])
 	r.end += n
-	return err
+	r.calm = r.end < startupSize
+	if err != nil || r.end < len(r.buf) || r.hasLong() || !r.grow() {
+		return n, err
+	}
+	// Callers look ahead for a Sync, and must find the same with either buffer.
+	if src, ok := r.src.(interface{ HasInput() bool }); ok && src.HasInput() {
+		more, err := r.read()
+		return n + more, err
+	}
+	return n, nil
+}
+
+// hasLong reports whether a long message has begun in the small buffer. Its session may have to wait for memory.
+func (r *Reader) hasLong() bool {
+	for at := r.start; len(r.buf) < bufferSize && r.left == 0 && at+5 <= r.end; {
+		length := binary.BigEndian.Uint32(r.buf[at+1:])
+		if length >= bufferSize {
+			return true
+		}
+		at += 1 + int(length)
+	}
+	return false
+}
+
+// grow changes to the large buffer, and reports whether it has done so.
+func (r *Reader) grow() bool {
+	if len(r.buf) == bufferSize || r.max == StartupMax {
+		return false
+	}
+	r.large.Take(&r.buf)
+	if len(r.buf) < bufferSize {
+		r.buf = make([]byte, bufferSize)
+	}
+	copy(r.buf, r.small[:r.end])
+	return true
 }
 
 // body consumes a message whose length stands in length and whose body begins
@@ -158,7 +204,7 @@ func (r *Reader) body(length []byte, head int) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %d", ErrLength, n+4)
 	case n > int64(r.max):
 		return nil, fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrLength, n, r.max)
-	case int(n) > len(r.buf)-head:
+	case int(n) > bufferSize-head:
 		r.start += head
 		r.left = int(n)
 		return nil, &LongError{Length: int(n)}
@@ -185,15 +231,17 @@ func (r *Reader) Skip() error {
 	return nil
 }
 
-// peek returns the next n bytes, n <= len(buf), without consuming them.
+// peek returns the next n bytes, n <= bufferSize, without consuming them.
 func (r *Reader) peek(n int) ([]byte, error) {
+	if n > len(r.buf) {
+		r.grow()
+	}
 	for r.end-r.start < n {
 		if r.start > 0 && r.start+n > len(r.buf) || r.start == r.end {
 			copy(r.buf, r.buf[r.start:r.end])
 			r.start, r.end = 0, r.end-r.start
 		}
-		m, err := r.src.Read(r.buf[r.end:])
-		r.end += m
+		m, err := r.read()
 		if m == 0 && err != nil {
 			if err == io.EOF && r.end > r.start {
 				err = io.ErrUnexpectedEOF
@@ -209,29 +257,28 @@ func (r *Reader) peek(n int) ([]byte, error) {
 // as many bytes; after an error of it, Skip has to follow.
 func (r *Reader) Long(room func(bytes int) error) ([]byte, error) {
 	n := r.left
-	r.long = r.long[:0]
+	var body []byte
+	r.long.Take(&body)
 	for r.left > 0 {
-		have := len(r.long)
+		have := len(body)
 		want := min(n, have+max(growth, have))
-		if cap(r.long) < want {
+		if cap(body) < want {
 			if err := room(want); err != nil {
-				r.long = nil
 				return nil, err
 			}
-			r.long = append(make([]byte, 0, want), r.long...)
+			body = append(make([]byte, 0, want), body...)
 		}
-		buffered := copy(r.long[have:want], r.buf[r.start:r.end])
+		buffered := copy(body[have:want], r.buf[r.start:r.end])
 		r.start += buffered
-		m, err := io.ReadFull(r.src, r.long[have+buffered:want])
-		r.long = r.long[:have+buffered+m]
+		m, err := io.ReadFull(r.src, body[have+buffered:want])
+		body = body[:have+buffered+m]
 		r.left -= buffered + m
 		if err != nil {
 			return nil, unexpected(err)
 		}
 	}
-	body := r.long
-	if cap(r.long) > growth {
-		r.long = nil // do not keep the memory of one long message
+	if cap(body) <= growth {
+		r.long.Put(new(body[:0]))
 	}
 	return body, nil
 }

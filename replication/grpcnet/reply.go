@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // A reply is the answer to a call, or a frame of a scan. gRPC shows a message only when all of it has arrived, so the
@@ -27,7 +28,8 @@ const ReplyPart = 64 << 10
 // rawMessage is a message that is sent and received as it is.
 type rawMessage struct {
 	bytes []byte
-	room  []byte // memory for received bytes, reused for each message
+	room  []byte    // memory for received bytes, reused for each message
+	gate  node.Gate // of a reply in parts; it may be nil
 }
 
 func (m *rawMessage) size() int { return len(m.bytes) }
@@ -80,11 +82,18 @@ func receiveReply(ctx context.Context, s grpc.ClientStream, m *rawMessage) error
 
 func receiveParts(ctx context.Context, s grpc.ClientStream, m *rawMessage) error {
 	whole := bytes.NewBuffer(m.room[:0])
+	admitted := ReplyPart
 	for part := new(rawMessage); whole.Len() <= maxFrame; {
 		if err := s.RecvMsg(part); err == io.EOF {
 			return io.ErrUnexpectedEOF
 		} else if err != nil {
 			return err
+		}
+		if whole.Len() == 0 || whole.Len() > admitted { // the parts do not tell how many follow
+			admitted *= 4
+			if err := node.Admit(m.gate, admitted); err != nil {
+				return err
+			}
 		}
 		progress.Report(ctx)
 		whole.Write(part.bytes)

@@ -85,7 +85,7 @@ func (n *Net) Scan(ctx context.Context, to replication.NodeID, req node.ScanRequ
 		cancel()
 		return nil, fmt.Errorf("scan of stream %d on %v: %w", req.Stream, to, err)
 	}
-	return &scanner{stream: s, ctx: ctx, cancel: cancel, req: req, node: to}, nil
+	return &scanner{stream: s, ctx: ctx, cancel: cancel, req: req, node: to, frame: rawMessage{gate: req.Gate}}, nil
 }
 
 // scanner is a scan of another node. One goroutine uses it.
@@ -110,7 +110,9 @@ func (s *scanner) Next() bool {
 	}
 	for !s.rest.More() {
 		if err := receiveReply(s.stream.Context(), s.stream, &s.frame); err != nil {
-			if err != io.EOF {
+			if err == node.ErrNotAdmitted {
+				s.fail(err)
+			} else if err != io.EOF {
 				s.fail(answerError(s.ctx, s.stream, err))
 			}
 			s.done = true

@@ -53,6 +53,24 @@ type ScanRequest struct {
 	Descending bool
 	NoData     bool // Entry.Data may stay nil: the caller needs only the header columns
 	Scrub      bool // the scan only checks this node's disk, so a cache would not serve it. It is not sent to other nodes
+	Gate       Gate // may be nil. It is not sent either
+}
+
+// Gate decides whether a scan may take a large entry into memory.
+type Gate interface{ Admits(bytes int) bool }
+
+// LargeEntry is the size above which a Gate is asked.
+const LargeEntry = 64 << 10
+
+// ErrNotAdmitted ends a scan before an entry that its Gate has refused.
+var ErrNotAdmitted = errors.New("no memory for a large entry")
+
+// Admit returns ErrNotAdmitted if a gate refuses an entry of so many bytes. gate may be nil.
+func Admit(gate Gate, bytes int) error {
+	if bytes > LargeEntry && gate != nil && !gate.Admits(bytes) {
+		return ErrNotAdmitted
+	}
+	return nil
 }
 
 // WithoutGaps ends run before the first gap in its direction. The result is empty if run

@@ -44,14 +44,16 @@ func groupFiles(groups string) []string {
 		if len(parts) < 3 {
 			continue
 		}
-		dir, file := "", "memory.max"
+		dir, names := "", []string{"memory.max", "memory.high"}      // above the second, the kernel stalls the process
 		if slices.Contains(strings.Split(parts[1], ","), "memory") { // version 1
-			dir, file = "/memory", "memory.limit_in_bytes"
+			dir, names = "/memory", []string{"memory.limit_in_bytes"}
 		} else if parts[1] != "" {
 			continue
 		}
 		for group := parts[2]; ; group = path.Dir(group) {
-			files = append(files, path.Join(dir, group, file))
+			for _, name := range names {
+				files = append(files, path.Join(dir, group, name))
+			}
 			if group == "/" || group == "." {
 				break
 			}

@@ -19,7 +19,6 @@ import "C"
 
 import (
 	"runtime"
-	"runtime/debug"
 	"sync"
 	"time"
 )
@@ -33,7 +32,7 @@ const trimEvery = 200 * time.Millisecond
 // thread, and goroutines wander among threads. So the process can hold several times what Pebble counts. Unless memory
 // is ample, large pieces get mappings of their own, new threads get no arena, and free pages go back to the system.
 func (s Shares) Enforce() (stop func()) {
-	debug.SetMemoryLimit(s.Heap)
+	heap.change(func() { heap.share = s.Heap })
 	if s.Limit > ample {
 		return func() {}
 	}

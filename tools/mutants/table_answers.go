@@ -57,7 +57,7 @@ func answerMutants() []mutant {
 		{name: "answers: an error hides an earlier append", dir: front, file: "close_group.go", rests: outcomes,
 			test: named("TestWire/close_group"), old: "s.batch.noteAppend()", new: ""},
 		{name: "answers: any INSERT beside that of load is deferred", dir: front, file: "released_client.go", rests: truthful,
-			test: load, old: " && p.plan == running", new: ""},
+			test: load, old: " && p.hasPlan(running)", new: ""},
 		{name: "answers: a statement's name defers duplicates", dir: front, file: "released_client.go", rests: truthful,
 			test: load, old: " && probeOfLoad.MatchString(p.stmt.Text())", new: ""},
 		{name: "answers: settings alone make a close release", dir: front, file: "released_client.go", rests: "I8",

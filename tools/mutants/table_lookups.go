@@ -19,7 +19,7 @@ func lookUpMutants() []mutant {
 			rests: "S13", test: test{"server/sim", "^TestEarlyAnswers$"}, old: "p.latest.entry > commit", new: "false"},
 		{name: "shortcut: a plan outlives its settings", dir: "pgfront", file: "settings_owner.go",
 			rests: sameAnswers, test: plans, old: "s.plans.clear()", new: ""},
-		{name: "shortcut: a plan keeps the time of day", dir: "pgfront", file: "plan_cache.go",
-			rests: sameAnswers, test: plans, old: " && !view.readClock", new: ""},
+		{name: "shortcut: a plan keeps the time of day", dir: "pgfront", file: "kept_statement.go",
+			rests: sameAnswers, test: plans, old: "!p.readClock", new: "true"},
 	}
 }

@@ -11,3 +11,18 @@ func processorMutants() []mutant {
 			rests: first, test: turns, old: "t.afterLong || t.hadTurn", new: "t.hadTurn"},
 	}
 }
+
+// loanMutants break the account of a node's memory.
+func loanMutants() []mutant {
+	const bounded, unseen = "no reader kills a node", "a client cannot tell that its plan was dropped"
+	const dir = "pgfront/query/memory"
+	loans, plans := test{dir, "^Test"}, test{"pgfront", "^TestDroppedPlans$"}
+	return []mutant{
+		{name: "loans: all readers find the same room", dir: dir, file: "lender.go",
+			rests: bounded, test: loans, old: "+l.promised[now]+", new: "+"},
+		{name: "loans: sockets are free", dir: dir, file: "reserve.go",
+			rests: bounded, test: loans, old: " + l.sockets.Load()", new: ""},
+		{name: "loans: a dropped plan reads its literals in another zone", dir: "pgfront", file: "kept_statement.go",
+			rests: unseen, test: plans, old: "s.view.style = k.spare.style", new: ""},
+	}
+}

@@ -5,34 +5,124 @@ import (
 	"sync/atomic"
 )
 
-// allowance is what a session may keep in any case, so that it can run small statements and free the rest.
-const allowance = 512 << 10
+const (
+	// allowance is what a session may keep beyond the quota of its role, so that it can run small statements and free
+	// the rest.
+	allowance = 512 << 10
+	// minimum is what it may keep whatever the node's balance: enough to prepare the statements of a writer.
+	minimum = 16 << 10
+)
 
 // Account is the part of a Role that one session keeps. Closing it frees whatever was not released. Any goroutine
 // may call it.
 type Account struct {
-	role *Role
-	// Admitted is how many bytes the session has been granted for its current large message. Values within that are
-	// not refused because entries on their way to the disk have filled the heap since.
-	Admitted atomic.Int64
+	role     *Role
+	noted    atomic.Int64 // see note
+	spared   atomic.Int64 // bytes of spares
+	borrowed [purposes]atomic.Int64
+	waits    atomic.Int32 // goroutines in Loan.Await
+
+	loans    map[*Loan]struct{} // that have bytes, or wait; lender.mu guards it
+	hasLoans atomic.Bool
 
 	mu     sync.Mutex // guards what follows, and the Charges and Ledgers of the account
 	used   int64
+	spares map[droppable]int64 // with their bytes
+	socket int64
 	closed bool
 }
 
-// NewAccount begins to count for a session.
-func (r *Role) NewAccount() *Account { return &Account{role: r} }
+// NewAccount begins to count for a session. The caller must close the account.
+func (r *Role) NewAccount() *Account {
+	a := &Account{role: r, loans: make(map[*Loan]struct{}), spares: make(map[droppable]int64)}
+	r.node.accounts.Store(a, nil)
+	return a
+}
 
 // Role returns the role of the session.
 func (a *Account) Role() *Role { return a.role }
 
-// Close ends the count. Later charges have no effect.
-func (a *Account) Close() {
+// Used returns all that is counted for the session.
+func (a *Account) Used() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	return a.used + a.noted.Load()
+}
+
+// Borrowed returns the sum of the session's loans for a purpose.
+func (a *Account) Borrowed(p Purpose) int64 { return a.borrowed[p].Load() }
+
+// Waits reports whether the session waits for a loan.
+func (a *Account) Waits() bool { return a.waits.Load() > 0 }
+
+// note counts memory that the node has chosen to spend on the session. It shows which role is large, but makes no
+// statement exceed the quota.
+func (a *Account) note(bytes int64) {
+	a.noted.Add(bytes)
+	a.role.noted.Add(bytes)
+	a.role.node.counted.Add(bytes)
+}
+
+// SetSocket says how many bytes the kernel holds for the session.
+func (a *Account) SetSocket(bytes int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.setSocketLocked(bytes)
+}
+
+func (a *Account) setSocketLocked(bytes int64) {
+	if more := bytes - a.socket; more != 0 && !a.closed {
+		a.socket = bytes
+		a.note(more)
+		a.role.node.sockets.Add(more)
+	}
+}
+
+// noteLoanLocked is called with lender.mu held, after a loan has changed.
+func (a *Account) noteLoanLocked(n *Loan) {
+	if n.Bytes() > 0 || n.request.Load() != nil {
+		a.loans[n] = struct{}{}
+	} else {
+		delete(a.loans, n)
+	}
+	a.hasLoans.Store(len(a.loans) > 0)
+}
+
+// RepayAll ends the loans of a session that has nothing under way. A step of a plan that fails may not close its input.
+func (a *Account) RepayAll() {
+	if !a.hasLoans.Load() {
+		return
+	}
+	l := a.role.node.lender
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for n := range a.loans {
+		l.repayLocked(n)
+	}
+}
+
+// Close ends the count. Later charges have no effect.
+func (a *Account) Close() {
+	a.role.node.accounts.Delete(a)
+	a.RepayAll()
+	a.dropSpares()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.setSocketLocked(0)
 	a.role.add(-a.used)
 	a.used, a.closed = 0, true
+}
+
+// mayKeep returns an error if the node has no room for a session that keeps so many bytes. Within its allowance, a
+// session is refused only if the node is well beyond its bound, which takes hundreds of such sessions.
+func (a *Account) mayKeep(used int64) error {
+	switch node := a.role.node; {
+	case used > allowance:
+		return a.role.Check()
+	case used <= minimum || a.role.Used() <= max(allowance, node.Bytes/128) || node.Fits(-node.Bytes/16):
+		return nil
+	}
+	return a.role.refusal()
 }
 
 // addLocked counts bytes more, or fewer. It fails if the quota has no room for them and for spare bytes more.
@@ -68,8 +158,8 @@ func (c *Charge) Count(a *Account, bytes int64) error {
 func (c *Charge) Keep(a *Account, bytes int64) error {
 	before := c.bytes
 	used, err := c.set(a, bytes)
-	if err == nil && bytes > before && used > allowance {
-		if err = a.role.Check(); err != nil {
+	if err == nil && bytes > before {
+		if err = a.mayKeep(used); err != nil {
 			_, _ = c.set(a, before) // a smaller size is never refused
 		}
 	}
@@ -130,12 +220,17 @@ func (l *Ledger) role() *Role {
 	return l.Account.role
 }
 
-// Check is Role.Check, or Limit.Check of node without an Account.
+// Check is Role.Check, or Limit.Check of node without an Account. A statement that has waited for a large entry may work
+// on it, within the headroom.
 func (l *Ledger) Check(node *Limit) error {
-	if r := l.role(); r != nil {
+	switch r := l.role(); {
+	case r == nil:
+		return node.Check()
+	case l.Account.Borrowed(Read) > 0:
+		return node.reserve(0)
+	default:
 		return r.Check()
 	}
-	return node.Check()
 }
 
 // Close releases all that was counted.

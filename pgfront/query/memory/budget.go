@@ -80,7 +80,7 @@ func (b *Budget) Refusal() error {
 	case b.overQuota != nil:
 		return b.overQuota
 	case b.inReserve:
-		b.Node.refused()
+		b.Node.NoteFreed()
 		return b.Ledger.role().refusal()
 	case (b.Grows || b.Used < b.WorkMem) && b.Node != nil:
 		return b.Node.refusal()

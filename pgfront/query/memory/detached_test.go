@@ -15,7 +15,7 @@ func TestRunDetached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		m := NewLimit(1 << 40)
+		m := NewLimit(1<<40, 0)
 		release := make(chan struct{})
 		endless := func() (datum.Value, error) { <-release; return datum.Int(1), nil }
 		ended := 0

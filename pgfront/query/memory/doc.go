@@ -1,6 +1,18 @@
-// Package memory bounds what statements keep: a Limit what all of a node keep together, a Role what the sessions
-// of one role keep, and a Budget what one operator of one statement keeps.
+// Package memory is the account of a node's memory for its sessions.
 //
-// A Limit looks at the real heap. Who has filled it is only estimated: each session has an Account with its Role,
-// and counts there its prepared statements and the like (Charge), and the operators of its queries (Ledger).
+//	Limit ── Role ── Account ──┬─ Charge   what a client has made the session keep: cursors, uncommitted rows
+//	(node)           (session) ├─ Ledger   the operators of a statement, each with a Budget
+//	                           ├─ Loan     bytes in transit: large messages, entries and rows, and reading ahead
+//	                           ├─ Spare    plans, which can be made again
+//	                           └─ the buffers of its socket
+//
+// The balance is measured: the heap, the stacks and the sockets. What the accounts count is an estimate of who has
+// taken it. When the balance is used up:
+//
+//  1. All spares are dropped.
+//  2. A Charge or a Budget is refused, so its statement spills or fails with 53200.
+//  3. A Loan waits, unless it is within the floor of its purpose. Reading ahead is left out.
+//  4. The server ends readers whose clients do not read: see Limit.Excess.
+//
+// Small appends, renewals and short reads ask for nothing, and so never wait.
 package memory

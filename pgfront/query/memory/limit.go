@@ -12,40 +12,50 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
-// Limit bounds what all statements of a process keep together. work_mem bounds one operator of
+// Limit is the account of a node. It bounds what all sessions keep together. work_mem bounds one operator of
 // one statement; there may be thousands, and each may have its full share. So operators that grow
 // ask for the heap of the whole process, whatever it is made of, and the one that asks when there
 // is too much of it ends with 53200. Any goroutine may call it.
 type Limit struct {
 	Bytes    int64
-	Heap     func() int64  // bytes, garbage included
+	Heap     func() int64  // bytes, with garbage and stacks
 	Collect  func()        // gets rid of the garbage
 	detached chan struct{} // has one for each computation that was left behind: see RunDetached
-	counted  atomic.Int64  // by all Roles together
-	reserved atomic.Int64  // for values that are being built
-	built    atomic.Int64  // bytes of values since the last collection
+	lender   *lender
+	accounts sync.Map     // of open *Account
+	sockets  atomic.Int64 // bytes that the kernel holds
+	spared   atomic.Int64 // bytes of all Spares
+	counted  atomic.Int64 // by all Roles together
+	reserved atomic.Int64 // for values that are being built
+	built    atomic.Int64 // bytes of values since the last collection
 
 	mu    sync.Mutex // guards freed, and increases of reserved
 	freed time.Time
 }
 
-// NewLimit bounds the heap, in bytes.
-func NewLimit(limit int64) *Limit {
-	return &Limit{Bytes: limit, Heap: heapBytes, Collect: runtime.GC, detached: make(chan struct{}, maxDetached)}
+// NewLimit returns an account of so many bytes. Large messages can borrow transit bytes even when it is used up; the
+// floors of the other purposes follow from that.
+func NewLimit(bytes, transit int64) *Limit {
+	l := &Limit{Bytes: bytes, Heap: heapBytes, Collect: runtime.GC, detached: make(chan struct{}, maxDetached)}
+	l.lender = newLender(l, transit)
+	return l
 }
 
 func heapBytes() int64 {
-	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(sample)
-	return int64(sample[0].Value.Uint64())
+	return int64(sample[0].Value.Uint64() + sample[1].Value.Uint64())
 }
+
+// quarter is the reserve for roles that keep little.
+func (l *Limit) quarter() int64 { return l.Bytes / 4 }
 
 // Fits tells whether so many bytes more would stay below the bound. A nil Limit has none.
 func (l *Limit) Fits(bytes int64) bool {
 	if l == nil || l.taken()+bytes < l.Bytes {
 		return true
 	}
-	l.collectGarbage()
+	l.collectGarbage(bytes)
 	return l.taken()+bytes < l.Bytes
 }
 
@@ -57,8 +67,8 @@ func (l *Limit) Check() error {
 	return l.refusal()
 }
 
-// refused allows the next collection at once: what is refused now is garbage soon, and room for others.
-func (l *Limit) refused() {
+// NoteFreed allows the next collection at once: what is refused or ended now is garbage soon, and room for others.
+func (l *Limit) NoteFreed() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.freed = time.Time{}
@@ -71,7 +81,7 @@ func (l *Limit) refusal() error {
 }
 
 func (l *Limit) refusalLocked() error {
-	l.freed = time.Time{} // as in refused
+	l.freed = time.Time{} // as in NoteFreed
 	return pgerror.Newf(pgerrcode.OutOfMemory, "out of memory").
 		WithDetail("All statements of this node together need more than %d bytes.", l.Bytes).
 		WithHint("Narrow the range that is read, or ask again when others have ended.")
@@ -82,16 +92,22 @@ const freeEvery = time.Second
 
 // collectGarbage frees the garbage, unless that was done just before, and since then no statement was refused and few
 // values were built. Other callers wait meanwhile.
-func (l *Limit) collectGarbage() {
+func (l *Limit) collectGarbage(wanted int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if time.Since(l.freed) >= freeEvery || l.built.Load() > l.Bytes/16 {
-		l.collectLocked()
+	if time.Since(l.freed) >= freeEvery || l.built.Load() > l.Bytes/16 || l.hasSpares() {
+		l.collectLocked(wanted)
 	}
 }
 
-func (l *Limit) collectLocked() {
+// collectLocked drops the spares too, if the garbage has not made room for the wanted bytes and an eighth more. With
+// less, the next collection would follow at once.
+func (l *Limit) collectLocked(wanted int64) {
 	l.built.Store(0)
 	l.Collect()
+	if l.hasSpares() && l.taken()+wanted+l.Bytes/8 >= l.Bytes {
+		l.dropSpares()
+		l.Collect()
+	}
 	l.freed = time.Now()
 }

@@ -17,9 +17,9 @@ func (l *Limit) reserve(bytes int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fits := func() bool { return l.reserved.Load()+l.Heap()+bytes < l.Bytes+l.headroom() }
+	fits := func() bool { return l.reserved.Load()+l.Heap()+l.sockets.Load()+bytes < l.Bytes+l.headroom() }
 	if !fits() {
-		l.collectLocked()
+		l.collectLocked(bytes)
 		if !fits() {
 			return l.refusalLocked()
 		}
@@ -35,5 +35,7 @@ func (l *Limit) release(bytes int64) {
 	}
 }
 
-// taken is the heap, and the reservations that the headroom does not cover.
-func (l *Limit) taken() int64 { return max(0, l.reserved.Load()-l.headroom()) + l.Heap() }
+// taken is the heap, the sockets, and the reservations that the headroom does not cover.
+func (l *Limit) taken() int64 {
+	return max(0, l.reserved.Load()-l.headroom()) + l.Heap() + l.sockets.Load()
+}

@@ -20,6 +20,7 @@ type Role struct {
 	node  *Limit
 	quota func() Quota
 	used  atomic.Int64
+	noted atomic.Int64 // beside used, and outside the quota: see Account.note
 }
 
 // Quota is what a role may keep.
@@ -33,7 +34,7 @@ type Quota struct {
 func (l *Limit) NewRole(quota func() Quota) *Role { return &Role{node: l, quota: quota} }
 
 // Used is how many bytes are counted for the role.
-func (r *Role) Used() int64 { return r.used.Load() }
+func (r *Role) Used() int64 { return r.used.Load() + r.noted.Load() }
 
 func (r *Role) add(bytes int64) {
 	r.used.Add(bytes)
@@ -48,7 +49,7 @@ func (r *Role) keepsMuch() bool {
 
 // needsReserve reports whether so many bytes more would come from the reserve, which is not for this role.
 func (r *Role) needsReserve(bytes int64) bool {
-	return r.keepsMuch() && !r.quota().Superuser && !r.node.Fits(bytes+r.node.Bytes/4)
+	return r.keepsMuch() && !r.quota().Superuser && !r.node.Fits(bytes+r.node.quarter())
 }
 
 // Fits is Limit.Fits for this role.
@@ -59,7 +60,7 @@ func (r *Role) Crowded() bool {
 	if r.quota().Superuser {
 		return !r.node.Fits(0)
 	}
-	return !r.node.Fits(r.node.Bytes / 4)
+	return !r.node.Fits(r.node.quarter())
 }
 
 // Check is Limit.Check for this role.
@@ -84,7 +85,7 @@ const hintFree = "Close cursors, deallocate prepared statements, or wait for the
 func (r *Role) take(bytes, spare int64) error {
 	r.add(bytes) // first, so that two sessions cannot take the same room
 	q := r.quota()
-	if q.Bytes < 0 || r.Used()+spare <= q.Bytes {
+	if q.Bytes < 0 || r.used.Load()+spare <= q.Bytes {
 		return nil
 	}
 	r.add(-bytes)

@@ -27,7 +27,7 @@ func (r Room) Check(bytes int64) error {
 	switch {
 	case bytes <= allowance:
 		return nil
-	case r.Account != nil && bytes <= min(datum.MaxText, r.Account.Admitted.Load()):
+	case r.Account != nil && bytes <= min(datum.MaxText, r.Account.Borrowed(Message)+r.Account.Borrowed(Read)): // admitted before
 		return nil
 	case bytes <= datum.MaxText:
 		return r.Node.reserve(0)

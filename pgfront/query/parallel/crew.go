@@ -3,12 +3,16 @@ package parallel
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
 const (
+	// partBytes is about the most memory that a part holds: its entries, and partValues values.
+	partBytes = 2 << 20
 	// partsPerReader lets a reader go on while the session has not taken its last parts yet.
 	partsPerReader = 3
 	// partsPerTurn is how many parts a worker reads before it ends its turn, so that other scans get workers too,
@@ -20,8 +24,9 @@ const (
 type crew struct {
 	*Config
 	source relation.Divisible
-	parts  []*part    // a ring; part number n is at n % len(parts)
-	todo   chan *part // scheduled parts that nobody reads yet; it has room for all
+	loan   *memory.Loan // for parts
+	parts  []*part      // a ring; part number n is at n % len(parts)
+	todo   chan *part   // scheduled parts that nobody reads yet; it has room for all
 
 	scheduled, returned int   // counts of parts
 	next, left          int64 // the first entry that is not scheduled, and how many there are
@@ -29,7 +34,7 @@ type crew struct {
 
 	ctx     context.Context // of the workers, which go on between two calls of the session
 	cancel  context.CancelFunc
-	workers counter
+	workers atomic.Int64
 	running sync.WaitGroup
 }
 
@@ -42,11 +47,13 @@ func startCrew(ctx context.Context, c *Config, source relation.Divisible) *crew 
 	}
 	columns := c.usedColumns()
 	length := min(d.Length, int64(partValues/max(len(columns), 1)))
-	count := c.Pool.reserveParts(min(partsPerReader*(workers+1), int(source.Unread()/length/2)))
-	if count == 0 {
+	count := min(partsPerReader*(workers+1), int(source.Unread()/length/2))
+	loan := &memory.Loan{Account: c.Account, Purpose: memory.Ahead}
+	if count < 2 || !loan.Try(int64(count)*partBytes) {
 		return nil
 	}
-	w := &crew{Config: c, source: source, todo: make(chan *part, count), next: d.Next, left: source.Unread(), length: length}
+	w := &crew{Config: c, source: source, loan: loan, todo: make(chan *part, count),
+		next: d.Next, left: source.Unread(), length: length}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	for range count {
 		p := &part{reader: source.NewPart(), columns: columns, done: make(chan bool, 1)}
@@ -146,5 +153,5 @@ func (w *crew) stop() {
 			p.filter.Close()
 		}
 	}
-	w.Pool.parts.Add(-int64(len(w.parts)))
+	w.loan.Repay()
 }

@@ -15,5 +15,5 @@
 //     by the ordinary path, after the same rows.
 //  3. The session never waits for a free worker: it reads the parts that no worker has taken.
 //
-// Start at Scan. A crew is one stretch of reading in parts, and the Pool limits the crews of a node.
+// Start at Scan. A crew is one stretch of reading in parts. It needs spare turns for its workers, and a loan for its parts.
 package parallel

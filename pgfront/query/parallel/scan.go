@@ -4,14 +4,15 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
 // Config describes one scan.
 type Config struct {
-	Pool       *Pool
-	Workers    int    // the most that the scan may have, beside its session
-	Columns    []bool // which of the source's columns the query uses
+	Account    *memory.Account // lends the memory of parts
+	Workers    int             // the most that the scan may have, beside its session
+	Columns    []bool          // which of the source's columns the query uses
 	Descending bool
 	// NewFilter returns a filter that shares nothing with the session or with other filters. If it is nil, workers only
 	// read and decode.

@@ -65,8 +65,8 @@ func TestScan(t *testing.T) {
 	} {
 		turns := turn.NewScheduler(c.processors, func() bool { return c.source.appending })
 		ctx := turn.With(t.Context(), turns.NewTaker(1))
-		pool := NewPool(memory.NewLimit(c.memory))
-		scan := NewScan(&c.source, Config{Pool: pool, Workers: 4, Columns: []bool{true}})
+		account := memory.NewLimit(c.memory, 0).NewRole(nil).NewAccount()
+		scan := NewScan(&c.source, Config{Account: account, Workers: 4, Columns: []bool{true}})
 		for want := int64(1); want <= 1000; want++ {
 			if !scan.Next(ctx) || scan.Row()[0].Int() != want {
 				t.Fatalf("%s: row %d is missing", name, want)
@@ -79,8 +79,8 @@ func TestScan(t *testing.T) {
 			t.Errorf("%s: %d rows were read in parts", name, n)
 		}
 		turn.Of(ctx).Rest()
-		if pool.parts.Load() != 0 || len(turns.Demands()) != 0 {
-			t.Errorf("%s: %d parts and the turns %v are left", name, pool.parts.Load(), turns.Demands())
+		if account.Used() != 0 || len(turns.Demands()) != 0 {
+			t.Errorf("%s: %d bytes and the turns %v are left", name, account.Used(), turns.Demands())
 		}
 	}
 }

@@ -1,0 +1,90 @@
+// Package deepsize measures the memory that a value holds, by reflection. So a new kind of node in a plan needs no code
+// to be counted. It does not see into closures.
+package deepsize
+
+import (
+	"reflect"
+	"unsafe"
+)
+
+// Rules say where a value ends.
+type Rules struct {
+	// Owns reports whether a named struct type belongs to the value. Others are not looked into, so other goroutines
+	// may be changing them.
+	Owns func(reflect.Type) bool
+	// Opaque has the types that reflection cannot measure. A function gets an address, and returns the bytes behind it.
+	Opaque map[reflect.Type]func(unsafe.Pointer) int64
+}
+
+// Of returns about how many bytes can be reached from a pointer.
+func (r *Rules) Of(pointer any) int64 {
+	w := walker{Rules: r, seen: make(map[unsafe.Pointer]bool)}
+	return w.behind(reflect.ValueOf(pointer))
+}
+
+type walker struct {
+	*Rules
+	seen map[unsafe.Pointer]bool
+}
+
+func (w *walker) isForeign(t reflect.Type) bool {
+	return t.Kind() == reflect.Struct && t.Name() != "" && !w.Owns(t)
+}
+
+// visit reports whether v refers to memory that has not been counted yet.
+func (w *walker) visit(v reflect.Value) bool {
+	at := v.UnsafePointer()
+	if at == nil || w.seen[at] {
+		return false
+	}
+	w.seen[at] = true
+	return true
+}
+
+func (w *walker) whole(v reflect.Value) int64 { return int64(v.Type().Size()) + w.behind(v) }
+
+// behind returns the bytes that v refers to, without its own.
+func (w *walker) behind(v reflect.Value) (bytes int64) {
+	switch kind := v.Kind(); {
+	case kind == reflect.String:
+		return int64(v.Len())
+	case kind == reflect.Interface && !v.IsNil():
+		return w.whole(v.Elem())
+	case kind == reflect.Pointer && !w.isForeign(v.Type().Elem()) && w.visit(v):
+		return w.whole(v.Elem())
+	case kind == reflect.Slice && w.visit(v):
+		return int64(v.Cap())*int64(v.Type().Elem().Size()) + w.elements(v)
+	case kind == reflect.Array:
+		return w.elements(v)
+	case kind == reflect.Struct:
+		return w.fields(v)
+	case kind == reflect.Map && w.visit(v):
+		for key, value := range v.Seq2() {
+			bytes += w.whole(key) + w.whole(value)
+		}
+	}
+	return bytes
+}
+
+func (w *walker) elements(v reflect.Value) (bytes int64) {
+	if isNumber := v.Type().Elem().Kind() <= reflect.Complex128; isNumber {
+		return 0
+	}
+	for i := range v.Len() {
+		bytes += w.behind(v.Index(i))
+	}
+	return bytes
+}
+
+func (w *walker) fields(v reflect.Value) (bytes int64) {
+	if measure := w.Opaque[v.Type()]; measure != nil && v.CanAddr() {
+		return measure(v.Addr().UnsafePointer())
+	}
+	if w.isForeign(v.Type()) {
+		return 0
+	}
+	for i := range v.NumField() {
+		bytes += w.behind(v.Field(i))
+	}
+	return bytes
+}

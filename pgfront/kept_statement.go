@@ -1,0 +1,126 @@
+package pgfront
+
+import (
+	"cmp"
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/memory"
+)
+
+// fewBytes is how much memory the unnamed statement or portal, or a running query, may take without being counted.
+const fewBytes = 64 << 10
+
+// keptStatement is a statement that a client has prepared. If it is a named SELECT or INSERT, the node may drop its plan,
+// which is then made again for the next use.
+type keptStatement struct {
+	*prepared // without a plan if that is in spare
+	kept      memory.Charge
+	spare     *sparePlan // nil if the plan has to stay
+}
+
+// sparePlan is a plan that can be dropped, and what a new one must have in common with it.
+type sparePlan struct {
+	memory.Spare[prepared]
+	session *session
+	params  []query.OID
+	result  uint64      // see hashFields
+	style   query.Style // in which the literals were read
+}
+
+// keepStatement makes a statement one that the client can use, if there is memory for it.
+func (s *session) keepStatement(p *prepared) error {
+	size := cmp.Or(p.source, p.stmt).Footprint() + int64(len(p.name))
+	if executes, ok := p.plan.(*executePlan); ok { // it outlives a DEALLOCATE of that statement
+		size += executes.inner.stmt.Footprint()
+	}
+	named := p.name != ""
+	if named && !p.isRepeatable() {
+		size += p.price()
+	}
+	s.statements.remove(p.name)
+	k := keptStatement{prepared: p}
+	if named || size > fewBytes {
+		s.reserved.release()
+		if err := k.kept.Keep(s.account, size); err != nil {
+			return err
+		}
+	}
+	p.names.reset(nil) // each run takes the catalog anew, and an old snapshot would stay in memory until then
+	if named && p.isRepeatable() {
+		k.prepared = &prepared{name: p.name, stmt: p.stmt, types: p.types, made: p.made, source: p.source}
+		k.spare = &sparePlan{session: s, params: p.params(), result: hashFields(p.columns()), style: s.view.style}
+		k.spare.Keep(s.account, p, p.price())
+	}
+	s.statements[p.name] = k
+	return nil
+}
+
+// isRepeatable reports whether planning the statement again, with the same catalog and settings, gives the same plan.
+func (p *prepared) isRepeatable() bool {
+	switch p.plan.(type) {
+	case *selectPlan, *insertPlan:
+		return !p.readClock
+	}
+	return false
+}
+
+// planned returns the statement with its plan.
+func (k keptStatement) planned() (*prepared, error) {
+	if k.spare == nil {
+		return k.prepared, nil
+	}
+	if p := k.spare.Get(); p != nil {
+		return p, nil
+	}
+	s, p := k.spare.session, new(*k.prepared)
+	if s.failedRefuses(p.stmt) {
+		return nil, errInFailed
+	}
+	style := s.view.style
+	s.view.style = k.spare.style
+	defer func() { s.view.style = style }()
+	if err := s.replan(p, k.spare.params, k.spare.result); err != nil {
+		return nil, err
+	}
+	k.spare.Keep(s.account, p, p.price())
+	return p, nil
+}
+
+// hasPlan reports whether a running INSERT is this statement, which may be the zero value. If the node has just dropped
+// the plan, the parsed text decides.
+func (k keptStatement) hasPlan(running *insertPlan) bool {
+	if k.spare == nil {
+		return k.prepared != nil && k.plan == running
+	}
+	if p := k.spare.Get(); p != nil {
+		return p.plan == running
+	}
+	return k.stmt == running.stmt
+}
+
+func (k keptStatement) params() []query.OID {
+	if k.spare != nil {
+		return k.spare.params
+	}
+	return k.prepared.params()
+}
+
+func (k keptStatement) release() {
+	k.kept.Release()
+	if k.spare != nil {
+		k.spare.Release()
+	}
+}
+
+// hashFields stands for the names and types of a result, which may take as much memory as the rest of a plan.
+func hashFields(fields []query.Field) uint64 {
+	var packed []byte
+	for _, f := range fields {
+		packed = append(append(packed, f.Name...), 0)
+		packed = binary.AppendVarint(binary.AppendUvarint(packed, uint64(f.Type)), int64(f.Typmod))
+	}
+	return xxhash.Sum64(packed)
+}

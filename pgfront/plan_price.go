@@ -1,0 +1,41 @@
+package pgfront
+
+import (
+	"reflect"
+	"slices"
+	"unsafe"
+
+	"github.com/walle-log/walle/internal/deepsize"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/builtins"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+)
+
+// A plan is priced by what it holds. Its text says little: SELECT * has a node for each column of its stream.
+
+// planPackages are those whose types belong to one plan, or never change.
+var planPackages = []string{
+	reflect.TypeFor[query.Prepared]().PkgPath(), reflect.TypeFor[relation.Desc]().PkgPath(),
+	reflect.TypeFor[rowcodec.Decoder]().PkgPath(),
+}
+
+// planTypes are the parts of plans in packages that also have shared state.
+var planTypes = []reflect.Type{
+	reflect.TypeFor[prepared](), reflect.TypeFor[resolver](), reflect.TypeFor[selectPlan](), reflect.TypeFor[insertPlan](),
+	reflect.TypeFor[givenColumns](), reflect.TypeFor[streamRelation](), reflect.TypeFor[executePlan](),
+	reflect.TypeFor[explainPlan](), reflect.TypeFor[copyPlan](), reflect.TypeFor[builtins.Call](),
+}
+
+var planParts = deepsize.Rules{
+	Owns: func(t reflect.Type) bool {
+		return slices.Contains(planTypes, t) || slices.Contains(planPackages, t.PkgPath())
+	},
+	Opaque: map[reflect.Type]func(unsafe.Pointer) int64{
+		reflect.TypeFor[datum.Value](): func(at unsafe.Pointer) int64 { return (*datum.Value)(at).Size() - datum.Null.Size() },
+	},
+}
+
+// price returns the memory of the plan, without that of the parsed statement.
+func (p *prepared) price() int64 { return planParts.Of(p) }

@@ -1,0 +1,169 @@
+package memory
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// bank is a node of 100 MiB whose heap is full. Messages have a floor of 20 MiB, and reads of 10.
+type bank struct {
+	*Limit
+	heap       atomic.Int64
+	hog, other *Role
+}
+
+func inBank(t *testing.T, test func(*testing.T, *bank)) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &bank{Limit: NewLimit(100*mib, 20*mib)}
+		b.heap.Store(100 * mib)
+		b.Heap, b.Collect = func() int64 { return b.heap.Load() + b.spared.Load() }, func() {}
+		unlimited := func() Quota { return Quota{Bytes: -1} }
+		b.hog, b.other = b.NewRole(unlimited), b.NewRole(unlimited)
+		test(t, b)
+		for a := range b.accounts.Range {
+			a.(*Account).Close()
+		}
+		for _, d := range b.lender.desks {
+			if d.lent != 0 || len(d.lines)+len(b.lender.promised) != 0 || b.counted.Load() != 0 {
+				t.Errorf("closed accounts leave %+v, %v and %d bytes", d, b.lender.promised, b.counted.Load())
+			}
+		}
+	})
+}
+
+func loan(r *Role, p Purpose) *Loan { return &Loan{Account: r.NewAccount(), Purpose: p} }
+
+// wantWait fails unless a loan ends its wait in this way, and after about this time.
+func wantWait(t *testing.T, n *Loan, bytes int64, want error, after time.Duration) {
+	t.Helper()
+	began := time.Now()
+	if err := n.Await(t.Context(), bytes); err != want || (time.Since(began)-after).Abs() > reviewEvery {
+		t.Errorf("got %v after %v, want %v after %v", err, time.Since(began), want, after)
+	}
+}
+
+// A line that moves fails nobody, however long it is, and holds up neither another role nor an append.
+func TestLoansTakeTurns(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		var readers sync.WaitGroup
+		defer readers.Wait()
+		for i := range 50 {
+			readers.Go(func() {
+				n := loan(b.hog, Read)
+				defer n.Repay()
+				wantWait(t, n, 40*mib, nil, time.Duration(i)*time.Second)
+				<-time.After(time.Second)
+			})
+			synctest.Wait()
+		}
+		wantWait(t, loan(b.hog, Message), 20*mib, nil, 0)
+		n := loan(b.other, Read)
+		wantWait(t, n, mib, nil, 2*time.Second)
+		n.Repay()
+	})
+}
+
+func TestLoanThatIsNeverRepaid(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		loan(b.hog, Message).Try(20 * mib)
+		n := loan(b.other, Message)
+		wantWait(t, n, mib, errSpent, patience)
+		time.AfterFunc(time.Second, func() { b.heap.Store(0) })
+		wantWait(t, n, mib, nil, time.Second)
+
+		b.heap.Store(1000 * mib)
+		if room := (Room{b.Limit, n.Account}); room.Check(mib) != nil || room.Check(mib+1) == nil {
+			t.Error("exactly the values within a loan must be allowed on a full heap")
+		}
+		time.AfterFunc(time.Second, func() { b.heap.Store(0) })
+		if err := n.Confirm(t.Context(), 1); err != nil || b.heap.Load() != 0 || n.Bytes() != mib {
+			t.Errorf("a message must wait if the heap fills while it is read: %v", err)
+		}
+	})
+}
+
+func TestLoansDoNotShareTheSameRoom(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		b.heap.Store(0)
+		b.hog.NewAccount().SetSocket(30 * mib)
+		granted := 0
+		for granted < 100 && loan(b.hog, Read).Try(5*mib) {
+			granted += 5
+		}
+		if granted != 10+75-30 || !loan(b.other, Read).Try(20*mib) {
+			t.Errorf("a role gets %d MiB, or another one cannot use the last quarter", granted)
+		}
+	})
+}
+
+func TestInterruptedLoanKeepsItsPlace(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		holder, gone, first, second := loan(b.hog, Read), loan(b.hog, Read), loan(b.hog, Read), loan(b.hog, Read)
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		for _, n := range []*Loan{holder, gone, first, second, first} {
+			_ = n.Await(ended, 10*mib)
+		}
+		gone.Repay()
+		holder.Repay()
+		if first.Bytes() == 0 || second.Bytes()+gone.Bytes() > 0 {
+			t.Error("the first that still waits is not served first")
+		}
+	})
+}
+
+func TestHoldersDoNotWaitForEachOther(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		b.heap.Store(1000 * mib)
+		page, began := loan(b.hog, Read), time.Now()
+		page.Try(10 * mib)
+		if (&Loan{Account: page.Account, Purpose: Read}).Await(t.Context(), mib) == nil || time.Since(began) > 0 {
+			t.Error("the second large entry of a statement must fail at once")
+		}
+		var copies sync.WaitGroup
+		for range 2 {
+			n := loan(b.hog, Message)
+			n.Try(10 * mib)
+			copies.Go(func() {
+				<-time.After(time.Second)
+				wantWait(t, n, 20*mib, nil, 0)
+				n.Repay()
+			})
+		}
+		copies.Wait()
+	})
+}
+
+func TestSparesGoBeforeReaders(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		var plan Spare[int]
+		plan.Keep(b.hog.NewAccount(), new(1), 30*mib)
+		for _, c := range []struct {
+			heap, stuck, excess int64
+			kept                bool
+		}{{20, 20, 0, true}, {60, 40, 0, false}, {90, 40, 15, false}, {90, 5, 0, false}} {
+			b.heap.Store(c.heap * mib)
+			if got := b.Excess(c.stuck * mib); got != c.excess*mib || (plan.Get() != nil) != c.kept {
+				t.Errorf("%+v: %d bytes are too many, and the plan is %v", c, got, plan.Get())
+			}
+		}
+	})
+}
+
+func TestAllowancesAreBounded(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		for b.heap.Load() < 200*mib && new(Charge).Keep(b.hog.NewAccount(), allowance) == nil {
+			b.heap.Add(allowance)
+		}
+		if b.heap.Load() > 110*mib {
+			t.Errorf("small sessions take the heap to %d bytes", b.heap.Load())
+		}
+		if new(Charge).Keep(b.hog.NewAccount(), minimum) != nil || new(Charge).Keep(b.other.NewAccount(), allowance) != nil {
+			t.Error("a writer or a small role is refused")
+		}
+	})
+}

@@ -1,0 +1,57 @@
+package socket
+
+import (
+	"net"
+	"time"
+)
+
+// CapUnsent limits the bytes that wait in the kernel for the other end to read, which are otherwise megabytes. Bytes
+// in flight do not count, so a long link stays full. Only the first call counts. Any goroutine may call it.
+func (c *Conn) CapUnsent(bytes int) {
+	if s := c.sender; s.raw != nil && !s.capped.Load() && !s.capped.Swap(true) {
+		_ = s.raw.Control(func(fd uintptr) { capUnsent(fd, bytes) }) // it is closed by now
+	}
+}
+
+// KernelBytes returns how much the kernel holds for the connection, in both directions. It does not ask about one
+// that was empty and has written little since, unless the caller has stopped reading. Any goroutine may call it.
+func (c *Conn) KernelBytes(stoppedReading bool) (bytes int64) {
+	const little = 4 << 10
+	s := c.sender
+	most := s.queued.Load()
+	if s.raw == nil || (most < little && !stoppedReading) {
+		return 0
+	}
+	_ = s.raw.Control(func(fd uintptr) { bytes = kernelBytes(fd) }) // it is closed by now
+	s.queued.Add(bytes - most)
+	return bytes
+}
+
+// GiveUp fails the stalled write with a reason, as if its timeout had passed. The writer may still send a farewell. If
+// that stalls too, a second call resets the connection. Any goroutine may call it.
+func (c *Conn) GiveUp(reason error) {
+	if c.sender.reason.Swap(&reason) != nil {
+		c.Reset()
+		return
+	}
+	_ = c.SetWriteDeadline(time.Unix(1, 0)) // it is closed by now
+}
+
+// Reset closes the connection, and frees its unsent bytes. After Close, the kernel would keep them for minutes.
+func (c *Conn) Reset() {
+	if tcp, ok := c.Conn.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0) // it is closed by now
+	}
+	c.Close()
+}
+
+// reasonOf returns what GiveUp was called with, or nil.
+func reasonOf(conn net.Conn) error {
+	if c, ok := conn.(*Conn); ok {
+		conn = c.sender
+	}
+	if s, ok := conn.(*sender); ok && s.reason.Load() != nil {
+		return *s.reason.Load()
+	}
+	return nil
+}

@@ -1,0 +1,72 @@
+package sqltests_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/sqltests"
+)
+
+// restartWith restarts all nodes with further flags.
+func restartWith(t *testing.T, c *sqltests.Cluster, flags ...string) {
+	for n := 1; n <= c.Nodes(); n++ {
+		if err := errors.Join(c.Act(t.Context(), n, "kill"), c.Act(t.Context(), n, "start", flags...)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// TestShortOfMemory_Slow runs nodes that have room for only one large entry at a time. It fails if a reader that has to
+// wait loses, repeats or changes an entry, or if a client that does not read keeps the memory from others.
+func TestShortOfMemory_Slow(t *testing.T) {
+	t.Parallel()
+	c := cluster(t, 2)
+	conn := connect(t, c.DSN(1))
+	mustExec(t, conn, "SET append_timeout = '1min'", "CREATE STREAM s (k int, v text, n int) WITH (key = 'k', members = '{n1}')", "CLAIM STREAM s")
+	sizes := []int{10, 2_000_000, 70_000, 20_000, 20_000, 300_000, 1_000_000, 10, 10, 150_000}
+	for i, size := range sizes {
+		if _, err := conn.Exec(t.Context(), "INSERT INTO s VALUES (1, $1, $2)", strings.Repeat("x", size), size+i); err != nil {
+			t.Fatal(err)
+		}
+	}
+	mustExec(t, conn, "RELEASE STREAM s")
+	restartWith(t, c, "--query-memory", "4MiB")
+	conn = connect(t, c.DSN(1))
+	var readers sync.WaitGroup
+	for _, from := range []string{"s", "s ORDER BY entry_id DESC", "s WHERE k = 1", "tail('s', 1) LIMIT 10", "tail('s', 1) WHERE k = 1 LIMIT 10"} {
+		for i := range 6 {
+			reader := connect(t, c.DSN(1+i%2))
+			if !strings.Contains(from, "WHERE") {
+				mustExec(t, reader, "SET heartbeat_interval = '50ms'") // which interrupts its waits
+			}
+			readers.Go(func() {
+				results, err := reader.PgConn().Exec(t.Context(), "SELECT entry_id, n FROM "+from).ReadAll()
+				if err != nil || len(results[0].Rows) != len(sizes) {
+					t.Errorf("%s does not return all entries: %v", from, err)
+					return
+				}
+				for n, row := range results[0].Rows {
+					if strings.HasSuffix(from, "DESC") {
+						n = len(sizes) - 1 - n
+					}
+					if got := fmt.Sprintf("%s", row); got != fmt.Sprint([]int{n + 1, sizes[n] + n}) {
+						t.Errorf("%s returns %s for entry %d", from, got, n+1)
+					}
+				}
+			})
+		}
+	}
+	readers.Wait()
+
+	connect(t, c.DSN(1)+"&application_name=stuck&follower_timeout=1h").PgConn().Exec(t.Context(), "TAIL STREAM s FROM 1")
+	for began := time.Now(); one(t, conn, "SELECT count(*)::text FROM walle.sessions WHERE application_name = 'stuck'") != "0"; {
+		mustExec(t, conn, "SELECT sum(n) FROM s")
+		if time.Since(began) > time.Minute {
+			t.Fatal("the stuck reader is still there")
+		}
+	}
+}

@@ -2,6 +2,7 @@ package query
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgerrcode"
 
@@ -31,7 +32,15 @@ func (r *rowExpr) eval(f *frame) (Value, error) {
 	return datum.RecordValue(rec), nil
 }
 
-func (r *rowExpr) String() string      { return "ROW(" + joinStrings(r.args) + ")" }
+// String includes the names, since the row of a relation is not the same expression as ROW of its columns.
+func (r *rowExpr) String() string {
+	text := "ROW(" + joinStrings(r.args) + ")"
+	if r.names != nil {
+		text += " AS (" + strings.Join(r.names, ", ") + ")"
+	}
+	return text
+}
+
 func (r *rowExpr) inputs() []expr      { return r.args }
 func (r *rowExpr) with(in []expr) expr { return &rowExpr{args: in, names: r.names, padded: r.padded} }
 

@@ -98,7 +98,7 @@ func (s *simplifier) step(p planNode, d demand) planNode {
 	}
 	p = mapInputs(p, func(input planNode) planNode { return s.step(input, below) })
 	if s.simplifies {
-		s.deferErrors(p)
+		s.deferErrors(p, d.columns)
 	}
 	return checking(p, stopped)
 }

@@ -43,8 +43,9 @@ func (r *raising) eval(f *frame) (Value, error) {
 	return v, err
 }
 
-// deferErrors does that for the columns which a projection or an aggregation uses. p is the simplifier's own copy.
-func (s *simplifier) deferErrors(p planNode) {
+// deferErrors does that for the columns which a projection or an aggregation uses. p is the simplifier's own copy, and
+// demanded are its columns that the steps above read.
+func (s *simplifier) deferErrors(p planNode, demanded columnSet) {
 	switch n := p.(type) {
 	case *projectNode:
 		if _, scans := n.input.(*scanNode); !scans {
@@ -52,13 +53,17 @@ func (s *simplifier) deferErrors(p planNode) {
 			s.deferFor(placesOf(n.exprs, nil), &n.input, columnSet{}, false)
 		}
 	case *aggNode:
-		var uses []*expr
-		filters, plain := false, append(columnSet{}, n.keep...).with(n.keys...)
-		n.calls = slices.Clone(n.calls)
+		plain := make(columnSet, len(n.keep))
+		for i, kept := range n.keep {
+			plain[i] = kept && demanded.has(i)
+		}
+		n.keys, n.calls = slices.Clone(n.keys), slices.Clone(n.calls)
+		uses, filters := placesOf(n.keys, nil), false
 		for i, c := range n.calls {
 			c = new(*c)
 			n.calls[i], c.args, c.order = c, slices.Clone(c.args), slices.Clone(c.order)
 			uses = append(append(uses, &c.filter), placesOf(c.args, c.order)...)
+			plain = plain.with(c.direct...)
 			filters = filters || c.filter != nil
 		}
 		s.deferFor(uses, &n.input, plain, filters)

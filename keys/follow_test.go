@@ -148,3 +148,32 @@ func TestFollowers(t *testing.T) {
 		})
 	}
 }
+
+// TestInterruptedLookUp fails if heartbeats that are more frequent than a member's answers keep a follower from its entries.
+func TestInterruptedLookUp(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 2, t.TempDir())
+		f.append(20, 1)
+		f.cluster.Separate(50 * time.Millisecond)
+		n := f.cluster.Nodes[1]
+		outsider := newIndex(Config{Engine: n.Engine, Storage: n.Store, Dir: segment.Disk(t.TempDir()), Batch: testBatch})
+		s, err := outsider.Read(t.Context(), Request{Keys: [][]byte{[]byte("0")},
+			ReadRequest: engine.ReadRequest{Stream: testStream, Config: f.config, From: 1, Follow: true}})
+		f.must(err)
+		defer s.Close()
+		var last replication.EntryID
+		for range 200 {
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+			for s.Next(ctx) {
+				last++
+				if s.Entry().ID != last {
+					t.Errorf("got entry %d, want %d", s.Entry().ID, last)
+				}
+			}
+			cancel()
+		}
+		if last != 20 {
+			t.Errorf("got %d of 20 entries: %v", last, s.Err())
+		}
+	})
+}

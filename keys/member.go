@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/codec"
 	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -45,23 +46,55 @@ const (
 	answerBytes = 256 << 10
 )
 
-// askMember has a member decide the next part. If none does, the look-up goes on here, where a scan gets the entries
-// from any node that has them, or tells what is wrong.
-func (s *scanner) askMember(ctx context.Context) error {
+// memberCall is a question on its way. It outlives the call of Next that has asked it: a follower interrupts its read
+// for each heartbeat, so an answer that takes longer would never arrive.
+type memberCall struct {
+	cancel context.CancelFunc
+	done   chan struct{} // closed once answer or err is set
+	answer []byte
+	err    error
+}
+
+// askMember asks a member to decide the next part.
+func (s *scanner) askMember(ctx context.Context) {
 	body := appendFixed(nil, question{Stream: s.req.Stream, From: s.rest.low, To: s.rest.high,
 		Column: uint32(s.req.Column), Few: uint32(s.req.Few), Descending: s.req.Descending})
 	for _, key := range s.req.Keys {
 		body = appendSized(body, key)
 	}
-	answer, err := s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, s.index.method(s.req.Stream), body)
-	if err == nil {
-		err = s.receive(answer)
-	}
-	if err != nil && ctx.Err() != nil {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	c := &memberCall{cancel: cancel, done: make(chan struct{})}
+	s.call = c
+	go func() {
+		defer close(c.done)
+		c.answer, c.err = s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, s.index.method(s.req.Stream), body)
+	}()
+}
+
+// awaitMember takes the next part from the answer. If no member gives one, the look-up goes on here, where a scan gets
+// the entries from any node that has them, or tells what is wrong.
+func (s *scanner) awaitMember(ctx context.Context) error {
+	turn.Of(ctx).Pause()
+	select {
+	case <-s.call.done:
+	case <-ctx.Done():
 		return s.cancelled(ctx)
 	}
+	err := s.call.err
+	if err == nil {
+		err = s.receive(s.call.answer)
+	}
+	s.endCall()
 	s.alone, s.req.Few = err != nil, 0
 	return nil
+}
+
+func (s *scanner) endCall() {
+	if s.call != nil {
+		s.call.cancel()
+		<-s.call.done
+		s.call = nil
+	}
 }
 
 func (x *Index) method(id replication.StreamID) string {

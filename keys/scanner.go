@@ -71,6 +71,7 @@ type scanner struct {
 	evicted    replication.EntryID   // the candidates up to it are read from the archive
 	archived   engine.ArchiveScan    // nil until one is
 	reading    engine.Scanner        // a run of the part, or nil
+	call       *memberCall           // for the next part, or nil
 	picker     engine.Picker
 	following
 
@@ -103,6 +104,7 @@ func (s *scanner) Close() error {
 }
 
 func (s *scanner) dropPart() error {
+	s.endCall()
 	s.planned, s.candidates, s.received = 0, nil, nil
 	if s.archived != nil {
 		s.archived.Close()
@@ -156,6 +158,8 @@ func (s *scanner) step(ctx context.Context) (*replication.Entry, error) {
 		return nil, s.readEvicted(ctx)
 	case len(s.candidates) > 0:
 		return nil, s.readCandidates(ctx)
+	case s.call != nil:
+		return nil, s.awaitMember(ctx)
 	case s.planned != 0:
 		s.rest = s.order.after(s.rest, s.planned)
 		return nil, s.dropPart()
@@ -211,7 +215,8 @@ func (s *scanner) plan(ctx context.Context) error {
 	_, hosted := s.index.cfg.Engine.Progress(s.req.Stream)
 	most := scanBatches * s.index.cfg.Batch
 	if !s.alone && (!hosted || unindexed.len() > most || unindexed.within(span{1, s.evicted}).len() > s.index.cfg.Batch) {
-		return s.askMember(ctx)
+		s.askMember(ctx)
+		return nil
 	}
 	run := s.order.head(unindexed, most)
 	s.read(run)

@@ -40,9 +40,7 @@ func TestShortOfMemory_Slow(t *testing.T) {
 	for _, from := range []string{"s", "s ORDER BY entry_id DESC", "s WHERE k = 1", "tail('s', 1) LIMIT 10", "tail('s', 1) WHERE k = 1 LIMIT 10"} {
 		for i := range 6 {
 			reader := connect(t, c.DSN(1+i%2))
-			if !strings.Contains(from, "WHERE") {
-				mustExec(t, reader, "SET heartbeat_interval = '50ms'") // which interrupts its waits
-			}
+			mustExec(t, reader, "SET heartbeat_interval = '50ms'") // which interrupts its waits
 			readers.Go(func() {
 				results, err := reader.PgConn().Exec(t.Context(), "SELECT entry_id, n FROM "+from).ReadAll()
 				if err != nil || len(results[0].Rows) != len(sizes) {

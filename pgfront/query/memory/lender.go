@@ -43,9 +43,10 @@ type lender struct {
 
 // desk has the loans of one purpose.
 type desk struct {
-	floor int64
-	lent  int64   // of the floor. A loan that is alone may exceed it
-	lines []*line // none is empty. They are served in rotation
+	floor  int64
+	lent   int64     // of the floor. A loan that is alone may exceed it
+	lentAt time.Time // when the floor was last lent
+	lines  []*line   // none is empty. They are served in rotation
 }
 
 // line has the waiting loans of one role, in the order of their arrival.
@@ -90,6 +91,7 @@ func (l *lender) lendFloorLocked(n *Loan, bytes int64) bool {
 		return false
 	}
 	l.setLocked(n, bytes, 0)
+	d.lentAt = time.Now()
 	return true
 }
 
@@ -244,6 +246,8 @@ func (l *lender) review() {
 	l.node.Fits(l.node.quarter()) // frees spares and garbage, if they are in the way
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.clearFloorLocked(Read)
+	l.clearFloorLocked(Serve)
 	for i := range l.desks {
 		d := &l.desks[i]
 		l.serveLocked(d)
@@ -255,6 +259,21 @@ func (l *lender) review() {
 	}
 	l.reviewing = false
 	l.reviewLaterLocked()
+}
+
+// clearFloorLocked turns the loans that keep others from the floor into overdrafts, as far as the balance allows. An idle
+// cursor holds its entry for as long as its client likes, and the heap shows that entry by now.
+func (l *lender) clearFloorLocked(p Purpose) {
+	if d := &l.desks[p]; len(d.lines) == 0 || time.Since(d.lentAt) < period {
+		return
+	}
+	for a := range l.node.accounts.Range {
+		for n := range a.(*Account).loans {
+			if n.Purpose == p && n.Bytes() > n.overdraft && l.overdrawLocked(n, n.Bytes()) {
+				l.setLocked(n, n.Bytes(), n.Bytes())
+			}
+		}
+	}
 }
 
 func (q *line) waited() time.Duration { return time.Since(q.loans[0].request.Load().since) }

@@ -167,3 +167,16 @@ func TestAllowancesAreBounded(t *testing.T) {
 		}
 	})
 }
+
+// An idle cursor may hold the whole floor. Others must get past it, but only while the heap has room for what it holds.
+func TestIdleReaderLeavesTheFloor(t *testing.T) {
+	for _, p := range []Purpose{Read, Serve} {
+		inBank(t, func(t *testing.T, b *bank) {
+			b.heap.Store(70 * mib)
+			loan(b.hog, p).Try(40 * mib)
+			wantWait(t, loan(b.other, p), 40*mib, nil, period)
+			b.heap.Store(90 * mib)
+			wantWait(t, loan(b.hog, p), 40*mib, errSpent, patience)
+		})
+	}
+}

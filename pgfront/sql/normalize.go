@@ -86,7 +86,7 @@ const (
 // elements yields the parts of the normal form, each with the index of its first token.
 func (p piece) elements() iter.Seq2[int, element] {
 	return func(yield func(int, element) bool) {
-		setting := p.settingValues()
+		setting, generated := p.settingValues(), p.generatedName()
 		more, moreEnd := 0, 0 // the tokens of the next elementMore
 		for i := 0; i < len(p.tokens); {
 			kind, end := elementToken, i+1
@@ -95,7 +95,7 @@ func (p piece) elements() iter.Seq2[int, element] {
 				kind, end = elementMore, moreEnd
 			case valueEnd > i:
 				kind, end = elementValue, valueEnd
-			case i >= setting && !p.at(i, ',') && !p.isWord(p.tokens[i], "default"):
+			case i == generated, i >= setting && !p.at(i, ',') && !p.isWord(p.tokens[i], "default"):
 				kind = elementValue
 			case i >= moreEnd:
 				more, moreEnd = p.repetitions(i)
@@ -166,4 +166,18 @@ func (p piece) settingValues() int {
 		}
 	}
 	return len(p.tokens)
+}
+
+// generatedName returns the index of the name in a statement about a savepoint, or in DEALLOCATE, or else -1. Drivers
+// make up a new name each time, so it counts as a value.
+func (p piece) generatedName() int {
+	last := len(p.tokens) - 1
+	switch {
+	case p.isOneOf(0, "savepoint"),
+		p.isOneOf(0, "release") && (last == 1 || p.isOneOf(1, "savepoint")),
+		p.isOneOf(0, "rollback") && p.find("to") >= 0,
+		p.isOneOf(0, "deallocate") && !p.isOneOf(last, "all"):
+		return last
+	}
+	return -1
 }

@@ -31,6 +31,12 @@ func TestNormalized(t *testing.T) {
 			"INSERT INTO s VALUES (1)" + strings.Repeat(", ('a')", 500) + " RETURNING term"},
 		{"CLAIM STREAM s WITH (token = secret)", "CLAIM STREAM s WITH (token = $1)", "CLAIM STREAM s WITH (token = 'other')"},
 		{"ALTER ROLE a PASSWORD 'secret'", "ALTER ROLE a PASSWORD $1", "ALTER ROLE a PASSWORD $$other$$"},
+		{`SAVEPOINT "s1_x1"`, "SAVEPOINT $1", "SAVEPOINT b"},
+		{"RELEASE SAVEPOINT a", "RELEASE SAVEPOINT $1", "RELEASE SAVEPOINT b"},
+		{"RELEASE STREAM a", "RELEASE STREAM a", "release stream a"},
+		{"ROLLBACK TO a", "ROLLBACK TO $1", "ROLLBACK TO b;"},
+		{"DEALLOCATE a", "DEALLOCATE $1", "DEALLOCATE b"},
+		{"DEALLOCATE ALL", "DEALLOCATE ALL", "deallocate all"},
 		{"SET app.key TO secret", "SET app.key TO $1", `SET app.key TO "other"`},
 		{"ALTER ROLE a SET app.key = secret", "ALTER ROLE a SET app.key = $1", "ALTER ROLE a SET app.key = 1"},
 	} {

@@ -431,6 +431,7 @@ func errStoredQuota(stream string, excess quota.Excess) error {
 	return pgerror.Newf(pgerrcode.DiskFull, "the owner of stream \"%s\" has reached its quota of stored bytes", quote.Line(stream)).
 		WithDetail("The streams of role \"%s\" take %s, and its max_stored_bytes is %s.",
 			quote.Line(excess.Role), size.Text(excess.Stored), size.Text(excess.Limit)).
-		WithHint("Nothing was appended. TRIM STREAM, DROP STREAM and a lower local_bytes give back space, and a superuser "+
-			"can raise the quota with ALTER ROLE %s SET max_stored_bytes. %s", quote.Name(excess.Role), keepDatabaseLogs)
+		WithHint("Nothing was appended. TRIM STREAM and DROP STREAM give back space. If there is an archive, both delete "+
+			"its entries too, which a lower local_bytes does not. "+
+			"A superuser can raise the quota with ALTER ROLE %s SET max_stored_bytes. %s", quote.Name(excess.Role), keepDatabaseLogs)
 }

@@ -52,7 +52,7 @@ func maybeConnectedFirst(n *joinNode, hints []hint) (_ planNode, ok bool) {
 		}
 	}
 	order := c.order()
-	if slices.IsSorted(order) || c.guardsErrors() {
+	if slices.IsSorted(order) || c.guardsErrors() || readsVersions(n) {
 		return nil, false
 	}
 	return c.plan(order), true
@@ -99,6 +99,16 @@ func (c *joinChain) guardsErrors() bool {
 		}
 		return rejectsRows(r.plan)
 	})
+}
+
+// readsVersions reports whether a plan reads the versions of a stream's keys. A look-up by the written order checks
+// that their histories are whole, and one by another order would lose that hazard.
+func readsVersions(p planNode) bool {
+	if scan, ok := p.(*scanNode); ok {
+		key := scan.rel.Desc().Key
+		return key != nil && !key.Unique && key.Version > 0 && scan.used[key.Version]
+	}
+	return slices.ContainsFunc(p.children(), readsVersions)
 }
 
 // rejectsRows is mayRejectRow for the steps that a join's look-up passes.

@@ -372,6 +372,9 @@ func (s *session) begin(text string) (ctx context.Context, end func()) {
 
 func (s *session) end() {
 	s.out.endRows()
+	if s.followers == 0 { // the client may next send a whole pipeline before it reads
+		s.conn.Uncap()
+	}
 	if s.batch.several { // the statements of one Query share their grace
 		s.life.turns.Pause()
 	} else {

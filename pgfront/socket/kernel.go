@@ -6,10 +6,18 @@ import (
 )
 
 // CapUnsent limits the bytes that wait in the kernel for the other end to read, which are otherwise megabytes. Bytes
-// in flight do not count, so a long link stays full. Only the first call counts. Any goroutine may call it.
+// in flight do not count, so a long link stays full. It does not change a cap that is set. Any goroutine may call it.
 func (c *Conn) CapUnsent(bytes int) {
 	if s := c.sender; s.raw != nil && !s.capped.Load() && !s.capped.Swap(true) {
 		_ = s.raw.Control(func(fd uintptr) { capUnsent(fd, bytes) }) // it is closed by now
+	}
+}
+
+// Uncap lifts the cap of CapUnsent.
+func (c *Conn) Uncap() {
+	if s := c.sender; s.capped.Load() {
+		_ = s.raw.Control(func(fd uintptr) { capUnsent(fd, 0) }) // 0 is the system's default
+		s.capped.Store(false)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // TestGiveUp fails if a client that does not read fills the kernel, or if a write that is given up loses its place.
@@ -33,6 +35,35 @@ func TestGiveUp(t *testing.T) {
 		conn.Close()
 		if n, _ := io.Copy(io.Discard, client); int(n)+len(rest) != size {
 			t.Errorf("%d bytes have arrived, and %d are left", n, len(rest))
+		}
+	}
+}
+
+// TestUncap fails if the cap of one long result stays for the statements after it.
+func TestUncap(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	tcp, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn := New(tcp)
+	defer conn.Close()
+	limit := func() (bytes int) {
+		_ = conn.sender.raw.Control(func(fd uintptr) {
+			bytes, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT)
+		})
+		return bytes
+	}
+	for range 2 {
+		conn.CapUnsent(32 << 10)
+		capped := limit()
+		conn.Uncap()
+		if capped != 32<<10 || limit() != 0 {
+			t.Errorf("the limit is %d, and then %d", capped, limit())
 		}
 	}
 }

@@ -64,7 +64,7 @@ func (s systemSession) confirmWithin(ctx context.Context, timeout time.Duration,
 }
 
 func (s *Server) refreshWithin(ctx context.Context, timeout time.Duration) (*state.Snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Engine.Patience.For(timeout))
 	defer cancel()
 	return s.cfg.Catalog.Refresh(ctx)
 }

@@ -113,6 +113,16 @@ var beyond = map[string]func(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) 
 		defer mustExec(t, conn, "ALTER ROLE walle RESET max_streams")
 		return refusalOf(t, conn, "CREATE STREAM another")
 	},
+	"their size": func(t *testing.T, c *sqltests.Cluster, _ *pgx.Conn) (err error) {
+		conn := connect(t, c.DSN(1))
+		mustExec(t, conn, "CREATE ROLE tenant", "ALTER ROLE tenant SET max_stored_bytes = '50kB'", "CREATE STREAM stored",
+			"CLAIM STREAM stored", "INSERT INTO stored SELECT sha512(n::text::bytea) FROM generate_series(1, 5000) n",
+			"ALTER STREAM stored OWNER TO tenant")
+		for tries := 0; err == nil && tries < 600; tries++ { // the quota lags by some seconds
+			err = refusalOf(t, conn, "SELECT pg_sleep(0.1); INSERT INTO stored VALUES ('x')")
+		}
+		return err
+	},
 	"an entry id or term in `walle restore`": func(t *testing.T, _ *sqltests.Cluster, conn *pgx.Conn) error {
 		const header, null, end = "PGCOPY\n\xff\r\n\x00" + "\x00\x00\x00\x00\x00\x00\x00\x00", "\xff\xff\xff\xff", "\xff\xff"
 		huge := "\x00\x00\x00\x08\x7f" + strings.Repeat("\xff", 7)

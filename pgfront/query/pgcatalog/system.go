@@ -146,13 +146,14 @@ func (cat Catalog) RelationByOID(oid OID) *relation.Desc {
 	return rel.Desc()
 }
 
-// Visible says whether the bare name finds this relation.
+// Visible says whether the bare name finds this relation in its own schema. An alias in public does not count, or
+// tools would list it among the streams.
 func (cat Catalog) Visible(d *relation.Desc) bool {
 	if d.Kind == relation.KindIndex || d.Kind == relation.KindSequence {
 		return slices.Contains(cat.SearchPath(), d.Schema)
 	}
 	rel := cat.Relation("", d.Name)
-	return rel != nil && rel.Desc().OID == d.OID
+	return rel != nil && rel.Desc().OID == d.OID && slices.Contains(cat.SearchPath(), d.Schema)
 }
 
 func text(s string) Value  { return datum.String(s) }

@@ -83,7 +83,7 @@ func (n *network) serve(client net.Conn, address string) {
 		return
 	}
 	var struck atomic.Pointer[loss]
-	go n.forward(client, node, func(data []byte) bool {
+	go n.forward(client, node, true, func(data []byte) bool {
 		l := n.loss.Load()
 		if l == nil || !bytes.Contains(data, []byte(l.marker)) || !n.loss.CompareAndSwap(l, nil) {
 			return true
@@ -92,7 +92,7 @@ func (n *network) serve(client net.Conn, address string) {
 		return l.answer != nil
 	})
 	inserted := false
-	n.forward(node, client, func(data []byte) bool {
+	n.forward(node, client, false, func(data []byte) bool {
 		l := struck.Load()
 		inserted = inserted || l != nil && bytes.Contains(data, []byte("INSERT 0"))
 		if inserted && bytes.Contains(data, []byte("Z\x00\x00\x00\x05I")) { // ReadyForQuery
@@ -103,7 +103,8 @@ func (n *network) serve(client net.Conn, address string) {
 	})
 }
 
-func (n *network) forward(from, to net.Conn, passes func([]byte) bool) {
+// forward refuses only statements: the command tag of an answer may have a refusal's marker too.
+func (n *network) forward(from, to net.Conn, statements bool, passes func([]byte) bool) {
 	defer to.Close()
 	buffer := make([]byte, 64<<10)
 	for silenced := false; ; {
@@ -111,7 +112,7 @@ func (n *network) forward(from, to net.Conn, passes func([]byte) bool) {
 		if err != nil || !passes(buffer[:size]) {
 			return
 		}
-		if silenced = silenced || n.silent.Load(); !silenced && !n.refuse(from, buffer[:size]) {
+		if silenced = silenced || n.silent.Load(); !silenced && !(statements && n.refuse(from, buffer[:size])) {
 			n.deliver(to, buffer[:size])
 		}
 	}

@@ -25,18 +25,18 @@ const maxAlone = 5 * time.Minute
 
 // connect returns a seat, or a session of the claim's own. A claim in a hurry prefers the latter, because a shared session
 // runs one CLAIM after the other.
-func (r *route) connect(ctx context.Context, inHurry bool) (conn *conn, err error) {
+func (r *route) connect(ctx context.Context, inHurry bool) (session *conn, err error) {
 	alone := r.staysAlone()
 	if alone || inHurry {
-		conn, err = r.pool.client.connect(ctx)
+		session, err = r.pool.client.connect(ctx)
 	}
-	if !alone && conn == nil { // the nodes may have no further sessions
-		conn, err = r.pool.connect(ctx, r.stream)
+	if !alone && session == nil { // the nodes may have no further sessions
+		session, err = r.pool.connect(ctx, r.stream)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.last = conn
-	return conn, err
+	r.last = session
+	return session, err
 }
 
 // staysAlone judges how the last connection has ended.

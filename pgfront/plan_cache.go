@@ -62,7 +62,8 @@ func (c *planCache) plan(p *prepared) (reusable bool, err error) {
 	}
 	r := p.names
 	asksOthers := r.refreshed || r.listed || r.follows || r.needsFreshColumns()
-	return p.isRepeatable() && !asksOthers && p.from == c.catalog && p.stmt.Footprint() <= fewBytes, nil
+	small := p.stmt.Footprint() <= min(fewBytes, int64(c.session.server.cfg.CacheBytes))
+	return p.isRepeatable() && !asksOthers && p.from == c.catalog && small, nil
 }
 
 // find returns a kept plan in the state of a new one, or nil. The caller must use a copy of the result.

@@ -80,7 +80,7 @@ type Config struct {
 	QueryMemory    int64           // bytes of heap beyond which statements fail that keep rows; 0 is 2 GiB
 	Processors     int             // that statements share with appends; 0 is all that the process may use
 	MessageMemory  int64           // bytes that large messages can always borrow; 0 is half of QueryMemory
-	CacheBytes     int             // limit of the cache of parsed texts; 0 is 64 MiB
+	CacheBytes     int             // limit of the cache of parsed texts, and of a statement whose plan is cached; 0 is 64 MiB
 	Temp           *tempfile.Space // for what statements have no memory for; nil: they fail with 53200
 	ReleaseTimeout time.Duration   // for giving back the streams of a session that ends; 0: 5 s
 	Logger         *slog.Logger

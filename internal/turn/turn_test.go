@@ -87,10 +87,12 @@ func TestRenewalCountsForASecond(t *testing.T) {
 }
 
 func TestRepeatedStatementsHaveNoGrace(t *testing.T) {
-	onNode(t, 2, func(_ *testing.T, n *node) {
-		n.repeat(0, 48, 2*grace)
-		n.wantProcessors(0, 1)
-	})
+	for _, sessions := range []int{4, 48} { // too few for a herd, and many
+		onNode(t, 2, func(_ *testing.T, n *node) {
+			n.repeat(0, sessions, 2*grace)
+			n.wantProcessors(0, 1)
+		})
+	}
 }
 
 func TestRolesRotate(t *testing.T) {

@@ -97,6 +97,8 @@ func TestJoinPlanning(t *testing.T) {
 			"1", 1},
 		{"select sum((select sum((select count(*) from generate_series(1, 99) g where g > a + b)) from (values (1), (1)) v(b))) " +
 			"from generate_series(1, 2) a", "386", 0},
+		{"select sum((select sum((select count(*) from s where entry_id % 100 > a / 9 + b)) from (values (1), (2)) v(b))) " +
+			"from generate_series(8, 10) a", "11039", 6 * keptEntries},
 	} {
 		c.check(t, Env{})
 		tiny, _ := spilling(t, nil)
@@ -126,7 +128,8 @@ func TestPlannerSettings(t *testing.T) {
 // TestTimesOfClocks fails if a condition on a date or a truncated time rules out an entry that satisfies it, also where
 // the clocks change at midnight, or if it does not limit the times.
 func TestTimesOfClocks(t *testing.T) {
-	days := map[string]string{"UTC": "2024-03-01", "America/Havana": "2023-11-05", "America/Sao_Paulo": "2017-10-15"}
+	days := map[string]string{"UTC": "2024-03-01", "America/Havana": "2023-11-05", "America/Sao_Paulo": "2017-10-15",
+		"America/New_York": "2023-11-05"}
 	clocks := []string{"appended_at::date", "appended_at::timestamp", "date_trunc('day', appended_at)",
 		"date_trunc('hour', appended_at)", "date_trunc('week', appended_at)"}
 	for zone, date := range days {
@@ -164,4 +167,10 @@ func checkTimes(t *testing.T, env Env, sql string) {
 			}
 		}
 	}
+}
+
+// TestDistinctOnStopsHints fails if a condition changes which row of its group DISTINCT ON keeps.
+func TestDistinctOnStopsHints(t *testing.T) {
+	plannerCase{"select count(*) from (select distinct on (entry_id % 2) entry_id from s order by entry_id % 2, entry_id) d " +
+		"where entry_id = 500", "0", keptEntries}.check(t, Env{})
 }

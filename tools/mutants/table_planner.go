@@ -16,7 +16,7 @@ func plannerMutants() []mutant {
 			test: test{dir, "^TestTimesOfClocks$"}, old: "span.To = last + shift", new: "span.To = last"},
 		{name: "a cast goes ahead of the join that guards it", dir: dir, file: "join_order.go", rests: rests,
 			test: test{dir, "^TestJoinPlanning$"}, old: " || c.guardsErrors()", new: ""},
-		{name: "a subquery's result outlives the rows further out", dir: dir, file: "subquery_memo.go", rests: rests,
-			test: test{dir, "^TestJoinPlanning$"}, old: "m != nil && m.frame == f", new: "m != nil"},
+		{name: "a subquery's result is remembered for other rows", dir: dir, file: "subquery_memo.go", rests: rests,
+			test: test{dir, "^TestJoinPlanning$"}, old: "m.key[:0], m.reads)", new: "m.key[:0], nil)"},
 	}
 }

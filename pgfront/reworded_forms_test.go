@@ -48,6 +48,8 @@ func TestRewordedForms(t *testing.T) {
 
 		exec(t, f.conn, "ROLLBACK", "TRIM STREAM s TO 301", "SET strict = on")
 		expect("SELECT n FROM s WHERE k IN (SELECT version FROM s WHERE k = 7)", "WA003")
+		expect("SELECT n FROM s WHERE k = (SELECT count(version) FROM s WHERE k = 7)", "WA003")
+		expect("SELECT sum(n) FROM s WHERE entry_id < 400 OR entry_id = (SELECT count(version) FROM s WHERE k = 7)", "WA003")
 	})
 }
 

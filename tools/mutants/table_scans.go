@@ -8,7 +8,7 @@ func scanMutants() []mutant {
 			rests: rests, test: test{"pgfront/query/parallel", "^TestScan$"}, old: "ok := false", new: "ok := true"},
 		{name: "a hint passes DISTINCT ON another column", dir: "pgfront/query", file: "simplify_hint.go",
 			rests: rests, test: test{"pgfront/query", "^TestDistinctOnStopsHints$"}, old: "n.on == nil || h.isAmong(n.on)", new: "true"},
-		{name: "a trimmed history is refused only once", dir: "pgfront", file: "shared_trimmed.go",
-			rests: rests, test: test{"pgfront", "^TestRewordedForms$"}, old: "if h.refusal == nil {", new: "if true {"},
+		{name: "a trimmed history in a subquery is not refused", dir: "pgfront", file: "shared_trimmed.go",
+			rests: rests, test: test{"pgfront", "^TestRewordedForms$"}, old: "|| first == 1 ||", new: "|| true ||"},
 	}
 }

@@ -41,6 +41,7 @@ func Open(c Config) (*Node, error) {
 	space := c.Storage.CheckSpace()
 	c.Limits.fitReserve(space.Reserve)
 	n := &Node{config: c, stopping: make(chan struct{}), window: window{limit: int64(c.Limits.WindowBytes)}}
+	n.window.congested = func() bool { return n.WritePressure() > 0 }
 	n.disk = newDisk(&n.config, space, n.fail)
 	n.readers = readers{storage: c.Storage, clock: c.Clock, pressure: &n.disk.pressure, headroom: &n.disk.headroom, jobs: newQueue[readJob](), background: newQueue[readJob](),
 		rate: c.RepairRate, stopping: n.stopping, fail: n.fail}

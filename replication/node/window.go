@@ -14,6 +14,10 @@ const (
 	entryOverhead = 128
 	// ownShare is the fraction of the window that a writer can use whatever the others hold: 32 KiB of 16 MiB.
 	ownShare = 512
+	// leastShare is the fraction of the window that yielding leaves to each writer: 512 KiB of 16 MiB.
+	leastShare = 32
+	// regain is how many bytes have to be committed for each byte that the writers get back.
+	regain = 8
 )
 
 // window limits the bytes that all writers of a node have in flight: appends on their way from
@@ -26,11 +30,16 @@ const (
 // on this: the group may be larger than what is free. So the limit is exceeded by one group at
 // most, and by the small share that every writer may always have in flight. Without that share, one large group on a
 // slow link would stop all other streams until it is committed.
+//
+// When the disk is the bottleneck, what a bulk writer has in flight only queues there, ahead of the appends of other streams.
+// So bulk writers yield: each lone small append that meets such a queue halves what a writer may have in flight.
 type window struct {
-	limit int64
+	limit     int64
+	congested func() bool // reports whether writes queue for the disk
 
 	mu      sync.Mutex // guards the rest, and every inFlight
 	held    int64      // sum over all writers
+	yielded int64      // how far below limit each writer has to stay
 	waiting byHeld     // writers that callers wait for
 }
 
@@ -59,9 +68,18 @@ func (w *window) acquire(f *inFlight, size int64) bool {
 	if !w.fitsLocked(f) {
 		return false
 	}
+	if f.held == 0 && size <= w.limit/ownShare {
+		w.yieldLocked()
+	}
 	f.held += size
 	w.held += size
 	return true
+}
+
+func (w *window) yieldLocked() {
+	if least := w.limit / leastShare; w.held > least && w.congested() {
+		w.yielded = w.limit - max(least, min(w.held, w.limit-w.yielded)/2)
+	}
 }
 
 // release returns size from f to the window.
@@ -73,6 +91,7 @@ func (w *window) release(f *inFlight, size int64) {
 	defer w.mu.Unlock()
 	f.held -= size
 	w.held -= size
+	w.yielded = max(0, w.yielded-size/regain)
 	if f.room != nil {
 		heap.Fix(&w.waiting, f.at)
 	}
@@ -113,7 +132,7 @@ func (w *window) await(ctx context.Context, f *inFlight, over <-chan struct{}) {
 
 // fitsLocked reports whether f may begin a group.
 func (w *window) fitsLocked(f *inFlight) bool {
-	return f.held < w.limit-w.held || (f.next > 0 && f.held+f.next <= w.limit/ownShare)
+	return f.held < w.limit-max(w.held, w.yielded) || (f.next > 0 && f.held+f.next <= w.limit/ownShare)
 }
 
 func (w *window) inUse() int64 {

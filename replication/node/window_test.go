@@ -201,3 +201,46 @@ func TestKeepIsShared(t *testing.T) {
 		}
 	})
 }
+
+// A bulk writer must yield only to a small append that meets a slow disk, and must get its window back afterwards.
+func TestBulkWriterYields(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, writers, release := newWindow(t, 2)
+		release()
+		appendSmall := func() {
+			if err := writers[1].Append([][]byte{{1}}, node.AppendOptions{}, func(replication.Reply) {}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		withSync := func(takes time.Duration, appends func()) {
+			release := c.stores[1].holdSyncs()
+			appends()
+			time.Sleep(takes)
+			release()
+			synctest.Wait()
+		}
+		round := func(sync time.Duration, small bool) (groups int) {
+			withSync(time.Millisecond, appendSmall) // the usual time
+			withSync(sync, appendSmall)
+			withSync(0, func() {
+				if groups = fill(t, writers[0], 16<<10, node.AppendOptions{}, new(replies)); small {
+					appendSmall()
+				}
+			})
+			return groups
+		}
+		whole := round(time.Millisecond, false)
+		for _, phase := range []struct {
+			sync          time.Duration
+			small, yields bool
+		}{{time.Millisecond, true, false}, {50 * time.Millisecond, true, true}, {50 * time.Millisecond, false, false}} {
+			var groups int
+			for range 40 {
+				groups = round(phase.sync, phase.small)
+			}
+			if groups == 0 || (groups < whole/4) != phase.yields {
+				t.Errorf("%+v: %d of %d groups in flight", phase, groups, whole)
+			}
+		}
+	})
+}

@@ -4,7 +4,7 @@
 //	| queries stop growing at 1/2 | large messages, and garbage | outside of Go | the SQL parser |
 //
 // Caches and entries in flight are on the heap, so queries get what they leave. Like Pebble's memory they have their
-// full size from a limit of 2 GiB on, and shrink in proportion below that.
+// full size from a limit of 2 GiB on, and shrink in proportion below that. Only the block cache grows further.
 package budget
 
 import "cmp"
@@ -60,11 +60,20 @@ func Divide(c Config) Shares {
 	}
 	return Shares{
 		Limit: c.Limit, Heap: cmp.Or(c.GoLimit, heapFor(queries, c.Limit)), Queries: queries, Messages: messages,
-		MemTable: share(64), BlockCache: share(64),
+		MemTable: share(64), BlockCache: share(64) + int(c.spareForBlocks()),
 		InFlight: min(16<<20, share(32)), Kept: share(32), Inbox: max(largestMessage, share(64)), DiskQueue: share(128),
 		PeerLog: max(largestMessage, share(48)), PeerBulk: share(32),
 		Statements: share(64), Versions: share(32), KeyBlocks: share(16), Archiving: share(64),
 	}
+}
+
+// spareForBlocks is what the block cache gets of a large machine, since scans are faster if they need not decompress.
+// An operator who has sized the heap may have other plans for the rest.
+func (c Config) spareForBlocks() int64 {
+	if c.Queries != 0 || c.GoLimit != 0 {
+		return 0
+	}
+	return max(0, min((c.Limit/int64(max(1, c.Nodes))-ample)/32, ample))
 }
 
 // heapFor adds half of the memory for queries, for large messages and rows. If that is little, the rest of the node

@@ -4,21 +4,23 @@ import "testing"
 
 const mib = 1 << 20
 
-// With ample memory, a node must have the limits of release 0.4.
+// With ample memory, a node must have the limits of release 0.4, and a block cache that grows with the machine.
 func TestAmpleMemory(t *testing.T) {
 	for _, test := range []struct {
 		Config
 		queries, heap int64
+		blocks        int
 	}{
-		{Config{Limit: 2048 * mib}, 1024, 1536},
-		{Config{Limit: 1 << 40}, 512 << 10, 768 << 10},
-		{Config{Limit: 8192 * mib, Queries: 64 * mib}, 64, 352},
-		{Config{Limit: 8192 * mib, Queries: 600 * mib}, 600, 1024},
-		{Config{Limit: 8192 * mib, GoLimit: 400 * mib}, 200, 400},
+		{Config{Limit: 2048 * mib}, 1024, 1536, 64},
+		{Config{Limit: 8192 * mib}, 4096, 6144, 256},
+		{Config{Limit: 1 << 40}, 512 << 10, 768 << 10, 2112},
+		{Config{Limit: 8192 * mib, Queries: 64 * mib}, 64, 352, 64},
+		{Config{Limit: 8192 * mib, Queries: 600 * mib}, 600, 1024, 64},
+		{Config{Limit: 8192 * mib, GoLimit: 400 * mib}, 200, 400, 64},
 	} {
 		want := Shares{
 			Limit: test.Limit, Heap: test.heap * mib, Queries: test.queries * mib, Messages: test.queries * mib / 2,
-			MemTable: 64 * mib, BlockCache: 64 * mib, InFlight: 16 * mib, Kept: 32 * mib, Inbox: 64 * mib,
+			MemTable: 64 * mib, BlockCache: test.blocks * mib, InFlight: 16 * mib, Kept: 32 * mib, Inbox: 64 * mib,
 			DiskQueue: 128 * mib, PeerLog: 48 * mib, PeerBulk: 32 * mib, Statements: 64 * mib, Versions: 32 * mib, KeyBlocks: 16 * mib,
 			Archiving: 64 * mib,
 		}

@@ -20,13 +20,13 @@ type source struct {
 }
 
 // from analyzes the whole FROM clause into s, and returns its plan.
-func (a *analyzer) from(items []*pg_query.Node, s *scope) (planNode, error) {
-	if len(items) == 0 {
+func (a *analyzer) from(stmt *pg_query.SelectStmt, s *scope) (planNode, error) {
+	if len(stmt.FromClause) == 0 {
 		return resultNode{}, nil
 	}
 	var p planNode
-	for _, item := range items {
-		siblings := &scope{outer: s.outer, ctes: s.ctes, names: s.names, width: s.width, lateral: true}
+	for _, item := range stmt.FromClause {
+		siblings := &scope{outer: s.outer, ctes: s.ctes, names: s.names, width: s.width, lateral: true, fromOf: stmt}
 		src, err := a.fromItem(item, siblings)
 		if err != nil {
 			return nil, err
@@ -271,6 +271,12 @@ func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) 
 	}
 	if err := checkAliases(left.names, right.names); err != nil {
 		return nil, err
+	}
+	if kind == rightJoin || kind == fullJoin {
+		left.addWitness(siblings.statement())
+	}
+	if kind == leftJoin || kind == fullJoin {
+		right.addWitness(siblings.statement())
 	}
 	node := &joinNode{kind: kind, left: left.plan, right: right.plan, leftWidth: left.width, rightWidth: right.width, lateral: right.lateral,
 		leftFollows: follows(left.plan), rightFollows: follows(right.plan), lateralReads: inner.innerReads}

@@ -105,9 +105,7 @@ func (a *analyzer) distinctFrom(x *pg_query.A_Expr, s *scope) (expr, error) {
 
 // distinct makes left IS [NOT] DISTINCT FROM right, of rows pair by pair.
 func (a *analyzer) distinct(left, right expr, not bool, at int32) (expr, error) {
-	l, ok1 := left.(*rowExpr)
-	r, ok2 := right.(*rowExpr)
-	if ok1 && ok2 {
+	if l, r, ok := comparedByField(left, right); ok {
 		if len(l.args) != len(r.args) {
 			return nil, pgerror.Newf(pgerrcode.SyntaxError, "unequal number of entries in row expressions").At(at)
 		}

@@ -70,7 +70,7 @@ type target struct {
 // other's names.
 func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, error) {
 	steps := len(a.steps)
-	p, err := a.from(stmt.FromClause, s)
+	p, err := a.from(stmt, s)
 	if err != nil {
 		return nil, err
 	}

@@ -122,7 +122,7 @@ func (a *analyzer) quantifiedQuery(q *query, l *pg_query.SubLink, s *scope) (exp
 // a row too unless the query has one column.
 func (a *analyzer) compareWithRow(name string, left expr, q *query, at int32) (slots []*slot, compare expr, err error) {
 	lefts := []expr{left}
-	if row, ok := left.(*rowExpr); ok {
+	if row, ok := left.(*rowExpr); ok && (row.names == nil || len(q.columns) != 1 || q.columns[0].t != datum.RecordOID) {
 		lefts = row.args
 	}
 	if len(lefts) < len(q.columns) {

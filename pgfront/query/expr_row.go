@@ -16,7 +16,8 @@ type rowExpr struct {
 	names []string // nil for ROW(…): f1, f2 …
 	// padded is set for the row of a relation that an outer join may have filled up: the row
 	// itself is null where there is none.
-	padded bool
+	padded  bool
+	witness expr // or nil: see addWitness
 }
 
 func (r *rowExpr) typ() OID { return datum.RecordOID }
@@ -27,7 +28,12 @@ func (r *rowExpr) eval(f *frame) (Value, error) {
 		return Value{}, err
 	}
 	if r.padded && !slices.ContainsFunc(rec.Fields, func(v Value) bool { return !v.IsNull() }) {
-		return Value{}, nil
+		if r.witness == nil {
+			return Value{}, nil
+		}
+		if present, err := r.witness.eval(f); err != nil || present.IsNull() {
+			return Value{}, err
+		}
 	}
 	return datum.RecordValue(rec), nil
 }
@@ -41,8 +47,20 @@ func (r *rowExpr) String() string {
 	return text
 }
 
-func (r *rowExpr) inputs() []expr      { return r.args }
-func (r *rowExpr) with(in []expr) expr { return &rowExpr{args: in, names: r.names, padded: r.padded} }
+func (r *rowExpr) inputs() []expr {
+	if r.witness == nil {
+		return r.args
+	}
+	return append(slices.Clip(r.args), r.witness)
+}
+
+func (r *rowExpr) with(in []expr) expr {
+	out := &rowExpr{args: in[:len(r.args)], names: r.names, padded: r.padded}
+	if r.witness != nil {
+		out.witness = in[len(r.args)]
+	}
+	return out
+}
 
 // rowComparison is (a, b) < (c, d): the first pair that is not equal decides.
 type rowComparison struct {
@@ -75,11 +93,21 @@ func (r *rowComparison) with(in []expr) expr {
 	return &rowComparison{name: r.name, equals: in[:n], last: in[n:], allow: r.allow}
 }
 
+// comparedByField returns two operands as rows, if SQL's rules for row constructors apply to them. The row of a relation
+// is one value, in which nulls are equal and sort last. Such values compare only if their fields have the same types.
+func comparedByField(left, right expr) (l, r *rowExpr, ok bool) {
+	l, _ = left.(*rowExpr)
+	r, _ = right.(*rowExpr)
+	if l == nil || r == nil {
+		return nil, nil, false
+	}
+	return l, r, (l.names == nil && r.names == nil) || !slices.Equal(typesOf(l.args), typesOf(r.args))
+}
+
 // rowOperator compares two row constructors; nil if the operands are not both such.
 func (a *analyzer) rowOperator(name string, left, right expr, at int32) (expr, error) {
-	l, ok1 := left.(*rowExpr)
-	r, ok2 := right.(*rowExpr)
-	if !ok1 || !ok2 {
+	l, r, ok := comparedByField(left, right)
+	if !ok {
 		return nil, nil
 	}
 	if len(l.args) != len(r.args) {

@@ -42,6 +42,8 @@ type scope struct {
 	joined bool
 	// padded says that the join may fill up names with nulls: a LATERAL item cannot have them.
 	padded bool
+	// fromOf is set in the scope around an item of FROM.
+	fromOf *pg_query.SelectStmt
 }
 
 // clause is the part of a statement that is being analyzed; it decides what is allowed.
@@ -112,7 +114,8 @@ type rangeEntry struct {
 	// scalar functions and whole rows: alias alone may stand for the row.
 	scalar bool
 	// padded says that an outer join may fill the row up with nulls.
-	padded bool
+	padded  bool
+	witness expr // or nil: see addWitness
 }
 
 func (n *namespace) add(o namespace) {
@@ -144,6 +147,9 @@ func (n namespace) shift(delta int) namespace {
 	for _, e := range n.entries {
 		moved := *e
 		moved.columns, moved.first = move(e.columns), e.first+delta
+		if e.witness != nil {
+			moved.witness = rebase(e.witness, delta)
+		}
 		out.entries = append(out.entries, &moved)
 	}
 	return out
@@ -431,23 +437,6 @@ func (e *rangeEntry) systemColumn(name string) expr {
 		}
 	}
 	return value
-}
-
-func (e *rangeEntry) wholeRow() expr {
-	if e.scalar && len(e.columns) == 1 {
-		e.columns[0].mark()
-		return e.columns[0].e
-	}
-	row := &rowExpr{padded: e.padded}
-	for i, c := range e.columns {
-		c.mark()
-		name := c.name
-		if e.desc != nil { // the row is of the relation's type, whatever its columns are called here
-			name = e.desc.Columns[i].Name
-		}
-		row.args, row.names = append(row.args, c.e), append(row.names, name)
-	}
-	return row
 }
 
 // levelState collects what the expressions of one query level need computed before them.

@@ -150,8 +150,8 @@ func (x *Index) run(c *catalog.Catalog) {
 func (x *Index) wanted(s *state.Snapshot) map[replication.StreamID]int {
 	columns := make(map[replication.StreamID]int)
 	for d := range s.Keyed() {
-		if d.Config.Has(x.cfg.Self) {
-			columns[d.ID], _ = d.Schema.KeyIndex()
+		if column, keyed := d.Schema.KeyIndex(); keyed && d.Config.Has(x.cfg.Self) {
+			columns[d.ID] = column
 		}
 	}
 	return columns

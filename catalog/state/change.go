@@ -105,6 +105,8 @@ func (*ColumnsRedefined) kind() byte { return 25 }
 func (*WriterSettled) kind() byte    { return 26 }
 func (*ChangesEnforced) kind() byte  { return 27 }
 func (*StreamDefined) kind() byte    { return 28 }
+func (*IndexCreated) kind() byte     { return 29 }
+func (*IndexDropped) kind() byte     { return 30 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -164,6 +166,10 @@ func newChange(kind byte) Change {
 		return new(ChangesEnforced)
 	case 28:
 		return new(StreamDefined)
+	case 29:
+		return new(IndexCreated)
+	case 30:
+		return new(IndexDropped)
 	}
 	return nil
 }

@@ -30,6 +30,7 @@ type Desc struct {
 	Recovering  Recovering
 	Access      rights.Access // who may do what with it
 	Schema      *Schema       // nil for a stream of bytes
+	Indexes     Indexes       // those of CREATE INDEX
 	Shared      bool          // every session may append, through package sequencer; none can claim it
 	Consumer    *Consumer     // nil unless it is the log of a consumer
 	Archived    *Archived     // nil unless it is archived, or has ever been

@@ -19,6 +19,7 @@
 //	rank.go                  the one choice of nodes, by topology.go, room.go and load.go
 //	plan.go, repair.go       which replicas to move next, also for pins.go and follows.go; forecast.go looks ahead
 //	independent.go           streams that work without the catalog; pending_change.go has how they are changed
+//	index.go                 the definitions of indexes
 //	archive*.go              where the archive is, which entries it has, and which objects may be deleted
 //	recover*.go              the loss of a majority; survivors.go decides how a stream resumes
 //

@@ -42,6 +42,7 @@ type StreamDump struct {
 	Regions        []string           `json:",omitempty"`
 	Access         *rights.AccessDump `json:",omitempty"`
 	Schema         *Schema            `json:",omitempty"`
+	Indexes        Indexes            `json:",omitempty"`
 	Shared         bool               `json:",omitempty"`
 	Metrics        bool               `json:",omitempty"`
 	RowRetries     bool               `json:",omitempty"`
@@ -95,6 +96,6 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
 		Metrics: d.Metrics == On, RowRetries: d.RowRetries == On, FormerColumns: d.FormerColumns,
 		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
-		Abandoned: d.Lost(), Independent: d.Independent == On,
+		Indexes: d.Indexes, Abandoned: d.Lost(), Independent: d.Independent == On,
 	}
 }

@@ -51,6 +51,8 @@ func NewFold(founders []Node) *Fold {
 		moving:      btree.NewMap[replication.StreamID, *Desc](0),
 		fewer:       btree.NewMap[replication.StreamID, *Desc](0),
 		keyed:       btree.NewMap[replication.StreamID, *Desc](0),
+		indexNames:  btree.NewMap[string, *Desc](0),
+		indexIDs:    btree.NewMap[IndexID, *Desc](0),
 		backfilling: btree.NewMap[replication.StreamID, *Desc](0),
 		recovering:  btree.NewMap[replication.StreamID, *Desc](0),
 		archived:    btree.NewMap[replication.StreamID, *Desc](0),
@@ -87,6 +89,8 @@ func (f *Fold) Snapshot() *Snapshot {
 	s.moving = copyMap(f.now.moving)
 	s.fewer = copyMap(f.now.fewer)
 	s.keyed = copyMap(f.now.keyed)
+	s.indexNames = copyMap(f.now.indexNames)
+	s.indexIDs = copyMap(f.now.indexIDs)
 	s.backfilling = copyMap(f.now.backfilling)
 	s.recovering = copyMap(f.now.recovering)
 	s.archived = copyMap(f.now.archived)
@@ -156,6 +160,10 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.redefineColumns(e, c)
 	case *ColumnsAltered:
 		return f.alterColumns(e, c)
+	case *IndexCreated:
+		return f.createIndex(c)
+	case *IndexDropped:
+		return f.dropIndex(c)
 	case *StreamMoved:
 		return f.move(c)
 	case *SystemSized:
@@ -306,6 +314,7 @@ func (f *Fold) remove(d *Desc) {
 			f.now.reserved.Delete(formerName{name, d.ID})
 		}
 	}
+	f.unlistIndexes(d.ID)
 	f.now.byID.Delete(d.ID)
 	f.now.namespace(d.Ref()).Delete(d.Name)
 	f.now.moving.Delete(d.ID)
@@ -390,6 +399,7 @@ func (f *Fold) meant(id replication.StreamID, named string) (*Desc, bool) {
 // put replaces the description of a stream that has kept its name.
 func (f *Fold) put(d *Desc) {
 	f.keepLeases(d)
+	f.listIndexes(d)
 	d.Restoring = d.Restoring && d.mayStayAlone()
 	f.now.namespace(d.Ref()).Set(d.Name, d)
 	if d.Consumer != nil && d.Consumer.Stream != 0 {
@@ -405,7 +415,7 @@ func (f *Fold) put(d *Desc) {
 	list(f.now.moving, d, d.Config.Old != nil)
 	list(f.now.fewer, d, d.Config.Old == nil && (d.Recovery.TargetReplicas > 0 || d.PendingMove.Reverted))
 	_, keyed := d.Schema.KeyIndex()
-	list(f.now.keyed, d, keyed)
+	list(f.now.keyed, d, keyed || d.Indexes != nil)
 	list(f.now.archived, d, d.Archived != nil)
 	list(f.now.backfilling, d, d.Backfill.Open || d.IsRecovering())
 	list(f.now.recovering, d, d.IsRecovering())

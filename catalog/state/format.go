@@ -89,6 +89,7 @@ func (c *coder) desc(d *Desc) {
 		uvarint(c, &d.Redefined)
 		c.retention(&d.FormerRetention)
 	}
+	c.indexes(&d.Indexes)
 }
 
 func (c *coder) rewinds(list *[]Rewind) {

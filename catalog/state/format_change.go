@@ -161,6 +161,7 @@ func (ch *StreamRestored) format(c *coder) {
 		c.extent(&ch.Extent)
 	}
 	c.lostRanges(&ch.Lost)
+	c.indexes(&ch.Inheritance.Indexes)
 }
 
 func (ch *ClusterRecovered) format(c *coder) {

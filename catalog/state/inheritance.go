@@ -5,6 +5,7 @@ import "fmt"
 // Inheritance is what a restored stream gets from its original, and a new stream cannot have.
 type Inheritance struct {
 	FormerColumns []FormerColumn `json:",omitempty"`
+	Indexes       Indexes        `json:",omitempty"`
 	// Awaited names the consumers that the restore creates once the stream has its name. Nobody else may: a reader's
 	// CREATE CONSUMER IF NOT EXISTS … FROM END would skip all entries after the position in the backup.
 	Awaited []string `json:",omitempty"`
@@ -23,6 +24,9 @@ func (i Inheritance) Check(s *Schema) error {
 		if n := s.Index(former.Name); n >= 0 && n != former.Index {
 			return columnError(ColumnFormer, former.Name)
 		}
+	}
+	if err := i.Indexes.Check(); err != nil {
+		return err
 	}
 	return CheckNames(i.Awaited, "consumers of a restored stream", AwaitedMax)
 }

@@ -96,6 +96,7 @@ func (f *Fold) finishRestore(e *replication.Entry, c *StreamRestored, r restorin
 		return out
 	}
 	out.Desc.FormerColumns, out.Desc.Awaited = c.Inheritance.FormerColumns, c.Inheritance.Awaited
+	out.Desc.Indexes = c.Inheritance.Indexes
 	if c.Access != nil {
 		out.Desc.Access = *c.Access
 	}
@@ -142,7 +143,7 @@ func (c *StreamRestored) Preview(s *Snapshot, now time.Time) Desc {
 		ID: c.ID, Name: n.Name, Config: replication.Configuration{Number: firstNumber(c.Term), Members: n.Members},
 		Options: n.Options, CreatedAt: now.UTC(), Regions: n.Regions, Recovery: Recovery{TargetReplicas: n.Replicas},
 		Access: *cmp.Or(c.Access, new(s.rights.NewStream(n.owner()))), Schema: n.Schema, Shared: n.Shared,
-		FormerColumns: c.Inheritance.FormerColumns,
+		FormerColumns: c.Inheritance.FormerColumns, Indexes: c.Inheritance.Indexes,
 	}
 }
 

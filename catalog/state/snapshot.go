@@ -26,7 +26,9 @@ type Snapshot struct {
 	placed      sortedSet[placed]                      // the replicas of all streams, those under way among them
 	moving      sortedMap[replication.StreamID, *Desc] // the streams whose members change
 	fewer       sortedMap[replication.StreamID, *Desc] // those that lack replicas or have a reverted PendingMove, and do not move
-	keyed       sortedMap[replication.StreamID, *Desc] // those that have a key
+	keyed       sortedMap[replication.StreamID, *Desc] // those that have a key or an index
+	indexNames  sortedMap[string, *Desc]               // the stream of each index
+	indexIDs    sortedMap[IndexID, *Desc]              // likewise
 	backfilling sortedMap[replication.StreamID, *Desc] // those whose Backfill is open, or that are Recovering
 	recovering  sortedMap[replication.StreamID, *Desc] // those that wait for the end of a recovery
 	owned       sortedMap[rights.OID, int]             // how many streams a role owns
@@ -119,7 +121,7 @@ func (s *Snapshot) StreamsFrom(first string) iter.Seq[Desc] {
 	}
 }
 
-// Keyed yields the streams that have a key.
+// Keyed yields the streams that have a key or an index.
 func (s *Snapshot) Keyed() iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
 		s.keyed.Scan(func(_ replication.StreamID, d *Desc) bool { return yield(*d) })

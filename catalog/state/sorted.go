@@ -37,3 +37,8 @@ func copyMap[K cmp.Ordered, V any](m sortedMap[K, V]) sortedMap[K, V] {
 }
 
 func copySet[T any](s sortedSet[T]) sortedSet[T] { return s.(*btree.BTreeG[T]).Copy() }
+
+func has[K cmp.Ordered, V any](m sortedMap[K, V], key K) bool {
+	_, ok := m.Get(key)
+	return ok
+}

@@ -75,6 +75,12 @@ const (
 	KeySegment = "keys/segment" // stream, entry, after → the name of its file
 	// KeyFile asks for a piece of such a file.
 	KeyFile = "keys/file" // offset, and the name → bytes
+	// IndexSegment is KeySegment for any index. It and the next two exist since state.Version10.
+	IndexSegment = "index/segment" // stream, entry, after, fingerprint → the name of its file
+	// IndexLookUp asks a member for the next candidates of a filter.
+	IndexLookUp = "index/read" // see keys/filter_member.go
+	// IndexProgress asks a node how far it has built its indexes.
+	IndexProgress = "index/progress" // → JSON
 	// ArchiveProbe asks a node to read and write at a location of the archive.
 	ArchiveProbe = "archive/probe" // JSON → JSON
 	// ArchiveVerify asks a node to read an object back, and to compare it with its replica.
@@ -116,6 +122,7 @@ var requests = map[string]sizes{
 	Unchanged: words(4, 4), Informed: words(2, 2),
 
 	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
+	IndexSegment: words(4, 4), IndexLookUp: anySize, IndexProgress: anySize,
 	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveLacks: anySize, ArchiveOwned: anySize, ArchiveAcquired: anySize,
 	Keys: anySize, KeysOrIDs: anySize, Health: anySize, Metrics: anySize, Sessions: anySize, Usage: anySize,
 }

@@ -1,0 +1,23 @@
+package catalog
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+)
+
+// ChangeIndexes proposes a state.IndexCreated or IndexDropped for a stream with a name. It waits until the connected
+// nodes know of the change, but not for the stream's writer, since an index changes no append and no result.
+func (st *Statements) ChangeIndexes(ctx context.Context, stream string, ch state.Change) error {
+	ctx, cancel := st.catalog.bounded(ctx)
+	defer cancel()
+	if err := st.catalog.Versions.Requires(ctx, state.Version10, "An index"); err != nil {
+		return engine.Named(err, stream)
+	}
+	if _, err := st.catalog.Propose(ctx, "alter", ch); err != nil {
+		return engine.Named(err, stream)
+	}
+	st.spread(ctx)
+	return nil
+}

@@ -1,0 +1,230 @@
+package state
+
+import (
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Index is what CREATE INDEX has defined. The catalog does not interpret its expressions. Backups store it as JSON.
+type Index struct {
+	ID     IndexID `json:"-"`
+	Name   string  // unique among the indexes of all streams
+	Method IndexMethod
+	Value  Expression
+	Where  Expression `json:",omitempty"` // nil unless the index is partial
+}
+
+// IndexID is unique among the indexes that exist, and below IndexIDs.
+type IndexID uint32
+
+// IndexMethod says what an index keeps, in the words of SQL.
+type IndexMethod string
+
+const (
+	Hash  IndexMethod = "hash"  // a hash of each value
+	BRIN  IndexMethod = "brin"  // the least and the greatest value of each block of entries
+	BTree IndexMethod = "btree" // both
+)
+
+// Limits of indexes.
+const (
+	IndexesMax    = 16      // of a stream
+	ExpressionMax = 2000    // bytes of an Expression, in which a column counts as one
+	IndexIDs      = 1 << 30 // leaves two bits of an OID free
+)
+
+// Expression is SQL that names columns by their numbers, so that it follows renames.
+type Expression []Fragment
+
+// Fragment is a text, followed by a column unless that is 0.
+type Fragment struct {
+	Text   string `json:",omitempty"`
+	Column int    `json:",omitempty"` // as Schema.NameOf counts
+}
+
+// NameOf returns the name of a column by its number in SQL, where entry_id is 1; "" if it is dropped or never existed.
+func (s *Schema) NameOf(number int) string {
+	const entryColumns = 3
+	switch i := number - entryColumns - 1; {
+	case number < 1:
+	case i < 0:
+		return reservedColumns[number-1]
+	case s == nil && i == 0:
+		return "data"
+	case s != nil && i < len(s.Columns) && !s.Columns[i].Dropped:
+		return s.Columns[i].Name
+	}
+	return ""
+}
+
+// Fits reports whether a schema has all columns of the index.
+func (x Index) Fits(s *Schema) bool {
+	lacks := func(f Fragment) bool { return f.Column != 0 && s.NameOf(f.Column) == "" }
+	return !slices.ContainsFunc(x.Value, lacks) && !slices.ContainsFunc(x.Where, lacks)
+}
+
+// Indexes are those of one stream, the oldest first. They are never changed in place.
+type Indexes []Index
+
+// Sum identifies the content of the list.
+func (list Indexes) Sum() uint64 {
+	if len(list) == 0 {
+		return 0
+	}
+	h := fnv.New64a()
+	h.Write(encode(Version10, func(c *coder) { c.indexes(&list) }))
+	return h.Sum64()
+}
+
+// Check returns an error unless a stream can have the indexes.
+func (list Indexes) Check() error {
+	for _, x := range list {
+		if err := CheckName(x.Name); err != nil {
+			return err
+		}
+		if x.Method != Hash && x.Method != BRIN && x.Method != BTree {
+			return Invalid(fmt.Sprintf("Index %q has an unknown method.", x.Name), "")
+		}
+		limit := ListError{"bytes in an expression of an index", ExpressionMax, "Store the value in a column, and index that."}
+		if err := limit.check(max(x.Value.size(), x.Where.size())); err != nil {
+			return err
+		}
+	}
+	return ListError{"indexes on a stream", IndexesMax, "Drop one with DROP INDEX."}.check(len(list))
+}
+
+func (e Expression) size() (bytes int) {
+	for _, f := range e {
+		bytes += len(f.Text) + 1
+	}
+	return bytes
+}
+
+// StreamOfIndex finds the stream that has an index with a name.
+func (s *Snapshot) StreamOfIndex(name string) (Desc, bool) { return found(s.indexNames.Get(name)) }
+
+// StreamOfIndexID finds the stream that has an index with an id.
+func (s *Snapshot) StreamOfIndexID(id IndexID) (Desc, bool) { return found(s.indexIDs.Get(id)) }
+
+// IndexCreated adds an index to a stream, from Version10 on. The fold gives it its ID.
+type IndexCreated struct {
+	ID    replication.StreamID
+	Named string // as in StreamDropped
+	Index Index
+}
+
+// IndexDropped removes an index, if the stream has it.
+type IndexDropped struct {
+	ID   replication.StreamID
+	Name string // of the index
+}
+
+func (f *Fold) createIndex(c *IndexCreated) Outcome {
+	old, ok := f.meant(c.ID, c.Named)
+	if !ok {
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	}
+	if has(f.now.indexNames, c.Index.Name) {
+		return Outcome{Desc: *old, Err: &engine.Error{Op: "alter", Kind: engine.KindExists, Name: c.Index.Name}}
+	}
+	if !c.Index.Fits(old.Schema) {
+		return Outcome{Desc: *old, Err: Invalid("A column of the index was dropped while the statement ran.", "")}
+	}
+	list := append(slices.Clip(old.Indexes), c.Index)
+	if err := list.Check(); err != nil {
+		return Outcome{Desc: *old, Err: err}
+	}
+	return f.setIndexes(*old, list)
+}
+
+func (f *Fold) dropIndex(c *IndexDropped) Outcome {
+	old, ok := f.meant(c.ID, "")
+	if !ok {
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	}
+	return f.setIndexes(*old, slices.DeleteFunc(slices.Clone(old.Indexes), func(x Index) bool { return x.Name == c.Name }))
+}
+
+func (f *Fold) setIndexes(d Desc, list Indexes) Outcome {
+	d.Indexes = list
+	f.revise(&d)
+	f.put(&d)
+	return Outcome{Desc: d}
+}
+
+// listIndexes registers the indexes of a stream's next description. It leaves out those whose columns are gone. A stream
+// that was restored or found may bring names and ids that other streams have by now, so such an index gets new ones.
+func (f *Fold) listIndexes(d *Desc) {
+	f.unlistIndexes(d.ID)
+	if d.Indexes == nil {
+		return
+	}
+	var kept Indexes
+	for _, x := range d.Indexes {
+		if !x.Fits(d.Schema) {
+			continue
+		}
+		x.Name = FreeName(x.Name, func(name string) bool { return has(f.now.indexNames, name) })
+		for next := IndexID(f.now.version); x.ID == 0 || has(f.now.indexIDs, x.ID); next++ {
+			x.ID = next % IndexIDs
+		}
+		f.now.indexNames.Set(x.Name, d)
+		f.now.indexIDs.Set(x.ID, d)
+		kept = append(kept, x)
+	}
+	d.Indexes = kept
+}
+
+func (f *Fold) unlistIndexes(id replication.StreamID) {
+	if d, ok := f.now.byID.Get(id); ok {
+		for _, x := range d.Indexes {
+			f.now.indexNames.Delete(x.Name)
+			f.now.indexIDs.Delete(x.ID)
+		}
+	}
+}
+
+// FreeName returns name, with a number at its end if it is taken.
+func FreeName(name string, taken func(string) bool) string {
+	free := name
+	for n := 1; taken(free); n++ {
+		number := strconv.Itoa(n)
+		free = strings.ToValidUTF8(name[:min(len(name), NameMax-len(number))], "") + number
+	}
+	return free
+}
+
+func (ch *IndexCreated) format(c *coder) {
+	uvarint(c, &ch.ID)
+	c.string(&ch.Named)
+	c.index(&ch.Index)
+}
+
+func (ch *IndexDropped) format(c *coder) {
+	uvarint(c, &ch.ID)
+	c.string(&ch.Name)
+}
+
+func (c *coder) indexes(list *Indexes) {
+	if c.as >= Version10 {
+		repeated(c, list, 5, c.index)
+	}
+}
+
+func (c *coder) index(x *Index) {
+	uvarint(c, &x.ID)
+	c.string(&x.Name)
+	c.string((*string)(&x.Method))
+	for _, e := range []*Expression{&x.Value, &x.Where} {
+		repeated(c, e, 2, func(f *Fragment) {
+			c.string(&f.Text)
+			uvarint(c, &f.Column)
+		})
+	}
+}

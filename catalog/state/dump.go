@@ -47,6 +47,7 @@ type StreamDump struct {
 	Metrics        bool               `json:",omitempty"`
 	RowRetries     bool               `json:",omitempty"`
 	Independent    bool               `json:",omitempty"`
+	ExpiringKeys   bool               `json:",omitempty"`
 	FormerColumns  []FormerColumn     `json:",omitempty"`
 
 	LocalRetentionMS int64 `json:",omitempty"`
@@ -96,6 +97,18 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
 		Metrics: d.Metrics == On, RowRetries: d.RowRetries == On, FormerColumns: d.FormerColumns,
 		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
-		Indexes: d.Indexes, Abandoned: d.Lost(), Independent: d.Independent == On,
+		Indexes: d.Indexes, Abandoned: d.Lost(), Independent: d.Independent == On, ExpiringKeys: d.ExpiringKeys == On,
+	}
+}
+
+// Options returns the options that DumpStream has saved.
+func (d StreamDump) Options() Options {
+	duration := func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
+	return Options{
+		Lease: duration(d.LeaseMS), MaxLease: duration(d.MaxLeaseMS),
+		Retention: Retention{Age: duration(d.RetentionMS), Bytes: d.RetentionBytes},
+		Local:     Retention{Age: duration(d.LocalRetentionMS), Bytes: d.LocalBytes},
+		Metrics:   SwitchTo(d.Metrics), RowRetries: SwitchTo(d.RowRetries),
+		Independent: SwitchTo(d.Independent), ExpiringKeys: SwitchTo(d.ExpiringKeys),
 	}
 }

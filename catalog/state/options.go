@@ -11,7 +11,7 @@ import (
 // stream, and a change of it. In a change a zero field keeps the setting, and NoLimit removes a limit.
 //
 // A new option needs a line in each of with, Requirements and laterOptions, and rows in pgfront/admin's streamOptions
-// and pgfront/definition's options. Add it to StreamDump if a backup should keep it.
+// and pgfront/definition's options. Backups keep it as a field of StreamDump.
 type Options struct {
 	Lease     time.Duration // the default lease of claims, but see Desc.ClaimLease
 	MaxLease  time.Duration // the longest lease that a claim may have; 0: LeaseMax
@@ -22,6 +22,8 @@ type Options struct {
 	RowRetries Switch
 	// Independent lets a stream and its consumers work without the catalog: see independent.go.
 	Independent Switch
+	// ExpiringKeys says that the owner accepts what trims do to keys. It settles hazards, and changes no result.
+	ExpiringKeys Switch
 }
 
 // with returns a stream's options after a change.
@@ -33,6 +35,7 @@ func (o Options) with(change Options) Options {
 	o.Metrics = cmp.Or(change.Metrics, o.Metrics, Off)
 	o.RowRetries = cmp.Or(change.RowRetries, o.RowRetries, Off)
 	o.Independent = cmp.Or(change.Independent, o.Independent, Off)
+	o.ExpiringKeys = cmp.Or(change.ExpiringKeys, o.ExpiringKeys, Off)
 	return o
 }
 
@@ -52,6 +55,7 @@ func (o Options) Requirements() []Requirement {
 		{o.Local != Retention{}, Version7, "Archiving"},
 		{o.RowRetries == On, Version8, "The option retries"},
 		{o.Independent == On, Version9, "The option independent"},
+		{o.ExpiringKeys == On, Version10, "The option expiring_keys"},
 	}
 }
 
@@ -66,6 +70,9 @@ func (c *coder) laterOptions(o *Options) {
 	}
 	if c.as >= Version9 {
 		uvarint(c, &o.Independent)
+	}
+	if c.as >= Version10 {
+		uvarint(c, &o.ExpiringKeys)
 	}
 }
 
@@ -111,6 +118,11 @@ func (s *Snapshot) RetriesByRow(id replication.StreamID) bool {
 func (s *Schema) HasHistories() bool {
 	_, versioned := s.VersionIndex()
 	return versioned && !s.IsUnique()
+}
+
+// CutsHistories reports whether a retention will take the first versions of keys, and the owner has not accepted that.
+func (d Desc) CutsHistories() bool {
+	return d.Schema.HasHistories() && d.ExpiringKeys != On && (d.Retention.Age > 0 || d.Retention.Bytes > 0)
 }
 
 // AllowsLease reports whether a claim of the stream may have a lease.

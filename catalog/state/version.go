@@ -38,6 +38,7 @@ const (
 	// stream, detours around broken links, early answers of sequencers, and CREATE OR ALTER.
 	Version9 ClusterVersion = 9
 	// Version10 adds indexes, and the quota of stored bytes.
+	// It also adds the option expiring_keys, and the cancelling of entries in flight.
 	Version10 ClusterVersion = 10
 	// VersionNewest is the newest version that this program supports.
 	VersionNewest = Version10

@@ -83,8 +83,16 @@ const auditEvery = 2 * time.Second
 var errBreak = errors.New("the loop has ended")
 
 func (c *Client) entries(ctx context.Context, s stream, after Position, until int64) iter.Seq2[Entry, error] {
+	return c.entriesAs(ctx, s, after, until, "")
+}
+
+// entriesAs lets the node evaluate an expression in place of the data of a stream of bytes, unless that is empty.
+func (c *Client) entriesAs(ctx context.Context, s stream, after Position, until int64, data string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		c.iterate(ctx, s, after, until, yield, func(r *reader) error { return c.ask(r.ctx, s, r.read) })
+		c.iterate(ctx, s, after, until, yield, func(r *reader) error {
+			r.data = data
+			return c.ask(r.ctx, s, r.read)
+		})
 	}
 }
 
@@ -116,6 +124,7 @@ type reader struct {
 	at         Position // of the last entry that was yielded
 	fromOldest bool     // none was, and any entry may be the first
 	until      int64
+	data       string // see entriesAs
 	yield      func(Entry, error) bool
 
 	// Of the present connection:
@@ -140,12 +149,16 @@ func (r *reader) read(conn *conn) error {
 	if r.at.Term != 0 && r.at.Entry >= e.first {
 		from--
 	}
-	sql := fmt.Sprintf("SELECT * FROM %s WHERE entry_id BETWEEN %d AND %d", r.stream.sql(), from, r.until)
+	columns := "*"
+	if r.data != "" {
+		columns = "entry_id, term, appended_at, " + r.data + " AS data"
+	}
+	sql := fmt.Sprintf("SELECT %s FROM %s WHERE entry_id BETWEEN %d AND %d", columns, r.stream.sql(), from, r.until)
 	if r.until == forever {
 		if err := conn.askForBatches(); err != nil {
 			return err
 		}
-		sql = fmt.Sprintf("SELECT * FROM tail('%s', %d)", strings.ReplaceAll(r.stream.sql(), "'", "''"), from)
+		sql = fmt.Sprintf("SELECT %s FROM tail('%s', %d)", columns, strings.ReplaceAll(r.stream.sql(), "'", "''"), from)
 	}
 	err = conn.scan(sql, r.heartbeat, r.entry)
 	if err == nil && r.at.Entry < r.until {

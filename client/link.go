@@ -20,11 +20,11 @@ import (
 // to them. Every entry is sent with its id, so after an append that has failed the node refuses all later ones.
 type link struct {
 	*Claim
-	conn *conn
+	conn   *conn
+	window *windowShare
 
 	requests  []request // sent and not answered, oldest first; guarded by Claim.mu
 	next      int64     // id of the next entry to send; guarded by Claim.mu
-	window    window    // guarded by Claim.mu
 	renewing  bool      // a RENEW is among the requests; guarded by Claim.mu
 	endBypass func()    // of the oldest request; nil if there is none; guarded by Claim.mu
 	renewDue  atomic.Bool
@@ -66,7 +66,11 @@ const claimProbeAfter = 75 * time.Millisecond
 func newLink(c *Claim, conn *conn) *link {
 	conn.expect(false)
 	c.watch(conn, 1)
-	return &link{Claim: c, conn: conn, next: c.Tail() + 1, window: newWindow(), prepared: make(map[insert]string)}
+	share := &windowShare{window: newWindow(maxBacklog), wake: c.wake}
+	if route := c.candidate.route; route != nil {
+		share.window = route.pool.window
+	}
+	return &link{Claim: c, conn: conn, next: c.Tail() + 1, window: share, prepared: make(map[insert]string)}
 }
 
 // A renewal is sent after a sixth of the last one's period, and is late after another third. That leaves half of the
@@ -105,6 +109,7 @@ func (l *link) serve() error {
 	err := l.receiveAll()
 	cancel()
 	sender.Wait()
+	l.window.close()
 	if l.endBypass != nil {
 		l.endBypass()
 	}
@@ -160,13 +165,16 @@ func (l *link) nextBatch() []request {
 	if !l.renewing && l.renewDue.Swap(false) {
 		l.requests, l.renewing = append(l.requests, request{asked: asked}), true
 	}
-	for len(l.unsent) > 0 && l.window.isOpen() {
+	for len(l.unsent) > 0 {
 		r := request{appends: l.unsent[:nextGroup(l.unsent)], first: l.next, asked: asked}
+		next := l.next
 		for _, p := range r.appends {
-			l.next, r.cost = l.next+int64(p.entries()), r.cost+p.cost
+			next, r.cost = next+int64(p.entries()), r.cost+p.cost
 		}
-		l.window.sent(r.cost)
-		l.requests, l.unsent = append(l.requests, r), l.unsent[len(r.appends):]
+		if !l.window.take(r.cost) {
+			break
+		}
+		l.requests, l.unsent, l.next = append(l.requests, r), l.unsent[len(r.appends):], next
 	}
 	if len(l.unsent) == 0 {
 		l.unsent = nil // frees the array
@@ -353,6 +361,7 @@ func (l *link) refuseAllLocked(refused request, err error) {
 		l.settle(p, Position{}, err)
 	}
 	l.unsent, l.next = nil, refused.first
+	l.window.leaveLine()
 }
 
 // refusedLocked handles an error that another node would give too.

@@ -18,6 +18,7 @@ type sessionPool struct {
 	prepare func(*conn) error   // runs on each new session
 	cleanUp func(stream) string // the statements to run when a seat is closed
 	width   int                 // how many sessions it opens before they are full, so that statements run side by side
+	window  *window             // of all its claims, also those that have sessions of their own
 
 	lease     atomic.Int64 // the shortest of its claims; zero if it has none
 	claimTime atomic.Int64 // how long the quickest CLAIM has taken; zero before the first
@@ -41,7 +42,7 @@ const (
 )
 
 func newClaimPool(c *Client, lease time.Duration) *sessionPool {
-	p := &sessionPool{client: c, width: 6, cleanUp: func(stream) string { return "" }}
+	p := &sessionPool{client: c, width: 6, window: newWindow(maxSharedWindow), cleanUp: func(stream) string { return "" }}
 	p.prepare = func(conn *conn) error {
 		if _, err := conn.query("SET walle_client.shares_session = on"); err != nil {
 			return err

@@ -17,7 +17,7 @@ type Options struct {
 	// Lease is how long the others wait for a leader that has crashed, from 100 ms to an hour. A leader that cannot
 	// reach a majority for three quarters of this time stops leading. Zero is the stream's lease, by default 10 s.
 	Lease time.Duration
-	// Create creates the stream if it does not exist.
+	// Create creates the stream if it does not exist. A replica does so only for an empty state.
 	Create bool
 
 	// NoWait makes Campaign fail with ErrNotLeader if another program leads, and give up after it has tried each node
@@ -26,9 +26,14 @@ type Options struct {
 
 	// ReadOnly makes a replica follow and never lead. Campaign ignores it.
 	ReadOnly bool
-	// SnapshotBytes is the amount of commands after which a leading replica takes a snapshot. If the last snapshot was
-	// larger, its size counts instead. Zero is 64 MiB, and a negative value means never. Campaign ignores it.
+	// SnapshotBytes is the amount of commands after which a leading replica takes a snapshot or a checkpoint. If the last
+	// snapshot was larger, its size counts instead. Zero is 64 MiB, and a negative value means never. Campaign ignores it.
 	SnapshotBytes int64
+	// KeepLog makes a leading replica keep commands for at least this long, together with the snapshot or checkpoint
+	// before them, even on a full disk. Campaign ignores it.
+	KeepLog time.Duration
+	// Version is a label for this program's version, which [Partitions.Instances] shows. It has no other effect.
+	Version string
 }
 
 // Campaign waits until this program is the stream's writer, which makes it the leader. Waiting programs lead in the order

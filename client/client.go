@@ -24,6 +24,9 @@ type Client struct {
 	// stream that saves processor time on both sides. Nodes of release 0.4 ignore it. For [Partitions], zero means
 	// 100 ms. Set it before you use the Client.
 	BatchInterval time.Duration
+	// MaxSnapshots is how many replicas of this Client take a snapshot or a checkpoint at a time, and also how many load
+	// one. The others wait. Zero means 4. Set it before you use the Client.
+	MaxSnapshots int
 
 	hosts     []*pgconn.Config // one for each host of the connection string
 	preferred atomic.Int32     // index of the host to try first
@@ -32,6 +35,8 @@ type Client struct {
 	signsOfLife sync.Map // a node's address -> the *atomic.Uint64 of its watchdogs
 	queries     *gate    // for the queries of which each replica or follower makes its own
 	retries     *gate    // for those of them that keep failing
+
+	saving, loading snapshotLimit // apart, because a checkpoint may wait for an instance that is loading
 
 	stalls pace // of probes
 	delays pace // of answers that were late, or nearly so

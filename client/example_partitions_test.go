@@ -3,6 +3,7 @@ package client_test
 import (
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/walle-log/walle/client"
 )
@@ -10,7 +11,7 @@ import (
 // partitioned starts an instance of a service with the counters SERVICE_0 and SERVICE_1, and waits until it leads both.
 func partitioned(c *client.Client, service string) *client.Partitions {
 	states := map[string]client.State{service + "_0": counter(new(atomic.Int64)), service + "_1": counter(new(atomic.Int64))}
-	parts, err := c.ReplicatePartitions(ctx, service, states, client.Options{Name: "anna", Create: true})
+	parts, err := c.ReplicatePartitions(ctx, service, states, client.Options{Name: "anna", Version: "v2", Create: true})
 	check(err)
 	for name := range states {
 		_, err := parts.Replica(name).Lead(ctx)
@@ -118,4 +119,47 @@ func ExamplePartitions_Close() {
 	check(parts.Close())
 	fmt.Println(parts.Status()[0].Err)
 	// Output: the replica is closed
+}
+
+// announced waits until the instance has heard that it is ready for both its partitions.
+func announced(parts *client.Partitions) *client.Partitions {
+	for tick := time.Tick(10 * time.Millisecond); ; <-tick {
+		for _, i := range parts.Instances() {
+			if len(i.Partitions) == 2 && i.Partitions[0].Ready && i.Partitions[1].Ready {
+				return parts
+			}
+		}
+	}
+}
+
+func ExamplePartitions_Instances() {
+	c := connect()
+	defer c.Close()
+	for _, i := range announced(partitioned(c, "lanes")).Instances() {
+		fmt.Println(i.Name, i.Version, len(i.Partitions))
+	}
+	// Output: anna v2 2
+}
+
+// A deployment has ended when the expected number of instances have the new version.
+func ExampleInstance() {
+	c := connect()
+	defer c.Close()
+	versions := map[string]int{}
+	for _, i := range announced(partitioned(c, "bays")).Instances() {
+		versions[i.Version]++
+	}
+	fmt.Println(versions)
+	// Output: map[v2:1]
+}
+
+func ExampleInstancePartition() {
+	c := connect()
+	defer c.Close()
+	for _, p := range announced(partitioned(c, "racks")).Instances()[0].Partitions {
+		fmt.Println(p.Stream, p.Ready, p.Lag)
+	}
+	// Output:
+	// racks_0 true 0
+	// racks_1 true 0
 }

@@ -3,6 +3,9 @@ package client
 import (
 	"context"
 	"net"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // WrapSockets makes the client use wrap's result for each new socket.
@@ -31,4 +34,17 @@ func (r *Replica) AwaitEntry(ctx context.Context, entry int64) error {
 func (r *Replica) Fetch(ctx context.Context, entry int64) error {
 	_, err := r.driver.(*partition).fetch(ctx, r.machine.position(), entry, true)
 	return err
+}
+
+// NoteFullDisk is what a leader does when an append finds no space.
+func (r *Replica) NoteFullDisk() {
+	r.reign.Load().trimmer.noteAppend(&pgconn.PgError{Code: codeDiskFull})
+}
+
+// WaitsForSnapshot reports whether a snapshot has held up a hand-over.
+func (ps *Partitions) WaitsForSnapshot() bool {
+	return slices.ContainsFunc(ps.list(), func(p *partition) bool {
+		g := p.reign.Load()
+		return g != nil && g.trimmer.gapUntil.Load() != 0
+	})
 }

@@ -20,10 +20,22 @@ func (c *Client) Import(ctx context.Context, name string, write func(io.Writer) 
 	if write == nil {
 		return Position{}, errors.New("the function that writes the data is nil")
 	}
-	r := newReplica(c, stream(name), State{
-		Apply:    func(Position, []byte) (any, error) { return nil, ErrNotEmpty },
-		Snapshot: func() (func(io.Writer) error, error) { return write, nil },
-	}, opts)
+	return c.importFrom(ctx, name, State{Snapshot: func() (func(io.Writer) error, error) { return write, nil }}, opts)
+}
+
+// ImportCheckpoint is like Import for data that stays where it is. Each instance gets it through State.Fetch, with this
+// reference and the returned position.
+func (c *Client) ImportCheckpoint(ctx context.Context, name string, reference []byte, opts Options) (Position, error) {
+	if err := checkReference(reference); err != nil {
+		return Position{}, err
+	}
+	checkpoint := func(_ context.Context, at Position) (Position, []byte, error) { return at, reference, nil }
+	return c.importFrom(ctx, name, State{Checkpoint: checkpoint}, opts)
+}
+
+func (c *Client) importFrom(ctx context.Context, name string, source State, opts Options) (Position, error) {
+	source.Apply = func(Position, []byte) (any, error) { return nil, ErrNotEmpty }
+	r := newReplica(c, stream(name), source, opts)
 	r.opts.NoWait, r.opts.SnapshotBytes = true, -1
 	r.ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(errReplicaClosed)
@@ -59,6 +71,9 @@ func runImport(r *Replica, create bool) (mark, error) {
 	g := newReign(r, claim)
 	r.reign.Store(g)
 	reigning.Go(func() { g.run(claim.Context()) })
+	if r.machine.state.Checkpoint != nil {
+		return g.importState(r.ctx, []byte{kindImportReference})
+	}
 	return g.importState(r.ctx, []byte{kindImport})
 }
 

@@ -65,7 +65,7 @@ func (p *partition) start() {
 	p.started = sync.OnceFunc(p.group.starts.enter(p.ctx))
 	defer p.started()
 	if err := p.open(); err != nil {
-		p.stop(err)
+		p.stop(p.explainLoss(err))
 	}
 	close(p.opened)
 	p.run()
@@ -75,7 +75,7 @@ func (p *partition) start() {
 func (p *partition) open() error {
 	var d description
 	err := p.client.askInTurn(p.ctx, p.stream, func(conn *conn) (err error) {
-		if err := p.stream.ensureBytes(conn, p.group.opts.Create); err != nil {
+		if err := p.stream.ensureBytes(conn, p.group.opts.Create && p.machine.state.mayCreate()); err != nil {
 			return err
 		}
 		d, err = p.stream.describe(conn)

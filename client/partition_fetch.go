@@ -22,7 +22,7 @@ const (
 	maxFetchBytes   = 4 << 20
 
 	// fetchEntries returns the entries $1 to $3. The state has those up to $2, so their data is left out.
-	fetchEntries = "SELECT entry_id, term, CASE WHEN entry_id > $2::bigint THEN data END FROM %s " +
+	fetchEntries = "SELECT entry_id, term, CASE WHEN entry_id > $2::bigint THEN " + withoutParts + " END FROM %s " +
 		"WHERE entry_id BETWEEN $1::bigint AND $3::bigint"
 	// setConsistency holds for the rest of a request.
 	setConsistency = "SELECT set_config('read_consistency', $1, true)"
@@ -88,8 +88,18 @@ func (p *partition) apply(ctx context.Context, until int64, linearizable bool) e
 	if isStateError(err) || errors.Is(err, ErrCorrupt) {
 		return err
 	}
-	defer p.group.replays.enter(ctx)()
+	switch {
+	case p.compared.Load() < 0:
+		defer p.group.firstReplays.enter(ctx)()
+	case !p.isAwaited():
+		defer p.group.replays.enter(ctx)()
+	}
 	return p.replay(ctx, present)
+}
+
+// isAwaited reports whether the partition's commands may be waiting for this instance to catch up.
+func (p *partition) isAwaited() bool {
+	return p.mayCampaign() || p.observed.Load().Name == p.group.presence.self
 }
 
 // fetch returns the entries after at, if the stream still has the entry at that position.

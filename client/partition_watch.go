@@ -75,7 +75,7 @@ func (p *partition) watch() {
 		p.listening.Store(conn)
 		return p.listen(conn)
 	})
-	p.stop(p.stream.divergedIfGone(err))
+	p.stop(p.explainLoss(p.stream.divergedIfGone(err)))
 }
 
 // listenAgain makes watch look at the stream anew.

@@ -25,6 +25,7 @@ type Partitions struct {
 	claims, listeners *sessionPool
 	campaigns         chan struct{} // has an element for each partition that is claiming its stream
 	starts            *gate         // so that the first partitions lead before the last are opened
+	firstReplays      *gate         // they are long, and partitions that have caught up must not wait behind them
 	replays           *gate
 	fetches           fetchTurns
 	leaving           atomic.Bool
@@ -68,9 +69,9 @@ func (c *Client) ReplicatePartitions(
 	ps := &Partitions{
 		client: c, opts: opts, batchInterval: cmp.Or(max(c.BatchInterval, 0), defaultBatchInterval),
 		presence: newPresence(c, service, opts), campaigns: make(chan struct{}, maxCampaigns), replays: newGate(2),
-		starts: newGate(8), finished: make(chan struct{}), byName: make(map[stream]*partition),
+		firstReplays: newGate(2), starts: newGate(8), finished: make(chan struct{}), byName: make(map[stream]*partition),
 	}
-	ps.presence.report, ps.presence.changed = ps.report, ps.wakeVacant
+	ps.presence.report, ps.presence.details, ps.presence.changed = ps.report, ps.details, ps.wakeVacant
 	if !opts.ReadOnly {
 		if err := ps.presence.open(ctx); err != nil {
 			return nil, err

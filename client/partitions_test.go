@@ -144,8 +144,14 @@ func TestHungPartition_Slow(t *testing.T) {
 	ben := f.join("ben", 2, 2*time.Second)
 	write(ben.replicas[1])
 	f.until("the lag grows", func() bool { return anna.Status()[1].Lag >= 2 })
+	f.until("ben sees who lags and who leads", func() bool {
+		all := ben.Instances()
+		return len(all) == 2 && all[0].Partitions[1].Lag >= 2 && !all[0].Partitions[1].Ready &&
+			len(all[1].Partitions) == 2 && all[1].Partitions[1].Leading
+	})
 	anna.network.deafen()
 	write(ben.replicas[0])
+	f.until("ben is alone", func() bool { return len(ben.Instances()) == 1 })
 	anna.network.cut(false)
 }
 

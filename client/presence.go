@@ -24,7 +24,8 @@ type presence struct {
 	twins    sync.Once
 	interval time.Duration                     // between two announcements if nothing changes
 	report   func() (streams, behind []stream) // what to announce, in sorted lists
-	changed  func()                            // is called after each new roster
+	details  func() details
+	changed  func() // is called after each new roster
 
 	due    chan struct{} // the announcer should look now
 	asked  atomic.Bool   // an instance lacks this one's streams
@@ -42,6 +43,7 @@ type announcement struct {
 	Streams  []stream `json:"streams,omitzero"` // nil if they have not changed; empty if the instance is leaving
 	Behind   []stream `json:"behind,omitempty"`
 	Asks     bool     `json:"asks,omitempty"` // all instances should repeat their streams
+	details
 }
 
 // lookEvery is how often an instance looks for changes to announce, and for partitions to hand over.
@@ -132,7 +134,7 @@ func (p *presence) hear(a *announcement) {
 		p.asked.Store(true)
 		signal(p.due)
 	}
-	next := &instance{streams: setOf(a.Streams), behind: setOf(a.Behind), heard: now()}
+	next := &instance{streams: setOf(a.Streams), behind: setOf(a.Behind), heard: now(), details: a.details}
 	next.expires = next.heard + time.Duration(a.ValidMS)*time.Millisecond
 	p.update(func(instances map[string]*instance) bool {
 		known := instances[a.Instance]
@@ -204,7 +206,7 @@ func (p *presence) announceAll(ctx context.Context) {
 		if a.Streams == nil && slices.Equal(behind, toldBehind) && now() < repeatAt {
 			continue
 		}
-		toldBehind, repeatAt = behind, now()+p.interval-lookEvery/2
+		a.details, toldBehind, repeatAt = p.details(), behind, now()+p.interval-lookEvery/2
 		if err := p.publish(ctx, a); err != nil {
 			toldStreams = nil
 			if now() >= warnAt {

@@ -28,6 +28,7 @@ func (r *Replica) Propose(ctx context.Context, command []byte) (any, error) {
 // Update is for a state that makes a change first and derives the command from it, as a database with transactions does.
 // It calls change on the leader, under a valid lease, after all earlier commands were applied. No other command is
 // proposed or applied until change returns. ctx limits only the wait for that turn. Update returns the error of change.
+// So each commit takes a round trip of its own, while concurrent calls of Propose share one.
 //
 // change calls commit for each command, and commit returns when that is durable. Apply is not called for it on this
 // instance. If commit fails, change must undo its work; should the command be in the log after all, Apply gets it later.
@@ -62,10 +63,13 @@ func (r *Replica) Update(ctx context.Context, change func(commit func(command []
 			return
 		}
 		m.publishLocked()
-		g.considerSnapshot()
 	}()
 	commands := new(series)
-	err = change(func(command []byte) (Position, error) { return g.commitLocked(commands, command) })
+	err = change(func(command []byte) (Position, error) {
+		at, err := g.commitLocked(commands, command)
+		g.trimmer.noteAppend(err)
+		return at, err
+	})
 	return err
 }
 
@@ -79,8 +83,7 @@ type reign struct {
 	proposals chan *proposal // sent and not yet applied; if it is full, submit blocks
 
 	snapshotting chan struct{} // a lock
-	snapshotDue  chan struct{}
-	snapshotAt   atomic.Int64 // the value of machine.logged at which the next one is due
+	trimmer      *trimmer
 	guarded      atomic.Int64 // the first entry for which guardSnapshot has done its work
 }
 
@@ -106,17 +109,20 @@ func (p *proposal) wait(ctx context.Context) (any, error) {
 const maxProposals = 4096
 
 func newReign(r *Replica, claim *Claim) *reign {
-	return &reign{
+	g := &reign{
 		replica: r, claim: claim, turn: make(chan struct{}, 1), proposals: make(chan *proposal, maxProposals),
-		snapshotting: make(chan struct{}, 1), snapshotDue: make(chan struct{}, 1),
+		snapshotting: make(chan struct{}, 1),
 	}
+	g.trimmer = newTrimmer(g)
+	return g
 }
 
 // run returns after ctx has ended, when no function of the state runs any more.
 func (g *reign) run(ctx context.Context) {
 	var workers sync.WaitGroup
 	workers.Go(g.applyAll)
-	workers.Go(func() { g.snapshotWhenDue(ctx) })
+	workers.Go(func() { g.trimmer.snapshotWhenDue(ctx) })
+	workers.Go(func() { g.trimmer.trimWhenFull(ctx) })
 	workers.Go(func() { g.guardSnapshot(ctx) })
 	workers.Go(func() { g.trimFailedImport(ctx) })
 	<-ctx.Done()
@@ -124,6 +130,7 @@ func (g *reign) run(ctx context.Context) {
 	g.turn <- struct{}{}
 	close(g.proposals)
 	g.snapshotting <- struct{}{}
+	g.trimmer.trimming <- struct{}{}
 	workers.Wait()
 }
 
@@ -204,7 +211,7 @@ func (g *reign) applyAll() {
 			}
 		}
 		close(p.done)
-		g.considerSnapshot()
+		g.trimmer.noteAppend(p.err)
 	}
 }
 

@@ -1,44 +1,131 @@
 package client_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/walle-log/walle/client"
 )
 
-// TestBesideReleasedInstances_Slow fails if an instance of the last release cannot start from an import or a replaced
-// snapshot, or cannot take turns with a partition.
+// TestBesideReleasedInstances_Slow runs services whose instances are of this release and of the last one.
 func TestBesideReleasedInstances_Slow(t *testing.T) {
 	source := os.Getenv("WALLE_RELEASED_SOURCE")
 	if source == "" {
 		t.Skip("WALLE_RELEASED_SOURCE does not name a checkout of the last release")
 	}
-	service, program := newFixture(t), filepath.Join(t.TempDir(), "released")
-	f := service.part(0)
+	program := filepath.Join(t.TempDir(), "released")
 	main, err := filepath.Abs("testdata/released.go")
-	f.ok(err)
+	if err != nil {
+		t.Fatal(err)
+	}
 	if out, err := exec.Command("go", "build", "-C", source, "-o", program, main).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	_, err = f.client().Import(f.ctx, f.stream, writing("old", nil), client.Options{Create: true})
+	for name, test := range map[string]func(*fixture, string){
+		"snapshots": testReleasedSnapshots, "checkpoints": testReleasedCheckpoints, "partitions": testReleasedPartitions,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(newFixture(t), program)
+		})
+	}
+}
+
+// startReleased starts an instance. The result waits for its end, and returns its state or its error.
+func (f *fixture) startReleased(program string, service ...string) (wait func() string) {
+	var state, log strings.Builder
+	released := exec.CommandContext(f.ctx, program, append([]string{cluster.URL(), f.stream}, service...)...)
+	released.Stdout, released.Stderr = &state, &log
+	f.ok(released.Start())
+	return func() string {
+		if released.Wait() != nil {
+			return log.String()
+		}
+		return state.String()
+	}
+}
+
+func (f *fixture) wantOutput(wait func() string, want string) {
+	f.Helper()
+	if got := wait(); !strings.Contains(got, want) {
+		f.Fatalf("the released instance says %q, want %q", got, want)
+	}
+}
+
+// testReleasedCheckpoints fails if a released instance stops at a reference that it does not need, or goes on without one
+// that it needs.
+func testReleasedCheckpoints(f *fixture, program string) {
+	var anna text
+	a := f.run(anna.checkpointed(), client.Options{})
+	f.propose(a, "a", "b")
+	follower := f.startReleased(program)
+	f.awaitStandbys(1)
+	f.ok(a.Snapshot(f.ctx))
+	f.wantOutput(f.startReleased(program), "no snapshot covers")
+	f.ok(a.Resign(f.ctx))
+	f.wantOutput(follower, "abR")
+	f.wantState(a, &anna, "abR")
+
+	f = newFixture(f.TB)
+	c := f.client()
+	_, err := c.ImportCheckpoint(f.ctx, f.stream, []byte("old"), client.Options{})
+	f.ok(err)
+	f.wantOutput(f.startReleased(program), "no snapshot covers")
+
+	f = newFixture(f.TB) // an import that has not got to its trim
+	role := fmt.Sprint("importer", streams.Add(1))
+	f.exec("CREATE ROLE "+role+" LOGIN", "GRANT INSERT, SELECT ON %s TO "+role)
+	config, err := pgx.ParseConfig(cluster.URL())
+	f.ok(err)
+	config.RuntimeParams["role"] = role
+	c = client.NewFromConfig(config)
+	defer c.Close()
+	_, err = c.ImportCheckpoint(f.ctx, f.stream, []byte("old"), client.Options{})
+	f.fails(err, nil, "42501")
+	f.wantOutput(f.startReleased(program), "was not written by Replicate")
+	f.wantFetched("old")
+}
+
+// testReleasedPartitions fails if a released instance is not listed, or cannot take a partition over with its snapshots.
+func testReleasedPartitions(service *fixture, program string) {
+	anna, f := service.join("anna", 1, long), service.part(0)
+	a := anna.replicas[0]
+	f.awaitLead(a)
+	f.propose(a, "a", "b")
+	f.ok(a.Snapshot(f.ctx))
+	released := f.startReleased(program, service.stream)
+	f.until("anna lists it", func() bool {
+		all := anna.Instances()
+		return len(all) == 2 && len(all[1].Partitions) == 1 && all[1].Partitions[0].Lag == -1
+	})
+	f.ok(anna.HandOver(f.ctx))
+	f.wantOutput(released, "abR")
+	f.wantState(a, anna.texts[0], "abR")
+	f.wantFetched("abR")
+}
+
+// testReleasedSnapshots fails if a released instance cannot start from an import or a replaced snapshot, or cannot take
+// turns with a partition.
+func testReleasedSnapshots(service *fixture, program string) {
+	f := service.part(0)
+	_, err := f.client().Import(f.ctx, f.stream, writing("old", nil), client.Options{Create: true})
 	f.ok(err)
 	anna := service.join("anna", 1, long)
 	a := anna.replicas[0]
 	takeTurn := func(want string) {
-		t.Helper()
-		var out strings.Builder
-		released := exec.CommandContext(f.ctx, program, cluster.URL(), f.stream)
-		released.Stdout, released.Stderr = &out, t.Output()
-		f.ok(released.Start())
+		f.Helper()
+		released := f.startReleased(program)
 		f.awaitStandbys(1)
 		f.propose(a, "a")
 		f.ok(a.Resign(f.ctx))
-		if err := released.Wait(); err != nil || out.String() != want {
-			t.Fatalf("the released instance has %q (%v), want %q", &out, err, want)
+		if got := released(); got != want {
+			f.Fatalf("the released instance has %q, want %q", got, want)
 		}
 		f.awaitLead(a)
 		f.wantState(a, anna.texts[0], want)

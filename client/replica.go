@@ -62,11 +62,11 @@ func (c *Client) Replicate(ctx context.Context, name string, state State, opts O
 	}
 	r := newReplica(c, stream(name), state, opts)
 	r.driver = &solo{Replica: r}
-	if err := r.open(ctx, opts.Create); err != nil {
-		return nil, err
+	if err := r.open(ctx, opts.Create && state.mayCreate()); err != nil {
+		return nil, r.explainLoss(err)
 	}
 	if err := r.replay(ctx, present); err != nil {
-		return nil, err
+		return nil, r.explainLoss(err)
 	}
 	r.ctx, r.stop = context.WithCancelCause(c.ctx)
 	if err := c.spawn(r.run); err != nil {
@@ -105,6 +105,22 @@ func (r *Replica) open(ctx context.Context, create bool) error {
 		r.machine.tieTo(id.fingerprint())
 		return nil
 	})
+}
+
+// mayCreate reports whether a new stream would fit the state. One with a position has outlived its stream, and in an
+// empty one the other instances would start without its data.
+func (s State) mayCreate() bool { return s.Applied.Entry == 0 }
+
+// explainLoss tells how to save a state whose stream is gone.
+func (r *Replica) explainLoss(err error) error {
+	if r.machine.reached.Load() <= 0 || isStateError(err) {
+		return err
+	}
+	if err = r.stream.divergedIfGone(err); !errors.Is(err, ErrDiverged) {
+		return err
+	}
+	return fmt.Errorf("%w. If the stream was dropped by mistake, this state may be the last copy: keep it, and make a new "+
+		"stream of it with Client.Import (docs/guide/replicate.md#after-a-mistaken-drop)", err)
 }
 
 // ensureBytes fails unless the stream is one of bytes. With create, a missing one is created as an independent stream.
@@ -244,7 +260,7 @@ func (r *Replica) run() {
 			err = r.rebuild()
 		}
 		if err != nil {
-			r.stop(r.stream.divergedIfGone(err))
+			r.stop(r.explainLoss(r.stream.divergedIfGone(err)))
 		}
 	}
 }
@@ -319,44 +335,4 @@ func (r *Replica) rebuild() error {
 		return err
 	}
 	return r.replay(r.ctx, present)
-}
-
-// replay applies the log up to an entry. If the next one was trimmed, it continues from the last snapshot.
-func (r *Replica) replay(ctx context.Context, until int64) error {
-	trimmed := func(err error) bool { return errors.Is(err, ErrTrimmed) && !isStateError(err) }
-	for tried, waited := (mark{}), time.Duration(0); ; {
-		err := r.consume(ctx, until)
-		if !trimmed(err) {
-			return err
-		}
-		m, findErr := r.lastSnapshot(ctx)
-		switch {
-		case findErr != nil:
-			return findErr
-		case m == tried, m.Entry <= r.machine.position().Entry && err != errImported:
-			running := r.ctx != nil // Replicate itself reports the error at once
-			if !running || r.machine.state.Restore == nil || waited >= replacementTime {
-				return fmt.Errorf("%w, and no snapshot covers them", err)
-			}
-			sleep(ctx, time.Second)
-			waited += time.Second
-			continue
-		}
-		tried, waited = m, 0
-		if err := r.restore(ctx, m); err != nil && !trimmed(err) { // else a newer snapshot may have replaced it
-			return err
-		}
-	}
-}
-
-func (r *Replica) consume(ctx context.Context, until int64) error {
-	for e, err := range r.client.entries(ctx, r.stream, r.machine.position(), until) {
-		if err == nil {
-			_, err = r.machine.consume(e.Position, e.Data)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -273,8 +273,9 @@ func TestStoredFormat(t *testing.T) {
 		anyone = "\x00\x00\x00\x00\x00\x00\x00\x00"
 		hash   = "\xfb\x8e\x20\xfc\x2e\x4c\x3f\x24\x8c\x60\xc3\x9b\xd6\x52\xf3\xc1" + // of "ab"
 			"\x34\x72\x98\xbb\x97\x7b\x8b\x4d\x59\x03\xb8\x50\x55\x62\x06\x03"
-		a, b = "\xfc" + id + "a", "\xfc" + id + "b" // parts
-		end  = "\xfd" + id + two + anyone + two + two + hash
+		a, b      = "\xfc" + id + "a", "\xfc" + id + "b" // parts
+		end       = "\xfd" + id + two + anyone + two + two + hash
+		reference = "\xfc" + anyone + id + two + anyone + two + anyone + "AB"
 	)
 	for name, c := range map[string]struct {
 		entries []string
@@ -285,6 +286,9 @@ func TestStoredFormat(t *testing.T) {
 		"parts":            {[]string{"\xf8a", "\xf9b", "\xfac", "\xfbd"}, 1, "abcd", nil},
 		"abandoned parts":  {[]string{"\xf9x", "\xfax", "\xf8a", "\xf9x", "\xf9b", "\xfbc", "\xf9x"}, 1, "abc", nil},
 		"snapshot":         {[]string{"\xf8a", "\xf8b", "\xfc" + one + "x", a, "\xf8c", b, end}, 2, "abc", nil},
+		"checkpoint":       {[]string{"\xf8a", "\xf8b", "\xf8c", reference}, 2, "ABc", nil},
+		"untrimmed import": {[]string{"\xff", "\xfc" + anyone, reference, "\xf8c"}, 1, "ABc", nil},
+		"short reference":  {[]string{"\xf8a", reference[:20]}, 1, "too short", client.ErrCorrupt},
 		"wrong hash":       {[]string{"\xf8a", "\xf8b", b, a, end}, 2, "its hash", client.ErrCorrupt},
 		"missing part":     {[]string{"\xf8a", "\xf8b", a, end}, 2, "its hash", client.ErrCorrupt},
 		"short mark":       {[]string{"\xf8a", "\xfd"}, 1, "too short", client.ErrCorrupt},
@@ -301,7 +305,7 @@ func TestStoredFormat(t *testing.T) {
 			claim := f.campaign(walle)
 			f.append(claim, c.entries...)
 			f.ok(claim.Trim(f.ctx, c.first))
-			_, err := walle.Replicate(f.ctx, f.stream, s.state(), client.Options{ReadOnly: true})
+			_, err := walle.Replicate(f.ctx, f.stream, s.checkpointed(), client.Options{ReadOnly: true})
 			if c.err != nil {
 				f.fails(err, c.err, c.want)
 			} else {

@@ -14,6 +14,7 @@ type instance struct {
 	behind  map[stream]bool // those of them that it should not get now
 	heard   time.Duration   // by now()
 	expires time.Duration
+	details
 }
 
 func (i *instance) isReady(s stream) bool { return i != nil && i.streams[s] && !i.behind[s] }

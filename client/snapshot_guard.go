@@ -55,10 +55,7 @@ func (r *Replica) leaveSnapshot(ctx context.Context) error {
 	return nil
 }
 
-var errNoSnapshots = errors.New("State.Snapshot is nil")
-
-// covers reports whether the snapshot and the entries from first on make up the whole state.
-func (m mark) covers(first int64) bool { return m.Entry+1 >= first }
+var errNoSnapshots = errors.New("State.Snapshot is nil, and so is State.Checkpoint")
 
 // ensureSnapshot sees to it that an empty instance can start from the stream, which begins at first.
 func (g *reign) ensureSnapshot(ctx context.Context, first int64) error {
@@ -66,21 +63,18 @@ func (g *reign) ensureSnapshot(ctx context.Context, first int64) error {
 	if first <= 1 { // an import may have been interrupted before its trim
 		return g.trim(ctx, mark{Entry: m.imported.Load()})
 	}
-	m.mu.Lock()
-	seen := m.snapshot
-	m.mu.Unlock()
-	if seen.covers(first) {
+	if m.lastSeen().covers(first) {
 		return nil
 	}
 	// A state that has survived a restart has not seen the last snapshot.
-	if stored, err := r.lastSnapshot(ctx); err != nil || stored.covers(first) {
+	if stored, err := r.lastMark(ctx, 0); err != nil || stored.covers(first) {
 		return err
 	}
-	if m.state.Snapshot == nil {
+	if !m.state.saves() {
 		return errNoSnapshots
 	}
 	r.client.log().Warn("walle: entries were trimmed that no snapshot covers; taking a new one",
 		"stream", string(r.stream), "first_entry_id", first)
-	_, _, err := g.snapshot(ctx, first)
+	_, _, err := g.snapshot(ctx, first) // it is too urgent to wait for other replicas
 	return err
 }

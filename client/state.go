@@ -12,12 +12,15 @@ import (
 	"time"
 )
 
-// State is a deterministic state machine. Its functions, and the one passed to [Replica.Update], never run at the same
-// time. Your own reads do run beside them, and need your own lock. The functions must not wait for the Replica.
+// State is a deterministic state machine. Apply, Snapshot, Restore, Fetch and the function passed to [Replica.Update]
+// never run at the same time, and must not wait for the Replica. Your own reads do run beside them, as do Checkpoint and
+// Release, and need your own lock.
+//
+// The log is trimmed only if the state has Snapshot, which copies it into the log, or Checkpoint, which keeps it elsewhere.
 type State struct {
-	// Applied is the position of a state that has survived a restart: the last one that Apply, Restore or the commit of
-	// Update gave it. Store it atomically with the state. Neither needs to be synced, since an older state with its older
-	// position is as good. The zero Position means that the state is empty: to begin with existing data, use
+	// Applied is the position of a state that has survived a restart: the last one that Apply, Restore, Fetch or the
+	// commit of Update gave it. Store it atomically with the state. Neither needs to be synced, since an older state with
+	// its older position is as good. The zero Position means that the state is empty: to begin with existing data, use
 	// [Client.Import].
 	Applied Position
 
@@ -27,8 +30,7 @@ type State struct {
 	Apply func(at Position, command []byte) (result any, err error)
 
 	// Snapshot captures the state, for example by cloning it or by opening a read transaction. Commands wait meanwhile.
-	// Then write is called once, while commands go on, and may write any amount. If Snapshot is nil, the log is never
-	// trimmed.
+	// Then write is called once, while commands go on, and may write any amount.
 	Snapshot func() (write func(io.Writer) error, err error)
 
 	// Restore replaces the whole state with a snapshot, when the entries that this instance needs have been trimmed. Read
@@ -36,7 +38,31 @@ type State struct {
 	// error; Restore may then be called again. After ErrRebuild the position is zero, r is empty, and the state must
 	// become empty. Reads may run meanwhile, so switch to the new state in one step.
 	Restore func(at Position, r io.Reader) error
+
+	// Checkpoint makes the state durable somewhere that outlives this instance, such as an object store or the disks of
+	// other instances. It returns the position of the saved state, which is at or a later one, and a reference of at most
+	// 64 KiB for Fetch. The log keeps only that reference, so the commands before it survive only in your copy.
+	//
+	// If Checkpoint is set, the leader calls it in place of Snapshot, while commands go on. ctx ends with the leadership.
+	// After an error nothing is trimmed, and it is called again.
+	Checkpoint func(ctx context.Context, at Position) (saved Position, reference []byte, err error)
+
+	// Fetch replaces the whole state with the checkpoint of position at, when the entries that this instance needs have
+	// been trimmed. It stores at with the state, and returns it. It may load a later state instead, such as another
+	// instance's, and then stores and returns the position of that. Switch to the new state in one step.
+	//
+	// After an error or an earlier position, Fetch is called again with the newest reference. A position that the log
+	// has never had stops the replica with ErrDiverged.
+	Fetch func(ctx context.Context, at Position, reference []byte) (loaded Position, err error)
+
+	// Release tells the leader, after a trim, that the log no longer needs any checkpoint of its stream whose Entry is
+	// less than that of before. A backup may still need them. A call that fails or is missed is made up for by the next.
+	// Release may be nil.
+	Release func(ctx context.Context, before Position) error
 }
+
+func (s State) saves() bool { return s.Snapshot != nil || s.Checkpoint != nil }
+func (s State) loads() bool { return s.Restore != nil || s.Fetch != nil }
 
 func (s State) check() error {
 	switch {
@@ -44,6 +70,8 @@ func (s State) check() error {
 		return errors.New("State.Apply is nil")
 	case s.Snapshot != nil && s.Restore == nil:
 		return errors.New("State.Snapshot needs State.Restore")
+	case s.Checkpoint != nil && s.Fetch == nil:
+		return errors.New("State.Checkpoint needs State.Fetch")
 	}
 	return nil
 }
@@ -51,13 +79,14 @@ func (s State) check() error {
 // The first byte of each entry says what it is. These bytes never occur in UTF-8, so other programs' text is noticed.
 // They are a stored format: see docs/internals/client.md.
 const (
-	kindCommand     = 0xf8 // a whole command
-	kindFirstPart   = 0xf9 // of a large command, whose parts follow each other directly
-	kindMiddlePart  = 0xfa
-	kindLastPart    = 0xfb
-	kindSnapshot    = 0xfc // a part of a snapshot
-	kindSnapshotEnd = 0xfd
-	kindImport      = 0xfe // begins an import; release 0.5 stops at it
+	kindCommand         = 0xf8 // a whole command
+	kindFirstPart       = 0xf9 // of a large command, whose parts follow each other directly
+	kindMiddlePart      = 0xfa
+	kindLastPart        = 0xfb
+	kindSnapshot        = 0xfc // a part of a snapshot, an anchor, or the mark of a checkpoint
+	kindSnapshotEnd     = 0xfd
+	kindImport          = 0xfe // begins an import; release 0.5 stops at it
+	kindImportReference = 0xff // begins the import of a checkpoint; release 0.6 stops at it
 )
 
 // partBytes is the size of the parts of large commands and of snapshots.
@@ -87,10 +116,12 @@ type machine struct {
 	state     State
 	at        Position  // of the last entry that was consumed
 	applied   Position  // of the last command, or of a later snapshot
+	known     Position  // the last one that the state was given; it lacks the anchors that applied has
 	appliedAt time.Time // when the last command was applied
 	partial   []byte    // the parts so far of a large command
 	invalid   bool      // the state must be rebuilt
 	snapshot  mark      // the last one that was seen
+	resumed   bool      // the state has come with its position, so it may have passed a snapshot unseen
 	captured  uint64    // the ID of the last snapshot of this very state
 
 	broken atomic.Pointer[stateError] // Apply has failed, perhaps halfway; set under mu
@@ -119,6 +150,13 @@ func (m *machine) lastApplied() Position {
 	return m.applied
 }
 
+// lastSeen is the last mark that the machine has met; zero if there is none.
+func (m *machine) lastSeen() mark {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.snapshot
+}
+
 func (m *machine) sinceLastCommand() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -128,6 +166,7 @@ func (m *machine) sinceLastCommand() time.Duration {
 // tieTo names the stream whose entries the machine gets. It precedes all other calls.
 func (m *machine) tieTo(fingerprint int64) {
 	m.fingerprint, m.at.Stream = fingerprint, cmp.Or(m.at.Stream, fingerprint)
+	m.known, m.resumed = m.at, m.at.Entry > 0
 }
 
 // position is where reading continues.
@@ -177,13 +216,13 @@ func (m *machine) consume(at Position, data []byte) (result any, err error) {
 }
 
 func (m *machine) appliedLocked(at Position, size int) {
-	m.at, m.applied, m.partial, m.appliedAt = at, at, nil, time.Now()
+	m.at, m.applied, m.known, m.partial, m.appliedAt = at, at, at, nil, time.Now()
 	m.logged.Add(int64(size) + entryOverhead)
 }
 
 // decodeLocked drops the parts of a large command if anything else follows them: its leader has given up, or died.
 func (m *machine) decodeLocked(data []byte) (command []byte, complete bool, err error) {
-	if len(data) == 0 || data[0] < kindCommand || data[0] > kindImport {
+	if len(data) == 0 || data[0] < kindCommand || (data[0] == kindImportReference && len(data) > 1) {
 		return nil, false, errors.New("was not written by Replicate")
 	}
 	kind, body, before := data[0], data[1:], m.partial
@@ -199,10 +238,12 @@ func (m *machine) decodeLocked(data []byte) (command []byte, complete bool, err 
 		}
 		m.partial = append(before, body...)
 		return m.partial, kind == kindLastPart, nil
-	case kindImport:
+	case kindImport, kindImportReference:
 		m.importing.Store(true)
-	case kindSnapshotEnd:
-		return nil, false, m.noteSnapshotLocked(data)
+	case kindSnapshot, kindSnapshotEnd:
+		if isMark(data) {
+			return nil, false, m.noteSnapshotLocked(data)
+		}
 	}
 	return nil, false, nil
 }
@@ -210,7 +251,7 @@ func (m *machine) decodeLocked(data []byte) (command []byte, complete bool, err 
 // errImported says that the state must be restored, like one whose next entries were trimmed.
 var errImported = fmt.Errorf("%w: the log begins with imported data", ErrTrimmed)
 
-// noteSnapshotLocked takes the end of a snapshot. A snapshot that no command precedes has data from elsewhere.
+// noteSnapshotLocked takes a mark. A snapshot that no command precedes has data from elsewhere.
 func (m *machine) noteSnapshotLocked(data []byte) error {
 	end, err := decodeMark(data)
 	if err != nil {
@@ -247,9 +288,13 @@ func (m *machine) restore(at Position, r io.Reader) error {
 		return stateError{fmt.Sprintf("restore the snapshot of entry %d", at.Entry), err}
 	}
 	at.Stream = m.fingerprint
-	m.at, m.applied, m.partial, m.invalid = at, at, nil, false
+	m.replacedLocked(at)
 	m.publishLocked()
 	return nil
+}
+
+func (m *machine) replacedLocked(at Position) {
+	m.at, m.applied, m.known, m.partial, m.invalid = at, at, at, nil, false
 }
 
 // resetIfInvalid empties a state that an Update has left invalid.

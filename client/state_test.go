@@ -2,7 +2,6 @@ package client
 
 import (
 	"errors"
-	"io"
 	"testing"
 	"time"
 )
@@ -11,19 +10,18 @@ import (
 func TestHalfAppliedState(t *testing.T) {
 	failure := errors.New("the disk is full")
 	r := &Replica{ctx: t.Context(), machine: &machine{state: State{
-		Apply:    func(Position, []byte) (any, error) { return nil, failure },
-		Snapshot: func() (func(io.Writer) error, error) { return nil, nil },
+		Apply: func(Position, []byte) (any, error) { return nil, failure },
 	}}}
 	claim := &Claim{ctx: t.Context()}
 	claim.deadline.Store(int64(now() + time.Hour))
 	g := newReign(r, claim)
 	r.reign.Store(g)
 
-	_, _, captured := g.capture(new(mark))
+	_, captured := g.capture(new(mark), func() error { return nil })
 	if _, err := r.machine.consume(Position{Entry: 1}, frame(nil)[0]); captured != nil || !errors.Is(err, failure) {
 		t.Fatalf("capture: %v; consume: %v", captured, err)
 	}
-	_, _, captured = g.capture(new(mark))
+	_, captured = g.capture(new(mark), func() error { return nil })
 	for name, err := range map[string]error{
 		"capture": captured,
 		"Update":  r.Update(t.Context(), func(func([]byte) (Position, error)) error { return nil }),

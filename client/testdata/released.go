@@ -1,5 +1,5 @@
 // This program is built from the source of the last release. It replicates the stream in its second argument, appends a
-// command once it leads, takes a snapshot, prints its state, and ends.
+// command once it leads, takes a snapshot, prints its state, and ends. A third argument names a service with partitions.
 package main
 
 import (
@@ -22,7 +22,7 @@ func must[T any](value T, err error) T {
 func main() {
 	ctx, c, text := context.Background(), must(client.New(os.Args[1])), ""
 	defer c.Close()
-	r := must(c.Replicate(ctx, os.Args[2], client.State{
+	machine := client.State{
 		Apply: func(_ client.Position, command []byte) (any, error) { text += string(command); return text, nil },
 		Snapshot: func() (func(io.Writer) error, error) {
 			return func(w io.Writer) error { _, err := io.WriteString(w, text); return err }, nil
@@ -32,7 +32,13 @@ func main() {
 			text = string(data)
 			return err
 		},
-	}, client.Options{Name: "released"}))
+	}
+	var r *client.Replica
+	if opts := (client.Options{Name: "released"}); len(os.Args) > 3 {
+		r = must(must(c.ReplicatePartitions(ctx, os.Args[3], nil, opts)).Add(os.Args[2], machine))
+	} else {
+		r = must(c.Replicate(ctx, os.Args[2], machine, opts))
+	}
 	must(r.Lead(ctx))
 	state := must(r.Propose(ctx, []byte("R")))
 	fmt.Print(must(state, r.Snapshot(ctx)))

@@ -6,7 +6,7 @@ import "slices"
 // could have.
 func mutants() []mutant {
 	return slices.Concat(foundMutants(), simulatorMutants(), healerMutants(), scanMutants(), valueMutants(), livenessMutants(),
-		promiseMutants(), attemptMutants(), partitionMutants(), patienceMutants(),
+		promiseMutants(), attemptMutants(), partitionMutants(), databaseMutants(), patienceMutants(),
 		turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		lookUpMutants(), tenureMutants(), plannerMutants(),

@@ -1,0 +1,129 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// mark is the entry that completes a snapshot or a checkpoint.
+//
+// The parts of a snapshot lie between its position and the mark, among later commands. Each begins with the ID, so that
+// the parts of an abandoned snapshot are ignored. A checkpoint has no parts, and its mark is an anchor with a body.
+// Release 0.6 passes over that, so it follows the commands, but never takes a reference for a state.
+type mark struct {
+	ID          uint64
+	Entry, Term int64 // of the last command that the state contains, or of a later anchor
+
+	// Of a snapshot:
+	Parts, Size int64
+	Hash        [sha256.Size]byte
+
+	// Of a checkpoint:
+	StateEntry, StateTerm int64 // the position that the program knows: it does not see anchors
+	Reference             string
+}
+
+func (m mark) isCheckpoint() bool { return m.StateEntry != 0 }
+
+// covers reports whether the snapshot and the entries from first on make up the whole state.
+func (m mark) covers(first int64) bool { return m.Entry+1 >= first }
+
+// statePosition is the position that the functions of the State get for this mark.
+func (m mark) statePosition(fingerprint int64) Position {
+	if m.isCheckpoint() {
+		return Position{fingerprint, m.StateEntry, m.StateTerm}
+	}
+	return Position{fingerprint, m.Entry, m.Term}
+}
+
+func (m mark) partHeader() []byte { return binary.BigEndian.AppendUint64([]byte{kindSnapshot}, m.ID) }
+
+// anchor returns an entry that changes no state: an empty part of no snapshot. It gives a snapshot a position where no
+// command does.
+func anchor() []byte { return mark{}.partHeader() }
+
+// format returns the beginning of a mark's entry, and the fields of fixed size that follow.
+func (m *mark) format(checkpoint bool) (header []byte, fields []any) {
+	if checkpoint {
+		return anchor(), []any{&m.ID, &m.Entry, &m.Term, &m.StateEntry, &m.StateTerm}
+	}
+	return []byte{kindSnapshotEnd}, []any{&m.ID, &m.Entry, &m.Term, &m.Parts, &m.Size, &m.Hash}
+}
+
+func (m mark) encode() []byte {
+	data, fields := m.format(m.isCheckpoint())
+	for _, field := range fields {
+		data, _ = binary.Append(data, binary.BigEndian, field) // it has a fixed size
+	}
+	return append(data, m.Reference...)
+}
+
+func decodeMark(data []byte) (m mark, err error) {
+	header, fields := m.format(data[0] == kindSnapshot)
+	rest := bytes.NewBuffer(data[len(header):])
+	for _, field := range fields {
+		if binary.Read(rest, binary.BigEndian, field) != nil {
+			return mark{}, errors.New("is too short for the end of a snapshot")
+		}
+	}
+	m.Reference = rest.String()
+	return m, nil
+}
+
+func isMark(data []byte) bool {
+	body, anchored := bytes.CutPrefix(data, anchor())
+	return data[0] == kindSnapshotEnd || (anchored && len(body) > 0)
+}
+
+// Expressions with which a node tells entries apart.
+const (
+	kindOfEntry   = "substr(data, 1, 1)"
+	headerOfEntry = "substr(data, 1, 9)"
+	anchorLiteral = `'\xfc0000000000000000'::bytea`
+	entryIsMark   = "(" + kindOfEntry + ` = '\xfd'::bytea OR ` + headerOfEntry + " = " + anchorLiteral + " AND length(data) > 9)"
+
+	// withoutParts is an entry's data for a state that needs no snapshot: of their parts it has only the first byte.
+	withoutParts = "CASE WHEN " + kindOfEntry + ` = '\xfc'::bytea AND ` + headerOfEntry + " <> " + anchorLiteral +
+		" THEN " + kindOfEntry + " ELSE data END"
+)
+
+// onlyParts is an entry's data if that is a part of this snapshot, and otherwise null.
+func (m mark) onlyParts() string {
+	return fmt.Sprintf(`CASE WHEN %s = '\x%x'::bytea THEN data END`, headerOfEntry, m.partHeader())
+}
+
+// lastMark returns the newest mark that is at least as old as age, or else the zero mark.
+func (r *Replica) lastMark(ctx context.Context, age time.Duration) (mark, error) {
+	condition := entryIsMark
+	if age > 0 {
+		condition += fmt.Sprintf(" AND appended_at <= now() - interval '%d milliseconds'", age.Milliseconds())
+	}
+	const sql = "SELECT entry_id, data FROM %s WHERE %s ORDER BY entry_id DESC LIMIT 1"
+	row, err := r.search(ctx, fmt.Sprintf(sql, r.stream.sql(), condition))
+	if err != nil || row == nil {
+		return mark{}, err
+	}
+	m, err := decodeMark(row[1])
+	if err != nil {
+		return mark{}, fmt.Errorf("%w: entry %d of stream %q %v", ErrCorrupt, bigint(row[0]), string(r.stream), err)
+	}
+	return m, nil
+}
+
+// search runs a query that may scan the whole log before it returns its row.
+func (r *Replica) search(ctx context.Context, sql string) (row [][]byte, err error) {
+	limit := patience
+	err = r.client.askInTurn(ctx, r.stream, func(conn *conn) error {
+		conn.watch(probeAfter, limit)
+		limit = min(4*limit, time.Hour)
+		result, err := conn.query(sql)
+		row = result.row
+		return err
+	})
+	return row, err
+}

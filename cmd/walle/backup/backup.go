@@ -142,9 +142,10 @@ func (r *run) readCatalog(ctx context.Context) (*state.Dump, error) {
 func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 	known map[streamKey]*stream) ([]stream, error) {
 	var streams []stream
+	var withReferences []string
 	for _, d := range list {
 		c := &copier{run: r, stream: stream{StreamDump: d}}
-		c.folder = r.folders.of(c.key())
+		c.folder, c.states = r.folders.of(c.key()), newStateLog(&c.stream)
 		previous := known[c.key()]
 		err := c.copyAll(ctx)
 		if err == nil {
@@ -168,6 +169,12 @@ func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 			c.markIncomplete(ctx, previous)
 		}
 		streams = append(streams, c.stream)
+		if c.states.isElsewhere() {
+			withReferences = append(withReferences, d.Name)
+		}
+	}
+	if withReferences != nil {
+		r.warn(referencesNote(withReferences))
 	}
 	return streams, nil
 }

@@ -22,6 +22,7 @@ type copier struct {
 	local  bool               // evicted entries count as trimmed: see copyLocal
 	began  bool               // the cluster has told Base
 	rows   *rowcodec.Verifier // nil until then
+	states stateLog           // of the new entries
 }
 
 const (
@@ -232,6 +233,7 @@ func (c *copier) add(ctx context.Context, w *entriesWriter, e *replication.Entry
 		return fmt.Errorf("entry %d: %w", e.ID, err)
 	}
 	c.Term = max(c.Term, e.Term)
+	c.states.add(e)
 	c.run.pace.wait(ctx, e.Size())
 	if e.ID%barEntries == 0 {
 		c.run.bar.Add(barEntries, fmt.Sprintf("stream %q, entry %d", c.Name, e.ID))

@@ -61,6 +61,7 @@ type job struct {
 	forOldEntries bool // see retention.go
 	expiry        expiry
 
+	states  stateLog // of the entries that were sent
 	erasure *erasure // nil without --erase
 }
 

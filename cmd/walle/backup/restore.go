@@ -31,6 +31,7 @@ type restore struct {
 
 	taken           map[string]streamKey // the streams that the cluster had when the run began
 	restored, there int                  // streams that this run has made, and that it has found
+	withReferences  []string             // those that it has made, and whose checkpoints are elsewhere
 }
 
 // run carries out a plan. An error about single streams is a *streamsError.
@@ -84,6 +85,9 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 			return err
 		}
 		failed = append(failed, err)
+	}
+	if r.withReferences != nil {
+		r.bar.Line("WARNING: " + referencesNote(r.withReferences))
 	}
 	if err := r.awaitReplicas(ctx, replicas); err != nil || failed == nil {
 		return err
@@ -193,6 +197,9 @@ func (r *restore) restoreStream(ctx context.Context, j *job) error {
 		return err
 	}
 	r.restored++
+	if j.states.isElsewhere() {
+		r.withReferences = append(r.withReferences, j.as)
+	}
 	if j.Last.ID > j.Base.ID {
 		r.bar.Line(fmt.Sprintf("stream %q ends with entry %d, and begins with entry %d", j.as, j.Last.ID, j.Base.ID+1))
 	} else {
@@ -240,7 +247,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 	if err != nil {
 		return err
 	}
-	j.expiry = j.newExpiry()
+	j.expiry, j.states = j.newExpiry(), newStateLog(&j.stream)
 	return r.copyFrom(ctx, "COPY walle.restore FROM STDIN ("+strings.Join(options, ", ")+")", func(w *rowWriter) error {
 		base := &replication.Entry{ID: j.Base.ID, Term: j.above, AppendedAt: j.Base.At,
 			GroupEnd: true, Chain: j.Base.Chain}
@@ -248,7 +255,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 			return err
 		}
 		send, skip := j.senders(w)
-		return j.folder.readAcross(ctx, j.Base, j.Last, func(e *replication.Entry) error {
+		err := j.folder.readAcross(ctx, j.Base, j.Last, func(e *replication.Entry) error {
 			if e.ID%barEntries == 0 {
 				r.bar.Add(barEntries, fmt.Sprintf("stream %q, entry %d", j.as, e.ID))
 			}
@@ -256,9 +263,14 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 				return errLaterColumn
 			}
 			j.expiry.add(e)
+			j.states.add(e)
 			r.pace.wait(ctx, e.Size())
 			return send(e)
 		}, skip)
+		if err != nil {
+			return err
+		}
+		return r.checkSnapshot(ctx, j) // before the stream gets its name
 	})
 }
 

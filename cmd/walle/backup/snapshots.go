@@ -1,0 +1,116 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// The log of a state machine, as the Go client's Replicate writes it, is of use only from its first entry or from a
+// snapshot on. Nothing declares such a stream, so it is recognized by its entries: see docs/internals/client.md.
+const (
+	leastStateKind   = 0xf8
+	snapshotEnd      = "\xfd"
+	snapshotEndBytes = 73
+	referenceHeader  = "\xfc\x00\x00\x00\x00\x00\x00\x00\x00"
+	referenceBytes   = 49 // at least
+
+	checkpointsGuide = "docs/guide/checkpoints.md#back-up"
+)
+
+// stateLog is what consecutive entries of a stream tell about its snapshots.
+type stateLog struct {
+	foreign bool // Replicate has not written them
+	// The last entry that the newest snapshot contains, and the newest checkpoint; zero if there is none.
+	snapshot, reference replication.EntryID
+}
+
+func newStateLog(s *stream) stateLog { return stateLog{foreign: s.Schema != nil || s.Shared} }
+
+func (l *stateLog) add(e *replication.Entry) {
+	contained := func(header string) replication.EntryID {
+		id := replication.EntryID(binary.BigEndian.Uint64(e.Data[len(header)+8:]))
+		l.foreign = id >= e.ID
+		return id
+	}
+	switch {
+	case l.foreign, len(e.Data) == 0, e.Data[0] < leastStateKind:
+		l.foreign = true
+	case len(e.Data) == snapshotEndBytes && bytes.HasPrefix(e.Data, []byte(snapshotEnd)):
+		l.snapshot = contained(snapshotEnd)
+	case len(e.Data) >= referenceBytes && bytes.HasPrefix(e.Data, []byte(referenceHeader)):
+		l.reference = contained(referenceHeader)
+	}
+}
+
+// isRecognized demands the end of a snapshot or a reference, since a few entries of any stream may look like commands.
+func (l stateLog) isRecognized() bool { return !l.foreign && max(l.snapshot, l.reference) > 0 }
+
+// covers reports whether an empty instance can do without the entries up to base.
+func (l stateLog) covers(base position) bool { return max(l.snapshot, l.reference) >= base.ID }
+
+// isElsewhere reports whether the stream's newest state is a reference.
+func (l stateLog) isElsewhere() bool { return !l.foreign && l.reference > l.snapshot }
+
+// referencesNote is one line for all streams, since a database may have thousands.
+func referencesNote(streams []string) string {
+	which := fmt.Sprintf("stream %q holds", streams[0])
+	if len(streams) > 1 {
+		which = fmt.Sprintf("stream %q and %d more hold", streams[0], len(streams)-1)
+	}
+	return which + " only commands and references to checkpoints. The checkpoints are not in the backup, " +
+		"and instances cannot start without them: see " + checkpointsGuide
+}
+
+// lackOfSnapshot explains why no instance could start from the entries that were sent. It returns the
+// empty string if one can, or if the stream is not a state machine's.
+func (j *job) lackOfSnapshot(ctx context.Context) string {
+	if j.states.foreign || j.states.covers(j.Base) {
+		return ""
+	}
+	all, end := j.nextSnapshot(ctx, j.states)
+	if !all.isRecognized() {
+		return ""
+	}
+	text := fmt.Sprintf("it is the log of a state machine, and the entries %d to %d have no whole snapshot, "+
+		"so no instance can start from them", j.Base.ID+1, j.Last.ID)
+	if end.ID > 0 {
+		text += fmt.Sprintf(". The next snapshot is complete with entry %d, at %s", end.ID, timeText(time.UnixMicro(end.At)))
+	}
+	return text
+}
+
+// nextSnapshot continues l with the entries after the job's, up to the end of a snapshot; that is zero if there is none.
+// It passes over files that cannot be read, since the job does not need them.
+func (j *job) nextSnapshot(ctx context.Context, l stateLog) (_ stateLog, end position) {
+	for _, f := range j.folder.from(j.Last.ID + 1) {
+		for e, err := range f.entries(ctx, j.folder.place) {
+			if err != nil || e.ID <= j.Last.ID {
+				continue
+			}
+			l.add(e)
+			if l.foreign || l.covers(j.Base) {
+				return l, positionOf(e)
+			}
+		}
+	}
+	return l, position{}
+}
+
+// checkSnapshot refuses a time at which a state machine has no snapshot. If the user has chosen the first entry too, or
+// has no other time to choose, it only warns.
+func (r *restore) checkSnapshot(ctx context.Context, j *job) error {
+	lack := j.lackOfSnapshot(ctx)
+	if lack != "" && r.cut && !r.from {
+		return fmt.Errorf("%s. Choose another --until, or restore these entries all the same with --stream and --from %d",
+			lack, j.Base.ID+1)
+	}
+	if lack != "" {
+		r.bar.Line(fmt.Sprintf("WARNING: stream %q: %s", j.as, lack))
+	}
+	return nil
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"math/rand/v2"
 	"net/http"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -16,18 +17,39 @@ const maxValueBytes = 64 << 20
 // partition serves GET, PUT and DELETE of /KEY, for its share of the keys.
 type partition struct {
 	store   *store
-	replica *client.Replica
+	replica *client.Replica // nil if the partition lives elsewhere
+
+	// Only with -peers:
+	homes   [2]string
+	partner string // the other home
 }
 
 func newHandler(partitions []*partition) http.Handler {
-	of := func(r *http.Request) *partition {
-		return partitions[crc32.ChecksumIEEE([]byte(r.PathValue("key")))%uint32(len(partitions))]
-	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{key...}", func(w http.ResponseWriter, r *http.Request) { of(r).get(w, r) })
-	mux.HandleFunc("PUT /{key...}", func(w http.ResponseWriter, r *http.Request) { of(r).put(w, r) })
-	mux.HandleFunc("DELETE /{key...}", func(w http.ResponseWriter, r *http.Request) { of(r).delete(w, r) })
+	route := func(method string, serve func(*partition, http.ResponseWriter, *http.Request)) {
+		mux.HandleFunc(method+" /{key...}", func(w http.ResponseWriter, r *http.Request) {
+			p := partitions[crc32.ChecksumIEEE([]byte(r.PathValue("key")))%uint32(len(partitions))]
+			if p.replica == nil {
+				redirect(w, r, p.homes[rand.N(2)])
+			} else {
+				serve(p, w, r)
+			}
+		})
+	}
+	route("GET", (*partition).get)
+	route("PUT", (*partition).put)
+	route("DELETE", (*partition).delete)
+	for _, p := range partitions {
+		if p.partner != "" {
+			mux.HandleFunc("POST "+p.path("flush"), p.flush)
+			mux.HandleFunc("POST "+p.path("copy"), p.copy)
+		}
+	}
 	return mux
+}
+
+func redirect(w http.ResponseWriter, r *http.Request, instance string) {
+	http.Redirect(w, r, "http://"+instance+r.URL.RequestURI(), http.StatusTemporaryRedirect)
 }
 
 func (p *partition) key(r *http.Request) []byte { return p.store.key(userStart + r.PathValue("key")) }
@@ -84,7 +106,7 @@ func (p *partition) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.Is(err, client.ErrUnknown):
 		http.Error(w, err.Error(), http.StatusGatewayTimeout)
 	case errors.Is(err, client.ErrNotLeader) && leader != "":
-		http.Redirect(w, r, "http://"+leader+r.URL.RequestURI(), http.StatusTemporaryRedirect)
+		redirect(w, r, leader)
 	default:
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	}

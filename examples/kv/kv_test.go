@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -79,6 +80,32 @@ func testKills(t *testing.T, stream string, flags ...string) {
 	anna.Kill()
 	ben.Restart()
 	check(ben)
+}
+
+// TestPeers_Slow fails if a write that has left the log is missing after both homes are killed, and one loses its disk.
+func TestPeers_Slow(t *testing.T) {
+	url := clienttest.Start(t).URL()
+	all := exampletest.StartPeers(t, 5, "-url", url, "-lease", "1s", "-snapshot-bytes", "2000", "-partitions", "5")
+	partitionOf := func(key string) uint32 { return crc32.ChecksumIEEE([]byte(key)) % 5 }
+	n, filler := partitionOf("apple"), "x"
+	for partitionOf(filler) != n {
+		filler += "x"
+	}
+	home, partner, other, stream := all[n], all[(n+1)%5], all[(n+2)%5], fmt.Sprintf("kv_%d_of_5", n+1)
+	other.Do(http.MethodPut, "/apple", "red")
+	exampletest.AwaitTrim(t, url, stream, func() { other.Do(http.MethodPut, "/"+filler, strings.Repeat("x", 500)) })
+	home.Kill()
+	partner.Kill()
+	if err := os.RemoveAll(home.Dir); err != nil {
+		t.Fatal(err)
+	}
+	home.Restart()
+	partner.Restart()
+	home.Do(http.MethodPost, "/flush/"+stream, "") // waits until it has the partition again
+	partner.Kill()
+	if status, got := other.Do(http.MethodGet, "/apple", ""); got != "red" {
+		t.Fatalf("GET apple: %d %q", status, got)
+	}
 }
 
 // TestRestore fails if a snapshot has later writes, or if one that turns out to be corrupt changes the store.

@@ -18,7 +18,9 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -37,6 +39,7 @@ func run() (err error) {
 	listen := flag.String("listen", "127.0.0.1:8001", "HTTP address; other instances redirect to it")
 	dir := flag.String("dir", "", "Pebble's directory (default: kv-data/PORT)")
 	count := flag.Uint("partitions", 0, "split the keys among this many streams, each with its own leader")
+	peerList := flag.String("peers", "", "all instances' addresses, with commas: keep each partition on two of them")
 	opts := client.Options{Create: true}
 	flag.DurationVar(&opts.Lease, "lease", 2*time.Second, "how long a dead leader delays its successor")
 	flag.Int64Var(&opts.SnapshotBytes, "snapshot-bytes", 64<<20, "snapshot and trim after this many bytes of writes")
@@ -49,6 +52,10 @@ func run() (err error) {
 		return err
 	}
 	opts.Name = listener.Addr().String()
+	peers := strings.Split(*peerList, ",")
+	if *peerList != "" && (*count == 0 || len(peers) < 2 || !slices.Contains(peers, opts.Name)) {
+		return fmt.Errorf("-peers needs -partitions, and must list %s and at least one other instance", opts.Name)
+	}
 	port := strconv.Itoa(listener.Addr().(*net.TCPAddr).Port)
 
 	store, err := openStore(cmp.Or(*dir, filepath.Join("kv-data", port)))
@@ -79,17 +86,23 @@ func run() (err error) {
 	running, fail := context.WithCancelCause(context.Background())
 	defer fail(nil)
 	var partitions []*partition
-	for _, s := range stores {
+	for i, s := range stores {
+		p := &partition{store: s}
+		partitions = append(partitions, p)
+		if *peerList != "" && !p.chooseHomes(i, opts.Name, peers) {
+			continue
+		}
 		state, err := s.state()
 		if err != nil {
 			return err
 		}
-		replica, err := replicate(s.stream, state)
-		if err != nil {
+		if *peerList != "" {
+			state.Checkpoint, state.Fetch = p.checkpoint, p.fetch
+		}
+		if p.replica, err = replicate(s.stream, state); err != nil {
 			return err
 		}
-		context.AfterFunc(replica.Context(), func() { fail(context.Cause(replica.Context())) })
-		partitions = append(partitions, &partition{s, replica})
+		context.AfterFunc(p.replica.Context(), func() { fail(context.Cause(p.replica.Context())) })
 	}
 
 	log.Printf("serving on http://%s", opts.Name)

@@ -43,16 +43,20 @@ func openStore(dir string) (*store, error) {
 
 // state describes the store to Replicate.
 func (s *store) state() (client.State, error) {
-	state := client.State{Apply: s.apply, Snapshot: s.snapshot, Restore: s.restore}
-	value, closer, err := s.db.Get(s.key(positionKey))
+	at, err := s.position(s.db)
+	return client.State{Applied: at, Apply: s.apply, Snapshot: s.snapshot, Restore: s.restore}, err
+}
+
+func (s *store) position(from pebble.Reader) (at client.Position, err error) {
+	value, closer, err := from.Get(s.key(positionKey))
 	if errors.Is(err, pebble.ErrNotFound) {
-		return state, nil
+		return at, nil
 	} else if err != nil {
-		return state, err
+		return at, err
 	}
 	defer closer.Close()
-	_, err = binary.Decode(value, binary.BigEndian, &state.Applied)
-	return state, err
+	_, err = binary.Decode(value, binary.BigEndian, &at)
+	return at, err
 }
 
 func encodePosition(at client.Position) []byte {
@@ -76,18 +80,20 @@ func (s *store) apply(at client.Position, command []byte) (any, error) {
 type pair struct{ Key, Value []byte }
 
 func (s *store) snapshot() (func(io.Writer) error, error) {
-	// An iterator does not see later writes.
-	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: s.key(userStart), UpperBound: s.key(userEnd)})
+	moment := s.db.NewSnapshot()
+	return func(w io.Writer) error { return errors.Join(s.writePairs(moment, w), moment.Close()) }, nil
+}
+
+func (s *store) writePairs(from pebble.Reader, w io.Writer) error {
+	iter, err := from.NewIter(&pebble.IterOptions{LowerBound: s.key(userStart), UpperBound: s.key(userEnd)})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return func(w io.Writer) (err error) {
-		pairs := gob.NewEncoder(w)
-		for ok := iter.First(); ok && err == nil; ok = iter.Next() {
-			err = pairs.Encode(pair{iter.Key(), iter.Value()})
-		}
-		return errors.Join(err, iter.Close())
-	}, nil
+	pairs := gob.NewEncoder(w)
+	for ok := iter.First(); ok && err == nil; ok = iter.Next() {
+		err = pairs.Encode(pair{iter.Key(), iter.Value()})
+	}
+	return errors.Join(err, iter.Close())
 }
 
 // restore writes the snapshot as one table and ingests it, so neither a reader nor a crash sees half of it.

@@ -57,6 +57,7 @@ func (o options) allWorkloads() map[string]campaign.Workload {
 		"many-leaders": &leaders.Partitions{Count: o.partitions},
 		"kv":           &example.Workload{Example: example.KV},
 		"partitions":   &example.Workload{Example: example.Partitioned()},
+		"checkpoints":  &example.Workload{Example: example.Checkpointed()},
 		"sqlite":       &example.Workload{Example: example.SQLite},
 		"pgbench":      database,
 		"outbox":       &pgbench.Outbox{Database: database},

@@ -36,7 +36,7 @@ func Main(m *testing.M, main func()) {
 // An Instance is a process of the example, with an address and a directory that outlast restarts.
 type Instance struct {
 	*launch.Process
-	Addr string
+	Addr, Dir string
 
 	t     testing.TB
 	flags []string
@@ -46,16 +46,39 @@ type Instance struct {
 // Start starts an instance, which ends with the test. It does not wait until the instance serves.
 func Start(t testing.TB, flags ...string) *Instance {
 	t.Helper()
+	i := reserve(t, flags)
+	i.Restart()
+	return i
+}
+
+// StartPeers starts n instances, each with the addresses of all in -peers.
+func StartPeers(t testing.TB, n int, flags ...string) []*Instance {
+	t.Helper()
+	all, addresses := make([]*Instance, n), make([]string, n)
+	for k := range n {
+		all[k] = reserve(t, flags)
+		addresses[k] = all[k].Addr
+	}
+	for _, i := range all {
+		i.flags = append(i.flags, "-peers", strings.Join(addresses, ","))
+		i.Restart()
+	}
+	return all
+}
+
+func reserve(t testing.TB, flags []string) *Instance {
+	t.Helper()
 	ports, err := port.Hold(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	i := &Instance{Addr: ports.Addr(0), t: t, log: filepath.Join(dir, "log")}
-	i.flags = append([]string{"-listen", i.Addr, "-dir", filepath.Join(dir, "data")}, flags...)
-	i.Restart()
+	i := &Instance{Addr: ports.Addr(0), Dir: filepath.Join(dir, "data"), t: t, log: filepath.Join(dir, "log")}
+	i.flags = append([]string{"-listen", i.Addr, "-dir", i.Dir}, flags...)
 	t.Cleanup(func() {
-		i.Kill()
+		if i.Process != nil {
+			i.Kill()
+		}
 		ports.Close()
 	})
 	return i

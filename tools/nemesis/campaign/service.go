@@ -23,6 +23,8 @@ type Service struct {
 	Ready   func(context.Context, *rig.Server) error // whether a deploy may go on to the next server
 	Excused func(code int) bool                      // see rig.Server
 
+	KeepsOnlyCopy bool // some Data must survive, so the workload adds its own faults that wipe
+
 	Servers []*rig.Server // set by StartService
 }
 
@@ -37,6 +39,8 @@ func (r *Run) StartService(v *Service) error {
 		server = host.NewServer(fmt.Sprint(v.Name, i+1), func() *exec.Cmd { return v.Command(server) })
 		server.Excused = v.Excused
 		v.Servers = append(v.Servers, server)
+	}
+	for _, server := range v.Servers { // a command may name all of them
 		if v.Install != nil {
 			if err := v.Install(server); err != nil {
 				return err
@@ -50,7 +54,7 @@ func (r *Run) StartService(v *Service) error {
 	r.AddFaults(v.Fault("deploy", g.deploy),
 		g.fault("crash", lane, func(_ *Scene, v *rig.Server) Strike { return On(v, "is killed with its children", v.Crash()) }),
 		g.fault("hang", lane, func(_ *Scene, v *rig.Server) Strike { return On(v, "stops with its children", Freeze(v.Family())) }))
-	if v.Data != nil {
+	if v.Data != nil && !v.KeepsOnlyCopy {
 		r.AddFaults(v.Fault("wipe", func(s *Scene) (Strike, error) { return v.Wipe(s, s.Victim(v.Servers)) }),
 			v.Fault("wipe-all", func(s *Scene) (Strike, error) { return v.Wipe(s, v.Servers...) }))
 	}

@@ -1,4 +1,4 @@
-// Package example runs three instances of a service from examples/, and uses it as a set of registers. It is a violation
+// Package example runs several instances of a service from examples/, and uses it as a set of registers. It is a violation
 // if an acknowledged write is lost, a read is stale, or a refused write takes effect.
 package example
 
@@ -14,6 +14,7 @@ import (
 type Example struct {
 	name          string
 	partitions    int    // if not 0, it is examples/kv with that many streams
+	peers         int    // if not 0, each partition is on two of that many instances; otherwise on all of three
 	snapshotBytes string // small, so that the log is trimmed often
 
 	put   func(key, value string) request
@@ -58,9 +59,13 @@ func (e Example) program() (dir string, flags, streams []string) {
 		return "examples/" + e.name, nil, []string{e.name}
 	}
 	for i := range 3 { // more would draw all the faults of streams to this workload
-		streams = append(streams, fmt.Sprintf("%s_%d_of_%d", e.name, i+1, e.partitions))
+		streams = append(streams, e.stream(i))
 	}
 	return "examples/kv", []string{"-stream", e.name, "-partitions", fmt.Sprint(e.partitions)}, streams
+}
+
+func (e Example) stream(partition int) string {
+	return fmt.Sprintf("%s_%d_of_%d", e.name, partition+1, e.partitions)
 }
 
 // SQLite is the replicated SQLite.

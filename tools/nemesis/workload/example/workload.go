@@ -1,6 +1,7 @@
 package example
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,12 +53,16 @@ func (w *Workload) Prepare(ctx context.Context, r *campaign.Run) error {
 		return err
 	}
 	data := func(s *rig.Server) string { return r.Site.Path(s.Name) }
-	w.service = campaign.Service{Name: w.name, Instances: 3, Data: data, Command: func(s *rig.Server) *exec.Cmd {
-		return exec.Command(program, append([]string{"-url", r.Cluster.URL(), "-listen", s.Host.Addr(0), "-dir", data(s),
-			"-lease", r.Lease.String(), "-snapshot-bytes", w.snapshotBytes}, flags...)...)
-	}}
+	w.service = campaign.Service{Name: w.name, Instances: cmp.Or(w.peers, 3), Data: data, KeepsOnlyCopy: w.peers > 0}
+	w.service.Command = func(s *rig.Server) *exec.Cmd {
+		return exec.Command(program, slices.Concat([]string{"-url", r.Cluster.URL(), "-listen", s.Host.Addr(0), "-dir", data(s),
+			"-lease", r.Lease.String(), "-snapshot-bytes", w.snapshotBytes}, flags, w.peerFlags())...)
+	}
 	if err := r.StartService(&w.service); err != nil {
 		return err
+	}
+	if w.peers > 0 {
+		r.AddFaults(w.service.Fault("wipe", w.wipeHome), w.service.Fault("interrupt", w.interruptCheckpoints))
 	}
 	for _, request := range w.setUp {
 		if _, err := await(ctx, "set up", w.service.Servers, func(s *rig.Server) bool {
@@ -148,6 +153,11 @@ func (w *Workload) audit(ctx context.Context) error {
 
 // auditPartitions reads every key from every instance. An instance leads all partitions only while it runs alone.
 func (w *Workload) auditPartitions(ctx context.Context) error {
+	if w.peers > 0 { // an instance that runs alone cannot fetch
+		if err := rig.Retry(ctx, rig.Patience, w.flushAll); err != nil {
+			return err
+		}
+	}
 	starts := []func(){func() {}}
 	for _, s := range w.service.Servers[1:] {
 		start, err := s.Stop()
@@ -169,7 +179,7 @@ func (w *Workload) auditPartitions(ctx context.Context) error {
 }
 
 func (w *Workload) readAll(ctx context.Context, leader *rig.Server) error {
-	keys := w.history.Keys()
+	keys := slices.DeleteFunc(slices.Clone(w.history.Keys()), func(key string) bool { return !w.hasKey(leader, key) })
 	group, reading := errgroup.WithContext(ctx)
 	group.SetLimit(auditors)
 	ask := func(what string, try func(*rig.Server) bool) {

@@ -1,0 +1,46 @@
+// Package raftfsm runs a state machine that was written for hashicorp/raft on a WALLE stream. See docs/guide/raft.md.
+package raftfsm
+
+import (
+	"errors"
+	"io"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/walle-log/walle/client"
+)
+
+// State adapts an empty FSM for Replicate. A command's Index is its entry_id plus lastIndex, which must be the same on
+// all instances: 0 for a new service, or the index of the Raft snapshot that was imported.
+func State(fsm raft.FSM, lastIndex uint64) client.State {
+	return client.State{
+		Apply: func(at client.Position, command []byte) (any, error) {
+			index := lastIndex + uint64(at.Entry)
+			return fsm.Apply(&raft.Log{Type: raft.LogCommand, Index: index, Term: uint64(at.Term), Data: command}), nil
+		},
+		Snapshot: func() (func(io.Writer) error, error) {
+			snapshot, err := fsm.Snapshot()
+			return func(w io.Writer) error {
+				defer snapshot.Release()
+				s := &sink{Writer: w}
+				err := snapshot.Persist(s)
+				return errors.Join(err, s.cancelled)
+			}, err
+		},
+		Restore: func(_ client.Position, r io.Reader) error { return fsm.Restore(io.NopCloser(r)) },
+	}
+}
+
+// sink remembers a Cancel, since Persist may return nil after it.
+type sink struct {
+	io.Writer
+	cancelled error
+}
+
+func (s *sink) ID() string   { return "walle" }
+func (s *sink) Close() error { return nil }
+
+func (s *sink) Cancel() error {
+	s.cancelled = errors.New("the FSM has cancelled its snapshot")
+	return nil
+}

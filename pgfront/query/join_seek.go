@@ -47,7 +47,7 @@ func (it *joinRows) seekKeys(short, long *joinSide) (done bool, err error) {
 		// A sieve shows that no row can fail which a look-up would have left out.
 		mayScan := by == byKey && !slices.ContainsFunc(long.keys, mayFail) &&
 			slices.ContainsFunc(long.sieves, func(s *sieve) bool { return s.key == i })
-		if _, joins := short.rest.(*joinRows); joins && mayScan && scan.beatsLookups(2) { // it is tiny: let it thin out that join
+		if isJoin(short.rest) && mayScan && scan.beatsLookups(2) { // it is tiny: let it thin out that join
 			return true, nil
 		}
 		if ended, err := short.read(it.f.run, joinAhead); !ended || err != nil {
@@ -72,6 +72,14 @@ func (it *joinRows) seekKeys(short, long *joinSide) (done bool, err error) {
 		return true, nil
 	}
 	return false, nil
+}
+
+func isJoin(rows Rows) bool {
+	if timed, ok := rows.(*instrumentedRows); ok {
+		return isJoin(timed.Rows)
+	}
+	_, ok := rows.(*joinRows)
+	return ok
 }
 
 // seekRanges uses the conditions other than the keys, such as BETWEEN.

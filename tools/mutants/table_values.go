@@ -13,5 +13,7 @@ func valueMutants() []mutant {
 			rests: rests, test: scripts, old: "c.volatile && c.varies()", new: "false"},
 		{name: "a sort draws its own OFFSET", dir: "pgfront/query", file: "analyze_select.go",
 			rests: rests, test: scripts, old: " || isVolatile(offset)", new: ""},
+		{name: "an outer join takes a row of nulls for a missing one", dir: "pgfront/query", file: "scope_row.go",
+			rests: rests, test: scripts, old: ", witness: e.witness}", new: "}"},
 	}
 }

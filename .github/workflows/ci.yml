@@ -19,7 +19,7 @@ jobs:
     outputs:
       jobs: ${{ steps.list.outputs.jobs }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - uses: ./.github/actions/tools
       - id: list
         run: |
@@ -37,16 +37,16 @@ jobs:
     timeout-minutes: 45
     container:
       image: buildpack-deps:bookworm # .ci/run installs Debian 12's packages, as root
-      options: --init --shm-size 1g
+      options: --init --shm-size 1g --privileged --volume /dev:/dev # tests mount disks and make network namespaces
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
       - uses: ./.github/actions/tools
       - id: go
         run: echo "version=$(go env GOVERSION)" >>"$GITHUB_OUTPUT"
       # Only what is compiled is cached. With the downloads, the jobs would evict each other's caches.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             ~/.cache/go-build
@@ -75,9 +75,9 @@ jobs:
     timeout-minutes: 300
     container:
       image: buildpack-deps:bookworm # .ci/run installs Debian 12's packages, as root
-      options: --init --shm-size 1g
+      options: --init --shm-size 1g --privileged --volume /dev:/dev # tests mount disks and make network namespaces
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
       - uses: ./.github/actions/tools
@@ -88,6 +88,6 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - uses: ./.github/actions/tools
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -tags pebblegozstd ./...

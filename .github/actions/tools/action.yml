@@ -1,5 +1,5 @@
 name: Tools
-description: Installs the newest patch release of the Go in go.mod, and micromamba
+description: Installs the newest patch release of the Go in go.mod, Node.js and micromamba
 runs:
   using: composite
   steps:
@@ -9,11 +9,14 @@ runs:
       run: |
         git config --global --add safe.directory '*'
         sed -nE 's/^go ([0-9]+\.[0-9]+).*/series=\1.x/p' go.mod >>"$GITHUB_OUTPUT"
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v6
       with:
         go-version: ${{ steps.go.outputs.series }}
         check-latest: true
         cache: false # CI has a cache for each job, and a release uses none
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 22 # Debian 12 has 18, and the TypeScript package needs 20
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/walle-log/walle/sqltests/installed"
 	"github.com/walle-log/walle/tools/rig"
 	"github.com/walle-log/walle/tools/rig/network"
 )
@@ -47,7 +48,7 @@ func namespaces(t testing.TB, nodes int, d network.Distance) switched {
 	}
 	w, err := network.Open(nodes, d)
 	if err != nil {
-		t.Skip("no network namespaces: ", err)
+		installed.Need(t, fmt.Errorf("no network namespaces: %w", err))
 	}
 	site, err := rig.Open(t.TempDir(), w)
 	must(t, err)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"log"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/walle-log/walle/sqltests/installed"
 	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/nemesis/campaign"
 	"github.com/walle-log/walle/tools/nemesis/workload/example"
@@ -104,7 +106,7 @@ func TestPlantedFaults_Slow(t *testing.T) {
 				longtest.Only(t)
 			}
 			if strings.Contains(c.flags, partitions) && os.Geteuid() != 0 {
-				t.Skip("makes network namespaces, which needs root")
+				installed.Need(t, errors.New("network namespaces need root"))
 			}
 			nemesis(t, c.schedule, "-mutant -workloads "+c.workloads+" "+c.flags)
 		})

@@ -1,9 +1,12 @@
 package rig
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // TestPowerFailure fails if a disk keeps unsynced data when its power is cut, or loses synced
@@ -11,7 +14,7 @@ import (
 func TestPowerFailure(t *testing.T) {
 	d, err := newDisk(t.TempDir(), 64<<20, BlockDevice)
 	if err != nil {
-		t.Skip("no disk whose power can be cut: ", err)
+		installed.Need(t, fmt.Errorf("no disk whose power can be cut: %w", err))
 	}
 	t.Cleanup(func() {
 		if err := d.Close(); err != nil {
@@ -71,7 +74,7 @@ func TestFill(t *testing.T) {
 	for _, m := range []Medium{MemoryDisk, BlockDevice} {
 		d, err := newDisk(t.TempDir(), 64<<20, m)
 		if err != nil {
-			t.Skip("no disk that can be filled: ", err)
+			installed.Need(t, fmt.Errorf("no disk that can be filled: %w", err))
 		}
 		t.Cleanup(func() {
 			if err := d.Close(); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // smallDisks starts three nodes, each on a disk of its own of 96 MiB.
@@ -27,7 +29,7 @@ func smallDisks(t *testing.T) (c *sqltests.Cluster, disks []string) {
 			t.Fatal(err)
 		}
 		if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=96m"); err != nil {
-			t.Skipf("no disk can be mounted: %v", err)
+			installed.Need(t, fmt.Errorf("no disk can be mounted: %w", err))
 		}
 		t.Cleanup(func() {
 			if err := syscall.Unmount(disk, 0); err != nil {

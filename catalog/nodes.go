@@ -119,3 +119,20 @@ func (st *Statements) SizeSystem(ctx context.Context, replicas int) error {
 	_, err = st.catalog.Propose(ctx, "alter", &state.SystemSized{Replicas: replicas})
 	return err
 }
+
+// SetHome sets the region that gets the majorities; "" leaves each where it is. It does not wait until they have moved.
+func (st *Statements) SetHome(ctx context.Context, region string) error {
+	if err := st.catalog.Versions.Requires(ctx, state.Version10, "A home region"); err != nil {
+		return err
+	}
+	s, err := st.catalog.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	change, err := s.NewHome(region)
+	if err != nil {
+		return err
+	}
+	_, err = st.catalog.Propose(ctx, "alter", change)
+	return err
+}

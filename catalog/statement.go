@@ -40,40 +40,50 @@ func (st *Statements) CreateStream(ctx context.Context, req state.CreateRequest)
 	if err := st.checkCreate(ctx, req); err != nil {
 		return state.Desc{}, false, name.Named(err)
 	}
-	if _, independent := st.catalog.Snapshot().Witnesses(name); independent && req.IfNotExists && req.Options.Check() == nil {
+	if err := req.CheckValues(); err != nil {
+		return state.Desc{}, false, name.Named(err)
+	}
+	if _, independent := st.catalog.Snapshot().Witnesses(name); independent && req.IfNotExists {
 		if d, exists, err := st.catalog.Names.Find(ctx, name); exists || err != nil {
 			return d, false, err
 		}
-	}
-	view := st.catalog.Survey.ViewOfDisks(ctx, st.catalog.Snapshot())
-	ch, err := state.NewStream(st.catalog.Snapshot(), req, view)
-	if err != nil {
-		return state.Desc{}, false, name.Named(err)
 	}
 	d, exists := st.catalog.Snapshot().Find(name)
 	if exists { // it may have been dropped on another node
 		d, exists, err = st.catalog.FindFresh(ctx, name)
 	}
 	if err == nil && !exists {
-		err = st.awaitRemaining(ctx)
-	}
-	if err == nil && !exists {
-		var out state.Outcome
-		out, err = st.catalog.Propose(ctx, "create", ch)
-		d, exists = out.Desc, engine.KindOf(err) == engine.KindExists
-		if !exists {
-			st.spreadColumns(ctx, d)
-			return d, err == nil, name.Named(err)
-		}
-		err = nil
+		d, exists, err = st.place(ctx, name, req)
 	}
 	if err != nil {
 		return state.Desc{}, false, name.Named(err)
 	}
-	if !req.IfNotExists {
+	if exists && !req.IfNotExists {
 		return state.Desc{}, false, name.ErrorOf("create", engine.KindExists)
 	}
-	return d, false, nil
+	return d, !exists, nil
+}
+
+// place chooses the members of a stream that this node does not know, and creates it. If another node has done so first,
+// place returns that stream, even if too few nodes are left for a new one.
+func (st *Statements) place(ctx context.Context, name state.Ref, req state.CreateRequest) (_ state.Desc, existed bool, _ error) {
+	view := st.catalog.Survey.ViewOfDisks(ctx, st.catalog.Snapshot())
+	ch, err := state.NewStream(st.catalog.Snapshot(), req, view)
+	if err != nil {
+		if d, exists, unsure := st.catalog.FindFresh(ctx, name); exists && unsure == nil {
+			return d, true, nil
+		}
+		return state.Desc{}, false, err
+	}
+	if err := st.awaitRemaining(ctx); err != nil {
+		return state.Desc{}, false, err
+	}
+	out, err := st.catalog.Propose(ctx, "create", ch)
+	if engine.KindOf(err) == engine.KindExists {
+		return out.Desc, true, nil
+	}
+	st.spreadColumns(ctx, out.Desc)
+	return out.Desc, false, err
 }
 
 // checkCreate returns an error if the cluster cannot have the stream that req asks for.

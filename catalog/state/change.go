@@ -107,6 +107,7 @@ func (*ChangesEnforced) kind() byte  { return 27 }
 func (*StreamDefined) kind() byte    { return 28 }
 func (*IndexCreated) kind() byte     { return 29 }
 func (*IndexDropped) kind() byte     { return 30 }
+func (*HomeSet) kind() byte          { return 31 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -170,6 +171,8 @@ func newChange(kind byte) Change {
 		return new(IndexCreated)
 	case 30:
 		return new(IndexDropped)
+	case 31:
+		return new(HomeSet)
 	}
 	return nil
 }

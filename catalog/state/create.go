@@ -36,9 +36,12 @@ func (req CreateRequest) Requirements() []Requirement {
 		Requirement{len(req.Regions) > 0, VersionPlacement, "A region"})
 }
 
+// CheckValues returns an error if the name or an option is invalid, whichever nodes the cluster has.
+func (req CreateRequest) CheckValues() error { return cmp.Or(CheckName(req.Name), req.Options.Check()) }
+
 // NewStream returns the change for req, or an error if req is not valid.
 func NewStream(s *Snapshot, req CreateRequest, v View) (*StreamCreated, error) {
-	if err := cmp.Or(CheckName(req.Name), req.Options.Check()); err != nil {
+	if err := req.CheckValues(); err != nil {
 		return nil, err
 	}
 	defaults := Options{Lease: req.DefaultLease()}

@@ -16,7 +16,7 @@
 //	change.go, fold.go       the kinds of changes, and their effects
 //	format*.go, saved.go     the bytes of entries and of a saved fold; codec.go reads and writes them
 //	move.go, members.go      changes of members; pending_move.go and backfill.go are their aftermath
-//	rank.go                  the one choice of nodes, by topology.go, room.go and load.go
+//	rank.go                  the one choice of nodes, by topology.go, room.go, home.go and load.go
 //	plan.go, repair.go       which replicas to move next, also for pins.go and follows.go; forecast.go looks ahead
 //	independent.go           streams that work without the catalog; pending_change.go has how they are changed
 //	index.go                 the definitions of indexes

@@ -166,6 +166,8 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.dropIndex(c)
 	case *StreamMoved:
 		return f.move(c)
+	case *HomeSet:
+		return f.setHome(c)
 	case *SystemSized:
 		return f.sizeSystem(c)
 	case *VersionRaised:

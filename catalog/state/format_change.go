@@ -40,6 +40,7 @@ func DecodeChange(buf []byte) (req RequestID, ch Change, err error) {
 
 func (ch *NodeAnnounced) format(c *coder) { c.node(&ch.Node) }
 func (ch *SystemSized) format(c *coder)   { uvarint(c, &ch.Replicas) }
+func (ch *HomeSet) format(c *coder)       { c.string(&ch.Region) }
 func (*VersionRaised) format(*coder)      {}
 
 func (ch *StreamCreated) format(c *coder) {

@@ -21,9 +21,10 @@ type burden struct {
 	load     load    // as a multiple of the mean
 	coming   float64 // replicas that are copied to it, by effortOf
 
-	measured bool    // the node has told what follows
-	free     float64 // a replica that leaves frees nothing until it is deleted, which may take long
-	reserve  float64
+	measured   bool    // the node has told what follows
+	free       float64 // a replica that leaves frees nothing until it is deleted, which may take long
+	reserve    float64
+	nearlyFull bool // now, whatever the moves under way add or free
 }
 
 const (
@@ -53,6 +54,7 @@ func (t *topology) weigh() {
 		if disk, ok := t.sizes.Disks[s.id]; ok {
 			s.measured, s.free, s.reserve = true, disk.Free-used.incoming, disk.Reserve
 			s.capacity = s.bytes + max(s.free+used.outgoing-s.reserve, 1)
+			s.nearlyFull = disk.Free < leaveReserves*disk.Reserve
 			measured++
 			room += s.capacity - s.bytes
 		}
@@ -171,22 +173,29 @@ func (t *topology) book(s *site, bytes float64) {
 // other one becomes. The next plan could move the replica back.
 //
 // A node that has grown into its margin hands over large replicas without a gain. They do not come back, since balance
-// leaves a wider margin.
+// leaves a wider margin. Small replicas free no space, so they stay until the node is about to refuse their appends. Only
+// these urgent moves may take a majority to another region.
 func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 	share, large := t.shareOf(d), t.sizes.Of[d.ID] > smallBytes
 	for _, m := range d.Config.Members {
 		from := t.site(m)
-		urgent := large && from.isOvergrown()
+		urgent, margin := large && from.isOvergrown(), balanceMargin
+		if !large && from.nearlyFull {
+			urgent = true
+			if !d.usesReserve() { // with a lower margin, a consumer would fit on another full node
+				margin = noMargin
+			}
+		}
 		if !urgent && gain(share, from.load, t.least, load{}) <= 0 {
 			continue
 		}
-		next, ok := t.movedOff(d, m, balanceMargin)
+		next, ok := t.movedOff(d, m, margin)
 		if !ok {
 			continue
 		}
 		to := t.site(Except(next, d.Config.Members)[0])
 		known := to.class == other && (to.measured || !large)
-		if urgent || (known && t.gainOf(share, from, to) > 0) {
+		if urgent || (known && t.gainOf(share, from, to) > 0 && t.keepsMajority(d, next)) {
 			return next, true
 		}
 	}

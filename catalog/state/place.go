@@ -32,11 +32,16 @@ func (s *Snapshot) Place(d Desc, to Placement, v View) (members []replication.No
 	return s.chosen(d, to, v)
 }
 
+// LacksRegion reports whether no node is in a region.
+func (s *Snapshot) LacksRegion(region string) bool {
+	return !slices.ContainsFunc(s.nodes, func(n stateNode) bool { return n.Region == region && n.state != NodeDropped })
+}
+
 // checkRegions returns an error if a region has no nodes.
 func (s *Snapshot) checkRegions(regions []string) error {
 	for i, r := range regions {
 		switch {
-		case !slices.ContainsFunc(s.nodes, func(n stateNode) bool { return n.Region == r && n.state != NodeDropped }):
+		case s.LacksRegion(r):
 			return Invalid(fmt.Sprintf("There is no node in region %q.", r), s.regionsHint())
 		case slices.Contains(regions[:i], r):
 			return Invalid(fmt.Sprintf("Region %q is named twice.", r), "")

@@ -163,6 +163,9 @@ func (t *topology) improved(d *Desc) (members []replication.NodeID, ok bool) {
 	if members, ok = t.spreadOut(d); ok {
 		return members, true
 	}
+	if members, ok = t.broughtHome(d); ok {
+		return members, true
+	}
 	return t.relieved(d)
 }
 

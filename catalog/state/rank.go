@@ -27,6 +27,7 @@ type rank struct {
 	class    class
 	distance Distance // from the pinned member that the replica stands in for
 	crowd    int      // the chosen replicas in the node's region, then in its zone, then on its host
+	abroad   bool     // the replica would give the majority to another region than the stream's home
 	fit      fit
 	weight   float64 // the node's load, or the bytes that it lacks
 	lot      uint64  // from the names, so that streams which are placed at the same time get different nodes
@@ -40,6 +41,8 @@ func (a *rank) less(b *rank) bool {
 		return a.distance < b.distance
 	case a.crowd != b.crowd:
 		return a.crowd < b.crowd
+	case a.abroad != b.abroad:
+		return b.abroad
 	case a.fit != b.fit:
 		return a.fit < b.fit
 	case a.weight != b.weight:
@@ -154,6 +157,7 @@ func (t *topology) trustUnlocated() (found bool) {
 // pick returns the index of the node with the best rank; -1 if none is left. near may be nil.
 func (t *topology) pick(r request, near *site, roomFirst bool) int {
 	name, share, need := xxhash.Sum64String(r.Name), t.shareOf(r.Desc), t.needOf(r.Desc, r.margin)
+	home := t.homeOf(r.Desc)
 	picked, best := -1, rank{class: drainedDown + 1}
 	for i := range t.sites {
 		s, next := &t.sites[i], rank{class: t.class[i]}
@@ -167,6 +171,7 @@ func (t *topology) pick(r request, near *site, roomFirst bool) int {
 			next.distance = s.distanceTo(near)
 		}
 		next.crowd = t.chosenIn[s.region]<<20 | t.chosenIn[s.zone]<<10 | t.chosenIn[s.host]
+		next.abroad = home != 0 && s.region != home && t.chosenIn[s.region] >= r.replicas/2
 		if best.less(&next) { // what follows can only make the rank worse
 			continue
 		}

@@ -14,12 +14,14 @@ import (
 //	2                   no copy begins that would end below this line
 //	1.75                a move that would end below this line is taken back
 //	1.5                 the node itself pauses its copies, whatever the planner knows (replication/node/space.go)
+//	1.25                it hands its small replicas to others too
 //	1                   it refuses appends
 //
 // The gaps between these lines keep a replica from moving back and forth.
 const (
 	beginReserves    = 2
 	continueReserves = 1.75
+	leaveReserves    = 1.25
 )
 
 // margin is the space that a copy must leave for growth, as a part of all replicas on the node. A part of the disk

@@ -64,6 +64,9 @@ func (c *coder) fold(f *Fold, lists *savedLists) {
 	if c.as >= Version9 {
 		repeated(c, &lists.pending, 10, c.pendingChange)
 	}
+	if c.as >= Version10 {
+		c.string(&s.home)
+	}
 }
 
 func (c *coder) nameChange(n *NameChange) {

@@ -35,6 +35,7 @@ type Snapshot struct {
 	backfill    Backfill                               // of the system stream
 	system      replication.Configuration              // of the system stream
 	widest      int                                    // how many replicas a statement has given the system stream; 0: none has
+	home        string                                 // see HomeRegion
 	recovery    Recovery                               // of the system stream
 	unseen      replication.StreamID                   // how many ids of streams were left out by recoveries
 	lastLost    replication.StreamID                   // the highest id that a recovery since Version6 may have lost

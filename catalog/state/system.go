@@ -36,6 +36,9 @@ func (t *topology) placeSystem() (next Desc, changes bool) {
 		return d, false
 	}
 	members, ok := t.spreadOut(&d)
+	if !ok && t.wellOn(d.Config.Members) {
+		members, ok = t.broughtHome(&d)
+	}
 	if replicas := t.systemReplicas(&d); replicas != len(d.Config.Members) || t.leaves(&d) {
 		members, _ = t.place(request{Desc: &d, replicas: replicas, keep: true, margin: growthMargin})
 		ok = len(members) == replicas && !slices.Equal(members, d.Config.Members)

@@ -36,6 +36,7 @@ type topology struct {
 	view     View
 	sizes    *Sizes // never nil
 	sites    []site // in the order of Snapshot.nodes
+	home     domain // the cluster's home region; 0 if it has none, or no node there
 
 	mean     load    // of the nodes that take replicas
 	capacity float64 // of these, on average
@@ -118,6 +119,9 @@ func (s *Snapshot) topology(v View) *topology {
 			class: s.classOf(n, &v), stays: n.state == NodeActive && !gone,
 			lost: n.state == NodeDropped, gone: gone, down: gone || v.isDown(n.ID),
 		}
+	}
+	if s.home != "" {
+		t.home = domains[label{0, s.home}]
 	}
 	t.chosenIn = make([]int, len(domains)+1)
 	t.markUnlocated(func(i int) (domain, domain, string) { return 0, t.sites[i].region, located[i].Region })

@@ -37,7 +37,7 @@ const (
 	// Version9 adds independent streams, the hosts of nodes, pins that outlast a stand-in, consumers that follow their
 	// stream, detours around broken links, early answers of sequencers, and CREATE OR ALTER.
 	Version9 ClusterVersion = 9
-	// Version10 adds indexes, and the quota of stored bytes.
+	// Version10 adds indexes, the home region, and the quota of stored bytes.
 	// It also adds the option expiring_keys, and the cancelling of entries in flight.
 	Version10 ClusterVersion = 10
 	// VersionNewest is the newest version that this program supports.

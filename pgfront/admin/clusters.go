@@ -98,6 +98,9 @@ func AlterCluster(ctx context.Context, s Session, stmt *AlterClusterStmt) error 
 		return renameCluster(ctx, s, stmt, rename.To)
 	}
 	options, sets := stmt.options()
+	if slices.ContainsFunc(options, isHomeRegion) {
+		return setHomeRegion(ctx, s, stmt)
+	}
 	if slices.ContainsFunc(options, isArchiveOption) {
 		return alterArchive(ctx, s, stmt)
 	}

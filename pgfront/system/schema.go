@@ -95,7 +95,7 @@ var (
 		text("name"), text("node_id"), text("peer_addr"), text("sql_addr"), column("alive", datum.BoolOID), text("version"), bigint("streams"),
 		bigint("free_bytes"), bigint("min_free_bytes"), column("disk_full", datum.BoolOID),
 		bigint("cluster_version"), text("state"), text("region"), text("zone"),
-		column("keeps_catalog", datum.BoolOID), text("host"))
+		column("keeps_catalog", datum.BoolOID), text("host"), text("home_region"))
 	streamsDesc = relation.SystemDesc("streams", firstOID+2,
 		text("name"), bigint("stream_id"), bigint("replicas"), column("members", datum.TextArrayOID), bigint("lease_ms"),
 		bigint("first_entry_id"), bigint("tail_entry_id"), column("created_at", datum.TimestamptzOID),
@@ -141,7 +141,7 @@ func (w *schema) listNodes(ctx context.Context) ([][]query.Value, error) {
 			datum.String(n.Name), datum.String(fmt.Sprintf("%016x", uint64(n.ID))), datum.String(n.PeerAddr), datum.String(n.SQLAddr),
 			datum.Bool(w.cluster.Alive(n.ID)), datum.String(n.Version), streams, free, reserve, full,
 			number(uint64(snapshot.ClusterVersion())), datum.String(nodeState(snapshot, n.ID)), textOrNull(n.Region), textOrNull(n.Zone),
-			datum.Bool(system.Has(n.ID)), textOrNull(n.HostName()),
+			datum.Bool(system.Has(n.ID)), textOrNull(n.HostName()), textOrNull(snapshot.HomeRegion()),
 		})
 	}
 	return rows, nil

@@ -1,0 +1,64 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// wantMajorities runs the plans, and fails unless a region has the smallest majority of every log.
+func (m *model) wantMajorities(region string) {
+	m.t.Helper()
+	m.runPlans()
+	for _, d := range append(slices.Collect(m.fold.now.Logs()), m.fold.now.SystemDesc()) {
+		if zones := m.zonesOf(d.Config); strings.Count(zones, region) != d.Config.Quorum() {
+			m.t.Fatalf("%s is in %s, want its majority in %s", d.Label(), zones, region)
+		}
+	}
+}
+
+// A second region must get copies but no majorities, however empty it is, until it becomes the home.
+func TestSecondRegion(t *testing.T) {
+	m := zoned(t, "eu/a", "eu/b", "eu/c")
+	for i := range 200 {
+		m.create(CreateRequest{Name: fmt.Sprint("s", i)})
+	}
+	for i := range replication.NodeID(6) {
+		m.stand(4+i, fmt.Sprint("us/", i%3))
+	}
+	m.wantMajorities("eu")
+	m.create(CreateRequest{Name: "c", Consumer: &Consumer{Stream: m.create(CreateRequest{Name: "new"}).ID}})
+	m.stand(10, "eu/a")
+	m.away[1] = true
+	m.wantMajorities("eu")
+	m.apply(&HomeSet{Region: "us"})
+	m.reload()
+	m.wantMajorities("us")
+	m.apply(&HomeSet{})
+	m.wantMajorities("us")
+}
+
+// The home must not cost spread, override a statement, or hold up a repair.
+func TestHomeGivesWay(t *testing.T) {
+	m := zoned(t, "eu/a", "eu/b", "us/a", "us/b", "asia/a", "asia/a").withDisks(100, 100, 100, 100, 100, 100)
+	m.apply(&HomeSet{Region: "asia"})
+	m.create(CreateRequest{Name: "zones", Regions: []string{"eu", "asia"}})
+	m.runPlans()
+	if got := m.zones("zones"); got != "asia/a eu/a eu/b" {
+		t.Errorf("the stream is in %s", got)
+	}
+	m.apply(&HomeSet{Region: "eu"})
+	m.create(CreateRequest{Name: "pinned", Members: []string{"n0001", "n0003", "n0004"}})
+	m.endsOn("pinned", 1, 3, 4)
+	m.create(CreateRequest{Name: "s", Regions: []string{"eu", "us"}})
+	m.away[2] = true
+	m.endsOn("s", 1, 3, 4)
+	clear(m.away)
+	m.runPlans()
+	if got := m.zones("s"); !strings.HasPrefix(got, "eu/a eu/b") {
+		t.Errorf("the stream stays in %s", got)
+	}
+}

@@ -3,7 +3,6 @@ package instance
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -114,10 +113,8 @@ func (in *Instance) Running(ctx context.Context) bool {
 		return true
 	}
 	pid, _ := in.postmaster()
-	name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
-	used, _ := os.Stat(fmt.Sprintf("/proc/%d/cwd", pid))
-	data, _ := os.Stat(in.Data)
-	return (string(name) == "postgres\n" || string(name) == "postmaster\n") && os.SameFile(used, data)
+	serves, _ := servesIn(pid, in.Data)
+	return serves
 }
 
 // StopStray stops a server that someone else has started.

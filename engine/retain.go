@@ -138,12 +138,15 @@ func (l Limits) firstYoung(ctx context.Context, all ReadRequest, age time.Durati
 	if err != nil && KindOf(err) != KindCorrupt {
 		return 0, err
 	}
-	doubt := l.engine.clockDoubt(ctx) // this node may be the only member
+	here := l.ExpiryTime(ctx)
+	if here.IsZero() {
+		return all.From, nil
+	}
 	now, err := l.agreedWall(ctx, all.Config)
 	if err != nil {
 		return 0, err
 	}
-	young, err = l.engine.FirstSince(ctx, all, now-age.Microseconds()-doubt.Microseconds())
+	young, err = l.engine.FirstSince(ctx, all, min(now, here.UnixMicro())-age.Microseconds())
 	if lost, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrAbandoned) { // the range goes once all of it is old
 		return lost.Entry, nil
 	}

@@ -12,7 +12,11 @@ type comparing interface {
 	EnsureCompared(context.Context)
 	Correct(wall int64) int64
 	Doubt() time.Duration
+	ExpiryTime() time.Time
+	Jump() clock.Jump
 }
+
+var _ comparing = (*clock.Clock)(nil)
 
 // compareClock makes sure that the clock has been compared before a new writer dates its first entry.
 func (e *Engine) compareClock(ctx context.Context) {
@@ -48,4 +52,23 @@ func (e *Engine) TimeOfDay(now time.Time) time.Time {
 		return time.UnixMicro(c.Correct(now.UnixMicro()))
 	}
 	return now
+}
+
+// ExpiryTime is the time by which everything on this node deletes data for their age. It is earlier than TimeOfDay while
+// that is in doubt, and zero after the clocks have jumped.
+func (l Limits) ExpiryTime(ctx context.Context) time.Time {
+	c, ok := l.engine.cfg.Clock.(comparing)
+	if !ok {
+		return time.UnixMicro(l.engine.cfg.Clock.Wall())
+	}
+	c.EnsureCompared(ctx)
+	return c.ExpiryTime()
+}
+
+// ClockJump returns the jump of the clocks that suspends the limits of age; zero if there is none.
+func (l Limits) ClockJump() clock.Jump {
+	if c, ok := l.engine.cfg.Clock.(comparing); ok {
+		return c.Jump()
+	}
+	return clock.Jump{}
 }

@@ -79,8 +79,9 @@ func errAwaited(consumer string) error {
 
 func errClockInDoubt(ahead time.Duration) error {
 	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot trim while this node's clock is in doubt").
-		WithDetail("It is %v ahead of another node's, and no majority has told the time.", ahead.Round(time.Second)).
-		WithHint("Nothing was trimmed. Correct the clocks, or connect to the node whose clock is earliest.")
+		WithDetail("It may be %v ahead: the clocks have just jumped, or no majority has told the time.", ahead.Round(time.Second)).
+		WithHint("Nothing was trimmed. Correct the clocks, or connect to the node whose clock is earliest. " +
+			"After a jump, walle.health says when the doubt ends.")
 }
 
 // errNotARow is the error for an entry whose checksum is right, but that cannot be decoded. Only a restore can append one.

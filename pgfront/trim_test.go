@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -18,6 +19,8 @@ type disputedClock struct {
 }
 
 func (*disputedClock) EnsureCompared(context.Context) {}
+func (*disputedClock) ExpiryTime() time.Time          { return time.Time{} }
+func (*disputedClock) Jump() clock.Jump               { return clock.Jump{} }
 func (*disputedClock) Correct(wall int64) int64       { return wall }
 func (c *disputedClock) Doubt() time.Duration         { return time.Duration(c.ahead.Load()) }
 

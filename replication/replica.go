@@ -163,6 +163,9 @@ func (r *Replica) Flush() EntryID { return r.flush }
 // Tail is the end of the log as written, synced or not.
 func (r *Replica) Tail() Position { return r.tail }
 
+// TailAt is the AppendedAt of the entry at Tail.
+func (r *Replica) TailAt() int64 { return r.tailAt }
+
 // First is the lowest entry kept.
 func (r *Replica) First() EntryID { return r.state.First }
 

@@ -29,7 +29,7 @@ func (v *visit) evict(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	due, err := v.dueObjects(m.Within(both), v.holdsUpLoss(both))
+	due, err := v.dueObjects(ctx, m.Within(both), v.holdsUpLoss(both))
 	switch holes := m.Holes(both); {
 	case holes != nil:
 		return v.repair(ctx, m, st.Folder.Missing(holes[0]))
@@ -66,14 +66,14 @@ func (v *visit) alsoLocal() object.Span {
 
 // dueObjects returns the first objects of m whose entries should leave the members. That includes those from before a
 // recovery, since the survivors may have gaps there that no replica can fill.
-func (v *visit) dueObjects(m object.Manifest, all bool) (due object.Manifest, err error) {
-	limit := v.stream.Local
+func (v *visit) dueObjects(ctx context.Context, m object.Manifest, all bool) (due object.Manifest, err error) {
+	limit, now := v.stream.Local, v.cfg.Engine.Limits.ExpiryTime(ctx)
 	var within replication.EntryID
 	if limit.Bytes > 0 {
 		within, err = v.cfg.Engine.Limits.FirstWithinHere(v.id, v.local.Commit, uint64(limit.Bytes))
 	}
 	for _, n := range m[:min(len(m), 2*objectsPerStep)] {
-		old := limit.Age > 0 && time.Since(time.UnixMicro(n.Until)) > limit.Age
+		old := limit.Age > 0 && now.Sub(time.UnixMicro(n.Until)) > limit.Age
 		if !all && !old && n.First >= within && n.Last > v.stream.Archived.Floor.ID {
 			break
 		}

@@ -108,7 +108,7 @@ func (w *sweeper) collect(ctx context.Context, s *state.Snapshot, at state.Locat
 		}
 		w.marked[g.Stream] = g.Latest
 	}
-	if !isOver(g.Next, s.Archive().Grace()) || !w.cfg.Archive.Ownership.MayDelete(s.Archive(), at) {
+	if !w.isOver(ctx, g.Next, s.Archive().Grace()) || !w.cfg.Archive.Ownership.MayDelete(s.Archive(), at) {
 		return nil
 	}
 	return w.delete(ctx, at, f, g.Next)
@@ -127,8 +127,8 @@ func (w *sweeper) markDropped(ctx context.Context, s *state.Snapshot, at state.L
 }
 
 // isOver reports whether the objects of a trim or a drop have stayed long enough.
-func isOver(cut state.Cut, grace time.Duration) bool {
-	return time.Since(time.UnixMicro(cut.At)) >= grace
+func (w *sweeper) isOver(ctx context.Context, cut state.Cut, grace time.Duration) bool {
+	return w.cfg.Engine.Limits.ExpiryTime(ctx).Sub(time.UnixMicro(cut.At)) >= grace
 }
 
 // delete is the only place that deletes archived entries (A3).
@@ -187,7 +187,7 @@ func (w *sweeper) round(
 	s := w.cfg.Catalog.Snapshot()
 	d, _ := s.StreamByID(id)
 	g, _ := s.GarbageOf(id)
-	if g.Next != cut || !isOver(cut, s.Archive().Grace()) || d.IsRecovering() || !w.cfg.Archive.Ownership.MayDelete(s.Archive(), at) {
+	if g.Next != cut || !w.isOver(ctx, cut, s.Archive().Grace()) || d.IsRecovering() || !w.cfg.Archive.Ownership.MayDelete(s.Archive(), at) {
 		return false, nil
 	}
 	removing, live := errgroup.WithContext(ctx)

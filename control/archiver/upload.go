@@ -111,7 +111,7 @@ func (v *visit) lastBeyond(entries object.Span, bytes int64) (replication.EntryI
 // allIfOlder returns the last of some entries if the first has reached an age, and otherwise 0.
 func (v *visit) allIfOlder(ctx context.Context, entries object.Span, age time.Duration) (replication.EntryID, error) {
 	oldest := engine.ReadRequest{Stream: v.id, Config: v.stream.Config, From: entries.First, To: entries.First}
-	young, err := v.cfg.Engine.FirstSince(ctx, oldest, time.Now().Add(-age).UnixMicro())
+	young, err := v.cfg.Engine.FirstSince(ctx, oldest, v.cfg.Engine.TimeOfDay(time.Now()).Add(-age).UnixMicro())
 	if err != nil || young == entries.First {
 		return 0, err
 	}

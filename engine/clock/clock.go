@@ -6,7 +6,8 @@
 // is within Tolerance of the majority's. Otherwise it uses the majority's time.
 //
 // Between comparisons the majority's time goes on with the monotonic clock. So a jump of the machine's clock is
-// corrected from the first reading on, and the node keeps the time while no majority can be reached.
+// corrected from the first reading on, and the node keeps the time while no majority can be reached. jump.go deals with
+// a jump of all clocks.
 //
 // This is no replacement for NTP, and leases do not depend on it.
 package clock
@@ -25,13 +26,17 @@ import (
 // Tolerance is how far two clocks may be apart and still agree.
 const Tolerance = time.Minute
 
-// Config configures a Clock. All fields are required.
+// IsFuture reports whether t is further ahead of now than the clocks of two nodes that agree with a third can differ.
+func IsFuture(t, now time.Time) bool { return t.Sub(now) > 2*Tolerance }
+
+// Config configures a Clock. All fields but Hold are required.
 type Config struct {
 	Machine node.Clock
 	Peers   func() []Peer          // all other nodes of the cluster
 	Links   func() <-chan struct{} // closed when a peer connects or disconnects
 	Call    func(ctx context.Context, to replication.NodeID, method string, body []byte) ([]byte, error)
 	Logger  *slog.Logger
+	Hold    time.Duration // for how long a jump of the majority's clocks is not trusted; 0 trusts it at once
 }
 
 // Peer is another node.
@@ -43,9 +48,10 @@ type Peer struct {
 
 // Clock is a node.Clock whose time of day is that of the majority. Any goroutine may call it.
 type Clock struct {
-	cfg    Config
-	recent atomic.Pointer[correction] // nil if it must be computed again; stored with mu held
-	jumped chan struct{}              // makes Run compare at once
+	cfg     Config
+	started replication.Time
+	recent  atomic.Pointer[correction] // nil if it must be computed again; stored with mu held
+	jumped  chan struct{}              // makes Run compare at once
 
 	comparing sync.Mutex    // held during a comparison; guards said
 	begun     atomic.Uint64 // how many comparisons have begun
@@ -55,6 +61,7 @@ type Clock struct {
 	agreed  origin     // of the majority, when there last was one
 	known   bool       // agreed is set
 	wrong   bool       // the machine's clock was beyond Tolerance at the last look
+	jump    *jump      // nil unless the majority's clock has jumped
 	offsets map[string]time.Duration
 }
 
@@ -68,6 +75,10 @@ func originOf(wall int64, at replication.Time) origin {
 
 func (o origin) wall(at replication.Time) int64 { return int64(o) + time.Duration(at).Microseconds() }
 
+func (o origin) since(other origin) time.Duration {
+	return time.UnixMicro(int64(o)).Sub(time.UnixMicro(int64(other)))
+}
+
 func (o origin) agrees(other origin) bool {
 	return max(o-other, other-o) <= origin(Tolerance.Microseconds())
 }
@@ -80,7 +91,9 @@ type correction struct{ at, add int64 }
 const correctionLife = time.Second
 
 // New returns a clock that shows the machine's time until the first comparison.
-func New(cfg Config) *Clock { return &Clock{cfg: cfg, jumped: make(chan struct{}, 1)} }
+func New(cfg Config) *Clock {
+	return &Clock{cfg: cfg, started: cfg.Machine.Now(), jumped: make(chan struct{}, 1)}
+}
 
 // Now reads the machine's monotonic clock.
 func (c *Clock) Now() replication.Time { return c.cfg.Machine.Now() }
@@ -95,6 +108,10 @@ func (c *Clock) Correct(wall int64) int64 {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.correctLocked(wall)
+}
+
+func (c *Clock) correctLocked(wall int64) int64 {
 	r, own := &correction{at: wall}, originOf(wall, c.Now())
 	wrong := c.known && !own.agrees(c.agreed)
 	if wrong {
@@ -125,11 +142,18 @@ func (c *Clock) Offsets() map[string]time.Duration {
 	return c.offsets
 }
 
-// Doubt is how far Wall may be ahead. It is 0 once the node knows the majority's time. Until then any of the clocks
-// that answered the last comparison may be the right one.
-func (c *Clock) Doubt() (ahead time.Duration) {
+// Doubt is how far Wall may be ahead. Until the node knows the majority's time, any of the clocks that answered the last
+// comparison may be the right one. After a jump, either the former time or the new one may be right.
+func (c *Clock) Doubt() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.doubtLocked()
+}
+
+func (c *Clock) doubtLocked() (ahead time.Duration) {
+	if c.distrustsLocked() {
+		return c.agreed.since(min(c.jump.from, c.jump.to))
+	}
 	if c.known {
 		return 0
 	}

@@ -23,15 +23,20 @@ const decade = 10 * 365 * 24 * time.Hour
 // machine is a node in simulated time, whose clock is off by some duration.
 type machine struct {
 	off     atomic.Int64
+	paused  atomic.Int64 // for how long its monotonic clock has stood still
 	down    atomic.Bool
 	older   bool // it runs an older release
+	hold    time.Duration
 	started time.Time
 	clock   *clock.Clock
 	log     bytes.Buffer
 }
 
-func (m *machine) Now() replication.Time { return replication.Time(time.Since(m.started)) }
-func (m *machine) Wall() int64           { return time.Now().Add(time.Duration(m.off.Load())).UnixMicro() }
+func (m *machine) Now() replication.Time {
+	return replication.Time(time.Since(m.started)) - replication.Time(m.paused.Load())
+}
+
+func (m *machine) Wall() int64 { return time.Now().Add(time.Duration(m.off.Load())).UnixMicro() }
 
 // wantOff fails unless the node's time of day is off by so much.
 func (m *machine) wantOff(t *testing.T, want time.Duration) {
@@ -59,7 +64,7 @@ func (c cluster) start(i int) {
 	m := c[i]
 	m.started = time.Now().Add(-time.Duration(i) * time.Hour) // monotonic clocks have nothing in common
 	m.clock = clock.New(clock.Config{
-		Machine: m, Call: c.call, Links: func() <-chan struct{} { return nil }, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
+		Machine: m, Hold: m.hold, Call: c.call, Links: func() <-chan struct{} { return nil }, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
 		Peers: func() (peers []clock.Peer) {
 			for k, other := range c {
 				if k != i {

@@ -43,10 +43,10 @@ func (c *Clock) EnsureCompared(ctx context.Context) {
 // compare returns after a comparison that began after the call. Calls that wait share the next one, so
 // it does not end with the context of one of them.
 func (c *Clock) compare(ctx context.Context) {
-	before := c.begun.Load()
+	begun := c.begun.Load()
 	c.comparing.Lock()
 	defer c.comparing.Unlock()
-	if c.begun.Load() > before || ctx.Err() != nil {
+	if c.begun.Load() > begun || ctx.Err() != nil {
 		return
 	}
 	c.begun.Add(1)
@@ -55,20 +55,24 @@ func (c *Clock) compare(ctx context.Context) {
 	own := originOf(c.cfg.Machine.Wall(), c.Now())
 	offsets := make(map[string]time.Duration)
 	for _, r := range readings {
-		offsets[r.peer] = time.Duration(r.machine-own) * time.Microsecond
+		offsets[r.peer] = r.machine.since(own)
 	}
 	agreed, known := majorityOf(own, readings, 1+len(peers))
 	c.mu.Lock()
-	if !known && !c.known {
-		agreed, known = remembered(readings)
-	}
+	before := c.jump
 	if known {
-		c.agreed, c.known = agreed, true
+		c.followLocked(agreed, readings)
+	} else if !c.known {
+		c.agreed, c.known = remembered(readings)
 	}
+	after := c.jump
 	c.offsets = offsets
 	c.recent.Store(nil)
 	c.mu.Unlock()
-	c.report(own, readings)
+	c.reportJump(before, after, agreed)
+	if after == nil {
+		c.report(own, readings)
+	}
 }
 
 // readAll returns the readings of the peers that answer.
@@ -157,7 +161,7 @@ func (c *Clock) report(own origin, readings []reading) {
 	if now == c.said {
 		return
 	}
-	ahead := func(a, b origin) time.Duration { return (time.Duration(a-b) * time.Microsecond).Round(time.Second) }
+	ahead := func(a, b origin) time.Duration { return a.since(b).Round(time.Second) }
 	switch c.said = now; now {
 	case wrong:
 		c.cfg.Logger.Warn("this machine's clock is wrong: the node uses the time of the majority. Check NTP", "ahead_by", ahead(own, agreed))

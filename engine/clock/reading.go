@@ -10,11 +10,17 @@ import (
 // readTimeout limits the wait for an answer. So a reading is exact to half of it.
 const readTimeout = time.Second
 
-// ServeCall answers rpc.Clock.
+// ServeCall answers rpc.Clock with up to three words: the machine's time, the agreed time if the node knows one, and 1 if
+// the node is steady. Older releases neither send nor read the third.
 func (c *Clock) ServeCall(context.Context, []byte) ([]byte, error) {
 	times := []uint64{uint64(c.cfg.Machine.Wall())}
-	if agreed, ok := c.majority(); ok {
-		times = append(times, uint64(agreed.wall(c.Now())))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.known {
+		times = append(times, uint64(c.agreed.wall(c.Now())))
+	}
+	if c.known && c.isSteadyLocked() {
+		times = append(times, 1)
 	}
 	return rpc.Encode(times...), nil
 }
@@ -25,6 +31,7 @@ type reading struct {
 	machine origin
 	agreed  origin
 	known   bool // agreed is set
+	steady  bool // see jump.go
 }
 
 func (c *Clock) read(ctx context.Context, p Peer) (r reading, ok bool) {
@@ -41,7 +48,7 @@ func (c *Clock) read(ctx context.Context, p Peer) (r reading, ok bool) {
 		return reading{}, false
 	}
 	at := asked.Add(took / 2)
-	r = reading{peer: p.Name, machine: originOf(int64(times[0]), at)}
+	r = reading{peer: p.Name, machine: originOf(int64(times[0]), at), steady: len(times) > 2 && times[2] == 1}
 	if r.known = len(times) > 1; r.known {
 		r.agreed = originOf(int64(times[1]), at)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -36,6 +37,15 @@ func (in *Inspector) Gaps(id replication.StreamID) []replication.Gap {
 		return p.Gaps()
 	}
 	return nil
+}
+
+// LastAppendedAt returns the time of the last entry that this node's replica of a stream has received, even if that was
+// trimmed since; zero if there is no replica. It does not touch the disk.
+func (in *Inspector) LastAppendedAt(id replication.StreamID) time.Time {
+	if p, ok := in.cfg.Node.Progress(id); ok {
+		return time.UnixMicro(p.TailAt())
+	}
+	return time.Time{}
 }
 
 // Work returns the claims, appends and repairs that are unfinished on this node.

@@ -12,7 +12,7 @@ const (
 	// Wall asks for a node's time of day, in µs since 1970.
 	Wall = "engine/wall" // → time
 	// Clock asks for the time of a node's machine, and for that of the majority if the node has ever learned it.
-	Clock = "clock/read" // → machine, and perhaps majority
+	Clock = "clock/read" // → machine, and perhaps majority and steady
 
 	// Space asks for the space on a node's disk.
 	Space = "engine/space" // → free, total, reserve, and one byte: a node.Room

@@ -14,6 +14,7 @@ import (
 // the gaps.
 type Progress struct {
 	first, commit, flush, tail atomic.Uint64
+	tailAt                     atomic.Int64
 	gaps                       atomic.Pointer[[]replication.Gap]
 	gone, full, saving         atomic.Bool
 
@@ -40,6 +41,9 @@ func (p *Progress) Flush() replication.EntryID { return replication.EntryID(p.fl
 
 // Tail is the last entry received. It may not be durable yet.
 func (p *Progress) Tail() replication.EntryID { return replication.EntryID(p.tail.Load()) }
+
+// TailAt is the AppendedAt of the entry at Tail; 0 if it is not known.
+func (p *Progress) TailAt() int64 { return p.tailAt.Load() }
 
 // AwaitsDisk reports whether the replica has entries or a state, such as a promise, that are not durable yet.
 func (p *Progress) AwaitsDisk() bool { return p.Tail() > p.Flush() || p.saving.Load() }
@@ -119,6 +123,7 @@ func (p *Progress) AfterChange(f func()) {
 // reached is the part of a replica's state that is published.
 type reached struct {
 	first, commit, flush, tail replication.EntryID
+	tailAt                     int64
 	gaps                       []replication.Gap
 }
 
@@ -129,6 +134,7 @@ type reached struct {
 // reader would take the missing entries for trimmed ones. When a gap closes, its entries are
 // already stored.
 func (p *Progress) publish(r reached) {
+	p.tailAt.Store(r.tailAt)
 	changed := false
 	if gaps := p.Gaps(); !slices.Equal(gaps, r.gaps) {
 		kept := slices.Clone(r.gaps)

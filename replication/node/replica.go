@@ -94,6 +94,7 @@ func (r *replica) publish() {
 		commit: min(r.machine.Commit(), flush),
 		flush:  flush,
 		tail:   r.machine.Tail().ID,
+		tailAt: r.machine.TailAt(),
 		gaps:   r.gaps,
 	})
 }

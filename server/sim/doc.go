@@ -34,6 +34,7 @@
 //	independent.go  with -independent: streams whose members are cut off from the catalog, and mixed clusters
 //	elections.go with -leaders: all nodes are slow (slowness.go), and programs (candidate.go) must keep and get the lead
 //	fault.go     what happens to nodes and links
+//	clocks.go    times of day that jump
 //	hung_disk.go disks whose syncs do not end
 //	minority.go  in some seeds, and in all with -minority: a node stays broken, and the others must make progress
 //	space.go     in the seeds with consumers: disks that fill

@@ -33,6 +33,7 @@ type host struct {
 	index   int
 	self    state.Node
 	rate    float64       // speed of its clock
+	ahead   atomic.Int64  // a time.Duration: by how much its time of day is wrong
 	leaving atomic.Bool   // an operator has asked to drop it while it runs
 	room    atomic.Uint32 // a node.Room: that of its disk
 	hangs   hangs
@@ -128,7 +129,7 @@ func (p *process) open() error {
 		logger = slog.New(slog.NewTextHandler(logs{p.host.world}, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", p.String())
 	}
 	e, err := engine.Open(engine.Config{
-		Self: p.host.self.ID, Storage: p.disk, Transport: p, Peers: p, Links: p.host.world.net.Changed, Clock: p,
+		Self: p.host.self.ID, Storage: p.disk, Transport: p, Peers: p, Links: p.host.world.net.Changed, Clock: p.openClock(logger),
 		Random: p.draw, OnFatal: p.fatal, Logger: logger,
 		Starting: true, ScrubBytes: p.host.world.weights.scrubBytes(), ScrubEvery: scrubEvery,
 		KeptTerms: func() int { return 1 }, Nearness: p.host.nearness(), Pace: p.gauge.Pace,
@@ -356,9 +357,6 @@ func (p *process) Now() replication.Time {
 	defer p.host.mu.Unlock()
 	return replication.Time(float64(p.host.nowLocked().Sub(p.began)) * p.host.rate)
 }
-
-// Wall implements node.Clock.
-func (p *process) Wall() int64 { return time.Now().UnixMicro() }
 
 // syncTime returns the duration of a sync that begins now.
 func (h *host) syncTime() time.Duration {

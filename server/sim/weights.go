@@ -89,7 +89,8 @@ var operatedFaults = table[fault]{
 
 // weights are the parameters of a run, drawn from the seed.
 type weights struct {
-	keyBatch int // replaces the constant in a scene, if it is greater
+	keyBatch  int           // replaces the constant in a scene, if it is greater
+	clockHold time.Duration // of the nodes, in a scene whose clocks jump
 
 	hosts      int              // that form the cluster
 	joining    int              // hosts that join it later

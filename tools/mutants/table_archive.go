@@ -24,7 +24,7 @@ func archiveMutants() []mutant {
 		{name: "archive deletes objects without a delay", dir: archiver, file: "sweep.go", rests: "A3",
 			test: scene("TestTrimAndDrop"), old: ">= grace", new: ">= 0"},
 		{name: "archive deletes by an outdated delay", dir: archiver, file: "sweep.go", rests: "A3",
-			test: scene("TestDelayRaisedDuringSweep"), old: " || !isOver(cut, s.Archive().Grace())", new: ""},
+			test: scene("TestDelayRaisedDuringSweep"), old: " || !w.isOver(ctx, cut, s.Archive().Grace())", new: ""},
 		{name: "archive deletes an object that is partly trimmed", dir: archiver, file: "sweep.go", rests: "A3",
 			test: scene("TestTrimAndDrop"), old: "if n.Last < cut.Below {", new: "if n.First < cut.Below {"},
 		{name: "archive takes an eviction for a trim", dir: archive, file: "bounds.go", rests: "A4",

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/object"
@@ -61,6 +62,9 @@ func (all inventory) presentJobs(ctx context.Context, s selection, warn func(str
 		}
 		j := a.job(ctx, s)
 		if !s.until.at.IsZero() && j.Created.After(s.until.at) && (errors.Is(j.err, errBeginsLater) || j.err == nil && j.Last.ID == 0) {
+			if text := datedAhead(j.Created, a.last, time.Now()); text != "" {
+				warn(fmt.Sprintf("stream %q %s", a.name(), text))
+			}
 			continue
 		}
 		if owners[a.name()] != a {
@@ -144,6 +148,9 @@ func (a *archived) checkVersions(ctx context.Context, j *job, from replication.E
 // doubts says how the job may differ from what was asked for.
 func (a *archived) doubts(j *job, until target) string {
 	var list []string
+	if text := datedAhead(time.Time{}, a.last, time.Now()); text != "" && !until.at.IsZero() {
+		list = append(list, "it "+text)
+	}
 	if a.Unconfirmed {
 		list = append(list, "it was last archived after a reboot or a move of all nodes, without ADOPT ARCHIVE. "+
 			"If those were clones, it has their appends and trims")

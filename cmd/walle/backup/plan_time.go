@@ -36,6 +36,7 @@ func (p *planner) asOfTime(ctx context.Context) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.warnOfFutureDates()
 	all := &plan{asOf: t, nodes: later.Nodes, later: later, jobs: p.streamsAt(t, earlier, later)}
 	if at < 0 && p.streams == nil {
 		if len(all.jobs) == 0 {

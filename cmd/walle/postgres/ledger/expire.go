@@ -49,7 +49,11 @@ func (w *Writer) Expire(ctx context.Context, keep Retention) error {
 	if err != nil {
 		return err
 	}
-	horizon := last.stored.Time.Add(-keep.window())
+	now := last.stored.Time
+	if here := time.Now(); here.Before(now) { // the stream keeps its date after its nodes' clocks were ahead
+		now = here
+	}
+	horizon := now.Add(-keep.window())
 	needed := decide.Keep(usable, horizon)
 	if keep.trims() && decide.Covers(needed, horizon) {
 		err := w.trimBackups(ctx, needed[0].Data.First)

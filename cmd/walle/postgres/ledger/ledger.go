@@ -148,6 +148,12 @@ func (l *Ledger) search(ctx context.Context, last entry, reached func(entry) boo
 	return found, nil
 }
 
+// LastTime returns the time of the last entry.
+func (l *Ledger) LastTime(ctx context.Context) (time.Time, error) {
+	_, last, err := l.load(ctx)
+	return last.stored.Time, err
+}
+
 // Until returns a view of the ledger that ends with the last entry appended by a time, and the backups that lead there.
 // The zero time stands for now.
 func (l *Ledger) Until(ctx context.Context, t time.Time) (*Ledger, []decide.Backup, error) {

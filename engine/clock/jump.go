@@ -1,0 +1,118 @@
+package clock
+
+import (
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// A majority does not help if all machines share a bad source of time. Their monotonic clocks still show that the time
+// has jumped, but not whether it was wrong before or is wrong now. So the nodes go on from the former time, and delete
+// nothing by age, until the clocks return or Config.Hold has passed:
+//
+//	machines   10:00   10:01 + 1 year   10:02   11:03   …   11:12   11:13
+//	nodes      10:00   10:01            10:02   10:03   …   10:12   11:13
+//
+// A node is steady once it has run for Config.Hold. Before that, a jump is usually the first correction after a boot, so
+// the node takes the new time at once, although it deletes nothing by it yet. Steady peers overrule both rules:
+//
+//   - A node that restarts during a jump goes on from their time. Otherwise it would date entries a year ahead.
+//   - A node takes the new time as soon as one of them has it. The monotonic clock of a virtual machine may stop during
+//     a pause, and then only that node sees a jump.
+
+// DefaultHold outlasts the few polls in which NTP gives up a bad source.
+const DefaultHold = 10 * time.Minute
+
+// Jump describes a recent jump of the majority's clocks. Health reports carry it as JSON, so a field keeps its name.
+type Jump struct {
+	By    time.Duration // negative if the clocks went back
+	Left  time.Duration // until the node trusts the new time
+	Taken bool          // the node uses the new time already
+}
+
+// jump is a change of the majority's clock that the node does not trust yet. It is immutable.
+type jump struct {
+	from, to origin
+	until    replication.Time
+	taken    bool
+}
+
+// followLocked updates the node's time, after a comparison has found the clock of a majority.
+func (c *Clock) followLocked(majority origin, readings []reading) {
+	var steady []origin
+	for _, r := range readings {
+		if r.steady {
+			steady = append(steady, r.agreed)
+		}
+	}
+	if !c.known {
+		c.agreed, c.known = majority, true
+		if kept, ok := median(steady); ok {
+			c.agreed = kept
+		}
+	}
+	former, now := c.agreed, c.Now()
+	if c.jump != nil {
+		former = c.jump.from
+	}
+	switch {
+	case c.cfg.Hold == 0, majority.agrees(former), slices.ContainsFunc(steady, majority.agrees):
+		c.agreed, c.jump = majority, nil
+	case c.jump == nil || !majority.agrees(c.jump.to):
+		c.jump = &jump{from: c.agreed, to: majority, until: now.Add(c.cfg.Hold), taken: c.isYoung() && steady == nil}
+		if c.jump.taken {
+			c.agreed = majority
+		}
+	case now >= c.jump.until:
+		c.agreed, c.jump = majority, nil
+	}
+}
+
+func (c *Clock) isYoung() bool { return c.Now().Sub(c.started) < c.cfg.Hold }
+
+// isSteadyLocked reports whether peers can rely on this node's time not to have followed a recent jump.
+func (c *Clock) isSteadyLocked() bool {
+	return c.cfg.Hold > 0 && !c.isYoung() && (c.jump == nil || !c.jump.taken)
+}
+
+// distrustsLocked reports whether a jump is recent. That ends on time even if no majority can be compared then.
+func (c *Clock) distrustsLocked() bool { return c.jump != nil && c.Now() < c.jump.until }
+
+// Jump returns the jump that the node does not trust yet; zero if there is none.
+func (c *Clock) Jump() Jump {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.distrustsLocked() {
+		return Jump{}
+	}
+	return Jump{By: c.jump.to.since(c.jump.from).Round(time.Second), Left: c.jump.until.Sub(c.Now()), Taken: c.jump.taken}
+}
+
+// ExpiryTime is the time by which data may be deleted for their age. After a jump it is zero, so that nothing is old.
+func (c *Clock) ExpiryTime() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.distrustsLocked() {
+		return time.Time{}
+	}
+	return time.UnixMicro(c.correctLocked(c.cfg.Machine.Wall())).Add(-c.doubtLocked())
+}
+
+// reportJump logs what a comparison has changed. Either jump may be nil.
+func (c *Clock) reportJump(before, after *jump, majority origin) {
+	switch log := c.cfg.Logger; {
+	case after == before:
+	case after != nil:
+		uses := "goes on from the former time"
+		if after.taken {
+			uses = "has just started, so it takes the new time"
+		}
+		log.Warn("the clocks have jumped: the node "+uses+", and deletes nothing by age for now. Check NTP",
+			"by", after.to.since(after.from).Round(time.Second), "for", c.cfg.Hold)
+	case majority.agrees(before.from):
+		log.Info("the clocks have returned from their jump")
+	default:
+		log.Warn("the clocks have not returned from their jump: the node trusts the new time")
+	}
+}

@@ -1,0 +1,92 @@
+package clock_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/walle-log/walle/engine/clock"
+)
+
+// holding returns nodes with the default hold that have run for a while.
+func holding(t *testing.T, nodes int, age time.Duration) cluster {
+	c := newCluster(make([]time.Duration, nodes)...)
+	for i, m := range c {
+		m.hold = clock.DefaultHold
+		c.start(i)
+	}
+	for _, m := range c {
+		go m.clock.Run(t.Context())
+	}
+	<-time.After(age)
+	return c
+}
+
+// set sets all clocks, and waits for the next comparison.
+func (c cluster) set(off time.Duration) {
+	for _, m := range c {
+		m.off.Store(int64(off))
+	}
+	<-time.After(15 * time.Second)
+}
+
+func (c cluster) want(t *testing.T, off time.Duration, expires bool, logged string) {
+	t.Helper()
+	synctest.Wait()
+	for _, m := range c {
+		m.wantOff(t, off)
+		if at, jump := m.clock.ExpiryTime(), m.clock.Jump(); at.IsZero() == expires || (jump.By == 0) != expires {
+			t.Errorf("data expire by %v, and the jump is %+v", at, jump)
+		}
+		if !strings.Contains(m.log.String(), logged) {
+			t.Errorf("the log lacks %q: %s", logged, &m.log)
+		}
+	}
+}
+
+// A jump of all clocks must date and delete nothing, unless the new time lasts for ten minutes.
+func TestJumpOfAllClocks(t *testing.T) {
+	for nodes, by := range map[int]time.Duration{1: decade, 2: 61 * time.Second, 3: -decade} {
+		synctest.Test(t, func(t *testing.T) {
+			c := holding(t, nodes, time.Hour)
+			c.set(by)
+			c.want(t, 0, false, "goes on from the former time")
+			c.set(0)
+			c.want(t, 0, true, "have returned")
+			for _, off := range []time.Duration{by, 2 * by} {
+				c.set(off)
+				<-time.After(9 * time.Minute)
+				c.want(t, 0, false, "")
+			}
+			<-time.After(2 * time.Minute)
+			c.want(t, 2*by, true, "trusts the new time")
+		})
+	}
+}
+
+// Nodes that have just started take a jump, but must delete nothing by it, and must return with the clocks.
+func TestJumpAfterStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := holding(t, 3, 9*time.Minute)
+		c.set(decade)
+		c.want(t, decade, false, "takes the new time")
+		<-time.After(5 * time.Minute)
+		c.want(t, decade, false, "")
+		if doubt := c[0].clock.Doubt(); doubt != decade {
+			t.Errorf("the doubt is %v", doubt)
+		}
+		c.set(0)
+		c.want(t, 0, true, "have returned")
+	})
+}
+
+// A machine whose monotonic clock has stopped during a pause must not be late for ten minutes.
+func TestPauseOfOneMachine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := holding(t, 3, time.Hour)
+		c[0].paused.Store(int64(5 * time.Minute))
+		c.set(0)
+		c.want(t, 0, true, "")
+	})
+}

@@ -39,6 +39,7 @@ contents:
   - {src: packaging/walle@.service, dst: /usr/lib/systemd/system/walle@.service}
   - {src: packaging/walle-postgres@.service, dst: /usr/lib/systemd/system/walle-postgres@.service}
   - {src: packaging/walle-outbox@.service, dst: /usr/lib/systemd/system/walle-outbox@.service}
+  - {src: packaging/walle-nodes.target, dst: /usr/lib/systemd/system/walle-nodes.target}
   - {src: packaging/sysusers.conf, dst: /usr/lib/sysusers.d/walle.conf}
   - {src: packaging/walle.env, dst: /etc/walle/walle.env, type: config|noreplace}
   - {dst: /etc/walle/nodes, type: dir, file_info: {mode: 0755}}

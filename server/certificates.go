@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"os"
 	"sync"
 	"time"
 
@@ -29,17 +30,19 @@ func (s *server) openCerts(context.Context) error {
 		return err
 	}
 	s.certs = &certKeeper{Directory: d, stop: make(chan struct{})}
-	s.certs.running.Go(s.certs.refresh)
+	s.certs.running.Go(func() { s.certs.refresh(s.cfg.Reloads) })
 	return nil
 }
 
-func (k *certKeeper) refresh() {
+func (k *certKeeper) refresh(reloads <-chan os.Signal) {
 	tick := time.NewTicker(certs.RefreshEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case now := <-tick.C:
 			k.Refresh(now)
+		case <-reloads:
+			k.Refresh(time.Now())
 		case <-k.stop:
 			return
 		}

@@ -25,7 +25,7 @@ func (s *server) openClock(context.Context) error {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	k := &clockKeeper{stop: stop, Clock: clock.New(clock.Config{
-		Machine: machine, Peers: s.clockPeers, Links: s.net.Changed, Call: s.net.Call, Logger: s.log,
+		Machine: machine, Peers: s.clockPeers, Links: s.net.Changed, Call: s.net.Call, Logger: s.log, Hold: s.cfg.ClockHold,
 	})}
 	k.running.Go(func() { k.Run(ctx) })
 	s.clock = k
@@ -46,8 +46,8 @@ func (k *clockKeeper) close() {
 
 // clockMetrics reports the result of the last comparison.
 type clockMetrics struct {
-	clock              *clock.Clock
-	offset, correction *prometheus.Desc
+	clock                    *clock.Clock
+	offset, correction, jump *prometheus.Desc
 }
 
 func (k *clockKeeper) metrics() prometheus.Collector {
@@ -57,12 +57,15 @@ func (k *clockKeeper) metrics() prometheus.Collector {
 			"How far the clock of another node's machine is ahead of this machine's. Missing while that node does not answer.", []string{"peer"}, nil),
 		correction: prometheus.NewDesc("walle_clock_correction_seconds",
 			"What this node adds to its machine's clock. 0 unless that is more than a minute off the majority's.", nil, nil),
+		jump: prometheus.NewDesc("walle_clock_jump_seconds",
+			"By how much the clocks of the majority have jumped, while this node deletes nothing by age. Otherwise 0.", nil, nil),
 	}
 }
 
 func (m clockMetrics) Describe(out chan<- *prometheus.Desc) {
 	out <- m.offset
 	out <- m.correction
+	out <- m.jump
 }
 
 func (m clockMetrics) Collect(out chan<- prometheus.Metric) {
@@ -70,4 +73,5 @@ func (m clockMetrics) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(m.offset, prometheus.GaugeValue, offset.Seconds(), peer)
 	}
 	out <- prometheus.MustNewConstMetric(m.correction, prometheus.GaugeValue, m.clock.Correction().Seconds())
+	out <- prometheus.MustNewConstMetric(m.jump, prometheus.GaugeValue, m.clock.Jump().By.Seconds())
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -51,6 +52,10 @@ type Config struct {
 	NotifySocket   string        // systemd's socket for messages from a service of Type=notify; "" for none
 	Repair         time.Duration // how long a node may be absent before its replicas are replaced; 0: for ever
 	Drain          time.Duration // how long running statements and transactions may take to end when the node stops
+	ClockHold      time.Duration // see clock.Config.Hold
+
+	// Reloads asks the node to read its certificates again. It may be nil.
+	Reloads <-chan os.Signal
 
 	// MaxClusterVersion keeps the cluster's version from rising further, so that its nodes can roll back; 0 does not.
 	MaxClusterVersion state.ClusterVersion
@@ -107,6 +112,9 @@ func (c *Config) Validate() error {
 	}
 	if c.Clients != 0 && (c.Clients < connectionsLeast || c.Clients > connectionsMost) {
 		return fmt.Errorf("--max-connections %d: from %d to %d", c.Clients, connectionsLeast, connectionsMost)
+	}
+	if c.ClockHold < 0 {
+		return fmt.Errorf("--clock-hold %v is negative", c.ClockHold)
 	}
 	// A recovery raises the version to Version6, whatever the nodes have announced.
 	if v := c.MaxClusterVersion; v != 0 && (v < state.Version6 || v > state.VersionNewest) {

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/server"
@@ -18,7 +21,7 @@ func startCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "start",
 		Short: "Run one node",
-		Long: `Run one node until it gets SIGTERM or SIGINT.
+		Long: `Run one node until it gets SIGTERM or SIGINT. SIGHUP reloads its certificates.
 
 Without --cluster the node is a cluster by itself. With --cluster, the named
 nodes form a cluster at their first start, when all of them are connected. Later
@@ -33,6 +36,10 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
       --cluster n1=10.0.0.1:7433,n2=10.0.0.2:7433,n3=10.0.0.3:7433`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			reloads := make(chan os.Signal, 1)
+			signal.Notify(reloads, syscall.SIGHUP)
+			defer signal.Stop(reloads)
+			cfg.Reloads = reloads
 			complaints, err := setFromEnvironment(cmd, os.Environ())
 			if err != nil {
 				return err
@@ -91,6 +98,7 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 	f.Float64Var(&cfg.Copy, "repair-rate", server.DefaultRepairRate, "how many `MiB` a second new and incomplete replicas on other nodes may fetch from this one; 0 is no limit")
 	f.DurationVar(&cfg.Repair, "repair-after", server.DefaultRepairAfter, "how long a node may be absent before other nodes get its replicas; 0 turns this off")
 	f.DurationVar(&cfg.Drain, "drain-time", server.DefaultDrainTime, "how long statements and transactions may continue after SIGTERM")
+	f.DurationVar(&cfg.ClockHold, "clock-hold", clock.DefaultHold, "how long the node goes on from the former time, and deletes nothing by age, after all clocks have jumped; 0 turns this off")
 	f.Uint32Var((*uint32)(&cfg.MaxClusterVersion), "max-cluster-version", 0, "hold the cluster at this `version`, so that an upgrade can be rolled back (default: it rises when the last node is upgraded)")
 	f.StringVar(&level, "log-level", "info", "debug, info, warn or error")
 	return cmd

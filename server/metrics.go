@@ -7,6 +7,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/monitor/survival"
 	"github.com/walle-log/walle/replication/node"
 )
 
@@ -108,6 +109,10 @@ func (s *server) collectNode(out metrics.Scrape) {
 		float64(g.Unavailable))
 	out.Gauge("walle_streams_underreplicated", "Streams that lack a complete copy, as this node sees them.",
 		float64(g.Underreplicated))
+	for kind, count := range survival.MostStopped(g.Members) {
+		out.Gauge("walle_survival_stopped_streams", "Streams that the worst loss of one host, zone or region would stop.",
+			float64(count), "kind", string(kind))
+	}
 	for problem, count := range g.Chores {
 		out.Gauge("walle_needs_attention", "Streams and consumers of this node that wait for a person.", float64(count),
 			"problem", string(problem))

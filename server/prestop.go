@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/walle-log/walle/internal/backoff"
@@ -22,7 +20,7 @@ func (s *server) servePreStop(w http.ResponseWriter, r *http.Request) {
 	}
 	for end := time.Now().Add(timeout); s.isNeeded(r.Context()); {
 		if time.Now().After(end) || !backoff.Sleep(r.Context(), time.Second) {
-			http.Error(w, "another node is down, and a stream would lose its majority without this one",
+			http.Error(w, "another node is down, full or damaged, and a stream would lose its majority without this one",
 				http.StatusServiceUnavailable)
 			return
 		}
@@ -30,38 +28,23 @@ func (s *server) servePreStop(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintln(w, "ok")
 }
 
-// isNeeded reports whether the catalog or a stream depends on this node because another one is down.
+// isNeeded reports whether the catalog or a stream depends on this node because another member does not work. A stream whose
+// appends have ended for lack of space may still depend on it for reads, and for the trim that frees the space.
 func (s *server) isNeeded(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, caughtUpTimeout)
-	defer cancel()
-	snapshot, self := s.catalog.Snapshot(), s.store.Identity().NodeID
-	var (
-		mu     sync.Mutex // guards down
-		down   []replication.NodeID
-		asking sync.WaitGroup
-	)
-	for _, n := range snapshot.Nodes() {
-		asking.Go(func() {
-			if n.ID != self && !s.engine.Status.Synced(ctx, n.ID) {
-				mu.Lock()
-				defer mu.Unlock()
-				down = append(down, n.ID)
-			}
-		})
-	}
-	asking.Wait()
-	for d := range snapshot.Logs() {
-		if dependsOn(d.Config, self, down) {
+	members, self := s.sql.front.Cluster().Health.Members(ctx), s.store.Identity().NodeID
+	responds := func(n replication.NodeID) bool { return n == self || members.Responds(n) }
+	for d := range members.Snapshot().Held(self) {
+		works := func(n replication.NodeID) bool { return members.Works(n, d.ID) }
+		if dependsOn(d.Config, self, works) || dependsOn(d.Config, self, responds) {
 			return true
 		}
 	}
-	return dependsOn(snapshot.System(), self, down)
+	return false
 }
 
-// dependsOn reports whether a stream has a majority only with a node, and would have one without it if none were down.
+// dependsOn reports whether a stream has a majority only with a node, and would have one without it if all were up.
 // Waiting cannot help a stream that has lost its majority already, or has too few replicas to spare one.
-func dependsOn(c replication.Configuration, node replication.NodeID, down []replication.NodeID) bool {
-	up := func(n replication.NodeID) bool { return !slices.Contains(down, n) }
+func dependsOn(c replication.Configuration, node replication.NodeID, up func(replication.NodeID) bool) bool {
 	other := func(n replication.NodeID) bool { return n != node }
 	return c.Majority(up) && c.Majority(other) && !c.Majority(func(n replication.NodeID) bool { return up(n) && other(n) })
 }

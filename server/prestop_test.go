@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/walle-log/walle/replication"
@@ -22,7 +23,8 @@ func TestDependsOn(t *testing.T) {
 		"the only replica":     {members: ids{1}, down: ids{2}},
 		"a move away":          {members: ids{2, 3, 4}, old: ids{1, 2, 3}, down: ids{2}, want: true},
 	} {
-		if got := dependsOn(replication.Configuration{Members: c.members, Old: c.old}, 1, c.down); got != c.want {
+		up := func(n replication.NodeID) bool { return !slices.Contains(c.down, n) }
+		if got := dependsOn(replication.Configuration{Members: c.members, Old: c.old}, 1, up); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

@@ -68,6 +68,15 @@ groups:
             New features stay off until all nodes are upgraded. Find the others with walle node list, and finish
             the upgrade (docs/operations/upgrade.md).
 
+      - alert: WalleClocksJumped
+        expr: max by (job) (abs(walle_clock_jump_seconds)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The clocks of most nodes have jumped.
+          description: >-
+            If the new time is wrong, correct it or stop the nodes within ten minutes. After that, retention deletes
+            by the new time (docs/operations/clocks.md).
+
       - alert: WalleClocksDiffer
         expr: |
           min by (job, instance) (abs(walle_peer_clock_offset_seconds)) > 5

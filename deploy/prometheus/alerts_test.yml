@@ -564,6 +564,20 @@ tests:
         expr: *firing
         exp_samples: []
 
+  - name: a jump of the clocks fires at once
+    interval: 1m
+    input_series:
+      - series: 'walle_clock_jump_seconds{job="walle", instance="a"}'
+        values: 0 -3600 0
+    promql_expr_test:
+      - eval_time: 1m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleClocksJumped"}', value: 1}
+      - eval_time: 2m
+        expr: *firing
+        exp_samples: []
+
   - name: problems of the archive fire by their urgency, and end
     interval: 1m
     input_series:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,7 +16,7 @@ func Of(path string) (id ID, err error) {
 		return id, &os.PathError{Op: "stat", Path: path, Err: err}
 	}
 	id.Inode = fmt.Sprintf("inode %d%s", file.Ino, birth(path))
-	if boot := readLine("/proc/sys/kernel/random/boot_id"); boot != "" {
+	if boot := Boot(); boot != "" {
 		id.Volume = fmt.Sprintf("boot %s, device %s, file system %x", boot, device(file.Dev), system.Fsid.Val)
 	}
 	return id, nil
@@ -38,10 +37,4 @@ func device(dev uint64) string {
 	number := fmt.Sprintf("%d:%d", unix.Major(dev), unix.Minor(dev))
 	dir := "/sys/dev/block/" + number
 	return number + "#" + cmp.Or(readLine(dir+"/diskseq"), readLine(dir+"/../diskseq"))
-}
-
-// readLine returns "" if the file cannot be read.
-func readLine(path string) string {
-	text, _ := os.ReadFile(path)
-	return strings.TrimSpace(string(text))
 }

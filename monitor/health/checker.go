@@ -22,6 +22,7 @@ import (
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/fileid"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -55,6 +56,7 @@ type Checker struct {
 
 	cfg     Config
 	started time.Time
+	kernel  string
 	moves   moveWatch
 	load    loadWatch
 	late    lateNodes
@@ -66,7 +68,7 @@ type Checker struct {
 
 // NewChecker returns the checker of a node that has just started.
 func NewChecker(cfg Config) *Checker {
-	return &Checker{cfg: cfg, started: time.Now(), load: loadWatch{Load: cfg.Load},
+	return &Checker{cfg: cfg, started: time.Now(), kernel: fileid.Boot(), load: loadWatch{Load: cfg.Load},
 		late: lateNodes{missed: make(chan replication.NodeID, 64)}}
 }
 
@@ -135,6 +137,8 @@ type Gauges struct {
 	Archive map[Problem]int
 	// Stalled has, for each kind of work, the longest time for which stalled work has not advanced on this node.
 	Stalled map[Problem]time.Duration
+	// Members is what these counts rest on.
+	Members Members
 }
 
 // Gauges asks no other node. It knows this node's replicas, its connections, and what Poll has learned last. The
@@ -155,6 +159,7 @@ func (c *Checker) Gauges() (g Gauges) {
 	}
 	blind := Viewer{Sees: func(*state.Desc) bool { return false }}
 	copies := s.census(blind)
+	g.Members = Members{s}
 	g.Unavailable, g.Underreplicated = copies.unavailable.all, copies.incomplete
 	if copies.catalogDown {
 		g.Unavailable++

@@ -43,6 +43,7 @@ const (
 	StreamsMoving      Problem = "streams_moving"
 	ChangePending      Problem = "change_pending"
 	ClockWrong         Problem = "clock_wrong"
+	ClockJumped        Problem = "clock_jumped"
 	CertificateExpired Problem = "certificate_expired"
 	CertificateExpires Problem = "certificate_expires"
 	SessionsNearLimit  Problem = "sessions_near_limit"
@@ -67,6 +68,8 @@ const (
 	RestoreUnfinished   Problem = "restore_unfinished"
 	MoveStuck           Problem = "move_stuck"
 	VoidCopies          Problem = "void_copies"
+	DatedAhead          Problem = "dated_ahead"
+	RegionEmpty         Problem = "region_empty"
 
 	ArchiveUnreachable Problem = "archive_unreachable"
 	ArchiveDamaged     Problem = "archive_damaged"
@@ -118,9 +121,12 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.placement()
 	d.pendingChanges()
 	d.chores()
+	d.clockJump()
+	d.datedAhead()
 	d.archive(s.latest.Archive())
 	d.versions()
 	d.labels()
+	d.emptyRegions()
 	d.heldVersion()
 	d.hazards()
 	d.quotas()

@@ -137,7 +137,7 @@ func (d *diagnosis) nodeUpkeep(n *nodeState) {
 		d.add(Finding{Status: status, Problem: problem, Node: n.Name, Reason: fmt.Sprintf(format, args...), NextStep: step})
 	}
 	r := &n.report
-	if r.ClockAhead != 0 {
+	if r.ClockAhead != 0 && r.ClockJump.By == 0 {
 		add(Degraded, ClockWrong, "Check NTP on that machine.",
 			"The clock of node %v is %v off. The node uses the majority's time instead.", n, r.ClockAhead.Abs())
 	}

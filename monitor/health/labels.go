@@ -54,3 +54,16 @@ func (d *diagnosis) labels() {
 	}
 	d.findings = append(d.findings, mixedLabels(nodes)...)
 }
+
+// emptyRegions reports options that name a region whose nodes have all been dropped, or have got other labels.
+func (d *diagnosis) emptyRegions() {
+	const step = "Start nodes with that --region, or choose another with %s. walle node list shows all labels."
+	if g := d.choresOf(RegionEmpty, d.nodes...); g.all > 0 {
+		d.add(Finding{Problem: RegionEmpty, NextStep: fmt.Sprintf(step, "ALTER STREAM … SET (regions = …)"),
+			Reason: "The regions of " + g.String() + " include one that has no node, so a lost replica may not be replaced."})
+	}
+	if home := d.latest.HomeRegion(); home != "" && d.latest.LacksRegion(home) {
+		d.add(Finding{Problem: RegionEmpty, NextStep: fmt.Sprintf(step, "ALTER CLUSTER SET (home_region = …)"),
+			Reason: fmt.Sprintf("The home region %s has no node.", quote.Line(home))})
+	}
+}

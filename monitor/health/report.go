@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/codec"
@@ -31,6 +32,7 @@ type report struct {
 	Opening  bool      // it is still starting, and all other fields are zero
 	CaughtUp bool      // it has read the catalog since it started
 	Started  time.Time // identifies its process
+	Kernel   string    `json:",omitempty"` // identifies the running kernel of its machine
 
 	Catalog replication.EntryID `json:",omitempty"` // the version of its snapshot, from state.Version9 on
 
@@ -42,6 +44,7 @@ type report struct {
 	Unconnected             []replication.NodeID
 	Sessions, SessionsLimit int64
 	ClockAhead              time.Duration // of its machine, if that is so far off that the node corrects it
+	ClockJump               clock.Jump    `json:",omitzero"`
 	CertificateLeft         *time.Duration
 	FoundsAlone             bool // see Config
 
@@ -90,6 +93,7 @@ func (c *Checker) describe() report {
 		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone,
 		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second), Archive: reportArchive(c.cfg.Archive.List(), now),
 		Blocked: e.Blocked.List(), Stalls: c.stalls(), Overload: c.load.found.Load(),
+		ClockJump: e.Limits.ClockJump(), Kernel: c.kernel,
 	}
 	select {
 	case <-c.cfg.Catalog.CaughtUp():

@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/replication"
@@ -20,6 +21,7 @@ type chores map[Problem][]replication.StreamID
 // choreProblems are the problems that chores can have.
 var choreProblems = []Problem{
 	ConsumerLost, ConsumerUnconfirmed, ConsumerHolds, ConsumerParked, ConsumerFull, RestoreUnfinished, MoveStuck, VoidCopies,
+	DatedAhead, RegionEmpty,
 }
 
 func (c chores) add(p Problem, id replication.StreamID) { c[p] = append(c[p], id) }
@@ -61,9 +63,17 @@ func (c *Checker) lastChores() chores {
 }
 
 func (c *Checker) lookAtStreams(snapshot *state.Snapshot, self replication.NodeID, found chores) {
-	for d := range snapshot.Streams() {
-		if len(d.Awaited) > 0 && d.Config.Has(self) {
+	e := c.cfg.Engine
+	now := e.TimeOfDay(time.Now())
+	for d := range snapshot.Held(self) {
+		if len(d.Awaited) > 0 {
 			found.add(RestoreUnfinished, d.ID)
+		}
+		if d.Consumer == nil && clock.IsFuture(e.Status.LastAppendedAt(d.ID), now) {
+			found.add(DatedAhead, d.ID)
+		}
+		if !d.Follows.Regions && slices.ContainsFunc(d.Regions, snapshot.LacksRegion) {
+			found.add(RegionEmpty, d.ID)
 		}
 	}
 	draining := func(n replication.NodeID) bool { return snapshot.StateOf(n) == state.NodeDraining }
@@ -75,7 +85,6 @@ func (c *Checker) lookAtStreams(snapshot *state.Snapshot, self replication.NodeI
 			found.add(MoveStuck, d.ID)
 		}
 	}
-	e := c.cfg.Engine
 	for _, id := range e.Replicas.Stored() {
 		if e.Replicas.CopiesAside(id) > 0 && slices.ContainsFunc(e.Replicas.Copies(id, false), func(c engine.Copy) bool { return c.Void }) {
 			found.add(VoidCopies, id)

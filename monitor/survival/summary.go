@@ -33,7 +33,7 @@ func Summarize(losses []Loss) (summaries []Summary) {
 		s := Summary{Kind: kind, Survives: len(harmful) == 0}
 		s.Repairable = s.Survives && len(withRepair(all, Possible)) == len(all)
 		switch {
-		case len(all) == 1:
+		case !slices.ContainsFunc(all, func(l Loss) bool { return !slices.Equal(l.Nodes, all[0].Nodes) }):
 			s.Text = fmt.Sprintf("All nodes share one %s, so its loss stops everything.", kind)
 		case s.Survives:
 			s.Text = fmt.Sprintf("All streams survive the loss of any one %s.", kind) + describeRepair(all, "")

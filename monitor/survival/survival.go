@@ -7,6 +7,7 @@ package survival
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -37,7 +38,7 @@ const (
 	Unknown    Repair = "unknown"     // a remaining node has not told its free space
 )
 
-// Loss is what the loss of one failure domain would do, in addition to the nodes that are down now.
+// Loss is what the loss of one failure domain would do, in addition to the members that do not work now.
 type Loss struct {
 	Kind         Kind
 	Name         string // "" for the nodes that lack this label
@@ -51,36 +52,85 @@ type Loss struct {
 
 const maxExamples = 3
 
+// Members is what the nodes have said about themselves. It is a health.Members.
+type Members interface {
+	Snapshot() *state.Snapshot
+	Works(replication.NodeID, replication.StreamID) bool
+	Kernel(replication.NodeID) string
+}
+
 // Assess returns the Loss of each host, zone and region, in that order. A kind that no node has a label for is left out.
-func Assess(ctx context.Context, s *state.Snapshot, v state.View) ([]Loss, error) {
-	var losses []Loss
-	for _, kind := range kinds {
-		domains := kind.domains(s)
-		if len(domains) == 1 && domains[""] != nil {
-			continue
+func Assess(ctx context.Context, m Members, v state.View) ([]Loss, error) {
+	var all []Loss
+	for loss, lost := range eachLoss(m) {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
 		}
-		for _, name := range slices.Sorted(maps.Keys(domains)) {
-			if ctx.Err() != nil {
-				return nil, ctx.Err()
+		loss.forecastRepair(m.Snapshot(), v, lost)
+		all = append(all, loss)
+	}
+	return all, nil
+}
+
+// MostStopped returns how many streams the worst loss of each kind would stop. The catalog counts as one.
+func MostStopped(m Members) map[Kind]int {
+	most := make(map[Kind]int)
+	for loss := range eachLoss(m) {
+		if loss.StopsCatalog {
+			loss.Stopped++
+		}
+		most[loss.Kind] = max(most[loss.Kind], loss.Stopped)
+	}
+	return most
+}
+
+// eachLoss yields each Loss with its nodes, and without its Repair.
+func eachLoss(m Members) iter.Seq2[Loss, []replication.NodeID] {
+	return func(yield func(Loss, []replication.NodeID) bool) {
+		nodes := located(m.Snapshot())
+		for _, kind := range kinds {
+			domains := kind.domains(nodes)
+			if len(domains) == 1 && domains[""] != nil {
+				continue
 			}
-			loss := Loss{Kind: kind, Name: name}
-			var lost []replication.NodeID
-			for _, n := range domains[name] {
-				loss.Nodes, lost = append(loss.Nodes, n.Name), append(lost, n.ID)
+			for _, name := range slices.Sorted(maps.Keys(domains)) {
+				loss, domain := Loss{Kind: kind, Name: name}, domains[name]
+				if kind == Host {
+					domain = sameMachine(m, domain, nodes)
+				}
+				var lost []replication.NodeID
+				for _, n := range domain {
+					loss.Nodes, lost = append(loss.Nodes, n.Name), append(lost, n.ID)
+				}
+				loss.countStopped(m, lost)
+				if !yield(loss, lost) {
+					return
+				}
 			}
-			loss.countStopped(s, v, lost)
-			loss.forecastRepair(s, v, lost)
-			losses = append(losses, loss)
 		}
 	}
-	return losses, nil
+}
+
+// sameMachine returns the nodes of a host, and those that run on the same kernel under other addresses, as containers do.
+// An address is only a guess at the host, but a name that the operator has given is believed.
+func sameMachine(m Members, host, all []state.Node) (nodes []state.Node) {
+	for _, n := range all {
+		failsWith := func(o state.Node) bool {
+			guessed := n.Host == "" && o.Host == ""
+			return n.ID == o.ID || (guessed && m.Kernel(n.ID) != "" && m.Kernel(n.ID) == m.Kernel(o.ID))
+		}
+		if slices.ContainsFunc(host, failsWith) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 // domains groups the nodes by their label of this kind. A host counts as one even if its nodes name different zones,
 // because they fail together whatever they say.
-func (k Kind) domains(s *state.Snapshot) map[string][]state.Node {
+func (k Kind) domains(nodes []state.Node) map[string][]state.Node {
 	domains := make(map[string][]state.Node)
-	for _, n := range located(s) {
+	for _, n := range nodes {
 		name := n.Region
 		switch {
 		case k == Host:
@@ -103,18 +153,15 @@ func located(s *state.Snapshot) []state.Node {
 // zoneOf names a node's zone together with its region, since regions may use the same names for their zones.
 func zoneOf(n state.Node) string { return strings.Trim(n.Region+"/"+n.Zone, "/") }
 
-func (l *Loss) countStopped(s *state.Snapshot, v state.View, lost []replication.NodeID) {
-	remains := make(map[replication.NodeID]bool)
-	for _, n := range s.Remaining() {
-		remains[n] = !slices.Contains(lost, n) && (v.Down == nil || !v.Down(n))
+func (l *Loss) countStopped(m Members, lost []replication.NodeID) {
+	s := m.Snapshot()
+	stops := func(id replication.StreamID, c replication.Configuration) bool {
+		return !c.Majority(func(n replication.NodeID) bool { return !slices.Contains(lost, n) && m.Works(n, id) })
 	}
-	stops := func(c replication.Configuration) bool {
-		return !c.Majority(func(n replication.NodeID) bool { return remains[n] })
-	}
-	l.StopsCatalog = stops(s.System())
+	l.StopsCatalog = stops(replication.SystemStream, s.System())
 	for i, n := range lost {
 		for d := range s.Held(n) {
-			if d.ID == replication.SystemStream || !stops(d.Config) || slices.ContainsFunc(lost[:i], d.Config.Has) {
+			if d.ID == replication.SystemStream || !stops(d.ID, d.Config) || slices.ContainsFunc(lost[:i], d.Config.Has) {
 				continue
 			}
 			l.Stopped++

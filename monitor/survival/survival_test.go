@@ -16,6 +16,16 @@ const gib = 1 << 30
 type fleet struct {
 	t    testing.TB
 	fold *state.Fold
+
+	down, full replication.NodeID
+	kernel     string // of all nodes
+}
+
+func (f fleet) Snapshot() *state.Snapshot        { return f.fold.Snapshot() }
+func (f fleet) Kernel(replication.NodeID) string { return f.kernel }
+
+func (f fleet) Works(n replication.NodeID, id replication.StreamID) bool {
+	return n != f.down && (n != f.full || id == replication.SystemStream)
 }
 
 // newFleet puts two nodes on each host, and the hosts into three zones in turn. Node i is on host i % hosts.
@@ -25,7 +35,7 @@ func newFleet(t testing.TB, hosts int) fleet {
 		nodes = append(nodes, state.Node{ID: replication.NodeID(i + 1), Name: fmt.Sprintf("n%03d", i), Version: "test",
 			Newest: state.VersionNewest, Zone: fmt.Sprint("z", i%3), PeerAddr: fmt.Sprintf("h%d:%d", i%hosts, i)})
 	}
-	f := fleet{t, state.NewFold(nodes)}
+	f := fleet{t: t, fold: state.NewFold(nodes)}
 	f.apply(&state.NodeAnnounced{Node: nodes[0]})
 	return f
 }
@@ -57,7 +67,7 @@ func (f fleet) view(free float64) state.View {
 
 func (f fleet) want(v state.View, parts ...string) {
 	f.t.Helper()
-	losses, err := Assess(f.t.Context(), f.fold.Snapshot(), v)
+	losses, err := Assess(f.t.Context(), f, v)
 	got := fmt.Sprint(Summarize(losses))
 	for _, part := range parts {
 		if err != nil || !strings.Contains(got, part) {
@@ -83,8 +93,26 @@ func TestStopped(t *testing.T) {
 	f.want(v, "{host true", `{zone false false The loss of zone z0 stops 1 stream (zonal).`)
 	f.create("crowded", 1, 2, 7)
 	f.want(v, `{host false false The loss of host h0 stops 1 stream (crowded).`, "z0 stops 2 streams")
-	v.Down = func(n replication.NodeID) bool { return n == 2 }
+	f.down = 2
 	f.want(v, "h0 stops 2 streams", "The cluster also depends on host h3.", "(zonal, crowded) and the catalog.")
+}
+
+// A full disk must count against the streams on it, in the metric too, but not against the catalog.
+func TestFullDisk(t *testing.T) {
+	f := newFleet(t, 6)
+	f.create("s", 1, 2, 3)
+	f.full = 2
+	f.want(f.view(10*gib), "The loss of zone z0 stops 1 stream (s).")
+	if got := fmt.Sprint(MostStopped(f)); got != "map[host:1 zone:1]" {
+		t.Error(got)
+	}
+}
+
+// Addresses of one running kernel must not pass for several hosts.
+func TestOneKernel(t *testing.T) {
+	f := newFleet(t, 6)
+	f.kernel = "the same"
+	f.want(f.view(10*gib), "{host false false All nodes share one host", "{zone true")
 }
 
 // BenchmarkAssess has 300 nodes and 100,000 streams.

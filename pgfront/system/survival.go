@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/survival"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -24,8 +25,10 @@ func (w *schema) listSurvival(ctx context.Context) ([][]query.Value, error) {
 	if err != nil || !actor.Has(rights.PgReadAllStats) {
 		return nil, err
 	}
-	snapshot := w.cluster.Catalog.Snapshot()
-	losses, err := survival.Assess(ctx, snapshot, w.cluster.Catalog.Survey.View(ctx, snapshot, survivalSizesAge))
+	members := make(chan health.Members, 1) // asked at once, because a silent node delays both questions
+	go func() { members <- w.cluster.Health.Members(ctx) }()
+	view := w.cluster.Catalog.Survey.View(ctx, w.cluster.Catalog.Snapshot(), survivalSizesAge)
+	losses, err := survival.Assess(ctx, <-members, view)
 	rows := make([][]query.Value, len(losses))
 	for i, l := range losses {
 		rows[i] = []query.Value{

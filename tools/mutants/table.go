@@ -14,7 +14,7 @@ func mutants() []mutant {
 		loanMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
-		placementMutants(), answerMutants(), appenderMutants(),
+		placementMutants(), machineMutants(), answerMutants(), appenderMutants(),
 		independentMutants(), definitionMutants(), pendingMutants(), feedMutants(), roleMutants(),
 		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants(), timelineMutants())
 }

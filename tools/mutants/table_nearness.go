@@ -24,7 +24,7 @@ func nearnessMutants() []mutant {
 		{name: "a gap is filled from a far member", file: "nearness.go", rests: near,
 			test: test{"engine", "^TestRepairFromNearest$"}, old: "near[b] - near[a]", new: "near[a] - near[b]"},
 		{name: "a node that is down counts towards survival", dir: "monitor/survival", file: "survival.go", rests: "true notes",
-			test: test{"monitor/survival", "^TestStopped$"}, old: "!v.Down(n))\n", new: "true)\n"},
+			test: test{"monitor/survival", "^TestStopped$"}, old: " && m.Works(n, id)", new: ""},
 		{name: "a second disk without labels is another region", dir: "catalog/state", file: "located.go", rests: "spread",
 			test: test{"catalog/state", "^TestLabelsOfHost$"}, old: "agreed[h] = own", new: ""},
 		{name: "unknown room is enough for a repair", dir: "monitor/survival", file: "survival.go", rests: "true notes",

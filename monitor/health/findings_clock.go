@@ -1,0 +1,43 @@
+package health
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/walle-log/walle/engine/clock"
+)
+
+// clockJump reports a jump of the majority's clocks once, as the node sees it that waits longest.
+func (d *diagnosis) clockJump() {
+	var jump clock.Jump
+	for _, n := range d.nodes {
+		if n.report.ClockJump.Left > jump.Left {
+			jump = n.report.ClockJump
+		}
+	}
+	if jump.By == 0 {
+		return
+	}
+	direction, uses := "ahead", "go on from the former time"
+	if jump.By < 0 {
+		direction = "back"
+	}
+	if jump.Taken {
+		uses = "had just started, so they use the new time"
+	}
+	d.add(Finding{Status: Degraded, Problem: ClockJumped,
+		Reason: fmt.Sprintf("The clocks have jumped %s by %v. The nodes %s, and delete nothing by age.", direction, jump.By.Abs(), uses),
+		NextStep: fmt.Sprintf("If the new time is wrong, correct the clocks or stop the nodes within %v: then they will trust it.",
+			jump.Left.Round(time.Second))})
+}
+
+// datedAhead reports the streams whose last entry lies in the future. It is only a note, because it may last for a year, and
+// must not hold up every rolling restart until then.
+func (d *diagnosis) datedAhead() {
+	if g := d.choresOf(DatedAhead, d.nodes...); g.all > 0 {
+		d.add(Finding{Problem: DatedAhead,
+			Reason: "The last entry of " + g.String() + " is dated in the future, and new entries get that date too. " +
+				"Retention keeps them longer, and a restore to a time leaves them out.",
+			NextStep: "Check the clocks. Until that date, trim and restore by entry_id: see docs/operations/clocks.md."})
+	}
+}

@@ -1,0 +1,21 @@
+package main
+
+// machineMutants trust a bad clock, a full disk or a stale lock, or give majorities to a second region.
+func machineMutants() []mutant {
+	const clock, times, home = "engine/clock", "true times", "majorities stay"
+	second := test{"catalog/state", "^TestSecondRegion$"}
+	return []mutant{
+		{name: "a jump of all clocks is taken at once", dir: clock, file: "jump.go", rests: times,
+			test: test{clock, "^TestJumpOfAllClocks$"}, old: "c.isYoung() && steady == nil", new: "true"},
+		{name: "data expire by a time that has just jumped", dir: clock, file: "jump.go", rests: times,
+			test: test{clock, "^TestJumpAfterStart$"}, old: "return time.Time{}", new: "return time.UnixMicro(c.agreed.wall(c.Now()))"},
+		{name: "one paused machine is late", dir: clock, file: "jump.go", rests: times,
+			test: test{clock, "^TestPauseOfOneMachine$"}, old: "ContainsFunc(steady, ", new: "ContainsFunc(steady[:0], "},
+		{name: "the load chooses the region of a majority", dir: "catalog/state", file: "rank.go", rests: home, test: second,
+			old: "case a.abroad != b.abroad:", new: "case false:"},
+		{name: "a full disk counts towards survival", dir: "monitor/health", file: "members.go", rests: "true notes",
+			test: test{"monitor/health", "^TestDiskFaults$"}, old: " && m.survey.accepts(id, stream)", new: ""},
+		{name: "the lock of a running PostgreSQL is removed", dir: "cmd/walle/postgres/instance", file: "locks.go", rests: "one server",
+			test: test{"cmd/walle/postgres/instance", "^TestStaleLocks$"}, old: "known && !serves", new: "known || serves"},
+	}
+}

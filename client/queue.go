@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,17 +36,26 @@ func (q Queue) SetMaxInFlight(ctx context.Context, limit int) error {
 
 // Cancel gives up waiting, delayed, scheduled and parked entries. It leaves out those that are with a worker.
 func (q Queue) Cancel(ctx context.Context, ids ...int64) ([]int64, error) {
-	return q.change(ctx, "SKIP", "ENTRIES", ids)
+	return q.change(ctx, "SKIP", "ENTRIES $1", ids)
 }
+
+// CancelRunning is Cancel, also for entries that are with a worker. The context of such a handler ends at its next
+// renewal, with the cause [ErrCancelled], and its entry does not come again. All nodes must be newer than release 0.6.
+func (q Queue) CancelRunning(ctx context.Context, ids ...int64) ([]int64, error) {
+	return q.change(ctx, "SKIP", "ENTRIES $1 INCLUDING RUNNING", ids)
+}
+
+// ErrCancelled is the [context.Cause] for a handler of Work whose entry [Queue.CancelRunning] has taken.
+var ErrCancelled = errors.New("the entry was cancelled")
 
 // RunNow ends the delay of entries that have failed or were postponed.
 func (q Queue) RunNow(ctx context.Context, ids ...int64) ([]int64, error) {
-	return q.change(ctx, "RETRY", "DELAYED", ids)
+	return q.change(ctx, "RETRY", "DELAYED $1", ids)
 }
 
 // Retry delivers parked entries again, with all their attempts.
 func (q Queue) Retry(ctx context.Context, ids ...int64) ([]int64, error) {
-	return q.change(ctx, "RETRY", "PARKED", ids)
+	return q.change(ctx, "RETRY", "PARKED $1", ids)
 }
 
 func (q Queue) alter(ctx context.Context, action string) error {
@@ -56,7 +66,7 @@ func (q Queue) alter(ctx context.Context, action string) error {
 func (q Queue) change(ctx context.Context, verb, which string, ids []int64) (changed []int64, _ error) {
 	for part := range slices.Chunk(ids, maxBatch) {
 		array := strings.NewReplacer("[", "{", " ", ",", "]", "}").Replace(fmt.Sprint(part))
-		rows, err := q.execute(ctx, verb, which+" $1", array)
+		rows, err := q.execute(ctx, verb, which, array)
 		if err != nil {
 			return changed, err
 		}

@@ -32,8 +32,10 @@ const (
 type receiver struct {
 	consumer stream
 	format   []int16
+	process  string // names this call of Work, so that the cluster knows which entries die together
 
 	conn    *conn
+	unnamed bool   // its RECEIVE has no PROCESS
 	oldNode bool   // its RECEIVE has no list of columns
 	table   uint32 // the stream's OID in the last batch
 
@@ -78,7 +80,7 @@ func (r *receiver) describe() error {
 // next returns up to limit deliveries, or none after a short wait.
 func (r *receiver) next(conn *conn, limit int) ([]delivery, error) {
 	if conn != r.conn {
-		*r = receiver{consumer: r.consumer, format: r.format, conn: conn}
+		*r = receiver{consumer: r.consumer, format: r.format, process: r.process, conn: conn}
 	}
 	if time.Since(r.describedAt) > describeEach {
 		if err := r.describe(); err != nil {
@@ -116,10 +118,14 @@ func (r *receiver) query(limit int) ([]pgconn.FieldDescription, [][][]byte, erro
 		list = ""
 	}
 	wait := min(receiveWait, max(r.timeout/4, 10*time.Millisecond)) // a renewal may be waiting for this connection
-	r.conn.sendAs(r.format, "RECEIVE "+list+" FROM "+r.consumer.sql()+" LIMIT $1 WAIT $2", limit, wait)
+	sql, args := "RECEIVE "+list+" FROM "+r.consumer.sql()+" LIMIT $1 WAIT $2", []any{limit, wait}
+	if !r.unnamed {
+		sql, args = sql+" PROCESS $3", append(args, r.process)
+	}
+	r.conn.sendAs(r.format, sql, args...)
 	columns, rows, err := r.conn.rows()
 	if hasCode(err, codeSyntax) && !r.oldNode {
-		r.oldNode = true
+		r.oldNode, r.unnamed = r.unnamed, true // do without the newer clause first
 		return r.query(limit)
 	}
 	return columns, rows, err

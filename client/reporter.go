@@ -72,6 +72,8 @@ func (r *reporter) execute(v verdict, group []report) error {
 	for _, report := range group {
 		if reason := reasons[report.receipt]; reason == "" || reason == "done" && v.verb == "ACK" {
 			report.outcome <- err
+		} else if reason == "cancelled" {
+			report.outcome <- ErrCancelled
 		} else {
 			report.outcome <- fmt.Errorf("the entry is no longer with this worker (%s)", reason)
 		}

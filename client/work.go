@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"sync"
@@ -43,9 +44,10 @@ const (
 // the context of handle ends, because another worker may get the entry. An error after the end of that context hands
 // the entry back, without using an attempt unless it has timed out.
 //
-// An entry whose workers keep dying runs alone: this call of Work lets its other handlers finish first, and starts no
-// more meanwhile. So an entry that crashes the program is parked without its neighbours. Before its last attempt, the
-// entry waits for those handlers no longer than the consumer's timeout.
+// Entries whose workers keep dying run in ever smaller groups, beside new entries. In the end such an entry runs alone:
+// this call of Work lets its other handlers finish first, and starts no more meanwhile. So an entry that crashes the
+// program is parked without its neighbours. Before its last attempt, the entry waits for those handlers no longer than
+// the consumer's timeout.
 //
 // A cluster of release 0.4 counts every error as a failed attempt, and has no entries that run alone.
 //
@@ -127,7 +129,7 @@ func (w *worker) run(ctx context.Context) error {
 // receive passes deliveries to start. It does not interrupt a RECEIVE when ctx ends: entries that are under way would
 // have to wait for their timeout.
 func (w *worker) receive(ctx context.Context, start func([]delivery)) error {
-	r := &receiver{consumer: w.consumer}
+	r := &receiver{consumer: w.consumer, process: rand.Text()}
 	if !w.opts.Text {
 		r.format = binaryFormat
 	}

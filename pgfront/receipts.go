@@ -111,7 +111,7 @@ func lateReceipts(s *session, log state.Desc, receipts []dispatch.Receipt, verdi
 		}
 		r := receipts[i]
 		late.rows = append(late.rows, []query.Value{datum.String(r.Text(log.ID)), number(r.Entry), datum.String(verdict.String())})
-		if verdict != queue.Done {
+		if verdict != queue.Done && verdict != queue.Cancelled {
 			unfinished++
 		}
 	}
@@ -184,6 +184,9 @@ func explainUnchanged(log state.Desc, verb dispatch.Verb, listed int, effect dis
 
 func readControl(stmt *sql.Control, array query.Value) (_ dispatch.Verb, ids []replication.EntryID, err error) {
 	verbs := controlVerbs[stmt.Tag()+" "+stmt.Which]
+	if stmt.Running {
+		verbs.some = dispatch.CancelRunning
+	}
 	if stmt.Entries == nil {
 		return verbs.all, nil, nil
 	}

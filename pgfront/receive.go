@@ -58,7 +58,8 @@ func planReceive(s *session, stmt *sql.Receive, types []query.OID, r *resolver) 
 	if rc.columns, err = chooseReceived(rc.stream.rel, stmt.Columns); err != nil {
 		return nil, err
 	}
-	clauses := []clause{{"LIMIT", datum.Int8OID, stmt.Limit}, {"WAIT", datum.IntervalOID, stmt.Wait}}
+	clauses := []clause{{"LIMIT", datum.Int8OID, stmt.Limit}, {"WAIT", datum.IntervalOID, stmt.Wait},
+		{"PROCESS", datum.TextOID, stmt.Process}}
 	return planClauses(s.env(r, types), clauses, rc.columns.fields, rc.run)
 }
 
@@ -84,7 +85,11 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 	if wait > 0 {
 		defer s.life.await()()
 	}
-	batch, err := rc.whilePermitted(ctx, t, dispatch.Demand{Limit: int(limit), Until: time.Now().Add(wait)})
+	want := dispatch.Demand{Worker: queue.Worker{Session: uint32(s.pid)}, Limit: int(limit), Until: time.Now().Add(wait)}
+	if process := values[2]; !process.IsNull() {
+		want.Worker.Session = queue.SessionNamed(process.Str())
+	}
+	batch, err := rc.whilePermitted(ctx, t, want)
 	if errors.Is(err, dispatch.ErrClogged) {
 		return nil, errClogged(rc.consumer)
 	}
@@ -135,7 +140,7 @@ func (rc *receiver) whilePermitted(ctx context.Context, t dispatch.Target, want 
 func (rc *receiver) receive(ctx context.Context, t dispatch.Target, want dispatch.Demand) (*dispatch.Batch, error) {
 	s := rc.session
 	if t.Log.HasWorkers() {
-		want.Worker = rc.worker(s.server.cfg.Catalog.Snapshot())
+		want.Worker = rc.worker(s.server.cfg.Catalog.Snapshot(), want.Worker.Session)
 		return s.server.cluster.Dispatch.Receive(ctx, t, want)
 	}
 	c, err := s.claims.find(ctx, t.Log)
@@ -146,10 +151,10 @@ func (rc *receiver) receive(ctx context.Context, t dispatch.Target, want dispatc
 }
 
 // worker describes the session as the receiver of one batch.
-func (rc *receiver) worker(snapshot *state.Snapshot) queue.Worker {
+func (rc *receiver) worker(snapshot *state.Snapshot, session uint32) queue.Worker {
 	s := rc.session
 	self, _ := snapshot.Node(s.server.cfg.Node)
-	w := queue.Worker{Token: rand.Uint64(), Name: s.life.seen().application, Node: self.ID, Session: uint32(s.pid)}
+	w := queue.Worker{Token: rand.Uint64(), Name: s.life.seen().application, Node: self.ID, Session: session}
 	if role, ok := snapshot.Rights().ByOID(s.access.role()); ok && w.Name == "" {
 		w.Name = role.Name
 	}

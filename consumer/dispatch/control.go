@@ -27,12 +27,13 @@ func (s *Service) Control(ctx context.Context, t Target, v Verb, ids []replicati
 	stream, _ := s.Catalog.Snapshot().StreamByID(t.Log.Consumer.Stream)
 	bounds, _ := s.Engine.Known(stream.ID)
 	var err error
-	if v == Cancel || v == SkipTrimmed {
+	cancels := v == Cancel || v == CancelRunning
+	if cancels || v == SkipTrimmed {
 		if stream, bounds, err = s.latestOf(ctx, t); err != nil {
 			return Effect{}, err
 		}
 	}
-	if v == Cancel {
+	if cancels {
 		reader := entryReader{s.Engine, stream, t.Log.Consumer.Workers}
 		if c.cancelled, err = reader.lookUp(ctx, ids, bounds); err != nil {
 			return Effect{}, stream.Ref().Named(err)

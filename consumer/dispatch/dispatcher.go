@@ -106,8 +106,12 @@ func (d *dispatcher) Decide(ctx context.Context, bodies [][]byte) (round sequenc
 		replies[i].extended = calls[i].extended
 		round.Replies = append(round.Replies, replies[i].encode())
 	}
-	offered := d.queue.Offers()
+	offered := d.queue.OffersToAll()
 	round.Ring, d.offered = offered && !d.offered, offered
+	if !offered && d.queue.Offers() {
+		// The workers that wait may have no room for these suspects. Only a change is a reason for them to ask again.
+		round.Ring = d.queue.Decided()
+	}
 	_, timing := d.queue.NextDue()
 	round.Timing = d.roster.expire() || timing
 	round.Record = d.journal.record(d.queue, len(calls) > 0)
@@ -216,7 +220,7 @@ func (d *dispatcher) settle(c *call) (r reply) {
 	case SkipTrimmed:
 		r.entries = q.SkipTrimmed()
 		d.source.forgetReads()
-	case Cancel:
+	case Cancel, CancelRunning:
 		return d.cancel(c)
 	case countWorkers:
 		r.workers = d.roster.count(q)
@@ -242,6 +246,10 @@ func (d *dispatcher) cancel(c *call) reply {
 	if !ok {
 		return reply{outlook: refused}
 	}
+	if c.Verb == CancelRunning {
+		ids = append(ids, d.queue.CancelInFlight(c.cancelled)...)
+		slices.Sort(ids)
+	}
 	return reply{entries: ids}
 }
 
@@ -264,6 +272,8 @@ func (d *dispatcher) settleReceipt(c *call, r Receipt) queue.Verdict {
 		d.queue.Postpone(it, c.Delay)
 	case c.Verb == Park:
 		d.queue.Park(it, c.Error)
+	case it.Cancelled:
+		return queue.Cancelled
 	default:
 		d.queue.Renew(it)
 	}
@@ -287,7 +297,7 @@ func (d *dispatcher) receive(c *call) reply {
 	}
 	switch {
 	case q.Room() == 0:
-	case q.Count(queue.Ready) > 0:
+	case q.OffersTo(c.worker):
 		r.outlook = ready
 	case source.failed != nil:
 		r.outlook, r.failure = unreadable, *source.failed

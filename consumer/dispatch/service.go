@@ -156,6 +156,11 @@ func (t Target) request(c call, ring func()) sequencer.Request {
 
 // ask sends a call once.
 func (s *Service) ask(ctx context.Context, t Target, c call, ring func()) (r reply, err error) {
+	if c.Verb == CancelRunning {
+		if err := s.Catalog.Versions.Requires(ctx, state.Version10, "Cancelling a running entry"); err != nil {
+			return r, err
+		}
+	}
 	if c.Verb >= Postpone {
 		if err := s.Catalog.Versions.Requires(ctx, state.Version8, "This statement"); err != nil {
 			return r, err

@@ -67,7 +67,7 @@ func (s *source) fill(ctx context.Context, demand int) {
 	s.skipAbandoned()
 	defer s.skipAbandoned()
 	if !s.options.Ordered && !s.options.IsSelective() {
-		for s.queue.Count(queue.Ready) < wanted && s.canAdmit() {
+		for s.queue.Supply() < wanted && s.canAdmit() {
 			s.queue.Admit(nil)
 			s.skipAbandoned()
 		}

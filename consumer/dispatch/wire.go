@@ -34,6 +34,8 @@ const (
 	SkipTrimmed
 	countWorkers
 	load // the state from a backup
+	// CancelRunning is Cancel, also for entries in flight. It needs state.Version10.
+	CancelRunning
 )
 
 // call is a request to a dispatcher. Numbers are uvarints, and texts and lists follow their length.
@@ -43,6 +45,7 @@ const (
 //	Ack, Retry, Renew  | verb | delay + 1 | error | receipts | (entry | token | history) … |
 //	Postpone, Park     likewise
 //	Cancel             | verb | entries | (entry | due | excluded | key) … |
+//	CancelRunning      likewise
 //	load               | verb | entry | snapshot |
 //	the others         | verb | entries | entry … |
 //
@@ -77,7 +80,7 @@ func (c *call) encode() []byte {
 		for _, r := range c.Receipts {
 			b = codec.AppendUvarints(b, uint64(r.Entry), r.token, uint64(r.history))
 		}
-	case Cancel:
+	case Cancel, CancelRunning:
 		b = codec.AppendUvarints(b, uint64(len(c.cancelled)))
 		for _, e := range c.cancelled {
 			b = codec.AppendString(codec.AppendUvarints(b, uint64(e.ID), uint64(e.Due), bit(e.Excluded)), string(e.Key))
@@ -114,7 +117,7 @@ func (c *call) decode(b []byte) error {
 		for i := range c.Receipts {
 			c.Receipts[i] = Receipt{replication.EntryID(d.Uvarint()), d.Uvarint(), history(d.Uvarint())}
 		}
-	case Cancel:
+	case Cancel, CancelRunning:
 		c.cancelled = make([]queue.Entry, d.Count(4))
 		for i := range c.cancelled {
 			c.cancelled[i] = queue.Entry{ID: replication.EntryID(d.Uvarint()), Due: int64(d.Uvarint()),

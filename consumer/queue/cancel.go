@@ -79,6 +79,27 @@ func (q *Queue) Cancel(entries []Entry) (ids []replication.EntryID, ok bool) {
 	return ids, true
 }
 
+// CancelInFlight cancels those of some entries that are InFlight, and returns them. Each stays with its worker until the
+// delivery ends, in whatever way. If it were done at once, the next entry of its key would run beside its handler.
+func (q *Queue) CancelInFlight(entries []Entry) (ids []replication.EntryID) {
+	for _, e := range entries {
+		if it := q.items[e.ID]; it != nil && it.Phase == InFlight && !it.Cancelled {
+			it.Cancelled, q.decided = true, true
+			q.touch(it)
+			ids = append(ids, it.ID)
+		}
+	}
+	return ids
+}
+
+// endCancelled is called when a delivery ends without an Ack. It reports whether that has finished the Item.
+func (q *Queue) endCancelled(it *Item) bool {
+	if it.Cancelled {
+		q.finish(it)
+	}
+	return it.Cancelled
+}
+
 func (q *Queue) cancelAwaited(e Entry) {
 	q.cancelled.add(e.ID)
 	q.decided, q.finished = true, true

@@ -33,22 +33,27 @@ func (q *Queue) Room() int {
 	return max(0, cmp.Or(q.Flow.MaxInFlight, math.MaxInt32)-q.Count(InFlight))
 }
 
-// Offers reports whether Receive would return an entry.
+// Offers reports whether Receive would return an entry to a worker that has none.
 func (q *Queue) Offers() bool { return q.Count(Ready) > 0 && q.Room() > 0 }
+
+// OffersToAll reports whether Receive would return an entry to any worker, whatever suspects that has.
+func (q *Queue) OffersToAll() bool { return q.Count(Ready) > q.readyAfterTimeout && q.Room() > 0 }
+
+// OffersTo reports whether Receive would return an entry to one worker.
+func (q *Queue) OffersTo(w Worker) bool {
+	if q.OffersToAll() {
+		return true
+	}
+	items, _ := q.choose(w, 1)
+	return len(items) > 0
+}
 
 // Receive gives a worker the next entries that are Ready, at most limit, in the order of their ids.
 func (q *Queue) Receive(w Worker, limit int) (batch []Delivery) {
 	w.Name = Clip(w.Name, nameMax)
-	for len(batch) < limit && q.Offers() {
-		it := q.nextReady()
-		// An entry that kills its workers makes its whole batch time out. The others must not be parked with it.
-		alone := it.timeouts > 1 || it.timeouts > 0 && it.Attempts+1 >= q.Retries.MaxAttempts
-		if alone {
-			if len(batch) > 0 {
-				break
-			}
-			limit = 1
-		}
+	items, alone := q.choose(w, limit)
+	for _, it := range items {
+		q.ranAlone = false
 		it.Attempts++
 		it.Worker, it.alone, it.timedOut = w, alone, false
 		q.move(it, InFlight, q.Retries.Timeout)
@@ -63,6 +68,9 @@ func (it *Item) delivery() Delivery { return Delivery{it.ID, it.Attempts, it.alo
 // Repeat returns what is left of the batch of an earlier Receive, whose answer was lost.
 func (q *Queue) Repeat(token uint64) (batch []Delivery) {
 	for _, it := range q.batchOf(token) {
+		if q.endCancelled(it) {
+			continue
+		}
 		q.Renew(it)
 		batch = append(batch, it.delivery())
 	}
@@ -95,9 +103,12 @@ const (
 	Expired           // the delivery has ended, and the entry is unfinished
 	Done              // the entry is finished
 	Restarted         // the receipt is from before a restart or a recovery, which the queue's owner has to check
+	Cancelled         // the entry was cancelled in flight, so its delivery cannot be renewed. It needs state.Version10
 )
 
-func (v Verdict) String() string { return [...]string{"counts", "expired", "done", "restarted"}[v] }
+func (v Verdict) String() string {
+	return [...]string{"counts", "expired", "done", "restarted", "cancelled"}[v]
+}
 
 // Find returns the Item of a receipt, if that Counts (W5).
 func (q *Queue) Find(id replication.EntryID, token uint64) (*Item, Verdict) {
@@ -122,7 +133,10 @@ func (q *Queue) FindFinished(id replication.EntryID, token uint64) (*Item, Verdi
 }
 
 // Ack finishes an Item that FindFinished has returned.
-func (q *Queue) Ack(it *Item) { q.finish(it) }
+func (q *Queue) Ack(it *Item) {
+	q.ranAlone = q.ranAlone || it.alone
+	q.finish(it)
+}
 
 // Renew starts the timeout of an Item that Find has returned again. It stays as long even if the option was lowered.
 func (q *Queue) Renew(it *Item) {
@@ -141,6 +155,10 @@ func (q *Queue) Retry(it *Item, delay time.Duration, why string) {
 }
 
 func (q *Queue) fail(it *Item, delay time.Duration, why string) {
+	q.ranAlone = q.ranAlone || it.alone
+	if q.endCancelled(it) {
+		return
+	}
 	q.setError(it, why)
 	if it.Attempts == 1 {
 		it.failedAt = q.Now.Clock
@@ -159,10 +177,14 @@ func (q *Queue) fail(it *Item, delay time.Duration, why string) {
 // a strict limit on which programs rely, even if another entry may have killed the worker of the last attempt.
 func (q *Queue) isExhausted(it *Item) bool {
 	bystander := it.timedOut && !it.alone
-	if q.Retries.For > 0 && (bystander || q.Now.Clock-it.failedAt < q.Retries.For) {
+	if (q.Retries.For > 0 && bystander) || q.isWithinRetryFor(it) {
 		return false
 	}
 	return it.Attempts >= q.Retries.MaxAttempts
+}
+
+func (q *Queue) isWithinRetryFor(it *Item) bool {
+	return q.Retries.For > 0 && q.Now.Clock-it.failedAt < q.Retries.For
 }
 
 // withJitter adds up to a fifth to a delay, so that entries which have failed together do not come again together. The
@@ -182,6 +204,9 @@ func (q *Queue) setError(it *Item, why string) {
 
 // Postpone ends the delivery of an Item that Find has returned, which then has not been an attempt.
 func (q *Queue) Postpone(it *Item, delay time.Duration) {
+	if q.endCancelled(it) {
+		return
+	}
 	it.Attempts--
 	if delay > 0 {
 		q.putOff(it, delay)
@@ -203,6 +228,9 @@ func (q *Queue) endDelay(it *Item) {
 
 // Park parks an Item that Find has returned, whatever attempts it has left.
 func (q *Queue) Park(it *Item, why string) {
+	if q.endCancelled(it) {
+		return
+	}
 	q.setError(it, why)
 	q.move(it, Parked, 0)
 }

@@ -26,12 +26,14 @@
 //	W6  Memory is within Limits, whatever the backlog.
 //	W7  A scheduled entry becomes an Item once: when the cursor and the horizon have both passed it.
 //	W8  An entry that is done or cancelled stays so in every queue that is rebuilt from this one.
+//	W9  A suspect's attempt that can park it by a timeout is alone.
 //
 // The files:
 //
 //	queue.go     Queue and Item                                      start here
 //	intake.go    how entries become Items: the cursor, and the next entry of a key
 //	delivery.go  what workers and timers do to an Item
+//	suspects.go  which entries may share a process with one that kills it
 //	line.go      the turns of busy keys
 //	agenda.go    entries that wait for their due time; survey.go finds them again
 //	control.go   what people do to entries, and what trims do; cancel.go has the cancelled ones

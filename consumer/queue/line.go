@@ -2,6 +2,7 @@ package queue
 
 import (
 	"cmp"
+	"iter"
 
 	"github.com/tidwall/btree"
 
@@ -60,15 +61,14 @@ func (l *line) next(t turn, cursor replication.EntryID) turn {
 	return turn{at: cursor + 1, number: l.turns}
 }
 
-// Supply returns how many Items are Ready, without those of keys that have yielded. The cursor should go on while that
-// is less than workers ask for, so that it finds the quiet keys.
-func (q *Queue) Supply() int { return q.Count(Ready) - q.line.yielded }
+// Supply returns how many Items are Ready at least, without suspects and those of keys that have yielded. The cursor
+// should go on while that is less than workers ask for, so that it finds the quiet keys.
+func (q *Queue) Supply() int { return q.Count(Ready) - q.line.yielded - q.readyAfterTimeout }
 
-func (q *Queue) nextReady() (it *Item) {
+// readyInTurn yields the Ready Items in the order of their delivery. The queue must not change meanwhile.
+func (q *Queue) readyInTurn() iter.Seq[*Item] {
 	if q.ordered {
-		it, _ = q.line.items.Min()
-	} else {
-		_, it, _ = q.byPhase[Ready].Min()
+		return q.line.items.Scan
 	}
-	return it
+	return q.Items(Ready)
 }

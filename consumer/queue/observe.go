@@ -25,6 +25,9 @@ func (q *Queue) Oldest() (id replication.EntryID, postponedTo int64) {
 // OwedItem returns an Item that waits only for the dispatcher at some time after the last record, or 0.
 func (q *Queue) OwedItem(after time.Duration) replication.EntryID {
 	for it := range q.Items(Ready, Seeking, Delayed) {
+		if it.IsSuspect(q.Retries.MaxAttempts) && q.Count(InFlight) > 0 { // it may wait for other suspects
+			continue
+		}
 		if it.Phase != Delayed || it.due <= q.Now.Clock+after {
 			return it.ID
 		}

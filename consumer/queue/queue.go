@@ -32,18 +32,19 @@ type Worker struct {
 	Token   uint64 // a random number for each RECEIVE. With an entry's id it names one delivery
 	Name    string
 	Node    replication.NodeID
-	Session uint32 // tells the workers of a node apart
+	Session uint32 // tells the workers of a node apart, unless it is SessionNamed
 }
 
 // Item is an unfinished entry that the cursor has passed.
 type Item struct {
-	ID       replication.EntryID
-	Phase    Phase
-	Attempts int
-	Worker   Worker        // of the last attempt
-	Error    string        // of the last attempt that failed
-	Since    int64         // the wall clock in µs when the Phase began; only for people
-	Wait     time.Duration // its timeout or its delay
+	ID        replication.EntryID
+	Phase     Phase
+	Attempts  int
+	Worker    Worker        // of the last attempt
+	Error     string        // of the last attempt that failed
+	Since     int64         // the wall clock in µs when the Phase began; only for people
+	Wait      time.Duration // its timeout or its delay
+	Cancelled bool          // it is InFlight, and will be done when that delivery ends
 
 	due      time.Duration // when Wait ends, by Time.Clock
 	recorded time.Duration // due as the log has it, before Resume has started the timeout again
@@ -110,6 +111,9 @@ type Queue struct {
 	followers int
 	behind    [phases]int // the sum of lane.behind
 	line      line        // empty unless ordered
+
+	readyAfterTimeout int  // how many Ready Items have timeouts, and so may be suspects
+	ranAlone          bool // an entry has run alone since the last delivery, so it is the others' turn. No record has it
 
 	dirty    []*Item // changed since the last record
 	decided  bool    // by more than the cursor's advance
@@ -227,6 +231,9 @@ func (it *Item) timed() bool { return it.Phase == InFlight || it.Phase == Delaye
 func (q *Queue) index(it *Item) {
 	q.byPhase[it.Phase].Set(it.ID, it)
 	q.behind[it.Phase] += it.behind
+	if it.Phase == Ready && it.timeouts > 0 {
+		q.readyAfterTimeout++
+	}
 	if q.ordered && it.Phase == Ready {
 		q.line.join(it)
 	}
@@ -238,6 +245,9 @@ func (q *Queue) index(it *Item) {
 func (q *Queue) unindex(it *Item) {
 	q.byPhase[it.Phase].Delete(it.ID)
 	q.behind[it.Phase] -= it.behind
+	if it.Phase == Ready && it.timeouts > 0 {
+		q.readyAfterTimeout--
+	}
 	if q.ordered && it.Phase == Ready {
 		q.line.leave(it)
 	}

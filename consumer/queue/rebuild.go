@@ -77,7 +77,7 @@ func (q *Queue) Salvage(data []byte, extended bool) error {
 	q.Recall()
 	finished := slices.Concat(r.cancelled, r.dropped) // one round may both cancel an entry and drop it
 	for _, it := range r.items {
-		if it.Phase == done || it.standsIn() {
+		if it.Phase == done || it.standsIn() || it.Cancelled {
 			finished = append(finished, it.ID)
 		}
 	}

@@ -30,6 +30,7 @@ const (
 	flagHandled
 	flagLane
 	flagPutOff
+	flagCancelled // from state.Version10 on
 )
 
 // Decided reports whether there are changes that have to be committed before anybody hears of them (W3).
@@ -124,6 +125,9 @@ func (it *Item) flags(extended bool) (flags byte) {
 	}
 	if it.putOffTo != 0 {
 		flags |= flagPutOff
+	}
+	if it.Cancelled {
+		flags |= flagCancelled
 	}
 	return flags
 }
@@ -222,6 +226,7 @@ func (it *Item) decode(d *codec.Decoder, extended bool) {
 	}
 	flags := d.Byte()
 	it.partial, it.timedOut, it.alone = flags&flagSeveral != 0, flags&flagTimedOut != 0, flags&flagAlone != 0
+	it.Cancelled = flags&flagCancelled != 0 && it.Phase == InFlight
 	it.key = string(d.Bytes())
 	if next := readID(d); next > 0 {
 		it.next = []replication.EntryID{it.ID + next}

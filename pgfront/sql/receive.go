@@ -2,12 +2,13 @@ package sql
 
 import "strings"
 
-// Receive is RECEIVE [column, …] FROM c [LIMIT n] [WAIT t].
+// Receive is RECEIVE [column, …] FROM c [LIMIT n] [WAIT t] [PROCESS name].
 type Receive struct {
 	Source
 	Consumer    string
 	Columns     []ReceivedColumn // nil if it names none
 	Limit, Wait *Value
+	Process     *Value
 }
 
 // ReceivedColumn is *, or [delivery.]name [AS label].
@@ -27,12 +28,13 @@ type Receipts struct {
 }
 
 // Control is RETRY CONSUMER c { PARKED | DELAYED } { ALL | ids }, or
-// SKIP CONSUMER c { PARKED { ALL | ids } | ENTRIES ids | TRIMMED }.
+// SKIP CONSUMER c { PARKED { ALL | ids } | ENTRIES ids [INCLUDING RUNNING] | TRIMMED }.
 type Control struct {
 	Source
 	Consumer string
 	Which    string // the keyword after the name, in upper case
 	Entries  *Value // nil for ALL and TRIMMED
+	Running  bool
 }
 
 func (p *Parser) receivedColumn() ReceivedColumn {
@@ -55,7 +57,8 @@ func (s *Receive) Parse(p *Parser) {
 	}
 	p.Expect("from")
 	s.Consumer = p.Identifier()
-	s.Limit, s.Wait = p.clause("limit", "wait"), p.clause("wait", "limit")
+	s.Limit, s.Wait = p.clause("limit", "wait", "process"), p.clause("wait", "limit", "process")
+	s.Process = p.clause("process", "limit", "wait")
 }
 
 func (s *Receipts) Parse(p *Parser) {
@@ -76,7 +79,10 @@ func (s *Control) Parse(p *Parser) {
 	s.Consumer, s.Which = p.Identifier(), strings.ToUpper(p.text(p.peek()))
 	switch skip := s.Tag() == "SKIP CONSUMER"; {
 	case skip && p.Maybe("trimmed"), p.Maybe("parked", "all"), !skip && p.Maybe("delayed", "all"):
-	case skip && p.Maybe("entries"), p.Maybe("parked"), !skip && p.Maybe("delayed"):
+	case skip && p.Maybe("entries"):
+		s.Entries = new(p.valueOf(p.Expression("including")))
+		s.Running = p.Maybe("including", "running")
+	case p.Maybe("parked"), !skip && p.Maybe("delayed"):
 		s.Entries = new(p.Value())
 	default:
 		p.Unexpected()

@@ -18,7 +18,8 @@ import (
 
 var deliveriesDesc = relation.SystemDesc("deliveries", firstOID+31,
 	text("consumer"), bigint("entry_id"), text("state"), bigint("attempts"), text("worker"), text("worker_node"),
-	column("since", datum.TimestamptzOID), column("due_at", datum.TimestamptzOID), text("error"))
+	column("since", datum.TimestamptzOID), column("due_at", datum.TimestamptzOID), text("error"),
+	bigint("timeouts"), column("suspect", datum.BoolOID), column("cancelled", datum.BoolOID))
 
 // deliveryTable is walle.deliveries: the entries that workers have received, and not finished.
 type deliveryTable struct{ *schema }
@@ -44,6 +45,7 @@ type deliveryRows struct {
 	snapshot  *state.Snapshot
 	consumers []state.Desc // that are yet to be read
 	name      string       // of the current one
+	attempts  int          // its max_attempts
 	errors    bool         // the session may see its errors, which often quote entries
 	items     []*queue.Item
 	recorded  queue.Time    // of their last record
@@ -75,6 +77,7 @@ func (r *deliveryRows) Next(ctx context.Context) bool {
 	r.items, r.row = r.items[1:], []query.Value{
 		datum.String(r.name), number(it.ID), datum.String(it.Phase.String()), number(it.Attempts),
 		worker, node, datum.Time(since), due, failure,
+		number(it.Timeouts()), datum.Bool(it.IsSuspect(r.attempts)), datum.Bool(it.Cancelled),
 	}
 	return true
 }
@@ -87,7 +90,7 @@ func (r *deliveryRows) load(ctx context.Context, d state.Desc) error {
 	if err != nil {
 		return err
 	}
-	r.name, r.errors = d.Name, r.session.MayConsume(&d)
+	r.name, r.attempts, r.errors = d.Name, d.Consumer.Workers.MaxAttempts, r.session.MayConsume(&d)
 	var items []*queue.Item
 	var bytes int64
 	for it := range q.Items(queue.Ready, queue.InFlight, queue.Delayed, queue.Parked) {

@@ -57,9 +57,16 @@ class AsyncLease:
 class AsyncJob(AsyncLease):
     """A Job for an async handler."""
 
+    _lease: Job
+
     def __init__(self, job: Job) -> None:
         self._lease, self.row, self.attempt = job, job.row, job.attempt
         self.entry_id, self.term, self.appended_at = job.entry_id, job.term, job.appended_at
+
+    @property
+    def cancelled(self) -> bool:
+        """Whether a renewal has found that Queue.cancel has taken the job."""
+        return self._lease.cancelled
 
 
 @dataclass(frozen=True)
@@ -247,8 +254,8 @@ class AsyncQueue:
     async def set_max_in_flight(self, limit: int) -> None:
         await self._call(lambda queue: queue.set_max_in_flight(limit))
 
-    async def cancel(self, *ids: int) -> list[int]:
-        return await self._call(lambda queue: queue.cancel(*ids))
+    async def cancel(self, *ids: int, running: bool = False) -> list[int]:
+        return await self._call(lambda queue: queue.cancel(*ids, running=running))
 
     async def run_now(self, *ids: int) -> list[int]:
         return await self._call(lambda queue: queue.run_now(*ids))

@@ -31,9 +31,12 @@ class Queue:
         """Limit how many jobs all workers together have at a time. Zero removes the limit."""
         self._alter(f"SET (max_in_flight = {limit:d})" if limit else "RESET (max_in_flight)")
 
-    def cancel(self, *ids: int) -> list[int]:
-        """Give up waiting, delayed, scheduled and parked jobs, but not those that are with a worker."""
-        return self._change("SKIP", "ENTRIES", ids)
+    def cancel(self, *ids: int, running: bool = False) -> list[int]:
+        """Give up waiting, delayed, scheduled and parked jobs, and with running also those that are with a worker.
+
+        Such a job stops being active at its next renewal, and does not come again.
+        """
+        return self._change("SKIP", "ENTRIES", ids, "INCLUDING RUNNING" if running else "")
 
     def run_now(self, *ids: int) -> list[int]:
         """End the delay of jobs that have failed or were postponed."""
@@ -46,9 +49,9 @@ class Queue:
     def _alter(self, action: str) -> None:
         self._run(f"ALTER CONSUMER {self._consumer} {action}")
 
-    def _change(self, verb: str, which: str, ids: tuple[int, ...]) -> list[int]:
+    def _change(self, verb: str, which: str, ids: tuple[int, ...], clause: str = "") -> list[int]:
         numbers, changed = [f"{operator.index(entry_id):d}" for entry_id in ids], []
         for first in range(0, len(numbers), MAX_IDS):
             array = ",".join(numbers[first : first + MAX_IDS])
-            changed += self._run(f"{verb} CONSUMER {self._consumer} {which} '{{{array}}}'")
+            changed += self._run(f"{verb} CONSUMER {self._consumer} {which} '{{{array}}}' {clause}")
         return [row["entry_id"] for row in changed]

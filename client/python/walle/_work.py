@@ -1,5 +1,6 @@
 import math
 import threading
+import uuid
 from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import closing, suppress
@@ -63,6 +64,7 @@ class Job(Lease):
         self.appended_at: datetime = row.pop("appended_at")
         self.attempt: int = row.pop("delivery.attempt")
         self.row: dict[str, Any] = row
+        self.cancelled = False  # a renewal has found that Queue.cancel has taken the job
         self._receipt: str = row.pop("delivery.receipt")
         self._alone: bool = row.pop("delivery.alone")
 
@@ -99,6 +101,8 @@ class Worker:
         self.jobs: dict[Job, Verdict | None] = {}  # received and not reported; None until the handler has returned
         self.deadlines: dict[Job, float] = {}  # of the handlers whose results still count, earliest first
         self.last_sent = ACK
+        self.process = uuid.uuid4().hex  # tells the cluster which jobs die together
+        self.old_conn: object = None  # the receiver's connection, if its node has no PROCESS
         self.failure: Exception | None = None
         self.grace_over = self.finished = self.emptied = False
 
@@ -207,7 +211,7 @@ class Worker:
             self.describe()
         asked, wait_ms = now(), math.ceil(min(0.02 if self.options.until_empty else 0.5, self.timeout / 4) * 1000)
         try:
-            rows = self.receiver.query(f"RECEIVE *, {COLUMNS} FROM {self.quoted} LIMIT {limit} WAIT '{wait_ms}ms'")
+            rows = self.as_process(f"RECEIVE *, {COLUMNS} FROM {self.quoted} LIMIT {limit} WAIT '{wait_ms}ms'")
         except psycopg.Error as error:
             if is_trimmed(error):
                 raise Trimmed(str(error)) from error
@@ -220,10 +224,18 @@ class Worker:
             rows = [row for row in rows if row["delivery.receipt"] not in refused]
         return [Job(row, asked, self.timeout, lambda: self.grace_over) for row in rows]
 
-    def send(self, session: Session, verdict: Verdict, receipts: list[str]) -> set[str]:
-        """Return the receipts that have not counted."""
+    def as_process(self, receive: str) -> list[DictRow]:
+        if self.receiver.conn is not self.old_conn:
+            with suppress(psycopg.errors.SyntaxError):
+                return self.receiver.query(f"{receive} PROCESS '{self.process}'")
+            self.receiver.open()
+            self.old_conn = self.receiver.conn
+        return self.receiver.query(receive)
+
+    def send(self, session: Session, verdict: Verdict, receipts: list[str]) -> dict[str, str]:
+        """Return the receipts that have not counted, with the reasons."""
         sql = f"{verdict.verb} CONSUMER {self.quoted} RECEIPTS %s::text[] {verdict.clause}"
-        return {row["receipt"] for row in session.query(sql, receipts, *verdict.params)}
+        return {row["receipt"]: row["reason"] for row in session.query(sql, receipts, *verdict.params)}
 
     def due(self) -> tuple[Verdict, list[Job]]:
         """Choose the next statement. Renewals and results take turns, so that neither holds up the other."""
@@ -249,12 +261,13 @@ class Worker:
         self.reporter.open()
         verdict, jobs = self.due()
         asked, timeout, self.last_sent = now(), self.timeout, verdict
-        refused = self.send(self.reporter, verdict, [job._receipt for job in jobs]) if jobs else set()
+        refused = self.send(self.reporter, verdict, [job._receipt for job in jobs]) if jobs else {}
         with self.changed:
             for job in jobs:
                 if verdict == RENEW and job._receipt not in refused:
                     job._extend(asked, timeout)
                 else:
+                    job.cancelled |= refused.get(job._receipt) == "cancelled"
                     job._end()
                 if verdict != RENEW:
                     del self.jobs[job]

@@ -30,7 +30,8 @@ export function queue(consumer: string, repeat: Repeat): Queue {
       if (!Number.isSafeInteger(limit) || limit < 0) throw new RangeError("the limit must be 0 or a positive integer");
       await alter(limit ? `SET (max_in_flight = ${limit})` : "RESET (max_in_flight)", options);
     },
-    cancel: (ids, options) => change(`SKIP ${object} ENTRIES $1`, ids, options),
+    cancel: (ids, options) =>
+      change(`SKIP ${object} ENTRIES $1${options?.running ? " INCLUDING RUNNING" : ""}`, ids, options),
     runNow: (ids, options) => change(`RETRY ${object} DELAYED $1`, ids, options),
     retry: (ids, options) => change(`RETRY ${object} PARKED $1`, ids, options),
   };

@@ -100,8 +100,8 @@ export interface Queue {
   resume(options?: CallOptions): Promise<void>;
   /** Limits how many jobs all workers together have at a time. Zero removes the limit. */
   setMaxInFlight(limit: number, options?: CallOptions): Promise<void>;
-  /** Gives up waiting, delayed, scheduled and parked jobs. It leaves out those that are with a worker. */
-  cancel(ids: EntryIds, options?: CallOptions): Promise<bigint[]>;
+  /** Gives up waiting, delayed, scheduled and parked jobs. With `running`, also those that are with a worker. */
+  cancel(ids: EntryIds, options?: CallOptions & { running?: boolean }): Promise<bigint[]>;
   /** Ends the delay of jobs that have failed or were postponed. */
   runNow(ids: EntryIds, options?: CallOptions): Promise<bigint[]>;
   /** Delivers parked jobs again, with all their attempts. */
@@ -161,6 +161,8 @@ export interface Job<R = Row> extends Lease {
   readonly appendedAt: string;
   /** Counts from 1. */
   readonly attempt: number;
+  /** Is true once a renewal has found that Queue.cancel has taken the job. It is then no longer active. */
+  readonly cancelled?: boolean;
   readonly row: R;
 }
 

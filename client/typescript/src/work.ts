@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { inspect, types } from "node:util";
 import { Park, Postpone, Trimmed, WalleError } from "./errors.js";
@@ -12,6 +13,7 @@ import type { Job, WorkOptions } from "./types.js";
 const COLUMNS = ["receipt", "attempt", "alone"].map((name) => `delivery.${name} AS "delivery.${name}"`).join();
 type ReceivedRow = StoredRow & { "delivery.receipt": string; "delivery.attempt": number; "delivery.alone": boolean };
 
+const SYNTAX_ERROR = "42601";
 const DESCRIBE_EVERY = 5000; // ALTER CONSUMER may change the timeout
 const LAST_REPORTS = 6000; // how long a shutdown tries to report results
 const TIME_SLICE = 5; // how long handlers may be started without a turn of the event loop
@@ -19,6 +21,9 @@ const TIME_SLICE = 5; // how long handlers may be started without a turn of the 
 // Jobs that are scheduled, postponed, parked or behind a parked one do not count as waiting. Failed ones do.
 const IS_EMPTY = `SELECT 1 FROM walle.consumers
   WHERE name = $1 AND in_flight = 0 AND (paused OR oldest_waiting_at IS NULL)`;
+
+/** The reason for each receipt that has not counted. */
+type Refusals = Map<unknown, unknown>;
 
 class Overdue extends WalleError {}
 
@@ -60,6 +65,8 @@ export class Worker<R> {
   readonly #reporter: Session;
   readonly #held = new Set<Delivery<R>>();
   readonly #waiters = new Set<() => void>();
+  readonly #process = randomUUID(); // tells the cluster which jobs die together
+  #named = true; // false while the node has no PROCESS
   #timeout = 1000;
   #maxAttempts = 0;
   #describedAt = -Infinity;
@@ -198,12 +205,13 @@ export class Worker<R> {
   }
 
   async #receive(limit: number): Promise<Delivery<R>[]> {
+    if (!this.#receiver.isOpen) this.#named = true; // the next node may be newer
     await this.#receiver.open();
     if (now() - this.#describedAt > DESCRIBE_EVERY) await this.#describe();
     const wait = Math.ceil(Math.min(this.options.untilEmpty ? 20 : 500, this.#timeout / 4));
     const sql = `RECEIVE *, ${COLUMNS} FROM ${quote(this.consumer)} LIMIT ${limit} WAIT '${wait}ms'`;
     let asked = now();
-    let rows = await this.#receiver.query<ReceivedRow>(sql).catch((cause: unknown) => {
+    let rows = await this.#asProcess(sql).catch((cause: unknown) => {
       throw isTrimmed(cause) ? new Trimmed(String(cause), { cause }) : cause;
     });
     if (rows.length && now() - asked > this.#timeout / 2) {
@@ -214,10 +222,22 @@ export class Worker<R> {
     return rows.map((row) => toDelivery(row, new RenewedLease(asked, this.#timeout)));
   }
 
+  async #asProcess(receive: string): Promise<ReceivedRow[]> {
+    try {
+      if (this.#named) return await this.#receiver.query<ReceivedRow>(`${receive} PROCESS '${this.#process}'`);
+    } catch (error) {
+      if ((error as { code?: unknown }).code !== SYNTAX_ERROR) throw error;
+      this.#named = false;
+      await this.#receiver.open();
+    }
+    return this.#receiver.query<ReceivedRow>(receive);
+  }
+
   /** Returns the receipts that have not counted. */
-  async #send(session: Session, { verb, clause = "", value }: Verdict, receipts: string[]): Promise<Set<unknown>> {
+  async #send(session: Session, { verb, clause = "", value }: Verdict, receipts: string[]): Promise<Refusals> {
     const sql = `${verb} CONSUMER ${quote(this.consumer)} RECEIPTS $1 ${clause}`;
-    return new Set((await session.query(sql, clause ? [receipts, value] : [receipts])).map((row) => row.receipt));
+    const rows = await session.query(sql, clause ? [receipts, value] : [receipts]);
+    return new Map(rows.map((row) => [row.receipt, row.reason]));
   }
 
   /** Chooses the next statement. Renewals and results take turns, so that neither holds up the other. */
@@ -245,6 +265,7 @@ export class Worker<R> {
     this.#lastSent = verdict;
     const refused = await this.#send(this.#reporter, verdict, group.map((d) => d.receipt));
     for (const delivery of group) {
+      if (refused.get(delivery.receipt) === "cancelled") Object.assign(delivery.job, { cancelled: true });
       if (verdict === RENEW && !refused.has(delivery.receipt)) delivery.job.extend(asked, timeout);
       else delivery.job.end();
       if (verdict !== RENEW) this.#held.delete(delivery);

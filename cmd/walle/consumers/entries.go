@@ -19,8 +19,8 @@ type selection struct {
 	state        string // of the entries that the statement changes
 	participle   string
 
-	all bool
-	ids []int64
+	all, running bool
+	ids          []int64
 }
 
 func retryCommand(cluster *client.Flags) *cobra.Command {
@@ -51,12 +51,15 @@ func skipCommand(cluster *client.Flags) *cobra.Command {
 
 func cancelCommand(cluster *client.Flags) *cobra.Command {
 	s := selection{verb: "SKIP", clause: "ENTRIES", state: "waiting", participle: "cancelled"}
-	return s.register(cluster, &cobra.Command{
+	cmd := s.register(cluster, &cobra.Command{
 		Use:   "cancel CONSUMER ID…",
 		Short: "Give waiting, delayed or scheduled entries up",
-		Long: `Give waiting, delayed, scheduled or parked entries up, but none that is with a
-worker. The command asks first; without a terminal it needs --yes.`,
+		Long: `Give waiting, delayed, scheduled or parked entries up, and with --running also
+those that are with a worker. The command asks first; without a terminal it
+needs --yes.`,
 	})
+	cmd.Flags().BoolVar(&s.running, "running", false, "also stop the handlers of running entries, at their next renewal")
+	return cmd
 }
 
 func (s *selection) takesAll() bool { return s.clause != "ENTRIES" }
@@ -80,6 +83,9 @@ func (s *selection) parse(cmd *cobra.Command, args []string) error {
 		return fmt.Errorf("%s needs a consumer, and the entry_id of each entry", cmd.CommandPath())
 	case len(args) == 0 || s.all == (len(args) > 1):
 		return fmt.Errorf("%s needs a consumer, and either ids or --all; walle consumer show lists the ids", cmd.CommandPath())
+	}
+	if s.running {
+		s.state = "unfinished"
 	}
 	for _, arg := range args[1:] {
 		id, err := strconv.ParseInt(arg, 10, 64)
@@ -111,6 +117,9 @@ func (s *selection) change(cmd *cobra.Command, conn *pgx.Conn, name string) erro
 	which, args := "$1", []any{s.ids}
 	if s.all {
 		which, args = "ALL", nil
+	}
+	if s.running {
+		which += " INCLUDING RUNNING"
 	}
 	rows, _ := conn.Query(cmd.Context(), s.verb+" CONSUMER "+identifier(name)+" "+s.clause+" "+which, args...)
 	changed, err := pgx.CollectRows(rows, pgx.RowTo[int64])

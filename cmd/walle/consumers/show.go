@@ -19,7 +19,7 @@ func showCommand(cluster *client.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:               "show CONSUMER",
 		Aliases:           []string{"info"},
-		Short:             "Show a consumer's options, position, deliveries and parked entries",
+		Short:             "Show a consumer's options, position, deliveries, suspects and parked entries",
 		Example:           `  walle consumer show mailer --json | jq '.deliveries[] | select(.state == "parked")'`,
 		Args:              oneName,
 		ValidArgsFunction: Complete,
@@ -138,10 +138,23 @@ func (d details) counts() []output.Property {
 		output.Labeled("Oldest waiting", output.Optional(d.OldestWaitingAt, output.Time)),
 		count("In flight", d.InFlight, limit), count("Delayed", d.Delayed, ""), count("Parked", d.Parked, ""),
 	}
+	if suspects := d.suspects(); suspects != nil {
+		list = append(list, count("Suspects", new(int64(len(suspects))), ", whose workers have died: "+output.ShortList(suspects)))
+	}
 	if d.Due != "" {
 		list = append(list, count("Scheduled", d.Scheduled, next))
 	}
 	return list
+}
+
+// suspects lists the entries that may be killing their workers.
+func (d details) suspects() (ids []string) {
+	for _, entry := range d.Deliveries {
+		if entry.Suspect && entry.State != "parked" {
+			ids = append(ids, output.ID(entry.Entry))
+		}
+	}
+	return ids
 }
 
 // delivery is a row of walle.deliveries.
@@ -150,6 +163,7 @@ type delivery struct {
 	State, Worker, Error string
 	Attempts             int64
 	Since                *time.Time
+	Suspect, Cancelled   bool
 }
 
 func (delivery) Columns() []output.Column {
@@ -164,6 +178,16 @@ var deliveryStyles = map[string]output.Style{"in_flight": output.Green, "delayed
 func (d delivery) Cells() []output.Cell {
 	return []output.Cell{
 		output.Cyan.Cell(output.ID(d.Entry)), deliveryStyles[d.State].Cell(d.State), output.Text(output.Count(d.Attempts)),
-		output.Optional(d.Since, output.Time), output.Text(d.Worker), output.Text(d.Error),
+		output.Optional(d.Since, output.Time), output.Text(d.Worker), output.Text(d.remark()),
 	}
+}
+
+func (d delivery) remark() string {
+	switch {
+	case d.Cancelled:
+		return "(cancelled)"
+	case d.Suspect:
+		return "(suspect) " + d.Error
+	}
+	return d.Error
 }

@@ -1,0 +1,119 @@
+package queue
+
+import (
+	"hash/crc32"
+	"math"
+)
+
+// An entry that kills its process makes all entries of that process time out, and so does a bad deployment. They all
+// become suspects. The queue has to find the poisonous one, if there is any, and must not park the others with it.
+//
+// If the queue cannot tell which entries share a process, it can only ask that each suspect runs alone. Two kills then
+// make a worker with 50 handlers run 50 entries one after another. So a worker may name its process. That process gets
+// suspects beside its other entries, and each further timeout puts them into smaller groups:
+//
+//	timeouts                   2     3     4     5
+//	suspects in one process    64    8     1     alone
+//
+// An entry with few attempts left skips the first steps, because the attempt that may park it has to be alone (W9).
+const (
+	narrowing     = 8
+	timeoutsAlone = 5
+)
+
+// namedSession marks a Worker.Session that stands for a whole process. No session's pid has this bit.
+const namedSession = 1 << 31
+
+// SessionNamed returns the Worker.Session of all sessions that give their process this name. If two names collide,
+// their processes only get fewer suspects.
+func SessionNamed(process string) uint32 { return crc32.ChecksumIEEE([]byte(process)) | namedSession }
+
+func (w Worker) isNamed() bool { return w.Session&namedSession != 0 }
+
+// Timeouts returns how many deliveries have timed out since a worker last reported a failure.
+func (it *Item) Timeouts() int { return it.timeouts }
+
+// spareAttempts returns how many attempts an Item has after the one that is InFlight, or else after its next one.
+func (it *Item) spareAttempts(maxAttempts int) int {
+	if it.Phase == InFlight {
+		return maxAttempts - it.Attempts
+	}
+	return maxAttempts - it.Attempts - 1
+}
+
+// IsSuspect reports whether an Item may be what kills its workers.
+func (it *Item) IsSuspect(maxAttempts int) bool {
+	return it.timeouts > 1 || (it.timeouts > 0 && it.spareAttempts(maxAttempts) <= 0)
+}
+
+// groupSize returns how many suspects a named process may have while it has this one; 0 if it has to run alone.
+func (q *Queue) groupSize(suspect *Item) int {
+	steps := timeoutsAlone - suspect.timeouts
+	if !q.isWithinRetryFor(suspect) {
+		steps = min(steps, suspect.spareAttempts(q.Retries.MaxAttempts))
+	}
+	if steps <= 0 {
+		return 0
+	}
+	return int(math.Pow(narrowing, float64(steps-1)))
+}
+
+// process is what one named worker has in flight.
+type process struct {
+	worker    Worker
+	suspects  int
+	groupSize int             // the least of those suspects
+	busy      map[uint32]bool // the Worker.Session of all workers that have entries
+}
+
+func (q *Queue) processOf(w Worker) process {
+	p := process{worker: w, groupSize: math.MaxInt}
+	if !w.isNamed() || q.readyAfterTimeout == 0 {
+		return p
+	}
+	p.busy = make(map[uint32]bool)
+	for it := range q.Items(InFlight) {
+		p.busy[it.Worker.Session] = true
+		if it.Worker.Session == w.Session && it.IsSuspect(q.Retries.MaxAttempts) {
+			p.add(q.groupSize(it))
+		}
+	}
+	return p
+}
+
+func (p *process) add(groupSize int) {
+	p.suspects, p.groupSize = p.suspects+1, min(p.groupSize, groupSize)
+}
+
+// leavesToOther reports whether another process has handed an Item back, and is finishing its entries to run that Item
+// alone. If each busy process got the Item in turn, they would all stop receiving.
+func (p *process) leavesToOther(it *Item) bool {
+	handedBack := it.alone && !it.timedOut && it.Worker.Session != p.worker.Session
+	return handedBack && p.busy[it.Worker.Session] && p.busy[p.worker.Session]
+}
+
+// choose returns the Items that a worker would receive now. If alone is set, there is only one.
+func (q *Queue) choose(w Worker, limit int) (items []*Item, alone bool) {
+	p, limit := q.processOf(w), min(limit, q.Room())
+	othersFirst := q.ranAlone && q.OffersToAll()
+	for it := range q.readyInTurn() {
+		if len(items) >= limit {
+			break
+		}
+		if !it.IsSuspect(q.Retries.MaxAttempts) {
+			items = append(items, it)
+			continue
+		}
+		switch size := q.groupSize(it); {
+		case w.isNamed() && p.suspects < min(size, p.groupSize):
+			items = append(items, it)
+			p.add(size)
+		case w.isNamed() && (size > 0 || othersFirst || p.leavesToOther(it)): // later entries overtake it
+		case len(items) > 0:
+			return items, false
+		default:
+			return []*Item{it}, true
+		}
+	}
+	return items, false
+}

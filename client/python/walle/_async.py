@@ -166,11 +166,12 @@ class AsyncClient:
         grace: float = 10,
         time_limit: float | None = None,
         until_empty: bool = False,
+        fail_fast: bool = False,
         name: str = "",
         stop: Stop | None = None,
     ) -> None:
         """See Client.work. Each job gets a task, which is cancelled once the job is not active."""
-        tasks, options = Tasks(stop), WorkOptions(handlers, grace, time_limit, until_empty, name)
+        tasks, options = Tasks(stop), WorkOptions(handlers, grace, time_limit, until_empty, fail_fast, name)
 
         def start(job: Job) -> Future[None]:
             return tasks.start(job, lambda: handler(AsyncJob(job)))

@@ -18,7 +18,7 @@ from ._publish import Publication, Receipt
 from ._queue import TIMEOUT, Queue
 from ._reader import Entry, Position
 from ._session import PATIENCE, Nodes, Session
-from ._statements import Result, execute, repeatable
+from ._statements import Result, execute, from_file, repeatable
 from ._stream import Row, Stream, check_rows
 from ._threads import Threads
 from ._work import SHORTAGES, Job, Worker, WorkOptions
@@ -109,6 +109,7 @@ class Client:
         grace: float = 10,
         time_limit: float | None = None,
         until_empty: bool = False,
+        fail_fast: bool = False,
         name: str = "",
         stop: Stop | None = None,
     ) -> None:
@@ -119,9 +120,10 @@ class Client:
 
         At the time limit the attempt fails, the job is no longer active, and another thread replaces the handler's.
         With until_empty, work returns once all jobs are done, parked, postponed or scheduled for later.
+        With fail_fast, which is for tests, the first failed attempt ends work, and its error is raised.
         """
         refuse_async(handler)
-        options = WorkOptions(handlers, grace, time_limit, until_empty, name)
+        options = WorkOptions(handlers, grace, time_limit, until_empty, fail_fast, name)
         with closing(Handlers(handler)) as threads:
             Worker(self._nodes, consumer, threads.start, options, self._stopping(stop)).run()
 
@@ -168,12 +170,13 @@ class Client:
     def execute(self, sql: str, *params: object, timeout: float = 30, stop: Stop | None = None) -> Result:
         """Run any statements in a session of their own. Write %s for a parameter, and %% for %.
 
+        A single % will do in a comment, or if there are no parameters, so the text of a file needs no escaping.
         If a node fails before it answers, they are repeated if query would take each. Others raise UnknownOutcome.
         """
         self._check_open()
         session = Session(self._nodes)
         session.limit(timeout, timeout, self._stopping(stop))
-        return execute(session, sql, params)
+        return execute(session, from_file(sql, bool(params)), params)
 
     def close(self) -> None:
         """Close the idle connections, and stop all calls that take a stop."""

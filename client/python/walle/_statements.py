@@ -41,6 +41,18 @@ def repeatable(sql: str) -> list[bool]:
     return [bool(REPEATABLE.match(part)) for part in QUOTES_AND_COMMENTS.sub(" ", sql).split(";") if part.strip()]
 
 
+def from_file(sql: str, has_params: bool) -> str:
+    """Drop a byte order mark, and double each single % that cannot be a placeholder."""
+
+    def escape(text: str) -> str:
+        return re.sub("%%?", "%%", text)
+
+    sql = sql.removeprefix("\ufeff")
+    if not has_params:
+        return escape(sql)
+    return QUOTES_AND_COMMENTS.sub(lambda part: escape(part[0]) if part[0].startswith(("--", "/*")) else part[0], sql)
+
+
 def execute(session: Session, sql: str, params: tuple[object, ...]) -> Result:
     """Run statements, and close the session, whose settings and claims they may have changed."""
     warnings: list[Notice] = []

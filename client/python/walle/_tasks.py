@@ -5,10 +5,11 @@ Leases are kept on threads on purpose: a handler that blocks the event loop cost
 
 import asyncio
 import inspect
+import sys
 import threading
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from contextvars import ContextVar, copy_context
 from typing import Any, TypeVar
 
@@ -38,6 +39,12 @@ async def wait_for(done: asyncio.Future[None], timeout: float | None = None) -> 
     if not done.done():
         await asyncio.wait([done], timeout=timeout)  # before Python 3.11.3, asyncio.timeout fails in a cancelled task
     return done.done()
+
+
+def shielded_from_anyio() -> AbstractContextManager[object]:
+    """A cancelled scope of anyio cancels its tasks again at each await, which would count as a second cancellation."""
+    anyio = sys.modules.get("anyio")
+    return anyio.CancelScope(shield=True) if anyio else nullcontext()
 
 
 class Cancellation(threading.Event):
@@ -126,7 +133,8 @@ class Tasks:
             await self.supervise(done)
         except asyncio.CancelledError:
             self.cancellation.set()
-            await self.supervise(done)
+            with shielded_from_anyio():
+                await self.supervise(done)
             raise
         finally:
             self.cancellation.set()

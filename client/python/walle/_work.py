@@ -33,6 +33,7 @@ class WorkOptions:
     grace: float
     time_limit: float | None
     until_empty: bool
+    fail_fast: bool
     name: str
 
     def __post_init__(self) -> None:
@@ -103,7 +104,7 @@ class Worker:
         self.last_sent = ACK
         self.process = uuid.uuid4().hex  # tells the cluster which jobs die together
         self.old_conn: object = None  # the receiver's connection, if its node has no PROCESS
-        self.failure: Exception | None = None
+        self.failure: BaseException | None = None
         self.grace_over = self.finished = self.emptied = False
 
     def run(self) -> None:
@@ -124,7 +125,7 @@ class Worker:
             reporting.result()
         if self.jobs:
             log.warning("%d results for %r were not reported, so their jobs come again", len(self.jobs), self.consumer)
-        if self.failure:
+        if self.failure is not None:
             raise self.failure
 
     def wait(self, condition: Predicate, timeout: float = math.inf) -> None:
@@ -143,7 +144,12 @@ class Worker:
             log.error("entry %d of %r has failed: %s", job.entry_id, self.consumer, text)
             del self.deadlines[job]
             job._end()
+            self.note_failure(TimeoutError(text))
             self.note(job, HAND_BACK if self.grace_over else Verdict("RETRY", "ERROR %s", (text,)))
+
+    def note_failure(self, error: BaseException) -> None:
+        if self.options.fail_fast and self.failure is None:
+            self.failure = error
 
     def note(self, job: Job, verdict: Verdict | None) -> None:
         with self.changed:
@@ -191,6 +197,8 @@ class Worker:
             if verdict.params:
                 log.error("entry %d of %r has failed", job.entry_id, self.consumer, exc_info=error)
         finally:
+            if verdict.verb == "RETRY":
+                self.note_failure(error)
             self.note(job, verdict)
 
     def describe(self) -> None:

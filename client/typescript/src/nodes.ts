@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Unavailable } from "./errors.js";
 import { now } from "./lease.js";
 import type { Address } from "./probe.js";
-import { Endpoint } from "./tls.js";
+import { Endpoint, ignoredSettings } from "./tls.js";
 import type { ClientOptions } from "./types.js";
 
 const DEMO = "postgres://app@127.0.0.1:7432,127.0.0.1:7442,127.0.0.1:7452/walle";
@@ -48,6 +48,9 @@ export class Nodes {
   constructor(url: string, readonly options: ClientOptions) {
     this.endpoints = split(url).map((each) => new Endpoint(each, options.ssl, (message) => this.warn(message)));
     this.addresses = split(url).map(addressOf);
+    for (const setting of ignoredSettings(split(url)[0]!)) {
+      this.warn(`${setting} is not supported, and is ignored. To authenticate the node, use sslmode=verify-full`);
+    }
   }
 
   avoid(node: number): void {

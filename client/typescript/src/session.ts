@@ -82,6 +82,7 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
     const client = new pg.Client({
       connectionString,
       ssl,
+      sslnegotiation: this.nodes.endpoints[this.node]!.direct ? "direct" : undefined,
       application_name: this.name,
       fallback_application_name: PROGRAM_NAME,
       types: { getTypeParser },

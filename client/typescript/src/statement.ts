@@ -9,6 +9,7 @@ import { encode } from "./values.js";
 
 const QUOTES_AND_COMMENTS =
   /\b[Ee]'(?:\\.|''|[^'\\])*'|'[^']*'|"[^"]*"|(?<![\w$])(\$(?!\d)\w*\$).*?\1|--[^\n]*|\/\*.*?\*\//gs;
+const BYTE_ORDER_MARK = /^\uFEFF/; // some editors begin a file with it
 const READS = /^(SELECT|WITH(?!.*\bINSERT\b))\b/i;
 const DEFINES = /^(CREATE (STREAM|CONSUMER) IF NOT EXISTS|(EXPLAIN )?CREATE OR ALTER)\b/i;
 
@@ -26,7 +27,7 @@ export async function run<R>(session: Session, sql: string, given: unknown[], re
     const warnings: Warning[] = [];
     session.on("warning", (warning) => warnings.push(warning));
     try {
-      return { rows: await session.query<R>(sql, params), warnings };
+      return { rows: await session.query<R>(sql.replace(BYTE_ORDER_MARK, ""), params), warnings };
     } catch (cause) {
       if (repeat || !(cause instanceof Temporary)) throw cause;
       throw new UnknownOutcome(`the statement may have run: ${cause.message}`, { cause: cause.cause });

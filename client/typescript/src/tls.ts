@@ -10,12 +10,41 @@ const FILES = { sslrootcert: "ca", sslcert: "cert", sslkey: "key" };
 const PARAMETERS = ["sslmode", ...Object.keys(FILES)];
 const MODES = ["disable", "prefer", "require", "verify-ca", "verify-full", "no-verify"];
 
+/** libpq's settings that protect a connection and have no effect here: the variable, and the values that demand nothing. */
+const IGNORED: Record<string, [variable: string, ...harmless: string[]]> = {
+  channel_binding: ["PGCHANNELBINDING", "disable", "prefer"],
+  require_auth: ["PGREQUIREAUTH"],
+  gssencmode: ["PGGSSENCMODE", "disable", "prefer"],
+  requiressl: ["PGREQUIRESSL", "0"],
+  requirepeer: ["PGREQUIREPEER"],
+  sslcertmode: ["PGSSLCERTMODE", "allow"],
+  sslcrl: ["PGSSLCRL"],
+  sslcrldir: ["PGSSLCRLDIR"],
+  ssl_min_protocol_version: ["PGSSLMINPROTOCOLVERSION", "TLSv1", "TLSv1.1", "TLSv1.2"],
+  ssl_max_protocol_version: ["PGSSLMAXPROTOCOLVERSION", "TLSv1.3"],
+  hostaddr: ["PGHOSTADDR"],
+  service: ["PGSERVICE"],
+};
+
+/** Lists the settings of a URL and of the environment that libpq would enforce, and this package does not. */
+export function ignoredSettings(url: string): string[] {
+  const given = new Map(new URL(url).searchParams);
+  const ignored = Object.entries(IGNORED).flatMap(([parameter, [variable, ...harmless]]) => {
+    const [name, value] = given.has(parameter) ? [parameter, given.get(parameter)] : [variable, process.env[variable]];
+    return value && !harmless.includes(value) ? [`${name}=${value}`] : [];
+  });
+  const mode = process.env.PGSSLMODE;
+  if (mode && !given.get("sslmode") && ![...MODES, "allow"].includes(mode)) ignored.push(`PGSSLMODE=${mode}`);
+  return ignored;
+}
+
 /** Reports whether the two sides have not agreed on TLS, which another attempt would not change. */
 export const isTLSFailure = (error: unknown): boolean =>
   /certificate|support SSL|sslnegotiation|(SSL|PEM|DECODER|Provider|encoding) routines|, open '/.test(String(error));
 
 /** A node's URL and TLS settings. The URL takes precedence over the client's option, and that over the variables. */
 export class Endpoint {
+  readonly direct: boolean; // the URL has sslnegotiation=direct
   readonly #url: string; // without the parameters that are handled here
   readonly #parameters: Map<string, string>; // of a repeated parameter the last one counts, as in libpq
   readonly #option: SSL;
@@ -25,14 +54,17 @@ export class Endpoint {
 
   constructor(url: string, option: SSL, readonly warn: (message: string) => void) {
     const given = (this.#parameters = new Map(new URL(url).searchParams));
+    this.direct = given.get("sslnegotiation") === "direct";
+    if (this.direct) url = url.replace(/(?<=[?&])sslnegotiation=[^&]*/g, ""); // with it, the driver discards `ssl`
     const demanded = ["true", "1"].includes(given.get("ssl") ?? "");
     const inURL = demanded || PARAMETERS.some((name) => given.get(name));
     const handled = new RegExp(`(?<=\\?(.*&)?)(${[...PARAMETERS, "ssl"].join("|")})=[^&]*`, "g");
     [this.#url, this.#option] = inURL ? [url.replace(handled, ""), undefined] : [url, option];
     if (inURL) this.#mode = given.get("sslmode") || "verify-full";
+    else if (this.direct) this.#mode = "verify-full";
     else if (option !== undefined) this.#mode = option ? "verify-full" : "disable";
     else this.#mode = MODES.find((mode) => mode === process.env.PGSSLMODE);
-    this.#optional = (this.#mode === "prefer" || this.#mode === "allow") && !demanded && !option;
+    this.#optional = (this.#mode === "prefer" || this.#mode === "allow") && !demanded && !this.direct && !option;
   }
 
   /** Calls connect, and calls it again with other settings where the mode allows a second choice. */

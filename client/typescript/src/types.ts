@@ -61,6 +61,8 @@ export interface WorkOptions extends Stoppable {
   timeLimitMs?: number;
   /** Returns once all jobs are done, parked, behind a parked one, postponed, scheduled for later, or paused. */
   untilEmpty?: boolean;
+  /** For tests: the first failed attempt ends work, which throws the handler's error. Postpone and Park do not. */
+  failFast?: boolean;
 }
 
 /** What execute returns: the rows of the last statement, and the warnings of all. */

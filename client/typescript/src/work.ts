@@ -71,6 +71,7 @@ export class Worker<R> {
   #maxAttempts = 0;
   #describedAt = -Infinity;
   #lastSent = ACK;
+  #failure?: { error: unknown }; // the first of a handler, with failFast
   #finished = false; // nothing more is reported
 
   constructor(
@@ -93,7 +94,7 @@ export class Worker<R> {
     const reporting = this.#reportAll();
     reporting.catch(() => (this.#finished = true));
     try {
-      await this.#receiveAll(handlers, () => this.stop.aborted || this.#finished);
+      await this.#receiveAll(handlers, () => this.stop.aborted || this.#finished || this.#failure !== undefined);
     } finally {
       this.#receiver.close();
       const returned = (): boolean => [...this.#held].every((d) => d.verdict);
@@ -105,6 +106,7 @@ export class Worker<R> {
       await reporting.finally(() => this.#reporter.close());
     }
     if (this.#held.size) this.nodes.warn(`${this.#held.size} results were not reported, so their jobs come again`);
+    if (this.#failure) throw this.#failure.error;
   }
 
   async #wait(condition: () => boolean, ms = Infinity): Promise<void> {
@@ -176,6 +178,7 @@ export class Worker<R> {
     } catch (error) {
       this.#decide(delivery, judge(delivery.job, error, this.stop));
       if (error instanceof Overdue) delivery.job.end();
+      if (this.options.failFast && delivery.verdict?.verb === "RETRY") this.#failure ??= { error };
       if (delivery.verdict?.verb === "POSTPONE") return;
       this.nodes.warn(`entry ${delivery.job.entryId} of "${this.consumer}" has failed`, error);
     }

@@ -56,13 +56,14 @@ const (
 // unset is the value of an option that SQL expresses only by leaving the option out.
 const unset = "unset"
 
-// options are in the order in which they are printed.
+// options are in the order in which they are printed. Backups spell options by this table too.
 var options = []option{
 	{"writers", fixed, func(s subject) string { return either(s.Shared, "'any'", "'one'") }},
 	{"key", fixed, keyText},
 	{"retries", alterable, func(s subject) string { return either(s.RowRetries == state.On, "'row'", "'group'") }},
 	{"retention", alterable, func(s subject) string { return durationText(s.Retention.Age, "-1") }},
 	{"retention_bytes", alterable, func(s subject) string { return sizeText(s.Retention.Bytes) }},
+	{"expiring_keys", alterable, func(s subject) string { return strconv.FormatBool(s.ExpiringKeys == state.On) }},
 	{"local_retention", alterable, func(s subject) string { return durationText(s.Local.Age, "-1") }},
 	{"local_bytes", alterable, func(s subject) string { return sizeText(s.Local.Bytes) }},
 	{"independent", alterable, func(s subject) string { return strconv.FormatBool(s.Independent == state.On) }},
@@ -94,11 +95,16 @@ func optionNamed(name string) (o option, ok bool) {
 	return o, false
 }
 
-// IsOption reports whether an option of CREATE is part of a definition. The others carry state, for a restore.
-func IsOption(name string) bool {
-	_, ok := optionNamed(name)
-	return ok
+// OptionNames lists all options.
+func OptionNames() (names []string) {
+	for _, o := range options {
+		names = append(names, o.name)
+	}
+	return names
 }
+
+// IsOption reports whether an option of CREATE is part of a definition. The others carry state, for a restore.
+func IsOption(name string) bool { return slices.Contains(OptionNames(), name) }
 
 func either(condition bool, yes, no string) string {
 	if condition {

@@ -9,8 +9,8 @@ import (
 
 func noun(req state.CreateRequest) string { return either(req.Consumer != nil, "CONSUMER", "STREAM") }
 
-// createText returns the CREATE OR ALTER statement for d.
-func createText(snapshot *state.Snapshot, d state.Desc) string {
+// statedOf returns what a statement has to say to create d.
+func statedOf(snapshot *state.Snapshot, d state.Desc) subject {
 	s, inherited := presentOf(snapshot, d), snapshot.Inherited(d)
 	if inherited.Replicas || d.Pinned {
 		s.Replicas = 0
@@ -21,6 +21,12 @@ func createText(snapshot *state.Snapshot, d state.Desc) string {
 	if s.Lease != s.DefaultLease() { // ALTER can leave max_lease below the lease, which CREATE refuses
 		s.Lease = d.ClaimLease()
 	}
+	return s
+}
+
+// createText returns the CREATE OR ALTER statement for d.
+func createText(snapshot *state.Snapshot, d state.Desc) string {
+	s := statedOf(snapshot, d)
 	if s.hasWorkers() { // a file with an operator's pause would stop the workers again in every deployment
 		s.Consumer = new(*s.Consumer)
 		s.Consumer.Workers = s.workers().With(state.Retries{}, state.Flow{Paused: state.Off})
@@ -43,7 +49,7 @@ func (s subject) text() string {
 	if s.Schema != nil {
 		text += " (\n    " + strings.Join(declarations(s.Schema), ",\n    ") + "\n)"
 	}
-	if assignments := s.assignments(); assignments != nil {
+	if assignments := Spell(s.settings(), " = "); assignments != nil {
 		text += " WITH (" + strings.Join(assignments, ", ") + ")"
 	}
 	if filter := s.workers().Filter; filter != nil {
@@ -66,19 +72,49 @@ func declarations(schema *state.Schema) (list []string) {
 	return list
 }
 
-// assignments lists the options that differ from their defaults.
-func (s subject) assignments() (list []string) {
+// Setting is an option with its value.
+type Setting struct {
+	Name  string
+	Value string // as SQL
+}
+
+// Settings lists the options of a request that differ from their defaults. columns are those of its stream.
+func Settings(req state.CreateRequest, columns *state.Schema) []Setting {
+	return subject{req, columns}.settings()
+}
+
+// Alterable lists the options of d that differ from their defaults, and that ALTER can change. Each is name=value, without
+// quotes, as in pg_class.reloptions.
+func Alterable(snapshot *state.Snapshot, d state.Desc) []string {
+	list := []string{}
+	for _, s := range statedOf(snapshot, d).settings() {
+		if o, _ := optionNamed(s.Name); o.class != fixed {
+			list = append(list, s.Name+"="+strings.ReplaceAll(strings.Trim(s.Value, "'"), "''", "'"))
+		}
+	}
+	return list
+}
+
+// Spell returns the text of each setting, with a sign between its name and its value.
+func Spell(settings []Setting, sign string) (list []string) {
+	for _, s := range settings {
+		list = append(list, s.Name+sign+s.Value)
+	}
+	return list
+}
+
+func (s subject) settings() (list []Setting) {
 	var plain subject
 	plain.Lease = s.DefaultLease()
 	if s.hasWorkers() {
 		_, keyed := s.columns.KeyIndex()
 		scheduled := s.workers().Due != 0
 		workers := &state.Workers{Ordered: keyed && !scheduled, Retries: state.DefaultRetries()}
-		plain.Consumer, list = &state.Consumer{Hold: scheduled, Workers: workers}, []string{"readers = 'any'"}
+		plain.Consumer, list = &state.Consumer{Hold: scheduled, Workers: workers}, []Setting{{"readers", "'any'"}}
 	}
 	for _, o := range options {
 		if value := o.value(s); value != o.value(plain) {
-			list = append(list, o.name+" = "+value)
+			list = append(list, Setting{o.name, value})
 		}
 	}
 	return list

@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/definition"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -27,7 +28,8 @@ var consumersDesc = relation.SystemDesc("consumers", firstOID+30,
 	column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID),
 	column("paused", datum.BoolOID), text("due"), text("filter"), bigint("retry_for_ms"), bigint("max_in_flight"),
 	bigint("unfinished"), bigint("waiting"), bigint("scheduled"), column("next_due_at", datum.TimestamptzOID),
-	bigint("workers"), column("grantees", datum.TextArrayOID), column("independent", datum.BoolOID))
+	bigint("workers"), column("grantees", datum.TextArrayOID), column("independent", datum.BoolOID),
+	column("options", datum.TextArrayOID))
 
 // Columns of walle.consumers. For all but the first two, other nodes are asked.
 const (
@@ -41,7 +43,7 @@ const (
 	consumerReaders, consumerPaused                           = 23, 35
 	consumerUnfinished, consumerNextDue                       = 40, 43
 	consumerWorkers, consumerGrantees                         = 44, 45
-	consumerIndependent                                       = 46
+	consumerIndependent, consumerOptions                      = 46, 47
 )
 
 // consumerTable is walle.consumers. A query for some names, or for some streams, asks about no other consumers.
@@ -103,6 +105,9 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 		copy(row, w.consumerRow(l.snapshot, d))
 		row[consumerGrantees] = datum.TextArray(l.snapshot.Rights().Grantees(&d.Access))
 		row[consumerIndependent] = datum.Bool(l.snapshot.IsIndependent(d))
+		if l.needs(consumerOptions, consumerOptions) {
+			row[consumerOptions] = datum.TextArray(definition.Alterable(l.snapshot, d))
+		}
 		rows[i] = row
 		if readers {
 			w.addReader(bounded, l, d, row)

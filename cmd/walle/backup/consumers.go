@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/pgfront/definition"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -30,6 +32,8 @@ type consumer struct {
 	Workers     workers    `json:",omitzero"`
 	Grantees    []string   `json:",omitempty"` // the roles with USAGE
 	Queue       savedQueue `json:",omitzero"`
+	// Options has all other options, as in walle.consumers. The fields above stay, because earlier releases read them.
+	Options []string `json:",omitempty"`
 
 	Start   replication.EntryID // the last entry before its CREATE or its last RESTART
 	Started time.Time           // of that statement
@@ -88,7 +92,10 @@ func (c *cluster) consumers(ctx context.Context) (consumers, error) {
 	if err := c.addWorkers(ctx, all); err != nil {
 		return nil, err
 	}
-	return all, c.addLaterOptions(ctx, all)
+	if err := c.addLaterOptions(ctx, all); err != nil {
+		return nil, err
+	}
+	return all, c.addOtherOptions(ctx, all)
 }
 
 // withNew returns c and the consumers that were created up to a later time, at their starts. These are unconfirmed: a
@@ -368,31 +375,25 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 
 // createConsumer returns the statement that restores a consumer.
 func (r *restore) createConsumer(j *job, o consumer, next replication.EntryID) (string, error) {
-	options, err := r.consumerOptions(o)
+	options, err := r.consumerOptions(j, o)
 	if err != nil {
 		return "", err
 	}
 	if o.hasQueue() {
 		options += fmt.Sprintf(", queue = %s, queue_tail = %d", literal(o.Queue.State), min(o.Queue.Tail, j.Last.ID))
 	}
-	due, where, ok := o.Workers.selection(j.Schema)
+	where, ok := o.Workers.where(j.Schema)
 	if !ok {
 		return "", fmt.Errorf("consumer %q depends on a column that the restored stream does not have", o.Name)
 	}
-	return fmt.Sprintf("CREATE CONSUMER %s ON %s FROM %d WITH (%s%s)%s",
-		pgx.Identifier{o.Name}.Sanitize(), qualified(j.as), next, options, due, where), nil
+	return fmt.Sprintf("CREATE CONSUMER %s ON %s FROM %d WITH (%s)%s",
+		pgx.Identifier{o.Name}.Sanitize(), qualified(j.as), next, options, where), nil
 }
 
 // consumerOptions returns those of CREATE CONSUMER.
-func (r *restore) consumerOptions(o consumer) (string, error) {
-	options := fmt.Sprintf("restored, hold = %v, unconfirmed = %v, lease = '%dms'",
-		o.Hold, o.Unconfirmed || o.Unread, o.LeaseMS)
-	if o.Workers != (workers{}) {
-		options += ", " + o.Workers.options()
-	}
-	if o.MaxLeaseMS > 0 {
-		options += fmt.Sprintf(", max_lease = '%dms'", o.MaxLeaseMS)
-	}
+func (r *restore) consumerOptions(j *job, o consumer) (string, error) {
+	restored := fmt.Sprintf("restored, unconfirmed = %v", o.Unconfirmed || o.Unread)
+	options := strings.Join(append(definition.Spell(o.settings(j.Schema), " = "), restored), ", ")
 	if len(o.FormerNames) == 0 {
 		return options, nil
 	}

@@ -33,17 +33,24 @@ func (r *restore) fit(j *job, nodes map[string]int) {
 			break
 		}
 	}
-	room := 0
-	for region, n := range nodes {
-		if j.Regions == nil || slices.Contains(j.Regions, region) {
-			room += n
-		}
+	for i := range j.Consumers {
+		r.fitConsumer(j, &j.Consumers[i], nodes)
 	}
-	if j.Replicas > room {
+	if room := nodesAmong(j.Regions, nodes); j.Replicas > room {
 		r.bar.Line(fmt.Sprintf("stream %q had %d replicas, and only %s active. "+
 			"It gets three, as far as there are nodes", j.as, j.Replicas, plural.Count(room, "node is", "nodes are")))
 		j.Replicas = 0
 	}
+}
+
+// nodesAmong counts the nodes in some regions; nil stands for all.
+func nodesAmong(regions []string, nodes map[string]int) (count int) {
+	for region, n := range nodes {
+		if regions == nil || slices.Contains(regions, region) {
+			count += n
+		}
+	}
+	return count
 }
 
 // awaitEvery is the least time between two looks at the replicas.

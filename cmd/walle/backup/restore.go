@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/client"
@@ -276,32 +275,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 
 // options returns those of COPY walle.restore.
 func (r *restore) options(j *job) ([]string, error) {
-	options := []string{"FORMAT binary", "stream " + literal(j.as), fmt.Sprintf("lease '%dms'", j.LeaseMS)}
-	if j.MaxLeaseMS > 0 {
-		options = append(options, fmt.Sprintf("max_lease '%dms'", j.MaxLeaseMS))
-	}
-	if j.Metrics {
-		options = append(options, "metrics true")
-	}
-	if j.RowRetries {
-		options = append(options, "retries 'row'")
-	}
-	if j.Independent {
-		options = append(options, "independent true")
-	}
-	if j.Shared {
-		options = append(options, "writers 'any'")
-	}
-	if j.Replicas > 0 {
-		options = append(options, fmt.Sprintf("replicas %d", j.Replicas))
-	}
-	if len(j.Regions) > 0 {
-		regions, err := r.cluster.TypeMap().Encode(pgtype.TextArrayOID, pgtype.TextFormatCode, j.Regions, nil)
-		if err != nil {
-			return nil, err
-		}
-		options = append(options, "regions "+literal(string(regions)))
-	}
+	options := append([]string{"FORMAT binary", "stream " + literal(j.as)}, spell(j.request(), " ")...)
 	if !r.noRetention && !j.limitsWait() {
 		options = append(options, j.limits(" ")...)
 	}

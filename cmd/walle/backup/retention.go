@@ -55,17 +55,6 @@ func (j *job) loss() string {
 	return ""
 }
 
-// limits returns the options for the retention of a stream, with or without the sign between name and value.
-func (j *job) limits(sign string) (options []string) {
-	if j.RetentionMS > 0 {
-		options = append(options, fmt.Sprintf("retention%s'%dms'", sign, j.RetentionMS))
-	}
-	if j.RetentionBytes > 0 {
-		options = append(options, fmt.Sprintf("retention_bytes%s'%dB'", sign, j.RetentionBytes))
-	}
-	return options
-}
-
 // limitsWait reports whether the limits are set after the restore: when consumers with a hold exist, and it is known
 // what the limits would delete.
 func (j *job) limitsWait() bool {

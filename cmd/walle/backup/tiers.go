@@ -30,17 +30,6 @@ func (t *tiers) ask(ctx context.Context, c *cluster) error {
 
 func (j *job) wasArchived() bool { return j.Archived || j.localLimits(" ") != nil }
 
-// localLimits is like limits, for local_retention and local_bytes.
-func (j *job) localLimits(sign string) (options []string) {
-	if j.LocalRetentionMS > 0 {
-		options = append(options, fmt.Sprintf("local_retention%s'%dms'", sign, j.LocalRetentionMS))
-	}
-	if j.LocalBytes > 0 {
-		options = append(options, fmt.Sprintf("local_bytes%s'%dB'", sign, j.LocalBytes))
-	}
-	return options
-}
-
 // archives reports whether the entries of a job go to the archive.
 func (t *tiers) archives(j *job) bool {
 	if t.toArchive != nil {

@@ -28,24 +28,8 @@ type filter struct {
 	Values []string
 }
 
-// options returns those of CREATE CONSUMER, except for due.
-func (w workers) options() string {
-	options := fmt.Sprintf("readers = 'any', ordered = %v, timeout = '%dms', max_attempts = %d, "+
-		"retry_delay = '%dms', max_retry_delay = '%dms'", w.Ordered, w.TimeoutMS, w.MaxAttempts, w.RetryDelayMS, w.MaxRetryDelayMS)
-	if w.RetryForMS > 0 {
-		options += fmt.Sprintf(", retry_for = '%dms'", w.RetryForMS)
-	}
-	if w.MaxInFlight > 0 {
-		options += fmt.Sprintf(", max_in_flight = %d", w.MaxInFlight)
-	}
-	if w.Paused {
-		options += ", paused"
-	}
-	return options
-}
-
-// selection returns the option due and the clause WHERE, each ready to be appended. ok is false if a column is missing.
-func (w workers) selection(schema *state.Schema) (due, where string, ok bool) {
+// where returns the clause WHERE, ready to be appended. ok is false if its column or that of due is missing.
+func (w workers) where(schema *state.Schema) (where string, ok bool) {
 	ok = true
 	name := func(position int) string {
 		if schema == nil || position < 1 || position > len(schema.Columns) || schema.Columns[position-1].Dropped {
@@ -54,8 +38,8 @@ func (w workers) selection(schema *state.Schema) (due, where string, ok bool) {
 		}
 		return schema.Columns[position-1].Name
 	}
-	if w.Due != 0 {
-		due = ", due = " + literal(name(w.Due))
+	if w.Due != 0 && name(w.Due) == "" {
+		return "", false
 	}
 	if w.Filter != nil {
 		values := make([]string, len(w.Filter.Values))
@@ -64,7 +48,7 @@ func (w workers) selection(schema *state.Schema) (due, where string, ok bool) {
 		}
 		where = fmt.Sprintf(" WHERE %s IN (%s)", pgx.Identifier{name(w.Filter.Column)}.Sanitize(), strings.Join(values, ", "))
 	}
-	return due, where, ok
+	return where, ok
 }
 
 // addWorkers gives the consumers with readers = 'any' their options.

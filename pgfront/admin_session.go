@@ -5,6 +5,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -53,7 +54,11 @@ func (s adminSession) finderFor(stmt sql.Statement) streamFinder {
 	c := s.server.cfg.Catalog
 	switch stmt := stmt.(type) {
 	case *sql.CreateConsumer:
-		if _, exists := c.Snapshot().Consumer(stmt.Consumer); exists && (stmt.IfNotExists || stmt.OrAlter) {
+		_, exists := c.Snapshot().Consumer(stmt.Consumer)
+		if exists && admin.MayRestate(s, stmt) {
+			return c.Stream
+		}
+		if exists && (stmt.IfNotExists || stmt.OrAlter) {
 			return c.Names.Stream
 		}
 	case *SettleStreamStmt:

@@ -114,8 +114,8 @@ func checkVersion(s *session, once *hazard.Once, stream *state.Desc, version que
 	switch {
 	case version.IsNull():
 		return once.Check(s.hazards, hazard.NullVersion, errNullVersion)
-	case once.Due(s.hazards, hazard.TrimmedVersions) && s.server.losesEntries(stream.ID):
-		return once.Check(s.hazards, hazard.TrimmedVersions, errVersionsForgotten(stream.Name))
+	case once.Due(s.hazards, hazard.TrimmedVersions):
+		return checkTrimmedVersions(s, once, stream.ID)
 	}
 	return nil
 }

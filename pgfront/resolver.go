@@ -235,6 +235,9 @@ func streamDesc(desc state.Desc) *relation.Desc {
 	if desc.Independent == state.On {
 		d.Options = append(d.Options, "independent=true")
 	}
+	if desc.ExpiringKeys == state.On {
+		d.Options = append(d.Options, "expiring_keys=true")
+	}
 	d.Options = appendLimits(d.Options, desc.Retention, "retention", "retention_bytes")
 	d.Options = appendLimits(d.Options, desc.Local, "local_retention", "local_bytes")
 	return d

@@ -89,6 +89,7 @@ type Config struct {
 	NoteSockets func(more int64)
 
 	FoundsAlone bool // see health.Config
+	ForTests    bool // see cluster.View
 }
 
 func (c *Config) complete() error {
@@ -183,7 +184,7 @@ func New(c Config) (*Server, error) {
 	}
 	s.cluster = &cluster.View{
 		Catalog: c.Catalog, Remote: c.Remote, Quotas: c.Quotas, Engine: c.Engine, Archive: c.Archive,
-		Node: c.Node, Database: c.Database, Alive: c.Alive,
+		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests,
 	}
 	s.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
 	s.cluster.Usage = &usage.Cluster{Self: c.Node, Local: usage.NewLedger(), Peers: c.Peers}

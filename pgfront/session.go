@@ -41,7 +41,10 @@ type session struct {
 	audit          auditTrail
 	meter          meter
 	hazards        hazard.Guard
-	released       releasedClient
+
+	warnedOfExpiry []replication.StreamID // see checkTrimmedVersions
+
+	released releasedClient
 
 	account      *memory.Account // what the session keeps in memory
 	settingsKept memory.Charge

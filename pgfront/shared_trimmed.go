@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -18,18 +20,34 @@ import (
 // Expected versions guard a key's whole history, and a trim takes away its beginning. That does no harm if each event
 // has the key's whole state, so the two are allowed together, with warnings: for the owner (package admin), for a
 // session that gives a version (advisor), and here for one that reads a history without its beginning.
+// The option expiring_keys turns all three off.
 
-// losesEntries reports whether a stream has a retention, or this node knows that it was trimmed.
-func (s *Server) losesEntries(id replication.StreamID) bool {
-	desc, _ := s.cfg.Catalog.Snapshot().StreamByID(id)
-	bounds, _ := s.cfg.Engine.Known(id)
-	return desc.Retention.Age > 0 || desc.Retention.Bytes > 0 || bounds.First > 1
+// checkTrimmedVersions finds the hazard of a row that gives a version. A retention that cannot trim anything yet has done
+// no harm, and a refusal would stop all running programs as soon as it is deployed. So until then a session is only warned.
+func checkTrimmedVersions(s *session, once *hazard.Once, id replication.StreamID) error {
+	d, _ := s.server.cfg.Catalog.Snapshot().StreamByID(id)
+	if d.ExpiringKeys == state.On {
+		return nil
+	}
+	switch expiry := s.server.cluster.Health.Expiries.Of(s.life.running(), d); {
+	case expiry.Begun:
+		return once.Check(s.hazards, hazard.TrimmedVersions, errVersionsForgotten(d.Name))
+	case d.CutsHistories() && !slices.Contains(s.warnedOfExpiry, id):
+		s.warnedOfExpiry = append(s.warnedOfExpiry, id)
+		s.hazards.Warn(hazard.TrimmedVersions, pgerror.Newf(pgerrcode.Warning,
+			"expected versions will not stay reliable in stream \"%s\", which has a retention", d.Name).
+			WithDetail("%s", expiry.Consequence()).WithHint(hintExpiringKeys))
+	}
+	return nil
 }
+
+const hintExpiringKeys = "If keys may expire, give the stream the option expiring_keys = true. " +
+	"Otherwise keep histories in a stream without retention."
 
 func errVersionsForgotten(stream string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.Warning, "expected versions are not reliable in stream \"%s\", which is trimmed", stream).
 		WithDetail("A key may have lost its first entries. One that has lost all starts again at version 1.").
-		WithHint("Keep histories in a stream without retention. To append each id once, declare it as PRIMARY KEY.")
+		WithHint(hintExpiringKeys + " To append each id once, declare it as PRIMARY KEY.")
 }
 
 // historyScan is a scan that warns if the oldest entry of a key that it looks up is not version 1.
@@ -107,6 +125,9 @@ func (h *historyScan) check(key []byte) {
 	r, first := h.stream, h.oldest[string(key)]
 	if h.refusal != nil || first == 1 || first == math.MaxInt64 || r.warnedAt.Equal(r.session.tx.statementAt) {
 		return
+	}
+	if now, _ := r.session.server.cfg.Catalog.Snapshot().StreamByID(r.desc.ID); now.ExpiringKeys == state.On {
+		return // r.desc is as old as the prepared statement
 	}
 	text := keyText(&r.desc.Schema.Columns[r.desc.Schema.Key-1], key)
 	h.refusal = r.session.hazards.Check(hazard.TrimmedHistory, pgerror.Newf(pgerrcode.Warning,

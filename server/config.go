@@ -59,6 +59,8 @@ type Config struct {
 
 	// MaxClusterVersion keeps the cluster's version from rising further, so that its nodes can roll back; 0 does not.
 	MaxClusterVersion state.ClusterVersion
+
+	ForTests bool // see cluster.View
 }
 
 const (

@@ -17,6 +17,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/exit"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/query"
+	"github.com/walle-log/walle/internal/plural"
 )
 
 // exitNoConnection is psql's exit code for an address that it cannot use.
@@ -25,6 +26,7 @@ const exitNoConnection = 2
 func sqlCommand() *cobra.Command {
 	var cluster client.Flags
 	var sources []query.Source
+	var failOnWarning bool
 	cmd := &cobra.Command{
 		Use:   "sql [-c STATEMENT | -f FILE]… [-- OPTION…]",
 		Short: "Run SQL statements, or open psql",
@@ -55,7 +57,10 @@ variables. The defaults are those of "walle demo" and "walle start".`,
 				cluster.DSN, args = "", append([]string{"--dbname", cluster.DSN}, args...)
 			}
 			if len(sources) > 0 && len(args) == 0 {
-				return runStatements(cmd, cluster, sources)
+				return runStatements(cmd, cluster, sources, failOnWarning)
+			}
+			if failOnWarning {
+				return errors.New("--fail-on-warning needs -c or -f, and cannot be combined with options of psql")
 			}
 			if output.New(cmd).JSON {
 				return errors.New("--json needs -c or -f, and cannot be combined with options of psql")
@@ -73,6 +78,7 @@ variables. The defaults are those of "walle demo" and "walle start".`,
 		return fmt.Errorf("%w; options of psql come after --", err)
 	})
 	query.RegisterSources(cmd.Flags(), &sources)
+	cmd.Flags().BoolVar(&failOnWarning, "fail-on-warning", false, "run all statements, but exit with 1 if any has had a warning")
 	output.Register(cmd.Flags())
 	output.RegisterFull(cmd.Flags())
 	cluster.Register(cmd.Flags())
@@ -101,15 +107,19 @@ func onlyNames(args []string, hasDatabase bool) error {
 }
 
 // runStatements has the exit codes of psql -c.
-func runStatements(cmd *cobra.Command, cluster client.Flags, sources []query.Source) error {
-	warn := output.Warner(cmd)
+func runStatements(cmd *cobra.Command, cluster client.Flags, sources []query.Source, failOnWarning bool) error {
+	var running query.Statement
+	say, warnings := output.Warner(cmd), 0
+	warn := func(text string) {
+		warnings++
+		say(running.Place() + "WARNING: " + text)
+	}
 	statements, err := query.Read(sources, cmd.InOrStdin(), warn)
 	if err != nil {
 		return err
 	}
-	var running query.Statement
 	cluster.Hints = true // such as the ALTER for a value that a definition has kept
-	cfg, err := cluster.PsqlConfig(func(notice string) { warn(running.Place() + notice) })
+	cfg, err := cluster.PsqlConfig(func(notice string) { say(running.Place() + notice) }, warn)
 	if err != nil {
 		return &exit.Error{Code: exitNoConnection, Err: err}
 	}
@@ -120,6 +130,9 @@ func runStatements(cmd *cobra.Command, cluster client.Flags, sources []query.Sou
 	defer conn.Close(context.WithoutCancel(cmd.Context()))
 	begin := func(s query.Statement) { running = s }
 	err = client.Explain(query.Run(cmd.Context(), conn, statements, cmd.InOrStdin(), output.New(cmd), begin))
+	if err == nil && failOnWarning && warnings > 0 {
+		return fmt.Errorf("all statements have run, but with %s", plural.Count(warnings, "warning", "warnings"))
+	}
 	if err != nil && conn.IsClosed() {
 		return &exit.Error{Code: exitNoConnection, Err: err}
 	}

@@ -52,7 +52,8 @@ type Queues interface {
 
 // Checker examines the cluster from one node. Any goroutine may call it. It has no goroutines between calls.
 type Checker struct {
-	Hazards Hazards // sessions note theirs here
+	Hazards  Hazards // sessions note theirs here
+	Expiries Expiries
 
 	cfg     Config
 	started time.Time
@@ -61,15 +62,17 @@ type Checker struct {
 	load    loadWatch
 	late    lateNodes
 
-	chores   atomic.Pointer[chores] // the result of Watch
-	polled   atomic.Pointer[survey] // the result of Poll
-	complete atomic.Pointer[survey] // the last one that has found all copies complete, without its replicas
+	chores   atomic.Pointer[chores]   // the result of Watch
+	expiring atomic.Pointer[[]Expiry] // likewise
+	polled   atomic.Pointer[survey]   // the result of Poll
+	complete atomic.Pointer[survey]   // the last one that has found all copies complete, without its replicas
 }
 
 // NewChecker returns the checker of a node that has just started.
 func NewChecker(cfg Config) *Checker {
 	return &Checker{cfg: cfg, started: time.Now(), kernel: fileid.Boot(), load: loadWatch{Load: cfg.Load},
-		late: lateNodes{missed: make(chan replication.NodeID, 64)}}
+		Expiries: Expiries{engine: cfg.Engine, heads: make(map[replication.StreamID]head)},
+		late:     lateNodes{missed: make(chan replication.NodeID, 64)}}
 }
 
 // Viewer says what the findings may reveal. The verdict is the same for all viewers.

@@ -129,6 +129,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.emptyRegions()
 	d.heldVersion()
 	d.hazards()
+	d.expiries()
 	d.quotas()
 	d.slowNodes()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })

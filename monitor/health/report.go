@@ -49,6 +49,7 @@ type report struct {
 	FoundsAlone             bool // see Config
 
 	Overload *overload `json:",omitempty"`
+	Expiries []Expiry  `json:",omitempty"`
 	Hazards  []Hazard  `json:",omitempty"`
 
 	Stalls stalls                                     `json:",omitempty"`
@@ -109,6 +110,9 @@ func (c *Checker) describe() report {
 		r.Catalog = s.Version()
 	}
 	r.Hazards = c.Hazards.recent(now)
+	if expiring := c.expiring.Load(); expiring != nil {
+		r.Expiries = *expiring
+	}
 	if c.cfg.Certificates != nil {
 		r.CertificateLeft = new(c.cfg.Certificates.Current().Expires.Sub(now))
 	}

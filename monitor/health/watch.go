@@ -48,6 +48,7 @@ func (c *Checker) Watch(ctx context.Context) {
 			consumers.look(ctx, snapshot, self.ID, found)
 			c.lookAtStreams(snapshot, self.ID, found)
 			c.moves.look(snapshot, self.ID)
+			c.expiring.Store(new(c.Expiries.coming(ctx, snapshot, self.ID)))
 		}
 		c.chores.Store(&found)
 		backoff.Sleep(ctx, max(beat.Next(watchEvery), time.Duration(snapshot.Len())*watchPerStream))

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
 
@@ -54,8 +55,8 @@ func AlterConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) (err
 	case sql.RecoverStream:
 		err = recoverStream(ctx, s, name, action.Nodes)
 	case sql.SetOwner:
-		err = changeRights(ctx, s, true, func(e *rights.Edit) error {
-			d, err := ownConsumer(ctx, s, name) // as in GrantConsumer
+		err = statedOwner(action.To).change(ctx, s, func(e *rights.Edit) error {
+			d, err := ownKnownConsumer(s, name) // as in GrantConsumer
 			if err != nil {
 				return err
 			}
@@ -72,15 +73,20 @@ func GrantConsumer(ctx context.Context, s Session, stmt *sql.GrantConsumer) erro
 	if err := s.Cluster().Catalog.Versions.Requires(ctx, state.Version8, "A grant on a consumer"); err != nil {
 		return err
 	}
-	return changeRights(ctx, s, stmt.Revoke, func(e *rights.Edit) error {
-		d, err := ownConsumer(ctx, s, state.Ref{Name: stmt.Consumer, Consumer: true}) // its grants are no older than e
+	stated := statedRights{roles: stmt.Roles, takes: stmt.Revoke, revokes: stmt.Revoke}
+	return stated.change(ctx, s, func(e *rights.Edit) error {
+		d, err := ownKnownConsumer(s, state.Ref{Name: stmt.Consumer, Consumer: true}) // its grants are no older than e
 		if err != nil {
 			return err
 		}
 		if d.Consumer.Plugin != "" {
 			return pgerror.Unsupported("%s on a replication slot", stmt.Tag()).WithHint("Make a group role its owner.")
 		}
-		return e.GrantConsumer(d.ForRights(), roleNames(e, stmt.Roles), stmt.Revoke)
+		roles, grantees := roleNames(e, stmt.Roles), e.By.State.Grantees(&d.Access)
+		if !stmt.Revoke && !slices.ContainsFunc(roles, func(role string) bool { return !slices.Contains(grantees, role) }) {
+			return nil
+		}
+		return e.GrantConsumer(d.ForRights(), roles, stmt.Revoke)
 	})
 }
 
@@ -110,14 +116,19 @@ func mayRestart(s Session, d state.Desc) error {
 
 // ownConsumer looks up a consumer that the session may alter, in a fresh catalog.
 func ownConsumer(ctx context.Context, s Session, name state.Ref) (state.Desc, error) {
-	d, ok, err := s.Cluster().Catalog.FindFresh(ctx, name)
-	if err == nil && !ok {
-		err = name.Named(&engine.Error{Op: "alter", Kind: engine.KindNoStream})
+	if _, err := s.Cluster().Catalog.Refresh(ctx); err != nil {
+		return state.Desc{}, name.Named(err)
 	}
-	if err == nil {
-		err = s.MustOwn(d)
+	return ownKnownConsumer(s, name)
+}
+
+// ownKnownConsumer is ownConsumer in the catalog that this node knows.
+func ownKnownConsumer(s Session, name state.Ref) (state.Desc, error) {
+	d, ok := s.Cluster().Catalog.Snapshot().Find(name)
+	if !ok {
+		return d, name.Named(&engine.Error{Op: "alter", Kind: engine.KindNoStream})
 	}
-	if err != nil {
+	if err := s.MustOwn(d); err != nil {
 		return state.Desc{}, err
 	}
 	return d, nil

@@ -23,6 +23,8 @@ import (
 
 // CreateConsumer runs CREATE [OR ALTER] CONSUMER. from is the value of its FROM.
 func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, from replication.EntryID) error {
+	stmt = new(*stmt)
+	stmt.Options = fitToTestNode(s, stmt, stmt.Options)
 	req, err := readConsumerRequest(ctx, s, stmt, from)
 	if err != nil {
 		return err

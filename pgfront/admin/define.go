@@ -92,6 +92,9 @@ func (c *creation) createOrAlter(ctx context.Context) error {
 	if err := requireCreateOrAlter(ctx, c.session); err != nil {
 		return err
 	}
+	if c.restatesInCutOffRegion(ctx) {
+		return nil
+	}
 	for {
 		d, exists, err := c.session.Cluster().Catalog.Names.Find(ctx, c.name())
 		if err != nil {
@@ -180,7 +183,7 @@ func (r *redefinition) readActions(ctx context.Context, stmt sql.Statement) (err
 	if actions != nil {
 		_, err = state.Redefined(d, func(schema *state.Schema) error { return r.columns.applyAll(ctx, schema, actions) })
 	}
-	return cmp.Or(explainColumns(d.Name, err), checkSetOptions(d, r.options), checkRetention(ctx, s, d.Name, r.options.Retention))
+	return cmp.Or(explainColumns(d.Name, err), checkSetOptions(d, r.options), checkRetention(ctx, s, d.Name, r.options.Options))
 }
 
 // apply makes the change, and tells the client what was done and what was not.

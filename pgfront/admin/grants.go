@@ -22,7 +22,7 @@ var grantKinds = map[sql.GrantTarget]rights.Kind{
 
 // Grant runs GRANT and REVOKE on objects.
 func Grant(ctx context.Context, s Session, stmt *sql.Grant) error {
-	return changeRights(ctx, s, stmt.Revoke, func(e *rights.Edit) error {
+	return statedGrant(s, stmt).change(ctx, s, func(e *rights.Edit) error {
 		g, err := readGrant(e, stmt)
 		if err != nil {
 			return err
@@ -102,7 +102,9 @@ func checkDatabases(s Session, names []string) error {
 
 // AlterDefaults runs ALTER DEFAULT PRIVILEGES.
 func AlterDefaults(ctx context.Context, s Session, stmt *sql.AlterDefaults) error {
-	return changeRights(ctx, s, false, func(e *rights.Edit) error {
+	stated := statedRights{roles: slices.Concat(stmt.For, stmt.Grant.To),
+		revokes: stmt.Grant.Revoke && !slices.Equal(stmt.For, stmt.Grant.To)}
+	return stated.change(ctx, s, func(e *rights.Edit) error {
 		if err := checkSchemas(stmt.Schemas); err != nil {
 			return err
 		}
@@ -116,12 +118,12 @@ func AlterDefaults(ctx context.Context, s Session, stmt *sql.AlterDefaults) erro
 
 // setOwner is ALTER STREAM … OWNER TO.
 func setOwner(ctx context.Context, s Session, name string, to sql.Role) error {
-	return changeRights(ctx, s, true, func(e *rights.Edit) error { return e.SetOwner(name, roleName(e, to)) })
+	return statedOwner(to).change(ctx, s, func(e *rights.Edit) error { return e.SetOwner(name, roleName(e, to)) })
 }
 
 // AlterOwner runs ALTER SCHEMA and ALTER DATABASE … OWNER TO.
 func AlterOwner(ctx context.Context, s Session, stmt *sql.AlterOwner) error {
-	return changeRights(ctx, s, true, func(e *rights.Edit) error {
+	return statedOwner(stmt.To).change(ctx, s, func(e *rights.Edit) error {
 		err := checkSchemas([]string{stmt.Name})
 		if stmt.On == sql.GrantDatabases {
 			err = checkDatabases(s, []string{stmt.Name})

@@ -29,7 +29,8 @@ var streamOptions = map[string]streamOption{
 	"metrics":   option(flagOption, false, ofAll, func(a *alteration, v bool) { a.Metrics = state.SwitchTo(v) }),
 	"retries":   option(retriesOption, state.Off, ofStreams, func(a *alteration, v state.Switch) { a.RowRetries = v }),
 
-	"independent": option(flagOption, false, ofStreams, func(a *alteration, v bool) { a.Independent = state.SwitchTo(v) }),
+	"independent":   option(flagOption, false, ofStreams, func(a *alteration, v bool) { a.Independent = state.SwitchTo(v) }),
+	"expiring_keys": option(flagOption, false, ofStreams, func(a *alteration, v bool) { a.ExpiringKeys = state.SwitchTo(v) }),
 
 	"retention":       option(ageOption, state.NoLimit, ofStreams, func(a *alteration, v time.Duration) { a.Retention.Age = v }),
 	"retention_bytes": option(bytesOption, state.NoLimit, ofStreams, func(a *alteration, v int64) { a.Retention.Bytes = v }),

@@ -38,6 +38,8 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 	if err != nil {
 		return nil, err
 	}
+	stmt = new(*stmt)
+	stmt.Options = fitToTestNode(s, stmt, stmt.Options)
 	owner, refusal := s.MayCreate()
 	if refusal != nil && !stmt.OrAlter {
 		return nil, refusal
@@ -47,7 +49,7 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 		return nil, err
 	}
 	c := &creation{session: s, stmt: stmt, stated: definition.Stated{Request: req, Columns: stmt.Columns, Options: stmt.Options}}
-	c.mayCreate = func() error { return cmp.Or(refusal, checkNewStream(ctx, s, req)) }
+	c.mayCreate = func() error { return cmp.Or(refusal, checkNewStream(ctx, s, stmt, req)) }
 	c.create = func() (state.Desc, bool, error) {
 		if err := c.mayCreate(); err != nil {
 			return state.Desc{}, false, err
@@ -74,7 +76,7 @@ func createStream(ctx context.Context, s Session, stmt *sql.CreateStream, req st
 	warnFullMember(ctx, s, d)
 	noticeUnits(s, stmt.Options, req.Options)
 	noticeLocalLimits(s, d, req.Options)
-	warnRetainedKeys(s, d, req.Retention)
+	warnRetainedKeys(ctx, s, d, req.Options)
 	if req.Replicas > 0 || req.Members != nil || req.Regions != nil {
 		noticeEven(s, "stream", len(d.Config.Members))
 	}
@@ -119,7 +121,7 @@ func readCreation(ctx context.Context, s Session, req *state.CreateRequest, stmt
 		err = cmp.Or(err, addVersion(req.Schema))
 	}
 	return cmp.Or(err, rowcodec.Check(req.Schema), CheckLease(req.Lease, req.MaxLease),
-		checkRetries(req.RowRetries, req.Schema))
+		checkRetries(req.RowRetries, req.Schema), checkExpiringKeys(req.ExpiringKeys, req.Schema))
 }
 
 // DropStream runs DROP STREAM.
@@ -246,7 +248,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	default:
 		a.Guard = s.MustOwn
 	}
-	if err := checkRetention(ctx, s, name, a.Retention); err != nil {
+	if err := checkRetention(ctx, s, name, a.Options); err != nil {
 		return err
 	}
 	expired := findExpiry(ctx, s, name, a.Retention)
@@ -262,7 +264,8 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 
 // checkSetOptions returns an error if new options do not fit the others of a stream or a consumer.
 func checkSetOptions(d state.Desc, a alteration) error {
-	return cmp.Or(CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease)), checkRetries(a.RowRetries, d.Schema))
+	return cmp.Or(CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease)), checkRetries(a.RowRetries, d.Schema),
+		checkExpiringKeys(a.ExpiringKeys, d.Schema))
 }
 
 // reportOptions tells the client what follows from the options that it has changed.
@@ -270,7 +273,7 @@ func reportOptions(ctx context.Context, s Session, d state.Desc, set sql.SetOpti
 	noticeUnits(s, set.Options, a.Options)
 	noticeLocalLimits(s, d, a.Options)
 	expired.notice(s, d.Name)
-	warnRetainedKeys(s, d, a.Retention)
+	warnRetainedKeys(ctx, s, d, a.Options)
 	for c := range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
 		warnUnheld(s, c, a.Retention)
 	}

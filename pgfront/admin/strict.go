@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/jackc/pgerrcode"
@@ -47,26 +48,30 @@ func keptEntries(ctx context.Context, s Session, stream state.Desc) (first, last
 	return max(known.First, 1), last, stream.Ref().Named(err)
 }
 
-func checkNewStream(ctx context.Context, s Session, req state.CreateRequest) error {
-	if !s.Hazards().Strict() || !cutsHistories(req.Schema, req.Retention) {
+func checkNewStream(ctx context.Context, s Session, stmt *sql.CreateStream, req state.CreateRequest) error {
+	d := state.Desc{Name: req.Name, Schema: req.Schema, Options: req.Options}
+	if !s.Hazards().Strict() || !d.CutsHistories() || standsForExisting(s, stmt.OrAlter) {
 		return nil
 	}
 	if _, exists, err := s.Cluster().Catalog.Names.Stream(ctx, req.Name); exists || err != nil {
 		return err
 	}
-	return s.Hazards().Refuse(hazard.ForgottenKeys, errTrimmedKeys(state.Desc{Name: req.Name, Schema: req.Schema}))
+	return s.Hazards().Refuse(hazard.ForgottenKeys, errTrimmedKeys(d))
 }
 
 // checkRetention refuses new limits for a stream.
-func checkRetention(ctx context.Context, s Session, name string, r state.Retention) error {
-	if !s.Hazards().Strict() || r == (state.Retention{}) {
+func checkRetention(ctx context.Context, s Session, name string, change state.Options) error {
+	if !s.Hazards().Strict() || !exposesKeys(change) {
 		return nil
 	}
 	d, exists, err := s.Cluster().Catalog.FindFresh(ctx, state.Ref{Name: name})
 	if err != nil || !exists || s.MustOwn(d) != nil { // the change reports the last two
 		return err
 	}
-	if cutsHistories(d.Schema, r) {
+	r := change.Retention
+	d.Retention = state.Retention{Age: cmp.Or(r.Age, d.Retention.Age), Bytes: cmp.Or(r.Bytes, d.Retention.Bytes)}
+	d.ExpiringKeys = cmp.Or(change.ExpiringKeys, d.ExpiringKeys)
+	if d.CutsHistories() {
 		return s.Hazards().Refuse(hazard.ForgottenKeys, errTrimmedKeys(d))
 	}
 	for c := range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
@@ -77,10 +82,6 @@ func checkRetention(ctx context.Context, s Session, name string, r state.Retenti
 	return nil
 }
 
-func cutsHistories(schema *state.Schema, r state.Retention) bool {
-	return schema.HasHistories() && (r.Age > 0 || r.Bytes > 0)
-}
-
 func checkNewConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest) error {
 	if !s.Hazards().Strict() {
 		return nil
@@ -88,7 +89,7 @@ func checkNewConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, 
 	if _, exists, err := s.Cluster().Catalog.Names.Find(ctx, state.Ref{Name: req.Name, Consumer: true}); exists || err != nil {
 		return err
 	}
-	if req.Workers != nil && req.Stream.Retention.Age > 0 && !req.Hold && !hasOption(stmt, "hold") {
+	if req.Workers != nil && req.Stream.Retention.Age > 0 && !req.Hold && !hasOption(stmt, "hold") && !standsForExisting(s, stmt.OrAlter) {
 		return s.Hazards().Refuse(hazard.UnheldParked, errUnheld(req.Name).WithHint("Add the option hold = true."))
 	}
 	if !req.IfNotExists || req.From != consumer.End {

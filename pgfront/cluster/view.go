@@ -36,6 +36,7 @@ type View struct {
 	Quotas   *quota.Keeper
 	Node     string // this node's name
 	Database string // the cluster's name to clients
+	ForTests bool   // the node accepts definitions that name roles and nodes which it lacks
 	// Alive reports whether a node is this one or connected to it.
 	Alive func(replication.NodeID) bool
 }

@@ -15,12 +15,13 @@ type Statement struct {
 	Stream   string // "" for the rights on the schema and the database, and for default privileges
 	Consumer string // "" unless it is about a consumer of Stream
 	Text     string // without a semicolon at its end
+	Foreign  bool   // the role that asks lacks the right to run it
 }
 
 // Dump returns the statements that define the visible streams, their consumers and all rights, in an order in which
 // they can run. The result depends on names only, so clusters with the same definitions have the same dump.
-func Dump(snapshot *state.Snapshot, sees func(*state.Desc) bool) []Statement {
-	d := dump{snapshot: snapshot, roles: roles{snapshot.Rights()}}
+func Dump(snapshot *state.Snapshot, actor *rights.Actor, sees func(*state.Desc) bool) []Statement {
+	d := dump{snapshot: snapshot, actor: actor, roles: roles{snapshot.Rights()}}
 	d.hasRoles = slices.ContainsFunc(d.roles.Roles(), func(r *rights.Role) bool { return r.OID >= rights.FirstOID })
 	for stream := range snapshot.Streams() {
 		if !sees(&stream) {
@@ -36,7 +37,9 @@ func Dump(snapshot *state.Snapshot, sees func(*state.Desc) bool) []Statement {
 	}
 	d.addContainer("SCHEMA public", rights.Schemas, rights.Initial().Schema, d.roles.Schema)
 	d.addContainer("DATABASE walle", rights.Databases, rights.Initial().Database, d.roles.Database)
-	d.add(Statement{}, "grant", d.roles.defaultGrants()...) // last, or the streams above would get them
+	for _, g := range d.roles.defaultGrants() { // last, or the streams above would get them
+		d.add(Statement{Foreign: !actor.Is(g.grantor)}, "grant", g.text)
+	}
 	return d.statements
 }
 
@@ -44,6 +47,7 @@ func Dump(snapshot *state.Snapshot, sees func(*state.Desc) bool) []Statement {
 type dump struct {
 	snapshot   *state.Snapshot
 	roles      roles
+	actor      *rights.Actor
 	hasRoles   bool // besides the predefined ones. Until then, it goes without saying that walle is the owner
 	statements []Statement
 }
@@ -58,12 +62,17 @@ func (d *dump) add(about Statement, kind string, texts ...string) {
 // addLog adds a stream or a consumer.
 func (d *dump) addLog(about Statement, log state.Desc) {
 	name, owner := quote.Name(log.Name), log.Access.Owner
+	if log.Consumer != nil {
+		stream, _ := d.snapshot.StreamByID(log.Consumer.Stream)
+		about.Foreign = !d.actor.MayStream(&stream.Access, rights.Select)
+	}
 	d.add(about, "create", createText(d.snapshot, log))
+	about.Foreign = about.Foreign || !d.actor.Owns(&log.Access)
 	if d.hasRoles || owner != rights.Bootstrap {
 		d.add(about, "owner", either(log.Consumer == nil, "ALTER STREAM ", "ALTER CONSUMER ")+name+" OWNER TO "+d.roles.name(owner))
 	}
 	if log.Consumer == nil {
-		d.add(about, "grant", d.roles.grants("TABLE "+name, owner, rights.DefaultACL(rights.Streams, owner), log.Access.List(rights.Streams))...)
+		d.addGrants(about, "TABLE "+name, owner, rights.DefaultACL(rights.Streams, owner), log.Access.List(rights.Streams))
 		return
 	}
 	for _, grantee := range d.roles.Grantees(&log.Access) {
@@ -73,9 +82,24 @@ func (d *dump) addLog(about Statement, log state.Desc) {
 
 // addContainer adds the rights on the schema or the database, as far as they are not those of a new cluster.
 func (d *dump) addContainer(object string, kind rights.Kind, initial, present rights.Access) {
+	about := Statement{Foreign: !d.actor.Owns(&present)}
 	if present.Owner != initial.Owner {
-		d.add(Statement{}, "owner", "ALTER "+object+" OWNER TO "+d.roles.name(present.Owner))
+		d.add(about, "owner", "ALTER "+object+" OWNER TO "+d.roles.name(present.Owner))
 		initial = initial.WithOwner(present.Owner)
 	}
-	d.add(Statement{}, "grant", d.roles.grants(object, present.Owner, initial.List(kind), present.List(kind))...)
+	d.addGrants(about, object, present.Owner, initial.List(kind), present.List(kind))
+}
+
+// addGrants adds the rights on an object. A grant that is not the owner's may rest on an earlier one of that kind, so
+// these are all foreign after the first that is.
+func (d *dump) addGrants(about Statement, object string, owner rights.OID, initial, present rights.ACL) {
+	delegated := about
+	for _, g := range d.roles.grants(object, owner, initial, present) {
+		if g.grantor == owner {
+			d.add(about, "grant", g.text)
+			continue
+		}
+		delegated.Foreign = delegated.Foreign || !d.actor.Is(g.grantor)
+		d.add(delegated, "grant", g.text)
+	}
 }

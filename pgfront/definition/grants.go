@@ -22,11 +22,17 @@ func (r roles) name(oid rights.OID) string {
 	return fmt.Sprintf(`"%d"`, oid) // as in an ACL
 }
 
+// granting is a GRANT or a REVOKE.
+type granting struct {
+	text    string
+	grantor rights.OID
+}
+
 // grants returns the statements that turn the initial privileges on an object into the present ones.
-func (r roles) grants(object string, owner rights.OID, initial, present rights.ACL) (statements []string) {
+func (r roles) grants(object string, owner rights.OID, initial, present rights.ACL) (statements []granting) {
 	for _, item := range initial {
 		if lost := item.Privileges &^ privilegesLike(item, present); lost != 0 {
-			statements = append(statements, fmt.Sprintf("REVOKE %v ON %s FROM %s", lost, object, r.name(item.Grantee)))
+			statements = append(statements, granting{fmt.Sprintf("REVOKE %v ON %s FROM %s", lost, object, r.name(item.Grantee)), owner})
 		}
 	}
 	for _, item := range r.inGrantOrder(owner, present) {
@@ -36,7 +42,7 @@ func (r roles) grants(object string, owner rights.OID, initial, present rights.A
 				text = "SET ROLE " + r.name(item.Grantor) + "; " + text + "; RESET ROLE"
 			}
 			if privileges != 0 {
-				statements = append(statements, text)
+				statements = append(statements, granting{text, item.Grantor})
 			}
 		}
 		grant(item.Privileges&^item.Grantable&^privilegesLike(item, initial), "")
@@ -74,7 +80,7 @@ func (r roles) inGrantOrder(owner rights.OID, acl rights.ACL) (ordered rights.AC
 }
 
 // defaultGrants returns the ALTER DEFAULT PRIVILEGES statements for streams. There are no objects of other kinds.
-func (r roles) defaultGrants() (statements []string) {
+func (r roles) defaultGrants() (statements []granting) {
 	for _, d := range r.Defaults() {
 		if d.Kind != rights.Streams {
 			continue
@@ -83,10 +89,10 @@ func (r roles) defaultGrants() (statements []string) {
 		if d.Public {
 			prefix, initial = prefix+"IN SCHEMA public ", nil
 		}
-		for _, text := range r.grants("TABLES", d.Role, initial, d.ACL) {
-			statements = append(statements, prefix+text)
+		for _, g := range r.grants("TABLES", d.Role, initial, d.ACL) {
+			statements = append(statements, granting{prefix + g.text, d.Role})
 		}
 	}
-	slices.Sort(statements)
+	slices.SortFunc(statements, func(a, b granting) int { return cmp.Compare(a.text, b.text) })
 	return statements
 }

@@ -10,7 +10,7 @@ import (
 )
 
 var definitionsDesc = relation.SystemDesc("definitions", firstOID+60,
-	bigint("step"), text("kind"), text("stream"), text("consumer"), text("statement"))
+	bigint("step"), text("kind"), text("stream"), text("consumer"), text("statement"), column("permitted", datum.BoolOID))
 
 // listDefinitions never falls back to an old catalog: its statements would undo the later changes.
 func (w *schema) listDefinitions(ctx context.Context) (rows [][]query.Value, err error) {
@@ -18,9 +18,14 @@ func (w *schema) listDefinitions(ctx context.Context) (rows [][]query.Value, err
 	if err != nil {
 		return nil, err
 	}
-	for i, s := range definition.Dump(snapshot, w.session.Sees) {
+	actor, err := w.session.Actor()
+	if err != nil {
+		return nil, err
+	}
+	for i, s := range definition.Dump(snapshot, actor, w.session.Sees) {
 		rows = append(rows, []query.Value{
-			number(i + 1), datum.String(s.Kind), textOrNull(s.Stream), textOrNull(s.Consumer), datum.String(s.Text)})
+			number(i + 1), datum.String(s.Kind), textOrNull(s.Stream), textOrNull(s.Consumer), datum.String(s.Text),
+			datum.Bool(!s.Foreign)})
 	}
 	return rows, nil
 }

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // psqlDefaults are the values of psql's environment variables that are not set.
@@ -16,13 +17,25 @@ var psqlDefaults = map[string]string{
 	"PGCONNECT_TIMEOUT": strconv.Itoa(int(Timeout.Seconds())), // libpq would wait for a frozen host for ever
 }
 
-// PsqlConfig is Config with the defaults of Psql, so that both reach the same node as the same role.
-func (f Flags) PsqlConfig(notice func(string)) (*pgx.ConnConfig, error) {
+// PsqlConfig is Config with the defaults of Psql, so that both reach the same node as the same role. The notices
+// that are warnings go to warning.
+func (f Flags) PsqlConfig(notice, warning func(string)) (*pgx.ConnConfig, error) {
 	defaults := parameters{}
 	for _, keyword := range []string{"host", "port", "user", "dbname"} {
 		defaults[keyword] = psqlDefaults[variableOf(keyword)]
 	}
-	return f.config(defaults, notice)
+	cfg, err := f.config(defaults, nil)
+	if err != nil {
+		return nil, err
+	}
+	cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
+		if n.Severity == "WARNING" {
+			warning(f.noticeText(n))
+		} else {
+			notice(f.noticeText(n))
+		}
+	}
+	return cfg, nil
 }
 
 // Psql returns the arguments and the additional environment variables with which psql connects as the flags say.

@@ -2,6 +2,7 @@
 package schema
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,23 +23,31 @@ const undefinedTable = "42P01"
 type selection struct {
 	streams               []string // none: all
 	noOwner, noPrivileges bool
+	all                   *bool // --all; nil if it was not given
 }
 
 // Command returns walle schema.
 func Command() *cobra.Command {
 	var cluster client.Flags
 	var chosen selection
+	var all bool
 	cmd := &cobra.Command{
 		Use:   "schema [STREAM…]",
 		Short: "Print the definitions of streams and consumers as SQL",
 		Long: `Print streams and their consumers as CREATE OR ALTER statements, with their
 owners and grants. Keep the output in version control, and apply it with
-"walle sql -f". It has no roles, entries, positions or replication slots.`,
+"walle sql -f". It has no roles, entries, positions or replication slots.
+
+Statements that your role may not run are printed as comments, unless it can see
+all streams.`,
 		Example: `  walle schema > schema.sql
   walle sql --dsn staging:7432 -f schema.sql
   walle schema orders --no-owner --no-privileges`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			chosen.streams = args
+			if cmd.Flags().Changed("all") {
+				chosen.all = &all
+			}
 			warn := output.Warner(cmd)
 			return cluster.Resume(cmd.Context(), client.Resumption{Warn: warn, Work: func(conn *pgx.Conn) error {
 				script, err := chosen.read(cmd.Context(), conn, warn)
@@ -52,15 +61,23 @@ owners and grants. Keep the output in version control, and apply it with
 	}
 	cmd.Flags().BoolVar(&chosen.noOwner, "no-owner", false, "leave out the statements that set owners")
 	cmd.Flags().BoolVar(&chosen.noPrivileges, "no-privileges", false, "leave out GRANT and REVOKE")
+	cmd.Flags().BoolVar(&all, "all", false, "also state what your role may not run (default: if it can see all streams)")
 	cluster.Register(cmd.Flags())
 	return cmd
 }
 
 // statement is a row of walle.definitions.
-type statement struct{ Kind, Stream, Text string }
+type statement struct {
+	Kind, Stream, Text string
+	Permitted          bool
+}
+
+// listStatements also works on release 0.6, which lacks the column permitted.
+const listStatements = `SELECT kind, coalesce(stream, ''), statement, (to_jsonb(d) ->> 'permitted') IS DISTINCT FROM 'false'
+	FROM walle.definitions AS d ORDER BY step`
 
 func (s selection) read(ctx context.Context, conn *pgx.Conn, warn func(string)) (string, error) {
-	rows, _ := conn.Query(ctx, "SELECT kind, coalesce(stream, ''), statement FROM walle.definitions ORDER BY step")
+	rows, _ := conn.Query(ctx, listStatements)
 	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[statement]) // it also returns the query's error
 	if client.Code(err) == undefinedTable {
 		return "", errors.New("the node runs a release that cannot list definitions; connect to an upgraded node")
@@ -78,7 +95,7 @@ func (s selection) read(ctx context.Context, conn *pgx.Conn, warn func(string)) 
 	if err == nil && !seesAll && len(s.streams) == 0 {
 		warn("these are only the streams that your role may see; a member of pg_monitor sees all")
 	}
-	return script(slices.DeleteFunc(all, s.excludes)), err
+	return script(slices.DeleteFunc(all, s.excludes), *cmp.Or(s.all, &seesAll)), err
 }
 
 func (s selection) excludes(st statement) bool {
@@ -86,12 +103,15 @@ func (s selection) excludes(st statement) bool {
 	return otherStream || (s.noOwner && st.Kind == "owner") || (s.noPrivileges && st.Kind == "grant")
 }
 
-// script makes a paragraph for each stream.
-func script(statements []statement) string {
+// script makes a paragraph for each stream. Unless all is set, what the role may not run becomes a comment.
+func script(statements []statement, all bool) string {
 	var b strings.Builder
 	for i, st := range statements {
 		if i > 0 && st.Stream != statements[i-1].Stream {
 			b.WriteString("\n")
+		}
+		if !all && !st.Permitted {
+			st.Text = "-- needs another role: " + strings.NewReplacer("\n", "\n-- ", "\r", "\r-- ").Replace(st.Text)
 		}
 		b.WriteString(st.Text + ";\n")
 	}

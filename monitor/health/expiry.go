@@ -1,0 +1,157 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// KeysExpire is the note that a retention is going to cut the histories of keys, in a stream without expiring_keys.
+const KeysExpire Problem = "keys_expire"
+
+// Expiry says when a stream begins to lose entries. Reports carry it as JSON.
+type Expiry struct {
+	Stream replication.StreamID
+	Begun  bool      // an entry was trimmed, or is old enough for that
+	At     time.Time // when the first entry is old enough, at the earliest; zero without a limit by age
+	BySize bool      // retention_bytes may trim before that
+}
+
+// Consequence returns a sentence about what the expiry means for programs.
+func (x Expiry) Consequence() string {
+	when := "from " + x.At.UTC().Format("2006-01-02 15:04 MST") + " on"
+	switch {
+	case x.Begun:
+		when = "from now on"
+	case x.At.IsZero():
+		when = "once retention_bytes is reached"
+	case x.BySize:
+		when += ", or once retention_bytes is reached"
+	}
+	return "Without expiring_keys, strict sessions cannot append with a version " + when + "."
+}
+
+// Expiries remembers how the streams begin whose retention cuts histories. Any goroutine may use it.
+type Expiries struct {
+	engine *engine.Engine
+
+	mu    sync.Mutex
+	heads map[replication.StreamID]head
+}
+
+// head is the beginning of a stream.
+type head struct {
+	oldest   time.Time // when entry 1 was appended; zero if it has not been read
+	trimmed  bool
+	lookedAt time.Time
+}
+
+const (
+	// Appends ask for each row, so a stream is looked at rarely and briefly.
+	headEvery   = 5 * time.Second
+	headTimeout = time.Second
+	// expiriesReported is how many streams a node reports, and a diagnosis names.
+	expiriesReported = 10
+)
+
+// Of returns the Expiry of a stream. Unless that CutsHistories, it only tells of the trims that this node knows.
+func (all *Expiries) Of(ctx context.Context, d state.Desc) Expiry {
+	known, hosted := all.engine.Known(d.ID)
+	x := Expiry{Stream: d.ID, Begun: known.First > 1, BySize: d.Retention.Bytes > 0}
+	if x.Begun || !d.CutsHistories() {
+		return x
+	}
+	all.mu.Lock()
+	h := all.heads[d.ID]
+	mayBeStale := !h.trimmed && (!hosted || (h.oldest.IsZero() && known.Commit > 0))
+	looks := mayBeStale && time.Since(h.lookedAt) >= headEvery
+	if looks {
+		h.lookedAt = time.Now() // other callers do not wait for this look
+		all.heads[d.ID] = h
+	}
+	all.mu.Unlock()
+	if looks {
+		h = all.look(ctx, d, h)
+	}
+	x.Begun = h.trimmed
+	if now := all.engine.TimeOfDay(time.Now()); d.Retention.Age > 0 {
+		x.At = cmp.Or(h.oldest, now).Add(d.Retention.Age)
+		x.Begun = x.Begun || now.After(x.At)
+	}
+	return x
+}
+
+// look completes what is known of a stream's beginning. What it cannot read is left to the next look.
+func (all *Expiries) look(ctx context.Context, d state.Desc, h head) head {
+	ctx, cancel := context.WithTimeout(ctx, headTimeout)
+	defer cancel()
+	bounds, err := all.engine.Bounds(ctx, d.ID, d.Config)
+	if err != nil {
+		return h
+	}
+	h.trimmed = bounds.First > 1
+	if !h.trimmed && h.oldest.IsZero() && bounds.Commit > 0 {
+		scan := all.engine.ReadWithin(engine.ReadRequest{Stream: d.ID, Config: d.Config, From: 1, To: 1}, bounds)
+		defer scan.Close()
+		if scan.Next(ctx) {
+			h.oldest = time.UnixMicro(scan.Entry().AppendedAt)
+		}
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.heads[d.ID] = h
+	return h
+}
+
+// coming returns the next expiries among the streams of a node, and forgets the streams that no longer have one.
+func (all *Expiries) coming(ctx context.Context, snapshot *state.Snapshot, self replication.NodeID) (list []Expiry) {
+	ctx, cancel := context.WithTimeout(ctx, headTimeout)
+	defer cancel()
+	for d := range snapshot.Streams() {
+		if d.CutsHistories() && d.Config.Has(self) {
+			if x := all.Of(ctx, d); !x.Begun {
+				list = append(list, x)
+			}
+		}
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	maps.DeleteFunc(all.heads, func(id replication.StreamID, _ head) bool {
+		d, _ := snapshot.StreamByID(id)
+		return !d.CutsHistories()
+	})
+	slices.SortFunc(list, soonerExpiry)
+	return list[:min(len(list), expiriesReported)]
+}
+
+func soonerExpiry(a, b Expiry) int {
+	return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Stream, b.Stream))
+}
+
+// expiries adds a note for each of the streams whose keys expire next.
+func (d *diagnosis) expiries() {
+	var list []Expiry
+	for _, n := range d.nodes {
+		list = append(list, n.report.Expiries...)
+	}
+	slices.SortFunc(list, soonerExpiry)
+	named := make(map[replication.StreamID]bool)
+	for _, x := range list {
+		stream, _ := d.latest.StreamByID(x.Stream)
+		if named[x.Stream] || len(named) == expiriesReported || !stream.CutsHistories() || !d.viewer.Sees(&stream) {
+			continue
+		}
+		named[x.Stream] = true
+		d.add(Finding{Problem: KeysExpire,
+			Reason:   fmt.Sprintf("The retention of stream %q will cut the histories of its keys. %s", stream.Name, x.Consequence()),
+			NextStep: "If keys may expire, run ALTER STREAM … SET (expiring_keys = true). Otherwise reset the retention."})
+	}
+}

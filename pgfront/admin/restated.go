@@ -1,0 +1,122 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// A program applies its file of definitions whenever it starts, and it has to start in a region that is cut off from the
+// catalog too. The members of its independent streams confirm those, but the file also has owners, grants and other
+// streams. So in such a region, a statement of the kinds that walle schema prints succeeds if it would change nothing
+// in the catalog that this node knows. It warns, because the catalog may have changed on the other side of the cut.
+
+// isCutOff reports whether this node is connected to no majority of the catalog, but to that of an independent stream.
+func isCutOff(s Session) bool {
+	snapshot := s.Cluster().Catalog.Snapshot()
+	if snapshot.System().Majority(s.Cluster().Alive) {
+		return false
+	}
+	for d := range snapshot.Streams() {
+		if worksHere(s, d.Ref()) {
+			return true
+		}
+	}
+	return false
+}
+
+// worksHere reports whether this node is connected to enough members to confirm a name without the catalog.
+func worksHere(s Session, name state.Ref) bool {
+	logs, independent := s.Cluster().Catalog.Snapshot().Witnesses(name)
+	return independent && !slices.ContainsFunc(logs, func(d state.Desc) bool { return !d.Config.Majority(s.Cluster().Alive) })
+}
+
+func warnUnconfirmed(s Session) {
+	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the statement changes nothing, as far as this node knows").
+		WithDetail("The node is cut off from the catalog, and may have missed a change.").
+		WithHint("To be sure of its effect, run the statement again once the catalog can be reached."))
+}
+
+// restatesInCutOffRegion reports whether a CREATE OR ALTER that nobody can confirm is done, with a warning.
+func (c *creation) restatesInCutOffRegion(ctx context.Context) bool {
+	s := c.session
+	if !isCutOff(s) || worksHere(s, c.name()) {
+		return false
+	}
+	snapshot := s.Cluster().Catalog.Snapshot()
+	d, exists := snapshot.Find(c.name())
+	_, pending := snapshot.PendingChange(d.ID)
+	if !exists || pending || c.checkSame(d) != nil || len(c.compare(ctx, d, false)) > 0 {
+		return false
+	}
+	warnUnconfirmed(s)
+	return true
+}
+
+// MayRestate reports whether a CREATE OR ALTER CONSUMER may take its stream from the catalog that this node knows.
+func MayRestate(s Session, stmt *sql.CreateConsumer) bool {
+	return stmt.OrAlter && isCutOff(s) && !worksHere(s, state.Ref{Name: stmt.Consumer, Consumer: true})
+}
+
+// statedRights is a statement about owners or grants.
+type statedRights struct {
+	roles []sql.Role // that it names
+	takes bool       // as for changeRights
+	// revokes is set for a REVOKE that walle schema never prints. It must not pass for done while a grant may exist.
+	revokes bool
+}
+
+// change is changeRights for such a statement.
+func (r statedRights) change(ctx context.Context, s Session, edit func(*rights.Edit) error) error {
+	if !r.revokes && isCutOff(s) && changesNothing(s, edit) {
+		warnUnconfirmed(s)
+		return nil
+	}
+	return changeRights(ctx, s, r.takes, func(e *rights.Edit) error {
+		provideRoles(s, e, r.roles)
+		return edit(e)
+	})
+}
+
+func changesNothing(s Session, edit func(*rights.Edit) error) bool {
+	e, err := s.Cluster().Catalog.Snapshot().EditRights(s.Role())
+	if err != nil || edit(e) != nil || len(e.Notices) > 0 {
+		return false
+	}
+	_, changed := e.Change()
+	return !changed
+}
+
+func statedOwner(to sql.Role) statedRights { return statedRights{roles: []sql.Role{to}, takes: true} }
+
+func statedGrant(s Session, stmt *sql.Grant) statedRights {
+	return statedRights{roles: stmt.To, takes: stmt.Revoke, revokes: stmt.Revoke && !revokesInitialRight(s, stmt)}
+}
+
+// revokesInitialRight reports whether a REVOKE is from the owner of one object, or from PUBLIC on the schema or the database.
+func revokesInitialRight(s Session, stmt *sql.Grant) bool {
+	snapshot := s.Cluster().Catalog.Snapshot()
+	known := snapshot.Rights()
+	var owner rights.OID
+	switch {
+	case len(stmt.To) != 1:
+		return false
+	case stmt.On == sql.GrantSchemas:
+		owner = known.Schema.Owner
+	case stmt.On == sql.GrantDatabases:
+		owner = known.Database.Owner
+	case len(stmt.Streams) == 1:
+		d, _ := snapshot.Stream(stmt.Streams[0].Name)
+		owner = d.Access.Owner
+	}
+	if from, exists := known.ByName(stmt.To[0].Name); exists {
+		return from.OID == owner
+	}
+	return stmt.To[0].Name == "public" && stmt.On != sql.GrantStreams
+}

@@ -1,0 +1,56 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// A program's tests apply production's definitions to an empty node, which has none of the roles, nodes and regions that
+// these name, and no archive. A node that was started with --for-tests makes up for that. On other nodes, the functions
+// of this file do nothing.
+
+// fitToTestNode returns the options of a CREATE without those that the cluster is too small for.
+func fitToTestNode(s Session, stmt sql.Statement, options []sql.Option) []sql.Option {
+	if !s.Cluster().ForTests {
+		return options
+	}
+	snapshot := s.Cluster().Catalog.Snapshot()
+	return slices.DeleteFunc(slices.Clone(options), func(opt sql.Option) bool {
+		var req state.CreateRequest
+		if ReadCreateOption(&req, stmt, opt) != nil || canProvide(snapshot, req) {
+			return false
+		}
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "option \"%s\" is ignored on this test node", opt.Name))
+		return true
+	})
+}
+
+func canProvide(snapshot *state.Snapshot, req state.CreateRequest) bool {
+	nodes := snapshot.Nodes()
+	for _, n := range nodes {
+		req.Members = slices.DeleteFunc(req.Members, func(name string) bool { return name == n.Name })
+		req.Regions = slices.DeleteFunc(req.Regions, func(region string) bool { return region == n.Region })
+	}
+	lacksArchive := hasLimit(req.Local) && snapshot.Archive().Current == 0
+	return len(req.Members) == 0 && len(req.Regions) == 0 && req.Replicas <= len(nodes) && !lacksArchive
+}
+
+// provideRoles creates the roles that a statement names, and that do not exist.
+func provideRoles(s Session, e *rights.Edit, roles []sql.Role) {
+	if !s.Cluster().ForTests {
+		return
+	}
+	for _, name := range roleNames(e, roles) {
+		_ = e.CreateRole(name, rights.RoleOptions{Set: rights.Login}) // the statement reports a role that is still missing
+	}
+}
+
+// standsForExisting reports whether a CREATE would find its stream or consumer in production. A strict session is not
+// refused there, so in a test it is only warned.
+func standsForExisting(s Session, orAlter bool) bool { return orAlter && s.Cluster().ForTests }

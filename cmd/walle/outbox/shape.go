@@ -27,17 +27,14 @@ const (
 
 const tableQuery = `
 SELECT nspname, relname, current_user,
-	relkind IN ('r', 'p') AND NOT EXISTS (SELECT FROM pg_class WHERE relpersistence <> 'p'
-		AND oid IN (SELECT relid FROM pg_partition_tree(c.oid) UNION ALL SELECT c.oid)),
-	has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'DELETE'), row_security_active(c.oid),
-	coalesce((SELECT min(conrelid::regclass::text) FROM pg_constraint WHERE confrelid = c.oid), '')
+	has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'DELETE'), row_security_active(c.oid)
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = to_regclass($1)`
 
 // inspect returns the shape of a table, unless that cannot be an outbox.
 func inspect(ctx context.Context, conn *pgx.Conn, given string) (s shape, err error) {
-	var schema, name, role, referrer string
-	var logged, allowed, filtered bool
-	err = conn.QueryRow(ctx, tableQuery, given).Scan(&schema, &name, &role, &logged, &allowed, &filtered, &referrer)
+	var schema, name, role string
+	var allowed, filtered bool
+	err = conn.QueryRow(ctx, tableQuery, given).Scan(&schema, &name, &role, &allowed, &filtered)
 	s.schema, s.role = quote.Name(schema), quote.Name(role)
 	s.name, s.state = s.schema+"."+quote.Name(name), s.schema+"."+quote.Name(name+stateSuffix)
 	switch {
@@ -46,11 +43,6 @@ func inspect(ctx context.Context, conn *pgx.Conn, given string) (s shape, err er
 			hint: "Check the database in --from. Write the name as in SQL, with its schema unless that is in the search_path."}
 	case err != nil:
 		return s, err
-	case !logged:
-		return s, &problem{text: s.name + " is not a logged table", hint: "Use an ordinary table, whose rows survive a crash."}
-	case referrer != "":
-		return s, &problem{text: fmt.Sprintf("table %s has a foreign key to table %s, whose rows the relay would delete", referrer, s.name),
-			hint: "Use a separate table as the outbox, and let a trigger write into it."}
 	case len(name+stateSuffix) > maxNameBytes:
 		return s, &problem{text: fmt.Sprintf("the name of table %s leaves no room for the suffix of its state table", s.name),
 			hint: fmt.Sprintf("Give it a name of at most %d bytes.", maxNameBytes-len(stateSuffix))}
@@ -59,6 +51,9 @@ func inspect(ctx context.Context, conn *pgx.Conn, given string) (s shape, err er
 			hint: fmt.Sprintf("In PostgreSQL, run: GRANT SELECT, DELETE ON %s TO %s", s.name, s.role)}
 	case filtered:
 		return s, s.errRowSecurity(s.name)
+	}
+	if err := checkFamily(ctx, conn, s.name); err != nil {
+		return s, err
 	}
 	if s.columns, err = describe(ctx, conn, s.name); err != nil {
 		return s, err

@@ -185,10 +185,10 @@ func (t *table) beginUnchanged(ctx context.Context) (stray *int64, err error) {
 	if err := beginWith(ctx, t.conn, beginSQL(t.timeout)+"; "+t.lockSQL(), t.name, t.columns); err != nil {
 		return nil, err
 	}
-	var writable, mine, ordered bool
-	err = t.conn.QueryRow(ctx,
-		"SELECT "+isWritable+", "+stillOrdered+", count(*) > 0, min(stray_id) FROM "+t.state+" WHERE id = $4 AND state = $5::jsonb",
-		t.name, t.sequence.oid, t.always, t.stateID, t.seen).Scan(&writable, &ordered, &mine, &stray)
+	var writable, mine, fit bool
+	err = t.conn.QueryRow(ctx, withFamily+"SELECT "+isWritable+", ("+stillOrdered+") AND "+losesNothing+
+		", count(*) > 0, min(stray_id) FROM "+t.state+" WHERE id = $4 AND state = $5::jsonb",
+		t.name, t.sequence.oid, t.always, t.stateID, t.seen).Scan(&writable, &fit, &mine, &stray)
 	switch {
 	case err != nil:
 		return nil, err
@@ -196,7 +196,7 @@ func (t *table) beginUnchanged(ctx context.Context) (stray *int64, err error) {
 		return nil, errFormerPrimary
 	case !mine:
 		return nil, errStateChanged
-	case !ordered:
+	case !fit:
 		return nil, errAltered
 	}
 	return stray, nil

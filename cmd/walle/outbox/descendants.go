@@ -1,0 +1,65 @@
+package outbox
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// A DELETE on the outbox also deletes from its partitions and from the tables that inherit from it, at any depth. So each
+// of these has to be as fit as the outbox itself.
+
+// withFamily begins a query about table $1 and its descendants. The fragments below are subqueries of such a query.
+const withFamily = `WITH RECURSIVE family (member) AS (
+	SELECT to_regclass($1) UNION SELECT inhrelid::regclass FROM pg_inherits JOIN family ON inhparent = member) `
+
+const (
+	unloggedMembers = `SELECT member::text, '' FROM family JOIN pg_class ON oid = member
+		WHERE relkind NOT IN ('r', 'p') OR relpersistence <> 'p'`
+
+	// referrers finds foreign keys by their triggers, because pg_constraint has no index on confrelid.
+	referrers = `SELECT member::text, conrelid::regclass::text FROM family JOIN pg_trigger ON tgrelid = member
+		JOIN pg_constraint c ON c.oid = tgconstraint AND confrelid = member`
+
+	extraColumns = `SELECT member::text, attname::text FROM family JOIN pg_attribute ON attrelid = member
+		WHERE member <> to_regclass($1) AND attnum > 0 AND NOT attisdropped
+			AND attname NOT IN (SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1))`
+
+	// With publish_via_partition_root, a publication lists only an ancestor of a partition.
+	unidentifiedMembers = `SELECT member::text, pubname::text FROM family JOIN pg_class c ON c.oid = member,
+			pg_publication p, pg_get_publication_tables(pubname::text) AS published
+		WHERE relkind = 'r' AND relreplident <> 'f' AND pubdelete
+			AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = member AND indisvalid AND indimmediate
+				AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END)
+			AND (published.relid = member OR published.relid IN (SELECT pg_partition_ancestors(member)))`
+
+	// losesNothing is checked for each batch, since a migration may add a table or a key while the relay runs.
+	losesNothing = "NOT EXISTS (" + referrers + ") AND NOT EXISTS (" + extraColumns + ")"
+)
+
+// familyFlaws are the queries that must find nothing. Each returns a table and a second name, for the text and the hint.
+var familyFlaws = []struct{ query, text, hint string }{
+	{unloggedMembers, "%[1]s is not a logged table", "Make %[1]s an ordinary table, whose rows survive a crash."},
+	{referrers, "table %[2]s has a foreign key to table %[1]s, whose rows the relay would delete",
+		"Use a separate table as the outbox, and let a trigger on %[1]s write into it."},
+	{extraColumns, "table %[1]s inherits from the outbox, and its column %[2]q would be deleted without being sent",
+		"Add the column to the outbox and the stream, or detach the table with ALTER TABLE %[1]s NO INHERIT."},
+	{unidentifiedMembers, "table %[1]s has no replica identity, so publication %[2]q keeps its rows from being deleted",
+		"Take it out of the publication, or give it one. In PostgreSQL, run: ALTER TABLE %[1]s REPLICA IDENTITY FULL"},
+}
+
+// checkFamily returns a problem if deleting the rows of a table would fail, or would lose more than the relay sends.
+func checkFamily(ctx context.Context, conn *pgx.Conn, table string) error {
+	for _, flaw := range familyFlaws {
+		rows, _ := conn.Query(ctx, withFamily+flaw.query+" ORDER BY 1, 2 LIMIT 1", table) // ForEachRow returns the error
+		var member, other string
+		_, err := pgx.ForEachRow(rows, []any{&member, &other}, func() error {
+			return &problem{text: fmt.Sprintf(flaw.text, member, other), hint: fmt.Sprintf(flaw.hint, member, other)}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

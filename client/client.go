@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // Client talks to one cluster. Each claim and observer has a connection of its own, and so has each stream that it
@@ -68,7 +70,7 @@ func New(connString string) (*Client, error) {
 	if connString+os.Getenv("PGHOST")+os.Getenv("PGPORT")+os.Getenv("PGSERVICE") == "" {
 		connString = demoURL
 	}
-	config, err := pgx.ParseConfig(connString)
+	config, err := pghost.ParseConfig(connString)
 	if err != nil {
 		return nil, err
 	}

@@ -1,5 +1,5 @@
 // Package pghost is what a client needs to move between the nodes of a cluster: the hosts of a connection string
-// ([List]), the errors after which another node may succeed ([NodeFailed]), and a probe that tells a frozen node from a
+// ([ParseConfig], [List]), the errors after which another node may succeed ([NodeFailed]), and a probe that tells a frozen node from a
 // slow statement ([Frozen]).
 //
 // Package client and the commands share it, so it imports only pgx and the standard library.
@@ -28,10 +28,13 @@ func addr(attempt *pgconn.FallbackConfig) string {
 	return net.JoinHostPort(attempt.Host, strconv.Itoa(int(attempt.Port)))
 }
 
+func attemptsOf(cfg *pgconn.Config) []*pgconn.FallbackConfig {
+	return append([]*pgconn.FallbackConfig{{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}}, cfg.Fallbacks...)
+}
+
 // List returns each host of cfg once, in the order in which they are tried. They share their TLS settings with cfg.
 func List(cfg *pgconn.Config) (hosts []Host) {
-	first := &pgconn.FallbackConfig{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}
-	for _, attempt := range slices.Concat([]*pgconn.FallbackConfig{first}, cfg.Fallbacks) {
+	for _, attempt := range attemptsOf(cfg) {
 		i := slices.IndexFunc(hosts, func(h Host) bool { return h.Addr() == addr(attempt) })
 		if i < 0 {
 			i, hosts = len(hosts), append(hosts, nil)

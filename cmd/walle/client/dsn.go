@@ -39,6 +39,14 @@ var (
 
 // parseDSN parses a URL or keyword=value pairs as libpq does, or a URL without its scheme, such as host:port.
 func parseDSN(dsn string) (parameters, error) {
+	p, err := parseAnyForm(dsn)
+	if p["hostaddr"] != "" && p.get("host")+p.get("service") == "" { // no default may stand in for the hosts' names
+		p["host"] = p["hostaddr"]
+	}
+	return p, err
+}
+
+func parseAnyForm(dsn string) (parameters, error) {
 	if keywordForm.MatchString(dsn) {
 		return parseKeywords(dsn)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/pflag"
 
+	"github.com/walle-log/walle/internal/pghost"
 	"github.com/walle-log/walle/pgfront/password"
 )
 
@@ -88,7 +89,7 @@ func PostgresConfig(dsn string) (*pgx.ConnConfig, error) {
 }
 
 func (p parameters) config() (*pgx.ConnConfig, error) {
-	cfg, err := pgx.ParseConfig(p.conninfo())
+	cfg, err := pghost.ParseConfig(p.conninfo())
 	if invalid, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
 		invalid.ConnString = ""
 		err = errors.New(strings.TrimPrefix(invalid.Error(), "cannot parse ``: "))

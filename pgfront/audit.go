@@ -23,6 +23,7 @@ import (
 //	terminated               a session has ended another one
 //
 // No line has a password, or the token of a claim: sql.Source.Text leaves them out.
+// Nor has any the values of rows, which could not be erased from a log.
 
 // LevelAudit is the level of these lines. No --log-level hides it.
 const LevelAudit = slog.Level(12)
@@ -64,7 +65,7 @@ func (t *auditTrail) statement(p *prepared, err error) {
 	if !p.kind.has(audited) && roles == nil && !isRefusal(told) {
 		return
 	}
-	about := []any{"statement", auditedStatement(stmt)}
+	about := []any{"statement", auditedStatement(p)}
 	if a := t.access; a.current != a.signedIn {
 		about = append(about, "as", a.roleName(a.current))
 	}
@@ -124,8 +125,12 @@ func (t *auditTrail) loss(c *claim, why error) {
 const auditedText = 4 << 10
 
 // auditedStatement is the text of a statement. A long one loses its comments first, or they could push out the rest.
-func auditedStatement(stmt sql.Statement) string {
-	text := stmt.Text()
+// The constants of an append or a query are users' data, so only SET and the statements that are always audited keep them.
+func auditedStatement(p *prepared) string {
+	if _, sets := p.stmt.(*sql.Set); !sets && !p.kind.has(audited) {
+		return p.stmt.Normalized()
+	}
+	text := p.stmt.Text()
 	if len(text) > auditedText {
 		text = sql.Compact(text)
 	}

@@ -70,6 +70,11 @@ func TestAudit(t *testing.T) {
 	exec(t, conn, "CREATE STREAM hidden", "SET ROLE anna")
 	_, err = conn.Exec(t.Context(), "SELECT * FROM hidden")
 	wantError(t, "a stream that is hidden", err, "42P01")
+	for _, refused := range []string{"insert into hidden VALUES ('hunter3')", "PREPARE i AS insert into hidden VALUES ('hunter3')",
+		"SELECT 2 FROM hidden WHERE data = 'hunter3'"} {
+		_, err = conn.Exec(t.Context(), refused)
+		wantError(t, refused, err, "42P01")
+	}
 	exec(t, conn, "RESET ROLE")
 	_, err = conn.Exec(t.Context(), "DROP STREAM none")
 	wantError(t, "a stream that does not exist", err, "42P01")
@@ -97,6 +102,7 @@ func TestAudit(t *testing.T) {
 		`statement="CREATE USER anna PASSWORD '\*+'" outcome=ok`,
 		`statement="ALTER ROLE anna WITH PASSWORD '\*+' VALID UNTIL '\*+'" outcome=ok`,
 		`statement="GRANT INSERT ON s TO anna" outcome=ok`,
+		`statement="insert into hidden VALUES \(\$1.* outcome=42P01`,
 		`statement="SELECT data FROM s" as=anna outcome=42501`,
 		`statement="CLAIM STREAM s FORCE" outcome=ok`,
 		`statement="DROP STREAM none" outcome=42P01`,

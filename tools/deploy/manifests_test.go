@@ -157,3 +157,12 @@ func TestCompose(t *testing.T) {
 		}
 	}
 }
+
+// A build's number or a short hash may have only digits, which Helm takes for a number.
+func TestNumericTag(t *testing.T) {
+	for _, tag := range []string{"20270101", "0.10", "007"} {
+		if got := mustRender(t, "insecure=true,image.tag="+tag).set.Spec.Template.Spec.Containers[0].Image; got != "walle:"+tag {
+			t.Errorf("tag %s gives image %s", tag, got)
+		}
+	}
+}

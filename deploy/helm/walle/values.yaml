@@ -7,7 +7,7 @@ nameOverride: ""
 
 image:
   repository: walle # build it from the Containerfile, and push it to your registry
-  tag: latest
+  tag: latest # quote a tag with a dot: YAML reads 0.10 as the number 0.1
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
@@ -20,7 +20,7 @@ tls:
 # Run without TLS: anyone who can reach a pod can read, write and drop everything.
 insecure: false
 
-storage: # Kubernetes cannot change these in an existing StatefulSet
+storage: # to change the size later, see "Enlarge the volumes" in docs/operations/kubernetes.md
   size: 20Gi
   className: "" # the default class
 

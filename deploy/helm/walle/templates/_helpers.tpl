@@ -47,7 +47,7 @@ helm.sh/chart: {{ regexReplaceAll "[-_.]+$" (printf "%s-%s" .Chart.Name .Chart.V
 
 {{/* What the node's container and its init container have in common. */}}
 {{- define "walle.container" -}}
-image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
+image: {{ printf "%s:%v" .Values.image.repository (ternary .Values.image.tag (int64 .Values.image.tag) (kindIs "string" .Values.image.tag)) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 resources: {{- toYaml .Values.resources | nindent 2 }}
 securityContext:

@@ -171,12 +171,36 @@ func TestWorkWithOneConnection(t *testing.T) {
 	f.until("both are done", func() bool { return f.consumerField("entry_id") == "2" })
 }
 
+// timeOut receives an entry so many times, as workers that die.
+func (f *fixture) timeOut(times int) {
+	for range times {
+		f.exec("RECEIVE FROM %s WAIT '1min'")
+	}
+}
+
+// TestCancelRunning_Slow fails if a handler is not told why it has to stop, or if its entry comes again.
+func TestCancelRunning_Slow(t *testing.T) {
+	t.Parallel()
+	f := newQueue(t, 1, "timeout = '9s'")
+	c := f.client()
+	defer f.work(c, client.WorkOptions{}, func(ctx context.Context, e client.Entry) error {
+		_, err := c.Queue(f.stream).CancelRunning(f.ctx, e.Entry)
+		<-ctx.Done()
+		if err != nil || !errors.Is(context.Cause(ctx), client.ErrCancelled) {
+			t.Errorf("error %v, and the cause %v", err, context.Cause(ctx))
+		}
+		return ctx.Err()
+	})()
+	f.until("it is done", func() bool { return f.consumerField("entry_id") == "1" })
+}
+
 // TestWorkAlone fails if an entry whose workers have died runs beside another, or waits for that with its last attempt.
 func TestWorkAlone(t *testing.T) {
 	t.Parallel()
-	for maxAttempts, inFlight := range map[int]string{3: "1", 9: "2"} {
+	for maxAttempts, inFlight := range map[int]string{6: "1", 9: "2"} {
 		f := newQueue(t, 1, fmt.Sprint("timeout = '1ms', max_attempts = ", maxAttempts))
-		f.exec("RECEIVE FROM %s WAIT '1min'", "RECEIVE FROM %s WAIT '1min'", "ALTER CONSUMER %s SET (timeout = '10min')")
+		f.timeOut(5)
+		f.exec("ALTER CONSUMER %s SET (timeout = '10min')")
 		c := f.client()
 		var running atomic.Int32
 		var postponed atomic.Bool
@@ -209,7 +233,8 @@ func TestWorkAlone(t *testing.T) {
 func TestWorkBesideLongEntry_Slow(t *testing.T) {
 	t.Parallel()
 	f := newQueue(t, 1, "timeout = '1ms', max_attempts = 100")
-	f.exec("RECEIVE FROM %s WAIT '1min'", "RECEIVE FROM %s WAIT '1min'", "ALTER CONSUMER %s SET (timeout = '2s')")
+	f.timeOut(5)
+	f.exec("ALTER CONSUMER %s SET (timeout = '2s')")
 	c := f.client()
 	var began, later atomic.Bool
 	defer f.work(c, client.WorkOptions{Handlers: 4, Grace: time.Millisecond}, func(ctx context.Context, e client.Entry) error {

@@ -11,11 +11,12 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/pgfront"
 )
 
 // serveVersion starts nodes, and waits until their cluster has a version.
-func serveVersion(t *testing.T, n int, version state.ClusterVersion) *served {
-	s := &served{t: t, nodes: enginetest.New(t, n), newest: version}
+func serveVersion(t *testing.T, n int, version state.ClusterVersion, options ...func(*pgfront.Config)) *served {
+	s := &served{t: t, nodes: enginetest.New(t, n), newest: version, options: options}
 	for _, node := range s.nodes.Nodes {
 		s.open(node, foundersOf(s.nodes))
 	}

@@ -200,6 +200,15 @@ var scenarios = map[string]func(*scene){
 		s.await(position, "1")
 		s.await("SELECT entry_id, state FROM walle.deliveries WHERE consumer = '@c'", "2 parked")
 	},
+	"work runs new jobs beside a suspect": func(s *scene) {
+		const die = "RECEIVE FROM @c WAIT '1min'"
+		s.sql(shared, workers, "ALTER CONSUMER @c SET (timeout = '1ms', max_attempts = 5)",
+			"INSERT INTO @s VALUES ('endless', 3600000)", die, die, "ALTER CONSUMER @c SET (timeout = '10min')")
+		w := s.start("work")
+		w.expect("job endless 3")
+		s.sql("INSERT INTO @s VALUES ('new', 0)")
+		w.expect("job new 1")
+	},
 	"work waits for space and memory": func(s *scene) {
 		s.sql(shared, workers)
 		s.network.refusal.Store(&refusal{"RECEIVE ", "53200"})

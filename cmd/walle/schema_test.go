@@ -16,6 +16,9 @@ func testSchema(s shell) {
 	s.want(stream, "", "schema", "trials", "--no-owner")
 	s.want(`error: stream "trails" does not exist`, "", "schema", "trails")
 
+	s.want("…error: all statements have run, but with 1 warning", strings.Replace(stream, "7d", "1d", 1), "sql", "--fail-on-warning", "-f", "-")
+	s.want("CREATE STREAM", stream, "sql", "--fail-on-warning", "-f", "-")
+
 	c, err := walle.New("postgres://walle@" + servers.Hosts(s.nodes) + "/walle")
 	if err != nil {
 		s.Fatal(err)

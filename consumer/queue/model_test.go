@@ -62,7 +62,7 @@ type model struct {
 func newModel(t *testing.T, seed uint64) *model {
 	m := &model{T: t, Rand: rand.New(rand.NewPCG(seed, 1)), seed: seed, first: 1, calm: seed%2 == 0}
 	m.options = state.Workers{Ordered: seed%5 < 2, Retries: state.Retries{Timeout: 30 * time.Second,
-		MaxAttempts: 1 + m.IntN(3), Delay: time.Second, MaxDelay: time.Minute, For: time.Duration(m.IntN(2)) * time.Minute}}
+		MaxAttempts: 1 + m.IntN(5), Delay: time.Second, MaxDelay: time.Minute, For: time.Duration(m.IntN(2)) * time.Minute}}
 	if seed%5 > 2 {
 		m.options.Due = 1
 	}
@@ -169,11 +169,12 @@ func (m *model) fill(wanted int) {
 func (m *model) receive(limit int) []Delivery {
 	m.fill(limit + 1)
 	token := m.Uint64()
-	batch := m.q.Receive(Worker{Token: token}, limit)
+	batch := m.q.Receive(Worker{Token: token, Session: []uint32{0, anna.Session, ben.Session}[token%3]}, limit)
 	for _, d := range batch {
 		j, flow := m.jobs[d.ID-1], m.q.Flow
 		m.check(!j.Excluded && j.wasDue && (j.finishedIn == 0 || j.doubtful), "%+v is delivered", j)
 		m.check(flow.Paused == 0 && (flow.MaxInFlight == 0 || m.q.Count(InFlight) <= flow.MaxInFlight), "%+v is exceeded", flow)
+		m.check(d.Alone || m.q.Retries.For > 0 || d.Attempt < m.q.Retries.MaxAttempts || m.q.items[d.ID].timeouts == 0, "%+v breaks W9", d)
 		overtaken := func(o modelJob) bool { return m.options.Ordered && m.isOpen(o) && o.Key[0] == j.Key[0] }
 		m.check(!slices.ContainsFunc(m.jobs[:d.ID-1], overtaken), "%+v overtakes an entry of its key", j)
 		m.receipts = append(m.receipts, modelReceipt{d.ID, token})
@@ -212,6 +213,9 @@ func (m *model) cancel() {
 		ids, ok := m.q.Cancel([]Entry{j.Entry})
 		m.check(!ok || j.doubtful || (len(ids) == 1) == (m.isOpen(j) && !out), "to cancel %+v returns %v", j, ids)
 		m.finish(ids...)
+		if out && m.IntN(2) == 0 {
+			m.finish(m.q.CancelInFlight([]Entry{j.Entry})...)
+		}
 	}
 }
 
@@ -303,7 +307,7 @@ func (m *model) commit(snapshot bool) {
 	for _, j := range m.jobs {
 		if m.isOpen(j) {
 			open, first = open+1, min(first, j.ID)
-		} else if j.Excluded && j.ID > m.q.Cursor() {
+		} else if it := m.q.items[j.ID]; (it != nil && it.Cancelled) || (j.Excluded && j.ID > m.q.Cursor()) {
 			open++
 		}
 	}

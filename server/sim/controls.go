@@ -73,7 +73,11 @@ func (k *worker) control(d state.Desc) {
 		last := k.world.ledger.last(d.Consumer.Stream)
 		id := last - min(last, replication.EntryID(k.random.IntN(10)))
 		answered := k.world.jobs.beginCancel(k.world, d, id)
-		if ids, _ := k.apply(d, dispatch.Cancel, id); len(ids) > 0 {
+		verb := dispatch.Cancel
+		if n%2 == 1 {
+			verb = dispatch.CancelRunning
+		}
+		if ids, _ := k.apply(d, verb, id); len(ids) > 0 {
 			answered()
 		}
 	}

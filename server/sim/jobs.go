@@ -190,7 +190,7 @@ func (js *jobs) beginSettle(w *world, verb dispatch.Verb, batch []*job) (answere
 			switch v := verdicts[i]; {
 			case v == queue.Expired && (verb == dispatch.Ack || verb == dispatch.Renew) && w.now() < valid[i]: // others may have been repeated
 				w.fail(receiptsCount, "%v has expired before %v", j, valid[i])
-			case v == queue.Done && !js.mayBeDoneLocked(w, j.log, j.entry):
+			case (v == queue.Done || v == queue.Cancelled) && !js.mayBeDoneLocked(w, j.log, j.entry):
 				w.fail(allDone, "%v is said to be done", j)
 			case v == queue.Expired && verb == dispatch.Ack:
 				j.acks--

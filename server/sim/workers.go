@@ -148,6 +148,9 @@ func (k *worker) receive(d state.Desc, limit int, wait time.Duration) (got []*jo
 	defer cancel()
 	w, asked := k.world, k.world.now()
 	want := dispatch.Demand{Worker: queue.Worker{Token: k.random.Uint64()}, Limit: limit, Until: time.Now().Add(wait)}
+	if want.Worker.Token%4 != 0 {
+		want.Worker.Session = queue.SessionNamed(k.name)
+	}
 	batch, err := k.session.process.dispatch.Receive(ctx, k.target(d), want)
 	if err != nil {
 		k.told(err, "receive")

@@ -12,7 +12,7 @@ func mutants() []mutant {
 		lookUpMutants(), tenureMutants(), plannerMutants(),
 		processorMutants(),
 		loanMutants(),
-		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
+		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), jobMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
 		placementMutants(), machineMutants(), answerMutants(), appenderMutants(),
 		independentMutants(), definitionMutants(), pendingMutants(), feedMutants(), roleMutants(),

@@ -1,5 +1,6 @@
 """Visitors of a live page cost no thread, and leave nothing behind."""
 
+import asyncio
 import json
 import socket
 import subprocess
@@ -7,8 +8,13 @@ import sys
 from contextlib import contextmanager
 from http.client import HTTPConnection
 from pathlib import Path
+from types import SimpleNamespace
 
+import anyio
 from scene import PATIENCE, Scene, until
+from starlette.responses import StreamingResponse
+
+import walle
 
 
 @contextmanager
@@ -48,3 +54,27 @@ class Starlette(Scene):
         self.assertEqual(json.load(request("/", '{"n": 8}')), 2)
         with request("/events", **{"Last-Event-ID": last}) as page:
             self.assertEqual(event(page)[1], "8")
+
+    async def test_page_of_the_readme(self):
+        blocks = (Path(__file__).parents[1] / "README.md").read_text().split("```")
+        sample = next(block for block in blocks if "event-stream" in block).removeprefix("py")
+        page = {"asyncio": asyncio, "json": json, "walle": walle, "StreamingResponse": StreamingResponse}
+        exec(sample.replace("walle.AsyncClient()", "None"), page)
+        self.assertEqual((await page["events"](SimpleNamespace(path_params={}, headers={}))).status_code, 400)
+        self.create()
+        self.assertIn(": heartbeat\n\n", [line async for line in page["lines"](self.aio.follow(self.name), 0.01, 0.05)])
+        self.fill(1)
+        lines = page["lines"](self.aio.follow(self.name), PATIENCE, PATIENCE)
+        self.assertIn('data: {"n": 1}', await anext(lines) + await anext(lines))
+        await lines.aclose()
+
+    async def test_task_group_keeps_the_grace(self):
+        self.jobs(1)
+
+        async def handle(_):
+            group.cancel_scope.cancel()
+            await asyncio.sleep(0.2)
+
+        async with anyio.create_task_group() as group:
+            group.start_soon(self.aio.work, self.name, handle)
+        self.assertEqual(self.sql("SELECT entry_id FROM walle.consumers WHERE name = '@'"), [(1,)])

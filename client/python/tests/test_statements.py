@@ -42,3 +42,13 @@ class Statements(Scene):
             await self.aio.query("SELECT 1", timeout=0.01)
         await self.cancel(queries)
         self.assertEqual(await self.aio.query("SELECT %s AS n", 1), [{"n": 1}])
+
+
+class Files(Scene):
+    def test_text_of_a_file(self):
+        self.assertEqual(self.sql("\ufeff-- 100% sure\nSELECT 7 % 4 AS a, '5%' AS b, '%%' AS c"), [(3, "5%", "%")])
+        self.assertEqual(self.client.execute("SELECT %s AS n /* 5%s */ -- 9%", 1).rows, [{"n": 1}])
+
+    def test_definitions_of_production(self):
+        self.sql("CREATE OR ALTER STREAM @ WITH (regions = '{eu}', replicas = 5); ALTER STREAM @ OWNER TO shop")
+        self.assertEqual(self.sql("SELECT tableowner FROM pg_tables WHERE tablename = '@'"), [("shop",)])

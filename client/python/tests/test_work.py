@@ -133,3 +133,24 @@ class Work(Scene):
 
         self.client.consume(self.name, handle, name=self.name, lease=3, until_empty=True)
         self.assertEqual(seen, [1, 1, 2])
+
+
+class Ending(Scene):
+    def test_fail_fast(self):
+        self.jobs(1, "retry_for = '1d'")
+        with self.assertRaisesRegex(KeyError, "emial"):
+            self.client.work(self.name, lambda job: job.row["emial"], until_empty=True, fail_fast=True)
+
+    async def test_cancel_running(self):
+        self.jobs(1, "timeout = '9s'")
+        seen = []
+
+        async def handle(job):
+            try:
+                await self.aio.queue(self.name).cancel(1, running=True)
+                await asyncio.Future()
+            finally:
+                seen.append(job.cancelled)
+
+        await self.aio.work(self.name, handle, until_empty=True)
+        self.assertEqual(seen, [True])

@@ -39,6 +39,9 @@ const CASES: [url: string, variables: Record<string, string>, want: RegExp, ssl?
   [`${misnamed}sslmode=verify-ca`, trusting, /^TLS$/],
   [`${secure}sslmode=no-verify`, user, /^TLS$/],
   [`${secure}sslmode=require&uselibpqcompat=true`, user, /^TLS$/],
+  [`${secure}sslrootcert=certs/ca.crt&sslnegotiation=direct`, user, /^TLS$/],
+  [`${secure}sslnegotiation=direct`, trusting, /^TLS$/],
+  [`${secure}sslnegotiation=direct`, user, /PGSSLROOTCERT/],
   [`${secure}ssl=true`, trusting, /^TLS$/],
   [`${withPassword}sslrootcert=certs/ca.crt`, { ...user, PGSSLKEY: "locked.key" }, /^TLS$/],
   [`${secure}sslmode=no-verify&sslmode=verify-full`, user, /PGSSLROOTCERT/],
@@ -70,4 +73,7 @@ for (const [url, variables, want, ssl] of CASES) {
   client.close();
   for (const name of Object.keys(variables)) delete process.env[name];
 }
+const warnings: string[] = [];
+new Client(`${plain}channel_binding=require&gssencmode=disable`, { warn: (text) => warnings.push(text) }).close();
+match(warnings.join("\n"), /^walle: channel_binding=require is not supported.*$/);
 await Promise.all(nodes.map((node) => node.close()));

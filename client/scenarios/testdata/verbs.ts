@@ -93,6 +93,22 @@ void suite("verbs", { concurrency: true }, () => {
     match(String(await value("SELECT worker FROM walle.deliveries WHERE consumer = 'mixed'")), /^verbs\.js@.+:\d+$/);
   });
 
+  void test("failFast throws the handler's error, and a file may have a byte order mark", async () => {
+    await fill("failing", 1, "readers = 'any', retry_for = '1d'");
+    await client.execute("\uFEFF-- 100%\nSELECT 1");
+    const options = { untilEmpty: true, failFast: true };
+    await rejects(client.work("failing", () => Promise.reject(new RangeError("typo")), options), RangeError);
+  });
+
+  void test("a running job that is cancelled is told, and does not come again", async () => {
+    await fill("running", 1, "readers = 'any', timeout = '9s'");
+    const seen: unknown[] = [];
+    await client.work("running", async (job) => {
+      seen.push(await client.queue("running").cancel(1n, { running: true }), await job.sleep(60_000), job.cancelled);
+    }, { untilEmpty: true });
+    deepEqual(seen, [[1n], false, true]);
+  });
+
   void test("untilEmpty finds a new job behind others that are not due or wanted", async () => {
     await client.execute(`CREATE STREAM plans (kind text, at timestamptz) WITH (writers = 'any');
       CREATE CONSUMER plans ON plans WITH (readers = 'any', due = 'at') WHERE kind = 'a';

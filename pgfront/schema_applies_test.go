@@ -1,0 +1,55 @@
+package pgfront_test
+
+import (
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/pgfront"
+)
+
+// A service's role must be able to run all that is marked as permitted, and a test node must take the whole dump.
+func TestDefinitionsApply(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		var warnings []*pgconn.Notice
+		conn := serveVersion(t, 3, state.Version10).connect(0, collectWarnings(&warnings))
+		exec(t, conn, `CREATE ROLE app; CREATE ROLE zoe; GRANT CREATE ON SCHEMA public TO app;
+			REVOKE CONNECT ON DATABASE walle FROM public; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO zoe;
+			CREATE STREAM theirs WITH (members = '{n2}'); CREATE CONSUMER hidden ON theirs; GRANT INSERT ON theirs TO app;
+			SET ROLE app; CREATE STREAM own (k text) WITH (writers = 'any', key = 'k', retention = '9d', replicas = 2);
+			CREATE CONSUMER jobs ON own WITH (readers = 'any'); GRANT USAGE ON CONSUMER jobs TO zoe;
+			GRANT SELECT ON own TO zoe WITH GRANT OPTION; SET ROLE zoe; GRANT SELECT ON own TO public; RESET ROLE`)
+		whole := schemaOf(t, conn)
+		exec(t, conn, "SET ROLE app", "SET strict = on")
+		eventually(t, conn, "7", "SELECT count(*)::text FROM walle.definitions WHERE permitted")
+		var permitted string
+		const query = "SELECT string_agg(statement, ';' ORDER BY step) FROM walle.definitions WHERE permitted"
+		if err := conn.QueryRow(t.Context(), query).Scan(&permitted); err != nil {
+			t.Fatal(err)
+		}
+		warnings = nil
+		exec(t, conn, permitted)
+		if warnings != nil {
+			t.Errorf("%s\nwarns: %+v", permitted, warnings[0])
+		}
+
+		test := serveVersion(t, 1, state.Version10, func(c *pgfront.Config) { c.ForTests = true }).connect(0)
+		exec(t, test, "SET strict = on", whole, whole, "CREATE STREAM far WITH (regions = '{eu}', local_retention = '1d')")
+		eventually(t, test, "app", "SELECT owner FROM walle.consumers WHERE name = 'jobs'")
+	})
+}
+
+// A node of release 0.6 could neither store the option, nor stop retrying a cancelled entry.
+func TestJobsAtVersion9(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.Version9).connect(0)
+		exec(t, conn, "CREATE STREAM s (k text) WITH (writers = 'any', key = 'k')", "CREATE CONSUMER c ON s WITH (readers = 'any')",
+			"RECEIVE FROM c PROCESS 'p'")
+		for _, statement := range []string{"ALTER STREAM s SET (expiring_keys)", "SKIP CONSUMER c ENTRIES '{1}' INCLUDING RUNNING"} {
+			_, err := conn.Exec(t.Context(), statement)
+			wantError(t, statement, err, "0A000")
+		}
+	})
+}

@@ -15,14 +15,14 @@ func TestDefinitionsApply(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		var warnings []*pgconn.Notice
 		conn := serveVersion(t, 3, state.Version10).connect(0, collectWarnings(&warnings))
-		exec(t, conn, `CREATE ROLE app; CREATE ROLE zoe; GRANT CREATE ON SCHEMA public TO app;
+		exec(t, conn, `CREATE ROLE shop; CREATE ROLE zoe; GRANT CREATE ON SCHEMA public TO shop;
 			REVOKE CONNECT ON DATABASE walle FROM public; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO zoe;
-			CREATE STREAM theirs WITH (members = '{n2}'); CREATE CONSUMER hidden ON theirs; GRANT INSERT ON theirs TO app;
-			SET ROLE app; CREATE STREAM own (k text) WITH (writers = 'any', key = 'k', retention = '9d', replicas = 2);
+			CREATE STREAM theirs WITH (members = '{n2}'); CREATE CONSUMER hidden ON theirs; GRANT INSERT ON theirs TO shop;
+			SET ROLE shop; CREATE STREAM own (k text) WITH (writers = 'any', key = 'k', retention = '9d', replicas = 2);
 			CREATE CONSUMER jobs ON own WITH (readers = 'any'); GRANT USAGE ON CONSUMER jobs TO zoe;
 			GRANT SELECT ON own TO zoe WITH GRANT OPTION; SET ROLE zoe; GRANT SELECT ON own TO public; RESET ROLE`)
 		whole := schemaOf(t, conn)
-		exec(t, conn, "SET ROLE app", "SET strict = on")
+		exec(t, conn, "SET ROLE shop", "SET strict = on")
 		eventually(t, conn, "7", "SELECT count(*)::text FROM walle.definitions WHERE permitted")
 		var permitted string
 		const query = "SELECT string_agg(statement, ';' ORDER BY step) FROM walle.definitions WHERE permitted"
@@ -37,7 +37,7 @@ func TestDefinitionsApply(t *testing.T) {
 
 		test := serveVersion(t, 1, state.Version10, func(c *pgfront.Config) { c.ForTests = true }).connect(0)
 		exec(t, test, "SET strict = on", whole, whole, "CREATE STREAM far WITH (regions = '{eu}', local_retention = '1d')")
-		eventually(t, test, "app", "SELECT owner FROM walle.consumers WHERE name = 'jobs'")
+		eventually(t, test, "shop", "SELECT owner FROM walle.consumers WHERE name = 'jobs'")
 	})
 }
 

@@ -59,8 +59,8 @@ func New(dir string) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{cluster: launch.Cluster{Program: program, Dir: dir}}
-	// A laptop's sleep may look like a jump of the clocks. An older program would refuse the flag, but ignores its variable.
-	err = c.cluster.Found(3, func(_ int, n *launch.Node) { n.Env = append(n.Env, "WALLE_CLOCK_HOLD=0") })
+	// A laptop's sleep may look like a jump of the clocks. An older program would refuse the flags, but ignores their variables.
+	err = c.cluster.Found(3, func(_ int, n *launch.Node) { n.Env = append(n.Env, "WALLE_CLOCK_HOLD=0", "WALLE_FOR_TESTS=true") })
 	for _, n := range c.cluster.Nodes {
 		if err == nil {
 			err = await(n, "/readyz")

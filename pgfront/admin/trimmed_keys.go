@@ -50,7 +50,8 @@ func errTrimmedKeys(d state.Desc) *pgerror.Error {
 	switch _, versioned := d.Schema.VersionIndex(); {
 	case d.ExpiringKeys == state.On:
 	case d.Schema.IsUnique():
-		return errKeysForgotten(pgerrcode.Warning, d.Name)
+		return errKeysForgotten(pgerrcode.Warning, d.Name).
+			WithHint("Keep entries for longer than clients retry, and confirm that with the option expiring_keys = true.")
 	case versioned:
 		return pgerror.Newf(pgerrcode.Warning,
 			"trimming stream \"%s\" cuts the histories of its keys", d.Name).

@@ -17,7 +17,7 @@ __all__ = ["Node"]
 
 FLAGS = ["--sql=127.0.0.1:0", "--peer=127.0.0.1:0", "--min-free=16MiB", "--query-memory=256MiB"]
 # An older program would refuse these as flags, but ignores their variables.
-NEWER_FLAGS = {"WALLE_CLOCK_HOLD": "0"}
+NEWER_FLAGS = {"WALLE_CLOCK_HOLD": "0", "WALLE_FOR_TESTS": "true"}
 
 # The guard's input ends when this process does, so a test run that is killed leaves no node behind.
 GUARD = 'read _; kill -9 "$0"; sleep 1; rm -rf "$1"'

@@ -31,6 +31,7 @@ export async function startNode({ program = process.env.WALLE_PROGRAM || "walle"
   // Variables such as WALLE_JOIN are flags to the node, and could lead it to a real cluster.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("WALLE_")));
   env.WALLE_CLOCK_HOLD = "0"; // an older program would refuse the flag, but ignores its variable
+  env.WALLE_FOR_TESTS = "true"; // likewise
   const args = ["-c", SUPERVISE, "sh", program, directory];
   const shell = spawn("/bin/sh", args, { env, detached: true, stdio: ["pipe", "ignore", "pipe"] });
   await once(shell, "spawn");

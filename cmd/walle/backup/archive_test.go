@@ -69,7 +69,7 @@ func TestArchivedStreamComesBack_Slow(t *testing.T) {
 	}
 	n := startNode(t)
 	wantSays(t, n.fails(RestoreCommand(), saved, "--to-archive"), "the cluster has no archive")
-	wantSays(t, n.restore(saved), "this cluster has no archive", "SET (local_retention = '1000ms')")
+	wantSays(t, n.restore(saved), "this cluster has no archive", "SET (local_retention = '1s')")
 	n.want(entries, want)
 }
 

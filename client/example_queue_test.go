@@ -131,3 +131,15 @@ func ExampleQueue_Cancel() {
 	fmt.Println(c.Queue("reminder").Cancel(ctx, at.Entry))
 	// Output: [1] <nil>
 }
+
+// A user stops an export while a worker has it.
+func ExampleQueue_CancelRunning() {
+	c := withOneJob("long_exports")
+	defer c.Close()
+	execute("RECEIVE FROM long_exports WAIT '1min'")
+	fmt.Println(c.Queue("long_exports").Cancel(ctx, 1))
+	fmt.Println(c.Queue("long_exports").CancelRunning(ctx, 1))
+	// Output:
+	// [] <nil>
+	// [1] <nil>
+}

@@ -10,7 +10,7 @@ const FILES = { sslrootcert: "ca", sslcert: "cert", sslkey: "key" };
 const PARAMETERS = ["sslmode", ...Object.keys(FILES)];
 const MODES = ["disable", "prefer", "require", "verify-ca", "verify-full", "no-verify"];
 
-/** libpq's settings that protect a connection and have no effect here: the variable, and the values that demand nothing. */
+/** libpq's protective settings that have no effect here: the variable, and the values that demand nothing. */
 const IGNORED: Record<string, [variable: string, ...harmless: string[]]> = {
   channel_binding: ["PGCHANNELBINDING", "disable", "prefer"],
   require_auth: ["PGREQUIREAUTH"],

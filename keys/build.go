@@ -1,10 +1,11 @@
 package keys
 
 import (
+	"context"
 	"errors"
 	"time"
 
-	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -18,9 +19,13 @@ const (
 	// retryPause follows a failure.
 	retryPause = 5 * time.Second
 
-	// A visit reads at most so many batches and bytes, which bounds its memory and the wait of other streams.
+	// A visit reads at most so many batches and bytes, for at most so long. That bounds its memory and the wait of
+	// other streams.
 	visitBatches = 256
 	visitBytes   = 32 << 20
+	visitTime    = time.Second
+	// stepEntries is how many small entries are evaluated between two looks at the turn.
+	stepEntries = 32
 
 	// mergeFactor is how many times a segment's size must follow it before they are merged. A stream of n entries has
 	// about 1.5 log4(n) segments, and each record is written log4(n) times.
@@ -32,24 +37,25 @@ const (
 var errNoRoom = errors.New("the disk is nearly full")
 
 // visit makes the segments follow the replica. An idle stream is not visited: each change of the replica wakes it.
-func (s *stream) visit() {
+// It reports whether it has added a segment, and has had to leave entries for the next one.
+func (s *stream) visit() (more bool) {
 	if s.fetching.Load() {
-		return
+		return false
 	}
 	p, hosted := s.index.cfg.Engine.Progress(s.id)
 	if hosted {
 		p.AfterChange(s.wake)
 	}
 	if !hosted || p.Gone() { // the replica is being made, or is damaged
-		s.wakeIn(fewDelay)
-		return
+		s.pollLater()
+		return false
 	}
 	local, tail := p.First(), p.Tail()
 	archived := s.index.cfg.Engine.Tiers.Archived(s.id, local)
 	first := archived.First
 	if first < local && archived.Last.ID == 0 { // it is not known yet whether those were trimmed or evicted
-		s.wakeIn(fewDelay)
-		return
+		s.pollLater()
+		return false
 	}
 	s.retain(func(seg segment.Segment) bool { return first <= seg.Last.ID && seg.Last.ID <= tail })
 	if list := s.list(); len(list) > 0 && list[0].First() > first { // segments are only ever added at the end
@@ -66,7 +72,17 @@ func (s *stream) visit() {
 	case next.low < local:
 		s.fetch(span{next.low, local - 1}, first)
 	case next.low <= archived.Last.ID || s.isDue(next.len()): // a look-up should not have to scan the archive for a few entries
-		s.note(s.build(next, first, s.index.cfg.Storage.Scan))
+		s.note(s.build(s.builder().ctx, next, first, s.index.cfg.Storage.Scan))
+		return span{next.low, next.high - 1}.has(lastOf(s.list()).ID)
+	}
+	return false
+}
+
+// pollLater arranges a visit unless one is arranged. Each visit is to all indexes of the stream, so their timers would
+// otherwise multiply.
+func (s *stream) pollLater() {
+	if !time.Now().Before(s.poll) {
+		s.poll = s.wakeIn(fewDelay)
 	}
 }
 
@@ -89,42 +105,43 @@ func (s *stream) isDue(entries int) bool {
 // note handles the outcome of build.
 func (s *stream) note(err error) {
 	if err == nil || s.discardDamaged(err) || s.index.closing.Err() != nil {
-		s.failing = false
+		s.failure.Store(nil)
 		return
 	}
-	if !s.failing {
+	if s.failure.Swap(&err) == nil {
 		s.index.cfg.Logger.Warn("the index of keys falls behind, so look-ups get slower", "stream", s.id, "reason", err)
 	}
-	s.failing, s.retry = true, s.wakeIn(retryPause)
+	s.retry = s.wakeIn(retryPause)
 }
 
 // build indexes some of the next entries. first is the lowest that the stream keeps.
-func (s *stream) build(next span, first replication.EntryID, scan func(node.ScanRequest) node.Scanner) error {
+func (s *stream) build(ctx context.Context, next span, first replication.EntryID, scan func(node.ScanRequest) node.Scanner) error {
 	if s.index.cfg.Storage.Space().Room != node.RoomEnough {
 		return errNoRoom
 	}
 	if lost, ok := s.index.lost(s.id).At(next.low); ok {
 		return s.writeBlind(next.low, lost.End().Position)
 	}
-	list, seg := s.list(), s.begin(next.low)
-	to := min(next.high, seg.After.ID+replication.EntryID(visitBatches*s.index.cfg.Batch))
-	hashes, err := s.read(&seg, to, scan(node.ScanRequest{Stream: s.id, From: seg.First(), To: to}))
-	if errors.Is(err, errOtherHistory) && len(hashes) == 0 && len(list) > 0 {
+	to := min(next.high, next.low-1+replication.EntryID(visitBatches*s.index.cfg.Batch))
+	list, draft := s.list(), segment.NewDraft(s.begin(next.low), span{next.low, to}.len())
+	err := s.read(ctx, draft, scan(node.ScanRequest{Stream: s.id, From: next.low, To: to}))
+	if errors.Is(err, errOtherHistory) && draft.Len() == 0 && len(list) > 0 {
 		s.discard(list[len(list)-1])
 		return nil
 	}
-	if len(hashes) == 0 {
+	if draft.Len() == 0 {
 		return err // without one, the entries were trimmed meanwhile, which wakes the stream
 	}
-	if seg.Last.ID < next.high {
+	if draft.Last.ID < next.high {
 		defer s.wake()
 	}
-	return s.write(seg, hashes, first)
+	return s.write(ctx, draft, first)
 }
 
 // begin returns an empty segment that begins with an entry.
 func (s *stream) begin(first replication.EntryID) segment.Segment {
-	seg := segment.Segment{Stream: s.id, Column: s.column, After: replication.Position{ID: first - 1}}
+	seg := segment.Segment{Stream: s.id, Index: s.fingerprint, Column: s.column, Summarized: s.definition.Summarized,
+		After: replication.Position{ID: first - 1}}
 	if last := lastOf(s.list()); last.ID == seg.After.ID {
 		seg.After = last
 	}
@@ -132,48 +149,54 @@ func (s *stream) begin(first replication.EntryID) segment.Segment {
 }
 
 // write adds a segment.
-func (s *stream) write(seg segment.Segment, hashes []segment.Hash, first replication.EntryID) error {
+func (s *stream) write(ctx context.Context, draft *segment.Draft, first replication.EntryID) error {
 	if s.index.cfg.Storage.Space().Room != node.RoomEnough {
 		return errNoRoom
 	}
-	if err := segment.Write(s.index.cfg.Dir, seg, hashes); err != nil {
+	if err := draft.Write(s.index.cfg.Dir); err != nil {
 		return err
 	}
-	s.add(seg)
-	return s.merge(first)
+	s.add(draft.Segment)
+	return s.merge(ctx, first)
 }
 
 var errOtherHistory = errors.New("the entries do not continue those before")
 
-// read hashes the keys of the entries after seg.After, at most up to an entry, and sets seg.Last.
-func (s *stream) read(seg *segment.Segment, to replication.EntryID, scan node.Scanner) (hashes []segment.Hash, err error) {
+// read adds the entries of a scan to a draft, as many as one visit may take.
+//
+// An evaluation that is running when visitTime is over fails. Its entry is left to the next visit, and counts as failed
+// only if it has had all of that time to itself.
+func (s *stream) read(ctx context.Context, draft *segment.Draft, scan node.Scanner) (err error) {
 	defer func() { err = errors.Join(err, scan.Close()) }()
-	hashes, seg.Last = make([]segment.Hash, 0, to-seg.After.ID), seg.After
-	for bytes := 0; bytes < visitBytes && scan.Next(); {
+	more := scan.Next() // the archive may take long
+	limited, cancel := context.WithTimeout(s.index.closing, visitTime)
+	defer cancel()
+	evaluate := s.definition.NewEvaluator(limited)
+	var v segment.Value
+	for bytes := 0; more; more = bytes < visitBytes && limited.Err() == nil && scan.Next() {
 		e := scan.Entry()
-		if e.ID != seg.Last.ID+1 {
+		if e.ID != draft.Last.ID+1 {
 			break
 		}
-		if seg.Last.Chain != 0 && e.Chain != seg.Last.Chain.Next(e.Sum) {
-			return hashes, errOtherHistory
+		if draft.Last.Chain != 0 && e.Chain != draft.Last.Chain.Next(e.Sum) {
+			return errOtherHistory
 		}
-		hashes, seg.Last = append(hashes, segment.HashOf(keyOf(e, s.column))), e.Position()
+		v = segment.Value{}
+		evaluate(e, &v)
+		if interrupted := v.Failed && limited.Err() != nil; interrupted && (draft.Len() > 0 || ctx.Err() != nil) {
+			break
+		}
+		draft.Add(e.Position(), &v)
 		bytes += e.Size()
+		if draft.Len()%stepEntries == 0 || e.Size() > runBytes {
+			turn.Step(ctx)
+		}
 	}
-	return hashes, scan.Err()
-}
-
-// keyOf returns the stored bytes of an entry's key; nil if the entry is no row with a key, which no writer appends.
-func keyOf(e *replication.Entry, column int) []byte {
-	key, err := row.Field(e.Data, column)
-	if err != nil {
-		return nil
-	}
-	return key
+	return scan.Err()
 }
 
 // merge merges the newest segments, if they are many for their size.
-func (s *stream) merge(first replication.EntryID) error {
+func (s *stream) merge(ctx context.Context, first replication.EntryID) error {
 	parts := toMerge(s.list(), first)
 	if parts == nil {
 		return nil
@@ -181,7 +204,7 @@ func (s *stream) merge(first replication.EntryID) error {
 	if !s.index.hasRoomFor(segment.Merged(parts)) {
 		return errNoRoom
 	}
-	if err := segment.Merge(s.index.closing, s.index.cfg.Dir, parts); err != nil {
+	if err := segment.Merge(ctx, s.index.cfg.Dir, parts); err != nil {
 		return err
 	}
 	s.replace(parts)

@@ -24,10 +24,14 @@ func (s *stream) copySegment(ctx context.Context, next replication.EntryID) bool
 	call := func(method string, request []byte) ([]byte, error) {
 		return x.cfg.Engine.CallMember(ctx, s.id, d.Config, method, request)
 	}
-	name, err := call(rpc.KeySegment, rpc.Encode(uint64(s.id), uint64(next), uint64(lastOf(list).ID)))
+	method, words := rpc.KeySegment, []uint64{uint64(s.id), uint64(next), uint64(lastOf(list).ID)}
+	if s.fingerprint != segment.Key {
+		method, words = rpc.IndexSegment, append(words, uint64(s.fingerprint))
+	}
+	name, err := call(method, rpc.Encode(words...))
 	seg, ok := segment.Parse(string(name))
 	p, hosted := x.cfg.Engine.Progress(s.id)
-	if err != nil || !ok || !hosted || seg.Column != s.column || seg.Last.ID > p.Commit() || !x.hasRoomFor(seg) {
+	if err != nil || !ok || !hosted || !s.owns(seg) || seg.Last.ID > p.Commit() || !x.hasRoomFor(seg) {
 		return false
 	}
 	err = x.cfg.Dir.Write(seg.Name(), true, func(w io.Writer) error {
@@ -54,10 +58,11 @@ func (x *Index) hasRoomFor(seg segment.Segment) bool {
 
 var errNoSegment = errors.New("this node has no such segment")
 
-// serveSegment answers rpc.KeySegment. It checks the segment first, or else the caller would copy a bad one again and again.
+// serveSegment answers rpc.KeySegment and rpc.IndexSegment. It checks the segment first, or else the caller would
+// copy a bad one again and again.
 func (x *Index) serveSegment(ctx context.Context, request []byte) ([]byte, error) {
-	w := rpc.Decode[replication.EntryID](request)
-	s, entry, after := x.stream(replication.StreamID(w[0])), w[1], w[2]
+	w := append(rpc.Decode[replication.EntryID](request), replication.EntryID(segment.Key))
+	s, entry, after := x.stream(replication.StreamID(w[0]), segment.Fingerprint(w[3])), w[1], w[2]
 	if s == nil {
 		return nil, errNoSegment
 	}
@@ -72,7 +77,7 @@ func (x *Index) serveSegment(ctx context.Context, request []byte) ([]byte, error
 // serveFile answers rpc.KeyFile.
 func (x *Index) serveFile(_ context.Context, request []byte) ([]byte, error) {
 	seg, ok := segment.Parse(string(request[8:]))
-	s := x.stream(seg.Stream)
+	s := x.stream(seg.Stream, seg.Index)
 	if !ok || s == nil {
 		return nil, errNoSegment
 	}

@@ -1,4 +1,4 @@
-// Package keys finds the entries of a stream by the value of its key column.
+// Package keys finds the entries of a stream by the value of its key column, or of any other index.
 //
 // Each member follows the committed entries of its replica into an index: a chain of immutable files (package
 // segment), apart from the store. The index only saves time. A look-up takes candidates from it as far as it goes,
@@ -16,8 +16,11 @@
 //
 // A node without a replica, or whose index is far behind, has a member do the look-up.
 //
-//	index.go    Index, and which streams it keeps
-//	stream.go   the segments of one stream
+// The key is a stream's first index. The others get their values from a function (definition.go), and are read with a
+// Filter, which combines several of them (filter*.go). Their reader compares the values of the candidates itself.
+//
+//	index.go    Index; builder.go has which streams it keeps
+//	stream.go   the segments of one index of one stream
 //	build.go    how they follow the replica, and are merged
 //	evicted.go  segments of entries that are only in the archive; copy.go takes them from another member
 //	search.go   candidates

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -16,7 +17,7 @@ import (
 // rounds.
 
 const (
-	// fetchesAtOnce is for how many streams a node does that at a time.
+	// fetchesAtOnce is for how many streams a builder does that at a time.
 	fetchesAtOnce = 2
 	// fetchTimeout limits the work for one segment.
 	fetchTimeout = 5 * time.Minute
@@ -24,19 +25,21 @@ const (
 
 // fetch begins to index some evicted entries. first is the lowest entry that the stream keeps.
 func (s *stream) fetch(next span, first replication.EntryID) {
-	x := s.index
+	x, b := s.index, s.builder()
 	s.fetching.Store(true)
 	x.running.Go(func() {
 		defer s.wake()
 		defer s.fetching.Store(false)
-		x.fetches <- struct{}{}
-		defer func() { <-x.fetches }()
+		b.fetches <- struct{}{}
+		defer func() { <-b.fetches }()
 		ctx, cancel := context.WithTimeout(x.closing, fetchTimeout)
 		defer cancel()
+		turns := b.newTaker()
+		defer turns.Rest()
 		if !s.copySegment(ctx, next.low) {
-			s.note(s.build(next, first, func(run node.ScanRequest) node.Scanner { return s.scanEvicted(ctx, run) }))
+			s.note(s.build(turn.With(ctx, turns), next, first, func(run node.ScanRequest) node.Scanner { return s.scanEvicted(ctx, run) }))
 		}
-		if x.stream(s.id) != s { // it has left this node meanwhile
+		if x.stream(s.id, s.fingerprint) != s { // it has left this node meanwhile
 			s.retain(func(segment.Segment) bool { return false })
 		}
 	})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -32,7 +33,7 @@ func TestLateNewsOfRecovery(t *testing.T) {
 		f := newFixture(t, 1, t.TempDir())
 		f.append(100, 7)
 		f.append(100, 7)
-		e, s := f.index.cfg.Engine, f.index.stream(testStream)
+		e, s := f.index.cfg.Engine, f.index.stream(testStream, segment.Key)
 		evicted := s.list()[0]
 		_, err := e.Trim(t.Context(), engine.TrimRequest{Stream: testStream, Config: f.config, First: 200})
 		f.must(err)

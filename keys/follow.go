@@ -38,6 +38,9 @@ func (s *scanner) follow(ctx context.Context) error {
 	switch {
 	case wanted.empty():
 		return s.Close()
+	case s.req.Filter != nil:
+		s.picker.Rest()
+		s.readNew(wanted)
 	case s.dismissed:
 		s.dismissed = false
 		s.readNew(s.order.head(wanted, 1))

@@ -15,23 +15,22 @@ import (
 // built from the archive.
 type Import struct {
 	stream *stream
-	open   segment.Segment
-	hashes []segment.Hash // of open
+	open   *segment.Draft
 }
 
 // Import begins the index of an unfinished restore whose entries follow base.
 func (x *Index) Import(id replication.StreamID, column int, base replication.Position) *Import {
-	s := &stream{index: x, id: id, column: column}
+	s := &stream{index: x, id: id, column: column, definition: new(keyDefinition(column))}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.imports[id] = s
-	return &Import{stream: s, open: segment.Segment{Stream: id, Column: column, After: base, Last: base}}
+	return &Import{stream: s, open: segment.NewDraft(segment.Segment{Stream: id, Column: column, After: base}, 0)}
 }
 
 // Add adds the next entry.
 func (i *Import) Add(e *replication.Entry) {
-	i.hashes, i.open.Last = append(i.hashes, segment.HashOf(keyOf(e, i.open.Column))), e.Position()
-	if len(i.hashes) >= visitBatches*i.stream.index.cfg.Batch {
+	i.open.Add(e.Position(), &segment.Value{Hash: segment.HashOf(keyOf(e, i.open.Column)), HasHash: true})
+	if i.open.Len() >= visitBatches*i.stream.index.cfg.Batch {
 		i.Flush()
 	}
 }
@@ -39,7 +38,7 @@ func (i *Import) Add(e *replication.Entry) {
 // SkipLost passes the next entries, up to end, which are abandoned.
 func (i *Import) SkipLost(end replication.Position) {
 	i.Flush()
-	if !i.stream.failing {
+	if i.stream.failure.Load() == nil {
 		i.stream.note(i.stream.writeBlind(i.open.First(), end))
 	}
 	i.open.After, i.open.Last = end, end
@@ -47,10 +46,11 @@ func (i *Import) SkipLost(end replication.Position) {
 
 // Flush writes the entries so far. Call it before the stream gets its name, and not afterwards.
 func (i *Import) Flush() {
-	if len(i.hashes) > 0 && !i.stream.failing {
-		i.stream.note(i.stream.write(i.open, i.hashes, 0))
+	if i.open.Len() > 0 && i.stream.failure.Load() == nil {
+		i.stream.note(i.stream.write(i.stream.index.closing, i.open, 0))
 	}
-	i.open.After, i.hashes = i.open.Last, i.hashes[:0]
+	i.open.After = i.open.Last
+	i.open = segment.NewDraft(i.open.Segment, 0)
 }
 
 // snapshotAfterImports returns the catalog, and makes the imports that it shows to be over ordinary streams. So keep
@@ -63,7 +63,8 @@ func (x *Index) snapshotAfterImports() *state.Snapshot {
 		if _, named := snapshot.StreamByID(id); !named && snapshot.Has(id) {
 			return false
 		}
-		x.streams[id] = s
+		x.keys.streams[id] = []*stream{s}
+		x.keys.wakeLocked(id)
 		return true
 	})
 	return snapshot

@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys/fanout"
 	"github.com/walle-log/walle/keys/segment"
@@ -32,31 +29,22 @@ type Config struct {
 	CacheBytes int
 }
 
-const (
-	// roundPause is the time between two rounds over the streams that have changed. It makes segments larger when
-	// entries come fast.
-	roundPause = 20 * time.Millisecond
-	// surveyPause is the time from a change of the catalog to the next look at it, which visits all streams with a key.
-	surveyPause = 250 * time.Millisecond
-)
-
-// Index is the index of all streams on one node. Any goroutine may call it.
+// Index is all indexes of all streams on one node. Any goroutine may call it.
 type Index struct {
 	cfg     Config
 	catalog *catalog.Catalog
-	fetches chan struct{} // one element for each fetch at work
 	closing context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup
-	signal  chan struct{} // woken is not empty
+
+	keys, others *builder
+	defined      sync.Once // starts others
 
 	blocks    segment.Blocks
 	followers fanout.Hub
 
-	mu      sync.Mutex // guards what follows
-	streams map[replication.StreamID]*stream
+	mu      sync.Mutex                       // guards imports, and the maps of the builders
 	imports map[replication.StreamID]*stream // see Import
-	woken   map[replication.StreamID]bool    // the streams that the next round visits
 }
 
 // Open returns an index that keeps the streams which have a key, and of which the catalog makes this node a member.
@@ -64,17 +52,17 @@ type Index struct {
 func Open(cfg Config, c *catalog.Catalog) *Index {
 	x := newIndex(cfg)
 	x.catalog = c
-	x.running.Go(func() { x.run(c) })
+	x.running.Go(func() { x.keys.run(x.snapshotAfterImports, defineKey) })
 	return x
 }
 
 func newIndex(cfg Config) *Index {
 	cfg.Batch = cmp.Or(cfg.Batch, 1024)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	x := &Index{cfg: cfg, signal: make(chan struct{}, 1), woken: make(map[replication.StreamID]bool)}
-	x.fetches, x.imports = make(chan struct{}, fetchesAtOnce), make(map[replication.StreamID]*stream)
+	x := &Index{cfg: cfg, imports: make(map[replication.StreamID]*stream)}
 	x.closing, x.stop = context.WithCancel(context.Background())
 	x.blocks = segment.NewBlocks(cfg.CacheBytes)
+	x.keys, x.others = newBuilder(x), newBuilder(x)
 	x.load()
 	return x
 }
@@ -102,13 +90,8 @@ func (x *Index) load() {
 	slices.SortFunc(found, func(a, b segment.Segment) int { // the result of a merge comes before its parts
 		return cmp.Or(cmp.Compare(a.After.ID, b.After.ID), cmp.Compare(b.Last.ID, a.Last.ID))
 	})
-	x.streams = make(map[replication.StreamID]*stream)
 	for _, s := range found {
-		if x.streams[s.Stream] == nil {
-			x.streams[s.Stream] = &stream{index: x, id: s.Stream, column: s.Column}
-			x.wake(s.Stream)
-		}
-		x.streams[s.Stream].add(s)
+		x.builderOf(s.Index).ensure(s.Stream, s.Index, s.Column).add(s)
 	}
 }
 
@@ -118,114 +101,62 @@ func (x *Index) remove(name string) {
 	}
 }
 
-// run makes the rounds.
-func (x *Index) run(c *catalog.Catalog) {
-	select {
-	case <-c.CaughtUp(): // an old catalog lacks streams, whose files would be removed
-	case <-x.closing.Done():
-		return
+func (x *Index) builderOf(index segment.Fingerprint) *builder {
+	if index == segment.Key {
+		return x.keys
 	}
-	var changed <-chan struct{}
-	for survey := time.After(0); ; {
-		select {
-		case <-survey:
-			changed = c.Watch()
-			x.keep(x.wanted(x.snapshotAfterImports()))
-			x.wakeArchived(c.Snapshot())
-		case <-changed:
-			changed, survey = nil, time.After(surveyPause)
-		case <-x.signal:
-			x.round()
-			select {
-			case <-time.After(roundPause):
-			case <-x.closing.Done():
-			}
-		case <-x.closing.Done():
-			return
-		}
-	}
+	return x.others
 }
 
-// wanted returns the key column of each stream that this node should index.
-func (x *Index) wanted(s *state.Snapshot) map[replication.StreamID]int {
-	columns := make(map[replication.StreamID]int)
-	for d := range s.Keyed() {
-		if column, keyed := d.Schema.KeyIndex(); keyed && d.Config.Has(x.cfg.Self) {
-			columns[d.ID] = column
-		}
-	}
-	return columns
-}
-
-// wakeArchived has the archived streams visited. Their trims and uploads change only the catalog, not the replica.
-func (x *Index) wakeArchived(s *state.Snapshot) {
-	for id, indexed := range x.streams { // only this goroutine changes the map
-		if d, _ := s.StreamByID(id); d.Archived != indexed.archived {
-			indexed.archived = d.Archived
-			x.wake(id)
-		}
-	}
-}
-
-// keep begins to index the streams in columns, and removes the files of all others.
-func (x *Index) keep(columns map[replication.StreamID]int) {
-	for id, s := range x.streams { // only this goroutine changes the map
-		if column, ok := columns[id]; !ok || column != s.column {
-			x.set(id, nil)
-			s.retain(func(segment.Segment) bool { return false })
-		}
-	}
-	for id, column := range columns {
-		if x.streams[id] == nil {
-			x.set(id, &stream{index: x, id: id, column: column})
-			x.wake(id)
-		}
-	}
-}
-
-func (x *Index) set(id replication.StreamID, s *stream) {
+// stream returns nil if this node does not keep such an index of a stream.
+func (x *Index) stream(id replication.StreamID, index segment.Fingerprint) *stream {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.streams[id] = s
-	if s == nil {
-		delete(x.streams, id)
+	s := x.builderOf(index).findLocked(id, index)
+	if s == nil && index == segment.Key {
+		return x.imports[id]
 	}
+	return s
 }
 
-// stream returns nil if a stream is not indexed here.
-func (x *Index) stream(id replication.StreamID) *stream {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return cmp.Or(x.streams[id], x.imports[id])
-}
-
-// wake makes the next round visit a stream.
+// wake has all indexes of a stream visited.
 func (x *Index) wake(id replication.StreamID) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.woken[id] = true
-	select {
-	case x.signal <- struct{}{}:
-	default:
-	}
+	x.keys.wake(id)
+	x.others.wake(id)
 }
 
-// round visits the streams that were woken.
-func (x *Index) round() {
-	x.mu.Lock()
-	woken := x.woken
-	x.woken = make(map[replication.StreamID]bool)
-	x.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(woken)) {
-		if s := x.streams[id]; s != nil && x.closing.Err() == nil { // only this goroutine changes the map
-			s.visit()
+// Progress is how far one node has built an index.
+type Progress struct {
+	Indexed  replication.EntryID // the last entry that it covers; 0 if there is none
+	Pending  int                 // the committed entries of the replica after that one
+	Behind   bool                // they are more than wait for the next segment anyway
+	Bytes    uint64
+	Failed   int    // entries whose value could not be computed
+	Obstacle string // why the last attempt to go on has failed, or ""
+}
+
+// Progress returns how far this node has built an index of a stream.
+func (x *Index) Progress(id replication.StreamID, index segment.Fingerprint) (p Progress) {
+	s := x.stream(id, index)
+	if s != nil {
+		if err := s.failure.Load(); err != nil {
+			p.Obstacle = (*err).Error()
+		}
+		for _, seg := range s.list() {
+			p.Indexed, p.Bytes, p.Failed = seg.Last.ID, p.Bytes+seg.Bytes(), p.Failed+seg.Failures.Count
 		}
 	}
+	replica, hosted := x.cfg.Engine.Progress(id)
+	if hosted {
+		p.Pending = span{max(p.Indexed+1, x.cfg.Engine.Tiers.First(id, replica.First())), replica.Commit()}.len()
+	}
+	p.Behind = s == nil || !hosted || p.Pending > x.cfg.Batch
+	return p
 }
 
-// Indexed returns the entry up to which this node has indexed a stream; 0 if it has no index of it.
+// Indexed returns the entry up to which this node has indexed a stream's key; 0 if it has no index of it.
 func (x *Index) Indexed(id replication.StreamID) replication.EntryID {
-	if s := x.stream(id); s != nil {
+	if s := x.stream(id, segment.Key); s != nil {
 		return lastOf(s.list()).ID
 	}
 	return 0

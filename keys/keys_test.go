@@ -66,7 +66,7 @@ func newFixture(t testing.TB, nodes int, dir string, otherMembers ...int) *fixtu
 
 func (f *fixture) open(dir string, batch int) {
 	f.index = newIndex(Config{Engine: f.cluster.Nodes[0].Engine, Storage: f.disk, Dir: segment.Disk(dir), Batch: batch})
-	f.index.keep(map[replication.StreamID]int{testStream: 0})
+	f.index.keys.keep(map[replication.StreamID][]Definition{testStream: {keyDefinition(0)}})
 }
 
 func (f *fixture) must(err error) {
@@ -98,7 +98,7 @@ func (f *fixture) appendRows(payloads [][]byte) {
 	_, err := f.index.cfg.Engine.Bounds(f.Context(), testStream, f.config) // waits for the replica's commit
 	f.must(err)
 	f.index.wake(testStream)
-	f.index.round()
+	f.index.keys.round()
 }
 
 func (f *fixture) lookUp(x *Index, req engine.ReadRequest, keys ...int) (ids []replication.EntryID) {
@@ -178,7 +178,7 @@ func TestLifeOfAnIndex(t *testing.T) {
 		if names := f.files(); len(names) != 1 {
 			t.Errorf("after a trim there are the files %v", names)
 		}
-		f.index.keep(nil)
+		f.index.keys.keep(nil)
 		if len(f.files()) > 0 {
 			t.Errorf("a dropped stream leaves %v", f.files())
 		}
@@ -197,10 +197,10 @@ func TestOtherHistory(t *testing.T) {
 			f.open(dir, testBatch)
 			if !lookUpFirst {
 				f.append(testBatch, 7)
-				f.index.round()
+				f.index.keys.round()
 			}
 			f.check(f.index, 1, 1)
-			f.index.round()
+			f.index.keys.round()
 			f.wantIndexed(len(f.keys))
 			f.check(f.index, 1, 1)
 		}
@@ -227,7 +227,7 @@ func TestLostFiles(t *testing.T) {
 		f.append(100, 7)
 		f.must(os.RemoveAll(dir))
 		f.check(f.index, 1, 1)
-		f.index.round()
+		f.index.keys.round()
 		f.wantIndexed(100)
 	})
 }
@@ -240,7 +240,7 @@ func TestHole(t *testing.T) {
 		for range 3 {
 			f.append(20, 7)
 		}
-		f.must(f.index.cfg.Dir.Remove(f.index.stream(testStream).list()[1].Name()))
+		f.must(f.index.cfg.Dir.Remove(f.index.stream(testStream, segment.Key).list()[1].Name()))
 		f.open(dir, testBatch)
 		f.wantIndexed(20)
 		f.check(f.index, 1, 1)
@@ -278,7 +278,7 @@ func BenchmarkLookUp(b *testing.B) {
 	b.Run("rebuild", func(b *testing.B) {
 		for b.Loop() {
 			for f.open(b.TempDir(), 0); f.index.Indexed(testStream) < entries; {
-				f.index.round()
+				f.index.keys.round()
 			}
 		}
 		b.ReportMetric(float64(b.Elapsed())/float64(b.N*entries), "ns/entry")

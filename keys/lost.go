@@ -22,12 +22,12 @@ func (x *Index) lost(id replication.StreamID) state.LostRanges {
 
 // writeBlind adds a blind segment for the entries from first up to last.
 func (s *stream) writeBlind(first replication.EntryID, last replication.Position) error {
-	seg := s.begin(first)
-	seg.Last, seg.Blind = last, true
-	if err := segment.Write(s.index.cfg.Dir, seg, nil); err != nil {
+	draft := segment.NewDraft(s.begin(first), 0)
+	draft.Last, draft.Blind = last, true
+	if err := draft.Write(s.index.cfg.Dir); err != nil {
 		return err
 	}
-	s.add(seg)
+	s.add(draft.Segment)
 	return nil
 }
 

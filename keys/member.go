@@ -62,12 +62,16 @@ func (s *scanner) askMember(ctx context.Context) {
 	for _, key := range s.req.Keys {
 		body = appendSized(body, key)
 	}
+	s.startCall(ctx, s.index.method(s.req.Stream), body)
+}
+
+func (s *scanner) startCall(ctx context.Context, method string, body []byte) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	c := &memberCall{cancel: cancel, done: make(chan struct{})}
 	s.call = c
 	go func() {
 		defer close(c.done)
-		c.answer, c.err = s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, s.index.method(s.req.Stream), body)
+		c.answer, c.err = s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, method, body)
 	}()
 }
 
@@ -127,6 +131,9 @@ func (s *scanner) receive(answer []byte) error {
 	var passed replication.EntryID
 	var entries []replication.Entry
 	d.BigEndian(&passed)
+	if passed == 0 && s.req.Filter != nil {
+		return s.receiveRuns(answer)
+	}
 	if passed == 0 {
 		return s.receiveIDs(answer)
 	}
@@ -153,6 +160,8 @@ func (x *Index) Register(mux *rpc.Mux) {
 		mux.Handle(method, func(ctx context.Context, body []byte) ([]byte, error) { return x.serveLookUp(ctx, method, body) })
 	}
 	mux.Handle(rpc.KeySegment, x.serveSegment)
+	mux.Handle(rpc.IndexSegment, x.serveSegment)
+	mux.Handle(rpc.IndexLookUp, x.serveFiltered)
 	mux.Handle(rpc.KeyFile, x.serveFile)
 }
 

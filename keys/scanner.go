@@ -16,6 +16,12 @@ type Request struct {
 	engine.ReadRequest
 	Column int      // of the key, as row.Field counts
 	Keys   [][]byte // as they are stored
+
+	// Filter takes the place of Keys unless it is nil. The read then returns its candidates, and with Follow, all new
+	// entries. It needs state.Version10.
+	Filter *Filter
+	// Cutoff returns a further filter, which may get stricter with each entry that the reader sees. It may be nil.
+	Cutoff func() Filter
 }
 
 const (
@@ -38,11 +44,19 @@ func (x *Index) Read(ctx context.Context, req Request) (engine.Scanner, error) {
 	if asked := req.within(bounds); asked.low < bounds.First && !asked.empty() {
 		return nil, &engine.Error{Op: "read", Stream: req.Stream, Kind: engine.KindTrimmed, First: bounds.First}
 	}
-	return x.ReadWithin(req, bounds), nil
+	s := x.readWithin(req, bounds)
+	if req.Filter != nil && !s.rest.empty() {
+		s.err = s.plan(ctx) // for LongestRun
+	}
+	return s, nil
 }
 
 // ReadWithin is Read for a caller that knows the stream's bounds.
 func (x *Index) ReadWithin(req Request, bounds engine.Bounds) engine.Scanner {
+	return x.readWithin(req, bounds)
+}
+
+func (x *Index) readWithin(req Request, bounds engine.Bounds) *scanner {
 	s := x.newScanner(req, req.within(bounds))
 	s.commit = bounds.Commit
 	return s
@@ -74,6 +88,7 @@ type scanner struct {
 	call       *memberCall           // for the next part, or nil
 	picker     engine.Picker
 	following
+	filtering
 
 	entry     *replication.Entry // the current one
 	begun     bool               // an entry has been returned
@@ -93,7 +108,6 @@ func (x *Index) newScanner(req Request, entries span) *scanner {
 }
 
 func (s *scanner) Entry() *replication.Entry   { return s.entry }
-func (s *scanner) Ahead() []replication.Entry  { return nil }
 func (s *scanner) Commit() replication.EntryID { return s.commit }
 func (s *scanner) Err() error                  { return s.err }
 
@@ -105,7 +119,7 @@ func (s *scanner) Close() error {
 
 func (s *scanner) dropPart() error {
 	s.endCall()
-	s.planned, s.candidates, s.received = 0, nil, nil
+	s.planned, s.candidates, s.received, s.runs = 0, nil, nil, nil
 	if s.archived != nil {
 		s.archived.Close()
 		s.archived = nil
@@ -132,7 +146,7 @@ func (s *scanner) Next(ctx context.Context) bool {
 			s.err = s.skipTrimmed(ctx, err)
 		} else if e != nil {
 			s.rest, s.entrySize = s.order.after(s.rest, e.ID), e.Size()
-			if s.keys[string(keyOf(e, s.req.Column))] {
+			if s.req.Filter != nil || s.keys[string(keyOf(e, s.req.Column))] {
 				s.entry, s.begun = e, true
 				return true
 			}
@@ -158,6 +172,9 @@ func (s *scanner) step(ctx context.Context) (*replication.Entry, error) {
 		return nil, s.readEvicted(ctx)
 	case len(s.candidates) > 0:
 		return nil, s.readCandidates(ctx)
+	case len(s.runs) > 0:
+		s.takeRuns()
+		return nil, nil
 	case s.call != nil:
 		return nil, s.awaitMember(ctx)
 	case s.planned != 0:
@@ -208,20 +225,28 @@ func (s *scanner) read(run span) {
 // plan begins the next part.
 func (s *scanner) plan(ctx context.Context) error {
 	s.evicted = max(s.evicted, s.index.lastEvicted(s.req.Stream))
+	if s.req.Filter != nil {
+		return s.planFiltered(ctx)
+	}
 	unindexed := s.planIndexed(ctx)
 	if unindexed.empty() {
 		return nil
 	}
 	_, hosted := s.index.cfg.Engine.Progress(s.req.Stream)
-	most := scanBatches * s.index.cfg.Batch
-	if !s.alone && (!hosted || unindexed.len() > most || unindexed.within(span{1, s.evicted}).len() > s.index.cfg.Batch) {
+	if !s.alone && (!hosted || s.isLong(unindexed)) {
 		s.askMember(ctx)
 		return nil
 	}
-	run := s.order.head(unindexed, most)
+	run := s.order.head(unindexed, scanBatches*s.index.cfg.Batch)
 	s.read(run)
 	s.planned = s.order.end(run)
 	return nil
+}
+
+// isLong reports whether scanning some entries takes so long that a member is asked first.
+func (s *scanner) isLong(unindexed span) bool {
+	batch := s.index.cfg.Batch
+	return unindexed.len() > scanBatches*batch || unindexed.within(span{1, s.evicted}).len() > batch
 }
 
 // planIndexed begins the next part if the index covers its start. Otherwise it returns the entries before the index.
@@ -238,10 +263,14 @@ func (s *scanner) planIndexed(ctx context.Context) (unindexed span) {
 	return s.rest
 }
 
-// segments returns the committed part of this node's index, which may be empty.
+// segments returns the committed part of this node's index of the key, which may be empty.
 func (s *scanner) segments() (own *stream, list []segment.Segment, covered span) {
+	return s.segmentsOf(segment.Key, s.req.Column)
+}
+
+func (s *scanner) segmentsOf(index segment.Fingerprint, column int) (own *stream, list []segment.Segment, covered span) {
 	p, hosted := s.index.cfg.Engine.Progress(s.req.Stream)
-	if own = s.index.stream(s.req.Stream); !hosted || own == nil || own.column != s.req.Column {
+	if own = s.index.stream(s.req.Stream, index); !hosted || own == nil || own.column != column {
 		return nil, nil, span{1, 0}
 	}
 	list, covered = own.committed(p.Commit())

@@ -3,6 +3,7 @@ package keys
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 
 	"github.com/walle-log/walle/keys/segment"
@@ -29,7 +30,21 @@ func (s span) within(t span) span { return span{max(s.low, t.low), min(s.high, t
 // direction is the order in which entries are read.
 type direction bool
 
-const descending direction = true
+const ascending, descending direction = false, true
+
+// segments yields a list of segments in the order of reading.
+func (d direction) segments(list []segment.Segment) iter.Seq[segment.Segment] {
+	return func(yield func(segment.Segment) bool) {
+		for i := range list {
+			if d == descending {
+				i = len(list) - 1 - i
+			}
+			if !yield(list[i]) {
+				return
+			}
+		}
+	}
+}
 
 // start returns the entry of s that is read first, and end the last.
 func (d direction) start(s span) replication.EntryID {
@@ -101,11 +116,8 @@ func (s *stream) find(ctx context.Context, list []segment.Segment, q *search) er
 }
 
 func (s *stream) findVerified(list []segment.Segment, q *search) error {
-	for i := range list {
-		if q.order == descending {
-			i = len(list) - 1 - i
-		}
-		if err := q.in(s.index, list[i]); s.discardDamaged(err) {
+	for seg := range q.order.segments(list) {
+		if err := q.in(s.index, seg); s.discardDamaged(err) {
 			return errStale
 		} else if err != nil {
 			return err
@@ -165,6 +177,12 @@ func (q *search) in(x *Index, seg segment.Segment) error {
 		return nil
 	}
 	r := x.blocks.Search(x.cfg.Dir, seg)
+	q.read(r, covered)
+	return r.Close()
+}
+
+// read adds the candidates among some entries of a segment.
+func (q *search) read(r *segment.Reader, covered span) {
 	for _, h := range q.hashes {
 		if s := q.part.within(covered); !s.empty() {
 			q.ids = r.Append(q.ids, h, s.low, s.high, q.most, q.order == descending)
@@ -174,7 +192,6 @@ func (q *search) in(x *Index, seg segment.Segment) error {
 		}
 	}
 	q.cut()
-	return r.Close()
 }
 
 // cut sorts the candidates, and keeps the first ones.

@@ -12,20 +12,23 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// stream is the index of one stream.
+// stream is one index of one stream.
 type stream struct {
-	index  *Index
-	id     replication.StreamID
-	column int
+	index       *Index
+	id          replication.StreamID
+	fingerprint segment.Fingerprint
+	column      int         // of the key
+	definition  *Definition // the builder sets it before the first visit
 
-	archived *state.Archived            // as Index.run has last seen it
+	archived *state.Archived            // as the builder has last seen it
 	verified atomic.Pointer[comparison] // the last one that verify has made
+	failure  atomic.Pointer[error]      // of the last attempt to write; nil if that has succeeded
 
-	// While fetching is true, the goroutine of fetch owns the next three fields. Otherwise Index.run does.
+	// While fetching is true, the goroutine of fetch owns the next three fields. Otherwise the builder does.
 	fetching atomic.Bool
 	due      time.Time // when the few new entries are indexed; zero if none wait
 	retry    time.Time // nothing is written before, since the last attempt has failed
-	failing  bool      // and that has been logged
+	poll     time.Time // when a replica that is not ready is looked at again
 
 	mu sync.Mutex // guards segments, and is held while their files are removed
 	// segments follow each other without a hole, and are of one history: each After is the Last before it.
@@ -47,11 +50,15 @@ func lastOf(list []segment.Segment) replication.Position {
 	return list[len(list)-1].Last
 }
 
+func (s *stream) owns(seg segment.Segment) bool {
+	return seg.Index == s.fingerprint && seg.Column == s.column
+}
+
 // add appends a segment, or removes its file if it does not continue the list.
 func (s *stream) add(next segment.Segment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if next.Column != s.column || len(s.segments) > 0 && next.After != lastOf(s.segments) {
+	if !s.owns(next) || len(s.segments) > 0 && next.After != lastOf(s.segments) {
 		s.index.remove(next.Name())
 		return
 	}
@@ -107,6 +114,9 @@ func (s *stream) discardDamaged(err error) bool {
 	return ok
 }
 
+func (s *stream) builder() *builder { return s.index.builderOf(s.fingerprint) }
+
+// wake wakes all indexes of the stream, because a replica remembers only one function to call at its next change.
 func (s *stream) wake() { s.index.wake(s.id) }
 
 // wakeIn wakes the stream after d, and returns when that is.

@@ -27,7 +27,7 @@ func (c Blocks) slot(s *Segment, number int) *atomic.Pointer[keptBlock] {
 		scatter        = 0x9e3779b1
 		entriesPerSlot = blockRecords - 8 // leaves room for the upper levels
 	)
-	start := uint64(s.Stream)*scatter + uint64(s.After.ID)/entriesPerSlot
+	start := uint64(s.Stream)*scatter + uint64(s.Index) + uint64(s.After.ID)/entriesPerSlot
 	return &c[(start+uint64(number))%uint64(len(c))]
 }
 

@@ -23,25 +23,27 @@ func (e *DamagedError) Unwrap() error { return e.Err }
 
 // Reader searches one segment. After an error its results mean nothing, and Close returns the error.
 type Reader struct {
-	segment Segment
-	dir     Dir
-	kept    Blocks
-	file    File // nil until a block is read from it
-	seed    uint64
-	levels  []level // the records first
-	buffers [maxLevels]block
-	err     error
+	segment   Segment
+	dir       Dir
+	kept      Blocks
+	file      File // nil until a block is read from it
+	seed      uint64
+	levels    []level // the records first
+	summaries level
+	buffers   [maxLevels + 1]block
+	err       error
 }
 
 // maxLevels is enough for MaxEntries.
 const maxLevels = 3
 
-// level is a level of the tree.
+// level is a level of the tree, or the summaries.
 type level struct {
 	start   int // the number of its first block in the file
 	records int
 	loaded  int    // which of its blocks is in memory; -1: none
 	content *block // of that block
+	buffer  *block // for a block that is not kept
 }
 
 var readers = sync.Pool{New: func() any { return new(Reader) }}
@@ -58,9 +60,10 @@ func Open(dir Dir, s Segment) (*Reader, error) {
 func newReader(dir Dir, s Segment, kept Blocks) *Reader {
 	r := readers.Get().(*Reader)
 	r.segment, r.dir, r.kept, r.file, r.levels, r.err = s, dir, kept, nil, r.levels[:0], nil
-	for start, records := 0, s.Len(); ; start, records = start+blocksOf(records), blocksOf(records) {
-		r.levels = append(r.levels, level{start: start, records: records, loaded: -1})
+	for start, records := 0, s.records(); ; start, records = start+blocksOf(records), blocksOf(records) {
+		r.levels = append(r.levels, level{start: start, records: records, loaded: -1, buffer: &r.buffers[len(r.levels)]})
 		if records <= blockRecords {
+			r.summaries = level{start: start + blocksOf(records), loaded: -1, buffer: &r.buffers[maxLevels]}
 			return r
 		}
 	}
@@ -100,7 +103,7 @@ func (r *Reader) Append(ids []replication.EntryID, h Hash, from, to replication.
 	most int, last bool) []replication.EntryID {
 	first := r.segment.First()
 	low, high := uint64(h)|uint64(from-first), uint64(h)|uint64(to-first)
-	i, records := r.search(func(record uint64) bool { return record >= low }), r.segment.Len()
+	i, records := r.search(func(record uint64) bool { return record >= low }), r.levels[0].records
 	if last && i < records && r.record(i) <= high {
 		i = max(i, r.search(func(record uint64) bool { return record > high })-most)
 	}
@@ -110,6 +113,17 @@ func (r *Reader) Append(ids []replication.EntryID, h Hash, from, to replication.
 	return ids
 }
 
+// Count returns how many of the entries from..to have a hash, and the first and the last of them.
+func (r *Reader) Count(h Hash, from, to replication.EntryID) (count int, first, last replication.EntryID) {
+	base := r.segment.First()
+	begin := r.search(func(record uint64) bool { return record >= uint64(h)|uint64(from-base) })
+	end := r.search(func(record uint64) bool { return record > uint64(h)|uint64(to-base) })
+	if begin >= end {
+		return 0, 0, 0
+	}
+	return end - begin, base + replication.EntryID(r.record(begin)%MaxEntries), base + replication.EntryID(r.record(end-1)%MaxEntries)
+}
+
 // ReadPiece returns a part of a segment's file, after it has checked its blocks. offset and size are multiples of 4 KiB.
 // The result is shorter at the end of the file.
 func ReadPiece(dir Dir, s Segment, offset, size uint64) (piece []byte, err error) {
@@ -117,18 +131,18 @@ func ReadPiece(dir Dir, s Segment, offset, size uint64) (piece []byte, err error
 	if err != nil {
 		return nil, err
 	}
-	blocks := uint64(r.levels[len(r.levels)-1].start + 1)
+	blocks := uint64(r.summaries.start + s.summaryBlocks())
 	for n := offset / blockBytes; n < blocks && uint64(len(piece)) < size; n++ {
-		piece = append(piece, r.load(0, int(n))[:]...) // the first level begins with the file
+		piece = append(piece, r.load(&r.levels[0], int(n))[:]...) // the first level begins with the file
 	}
 	return piece, r.Close()
 }
 
 // search returns the index of the first record that satisfies reached, as sort.Search does.
 func (r *Reader) search(reached func(record uint64) bool) (index int) {
-	for l := len(r.levels) - 1; l >= 0; l-- {
+	for l := len(r.levels) - 1; l >= 0 && r.levels[l].records > 0; l-- {
 		n := max(index-1, 0) // the last block that begins with a record before the one that is sought
-		b, before := r.load(l, n), n*blockRecords
+		b, before := r.load(&r.levels[l], n), n*blockRecords
 		index = before + sort.Search(min(blockRecords, r.levels[l].records-before), func(i int) bool {
 			return reached(b.record(i))
 		})
@@ -136,16 +150,19 @@ func (r *Reader) search(reached func(record uint64) bool) (index int) {
 	return index
 }
 
-func (r *Reader) record(i int) uint64 { return r.load(0, i/blockRecords).record(i % blockRecords) }
+func (r *Reader) record(i int) uint64 { return r.word(&r.levels[0], i) }
 
-// load returns block n of level l.
-func (r *Reader) load(l, n int) *block {
-	level := &r.levels[l]
+func (r *Reader) word(l *level, i int) uint64 {
+	return r.load(l, i/blockRecords).record(i % blockRecords)
+}
+
+// load returns block n of a level.
+func (r *Reader) load(level *level, n int) *block {
 	if level.loaded != n {
 		level.loaded, level.content = n, r.kept.get(&r.segment, level.start+n)
 	}
 	if level.content == nil {
-		level.content = &r.buffers[l]
+		level.content = level.buffer
 		r.read(level.content, level.start+n)
 	}
 	return level.content

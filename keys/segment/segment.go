@@ -1,5 +1,5 @@
-// Package segment reads and writes the files of the index of keys. A segment covers a run of entries of one stream,
-// and never changes. It has a record for each entry, sorted as numbers:
+// Package segment reads and writes the files of indexes. A segment covers a run of entries of one stream,
+// and never changes. It has a record for each entry with a hash, sorted as numbers:
 //
 //	64                     24            0
 //	| hash of the key      | offset      |     offset: of the entry within the run
@@ -11,6 +11,8 @@
 //
 //	0                           4088       4096
 //	| 511 records, zero padded  | checksum |      little endian
+//
+// Blocks with summaries may follow, which answer ranges of values: see summary.go.
 //
 // All else is in the file's name, which also seeds the checksums, together with the block's number.
 package segment
@@ -40,23 +42,55 @@ type Hash uint64
 // HashOf hashes the stored bytes of a key.
 func HashOf(key []byte) Hash { return Hash(xxhash.Sum64(key) >> offsetBits << offsetBits) }
 
+// Fingerprint identifies the definition of an index.
+type Fingerprint uint64
+
+// Key is the fingerprint of the index of a stream's key.
+const Key Fingerprint = 0
+
+// Failures are the entries of a segment whose values could not be computed. A timeout may strike other entries when the
+// segment is built again. Sum tells the two files apart, so that a search never mixes their blocks.
+type Failures struct {
+	Count int
+	Sum   uint64 // of the hashes of their ids
+}
+
+func failureOf(id replication.EntryID) Failures {
+	return Failures{1, xxhash.Sum64(binary.LittleEndian.AppendUint64(make([]byte, 0, 8), uint64(id)))}
+}
+
+func (f Failures) plus(o Failures) Failures { return Failures{f.Count + o.Count, f.Sum + o.Sum} }
+
 // Segment describes a file, which covers the entries after After up to Last.
 type Segment struct {
 	Stream replication.StreamID
-	Column int // of the key
+	Index  Fingerprint
+	Column int // of the key; 0 for other indexes
 	// The chains tie the segment to one history of the stream. That of After is 0 if it was not known.
 	After, Last replication.Position
 	// Blind says that the entries were lost before they were indexed, so each is a candidate for every key. Its file is
 	// empty, and it is never merged.
 	Blind bool
+
+	// These are zero for the key, which has a record for each entry, and nothing else.
+	Records    int
+	Failures   Failures
+	Summarized int // how many entries a summary covers; 0 if there are no summaries
 }
 
-const nameFormat, blindSuffix = "%d-%d-%d-%016x-%d-%016x.v1", ".blind"
+const (
+	nameFormat  = "%d-%d-%d-%016x-%d-%016x.v1"
+	indexFormat = "-%016x-%d-%d-%x-%d" // follows, unless the index is the key's
+	blindSuffix = ".blind"
+)
 
 // Name returns the name of the file.
 func (s Segment) Name() string {
 	name := fmt.Sprintf(nameFormat, uint64(s.Stream), s.Column,
 		uint64(s.After.ID), uint64(s.After.Chain), uint64(s.Last.ID), uint64(s.Last.Chain))
+	if s.Index != Key {
+		name += fmt.Sprintf(indexFormat, uint64(s.Index), s.Records, s.Failures.Count, s.Failures.Sum, s.Summarized)
+	}
 	if s.Blind {
 		return name + blindSuffix
 	}
@@ -65,9 +99,12 @@ func (s Segment) Name() string {
 
 // Parse is the inverse of Name.
 func Parse(name string) (s Segment, ok bool) {
-	_, err := fmt.Sscanf(name, nameFormat, &s.Stream, &s.Column, &s.After.ID, &s.After.Chain, &s.Last.ID, &s.Last.Chain)
+	// The name of a key's file ends early. The comparison below finds all other errors.
+	_, _ = fmt.Sscanf(name, nameFormat+indexFormat, &s.Stream, &s.Column, &s.After.ID, &s.After.Chain, &s.Last.ID, &s.Last.Chain,
+		&s.Index, &s.Records, &s.Failures.Count, &s.Failures.Sum, &s.Summarized)
 	s.Blind = strings.HasSuffix(name, blindSuffix)
-	return s, err == nil && s.Name() == name && s.After.ID < s.Last.ID && (s.Blind || s.Last.ID-s.After.ID <= MaxEntries)
+	sized := s.After.ID < s.Last.ID && (s.Blind || s.Last.ID-s.After.ID <= MaxEntries)
+	return s, s.Name() == name && sized && min(s.Records, s.Summarized) >= 0 && s.Records <= s.Len()
 }
 
 // First returns the first entry that s covers.
@@ -77,7 +114,19 @@ func (s Segment) First() replication.EntryID { return s.After.ID + 1 }
 func (s Segment) Len() int { return int(s.Last.ID - s.After.ID) }
 
 // Bytes returns about how large the file is.
-func (s Segment) Bytes() uint64 { return uint64(blocksOf(s.Len())) * blockBytes }
+func (s Segment) Bytes() uint64 { return uint64(blocksOf(s.records())+s.summaryBlocks()) * blockBytes }
+
+func (s Segment) records() int {
+	if s.Index == Key && !s.Blind {
+		return s.Len()
+	}
+	return s.Records
+}
+
+func (s Segment) summaryBlocks() int {
+	_, total := s.summaryLevels()
+	return blocksOf(total * summaryWords)
+}
 
 func blocksOf(records int) int { return (records + blockRecords - 1) / blockRecords }
 

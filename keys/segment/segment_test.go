@@ -20,7 +20,11 @@ func written(t testing.TB, dir Dir, sizes ...int) (parts []Segment, hashes []Has
 		}
 		s := Segment{Stream: 7, After: replication.Position{ID: replication.EntryID(from)}}
 		s.Last.ID = replication.EntryID(len(hashes))
-		if err := Write(dir, s, slices.Clone(hashes[from:])); err != nil {
+		draft := NewDraft(s, 0)
+		for _, h := range hashes[from:] {
+			draft.Add(replication.Position{ID: draft.Last.ID + 1, Chain: s.Last.Chain}, &Value{Hash: h, HasHash: true})
+		}
+		if err := draft.Write(dir); err != nil {
 			t.Fatal(err)
 		}
 		parts = append(parts, s)

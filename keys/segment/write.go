@@ -6,25 +6,13 @@ import (
 	"io"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/walle-log/walle/internal/turn"
 )
 
 // durableEntries is the size from which a segment is synced. A smaller one is made again faster than that, and its
 // sync would delay those of the store.
 const durableEntries = 1 << 20
-
-// Write writes a segment, given the hash of each of its entries in order. It overwrites hashes.
-func Write(dir Dir, s Segment, hashes []Hash) error {
-	for i := range hashes {
-		hashes[i] |= Hash(i)
-	}
-	records := sortByHash(hashes)
-	return write(dir, s, func(w *writer) error {
-		for _, r := range records {
-			w.add(uint64(r))
-		}
-		return nil
-	})
-}
 
 // sortByHash is a radix sort, which is five times as fast as slices.Sort here. It keeps the order of equal hashes.
 func sortByHash(records []Hash) []Hash {
@@ -51,7 +39,9 @@ func sortByHash(records []Hash) []Hash {
 // Merged returns the segment that covers parts, which follow each other.
 func Merged(parts []Segment) Segment {
 	s := parts[0]
-	s.Last = parts[len(parts)-1].Last
+	for _, part := range parts[1:] {
+		s.Last, s.Records, s.Failures = part.Last, s.Records+part.Records, s.Failures.plus(part.Failures)
+	}
 	return s
 }
 
@@ -66,8 +56,10 @@ func Merge(ctx context.Context, dir Dir, parts []Segment) error {
 				return failed
 			}
 			defer func() { err = errors.Join(err, r.Close()) }()
-			shift := uint64(part.After.ID - s.After.ID)
-			inputs = append(inputs, input{reader: r, shift: shift, head: r.record(0) + shift})
+			w.summaries = r.appendSummaries(w.summaries)
+			if shift := uint64(part.After.ID - s.After.ID); part.records() > 0 {
+				inputs = append(inputs, input{reader: r, shift: shift, head: r.record(0) + shift})
+			}
 		}
 		return w.merge(ctx, inputs)
 	})
@@ -97,7 +89,11 @@ func (w *writer) merge(ctx context.Context, inputs []input) error {
 			continue
 		}
 		in.head = in.reader.record(in.at) + in.shift
-		if w.filled == 0 && (ctx.Err() != nil || w.err != nil) {
+		if w.filled > 0 {
+			continue
+		}
+		turn.Step(ctx)
+		if ctx.Err() != nil || w.err != nil {
 			return ctx.Err()
 		}
 	}
@@ -113,6 +109,8 @@ type writer struct {
 	written int      // blocks in the file
 	firsts  []uint64 // the first record of each block of this level
 	err     error
+
+	summaries []summary // the first level; they follow the tree
 }
 
 // write writes a file with the records that fill adds in ascending order.
@@ -129,6 +127,8 @@ func write(dir Dir, s Segment, fill func(*writer) error) error {
 				w.add(r)
 			}
 		}
+		w.addSummaries(w.summaries)
+		w.flush()
 		return w.err
 	})
 }

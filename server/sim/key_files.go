@@ -60,15 +60,20 @@ func (f *keyFiles) damage(r *rand.Rand) {
 	}
 }
 
-// streams returns the streams that have files.
-func (f *keyFiles) streams() map[replication.StreamID]bool {
+type indexOfStream struct {
+	stream replication.StreamID
+	index  segment.Fingerprint
+}
+
+// indexes returns the indexes that have files.
+func (f *keyFiles) indexes() map[indexOfStream]bool {
 	names, _ := f.List()
-	streams := make(map[replication.StreamID]bool)
+	found := make(map[indexOfStream]bool)
 	for _, name := range names {
 		s, _ := segment.Parse(name)
-		streams[s.Stream] = true
+		found[indexOfStream{s.Stream, s.Index}] = true
 	}
-	return streams
+	return found
 }
 
 func (f *keyFiles) List() ([]string, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -58,6 +59,8 @@ func (c *keyClient) act(p *process) {
 		p.files.damage(c.random)
 	case 2:
 		c.redefine(ctx, s, d)
+	case 3, 4:
+		c.changeIndexes(ctx, s, d)
 	default:
 		if _, err := s.catalog.AwaitRecovered(ctx, d); err == nil {
 			_ = c.compare(ctx, s, d) // reads may fail during faults
@@ -74,6 +77,9 @@ func (c *keyClient) compare(ctx context.Context, s *session, d state.Desc) error
 		return err
 	}
 	req := c.request(all, before)
+	if len(before) > 0 && d.Indexes != nil && c.random.IntN(3) > 0 {
+		req.Keys, req.Filter = nil, new(c.filter(before, 2))
+	}
 	found, err := collect(ctx, req.Few)(s.process.keys.Read(ctx, req))
 	if err != nil {
 		return err
@@ -129,14 +135,15 @@ func samePosition(e replication.Entry) func(replication.Entry) bool {
 // checkLookup checks that a look-up has found only what req asks for, in order, and all such entries of lasting, which
 // the stream had throughout.
 func checkLookup(req keys.Request, found, lasting []replication.Entry) error {
-	wanted := func(e replication.Entry) bool {
+	asked := func(e replication.Entry) bool {
 		key := parsePayload(e.Data).key()
 		return e.ID >= req.From && (req.To == 0 || e.ID <= req.To) &&
-			slices.ContainsFunc(req.Keys, func(k []byte) bool { return slices.Equal(k, key) })
+			(req.Filter != nil || slices.ContainsFunc(req.Keys, func(k []byte) bool { return slices.Equal(k, key) }))
 	}
+	wanted := func(e replication.Entry) bool { return asked(e) && (req.Filter == nil || isCandidate(*req.Filter, &e)) }
 	comesAfter := func(a, b replication.Entry) bool { return a.ID != b.ID && a.ID > b.ID != req.Descending }
 	for i, e := range found {
-		if !wanted(e) || i > 0 && !comesAfter(e, found[i-1]) {
+		if !asked(e) || i > 0 && !comesAfter(e, found[i-1]) {
 			return fmt.Errorf("entry %v is not asked for, or out of order", e)
 		}
 	}
@@ -184,19 +191,22 @@ func (w *world) unindexed() (found []string) {
 	for _, h := range w.living() {
 		p := h.running()
 		e, c := p.parts()
-		files := p.files.streams()
+		files := p.files.indexes()
 		for d := range c.Snapshot().Keyed() {
 			replica, hosted := e.Progress(d.ID)
 			if !hosted || e.Tiers.First(d.ID, replica.First()) > replica.Commit() {
 				continue
 			}
-			delete(files, d.ID)
-			if indexed, commit := p.keys.Indexed(d.ID), replica.Commit(); indexed != commit {
-				found = append(found, fmt.Sprintf("%s has indexed stream %d up to %d of %d", h, d.ID, indexed, commit))
+			for _, x := range append(defineIndexes(d), keys.Definition{Fingerprint: segment.Key}) {
+				index := indexOfStream{d.ID, x.Fingerprint}
+				delete(files, index)
+				if indexed, commit := p.keys.Progress(d.ID, x.Fingerprint).Indexed, replica.Commit(); indexed != commit {
+					found = append(found, fmt.Sprintf("%s has built %+v up to %d of %d", h, index, indexed, commit))
+				}
 			}
 		}
 		if len(files) > 0 {
-			found = append(found, fmt.Sprintf("%s keeps files of the streams %v", h, files))
+			found = append(found, fmt.Sprintf("%s keeps files of %+v", h, files))
 		}
 	}
 	return found

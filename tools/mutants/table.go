@@ -9,7 +9,7 @@ func mutants() []mutant {
 		promiseMutants(), attemptMutants(), partitionMutants(), databaseMutants(), patienceMutants(),
 		turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
-		lookUpMutants(), tenureMutants(), plannerMutants(),
+		lookUpMutants(), indexMutants(), tenureMutants(), plannerMutants(),
 		processorMutants(),
 		loanMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), jobMutants(), damageMutants(), historyMutants(),

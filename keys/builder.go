@@ -1,0 +1,178 @@
+package keys
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	// roundPause is the time between two rounds over the streams that have changed. It makes segments larger when
+	// entries come fast.
+	roundPause = 20 * time.Millisecond
+	// surveyPause is the time from a change of the catalog to the next look at it, which visits all indexed streams.
+	surveyPause = 250 * time.Millisecond
+)
+
+// builder is a goroutine that writes segments. A node has one for keys, on which appends to shared streams rely, and one
+// for all other indexes. So a slow expression or a long history never holds up a key.
+type builder struct {
+	index    *Index
+	ctx      context.Context    // ends with the index, and has the builder's turns
+	newTaker func() *turn.Taker // for each goroutine
+	fetches  chan struct{}      // one element for each fetch at work
+	signal   chan struct{}      // woken is not empty
+	behind   bool               // the last round has left entries that were due
+
+	// Index.mu guards both. Only the builder's goroutine changes streams, so that reads it without the mutex.
+	streams map[replication.StreamID][]*stream
+	woken   map[replication.StreamID]bool // those that the next round visits
+}
+
+func newBuilder(x *Index) *builder {
+	return &builder{index: x, ctx: x.closing, fetches: make(chan struct{}, fetchesAtOnce), signal: make(chan struct{}, 1),
+		newTaker: func() *turn.Taker { return nil },
+		streams:  make(map[replication.StreamID][]*stream), woken: make(map[replication.StreamID]bool)}
+}
+
+// run makes the rounds.
+func (b *builder) run(snapshot func() *state.Snapshot, define Definer) {
+	c := b.index.catalog
+	select {
+	case <-c.CaughtUp(): // an old catalog lacks streams, whose files would be removed
+	case <-b.ctx.Done():
+		return
+	}
+	var changed, signal <-chan struct{} // no round before the first survey, which defines the indexes that were loaded
+	for survey := time.After(0); ; {
+		select {
+		case <-survey:
+			changed, signal = c.Watch(), b.signal
+			b.keep(b.wanted(snapshot(), define))
+			b.wakeArchived(c.Snapshot())
+		case <-changed:
+			changed, survey = nil, time.After(surveyPause)
+		case <-signal:
+			b.round()
+			if !b.behind {
+				backoff.Sleep(b.ctx, roundPause)
+			}
+		case <-b.ctx.Done():
+			return
+		}
+	}
+}
+
+// wanted returns the indexes that this node should have.
+func (b *builder) wanted(s *state.Snapshot, define Definer) map[replication.StreamID][]Definition {
+	wanted := make(map[replication.StreamID][]Definition)
+	for d := range s.Keyed() {
+		if d.Config.Has(b.index.cfg.Self) {
+			wanted[d.ID] = define(d)
+		}
+	}
+	return wanted
+}
+
+// wakeArchived has the archived streams visited. Their trims and uploads change only the catalog, not the replica.
+func (b *builder) wakeArchived(snapshot *state.Snapshot) {
+	for id, list := range b.streams {
+		if d, _ := snapshot.StreamByID(id); d.Archived != list[0].archived {
+			list[0].archived = d.Archived
+			b.wake(id)
+		}
+	}
+}
+
+// keep begins to build the wanted indexes, and removes the files of all others.
+func (b *builder) keep(wanted map[replication.StreamID][]Definition) {
+	for id, list := range b.streams {
+		for _, s := range list {
+			defines := func(d Definition) bool { return d.Fingerprint == s.fingerprint && d.column == s.column }
+			if !slices.ContainsFunc(wanted[id], defines) {
+				b.remove(s)
+			}
+		}
+	}
+	for id, definitions := range wanted {
+		for _, d := range definitions {
+			if s := b.ensure(id, d.Fingerprint, d.column); s.definition == nil {
+				s.definition = &d
+				b.wake(id)
+			}
+		}
+	}
+}
+
+// ensure returns an index of a stream, which it adds unless it exists.
+func (b *builder) ensure(id replication.StreamID, fingerprint segment.Fingerprint, column int) *stream {
+	b.index.mu.Lock()
+	defer b.index.mu.Unlock()
+	s := b.findLocked(id, fingerprint)
+	if s == nil {
+		s = &stream{index: b.index, id: id, fingerprint: fingerprint, column: column}
+		b.streams[id] = append(b.streams[id], s)
+	}
+	return s
+}
+
+func (b *builder) remove(s *stream) {
+	defer s.retain(func(segment.Segment) bool { return false })
+	b.index.mu.Lock()
+	defer b.index.mu.Unlock()
+	b.streams[s.id] = slices.DeleteFunc(slices.Clone(b.streams[s.id]), func(other *stream) bool { return other == s })
+	if len(b.streams[s.id]) == 0 {
+		delete(b.streams, s.id)
+	}
+}
+
+func (b *builder) findLocked(id replication.StreamID, fingerprint segment.Fingerprint) *stream {
+	for _, s := range b.streams[id] {
+		if s.fingerprint == fingerprint {
+			return s
+		}
+	}
+	return nil
+}
+
+// wake makes the next round visit a stream, if the builder has an index of it.
+func (b *builder) wake(id replication.StreamID) {
+	b.index.mu.Lock()
+	defer b.index.mu.Unlock()
+	b.wakeLocked(id)
+}
+
+func (b *builder) wakeLocked(id replication.StreamID) {
+	if b.streams[id] == nil {
+		return
+	}
+	b.woken[id] = true
+	select {
+	case b.signal <- struct{}{}:
+	default:
+	}
+}
+
+// round visits the streams that were woken.
+func (b *builder) round() {
+	defer turn.Of(b.ctx).Rest()
+	b.index.mu.Lock()
+	woken := b.woken
+	b.woken = make(map[replication.StreamID]bool)
+	b.index.mu.Unlock()
+	b.behind = false
+	for _, id := range slices.Sorted(maps.Keys(woken)) {
+		for _, s := range b.streams[id] {
+			if b.ctx.Err() == nil && s.visit() {
+				b.behind = true
+			}
+		}
+	}
+}

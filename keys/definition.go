@@ -1,0 +1,60 @@
+package keys
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+)
+
+// Definition says how an index is derived from entries. This package knows no SQL, so it gets a function.
+type Definition struct {
+	// Fingerprint must change with anything that changes the other fields or the evaluator's results. Files and
+	// look-ups name it, so they never mix two definitions.
+	Fingerprint segment.Fingerprint
+	Summarized  int // as in segment.Segment
+	// NewEvaluator returns an evaluator for one goroutine. It is not used again once ctx has ended.
+	NewEvaluator func(ctx context.Context) Evaluator
+
+	column int // of the key
+}
+
+// Evaluator sets v, which is zero, to what an index keeps of an entry. It must not use the entry afterwards.
+type Evaluator func(e *replication.Entry, v *segment.Value)
+
+// Definer returns the definitions of a stream's indexes.
+type Definer func(state.Desc) []Definition
+
+// Define begins to build the indexes other than keys, in the turns of takers, which may be nil. Only the first call counts.
+func (x *Index) Define(define Definer, newTaker func() *turn.Taker) {
+	x.defined.Do(func() {
+		x.others.ctx, x.others.newTaker = turn.With(x.closing, newTaker()), newTaker
+		x.running.Go(func() { x.others.run(x.catalog.Snapshot, define) })
+	})
+}
+
+func defineKey(d state.Desc) []Definition {
+	if column, keyed := d.Schema.KeyIndex(); keyed {
+		return []Definition{keyDefinition(column)}
+	}
+	return nil
+}
+
+func keyDefinition(column int) Definition {
+	hash := func(e *replication.Entry, v *segment.Value) {
+		v.Hash, v.HasHash = segment.HashOf(keyOf(e, column)), true
+	}
+	return Definition{column: column, NewEvaluator: func(context.Context) Evaluator { return hash }}
+}
+
+// keyOf returns the stored bytes of an entry's key; nil if the entry is no row with a key, which no writer appends.
+func keyOf(e *replication.Entry, column int) []byte {
+	key, err := row.Field(e.Data, column)
+	if err != nil {
+		return nil
+	}
+	return key
+}

@@ -1,0 +1,222 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+)
+
+// Filter says which entries a reader needs, in terms of indexes. Its candidates are those entries and any others, so
+// the reader has to check them. The zero filter needs all entries. Nodes exchange it as JSON.
+type Filter struct {
+	Kind  FilterKind
+	Parts []Filter `json:",omitempty"` // of All and Any
+
+	From, To replication.EntryID `json:",omitempty"` // of Entries
+
+	Index  segment.Fingerprint `json:",omitempty"` // of Equal and Within
+	Column int                 `json:",omitempty"` // as in Request, if Index is the key
+	Hashes []segment.Hash      `json:",omitempty"` // of Equal; distinct, and the index must keep hashes
+	Range  segment.Range       `json:",omitzero"`  // of Within
+}
+
+// FilterKind says which fields of a Filter count.
+type FilterKind uint8
+
+const (
+	All FilterKind = iota
+	Any
+	Entries
+	Equal
+	Within
+)
+
+const (
+	// denseShare says that entries are scanned if one in so many is a candidate.
+	denseShare = 8
+	// hashCost is how many small entries are scanned in the time that it takes to search for a hash.
+	hashCost = 32
+)
+
+// runs is a set of entries. Its spans ascend, and none is empty or touches the next.
+type runs []span
+
+// union reuses the memory of spans.
+func union(spans []span) runs {
+	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.low, b.low) })
+	out := spans[:0]
+	for _, s := range spans {
+		switch last := len(out) - 1; {
+		case s.empty():
+		case last >= 0 && s.low <= out[last].high+1:
+			out[last].high = max(out[last].high, s.high)
+		default:
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+func (r runs) intersect(o runs) (out runs) {
+	for len(r) > 0 && len(o) > 0 {
+		if both := r[0].within(o[0]); !both.empty() {
+			out = append(out, both)
+		}
+		if r[0].high < o[0].high {
+			r = r[1:]
+		} else {
+			o = o[1:]
+		}
+	}
+	return out
+}
+
+// sifting finds the candidates of a filter in this node's indexes. It never fails: an entry about which an index tells
+// nothing is a candidate.
+type sifting struct {
+	scan *scanner
+	// part is the entries for which the result is complete. It shrinks when an index yields about scan.most runs.
+	part span
+	// lacks says that an index is so far behind that a member should be asked.
+	lacks bool
+}
+
+// find returns the candidates among some entries. Those outside of q.part, as it is afterwards, may be missing.
+func (q *sifting) find(ctx context.Context, f *Filter, among span) (found runs) {
+	if among = among.within(q.part); among.empty() {
+		return nil
+	}
+	switch f.Kind {
+	case Any:
+		for i := range f.Parts {
+			found = append(found, q.find(ctx, &f.Parts[i], among)...)
+		}
+	case Entries:
+		found = runs{among.within(span{f.From, f.To})}
+	case Equal, Within:
+		found = q.inIndex(ctx, f, among)
+	case All:
+		found = runs{among}
+		for i := 0; i < len(f.Parts) && len(found) > 0; i++ {
+			found = q.findInRuns(ctx, &f.Parts[i], found)
+		}
+	default: // of a later release
+		found = runs{among}
+	}
+	return union(found)
+}
+
+// findInRuns is find for several runs. It searches a few of them one by one, since they may lie far apart.
+func (q *sifting) findInRuns(ctx context.Context, f *Filter, among runs) (found runs) {
+	const few = 8
+	if len(among) > few || len(f.Hashes)+len(f.Parts) > few {
+		return among.intersect(q.find(ctx, f, span{among[0].low, among[len(among)-1].high}))
+	}
+	for _, run := range among {
+		found = append(found, q.find(ctx, f, run)...)
+	}
+	return found
+}
+
+func (q *sifting) inIndex(ctx context.Context, f *Filter, among span) []span {
+	if len(f.Hashes) > hashCost && among.len() < hashCost*len(f.Hashes) {
+		return []span{among}
+	}
+	for ctx.Err() == nil {
+		own, list, covered := q.scan.segmentsOf(f.Index, f.Column)
+		if among.within(covered).empty() {
+			break
+		}
+		found, err := q.inSegments(ctx, own, list, f, among)
+		if err == nil {
+			before, after := descending.after(among, covered.low), ascending.after(among, covered.high)
+			q.lacks = q.lacks || q.scan.isLong(before) || q.scan.isLong(after)
+			return append(found, before, after)
+		}
+		if err != errStale && !own.discardDamaged(err) {
+			break
+		}
+	}
+	q.lacks = q.lacks || q.scan.isLong(among)
+	return []span{among}
+}
+
+func (q *sifting) inSegments(ctx context.Context, own *stream, list []segment.Segment, f *Filter, among span) (found []span, _ error) {
+	if err := own.verify(ctx, list[len(list)-1]); err != nil {
+		return nil, err
+	}
+	turn.Step(ctx)
+	for seg := range q.scan.order.segments(list) {
+		some := among.within(q.part).within(span{seg.First(), seg.Last.ID})
+		switch {
+		case some.empty():
+		case seg.Blind, f.Kind == Within && seg.Summarized == 0:
+			found = append(found, some)
+		default:
+			part := q.part
+			r := own.index.blocks.Search(own.index.cfg.Dir, seg)
+			if seg.Failures.Count > 0 {
+				found = q.appendHashed(found, r, []segment.Hash{segment.FailedHash}, some)
+			}
+			found = q.appendHashed(found, r, f.Hashes, some)
+			if f.Kind == Within {
+				found = q.appendRanked(found, r, f.Range, some)
+			}
+			if err := r.Close(); err != nil {
+				q.part = part // a damaged block may have moved it anywhere
+				return nil, err
+			}
+			if len(found) >= q.most(f.Hashes) {
+				q.endPart(some)
+			}
+		}
+	}
+	return found, nil
+}
+
+func (q *sifting) most(hashes []segment.Hash) int { return max(q.scan.most, 4*len(hashes)) }
+
+// endPart makes the part end with a run at the latest.
+func (q *sifting) endPart(run span) { q.part = q.scan.order.upTo(q.part, q.scan.order.end(run)) }
+
+// appendHashed appends the entries with some hashes. If they are dense, it appends one run without listing them, so
+// that a common value costs no more than a scan.
+func (q *sifting) appendHashed(found []span, r *segment.Reader, hashes []segment.Hash, among span) []span {
+	listed := search{hashes: hashes, order: q.scan.order, most: q.most(hashes), part: among}
+	listed.read(r, among)
+	if listed.part != among {
+		total, hull := 0, span{among.high, among.low}
+		for _, h := range hashes {
+			if count, first, last := r.Count(h, among.low, among.high); count > 0 {
+				total, hull = total+count, span{min(hull.low, first), max(hull.high, last)}
+			}
+		}
+		if total*denseShare >= hull.len() {
+			return append(found, hull)
+		}
+		q.endPart(listed.part)
+	}
+	for _, id := range listed.ids {
+		found = append(found, span{id, id})
+	}
+	return found
+}
+
+func (q *sifting) appendRanked(found []span, r *segment.Reader, wanted segment.Range, among span) []span {
+	r.Overlapping(wanted, among.low, among.high, q.scan.order == descending, func(from, to replication.EntryID) bool {
+		if last := len(found) - 1; last >= 0 && (found[last].high+1 == from || to+1 == found[last].low) {
+			found[last] = span{min(found[last].low, from), max(found[last].high, to)}
+			return true
+		}
+		if found = append(found, span{from, to}); len(found) < q.scan.most {
+			return true
+		}
+		q.endPart(span{from, to})
+		return false
+	})
+	return found
+}

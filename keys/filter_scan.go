@@ -1,0 +1,112 @@
+package keys
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// filtering is the state of a look-up with a Filter.
+type filtering struct {
+	runs []span // of the part, in the order of reading, after its candidates
+	most int    // about how many runs the part may have. It starts small, since the reader may need only a few entries
+	// stride is how many candidates the part may have, while the reader's Cutoff moves; otherwise 0.
+	stride int
+}
+
+// shortRun is the length up to which the entries of a run are picked together with those of other runs.
+const shortRun = 32
+
+// planFiltered is plan for a Filter.
+func (s *scanner) planFiltered(ctx context.Context) error {
+	batch, f := s.index.cfg.Batch, *s.req.Filter
+	s.most = min(max(4*s.most, batch/4, 1), searchBatches*batch)
+	if s.req.Cutoff != nil {
+		s.stride = min(max(2*s.stride, batch/4, 1), s.rest.len())
+		f = Filter{Kind: All, Parts: []Filter{f, s.req.Cutoff()}}
+	}
+	_, hosted := s.index.cfg.Engine.Progress(s.req.Stream)
+	lacks := !hosted
+	if hosted || s.alone {
+		lacks = s.sift(ctx, &f)
+	}
+	switch {
+	case ctx.Err() != nil: // the part may have far too many candidates
+		s.runs, s.planned = nil, 0
+		return s.cancelled(ctx)
+	case lacks && !s.alone:
+		s.runs, s.planned = nil, 0
+		s.askFiltered(ctx, f)
+	}
+	return nil
+}
+
+// sift takes the next part from the indexes on this node, and reports whether a member may know far better.
+func (s *scanner) sift(ctx context.Context, f *Filter) (lacks bool) {
+	q := sifting{scan: s, part: s.rest}
+	found := q.find(ctx, f, s.rest)
+	s.runs, s.planned = found.intersect(runs{q.part}), s.order.end(q.part)
+	if s.order == descending {
+		slices.Reverse(s.runs)
+	}
+	for i, left := 0, s.stride; left > 0 && i < len(s.runs); i++ {
+		s.runs[i] = s.order.head(s.runs[i], left)
+		left -= s.runs[i].len()
+		if left == 0 {
+			s.keepRuns(i + 1)
+		}
+	}
+	return q.lacks
+}
+
+// keepRuns makes the part end with its first n runs.
+func (s *scanner) keepRuns(n int) { s.runs, s.planned = s.runs[:n], s.order.end(s.runs[n-1]) }
+
+// takeRuns begins to read the next run, or makes candidates of the next short ones.
+func (s *scanner) takeRuns() {
+	if s.runs[0].len() > shortRun {
+		s.read(s.runs[0])
+		s.runs = s.runs[1:]
+		return
+	}
+	for ; len(s.runs) > 0 && s.runs[0].len() <= shortRun; s.runs = s.runs[1:] {
+		for run := s.runs[0]; !run.empty(); run = s.order.after(run, s.order.start(run)) {
+			s.candidates = append(s.candidates, s.order.start(run))
+		}
+	}
+}
+
+// Ahead implements engine.Scanner. A look-up of keys has to compare each entry, so it returns none.
+func (s *scanner) Ahead() (entries []replication.Entry) {
+	switch {
+	case s.req.Filter == nil:
+	case s.reading != nil:
+		entries = s.reading.Ahead()
+	default:
+		entries, s.received = s.received, nil
+	}
+	if len(entries) > 0 {
+		s.rest = s.order.after(s.rest, entries[len(entries)-1].ID)
+	}
+	return entries
+}
+
+// RangeOf is engine.RangeOf, and also returns the run that a look-up with a Filter is scanning.
+func RangeOf(scan engine.Scanner) (engine.Range, bool) {
+	if s, ok := scan.(*scanner); ok && s.req.Filter != nil {
+		scan = s.reading
+	}
+	return engine.RangeOf(scan)
+}
+
+// LongestRun returns the length of the longest run that a look-up has planned to scan; 0 for any other scanner.
+func LongestRun(scan engine.Scanner) (entries int) {
+	if s, ok := scan.(*scanner); ok {
+		for _, run := range s.runs {
+			entries = max(entries, run.len())
+		}
+	}
+	return entries
+}

@@ -1,0 +1,62 @@
+package segment
+
+import "github.com/walle-log/walle/replication"
+
+// Value is what an index keeps of one entry. The zero value keeps nothing, as for an entry outside a partial index.
+type Value struct {
+	Hash    Hash
+	Rank    Rank
+	HasHash bool
+	HasRank bool
+	Null    bool
+	Failed  bool // the value could not be computed, so the entry is a candidate of every search
+}
+
+// FailedHash is the hash under which failed entries are recorded. A value that happens to have it does no harm.
+const FailedHash Hash = 0
+
+// Draft is a segment in memory, to which entries are added.
+type Draft struct {
+	Segment
+	records   []Hash
+	summaries []summary
+}
+
+// NewDraft returns a draft without entries, with room for so many records.
+func NewDraft(s Segment, records int) *Draft {
+	s.Last = s.After
+	return &Draft{Segment: s, records: make([]Hash, 0, records)}
+}
+
+// Add adds the entry after Last. Every entry must have a hash if the index is the key's.
+func (d *Draft) Add(entry replication.Position, v *Value) {
+	offset := Hash(d.Len())
+	d.Last = entry
+	if v.Failed {
+		d.records = append(d.records, FailedHash|offset)
+		d.Failures = d.Failures.plus(failureOf(entry.ID))
+	} else if v.HasHash {
+		d.records = append(d.records, v.Hash|offset)
+	}
+	if d.Index != Key {
+		d.Records = len(d.records)
+	}
+	if d.Summarized == 0 {
+		return
+	}
+	if offset == 0 || int(entry.ID)%d.Summarized == 0 {
+		d.summaries = append(d.summaries, noValues)
+	}
+	d.summaries[len(d.summaries)-1].add(v)
+}
+
+// Write writes the segment's file. The draft must not be used afterwards, except for its Segment.
+func (d *Draft) Write(dir Dir) error {
+	return write(dir, d.Segment, func(w *writer) error {
+		for _, r := range sortByHash(d.records) {
+			w.add(uint64(r))
+		}
+		w.summaries = d.summaries
+		return nil
+	})
+}

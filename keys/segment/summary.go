@@ -1,0 +1,200 @@
+package segment
+
+import (
+	"math"
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// A summary tells the least and the greatest value of some consecutive entries. They begin at the multiples of
+// Segment.Summarized, so that a merge only has to join the two summaries where its parts meet. Each further level
+// summarizes fanOut summaries of the level before, so a search passes over a long history in a few steps:
+//
+//	level 2   |                          1..95                           |
+//	level 1   |          1..52          |            48..95              |
+//	level 0   | 1..20 | 19..31 | 30..52 | 48..66 | 67..80 | 79..95, null |
+
+const (
+	fanOut       = 32
+	summaryWords = 2*len(Rank{}) + 1
+)
+
+// Rank stands for a value in comparisons: a greater value never has a lower rank, and equal values have the same.
+// Different values may share a rank too. The first word counts most.
+type Rank [4]uint64
+
+// MaxRank is the highest rank. The lowest is the zero value.
+var MaxRank = Rank{math.MaxUint64, math.MaxUint64, math.MaxUint64, math.MaxUint64}
+
+func (r *Rank) below(o *Rank) bool {
+	for i := range r {
+		if r[i] != o[i] {
+			return r[i] < o[i]
+		}
+	}
+	return false
+}
+
+// Range is the values with the ranks Low..High, none if Low is above High, and perhaps null.
+type Range struct {
+	Low, High Rank
+	Null      bool
+}
+
+func (r *Range) hasValues() bool { return !r.High.below(&r.Low) }
+
+func (r *Range) overlaps(o *Range) bool {
+	if r.Null && o.Null {
+		return true
+	}
+	return r.hasValues() && o.hasValues() && !r.High.below(&o.Low) && !o.High.below(&r.Low)
+}
+
+func (r *Range) widen(low, high *Rank) {
+	if low.below(&r.Low) {
+		r.Low = *low
+	}
+	if r.High.below(high) {
+		r.High = *high
+	}
+}
+
+type summary struct {
+	Range
+	sparse bool // one of the summaries below it has no values
+}
+
+var noValues = summary{Range: Range{Low: MaxRank}}
+
+func (s *summary) add(v *Value) {
+	s.Null = s.Null || v.Null
+	if v.HasRank {
+		s.widen(&v.Rank, &v.Rank)
+	}
+}
+
+func (s *summary) join(o *summary) {
+	s.Null = s.Null || o.Null
+	s.widen(&o.Low, &o.High)
+}
+
+// isWithin reports whether all summaries below s overlap a range.
+func (s *summary) isWithin(r *Range) bool {
+	return !s.sparse && !s.Low.below(&r.Low) && !r.High.below(&s.High)
+}
+
+// summaries returns how many summaries the first level has.
+func (s Segment) summaries() int {
+	if s.Summarized == 0 || s.Blind {
+		return 0
+	}
+	return int(s.Last.ID)/s.Summarized - int(s.First())/s.Summarized + 1
+}
+
+// summaryLevel is a level of the summaries in a file.
+type summaryLevel struct {
+	start, count int // among the summaries of all levels
+	entries      int // that each of them covers
+}
+
+// summaryLevels returns the levels from the first to the one with a single summary, and the total of their summaries.
+func (s Segment) summaryLevels() (levels []summaryLevel, total int) {
+	for count, entries := s.summaries(), s.Summarized; ; count, entries = (count+fanOut-1)/fanOut, entries*fanOut {
+		levels, total = append(levels, summaryLevel{total, count, entries}), total+count
+		if count <= 1 {
+			return levels, total
+		}
+	}
+}
+
+// The flags in the last word of a stored summary.
+const nullFlag, sparseFlag = 1, 2
+
+// addSummaries writes a level of summaries, and those above it.
+func (w *writer) addSummaries(level []summary) {
+	var above []summary
+	for group := range slices.Chunk(level, fanOut) {
+		all := noValues
+		for i := range group {
+			w.addSummary(&group[i])
+			all.join(&group[i])
+			all.sparse = all.sparse || group[i].sparse || !group[i].hasValues()
+		}
+		above = append(above, all)
+	}
+	if len(level) > 1 {
+		w.addSummaries(above)
+	}
+}
+
+func (w *writer) addSummary(s *summary) {
+	for i := range s.Low {
+		w.add(s.Low[i])
+		w.add(s.High[i])
+	}
+	var flags uint64
+	if s.Null {
+		flags |= nullFlag
+	}
+	if s.sparse {
+		flags |= sparseFlag
+	}
+	w.add(flags)
+}
+
+// summary reads the summary with a number.
+func (r *Reader) summary(n int) (s summary) {
+	word := func(i int) uint64 { return r.word(&r.summaries, n*summaryWords+i) }
+	for i := range s.Low {
+		s.Low[i], s.High[i] = word(2*i), word(2*i+1)
+	}
+	flags := word(summaryWords - 1)
+	s.Null, s.sparse = flags&nullFlag != 0, flags&sparseFlag != 0
+	return s
+}
+
+// appendSummaries appends the first level of summaries to that of the segment before.
+func (r *Reader) appendSummaries(list []summary) []summary {
+	for n := range r.segment.summaries() {
+		s := r.summary(n)
+		if n == 0 && len(list) > 0 && int(r.segment.First())%r.segment.Summarized != 0 {
+			list[len(list)-1].join(&s)
+		} else {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// Overlapping yields the runs of the entries from..to that may have a value in a range, until yield returns false. It
+// leaves out failed entries. The segment must have summaries, and from and to must lie in it.
+func (r *Reader) Overlapping(wanted Range, from, to replication.EntryID, descending bool,
+	yield func(from, to replication.EntryID) bool) {
+	levels, _ := r.segment.summaryLevels()
+	origin := r.segment.First() - r.segment.First()%replication.EntryID(r.segment.Summarized)
+	var visit func(l, n int) bool
+	visit = func(l, n int) bool {
+		begin := origin + replication.EntryID(n*levels[l].entries)
+		low, high := max(from, begin), min(to, begin+replication.EntryID(levels[l].entries-1))
+		if low > high {
+			return true
+		}
+		switch s := r.summary(levels[l].start + n); {
+		case !s.overlaps(&wanted):
+			return true
+		case l == 0 || s.isWithin(&wanted):
+			return yield(low, high)
+		}
+		for i := range fanOut {
+			if descending {
+				i = fanOut - 1 - i
+			}
+			if !visit(l-1, n*fanOut+i) {
+				return false
+			}
+		}
+		return true
+	}
+	visit(len(levels)-1, 0)
+}

@@ -1,0 +1,17 @@
+package main
+
+// indexMutants make an index hide an entry.
+func indexMutants() []mutant {
+	const rests = "an index hides no entry"
+	filters := test{"keys", "^TestFilters$"}
+	return []mutant{
+		{name: "index: a failed entry is no candidate", dir: "keys", file: "filter.go", rests: rests,
+			test: filters, old: "seg.Failures.Count > 0", new: "seg.Failures.Count < 0"},
+		{name: "index: entries that are not indexed yet are no candidates", dir: "keys", file: "filter.go", rests: rests,
+			test: filters, old: "append(found, before, after)", new: "append(found, before)"},
+		{name: "index: a list of candidates that was cut short counts as complete", dir: "keys", file: "filter.go", rests: rests,
+			test: filters, old: "if listed.part != among {", new: "if false {"},
+		{name: "index: a merge loses half of a summary", dir: "keys/segment", file: "summary.go", rests: rests,
+			test: test{"keys/segment", "^TestSummaries$"}, old: "list[len(list)-1].join(&s)", new: "list[len(list)-1] = s"},
+	}
+}

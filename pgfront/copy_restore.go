@@ -111,6 +111,7 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 		return ended(ctx, err)
 	}
 	restore.Inheritance = p.inheritance
+	restore.Inheritance.Indexes = restorableIndexes(ctx, s, req.Schema, p.inheritance.Indexes)
 	to := restoreIn{engine: s.server.cfg.Engine, restore: restore, rows: rows, limit: state.RestoreMaxUnprivileged}
 	if p.archived {
 		to.archive, to.keys, to.schema = s.server.cfg.Archive, s.server.cfg.Keys, req.Schema

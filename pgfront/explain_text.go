@@ -55,6 +55,9 @@ func ms(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()*1e3) }
 // there is to say of it below, and then the steps that it reads from.
 func (e *explanation) node(out *[]string, n *query.ExplainNode, indent, arrow string) {
 	title := n.Type
+	if n.Indexes != nil {
+		title += " using " + strings.Join(n.Indexes, ", ")
+	}
 	if n.Relation != "" {
 		title += " on " + n.Relation
 	}
@@ -209,6 +212,9 @@ func (e *explanation) object(n *query.ExplainNode) object {
 	o := object{{"Node Type", n.Type}}
 	if n.Of != "" {
 		o = append(o, member{"Subplan Name", n.Of})
+	}
+	if n.Indexes != nil {
+		o = append(o, member{"Index Name", strings.Join(n.Indexes, ", ")})
 	}
 	if n.Relation != "" {
 		o = append(o, member{"Relation Name", n.Relation})

@@ -332,7 +332,7 @@ func readsInput(p statementPlan) bool {
 func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 	stmt := p.prepared.stmt
 	if err := s.run(ctx, p); err != nil {
-		return located(stmt, err)
+		return sql.Located(stmt, err)
 	}
 	r := p.result
 	switch {
@@ -353,7 +353,7 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 	n, last, err := s.sendRows(ctx, p, most)
 	s.meter.cost.Rows += n
 	if err != nil {
-		return located(stmt, err)
+		return sql.Located(stmt, err)
 	}
 	if last {
 		p.ended = true

@@ -50,7 +50,7 @@ func (d *declarePlan) run(ctx context.Context, args []query.Value) (*result, err
 	}
 	if err := openCursor(ctx, s, p, stmt); err != nil {
 		p.close()
-		return nil, located(stmt.Query, err)
+		return nil, sql.Located(stmt.Query, err)
 	}
 	s.portals[stmt.Name] = p
 	return &result{tag: stmt.Tag()}, nil

@@ -42,7 +42,7 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 	if err != nil {
 		return nil, err
 	}
-	scan, err := r.read(ctx, req, spec.Keys)
+	scan, err := r.read(ctx, req, &spec)
 	if err != nil {
 		return nil, err
 	}

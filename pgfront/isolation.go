@@ -146,9 +146,9 @@ func (p *pin) check(s *session) error {
 
 // read is streamRelation.read, but never leaves out entries that were trimmed after p was made. p may be nil.
 func (p *pin) read(ctx context.Context, r *streamRelation, req engine.ReadRequest,
-	keys []relation.IndexKey) (engine.Scanner, error) {
+	spec *relation.ScanSpec) (engine.Scanner, error) {
 	if p == nil || req.From != 0 && req.From < p.First {
-		return r.read(ctx, req, keys)
+		return r.read(ctx, req, spec)
 	}
 	scan := &pinnedScan{pin: p}
 	req.From = max(req.From, p.First)
@@ -162,7 +162,7 @@ func (p *pin) read(ctx context.Context, r *streamRelation, req engine.ReadReques
 		}
 	}
 	var err error
-	if scan.Scanner, err = r.read(ctx, req, keys); err != nil {
+	if scan.Scanner, err = r.read(ctx, req, spec); err != nil {
 		return nil, p.explain(err)
 	}
 	return scan, nil

@@ -52,6 +52,8 @@ var needs = map[string][]need{
 	"GrantConsumer":    {{elsewhere, ""}},
 	"Control":          {{elsewhere, ""}},
 	"DropConsumer":     {{elsewhere, ""}},
+	"CreateIndex":      {{owner, "CREATE INDEX ON s (data)"}},
+	"DropIndex":        {{elsewhere, ""}}, // index.slt
 	"DropStream":       {{owner, "DROP STREAM s"}},
 	"CreateStream":     {{schema, "CREATE STREAM made"}},
 	"AlterNode":        {{superuser, "ALTER NODE n1 CANCEL"}},

@@ -49,7 +49,7 @@ func (s *session) makePlan(p *prepared) error {
 	}
 	if err != nil {
 		s.audit.statement(p, err)
-		return located(p.stmt, err)
+		return sql.Located(p.stmt, err)
 	}
 	r.running, p.readClock = true, s.view.readClock
 	p.plan, p.names, p.deps, p.from = made, r, r.used, r.snapshot.Version()
@@ -90,17 +90,6 @@ func (s *session) replan(p *prepared, params []query.OID, result uint64) error {
 // errResultChanged makes drivers prepare the statement again. They know it by its code and routine.
 var errResultChanged = &pgerror.Error{Code: pgerrcode.FeatureNotSupported,
 	Message: "cached plan must not change result type", Routine: "RevalidateCachedQuery"}
-
-// located gives an error of the planner its place in the whole query.
-func located(stmt sql.Statement, err error) error {
-	told, ok := err.(*pgerror.Error)
-	if !ok || told.Position == 0 {
-		return err
-	}
-	at := *told
-	at.Position = stmt.Position(int32(told.Position - 1))
-	return &at
-}
 
 // newFuncPlan makes a plan without parameters.
 func newFuncPlan(fields []query.Field, do func(context.Context) (*result, error)) statementPlan {

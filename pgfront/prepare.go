@@ -23,7 +23,7 @@ func prepare(ctx context.Context, s *session, stmt *sql.Prepare) error {
 	for _, t := range stmt.Types {
 		oid, err := typeOf(t)
 		if err != nil {
-			return located(stmt, err)
+			return sql.Located(stmt, err)
 		}
 		p.types = append(p.types, oid)
 	}

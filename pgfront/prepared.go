@@ -18,11 +18,12 @@ import (
 )
 
 // dependency is a stream that a plan was made for. The plan is void once its
-// name means another stream, or its columns change.
+// name means another stream, or its columns or indexes change.
 type dependency struct {
 	name     string
 	id       replication.StreamID
 	schema   *state.Schema
+	indexes  uint64 // their Sum; it does not count with a consumer
 	consumer string // through which the statement has found the stream; "" if by its name
 }
 

@@ -8,14 +8,12 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/pgfront/index"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 )
-
-// maxKeys is the most keys that are looked up at once. For more, a scan is seldom slower.
-const maxKeys = 10_000
 
 // HasIndex is relation.Indexed's. The index knows only committed entries of replicas, so local reads scan.
 func (r *streamRelation) HasIndex(column int) bool {
@@ -23,12 +21,15 @@ func (r *streamRelation) HasIndex(column int) bool {
 	return key != nil && column == key.Column && r.session.server.cfg.Keys != nil && !r.session.settings.ReadsLocal()
 }
 
-// read opens the entries of req. If the reader wants only some keys, it leaves out the others.
+// read opens the entries of req. If the reader wants only some keys or indexed values, it leaves out others.
 func (r *streamRelation) read(ctx context.Context, req engine.ReadRequest,
-	wanted []relation.IndexKey) (engine.Scanner, error) {
+	spec *relation.ScanSpec) (engine.Scanner, error) {
+	if r.looksUp(spec) {
+		return r.lookUp(ctx, req, spec)
+	}
 	cfg := &r.session.server.cfg
-	for _, key := range wanted {
-		if r.HasIndex(key.Column) && len(key.Values) <= maxKeys {
+	for _, key := range spec.Keys {
+		if r.HasIndex(key.Column) && len(key.Values) <= index.MaxValues {
 			stored := storedKeys(r.desc.Schema, key.Values)
 			return cfg.Keys.Read(ctx, keys.Request{ReadRequest: req, Column: r.desc.Schema.Key - 1, Keys: stored})
 		}

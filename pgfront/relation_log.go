@@ -8,10 +8,15 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// MaySkip is relation.Log's. A consumer may acknowledge only what its scans have passed. A local read succeeds up to the
-// first entry that the node lacks, but counting its entries would fail.
+// mustPassAll reports whether a scan may be that of a consumer, which may acknowledge only what its scans have passed.
+func (r *streamRelation) mustPassAll(spec *relation.ScanSpec) bool {
+	return r.session.claims.consumes && spec.Returned && !spec.Descending && spec.Entries.From > 0
+}
+
+// MaySkip is relation.Log's. A local read succeeds up to the first entry that the node lacks, but counting
+// its entries would fail.
 func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
-	if v.session.claims.consumes && spec.Returned && !spec.Descending && spec.Entries.From > 0 {
+	if v.mustPassAll(&spec) {
 		return false
 	}
 	if !v.session.settings.ReadsLocal() {

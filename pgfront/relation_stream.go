@@ -30,7 +30,9 @@ type streamRelation struct {
 }
 
 func newStreamRelation(s *session, desc state.Desc) *streamRelation {
-	return &streamRelation{session: s, desc: desc, rel: streamDesc(desc)}
+	r := &streamRelation{session: s, desc: desc, rel: streamDesc(desc)}
+	r.rel.Indexes = s.server.cluster.Indexes.Of(&r.desc)
+	return r
 }
 
 func (r *streamRelation) Desc() *relation.Desc { return r.rel }
@@ -145,7 +147,7 @@ func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
 		buffered, _, err := r.ownRows(ctx, spec, within)
 		return relation.RowsOf(buffered...), 0, err
 	}
-	scan, err := within.pin.read(ctx, r, req, spec.Keys)
+	scan, err := within.pin.read(ctx, r, req, &spec)
 	if err != nil {
 		return nil, 0, err
 	}

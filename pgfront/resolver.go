@@ -7,6 +7,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -86,7 +87,7 @@ func (r *resolver) lookup(name string) (state.Desc, bool) {
 		desc, ok = r.find(name)
 	}
 	if ok {
-		r.used = append(r.used, dependency{name: name, id: desc.ID, schema: desc.Schema})
+		r.used = append(r.used, dependency{name: name, id: desc.ID, schema: desc.Schema, indexes: desc.Indexes.Sum()})
 	} else if _, err := r.session.access.actor(); err != nil {
 		r.doubt = r.session.server.explain(err)
 	}
@@ -159,18 +160,22 @@ func (r *resolver) Find(oids []query.OID, names []string) []relation.Relation {
 			list = append(list, rel)
 		}
 	}
-	for _, oid := range oids {
-		if oid < firstStreamOID {
-			continue
+	listed := make(map[replication.StreamID]bool)
+	add := func(desc state.Desc, ok bool) {
+		if ok && !listed[desc.ID] && r.session.access.mayFind(&desc, ok) {
+			list, listed[desc.ID] = append(list, newStreamRelation(r.session, desc)), true
 		}
-		if desc, ok := r.findByOID(oid); ok {
-			list = append(list, newStreamRelation(r.session, desc))
+	}
+	for _, oid := range oids {
+		if id, ok := pgcatalog.CreatedIndexID(oid); ok {
+			add(r.now().StreamOfIndexID(state.IndexID(id)))
+		} else if oid >= firstStreamOID {
+			add(r.findByOID(oid))
 		}
 	}
 	for _, name := range names {
-		if desc, ok := r.find(name); ok {
-			list = append(list, newStreamRelation(r.session, desc))
-		}
+		add(r.find(name))
+		add(r.now().StreamOfIndex(name))
 	}
 	return list
 }

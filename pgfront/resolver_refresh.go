@@ -67,7 +67,7 @@ func (r *resolver) needsFreshColumns() bool {
 	return r.readsColumns && r.session.settings.Get("read_consistency") == "linearizable"
 }
 
-// outdates reports whether one of some names now means another stream, or other columns.
+// outdates reports whether one of some names now means another stream, or other columns or indexes.
 func (r *resolver) outdates(deps []dependency) bool {
 	return slices.ContainsFunc(deps, func(d dependency) bool {
 		if d.consumer != "" {
@@ -76,7 +76,7 @@ func (r *resolver) outdates(deps []dependency) bool {
 			}
 		}
 		now, ok := r.find(d.name)
-		return !ok || now.ID != d.id || !now.Schema.Equal(d.schema)
+		return !ok || now.ID != d.id || !now.Schema.Equal(d.schema) || d.consumer == "" && now.Indexes.Sum() != d.indexes
 	})
 }
 

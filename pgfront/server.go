@@ -186,6 +186,7 @@ func New(c Config) (*Server, error) {
 		Catalog: c.Catalog, Remote: c.Remote, Quotas: c.Quotas, Engine: c.Engine, Archive: c.Archive,
 		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests,
 	}
+	s.cluster.Indexes = openIndexes(s)
 	s.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
 	s.cluster.Usage = &usage.Cluster{Self: c.Node, Local: usage.NewLedger(), Peers: c.Peers}
 	s.cluster.Health = health.NewChecker(health.Config{

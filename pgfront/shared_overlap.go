@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
 )
 
@@ -203,7 +204,7 @@ func (o *overlappedInserts) catchUp() (unanswered []passedMessage, err error) {
 		written = insert.outputAt
 		if err := insert.complete(s); err != nil {
 			insert.rewind(s)
-			return passed[insert.passedAt:], located(insert.statement.stmt, err)
+			return passed[insert.passedAt:], sql.Located(insert.statement.stmt, err)
 		}
 	}
 	s.out.Raw(output[written:])

@@ -30,6 +30,8 @@ func newStatementTable() statementTable {
 		command(admin.AlterStream, superuser, ddl).when(admin.IsRecovery).explain(admin.ExplainAlterStream),
 		command(admin.AlterStream, perObject, ddl).explain(admin.ExplainAlterStream),
 		command(admin.DropStream, perObject, ddl),
+		command(admin.CreateIndex, perObject, ddl),
+		command(admin.DropIndex, perObject, ddl),
 		planned(planTrim, perObject, ddl),
 
 		// Consumers. CLAIM, RENEW and RELEASE have the rows of a stream's.

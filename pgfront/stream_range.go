@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/replication"
@@ -13,12 +14,15 @@ import (
 // unread returns the entries after the current page. ok is false unless they are consecutive, and nobody needs to see
 // each of them pass, as a consumer does.
 func (r *streamRows) unread() (_ engine.Range, ok bool) {
-	scan := r.scan
-	if pinned, ok := scan.(*pinnedScan); ok {
-		scan = pinned.Scanner
-	}
-	rest, ok := engine.RangeOf(scan)
+	rest, ok := keys.RangeOf(r.unpinned())
 	return rest, ok && !r.single
+}
+
+func (r *streamRows) unpinned() engine.Scanner {
+	if pinned, ok := r.scan.(*pinnedScan); ok {
+		return pinned.Scanner
+	}
+	return r.scan
 }
 
 // Skip implements relation.Skipper. It does not skip in a stream with abandoned entries, whose ids have no rows.
@@ -42,6 +46,9 @@ func (r *streamRows) Skip(n int64) int64 {
 func (r *streamRows) Unread() int64 {
 	if rest, ok := r.unread(); ok {
 		return rest.Len()
+	}
+	if !r.begun && !r.single {
+		return int64(keys.LongestRun(r.unpinned()))
 	}
 	return 0
 }

@@ -63,6 +63,7 @@ func (s *server) serveSQL(context.Context) error {
 	front.Activity().Register(&s.calls)
 	front.Cluster().Health.Register(&s.calls)
 	front.Cluster().Usage.Register(&s.calls)
+	front.Cluster().Indexes.Register(&s.calls)
 	s.calls.Handle(rpc.Metrics, front.Cluster().History.ServeCall)
 	s.sql.running.Go(func() {
 		if err := front.Serve(s.sql.listener); err != nil {

@@ -36,6 +36,7 @@ func TestArchive_Slow(t *testing.T) {
 	a := newArchiveScene(t)
 	a.evict(t)
 	t.Run("queries", a.testQueries)
+	t.Run("index", a.testIndex)
 	t.Run("followers", a.testFollowers)
 	t.Run("state machine", a.testStateMachine)
 	t.Run("retries", a.testRetries)

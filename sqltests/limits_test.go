@@ -55,6 +55,8 @@ var beyond = map[string]func(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) 
 	"the `former_names` of a consumer": simply(func() string {
 		return "CREATE CONSUMER c ON s WITH (former_names = 'a" + strings.Repeat(",a", 10_000) + "')"
 	}),
+	"the indexes of a stream":   simply(func() string { return "CREATE STREAM indexed" + strings.Repeat("; CREATE INDEX ON indexed (data)", 17) }),
+	"an expression of an index": simply(func() string { return "CREATE INDEX ON s ((term" + strings.Repeat(" + term", 50) + "))" }),
 	"grouping sets": simply(func() string {
 		return "SELECT 1 FROM s GROUP BY CUBE (entry_id" + strings.Repeat(", entry_id", 12) + ")"
 	}),

@@ -20,6 +20,7 @@ import (
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/monitor/usage"
+	"github.com/walle-log/walle/pgfront/index"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -33,6 +34,7 @@ type View struct {
 	Health   *health.Checker
 	History  *metrics.History
 	Usage    *usage.Cluster
+	Indexes  *index.Registry
 	Quotas   *quota.Keeper
 	Node     string // this node's name
 	Database string // the cluster's name to clients

@@ -104,10 +104,11 @@ func (a *analyzer) castCall(e expr, t OID, typmod int32, cast *pgdata.Cast, ctx 
 	if err != nil {
 		return nil, err
 	}
+	proc := pgdata.Load().ProcByOID(cast.Func)
+	noteProc(out, proc)
 	if t == datum.OIDOID || datum.IsReg(t) {
 		out = newRelabel(out, t) // the function makes an int4
 	}
-	proc := pgdata.Load().ProcByOID(cast.Func)
 	return a.fold(out, proc != nil && proc.Volatile == 'i')
 }
 

@@ -15,9 +15,10 @@ import (
 
 // ExplainNode is a step of a plan, as EXPLAIN shows it.
 type ExplainNode struct {
-	Type     string // "Stream Scan", "Hash Join"
-	Relation string // that is read, with its schema unless that is public; or ""
-	Of       string // "SubPlan 1", "CTE c": what hangs on its parent by an expression; or ""
+	Type     string   // "Stream Scan", "Hash Join"
+	Relation string   // that is read, with its schema unless that is public; or ""
+	Indexes  []string // of CREATE INDEX, with which it is read
+	Of       string   // "SubPlan 1", "CTE c": what hangs on its parent by an expression; or ""
 	Details  []ExplainDetail
 	Estimate Estimate
 	Actual   *ExplainActual // of ANALYZE
@@ -295,10 +296,14 @@ func (w *instrumentedRows) Next(ctx context.Context) bool {
 type instrumentedRelation struct {
 	relation.Relation
 	read *ReadActual
+	node *ExplainNode // of the scan
 }
 
 func (w *instrumentedRelation) Scan(ctx context.Context, spec relation.ScanSpec) (Rows, error) {
 	spec.Prefilters = nil // every row is counted
+	if len(spec.Keys) == 0 || w.Desc().Key != nil && !spec.KeyLeads(w.Desc().Key) {
+		w.node.useIndexesOf(spec.Lookups)
+	}
 	rows, err := w.Relation.Scan(ctx, spec)
 	if err != nil {
 		return nil, err

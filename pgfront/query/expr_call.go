@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/overload"
+	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
 // callExpr holds what the call nodes have in common.
@@ -17,6 +18,8 @@ type callExpr struct {
 	strict bool
 	// volatile calls are neither folded nor pushed into a scan.
 	volatile bool
+	// immutable calls depend on nothing but their arguments, so an index may have them.
+	immutable bool
 	// usesSession calls look at the session or its catalog, expensive ones may take long for small values.
 	usesSession, expensive bool
 	info                   builtins.Call
@@ -54,6 +57,13 @@ func newCall(name string, fn any, strict, volatile bool, args []expr, result OID
 		return &callN{callExpr: head, fn: fn, args: args, scratch: make([]Value, len(args))}, nil
 	}
 	return nil, pgerror.Newf(pgerrcode.InternalError, "builtin %s does not take %d arguments", name, len(args))
+}
+
+// noteProc tells a call, which may be nil, which function of pg_proc it is.
+func noteProc(e expr, p *pgdata.Proc) {
+	if c := callOf(e); c != nil && p != nil {
+		c.immutable = p.Volatile == 'i'
+	}
 }
 
 // foldNull replaces a call of a strict function by null if one of its arguments is that.

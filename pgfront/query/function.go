@@ -70,6 +70,7 @@ func (a *analyzer) applyFunction(f *overload.Function, args []expr, at int32) (e
 	if err != nil {
 		return nil, err
 	}
+	noteProc(e, f.Proc)
 	return foldNull(e), nil
 }
 

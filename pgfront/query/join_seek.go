@@ -27,7 +27,7 @@ func (it *joinRows) seek(p joinPair) error {
 		slices.Reverse(orders) // a whole stream is seldom short, and cannot be narrowed once it has been tried
 	}
 	for _, sides := range orders {
-		if it.cond != nil && it.merge == nil && it.seekRanges(sides[0], sides[1]) {
+		if it.merge == nil && (it.seekIndexed(sides[0], sides[1]) || it.cond != nil && it.seekRanges(sides[0], sides[1])) {
 			break
 		}
 	}
@@ -89,17 +89,14 @@ func (it *joinRows) seekRanges(short, long *joinSide) (done bool) {
 	useful := func(c comparison) bool {
 		c.column -= long.at
 		found, _ := long.scanFor(&c, isVolatile)
+		if found == nil && long.knows(c.operand) {
+			c.operand = rebase(c.operand, -long.at)
+			found, _ = indexFor(long.rest, &c)
+		}
 		scan = cmp.Or(scan, found)
 		return found != nil && found == scan
 	}
-	if !t.limits(useful) {
-		return false
-	}
-	ended, err := short.read(it.f.run, joinAhead)
-	if err != nil { // under a LIMIT, the join may never get to this row
-		short.failAtEnd(err)
-	}
-	if !ended || err != nil {
+	if !t.limits(useful) || !short.endsSoon(it.f.run) {
 		return false
 	}
 	l := locator{rel: scan.rel, f: &it.f, column: func(column int) int {
@@ -108,6 +105,14 @@ func (it *joinRows) seekRanges(short, long *joinSide) (done bool) {
 		}
 		return -1
 	}}
+	l.indexes, l.operand = scan.indexes, func(e expr) expr {
+		if long.knows(e) {
+			if found, below := scanUnder(long.rest, rebase(e, -long.at)); found == scan {
+				return below
+			}
+		}
+		return nil
+	}
 	it.f.row = it.out
 	each := make([]selection, len(short.rows))
 	for i, packed := range short.rows {
@@ -119,6 +124,15 @@ func (it *joinRows) seekRanges(short, long *joinSide) (done bool) {
 	}
 	scan.narrowInferred(unite(each))
 	return true
+}
+
+// endsSoon reads ahead, and reports whether the side has ended without an error.
+func (s *joinSide) endsSoon(r *run) bool {
+	ended, err := s.read(r, joinAhead)
+	if err != nil { // under a LIMIT, the join may never get to this row
+		s.failAtEnd(err)
+	}
+	return ended && err == nil
 }
 
 // knows reports whether an expression over the joined row follows from a row of this side.

@@ -5,6 +5,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/overload"
+	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
 // binary makes the call of a binary operator over analyzed operands.
@@ -40,6 +41,7 @@ func (a *analyzer) applyOperator(op *overload.Operator, left, right expr, at int
 		c.op, c.ints = op, intOpOf(op.Name, left.typ(), right.typ())
 		c.numerics = numericComparison(op.Name, left.typ(), right.typ())
 	}
+	noteProc(e, pgdata.Load().ProcByOID(op.Proc))
 	return overCast(e), err
 }
 
@@ -68,6 +70,7 @@ func (a *analyzer) prefix(name string, arg expr, at int32) (expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	noteProc(e, pgdata.Load().ProcByOID(op.Proc))
 	if _, isLiteral := arg.(*constant); isLiteral && name == "-" {
 		return a.fold(e, true)
 	}

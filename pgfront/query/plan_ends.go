@@ -31,6 +31,9 @@ func onlyEnds(input planNode, calls []*aggCall) planNode {
 		all := slices.Concat(minima, maxima)
 		return &endsNode{first: endOf(scan, all, false), last: endOf(scan, all, true)}
 	}
+	if end, ok := maybeIndexedEnd(scan, calls[0]); ok && len(calls) == 1 {
+		return end
+	}
 	return input
 }
 

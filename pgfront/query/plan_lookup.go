@@ -117,7 +117,7 @@ type lookup struct {
 func (n *lookupNode) state(r *run) *lookup {
 	l, ok := r.shared[n].(*lookup)
 	if !ok {
-		l = &lookup{buildAt: manyLooked}
+		l = &lookup{buildAt: lookupsBeforeHashing(n.each, &frame{run: r})}
 		r.keep(n, l)
 	}
 	return l

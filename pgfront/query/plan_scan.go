@@ -108,7 +108,7 @@ func (n *scanNode) finds(ways ...access) func(comparison) bool {
 
 // isNarrowedBy reports whether a term may save reading entries of a stream.
 func (n *scanNode) isNarrowedBy(t term) bool {
-	return n.rel.Desc().EntryID >= 0 && (t.limits(n.finds(byEntry)) || t.limits(n.finds(byTime)) || t.limits(n.isKeyValue))
+	return n.rel.Desc().EntryID >= 0 && t.limits(n.mayFind)
 }
 
 func (n *scanNode) isKeyValue(c comparison) bool {
@@ -226,21 +226,26 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 
 // applyTerms narrows a scan by its filter. A scan that has keys runs no subquery to find others.
 func (n *scanNode) applyTerms(it *scanRows) {
-	l := locator{rel: it.rel, f: &it.f}
+	if !it.listed {
+		it.indexes = n.indexes(it.rel, &it.f)
+	}
+	l := locator{rel: it.rel, f: &it.f, indexes: it.indexes}
 	var named, inferred selection
 	for _, t := range n.terms {
 		if !t.inferred {
 			named.intersect(l.locate(t.term))
+		} else if n.follow && it.indexes.list != nil && !hasSubquery(t.written) { // they skip only the tail's history
+			named.lookups = append(named.lookups, l.locate(t.term).lookups...)
 		}
 	}
-	it.spec.Keys = named.keys
+	it.spec.Keys, it.spec.Lookups = named.keys, append(named.lookups, it.indexes.partial()...)
 	if n.narrows && it.mayNarrow() {
 		for _, t := range n.terms {
 			if t.inferred && (len(named.keys)+len(inferred.keys) == 0 || !contains(t.written, listsRows)) {
 				inferred.intersect(l.locate(t.term))
 			}
 		}
-		named.keys = nil
+		named.keys, named.lookups = nil, nil
 		inferred.intersect(named)
 		it.narrowInferred(inferred)
 		named = inferred

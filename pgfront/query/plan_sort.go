@@ -124,6 +124,7 @@ func (n *sortNode) explain(x *explainer) *ExplainNode {
 	out.detail("Sort Key", keys...)
 	if n.limit != nil {
 		out.detail("Sort Method", "top-N heapsort")
+		out.detail("Sort Index", n.indexOfOrder(x.run))
 	}
 	if n.on != nil {
 		out.detail("Sort Method", "first row of each key")
@@ -160,6 +161,9 @@ func (n *sortNode) collect(in Rows, f *frame, s *firstRows) (width int, err erro
 	offer := s.offer
 	if n.on != nil {
 		offer = newFirstOfEachKey(&s.rowSorter, n.on).offer
+	}
+	if s.most > 0 && n.on == nil {
+		seekFirstRows(in, s)
 	}
 	var cut *cutoff
 	if s.most > 0 && !slices.ContainsFunc(n.keys, func(k sortKey) bool { return bareColumn(k.e) == nil }) {

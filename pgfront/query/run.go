@@ -51,7 +51,7 @@ func (r *run) view(rel relation.Relation) relation.Relation {
 		return rel
 	}
 	if w, ok := rel.(*instrumentedRelation); ok {
-		return &instrumentedRelation{Relation: r.view(w.Relation), read: w.read}
+		return &instrumentedRelation{Relation: r.view(w.Relation), read: w.read, node: w.node}
 	}
 	return r.snapshot.View(rel, r.follows)
 }

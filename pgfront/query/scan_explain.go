@@ -106,8 +106,19 @@ func (n *scanNode) explain(x *explainer) *ExplainNode {
 	for _, b := range n.bounds {
 		conds = append(conds, b.cond)
 	}
+	looked, indexes := n.indexTerms(x.run)
+	for _, index := range indexes {
+		out.useIndex(index)
+	}
+	for _, cond := range looked {
+		if !contains(cond, listsRows) && !slices.Contains(conds, cond) {
+			conds = append(conds, cond)
+		}
+	}
+	withoutIndex := func(c comparison) bool { return n.finds(byEntry, byTime)(c) || n.isKeyValue(c) }
 	for _, t := range n.terms {
-		if n.narrows && t.inferred && n.isNarrowedBy(t.term) && !slices.Contains(conds, t.written) && !contains(t.written, listsRows) {
+		narrows := n.narrows && t.inferred && desc.EntryID >= 0 && t.limits(withoutIndex)
+		if narrows && !slices.Contains(conds, t.written) && !contains(t.written, listsRows) {
 			conds = append(conds, t.written)
 		}
 	}
@@ -118,7 +129,7 @@ func (n *scanNode) explain(x *explainer) *ExplainNode {
 	if x.analyze && n.name == nil {
 		read := &ReadActual{}
 		out.Actual = &ExplainActual{Read: read}
-		n.rel = &instrumentedRelation{Relation: n.rel, read: read}
+		n.rel = &instrumentedRelation{Relation: n.rel, read: read, node: out}
 	}
 	return out
 }

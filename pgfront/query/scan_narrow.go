@@ -36,6 +36,7 @@ func (it *scanRows) beatsLookups(keys int) bool {
 
 // narrow makes the scan leave out rows that are not in s.
 func (it *scanRows) narrow(s selection) {
+	it.spec.Lookups = append(it.spec.Lookups, s.lookups...)
 	for _, key := range s.keys {
 		if have := it.spec.Keys; len(have) == 0 || (have[0].Inferred && len(key.Values) <= len(have[0].Values)) {
 			it.spec.Keys = []relation.IndexKey{key}

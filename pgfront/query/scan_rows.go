@@ -26,6 +26,7 @@ type scanRows struct {
 	parts  *parallel.Scan // the same as in, or nil
 	err    error
 
+	indexes indexSet
 	batched bool    // see batch.go
 	dense   bool    // the rows that pass the filter follow each other: see skip.go
 	sample  *sample // whose gaps are skipped, or nil

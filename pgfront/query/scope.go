@@ -60,6 +60,7 @@ const (
 	clauseOffset  clause = "OFFSET"
 	clauseFrom    clause = "functions in FROM"
 	clauseValues  clause = "VALUES"
+	clauseIndex   clause = "index expressions"
 	clauseReturn  clause = "RETURNING"
 	clauseFilter  clause = "FILTER"
 	clauseAggArgs clause = "aggregate arguments"

@@ -42,10 +42,11 @@ func accessOf(rel relation.Relation, c comparison) access {
 	return noAccess
 }
 
-// selection is a set of rows: those that are in all of its spans and keys. The zero selection has all rows.
+// selection is a set of rows: those that are in all of its spans, keys and look-ups. The zero selection has all rows.
 type selection struct {
-	spans [byKey]relation.Spans // by access; nil is no limit
-	keys  []relation.IndexKey
+	spans   [byKey]relation.Spans // by access; nil is no limit
+	keys    []relation.IndexKey
+	lookups []relation.Lookup // see where_index.go
 }
 
 func selectionOf(by access, spans ...relation.Span) (s selection) {
@@ -75,15 +76,19 @@ func (s *selection) intersect(t selection) {
 		}
 	}
 	s.keys = append(s.keys, t.keys...)
+	s.lookups = append(s.lookups, t.lookups...)
 }
 
 // unite returns a selection with all rows of the alternatives, which it uses up. It keeps the kinds of limit that each of
-// them has.
+// them has, and leaves a mixture to a look-up.
 func unite(alternatives []selection) selection {
 	if alternatives = slices.DeleteFunc(alternatives, selection.isEmpty); len(alternatives) == 0 {
 		return selectionOf(byEntry)
 	}
 	all := alternatives[0]
+	if len(alternatives) > 1 {
+		all.lookups = eitherOf(alternatives)
+	}
 	for _, s := range alternatives[1:] {
 		for by, spans := range s.spans {
 			if spans == nil || all.spans[by] == nil {
@@ -107,7 +112,10 @@ type locator struct {
 	rel relation.Relation
 	f   *frame // has the known values
 	// column returns the relation's column for one of a term, or -1. With nil, they are the same.
-	column func(int) int
+	column  func(int) int
+	indexes indexSet
+	// operand is like column for an expression, and returns nil if that does not follow from the relation's row.
+	operand func(expr) expr
 }
 
 // locate returns a selection with all rows that satisfy a term. A value that fails limits nothing: the condition has the
@@ -136,21 +144,38 @@ func (l locator) locate(t term) (s selection) {
 
 // compare is locate for one comparison. With an error, it returns all rows.
 func (l locator) compare(c comparison) (selection, error) {
-	if l.column != nil {
+	if l.column != nil && c.column >= 0 {
 		c.column = l.column(c.column)
 	}
 	by := accessOf(l.rel, c)
+	var index *relation.Index
 	if by == noAccess {
-		return selection{}, nil
+		if index = l.indexFor(&c); index == nil {
+			return selection{}, nil
+		}
 	}
 	v, err := c.value.eval(l.f)
 	if err != nil {
 		return selection{}, err
 	}
+	values := []Value{v}
 	if c.isList && !v.IsNull() {
-		return l.among(by, c, v.Array().Elems), nil
+		values = v.Array().Elems
 	}
-	return l.among(by, c, []Value{v}), nil
+	if index != nil {
+		return l.indexes.among(index, c, values), nil
+	}
+	return l.among(by, c, values), nil
+}
+
+// indexFor returns the index that answers a comparison, or nil. It makes c refer to the relation's row.
+func (l locator) indexFor(c *comparison) *relation.Index {
+	if l.operand != nil && l.indexes.list != nil {
+		if c.operand = l.operand(c.operand); c.operand == nil {
+			return nil
+		}
+	}
+	return l.indexes.answering(*c)
 }
 
 // among returns the rows that satisfy a comparison with any of some values.

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-// term is what a condition says about single columns: comparisons with known values, combined by AND and OR. It is true
+// term is what a condition says about columns and expressions: comparisons with known values, combined by AND and OR. It is true
 // for every row that satisfies the condition, and perhaps for others. The zero term is true for all rows.
 type term struct {
 	kind       termKind
@@ -26,15 +26,17 @@ const (
 	orTerm
 )
 
-// comparison is "operand op value", where the operand follows from one column and the value is known.
+// comparison is "operand op value", where the operand follows from the row and the value is known.
 type comparison struct {
-	column  int
+	column  int // that the operand shows, or -1 if only an index can answer the comparison
 	operand expr
-	op      string // = < <= > >=, or ~~ and ~ for patterns
+	op      string // = < <= > >=, isNullOp, or ~~ and ~ for patterns
 	value   expr
 	isList  bool // value is an array, and any of its elements may satisfy op
 	t       OID  // of the value, or of its elements
 }
+
+const isNullOp = "IS NULL"
 
 // operators are those of a comparison, other than patterns.
 var operators = map[string]struct{ commuted, negated string }{
@@ -88,17 +90,26 @@ func (isKnown termReader) read(cond expr, not bool) term {
 	if not {
 		c.op = operators[c.op].negated
 	}
-	source := cmp.Or(bareColumn(withoutWidening(c.operand)), clockOf(c.operand).column)
-	if source == nil || c.op == "" || !isKnown(c.value) {
+	if c.op == "" || !isKnown(c.value) {
 		return term{}
 	}
-	c.column = source.index
+	if source := cmp.Or(bareColumn(withoutWidening(c.operand)), clockOf(c.operand).column); source != nil && c.column >= 0 {
+		c.column = source.index
+	} else {
+		c.column = -1
+	}
 	return term{kind: comparedTerm, comparison: c}
 }
 
 // comparisonOf splits a condition into an operand and a value. It returns no operator if cond has another form.
 func (isKnown termReader) comparisonOf(cond expr) comparison {
 	switch e := cond.(type) {
+	case *column:
+		return comparison{column: -1, operand: e, op: "=", value: newConstant(datum.Bool(true), e.t), t: e.t}
+	case *nullTest:
+		if t := e.arg.typ(); !e.not {
+			return comparison{column: -1, operand: e.arg, op: isNullOp, value: newConstant(datum.Null, t), t: t}
+		}
 	case *quantified:
 		if !e.all && e.compare.name == "=" {
 			return comparison{operand: e.left, op: "=", value: e.array, isList: true, t: e.slot.t}

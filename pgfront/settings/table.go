@@ -129,6 +129,7 @@ var meanings = []meaning{
 	// How statements run.
 	{name: "default_transaction_isolation", text: "The isolation level of new transactions."},
 	{name: "default_transaction_read_only", text: "Whether new transactions may append."},
+	{name: "enable_indexscan", text: "Whether queries use the indexes of CREATE INDEX."},
 	{name: "lock_timeout", text: "How long CLAIM waits for another writer; 0 is for ever."},
 	{name: "log_min_duration_statement", text: "How long a statement or an append must take to be logged; -1 logs none."},
 	{name: "max_parallel_workers_per_gather", text: "How many workers may read ahead of one long scan; 0 is none."},

@@ -26,6 +26,12 @@ func (p piece) convert(node *pg_query.Node) (Statement, *pgerror.Error) {
 		return p.prepare(src, n.PrepareStmt)
 	case *pg_query.Node_DeclareCursorStmt:
 		return p.declare(src, n.DeclareCursorStmt)
+	case *pg_query.Node_IndexStmt:
+		return p.createIndex(src, n.IndexStmt)
+	case *pg_query.Node_DropStmt:
+		if n.DropStmt.GetRemoveType() == pg_query.ObjectType_OBJECT_INDEX {
+			return dropIndex(src, n.DropStmt)
+		}
 	case *pg_query.Node_TransactionStmt:
 		return p.transaction(src, n.TransactionStmt), nil
 	}

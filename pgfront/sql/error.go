@@ -77,3 +77,14 @@ func clip(text string) string {
 	}
 	return strings.ToValidUTF8(text[:maxQuoted], "") + "…"
 }
+
+// Located gives an error of the planner its place in the whole query.
+func Located(stmt Statement, err error) error {
+	told, ok := err.(*pgerror.Error)
+	if !ok || told.Position == 0 {
+		return err
+	}
+	at := *told
+	at.Position = stmt.Position(int32(told.Position - 1))
+	return &at
+}

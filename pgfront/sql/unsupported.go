@@ -80,9 +80,8 @@ func hintFor(what string) string {
 		return "Use DROP STREAM name."
 	case "ALTER TABLE", "ALTER FOREIGN TABLE":
 		return "Use ALTER STREAM name."
-	case "CREATE INDEX":
-		return "Entries are found by entry_id and appended_at without an index. " +
-			"To index one other column, create the stream WITH (key = 'column')."
+	case "ALTER INDEX":
+		return "Create the index under its new name, and then drop the old one. Equal indexes share their files."
 	case "CREATE VIEW", "CREATE MATERIALIZED VIEW":
 		return "Use WITH in the query."
 	case "CREATE DATABASE":

@@ -87,6 +87,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		relation.TableFunc(statementsDesc, w.listStatements),
 		relation.TableFunc(statementsInfoDesc, w.listStatementsInfo),
 		relation.TableFunc(clusterStatementsDesc, w.listClusterStatements),
+		&streamTable{w.session, indexesDesc, w.listIndexes},
 	}
 }
 

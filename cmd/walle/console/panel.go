@@ -26,7 +26,7 @@ func panels(h *history, lags *lagHistory) map[string]loader {
 		"streams":  loadStreams, "summary": loadSummary, "replicas": loadReplicas, "terms": loadTerms,
 		"columns": loadColumns, "entries": loadEntries, "entry": loadEntry, "fields": loadEntry,
 		"consumers": loadConsumers, "writers": loadWriters, "sessions": loadSessions,
-		"roles": loadRoles, "statements": loadStatements,
+		"indexes": loadIndexes, "roles": loadRoles, "statements": loadStatements,
 		"consumer": loadConsumer, "lag": lags.loadCharts, "deliveries": loadDeliveries, "parked": loadParked,
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
 // What an index can do is told by the names of properties. Those of streams' keys are B-trees.
@@ -71,7 +72,7 @@ func indexDef(c *Call, v []Value) (Value, error) {
 	case !ok:
 		return Value{}, nil
 	case len(v) > 1 && v[1].Int() >= 1 && v[1].Int() <= int64(len(k.Columns)):
-		return datum.String(datum.QuoteIdent(k.ColumnNames()[v[1].Int()-1])), nil
+		return datum.String(k.ColumnTexts()[v[1].Int()-1]), nil
 	case len(v) > 1 && v[1].Int() != 0:
 		return datum.String(""), nil
 	case len(v) > 2 && v[2].Bool() && c.Catalog.Visible(k.Stream):
@@ -87,4 +88,24 @@ func constraintDef(c *Call, v []Value) (Value, error) {
 		return Value{}, nil
 	}
 	return datum.String(k.Kind() + " " + k.ColumnList()), nil
+}
+
+// indexesSize is pg_indexes_size. It counts the indexes of CREATE INDEX, on this node.
+func indexesSize(c *Call, stream Value) (Value, error) {
+	d := c.Catalog.RelationByOID(OID(stream.Int()))
+	if d == nil {
+		return noSize(c, stream)
+	}
+	return sizeOfIndexes(c, d, d.Indexes...), nil
+}
+
+func sizeOfIndexes(c *Call, stream *relation.Desc, indexes ...relation.Index) Value {
+	var bytes int64
+	for _, x := range indexes {
+		rel, _ := c.Catalog.Resolver.RelationByOID(stream.OID)
+		if searchable, ok := rel.(relation.Searchable); ok {
+			bytes += searchable.IndexBytes(&x)
+		}
+	}
+	return datum.Int(bytes)
 }

@@ -15,6 +15,9 @@ func relationSize(c *Call, v []Value) (Value, error) {
 	if c.Catalog.Resolver == nil || len(v) > 1 && v[1].Str() != "main" {
 		return datum.Int(0), nil
 	}
+	if k, ok := c.Catalog.IndexByOID(oid); ok && k.Created != nil {
+		return sizeOfIndexes(c, k.Stream, *k.Created), nil
+	}
 	rel, ok := c.Catalog.Resolver.RelationByOID(oid)
 	if !ok {
 		return datum.Int(0), nil

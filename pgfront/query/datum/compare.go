@@ -55,16 +55,16 @@ func CompareFloat(a, b float64) int {
 	return 0
 }
 
-// span converts an interval to days and µs, with months of 30 days.
-func (iv Interval) span() (days, micros int64) {
+// Span converts an interval to days and µs, with months of 30 days.
+func (iv Interval) Span() (days, micros int64) {
 	q, r := floorDiv(iv.Micros, MicrosPerDay)
 	return int64(iv.Months)*30 + int64(iv.Days) + q, r
 }
 
 // CompareInterval orders by length, with months of 30 days and days of 24 hours.
 func CompareInterval(a, b Interval) int {
-	ad, au := a.span()
-	bd, bu := b.span()
+	ad, au := a.Span()
+	bd, bu := b.Span()
 	return cmp.Or(cmp.Compare(ad, bd), cmp.Compare(au, bu))
 }
 
@@ -193,7 +193,7 @@ func AppendKey(buf []byte, typ OID, v Value) []byte {
 	case KindNumeric:
 		return appendSizedKey(append(buf, 4), numericKey(v))
 	case KindInterval:
-		days, us := v.Interval().span()
+		days, us := v.Interval().Span()
 		return appendIntKey(appendIntKey(append(buf, 5), days), us)
 	case KindArray:
 		return appendArrayKey(append(buf, 6), v.Array())

@@ -1,6 +1,9 @@
 package datum
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // parseISO reads the usual form of a date or a timestamp, such as 2024-01-31 or 2024-01-31T09:30:00.5+01:00, many
 // times faster than readDatetime. It gives up on any other text, valid or not.
@@ -28,6 +31,20 @@ func (c *Codec) parseISO(t OID, s string) (v Value, ok bool) {
 	}
 	east, ok := parseISOOffset(zone)
 	return Micros(us - east.Microseconds()), ok
+}
+
+// IsAbsoluteTime reports whether a text has the form 2024-01-31T09:30:00.5+01:00, which no setting gives another meaning.
+func IsAbsoluteTime(s string) bool {
+	if len(s) < len("2024-01-31") || s[4] != '-' || s[7] != '-' || min(twoDigits(s, 0), twoDigits(s, 2), twoDigits(s, 5), twoDigits(s, 8)) < 0 {
+		return false
+	}
+	_, rest, hasClock := cutISOClock(s[10:])
+	zone := strings.TrimLeft(rest, "0123456789") // nanoseconds
+	if len(zone) == len("+0100") {
+		zone = zone[:3] + ":" + zone[3:]
+	}
+	_, hasOffset := parseISOOffset(zone)
+	return hasClock && hasOffset
 }
 
 // twoDigits returns the number at a position, or -1.

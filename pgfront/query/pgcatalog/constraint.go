@@ -24,6 +24,8 @@ const (
 	constraintBit OID = 1 << 30
 	sequenceBit   OID = 1 << 29     // see sequence.go
 	keyBit            = sequenceBit // beside one of the first two: it is on the key, not on entry_id
+
+	createdBits = indexBit | constraintBit // the rest is the ID of a relation.Index, not the OID of its stream
 )
 
 // StreamOID is the OID of the stream to which an index, constraint or sequence belongs.
@@ -35,6 +37,7 @@ type Index struct {
 	Columns []int
 	Unique  bool
 	Primary bool
+	Created *relation.Index // nil unless CREATE INDEX has made it. The column of an expression is -1
 }
 
 // IndexesOf returns the index on entry_id, followed by any on the key; nil if the relation is no stream.
@@ -42,14 +45,14 @@ func IndexesOf(d *relation.Desc) []Index {
 	if d.EntryID < 0 {
 		return nil
 	}
-	list := []Index{{d, []int{d.EntryID}, true, !hasOtherPrimaryKey(d)}}
+	list := []Index{{d, []int{d.EntryID}, true, !hasOtherPrimaryKey(d), nil}}
 	switch key := d.Key; {
 	case key == nil:
 		return list
 	case key.Version == 0 || key.Unique:
-		return append(list, Index{d, []int{key.Column}, key.Unique, key.Primary})
+		return append(list, Index{d, []int{key.Column}, key.Unique, key.Primary, nil})
 	default:
-		return append(list, Index{d, []int{key.Column, key.Version}, true, false})
+		return append(list, Index{d, []int{key.Column, key.Version}, true, false, nil})
 	}
 }
 
@@ -78,6 +81,8 @@ func indexName(stream, column, suffix string) string {
 // Name is that of the index, and of its constraint.
 func (k Index) Name() string {
 	switch {
+	case k.Created != nil:
+		return k.Created.Name
 	case k.Primary:
 		return PrimaryKeyName(k.Stream.Name)
 	case len(k.Columns) > 1:
@@ -85,24 +90,30 @@ func (k Index) Name() string {
 	case k.Unique:
 		return UniqueName(k.Stream.Name, k.ColumnNames()[0])
 	}
-	return indexName(k.Stream.Name, k.ColumnNames()[0], "_idx")
+	return IndexName(k.Stream.Name, k.ColumnNames()[0])
 }
 
 // ColumnNames are not quoted.
 func (k Index) ColumnNames() (names []string) {
 	for _, i := range k.Columns {
-		names = append(names, k.Stream.Columns[i].Name)
+		names = append(names, k.column(i).Name)
 	}
 	return names
 }
 
 // ColumnList is the columns as SQL, in parentheses.
-func (k Index) ColumnList() string {
+func (k Index) ColumnList() string { return "(" + strings.Join(k.ColumnTexts(), ", ") + ")" }
+
+// ColumnTexts returns each column or expression as SQL.
+func (k Index) ColumnTexts() []string {
+	if k.Created != nil {
+		return []string{k.Created.Value}
+	}
 	names := k.ColumnNames()
 	for i, name := range names {
 		names[i] = datum.QuoteIdent(name)
 	}
-	return "(" + strings.Join(names, ", ") + ")"
+	return names
 }
 
 // Kind is the constraint's keyword.
@@ -115,6 +126,9 @@ func (k Index) Kind() string {
 
 // oid returns the OID of the index or of the constraint, depending on the bit.
 func (k Index) oid(bit OID) OID {
+	if k.Created != nil {
+		return createdBits | OID(k.Created.ID)
+	}
 	if k.Columns[0] != k.Stream.EntryID {
 		bit |= keyBit
 	}
@@ -124,11 +138,11 @@ func (k Index) oid(bit OID) OID {
 func (k Index) index() *relation.Desc {
 	var columns []relation.Column
 	for _, i := range k.Columns {
-		c := k.Stream.Columns[i]
+		c := k.column(i)
 		columns = append(columns, relation.Column{Name: c.Name, Type: c.Type, Modifier: c.Modifier})
 	}
 	return &relation.Desc{
-		Schema: k.Stream.Schema, Name: k.Name(), OID: k.oid(indexBit), Kind: relation.KindIndex,
+		Schema: k.Stream.Schema, Name: k.Name(), OID: k.oid(indexBit), Kind: relation.KindIndex, Method: k.method(),
 		Columns: columns, EntryID: -1, AppendedAt: -1, Access: rights.Access{Owner: k.Stream.Access.Owner},
 	}
 }
@@ -139,13 +153,17 @@ func (k Index) Definition(schema string) string {
 	if k.Unique {
 		kind = "UNIQUE INDEX"
 	}
-	return fmt.Sprintf("CREATE %s %s ON %s%s USING btree %s",
-		kind, datum.QuoteIdent(k.Name()), schema, datum.QuoteIdent(k.Stream.Name), k.ColumnList())
+	text := fmt.Sprintf("CREATE %s %s ON %s%s USING %s %s",
+		kind, datum.QuoteIdent(k.Name()), schema, datum.QuoteIdent(k.Stream.Name), k.method(), k.ColumnList())
+	if k.Created != nil && k.Created.Where != "" {
+		return text + " WHERE " + k.Created.Where
+	}
+	return text
 }
 
 func (cat Catalog) indexes() (list []Index) {
 	for _, d := range cat.relations() {
-		list = append(list, IndexesOf(d)...)
+		list = append(list, allIndexesOf(d)...)
 	}
 	return list
 }
@@ -179,8 +197,8 @@ func (cat Catalog) ConstraintByOID(oid OID) (Index, bool) {
 }
 
 func (cat Catalog) constraintByOID(oid, bit OID) (Index, bool) {
-	if d := cat.RelationByOID(StreamOID(oid)); d != nil {
-		for _, k := range IndexesOf(d) {
+	if d := cat.streamOfIndex(oid); d != nil {
+		for _, k := range allIndexesOf(d) {
 			if k.oid(bit) == oid && (k.Unique || bit == indexBit) {
 				return k, true
 			}
@@ -194,17 +212,22 @@ func hasOtherPrimaryKey(stream *relation.Desc) bool {
 	return stream.Key != nil && stream.Key.Primary
 }
 
-// operatorClass returns the default class of B-trees for the type of a key.
-func operatorClass(t OID) OID {
+// operatorClass returns the default class of a method for a type, or 0.
+func operatorClass(t, method OID) OID {
 	if t == datum.VarcharOID {
 		t = datum.TextOID
+	} else if datum.ElemType(t) != 0 {
+		t = datum.AnyArrayOID
 	}
 	classes := Objects("pg_opclass")
-	row := classes.Rows[slices.IndexFunc(classes.Rows, func(row []Value) bool {
-		return OID(classes.Field(row, "opcintype").Int()) == t && classes.Field(row, "opcmethod").Int() == btreeOID &&
+	i := slices.IndexFunc(classes.Rows, func(row []Value) bool {
+		return OID(classes.Field(row, "opcintype").Int()) == t && OID(classes.Field(row, "opcmethod").Int()) == method &&
 			classes.Field(row, "opcdefault").Bool()
-	})]
-	return OID(row[0].Int())
+	})
+	if i < 0 {
+		return 0
+	}
+	return OID(classes.Rows[i][0].Int())
 }
 
 // numbers returns the attnum of each column.
@@ -216,27 +239,28 @@ func (k Index) numbers() (list []Value) {
 }
 
 func listIndexes(cat Catalog) []record {
-	yes, classOf := datum.Bool(true), make(map[OID]OID)
+	yes, classOf := datum.Bool(true), make(map[[2]OID]OID)
 	var list []record
 	for _, k := range cat.indexes() {
 		var collations, classes, options []Value
 		for _, i := range k.Columns {
-			t := k.Stream.Columns[i].Type
-			if classOf[t] == 0 {
-				classOf[t] = operatorClass(t)
+			t := k.column(i).Type
+			class := [2]OID{t, methodOIDs[k.method()]}
+			if classOf[class] == 0 {
+				classOf[class] = operatorClass(t, class[1])
 			}
 			collations = append(collations, oidValue(OID(datum.TypeInfo(t).Collation)))
-			classes, options = append(classes, oidValue(classOf[t])), append(options, datum.Int(0))
+			classes, options = append(classes, oidValue(classOf[class])), append(options, datum.Int(0))
 		}
 		count := datum.Int(int64(len(k.Columns)))
-		list = append(list, record{
+		list = append(list, k.withExpressions(record{
 			"indexrelid": oidValue(k.oid(indexBit)), "indrelid": oidValue(k.Stream.OID), "indnatts": count, "indnkeyatts": count,
 			"indisunique": datum.Bool(k.Unique), "indisprimary": datum.Bool(k.Primary),
 			"indimmediate": yes, "indisvalid": yes, "indisready": yes, "indislive": yes,
 			"indisreplident": datum.Bool(!k.Primary && hasOtherPrimaryKey(k.Stream)),
 			"indkey":         datum.VectorValue(datum.Int2OID, k.numbers()), "indcollation": datum.VectorValue(datum.OIDOID, collations),
 			"indclass": datum.VectorValue(datum.OIDOID, classes), "indoption": datum.VectorValue(datum.Int2OID, options),
-		})
+		}))
 	}
 	return list
 }

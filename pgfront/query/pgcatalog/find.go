@@ -74,8 +74,8 @@ func (cat Catalog) keysOfStreams() []relation.IndexKey {
 	return []relation.IndexKey{{Column: 0, Values: names}}
 }
 
-// streamsOfIndex lists the names of the streams that may have an index with this name.
-func streamsOfIndex(name string) (streams []string) {
+// StreamsOfIndex lists the names of the streams that may have an index with this name by themselves.
+func StreamsOfIndex(name string) (streams []string) {
 	if stream, ok := strings.CutSuffix(name, "_pkey"); ok {
 		return []string{stream}
 	}
@@ -98,13 +98,17 @@ func (cat Catalog) find(values []Value) (found []*relation.Desc, ok bool) {
 		switch v.Kind() {
 		case datum.KindNull:
 		case datum.KindString:
-			streams := streamsOfIndex(v.Str())
+			streams := StreamsOfIndex(v.Str())
 			if streams != nil && len(v.Str()) > datum.NameLen-2*utf8.UTFMax {
 				return nil, false // the name of the stream may have been cut
 			}
 			names = append(append(names, v.Str()), streams...)
 		default:
-			oids = append(oids, OID(v.Int())&^(indexBit|constraintBit|sequenceBit))
+			oid := OID(v.Int())
+			if _, created := CreatedIndexID(oid); !created {
+				oid = StreamOID(oid)
+			}
+			oids = append(oids, oid)
 		}
 	}
 	slices.Sort(oids)

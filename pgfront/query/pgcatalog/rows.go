@@ -22,18 +22,17 @@ func (cat Catalog) classes() []*relation.Desc {
 	var list []*relation.Desc
 	for _, d := range cat.relations() {
 		list = append(list, d)
-		for _, k := range IndexesOf(d) {
+		for _, k := range allIndexesOf(d) {
 			list = append(list, k.index())
 		}
 	}
 	return list
 }
 
-// The OIDs of the access methods.
-const heapOID, btreeOID = 2, 403
+// heapOID is the access method of tables.
+const heapOID = 2
 
 func listClasses(cat Catalog) []record {
-	methods := map[relation.Kind]OID{relation.KindTable: heapOID, relation.KindIndex: btreeOID}
 	var list []record
 	for _, d := range cat.classes() {
 		identity := byte('d') // as of a table; what has no rows of its own has none
@@ -42,13 +41,17 @@ func listClasses(cat Catalog) []record {
 		} else if hasOtherPrimaryKey(d) {
 			identity = 'i'
 		}
+		method := methodOIDs[d.Method]
+		if d.Kind == relation.KindTable {
+			method = heapOID
+		}
 		access, options := accessTo(d), datum.Null
 		if d.Options != nil {
 			options = datum.TextArray(d.Options)
 		}
 		list = append(list, record{
 			"oid": oidValue(d.OID), "relname": text(d.Name), "relnamespace": oidValue(SchemaOID(d.Schema)),
-			"relowner": oidValue(OID(access.Owner)), "relacl": cat.ACL(access.ACL), "relam": oidValue(methods[d.Kind]), "relkind": char(byte(d.Kind)),
+			"relowner": oidValue(OID(access.Owner)), "relacl": cat.ACL(access.ACL), "relam": oidValue(method), "relkind": char(byte(d.Kind)),
 			"relnatts": datum.Int(int64(len(d.Columns) + len(d.Dropped))), "relhasindex": datum.Bool(d.EntryID >= 0),
 			"relpersistence": char('p'), "relreplident": char(identity), "relispopulated": datum.Bool(true),
 			"reltuples": datum.Float(-1), "reloptions": options,

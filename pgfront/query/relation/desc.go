@@ -26,7 +26,7 @@ type Kind byte
 const (
 	KindTable Kind = 'r' // streams
 	KindView  Kind = 'v' // system relations
-	KindIndex Kind = 'i' // constraints of streams, in the catalogs only
+	KindIndex Kind = 'i' // in the catalogs only
 
 	KindSequence Kind = 'S' // numbers of entries, which only currval() knows
 )
@@ -46,6 +46,8 @@ type Desc struct {
 	Access     rights.Access // of a stream
 	Options    []string      // as pg_class.reloptions lists them
 	Key        *Key          // of a stream; nil if it has none
+	Indexes    []Index       // of a stream
+	Method     string        // of an index, as in pg_am
 	Shared     bool          // a stream that takes appends from every session
 	// ByName says that the first column is a text, and that every scan returns the rows in its order.
 	ByName bool

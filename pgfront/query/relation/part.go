@@ -8,6 +8,7 @@ type Divisible interface {
 	Rows
 	Batched
 	// Unread returns how many consecutive entries the rows have yet to fetch; 0 if they cannot be divided.
+	// Before the first row, it may be the longest of several such runs.
 	Unread() int64
 	// Division describes these entries. ok is false while the rows should go on by themselves.
 	Division() (d Division, ok bool)

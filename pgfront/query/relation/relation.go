@@ -17,7 +17,7 @@ type Resolver interface {
 	Relations() []Relation
 	// RelationByOID returns the one of them that has an OID; ok is false if there is none.
 	RelationByOID(oid datum.OID) (rel Relation, ok bool)
-	// Find returns those of Relations that have one of some OIDs or names.
+	// Find returns those of Relations that have one of some OIDs or names, or an Index with one.
 	Find(oids []datum.OID, names []string) []Relation
 	// Databases lists the clusters of the deployment, for pg_database.
 	Databases() []string

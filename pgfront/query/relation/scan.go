@@ -45,6 +45,10 @@ type ScanSpec struct {
 	Prefilters []Prefilter
 	// Keys are the values of indexed columns, for an Indexed relation. They are a hint, too.
 	Keys []IndexKey
+	// Lookups all hold for the rows that the reader will look at, for a Searchable relation. They are a hint, too.
+	Lookups []Lookup
+	// Cutoff returns one more, which gets stricter as the reader sees rows. It may be nil.
+	Cutoff func() Lookup
 	// Versions bounds the version if Keys has a single value of the relation's Key. It is a hint, too; nil is no bound.
 	Versions *Span
 	// FirstName is the lowest name that the reader will look at, if the relation is ByName. It is a hint, too.

@@ -1,0 +1,109 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/pgfront/query/syntax"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// CreateIndex runs CREATE INDEX. It returns once the catalog has the index, which the members then build.
+func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
+	d, err := s.FindStream(ctx, stmt, stmt.Stream, 0)
+	if err != nil {
+		return err
+	}
+	if err := s.MustOwn(d); err != nil {
+		return err
+	}
+	x, err := s.Cluster().Indexes.Define(ctx, s.Planner(), stmt, d)
+	if err != nil {
+		return sql.Located(stmt, err)
+	}
+	taken := func(name string) bool { return isRelation(s, name) }
+	for {
+		if stmt.Name == "" {
+			x.Name = state.FreeName(pgcatalog.IndexName(d.Name, syntax.ColumnName(stmt.Value)), taken)
+		} else if taken(x.Name) {
+			return skipIf(s, stmt.IfNotExists, pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", x.Name))
+		}
+		if err := append(slices.Clip(d.Indexes), x).Check(); err != nil { // the fold checks again, but its entry must be small
+			return engine.Named(err, d.Name)
+		}
+		err := s.Cluster().Catalog.Statements.ChangeIndexes(ctx, d.Name, &state.IndexCreated{ID: d.ID, Named: d.Name, Index: x})
+		if engine.KindOf(err) != engine.KindExists { // otherwise another statement has just taken the name
+			return err
+		}
+	}
+}
+
+// isRelation reports whether a stream or any index has a name.
+func isRelation(s Session, name string) bool {
+	now := s.Cluster().Catalog.Snapshot()
+	_, isStream := now.Stream(name)
+	_, isIndex := now.StreamOfIndex(name)
+	_, isBuiltIn := s.Cluster().Indexes.StreamOfBuiltIn(name)
+	return isStream || isIndex || isBuiltIn
+}
+
+// skipIf returns an error, or makes a notice of it for IF EXISTS and IF NOT EXISTS.
+func skipIf(s Session, skips bool, err *pgerror.Error) error {
+	if !skips {
+		return err
+	}
+	if err.Code == pgerrcode.UndefinedObject {
+		err.Code = pgerrcode.SuccessfulCompletion
+	}
+	err.Message += ", skipping"
+	s.Notice("NOTICE", err)
+	return nil
+}
+
+// DropIndex runs DROP INDEX. It checks all names before it drops the first index.
+func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
+	c := s.Cluster().Catalog
+	now, err := c.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, qualified := range stmt.Indexes {
+		name, err := s.StreamName(stmt, qualified)
+		if err != nil {
+			return err
+		}
+		if d, ok := now.StreamOfIndex(name); ok && s.Sees(&d) {
+			names, err = append(names, name), s.MustOwn(d)
+		} else {
+			err = errNoIndex(s, now, name, stmt.IfExists)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, name := range names {
+		d, _ := now.StreamOfIndex(name)
+		if err := c.Statements.ChangeIndexes(ctx, d.Name, &state.IndexDropped{ID: d.ID, Name: name}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func errNoIndex(s Session, now *state.Snapshot, name string, ifExists bool) error {
+	if d, ok := now.Stream(name); ok && s.Sees(&d) {
+		return pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not an index", name).WithHint("Use DROP STREAM to remove a stream.")
+	}
+	if d, ok := s.Cluster().Indexes.StreamOfBuiltIn(name); ok && s.Sees(&d) {
+		return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "cannot drop index %s because stream %s requires it", name, d.Name).
+			WithHint("Only the indexes of CREATE INDEX can be dropped.")
+	}
+	return skipIf(s, ifExists, pgerror.Newf(pgerrcode.UndefinedObject, "index \"%s\" does not exist", name))
+}

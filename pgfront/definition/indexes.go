@@ -1,0 +1,18 @@
+package definition
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/index"
+)
+
+// addIndexes adds the indexes of a stream, in the order of their names.
+func (d *dump) addIndexes(stream state.Desc) {
+	var texts []string
+	for _, x := range stream.Indexes {
+		texts = append(texts, index.Statement(stream, x))
+	}
+	slices.Sort(texts)
+	d.add(Statement{Stream: stream.Name}, "index", texts...)
+}

@@ -1,0 +1,137 @@
+package index
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// Define checks a statement with the planner of its session, and returns its index as the catalog stores it.
+func (r *Registry) Define(ctx context.Context, session *query.Planner, stmt *sql.CreateIndex, d state.Desc) (x state.Index, err error) {
+	x = state.Index{Name: stmt.Name, Method: state.IndexMethod(stmt.Method)}
+	rel := r.cfg.Describe(d)
+	stated, err := session.Indexed(ctx, stmt.Value, stmt.Where, rel)
+	if err != nil {
+		return x, err
+	}
+	if err := checkMethod(x.Method, stated.Type); err != nil {
+		return x, err
+	}
+	if x.Value, err = expressionOf(stmt.Value, rel); err != nil {
+		return x, err
+	}
+	if x.Where, err = expressionOf(stmt.Where, rel); err != nil {
+		return x, err
+	}
+	stored, err := r.plan(ctx, d, x)
+	if err != nil {
+		return x, pgerror.Unsupported("this spelling of an index").WithDetail("As it would be stored, it fails with: %v", err).
+			WithHint("Write dates as in ISO 8601, and simplify the expression.")
+	}
+	if stored.Signature != stated.Signature || !slices.Equal(stored.Conditions, stated.Conditions) {
+		return x, pgerror.Newf(pgerrcode.InvalidObjectDefinition, "the index would not mean the same in every session").
+			WithHint("Write a time in full and with its offset, as in '2027-01-31 12:00+00'.")
+	}
+	return x, nil
+}
+
+func checkMethod(method state.IndexMethod, t datum.OID) error {
+	switch {
+	case method != state.BTree && method != state.Hash && method != state.BRIN:
+		return pgerror.Newf(pgerrcode.UndefinedObject, "access method \"%s\" does not exist", method).WithHint("Use btree, hash or brin.")
+	case !hasHashes(t):
+		return pgerror.Unsupported("an index on a value of type %s", datum.TypeName(t)).
+			WithHint("Index a text, a number or a time that follows from it, as in ((doc ->> 'id')).")
+	case method == state.BRIN && !hasRanks(t):
+		return pgerror.Unsupported("a brin index on a value of type %s", datum.TypeName(t)).WithHint("Use USING hash.")
+	}
+	return nil
+}
+
+func expressionOf(n *pg_query.Node, rel *relation.Desc) (e state.Expression, _ error) {
+	if n == nil {
+		return nil, nil
+	}
+	texts, columns, err := sql.CutAtColumns(n)
+	for i, text := range texts {
+		if i < len(columns) {
+			at := slices.IndexFunc(rel.Columns, func(c relation.Column) bool { return c.Name == columns[i] })
+			e = append(e, state.Fragment{Text: text, Column: rel.Number(at)})
+		} else if text != "" {
+			e = append(e, state.Fragment{Text: text})
+		}
+	}
+	return e, err
+}
+
+// textOf returns an expression as SQL, with the present names of its columns.
+func textOf(e state.Expression, schema *state.Schema) string {
+	var b strings.Builder
+	for _, f := range e {
+		b.WriteString(f.Text)
+		if f.Column != 0 {
+			b.WriteString(datum.QuoteIdent(schema.NameOf(f.Column)))
+		}
+	}
+	return b.String()
+}
+
+// Statement returns the statement that creates an index unless it exists.
+func Statement(d state.Desc, x state.Index) string {
+	text := "CREATE INDEX IF NOT EXISTS " + quote.Name(x.Name) + " ON " + quote.Name(d.Name)
+	if x.Method != state.BTree {
+		text += " USING " + string(x.Method)
+	}
+	text += " (" + textOf(x.Value, d.Schema) + ")"
+	if x.Where != nil {
+		text += " WHERE " + textOf(x.Where, d.Schema)
+	}
+	return text
+}
+
+// plan plans a stored index. It may come from a backup, so it is checked as a statement is.
+func (r *Registry) plan(ctx context.Context, d state.Desc, x state.Index) (*query.IndexedExpr, error) {
+	d.Name, x.Name = "stream", "index"
+	list, err := sql.Parse(Statement(d, x))
+	if err != nil {
+		return nil, err
+	}
+	stmt, ok := list[0].(*sql.CreateIndex)
+	if !ok || len(list) != 1 {
+		return nil, pgerror.Newf(pgerrcode.InvalidObjectDefinition, "the definition is not that of an index")
+	}
+	e, err := query.NewIndexPlanner(r.cfg.Memory).Indexed(ctx, stmt.Value, stmt.Where, r.cfg.Describe(d))
+	if err != nil {
+		return nil, err
+	}
+	return e, checkMethod(x.Method, e.Type)
+}
+
+// Check returns an error unless a stream with a schema can have a stored index.
+func (r *Registry) Check(ctx context.Context, schema *state.Schema, x state.Index) error {
+	_, err := r.plan(ctx, state.Desc{Schema: schema}, x)
+	return err
+}
+
+// StreamOfBuiltIn finds the stream whose index on entry_id or on the key has a name.
+func (r *Registry) StreamOfBuiltIn(name string) (state.Desc, bool) {
+	isNamed := func(k pgcatalog.Index) bool { return k.Name() == name }
+	for _, stream := range pgcatalog.StreamsOfIndex(name) {
+		if d, ok := r.cfg.Catalog.Snapshot().Stream(stream); ok && slices.ContainsFunc(pgcatalog.IndexesOf(r.cfg.Describe(d)), isNamed) {
+			return d, true
+		}
+	}
+	return state.Desc{}, false
+}

@@ -1,0 +1,10 @@
+// Package index connects the definitions of CREATE INDEX with package keys, which builds and searches indexes but knows
+// no SQL.
+//
+//	CREATE INDEX ──Define──▶ state.Index ──Registry──▶ relation.Index, for the planner and the catalogs
+//	                                            └────▶ keys.Definition, for the builder
+//	relation.Lookup ──Translator──▶ keys.Filter
+//
+// An index hides no entry as long as the builder and a query agree on the value of each entry, and on its hash and rank
+// (value.go). All on which that depends is in the index's fingerprint (registry.go).
+package index

@@ -1,0 +1,82 @@
+package index
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/replication"
+)
+
+// MaxValues is the most values that are looked up at once. For more, a scan is seldom slower.
+const MaxValues = 10_000
+
+// Translator makes filters of the look-ups in one stream.
+type Translator struct {
+	KeyColumn  int                               // as in keys.Request
+	StoredKeys func([]datum.Value) [][]byte      // likewise
+	During     func(relation.Span) relation.Span // returns ids that include all entries with some times
+}
+
+// Filter returns a filter whose candidates include the entries of a look-up.
+func (t Translator) Filter(l relation.Lookup) (f keys.Filter) {
+	if len(l.Values) > MaxValues {
+		return f
+	}
+	switch l.Kind {
+	case relation.LookupAll, relation.LookupAny:
+		if l.Kind == relation.LookupAny {
+			f.Kind = keys.Any
+		}
+		for _, part := range l.Parts {
+			f.Parts = append(f.Parts, t.Filter(part))
+		}
+		slices.SortStableFunc(f.Parts, func(a, b keys.Filter) int { return searchOrder[a.Kind] - searchOrder[b.Kind] })
+		if len(f.Parts) == 1 {
+			return f.Parts[0]
+		}
+	case relation.LookupEntries:
+		return entries(l.Span)
+	case relation.LookupTimes:
+		return entries(t.During(l.Span))
+	case relation.LookupKey:
+		f = keys.Filter{Kind: keys.Equal, Index: segment.Key, Column: t.KeyColumn}
+		for _, key := range t.StoredKeys(l.Values) {
+			f.Hashes = append(f.Hashes, segment.HashOf(key))
+		}
+	case relation.LookupEqual:
+		f = keys.Filter{Kind: keys.Equal, Index: segment.Fingerprint(l.Index.Fingerprint)}
+		var h hasher
+		for _, v := range l.Values {
+			f.Hashes = append(f.Hashes, h.hash(l.Index.Type, v))
+		}
+	case relation.LookupRange, relation.LookupNull:
+		f = keys.Filter{Kind: keys.Within, Index: segment.Fingerprint(l.Index.Fingerprint), Range: rangeOf(l)}
+	}
+	slices.Sort(f.Hashes)
+	f.Hashes = slices.Compact(f.Hashes)
+	return f
+}
+
+// searchOrder puts first what usually leaves the fewest entries, among which the other parts are then searched.
+var searchOrder = [...]int{keys.Entries: 0, keys.Equal: 1, keys.Within: 2, keys.All: 3, keys.Any: 3}
+
+func entries(ids relation.Span) keys.Filter {
+	return keys.Filter{Kind: keys.Entries, From: replication.EntryID(max(ids.From, 1)), To: replication.EntryID(max(ids.To, 0))}
+}
+
+func rangeOf(l relation.Lookup) segment.Range {
+	if l.Kind == relation.LookupNull {
+		return segment.Range{Low: segment.MaxRank, Null: true}
+	}
+	r := segment.Range{High: segment.MaxRank}
+	if !l.Low.IsNull() {
+		r.Low = rankOf(l.Index.Type, l.Low)
+	}
+	if !l.High.IsNull() {
+		r.High = rankOf(l.Index.Type, l.High)
+	}
+	return r
+}

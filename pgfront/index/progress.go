@@ -1,0 +1,63 @@
+package index
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+)
+
+// askTimeout is how long a member may take to report its progress.
+const askTimeout = 2 * time.Second
+
+// Report is the progress of indexes on one node.
+type Report map[state.IndexID]keys.Progress
+
+// Register makes mux answer the calls of other nodes.
+func (r *Registry) Register(mux *rpc.Mux) { mux.Handle(rpc.IndexProgress, rpc.JSON(r.report)) }
+
+func (r *Registry) report(_ context.Context, streams []replication.StreamID) Report {
+	report, now := Report{}, r.cfg.Catalog.Snapshot()
+	for _, id := range streams {
+		d, _ := now.StreamByID(id)
+		for _, x := range r.Of(&d) {
+			if x.Invalid == nil && r.cfg.Keys != nil {
+				report[state.IndexID(x.ID)] = r.cfg.Keys.Progress(id, segment.Fingerprint(x.Fingerprint))
+			}
+		}
+	}
+	return report
+}
+
+// Reports asks the members of some streams. A node that does not answer has a nil report.
+func (r *Registry) Reports(ctx context.Context, streams []state.Desc) map[replication.NodeID]Report {
+	asked := make(map[replication.NodeID][]replication.StreamID)
+	for _, d := range streams {
+		for _, member := range d.Config.Nodes() {
+			asked[member] = append(asked[member], d.ID)
+		}
+	}
+	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	self, _ := r.cfg.Catalog.Snapshot().Node(r.cfg.Node)
+	reports := map[replication.NodeID]Report{self.ID: r.report(ctx, asked[self.ID])}
+	delete(asked, self.ID)
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for member, ids := range asked {
+		asking.Go(func() {
+			report, _ := rpc.CallJSON[Report](ctx, r.cfg.Peers, member, rpc.IndexProgress, ids) // nil after an error
+			mu.Lock()
+			defer mu.Unlock()
+			reports[member] = report
+		})
+	}
+	asking.Wait()
+	return reports
+}

@@ -1,0 +1,189 @@
+package index
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/replication"
+)
+
+// Config is what a Registry is made of.
+type Config struct {
+	Catalog *catalog.Catalog
+	Keys    *keys.Index // nil if the node builds no indexes
+	Peers   catalog.Peers
+	Memory  *memory.Limit
+	Node    string // this node's name
+	Release string // of the program
+
+	// Describe returns the columns of a stream, and SetHeader fills in those that all streams have.
+	Describe  func(state.Desc) *relation.Desc
+	SetHeader func([]datum.Value, *replication.Entry)
+}
+
+// Registry keeps the planned indexes of streams. Any goroutine may call it.
+type Registry struct {
+	cfg Config
+
+	mu      sync.Mutex // guards what follows
+	streams map[replication.StreamID]planned
+	sweepAt int // the size of streams at which dropped ones are removed
+}
+
+// planned is the indexes of a stream, with what they were planned from.
+type planned struct {
+	schema  *state.Schema
+	sum     uint64
+	indexes []relation.Index
+}
+
+// NewRegistry returns an empty registry.
+func NewRegistry(cfg Config) *Registry {
+	return &Registry{cfg: cfg, streams: make(map[replication.StreamID]planned)}
+}
+
+// Of returns an element for each of d.Indexes. The caller must not change them.
+func (r *Registry) Of(d *state.Desc) []relation.Index {
+	if d.Indexes == nil {
+		return nil
+	}
+	r.mu.Lock()
+	p := r.streams[d.ID]
+	r.mu.Unlock()
+	if sum := d.Indexes.Sum(); p.sum != sum || p.schema != d.Schema {
+		p = planned{schema: d.Schema, sum: sum}
+		for _, x := range d.Indexes {
+			p.indexes = append(p.indexes, r.describe(*d, x))
+		}
+		r.keep(d.ID, p)
+	}
+	return p.indexes
+}
+
+func (r *Registry) keep(id replication.StreamID, p planned) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.streams) >= r.sweepAt {
+		now := r.cfg.Catalog.Snapshot()
+		maps.DeleteFunc(r.streams, func(id replication.StreamID, _ planned) bool { return !now.Has(id) })
+		r.sweepAt = 2 * len(r.streams)
+	}
+	r.streams[id] = p
+}
+
+// planTimeout bounds the evaluation of an index's constant parts.
+const planTimeout = 10 * time.Second
+
+func (r *Registry) describe(d state.Desc, x state.Index) relation.Index {
+	out := relation.Index{ID: uint32(x.ID), Name: x.Name, Method: string(x.Method),
+		Value: textOf(x.Value, d.Schema), Where: textOf(x.Where, d.Schema)}
+	ctx, cancel := context.WithTimeout(context.Background(), planTimeout)
+	defer cancel()
+	e, err := r.plan(ctx, d, x)
+	if err != nil {
+		out.Type, out.Column, out.Invalid = datum.TextOID, -1, err
+		return out
+	}
+	out.IndexedValue, out.Fingerprint = e.IndexedValue, r.fingerprint(d.Schema, x.Method, e)
+	out.Hashes, out.Ranks = x.Method != state.BRIN, x.Method != state.Hash && hasRanks(e.Type)
+	return out
+}
+
+const (
+	// summarized is how many entries share a summary.
+	summarized = 256
+	// headerColumns precede those that are stored in an entry's data.
+	headerColumns = 3
+)
+
+// fingerprint covers all that decides the content of an index, and no name. Any release may correct a function, and a
+// function may round differently on another processor. So an index with functions belongs to one program.
+func (r *Registry) fingerprint(schema *state.Schema, method state.IndexMethod, e *query.IndexedExpr) uint64 {
+	text := fmt.Appendf(nil, "%d %d %s %d %q %q", revision, summarized, method, e.Type, e.Signature, e.Conditions)
+	if !e.IsPlain() {
+		text = fmt.Appendf(text, " %q %s %s", r.cfg.Release, runtime.Version(), runtime.GOARCH)
+	}
+	for i := 0; schema != nil && i < len(schema.Columns); i++ {
+		c := &schema.Columns[i]
+		if c.Dropped || !e.Used[headerColumns+schema.Visible(i)] {
+			continue
+		}
+		text = fmt.Appendf(text, " %d %d %d %d", c.Type, c.Typmod, c.First().Type, c.First().Typmod)
+		if c.Tag != 0 {
+			text = fmt.Appendf(text, " added %d %#v", c.Tag, c.Missing())
+		}
+	}
+	return max(xxhash.Sum64(text), uint64(segment.Key)+1)
+}
+
+// Definitions is a keys.Definer.
+func (r *Registry) Definitions(d state.Desc) (list []keys.Definition) {
+	for i, x := range r.Of(&d) {
+		if x.Invalid != nil {
+			continue
+		}
+		definition := keys.Definition{Fingerprint: segment.Fingerprint(x.Fingerprint)}
+		if x.Ranks {
+			definition.Summarized = summarized
+		}
+		definition.NewEvaluator = func(ctx context.Context) keys.Evaluator {
+			e, err := r.plan(ctx, d, d.Indexes[i])
+			if err != nil {
+				return func(_ *replication.Entry, v *segment.Value) { v.Failed = true }
+			}
+			return r.newEvaluator(d.Schema, &x, e)
+		}
+		list = append(list, definition)
+	}
+	return list
+}
+
+func (r *Registry) newEvaluator(schema *state.Schema, x *relation.Index, expr *query.IndexedExpr) keys.Evaluator {
+	row, decoder := make([]datum.Value, len(x.Used)), rowcodec.NewDecoder(schema, x.Used[headerColumns:])
+	var own []byte
+	valueOf := func(e *replication.Entry) (_ datum.Value, included bool, _ error) {
+		r.cfg.SetHeader(row, e)
+		if expr.IsPlain() {
+			err := decoder.Decode(e.Data, row[headerColumns:])
+			return row[x.Column], true, err
+		}
+		own = append(own[:0], e.Data...) // a computation that times out goes on after the store has freed the entry
+		if err := decoder.Decode(own, row[headerColumns:]); err != nil {
+			return datum.Null, false, err
+		}
+		return expr.Eval(row)
+	}
+	var h hasher
+	return func(e *replication.Entry, out *segment.Value) {
+		switch v, included, err := valueOf(e); {
+		case err != nil || v.Kind() != datum.KindString && !query.FitsIndex(v):
+			out.Failed = true
+		case !included:
+		case v.IsNull():
+			out.Null = true
+		default:
+			out.HasHash, out.HasRank = x.Hashes, x.Ranks
+			if x.Hashes {
+				out.Hash = h.hash(x.Type, v)
+			}
+			if x.Ranks {
+				out.Rank = rankOf(x.Type, v)
+			}
+		}
+	}
+}

@@ -1,0 +1,238 @@
+package query
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+// The steps above a scan use its indexes too: a join, a correlated subquery, and a sort that keeps only its first rows.
+
+// scanUnder returns the scan from whose rows an expression over rows follows, and the expression over those; nil if
+// there is no such scan with an index, or if it has begun.
+func scanUnder(rows Rows, e expr) (scan *scanRows, _ expr) {
+	switch r := rows.(type) {
+	case *instrumentedRows:
+		return scanUnder(r.Rows, e)
+	case *dropColumnsRows:
+		return scanUnder(r.Rows, e)
+	case *filterRows:
+		if !isVolatile(r.cond) {
+			return scanUnder(r.Rows, e)
+		}
+	case *projectRows:
+		if _, high, _ := columnRange(e); high < len(r.exprs) && !slices.ContainsFunc(r.exprs, isVolatile) {
+			return scanUnder(r.in, unprojected(e, &projectNode{exprs: r.exprs}))
+		}
+	}
+	single := !mayHaveEffects(e)
+	e = rewrite(e, func(e expr) expr {
+		c, ok := e.(*column)
+		if !ok {
+			return nil
+		}
+		found, at := scanOf(rows, c.index, isVolatile)
+		scan, single = found, single && found != nil && (scan == nil || scan == found)
+		return &column{index: at, t: c.t, typmod: c.typmod}
+	})
+	if !single || scan == nil || scan.indexes.list == nil || !scan.mayNarrow() {
+		return nil, nil
+	}
+	return scan, e
+}
+
+// indexFor returns the scan with an index that answers a comparison of some rows, or nil. It makes c refer to the scan.
+func indexFor(rows Rows, c *comparison) (*scanRows, *relation.Index) {
+	scan, operand := scanUnder(rows, c.operand)
+	if scan == nil {
+		return nil, nil
+	}
+	c.operand = operand
+	if x := scan.indexes.answering(*c); x != nil {
+		return scan, x
+	}
+	return nil, nil
+}
+
+// seekIndexed is seekKeys for the other indexes.
+func (it *joinRows) seekIndexed(short, long *joinSide) (done bool) {
+	for i, key := range long.keys {
+		c := comparison{operand: key, op: "=", t: short.keys[i].typ()}
+		scan, x := indexFor(long.rest, &c)
+		if scan == nil {
+			continue
+		}
+		if !short.endsSoon(it.f.run) {
+			return false
+		}
+		values := make([]Value, len(short.rows))
+		for row := range values {
+			it.f.row = short.unpacked(row)
+			v, err := short.keys[i].eval(&it.f)
+			if err != nil { // the join has the same error if it gets to this row
+				return false
+			}
+			values[row] = v
+		}
+		scan.narrow(scan.indexes.among(x, c, values))
+		return true
+	}
+	return false
+}
+
+// lookupsBeforeHashing returns for how many rows a correlated subquery may look before it hashes all rows. With an
+// index, that pays only once the look-ups have taken about as long as a scan.
+func lookupsBeforeHashing(p planNode, f *frame) int {
+	const scannedPerLooked = 8
+	if w, ok := p.(*instrumentedNode); ok {
+		p = w.planNode
+	}
+	rows := manyLooked
+	for _, child := range p.children() {
+		rows = max(rows, lookupsBeforeHashing(child, f))
+	}
+	n, ok := p.(*scanNode)
+	if !ok {
+		return rows
+	}
+	rel := f.run.view(n.rel)
+	set := n.indexes(rel, f)
+	correlated := func(c comparison) bool {
+		return c.op == "=" && contains(c.value, isOuterColumn) && set.answering(c) != nil
+	}
+	stats, counts := implements[relation.RangeStats](n.rel) // not of the view, for which a count is a read of all rows
+	if counts && slices.ContainsFunc(n.terms, func(t scanTerm) bool { return t.limits(correlated) }) {
+		kept, _ := stats.CountRange(f.run.Ctx, relation.FullSpan()) // the scan reports an error
+		rows = max(rows, int(kept.Count/scannedPerLooked))
+	}
+	return rows
+}
+
+// seekFirstRows lets the scan below ORDER BY … LIMIT skip the entries that cannot displace the sort's last row. An
+// indexed value usually rises along the log, so the scan begins at the end that should have the first rows. If the value
+// does not, the scan merely skips less.
+func seekFirstRows(in Rows, s *firstRows) {
+	key := s.by[0]
+	scan, e := scanUnder(in, key.e)
+	if scan == nil || !onlyFilters(in) || scan.spec.Arrange != nil || scan.spec.Descending {
+		return
+	}
+	x := scan.indexes.on(e, false)
+	if x == nil {
+		return
+	}
+	scan.spec.Descending = key.desc
+	scan.readSpans(scan.spans)
+	scan.spec.Cutoff = func() relation.Lookup {
+		if s.runs != nil || len(s.rows) < s.most {
+			return relation.Lookup{}
+		}
+		return notAfter(x, key, s.rows[0].row[s.at[0]])
+	}
+}
+
+// onlyFilters reports whether no step between rows and their scan depends on the order of the scan, as a join may.
+func onlyFilters(rows Rows) bool {
+	switch r := rows.(type) {
+	case *instrumentedRows:
+		return onlyFilters(r.Rows)
+	case *dropColumnsRows:
+		return onlyFilters(r.Rows)
+	case *filterRows:
+		return onlyFilters(r.Rows)
+	case *projectRows:
+		return onlyFilters(r.in)
+	}
+	_, scans := rows.(*scanRows)
+	return scans
+}
+
+// notAfter returns the rows that a key does not sort after a value.
+func notAfter(x *relation.Index, key sortKey, last Value) relation.Lookup {
+	values := relation.Lookup{Kind: relation.LookupRange, Index: x, High: last}
+	if key.desc {
+		values.Low, values.High = last, datum.Null
+	}
+	switch {
+	case last.IsNull() && key.nullsFirst:
+		return relation.Lookup{Kind: relation.LookupNull, Index: x}
+	case last.IsNull() || key.nullsFirst:
+		return orNull(values)
+	}
+	return values
+}
+
+// maybeIndexedEnd returns the first row in the order of a min or max, if an index may find it.
+func maybeIndexedEnd(w wrappedScan, call *aggCall) (_ planNode, ok bool) {
+	isMax := strings.HasPrefix(call.text, "max(")
+	if !isMax && !strings.HasPrefix(call.text, "min(") || mayHaveEffects(call.args[0]) || !mayBeIndexed(w.rel, w.below(call.args[0])) {
+		return nil, false
+	}
+	one := newConstant(datum.Int(1), datum.Int8OID)
+	return &sortNode{input: w.around(*w.scanNode), keys: []sortKey{{e: call.args[0], desc: isMax}}, limit: []expr{one, nil}}, true
+}
+
+// below returns an expression over the rows of the outermost step as one over the rows of the scan.
+func (w wrappedScan) below(e expr) expr {
+	for _, step := range w.steps {
+		e = unprojected(e, step)
+	}
+	return e
+}
+
+// useIndexesOf names the indexes of look-ups. Those of a join are known only once the statement runs.
+func (n *ExplainNode) useIndexesOf(lookups []relation.Lookup) {
+	for _, l := range lookups {
+		if l.Index != nil {
+			n.useIndex(l.Index)
+		}
+		n.useIndexesOf(l.Parts)
+	}
+}
+
+func (n *ExplainNode) useIndex(x *relation.Index) {
+	if !slices.Contains(n.Indexes, x.Name) {
+		n.Indexes = append(n.Indexes, x.Name)
+	}
+	n.Type = strings.Replace(n.Type, "Stream Scan", "Index Scan", 1)
+}
+
+// indexTerms returns the terms that the scan looks up in indexes other than the key's, and those indexes.
+func (n *scanNode) indexTerms(r *run) (conds []expr, used []*relation.Index) {
+	set, spec := n.indexes(n.rel, &frame{run: r}), relation.ScanSpec{Follow: n.follow, Columns: n.used}
+	if !takesLookups(n.rel) || n.keyTerm() != nil && spec.KeyLeads(n.rel.Desc().Key) {
+		return nil, nil
+	}
+	for _, t := range n.terms {
+		var found []*relation.Index
+		finds := func(c comparison) bool {
+			if by := accessOf(n.rel, c); by != noAccess {
+				return by != byVersion && !c.isPattern()
+			}
+			x := set.answering(c)
+			if x != nil {
+				found = append(found, x)
+			}
+			return x != nil
+		}
+		if (!t.inferred || n.narrows || n.follow) && t.limits(finds) && (found != nil || !t.inferred && !t.limits(n.isKeyValue)) {
+			conds, used = append(conds, t.written), append(used, found...)
+		}
+	}
+	for _, l := range set.partial() {
+		used = append(used, l.Index)
+	}
+	return conds, used
+}
+
+// indexOfOrder returns the name of the index with which seekFirstRows is going to read the input, or "".
+func (n *sortNode) indexOfOrder(r *run) string {
+	if w, ok := maybeWrappedScan(n.input); ok && n.limit != nil && n.on == nil && w.order == nil {
+		if x := w.indexes(w.rel, &frame{run: r}).on(w.below(n.keys[0].e), false); x != nil {
+			return x.Name
+		}
+	}
+	return ""
+}

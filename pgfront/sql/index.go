@@ -1,0 +1,135 @@
+package sql
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// CreateIndex is CREATE INDEX. CONCURRENTLY, ASC, DESC and NULLS make no difference.
+type CreateIndex struct {
+	Source
+	Name        string // "" if the statement gives none
+	Stream      Name
+	Method      string
+	IfNotExists bool
+	Value       *pg_query.Node
+	Where       *pg_query.Node // or nil
+}
+
+// DropIndex is DROP INDEX.
+type DropIndex struct {
+	Source
+	Indexes  []Name
+	IfExists bool
+}
+
+func (*CreateIndex) Tag() string      { return "CREATE INDEX" }
+func (*DropIndex) Tag() string        { return "DROP INDEX" }
+func (s *CreateIndex) Object() string { return s.Stream.Name }
+
+func (s *DropIndex) Object() string {
+	var names []string
+	for _, n := range s.Indexes {
+		names = append(names, n.Name)
+	}
+	return objects(names)
+}
+
+func (p piece) createIndex(src Source, n *pg_query.IndexStmt) (Statement, *pgerror.Error) {
+	if what, hint := unsupportedInIndex(n); what != "" {
+		return &Unsupported{Source: src, What: what, Hint: hint}, nil
+	}
+	elem := n.GetIndexParams()[0].GetIndexElem()
+	s := &CreateIndex{Source: src, Name: n.GetIdxname(), Method: n.GetAccessMethod(), IfNotExists: n.GetIfNotExists(),
+		Value: elem.GetExpr(), Where: n.GetWhereClause()}
+	if s.Value == nil {
+		s.Value = pg_query.MakeColumnRefNode([]*pg_query.Node{pg_query.MakeStrNode(elem.GetName())}, -1)
+	}
+	var err *pgerror.Error
+	s.Stream, err = p.relation(n.GetRelation())
+	return s, err
+}
+
+// unsupportedInIndex returns the part of a statement that is not supported, or "", and the nearest form that is.
+func unsupportedInIndex(n *pg_query.IndexStmt) (what, hint string) {
+	switch elem := n.GetIndexParams()[0].GetIndexElem(); {
+	case n.GetUnique():
+		return "CREATE UNIQUE INDEX", "Leave out UNIQUE. To refuse duplicates, declare the column UNIQUE in CREATE STREAM … WITH (writers = 'any')."
+	case len(n.GetIndexParams()) > 1:
+		return "an index on several columns", "Create an index on each column. A query combines them."
+	case slices.Contains([]string{"gin", "gist", "spgist"}, n.GetAccessMethod()):
+		return "an index with the method " + n.GetAccessMethod(),
+			"Leave out USING. For JSON, index the member that you search by: CREATE INDEX ON s ((doc ->> 'id'))."
+	case n.GetIndexIncludingParams() != nil:
+		return "INCLUDE in an index", "Leave it out. A look-up reads the whole entry."
+	case n.GetOptions() != nil, n.GetTableSpace() != "":
+		return "an option of an index", "Leave out WITH and TABLESPACE."
+	case elem.GetOpclass() != nil, elem.GetCollation() != nil:
+		return "an operator class or a collation in an index", "Leave it out. Texts are compared by their bytes."
+	}
+	for range nodesOf[*pg_query.SubLink](n) {
+		return "a subquery in an index", "Use only the columns of the entry."
+	}
+	for range nodesOf[*pg_query.ParamRef](n) {
+		return "a parameter in an index", "Write its value as a constant."
+	}
+	return "", ""
+}
+
+func dropIndex(src Source, n *pg_query.DropStmt) (Statement, *pgerror.Error) {
+	s := &DropIndex{Source: src, IfExists: n.GetMissingOk()}
+	for _, object := range n.GetObjects() {
+		var parts [3]string
+		items := object.GetList().GetItems()
+		if len(items) > len(parts) {
+			return nil, pgerror.Newf(pgerrcode.SyntaxError, "improper relation name (too many dotted names)")
+		}
+		for i, item := range items {
+			parts[len(parts)-len(items)+i] = item.GetString_().GetSval()
+		}
+		s.Indexes = append(s.Indexes, Name{Database: parts[0], Schema: parts[1], Name: parts[2], Location: -1})
+	}
+	return s, nil
+}
+
+// CutAtColumns prints an expression without parameters in a normal form, and in parentheses unless it is a column or a
+// call. It returns the names of its columns, and the texts before, between and after them.
+func CutAtColumns(e *pg_query.Node) (texts, columns []string, err error) {
+	var names []string
+	e = proto.CloneOf(e)
+	for n := range nodesOf[*pg_query.Node](e) {
+		if call := n.GetFuncCall(); call != nil { // the printer omits the parentheses around a form such as AT TIME ZONE
+			call.Funcformat = pg_query.CoercionForm_COERCE_EXPLICIT_CALL
+		}
+		if fields := n.GetColumnRef().GetFields(); fields != nil {
+			names = append(names, fields[len(fields)-1].GetString_().GetSval())
+			n.Node = pg_query.MakeParamRefNode(int32(len(names)), -1).Node
+		}
+	}
+	selection := &pg_query.SelectStmt{TargetList: []*pg_query.Node{pg_query.MakeResTargetNodeWithVal(e, -1)},
+		Op: pg_query.SetOperation_SETOP_NONE, LimitOption: pg_query.LimitOption_LIMIT_OPTION_DEFAULT}
+	stmt := &pg_query.Node{Node: &pg_query.Node_SelectStmt{SelectStmt: selection}}
+	text, err := pg_query.Deparse(&pg_query.ParseResult{Stmts: []*pg_query.RawStmt{{Stmt: stmt}}})
+	if err != nil {
+		return nil, nil, err
+	}
+	text = strings.TrimPrefix(text, "SELECT ")
+	if e.GetParamRef() == nil && e.GetFuncCall() == nil {
+		text = "(" + text + ")"
+	}
+	p, at := pieceOf(text), 0
+	for _, t := range p.tokens {
+		if t.kind == tokenParam {
+			number, _ := strconv.Atoi(p.text(t)[1:]) // it was printed above
+			texts, columns, at = append(texts, text[at:t.start]), append(columns, names[number-1]), int(t.end)
+		}
+	}
+	return append(texts, text[at:]), columns, nil
+}

@@ -30,11 +30,29 @@ func TestPlans_Slow(t *testing.T) {
 	}
 }
 
-func newTestCampaign(t *testing.T, count int) (*campaign, string) {
+// TestIndexes_Slow fails if a query has another answer with random indexes than without them.
+func TestIndexes_Slow(t *testing.T) {
+	c := &campaign{seed: 1, count: 120, only: -1}
+	found, err := c.indexes(t.Context(), testedProgram(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found.unlisted() > 0 || found.agreed < c.count/2 {
+		found.print(t.Output(), true, false)
+		t.Fail()
+	}
+}
+
+func testedProgram(t *testing.T) string {
 	program := os.Getenv("WALLE_PROGRAM")
 	if program == "" {
 		t.Skip("set WALLE_PROGRAM")
 	}
+	return program
+}
+
+func newTestCampaign(t *testing.T, count int) (*campaign, string) {
+	program := testedProgram(t)
 	o, err := sqltests.StartOracle(t.Context(), installed.Reference())
 	if errors.Is(err, installed.ErrNoServer) {
 		installed.Need(t, err)

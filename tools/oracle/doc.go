@@ -16,6 +16,8 @@
 //	go run ./tools/oracle -walle ./walle -plans [-released ./walle-0.6]
 //	                                            nested, correlated and volatile queries, each also without the planner's
 //	                                            steps and with a small work_mem; errors and hazards beside that release's
+//	go run ./tools/oracle -walle ./walle -indexes
+//	                                            random indexes on random streams; a scan takes the place of PostgreSQL
 //	go run ./tools/oracle a.sql b.sql           PostgreSQL runs these files; every SELECT in them is answered
 //	                                            here too, over PostgreSQL's tables
 //

@@ -36,12 +36,13 @@ func run(args []string) error {
 	program := flags.String("walle", "", "compare streams with columns in a node of this `program` with tables")
 	interleaved := flags.Bool("transactions", false, "with -walle: run -n interleavings of transactions on a shared stream")
 	plans := flags.Bool("plans", false, "with -walle: run nested queries, also without the planner's steps and with a small work_mem")
+	indexes := flags.Bool("indexes", false, "with -walle: compare queries with and without random indexes")
 	released := flags.String("released", "", "with -plans: compare errors and warnings with this `program` of the previous release")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if (*interleaved || *plans) && *program == "" {
-		return errors.New("-transactions and -plans need -walle")
+	if (*interleaved || *plans || *indexes) && *program == "" {
+		return errors.New("-transactions, -plans and -indexes need -walle")
 	}
 	if *released != "" && !*plans {
 		return errors.New("-released needs -plans")
@@ -54,7 +55,7 @@ func run(args []string) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if *dsn == "" {
+	if *dsn == "" && !*indexes {
 		o, err := sqltests.StartOracle(ctx, installed.Reference())
 		if err != nil {
 			return err
@@ -75,6 +76,9 @@ func run(args []string) error {
 	}
 	if *plans {
 		run = func(ctx context.Context) (*findings, error) { return c.plans(ctx, *program, *released) }
+	}
+	if *indexes {
+		run = func(ctx context.Context) (*findings, error) { return c.indexes(ctx, *program) }
 	}
 	found, err := run(ctx)
 	if err != nil {

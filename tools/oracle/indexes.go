@@ -1,0 +1,256 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/sqltests"
+)
+
+// A case of a campaign over indexes is a stream with random columns, rows and indexes. Its queries are answered by a
+// scan, by the indexes on its only member, and through a node without a replica.
+
+const (
+	indexesOfCase        = 6
+	indexedQueriesOfCase = 60
+)
+
+// indexFamilies are types that are compared with each other.
+var indexFamilies = [][]datum.OID{
+	{datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.NumericOID, datum.Float4OID, datum.Float8OID},
+	{datum.TextOID, datum.VarcharOID, datum.BPCharOID}, {datum.DateOID, datum.TimestampOID, datum.TimestamptzOID},
+	{datum.BoolOID}, {datum.ByteaOID}, {datum.UUIDOID}, {datum.TimeOID}, {datum.IntervalOID}, {datum.JSONBOID},
+	{arrayOf(datum.NumericOID)},
+}
+
+// sessionStyles must not change what an index finds.
+var sessionStyles = []string{
+	"set timezone = 'UTC'; set datestyle = 'ISO, MDY'; set extra_float_digits = 1; set bytea_output = hex",
+	"set timezone = 'Pacific/Apia'; set datestyle = 'German, DMY'; set extra_float_digits = -3; set bytea_output = escape",
+	"set timezone = 'America/New_York'; set intervalstyle = sql_standard",
+}
+
+// indexedCase makes the statements of one case.
+type indexedCase struct {
+	*generator
+	name    string
+	rows    int
+	indexes []indexedValue
+}
+
+// indexedValue is an index that the node has accepted.
+type indexedValue struct {
+	sql, where string
+	t          datum.OID
+}
+
+// indexes runs the campaign.
+func (c *campaign) indexes(ctx context.Context, program string) (_ *findings, err error) {
+	dir, err := os.MkdirTemp("", "walle-oracle-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	nodes, err := sqltests.StartCluster(ctx, program, dir, 2)
+	if err != nil {
+		return nil, err
+	}
+	p := &panel{closers: []func() error{nodes.Close}}
+	defer func() { err = errors.Join(err, p.close()) }()
+	for i, setting := range []string{"off", "on", "on"} {
+		session, err := p.dial(ctx, nodes.DSN(max(i, 1)), "set read_consistency = linearizable; set enable_indexscan = "+setting)
+		if err != nil {
+			return nil, err
+		}
+		p.ours = append(p.ours, session)
+	}
+	w := &worker{campaign: c, found: newFindings()}
+	first, end := 0, (c.count+indexedQueriesOfCase-1)/indexedQueriesOfCase
+	if c.only >= 0 {
+		first, end = c.only, c.only+1
+	}
+	for n := first; n < end; n++ {
+		if err := w.tryIndexes(ctx, int64(n), p.ours); err != nil {
+			return nil, fmt.Errorf("case %d: %w\n%s", n, err, nodes.Logs())
+		}
+	}
+	return w.found, nil
+}
+
+// tryIndexes runs one case. The first session scans.
+func (w *worker) tryIndexes(ctx context.Context, n int64, sessions []*postgres) error {
+	c := &indexedCase{name: fmt.Sprint("case_", n)}
+	c.generator = &generator{rng: rand.New(rand.NewPCG(w.seed, uint64(n))), catalog: catalogOnce()}
+	run := func(s *postgres, sql string) error {
+		_, err := s.conn.Exec(ctx, sql).ReadAll()
+		if w.only >= 0 && err == nil {
+			fmt.Printf("%s;\n", sql)
+		}
+		return err
+	}
+	if err := c.build(func(sql string) error { return run(sessions[0], sql) }); err != nil {
+		return err
+	}
+	if err := awaitIndexes(ctx, sessions[0]); err != nil {
+		return err
+	}
+	style := pick(c.generator, sessionStyles)
+	for _, s := range sessions {
+		if err := run(s, style); err != nil {
+			return err
+		}
+	}
+	for range indexedQueriesOfCase {
+		if err := w.compareIndexed(ctx, n, c.query(), sessions); err != nil {
+			return err
+		}
+	}
+	return run(sessions[0], "drop stream "+c.name+"; "+sessionStyles[0])
+}
+
+func awaitIndexes(ctx context.Context, node *postgres) error {
+	for range 3000 {
+		rows, err := node.rows(ctx, "select pg_sleep(0.02) from walle.indexes where state <> 'ready' limit 1")
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+	}
+	return errors.New("the indexes are not built")
+}
+
+// compareIndexed passes over a query whose scan fails: an index may spare it the entry with the error.
+func (w *worker) compareIndexed(ctx context.Context, n int64, sql string, sessions []*postgres) (err error) {
+	var d difference
+	if d.theirs, err = sessions[0].ask(ctx, sql); err != nil || d.theirs.code != "" {
+		w.found.ran(false)
+		return err
+	}
+	for _, s := range sessions[1:] {
+		if d.ours, err = s.ask(ctx, sql); err != nil {
+			return err
+		}
+		if d.kind = d.classify(false); d.kind != same {
+			w.found.add(nil, n, queryNode("with and without indexes", sql), d)
+			return nil
+		}
+	}
+	w.found.ran(true)
+	return nil
+}
+
+// build creates the stream, its rows and its indexes.
+func (c *indexedCase) build(run func(sql string) error) error {
+	definitions := "k int, id int"
+	for i := range 4 {
+		t := pick(c.generator, slices.Concat(indexFamilies...))
+		c.columns = append(c.columns, column{fmt.Sprint("c", i), t})
+		definitions += fmt.Sprintf(", c%d %s", i, strings.TrimSuffix(datum.FormatType(t, -1), "(1)"))
+	}
+	if err := run("create stream " + c.name + " (" + definitions + ") with (key = 'k', members = 'n1'); claim stream " + c.name); err != nil {
+		return err
+	}
+	for attempt := 0; c.rows < 2500 || len(c.indexes) < indexesOfCase; attempt++ {
+		if attempt == 1000 {
+			return errors.New("the node refuses all rows or all indexes")
+		}
+		if sql, rows := c.insert(); c.rows < 2500 && run(sql) == nil {
+			c.rows += rows
+		}
+		if x, sql := c.index(); c.rows >= 2500 && run(sql) == nil {
+			c.indexes = append(c.indexes, x)
+		}
+	}
+	return run(fmt.Sprintf("trim stream %s to %d", c.name, 1+c.rng.IntN(2)*c.rng.IntN(600)))
+}
+
+// insert returns a run of rows in which each column has a usual value and a rare one, so that blocks differ.
+func (c *indexedCase) insert() (sql string, rows int) {
+	rows, sql = 1+c.rng.IntN(500), "insert into "+c.name+" select g % 97, g"
+	for _, col := range c.columns {
+		sql += fmt.Sprintf(", case when g %% %d = 0 then %s else %s end",
+			pick(c.generator, []int{3, 50, 700}), pick(c.generator, literals[col.t]), pick(c.generator, literals[col.t]))
+	}
+	return sql + fmt.Sprintf(" from generate_series(%d, %d) g", c.rows+1, c.rows+rows), rows
+}
+
+func (c *indexedCase) index() (x indexedValue, sql string) {
+	col := pick(c.generator, c.columns)
+	x = indexedValue{col.name, "true", col.t}
+	for tries := 20 * c.rng.IntN(2); tries > 0; tries-- {
+		t := pick(c.generator, slices.Concat(indexFamilies...))
+		if e := c.expr(t, 1+c.rng.IntN(2)).String(); strings.Contains(e, col.name) {
+			x.sql, x.t = "("+e+")", t
+		}
+	}
+	sql = "create index on " + c.name + " using " + pick(c.generator, []string{"btree", "btree", "hash", "brin"}) + " (" + x.sql + ")"
+	if c.chance(25) {
+		x.where = pick(c.generator, []string{"k < 40", "id > 900 and k <> 3", "(" + c.expr(datum.BoolOID, 1).String() + ")"})
+		sql += " where " + x.where
+	}
+	return x, sql
+}
+
+// value returns a literal of a type like that of x, or the value that x has in some row.
+func (c *indexedCase) value(x indexedValue) string {
+	t := x.t
+	if c.chance(30) {
+		t = pick(c.generator, indexFamilies[slices.IndexFunc(indexFamilies, func(f []datum.OID) bool { return slices.Contains(f, t) })])
+	}
+	if c.chance(50) {
+		return "(" + pick(c.generator, literals[t]) + ")"
+	}
+	return fmt.Sprintf("(select %s from %s where entry_id = %d)::%s", x.sql, c.name, c.keptID(), datum.FormatType(t, -1))
+}
+
+func (c *indexedCase) keptID() int { return 601 + c.rng.IntN(c.rows-600) }
+
+func (c *indexedCase) condition(depth int) string {
+	x := pick(c.generator, c.indexes)
+	switch roll := c.rng.IntN(16); {
+	case roll < 5 && depth > 0:
+		return "(" + c.condition(depth-1) + pick(c.generator, []string{" and ", " or ", " or ", " and not "}) + c.condition(depth-1) + ")"
+	case roll == 5:
+		return pick(c.generator, []string{"k = 5", "k in (1, 50)", fmt.Sprint("entry_id > ", c.keptID())})
+	case roll == 6:
+		return x.sql + " is null"
+	case roll == 7:
+		return x.sql + " in (" + c.value(x) + ", " + c.value(x) + ")"
+	case roll == 8:
+		return x.sql + " between " + c.value(x) + " and " + c.value(x)
+	case roll == 9:
+		return fmt.Sprintf("%s in (select %[1]s from %s where entry_id in (%d, %d))", x.sql, c.name, c.keptID(), c.keptID())
+	}
+	return x.sql + c.operator() + c.value(x)
+}
+
+func (c *indexedCase) operator() string {
+	return pick(c.generator, []string{" = ", " = ", " = ", " < ", " <= ", " > ", " >= "})
+}
+
+func (c *indexedCase) query() string {
+	x := pick(c.generator, c.indexes)
+	where := " where " + pick(c.generator, []string{x.where, x.where, "true"})
+	from, few := " from "+c.name+where, "(values ("+c.value(x)+"), ("+c.value(x)+")) few (v)"
+	const total = "select count(*), sum(id)"
+	switch c.rng.IntN(10) {
+	case 0, 1:
+		order := pick(c.generator, []string{"", " desc", " nulls first", " desc nulls last"})
+		return fmt.Sprintf("select id%s and %s order by %s%s, id limit %d",
+			from, pick(c.generator, []string{"true", c.condition(0)}), x.sql, order, pick(c.generator, []int{1, 20, 400}))
+	case 2:
+		return total + " from " + few + pick(c.generator, []string{" join ", " left join "}) + c.name + " on " + x.sql + c.operator() + "v" + where
+	case 3:
+		return "select (select sum(id)" + from + " and " + x.sql + c.operator() + "v) from " + few
+	case 4:
+		return total + from + " and " + x.sql + " = (select " + pick(c.generator, []string{"min(", "max("}) + x.sql + ")" + from + ")"
+	case 5:
+		return "select id" + from + " and " + c.condition(1) + " order by entry_id desc limit 5 offset 2"
+	}
+	return total + from + " and " + c.condition(2)
+}

@@ -15,7 +15,7 @@ func TestFutureDatesAreNamed(t *testing.T) {
 		return stream{StreamDump: state.StreamDump{Name: name, Created: began.Add(created)},
 			Last: position{ID: 1, At: began.Add(last).UnixMicro()}}
 	}
-	r := &record{Streams: []stream{dated("right", -1, time.Minute), dated("appended", -2, 5*time.Hour), dated("created", 5*time.Hour, 0)}}
+	r := &record{Streams: []stream{dated("right", -time.Hour, time.Minute), dated("appended", 0, 5*time.Hour), dated("created", 5*time.Hour, 0)}}
 	var said strings.Builder
 	p := &planner{history: &history{records: []recordName{{began: began}, {began: began.Add(time.Hour)}}},
 		folders:   &folders{byKey: map[streamKey]*folder{}},

@@ -15,7 +15,7 @@ func machineMutants() []mutant {
 			old: "case a.abroad != b.abroad:", new: "case false:"},
 		{name: "a full disk counts towards survival", dir: "monitor/health", file: "members.go", rests: "true notes",
 			test: test{"monitor/health", "^TestDiskFaults$"}, old: " && m.survey.accepts(id, stream)", new: ""},
-		{name: "the lock of a running PostgreSQL is removed", dir: "cmd/walle/postgres/instance", file: "locks.go", rests: "one server",
-			test: test{"cmd/walle/postgres/instance", "^TestStaleLocks$"}, old: "known && !serves", new: "known || serves"},
+		{name: "the lock of a running PostgreSQL is released", dir: "cmd/walle/postgres/instance", file: "locks.go", rests: "one server",
+			test: test{"cmd/walle/postgres/instance", "^TestStaleLocks$"}, old: "serves || !known", new: "serves && !known"},
 	}
 }

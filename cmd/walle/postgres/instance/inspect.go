@@ -41,6 +41,9 @@ func (in *Instance) inspect(ctx context.Context, d decide.Directory) (decide.Dir
 	if err := in.checkWALLevel(ctx); err != nil {
 		return d, in.Refuse(err)
 	}
+	if err := in.releaseStaleLocks(""); err != nil {
+		return d, err
+	}
 	// For this setting PostgreSQL locks the directory, which also finds the backends of a killed postmaster. They could
 	// still add to the WAL.
 	if _, err := in.show(ctx, "data_checksums"); err != nil {

@@ -85,7 +85,7 @@ func (in *Instance) RunAlone(ctx context.Context) error {
 	if err := in.checkWALLevel(ctx); err != nil {
 		return err
 	}
-	if err := errors.Join(in.forgetOtherStart(), in.removeStaleLocks("")); err != nil {
+	if err := errors.Join(in.forgetOtherStart(), in.releaseStaleLocks("")); err != nil {
 		return err
 	}
 	if err := remove(in.path(standbySignal)); err != nil {

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/walle-log/walle/internal/atomicfile"
 )
 
 // A power failure leaves PostgreSQL's lock files behind: postmaster.pid, and one beside each socket. Each begins with a process
@@ -17,9 +19,12 @@ import (
 // lockWriteTime is far more than a starting server needs between creating a lock file and filling it.
 const lockWriteTime = 5 * time.Second
 
-// removeStaleLocks removes the lock files that PostgreSQL would respect, although no server has them. sockets is a value of
+// noProcess is above every process id of Linux.
+const noProcess = 1 << 30
+
+// releaseStaleLocks releases the lock files that PostgreSQL would respect, although no server has them. sockets is a value of
 // unix_socket_directories.
-func (in *Instance) removeStaleLocks(sockets string) (err error) {
+func (in *Instance) releaseStaleLocks(sockets string) (err error) {
 	socketLock := in.socket(in.Port) + ".lock"
 	paths := []string{in.path("postmaster.pid"), socketLock}
 	for dir := range strings.SplitSeq(sockets, ",") {
@@ -28,28 +33,33 @@ func (in *Instance) removeStaleLocks(sockets string) (err error) {
 		}
 	}
 	for _, path := range paths {
-		if isStaleLock(path) {
-			err = errors.Join(err, remove(path))
-		}
+		err = errors.Join(err, releaseIfStale(path))
 	}
 	return err
 }
 
-// isStaleLock reports whether a lock file certainly belongs to no running server. Where /proc does not tell, PostgreSQL decides.
-func isStaleLock(path string) bool {
+// releaseIfStale releases a lock file that certainly belongs to no running server. Where /proc does not tell, PostgreSQL decides.
+// A complete file only loses its process id, because PostgreSQL needs the rest to find the backends of a killed server.
+func releaseIfStale(path string) error {
 	info, statErr := os.Stat(path)
 	text, err := os.ReadFile(path)
 	if statErr != nil || err != nil {
-		return false
+		return nil
 	}
 	lines := strings.Split(string(text), "\n")
 	pid, err := strconv.Atoi(strings.TrimPrefix(lines[0], "-")) // negative in single-user mode
 	if err != nil || len(lines) < 3 {
-		return time.Since(info.ModTime()).Abs() > lockWriteTime
+		if time.Since(info.ModTime()).Abs() < lockWriteTime {
+			return nil
+		}
+		return remove(path)
 	}
 	// The directory may have been renamed under a running server.
-	serves, known := servesIn(pid, lines[1], filepath.Dir(path))
-	return known && !serves
+	if serves, known := servesIn(pid, lines[1], filepath.Dir(path)); serves || !known {
+		return nil
+	}
+	lines[0] = strconv.Itoa(noProcess)
+	return atomicfile.Write(path, []byte(strings.Join(lines, "\n")), 0o600)
 }
 
 // servesIn reports whether a process is one of PostgreSQL's, and works in one of some directories. known is false if the

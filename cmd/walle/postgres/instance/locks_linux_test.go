@@ -24,32 +24,30 @@ func fakeServer(t *testing.T, dir string) int {
 	return server.Process.Pid
 }
 
-// The lock files of a power failure must go, and those of a running server must stay.
+// The lock files of a power failure must be released, and those of a running server must stay.
 func TestStaleLocks(t *testing.T) {
 	in, shared := &Instance{Config: Config{Data: t.TempDir(), Port: 5}, private: t.TempDir()}, t.TempDir()
 	paths := []string{in.path("postmaster.pid"), in.socket(5) + ".lock", filepath.Join(shared, ".s.PGSQL.5.lock")}
 	lock := func(pid int) string { return fmt.Sprintf("%d\n%s\n1\n", pid, in.Data) }
-	for name, c := range map[string]struct {
-		text  string
-		stays bool
-	}{
-		"its server runs":            {lock(fakeServer(t, in.Data)), true},
-		"in single-user mode":        {lock(-fakeServer(t, in.Data)), true},
-		"its backends may still run": {lock(1 << 30), true},
-		"the supervisor has the id":  {lock(os.Getpid()), false},
-		"another server has the id":  {lock(fakeServer(t, t.TempDir())), false},
-		"empty":                      {"", false},
-		"zeros":                      {"\x00\x00\x00", false},
+	own, released := fakeServer(t, in.Data), lock(noProcess)
+	for name, c := range map[string]struct{ text, want string }{
+		"its server runs":           {lock(own), lock(own)},
+		"in single-user mode":       {lock(-own), lock(-own)},
+		"its process is gone":       {lock(noProcess + 1), lock(noProcess + 1)},
+		"the supervisor has the id": {lock(os.Getpid()), released},
+		"another server has the id": {lock(fakeServer(t, t.TempDir())), released},
+		"empty":                     {"", ""},
+		"zeros":                     {"\x00\x00\x00", ""},
 	} {
 		for _, path := range paths {
 			if err := errors.Join(os.WriteFile(path, []byte(c.text), 0o600), os.Chtimes(path, time.Time{}, time.Unix(1, 0))); err != nil {
 				t.Fatal(err)
 			}
 		}
-		err := in.removeStaleLocks(fmt.Sprintf("@abstract, %q", shared))
+		err := in.releaseStaleLocks(fmt.Sprintf("@abstract, %q", shared))
 		for _, path := range paths {
-			if err != nil || exists(path) != c.stays {
-				t.Errorf("%s: %s exists: %v; %v", name, path, exists(path), err)
+			if got, _ := os.ReadFile(path); err != nil || string(got) != c.want || exists(path) != (c.want != "") {
+				t.Errorf("%s: %s has %q; %v", name, path, got, err)
 			}
 		}
 	}

@@ -66,7 +66,7 @@ func (in *Instance) start(ctx context.Context, overrides ...string) (*Server, er
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(in.KeepStandby(), in.forgetOtherStart(), in.removeStaleLocks(sockets)); err != nil {
+	if err := errors.Join(in.KeepStandby(), in.forgetOtherStart(), in.releaseStaleLocks(sockets)); err != nil {
 		return nil, err
 	}
 	s := &Server{in: in, session: session{in: in}, standbyName: standbyPrefix + strings.ToLower(rand.Text()), done: make(chan struct{})}

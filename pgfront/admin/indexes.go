@@ -16,6 +16,10 @@ import (
 
 // CreateIndex runs CREATE INDEX. It returns once the catalog has the index, which the members then build.
 func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
+	if restatesIndex(s, stmt) {
+		warnUnconfirmed(s)
+		return nil
+	}
 	d, err := s.FindStream(ctx, stmt, stmt.Stream, 0)
 	if err != nil {
 		return err

@@ -64,6 +64,16 @@ func MayRestate(s Session, stmt *sql.CreateConsumer) bool {
 	return stmt.OrAlter && isCutOff(s) && !worksHere(s, state.Ref{Name: stmt.Consumer, Consumer: true})
 }
 
+// restatesIndex reports whether a node that is cut off knows the index of a CREATE INDEX IF NOT EXISTS.
+func restatesIndex(s Session, stmt *sql.CreateIndex) bool {
+	if !stmt.IfNotExists || !isCutOff(s) {
+		return false
+	}
+	stream, err := s.StreamName(stmt, stmt.Stream)
+	d, exists := s.Cluster().Catalog.Snapshot().StreamOfIndex(stmt.Name)
+	return err == nil && exists && d.Name == stream && s.MustOwn(d) == nil
+}
+
 // statedRights is a statement about owners or grants.
 type statedRights struct {
 	roles []sql.Role // that it names

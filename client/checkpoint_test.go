@@ -130,6 +130,25 @@ func TestCheckpointPosition(t *testing.T) {
 	f.wantFetched("abxxxxxxx")
 }
 
+// TestCheckpointIsRetried fails if a checkpoint that has failed waits for more commands, or if one holds up Close.
+func TestCheckpointIsRetried(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	var calls atomic.Int32
+	state := new(text).checkpointed()
+	state.Checkpoint = func(ctx context.Context, at client.Position) (client.Position, []byte, error) {
+		if calls.Add(1) > 1 {
+			<-ctx.Done()
+		}
+		return at, nil, errors.New("the store is down")
+	}
+	a := f.run(state, client.Options{SnapshotBytes: 1})
+	f.propose(a, "a")
+	f.until("it is called again", func() bool { return calls.Load() == 2 })
+	f.ok(a.Close())
+	f.wantLog("\xf8a")
+}
+
 // TestFetch fails unless a fetch is repeated with the newest reference, and counts only at a position of the log.
 func TestFetch(t *testing.T) {
 	t.Parallel()

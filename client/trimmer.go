@@ -10,6 +10,7 @@ import (
 
 const (
 	defaultSnapshotBytes = 64 << 20
+	maxCheckpointPause   = 30 * time.Second
 	// shortOfSpaceFor is how long a leader keeps only one snapshot after it has met a full disk.
 	shortOfSpaceFor = time.Hour
 	// handOverGap is how long no snapshot begins after one has held up a hand-over. The next offer comes before that.
@@ -22,7 +23,7 @@ const (
 // have to start again.
 type trimmer struct {
 	*reign
-	dueAt    atomic.Int64  // the value of machine.logged at which the next snapshot is due; zero if none is awaited
+	dueAt    atomic.Int64  // the value of machine.logged from which a snapshot may be due; zero if none is awaited
 	due      chan struct{} // that value may be reached
 	full     chan struct{} // an append was refused for lack of space
 	trimming chan struct{} // a lock; it guards released
@@ -71,27 +72,41 @@ func (t *trimmer) snapshotWhenDue(ctx context.Context) {
 		return
 	}
 	t.warn(ctx, r.recallSnapshot(ctx))
-	var pause time.Duration
-	var retryAfter int64 // bytes of commands since the last snapshot
-	var retriedFor mark
-	for sleep(ctx, pause) && t.awaitLogged(ctx, max(t.interval(), retryAfter)) {
+	var failed setback
+	for sleep(ctx, failed.pause) && t.awaitDue(ctx, failed) {
 		sleep(ctx, time.Duration(t.gapUntil.Load())-now())
 		previous, taken, err := t.snapshotInTurn(ctx, 0)
 		switch {
-		case err == nil && now() < time.Duration(t.shortUntil.Load()):
-			pause, retryAfter, err = 0, 0, t.trimToLast(ctx, taken)
-		case err == nil:
-			pause, retryAfter, err = 0, 0, t.trimTo(ctx, previous)
-		case m.state.Checkpoint != nil:
-			pause = min(max(2*pause, time.Second), 30*time.Second)
-		case hasCode(err, codeDiskFull) && m.lastSeen() != retriedFor:
-			// The next command that succeeds shows that trimWhenFull has made room. Commands must not use that up.
-			retryAfter, retriedFor = m.logged.Load()+1, m.lastSeen()
-		default: // the parts of each attempt stay in the log
-			retryAfter = m.logged.Load() + t.interval()
+		case err != nil:
+			failed = t.nextSetback(failed, err)
+		case now() < time.Duration(t.shortUntil.Load()):
+			failed, err = setback{}, t.trimToLast(ctx, taken)
+		default:
+			failed, err = setback{}, t.trimTo(ctx, previous)
 		}
 		t.warn(ctx, err)
 	}
+}
+
+// setback delays the next attempt after a failure. A checkpoint waits for a time. A snapshot waits for commands, because
+// the parts of each attempt stay in the log.
+type setback struct {
+	pause  time.Duration
+	logged int64 // the bytes of commands that have to follow the mark since
+	since  mark
+}
+
+func (t *trimmer) nextSetback(last setback, err error) setback {
+	m := t.replica.machine
+	if m.state.Checkpoint != nil {
+		return setback{pause: min(max(2*last.pause, time.Second), maxCheckpointPause)}
+	}
+	since := m.lastSeen()
+	if hasCode(err, codeDiskFull) && since != last.since {
+		// The next command that succeeds shows that trimWhenFull has made room. Commands must not use that up.
+		return setback{logged: m.logged.Load() + 1, since: since}
+	}
+	return setback{logged: m.logged.Load() + t.interval(), since: since}
 }
 
 // interval is the amount of commands between two snapshots.
@@ -104,17 +119,25 @@ func (t *trimmer) interval() int64 {
 	return max(interval, r.machine.lastSeen().Size)
 }
 
-// awaitLogged returns false if ctx ends before that many bytes of commands follow the last snapshot.
-func (t *trimmer) awaitLogged(ctx context.Context, bytes int64) bool {
-	t.dueAt.Store(bytes)
+// awaitDue returns false if ctx ends before a snapshot is due.
+func (t *trimmer) awaitDue(ctx context.Context, failed setback) bool {
+	m := t.replica.machine
 	defer t.dueAt.Store(0)
-	for t.replica.machine.logged.Load() < bytes && ctx.Err() == nil {
+	for ctx.Err() == nil {
+		needed := t.interval()
+		t.dueAt.Store(needed)
+		if m.lastSeen() == failed.since { // or else Replica.Snapshot has succeeded meanwhile
+			needed = max(needed, failed.logged)
+		}
+		if m.logged.Load() >= needed {
+			return true
+		}
 		select {
 		case <-t.due:
 		case <-ctx.Done():
 		}
 	}
-	return ctx.Err() == nil
+	return false
 }
 
 // trimWhenFull gives up all but the last whole snapshot when a disk is full. Only a new snapshot would let the leader

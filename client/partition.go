@@ -40,6 +40,8 @@ type partition struct {
 const (
 	// successorLead is the head start of the instance that should lead a partition. It only matters if that one fails to.
 	successorLead = 600 * time.Millisecond
+	// successorSteps is how many times as long as a renewal that instance takes to fetch the last entries and to claim.
+	successorSteps = 6
 	// slowApply is how long a state may take for the entries of one fetch, and still be ready to lead.
 	slowApply = 500 * time.Millisecond
 	// declineFor is how long a partition stays away from an instance that has resigned it.
@@ -173,7 +175,12 @@ func (p *partition) campaignAt(following time.Duration) time.Duration {
 	case roster.preferred[p.stream] == self, roster.successor(p.stream) == self:
 		return since
 	}
-	return since + successorLead + mathrand.N(successorLead/3)
+	lead := successorLead
+	if claims := p.group.claims; roster.successor(p.stream) != "" {
+		// On a busy cluster the successor is only slow. A second claim would delay its claim, or undo the hand-over.
+		lead = max(lead, min(successorSteps*claims.steps.recent(), claims.leaseShare(3)))
+	}
+	return since + lead + mathrand.N(successorLead/3)
 }
 
 // campaign tries once to get the claim. It returns neither a claim nor an error if a later try may succeed.

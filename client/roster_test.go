@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 )
 
 func equalInstances(instances, partitions int) map[string]*instance {
@@ -52,6 +53,24 @@ func TestSuccessor(t *testing.T) {
 	for s, want := range map[stream]string{"a": "anna", "b": "ben", "c": "anna", "d": "", "e": ""} {
 		if got := r.successor(s); got != want {
 			t.Errorf("the successor for %s is %q, want %q", s, got, want)
+		}
+	}
+}
+
+// TestHeadStart fails if instances compete with a successor that is only slow, or wait long for one that does not exist.
+func TestHeadStart(t *testing.T) {
+	group := &Partitions{ctx: t.Context(), presence: newPresence(nil, "s", Options{}), claims: newClaimPool(nil, 6*time.Second)}
+	defer group.claims.close()
+	p := newPartition(group, "p0", State{})
+	p.vacantSince.Store(1)
+	for _, c := range []struct {
+		others        int
+		renewal, want time.Duration
+	}{{1, time.Millisecond, successorLead}, {1, 5 * time.Second, 2 * time.Second}, {0, 5 * time.Second, successorLead}} {
+		group.presence.roster.Store(&roster{instances: equalInstances(c.others, 1)})
+		group.claims.steps.note(c.renewal)
+		if got := p.campaignAt(0); got < c.want || got > c.want+successorLead/3 {
+			t.Errorf("%+v: it campaigns after %v", c, got)
 		}
 	}
 }

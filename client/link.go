@@ -90,6 +90,15 @@ func (l *link) renewAfter() time.Duration {
 	return min(beat-now()%beat, 3*l.renewEvery())
 }
 
+// lateAfter is the time from which an answer shrinks the window. Partitions allow for the distance to the members, or a
+// short lease between regions would leave all of them together the smallest window.
+func (l *link) lateAfter() time.Duration {
+	if route := l.candidate.route; route != nil {
+		return max(l.renewEvery(), time.Duration(route.pool.claimTime.Load()))
+	}
+	return l.renewEvery()
+}
+
 // watch sets the timeouts of a connection on which an answer takes a number of times as long as that of a renewal.
 func (c *Claim) watch(conn *conn, times time.Duration) {
 	probeAfter := claimProbeAfter
@@ -321,7 +330,7 @@ func (l *link) answered(a answer) error {
 	l.endBypass()
 	l.endBypass = nil
 	l.expectLocked()
-	l.window.answered(r.cost, now()-r.asked > l.renewEvery())
+	l.window.answered(r.cost, now()-r.asked > l.lateAfter())
 	if len(l.unsent) > 0 || l.renewDue.Load() {
 		l.wakeSender()
 	}

@@ -18,6 +18,7 @@ func TestDefinitionsApply(t *testing.T) {
 		exec(t, conn, `CREATE ROLE shop; CREATE ROLE zoe; GRANT CREATE ON SCHEMA public TO shop;
 			REVOKE CONNECT ON DATABASE walle FROM public; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO zoe;
 			CREATE STREAM theirs WITH (members = '{n2}'); CREATE CONSUMER hidden ON theirs; GRANT INSERT ON theirs TO shop;
+			CREATE INDEX ON theirs (data);
 			SET ROLE shop; CREATE STREAM own (k text) WITH (writers = 'any', key = 'k', retention = '9d', replicas = 2);
 			CREATE CONSUMER jobs ON own WITH (readers = 'any'); GRANT USAGE ON CONSUMER jobs TO zoe;
 			GRANT SELECT ON own TO zoe WITH GRANT OPTION; SET ROLE zoe; GRANT SELECT ON own TO public; RESET ROLE`)

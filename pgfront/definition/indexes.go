@@ -14,5 +14,5 @@ func (d *dump) addIndexes(stream state.Desc) {
 		texts = append(texts, index.Statement(stream, x))
 	}
 	slices.Sort(texts)
-	d.add(Statement{Stream: stream.Name}, "index", texts...)
+	d.add(Statement{Stream: stream.Name, Foreign: !d.actor.Owns(&stream.Access)}, "index", texts...)
 }

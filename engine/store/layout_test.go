@@ -47,7 +47,8 @@ func TestPebbleVersions(t *testing.T) {
 		if existing() != len(pinned.tables) {
 			t.Error("an iterator does not keep the files of its version")
 		}
-		if pinned.close(); existing() == len(pinned.tables) {
+		pinned.close()
+		if existing() == len(pinned.tables) {
 			t.Error("the files stay after the iterator is closed")
 		}
 	})

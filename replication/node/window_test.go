@@ -223,7 +223,8 @@ func TestBulkWriterYields(t *testing.T) {
 			withSync(time.Millisecond, appendSmall) // the usual time
 			withSync(sync, appendSmall)
 			withSync(0, func() {
-				if groups = fill(t, writers[0], 16<<10, node.AppendOptions{}, new(replies)); small {
+				groups = fill(t, writers[0], 16<<10, node.AppendOptions{}, new(replies))
+				if small {
 					appendSmall()
 				}
 			})

@@ -115,3 +115,17 @@ func implied(conds []expr, equal []equality) []expr {
 	}
 	return all[len(conds):]
 }
+
+// impliedByWhere returns what follows for the join's sides from conditions on its result. An outer join also returns rows
+// for which ON is false, so a bound on such a row says nothing about its other columns.
+func (n *joinNode) impliedByWhere(conds []expr) []expr {
+	equal := n.equalities(conds, 0)
+	if n.kind == innerJoin {
+		return implied(conds, equal)
+	}
+	from := func(onSide func(expr) bool, unmatched bool) []expr {
+		bounds := slices.DeleteFunc(slices.Clone(conds), func(c expr) bool { return !onSide(c) })
+		return slices.DeleteFunc(implied(bounds, equal), func(c expr) bool { return unmatched && onSide(c) || containsExpr(conds, c) })
+	}
+	return append(from(n.onLeft, n.kind != rightJoin), from(n.onRight, n.kind != leftJoin)...)
+}

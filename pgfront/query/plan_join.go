@@ -142,7 +142,7 @@ func (n *joinNode) restrict(conds []expr) planNode {
 	}
 	// Bounds that are checked above keep rows out of the sides all the same: a row that
 	// loses its match by them is filled up with nulls, which do not satisfy them.
-	more := implied(conds, n.equalities(conds, 0))
+	more := n.impliedByWhere(conds)
 	for _, c := range above {
 		if _, ok := boundedColumn(c); ok {
 			more = append(more, &implication{c})

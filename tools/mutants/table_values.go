@@ -15,5 +15,7 @@ func valueMutants() []mutant {
 			rests: rests, test: scripts, old: " || isVolatile(offset)", new: ""},
 		{name: "an outer join takes a row of nulls for a missing one", dir: "pgfront/query", file: "scope_row.go",
 			rests: rests, test: scripts, old: ", witness: e.witness}", new: "}"},
+		{name: "ON bounds the unmatched rows of an outer join", dir: "pgfront/query", file: "implied_condition.go",
+			rests: rests, test: scripts, old: "unmatched && onSide(c) || ", new: ""},
 	}
 }

@@ -78,6 +78,21 @@ var forms = map[string][]string{
 	"order":     {"1{direction}, 2, 3, 4", "2{direction}, 1{direction}, 3, 4", "4{direction}, 3, 2, 1"},
 	"limit":     {" limit {n}", " limit 1", " limit abs({outer})", " limit 3 offset abs({outer})"},
 
+	// Equalities and bounds imply each other here, though not for the rows that an outer join leaves unmatched.
+	"chain": {
+		"select count(*), sum(r.entry_id), sum(s.entry_id) from {stream} r {join} {stream} s on {tie} where {tie or bound}{and bound}",
+		"select count(*), sum(r.entry_id), sum(s.entry_id), sum(t.entry_id) from {three joined} where {r|s|t}.{id} {op} {n}{and bound}",
+	},
+	"three joined": {
+		"{stream} r {join} {stream} s on {tie} {join} {stream} t on {third tie}",
+		"{stream} t {join} ({stream} r {join} {stream} s on {tie}) on {third tie}",
+	},
+	"join":         {"join", "left join", "right join", "full join"},
+	"tie":          {"r.{id} = s.{id}{and bound}{and bound}"},
+	"third tie":    {"t.{id} = {r|s}.{id}{and bound}", "t.{id} = {r|s}.{id} and t.{id} = {r|s|t}.{id}"},
+	"and bound":    {"", " and {tie or bound}"},
+	"tie or bound": {"{r|s}.{id} = {r|s}.{id}", "r.{id} = s.{id}", "{r|s}.{id} {op} {n}", "{r|s}.{id} {in (1, 3)|= $1|is null}"},
+
 	// These read the stream that does not fit into a small work_mem. None compares each row with all others.
 	"large": {
 		"select count(*), sum(r.x) from large r where {|not }exists (select from large s where {pair})",

@@ -74,6 +74,8 @@ func (p *panel) statement(rng *rand.Rand) *node {
 	case roll < 8:
 		s.depth = 2
 		return queryNode("volatile", s.part("counting"))
+	case roll >= 90:
+		return queryNode("outer joins", s.part("chain"))
 	case roll < 30:
 		label, s.relations = "trimmed", []string{"trimmed_a", "trimmed_b", "trimmed_c"}
 	}

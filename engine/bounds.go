@@ -147,6 +147,19 @@ func (e *Engine) WaitCommit(ctx context.Context, id replication.StreamID, config
 	return e.waitCommit(ctx, id, config, after, func() bool { return false })
 }
 
+// WatchCommit is like WaitCommit, but only watches a replica. It is for a caller that soon asks a majority anyway.
+func (e *Engine) WatchCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID) (replication.EntryID, error) {
+	for {
+		b, err := e.waitReplica(ctx, id, config, after, maxAskInterval)
+		if err != nil || b.Commit > after {
+			return b.Commit, err
+		}
+		if ctx.Err() != nil {
+			return 0, e.ended(ctx, "read", id)
+		}
+	}
+}
+
 // waitCommit is like WaitCommit, but also ends once needless returns true.
 func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, needless func() bool) (replication.EntryID, error) {
 	// A replica that no writer reaches learns nothing, and perhaps only a new claim can find the

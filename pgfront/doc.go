@@ -58,6 +58,7 @@
 //	admin      statements about streams, nodes, clusters, roles and grants   admin_session.go
 //	system     the relations of schema walle                                 system_session.go
 //	settings   SET, SHOW, and what a rollback restores                       settings_owner.go
+//	paging     walle.read(): which entries follow a position                 read*.go
 //	hazard     warnings that the setting strict turns into errors            hazard_session.go
 //	slots      replication slots, for the commands of replication.go         slots_session.go
 //	query      types, and the execution of SELECT                            query_session.go

@@ -46,18 +46,33 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 	if err != nil {
 		return nil, err
 	}
-	r.session.conn.CapUnsent(r.session.server.cfg.unsentCap())
-	r.session.followers++
-	r.session.followed = true
-	r.session.tailed.add(r.desc.ID, r.session.settings.Wants("WARNING"))
-	r.session.server.cfg.Metrics.Tails.Add(1)
-	r.session.out.box.SetWriteTimeout(r.session.settings.Timeouts.Follower)
-	waiting := &follower{Scanner: scan, session: r.session, stream: r, end: r.session.life.await(), permit: r.permit()}
+	waiting := &follower{Scanner: scan, session: r.session, stream: r, end: r.beginFollowing(), permit: r.permit()}
 	waiting.batch = r.session.settings.Timeouts.Batch
 	if pin != nil {
 		return &pinnedTail{Rows: r.newRows(waiting, spec), pin: pin, skips: req.From > pin.Commit+1}, nil
 	}
 	return r.newRows(waiting, spec), nil
+}
+
+// beginFollowing counts the session as a follower of the stream, until end is called.
+func (r *streamRelation) beginFollowing() (end func()) {
+	s := r.session
+	s.conn.CapUnsent(s.server.cfg.unsentCap())
+	s.followers++
+	s.followed = true
+	s.tailed.add(r.desc.ID, s.settings.Wants("WARNING"))
+	s.server.cfg.Metrics.Tails.Add(1)
+	s.out.box.SetWriteTimeout(s.settings.Timeouts.Follower)
+	endWait := s.life.await()
+	return func() {
+		s.server.cfg.Metrics.Tails.Add(-1)
+		s.tailed.remove(r.desc.ID)
+		s.followers--
+		if s.followers == 0 {
+			s.out.box.SetWriteTimeout(0)
+		}
+		endWait()
+	}
 }
 
 func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
@@ -223,12 +238,6 @@ func (f *follower) Close() error {
 	}
 	if f.waiting != nil {
 		<-f.waiting
-	}
-	f.session.server.cfg.Metrics.Tails.Add(-1)
-	f.session.tailed.remove(f.stream.desc.ID)
-	f.session.followers--
-	if f.session.followers == 0 {
-		f.session.out.box.SetWriteTimeout(0)
 	}
 	f.end()
 	f.end = nil

@@ -44,6 +44,9 @@ func (s *session) makePlan(p *prepared) error {
 		r = &resolver{session: s, snapshot: fresh}
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
 	}
+	if r.lacking != "" && (r.doubt != nil || pgerror.HasCode(err, pgerrcode.UndefinedColumn)) {
+		err = errNoPages(r.lacking)
+	}
 	if told, ok := err.(*pgerror.Error); ok && told.Code == pgerrcode.UndefinedTable && r.doubt != nil {
 		return r.doubt
 	}

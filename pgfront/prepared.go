@@ -25,6 +25,7 @@ type dependency struct {
 	schema   *state.Schema
 	indexes  uint64 // their Sum; it does not count with a consumer
 	consumer string // through which the statement has found the stream; "" if by its name
+	mayLack  bool   // the plan stays valid if the session finds no stream, and says why when it runs
 }
 
 // prepared is a statement with its plan, if it has one.

@@ -36,6 +36,8 @@ type resolver struct {
 	// doubt is what to say in place of "does not exist" about a stream that this
 	// node does not know, if it could not ask.
 	doubt *pgerror.Error
+	// lacking is a name for which walle.read() has found no stream, and so does not know the columns.
+	lacking string
 }
 
 // reset makes the resolver of a plan look names up again, in the catalog as it is now.

@@ -76,7 +76,10 @@ func (r *resolver) outdates(deps []dependency) bool {
 			}
 		}
 		now, ok := r.find(d.name)
-		return !ok || now.ID != d.id || !now.Schema.Equal(d.schema) || d.consumer == "" && now.Indexes.Sum() != d.indexes
+		if !ok {
+			return !d.mayLack
+		}
+		return now.ID != d.id || !now.Schema.Equal(d.schema) || d.consumer == "" && now.Indexes.Sum() != d.indexes
 	})
 }
 

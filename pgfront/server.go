@@ -10,6 +10,7 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/archive"
@@ -150,9 +151,11 @@ type Server struct {
 	relays    *relay.Proxy
 	activity  *activity.Cluster
 	rightsNow rightsNow
-	watchers  claimWatchers
-	pauses    pauses
-	hazards   *hazard.Recorder
+
+	pagesAsked atomic.Pointer[time.Time] // when a walle.read() last asked a majority of the catalog with success
+	watchers   claimWatchers
+	pauses     pauses
+	hazards    *hazard.Recorder
 
 	slowAppends chan struct{} // see meter.appended
 

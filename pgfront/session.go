@@ -71,6 +71,7 @@ type session struct {
 	insertPortal portal
 	followers    int             // open scans that follow a stream
 	followed     bool            // the running statement has begun such a scan
+	pageEnd      pageEnd         // of the last walle.read()
 	tailed       followedStreams // by those scans
 	listened     followedStreams // by channels
 	slots        slots.Manager

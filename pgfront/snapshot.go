@@ -21,6 +21,7 @@ type snapshot struct {
 	empty    bool  // it is before all entries
 	pins     *pins // of the transaction; nil if the statement reads what is committed
 	views    map[dependency]*streamView
+	pages    map[*streamPages]*streamPages // the execution's copy of each that is planned
 }
 
 func (s *session) newSnapshot() *snapshot {
@@ -29,6 +30,9 @@ func (s *session) newSnapshot() *snapshot {
 
 // View is relation.Snapshot's.
 func (sn *snapshot) View(rel relation.Relation, growing bool) relation.Relation {
+	if planned, ok := rel.(*streamPages); ok {
+		return sn.pagesOf(planned, growing)
+	}
 	r, ok := rel.(*streamRelation)
 	if !ok || sn == nil {
 		return rel
@@ -44,6 +48,19 @@ func (sn *snapshot) View(rel relation.Relation, growing bool) relation.Relation 
 		}
 	}
 	return sn.views[key]
+}
+
+func (sn *snapshot) pagesOf(planned *streamPages, growing bool) *streamPages {
+	if sn == nil || growing {
+		return new(*planned)
+	}
+	if sn.pages == nil {
+		sn.pages = make(map[*streamPages]*streamPages)
+	}
+	if sn.pages[planned] == nil {
+		sn.pages[planned] = new(*planned)
+	}
+	return sn.pages[planned]
 }
 
 // streamView is a stream in a snapshot. Its first read decides which stream the name means, and where that ends.

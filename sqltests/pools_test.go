@@ -56,6 +56,11 @@ func testPgBouncer(t *testing.T, c *sqltests.Cluster) {
 	mustExec(t, one, "CREATE STREAM pooled_leader WITH (lease = '1h')", claim)
 	_, err = two.Exec(t.Context(), claim)
 	wantCode(t, "the claim of a second client in the same session", err, "55P03")
+
+	t.Run("walle.read with JDBC", func(t *testing.T) {
+		application(t, append(java(t), "testdata/jdbc/Follow.java", "jdbc:postgresql://"+c.Addr(1)+"/walle?user=app",
+			"jdbc:postgresql://"+addr+"/reads?user=app&prepareThreshold=0")...)
+	})
 }
 
 // leaseOutlastsClient fails where a pool that has one session ends the lease of a client whose connection has broken.

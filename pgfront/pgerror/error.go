@@ -19,6 +19,9 @@ const StaleAttempt = "WA002"
 // Hazard is the SQLSTATE of a statement that the setting strict refuses: see package hazard.
 const Hazard = "WA003"
 
+// Diverged is the SQLSTATE of a position that is not in the history of its stream.
+const Diverged = "WA004"
+
 // Error is an error as PostgreSQL reports it to a client.
 type Error struct {
 	Code     string // SQLSTATE

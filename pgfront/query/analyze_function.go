@@ -37,6 +37,8 @@ func (a *analyzer) rangeFunction(r *pg_query.RangeFunction, siblings *scope) (*s
 		}
 		if f := call.GetFuncCall(); f != nil && isTail(f) && len(r.Functions) == 1 {
 			return a.tail(f, r.Alias, defined, inner)
+		} else if f != nil && isRead(f) && len(r.Functions) == 1 {
+			return a.read(f, r, defined, inner)
 		} else if f != nil && isVerify(f) && len(r.Functions) == 1 {
 			return a.verify(f, r)
 		} else if f != nil && isBackup(f) && len(r.Functions) == 1 {
@@ -225,12 +227,15 @@ func (a *analyzer) stream(text string, at int32) (relation.Relation, error) {
 
 // scanSource is a relation that a function in FROM stands for.
 func scanSource(scan *scanNode, as *pg_query.Alias) (*source, error) {
-	desc := scan.rel.Desc()
+	return relationSource(scan, scan.rel.Desc(), scan.used, as)
+}
+
+func relationSource(plan planNode, desc *relation.Desc, used []bool, as *pg_query.Alias) (*source, error) {
 	alias := desc.Name
 	if as != nil {
 		alias = as.Aliasname
 	}
-	src := &source{plan: scan, names: relationNames(desc, alias, scan.used), width: len(desc.Columns)}
+	src := &source{plan: plan, names: relationNames(desc, alias, used), width: len(desc.Columns)}
 	if as == nil {
 		return src, nil
 	}

@@ -12,6 +12,7 @@ func mutants() []mutant {
 		lookUpMutants(), indexMutants(), tenureMutants(), plannerMutants(),
 		processorMutants(),
 		loanMutants(),
+		pagingMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), jobMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
 		placementMutants(), machineMutants(), answerMutants(), appenderMutants(),

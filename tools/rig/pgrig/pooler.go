@@ -16,7 +16,7 @@ auth_type = any
 listen_addr = %s
 listen_port = %s
 unix_socket_dir =
-ignore_startup_parameters = read_consistency,statement_timeout,idle_session_timeout,lock_timeout,heartbeat_interval
+ignore_startup_parameters = extra_float_digits,read_consistency,statement_timeout,idle_session_timeout,lock_timeout,heartbeat_interval
 `
 
 // Pooler writes a configuration of PgBouncer into dir, and returns the arguments with which it then listens at addr.

@@ -1,0 +1,53 @@
+package paging
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Log is the stream that a page is read from.
+type Log interface {
+	// Confirm returns bounds that a majority has confirmed.
+	Confirm(ctx context.Context) (engine.Bounds, error)
+	// Await returns the commit once it is above after. At the deadline it returns after.
+	Await(ctx context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error)
+	// Scan returns the wanted ones of some committed entries.
+	Scan(from, to replication.EntryID) (engine.Scanner, error)
+	// TermAt reads the term of a committed entry.
+	TermAt(ctx context.Context, id replication.EntryID) (replication.Term, error)
+}
+
+// ErrChanged ends a page because its stream may no longer be the one that was checked. A Log may return it too.
+var ErrChanged = errors.New("the stream has changed during the read")
+
+// Diverged is the error of a position that is not in the stream's history. It is a sentence with the reason.
+type Diverged string
+
+func (d Diverged) Error() string { return string(d) }
+
+// Selection says which entries a page returns.
+type Selection uint8
+
+const (
+	Everything Selection = iota
+	SomeKeys             // those that Log.Scan returns
+	Nothing              // only the position moves
+)
+
+// Request asks for a page.
+type Request struct {
+	After      Position // the caller has compared its Stream
+	FromOldest bool     // After.Entry is 0, but the page begins at the oldest entry that is kept
+	Checked    bool     // After is the end of the session's previous page, and no recovery is known since
+	Selection  Selection
+
+	Until      replication.EntryID // the page ends with this entry at the latest
+	MaxBytes   int64               // the page ends with the entry that reaches this size
+	EntryBytes int64               // what an entry counts besides its data
+	Wait       time.Duration
+	Continuous bool // the page waits even if it has entries, and goes on after the end of the stream
+}

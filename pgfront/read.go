@@ -1,0 +1,274 @@
+package pgfront
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/index"
+	"github.com/walle-log/walle/pgfront/paging"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/replication"
+)
+
+// streamPages is walle.read() of a name. This file decides which stream that is, and whether the session may read it.
+// Package paging decides which entries a page has; read_log.go connects it to the cluster, and read_rows.go to the query.
+//
+// Each execution of a statement has a copy. If it reads many pages, as in a lateral join, they share one confirmation.
+type streamPages struct {
+	session *session
+	planned state.Desc // only a name if the session found no stream
+	desc    *relation.Desc
+
+	confirmed *confirmedStream // nil before the first page
+}
+
+// confirmedStream is what a majority has said of a name.
+type confirmedStream struct {
+	desc   state.Desc
+	exists bool
+	bounds engine.Bounds // zero if the session must not read the stream
+
+	lastTerm replication.Term // of bounds.Commit, once a page has read it
+}
+
+// pageEnd is where a session's last page has ended. A page that waits may continue from there without a check, as a tail would.
+type pageEnd struct {
+	position  paging.Position
+	recovered replication.ConfigNumber
+}
+
+// columnBytes is what each column of an entry counts for max_bytes, besides its data.
+const columnBytes = 32
+
+// Pages is relation.PageResolver's.
+func (r *resolver) Pages(name string) relation.Pages {
+	planned, found := r.lookup(name)
+	if found {
+		r.used[len(r.used)-1].mayLack = true
+	} else {
+		planned, r.lacking = state.Desc{Name: name}, name
+		r.used = append(r.used, dependency{name: name, mayLack: true})
+	}
+	desc := streamDesc(planned)
+	desc.Columns = slices.Concat(desc.Columns, relation.PageColumns)
+	desc.EntryID, desc.AppendedAt, desc.Key = -1, -1, nil
+	for i := range desc.Columns {
+		desc.Columns[i].NotNull = false
+	}
+	return &streamPages{session: r.session, planned: planned, desc: desc}
+}
+
+func (p *streamPages) Desc() *relation.Desc { return p.desc }
+
+func (p *streamPages) Scan(context.Context, relation.ScanSpec) (relation.Rows, error) {
+	return nil, pgerror.Unsupported("a scan of walle.read()")
+}
+
+// ReadPage is relation.Pages'.
+func (p *streamPages) ReadPage(ctx context.Context, spec relation.PageSpec) (relation.Rows, error) {
+	if p.session.settings.ReadsLocal() {
+		return nil, pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "walle.read() cannot check a position without asking other nodes").
+			WithHint("RESET read_consistency, or SELECT from the stream itself.")
+	}
+	rows, err := p.open(ctx, spec)
+	switch {
+	case err == nil:
+		return rows, nil
+	case spec.Silent && concernsOneReader(err):
+		return relation.RowsOf(make([]query.Value, len(p.desc.Columns))), nil
+	}
+	return nil, err
+}
+
+// concernsOneReader reports whether an error is due to a position or a key, so that other readers may well succeed.
+func concernsOneReader(err error) bool {
+	if told, ok := errors.AsType[*pgerror.Error](err); ok {
+		return told.Code == pgerror.Diverged || pgerrcode.IsDataException(told.Code)
+	}
+	return engine.KindOf(err) == engine.KindTrimmed || engine.KindOf(err) == engine.KindCorrupt
+}
+
+func (p *streamPages) open(ctx context.Context, spec relation.PageSpec) (*pageRows, error) {
+	after, err := parsePosition(spec.After)
+	if err != nil {
+		return nil, err
+	}
+	log, err := p.findLog(ctx, after, spec.Wait > 0 && spec.MaxBytes > 0)
+	if err != nil {
+		return nil, err
+	}
+	log.continuous = spec.Continuous
+	req := paging.Request{
+		After: after, FromOldest: spec.After.IsNull(), Checked: log.confirmed == nil, Wait: spec.Wait, Continuous: spec.Continuous,
+		Until: replication.EntryID(spec.Until), MaxBytes: spec.MaxBytes, EntryBytes: columnBytes * int64(len(log.stream.rel.Columns)),
+	}
+	req.After.Stream = fingerprint(&log.stream.desc)
+	keys, err := parseKeys(log.stream, spec.Keys)
+	if err != nil {
+		return nil, err
+	}
+	if len(keys) > 0 {
+		req.Selection, log.keys = paging.SomeKeys, exactKeys(log.stream, keys)
+	}
+	if spec.Keys != nil && len(log.keys) == 0 {
+		req.Selection = paging.Nothing
+	}
+	page, err := paging.Open(ctx, log, req)
+	if reason, diverged := err.(paging.Diverged); diverged {
+		return nil, errDiverged(p.planned.Name, string(reason))
+	} else if err != nil {
+		return nil, log.explain(err)
+	}
+	if _, err := log.stream.pinTail(ctx, relation.Span{From: int64(page.Position().Entry) + 1, To: math.MaxInt64}); err != nil {
+		return nil, err
+	}
+	return newPageRows(log, page, spec, keys), nil
+}
+
+// findLog returns the stream in which to look for a position.
+func (p *streamPages) findLog(ctx context.Context, after paging.Position, mayContinue bool) (*pageLog, error) {
+	s := p.session
+	last := s.pageEnd
+	s.pageEnd = pageEnd{}
+	d, exists := s.server.cfg.Catalog.Snapshot().Stream(p.planned.Name)
+	continues := mayContinue && after.Stream != 0 && last == pageEnd{after, d.Config.Recovered}
+	if continues && p.admit(&d, exists, after) == nil {
+		return newPageLog(s, d, nil), nil
+	}
+	if p.confirmed == nil {
+		confirmed, err := p.confirm(ctx)
+		if err != nil {
+			return nil, err
+		}
+		p.confirmed = &confirmed
+	}
+	if err := p.admit(&p.confirmed.desc, p.confirmed.exists, after); err != nil {
+		return nil, err
+	}
+	if p.confirmed.bounds == (engine.Bounds{}) { // the right was granted a moment ago
+		return nil, errNoPrivilege(p.planned.Name)
+	}
+	return newPageLog(s, p.confirmed.desc, p.confirmed), nil
+}
+
+// confirm asks how far the stream goes, and then whether it still has the name: streamRelation.named gives the reason for
+// that order. If the node turns out to have missed a change, it begins again.
+func (p *streamPages) confirm(ctx context.Context) (confirmedStream, error) {
+	cfg, access := &p.session.server.cfg, &p.session.access
+	d, exists := cfg.Catalog.Snapshot().Stream(p.planned.Name)
+	for {
+		var bounds engine.Bounds
+		var failure error
+		find, readable := cfg.Catalog.Fresh, exists && access.mayUse(&d, rights.Select) == nil
+		if readable {
+			find = cfg.Catalog.Names.Stream
+			bounds, failure = latestBounds(ctx, p.session, &d)
+		}
+		now, found, err := confirmName(ctx, p.session, p.planned.Name, find)
+		switch {
+		case err != nil:
+			return confirmedStream{}, err
+		case !found || !access.sees(&now) || access.mayUse(&now, rights.Select) != nil:
+			return confirmedStream{desc: now, exists: found}, nil
+		case readable && sameHistory(&now, &d):
+			return confirmedStream{desc: now, exists: true, bounds: bounds}, failure
+		}
+		d, exists = now, true
+	}
+}
+
+// admit checks the rights, and then that the stream is that of the position and of the plan. A role without any right
+// learns that a stream exists only if it has its fingerprint, and so has been told of it before.
+func (p *streamPages) admit(d *state.Desc, exists bool, after paging.Position) error {
+	access, name := &p.session.access, p.planned.Name
+	if _, err := access.actor(); err != nil {
+		return err
+	}
+	if !access.mayFind(d, exists) {
+		if exists && after.Stream == fingerprint(d) {
+			return errNoPrivilege(name)
+		}
+		return errNoPages(name)
+	}
+	if err := access.mayUse(d, rights.Select); err != nil {
+		return err
+	}
+	if after.Stream != 0 && after.Stream != fingerprint(d) {
+		return errDiverged(name, "The stream was recreated or restored (after an erasure, see docs/guide/erase.md for how to go on).")
+	}
+	if !d.Schema.Equal(p.planned.Schema) {
+		return errColumnsChanged(name)
+	}
+	return nil
+}
+
+func fingerprint(d *state.Desc) int64 { return paging.Fingerprint(d.ID, datum.MicrosOf(d.CreatedAt)) }
+
+// sameHistory reports whether no drop, rename or recovery lies between two descriptions of a name's stream.
+func sameHistory(a, b *state.Desc) bool {
+	return a.ID == b.ID && a.Named == b.Named && a.Config.Recovered == b.Config.Recovered
+}
+
+func parsePosition(text query.Value) (paging.Position, error) {
+	if text.IsNull() {
+		return paging.Position{}, nil
+	}
+	position, ok := paging.MaybePosition(text.Str())
+	if !ok {
+		return position, pgerror.Newf(pgerrcode.InvalidTextRepresentation, "invalid position: \"%.80s\"", text.Str()).
+			WithHint("Pass a next_position that walle.read() has returned, an entry_id, or null for the oldest entry.")
+	}
+	return position, nil
+}
+
+// parseKeys converts texts to the type of a stream's key. texts may be nil.
+func parseKeys(r *streamRelation, texts *datum.Array) (keys []query.Value, err error) {
+	switch {
+	case texts == nil || len(texts.Elems) == 0:
+		return nil, nil
+	case r.rel.Key == nil || !r.HasIndex(r.rel.Key.Column):
+		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "stream \"%s\" has no key", r.desc.Name).
+			WithHint("Leave out keys, or create the stream WITH (key = 'column').")
+	case len(texts.Elems) > index.MaxValues:
+		return nil, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "walle.read() takes at most %d keys", index.MaxValues).
+			WithHint("Leave out keys, and filter the entries.")
+	}
+	for _, text := range texts.Elems {
+		key, err := r.session.codec.ParseText(r.rel.Columns[r.rel.Key.Column].Type, text.Str())
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, key.Clone())
+	}
+	return keys, nil
+}
+
+// exactKeys is storedKeys without the numbers that the column would round to another key.
+func exactKeys(r *streamRelation, keys []query.Value) [][]byte {
+	if c := &r.rel.Columns[r.rel.Key.Column]; c.Type == datum.NumericOID {
+		keys = slices.DeleteFunc(slices.Clone(keys), func(key query.Value) bool {
+			rounded, err := datum.Fit(key, c.Type, c.Typmod(), false)
+			return err != nil || datum.Compare(c.Type, key, rounded) != 0
+		})
+	}
+	return storedKeys(r.desc.Schema, keys)
+}
+
+func errNoPages(stream string) error {
+	return pgerror.Newf(pgerrcode.UndefinedTable, "relation \"%s\" does not exist", stream)
+}
+
+func errDiverged(stream, reason string) error {
+	return pgerror.Newf(pgerror.Diverged, "the position is not in the history of stream \"%s\"", stream).
+		WithDetail("%s", reason).WithHint("Discard what you have derived from the stream, and read it from the beginning.")
+}

@@ -1,0 +1,191 @@
+package pgfront
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/pgfront/paging"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/replication"
+)
+
+// pageLog is the paging.Log of one call of walle.read().
+type pageLog struct {
+	session    *session
+	cfg        *Config
+	stream     *streamRelation
+	permit     permit
+	keys       [][]byte // as they are stored; nil for all entries
+	continuous bool     // the call keeps the columns with which it began, as a tail does
+
+	confirmed *confirmedStream // by the statement; nil if the page continues without that, or has begun to wait
+	waitBegan time.Time
+	nextBatch time.Time // see follower
+}
+
+func newPageLog(s *session, d state.Desc, confirmed *confirmedStream) *pageLog {
+	stream := newStreamRelation(s, d)
+	return &pageLog{session: s, cfg: &s.server.cfg, stream: stream, permit: stream.permit(), confirmed: confirmed, waitBegan: time.Now()}
+}
+
+// Confirm is paging.Log's.
+func (l *pageLog) Confirm(ctx context.Context) (engine.Bounds, error) {
+	if l.confirmed != nil {
+		return l.confirmed.bounds, nil
+	}
+	b, err := latestBounds(ctx, l.session, &l.stream.desc)
+	if err != nil {
+		return b, err
+	}
+	return b, l.confirmUnchanged(ctx, l.waitBegan)
+}
+
+// confirmUnchanged is checkUnchanged with all changes that were made before a time, on any node. One question to the
+// catalog serves all idle readers of this node.
+func (l *pageLog) confirmUnchanged(ctx context.Context, since time.Time) error {
+	shared := &l.session.server.pagesAsked
+	if last := shared.Load(); last != nil && last.After(since) {
+		return l.checkUnchanged()
+	}
+	asked, find := time.Now(), l.cfg.Catalog.Fresh
+	known, _ := l.cfg.Catalog.Snapshot().StreamByID(l.stream.desc.ID)
+	if known.Independent == state.On {
+		find = l.cfg.Catalog.Names.Stream
+	}
+	if _, _, err := confirmName(ctx, l.session, l.stream.desc.Name, find); err != nil {
+		return err
+	}
+	if known.Independent != state.On {
+		shared.Store(&asked)
+	}
+	return l.checkUnchanged()
+}
+
+// checkUnchanged returns paging.ErrChanged if this node knows that the name has another history or other columns by now.
+func (l *pageLog) checkUnchanged() error {
+	began := &l.stream.desc
+	now, exists := l.cfg.Catalog.Snapshot().Stream(began.Name)
+	if !exists || !sameHistory(&now, began) || (!l.continuous && !now.Schema.Equal(began.Schema)) {
+		return paging.ErrChanged
+	}
+	return nil
+}
+
+// Await is paging.Log's.
+func (l *pageLog) Await(ctx context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error) {
+	l.confirmed, l.waitBegan = nil, time.Now()
+	l.session.life.turns.Rest()
+	waiting, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	commit := after
+	err := l.session.awaitEntries(waiting, l.stream, func(ctx context.Context) (err error) {
+		commit, err = l.awaitCommit(ctx, after, deadline)
+		return err
+	})
+	switch {
+	case waitEnded(err) && waiting.Err() != nil && ctx.Err() == nil:
+		return after, l.checkUnchanged()
+	case err != nil:
+		return after, err
+	case !l.continuous && l.stream.desc.Schema != nil && l.stream.linearizable(): // the new entries may have a new column
+		return commit, l.confirmUnchanged(ctx, time.Now())
+	}
+	l.nextBatch = time.Now().Add(l.session.settings.Timeouts.Batch)
+	return commit, l.checkUnchanged()
+}
+
+// shortWait is the longest wait that asks a majority only at its end.
+const shortWait = 10 * time.Second
+
+// awaitCommit waits as long as the role may read the stream.
+func (l *pageLog) awaitCommit(ctx context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error) {
+	if pause := time.Until(l.nextBatch); pause > 0 && !backoff.Sleep(ctx, pause) {
+		return 0, errWaitEnded(ctx)
+	}
+	wait := l.cfg.Engine.WaitCommit
+	if time.Until(deadline) <= shortWait {
+		wait = l.cfg.Engine.WatchCommit
+	}
+	defer l.permit.close()
+	for {
+		held, err := l.permit.hold(ctx)
+		if err != nil {
+			return 0, err
+		}
+		commit, err := wait(held, l.stream.desc.ID, l.stream.desc.Config, after)
+		if rightsChanged := held.Err() != nil && ctx.Err() == nil; !rightsChanged || !waitEnded(err) {
+			return commit, err
+		}
+	}
+}
+
+// Scan is paging.Log's.
+func (l *pageLog) Scan(from, to replication.EntryID) (engine.Scanner, error) {
+	req, bounds := l.request(from, to), engine.Bounds{First: max(l.stream.firstKnown(), 1), Commit: to}
+	switch {
+	case from < bounds.First:
+		return nil, &engine.Error{Op: "read", Stream: req.Stream, Kind: engine.KindTrimmed, First: bounds.First}
+	case l.keys != nil:
+		return l.cfg.Keys.ReadWithin(keys.Request{ReadRequest: req, Column: l.stream.desc.Schema.Key - 1, Keys: l.keys}, bounds), nil
+	}
+	req.Follow = l.continuous // for the smaller pages of a tail
+	return l.cfg.Engine.ReadWithin(req, bounds), nil
+}
+
+// TermAt is paging.Log's. The pages of a statement read the last entry only once.
+func (l *pageLog) TermAt(ctx context.Context, id replication.EntryID) (term replication.Term, err error) {
+	if c := l.confirmed; c != nil && id == c.bounds.Commit {
+		if c.lastTerm == 0 {
+			c.lastTerm, err = l.readTerm(ctx, id)
+		}
+		return c.lastTerm, err
+	}
+	return l.readTerm(ctx, id)
+}
+
+func (l *pageLog) readTerm(ctx context.Context, id replication.EntryID) (term replication.Term, err error) {
+	req := l.request(id, id)
+	req.NoData = true
+	scan := l.cfg.Engine.ReadWithin(req, engine.Bounds{Commit: id})
+	if scan.Next(ctx) {
+		term = scan.Entry().Term
+	}
+	return term, cmp.Or(scan.Err(), scan.Close())
+}
+
+func (l *pageLog) request(from, to replication.EntryID) engine.ReadRequest {
+	return l.stream.request(relation.ScanSpec{Entries: relation.Span{From: int64(from), To: int64(to)}})
+}
+
+// explain names the stream in an error of package paging.
+func (l *pageLog) explain(err error) error {
+	if failure, ok := err.(*engine.Error); ok && failure.Kind == engine.KindTrimmed {
+		named := *failure
+		named.Stream, named.Name = l.stream.desc.ID, l.stream.desc.Name
+		return &named
+	}
+	return err
+}
+
+// latestBounds returns bounds with all that was acknowledged on any node before the call.
+func latestBounds(ctx context.Context, s *session, d *state.Desc) (engine.Bounds, error) {
+	s.life.turns.Pause()
+	if err := s.server.gathered(ctx, d.ID); err != nil {
+		return engine.Bounds{}, err
+	}
+	return s.server.cfg.Engine.Latest(ctx, d.ID, d.Config)
+}
+
+// confirmName makes a fresh look-up within the time that a plan has for one.
+func confirmName(ctx context.Context, s *session, name string,
+	find func(context.Context, string) (state.Desc, bool, error)) (state.Desc, bool, error) {
+	bounded, cancel := context.WithTimeout(ctx, s.server.cfg.Engine.Patience.For(lookupTimeout))
+	defer cancel()
+	d, exists, err := find(bounded, name)
+	return d, exists, ended(bounded, err)
+}

@@ -1,0 +1,144 @@
+package pgfront
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/walle-log/walle/pgfront/paging"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/replication"
+)
+
+// pageRows are the rows of walle.read(): one for each entry, and then a closing row without an entry.
+type pageRows struct {
+	log     *pageLog
+	page    *paging.Page
+	entries *streamRows // of page, with room for the page's columns
+	spec    relation.PageSpec
+	keys    []query.Value
+	extra   int    // the index of the first of relation.PageColumns
+	release func() // ends the session's following; nil if the page does not wait
+
+	at         paging.Position // of the last row. The page is further while entries has rows left
+	hasEntries bool
+	closed     bool
+	formatter  paging.Formatter
+	texts      []byte // of the positions of the current rows
+	row        []query.Value
+	err        error
+}
+
+// The indices of relation.PageColumns.
+const (
+	nextPositionColumn = iota
+	atEndColumn
+	pageInfoColumn
+)
+
+// pageInfo is the column page_info.
+type pageInfo struct {
+	Bytes     int64                `json:"bytes"`
+	Tail      *replication.EntryID `json:"tail_entry_id"`
+	Key       *string              `json:"key"`
+	Versioned bool                 `json:"versioned"`
+}
+
+func newPageRows(log *pageLog, page *paging.Page, spec relation.PageSpec, keys []query.Value) *pageRows {
+	r := &pageRows{log: log, page: page, spec: spec, keys: keys, extra: len(log.stream.rel.Columns), at: page.Position()}
+	used := slices.Clone(spec.Columns[:r.extra])
+	used[termColumn] = true
+	r.entries = log.stream.newRows(page, relation.ScanSpec{Columns: used})
+	r.entries.width, r.entries.own = len(spec.Columns), make([]query.Value, len(spec.Columns))
+	if spec.Wait > 0 {
+		r.release = log.stream.beginFollowing()
+	}
+	return r
+}
+
+func (r *pageRows) Next(ctx context.Context) bool {
+	if r.closed {
+		return false
+	}
+	if r.entries.Next(ctx) {
+		r.row, r.texts = r.entries.Row(), r.texts[:0]
+		r.complete(r.row)
+		return true
+	}
+	failure := r.entries.Err()
+	r.closed = failure != nil || !r.spec.Continuous || r.page.IsFull()
+	switch {
+	case failure == nil:
+		r.at = r.page.Position()
+		r.log.session.pageEnd = pageEnd{r.at, r.log.stream.desc.Config.Recovered}
+		r.row, r.err = r.closingRow(r.page.AtEnd())
+	case ctx.Err() == nil && r.leavesToNextPage(failure):
+		r.log.session.pageEnd = pageEnd{}
+		r.row, r.err = r.closingRow(false)
+	case r.spec.Silent && concernsOneReader(failure):
+		r.row = make([]query.Value, len(r.spec.Columns))
+	default:
+		r.err = r.log.explain(failure)
+	}
+	return r.err == nil
+}
+
+// leavesToNextPage reports whether a failure only ends the page. Most drivers discard the rows of a statement that fails.
+// And after a change of the stream, the failure may mislead: a drop looks like a lost right.
+func (r *pageRows) leavesToNextPage(failure error) bool {
+	return (r.hasEntries && !r.spec.Continuous) || failure == paging.ErrChanged || r.log.checkUnchanged() != nil
+}
+
+// Batch implements relation.Batched.
+func (r *pageRows) Batch(ctx context.Context, most int) [][]query.Value {
+	if r.closed {
+		return nil
+	}
+	rows := r.entries.Batch(ctx, most)
+	r.texts = r.texts[:0]
+	for _, row := range rows {
+		r.complete(row)
+	}
+	return rows
+}
+
+// complete moves the position to an entry's row, and adds it there.
+func (r *pageRows) complete(row []query.Value) {
+	r.at.Entry, r.at.Term = replication.EntryID(row[entryColumn].Int()), replication.Term(row[termColumn].Int())
+	r.hasEntries, row[r.extra+atEndColumn] = true, datum.Bool(false)
+	if r.spec.Columns[r.extra+nextPositionColumn] {
+		start := len(r.texts)
+		r.texts = r.formatter.Append(r.texts, r.at)
+		row[r.extra+nextPositionColumn] = datum.Bytes(r.texts[start:])
+	}
+}
+
+func (r *pageRows) closingRow(atEnd bool) ([]query.Value, error) {
+	row, info := make([]query.Value, len(r.spec.Columns)), pageInfo{Bytes: r.page.Bytes()}
+	if tail, ok := r.page.MaybeTail(); ok {
+		info.Tail = &tail
+	}
+	if stream := r.log.stream.rel; stream.Key != nil {
+		info.Key, info.Versioned = &stream.Columns[stream.Key.Column].Name, stream.Key.Version > 0
+		if len(r.keys) == 1 {
+			row[stream.Key.Column] = r.keys[0]
+		}
+	}
+	text, err := json.Marshal(info)
+	own := row[r.extra:]
+	own[nextPositionColumn], own[atEndColumn], own[pageInfoColumn] = datum.String(r.at.String()), datum.Bool(atEnd), datum.Bytes(text)
+	return row, err
+}
+
+func (r *pageRows) Row() []query.Value { return r.row }
+func (r *pageRows) Err() error         { return r.err }
+
+func (r *pageRows) Close() error {
+	if r.release != nil {
+		r.release()
+	}
+	r.closed, r.release = true, nil
+	return r.entries.Close()
+}

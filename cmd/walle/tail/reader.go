@@ -1,10 +1,13 @@
 package tail
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,9 +18,8 @@ import (
 	"github.com/walle-log/walle/cmd/walle/stream"
 )
 
-// reader reads a stream in rounds, across sessions. A round asks a majority where the stream ends, and reads up to
-// there. A single TAIL statement would not do: with a condition it does not tell how far it has read, and on a node
-// that is cut off from its peers it waits for ever.
+// reader reads a stream in rounds, across sessions. In each, walle.read() checks the position and tells where the stream
+// ends, and a SELECT reads up to there. walle.read() could return the entries too, but no index would serve a condition.
 type reader struct {
 	options
 	name string
@@ -27,10 +29,12 @@ type reader struct {
 	oid       uint32 // tells the stream from a later one of the same name; zero until then
 	condition string
 	at        position // every entry up to this one is shown, or does not match
+
+	older *pgx.Conn // the last session whose node has turned out to lack walle.read()
 }
 
-// position is an entry. Its term tells it from one that got the same id after a recovery, and is zero if not known.
-type position struct{ id, term int64 }
+// position is an entry, as walle.read() names it. Its term and its stream are zero if they are not known.
+type position struct{ id, term, stream int64 }
 
 const (
 	roundEvery   = time.Second     // while no notification comes
@@ -81,13 +85,11 @@ func (r *reader) round(ctx context.Context, conn *pgx.Conn) error {
 		err = r.begin(ctx, conn, oid, last)
 	case r.oid != oid:
 		err = r.replaced()
-	default:
-		err = r.checkPosition(ctx, conn, last)
 	}
 	if err != nil || last.id <= r.at.id {
 		return err
 	}
-	if err := r.scan(ctx, conn, last.id); err != nil {
+	if err := r.scan(ctx, conn, last); err != nil {
 		return err
 	}
 	r.at = last
@@ -97,15 +99,43 @@ func (r *reader) round(ctx context.Context, conn *pgx.Conn) error {
 func (r *reader) findEnd(ctx context.Context, conn *pgx.Conn) (oid uint32, last position, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
-	query := "SELECT tableoid, entry_id, term FROM " + stream.SQL(r.name) + " ORDER BY entry_id DESC LIMIT 1"
-	if err = conn.QueryRow(ctx, query).Scan(&oid, &last.id, &last.term); err == pgx.ErrNoRows {
-		query = "SELECT $1::text::regclass::oid, coalesce(max(first_entry_id) - 1, 0) FROM walle.streams WHERE name = $2"
-		err = conn.QueryRow(ctx, query, stream.SQL(r.name), r.name).Scan(&oid, &last.id)
+	if conn != r.older {
+		if oid, last, err = r.readEnd(ctx, conn); client.Code(err) == "42883" || client.Code(err) == "3F000" {
+			r.older = conn
+		}
+	}
+	if conn == r.older {
+		oid, last, err = r.readEndOnOlder(ctx, conn)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("the node, or a majority of the replicas of stream %q, does not answer", r.name)
 	}
 	return oid, last, err
+}
+
+// readEnd lets the node check the position, and pass all entries after it.
+func (r *reader) readEnd(ctx context.Context, conn *pgx.Conn) (oid uint32, last position, err error) {
+	var after []byte // null until an entry is known: --from may be beyond the end
+	if r.at.term != 0 {
+		after = fmt.Appendf(nil, "%d:%d:%d", r.at.id, r.at.term, r.at.stream)
+	}
+	query := "SELECT tableoid, * FROM walle.read('" + strings.ReplaceAll(stream.SQL(r.name), "'", "''") + "', $1, keys => '{}')"
+	result := conn.PgConn().ExecParams(ctx, query, [][]byte{after}, nil, nil, nil).Read()
+	switch {
+	case client.Code(result.Err) == "40001": // the columns have just changed
+		return r.readEnd(ctx, conn)
+	case client.Code(result.Err) == "WA004":
+		return 0, last, fmt.Errorf("%v, or a recovery has dropped entries that were read: %w", r.replaced(), result.Err)
+	case result.Err != nil:
+		return 0, last, result.Err
+	}
+	row := result.Rows[0]
+	nextPosition, atEnd := string(row[len(row)-3]), string(row[len(row)-2]) == "t"
+	if !atEnd { // the stream has just changed
+		return r.readEnd(ctx, conn)
+	}
+	_, err = fmt.Sscanf(nextPosition, "%d:%d:%d", &last.id, &last.term, &last.stream)
+	return uint32(integer(row[0])), last, err
 }
 
 func (r *reader) replaced() error {
@@ -155,26 +185,10 @@ func (r *reader) buildCondition(ctx context.Context, conn *pgx.Conn) (string, er
 	return condition, nil
 }
 
-// checkPosition fails if a recovery has dropped the entry at the position: other entries have then got its id.
-func (r *reader) checkPosition(ctx context.Context, conn *pgx.Conn, last position) error {
-	if r.at.term == 0 || last.term == 0 || last.term == r.at.term && last.id >= r.at.id {
-		return nil
-	}
-	var term int64
-	err := conn.QueryRow(ctx, "SELECT term FROM "+stream.SQL(r.name)+" WHERE entry_id = $1", r.at.id).Scan(&term)
-	switch {
-	case client.Code(err) == "22023": // trimmed; the scan fails if the next one is, too
-		return nil
-	case err == pgx.ErrNoRows, err == nil && term != r.at.term:
-		return fmt.Errorf("a recovery of stream %q has dropped entry %d, which was already read", r.name, r.at.id)
-	}
-	return err
-}
-
-// scan shows the entries after the position, up to an id.
-func (r *reader) scan(ctx context.Context, conn *pgx.Conn, to int64) error {
-	query := fmt.Sprintf("SELECT tableoid, * FROM %s WHERE entry_id BETWEEN %d AND %d AND %s ORDER BY entry_id",
-		stream.SQL(r.name), r.at.id+1, to, r.condition)
+// scan shows the entries after the position, up to another. A recovery meanwhile would give greater terms to its entries.
+func (r *reader) scan(ctx context.Context, conn *pgx.Conn, to position) error {
+	query := fmt.Sprintf("SELECT tableoid, * FROM %s WHERE entry_id BETWEEN %d AND %d AND term <= %d AND %s ORDER BY entry_id",
+		stream.SQL(r.name), r.at.id+1, to.id, cmp.Or(to.term, math.MaxInt64), r.condition)
 	rows := conn.PgConn().ExecParams(ctx, query, nil, nil, nil, nil)
 	for rows.NextRow() {
 		if err := r.visit(conn, rows); err != nil {
@@ -191,7 +205,7 @@ func (r *reader) visit(conn *pgx.Conn, rows *pgconn.ResultReader) error {
 		return r.replaced()
 	}
 	err := r.show(output.Record{Fields: rows.FieldDescriptions()[1:], Values: values[1:], Types: conn.TypeMap()})
-	r.at = position{integer(values[1]), integer(values[2])}
+	r.at.id, r.at.term = integer(values[1]), integer(values[2])
 	return err
 }
 

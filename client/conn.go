@@ -27,6 +27,7 @@ type conn struct {
 	pid       uint32                                  // as the login has reported it
 	drained   bool                                    // the node was drained at the login
 	declared  bool
+	older     *olderNode        // nil unless the node has turned out to lack walle.read()
 	limited   bool              // it has logged that a limit is reached, which each RECEIVE repeats
 	defining  bool              // it runs a statement of Define
 	prefix    string            // of the names of its statements, if it shares a session
@@ -161,20 +162,36 @@ func (c *conn) query(sql string, args ...any) (result, error) {
 
 // rows runs the buffered statement, and returns its whole result.
 func (c *conn) rows() (columns []pgconn.FieldDescription, rows [][][]byte, err error) {
-	if err := c.flush(); err != nil {
+	columns, err = c.eachRow(func(_ []pgconn.FieldDescription, values [][]byte) error {
+		rows = append(rows, cloneRow(values))
+		return nil
+	})
+	if isTemporary(err) {
 		return nil, nil, err
+	}
+	return columns, rows, err
+}
+
+// eachRow runs the buffered statement. The values are valid until visit returns. If that fails, the connection is unusable.
+func (c *conn) eachRow(visit func([]pgconn.FieldDescription, [][]byte) error) (columns []pgconn.FieldDescription, err error) {
+	if err := c.flush(); err != nil {
+		return nil, err
 	}
 	for {
 		msg, failure := c.receive()
-		if isTemporary(failure) {
-			return nil, nil, failure
+		if failure != nil {
+			if isTemporary(failure) {
+				return nil, failure
+			}
+			err = cmp.Or(err, failure)
 		}
-		err = cmp.Or(err, failure)
 		switch msg := msg.(type) {
 		case *pgproto3.RowDescription:
 			columns = describe(msg)
 		case *pgproto3.DataRow:
-			rows = append(rows, cloneRow(msg.Values))
+			if err := visit(columns, msg.Values); err != nil {
+				return nil, err
+			}
 		case *pgproto3.NoticeResponse:
 			if msg.ConstraintName != "" {
 				c.client.log().Warn("walle: "+msg.Message, "hazard", msg.ConstraintName, "detail", msg.Detail, "hint", msg.Hint)
@@ -183,7 +200,7 @@ func (c *conn) rows() (columns []pgconn.FieldDescription, rows [][][]byte, err e
 				c.client.log().Warn("walle: "+msg.Message, "detail", msg.Detail, "hint", msg.Hint)
 			}
 		case *pgproto3.ReadyForQuery:
-			return columns, rows, err
+			return columns, err
 		}
 	}
 }

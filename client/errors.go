@@ -38,6 +38,7 @@ var (
 const (
 	codeFenced     = "WA001"
 	codeStale      = "WA002"
+	codeDiverged   = "WA004"
 	codeNotClaimed = "55000"
 	codeHeld       = "55P03"
 	codeNoStream   = "42P01"
@@ -48,6 +49,7 @@ const (
 	codeRepeat     = "40001"
 	codeBadValue   = "22023"
 	codeDiskFull   = "53100"
+	codeLost       = "XX001"
 	codeNoMemory   = "53200"
 
 	codeSyntax      = "42601"

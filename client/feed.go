@@ -43,7 +43,7 @@ func newFeed(s schema, base Position, stop context.CancelFunc) *feed {
 func (f *feed) add(e Entry, err error) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if errors.Is(err, ErrTrimmed) || errors.Is(err, ErrDiverged) || err == nil && !f.schema.fits(e) {
+	if errors.Is(err, ErrTrimmed) || errors.Is(err, ErrDiverged) || hasCode(err, codeLost) || (err == nil && !f.schema.fits(e)) {
 		err = errLeftFeed // some followers may be ahead of the feed, and able to go on
 	}
 	if err != nil || f.err != nil {

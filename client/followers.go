@@ -7,9 +7,6 @@ import (
 	"sync/atomic"
 )
 
-// pageReaders is how many followers of one stream may read a page at the same time.
-const pageReaders = 2
-
 // followers are a client's followers of one stream. Each reads pages until it has reached the tail, and then takes its
 // entries from their common feed. If it falls behind the feed, it reads pages again. Ids have no holes, so a position is
 // enough to change from one source to the other without a gap.
@@ -21,7 +18,7 @@ type followers struct {
 	stream    stream
 	count     int // guarded by Client.mu
 	hasDirect atomic.Bool
-	reading   chan struct{} // holds a token for each follower that reads a page
+	backlog   *backlog
 
 	mu   sync.Mutex
 	feed *feed // the newest
@@ -37,7 +34,7 @@ func (c *Client) follow(ctx context.Context, s stream, key *any, after Position)
 			c.entries(ctx, s, after, forever)(yield)
 			return
 		}
-		c.iterate(ctx, s, after, forever, yield, func(r *reader) error { return all.serve(newPager(r, key)) })
+		c.iterate(ctx, s, after, forever, yield, func(r *reader) error { return all.serve(r, key) })
 	}
 }
 
@@ -45,7 +42,7 @@ func (c *Client) followersOf(s stream) (all *followers, leave func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.followers[s] == nil {
-		c.followers[s] = &followers{client: c, stream: s, reading: make(chan struct{}, pageReaders)}
+		c.followers[s] = &followers{client: c, stream: s, backlog: newBacklog(c, s)}
 	}
 	all = c.followers[s]
 	all.count++
@@ -55,46 +52,34 @@ func (c *Client) followersOf(s stream) (all *followers, leave func()) {
 		all.count--
 		if all.count == 0 {
 			delete(c.followers, s)
+			all.backlog.stop()
 		}
 	}
 }
 
 // serve runs one follower's loop.
-func (all *followers) serve(p *pager) error {
+func (all *followers) serve(r *reader, key *any) error {
+	if err := all.stream.check(); err != nil {
+		return err
+	}
 	for {
-		next, err := all.readPage(p)
+		next, err := all.backlog.read(r.ctx, &r.cursor, key)
 		if err != nil {
 			return err
 		}
 		for _, e := range next.entries {
-			if p.ctx.Err() != nil {
-				return context.Cause(p.ctx)
-			}
-			if !p.yield(e, nil) {
-				return errBreak
+			e.complete(next.end.Stream, next.schema.versioned)
+			if err := r.pass(e); err != nil {
+				return err
 			}
 		}
-		if next.isLast {
-			if err := all.serveFromFeed(p.reader, next.schema, next.wanted); err != errLeftFeed {
+		r.at, r.fromOldest = next.end, false
+		if next.end.Entry >= next.tail {
+			if err := all.serveFromFeed(r, next.schema, next.wanted); err != errLeftFeed {
 				return err
 			}
 		}
 	}
-}
-
-// readPage keeps its turn while it retries, so that an outage does not make a thousand followers connect.
-func (all *followers) readPage(p *pager) (next page, err error) {
-	select {
-	case all.reading <- struct{}{}:
-		defer func() { <-all.reading }()
-	case <-p.ctx.Done():
-		return page{}, context.Cause(p.ctx)
-	}
-	err = all.client.ask(p.ctx, all.stream, func(conn *conn) (err error) {
-		next, err = p.next(conn)
-		return err
-	})
-	return next, err
 }
 
 func (all *followers) serveFromFeed(r *reader, sc schema, wanted filter) error {

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"fmt"
+	"iter"
 	"strings"
 	"sync"
 	"testing"
@@ -138,4 +139,33 @@ func TestChangesUnderKeyFollower(t *testing.T) {
 	f.fails(err, client.ErrDiverged, "")
 	_, err = follow("a", client.Position{})()
 	f.fails(err, nil, "no key")
+}
+
+// TestErrorsStayWithTheirFollowers fails if a bad position or key ends another follower that shares its statement.
+func TestErrorsStayWithTheirFollowers(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.exec("DROP STREAM %s", "CREATE STREAM %s (at_end int) WITH (writers = 'any', key = 'at_end')",
+		"INSERT INTO %s VALUES (1), (2), (3)", "TRIM STREAM %s TO 2")
+	c := f.client()
+	tail := f.wantNext(pull(f, c.Read(f.ctx, f.stream, client.Position{Entry: 2})), 3)
+	var followers sync.WaitGroup
+	for range 5 {
+		for want, entries := range map[string]iter.Seq2[client.Entry, error]{
+			"entry 2":         c.FollowKey(f.ctx, f.stream, 2, client.Position{}),
+			"entry 3":         c.FollowKey(f.ctx, f.stream, 3, client.Position{Entry: 2}),
+			"22P02":           c.FollowKey(f.ctx, f.stream, "x", client.Position{}),
+			"cannot be a key": c.FollowKey(f.ctx, f.stream, nil, client.Position{}),
+			"diverged":        c.FollowKey(f.ctx, f.stream, 3, client.Position{Entry: 2, Term: tail.Term + 1}),
+			"trimmed":         c.FollowKey(f.ctx, f.stream, 3, client.Position{Stream: tail.Stream}),
+		} {
+			followers.Go(func() {
+				e, err := pull(f, entries)()
+				if got := fmt.Sprint("entry ", e.Entry, err); !strings.Contains(got, want) {
+					t.Errorf("got %s, want %s", got, want)
+				}
+			})
+		}
+	}
+	followers.Wait()
 }

@@ -82,7 +82,7 @@ func (c *Claim) reconcile(g *grant) error {
 		sql := fmt.Sprintf("SELECT * FROM %s WHERE entry_id BETWEEN %d AND %d", c.stream.sql(), c.Tail()+1, g.tail)
 		defer c.bypass(g.conn, c.backlog.Load())()
 		matched := 0 // entries of the oldest append
-		err := g.conn.scan(sql, nil, func(e Entry) error {
+		err := g.conn.scan(sql, func(e Entry) error {
 			if len(c.inDoubt) == 0 || !c.isOwn(e, c.inDoubt[0], matched) {
 				return fmt.Errorf("another writer has appended entry %d", e.Entry)
 			}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -17,6 +19,28 @@ type row struct {
 	columns []pgconn.FieldDescription
 	values  [][]byte
 	scanned *positions // of its Client
+}
+
+// epoch is 2000-01-01, from which PostgreSQL counts, in microseconds since 1970.
+const epoch = 946_684_800_000_000
+
+// entryOf copies a row that begins with all columns of a stream.
+func (c *conn) entryOf(columns []pgconn.FieldDescription, values [][]byte) Entry {
+	e := Entry{Time: time.UnixMicro(epoch + bigint(values[2]))}
+	e.Entry, e.Term = bigint(values[0]), bigint(values[1])
+	if holdsBytes(columns[systemColumns:]) {
+		e.Data = slices.Clone(values[systemColumns])
+	} else {
+		e.row = &row{columns[systemColumns:], cloneRow(values[systemColumns:len(columns)]), &c.client.scanned}
+	}
+	return e
+}
+
+// scan runs a query that returns all columns of a stream. If visit fails, the connection is unusable.
+func (c *conn) scan(sql string, visit func(Entry) error, args ...any) error {
+	c.send(sql, args...)
+	_, err := c.eachRow(func(columns []pgconn.FieldDescription, v [][]byte) error { return visit(c.entryOf(columns, v)) })
+	return err
 }
 
 // complete adds what a scanned row does not say about itself: its stream, and whether its first column is the version.

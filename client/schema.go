@@ -17,23 +17,13 @@ type schema struct {
 	versioned bool // rows have a version before these columns
 }
 
-func (s stream) schema(conn *conn, fingerprint int64) (schema, error) {
-	r, err := conn.query("SELECT key, writers FROM walle.streams WHERE name = $1 AND key IS NOT NULL", s)
-	if err != nil && !hasCode(err, codeNoColumn) { // the first releases have no keys
-		return schema{}, err
+// newSchema takes the columns after the system's, and the name of the key, which may be empty.
+func newSchema(fingerprint int64, columns []pgconn.FieldDescription, key string, versioned bool) schema {
+	if versioned {
+		columns = columns[1:]
 	}
-	sc := schema{stream: fingerprint, key: -1}
-	if sc.columns, err = s.columns(conn); err != nil || r.row == nil {
-		return sc, err
-	}
-	if sc.versioned = string(r.row[1]) == "any"; sc.versioned {
-		sc.columns = sc.columns[1:]
-	}
-	sc.key = slices.IndexFunc(sc.columns, func(c pgconn.FieldDescription) bool { return c.Name == string(r.row[0]) })
-	if sc.key < 0 {
-		return sc, temporaryError{errors.New("the key was renamed meanwhile")}
-	}
-	return sc, nil
+	isKey := func(c pgconn.FieldDescription) bool { return c.Name == key }
+	return schema{fingerprint, columns, slices.IndexFunc(columns, isKey), versioned}
 }
 
 func (sc schema) equal(other schema) bool {
@@ -75,25 +65,17 @@ func (sc schema) filterOfBinary(key []byte) filter {
 	return filter{true, string(key)}
 }
 
-// parseKey returns a key as the text of a parameter, and as a filter. The node parses the text, so that the filter
-// matches the same entries as a condition in SQL.
-func (sc schema) parseKey(conn *conn, key any) (text string, wanted filter, err error) {
+// keyText returns a key as the text of a parameter.
+func (sc schema) keyText(key any) (*string, error) {
 	if sc.key < 0 {
-		return "", wanted, errors.New("the stream has no key")
+		return nil, errors.New("the stream has no key")
 	}
 	texts, err := encodeRow(sc.columns[sc.key:], []any{key})
 	if err != nil {
-		return "", wanted, err
+		return nil, err
 	}
-	types := typeMaps.Get().(*pgtype.Map)
-	defer typeMaps.Put(types)
-	keyType, known := types.TypeForOID(sc.columns[sc.key].DataTypeOID)
-	if texts[0] == nil || !known {
-		return "", wanted, fmt.Errorf("%v cannot be a key", key)
+	if texts[0] == nil {
+		return nil, fmt.Errorf("%v cannot be a key", key)
 	}
-	r, err := conn.query("SELECT $1::"+keyType.Name, string(texts[0]))
-	if err != nil {
-		return "", wanted, err
-	}
-	return string(texts[0]), sc.filterOfBinary(r.row[0]), nil
+	return new(string(texts[0])), nil
 }

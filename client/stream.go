@@ -112,10 +112,10 @@ func (s stream) replaced() error {
 	return s.diverged("it was recreated or restored (after an erasure, see docs/guide/erase.md for how to go on)")
 }
 
-// divergedIfGone explains the error of a stream that has existed before.
+// divergedIfGone explains the error of a stream that has existed before. Only walle.read() tells a drop from a REVOKE.
 func (s stream) divergedIfGone(err error) error {
 	if hasCode(err, codeNoStream) && !errors.Is(err, ErrDiverged) {
-		return s.diverged("it was dropped or renamed: %w", err)
+		return s.diverged("it was dropped or renamed, or the role has lost all rights on it: %w", err)
 	}
 	return err
 }

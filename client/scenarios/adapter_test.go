@@ -10,11 +10,13 @@ import (
 	"os/signal"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/walle-log/walle/client"
 )
@@ -43,7 +45,10 @@ func TestMain(m *testing.M) {
 	}()
 	verbs := map[string]func(context.Context) error{
 		"publish": a.publish, "lead": a.lead, "follow": a.follow, "key": a.followKey, "observe": a.observe,
-		"consume": a.consume, "queue": a.queue, "work": a.work,
+		"consume": a.consume, "queue": a.queue, "work": a.work, "crowd": a.crowd,
+	}
+	if after := os.Getenv("SECOND_FOLLOWER"); after != "" && (os.Args[2] == "follow" || os.Args[2] == "key") {
+		a.followSilently(ctx, number(after))
 	}
 	err = verbs[os.Args[2]](ctx)
 	if ctx.Err() != nil {
@@ -127,6 +132,41 @@ func (a adapter) follow(ctx context.Context) error {
 
 func (a adapter) followKey(ctx context.Context) error {
 	return show(a.FollowKey(ctx, a.name, a.args[0], client.Position{}))
+}
+
+// followSilently starts a follower, and gives it a head start: the client's first one gets a connection of its own.
+func (a adapter) followSilently(ctx context.Context, after int64) {
+	starting, started := context.WithTimeout(ctx, 200*time.Millisecond)
+	go func() {
+		for range a.Follow(ctx, a.name, client.Position{Entry: after}) {
+			started()
+		}
+	}()
+	<-starting.Done()
+}
+
+func (a adapter) crowd(ctx context.Context) error {
+	var resumed atomic.Int64
+	pages, ctx := errgroup.WithContext(ctx)
+	for key := int64(1); key <= a.args[0]; key++ {
+		pages.Go(func() error {
+			version, n := int64(1), int64(0)
+			for e, err := range a.FollowKey(ctx, a.name, key, client.Position{Entry: key, Term: a.args[1]}) {
+				version++
+				if err != nil || e.Scan(nil, &n) != nil || n != key || e.Version != version {
+					return fmt.Errorf("key %d gets entry %d, and error %v", key, e.Entry, err)
+				}
+				if version > a.args[2] {
+					break
+				}
+				if version == a.args[2] && resumed.Add(1) == a.args[0] {
+					fmt.Println("resumed")
+				}
+			}
+			return nil
+		})
+	}
+	return pages.Wait()
 }
 
 func show(entries iter.Seq2[client.Entry, error]) error {

@@ -10,6 +10,7 @@
 //	URL lead S LEASE_MS                 K N              leading TAIL TERM, appended ID, deposed
 //	URL follow S [ENTRY TERM STREAM]                     entry ID K N TERM STREAM
 //	URL key S N                                          the same, for the key N
+//	URL crowd S COUNT TERM VERSION                       resumed
 //	URL observe S                                        leader TERM, nobody
 //	URL consume C                                        entry ID, finished K, interrupted K
 //	URL queue C                         CONTROL [ID]     changed COUNT
@@ -17,5 +18,7 @@
 //
 // A worker has four handlers and a grace of two seconds. A job takes N milliseconds, unless its K is fail, park,
 // postpone or crash. So does an entry of consume, whose lease is 3 s. A CONTROL is pause, resume, cancel or retry.
+// A crowd follows each key N up to COUNT from entry N. It has resumed when all have VERSION, and ends with the next.
+// If SECOND_FOLLOWER is an entry's id, a silent follower from there runs in the same client as follow or key.
 // An error is printed as "error KIND", and the orderly end after SIGTERM as "stopped".
 package scenarios

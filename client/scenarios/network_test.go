@@ -18,6 +18,9 @@ type network struct {
 	loss    atomic.Pointer[loss]
 	refusal atomic.Pointer[refusal]
 	stalled sync.RWMutex // is locked while no node answers
+
+	trips    atomic.Int64 // answers of the nodes
+	searches atomic.Int64 // statements that read pages of keys
 }
 
 // stall holds back all data, also that of new connections, until a time after begin has returned.
@@ -76,6 +79,8 @@ func (s *scene) proxy() *network {
 	return n
 }
 
+const readyForQuery = "Z\x00\x00\x00\x05I"
+
 func (n *network) serve(client net.Conn, address string) {
 	defer client.Close()
 	node, err := net.Dial("tcp", address)
@@ -84,6 +89,7 @@ func (n *network) serve(client net.Conn, address string) {
 	}
 	var struck atomic.Pointer[loss]
 	go n.forward(client, node, true, func(data []byte) bool {
+		n.searches.Add(int64(bytes.Count(data, []byte("keys =>"))))
 		l := n.loss.Load()
 		if l == nil || !bytes.Contains(data, []byte(l.marker)) || !n.loss.CompareAndSwap(l, nil) {
 			return true
@@ -93,9 +99,10 @@ func (n *network) serve(client net.Conn, address string) {
 	})
 	inserted := false
 	n.forward(node, client, false, func(data []byte) bool {
+		n.trips.Add(int64(bytes.Count(data, []byte(readyForQuery))))
 		l := struck.Load()
 		inserted = inserted || l != nil && bytes.Contains(data, []byte("INSERT 0"))
-		if inserted && bytes.Contains(data, []byte("Z\x00\x00\x00\x05I")) { // ReadyForQuery
+		if inserted && bytes.Contains(data, []byte(readyForQuery)) {
 			l.answer()
 			return false
 		}

@@ -256,6 +256,21 @@ var scenarios = map[string]func(*scene){
 		s.sql("DROP CONSUMER @c")
 		second.expect("error 42704")
 	},
+	"follow tells a revoke from a drop": func(s *scene) {
+		role := "reader_" + s.language + s.second
+		s.sql(shared, "INSERT INTO @s VALUES ('a', 1)", "CREATE ROLE "+role, "GRANT SELECT ON @s TO "+role)
+		s.network.url += "&options=-crole%3D" + role
+		f := s.start("follow")
+		at := f.expect("entry 1 a 1")
+		s.sql("REVOKE ALL ON @s FROM " + role)
+		f.expect("error 42501")
+		s.start("follow", "1", at[0], at[1]).expect("error 42501")
+		s.sql("GRANT SELECT ON @s TO " + role)
+		f = s.start("follow")
+		f.expect("entry 1")
+		s.sql("DROP STREAM @s")
+		f.expect("error Diverged")
+	},
 	"follow takes a key": func(s *scene) {
 		s.sql(owned+" WITH (writers = 'any', key = 'n')", "INSERT INTO @s VALUES ('a', 7), ('b', 70)")
 		f := s.start("key", "7")
@@ -296,6 +311,11 @@ func TestScenarios_Slow(t *testing.T) {
 			slots <- struct{}{}
 			running.Go(func() {
 				t.Run(name+"/"+language, func(t *testing.T) { play(newScene(t, url, language, name)) })
+				if strings.HasPrefix(name, "follow") || name == "columns change" {
+					t.Run(name+" beside a second follower/"+language, func(t *testing.T) {
+						play(newScene(t, url, language, name+" 2").besideSecond(0))
+					})
+				}
 				<-slots
 			})
 		}
@@ -325,7 +345,7 @@ func TestNodesFail_Slow(t *testing.T) {
 	packages(t)
 	t.Parallel()
 	cluster := clienttest.Start(t)
-	type service struct{ publisher, follower, worker, leader *program }
+	type service struct{ publisher, follower, beside, worker, leader *program }
 	var services []service
 	var s *scene
 	for _, language := range languages {
@@ -334,7 +354,8 @@ func TestNodesFail_Slow(t *testing.T) {
 		s.network.url, led.network.url = s.url, s.url
 		s.sql(unique, strings.Replace(workers, "max_attempts = 2", "timeout = '4s'", 1))
 		led.sql(owned)
-		services = append(services, service{s.start("publish"), s.start("follow"), s.start("work"), led.start("lead", "20000")})
+		services = append(services, service{s.start("publish"), s.start("follow"), s.besideSecond(0).start("follow"),
+			s.start("work"), led.start("lead", "20000")})
 	}
 	round := func(n int) {
 		for _, v := range services {
@@ -343,8 +364,10 @@ func TestNodesFail_Slow(t *testing.T) {
 		}
 		for _, v := range services {
 			v.publisher.expect(fmt.Sprint("published ", n))
-			v.follower.expect(fmt.Sprint("entry ", n))
-			v.follower.said("entry", n)
+			for _, f := range []*program{v.follower, v.beside} {
+				f.expect(fmt.Sprint("entry ", n))
+				f.said("entry", n)
+			}
 			v.worker.expect(fmt.Sprint("finished k", n))
 			v.leader.expect(fmt.Sprint("appended ", n))
 			v.leader.said("deposed", 0)
@@ -379,9 +402,10 @@ func TestAbandonedEntry_Slow(t *testing.T) {
 	s.until(func() error { _, err := s.try("ALTER STREAM @s ABANDON ENTRIES 4 TO 6"); return err })
 	s.sql("INSERT INTO @s VALUES ('b', 7)")
 	for _, s.language = range languages {
-		f := s.start("follow")
-		f.expect("error XX001")
-		f.said("entry", 3)
+		for _, f := range []*program{s.start("follow"), s.besideSecond(6).start("follow")} {
+			f.expect("error XX001")
+			f.said("entry", 3)
+		}
 	}
 }
 

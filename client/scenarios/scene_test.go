@@ -32,6 +32,7 @@ type scene struct {
 	packages      string // the directory that .ci/run has installed them in
 	stream        string
 	network       *network
+	second        string // SECOND_FOLLOWER for its adapters
 }
 
 func packages(t *testing.T) string {
@@ -127,7 +128,7 @@ func (s *scene) command(program string, args ...string) *exec.Cmd {
 	}
 	cmd := exec.Command(program, args...)
 	cmd.Dir = s.packages
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(s.packages, "python"),
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(s.packages, "python"), "SECOND_FOLLOWER="+s.second,
 		"PGUSER=walle", "PGHOST="+strings.Join(hosts, ","), "PGPORT="+strings.Join(ports, ","))
 	return cmd
 }

@@ -20,7 +20,7 @@ class Follower:
         after = None if after is None else Position(*after)  # from JSON or a table, it is a list or a tuple
         if after and after.entry_id < 0:
             raise ValueError(f"a position cannot have the negative entry {after.entry_id}")
-        self.reader, self.wait, self.in_leader = Reader(name, after, key), wait, LEADING.get()
+        self.reader, self.wait, self.in_leader = Reader(name, after, key, wait), wait, LEADING.get()
 
     def steps(
         self, feeds: Callable[[], Feeds], stopping: Predicate, closed: Predicate
@@ -45,7 +45,10 @@ class Follower:
                     return
                 if stopping():
                     return self.end_early(closed())
-                yield Entry(entry.entry_id, entry.position, entry.appended_at, copy_row(entry.row))
+                if reader.shares_rows:
+                    yield Entry(entry.entry_id, entry.position, entry.appended_at, copy_row(entry.row))
+                else:
+                    yield entry
 
     def end_early(self, closed: bool) -> None:
         """Raise an error where a part of the stream must not pass for the whole."""

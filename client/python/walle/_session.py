@@ -6,9 +6,9 @@ import re
 import socket
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, wait
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from typing import Any, TypeVar
 
 import psycopg
@@ -138,13 +138,13 @@ class Session:
         self.stream_id = 0  # the value of shared_stream_id
         self.conn: psycopg.Connection[DictRow] | None = None
         self.refusals = 0
-        self.answers: dict[object, psycopg.Cursor[DictRow]] | None = None  # see sharing_answers
+        self.lacks_read = False  # the node has turned out to be older than walle.read()
 
     def open(self) -> None:
         """Connect to the preferred node, unless the session is open."""
         if self.conn:
             return
-        self.node, self.stream_id = self.nodes.preferred, 0
+        self.node, self.stream_id, self.lacks_read = self.nodes.preferred, 0, False
         try:
             self.conn = self._log_in()
         except psycopg.OperationalError as error:
@@ -205,8 +205,6 @@ class Session:
 
     def close(self) -> None:
         conn, self.conn = self.conn, None
-        if self.answers:
-            self.answers.clear()
         if conn:
             conn.close()
 
@@ -230,33 +228,17 @@ class Session:
         cursor = self.execute(sql, *params)
         return cursor.fetchall() if cursor.description else []
 
-    @contextmanager
-    def sharing_answers(self) -> Iterator[None]:
-        """Run equal queries only once, for callers that accept any answer from after the beginning of this block."""
-        self.answers = {}
-        try:
-            yield
-        finally:
-            self.answers = None
+    def execute(self, sql: str, *params: object, quiet: float = 0) -> psycopg.Cursor[DictRow]:
+        """Run a statement, and probe its node only every quiet seconds if it is meant to wait.
 
-    def execute(self, sql: str, *params: object) -> psycopg.Cursor[DictRow]:
-        if self.answers is None or not all(type(param) in (int, str) for param in params):
-            return self._execute(sql, params)  # other values may be equal in Python, but not in SQL
-        cursor = self.answers.get((sql, params))
-        if cursor is None:
-            cursor = self.answers[sql, params] = self._execute(sql, params)
-        elif cursor.rownumber:
-            cursor.scroll(0, "absolute")
-        return cursor
-
-    def _execute(self, sql: str, params: tuple[object, ...]) -> psycopg.Cursor[DictRow]:
-        """Run a statement. It gets a thread, because psycopg has no deadline, and hangs if it tries to cancel."""
+        It gets a thread, because psycopg has no deadline, and hangs if it tries to cancel.
+        """
         conn = self.conn
         assert conn, "the session is not open"
         with socket.socket(fileno=socket.dup(conn.fileno())) as link:
             answer = spawn(lambda: conn.execute(sql, params))
             try:
-                self._watch(answer, link)
+                self._watch(answer, link, quiet)
             finally:
                 if abandoned := not answer.done():
                     with suppress(OSError):
@@ -274,7 +256,7 @@ class Session:
                 raise self.fail(error) from error
             raise
 
-    def _watch(self, answer: Future[T], link: socket.socket) -> None:
+    def _watch(self, answer: Future[T], link: socket.socket, quiet: float) -> None:
         """Return when the answer has come, or it is time to give up on the node."""
 
         def should_leave() -> bool:
@@ -282,12 +264,14 @@ class Session:
                 return is_frozen(link.getpeername(), PROBE_AFTER) and self.nodes.has_witness()
             return False
 
-        deadline = min(self.deadline, now() + self.patience)
+        deadline, due = min(self.deadline, now() + self.patience), now() + quiet
         while not wait([answer], min(PROBE_AFTER, deadline - now())).done:
             left = deadline - now()
             if left <= 0 or self.stopping():
                 return
-            verdict = spawn(should_leave)
+            if now() < due:
+                continue
+            verdict, due = spawn(should_leave), now() + quiet
             either: list[Future[Any]] = [answer, verdict]
             wait(either, left, FIRST_COMPLETED)
             if verdict.done() and verdict.result():

@@ -23,6 +23,11 @@ def quote(name: str) -> str:
     return '"' + name.replace('"', '""').replace("%", "%%") + '"'
 
 
+def literal(name: str) -> str:
+    """Return a stream's name as the argument of a function."""
+    return "'" + quote(name).replace("'", "''") + "'"
+
+
 def check_rows(rows: Sequence[object]) -> None:
     if not all(isinstance(row, Mapping) for row in rows):
         raise TypeError("a row is a dict of columns and values; pass a list of them as *rows")

@@ -1,5 +1,6 @@
 """The adapter of the Python package: see ../doc.go."""
 
+import asyncio
 import os
 import queue
 import sys
@@ -74,7 +75,30 @@ def spend(task: walle.Job | walle.Delivery) -> None:
     say("finished", task.row["k"])
 
 
+async def crowd(count: int, term: int, last: int) -> None:
+    shared, resumed = walle.AsyncClient(url), set[int]()
+
+    async def page(key: int) -> None:
+        entries = shared.follow(name, walle.Position(key, term), key=key)
+        for version in range(2, last + 2):
+            row = (await anext(entries)).row
+            assert (row["n"], row["version"]) == (key, version)
+            if version == last:
+                resumed.add(key)
+                if len(resumed) == count:
+                    say("resumed")
+
+    await asyncio.gather(*map(page, range(1, count + 1)))
+
+
+def follow_silently(after: int) -> None:
+    with suppress(Exception):
+        list(client.follow(name, walle.Position(after), stop=stop))
+
+
 def follow(after: walle.Position | None, key: str | None = None) -> None:
+    if second := os.getenv("SECOND_FOLLOWER"):
+        threading.Thread(target=follow_silently, args=[int(second)], daemon=True).start()
     for e in client.follow(name, after, key=key, stop=stop):
         say("entry", e.entry_id, e.row["k"], e.row["n"], e.position.term, e.position.stream)
 
@@ -91,6 +115,8 @@ try:
             follow(walle.Position(*map(int, args)) if args else None)
         case "key":
             follow(None, args[0])
+        case "crowd":
+            asyncio.run(crowd(*map(int, args)))
         case "observe":
             for leader in client.observe(name, stop=stop):
                 say(f"leader {leader.term}" if leader else "nobody")

@@ -43,7 +43,25 @@ async function spend(lease: Lease, { k, n }: Pair): Promise<void> {
   if (!finished) throw new Error("interrupted");
 }
 
+async function crowd([count, term, last]: bigint[]): Promise<void> {
+  let resumed = 0n;
+  const page = async (key: bigint, version = 1n): Promise<void> => {
+    for await (const { row } of client.follow(name, { key, after: { entryId: key, term } })) {
+      if (row.n !== key || row.version !== ++version) throw new Error(`key ${key} misses version ${version}`);
+      if (version > last) return;
+      if (version === last && ++resumed === count) say("resumed");
+    }
+  };
+  await Promise.all(Array.from({ length: Number(count) }, (_, i) => page(BigInt(i + 1))));
+}
+
+async function followSilently(entryId: bigint): Promise<void> {
+  const entries = client.follow(name, { after: { entryId }, signal });
+  while (!(await entries.next()).done);
+}
+
 async function follow(options: FollowOptions): Promise<void> {
+  if (process.env.SECOND_FOLLOWER) followSilently(BigInt(process.env.SECOND_FOLLOWER)).catch(() => {});
   for await (const e of client.follow<Pair>(name, { ...options, signal })) {
     say("entry", e.entryId, e.row.k, e.row.n, e.position.term, e.position.stream);
   }
@@ -60,6 +78,7 @@ const verbs: Record<string, () => Promise<void>> = {
     const [entryId, term, stream] = args.map(BigInt);
     await follow({ after: args.length ? { entryId, term, stream } : undefined });
   },
+  crowd: () => crowd(args.map(BigInt)),
   key: () => follow({ key: args[0] }),
   consume: () =>
     client.consume<Pair>(name, (e) => (say("entry", e.entryId), spend(e, e.row)), { leaseMs: 3000, signal }),

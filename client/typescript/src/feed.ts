@@ -1,28 +1,35 @@
-import { Cursor } from "./cursor.js";
+import { type CheckedPage, Cursor } from "./cursor.js";
 import { Diverged, Trimmed } from "./errors.js";
 import { comparable } from "./key.js";
-import { Listener } from "./listener.js";
 import type { Nodes } from "./nodes.js";
-import { emptyPage, entryIdOf, type FullPosition, MAX_PAGE_BYTES, type Page, positionOf } from "./page.js";
-import { hasCode, type RawRow } from "./session.js";
-import { onAbort } from "./signals.js";
+import { entryIdOf, type FullPosition, type Page, positionOf } from "./page.js";
+import { read } from "./read.js";
+import { hasCode, type RawRow, Session } from "./session.js";
+import { onAbort, settles } from "./signals.js";
 
-const WINDOW_BYTES = 8 << 20;
+const [CHECK_AFTER, CHECK_EVERY] = [2000, 5000]; // without an entry; the node then checks that it has a majority
+const CROWD_PAUSE = 500;
+const [PAGE_BYTES, WINDOW_BYTES] = [512 << 10, 8 << 20];
 const weight = (page: Page): number => Math.max(page.bytes, WINDOW_BYTES / 512); // which limits the number of pages
 
 type Key = string | undefined; // in its comparable form; undefined stands for all keys
-type IndexedPage = Page & { byKey: Map<Key, RawRow[]> };
+type IndexedPage = Page & { after: FullPosition; byKey: Map<Key, RawRow[]> };
 type Waiter = { resolve: (page: IndexedPage) => void; reject: (error: unknown) => void };
 
-function indexed(page: Page, keyColumn?: string | null): IndexedPage {
+/** While a crowd is behind, the feed reads once for each of its statements, and not after each commit. */
+type Audience = { readonly followers: number; readonly crowdsTurn?: Promise<unknown> };
+
+const emptyPage = (at: FullPosition): IndexedPage => indexed({ end: at, fields: [], rows: [], bytes: 0 }, at);
+
+function indexed(page: CheckedPage, after: FullPosition): IndexedPage {
   const byKey = new Map<Key, RawRow[]>([[undefined, page.rows]]);
-  const column = page.fields.findIndex((field) => field.name === keyColumn);
+  const column = page.fields.findIndex((field) => field.name === page.keyColumn?.name);
   for (const row of column < 0 ? [] : page.rows) {
     const key = comparable(row[column]!, page.fields[column]!.dataTypeID);
     if (!byKey.has(key)) byKey.set(key, []);
     byKey.get(key)!.push(row);
   }
-  return { ...page, byKey };
+  return { ...page, after, byKey };
 }
 
 /** Returns what one follower needs of a page, and no more than its budget: it may hold the rows for a long time. */
@@ -31,7 +38,7 @@ function excerpt(page: IndexedPage, after: FullPosition, key: Key, budget: numbe
   const rowBytes = page.bytes / page.rows.length || 1;
   const rows = wanted.slice(0, Math.ceil(budget / rowBytes));
   const end = rows.length < wanted.length ? positionOf(rows.at(-1)!, after.stream) : page.end;
-  return { after, end, fields: page.fields, rows, bytes: rows.length * rowBytes };
+  return { end, fields: page.fields, rows, bytes: rows.length * rowBytes };
 }
 
 /**
@@ -39,23 +46,20 @@ function excerpt(page: IndexedPage, after: FullPosition, key: Key, budget: numbe
  * keeps a window of recent pages, in which each page begins where the previous one ends.
  */
 export class Feed {
-  readonly #ended = new AbortController();
+  ended = false;
+  readonly #session: Session;
   readonly #waiters = new Map<Key, Set<Waiter>>();
   #waiting = 0;
   #at: FullPosition; // the end of the window
   #window: IndexedPage[] = [];
   #unwanted = 0; // the weight of the pages since a follower last asked or waited for one
 
-  constructor(nodes: Nodes, name: string, at: FullPosition, readonly followers: () => number) {
+  constructor(nodes: Nodes, name: string, at: FullPosition, readonly audience: Audience) {
     this.#at = at;
-    const listener = new Listener(nodes, name);
-    void this.#run(listener, new Cursor(name, at))
+    this.#session = new Session(nodes);
+    void this.#run(new Cursor(name, at))
       .catch((error: unknown) => this.#fail(error))
-      .finally(() => listener.session.close());
-  }
-
-  get ended(): boolean {
-    return this.#ended.signal.aborted;
+      .finally(() => this.#session.close());
   }
 
   /**
@@ -80,13 +84,14 @@ export class Feed {
 
   /** Sends all followers back to their own reads, which tell each of them whether it can go on. */
   end(): void {
-    this.#ended.abort();
+    this.ended = true;
+    this.#session.abandon();
     this.#window = [];
-    for (const key of this.#waiters.keys()) this.#wake(key, indexed(emptyPage(this.#at)));
+    for (const key of this.#waiters.keys()) this.#wake(key, emptyPage(this.#at));
   }
 
   #fail(error: unknown): void {
-    const concernsPosition = error instanceof Trimmed || error instanceof Diverged || hasCode(error, "42P01");
+    const concernsPosition = error instanceof Trimmed || error instanceof Diverged || hasCode(error, "XX001");
     if (!concernsPosition) this.#waiters.forEach((waiters) => waiters.forEach((waiter) => waiter.reject(error)));
     this.end();
   }
@@ -97,7 +102,7 @@ export class Feed {
     const waiters = this.#waiters.get(key) ?? new Set();
     this.#waiters.set(key, waiters.add(waiter));
     this.#waiting++;
-    const forget = onAbort(signal, () => waiter.resolve(indexed(emptyPage(this.#at))));
+    const forget = onAbort(signal, () => waiter.resolve(emptyPage(this.#at)));
     try {
       return await page;
     } finally {
@@ -112,17 +117,15 @@ export class Feed {
     for (const waiter of this.#waiters.get(key) ?? []) waiter.resolve(page);
   }
 
-  async #run(listener: Listener, cursor: Cursor): Promise<void> {
-    const read = async (): Promise<Page> => {
-      await listener.open(); // before the read, so that no entry falls between the two
-      return cursor.next(listener.session, MAX_PAGE_BYTES, { announced: BigInt(listener.take() ?? 0) });
-    };
-    while (!this.ended) {
-      const page = await listener.session.nodes.persist(read, () => this.ended);
-      if (!page || this.ended) return;
-      if (this.#waiting === this.followers()) this.#window = [];
-      if (page.rows.length) this.#add(indexed(page, cursor.stream?.key));
-      if (cursor.at.entryId >= cursor.stream!.tail) await listener.sleep(this.#ended.signal);
+  async #run(cursor: Cursor): Promise<void> {
+    const session = this.#session;
+    for (let waitMs = CHECK_AFTER; !this.ended; ) {
+      const pages = await session.nodes.persist(() => read(session, [cursor], PAGE_BYTES, waitMs), () => this.ended);
+      if (!pages?.[0] || this.ended) return;
+      [cursor.at, waitMs] = [pages[0].end, pages[0].rows.length ? CHECK_AFTER : CHECK_EVERY];
+      if (this.#waiting === this.audience.followers) this.#window = [];
+      if (pages[0].rows.length) this.#add(indexed(pages[0], this.#at));
+      if (this.audience.crowdsTurn && pages[0].bytes < PAGE_BYTES) await settles(this.audience.crowdsTurn, CROWD_PAUSE);
     }
   }
 

@@ -1,5 +1,6 @@
 // The node converts the keys that a program gives, so they compare exactly as the stored ones do.
 
+import type { FieldDef } from "pg";
 import { WalleError } from "./errors.js";
 import type { Session } from "./session.js";
 import type { Stream } from "./stream.js";
@@ -13,15 +14,27 @@ async function typeName(session: Session, oid: number, modifier: number): Promis
   return typeNames.get(sql)!;
 }
 
-/** Returns the node's text for the key that a row with this value gets, after the column's casts and rounding. */
-export async function storedKey(session: Session, stream: Stream, value: unknown): Promise<string> {
-  if (stream.key === null) throw new WalleError(`stream "${stream.name}" has no key`);
-  const { dataTypeID: oid, dataTypeModifier: modifier } = stream.columns.get(stream.key)!;
-  const parameter = encode(value, oid, `key "${stream.key}"`);
-  const type = await typeName(session, oid, modifier);
-  // A cast to varchar(n) would cut a long text down to another key. The column cuts only spaces.
-  const cast = oid === VARCHAR ? `greatest($1::text::${type}::text, rtrim($1::text))` : `$1::${type}`;
-  return (await session.scan(`SELECT ${cast}`, [parameter], Infinity)).rows[0]![0]!;
+/**
+ * Returns a function that adds a value to the parameters of a statement. Its result is SQL for the key that a row with
+ * this value gets, after the column's casts and rounding.
+ */
+export async function keyExpression(
+  session: Session, stream: string, column: FieldDef | undefined, value: unknown,
+): Promise<(params: unknown[]) => string> {
+  if (!column) throw new WalleError(`stream "${stream}" has no key`);
+  const parameter = encode(value, column.dataTypeID, `key "${column.name}"`);
+  const type = await typeName(session, column.dataTypeID, column.dataTypeModifier);
+  return (params) => {
+    const n = `$${params.push(parameter)}`;
+    // A cast to varchar(n) would cut a long text down to another key. The column cuts only spaces.
+    return column.dataTypeID === VARCHAR ? `greatest(${n}::text::${type}::text, rtrim(${n}::text))` : `${n}::${type}`;
+  };
+}
+
+/** Returns the node's text for that key. */
+export async function storedKey(session: Session, { name, key, columns }: Stream, value: unknown): Promise<string> {
+  const [params, expression] = [[], await keyExpression(session, name, columns.get(key ?? ""), value)];
+  return (await session.scan(`SELECT ${expression(params)}`, params, Infinity)).rows[0]![0]!;
 }
 
 /** Returns a form of a key's text that depends neither on the column's present scale nor on the session's zone. */

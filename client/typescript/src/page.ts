@@ -8,13 +8,10 @@ export const MAX_PAGE_BYTES = 4 << 20;
 
 export type FullPosition = Required<Position>;
 
-/** The entries from after one position up to another: all of them, or those of one key. */
+/** The entries up to a position: all of them, or those of one key. */
 export interface Page extends RawRows {
-  after: FullPosition;
   end: FullPosition;
 }
-
-export const emptyPage = (at: FullPosition): Page => ({ after: at, end: at, fields: [], rows: [], bytes: 0 });
 
 // A stream's columns begin with entry_id, term and appended_at.
 export const entryIdOf = (row: RawRow): bigint => BigInt(row[0]!);

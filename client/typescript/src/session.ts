@@ -44,6 +44,8 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
   deadline = Infinity; // for all statements
   signal?: AbortSignal; // ends them as the deadline does
   streamId = 0n; // the value of shared_stream_id
+  lacksRead = false; // the node has turned out to be older than walle.read()
+  #abandoned = false;
   #link?: { client: pg.Client; socket: Socket };
   #ready = false;
   #refusals = 0;
@@ -64,7 +66,7 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
   /** Connects to the preferred node, unless the session is open. */
   async open(): Promise<void> {
     if (this.#ready) return;
-    [this.node, this.streamId] = [this.nodes.preferred, 0n];
+    [this.node, this.streamId, this.lacksRead] = [this.nodes.preferred, 0n, false];
     try {
       await this.nodes.endpoints[this.node]!.negotiate((url, ssl) => this.#connect(url, ssl));
     } catch (error) {
@@ -109,9 +111,15 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
     this.emit("close");
   }
 
+  /** Closes a session that is no longer needed. A statement that runs fails, which does not count against the node. */
+  abandon(): void {
+    this.#abandoned = true;
+    this.close();
+  }
+
   fail(cause: unknown): Temporary {
     this.close();
-    this.nodes.avoid(this.node);
+    if (!this.#abandoned) this.nodes.avoid(this.node);
     return new Temporary(`node ${this.node + 1} of the URL: ${String(cause)}`, { cause });
   }
 
@@ -127,8 +135,9 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
   /**
    * Returns the first rows of a result, up to the one that reaches the budget of bytes. A LIMIT alone bounds no memory,
    * because huge entries may follow small ones. If much more than the budget arrives, the session is closed.
+   * quietMs delays each probe, for a statement that is meant to wait.
    */
-  scan(text: string, values: unknown[], budget: number): Promise<RawRows> {
+  scan(text: string, values: unknown[], budget: number, quietMs = 0): Promise<RawRows> {
     const config = { text, values, rowMode: "array", types: { getTypeParser: () => String } };
     const kept: RawRows = { fields: [], rows: [], bytes: 0 };
     let discarded = 0;
@@ -144,13 +153,13 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
           this.close();
         }
       });
-    }));
+    }), quietMs);
   }
 
-  async #send<T>(request: (client: pg.Client) => Promise<T>): Promise<T> {
+  async #send<T>(request: (client: pg.Client) => Promise<T>, quietMs = 0): Promise<T> {
     if (!this.#link) throw this.fail("the connection is closed");
     try {
-      return await this.#watch(request(this.#link.client), this.#link.socket);
+      return await this.#watch(request(this.#link.client), this.#link.socket, quietMs);
     } catch (error) {
       if (error instanceof TypeError) { // the driver cannot encode a parameter
         this.close();
@@ -164,10 +173,10 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
     }
   }
 
-  async #watch<T>(answer: Promise<T>, socket: Socket): Promise<T> {
+  async #watch<T>(answer: Promise<T>, socket: Socket, quietMs = 0): Promise<T> {
     const began = now();
     const deadline = Math.min(this.deadline, began + this.patience);
-    const step = (): number => Math.min(PROBE_AFTER, deadline - now());
+    const step = (): number => Math.min(PROBE_AFTER + quietMs, deadline - now());
     const shouldLeave = async (): Promise<boolean> => {
       const { addresses } = this.nodes;
       const verdict = isFrozen(socket, PROBE_AFTER).then((frozen) => frozen && hasWitness(addresses, PROBE_AFTER / 2));

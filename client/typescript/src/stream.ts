@@ -1,6 +1,5 @@
 import type { FieldDef } from "pg";
 import { isOpaque, kindOf } from "./json.js";
-import { now } from "./lease.js";
 import { Temporary } from "./nodes.js";
 import type { Session } from "./session.js";
 import type { Row } from "./types.js";
@@ -16,7 +15,6 @@ const DESCRIBE = `SELECT name, stream_id::bigint AS id, first_entry_id AS first,
 
 /** The stream that a name has meant at one moment. */
 export interface Stream {
-  asked: number; // a time before that moment
   name: string;
   id: bigint;
   fingerprint: bigint; // unlike the id, it does not repeat in other clusters
@@ -35,14 +33,16 @@ export function quote(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;
 }
 
+/** Returns a stream's name as the argument of a function. */
+export const literal = (name: string): string => `'${quote(name).replaceAll("'", "''")}'`;
+
 export async function describe(session: Session, name: string): Promise<Stream> {
-  const asked = now();
   const { fields } = await session.execute(`SELECT * FROM ${quote(name)} WHERE entry_id < 0`);
-  const [row] = await session.query<Omit<Stream, "asked" | "columns">>(DESCRIBE, [name]);
+  const [row] = await session.query<Omit<Stream, "columns">>(DESCRIBE, [name]);
   if (!row) throw new Temporary(`"${name}" is not listed in walle.streams`);
   const columns = new Map(fields.map((field) => [field.name, field]));
   if (row.key !== null && !columns.has(row.key)) throw new Temporary(`the key of "${name}" has just changed`);
-  return { ...row, asked, columns };
+  return { ...row, columns };
 }
 
 /** Reports whether the stream still has its name, as far as the node knows without asking others. */

@@ -37,7 +37,7 @@ func (q *Queue) Room() int {
 func (q *Queue) Offers() bool { return q.Count(Ready) > 0 && q.Room() > 0 }
 
 // OffersToAll reports whether Receive would return an entry to any worker, whatever suspects that has.
-func (q *Queue) OffersToAll() bool { return q.Count(Ready) > q.readyAfterTimeout && q.Room() > 0 }
+func (q *Queue) OffersToAll() bool { return q.Count(Ready) > q.readyAgain && q.Room() > 0 }
 
 // OffersTo reports whether Receive would return an entry to one worker.
 func (q *Queue) OffersTo(w Worker) bool {
@@ -54,9 +54,9 @@ func (q *Queue) Receive(w Worker, limit int) (batch []Delivery) {
 	items, alone := q.choose(w, limit)
 	for _, it := range items {
 		q.ranAlone = false
-		it.Attempts++
 		it.Worker, it.alone, it.timedOut = w, alone, false
 		q.move(it, InFlight, q.Retries.Timeout)
+		it.Attempts++ // after the move, for Queue.readyAgain
 		batch = append(batch, it.delivery())
 	}
 	slices.SortFunc(batch, func(a, b Delivery) int { return cmp.Compare(a.ID, b.ID) })

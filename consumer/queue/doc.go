@@ -26,7 +26,7 @@
 //	W6  Memory is within Limits, whatever the backlog.
 //	W7  A scheduled entry becomes an Item once: when the cursor and the horizon have both passed it.
 //	W8  An entry that is done or cancelled stays so in every queue that is rebuilt from this one.
-//	W9  A suspect's attempt that can park it by a timeout is alone.
+//	W9  A suspect's attempt that can park it by a timeout is alone. No other such attempt joins a group of suspects.
 //
 // The files:
 //

@@ -61,9 +61,9 @@ func (l *line) next(t turn, cursor replication.EntryID) turn {
 	return turn{at: cursor + 1, number: l.turns}
 }
 
-// Supply returns how many Items are Ready at least, without suspects and those of keys that have yielded. The cursor
+// Supply returns how many Items are Ready at least, without retries and those of keys that have yielded. The cursor
 // should go on while that is less than workers ask for, so that it finds the quiet keys.
-func (q *Queue) Supply() int { return q.Count(Ready) - q.line.yielded - q.readyAfterTimeout }
+func (q *Queue) Supply() int { return q.Count(Ready) - q.line.yielded - q.readyAgain }
 
 // readyInTurn yields the Ready Items in the order of their delivery. The queue must not change meanwhile.
 func (q *Queue) readyInTurn() iter.Seq[*Item] {

@@ -25,7 +25,7 @@ func (q *Queue) Oldest() (id replication.EntryID, postponedTo int64) {
 // OwedItem returns an Item that waits only for the dispatcher at some time after the last record, or 0.
 func (q *Queue) OwedItem(after time.Duration) replication.EntryID {
 	for it := range q.Items(Ready, Seeking, Delayed) {
-		if it.IsSuspect(q.Retries.MaxAttempts) && q.Count(InFlight) > 0 { // it may wait for other suspects
+		if q.mindsNeighbours(it) && q.Count(InFlight) > 0 { // it may wait for those
 			continue
 		}
 		if it.Phase != Delayed || it.due <= q.Now.Clock+after {

@@ -112,8 +112,8 @@ type Queue struct {
 	behind    [phases]int // the sum of lane.behind
 	line      line        // empty unless ordered
 
-	readyAfterTimeout int  // how many Ready Items have timeouts, and so may be suspects
-	ranAlone          bool // an entry has run alone since the last delivery, so it is the others' turn. No record has it
+	readyAgain int  // how many Ready Items have failed before. Only those may not suit a process
+	ranAlone   bool // an entry has run alone since the last delivery, so it is the others' turn. No record has it
 
 	dirty    []*Item // changed since the last record
 	decided  bool    // by more than the cursor's advance
@@ -226,13 +226,15 @@ func (q *Queue) remove(it *Item) {
 // size is what counts towards Limits.Bytes. Every Item has room for a short error.
 func (it *Item) size() int { return len(it.key) + max(0, len(it.Error)-errorShort) }
 
+func (it *Item) isReadyAgain() bool { return it.Phase == Ready && it.Attempts+it.timeouts > 0 }
+
 func (it *Item) timed() bool { return it.Phase == InFlight || it.Phase == Delayed }
 
 func (q *Queue) index(it *Item) {
 	q.byPhase[it.Phase].Set(it.ID, it)
 	q.behind[it.Phase] += it.behind
-	if it.Phase == Ready && it.timeouts > 0 {
-		q.readyAfterTimeout++
+	if it.isReadyAgain() {
+		q.readyAgain++
 	}
 	if q.ordered && it.Phase == Ready {
 		q.line.join(it)
@@ -245,8 +247,8 @@ func (q *Queue) index(it *Item) {
 func (q *Queue) unindex(it *Item) {
 	q.byPhase[it.Phase].Delete(it.ID)
 	q.behind[it.Phase] -= it.behind
-	if it.Phase == Ready && it.timeouts > 0 {
-		q.readyAfterTimeout--
+	if it.isReadyAgain() {
+		q.readyAgain--
 	}
 	if q.ordered && it.Phase == Ready {
 		q.line.leave(it)

@@ -16,6 +16,7 @@ import (
 //	suspects in one process    64    8     1     alone
 //
 // An entry with few attempts left skips the first steps, because the attempt that may park it has to be alone (W9).
+// For the same reason, a group shares no process with the last attempt of an entry that has failed in other ways.
 const (
 	narrowing     = 8
 	timeoutsAlone = 5
@@ -46,6 +47,15 @@ func (it *Item) IsSuspect(maxAttempts int) bool {
 	return it.timeouts > 1 || (it.timeouts > 0 && it.spareAttempts(maxAttempts) <= 0)
 }
 
+// isLastRetry reports whether an Item has failed before, and a neighbour's crash would now park it.
+func (q *Queue) isLastRetry(it *Item) bool {
+	return q.Retries.For == 0 && q.Retries.MaxAttempts > 1 && it.spareAttempts(q.Retries.MaxAttempts) <= 0
+}
+
+func (q *Queue) mindsNeighbours(it *Item) bool {
+	return it.IsSuspect(q.Retries.MaxAttempts) || q.isLastRetry(it)
+}
+
 // groupSize returns how many suspects a named process may have while it has this one; 0 if it has to run alone.
 func (q *Queue) groupSize(suspect *Item) int {
 	steps := timeoutsAlone - suspect.timeouts
@@ -62,20 +72,24 @@ func (q *Queue) groupSize(suspect *Item) int {
 type process struct {
 	worker    Worker
 	suspects  int
-	groupSize int             // the least of those suspects
+	groupSize int             // the least of those suspects; 0 if it has a last retry
+	passed    bool            // a suspect waits for it, so it takes no more last retries
 	busy      map[uint32]bool // the Worker.Session of all workers that have entries
 }
 
-func (q *Queue) processOf(w Worker) process {
-	p := process{worker: w, groupSize: math.MaxInt}
-	if !w.isNamed() || q.readyAfterTimeout == 0 {
+func (q *Queue) processOf(w Worker) *process {
+	p := &process{worker: w, groupSize: math.MaxInt, busy: make(map[uint32]bool)}
+	if !w.isNamed() {
 		return p
 	}
-	p.busy = make(map[uint32]bool)
 	for it := range q.Items(InFlight) {
 		p.busy[it.Worker.Session] = true
-		if it.Worker.Session == w.Session && it.IsSuspect(q.Retries.MaxAttempts) {
+		switch {
+		case it.Worker.Session != w.Session:
+		case it.IsSuspect(q.Retries.MaxAttempts):
 			p.add(q.groupSize(it))
+		case q.isLastRetry(it):
+			p.groupSize = 0
 		}
 	}
 	return p
@@ -94,21 +108,30 @@ func (p *process) leavesToOther(it *Item) bool {
 
 // choose returns the Items that a worker would receive now. If alone is set, there is only one.
 func (q *Queue) choose(w Worker, limit int) (items []*Item, alone bool) {
-	p, limit := q.processOf(w), min(limit, q.Room())
+	var p *process // most calls do without
+	limit = min(limit, q.Room())
 	othersFirst := q.ranAlone && q.OffersToAll()
 	for it := range q.readyInTurn() {
 		if len(items) >= limit {
 			break
 		}
-		if !it.IsSuspect(q.Retries.MaxAttempts) {
+		if !q.mindsNeighbours(it) {
 			items = append(items, it)
 			continue
 		}
+		if p == nil {
+			p = q.processOf(w)
+		}
 		switch size := q.groupSize(it); {
+		case !it.IsSuspect(q.Retries.MaxAttempts): // a last retry
+			if p.suspects == 0 && !p.passed {
+				items, p.groupSize = append(items, it), 0
+			}
 		case w.isNamed() && p.suspects < min(size, p.groupSize):
 			items = append(items, it)
 			p.add(size)
 		case w.isNamed() && (size > 0 || othersFirst || p.leavesToOther(it)): // later entries overtake it
+			p.passed = true
 		case len(items) > 0:
 			return items, false
 		default:

@@ -88,3 +88,28 @@ func TestLastAttemptsTakeTurns(t *testing.T) {
 	q.Ack(q.items[3])
 	wantBatch(t, q.Receive(anna, 9), "[{2 3 alone}]")
 }
+
+// A crash would park an entry that has used its other attempts, so it must not run beside a suspect, whichever comes first.
+func TestLastRetryAvoidsSuspects(t *testing.T) {
+	q := suspected(1, 5, 0)
+	q.Receive(anna, 1)
+	q.Admit(nil)
+	q.Admit(nil)
+	for range 4 {
+		for _, d := range q.Receive(anna, 9) {
+			q.Retry(q.items[d.ID], 0, "the mail server is down")
+		}
+		q.elapse(time.Second)
+	}
+	if q.OffersTo(anna) || q.Supply() != 0 || q.OwedItem(0) != 0 {
+		t.Error("the last retries must wait for the suspect, and must not stop the cursor")
+	}
+	wantBatch(t, q.Receive(ben, 1), "[{2 5}]")
+	q.Postpone(q.items[1], 0)
+	q.Admit(nil)
+	wantBatch(t, q.Receive(ben, 9), "[{4 1}]") // entry 3 would keep the suspect waiting
+	q.Ack(q.items[2])
+	wantBatch(t, q.Receive(ben, 9), "[{1 3}]")
+	q.Ack(q.items[1])
+	wantBatch(t, q.Receive(ben, 9), "[{3 5}]")
+}

@@ -11,8 +11,11 @@ import (
 // of these has to be as fit as the outbox itself.
 
 // withFamily begins a query about table $1 and its descendants. The fragments below are subqueries of such a query.
-const withFamily = `WITH RECURSIVE family (member) AS (
-	SELECT to_regclass($1) UNION SELECT inhrelid::regclass FROM pg_inherits JOIN family ON inhparent = member) `
+//
+// The planner takes an array to be short. Without it, any table with many partitions would make each poll read all foreign keys.
+const withFamily = `WITH RECURSIVE tree (node) AS (
+		SELECT to_regclass($1) UNION SELECT inhrelid::regclass FROM pg_inherits JOIN tree ON inhparent = node),
+	family (member) AS (SELECT unnest(ARRAY(TABLE tree))) `
 
 const (
 	unloggedMembers = `SELECT member::text, '' FROM family JOIN pg_class ON oid = member

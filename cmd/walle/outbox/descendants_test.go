@@ -7,6 +7,9 @@ func TestLateDescendants_Slow(t *testing.T) {
 	t.Parallel()
 	for says, c := range map[string]struct{ layout, migration string }{
 		`column "note"`: {"", "CREATE TABLE kept (note text) INHERITS (outbox); INSERT INTO kept VALUES (nextval('outbox_id_seq'), 2, 'x')"},
+		// The relay has its snapshot when it waits for the state table.
+		`column "old"`: {"; CREATE TABLE kept (id bigint NOT NULL, n int, old text); INSERT INTO kept VALUES (2, 2, 'x')",
+			"LOCK outbox_walle; ALTER TABLE kept INHERIT outbox; SELECT nextval('outbox_id_seq'), pg_sleep(0.15)"},
 		"kept has a foreign key": {"PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF outbox DEFAULT",
 			"LOCK outbox; CREATE TABLE kept (id bigint REFERENCES part ON DELETE CASCADE); " +
 				"INSERT INTO outbox (n) VALUES (2); INSERT INTO kept VALUES (2)"},

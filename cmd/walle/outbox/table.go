@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,6 +37,7 @@ type table struct {
 
 	limit    int           // of rows, for the next Peek
 	peeked   int           // rows of the last Peek
+	checked  string        // the oid[] of the tables that it has found fit
 	hasMore  bool          // it may have left rows behind
 	peekTime time.Duration // how long it has searched for them
 }
@@ -187,8 +189,8 @@ func (t *table) beginUnchanged(ctx context.Context) (stray *int64, err error) {
 	}
 	var writable, mine, fit bool
 	err = t.conn.QueryRow(ctx, withFamily+"SELECT "+isWritable+", ("+stillOrdered+") AND "+losesNothing+
-		", count(*) > 0, min(stray_id) FROM "+t.state+" WHERE id = $4 AND state = $5::jsonb",
-		t.name, t.sequence.oid, t.always, t.stateID, t.seen).Scan(&writable, &fit, &mine, &stray)
+		", count(*) > 0, min(stray_id), ARRAY(SELECT member::oid FROM family)::text FROM "+t.state+" WHERE id = $4 AND state = $5::jsonb",
+		t.name, t.sequence.oid, t.always, t.stateID, t.seen).Scan(&writable, &fit, &mine, &stray, &t.checked)
 	switch {
 	case err != nil:
 		return nil, err
@@ -233,19 +235,33 @@ func (t *table) Take(state relay.State, batch relay.Batch) error {
 			return err
 		}
 		first, last := idOf(batch.Rows, 1), idOf(batch.Rows, t.peeked)
-		deleted, err := t.conn.Exec(ctx, "DELETE FROM "+t.name+" WHERE "+quote.Delimited(t.id)+" BETWEEN $1 AND $2", first, last)
+		// The locks let a table join the outbox after the check, with its rows. Statements reach it despite their snapshot.
+		deleted, err := t.conn.Exec(ctx, "DELETE FROM "+t.name+" WHERE "+quote.Delimited(t.id)+
+			" BETWEEN $1 AND $2 AND tableoid = ANY ($3::oid[])", first, last, t.checked)
 		if err != nil {
 			return err
 		}
 		if deleted.RowsAffected() != int64(t.peeked) {
-			return &problem{
-				text: fmt.Sprintf("ids %s to %s of table %s: the relay has read %d rows, and would delete %d",
-					first, last, t.name, t.peeked, deleted.RowsAffected()),
-				hint: "Make the ids unique, and drop any trigger or rule that keeps rows from being deleted.",
-			}
+			return t.explainMiscount(ctx, first, last, deleted.RowsAffected())
 		}
 		return t.commit(ctx)
 	})
+}
+
+// explainMiscount undoes a DELETE that has found other rows than Peek.
+func (t *table) explainMiscount(ctx context.Context, first, last string, deleted int64) error {
+	if _, err := t.conn.Exec(ctx, "ROLLBACK"); err != nil {
+		return err
+	}
+	var grown bool
+	err := t.conn.QueryRow(ctx, withFamily+"SELECT bool_or(member <> ALL ($2::oid[])) IS TRUE FROM family", t.name, t.checked).Scan(&grown)
+	if err != nil || grown {
+		return cmp.Or[error](err, errAltered)
+	}
+	return &problem{
+		text: fmt.Sprintf("ids %s to %s of table %s: the relay has read %d rows, and would delete %d", first, last, t.name, t.peeked, deleted),
+		hint: "Make the ids unique, and drop any trigger or rule that keeps rows from being deleted.",
+	}
 }
 
 // write replaces the state that this session has seen. The batch is sent in binary, which halves it.

@@ -29,15 +29,15 @@ type node struct {
 
 func startNode(t testing.TB) *node { return startNodeIn(t, t.TempDir()) }
 
-func startNodeIn(t testing.TB, dir string) *node { return startNodeAt(t, dir, "") }
+func startNodeIn(t testing.TB, dir string) *node { return startNodeWith(t, server.Config{Data: dir}) }
 
-func startNodeAt(t testing.TB, dir, region string) *node {
+func startNodeWith(t testing.TB, cfg server.Config) *node {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	serves, ended := make(addressLog, 1), make(chan struct{})
 	go func() {
 		defer close(ended)
-		cfg := server.Config{Version: "test", Data: dir, SQL: "127.0.0.1:0", Peer: "127.0.0.1:0", MinFree: 1 << 20, Region: region}
+		cfg.Version, cfg.SQL, cfg.Peer, cfg.MinFree = "test", "127.0.0.1:0", "127.0.0.1:0", 1<<20
 		if err := server.Run(ctx, cfg, slog.New(serves)); err != nil {
 			t.Error(err)
 		}

@@ -66,22 +66,33 @@ func (o consumer) settings(columns *state.Schema) []definition.Setting {
 	return list
 }
 
-// addOtherOptions gives consumers the options for which their records have no fields.
+// addOtherOptions gives consumers the options for which their records have no fields. It does not while the cluster
+// can roll back to release 0.6, which would refuse the whole backup.
 func (c *cluster) addOtherOptions(ctx context.Context, all consumers) error {
 	rows, _ := c.Query(ctx, "SELECT consumer_id, unnest(options) FROM walle.consumers")
-	byID := all.byID()
+	byID, others := all.byID(), make(map[*consumer][]string)
 	var id replication.StreamID
 	var option string
 	_, err := pgx.ForEachRow(rows, []any{&id, &option}, func() error {
 		name, _, _ := strings.Cut(option, "=")
 		named := func(s definition.Setting) bool { return s.Name == name }
 		if o := byID[id]; o != nil && name != "members" && !slices.ContainsFunc(o.settings(nil), named) {
-			o.Options = append(o.Options, option)
+			others[o] = append(others[o], option)
 		}
 		return nil
 	})
 	if hasCode(err, undefinedColumn) { // an older node
 		return nil
+	}
+	if err != nil || len(others) == 0 { // walle.nodes waits for a node that hangs
+		return err
+	}
+	var version state.ClusterVersion
+	err = c.QueryRow(ctx, "SELECT max(cluster_version) FROM walle.nodes").Scan(&version)
+	if version >= state.Version10 {
+		for o, options := range others {
+			o.Options = options
+		}
 	}
 	return err
 }

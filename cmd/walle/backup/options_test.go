@@ -4,7 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/definition"
+	"github.com/walle-log/walle/server"
 )
 
 // TestEveryOption fails if a restore loses an option or a role's quota, or if a new option has no case here.
@@ -12,7 +14,7 @@ func TestEveryOption(t *testing.T) {
 	t.Parallel()
 	start := func() *node {
 		archive := t.TempDir() // it is removed after the node has stopped
-		n := startNodeAt(t, t.TempDir(), "eu")
+		n := startNodeWith(t, server.Config{Data: t.TempDir(), Region: "eu"})
 		n.exec("ALTER CLUSTER SET (archive = " + literal(archive) + ")")
 		return n
 	}
@@ -38,4 +40,20 @@ func TestEveryOption(t *testing.T) {
 	target.restore(dir)
 	target.want(all, want)
 	wantSays(t, startNode(t).restore(dir), `consumer "jobs" had regions or replicas`)
+}
+
+// TestOptionsAtVersion9 fails if a cluster that can still roll back gets a backup with a field that release 0.6 refuses.
+func TestOptionsAtVersion9(t *testing.T) {
+	t.Parallel()
+	n := startNodeWith(t, server.Config{Data: t.TempDir(), MaxClusterVersion: state.Version9})
+	n.exec("CREATE STREAM s", "CREATE CONSUMER c ON s WITH (metrics)")
+	all, err := n.conn.consumers(t.Context())
+	if err != nil || len(all.byID()) != 1 {
+		t.Fatal(all, err)
+	}
+	for _, c := range all.byID() {
+		if c.Options != nil {
+			t.Errorf("the record has %q", c.Options)
+		}
+	}
 }

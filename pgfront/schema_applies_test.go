@@ -39,6 +39,7 @@ func TestDefinitionsApply(t *testing.T) {
 		test := serveVersion(t, 1, state.Version10, func(c *pgfront.Config) { c.ForTests = true }).connect(0)
 		exec(t, test, "SET strict = on", whole, whole, "CREATE STREAM far WITH (regions = '{eu}', local_retention = '1d')")
 		eventually(t, test, "shop", "SELECT owner FROM walle.consumers WHERE name = 'jobs'")
+		eventually(t, test, "1", "SELECT count(*)::text FROM walle.health WHERE problem = 'test_node'")
 	})
 }
 

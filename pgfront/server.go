@@ -91,6 +91,7 @@ type Config struct {
 
 	FoundsAlone bool // see health.Config
 	ForTests    bool // see cluster.View
+	Loopback    bool // only this machine can reach the node
 }
 
 func (c *Config) complete() error {
@@ -195,7 +196,7 @@ func New(c Config) (*Server, error) {
 	s.cluster.Health = health.NewChecker(health.Config{
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
-		FoundsAlone: c.FoundsAlone, Archive: &c.Archive.Findings, Queues: s.cluster.Dispatch,
+		FoundsAlone: c.FoundsAlone, TestNode: c.ForTests && !c.Loopback, Archive: &c.Archive.Findings, Queues: s.cluster.Dispatch,
 		Quotas: c.Quotas, Load: health.Load{Demands: s.turns.Demands, Totals: s.cluster.Usage.Local.Totals, Running: s.runningTimes},
 	})
 	s.hazards = hazard.NewRecorder(c.Metrics, &s.cluster.Health.Hazards)

@@ -46,6 +46,7 @@ func (s *server) serveSQL(context.Context) error {
 	if err != nil {
 		return err
 	}
+	host, _, _ := net.SplitHostPort(s.sqlAddr())
 	front, err := pgfront.New(pgfront.Config{
 		Catalog: s.catalog, Remote: s.jobs.Remote, Engine: s.engine, Keys: s.keys, Sequencer: s.sequencer, Peers: s.net,
 		Archive: s.archive, Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
@@ -54,7 +55,7 @@ func (s *server) serveSQL(context.Context) error {
 		MaxConnections: s.files.connections, Reserved: reservedConnections, ForTests: s.cfg.ForTests,
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: s.memory.Queries, Alive: s.reaches, Temp: temp,
 		Metrics: s.meters, FoundsAlone: s.wouldFoundAlone(), CacheBytes: s.memory.Statements, MessageMemory: s.memory.Messages,
-		NoteSockets: budget.NoteSockets,
+		NoteSockets: budget.NoteSockets, Loopback: isLoopback(host),
 	})
 	if err != nil {
 		return err

@@ -42,6 +42,7 @@ type Config struct {
 	Sessions      func() int64
 	SessionsLimit int64
 	FoundsAlone   bool // with an empty data directory, the node's flags would make it found a cluster without asking any other
+	TestNode      bool // it has --for-tests, although other machines can reach it
 }
 
 // Queues tells for how long the workers of a node have waited for entries that are due. It is a dispatch.Service.

@@ -49,6 +49,7 @@ const (
 	SessionsNearLimit  Problem = "sessions_near_limit"
 	QuotaReached       Problem = "quota_reached"
 	FoundsAlone        Problem = "founds_alone"
+	TestNode           Problem = "test_node"
 	VersionsDiffer     Problem = "versions_differ"
 	VersionHeld        Problem = "version_held"
 	MixedLabels        Problem = "mixed_labels"

@@ -157,6 +157,10 @@ func (d *diagnosis) nodeUpkeep(n *nodeState) {
 		add(Well, SessionsNearLimit, "Close unused sessions, use a pool, or raise --max-connections.",
 			"Node %v has %d sessions, and takes at most %d.", n, r.Sessions, r.SessionsLimit)
 	}
+	if r.TestNode {
+		add(Well, TestNode, "Unless it serves only tests, restart it without --for-tests and WALLE_FOR_TESTS.",
+			"Node %v runs with --for-tests: grants create missing roles, and new streams may not get the placement that they state.", n)
+	}
 	if r.FoundsAlone && len(d.byID) > 1 {
 		add(Well, FoundsAlone, "Restart it with --join and the addresses of the other nodes, in place of --cluster.",
 			"If node %v loses its disk, its flags let it found a second cluster, which would issue the same entry ids again.", n)

@@ -47,6 +47,7 @@ type report struct {
 	ClockJump               clock.Jump    `json:",omitzero"`
 	CertificateLeft         *time.Duration
 	FoundsAlone             bool // see Config
+	TestNode                bool `json:",omitempty"` // likewise
 
 	Overload *overload `json:",omitempty"`
 	Expiries []Expiry  `json:",omitempty"`
@@ -91,7 +92,7 @@ func (c *Checker) describe() report {
 	e, now := c.cfg.Engine, time.Now()
 	r := report{
 		Started: c.started, Syncs: e.Status.SyncTimes(), Space: e.Status.SpaceHere(), damageReport: damageOf(e.Scrubber.Totals()),
-		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone,
+		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone, TestNode: c.cfg.TestNode,
 		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second), Archive: reportArchive(c.cfg.Archive.List(), now),
 		Blocked: e.Blocked.List(), Stalls: c.stalls(), Overload: c.load.found.Load(),
 		ClockJump: e.Limits.ClockJump(), Kernel: c.kernel,

@@ -171,10 +171,14 @@ class Feed:
                     reader.advance(page)
                     wait = CHECK_AFTER if page.entries else CHECK_EVERY
                     with self.lock:
+                        began = now()
                         if self.window is window:
                             self.distribute(window, page)
                         if len(self.backlog) >= CROWD and page.size < FEED_PAGE_BYTES:
                             self.turn_ended.wait(CROWD_PAUSE)
+                        elif len(self.waiting) >= CROWD and page.size < FEED_PAGE_BYTES:
+                            # Each page visits all who wait. Without a rest, a busy stream would starve the program.
+                            self.turn_ended.wait(min(4 * (now() - began), CROWD_PAUSE))
         except Exception as error:  # noqa: BLE001 (the followers raise it, unless it concerns the feed's position)
             with self.lock:
                 if self.window is window:

@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// roundPause is the time between two rounds over the streams that have changed. It makes segments larger when
-	// entries come fast.
-	roundPause = 20 * time.Millisecond
+	// A builder pauses between two rounds over the streams that have changed, which makes segments larger when entries
+	// come fast. Appends to shared streams look up keys, so the pause of keys is the shorter one.
+	keysPause   = 20 * time.Millisecond
+	othersPause = 100 * time.Millisecond
 	// surveyPause is the time from a change of the catalog to the next look at it, which visits all indexed streams.
 	surveyPause = 250 * time.Millisecond
 )
@@ -43,7 +44,7 @@ func newBuilder(x *Index) *builder {
 }
 
 // run makes the rounds.
-func (b *builder) run(snapshot func() *state.Snapshot, define Definer) {
+func (b *builder) run(snapshot func() *state.Snapshot, define Definer, pause time.Duration) {
 	c := b.index.catalog
 	select {
 	case <-c.CaughtUp(): // an old catalog lacks streams, whose files would be removed
@@ -62,7 +63,7 @@ func (b *builder) run(snapshot func() *state.Snapshot, define Definer) {
 		case <-signal:
 			b.round()
 			if !b.behind {
-				backoff.Sleep(b.ctx, roundPause)
+				backoff.Sleep(b.ctx, pause)
 			}
 		case <-b.ctx.Done():
 			return

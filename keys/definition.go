@@ -32,7 +32,7 @@ type Definer func(state.Desc) []Definition
 func (x *Index) Define(define Definer, newTaker func() *turn.Taker) {
 	x.defined.Do(func() {
 		x.others.ctx, x.others.newTaker = turn.With(x.closing, newTaker()), newTaker
-		x.running.Go(func() { x.others.run(x.catalog.Snapshot, define) })
+		x.running.Go(func() { x.others.run(x.catalog.Snapshot, define, othersPause) })
 	})
 }
 

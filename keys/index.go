@@ -52,7 +52,7 @@ type Index struct {
 func Open(cfg Config, c *catalog.Catalog) *Index {
 	x := newIndex(cfg)
 	x.catalog = c
-	x.running.Go(func() { x.keys.run(x.snapshotAfterImports, defineKey) })
+	x.running.Go(func() { x.keys.run(x.snapshotAfterImports, defineKey, keysPause) })
 	return x
 }
 

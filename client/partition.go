@@ -198,7 +198,7 @@ func (p *partition) campaign() (*Claim, error) {
 	case <-p.ctx.Done():
 		return nil, context.Cause(p.ctx)
 	}
-	if !p.mayCampaign() || !sleep(p.ctx, p.group.claims.strain()) {
+	if !p.mayCampaign() || !sleep(p.ctx, p.group.claims.strain(len(p.group.campaigns))) {
 		return nil, nil
 	}
 	claim, err := p.claim()

@@ -128,7 +128,11 @@ func (p *sessionPool) isCalm() bool {
 }
 
 // strain is how long a campaign should wait, because replies have been slow enough to endanger the present claims.
-func (p *sessionPool) strain() time.Duration {
+// The few campaigns of a hand-over do not wait: the old leader sets their pace, and its commands are paused meanwhile.
+func (p *sessionPool) strain(campaigns int) time.Duration {
+	if campaigns <= maxHandOvers {
+		return 0
+	}
 	return min(time.Duration(p.slowest.Load())-p.leaseShare(10)/2, p.leaseShare(10))
 }
 

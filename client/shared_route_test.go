@@ -48,3 +48,13 @@ func TestRoute(t *testing.T) {
 		t.Errorf("the culprit, a bystander, and that bystander again are alone: %v", got)
 	}
 }
+
+// TestStrain fails if one slow reply lengthens the pause of each hand-over, or does not slow a burst of campaigns down.
+func TestStrain(t *testing.T) {
+	var pool sessionPool
+	pool.lease.Store(int64(defaultLease))
+	pool.noteReply(defaultLease/5, true)
+	if few, many := pool.strain(maxHandOvers), pool.strain(maxCampaigns); few > 0 || many <= 0 {
+		t.Errorf("a hand-over waits for %v, and a burst for %v", few, many)
+	}
+}

@@ -56,6 +56,9 @@ func run() (err error) {
 	if *peerList != "" && (*count == 0 || len(peers) < 2 || !slices.Contains(peers, opts.Name)) {
 		return fmt.Errorf("-peers needs -partitions, and must list %s and at least one other instance", opts.Name)
 	}
+	if len(slices.Compact(slices.Sorted(slices.Values(peers)))) < len(peers) {
+		return errors.New("-peers lists an instance twice, which could leave a partition with one copy")
+	}
 	port := strconv.Itoa(listener.Addr().(*net.TCPAddr).Port)
 
 	store, err := openStore(cmp.Or(*dir, filepath.Join("kv-data", port)))

@@ -263,6 +263,58 @@ func TestMistakenDrop(t *testing.T) {
 	f.wantFetched("ab")
 }
 
+// TestCheckpointOfAnotherStream fails if a replica that is about to fetch takes a reference from a new stream of that name.
+func TestCheckpointOfAnotherStream(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	var anna text
+	a := f.run(anna.checkpointed(), client.Options{})
+	f.propose(a, "a")
+	f.ok(a.Close())
+	f.exec("DROP STREAM %s")
+	c := f.client()
+	_, err := c.ImportCheckpoint(f.ctx, f.stream, []byte("other"), client.Options{Create: true})
+	f.ok(err)
+	err = a.LoadLast(f.ctx)
+	if _, data := anna.moment(); string(data) != "a" {
+		t.Fatalf("the state has become %q", data)
+	}
+	f.fails(err, client.ErrDiverged, "")
+	_, err = c.Replicate(f.ctx, f.stream, anna.checkpointed(), client.Options{})
+	f.fails(err, client.ErrDiverged, "Keep this state")
+}
+
+// TestSnapshotsOnRequest fails if a program cannot take the snapshots of several replicas at one moment.
+func TestSnapshotsOnRequest(t *testing.T) {
+	t.Parallel()
+	const n = 3
+	f := newFixture(t)
+	c := f.client()
+	c.MaxSnapshots = 1
+	var begun atomic.Int32
+	together, meet := context.WithCancel(f.ctx)
+	defer meet()
+	results := make(chan error, n)
+	for i := range n {
+		state := new(text).state()
+		state.Snapshot = func() (func(io.Writer) error, error) {
+			begun.Add(1)
+			<-together.Done()
+			return writing("ab", nil), nil
+		}
+		r, err := c.Replicate(f.ctx, f.part(i).stream, state, client.Options{Create: true, Lease: long})
+		f.ok(err)
+		f.awaitLead(r)
+		f.propose(r, "a", "b")
+		go func() { results <- r.Snapshot(f.ctx) }()
+	}
+	f.until("all have begun", func() bool { return begun.Load() == n })
+	meet()
+	for range n {
+		f.ok(<-results)
+	}
+}
+
 type meteredConn struct {
 	net.Conn
 	received *atomic.Int64
@@ -312,6 +364,7 @@ func TestSnapshotsTakeTurns_Slow(t *testing.T) {
 	paused, resume := context.WithCancel(f.ctx)
 	defer resume()
 	var reigns []context.Context
+	began := time.Now()
 	for i := range n {
 		state := new(text).state()
 		state.Snapshot = func() (func(io.Writer) error, error) {
@@ -325,7 +378,7 @@ func TestSnapshotsTakeTurns_Slow(t *testing.T) {
 	}
 	ben := f.join("ben", n, long)
 	f.until("anna waits to hand a partition over", func() bool { return anna.WaitsForSnapshot() || ben.leads() == n/2 })
-	if len(writing) > most {
+	if len(writing) > most && time.Since(began) < client.SnapshotStall {
 		t.Errorf("%d snapshots run at once", len(writing))
 	}
 	for range most {

@@ -27,7 +27,8 @@ type Client struct {
 	// 100 ms. Set it before you use the Client.
 	BatchInterval time.Duration
 	// MaxSnapshots is how many replicas of this Client take a snapshot or a checkpoint at a time, and also how many load
-	// one. The others wait. Zero means 4. Set it before you use the Client.
+	// one. The others wait, but not for one that has stalled. Calls of [Replica.Snapshot] are not limited. Zero means 4.
+	// Set it before you use the Client.
 	MaxSnapshots int
 
 	hosts     []*pgconn.Config // one for each host of the connection string

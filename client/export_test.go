@@ -8,6 +8,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
+// SnapshotStall is how long a snapshot that writes nothing holds up others.
+const SnapshotStall = snapshotStall
+
 // WrapSockets makes the client use wrap's result for each new socket.
 func (c *Client) WrapSockets(wrap func(net.Conn) net.Conn) {
 	for _, host := range c.hosts {
@@ -47,4 +50,10 @@ func (ps *Partitions) WaitsForSnapshot() bool {
 		g := p.reign.Load()
 		return g != nil && g.trimmer.gapUntil.Load() != 0
 	})
+}
+
+// LoadLast is what a replica does when it has found its next entry trimmed.
+func (r *Replica) LoadLast(ctx context.Context) error {
+	_, err := r.loadLast(ctx, func(mark) bool { return true })
+	return err
 }

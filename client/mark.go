@@ -115,14 +115,22 @@ func (r *Replica) lastMark(ctx context.Context, age time.Duration) (mark, error)
 	return m, nil
 }
 
-// search runs a query that may scan the whole log before it returns its row.
+// search runs a query that may scan the whole log before it returns its row. It fails if the name has passed to another
+// stream, whose checkpoint would replace what may be the last copy of this one.
 func (r *Replica) search(ctx context.Context, sql string) (row [][]byte, err error) {
 	limit := patience
 	err = r.client.askInTurn(ctx, r.stream, func(conn *conn) error {
 		conn.watch(probeAfter, limit)
 		limit = min(4*limit, time.Hour)
 		result, err := conn.query(sql)
+		if err != nil {
+			return err
+		}
 		row = result.row
+		id, err := r.stream.identify(conn)
+		if err == nil && id.fingerprint() != r.machine.fingerprint {
+			return r.stream.replaced()
+		}
 		return err
 	})
 	return row, err

@@ -71,11 +71,11 @@ func (r *Replica) consume(ctx context.Context, until int64) error {
 
 // loadLast replaces the state with the last snapshot or checkpoint, if that helps.
 func (r *Replica) loadLast(ctx context.Context, helps func(mark) bool) (mark, error) {
-	leave, err := r.client.loading.enter(ctx, r.client.MaxSnapshots)
+	place, err := r.client.loading.enter(ctx, r.client.MaxSnapshots)
 	if err != nil {
 		return mark{}, err
 	}
-	defer leave()
+	defer place.leave()
 	m, err := r.lastMark(ctx, 0)
 	switch {
 	case err != nil:
@@ -83,17 +83,19 @@ func (r *Replica) loadLast(ctx context.Context, helps func(mark) bool) (mark, er
 	case !helps(m):
 		return m, errUncovered
 	case m.isCheckpoint():
+		place.keep(checkpointStall)
 		return m, r.fetchCheckpoint(ctx, m)
 	}
 	at := m.statePosition(r.machine.fingerprint)
 	next, stop := iter.Pull2(r.client.entriesAs(ctx, r.stream, at, present, m.onlyParts()))
 	defer stop()
-	return m, r.machine.restore(at, &snapshotReader{stream: r.stream, next: next, mark: m, hash: sha256.New()})
+	return m, r.machine.restore(at, &snapshotReader{stream: r.stream, place: place, next: next, mark: m, hash: sha256.New()})
 }
 
 // snapshotReader picks the parts of a snapshot from the entries that follow its position.
 type snapshotReader struct {
 	stream stream
+	place  *snapshotPlace
 	next   func() (Entry, error, bool)
 	mark   mark
 	hash   hash.Hash
@@ -115,6 +117,8 @@ func (r *snapshotReader) Read(p []byte) (int, error) {
 }
 
 func (r *snapshotReader) nextPart() ([]byte, error) {
+	r.place.keep(transferStall)
+	defer r.place.keep(snapshotStall)
 	for header := r.mark.partHeader(); r.parts < r.mark.Parts; {
 		e, err, ok := r.next()
 		if err != nil {

@@ -119,6 +119,10 @@ func (r *Replica) explainLoss(err error) error {
 	if err = r.stream.divergedIfGone(err); !errors.Is(err, ErrDiverged) {
 		return err
 	}
+	if r.machine.state.Fetch != nil {
+		return fmt.Errorf("%w. Keep this state: the log has only references, so it may be the last copy. Client.Import and "+
+			"Client.ImportCheckpoint make a new stream of it (docs/guide/checkpoints.md#after-errdiverged)", err)
+	}
 	return fmt.Errorf("%w. If the stream was dropped by mistake, this state may be the last copy: keep it, and make a new "+
 		"stream of it with Client.Import (docs/guide/replicate.md#after-a-mistaken-drop)", err)
 }

@@ -38,7 +38,7 @@ func (r *Replica) Snapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, taken, err := g.snapshotInTurn(ctx, max(e.first-1, 2)) // new instances look for one only if entry 1 is trimmed
+	_, taken, err := g.snapshot(ctx, nil, max(e.first-1, 2)) // new instances look for one only if entry 1 is trimmed
 	if err != nil {
 		return err
 	}
@@ -54,25 +54,23 @@ func (g *reign) trim(ctx context.Context, m mark) error {
 }
 
 // snapshotInTurn is snapshot within the limit of Client.MaxSnapshots.
-func (g *reign) snapshotInTurn(ctx context.Context, least int64) (previous, taken mark, err error) {
-	leading, cancel := either(ctx, g.claim.Context())
-	defer cancel()
-	leave, err := g.replica.client.saving.enter(leading, g.replica.client.MaxSnapshots)
+func (g *reign) snapshotInTurn(ctx context.Context) (previous, taken mark, err error) {
+	place, err := g.replica.client.saving.enter(ctx, g.replica.client.MaxSnapshots)
 	if err != nil {
 		return mark{}, mark{}, err
 	}
-	defer leave()
-	return g.snapshot(ctx, least)
+	defer place.leave()
+	return g.snapshot(ctx, place, 0)
 }
 
 // snapshot appends a snapshot or a checkpoint of the present state. If the last command lies before the entry least, it
 // gets an anchor.
-func (g *reign) snapshot(ctx context.Context, least int64) (previous, taken mark, err error) {
+func (g *reign) snapshot(ctx context.Context, place *snapshotPlace, least int64) (previous, taken mark, err error) {
 	if err := g.acquire(ctx, g.snapshotting); err != nil {
 		return mark{}, mark{}, err
 	}
 	defer func() { <-g.snapshotting }()
-	w := &snapshotWriter{ctx: ctx, submit: g.submit, hash: sha256.New()}
+	w := &snapshotWriter{ctx: ctx, place: place, submit: g.submit, hash: sha256.New()}
 	if g.replica.machine.lastApplied().Entry < least {
 		return g.writeSnapshot(w, anchor())
 	}
@@ -89,6 +87,7 @@ func (g *reign) writeSnapshot(w *snapshotWriter, anchors ...[]byte) (previous, t
 		w.mark.Entry, w.mark.Term = at.Entry, at.Term
 	}
 	if g.replica.machine.state.Checkpoint != nil {
+		w.place.keep(checkpointStall)
 		previous, err = g.checkpoint(w.ctx, &w.mark)
 	} else {
 		previous, err = g.writeParts(w)
@@ -138,6 +137,7 @@ func (g *reign) capture(next *mark, read func() error) (previous mark, err error
 type snapshotWriter struct {
 	ctx    context.Context
 	submit func(context.Context, *series, ...[]byte) (*proposal, error)
+	place  *snapshotPlace
 	series series
 	mark   mark
 	hash   hash.Hash
@@ -157,7 +157,9 @@ func (w *snapshotWriter) commit(entries ...[]byte) (Position, error) {
 }
 
 func (w *snapshotWriter) Write(p []byte) (n int, err error) {
+	defer w.place.keep(snapshotStall)
 	for data := range slices.Chunk(p, partBytes) {
+		w.place.keep(transferStall)
 		previous := w.last
 		if w.last, err = w.submit(w.ctx, &w.series, append(w.mark.partHeader(), data...)); err != nil {
 			return n, err

@@ -75,6 +75,6 @@ func (g *reign) ensureSnapshot(ctx context.Context, first int64) error {
 	}
 	r.client.log().Warn("walle: entries were trimmed that no snapshot covers; taking a new one",
 		"stream", string(r.stream), "first_entry_id", first)
-	_, _, err := g.snapshot(ctx, first) // it is too urgent to wait for other replicas
+	_, _, err := g.snapshot(ctx, nil, first) // it is too urgent to wait for other replicas
 	return err
 }

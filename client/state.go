@@ -44,7 +44,8 @@ type State struct {
 	// 64 KiB for Fetch. The log keeps only that reference, so the commands before it survive only in your copy.
 	//
 	// If Checkpoint is set, the leader calls it in place of Snapshot, while commands go on. ctx ends with the leadership.
-	// After an error nothing is trimmed, and it is called again.
+	// After an error nothing is trimmed, and it is called again. It may be called twice for one position, and must not
+	// damage the first copy then.
 	Checkpoint func(ctx context.Context, at Position) (saved Position, reference []byte, err error)
 
 	// Fetch replaces the whole state with the checkpoint of position at, when the entries that this instance needs have

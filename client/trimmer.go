@@ -75,7 +75,7 @@ func (t *trimmer) snapshotWhenDue(ctx context.Context) {
 	var failed setback
 	for sleep(ctx, failed.pause) && t.awaitDue(ctx, failed) {
 		sleep(ctx, time.Duration(t.gapUntil.Load())-now())
-		previous, taken, err := t.snapshotInTurn(ctx, 0)
+		previous, taken, err := t.snapshotInTurn(ctx)
 		switch {
 		case err != nil:
 			failed = t.nextSetback(failed, err)

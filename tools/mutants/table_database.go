@@ -12,6 +12,8 @@ func databaseMutants() []mutant {
 			test: client("CheckpointPosition"), old: "case at.Entry < asked.Entry:", new: "case false:"},
 		{name: "database: a fetched position is not checked", dir: dir, file: "checkpoint.go", rests: whole,
 			test: client("Fetch"), old: "err = r.checkReached(ctx, asked, at)", new: "err = nil"},
+		{name: "database: another stream's checkpoint counts", dir: dir, file: "mark.go", rests: whole,
+			test: client("CheckpointOfAnotherStream"), old: "return r.stream.replaced()", new: "return nil"},
 		{name: "database: KeepLog keeps nothing", dir: dir, file: "trimmer.go", rests: whole,
 			test: client("KeepLog"), old: "if aged.Entry < oldest.Entry {", new: "if false {"},
 		{name: "database: a state gets a new stream", dir: dir, file: "replica.go", rests: whole,

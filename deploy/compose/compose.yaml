@@ -1,4 +1,4 @@
-# Three nodes on one machine, with Prometheus and Grafana: see docs/operations/install.md#run-with-docker-compose.
+# Three nodes on one machine, with Prometheus and Grafana: see docs/operations/compose.md.
 # Nothing here asks for a password, so all ports are published on loopback only.
 name: walle
 

@@ -1,7 +1,8 @@
 """Hooks for MkDocs that make a site of docs/, whose Markdown is written to be read in the repository.
 
-They add the reference of the program in WALLE_PROGRAM, take the navigation from the manual's index, and point links
-that leave docs/ at the repository. Any warning fails the build.
+They add the reference of the program in WALLE_PROGRAM and a few pages from outside docs/, take the navigation from the
+manual's index, rank the pages for the search, and point links that leave the site at the repository.
+Any warning fails the build.
 """
 
 import logging
@@ -23,6 +24,18 @@ Navigation: TypeAlias = list["str | dict[str, str | Navigation]"]
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 
+# Files outside docs/, and their names on the site.
+IMPORTED = {
+    ROOT / "CHANGELOG.md": "changelog.md",
+    ROOT / "client/python/README.md": "packages/python.md",
+    ROOT / "client/typescript/README.md": "packages/typescript.md",
+}
+SOURCES = {name: path for path, name in IMPORTED.items()}
+
+# Factors for the search's scores, by the first part of a page's name. A word in a heading counts a thousand times,
+# so it takes a far smaller factor to rank a section last.
+SEARCH_BOOSTS = {"commands": 0.3, "changelog.md": 0.01, "internals": 1e-9}
+
 log = logging.getLogger("mkdocs.hooks")
 
 
@@ -30,6 +43,8 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
     commands = command_pages()
     for name, text in commands.items():
         files.append(File.generated(config, name, content=text))
+    for path, name in IMPORTED.items():
+        files.append(File.generated(config, name, content=path.read_text()))
     navigation = index_navigation((DOCS / "README.md").read_text())
     navigation.insert(3, {"Commands": command_navigation(list(commands))})  # beside the SQL reference
     config.nav = navigation
@@ -54,7 +69,9 @@ def command_navigation(names: list[str]) -> Navigation:
 def index_navigation(index: str) -> Navigation:
     """Makes a tab of each heading in the index, and a group of each item that begins with a bold label."""
     introduction, *sections = index.split("\n## ")
-    tabs: Navigation = [{"Start": ["README.md", *linked_pages(introduction)]}]
+    listed_below = linked_pages("".join(sections))
+    start = [page for page in linked_pages(introduction) if page not in listed_below]
+    tabs: Navigation = [{"Start": ["README.md", *start]}]
     for section in sections:
         title, _, body = section.partition("\n")
         entries: Navigation = []
@@ -68,19 +85,26 @@ def index_navigation(index: str) -> Navigation:
 
 
 def linked_pages(text: str) -> Navigation:
-    return re.findall(r"\]\(([\w/-]+\.md)\)", text)
+    return [IMPORTED.get((DOCS / name).resolve(), name) for name in re.findall(r"\]\(([\w./-]+\.md)\)", text)]
 
 
 def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Files) -> str:
+    name = page.file.src_uri
+    source = SOURCES.get(name, DOCS / name)
+
     def link(match: re.Match[str]) -> str:
-        target = ((DOCS / page.file.src_uri).parent / match[1]).resolve()
+        target = (source.parent / match[1]).resolve()
+        if target in IMPORTED:
+            target = DOCS / IMPORTED[target]
         if target.is_relative_to(DOCS):
-            return match[0]  # MkDocs checks this one
+            return f"]({os.path.relpath(target, (DOCS / name).parent)}"  # MkDocs checks this one
         if not target.exists():
-            log.warning("%s links to %s, which does not exist", page.file.src_uri, match[1])
+            log.warning("%s links to %s, which does not exist", name, match[1])
         return f"]({config.extra['source_url']}/{target.relative_to(ROOT)}"
 
-    markdown = re.sub(r"\]\((\.\./[^)#]*)", link, markdown)
+    if boost := SEARCH_BOOSTS.get(name.split("/")[0]):
+        page.meta["search"] = {"boost": boost}
+    markdown = re.sub(r"\]\(([\w./-]+)(?=[)#])", link, markdown)
     return "\n".join(widen_lists(markdown.split("\n")))
 
 

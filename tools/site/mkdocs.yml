@@ -42,7 +42,8 @@ plugins:
 
 markdown_extensions:
   - sane_lists
-  - pymdownx.highlight
+  - pymdownx.highlight:
+      pygments_lang_class: true # for manual.css
   - pymdownx.superfences
   - toc:
       permalink: true

@@ -1,5 +1,5 @@
 # The commands of the README and of CI; plain go does the rest.
-.PHONY: demo install program test test-slow long bench ci site release nemesis explore nodes deploy
+.PHONY: demo install program test test-slow long bench ci site release nemesis explore nodes deploy vm
 
 # Without the tag, Pebble compiles a zstd in C that the store never uses. The compiler and the linker are a third faster
 # without debug information and with fewer garbage collections. The flags are in the environment, so that the tests
@@ -80,6 +80,12 @@ deploy:
 	go test -C tools/deploy .
 	go run -C tools/deploy . -walle "$(CURDIR)/walle" compose
 	go run -C tools/deploy . -walle "$(CURDIR)/walle" chart
+
+# The .deb under systemd in an emulated machine, with power cuts; as root. ARGS='power clock' for some scenarios. It packs
+# WALLE_PROGRAM if that is set, and builds nothing if DEB names a package.
+vm:
+	$(if $(DEB),,PREBUILT='$(abspath $(WALLE_PROGRAM))' TRIMPATH= packaging/release amd64)
+	/usr/bin/python3 -Bu tools/vm --deb $(or $(DEB),dist/*_amd64.deb) $(ARGS)
 
 # Every state of small worlds; some minutes.
 explore:

@@ -145,7 +145,7 @@ func (p *streamPages) findLog(ctx context.Context, after paging.Position, mayCon
 	if continues && p.admit(&d, exists, after) == nil {
 		return newPageLog(s, d, nil), nil
 	}
-	if p.confirmed == nil {
+	if p.confirmed == nil || after.Entry > p.confirmed.bounds.Commit { // the position may be newer than the confirmation
 		confirmed, err := p.confirm(ctx)
 		if err != nil {
 			return nil, err

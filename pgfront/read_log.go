@@ -80,11 +80,14 @@ func (l *pageLog) checkUnchanged() error {
 func (l *pageLog) Await(ctx context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error) {
 	l.confirmed, l.waitBegan = nil, time.Now()
 	l.session.life.turns.Rest()
+	if !l.continuous { // only the plan of a tail can pause
+		ctx = context.WithValue(ctx, fetchUntil{}, nil)
+	}
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	commit := after
 	err := l.session.awaitEntries(waiting, l.stream, func(ctx context.Context) (err error) {
-		commit, err = l.awaitCommit(ctx, after, deadline)
+		commit, err = l.awaitCommit(ctx, after)
 		return err
 	})
 	switch {
@@ -99,17 +102,10 @@ func (l *pageLog) Await(ctx context.Context, after replication.EntryID, deadline
 	return commit, l.checkUnchanged()
 }
 
-// shortWait is the longest wait that asks a majority only at its end.
-const shortWait = 10 * time.Second
-
 // awaitCommit waits as long as the role may read the stream.
-func (l *pageLog) awaitCommit(ctx context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error) {
+func (l *pageLog) awaitCommit(ctx context.Context, after replication.EntryID) (replication.EntryID, error) {
 	if pause := time.Until(l.nextBatch); pause > 0 && !backoff.Sleep(ctx, pause) {
 		return 0, errWaitEnded(ctx)
-	}
-	wait := l.cfg.Engine.WaitCommit
-	if time.Until(deadline) <= shortWait {
-		wait = l.cfg.Engine.WatchCommit
 	}
 	defer l.permit.close()
 	for {
@@ -117,7 +113,7 @@ func (l *pageLog) awaitCommit(ctx context.Context, after replication.EntryID, de
 		if err != nil {
 			return 0, err
 		}
-		commit, err := wait(held, l.stream.desc.ID, l.stream.desc.Config, after)
+		commit, err := l.cfg.Engine.WatchCommit(held, l.stream.desc.ID, l.stream.desc.Config, after)
 		if rightsChanged := held.Err() != nil && ctx.Err() == nil; !rightsChanged || !waitEnded(err) {
 			return commit, err
 		}

@@ -62,12 +62,18 @@ func (r *pageRows) Next(ctx context.Context) bool {
 	if r.closed {
 		return false
 	}
+	r.err = nil
 	if r.entries.Next(ctx) {
 		r.row, r.texts = r.entries.Row(), r.texts[:0]
 		r.complete(r.row)
 		return true
 	}
 	failure := r.entries.Err()
+	if failure == relation.ErrPaused {
+		r.page.Resume()
+		r.err = failure
+		return false
+	}
 	r.closed = failure != nil || !r.spec.Continuous || r.page.IsFull()
 	switch {
 	case failure == nil:

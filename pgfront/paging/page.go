@@ -20,6 +20,9 @@ const (
 // idleWaits is how many times longer a Continuous page waits once a majority has confirmed that the stream is idle.
 const idleWaits = 3
 
+// maxSilence is how long a page waits before it asks a majority. No commit tells of a rename, or that the node is cut off.
+const maxSilence = 10 * time.Second
+
 // Page is an engine.Scanner over the entries that follow a position. One goroutine uses it.
 type Page struct {
 	log Log
@@ -33,6 +36,7 @@ type Page struct {
 
 	opened    time.Time
 	deadline  time.Time // of the wait; zero until that begins
+	heard     time.Time // when the page last learned of the commit
 	hasWaited bool      // the wait is over
 
 	scan   engine.Scanner // of the entries after at; nil between two
@@ -50,6 +54,7 @@ func Open(ctx context.Context, log Log, req Request) (*Page, error) {
 		}
 	}
 	p.checked, p.opened = p.at, time.Now()
+	p.heard = p.opened
 	return p, nil
 }
 
@@ -221,13 +226,18 @@ func (p *Page) await(ctx context.Context) error {
 		p.deadline = time.Now().Add(p.req.Wait)
 	}
 	p.isTail, p.req.FromOldest = false, false
-	if time.Now().Before(p.deadline) {
-		commit, err := p.log.Await(ctx, p.commit, p.deadline)
+	askAt := p.heard.Add(maxSilence)
+	isLast := !askAt.Before(p.deadline)
+	if isLast {
+		askAt = p.deadline
+	}
+	if time.Now().Before(askAt) {
+		commit, err := p.log.Await(ctx, p.commit, askAt)
 		if err != nil {
 			return err
 		}
 		if commit > p.commit {
-			p.commit = commit
+			p.commit, p.heard = commit, time.Now()
 			return nil
 		}
 	}
@@ -238,9 +248,13 @@ func (p *Page) await(ctx context.Context) error {
 	if b.Commit < p.commit {
 		return ErrChanged
 	}
-	p.commit, p.isTail, p.hasWaited = b.Commit, true, true
+	p.commit, p.isTail, p.hasWaited = b.Commit, true, isLast
+	p.heard = time.Now()
 	return nil
 }
+
+// Resume lets the page go on after an error with which Log.Await has only interrupted its wait.
+func (p *Page) Resume() { p.err = nil }
 
 func (p *Page) Entry() *replication.Entry   { return p.scan.Entry() }
 func (p *Page) Ahead() []replication.Entry  { return p.ahead }

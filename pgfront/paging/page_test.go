@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/walle-log/walle/engine"
@@ -165,7 +166,7 @@ func TestRestlessLog(t *testing.T) {
 		chance := rand.New(rand.NewPCG(seed, 0))
 		req := Request{Selection: Selection(seed % 2), Until: math.MaxInt64, MaxBytes: 1 + chance.Int64N(9), EntryBytes: 1}
 		if chance.IntN(3) > 0 {
-			req.Wait, req.Continuous = time.Hour, chance.IntN(2) == 0
+			req.Wait, req.Continuous = time.Second, chance.IntN(2) == 0
 		}
 		l := &restlessLog{chance: chance, keyed: req.Selection == SomeKeys, term: 1, first: 1,
 			entries: []Position{{}}, parent: make(map[Position]Position)}
@@ -173,6 +174,40 @@ func TestRestlessLog(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
+}
+
+// silentLog is an empty stream whose node reaches a majority until cutOff.
+type silentLog struct {
+	Log
+	cutOff time.Time
+}
+
+func (l silentLog) Confirm(context.Context) (engine.Bounds, error) {
+	if time.Now().After(l.cutOff) {
+		return engine.Bounds{}, &engine.Error{Kind: engine.KindNoQuorum}
+	}
+	return engine.Bounds{First: 1}, nil
+}
+
+func (silentLog) Await(_ context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error) {
+	<-time.After(time.Until(deadline))
+	return after, nil
+}
+
+// TestLongWait fails if a wait ends early without a reason, or goes on although its node is cut off.
+func TestLongWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for reachable, want := range map[time.Duration]time.Duration{time.Minute: time.Minute + maxSilence, time.Hour: time.Hour} {
+			began := time.Now()
+			page, err := Open(t.Context(), silentLog{cutOff: began.Add(reachable)}, Request{Until: 1, MaxBytes: 1, Wait: time.Hour})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if page.Next(t.Context()) || time.Since(began) != want || page.AtEnd() != (want == time.Hour) {
+				t.Errorf("with a majority for %v, the wait took %v and ended with %v", reachable, time.Since(began), page.Err())
+			}
+		}
+	})
 }
 
 // TestPositionText fails if a position changes on its way through a client, or a malformed one is accepted.

@@ -30,7 +30,7 @@ type analyzer struct {
 	reads []relation.Relation
 	// subqueries are those in expressions that have not been simplified yet.
 	subqueries []*query
-	// hasTail says that tail() was called so far.
+	// hasTail says that tail(), or a continuous walle.read(), was called so far.
 	hasTail bool
 	// constants counts the values of the plan that can be much larger than their text.
 	constants memory.Tally

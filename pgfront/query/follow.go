@@ -12,7 +12,7 @@ func (p *Prepared) Resumable() bool { return resumable(p.root) }
 
 func resumable(p planNode) bool {
 	switch p.(type) {
-	case *scanNode, *frameNode, *filterNode, *oneTimeFilterNode, *projectNode, *dropColumnsNode, *appendNode:
+	case *scanNode, *readNode, *frameNode, *filterNode, *oneTimeFilterNode, *projectNode, *dropColumnsNode, *appendNode:
 		return !slices.ContainsFunc(p.children(), func(in planNode) bool { return !resumable(in) })
 	}
 	return !follows(p)
@@ -25,6 +25,8 @@ func follows(p planNode) bool {
 	switch p := p.(type) {
 	case *scanNode:
 		return p.follow
+	case *readNode:
+		return p.follows()
 	case *joinNode:
 		return p.leftFollows || p.rightFollows
 	}
@@ -66,6 +68,8 @@ func (seen tailUses) of(p planNode) (use tailUse, err error) {
 	}
 	if scan, ok := p.(*scanNode); ok && scan.follow {
 		use = tailUse{follows: true, endless: !scan.hasLastEntry()}
+	} else if read, ok := p.(*readNode); ok && read.follows() {
+		use = tailUse{follows: true, endless: read.args[readUntil] == nil, blocks: true}
 	} else if use.follows {
 		use, err = overTails(p, use, inputs)
 	}

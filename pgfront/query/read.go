@@ -66,6 +66,7 @@ func (a *analyzer) read(c *pg_query.FuncCall, r *pg_query.RangeFunction, defined
 	}
 	a.reads = append(a.reads, pages)
 	a.volatile++
+	a.hasTail = a.hasTail || node.follows()
 	src, err := relationSource(node, desc, node.used, r.Alias)
 	if err == nil {
 		src.lateral = s.outer.referenced
@@ -121,6 +122,14 @@ type readNode struct {
 	pages relation.Pages
 	args  [len(readParameters)]expr // nil if omitted
 	used  []bool
+}
+
+// follows reports whether the call may be continuous. The plan then treats it as a tail.
+func (n *readNode) follows() bool {
+	if c, ok := n.args[readContinuous].(*constant); ok {
+		return !c.value.IsNull() && c.value.Bool()
+	}
+	return n.args[readContinuous] != nil
 }
 
 func (n *readNode) children() []planNode { return nil }

@@ -12,6 +12,6 @@ func pagingMutants() []mutant {
 		{name: "paging: every reader passes trimmed entries", dir: dir, file: "page.go", rests: exact, test: restless,
 			old: " && p.req.FromOldest && ", new: " && "},
 		{name: "paging: silence passes for the end", dir: dir, file: "page.go", rests: exact, test: restless,
-			old: "p.hasWaited = b.Commit, true, true", new: "p.hasWaited = p.commit, true, true"},
+			old: "p.hasWaited = b.Commit, true, isLast", new: "p.hasWaited = p.commit, true, isLast"},
 	}
 }

@@ -29,6 +29,7 @@ type machine struct {
 	hold    time.Duration
 	started time.Time
 	clock   *clock.Clock
+	stop    context.CancelFunc
 	log     bytes.Buffer
 }
 

@@ -60,10 +60,11 @@ func (c *Clock) compare(ctx context.Context) {
 	agreed, known := majorityOf(own, readings, 1+len(peers))
 	c.mu.Lock()
 	before := c.jump
+	if !c.known {
+		c.inheritLocked(readings)
+	}
 	if known {
-		c.followLocked(agreed, readings)
-	} else if !c.known {
-		c.agreed, c.known = remembered(readings)
+		c.followLocked(agreed, steadyClocks(readings))
 	}
 	after := c.jump
 	c.offsets = offsets

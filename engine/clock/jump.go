@@ -20,6 +20,8 @@ import (
 //   - A node that restarts during a jump goes on from their time. Otherwise it would date entries a year ahead.
 //   - A node takes the new time as soon as one of them has it. The monotonic clock of a virtual machine may stop during
 //     a pause, and then only that node sees a jump.
+//
+// A node that starts without steady peers inherits the jump of the others, so that a rolling restart does not end it.
 
 // DefaultHold outlasts the few polls in which NTP gives up a bad source.
 const DefaultHold = 10 * time.Minute
@@ -38,19 +40,33 @@ type jump struct {
 	taken    bool
 }
 
-// followLocked updates the node's time, after a comparison has found the clock of a majority.
-func (c *Clock) followLocked(majority origin, readings []reading) {
-	var steady []origin
+// steadyClocks returns the times that the steady peers use.
+func steadyClocks(readings []reading) (steady []origin) {
 	for _, r := range readings {
 		if r.steady {
 			steady = append(steady, r.agreed)
 		}
 	}
+	return steady
+}
+
+// inheritLocked gives a node that has just started the time that its peers use, if they know one.
+func (c *Clock) inheritLocked(readings []reading) {
+	if c.agreed, c.known = median(steadyClocks(readings)); c.known {
+		return
+	}
+	c.agreed, c.known = remembered(readings)
+	for _, r := range readings {
+		if r.jump != nil && c.cfg.Hold > 0 && (c.jump == nil || c.jump.taken) {
+			c.agreed, c.jump = r.agreed, r.jump
+		}
+	}
+}
+
+// followLocked updates the node's time, after a comparison has found the clock of a majority.
+func (c *Clock) followLocked(majority origin, steady []origin) {
 	if !c.known {
 		c.agreed, c.known = majority, true
-		if kept, ok := median(steady); ok {
-			c.agreed = kept
-		}
 	}
 	former, now := c.agreed, c.Now()
 	if c.jump != nil {
@@ -109,7 +125,7 @@ func (c *Clock) reportJump(before, after *jump, majority origin) {
 			uses = "has just started, so it takes the new time"
 		}
 		log.Warn("the clocks have jumped: the node "+uses+", and deletes nothing by age for now. Check NTP",
-			"by", after.to.since(after.from).Round(time.Second), "for", c.cfg.Hold)
+			"by", after.to.since(after.from).Round(time.Second), "for", after.until.Sub(c.Now()).Round(time.Second))
 	case majority.agrees(before.from):
 		log.Info("the clocks have returned from their jump")
 	default:

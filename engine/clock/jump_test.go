@@ -1,6 +1,7 @@
 package clock_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,10 +18,25 @@ func holding(t *testing.T, nodes int, age time.Duration) cluster {
 		c.start(i)
 	}
 	for _, m := range c {
-		go m.clock.Run(t.Context())
+		m.run(t)
 	}
 	<-time.After(age)
 	return c
+}
+
+func (m *machine) run(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	m.stop = stop
+	go m.clock.Run(ctx)
+}
+
+func (c cluster) restart(t *testing.T, i int) {
+	c[i].stop()
+	c[i].down.Store(true)
+	synctest.Wait()
+	c.start(i)
+	c[i].down.Store(false)
+	c[i].run(t)
 }
 
 // set sets all clocks, and waits for the next comparison.
@@ -89,4 +105,26 @@ func TestPauseOfOneMachine(t *testing.T) {
 		c.set(0)
 		c.want(t, 0, true, "")
 	})
+}
+
+// Restarts must not make a cluster forget a jump, even once none of its nodes has run for long.
+func TestRestartsDuringJump(t *testing.T) {
+	for age, off := range map[time.Duration]time.Duration{time.Hour: 0, time.Minute: decade} {
+		for _, last := range []time.Duration{0, decade} {
+			synctest.Test(t, func(t *testing.T) {
+				c := holding(t, 3, age)
+				c.set(decade)
+				for i := range c {
+					c.restart(t, i)
+					<-time.After(time.Minute)
+					c.want(t, off, false, "")
+				}
+				c.set(last)
+				if last != 0 {
+					<-time.After(clock.DefaultHold)
+				}
+				c.want(t, last, true, "")
+			})
+		}
+	}
 }

@@ -10,17 +10,21 @@ import (
 // readTimeout limits the wait for an answer. So a reading is exact to half of it.
 const readTimeout = time.Second
 
-// ServeCall answers rpc.Clock with up to three words: the machine's time, the agreed time if the node knows one, and 1 if
-// the node is steady. Older releases neither send nor read the third.
+// ServeCall answers rpc.Clock with the machine's time, the agreed time if the node knows one, and 1 if the node is steady.
+// A node that is not, and distrusts a jump, sends 0, the former time, the new time, and the nanoseconds that are left.
+// Older releases send and read only the first two words.
 func (c *Clock) ServeCall(context.Context, []byte) ([]byte, error) {
 	times := []uint64{uint64(c.cfg.Machine.Wall())}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	now := c.Now()
 	if c.known {
-		times = append(times, uint64(c.agreed.wall(c.Now())))
+		times = append(times, uint64(c.agreed.wall(now)))
 	}
 	if c.known && c.isSteadyLocked() {
 		times = append(times, 1)
+	} else if j := c.jump; c.distrustsLocked() {
+		times = append(times, 0, uint64(j.from.wall(now)), uint64(j.to.wall(now)), uint64(j.until.Sub(now)))
 	}
 	return rpc.Encode(times...), nil
 }
@@ -30,8 +34,9 @@ type reading struct {
 	peer    string
 	machine origin
 	agreed  origin
-	known   bool // agreed is set
-	steady  bool // see jump.go
+	known   bool  // agreed is set
+	steady  bool  // see jump.go
+	jump    *jump // that the peer distrusts; nil if it is steady
 }
 
 func (c *Clock) read(ctx context.Context, p Peer) (r reading, ok bool) {
@@ -51,6 +56,10 @@ func (c *Clock) read(ctx context.Context, p Peer) (r reading, ok bool) {
 	r = reading{peer: p.Name, machine: originOf(int64(times[0]), at), steady: len(times) > 2 && times[2] == 1}
 	if r.known = len(times) > 1; r.known {
 		r.agreed = originOf(int64(times[1]), at)
+	}
+	if len(times) > 5 {
+		from, to := originOf(int64(times[3]), at), originOf(int64(times[4]), at)
+		r.jump = &jump{from: from, to: to, until: at.Add(time.Duration(times[5])), taken: r.agreed.agrees(to)}
 	}
 	return r, true
 }

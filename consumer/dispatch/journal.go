@@ -47,7 +47,7 @@ func (j *journal) record(q *queue.Queue, called bool) []byte {
 	now.Entry, now.Backlog = q.Position(), q.Backlog()
 	now.FinishedAt = j.last.FinishedAt
 	if q.Finished() {
-		now.FinishedAt = max(now.FinishedAt, uint64(time.Now().UnixMicro()))
+		now.FinishedAt = max(now.FinishedAt, uint64(q.Now.Wall))
 	}
 	clockDue := now.Delayed > 0 && q.Now.Clock-j.clock >= clockInterval
 	changed := now != j.last && !(j.blank && q.Flow.Paused == state.On) // a restore has yet to load its state

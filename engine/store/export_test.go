@@ -1,6 +1,9 @@
 package store
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Flush writes everything to tables.
 func (s *Store) Flush() error { return s.Checkpoint() }
@@ -18,8 +21,8 @@ func (s *Store) ReadForCache() int64 { return s.pageCache.read.Load() }
 
 // EndRest lets blob files be rewritten at once after a failure.
 func (s *Store) EndRest() {
-	if s.separation.restUntil.Load() != 0 {
-		s.separation.restUntil.Store(1)
+	if s.separation.restUntil.Load() != nil {
+		s.separation.restUntil.Store(new(time.Time))
 	}
 }
 

@@ -24,7 +24,7 @@ type separation struct {
 	on         atomic.Bool
 	lowGarbage atomic.Uint64                       // the bits of a float64: replaces maxGarbage while the disk is nearly full; otherwise 0
 	unlimited  atomic.Bool                         // compactions do not rewrite values, however scattered these are
-	restUntil  atomic.Int64                        // in Unix nanoseconds: no blob file is rewritten before
+	restUntil  atomic.Pointer[time.Time]           // no blob file is rewritten before; monotonic, unlike a Unix time
 	noGains    atomic.Int64                        // rewrites in a row that have freed nothing
 	rewriting  atomic.Pointer[pebble.BlobFileInfo] // the input of the current rewrite; there is one at a time
 }
@@ -75,8 +75,8 @@ func (s *separation) policy() pebble.ValueSeparationPolicy {
 	if s.unlimited.Load() || s.diskLow() {
 		p.MaxBlobReferenceDepth = 1 << 30
 	}
-	switch {
-	case time.Now().UnixNano() < s.restUntil.Load():
+	switch until := s.restUntil.Load(); {
+	case until != nil && time.Now().Before(*until):
 		p.TargetGarbageRatio = 1
 	case s.diskLow():
 		p.TargetGarbageRatio = math.Float64frombits(s.lowGarbage.Load())
@@ -97,10 +97,10 @@ func (s *separation) rewriteEnded(i pebble.BlobFileRewriteInfo) {
 	switch {
 	case errors.Is(i.Err, pebble.ErrCancelledCompaction), isFull(i.Err): // see compactionRoom
 	case i.Err != nil:
-		s.restUntil.Store(time.Now().Add(restAfterFailure).UnixNano())
+		s.restUntil.Store(new(time.Now().Add(restAfterFailure)))
 	case i.Output.ValueSize >= i.Input.ValueSize:
 		rest := min(minRestAfterNoGain<<min(s.noGains.Add(1)-1, 16), maxRestAfterNoGain)
-		s.restUntil.Store(time.Now().Add(rest).UnixNano())
+		s.restUntil.Store(new(time.Now().Add(rest)))
 	default:
 		s.noGains.Store(0)
 	}
@@ -109,5 +109,5 @@ func (s *separation) rewriteEnded(i pebble.BlobFileRewriteInfo) {
 // endRest reports, once, that a rest is over.
 func (s *separation) endRest() bool {
 	until := s.restUntil.Load()
-	return until != 0 && time.Now().UnixNano() >= until && s.restUntil.CompareAndSwap(until, 0)
+	return until != nil && !time.Now().Before(*until) && s.restUntil.CompareAndSwap(until, nil)
 }

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -60,5 +61,32 @@ func TestHomeGivesWay(t *testing.T) {
 	m.runPlans()
 	if got := m.zones("s"); !strings.HasPrefix(got, "eu/a eu/b") {
 		t.Errorf("the stream stays in %s", got)
+	}
+}
+
+// Moves to the home, off full disks, for spread and for balance must not undo each other for ever.
+func TestHomeAndFullDisksSettle(t *testing.T) {
+	for seed := range uint64(40) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			r, regions := rand.New(rand.NewPCG(seed, 0)), []string{"eu", "us", "asia"}[:2+seed%2]
+			zones, disks := make([]string, 5+r.IntN(4)), []float64{0.5, 1.2, 2.01, 2.2, 4, 8, 100}
+			for i := range zones {
+				zones[i] = fmt.Sprint(regions[r.IntN(len(regions))], "/", r.IntN(3))
+			}
+			m := zoned(t, zones...)
+			m.sizes = make(map[replication.StreamID]float64)
+			for i := range 8 {
+				d := m.create(CreateRequest{Name: fmt.Sprint("s", i), Replicas: 1 + r.IntN(5)})
+				m.sizes[d.ID] = [...]float64{0, smallBytes, gib}[r.IntN(3)]
+				m.create(CreateRequest{Name: fmt.Sprint("c", i), Consumer: &Consumer{Stream: d.ID}})
+			}
+			for _, home := range []string{"", "eu", "us"} {
+				for i := range zones {
+					m.setDisk(replication.NodeID(i+1), disks[r.IntN(len(disks))]*gib)
+				}
+				m.apply(&HomeSet{Region: home})
+				m.runPlans()
+			}
+		})
 	}
 }

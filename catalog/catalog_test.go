@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // The catalog must know a node's zone, and the new one after a restart in another zone.
@@ -280,6 +281,7 @@ func processorTime(t *testing.T) time.Duration {
 
 // The cost of creating a stream must not grow with the number of streams.
 func TestManyStreams_Slow(t *testing.T) {
+	longtest.Slow(t)
 	if testing.Short() {
 		t.Skip("creates thousands of streams")
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // checkpointed returns a state whose references are its whole text.
@@ -353,6 +354,7 @@ func TestSnapshotsAreSkipped(t *testing.T) {
 
 // TestSnapshotsTakeTurns_Slow fails if an instance takes all its snapshots at once, or abandons one to spread the leaders.
 func TestSnapshotsTakeTurns_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	const n, most = 12, 8
 	f := newFixture(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestHandOver fails where two programs lead at once, or the next one has to wait for the lease of one that has resigned.
@@ -226,6 +227,7 @@ func TestLeaderOfNamesake(t *testing.T) {
 // TestNodeFaults_Slow fails where a leader is deposed, an entry is lost, repeated or reordered, or a follower or an observer
 // is left behind, when the leader's node is killed or frozen, or all nodes are restarted in turn.
 func TestNodeFaults_Slow(t *testing.T) {
+	longtest.Slow(t)
 	f := newFixture(t)
 	claim := f.campaign(f.client())
 	entries := pull(f, f.client().Follow(f.ctx, f.stream, client.Position{}))

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // newShared is newFixture for a shared stream with a key.
@@ -317,6 +318,7 @@ func TestConsumeCutOff(t *testing.T) {
 // TestEventsSurviveKill_Slow fails if the loss of the node of the publishers and readers loses, repeats or skips an event.
 // Each publisher also competes with another for the versions of its cart.
 func TestEventsSurviveKill_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const publishers, each = 8, 20
 	f := newShared(t)
 	f.exec("CREATE CONSUMER packers ON %s WITH (readers = 'any', timeout = '1s', retry_delay = '1ms', max_attempts = 100)")

@@ -80,6 +80,7 @@ func (m *member) connections() (n int) {
 // TestPartitions_Slow fails if a command is lost, repeated or applied to another partition while leaders are spread and
 // handed over and connections break, or if partitions keep sessions of their own.
 func TestPartitions_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	f, n := newFixture(t), longtest.Or(20, 200)
 	anna := f.join("anna", n, long)
@@ -123,6 +124,7 @@ func TestPartitions_Slow(t *testing.T) {
 // TestHungPartition_Slow fails if an Apply that hangs holds up another partition, hides its lag, or keeps its own
 // partition from an instance that works; or if the partitions of an instance that is cut off stay without a leader.
 func TestHungPartition_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	f := newFixture(t)
 	anna := f.join("anna", 1, 2*time.Second)
@@ -157,6 +159,7 @@ func TestHungPartition_Slow(t *testing.T) {
 
 // TestStalledPartitions_Slow fails if streams without a majority end the leadership of others in their session.
 func TestStalledPartitions_Slow(t *testing.T) {
+	longtest.Slow(t)
 	f, stalled := newFixture(t), longtest.Or(1, 8)
 	for i := range stalled {
 		f.part(i).exec("CREATE STREAM %s WITH (members = '{n3}')")
@@ -261,6 +264,7 @@ func TestRenamedPartition(t *testing.T) {
 
 // TestPartitionSnapshotIsReplaced_Slow fails if the leader of a partition does not notice a TRIM.
 func TestPartitionSnapshotIsReplaced_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	f := newFixture(t)
 	a := f.join("anna", 1, long).replicas[0]

@@ -11,10 +11,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestBesideReleasedInstances_Slow runs services whose instances are of this release and of the last one.
 func TestBesideReleasedInstances_Slow(t *testing.T) {
+	longtest.Slow(t)
 	source := os.Getenv("WALLE_RELEASED_SOURCE")
 	if source == "" {
 		t.Skip("WALLE_RELEASED_SOURCE does not name a checkout of the last release")

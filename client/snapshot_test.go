@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // awaitSnapshot waits until the stream keeps the end of a snapshot.
@@ -23,6 +24,7 @@ func (f *fixture) awaitSnapshot() {
 // TestTrimmedSnapshotIsReplaced_Slow fails if no instance can start after a TRIM has taken the only snapshot of an idle
 // service.
 func TestTrimmedSnapshotIsReplaced_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	f := newFixture(t)
 	a := f.lead(new(text), client.Options{})

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // number runs a query whose result is one number.
@@ -50,6 +51,7 @@ func hanging(s *text) (state client.State, resume func()) {
 // TestHungStandbyLeavesLine_Slow fails if a standby waits in line although it does not apply the log, or does not lead
 // once it has caught up.
 func TestHungStandbyLeavesLine_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	f := newFixture(t)
 	a := f.lead(new(text), client.Options{})

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // newQueue is newShared with n entries of different keys, and a consumer for workers.
@@ -100,6 +101,7 @@ func TestWork(t *testing.T) {
 
 // TestWorkRenews_Slow fails if a slow handler's entry is not renewed, or if the handler goes on when that is impossible.
 func TestWorkRenews_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	f := newQueue(t, 1, "timeout = '1500ms', max_attempts = 100")
 	c, network := f.faultyClient()
@@ -180,6 +182,7 @@ func (f *fixture) timeOut(times int) {
 
 // TestCancelRunning_Slow fails if a handler is not told why it has to stop, or if its entry comes again.
 func TestCancelRunning_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	f := newQueue(t, 1, "timeout = '9s'")
 	c := f.client()
@@ -231,6 +234,7 @@ func TestWorkAlone(t *testing.T) {
 
 // TestWorkBesideLongEntry_Slow fails if one long handler and an entry whose workers have died stop all other handlers.
 func TestWorkBesideLongEntry_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	f := newQueue(t, 1, "timeout = '1ms', max_attempts = 100")
 	f.timeOut(5)

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 const stream replication.StreamID = 100
@@ -378,6 +379,7 @@ func TestClaimCancelled(t *testing.T) {
 // TestStamp_Slow: entries get the term and the time that the caller was told, or are not
 // appended.
 func TestStamp_Slow(t *testing.T) {
+	longtest.Slow(t)
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 3)
 		c := f.claim(0, engine.Wait, long)

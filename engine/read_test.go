@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A read that follows returns every entry once, in order, as it is committed, on members
@@ -133,6 +134,7 @@ func TestReadPoint(t *testing.T) {
 //
 // It runs outside a bubble, where replicas fall behind each other by chance.
 func TestReadPointWithoutReplica_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	f := newFixture(t, 4, 0, 1, 2)
 	c := f.claim(0, engine.Wait, time.Minute) // a lease that ends lets ReadPoint claim the stream itself

@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // scrubFast has a node's scrub read as fast as it can.
@@ -113,6 +114,7 @@ func (f *fixture) wholeHere(i int, id replication.StreamID, n int) {
 // Damage on a disk must be found without any read of the entry, must be repaired from the
 // other members, and must not affect other streams.
 func TestScrubMendsBlock_Slow(t *testing.T) {
+	longtest.Slow(t)
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 3)
 		f.fill(7, 300)
@@ -208,6 +210,7 @@ func TestScrubAlone(t *testing.T) {
 
 // Damage that a read has met must be counted, and all of it repaired without waiting for the next round.
 func TestScrubFollowsRead_Slow(t *testing.T) {
+	longtest.Slow(t)
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 3)
 		f.fill(7, 300)

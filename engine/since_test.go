@@ -6,11 +6,13 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // The first entry since a time must be the same on every node, whether it has all
 // entries, none, or some that are damaged.
 func TestFirstSince_Slow(t *testing.T) {
+	longtest.Slow(t)
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 4, 0, 1, 2)
 		c := f.claim(0, engine.Wait, long)

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // Trimmed entries are gone on every node. A read of them fails instead of returning fewer.
@@ -52,6 +53,7 @@ func TestTrim(t *testing.T) {
 //
 // It runs outside a bubble, where replicas fall behind each other by chance.
 func TestReadAfterTrim_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	f := newFixture(t, 4, 0, 1, 2)
 	f.mustAppend(f.claim(0, engine.Wait, long), 400)

@@ -9,10 +9,12 @@ import (
 
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A stream that is created while a node is long absent lacks a replica, and its creator is told.
 func TestCreateWarnsOfFewMembers_Slow(t *testing.T) {
+	longtest.Slow(t)
 	enginetest.Run(t, func(t *testing.T) {
 		nodes := enginetest.New(t, 3)
 		absent := nodes.Nodes[2].Peer.ID

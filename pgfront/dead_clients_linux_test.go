@@ -8,11 +8,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sys/unix"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A client whose machine is gone must lose its session, also if it was sent something since: it
 // would keep its claims for a quarter of an hour.
 func TestDeadClient_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	s := serve(t, 1)
 	var link *net.TCPConn
@@ -40,6 +43,7 @@ func TestDeadClient_Slow(t *testing.T) {
 // A client that dies with a full socket gets no keepalives, and must still lose its session. One that only pauses its
 // reading for as long must keep it.
 func TestDeadReader_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	s := serve(t, 1)
 	admin := s.connect(0)
@@ -60,6 +64,7 @@ func TestDeadReader_Slow(t *testing.T) {
 // A standby whose machine has died must lose the claim that it wins, long before its keepalives fail. One that merely
 // does not read its answer must keep its claim.
 func TestDeadStandby_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	s := serve(t, 1)
 	leader := s.connect(0)

@@ -12,6 +12,7 @@ import (
 // TestFollowersOfKeys_Slow: a tail that shares the reader of its node says what one does that filters all entries itself,
 // while columns change, and when the stream is dropped.
 func TestFollowersOfKeys_Slow(t *testing.T) {
+	longtest.Slow(t)
 	forSeeds(t, longtest.Or[uint64](2, 100), func(t *testing.T, r *rand.Rand) {
 		s := serve(t, 1)
 		writer := s.connect(0)

@@ -5,11 +5,14 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestLongMessage_Slow: a message over the limit is refused by name, whatever it is,
 // and the session goes on.
 func TestLongMessage_Slow(t *testing.T) {
+	longtest.Slow(t)
 	s := serve(t, 1)
 	conn := s.connect(0)
 	exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s")

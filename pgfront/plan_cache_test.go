@@ -104,6 +104,7 @@ var planChanges = []string{
 
 // TestKeptPlans_Slow: a client cannot tell a node that keeps plans from one that has no memory for them.
 func TestKeptPlans_Slow(t *testing.T) {
+	longtest.Slow(t)
 	placeholder := regexp.MustCompile("#.")
 	forSeeds(t, longtest.Or[uint64](2, 100), func(t *testing.T, r *rand.Rand) {
 		cached, plain := newTranscript(t, serve(t, 1)), newTranscript(t, serve(t, 1, func(c *pgfront.Config) { c.CacheBytes = 1 }))

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A healthy replica must not count as lost because its node is not connected at that moment, or is slow.
@@ -59,6 +60,7 @@ func TestRecoverWaitsForReplicas(t *testing.T) {
 
 // A former member may have the only full copy. It must not be given up because it is silent for a moment.
 func TestRecoverWaitsForFormerMember_Slow(t *testing.T) {
+	longtest.Slow(t)
 	enginetest.Run(t, func(t *testing.T) {
 		var down sync.Map
 		alive := func(n replication.NodeID) bool { _, is := down.Load(n); return !is }

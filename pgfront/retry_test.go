@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // severed is a transport that loses everything while it is cut.
@@ -220,6 +221,7 @@ func (w withoutEntries) Send(envelopes []replication.Envelope) {
 // Rows that repeat a long part of a stream are compared with it page by page, in
 // one statement and in many, also on a node that has no replica.
 func TestRetryReadsPages_Slow(t *testing.T) {
+	longtest.Slow(t)
 	enginetest.Run(t, func(t *testing.T) {
 		var scans atomic.Int64
 		s := serveTuned(t, 4, func(node int, c *engine.Config) {

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestQueryMemory_Slow fails if a role can keep more than its query_memory in some way, if that hurts another role, or if
 // it does not get the memory back.
 func TestQueryMemory_Slow(t *testing.T) {
+	longtest.Slow(t)
 	p := servePeople(t, 1, "anna", "ben")
 	boss, ben := p.as("walle", 0), p.as("ben", 0)
 	exec(t, boss, "ALTER ROLE anna SET query_memory = '4MB'", "CREATE STREAM s", "GRANT INSERT ON s TO anna")

@@ -3,10 +3,13 @@ package pgfront_test
 import (
 	"sync"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestSessionsListedEarly_Slow fails if a session can be listed before it is complete.
 func TestSessionsListedEarly_Slow(t *testing.T) {
+	longtest.Slow(t)
 	s := serve(t, 1)
 	conn := s.connect(0)
 	var connecting sync.WaitGroup

@@ -7,11 +7,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestBatchesMatchSingleRows_Slow fails if a client can tell whether a scan has run in batches: by its rows, by where its
 // portal is suspended, or by its error and the rows before that. A volatile condition makes a scan go row by row.
 func TestBatchesMatchSingleRows_Slow(t *testing.T) {
+	longtest.Slow(t)
 	conn := serve(t, 1).connect(0)
 	exec(t, conn, "CREATE STREAM b", "CLAIM STREAM b",
 		`INSERT INTO b (data) SELECT repeat(n::text, CASE n WHEN 700 THEN 30000 ELSE n % 50 END)::bytea

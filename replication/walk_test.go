@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 var (
@@ -31,6 +33,7 @@ const (
 //
 // To replay: go test ./replication -run TestWalks_Slow -walk-seed N -walks 1
 func TestWalks_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for i := range *walks {
 		seed := *walkSeed + uint64(i)
 		if err := newWalk(seed).run(); err != nil {

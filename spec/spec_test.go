@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // scopes are also listed in docs/internals/models.md.
@@ -121,6 +123,7 @@ var variants = []variant{
 
 // The invariants must hold in every state of each scope.
 func TestScopes_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for _, s := range scopes {
 		t.Run(s.model+"/"+s.definitions, func(t *testing.T) {
 			got := search(t, s.model, s.definitions, s.size)
@@ -134,6 +137,7 @@ func TestScopes_Slow(t *testing.T) {
 
 // If a rejected design passed, either the model could not see its fault, or the protocol would have a needless rule.
 func TestVariants_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for _, v := range variants {
 		t.Run(v.model+"/"+v.name, func(t *testing.T) {
 			if got := search(t, v.model, v.definitions+" VARIANT="+v.name, v.size); got.violated != v.violates {

@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestArchiveOfCopy_Slow fails if a node takes a copy of its data directory for the original, or a restart for a copy.
 func TestArchiveOfCopy_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	const ownership = "SELECT ownership FROM walle.archive"
 	c := cluster(t, 1)
@@ -47,6 +50,7 @@ func TestArchiveOfCopy_Slow(t *testing.T) {
 
 // TestArchiveOutlivesReplica_Slow follows the hint for a lost node that had the only replica of an archived stream.
 func TestArchiveOutlivesReplica_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	const recoverIt = "ALTER STREAM logs RECOVER FROM ARCHIVE"
 	c := cluster(t, 3)

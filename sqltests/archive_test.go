@@ -18,6 +18,7 @@ import (
 	"github.com/walle-log/walle/internal/seaweedfs"
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // archiveScene is a cluster with an archive in a real S3 server. Entries 1 to 3 of each stream have left the nodes.
@@ -31,6 +32,7 @@ type archiveScene struct {
 
 // TestArchive_Slow fails where a reader notices that entries have left the nodes, or is not told of a fault of the store.
 func TestArchive_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	installed.Series(t, "4.18", "weed", "version")
 	a := newArchiveScene(t)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/walle-log/walle/internal/port"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A step of a transcript is a statement and the lines that psql prints for it.
@@ -101,6 +102,7 @@ func fenced(t *testing.T, file, language string) (blocks []string, lines []int) 
 
 // TestREADME_Slow fails where the SQL of the README does not do what its comments say.
 func TestREADME_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	blocks, _ := fenced(t, "../README.md", "sql")
 	recorded, err := os.ReadFile("testdata/readme.txt")
@@ -120,6 +122,7 @@ func TestREADME_Slow(t *testing.T) {
 
 // TestPsqlGuide_Slow fails where the session of the guide does not do what it shows.
 func TestPsqlGuide_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	sessions, lines := fenced(t, "../docs/guide/psql.md", "psql")
 	play(t, "psql.md", cluster(t, 3).DSN(1), transcript(sessions[0], lines[0]))
@@ -127,6 +130,7 @@ func TestPsqlGuide_Slow(t *testing.T) {
 
 // TestPsql_Slow fails where psql shows a stream otherwise than PostgreSQL would show such a table.
 func TestPsql_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*.psql")
 	if err != nil || len(files) == 0 {
@@ -147,6 +151,7 @@ func TestPsql_Slow(t *testing.T) {
 // TestDemo_Slow fails where walle demo does not serve, does not end when it is told to, or forgets what was appended, or where
 // the lines that it suggests do not work in walle sql, also a second time.
 func TestDemo_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	bin, data := walleBinary(t), filepath.Join(t.TempDir(), "data")
 	ports, err := port.Hold(22) // the nodes' are 10 apart, each with the next for its peers

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // through is the address of a database at a node.
@@ -30,6 +31,7 @@ func one(t *testing.T, conn *pgx.Conn, sql string) (value string) {
 // TestClusters_Slow fails where a client does not reach another cluster by its name, or notices on the way that its
 // session is not on the node that it has connected to.
 func TestClusters_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	us, eu := cluster(t, 1), cluster(t, 3)
 	conn := connect(t, us.DSN(1))

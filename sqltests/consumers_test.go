@@ -7,11 +7,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestConsumerResumes_Slow fails if CLAIM CONSUMER does not tell a standby, or a reader after a crash, where to go on, or if
 // an ACK overtakes the result that was sent before it.
 func TestConsumerResumes_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 1)
 	claim := func(conn *pgx.Conn, how, want string) {

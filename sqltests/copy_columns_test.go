@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // copyColumns copies an input into s, and returns the rows as CSV, or the error. It leaves nothing behind.
@@ -27,6 +29,7 @@ func copyColumns(t *testing.T, conn *pgx.Conn, arguments, input string) string {
 
 // TestCopyColumns_Slow fails where COPY treats a stream with columns otherwise than PostgreSQL treats a table.
 func TestCopyColumns_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	mustExec(t, conn, `CREATE STREAM s (name varchar(4) NOT NULL, n int DEFAULT 7, price numeric(5,2), at timestamptz,

@@ -7,11 +7,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestCopyFiles_Slow fails where a file is misread without a word, as people, Windows or spreadsheets save it, or
 // where an error does not tell what to do.
 func TestCopyFiles_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	cfg := conn.Config()

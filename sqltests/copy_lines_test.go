@@ -13,10 +13,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestCopyLinesOfPsql_Slow fails where psql's \copy changes a file on its way into a stream, or out of it.
 func TestCopyLinesOfPsql_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 1)
 	in, out := filepath.Join(t.TempDir(), "in.jsonl"), filepath.Join(t.TempDir(), "out.jsonl")
@@ -36,6 +39,7 @@ func TestCopyLinesOfPsql_Slow(t *testing.T) {
 
 // TestCopyLinesWarnings_Slow fails where several records, or half of one, silently become an entry.
 func TestCopyLinesWarnings_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 1)
 	psql(t, c.DSN(1), []string{"CREATE STREAM s;"})
@@ -59,6 +63,7 @@ func TestCopyLinesWarnings_Slow(t *testing.T) {
 
 // TestCopyLinesBack_Slow fails where lines that COPY has written are not read back as the entries that they were.
 func TestCopyLinesBack_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	pieces := []string{"\ufeff", "\xff", "\xfe", "\x00", "\x00", "a", "{}", "\\", "\\.", "\r", " \r", "ä", strings.Repeat("long", 5000)}
@@ -96,6 +101,7 @@ func TestCopyLinesBack_Slow(t *testing.T) {
 
 // TestCopyLinesErrors_Slow fails where an error does not say which line it is about, or a transaction keeps the lines before it.
 func TestCopyLinesErrors_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	mustExec(t, conn, "CREATE STREAM s", "CLAIM STREAM s")

@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 var copySeed = flag.Uint64("copyseed", 1, "seed of the inputs that TestCopyInput_Slow makes up")
@@ -61,6 +63,7 @@ var escapeControls = strings.NewReplacer("\r", `\r`, "\x01", `\x01`, "\b", `\x08
 // TestCopyInput_Slow fails where COPY … FROM STDIN reads something else than PostgreSQL does, or says
 // something else of what it cannot read.
 func TestCopyInput_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o, c := oracle(t), cluster(t, 1)
 	want, got := connect(t, o.DSN()), connect(t, c.DSN(1))
@@ -128,6 +131,7 @@ func (p *inPieces) Read(buf []byte) (int, error) { return p.r.Read(buf[:min(len(
 
 // TestCopyOutput_Slow fails where COPY … TO STDOUT writes other bytes than PostgreSQL does.
 func TestCopyOutput_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o, c := oracle(t), cluster(t, 1)
 	want, got := connect(t, o.DSN()), connect(t, c.DSN(1))

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // few makes a number of appends small for go test -short.
@@ -39,6 +40,7 @@ func newStream(t *testing.T, c *sqltests.Cluster, stream string) {
 // TestKillWriterNode_Slow fails where a client that pipelines appends, loses its node to kill -9, and goes
 // on at another, finds an acknowledged entry lost, moved or doubled.
 func TestKillWriterNode_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -80,6 +82,7 @@ func TestKillWriterNode_Slow(t *testing.T) {
 
 // TestKillAll_Slow fails where the death of all nodes at once loses what was acknowledged before.
 func TestKillAll_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
@@ -124,6 +127,7 @@ func (h *history) round(ctx context.Context, t *testing.T, c *sqltests.Cluster, 
 // TestReadAfterKillAll_Slow fails where entries that were acknowledged cannot be read, once all nodes have
 // died and are back, until the stream is claimed.
 func TestReadAfterKillAll_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	newStream(t, c, "load")
@@ -151,6 +155,7 @@ func TestReadAfterKillAll_Slow(t *testing.T) {
 // TestCompetingPrograms_Slow fails where two programs that take a stream from each other, while nodes are
 // killed and restarted, break the log: every acknowledged group is read from every node, in order, once.
 func TestCompetingPrograms_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

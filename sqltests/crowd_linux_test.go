@@ -60,6 +60,7 @@ var habits = map[string]habit{
 
 // TestCrowds_Slow fails if sessions take a node beyond 512 MiB, sockets included, or make a small append fail.
 func TestCrowds_Slow(t *testing.T) {
+	longtest.Slow(t)
 	names := slices.Sorted(maps.Keys(habits))
 	if !longtest.Wanted() {
 		crowd{sessions: 600, habits: names, stay: 3 * time.Second}.visit(t)

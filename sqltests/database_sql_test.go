@@ -10,10 +10,13 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver "pgx"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestDatabaseSQL_Slow fails where an application on database/sql meets something unexpected.
 func TestDatabaseSQL_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	db, err := sql.Open("pgx", c.DSN(1))

@@ -17,6 +17,7 @@ import (
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // smallDisks starts three nodes, each on a disk of its own of 96 MiB.
@@ -99,6 +100,7 @@ func count(ctx context.Context, t *testing.T, conn *pgx.Conn, stream string) (n 
 // TestDiskFull_Slow fails where full disks do more than refuse appends: where they cost a node, an acknowledged entry, a
 // read or a trim, or where a restart is needed once there is room again.
 func TestDiskFull_Slow(t *testing.T) {
+	longtest.Slow(t)
 	c, _ := smallDisks(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -131,6 +133,7 @@ func TestDiskFull_Slow(t *testing.T) {
 
 // TestWritersDiskFull_Slow fails where the full disk of the writer's own node keeps it from reading or trimming.
 func TestWritersDiskFull_Slow(t *testing.T) {
+	longtest.Slow(t)
 	c, disks := smallDisks(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -161,6 +164,7 @@ func TestWritersDiskFull_Slow(t *testing.T) {
 // TestStartOnFullDisks_Slow fails where nodes do not start on disks that others have filled to the last byte, or do not
 // serve there all that makes room.
 func TestStartOnFullDisks_Slow(t *testing.T) {
+	longtest.Slow(t)
 	c, disks := smallDisks(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -198,6 +202,7 @@ func TestStartOnFullDisks_Slow(t *testing.T) {
 // TestLastWord_Slow fails where a write that finds no room at all does not end the process, with an exit code that says so
 // and a last word that names the file, or where it costs an acknowledged entry.
 func TestLastWord_Slow(t *testing.T) {
+	longtest.Slow(t)
 	c, disks := smallDisks(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

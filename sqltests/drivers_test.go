@@ -13,6 +13,7 @@ import (
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // driverTimeout ends a program that waits for something that does not come.
@@ -21,6 +22,7 @@ const driverTimeout = 3 * time.Minute
 // TestClients_Slow fails where an application on one of these drivers, or behind a pool, meets something unexpected. They
 // talk to one cluster at the same time, each to a stream of its own.
 func TestClients_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	for name, test := range map[string]func(*testing.T, *sqltests.Cluster){

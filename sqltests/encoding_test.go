@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // encodedSamples has PostgreSQL say which of some characters each encoding has, and how it writes them.
@@ -24,6 +26,7 @@ CREATE TABLE samples AS
 // TestClientEncodings_Slow fails where a client of another encoding is answered with other bytes than PostgreSQL
 // answers with.
 func TestClientEncodings_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	ctx := context.Background()
 	o, c := oracle(t), cluster(t, 1)

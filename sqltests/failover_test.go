@@ -11,11 +11,13 @@ import (
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestFailover_Slow fails where a client that knows several nodes, or HAProxy, does not get to one that serves while
 // another ends, is down or starts.
 func TestFailover_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	url := fmt.Sprintf("//%s,%s/walle?user=app", c.Addr(1), c.Addr(2))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // foreignEntries is how many entries the stream of TestForeignTables_Slow has.
@@ -19,6 +20,7 @@ const foreignEntries = 2000
 // TestForeignTables_Slow fails where a PostgreSQL that imports streams as foreign tables, by the recipe of
 // docs/guide/postgres-fdw.md, reads more of them than it needs, or cannot use them.
 func TestForeignTables_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := postgres(t, installed.Supported())
 	c := cluster(t, 3)

@@ -18,6 +18,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A follower is a session that follows a stream, down to its messages.
@@ -104,6 +106,7 @@ func resident(t testing.TB, pid int) int64 {
 // TestManyFollowers_Slow fails where followers cost a node the backlog that they have not read, where one
 // that does not read holds up others or appends, and where it is not told why it was cut off.
 func TestManyFollowers_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	const (
 		followers = 1000
@@ -182,6 +185,7 @@ func waitFor(t *testing.T, conn *pgx.Conn, want, sql string) {
 
 // TestIdle_Slow fails where an idle session is not ended as its settings say, or not told why.
 func TestIdle_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 1)
 	idle := follow(t, c.DSN(1), "SELECT 1", map[string]string{"idle_session_timeout": "10ms"})

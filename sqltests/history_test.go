@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A history is what clients know of the appends to one stream. Payloads are unique; those of one
@@ -227,6 +228,7 @@ func poll(t *testing.T, ctx context.Context, what string, try func() error) {
 
 // TestHistory_Slow fails where the checker of the tests below would pass over a lost or doubled append.
 func TestHistory_Slow(t *testing.T) {
+	longtest.Slow(t)
 	h := newHistory()
 	h.record([]string{"a"}, []int64{1}, nil)
 	h.record([]string{"g/0/2", "g/1/2"}, []int64{2, 3}, nil)

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 func awaitIndexes(t *testing.T, conn *pgx.Conn) {
@@ -60,6 +62,7 @@ var indexedQueries = map[string]int{
 // TestIndexes_Slow fails if a query reads more than its indexes leave, or has another result than a scan, on a member or
 // on a node without a replica. The same must hold for a stream that was altered, backed up and restored.
 func TestIndexes_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 2)
 	member, scanning := connect(t, c.DSN(1)), connect(t, c.DSN(1))

@@ -6,10 +6,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestSerializableWithoutBlock_Slow fails if the statements before a Sync can append although what they have read has grown.
 func TestSerializableWithoutBlock_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 1)
 	worker, rival := connect(t, c.DSN(1)), connect(t, c.DSN(1))
@@ -43,6 +46,7 @@ func TestSerializableWithoutBlock_Slow(t *testing.T) {
 // TestLastEntry_Slow fails if a client can get the id of an earlier request, which may be another client's, without a warning,
 // or is warned more than once.
 func TestLastEntry_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	cfg, err := pgx.ParseConfig(cluster(t, 1).DSN(1))
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // instance is a run of examples/leader.
@@ -24,6 +25,7 @@ type instance struct {
 // with the next job when it is killed, and competes again after the stream was taken from it, even if its node
 // freezes while it waits.
 func TestLeader_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel() // it mostly waits for leases and timeouts
 	program := filepath.Join(t.TempDir(), "leader")
 	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "../examples/leader")
@@ -59,6 +61,7 @@ func TestLeader_Slow(t *testing.T) {
 
 // TestLeaderInGuide_Slow fails where the guide shows other code than the example has.
 func TestLeaderInGuide_Slow(t *testing.T) {
+	longtest.Slow(t)
 	source, err := os.ReadFile("../examples/leader/main.go")
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // beyond does what is just beyond a limit of docs/sql/limits.md, and returns the error. conn has
@@ -162,6 +163,7 @@ func refusalOf(t *testing.T, conn *pgx.Conn, sql string, args ...any) error {
 // TestLimits_Slow goes through the table of limits in docs/sql/limits.md. It fails where one is not refused,
 // has another SQLSTATE, is not named by the error, or ends the session.
 func TestLimits_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	text, err := os.ReadFile("../docs/sql/limits.md")
 	if err != nil {
@@ -192,6 +194,7 @@ func TestLimits_Slow(t *testing.T) {
 
 // TestInputThatGrows_Slow fails if values that each fit can together take more memory than the node has.
 func TestInputThatGrows_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 1)
 	if err := errors.Join(c.Act(t.Context(), 1, "kill"), c.Act(t.Context(), 1, "start", "--query-memory", "64MiB")); err != nil {

@@ -6,12 +6,15 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestLinearizable_Slow fails where a read that asks for it does not show an entry that was acknowledged
 // before, on another node: while a member is stopped, and on that member itself, which goes on
 // without knowing that it was.
 func TestLinearizable_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

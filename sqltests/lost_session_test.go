@@ -8,11 +8,14 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestLostSession_Slow fails if a node that wakes up appends what a client had sent before it closed its connection, or
 // refuses what a client has sent that is still waiting.
 func TestLostSession_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	other := connect(t, c.DSN(2))

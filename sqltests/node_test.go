@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // nodeCommand starts walle node with these arguments.
@@ -48,6 +49,7 @@ func explain(t *testing.T, conn *pgx.Conn, statement string) string {
 // An operator must be able to interrupt a drain, go on with it, and drop the node. The node must not
 // come back.
 func TestNodeCommand_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	conn := connect(t, c.DSN(1))

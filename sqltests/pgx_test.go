@@ -14,10 +14,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestPgx_Slow fails where an application on pgx meets something that PostgreSQL would do otherwise.
 func TestPgx_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	conn := connect(t, c.DSN(1))
@@ -44,6 +46,7 @@ func TestPgx_Slow(t *testing.T) {
 
 // TestPgxOnPostgreSQL_Slow fails where TestPgx_Slow expects what PostgreSQL does not do.
 func TestPgxOnPostgreSQL_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := oracle(t)
 	script, err := sqltests.Parse("setup", "stream app")

@@ -3,6 +3,8 @@ package sqltests_test
 import (
 	"fmt"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // rolesMade makes what the commands of psql show: roles with all attributes, members, owners, grants and defaults.
@@ -50,6 +52,7 @@ var rolesShown = []string{
 
 // TestPsqlRoles_Slow fails where psql shows roles and rights differently than with PostgreSQL.
 func TestPsqlRoles_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o, c := oracle(t), cluster(t, 1)
 	theirs, ours := connect(t, o.DSN()), connect(t, c.DSN(1))

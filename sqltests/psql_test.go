@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // streamAsTable makes, in PostgreSQL, the table that a stream looks like.
@@ -94,6 +95,7 @@ WHERE context IN ('user', 'superuser') AND pg_catalog.lower(name) LIKE pg_catalo
 // TestPsqlLikePostgreSQL_Slow fails where psql prints something else for a stream than PostgreSQL
 // has it print for an equal table.
 func TestPsqlLikePostgreSQL_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := oracle(t)
 	mustExec(t, connect(t, o.DSN()), fmt.Sprintf(streamAsTable, "letters"),
@@ -127,6 +129,7 @@ func TestPsqlLikePostgreSQL_Slow(t *testing.T) {
 
 // TestPsqlShowsKey_Slow fails if \d lacks the index or the constraint on the key of a stream.
 func TestPsqlShowsKey_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	dsn := cluster(t, 1).DSN(1)
 	for _, c := range []struct{ name, definition, want string }{
@@ -152,6 +155,7 @@ func TestPsqlShowsKey_Slow(t *testing.T) {
 
 // TestDump_Slow fails where pg_dump does not say at once, and in one line, that it cannot be used.
 func TestDump_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 1)
 	for _, program := range []string{"pg_dump", "pg_dumpall"} {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // replica is a program on pglogrepl.
@@ -130,6 +131,7 @@ func (r *replica) stop() {
 // TestReplication_Slow fails where a program that speaks the replication protocol itself misses an entry, or goes on when it
 // must not.
 func TestReplication_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	t.Run("interrupted", func(t *testing.T) { // alone, since it drops the sync slots that have no stream yet
@@ -288,6 +290,7 @@ func testSchemaRevoked(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) {
 // TestReplicationWithoutMajority_Slow fails where a subscriber goes on in a recovered stream, which may have issued its ids
 // again, or where libpq would come back for ever to a node that is cut off.
 func TestReplicationWithoutMajority_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	conn, r := connect(t, c.DSN(1)), newReplica(t, c.DSN(1))

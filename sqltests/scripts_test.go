@@ -56,6 +56,9 @@ func TestScripts(t *testing.T) {
 			return
 		}
 		t.Run(name, func(t *testing.T) {
+			if strings.HasSuffix(name, "_Slow") && *files == allFiles && !*rewrite {
+				longtest.Slow(t)
+			}
 			if !*rewrite { // which goes by the order of the targets
 				t.Parallel()
 			}

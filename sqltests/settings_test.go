@@ -4,11 +4,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestSettingsLikePostgreSQL_Slow fails where a setting has another type, unit or range than in PostgreSQL. Minor
 // releases and distributions add settings, so only those that both have are compared.
 func TestSettingsLikePostgreSQL_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	const query = `SELECT concat_ws(' ', name, context, vartype, unit, min_val, max_val, enumvals::text) FROM pg_settings
 		WHERE name <> 'server_version_num' AND name NOT LIKE '%compression'` // whose methods depend on the build

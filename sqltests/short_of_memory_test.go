@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // restartWith restarts all nodes with further flags.
@@ -23,6 +24,7 @@ func restartWith(t *testing.T, c *sqltests.Cluster, flags ...string) {
 // TestShortOfMemory_Slow runs nodes that have room for only one large entry at a time. It fails if a reader that has to
 // wait loses, repeats or changes an entry, or if a client that does not read keeps the memory from others.
 func TestShortOfMemory_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 2)
 	conn := connect(t, c.DSN(1))

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // testSums: a program that confirms or stores a message's position plus its length goes on with its next entry.
@@ -124,6 +125,7 @@ func testEarlierPosition(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 // TestSlotLag_Slow fails where PostgreSQL's usual query says that a slot has caught up although it is behind, or never says
 // so. It needs a cluster without other slots.
 func TestSlotLag_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 1)
 	conn := numbers(t, c, "long")

@@ -3,10 +3,13 @@ package sqltests_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestStrictCopy_Slow fails if a COPY of a strict session leaves rows behind that its repetition would double.
 func TestStrictCopy_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	mustExec(t, conn, "CREATE STREAM s (k int, note text) WITH (writers = 'any', key = 'k')", "SET strict = on")

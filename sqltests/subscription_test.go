@@ -15,6 +15,7 @@ import (
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // subscriberSettings let a PostgreSQL start workers soon, and many of them.
@@ -34,6 +35,7 @@ type subscriptions struct {
 // TestSubscription_Slow fails where PostgreSQL cannot subscribe to a stream as docs/guide/subscribe.md says, where its table
 // differs from the stream, or where its user is not told of a mistake.
 func TestSubscription_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o, c := postgres(t, installed.Supported(), subscriberSettings...), cluster(t, 3)
 	run := func(t *testing.T, tests map[string]func(subscriptions)) {

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // secureCluster starts nodes with the certificates in dir, which end with the test.
@@ -35,6 +36,7 @@ func secureCluster(t *testing.T, dir string, n int) *sqltests.Cluster {
 // TestClientsTLS_Slow fails where an application cannot use the certificates as walle cert makes them, or meets something
 // on a connection with TLS that it does not meet on one without.
 func TestClientsTLS_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "certs")
 	testClients(t, secureCluster(t, dir, 2))
@@ -42,6 +44,7 @@ func TestClientsTLS_Slow(t *testing.T) {
 
 // TestClientsPassword_Slow fails where an application cannot log in with a password, or cannot bind it to the connection.
 func TestClientsPassword_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := secureCluster(t, filepath.Join(t.TempDir(), "certs"), 2)
 	mustExec(t, connect(t, c.DSN(1)), "ALTER USER walle PASSWORD 'secret'")
@@ -78,6 +81,7 @@ func testClients(t *testing.T, c *sqltests.Cluster) {
 // TestClustersTLS_Slow fails where a node passes a client on to another cluster without TLS, or where a client gets in there
 // that has shown its certificate only to the node in the middle.
 func TestClustersTLS_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "certs")
 	us, eu, open := secureCluster(t, dir, 1), secureCluster(t, dir, 1), cluster(t, 1)
@@ -96,6 +100,7 @@ func TestClustersTLS_Slow(t *testing.T) {
 // TestChangeToTLS_Slow fails where a cluster cannot change to TLS without downtime: each node restarts twice, first to
 // accept both, then to accept only TLS, while a client appends and its entries must all be there.
 func TestChangeToTLS_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 3)
 	dir := filepath.Join(t.TempDir(), "certs")

@@ -5,11 +5,14 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestReadBelowFirst_Slow fails where a program cannot tell a read below the first entry from other errors with that code,
 // or does not learn which entry is the first.
 func TestReadBelowFirst_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	mustExec(t, conn, "DROP STREAM IF EXISTS short", "CREATE STREAM short", "CLAIM STREAM short",

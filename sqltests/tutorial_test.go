@@ -14,10 +14,12 @@ import (
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestTutorial_Slow follows docs/tutorial.md with real processes, and fails where psql prints anything but what it shows.
 func TestTutorial_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel() // it mostly waits for leases
 	r := tutorialReader{psql: installed.Client(t, "psql"), cluster: cluster(t, 3), terminals: map[string]*terminal{}}
 	blocks, firstLines := fenced(t, "../docs/tutorial.md", "(?:psql|console)")

@@ -12,10 +12,13 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestWire_Slow fails where bytes that are no proper message do more harm than to end their own connection.
 func TestWire_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 1)
 	testWire(t, c.DSN(1))
@@ -33,7 +36,10 @@ func TestWire_Slow(t *testing.T) {
 }
 
 // TestWireOnPostgreSQL_Slow fails where TestWire_Slow expects what PostgreSQL does not do.
-func TestWireOnPostgreSQL_Slow(t *testing.T) { testWire(t, oracle(t).DSN()) }
+func TestWireOnPostgreSQL_Slow(t *testing.T) {
+	longtest.Slow(t)
+	testWire(t, oracle(t).DSN())
+}
 
 // int32s writes numbers as the protocol does.
 func int32s(ns ...uint32) string {

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // simulate runs a test with a new store and a fake clock.
@@ -94,6 +96,7 @@ func TestDoubleSlash(t *testing.T) {
 
 // Every operation must outlast a failure that passes, whichever request it hits.
 func TestPassingFailures_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, fail := range map[string]func(*store, http.ResponseWriter, *http.Request){
 		"503": func(_ *store, w http.ResponseWriter, r *http.Request) { refuse(w, r, 503, "SlowDown", "") },
 		"429": func(_ *store, w http.ResponseWriter, r *http.Request) { refuse(w, r, 429, "TooMany", "") },

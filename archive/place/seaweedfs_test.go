@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/internal/seaweedfs"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // seaweedFS runs a real S3 server. It has the buckets bkt and, with Object Lock, worm.
@@ -43,6 +44,7 @@ func seaweedFS(t *testing.T) (url string) {
 
 // What works with the fake store must work with a real one, which checks signatures and rights.
 func TestSeaweedFS_Slow(t *testing.T) {
+	longtest.Slow(t)
 	url := seaweedFS(t)
 	for name, env := range map[string]string{
 		"s3://bkt/plain": "", "s3://bkt/x//y": "", "s3://bkt/ä +%&=": "", "s3://worm/p": "",

@@ -28,6 +28,7 @@ const (
 )
 
 func TestYear_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run := func(seed uint64, nodes, streams int) {
 		t.Run(fmt.Sprintf("seed=%d,nodes=%d,streams=%d", seed, nodes, streams), func(t *testing.T) {
 			newFleet(t, seed, nodes, streams).liveYear()

@@ -21,6 +21,7 @@ import (
 // TestDeployments_Slow deploys examples/orders three times while orders keep coming, and rolls the last deployment back.
 // It fails if the relay stops, or if a mail is skipped or sent again.
 func TestDeployments_Slow(t *testing.T) {
+	longtest.Slow(t)
 	packages(t)
 	t.Parallel()
 	d := newDeployment(startShop(t))

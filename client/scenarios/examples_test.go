@@ -17,12 +17,14 @@ import (
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/internal/port"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // TestOrders_Slow fails unless examples/orders mails, reminds, reports and shows each order once, while a node, the
 // primary of PostgreSQL and the leading scheduler are killed.
 func TestOrders_Slow(t *testing.T) {
+	longtest.Slow(t)
 	packages(t)
 	t.Parallel()
 	s := startShop(t)
@@ -129,6 +131,7 @@ func (s *shop) watch() *atomic.Int64 {
 
 // TestPlainWorker_Slow fails unless examples/worker.sh acknowledges one job, and reports the failures of another.
 func TestPlainWorker_Slow(t *testing.T) {
+	longtest.Slow(t)
 	installed.Client(t, "psql")
 	t.Parallel()
 	s := &scene{T: t, url: clienttest.Start(t).URL()}

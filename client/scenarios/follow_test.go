@@ -21,6 +21,7 @@ func (s *scene) besideSecond(after int) *scene {
 
 // TestCrowd_Slow fails unless the followers of many keys resume together on a busy stream, each with exactly its entries.
 func TestCrowd_Slow(t *testing.T) {
+	longtest.Slow(t)
 	packages(t)
 	t.Parallel()
 	pages, missed := longtest.Or(600, 2500), longtest.Or(3, 40)

@@ -18,6 +18,7 @@ func newestPython(t *testing.T) string { return filepath.Join(packages(t), "newe
 
 // TestPython_Slow runs client/python/tests on the installed package, with the oldest psycopg and with the newest.
 func TestPython_Slow(t *testing.T) {
+	longtest.Slow(t)
 	oldest, newest := packages(t), newestPython(t)
 	t.Parallel()
 	core := []string{"test_values", "test_follow", "test_work", "test_lead", "test_cancel", "test_statements", "test_guide"}
@@ -62,6 +63,7 @@ func (s *scene) databaseForDjango() string {
 
 // TestAsyncio_Slow fails where Python's AsyncClient handles a fault or a shutdown unlike the other clients.
 func TestAsyncio_Slow(t *testing.T) {
+	longtest.Slow(t)
 	newest := newestPython(t)
 	t.Parallel()
 	names := []string{"publish repeats exactly", "lead moves and hands over", "work reports each result", "work shuts down in order"}

@@ -18,6 +18,7 @@ import (
 	"github.com/walle-log/walle/client/clienttest"
 	"github.com/walle-log/walle/internal/port"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
@@ -301,6 +302,7 @@ var scenarios = map[string]func(*scene){
 
 // TestScenarios_Slow fails where one of the three clients loses, doubles or misreports something.
 func TestScenarios_Slow(t *testing.T) {
+	longtest.Slow(t)
 	packages(t)
 	url := clienttest.Start(t).URL()
 	var running sync.WaitGroup
@@ -342,6 +344,7 @@ func (s *scene) restoreAfter(entry uint64) {
 
 // TestNodesFail_Slow fails unless all verbs of all clients go on when their node freezes, and when the next one dies.
 func TestNodesFail_Slow(t *testing.T) {
+	longtest.Slow(t)
 	packages(t)
 	t.Parallel()
 	cluster := clienttest.Start(t)
@@ -387,6 +390,7 @@ func TestNodesFail_Slow(t *testing.T) {
 
 // TestAbandonedEntry_Slow fails unless a follower gets all entries before a lost one, and then the error.
 func TestAbandonedEntry_Slow(t *testing.T) {
+	longtest.Slow(t)
 	packages(t)
 	t.Parallel()
 	archive := t.TempDir()
@@ -411,6 +415,7 @@ func TestAbandonedEntry_Slow(t *testing.T) {
 
 // TestPool_Slow fails unless the packages warn of a pool, behind which their settings may not hold.
 func TestPool_Slow(t *testing.T) {
+	longtest.Slow(t)
 	packages(t)
 	t.Parallel()
 	s := &scene{T: t, url: clienttest.Start(t).URL()}
@@ -431,6 +436,7 @@ func TestPool_Slow(t *testing.T) {
 
 // TestPrograms_Slow fails where a README does not print what it shows, or a check of one package's own API fails.
 func TestPrograms_Slow(t *testing.T) {
+	longtest.Slow(t)
 	packages(t)
 	t.Parallel()
 	url := clienttest.Start(t).URL()

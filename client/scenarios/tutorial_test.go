@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/client/clienttest"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 var (
@@ -21,6 +22,7 @@ var (
 
 // TestTutorial_Slow follows docs/tutorial-jobs.md, and fails where a command prints anything but what the page shows.
 func TestTutorial_Slow(t *testing.T) {
+	longtest.Slow(t)
 	s := &scene{T: t, packages: packages(t)}
 	t.Parallel()
 	s.url = clienttest.Start(t).URL()

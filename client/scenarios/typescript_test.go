@@ -9,6 +9,7 @@ import (
 
 // TestTypeScript_Slow runs the checks of what only the TypeScript package has. Each starts a test node of its own.
 func TestTypeScript_Slow(t *testing.T) {
+	longtest.Slow(t)
 	dir := packages(t)
 	t.Parallel()
 	for name, args := range map[string][]string{

@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // wantReady waits until the node can serve clients.
@@ -21,6 +23,7 @@ func (n nodeArgs) wantConnected(p *process, peers string) {
 // The same --cluster must found a cluster, add a node, replace a founder, and still work after nodes
 // have moved.
 func TestOneSetOfFlags_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 4)
 	cluster := clusterFlag(list[:3])
@@ -67,6 +70,7 @@ func TestOneSetOfFlags_Slow(t *testing.T) {
 
 // Founders must find each other without --cluster, although the addresses that they have announced last lead nowhere.
 func TestFoundingAddressesRemain_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list, nowhere := nodes(t, 2), holdPorts(t, 2)
 	running := make([]*process, len(list))

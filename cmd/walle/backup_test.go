@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/cmd/walle/verify"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // trio starts three nodes, and returns a session and the address of the cluster.
@@ -54,6 +55,7 @@ const oddName = `../up/%2f "it''s" ` + "\u202eü\n"
 // TestBackup_Slow fails if a restored stream differs in an entry, its options, or its replicas; if a second
 // backup writes what the first one has; or if bad input changes anything.
 func TestBackup_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	_, _, from, source := trio(t, "--region", "eu")
 	names := []string{oddName, "trimmed", "emptied", "empty", "large"}
@@ -176,6 +178,7 @@ func TestBackup_Slow(t *testing.T) {
 // TestBackupGoesOn_Slow fails if a backup or a restore that was killed, or whose node was, leaves half a stream,
 // or cannot be continued.
 func TestBackupGoesOn_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	_, _, from, source := trio(t)
 	const streams = 12

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // benchResult is the part of the output of walle bench --json that these tests read.
@@ -25,6 +27,7 @@ type benchResult struct {
 // TestBenchDemo_Slow fails if a load does not complete on a demo, or if something of the demo
 // is left afterwards.
 func TestBenchDemo_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	data, file := t.TempDir(), filepath.Join(t.TempDir(), "run.json")
 	picture := file + ".svg"
@@ -84,6 +87,7 @@ func benchResults(t *testing.T, file string) []benchResult {
 // TestBenchCluster_Slow fails if the reason why a load cannot run is not reported, if streams
 // are left on the cluster, or if streams are dropped that the benchmark did not create.
 func TestBenchCluster_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	node := n.launch(t, n.alone()...)

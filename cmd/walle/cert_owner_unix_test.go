@@ -8,10 +8,13 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // After root has renewed or added certificates, the node's user must be able to read them.
 func TestRootKeepsCertificatesReadable_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("only root can write into the directory of another user")

@@ -6,10 +6,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // Retiring must remove the old CA and nothing else, and only when no certificate needs it.
 func TestCertRetire_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	dir := certificatesFor(t, nodeArgs{name: "n1"})
 	cert := func(args ...string) *process { return launch(t, append([]string{"cert", "--dir", dir}, args...)...) }

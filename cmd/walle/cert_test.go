@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/cmd/walle/verify"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // certificatesFor makes a CA, certificates for nodes n1, n2, … and for the role walle, and returns their directory.
@@ -34,6 +35,7 @@ func (n nodeArgs) secureDSN(dir, role string) string {
 
 // Certificates must work as the commands make them, and none may be lost by a command that is repeated.
 func TestCertificates_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	dir := certificatesFor(t, n)
@@ -64,6 +66,7 @@ func TestCertificates_Slow(t *testing.T) {
 
 // A wrong command line of walle cert must be refused, with the reason.
 func TestCertRefused_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	dir := certificatesFor(t, n)
@@ -93,6 +96,7 @@ func TestCertRefused_Slow(t *testing.T) {
 // With certificates, nodes must find each other, every command of the program must work with the parameters that libpq
 // has, and whoever has no certificate must learn nothing.
 func TestSecureCluster_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 4)
 	dir := certificatesFor(t, list...)
@@ -162,6 +166,7 @@ func TestSecureCluster_Slow(t *testing.T) {
 // While a cluster changes to TLS, what was used before must go on working, and the metrics must tell when nobody needs
 // it any more.
 func TestAcceptInsecure_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.launch(t, append(n.alone(), "--accept-insecure")...).wantExit(exitRefused, "--accept-insecure needs --certs")

@@ -6,10 +6,13 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestLoadWhileColumnsChange_Slow fails if a running load puts a value into another column, or replaces it by a new default.
 func TestLoadWhileColumnsChange_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/server"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // visitor uses a console without a browser. The tests in a browser are in package console.
@@ -79,6 +80,7 @@ func (v visitor) want(text, request string, params ...string) (body string) {
 
 // The console of a demo, and that of walle console, against real nodes.
 func TestConsole_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	ports := holdPorts(t, 2*server.DemoPortStep+2)
 	demo := visit(launch(t, "demo", "--data", t.TempDir(), "--sql-port", strconv.Itoa(ports.Port(0))))

@@ -32,6 +32,7 @@ const (
 // TestEraseGuide_Slow runs the commands of docs/guide/erase.md. It fails if any file still has an erased value, or if
 // anything else is lost.
 func TestEraseGuide_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	g := newEraseGuide(t)
 	g.fill()

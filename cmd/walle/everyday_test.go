@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	servers "github.com/walle-log/walle/internal/launch"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // shell runs commands in this process, against a cluster of three processes.
@@ -104,6 +105,7 @@ func (r running) next(want string) {
 }
 
 func TestEverydayCommands_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	all := newShell(t).nodes
 	for _, c := range []struct {

@@ -4,11 +4,14 @@ import (
 	"os"
 	"regexp"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A copy of a node must be kept out, beside the original and in its place, until the operator accepts the
 // loss. The original must not be affected, nor refused after a kill.
 func TestCopiedNode_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 3)
 	n1, n2, clone := list[0], list[1], list[2]

@@ -4,11 +4,14 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A node must join only under a free name, and only one cluster. The flags of the first start must
 // work for later ones.
 func TestJoin_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list, other := nodes(t, 3), nodes(t, 1)[0]
 	n1, n2 := list[0], list[1]
@@ -34,6 +37,7 @@ func TestJoin_Slow(t *testing.T) {
 // A node that has founded its cluster alone and lost its disk must not found a second one with the same flags, even if
 // the others are down at its next start.
 func TestSoleFounderLosesDisk_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 2)
 	n1, n2 := list[0], list[1]

@@ -11,10 +11,13 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestLeadOnLinux_Slow covers descendants that leave the process group, and job control.
 func TestLeadOnLinux_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

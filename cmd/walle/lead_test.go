@@ -15,10 +15,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestLead_Slow runs walle lead against one node. The client's own tests cover the faults of nodes.
 func TestLead_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -44,6 +46,7 @@ func TestLead_Slow(t *testing.T) {
 // TestLeadWithoutNode_Slow fails where a restart of the node stops the command, or the command outlives a lease that cannot be
 // renewed.
 func TestLeadWithoutNode_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	node := n.launch(t, n.alone()...)

@@ -7,11 +7,14 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestLoadLostCommit_Slow fails if a load into a shared stream doubles or skips a batch whose COMMIT gets no answer, or if it
 // silently takes equal entries for its own.
 func TestLoadLostCommit_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -48,6 +51,7 @@ func TestLoadLostCommit_Slow(t *testing.T) {
 
 // TestLoadLostCommitAndNewDefault_Slow fails if a load sends a batch again because it has looked for it with another default.
 func TestLoadLostCommitAndNewDefault_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -64,6 +68,7 @@ func TestLoadLostCommitAndNewDefault_Slow(t *testing.T) {
 
 // TestLoadResumesWithOtherColumns_Slow fails if a load takes a change of columns for lost entries, or for another input.
 func TestLoadResumesWithOtherColumns_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -104,6 +109,7 @@ func TestLoadResumesWithOtherColumns_Slow(t *testing.T) {
 
 // TestLoadSkipsItsOwnLease_Slow fails if a load waits for the lease of its lost session, or leaves one behind.
 func TestLoadSkipsItsOwnLease_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

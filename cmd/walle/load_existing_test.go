@@ -3,10 +3,13 @@ package main
 import (
 	"os"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A file that overlaps with a stream must be loadable as the error says, and then add only the missing keys.
 func TestLoadSkipsExistingKeys_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

@@ -17,6 +17,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // inputFile writes a file, and returns its name.
@@ -60,6 +61,7 @@ func execute(t *testing.T, conn *pgx.Conn, statements ...string) {
 
 // TestLoad_Slow fails if a line is changed, or if a file without lines is accepted.
 func TestLoad_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -98,6 +100,7 @@ func TestLoad_Slow(t *testing.T) {
 // TestLoadGoesOn_Slow fails if a line is lost or appended twice after the load was killed or
 // interrupted, or its node was.
 func TestLoadGoesOn_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 3)
 	var running []*process
@@ -173,6 +176,7 @@ func write(t *testing.T, file *os.File, lines []string) {
 // TestLoadResumes_Slow fails if a load continues with other lines than those with which it began, or cannot find out
 // what became of a batch whose answer it has not seen.
 func TestLoadResumes_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -200,6 +204,7 @@ func TestLoadResumes_Slow(t *testing.T) {
 
 // TestLoadColumns_Slow fails if a row is changed, lost or appended twice while its stream is created and altered.
 func TestLoadColumns_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -265,6 +270,7 @@ func TestLoadColumns_Slow(t *testing.T) {
 // TestLoadShared_Slow fails if a load into a shared stream repeats or skips rows among those of other writers, or if a backup
 // of the stream loses its option or its versions.
 func TestLoadShared_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -340,6 +346,7 @@ func TestLoadShared_Slow(t *testing.T) {
 
 // TestLoadNoticesRecovery_Slow fails if a load into a shared stream reports success although a recovery has dropped its lines.
 func TestLoadNoticesRecovery_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 4)
 	running := make([]*process, len(list))

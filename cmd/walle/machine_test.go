@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // SIGHUP must not end a node.
@@ -24,6 +26,7 @@ func TestHangup(t *testing.T) {
 
 // While one of three disks is full, nothing may say that another node can stop.
 func TestFullDiskIsNoWorkingMember_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	w := &watched{t: t, nodes: nodes(t, 3)}
 	var disk syscall.Statfs_t

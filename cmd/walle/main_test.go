@@ -248,6 +248,7 @@ func TestHelpAndVersion(t *testing.T) {
 
 // A wrong command line must be refused before anything is created, with the reason.
 func TestRefusedCommandLines_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
 	for _, test := range []struct{ args, says string }{
@@ -368,6 +369,7 @@ func TestPortTaken(t *testing.T) {
 // A cluster must form when all its founders have met. It must survive the kill of any node
 // and of all nodes, and refuse a node whose disk was replaced.
 func TestCluster_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 3)
 	cluster := clusterFlag(list)
@@ -429,6 +431,7 @@ func TestCluster_Slow(t *testing.T) {
 // Without a majority a node must be reported as alive, since a restart does not help, but
 // as not ready for clients. The answer must contain the reason.
 func TestReady_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 3)
 	procs := make([]*process, 3)
@@ -474,6 +477,7 @@ func TestReady_Slow(t *testing.T) {
 
 // Nodes with different values of --cluster must not form a cluster.
 func TestDifferentClusters_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 3)
 	first := list[0].launch(t, "--cluster", clusterFlag(list[:2]))
@@ -490,6 +494,7 @@ func TestDifferentClusters_Slow(t *testing.T) {
 
 // A node that waits for others must also close cleanly.
 func TestTerminateWhileForming_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 2)
 	p := list[0].launch(t, "--cluster", clusterFlag(list))
@@ -501,6 +506,7 @@ func TestTerminateWhileForming_Slow(t *testing.T) {
 // cannot serve without each other, so neither a demo with another number of nodes nor a
 // plain start may use its data.
 func TestDemo_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Chdir(t.TempDir())
 	ports := holdPorts(t, server.DemoPortStep+2) // each node uses its own port and the next one
 	demo := []string{"demo", "--sql-port", strconv.Itoa(ports.Port(0)), "--nodes"}

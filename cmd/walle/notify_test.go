@@ -6,11 +6,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // systemd must not take a node for started that cannot serve clients, and must give it
 // the time to stop that its flags give to sessions.
 func TestNotify_Slow(t *testing.T) {
+	longtest.Slow(t)
 	path := filepath.Join(t.TempDir(), "s")
 	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {

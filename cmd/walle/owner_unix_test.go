@@ -8,10 +8,13 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // Root must not leave files in a data directory that the node's own user cannot open.
 func TestRootLeavesOthersDataAlone_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("only root can write into the directory of another user")

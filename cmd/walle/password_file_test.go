@@ -9,10 +9,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // The first password must be there as soon as a node serves, and later starts must not bring it back.
 func TestPasswordFile_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	dir := certificatesFor(t, n)

@@ -4,10 +4,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // walle sql must set the variables of psql that its user has not set, and no others.
 func TestSQL_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, value := range map[string]string{"PGHOST": "", "PGPORT": "7442", "PGUSER": "", "PGDATABASE": ""} {
 		t.Setenv(name, value)
 	}

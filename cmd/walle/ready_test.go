@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A load balancer must send no more clients to a node that is drained. A rolling restart may pass it.
 func TestDrainedIsNotReady_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 2)
 	first := list[0].launch(t, list[0].alone()...)
@@ -32,6 +35,7 @@ func TestDrainedIsNotReady_Slow(t *testing.T) {
 
 // Without the catalog's majority, only a balancer inside the region may keep a node that serves independent streams.
 func TestRegionalReadiness_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 2)
 	far := list[0].launch(t, append(list[0].alone(), "--region", "us")...)

@@ -8,11 +8,13 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/verify"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // Two of three nodes are lost for good. The last one goes on, after it was told so while it was stopped,
 // and new nodes take the places of the others.
 func TestRecover_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 3)
 	running := make([]*process, 3)
@@ -78,6 +80,7 @@ func TestRecover_Slow(t *testing.T) {
 // The recovered catalog has missed that a node joined, got the only copy of a stream, and that the stream's retention was
 // lifted. All entries must be kept.
 func TestRecoverKeepsLateNode_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 4)
 	running := make([]*process, 4)

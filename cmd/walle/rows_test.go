@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // copier copies streams with the commands, which run in this process.
@@ -140,6 +142,7 @@ func (c *copier) fill(types ...[]string) (stream, columns string) {
 
 // Whatever walle tail or the console writes, walle append and walle load must read as the same values.
 func TestRowsSurviveEveryCopy_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

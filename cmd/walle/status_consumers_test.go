@@ -8,10 +8,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/cmd/walle/status"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // What waits for a person must show in walle status and in the metrics, until it is dealt with.
 func TestStatusOfChores_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(t.TempDir(), &disk); err != nil {

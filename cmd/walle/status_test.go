@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/cmd/walle/status"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // watched is a cluster of three nodes with a stream that has the option metrics.
@@ -22,6 +23,7 @@ type watched struct {
 
 // An operator must learn from walle status and from the metrics what the cluster does, and which node has failed.
 func TestStatusAndMetrics_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	w := &watched{t: t, nodes: nodes(t, 3)}
 	for _, n := range w.nodes {

@@ -17,6 +17,7 @@ import (
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // noise is the data of entry id of a stream. It cannot be compressed.
@@ -80,6 +81,7 @@ func withStore(t *testing.T, dir string, use func(*store.Store)) {
 // Damage on one of three disks must be found, with its entry, both offline and in the
 // running cluster. The cluster must repair it, and report that.
 func TestVerify_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	list := nodes(t, 3)
 	var running []*process
@@ -170,6 +172,7 @@ func TestVerify_Slow(t *testing.T) {
 
 // A node whose streams are empty must still be checked, and so must the logs of its consumers.
 func TestVerifyWithoutEntries_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	running := n.launch(t, n.alone()...)

@@ -3,10 +3,13 @@ package main
 import (
 	"syscall"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestWorkGuard_Slow fails if a descendant with its own session outlives a command that was cut short.
 func TestWorkGuard_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog/catalogtest"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // Readers must not notice where the archive ends and the local part begins, with or without a replica on their node.
@@ -141,6 +142,7 @@ func TestOutage(t *testing.T) {
 
 // A damaged object fails the reads that need it, and no others, until it is put back.
 func TestDamageAfterEviction_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, how := range damages {
 		t.Run(name, func(t *testing.T) {
 			run(t, 4, func(t *testing.T, f *fixture) {
@@ -168,6 +170,7 @@ func TestDamageAfterEviction_Slow(t *testing.T) {
 
 // An object that is damaged between its upload and its eviction is written again.
 func TestDamageBeforeEviction_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, how := range damages {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, func(t *testing.T, f *fixture) {

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // archiveAnother creates a second stream, and waits for its record.
@@ -48,6 +49,7 @@ func (f *fixture) wantDispute() {
 // A copy with entries of its own must not take the original's entries, trims and streams for ones that it has missed,
 // whether or not it has seen them before its recovery.
 func TestRecoveryOfCopyKeepsItsEntries_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, noticed := range map[string]bool{"noticed": true, "unnoticed": false} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, func(t *testing.T, f *fixture) {
@@ -157,6 +159,7 @@ func TestCopyWithoutTimelineIgnoresRecord(t *testing.T) {
 // Snapshots that have never run need a void copy only for a trim of their local entries, which may not have been meant for
 // them. The owner of the archive needs none at all: it may lack the space.
 func TestVoidCopyAfterMissedTrim_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, c := range map[string]struct {
 		site  timeline.Site
 		trim  int
@@ -194,6 +197,7 @@ func TestVoidCopyAfterMissedTrim_Slow(t *testing.T) {
 
 // An adoption must not make a recovery trust the records that it has yet to read.
 func TestNoAdoptionBeforeRecordsAreRead_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.divergeWithoutTimeline(func() { f.appendLast(5) }, 28)
 		f.RecoverOn(0, 1)
@@ -223,6 +227,7 @@ func TestRecoveryOfCopyFindsOwnRecords(t *testing.T) {
 // A recovery on other machines includes what the original has archived so far. If the original goes on, an adoption
 // must not discard that.
 func TestRehearsalCannotAdopt_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, more := range map[string]func(*fixture){
 		"nothing":  func(*fixture) {},
 		"entries":  func(f *fixture) { f.evict(10) },

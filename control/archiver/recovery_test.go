@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // recoverFrom recovers the stream from some nodes that have just started.
@@ -29,6 +30,7 @@ func (f *fixture) recoverFrom(nodes ...int) {
 
 // A survivor that ends before the archive may have the last copy of entries whose object is gone.
 func TestSurvivorKeepsWhatArchiveLacks_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for _, lost := range []bool{false, true} {
 		t.Run(fmt.Sprint("lost ", lost), func(t *testing.T) {
 			run(t, 5, func(t *testing.T, f *fixture) {
@@ -61,6 +63,7 @@ func TestSurvivorKeepsWhatArchiveLacks_Slow(t *testing.T) {
 
 // A survivor that is behind must not make the other one give up entries whose objects cannot be read back.
 func TestSurvivorCatchesUpWithTheOther_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 7, func(t *testing.T, f *fixture) {
 		f.at = 1
 		f.Move("s", "n1", "n2", "n5", "n6", "n7") // the catalog keeps its majority
@@ -85,6 +88,7 @@ func TestSurvivorCatchesUpWithTheOther_Slow(t *testing.T) {
 
 // A former member that returns after its entries were evicted may have the last copy of them.
 func TestFormerMemberKeepsWhatArchiveLacks_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 4, func(t *testing.T, f *fixture) {
 		f.append(5)
 		d := f.desc()
@@ -151,6 +155,7 @@ func TestRecoveredCatalogFindsStreamsAndColumns(t *testing.T) {
 
 // A recovery must not issue archived ids again, whether its survivor is behind or has no copy at all.
 func TestSurvivorEndsBeforeArchive_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, survivor := range map[string]int{"behind": 0, "no copy": 3} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 5, func(t *testing.T, f *fixture) {
@@ -242,6 +247,7 @@ func (f *fixture) recoverAndWait() {
 // A catalog that has missed a RECOVER FROM must not go on with the copies that this has given up: the archive has other
 // entries under their ids.
 func TestRecoveredCatalogFindsRecovery_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for _, archived := range []int{10, 50} {
 		t.Run(fmt.Sprint(archived, " entries"), func(t *testing.T) {
 			run(t, 7, func(t *testing.T, f *fixture) {
@@ -284,6 +290,7 @@ func TestRecoveredCatalogFindsRecovery_Slow(t *testing.T) {
 // A survivor that has missed an eviction follows the other one's, and may have the last copy of those entries. That the
 // members have its later entries does not make that copy needless.
 func TestSecondSurvivorKeepsWhatArchiveLacks_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 7, func(t *testing.T, f *fixture) {
 		f.at = 1
 		f.Move("s", "n1", "n2", "n5", "n6", "n7")

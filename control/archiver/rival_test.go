@@ -18,6 +18,7 @@ import (
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 func (f *fixture) killAll() {
@@ -155,6 +156,7 @@ func TestRestartOfOneNodeDoesNotPause(t *testing.T) {
 
 // An object of an abandoned history must not stand in for a missing one, even where no later object contradicts it.
 func TestNoSubstituteAfterDispute_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, moves := range map[string][]string{"in place": nil, "moved away and back": {"second", "first"}} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 1, func(t *testing.T, f *fixture) {
@@ -248,6 +250,7 @@ func TestRecoveredCatalogFindsDispute(t *testing.T) {
 // After a rollback in place, the cluster must go on archiving, and leave the other history intact until an operator
 // gives that up. Neither history's records or objects may count for the other.
 func TestRollback_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.deleteAtOnce()
@@ -277,6 +280,7 @@ func TestRollback_Slow(t *testing.T) {
 
 // A move must end a dispute, and keep both histories.
 func TestMoveAwayFromRival_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
 		f.forkAsRival()

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 var (
@@ -55,6 +56,7 @@ func (f *fixture) deleteAtOnce() { f.must(f.Archives[f.at].SetDeleteAfter(f.Ctx,
 
 // While the original is down, a copy must leave the archive as it is, whatever it is told. The original then goes on.
 func TestCopyOnlyReads_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
 		f.settle()
@@ -90,6 +92,7 @@ func TestCopyOnlyReads_Slow(t *testing.T) {
 
 // The original may delete any object, so a copy must keep the entries that it still has.
 func TestCopyEvictsNothing_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.append(100)
 		f.keepLocal(5 * time.Second)
@@ -106,6 +109,7 @@ func TestCopyEvictsNothing_Slow(t *testing.T) {
 // After a power failure the disks must not fill up. An exact clone looks the same, so deleting has to wait for an
 // operator, also after further restarts.
 func TestRebootHoldsDeletion_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
 		f.deleteAtOnce()
@@ -130,6 +134,7 @@ func TestRebootHoldsDeletion_Slow(t *testing.T) {
 
 // Moving one node at a time must need no operator, and must leave the former directories without any right.
 func TestRollingMove_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.startNextAt(elsewhere)
@@ -247,6 +252,7 @@ func (f *fixture) restorableOn(id timeline.ID) (holes []object.Span, last replic
 
 // A recovery of the original must not take a clone's trims and entries for ones that it has missed.
 func TestRecoveryDoubtsClone_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(20)
 		f.restartAt(rebooted) // so the original's last record is unconfirmed too
@@ -279,6 +285,7 @@ func TestRecoveryDoubtsClone_Slow(t *testing.T) {
 // A clone's object outlasts its record, and may have the ids of entries that the original had not archived yet. After a
 // recovery of the original, it must not stand in for a missing object.
 func TestNoSubstituteFromClone_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.keepLocal(state.NoLimit)

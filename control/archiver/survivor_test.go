@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // Nodes without a majority must not undo an adoption. Their recovery would trust the adopter's
@@ -56,6 +57,7 @@ func (s crowdedStore) Space() node.Space {
 
 // A survivor that waits for the space for a void copy must say so, and a second recovery must not cancel that copy.
 func TestVoidCopyWaitsForSpace_Slow(t *testing.T) {
+	longtest.Slow(t)
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.divergeWithoutTimeline(func() { f.appendLast(6) }, 28)
 		var freed atomic.Bool

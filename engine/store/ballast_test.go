@@ -6,6 +6,7 @@ import (
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A start on a full disk must find room for its replay, however far the checkpoints had fallen behind.
@@ -32,6 +33,7 @@ func firstPack() []replication.Entry { return (&storetest.Log{Term: 1}).Noise(30
 
 // When other programs fill the disk while many entries are only in the journal, the next checkpoint must find room.
 func TestCheckpointFitsBallast_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, free := range map[string]int64{"nothing is left": 0, "a part of the reserve is left": 3 << 20} {
 		t.Run(name, func(t *testing.T) {
 			s := openSmall(t, quotaTotal/8)

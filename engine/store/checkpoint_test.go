@@ -53,6 +53,7 @@ func (w *writer) wantPrefix(t *testing.T, left vfs.FS, safe int) {
 // The power fails before each change of the disk: while the journal begins, while Pebble flushes by itself, during
 // checkpoints that reuse both files, and during the replay.
 func TestCrashAtEveryStep_Slow(t *testing.T) {
+	longtest.Slow(t)
 	if testing.Short() {
 		t.Skip("opens hundreds of stores")
 	}

@@ -46,6 +46,7 @@ func crashesOf(mem *vfs.MemFS, work func(vfs.FS)) (left []*vfs.MemFS) {
 // After a crash while a directory is made, it can be opened, as that of a new node or of
 // the one that was being made.
 func TestCrashWhileCreating_Slow(t *testing.T) {
+	longtest.Slow(t)
 	if testing.Short() {
 		t.Skip("opens hundreds of stores")
 	}
@@ -88,6 +89,7 @@ func TestMarkerIsNeverMissing(t *testing.T) {
 
 // A crash during a start must lose nothing. Each start writes a new manifest, and the log to a table.
 func TestCrashWhileOpening_Slow(t *testing.T) {
+	longtest.Slow(t)
 	if testing.Short() {
 		t.Skip("opens hundreds of stores")
 	}
@@ -204,7 +206,10 @@ func (w *writer) wait(t *testing.T, n int) {
 
 // After a crash at any moment the store holds exactly the content of the first batches,
 // and at least of those that the writer has waited for.
-func TestCrash_Slow(t *testing.T) { onBothLogs(t, testCrash) }
+func TestCrash_Slow(t *testing.T) {
+	longtest.Slow(t)
+	onBothLogs(t, testCrash)
+}
 
 func testCrash(t *testing.T, _ string) {
 	for seed := range longtest.Or[uint64](10, 40) {

@@ -205,6 +205,7 @@ func TestFailedFlush(t *testing.T) {
 // checkpoint. Then nothing may panic or hang, nothing may be reported as
 // durable that is not, and every batch must be complete or absent after a restart.
 func TestEveryFailure_Slow(t *testing.T) {
+	longtest.Slow(t)
 	type failed struct {
 		file string
 		kind errorfs.OpKind

@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // newestFile returns the path and the content of the newest file of the database with
@@ -59,7 +60,10 @@ func overwrite(t *testing.T, fs vfs.FS, path string, content []byte) {
 // what it acknowledged and promised after that point. This must hold from the first start
 // on, wherever the damage is, and for writes of any size. Only damage in the last few
 // writes cannot be told from a crash.
-func TestDamagedLog_Slow(t *testing.T) { onBothLogs(t, testDamagedLog) }
+func TestDamagedLog_Slow(t *testing.T) {
+	longtest.Slow(t)
+	onBothLogs(t, testDamagedLog)
+}
 
 func testDamagedLog(t *testing.T, file string) {
 	const fewLast = 4

@@ -17,6 +17,7 @@ import (
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 const scatteredFiles = 150
@@ -77,6 +78,7 @@ func observed(fs vfs.FS, before func(errorfs.Op)) vfs.FS {
 
 // The small files that a start finds must be merged although nothing is written, and then be left alone.
 func TestSmallFilesAreMerged_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for _, streams := range []int{1, 5} {
 		synctest.Test(t, func(t *testing.T) {
 			fs := countingFS{vfs.NewMem(), new(atomic.Int64)}
@@ -137,6 +139,7 @@ func TestMergeKeepsLaterChanges(t *testing.T) {
 
 // A power cut at any sync of a merge must lose nothing, and the next start must finish the merge.
 func TestCrashDuringMerge_Slow(t *testing.T) {
+	longtest.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewCrashableMem()
 		entries := scatter(t, mem, 1)

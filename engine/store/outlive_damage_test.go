@@ -28,6 +28,7 @@ var damageSeeds = flag.Uint64("damage-seeds", 0, "how many stores TestNothingIsF
 // state, a lower commit or a shorter log than it had, nor as one that never existed. A replica
 // that can be loaded must go on as before, also after the next start.
 func TestNothingIsForgottenAfterDamage_Slow(t *testing.T) {
+	longtest.Slow(t)
 	seeds := cmp.Or(*damageSeeds, longtest.Or[uint64](3, 30))
 	var stats outlived
 	for seed := range seeds {

@@ -96,6 +96,7 @@ var patterns = []struct {
 // In whatever order streams are written and deleted, writes must go on, and the files, memory, space and cost of reads
 // must stay in proportion to what is stored.
 func TestPatterns_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for _, p := range patterns {
 		for seed := range longtest.Or[uint64](1, 2) {
 			t.Run(fmt.Sprint(p.name, "/", seed), func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 var replaySeeds = flag.Uint64("replay-seeds", 20, "how many histories TestReplayOverDamage_Slow tries")
@@ -22,6 +23,7 @@ var replaySeeds = flag.Uint64("replay-seeds", 20, "how many histories TestReplay
 // After a flipped bit in any table or blob file, a replay may leave a replica damaged, but never with an older
 // promise, another end of its log, or an entry that was truncated.
 func TestReplayOverDamage_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for seed := range *replaySeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			fs, random := vfs.NewMem(), rand.New(rand.NewPCG(seed, 0))

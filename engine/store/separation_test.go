@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // partitions are streams that take turns to append, so that all of them share each file.
@@ -128,6 +129,7 @@ func TestEntriesAreWrittenOnce(t *testing.T) {
 // The space of trimmed and dropped streams must be freed although they share every file with others, and although
 // nothing else is written. Damage in such a file must neither end the process nor keep the space.
 func TestSharedFilesAreFreed_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const streams, each = 20, 60
 	for name, damaged := range map[string]int{"intact": 0, "damage in a dead entry": 2, "damage in a live entry": 1} {
 		t.Run(name, func(t *testing.T) {
@@ -220,6 +222,7 @@ func awaitBlobBytes(t *testing.T, s *store.Store, most uint64, step func()) {
 
 // Damage in a blob file must cost only the entries of its block. The file must leave the database, and be kept.
 func TestDamagedBlobFileIsReplaced_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const streams, each = 10, 30
 	fs := vfs.NewMem()
 	s := openPartitions(t, fs)

@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 const quotaTotal = 64 << 20
@@ -118,6 +119,7 @@ func (s *small) ballast() bool {
 // The store must report a disk before it is full. Writes under way at that moment must
 // still fit, and a trim must free space at once, without a restart.
 func TestFullDisk_Slow(t *testing.T) {
+	longtest.Slow(t)
 	s := openSmall(t, 0)
 	defer func() { closeStore(t, s.Store) }()
 	rounds := 3

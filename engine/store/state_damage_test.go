@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // writeSoon writes, and fails the test if that hangs.
@@ -39,6 +40,7 @@ func writeSoon(t *testing.T, s *store.Store, w replication.Write) {
 // Damage to the states of some streams must not stop the writes of all others. None of the
 // streams may be forgotten, not even one that has nothing but its state, until it is dropped.
 func TestWritesGoOnBesideDamagedState_Slow(t *testing.T) {
+	longtest.Slow(t)
 	fs := vfs.NewMem()
 	s := open(t, fs)
 	holder := func(id replication.StreamID) string {
@@ -127,6 +129,7 @@ func TestWritesGoOnBesideDamagedEnds(t *testing.T) {
 // If a damaged table cannot be replaced, the node must end with an error that says so, before
 // its writes hang.
 func TestDamagedTableThatStays_Slow(t *testing.T) {
+	longtest.Slow(t)
 	fs := inTables{vfs.NewMem()}
 	s := open(t, fs)
 	var logs [10]storetest.Log
@@ -169,6 +172,7 @@ func TestDamagedTableThatStays_Slow(t *testing.T) {
 // A crash at any moment of the replacement must not let a replica be forgotten, nor come back
 // with an older state or a shorter log.
 func TestCrashWhileDamagedTableIsReplaced_Slow(t *testing.T) {
+	longtest.Slow(t)
 	if testing.Short() {
 		t.Skip("opens hundreds of stores")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/datadir"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // endings are the ways in which the end of a file is damaged. Its data end at end.
@@ -137,7 +138,10 @@ func testSealAtEndOfBlock(t *testing.T, _ string) {
 }
 
 // No crash during a flush, a seal or a stop may look like damage.
-func TestCrashWhileSealing_Slow(t *testing.T) { onBothLogs(t, testCrashWhileSealing) }
+func TestCrashWhileSealing_Slow(t *testing.T) {
+	longtest.Slow(t)
+	onBothLogs(t, testCrashWhileSealing)
+}
 
 func testCrashWhileSealing(t *testing.T, _ string) {
 	if testing.Short() {

@@ -18,6 +18,7 @@ import (
 	"github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/client/clienttest"
 	"github.com/walle-log/walle/examples/internal/exampletest"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 func TestMain(m *testing.M) { exampletest.Main(m, main) }
@@ -28,6 +29,7 @@ func TestKills(t *testing.T) { testKills(t, "kv") }
 
 // TestKillsWithPartitions_Slow also fails if restoring one partition harms another.
 func TestKillsWithPartitions_Slow(t *testing.T) {
+	longtest.Slow(t)
 	testKills(t, fmt.Sprintf("kv_%d_of_3", crc32.ChecksumIEEE([]byte("filler"))%3+1), "--partitions", "3")
 }
 
@@ -84,6 +86,7 @@ func testKills(t *testing.T, stream string, flags ...string) {
 
 // TestPeers_Slow fails if a write that has left the log is missing after both homes are killed, and one loses its disk.
 func TestPeers_Slow(t *testing.T) {
+	longtest.Slow(t)
 	url := clienttest.Start(t).URL()
 	all := exampletest.StartPeers(t, 5, "-url", url, "-lease", "1s", "-snapshot-bytes", "2000", "-partitions", "5")
 	partitionOf := func(key string) uint32 { return crc32.ChecksumIEEE([]byte(key)) % 5 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestPassword: a role's password lets its clients in, and nothing else does. What is wrong is told only to who has the
@@ -141,6 +142,7 @@ func answerTo(t testing.TB, front *pgproto3.Frontend) string {
 
 // TestPsqlPassword_Slow: psql finds the password in PGPASSWORD, and binds it to the connection.
 func TestPsqlPassword_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	psql := installed.Client(t, "psql")
 	s, ca := serveTLS(t)

@@ -23,6 +23,7 @@ import (
 	"github.com/walle-log/walle/certs/certstest"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestTLSRefused: a client that has no right to a role does not get in, and is told what to do.
@@ -145,6 +146,7 @@ func TestPlainBytesBeforeTLS(t *testing.T) {
 
 // TestHalfOpen_Slow: clients that begin a handshake and say no more keep no others out, however many they are.
 func TestHalfOpen_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	s, ca := serveTLS(t)
 	for range 25 { // the node takes 20 connections
@@ -162,6 +164,7 @@ func TestHalfOpen_Slow(t *testing.T) {
 
 // TestOpenSSL_Slow: what libpq does through OpenSSL works with both ways to begin, and the node's name is checked.
 func TestOpenSSL_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	openssl := installed.Program(t, "openssl")
 	s, ca := serveTLS(t)
@@ -181,6 +184,7 @@ func TestOpenSSL_Slow(t *testing.T) {
 
 // TestPsqlTLS_Slow: psql takes the certificates as they are, and shows why it is refused.
 func TestPsqlTLS_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	psql := installed.Client(t, "psql")
 	s, ca := serveTLS(t)

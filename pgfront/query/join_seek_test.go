@@ -3,10 +3,13 @@ package query
 import (
 	"fmt"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestJoinSeeks_Slow fails where a join with few rows reads a whole stream, or loses rows because it does not.
 func TestJoinSeeks_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const n = 10_000
 	for _, c := range []struct {
 		from string

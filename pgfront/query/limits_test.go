@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestEndless fails where a loop does not look at the context: each of these would run for
@@ -41,6 +42,7 @@ func TestEndless(t *testing.T) {
 // TestMemory_Slow fails where an operator keeps more than work_mem and has no files, or where a value grows although
 // the node has no memory left.
 func TestMemory_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for _, c := range []struct{ sql, code string }{
 		{"select x from generate_series(1, 100000000) x order by x desc", "53200"},
 		{"select distinct x from generate_series(1, 100000000) x", "53200"},
@@ -78,6 +80,7 @@ func TestMemory_Slow(t *testing.T) {
 
 // TestGrowth_Slow fails where a short statement builds a value of gigabytes, or one whose text would have them.
 func TestGrowth_Slow(t *testing.T) {
+	longtest.Slow(t)
 	list := func(item string, n int) string { return strings.Repeat(item+", ", n-1) + item }
 	nest := func(before, inner, after string, n int) string {
 		return strings.Repeat(before, n) + inner + strings.Repeat(after, n)

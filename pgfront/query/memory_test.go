@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestNodeMemory fails where an operator keeps more though the node's statements together have
@@ -44,6 +45,7 @@ func TestNodeMemory(t *testing.T) {
 // TestBeyondWorkMem_Slow fails where a value, or a table that each row may need, has to fit into work_mem, or is not
 // refused when the node has no memory left.
 func TestBeyondWorkMem_Slow(t *testing.T) {
+	longtest.Slow(t)
 	x := tableResolver{tables: []relation.Relation{randomTable("x", 1, rand.New(rand.NewPCG(1, 0)), 2200)}}
 	for _, sql := range []string{
 		"select array_agg(t order by i, t) from x",

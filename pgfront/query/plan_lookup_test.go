@@ -1,10 +1,15 @@
 package query
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
+)
 
 // TestLookup_Slow fails where a subquery reads its stream for each of many rows around it, or answers
 // otherwise when it has been hashed, or when that needs more than work_mem.
 func TestLookup_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const n = 1000
 	for _, c := range []struct {
 		sql, want string

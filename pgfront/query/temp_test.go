@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // randomTypes are the columns of a randomTable, and what their values are made of.
@@ -86,6 +87,7 @@ func spilling(t *testing.T, r relation.Resolver) (env Env, grown *int) {
 
 // TestSpilling_Slow fails where a query answers otherwise when its rows do not fit into work_mem.
 func TestSpilling_Slow(t *testing.T) {
+	longtest.Slow(t)
 	r := rand.New(rand.NewPCG(0, 0))
 	resolver := tableResolver{tables: []relation.Relation{
 		randomTable("x", 1, r, 2200), randomTable("y", 2, r, 2500), randomTable("small", 3, r, 50), randomTable("none", 4, r, 0),

@@ -8,10 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/walle-log/walle/pgfront/relay"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A relay must end the session of a client whose machine never receives the answer to its CLAIM.
 func TestDeadStandby_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	node, _ := serveNode(t, farNumber)
 	proxy, addr := serveProxy(t, relay.Config{Remote: farNodes{node}})

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // shape makes texts of any size from parts that a tree nests or chains:
@@ -79,6 +80,7 @@ func deep() []shape {
 
 // A text must not kill the process, whatever its size.
 func TestKillersAreRefused_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for _, s := range deep() {
 		_, err := Parse(s.query(100_000))
 		var e *pgerror.Error
@@ -91,6 +93,7 @@ func TestKillersAreRefused_Slow(t *testing.T) {
 // What the limits let through must fit the stack of every thread, even in a process that starts with stacks as small
 // as musl's. If it cannot enlarge them, it must say so.
 func TestDeepestAllowed_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const inChild = "SQL_TEST_SMALL_STACK"
 	if os.Getenv(inChild) != "" {
 		if err := CheckStack(); err != nil {

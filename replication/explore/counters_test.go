@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestCounters fails if a Replica has a counter that explore does not know. Then states that
@@ -20,6 +21,7 @@ func TestCounters(t *testing.T) {
 // TestRenumber_Slow steps two nodes with the same inputs, and renumbers one of them after each step.
 // If they ever sent different messages, the search would follow a replica that can't exist.
 func TestRenumber_Slow(t *testing.T) {
+	longtest.Slow(t)
 	s := own("renumber", Bounds{Lags: Free, Crashes: 1}, force(2, 1), force()).with(Dead).after(ServedClaim{[]int{1, 2}, [][]int{{1}}})
 	x, err := newExplorer(s)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 // TestSmall_Slow exhausts the small scopes. If it fails, it prints the actions that make the
 // protocol break a guarantee.
 func TestSmall_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for i, s := range Small() {
 		t.Run(s.Name, func(t *testing.T) {
 			if i >= 5 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/certs/certstest"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // counted counts the writes of a connection.
@@ -25,6 +26,7 @@ func (c *counted) Write(p []byte) (int, error) {
 
 // TestGathered_Slow: all records of a message must go out in one write, and arrive as they were sent.
 func TestGathered_Slow(t *testing.T) {
+	longtest.Slow(t)
 	ca := certstest.New(t)
 	ca.Add(certs.Node, "n1")
 	config := ca.Open("n1").Current().NodeConfig()

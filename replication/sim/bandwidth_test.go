@@ -12,6 +12,7 @@ import (
 
 // TestSlowSeeds_Slow runs worlds with bandwidth. Those of TestSeeds have none.
 func TestSlowSeeds_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	for seed := range longtest.Or[uint64](50, 500) {
 		check(t, Run(Options{Seed: seed, Slow: true, Last: 100}))

@@ -41,6 +41,7 @@ func TestSeeds(t *testing.T) {
 
 // TestForgottenTerms_Slow runs seeds that are aimed at the beginning of a shortened history. Those of TestSeeds are not.
 func TestForgottenTerms_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	for seed := range longtest.Or[uint64](50, 500) {
 		check(t, Run(Options{Seed: seed, Forget: true, Last: 100}))
@@ -49,6 +50,7 @@ func TestForgottenTerms_Slow(t *testing.T) {
 
 // TestCrashAtEveryWrite_Slow repeats some runs, each time with a crash at another write.
 func TestCrashAtEveryWrite_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for seed := uint64(1); seed <= longtest.Or[uint64](2, 8); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -70,6 +72,7 @@ func check(t *testing.T, r Result) {
 
 // TestRunsAreReproducible_Slow fails if two runs of one seed differ.
 func TestRunsAreReproducible_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for seed := uint64(1); seed <= 5; seed++ {
 		a := Run(Options{Seed: seed, Last: 2000})
 		b := Run(Options{Seed: seed, Last: 2000})
@@ -87,6 +90,7 @@ func TestRunsAreReproducible_Slow(t *testing.T) {
 // TestCoverage_Slow fails if a range of runs never reaches some path of the protocol, or some kind
 // of fault. The range does not test that path, whatever the checkers say.
 func TestCoverage_Slow(t *testing.T) {
+	longtest.Slow(t)
 	var all Coverage
 	for seed := uint64(0); seed < 160; seed++ {
 		r := Run(Options{Seed: seed, Slow: seed >= 150})

@@ -84,6 +84,7 @@ func TestTurnsInOrder(t *testing.T) {
 
 // Programs that claim again as soon as they have released must get equal shares, and no release may end as fenced.
 func TestTurnsAreFair_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const programs, share = 20, 10
 	inCalmWorlds(t, func(t *testing.T, w *world, _ time.Duration) {
 		sessions, turns := make([]*session, programs), make([]int, programs)

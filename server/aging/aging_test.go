@@ -26,6 +26,7 @@ type figures map[string]int64
 // A figure that grows with the cluster's age would be half as large again in the last third of the run as in the
 // second. Most figures rise and fall, so their peaks are compared.
 func TestQuietClusterLevelsOff_Slow(t *testing.T) {
+	longtest.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		days := longtest.Or(9, 366)
 		c := newCluster(t, longtest.Or[time.Duration](2, 30)*day)

@@ -51,6 +51,7 @@ const holedNodes, holedKeys = 5, 12
 // Whatever happens after entries are abandoned, all others must stay readable and reach the workers, no version may be
 // issued twice, and the archive must have no finding.
 func TestAbandonSeeds_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for seed := range cmp.Or(*abandonFlag, longtest.Or[uint64](6, 500)) {
 		runtime.GC()
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

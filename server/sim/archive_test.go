@@ -3,10 +3,13 @@ package sim
 import (
 	"testing"
 	"testing/synctest"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // The default range of seeds has no archive, so a few of them run with one as well.
 func TestArchiveSeeds_Slow(t *testing.T) {
+	longtest.Slow(t)
 	evicted := false
 	// Seed 231 recovers a catalog with several streams. In 1275, a survivor deletes its copy and becomes a member again.
 	// In 24, an exact clone drops or trims archived entries.

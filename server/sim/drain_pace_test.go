@@ -8,10 +8,12 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A drain of many small streams must take the time of its round trips, and not that of timers.
 func TestDrainOfSmallStreams_Slow(t *testing.T) {
+	longtest.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := apart(0, 4, func(from, to int) time.Duration {
 			if from == 3 || to == 3 { // the others are a majority before the new member answers

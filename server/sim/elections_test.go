@@ -13,10 +13,12 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/tenure"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // On slow nodes a healthy leader must stay, a hung one must go, and a free stream must get a leader.
 func TestLeaders_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for seed := uint64(1); seed <= 40 && !t.Failed(); seed++ {
 		r := Run(Options{Seed: seed, Leaders: true}, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		if r.Failure != nil {

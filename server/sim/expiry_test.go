@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/sequencer"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A request that reaches the sequencer after AwaitDecided has returned must not be appended. One that arrives a little after
@@ -57,6 +58,7 @@ func TestSequencerIsSettledByAnother(t *testing.T) {
 
 // A pipe that is so old that its deadlines arrive too early must be replaced, without failing an append.
 func TestSequencerPipeAges_Slow(t *testing.T) {
+	longtest.Slow(t)
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		req := s.next(0)
 		req.Timeout = 200 * time.Millisecond

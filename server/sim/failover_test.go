@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // Another node must write the catalog soon after its writer is lost: once the lease, a second, has expired.
@@ -45,6 +46,7 @@ func TestCatalogOutlivesWriter(t *testing.T) {
 // Many sessions may wait for the stream of a writer that dies. They must not hold each other up, also if they are far
 // from each other: all of them try when its lease ends.
 func TestManyWaitForDeadWriter_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const lease, waiting = time.Second, 8
 	var took []time.Duration
 	for seed := range uint64(30) {

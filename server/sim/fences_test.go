@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/sequencer"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 func (s *sharing) writer(node int, name string) *sequencer.Writer {
@@ -64,6 +65,7 @@ func TestSequencerFencesWriter(t *testing.T) {
 
 // A fence must hold after the stream has forgotten its name, and forgetting must not stop a writer that keeps appending.
 func TestSequencerForgetsFence_Slow(t *testing.T) {
+	longtest.Slow(t)
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		old, heir := s.writer(3, "loader"), s.writer(1, "loader")
 		s.settle(heir)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // laterTerms is enough terms for the members to forget those before them.
@@ -109,6 +110,7 @@ func TestSurvivorOlderThanHistory(t *testing.T) {
 // A node becomes a member again while all complete members are down. It must keep the entry whose term they have
 // forgotten, also across a crash, and give it up by itself when the members are complete.
 func TestMemberOlderThanHistory_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for name, test := range map[string]struct {
 		committed bool
 		first     replication.EntryID

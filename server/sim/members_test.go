@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // load appends to a stream on n1, n2 and n3, from n1, one entry each millisecond.
@@ -82,6 +83,7 @@ func (l *load) end() {
 // Appends must go on while the members of a stream change. For each of the two steps the writer takes a new term,
 // and appends wait for that: promises, the beginning of the term, and what new members lack.
 func TestAppendsWhileMembersChange_Slow(t *testing.T) {
+	longtest.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()
@@ -102,6 +104,7 @@ func TestAppendsWhileMembersChange_Slow(t *testing.T) {
 
 // Appends must not wait long for new members that are lost, whenever that happens: the change is taken back.
 func TestAppendsOutliveNewMembers_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for _, loss := range []struct {
 		name string
 		lose func(*host) (undo func())
@@ -137,6 +140,7 @@ func TestAppendsOutliveNewMembers_Slow(t *testing.T) {
 
 // A new member may restart. The change must not be taken back for that: it may have copied for hours.
 func TestNewMemberRestarts_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for after := time.Duration(0); after < 10*roundTrip; after += 2 * roundTrip {
 		synctest.Test(t, func(t *testing.T) {
 			sessions, shut := far(4)

@@ -6,10 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestChecksBite_Slow fails where a check would pass over the offence that it is for.
 func TestChecksBite_Slow(t *testing.T) {
+	longtest.Slow(t)
 	fset := token.NewFileSet()
 	from := withoutEngine{fromSource(t, fset)}
 	all := func(text string) []string {

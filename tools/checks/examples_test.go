@@ -5,10 +5,13 @@ import (
 	"go/doc"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestClientExamples_Slow fails where a type, function or method of the client has no example that go test runs.
 func TestClientExamples_Slow(t *testing.T) {
+	longtest.Slow(t)
 	runs := make(map[string]bool)
 	var names []string
 	for _, f := range goFiles(t) {

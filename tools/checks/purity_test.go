@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // cores are the packages that must be pure functions of their inputs, each with the packages that it may import
@@ -90,6 +92,7 @@ func impurities(f goFile) (found []string) {
 // TestCoreOrder_Slow fails where the order of a map can leak into what the core does, or where it keeps
 // state between calls outside of its machines.
 func TestCoreOrder_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for core := range cores {
 		files := coreFiles(t, core)
 		found, err := leaks(withoutEngine{fromSource(t, files[0].fset)}, files)

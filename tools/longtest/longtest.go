@@ -29,6 +29,15 @@ func Only(t testing.TB) {
 	}
 }
 
+// Slow skips a test unless it is asked for, by -run or with SLOW_TESTS=1 or LONG_TESTS=1. It is the first call of every
+// test whose name ends in _Slow.
+func Slow(t testing.TB) {
+	t.Helper()
+	if flag.Lookup("test.run").Value.String() == "" && os.Getenv("SLOW_TESTS") == "" && !Wanted() {
+		t.Skip("runs with -run, or with SLOW_TESTS=1")
+	}
+}
+
 // MostlyWaiting doubles the default of -parallel. It is for the TestMain of a package whose parallel tests spend most
 // of their time waiting for leases, timeouts or other processes, and must be called before the flags are parsed.
 func MostlyWaiting() {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig"
 	"github.com/walle-log/walle/tools/rig/network"
 )
@@ -17,6 +18,7 @@ import (
 // TestOneLink_Slow fails if a node can't change names, or does not know them, while the link between
 // two nodes is down and both reach the third.
 func TestOneLink_Slow(t *testing.T) {
+	longtest.Slow(t)
 	c := namespaces(t, 3, nil)
 	for _, pair := range [][2]int{{1, 2}, {1, 3}, {2, 3}} {
 		name := fmt.Sprintf("cut_%d_%d", pair[0], pair[1])

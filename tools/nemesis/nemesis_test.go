@@ -56,6 +56,7 @@ func nemesis(t *testing.T, schedule, flags string) (_ *campaign.Report, printed 
 
 // TestRun_Slow fails if a short run finds a violation, or tests nothing.
 func TestRun_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	report, _ := nemesis(t, "listed", "-workloads writers,shared,retention,names -streams 2 -proxy -faults kill,pause,buffer")
 	for _, what := range []string{"entries acknowledged", "reads", "reads under a lease", "statements of clerks",
@@ -68,6 +69,7 @@ func TestRun_Slow(t *testing.T) {
 
 // TestRollBack_Slow fails if a node serves from an old snapshot, or if the documented steps do not replace it.
 func TestRollBack_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	nemesis(t, "listed", "-workloads feed -rate 10 -faults rollback")
 }
@@ -75,6 +77,7 @@ func TestRollBack_Slow(t *testing.T) {
 // TestDamage_Slow fails if the fault finds no table or blob file to damage, or if the node does not get over that. With
 // a small reserve the memtables are small too, so that the stream reaches the files.
 func TestDamage_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	_, printed := nemesis(t, "listed", "-workloads dormant -faults damage -node-flags=--min-free=16MiB")
 	if !strings.Contains(printed, ".sst") || !strings.Contains(printed, ".blob") {
@@ -85,6 +88,7 @@ func TestDamage_Slow(t *testing.T) {
 // TestPlantedFaults_Slow fails if a workload or the drill does not notice its planted fault. Most of them have to build
 // a program, or need root.
 func TestPlantedFaults_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const partitions = " -loopback=false -fault-time 6s -lease 1s -pace 10ms"
 	for _, c := range []struct {
 		workloads, schedule, flags string

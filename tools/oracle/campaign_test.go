@@ -7,10 +7,12 @@ import (
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestTransactions_Slow fails if interleaved transactions get an answer that PostgreSQL could not give.
 func TestTransactions_Slow(t *testing.T) {
+	longtest.Slow(t)
 	c, program := newTestCampaign(t, 60)
 	if err := c.transactions(t.Context(), program, t.Output()); err != nil {
 		t.Error(err)
@@ -19,6 +21,7 @@ func TestTransactions_Slow(t *testing.T) {
 
 // TestPlans_Slow fails if a nested query has another answer than in PostgreSQL, under any of the planner's settings.
 func TestPlans_Slow(t *testing.T) {
+	longtest.Slow(t)
 	c, program := newTestCampaign(t, 500)
 	found, err := c.plans(t.Context(), program, "")
 	if err != nil {
@@ -32,6 +35,7 @@ func TestPlans_Slow(t *testing.T) {
 
 // TestIndexes_Slow fails if a query has another answer with random indexes than without them.
 func TestIndexes_Slow(t *testing.T) {
+	longtest.Slow(t)
 	c := &campaign{seed: 1, count: 120, only: -1}
 	found, err := c.indexes(t.Context(), testedProgram(t))
 	if err != nil {

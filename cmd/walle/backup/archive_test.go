@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // startArchiving returns a node with an archive, and the directory of that.
@@ -34,6 +35,7 @@ func (n *node) awaitEvicted() {
 
 // A stream must come back unchanged from its archive and from its backup, without passing through the nodes' disks.
 func TestArchivedStreamComesBack_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	const (
 		insert  = "INSERT INTO s (k, v) SELECT 'k' || i % 3, i FROM generate_series(1, 10) i"

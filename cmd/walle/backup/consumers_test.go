@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestConsumers fails if a restored consumer would skip an entry, or has lost its options.
@@ -221,6 +222,7 @@ func TestFromEndAfterRestore(t *testing.T) {
 // TestRestoredNames_Slow fails if a reader can create its consumer before the restore does, or if a name that clients may
 // still use can come to mean something else after a restore.
 func TestRestoredNames_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n, dir := startNode(t), t.TempDir()
 	n.exec(`CREATE STREAM "a,'1" (v int) WITH (writers = 'any')`, `CREATE CONSUMER c ON "a,'1"`,

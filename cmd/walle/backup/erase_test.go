@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/backup/erase"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // erasing is a node, and the place of its backups.
@@ -205,6 +206,7 @@ func TestErasureLeavesTerms(t *testing.T) {
 
 // An archive must serve as the source too, and the erased stream must not read its objects.
 func TestEraseFromArchive_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	archiving, dir := startArchiving(t)
 	n := erasing{archiving, dir}
@@ -219,6 +221,7 @@ func TestEraseFromArchive_Slow(t *testing.T) {
 
 // An erasure must go on behind abandoned entries, and still be told from one that differs only before them.
 func TestEraseAcrossAbandonedEntries_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	archiving, archived := startArchiving(t)
 	n := erasing{archiving, t.TempDir()}

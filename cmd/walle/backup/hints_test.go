@@ -7,6 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // hinted runs a statement, and returns the groups of a pattern in the hints of its notices.
@@ -28,6 +30,7 @@ func (n *node) hinted(statement, pattern string) (groups []string) {
 
 // The hint of a TRIM beyond the archive must bring the archived entries back.
 func TestHintsKeepArchivedEntries_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n, archived := startArchiving(t)
 	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', local_retention = '1ms')")

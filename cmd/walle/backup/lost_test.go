@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // wantReadable compares the entries of a stream, whose k is their id, with a text that has a dash for each abandoned one.
@@ -37,6 +39,7 @@ func removeFile(t *testing.T, pattern string, i int) {
 
 // Backups must go on behind abandoned entries, and keep those that they have. A restore must bring back all that was saved.
 func TestAbandonedEntries_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n, archived := startArchiving(t)
 	none, part, all, copies := t.TempDir(), t.TempDir(), t.TempDir(), 0
@@ -112,6 +115,7 @@ func TestAbandonedEntries_Slow(t *testing.T) {
 
 // Readers must get the entries before an abandoned range, and no hint may cost them or those behind it.
 func TestAroundAbandonedEntries_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n, archived := startArchiving(t)
 	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', local_retention = '1ms')", "CREATE CONSUMER c ON s",
@@ -153,6 +157,7 @@ func TestAroundAbandonedEntries_Slow(t *testing.T) {
 
 // Nobody must learn only after the swap that look-ups of the erased copy fail.
 func TestEraseWarnsOfLostIndex_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	n, archived := startArchiving(t)
 	n.exec("CREATE STREAM s (k int, v text) WITH (writers = 'any', key = 'k', local_retention = '1ms')")

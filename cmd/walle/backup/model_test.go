@@ -15,6 +15,7 @@ import (
 
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 var (
@@ -27,6 +28,7 @@ var (
 //
 //	go test ./cmd/walle/backup -run Model -args -seed 100 -seeds 50
 func TestModel_Slow(t *testing.T) {
+	longtest.Slow(t)
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			m := &model{t: t, random: rand.New(rand.NewPCG(seed, 0)), source: startNode(t), target: startNode(t),

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 var samples = map[string][]string{
@@ -45,6 +46,7 @@ var samples = map[string][]string{
 
 // TestTypes_Slow fails if a value or an array of any type changes on its way, under the least helpful settings and names.
 func TestTypes_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	for _, kind := range sharedKinds {
@@ -83,6 +85,7 @@ func TestTypes_Slow(t *testing.T) {
 // TestOtherTypes_Slow fails if a relay accepts a column that would change values silently, refuses a wider one, or
 // gives a hint that the stream refuses.
 func TestOtherTypes_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, "")
 	for i, pair := range []string{

@@ -1,9 +1,14 @@
 package outbox
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
+)
 
 // TestLateDescendants_Slow fails if a migration under a running relay can make it delete what it does not send.
 func TestLateDescendants_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	for says, c := range map[string]struct{ layout, migration string }{
 		`column "note"`: {"", "CREATE TABLE kept (note text) INHERITS (outbox); INSERT INTO kept VALUES (nextval('outbox_id_seq'), 2, 'x')"},

@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestCommandLine fails if a mistake is not named before any connection, or if its message shows a password.
@@ -34,6 +36,7 @@ func TestCommandLine(t *testing.T) {
 
 // TestUnfitTables_Slow fails if a table that could lose or reorder rows is accepted, or if the way forward does not work.
 func TestUnfitTables_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	for _, c := range []struct{ change, says, cure string }{ // without a cure, the hint has it
 		{"ALTER TABLE outbox DROP CONSTRAINT outbox_pkey", `"id" of table @.outbox must be indexed`, ""},
@@ -71,6 +74,7 @@ func TestUnfitTables_Slow(t *testing.T) {
 
 // TestBadRows_Slow fails if a row that the stream refuses is not named, or cannot be corrected.
 func TestBadRows_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n bigint, body text")
 	o.start().fails(1, `stream "@" does not exist`, "--create")
@@ -94,6 +98,7 @@ func TestBadRows_Slow(t *testing.T) {
 
 // TestInfiniteInterval_Slow fails if a value that only newer releases of PostgreSQL have is changed, or is not named.
 func TestInfiniteInterval_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int, v interval")
 	if o.database.run("SELECT current_setting('server_version_num')::int < 170000") == "t" {
@@ -111,6 +116,7 @@ func TestInfiniteInterval_Slow(t *testing.T) {
 
 // TestAlteredWhileRunning_Slow fails if a running relay overlooks a change on one side.
 func TestAlteredWhileRunning_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	for change, says := range map[string]string{
 		"ALTER TABLE outbox ADD extra int":              `table @.outbox has column "extra"`,
@@ -139,6 +145,7 @@ func TestAlteredWhileRunning_Slow(t *testing.T) {
 
 // TestWrongPairs_Slow fails if two tables can feed one stream or the reverse, or if the attempt disturbs the right pair.
 func TestWrongPairs_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o, otherTable := newOutbox(t, identity+"n int"), newOutbox(t, identity+"n int")
 	o.insert(1, 1)
@@ -179,6 +186,7 @@ func TestWrongPairs_Slow(t *testing.T) {
 
 // TestDatabaseRestored_Slow fails if a relay goes on by itself after PostgreSQL has gone back in time, even on one connection.
 func TestDatabaseRestored_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	o.insert(1, 2)
@@ -200,6 +208,7 @@ func TestDatabaseRestored_Slow(t *testing.T) {
 
 // TestBatchRestored_Slow fails if a restore of PostgreSQL brings back a batch that has arrived, and the operator is not told.
 func TestBatchRestored_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	o.drain("--create")
@@ -223,6 +232,7 @@ func TestBatchRestored_Slow(t *testing.T) {
 // TestStreamRestored_Slow fails if a relay goes on by itself with a restored stream, is wrong about what that lacks, or
 // takes a trim for a loss. It backs up the whole cluster, so it runs alone.
 func TestStreamRestored_Slow(t *testing.T) {
+	longtest.Slow(t)
 	o := newOutbox(t, identity+"n int")
 	place := t.TempDir()
 	walle := func(args ...string) {

@@ -9,6 +9,7 @@ import (
 
 // TestColumnsComeAndGo_Slow fails if a relay stops or loses a value while columns are added and dropped in the guide's order.
 func TestColumnsComeAndGo_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	o.drain("--create")
@@ -39,6 +40,7 @@ func TestColumnsComeAndGo_Slow(t *testing.T) {
 // TestNeededColumns_Slow fails if a relay leaves out a column that the stream or a consumer depends on, even a consumer
 // that another role creates while the relay runs.
 func TestNeededColumns_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	const consumer = "CREATE CONSUMER @c ON @ WITH (readers = 'any'"
 	for says, c := range map[string]struct{ stream, later string }{
@@ -69,6 +71,7 @@ func TestNeededColumns_Slow(t *testing.T) {
 // TestRenamedID_Slow fails if entries get nulls instead of ids after a rename on one side. The stream need not have a
 // column for the id, so only the state can tell that from a new column.
 func TestRenamedID_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	for _, side := range []string{"table", "stream"} {
 		t.Run(side, func(t *testing.T) {

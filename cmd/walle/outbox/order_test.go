@@ -4,10 +4,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestOrder_Slow fails if ids can reorder rows without a refusal, or if the hint does not bring back their order.
 func TestOrder_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	const (
 		always = "id bigint GENERATED ALWAYS AS IDENTITY"
@@ -52,6 +55,7 @@ func TestOrder_Slow(t *testing.T) {
 // TestSequenceSetBack_Slow fails if a relay forgets a stray id once the sequence has passed it, if the exact order in its
 // message is wrong, or if it refuses a restart that reorders nothing.
 func TestSequenceSetBack_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	o.table = `"it's $$"`

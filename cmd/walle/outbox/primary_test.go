@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/internal/port"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestFormerPrimary_Slow fails if an idle relay stays on a server that only its own session can still write to.
 func TestFormerPrimary_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	ports, err := port.Hold(1)

@@ -14,12 +14,14 @@ import (
 
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // TestStandby_Slow fails if a late commit is skipped, if an idle relay writes, or if a standby does not take over. Neither
 // role is a superuser, and PostgreSQL is behind a pooler that resets its session after each transaction.
 func TestStandby_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	args, err := pgrig.Pooler(o.dir, o.ports.Addr(1),
@@ -58,6 +60,7 @@ func TestStandby_Slow(t *testing.T) {
 // TestCancelledCommit_Slow fails if a batch is appended while a synchronous standby lacks it, if the metrics hide that
 // batch, or if it is lost when its column is renamed. It changes the whole server, so it runs alone.
 func TestCancelledCommit_Slow(t *testing.T) {
+	longtest.Slow(t)
 	o := newOutbox(t, identity+"n int")
 	o.database.run("ALTER ROLE @ SET client_min_messages = error")
 	p := o.start("--create", "--http", o.ports.Addr(2))
@@ -106,6 +109,7 @@ func (o outbox) awaitMetrics(patterns ...string) {
 
 // TestChangesDuringBatch_Slow fails if a relay deletes a row that it has not read, or appends one that has changed since.
 func TestChangesDuringBatch_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	o.drain("--create")
@@ -134,6 +138,7 @@ func TestChangesDuringBatch_Slow(t *testing.T) {
 
 // TestGuide_Slow runs the guide's statements and command. It fails if the captured changes do not add up to the table.
 func TestGuide_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, "")
 	guide, err := os.ReadFile("../../../docs/guide/outbox.md")

@@ -3,11 +3,14 @@ package outbox
 import (
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestDumps_Slow fails if the state table breaks a dump, if a restored copy does not work, or if a relay overlooks that
 // the copy is behind the stream.
 func TestDumps_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	o.database.run(`CREATE ROLE @owner LOGIN; GRANT CREATE ON DATABASE postgres TO @owner;
@@ -57,6 +60,7 @@ func TestDumps_Slow(t *testing.T) {
 
 // TestRowSecurityLasts_Slow fails if the state table shows a role the rows that a policy hides from it.
 func TestRowSecurityLasts_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	o.database.run("ALTER TABLE outbox ENABLE ROW LEVEL SECURITY; ALTER ROLE @ BYPASSRLS; CREATE ROLE @tenant; GRANT SELECT ON outbox TO @tenant")
@@ -66,6 +70,7 @@ func TestRowSecurityLasts_Slow(t *testing.T) {
 
 // TestReleasedState_Slow fails if a batch that release 0.5 has stored is lost, or if that release's table is not shared.
 func TestReleasedState_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	o := newOutbox(t, identity+"n int")
 	stream := o.walle.run("CREATE STREAM @ (n int)",

@@ -1,9 +1,14 @@
 package outbox
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
+)
 
 // TestMigrations_Slow fails if a relay and a migration deadlock, whatever the migration has locked first.
 func TestMigrations_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	for _, first := range []string{"CREATE INDEX ON outbox (n)", "UPDATE outbox SET n = n", "CREATE INDEX ON part (n)", "LOCK part"} {
 		t.Run(first, func(t *testing.T) {

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 const altered = "PostgreSQL has run on it without walle postgres"
@@ -20,6 +22,7 @@ func (d database) choose(refusal, use string) (string, error) {
 // Commits that were made without the supervisor must be neither discarded nor trusted. Both commands that it offers must
 // work, and neither may delete the other copy.
 func TestPlainCommits_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.primary()
 	a.stop()
@@ -57,6 +60,7 @@ func TestPlainCommits_Slow(t *testing.T) {
 
 // A restored copy must be able to replace the database, but only on request.
 func TestRestoreInPlace_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a, b := d.primary(), d.machine("b")
 	d.does("restore", "--data", b.data)
@@ -69,6 +73,7 @@ func TestRestoreInPlace_Slow(t *testing.T) {
 
 // Without the seal, the WAL must show a commit in single-user mode, even if standby.signal is back afterwards.
 func TestSingleUser_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.primary()
 	a.crashAhead(2)

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // With an archive, a restore must reach back beyond --keep, and a new machine must start from archived entries.
 func TestArchive_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t).withOwnCluster(1)
 	d.must(os.Mkdir(rig.Path(d.stream), 0o700))
 	d.admin("ALTER CLUSTER SET (archive = '"+rig.Path(d.stream)+"')", "CREATE STREAM $s WITH (local_retention = '1s')")

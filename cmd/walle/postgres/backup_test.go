@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // restores restores a copy, and starts it with plain PostgreSQL. It returns the command's output.
@@ -35,6 +36,7 @@ func (d database) hasBackups(want int) string {
 // A backup that fails must leave nothing in WALLE, and old backups must expire at a claim.
 // With Debian's layout, a restore must still start.
 func TestBackups_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const stored = "SELECT count(*) FROM $s_backups"
 	d := newDatabase(t)
 	a := d.filled("a")
@@ -65,6 +67,7 @@ func TestBackups_Slow(t *testing.T) {
 
 // A standby with a shorter --keep must delete nothing when it takes over, until the former primary has that value too.
 func TestShorterKeep_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.primary()
 	b := d.standby("b", "--keep=0")

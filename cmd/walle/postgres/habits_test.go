@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 const started = "SELECT pg_postmaster_start_time()"
@@ -16,6 +17,7 @@ const started = "SELECT pg_postmaster_start_time()"
 // A DBA's routine must not restart the primary. A standby whose replay stands still meanwhile must not pass for a healthy
 // one, and must keep its directory.
 func TestHabits_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.primary()
 	b := d.standby("b")
@@ -48,6 +50,7 @@ func TestHabits_Slow(t *testing.T) {
 // A restart and a pause must keep the primary and its slots, and a pause must end without it. Its slots must not outlast
 // another primary unless PostgreSQL checks them. A switch must not wait for the archiver.
 func TestMaintenance_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const slots = "SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'logical'"
 	const logical = "--set=wal_level=logical"
 	d := newDatabase(t)

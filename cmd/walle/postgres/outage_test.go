@@ -6,11 +6,14 @@ import (
 	"errors"
 	"syscall"
 	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // The loss of any one node must not depose the primary. Without a majority, the servers must answer reads, but show no
 // commit that a failover could undo unless they are told to.
 func TestNodeLoss_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t).withOwnCluster(3)
 	nodes := d.cluster.Nodes
 	a := d.primary("--lease=25s")
@@ -52,6 +55,7 @@ func TestNodeLoss_Slow(t *testing.T) {
 
 // A standby that is promoted by hand must be stopped even while WALLE is away, before it has commits for a rewind to undo.
 func TestPromotionDuringOutage_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t).withOwnCluster(1)
 	a := d.primary()
 	a.stop()

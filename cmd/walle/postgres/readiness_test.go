@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // A lost login must show before a failover, and a new password must need no restart. A backup that is older than the
 // superuser must be usable. Neither a failover nor a restore may need the database postgres.
 func TestLogin_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	file := rig.Path(d.stream + "password")
 	login := []string{"--superuser=keeper", "--password-file", file}
@@ -46,6 +48,7 @@ func TestLogin_Slow(t *testing.T) {
 // A standby with priority 0 must never lead, and one that is far behind must not hold the claim. If no one else can lead,
 // neither a paused replay nor a catalog that the dead primary has locked may keep it from that.
 func TestElection_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.primary()
 	b, c := d.standby("b", "--priority=9"), d.standby("c", "--priority=0")
@@ -75,6 +78,7 @@ func TestElection_Slow(t *testing.T) {
 
 // Servers with one name must be reported, and no command may pick one of them by chance.
 func TestEqualNames_Slow(t *testing.T) {
+	longtest.Slow(t)
 	const warning = "2 servers have the name"
 	d := newDatabase(t)
 	a := d.primary()

@@ -10,11 +10,13 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A database that release 0.4 runs must be taken over one supervisor at a time, even after a crash, and be handed
 // back. Each release must be able to use the other's backups.
 func TestReleased_Slow(t *testing.T) {
+	longtest.Slow(t)
 	if os.Getenv("WALLE_RELEASED") == "" {
 		installed.Need(t, errors.New("WALLE_RELEASED does not name the program of release 0.4"))
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
@@ -31,6 +32,7 @@ func (d database) forked() (former, primary *machine) {
 // A rewound server must not replay its abandoned WAL, although pg_rewind leaves that as the only copy of its segment. After
 // a pg_rewind by hand it does, and then rejects the stream's WAL. It must be cloned again, but only once for each base backup.
 func TestRejectedWAL_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a, b := d.forked()
 	broken := a.data + ".broken"
@@ -63,6 +65,7 @@ func TestRejectedWAL_Slow(t *testing.T) {
 // A primary's WAL may end inside a record, at the end of a segment. Neither it nor a standby may wait for the next
 // segment, which an idle successor never reaches. The higher priority must win, although the other has waited longer.
 func TestHalfRecord_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.primary()
 	b, c := d.standby("b"), d.standby("c", "--priority=2")

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
@@ -22,6 +23,7 @@ const (
 // A standby must take over with the commits that were made while it was down, whatever ALTER SYSTEM says. The former
 // primary must be rewound with its own configuration, and a switch must bring it back.
 func TestFailover_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.filled("a").start().is("/primary")
 	b := d.machine("b").start().is("/replica")
@@ -52,6 +54,7 @@ func TestFailover_Slow(t *testing.T) {
 // What a restarted primary shows must survive the loss of its disk, and a restore must stop at its time. A directory
 // that does not fit the stream must be refused.
 func TestOneServer_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	d.changesLimits = true // initdb chooses them
 	a := d.machine("a").start().is("/primary")
@@ -81,6 +84,7 @@ func TestOneServer_Slow(t *testing.T) {
 
 // Streams and directories that hold something else must be refused.
 func TestBadInput_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.machine("a")
 	for _, stream := range []string{"$s", "$s_backups", "$s_servers"} {
@@ -97,6 +101,7 @@ func TestBadInput_Slow(t *testing.T) {
 
 // A directory that cannot be rewound, or whose WAL has been trimmed, must be moved aside and cloned.
 func TestClonedAgain_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.primary("--keep=0")
 	a.crashAhead(2)
@@ -122,6 +127,7 @@ func TestClonedAgain_Slow(t *testing.T) {
 // A primary must end if its supervisor is frozen, and be replaced if it is frozen itself. A standby that is promoted by
 // hand must return to the stream.
 func TestFrozen_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.filled("a").start("--lease=12s").is("/primary")
 	b := d.machine("b").start("--lease=12s").is("/replica")
@@ -146,6 +152,7 @@ func TestFrozen_Slow(t *testing.T) {
 // A server that dies right after its promotion must not share a timeline with its successor, and must rejoin. In the
 // first promotion, it has neither a primary to rewind from nor a backup to clone.
 func TestDeathInPromotion_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	const hang = "recovery_end_command=echo promoted >&2; sleep 100"
 	a := d.filled("a").start("-c", hang)
@@ -167,6 +174,7 @@ func TestDeathInPromotion_Slow(t *testing.T) {
 
 // A change of max_connections must keep no server from starting, and must take effect in both directions.
 func TestLimits_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	d.changesLimits = true
 	a := d.filled("a").start().listed(roster.Primary)
@@ -184,6 +192,7 @@ func TestLimits_Slow(t *testing.T) {
 
 // An existing database must be adopted only when it is stopped and loses nothing, and never into another's stream.
 func TestAdoption_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a, other := d.filled("a"), d.machine("other")
 	d.run("initdb", "--no-sync", "--wal-segsize=1", other.data)

@@ -10,12 +10,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // Replication clients must not keep a switch from ending with a clean shutdown: neither a logical one that confirms
 // nothing, nor a base backup that reads nothing.
 func TestOtherSenders_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	flags := []string{"--set=wal_level=logical", "--set=wal_sender_timeout=0"}
 	a := d.primary(flags...)

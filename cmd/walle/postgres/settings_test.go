@@ -9,12 +9,14 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // A change must show until it is in effect. A restart must be refused if the server would not come back, but not because
 // it lacks something that only a restart can provide.
 func TestChangeSettings_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.primary("-c", "max_connections=21") // which overrides the file
 	since := a.sql("ALTER SYSTEM SET shared_preload_libraries = 'misspelled'", started)

@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // A standby admits no session if it starts inside a transaction with more than 64 subtransactions. It must be promoted
 // all the same, whether it is the former primary, a clone or a restore.
 func TestSubtransactions_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	const overflow = `BEGIN; DO $$ BEGIN FOR i IN 1..100 LOOP
 		BEGIN INSERT INTO t VALUES (0); EXCEPTION WHEN unique_violation THEN END; END LOOP; END $$`
@@ -39,6 +41,7 @@ func TestSubtransactions_Slow(t *testing.T) {
 // Settings that are harmless on a plain primary must not prevent a failover. No standby can replay past a change to
 // wal_level = minimal, so that must never get into the stream.
 func TestUserSettings_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	d.changesLimits = true
 	a := d.primary()
@@ -58,6 +61,7 @@ func TestUserSettings_Slow(t *testing.T) {
 // A smart shutdown waits for the supervisor's session, and must not last forever. pg_ctl restart and Debian's service
 // start a standby that nothing feeds or promotes. The supervisor must replace that, and keep its commits.
 func TestStoppedByHand_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.primary()
 	a.postmaster().Signal(syscall.SIGTERM)

@@ -20,6 +20,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/cmd/walle/postgres/wal"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 var errCut = errors.New("the upload is cut off")
@@ -104,6 +105,7 @@ func (u *uploads) leaves(err, want error, entries, backups int) {
 
 // However often an upload is interrupted, it must take the space of one backup, and read the database once.
 func TestUploadResumes_Slow(t *testing.T) {
+	longtest.Slow(t)
 	u, s := newUploads(t), &memorySpool{yields: 1}
 	u.leaves(u.backUp(s), errCut, 5, 1)
 	u.leaves(u.ledger.Resume(u.ctx, time.Minute, 1, s), ledger.ErrNoRoom, 5, 1)
@@ -125,6 +127,7 @@ func TestUploadResumes_Slow(t *testing.T) {
 // A spool must not continue another's upload, and a mixture must not be listed. Without a spool, only an operator may
 // add to the remains of a whole backup.
 func TestUploadsDoNotMix_Slow(t *testing.T) {
+	longtest.Slow(t)
 	u, a, b := newUploads(t), &memorySpool{yields: 1}, &memorySpool{yields: 1}
 	u.leaves(u.backUp(a), errCut, 5, 1)
 	u.leaves(u.backUp(b), errCut, 6, 1)
@@ -137,6 +140,7 @@ func TestUploadsDoNotMix_Slow(t *testing.T) {
 
 // A supervisor that was stopped during an upload must complete it, and the result must restore.
 func TestUploadOutlastsPrimary_Slow(t *testing.T) {
+	longtest.Slow(t)
 	d := newDatabase(t)
 	a := d.primary()
 	noise := make([]byte, 16<<20)

@@ -14,10 +14,12 @@ import (
 	"github.com/walle-log/walle/client/clienttest"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // Evicted entries must be verified in the archive, and an eviction during the run must not count as a failure.
 func TestArchivedEntries_Slow(t *testing.T) {
+	longtest.Slow(t)
 	t.Parallel()
 	must := func(err error) {
 		t.Helper()

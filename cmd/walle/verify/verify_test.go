@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 func withStore(t *testing.T, dir string, use func(*store.Store)) {
@@ -47,6 +48,7 @@ func (s *soon) Err() error {
 // A run after an interrupted one must continue where that stopped, include its counts, and
 // report its findings again. A run after a complete one must start from the beginning.
 func TestVerifyResumes_Slow(t *testing.T) {
+	longtest.Slow(t)
 	dir := filepath.Join(t.TempDir(), "n1")
 	const entries = 19999 // the end of a group
 	withStore(t, dir, func(s *store.Store) {
@@ -109,6 +111,7 @@ func TestVerifyResumes_Slow(t *testing.T) {
 
 // Nodes are asked by name, so a name that has passed to another stream during the run must be reported.
 func TestNamePassesToAnotherStream_Slow(t *testing.T) {
+	longtest.Slow(t)
 	conn, err := pgx.Connect(t.Context(), clienttest.Start(t).URL())
 	if err != nil {
 		t.Fatal(err)

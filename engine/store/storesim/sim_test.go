@@ -18,6 +18,7 @@ var (
 // In worlds on real storage, for a fixed range of seeds, no acknowledged entry is lost,
 // and the store holds what the model of a disk holds.
 func TestSeeds_Slow(t *testing.T) {
+	longtest.Slow(t)
 	var stats storesim.Stats
 	for seed := *first; seed < *first+cmp.Or(*count, longtest.Or[uint64](10, 60)); seed++ {
 		if r := sim.Run(sim.Options{Seed: seed, Storage: stats.Open}); r.Failure != nil {

@@ -13,6 +13,7 @@ import (
 // TestExplore_Slow fails if any order of commits, crashes, takeovers, unknown outcomes and failovers loses, doubles, invents or
 // reorders a row or stops a relay, or if a side can lose commits that matter without a conflict.
 func TestExplore_Slow(t *testing.T) {
+	longtest.Slow(t)
 	budgets := map[string]budget{
 		"takeovers": longtest.Or(budget{rows: "abc", claims: 2}, budget{rows: "abc", claims: 3}),
 		"faults":    longtest.Or(budget{rows: "ab", claims: 2, faults: 2}, budget{rows: "ab", claims: 3, faults: 2}),

@@ -15,11 +15,13 @@ import (
 	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // A server must keep the WAL that follows NewReceiver, however long it takes until Start (P7).
 func TestSlot_Slow(t *testing.T) {
+	longtest.Slow(t)
 	_, err := installed.Server(installed.Supported())
 	installed.Need(t, err)
 	must := func(err error) {

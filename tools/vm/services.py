@@ -21,7 +21,7 @@ def lead(m: Machine, name: str) -> None:
     """the manual's unit for walle lead outlasts a command that keeps failing, and stops cleanly"""
     m.run_single("")
     m.sql(SINGLE, "CREATE STREAM scheduler")
-    m.sh(f"""sed -n '/^    .Unit./,/WantedBy/s/^    //p' /usr/share/doc/walle/docs/guide/lead.md |
+    m.sh(f"""sed -n '/^.Unit./,/WantedBy/p' /usr/share/doc/walle/docs/guide/lead.md |
             sed s/db1,db2,db3/{m.address(SINGLE)}/ | tee /run/systemd/system/{{leader,standby}}.service
         printf '%s\\n' '#!/bin/sh' 'echo >>/run/{name}; test $(wc -l </run/{name}) -ge 7 && exec sleep 1d' \\
             >/usr/local/bin/scheduler

@@ -11,10 +11,8 @@ class Guide(Scene):
     def test_recurring_job(self):
         page = (Path(__file__).parents[3] / "docs/guide/workers.md").read_text()
         section = page.split("## Recurring jobs")[1].split("\n## ")[0]
-        self.sql(*re.findall(r"^    (CREATE .*)", section, re.MULTILINE))
-        code = (
-            section.split("```")[1].removeprefix("python").replace("stop=walle.stop_on_signals()", "until_empty=True")
-        )
+        self.sql(*re.findall(r"^(CREATE .*)", section, re.MULTILINE))
+        code = section.split("```python")[1].split("```")[0].replace("stop=walle.stop_on_signals()", "until_empty=True")
         sent = []
         program = {"client": self.client, "send_digest": sent.append}
         exec(code, program)

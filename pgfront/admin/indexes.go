@@ -57,6 +57,24 @@ func isRelation(s Session, name string) bool {
 	return isStream || isIndex || isBuiltIn
 }
 
+// checkNotIndexName refuses to give a stream the name of an index, since tools expect one row of pg_class for a name.
+func checkNotIndexName(ctx context.Context, s Session, name string) error {
+	isTaken := func(now *state.Snapshot) bool {
+		_, isIndex := now.StreamOfIndex(name)
+		_, isStream := now.Stream(name) // after a restore it may be both, and IF NOT EXISTS must still pass
+		return isIndex && !isStream
+	}
+	c := s.Cluster().Catalog
+	if !isTaken(c.Snapshot()) {
+		return nil
+	}
+	if now, err := c.Refresh(ctx); err != nil || !isTaken(now) {
+		return err
+	}
+	return pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", name).
+		WithDetail("An index has that name.").WithHint("Choose another name, or drop the index.")
+}
+
 // skipIf returns an error, or makes a notice of it for IF EXISTS and IF NOT EXISTS.
 func skipIf(s Session, skips bool, err *pgerror.Error) error {
 	if !skips {

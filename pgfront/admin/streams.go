@@ -49,7 +49,9 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 		return nil, err
 	}
 	c := &creation{session: s, stmt: stmt, stated: definition.Stated{Request: req, Columns: stmt.Columns, Options: stmt.Options}}
-	c.mayCreate = func() error { return cmp.Or(refusal, checkNewStream(ctx, s, stmt, req)) }
+	c.mayCreate = func() error {
+		return cmp.Or(refusal, checkNotIndexName(ctx, s, name), checkNewStream(ctx, s, stmt, req))
+	}
 	c.create = func() (state.Desc, bool, error) {
 		if err := c.mayCreate(); err != nil {
 			return state.Desc{}, false, err
@@ -239,6 +241,9 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	var leader *pgerror.Error
 	switch {
 	case a.Rename != "":
+		if err := checkNotIndexName(ctx, s, a.Rename); err != nil {
+			return err
+		}
 		if leader, err = leaderWarning(ctx, s, state.Ref{Name: name}); err != nil {
 			return err
 		}

@@ -42,7 +42,7 @@ func (r *Registry) Define(ctx context.Context, session *query.Planner, stmt *sql
 	}
 	if stored.Signature != stated.Signature || !slices.Equal(stored.Conditions, stated.Conditions) {
 		return x, pgerror.Newf(pgerrcode.InvalidObjectDefinition, "the index would not mean the same in every session").
-			WithHint("Write a time in full and with its offset, as in '2027-01-31 12:00+00'.")
+			WithHint("Write a time in full and with its offset, as in '2027-01-31 12:00+00'. If there is none, simplify the expression.")
 	}
 	return x, nil
 }

@@ -88,6 +88,27 @@ func (x *IndexedExpr) check(e expr, part string) (err error) {
 		}
 		return err == nil
 	})
+	if err != nil || e == nil {
+		return err
+	}
+	return x.checkConstants(e, part)
+}
+
+// checkConstants evaluates the parts that do not depend on the row, the innermost first. They must be small, since a node
+// evaluates them whenever it plans the index, while any statement that lists the stream waits.
+func (x *IndexedExpr) checkConstants(e expr, part string) error {
+	for _, in := range e.inputs() {
+		if err := x.checkConstants(in, part); err != nil {
+			return err
+		}
+	}
+	if !isFixedInRun(e) {
+		return nil
+	}
+	v, err := e.eval(&x.f)
+	if large(v) || x.room.refused.Load() {
+		return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "a constant in the index %s is too large", part).WithHint(hintStore)
+	}
 	return err
 }
 
@@ -96,15 +117,21 @@ const hintStore = "Store the value in a column, and index that."
 // checkIndexable checks one part of an expression, without its operands.
 func checkIndexable(e expr, part string) error {
 	immutable := !hasNames(e.typ())
+	hint := "Index the column itself. An index on a timestamptz also serves conditions on its date_trunc and its date."
 	switch e := e.(type) {
 	case *constant, *column, *slot, *castMember, *junction, *negation, *nullTest, *boolTest, *caseExpr, *coalesce, *extreme,
 		*nullIf, *relabel, *arrayExpr, *subscript, *modifier:
 	case *distinctTest:
 		return checkIndexable(e.equal, part)
 	case *quantified:
-		immutable = !contains(e.compare, func(e expr) bool { return checkIndexable(e, part) != nil })
+		immutable = isIndexable(e.compare)
+	case *arrayCast: // as in an IN list for a varchar. guarded does not reach its elements
+		immutable = isIndexable(e.elem) && e.elem.typ() != datum.TimestamptzOID
 	case *textCast:
 		immutable = slices.Contains(printedAlike, e.arg.typ()) && slices.Contains(parsedAlike, e.t)
+		if datum.IsMoment(e.t) {
+			hint = "Cast the text to timestamptz if it has an offset. Otherwise index the text: ISO 8601 sorts in the order of time."
+		}
 	case *call1, *call2, *callN:
 		c := callOf(e)
 		if c.expensive || needsZoneRules(c, e.inputs()) {
@@ -118,10 +145,13 @@ func checkIndexable(e expr, part string) error {
 	}
 	if !immutable {
 		return pgerror.Newf(pgerrcode.InvalidObjectDefinition, "functions in index %s must be marked IMMUTABLE", part).
-			WithDetail("The result may depend on the time, or on the settings of a session.").
-			WithHint("Index the column itself. An index on a timestamptz also serves conditions on its date_trunc and its date.")
+			WithDetail("The result may depend on the time, or on the settings of a session.").WithHint("%s", hint)
 	}
 	return nil
+}
+
+func isIndexable(e expr) bool {
+	return !contains(e, func(e expr) bool { return checkIndexable(e, "") != nil })
 }
 
 // No setting changes how these types are printed or parsed. For timestamptz, guarded sees to that.

@@ -57,6 +57,10 @@ func (isKnown termReader) read(cond expr, not bool) term {
 		return isKnown.read(e.expr, not)
 	case *negation:
 		return isKnown.read(e.arg, !not)
+	case *column, *textCast:
+		if !isKnown(e) {
+			return term{kind: comparedTerm, comparison: equalsBool(e, datum.Bool(!not))}
+		}
 	case *junction:
 		parts := make([]term, len(e.args))
 		for i, arg := range e.args {
@@ -104,8 +108,10 @@ func (isKnown termReader) read(cond expr, not bool) term {
 // comparisonOf splits a condition into an operand and a value. It returns no operator if cond has another form.
 func (isKnown termReader) comparisonOf(cond expr) comparison {
 	switch e := cond.(type) {
-	case *column:
-		return comparison{column: -1, operand: e, op: "=", value: newConstant(datum.Bool(true), e.t), t: e.t}
+	case *boolTest:
+		if !e.not && !e.want.IsNull() {
+			return equalsBool(e.arg, e.want)
+		}
 	case *nullTest:
 		if t := e.arg.typ(); !e.not {
 			return comparison{column: -1, operand: e.arg, op: isNullOp, value: newConstant(datum.Null, t), t: t}
@@ -131,6 +137,10 @@ func (isKnown termReader) comparisonOf(cond expr) comparison {
 		}
 	}
 	return comparison{}
+}
+
+func equalsBool(operand expr, v Value) comparison {
+	return comparison{column: -1, operand: operand, op: "=", value: newConstant(v, datum.BoolOID), t: datum.BoolOID}
 }
 
 func (t term) isTrue() bool { return t.kind == trueTerm }

@@ -150,7 +150,7 @@ func catalogFunctions() map[string]any {
 		"pg_relation_size":                   FnN(relationSize),
 		"pg_relation_size(regclass)":         FnN(relationSize),
 		"pg_table_size":                      FnN(relationSize),
-		"pg_total_relation_size":             FnN(relationSize),
+		"pg_total_relation_size":             FnN(totalRelationSize),
 		"pg_indexes_size":                    Fn1(indexesSize),
 		"pg_stat_get_numscans":               Fn1(noSize),
 		"pg_database_size_oid":               Fn1(databaseSize),

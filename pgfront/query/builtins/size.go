@@ -6,7 +6,7 @@ import (
 )
 
 // relationSize is pg_table_size and the like: what the copy of a stream on this node takes, null
-// if it has none. What is made up when it is read, such as views and indexes, takes nothing.
+// if it has none. What is made up when it is read, such as a view, takes nothing.
 func relationSize(c *Call, v []Value) (Value, error) {
 	oid := OID(v[0].Int())
 	if c.Catalog.RelationByOID(oid) == nil {
@@ -23,6 +23,16 @@ func relationSize(c *Call, v []Value) (Value, error) {
 		return datum.Int(0), nil
 	}
 	return sizeOf(rel)
+}
+
+// totalRelationSize is pg_total_relation_size, which includes the indexes of CREATE INDEX.
+func totalRelationSize(c *Call, v []Value) (Value, error) {
+	own, err := relationSize(c, v)
+	if err != nil || own.IsNull() {
+		return own, err
+	}
+	indexes, err := indexesSize(c, v[0])
+	return datum.Int(own.Int() + indexes.Int()), err
 }
 
 func sizeOf(rel relation.Relation) (Value, error) {
@@ -60,7 +70,7 @@ func databaseSize(c *Call, database Value) (Value, error) {
 				return Value{}, err
 			}
 			if !n.IsNull() {
-				total += n.Int()
+				total += n.Int() + sizeOfIndexes(c, rel.Desc(), rel.Desc().Indexes...).Int()
 			}
 		}
 	}

@@ -78,7 +78,9 @@ func (e *Engine) scanMember(ctx context.Context, member replication.NodeID, run 
 	m := &memberScan{run: run, opened: time.Now(), cancel: cancel}
 	m.reader.Store(&ctx)
 	scan, err := e.cfg.Peers.Scan(progress.WithObserver(life, func() { progress.Report(*m.reader.Load()) }), member, run)
-	stop()
+	if !stop() && err == nil { // the next read would blame the member for a scan that was cancelled here
+		err = errors.Join(ctx.Err(), scan.Close())
+	}
 	if err != nil {
 		cancel()
 		return nil, err

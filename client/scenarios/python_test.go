@@ -37,11 +37,14 @@ func TestPython_Slow(t *testing.T) {
 	}
 }
 
+// unittest runs each module as a program of its own, so that the time limit does not depend on how many there are.
 func (s *scene) unittest(packages string, env []string, modules ...string) {
 	s.packages = packages
-	cmd := s.command(filepath.Join(packages, "python3"), append([]string{"-B", "-m", "unittest", "-v"}, modules...)...)
-	cmd.Dir, cmd.Env = "../python/tests", append(cmd.Env, env...)
-	s.launch(cmd).exits(0)
+	for _, module := range modules {
+		cmd := s.command(filepath.Join(packages, "python3"), "-B", "-m", "unittest", "-v", module)
+		cmd.Dir, cmd.Env = "../python/tests", append(cmd.Env, env...)
+		s.launch(cmd).exits(0)
+	}
 }
 
 // databaseForDjango starts PostgreSQL, and returns its URL.

@@ -278,12 +278,12 @@ func (l leadTest) cron() {
 		l.Fatal(err)
 	}
 	script := regexp.MustCompile("(?s)```sh\n(#!/bin/sh\n.*?)```").FindSubmatch(guide)
-	crontab := regexp.MustCompile(`(?m)^ +0 3 \* \* \* walle (.*)$`).FindSubmatch(guide)
-	setup := regexp.MustCompile(`(?m)^ +(CREATE STREAM .*)$`).FindAllSubmatch(guide, -1)
+	crontab := regexp.MustCompile(`(?m)^0 3 \* \* \* walle (.*)$`).FindSubmatch(guide)
+	setup := regexp.MustCompile(`(?m)^(CREATE STREAM .*)$`).FindAllSubmatch(guide, -1)
 	if script == nil || crontab == nil || setup == nil {
 		l.Fatal("the guide has no recipe")
 	}
-	if !regexp.MustCompile(`(?m)^ +PGCONNECT_TIMEOUT=[1-9]`).Match(guide) {
+	if !regexp.MustCompile(`(?m)^PGCONNECT_TIMEOUT=[1-9]`).Match(guide) {
 		l.Error("the crontab sets no PGCONNECT_TIMEOUT")
 	}
 	for _, sql := range setup {

@@ -35,7 +35,7 @@ func (r *Replica) AwaitEntry(ctx context.Context, entry int64) error {
 
 // Fetch is what a partition does when it is notified of an entry, without applying the result.
 func (r *Replica) Fetch(ctx context.Context, entry int64) error {
-	_, err := r.driver.(*partition).fetch(ctx, r.machine.position(), entry, true)
+	_, err := r.driver.(*partition).fetch(ctx, r.machine.position(), entry)
 	return err
 }
 

@@ -146,6 +146,9 @@ func (r *reader) readPage(conn *conn) error {
 		e.complete(r.at.Stream, first.schema.versioned)
 		return r.pass(e)
 	})
+	if hasCode(err, codeNoColumn, codeNoStream) { // the columns or the rights have just changed
+		return temporaryError{errors.New(err.Error())}
+	}
 	if wasFromOldest && r.at == first.end && errors.Is(err, ErrTrimmed) {
 		r.fromOldest = true
 		return temporaryError{err}

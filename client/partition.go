@@ -67,7 +67,7 @@ func (p *partition) start() {
 	p.started = sync.OnceFunc(p.group.starts.enter(p.ctx))
 	defer p.started()
 	if err := p.open(); err != nil {
-		p.stop(p.explainLoss(err))
+		p.stop(p.explainLoss(p.ctx, err))
 	}
 	close(p.opened)
 	p.run()

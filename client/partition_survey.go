@@ -57,7 +57,7 @@ func survey(ctx context.Context, c *Client, partitions []*partition) error {
 	leave := c.queries.enter(ctx)
 	err = c.borrow(ctx, func(conn *conn) (err error) {
 		conn.watch(probeAfter, 4*patience)
-		conn.sendPrepared(setConsistency, "local") // for the names; the node still asks the members for the bounds
+		conn.sendPrepared(readLocally) // for the names; the node still asks the members for the bounds
 		conn.sendPrepared(describeStreams+"ANY ($1::text[])", string(array))
 		conn.wire.SendSync(&pgproto3.Sync{})
 		_, rows, err = conn.rows()
@@ -68,7 +68,7 @@ func survey(ctx context.Context, c *Client, partitions []*partition) error {
 		return err
 	}
 	vacant := make(map[*partition]bool) // a map, so that each survey picks others
-	for _, row := range rows[1:] {      // the first is that of setConsistency
+	for _, row := range rows[1:] {      // the first is that of readLocally
 		p, d := unseen[string(row[0])], descriptionOf(row)
 		if p == nil || d.recoveries != p.recoveries.Load() || (d.first != 0 && p.noteExtent(d.extent) != nil) {
 			continue

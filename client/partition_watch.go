@@ -48,7 +48,7 @@ func (p *partition) refresh() (tail int64, err error) {
 		return err
 	})
 	if err != nil {
-		return 0, p.stream.divergedIfGone(err)
+		return 0, p.explainAbsence(p.ctx, err)
 	}
 	defer signal(p.wake)
 	raise(&p.recoveries, d.recoveries)
@@ -75,7 +75,7 @@ func (p *partition) watch() {
 		p.listening.Store(conn)
 		return p.listen(conn)
 	})
-	p.stop(p.explainLoss(p.stream.divergedIfGone(err)))
+	p.stop(p.explainLoss(p.ctx, err))
 }
 
 // listenAgain makes watch look at the stream anew.

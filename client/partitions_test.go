@@ -259,7 +259,7 @@ func TestRenamedPartition(t *testing.T) {
 	f.part(0).wantLog()
 
 	f.part(0).exec("DROP STREAM %s", "CREATE STREAM %s", "CLAIM STREAM %s", `INSERT INTO %s (data) VALUES ('\xf862')`)
-	f.fails(anna.replicas[0].Fetch(f.ctx, 1), nil, "cannot be fetched")
+	f.fails(anna.replicas[0].Fetch(f.ctx, 1), client.ErrDiverged, "")
 }
 
 // TestPartitionSnapshotIsReplaced_Slow fails if the leader of a partition does not notice a TRIM.

@@ -86,8 +86,8 @@ func (s stream) read(conn *conn, req pageRequest, sc schema, visit func(Entry) e
 		}
 		return visit(conn.entryOf(columns[:len(columns)-unwanted], values))
 	})
-	if hasCode(err, codeNoColumn, codeNoStream) {
-		return temporaryError{err} // the columns or the rights have just changed
+	if conn.turnsOutOlder(err) {
+		return s.read(conn, req, sc, visit)
 	}
 	return s.explain(err, req.at)
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,10 +64,10 @@ func (c *Client) Replicate(ctx context.Context, name string, state State, opts O
 	r := newReplica(c, stream(name), state, opts)
 	r.driver = &solo{Replica: r}
 	if err := r.open(ctx, opts.Create && state.mayCreate()); err != nil {
-		return nil, r.explainLoss(err)
+		return nil, r.explainLoss(ctx, err)
 	}
 	if err := r.replay(ctx, present); err != nil {
-		return nil, r.explainLoss(err)
+		return nil, r.explainLoss(ctx, err)
 	}
 	r.ctx, r.stop = context.WithCancelCause(c.ctx)
 	if err := c.spawn(r.run); err != nil {
@@ -111,12 +112,31 @@ func (r *Replica) open(ctx context.Context, create bool) error {
 // empty one the other instances would start without its data.
 func (s State) mayCreate() bool { return s.Applied.Entry == 0 }
 
-// explainLoss tells how to save a state whose stream is gone.
-func (r *Replica) explainLoss(err error) error {
-	if r.machine.reached.Load() <= 0 || isStateError(err) {
+// explainAbsence lets walle.read() tell why other statements no longer find the stream: to them, a REVOKE looks like a drop.
+func (r *Replica) explainAbsence(ctx context.Context, err error) error {
+	known := Position{Stream: cmp.Or(r.machine.fingerprint, r.machine.state.Applied.Stream)}
+	switch {
+	case !hasCode(err, codeNoStream), errors.Is(err, ErrDiverged), isStateError(err):
 		return err
+	case known.Stream == 0 && r.machine.state.mayCreate(): // it may never have existed
+		return err
+	case known.Stream == 0:
+		return r.stream.divergedIfGone(err)
 	}
-	if err = r.stream.divergedIfGone(err); !errors.Is(err, ErrDiverged) {
+	verdict := r.client.askInTurn(ctx, r.stream, func(conn *conn) error {
+		_, err := r.stream.emptyPage(conn, cursor{at: known})
+		return err
+	})
+	if hasCode(verdict, codeDenied) || errors.Is(verdict, ErrDiverged) {
+		return verdict
+	}
+	return err
+}
+
+// explainLoss also tells how to save a state whose stream is gone.
+func (r *Replica) explainLoss(ctx context.Context, err error) error {
+	err = r.explainAbsence(ctx, err)
+	if r.machine.reached.Load() <= 0 || isStateError(err) || !errors.Is(err, ErrDiverged) {
 		return err
 	}
 	if r.machine.state.Fetch != nil {
@@ -264,7 +284,7 @@ func (r *Replica) run() {
 			err = r.rebuild()
 		}
 		if err != nil {
-			r.stop(r.explainLoss(r.stream.divergedIfGone(err)))
+			r.stop(r.explainLoss(r.ctx, err))
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/tools/longtest"
 )
@@ -354,4 +356,38 @@ func TestReplicateWarnsOfRetention(t *testing.T) {
 			t.Errorf("after %s, the log has %q", step.change, &log)
 		}
 	}
+}
+
+// TestRevokedReplica fails if a replica whose role has lost all rights is told to discard its state.
+func TestRevokedReplica(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	role := fmt.Sprint("role", streams.Add(1))
+	f.exec("CREATE ROLE "+role, "GRANT SELECT ON %s TO "+role)
+	f.propose(f.lead(new(text), client.Options{}), "a")
+	config, err := pgx.ParseConfig(cluster.URL())
+	f.ok(err)
+	config.RuntimeParams["options"] = "-crole=" + role
+	c := client.NewFromConfig(config)
+	defer c.Close()
+	stored, opts := new(text).state(), client.Options{ReadOnly: true}
+	stored.Applied, err = c.Tail(f.ctx, f.stream)
+	f.ok(err)
+	solo, err := c.Replicate(f.ctx, f.stream, stored, opts)
+	f.ok(err)
+	ps, err := c.ReplicatePartitions(f.ctx, f.stream, map[string]client.State{f.stream: stored}, opts)
+	f.ok(err)
+	f.ok(ps.Replica(f.stream).Sync(f.ctx))
+
+	f.exec("REVOKE ALL ON %s FROM " + role)
+	for _, r := range []*client.Replica{solo, ps.Replica(f.stream)} {
+		f.until("the replica stops", func() bool { return r.Context().Err() != nil })
+		f.fails(context.Cause(r.Context()), nil, "42501")
+	}
+	_, err = c.Replicate(f.ctx, f.stream, stored, opts)
+	f.fails(err, nil, "42501")
+
+	f.exec("DROP STREAM %s")
+	_, err = c.Replicate(f.ctx, f.stream, stored, opts)
+	f.fails(err, client.ErrDiverged, "dropped or renamed")
 }

@@ -161,9 +161,12 @@ func (s stream) identify(conn *conn) (identity, error) {
 	return identity{}, temporaryError{errors.New("the stream is not listed in walle.streams")}
 }
 
+// readLocally holds until the next Sync.
+const readLocally = "SELECT set_config('read_consistency', 'local', true)"
+
 // sendLocalIdentify buffers the question which stream has the name, as far as the node knows without asking others.
 func (s stream) sendLocalIdentify(conn *conn) {
-	conn.wire.SendParse(&pgproto3.Parse{Query: "SELECT set_config('read_consistency', 'local', true)"}) // until the Sync
+	conn.wire.SendParse(&pgproto3.Parse{Query: readLocally})
 	conn.execute("")
 	conn.send(identifyStream, s)
 }

@@ -1,433 +1,270 @@
 package client_test
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log"
-	"os"
-	"time"
-
-	"github.com/jackc/pgx/v5"
+	"sync/atomic"
 
 	"github.com/walle-log/walle/client"
 )
 
-// The examples run against "walle demo", or the cluster in PGHOST and PGPORT. Their output is that of a first run.
+// Each example is a whole program. It runs against "walle demo", or the cluster in PGHOST and PGPORT, and its output is
+// that of a first run.
 
-var ctx = context.Background()
-
-func check(err error) {
+// Of all programs that run this, one at a time does the work. It first reads what its predecessors have done.
+func ExampleClient_Campaign() {
+	ctx := context.Background()
+	c, err := client.New("") // walle demo; or "postgres://app@db1:7432,db2:7432,db3:7432/walle"
 	if err != nil {
 		log.Fatal(err)
 	}
-}
+	defer c.Close() // resigns
 
-func connect() *client.Client {
-	c, err := client.New("")
-	check(err)
-	return c
-}
-
-// lead claims a stream, and appends entries to it.
-func lead(c *client.Client, stream string, entries ...string) *client.Claim {
-	claim, err := c.Campaign(ctx, stream, client.Options{Name: "anna", Create: true})
-	check(err)
-	for _, data := range entries {
-		_, err := claim.Append(ctx, []byte(data))
-		check(err)
+	claim, err := c.Campaign(ctx, "migration", client.Options{Name: "anna", Create: true})
+	if err != nil {
+		log.Fatal(err)
 	}
-	return claim
-}
+	leading := claim.Context() // ends before another program can lead
 
-func ExampleNew() {
-	c, err := client.New("postgres://app@db1:7432,db2:7432,db3:7432/walle")
-	fmt.Println(err) // New does not connect
-	c.Close()
-	// Output: <nil>
-}
-
-func ExampleNewFromConfig() {
-	config, err := pgx.ParseConfig("host=db1,db2,db3 port=7432 user=app")
-	check(err)
-	config.RuntimeParams["application_name"] = "scheduler"
-	c := client.NewFromConfig(config)
-	defer c.Close()
-	// Output:
-}
-
-func ExampleClient() {
-	c, err := client.New("")
-	check(err)
-	defer c.Close()
-	claim, err := c.Campaign(ctx, "greetings", client.Options{Create: true})
-	check(err)
-	_, err = claim.Append(ctx, []byte("hello"))
-	check(err)
-	for entry, err := range c.Read(ctx, "greetings", client.Position{}) {
-		check(err)
-		fmt.Printf("%s\n", entry.Data)
+	done := make(map[string]bool)
+	for entry, err := range c.Read(leading, "migration", client.Position{}) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		done[string(entry.Data)] = true
 	}
-	// Output: hello
-}
-
-func ExampleClient_Close() {
-	c := connect()
-	claim := lead(c, "closing")
-	c.Close() // resigns
-	fmt.Println(claim.Valid())
-	// Output: false
-}
-
-func ExampleClient_Campaign() {
-	c := connect()
-	defer c.Close()
-	claim, err := c.Campaign(ctx, "scheduler", client.Options{Name: "10.0.0.1:8080", Create: true})
-	check(err)
-	defer claim.Resign(context.Background())
-	fmt.Println("leading:", claim.Valid())
-	// Output: leading: true
-}
-
-func ExampleOptions() {
-	c := connect()
-	defer c.Close()
-	lead(c, "cleanup")
-	_, err := c.Campaign(ctx, "cleanup", client.Options{Name: "ben", Lease: 5 * time.Second, NoWait: true})
-	fmt.Println("another program leads:", errors.Is(err, client.ErrNotLeader))
-	// Output: another program leads: true
-}
-
-// A new leader reads what its predecessors have done, and then continues.
-func ExampleClaim() {
-	c := connect()
-	defer c.Close()
-	check(lead(c, "steps", "step 1").Resign(ctx))
-
-	claim, err := c.Campaign(ctx, "steps", client.Options{})
-	check(err)
-	for entry, err := range c.Read(claim.Context(), "steps", client.Position{}) {
-		check(err)
-		fmt.Printf("%s is done\n", entry.Data)
-	}
-	_, err = claim.Append(ctx, []byte("step 2"))
-	check(err)
-	// Output: step 1 is done
-}
-
-func ExampleClaim_Term() {
-	c := connect()
-	defer c.Close()
-	first := lead(c, "fencing")
-	check(first.Resign(ctx))
-	second := lead(c, "fencing")
-	fmt.Println("storage rejects the first leader:", first.Term() < second.Term())
-	// Output: storage rejects the first leader: true
-}
-
-func ExampleClaim_Tail() {
-	c := connect()
-	defer c.Close()
-	claim := lead(c, "invoices", "invoice 1", "invoice 2")
-	fmt.Println("next invoice:", claim.Tail()+1)
-	// Output: next invoice: 3
-}
-
-func ExampleClaim_Valid() {
-	c := connect()
-	defer c.Close()
-	claim, balance := lead(c, "account", "+100"), 100
-	if claim.Valid() {
-		fmt.Println("from memory:", balance)
-	}
-	// Output: from memory: 100
-}
-
-func ExampleClaim_Remaining() {
-	c := connect()
-	defer c.Close()
-	claim := lead(c, "valve")
-	call, cancel := context.WithTimeout(ctx, claim.Remaining()) // ends before another program can lead
-	defer cancel()
-	fmt.Println(call.Err())
-	// Output: <nil>
-}
-
-func ExampleClaim_Lease() {
-	c := connect()
-	defer c.Close()
-	fmt.Println(lead(c, "default lease").Lease())
-	// Output: 10s
-}
-
-func ExampleClaim_Context() {
-	c := connect()
-	defer c.Close()
-	claim := lead(c, "worker")
-	go claim.Resign(ctx)
-	<-claim.Context().Done()
-	fmt.Println(context.Cause(claim.Context()))
-	// Output: not the leader: the claim of stream "worker" has ended: it was resigned
-}
-
-func ExampleClaim_Resign() {
-	c := connect()
-	defer c.Close()
-	check(lead(c, "relay").Resign(ctx))
-	_, err := c.Campaign(ctx, "relay", client.Options{NoWait: true})
-	fmt.Println("the next leader did not have to wait:", err == nil)
-	// Output: the next leader did not have to wait: true
-}
-
-func ExampleClaim_Append() {
-	c := connect()
-	defer c.Close()
-	at, err := lead(c, "transfers").Append(ctx, []byte("anna -5"), []byte("ben +5"))
-	switch {
-	case err == nil:
-		fmt.Println("both are committed, up to entry", at.Entry)
-	case errors.Is(err, client.ErrUnknown):
-		fmt.Println("both or neither are committed")
-	default:
-		fmt.Println("neither is committed")
-	}
-	// Output: both are committed, up to entry 2
-}
-
-func ExampleClaim_Send() {
-	c := connect()
-	defer c.Close()
-	claim := lead(c, "readings")
-	var last *client.Pending
-	for i := range 1000 {
-		last = claim.Send(ctx, fmt.Append(nil, i))
-	}
-	at, err := last.Wait(ctx) // if this one is committed, all earlier ones are
-	check(err)
-	fmt.Println(at.Entry)
-	// Output: 1000
-}
-
-func ExamplePending() {
-	c := connect()
-	defer c.Close()
-	claim := lead(c, "pipeline")
-	for _, pending := range []*client.Pending{claim.Send(ctx, []byte("a")), claim.Send(ctx, []byte("b"))} {
-		at, err := pending.Wait(ctx)
-		fmt.Println(at.Entry, err)
+	for _, step := range []string{"copy", "verify"} {
+		if done[step] {
+			continue
+		}
+		// Do the step here. Pass claim.Term() to other systems as a fencing token.
+		at, err := claim.Append(leading, []byte(step))
+		if err != nil {
+			log.Fatal(err) // after ErrUnknown, the next leader sees whether the entry is there
+		}
+		fmt.Println(step, "is entry", at.Entry)
 	}
 	// Output:
-	// 1 <nil>
-	// 2 <nil>
+	// copy is entry 1
+	// verify is entry 2
 }
 
-func ExamplePending_Wait() {
-	c := connect()
-	defer c.Close()
-	pending := lead(c, "patience").Send(ctx, []byte("a"))
-	brief, cancel := context.WithTimeout(ctx, time.Microsecond)
-	defer cancel()
-	at, err := pending.Wait(brief)
-	if errors.Is(err, client.ErrUnknown) {
-		at, err = pending.Wait(ctx) // the append has gone on
+// Every instance of a service has the same counter. Snapshots keep its log short.
+func ExampleClient_Replicate() {
+	ctx := context.Background()
+	c, err := client.New("")
+	if err != nil {
+		log.Fatal(err)
 	}
-	fmt.Println(at.Entry, err)
+	defer c.Close()
+
+	var visits atomic.Int64
+	state := client.State{
+		Apply: func(client.Position, []byte) (any, error) { return visits.Add(1), nil },
+		Snapshot: func() (func(io.Writer) error, error) {
+			captured := visits.Load()
+			return func(w io.Writer) error { _, err := fmt.Fprint(w, captured); return err }, nil
+		},
+		Restore: func(at client.Position, r io.Reader) (err error) {
+			var restored int64
+			if at != (client.Position{}) { // the zero position asks for an empty state
+				_, err = fmt.Fscan(r, &restored)
+			}
+			visits.Store(restored)
+			return err
+		},
+	}
+	replica, err := c.Replicate(ctx, "visits", state, client.Options{Name: "10.0.0.1:8080", Create: true})
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Instead of waiting, a service would redirect writes to replica.Leader().Name.
+	if _, err := replica.Lead(ctx); err != nil {
+		log.Fatal(err)
+	}
+	result, err := replica.Propose(ctx, []byte("visit"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("Apply has returned", result)
+
+	// After Sync, a read of the local state is linearizable on any instance.
+	if err := replica.Sync(ctx); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("visits:", visits.Load())
+	// Output:
+	// Apply has returned 1
+	// visits: 1
+}
+
+// The leaders of four partitions are spread over the instances that run this.
+func ExampleClient_ReplicatePartitions() {
+	ctx := context.Background()
+	c, err := client.New("")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	var likes [4]atomic.Int64
+	states := make(map[string]client.State)
+	for i := range likes {
+		states[fmt.Sprint("likes_", i)] = client.State{
+			Apply: func(client.Position, []byte) (any, error) { return likes[i].Add(1), nil },
+		}
+	}
+	partitions, err := c.ReplicatePartitions(ctx, "likes", states, client.Options{Name: "10.0.0.1:8080", Create: true})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer partitions.Close() // hands them over to the other instances
+
+	const post = 42
+	replica := partitions.Replica(fmt.Sprint("likes_", post%len(likes)))
+	if _, err := replica.Lead(ctx); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(replica.Propose(ctx, []byte("like")))
 	// Output: 1 <nil>
 }
 
-func ExampleClaim_Trim() {
-	c := connect()
-	defer c.Close()
-	check(lead(c, "queue", "a", "b", "c").Trim(ctx, 3))
-	for _, err := range c.Read(ctx, "queue", client.Position{Entry: 1}) {
-		fmt.Println(errors.Is(err, client.ErrTrimmed))
+// Two buyers have both seen that a seat is free. Each publishes its first version, so only one gets it.
+func ExampleClient_Publish() {
+	ctx := context.Background()
+	c, err := client.New("")
+	if err != nil {
+		log.Fatal(err)
 	}
-	// Output: true
+	defer c.Close()
+	err = c.Define(ctx, "CREATE OR ALTER STREAM seats (seat text, buyer text) WITH (writers = 'any', key = 'seat')")
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	for _, buyer := range []string{"anna", "ben"} {
+		receipt, err := c.Publish(ctx, "seats", client.Event{Values: []any{"12A", buyer}, Version: 1})
+		var conflict *client.ConflictError
+		switch {
+		case errors.As(err, &conflict):
+			fmt.Println(buyer, "is too late: the seat is at version", conflict.Current)
+		case err != nil:
+			log.Fatal(err)
+		default:
+			fmt.Println(buyer, "has the seat, in entry", receipt.Entry)
+		}
+	}
+	// Output:
+	// anna has the seat, in entry 1
+	// ben is too late: the seat is at version 1
 }
 
-func ExampleClient_Follow() {
-	c := connect()
+// A page shows the history of one parcel, and then its new events until it is delivered.
+func ExampleClient_FollowKey() {
+	ctx := context.Background()
+	c, err := client.New("")
+	if err != nil {
+		log.Fatal(err)
+	}
 	defer c.Close()
-	claim := lead(c, "news", "old")
-	go claim.Append(ctx, []byte("new"))
-	for entry, err := range c.Follow(ctx, "news", client.Position{}) {
-		check(err)
-		fmt.Printf("%d %s\n", entry.Entry, entry.Data)
-		if entry.Entry == 2 {
+	err = c.Define(ctx, "CREATE OR ALTER STREAM tracking (parcel int, state text) WITH (writers = 'any', key = 'parcel')")
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, values := range [][]any{{7, "sent"}, {8, "sent"}, {7, "delivered"}} {
+		if _, err := c.Publish(ctx, "tracking", client.Event{Values: values}); err != nil {
+			log.Fatal(err)
+		}
+	}
+
+	var after client.Position // store entry.Position to continue from there
+	for entry, err := range c.FollowKey(ctx, "tracking", 7, after) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		var state string
+		if err := entry.Scan(nil, &state); err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println(entry.Entry, state)
+		if state == "delivered" {
 			break
 		}
 	}
 	// Output:
-	// 1 old
-	// 2 new
+	// 1 sent
+	// 3 delivered
 }
 
-func ExampleClient_Read() {
-	c := connect()
-	defer c.Close()
-	lead(c, "letters", "a", "b", "c")
-	for entry, err := range c.Read(ctx, "letters", client.Position{Entry: 1}) {
-		check(err)
-		fmt.Printf("%s", entry.Data)
+// The cluster keeps the consumer's position, so a standby or a restarted program goes on where this one stops.
+func ExampleClient_Consume() {
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	c, err := client.New("")
+	if err != nil {
+		log.Fatal(err)
 	}
-	// Output: bc
-}
+	defer c.Close()
+	if err := c.Create(ctx, "signups", client.StreamOptions{Shared: true}); err != nil {
+		log.Fatal(err)
+	}
+	if _, err := c.Publish(ctx, "signups", client.Event{Data: []byte("anna")}); err != nil {
+		log.Fatal(err)
+	}
 
-func ExampleClient_Tail() {
-	c := connect()
-	defer c.Close()
-	claim := lead(c, "alerts", "old")
-	tail, err := c.Tail(ctx, "alerts")
-	check(err)
-	go claim.Append(ctx, []byte("new"))
-	for entry, err := range c.Follow(ctx, "alerts", tail) {
-		check(err)
-		fmt.Printf("%s\n", entry.Data)
-		break
-	}
-	// Output: new
-}
-
-func ExampleClient_Get() {
-	c := connect()
-	defer c.Close()
-	lead(c, "chapters", "one", "two", "three")
-	entry, err := c.Get(ctx, "chapters", client.Position{Entry: 2})
-	check(err)
-	fmt.Printf("%s\n", entry.Data)
-	for _, missing := range []client.Position{{Entry: 4}, {Entry: 2, Term: entry.Term + 1}} {
-		_, err = c.Get(ctx, "chapters", missing)
-		fmt.Println(errors.Is(err, client.ErrDiverged))
-	}
+	opts := client.ConsumeOptions{CreateOn: "signups"}
+	err = c.Consume(ctx, "mailer", opts, func(_ context.Context, e client.Entry) error {
+		fmt.Printf("welcome, %s\n", e.Data)
+		stop() // a service would go on
+		return nil
+	})
+	fmt.Println(err)
 	// Output:
-	// two
-	// true
-	// true
+	// welcome, anna
+	// context canceled
 }
 
-func ExampleClient_Oldest() {
-	c := connect()
-	defer c.Close()
-	check(lead(c, "issues", "May", "June", "July").Trim(ctx, 3))
-	fmt.Println(c.Oldest(ctx, "issues"))
-	// Output: 3 <nil>
-}
-
-func ExampleClient_Archived() {
-	c := connect()
-	defer c.Close()
-	check(c.Create(ctx, "annals", client.StreamOptions{}))
-	fmt.Println(c.Archived(ctx, "annals"))
-	// Output: false <nil>
-}
-
-func ExampleClient_Create() {
-	c := connect()
-	defer c.Close()
-	fmt.Println(c.Create(ctx, "minutes", client.StreamOptions{}))
-	fmt.Println(c.Create(ctx, "minutes", client.StreamOptions{})) // it exists
-	// Output:
-	// <nil>
-	// <nil>
-}
-
-func ExampleStreamOptions() {
-	c := connect()
-	defer c.Close()
-	check(c.Create(ctx, "pulses", client.StreamOptions{Shared: true, Retention: time.Hour}))
-	receipt, err := c.Publish(ctx, "pulses", client.Event{Data: []byte("alive")})
-	fmt.Println(receipt.Entry, err)
-	// Output: 1 <nil>
-}
-
-func ExampleEntry() {
-	c := connect()
-	defer c.Close()
-	claim := lead(c, "notes", "a note")
-	for entry, err := range c.Read(ctx, "notes", client.Position{}) {
-		check(err)
-		fmt.Printf("%d %q %v\n", entry.Entry, entry.Data, entry.Term >= claim.Term())
+// Eight handlers share the jobs. One that fails comes again, and the later ones of its key wait for it.
+func ExampleClient_Work() {
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	c, err := client.New("")
+	if err != nil {
+		log.Fatal(err)
 	}
-	// Output: 1 "a note" true
-}
-
-// A position belongs to one stream.
-func ExamplePosition() {
-	c := connect()
 	defer c.Close()
-	lead(c, "apples", "a")
-	saved, err := lead(c, "pears").Append(ctx, []byte("p"))
-	check(err)
-	for _, err := range c.Read(ctx, "apples", saved) {
-		fmt.Println(errors.Is(err, client.ErrDiverged))
+	err = c.Define(ctx,
+		"CREATE OR ALTER STREAM parcels (parcel text, step text) WITH (writers = 'any', key = 'parcel')",
+		"CREATE OR ALTER CONSUMER notifier ON parcels WITH (readers = 'any', retry_delay = '10ms', retry_for = '1d')")
+	if err != nil {
+		log.Fatal(err)
 	}
-	// Output: true
-}
-
-func ExampleClient_Observe() {
-	c := connect()
-	defer c.Close()
-	claim := lead(c, "primary")
-	for leader, err := range c.Observe(ctx, "primary") {
-		check(err)
-		fmt.Printf("leader: %q\n", leader.Name)
-		if leader == (client.Leader{}) {
-			break
+	for _, step := range []string{"packed", "sent"} {
+		if _, err := c.Publish(ctx, "parcels", client.Event{Values: []any{"p7", step}}); err != nil {
+			log.Fatal(err)
 		}
-		check(claim.Resign(ctx))
 	}
+
+	err = c.Work(ctx, "notifier", client.WorkOptions{Handlers: 8}, func(_ context.Context, job client.Entry) error {
+		var step string
+		if err := job.Scan(nil, &step); err != nil {
+			return client.Park(err) // no retry would help
+		}
+		fmt.Printf("version %d, attempt %d: %s\n", job.Version, job.Attempt, step)
+		if step == "sent" {
+			stop() // a service would go on
+		} else if job.Attempt == 1 {
+			return errors.New("the mail server is busy")
+		}
+		return nil
+	})
+	fmt.Println(err)
 	// Output:
-	// leader: "anna"
-	// leader: ""
-}
-
-func ExampleLeader() {
-	c := connect()
-	defer c.Close()
-	_, err := c.Campaign(ctx, "api", client.Options{Name: "10.0.0.1:8080", Create: true})
-	check(err)
-	for leader, err := range c.Observe(ctx, "api") {
-		check(err)
-		fmt.Println("send requests to", leader.Name)
-		break
-	}
-	// Output: send requests to 10.0.0.1:8080
-}
-
-// createOrders creates a stream with columns. Any driver can do that.
-func createOrders(stream string) {
-	url := "postgres://app@127.0.0.1:7432/walle"
-	if os.Getenv("PGHOST") != "" {
-		url = ""
-	}
-	conn, err := pgx.Connect(ctx, url)
-	check(err)
-	defer conn.Close(ctx)
-	_, err = conn.Exec(ctx, "CREATE STREAM IF NOT EXISTS "+stream+" (customer text NOT NULL, amount numeric(10,2))")
-	check(err)
-}
-
-func ExampleClaim_AppendRow() {
-	c := connect()
-	defer c.Close()
-	createOrders("orders")
-	at, err := lead(c, "orders").AppendRow(ctx, "anna", 12.5)
-	fmt.Println(at.Entry, err)
-	// Output: 1 <nil>
-}
-
-func ExampleEntry_Scan() {
-	c := connect()
-	defer c.Close()
-	createOrders("refunds")
-	_, err := lead(c, "refunds").AppendRow(ctx, "ben", 3.25)
-	check(err)
-	for entry, err := range c.Read(ctx, "refunds", client.Position{}) {
-		var customer string
-		var amount float64
-		check(cmp.Or(err, entry.Scan(&customer, &amount)))
-		fmt.Println(customer, amount)
-	}
-	// Output: ben 3.25
+	// version 1, attempt 1: packed
+	// version 1, attempt 2: packed
+	// version 2, attempt 1: sent
+	// context canceled
 }

@@ -26,14 +26,16 @@ import (
 var cluster *clienttest.Cluster
 
 func TestMain(m *testing.M) {
+	check := func(err error) {
+		if err != nil {
+			log.Fatal(err)
+		}
+	}
 	flag.Parse()
 	dir, err := os.MkdirTemp("", "walle-client")
-	if err == nil {
-		cluster, err = clienttest.New(dir)
-	}
-	if err != nil {
-		log.Fatal(err)
-	}
+	check(err)
+	cluster, err = clienttest.New(dir)
+	check(err)
 	config, err := pgx.ParseConfig(cluster.URL())
 	check(err)
 	ports := fmt.Sprintf("%d,%d,%d", config.Port, config.Fallbacks[0].Port, config.Fallbacks[1].Port)

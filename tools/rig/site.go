@@ -50,12 +50,7 @@ func Open(parent string, w *network.Network) (_ *Site, err error) {
 
 // Use calls work with a site on loopback, and closes that. The context ends if a server ends by itself.
 func Use(ctx context.Context, parent string, work func(context.Context, *Site) error) error {
-	return UseNetwork(ctx, parent, nil, work)
-}
-
-// UseNetwork is Use for a site that takes over a network, as in Open.
-func UseNetwork(ctx context.Context, parent string, w *network.Network, work func(context.Context, *Site) error) error {
-	s, err := Open(parent, w)
+	s, err := Open(parent, nil)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ SLOW_PACKAGES = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Test.
 
 # The quick tests of every package, and every SQL script once. The scripts mostly wait, so one more package runs.
 test: program
-	$(GO_TEST) -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -skip '$(SLOW)' ./sqltests ./...
+	$(GO_TEST) -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) ./sqltests ./...
 
 # All other tests.
 test-slow: program

@@ -17,7 +17,7 @@ import psycopg
 from clocks import clock
 from durability import compaction, control, postgres, power, syncs
 from guest import Failure, Guest
-from machine import PEER, Machine
+from machine import PEER, UNITS, Machine
 from services import lead, memory, reboot, reload
 
 HERE = Path(__file__).parent
@@ -69,7 +69,9 @@ def new_machine(image: Path, deb: Path, port: int) -> Iterator[Machine]:
             print("FAILED:", failure)
             print(Path(work, "console").read_text(errors="replace")[-2000:])
             with contextlib.suppress(OSError):  # the power may be off
-                print(guest.sh("journalctl -b | grep -v qemu-ga | tail -60"))
+                print(guest.sh("dmesg | tail -20; systemctl --failed; systemctl list-jobs"))
+                for unit in UNITS:  # one by one, or the others' complaints would hide why a unit is down
+                    print(guest.sh(f"journalctl -b -q -n 20 -u {unit}"))
             sys.exit(1)
         finally:
             guest.cut_power()

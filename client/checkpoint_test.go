@@ -97,6 +97,31 @@ func TestCheckpoints(t *testing.T) {
 	f.wantState(f.replicate(&anna, client.Options{}), &anna, "abcde")
 }
 
+// TestLateRelease fails if a leader's Release, which may take effect at any later time, covers a successor's checkpoint.
+func TestLateRelease(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	var anna, ben text
+	a := f.run(anna.checkpointed(), client.Options{})
+	f.propose(a, "a")
+	f.ok(a.Close())
+	first := f.lead(new(text), client.Options{})
+	f.ok(first.Snapshot(f.ctx)) // at an anchor, which becomes ben's position and not anna's
+	f.ok(first.Close())
+
+	var released client.Position
+	for _, s := range []*text{&ben, &anna} {
+		state := s.checkpointed()
+		state.Release = func(_ context.Context, before client.Position) error { released = before; return nil }
+		r, earlier := f.run(state, client.Options{}), released
+		f.ok(r.Snapshot(f.ctx))
+		f.ok(r.Close())
+		if saved, _ := s.moment(); saved.Entry < earlier.Entry {
+			t.Errorf("the log needs the checkpoint of entry %d, and those before %d are released", saved.Entry, earlier.Entry)
+		}
+	}
+}
+
 // TestCheckpointPosition fails if commands wait for a checkpoint, or if the log is trimmed for one that is not of this log.
 func TestCheckpointPosition(t *testing.T) {
 	t.Parallel()

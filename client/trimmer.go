@@ -1,8 +1,10 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -185,17 +187,23 @@ func (t *trimmer) trimTo(ctx context.Context, oldest mark) error {
 }
 
 // release tells the program which checkpoints the log no longer needs.
+//
+// The call may take effect under a later leader, so it only names a command, which no later checkpoint can precede. An
+// anchor is the position of the instances that have restored its snapshot, while the others are still at the command before.
 func (t *trimmer) release(ctx context.Context, oldest mark) error {
 	m := t.replica.machine
 	before := oldest.statePosition(m.fingerprint)
-	if last := m.lastSeen().statePosition(m.fingerprint); last.Entry < before.Entry { // oldest has an anchor
-		before = last
-	}
 	if m.state.Release == nil || before.Entry <= t.released.Entry {
 		return nil
 	}
 	ctx, cancel := either(ctx, t.claim.Context())
 	defer cancel()
+	switch e, err := t.replica.client.Get(ctx, string(m.stream), before); {
+	case errors.Is(err, ErrTrimmed), err == nil && bytes.Equal(e.Data, anchor()):
+		return nil
+	case err != nil:
+		return err
+	}
 	if err := m.state.Release(ctx, before); err != nil {
 		return fmt.Errorf("release the checkpoints before entry %d: %w", before.Entry, err)
 	}

@@ -16,6 +16,8 @@ func databaseMutants() []mutant {
 			test: client("CheckpointOfAnotherStream"), old: "return r.stream.replaced()", new: "return nil"},
 		{name: "database: KeepLog keeps nothing", dir: dir, file: "trimmer.go", rests: whole,
 			test: client("KeepLog"), old: "if aged.Entry < oldest.Entry {", new: "if false {"},
+		{name: "database: a release names an anchor", dir: dir, file: "trimmer.go", rests: whole,
+			test: client("LateRelease"), old: "bytes.Equal(e.Data, anchor())", new: "bytes.Equal(e.Data, nil)"},
 		{name: "database: a state gets a new stream", dir: dir, file: "replica.go", rests: whole,
 			test: client("MistakenDrop"), old: "return s.Applied.Entry == 0", new: "return true"},
 		{name: "database: a hand-over abandons a snapshot", dir: dir, file: "handover.go", rests: "progress",

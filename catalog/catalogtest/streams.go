@@ -79,9 +79,11 @@ func (c *Cluster) Append(i int, d state.Desc, texts ...string) {
 	}
 }
 
-// Read returns all entries of a stream as node i reads them.
+// Read returns all entries of a stream as node i reads them. d may come from another node. A session gets it from its
+// own node, which sets a void replica aside before it shows the recovery, so Read waits for that too.
 func (c *Cluster) Read(i int, d state.Desc) (texts []string) {
 	c.T.Helper()
+	c.Await("the node knows the recovery", func() bool { return c.Nodes[i].Engine.Recovered(d.ID) >= d.Config.Recovered })
 	if _, err := c.Nodes[i].Engine.ReadPoint(c.Ctx, d.ID, d.Config); err != nil {
 		c.T.Fatal(err)
 	}

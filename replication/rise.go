@@ -36,6 +36,13 @@ func (w *Writer) rise(now Time, out *Output) {
 	}
 }
 
+// showsSuccessor reports whether the claim for which p has refused a rise has begun a term there. A majority has then
+// promised that term, although this writer may never reach the others (testdata/claim/successor_out_of_reach).
+func (w *Writer) showsSuccessor(now Time, p *peer, s Status) bool {
+	refusedForIt := p.refused == RefusedLease && p.refusedBy == s.Claim
+	return w.phase == Serving && now >= w.validUntil && refusedForIt && s.Last == s.Promised && s.Last > w.wonTerm
+}
+
 // ownerAsked records a request that will renew the lease. A rise waits for that only briefly, because the replicas that
 // still follow may be no working majority.
 func (w *Writer) ownerAsked(now Time) {

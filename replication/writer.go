@@ -315,6 +315,8 @@ func (w *Writer) receive(now Time, env Envelope, out *Output) {
 		w.heardStoring(now, p, m)
 		if w.phase == Claiming {
 			w.probed(now, p, m, out)
+		} else if w.showsSuccessor(now, p, m) {
+			w.fence(out)
 		}
 	case Promise:
 		w.promised(now, p, m, out)

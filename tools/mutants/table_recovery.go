@@ -31,6 +31,8 @@ func recoveryMutants() []mutant {
 			old: "max(common, w.window.base.ID)", new: "max(0*common, w.window.base.ID)"},
 		{name: "a rising writer overlooks that it was overtaken", file: "claim.go", rests: "I5",
 			old: "case w.overtaken():", new: "case false:"},
+		{name: "a deposed writer rises for as long as a link is broken", file: "writer.go", rests: "progress",
+			test: test{"replication", "TestConversations/claim/successor_out_of_reach"}, old: "w.showsSuccessor(now, p, m)", new: "false"},
 		{name: "a rise that failed leaves the writer at a term it does not have", file: "claim.go", rests: "I1",
 			old: "return n > 0 && w.history[n-1].Term == w.term && (", new: "return n > 0 && ("},
 		{name: "an older commit than the best known decides what is read of the tail", file: "recovery.go", rests: "I5",

@@ -11,11 +11,13 @@ import (
 // probes; otherwise 0. A client that is there but does not read answers each probe.
 func unacknowledged(tcp *net.TCPConn) time.Duration {
 	info := tcpInfo(tcp)
-	if info == nil || (info.Unacked == 0 && info.Probes < lostWindowProbes) {
+	if info == nil || !owesAnswer(info) {
 		return 0
 	}
 	return time.Duration(info.Last_ack_recv) * time.Millisecond
 }
+
+func owesAnswer(info *unix.TCPInfo) bool { return info.Unacked > 0 || info.Probes >= lostWindowProbes }
 
 // lostWindowProbes is how many window probes in a row must be unanswered. One says nothing: probes may be two minutes
 // apart, and the answer to the last one may be on its way.

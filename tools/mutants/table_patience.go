@@ -16,6 +16,6 @@ func patienceMutants() []mutant {
 		{name: "patience: slow claims renew one after the other", dir: "pgfront", file: "claim_sharing.go", rests: stays,
 			test: test{"pgfront", "^TestSharedSessionRenewsSlowly$"}, old: "c.isFresh(cs.round)", new: "c.isFresh(renewalRound{})"},
 		{name: "patience: window probes need no answer", dir: "pgfront/socket", file: "keepalive_linux.go", rests: goes,
-			test: test{"pgfront", "^TestDeadReader_Slow$"}, old: " && info.Probes < lostWindowProbes", new: ""},
+			test: test{"pgfront/socket", "^TestOwesAnswer$"}, old: " || info.Probes >= lostWindowProbes", new: ""},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -204,8 +205,11 @@ func testAppendDoubts(c *copier) {
 		stream := c.create(test.columns)
 		_, said := c.run("", append([]string{"append", stream, test.argument}, strings.Fields(test.flag)...)...)
 		stored, _ := c.run("", "tail", stream)
-		if stored != test.stored || !strings.Contains(said, test.says) || test.says == "" && said != "" {
+		if stored != test.stored || !strings.Contains(said, test.says) || test.says == "" && slowClaim.ReplaceAllString(said, "") != "" {
 			c.Errorf("%s %s into (%s): %q, and %q", test.argument, test.flag, test.columns, stored, said)
 		}
 	}
 }
+
+// slowClaim matches the notice that any command may print while the machine's disk is slow.
+var slowClaim = regexp.MustCompile(`walle: claim of stream .* waits for its replicas\n.*\n`)

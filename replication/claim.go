@@ -130,7 +130,7 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 			if shortest == 0 || s.Remaining < shortest {
 				shortest = s.Remaining
 			}
-			w.refusal = Refused{Reason: RefusedLease, Promised: s.Promised, Claim: s.Claim, Holder: s.Holder, Remaining: s.Remaining}
+			w.refusal = leaseRefusal(s)
 		}
 	}
 	open := func(p *peer) bool { return !w.heldBy(p.status) && !w.yields(p.status) }
@@ -147,6 +147,11 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 	default:
 		w.heldBack(now, min(shortest, claimRetry), out)
 	}
+}
+
+// leaseRefusal is what a replica with status s answers to other claims while its lease runs.
+func leaseRefusal(s *Status) Refused {
+	return Refused{Reason: RefusedLease, Promised: s.Promised, Claim: s.Claim, Holder: s.Holder, Remaining: s.Remaining}
 }
 
 // reserved reports whether a lease or a hold-off runs at a replica with status s, and is not known to be given back.

@@ -40,8 +40,11 @@ func (w *Writer) rise(now Time, out *Output) {
 // promised that term, although this writer may never reach the others (testdata/claim/successor_out_of_reach).
 func (w *Writer) showsSuccessor(now Time, p *peer, s Status) bool {
 	refusedForIt := p.refused == RefusedLease && p.refusedBy == s.Claim
-	return w.phase == Serving && now >= w.validUntil && refusedForIt && s.Last == s.Promised && s.Last > w.wonTerm
+	return w.phase == Serving && now >= w.validUntil && refusedForIt && s.Follows() && s.Last > w.wonTerm
 }
+
+// noteSuccessor makes Refusal and RivalToken name that claim: the last refusal may be for another one.
+func (w *Writer) noteSuccessor(p *peer, s Status) { p.status, w.refusal = &s, leaseRefusal(&s) }
 
 // ownerAsked records a request that will renew the lease. A rise waits for that only briefly, because the replicas that
 // still follow may be no working majority.

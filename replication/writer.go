@@ -316,6 +316,7 @@ func (w *Writer) receive(now Time, env Envelope, out *Output) {
 		if w.phase == Claiming {
 			w.probed(now, p, m, out)
 		} else if w.showsSuccessor(now, p, m) {
+			w.noteSuccessor(p, m)
 			w.fence(out)
 		}
 	case Promise:

@@ -75,5 +75,6 @@ type wonKey struct{}
 func reportWon(ctx context.Context) {
 	if won, ok := ctx.Value(wonKey{}).(*atomic.Bool); ok {
 		won.Store(true)
+		progress.Report(ctx)
 	}
 }

@@ -214,11 +214,7 @@ func (w *Writer) prepare(now Time, out *Output) {
 	w.term = max(w.term, w.round.seen, w.cfg.Config.leastTerm()) + 1
 	w.round.step, w.round.at, w.round.asked = stepPreparing, w.retryAt(now), now
 	w.round.giveUp, w.round.awaitsOwner = w.giveUpAt(now), false
-	// On slow nodes heardStoring takes a while. And claims that have collided need the time for another round: with
-	// equal timeouts they would all end, begin again and collide again, in step.
-	if w.pace > 0 || w.round.attempt > 0 {
-		w.worked(now)
-	}
+	w.worked(now)
 	w.round.tail.slow = false
 	for i := range w.peers {
 		p := &w.peers[i]
@@ -268,6 +264,7 @@ func (w *Writer) count(now Time, out *Output) {
 	case !w.majority(func(p *peer) bool { return p.promise != nil && !p.unreadable }):
 	case w.phase == Claiming:
 		w.turn = turn{} // if the claim fails from here on, it has had its turn
+		w.worked(now)
 		w.choose(now, out)
 	case w.overtaken():
 		w.fence(out)

@@ -75,7 +75,9 @@ func (w *Writer) isStoring(now Time) bool {
 		now < max(w.round.asked, w.startAt).Add(storeTimeout) && w.majority(helps)
 }
 
-// worked records that a majority works for this writer, although it has nothing to show yet.
+// worked records that a round has taken a step, or that a majority is storing one, although the writer has nothing to
+// show yet. The timeouts of its owner begin again. A timeout that is shorter than a whole round would otherwise end
+// every claim, and claims with equal timeouts that have collided would begin again and collide again, in step.
 func (w *Writer) worked(now Time) {
 	switch {
 	case w.round.attempt >= futileRounds:

@@ -222,3 +222,19 @@ func TestCandidatesInStep(t *testing.T) {
 		}
 	})
 }
+
+// A claim takes several round trips. Its lock_timeout must not end it between them, also on links that are too quick
+// to count as slow: the next try would fare no better.
+func TestClaimOutlastsLockTimeout(t *testing.T) {
+	with := fiveQuickNodes
+	with.trip = func(int, int) time.Duration { return 180 * time.Millisecond }
+	stageScene(t, with, func(s *scene) {
+		s.create(time.Minute, 1, 2, 3)
+		s.elapse(time.Second)
+		session := s.on(4)
+		limited, cancel := session.engine.Patience.WithLockTimeout(s.Context(), 250*time.Millisecond, errLockTimeout)
+		defer cancel()
+		_, _, err := session.claim(limited, "s", engine.Wait)
+		s.must(err)
+	})
+}

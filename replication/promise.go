@@ -142,9 +142,11 @@ func (r *Replica) release(env Envelope, m Release, out *Output) {
 	if m.Term >= r.awaited {
 		r.answerAt, r.state.Wait = 0, 0
 	}
+	if m.Term >= r.granted { // also if a later term has taken that lease over (testdata/turns/leave_in_move)
+		r.leaseEnd = 0
+	}
 	if m.Term >= r.state.Promised && !r.state.Claim.IsZero() && !r.state.Released {
 		r.state.Released = true
-		r.leaseEnd = 0
 		r.write(Write{State: r.stateCopy(), Lazy: true}, Envelope{}, out)
 	}
 	// The next claim may have brought the news before the writer did (testdata/lease/release_overtaken).
@@ -159,7 +161,7 @@ func (r *Replica) grantLease(now Time) {
 	r.heardAt, r.restarted = now, false
 	r.measure.at, r.measure.pause = 0, 0
 	if !r.state.Released {
-		r.leaseEnd = now.Add(r.state.Lease)
+		r.leaseEnd, r.granted = now.Add(r.state.Lease), r.state.Promised
 	}
 }
 

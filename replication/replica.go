@@ -35,6 +35,7 @@ type Replica struct {
 	pending []pending // writes not yet synced, ascending
 
 	leaseEnd  Time // until then the holder of state.Promised may trust its lease
+	granted   Term // no lease was granted for a later term
 	holdOff   Time // until then claims without force keep away from a claim under way
 	contested bool // another claim has asked for the same term
 	answerAt  Time // until then leases of earlier terms may run, so no promise is answered
@@ -114,7 +115,7 @@ func RestoreReplica(self NodeID, stream StreamID, l Loaded, now Time) *Replica {
 	r.assertHistory()
 	r.heardCommit = r.commit
 	r.answerAt = now.Add(r.state.Wait)
-	r.awaited = max(r.state.Promised, 1) - 1
+	r.awaited, r.granted = max(r.state.Promised, 1)-1, r.state.Promised
 	switch {
 	case r.state.Released || r.state.Claim.IsZero():
 	case r.begun():

@@ -109,20 +109,23 @@ func (w *Writer) yieldBriefly(now Time) {
 	w.turn.yields++
 }
 
-// leaveLine tells the replicas that a ClaimWait claim ends before it has served. The first claim of a line is also the
-// closest to its timeout, so it may well end in the middle of its turn.
+// withdraw tells the replicas that a claim ends before it has served. A ClaimWait claim leaves their lines. The first
+// claim of a line is also the closest to its timeout, so it may well end in the middle of its turn.
 //
-// With release, it gives back the lease that its Begin has asked for. A majority has promised by then, so all earlier
-// leases have ended, except those of its program's earlier attempts (I8).
-func (w *Writer) leaveLine(release bool, out *Output) {
+// With release, the claim gives back the lease that its last Begin has asked for, even if it is trying another term by
+// now (testdata/turns/leave_in_move). A majority had promised the term of that Begin, so all earlier leases have ended,
+// except those of its program's earlier attempts (I8).
+func (w *Writer) withdraw(release bool, out *Output) {
 	unknown := w.turn.ticket.IsZero() && w.term == 0 // to the replicas
-	if w.phase != Claiming || w.cfg.Mode != ClaimWait || unknown {
+	if w.phase != Claiming || unknown {
 		return
 	}
 	for i := range w.peers {
-		w.send(&w.peers[i], Probe{Leaving: true}, out)
-		if release && w.opened() && w.cfg.Holder.Attempt().IsZero() {
-			w.send(&w.peers[i], Release{Term: w.term}, out)
+		if w.cfg.Mode == ClaimWait {
+			w.send(&w.peers[i], Probe{Leaving: true}, out)
+		}
+		if release && w.wonTerm > 0 && w.cfg.Holder.Attempt().IsZero() {
+			w.send(&w.peers[i], Release{Term: w.wonTerm}, out)
 		}
 	}
 }

@@ -390,7 +390,7 @@ func (w *Writer) beginClose(now Time, in Close, out *Output) {
 	case w.final():
 	case !in.Release || w.phase == Claiming:
 		w.sendDelayedNotices(now, out)
-		w.leaveLine(in.Release, out)
+		w.withdraw(in.Release, out)
 		w.close(CauseClosed, out)
 	case w.phase == Serving:
 		w.phase = Releasing

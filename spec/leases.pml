@@ -51,6 +51,7 @@ typedef Replica {
     bool wait;          /* an earlier lease was running when it promised */
     /* In memory. */
     byte lease;         /* the rest of the lease that it has granted */
+    byte granted;       /* no lease was granted for a later term */
     byte answerIn;      /* the rest of the earlier leases, for which the answer to Prepare waits */
     byte awaited;       /* the last term of those leases */
     /* On the network. */
@@ -106,6 +107,7 @@ inline takeSummary() {
 
 inline grantLease(x) {
     x.begun = true;
+    x.granted = x.promised;
     x.lease = (x.released -> 0 : LEASE)
 }
 
@@ -115,8 +117,9 @@ inline release() {
     :: t >= R.awaited || rejected(AnyRelease) -> R.answerIn = 0; R.wait = false
     :: else
     fi;
+    R.lease = (t >= R.granted -> 0 : R.lease);
     if
-    :: t >= R.promised && R.promised > 0 && !summarized -> R.released = true; R.lease = 0
+    :: t >= R.promised && R.promised > 0 && !summarized -> R.released = true
     :: else
     fi
 }
@@ -167,6 +170,7 @@ proctype Restarts(byte r) {
     do
     :: d_step { RESTARTS && R.promised > 0 ->
            R.awaited = R.promised - 1;
+           R.granted = R.promised;
            R.answerIn = (R.wait && !rejected(RestartForgetsWait) -> LEASE : 0);
            R.lease = (R.begun && !R.released -> LEASE : 0);
            printf("n%d restarts\n", r) }

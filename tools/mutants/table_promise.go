@@ -45,7 +45,7 @@ func promiseMutants() []mutant {
 		{name: "the writer trusts the lease of one replica", file: "proposal.go", rests: "I8", hunter: worlds,
 			old: "leaseFrom := Reached(w.cfg.Config,", new: "leaseFrom := Reached(Configuration{Members: w.cfg.Config.Members[:1]},"},
 		{name: "a lease that was given back is renewed by what was late", file: "promise.go", rests: "progress", quick: true,
-			old: "if !r.state.Released {\n\t\tr.leaseEnd = now.Add(r.state.Lease)", new: "if true {\n\t\tr.leaseEnd = now.Add(100 * r.state.Lease)"},
+			old: "if !r.state.Released {\n\t\tr.leaseEnd, r.granted = now.Add(", new: "if true {\n\t\tr.leaseEnd, r.granted = now.Add(100 * "},
 		{name: "a release of an old term ends the new writer's lease", file: "promise.go", rests: "I8", quick: true,
 			old: "if m.Term >= r.state.Promised && !r.state.Claim", new: "if !r.state.Claim"},
 		{name: "a release of an old term ends a later lease that is waited for", file: "promise.go", rests: "I8", hunter: worlds,

@@ -1,5 +1,6 @@
 # The commands of the README and of CI; plain go does the rest.
-.PHONY: demo install program test test-slow long bench ci site release nemesis explore nodes deploy vm
+.PHONY: demo install program test test-slow bench ci site release nemesis explore nodes deploy vm
+.PHONY: long long-tests long-race long-mutants long-seeds long-explore
 
 # Without the tag, Pebble compiles a zstd in C that the store never uses. The compiler and the linker are a third faster
 # without debug information and with fewer garbage collections. The flags are in the environment, so that the tests
@@ -40,17 +41,30 @@ test: program
 test-slow: program
 	$(GO_TEST) -timeout 30m -run '$(SLOW)' ./sqltests $(SLOW_PACKAGES)
 
-# Both, with all their seeds and settings, the costliest runs of the race detector, every mutant, the simulators with
-# slow links and lasting faults, and the beginning of the explorer's deep scopes. For a release.
-long: program
+# For a release. Each part is a target too, and make -k goes on after a part that fails.
+long: long-tests long-race long-mutants long-seeds long-explore
+
+# The quick and the slow tests, with all their seeds and settings.
+long-tests: program
 	LONG_TESTS=1 $(GO_TEST) -timeout 1h ./sqltests ./...
+
+# The slow tests that .ci/run cannot afford with the race detector.
+long-race: program
 	$(GO_TEST) -timeout 1h -race -short -run '_Slow$$' ./catalog ./engine ./engine/store ./control/archiver ./cmd/walle/backup
+
+long-mutants:
 	go run ./tools/mutants
+
+# The simulators with slow links, lasting faults and slow nodes.
+long-seeds:
 	go run ./tools/simulate -q -slow -seeds 1..2000
-	$(GO_TEST) -timeout 1h -run 'TestSeeds$$' ./server/sim -args -slow -seeds 1..1000
-	$(GO_TEST) -timeout 1h -run 'TestSeeds$$' ./server/sim -args -minority -shared -seeds 1..1000
 	go run ./tools/simulate -q -leaders -seeds 1..5000
 	$(GO_TEST) -timeout 1h -run 'TestSeeds$$' ./server/sim -args -leaders -seeds 1..1000
+	$(GO_TEST) -timeout 1h -run 'TestSeeds$$' ./server/sim -args -slow -seeds 1..1000
+	$(GO_TEST) -timeout 1h -run 'TestSeeds$$' ./server/sim -args -minority -shared -seeds 1..1000
+
+# The beginning of the explorer's deep scopes.
+long-explore:
 	go run ./tools/explore -q -scope deep -states 10000000
 
 # What this machine makes of it, on a cluster of its own; ARGS='window:size=100' and the like for less.

@@ -59,8 +59,8 @@ func (p Patience) WithTimeoutCause(ctx context.Context, timeout time.Duration, c
 func (p Patience) WithLockTimeout(ctx context.Context, timeout time.Duration, cause error) (context.Context, context.CancelFunc) {
 	won := new(atomic.Bool)
 	return progress.WithLimit(context.WithValue(ctx, wonKey{}, won), func() time.Duration {
-		if won.Load() { // only the second look-up of its name is left, which may wait for a write of the catalog
-			return max(timeout, p.Pace().Trips(10)+p.ForWrite(0))
+		if won.Load() { // it still looks up its name, which may wait for a write of the catalog, and a consumer's position
+			return max(timeout, p.ForWrite(10*replication.UsualTrip))
 		}
 		return max(timeout, p.Pace().Trips(2), min(p.ForWrite(0), firstReport))
 	}, cause)
@@ -75,6 +75,5 @@ type wonKey struct{}
 func reportWon(ctx context.Context) {
 	if won, ok := ctx.Value(wonKey{}).(*atomic.Bool); ok {
 		won.Store(true)
-		progress.Report(ctx)
 	}
 }

@@ -46,6 +46,8 @@ type round struct {
 	tail    tailRead // recovering: how far the end of the chosen log is read
 
 	awaitsOwner bool // see Writer.rise
+	answered    bool // a majority has answered a Probe
+	prepares    int  // how often the members were asked for a term. Unlike attempt, it never begins again
 	workedAt    Time // when a majority last worked for the claim: see storing.go
 	behindNode  int  // ClaimNoWait: how often it has waited for a node's own claim
 }
@@ -90,7 +92,7 @@ func (w *Writer) probe(now Time, out *Output) {
 		if !w.majority(func(p *peer) bool { return p.status != nil }) {
 			w.refusal = Refused{} // a lease that only a minority knows of is not the reason
 		}
-		w.fail()
+		w.fail(out)
 		return
 	}
 	w.round.step, w.round.at = stepProbing, w.retryAt(now)
@@ -115,7 +117,7 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 	if m.leasesEnded() {
 		w.expired = max(w.expired, m.Promised)
 	}
-	if w.round.step != stepProbing || !w.weighAttempt(m) {
+	if w.round.step != stepProbing || !w.weighAttempt(m, out) {
 		return
 	}
 	p.status = &m
@@ -123,6 +125,7 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 		p.statusEnd = now.Add(w.pace.Trips(1))
 	}
 	w.wake(now)
+	w.round.answered = w.round.answered || w.majority(func(p *peer) bool { return p.status != nil })
 	w.round.seen = max(w.round.seen, m.Promised)
 	var shortest time.Duration
 	for i := range w.peers {
@@ -199,7 +202,7 @@ func (w *Writer) outranks(s *Status) bool {
 func (w *Writer) heldBack(now Time, wait time.Duration, out *Output) {
 	if w.cfg.Mode == ClaimNoWait {
 		if !w.refusal.Holder.IsNode() || w.cfg.Holder.IsNode() || w.round.behindNode == behindNodeMax {
-			w.fail()
+			w.fail(out)
 			return
 		}
 		w.round.behindNode++
@@ -214,7 +217,10 @@ func (w *Writer) prepare(now Time, out *Output) {
 	w.term = max(w.term, w.round.seen, w.cfg.Config.leastTerm()) + 1
 	w.round.step, w.round.at, w.round.asked = stepPreparing, w.retryAt(now), now
 	w.round.giveUp, w.round.awaitsOwner = w.giveUpAt(now), false
-	w.worked(now)
+	w.round.prepares++
+	if w.round.answered || w.round.attempt > 0 || w.pace > 0 { // one replica's word does not show that a majority works
+		w.worked(now)
+	}
 	w.round.tail.slow = false
 	for i := range w.peers {
 		p := &w.peers[i]
@@ -299,7 +305,7 @@ func (w *Writer) prepareAgain(now Time, out *Output) {
 		w.startOver(now)
 	}
 	if w.round.step == stepPreparing && w.cfg.Mode == ClaimNoWait && w.phase == Claiming && !w.isStoring(now) {
-		w.fail()
+		w.fail(out)
 	}
 }
 
@@ -469,7 +475,7 @@ func (w *Writer) awaitBegin(now Time, out *Output) {
 	case w.phase == Claiming && w.pace.Trips(2) > w.cfg.Lease && w.majority(w.hasStored):
 		// Each grant has lapsed when it arrives. To go on would only keep away the claims with longer leases.
 		w.refusal = Refused{}
-		w.fail()
+		w.fail(out)
 	case !w.isStoring(now):
 		w.startOver(now)
 	}
@@ -493,7 +499,8 @@ func (w *Writer) completeRound(now Time) {
 }
 
 // fail ends a claim that can't get the stream, and must not wait.
-func (w *Writer) fail() {
+func (w *Writer) fail(out *Output) {
+	w.withdraw(true, out)
 	w.phase = Failed
 }
 

@@ -146,6 +146,12 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 	case "underway": // underway w1 n2: the transport tells w1 that entries move on its link to n2
 		from, _ := nodeName(d.CmdArgs[1].Key)
 		s.stepWriter(s.writer(t, d, 0), Received{Envelope{From: from, Msg: Underway{}}})
+	case "progress": // progress w1: when the timeouts of the claim's owner last began again
+		if at := s.writer(t, d, 0).Moved(); at == 0 {
+			s.printf("none")
+		} else {
+			s.printf("%v ago", s.now.Sub(at))
+		}
 	case "give-back":
 		s.net, s.held = append(s.net, s.held...), nil
 	case "part", "join": // part n1 n2: these two can't reach each other

@@ -80,7 +80,7 @@ func (w *Writer) isStoring(now Time) bool {
 // every claim, and claims with equal timeouts that have collided would begin again and collide again, in step.
 func (w *Writer) worked(now Time) {
 	switch {
-	case w.round.attempt >= futileRounds:
+	case w.round.prepares > futileRounds:
 	case w.phase == Claiming:
 		w.round.workedAt = now
 	case w.phase == Releasing:

@@ -4,7 +4,7 @@ package replication
 
 // weighAttempt compares this claim with the one that a replica has promised. It ends this claim, and returns false,
 // if it must not go on.
-func (w *Writer) weighAttempt(s Status) bool {
+func (w *Writer) weighAttempt(s Status, out *Output) bool {
 	own, other := w.cfg.Holder.Attempt(), s.Holder.Attempt()
 	why := RefusedStale
 	switch {
@@ -17,7 +17,7 @@ func (w *Writer) weighAttempt(s Status) bool {
 		why = RefusedRole
 	}
 	w.refusal = Refused{Reason: why, Promised: s.Promised, Claim: s.Claim, Holder: s.Holder, Remaining: s.Remaining}
-	w.fail()
+	w.fail(out)
 	return false
 }
 
@@ -29,6 +29,6 @@ func (w *Writer) giveWay(m Refused, out *Output) {
 	if w.serving() {
 		w.fence(out)
 	} else {
-		w.fail()
+		w.fail(out)
 	}
 }

@@ -226,8 +226,9 @@ func TestCandidatesInStep(t *testing.T) {
 // A claim takes several round trips. Its lock_timeout must not end it between them, also on links that are too quick
 // to count as slow: the next try would fare no better.
 func TestClaimOutlastsLockTimeout(t *testing.T) {
+	const trip = 180 * time.Millisecond
 	with := fiveQuickNodes
-	with.trip = func(int, int) time.Duration { return 180 * time.Millisecond }
+	with.trip = func(int, int) time.Duration { return trip }
 	stageScene(t, with, func(s *scene) {
 		s.create(time.Minute, 1, 2, 3)
 		s.elapse(time.Second)
@@ -236,5 +237,7 @@ func TestClaimOutlastsLockTimeout(t *testing.T) {
 		defer cancel()
 		_, _, err := session.claim(limited, "s", engine.Wait)
 		s.must(err)
+		s.elapse(6 * trip) // in which the claim of a consumer reads its position
+		s.must(context.Cause(limited))
 	})
 }

@@ -106,7 +106,7 @@ func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile {
 		if l, ok := r.env.Session.(TempSetting); ok {
 			limit = l.TempFileLimit()
 		}
-		r.temp = tempfile.NewFile(r.env.Temp, limit)
+		r.temp = tempfile.NewFile(r.env.Temp, r.env.Account, limit)
 	}
 	return r.temp.NewRowFile(s)
 }

@@ -10,7 +10,7 @@
 // taken it. When the balance is used up:
 //
 //  1. All spares are dropped.
-//  2. A Charge or a Budget is refused, so its statement spills or fails with 53200.
+//  2. A Charge or a Budget is refused, so its statement spills or fails with 53200. Only so many may spill: see spill.go.
 //  3. A Loan waits, unless it is within the floor of its purpose. Reading ahead is left out.
 //  4. The server ends readers whose clients do not read: see Limit.Excess.
 //

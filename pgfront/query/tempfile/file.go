@@ -8,20 +8,24 @@ import (
 
 	"github.com/walle-log/walle/internal/writeback"
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/memory"
 )
 
 // File is the file of one statement, made when it is first needed. Its blocks belong to RowFiles;
 // those that were given back are taken again first.
 type File struct {
 	space  *Space
-	limit  int64 // temp_file_limit
+	owner  *memory.Account // may be nil
+	limit  int64           // temp_file_limit
 	file   *os.File
 	blocks int64
 	free   []int64
 }
 
 // NewFile makes no file yet. limit is in bytes, less than 0 for none.
-func NewFile(space *Space, limit int64) *File { return &File{space: space, limit: limit} }
+func NewFile(space *Space, owner *memory.Account, limit int64) *File {
+	return &File{space: space, owner: owner, limit: limit}
+}
 
 // NewRowFile makes a list of rows in the file. What is written is counted in s.
 func (f *File) NewRowFile(s *Spilled) *RowFile { return &RowFile{in: f, spilled: s} }
@@ -33,7 +37,7 @@ func (f *File) open() (err error) {
 	}
 	if f.file, err = os.CreateTemp(f.space.dir, "rows"); err != nil {
 		f.file = nil
-		f.space.files.Add(-1)
+		f.space.countFiles(-1)
 		return tempError("create", err)
 	}
 	if err := os.Remove(f.file.Name()); err != nil {
@@ -70,6 +74,10 @@ func (f *File) grow() error {
 			return err
 		}
 	}
+	whole := cmp.Or(f.space.whole, f.space)
+	if err := f.owner.CheckSpills(f.space.files.Load(), whole.files.Load()); err != nil {
+		return err
+	}
 	room, err := f.space.room()
 	if err != nil {
 		return tempError("find room for", err)
@@ -78,7 +86,7 @@ func (f *File) grow() error {
 		f.space.add(-more)
 		return pgerror.Newf(pgerrcode.DiskFull, "no room for temporary files").
 			WithDetail("They take %d bytes on this node, and may take half of what the disk has beyond the reserve for entries. "+
-				"One role may take four fifths of that.", cmp.Or(f.space.whole, f.space).Used()).
+				"One role may take four fifths of that.", whole.Used()).
 			WithHint("Narrow the range that is read, raise work_mem, or ask again when other statements have ended.")
 	}
 	for i := range int64(growBlocks) {
@@ -97,6 +105,6 @@ func (f *File) Close() error {
 		return nil
 	}
 	f.space.add(-f.blocks * BlockSize)
-	f.space.files.Add(-1)
+	f.space.countFiles(-1)
 	return f.file.Close()
 }

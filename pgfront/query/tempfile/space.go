@@ -18,7 +18,7 @@ type Space struct {
 	seed  maphash.Seed // of the keys by which rows are divided
 
 	whole *Space       // of which this is one role's part; nil if it is the whole
-	files atomic.Int64 // that are open in a part
+	files atomic.Int64 // that are open
 }
 
 // filesOfRole is how many files one role may have open. They come from the same limit of the process as the store's.
@@ -41,12 +41,20 @@ func (s *Space) add(bytes int64) (free int64) {
 	return s.whole.add(bytes) + own/2
 }
 
+// countFiles counts files more, or fewer. It returns how many are open in s.
+func (s *Space) countFiles(n int64) int64 {
+	if s.whole != nil {
+		s.whole.countFiles(n)
+	}
+	return s.files.Add(n)
+}
+
 // addFile counts a file that is about to be opened.
 func (s *Space) addFile() error {
-	if s.files.Add(1) <= filesOfRole || s.whole == nil {
+	if s.countFiles(1) <= filesOfRole || s.whole == nil {
 		return nil
 	}
-	s.files.Add(-1)
+	s.countFiles(-1)
 	return pgerror.Newf(pgerrcode.ConfigurationLimitExceeded, "a role cannot have more than %d temporary files on a node", filesOfRole).
 		WithHint("Close cursors, or raise work_mem.")
 }

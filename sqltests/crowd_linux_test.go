@@ -54,6 +54,7 @@ var habits = map[string]habit{
 	"transactions":          runs("BEGIN; INSERT INTO sink SELECT repeat(n::text, 300)::bytea FROM generate_series(1, 500) n"),
 	"plans":                 runs(repeatNumbered("PREPARE p%d AS TABLE wide;", 10)),
 	"sorts":                 runs("SELECT data FROM small WHERE entry_id < 3000 ORDER BY data OFFSET 2990"),
+	"groups":                runs("SELECT count(*) FROM small WHERE entry_id < 3000 GROUP BY data, entry_id OFFSET 2990"),
 	"large rows":            runs("SELECT data FROM large WHERE entry_id = 1"),
 	"large appends":         runs("INSERT INTO sink VALUES ('" + strings.Repeat("x", 300_000) + "')"),
 }

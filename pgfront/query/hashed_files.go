@@ -3,6 +3,7 @@ package query
 import (
 	"math/bits"
 
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 )
 
@@ -15,9 +16,17 @@ type hashedFiles struct {
 	files   []*tempfile.RowFile // nil: without rows
 }
 
-// hashedBits is how many bits tell files apart. Each file has a block in memory: together a quarter of work_mem.
+// hashedBits is how many bits tell files apart. Each file has a block in memory: together a quarter of work_mem, or less if
+// the statement has had to spill with much less than that. It stays the same, since each depth takes the next bits.
 func (r *run) hashedBits() int {
-	return min(max(bits.Len64(uint64(r.WorkMem/(4*tempfile.BlockSize)))-1, 2), 8)
+	if r.hashWidth == 0 {
+		kept := r.WorkMem
+		if a := r.env.Account; a != nil {
+			kept = min(kept, max(2*a.Used(), memory.SpillCost))
+		}
+		r.hashWidth = min(max(bits.Len64(uint64(kept/(4*tempfile.BlockSize)))-1, 2), 8)
+	}
+	return r.hashWidth
 }
 
 func (h *hashedFiles) add(key []byte, row []Value) error {

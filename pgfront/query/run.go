@@ -25,6 +25,7 @@ type run struct {
 	env                Env
 	shared             map[any]any       // materialized CTEs and uncorrelated subqueries, by their plan node
 	temp               *tempfile.File    // what work_mem does not hold; nil before there is any
+	hashWidth          int               // see hashedBits; 0 before the first call
 	snapshot           relation.Snapshot // nil: relations are read as they are
 	follows            bool              // the statement reads a tail
 }

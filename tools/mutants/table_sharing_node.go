@@ -23,7 +23,7 @@ func loanMutants() []mutant {
 		{name: "loans: an idle cursor keeps the floor", dir: dir, file: "lender.go",
 			rests: "a wait names what ends it", test: loans, old: "l.clearFloorLocked(Read)", new: ""},
 		{name: "loans: any number of statements may spill", dir: "pgfront/query/tempfile", file: "file.go",
-			rests: bounded, test: test{"pgfront/query/tempfile", "^TestCrowdOfFiles$"}, old: "whole.files.Load()", new: "0"},
+			rests: bounded, test: test{"pgfront/query/tempfile", "^TestCrowdOfFiles$"}, old: "cmp.Or(f.space.whole, f.space).spills.Load()", new: "0"},
 		{name: "loans: sockets are free", dir: dir, file: "reserve.go",
 			rests: bounded, test: loans, old: " + l.sockets.Load()", new: ""},
 		{name: "loans: a dropped plan reads its literals in another zone", dir: "pgfront", file: "kept_statement.go",

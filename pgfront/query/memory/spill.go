@@ -10,8 +10,8 @@ import (
 // or partition. No Budget counts these, and nothing can free them. So spilling does not help a node on which a thousand
 // statements do it at once, and some of them have to fail.
 const (
-	// spillCost is an estimate of that memory.
-	spillCost = 512 << 10
+	// SpillCost is an estimate of that memory.
+	SpillCost = 512 << 10
 	// leastSpills is how many statements may spill at once, however small the node's account is.
 	leastSpills = 64
 	// ownSpills is how many statements of a role may spill, whatever other roles do.
@@ -19,9 +19,9 @@ const (
 )
 
 // CheckSpills returns an error if a statement of the session must not spill any more. own and all count the statements
-// with a temporary file, of its role and of the node. A nil Account has no limit.
+// that spill, of its role and of the node. A nil Account has no limit.
 func (a *Account) CheckSpills(own, all int64) error {
-	if a == nil || own <= ownSpills || all <= max(leastSpills, a.role.node.quarter()/spillCost) || !a.role.Crowded() {
+	if a == nil || own <= ownSpills || all <= max(leastSpills, a.role.node.quarter()/SpillCost) || !a.role.Crowded() {
 		return nil
 	}
 	return pgerror.Newf(pgerrcode.OutOfMemory, "out of memory").

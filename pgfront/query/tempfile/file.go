@@ -22,9 +22,15 @@ type File struct {
 	free   []int64
 }
 
-// NewFile makes no file yet. limit is in bytes, less than 0 for none.
+// NewFile makes no file yet. limit is in bytes, less than 0 for none. The caller must close the File.
 func NewFile(space *Space, owner *memory.Account, limit int64) *File {
+	space.countSpills(1)
 	return &File{space: space, owner: owner, limit: limit}
+}
+
+// checkMemory returns an error if the node cannot afford the buffers of so many statements.
+func (f *File) checkMemory() error {
+	return f.owner.CheckSpills(f.space.spills.Load(), cmp.Or(f.space.whole, f.space).spills.Load())
 }
 
 // NewRowFile makes a list of rows in the file. What is written is counted in s.
@@ -37,7 +43,7 @@ func (f *File) open() (err error) {
 	}
 	if f.file, err = os.CreateTemp(f.space.dir, "rows"); err != nil {
 		f.file = nil
-		f.space.countFiles(-1)
+		f.space.files.Add(-1)
 		return tempError("create", err)
 	}
 	if err := os.Remove(f.file.Name()); err != nil {
@@ -74,10 +80,6 @@ func (f *File) grow() error {
 			return err
 		}
 	}
-	whole := cmp.Or(f.space.whole, f.space)
-	if err := f.owner.CheckSpills(f.space.files.Load(), whole.files.Load()); err != nil {
-		return err
-	}
 	room, err := f.space.room()
 	if err != nil {
 		return tempError("find room for", err)
@@ -86,7 +88,7 @@ func (f *File) grow() error {
 		f.space.add(-more)
 		return pgerror.Newf(pgerrcode.DiskFull, "no room for temporary files").
 			WithDetail("They take %d bytes on this node, and may take half of what the disk has beyond the reserve for entries. "+
-				"One role may take four fifths of that.", whole.Used()).
+				"One role may take four fifths of that.", cmp.Or(f.space.whole, f.space).Used()).
 			WithHint("Narrow the range that is read, raise work_mem, or ask again when other statements have ended.")
 	}
 	for i := range int64(growBlocks) {
@@ -101,10 +103,11 @@ func (f *File) grow() error {
 
 // Close frees the room that the file takes.
 func (f *File) Close() error {
+	f.space.countSpills(-1)
 	if f.file == nil {
 		return nil
 	}
 	f.space.add(-f.blocks * BlockSize)
-	f.space.countFiles(-1)
+	f.space.files.Add(-1)
 	return f.file.Close()
 }

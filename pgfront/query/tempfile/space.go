@@ -17,8 +17,9 @@ type Space struct {
 	bytes atomic.Int64
 	seed  maphash.Seed // of the keys by which rows are divided
 
-	whole *Space       // of which this is one role's part; nil if it is the whole
-	files atomic.Int64 // that are open
+	whole  *Space       // of which this is one role's part; nil if it is the whole
+	files  atomic.Int64 // that are open in a part
+	spills atomic.Int64 // Files, whether they are open or still have all rows in memory
 }
 
 // filesOfRole is how many files one role may have open. They come from the same limit of the process as the store's.
@@ -41,20 +42,19 @@ func (s *Space) add(bytes int64) (free int64) {
 	return s.whole.add(bytes) + own/2
 }
 
-// countFiles counts files more, or fewer. It returns how many are open in s.
-func (s *Space) countFiles(n int64) int64 {
-	if s.whole != nil {
-		s.whole.countFiles(n)
+// countSpills counts Files more, or fewer.
+func (s *Space) countSpills(n int64) {
+	for ; s != nil; s = s.whole {
+		s.spills.Add(n)
 	}
-	return s.files.Add(n)
 }
 
 // addFile counts a file that is about to be opened.
 func (s *Space) addFile() error {
-	if s.countFiles(1) <= filesOfRole || s.whole == nil {
+	if s.files.Add(1) <= filesOfRole || s.whole == nil {
 		return nil
 	}
-	s.countFiles(-1)
+	s.files.Add(-1)
 	return pgerror.Newf(pgerrcode.ConfigurationLimitExceeded, "a role cannot have more than %d temporary files on a node", filesOfRole).
 		WithHint("Close cursors, or raise work_mem.")
 }

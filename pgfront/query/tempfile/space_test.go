@@ -22,7 +22,7 @@ func TestPartOfRole(t *testing.T) {
 	}
 	hog.Close()
 	other.Close()
-	if whole.Used() != 0 || hog.space.files.Load() != 0 || whole.files.Load() != 0 {
+	if whole.Used() != 0 || hog.space.files.Load() != 0 || whole.spills.Load() != 0 {
 		t.Errorf("%d bytes and %d files are left", whole.Used(), hog.space.files.Load())
 	}
 	hog.space.files.Store(filesOfRole)
@@ -40,7 +40,7 @@ func TestCrowdOfFiles(t *testing.T) {
 		admitted := 0
 		for range 100 {
 			f := NewFile(part, owner, -1)
-			if f.grow() != nil {
+			if f.NewRowFile(nil).Add(nil) != nil {
 				f.Close()
 				continue
 			}

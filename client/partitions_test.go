@@ -92,9 +92,10 @@ func TestPartitions_Slow(t *testing.T) {
 	defer writers.Wait()
 	defer stop()
 	want := make([]string, n)
+	pause := time.Duration(n) * time.Millisecond // on an overloaded cluster ben never catches up, and leaders stay
 	for i := range n {
 		writers.Go(func() {
-			for k, tick := 0, time.Tick(20*time.Millisecond); writing.Err() == nil; <-tick {
+			for k, tick := 0, time.Tick(pause); writing.Err() == nil; <-tick {
 				k++
 				command := fmt.Sprintf("<%d.%d>", i, k)
 				switch _, err := []*member{anna, ben}[k%2].replicas[i].Propose(f.ctx, []byte(command)); {

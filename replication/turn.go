@@ -109,9 +109,10 @@ func (w *Writer) yieldBriefly(now Time) {
 	w.turn.yields++
 }
 
-// withdraw tells the replicas that a claim ends before it has served. It leaves their lines, and ends its hold-off. The
-// first claim of a line is also the closest to its timeout, so it may well end in the middle of its turn. A claim with force
-// keeps its hold-off, which stands for the lease of the writer that it has fenced (see Statuses.FencedLease).
+// withdraw tells the replicas that a claim ends before it has served. A ClaimWait claim leaves their lines, and ends its
+// hold-off: the first claim of a line is also the closest to its timeout, so it may well end in the middle of its turn.
+// A ClaimNoWait claim does so only if it has won a term. Otherwise it has lost a contest, and its hold-off keeps the other
+// losers from disturbing the winner. A claim with force never does: see Statuses.FencedLease.
 //
 // With release, the claim gives back the lease that its last Begin has asked for, even if it is trying another term by
 // now (testdata/turns/leave_in_move). A majority had promised the term of that Begin, so all earlier leases have ended,
@@ -122,7 +123,7 @@ func (w *Writer) withdraw(release bool, out *Output) {
 		return
 	}
 	for i := range w.peers {
-		if w.cfg.Mode != ClaimForce {
+		if w.cfg.Mode == ClaimWait || (w.cfg.Mode == ClaimNoWait && w.wonTerm > 0) {
 			w.send(&w.peers[i], Probe{Leaving: true}, out)
 		}
 		if release && w.wonTerm > 0 && w.cfg.Holder.Attempt().IsZero() {

@@ -33,6 +33,8 @@ func (c *client) act() {
 		p.stir(w, c.session)
 	}
 	switch s := c.session; {
+	case s != nil && !s.alive(): // its host has crashed while the program closed an earlier attempt
+		c.session = nil
 	case s == nil && idle:
 	case s == nil:
 		c.maybeClaim()

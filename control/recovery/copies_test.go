@@ -42,6 +42,7 @@ func TestVoidCopyStays(t *testing.T) {
 		f.WantEntries(1, d, "known", "new")
 
 		n2, _ := s.Node("n2")
+		f.Await("n2 answers n1 again", func() bool { return f.Catalogs[0].Copies.SetAside(f.Ctx, s, nil)[n2.ID] != nil })
 		if got := f.Catalogs[0].Copies.SetAside(f.Ctx, s, nil)[n2.ID][d.ID]; len(got) != 1 || !got[0].Void || got[0].Tail != 2 {
 			t.Fatalf("n2 keeps %+v", got)
 		}

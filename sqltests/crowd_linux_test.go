@@ -55,6 +55,7 @@ var habits = map[string]habit{
 	"plans":                 runs(repeatNumbered("PREPARE p%d AS TABLE wide;", 10)),
 	"sorts":                 runs("SELECT data FROM small WHERE entry_id < 3000 ORDER BY data OFFSET 2990"),
 	"groups":                runs("SELECT count(*) FROM small WHERE entry_id < 3000 GROUP BY data, entry_id OFFSET 2990"),
+	"joins":                 runs("SELECT count(*) FROM small a JOIN small b USING (data) WHERE a.entry_id < 3000 AND b.entry_id < 3000"),
 	"large rows":            runs("SELECT data FROM large WHERE entry_id = 1"),
 	"large appends":         runs("INSERT INTO sink VALUES ('" + strings.Repeat("x", 300_000) + "')"),
 }

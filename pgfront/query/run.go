@@ -23,8 +23,9 @@ type run struct {
 	builtins.Statement // what functions see of it
 	args               []Value
 	env                Env
-	shared             map[any]any       // materialized CTEs and uncorrelated subqueries, by their plan node
-	temp               *tempfile.File    // what work_mem does not hold; nil before there is any
+	shared             map[any]any    // materialized CTEs and uncorrelated subqueries, by their plan node
+	temp               *tempfile.File // what work_mem does not hold; nil before there is any
+	workspace          memory.Workspace
 	hashWidth          int               // see hashedBits; 0 before the first call
 	snapshot           relation.Snapshot // nil: relations are read as they are
 	follows            bool              // the statement reads a tail
@@ -93,12 +94,16 @@ func (r *run) close() error {
 	}
 	r.shared = nil
 	r.Ledger.Close()
+	r.workspace.Repay()
 	if r.temp != nil {
 		err = cmp.Or(err, r.temp.Close())
 		r.temp = nil
 	}
 	return err
 }
+
+// awaitWorkspace is called before a long scan for a step that may keep rows, and at the latest before the statement spills.
+func (r *run) awaitWorkspace() error { return r.workspace.Await(r.Ctx, r.env.Account) }
 
 // rowFile makes a list of rows in the statement's temporary file. What is written is counted in s.
 func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile {
@@ -107,7 +112,7 @@ func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile {
 		if l, ok := r.env.Session.(TempSetting); ok {
 			limit = l.TempFileLimit()
 		}
-		r.temp = tempfile.NewFile(r.env.Temp, r.env.Account, limit)
+		r.temp = tempfile.NewFile(r.env.Temp, limit, r.awaitWorkspace)
 	}
 	return r.temp.NewRowFile(s)
 }

@@ -17,11 +17,16 @@ const longScan = 1000
 
 // prepareLong is called when a scan begins. If the scan is long, its filter computes fixed values only once, and workers
 // may read ahead. A scan that sends every row to the client gets none, since sending is its limit.
-func (it *scanRows) prepareLong() {
+func (it *scanRows) prepareLong() error {
 	r := it.f.run
 	source, ok := it.in.(relation.Divisible)
 	if !ok || it.many || it.spec.Limit > 0 || it.spec.Returned && it.filter == nil || source.Unread() < longScan {
-		return
+		return nil
+	}
+	if !it.spec.Returned && !r.follows { // a follower would keep the workspace for ever
+		if err := r.awaitWorkspace(); err != nil {
+			return err
+		}
 	}
 	c := parallel.Config{Account: r.env.Account, Workers: r.maxWorkers(), Columns: it.spec.Columns, Descending: it.spec.Descending}
 	if cond := conjunction(it.conds); cond != nil && isPortable(cond, r) {
@@ -35,6 +40,7 @@ func (it *scanRows) prepareLong() {
 		it.in = it.parts
 		r.keep(it.parts, it.parts) // a step that fails may not close its input, and the workers must end
 	}
+	return nil
 }
 
 // maxWorkers returns how many workers one scan may have.

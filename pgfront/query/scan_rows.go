@@ -93,7 +93,7 @@ func (it *scanRows) begin(ctx context.Context) {
 		it.separate(ctx)
 		return
 	}
-	it.prepareLong()
+	it.err = it.prepareLong()
 }
 
 // end is called when the present scan has no more rows.

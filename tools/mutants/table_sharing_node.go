@@ -17,13 +17,20 @@ func loanMutants() []mutant {
 	const bounded, unseen = "no reader kills a node", "a client cannot tell that its plan was dropped"
 	const dir = "pgfront/query/memory"
 	loans, plans := test{dir, "^Test"}, test{"pgfront", "^TestDroppedPlans$"}
+	workspaces := test{"pgfront", "^TestWorkspaces$"}
 	return []mutant{
 		{name: "loans: all readers find the same room", dir: dir, file: "lender.go",
 			rests: bounded, test: loans, old: "+l.promised[now]+", new: "+"},
 		{name: "loans: an idle cursor keeps the floor", dir: dir, file: "lender.go",
 			rests: "a wait names what ends it", test: loans, old: "l.clearFloorLocked(Read)", new: ""},
-		{name: "loans: any number of statements may spill", dir: "pgfront/query/tempfile", file: "file.go",
-			rests: bounded, test: test{"pgfront/query/tempfile", "^TestCrowdOfFiles$"}, old: "cmp.Or(f.space.whole, f.space).spills.Load()", new: "0"},
+		{name: "loans: a spill needs no workspace", dir: "pgfront/query", file: "run.go",
+			rests: bounded, test: workspaces, old: "limit, r.awaitWorkspace)", new: "limit, func() error { return nil })"},
+		{name: "loans: a long sort needs no workspace", dir: "pgfront/query", file: "scan_parallel.go",
+			rests: bounded, test: workspaces, old: "!it.spec.Returned && !r.follows", new: "false"},
+		{name: "loans: one role's workspaces keep another waiting", dir: dir, file: "lender.go",
+			rests: "a wait names what ends it", test: loans, old: "role.working < ownWorkspaces*WorkspaceBytes", new: "false"},
+		{name: "loans: the holder of a large entry waits for a workspace", dir: dir, file: "loan.go",
+			rests: "a wait names what ends it", test: loans, old: "a.Borrowed(Work)+a.Borrowed(Read)", new: "a.Borrowed(Work)"},
 		{name: "loans: sockets are free", dir: dir, file: "reserve.go",
 			rests: bounded, test: loans, old: " + l.sockets.Load()", new: ""},
 		{name: "loans: a dropped plan reads its literals in another zone", dir: "pgfront", file: "kept_statement.go",

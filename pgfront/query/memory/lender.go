@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -20,8 +21,8 @@ const (
 )
 
 var errSpent = &pgerror.Error{Code: pgerrcode.OutOfMemory, Message: "out of memory",
-	Detail: "Other sessions use the memory for large messages and rows, and have not freed any for 30 seconds.",
-	Hint:   "Try again later, or start the node with a larger --query-memory."}
+	Detail: "Other sessions use the memory for large messages, rows and long queries, and have not freed any for 30 seconds.",
+	Hint:   "Try again later, close cursors, or start the node with a larger --query-memory."}
 
 // lender grants the loans of a node, in one of two ways.
 //
@@ -59,6 +60,7 @@ type line struct {
 func newLender(node *Limit, transit int64) *lender {
 	return &lender{node: node, created: time.Now(), promised: make(map[int64]int64), desks: [purposes]desk{
 		Message: {floor: transit}, Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
+		Work: {floor: max(node.quarter(), leastWorkspaces*WorkspaceBytes)},
 	}}
 }
 
@@ -100,6 +102,8 @@ func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	switch {
 	case n.Purpose == Ahead:
 		bound /= 2
+	case n.Purpose == Work && role.working < ownWorkspaces*WorkspaceBytes:
+		bound = math.MaxInt64
 	case role.keepsMuch() && (n.Purpose != Message || !role.quota().Superuser):
 		bound -= l.node.quarter()
 	}
@@ -153,6 +157,9 @@ func (l *lender) setLocked(n *Loan, bytes, overdraft int64) {
 	n.bytes.Store(bytes)
 	n.Account.borrowed[n.Purpose].Add(more)
 	n.Account.noteLoanLocked(n)
+	if n.Purpose == Work {
+		n.Account.role.working += more
+	}
 	if n.Purpose != Message { // that has a Charge too
 		n.Account.note(more)
 	}

@@ -14,6 +14,7 @@ type Purpose int
 
 const (
 	Message Purpose = iota // a large message of a client
+	Work                   // the buffers of a long statement: see Workspace
 	Read                   // a large entry or row, on its way to a client
 	Serve                  // a large entry, on its way to another node
 	Ahead                  // buffers that only make a read faster. Nothing waits for them
@@ -51,10 +52,11 @@ func (n *Loan) Try(bytes int64) bool { return bytes <= n.Bytes() || n.lender().t
 // Await raises the loan to so many bytes. It fails with 53200 if the loans of its role have not moved for 30 seconds.
 // When ctx ends, the loan keeps its place until Repay, since a follower interrupts its read for each heartbeat.
 //
-// A session that holds another large entry or row does not wait, because others may be waiting for that one.
+// A session that holds a large entry or row does not wait for another, or for a workspace, because others may be waiting
+// for what it holds. Nor does it wait for a second workspace.
 func (n *Loan) Await(ctx context.Context, bytes int64) error {
 	for !n.Try(bytes) {
-		if n.Purpose == Read && n.Account.Borrowed(Read) > n.Bytes() {
+		if n.couldDeadlock() {
 			return n.lender().force(n, bytes)
 		}
 		if err := n.wait(ctx, n.lender().enqueue(n, bytes)); err != nil {
@@ -62,6 +64,16 @@ func (n *Loan) Await(ctx context.Context, bytes int64) error {
 		}
 	}
 	return nil
+}
+
+func (n *Loan) couldDeadlock() bool {
+	switch a := n.Account; n.Purpose {
+	case Work:
+		return a.Borrowed(Work)+a.Borrowed(Read) > n.Bytes()
+	case Read:
+		return a.Borrowed(Read) > n.Bytes()
+	}
+	return false
 }
 
 func (n *Loan) wait(ctx context.Context, r *request) error {

@@ -21,6 +21,8 @@ type Role struct {
 	quota func() Quota
 	used  atomic.Int64
 	noted atomic.Int64 // beside used, and outside the quota: see Account.note
+
+	working int64 // bytes of its workspaces; lender.mu guards it
 }
 
 // Quota is what a role may keep.

@@ -8,29 +8,22 @@ import (
 
 	"github.com/walle-log/walle/internal/writeback"
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/memory"
 )
 
 // File is the file of one statement, made when it is first needed. Its blocks belong to RowFiles;
 // those that were given back are taken again first.
 type File struct {
 	space  *Space
-	owner  *memory.Account // may be nil
-	limit  int64           // temp_file_limit
+	limit  int64 // temp_file_limit
+	admit  func() error
 	file   *os.File
 	blocks int64
 	free   []int64
 }
 
-// NewFile makes no file yet. limit is in bytes, less than 0 for none. The caller must close the File.
-func NewFile(space *Space, owner *memory.Account, limit int64) *File {
-	space.countSpills(1)
-	return &File{space: space, owner: owner, limit: limit}
-}
-
-// checkMemory returns an error if the node cannot afford the buffers of so many statements.
-func (f *File) checkMemory() error {
-	return f.owner.CheckSpills(f.space.spills.Load(), cmp.Or(f.space.whole, f.space).spills.Load())
+// NewFile makes no file yet. limit is in bytes, less than 0 for none. admit is called before a RowFile gets a buffer.
+func NewFile(space *Space, limit int64, admit func() error) *File {
+	return &File{space: space, limit: limit, admit: admit}
 }
 
 // NewRowFile makes a list of rows in the file. What is written is counted in s.
@@ -103,7 +96,6 @@ func (f *File) grow() error {
 
 // Close frees the room that the file takes.
 func (f *File) Close() error {
-	f.space.countSpills(-1)
 	if f.file == nil {
 		return nil
 	}

@@ -21,15 +21,15 @@ type RowFile struct {
 
 // Add appends a row.
 func (l *RowFile) Add(row []datum.Value) error {
-	at, room := len(l.tail), cap(l.tail)
-	l.tail = datum.AppendRow(append(l.tail, 0, 0, 0, 0), row)
-	binary.LittleEndian.PutUint32(l.tail[at:], uint32(len(l.tail)-at-4))
-	l.Count++
-	if cap(l.tail) > room {
-		if err := l.in.checkMemory(); err != nil {
+	if l.tail == nil {
+		if err := l.in.admit(); err != nil {
 			return err
 		}
 	}
+	at := len(l.tail)
+	l.tail = datum.AppendRow(append(l.tail, 0, 0, 0, 0), row)
+	binary.LittleEndian.PutUint32(l.tail[at:], uint32(len(l.tail)-at-4))
+	l.Count++
 	written := 0
 	for ; len(l.tail)-written >= BlockSize; written += BlockSize {
 		block, err := l.in.allocate()

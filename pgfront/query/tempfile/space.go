@@ -17,9 +17,8 @@ type Space struct {
 	bytes atomic.Int64
 	seed  maphash.Seed // of the keys by which rows are divided
 
-	whole  *Space       // of which this is one role's part; nil if it is the whole
-	files  atomic.Int64 // that are open in a part
-	spills atomic.Int64 // Files, whether they are open or still have all rows in memory
+	whole *Space       // of which this is one role's part; nil if it is the whole
+	files atomic.Int64 // that are open in a part
 }
 
 // filesOfRole is how many files one role may have open. They come from the same limit of the process as the store's.
@@ -40,13 +39,6 @@ func (s *Space) add(bytes int64) (free int64) {
 		return own
 	}
 	return s.whole.add(bytes) + own/2
-}
-
-// countSpills counts Files more, or fewer.
-func (s *Space) countSpills(n int64) {
-	for ; s != nil; s = s.whole {
-		s.spills.Add(n)
-	}
 }
 
 // addFile counts a file that is about to be opened.

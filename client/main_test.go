@@ -188,11 +188,14 @@ type network struct {
 	conns []*faultyConn
 	down  bool
 	limit int // of open connections; 0 is none
+
+	delay atomic.Int64 // of each answer, as a time.Duration
 }
 
 // faultyConn loses what it receives while it is deaf.
 type faultyConn struct {
 	net.Conn
+	network      *network
 	deaf, closed atomic.Bool
 }
 
@@ -204,6 +207,7 @@ func (c *faultyConn) Close() error {
 func (c *faultyConn) Read(p []byte) (int, error) {
 	for {
 		if n, err := c.Conn.Read(p); err != nil || !c.deaf.Load() {
+			time.Sleep(time.Duration(c.network.delay.Load()))
 			return n, err
 		}
 	}
@@ -221,7 +225,7 @@ func (n *network) dial(ctx context.Context, kind, address string) (net.Conn, err
 		conn.Close()
 		return nil, errors.New("the network is down")
 	}
-	n.conns = append(n.conns, &faultyConn{Conn: conn})
+	n.conns = append(n.conns, &faultyConn{Conn: conn, network: n})
 	return n.conns[len(n.conns)-1], nil
 }
 

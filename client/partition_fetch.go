@@ -47,13 +47,8 @@ func (p *partition) applyKnown() error {
 	if compared && m.reached.Load() >= tail {
 		return nil
 	}
-	began := now()
-	p.slowFrom.CompareAndSwap(0, int64(began+slowApply))
 	if err := p.catchUp(p.ctx, tail); err != nil {
 		return err
-	}
-	if now() < began+slowApply || m.lag() == 0 {
-		p.slowFrom.Store(0)
 	}
 	m.tail.CompareAndSwap(tail, m.reached.Load()) // a recovery may have lost entries that were announced
 	p.compared.Store(recoveries)
@@ -64,6 +59,7 @@ func (p *partition) applyKnown() error {
 // catchUp brings the state at least to the entry until, or to the end of the log.
 func (p *partition) catchUp(ctx context.Context, until int64) error {
 	entries, err := p.fetch(ctx, p.machine.position(), until)
+	defer p.timeApply()() // without the fetch: a slow or distant cluster does not make the state slow
 	for i := 0; i < len(entries) && err == nil && ctx.Err() == nil; i++ {
 		_, err = p.machine.consume(entries[i].Position, entries[i].Data)
 	}
@@ -80,6 +76,17 @@ func (p *partition) catchUp(ctx context.Context, until int64) error {
 		defer p.group.replays.enter(ctx)()
 	}
 	return p.replay(ctx, present)
+}
+
+// timeApply lets the state count as slow if it takes longer than slowApply, and falls behind meanwhile.
+func (p *partition) timeApply() (done func()) {
+	due := now() + slowApply
+	p.slowFrom.CompareAndSwap(0, int64(due))
+	return func() {
+		if now() < due || p.machine.lag() == 0 {
+			p.slowFrom.Store(0)
+		}
+	}
 }
 
 // isAwaited reports whether the partition's commands may be waiting for this instance to catch up.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -92,7 +93,7 @@ func TestPartitions_Slow(t *testing.T) {
 	defer writers.Wait()
 	defer stop()
 	want := make([]string, n)
-	pause := time.Duration(n) * time.Millisecond // on an overloaded cluster ben never catches up, and leaders stay
+	pause := time.Duration(n) * time.Millisecond // on an overloaded cluster, each hand-over takes seconds
 	for i := range n {
 		writers.Go(func() {
 			for k, tick := 0, time.Tick(pause); writing.Err() == nil; <-tick {
@@ -120,6 +121,35 @@ func TestPartitions_Slow(t *testing.T) {
 	}
 	f.until("ben has few sessions", func() bool { return ben.connections() <= 16 })
 	f.ok(errors.Join(anna.Close(), ben.Close()))
+}
+
+// TestDistantSuccessor_Slow fails if an instance whose fetches take long cannot be handed a busy partition.
+func TestDistantSuccessor_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	f := newFixture(t)
+	anna, ben := f.join("anna", 2, long), f.join("ben", 2, long)
+	f.until("the leaders are even", func() bool { return anna.leads() == 1 && ben.leads() == 1 })
+	ben.network.delay.Store(int64(600 * time.Millisecond))
+	busy := slices.IndexFunc(anna.Status(), func(s client.PartitionStatus) bool { return s.Leading })
+
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	writer.Go(func() {
+		for tick := time.Tick(20 * time.Millisecond); ; <-tick {
+			if _, err := anna.replicas[busy].Propose(f.ctx, nil); err != nil {
+				return
+			}
+		}
+	})
+	f.ok(ben.replicas[busy].AwaitEntry(f.ctx, 200)) // several fetches
+	patient, cancel := context.WithTimeout(f.ctx, time.Minute)
+	defer cancel()
+	if err := anna.HandOver(patient); err != nil {
+		t.Error(errors.Join(err, anna.Close()))
+	}
+	f.awaitLead(ben.replicas[busy])
+	ben.network.delay.Store(0)
 }
 
 // TestHungPartition_Slow fails if an Apply that hangs holds up another partition, hides its lag, or keeps its own

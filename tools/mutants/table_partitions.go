@@ -8,6 +8,7 @@ func partitionMutants() []mutant {
 		ownLog   = "a state gets only the commands of its own log"
 		idleCost = "what is idle costs next to nothing"
 	)
+	const fetch, timeApply = "entries, err := p.fetch(ctx, p.machine.position(), until)", "defer p.timeApply()()"
 	client := func(name string) test { return test{dir, "^Test" + name + "$"} }
 	return []mutant{
 		{name: "replicas: a series goes on behind a refused part", dir: dir, file: "link.go", rests: whole,
@@ -32,6 +33,8 @@ func partitionMutants() []mutant {
 			test: client("RenamedPartition"), old: "shares_session = on", new: "shares_session = off"},
 		{name: "replicas: a stalled stream keeps its shared session", dir: dir, file: "shared_route.go", rests: "progress",
 			test: client("Route"), old: "case seat.blamed.Load(), ", new: "case "},
+		{name: "replicas: a slow fetch counts as a slow state", dir: dir, file: "partition_fetch.go", rests: "leaders are even",
+			test: client("DistantSuccessor_Slow"), old: fetch + "\n\t" + timeApply, new: timeApply + "\n" + fetch},
 		{name: "replicas: loads have no bound", dir: dir, file: "roster.go", rests: "leaders are even",
 			test: client("Spread"), old: " && room[b.instance] >= whole {", new: " {"},
 		{name: "standbys: a shared session renews an abandoned claim", dir: "pgfront", file: "claim_sharing.go", rests: "progress",

@@ -59,7 +59,7 @@ func (p *partition) applyKnown() error {
 // catchUp brings the state at least to the entry until, or to the end of the log.
 func (p *partition) catchUp(ctx context.Context, until int64) error {
 	entries, err := p.fetch(ctx, p.machine.position(), until)
-	defer p.timeApply()() // without the fetch: a slow or distant cluster does not make the state slow
+	defer p.timeApply()() // after the fetch, which only tells how slow or distant the cluster is
 	for i := 0; i < len(entries) && err == nil && ctx.Err() == nil; i++ {
 		_, err = p.machine.consume(entries[i].Position, entries[i].Data)
 	}

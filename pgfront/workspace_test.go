@@ -1,6 +1,7 @@
 package pgfront_test
 
 import (
+	"fmt"
 	"sync"
 	"testing"
 
@@ -35,19 +36,27 @@ func TestWorkspaces(t *testing.T) {
 		})
 		return conn
 	}
+	finished := s.connect(0)
+	exec(t, finished, "BEGIN", "DECLARE c NO SCROLL CURSOR FOR SELECT n % 2 FROM s GROUP BY 1", "FETCH ALL c")
+
 	const waiting = "FROM walle.sessions WHERE state = 'waiting for memory'"
 	var holders []*pgx.Conn
 	for i := range 64 + 1 {
-		holders = append(holders, start("SELECT sum(n) FROM s WHERE pg_sleep(n * 100) IS NULL", "57014 canceling statement due to user request"))
+		holders = append(holders, start("SELECT n FROM s ORDER BY pg_sleep(n * 100)::text", "57014 canceling statement due to user request"))
 		defer cancel(holders[i])
 	}
-	eventually(t, watcher, "true", "SELECT pg_cancel_backend(pid)::text "+waiting)
+	eventually(t, watcher, "true", "SELECT pg_cancel_backend(pid)::text "+waiting+" LIMIT 1")
 	eventually(t, watcher, "0", "SELECT count(*)::text "+waiting)
 
-	start("SELECT max(n % 7) FROM s", "")
-	start("SELECT n FROM generate_series(1, 5000) n ORDER BY -n", "") // which spills
-	eventually(t, watcher, "2", "SELECT count(*)::text "+waiting)
-	exec(t, watcher, "SELECT n FROM s WHERE entry_id < 100 ORDER BY -n", "SELECT n FROM s WHERE n % 7 = 0")
+	long := []string{"SELECT n FROM s ORDER BY -n", "SELECT FROM s a JOIN s b USING (n)", "SELECT FROM s GROUP BY n % 7",
+		"SELECT DISTINCT n % 7 FROM s", "TABLE s EXCEPT TABLE s", "SELECT rank() OVER (ORDER BY -n) FROM s"}
+	for _, sql := range long {
+		start(sql, "")
+	}
+	eventually(t, watcher, fmt.Sprint(len(long)), "SELECT count(*)::text "+waiting)
+	exec(t, watcher, "SELECT n FROM s WHERE entry_id < 900 ORDER BY -n", "SELECT n FROM s WHERE n % 7 = 0", "SELECT sum(n) FROM s",
+		"INSERT INTO s SELECT 0 WHERE NOT EXISTS (SELECT FROM s WHERE n = 1)", "WITH w AS MATERIALIZED (TABLE s) TABLE w LIMIT 1",
+		"SELECT * FROM information_schema.columns ORDER BY 4")
 	cancel(holders[0])
 	cancel(holders[1]) // in case the first has been the one that waited
 	eventually(t, watcher, "0", "SELECT count(*)::text "+waiting)

@@ -22,7 +22,7 @@ func (r *run) hashedBits() int {
 	if r.hashWidth == 0 {
 		kept := r.WorkMem
 		if a := r.env.Account; a != nil {
-			kept = min(kept, max(2*(a.Used()-a.Borrowed(memory.Work)), memory.WorkspaceBytes))
+			kept = min(kept, max(2*(a.Used()-a.Borrowed(memory.Work)-a.Borrowed(memory.Spill)), memory.WorkspaceBytes))
 		}
 		r.hashWidth = min(max(bits.Len64(uint64(kept/(4*tempfile.BlockSize)))-1, 2), 8)
 	}

@@ -95,10 +95,10 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 	it := &joinRows{node: n, cond: conjunction(n.rest), f: frame{outer: outer, run: r}, out: make([]Value, n.leftWidth+n.rightWidth)}
 	pair := joinPair{
 		left: &joinSide{rowLayout: n.leftColumns.layout(n.leftWidth), rest: left, all: n.kind == leftJoin || n.kind == fullJoin,
-			follows: n.leftFollows, kept: r.NewBudget("join").At(&n.left)},
+			follows: n.leftFollows, kept: r.rowBudget("join", &n.left)},
 		right: &joinSide{at: n.leftWidth, rowLayout: n.rightColumns.layout(n.rightWidth), rest: right,
 			all:     n.kind == rightJoin || n.kind == fullJoin,
-			follows: n.rightFollows, kept: r.NewBudget("join").At(&n.right)},
+			follows: n.rightFollows, kept: r.rowBudget("join", &n.right)},
 	}
 	for _, k := range n.keys {
 		pair.left.keys, pair.right.keys = append(pair.left.keys, k.left), append(pair.right.keys, k.right)

@@ -112,8 +112,11 @@ func (it *hashedGroups) Close() error {
 // newGroupWork returns the work for count of the node's grouping sets.
 func newGroupWork(n *aggNode, f *frame, first, count int) *groupWork {
 	w := &groupWork{groupLayout: newGroupLayout(n, !n.grouped), f: f, sets: make([]setGroups, count), keys: make([]Value, len(n.keys))}
-	w.budget = f.run.NewBudget("aggregate").At(n)
-	w.budget.Grows = !n.grouped
+	if n.grouped {
+		w.budget = f.run.rowBudget("aggregate", n)
+	} else {
+		w.budget = f.run.NewGrowingBudget("aggregate").At(n)
+	}
 	for i := range w.sets {
 		s := &w.sets[i]
 		s.number, s.keys = first+i, n.sets[first+i]

@@ -49,7 +49,7 @@ func (it *sortedGroups) Next(ctx context.Context) bool {
 // sort sorts the input by the keys of the present set.
 func (it *sortedGroups) sort() (err error) {
 	n, r := it.node, it.f.run
-	b := r.NewBudget("aggregate").At(n)
+	b := r.rowBudget("aggregate", n)
 	s := rowSorter{run: r, kept: &b, spilled: n.spilled}
 	for _, k := range it.set {
 		s.by, s.at = append(s.by, sortKey{e: n.keys[k]}), append(s.at, it.packer().keys[k])

@@ -42,7 +42,7 @@ func (n *setOpNode) explain(x *explainer) *ExplainNode {
 }
 
 func (n *setOpNode) open(r *run, outer *frame) (Rows, error) {
-	b := r.NewBudget("set operation").At(n)
+	b := r.rowBudget("set operation", n)
 	counts, err := n.count(r, outer, &b)
 	if err != nil && b.Refused && r.env.Temp != nil {
 		return n.sort(r, outer)

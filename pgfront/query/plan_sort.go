@@ -144,7 +144,7 @@ func (n *sortNode) open(r *run, outer *frame) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := r.NewBudget("sort").At(n)
+	b := r.rowBudget("sort", n)
 	s := &firstRows{rowSorter: rowSorter{by: n.keys, run: r, kept: &b, spilled: n.spilled}, most: int(limit)}
 	width, err := n.collect(in, &f, s)
 	if err := cmp.Or(err, in.Close()); err != nil {

@@ -117,7 +117,7 @@ func (b frameBound) distanceFrom(f frame, word string) (Value, error) {
 
 // window sorts the rows by one window, and has its calls computed.
 func (n *windowNode) window(in Rows, f frame, calls []*windowCall, offsets []frameOffsets) (Rows, error) {
-	b, keys := f.run.NewBudget("window").At(calls[0]), calls[0].keys()
+	b, keys := f.run.rowBudget("window", calls[0]), calls[0].keys()
 	s := &firstRows{rowSorter: rowSorter{by: keys, run: f.run, kept: &b, spilled: n.spilled}}
 	if len(keys) > 0 {
 		_, err := (&sortNode{keys: keys}).collect(in, &f, s)

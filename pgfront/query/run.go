@@ -23,18 +23,18 @@ type run struct {
 	builtins.Statement // what functions see of it
 	args               []Value
 	env                Env
-	shared             map[any]any    // materialized CTEs and uncorrelated subqueries, by their plan node
-	temp               *tempfile.File // what work_mem does not hold; nil before there is any
-	workspace          memory.Workspace
+	shared             map[any]any       // materialized CTEs and uncorrelated subqueries, by their plan node
+	temp               *tempfile.File    // what work_mem does not hold; nil before there is any
 	hashWidth          int               // see hashedBits; 0 before the first call
 	snapshot           relation.Snapshot // nil: relations are read as they are
 	follows            bool              // the statement reads a tail
+	keepsRows          bool              // it has begun a step that does: see rowBudget
 }
 
 func newRun(ctx context.Context, env Env, args []Value) *run {
 	r := &run{args: args, env: env}
 	r.Statement = builtins.Statement{Ctx: ctx, Catalog: env.catalog(), Codec: NewCodec(env), Memory: env.Memory, WorkMem: env.WorkMem}
-	r.Ledger.Account = env.Account
+	r.Ledger.Account, r.Workspace.Account = env.Account, env.Account
 	if s, ok := env.Session.(MemorySetting); ok && r.WorkMem == 0 {
 		r.WorkMem = s.WorkMem()
 	}
@@ -94,7 +94,7 @@ func (r *run) close() error {
 	}
 	r.shared = nil
 	r.Ledger.Close()
-	r.workspace.Repay()
+	r.Workspace.Repay()
 	if r.temp != nil {
 		err = cmp.Or(err, r.temp.Close())
 		r.temp = nil
@@ -102,8 +102,11 @@ func (r *run) close() error {
 	return err
 }
 
-// awaitWorkspace is called before a long scan for a step that may keep rows, and at the latest before the statement spills.
-func (r *run) awaitWorkspace() error { return r.workspace.Await(r.Ctx, r.env.Account) }
+// rowBudget returns the budget of a step that keeps the rows of its input. From now on a long scan needs a workspace.
+func (r *run) rowBudget(what string, site any) memory.Budget {
+	r.keepsRows = true
+	return r.NewBudget(what).At(site)
+}
 
 // rowFile makes a list of rows in the statement's temporary file. What is written is counted in s.
 func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile {
@@ -112,7 +115,7 @@ func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile {
 		if l, ok := r.env.Session.(TempSetting); ok {
 			limit = l.TempFileLimit()
 		}
-		r.temp = tempfile.NewFile(r.env.Temp, limit, r.awaitWorkspace)
+		r.temp = tempfile.NewFile(r.env.Temp, limit, r.Workspace.Take)
 	}
 	return r.temp.NewRowFile(s)
 }
@@ -186,7 +189,13 @@ func (r *result) Next(ctx context.Context) (more bool) {
 		return false
 	}
 	r.run.Ctx = ctx
-	return r.it.Next(ctx)
+	if r.it.Next(ctx) {
+		return true
+	}
+	if r.it.Err() == nil { // a cursor may stay open for long after its last row
+		r.run.Workspace.Repay()
+	}
+	return false
 }
 
 func (r *result) Row() []Value { return r.it.Row() }

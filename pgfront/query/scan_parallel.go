@@ -23,8 +23,8 @@ func (it *scanRows) prepareLong() error {
 	if !ok || it.many || it.spec.Limit > 0 || it.spec.Returned && it.filter == nil || source.Unread() < longScan {
 		return nil
 	}
-	if !it.spec.Returned && !r.follows { // a follower would keep the workspace for ever
-		if err := r.awaitWorkspace(); err != nil {
+	if r.keepsRows && !r.follows { // a follower would keep the workspace for ever
+		if err := r.Workspace.Await(r.Ctx); err != nil {
 			return err
 		}
 	}

@@ -13,17 +13,18 @@ import (
 
 // Statement is what functions know of the execution that calls them. One goroutine at a time uses it.
 type Statement struct {
-	Ctx     context.Context // nil while a constant is computed, before there is an execution
-	Catalog pgcatalog.Catalog
-	Codec   *datum.Codec
-	Now     time.Time // transaction's time
-	Memory  *memory.Limit
-	Ledger  memory.Ledger
-	WorkMem int64
-	Ticks   int
-	zone    zone
-	clock   datum.ZoneClock
-	lsn     *uint64 // of pg_current_wal_lsn(), once it was called
+	Ctx       context.Context // nil while a constant is computed, before there is an execution
+	Catalog   pgcatalog.Catalog
+	Codec     *datum.Codec
+	Now       time.Time // transaction's time
+	Memory    *memory.Limit
+	Ledger    memory.Ledger
+	Workspace memory.Workspace
+	WorkMem   int64
+	Ticks     int
+	zone      zone
+	clock     datum.ZoneClock
+	lsn       *uint64 // of pg_current_wal_lsn(), once it was called
 }
 
 // zone is the one that was named last. A statement names one for all of its rows, and to find
@@ -57,6 +58,7 @@ func (s *Statement) Tick() error {
 
 func (s *Statement) look() error {
 	if s.Ticks&127 == 0 {
+		s.Workspace.NoteProgress()
 		turn.Step(s.Ctx)
 	}
 	return s.Ctx.Err()

@@ -17,11 +17,11 @@ func (l *Limit) Excess(stuck int64) int64 {
 	return max(0, min(stuck-tolerated, l.taken()+l.quarter()-l.Bytes))
 }
 
-// Awaited returns how many bytes of loans should be taken from stuck readers, because other loans have been waiting.
+// Awaited returns how many bytes of loans should be taken from stuck readers, because large messages or entries have been waiting.
 func (l *Limit) Awaited() int64 {
 	l.lender.mu.Lock()
 	defer l.lender.mu.Unlock()
-	if l.lender.longestWaitLocked() > longWait {
+	if l.lender.longestWaitLocked(Message, Read, Serve) > longWait {
 		return l.Bytes / 2
 	}
 	return 0

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -35,6 +36,7 @@ var errSpent = &pgerror.Error{Code: pgerrcode.OutOfMemory, Message: "out of memo
 type lender struct {
 	node    *Limit
 	created time.Time
+	worked  atomic.Bool // since the last review: see Workspace.NoteProgress
 
 	mu        sync.Mutex // guards what follows, and all loans
 	desks     [purposes]desk
@@ -54,13 +56,13 @@ type desk struct {
 type line struct {
 	role  *Role
 	loans []*Loan
-	moved time.Time // when it began, or one of its loans was granted
+	moved time.Time // when it began, one of its loans was granted, or a workspace that it waits for was in use
 }
 
 func newLender(node *Limit, transit int64) *lender {
 	return &lender{node: node, created: time.Now(), promised: make(map[int64]int64), desks: [purposes]desk{
 		Message: {floor: transit}, Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
-		Work: {floor: max(node.quarter(), leastWorkspaces*WorkspaceBytes)},
+		Work: {floor: max(node.quarter(), leastWorkspaces*WorkspaceBytes)}, Spill: {floor: leastWorkspaces * WorkspaceBytes},
 	}}
 }
 
@@ -242,7 +244,7 @@ func (l *lender) serveLocked(d *desk) {
 }
 
 func (l *lender) reviewLaterLocked() {
-	if !l.reviewing && l.longestWaitLocked() >= 0 {
+	if !l.reviewing && l.longestWaitLocked(Message, Work, Read, Serve) >= 0 {
 		l.reviewing = true
 		time.AfterFunc(reviewEvery, l.review)
 	}
@@ -255,6 +257,11 @@ func (l *lender) review() {
 	defer l.mu.Unlock()
 	l.clearFloorLocked(Read)
 	l.clearFloorLocked(Serve)
+	if l.worked.Swap(false) {
+		for _, q := range l.desks[Work].lines {
+			q.moved = time.Now()
+		}
+	}
 	for i := range l.desks {
 		d := &l.desks[i]
 		l.serveLocked(d)
@@ -285,11 +292,11 @@ func (l *lender) clearFloorLocked(p Purpose) {
 
 func (q *line) waited() time.Duration { return time.Since(q.loans[0].request.Load().since) }
 
-// longestWaitLocked is negative if no loan waits.
-func (l *lender) longestWaitLocked() time.Duration {
+// longestWaitLocked is negative if no loan waits for one of these purposes.
+func (l *lender) longestWaitLocked(awaited ...Purpose) time.Duration {
 	longest := time.Duration(-1)
-	for i := range l.desks {
-		for _, q := range l.desks[i].lines {
+	for _, p := range awaited {
+		for _, q := range l.desks[p].lines {
 			longest = max(longest, q.waited())
 		}
 	}

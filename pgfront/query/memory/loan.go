@@ -15,6 +15,7 @@ type Purpose int
 const (
 	Message Purpose = iota // a large message of a client
 	Work                   // the buffers of a long statement: see Workspace
+	Spill                  // the same for any other statement that spills. Nothing waits for them
 	Read                   // a large entry or row, on its way to a client
 	Serve                  // a large entry, on its way to another node
 	Ahead                  // buffers that only make a read faster. Nothing waits for them
@@ -56,7 +57,7 @@ func (n *Loan) Try(bytes int64) bool { return bytes <= n.Bytes() || n.lender().t
 // for what it holds. Nor does it wait for a second workspace.
 func (n *Loan) Await(ctx context.Context, bytes int64) error {
 	for !n.Try(bytes) {
-		if n.couldDeadlock() {
+		if n.mustNotWait() {
 			return n.lender().force(n, bytes)
 		}
 		if err := n.wait(ctx, n.lender().enqueue(n, bytes)); err != nil {
@@ -66,10 +67,12 @@ func (n *Loan) Await(ctx context.Context, bytes int64) error {
 	return nil
 }
 
-func (n *Loan) couldDeadlock() bool {
+func (n *Loan) mustNotWait() bool {
 	switch a := n.Account; n.Purpose {
 	case Work:
 		return a.Borrowed(Work)+a.Borrowed(Read) > n.Bytes()
+	case Spill:
+		return true
 	case Read:
 		return a.Borrowed(Read) > n.Bytes()
 	}

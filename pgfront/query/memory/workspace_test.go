@@ -31,3 +31,47 @@ func TestWorkspaces(t *testing.T) {
 		}
 	})
 }
+
+// A statement waits for as long as those before it compute. It ends no stuck reader, and does not wait twice.
+func TestWorkspacesInUse(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		var holder Workspace
+		for range leastWorkspaces {
+			holder = Workspace{Account: b.hog.NewAccount()}
+			if err := holder.Await(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		go func() {
+			for range 100 {
+				time.Sleep(time.Second)
+				holder.NoteProgress()
+				if b.Awaited() > 0 {
+					t.Error("stuck readers have to make room for a workspace")
+				}
+			}
+		}()
+		waiter, began := Workspace{Account: b.hog.NewAccount()}, time.Now()
+		for range 2 {
+			if err := waiter.Await(t.Context()); err != errSpent || time.Since(began).Truncate(time.Second) != 100*time.Second+patience {
+				t.Errorf("got %v after %v", err, time.Since(began))
+			}
+		}
+	})
+}
+
+// A statement that spills without a workspace never waits. Only a crowd of them fails, beyond the headroom.
+func TestWorkspacesForSpills(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		take := func() error { return (&Workspace{Account: b.hog.NewAccount()}).Take() }
+		b.heap.Store(1000 * mib)
+		began, taken := time.Now(), 0
+		for taken < 1000 && take() == nil {
+			taken++
+		}
+		b.heap.Store(110 * mib)
+		if err := take(); err != nil || taken != leastWorkspaces || time.Since(began) > 0 {
+			t.Errorf("%d statements spill after %v, and within the headroom: %v", taken, time.Since(began), err)
+		}
+	})
+}

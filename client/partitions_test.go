@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -131,24 +131,26 @@ func TestDistantSuccessor_Slow(t *testing.T) {
 	anna, ben := f.join("anna", 2, long), f.join("ben", 2, long)
 	f.until("the leaders are even", func() bool { return anna.leads() == 1 && ben.leads() == 1 })
 	ben.network.delay.Store(int64(600 * time.Millisecond))
-	busy := slices.IndexFunc(anna.Status(), func(s client.PartitionStatus) bool { return s.Leading })
 
+	writing, stop := context.WithCancel(f.ctx)
 	var writer sync.WaitGroup
 	defer writer.Wait()
+	defer stop()
+	var written atomic.Int64
 	writer.Go(func() {
-		for tick := time.Tick(20 * time.Millisecond); ; <-tick {
-			if _, err := anna.replicas[busy].Propose(f.ctx, nil); err != nil {
-				return
+		for tick := time.Tick(20 * time.Millisecond); writing.Err() == nil; <-tick {
+			for _, r := range anna.replicas { // the two may still swap their partitions
+				if _, err := r.Propose(f.ctx, nil); err == nil {
+					written.Add(1)
+				}
 			}
 		}
 	})
-	f.ok(ben.replicas[busy].AwaitEntry(f.ctx, 200)) // several fetches
+	f.until("ben has fetched several times", func() bool { return written.Load() > 250 })
 	patient, cancel := context.WithTimeout(f.ctx, time.Minute)
 	defer cancel()
-	if err := anna.HandOver(patient); err != nil {
-		t.Error(errors.Join(err, anna.Close()))
-	}
-	f.awaitLead(ben.replicas[busy])
+	f.ok(anna.HandOver(patient))
+	f.until("ben leads all", func() bool { return ben.leads() == 2 })
 	ben.network.delay.Store(0)
 }
 

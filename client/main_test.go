@@ -207,7 +207,9 @@ func (c *faultyConn) Close() error {
 func (c *faultyConn) Read(p []byte) (int, error) {
 	for {
 		if n, err := c.Conn.Read(p); err != nil || !c.deaf.Load() {
-			time.Sleep(time.Duration(c.network.delay.Load()))
+			if delay := c.network.delay.Load(); delay > 0 {
+				<-time.After(time.Duration(delay))
+			}
 			return n, err
 		}
 	}

@@ -44,7 +44,7 @@ func TestWorkspacesInUse(t *testing.T) {
 		}
 		go func() {
 			for range 100 {
-				time.Sleep(time.Second)
+				<-time.After(time.Second)
 				holder.NoteProgress()
 				if b.Awaited() > 0 {
 					t.Error("stuck readers have to make room for a workspace")

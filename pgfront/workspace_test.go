@@ -36,13 +36,19 @@ func TestWorkspaces(t *testing.T) {
 		})
 		return conn
 	}
-	finished := s.connect(0)
-	exec(t, finished, "BEGIN", "DECLARE c NO SCROLL CURSOR FOR SELECT n % 2 FROM s GROUP BY 1", "FETCH ALL c")
+	const (
+		cancelled = "57014 canceling statement due to user request"
+		borrowed  = "SELECT (sum(memory_bytes) >= 512 * 1024)::text FROM walle.roles"
+		waiting   = "FROM walle.sessions WHERE state = 'waiting for memory'"
+	)
+	exec(t, s.connect(0), "BEGIN", "DECLARE finished NO SCROLL CURSOR FOR SELECT n % 2 FROM s GROUP BY 1", "FETCH ALL finished")
+	eventually(t, watcher, "false", borrowed)
+	defer cancel(start("SELECT pg_sleep(100) FROM (SELECT FROM generate_series(1, 5000) n ORDER BY -n OFFSET 1) spilled", cancelled))
+	eventually(t, watcher, "true", borrowed)
 
-	const waiting = "FROM walle.sessions WHERE state = 'waiting for memory'"
 	var holders []*pgx.Conn
 	for i := range 64 + 1 {
-		holders = append(holders, start("SELECT n FROM s ORDER BY pg_sleep(n * 100)::text", "57014 canceling statement due to user request"))
+		holders = append(holders, start("SELECT n FROM s ORDER BY pg_sleep(n * 100)::text", cancelled))
 		defer cancel(holders[i])
 	}
 	eventually(t, watcher, "true", "SELECT pg_cancel_backend(pid)::text "+waiting+" LIMIT 1")

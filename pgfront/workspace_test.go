@@ -1,6 +1,7 @@
 package pgfront_test
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -11,59 +12,112 @@ import (
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 )
 
-// TestWorkspaces fails if a full node lets any number of long queries run, refuses one that could wait, or makes a short
-// or a plain read wait.
-func TestWorkspaces(t *testing.T) {
+const (
+	userCancelled    = "57014 canceling statement due to user request"
+	waitingForMemory = "FROM walle.sessions WHERE state = 'waiting for memory'"
+)
+
+// fullNode has used up its account of memory. Its stream s is long enough that a sort needs a workspace.
+type fullNode struct {
+	*served
+	t       *testing.T
+	watcher *pgx.Conn
+}
+
+func serveFull(t *testing.T) *fullNode {
 	s := serve(t, 1, func(c *pgfront.Config) {
 		c.MaxConnections, c.QueryMemory = 100, 2<<20 // the heap has more
 		c.Temp = tempfile.NewSpace(t.TempDir(), func() (int64, error) { return 1 << 30, nil })
 	})
-	watcher := s.connect(0)
-	exec(t, watcher, "CREATE STREAM s (n int)", "CLAIM STREAM s", "INSERT INTO s SELECT generate_series(1, 2000)")
-	cancel := func(conn *pgx.Conn) {
-		if err := conn.PgConn().CancelRequest(t.Context()); err != nil {
-			t.Error(err)
-		}
-	}
+	n := &fullNode{served: s, t: t, watcher: s.connect(0)}
+	exec(t, n.watcher, "CREATE STREAM s (n int)", "CLAIM STREAM s", "INSERT INTO s SELECT generate_series(1, 2000)")
+	return n
+}
+
+// start runs a statement in the background, until it ends or cancel is called. The end of the test calls it too.
+func (n *fullNode) start(conn *pgx.Conn, sql, want string) (cancel func()) {
 	var running sync.WaitGroup
-	defer running.Wait()
-	start := func(sql, want string) *pgx.Conn {
-		conn := s.connect(0)
-		running.Go(func() {
-			if got := run(conn, sql); got != want {
-				t.Errorf("%s: got %q, want %q", sql, got, want)
-			}
-		})
-		return conn
+	running.Go(func() {
+		if got := run(conn, sql); got != want {
+			n.t.Errorf("%s: got %q, want %q", sql, got, want)
+		}
+	})
+	cancel = func() {
+		if err := conn.PgConn().CancelRequest(context.Background()); err != nil {
+			n.t.Error(err)
+		}
+		running.Wait()
 	}
-	const (
-		cancelled = "57014 canceling statement due to user request"
-		borrowed  = "SELECT (sum(memory_bytes) >= 512 * 1024)::text FROM walle.roles"
-		waiting   = "FROM walle.sessions WHERE state = 'waiting for memory'"
-	)
-	exec(t, s.connect(0), "BEGIN", "DECLARE finished NO SCROLL CURSOR FOR SELECT n % 2 FROM s GROUP BY 1", "FETCH ALL finished")
-	eventually(t, watcher, "false", borrowed)
-	defer cancel(start("SELECT pg_sleep(100) FROM (SELECT FROM generate_series(1, 5000) n ORDER BY -n OFFSET 1) spilled", cancelled))
-	eventually(t, watcher, "true", borrowed)
+	n.t.Cleanup(func() {
+		if want == userCancelled {
+			cancel()
+		}
+		running.Wait()
+	})
+	return cancel
+}
 
-	var holders []*pgx.Conn
-	for i := range 64 + 1 {
-		holders = append(holders, start("SELECT n FROM s ORDER BY pg_sleep(n * 100)::text", cancelled))
-		defer cancel(holders[i])
+// holdWorkspaces takes all workspaces, and returns a function that frees one.
+func (n *fullNode) holdWorkspaces() (freeOne func()) {
+	var cancels []func()
+	for range 64 + 1 {
+		cancels = append(cancels, n.start(n.connect(0), "SELECT n FROM s ORDER BY pg_sleep(n * 100)::text", userCancelled))
 	}
-	eventually(t, watcher, "true", "SELECT pg_cancel_backend(pid)::text "+waiting+" LIMIT 1")
-	eventually(t, watcher, "0", "SELECT count(*)::text "+waiting)
+	eventually(n.t, n.watcher, "true", "SELECT pg_cancel_backend(pid)::text "+waitingForMemory+" LIMIT 1")
+	n.awaitWaiting(0)
+	return func() {
+		cancels[0]()
+		cancels[1]() // in case the first has been the one that waited
+	}
+}
 
+func (n *fullNode) awaitWaiting(sessions int) {
+	n.t.Helper()
+	eventually(n.t, n.watcher, fmt.Sprint(sessions), "SELECT count(*)::text "+waitingForMemory)
+}
+
+// TestWorkspaces fails if a full node lets any number of long queries run, refuses one that could wait, or makes a short
+// or a plain read wait.
+func TestWorkspaces(t *testing.T) {
+	n := serveFull(t)
+	const borrowed = "SELECT (sum(memory_bytes) >= 512 * 1024)::text FROM walle.roles"
+	exec(t, n.connect(0), "BEGIN", "DECLARE finished NO SCROLL CURSOR FOR SELECT n % 2 FROM s GROUP BY 1", "FETCH ALL finished")
+	eventually(t, n.watcher, "false", borrowed)
+	n.start(n.connect(0), "SELECT pg_sleep(100) FROM (SELECT FROM generate_series(1, 5000) n ORDER BY -n OFFSET 1) spilled", userCancelled)
+	eventually(t, n.watcher, "true", borrowed)
+
+	freeOne := n.holdWorkspaces()
 	long := []string{"SELECT n FROM s ORDER BY -n", "SELECT FROM s a JOIN s b USING (n)", "SELECT FROM s GROUP BY n % 7",
 		"SELECT DISTINCT n % 7 FROM s", "TABLE s EXCEPT TABLE s", "SELECT rank() OVER (ORDER BY -n) FROM s"}
 	for _, sql := range long {
-		start(sql, "")
+		n.start(n.connect(0), sql, "")
 	}
-	eventually(t, watcher, fmt.Sprint(len(long)), "SELECT count(*)::text "+waiting)
-	exec(t, watcher, "SELECT n FROM s WHERE entry_id < 900 ORDER BY -n", "SELECT n FROM s WHERE n % 7 = 0", "SELECT sum(n) FROM s",
+	n.awaitWaiting(len(long))
+	exec(t, n.watcher, "SELECT n FROM s WHERE entry_id < 900 ORDER BY -n", "SELECT n FROM s WHERE n % 7 = 0", "SELECT sum(n) FROM s",
 		"INSERT INTO s SELECT 0 WHERE NOT EXISTS (SELECT FROM s WHERE n = 1)", "WITH w AS MATERIALIZED (TABLE s) TABLE w LIMIT 1",
 		"SELECT * FROM information_schema.columns ORDER BY 4")
-	cancel(holders[0])
-	cancel(holders[1]) // in case the first has been the one that waited
-	eventually(t, watcher, "0", "SELECT count(*)::text "+waiting)
+	freeOne()
+	n.awaitWaiting(0)
+}
+
+// A cursor that spills the rows behind it does not wait for long queries.
+func TestWorkspaceOfScrollingCursor(t *testing.T) {
+	n := serveFull(t)
+	conn := n.connect(0)
+	exec(t, conn, "BEGIN", "DECLARE c SCROLL CURSOR FOR SELECT repeat('x', 500) FROM s")
+	n.holdWorkspaces()
+	exec(t, conn, "MOVE ALL c", "FETCH FIRST c")
+}
+
+// A FETCH that begins a long query waits like any other, and can be cancelled.
+func TestWorkspaceOfFetch(t *testing.T) {
+	n := serveFull(t)
+	conn := n.connect(0)
+	exec(t, conn, "BEGIN", "DECLARE c CURSOR FOR SELECT 0 UNION ALL (SELECT n FROM s ORDER BY -n)")
+	n.holdWorkspaces()
+	exec(t, conn, "FETCH c")
+	cancel := n.start(conn, "FETCH c", userCancelled)
+	n.awaitWaiting(1)
+	cancel()
+	n.awaitWaiting(0)
 }

@@ -17,7 +17,7 @@ func loanMutants() []mutant {
 	const bounded, unseen = "no reader kills a node", "a client cannot tell that its plan was dropped"
 	const dir = "pgfront/query/memory"
 	loans, plans := test{dir, "^Test"}, test{"pgfront", "^TestDroppedPlans$"}
-	workspaces := test{"pgfront", "^TestWorkspaces$"}
+	workspaces := test{"pgfront", "^TestWorkspace"}
 	return []mutant{
 		{name: "loans: all readers find the same room", dir: dir, file: "lender.go",
 			rests: bounded, test: loans, old: "+l.promised[now]+", new: "+"},
@@ -25,6 +25,8 @@ func loanMutants() []mutant {
 			rests: "a wait names what ends it", test: loans, old: "l.clearFloorLocked(Read)", new: ""},
 		{name: "loans: a spill needs no workspace", dir: "pgfront/query", file: "run.go",
 			rests: bounded, test: workspaces, old: "limit, r.Workspace.Take)", new: "limit, func() error { return nil })"},
+		{name: "loans: a cursor that spills waits for long queries", dir: dir, file: "workspace.go",
+			rests: "a wait names what ends it", test: workspaces, old: "context.Background(), Spill)", new: "context.Background(), Work)"},
 		{name: "loans: a long sort needs no workspace", dir: "pgfront/query", file: "scan_parallel.go",
 			rests: bounded, test: workspaces, old: "r.keepsRows && !r.follows", new: "false"},
 		{name: "loans: one role's workspaces keep another waiting", dir: dir, file: "lender.go",

@@ -24,8 +24,7 @@ func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config rep
 	}
 	b, err := e.bounds(ctx, id, config)
 	if err == nil && b.First > 1 && b.First > b.Commit {
-		// Every entry known here has been trimmed. The trim may have arrived before the
-		// news of later entries. Then the stream was never empty.
+		// Every entry known here has been trimmed. Only a majority can tell that the stream is empty.
 		var point replication.EntryID
 		point, err = e.ReadPoint(ctx, id, config)
 		b.Commit = max(b.Commit, point)
@@ -89,6 +88,7 @@ func raise(at *atomic.Uint64, id replication.EntryID) {
 // read.
 func (e *Engine) bounds(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
 	e.beginRead(ctx, id)
+	before, _ := e.Tiers.Local(id)
 	failed := e.refresh(ctx, id, config)
 	b, hosted := e.Tiers.Local(id)
 	if !hosted {
@@ -99,6 +99,11 @@ func (e *Engine) bounds(ctx context.Context, id replication.StreamID, config rep
 		// Keep what was known here, even if the stream is dropped meanwhile: a member that
 		// is behind and has not heard of the drop would report a shorter stream.
 		b = Bounds{First: max(b.First, there.First), Commit: max(b.Commit, there.Commit)}
+	}
+	if failed == nil && b.First > max(before.First, 1) { // refresh has not known of this trim
+		failed = e.refresh(ctx, id, config)
+		after, _ := e.Tiers.Local(id)
+		b.Commit = max(b.Commit, after.Commit)
 	}
 	if failed != nil {
 		return Bounds{}, failed

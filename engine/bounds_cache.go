@@ -33,6 +33,8 @@ import (
 // been served since, and Bounds waits for everything acknowledged to this one. That does not hold
 // for an attempt, whose successor does not wait for the lease.
 //
+// A read also asks after a trim. That may arrive before the news of earlier appends, which may sum up what is gone.
+//
 // A replica on a full disk gets no new entries, and cannot follow trims of those. There every read asks.
 type boundsCache struct {
 	bounds Bounds // the highest values that this node has heard of
@@ -41,8 +43,9 @@ type boundsCache struct {
 	complete bool
 	// until is when a read has to ask again, or earlier if links is closed.
 	until    replication.Time
-	links    <-chan struct{} // closed once a link has changed
-	renewing bool            // renew was started for this value of until
+	links    <-chan struct{}     // closed once a link has changed
+	renewing bool                // renew was started for this value of until
+	first    replication.EntryID // the lowest entry kept, as it was known before the last question
 	// unanswered is true if no majority has answered the last question.
 	unanswered bool
 	compareAt  replication.Time // see boundsQuestion.compare
@@ -91,6 +94,7 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 		return nil
 	}
 	links, asked := e.cfg.Links(), e.cfg.Clock.Now()
+	known, _ := e.Tiers.Local(id)
 	limited, cancel := progress.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	_, err := e.ReadPoint(limited, id, config)
@@ -99,9 +103,9 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	}
 	switch {
 	case err == nil:
-		e.markFresh(id, links, asked.Add(freshFor), true)
+		e.markFresh(id, known.First, links, asked.Add(freshFor), true)
 	case complete && KindOf(err) == KindNoQuorum:
-		e.markFresh(id, links, e.cfg.Clock.Now().Add(retryAfter), false)
+		e.markFresh(id, known.First, links, e.cfg.Clock.Now().Add(retryAfter), false)
 	case limited.Err() != nil && ctx.Err() == nil:
 		return &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: err,
 			Detail: "It is not known yet whether the last entries were acknowledged. That is decided when the lease of their writer expires."}
@@ -115,6 +119,7 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 // since its start, and whether it is still fresh. It starts to renew knowledge that is about to expire.
 func (e *Engine) freshness(id replication.StreamID, config replication.Configuration) (complete, fresh bool) {
 	p, hosted := e.node.Progress(id)
+	known, _ := e.Tiers.Local(id)
 	alone := hosted && len(e.newest(id, config).Nodes()) == 1
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -134,7 +139,8 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 		return true, !behind
 	}
 	now := e.cfg.Clock.Now()
-	fresh = c.complete && !changed && !behind && now < c.until
+	trimmed := known.First > max(c.first, 1) && !c.unanswered
+	fresh = c.complete && !changed && !behind && !trimmed && now < c.until
 	if fresh && !c.renewing && c.until.Sub(now) <= renewWithin && e.closing.Err() == nil {
 		c.renewing = true
 		e.cache[id] = c
@@ -161,11 +167,11 @@ func (e *Engine) renew(id replication.StreamID, config replication.Configuration
 }
 
 // markFresh records that this node knows what is committed, or as much of it as it can without a majority.
-// links was taken before the members were asked, so that a later change of links counts.
-func (e *Engine) markFresh(id replication.StreamID, links <-chan struct{}, until replication.Time, answered bool) {
+// first and links were taken before the members were asked, so that a later trim or change of links counts.
+func (e *Engine) markFresh(id replication.StreamID, first replication.EntryID, links <-chan struct{}, until replication.Time, answered bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.cache[id] = boundsCache{bounds: e.cache[id].bounds, complete: true, until: until, links: links, unanswered: !answered}
+	e.cache[id] = boundsCache{bounds: e.cache[id].bounds, complete: true, first: first, until: until, links: links, unanswered: !answered}
 }
 
 // markStale makes the next read ask a majority.

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -158,22 +157,16 @@ func (s *scanner) Next(ctx context.Context) bool {
 	return true
 }
 
-// skipTrimmed handles entries that were trimmed after the read of all entries was opened:
-// it leaves them out. It returns failed if that would leave a hole after an entry that has
-// been returned, or if failed is another error.
+// skipTrimmed returns nil if the scan goes on after a trim: see ReadRequest.SkipTrimmed.
 func (s *scanner) skipTrimmed(ctx context.Context, failed *Error) error {
-	if failed.Kind != KindTrimmed || s.req.From != 0 || s.begun && !s.req.Descending || failed.First <= s.low {
-		return failed
+	rest, err := s.req.SkipTrimmed(ctx, s.engine, failed, Bounds{First: s.low, Commit: s.high}, s.begun)
+	if err != nil {
+		return err
 	}
-	if !s.begun && failed.First > s.high { // the stream need not have been empty at any time: read it as it is now
-		b, err := s.engine.Readable(ctx, s.req)
-		if err != nil {
-			return err
-		}
-		s.commit = max(s.commit, b.Commit)
-		s.high = min(s.commit, cmp.Or(s.req.To, s.commit))
+	s.low, s.high = rest.First, rest.Commit
+	if !s.req.Follow {
+		s.commit = max(s.commit, s.high)
 	}
-	s.low = failed.First
 	return nil
 }
 

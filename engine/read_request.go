@@ -15,7 +15,7 @@ type ReadRequest struct {
 	// entry that is kept when the read gets there.
 	From replication.EntryID
 	// To is the highest entry to read; 0 is the highest one committed when the read
-	// begins. Without Follow, a higher value is reduced to that.
+	// begins, or skips a trim. Without Follow, a higher value is reduced to that.
 	To         replication.EntryID
 	Descending bool
 	// NoData leaves Entry.Data nil, for a caller that needs only the other columns.
@@ -35,6 +35,8 @@ type ReadRequest struct {
 	Aside bool
 	// Memory admits the pages of a client's read, which then also takes turns. It is nil for the node's own reads.
 	Memory Lender
+	// Trims may be nil.
+	Trims TrimWatcher
 }
 
 // Scanner is an iterator over committed entries: in order, without holes, each with its

@@ -175,26 +175,32 @@ func TestTrimBeforeReader(t *testing.T) {
 	})
 }
 
-// A read must not find a stream empty because all that it had at first is trimmed after an append.
+// A read that shows a trim must also show the appends before it: they may sum up what was trimmed.
 func TestTrimBeyondReader(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		f := newFixture(t, 1)
-		c, e := f.claim(0, engine.Wait, long), f.Nodes[0].Engine
-		f.mustAppend(c, 7)
-		s, err := e.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config})
-		if err != nil {
-			t.Fatal(err)
+	for _, first := range []replication.EntryID{5, 8} { // some or all that the stream had when the read was opened
+		t.Run(fmt.Sprint(first), func(t *testing.T) { enginetest.Run(t, func(t *testing.T) { testTrimBeyondReader(t, first) }) })
+	}
+}
+
+func testTrimBeyondReader(t *testing.T, first replication.EntryID) {
+	f := newFixture(t, 1)
+	c, e := f.claim(0, engine.Wait, long), f.Nodes[0].Engine
+	f.mustAppend(c, 7)
+	s, err := e.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	f.mustAppend(c, 1)
+	if _, err := e.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: first}); err != nil {
+		t.Fatal(err)
+	}
+	waitFirst(f, 0, first)
+	for want := first; want <= 8; want++ {
+		if !s.Next(f.ctx) || s.Entry().ID != want {
+			t.Fatalf("the read does not return entry %d: %v", want, s.Err())
 		}
-		defer s.Close()
-		f.mustAppend(c, 1)
-		if _, err := e.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 8}); err != nil {
-			t.Fatal(err)
-		}
-		waitFirst(f, 0, 8)
-		if !s.Next(f.ctx) || s.Entry().ID != 8 {
-			t.Errorf("the read does not return entry 8: %v", s.Err())
-		}
-	})
+	}
 }
 
 // withheld is a transport that loses the appends to one member.
@@ -210,33 +216,37 @@ func (w withheld) Send(envelopes []replication.Envelope) {
 	}))
 }
 
-// TestTrimBeforeNews: a trim of all entries that a replica knows reaches it before the
-// later entries do. The stream was never empty, so no read may show it as empty.
+// TestTrimBeforeNews: a trim of some or all entries that a replica knows reaches it before the later entries do. No
+// read may show the trim without those.
 func TestTrimBeforeNews(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		f := newFixture(t, 3)
-		var from atomic.Uint64
-		f.Nodes[0].Tune = func(c *engine.Config) { c.Transport = withheld{c.Transport, &from} }
-		f.Nodes[0].Stop()
-		f.Nodes[0].Start()
-		c := f.claim(0, engine.Wait, long)
-		f.mustAppend(c, 10)
-		f.read(2, engine.ReadRequest{}, 1, 10)
-		from.Store(uint64(f.Nodes[2].Peer.ID))
-		f.mustAppend(c, 2)
-		if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 11}); err != nil {
-			t.Fatal(err)
-		}
-		tick := time.NewTicker(time.Millisecond)
-		defer tick.Stop()
-		for known := (engine.Bounds{}); known.First < 11 && f.ctx.Err() == nil; {
-			<-tick.C
-			known, _ = f.Nodes[2].Engine.Known(stream)
-		}
-		if n, err := f.tryRead(2, engine.ReadRequest{}, 11, 12); n != 2 || err != nil {
-			t.Errorf("read %d entries, %v", n, err)
-		}
-	})
+	for _, first := range []replication.EntryID{6, 11} {
+		t.Run(fmt.Sprint(first), func(t *testing.T) { enginetest.Run(t, func(t *testing.T) { testTrimBeforeNews(t, first) }) })
+	}
+}
+
+func testTrimBeforeNews(t *testing.T, first replication.EntryID) {
+	f := newFixture(t, 3)
+	var from atomic.Uint64
+	f.Nodes[0].Tune = func(c *engine.Config) { c.Transport = withheld{c.Transport, &from} }
+	f.Nodes[0].Stop()
+	f.Nodes[0].Start()
+	c := f.claim(0, engine.Wait, long)
+	f.mustAppend(c, 10)
+	f.read(2, engine.ReadRequest{}, 1, 10)
+	from.Store(uint64(f.Nodes[2].Peer.ID))
+	f.mustAppend(c, 2)
+	if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: first}); err != nil {
+		t.Fatal(err)
+	}
+	tick := time.NewTicker(time.Millisecond)
+	defer tick.Stop()
+	for known := (engine.Bounds{}); known.First < first && f.ctx.Err() == nil; {
+		<-tick.C
+		known, _ = f.Nodes[2].Engine.Known(stream)
+	}
+	if n, err := f.tryRead(2, engine.ReadRequest{}, first, 12); n != int(13-first) || err != nil {
+		t.Errorf("read %d entries, %v", n, err)
+	}
 }
 
 // The only member refuses at once to tell what was trimmed. Asking it must take pauses, or simulated time stands still.

@@ -3,7 +3,6 @@ package keys
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/walle-log/walle/engine"
@@ -291,23 +290,15 @@ func (s *scanner) search(ctx context.Context, own *stream, list []segment.Segmen
 	return nil
 }
 
-// skipTrimmed leaves out entries that were trimmed after a look-up among all entries was opened, in the same cases as
-// a scan does. Otherwise it returns err.
-func (s *scanner) skipTrimmed(ctx context.Context, err error) error {
-	e, ok := errors.AsType[*engine.Error](err)
-	if !ok || e.Kind != engine.KindTrimmed || s.req.From != 0 || s.rest.empty() || e.First <= s.rest.low {
+// skipTrimmed returns nil if the look-up goes on after a trim, as a scan would.
+func (s *scanner) skipTrimmed(ctx context.Context, failed error) error {
+	if s.rest.empty() {
+		return failed
+	}
+	rest, err := s.req.SkipTrimmed(ctx, s.index.cfg.Engine, failed, engine.Bounds{First: s.rest.low, Commit: s.rest.high}, s.begun)
+	if err != nil {
 		return err
 	}
-	if s.begun && !s.req.Descending {
-		return err
-	}
-	if !s.begun && e.First > s.rest.high { // the stream need not have been empty at any time
-		b, err := s.index.cfg.Engine.Readable(ctx, s.req.ReadRequest)
-		if err != nil {
-			return err
-		}
-		s.rest.high = min(b.Commit, cmp.Or(s.req.To, b.Commit))
-	}
-	s.rest.low, s.alone = e.First, false
+	s.rest, s.alone = span{rest.First, rest.Commit}, false
 	return s.dropPart()
 }

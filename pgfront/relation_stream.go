@@ -133,6 +133,7 @@ func (r *streamRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
 	within extent) (relation.Rows, replication.EntryID, error) {
 	req := r.request(spec)
+	req.Trims = within.trims
 	if within.fixed {
 		req.To = min(cmp.Or(req.To, within.commit), within.commit)
 	}

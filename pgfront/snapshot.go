@@ -72,9 +72,11 @@ type streamView struct {
 
 	found  *streamRelation     // nil before the first read
 	commit replication.EntryID // of that read
-	first  replication.EntryID // of that read; 0 if a trim needs no warning
+	first  replication.EntryID // of that read; 0 if it is not known
+	reread bool                // there has been another read
 	pin    *pin                // if the transaction decides the end
-	warned bool                // by checkEvicted
+
+	warnedEvicted, warnedTrimmed bool
 }
 
 // now returns a view for a single read.
@@ -88,6 +90,7 @@ type extent struct {
 	commit   replication.EntryID // valid if fixed
 	pin      *pin                // not nil if the first entry is fixed too
 	buffered int                 // rows of the transaction
+	trims    engine.TrimWatcher
 }
 
 // streamRead is one read of a stream. It returns the commit that it has found.
@@ -107,6 +110,7 @@ func (v *streamView) visit(ctx context.Context, entries relation.Span, read stre
 		}
 	}
 	if v.found != nil {
+		v.reread = true
 		if err := v.readAgain(ctx, read); err != nil {
 			return err
 		}
@@ -115,7 +119,7 @@ func (v *streamView) visit(ctx context.Context, entries relation.Span, read stre
 	var found *streamRelation
 	err = v.named(ctx, func(r *streamRelation) (err error) {
 		found = r
-		v.commit, err = read(r, extent{buffered: v.buffered})
+		v.commit, err = read(r, extent{buffered: v.buffered, trims: v})
 		return err
 	})
 	if err == nil {
@@ -124,20 +128,38 @@ func (v *streamView) visit(ctx context.Context, entries relation.Span, read stre
 	return err
 }
 
-// checkTrim warns once if a trim has taken some of entries since the statement's first read. Without a pin that is no
-// error, because a long query over a stream with retention would never succeed.
+// checkTrim is called when a stream is read again. It warns if a trim has taken some of entries since the first read.
 func (v *streamView) checkTrim(entries relation.Span) error {
-	if v.first == 0 || v.growing {
+	if v.first == 0 {
 		return nil
 	}
 	if now := v.found.firstKnown(); now > v.first && entries.From < int64(now) {
-		v.first = 0
-		return v.session.hazards.Check(hazard.TrimmedWhileRead, pgerror.Newf(pgerrcode.Warning,
-			"stream \"%s\" was trimmed while the statement was reading it", v.desc.Name).
-			WithDetail("Parts of the result may include entries below %d, which other parts lack.", now).
-			WithHint("Repeat the statement. At REPEATABLE READ, this is an error.").WithFact("first_entry_id", uint64(now)))
+		return v.warnTrimmed(now)
 	}
 	return nil
+}
+
+// Trimmed implements engine.TrimWatcher. A statement's only read is right if it has not begun: it shows the stream as it
+// is after the trim.
+func (v *streamView) Trimmed(first replication.EntryID, begun bool) error {
+	if begun || v.reread {
+		return v.warnTrimmed(first)
+	}
+	return nil
+}
+
+// warnTrimmed warns once. Without a pin a trim is no error, because a long query over a stream with retention would
+// never succeed.
+func (v *streamView) warnTrimmed(first replication.EntryID) error {
+	if v.warnedTrimmed || v.growing {
+		return nil
+	}
+	err := v.session.hazards.Check(hazard.TrimmedWhileRead, pgerror.Newf(pgerrcode.Warning,
+		"stream \"%s\" was trimmed while the statement was reading it", v.desc.Name).
+		WithDetail("The result may lack some entries below %d, and the appends since the statement began.", first).
+		WithHint("Repeat the statement. At REPEATABLE READ, this is an error.").WithFact("first_entry_id", uint64(first)))
+	v.warnedTrimmed = err == nil
+	return err
 }
 
 // checkEvicted keeps a local read from taking evicted entries for trimmed ones. Without a lower bound it only warns,
@@ -158,8 +180,8 @@ func (v *streamView) checkEvicted(ctx context.Context, r *streamRelation, entrie
 	case entries.From > 0:
 		return &engine.Error{Op: "read", Stream: r.desc.ID, Kind: engine.KindNotHere, Entry: replication.EntryID(evicted.From),
 			Hint: fmt.Sprintf(hint, local.First)}
-	case !v.warned:
-		v.warned = true
+	case !v.warnedEvicted:
+		v.warnedEvicted = true
 		return r.session.hazards.Check(hazard.ArchivedEntries, pgerror.Newf(pgerrcode.Warning,
 			"entries %d to %d of stream \"%s\" are left out, because they are not on this node", evicted.From, evicted.To, r.desc.Name).
 			WithHint(hint, local.First))
@@ -179,7 +201,7 @@ func (v *streamView) readAgain(ctx context.Context, read streamRead) error {
 	if err == nil {
 		err = r.ready(ctx, v.growing && r.linearizable())
 	}
-	within := extent{fixed: !v.growing, commit: v.commit, buffered: v.buffered}
+	within := extent{fixed: !v.growing, commit: v.commit, buffered: v.buffered, trims: v}
 	if err == nil && within.fixed && v.pin != nil {
 		within.pin, err = v.pin, v.pin.check(r.session)
 	}

@@ -121,3 +121,16 @@ func TestWorkspaceOfFetch(t *testing.T) {
 	cancel()
 	n.awaitWaiting(0)
 }
+
+// A summary is appended, and what it replaces is trimmed, while a query waits. The query must see both, or be warned.
+func TestWorkspaceAndTrim(t *testing.T) {
+	n := serveFull(t)
+	freeOne := n.holdWorkspaces()
+	strict := func(c *pgx.ConnConfig) { c.RuntimeParams["strict"] = "on" }
+	n.start(n.connect(0, strict), "SELECT 1 / (sum(n) = 2000 * 2001 / 2)::int FROM s GROUP BY n > 0", "")
+	n.start(n.connect(0, strict), "SELECT count(*) FROM s UNION ALL SELECT sum(n) FROM s GROUP BY n > 0",
+		`WA003 stream "s" was trimmed while the statement was reading it`)
+	n.awaitWaiting(2)
+	exec(t, n.watcher, "INSERT INTO s SELECT sum(n) FROM s WHERE entry_id <= 500", "TRIM STREAM s TO 501")
+	freeOne()
+}

@@ -14,6 +14,7 @@ import (
 
 const (
 	userCancelled    = "57014 canceling statement due to user request"
+	hasBorrowed      = "SELECT (sum(memory_bytes) >= 512 * 1024)::text FROM walle.roles"
 	waitingForMemory = "FROM walle.sessions WHERE state = 'waiting for memory'"
 )
 
@@ -80,22 +81,22 @@ func (n *fullNode) awaitWaiting(sessions int) {
 // or a plain read wait.
 func TestWorkspaces(t *testing.T) {
 	n := serveFull(t)
-	const borrowed = "SELECT (sum(memory_bytes) >= 512 * 1024)::text FROM walle.roles"
 	exec(t, n.connect(0), "BEGIN", "DECLARE finished NO SCROLL CURSOR FOR SELECT n % 2 FROM s GROUP BY 1", "FETCH ALL finished")
-	eventually(t, n.watcher, "false", borrowed)
+	eventually(t, n.watcher, "false", hasBorrowed)
 	n.start(n.connect(0), "SELECT pg_sleep(100) FROM (SELECT FROM generate_series(1, 5000) n ORDER BY -n OFFSET 1) spilled", userCancelled)
-	eventually(t, n.watcher, "true", borrowed)
+	eventually(t, n.watcher, "true", hasBorrowed)
 
 	freeOne := n.holdWorkspaces()
 	long := []string{"SELECT n FROM s ORDER BY -n", "SELECT FROM s a JOIN s b USING (n)", "SELECT FROM s GROUP BY n % 7",
-		"SELECT DISTINCT n % 7 FROM s", "TABLE s EXCEPT TABLE s", "SELECT rank() OVER (ORDER BY -n) FROM s"}
+		"SELECT DISTINCT n % 7 FROM s", "TABLE s EXCEPT TABLE s", "SELECT rank() OVER (ORDER BY -n) FROM s",
+		"SELECT FROM (TABLE s LIMIT 1500) s ORDER BY -n"}
 	for _, sql := range long {
 		n.start(n.connect(0), sql, "")
 	}
 	n.awaitWaiting(len(long))
 	exec(t, n.watcher, "SELECT n FROM s WHERE entry_id < 900 ORDER BY -n", "SELECT n FROM s WHERE n % 7 = 0", "SELECT sum(n) FROM s",
 		"INSERT INTO s SELECT 0 WHERE NOT EXISTS (SELECT FROM s WHERE n = 1)", "WITH w AS MATERIALIZED (TABLE s) TABLE w LIMIT 1",
-		"SELECT * FROM information_schema.columns ORDER BY 4")
+		"SELECT * FROM information_schema.columns ORDER BY 4", "SELECT FROM (TABLE s LIMIT 900) s ORDER BY -n")
 	freeOne()
 	n.awaitWaiting(0)
 }
@@ -120,6 +121,18 @@ func TestWorkspaceOfFetch(t *testing.T) {
 	n.awaitWaiting(1)
 	cancel()
 	n.awaitWaiting(0)
+}
+
+// A cursor that has failed stays open until its transaction ends, but frees its workspace at once.
+func TestWorkspaceOfFailedCursor(t *testing.T) {
+	n := serveFull(t)
+	conn := n.connect(0)
+	exec(t, conn, "BEGIN", "DECLARE c CURSOR FOR SELECT 1 / (2 - row_number() OVER ()) FROM s GROUP BY n % 2", "FETCH c")
+	eventually(t, n.watcher, "true", hasBorrowed)
+	if got := run(conn, "FETCH ALL c"); got != "22012 division by zero" {
+		t.Fatalf("got %q", got)
+	}
+	eventually(t, n.watcher, "false", hasBorrowed)
 }
 
 // A summary is appended, and what it replaces is trimmed, while a query waits. The query must see both, or be warned.

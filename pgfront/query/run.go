@@ -192,7 +192,7 @@ func (r *result) Next(ctx context.Context) (more bool) {
 	if r.it.Next(ctx) {
 		return true
 	}
-	if r.it.Err() == nil { // a cursor may stay open for long after its last row
+	if r.it.Err() == nil || !r.run.follows { // a cursor may stay open for long after its last row or its error
 		r.run.Workspace.Repay()
 	}
 	return false

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -20,13 +21,16 @@ const longScan = 1000
 func (it *scanRows) prepareLong() error {
 	r := it.f.run
 	source, ok := it.in.(relation.Divisible)
-	if !ok || it.many || it.spec.Limit > 0 || it.spec.Returned && it.filter == nil || source.Unread() < longScan {
+	if !ok || it.many || it.spec.Returned && it.filter == nil || min(source.Unread(), cmp.Or(it.spec.Limit, longScan)) < longScan {
 		return nil
 	}
 	if r.keepsRows && !r.follows { // a follower would keep the workspace for ever
 		if err := r.Workspace.Await(r.Ctx); err != nil {
 			return err
 		}
+	}
+	if it.spec.Limit > 0 {
+		return nil
 	}
 	c := parallel.Config{Account: r.env.Account, Workers: r.maxWorkers(), Columns: it.spec.Columns, Descending: it.spec.Descending}
 	if cond := conjunction(it.conds); cond != nil && isPortable(cond, r) {

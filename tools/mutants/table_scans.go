@@ -2,18 +2,18 @@ package main
 
 // scanMutants make the fast paths of queries change an answer.
 func scanMutants() []mutant {
-	const rests = "a query returns what a plain scan does"
+	const rests, existed = "a query returns what a plain scan does", "a read shows a state that has existed"
 	return []mutant{
 		{name: "a part that has failed counts as read", dir: "pgfront/query/parallel", file: "part.go",
 			rests: rests, test: test{"pgfront/query/parallel", "^TestScan$"}, old: "ok := false", new: "ok := true"},
 		{name: "a hint passes DISTINCT ON another column", dir: "pgfront/query", file: "simplify_hint.go",
 			rests: rests, test: test{"pgfront/query", "^TestDistinctOnStopsHints$"}, old: "n.on == nil || h.isAmong(n.on)", new: "true"},
 		{name: "a read shows a trim without the appends since it was opened", dir: "engine", file: "read_trimmed.go",
-			rests: "reads", test: test{"engine", "^TestTrimBeyondReader$"}, old: "!r.Follow || rest.First", new: "rest.First"},
+			rests: existed, test: test{"engine", "^TestTrimBeyondReader$"}, old: "!r.Follow || rest.First", new: "rest.First"},
 		{name: "a read shows a trim that has overtaken earlier appends", dir: "engine", file: "bounds_cache.go",
-			rests: "reads", test: test{"engine", "^TestTrimBeforeNews$"}, old: "known.First > max(c.first, 1)", new: "known.First == 0 && hosted"},
+			rests: existed, test: test{"engine", "^TestTrimBeforeNews$"}, old: "known.First > max(c.first, 1)", new: "known.First == 0 && hosted"},
 		{name: "a second read skips a trim in silence", dir: "pgfront", file: "snapshot.go",
-			rests: "reads", test: test{"pgfront", "^TestWorkspaceAndTrim$"}, old: "begun || v.reread", new: "begun"},
+			rests: existed, test: test{"pgfront", "^TestWorkspaceAndTrim$"}, old: "begun || v.reread", new: "begun"},
 		{name: "a trimmed history in a subquery is not refused", dir: "pgfront", file: "shared_trimmed.go",
 			rests: rests, test: test{"pgfront", "^TestRewordedForms$"}, old: "|| first == 1 ||", new: "|| true ||"},
 	}

@@ -257,8 +257,9 @@ func (l *lender) review() {
 	defer l.mu.Unlock()
 	l.clearFloorLocked(Read)
 	l.clearFloorLocked(Serve)
-	if l.worked.Swap(false) {
-		for _, q := range l.desks[Work].lines {
+	worked := l.worked.Swap(false)
+	for _, q := range l.desks[Work].lines {
+		if q.role.worked.Swap(false) || worked {
 			q.moved = time.Now()
 		}
 	}

@@ -22,7 +22,8 @@ type Role struct {
 	used  atomic.Int64
 	noted atomic.Int64 // beside used, and outside the quota: see Account.note
 
-	working int64 // bytes of its workspaces; lender.mu guards it
+	working int64       // bytes of its workspaces; lender.mu guards it
+	worked  atomic.Bool // like lender.worked, for its overdrafts
 }
 
 // Quota is what a role may keep.

@@ -60,6 +60,31 @@ func TestWorkspacesInUse(t *testing.T) {
 	})
 }
 
+// The places that each role has beyond the floor keep only its own statements waiting.
+func TestWorkspacesOfAnotherRole(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		for range leastWorkspaces {
+			loan(b.hog, Work).Try(WorkspaceBytes)
+		}
+		var holder Workspace
+		for range ownWorkspaces {
+			holder = Workspace{Account: b.other.NewAccount()}
+			if err := holder.Await(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		go func() {
+			for range 100 {
+				<-time.After(time.Second)
+				holder.NoteProgress()
+			}
+			holder.Repay()
+		}()
+		wantWait(t, loan(b.hog, Work), WorkspaceBytes, errSpent, patience)
+		wantWait(t, loan(b.other, Work), WorkspaceBytes, nil, 100*time.Second-patience)
+	})
+}
+
 // A statement that spills without a workspace never waits. Only a crowd of them fails, beyond the headroom.
 func TestWorkspacesForSpills(t *testing.T) {
 	inBank(t, func(t *testing.T, b *bank) {

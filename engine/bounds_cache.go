@@ -45,7 +45,7 @@ type boundsCache struct {
 	until    replication.Time
 	links    <-chan struct{}     // closed once a link has changed
 	renewing bool                // renew was started for this value of until
-	first    replication.EntryID // the lowest entry kept, as it was known before the last question
+	first    replication.EntryID // the lowest entry kept, as it was known before the last question that a majority has answered
 	// unanswered is true if no majority has answered the last question.
 	unanswered bool
 	compareAt  replication.Time // see boundsQuestion.compare
@@ -105,7 +105,7 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	case err == nil:
 		e.markFresh(id, known.First, links, asked.Add(freshFor), true)
 	case complete && KindOf(err) == KindNoQuorum:
-		e.markFresh(id, known.First, links, e.cfg.Clock.Now().Add(retryAfter), false)
+		e.markFresh(id, 0, links, e.cfg.Clock.Now().Add(retryAfter), false)
 	case limited.Err() != nil && ctx.Err() == nil:
 		return &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: err,
 			Detail: "It is not known yet whether the last entries were acknowledged. That is decided when the lease of their writer expires."}
@@ -136,6 +136,10 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 	claim := e.claims[id]
 	exclusive := claim != nil && claim.attempt.IsZero() && claim.Valid() > 0
 	if exclusive && e.acked[id] != nil { // not after Forget: Bounds waits for nothing then
+		if known.First > c.first {
+			c.first = known.First
+			e.cache[id] = c
+		}
 		return true, !behind
 	}
 	now := e.cfg.Clock.Now()
@@ -171,7 +175,17 @@ func (e *Engine) renew(id replication.StreamID, config replication.Configuration
 func (e *Engine) markFresh(id replication.StreamID, first replication.EntryID, links <-chan struct{}, until replication.Time, answered bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.cache[id] = boundsCache{bounds: e.cache[id].bounds, complete: true, first: first, until: until, links: links, unanswered: !answered}
+	c := e.cache[id]
+	e.cache[id] = boundsCache{bounds: c.bounds, complete: true, first: max(c.first, first), until: until, links: links, unanswered: !answered}
+}
+
+// IsConfirmed reports whether bounds that begin at first include all appends before that trim. They do unless no majority
+// has answered since.
+func (t *Tiers) IsConfirmed(id replication.StreamID, first replication.EntryID) bool {
+	t.engine.mu.Lock()
+	defer t.engine.mu.Unlock()
+	c := t.engine.cache[id]
+	return !c.unanswered || first <= c.first
 }
 
 // markStale makes the next read ask a majority.

@@ -19,7 +19,6 @@ import (
 // appends, or with KindHeld, KindFenced, KindStale, KindForeignToken, KindNoQuorum or KindCancelled.
 func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 	links := e.cfg.Links()
-	known, _ := e.Tiers.Local(req.Stream)
 	ctx, givenUp := e.takeovers.watch(ctx, req)
 	w, err := e.claimHosted(ctx, req)
 	if err != nil {
@@ -37,7 +36,7 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 		acked: e.acknowledgedBy(req.Stream), attempt: req.Attempt, since: e.cfg.Clock.Wall(),
 	}
 	raise(c.acked, c.tail)
-	e.markFresh(req.Stream, known.First, links, e.cfg.Clock.Now().Add(freshFor), true)
+	e.markFresh(req.Stream, 0, links, e.cfg.Clock.Now().Add(freshFor), true)
 	e.mu.Lock()
 	if old := e.claims[req.Stream]; old != nil {
 		e.superseded[req.Stream] = slices.DeleteFunc(append(e.superseded[req.Stream], old), (*Claim).over)

@@ -19,7 +19,7 @@ func (e *Engine) Read(ctx context.Context, req ReadRequest) (Scanner, error) {
 	if req.Follow && req.Descending {
 		return nil, &Error{Op: "read", Stream: req.Stream, Kind: KindInvalid, Detail: "A descending read cannot follow."}
 	}
-	bounds, err := e.Readable(ctx, req)
+	bounds, err := req.Open(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -159,15 +159,11 @@ func (s *scanner) Next(ctx context.Context) bool {
 
 // skipTrimmed returns nil if the scan goes on after a trim: see ReadRequest.SkipTrimmed.
 func (s *scanner) skipTrimmed(ctx context.Context, failed *Error) error {
-	rest, err := s.req.SkipTrimmed(ctx, s.engine, failed, Bounds{First: s.low, Commit: s.high}, s.begun)
-	if err != nil {
-		return err
+	rest, err := s.req.SkipTrimmed(ctx, s.engine, failed, Remainder{Low: s.low, High: s.high, Commit: s.commit, Begun: s.begun})
+	if err == nil {
+		s.low, s.high, s.commit = rest.Low, rest.High, rest.Commit
 	}
-	s.low, s.high = rest.First, rest.Commit
-	if !s.req.Follow {
-		s.commit = max(s.commit, s.high)
-	}
-	return nil
+	return err
 }
 
 // Ahead implements Scanner. A page holds only entries that follow the cursor, up to the

@@ -8,36 +8,59 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// TrimWatcher is told before a read without a lower bound leaves out entries that were trimmed after it was opened.
+// TrimWatcher is told where a read finds its stream to begin. first is the lowest entry kept.
 type TrimWatcher interface {
-	// Trimmed gets the lowest entry kept, and whether the read has returned entries from before the trim. Its error
-	// ends the read.
-	Trimmed(first replication.EntryID, begun bool) error
+	// Opened is called when the read has found its bounds.
+	Opened(first replication.EntryID)
+	// Trimmed is called before a read without a lower bound leaves out entries that were trimmed since. If torn is true,
+	// the stream has never had just the entries that the read returns. An error ends the read.
+	Trimmed(first replication.EntryID, torn bool) error
 }
 
-// SkipTrimmed decides whether a read goes on after it has failed, and with which entries. rest are those that it has yet
-// to pass, and begun is true if it has returned any.
+// Open returns the bounds for a new read, and tells its TrimWatcher.
+func (r *ReadRequest) Open(ctx context.Context, e *Engine) (Bounds, error) {
+	bounds, err := e.Readable(ctx, *r)
+	if err == nil && r.Trims != nil {
+		r.Trims.Opened(bounds.First)
+	}
+	return bounds, err
+}
+
+// Remainder is how far a read has come.
+type Remainder struct {
+	Low, High replication.EntryID // the entries that it has yet to pass
+	Commit    replication.EntryID // that it has found
+	Begun     bool                // it has returned an entry
+}
+
+// SkipTrimmed decides whether a read goes on after it has failed, and with which entries.
 //
-// Only a read without a lower bound goes on after a trim, and only if that leaves no hole. One that has not begun
-// also gets the entries that were appended meanwhile: they may sum up those that are gone.
-func (r *ReadRequest) SkipTrimmed(ctx context.Context, e *Engine, failed error, rest Bounds, begun bool) (Bounds, error) {
+// Only a read without a lower bound goes on after a trim, and only if that leaves no hole. One that has not begun also
+// gets the entries that were appended meanwhile, since they may sum up those that are gone. A descending one that has
+// begun cannot go back for them.
+func (r *ReadRequest) SkipTrimmed(ctx context.Context, e *Engine, failed error, rest Remainder) (Remainder, error) {
 	trim, ok := errors.AsType[*Error](failed)
-	if !ok || trim.Kind != KindTrimmed || r.From != 0 || begun && !r.Descending || trim.First <= rest.First {
+	if !ok || trim.Kind != KindTrimmed || r.From != 0 || rest.Begun && !r.Descending || trim.First <= rest.Low {
 		return rest, failed
 	}
-	rest.First = trim.First
-	if !begun && (!r.Follow || rest.First > rest.Commit) {
-		now, err := e.Readable(ctx, *r)
-		if err == nil && now.First < trim.First && !r.Local { // only another node has heard of the trim
-			now, err = e.Latest(ctx, r.Stream, r.Config)
-		}
-		if err != nil {
-			return rest, err
-		}
-		rest = Bounds{First: max(now.First, trim.First), Commit: min(now.Commit, cmp.Or(r.To, now.Commit))}
+	rest.Low = trim.First
+	if rest.Begun && r.Trims == nil || r.Follow && rest.Low <= rest.High {
+		return rest, nil
+	}
+	now, err := e.Readable(ctx, *r)
+	if err == nil && now.First < trim.First && !r.Local { // only another node has heard of the trim
+		now, err = e.Latest(ctx, r.Stream, r.Config)
+	}
+	if err != nil {
+		return rest, err
+	}
+	end := min(now.Commit, cmp.Or(r.To, now.Commit))
+	torn := rest.Begun && (end > rest.Commit || rest.High+1 < trim.First)
+	if !rest.Begun {
+		rest = Remainder{Low: max(now.First, trim.First), High: end, Commit: max(rest.Commit, now.Commit)}
 	}
 	if r.Trims == nil {
 		return rest, nil
 	}
-	return rest, r.Trims.Trimmed(rest.First, begun)
+	return rest, r.Trims.Trimmed(rest.Low, torn)
 }

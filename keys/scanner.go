@@ -36,7 +36,7 @@ const (
 // Read opens a look-up. It returns what Engine.Read does, with the same errors, less the entries of other keys.
 // The entries have their data even with NoData.
 func (x *Index) Read(ctx context.Context, req Request) (engine.Scanner, error) {
-	bounds, err := x.cfg.Engine.Readable(ctx, req.ReadRequest)
+	bounds, err := req.Open(ctx, x.cfg.Engine)
 	if err != nil {
 		return nil, err
 	}
@@ -295,10 +295,11 @@ func (s *scanner) skipTrimmed(ctx context.Context, failed error) error {
 	if s.rest.empty() {
 		return failed
 	}
-	rest, err := s.req.SkipTrimmed(ctx, s.index.cfg.Engine, failed, engine.Bounds{First: s.rest.low, Commit: s.rest.high}, s.begun)
+	rest, err := s.req.SkipTrimmed(ctx, s.index.cfg.Engine, failed,
+		engine.Remainder{Low: s.rest.low, High: s.rest.high, Commit: s.commit, Begun: s.begun})
 	if err != nil {
 		return err
 	}
-	s.rest, s.alone = span{rest.First, rest.Commit}, false
+	s.rest, s.commit, s.alone = span{rest.Low, rest.High}, rest.Commit, false
 	return s.dropPart()
 }

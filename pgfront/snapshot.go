@@ -103,6 +103,9 @@ func (v *streamView) visit(ctx context.Context, entries relation.Span, read stre
 			return err
 		}
 		v.commit = v.pin.Commit
+		if err := v.checkConfirmed(entries, v.pin.First); err != nil {
+			return err
+		}
 	}
 	if v.pin != nil {
 		if err := v.pin.noteRead(entries, v.commit); err != nil {
@@ -122,44 +125,14 @@ func (v *streamView) visit(ctx context.Context, entries relation.Span, read stre
 		v.commit, err = read(r, extent{buffered: v.buffered, trims: v})
 		return err
 	})
-	if err == nil {
-		v.found, v.first = found, found.firstKnown()
+	if err != nil {
+		return err
 	}
-	return err
-}
-
-// checkTrim is called when a stream is read again. It warns if a trim has taken some of entries since the first read.
-func (v *streamView) checkTrim(entries relation.Span) error {
-	if v.first == 0 {
-		return nil
+	if v.session.settings.ReadsLocal() { // its bounds are those of one copy, and checkTrim compares what the node knows
+		v.first = found.firstKnown()
 	}
-	if now := v.found.firstKnown(); now > v.first && entries.From < int64(now) {
-		return v.warnTrimmed(now)
-	}
-	return nil
-}
-
-// Trimmed implements engine.TrimWatcher. A statement's only read is right if it has not begun: it shows the stream as it
-// is after the trim.
-func (v *streamView) Trimmed(first replication.EntryID, begun bool) error {
-	if begun || v.reread {
-		return v.warnTrimmed(first)
-	}
-	return nil
-}
-
-// warnTrimmed warns once. Without a pin a trim is no error, because a long query over a stream with retention would
-// never succeed.
-func (v *streamView) warnTrimmed(first replication.EntryID) error {
-	if v.warnedTrimmed || v.growing {
-		return nil
-	}
-	err := v.session.hazards.Check(hazard.TrimmedWhileRead, pgerror.Newf(pgerrcode.Warning,
-		"stream \"%s\" was trimmed while the statement was reading it", v.desc.Name).
-		WithDetail("The result may lack some entries below %d, and the appends since the statement began.", first).
-		WithHint("Repeat the statement. At REPEATABLE READ, this is an error.").WithFact("first_entry_id", uint64(first)))
-	v.warnedTrimmed = err == nil
-	return err
+	v.found = found
+	return v.checkConfirmed(entries, v.first)
 }
 
 // checkEvicted keeps a local read from taking evicted entries for trimmed ones. Without a lower bound it only warns,
@@ -189,12 +162,6 @@ func (v *streamView) checkEvicted(ctx context.Context, r *streamRelation, entrie
 	return nil
 }
 
-// firstKnown is the lowest entry kept, as far as this node knows.
-func (r *streamRelation) firstKnown() replication.EntryID {
-	b, _ := r.session.server.cfg.Engine.Known(r.desc.ID)
-	return b.First
-}
-
 func (v *streamView) readAgain(ctx context.Context, read streamRead) error {
 	r := v.found
 	err := r.mayStill()
@@ -218,6 +185,7 @@ func (v *streamView) readAgain(ctx context.Context, read streamRead) error {
 func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (rows relation.Rows, err error) {
 	if spec.Follow {
 		v = v.now()
+		v.growing = true
 	} else if spec.Entries.Empty() || spec.Entries.To < 1 {
 		return &rowList{}, nil
 	}
@@ -253,6 +221,7 @@ func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (c r
 		if err != nil {
 			return 0, err
 		}
+		v.Opened(b.First)
 		if within.pin != nil { // entries that were trimmed since then still count
 			b = within.pin.Bounds
 			b.Commit = within.commit // a CLAIM may have moved the pin

@@ -72,3 +72,28 @@ func TestTrimOfReplacedStream(t *testing.T) {
 		eventually(t, admin, "1", "SELECT count(*)::text FROM s")
 	})
 }
+
+// A node that has heard of a trim may not have heard of the appends before it. Without a majority it cannot find out.
+func TestUnconfirmedTrim(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		writer, reader := s.connect(0), s.connect(2)
+		for _, name := range []string{"checked", "unchecked"} {
+			exec(t, writer, "CREATE STREAM "+name, "CLAIM STREAM "+name, "INSERT INTO "+name+" (data) VALUES ('a'), ('b')")
+			eventually(t, reader, "2", "SELECT count(*)::text FROM "+name)
+			exec(t, writer, "TRIM STREAM "+name+" TO 2")
+		}
+		eventually(t, reader, "1", "SELECT count(*)::text FROM checked")
+		exec(t, reader, "SET read_consistency = 'local'")
+		eventually(t, reader, "1", "SELECT count(*)::text FROM unchecked")
+		s.nodes.Nodes[0].Stop()
+		s.nodes.Nodes[1].Stop()
+
+		exec(t, reader, "SET strict = on", "TABLE unchecked", "RESET read_consistency")
+		exec(t, reader, "TABLE checked", "SELECT FROM unchecked WHERE entry_id >= 2", "SELECT FROM tail('unchecked', 2) LIMIT 1")
+		for _, sql := range []string{"TABLE unchecked", "SELECT count(*) FROM unchecked"} {
+			_, err := reader.Exec(t.Context(), sql)
+			wantError(t, sql, err, "WA003")
+		}
+	})
+}

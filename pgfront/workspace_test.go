@@ -138,12 +138,16 @@ func TestWorkspaceOfFailedCursor(t *testing.T) {
 // A summary is appended, and what it replaces is trimmed, while a query waits. The query must see both, or be warned.
 func TestWorkspaceAndTrim(t *testing.T) {
 	n := serveFull(t)
+	exec(t, n.watcher, "CREATE STREAM sums (n int) WITH (writers = 'any')", "INSERT INTO sums SELECT n FROM s")
+	connectStrict := func() *pgx.Conn { return n.connect(0, func(c *pgx.ConnConfig) { c.RuntimeParams["strict"] = "on" }) }
+	appender := connectStrict()
+	exec(t, appender, "BEGIN", "INSERT INTO sums VALUES (0)")
 	freeOne := n.holdWorkspaces()
-	strict := func(c *pgx.ConnConfig) { c.RuntimeParams["strict"] = "on" }
-	n.start(n.connect(0, strict), "SELECT 1 / (sum(n) = 2000 * 2001 / 2)::int FROM s GROUP BY n > 0", "")
-	n.start(n.connect(0, strict), "SELECT count(*) FROM s UNION ALL SELECT sum(n) FROM s GROUP BY n > 0",
-		`WA003 stream "s" was trimmed while the statement was reading it`)
-	n.awaitWaiting(2)
-	exec(t, n.watcher, "INSERT INTO s SELECT sum(n) FROM s WHERE entry_id <= 500", "TRIM STREAM s TO 501")
+	const refused = `WA003 stream "sums" was trimmed while the statement was reading it`
+	n.start(connectStrict(), "SELECT 1 / (sum(n) = 2000 * 2001 / 2)::int FROM sums GROUP BY n > 0", "")
+	n.start(connectStrict(), "SELECT count(*) FROM sums UNION ALL SELECT sum(n) FROM sums GROUP BY n > 0", refused)
+	n.start(appender, "SELECT sum(n) FROM sums GROUP BY n > 0", refused)
+	n.awaitWaiting(3)
+	exec(t, n.watcher, "INSERT INTO sums SELECT sum(n) FROM sums WHERE entry_id <= 500", "TRIM STREAM sums TO 501")
 	freeOne()
 }

@@ -25,6 +25,7 @@ const (
 
 	TrimmedHistory
 	TrimmedWhileRead
+	UnconfirmedTrim
 	ArchivedEntries
 	LateTail
 	EarlierLastval
@@ -61,6 +62,7 @@ var table = [...]struct{ name, risk string }{
 
 	TrimmedHistory:   {"trimmed_history", "a key's history is read without its first entries"},
 	TrimmedWhileRead: {"trimmed_while_read", "parts of a result lack entries that were trimmed meanwhile"},
+	UnconfirmedTrim:  {"unconfirmed_trim", "a node without a majority shows a trim, and may lack the appends before it"},
 	ArchivedEntries:  {"archived_entries", "a local read leaves out archived entries"},
 	LateTail:         {"late_tail", "a tail filters for entries that are before its beginning"},
 	EarlierLastval:   {"earlier_lastval", "lastval() may return the entry of another client of a pool"},

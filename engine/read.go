@@ -302,14 +302,15 @@ func (s *scanner) localRun() (node.ScanRequest, error) {
 	if s.req.Local {
 		commit = p.Flush()
 	}
-	if first := p.First(); s.cursor() < first {
+	first := p.First() // only once: a trim may move it beyond the cursor
+	if s.cursor() < first {
 		return run, trimmed("read", s.req.Stream, first)
 	}
 	if s.req.Descending && s.cursor() > commit {
 		return emptyRun(run), nil
 	}
 	run.To = min(run.To, commit)
-	run.From = max(run.From, p.First())
+	run.From = max(run.From, first)
 	return run.WithoutGaps(p.Gaps()), nil
 }
 

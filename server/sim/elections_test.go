@@ -197,6 +197,12 @@ func TestLeaseShorterThanTrip(t *testing.T) {
 
 // Candidates that begin together, and have the same short timeout, must not collide for ever.
 func TestCandidatesInStep(t *testing.T) {
+	for range 20 { // chance alone can put them out of step
+		t.Run("", candidatesInStep)
+	}
+}
+
+func candidatesInStep(t *testing.T) {
 	with := fiveQuickNodes
 	with.trip = func(int, int) time.Duration { return 180 * time.Millisecond }
 	stageScene(t, with, func(s *scene) {

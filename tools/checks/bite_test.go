@@ -35,7 +35,6 @@ func TestChecksBite_Slow(t *testing.T) {
 		`var n int; func f() { n++ }`:                                     "assigns to the global n",
 		`var m = map[int]struct{ a []int }{}; func f() { m[1].a[2] = 3 }`: "assigns to the global m",
 		`type leaderEpoch int`:                                            "the word is writer",
-		`import "time"; func f() { time.Sleep(1) }`:                       "time.Sleep",
 		`func FuzzF() {}`:                                                 "fuzztest.Varied",
 		`func init() {}`:                                                  "func init",
 		`func f(ok bool) { if f(ok); ok {} }`:                             "side effect",

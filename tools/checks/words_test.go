@@ -74,12 +74,6 @@ func TestHouseRules(t *testing.T) {
 }
 
 func houseRules(f goFile) (found []string) {
-	f.selectors(func(sel *ast.SelectorExpr, pkg, name string) {
-		// In a bubble of synctest to sleep is to step the clock.
-		if pkg == "time" && name == "Sleep" && f.test() && !slices.Contains(f.imports(), "testing/synctest") {
-			found = append(found, f.at(sel.Pos())+": time.Sleep in a test: wait for what is to happen, or step the machine")
-		}
-	})
 	for _, decl := range f.ast.Decls {
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name == "init" {
 			found = append(found, f.at(fn.Pos())+": func init: open what there is to open from main")

@@ -90,7 +90,7 @@ func (rs *Replicas) host(id replication.StreamID, want hosting) error {
 	if config = rs.engine.newest(id, config); config.Number == 1 {
 		return nil
 	}
-	return errors.Join(rs.node.Configure(id, config), rs.node.SetSources(id, rs.engine.sourcesOf(id).all()))
+	return errors.Join(rs.node.Configure(id, config), rs.node.SetSources(id, rs.engine.sourcesOf(id).All()))
 }
 
 // Leave sets aside this node's replica of a stream that has other members in config. It keeps the claim of a

@@ -7,7 +7,6 @@ import (
 
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
-	"github.com/walle-log/walle/replication/node"
 )
 
 // Tiers joins the two parts of a stream that is archived. The protocol knows only the local part: to a replica, an
@@ -51,22 +50,6 @@ type Archived struct {
 }
 
 func (a Archived) has(id replication.EntryID) bool { return a.First <= id && id <= a.Last.ID }
-
-// Mark is a committed entry without its content.
-type Mark = node.Mark
-
-// Join says how the survivors of a recovery go on with the archive. The zero value changes no log.
-type Join struct {
-	// After is the last archived entry if their log ends before it. They then begin a new one there.
-	After Mark
-	// GivenUp is the last entry that a survivor loses at once: to After, to a trim that it has missed, or since another
-	// one begins later.
-	GivenUp replication.EntryID
-	// Unsure says that another copy of the cluster may have archived or trimmed those entries.
-	Unsure bool
-	// Alone says that the archive is the only survivor, so any copy that a member has is void.
-	Alone bool
-}
 
 // Use sets the archive. Call it before any stream but the catalog's is read.
 func (t *Tiers) Use(a Archive) { t.archive.Store(&a) }

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 )
 
 var sqlstate = regexp.MustCompile(`^[0-9A-Z]{5}$`)
@@ -16,10 +17,10 @@ var sqlstate = regexp.MustCompile(`^[0-9A-Z]{5}$`)
 // manner of PostgreSQL: a message without a full stop, details and hints that
 // are sentences.
 func TestConditions(t *testing.T) {
-	if len(conditions) != len(engine.Kinds()) {
-		t.Errorf("%d rows for %d kinds", len(conditions), len(engine.Kinds()))
+	if len(conditions) != len(api.Kinds()) {
+		t.Errorf("%d rows for %d kinds", len(conditions), len(api.Kinds()))
 	}
-	for _, kind := range engine.Kinds() {
+	for _, kind := range api.Kinds() {
 		c, ok := conditions[kind]
 		if !ok {
 			t.Errorf("no row for %v", kind)

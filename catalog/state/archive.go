@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"iter"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -22,15 +22,15 @@ type Archived struct {
 	Copied   replication.EntryID
 	CopiedTo LocationID
 	// Floor is Last at the stream's last recovery. The stream has gone on after it (A6), and its survivors as Join says.
-	Floor engine.Mark
-	Join  engine.Join
+	Floor api.Mark
+	Join  api.Join
 	Lost  LostRanges
 }
 
 // Extent is the archived entries First..Last; none if First is above Last.
 type Extent struct {
 	First replication.EntryID // the entries below it are trimmed
-	Last  engine.Mark
+	Last  api.Mark
 	Head  uint64 // the checksum of the object that ends with Last
 }
 
@@ -82,7 +82,7 @@ const (
 func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
 	old, ok := f.now.archived.Get(c.ID)
 	if !ok {
-		return Outcome{Err: &engine.Error{Op: "archive", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "archive", Kind: api.KindNoStream, Stream: c.ID}}
 	}
 	if old.IsRecovering() || old.Config.Recovered != c.Recovered || !f.now.admits(*old, c) {
 		return Outcome{Desc: *old, Err: ErrMovedOn}
@@ -186,7 +186,7 @@ func (c *coder) extent(x *Extent) {
 	fixed64(c, &x.Head)
 }
 
-func (c *coder) mark(m *engine.Mark) {
+func (c *coder) mark(m *api.Mark) {
 	uvarint(c, &m.ID)
 	fixed64(c, &m.Chain)
 	uvarint(c, &m.Term)

@@ -3,7 +3,7 @@ package state
 import (
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -18,8 +18,8 @@ type LostRange struct {
 }
 
 // End returns the last entry, without its term.
-func (r LostRange) End() engine.Mark {
-	return engine.Mark{Position: replication.Position{ID: r.Last, Chain: r.Chain}, AppendedAt: r.Until}
+func (r LostRange) End() api.Mark {
+	return api.Mark{Position: replication.Position{ID: r.Last, Chain: r.Chain}, AppendedAt: r.Until}
 }
 
 // LostRanges are in order, do not touch each other, and have no trimmed entries. They are never changed in place.
@@ -37,7 +37,7 @@ func (d Desc) Lost() LostRanges {
 }
 
 // With adds the entries from first up to last.
-func (l LostRanges) With(first replication.EntryID, last engine.Mark) LostRanges {
+func (l LostRanges) With(first replication.EntryID, last api.Mark) LostRanges {
 	var before, after LostRanges
 	added := LostRange{First: first, Last: last.ID, Chain: last.Chain, Until: last.AppendedAt}
 	for _, r := range l {

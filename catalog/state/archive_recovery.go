@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -49,7 +49,7 @@ func (d Desc) completedBy(r *Recorded) Desc {
 
 // contradicts reports whether the archive ends with an entry from after a recovery that a copy has missed. That recovery
 // has issued the ids of the copy's last entries again.
-func (r *Recorded) contradicts(c engine.Copy) bool {
+func (r *Recorded) contradicts(c api.Copy) bool {
 	missed := r.Recovered // the first one that it has missed
 	for _, rewind := range r.Rewinds {
 		if rewind.From > c.Config.Recovered {
@@ -72,13 +72,13 @@ func (found Remains) beside(r *Recorded) Remains {
 }
 
 // join says how the survivors' logs go on with an archive that ends with last. members are those of Resume.
-func (l logs) join(members []replication.NodeID, last engine.Mark) (j engine.Join) {
+func (l logs) join(members []replication.NodeID, last api.Mark) (j api.Join) {
 	if last.ID == 0 {
 		return j
 	}
 	best := l[slices.MinFunc(members, l.betterFirst)] // a claim would choose it
 	if best.Commit < last.ID && (best.Tail < last.ID || best.History.TermAt(last.ID) != last.Term) {
-		return engine.Join{After: last, GivenUp: last.ID, Alone: len(l) == 0}
+		return api.Join{After: last, GivenUp: last.ID, Alone: len(l) == 0}
 	}
 	for _, n := range members {
 		j.GivenUp = max(j.GivenUp, max(l[n].First, 1)-1)
@@ -140,7 +140,7 @@ func (c *coder) recorded(r *Recorded) {
 	c.lostRanges(&r.Lost)
 }
 
-func (c *coder) join(j *engine.Join) {
+func (c *coder) join(j *api.Join) {
 	c.mark(&j.After)
 	uvarint(c, &j.GivenUp)
 	c.bool(&j.Unsure)

@@ -3,7 +3,7 @@ package state
 import (
 	"testing"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -30,6 +30,6 @@ func TestResumeAfterRecordedRecovery(t *testing.T) {
 	}
 }
 
-func mark(id replication.EntryID, term replication.Term) engine.Mark {
-	return engine.Mark{Position: replication.Position{ID: id}, Term: term}
+func mark(id replication.EntryID, term replication.Term) api.Mark {
+	return api.Mark{Position: replication.Position{ID: id}, Term: term}
 }

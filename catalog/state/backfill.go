@@ -3,7 +3,7 @@ package state
 import (
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -18,7 +18,7 @@ type Backfill struct {
 	// Guessed says that Sources lists all other nodes, because the change is from before Version6. Most such changes
 	// ended long ago, so the members need not verify their entries.
 	Guessed bool
-	engine.Sources
+	api.Sources
 }
 
 // lists reports whether the members may fetch entries from a copy on a node.
@@ -31,7 +31,7 @@ func (f *Fold) nextBackfill(h Backfill, old, next replication.Configuration) Bac
 	if f.now.cluster < Version6 {
 		return Backfill{}
 	}
-	return Backfill{Open: true, Sources: engine.Sources{
+	return Backfill{Open: true, Sources: api.Sources{
 		Former: Except(slices.Concat(h.Former, old.Nodes()), next.Nodes()),
 		Lost:   Except(h.Lost, next.Nodes()),
 	}}
@@ -45,7 +45,7 @@ func (f *Fold) guessBackfills() {
 	guess := func(d Desc) Backfill {
 		others := Except(nodes, d.Config.Nodes())
 		former := slices.DeleteFunc(slices.Clone(others), d.Recovery.Voids)
-		return Backfill{Open: true, Guessed: true, Sources: engine.Sources{
+		return Backfill{Open: true, Guessed: true, Sources: api.Sources{
 			Former: Except(former, nil),
 			Lost:   Except(others, former),
 		}}
@@ -83,7 +83,7 @@ func (f *Fold) closeBackfill(c *StreamBackfilled) Outcome {
 	d, ok := f.now.Describe(c.ID)
 	switch {
 	case !ok:
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	case d.Config.Number != c.From || d.IsRecovering():
 		return Outcome{Desc: d, Err: ErrMovedOn}
 	}
@@ -145,6 +145,6 @@ func (s *Snapshot) Drained(id replication.NodeID) bool {
 }
 
 // Sources returns the nodes that may have a copy of d beside its members, without those that were dropped.
-func (s *Snapshot) Sources(d Desc) engine.Sources {
-	return engine.Sources{Former: Except(d.Backfill.Former, s.dropped), Lost: Except(d.Backfill.Lost, s.dropped)}
+func (s *Snapshot) Sources(d Desc) api.Sources {
+	return api.Sources{Former: Except(d.Backfill.Former, s.dropped), Lost: Except(d.Backfill.Lost, s.dropped)}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 )
 
 // ClusterChanged creates, changes, renames or drops the name of a cluster.
@@ -27,7 +27,7 @@ var (
 
 func (f *Fold) changeCluster(c *ClusterChanged) Outcome {
 	refused := func(why error) Outcome {
-		return Outcome{Err: &engine.Error{Op: "change", Kind: engine.KindInvalid, Err: why}}
+		return Outcome{Err: &api.Error{Op: "change", Kind: api.KindInvalid, Err: why}}
 	}
 	old, known := f.now.Cluster(c.Name)
 	if c.Name != "" && !known {

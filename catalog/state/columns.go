@@ -5,7 +5,7 @@ import (
 	"hash/crc32"
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -34,7 +34,7 @@ type ColumnsAltered struct {
 func (f *Fold) alterColumns(e *replication.Entry, c *ColumnsAltered) Outcome {
 	old, ok := f.meant(c.ID, c.Named)
 	if !ok {
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	}
 	schema, err := c.applyTo(old.Schema)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 )
 
 // Changes of columns that race must have the same effect on all nodes, also on one that starts from its saved fold.
@@ -29,7 +29,7 @@ func TestFoldColumns(t *testing.T) {
 			t.Errorf("%+v: got %v, want %v", ch, got, want)
 		}
 	}
-	l.wantKind(l.add(&ColumnsAltered{ID: first.ID, Named: "former", Add: []Column{{Name: "d"}}}), engine.KindNoStream)
+	l.wantKind(l.add(&ColumnsAltered{ID: first.ID, Named: "former", Add: []Column{{Name: "d"}}}), api.KindNoStream)
 
 	saved, err := decodeFold(l.fold.Encode())
 	if err != nil {
@@ -59,7 +59,7 @@ func TestFoldRedefinitions(t *testing.T) {
 		return l.add(ch)
 	}
 	dropped := drop(0).Desc.Schema
-	l.wantKind(drop(1), engine.KindMoving)
+	l.wantKind(drop(1), api.KindMoving)
 	saved, err := decodeFold(l.fold.Encode())
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
@@ -86,7 +86,7 @@ func (f *Fold) startConsumer(e *replication.Entry, c *ConsumerStarted) Outcome {
 	d, ok := f.now.StreamByID(c.ID)
 	switch {
 	case !ok || d.Consumer == nil:
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	case c.Stream == 0 || d.Consumer.Stream != 0 && d.Consumer.Stream != c.Stream:
 		return Outcome{Err: Invalid("The consumer reads another stream.", "")}
 	}
@@ -171,7 +171,7 @@ func errConsumed(stream *Desc, consumers []Desc) error {
 	if len(consumers) > consumersShown {
 		names = append(names, "…")
 	}
-	err := stream.Ref().ErrorOf("drop", engine.KindConsumed)
+	err := stream.Ref().ErrorOf("drop", api.KindConsumed)
 	err.Detail = fmt.Sprintf("It has %s: %s.", plural.Count(len(consumers), "consumer", "consumers"), strings.Join(names, ", "))
 	return err
 }

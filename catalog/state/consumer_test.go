@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -46,7 +46,7 @@ func TestRewinds(t *testing.T) {
 	if p, _ := l.fold.now.Progress(c.ID, Ack{}, c.CreatedAt); p.Entry != 90 {
 		t.Errorf("the start is entry %d", p.Entry)
 	}
-	l.wantKind(l.add(&ConsumerStarted{ID: c.ID, Stream: s.ID, Start: Position{Entry: 95}}), engine.KindInvalid)
+	l.wantKind(l.add(&ConsumerStarted{ID: c.ID, Stream: s.ID, Start: Position{Entry: 95}}), api.KindInvalid)
 
 	second := l.recoverFrom(s.ID, 120, 0).Config.Recovered
 	want(Position{Entry: 100}, 90)
@@ -85,10 +85,10 @@ func TestFoldConsumers(t *testing.T) {
 	s, other := l.add(created("s")).Desc, l.add(created("other")).Desc
 	c := l.consume("s", Consumer{Stream: s.ID, Hold: true, Start: Position{Entry: 7}}).Desc
 	slot := l.consume("slot", Consumer{Plugin: "pgoutput"}).Desc
-	l.wantKind(l.consume("s", Consumer{Stream: other.ID}), engine.KindExists)
-	l.wantKind(l.consume("nested", Consumer{Stream: c.ID}), engine.KindInvalid)
+	l.wantKind(l.consume("s", Consumer{Stream: other.ID}), api.KindExists)
+	l.wantKind(l.consume("nested", Consumer{Stream: c.ID}), api.KindInvalid)
 	l.add(&ConsumerStarted{ID: slot.ID, Stream: s.ID})
-	l.wantKind(l.add(&ConsumerStarted{ID: slot.ID, Stream: other.ID}), engine.KindInvalid)
+	l.wantKind(l.add(&ConsumerStarted{ID: slot.ID, Stream: other.ID}), api.KindInvalid)
 	l.recoverFrom(s.ID, 3, 0)
 
 	saved, err := decodeFold(l.fold.Encode())
@@ -102,14 +102,14 @@ func TestFoldConsumers(t *testing.T) {
 	}
 
 	l.fold = saved
-	l.wantKind(l.add(&StreamDropped{ID: s.ID}), engine.KindConsumed)
+	l.wantKind(l.add(&StreamDropped{ID: s.ID}), api.KindConsumed)
 	if dropped := l.add(&StreamDropped{ID: s.ID, Cascade: true}).Consumers; len(dropped) != 1 || dropped[0].ID != c.ID {
 		t.Errorf("dropped with the stream: %+v", dropped)
 	}
 	if left := slices.Collect(l.fold.now.Consumers()); len(left) != 1 || left[0].ID != slot.ID {
 		t.Errorf("left: %+v", left)
 	}
-	l.wantKind(l.consume("late", Consumer{Stream: s.ID}), engine.KindInvalid)
+	l.wantKind(l.consume("late", Consumer{Stream: s.ID}), api.KindInvalid)
 }
 
 // The position of an unconfirmed consumer may be too far, so retention must not go by it.

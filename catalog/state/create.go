@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 )
 
 // CreateRequest asks for a new stream.
@@ -81,7 +81,7 @@ func checkLease(lease time.Duration) error {
 	return nil
 }
 
-// Invalid returns an error of engine.KindInvalid.
+// Invalid returns an error of api.KindInvalid.
 func Invalid(detail, hint string) error {
-	return &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: detail, Hint: hint}
+	return &api.Error{Op: "check", Kind: api.KindInvalid, Detail: detail, Hint: hint}
 }

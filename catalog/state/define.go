@@ -4,7 +4,7 @@ import (
 	"hash/fnv"
 	"time"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -37,7 +37,7 @@ func (d Desc) DefinitionSum() uint64 {
 func (f *Fold) define(e *replication.Entry, c *StreamDefined) Outcome {
 	old, ok := f.meant(c.Altered.ID, c.Altered.Named)
 	if !ok {
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.Altered.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.Altered.ID}}
 	}
 	if old.DefinitionSum() != c.From {
 		return Outcome{Desc: *old, Err: ErrMovedOn}

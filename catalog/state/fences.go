@@ -3,7 +3,7 @@ package state
 import (
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -54,7 +54,7 @@ type WriterSettled struct {
 func (f *Fold) settleWriter(e *replication.Entry, c *WriterSettled) Outcome {
 	d, ok := f.now.StreamByID(c.ID)
 	if !ok {
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	}
 	d.Fences = d.Fences.with(fence{c.Writer, e.ID})
 	marks := f.markPending(&d)

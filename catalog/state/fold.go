@@ -11,7 +11,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -32,7 +32,7 @@ type Fold struct {
 // Outcome is the effect of an entry.
 type Outcome struct {
 	Desc    Desc  // the stream that it created, changed or dropped
-	Err     error // an *engine.Error if it had no effect
+	Err     error // an *api.Error if it had no effect
 	Repeats bool  // the request was seen before, so the entry had no effect
 
 	Consumers []Desc          // those that were dropped with the stream
@@ -257,13 +257,13 @@ func (f *Fold) add(e *replication.Entry, c *StreamCreated, id replication.Stream
 	}
 	for _, m := range c.Members {
 		if f.now.nodeIndex(m) < 0 {
-			return Outcome{Err: &engine.Error{Op: "create", Kind: engine.KindInvalid, Name: c.Name,
+			return Outcome{Err: &api.Error{Op: "create", Kind: api.KindInvalid, Name: c.Name,
 				Detail: fmt.Sprintf("There is no node with identity %v.", m)}}
 		}
 	}
 	owner := c.owner()
 	if _, ok := f.now.rights.ByOID(owner); !ok {
-		return Outcome{Err: &engine.Error{Op: "create", Kind: engine.KindInvalid, Name: c.Name, Detail: "The role was dropped."}}
+		return Outcome{Err: &api.Error{Op: "create", Kind: api.KindInvalid, Name: c.Name, Detail: "The role was dropped."}}
 	}
 	d := &Desc{
 		ID:        id,
@@ -292,7 +292,7 @@ func (f *Fold) add(e *replication.Entry, c *StreamCreated, id replication.Stream
 func (f *Fold) drop(e *replication.Entry, c *StreamDropped) Outcome {
 	d, ok := f.meant(c.ID, c.Named)
 	if !ok {
-		return Outcome{Err: &engine.Error{Op: "drop", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "drop", Kind: api.KindNoStream, Stream: c.ID}}
 	}
 	consumers := slices.Collect(f.now.ConsumersOf(d.ID))
 	if len(consumers) > 0 && !c.Cascade {
@@ -332,7 +332,7 @@ func (f *Fold) remove(d *Desc) {
 func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 	old, ok := f.meant(c.ID, c.Named)
 	if !ok {
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	}
 	if err := f.checkAltered(old, c); err != nil {
 		return Outcome{Desc: *old, Err: err}
@@ -444,7 +444,7 @@ func (f *Fold) load(d *Desc, by int) {
 	}
 }
 
-func existsError(op string, r Ref) *engine.Error { return r.ErrorOf(op, engine.KindExists) }
+func existsError(op string, r Ref) *api.Error { return r.ErrorOf(op, api.KindExists) }
 
 // seenMax is how many requests are remembered. A retry is recognized as long as fewer
 // other changes lie between it and the first try. That is many more than can be under way

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/tools/fuzztest"
 )
@@ -42,9 +42,9 @@ func (l *log) addAs(req RequestID, c Change) Outcome {
 	return out
 }
 
-func (l *log) wantKind(out Outcome, kind engine.Kind) {
+func (l *log) wantKind(out Outcome, kind api.Kind) {
 	l.t.Helper()
-	if out.Err == nil || engine.KindOf(out.Err) != kind {
+	if out.Err == nil || api.KindOf(out.Err) != kind {
 		l.t.Fatalf("outcome %v, want %v", out.Err, kind)
 	}
 }
@@ -69,9 +69,9 @@ func TestFold(t *testing.T) {
 	if want := replication.StreamID(1 + firstStream); a.ID != want {
 		t.Fatalf("first stream has id %d, want %d", a.ID, want)
 	}
-	l.wantKind(l.add(created("a")), engine.KindExists)
+	l.wantKind(l.add(created("a")), api.KindExists)
 	b := l.add(created("b")).Desc
-	l.wantKind(l.add(&StreamAltered{ID: b.ID, Name: "a"}), engine.KindExists)
+	l.wantKind(l.add(&StreamAltered{ID: b.ID, Name: "a"}), api.KindExists)
 	if d := l.add(&StreamAltered{ID: b.ID, Name: "c", Options: Options{Lease: time.Second}}).Desc; d.Name != "c" || d.Lease != time.Second || d.ID != b.ID {
 		t.Fatalf("altered to %+v", d)
 	}
@@ -79,12 +79,12 @@ func TestFold(t *testing.T) {
 		t.Fatalf("altered to %+v", d)
 	}
 	l.add(&StreamDropped{ID: a.ID})
-	l.wantKind(l.add(&StreamDropped{ID: a.ID}), engine.KindNoStream)
-	l.wantKind(l.add(&StreamAltered{ID: a.ID, Name: "x"}), engine.KindNoStream)
+	l.wantKind(l.add(&StreamDropped{ID: a.ID}), api.KindNoStream)
+	l.wantKind(l.add(&StreamAltered{ID: a.ID, Name: "x"}), api.KindNoStream)
 	if again := l.add(created("a")).Desc; again.ID <= b.ID {
 		t.Fatalf("stream id %d was used before", again.ID)
 	}
-	l.wantKind(l.add(&StreamCreated{Name: "z", Members: []replication.NodeID{11, 99}}), engine.KindInvalid)
+	l.wantKind(l.add(&StreamCreated{Name: "z", Members: []replication.NodeID{11, 99}}), api.KindInvalid)
 
 	s := l.fold.Snapshot()
 	if got := names(s); !slices.Equal(got, []string{"a", "c"}) {
@@ -102,8 +102,8 @@ func TestFoldAsksForNameAndID(t *testing.T) {
 	old := l.add(created("jobs")).Desc
 	l.add(&StreamAltered{ID: old.ID, Name: "archive", Named: "jobs"})
 	l.add(created("jobs"))
-	l.wantKind(l.add(&StreamDropped{ID: old.ID, Named: "jobs"}), engine.KindNoStream)
-	l.wantKind(l.add(&StreamAltered{ID: old.ID, Name: "x", Named: "jobs"}), engine.KindNoStream)
+	l.wantKind(l.add(&StreamDropped{ID: old.ID, Named: "jobs"}), api.KindNoStream)
+	l.wantKind(l.add(&StreamAltered{ID: old.ID, Name: "x", Named: "jobs"}), api.KindNoStream)
 	if got := names(l.fold.Snapshot()); !slices.Equal(got, []string{"archive", "jobs"}) {
 		t.Fatalf("streams %v", got)
 	}
@@ -183,7 +183,7 @@ func TestFoldNodes(t *testing.T) {
 	l := newLog(t)
 	l.add(&NodeAnnounced{Node{ID: 12, Name: "n2", PeerAddr: "h2:7433", SQLAddr: "h2:7432", Version: "1"}})
 	l.add(&NodeAnnounced{Node{ID: 14, Name: "n0"}})
-	l.wantKind(l.add(&NodeAnnounced{Node{ID: 15, Name: "n2"}}), engine.KindExists)
+	l.wantKind(l.add(&NodeAnnounced{Node{ID: 15, Name: "n2"}}), api.KindExists)
 	s := l.fold.Snapshot()
 	var got []string
 	for _, n := range s.Nodes() {
@@ -204,7 +204,7 @@ func TestFoldNodes(t *testing.T) {
 func TestFoldDropsOnlyUnusedNode(t *testing.T) {
 	l := newLog(t)
 	l.add(&NodeAnnounced{Node{ID: 14, Name: "n4"}})
-	l.wantKind(l.add(&NodeChanged{ID: 12, State: NodeDroppedIfUnused}), engine.KindNodeInUse)
+	l.wantKind(l.add(&NodeChanged{ID: 12, State: NodeDroppedIfUnused}), api.KindNodeInUse)
 	l.add(&NodeChanged{ID: 14, State: NodeDroppedIfUnused})
 	if s := l.fold.Snapshot(); s.StateOf(12) != NodeActive || s.StateOf(14) != NodeDropped {
 		t.Fatalf("n2 is %v, and n4 is %v", s.StateOf(12), s.StateOf(14))
@@ -379,13 +379,13 @@ func TestFoldRestores(t *testing.T) {
 	if d.ID != a || d.Config.Number != 2 || !slices.Equal(d.Config.Old, []replication.NodeID{12}) || len(d.Config.Members) != 3 {
 		t.Fatalf("restored %+v", d)
 	}
-	l.wantKind(l.add(&StreamRestored{Step: RestoreAbandoned, ID: a}), engine.KindNoStream)
+	l.wantKind(l.add(&StreamRestored{Step: RestoreAbandoned, ID: a}), api.KindNoStream)
 	if out := l.add(&StreamRestored{Step: RestoreAbandoned, ID: b}); out.Err != nil || out.Desc.ID != b {
 		t.Fatal(out)
 	}
-	l.wantKind(l.add(&StreamRestored{Step: RestoreDone, ID: b, Stream: *created("b")}), engine.KindNoStream)
+	l.wantKind(l.add(&StreamRestored{Step: RestoreDone, ID: b, Stream: *created("b")}), api.KindNoStream)
 	l.add(&NodeChanged{ID: 12, State: NodeDropped})
-	l.wantKind(l.add(&StreamRestored{Step: RestoreDone, ID: c, Stream: *created("c")}), engine.KindNoStream)
+	l.wantKind(l.add(&StreamRestored{Step: RestoreDone, ID: c, Stream: *created("c")}), api.KindNoStream)
 	if got := names(l.fold.Snapshot()); !slices.Equal(got, []string{"a"}) {
 		t.Fatalf("streams %v", got)
 	}

@@ -3,7 +3,7 @@ package state
 import (
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -47,7 +47,7 @@ func (s *Snapshot) checkReserved(op string, r Ref, taker replication.StreamID) (
 		}
 		d, _ := s.byID.Get(n.log)
 		if stream, exists := s.byID.Get(d.Consumer.Stream); exists && stream.ID != taker { // a slot outlives its stream
-			err = r.ErrorOf(op, engine.KindNameReserved)
+			err = r.ErrorOf(op, api.KindNameReserved)
 		}
 		return err == nil
 	})

@@ -3,7 +3,7 @@ package state
 import (
 	"testing"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 )
 
 // reload replaces the fold by one that was saved and read again.
@@ -24,7 +24,7 @@ func TestReservedNames(t *testing.T) {
 	l.add(&StreamAltered{ID: s.ID, Name: "b"})
 	late := created("late")
 	late.Consumer, late.Reads = &Consumer{Stream: s.ID}, "a"
-	l.wantKind(l.add(late), engine.KindInvalid)
+	l.wantKind(l.add(late), api.KindInvalid)
 	l.consume("slot", Consumer{Stream: s.ID, Plugin: "pgoutput"})
 	l.add(&StreamAltered{ID: s.ID, Name: "c"})
 	l.reload(t)
@@ -35,12 +35,12 @@ func TestReservedNames(t *testing.T) {
 		}
 	}
 
-	l.wantKind(l.add(created("a")), engine.KindNameReserved)
-	l.wantKind(l.add(&StreamAltered{ID: other.ID, Name: "a"}), engine.KindNameReserved)
-	l.wantKind(l.add(&StreamRestored{Step: RestoreBegun, Stream: *created("a")}), engine.KindNameReserved)
+	l.wantKind(l.add(created("a")), api.KindNameReserved)
+	l.wantKind(l.add(&StreamAltered{ID: other.ID, Name: "a"}), api.KindNameReserved)
+	l.wantKind(l.add(&StreamRestored{Step: RestoreBegun, Stream: *created("a")}), api.KindNameReserved)
 	l.add(&StreamDropped{ID: first.ID})
 	free("a")
-	l.wantKind(l.add(created("b")), engine.KindNameReserved)
+	l.wantKind(l.add(created("b")), api.KindNameReserved)
 	l.add(&StreamDropped{ID: s.ID, Cascade: true})
 	free("b")
 }
@@ -54,8 +54,8 @@ func TestFormerColumns(t *testing.T) {
 	id := l.add(s).Desc.ID
 	l.add(&ColumnsAltered{ID: id, Rename: ColumnRename{"a", "old"}})
 	l.reload(t)
-	l.wantKind(l.add(&ColumnsAltered{ID: id, Add: []Column{{Name: "a"}}}), engine.KindInvalid)
-	l.wantKind(l.add(&ColumnsAltered{ID: id, Rename: ColumnRename{"b", "a"}}), engine.KindInvalid)
+	l.wantKind(l.add(&ColumnsAltered{ID: id, Add: []Column{{Name: "a"}}}), api.KindInvalid)
+	l.wantKind(l.add(&ColumnsAltered{ID: id, Rename: ColumnRename{"b", "a"}}), api.KindInvalid)
 	if err := l.add(&ColumnsAltered{ID: id, Rename: ColumnRename{"old", "a"}}).Err; err != nil {
 		t.Errorf("the column cannot get its name back: %v", err)
 	}

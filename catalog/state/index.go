@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -128,10 +128,10 @@ type IndexDropped struct {
 func (f *Fold) createIndex(c *IndexCreated) Outcome {
 	old, ok := f.meant(c.ID, c.Named)
 	if !ok {
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	}
 	if has(f.now.indexNames, c.Index.Name) {
-		return Outcome{Desc: *old, Err: &engine.Error{Op: "alter", Kind: engine.KindExists, Name: c.Index.Name}}
+		return Outcome{Desc: *old, Err: &api.Error{Op: "alter", Kind: api.KindExists, Name: c.Index.Name}}
 	}
 	if !c.Index.Fits(old.Schema) {
 		return Outcome{Desc: *old, Err: Invalid("A column of the index was dropped while the statement ran.", "")}
@@ -146,7 +146,7 @@ func (f *Fold) createIndex(c *IndexCreated) Outcome {
 func (f *Fold) dropIndex(c *IndexDropped) Outcome {
 	old, ok := f.meant(c.ID, "")
 	if !ok {
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	}
 	return f.setIndexes(*old, slices.DeleteFunc(slices.Clone(old.Indexes), func(x Index) bool { return x.Name == c.Name }))
 }

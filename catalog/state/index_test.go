@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 )
 
 // An index has a name and an id of its own, survives in a saved fold, and goes with its column or its stream.
@@ -20,8 +20,8 @@ func TestFoldIndexes(t *testing.T) {
 	}
 	add(s, "on_a", 4)
 	s = add(s, "on_b", 5).Desc
-	l.wantKind(add(plain, "on_a", 4), engine.KindExists)
-	l.wantKind(add(plain, "beyond", 5), engine.KindInvalid)
+	l.wantKind(add(plain, "on_a", 4), api.KindExists)
+	l.wantKind(add(plain, "beyond", 5), api.KindInvalid)
 
 	saved, err := decodeFold(l.fold.Encode())
 	if err != nil {
@@ -48,5 +48,5 @@ func TestFoldIndexes(t *testing.T) {
 	for i := range IndexesMax {
 		add(plain, fmt.Sprint("i", i), 4)
 	}
-	l.wantKind(add(plain, "more", 4), engine.KindInvalid)
+	l.wantKind(add(plain, "more", 4), api.KindInvalid)
 }

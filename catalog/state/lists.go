@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 )
 
 // Every node keeps the whole catalog in memory, so the lists of names in a Desc have limits. Statements check them, and
@@ -32,7 +32,7 @@ func (e ListError) check(items int) error {
 	if items <= e.Most {
 		return nil
 	}
-	return &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: e.Error(), Hint: e.Hint, Err: &e}
+	return &api.Error{Op: "check", Kind: api.KindInvalid, Detail: e.Error(), Hint: e.Hint, Err: &e}
 }
 
 // CheckNames returns an error unless list has valid names, and not too many.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/replication"
 )
@@ -44,16 +44,16 @@ func (s NodeState) String() string {
 }
 
 // ErrMovedOn is the outcome of a step that another one has overtaken.
-var ErrMovedOn = &engine.Error{Op: "alter", Kind: engine.KindMoving, Detail: "Another change began at the same time.", Hint: "Look at walle.changes, and try again."}
+var ErrMovedOn = &api.Error{Op: "alter", Kind: api.KindMoving, Detail: "Another change began at the same time.", Hint: "Look at walle.changes, and try again."}
 
 // errRecovering is the outcome of a step while the stream's true members are not known.
-var errRecovering = &engine.Error{Op: "alter", Kind: engine.KindMoving, Detail: "The stream is being recovered.", Hint: "walle.changes shows what the recovery waits for."}
+var errRecovering = &api.Error{Op: "alter", Kind: api.KindMoving, Detail: "The stream is being recovered.", Hint: "walle.changes shows what the recovery waits for."}
 
 // follows returns an error unless members can be the next ones of d, after configuration from.
 func (f *Fold) follows(d *Desc, from replication.ConfigNumber, members []replication.NodeID) error {
 	for _, m := range members {
 		if f.now.nodeIndex(m) < 0 {
-			return &engine.Error{Op: "alter", Kind: engine.KindInvalid, Detail: fmt.Sprintf("There is no node with identity %v.", m)}
+			return &api.Error{Op: "alter", Kind: api.KindInvalid, Detail: fmt.Sprintf("There is no node with identity %v.", m)}
 		}
 	}
 	if d.IsRecovering() {
@@ -79,7 +79,7 @@ func (f *Fold) move(c *StreamMoved) Outcome {
 	}
 	old, ok := f.meant(c.ID, c.Named)
 	if !ok {
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	}
 	if err := f.follows(old, c.From, slices.Concat(c.Members, c.Old)); err != nil {
 		return Outcome{Desc: *old, Err: err}
@@ -101,7 +101,7 @@ func (f *Fold) move(c *StreamMoved) Outcome {
 func (f *Fold) changeNode(c *NodeChanged) Outcome {
 	i := f.now.nodeIndex(c.ID)
 	if i < 0 {
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindInvalid, Detail: "The node has left the cluster."}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindInvalid, Detail: "The node has left the cluster."}}
 	}
 	n := f.now.nodes[i]
 	if c.State == NodeDroppedIfUnused {
@@ -112,9 +112,9 @@ func (f *Fold) changeNode(c *NodeChanged) Outcome {
 	}
 	switch {
 	case n.state == NodeDropped && c.State != nodeRemoved:
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindInvalid, Name: n.Name, Detail: "The node is dropped already."}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindInvalid, Name: n.Name, Detail: "The node is dropped already."}}
 	case c.State == nodeRemoved && (f.now.StreamsOn(n.ID) > 0 || f.now.system.Has(c.ID)):
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindInvalid, Name: n.Name, Detail: fmt.Sprintf("The node still has %s.", plural.Count(f.now.Replicas(n.ID), "replica", "replicas"))}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindInvalid, Name: n.Name, Detail: fmt.Sprintf("The node still has %s.", plural.Count(f.now.Replicas(n.ID), "replica", "replicas"))}}
 	}
 	f.now.setNodes(slices.Delete(slices.Clone(f.now.nodes), i, i+1))
 	if c.State >= NodeDropped {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
 )
@@ -44,7 +44,7 @@ func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
 		d = d.with(d.Config.Old, nil)
 	}
 	if d.Config.Old != nil {
-		return d, &engine.Error{Op: "alter", Kind: engine.KindMoving, Name: d.Name, Consumer: d.Consumer != nil,
+		return d, &api.Error{Op: "alter", Kind: api.KindMoving, Name: d.Name, Consumer: d.Consumer != nil,
 			Detail: fmt.Sprintf("They change from %s to %s.", s.NodeNames(d.Config.Old), s.NodeNames(d.Config.Members))}
 	}
 	next := d
@@ -82,7 +82,7 @@ func (s *Snapshot) MovedBack(d Desc) (Desc, error) {
 		return d.with(d.Config.Members, nil), nil
 	}
 	if d.Config.Old == nil {
-		return d, &engine.Error{Op: "alter", Kind: engine.KindNotMoving, Name: d.Name, Consumer: d.Consumer != nil,
+		return d, &api.Error{Op: "alter", Kind: api.KindNotMoving, Name: d.Name, Consumer: d.Consumer != nil,
 			Detail: fmt.Sprintf("They are %s.", s.NodeNames(d.Config.Members))}
 	}
 	return d.with(d.Config.Old, nil), nil

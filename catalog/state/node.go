@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
 )
@@ -13,31 +13,31 @@ import (
 // Refusal returns an error if n cannot be a node of the cluster. RefusedBy recognizes it.
 func (s *Snapshot) Refusal(n Node) error {
 	if slices.Contains(s.dropped, n.ID) {
-		return &engine.Error{Op: "announce", Kind: engine.KindNoNode, Name: n.Name,
+		return &api.Error{Op: "announce", Kind: api.KindNoNode, Name: n.Name,
 			Detail: fmt.Sprintf("Node %s was dropped from the cluster, and other nodes replace it.", n.Name),
 			Hint:   "To use this machine again, remove the data directory, and start the node with --join."}
 	}
 	if other, ok := s.Node(n.Name); ok && other.ID != n.ID {
-		return &engine.Error{Op: "announce", Kind: engine.KindExists, Name: n.Name,
+		return &api.Error{Op: "announce", Kind: api.KindExists, Name: n.Name,
 			Detail: fmt.Sprintf("The cluster has a node %s with another data directory.", n.Name)}
 	}
 	return nil
 }
 
 // CheckUnused returns an error if the cluster needs anything that a node has.
-func (s *Snapshot) CheckUnused(n Node) *engine.Error {
+func (s *Snapshot) CheckUnused(n Node) *api.Error {
 	if len(s.Awaiting(n.ID)) > 0 {
-		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
+		return &api.Error{Op: "drop", Kind: api.KindNodeInUse, Name: n.Name,
 			Detail: "A recovery waits for it: it may have the newest entries of streams.", Hint: HintRecovering}
 	}
 	if held := s.Replicas(n.ID) + len(s.StillNeeded(n.ID)); held > 0 {
-		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
+		return &api.Error{Op: "drop", Kind: api.KindNodeInUse, Name: n.Name,
 			Detail: fmt.Sprintf("Replicas on it: %d.", held),
 			Hint: fmt.Sprintf("Move them to other nodes first: ALTER NODE %s DRAIN. "+
 				"If its disk is lost for good: DROP NODE %[1]s FORCE.", quote.Name(n.Name))}
 	}
 	if dropped := s.DroppedOn(n.ID); len(dropped) > 0 {
-		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
+		return &api.Error{Op: "drop", Kind: api.KindNodeInUse, Name: n.Name,
 			Detail: fmt.Sprintf("The DROP of %q is pending, and the node may not know of it.", dropped[0].Label()),
 			Hint: fmt.Sprintf("Wait until walle.changes does not list it. "+
 				"If the node is lost for good: DROP NODE %s FORCE.", quote.Name(n.Name))}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -97,7 +97,7 @@ var ErrNamePending = errors.New("a pending change keeps the name reserved")
 func (s *Snapshot) checkPendingName(op string, name Ref, taker replication.StreamID) error {
 	for _, p := range s.PendingFor(name) {
 		if p.ID != taker {
-			err := name.ErrorOf(op, engine.KindNoQuorum)
+			err := name.ErrorOf(op, api.KindNoQuorum)
 			err.Err, err.Hint = ErrNamePending, HintPending
 			err.Detail = "The name is reserved, because its RENAME or DROP is pending. " + s.PendingDetail(p)
 			return err

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -131,7 +131,7 @@ func TestPlaceRefuses(t *testing.T) {
 	} {
 		c.req.Name = "s"
 		_, err := NewStream(m.fold.Snapshot(), c.req, View{})
-		if e, ok := err.(*engine.Error); !ok || e.Kind != engine.KindInvalid || e.Detail != c.detail || e.Hint != c.hint {
+		if e, ok := err.(*api.Error); !ok || e.Kind != api.KindInvalid || e.Detail != c.detail || e.Hint != c.hint {
 			t.Errorf("%+v: %v", c.req, err)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/internal/quote"
 )
 
@@ -33,7 +33,7 @@ func (s *Snapshot) checkQuota(role rights.OID, more int) error {
 	if !ok || more <= 0 || r.MaxStreams() == rights.NoLimit || s.Owned(role)+more <= r.MaxStreams() {
 		return nil
 	}
-	return &engine.Error{Op: "check", Kind: engine.KindQuota,
+	return &api.Error{Op: "check", Kind: api.KindQuota,
 		Detail: fmt.Sprintf("Role \"%s\" owns %d, and its max_streams is %d.", quote.Line(r.Name), s.Owned(role), r.MaxStreams()),
 		Hint: fmt.Sprintf("Drop a stream, or ask a superuser for ALTER ROLE %s SET max_streams = %d.",
 			quote.Name(r.Name), s.Owned(role)+more)}

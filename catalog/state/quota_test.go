@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -46,13 +46,13 @@ func TestFoldMaxStreams(t *testing.T) {
 	restored := l.add(&StreamRestored{Step: RestoreBegun, Node: 11, Stream: *ofAnna("r")}).Desc
 	l.add(ofAnna("b"))
 	l.saveAndLoad()
-	l.wantKind(l.add(ofAnna("c")), engine.KindQuota)
-	l.wantKind(l.add(ofAnna("a")), engine.KindExists)
-	l.wantKind(l.add(&StreamRestored{Step: RestoreDone, ID: restored.ID, Stream: *ofAnna("r")}), engine.KindQuota)
-	l.wantKind(l.add(&StreamRestored{Step: RestoreBegun, Node: 11, Stream: *ofAnna("r")}), engine.KindQuota)
+	l.wantKind(l.add(ofAnna("c")), api.KindQuota)
+	l.wantKind(l.add(ofAnna("a")), api.KindExists)
+	l.wantKind(l.add(&StreamRestored{Step: RestoreDone, ID: restored.ID, Stream: *ofAnna("r")}), api.KindQuota)
+	l.wantKind(l.add(&StreamRestored{Step: RestoreBegun, Node: 11, Stream: *ofAnna("r")}), api.KindQuota)
 	transfer := &RightsChanged{From: l.fold.now.rights.Version, WithinQuotas: true, Change: rights.Change{
 		Streams: []rights.StreamAccess{{Access: rights.Access{Owner: anna}, Streams: []replication.StreamID{foreign.ID}}}}}
-	l.wantKind(l.add(transfer), engine.KindQuota)
+	l.wantKind(l.add(transfer), api.KindQuota)
 	l.add(&StreamDropped{ID: first.ID})
 	if err := l.add(transfer).Err; err != nil || l.fold.now.Owned(anna) != 2 || l.fold.now.Owned(rights.Bootstrap) != 0 {
 		t.Errorf("anna owns %d and walle %d: %v", l.fold.now.Owned(anna), l.fold.now.Owned(rights.Bootstrap), err)
@@ -73,7 +73,7 @@ func TestLimitsAfterRecovery(t *testing.T) {
 	if d, _ := l.fold.now.Stream("a"); d.MaxLease != time.Second || d.ClaimLease() != time.Second {
 		t.Errorf("max_lease is %v, and a claim gets %v", d.MaxLease, d.ClaimLease())
 	}
-	l.wantKind(l.add(&StreamCreated{Name: "c", Members: []replication.NodeID{11}, Owner: anna}), engine.KindQuota)
+	l.wantKind(l.add(&StreamCreated{Name: "c", Members: []replication.NodeID{11}, Owner: anna}), api.KindQuota)
 	if err := l.add(&StreamFound{ID: a.ID + 100, Node: 11}).Err; err != nil {
 		t.Errorf("a stream that the recovery has lost does not come back: %v", err)
 	}

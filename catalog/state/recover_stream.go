@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -33,7 +33,7 @@ func (f *Fold) recoverStream(c *StreamRecovered) Outcome {
 	old, ok := f.meant(c.ID, c.Named)
 	switch {
 	case !ok:
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	case old.Config.Number != c.From:
 		return Outcome{Desc: *old, Err: ErrMovedOn}
 	case f.now.cluster >= Version6 && len(c.Survivors) > 0 && f.now.knows(c.Survivors):

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -34,7 +34,7 @@ type StreamResumed struct {
 	Backfill Backfill
 	Kept     replication.EntryID // as in Rewind
 	Recorded *Recorded           // nil unless the catalog has missed a record
-	Join     engine.Join         // as in Archived
+	Join     api.Join            // as in Archived
 }
 
 // StreamFound brings back a stream that was created after the last change in a recovered catalog. A node or the
@@ -76,7 +76,7 @@ func (f *Fold) resume(c *StreamResumed) Outcome {
 	old, ok := f.now.byID.Get(c.ID)
 	switch {
 	case !ok:
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	case !old.IsRecovering() || old.Recovering.Since != c.Since || !f.now.knows(c.Config.Nodes()):
 		return Outcome{Desc: *old, Err: ErrMovedOn}
 	}

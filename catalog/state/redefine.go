@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -127,7 +127,7 @@ func (f *Fold) redefineColumns(e *replication.Entry, c *ColumnsRedefined) Outcom
 	old, ok := f.meant(c.ID, c.Named)
 	switch {
 	case !ok:
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	case old.Schema.checksum() != c.From:
 		return Outcome{Desc: *old, Err: ErrMovedOn}
 	case c.To == nil || !c.To.Extends(old.Schema):

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -29,9 +29,9 @@ func (d Desc) Label() string {
 	return d.Name
 }
 
-// Named is engine.Named for a Ref.
+// Named is api.Named for a Ref.
 func (r Ref) Named(err error) error {
-	e, ok := errors.AsType[*engine.Error](err)
+	e, ok := errors.AsType[*api.Error](err)
 	if !ok || e.Name != "" {
 		return err
 	}
@@ -41,8 +41,8 @@ func (r Ref) Named(err error) error {
 }
 
 // ErrorOf returns an error of some kind about r.
-func (r Ref) ErrorOf(op string, kind engine.Kind) *engine.Error {
-	return &engine.Error{Op: op, Kind: kind, Name: r.Name, Consumer: r.Consumer}
+func (r Ref) ErrorOf(op string, kind api.Kind) *api.Error {
+	return &api.Error{Op: op, Kind: kind, Name: r.Name, Consumer: r.Consumer}
 }
 
 // Find finds a stream or a consumer.

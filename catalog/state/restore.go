@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -61,7 +61,7 @@ func (f *Fold) restored(e *replication.Entry, c *StreamRestored) Outcome {
 	}
 	i := slices.IndexFunc(f.now.restoring, func(r restoring) bool { return r.id == c.ID })
 	if i < 0 {
-		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindNoStream, Name: c.Stream.Name, Detail: "The restore was abandoned, or has ended."}}
+		return Outcome{Err: &api.Error{Op: "restore", Kind: api.KindNoStream, Name: c.Stream.Name, Detail: "The restore was abandoned, or has ended."}}
 	}
 	r := f.now.restoring[i]
 	out := Outcome{Desc: Desc{ID: r.id, Config: replication.Configuration{Number: 1, Members: []replication.NodeID{r.node}}}}
@@ -84,7 +84,7 @@ func (f *Fold) finishRestore(e *replication.Entry, c *StreamRestored, r restorin
 		return Outcome{Err: err}
 	}
 	if c.Access != nil && !f.now.rights.Knows(*c.Access) {
-		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindInvalid, Name: c.Stream.Name,
+		return Outcome{Err: &api.Error{Op: "restore", Kind: api.KindInvalid, Name: c.Stream.Name,
 			Detail: "A role that has rights on the stream was dropped."}}
 	}
 	config := replication.Configuration{Number: firstNumber(c.Term), Members: []replication.NodeID{r.node}}
@@ -165,7 +165,7 @@ func (f *Fold) beginRestore(e *replication.Entry, c *StreamRestored) Outcome {
 		return Outcome{Err: err}
 	}
 	if f.now.StateOf(c.Node) != NodeActive {
-		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindInvalid, Name: c.Stream.Name,
+		return Outcome{Err: &api.Error{Op: "restore", Kind: api.KindInvalid, Name: c.Stream.Name,
 			Detail: "The node of this session takes no new replicas.", Hint: "Connect to another node."}}
 	}
 	id := f.newID(e)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -43,7 +43,7 @@ func TestRestoredStream(t *testing.T) {
 	}
 	done := &StreamRestored{Step: RestoreDone, ID: id, Stream: *created("s"), Term: RestoredTerm(5, time.Now())}
 	done.Access = &rights.Access{Owner: rights.FirstOID}
-	l.wantKind(l.add(done), engine.KindInvalid)
+	l.wantKind(l.add(done), api.KindInvalid)
 	done.Access.Owner = rights.PgMonitor
 	d := l.add(done).Desc
 	if d.Access.Owner != rights.PgMonitor {
@@ -63,7 +63,7 @@ func TestNameChanges(t *testing.T) {
 		l.add(&StreamAltered{ID: id, Name: fmt.Sprint("s", i)})
 	}
 	before := l.fold.Snapshot()
-	l.wantKind(l.add(&StreamAltered{ID: id, Name: "taken"}), engine.KindExists)
+	l.wantKind(l.add(&StreamAltered{ID: id, Name: "taken"}), api.KindExists)
 	l.add(&StreamDropped{ID: id})
 	list := l.fold.Snapshot().nameChanges
 	first, last := list[0], list[len(list)-1]

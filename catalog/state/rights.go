@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -25,7 +25,7 @@ var ErrRightsMovedOn = errors.New("another statement has changed roles or rights
 
 func (f *Fold) changeRights(e *replication.Entry, c *RightsChanged) Outcome {
 	if c.From != f.now.rights.Version || f.inUse(c.Dropped) {
-		return Outcome{Err: &engine.Error{Op: "change", Kind: engine.KindInvalid, Err: ErrRightsMovedOn}}
+		return Outcome{Err: &api.Error{Op: "change", Kind: api.KindInvalid, Err: ErrRightsMovedOn}}
 	}
 	if c.WithinQuotas {
 		if err := f.now.checkTransfers(&c.Change); err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -110,7 +110,7 @@ func TestFoldRefusesOldRights(t *testing.T) {
 	}
 	late := created("late")
 	late.Owner = anna
-	l.wantKind(l.add(late), engine.KindInvalid)
+	l.wantKind(l.add(late), api.KindInvalid)
 }
 
 // Before all nodes are upgraded, nothing about roles may be written: an older node could not read its

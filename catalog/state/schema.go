@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 )
 
 // Schema is the columns that were declared for a stream. A stream of bytes has none: its *Schema is nil, which all
@@ -151,7 +151,7 @@ func (e *ColumnError) Error() string {
 
 func columnError(problem ColumnProblem, column string) error {
 	cause := &ColumnError{Problem: problem, Column: column}
-	return &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: cause.Error(), Err: cause}
+	return &api.Error{Op: "check", Kind: api.KindInvalid, Detail: cause.Error(), Err: cause}
 }
 
 // Check returns an error unless a stream can have s.

@@ -5,12 +5,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
 // Remains is what the nodes of a recovery have of its stream. A node without a copy is left out.
-type Remains map[replication.NodeID][]engine.Copy
+type Remains map[replication.NodeID][]api.Copy
 
 func (found Remains) nodes() []replication.NodeID { return slices.Sorted(maps.Keys(found)) }
 
@@ -68,7 +68,7 @@ func (s *Snapshot) Resume(d Desc, found Remains, recorded *Recorded) *StreamResu
 	}
 	next.Recovery = Recovery{Survivors: survivors, TargetReplicas: replicas}.after(next.Config, false)
 	others := slices.Concat(d.Config.Nodes(), d.Backfill.Former, d.Backfill.Lost, found.nodes())
-	next.Backfill = Backfill{Open: true, Sources: engine.Sources{
+	next.Backfill = Backfill{Open: true, Sources: api.Sources{
 		Former: Except(survivors, next.Config.Nodes()),
 		Lost:   Except(others, slices.Concat(survivors, next.Config.Nodes())),
 	}}
@@ -104,7 +104,7 @@ func (found Remains) promised() (term replication.Term) {
 // occupied lists the nodes that have a copy in the place of the replica.
 func (found Remains) occupied() (nodes []replication.NodeID) {
 	for _, n := range found.nodes() {
-		if slices.ContainsFunc(found[n], func(c engine.Copy) bool { return !c.Moved }) {
+		if slices.ContainsFunc(found[n], func(c api.Copy) bool { return !c.Moved }) {
 			nodes = append(nodes, n)
 		}
 	}
@@ -112,7 +112,7 @@ func (found Remains) occupied() (nodes []replication.NodeID) {
 }
 
 // logs has the copies with which a stream can go on.
-type logs map[replication.NodeID]engine.Copy
+type logs map[replication.NodeID]api.Copy
 
 // usable returns the copies that are neither damaged nor void. Their nodes know of the recoveries up to configuration
 // known. If there was a later one, newest tells its survivors at best.
@@ -166,7 +166,7 @@ func (l logs) committed() (commit replication.EntryID) {
 }
 
 // includes reports whether the log of c has all that other knows to be committed.
-func includes(c, other engine.Copy) bool {
+func includes(c, other api.Copy) bool {
 	// The commit may be a base whose term is forgotten. The history then begins right above it, and logs that
 	// have reached the same term there are the same below (I4).
 	id := other.Commit

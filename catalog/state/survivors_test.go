@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -16,11 +16,11 @@ func TestGoOn(t *testing.T) {
 		return replication.Configuration{Number: number, Members: members}
 	}
 	first, moved := config(1, 1, 2, 3), config(3, 3, 4, 5)
-	log := func(c replication.Configuration, commit, tail replication.EntryID, missing uint64, terms ...replication.Segment) []engine.Copy {
-		return []engine.Copy{{Config: c, Commit: commit, Tail: tail, Missing: missing, History: append(replication.History{{Term: 1, Start: 1}}, terms...)}}
+	log := func(c replication.Configuration, commit, tail replication.EntryID, missing uint64, terms ...replication.Segment) []api.Copy {
+		return []api.Copy{{Config: c, Commit: commit, Tail: tail, Missing: missing, History: append(replication.History{{Term: 1, Start: 1}}, terms...)}}
 	}
 	// A new member that has got no more than its base, entry 4. The term of that entry is forgotten.
-	bare := []engine.Copy{{Config: first, First: 5, Commit: 4, Tail: 4, History: replication.History{{Term: 2, Start: 5}}}}
+	bare := []api.Copy{{Config: first, First: 5, Commit: 4, Tail: 4, History: replication.History{{Term: 2, Start: 5}}}}
 	again := config(4, 5)
 	again.Recovered = 4
 	for name, test := range map[string]struct {
@@ -136,7 +136,7 @@ func TestVoidSourceIsNeeded(t *testing.T) {
 	if l.fold.now.Drained(14) {
 		t.Error("n4 is drained while n1 has a gap")
 	}
-	l.wantKind(l.add(&NodeChanged{ID: 14, State: NodeDroppedIfUnused}), engine.KindNodeInUse)
+	l.wantKind(l.add(&NodeChanged{ID: 14, State: NodeDroppedIfUnused}), api.KindNodeInUse)
 
 	l.add(&StreamBackfilled{ID: d.ID, From: d.Config.Number})
 	if !l.fold.now.Drained(14) {

@@ -32,7 +32,7 @@ func archiveMutants() []mutant {
 		{name: "archive does not name a damaged object", dir: archive, file: "read.go", rests: "A5",
 			test: scene("TestDamageAfterEviction_Slow"), old: "errors.AsType[*DamageError](err); ok {", new: "errors.AsType[*DamageError](nil); ok {"},
 		{name: "archive is no survivor of a recovery", dir: "catalog/state", file: "archive_recovery.go", rests: "A6",
-			test: scene("TestSurvivorEndsBeforeArchive_Slow"), old: "engine.Join{After: last, ", new: "engine.Join{"},
+			test: scene("TestSurvivorEndsBeforeArchive_Slow"), old: "api.Join{After: last, ", new: "api.Join{"},
 		{name: "archive's records are ignored by a recovered catalog", dir: "control/recovery", file: "archive.go", rests: "A6",
 			test: scene("TestRecoveredCatalogFindsArchive"), old: "case newest.Revision == 0 ||", new: "case true ||"},
 		{name: "archive moves back after a recovery", dir: "catalog/state", file: "archive_recovery.go", rests: "A6",

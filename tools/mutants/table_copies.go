@@ -16,7 +16,7 @@ func copyMutants() []mutant {
 			test: test{"control/recovery", "^TestRecoverClusterBesideWriter$"}, old: "engine.Force", new: "engine.NoWait"},
 		{name: "a recovery goes on with one survivor's log alone", dir: "catalog/state", file: "survivors.go", rests: "a recovery keeps all that remains",
 			test: test{"control/recovery", "^TestRecoverOldCatalog$"},
-			old:  "\t}}\n\treturn next\n", new: "\t}}\n\tif next.Backfill.Sources = (engine.Sources{}); len(members) < 3 {\n\t\tnext.Config.Members = next.Config.Members[:1]\n\t}\n\treturn next\n"},
+			old:  "\t}}\n\treturn next\n", new: "\t}}\n\tif next.Backfill.Sources = (api.Sources{}); len(members) < 3 {\n\t\tnext.Config.Members = next.Config.Members[:1]\n\t}\n\treturn next\n"},
 		{name: "a void copy is deleted although it has more entries than the members", dir: "engine", file: "gate.go", rests: "copies are kept", hunter: nodes,
 			old: "\tcase own.ID > s.Point:\n\t\treturn false, nil\n", new: "\tcase own.ID > s.Point:\n\t\treturn true, nil\n"},
 		{name: "one replica's estimate trims a stream", dir: "engine", file: "retain.go", rests: "copies are kept", hunter: nodes,

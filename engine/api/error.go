@@ -1,4 +1,4 @@
-package engine
+package api
 
 import (
 	"errors"
@@ -78,7 +78,7 @@ func Kinds() []Kind {
 	return ks
 }
 
-// Error is the only error type of this package and of catalog. Fields that do not apply to
+// Error is the only error type of engine and catalog. Fields that do not apply to
 // its Kind are zero.
 type Error struct {
 	Op     string // what was attempted: "claim", "append", …

@@ -40,8 +40,10 @@ const (
 	// Version10 adds indexes, the home region, and the quota of stored bytes.
 	// It also adds the option expiring_keys, and the cancelling of entries in flight.
 	Version10 ClusterVersion = 10
+	// Version11 is that of release 0.8.
+	Version11 ClusterVersion = 11
 	// VersionNewest is the newest version that this program supports.
-	VersionNewest = Version10
+	VersionNewest = Version11
 )
 
 // The first release reads a node's Version as plain text, so the cluster version

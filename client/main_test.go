@@ -63,6 +63,8 @@ type fixture struct {
 var streams atomic.Int32
 
 func newFixture(t testing.TB) *fixture {
+	// Go's cache of results misses the variables that TestMain reads. With this line, another program repeats the tests.
+	_ = os.Getenv("WALLE_PROGRAM")
 	ctx, cancel := context.WithTimeout(context.Background(), long/4)
 	t.Cleanup(cancel)
 	f := &fixture{t, ctx, fmt.Sprintf(`Log "%d'; --`, streams.Add(1))}

@@ -114,9 +114,15 @@ func (w withoutEngine) Import(path string) (*types.Package, error) {
 	return w.Importer.Import(path)
 }
 
-// fromSource imports packages from their source. A test that was built with -trimpath does not know where the
-// standard library is.
+// fromSource imports packages from their source.
 func fromSource(t *testing.T, fset *token.FileSet) types.Importer {
+	t.Helper()
+	findGoRoot(t)
+	return importer.ForCompiler(fset, "source", nil)
+}
+
+// findGoRoot tells go/build where Go is installed, which a test that was built with -trimpath does not know.
+func findGoRoot(t *testing.T) {
 	t.Helper()
 	if build.Default.GOROOT == "" {
 		dir, err := exec.Command("go", "env", "GOROOT").Output()
@@ -125,7 +131,6 @@ func fromSource(t *testing.T, fset *token.FileSet) types.Importer {
 		}
 		build.Default.GOROOT = strings.TrimSpace(string(dir))
 	}
-	return importer.ForCompiler(fset, "source", nil)
 }
 
 // leaks type-checks the files of a package, which share a file set.

@@ -54,7 +54,7 @@ func textFiles(t *testing.T, visit func(name, text string)) {
 			return err
 		}
 		if d.IsDir() {
-			if slices.Contains([]string{".git", "_site", "walle-data", "orders-data", "node_modules", "__pycache__"}, d.Name()) {
+			if slices.Contains([]string{".git", ".build", "_site", "walle-data", "orders-data", "node_modules", "__pycache__"}, d.Name()) {
 				return fs.SkipDir
 			}
 			return nil

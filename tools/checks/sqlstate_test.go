@@ -65,6 +65,7 @@ func literalCode(n ast.Node) string {
 // named are the SQLSTATEs by their names in Go, such as pgerrcode.SyntaxError.
 func named(t *testing.T) map[string]string {
 	t.Helper()
+	findGoRoot(t)
 	names := map[string]string{}
 	for _, path := range []string{"github.com/jackc/pgerrcode", module + "/pgfront/pgerror"} {
 		p, err := build.Import(path, root, 0)

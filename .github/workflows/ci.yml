@@ -13,18 +13,20 @@ permissions:
   contents: read
 
 jobs:
-  # The jobs come from .ci/run, which fails if one of its steps is in none of them.
+  # The jobs come from .ci/run and .ci/long. The former fails if a step is in none of them.
   plan:
     runs-on: ubuntu-24.04
     outputs:
       jobs: ${{ steps.list.outputs.jobs }}
+      parts: ${{ steps.list.outputs.parts }}
     steps:
       - uses: actions/checkout@v6
       - uses: ./.github/actions/tools
       - id: list
         run: |
           jobs=$(.ci/run --jobs)
-          echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
+          parts=$(.ci/long --parts)
+          printf 'jobs=%s\nparts=%s\n' "$jobs" "$parts" >>"$GITHUB_OUTPUT"
 
   run:
     name: ${{ matrix.steps }}
@@ -52,7 +54,7 @@ jobs:
             ~/.cache/go-build
             ~/.cache/walle-ci/ccache
             ~/.cache/walle-ci/walle-*
-          key: job${{ strategy.job-index }}-${{ steps.go.outputs.version }}-${{ hashFiles('**/go.sum', '.ci/*') }}
+          key: job${{ strategy.job-index }}-${{ steps.go.outputs.version }}-${{ hashFiles('**/go.sum', '.ci/**', 'tools/env') }}
       - run: go clean -testcache # Go does not know all the programs that a test runs
       - run: xargs .ci/run install modules <<<"$STEPS"
         shell: bash
@@ -70,7 +72,13 @@ jobs:
           RESULT: ${{ needs.run.result }}
 
   long:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    name: long-${{ matrix.part }}
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.plan.outputs.parts) }}
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:
@@ -81,8 +89,9 @@ jobs:
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
       - uses: ./.github/actions/tools
-      - run: .ci/run install
-      - run: make long
+      - run: make "long-$PART"
+        env:
+          PART: ${{ matrix.part }}
 
   vulnerabilities:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

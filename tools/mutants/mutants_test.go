@@ -52,7 +52,7 @@ func exists(t *testing.T, named test) bool {
 	return false
 }
 
-// TestSamples fails if CI would never hunt a certain mutant, or could fail by chance on another one.
+// TestSamples fails if no sample has a certain mutant, or if a sample could fail by chance on another one.
 func TestSamples(t *testing.T) {
 	hunts := make(map[string]int)
 	for n := range samples {

@@ -12,7 +12,7 @@ func (m *mutant) isCertain() bool {
 	return scripted || m.quick && m.hunter == seeds
 }
 
-// samples is into how many parts the certain mutants are divided. A run of CI hunts one of them.
+// samples is into how many parts the certain mutants are divided.
 const samples = 20
 
 // sampleOf returns part n of the certain mutants. Those of one program stay together, so a part needs few builds.

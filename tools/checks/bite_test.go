@@ -14,7 +14,7 @@ import (
 func TestChecksBite_Slow(t *testing.T) {
 	longtest.Slow(t)
 	fset := token.NewFileSet()
-	from := withoutEngine{fromSource(t, fset)}
+	from := fromSource(t, fset)
 	all := func(text string) []string {
 		f := source(t, fset, text)
 		found, err := leaks(from, []goFile{f})
@@ -26,7 +26,7 @@ func TestChecksBite_Slow(t *testing.T) {
 	for offence, want := range map[string]string{
 		`import "os"; var x = os.Args`:                      "imports os",
 		`import "time"; func f() any { return time.Now() }`: "time.Now in the core",
-		`import "` + enginePath + `"; var f = engine.Open`:  "engine.Open in the core",
+		`import _ "` + module + `/internal/atomicfile"`:     "not known to be pure",
 		`func f() { go f() }`:                               "goroutines",
 		`var c chan int`:                                    "goroutines",
 		`func f(m map[int]int) (s []int) { for k := range m { s = append(s, k) }; return s }`:          "ranges over a map in f",

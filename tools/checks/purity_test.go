@@ -1,7 +1,6 @@
 package checks
 
 import (
-	"errors"
 	"fmt"
 	"go/ast"
 	"go/build"
@@ -9,7 +8,6 @@ import (
 	"go/token"
 	"go/types"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -26,15 +24,10 @@ var cores = map[string][]string{
 	},
 	"catalog/state": {
 		"unicode/utf8", "github.com/tidwall/btree", module + "/replication", module + "/catalog/rights",
-		module + "/internal/codec", module + "/internal/plural", module + "/internal/quote", enginePath,
+		module + "/internal/codec", module + "/internal/plural", module + "/internal/quote", module + "/engine/api",
 		"hash/fnv", module + "/internal/row",
 	},
 }
-
-const enginePath = module + "/engine"
-
-// engineValues matches what a core may use of package engine: errors and plain values.
-var engineValues = regexp.MustCompile(`^(Error|Kind\w*|Copy|Join|Mark|Sources)$`)
 
 // pureImports are the packages that every core may use: no I/O, clock, lock or chance is in them, or the
 // parts that are have their names in impure.
@@ -75,7 +68,7 @@ func impurities(f goFile) (found []string) {
 		}
 	}
 	f.selectors(func(sel *ast.SelectorExpr, pkg, name string) {
-		if slices.Contains(impure, pkg+"."+name) || pkg == "engine" && !engineValues.MatchString(name) {
+		if slices.Contains(impure, pkg+"."+name) {
 			found = append(found, fmt.Sprintf("%s: %s.%s in the core", f.at(sel.Pos()), pkg, name))
 		}
 	})
@@ -95,23 +88,12 @@ func TestCoreOrder_Slow(t *testing.T) {
 	longtest.Slow(t)
 	for core := range cores {
 		files := coreFiles(t, core)
-		found, err := leaks(withoutEngine{fromSource(t, files[0].fset)}, files)
+		found, err := leaks(fromSource(t, files[0].fset), files)
 		if err != nil {
 			t.Fatal(err)
 		}
 		report(t, found)
 	}
-}
-
-// withoutEngine does not import package engine, which would mean checking Pebble too. The type checker then skips
-// the expressions that use it.
-type withoutEngine struct{ types.Importer }
-
-func (w withoutEngine) Import(path string) (*types.Package, error) {
-	if path == enginePath || path == module+"/catalog/state" { // that imports engine
-		return nil, errors.New("left out")
-	}
-	return w.Importer.Import(path)
 }
 
 // fromSource imports packages from their source.
@@ -140,13 +122,8 @@ func leaks(from types.Importer, files []goFile) (found []string, err error) {
 		trees = append(trees, f.ast)
 	}
 	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}
-	config := types.Config{Importer: from, Error: func(e error) {
-		// Backfill embeds a type of package engine.
-		if text := e.Error(); !strings.Contains(text, "(left out)") && !strings.Contains(text, "Backfill has no") {
-			err = errors.Join(err, e)
-		}
-	}}
-	pkg, _ := config.Check(files[0].dir(), files[0].fset, trees, info) // config.Error has seen every error
+	config := types.Config{Importer: from}
+	pkg, err := config.Check(files[0].dir(), files[0].fset, trees, info)
 	if err != nil {
 		return nil, err
 	}

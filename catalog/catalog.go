@@ -219,6 +219,7 @@ func Open(cfg Config) (*Catalog, error) {
 	c.running.Go(func() { c.saver.run(c.closing) })
 	c.running.Go(func() { c.keepFresh(c.closing) })
 	c.running.Go(func() { (&announcer{c}).run(c.closing) })
+	c.cfg.Engine.Ends.Use(directory{c})
 	c.cfg.Engine.OnUnknown(func(ctx context.Context) { _, _ = c.Refresh(ctx) }) // if it fails, the read reports its own error
 	c.running.Go(func() { (&systemTrimmer{c}).run(c.closing) })
 	return c, nil

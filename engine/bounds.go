@@ -34,16 +34,8 @@ func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config rep
 
 // Latest is like Bounds, but includes every append and trim that was acknowledged anywhere before the call.
 func (e *Engine) Latest(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
-	before, _ := e.Known(id)
-	point, err := e.ReadPoint(ctx, id, config)
-	b, _ := e.Known(id)
-	if err == nil && b.First > max(before.First, 1) { // the trim may be newer than the question: see boundsCache
-		point, err = e.ReadPoint(ctx, id, config)
-	}
-	if err != nil {
-		return Bounds{}, err
-	}
-	return Bounds{First: max(b.First, 1), Commit: max(b.Commit, point)}, nil
+	end, err := e.Ends.Find(ctx, Linearizable, Target{Stream: id, Config: config})
+	return end.Bounds, err
 }
 
 // acknowledgedBy returns the counter in which the claims of this node on a stream keep the

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/engine/question"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
@@ -27,7 +28,7 @@ import (
 //     gone since. No node tells C.
 //   - The link or the disk of C is too slow for the writer. So a commit that moves on C proves nothing.
 //
-// So a read first asks a majority, as ReadPoint does: after the node's start, after a link
+// So even a Recent read first asks a majority, as ReadPoint does: after the node's start, after a link
 // to another node came up or went down, and when the last question is older than
 // freshFor. It need not ask while a claim of this node has a valid lease: no other claim can have
 // been served since, and Bounds waits for everything acknowledged to this one. That does not hold
@@ -48,8 +49,18 @@ type boundsCache struct {
 	first    replication.EntryID // the lowest entry kept, as it was known before the last question that a majority has answered
 	// unanswered is true if no majority has answered the last question.
 	unanswered bool
+	watched    bool             // see Ends.watchCutOff
 	compareAt  replication.Time // see boundsQuestion.compare
 	askBothAt  replication.Time // see boundsQuestion.headStart; 0 if no question was interrupted
+}
+
+func (c boundsCache) linksChanged() bool {
+	select {
+	case <-c.links:
+		return true
+	default:
+		return false
+	}
 }
 
 const (
@@ -93,11 +104,17 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	if fresh {
 		return nil
 	}
+	_, err := e.askMajority(ctx, id, config, complete)
+	return err
+}
+
+// askMajority is refresh, however fresh this node's knowledge is. complete is that of freshness.
+func (e *Engine) askMajority(ctx context.Context, id replication.StreamID, config replication.Configuration, complete bool) (answered bool, err error) {
 	links, asked := e.cfg.Links(), e.cfg.Clock.Now()
 	known, _ := e.Tiers.Local(id)
 	limited, cancel := progress.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	_, err := e.ReadPoint(limited, id, config)
+	_, err = e.ReadPoint(limited, id, config)
 	if still, _ := e.freshness(id, config); !still { // a recovery has made this node forget what it knew
 		complete = false
 	}
@@ -107,12 +124,12 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	case complete && KindOf(err) == KindNoQuorum:
 		e.markFresh(id, 0, links, e.cfg.Clock.Now().Add(retryAfter), false)
 	case limited.Err() != nil && ctx.Err() == nil:
-		return &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: err,
+		return false, &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: err,
 			Detail: "It is not known yet whether the last entries were acknowledged. That is decided when the lease of their writer expires."}
 	default:
-		return err
+		return false, err
 	}
-	return nil
+	return err == nil, nil
 }
 
 // freshness reports whether this node's knowledge of a stream was complete at some moment
@@ -123,12 +140,8 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 	alone := hosted && len(e.newest(id, config).Nodes()) == 1
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	c, changed := e.cache[id], false
-	select {
-	case <-c.links:
-		changed = true
-	default:
-	}
+	c := e.cache[id]
+	changed := c.linksChanged()
 	if alone && c.complete && !changed { // whatever the time is: no other node can know more
 		return true, true
 	}
@@ -176,7 +189,10 @@ func (e *Engine) markFresh(id replication.StreamID, first replication.EntryID, l
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	c := e.cache[id]
-	e.cache[id] = boundsCache{bounds: c.bounds, complete: true, first: max(c.first, first), until: until, links: links, unanswered: !answered}
+	e.cache[id] = boundsCache{
+		bounds: c.bounds, complete: true, first: max(c.first, first), until: until, links: links,
+		unanswered: !answered, watched: c.watched,
+	}
 }
 
 // IsConfirmed reports whether bounds that begin at first include all appends before that trim. They do unless no majority
@@ -263,32 +279,14 @@ func isMajority(answers map[replication.NodeID]replication.Status, config replic
 	return config.Majority(func(n replication.NodeID) bool { _, ok := answers[n]; return ok })
 }
 
-// maxAcknowledged returns the highest entry that a majority may hold, given the answers
-// of some members. Each silent member may hold any entry. While the members change, the
-// writer may still append to the old ones alone, or to the new ones already.
-func maxAcknowledged(answers map[replication.NodeID]replication.Status, config replication.Configuration) (highest replication.EntryID) {
-	// Until a term has served after a recovery, one survivor alone may have an acknowledged entry.
-	if !config.Majority(func(n replication.NodeID) bool { return config.SinceRecovery(answers[n].Last) }) {
-		for _, s := range answers {
-			highest = max(highest, s.Flush)
-		}
+// maxAcknowledged is question.Tally.Point for the result of statuses.
+func maxAcknowledged(answers map[replication.NodeID]replication.Status, config replication.Configuration) replication.EntryID {
+	tally := question.Tally{Config: config}
+	for n, status := range answers {
+		a, _ := question.AnswerIn(&replication.Envelope{From: n, Config: config.Number, Msg: status})
+		tally.Answers = append(tally.Answers, a)
 	}
-	for _, members := range [][]replication.NodeID{config.Members, config.Old} {
-		if members == nil {
-			continue
-		}
-		var flushed []replication.EntryID
-		for _, m := range members {
-			if s, ok := answers[m]; ok {
-				flushed = append(flushed, s.Flush)
-			}
-		}
-		slices.Sort(flushed)
-		slices.Reverse(flushed)
-		silent := len(members) - len(flushed)
-		highest = max(highest, flushed[max(0, len(members)/2-silent)])
-	}
-	return highest
+	return tally.Point()
 }
 
 // awaitPoint waits until this node knows that point is committed. It returns false if that

@@ -33,7 +33,7 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 	next := ready.Next
 	c := &Claim{
 		engine: e, stream: req.Stream, lease: req.Lease, writer: w, tail: next - 1, next: next, at: ready.TailAt,
-		acked: e.acknowledgedBy(req.Stream), attempt: req.Attempt, since: e.cfg.Clock.Wall(),
+		acked: e.acknowledgedBy(req.Stream), attempt: req.Attempt, since: e.cfg.Clock.Wall(), reads: make(chan struct{}, 1),
 	}
 	raise(c.acked, c.tail)
 	e.markFresh(req.Stream, 0, links, e.cfg.Clock.Now().Add(freshFor), true)
@@ -105,6 +105,9 @@ type Claim struct {
 	since   int64 // the wall clock when it became ready
 	// deleted is true once the stream has been dropped.
 	deleted atomic.Bool
+
+	reads      chan struct{} // see Reads
+	informedIn atomic.Uint64 // the last period of the lease for which ownLease.informed holds
 
 	mu       sync.Mutex // guards what follows
 	next     replication.EntryID

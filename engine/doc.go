@@ -16,7 +16,8 @@
 // # Files
 //
 //	claim.go, takeover.go        claiming and appending
-//	bounds.go, bounds_cache.go   how far a stream may be read
+//	ends.go, ends_*.go           where a stream ends, for a statement
+//	bounds.go, bounds_cache.go   what this node has recently heard of that, and the search after a failure
 //	read.go, page.go             reading; since.go searches by time
 //	tiers.go, read_archive.go    the part of a stream that is in the archive
 //	trim.go, retain.go           trimming, and Limits: what a limit of age or size keeps
@@ -30,6 +31,7 @@
 // None of them imports this one, except enginetest.
 //
 //	store        the disk
+//	question     asks the members where a stream ends, for many readers at once
 //	clock        the time of day on which a majority of the nodes agrees
 //	status       the state of replicas, writers and disks: Engine.Status
 //	scrub        checks of stored entries: Engine.Scrubber and Engine.Verifier

@@ -99,6 +99,7 @@ type Engine struct {
 	peerLender atomic.Pointer[Lender] // see LendToPeers
 
 	Replicas *Replicas
+	Ends     *Ends
 	Status   *status.Inspector
 	Scrubber *scrub.Scrubber
 	Verifier *scrub.Verifier
@@ -154,6 +155,7 @@ func Open(c Config) (*Engine, error) {
 	}
 	e.Replicas = &Replicas{engine: e, node: n, vacating: make(map[replication.StreamID]*hosting)}
 	e.opened, e.Tiers.engine, e.Limits.engine, e.Patience.engine, e.takeovers.engine = time.Now(), e, e, e, e
+	e.Ends = newEnds(e)
 	e.responders.nearness = c.Nearness
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
@@ -190,7 +192,10 @@ func (e *Engine) Close() error {
 func (e *Engine) uptime() time.Duration { return time.Since(e.opened) }
 
 // Deliver passes on envelopes that arrived from other nodes.
-func (e *Engine) Deliver(envelopes []replication.Envelope) { e.node.Deliver(envelopes) }
+func (e *Engine) Deliver(envelopes []replication.Envelope) {
+	e.node.Deliver(envelopes)
+	e.Ends.asker.Deliver(envelopes)
+}
 
 // Started tells the engine that Host has been called for every stream of which this node
 // is a member.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/engine/question"
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
@@ -25,6 +26,9 @@ func (e *Engine) otherMembers(c replication.Configuration) []replication.NodeID 
 		others = slices.Concat(others[turn:], others[:turn])
 	}
 	e.responders.sort(others)
+	if len(others) > 1 && e.Ends.asker.Silence(others[0]) > e.Ends.asker.Silence(others[1])+ownReplicaWait {
+		others = append(others[1:], others[0]) // it may be frozen
+	}
 	return others
 }
 
@@ -43,7 +47,7 @@ type memberScan struct {
 // stream has gone on. That node has come back, and not heard of it yet: its entries are not those of the stream.
 func (e *Engine) refuseVoid(ctx context.Context, member replication.NodeID, id replication.StreamID) error {
 	config := e.newest(id, replication.Configuration{}) // known here, since the members have changed
-	if !mayBeVoid(config) {
+	if !question.MayBeVoid(config) {
 		return nil
 	}
 	only := config
@@ -57,16 +61,10 @@ func (e *Engine) refuseVoid(ctx context.Context, member replication.NodeID, id r
 	return nil
 }
 
-// mayBeVoid reports whether a member may have a void replica. The first configuration after the loss of a majority has
-// only survivors.
-func mayBeVoid(c replication.Configuration) bool { return 0 < c.Recovered && c.Recovered < c.Number }
-
-// isVoid reports whether the answer of a member comes from a void replica: one that has last promised something before the
-// loss of a majority. That is also true of the survivors until the next claim, but then they are the old members.
+// isVoid is question.Answer.IsVoid for the answer to a Probe.
 func isVoid(c replication.Configuration, answer replication.Envelope) bool {
-	_, ok := answer.Msg.(replication.Status)
-	survivor := c.Number == c.Recovered+1 && slices.Contains(c.Old, answer.From)
-	return ok && mayBeVoid(c) && answer.Config < c.Recovered && !survivor
+	a, _ := question.AnswerIn(&answer)
+	return a.IsVoid(c)
 }
 
 func (e *Engine) scanMember(ctx context.Context, member replication.NodeID, run node.ScanRequest) (*memberScan, error) {

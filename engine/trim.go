@@ -65,6 +65,9 @@ func (e *Engine) trimReplicas(ctx context.Context, req TrimRequest) (replication
 		now, err = e.trimOnce(ctx, req, true, within.Next())
 		first = max(first, now)
 	}
+	if err == nil {
+		e.Ends.awaitWriterTrimmed(ctx, req, first)
+	}
 	return first, err
 }
 

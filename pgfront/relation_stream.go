@@ -55,6 +55,9 @@ func (r *streamRelation) named(ctx context.Context, read func(*streamRelation) e
 	cfg, linearizable := r.session.server.cfg, r.linearizable()
 	for began := time.Now(); ; {
 		err := r.ready(ctx, linearizable)
+		if err == nil && r.session.consistency() == engine.Fresh {
+			_, err = cfg.Catalog.Names.Ends(ctx, engine.Fresh, r.desc)
+		}
 		if err == nil {
 			err = read(r)
 		}

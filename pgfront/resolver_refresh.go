@@ -9,10 +9,22 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 // A node's copy of the catalog may lag behind. This file decides when a plan needs a fresh one.
+
+// consistency returns the level of the session's reads, unless they are local.
+func (s *session) consistency() engine.Consistency {
+	switch s.settings.Get("read_consistency") {
+	case "default":
+		return engine.Fresh
+	case "linearizable":
+		return engine.Linearizable
+	}
+	return engine.Recent
+}
 
 // newerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
 // needs fresh columns or names. Otherwise, or if this node finds no newer one, it returns nil.

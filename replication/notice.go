@@ -39,6 +39,8 @@ func (w *Writer) commitDue(p *peer) Time {
 	switch {
 	case p.node == w.cfg.Self || w.cfg.Stream == SystemStream:
 		return 0
+	case p.commit < p.awaited:
+		return 0
 	case p.unread:
 		return w.committedAt.Add(UnreadDelay) / unreadStep * unreadStep
 	case w.piggyback:

@@ -38,6 +38,7 @@ type peer struct {
 	next      EntryID // the next entry to send
 	commit    EntryID // the last commit sent to it
 	unread    bool    // it has no readers
+	awaited   EntryID // a read waits until it knows the commit up to here: see Awaited
 	rewound   Time    // when next last went back
 	rewinds   int     // how often it has done so since flush rose
 	rewinding bool    // after a loss: send one Append, then wait until the logs connect again

@@ -224,6 +224,8 @@ func (w *Writer) Step(now Time, in Input, out *Output) {
 	case Renew:
 		w.ownerAsked(now)
 		w.heartbeatNow()
+	case Awaited:
+		w.awaited(in.By)
 	case Quieten:
 		w.quieten()
 	case Evict:

@@ -141,14 +141,14 @@ func (q *sequencer) refresh(ctx context.Context) error {
 	return withoutCatalog(err)
 }
 
-// keep renews the lease while there are requests, and for one lease longer. It stops the sequencer when that has been
-// idle for long, has lost its claim, or may not go on on this node.
+// keep renews the lease while there are requests or reads on this node, and for one lease longer. It stops the sequencer
+// when that has been idle for long, has lost its claim, or may not go on on this node.
 func (q *sequencer) keep() {
 	cfg, lease := &q.service.cfg, q.claim.Lease()
 	timer := time.NewTimer(lease / 4)
 	defer timer.Stop()
 	worked, leased := time.Now(), time.Now()
-	var stirred chan struct{} // nil while the lease is renewed
+	var stirred, read <-chan struct{} // nil while the lease is renewed
 	for {
 		changed := cfg.Catalog.Watch()
 		if _, err := q.described(); err != nil {
@@ -164,7 +164,14 @@ func (q *sequencer) keep() {
 			continue
 		case <-stirred:
 			leased = time.Now()
+		case <-read:
+			worked, leased = time.Now(), time.Now()
 		case <-timer.C:
+		}
+		select {
+		case <-q.claim.Reads():
+			worked = time.Now()
+		default:
 		}
 		if q.worked.Swap(false) || q.deciding.Load() || !q.flight.empty() {
 			worked = time.Now()
@@ -173,10 +180,10 @@ func (q *sequencer) keep() {
 		case idle >= cfg.IdleAfter:
 			q.stop(refusal(engine.KindNotClaimed, ""))
 		case idle >= lease:
-			stirred = q.stirred
+			stirred, read = q.stirred, q.claim.Reads()
 			timer.Reset(cfg.IdleAfter - idle)
 		default:
-			stirred = nil
+			stirred, read = nil, nil
 			timer.Reset(lease / 4)
 			if err := q.renew(); err == nil {
 				leased = time.Now()

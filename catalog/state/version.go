@@ -41,6 +41,7 @@ const (
 	// It also adds the option expiring_keys, and the cancelling of entries in flight.
 	Version10 ClusterVersion = 10
 	// Version11 is that of release 0.8.
+	// It adds the messages with which a read asks where a stream ends.
 	Version11 ClusterVersion = 11
 	// VersionNewest is the newest version that this program supports.
 	VersionNewest = Version11

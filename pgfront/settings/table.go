@@ -210,7 +210,7 @@ func ownSettings(c Node) []*definition {
 		timeout("follower_timeout", "1min", "How long a client that follows a stream may not read before it is disconnected; 0 is for ever."),
 		timeout("heartbeat_interval", "0", "How often a client that follows a stream is sent a heartbeat while there are no entries; 0 is never."),
 		timeout(batchInterval, "0", "How long new entries are collected for a follower that has just been sent some."),
-		{name: "read_consistency", value: "default", context: contextUser, kind: settingEnum, enum: []string{"default", "linearizable", "local", "set_aside"},
+		{name: "read_consistency", value: "default", context: contextUser, kind: settingEnum, enum: []string{"default", "linearizable", "local", "set_aside", "recent"},
 			category: "Client Connection Defaults / Statement Behavior", text: "Which entries a SELECT sees."},
 		{name: "shared_stream_id", context: contextUser, kind: settingString, check: checkStreamID,
 			category: "Client Connection Defaults / Statement Behavior",

@@ -16,6 +16,7 @@ func TestKindNumbers(t *testing.T) {
 		replication.Summarize{}, replication.Summary{}, groupHeartbeat{}, groupHeartbeatReply{}, ping{}, pong{},
 		piece{}, replication.Underway{},
 		replication.Probe{Leaving: true}, replication.Status{Line: replication.LineStatus{Last: 1}},
+		replication.AskEnd{}, replication.End{},
 	} {
 		if want := kind(i + 1); kindOf(m) != want {
 			t.Errorf("%T has the number %d, want %d", m, kindOf(m), want)

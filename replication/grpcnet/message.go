@@ -36,6 +36,8 @@ const (
 	kindUnderway
 	kindProbeInLine // see hint.go
 	kindStatusWithLine
+	kindAskEnd
+	kindEnd
 
 	kindMark kind = 0x7f // not a message: see envelopes
 	hasClaim kind = 0x80
@@ -176,6 +178,10 @@ func kindOf(m replication.Message) kind {
 		return kindSummary
 	case replication.Underway:
 		return kindUnderway
+	case replication.AskEnd:
+		return kindAskEnd
+	case replication.End:
+		return kindEnd
 	case piece:
 		return kindPiece
 	case groupHeartbeat:
@@ -241,6 +247,10 @@ func body(c *coder, k kind, m *replication.Message) {
 		as(c, m, summary)
 	case kindUnderway:
 		as(c, m, func(*coder, *replication.Underway) {})
+	case kindAskEnd:
+		as(c, m, func(c *coder, m *replication.AskEnd) { uvarint(c, &m.Commit); uvarint(c, &m.Catalog) })
+	case kindEnd:
+		as(c, m, streamEnd)
 	case kindPiece:
 		as(c, m, codePiece)
 	case kindGroupHeartbeat:
@@ -303,6 +313,20 @@ func replicaStatus(c *coder, m *replication.Status) {
 	uvarint(c, &m.First)
 	uvarint(c, &m.Missing)
 	varint(c, &m.Gaps)
+}
+
+func streamEnd(c *coder, m *replication.End) {
+	uvarint(c, &m.First)
+	flag(c, &m.Hosted)
+	uvarint(c, &m.Last)
+	uvarint(c, &m.Flush)
+	uvarint(c, &m.Commit)
+	word(c, &m.Writer)
+	uvarint(c, &m.Lease.Term)
+	uvarint(c, &m.Lease.Commit)
+	flag(c, &m.Lease.Ahead)
+	uvarint(c, &m.Catalog)
+	uvarint(c, &m.Definition)
 }
 
 func ticket(c *coder, t *replication.Ticket) {

@@ -14,6 +14,7 @@ import (
 
 // samples has one message of every kind.
 var samples = []replication.Message{
+	replication.AskEnd{}, replication.End{},
 	replication.Probe{}, replication.Status{}, replication.Summarize{}, replication.Summary{}, replication.Prepare{}, replication.Promise{}, replication.Refused{},
 	replication.Begin{}, replication.Append{}, replication.Appended{}, replication.Fetch{}, replication.Fetched{},
 	replication.Release{}, replication.Released{}, replication.Trim{}, replication.Trimmed{}, groupHeartbeat{}, groupHeartbeatReply{}, ping{}, pong{},

@@ -18,6 +18,7 @@ type command struct {
 	done     func(replication.Reply)
 
 	first  replication.EntryID       // for a trim
+	reader replication.NodeID        // for Awaited
 	config replication.Configuration // for a change of the members
 }
 
@@ -28,6 +29,7 @@ const (
 	commandTrim
 	commandConfigure
 	commandRenew
+	commandAwaited
 	commandQuieten
 	commandRelease
 	commandDrop
@@ -50,6 +52,8 @@ func (s *shard) execute(c *command) {
 		s.stepMachine(&w.slot, replication.Configure{Config: c.config})
 	case commandRenew:
 		s.stepMachine(&w.slot, replication.Renew{})
+	case commandAwaited:
+		s.stepMachine(&w.slot, replication.Awaited{By: c.reader})
 	case commandQuieten:
 		s.stepMachine(&w.slot, replication.Quieten{})
 	case commandRelease:

@@ -155,12 +155,20 @@ func (n *Node) shardOf(stream replication.StreamID) *shard {
 // fit are lost. It keeps the envelopes, not the slice. It may run a round, and so call the Transport.
 func (n *Node) Deliver(envelopes []replication.Envelope) {
 	for i := range envelopes {
-		if e := &envelopes[i]; e.To == n.config.Self && e.Msg != nil {
+		if e := &envelopes[i]; e.To == n.config.Self && isForMachine(e.Msg) {
 			if s := n.shardOf(e.Stream); s.inbox.putMessage(e) {
 				s.attend(len(envelopes), sizeOf(replication.EntriesOf(e.Msg)))
 			}
 		}
 	}
+}
+
+func isForMachine(m replication.Message) bool {
+	switch m.(type) {
+	case nil, replication.AskEnd, replication.End:
+		return false
+	}
+	return true
 }
 
 // Progress says how much of a stream's log the replica on this node holds; false if there is no

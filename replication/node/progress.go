@@ -16,6 +16,7 @@ type Progress struct {
 	first, commit, flush, tail atomic.Uint64
 	tailAt                     atomic.Int64
 	gaps                       atomic.Pointer[[]replication.Gap]
+	standing                   atomic.Pointer[replication.Standing]
 	gone, full, saving         atomic.Bool
 
 	waited  atomic.Bool   // changed has been handed out since the last change
@@ -44,6 +45,14 @@ func (p *Progress) Tail() replication.EntryID { return replication.EntryID(p.tai
 
 // TailAt is the AppendedAt of the entry at Tail; 0 if it is not known.
 func (p *Progress) TailAt() int64 { return p.tailAt.Load() }
+
+// Standing is that of the replica. Read it before Flush, which then is at least as new.
+func (p *Progress) Standing() replication.Standing {
+	if s := p.standing.Load(); s != nil {
+		return *s
+	}
+	return replication.Standing{}
+}
 
 // AwaitsDisk reports whether the replica has entries or a state, such as a promise, that are not durable yet.
 func (p *Progress) AwaitsDisk() bool { return p.Tail() > p.Flush() || p.saving.Load() }

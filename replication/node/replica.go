@@ -97,4 +97,7 @@ func (r *replica) publish() {
 		tailAt: r.machine.TailAt(),
 		gaps:   r.gaps,
 	})
+	if now := r.machine.Standing(); now != r.progress.Standing() {
+		r.progress.standing.Store(new(now))
+	}
 }

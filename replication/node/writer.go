@@ -53,6 +53,7 @@ type Writer struct {
 	trace       *Trace            // of the append that is traced now; mostly nil
 	kept        int               // bytes counted in Node.kept
 	paced       paced
+	age         flightAge
 	shared      bool // see ClaimRequest
 	lease       time.Duration
 	unknown     int64 // the part of flight that was answered as unknown and is still in memory
@@ -79,6 +80,7 @@ type WriterStatus struct {
 	ValidUntil replication.Time // end of the lease, on this node's Clock: no other claim can complete before
 
 	UnanimousUntil replication.Time // end of the lease that every member has granted
+	AheadUntil     replication.Time // until then no replica knows a higher Commit: see replication.AheadFor
 	RenewalDue     replication.Time // see replication.Writer.RenewalDue
 	LapsedAt       replication.Time // once the claim has ended: the end of its lease, if that came first; otherwise 0
 }
@@ -197,6 +199,11 @@ func (w *Writer) Renew() {
 	w.shard.inbox.putCommand(command{writer: w, kind: commandRenew})
 }
 
+// Awaited says that a read on a node waits for the commit: see replication.Awaited.
+func (w *Writer) Awaited(by replication.NodeID) {
+	w.shard.inbox.putCommand(command{writer: w, kind: commandAwaited, reader: by})
+}
+
 // Quieten stops the heartbeats, as if the claim had been Quiet.
 func (w *Writer) Quieten() {
 	w.shard.inbox.putCommand(command{writer: w, kind: commandQuieten})
@@ -256,6 +263,7 @@ func (w *Writer) publish() {
 		ValidUntil: w.machine.ValidUntil(),
 
 		UnanimousUntil: w.machine.UnanimousUntil(),
+		AheadUntil:     w.age.aheadUntil(w.shard.now, w.machine.Commit(), w.machine.Next()-1),
 		RenewalDue:     w.machine.RenewalDue(),
 	}, nil)
 }

@@ -1,0 +1,113 @@
+package catalog
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Ends returns the bounds of some streams for a read. Afterwards this node's Snapshot has the changes of their names and
+// columns that the level demands, so the caller has to compare the streams with it.
+func (n Names) Ends(ctx context.Context, level engine.Consistency, streams ...state.Desc) ([]engine.End, error) {
+	targets := make([]engine.Target, len(streams), len(streams)+1)
+	for i := range streams {
+		targets[i] = engine.Target{Stream: streams[i].ID, Config: streams[i].Config}
+	}
+	if level == engine.Linearizable {
+		return n.linearizableEnds(ctx, streams, targets)
+	}
+	return awaitEnds(ctx, n.catalog.cfg.Engine.Ends.Ask(level, targets...))
+}
+
+func awaitEnds(ctx context.Context, searches []engine.Search) (ends []engine.End, err error) {
+	ends = make([]engine.End, len(searches))
+	for i := range searches {
+		if ends[i], err = searches[i].Await(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return ends, nil
+}
+
+// linearizableEnds asks for the end of the catalog together with those of the streams. That confirms the names only for
+// the bounds that this node knew before. For newer ones it asks the catalog again, or else:
+//
+//  1. The catalog's members answer, and the name x still means stream 7.
+//  2. x is renamed to y, which others claim and append to.
+//  3. The members of stream 7 answer, and the read of x shows what was appended to y.
+func (n Names) linearizableEnds(ctx context.Context, streams []state.Desc, targets []engine.Target) ([]engine.End, error) {
+	e := n.catalog.cfg.Engine
+	system := engine.Target{Stream: replication.SystemStream, Config: n.catalog.system}
+	before, names := make([]engine.Bounds, len(streams)), make([]state.Ref, len(streams))
+	needsCatalog := false
+	for i := range streams {
+		before[i], _ = e.Known(streams[i].ID)
+		names[i], needsCatalog = streams[i].Ref(), needsCatalog || streams[i].Independent != state.On
+	}
+	if needsCatalog {
+		targets = append(targets, system)
+	}
+	searches := e.Ends.Ask(engine.Linearizable, targets...)
+	ends, err := awaitEnds(ctx, searches[:len(streams)])
+	if err != nil {
+		return nil, err
+	}
+	if needsCatalog {
+		search := &searches[len(streams)]
+		if hasNews(ends, before) {
+			search = &e.Ends.Ask(engine.Linearizable, system)[0]
+		}
+		version, answered := search.Try(ctx)
+		if s, reliable := n.reliableSnapshot(); answered && reliable && s.Version() >= version {
+			return ends, nil
+		}
+	}
+	if _, err := n.Confirm(ctx, names...); err != nil {
+		return nil, names[0].Named(err)
+	}
+	return ends, nil
+}
+
+func hasNews(ends []engine.End, before []engine.Bounds) bool {
+	for i := range ends {
+		if ends[i].Bounds != before[i] {
+			return true
+		}
+	}
+	return false
+}
+
+// directory implements engine.Directory.
+type directory struct{ catalog *Catalog }
+
+func (d directory) KnowsAskEnd() bool {
+	return d.catalog.Snapshot().ClusterVersion() >= state.Version11
+}
+
+func (d directory) IsNear(n replication.NodeID) bool {
+	return d.catalog.Snapshot().Distance(d.catalog.cfg.Self.ID, n) < state.OtherRegion
+}
+
+// Version is 0 while the snapshot may have changes that are never committed, so that no other node waits for them.
+func (d directory) Version() replication.EntryID {
+	if s, reliable := d.catalog.Names.reliableSnapshot(); reliable {
+		return s.Version()
+	}
+	return 0
+}
+
+func (d directory) Definition(id replication.StreamID) uint64 { return d.catalog.Snapshot().Digest(id) }
+
+func (d directory) IsDropped(id replication.StreamID) bool { return !d.catalog.Snapshot().Has(id) }
+
+func (d directory) AwaitVersion(ctx context.Context, version replication.EntryID) error {
+	soon, cancel := context.WithTimeout(ctx, followDelay)
+	defer cancel()
+	_, err := d.catalog.waitVersion(soon, version)
+	if err != nil { // the catalog's writer does not reach this node
+		_, err = d.catalog.Refresh(ctx)
+	}
+	return err
+}

@@ -1,0 +1,273 @@
+package engine
+
+import (
+	"context"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/engine/question"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/replication"
+)
+
+// Consistency says which appends a read has to see.
+type Consistency int
+
+const (
+	// Recent is what Engine.Bounds returns: usually some milliseconds behind the writer.
+	Recent Consistency = iota
+	// Fresh includes every append that was acknowledged or read before. It relies on the writer's lease. It becomes Recent
+	// on a node that reaches no majority of the members, or whose region has none.
+	Fresh
+	// Linearizable includes the same appends on every node and with any clock, or fails.
+	Linearizable
+)
+
+// End has the bounds of a stream for one read.
+type End struct {
+	Bounds
+	Confirmed bool // false if they are only Recent
+}
+
+// Target names a stream whose end is wanted.
+type Target = question.Target
+
+// Ends finds out where streams end. docs/internals/reads.md explains how. Any goroutine may call it.
+type Ends struct {
+	engine    *Engine
+	asker     *question.Asker
+	directory atomic.Pointer[Directory]
+	// catchUpAt is the replication.Time before which no read waits for the catalog, since one has waited in vain.
+	catchUpAt atomic.Int64
+}
+
+// Search is the search for the end of one stream. One goroutine uses it, once.
+type Search struct {
+	ends   *Ends
+	target Target
+	level  Consistency
+	poll   *question.Poll // a question that is under way; may be nil
+
+	// These were noted before the last question.
+	first, localFirst replication.EntryID // of the stream, and of its part on the members
+	links             <-chan struct{}
+	began             replication.Time
+	own               ownLease
+}
+
+// Ask begins to search for the ends of some streams. Their questions travel together.
+func (s *Ends) Ask(level Consistency, targets ...Target) []Search {
+	searches := make([]Search, len(targets))
+	var asked []Target
+	for i, t := range targets {
+		q := &searches[i]
+		*q = Search{ends: s, target: t, level: level}
+		if level != Recent {
+			q.begin()
+		}
+		if q.mustAsk() {
+			asked = append(asked, q.target)
+		}
+	}
+	if len(asked) == 0 {
+		return searches
+	}
+	polls := s.asker.Ask(asked...)
+	for i := range searches {
+		if q := &searches[i]; q.mustAsk() {
+			q.poll, polls = polls[0], polls[1:]
+		}
+	}
+	return searches
+}
+
+// Find is Ask and Search.Await for one stream.
+func (s *Ends) Find(ctx context.Context, level Consistency, t Target) (End, error) {
+	return s.Ask(level, t)[0].Await(ctx)
+}
+
+// begin notes what this node knows before a question, and decides whether a Fresh read can have one.
+func (q *Search) begin() {
+	e, id := q.ends.engine, q.target.Stream
+	local, _ := e.Tiers.Local(id)
+	q.first, q.localFirst = e.Tiers.First(id, max(local.First, 1)), local.First
+	q.target.Config, q.own = e.newest(id, q.target.Config), q.ends.leaseOf(id)
+	if !q.mustAsk() {
+		return
+	}
+	q.links, q.began = e.cfg.Links(), e.cfg.Clock.Now()
+	if q.own.claim != nil {
+		q.target.Writer = e.cfg.Self
+	} else if p, hosted := e.node.Progress(id); hosted {
+		q.target.Writer = p.Standing().Writer
+	}
+	if q.level == Fresh && (!q.target.Config.Blocks(q.ends.catalog().IsNear) || q.ends.isCutOff(id)) {
+		q.level = Recent
+	}
+}
+
+func (q *Search) mustAsk() bool {
+	return q.level == Linearizable || (q.level == Fresh && !q.own.suffices())
+}
+
+// maxTrimRaces limits how often a search begins again because of a trim.
+const maxTrimRaces = 4
+
+// Await returns the stream's bounds. Their entries can be read on this node, or from a member.
+//
+// A trim counts only if it was known before the question. Otherwise:
+//
+//  1. B answers that the stream ends at 10.
+//  2. The writer appends 11, which sums up the others, and trims them.
+//  3. This node hears of the trim, and the read finds no entry at all.
+func (q *Search) Await(ctx context.Context) (End, error) {
+	e, id := q.ends.engine, q.target.Stream
+	for races := 0; q.level != Recent; races++ {
+		commit, err := q.commit(ctx)
+		if err != nil {
+			return End{}, err
+		}
+		if q.level == Recent {
+			break
+		}
+		local, _ := e.Tiers.Local(id)
+		now, err := e.Tiers.resolve(ctx, id, max(local.First, 1))
+		if err != nil {
+			return End{}, err
+		}
+		recovered := e.Recovered(id) > q.target.Config.Recovered
+		if !recovered && (now.First <= q.first || races >= maxTrimRaces) {
+			return End{Bounds{First: min(q.first, now.First), Commit: max(commit, now.Last.ID)}, true}, nil
+		}
+		q.begin()
+	}
+	b, err := e.Bounds(ctx, id, q.target.Config)
+	return End{Bounds: b}, err
+}
+
+// commit finds the commit in the cheapest way that works, or lowers the level to Recent.
+func (q *Search) commit(ctx context.Context) (replication.EntryID, error) {
+	e, id := q.ends.engine, q.target.Stream
+	if q.level == Fresh && q.own.claim != nil {
+		q.own.claim.noteRead()
+	}
+	if !q.mustAsk() {
+		return q.ownCommit(ctx)
+	}
+	if commit, ok := q.Try(ctx); ok {
+		e.markFresh(id, q.localFirst, q.links, q.began.Add(freshFor), true)
+		q.own.noteAnswered()
+		return commit, nil
+	}
+	var err error
+	switch {
+	case q.ends.catalog().IsDropped(id):
+		err = noStream("read", id)
+	case q.level == Linearizable:
+		_, err = e.ReadPoint(ctx, id, q.target.Config)
+	default:
+		err = q.insist(ctx)
+	}
+	known, _ := e.Tiers.Local(id)
+	return known.Commit, err
+}
+
+// ownCommit returns the commit of this node's writer, once a replica knows of it.
+func (q *Search) ownCommit(ctx context.Context) (commit replication.EntryID, err error) {
+	e, id := q.ends.engine, q.target.Stream
+	if q.own.Commit > 0 {
+		forgotten := func() bool { return !q.own.claim.isCurrent() }
+		commit, err = e.waitCommit(ctx, id, q.target.Config, q.own.Commit-1, forgotten)
+	}
+	if first := q.own.claim.writer.Status().First; first > max(q.localFirst, 1) {
+		e.remember(id, q.target.Config, Bounds{First: first})
+	}
+	return commit, err
+}
+
+// insist is ReadPoint for a Fresh read. Without a majority it lowers the level to Recent.
+func (q *Search) insist(ctx context.Context) error {
+	e, id := q.ends.engine, q.target.Stream
+	complete, _ := e.freshness(id, q.target.Config)
+	answered, err := e.askMajority(ctx, id, q.target.Config, complete)
+	if err == nil && !answered {
+		q.level = Recent
+		q.ends.watchCutOff(q.target)
+	}
+	if _, hosted := e.node.Progress(id); err != nil && !hosted {
+		if _, why := e.memberBounds(ctx, id, q.target.Config, 0, 0); why != nil {
+			return why // this error is more precise: the stream is gone, or damaged
+		}
+	}
+	return err
+}
+
+// ownReplicaWait is how long a read waits for this node's replica if it could read the entries from another member.
+const ownReplicaWait = 20 * time.Millisecond
+
+// Try returns the commit if the members tell it promptly. It fails if no majority answers, or if the last entries stay
+// in doubt. ReadPoint has the patience and the means for those cases.
+func (q *Search) Try(ctx context.Context) (commit replication.EntryID, ok bool) {
+	e := q.ends.engine
+	turn.Of(ctx).Pause()
+	point := replication.EntryID(math.MaxUint64) // the read must see the entries up to it
+	pause := backoff.Delay{Min: time.Millisecond, Max: ownReplicaWait}
+	for deadline := e.uptime() + q.ends.timeout(); ; {
+		tally := q.nextTally(ctx)
+		if !tally.IsMajority() {
+			return 0, false
+		}
+		late := e.uptime() >= deadline
+		point = min(point, tally.Point())
+		// Entries that a live writer cannot commit, as on full disks, must not stop the reads of the others.
+		if lease, valid := tally.Lease(); valid && q.level == Fresh && (lease.Ahead || late) {
+			point = min(point, lease.Commit)
+		}
+		if commit, ok = q.awaitReadable(ctx, tally, point, pause.Next()); ok || late {
+			return commit, ok
+		}
+		q.target.Writer = tally.Writer()
+	}
+}
+
+// nextTally returns the answers to a question, once this node knows the changes of the stream that they tell of.
+func (q *Search) nextTally(ctx context.Context) question.Tally {
+	poll := q.poll
+	if poll == nil {
+		poll = q.ends.asker.Ask(q.target)[0]
+	}
+	q.poll = nil
+	tally := poll.Wait(ctx)
+	q.ends.catchUp(ctx, q.target.Stream, tally)
+	return tally
+}
+
+// awaitReadable returns the commit of a replica, if that reaches point within a pause. It prefers the one on this node.
+func (q *Search) awaitReadable(ctx context.Context, tally question.Tally, point replication.EntryID,
+	pause time.Duration) (commit replication.EntryID, ok bool) {
+	e, id := q.ends.engine, q.target.Stream
+	furthest, first := tally.Furthest()
+	if furthest.Commit >= point {
+		pause = ownReplicaWait
+	}
+	switch p, hosted := e.node.Progress(id); {
+	case hosted && tally.Counts(e.cfg.Self) && p.Commit() >= point:
+		commit = p.Commit()
+	case hosted && tally.Counts(e.cfg.Self) && !p.Full() && !e.node.Stalled():
+		here, _ := e.localBounds(ctx, id, point-1, pause) // after an error, another member has the entries
+		commit = here.Commit
+	case furthest.Commit < point:
+		backoff.Sleep(ctx, pause)
+	}
+	if commit < point {
+		commit = furthest.Commit
+		e.responders.toldBounds(furthest.From)
+	}
+	_, current := e.remember(id, tally.Config, Bounds{First: first, Commit: commit})
+	return commit, current && commit >= point
+}
+
+// timeout is how long a read relies on questions before it turns to ReadPoint.
+func (s *Ends) timeout() time.Duration { return s.engine.Patience.question() / 4 }

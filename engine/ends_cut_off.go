@@ -1,0 +1,59 @@
+package engine
+
+import (
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+)
+
+// When no majority has answered a Fresh read, the next ones do not wait for it again. The node asks in the background
+// instead, for as long as the stream has readers, so that they are fresh again as soon as a majority is back.
+
+// isCutOff reports whether the members are being asked in the background, in vain so far. It counts as a read.
+func (s *Ends) isCutOff(id replication.StreamID) bool {
+	e := s.engine
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	c := e.cache[id]
+	if !c.watched || !c.unanswered || c.linksChanged() {
+		return false
+	}
+	c.until = e.cfg.Clock.Now().Add(retryAfter)
+	e.cache[id] = c
+	return true
+}
+
+// watchCutOff begins to ask in the background.
+func (s *Ends) watchCutOff(t Target) {
+	e := s.engine
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	c := e.cache[t.Stream]
+	if c.watched || !c.unanswered || e.closing.Err() != nil {
+		return
+	}
+	c.watched = true
+	e.cache[t.Stream] = c
+	e.renewals.Go(func() {
+		for {
+			next := e.uptime() + s.timeout()
+			t.Config = e.newest(t.Stream, t.Config)
+			answered := isMajority(e.statuses(e.closing, t.Stream, t.Config, false, e.Patience.question()), t.Config)
+			if !s.keepWatching(t.Stream, answered) || !backoff.Sleep(e.closing, next-e.uptime()) {
+				return
+			}
+		}
+	})
+}
+
+// keepWatching reports whether to ask again. If not, the next read asks by itself.
+func (s *Ends) keepWatching(id replication.StreamID, answered bool) bool {
+	e := s.engine
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	c, known := e.cache[id]
+	if known {
+		c.watched = !answered && c.unanswered && e.cfg.Clock.Now() < c.until
+		e.cache[id] = c
+	}
+	return c.watched
+}

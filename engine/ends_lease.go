@@ -1,0 +1,92 @@
+package engine
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+)
+
+// ownLease is what this node's writer of a stream can say about the stream's end, at one moment.
+type ownLease struct {
+	replication.Leased        // zero unless the lease is valid
+	claim              *Claim // nil if there is none
+	period             uint64 // of the lease
+	informed           bool   // the claim has begun in this period, or a majority has answered a question in it
+	first, tail        replication.EntryID
+}
+
+// leaseOf describes this node's writer. The lease of an attempt does not count: its successor does not wait for it.
+func (s *Ends) leaseOf(id replication.StreamID) ownLease {
+	e := s.engine
+	e.mu.Lock()
+	c := e.claims[id]
+	e.mu.Unlock()
+	if c == nil || !c.isCurrent() {
+		return ownLease{}
+	}
+	w := c.writer.Status()
+	l := ownLease{claim: c, period: w.Period, informed: c.informedIn.Load() == w.Period, first: w.First, tail: w.Next - 1}
+	if now := e.cfg.Clock.Now(); c.attempt.IsZero() && now < w.ValidUntil {
+		l.Leased = replication.Leased{Term: w.Term, Commit: w.Commit, Ahead: now < w.AheadUntil}
+	}
+	return l
+}
+
+// suffices reports whether a Fresh read needs no question. Trims and changes of the stream wait for the writer's node
+// only while the lease is valid, so the first read after a gap has to ask.
+func (l ownLease) suffices() bool { return l.Ahead && l.informed }
+
+// noteAnswered records that a majority has answered a question that was asked after l was taken.
+func (l ownLease) noteAnswered() {
+	if l.Term != 0 {
+		l.claim.informedIn.Store(l.period)
+	}
+}
+
+// isCurrent reports whether the stream has not been recovered or dropped since the claim began.
+func (c *Claim) isCurrent() bool {
+	c.engine.mu.Lock()
+	defer c.engine.mu.Unlock()
+	return c.engine.acked[c.stream] == c.acked
+}
+
+// Reads has a value once a read on this node has had a use for the claim's lease.
+func (c *Claim) Reads() <-chan struct{} { return c.reads }
+
+func (c *Claim) noteRead() {
+	select {
+	case c.reads <- struct{}{}:
+	default:
+	}
+}
+
+// awaitWriterTrimmed returns once a writer with a lease knows of a trim, because reads on its node ask nobody. The
+// replicas tell the writer whenever they answer a trim. A silent writer delays the trim by one question at most.
+func (s *Ends) awaitWriterTrimmed(ctx context.Context, req TrimRequest, first replication.EntryID) {
+	e := s.engine
+	if req.Stream == replication.SystemStream || !s.catalog().KnowsAskEnd() || s.leaseOf(req.Stream).Term != 0 {
+		return
+	}
+	var version replication.EntryID
+	if e.Tiers.known(req.Stream, first).Last.ID > 0 { // the catalog says where an archived stream begins
+		version = s.catalog().Version()
+	}
+	target := Target{Stream: req.Stream, Config: e.newest(req.Stream, req.Config)}
+	tally := s.asker.Ask(target)[0].Wait(ctx)
+	writer := tally.Writer()
+	target.Config = replication.Configuration{Members: []replication.NodeID{writer}}
+	for deadline := e.uptime() + s.timeout(); writer != 0 && e.uptime() < deadline && ctx.Err() == nil; {
+		switch a := tally.Of(writer); {
+		case a == nil && s.asker.Silence(writer) >= s.timeout():
+			return
+		case a == nil:
+		case a.Lease.Term == 0, a.First >= first && a.Catalog >= version:
+			return
+		default:
+			backoff.Sleep(ctx, trimPause)
+			_, _ = e.trimOnce(ctx, req, false, s.timeout()) // the trim has succeeded already
+		}
+		tally = s.asker.Ask(target)[0].Wait(ctx)
+	}
+}

@@ -1,0 +1,297 @@
+package question
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Node is the node on which an Asker runs. No method may block, or call the Asker.
+type Node interface {
+	// Send is that of node.Transport.
+	Send(envelopes []replication.Envelope)
+	// Question returns a replication.AskEnd, or a replication.Probe while some node may not know that message.
+	Question(stream replication.StreamID) replication.Message
+	// Answer returns this node's answer to a question of any node, itself included.
+	Answer(stream replication.StreamID, from replication.NodeID, m replication.AskEnd) Answer
+	// IsNear reports whether another node is in the same region.
+	IsNear(n replication.NodeID) bool
+	// Timeout is how long a question stays open. It is not repeated.
+	Timeout() time.Duration
+}
+
+// overdueAfter is longer than a round trip within a region.
+const overdueAfter = 5 * time.Millisecond
+
+// Asker sends the questions of one node, and answers those of others. Any goroutine may call it. It has no goroutine of
+// its own, and keeps nothing of a stream between questions.
+type Asker struct {
+	self replication.NodeID
+	node Node
+
+	mu     sync.Mutex // guards what follows, and all rounds and polls
+	nonce  uint64     // of the last poll that has left
+	next   map[memberSet]*round
+	ahead  map[memberSet]*round // the rounds that those in next wait for
+	open   map[uint64]*Poll     // by nonce
+	debts  map[replication.NodeID]debt
+	outbox []replication.Envelope
+}
+
+// debt has the times of the first and the last question to a node since its last answer.
+type debt struct{ first, last time.Time }
+
+// memberSet is a digest of the members of a stream. A collision only makes more questions leave together.
+type memberSet uint64
+
+func setOf(c replication.Configuration) (s memberSet) {
+	for _, n := range c.Members {
+		s = s*1_000_003 + memberSet(n)
+	}
+	return s
+}
+
+// round has the questions that leave together.
+type round struct {
+	members memberSet
+	polls   []*Poll
+	index   map[subject]*Poll
+	open    int // how many of polls have not ended
+	timer   *time.Timer
+}
+
+type subject struct {
+	stream replication.StreamID
+	config replication.ConfigNumber
+}
+
+// Target says whom to ask about a stream.
+type Target struct {
+	Stream replication.StreamID
+	Config replication.Configuration
+	Writer replication.NodeID // it is asked too, even if it is no member; 0 if it is not known
+}
+
+// Poll is one question about one stream, which many readers may wait for.
+type Poll struct {
+	round  *round
+	stream replication.StreamID
+	nonce  uint64
+	nodes  []replication.NodeID // all that may be asked
+	far    []replication.NodeID // those that are asked when the round is overdue
+	tally  Tally
+	grace  *time.Timer // runs once a majority has answered without deciding
+	ended  chan struct{}
+}
+
+// New returns an Asker. nonce must be random, so that no answer to the node's previous process is counted.
+func New(self replication.NodeID, n Node, nonce uint64) *Asker {
+	return &Asker{
+		self: self, node: n, nonce: nonce, next: make(map[memberSet]*round), ahead: make(map[memberSet]*round),
+		open: make(map[uint64]*Poll), debts: make(map[replication.NodeID]debt),
+	}
+}
+
+// Ask returns a poll for each target. All their answers are given after the call has begun (Q1).
+func (a *Asker) Ask(targets ...Target) []*Poll {
+	polls := make([]*Poll, len(targets))
+	a.mu.Lock()
+	defer a.sendAndUnlock()
+	for i, t := range targets {
+		polls[i] = a.joinLocked(t)
+	}
+	for _, p := range polls {
+		a.startNextLocked(p.round.members)
+	}
+	return polls
+}
+
+// Wait returns the answers once they decide, no more are expected, or the question has timed out. If ctx ends first, it
+// returns none. The caller must not change them.
+func (p *Poll) Wait(ctx context.Context) Tally {
+	select {
+	case <-p.ended:
+		return p.tally
+	case <-ctx.Done():
+		return Tally{Config: p.tally.Config}
+	}
+}
+
+func (a *Asker) joinLocked(t Target) *Poll {
+	members, about := setOf(t.Config), subject{t.Stream, t.Config.Number}
+	r := a.next[members]
+	if r == nil {
+		r = &round{members: members, index: make(map[subject]*Poll)}
+		a.next[members] = r
+	}
+	p := r.index[about]
+	if p == nil {
+		p = &Poll{round: r, stream: t.Stream, nodes: t.Config.Nodes(), ended: make(chan struct{})}
+		p.tally = Tally{Config: t.Config, Answers: make([]Answer, 0, len(p.nodes))}
+		r.index[about], r.polls = p, append(r.polls, p)
+	}
+	if t.Writer != 0 && !slices.Contains(p.nodes, t.Writer) {
+		p.nodes = append(slices.Clip(p.nodes), t.Writer)
+	}
+	return p
+}
+
+// startNextLocked sends the questions that wait for some members, unless another round is ahead of them (Q2).
+func (a *Asker) startNextLocked(members memberSet) {
+	r := a.next[members]
+	if r == nil || a.ahead[members] != nil {
+		return
+	}
+	delete(a.next, members)
+	a.ahead[members], r.open = r, len(r.polls)
+	r.timer = a.after(overdueAfter, func() { a.overdueLocked(r) })
+	for _, p := range r.polls {
+		a.startLocked(p)
+	}
+}
+
+func (a *Asker) startLocked(p *Poll) {
+	a.nonce++
+	p.nonce, a.open[a.nonce] = a.nonce, p
+	question, nearSuffice := a.node.Question(p.stream), p.tally.Config.Majority(a.node.IsNear)
+	for _, n := range p.nodes {
+		switch {
+		case n == a.self:
+		case nearSuffice && !a.node.IsNear(n):
+			p.far = append(p.far, n)
+		default:
+			a.askLocked(p, n, question)
+		}
+	}
+	if slices.Contains(p.nodes, a.self) {
+		a.countLocked(p, a.node.Answer(p.stream, a.self, replication.AskEnd{}))
+	}
+}
+
+func (a *Asker) askLocked(p *Poll, n replication.NodeID, question replication.Message) {
+	a.outbox = append(a.outbox, replication.Envelope{
+		Stream: p.stream, Config: p.tally.Config.Number, From: a.self, To: n,
+		Claim: replication.ClaimID{Node: a.self, Nonce: p.nonce}, Msg: question,
+	})
+	d, now := a.debts[n], time.Now()
+	if d.first.IsZero() {
+		d.first = now
+	}
+	a.debts[n] = debt{d.first, now}
+}
+
+// overdueLocked asks the far nodes too (Q3), and lets the next round leave.
+func (a *Asker) overdueLocked(r *round) {
+	for _, p := range r.polls {
+		for _, n := range p.far {
+			if a.open[p.nonce] == p {
+				a.askLocked(p, n, a.node.Question(p.stream))
+			}
+		}
+	}
+	r.timer = a.after(a.node.Timeout(), func() {
+		for _, p := range r.polls {
+			a.endLocked(p)
+		}
+	})
+	a.makeWayLocked(r)
+}
+
+func (a *Asker) makeWayLocked(r *round) {
+	if a.ahead[r.members] == r {
+		delete(a.ahead, r.members)
+		a.startNextLocked(r.members)
+	}
+}
+
+// countLocked adds an answer. If a majority leaves the last entries in doubt, the others get a moment: the writer, or
+// a member with a shorter log, saves the readers the wait for a commit.
+func (a *Asker) countLocked(p *Poll, answer Answer) {
+	if p.tally.Of(answer.From) != nil {
+		return
+	}
+	p.tally.Answers = append(p.tally.Answers, answer)
+	switch majority := p.tally.IsMajority(); {
+	case len(p.tally.Answers) == len(p.nodes), majority && p.tally.isDecided():
+		a.endLocked(p)
+	case !majority:
+		return
+	case p.grace == nil:
+		p.grace = a.after(overdueAfter, func() { a.endLocked(p) })
+	}
+	a.makeWayLocked(p.round)
+}
+
+func (a *Asker) endLocked(p *Poll) {
+	if a.open[p.nonce] != p {
+		return
+	}
+	delete(a.open, p.nonce)
+	close(p.ended)
+	if p.grace != nil {
+		p.grace.Stop()
+	}
+	p.round.open--
+	if p.round.open == 0 {
+		p.round.timer.Stop()
+	}
+}
+
+// after calls f with the mutex held, when some time has passed.
+func (a *Asker) after(d time.Duration, f func()) *time.Timer {
+	return time.AfterFunc(d, func() {
+		a.mu.Lock()
+		defer a.sendAndUnlock()
+		f()
+	})
+}
+
+func (a *Asker) sendAndUnlock() {
+	defer a.mu.Unlock()
+	if len(a.outbox) > 0 {
+		a.node.Send(a.outbox)
+		a.outbox = a.outbox[:0]
+	}
+}
+
+// Deliver takes the questions and answers among envelopes from other nodes, and ignores the rest.
+func (a *Asker) Deliver(envelopes []replication.Envelope) {
+	var replies []replication.Envelope
+	for i := range envelopes {
+		e := &envelopes[i]
+		if m, ok := e.Msg.(replication.AskEnd); ok {
+			own := a.node.Answer(e.Stream, e.From, m)
+			replies = append(replies, replication.Envelope{
+				Stream: e.Stream, Config: own.Config, From: a.self, To: e.From, Claim: e.Claim, Msg: own.End,
+			})
+		} else if answer, ok := AnswerIn(e); ok {
+			a.receive(e.Claim.Nonce, answer)
+		}
+	}
+	if len(replies) > 0 {
+		a.node.Send(replies)
+	}
+}
+
+func (a *Asker) receive(nonce uint64, answer Answer) {
+	a.mu.Lock()
+	defer a.sendAndUnlock()
+	delete(a.debts, answer.From)
+	if p := a.open[nonce]; p != nil {
+		a.countLocked(p, answer)
+	}
+}
+
+// Silence returns for how long a node has owed an answer. It is 0 if the node has not been asked lately, because one
+// lost message proves little.
+func (a *Asker) Silence(n replication.NodeID) time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if d, owes := a.debts[n]; owes && time.Since(d.last) < a.node.Timeout() {
+		return time.Since(d.first)
+	}
+	return 0
+}

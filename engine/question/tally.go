@@ -1,0 +1,124 @@
+package question
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Answer is what one node has said.
+type Answer struct {
+	replication.End
+	From   replication.NodeID
+	Config replication.ConfigNumber // of the term that its replica has promised
+}
+
+// AnswerIn returns the answer that an envelope carries, to either replication.AskEnd or replication.Probe.
+func AnswerIn(e *replication.Envelope) (a Answer, ok bool) {
+	switch m := e.Msg.(type) {
+	case replication.End:
+		a.End = m
+	case replication.Status:
+		a.End = replication.End{Hosted: true, First: m.First, Last: m.Last, Flush: m.Flush, Commit: m.Commit}
+	case replication.Refused:
+	default:
+		return a, false
+	}
+	a.From, a.Config = e.From, e.Config
+	return a, true
+}
+
+// MayBeVoid reports whether a member may have a void replica. The first configuration after the loss of a majority has
+// only survivors.
+func MayBeVoid(c replication.Configuration) bool { return 0 < c.Recovered && c.Recovered < c.Number }
+
+// IsVoid reports whether an answer comes from a void replica: one that has last promised something before the loss of a
+// majority. That is also true of the survivors until the next claim, but then they are the old members.
+func (a Answer) IsVoid(c replication.Configuration) bool {
+	survivor := c.Number == c.Recovered+1 && slices.Contains(c.Old, a.From)
+	return a.Hosted && MayBeVoid(c) && a.Config < c.Recovered && !survivor
+}
+
+// Tally has the answers to one question.
+type Tally struct {
+	Config  replication.Configuration // in which it was asked
+	Answers []Answer                  // at most one of each node
+}
+
+// Of returns the answer of a node, or nil.
+func (t Tally) Of(n replication.NodeID) *Answer {
+	for i := range t.Answers {
+		if t.Answers[i].From == n {
+			return &t.Answers[i]
+		}
+	}
+	return nil
+}
+
+// Counts reports whether a node has answered for a replica that counts (Q4).
+func (t Tally) Counts(n replication.NodeID) bool {
+	a := t.Of(n)
+	return a != nil && a.Hosted && t.Config.Has(n) && a.Config <= t.Config.Number && !a.IsVoid(t.Config)
+}
+
+// IsMajority reports whether a majority counts.
+func (t Tally) IsMajority() bool { return t.Config.Majority(t.Counts) }
+
+// Point returns the highest entry that a majority may hold, so no later one has been acknowledged or read. It needs
+// IsMajority. Each silent member may hold any entry. While the members change, the writer may still append to the old
+// ones alone, or to the new ones already.
+func (t Tally) Point() replication.EntryID {
+	// Until a term has served after a recovery, one survivor alone may have an acknowledged entry.
+	served := t.Config.Majority(func(n replication.NodeID) bool { return t.Counts(n) && t.Config.SinceRecovery(t.Of(n).Last) })
+	var highest replication.EntryID
+	for _, a := range t.Answers {
+		mayHold := func(n replication.NodeID) bool { return !t.Counts(n) || t.Of(n).Flush >= a.Flush }
+		if t.Counts(a.From) && (!served || t.Config.Blocks(mayHold)) {
+			highest = max(highest, a.Flush)
+		}
+	}
+	return highest
+}
+
+// Furthest returns the answer of a replica with the highest commit, and the highest first entry of any.
+func (t Tally) Furthest() (furthest Answer, first replication.EntryID) {
+	for _, a := range t.Answers {
+		if t.Counts(a.From) && (furthest.From == 0 || a.Commit > furthest.Commit) {
+			furthest = a
+		}
+		if t.Counts(a.From) || t.isLeased(a) {
+			first = max(first, a.First)
+		}
+	}
+	return furthest, first
+}
+
+// Lease returns what a writer with a valid lease has said.
+func (t Tally) Lease() (l replication.Leased, ok bool) {
+	if i := slices.IndexFunc(t.Answers, t.isLeased); i >= 0 {
+		return t.Answers[i].Lease, true
+	}
+	return l, false
+}
+
+func (t Tally) isLeased(a Answer) bool {
+	return a.Lease.Term != 0 && t.Config.SinceRecovery(a.Lease.Term)
+}
+
+// Writer returns the node that probably has the stream's writer; 0 if none has.
+func (t Tally) Writer() replication.NodeID {
+	var newest Answer
+	for _, a := range t.Answers {
+		if t.Counts(a.From) && a.Last > newest.Last {
+			newest = a
+		}
+	}
+	return newest.Writer
+}
+
+// isDecided reports whether a read has no use for more answers than this majority.
+func (t Tally) isDecided() bool {
+	furthest, _ := t.Furthest()
+	lease, _ := t.Lease()
+	return lease.Ahead || furthest.Commit >= t.Point()
+}

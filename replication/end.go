@@ -1,0 +1,81 @@
+package replication
+
+import (
+	"fmt"
+	"slices"
+)
+
+// AskEnd asks a node where a stream ends, for a read. No machine takes it: the node answers from what its replica and
+// its writer have published (package engine/question). Release 0.7 does not know it.
+type AskEnd struct {
+	Commit  EntryID // what the asking node can read already
+	Catalog EntryID // the version of its catalog
+}
+
+// End answers AskEnd.
+type End struct {
+	First EntryID // the entries below it are trimmed
+
+	// Hosted says that the node has a replica. The next four fields describe it, as in Status.
+	Hosted bool
+	Last   Term
+	Flush  EntryID
+	Commit EntryID
+	Writer NodeID // of the claim that has the replica's promise; 0 after a release
+
+	Lease Leased // zero unless the node's writer has a valid lease
+
+	Catalog EntryID // the version of the node's catalog
+	// Definition is a digest of the stream's name, columns and members, if Catalog is above that of the question.
+	Definition uint64
+}
+
+// Leased describes a writer whose lease is valid, so that no entry above its Commit has been acknowledged.
+type Leased struct {
+	Term   Term
+	Commit EntryID
+	// Ahead says that no such entry has been read either: none has been in flight for AheadFor.
+	Ahead bool
+}
+
+// AheadFor is how long after taking an entry a writer is sure to be the first that knows of its commit. Later the
+// replicas may measure the commit themselves. As with a lease, the writer relies on three quarters of their time.
+const AheadFor = measureAfter / 4 * 3
+
+func (AskEnd) IsRequest() bool  { return true }
+func (End) IsRequest() bool     { return false }
+func (m AskEnd) String() string { return fmt.Sprintf("AskEnd{commit %d}", m.Commit) }
+func (m End) String() string {
+	return fmt.Sprintf("End{first %d, flush %d, commit %d, lease %v}", m.First, m.Flush, m.Commit, m.Lease)
+}
+
+// Standing is the part of a replica's answer that appends do not change.
+type Standing struct {
+	Config ConfigNumber // of the promised term
+	Last   Term         // as in Status
+	Writer NodeID       // as in End
+}
+
+// Standing returns the replica's present one.
+func (r *Replica) Standing() Standing {
+	s := Standing{Config: r.state.Config.Number, Last: r.durableTerm()}
+	if !r.state.Released {
+		s.Writer = r.state.Claim.Node
+	}
+	return s
+}
+
+// Awaited tells a Writer that a read on a node waits for the commit of the entries taken so far. Their notices are not
+// delayed: to that node, or to all members if it has no replica.
+type Awaited struct{ By NodeID }
+
+func (Awaited) input() {}
+
+func (w *Writer) awaited(by NodeID) {
+	isMember := slices.ContainsFunc(w.peers, func(p peer) bool { return p.node == by })
+	for i := range w.peers {
+		if p := &w.peers[i]; p.node == by || !isMember {
+			p.awaited = w.window.tail()
+		}
+	}
+}

@@ -1,0 +1,26 @@
+package node
+
+import "github.com/walle-log/walle/replication"
+
+// flightAge limits the age of a writer's oldest uncommitted entry, without a time for each entry. It follows one entry
+// at a time to its commit, so it may overestimate the age by the duration of one append.
+type flightAge struct {
+	flying   bool
+	since    replication.Time    // no uncommitted entry was taken before
+	followed replication.EntryID // the tail at followAt
+	followAt replication.Time
+}
+
+// aheadUntil takes the writer's state after a step, and returns WriterStatus.AheadUntil.
+func (f *flightAge) aheadUntil(now replication.Time, commit, tail replication.EntryID) replication.Time {
+	switch {
+	case commit >= tail:
+		f.flying = false
+		return replication.Never
+	case !f.flying:
+		*f = flightAge{flying: true, since: now, followed: tail, followAt: now}
+	case commit >= f.followed:
+		f.since, f.followed, f.followAt = f.followAt, tail, now
+	}
+	return f.since.Add(replication.AheadFor)
+}

@@ -99,7 +99,8 @@ func TestRoundTripsOfReader(t *testing.T) {
 	countTrips(t, setUp, func(n1, n2 tripCounter) {
 		reads := []string{"SELECT * FROM s", "SELECT * FROM s WHERE n = 1", "COPY s TO STDOUT"}
 		n1.takes(0, reads...)
-		n2.takes(1, "SELECT count(*) FROM s") // after a pause
+		n2.takes(1, reads...)
+		n2.takes(0, "SET read_consistency = 'recent'")
 		n2.takes(0, reads...)
 		n2.takes(1, "SELECT * FROM tail('s', 1) LIMIT 1") // it looks the name up
 		n2.takes(0, "LISTEN s", "SELECT 1", "SET read_consistency = 'linearizable'")

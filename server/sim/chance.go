@@ -40,6 +40,7 @@ const (
 	forSites
 	forBandwidth
 	forMinority
+	forFreshness
 )
 
 // between returns a time from low to high.

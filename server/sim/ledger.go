@@ -16,6 +16,8 @@ import (
 // learns that from the disks and the clients, and never asks a node. An entry is identified by its chain, so it does
 // not matter under which stream a disk keeps it.
 type ledger struct {
+	sightings sightings
+
 	mu        sync.Mutex // guards the rest, and the records
 	records   map[replication.Chain]*record
 	streams   map[replication.StreamID]*lineage
@@ -193,6 +195,7 @@ func (l *ledger) parentLocked(r *record) *record {
 
 // told records that a client was told of an entry, which therefore is committed.
 func (l *ledger) told(stream replication.StreamID, id replication.EntryID, term replication.Term) {
+	l.sightings.add(stream, replication.ConfigNumber(term>>32), id) // see Term.RecoveredSince
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, r := range l.lineageLocked(stream).at[id] {

@@ -8,6 +8,7 @@ func mutants() []mutant {
 	return slices.Concat(foundMutants(), simulatorMutants(), healerMutants(), scanMutants(), valueMutants(), livenessMutants(),
 		promiseMutants(), attemptMutants(), partitionMutants(), databaseMutants(), patienceMutants(),
 		turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
+		freshMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		lookUpMutants(), indexMutants(), tenureMutants(), plannerMutants(),
 		processorMutants(),

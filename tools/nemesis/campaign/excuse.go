@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/walle-log/walle/tools/rig"
 )
 
 // A leader has to stay, come and go as the manual promises, unless the run has an excuse. Excuses follow from
@@ -37,6 +39,23 @@ func excuse(faults []Fault) string {
 		return "a move on crawling nodes"
 	}
 	return ""
+}
+
+// minorities are the faults that, like the moves, leave every running node a majority of three or more members.
+var minorities = []string{"kill", "kill-leader", "term", "pause", "power", "cut", "behind", "decommission", "wipe"}
+
+// reconnectWithin is how long after a fault a node may still be without its links.
+const reconnectWithin = 3 * time.Second
+
+// PromisesFreshReads reports whether a default read, between a time of Run.Now and the present, has to see all that was
+// acknowledged or read before. It has to unless its node may be of an older release, or without a near majority.
+func (r *Run) PromisesFreshReads(since time.Duration) bool {
+	faults := r.struck.since(since - reconnectWithin)
+	hasRegion := func(n *rig.Node) bool { return n.Location.Region != "" }
+	if r.Old != "" || len(faults) > 1 || slices.ContainsFunc(r.Cluster.Members(), hasRegion) {
+		return false
+	}
+	return len(faults) == 0 || slices.Contains(minorities, faults[0].Name) || slices.Contains(moves, faults[0].Name)
 }
 
 // faultLog remembers when faults were in effect. It is safe for concurrent use.

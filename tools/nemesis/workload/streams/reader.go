@@ -46,8 +46,8 @@ func (r *reader) rename() {
 
 // read reads until something fails.
 func (r *reader) read(ctx context.Context, conn *pgx.Conn) error {
-	recent := r.rand.IntN(2) == 0
-	if !recent {
+	linearizable := r.rand.IntN(2) == 0
+	if !linearizable {
 		done, stop := limit(ctx, conn, patience)
 		_, err := conn.Exec(done, "SET read_consistency = 'default'")
 		stop()
@@ -63,7 +63,7 @@ func (r *reader) read(ctx context.Context, conn *pgx.Conn) error {
 		if r.rand.IntN(300) == 0 {
 			c.rewind()
 		}
-		if err := r.advance(ctx, conn, c, recent); err != nil {
+		if err := r.advance(ctx, conn, c, linearizable); err != nil {
 			return err
 		}
 		if r.rand.IntN(10) == 0 {
@@ -94,7 +94,7 @@ func (r *reader) findWriter(ctx context.Context, conn *pgx.Conn, s *stream) erro
 	return err
 }
 
-func (r *reader) advance(ctx context.Context, conn *pgx.Conn, c *cursor, recent bool) error {
+func (r *reader) advance(ctx context.Context, conn *pgx.Conn, c *cursor, linearizable bool) error {
 	ctx, stop := limit(ctx, conn, 5*patience)
 	defer stop()
 	view, err := c.read(ctx, conn, r.run.Now)
@@ -105,7 +105,11 @@ func (r *reader) advance(ctx context.Context, conn *pgx.Conn, c *cursor, recent 
 		}
 		return err
 	}
-	view.Recent = recent
+	view.Recent = linearizable
+	if !linearizable && c.stream.replicas >= 3 && r.run.PromisesFreshReads(view.Call) {
+		view.Recent = true
+		r.run.Count("default reads that must be fresh", 1)
+	}
 	c.stream.View(view)
 	r.run.Count("reads", 1)
 	return nil

@@ -1,0 +1,122 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+const readsAreFresh = "reads see what was acknowledged or read"
+
+// sightings has the last entry of each stream that any client was told of. A recovery may give ids out again, so each
+// value of Configuration.Recovered has its own.
+type sightings struct {
+	mu   sync.Mutex // guards the rest
+	last map[replication.StreamID]map[replication.ConfigNumber]replication.EntryID
+	news chan replication.StreamID // gets a stream with a new sighting, if a reader is waiting
+}
+
+func (s *sightings) add(stream replication.StreamID, recovered replication.ConfigNumber, id replication.EntryID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if id <= s.last[stream][recovered] {
+		return
+	}
+	if s.last == nil {
+		s.last = make(map[replication.StreamID]map[replication.ConfigNumber]replication.EntryID)
+	}
+	if s.last[stream] == nil {
+		s.last[stream] = make(map[replication.ConfigNumber]replication.EntryID)
+	}
+	s.last[stream][recovered] = id
+	select {
+	case s.news <- stream:
+	default:
+	}
+}
+
+func (s *sightings) of(stream replication.StreamID) map[replication.ConfigNumber]replication.EntryID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.last[stream])
+}
+
+// forget is for a recovery of the catalog, which may undo a DROP, or give the ids of streams out again.
+func (s *sightings) forget() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.last = nil
+}
+
+// checkedEnd finds the end of a stream as a statement does, and compares it with what clients had been told before.
+func (s *session) checkedEnd(ctx context.Context, level engine.Consistency, d state.Desc) (engine.End, error) {
+	w := s.process.host.world
+	s.process.host.sleepPaused() // its clock stands still meanwhile
+	began, seen := w.now(), w.ledger.sightings.of(d.ID)
+	d, err := s.catalog.AwaitRecovered(ctx, d)
+	if err != nil {
+		return engine.End{}, err
+	}
+	ends, err := s.catalog.Names.Ends(ctx, level, d)
+	if err != nil {
+		return engine.End{}, err
+	}
+	end := ends[0]
+	now, exists := s.catalog.Snapshot().StreamByID(d.ID)
+	switch {
+	case !exists || s.process.over.Err() != nil:
+		return engine.End{}, noStream("read", d.Name)
+	case now.IsRecovering() || now.Config.Recovered != d.Config.Recovered:
+		return s.checkedEnd(ctx, level, now)
+	}
+	w.tell("%s finds %+v in stream %d, at level %d since %v", s.process, end, d.ID, level, began)
+	for recovered, last := range seen {
+		missed := recovered > d.Config.Recovered || (recovered == d.Config.Recovered && end.Commit < last)
+		if missed && end.Confirmed {
+			w.fail(readsAreFresh, "a read on %s from %v on ends stream %d at entry %d after recovery %d. Entry %d after recovery %d was known before",
+				s.process, began, d.ID, end.Commit, d.Config.Recovered, last, recovered)
+		}
+	}
+	w.ledger.sightings.add(d.ID, d.Config.Recovered, end.Commit)
+	return end, nil
+}
+
+// startFreshReaders starts clients that read a stream on any node, often just when another client has got a new entry.
+func (w *world) startFreshReaders() {
+	if w.chance(forFreshness).IntN(2) == 0 {
+		return
+	}
+	w.ledger.sightings.news = make(chan replication.StreamID)
+	for i := range uint64(3) {
+		w.calls.start(fmt.Sprint("fresh reader ", i), func() { w.readFreshly(w.chance(forFreshness, i)) })
+	}
+}
+
+func (w *world) readFreshly(r *rand.Rand) {
+	var stream replication.StreamID
+	for !w.stopping() {
+		select {
+		case stream = <-w.ledger.sightings.news:
+		case <-time.After(about(r, 5*w.weights.think)):
+		case <-w.over:
+		}
+		p := w.hosts[r.IntN(len(w.hosts))].running()
+		if p == nil || !p.connect() {
+			continue
+		}
+		s, level := newSession(p), [...]engine.Consistency{engine.Fresh, engine.Fresh, engine.Linearizable}[r.IntN(3)]
+		if d, ok := s.catalog.Snapshot().StreamByID(stream); ok && caughtUp(s.catalog) {
+			ctx, cancel := context.WithTimeout(p.serving, lookupTimeout)
+			_, _ = s.checkedEnd(ctx, level, d) // faults may stop a read
+			cancel()
+		}
+		p.sessions.Done()
+	}
+}

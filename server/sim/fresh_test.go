@@ -1,0 +1,299 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// localTrip is a round trip within a region.
+const localTrip = 2 * time.Millisecond
+
+func oneRegion(_, _ int) time.Duration { return localTrip }
+
+// endOn returns the end of "s" for a read on a node, and how long that took.
+func (s *scene) endOn(n int, level engine.Consistency) (engine.End, time.Duration) {
+	s.Helper()
+	reader := s.on(n)
+	d, err := reader.stream(s.Context(), "s", reader.catalog.Stream)
+	s.must(err)
+	began := time.Now()
+	end, err := reader.checkedEnd(s.withTimeout(), level, d)
+	s.must(err)
+	return end, time.Since(began)
+}
+
+// wantFresh demands that a default read of "s" on a node finds its last entry in time.
+func (s *scene) wantFresh(n int, last replication.EntryID, within time.Duration) engine.End {
+	s.Helper()
+	end, took := s.endOn(n, engine.Fresh)
+	if end.Commit != last || !end.Confirmed || took > within {
+		s.Errorf("n%d finds %+v in %v, want entry %d within %v", n, end, took, last, within)
+	}
+	return end
+}
+
+// stageWritten runs a script with a stream on n1 to n3 of five nodes, which has one entry and a writer.
+func stageWritten(t *testing.T, writerOn int, script func(s *scene, writer *session)) {
+	stageScene(t, calm(5, oneRegion), func(s *scene) {
+		s.create(time.Minute, 1, 2, 3)
+		writer := s.claim(writerOn)
+		s.append(writer)
+		s.elapse(time.Second)
+		script(s, writer)
+	})
+}
+
+// A read must find the last append wherever it and the writer are, without the wait for a delayed notice.
+func TestFreshOnEveryNode(t *testing.T) {
+	for _, writerOn := range []int{1, 4} {
+		stageWritten(t, writerOn, func(s *scene, writer *session) {
+			last := replication.EntryID(1)
+			for n := 1; n <= 5; n++ {
+				for range 4 { // the replicas find that they have no readers
+					s.elapse(1100 * time.Millisecond)
+					s.append(writer)
+					last++
+				}
+				s.wantFresh(n, last, 10*localTrip)
+			}
+			s.wantFresh(writerOn, last, 2*localTrip)
+		})
+	}
+}
+
+// A frozen member must delay neither the question nor the scan of a node without a replica.
+func TestFreshBesideFrozenMember(t *testing.T) {
+	stageWritten(t, 1, func(s *scene, writer *session) {
+		s.host(2).pause(3 * time.Second)
+		for last := replication.EntryID(2); last < 12; last++ {
+			s.append(writer)
+			s.wantFresh(1, last, localTrip)
+			s.wantFresh(3, last, 2*localTrip)
+			end, began := s.wantFresh(5, last, 2*localTrip), time.Now()
+			scan := s.on(5).engine.ReadWithin(engine.ReadRequest{Stream: s.stream().ID, Config: s.stream().Config}, end.Bounds)
+			if !scan.Next(s.Context()) || time.Since(began) > 2*localTrip {
+				s.Errorf("the scan takes %v: %v", time.Since(began), scan.Err())
+			}
+			s.must(scan.Close())
+		}
+	})
+}
+
+// The writer does not hear that entry 2 is on a majority. A read must not show it while the writer's node would miss it,
+// and that node must not miss it once the replicas have found the commit.
+func TestFreshWithUninformedWriter(t *testing.T) {
+	stageWritten(t, 1, func(s *scene, writer *session) {
+		s.world.net.mute(replication.Appended{})
+		s.world.calls.start("an append", func() { _ = s.tryAppend(writer) })
+		s.elapse(5 * localTrip)
+		s.wantFresh(2, 1, localTrip)
+		s.wantFresh(1, 1, 0)
+		mend := s.deafen(2, 1)
+		s.wantFresh(2, 2, time.Second) // the writer is silent, so the majority decides
+		mend()
+		s.wantFresh(1, 2, time.Second)
+	})
+}
+
+// An entry that cannot be committed must not stop reads while its writer lives.
+func TestFreshWithStuckAppend(t *testing.T) {
+	stageWritten(t, 1, func(s *scene, writer *session) {
+		s.crash(3)
+		s.world.net.mute(replication.Append{})
+		s.world.calls.start("an append", func() { _ = s.tryAppend(writer) })
+		s.elapse(time.Second)
+		s.wantFresh(1, 1, time.Second/2)
+		s.wantFresh(2, 1, time.Second/2)
+	})
+}
+
+// A later attempt does not wait for the lease of an earlier one, so that lease says nothing of the stream's end.
+func TestFreshAfterNextAttempt(t *testing.T) {
+	stageScene(t, calm(5, oneRegion), func(s *scene) {
+		s.create(time.Minute, 1, 2, 3)
+		attempt := replication.Attempt{Program: [16]byte{1}}
+		for _, n := range []int{4, 5} {
+			attempt.Number++
+			writer := s.on(n)
+			writer.attempt = attempt
+			_, _, err := writer.claim(s.Context(), "s", engine.Wait)
+			s.must(err)
+			s.append(writer)
+			s.elapse(200 * time.Millisecond)
+		}
+		s.wantFresh(4, 2, time.Second)
+	})
+}
+
+// Only the first read waits for a majority that is gone. When it is back, no read is needed to find that out.
+func TestFreshWithoutMajority(t *testing.T) {
+	stageWritten(t, 1, func(s *scene, writer *session) {
+		s.wantFresh(3, 1, localTrip)
+		s.world.net.mute(replication.End{}, replication.Status{})
+		s.endOn(3, engine.Fresh)
+		for range 10 {
+			s.elapse(time.Second)
+			if end, took := s.endOn(3, engine.Fresh); end.Confirmed || end.Commit != 1 || took > 0 {
+				s.Fatalf("n3 finds %+v in %v", end, took)
+			}
+		}
+		s.world.net.mute()
+		s.elapse(time.Second / 4)
+		s.append(writer)
+		s.wantFresh(3, 2, 2*localTrip)
+	})
+}
+
+// Reads are fresh in the region of the majority, even if that takes the far member. Elsewhere they wait for nobody.
+func TestFreshInRegions(t *testing.T) {
+	trip := func(from, to int) time.Duration {
+		if from == 2 || to == 2 {
+			return roundTrip
+		}
+		return localTrip
+	}
+	stageScene(t, calm(4, trip), func(s *scene) {
+		s.crash(3)
+		s.elapse(time.Second)
+		s.host(3).self.Region = "far"
+		s.start(3)
+		s.elapse(10 * time.Second)
+		s.create(time.Minute, 1, 2, 3)
+		s.append(s.claim(1))
+		s.wantFresh(2, 1, 2*localTrip)
+		s.endOn(3, engine.Fresh)
+		if end, took := s.endOn(3, engine.Fresh); end.Confirmed || took > 0 {
+			s.Errorf("the far node finds %+v in %v", end, took)
+		}
+		s.host(2).pause(time.Second)
+		s.wantFresh(4, 1, roundTrip+5*localTrip)
+	})
+}
+
+// lagBehindCatalog cuts a member of the catalog off from its writer, and creates "s" on it and on two others.
+func (s *scene) lagBehindCatalog() (lagging, catalogWriter int) {
+	catalogWriter, others := s.catalogRoles()
+	create := state.CreateRequest{Name: "s", Members: s.names(others[:3]...)}
+	_, _, err := s.on(catalogWriter).catalog.Statements.CreateStream(s.Context(), create)
+	s.must(err)
+	s.elapse(100 * time.Millisecond)
+	s.deafen(others[0], catalogWriter)
+	return others[0], catalogWriter
+}
+
+func (s *scene) renameOn(n int) {
+	s.Helper()
+	_, err := s.on(n).catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "t"})
+	s.must(err)
+}
+
+func (s *scene) wantRenamedOn(n int) {
+	s.Helper()
+	if _, still := s.on(n).catalog.Snapshot().Stream("s"); still {
+		s.Errorf("n%d has read the stream under its former name", n)
+	}
+}
+
+// A node that has missed a rename must know it after a read.
+func TestFreshNames(t *testing.T) {
+	for _, level := range []engine.Consistency{engine.Fresh, engine.Linearizable} {
+		stageScene(t, calm(5, oneRegion), func(s *scene) {
+			lagging, catalogWriter := s.lagBehindCatalog()
+			s.renameOn(catalogWriter)
+			s.endOn(lagging, level)
+			s.wantRenamedOn(lagging)
+		})
+	}
+}
+
+// The catalog answers a linearizable read before a rename, and the members after an append under the new name.
+func TestFreshNameAfterLateAnswer(t *testing.T) {
+	stageScene(t, calm(8, oneRegion), func(s *scene) {
+		catalogWriter, others := s.catalogRoles()
+		reader, d := others[len(others)-1], s.create(time.Minute, 6, 7, 8)
+		claim := s.claim(6).claims[d.ID]
+		s.endOn(reader, engine.Linearizable)
+		s.deafen(reader, catalogWriter)
+		mend := s.deafen(reader, 6, 7, 8)
+		read := s.world.calls.start("a read", func() { s.endOn(reader, engine.Linearizable) })
+		s.elapse(5 * localTrip)
+		s.renameOn(catalogWriter)
+		s.must(claim.Append(s.Context(), engine.AppendRequest{Payloads: [][]byte{[]byte("1")}}, func(engine.AppendResult) { mend() }))
+		<-read
+		s.wantRenamedOn(reader)
+	})
+}
+
+// The writer's node asks nobody, so a trim must not succeed before that node knows of it.
+func TestFreshTrimOnWritersNode(t *testing.T) {
+	stageWritten(t, 4, func(s *scene, _ *session) {
+		time.AfterFunc(20*localTrip, s.deafen(4, 1, 2, 3))
+		_, err := s.on(5).trim(s.Context(), "s", 2)
+		s.must(err)
+		if end := s.wantFresh(4, 1, time.Second); end.First != 2 {
+			s.Errorf("the stream begins at %d after its trim", end.First)
+		}
+	})
+}
+
+// A node hears of a trim while older answers are on their way. It must not show the trim without the append before it.
+func TestFreshTrimOvertakesAnswer(t *testing.T) {
+	stageWritten(t, 1, func(s *scene, writer *session) {
+		d := s.stream()
+		search := s.on(5).engine.Ends.Ask(engine.Fresh, engine.Target{Stream: d.ID, Config: d.Config})
+		s.elapse(2 * localTrip)
+		s.append(writer)
+		_, err := s.on(5).trim(s.Context(), "s", 2)
+		s.must(err)
+		if end, err := search[0].Await(s.Context()); end.Bounds != (engine.Bounds{First: 2, Commit: 2}) {
+			s.Errorf("the read finds %+v, %v", end, err)
+		}
+	})
+}
+
+// Reads keep the lease of the sequencer on their node. After a gap in it, one must ask what the node has missed.
+func TestFreshOnSequencersNode(t *testing.T) {
+	with := calm(3, oneRegion)
+	with.shared, with.keyed = true, true
+	stageScene(t, with, func(s *scene) {
+		lease := s.share("s", 1, 2, 3).ClaimLease()
+		for range 10 {
+			s.elapse(lease / 2)
+			s.wantFresh(1, 1, 0)
+		}
+		s.elapse(3 * lease)
+		s.wantFresh(1, 1, localTrip)
+		s.elapse(2 * localTrip)
+		if _, took := s.endOn(1, engine.Fresh); took == 0 {
+			s.Error("the first read with the renewed lease asks nobody")
+		}
+		s.wantFresh(1, 1, 0)
+	})
+}
+
+// A node that was given up for lost returns without a restart, with entries that the recovery has dropped.
+func TestFreshOnReturnedNode(t *testing.T) {
+	stageScene(t, calm(8, oneRegion), func(s *scene) {
+		s.create(time.Second, 6, 7, 8)
+		writer := s.claim(8)
+		s.append(writer)
+		s.elapse(time.Second)
+		mend := s.deafen(6, 7, 8)
+		for range 3 {
+			s.append(writer)
+		}
+		s.wantFresh(7, 4, time.Second)
+		s.crash(8)
+		back := cutOff(s.host(7))
+		s.recoverFrom(6)
+		s.append(s.claim(1))
+		mend()
+		back()
+		s.wantFresh(7, 2, 5*time.Second)
+	})
+}

@@ -101,6 +101,7 @@ type Write struct {
 	Above    EntryID // with Truncate: the last entry to keep
 	InDoubt  EntryID // with Truncate: the owner must keep the dropped entries up to this one in a copy; 0: none
 	Below    EntryID // drop every entry below; 0 drops none
+	Intact   bool    // with Below: the dropped entries are committed and have no gaps, so readers may finish them
 	Entries  []Entry
 	Commit   EntryID // the commit to store; 0 leaves it as it is
 	Lazy     bool    // nothing waits for this write: it needs no sync of its own

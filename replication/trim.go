@@ -96,7 +96,7 @@ func (r *Replica) trimAt(k mark, out *Output) {
 	}
 	gaps := r.state.Gaps[n:]
 	r.state.Gaps = append([]Gap(nil), gaps...)
-	r.write(Write{State: r.stateCopy(), Below: r.state.First}, Envelope{}, out)
+	r.write(Write{State: r.stateCopy(), Below: r.state.First, Intact: n == 0}, Envelope{}, out)
 	r.trim.seq = r.lastSeq
 }
 

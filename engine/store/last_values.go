@@ -41,12 +41,12 @@ func (s *Store) remember(stream replication.StreamID, l *replication.Loaded) {
 	if _, err := s.valuesOf(stream); err != nil {
 		return // the first write looks again
 	}
-	if _, known := s.extents[stream]; known { // during a replay, there may be entries below the first
+	if _, known := s.extents[stream]; known { // from a replay
 		return
 	}
 	e := extent{low: format.LastEntryID}
 	if l.Tail != nil {
-		e = extent{low: min(l.State.First, l.Tail.ID), high: l.Tail.ID}
+		e = extent{low: 1, high: l.Tail.ID} // entries below the first may be hidden: see package grace
 	}
 	s.extents[stream] = e
 }

@@ -141,7 +141,9 @@ func (s *Store) load(stream replication.StreamID) (l replication.Loaded, ok bool
 	if err != nil || !ok {
 		return replication.Loaded{}, false, err
 	}
-	s.trims.found(stream, l.State.First)
+	if s.batches.Load() == 0 { // a later trim may have only hidden its entries
+		s.trims.found(stream, l.State.First)
+	}
 	s.remember(stream, &l)
 	return l, true, nil
 }

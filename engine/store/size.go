@@ -16,29 +16,38 @@ const usageEffort = 4 << 20
 
 // DiskUsage estimates how many bytes a stream's entries take on disk, or will take once they are flushed.
 func (s *Store) DiskUsage(stream replication.StreamID) (uint64, error) {
+	return s.SizeOf(stream, 0, format.LastEntryID)
+}
+
+// SizeOf is DiskUsage for the entries from..to.
+func (s *Store) SizeOf(stream replication.StreamID, from, to replication.EntryID) (uint64, error) {
 	if err := s.enter(); err != nil {
 		return 0, err
 	}
 	defer s.users.leave()
 	var size uint64
-	rest := entriesUpTo(stream, format.LastEntryID)
+	asked := entriesUpTo(stream, to)
+	if from > 0 {
+		asked.Start = format.AppendEntryKey(nil, stream, from)
+	}
+	rest := asked
 	err := s.withStretches(stream, usageEffort, func(m *sizer, all []stretch, complete bool) (err error) {
-		size, err = m.total(all)
-		if complete {
+		size, err = m.totalWithin(all, from, to)
+		if n := len(all); complete || (n > 0 && all[n-1].last >= to) {
 			rest.Start = rest.End
-		} else if len(all) > 0 {
-			rest.Start = format.AppendEntryKeyAfter(nil, stream, all[len(all)-1].last)
+		} else if n > 0 && all[n-1].last >= from {
+			rest.Start = format.AppendEntryKeyAfter(nil, stream, all[n-1].last)
 		}
 		return err
 	})
 	if pebble.IsCorruptionError(err) { // a stream that is being repaired has a size too
-		size, rest, err = 0, entriesUpTo(stream, format.LastEntryID), nil
+		size, rest, err = 0, asked, nil
 	}
 	if err != nil {
 		return 0, err
 	}
 	more, err := s.files.tableBytes(rest.Start, rest.End)
-	open := s.open.snapshot(stream, format.LastEntryID, func() {})
+	open := s.open.snapshot(stream, to, func() {})
 	return size + more + compressedSize(open.Body), err
 }
 

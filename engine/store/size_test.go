@@ -77,3 +77,34 @@ func TestSeekSizeOfMixedEntries(t *testing.T) {
 		closeStore(t, s)
 	}
 }
+
+// Hidden entries count for no quota, even if they share a pack with others.
+func TestSizeOfPart(t *testing.T) {
+	inBothLayouts(t, func(t *testing.T, fs vfs.FS) {
+		s := open(t, fs)
+		defer closeStore(t, s)
+		writeSoon(t, s, replication.Write{Stream: 1, State: &replication.State{First: 1}, Entries: (&storetest.Log{Term: 1}).Noise(600, 1000)})
+		for _, c := range []struct{ from, to, least, most uint64 }{{244, 600, 355, 375}, {598, 600, 2, 4}, {601, 700, 0, 0}, {100, 400, 260, 320}} {
+			got, err := s.SizeOf(1, replication.EntryID(c.from), replication.EntryID(c.to))
+			if err != nil || got < c.least*1000 || got > c.most*1000 {
+				t.Errorf("entries %d to %d take %d bytes: %v", c.from, c.to, got, err)
+			}
+		}
+	})
+}
+
+// A crash leaves hidden entries below the first one. The store must not take them for deleted.
+func TestEraseBelowFirstAfterStart(t *testing.T) {
+	inBothLayouts(t, func(t *testing.T, fs vfs.FS) {
+		s := open(t, fs)
+		writeSoon(t, s, replication.Write{Stream: 1, State: &replication.State{First: 91}, Entries: (&storetest.Log{Term: 1}).Noise(100, 1000)})
+		closeStore(t, s)
+		s = open(t, fs)
+		defer closeStore(t, s)
+		if _, _, err := s.Load(1); err != nil {
+			t.Fatal(err)
+		}
+		writeSoon(t, s, replication.Write{Stream: 1, Below: 91})
+		wantSize(t, s, 10, "after the erasure")
+	})
+}

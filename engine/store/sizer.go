@@ -37,6 +37,49 @@ func (m *sizer) total(all []stretch) (uint64, error) {
 	return scale(plain, compressed, sampled), nil
 }
 
+// totalWithin is total for the packs that end at the entries from..to, less the entries below from.
+func (m *sizer) totalWithin(all []stretch, from, to replication.EntryID) (uint64, error) {
+	for len(all) > 0 && all[0].last < from {
+		all = all[1:]
+	}
+	for len(all) > 0 && all[len(all)-1].first > to {
+		all = all[:len(all)-1]
+	}
+	size, err := m.total(all)
+	if err != nil || len(all) == 0 || (from == 0 && all[len(all)-1].last <= to) {
+		return size, err
+	}
+	var plain uint64
+	for _, st := range all {
+		plain += st.plain
+	}
+	outside, err := m.bytesBefore(from)
+	leaveOut := func(last replication.EntryID, v pebble.LazyValue) bool {
+		if last < from || last > to {
+			outside += uint64(v.Len())
+		}
+		return true
+	}
+	err = cmp.Or(err, m.walk(all[0].first, from, leaveOut), m.walk(to, all[len(all)-1].last, leaveOut))
+	return scale(size, plain-min(plain, outside), plain), err
+}
+
+// bytesBefore returns the plain size of the entries that precede an entry in its pack.
+func (m *sizer) bytesBefore(id replication.EntryID) (uint64, error) {
+	if !m.it.SeekGE(format.AppendEntryKey(nil, m.stream, id)) {
+		return 0, m.it.Error()
+	}
+	_, last := format.SplitEntryKey(m.it.Key())
+	if v := m.it.LazyValue(); v.Len() > 2*format.PackBytes { // one large entry
+		return 0, nil
+	}
+	value, err := m.store.files.valueOf(m.it)
+	if p, _ := format.DecodePack(last, value); err == nil && p.Has(id-1) {
+		return uint64(len(p.Part(p.First(), id-1).Value)), nil
+	}
+	return 0, err
+}
+
 // fitUpTo returns the highest entry that does not fit into limit, or 0. It counts from entry to down.
 func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (beyond replication.EntryID, err error) {
 	var plain uint64

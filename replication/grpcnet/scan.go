@@ -23,7 +23,7 @@ func (r *scanRequest) code(c *coder) {
 	uvarint(c, &r.From)
 	uvarint(c, &r.To)
 	flag(c, &r.Descending)
-	flag(c, &r.NoData)
+	flagAndHint(c, &r.NoData, &r.Hidden) // release 0.7 refuses such a scan, and has no hidden entries either
 }
 
 func (r *scanRequest) size() int { return fixedSize }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 // the gaps.
 type Progress struct {
 	first, commit, flush, tail atomic.Uint64
+	intact                     atomic.Uint64 // 0 for a copy that is set aside
 	tailAt                     atomic.Int64
 	gaps                       atomic.Pointer[[]replication.Gap]
 	standing                   atomic.Pointer[replication.Standing]
@@ -32,6 +34,12 @@ type Progress struct {
 
 // First is the lowest entry kept.
 func (p *Progress) First() replication.EntryID { return replication.EntryID(p.first.Load()) }
+
+// Intact is at most First. The trimmed entries from there on are those of the log, as far as the storage still has them.
+// Below it, the storage may be about to delete entries that were never committed.
+func (p *Progress) Intact() replication.EntryID {
+	return cmp.Or(replication.EntryID(p.intact.Load()), p.First())
+}
 
 // Commit is the last entry that is known to be committed and is durable here, except for the
 // Gaps. Read it before Gaps.

@@ -44,6 +44,7 @@ func newReplica(s *shard, stream replication.StreamID, m *replication.Replica, g
 	r.setGaps(gaps)
 	r.slot.replica = r
 	r.progress.audience = audience{replica: r, seen: true}
+	r.progress.intact.Store(uint64(m.First()))
 	r.publish()
 	return r
 }
@@ -58,6 +59,9 @@ func (r *replica) due() replication.Time {
 
 // wrote remembers what w changes when it becomes durable.
 func (r *replica) wrote(w *replication.Write) {
+	if w.Below > 0 && !w.Intact {
+		r.progress.intact.Store(uint64(w.Below))
+	}
 	if w.State != nil {
 		r.later = append(r.later, writtenState{seq: w.Seq, gaps: w.State.Gaps, lazy: w.Lazy})
 		r.stateChanged()

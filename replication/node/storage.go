@@ -10,7 +10,7 @@ import (
 // from what was written. Any other error means that reading failed.
 var ErrDamaged = errors.New("stored data is damaged")
 
-// Storage keeps the durable state of one node's replicas. One goroutine calls Apply and Drop;
+// Storage keeps the durable state of one node's replicas. One goroutine at a time calls Apply and Drop;
 // any goroutine may call the other methods. An error of Apply or Wait is final: the node stops,
 // and the storage is only closed after it.
 type Storage interface {
@@ -52,6 +52,7 @@ type ScanRequest struct {
 	From, To   replication.EntryID
 	Descending bool
 	NoData     bool // Entry.Data may stay nil: the caller needs only the header columns
+	Hidden     bool // another node is also to send trimmed entries that it has not erased yet
 	Scrub      bool // the scan only checks this node's disk, so a cache would not serve it. It is not sent to other nodes
 	Gate       Gate // may be nil. It is not sent either
 }

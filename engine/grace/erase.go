@@ -1,0 +1,122 @@
+package grace
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+const (
+	// sweepEvery is how often the limits are checked while there are hidden entries.
+	sweepEvery = time.Second
+	// spareReserves is the free space that hidden entries leave alone, in multiples of the disk's reserve. Below two
+	// reserves, a node takes no more replicas.
+	spareReserves = 4
+	// unwatchedCap is the cap of a node that does not know its free space.
+	unwatchedCap = 1 << 30
+)
+
+// nodeCap returns how many bytes a node may hide. The streams of one owner get half of that.
+func nodeCap(s node.Space) uint64 {
+	switch {
+	case s.Total == 0:
+		return unwatchedCap
+	case s.Room != node.RoomEnough || s.Free < s.Owed+spareReserves*s.Reserve:
+		return 0
+	}
+	return s.Free / 10
+}
+
+func (k *Keeper) signal() {
+	select {
+	case k.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run erases hidden entries when they are due, until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		k.measure()
+		if k.erase(k.dueLocked) {
+			backoff.Sleep(ctx, sweepEvery)
+			continue
+		}
+		select {
+		case <-k.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// EraseAll is for a node that stops (G4). Release 0.7 would ignore hidden entries, but not free their space.
+func (k *Keeper) EraseAll() {
+	k.erase(func() map[replication.StreamID]int {
+		all := make(map[replication.StreamID]int)
+		for id, runs := range k.hidden {
+			all[id] = len(runs)
+		}
+		return all
+	})
+}
+
+// erase erases as many runs of each stream as chooseLocked says, and reports whether any are left.
+func (k *Keeper) erase(chooseLocked func() map[replication.StreamID]int) (more bool) {
+	k.lockWriting()
+	defer k.unlockWriting()
+	k.mu.Lock()
+	var writes []replication.Write
+	for id, n := range chooseLocked() {
+		runs := k.hidden[id]
+		writes = append(writes, replication.Write{Stream: id, Below: runs[n-1].below, Lazy: true})
+		k.hidden[id] = runs[n:]
+		if n == len(runs) {
+			delete(k.hidden, id)
+		}
+	}
+	more = len(k.hidden) > 0
+	k.mu.Unlock()
+	if len(writes) > 0 {
+		_, _ = k.Storage.Apply(writes, false) // an error is final, so the next write of a replica reports it
+	}
+	return more
+}
+
+// erasedAtOnce limits the streams that expire in one sweep, because appends wait for their erasure.
+const erasedAtOnce = 256
+
+// dueLocked returns how many runs of each stream are too old (G2) or too large (G3). Streams that hide little are served
+// first, so a large trim ends only its own grace.
+func (k *Keeper) dueLocked() map[replication.StreamID]int {
+	sizes := make(map[replication.StreamID]uint64, len(k.hidden))
+	for id, runs := range k.hidden {
+		for _, r := range runs {
+			sizes[id] += r.bytes
+		}
+	}
+	ids := slices.SortedFunc(maps.Keys(sizes), func(a, b replication.StreamID) int {
+		return cmp.Or(cmp.Compare(sizes[a], sizes[b]), cmp.Compare(a, b))
+	})
+	now, limit := k.cfg.Clock.Now(), nodeCap(k.Space())
+	due, owned, total := make(map[replication.StreamID]int), make(map[uint32]uint64), uint64(0)
+	for _, id := range ids {
+		owner, bytes := k.cfg.Owner(id), sizes[id]
+		for _, r := range k.hidden[id] {
+			expired := now.Sub(r.since) >= k.cfg.Period-sweepEvery && len(due) < erasedAtOnce
+			if !expired && total+bytes < limit && owned[owner]+bytes < limit/2 {
+				break
+			}
+			due[id]++
+			bytes -= r.bytes
+		}
+		total += bytes
+		owned[owner] += bytes
+	}
+	return due
+}

@@ -1,0 +1,56 @@
+package grace
+
+import (
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// history says where a replica has begun lately, oldest first.
+type history []beginning
+
+type beginning struct {
+	first replication.EntryID
+	since int64 // the time of day, in µs since 1970
+}
+
+// These limit a history.
+const (
+	historyMax  = 256
+	historySpan = 10 * time.Minute
+)
+
+func (h history) first() replication.EntryID {
+	if len(h) == 0 {
+		return 1
+	}
+	return h[len(h)-1].first
+}
+
+// note takes the replica's state at a time of day. A replica that no writer has reached knows nothing of trims yet.
+func (h *history) note(state *replication.State, wall int64) {
+	if len(state.History) == 0 || (len(*h) > 0 && h.first() == state.First) {
+		return
+	}
+	all := append(*h, beginning{state.First, wall})
+	for len(all) > historyMax || (len(all) > 1 && wall-all[1].since > historySpan.Microseconds()) {
+		all = all[1:]
+	}
+	*h = all
+}
+
+// FirstAt returns the first entry that a stream's replica had at a recent time of day, in µs since 1970; 0 if that is not
+// known.
+func (k *Keeper) FirstAt(id replication.StreamID, wall int64) replication.EntryID {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if s := k.streams[id]; s != nil {
+		for _, b := range slices.Backward(s.history) {
+			if b.since <= wall {
+				return b.first
+			}
+		}
+	}
+	return 0
+}

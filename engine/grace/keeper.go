@@ -1,0 +1,173 @@
+package grace
+
+import (
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// NoteEvery is how often a reader has to call NoteRead.
+const NoteEvery = time.Minute
+
+// Config configures a Keeper. All fields are required.
+type Config struct {
+	Storage node.Storage
+	Clock   node.Clock
+	Period  time.Duration                     // the longest time for which entries stay hidden
+	Owner   func(replication.StreamID) uint32 // the role whose cap applies
+	OnTrim  func(replication.StreamID)        // must not wait
+}
+
+// Keeper is the storage as the replicas of a node use it. Any goroutine may call its own methods.
+type Keeper struct {
+	node.Storage
+	cfg  Config
+	wake chan struct{} // capacity 1: makes Run look at the streams
+
+	// writing is a lock for each change of the storage, which may wait for the disk. So an erasure cannot overtake its
+	// trim, nor hit the successor of a dropped replica.
+	writing chan struct{}
+
+	mu      sync.Mutex // guards the rest
+	streams map[replication.StreamID]*stream
+	hidden  map[replication.StreamID][]run // ascending and adjacent; never empty.
+}
+
+// stream is what a Keeper remembers of a replica.
+type stream struct {
+	readUntil replication.Time // trims hide entries until then
+	history   history
+}
+
+// run is the entries from..below-1, which were hidden at about the same time.
+type run struct {
+	from, below replication.EntryID
+	since       replication.Time
+	bytes       uint64
+	measured    bool
+}
+
+// runSpan is for how long further trims join a run. It bounds the memory for a stream that is trimmed all the time.
+const runSpan = 10 * time.Second
+
+// New returns a Keeper. Run must be running while it is used.
+func New(cfg Config) *Keeper {
+	return &Keeper{Storage: cfg.Storage, cfg: cfg, wake: make(chan struct{}, 1), writing: make(chan struct{}, 1),
+		streams: make(map[replication.StreamID]*stream), hidden: make(map[replication.StreamID][]run)}
+}
+
+func (k *Keeper) lockWriting()   { k.writing <- struct{}{} }
+func (k *Keeper) unlockWriting() { <-k.writing }
+
+func (k *Keeper) streamLocked(id replication.StreamID) *stream {
+	if k.streams[id] == nil {
+		k.streams[id] = new(stream)
+	}
+	return k.streams[id]
+}
+
+// NoteRead says that a statement reads a stream of which this node has a replica.
+func (k *Keeper) NoteRead(id replication.StreamID) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.streamLocked(id).readUntil = k.cfg.Clock.Now().Add(k.cfg.Period + NoteEvery)
+}
+
+// MaybeHidden returns the hidden entries of a stream, from..below-1.
+func (k *Keeper) MaybeHidden(id replication.StreamID) (from, below replication.EntryID, ok bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	runs := k.hidden[id]
+	if runs == nil {
+		return 0, 0, false
+	}
+	return runs[0].from, runs[len(runs)-1].below, true
+}
+
+// Apply implements node.Storage. It removes the deletions that have to wait from writes.
+func (k *Keeper) Apply(writes []replication.Write, sync bool) (node.Pending, error) {
+	k.lockWriting()
+	defer k.unlockWriting()
+	for i := range writes {
+		w := &writes[i]
+		if w.Below > 0 {
+			k.cfg.OnTrim(w.Stream)
+		}
+		if w.State != nil && k.hides(w) {
+			w.Below = 0
+		}
+	}
+	return k.Storage.Apply(writes, sync)
+}
+
+// hides notes a write with a state, and reports whether it is a trim that only hides its entries (G1).
+func (k *Keeper) hides(w *replication.Write) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	s, now := k.streamLocked(w.Stream), k.cfg.Clock.Now()
+	from := s.history.first()
+	s.history.note(w.State, k.cfg.Clock.Wall())
+	if w.Below == 0 {
+		return false
+	}
+	if !w.Intact || now >= s.readUntil || nodeCap(k.Space()) == 0 {
+		delete(k.hidden, w.Stream)
+		return false
+	}
+	runs := k.hidden[w.Stream]
+	if n := len(runs); n > 0 && now.Sub(runs[n-1].since) < runSpan {
+		runs[n-1].below, runs[n-1].measured = w.Below, false
+	} else {
+		k.hidden[w.Stream] = append(runs, run{from: from, below: w.Below, since: now})
+	}
+	k.signal()
+	return true
+}
+
+// Drop implements node.Storage.
+func (k *Keeper) Drop(id replication.StreamID) error {
+	k.lockWriting()
+	defer k.unlockWriting()
+	k.mu.Lock()
+	delete(k.streams, id)
+	delete(k.hidden, id)
+	k.mu.Unlock()
+	return k.Storage.Drop(id)
+}
+
+// Load implements node.Storage. The first load of a replica finds the hidden entries that a crash has left (G4).
+func (k *Keeper) Load(id replication.StreamID) (replication.Loaded, bool, error) {
+	l, ok, err := k.Storage.Load(id)
+	if l.Tail != nil && l.Tail.ID < l.State.First {
+		l.Tail = nil
+	}
+	if ok && k.adopt(id, &l.State) && k.hasBelow(id, l.State.First) {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.hidden[id] = []run{{from: l.State.First, below: l.State.First, since: k.cfg.Clock.Now().Add(-k.cfg.Period)}}
+		k.signal()
+	}
+	return l, ok, err
+}
+
+// adopt reports whether a replica is new to k, and so from before the node's start.
+func (k *Keeper) adopt(id replication.StreamID, state *replication.State) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.streams[id] != nil {
+		return false
+	}
+	k.streamLocked(id).history.note(state, k.cfg.Clock.Wall())
+	return true
+}
+
+// hasBelow reports whether entries below first may be stored.
+func (k *Keeper) hasBelow(id replication.StreamID, first replication.EntryID) bool {
+	if first <= 1 {
+		return false
+	}
+	_, found, err := node.FirstPosition(k.Scan(node.ScanRequest{Stream: id, From: 1, To: first - 1, NoData: true}))
+	return found || err != nil
+}

@@ -221,6 +221,10 @@ func Open(cfg Config) (*Catalog, error) {
 	c.running.Go(func() { (&announcer{c}).run(c.closing) })
 	c.cfg.Engine.Ends.Use(directory{c})
 	c.cfg.Engine.OnUnknown(func(ctx context.Context) { _, _ = c.Refresh(ctx) }) // if it fails, the read reports its own error
+	c.cfg.Engine.Pins.UseOwners(func(id replication.StreamID) uint32 {
+		d, _ := c.Snapshot().StreamByID(id)
+		return uint32(d.Access.Owner)
+	})
 	c.running.Go(func() { (&systemTrimmer{c}).run(c.closing) })
 	return c, nil
 }

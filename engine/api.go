@@ -46,6 +46,7 @@ const (
 	KindConsumed     = api.KindConsumed
 	KindNameReserved = api.KindNameReserved
 	KindChanged      = api.KindChanged
+	KindRecovered    = api.KindRecovered
 )
 
 // KindOf returns the kind of the first *Error in err's chain; KindInternal if there is none.

@@ -195,15 +195,6 @@ func (e *Engine) markFresh(id replication.StreamID, first replication.EntryID, l
 	}
 }
 
-// IsConfirmed reports whether bounds that begin at first include all appends before that trim. They do unless no majority
-// has answered since.
-func (t *Tiers) IsConfirmed(id replication.StreamID, first replication.EntryID) bool {
-	t.engine.mu.Lock()
-	defer t.engine.mu.Unlock()
-	c := t.engine.cache[id]
-	return !c.unanswered || first <= c.first
-}
-
 // markStale makes the next read ask a majority.
 func (e *Engine) markStale(id replication.StreamID) {
 	e.mu.Lock()

@@ -10,7 +10,7 @@ import (
 // before, or a late answer brings it.
 func TestBoundsEndWithRecovery(t *testing.T) {
 	const id = 7
-	e := &Engine{cache: make(map[replication.StreamID]boundsCache), moved: make(map[replication.StreamID]replication.Configuration)}
+	e := &Engine{Pins: new(Pins), cache: make(map[replication.StreamID]boundsCache), moved: make(map[replication.StreamID]replication.Configuration)}
 	before, after := replication.Configuration{Number: 1}, replication.Configuration{Number: 4, Recovered: 2}
 	e.remember(id, before, Bounds{First: 900, Commit: 1000})
 	e.noteConfig(id, after)

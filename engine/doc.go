@@ -11,6 +11,7 @@
 //	Replicas  hosts, sets aside and deletes the node's replicas
 //	Claim     the right to append: predicted entry ids, back-pressure
 //	Scanner   committed entries, from this node's replica or from another member's
+//	Pin       a stream as a reader has found it; Engine.Pins makes one
 //	Error     the only error type, compared by Kind
 //
 // # Files
@@ -19,6 +20,7 @@
 //	ends.go, ends_*.go           where a stream ends, for a statement
 //	bounds.go, bounds_cache.go   what this node has recently heard of that, and the search after a failure
 //	read.go, page.go             reading; since.go searches by time
+//	pin*.go, read_pinned.go      reading across trims, and failing across recoveries
 //	tiers.go, read_archive.go    the part of a stream that is in the archive
 //	trim.go, retain.go           trimming, and Limits: what a limit of age or size keeps
 //	host.go, membership.go       starting and stopping replicas as the members change
@@ -28,10 +30,12 @@
 //
 // # Packages below
 //
-// None of them imports this one, except enginetest.
+// None of them imports this one, except cut and enginetest.
 //
 //	store        the disk
 //	question     asks the members where a stream ends, for many readers at once
+//	grace        keeps trimmed entries for the statements that are reading them
+//	cut          makes the pins of several streams show one time
 //	clock        the time of day on which a majority of the nodes agrees
 //	status       the state of replicas, writers and disks: Engine.Status
 //	scrub        checks of stored entries: Engine.Scrubber and Engine.Verifier

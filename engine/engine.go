@@ -31,6 +31,7 @@ type Config struct {
 
 	AppendTimeout   time.Duration // for an append without its own timeout; 0 is 10 s
 	QuestionTimeout time.Duration // how long to wait for a member's answer; 0 is 1 s
+	Grace           time.Duration // how long a trim may only hide its entries: see package grace; 0 is ten minutes
 	Queues          node.Limits   // of entries in memory
 	GroupBytes      int           // limit of one group; 0 is 16 MiB
 	GroupEntries    int           // limit of one group; 0 is 65536
@@ -104,6 +105,7 @@ type Engine struct {
 	Scrubber *scrub.Scrubber
 	Verifier *scrub.Verifier
 	Upkeep   *upkeep.Queue
+	Pins     *Pins
 	Tiers    Tiers
 	Limits   Limits
 	Patience Patience
@@ -120,7 +122,7 @@ type Engine struct {
 	stop    context.CancelFunc
 	started atomic.Bool
 
-	renewals sync.WaitGroup // of entries of cache; they start under mu
+	renewals sync.WaitGroup // work in the background; it starts under mu
 
 	mu     sync.Mutex // guards what follows
 	claims map[replication.StreamID]*Claim
@@ -138,8 +140,9 @@ func Open(c Config) (*Engine, error) {
 	if err := c.complete(); err != nil {
 		return nil, err
 	}
+	pins := newPins(&c)
 	n, err := node.Open(node.Config{
-		Self: c.Self, Storage: c.Storage, Transport: c.Transport, Clock: c.Clock,
+		Self: c.Self, Storage: pins.grace, Transport: c.Transport, Clock: c.Clock,
 		Random: c.Random, OnFatal: c.OnFatal, OnSync: c.OnSync, Logger: c.Logger, RepairRate: c.RepairRate,
 		Limits: c.Queues, KeptTerms: c.KeptTerms, Load: c.Load, Links: c.Links, Nearness: c.Nearness, Pace: c.Pace,
 	})
@@ -160,7 +163,7 @@ func Open(c Config) (*Engine, error) {
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
 	e.Status = status.New(status.Config{
-		Self: c.Self, Node: n, Storage: c.Storage, Peers: decodingPeers{c.Peers}, Clock: c.Clock,
+		Self: c.Self, Node: n, Storage: pins.grace.Visible(), Peers: decodingPeers{c.Peers}, Clock: c.Clock,
 		Closing: e.closing, Timeout: e.Patience.question, Failure: e.partFailure, Ended: e.partEnded,
 		Newest: e.newest, Ask: e.ask, Statuses: e.statuses, Serving: e.serving, Links: c.Links,
 	})
@@ -169,6 +172,8 @@ func Open(c Config) (*Engine, error) {
 		Closing: e.closing, Timeout: c.QuestionTimeout, Failure: e.partFailure, Ended: e.partEnded,
 		ScrubBytes: c.ScrubBytes, ScrubEvery: c.ScrubEvery, RepairRate: c.RepairRate,
 	})
+	e.Pins, pins.engine = pins, e
+	e.renewals.Go(func() { pins.grace.Run(e.closing) })
 	e.Scrubber = scrub.StartScrubber(e.Verifier)
 	return e, nil
 }
@@ -184,6 +189,9 @@ func (e *Engine) Close() error {
 	e.Verifier.Wait()
 	defer e.Replicas.moves.Wait() // they end with the node
 	err := e.node.Close()
+	if err == nil {
+		e.Pins.grace.EraseAll()
+	}
 	_ = e.Upkeep.AwaitAll(context.Background()) // overdue changes fail with the node, and the next start repeats them
 	return err
 }

@@ -89,7 +89,7 @@ func (t *Tiers) findInArchive(c node.Copy, join Join) error {
 
 // lastPosition returns the position of the last entry up to last that a copy has; ok is false if there is none.
 func (rs *Replicas) lastPosition(c node.Copy, last replication.EntryID) (at replication.Position, ok bool, err error) {
-	return node.FirstPosition(rs.engine.cfg.Storage.Scan(node.ScanRequest{Stream: c.Key, From: 1, To: last, Descending: true, NoData: true}))
+	return node.FirstPosition(rs.engine.cfg.Storage.Scan(node.ScanRequest{Stream: c.Key, From: c.Log.State.First, To: last, Descending: true, NoData: true}))
 }
 
 // Delete removes what this node has of a stream whose DROP the catalog has committed: its claim, its replica

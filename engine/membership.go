@@ -30,6 +30,7 @@ func (e *Engine) noteConfig(id replication.StreamID, config replication.Configur
 	}
 	e.moved[id] = config
 	if config.Recovered > known.Recovered {
+		e.Pins.recoveredLocked(id)
 		delete(e.cache, id)
 		delete(e.acked, id)
 	}
@@ -157,4 +158,5 @@ func (e *Engine) forgetDropped(id replication.StreamID) {
 	delete(e.acked, id)
 	delete(e.moved, id)
 	delete(e.sources, id)
+	e.Pins.streams.Delete(id)
 }

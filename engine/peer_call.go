@@ -113,6 +113,9 @@ func (e *Engine) ServeScan(ctx context.Context, req node.ScanRequest, send func(
 	if l := e.peerLender.Load(); l != nil {
 		read.Memory = *l
 	}
+	if req.Hidden {
+		read.Pin = e.Pins.ForPeer(req.Stream, req.From, req.To)
+	}
 	s := e.newScanner(read, Bounds{First: p.First(), Commit: commit})
 	defer s.Close()
 	s.here = true
@@ -137,6 +140,8 @@ func (e *Engine) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.Bounds, e.serveBounds)
 	mux.Handle(rpc.Within, e.Limits.serveWithin)
 	mux.Handle(rpc.Wall, e.Limits.serveWall)
+	mux.Handle(rpc.Reading, e.Pins.serveReading)
+	mux.Handle(rpc.FirstAt, e.Pins.serveFirstAt)
 	e.Status.Register(mux)
 	e.Scrubber.Register(mux)
 	e.Verifier.Register(mux)

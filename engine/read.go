@@ -30,6 +30,17 @@ func (e *Engine) Read(ctx context.Context, req ReadRequest) (Scanner, error) {
 	return s, nil
 }
 
+// Open returns the bounds for a new read. One that asks for all entries that are kept gets a pin, unless it has one.
+func (r *ReadRequest) Open(ctx context.Context, e *Engine) (_ Bounds, err error) {
+	if r.Pin == nil && r.From != 0 {
+		return e.Readable(ctx, *r)
+	}
+	if r.Pin == nil {
+		r.Pin, err = e.Pins.Take(ctx, *r)
+	}
+	return r.Pin.Bounds, err
+}
+
 // Readable returns the bounds within which req may read.
 func (e *Engine) Readable(ctx context.Context, req ReadRequest) (Bounds, error) {
 	if !req.Local {
@@ -112,6 +123,7 @@ type scanner struct {
 	evicted  replication.EntryID
 	archived ArchiveScan  // nil while it does not
 	pending  *pendingRead // nil unless a read from the archive was interrupted
+	pinned
 	// here is true if other members must not be asked: the scan serves one of them, or the
 	// request is Local.
 	here  bool
@@ -148,22 +160,12 @@ func (s *scanner) Next(ctx context.Context) bool {
 	}
 	entry, err := s.next(ctx)
 	if err != nil {
-		failed := s.engine.failure("read", s.req.Stream, err)
-		s.err = s.skipTrimmed(ctx, failed)
-		return s.err == nil && s.Next(ctx)
+		s.err = s.engine.failure("read", s.req.Stream, err)
+		return false
 	}
 	s.entry = entry
 	s.pass(1)
 	return true
-}
-
-// skipTrimmed returns nil if the scan goes on after a trim: see ReadRequest.SkipTrimmed.
-func (s *scanner) skipTrimmed(ctx context.Context, failed *Error) error {
-	rest, err := s.req.SkipTrimmed(ctx, s.engine, failed, Remainder{Low: s.low, High: s.high, Commit: s.commit, Begun: s.begun})
-	if err == nil {
-		s.low, s.high, s.commit = rest.Low, rest.High, rest.Commit
-	}
-	return err
 }
 
 // Ahead implements Scanner. A page holds only entries that follow the cursor, up to the
@@ -303,7 +305,14 @@ func (s *scanner) localRun() (node.ScanRequest, error) {
 		commit = p.Flush()
 	}
 	first := p.First() // only once: a trim may move it beyond the cursor
-	if s.cursor() < first {
+	if s.isHidden() {
+		first = max(p.Intact(), s.erasedBelow)
+	}
+	switch {
+	case s.cursor() >= first:
+	case s.isHidden():
+		return emptyRun(run), nil
+	default:
 		return run, trimmed("read", s.req.Stream, first)
 	}
 	if s.req.Descending && s.cursor() > commit {
@@ -339,6 +348,10 @@ const detourLength = 256
 // or cannot be read because of cause. It returns nil if the scan can go on with another
 // member.
 func (s *scanner) missing(key replication.StreamID, cause error) error {
+	if s.isHidden() {
+		s.erasedBelow = s.hiddenBelow
+		return nil
+	}
 	loaded, ok, err := s.engine.cfg.Storage.Load(key)
 	switch {
 	case errors.Is(err, node.ErrDamaged): // so is the end of the log, or the state; the other members know of any trim
@@ -414,7 +427,7 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 		if f := s.engine.failure("read", s.req.Stream, FromPeer(err)); worst == nil || informative(f.Kind) > informative(worst.Kind) {
 			worst = f
 		}
-		if worst.Kind == KindTrimmed { // no other member can say more, and one may be down
+		if worst.Kind == KindTrimmed && !s.isHidden() { // no other member can say more, and one may be down
 			break
 		}
 		s.members = append(s.members[1:], s.members[0])
@@ -489,6 +502,7 @@ func (s *scanner) fromMember(ctx context.Context) (*replication.Entry, error) {
 // remoteRun returns the entries to request from a member.
 func (s *scanner) remoteRun() node.ScanRequest {
 	run := node.ScanRequest{Stream: s.req.Stream, From: s.low, To: min(s.high, s.commit), Descending: s.req.Descending, NoData: s.req.NoData}
+	run.Hidden = s.isHidden()
 	switch {
 	case s.detour == 0:
 	case run.Descending:

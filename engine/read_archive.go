@@ -34,7 +34,7 @@ func (r *ArchiveRun) Start() replication.EntryID {
 // Scan begins a scan of a stream that has archived entries.
 func (t *Tiers) Scan(id replication.StreamID) ArchiveScan { return t.of(id).Scan(id) }
 
-// next returns the entry at the cursor, from the members if they have it, and otherwise from the archive.
+// next returns the entry at the cursor.
 func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 	if e := s.page.pop(s.cursor()); e != nil {
 		return e, nil
@@ -43,6 +43,14 @@ func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 	if s.req.Memory != nil && s.begun && s.cursor() <= s.commit {
 		turn.Step(ctx)
 	}
+	if s.req.Pin != nil {
+		return s.nextPinned(ctx)
+	}
+	return s.nextKept(ctx)
+}
+
+// nextKept fills the page from the members if they have the entry at the cursor, and otherwise from the archive.
+func (s *scanner) nextKept(ctx context.Context) (*replication.Entry, error) {
 	if s.cursor() >= s.evicted {
 		s.closeArchived() // a follower may go on for days
 		e, err := s.nextReplicated(ctx)
@@ -53,7 +61,7 @@ func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 			return nil, err
 		}
 	}
-	return s.nextArchived(ctx)
+	return s.nextArchived(ctx, s.evicted-1)
 }
 
 // turnToArchive handles an entry that the members have failed to return. It returns nil if the archive should have it.
@@ -81,15 +89,15 @@ func (s *scanner) turnToArchive(ctx context.Context, failed *Error) error {
 	return s.closeRemote()
 }
 
-// nextArchived fills the page from the archive, and returns the entry at the cursor.
-func (s *scanner) nextArchived(ctx context.Context) (*replication.Entry, error) {
+// nextArchived fills the page with archived entries up to last, and returns the entry at the cursor.
+func (s *scanner) nextArchived(ctx context.Context, last replication.EntryID) (*replication.Entry, error) {
 	e := s.engine
 	if s.archived == nil {
 		s.archived, s.throttle.Since = e.Tiers.Scan(s.req.Stream), e.cfg.Clock.Now()
 	} else {
 		s.throttle.Wait(ctx, e.cfg.Clock, 0, e.node.Headroom(maxPageBytes))
 	}
-	run := ArchiveRun{From: s.low, To: min(s.high, s.evicted-1), Descending: s.req.Descending}
+	run := ArchiveRun{From: s.low, To: min(s.high, last), Descending: s.req.Descending}
 	turn.Of(ctx).Pause()
 	entries, err := s.readArchive(ctx, run)
 	if ctx.Err() != nil || e.closing.Err() != nil {
@@ -106,7 +114,7 @@ func (s *scanner) closeArchived() {
 	if s.archived != nil {
 		s.closePending()
 		s.archived.Close()
-		s.archived = nil
+		s.archived, s.inPast = nil, false
 	}
 }
 

@@ -18,7 +18,7 @@ const (
 // scanner should read them itself: they are not on this node, or the scan has to pause for appends.
 func (r Range) PartLength() int64 {
 	s, node := r.scan, r.scan.engine.node
-	if s.err != nil || s.archived != nil || s.engine.closing.Err() != nil ||
+	if s.err != nil || s.archived != nil || s.isHidden() || s.engine.closing.Err() != nil ||
 		node.WritePressure() > 0 || node.Headroom(maxPageBytes) > 0 {
 		return 0
 	}
@@ -64,7 +64,7 @@ func (p *Part) Read(from, to replication.EntryID) []replication.Entry {
 		}
 		want = after(run, b.Entries[len(b.Entries)-1].ID)
 	}
-	if it.Close() != nil || len(b.Entries) != count {
+	if it.Close() != nil || len(b.Entries) != count || p.scan.req.Pin.Check() != nil {
 		return nil
 	}
 	return b.Entries

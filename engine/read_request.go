@@ -12,10 +12,10 @@ type ReadRequest struct {
 	Config replication.Configuration
 	// From is the lowest entry to read. If it has been trimmed, the read fails with
 	// KindTrimmed. If it is above the commit, the read returns nothing. 0 is the lowest
-	// entry that is kept when the read gets there.
+	// entry that is kept when the read begins.
 	From replication.EntryID
 	// To is the highest entry to read; 0 is the highest one committed when the read
-	// begins, or skips a trim. Without Follow, a higher value is reduced to that.
+	// begins. Without Follow, a higher value is reduced to that.
 	To         replication.EntryID
 	Descending bool
 	// NoData leaves Entry.Data nil, for a caller that needs only the other columns.
@@ -35,8 +35,8 @@ type ReadRequest struct {
 	Aside bool
 	// Memory admits the pages of a client's read, which then also takes turns. It is nil for the node's own reads.
 	Memory Lender
-	// Trims may be nil.
-	Trims TrimWatcher
+	// Pin takes the place of the stream's bounds at the beginning of the read. It may be nil.
+	Pin *Pin
 }
 
 // Scanner is an iterator over committed entries: in order, without holes, each with its

@@ -43,11 +43,31 @@ func (e *Engine) FirstSince(ctx context.Context, req ReadRequest, wall int64) (r
 
 // appendedAt returns the time of an entry of req. It reads the data too, since the checksum covers both.
 func (e *Engine) appendedAt(ctx context.Context, req ReadRequest, id replication.EntryID) (int64, error) {
-	one := ReadRequest{Stream: req.Stream, Config: req.Config, From: id, To: id, Local: req.Local, Aside: req.Aside}
+	one := ReadRequest{Stream: req.Stream, Config: req.Config, From: id, To: id, Local: req.Local, Aside: req.Aside, Pin: req.Pin}
 	scan := e.newScanner(one, Bounds{First: id, Commit: id}) // within these bounds it returns the entry or an error
 	defer scan.Close()
 	if !scan.Next(ctx) {
 		return 0, scan.Err()
 	}
 	return scan.Entry().AppendedAt, nil
+}
+
+// TimeOf returns the AppendedAt of a pinned entry.
+func (ps *Pins) TimeOf(ctx context.Context, p *Pin, id replication.EntryID) (int64, error) {
+	if last := ps.engine.Tiers.known(p.Stream, 1).Last; last.ID == id { // the end of an idle stream needs no object
+		return last.AppendedAt, nil
+	}
+	return ps.engine.appendedAt(ctx, ReadRequest{Stream: p.Stream, Config: p.Config, Pin: p}, id)
+}
+
+// LastUntil returns the last pinned entry above after that was not appended later than wall; after if there is none.
+func (ps *Pins) LastUntil(ctx context.Context, p *Pin, after replication.EntryID, wall int64) (replication.EntryID, error) {
+	if after >= p.Commit {
+		return after, nil
+	}
+	later, err := ps.engine.FirstSince(ctx, ReadRequest{Stream: p.Stream, Config: p.Config, From: after + 1, To: p.Commit, Pin: p}, wall+1)
+	if err == nil && later == after+1 { // a search takes erased entries for any time
+		_, err = ps.TimeOf(ctx, p, later)
+	}
+	return later - 1, err
 }

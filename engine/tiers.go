@@ -28,6 +28,8 @@ type Archive interface {
 	Known(id replication.StreamID, local replication.EntryID) Archived
 	// Scan begins a scan, which the caller must close.
 	Scan(id replication.StreamID) ArchiveScan
+	// AsOfNow returns the archive as it is now, for reads after later trims.
+	AsOfNow() PastArchive
 	// FirstSince returns the first archived entry at or above from that was not appended before wall.
 	FirstSince(ctx context.Context, id replication.StreamID, from replication.EntryID, wall int64) (replication.EntryID, error)
 	// Before returns the position and the time of the entry before an archived one.
@@ -37,6 +39,17 @@ type Archive interface {
 	ReadBack(ctx context.Context, id replication.StreamID, first, last replication.EntryID, own replication.Position) error
 	// Trim carries out a trim of committed entries. It calls replicas to trim the local part.
 	Trim(ctx context.Context, req TrimRequest, replicas func() error) error
+}
+
+// PastArchive is an Archive at one moment. The objects of trimmed entries are deleted only after a delay, so they can
+// still be read.
+type PastArchive interface {
+	// Archived returns the entries of a stream that were archived then.
+	Archived(id replication.StreamID) Archived
+	// Trimmed returns where a stream began then, and a time of day since which it did. ok is false unless it is archived.
+	Trimmed(id replication.StreamID) (first replication.EntryID, since int64, ok bool)
+	// Scan is like that of Archive, but takes no missing object for damage.
+	Scan(id replication.StreamID) ArchiveScan
 }
 
 // ErrAbandoned is the cause of a KindCorrupt for entries that an operator has given up. If a search by time fails with

@@ -109,7 +109,7 @@ func waitFirst(f *fixture, node int, first replication.EntryID) {
 	})
 }
 
-// A reader must not silently skip entries that are trimmed before it reaches them.
+// A reader must not silently skip entries that are erased before it reaches them.
 func TestTrimOvertakesReader(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 3)
@@ -128,6 +128,7 @@ func TestTrimOvertakesReader(t *testing.T) {
 			t.Fatal(err)
 		}
 		waitFirst(f, 0, entries-99)
+		time.Sleep(enginetest.Grace)
 		last := replication.EntryID(1)
 		for s.Next(f.ctx) {
 			last++
@@ -137,70 +138,6 @@ func TestTrimOvertakesReader(t *testing.T) {
 		}
 		wantKind(t, s.Err(), engine.KindTrimmed)
 	})
-}
-
-// A read of all entries must not fail because some are trimmed before it has begun, or
-// behind its last one. It may still return those that a member has kept: the trim came later.
-func TestTrimBeforeReader(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		f := newFixture(t, 4, 0, 1, 2)
-		f.mustAppend(f.claim(0, engine.Wait, long), 100)
-		for node := range f.Nodes {
-			for i, descending := range []bool{false, true} {
-				f.read(node, engine.ReadRequest{}, replication.EntryID(1+10*node+5*i), 100)
-				s, err := f.Nodes[node].Engine.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config, Descending: descending})
-				if err != nil {
-					t.Fatal(err)
-				}
-				first := replication.EntryID(1 + 10*node + 5*(i+1))
-				if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: first}); err != nil {
-					t.Fatal(err)
-				}
-				for n := range f.Nodes {
-					waitFirst(f, n, first)
-				}
-				var ids []replication.EntryID
-				for s.Next(f.ctx) {
-					ids = append(ids, s.Entry().ID)
-				}
-				slices.Sort(ids)
-				if s.Err() != nil || len(ids) == 0 || ids[0] > first || len(ids) != int(101-ids[0]) {
-					t.Errorf("n%d, descending %v: %d entries from %v, %v; want at least those from %d on", node+1, descending, len(ids), ids[:min(1, len(ids))], s.Err(), first)
-				}
-				if err := s.Close(); err != nil {
-					t.Error(err)
-				}
-			}
-		}
-	})
-}
-
-// A read that shows a trim must also show the appends before it: they may sum up what was trimmed.
-func TestTrimBeyondReader(t *testing.T) {
-	for _, first := range []replication.EntryID{5, 8} { // some or all that the stream had when the read was opened
-		t.Run(fmt.Sprint(first), func(t *testing.T) { enginetest.Run(t, func(t *testing.T) { testTrimBeyondReader(t, first) }) })
-	}
-}
-
-func testTrimBeyondReader(t *testing.T, first replication.EntryID) {
-	f := newFixture(t, 1)
-	c, e := f.claim(0, engine.Wait, long), f.Nodes[0].Engine
-	f.mustAppend(c, 7)
-	s, err := e.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	f.mustAppend(c, 1)
-	if _, err := e.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: first}); err != nil {
-		t.Fatal(err)
-	}
-	waitFirst(f, 0, first)
-	for want := first; want <= 8; want++ {
-		if !s.Next(f.ctx) || s.Entry().ID != want {
-			t.Fatalf("the read does not return entry %d: %v", want, s.Err())
-		}
-	}
 }
 
 // withheld is a transport that loses the appends to one member.

@@ -72,3 +72,12 @@ func (l Limits) ClockJump() clock.Jump {
 	}
 	return clock.Jump{}
 }
+
+// Clocks returns this node's time of day in µs since 1970, and by how many µs those of the nodes are known to differ.
+func (ps *Pins) Clocks() (wall, skew int64) {
+	c := ps.engine.cfg.Clock
+	if measured, ok := c.(interface{ Skew() time.Duration }); ok {
+		skew = measured.Skew().Microseconds()
+	}
+	return c.Wall(), skew
+}

@@ -36,6 +36,10 @@ func (s *scanner) readEvicted(ctx context.Context) error {
 	last := ids[len(ids)-1]
 	entries, err := s.archived.Read(ctx,
 		engine.ArchiveRun{From: min(ids[0], last), To: max(ids[0], last), Descending: s.req.Descending, Only: ids})
+	if engine.KindOf(err) == engine.KindTrimmed && s.req.Pin != nil { // a scan finds hidden entries too
+		s.read(s.nextRun())
+		return nil
+	}
 	if err != nil {
 		return err
 	}

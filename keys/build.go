@@ -57,7 +57,8 @@ func (s *stream) visit() (more bool) {
 		s.pollLater()
 		return false
 	}
-	s.retain(func(seg segment.Segment) bool { return first <= seg.Last.ID && seg.Last.ID <= tail })
+	oldest := s.oldestNeeded(first)
+	s.retain(func(seg segment.Segment) bool { return oldest <= seg.Last.ID && seg.Last.ID <= tail })
 	if list := s.list(); len(list) > 0 && list[0].First() > first { // segments are only ever added at the end
 		s.discard(list[0])
 	}
@@ -225,4 +226,15 @@ func toMerge(list []segment.Segment, first replication.EntryID) (parts []segment
 		after += list[i].Len()
 	}
 	return parts
+}
+
+// oldestNeeded returns the entry from which on segments are kept. Pinned reads look up hidden entries too, so their
+// segments stay, unless that would leave a hole before those of the entries from first on.
+func (s *stream) oldestNeeded(first replication.EntryID) replication.EntryID {
+	oldest := s.index.cfg.Engine.Pins.Oldest(s.id, first)
+	if list := s.list(); lastOf(list).ID < first || oldest == first || list[0].Last.ID >= first {
+		return first
+	}
+	s.pollLater() // nothing tells of their erasure
+	return oldest
 }

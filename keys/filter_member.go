@@ -41,7 +41,8 @@ func (x *Index) serveFiltered(ctx context.Context, body []byte) ([]byte, error) 
 	if err := x.awaitCommit(limited, q.Stream, q.To); err != nil {
 		return nil, err
 	}
-	read := engine.ReadRequest{Stream: q.Stream, From: q.From, Descending: q.Descending}
+	read := engine.ReadRequest{Stream: q.Stream, From: q.From, Descending: q.Descending,
+		Pin: x.cfg.Engine.Pins.ForPeer(q.Stream, q.From, q.To)}
 	s := x.newScanner(Request{ReadRequest: read, Filter: &q.Filter}, span{q.From, q.To})
 	defer s.Close()
 	s.alone, s.most, s.stride, s.evicted = true, q.Most, q.Stride, x.lastEvicted(q.Stream)

@@ -57,7 +57,7 @@ func (s *scanner) follow(ctx context.Context) error {
 // readNew scans entries that need not be committed yet.
 func (s *scanner) readNew(run span) {
 	req := engine.ReadRequest{Stream: s.req.Stream, Config: s.req.Config, From: run.low, To: run.high, Follow: true,
-		Memory: s.req.Memory}
+		Memory: s.req.Memory, Pin: s.req.Pin}
 	s.reading = s.index.cfg.Engine.ReadWithin(req, engine.Bounds{})
 }
 

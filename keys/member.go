@@ -184,6 +184,7 @@ func (x *Index) serveLookUp(ctx context.Context, method string, body []byte) ([]
 	if err := x.awaitCommit(ctx, q.Stream, q.To); err != nil {
 		return nil, err
 	}
+	req.Pin = x.cfg.Engine.Pins.ForPeer(q.Stream, q.From, q.To)
 	s := x.newScanner(req, asked)
 	defer s.Close()
 	s.alone = true

@@ -90,7 +90,6 @@ type scanner struct {
 	filtering
 
 	entry     *replication.Entry // the current one
-	begun     bool               // an entry has been returned
 	entrySize int                // of the last one that was read
 	err       error
 }
@@ -141,12 +140,11 @@ func (s *scanner) Next(ctx context.Context) bool {
 	s.entry = nil // it would keep its page in memory during a wait
 	for s.err == nil && (s.reading != nil || !s.rest.empty() || s.req.Follow) {
 		e, err := s.step(ctx)
-		if err != nil {
-			s.err = s.skipTrimmed(ctx, err)
-		} else if e != nil {
+		s.err = cmp.Or(s.req.Pin.Check(), err)
+		if s.err == nil && e != nil {
 			s.rest, s.entrySize = s.order.after(s.rest, e.ID), e.Size()
 			if s.req.Filter != nil || s.keys[string(keyOf(e, s.req.Column))] {
-				s.entry, s.begun = e, true
+				s.entry = e
 				return true
 			}
 		}
@@ -217,7 +215,7 @@ func (s *scanner) nextRun() span {
 
 func (s *scanner) read(run span) {
 	req := engine.ReadRequest{Stream: s.req.Stream, Config: s.req.Config,
-		From: run.low, To: run.high, Descending: s.req.Descending, Memory: s.req.Memory}
+		From: run.low, To: run.high, Descending: s.req.Descending, Memory: s.req.Memory, Pin: s.req.Pin}
 	s.reading = s.index.cfg.Engine.ReadWithin(req, engine.Bounds{Commit: run.high})
 }
 
@@ -288,18 +286,4 @@ func (s *scanner) search(ctx context.Context, own *stream, list []segment.Segmen
 	}
 	s.candidates, s.planned, s.req.Few = q.ids, s.order.end(q.part), 0
 	return nil
-}
-
-// skipTrimmed returns nil if the look-up goes on after a trim, as a scan would.
-func (s *scanner) skipTrimmed(ctx context.Context, failed error) error {
-	if s.rest.empty() {
-		return failed
-	}
-	rest, err := s.req.SkipTrimmed(ctx, s.index.cfg.Engine, failed,
-		engine.Remainder{Low: s.rest.low, High: s.rest.high, Commit: s.commit, Begun: s.begun})
-	if err != nil {
-		return err
-	}
-	s.rest, s.commit, s.alone = span{rest.Low, rest.High}, rest.Commit, false
-	return s.dropPart()
 }

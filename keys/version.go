@@ -22,6 +22,7 @@ type History struct {
 	Key           []byte // as it is stored
 	KeyColumn     int    // as row.Field counts
 	VersionColumn int
+	Pin           *engine.Pin // may be nil
 }
 
 // Bracket says where a version is. The key has at most Near entries in After+1..Through.
@@ -79,7 +80,7 @@ func (x *Index) latest(ctx context.Context, h History, s span) (id replication.E
 }
 
 func (x *Index) latestOfRun(ctx context.Context, h History, s span) (id replication.EntryID, version int64, err error) {
-	read := engine.ReadRequest{Stream: h.Stream, Config: h.Config, To: s.high, Descending: true, Few: 1}
+	read := engine.ReadRequest{Stream: h.Stream, Config: h.Config, To: s.high, Descending: true, Few: 1, Pin: h.Pin}
 	scan := x.ReadWithin(Request{ReadRequest: read, Column: h.KeyColumn, Keys: [][]byte{h.Key}},
 		engine.Bounds{First: s.low, Commit: s.high})
 	defer scan.Close()

@@ -74,6 +74,7 @@ func TestParallelScanEndsAsPlainOneDoes(t *testing.T) {
 		exec(t, f.conn, "BEGIN", "DECLARE c NO SCROLL CURSOR FOR "+all)
 		inParallel("MOVE 700 IN c", "")
 		exec(t, f.served.connect(0), "TRIM STREAM s TO 2900")
+		time.Sleep(enginetest.Grace)
 		if _, err := f.conn.Exec(t.Context(), "MOVE ALL IN c"); err == nil || !strings.Contains(err.Error(), "trimmed") {
 			t.Errorf("a cursor that a trim has overtaken: %v", err)
 		}

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"strconv"
@@ -21,14 +22,14 @@ import (
 
 // follow scans beyond the tail. Without a first entry it begins with what is
 // committed next.
-func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
-	req := r.request(spec)
+func (v *streamView) follow(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	if err := v.checkPin(ctx); err != nil {
+		return nil, err
+	}
+	r, b := v.found, v.pin.Bounds
+	req := r.request(spec, v.pin)
 	switch {
 	case spec.Entries.From == math.MinInt64:
-		b, err := r.bounds(ctx)
-		if err != nil {
-			return nil, err
-		}
 		req.From = b.Commit + 1
 		if spec.Resumes && b.Commit >= b.First {
 			if err := r.session.hazards.Check(hazard.LateTail, errLateTail(r.desc.Name, req.From)); err != nil {
@@ -37,6 +38,10 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 		}
 	case spec.Entries.From < 1:
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is followed from an entry_id of at least 1"}
+	default:
+		if err := v.checkEvicted(spec.Entries); err != nil {
+			return nil, err
+		}
 	}
 	pin, err := r.pinTail(ctx, spec.Entries)
 	if err != nil {
@@ -46,7 +51,7 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 	if err != nil {
 		return nil, err
 	}
-	waiting := &follower{Scanner: scan, session: r.session, stream: r, end: r.beginFollowing(), permit: r.permit()}
+	waiting := &follower{Scanner: scan, session: r.session, stream: r, pin: v.pin, end: r.beginFollowing(), permit: r.permit()}
 	waiting.batch = r.session.settings.Timeouts.Batch
 	if pin != nil {
 		return &pinnedTail{Rows: r.newRows(waiting, spec), pin: pin, skips: req.From > pin.Commit+1}, nil
@@ -88,6 +93,7 @@ type follower struct {
 	engine.Scanner
 	session *session
 	stream  *streamRelation
+	pin     *engine.Pin
 	end     func() // of the waiting
 	permit  permit
 	err     error // instead of the Scanner's
@@ -172,14 +178,14 @@ func (f *follower) awaitBatch(ctx context.Context) bool {
 	return backoff.Sleep(ctx, time.Until(f.nextBatch))
 }
 
-// wait waits for the next entry, as long as the role may read the stream.
+// wait waits for the next entry, as long as the role may read the stream, and that is not recovered.
 func (f *follower) wait(ctx context.Context) (more bool, err error) {
 	if !f.awaitBatch(ctx) {
 		return false, errWaitEnded(ctx)
 	}
 	for {
 		held, err := f.permit.hold(ctx)
-		if err != nil {
+		if err := cmp.Or(err, f.pin.Check()); err != nil {
 			return false, err
 		}
 		if f.advance(held) {
@@ -187,7 +193,7 @@ func (f *follower) wait(ctx context.Context) (more bool, err error) {
 			return true, nil
 		}
 		err = f.Scanner.Err()
-		if rightsChanged := held.Err() != nil && ctx.Err() == nil; !rightsChanged || !waitEnded(err) {
+		if woken := held.Err() != nil && ctx.Err() == nil; !woken || !waitEnded(err) {
 			return false, err
 		}
 	}

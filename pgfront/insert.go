@@ -46,8 +46,9 @@ type insertPlan struct {
 	advisor advisor
 	sharedInsert
 
-	reads    bool      // some part of the statement reads a stream
-	snapshot *snapshot // of the latest run, for all parts; nil unless reads
+	reads    bool                // some part of the statement reads a stream
+	tables   []relation.Relation // of all parts
+	snapshot relation.Snapshot   // of the latest run, for all parts; nil unless reads
 }
 
 func (p *insertPlan) params() []query.OID { return p.types }
@@ -72,7 +73,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 		return nil, err
 	}
 	env, known := s.env(r, types), len(r.used)
-	env.Snapshot = func() relation.Snapshot { return p.snapshot }
+	env.Snapshot = func(context.Context, []relation.Relation, bool) (relation.Snapshot, error) { return p.snapshot, nil }
 	planner := query.NewPlanner(env)
 	if stmt.Query != nil {
 		err = p.planQuery(planner, stmt.Query)
@@ -94,7 +95,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	p.findDirect()
 	p.bare = p.isBare()
 	p.advisor = newAdvisor(p)
-	p.reads = len(r.used) > known
+	p.reads, p.tables = len(r.used) > known, planner.Tables()
 	return p, nil
 }
 
@@ -261,7 +262,9 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	}
 	g := &s.tx.group
 	if p.reads {
-		p.snapshot = s.newSnapshot()
+		if p.snapshot, err = s.newSnapshot(ctx, p.tables, p.query != nil && p.query.Follows()); err != nil {
+			return nil, err
+		}
 	}
 	in := &insertion{plan: p, group: g, start: len(g.payloads)}
 	if p.query != nil {

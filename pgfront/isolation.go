@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"errors"
 
 	"github.com/jackc/pgerrcode"
 
@@ -14,25 +15,21 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Entries never change, so a snapshot of a stream is just its bounds. At REPEATABLE READ and SERIALIZABLE, a
-// transaction pins them when it first reads the stream, and all its later reads use them. A pin holds no entries back:
-// a read that would have to go without some fails with 40001.
-//
-// SERIALIZABLE also needs the transaction's reads to be current when its rows are appended. Only the writer of a stream
+// SERIALIZABLE needs the transaction's reads to be current when its rows are appended. Only the writer of a stream
 // can tell that, and only for its own stream. Checking another stream just before the append would not do:
 //
 //  1. Transaction A has read stream x and B has read y. Each finds that its stream has not grown.
 //  2. A appends to y, and B to x. Neither has seen the other's rows, which no serial order allows.
 
-// pin is a stream as a transaction has first found it.
-type pin struct {
+// keptPin is a pin that lasts for a transaction, with what the transaction has read through it. Statements read
+// through copies, because a CLAIM may move it.
+type keptPin struct {
+	*engine.Pin
 	pinKey
-	engine.Bounds
-	name      string
-	recovered replication.ConfigNumber // after another recovery, the same ids may mean other entries
-	open      bool                     // a read would have found later entries too
-	seen      replication.EntryID      // if open, where that read has ended. It is below Commit after a CLAIM
-	paused    int                      // how many tails have paused at the end of the stream: see pinnedTail
+	name   string
+	open   bool                // a read would have found later entries too
+	seen   replication.EntryID // if open, where that read has ended. It is below Commit after a CLAIM
+	paused int                 // how many tails have paused at the end of the stream: see pinnedTail
 }
 
 // pinKey keeps local reads apart, since they also see entries that are not committed.
@@ -42,81 +39,9 @@ type pinKey struct {
 	tail   bool // the pin fixes no read: it only notes how far the tails of a SERIALIZABLE transaction have come
 }
 
-// pins are those of one transaction. No savepoint takes them back: the client has seen the rows.
-type pins struct {
-	list   []*pin
-	byKey  map[pinKey]*pin
-	byName map[string]replication.StreamID
-	skewed bool // the client was told that they may show different instants: see isolation_instant.go
-}
-
-// of returns the pin at which reads of a stream end, or nil. ps may be nil.
-func (ps *pins) of(stream replication.StreamID) *pin {
-	if ps == nil {
-		return nil
-	}
-	return ps.byKey[pinKey{stream: stream}]
-}
-
-// pinsFor returns the pins for a statement that begins, or nil if it reads whatever is committed.
-func (t *transaction) pinsFor(set *settings.Session) *pins {
-	if level := set.Isolation(); level != settings.RepeatableRead && level != settings.Serializable || set.ReadsAside() {
-		return nil // a copy that is set aside never changes
-	}
-	if t.pins == nil {
-		t.pins = &pins{byKey: make(map[pinKey]*pin), byName: make(map[string]replication.StreamID)}
-	}
-	return t.pins
-}
-
-// find returns the stream that the name of planned means, and its pin, which is new unless the stream has one.
-func (ps *pins) find(ctx context.Context, planned *streamRelation, tail bool) (found *streamRelation, _ *pin, err error) {
-	s, p := planned.session, &pin{name: planned.desc.Name}
-	var current bool
-	err = planned.named(ctx, func(r *streamRelation) (err error) {
-		found, p.pinKey = r, pinKey{r.desc.ID, s.settings.ReadsLocal(), tail}
-		p.recovered, _ = s.server.recovered(p.stream)
-		if current, err = ps.catchUp(ctx, r, p.pinKey); err != nil {
-			return err
-		}
-		p.Bounds, err = r.bounds(ctx)
-		return err
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	if before, ok := ps.byName[p.name]; ok && before != p.stream {
-		return nil, nil, p.errChanged("was replaced by another of that name")
-	}
-	ps.byName[p.name] = p.stream
-	if ps.byKey[p.pinKey] == nil {
-		if err := ps.checkInstant(ctx, s, p, current); err != nil {
-			return nil, nil, err
-		}
-		if err := s.tx.note(s.account, noteBytes); err != nil {
-			return nil, nil, err
-		}
-		ps.list, ps.byKey[p.pinKey] = append(ps.list, p), p
-	}
-	return found, ps.byKey[p.pinKey], nil
-}
-
-// advance moves the pins of a stream up to the tail that a CLAIM returns, since its client goes on to read up to there.
-// ps may be nil.
-func (ps *pins) advance(stream replication.StreamID, tail replication.EntryID) {
-	if ps == nil {
-		return
-	}
-	for _, p := range ps.list {
-		if p.stream == stream && !p.tail {
-			p.Commit = max(p.Commit, tail)
-		}
-	}
-}
-
 // noteRead notes a read of entries that ends at commit. After a CLAIM has moved the pin, a read may catch up. One that
 // includes the old end may be the repetition of an earlier read, and cannot be both repeatable and complete.
-func (p *pin) noteRead(entries relation.Span, commit replication.EntryID) error {
+func (p *keptPin) noteRead(entries relation.Span, commit replication.EntryID) error {
 	if seen := int64(p.seen); p.open && entries.From <= seen && min(entries.To, int64(commit)) > seen {
 		return p.errGrown(commit)
 	}
@@ -126,17 +51,11 @@ func (p *pin) noteRead(entries relation.Span, commit replication.EntryID) error 
 	return nil
 }
 
-// recovered identifies the last recovery of a stream; ok is false if the stream is gone.
-func (s *Server) recovered(id replication.StreamID) (_ replication.ConfigNumber, ok bool) {
-	desc, ok := s.cfg.Catalog.Snapshot().StreamByID(id)
-	return desc.Config.Recovered, ok
-}
-
 // check returns an error if the transaction's view of the stream no longer fits together: the pinned entries may be
 // lost, or the rows that it has buffered do not follow them.
-func (p *pin) check(s *session) error {
-	if now, ok := s.server.recovered(p.stream); ok && now != p.recovered {
-		return p.errChanged("was recovered")
+func (p *keptPin) check(s *session) error {
+	if err := p.Check(); err != nil {
+		return err
 	}
 	if g := &s.tx.group; !g.empty() && g.shared == nil && g.desc().ID == p.stream && g.first > p.Commit+1 {
 		return p.errGrown(g.first - 1)
@@ -144,61 +63,21 @@ func (p *pin) check(s *session) error {
 	return nil
 }
 
-// read is streamRelation.read, but never leaves out entries that were trimmed after p was made. p may be nil.
-func (p *pin) read(ctx context.Context, r *streamRelation, req engine.ReadRequest,
-	spec *relation.ScanSpec) (engine.Scanner, error) {
-	if p == nil || req.From != 0 && req.From < p.First {
-		return r.read(ctx, req, spec)
-	}
-	scan := &pinnedScan{pin: p}
-	req.From = max(req.From, p.First)
-	if req.Descending { // it may never get as far as the trim
-		now, err := r.bounds(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if now.First > req.From && now.First <= req.To {
-			req.From, scan.atEnd = now.First, p.errTrimmed()
-		}
-	}
-	var err error
-	if scan.Scanner, err = r.read(ctx, req, spec); err != nil {
-		return nil, p.explain(err)
-	}
-	return scan, nil
-}
-
-// pinnedScan is a scan of pinned entries.
-type pinnedScan struct {
-	engine.Scanner
-	pin   *pin
-	atEnd error // set if Scanner ends early, at a trim
-}
-
-// Err is only called once Next has returned false.
-func (s *pinnedScan) Err() error {
-	if err := s.Scanner.Err(); err != nil {
-		return s.pin.explain(err)
-	}
-	return s.atEnd
-}
-
-func (p *pin) explain(err error) error {
-	if engine.KindOf(err) == engine.KindTrimmed {
-		return p.errTrimmed()
+// explain turns the error for pinned entries that are erased into one that has the transaction repeated. p may be nil.
+func (p *keptPin) explain(err error) error {
+	if trim, ok := errors.AsType[*engine.Error](err); ok && p != nil && trim.Kind == engine.KindTrimmed && trim.First > p.First {
+		return errChanged(p.name, "was trimmed")
 	}
 	return err
 }
 
-func (p *pin) errGrown(tail replication.EntryID) error {
+func (p *keptPin) errGrown(tail replication.EntryID) error {
 	return &engine.Error{Op: "append", Stream: p.stream, Name: p.name, Kind: engine.KindChanged, Tail: tail}
 }
 
-func (p *pin) errTrimmed() error { return p.errChanged("was trimmed") }
-
-func (p *pin) errChanged(how string) error {
+func errChanged(stream, how string) error {
 	return pgerror.Newf(pgerrcode.SerializationFailure, "could not serialize access due to concurrent update").
-		WithDetail("Stream \"%s\" %s after the transaction had read it.", p.name, how).
+		WithDetail("Stream \"%s\" %s after the transaction had read it.", stream, how).
 		WithHint("Repeat the transaction.")
 }
 
@@ -263,12 +142,12 @@ func checkOnNode(ctx context.Context, s *session, desc *state.Desc, end replicat
 }
 
 // isHeld reports whether the session's own claim keeps the stream from growing beyond p.
-func (p *pin) isHeld(s *session) bool {
+func (p *keptPin) isHeld(s *session) bool {
 	c := s.claims.byStream[p.stream]
 	return c != nil && c.Valid() > 0 && c.Next() == p.Commit+1
 }
 
-func (p *pin) errUnchecked(code string, g *group) *pgerror.Error {
+func (p *keptPin) errUnchecked(code string, g *group) *pgerror.Error {
 	return pgerror.Newf(code, "cannot serialize an append to stream \"%s\" with a read of stream \"%s\"",
 		g.desc().Name, p.name).
 		WithDetail("The writer of \"%s\" cannot tell whether the entries that were read are still the last ones.",

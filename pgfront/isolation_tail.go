@@ -13,16 +13,25 @@ import (
 // it counts as a read that ends where the stream did when the tail began, or at the last entry that it has returned.
 
 // pinTail returns the pin for a tail of entries that begins now, or nil if it needs none.
-func (r *streamRelation) pinTail(ctx context.Context, entries relation.Span) (*pin, error) {
+func (r *streamRelation) pinTail(ctx context.Context, entries relation.Span) (*keptPin, error) {
 	s := r.session
 	if s.settings.Isolation() != settings.Serializable {
 		return nil, nil
 	}
-	pins := s.tx.pinsFor(&s.settings)
+	pins := s.keptPins()
 	if pins == nil {
 		return nil, nil
 	}
-	_, p, err := pins.find(ctx, r, true)
+	v := r.newView()
+	if err := v.checkPin(ctx); err != nil {
+		return nil, err
+	}
+	if err := pins.checkName(v); err != nil {
+		return nil, err
+	}
+	key := pins.keyOf(v)
+	key.tail = true
+	p, err := pins.keep(key, v)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +43,7 @@ func (r *streamRelation) pinTail(ctx context.Context, entries relation.Span) (*p
 // the pin from then on, because its condition may hide the entries that the paused one would have returned.
 type pinnedTail struct {
 	relation.Rows
-	pin    *pin
+	pin    *keptPin
 	skips  bool // it begins beyond the pin, and leaves entries unseen
 	paused bool
 }

@@ -78,8 +78,8 @@ func (p *permit) check() error {
 	return err
 }
 
-// hold returns a context for a wait within ctx. It ends when rights change: then the caller has to check the permit
-// again.
+// hold returns a context for a wait within ctx. It ends when rights change or a stream is recovered: then the caller has
+// to check its permit and its pin again.
 func (p *permit) hold(ctx context.Context) (context.Context, error) {
 	if p.held != nil && p.held.Err() == nil && p.within == ctx {
 		return p.held, nil
@@ -129,16 +129,26 @@ func (r *rightsNow) set(now *rights.State) bool {
 		return false
 	}
 	r.state = now
+	r.wakeLocked()
+	return true
+}
+
+func (r *rightsNow) wake() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.wakeLocked()
+}
+
+func (r *rightsNow) wakeLocked() {
 	if r.cancel != nil {
 		r.cancel()
 		r.ctx, r.cancel = nil, nil
 	}
-	return true
 }
 
 // watchCatalog puts changes of rights, and a drain of this node, in force for what goes on already, until stop is closed.
 func (s *Server) watchCatalog(stop <-chan struct{}) {
-	for {
+	for recovered := s.cfg.Engine.Pins.Recoveries(); ; {
 		replaced := s.cfg.Catalog.Watch()
 		now := s.cfg.Catalog.Snapshot().Rights()
 		changed, drained := s.rightsNow.set(now), s.isDrained()
@@ -156,6 +166,9 @@ func (s *Server) watchCatalog(stop <-chan struct{}) {
 		}
 		select {
 		case <-replaced:
+		case <-recovered:
+			recovered = s.cfg.Engine.Pins.Recoveries()
+			s.rightsNow.wake()
 		case <-stop:
 			return
 		}

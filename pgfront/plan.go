@@ -7,7 +7,6 @@ import (
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -110,6 +109,6 @@ func planUnsupported(_ *session, stmt *sql.Unsupported, _ []query.OID, _ *resolv
 func (s *session) env(r *resolver, types []query.OID) query.Env {
 	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
 		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.access.mayRead,
-		Snapshot: func() relation.Snapshot { return s.newSnapshot() },
+		Snapshot: s.newSnapshot,
 		NoteTail: func() { r.follows = true }}
 }

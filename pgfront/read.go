@@ -36,9 +36,9 @@ type streamPages struct {
 type confirmedStream struct {
 	desc   state.Desc
 	exists bool
-	bounds engine.Bounds // zero if the session must not read the stream
+	pin    *engine.Pin // nil if the session must not read the stream
 
-	lastTerm replication.Term // of bounds.Commit, once a page has read it
+	lastTerm replication.Term // of pin.Commit, once a page has read it
 }
 
 // pageEnd is where a session's last page has ended. A page that waits may continue from there without a check, as a tail would.
@@ -145,7 +145,7 @@ func (p *streamPages) findLog(ctx context.Context, after paging.Position, mayCon
 	if continues && p.admit(&d, exists, after) == nil {
 		return newPageLog(s, d, nil), nil
 	}
-	if p.confirmed == nil || after.Entry > p.confirmed.bounds.Commit { // the position may be newer than the confirmation
+	if p.confirmed == nil || p.confirmed.pin == nil || after.Entry > p.confirmed.pin.Commit { // the position may be newer than the confirmation
 		confirmed, err := p.confirm(ctx)
 		if err != nil {
 			return nil, err
@@ -155,24 +155,25 @@ func (p *streamPages) findLog(ctx context.Context, after paging.Position, mayCon
 	if err := p.admit(&p.confirmed.desc, p.confirmed.exists, after); err != nil {
 		return nil, err
 	}
-	if p.confirmed.bounds == (engine.Bounds{}) { // the right was granted a moment ago
+	if p.confirmed.pin == nil { // the right was granted a moment ago
 		return nil, errNoPrivilege(p.planned.Name)
 	}
 	return newPageLog(s, p.confirmed.desc, p.confirmed), nil
 }
 
-// confirm asks how far the stream goes, and then whether it still has the name: streamRelation.named gives the reason for
+// confirm asks how far the stream goes, and then whether it still has the name: pinner.pin gives the reason for
 // that order. If the node turns out to have missed a change, it begins again.
 func (p *streamPages) confirm(ctx context.Context) (confirmedStream, error) {
 	cfg, access := &p.session.server.cfg, &p.session.access
 	d, exists := cfg.Catalog.Snapshot().Stream(p.planned.Name)
 	for {
-		var bounds engine.Bounds
+		var pin *engine.Pin
 		var failure error
 		find, readable := cfg.Catalog.Fresh, exists && access.mayUse(&d, rights.Select) == nil
 		if readable {
 			find = cfg.Catalog.Names.Stream
-			bounds, failure = latestBounds(ctx, p.session, &d)
+			pin = cfg.Engine.Pins.Begin(d.ID, d.Config)
+			pin.Bounds, failure = latestBounds(ctx, p.session, &d)
 		}
 		now, found, err := confirmName(ctx, p.session, p.planned.Name, find)
 		switch {
@@ -180,8 +181,8 @@ func (p *streamPages) confirm(ctx context.Context) (confirmedStream, error) {
 			return confirmedStream{}, err
 		case !found || !access.sees(&now) || access.mayUse(&now, rights.Select) != nil:
 			return confirmedStream{desc: now, exists: found}, nil
-		case readable && sameHistory(&now, &d):
-			return confirmedStream{desc: now, exists: true, bounds: bounds}, failure
+		case readable && sameHistory(&now, &d) && pin.Check() == nil:
+			return confirmedStream{desc: now, exists: true, pin: pin}, failure
 		}
 		d, exists = now, true
 	}

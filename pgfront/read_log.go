@@ -36,7 +36,7 @@ func newPageLog(s *session, d state.Desc, confirmed *confirmedStream) *pageLog {
 // Confirm is paging.Log's.
 func (l *pageLog) Confirm(ctx context.Context) (engine.Bounds, error) {
 	if l.confirmed != nil {
-		return l.confirmed.bounds, nil
+		return l.confirmed.pin.Bounds, nil
 	}
 	b, err := latestBounds(ctx, l.session, &l.stream.desc)
 	if err != nil {
@@ -122,7 +122,12 @@ func (l *pageLog) awaitCommit(ctx context.Context, after replication.EntryID) (r
 
 // Scan is paging.Log's.
 func (l *pageLog) Scan(from, to replication.EntryID) (engine.Scanner, error) {
-	req, bounds := l.request(from, to), engine.Bounds{First: max(l.stream.firstKnown(), 1), Commit: to}
+	req := l.request(from, to)
+	known, _ := l.cfg.Engine.Known(req.Stream)
+	if req.Pin != nil {
+		known = req.Pin.Bounds
+	}
+	bounds := engine.Bounds{First: max(known.First, 1), Commit: to}
 	switch {
 	case from < bounds.First:
 		return nil, &engine.Error{Op: "read", Stream: req.Stream, Kind: engine.KindTrimmed, First: bounds.First}
@@ -135,7 +140,7 @@ func (l *pageLog) Scan(from, to replication.EntryID) (engine.Scanner, error) {
 
 // TermAt is paging.Log's. The pages of a statement read the last entry only once.
 func (l *pageLog) TermAt(ctx context.Context, id replication.EntryID) (term replication.Term, err error) {
-	if c := l.confirmed; c != nil && id == c.bounds.Commit {
+	if c := l.confirmed; c != nil && id == c.pin.Commit {
 		if c.lastTerm == 0 {
 			c.lastTerm, err = l.readTerm(ctx, id)
 		}
@@ -155,7 +160,11 @@ func (l *pageLog) readTerm(ctx context.Context, id replication.EntryID) (term re
 }
 
 func (l *pageLog) request(from, to replication.EntryID) engine.ReadRequest {
-	return l.stream.request(relation.ScanSpec{Entries: relation.Span{From: int64(from), To: int64(to)}})
+	var pin *engine.Pin
+	if l.confirmed != nil {
+		pin = l.confirmed.pin
+	}
+	return l.stream.request(relation.ScanSpec{Entries: relation.Span{From: int64(from), To: int64(to)}}, pin)
 }
 
 // explain names the stream in an error of package paging.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/paging"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -94,7 +95,8 @@ func (r *pageRows) Next(ctx context.Context) bool {
 // leavesToNextPage reports whether a failure only ends the page. Most drivers discard the rows of a statement that fails.
 // And after a change of the stream, the failure may mislead: a drop looks like a lost right.
 func (r *pageRows) leavesToNextPage(failure error) bool {
-	return (r.hasEntries && !r.spec.Continuous) || failure == paging.ErrChanged || r.log.checkUnchanged() != nil
+	return (r.hasEntries && !r.spec.Continuous) || failure == paging.ErrChanged ||
+		engine.KindOf(failure) == engine.KindRecovered || r.log.checkUnchanged() != nil
 }
 
 // Batch implements relation.Batched.

@@ -70,41 +70,48 @@ func (r *streamRelation) Backup(first, format int64, local bool) relation.Relati
 func (r *backupRelation) Desc() *relation.Desc { return backupDesc }
 
 func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relation.Rows, error) {
-	rows := &backupRows{meter: &r.stream.session.meter}
-	err := r.stream.named(ctx, func(s *streamRelation) error {
-		if s.desc.Schema != nil && r.format < backupFormatColumns {
-			return errOldBackupFormat(s.desc.Name)
-		}
-		e := s.session.server.cfg.Engine
-		beginning := e.Beginning
-		if r.local {
-			beginning = e.Tiers.LocalBeginning
-		}
-		base, err := beginning(ctx, s.desc.ID, s.desc.Config)
-		if err != nil {
-			return err
-		}
-		base.GroupEnd = true
-		from := max(base.ID+1, replication.EntryID(max(r.first, 1)))
-		scan, err := e.Read(ctx, engine.ReadRequest{Stream: s.desc.ID, Config: s.desc.Config, From: from, Memory: &s.session.pages})
-		if err != nil {
-			return err
-		}
-		if rows.scan != nil {
-			rows.scan.Close() // of a stream that the name does not mean
-		}
-		rows.ahead, rows.scan, rows.stream = []replication.Entry{base}, scan, s.desc.ID
-		rows.permit = s.permit()
-		rows.columns, err = s.session.columnsForBackup(ctx, s.desc) // after the scan's end is fixed
-		return err
-	})
+	v, s := r.stream.newView(), r.stream.session
+	if v.desc.Schema != nil && r.format < backupFormatColumns {
+		return nil, errOldBackupFormat(v.desc.Name)
+	}
+	base, err := r.pin(ctx, v)
 	if err != nil {
-		if rows.scan != nil {
-			rows.scan.Close()
-		}
 		return nil, err
 	}
+	base.GroupEnd = true
+	d := &v.found.desc
+	scan, err := s.server.cfg.Engine.Read(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, Pin: v.pin, Memory: &s.pages,
+		From: max(base.ID+1, replication.EntryID(max(r.first, 1)))})
+	if err != nil {
+		return nil, err
+	}
+	rows := &backupRows{meter: &s.meter, ahead: []replication.Entry{base}, scan: scan, stream: d.ID, permit: v.found.permit()}
+	if rows.columns, err = s.columnsForBackup(ctx, *d); err != nil { // after the scan's end is fixed
+		return nil, cmp.Or(err, scan.Close())
+	}
 	return rows, nil
+}
+
+// pin pins a view, and returns the entry before those of the backup. A backup is never a local read, so a session that
+// makes those gets no pin.
+func (r *backupRelation) pin(ctx context.Context, v *streamView) (base replication.Entry, err error) {
+	e, prepare := v.session.server.cfg.Engine, v.checkPin
+	if v.session.settings.ReadsLocal() {
+		prepare = v.ready
+	}
+	if err := prepare(ctx); err != nil {
+		return base, err
+	}
+	beginning, d := e.Beginning, &v.found.desc
+	if r.local {
+		beginning = e.Tiers.LocalBeginning
+	}
+	if base, err = beginning(ctx, d.ID, d.Config); err != nil || v.pin == nil || base.ID < v.pin.First {
+		return base, err
+	}
+	now, err := e.Bounds(ctx, d.ID, d.Config) // a later trim needs the appends before it
+	v.pin.Commit = max(v.pin.Commit, now.Commit)
+	return base, err
 }
 
 type backupRows struct {

@@ -38,18 +38,18 @@ func (r *streamRelation) read(ctx context.Context, req engine.ReadRequest,
 }
 
 // seekVersions cuts req to about the entries that have the wanted versions of its key.
-func (r *streamRelation) seekVersions(ctx context.Context, req *engine.ReadRequest, spec relation.ScanSpec, p *pin) error {
+func (r *streamRelation) seekVersions(ctx context.Context, req *engine.ReadRequest, spec relation.ScanSpec) error {
 	if spec.Versions == nil || len(spec.Keys) == 0 || !r.HasIndex(spec.Keys[0].Column) {
 		return nil
 	}
 	stored := storedKeys(r.desc.Schema, spec.Keys[0].Values)
-	b, err := r.bounds(ctx)
+	b := req.Pin.Bounds
 	// A read that asks for trimmed entries fails, whatever their versions are.
-	if err != nil || len(stored) != 1 || req.From != 0 && req.From < b.First || p != nil && p.First < b.First {
-		return err
+	if len(stored) != 1 || (req.From != 0 && req.From < b.First) {
+		return nil
 	}
 	b.First, b.Commit = max(b.First, req.From), min(b.Commit, cmp.Or(req.To, b.Commit))
-	h := keys.History{Stream: req.Stream, Config: req.Config, Key: stored[0],
+	h := keys.History{Stream: req.Stream, Config: req.Config, Key: stored[0], Pin: req.Pin,
 		KeyColumn: r.desc.Schema.Key - 1, VersionColumn: r.desc.Schema.Version - 1}
 	index := r.session.server.cfg.Keys
 	if spec.Versions.To != math.MaxInt64 {

@@ -22,9 +22,9 @@ func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
 	if !v.session.settings.ReadsLocal() {
 		return true
 	}
-	b, err := v.bounds(ctx)
+	err := v.checkPin(ctx)
 	if err == nil {
-		_, err = v.countRange(spec.Entries, b, 0)
+		_, err = v.countRange(spec.Entries, v.pin.Bounds, 0)
 	}
 	return err == nil
 }
@@ -33,10 +33,10 @@ func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
 func (v *streamView) EntriesDuring(ctx context.Context, entries relation.Span, times relation.Spans) (relation.Spans, error) {
 	var found []relation.Span
 	if len(v.payloads(v.buffered)) > 0 { // the transaction's own rows are not in the log yet
-		found = append(found, relation.Span{From: int64(v.commit) + 1, To: math.MaxInt64})
+		found = append(found, relation.Span{From: int64(v.pin.Commit) + 1, To: math.MaxInt64})
 	}
 	for _, span := range times {
-		req := v.found.request(relation.ScanSpec{Entries: entries})
+		req := v.found.request(relation.ScanSpec{Entries: entries}, v.pin)
 		if err := v.found.narrow(ctx, &req, span); err != nil {
 			return nil, err
 		}

@@ -1,7 +1,6 @@
 package pgfront
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -37,76 +36,9 @@ func newStreamRelation(s *session, desc state.Desc) *streamRelation {
 
 func (r *streamRelation) Desc() *relation.Desc { return r.rel }
 
-// named calls read with the stream that the name means. This node may be behind: if
-// the stream is gone, the name can mean another one by now. The plan fits that one
-// too, if it has the same columns.
-//
-// A linearizable read looks the name up once it knows how far it reads. Before that
-//
-//  1. the name x is found to mean stream 7
-//  2. x is renamed to y, which others claim and append to
-//  3. the read asks how far stream 7 goes, and shows what was appended to y
-//
-// A statement may read the stream again and again. So the right to do so is checked again, too.
-func (r *streamRelation) named(ctx context.Context, read func(*streamRelation) error) error {
-	if err := r.mayStill(); err != nil {
-		return err
-	}
-	cfg, linearizable := r.session.server.cfg, r.linearizable()
-	for began := time.Now(); ; {
-		err := r.ready(ctx, linearizable)
-		if err == nil && r.session.consistency() == engine.Fresh {
-			_, err = cfg.Catalog.Names.Ends(ctx, engine.Fresh, r.desc)
-		}
-		if err == nil {
-			err = read(r)
-		}
-		if !linearizable && engine.KindOf(err) != engine.KindNoStream || r.session.settings.ReadsLocal() {
-			return err
-		}
-		find := cfg.Catalog.Names.Stream
-		if engine.KindOf(err) == engine.KindNoStream { // only the catalog can tell why the members have no replicas
-			find = cfg.Catalog.Fresh
-		}
-		now, ok, unsure := find(ctx, r.desc.Name)
-		switch {
-		case unsure != nil:
-			return unsure
-		case !ok || !r.session.access.sees(&now):
-			return &engine.Error{Op: "read", Name: r.desc.Name, Kind: engine.KindNoStream}
-		case now.ID != r.desc.ID && !now.Schema.Equal(r.desc.Schema):
-			return errColumnsChanged(r.desc.Name)
-		case now.ID != r.desc.ID || now.Named != r.desc.Named:
-		case engine.KindOf(err) != engine.KindNoStream || time.Since(began) > hostTimeout:
-			return err
-		}
-		now.Schema = r.desc.Schema // the columns of the plan: more may have been added
-		r = newStreamRelation(r.session, now)
-		if err := r.session.access.mayRead(r); err != nil {
-			return err
-		}
-	}
-}
-
 func (r *streamRelation) linearizable() bool {
 	return r.session.settings.Get("read_consistency") == "linearizable"
 }
-
-// ready waits until the stream can be read. With latest, the read will see all that has been acknowledged.
-func (r *streamRelation) ready(ctx context.Context, latest bool) error {
-	err := r.ownDecided(ctx)
-	if err == nil && !r.session.settings.ReadsAside() {
-		err = r.session.server.gathered(ctx, r.desc.ID)
-	}
-	if err == nil && latest {
-		_, err = r.session.server.cfg.Engine.ReadPoint(ctx, r.desc.ID, r.desc.Config)
-	}
-	return err
-}
-
-// hostTimeout is how long a new stream may take to be known to the member that it
-// is read from.
-const hostTimeout = 2 * time.Second
 
 // ownDecided waits until it is known what became of the session's own appends: the
 // rows of its transaction are shown behind those that are committed, without a hole. For a shared stream it
@@ -122,78 +54,15 @@ func (r *streamRelation) ownDecided(ctx context.Context) error {
 	return r.pending(len(g.payloads)).decide(ctx)
 }
 
-// bounds are those of the entries that the session may read.
-func (r *streamRelation) bounds(ctx context.Context) (engine.Bounds, error) {
-	return r.session.server.cfg.Engine.Readable(ctx, r.request(relation.ScanSpec{Entries: relation.FullSpan()}))
-}
-
 // Scan is relation.Relation's.
 func (r *streamRelation) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
-	return r.now().Scan(ctx, spec)
-}
-
-// scan also returns the commit at which it has found the stream.
-func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
-	within extent) (relation.Rows, replication.EntryID, error) {
-	req := r.request(spec)
-	req.Trims = within.trims
-	if within.fixed {
-		req.To = min(cmp.Or(req.To, within.commit), within.commit)
-	}
-	if err := r.narrow(ctx, &req, spec.AppendedAt); err != nil {
-		return nil, 0, err
-	}
-	from := req.From
-	if err := r.seekVersions(ctx, &req, spec, within.pin); err != nil {
-		return nil, 0, err
-	}
-	if within.fixed && within.commit == 0 { // a request cannot say that
-		buffered, _, err := r.ownRows(ctx, spec, within)
-		return relation.RowsOf(buffered...), 0, err
-	}
-	scan, err := within.pin.read(ctx, r, req, &spec)
-	if err != nil {
-		return nil, 0, err
-	}
-	if !within.fixed {
-		within.commit = scan.Commit()
-	}
-	buffered, before, err := r.ownRows(ctx, spec, within)
-	if err != nil {
-		_ = scan.Close() // it has read nothing
-		return nil, 0, err
-	}
-	if req.From != from { // so the scan does not see where the history begins
-		spec.Entries.From = int64(req.From)
-	}
-	rows := r.newRows(r.watchHistories(scan, spec), spec)
-	rows.before, rows.after = buffered[:before], buffered[before:]
-	return rows, scan.Commit(), nil
-}
-
-// ownRows returns the rows of the transaction that a scan shows, in its order, and how many of them precede the
-// committed rows. within.commit must be set.
-func (r *streamRelation) ownRows(ctx context.Context, spec relation.ScanSpec,
-	within extent) (rows [][]query.Value, before int, err error) {
-	if r.desc.Shared {
-		rows, err = r.pending(within.buffered).decoded(ctx, spec, within.commit)
-	} else {
-		rows, err = r.buffered(spec.Entries, within.buffered)
-	}
-	if spec.Descending {
-		slices.Reverse(rows)
-		before = len(rows)
-	}
-	if r.desc.Shared && spec.Arrange != nil {
-		before = spec.Arrange(rows)
-	}
-	return rows, before, err
+	return r.newView().Scan(ctx, spec)
 }
 
 // request is what engine is asked for. An end that is not bounded is 0.
-func (r *streamRelation) request(spec relation.ScanSpec) engine.ReadRequest {
+func (r *streamRelation) request(spec relation.ScanSpec, pin *engine.Pin) engine.ReadRequest {
 	req := engine.ReadRequest{
-		Stream: r.desc.ID, Config: r.desc.Config, Descending: spec.Descending, Follow: spec.Follow,
+		Stream: r.desc.ID, Config: r.desc.Config, Descending: spec.Descending, Follow: spec.Follow, Pin: pin,
 		NoData: !needsData(spec), Few: int(min(spec.Limit, math.MaxInt32)),
 		Local: r.session.settings.ReadsLocal(), Aside: r.session.settings.ReadsAside(), Memory: &r.session.pages,
 	}
@@ -261,7 +130,7 @@ func (r *streamRelation) DiskUsage() (bytes int64, ok bool, err error) {
 
 // CountRange is relation.RangeStats'.
 func (r *streamRelation) CountRange(ctx context.Context, entries relation.Span) (relation.RangeCount, error) {
-	return r.now().CountRange(ctx, entries)
+	return r.newView().CountRange(ctx, entries)
 }
 
 // countRange counts among the entries within b and the first rows of the transaction.
@@ -279,7 +148,7 @@ func (r *streamRelation) countRange(entries relation.Span, b engine.Bounds,
 		return c, nil
 	}
 	if r.session.settings.ReadsLocal() {
-		if id, lacks := r.session.server.cfg.Engine.Lacks(r.request(relation.ScanSpec{Entries: relation.Span{From: low, To: high}})); lacks {
+		if id, lacks := r.session.server.cfg.Engine.Lacks(r.request(relation.ScanSpec{Entries: relation.Span{From: low, To: high}}, nil)); lacks {
 			return c, &engine.Error{Op: "read", Stream: r.desc.ID, Name: r.desc.Name, Kind: engine.KindNotHere, Entry: id}
 		}
 	}
@@ -295,18 +164,15 @@ func (r *streamRelation) narrow(ctx context.Context, req *engine.ReadRequest, sp
 	if span.Full() {
 		return nil
 	}
-	b, err := r.bounds(ctx)
-	if err != nil || b.First > b.Commit {
-		return err
-	}
-	low, high := max(req.From, b.First), b.Commit
+	low, high := max(req.From, req.Pin.First), req.Pin.Commit
 	if req.To != 0 {
 		high = min(high, req.To)
 	}
 	if low > high {
 		return nil
 	}
-	within := engine.ReadRequest{Stream: r.desc.ID, Config: r.desc.Config, From: low, To: high, Local: req.Local, Aside: req.Aside}
+	within := engine.ReadRequest{Stream: r.desc.ID, Config: r.desc.Config, From: low, To: high, Pin: req.Pin,
+		Local: req.Local, Aside: req.Aside}
 	if span.From != math.MinInt64 {
 		from, err := r.session.server.cfg.Engine.FirstSince(ctx, within, wall(span.From))
 		if lost, ok := errors.AsType[*engine.Error](err); ok && errors.Is(err, engine.ErrAbandoned) {

@@ -104,7 +104,7 @@ func TestRoundTripsOfReader(t *testing.T) {
 		n2.takes(0, reads...)
 		n2.takes(1, "SELECT * FROM tail('s', 1) LIMIT 1") // it looks the name up
 		n2.takes(0, "LISTEN s", "SELECT 1", "SET read_consistency = 'linearizable'")
-		n2.takes(3, reads...) // the columns, the end of the stream, and its name
+		n2.takes(2, reads...) // the columns, and the end of the stream with its name
 	})
 }
 

@@ -139,6 +139,6 @@ func (p pendingRows) decoded(ctx context.Context, spec relation.ScanSpec, commit
 
 // CountPending is relation.Pending's.
 func (v *streamView) CountPending(ctx context.Context, spec relation.ScanSpec) (int64, error) {
-	rows, err := v.found.pending(v.buffered).matching(ctx, spec, v.commit)
+	rows, err := v.found.pending(v.buffered).matching(ctx, spec, v.pin.Commit)
 	return int64(len(rows)), err
 }

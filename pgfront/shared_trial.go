@@ -200,7 +200,7 @@ func (all *sharedStreams) checkSkipped(ctx context.Context, trial *group, versio
 	defer scan.Close()
 	for scan.Next(ctx) {
 		if e := scan.Entry(); versionOf(desc.Schema, e.Data) <= needed[string(keyOf(desc.Schema, e.Data))] {
-			return p.errChanged("got a row with a conflicting key")
+			return errChanged(p.name, "got a row with a conflicting key")
 		}
 	}
 	return p.explain(scan.Err())

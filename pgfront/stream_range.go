@@ -14,15 +14,8 @@ import (
 // unread returns the entries after the current page. ok is false unless they are consecutive, and nobody needs to see
 // each of them pass, as a consumer does.
 func (r *streamRows) unread() (_ engine.Range, ok bool) {
-	rest, ok := keys.RangeOf(r.unpinned())
+	rest, ok := keys.RangeOf(r.scan)
 	return rest, ok && !r.single
-}
-
-func (r *streamRows) unpinned() engine.Scanner {
-	if pinned, ok := r.scan.(*pinnedScan); ok {
-		return pinned.Scanner
-	}
-	return r.scan
 }
 
 // Skip implements relation.Skipper. It does not skip in a stream with abandoned entries, whose ids have no rows.
@@ -48,7 +41,7 @@ func (r *streamRows) Unread() int64 {
 		return rest.Len()
 	}
 	if !r.begun && !r.single {
-		return int64(keys.LongestRun(r.unpinned()))
+		return int64(keys.LongestRun(r.scan))
 	}
 	return 0
 }

@@ -19,6 +19,7 @@ type streamRows struct {
 	before, after [][]query.Value
 	stream        *streamRelation
 	permit        permit      // to read the stream; it is checked for each page
+	kept          *keptPin    // nil unless the transaction keeps the pin of scan
 	readers       *readerScan // nil unless the session has claimed a consumer
 
 	entryDecoder
@@ -28,7 +29,7 @@ type streamRows struct {
 
 	ahead []replication.Entry // taken from scan; those before at are gone
 	at    int
-	begun bool // scan has returned an entry, so no trim can move its start any more
+	begun bool // scan has returned an entry
 	row   []query.Value
 	own   []query.Value
 	err   error
@@ -143,7 +144,7 @@ func (r *streamRows) nextPage(ctx context.Context) bool {
 		}
 		return r.show(e)
 	}
-	if r.err = r.scan.Err(); r.err != nil {
+	if r.err = r.kept.explain(r.scan.Err()); r.err != nil {
 		return false
 	}
 	return r.nextOf(&r.after)

@@ -73,7 +73,8 @@ func TestTrimOfReplacedStream(t *testing.T) {
 	})
 }
 
-// A node that has heard of a trim may not have heard of the appends before it. Without a majority it cannot find out.
+// A node that has heard of a trim may not have heard of the appends before it, so it asks a majority at once. If that
+// fails, it shows the stream as it was before the trim, for as long as it can.
 func TestUnconfirmedTrim(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 3)
@@ -81,19 +82,21 @@ func TestUnconfirmedTrim(t *testing.T) {
 		for _, name := range []string{"checked", "unchecked"} {
 			exec(t, writer, "CREATE STREAM "+name, "CLAIM STREAM "+name, "INSERT INTO "+name+" (data) VALUES ('a'), ('b')")
 			eventually(t, reader, "2", "SELECT count(*)::text FROM "+name)
+			time.Sleep(time.Second)
 			exec(t, writer, "TRIM STREAM "+name+" TO 2")
 		}
-		eventually(t, reader, "1", "SELECT count(*)::text FROM checked")
-		exec(t, reader, "SET read_consistency = 'local'")
-		eventually(t, reader, "1", "SELECT count(*)::text FROM unchecked")
+		time.Sleep(10 * time.Millisecond)
 		s.nodes.Nodes[0].Stop()
 		s.nodes.Nodes[1].Stop()
 
-		exec(t, reader, "SET strict = on", "TABLE unchecked", "RESET read_consistency")
+		exec(t, reader, "SET strict = on")
+		eventually(t, reader, "1", "SELECT count(data)::text FROM checked")
+		eventually(t, reader, "2", "SELECT sum(length(data))::text FROM unchecked")
+		time.Sleep(enginetest.Grace)
 		exec(t, reader, "TABLE checked", "SELECT FROM unchecked WHERE entry_id >= 2", "SELECT FROM tail('unchecked', 2) LIMIT 1")
 		for _, sql := range []string{"TABLE unchecked", "SELECT count(*) FROM unchecked"} {
 			_, err := reader.Exec(t.Context(), sql)
-			wantError(t, sql, err, "WA003")
+			wantError(t, sql, err, "57P03")
 		}
 	})
 }

@@ -135,7 +135,7 @@ func TestWorkspaceOfFailedCursor(t *testing.T) {
 	eventually(t, n.watcher, "false", hasBorrowed)
 }
 
-// A summary is appended, and what it replaces is trimmed, while a query waits. The query must see both, or be warned.
+// A summary is appended, and what it replaces is trimmed, while a query waits. The query must see neither.
 func TestWorkspaceAndTrim(t *testing.T) {
 	n := serveFull(t)
 	exec(t, n.watcher, "CREATE STREAM sums (n int) WITH (writers = 'any')", "INSERT INTO sums SELECT n FROM s")
@@ -143,10 +143,9 @@ func TestWorkspaceAndTrim(t *testing.T) {
 	appender := connectStrict()
 	exec(t, appender, "BEGIN", "INSERT INTO sums VALUES (0)")
 	freeOne := n.holdWorkspaces()
-	const refused = `WA003 stream "sums" was trimmed while the statement was reading it`
 	n.start(connectStrict(), "SELECT 1 / (sum(n) = 2000 * 2001 / 2)::int FROM sums GROUP BY n > 0", "")
-	n.start(connectStrict(), "SELECT count(*) FROM sums UNION ALL SELECT sum(n) FROM sums GROUP BY n > 0", refused)
-	n.start(appender, "SELECT sum(n) FROM sums GROUP BY n > 0", refused)
+	n.start(connectStrict(), "SELECT count(*) FROM sums UNION ALL SELECT 1 / (count(n) = 2000)::int FROM sums GROUP BY n > 0", "")
+	n.start(appender, "SELECT 1 / (count(n) = 2001)::int FROM sums GROUP BY n >= 0", "")
 	n.awaitWaiting(3)
 	exec(t, n.watcher, "INSERT INTO sums SELECT sum(n) FROM sums WHERE entry_id <= 500", "TRIM STREAM sums TO 501")
 	freeOne()

@@ -54,7 +54,10 @@ func (l *log) walkRun(ctx context.Context, list [][]byte, wanted map[string]bool
 		// A key that is done may have a million older entries. Once they cost more than a new search, it is left out.
 		for needless := 0; len(wanted) > 0 && needless <= len(wanted); {
 			if !scan.Next(ctx) {
-				_ = scan.Close() // it has only read
+				_ = scan.Close()                                     // it has only read
+				if engine.KindOf(scan.Err()) == engine.KindTrimmed { // the walk has reached the new beginning of the stream
+					return nil
+				}
 				return scan.Err()
 			}
 			e := scan.Entry()

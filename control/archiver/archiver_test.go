@@ -102,6 +102,22 @@ func TestTrimAndDrop(t *testing.T) {
 	})
 }
 
+// A trim of evicted entries disturbs no reader that has pinned them, until their objects are deleted.
+func TestPinOutlastsTrimOfObjects(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(45)
+		pin, err := f.engine().Pins.Take(f.Ctx, engine.ReadRequest{Stream: f.desc().ID, Config: f.desc().Config})
+		f.must(err)
+		f.trim(25)
+		f.wantFrom(25)
+		for _, descending := range []bool{false, true} {
+			if got, err := f.read(engine.ReadRequest{Pin: pin, Descending: descending}); err != nil || len(got) != int(pin.Commit) {
+				t.Errorf("descending %v: %d of %d entries, %v", descending, len(got), pin.Commit, err)
+			}
+		}
+	})
+}
+
 // retention_bytes counts archived entries, and must not take those that have left the members for too many.
 func TestRetentionCountsObjects(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {

@@ -48,6 +48,7 @@ const (
 	KindConsumed                 // the stream has consumers, and cannot be dropped without them
 	KindNameReserved             // consumers may still know another stream by the name
 	KindChanged                  // a conditional append: the stream now ends at Error.Tail; surely not applied
+	KindRecovered                // the stream was recovered during a read, so its ids may mean other entries
 )
 
 var kindNames = map[Kind]string{
@@ -59,7 +60,7 @@ var kindNames = map[Kind]string{
 	KindNotHere: "not on this node", KindRisen: "term has risen", KindNoNode: "no such node", KindNodeInUse: "node in use",
 	KindMoving: "members are changing", KindNotMoving: "members are not changing", KindQuota: "too many streams",
 	KindStale: "stale attempt", KindForeignToken: "token of another role", KindConsumed: "has consumers",
-	KindNameReserved: "name is reserved", KindChanged: "stream has changed",
+	KindNameReserved: "name is reserved", KindChanged: "stream has changed", KindRecovered: "stream was recovered",
 }
 
 func (k Kind) String() string {

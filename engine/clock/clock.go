@@ -63,6 +63,7 @@ type Clock struct {
 	wrong   bool       // the machine's clock was beyond Tolerance at the last look
 	jump    *jump      // nil unless the majority's clock has jumped
 	offsets map[string]time.Duration
+	skew    time.Duration
 }
 
 // origin stands for a clock: it is what that clock showed when this node's monotonic clock was 0, in µs since 1970.

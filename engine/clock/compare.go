@@ -52,7 +52,9 @@ func (c *Clock) compare(ctx context.Context) {
 	c.begun.Add(1)
 	peers := c.cfg.Peers()
 	readings := c.readAll(context.WithoutCancel(ctx), peers)
+	began := c.Now()
 	own := originOf(c.cfg.Machine.Wall(), c.Now())
+	here := reading{machine: own, error: c.Now().Sub(began) + time.Microsecond}
 	offsets := make(map[string]time.Duration)
 	for _, r := range readings {
 		offsets[r.peer] = r.machine.since(own)
@@ -65,6 +67,7 @@ func (c *Clock) compare(ctx context.Context) {
 	}
 	if known {
 		c.followLocked(agreed, steadyClocks(readings))
+		c.skew = skewOf(append(slices.Clip(readings), here), agreed)
 	}
 	after := c.jump
 	c.offsets = offsets

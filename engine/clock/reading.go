@@ -33,6 +33,7 @@ func (c *Clock) ServeCall(context.Context, []byte) ([]byte, error) {
 type reading struct {
 	peer    string
 	machine origin
+	error   time.Duration // machine may be wrong by so much
 	agreed  origin
 	known   bool  // agreed is set
 	steady  bool  // see jump.go
@@ -53,7 +54,7 @@ func (c *Clock) read(ctx context.Context, p Peer) (r reading, ok bool) {
 		return reading{}, false
 	}
 	at := asked.Add(took / 2)
-	r = reading{peer: p.Name, machine: originOf(int64(times[0]), at), steady: len(times) > 2 && times[2] == 1}
+	r = reading{peer: p.Name, machine: originOf(int64(times[0]), at), error: took / 2, steady: len(times) > 2 && times[2] == 1}
 	if r.known = len(times) > 1; r.known {
 		r.agreed = originOf(int64(times[1]), at)
 	}
@@ -62,4 +63,23 @@ func (c *Clock) read(ctx context.Context, p Peer) (r reading, ok bool) {
 		r.jump = &jump{from: from, to: to, until: at.Add(time.Duration(times[5])), taken: r.agreed.agrees(to)}
 	}
 	return r, true
+}
+
+// skewOf returns by how much the clocks that date entries surely differ. Those that disagree with the majority are
+// corrected, and do not count.
+func skewOf(readings []reading, majority origin) time.Duration {
+	latest, earliest := -Tolerance, Tolerance
+	for _, r := range readings {
+		if offset := r.machine.since(majority); r.machine.agrees(majority) {
+			latest, earliest = max(latest, offset-r.error), min(earliest, offset+r.error)
+		}
+	}
+	return max(0, latest-earliest)
+}
+
+// Skew is by how much the nodes' times of day differed at the last comparison, beyond the error of the measurement.
+func (c *Clock) Skew() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.skew
 }

@@ -192,7 +192,8 @@ func (n *Node) serve() {
 		storage = n.Wrap(storage)
 	}
 	config := engine.Config{
-		Self: n.Peer.ID, Storage: storage, Transport: lossy{n.cluster, n.Net}, Peers: n.Net, Links: n.Net.Changed,
+		Grace: Grace,
+		Self:  n.Peer.ID, Storage: storage, Transport: lossy{n.cluster, n.Net}, Peers: n.Net, Links: n.Net.Changed,
 		Clock: n.cluster.newClock(), Random: rand.Uint64, OnFatal: n.fail, Logger: logger(n.Peer.Name),
 	}
 	if n.Tune != nil {
@@ -281,3 +282,6 @@ func Run(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
 	synctest.Test(t, test)
 }
+
+// Grace is how long the nodes keep trimmed entries for their readers.
+const Grace = 15 * time.Second

@@ -14,6 +14,12 @@ const (
 	// Clock asks for the time of a node's machine, and for that of the majority if the node has ever learned it.
 	Clock = "clock/read" // → machine, and perhaps majority and steady
 
+	// Reading tells a member that statements read a stream, so that trims only hide its entries. Release 0.7 answers this
+	// and the next with an error.
+	Reading = "engine/reading" // stream → 1
+	// FirstAt asks where a replica began at a recent time of day, in µs since 1970; 0 if the node cannot tell.
+	FirstAt = "engine/first-at" // stream, time → entry
+
 	// Space asks for the space on a node's disk.
 	Space = "engine/space" // → free, total, reserve, and one byte: a node.Room
 	// Sizes asks how many bytes some replicas take on the disk.
@@ -111,6 +117,8 @@ const (
 // requests has the sizes that a request of each method may have. A handler gets no other.
 var requests = map[string]sizes{
 	Bounds: words(3, 3), Within: words(3, 3), Wall: anySize, Clock: anySize,
+
+	Reading: words(1, 1), FirstAt: words(2, 2),
 
 	Space: anySize, Sizes: words(0, MaxStreams), Synced: anySize, Commits: words(0, MaxStreams), Damage: words(1, 1),
 	ClaimTerm: words(2, 2), ClaimSince: words(2, 2), StateVersion: words(2, 2), Standbys: anySize, RestartWait: words(1, 1),

@@ -18,6 +18,8 @@ func TestReleasedMethods(t *testing.T) {
 		{Within, "engine/within", 24, 32},
 		{Wall, "engine/wall", 0, none},
 		{Clock, "clock/read", 0, none},
+		{Reading, "engine/reading", 8, 0},
+		{FirstAt, "engine/first-at", 16, 8},
 		{Space, "engine/space", 0, none},
 		{Sizes, "engine/sizes", 65536, 65544},
 		{Synced, "engine/synced", 0, none},

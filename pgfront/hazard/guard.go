@@ -20,6 +20,9 @@ func NewRecorder(meters *metrics.Meters, recent *health.Hazards) *Recorder {
 	for _, row := range table {
 		meters.ExpectHazard(row.name)
 	}
+	for _, name := range retired {
+		meters.ExpectHazard(name)
+	}
 	return &Recorder{meters, recent}
 }
 

@@ -24,8 +24,6 @@ const (
 	UncheckedRead
 
 	TrimmedHistory
-	TrimmedWhileRead
-	UnconfirmedTrim
 	ArchivedEntries
 	LateTail
 	EarlierLastval
@@ -60,14 +58,12 @@ var table = [...]struct{ name, risk string }{
 	UnnamedSettle:   {"unnamed_settle", "rows may still arrive after SETTLE STREAM"},
 	UncheckedRead:   {"unchecked_read", "a SERIALIZABLE transaction appends, and what it has read may have grown"},
 
-	TrimmedHistory:   {"trimmed_history", "a key's history is read without its first entries"},
-	TrimmedWhileRead: {"trimmed_while_read", "parts of a result lack entries that were trimmed meanwhile"},
-	UnconfirmedTrim:  {"unconfirmed_trim", "a node without a majority shows a trim, and may lack the appends before it"},
-	ArchivedEntries:  {"archived_entries", "a local read leaves out archived entries"},
-	LateTail:         {"late_tail", "a tail filters for entries that are before its beginning"},
-	EarlierLastval:   {"earlier_lastval", "lastval() may return the entry of another client of a pool"},
-	UnassignedIDs:    {"unassigned_ids", "a query uses ids or versions that its transaction's rows do not have yet"},
-	SkewedSnapshot:   {"skewed_snapshot", "a transaction sees two streams at different instants"},
+	TrimmedHistory:  {"trimmed_history", "a key's history is read without its first entries"},
+	ArchivedEntries: {"archived_entries", "a local read leaves out archived entries"},
+	LateTail:        {"late_tail", "a tail filters for entries that are before its beginning"},
+	EarlierLastval:  {"earlier_lastval", "lastval() may return the entry of another client of a pool"},
+	UnassignedIDs:   {"unassigned_ids", "a query uses ids or versions that its transaction's rows do not have yet"},
+	SkewedSnapshot:  {"skewed_snapshot", "a transaction sees two streams at different instants"},
 
 	ReplacedClaim:  {"replaced_claim", "a CLAIM ends another one of its session"},
 	UnguardedLease: {"unguarded_lease", "a program renews a lease that a pool may release"},
@@ -85,3 +81,6 @@ var table = [...]struct{ name, risk string }{
 }
 
 func (k Kind) String() string { return table[k].name }
+
+// retired has the hazards that can no longer occur. Their metrics stay at zero, for the dashboards that name them.
+var retired = []string{"trimmed_while_read", "unconfirmed_trim"}

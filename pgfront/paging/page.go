@@ -152,18 +152,8 @@ func (p *Page) Next(ctx context.Context) bool {
 		default:
 			p.err = p.await(ctx)
 		}
-		p.passTrimmed()
 	}
 	return false
-}
-
-// passTrimmed moves the beginning of a page that may begin anywhere, if a trim has overtaken it.
-func (p *Page) passTrimmed() {
-	trim, ok := p.err.(*engine.Error)
-	if ok && trim.Kind == engine.KindTrimmed && p.req.FromOldest && trim.First-1 > p.at.Entry {
-		p.at.Entry, p.err = trim.First-1, nil
-		p.commit = max(p.commit, p.at.Entry)
-	}
 }
 
 // beginScan opens the next run of entries. A search may find nothing, so it first reads the position at which it will end.
@@ -194,7 +184,7 @@ func (p *Page) endScan() error {
 		return err
 	}
 	if p.req.Selection == SomeKeys {
-		p.at, p.req.FromOldest = p.scanTo, false
+		p.at = p.scanTo
 	}
 	return nil
 }
@@ -211,7 +201,7 @@ func (p *Page) take(ctx context.Context) error {
 	if err := p.accept(ctx, next); err != nil {
 		return err
 	}
-	p.at, p.ahead, p.bytes, p.req.FromOldest = next, ahead[:fitting], bytes, false
+	p.at, p.ahead, p.bytes = next, ahead[:fitting], bytes
 	if p.req.Continuous {
 		p.hasWaited, p.deadline = false, time.Time{}
 	}
@@ -225,7 +215,7 @@ func (p *Page) await(ctx context.Context) error {
 	if p.deadline.IsZero() {
 		p.deadline = time.Now().Add(p.req.Wait)
 	}
-	p.isTail, p.req.FromOldest = false, false
+	p.isTail = false
 	askAt := p.heard.Add(maxSilence)
 	isLast := !askAt.Before(p.deadline)
 	if isLast {

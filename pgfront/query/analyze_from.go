@@ -104,6 +104,7 @@ func (a *analyzer) rangeVar(v *pg_query.RangeVar, s *scope) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
+	a.tables = append(a.tables, rel)
 	scan := newScan(rel)
 	alias := v.Relname
 	if v.Alias != nil {

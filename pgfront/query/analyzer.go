@@ -26,8 +26,8 @@ type analyzer struct {
 	steps []*recursion
 	// volatile counts the calls of volatile functions so far.
 	volatile int
-	// reads are the relations that were named so far.
-	reads []relation.Relation
+	// reads are the relations that were named so far, and tables those of them that stand in FROM by themselves.
+	reads, tables []relation.Relation
 	// subqueries are those in expressions that have not been simplified yet.
 	subqueries []*query
 	// hasTail says that tail(), or a continuous walle.read(), was called so far.
@@ -72,7 +72,8 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 		}
 	}
 	markReturned(q.plan)
-	return &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: a.simplify(q.plan), reads: a.reads}, nil
+	return &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: a.simplify(q.plan),
+		reads: a.reads, tables: a.tables}, nil
 }
 
 // assignUnknown gives literals and parameters whose type nothing tells that of the column of
@@ -132,7 +133,7 @@ func (a *analyzer) prepareExprs(nodes []*pg_query.Node, targets []Target) (*Expr
 		out.fields = append(out.fields, fieldsOf([]outColumn{{name: targets[i].Name, t: e.typ(), typmod: typmodOf(e)}})...)
 	}
 	a.simplify(nil)
-	out.reads = a.reads
+	out.reads, out.tables = a.reads, a.tables
 	return out, nil
 }
 
@@ -155,7 +156,7 @@ func (a *analyzer) prepareReturning(list []*pg_query.Node, rel *relation.Desc) (
 		columns = append(columns, columnOf(t.name, e, s))
 	}
 	a.simplify(nil)
-	out.fields, out.reads = fieldsOf(columns), a.reads
+	out.fields, out.reads, out.tables = fieldsOf(columns), a.reads, a.tables
 	return out, nil
 }
 

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"context"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -41,7 +42,9 @@ type Env struct {
 	// statement names, each time the statement starts; nil allows all.
 	MayRead func(relation.Relation) error
 	// Snapshot is called each time a statement that names relations starts. With nil, they are read as they are.
-	Snapshot func() relation.Snapshot
+	// tables are those that it names in FROM. With growing, each read of them also finds the rows that were added since the
+	// previous one.
+	Snapshot func(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error)
 	// NoteTail is called for each tail() that is planned, in any part of a statement. It may be nil.
 	NoteTail func()
 }
@@ -181,6 +184,7 @@ type Prepared struct {
 	env    Env
 	root   planNode
 	reads  []relation.Relation
+	tables []relation.Relation
 }
 
 // Columns describes the result.
@@ -203,6 +207,7 @@ type Exprs struct {
 	env    Env
 	exprs  []expr
 	reads  []relation.Relation
+	tables []relation.Relation
 }
 
 // MayRun is like Prepared.MayRun.
@@ -210,3 +215,6 @@ func (e *Exprs) MayRun() error { return e.env.mayRead(e.reads) }
 
 // Columns describes the results (RETURNING).
 func (e *Exprs) Columns() []Field { return e.fields }
+
+// Tables returns the relations that the parts so far name in FROM.
+func (p *Planner) Tables() []relation.Relation { return p.a.tables }

@@ -55,7 +55,7 @@ func (r *run) view(rel relation.Relation) relation.Relation {
 	if w, ok := rel.(*instrumentedRelation); ok {
 		return &instrumentedRelation{Relation: r.view(w.Relation), read: w.read, node: w.node}
 	}
-	return r.snapshot.View(rel, r.follows)
+	return r.snapshot.View(rel)
 }
 
 // share returns what was stored under key, or stores what build returns. It stores an error too: a hint ignores
@@ -160,7 +160,10 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 	}
 	r := newRun(ctx, p.env, args)
 	if len(p.reads) > 0 && p.env.Snapshot != nil {
-		r.snapshot, r.follows = p.env.Snapshot(), p.Follows()
+		r.follows = p.Follows()
+		if r.snapshot, err = p.env.Snapshot(ctx, p.tables, r.follows); err != nil {
+			return nil, err
+		}
 	}
 	it, err := r.open(p.root)
 	if err != nil {
@@ -222,7 +225,9 @@ func (e *Exprs) Eval(ctx context.Context, args []Value, row []Value) (out []Valu
 	out = make([]Value, len(e.exprs))
 	f := &frame{row: row, run: newRun(ctx, e.env, args)}
 	if len(e.reads) > 0 && e.env.Snapshot != nil {
-		f.run.snapshot = e.env.Snapshot()
+		if f.run.snapshot, err = e.env.Snapshot(ctx, e.tables, false); err != nil {
+			return nil, err
+		}
 	}
 	defer func() { err = cmp.Or(err, f.run.close()) }()
 	if err := evalAll(e.exprs, f, out); err != nil {

@@ -10,7 +10,7 @@ var gates = map[string]string{
 	"node.Delete(":  "engine/gate.go",
 	"drop: dropped": "replication/node/delete.go",
 	"storage.Drop(": "replication/node/disk.go",
-	"Storage.Drop(": "",
+	"Storage.Drop(": "engine/grace/keeper.go", // it passes on the call of disk.go
 	"store.Drop(":   "",
 }
 

@@ -9,8 +9,6 @@ func pagingMutants() []mutant {
 			old: "case next.Term != p.checked.Term:", new: "case false:"},
 		{name: "paging: a search returns entries of a later recovery", dir: dir, file: "page.go", rests: exact, test: restless,
 			old: " && next.Term > p.checked.Term:", new: " && false:"},
-		{name: "paging: every reader passes trimmed entries", dir: dir, file: "page.go", rests: exact, test: restless,
-			old: " && p.req.FromOldest && ", new: " && "},
 		{name: "paging: silence passes for the end", dir: dir, file: "page.go", rests: exact, test: restless,
 			old: "p.hasWaited = b.Commit, true, isLast", new: "p.hasWaited = p.commit, true, isLast"},
 	}

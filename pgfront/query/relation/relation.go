@@ -31,9 +31,8 @@ type Relation interface {
 
 // Snapshot keeps relations from changing during one execution of a statement.
 type Snapshot interface {
-	// View returns what is to be read in place of rel. It is Indexed and RangeStats if rel is. With growing, a read
-	// also finds the rows that were added since the previous one.
-	View(rel Relation, growing bool) Relation
+	// View returns what is to be read in place of rel. It is Indexed and RangeStats if rel is.
+	View(rel Relation) Relation
 }
 
 // Indexed is implemented by a relation that has an index on some of its columns.

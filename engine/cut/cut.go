@@ -1,0 +1,123 @@
+package cut
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Streams tells when the entries of pinned streams were appended and trimmed. *engine.Pins implements it. Times are in µs
+// since 1970.
+type Streams interface {
+	Clocks() (wall, skew int64)
+	TimeOf(ctx context.Context, p *engine.Pin, id replication.EntryID) (int64, error)
+	LastUntil(ctx context.Context, p *engine.Pin, after replication.EntryID, wall int64) (replication.EntryID, error)
+	FirstAt(ctx context.Context, p *engine.Pin, wall int64) (_ replication.EntryID, ok bool)
+}
+
+// Ask returns the present ends of pinned streams.
+type Ask func(context.Context, []*engine.Pin) ([]engine.End, error)
+
+// Cut is the pins of one statement or transaction. One goroutine uses it.
+type Cut struct {
+	// Exact keeps new pins from being cut back to earlier ones. They are in doubt if one of those has grown.
+	Exact bool
+
+	streams  Streams
+	ask      Ask
+	pins     []*engine.Pin
+	asked    int64 // the time of the last Begin
+	answered int64 // that of the last Keep
+	instant  int64 // the pins have all entries that were acknowledged before this time
+	stale    bool  // unless this is set
+}
+
+const (
+	// maxAhead is how far the end of a stream may be dated ahead of this node's clock. If it had a say beyond that, the
+	// other streams would keep getting entries that belong to the cut.
+	maxAhead = int64(time.Second / time.Microsecond)
+	// maxRounds limits the questions while a writer whose clock is behind keeps appending such entries.
+	maxRounds = 8
+	// maxEarlier is with how many earlier pins new ones are compared. Each is asked again for every new one.
+	maxEarlier = 64
+)
+
+var errDoubt = errors.New("time cannot decide")
+
+// New returns a cut without pins.
+func New(streams Streams, ask Ask) *Cut { return &Cut{streams: streams, ask: ask} }
+
+// Begin is to be called before the question for new pins.
+func (c *Cut) Begin() { c.asked, _ = c.streams.Clocks() }
+
+// Fit moves the bounds of new pins to the time of the cut, and reports whether that is beyond doubt. Otherwise they
+// lack no entry that they may need. least returns the entry up to which a new pin must reach in any case.
+func (c *Cut) Fit(ctx context.Context, added []*engine.Pin, least func(*engine.Pin) replication.EntryID) (sure bool) {
+	sure = len(added) == 1 || c.together(ctx, added) == nil
+	if len(c.pins) == 0 {
+		c.instant, c.stale = c.asked, !confirmed(added)
+		return sure
+	}
+	return sure && confirmed(added) && len(c.pins) < maxEarlier && c.backdate(ctx, added, least) == nil
+}
+
+// Keep adds a pin for which Fit has been called.
+func (c *Cut) Keep(p *engine.Pin) {
+	c.pins = append(c.pins, p)
+	c.answered, _ = c.streams.Clocks()
+}
+
+// Moved says that the caller has moved the end of a pin to a later time.
+func (c *Cut) Moved() { c.stale = true }
+
+func confirmed(pins []*engine.Pin) bool {
+	return !slices.ContainsFunc(pins, func(p *engine.Pin) bool { return !p.Confirmed })
+}
+
+// askConfirmed is ask, but fails unless a majority stands behind each end.
+func (c *Cut) askConfirmed(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
+	ends, err := c.ask(ctx, pins)
+	if err == nil && slices.ContainsFunc(ends, func(e engine.End) bool { return !e.Confirmed }) {
+		return nil, errDoubt
+	}
+	return ends, err
+}
+
+// reaching returns a copy of p that ends at commit.
+func reaching(p *engine.Pin, commit replication.EntryID) *engine.Pin {
+	wider := *p
+	wider.Commit = commit
+	return &wider
+}
+
+// endTime returns the time of the last entry of p, or 0 if it has none. It fails if that time is ahead.
+func (c *Cut) endTime(ctx context.Context, p *engine.Pin) (int64, error) {
+	if p.Commit < p.First {
+		return 0, nil
+	}
+	at, err := c.streams.TimeOf(ctx, p, p.Commit)
+	if now, _ := c.streams.Clocks(); err == nil && at > now+maxAhead {
+		return 0, errDoubt
+	}
+	return at, err
+}
+
+// firstLeftOut returns the earliest time among the entries that follow pins, up to ends; math.MaxInt64 if there are none.
+func (c *Cut) firstLeftOut(ctx context.Context, pins []*engine.Pin, ends []engine.End) (int64, error) {
+	earliest := int64(math.MaxInt64)
+	for i, p := range pins {
+		if ends[i].Commit > p.Commit {
+			at, err := c.endTime(ctx, reaching(p, p.Commit+1))
+			if err != nil {
+				return 0, err
+			}
+			earliest = min(earliest, at)
+		}
+	}
+	return earliest, nil
+}

@@ -1,0 +1,187 @@
+package cut
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// event is an append or a trim. It is dated when it begins, and takes effect when it ends.
+type event struct {
+	stream       int
+	trim         bool
+	entry        replication.EntryID // that it appends, or the last that it trims
+	began, ended int64
+}
+
+// world has three streams that change at any step of a reader. It implements Streams.
+type world struct {
+	chance  *rand.Rand // nil if nothing happens by itself
+	now     int64
+	skew    int64
+	ahead   [3]int64 // of each writer's clock
+	bounds  [3]engine.Bounds
+	running [3]*event
+	events  []event // that have ended
+}
+
+func newWorld() *world {
+	return &world{now: 1000, bounds: [3]engine.Bounds{{First: 1}, {First: 1}, {First: 1}}}
+}
+
+// step ends the running event of a stream, or begins one.
+func (w *world) step(stream int, trim bool) {
+	w.now++
+	e, b := w.running[stream], &w.bounds[stream]
+	switch {
+	case e == nil && trim && b.First <= b.Commit:
+		w.running[stream] = &event{stream: stream, trim: true, entry: b.First, began: w.now}
+		return
+	case e == nil:
+		w.running[stream] = &event{stream: stream, entry: b.Commit + 1, began: w.now}
+		return
+	case e.trim:
+		b.First++
+	default:
+		b.Commit++
+	}
+	e.ended = w.now
+	w.events, w.running[stream] = append(w.events, *e), nil
+}
+
+func (w *world) append(streams ...int) {
+	for _, s := range streams {
+		w.step(s, false)
+		w.step(s, false)
+	}
+}
+
+func (w *world) stir() {
+	for w.chance != nil && w.chance.IntN(5) > 0 {
+		w.step(w.chance.IntN(3), w.chance.IntN(3) == 0)
+	}
+}
+
+func (w *world) Clocks() (wall, skew int64) { return w.now, w.skew }
+
+func (w *world) TimeOf(_ context.Context, p *engine.Pin, id replication.EntryID) (int64, error) {
+	i := slices.IndexFunc(w.events, func(e event) bool { return e.stream == int(p.Stream) && !e.trim && e.entry == id })
+	return w.events[i].began + w.ahead[p.Stream], nil
+}
+
+func (w *world) LastUntil(ctx context.Context, p *engine.Pin, after replication.EntryID, wall int64) (replication.EntryID, error) {
+	for ; after < p.Commit; after++ {
+		if at, _ := w.TimeOf(ctx, p, after+1); at > wall {
+			break
+		}
+	}
+	return after, nil
+}
+
+func (w *world) FirstAt(_ context.Context, p *engine.Pin, wall int64) (first replication.EntryID, _ bool) {
+	for _, e := range w.events {
+		if e.stream == int(p.Stream) && e.trim && e.ended <= wall {
+			first = e.entry
+		}
+	}
+	return first + 1, true
+}
+
+func (w *world) ask(_ context.Context, pins []*engine.Pin) (ends []engine.End, _ error) {
+	for _, p := range pins {
+		w.stir()
+		ends = append(ends, engine.End{Bounds: w.bounds[p.Stream], Confirmed: true})
+	}
+	return ends, nil
+}
+
+func (w *world) pin(c *Cut, least replication.EntryID, streams ...int) (sure bool) {
+	c.Begin()
+	var added []*engine.Pin
+	for _, s := range streams {
+		w.stir()
+		added = append(added, &engine.Pin{Stream: replication.StreamID(s), End: engine.End{Bounds: w.bounds[s], Confirmed: true}})
+	}
+	sure = c.Fit(context.Background(), added, func(*engine.Pin) replication.EntryID { return least })
+	for _, p := range added {
+		c.Keep(p)
+	}
+	return sure
+}
+
+// C1 to C3, for every way in which a transaction can come to its streams.
+func TestCutsShowStates(t *testing.T) {
+	doubts := 0
+	for seed := range uint64(10000) {
+		w := newWorld()
+		w.append(0, 1, 2, 0, 1, 2)
+		w.chance = rand.New(rand.NewPCG(seed, 0))
+		w.stir()
+		c, began, sure := New(w, w.ask), w.now, true
+		for _, streams := range [][][]int{{{0, 1, 2}}, {{0}, {1, 2}}, {{0, 1}, {2}}, {{0}, {1}, {2}}}[seed%4] {
+			sure = w.pin(c, 0, streams...) && sure
+		}
+		if !sure {
+			doubts++
+			continue
+		}
+		shows := func(e event) bool {
+			return e.entry <= c.pins[e.stream].Commit && (!e.trim || e.entry < c.pins[e.stream].First)
+		}
+		for _, e := range w.events {
+			isEffect := func(later event) bool { return shows(later) && e.ended < later.began && !(e.trim && later.trim) }
+			if !shows(e) && (e.ended <= began || slices.ContainsFunc(w.events, isEffect)) {
+				t.Fatalf("seed %d: the cut %v %v %v lacks %+v of\n%v", seed, c.pins[0].Bounds, c.pins[1].Bounds, c.pins[2].Bounds, e, w.events)
+			}
+		}
+	}
+	if doubts > 1500 { // they come from trims during a question, which are far more frequent here than in life
+		t.Errorf("%d cuts are in doubt", doubts)
+	}
+}
+
+// Where time cannot decide, a stream that is read later keeps its doubtful entries, and the cut says so.
+func TestDoubt(t *testing.T) {
+	for name, c := range map[string]struct {
+		skew        int64
+		ahead       [3]int64
+		least, want replication.EntryID
+		sure        bool
+	}{
+		"good clocks":            {want: 1, sure: true},
+		"a small difference":     {skew: 2, want: 1, sure: true},
+		"a large difference":     {skew: 50, want: 2},
+		"the first one is ahead": {ahead: [3]int64{2 * maxAhead}, want: 2},
+		"the later one is ahead": {ahead: [3]int64{0, 2 * maxAhead}, want: 2},
+		"a claim needs the end":  {least: 2, want: 2},
+	} {
+		w := newWorld()
+		w.skew, w.ahead = c.skew, c.ahead
+		cut := New(w, w.ask)
+		w.append(0, 1, 2, 2)
+		w.pin(cut, 0, 0)
+		w.append(2, 2, 0, 1)
+		if sure := w.pin(cut, c.least, 1); sure != c.sure || cut.pins[1].Commit != c.want {
+			t.Errorf("%s: the stream ends at %d, and sure is %v", name, cut.pins[1].Commit, sure)
+		}
+	}
+}
+
+// A stream that is dated ahead must not make a statement chase the ends of the others.
+func TestAheadHasNoSay(t *testing.T) {
+	w, questions := newWorld(), 0
+	w.ahead[0] = 2 * maxAhead
+	w.append(0, 1)
+	c := New(w, func(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
+		questions++
+		w.append(1)
+		return w.ask(ctx, pins)
+	})
+	if sure := w.pin(c, 0, 0, 1); sure || questions != 2 || c.pins[0].Commit != 1 {
+		t.Errorf("after %d questions, sure is %v and the stream ends at %d", questions, sure, c.pins[0].Commit)
+	}
+}

@@ -1,0 +1,19 @@
+// Package cut makes the pins of several streams show one time.
+//
+// Streams share no order, and their ends cannot be taken at the same instant:
+//
+//  1. A statement pins orders.
+//  2. An order is appended, and then its payment.
+//  3. The statement pins payments, and finds a payment without its order.
+//
+// So the ends are taken again. If none has moved, all pins show the instant between the two questions, whatever the clocks
+// say. Otherwise the streams are cut by appended_at. The entries of a group have the same time, so no group is cut in two.
+//
+//	C1  A cut that has an entry also has all that were acknowledged before that entry was dated, unless the clocks of their
+//	    writers differ by more than the time between the two.
+//	C2  It has every entry that was acknowledged before its first question.
+//	C3  It has no trim without the appends before it, and no append without the trims before it.
+//
+// Where time cannot decide, a cut says that it is in doubt: without a majority, for a stream that is dated ahead, if
+// the entries at the cut are closer than the clocks agree, or if their times cannot be read.
+package cut

@@ -1,0 +1,113 @@
+package engine
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/engine/grace"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// announce tells the members now and then that a pinned stream is being read, since the read may turn to any of them. It
+// does not wait: a member that misses the news erases at once, and the read turns to another one.
+func (ps *Pins) announce(p *Pin) {
+	e, h := ps.engine, p.history
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	now, config := e.cfg.Clock.Now(), e.newestLocked(p.Stream, p.Config)
+	if h == nil || (now < h.toldUntil && h.told.Number == config.Number) || e.closing.Err() != nil {
+		return
+	}
+	h.toldUntil, h.told = now.Add(grace.NoteEvery), config
+	id := p.Stream
+	for _, n := range config.Nodes() {
+		e.renewals.Go(func() { ps.call(e.closing, n, rpc.Reading, ps.serveReading, rpc.Encode(id)) })
+	}
+}
+
+// call returns the number with which a member answers, or 0. here answers for this node.
+func (ps *Pins) call(ctx context.Context, n replication.NodeID, method string, here rpc.Handler, request []byte) uint64 {
+	e := ps.engine
+	if n == e.cfg.Self {
+		answer, _ := here(ctx, request)
+		return rpc.Decode[uint64](answer)[0]
+	}
+	ctx, cancel := context.WithTimeout(ctx, e.Patience.question())
+	defer cancel()
+	return rpc.CallWord(ctx, e.cfg.Peers, n, method, request)
+}
+
+// serveReading answers rpc.Reading.
+func (ps *Pins) serveReading(_ context.Context, request []byte) ([]byte, error) {
+	ps.noteRead(rpc.Decode[replication.StreamID](request)[0])
+	return rpc.Encode(uint64(1)), nil
+}
+
+func (ps *Pins) noteRead(id replication.StreamID) {
+	if _, hosted := ps.engine.node.Progress(id); hosted && id != replication.SystemStream {
+		ps.grace.NoteRead(id)
+	}
+}
+
+// confirmDelay lets the replica show a trim before confirmTrim looks, and limits the questions for frequent trims.
+const confirmDelay = 50 * time.Millisecond
+
+// confirmTrim asks a majority for the appends before a trim, if the stream has had readers on this node. So they can
+// go on without a majority later: see Pin.Torn.
+func (ps *Pins) confirmTrim(id replication.StreamID) {
+	found, read := ps.streams.Load(id)
+	if !read {
+		return
+	}
+	e, h := ps.engine, found.(*readHistory)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if config := h.told; config.Number > 0 && e.closing.Err() == nil && !h.confirming.Swap(true) {
+		e.renewals.Go(func() {
+			backoff.Sleep(e.closing, confirmDelay)
+			h.confirming.Store(false)
+			_ = e.refresh(e.closing, id, config) // the next read tries again
+		})
+	}
+}
+
+// FirstAt returns where a pinned stream began at a recent time of day, in µs since 1970. The result has every trim that
+// was acknowledged by then, and none that was begun later. ok is false unless a majority of the members can tell.
+func (ps *Pins) FirstAt(ctx context.Context, p *Pin, wall int64) (first replication.EntryID, ok bool) {
+	e := ps.engine
+	if p.archive != nil { // replicas cannot tell a trim from an eviction
+		if first, since, archived := e.Tiers.of(p.Stream).AsOfNow().Trimmed(p.Stream); archived {
+			return first, since <= wall
+		}
+	}
+	type answer struct {
+		from  replication.NodeID
+		first uint64
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer cancel()
+	config, request := e.newest(p.Stream, p.Config), rpc.Encode(uint64(p.Stream), uint64(wall))
+	answers, told := make(chan answer, len(config.Nodes())), make(map[replication.NodeID]bool)
+	for _, n := range config.Nodes() {
+		asking.Go(func() { answers <- answer{n, ps.call(ctx, n, rpc.FirstAt, ps.serveFirstAt, request)} })
+	}
+	for range config.Nodes() {
+		a := <-answers
+		first, told[a.from] = max(first, replication.EntryID(a.first)), a.first > 0
+		if config.Majority(func(n replication.NodeID) bool { return told[n] }) {
+			return first, true
+		}
+	}
+	return 0, false
+}
+
+// serveFirstAt answers rpc.FirstAt.
+func (ps *Pins) serveFirstAt(_ context.Context, request []byte) ([]byte, error) {
+	w := rpc.Decode[uint64](request)
+	return rpc.Encode(ps.grace.FirstAt(replication.StreamID(w[0]), int64(w[1]))), nil
+}

@@ -1,0 +1,79 @@
+package pgfront_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/replication"
+)
+
+// Readers of all kinds finish trimmed entries, also on a node without a replica. Once those are erased, they get an
+// error and no short result.
+func TestReadersOutlastGrace(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 2)
+		admin := s.connect(0)
+		exec(t, admin, "CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', members = '{n1}')",
+			"INSERT INTO s SELECT g % 10 FROM generate_series(1, 5000) g")
+		transactions, cursor := []*pgx.Conn{s.connect(0), s.connect(1)}, s.connect(1)
+		for _, conn := range transactions {
+			exec(t, conn, "BEGIN ISOLATION LEVEL REPEATABLE READ", "SELECT count(*) FROM s", "SAVEPOINT p")
+		}
+		exec(t, cursor, "BEGIN", "DECLARE c CURSOR FOR SELECT k FROM s ORDER BY entry_id DESC",
+			"DECLARE page CURSOR FOR SELECT k FROM walle.read('s', NULL)", "MOVE page")
+		exec(t, admin, "TRIM STREAM s TO 4001")
+		if tag, err := cursor.Exec(t.Context(), "MOVE 4999 IN page"); err != nil || tag.RowsAffected() != 4999 {
+			t.Errorf("the rest of a page: %v, %v", tag, err)
+		}
+		answers := map[string]string{
+			"SELECT sum(k)::text FROM s":                                       "22500",
+			"SELECT sum(k)::text FROM s WHERE k = 3":                           "1500",
+			"SELECT sum(k)::text FROM s WHERE k = 3 AND version <= 2":          "6",
+			"SELECT sum(k)::text FROM s WHERE appended_at > '1999-01-01'":      "22500",
+			"SELECT k::text FROM s ORDER BY entry_id DESC OFFSET 4999 LIMIT 1": "1",
+		}
+		for _, conn := range transactions {
+			for sql, want := range answers {
+				eventually(t, conn, want, sql)
+			}
+		}
+		time.Sleep(enginetest.Grace + 2*time.Second)
+		for _, conn := range transactions {
+			for sql := range answers {
+				_, err := conn.Exec(t.Context(), sql)
+				wantError(t, sql, err, "40001")
+				exec(t, conn, "ROLLBACK TO p")
+			}
+		}
+		_, err := cursor.Exec(t.Context(), "MOVE ALL IN c")
+		wantError(t, "a cursor", err, "22023")
+	})
+}
+
+// A tail that waits at the end must learn of a recovery without a new entry.
+func TestWaitingTailEndsWithRecovery(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 2)
+		conn := s.connect(1)
+		exec(t, conn, "CREATE STREAM s WITH (members = '{n1}')", "SET statement_timeout = '2s'")
+		var id replication.StreamID
+		if err := conn.QueryRow(t.Context(), "SELECT stream_id FROM walle.streams WHERE name = 's'").Scan(&id); err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(time.Second, func() {
+			recovered := replication.Configuration{Number: 2, Recovered: 2, Members: []replication.NodeID{s.nodes.Nodes[0].Peer.ID}}
+			if err := s.nodes.Nodes[1].Engine.Configure(id, recovered); err != nil {
+				t.Error(err)
+			}
+		})
+		began := time.Now()
+		_, err := conn.Exec(t.Context(), "TAIL STREAM s")
+		wantError(t, "the tail", err, "40001")
+		if took := time.Since(began); took >= 2*time.Second {
+			t.Errorf("it has ended only after %v", took)
+		}
+	})
+}

@@ -1,0 +1,181 @@
+package pgfront
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+// pinner finds out which streams some names mean, and pins them.
+type pinner struct {
+	session *session
+	level   engine.Consistency
+	renames bool // names are compared with the catalog, even if their streams still exist
+	insists bool // a majority is asked where the level would do without one
+	exact   bool // it is always asked, and must answer
+
+	views      []*streamView // that were pinned last
+	unanswered error         // of askAgain, if no majority has answered
+}
+
+func (s *session) newPinner() *pinner {
+	level := s.consistency()
+	return &pinner{session: s, level: level, renames: level != engine.Recent}
+}
+
+// hostTimeout is how long a new stream may take to be known to the member that it
+// is read from.
+const hostTimeout = 2 * time.Second
+
+// pin gives each view its stream and a pin. This node may be behind, so a name can mean another stream than was planned.
+// The plan fits that one too, if it has the same columns.
+//
+// The names are compared after the streams' ends are known. Otherwise:
+//
+//  1. The name x is found to mean stream 7.
+//  2. x is renamed to y, which others claim and append to.
+//  3. The read asks how far stream 7 goes, and shows what was appended to y.
+func (p *pinner) pin(ctx context.Context, views []*streamView) error {
+	for began := time.Now(); ; {
+		failure := p.pinFound(ctx, views)
+		gone := engine.KindOf(failure) == engine.KindNoStream
+		if p.session.settings.ReadsLocal() || (!gone && !p.renames) {
+			return failure
+		}
+		again := gone && time.Since(began) < hostTimeout
+		for _, v := range views {
+			now, err := v.found.meant(ctx, gone)
+			if err != nil {
+				return err
+			}
+			again, v.found = again || now != v.found, now
+		}
+		if !again {
+			return failure
+		}
+	}
+}
+
+// meant returns the stream that has the name of r now, which mostly is r. With ask, it does not rely on this node's
+// catalog: only a fresh one can tell why the members have no replicas.
+func (r *streamRelation) meant(ctx context.Context, ask bool) (_ *streamRelation, err error) {
+	c := r.session.server.cfg.Catalog
+	now, ok := c.Snapshot().Stream(r.desc.Name)
+	if ask {
+		now, ok, err = c.Fresh(ctx, r.desc.Name)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case ok && now.ID == r.desc.ID && now.Named == r.desc.Named:
+		return r, nil
+	case !ok || !r.session.access.sees(&now):
+		return nil, &engine.Error{Op: "read", Name: r.desc.Name, Kind: engine.KindNoStream}
+	case now.ID != r.desc.ID && !now.Schema.Equal(r.desc.Schema):
+		return nil, errColumnsChanged(r.desc.Name)
+	}
+	now.Schema = r.desc.Schema // the columns of the plan: more may have been added
+	other := newStreamRelation(r.session, now)
+	return other, r.session.access.mayRead(other)
+}
+
+// pinFound pins the streams that the views have, whatever their names are by now.
+func (p *pinner) pinFound(ctx context.Context, views []*streamView) error {
+	for {
+		pins, err := p.take(ctx, views)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(pins, func(pin *engine.Pin) bool { return pin.Check() != nil }) { // or it was just recovered
+			for i, v := range views {
+				v.pin = pins[i]
+			}
+			p.views = views
+			return nil
+		}
+	}
+}
+
+func (p *pinner) take(ctx context.Context, views []*streamView) (_ []*engine.Pin, err error) {
+	all, local := p.session.server.cfg.Engine.Pins, p.session.settings.ReadsLocal()
+	pins, streams := make([]*engine.Pin, len(views)), make([]state.Desc, len(views))
+	for i, v := range views {
+		r := v.found
+		if !local {
+			pins[i], streams[i] = all.Begin(r.desc.ID, r.desc.Config), r.desc
+		}
+		if err = r.ready(ctx); err == nil && local {
+			pins[i], err = all.Take(ctx, r.request(relation.ScanSpec{Entries: relation.FullSpan()}, nil))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if local {
+		return pins, nil
+	}
+	ends, err := p.ends(ctx, streams)
+	for i, end := range ends {
+		all.Fix(pins[i], end)
+	}
+	return pins, err
+}
+
+// ready waits until the stream can be read.
+func (r *streamRelation) ready(ctx context.Context) error {
+	if err := r.mayStill(); err != nil {
+		return err
+	}
+	if err := r.ownDecided(ctx); err != nil || r.session.settings.ReadsAside() {
+		return err
+	}
+	return r.session.server.gathered(ctx, r.desc.ID)
+}
+
+func (p *pinner) ends(ctx context.Context, streams []state.Desc) ([]engine.End, error) {
+	cfg := &p.session.server.cfg
+	ends, err := cfg.Catalog.Names.Ends(ctx, p.level, streams...)
+	for i := range ends {
+		if wanted := p.exact || (p.insists && !ends[i].Confirmed); !wanted || p.level == engine.Linearizable {
+			continue
+		}
+		switch b, err := cfg.Engine.Latest(ctx, streams[i].ID, streams[i].Config); {
+		case err == nil:
+			ends[i] = engine.End{Bounds: b, Confirmed: true}
+		case p.exact || engine.KindOf(err) != engine.KindNoQuorum:
+			return nil, err
+		default: // REPEATABLE READ works without a majority, and need not wait for one again
+			p.insists = false
+		}
+	}
+	return ends, err
+}
+
+// askAgain is a cut.Ask. It fails after a rename, for the reason that pin gives.
+func (p *pinner) askAgain(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
+	c, streams := p.session.server.cfg.Catalog, make([]state.Desc, len(pins))
+	for i, pin := range pins {
+		var exists bool
+		if streams[i], exists = c.Snapshot().StreamByID(pin.Stream); !exists {
+			return nil, &engine.Error{Op: "read", Stream: pin.Stream, Kind: engine.KindNoStream}
+		}
+	}
+	ends, err := p.ends(ctx, streams)
+	if engine.KindOf(err) == engine.KindNoQuorum {
+		p.unanswered = err
+	}
+	for _, v := range p.views {
+		if now, _ := c.Snapshot().StreamByID(v.pin.Stream); p.renames && now.Named != v.found.desc.Named {
+			return nil, &engine.Error{Op: "read", Name: v.desc.Name, Kind: engine.KindNoStream}
+		}
+	}
+	for _, pin := range pins {
+		err = cmp.Or(err, pin.Check())
+	}
+	return ends, err
+}

@@ -1,0 +1,180 @@
+package pgfront
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/hazard"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/replication"
+)
+
+// streamView is a stream in a snapshot. All its reads go through its pin.
+type streamView struct {
+	*streamRelation      // as it was planned
+	buffered        int  // rows that the transaction had when the statement began. Its own come after them
+	growing         bool // each read gets a new pin: see snapshot
+
+	found   *streamRelation // the stream that the name has turned out to mean
+	pin     *engine.Pin     // of found; nil until it is pinned
+	kept    *keptPin        // nil unless the transaction keeps the pin
+	failure error           // of any read
+
+	warnedEvicted bool
+}
+
+// newView returns a view that has no pin yet. Outside a snapshot, its first read makes one.
+func (r *streamRelation) newView() *streamView {
+	return &streamView{streamRelation: r, found: r, buffered: len(r.session.tx.group.payloads)}
+}
+
+func pinsOf(views []*streamView) []*engine.Pin {
+	list := make([]*engine.Pin, len(views))
+	for i, v := range views {
+		list[i] = v.pin
+	}
+	return list
+}
+
+// open prepares a read of some entries.
+func (v *streamView) open(ctx context.Context, entries relation.Span) error {
+	if err := v.checkPin(ctx); err != nil {
+		return err
+	}
+	if v.kept != nil {
+		if err := v.kept.noteRead(entries, min(v.pin.Commit, v.kept.Commit)); err != nil {
+			return err
+		}
+	}
+	if v.pin.Torn && !v.growing && entries.From < 1 {
+		return &engine.Error{Op: "read", Stream: v.pin.Stream, Kind: engine.KindNoQuorum,
+			Detail: "The stream was trimmed, and this node may lack entries that were appended before that.",
+			Hint:   fmt.Sprintf("Read on another node, or read from entry_id %d on.", v.pin.First)}
+	}
+	return v.checkEvicted(entries)
+}
+
+// checkPin makes sure that the view has a pin that may be read now.
+func (v *streamView) checkPin(ctx context.Context) (err error) {
+	if v.failure != nil {
+		return v.failure
+	}
+	if v.pin == nil {
+		p := v.session.newPinner()
+		p.renames = v.linearizable() // a cursor may open its tail long after the name was looked up
+		return p.pin(ctx, []*streamView{v})
+	}
+	if !v.session.settings.ReadsLocal() && !v.session.server.cfg.Catalog.Snapshot().Has(v.found.desc.ID) {
+		return &engine.Error{Op: "read", Name: v.desc.Name, Kind: engine.KindNoStream}
+	}
+	if err := cmp.Or(v.found.mayStill(), v.pin.Check()); err != nil {
+		return err
+	}
+	switch {
+	case v.growing:
+		return v.session.newPinner().pinFound(ctx, []*streamView{v})
+	case v.kept != nil:
+		return v.kept.check(v.session)
+	}
+	return nil
+}
+
+// checkEvicted keeps a local read from taking evicted entries for trimmed ones. Without a lower bound it only warns,
+// since such a read is how an operator rescues whatever a node has.
+func (v *streamView) checkEvicted(entries relation.Span) error {
+	r, local := v.found, v.pin
+	if !r.session.settings.ReadsLocal() {
+		return nil
+	}
+	first := r.session.server.cfg.Engine.Tiers.First(r.desc.ID, local.First)
+	evicted := entries.Intersect(relation.Span{From: int64(first), To: int64(local.First) - 1})
+	const hint = "RESET read_consistency to read from the archive too, or read from entry_id %d on."
+	switch {
+	case evicted.Empty():
+	case entries.From > 0:
+		return &engine.Error{Op: "read", Stream: r.desc.ID, Kind: engine.KindNotHere, Entry: replication.EntryID(evicted.From),
+			Hint: fmt.Sprintf(hint, local.First)}
+	case !v.warnedEvicted:
+		v.warnedEvicted = true
+		return r.session.hazards.Check(hazard.ArchivedEntries, pgerror.Newf(pgerrcode.Warning,
+			"entries %d to %d of stream \"%s\" are left out, because they are not on this node", evicted.From, evicted.To, r.desc.Name).
+			WithHint(hint, local.First))
+	}
+	return nil
+}
+
+// Scan is relation.Relation's.
+func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	if spec.Follow {
+		return v.newView().follow(ctx, spec)
+	}
+	if spec.Entries.Empty() || spec.Entries.To < 1 {
+		return relation.RowsOf(), nil
+	}
+	if err := v.open(ctx, spec.Entries); err != nil {
+		return nil, err
+	}
+	rows, err := v.scan(ctx, spec)
+	return rows, v.kept.explain(err)
+}
+
+func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	r := v.found
+	req := r.request(spec, v.pin)
+	if err := r.narrow(ctx, &req, spec.AppendedAt); err != nil {
+		return nil, err
+	}
+	from := req.From
+	if err := r.seekVersions(ctx, &req, spec); err != nil {
+		return nil, err
+	}
+	scan, err := r.read(ctx, req, &spec)
+	if err != nil {
+		return nil, err
+	}
+	own, before, err := v.ownRows(ctx, spec)
+	if err != nil {
+		_ = scan.Close() // it has read nothing
+		return nil, err
+	}
+	if req.From != from { // so the scan does not see where the history begins
+		spec.Entries.From = int64(req.From)
+	}
+	rows := r.newRows(r.watchHistories(scan, spec), spec)
+	rows.before, rows.after, rows.kept = own[:before], own[before:], v.kept
+	return rows, nil
+}
+
+// ownRows returns the rows of the transaction that a scan shows, in its order, and how many of them precede the
+// committed rows.
+func (v *streamView) ownRows(ctx context.Context, spec relation.ScanSpec) (rows [][]query.Value, before int, err error) {
+	r := v.found
+	if r.desc.Shared {
+		rows, err = r.pending(v.buffered).decoded(ctx, spec, v.pin.Commit)
+	} else {
+		rows, err = r.buffered(spec.Entries, v.buffered)
+	}
+	if spec.Descending {
+		slices.Reverse(rows)
+		before = len(rows)
+	}
+	if r.desc.Shared && spec.Arrange != nil {
+		before = spec.Arrange(rows)
+	}
+	return rows, before, err
+}
+
+// CountRange is relation.RangeStats'.
+func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (relation.RangeCount, error) {
+	if err := v.open(ctx, entries); err != nil {
+		return relation.RangeCount{}, err
+	}
+	return v.found.countRange(entries, v.pin.Bounds, v.buffered)
+}

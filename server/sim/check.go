@@ -37,6 +37,7 @@ func (w *world) check() {
 	w.judge("names are one story", w.checkAllNames(log))
 	forfeited := w.forfeited(stages)
 	w.judge("entries are as told", w.checkAllEntries(stages, forfeited))
+	w.judge(statesExisted, w.checkStates())
 	w.judge("members hold all entries", w.checkHeld(stages, forfeited))
 	w.judge(entriesHeld, w.checkHolds(log))
 	w.judge("leases exclude others", checkLeases(trusts))

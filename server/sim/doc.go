@@ -21,6 +21,7 @@
 //	verbs.go     their statements, one by one
 //	view.go      their look at the writer of a stream
 //	keys.go      in a quarter of the seeds: a client that compares look-ups by key with scans
+//	reports.go   in a third of the seeds: transactions that pin several streams, beside quick appends and trims
 //	columns.go   how it alters columns, and checks them
 //	key_files.go the files of the index of keys, which get lost and damaged
 //	shared.go    in an eighth of the seeds, and in all with -shared: appends to shared streams
@@ -56,6 +57,7 @@
 //	names.go     which stream had a name, against the order of changes in the catalog's log
 //	entries.go   every acknowledged entry is there, once, complete and in order
 //	fresh.go     in half of the seeds: reads on any node see what was acknowledged or read before
+//	states.go    a statement or a transaction shows a state that has existed
 //	sequence.go  in shared streams: versions, the order of each session, answers without an append
 //	recovery.go  which entries a recovery may lose: those that none of its survivors had
 //	positions.go consumers skip nothing, keep their positions, fence old readers, and hold entries

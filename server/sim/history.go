@@ -77,6 +77,7 @@ type statement struct {
 	payloads     int                 // of an insert
 	repeated     bool                // of an insert: another one has sent its payloads again
 	first        replication.EntryID // for an insert, the id of its first entry; for a trim, the first entry to keep
+	kept         replication.EntryID // of a trim: the first entry, as the client was told
 	linearizable bool                // the read must return everything that was acknowledged before
 	entries      []entry             // of a read
 }

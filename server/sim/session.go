@@ -219,23 +219,29 @@ func (s *session) scan(ctx context.Context, d state.Desc) (entries []entry, err 
 
 // trim is TRIM STREAM.
 func (s *session) trim(ctx context.Context, name string, first replication.EntryID) (state.Desc, error) {
+	d, _, err := s.trimKeeping(ctx, name, first)
+	return d, err
+}
+
+// trimKeeping is trim, and also returns the first entry that is kept.
+func (s *session) trimKeeping(ctx context.Context, name string, first replication.EntryID) (state.Desc, replication.EntryID, error) {
 	d, err := s.stream(ctx, name, s.catalog.Fresh) // a trim cannot be undone
 	if err == nil {
 		d, err = s.catalog.AwaitRecovered(ctx, d)
 	}
 	if err != nil {
-		return d, err
+		return d, 0, err
 	}
 	w := s.process.host.world
 	w.ledger.askTrim(d.ID, first, w.now())
 	defer w.ledger.askTrim(d.ID, first, w.now())
 	if w.weights.damaged {
 		if first, err = s.byTime(ctx, d, first); err != nil {
-			return d, err
+			return d, 0, err
 		}
 	}
-	_, err = s.engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: d.Config, First: first})
-	return d, err
+	kept, err := s.engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: d.Config, First: first})
+	return d, min(kept, first), err
 }
 
 // leave ends the session. It releases the claims if the client has ended it cleanly;

@@ -45,6 +45,7 @@ func (c *client) do(s *statement, f func(context.Context, *statement) (state.Des
 		s.unheard, err = true, nil
 	}
 	s.stream, s.entries, s.term, s.writer = madeBy(d), ran.entries, ran.term, ran.writer
+	s.kept = ran.kept
 	s.independent = d.Independent == state.On
 	c.world.history.end(s, err, c.world.now())
 	c.follow(s)
@@ -296,8 +297,9 @@ func (c *client) trim() {
 }
 
 func (c *client) trimTo(first replication.EntryID) {
-	c.do(&statement{verb: trim, name: c.name, first: first}, func(ctx context.Context, s *statement) (state.Desc, error) {
-		return c.session.trim(ctx, s.name, s.first)
+	c.do(&statement{verb: trim, name: c.name, first: first}, func(ctx context.Context, s *statement) (d state.Desc, err error) {
+		d, s.kept, err = c.session.trimKeeping(ctx, s.name, s.first)
+		return d, err
 	})
 }
 

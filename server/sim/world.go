@@ -52,6 +52,7 @@ type world struct {
 	calls     calls
 	history   history
 	keyClient *keyClient // nil unless the run has keys
+	reporter  *reporter  // nil unless it has reports
 	archivist *archivist // nil unless it has an archive
 	clone     *clone     // nil unless snapshots were taken. The ledger's mutex guards it while faults strike
 	isClone   bool
@@ -145,6 +146,7 @@ func (w *world) play() {
 		w.keyClient = &keyClient{world: w, random: w.chance(forKeys)}
 		w.calls.start("the client of keys", w.keyClient.run)
 	}
+	w.startReports()
 	w.startReaders()
 	w.startWorkers()
 	for _, h := range w.hosts[w.weights.hosts:][:w.weights.joining] {

@@ -47,6 +47,7 @@ func (o options) allWorkloads() map[string]campaign.Workload {
 		"retention":    new(streams.Retention),
 		"names":        new(streams.Names),
 		"feed":         &events.Feed{Stream: "orders", Rate: o.rate},
+		"shop":         new(events.Shop),
 		"subscribe":    &events.Subscribe{Feed: events.Feed{Stream: "events", Rate: o.rate}, Subscriptions: o.subscriptions},
 		"archive":      &events.Archive{Feed: events.Feed{Stream: "chronicle", Rate: o.rate}},
 		"cargo":        &events.Cargo{Percent: int64(o.fill)},

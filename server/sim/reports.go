@@ -1,0 +1,201 @@
+package sim
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/cut"
+	"github.com/walle-log/walle/replication"
+)
+
+// hasReports reports whether a run has a reporter, and a shop that gives it something to see.
+func (w *world) hasReports() bool { return w.options.Seed%3 == 2 }
+
+// The numbers of these clients are above all others.
+const shopClient, reportClient = 90, 91
+
+func (w *world) startReports() {
+	if !w.hasReports() {
+		return
+	}
+	shop := &client{world: w, number: shopClient, random: w.chance(forClients, shopClient), timeout: time.Second}
+	w.reporter = &reporter{world: w, random: w.chance(forClients, reportClient)}
+	w.calls.start("the reporter", w.reporter.run)
+	w.calls.start("the shop", func() {
+		for ; !w.stopping(); time.Sleep(about(shop.random, 30*w.weights.think)) {
+			if p := w.hosts[shop.random.IntN(len(w.hosts))].running(); p != nil {
+				shop.with(p, names[0], func(c *client) { c.sell(6) })
+			}
+		}
+	})
+}
+
+// sell appends to two streams in turn, and trims them, without a pause.
+func (c *client) sell(steps int) {
+	for step := 0; step < steps && c.session.process.serving.Err() == nil && !c.world.stopping(); step++ {
+		c.name = names[step%min(2, c.world.weights.names)]
+		d, ok := c.session.catalog.Snapshot().Stream(c.name)
+		if !ok || d.Shared {
+			continue
+		}
+		if c.session.claims[d.ID] == nil {
+			c.claimBy(engine.Force)
+		}
+		var told sync.WaitGroup
+		s := &statement{verb: insert, name: c.name, payloads: 1 + c.random.IntN(2)}
+		c.begin(s, &told)
+		told.Wait()
+		if s.outcome == done && !c.world.weights.consumed && !c.world.weights.worked && c.random.IntN(3) == 0 {
+			c.trimTo(s.first)
+		}
+	}
+}
+
+// reporter pins streams as a transaction does, at once or one after the other, and reads them later.
+type reporter struct {
+	world   *world
+	random  *rand.Rand
+	reports []report // that were beyond doubt
+}
+
+// report is what a transaction has seen.
+type report struct {
+	node         string
+	began, ended time.Duration // of the pinning
+	streams      []state.Desc
+	bounds       []engine.Bounds
+}
+
+func (r *reporter) run() {
+	w := r.world
+	for ; !w.stopping(); time.Sleep(about(r.random, w.weights.think)) {
+		if p := w.hosts[r.random.IntN(len(w.hosts))].running(); p != nil && p.connect() {
+			_ = r.act(p) // reads may fail during faults
+			p.sessions.Done()
+		}
+	}
+}
+
+func (r *reporter) act(p *process) error {
+	ctx, cancel := context.WithTimeout(p.serving, 5*time.Second)
+	defer cancel()
+	t := &transaction{session: newSession(p), way: r.random.IntN(4), sure: true}
+	t.cut = cut.New(t.engine.Pins, t.ask)
+	seen := report{node: p.String(), began: r.world.now()}
+	for _, i := range r.random.Perm(r.world.weights.names)[:1+r.random.IntN(r.world.weights.names)] {
+		if d, ok := t.catalog.Snapshot().Stream(names[i]); ok {
+			seen.streams = append(seen.streams, d)
+		}
+	}
+	for some := range slices.Chunk(seen.streams, 1+r.random.IntN(3)) {
+		if err := t.pin(ctx, some); err != nil {
+			return err
+		}
+		seen.ended = r.world.now()
+		time.Sleep(about(r.random, 2*r.world.weights.think))
+	}
+	for _, pin := range t.pins {
+		if err := r.scan(ctx, t.session, pin); err != nil {
+			return err
+		}
+		seen.bounds = append(seen.bounds, pin.Bounds)
+	}
+	if t.sure && p.over.Err() == nil {
+		r.reports = append(r.reports, seen)
+	}
+	return nil
+}
+
+// scan reads through a pin, with a pause after the first entry. It must get exactly the pinned entries, all of one history.
+func (r *reporter) scan(ctx context.Context, s *session, pin *engine.Pin) error {
+	req := engine.ReadRequest{Stream: pin.Stream, Config: pin.Config, Pin: pin, Few: 1, Descending: r.random.IntN(2) == 0}
+	scan, err := s.engine.Read(ctx, req)
+	if err != nil {
+		return err
+	}
+	defer scan.Close()
+	var entries []replication.Entry
+	for scan.Next(ctx) {
+		entries = append(entries, *scan.Entry())
+		if len(entries) == 1 {
+			time.Sleep(about(r.random, 2*r.world.weights.think))
+		}
+	}
+	if scan.Err() != nil || s.process.over.Err() != nil {
+		return scan.Err()
+	}
+	if req.Descending {
+		slices.Reverse(entries)
+	}
+	if known, _ := s.engine.Known(pin.Stream); known.First > pin.First {
+		r.world.count("trim under a reader")
+	}
+	if !isWhole(entries, pin.Bounds) {
+		r.world.fail(statesExisted, "%s has pinned %v of stream %d, and reads %v", s.process, pin.Bounds, pin.Stream, entries)
+	}
+	return nil
+}
+
+// transaction pins streams as package reading does.
+type transaction struct {
+	*session
+	way  int // how it asks: 0 as walle.read() does, 1 linearizably, and otherwise by default
+	cut  *cut.Cut
+	pins []*engine.Pin
+	sure bool
+}
+
+func (t *transaction) pin(ctx context.Context, streams []state.Desc) error {
+	t.cut.Begin()
+	var added []*engine.Pin
+	for _, d := range streams {
+		added = append(added, t.engine.Pins.Begin(d.ID, d.Config))
+		if _, err := t.catalog.AwaitRecovered(ctx, d); err != nil {
+			return err
+		}
+	}
+	ends, err := t.ask(ctx, added)
+	if err != nil {
+		return err
+	}
+	for i, pin := range added {
+		t.engine.Pins.Fix(pin, ends[i])
+		t.sure = t.sure && pin.Confirmed
+	}
+	t.sure = t.cut.Fit(ctx, added, func(*engine.Pin) replication.EntryID { return 0 }) && t.sure
+	for _, pin := range added {
+		t.cut.Keep(pin)
+	}
+	t.pins = append(t.pins, added...)
+	return nil
+}
+
+func (t *transaction) ask(ctx context.Context, pins []*engine.Pin) (ends []engine.End, _ error) {
+	var streams []state.Desc
+	for _, pin := range pins {
+		d, ok := t.catalog.Snapshot().StreamByID(pin.Stream)
+		if !ok {
+			return nil, noStream("read", "")
+		}
+		streams = append(streams, d)
+	}
+	switch t.way {
+	case 0:
+		for _, d := range streams {
+			b, err := t.engine.Latest(ctx, d.ID, d.Config)
+			if err != nil {
+				return nil, err
+			}
+			ends = append(ends, engine.End{Bounds: b, Confirmed: true})
+		}
+		return ends, nil
+	case 1:
+		return t.catalog.Names.Ends(ctx, engine.Linearizable, streams...)
+	}
+	return t.catalog.Names.Ends(ctx, engine.Fresh, streams...)
+}

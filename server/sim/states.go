@@ -1,0 +1,74 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+const statesExisted = "reads show states that have existed"
+
+// isWhole reports whether entries are all those within bounds, and each follows from the one before.
+func isWhole(entries []replication.Entry, b engine.Bounds) bool {
+	for i, e := range entries {
+		if e.ID != b.First+replication.EntryID(i) || (i > 0 && entries[i-1].Chain.Next(e.Sum) != e.Chain) {
+			return false
+		}
+	}
+	return b.First+replication.EntryID(len(entries)) == b.Commit+1
+}
+
+// checkStates demands that no report lacks an append or a trim that was acknowledged before one that it shows began. A
+// recovery gives ids to other entries, so only what was answered before the first one counts.
+func (w *world) checkStates() error {
+	if w.reporter == nil {
+		return nil
+	}
+	until := w.now()
+	if recoveries := w.history.recoveriesSoFar(); len(recoveries) > 0 {
+		until = recoveries[0].at
+	}
+	statements := w.history.only(func(s *statement) bool { return s.ended.at < until })
+	for _, r := range w.reporter.reports {
+		shown, lacking := r.compare(statements)
+		for _, l := range lacking {
+			after := slices.IndexFunc(shown, func(s *statement) bool { return l.ended.at < s.began.at })
+			switch {
+			case r.ended >= until:
+			case after >= 0:
+				return fmt.Errorf("from %v to %v, %s pins %v. That shows\n%v\nwithout\n%v", r.began, r.ended, r.node, r.bounds, shown[after], l)
+			case l.verb == insert && l.ended.at < r.began:
+				return fmt.Errorf("from %v to %v, %s pins %v. That lacks\n%v", r.began, r.ended, r.node, r.bounds, l)
+			}
+		}
+	}
+	return nil
+}
+
+// compare returns the statements whose effects a report shows, and the acknowledged ones whose effects it lacks. It
+// leaves out the appends to shared streams, which may be answered with the entries of earlier ones.
+func (r report) compare(statements []*statement) (shown, lacking []*statement) {
+	for i, d := range r.streams {
+		b := r.bounds[i]
+		explained := b.First <= 1 || d.Retention != state.Retention{} // otherwise by the earliest trim that goes so far
+		for _, s := range statements {
+			ours := s.stream == madeBy(d)
+			switch {
+			case s.verb == trim && !explained && s.first >= b.First && (ours || s.stream == 0):
+				shown, explained = append(shown, s), true
+			case !ours || s.outcome != done:
+			case s.verb == trim && s.kept > b.First:
+				lacking = append(lacking, s)
+			case s.verb != insert || d.Shared:
+			case s.first+replication.EntryID(s.payloads)-1 > b.Commit:
+				lacking = append(lacking, s)
+			default:
+				shown = append(shown, s)
+			}
+		}
+	}
+	return shown, lacking
+}

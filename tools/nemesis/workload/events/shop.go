@@ -1,0 +1,144 @@
+package events
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/nemesis/campaign"
+	"github.com/walle-log/walle/tools/rig"
+)
+
+// A Shop takes three steps in turn, each after the one before was acknowledged: it appends order n, appends payment n, and
+// trims all but the last orders. So the bounds of its streams tell whether a report shows a state that has existed.
+type Shop struct {
+	run                *campaign.Run
+	selling, reporting *campaign.Progress
+	careless           bool // the planted fault: a report's transaction is only READ COMMITTED
+}
+
+// keptOrders is how many orders a trim leaves.
+const keptOrders = 3
+
+func firstAfterTrim(payment int64) int64 { return max(1, payment-keptOrders+1) }
+
+const neverExisted = "a state that has never existed"
+
+// Prepare creates the streams.
+func (s *Shop) Prepare(ctx context.Context, r *campaign.Run) (err error) {
+	s.run, s.selling, s.reporting, s.careless = r, r.Track("shop"), r.Track("reports"), r.Plant(neverExisted)
+	for _, name := range []string{"shop_orders", "shop_payments"} {
+		err = cmp.Or(err, r.AddStream(ctx, campaign.Stream{Name: name, Replicas: 3, Local: "local_retention = '2s'"},
+			"CREATE STREAM IF NOT EXISTS "+name+" WITH (lease = '1s')"))
+	}
+	return err
+}
+
+// Work runs the shop and two reporters, each on one node after the other.
+func (s *Shop) Work(ctx context.Context) {
+	var working sync.WaitGroup
+	for i, role := range []rig.Step{s.sell, s.report, s.report} {
+		working.Go(func() {
+			for turn := i; s.run.Rest(ctx, 2); turn++ {
+				members := s.run.Cluster.Members()
+				limited, cancel := context.WithTimeout(ctx, patience)
+				if err := members[turn%len(members)].Do(limited, role); err != nil && limited.Err() == nil {
+					s.run.Refused("shop", err)
+				}
+				cancel()
+			}
+		})
+	}
+	working.Wait()
+}
+
+func (s *Shop) sell(ctx context.Context, conn *pgx.Conn) error {
+	var order, payment int64
+	err := cmp.Or(conn.QueryRow(ctx, "CLAIM STREAM shop_orders FORCE").Scan(nil, nil, nil, &order, nil, nil),
+		conn.QueryRow(ctx, "CLAIM STREAM shop_payments FORCE").Scan(nil, nil, nil, &payment, nil, nil))
+	for err == nil && (payment%8 > 0 || s.run.Rest(ctx, 1)) {
+		sent := s.run.Now()
+		if order == payment {
+			var first int64
+			_, err = conn.Exec(ctx, "TRIM STREAM shop_orders TO $1", firstAfterTrim(payment))
+			err = cmp.Or(err, conn.QueryRow(ctx, "SELECT coalesce(min(entry_id), 1) FROM shop_orders").Scan(&first))
+			if err != nil || first < firstAfterTrim(payment) { // replicas with gaps trim only a part
+				continue
+			}
+			order++
+			_, err = conn.Exec(ctx, "INSERT INTO shop_orders (entry_id, data) VALUES ($1, 'o')", order)
+			continue
+		}
+		payment++
+		if _, err = conn.Exec(ctx, "INSERT INTO shop_payments (entry_id, data) VALUES ($1, 'p')", payment); err == nil {
+			s.selling.Succeeded(sent)
+		}
+	}
+	return err
+}
+
+// sighting is what a report has found.
+type sighting struct {
+	orders  []int64
+	payment int64 // the last one; -1 if it has not looked
+}
+
+func (v sighting) hasExisted() bool {
+	if len(v.orders) == 0 {
+		return v.payment <= 0
+	}
+	first, last := v.orders[0], v.orders[len(v.orders)-1]
+	paid, unpaid := v.payment < 0 || v.payment == last, v.payment == last-1
+	return int64(len(v.orders)) == last-first+1 &&
+		((first == firstAfterTrim(last) && paid) || (first == firstAfterTrim(last-1) && (paid || unpaid)))
+}
+
+// report reads in all ways that either show one state or fail, even on a node without a majority.
+func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
+	const orders = "array(SELECT entry_id FROM shop_orders WHERE data = 'o' ORDER BY entry_id)"
+	const payment = "(SELECT coalesce(max(entry_id), 0) FROM shop_payments)"
+	repeatable := "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL strict = on"
+	if s.careless {
+		repeatable = "BEGIN"
+	}
+	ways := [][]string{
+		{"BEGIN; SET LOCAL read_consistency = 'linearizable'", "SELECT " + orders + ", -1"},
+		{"BEGIN", "SELECT array(SELECT entry_id FROM walle.read('shop_orders', NULL) WHERE data = 'o'), -1"},
+		{repeatable, "SELECT " + orders + ", " + payment},
+		{repeatable, "SELECT " + orders + ", -1", "SELECT NULL::bigint[], " + payment},
+		{repeatable, "SELECT NULL::bigint[], " + payment, "SELECT " + orders + ", -1"},
+	}
+	for _, way := range slices.Repeat(ways, 10) {
+		sent := s.run.Now()
+		seen, err := s.look(ctx, conn, way[0], way[1:])
+		if err != nil {
+			return err
+		}
+		if !seen.hasExisted() {
+			s.run.Fail("%q shows %s: orders %v, and payments up to %d", way, neverExisted, seen.orders, seen.payment)
+		}
+		s.reporting.Succeeded(sent)
+		s.run.Count("reports", 1)
+	}
+	return nil
+}
+
+func (s *Shop) look(ctx context.Context, conn *pgx.Conn, begin string, queries []string) (sighting, error) {
+	seen := sighting{payment: -1}
+	_, err := conn.Exec(ctx, begin)
+	for _, query := range queries {
+		var part sighting
+		err = cmp.Or(err, conn.QueryRow(ctx, query).Scan(&part.orders, &part.payment))
+		seen = sighting{append(seen.orders, part.orders...), max(seen.payment, part.payment)}
+		s.run.Rest(ctx, 1)
+	}
+	return seen, cmp.Or(err, rig.Exec("COMMIT")(ctx, conn))
+}
+
+// Judge has every node make the reports once more.
+func (s *Shop) Judge(ctx context.Context) error {
+	return s.run.Operator(ctx).Everywhere("report on the shop", s.report)
+}

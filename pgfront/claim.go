@@ -277,9 +277,9 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 		s.server.expectClaimReceipt(s.conn, o.lease)
 	}
 	if reader == nil {
-		s.tx.pins.advance(desc.ID, c.Commit())
+		s.tx.pins.Advance(desc.ID, c.Commit())
 	} else if known, ok := s.server.cfg.Engine.Known(reader.Stream().ID); ok {
-		s.tx.pins.advance(reader.Stream().ID, known.Commit)
+		s.tx.pins.Advance(reader.Stream().ID, known.Commit)
 	}
 	return answer, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -40,7 +41,7 @@ func (cs *claims) beginScan(stream *state.Desc, spec relation.ScanSpec) *readerS
 	return scan
 }
 
-func (s *readerScan) passed(id replication.EntryID) {
+func (s *readerScan) Passed(id replication.EntryID) {
 	s.last = id
 	for _, scan := range s.scans {
 		scan.Passed(id)
@@ -60,7 +61,7 @@ func (cs *claims) returnedIDs(fields []query.Field) (ids []returnedID) {
 	}
 	for _, c := range cs.byStream {
 		for i, f := range fields {
-			if c.delivery != nil && f.TableOID == streamOID(c.reader.Stream().ID) && f.Column == entryColumn+1 {
+			if c.delivery != nil && f.TableOID == streamOID(c.reader.Stream().ID) && f.Column == reading.EntryColumn+1 {
 				ids = append(ids, returnedID{i, c.delivery})
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
 )
@@ -211,10 +212,10 @@ func (p *copyPlan) rawLinesColumn() error {
 		return nil
 	}
 	_, chosen := p.stmt.Query.(*sql.Select)
-	if chosen || len(p.stmt.Columns) > 1 || len(fields) != dataColumn+1 || fields[entryColumn].Name != "entry_id" {
+	if chosen || len(p.stmt.Columns) > 1 || len(fields) != reading.DataColumn+1 || fields[reading.EntryColumn].Name != "entry_id" {
 		return errOneColumn
 	}
-	p.id, p.data = entryColumn, dataColumn
+	p.id, p.data = reading.EntryColumn, reading.DataColumn
 	return nil
 }
 

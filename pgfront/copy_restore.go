@@ -20,6 +20,7 @@ import (
 	"github.com/walle-log/walle/pgfront/copyformat"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
@@ -40,7 +41,7 @@ func isRestore(stmt *sql.Copy) bool {
 }
 
 func planRestore(s *session, stmt *sql.Copy, _ []query.OID, _ *resolver) (statementPlan, error) {
-	p := &copyPlan{session: s, stmt: stmt, restore: &state.CreateRequest{Owner: s.access.role()}, width: len(backupDesc.Columns)}
+	p := &copyPlan{session: s, stmt: stmt, restore: &state.CreateRequest{Owner: s.access.role()}, width: len(reading.BackupDesc.Columns)}
 	if stmt.Columns != nil || stmt.Where != nil {
 		return nil, pgerror.Unsupported("COPY walle.restore with columns or WHERE")
 	}
@@ -120,7 +121,7 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 		to.limit = state.RestoreMax
 	}
 	var columns []string
-	for _, c := range backupDesc.Columns {
+	for _, c := range reading.BackupDesc.Columns {
 		columns = append(columns, c.Name)
 	}
 	err = p.receiveBinary(ctx, req.Name, columns, func(in *copyIn, fields [][]byte) error {
@@ -203,7 +204,7 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) error 
 	}
 	word := func(i int) uint64 { return binary.BigEndian.Uint64(fields[i]) }
 	e := replication.Entry{
-		ID: replication.EntryID(word(0)), Term: replication.Term(word(1)), AppendedAt: wall(int64(word(2))),
+		ID: replication.EntryID(word(0)), Term: replication.Term(word(1)), AppendedAt: reading.Wall(int64(word(2))),
 		GroupEnd: fields[3][0] != 0, Chain: replication.Chain(word(4)),
 	}
 	if uint64(e.ID) > r.limit || uint64(e.Term) > r.limit || r.log != nil && e.Term > r.term {

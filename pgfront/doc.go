@@ -29,7 +29,6 @@
 //	auditTrail      its lines in the audit trail                            audit.go
 //	meter           counts its statements, and logs the slow ones           meter.go
 //	transaction     its state and savepoints                                transaction.go
-//	pins            the streams as the transaction has first read them      isolation*.go, snapshot.go
 //	group           the rows that the transaction is going to append        group.go, close_group.go
 //	batch           the statements since the last Sync                      batch.go
 //	pipeline        whether the client has waited for its answers           pipeline.go
@@ -58,7 +57,7 @@
 //	admin      statements about streams, nodes, clusters, roles and grants   admin_session.go
 //	system     the relations of schema walle                                 system_session.go
 //	settings   SET, SHOW, and what a rollback restores                       settings_owner.go
-//	paging     walle.read(): which entries follow a position                 read*.go
+//	reading    what a statement sees of a stream, and its rows               reading_*.go
 //	hazard     warnings that the setting strict turns into errors            hazard_session.go
 //	slots      replication slots, for the commands of replication.go         slots_session.go
 //	query      types, and the execution of SELECT                            query_session.go
@@ -70,6 +69,7 @@
 //	activity          lists and signals the sessions of all nodes
 //	cluster           asks replicas what they hold, for admin and system
 //	socket, wire      the connection, and the framing of messages
+//	paging            walle.read(): which entries follow a position
 //	copyformat        the formats of COPY
 //	logical           the protocol of logical replication
 //	pgerror           the errors that clients see

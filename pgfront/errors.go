@@ -84,12 +84,6 @@ func errClockInDoubt(ahead time.Duration) error {
 			"After a jump, walle.health says when the doubt ends.")
 }
 
-// errNotARow is the error for an entry whose checksum is right, but that cannot be decoded. Only a restore can append one.
-func errNotARow(stream string, id replication.EntryID, cause error) *pgerror.Error {
-	return pgerror.Newf(pgerrcode.DataCorrupted, "entry %d of stream \"%s\" does not fit the stream's columns",
-		uint64(id), stream).WithDetail("Cause: %v.", cause)
-}
-
 // errOldList is the warning with a list of streams when this node could not find
 // out whether its catalog is up to date.
 var errOldList = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams may be out of date",

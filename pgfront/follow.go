@@ -1,255 +1,35 @@
 package pgfront
 
 import (
-	"cmp"
 	"context"
-	"math"
 	"strconv"
-	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgproto3/v2"
 
-	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/backoff"
-	"github.com/walle-log/walle/pgfront/hazard"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/replication"
 )
 
-// follow scans beyond the tail. Without a first entry it begins with what is
-// committed next.
-func (v *streamView) follow(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
-	if err := v.checkPin(ctx); err != nil {
-		return nil, err
-	}
-	r, b := v.found, v.pin.Bounds
-	req := r.request(spec, v.pin)
-	switch {
-	case spec.Entries.From == math.MinInt64:
-		req.From = b.Commit + 1
-		if spec.Resumes && b.Commit >= b.First {
-			if err := r.session.hazards.Check(hazard.LateTail, errLateTail(r.desc.Name, req.From)); err != nil {
-				return nil, err
-			}
-		}
-	case spec.Entries.From < 1:
-		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is followed from an entry_id of at least 1"}
-	default:
-		if err := v.checkEvicted(spec.Entries); err != nil {
-			return nil, err
-		}
-	}
-	pin, err := r.pinTail(ctx, spec.Entries)
-	if err != nil {
-		return nil, err
-	}
-	scan, err := r.read(ctx, req, &spec)
-	if err != nil {
-		return nil, err
-	}
-	waiting := &follower{Scanner: scan, session: r.session, stream: r, pin: v.pin, end: r.beginFollowing(), permit: r.permit()}
-	waiting.batch = r.session.settings.Timeouts.Batch
-	if pin != nil {
-		return &pinnedTail{Rows: r.newRows(waiting, spec), pin: pin, skips: req.From > pin.Commit+1}, nil
-	}
-	return r.newRows(waiting, spec), nil
-}
-
-// beginFollowing counts the session as a follower of the stream, until end is called.
-func (r *streamRelation) beginFollowing() (end func()) {
-	s := r.session
+// Follow counts the session as a follower of the stream, until end is called.
+func (s readingSession) Follow(id replication.StreamID) (end func()) {
 	s.conn.CapUnsent(s.server.cfg.unsentCap())
 	s.followers++
 	s.followed = true
-	s.tailed.add(r.desc.ID, s.settings.Wants("WARNING"))
+	s.tailed.add(id, s.settings.Wants("WARNING"))
 	s.server.cfg.Metrics.Tails.Add(1)
 	s.out.box.SetWriteTimeout(s.settings.Timeouts.Follower)
 	endWait := s.life.await()
 	return func() {
 		s.server.cfg.Metrics.Tails.Add(-1)
-		s.tailed.remove(r.desc.ID)
+		s.tailed.remove(id)
 		s.followers--
 		if s.followers == 0 {
 			s.out.box.SetWriteTimeout(0)
 		}
 		endWait()
 	}
-}
-
-func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
-	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" begins with entry %d", stream, first).
-		WithDetail("Its condition filters new entries, and does not make it return earlier ones.").
-		WithHint("Give the first entry, as in tail('stream', 1) or TAIL STREAM s FROM 1.")
-}
-
-// follower is a scan that goes on beyond the tail. Before it waits, what was
-// read so far is sent. It keeps only one page of entries: while its client does not
-// read, its session is blocked in a write.
-type follower struct {
-	engine.Scanner
-	session *session
-	stream  *streamRelation
-	pin     *engine.Pin
-	end     func() // of the waiting
-	permit  permit
-	err     error // instead of the Scanner's
-
-	// These belong to the owner of Scanner.
-	batch     time.Duration       // between two wake-ups at the end of the stream
-	nextBatch time.Time           // the earliest time for the next one
-	last      replication.EntryID // that was read
-
-	// Beside other tails, it waits for an entry in the background. That goroutine owns Scanner and permit.
-	waiting chan waited  // receives the outcome; nil while no goroutine runs
-	ready   atomic.Value // the relation.Poll to wake then: that of the last reader, since a WITH query may have several
-	life    context.Context
-	cancel  context.CancelFunc // ends life; nil before the first wait in the background
-	kept    memory.Charge
-}
-
-// waited is the outcome of a wait for the next entry.
-type waited struct {
-	more bool
-	err  error
-}
-
-// over is a context that has ended: it asks for what is there at once.
-var over = func() context.Context {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	return ctx
-}()
-
-func (f *follower) Next(ctx context.Context) (more bool) {
-	f.err = nil
-	if f.waiting == nil && f.advance(over) {
-		return true
-	}
-	if ready := relation.PollOf(ctx); ready != nil {
-		return f.poll(ready)
-	}
-	f.err = f.session.awaitEntries(ctx, f.stream, func(ctx context.Context) (err error) {
-		if f.waiting == nil {
-			more, err = f.wait(ctx)
-			return err
-		}
-		select {
-		case w := <-f.waiting:
-			f.waiting, more = nil, w.more
-			return w.err
-		case <-ctx.Done():
-			return errWaitEnded(ctx)
-		}
-	})
-	return more
-}
-
-func (f *follower) advance(ctx context.Context) bool {
-	if !f.Scanner.Next(ctx) {
-		return false
-	}
-	f.last = f.Entry().ID
-	return true
-}
-
-func (f *follower) Ahead() []replication.Entry {
-	entries := f.Scanner.Ahead()
-	if len(entries) > 0 {
-		f.last = entries[len(entries)-1].ID
-	}
-	return entries
-}
-
-// awaitBatch lets entries collect, and returns false if ctx ends first. A follower that is behind must not pause: it also
-// waits for pages of old entries.
-func (f *follower) awaitBatch(ctx context.Context) bool {
-	if f.batch == 0 {
-		return true
-	}
-	known, ok := f.session.server.cfg.Engine.Known(f.stream.desc.ID)
-	if !ok || f.last != known.Commit {
-		return true
-	}
-	f.session.life.turns.Rest()
-	return backoff.Sleep(ctx, time.Until(f.nextBatch))
-}
-
-// wait waits for the next entry, as long as the role may read the stream, and that is not recovered.
-func (f *follower) wait(ctx context.Context) (more bool, err error) {
-	if !f.awaitBatch(ctx) {
-		return false, errWaitEnded(ctx)
-	}
-	for {
-		held, err := f.permit.hold(ctx)
-		if err := cmp.Or(err, f.pin.Check()); err != nil {
-			return false, err
-		}
-		if f.advance(held) {
-			f.nextBatch = time.Now().Add(f.batch)
-			return true, nil
-		}
-		err = f.Scanner.Err()
-		if woken := held.Err() != nil && ctx.Err() == nil; !woken || !waitEnded(err) {
-			return false, err
-		}
-	}
-}
-
-func errWaitEnded(ctx context.Context) error {
-	return &engine.Error{Op: "read", Kind: engine.KindCancelled, Err: ctx.Err()}
-}
-
-func waitEnded(err error) bool { return engine.KindOf(err) == engine.KindCancelled }
-
-// poll returns the entry that a wait in the background has found, or pauses.
-func (f *follower) poll(ready relation.Poll) bool {
-	if f.cancel == nil {
-		if f.err = f.kept.Keep(f.session.account, scanBytes); f.err != nil {
-			return false
-		}
-		f.life, f.cancel = context.WithCancel(context.Background())
-	}
-	f.ready.Store(ready)
-	select {
-	case w := <-f.waiting:
-		f.waiting, f.err = nil, w.err
-		return w.more
-	default:
-	}
-	if f.waiting == nil {
-		waiting := make(chan waited, 1)
-		f.waiting = waiting
-		go func() {
-			more, err := f.wait(f.life)
-			waiting <- waited{more, err}
-			f.ready.Load().(relation.Poll).Wake()
-		}()
-	}
-	f.err = relation.ErrPaused
-	return false
-}
-
-func (f *follower) Err() error { return f.err }
-
-func (f *follower) Close() error {
-	if f.end == nil {
-		return nil
-	}
-	if f.cancel != nil {
-		f.cancel()
-	}
-	if f.waiting != nil {
-		<-f.waiting
-	}
-	f.end()
-	f.end = nil
-	f.kept.Release()
-	f.permit.close()
-	return f.Scanner.Close()
 }
 
 // AwaitTails is query.TailWaiter's.
@@ -260,14 +40,14 @@ func (q *querySession) AwaitTails(ctx context.Context, ready <-chan struct{}) er
 		case <-ready:
 			return nil
 		case <-ctx.Done():
-			return errWaitEnded(ctx)
+			return reading.ErrWaitEnded(ctx)
 		}
 	})
 }
 
 // awaitEntries sends the rows so far, and calls wait. It interrupts wait for each heartbeat, and when a FETCH has
 // waited long enough. stream is nil if it waits for several.
-func (s *session) awaitEntries(ctx context.Context, stream *streamRelation, wait func(context.Context) error) error {
+func (s *session) awaitEntries(ctx context.Context, stream *reading.Stream, wait func(context.Context) error) error {
 	if err := s.out.mustHaveNoGaps(); err != nil {
 		return err
 	}
@@ -293,7 +73,7 @@ func (s *session) awaitEntries(ctx context.Context, stream *streamRelation, wait
 		passed := some.Err() != nil && ctx.Err() == nil
 		cancel()
 		switch {
-		case !passed || !waitEnded(err):
+		case !passed || !reading.WaitEnded(err):
 			return err
 		case bounded && !time.Now().Before(until):
 			return relation.ErrPaused
@@ -313,10 +93,10 @@ func (s *session) awaitEntries(ctx context.Context, stream *streamRelation, wait
 const heartbeatStatus = "walle.heartbeat"
 
 // heartbeat tells the client what is committed of a stream, as far as this node knows. r may be nil.
-func (s *session) heartbeat(r *streamRelation) error {
+func (s *session) heartbeat(r *reading.Stream) error {
 	tail := ""
 	if r != nil {
-		if b, ok := s.server.cfg.Engine.Known(r.desc.ID); ok {
+		if b, ok := s.server.cfg.Engine.Known(r.Planned().ID); ok {
 			tail = strconv.FormatUint(uint64(b.Commit), 10)
 		}
 	}

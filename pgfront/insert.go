@@ -18,6 +18,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
@@ -262,7 +263,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	}
 	g := &s.tx.group
 	if p.reads {
-		if p.snapshot, err = s.newSnapshot(ctx, p.tables, p.query != nil && p.query.Follows()); err != nil {
+		if p.snapshot, err = s.reads.Snapshot(ctx, p.tables, p.query != nil && p.query.Follows()); err != nil {
 			return nil, err
 		}
 	}
@@ -490,8 +491,8 @@ type entryRow struct {
 // with returns the whole row, which has width columns.
 func (e entryRow) with(data []byte, decoder *rowcodec.Decoder, width int) ([]query.Value, error) {
 	row := make([]query.Value, width)
-	row[entryColumn], row[termColumn], row[appendedColumn] = datum.Int(int64(e.id)), datum.Int(int64(e.term)), e.at
-	return row, decoder.Decode(data, row[dataColumn:])
+	row[reading.EntryColumn], row[reading.TermColumn], row[reading.AppendedColumn] = datum.Int(int64(e.id)), datum.Int(int64(e.term)), e.at
+	return row, decoder.Decode(data, row[reading.DataColumn:])
 }
 
 // only returns some of idColumns, given by their indices.
@@ -518,12 +519,12 @@ func (p *insertPlan) evalReturning(ctx context.Context, args []query.Value, payl
 
 // returningOf evaluates RETURNING for one row. Unless version is 0, it replaces the one in data.
 func (p *insertPlan) returningOf(ctx context.Context, args []query.Value, e entryRow, version int64, data []byte) ([]query.Value, error) {
-	row, err := e.with(data, p.decoder, dataColumn+len(p.given.layout.Columns()))
+	row, err := e.with(data, p.decoder, reading.DataColumn+len(p.given.layout.Columns()))
 	if err != nil {
 		return nil, err
 	}
 	if column, ok := p.desc.Schema.VersionIndex(); ok && version != 0 {
-		row[dataColumn+column] = number(version)
+		row[reading.DataColumn+column] = number(version)
 	}
 	return p.returning.Eval(ctx, args, row)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
@@ -178,18 +179,12 @@ func (g *givenColumns) stillMeant(s *session) error {
 		return nil
 	}
 	if sequencer.PlannedAt(s.tx.statementTime, g.desc.Schema).Misses(now.Schema) {
-		return errColumnsChanged(g.desc.Name)
+		return reading.ErrColumnsChanged(g.desc.Name)
 	}
 	for _, target := range g.targets {
 		if place := now.Schema.Index(target.Name); place >= 0 && place != g.desc.Schema.Index(target.Name) {
-			return errColumnsChanged(g.desc.Name)
+			return reading.ErrColumnsChanged(g.desc.Name)
 		}
 	}
 	return nil
-}
-
-func errColumnsChanged(stream string) error {
-	return pgerror.Newf(pgerrcode.SerializationFailure,
-		"the columns of stream \"%s\" have changed since the statement was planned", stream).
-		WithHint("Run the statement again.")
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/pgfront/sql"
-	"github.com/walle-log/walle/replication"
 )
 
 // meter counts the work of one session: for the node's metrics, for its role, and for each statement. The session's
@@ -94,15 +93,6 @@ func (c *call) record() {
 		c.meter.log("slow statement", c.cost.Time, "rows", c.cost.Rows, "read_bytes", c.cost.ReadBytes,
 			"failed", c.cost.Errors > 0, "queryid", int64(c.stmt.Fingerprint()), "statement", c.stmt.Normalized())
 	}
-}
-
-// readPage counts a page of entries.
-func (m *meter) readPage(first *replication.Entry, rest []replication.Entry) {
-	bytes := len(first.Data)
-	for i := range rest {
-		bytes += len(rest[i].Data)
-	}
-	m.read(bytes)
 }
 
 func (m *meter) read(bytes int) {

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
 )
@@ -90,11 +91,7 @@ func (ac *access) mayUse(d *state.Desc, p rights.Privileges) error {
 	if err != nil || a.MayStream(&d.Access, p) {
 		return err
 	}
-	return errNoPrivilege(d.Name)
-}
-
-func errNoPrivilege(stream string) error {
-	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for table %s", stream)
+	return reading.ErrNoPrivilege(d.Name)
 }
 
 // mustOwn returns an error unless the session may alter and drop a stream or a consumer. The owner of a stream may do so
@@ -139,7 +136,7 @@ func (ac *access) mustBeSuper(stmt sql.Statement) error {
 // mayRead is query.Env's.
 func (ac *access) mayRead(rel relation.Relation) error {
 	if r, ok := rel.(*streamRelation); ok {
-		return ac.mayRun(&r.desc, rights.Select, &r.granted)
+		return r.Authorize()
 	}
 	return ac.mayReadSystem(rel.Desc()) // most show only what the session may see
 }
@@ -154,7 +151,7 @@ func (ac *access) mayReadSystem(d *relation.Desc) error {
 	if err != nil || a.Super() || reader != 0 && a.Has(reader) {
 		return err
 	}
-	return errNoPrivilege(d.Name)
+	return reading.ErrNoPrivilege(d.Name)
 }
 
 // systemReaders has the relations of pg_catalog that not every role may read, and the role that lets others than
@@ -191,7 +188,7 @@ func mayStill(
 	if a.Super() || exists && a.MayStream(&d.Access, p) {
 		return nil
 	}
-	return errNoPrivilege(name)
+	return reading.ErrNoPrivilege(name)
 }
 
 // maySignal allows a signal with pg_signal_backend, or with the rights of the other session's role.

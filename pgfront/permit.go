@@ -40,21 +40,6 @@ func (s *session) permitToClaim(d *state.Desc, lease time.Duration) permit {
 	return p
 }
 
-// permit returns one to read the stream, for a scan that begins: mayRead has found out that it is allowed.
-func (r *streamRelation) permit() permit {
-	p := r.session.permit(&r.desc, rights.Select)
-	if r.granted != nil {
-		p.role, p.seen = r.granted.Role.OID, r.granted.State
-	}
-	return p
-}
-
-// mayStill returns an error if a statement that runs must not read the stream any more.
-func (r *streamRelation) mayStill() error {
-	p := r.permit()
-	return p.check()
-}
-
 // check returns an error once the role does not have the privilege any more.
 func (p *permit) check() error {
 	snapshot := p.server.cfg.Catalog.Snapshot()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -44,7 +45,7 @@ func (s *session) makePlan(p *prepared) error {
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
 	}
 	if r.lacking != "" && (r.doubt != nil || pgerror.HasCode(err, pgerrcode.UndefinedColumn)) {
-		err = errNoPages(r.lacking)
+		err = reading.ErrNoPages(r.lacking)
 	}
 	if told, ok := err.(*pgerror.Error); ok && told.Code == pgerrcode.UndefinedTable && r.doubt != nil {
 		return r.doubt
@@ -109,6 +110,6 @@ func planUnsupported(_ *session, stmt *sql.Unsupported, _ []query.OID, _ *resolv
 func (s *session) env(r *resolver, types []query.OID) query.Env {
 	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
 		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.access.mayRead,
-		Snapshot: s.newSnapshot,
+		Snapshot: s.reads.Snapshot,
 		NoteTail: func() { r.follows = true }}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 )
 
@@ -25,7 +26,7 @@ var planPackages = []string{
 var planTypes = []reflect.Type{
 	reflect.TypeFor[prepared](), reflect.TypeFor[resolver](), reflect.TypeFor[selectPlan](), reflect.TypeFor[insertPlan](),
 	reflect.TypeFor[givenColumns](), reflect.TypeFor[streamRelation](), reflect.TypeFor[executePlan](),
-	reflect.TypeFor[explainPlan](), reflect.TypeFor[copyPlan](), reflect.TypeFor[builtins.Call](),
+	reflect.TypeFor[explainPlan](), reflect.TypeFor[copyPlan](), reflect.TypeFor[builtins.Call](), reflect.TypeFor[reading.Stream](),
 }
 
 var planParts = deepsize.Rules{

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -47,15 +48,12 @@ func (s *session) newPortal(name string, p *prepared) *portal {
 	return &s.insertPortal
 }
 
-// scanBytes is about what a query keeps while it waits for its client to fetch more: a page of entries.
-const scanBytes = 256 << 10
-
 // count charges the session for the portal, which was made from a message of so many bytes. Its query counts its own rows.
 func (p *portal) count(s *session, message int) error {
 	if p.name == "" && p.declared == nil { // it is replaced by the next one, and has waited for its share
 		return p.kept.Count(s.account, int64(message))
 	}
-	return p.kept.Keep(s.account, int64(message)+p.prepared.stmt.Footprint()+scanBytes)
+	return p.kept.Keep(s.account, int64(message)+p.prepared.stmt.Footprint()+reading.ScanBytes)
 }
 
 // close frees what the portal keeps.

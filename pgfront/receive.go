@@ -19,6 +19,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
 )
@@ -55,7 +56,7 @@ func planReceive(s *session, stmt *sql.Receive, types []query.OID, r *resolver) 
 	}
 	r.used = append(r.used, dependency{name: stream.Name, id: stream.ID, schema: stream.Schema, consumer: stmt.Consumer})
 	rc := &receiver{session: s, consumer: stmt.Consumer, stream: newStreamRelation(s, stream)}
-	if rc.columns, err = chooseReceived(rc.stream.rel, stmt.Columns); err != nil {
+	if rc.columns, err = chooseReceived(rc.stream.Desc(), stmt.Columns); err != nil {
 		return nil, err
 	}
 	clauses := []clause{{"LIMIT", datum.Int8OID, stmt.Limit}, {"WAIT", datum.IntervalOID, stmt.Wait},
@@ -79,7 +80,7 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 	if err != nil {
 		return nil, err
 	}
-	if t.Log.Consumer.Stream != rc.stream.desc.ID { // it was replaced since the statement was bound
+	if t.Log.Consumer.Stream != rc.stream.Planned().ID { // it was replaced since the statement was bound
 		return nil, errResultChanged
 	}
 	if wait > 0 {
@@ -99,13 +100,13 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 	if rc.hasLostColumn() {
 		batch.GiveBack()
 		_ = batch.Close() // nothing was read
-		return nil, errColumnsChanged(rc.stream.desc.Name)
+		return nil, reading.ErrColumnsChanged(rc.stream.Planned().Name)
 	}
 	if warning := explainEmpty(rc.consumer, batch); warning != nil {
 		s.out.notice("WARNING", warning)
 	}
 	batch.Memory = &s.pages
-	rows := &receivedRows{Rows: rc.stream.newRows(batch, relation.ScanSpec{Columns: rc.columns.used}),
+	rows := &receivedRows{Rows: rc.stream.Rows(batch, relation.ScanSpec{Columns: rc.columns.used}),
 		sources: rc.columns.sources, batch: batch, consumer: t.Log.ID}
 	return &result{rows: rows, tag: "RECEIVE", counted: true}, nil
 }
@@ -113,8 +114,8 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 // hasLostColumn reports whether a column of the result was dropped during the wait. It would be null in new entries,
 // and the worker would finish them with that value.
 func (rc *receiver) hasLostColumn() bool {
-	now, ok := rc.session.server.cfg.Catalog.Snapshot().StreamByID(rc.stream.desc.ID)
-	if !ok || now.Schema == rc.stream.desc.Schema {
+	now, ok := rc.session.server.cfg.Catalog.Snapshot().StreamByID(rc.stream.Planned().ID)
+	if !ok || now.Schema == rc.stream.Planned().Schema {
 		return false
 	}
 	dropped := streamDesc(now).Dropped

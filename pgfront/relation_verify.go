@@ -50,10 +50,10 @@ func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 	if spec.Entries.To != math.MaxInt64 {
 		to = replication.EntryID(spec.Entries.To)
 	}
-	if err := r.stream.mayStill(); err != nil {
+	if err := r.stream.MayStill(); err != nil {
 		return nil, err
 	}
-	v, err := r.stream.session.server.cfg.Engine.Verifier.Verify(r.stream.desc.ID, from, to, replication.EntryID(r.border))
+	v, err := r.stream.session.server.cfg.Engine.Verifier.Verify(r.stream.Planned().ID, from, to, replication.EntryID(r.border))
 	if err != nil {
 		return nil, err
 	}

@@ -27,13 +27,13 @@ func (r *streamRelation) VerifiedArchive() relation.Relation { return &verifyArc
 func (r *verifyArchiveRelation) Desc() *relation.Desc { return verifyArchiveDesc }
 
 func (r *verifyArchiveRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relation.Rows, error) {
-	if err := r.stream.mayStill(); err != nil {
+	if err := r.stream.MayStill(); err != nil {
 		return nil, err
 	}
 	failed := func(ctx context.Context, err error) error {
-		return ended(ctx, wholeStreamError(err, r.stream.desc.Name))
+		return ended(ctx, wholeStreamError(err, r.stream.Planned().Name))
 	}
-	audit, err := r.stream.session.server.cfg.Archive.Audit(ctx, r.stream.desc.ID)
+	audit, err := r.stream.session.server.cfg.Archive.Audit(ctx, r.stream.Planned().ID)
 	if err != nil {
 		return nil, failed(ctx, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/system"
@@ -219,16 +220,16 @@ func streamDesc(desc state.Desc) *relation.Desc {
 	d.Access, d.Shared = desc.Access, desc.Shared
 	for i := 0; desc.Schema != nil && i < len(desc.Schema.Columns); i++ {
 		if desc.Schema.Columns[i].Dropped {
-			d.Dropped = append(d.Dropped, dataColumn+i+1)
+			d.Dropped = append(d.Dropped, reading.DataColumn+i+1)
 		}
 	}
 	key, keyed := desc.Schema.KeyIndex()
 	if keyed {
-		d.Key = &relation.Key{Column: dataColumn + desc.Schema.Visible(key), Unique: desc.Schema.IsUnique(),
+		d.Key = &relation.Key{Column: reading.DataColumn + desc.Schema.Visible(key), Unique: desc.Schema.IsUnique(),
 			Primary: desc.Schema.Unique == state.PrimaryKey}
 	}
 	if version, ok := desc.Schema.VersionIndex(); ok && keyed {
-		d.Key.Version = dataColumn + version
+		d.Key.Version = reading.DataColumn + version
 	}
 	if desc.Shared {
 		d.Options = []string{"writers=any"}
@@ -259,4 +260,16 @@ func appendLimits(options []string, r state.Retention, age, bytes string) []stri
 		options = append(options, bytes+"="+strconv.FormatInt(r.Bytes, 10))
 	}
 	return options
+}
+
+// Pages is relation.PageResolver's.
+func (r *resolver) Pages(name string) relation.Pages {
+	planned, found := r.lookup(name)
+	if found {
+		r.used[len(r.used)-1].mayLack = true
+	} else {
+		planned, r.lacking = state.Desc{Name: name}, name
+		r.used = append(r.used, dependency{name: name, mayLack: true})
+	}
+	return r.session.reads.Pages(planned, streamDesc(planned))
 }

@@ -10,7 +10,6 @@ import (
 	"net"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/archive"
@@ -32,6 +31,7 @@ import (
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/relay"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/socket"
@@ -153,10 +153,10 @@ type Server struct {
 	activity  *activity.Cluster
 	rightsNow rightsNow
 
-	pagesAsked atomic.Pointer[time.Time] // when a walle.read() last asked a majority of the catalog with success
-	watchers   claimWatchers
-	pauses     pauses
-	hazards    *hazard.Recorder
+	reading  *reading.Node
+	watchers claimWatchers
+	pauses   pauses
+	hazards  *hazard.Recorder
 
 	slowAppends chan struct{} // see meter.appended
 
@@ -191,6 +191,7 @@ func New(c Config) (*Server, error) {
 		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests,
 	}
 	s.cluster.Indexes = openIndexes(s)
+	s.reading = newReadingNode(s)
 	s.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
 	s.cluster.Usage = &usage.Cluster{Self: c.Node, Local: usage.NewLedger(), Peers: c.Peers}
 	s.cluster.Health = health.NewChecker(health.Config{

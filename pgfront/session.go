@@ -20,6 +20,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/slots"
 	"github.com/walle-log/walle/pgfront/socket"
@@ -71,13 +72,13 @@ type session struct {
 	insertPortal portal
 	followers    int             // open scans that follow a stream
 	followed     bool            // the running statement has begun such a scan
-	pageEnd      pageEnd         // of the last walle.read()
 	tailed       followedStreams // by those scans
 	listened     followedStreams // by channels
 	slots        slots.Manager
 	subscriber   *subscriber // nil unless the client has connected for logical replication
 
 	tx      transaction
+	reads   reading.Reader
 	retries retries
 	waits   quorumWaits
 	// skipping: after an error, messages are passed over up to the Sync.
@@ -105,6 +106,7 @@ func (s *Server) newSession(c *login.Client) (_ *session, err error) {
 	session.access = newAccess(s.cfg.Catalog, c)
 	session.settings.SetSuperuser(session.access.provedSuperuser())
 	session.openAccount()
+	session.reads = newReader(session)
 	defer func() {
 		if err != nil {
 			session.account.Close()

@@ -7,6 +7,7 @@ import (
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
@@ -16,18 +17,19 @@ import (
 // committed rows, and have null in the columns that the sequencer has yet to assign. Guessing ids would be worse: they
 // may go to other sessions' rows, which a reader that continues from there would skip.
 type pendingRows struct {
-	stream *streamRelation
-	group  *group
-	count  int // the read sees so many of the group's rows
+	session *session
+	stream  *reading.Stream
+	group   *group
+	count   int // the read sees so many of the group's rows
 }
 
 // pending returns the first n rows of the transaction; none unless they are for this stream, and it is shared.
-func (r *streamRelation) pending(n int) pendingRows {
-	g := &r.session.tx.group
-	if g.shared == nil || g.desc().ID != r.desc.ID {
+func (s readingTransaction) pending(r *reading.Stream, n int) pendingRows {
+	g := &s.tx.group
+	if g.shared == nil || g.desc().ID != r.Planned().ID {
 		n = 0
 	}
-	return pendingRows{stream: r, group: g, count: min(n, len(g.payloads))}
+	return pendingRows{session: s.session, stream: r, group: g, count: min(n, len(g.payloads))}
 }
 
 // decide applies ON CONFLICT to the rows for which an implicit transaction has left that to its commit. It comes before
@@ -38,7 +40,7 @@ func (p pendingRows) decide(ctx context.Context) error {
 	if p.count == 0 || !slices.ContainsFunc(g.rules, undecided) {
 		return nil
 	}
-	r, err := p.stream.session.shared.try(ctx, g.trialUpTo(len(g.rules))).verdict(ctx)
+	r, err := p.session.shared.try(ctx, g.trialUpTo(len(g.rules))).verdict(ctx)
 	if err != nil {
 		return err
 	}
@@ -57,7 +59,7 @@ func (p pendingRows) decide(ctx context.Context) error {
 // vet returns the error that awaits the commit, if another session has taken the key or the version of a row by then.
 // The read, which ends at commit, would show both rows.
 func (p pendingRows) vet(ctx context.Context, commit replication.EntryID) error {
-	g, shared := p.group, &p.stream.session.shared
+	g, shared := p.group, &p.session.shared
 	versioned := func(data []byte) bool { return versionOf(g.desc().Schema, data) != 0 }
 	if commit <= g.vetted || shared.session.tx.deferred || !slices.ContainsFunc(g.payloads, versioned) {
 		return nil
@@ -78,13 +80,13 @@ func (p pendingRows) matching(ctx context.Context, spec relation.ScanSpec, commi
 	}
 	r, g, rows := p.stream, p.group, p.withKeys(spec.Keys)
 	uses := func(column int) bool { return spec.Columns == nil || spec.Columns[column] }
-	usesEntry := !spec.Entries.Full() || uses(entryColumn) || uses(termColumn) || uses(appendedColumn)
-	version, versioned := r.desc.Schema.VersionIndex()
+	usesEntry := !spec.Entries.Full() || uses(reading.EntryColumn) || uses(reading.TermColumn) || uses(reading.AppendedColumn)
+	version, versioned := r.Planned().Schema.VersionIndex()
 	showsNull := func(data []byte) bool {
-		return usesEntry || (versioned && uses(dataColumn+version) && versionOf(r.desc.Schema, data) == 0)
+		return usesEntry || (versioned && uses(reading.DataColumn+version) && versionOf(r.Planned().Schema, data) == 0)
 	}
-	if guard := r.session.hazards; g.warned.Due(guard, hazard.UnassignedIDs) && slices.ContainsFunc(rows, showsNull) {
-		if err := g.warned.Check(guard, hazard.UnassignedIDs, errUnassigned(r.desc.Name)); err != nil {
+	if guard := p.session.hazards; g.warned.Due(guard, hazard.UnassignedIDs) && slices.ContainsFunc(rows, showsNull) {
+		if err := g.warned.Check(guard, hazard.UnassignedIDs, errUnassigned(r.Planned().Name)); err != nil {
 			return nil, err
 		}
 	}
@@ -101,13 +103,13 @@ func (p pendingRows) matching(ctx context.Context, spec relation.ScanSpec, commi
 func (p pendingRows) withKeys(wanted []relation.IndexKey) (rows [][]byte) {
 	r, g, keys := p.stream, p.group, make(map[string]bool)
 	if len(wanted) > 0 {
-		for _, key := range storedKeys(r.desc.Schema, wanted[0].Values) {
+		for _, key := range reading.StoredKeys(r.Planned().Schema, wanted[0].Values) {
 			keys[string(key)] = true
 		}
 	}
 	for i, data := range g.payloads[:p.count] {
 		skipped := i < len(g.rules) && g.rules[i].skipped
-		if !skipped && (len(wanted) == 0 || keys[string(keyOf(r.desc.Schema, data))]) {
+		if !skipped && (len(wanted) == 0 || keys[string(keyOf(r.Planned().Schema, data))]) {
 			rows = append(rows, data)
 		}
 	}
@@ -120,25 +122,19 @@ func (p pendingRows) decoded(ctx context.Context, spec relation.ScanSpec, commit
 	if err != nil || len(payloads) == 0 {
 		return nil, err
 	}
-	schema := p.stream.desc.Schema
+	schema := p.stream.Planned().Schema
 	rows, decoder := make([][]query.Value, len(payloads)), rowcodec.NewDecoder(schema, nil)
 	for i, data := range payloads {
-		rows[i] = make([]query.Value, len(p.stream.rel.Columns))
-		if err := decoder.Decode(data, rows[i][dataColumn:]); err != nil {
+		rows[i] = make([]query.Value, len(p.stream.Desc().Columns))
+		if err := decoder.Decode(data, rows[i][reading.DataColumn:]); err != nil {
 			return nil, err
 		}
 		if column, versioned := schema.VersionIndex(); versioned {
-			rows[i][dataColumn+column] = query.Value{}
+			rows[i][reading.DataColumn+column] = query.Value{}
 			if version := versionOf(schema, data); version != 0 {
-				rows[i][dataColumn+column] = number(version)
+				rows[i][reading.DataColumn+column] = number(version)
 			}
 		}
 	}
 	return rows, nil
-}
-
-// CountPending is relation.Pending's.
-func (v *streamView) CountPending(ctx context.Context, spec relation.ScanSpec) (int64, error) {
-	rows, err := v.found.pending(v.buffered).matching(ctx, spec, v.pin.Commit)
-	return int64(len(rows)), err
 }

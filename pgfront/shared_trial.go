@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/sequencer"
 )
 
@@ -176,7 +177,7 @@ func counted(schema *state.Schema, data []byte, onConflict sequencer.OnConflict)
 // be both taken and absent. versions are those of the trial's result.
 func (all *sharedStreams) checkSkipped(ctx context.Context, trial *group, versions []int64) error {
 	desc := trial.desc()
-	p := all.session.tx.pins.of(desc.ID)
+	p := all.session.tx.pins.Of(desc.ID)
 	if p == nil || !slices.Contains(versions, 0) {
 		return nil
 	}
@@ -195,13 +196,13 @@ func (all *sharedStreams) checkSkipped(ctx context.Context, trial *group, versio
 	}
 	scan, err := all.session.server.cfg.Keys.Read(ctx, req)
 	if err != nil {
-		return p.explain(err)
+		return p.Explain(err)
 	}
 	defer scan.Close()
 	for scan.Next(ctx) {
 		if e := scan.Entry(); versionOf(desc.Schema, e.Data) <= needed[string(keyOf(desc.Schema, e.Data))] {
-			return errChanged(p.name, "got a row with a conflicting key")
+			return reading.ErrChanged(p.Name, "got a row with a conflicting key")
 		}
 	}
-	return p.explain(scan.Err())
+	return p.Explain(scan.Err())
 }

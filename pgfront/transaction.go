@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
 )
@@ -29,7 +30,7 @@ type transaction struct {
 	// statementTime is statementAt by the clock that dates entries, like began: TRIM … BEFORE now() must not follow a wrong one.
 	statementTime time.Time
 	group         group
-	pins          *pins // nil until it reads at REPEATABLE READ or above: see isolation.go
+	pins          *reading.Pins // nil until it reads at REPEATABLE READ or above: see isolation.go
 	savepoints    []savepoint
 	channels      []channelChange
 	seesNothing   bool          // it uses the snapshot of a new replication slot, in which all streams are empty

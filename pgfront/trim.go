@@ -17,6 +17,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
 )
@@ -122,7 +123,7 @@ func firstSince(ctx context.Context, s *session, desc state.Desc, at int64) (rep
 	if err != nil || b.First > b.Commit {
 		return 1, err
 	}
-	first, err := s.server.cfg.Engine.FirstSince(ctx, engine.ReadRequest{Stream: desc.ID, Config: desc.Config, From: b.First, To: b.Commit}, wall(at))
+	first, err := s.server.cfg.Engine.FirstSince(ctx, engine.ReadRequest{Stream: desc.ID, Config: desc.Config, From: b.First, To: b.Commit}, reading.Wall(at))
 	if first == b.First {
 		return 1, err
 	}

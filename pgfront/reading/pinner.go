@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"cmp"
@@ -13,7 +13,7 @@ import (
 
 // pinner finds out which streams some names mean, and pins them.
 type pinner struct {
-	session *session
+	reader  *Reader
 	level   engine.Consistency
 	renames bool // names are compared with the catalog, even if their streams still exist
 	insists bool // a majority is asked where the level would do without one
@@ -23,9 +23,9 @@ type pinner struct {
 	unanswered error         // of askAgain, if no majority has answered
 }
 
-func (s *session) newPinner() *pinner {
-	level := s.consistency()
-	return &pinner{session: s, level: level, renames: level != engine.Recent}
+func (rd *Reader) newPinner() *pinner {
+	level := rd.Session.Consistency()
+	return &pinner{reader: rd, level: level, renames: level != engine.Recent}
 }
 
 // hostTimeout is how long a new stream may take to be known to the member that it
@@ -44,7 +44,7 @@ func (p *pinner) pin(ctx context.Context, views []*streamView) error {
 	for began := time.Now(); ; {
 		failure := p.pinFound(ctx, views)
 		gone := engine.KindOf(failure) == engine.KindNoStream
-		if p.session.settings.ReadsLocal() || (!gone && !p.renames) {
+		if p.reader.Settings.ReadsLocal() || (!gone && !p.renames) {
 			return failure
 		}
 		again := gone && time.Since(began) < hostTimeout
@@ -63,8 +63,8 @@ func (p *pinner) pin(ctx context.Context, views []*streamView) error {
 
 // meant returns the stream that has the name of r now, which mostly is r. With ask, it does not rely on this node's
 // catalog: only a fresh one can tell why the members have no replicas.
-func (r *streamRelation) meant(ctx context.Context, ask bool) (_ *streamRelation, err error) {
-	c := r.session.server.cfg.Catalog
+func (r *Stream) meant(ctx context.Context, ask bool) (_ *Stream, err error) {
+	c := r.reader.Catalog
 	now, ok := c.Snapshot().Stream(r.desc.Name)
 	if ask {
 		now, ok, err = c.Fresh(ctx, r.desc.Name)
@@ -74,14 +74,14 @@ func (r *streamRelation) meant(ctx context.Context, ask bool) (_ *streamRelation
 		return nil, err
 	case ok && now.ID == r.desc.ID && now.Named == r.desc.Named:
 		return r, nil
-	case !ok || !r.session.access.sees(&now):
+	case !ok || !r.reader.Rights.Sees(&now):
 		return nil, &engine.Error{Op: "read", Name: r.desc.Name, Kind: engine.KindNoStream}
 	case now.ID != r.desc.ID && !now.Schema.Equal(r.desc.Schema):
-		return nil, errColumnsChanged(r.desc.Name)
+		return nil, ErrColumnsChanged(r.desc.Name)
 	}
 	now.Schema = r.desc.Schema // the columns of the plan: more may have been added
-	other := newStreamRelation(r.session, now)
-	return other, r.session.access.mayRead(other)
+	other := r.reader.Stream(now)
+	return other, other.Authorize()
 }
 
 // pinFound pins the streams that the views have, whatever their names are by now.
@@ -102,7 +102,7 @@ func (p *pinner) pinFound(ctx context.Context, views []*streamView) error {
 }
 
 func (p *pinner) take(ctx context.Context, views []*streamView) (_ []*engine.Pin, err error) {
-	all, local := p.session.server.cfg.Engine.Pins, p.session.settings.ReadsLocal()
+	all, local := p.reader.Engine.Pins, p.reader.Settings.ReadsLocal()
 	pins, streams := make([]*engine.Pin, len(views)), make([]state.Desc, len(views))
 	for i, v := range views {
 		r := v.found
@@ -127,24 +127,24 @@ func (p *pinner) take(ctx context.Context, views []*streamView) (_ []*engine.Pin
 }
 
 // ready waits until the stream can be read.
-func (r *streamRelation) ready(ctx context.Context) error {
-	if err := r.mayStill(); err != nil {
+func (r *Stream) ready(ctx context.Context) error {
+	if err := r.MayStill(); err != nil {
 		return err
 	}
-	if err := r.ownDecided(ctx); err != nil || r.session.settings.ReadsAside() {
+	if err := r.reader.Transaction.Decide(ctx, r); err != nil || r.reader.Settings.ReadsAside() {
 		return err
 	}
-	return r.session.server.gathered(ctx, r.desc.ID)
+	return r.reader.gathered(ctx, r.desc.ID)
 }
 
 func (p *pinner) ends(ctx context.Context, streams []state.Desc) ([]engine.End, error) {
-	cfg := &p.session.server.cfg
-	ends, err := cfg.Catalog.Names.Ends(ctx, p.level, streams...)
+	node := p.reader.Node
+	ends, err := node.Catalog.Names.Ends(ctx, p.level, streams...)
 	for i := range ends {
 		if wanted := p.exact || (p.insists && !ends[i].Confirmed); !wanted || p.level == engine.Linearizable {
 			continue
 		}
-		switch b, err := cfg.Engine.Latest(ctx, streams[i].ID, streams[i].Config); {
+		switch b, err := node.Engine.Latest(ctx, streams[i].ID, streams[i].Config); {
 		case err == nil:
 			ends[i] = engine.End{Bounds: b, Confirmed: true}
 		case p.exact || engine.KindOf(err) != engine.KindNoQuorum:
@@ -158,7 +158,7 @@ func (p *pinner) ends(ctx context.Context, streams []state.Desc) ([]engine.End, 
 
 // askAgain is a cut.Ask. It fails after a rename, for the reason that pin gives.
 func (p *pinner) askAgain(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
-	c, streams := p.session.server.cfg.Catalog, make([]state.Desc, len(pins))
+	c, streams := p.reader.Catalog, make([]state.Desc, len(pins))
 	for i, pin := range pins {
 		var exists bool
 		if streams[i], exists = c.Snapshot().StreamByID(pin.Stream); !exists {

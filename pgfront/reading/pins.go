@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"context"
@@ -14,12 +14,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// pins are those that a transaction keeps at REPEATABLE READ and SERIALIZABLE. No savepoint takes them back: the client
+// Pins are those that a transaction keeps at REPEATABLE READ and SERIALIZABLE. No savepoint takes them back: the client
 // has seen the rows.
-type pins struct {
-	session *session
-	list    []*keptPin
-	byKey   map[pinKey]*keptPin
+type Pins struct {
+	reader  *Reader
+	list    []*KeptPin
+	byKey   map[pinKey]*KeptPin
 	byName  map[string]replication.StreamID
 	claimed map[replication.StreamID]replication.EntryID // the tails that CLAIM has returned
 
@@ -28,49 +28,41 @@ type pins struct {
 	skewed bool    // the client was told that the pins may show different times
 }
 
-// keptPins returns the pins of the transaction, or nil if each statement has its own.
-func (s *session) keptPins() *pins {
-	level := s.settings.Isolation()
-	if (level != settings.RepeatableRead && level != settings.Serializable) || s.settings.ReadsAside() {
-		return nil // a copy that is set aside never changes
-	}
-	if s.tx.pins == nil {
-		s.tx.pins = newPins(s)
-	}
-	return s.tx.pins
-}
-
-func newPins(s *session) *pins {
-	ps := &pins{session: s, byKey: make(map[pinKey]*keptPin), byName: make(map[string]replication.StreamID),
+// NewPins returns the pins of a transaction that has read nothing yet.
+func (rd *Reader) NewPins() *Pins {
+	ps := &Pins{reader: rd, byKey: make(map[pinKey]*KeptPin), byName: make(map[string]replication.StreamID),
 		claimed: make(map[replication.StreamID]replication.EntryID)}
-	ps.cut = cut.New(s.server.cfg.Engine.Pins, func(ctx context.Context, list []*engine.Pin) ([]engine.End, error) {
+	ps.cut = cut.New(rd.Engine.Pins, func(ctx context.Context, list []*engine.Pin) ([]engine.End, error) {
 		return ps.pinner.askAgain(ctx, list)
 	})
 	return ps
 }
 
-// of returns the pin at which reads of a stream end, or nil. ps may be nil.
-func (ps *pins) of(stream replication.StreamID) *keptPin {
+// All returns the pins in the order in which they were made.
+func (ps *Pins) All() []*KeptPin { return ps.list }
+
+// Of returns the pin at which reads of a stream end, or nil. ps may be nil.
+func (ps *Pins) Of(stream replication.StreamID) *KeptPin {
 	if ps == nil {
 		return nil
 	}
 	return ps.byKey[pinKey{stream: stream}]
 }
 
-func (ps *pins) keyOf(v *streamView) pinKey {
-	return pinKey{stream: v.found.desc.ID, local: ps.session.settings.ReadsLocal()}
+func (ps *Pins) keyOf(v *streamView) pinKey {
+	return pinKey{stream: v.found.desc.ID, Local: ps.reader.Settings.ReadsLocal()}
 }
 
 // lacking returns the views whose streams the transaction has not pinned yet.
-func (ps *pins) lacking(views []*streamView) []*streamView {
+func (ps *Pins) lacking(views []*streamView) []*streamView {
 	return slices.DeleteFunc(slices.Clone(views), func(v *streamView) bool { return ps.byKey[ps.keyOf(v)] != nil })
 }
 
 // pin gives the views of a statement the transaction's pins, and makes those that are missing.
-func (ps *pins) pin(ctx context.Context, views []*streamView) error {
-	s, asked := ps.session, ps.lacking(views)
-	ps.pinner = s.newPinner()
-	ps.pinner.exact = s.settings.Isolation() == settings.Serializable
+func (ps *Pins) pin(ctx context.Context, views []*streamView) error {
+	rd, asked := ps.reader, ps.lacking(views)
+	ps.pinner = rd.newPinner()
+	ps.pinner.exact = rd.Settings.Isolation() == settings.Serializable
 	ps.pinner.insists = !ps.skewed && len(ps.list)+len(asked) > 1
 	if ps.pinner.level == engine.Linearizable { // for their names
 		asked = views
@@ -84,7 +76,7 @@ func (ps *pins) pin(ctx context.Context, views []*streamView) error {
 		if err := ps.checkName(v); err != nil {
 			return err
 		}
-		if err := v.found.ownDecided(ctx); err != nil {
+		if err := rd.Transaction.Decide(ctx, v.found); err != nil {
 			return err
 		}
 	}
@@ -101,23 +93,23 @@ func (ps *pins) pin(ctx context.Context, views []*streamView) error {
 	return nil
 }
 
-func (ps *pins) checkName(v *streamView) error {
+func (ps *Pins) checkName(v *streamView) error {
 	if before, ok := ps.byName[v.desc.Name]; ok && before != v.found.desc.ID {
-		return errChanged(v.desc.Name, "was replaced by another of that name")
+		return ErrChanged(v.desc.Name, "was replaced by another of that name")
 	}
 	return nil
 }
 
 // keep returns the pin with a key. If there is none yet, it takes that of v.
-func (ps *pins) keep(key pinKey, v *streamView) (*keptPin, error) {
+func (ps *Pins) keep(key pinKey, v *streamView) (*KeptPin, error) {
 	ps.byName[v.desc.Name] = key.stream
 	if ps.byKey[key] == nil {
-		if err := ps.session.tx.note(ps.session.account, noteBytes); err != nil {
+		if err := ps.reader.Transaction.ChargePin(); err != nil {
 			return nil, err
 		}
-		p := &keptPin{Pin: new(*v.pin), pinKey: key, name: v.desc.Name}
+		p := &KeptPin{Pin: new(*v.pin), pinKey: key, Name: v.desc.Name}
 		ps.list, ps.byKey[key] = append(ps.list, p), p
-		if !key.local && !key.tail {
+		if !key.Local && !key.Tail {
 			ps.cut.Keep(p.Pin)
 		}
 	}
@@ -126,9 +118,9 @@ func (ps *pins) keep(key pinKey, v *streamView) (*keptPin, error) {
 
 // fit makes new pins show the same time as each other, and as the earlier ones. A doubt is a hazard and no error,
 // because postgres_fdw runs every join at REPEATABLE READ.
-func (ps *pins) fit(ctx context.Context, added []*streamView) error {
-	s := ps.session
-	if len(added) == 0 || ps.skewed || s.settings.ReadsLocal() || ps.cut.Fit(ctx, pinsOf(added), ps.least) {
+func (ps *Pins) fit(ctx context.Context, added []*streamView) error {
+	rd := ps.reader
+	if len(added) == 0 || ps.skewed || rd.Settings.ReadsLocal() || ps.cut.Fit(ctx, pinsOf(added), ps.least) {
 		return nil
 	}
 	if ctx.Err() != nil {
@@ -136,9 +128,9 @@ func (ps *pins) fit(ctx context.Context, added []*streamView) error {
 	}
 	first := added[0].desc.Name
 	if len(ps.list) > 0 {
-		first = ps.list[0].name
+		first = ps.list[0].Name
 	}
-	err := s.hazards.Check(hazard.SkewedSnapshot, pgerror.Newf(pgerrcode.Warning,
+	err := rd.Hazards.Check(hazard.SkewedSnapshot, pgerror.Newf(pgerrcode.Warning,
 		"the transaction may see streams \"%s\" and \"%s\" at different instants", first, added[len(added)-1].desc.Name).
 		WithDetail("They could not be cut at one time, so an entry may be seen without an earlier one of the other stream.").
 		WithHint("Repeat the transaction, and read all its streams in its first query."))
@@ -148,22 +140,22 @@ func (ps *pins) fit(ctx context.Context, added []*streamView) error {
 
 // least returns the entry up to which the transaction has to see a stream that it reads later than others. It needs all
 // entries if it has appended rows that depend on them.
-func (ps *pins) least(p *engine.Pin) replication.EntryID {
-	if g := &ps.session.tx.group; !g.empty() && g.desc().ID == p.Stream {
+func (ps *Pins) least(p *engine.Pin) replication.EntryID {
+	if ps.reader.Transaction.Appends(p.Stream).Rows > 0 {
 		return p.Commit
 	}
 	return ps.claimed[p.Stream]
 }
 
-// advance moves the pins of a stream up to the tail that a CLAIM returns, since its client goes on to read up to there.
+// Advance moves the pins of a stream up to the tail that a CLAIM returns, since its client goes on to read up to there.
 // ps may be nil.
-func (ps *pins) advance(stream replication.StreamID, tail replication.EntryID) {
+func (ps *Pins) Advance(stream replication.StreamID, tail replication.EntryID) {
 	if ps == nil {
 		return
 	}
 	ps.claimed[stream] = tail
 	for _, p := range ps.list {
-		if p.stream == stream && !p.tail && p.Commit < tail {
+		if p.stream == stream && !p.Tail && p.Commit < tail {
 			p.Commit = tail
 			ps.cut.Moved()
 		}

@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/index"
@@ -21,11 +20,11 @@ import (
 )
 
 // streamPages is walle.read() of a name. This file decides which stream that is, and whether the session may read it.
-// Package paging decides which entries a page has; read_log.go connects it to the cluster, and read_rows.go to the query.
+// Package paging decides which entries a page has; pages_log.go connects it to the cluster, and pages_rows.go to the query.
 //
 // Each execution of a statement has a copy. If it reads many pages, as in a lateral join, they share one confirmation.
 type streamPages struct {
-	session *session
+	reader  *Reader
 	planned state.Desc // only a name if the session found no stream
 	desc    *relation.Desc
 
@@ -50,22 +49,14 @@ type pageEnd struct {
 // columnBytes is what each column of an entry counts for max_bytes, besides its data.
 const columnBytes = 32
 
-// Pages is relation.PageResolver's.
-func (r *resolver) Pages(name string) relation.Pages {
-	planned, found := r.lookup(name)
-	if found {
-		r.used[len(r.used)-1].mayLack = true
-	} else {
-		planned, r.lacking = state.Desc{Name: name}, name
-		r.used = append(r.used, dependency{name: name, mayLack: true})
-	}
-	desc := streamDesc(planned)
+// Pages returns walle.read() of a stream. It takes over desc, which describes the stream itself.
+func (rd *Reader) Pages(planned state.Desc, desc *relation.Desc) relation.Pages {
 	desc.Columns = slices.Concat(desc.Columns, relation.PageColumns)
 	desc.EntryID, desc.AppendedAt, desc.Key = -1, -1, nil
 	for i := range desc.Columns {
 		desc.Columns[i].NotNull = false
 	}
-	return &streamPages{session: r.session, planned: planned, desc: desc}
+	return &streamPages{reader: rd, planned: planned, desc: desc}
 }
 
 func (p *streamPages) Desc() *relation.Desc { return p.desc }
@@ -76,7 +67,7 @@ func (p *streamPages) Scan(context.Context, relation.ScanSpec) (relation.Rows, e
 
 // ReadPage is relation.Pages'.
 func (p *streamPages) ReadPage(ctx context.Context, spec relation.PageSpec) (relation.Rows, error) {
-	if p.session.settings.ReadsLocal() {
+	if p.reader.Settings.ReadsLocal() {
 		return nil, pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "walle.read() cannot check a position without asking other nodes").
 			WithHint("RESET read_consistency, or SELECT from the stream itself.")
 	}
@@ -137,13 +128,13 @@ func (p *streamPages) open(ctx context.Context, spec relation.PageSpec) (*pageRo
 
 // findLog returns the stream in which to look for a position.
 func (p *streamPages) findLog(ctx context.Context, after paging.Position, mayContinue bool) (*pageLog, error) {
-	s := p.session
-	last := s.pageEnd
-	s.pageEnd = pageEnd{}
-	d, exists := s.server.cfg.Catalog.Snapshot().Stream(p.planned.Name)
+	rd := p.reader
+	last := rd.pageEnd
+	rd.pageEnd = pageEnd{}
+	d, exists := rd.Catalog.Snapshot().Stream(p.planned.Name)
 	continues := mayContinue && after.Stream != 0 && last == pageEnd{after, d.Config.Recovered}
 	if continues && p.admit(&d, exists, after) == nil {
-		return newPageLog(s, d, nil), nil
+		return newPageLog(rd, d, nil), nil
 	}
 	if p.confirmed == nil || p.confirmed.pin == nil || after.Entry > p.confirmed.pin.Commit { // the position may be newer than the confirmation
 		confirmed, err := p.confirm(ctx)
@@ -156,30 +147,30 @@ func (p *streamPages) findLog(ctx context.Context, after paging.Position, mayCon
 		return nil, err
 	}
 	if p.confirmed.pin == nil { // the right was granted a moment ago
-		return nil, errNoPrivilege(p.planned.Name)
+		return nil, ErrNoPrivilege(p.planned.Name)
 	}
-	return newPageLog(s, p.confirmed.desc, p.confirmed), nil
+	return newPageLog(rd, p.confirmed.desc, p.confirmed), nil
 }
 
 // confirm asks how far the stream goes, and then whether it still has the name: pinner.pin gives the reason for
 // that order. If the node turns out to have missed a change, it begins again.
 func (p *streamPages) confirm(ctx context.Context) (confirmedStream, error) {
-	cfg, access := &p.session.server.cfg, &p.session.access
-	d, exists := cfg.Catalog.Snapshot().Stream(p.planned.Name)
+	node, access := p.reader.Node, p.reader.Rights
+	d, exists := node.Catalog.Snapshot().Stream(p.planned.Name)
 	for {
 		var pin *engine.Pin
 		var failure error
-		find, readable := cfg.Catalog.Fresh, exists && access.mayUse(&d, rights.Select) == nil
+		find, readable := node.Catalog.Fresh, exists && access.MaySelect(&d) == nil
 		if readable {
-			find = cfg.Catalog.Names.Stream
-			pin = cfg.Engine.Pins.Begin(d.ID, d.Config)
-			pin.Bounds, failure = latestBounds(ctx, p.session, &d)
+			find = node.Catalog.Names.Stream
+			pin = node.Engine.Pins.Begin(d.ID, d.Config)
+			pin.Bounds, failure = latestBounds(ctx, p.reader, &d)
 		}
-		now, found, err := confirmName(ctx, p.session, p.planned.Name, find)
+		now, found, err := p.reader.Session.ConfirmName(ctx, p.planned.Name, find)
 		switch {
 		case err != nil:
 			return confirmedStream{}, err
-		case !found || !access.sees(&now) || access.mayUse(&now, rights.Select) != nil:
+		case !found || !access.Sees(&now) || access.MaySelect(&now) != nil:
 			return confirmedStream{desc: now, exists: found}, nil
 		case readable && sameHistory(&now, &d) && pin.Check() == nil:
 			return confirmedStream{desc: now, exists: true, pin: pin}, failure
@@ -191,24 +182,25 @@ func (p *streamPages) confirm(ctx context.Context) (confirmedStream, error) {
 // admit checks the rights, and then that the stream is that of the position and of the plan. A role without any right
 // learns that a stream exists only if it has its fingerprint, and so has been told of it before.
 func (p *streamPages) admit(d *state.Desc, exists bool, after paging.Position) error {
-	access, name := &p.session.access, p.planned.Name
-	if _, err := access.actor(); err != nil {
+	access, name := p.reader.Rights, p.planned.Name
+	found, err := access.MayFind(d, exists)
+	if err != nil {
 		return err
 	}
-	if !access.mayFind(d, exists) {
+	if !found {
 		if exists && after.Stream == fingerprint(d) {
-			return errNoPrivilege(name)
+			return ErrNoPrivilege(name)
 		}
-		return errNoPages(name)
+		return ErrNoPages(name)
 	}
-	if err := access.mayUse(d, rights.Select); err != nil {
+	if err := access.MaySelect(d); err != nil {
 		return err
 	}
 	if after.Stream != 0 && after.Stream != fingerprint(d) {
 		return errDiverged(name, "The stream was recreated or restored (after an erasure, see docs/guide/erase.md for how to go on).")
 	}
 	if !d.Schema.Equal(p.planned.Schema) {
-		return errColumnsChanged(name)
+		return ErrColumnsChanged(name)
 	}
 	return nil
 }
@@ -233,7 +225,7 @@ func parsePosition(text query.Value) (paging.Position, error) {
 }
 
 // parseKeys converts texts to the type of a stream's key. texts may be nil.
-func parseKeys(r *streamRelation, texts *datum.Array) (keys []query.Value, err error) {
+func parseKeys(r *Stream, texts *datum.Array) (keys []query.Value, err error) {
 	switch {
 	case texts == nil || len(texts.Elems) == 0:
 		return nil, nil
@@ -245,7 +237,7 @@ func parseKeys(r *streamRelation, texts *datum.Array) (keys []query.Value, err e
 			WithHint("Leave out keys, and filter the entries.")
 	}
 	for _, text := range texts.Elems {
-		key, err := r.session.codec.ParseText(r.rel.Columns[r.rel.Key.Column].Type, text.Str())
+		key, err := r.reader.Session.Codec().ParseText(r.rel.Columns[r.rel.Key.Column].Type, text.Str())
 		if err != nil {
 			return nil, err
 		}
@@ -254,18 +246,19 @@ func parseKeys(r *streamRelation, texts *datum.Array) (keys []query.Value, err e
 	return keys, nil
 }
 
-// exactKeys is storedKeys without the numbers that the column would round to another key.
-func exactKeys(r *streamRelation, keys []query.Value) [][]byte {
+// exactKeys is StoredKeys without the numbers that the column would round to another key.
+func exactKeys(r *Stream, keys []query.Value) [][]byte {
 	if c := &r.rel.Columns[r.rel.Key.Column]; c.Type == datum.NumericOID {
 		keys = slices.DeleteFunc(slices.Clone(keys), func(key query.Value) bool {
 			rounded, err := datum.Fit(key, c.Type, c.Typmod(), false)
 			return err != nil || datum.Compare(c.Type, key, rounded) != 0
 		})
 	}
-	return storedKeys(r.desc.Schema, keys)
+	return StoredKeys(r.desc.Schema, keys)
 }
 
-func errNoPages(stream string) error {
+// ErrNoPages is the error of walle.read() for a name without a stream.
+func ErrNoPages(stream string) error {
 	return pgerror.Newf(pgerrcode.UndefinedTable, "relation \"%s\" does not exist", stream)
 }
 

@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"context"
@@ -30,17 +30,17 @@ type entryDecoder struct {
 	data   [][]byte // of each row's entry
 }
 
-func (r *streamRelation) newEntryDecoder(columns []bool, prefilters []relation.Prefilter) entryDecoder {
+func (r *Stream) newEntryDecoder(columns []bool, prefilters []relation.Prefilter) entryDecoder {
 	d := entryDecoder{columns: columns, width: len(r.rel.Columns)}
-	d.header = columns == nil || slices.Contains(columns[:dataColumn], true)
+	d.header = columns == nil || slices.Contains(columns[:DataColumn], true)
 	if r.desc.Schema == nil {
-		d.bytes, d.prefilters = columns == nil || columns[dataColumn], prefilters
+		d.bytes, d.prefilters = columns == nil || columns[DataColumn], prefilters
 		return d
 	}
 	tested, others := make([]bool, d.width), make([]bool, d.width)
 	for _, p := range prefilters {
 		tested[p.Column] = true
-		if p.Column < dataColumn {
+		if p.Column < DataColumn {
 			d.prefilters = append(d.prefilters, p)
 		} else {
 			d.tests = append(d.tests, p)
@@ -49,7 +49,7 @@ func (r *streamRelation) newEntryDecoder(columns []bool, prefilters []relation.P
 	for i := range others {
 		others[i] = !tested[i] && (columns == nil || columns[i])
 	}
-	d.tested, d.others = r.decoderOf(tested[dataColumn:]), r.decoderOf(others[dataColumn:])
+	d.tested, d.others = r.decoderOf(tested[DataColumn:]), r.decoderOf(others[DataColumn:])
 	return d
 }
 
@@ -81,18 +81,18 @@ func (r *entryDecoder) rowsOf(entries []replication.Entry) ([][]query.Value, err
 			continue
 		}
 		if r.header {
-			setHeader(row, e)
+			SetHeader(row, e)
 		} else {
-			row[entryColumn] = datum.Int(int64(e.ID))
+			row[EntryColumn] = datum.Int(int64(e.ID))
 		}
 		if r.bytes {
-			row[dataColumn] = datum.Bytes(e.Data)
+			row[DataColumn] = datum.Bytes(e.Data)
 		}
 		data = append(data, e.Data)
 	}
 	rows, r.data = rows[:len(data)], data
 	if r.tested != nil {
-		if err := r.tested.DecodeAll(data, rows, dataColumn); err != nil {
+		if err := r.tested.DecodeAll(data, rows, DataColumn); err != nil {
 			return nil, err
 		}
 	}
@@ -102,7 +102,7 @@ func (r *entryDecoder) rowsOf(entries []replication.Entry) ([][]query.Value, err
 	if r.others == nil {
 		return rows, nil
 	}
-	return rows, r.others.DecodeAll(data, rows, dataColumn)
+	return rows, r.others.DecodeAll(data, rows, DataColumn)
 }
 
 // admitted moves the rows that pass a test to the front, with their data, and returns them.

@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"cmp"
@@ -18,21 +18,21 @@ import (
 
 // streamView is a stream in a snapshot. All its reads go through its pin.
 type streamView struct {
-	*streamRelation      // as it was planned
-	buffered        int  // rows that the transaction had when the statement began. Its own come after them
-	growing         bool // each read gets a new pin: see snapshot
+	*Stream       // as it was planned
+	buffered int  // rows that the transaction had when the statement began. Its own come after them
+	growing  bool // each read gets a new pin: see snapshot
 
-	found   *streamRelation // the stream that the name has turned out to mean
-	pin     *engine.Pin     // of found; nil until it is pinned
-	kept    *keptPin        // nil unless the transaction keeps the pin
-	failure error           // of any read
+	found   *Stream     // the stream that the name has turned out to mean
+	pin     *engine.Pin // of found; nil until it is pinned
+	kept    *KeptPin    // nil unless the transaction keeps the pin
+	failure error       // of any read
 
 	warnedEvicted bool
 }
 
 // newView returns a view that has no pin yet. Outside a snapshot, its first read makes one.
-func (r *streamRelation) newView() *streamView {
-	return &streamView{streamRelation: r, found: r, buffered: len(r.session.tx.group.payloads)}
+func (r *Stream) newView() *streamView {
+	return &streamView{Stream: r, found: r, buffered: r.reader.Transaction.Buffered()}
 }
 
 func pinsOf(views []*streamView) []*engine.Pin {
@@ -67,21 +67,21 @@ func (v *streamView) checkPin(ctx context.Context) (err error) {
 		return v.failure
 	}
 	if v.pin == nil {
-		p := v.session.newPinner()
+		p := v.reader.newPinner()
 		p.renames = v.linearizable() // a cursor may open its tail long after the name was looked up
 		return p.pin(ctx, []*streamView{v})
 	}
-	if !v.session.settings.ReadsLocal() && !v.session.server.cfg.Catalog.Snapshot().Has(v.found.desc.ID) {
+	if !v.reader.Settings.ReadsLocal() && !v.reader.Catalog.Snapshot().Has(v.found.desc.ID) {
 		return &engine.Error{Op: "read", Name: v.desc.Name, Kind: engine.KindNoStream}
 	}
-	if err := cmp.Or(v.found.mayStill(), v.pin.Check()); err != nil {
+	if err := cmp.Or(v.found.MayStill(), v.pin.Check()); err != nil {
 		return err
 	}
 	switch {
 	case v.growing:
-		return v.session.newPinner().pinFound(ctx, []*streamView{v})
+		return v.reader.newPinner().pinFound(ctx, []*streamView{v})
 	case v.kept != nil:
-		return v.kept.check(v.session)
+		return v.kept.Fits(v.reader.Transaction.Appends(v.kept.Stream))
 	}
 	return nil
 }
@@ -90,10 +90,10 @@ func (v *streamView) checkPin(ctx context.Context) (err error) {
 // since such a read is how an operator rescues whatever a node has.
 func (v *streamView) checkEvicted(entries relation.Span) error {
 	r, local := v.found, v.pin
-	if !r.session.settings.ReadsLocal() {
+	if !r.reader.Settings.ReadsLocal() {
 		return nil
 	}
-	first := r.session.server.cfg.Engine.Tiers.First(r.desc.ID, local.First)
+	first := r.reader.Engine.Tiers.First(r.desc.ID, local.First)
 	evicted := entries.Intersect(relation.Span{From: int64(first), To: int64(local.First) - 1})
 	const hint = "RESET read_consistency to read from the archive too, or read from entry_id %d on."
 	switch {
@@ -103,7 +103,7 @@ func (v *streamView) checkEvicted(entries relation.Span) error {
 			Hint: fmt.Sprintf(hint, local.First)}
 	case !v.warnedEvicted:
 		v.warnedEvicted = true
-		return r.session.hazards.Check(hazard.ArchivedEntries, pgerror.Newf(pgerrcode.Warning,
+		return r.reader.Hazards.Check(hazard.ArchivedEntries, pgerror.Newf(pgerrcode.Warning,
 			"entries %d to %d of stream \"%s\" are left out, because they are not on this node", evicted.From, evicted.To, r.desc.Name).
 			WithHint(hint, local.First))
 	}
@@ -122,7 +122,7 @@ func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (relation
 		return nil, err
 	}
 	rows, err := v.scan(ctx, spec)
-	return rows, v.kept.explain(err)
+	return rows, v.kept.Explain(err)
 }
 
 func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
@@ -156,11 +156,7 @@ func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation
 // committed rows.
 func (v *streamView) ownRows(ctx context.Context, spec relation.ScanSpec) (rows [][]query.Value, before int, err error) {
 	r := v.found
-	if r.desc.Shared {
-		rows, err = r.pending(v.buffered).decoded(ctx, spec, v.pin.Commit)
-	} else {
-		rows, err = r.buffered(spec.Entries, v.buffered)
-	}
+	rows, err = r.reader.Transaction.Rows(ctx, OwnRows{r, v.buffered, v.pin.Commit}, spec)
 	if spec.Descending {
 		slices.Reverse(rows)
 		before = len(rows)
@@ -177,4 +173,9 @@ func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (rel
 		return relation.RangeCount{}, err
 	}
 	return v.found.countRange(entries, v.pin.Bounds, v.buffered)
+}
+
+// CountPending is relation.Pending's.
+func (v *streamView) CountPending(ctx context.Context, spec relation.ScanSpec) (int64, error) {
+	return v.reader.Transaction.CountPending(ctx, OwnRows{v.found, v.buffered, v.pin.Commit}, spec)
 }

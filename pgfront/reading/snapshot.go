@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"context"
@@ -17,18 +17,18 @@ type snapshot struct {
 	pages   map[*streamPages]*streamPages // the execution's copy of each that is planned
 }
 
-// newSnapshot pins the streams among the relations of a statement that begins.
-func (s *session) newSnapshot(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
+// Snapshot pins the streams among the relations of a statement that begins.
+func (rd *Reader) Snapshot(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
 	sn := &snapshot{growing: growing, views: make(map[replication.StreamID]*streamView)}
 	var views []*streamView
 	for _, rel := range tables {
-		if r, ok := rel.(*streamRelation); ok && sn.views[r.desc.ID] == nil {
+		if r, ok := maybeStream(rel); ok && sn.views[r.desc.ID] == nil {
 			v := r.newView()
 			v.growing = growing
 			sn.views[r.desc.ID], views = v, append(views, v)
 		}
 	}
-	err := s.pinViews(ctx, views)
+	err := rd.pinViews(ctx, views)
 	if engine.KindOf(err) != engine.KindNoQuorum {
 		return sn, err
 	}
@@ -38,22 +38,22 @@ func (s *session) newSnapshot(ctx context.Context, tables []relation.Relation, g
 	return sn, nil
 }
 
-func (s *session) pinViews(ctx context.Context, views []*streamView) error {
-	if s.tx.seesNothing || len(views) == 0 {
+func (rd *Reader) pinViews(ctx context.Context, views []*streamView) error {
+	if rd.Transaction.SeesNothing() || len(views) == 0 {
 		for _, v := range views {
 			v.pin = &engine.Pin{End: engine.End{Bounds: engine.Bounds{First: 1}}}
 		}
 		return nil
 	}
-	if kept := s.keptPins(); kept != nil {
+	if kept := rd.Transaction.Pins(); kept != nil {
 		return kept.pin(ctx, views)
 	}
-	p := s.newPinner()
-	if err := p.pin(ctx, views); err != nil || len(views) == 1 || s.settings.ReadsLocal() {
+	p := rd.newPinner()
+	if err := p.pin(ctx, views); err != nil || len(views) == 1 || rd.Settings.ReadsLocal() {
 		return err
 	}
 	// A doubt is no hazard at this level: programs that read without a majority, or from afar, rely on getting rows.
-	cut.New(s.server.cfg.Engine.Pins, p.askAgain).Fit(ctx, pinsOf(views), nil)
+	cut.New(rd.Engine.Pins, p.askAgain).Fit(ctx, pinsOf(views), nil)
 	if p.level == engine.Linearizable && p.unanswered != nil {
 		return p.unanswered
 	}
@@ -65,7 +65,7 @@ func (sn *snapshot) View(rel relation.Relation) relation.Relation {
 	if planned, ok := rel.(*streamPages); ok {
 		return sn.pagesOf(planned)
 	}
-	r, ok := rel.(*streamRelation)
+	r, ok := maybeStream(rel)
 	if !ok {
 		return rel
 	}
@@ -75,7 +75,7 @@ func (sn *snapshot) View(rel relation.Relation) relation.Relation {
 	}
 	if !v.desc.Schema.Equal(r.desc.Schema) { // the columns have changed while the statement was planned
 		v = new(*v)
-		v.failure = errColumnsChanged(r.desc.Name)
+		v.failure = ErrColumnsChanged(r.desc.Name)
 	}
 	return v
 }
@@ -91,4 +91,11 @@ func (sn *snapshot) pagesOf(planned *streamPages) *streamPages {
 		sn.pages[planned] = new(*planned)
 	}
 	return sn.pages[planned]
+}
+
+func maybeStream(rel relation.Relation) (*Stream, bool) {
+	if r, ok := rel.(interface{ stream() *Stream }); ok {
+		return r.stream(), true
+	}
+	return nil, false
 }

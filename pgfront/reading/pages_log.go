@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"cmp"
@@ -16,10 +16,10 @@ import (
 
 // pageLog is the paging.Log of one call of walle.read().
 type pageLog struct {
-	session    *session
-	cfg        *Config
-	stream     *streamRelation
-	permit     permit
+	reader     *Reader
+	node       *Node
+	stream     *Stream
+	permit     Permit
 	keys       [][]byte // as they are stored; nil for all entries
 	continuous bool     // the call keeps the columns with which it began, as a tail does
 
@@ -28,9 +28,9 @@ type pageLog struct {
 	nextBatch time.Time // see follower
 }
 
-func newPageLog(s *session, d state.Desc, confirmed *confirmedStream) *pageLog {
-	stream := newStreamRelation(s, d)
-	return &pageLog{session: s, cfg: &s.server.cfg, stream: stream, permit: stream.permit(), confirmed: confirmed, waitBegan: time.Now()}
+func newPageLog(rd *Reader, d state.Desc, confirmed *confirmedStream) *pageLog {
+	stream := rd.Stream(d)
+	return &pageLog{reader: rd, node: rd.Node, stream: stream, permit: stream.permit(), confirmed: confirmed, waitBegan: time.Now()}
 }
 
 // Confirm is paging.Log's.
@@ -38,7 +38,7 @@ func (l *pageLog) Confirm(ctx context.Context) (engine.Bounds, error) {
 	if l.confirmed != nil {
 		return l.confirmed.pin.Bounds, nil
 	}
-	b, err := latestBounds(ctx, l.session, &l.stream.desc)
+	b, err := latestBounds(ctx, l.reader, &l.stream.desc)
 	if err != nil {
 		return b, err
 	}
@@ -48,16 +48,16 @@ func (l *pageLog) Confirm(ctx context.Context) (engine.Bounds, error) {
 // confirmUnchanged is checkUnchanged with all changes that were made before a time, on any node. One question to the
 // catalog serves all idle readers of this node.
 func (l *pageLog) confirmUnchanged(ctx context.Context, since time.Time) error {
-	shared := &l.session.server.pagesAsked
+	shared := &l.reader.pagesAsked
 	if last := shared.Load(); last != nil && last.After(since) {
 		return l.checkUnchanged()
 	}
-	asked, find := time.Now(), l.cfg.Catalog.Fresh
-	known, _ := l.cfg.Catalog.Snapshot().StreamByID(l.stream.desc.ID)
+	asked, find := time.Now(), l.node.Catalog.Fresh
+	known, _ := l.node.Catalog.Snapshot().StreamByID(l.stream.desc.ID)
 	if known.Independent == state.On {
-		find = l.cfg.Catalog.Names.Stream
+		find = l.node.Catalog.Names.Stream
 	}
-	if _, _, err := confirmName(ctx, l.session, l.stream.desc.Name, find); err != nil {
+	if _, _, err := l.reader.Session.ConfirmName(ctx, l.stream.desc.Name, find); err != nil {
 		return err
 	}
 	if known.Independent != state.On {
@@ -69,7 +69,7 @@ func (l *pageLog) confirmUnchanged(ctx context.Context, since time.Time) error {
 // checkUnchanged returns paging.ErrChanged if this node knows that the name has another history or other columns by now.
 func (l *pageLog) checkUnchanged() error {
 	began := &l.stream.desc
-	now, exists := l.cfg.Catalog.Snapshot().Stream(began.Name)
+	now, exists := l.node.Catalog.Snapshot().Stream(began.Name)
 	if !exists || !sameHistory(&now, began) || (!l.continuous && !now.Schema.Equal(began.Schema)) {
 		return paging.ErrChanged
 	}
@@ -79,42 +79,39 @@ func (l *pageLog) checkUnchanged() error {
 // Await is paging.Log's.
 func (l *pageLog) Await(ctx context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error) {
 	l.confirmed, l.waitBegan = nil, time.Now()
-	l.session.life.turns.Rest()
-	if !l.continuous { // only the plan of a tail can pause
-		ctx = context.WithValue(ctx, fetchUntil{}, nil)
-	}
+	l.reader.Turns.Rest()
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	commit := after
-	err := l.session.awaitEntries(waiting, l.stream, func(ctx context.Context) (err error) {
+	err := l.reader.Session.AwaitEntries(waiting, l.stream, l.continuous, func(ctx context.Context) (err error) {
 		commit, err = l.awaitCommit(ctx, after)
 		return err
 	})
 	switch {
-	case waitEnded(err) && waiting.Err() != nil && ctx.Err() == nil:
+	case WaitEnded(err) && waiting.Err() != nil && ctx.Err() == nil:
 		return after, l.checkUnchanged()
 	case err != nil:
 		return after, err
 	case !l.continuous && l.stream.desc.Schema != nil && l.stream.linearizable(): // the new entries may have a new column
 		return commit, l.confirmUnchanged(ctx, time.Now())
 	}
-	l.nextBatch = time.Now().Add(l.session.settings.Timeouts.Batch)
+	l.nextBatch = time.Now().Add(l.reader.Settings.Timeouts.Batch)
 	return commit, l.checkUnchanged()
 }
 
 // awaitCommit waits as long as the role may read the stream.
 func (l *pageLog) awaitCommit(ctx context.Context, after replication.EntryID) (replication.EntryID, error) {
 	if pause := time.Until(l.nextBatch); pause > 0 && !backoff.Sleep(ctx, pause) {
-		return 0, errWaitEnded(ctx)
+		return 0, ErrWaitEnded(ctx)
 	}
-	defer l.permit.close()
+	defer l.permit.Close()
 	for {
-		held, err := l.permit.hold(ctx)
+		held, err := l.permit.Hold(ctx)
 		if err != nil {
 			return 0, err
 		}
-		commit, err := l.cfg.Engine.WatchCommit(held, l.stream.desc.ID, l.stream.desc.Config, after)
-		if rightsChanged := held.Err() != nil && ctx.Err() == nil; !rightsChanged || !waitEnded(err) {
+		commit, err := l.node.Engine.WatchCommit(held, l.stream.desc.ID, l.stream.desc.Config, after)
+		if rightsChanged := held.Err() != nil && ctx.Err() == nil; !rightsChanged || !WaitEnded(err) {
 			return commit, err
 		}
 	}
@@ -123,7 +120,7 @@ func (l *pageLog) awaitCommit(ctx context.Context, after replication.EntryID) (r
 // Scan is paging.Log's.
 func (l *pageLog) Scan(from, to replication.EntryID) (engine.Scanner, error) {
 	req := l.request(from, to)
-	known, _ := l.cfg.Engine.Known(req.Stream)
+	known, _ := l.node.Engine.Known(req.Stream)
 	if req.Pin != nil {
 		known = req.Pin.Bounds
 	}
@@ -132,10 +129,10 @@ func (l *pageLog) Scan(from, to replication.EntryID) (engine.Scanner, error) {
 	case from < bounds.First:
 		return nil, &engine.Error{Op: "read", Stream: req.Stream, Kind: engine.KindTrimmed, First: bounds.First}
 	case l.keys != nil:
-		return l.cfg.Keys.ReadWithin(keys.Request{ReadRequest: req, Column: l.stream.desc.Schema.Key - 1, Keys: l.keys}, bounds), nil
+		return l.node.Keys.ReadWithin(keys.Request{ReadRequest: req, Column: l.stream.desc.Schema.Key - 1, Keys: l.keys}, bounds), nil
 	}
 	req.Follow = l.continuous // for the smaller pages of a tail
-	return l.cfg.Engine.ReadWithin(req, bounds), nil
+	return l.node.Engine.ReadWithin(req, bounds), nil
 }
 
 // TermAt is paging.Log's. The pages of a statement read the last entry only once.
@@ -152,7 +149,7 @@ func (l *pageLog) TermAt(ctx context.Context, id replication.EntryID) (term repl
 func (l *pageLog) readTerm(ctx context.Context, id replication.EntryID) (term replication.Term, err error) {
 	req := l.request(id, id)
 	req.NoData = true
-	scan := l.cfg.Engine.ReadWithin(req, engine.Bounds{Commit: id})
+	scan := l.node.Engine.ReadWithin(req, engine.Bounds{Commit: id})
 	if scan.Next(ctx) {
 		term = scan.Entry().Term
 	}
@@ -178,19 +175,10 @@ func (l *pageLog) explain(err error) error {
 }
 
 // latestBounds returns bounds with all that was acknowledged on any node before the call.
-func latestBounds(ctx context.Context, s *session, d *state.Desc) (engine.Bounds, error) {
-	s.life.turns.Pause()
-	if err := s.server.gathered(ctx, d.ID); err != nil {
+func latestBounds(ctx context.Context, rd *Reader, d *state.Desc) (engine.Bounds, error) {
+	rd.Turns.Pause()
+	if err := rd.gathered(ctx, d.ID); err != nil {
 		return engine.Bounds{}, err
 	}
-	return s.server.cfg.Engine.Latest(ctx, d.ID, d.Config)
-}
-
-// confirmName makes a fresh look-up within the time that a plan has for one.
-func confirmName(ctx context.Context, s *session, name string,
-	find func(context.Context, string) (state.Desc, bool, error)) (state.Desc, bool, error) {
-	bounded, cancel := context.WithTimeout(ctx, s.server.cfg.Engine.Patience.For(lookupTimeout))
-	defer cancel()
-	d, exists, err := find(bounded, name)
-	return d, exists, ended(bounded, err)
+	return rd.Engine.Latest(ctx, d.ID, d.Config)
 }

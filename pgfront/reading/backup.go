@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"cmp"
@@ -22,7 +22,7 @@ import (
 // may mean another stream than before.
 // The other rows are the entries that are kept, from first on. COPY walle.restore takes the same rows.
 type backupRelation struct {
-	stream *streamRelation
+	stream *Stream
 	first  int64
 	format int64
 	local  bool // evicted entries count as trimmed, so that the archive is not needed
@@ -39,11 +39,11 @@ func errOldBackupFormat(stream string) error {
 
 // columnsForBackup returns the columns of a stream as JSON, or null. Every entry that is committed by now was encoded
 // with these columns or fewer, whichever node its writer used.
-func (s *session) columnsForBackup(ctx context.Context, desc state.Desc) (query.Value, error) {
+func (rd *Reader) columnsForBackup(desc state.Desc) (query.Value, error) {
 	if desc.Schema == nil {
 		return datum.Null, nil
 	}
-	fresh, err := s.server.freshCatalog(ctx)
+	fresh, err := rd.Session.FreshCatalog()
 	if err != nil {
 		return datum.Null, err
 	}
@@ -55,22 +55,30 @@ func (s *session) columnsForBackup(ctx context.Context, desc state.Desc) (query.
 	return datum.Bytes(text), err
 }
 
-var backupDesc = &relation.Desc{
-	Schema: schemaWalle, Name: "backup", Kind: relation.KindView,
-	Columns: []relation.Column{bigint("entry_id"), bigint("term"), column("appended_at", datum.TimestamptzOID),
-		column("ends_group", datum.BoolOID), bigint("chain"), column("data", datum.ByteaOID), bigint("stream_id")},
+// BackupDesc describes the rows of walle.backup().
+var BackupDesc = &relation.Desc{
+	Schema: "walle", Name: "backup", Kind: relation.KindView,
+	Columns: []relation.Column{
+		{Name: "entry_id", Type: datum.Int8OID},
+		{Name: "term", Type: datum.Int8OID},
+		{Name: "appended_at", Type: datum.TimestamptzOID},
+		{Name: "ends_group", Type: datum.BoolOID},
+		{Name: "chain", Type: datum.Int8OID},
+		{Name: "data", Type: datum.ByteaOID},
+		{Name: "stream_id", Type: datum.Int8OID},
+	},
 	EntryID: -1, AppendedAt: -1,
 }
 
 // Backup is relation.Archive's.
-func (r *streamRelation) Backup(first, format int64, local bool) relation.Relation {
+func (r *Stream) Backup(first, format int64, local bool) relation.Relation {
 	return &backupRelation{r, first, format, local}
 }
 
-func (r *backupRelation) Desc() *relation.Desc { return backupDesc }
+func (r *backupRelation) Desc() *relation.Desc { return BackupDesc }
 
 func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relation.Rows, error) {
-	v, s := r.stream.newView(), r.stream.session
+	v, rd := r.stream.newView(), r.stream.reader
 	if v.desc.Schema != nil && r.format < backupFormatColumns {
 		return nil, errOldBackupFormat(v.desc.Name)
 	}
@@ -80,13 +88,13 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 	}
 	base.GroupEnd = true
 	d := &v.found.desc
-	scan, err := s.server.cfg.Engine.Read(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, Pin: v.pin, Memory: &s.pages,
+	scan, err := rd.Engine.Read(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, Pin: v.pin, Memory: rd.Memory,
 		From: max(base.ID+1, replication.EntryID(max(r.first, 1)))})
 	if err != nil {
 		return nil, err
 	}
-	rows := &backupRows{meter: &s.meter, ahead: []replication.Entry{base}, scan: scan, stream: d.ID, permit: v.found.permit()}
-	if rows.columns, err = s.columnsForBackup(ctx, *d); err != nil { // after the scan's end is fixed
+	rows := &backupRows{client: rd.Session, ahead: []replication.Entry{base}, scan: scan, stream: d.ID, permit: v.found.permit()}
+	if rows.columns, err = rd.columnsForBackup(*d); err != nil { // after the scan's end is fixed
 		return nil, cmp.Or(err, scan.Close())
 	}
 	return rows, nil
@@ -95,8 +103,8 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 // pin pins a view, and returns the entry before those of the backup. A backup is never a local read, so a session that
 // makes those gets no pin.
 func (r *backupRelation) pin(ctx context.Context, v *streamView) (base replication.Entry, err error) {
-	e, prepare := v.session.server.cfg.Engine, v.checkPin
-	if v.session.settings.ReadsLocal() {
+	e, prepare := v.reader.Engine, v.checkPin
+	if v.reader.Settings.ReadsLocal() {
 		prepare = v.ready
 	}
 	if err := prepare(ctx); err != nil {
@@ -115,8 +123,8 @@ func (r *backupRelation) pin(ctx context.Context, v *streamView) (base replicati
 }
 
 type backupRows struct {
-	meter   *meter
-	permit  permit
+	client  Session
+	permit  Permit
 	err     error
 	scan    engine.Scanner
 	stream  replication.StreamID // 0 after the first row
@@ -133,13 +141,13 @@ func (b *backupRows) Next(ctx context.Context) bool {
 		return true
 	}
 	b.ahead, b.row = nil, [len(b.row)]query.Value{} // the scan may wait for memory
-	if b.err = b.permit.check(); b.err != nil || !b.scan.Next(ctx) {
+	if b.err = b.permit.Check(); b.err != nil || !b.scan.Next(ctx) {
 		return false
 	}
 	e := b.scan.Entry()
 	b.show(e)
 	b.ahead = b.scan.Ahead()
-	b.meter.readPage(e, b.ahead)
+	b.client.CountRead(pageBytes(e, b.ahead), false)
 	return true
 }
 
@@ -153,3 +161,5 @@ func (b *backupRows) show(e *replication.Entry) {
 func (b *backupRows) Row() []query.Value { return b.row[:] }
 func (b *backupRows) Err() error         { return cmp.Or(b.err, b.scan.Err()) }
 func (b *backupRows) Close() error       { return b.scan.Close() }
+
+func number[N ~uint64](n N) query.Value { return datum.Int(int64(n)) }

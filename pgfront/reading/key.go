@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"cmp"
@@ -16,33 +16,33 @@ import (
 )
 
 // HasIndex is relation.Indexed's. The index knows only committed entries of replicas, so local reads scan.
-func (r *streamRelation) HasIndex(column int) bool {
+func (r *Stream) HasIndex(column int) bool {
 	key := r.rel.Key
-	return key != nil && column == key.Column && r.session.server.cfg.Keys != nil && !r.session.settings.ReadsLocal()
+	return key != nil && column == key.Column && r.reader.Keys != nil && !r.reader.Settings.ReadsLocal()
 }
 
 // read opens the entries of req. If the reader wants only some keys or indexed values, it leaves out others.
-func (r *streamRelation) read(ctx context.Context, req engine.ReadRequest,
+func (r *Stream) read(ctx context.Context, req engine.ReadRequest,
 	spec *relation.ScanSpec) (engine.Scanner, error) {
 	if r.looksUp(spec) {
 		return r.lookUp(ctx, req, spec)
 	}
-	cfg := &r.session.server.cfg
+	node := r.reader.Node
 	for _, key := range spec.Keys {
 		if r.HasIndex(key.Column) && len(key.Values) <= index.MaxValues {
-			stored := storedKeys(r.desc.Schema, key.Values)
-			return cfg.Keys.Read(ctx, keys.Request{ReadRequest: req, Column: r.desc.Schema.Key - 1, Keys: stored})
+			stored := StoredKeys(r.desc.Schema, key.Values)
+			return node.Keys.Read(ctx, keys.Request{ReadRequest: req, Column: r.desc.Schema.Key - 1, Keys: stored})
 		}
 	}
-	return cfg.Engine.Read(ctx, req)
+	return node.Engine.Read(ctx, req)
 }
 
 // seekVersions cuts req to about the entries that have the wanted versions of its key.
-func (r *streamRelation) seekVersions(ctx context.Context, req *engine.ReadRequest, spec relation.ScanSpec) error {
+func (r *Stream) seekVersions(ctx context.Context, req *engine.ReadRequest, spec relation.ScanSpec) error {
 	if spec.Versions == nil || len(spec.Keys) == 0 || !r.HasIndex(spec.Keys[0].Column) {
 		return nil
 	}
-	stored := storedKeys(r.desc.Schema, spec.Keys[0].Values)
+	stored := StoredKeys(r.desc.Schema, spec.Keys[0].Values)
 	b := req.Pin.Bounds
 	// A read that asks for trimmed entries fails, whatever their versions are.
 	if len(stored) != 1 || (req.From != 0 && req.From < b.First) {
@@ -51,7 +51,7 @@ func (r *streamRelation) seekVersions(ctx context.Context, req *engine.ReadReque
 	b.First, b.Commit = max(b.First, req.From), min(b.Commit, cmp.Or(req.To, b.Commit))
 	h := keys.History{Stream: req.Stream, Config: req.Config, Key: stored[0], Pin: req.Pin,
 		KeyColumn: r.desc.Schema.Key - 1, VersionColumn: r.desc.Schema.Version - 1}
-	index := r.session.server.cfg.Keys
+	index := r.reader.Keys
 	if spec.Versions.To != math.MaxInt64 {
 		at, err := index.Seek(ctx, h, spec.Versions.To, b)
 		if err != nil {
@@ -73,9 +73,9 @@ func (r *streamRelation) seekVersions(ctx context.Context, req *engine.ReadReque
 	return nil
 }
 
-// storedKeys returns the bytes of each value as a row would store them as its key. A value that no key can have is left
+// StoredKeys returns the bytes of each value as a row would store them as its key. A value that no key can have is left
 // out, or becomes one that is not equal to it, whose rows the query's filter drops.
-func storedKeys(schema *state.Schema, values []query.Value) (stored [][]byte) {
+func StoredKeys(schema *state.Schema, values []query.Value) (stored [][]byte) {
 	c := &schema.Columns[schema.Key-1]
 	for _, v := range values {
 		var key []byte

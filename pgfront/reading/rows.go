@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"context"
@@ -15,12 +15,11 @@ import (
 // streamRows are the rows of a scan, with rows in memory before and after them.
 type streamRows struct {
 	scan          engine.Scanner
-	meter         *meter
 	before, after [][]query.Value
-	stream        *streamRelation
-	permit        permit      // to read the stream; it is checked for each page
-	kept          *keptPin    // nil unless the transaction keeps the pin of scan
-	readers       *readerScan // nil unless the session has claimed a consumer
+	stream        *Stream
+	permit        Permit   // to read the stream; it is checked for each page
+	kept          *KeptPin // nil unless the transaction keeps the pin of scan
+	readers       Delivery // nil unless the session has claimed a consumer
 
 	entryDecoder
 	// single turns batches off: for a consumer, which must know exactly how far its reader has come, for a tail, of
@@ -38,16 +37,20 @@ type streamRows struct {
 // fewestBatched is the number of rows from which batches save more time than their memory costs.
 const fewestBatched = 32
 
-// newRows returns the rows for the entries of a scan, with the columns that spec asks for.
-func (r *streamRelation) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRows {
+// Rows returns the rows for the entries of a scan, with the columns that spec asks for.
+func (r *Stream) Rows(scan engine.Scanner, spec relation.ScanSpec) relation.Rows {
+	return r.newRows(scan, spec)
+}
+
+func (r *Stream) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRows {
 	rows := &streamRows{scan: scan, stream: r, permit: r.permit(), own: make([]query.Value, len(r.rel.Columns))}
-	rows.meter, rows.readers = &r.session.meter, r.session.claims.beginScan(&r.desc, spec)
+	rows.readers = r.reader.Session.BeginScan(&r.desc, spec)
 	rows.entryDecoder = r.newEntryDecoder(spec.Columns, spec.Prefilters)
 	rows.single = rows.readers != nil || spec.Follow || (spec.Limit > 0 && spec.Limit < fewestBatched)
 	return rows
 }
 
-func (r *streamRelation) decoderOf(used []bool) *rowcodec.Decoder {
+func (r *Stream) decoderOf(used []bool) *rowcodec.Decoder {
 	if !slices.Contains(used, true) {
 		return nil
 	}
@@ -59,13 +62,13 @@ func (r *streamRows) Next(ctx context.Context) bool {
 		e := &r.ahead[r.at]
 		r.at++
 		if r.readers != nil {
-			r.readers.passed(e.ID)
+			r.readers.Passed(e.ID)
 		}
 		if r.prefilters != nil && !r.passes(e) {
 			continue
 		}
 		if r.tested != nil {
-			if err := r.tested.Decode(e.Data, r.own[dataColumn:]); err != nil {
+			if err := r.tested.Decode(e.Data, r.own[DataColumn:]); err != nil {
 				return r.fail(e, err)
 			}
 			if !r.passesTests() {
@@ -103,9 +106,9 @@ func (r *entryDecoder) passes(e *replication.Entry) bool {
 			return true // that is an error
 		case p.Kind == relation.PrefilterByte:
 			n = int64(e.Data[p.N])
-		case p.Column == entryColumn:
+		case p.Column == EntryColumn:
 			n = int64(e.ID)
-		case p.Column == termColumn:
+		case p.Column == TermColumn:
 			n = int64(e.Term)
 		default:
 			n = micros(e)
@@ -122,7 +125,7 @@ func (r *entryDecoder) passes(e *replication.Entry) bool {
 
 // nextPage moves on when no entry is at hand.
 func (r *streamRows) nextPage(ctx context.Context) bool {
-	if r.err = r.permit.check(); r.err != nil {
+	if r.err = r.permit.Check(); r.err != nil {
 		return false
 	}
 	if r.nextOf(&r.before) {
@@ -133,18 +136,18 @@ func (r *streamRows) nextPage(ctx context.Context) bool {
 		r.row, r.begun = r.own, true
 		e := r.scan.Entry()
 		r.ahead, r.at = r.scan.Ahead(), 0
-		r.meter.readPage(e, r.ahead)
+		r.stream.reader.Session.CountRead(pageBytes(e, r.ahead), false)
 		if r.readers != nil {
-			r.readers.passed(e.ID)
+			r.readers.Passed(e.ID)
 		}
 		if r.tested != nil {
-			if err := r.tested.Decode(e.Data, r.own[dataColumn:]); err != nil {
+			if err := r.tested.Decode(e.Data, r.own[DataColumn:]); err != nil {
 				return r.fail(e, err)
 			}
 		}
 		return r.show(e)
 	}
-	if r.err = r.kept.explain(r.scan.Err()); r.err != nil {
+	if r.err = r.kept.Explain(r.scan.Err()); r.err != nil {
 		return false
 	}
 	return r.nextOf(&r.after)
@@ -158,22 +161,22 @@ func (r *streamRows) forgetPage() {
 
 // show completes the row of e. It returns false if e is not a row of the stream's columns.
 func (r *streamRows) show(e *replication.Entry) bool {
-	setHeader(r.own, e)
+	SetHeader(r.own, e)
 	if r.bytes {
-		r.own[dataColumn] = datum.Bytes(e.Data)
+		r.own[DataColumn] = datum.Bytes(e.Data)
 	} else if r.others != nil {
-		if err := r.others.Decode(e.Data, r.own[dataColumn:]); err != nil {
+		if err := r.others.Decode(e.Data, r.own[DataColumn:]); err != nil {
 			return r.fail(e, err)
 		}
 	}
 	return true
 }
 
-// setHeader sets the columns that every stream has.
-func setHeader(row []query.Value, e *replication.Entry) {
-	row[entryColumn] = datum.Int(int64(e.ID))
-	row[termColumn] = datum.Int(int64(e.Term))
-	row[appendedColumn] = datum.Micros(micros(e))
+// SetHeader sets the columns that every stream has.
+func SetHeader(row []query.Value, e *replication.Entry) {
+	row[EntryColumn] = datum.Int(int64(e.ID))
+	row[TermColumn] = datum.Int(int64(e.Term))
+	row[AppendedColumn] = datum.Micros(micros(e))
 }
 
 func (r *streamRows) fail(e *replication.Entry, cause error) bool {
@@ -183,16 +186,16 @@ func (r *streamRows) fail(e *replication.Entry, cause error) bool {
 
 // explainUnreadable returns the error for an entry that cannot be decoded. A column may have been widened since the
 // statement was planned, even before this node hears of it, and the client still expects the former type.
-func (r *streamRelation) explainUnreadable(e *replication.Entry, cause error) error {
+func (r *Stream) explainUnreadable(e *replication.Entry, cause error) error {
 	if !rowcodec.Exceeds(r.desc.Schema, e.Data) {
 		return errNotARow(r.desc.Name, e.ID, cause)
 	}
-	fresh, err := r.session.server.freshCatalog(r.session.life.running())
+	fresh, err := r.reader.Session.FreshCatalog()
 	if err != nil {
 		return err
 	}
 	if now, _ := fresh.StreamByID(r.desc.ID); !now.Schema.Equal(r.desc.Schema) {
-		return errColumnsChanged(r.desc.Name)
+		return ErrColumnsChanged(r.desc.Name)
 	}
 	return errNotARow(r.desc.Name, e.ID, cause).WithHint("If a recovery has lost changes of the columns, repeat their ALTER STREAM.")
 }
@@ -212,3 +215,15 @@ func (r *streamRows) Close() error {
 	r.ahead, r.buffer, r.data = nil, relation.BatchBuffer{}, nil
 	return r.scan.Close()
 }
+
+// pageBytes returns the size of the data in a page of entries.
+func pageBytes(first *replication.Entry, rest []replication.Entry) int {
+	bytes := len(first.Data)
+	for i := range rest {
+		bytes += len(rest[i].Data)
+	}
+	return bytes
+}
+
+// ScanBytes is about what a query keeps while it waits for its client to fetch more: a page of entries.
+const ScanBytes = 256 << 10

@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"context"
@@ -13,12 +13,12 @@ import (
 // it counts as a read that ends where the stream did when the tail began, or at the last entry that it has returned.
 
 // pinTail returns the pin for a tail of entries that begins now, or nil if it needs none.
-func (r *streamRelation) pinTail(ctx context.Context, entries relation.Span) (*keptPin, error) {
-	s := r.session
-	if s.settings.Isolation() != settings.Serializable {
+func (r *Stream) pinTail(ctx context.Context, entries relation.Span) (*KeptPin, error) {
+	rd := r.reader
+	if rd.Settings.Isolation() != settings.Serializable {
 		return nil, nil
 	}
-	pins := s.keptPins()
+	pins := rd.Transaction.Pins()
 	if pins == nil {
 		return nil, nil
 	}
@@ -30,7 +30,7 @@ func (r *streamRelation) pinTail(ctx context.Context, entries relation.Span) (*k
 		return nil, err
 	}
 	key := pins.keyOf(v)
-	key.tail = true
+	key.Tail = true
 	p, err := pins.keep(key, v)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (r *streamRelation) pinTail(ctx context.Context, entries relation.Span) (*k
 // the pin from then on, because its condition may hide the entries that the paused one would have returned.
 type pinnedTail struct {
 	relation.Rows
-	pin    *keptPin
+	pin    *KeptPin
 	skips  bool // it begins beyond the pin, and leaves entries unseen
 	paused bool
 }
@@ -58,8 +58,8 @@ func (t *pinnedTail) Next(ctx context.Context) bool {
 	}
 	otherPaused := t.pin.paused > 1 || t.pin.paused == 1 && !t.paused
 	if !t.skips && !otherPaused {
-		t.pin.Commit = max(t.pin.Commit, replication.EntryID(t.Row()[entryColumn].Int()))
-		t.pin.seen = t.pin.Commit
+		t.pin.Commit = max(t.pin.Commit, replication.EntryID(t.Row()[EntryColumn].Int()))
+		t.pin.Seen = t.pin.Commit
 	}
 	return true
 }

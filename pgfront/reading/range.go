@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"math"
@@ -26,7 +26,7 @@ func (r *streamRows) Skip(n int64) int64 {
 	}
 	inPage := min(n, int64(len(r.ahead)-r.at))
 	r.at += int(inPage)
-	now, _ := r.stream.session.server.cfg.Catalog.Snapshot().StreamByID(r.stream.desc.ID)
+	now, _ := r.stream.reader.Catalog.Snapshot().StreamByID(r.stream.desc.ID)
 	if inPage == n || now.Lost().Count(1, math.MaxInt64) > 0 {
 		return inPage
 	}
@@ -49,7 +49,7 @@ func (r *streamRows) Unread() int64 {
 // Division implements relation.Divisible. It is asked before each part, and so checks the permit as nextPage does.
 func (r *streamRows) Division() (relation.Division, bool) {
 	rest, ok := r.unread()
-	if !ok || !r.begun || r.at < len(r.ahead) || r.permit.check() != nil {
+	if !ok || !r.begun || r.at < len(r.ahead) || r.permit.Check() != nil {
 		return relation.Division{}, false
 	}
 	d := relation.Division{Next: int64(rest.Next()), Length: rest.PartLength()}
@@ -67,8 +67,7 @@ func (r *streamRows) Pass(part relation.Part) {
 	p := part.(*streamPart)
 	rest, _ := r.unread()
 	rest.Skip(p.count)
-	r.meter.read(p.bytes)
-	r.meter.node.ReadInParallel(p.bytes)
+	r.stream.reader.Session.CountRead(p.bytes, true)
 }
 
 // streamPart implements relation.Part.

@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 )
 
 // mustPassAll reports whether a scan may be that of a consumer, which may acknowledge only what its scans have passed.
-func (r *streamRelation) mustPassAll(spec *relation.ScanSpec) bool {
-	return r.session.claims.consumes && spec.Returned && !spec.Descending && spec.Entries.From > 0
+func (r *Stream) mustPassAll(spec *relation.ScanSpec) bool {
+	return r.reader.Session.Consumes() && spec.Returned && !spec.Descending && spec.Entries.From > 0
 }
 
 // MaySkip is relation.Log's. A local read succeeds up to the first entry that the node lacks, but counting
@@ -19,7 +19,7 @@ func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
 	if v.mustPassAll(&spec) {
 		return false
 	}
-	if !v.session.settings.ReadsLocal() {
+	if !v.reader.Settings.ReadsLocal() {
 		return true
 	}
 	err := v.checkPin(ctx)
@@ -32,7 +32,7 @@ func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
 // EntriesDuring is relation.Log's.
 func (v *streamView) EntriesDuring(ctx context.Context, entries relation.Span, times relation.Spans) (relation.Spans, error) {
 	var found []relation.Span
-	if len(v.payloads(v.buffered)) > 0 { // the transaction's own rows are not in the log yet
+	if v.reader.Transaction.Appends(v.desc.ID).numbered(v.buffered) > 0 { // the transaction's own rows are not in the log yet
 		found = append(found, relation.Span{From: int64(v.pin.Commit) + 1, To: math.MaxInt64})
 	}
 	for _, span := range times {

@@ -1,4 +1,4 @@
-package pgfront
+package reading
 
 import (
 	"context"
@@ -50,11 +50,11 @@ type pageInfo struct {
 func newPageRows(log *pageLog, page *paging.Page, spec relation.PageSpec, keys []query.Value) *pageRows {
 	r := &pageRows{log: log, page: page, spec: spec, keys: keys, extra: len(log.stream.rel.Columns), at: page.Position()}
 	used := slices.Clone(spec.Columns[:r.extra])
-	used[termColumn] = true
+	used[TermColumn] = true
 	r.entries = log.stream.newRows(page, relation.ScanSpec{Columns: used})
 	r.entries.width, r.entries.own = len(spec.Columns), make([]query.Value, len(spec.Columns))
 	if spec.Wait > 0 {
-		r.release = log.stream.beginFollowing()
+		r.release = log.reader.Session.Follow(log.stream.desc.ID)
 	}
 	return r
 }
@@ -79,10 +79,10 @@ func (r *pageRows) Next(ctx context.Context) bool {
 	switch {
 	case failure == nil:
 		r.at = r.page.Position()
-		r.log.session.pageEnd = pageEnd{r.at, r.log.stream.desc.Config.Recovered}
+		r.log.reader.pageEnd = pageEnd{r.at, r.log.stream.desc.Config.Recovered}
 		r.row, r.err = r.closingRow(r.page.AtEnd())
 	case ctx.Err() == nil && r.leavesToNextPage(failure):
-		r.log.session.pageEnd = pageEnd{}
+		r.log.reader.pageEnd = pageEnd{}
 		r.row, r.err = r.closingRow(false)
 	case r.spec.Silent && concernsOneReader(failure):
 		r.row = make([]query.Value, len(r.spec.Columns))
@@ -114,7 +114,7 @@ func (r *pageRows) Batch(ctx context.Context, most int) [][]query.Value {
 
 // complete moves the position to an entry's row, and adds it there.
 func (r *pageRows) complete(row []query.Value) {
-	r.at.Entry, r.at.Term = replication.EntryID(row[entryColumn].Int()), replication.Term(row[termColumn].Int())
+	r.at.Entry, r.at.Term = replication.EntryID(row[EntryColumn].Int()), replication.Term(row[TermColumn].Int())
 	r.hasEntries, row[r.extra+atEndColumn] = true, datum.Bool(false)
 	if r.spec.Columns[r.extra+nextPositionColumn] {
 		start := len(r.texts)

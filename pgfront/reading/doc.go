@@ -1,0 +1,18 @@
+// Package reading turns streams into the relations that package query scans. It decides which entries a statement sees,
+// and makes rows of them. docs/internals/pins.md has the rules.
+//
+//	Reader ── Stream ──────── Snapshot ──────── view ────── Scan ── rows
+//	a session  in a plan       of an execution   with a pin          decoded entries, and those of the transaction
+//
+// Start at reader.go, which has all that this package needs of a session, and go on with snapshot.go.
+//
+//	snapshot.go, view.go         a statement pins its streams, and reads through the pins
+//	pinner.go                    which stream a name means, and where that ends
+//	pins.go, kept_*.go           the pins of a transaction above READ COMMITTED
+//	stream.go, skip.go           the entries that a scan asks for; key.go and index.go leave out more
+//	rows.go, batch.go, range.go  their rows: one by one, in batches, and in parallel
+//	history.go                   warns of a key whose first entries are trimmed
+//	follow.go                    tail()
+//	pages*.go                    walle.read()
+//	backup.go                    walle.backup()
+package reading

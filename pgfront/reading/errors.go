@@ -1,0 +1,33 @@
+package reading
+
+import (
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// ErrChanged is the error for a transaction whose pin of a stream no longer serves.
+func ErrChanged(stream, how string) error {
+	return pgerror.Newf(pgerrcode.SerializationFailure, "could not serialize access due to concurrent update").
+		WithDetail("Stream \"%s\" %s after the transaction had read it.", stream, how).
+		WithHint("Repeat the transaction.")
+}
+
+// ErrColumnsChanged is the error for a plan that does not fit its stream any more.
+func ErrColumnsChanged(stream string) error {
+	return pgerror.Newf(pgerrcode.SerializationFailure,
+		"the columns of stream \"%s\" have changed since the statement was planned", stream).
+		WithHint("Run the statement again.")
+}
+
+// ErrNoPrivilege is the error for a role that may not use a stream.
+func ErrNoPrivilege(stream string) error {
+	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for table %s", stream)
+}
+
+// errNotARow is the error for an entry whose checksum is right, but that cannot be decoded. Only a restore can append one.
+func errNotARow(stream string, id replication.EntryID, cause error) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.DataCorrupted, "entry %d of stream \"%s\" does not fit the stream's columns",
+		uint64(id), stream).WithDetail("Cause: %v.", cause)
+}

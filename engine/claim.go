@@ -300,7 +300,7 @@ func (c *Claim) tryStart(
 	}
 	opts := node.AppendOptions{
 		First: first, Term: req.Stamp.Term, At: at, Timeout: cmp.Or(req.Timeout, c.engine.cfg.AppendTimeout),
-		Steady: req.Steady, Taken: req.Taken,
+		Steady: req.Steady, UseReserve: req.UseReserve, Taken: req.Taken,
 	}
 	if req.Trace != nil {
 		opts.Trace = req.Trace.inner

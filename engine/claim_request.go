@@ -75,6 +75,8 @@ type AppendRequest struct {
 	Timeout time.Duration
 	// Steady is node.AppendOptions.Steady.
 	Steady bool
+	// UseReserve is replication.Propose.UseReserve.
+	UseReserve bool
 	// Trace, if not nil, records the timing of the append. NewTrace makes one.
 	Trace *Trace
 	// Taken, if not nil, is called when the writer has accepted the group with its Stamp, before the

@@ -1,7 +1,6 @@
 package pgfront
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,9 +60,9 @@ func (c *claim) check() error {
 
 // Append is engine.Claim's, as long as the claim is permitted.
 func (c *claim) Append(ctx context.Context, req engine.AppendRequest, done func(engine.AppendResult)) error {
-	err := cmp.Or(c.check(), c.checkStored(&req))
+	err := c.check()
 	if err == nil {
-		err = c.Claim.Append(ctx, req, done)
+		err = c.appendWithinSpace(ctx, req, done)
 	}
 	countFailedAppend(c.meters, err)
 	return err

@@ -61,6 +61,7 @@ func (s *session) appendRequest() engine.AppendRequest {
 	stream := s.tx.group.claim.Stream()
 	req := s.tx.group.request(s.settings.AppendTimeout())
 	req.Steady = s.cadence.steady(stream, s.tx.statementAt, s.cadence.moreInput || s.out.box.InFlight() > 0)
+	req.UseReserve = s.settings.FreesSpace()
 	return req
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/control/overdraft"
 	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
@@ -151,6 +152,7 @@ type Server struct {
 	shares    roleShares
 	relays    *relay.Proxy
 	activity  *activity.Cluster
+	overdraft *overdraft.Ledger
 	rightsNow rightsNow
 
 	reading  *reading.Node
@@ -183,6 +185,7 @@ func New(c Config) (*Server, error) {
 	s := &Server{
 		cfg: c, started: time.Now(), memory: memory.NewLimit(c.QueryMemory, c.MessageMemory),
 		turns:     turn.NewScheduler(c.Processors, c.Engine.Appending),
+		overdraft: newOverdraft(c),
 		listeners: make(map[net.Listener]struct{}),
 		sessions:  make(map[int32]*session), conns: make(map[net.Conn]struct{}), drained: make(chan struct{}),
 	}

@@ -96,7 +96,7 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 	case "append":
 		w := s.writer(t, d, 0)
 		for _, a := range d.CmdArgs[1:] {
-			if a.Key == "quiet" || a.Key == "timeout" || a.Key == "at" {
+			if a.Key == "quiet" || a.Key == "timeout" || a.Key == "at" || a.Key == "reserve" {
 				continue
 			}
 			var at int
@@ -112,7 +112,7 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 			for _, p := range strings.Split(a.Key, "+") {
 				group = append(group, payload(t, p))
 			}
-			s.stepWriter(w, Propose{Ref: s.refs, Payloads: group, Deadline: deadline, First: EntryID(at)})
+			s.stepWriter(w, Propose{Ref: s.refs, Payloads: group, Deadline: deadline, First: EntryID(at), UseReserve: d.HasArg("reserve")})
 		}
 		s.tick()
 	case "run":

@@ -45,6 +45,9 @@ type Propose struct {
 	Wall     int64    // wall clock, microseconds since 1970; becomes AppendedAt, unless TailAt is later
 	Deadline Time     // when to answer Unknown, unless entries are Underway; Never to wait for ever
 	TooLarge bool     // the disk of the writer's own node has no room for the group
+
+	// UseReserve takes the group even if the disks of a majority are nearly full. The caller limits such groups.
+	UseReserve bool
 }
 
 // TrimTo asks a Writer to pass a trim on to its replicas. It gets no answer.

@@ -70,7 +70,7 @@ func (w *Writer) refuses(now Time, in Propose) Cause {
 		return CauseRisen
 	case w.window.bytes(w.commit)+size > w.cfg.Limits.Window && len(w.queue.waiting) > 0:
 		return CauseFull
-	case w.noSpace(), stuck && w.full() > 0:
+	case w.noSpace() && !in.UseReserve, stuck && w.full() > 0:
 		return CauseNoSpace
 	case in.TooLarge && w.needsOwnDisk():
 		return CauseNoSpace

@@ -9,7 +9,8 @@ import (
 // on their way, and small writes: promises, Begins, trims. It asks for no back-fill, and
 // sets Full in its answers. Writers then send it nothing new. While fewer than a majority
 // have room, they refuse new groups, which are surely not applied (I9). A trim frees space,
-// and then everything continues.
+// and then everything continues. If the owner has to append before it can trim, it sets
+// Propose.UseReserve, and that group travels like those that were on their way.
 //
 // If even the entries on their way do not fit, the replica is blocked, and ignores them. It does not report the hole
 // before it has room, or the writer would send them again and again. It still grants the lease.
@@ -50,8 +51,8 @@ func (r *Replica) lacksRoomFor(g Gap) bool {
 
 // withheld reports whether the writer sends p nothing new because p's disk is nearly full. It
 // still sends what a claim must put back. It cannot send entries below the window at all. When
-// fewer than a majority have room, nothing is withheld: no new group is taken then, and the
-// groups taken before must come to an end.
+// fewer than a majority have room, nothing is withheld: ordinary groups are refused then, and
+// the groups that were taken must come to an end.
 func (w *Writer) withheld(p *peer) bool {
 	return p.full && max(p.next, w.window.base.ID+1) >= w.start && !w.noSpace()
 }

@@ -35,6 +35,7 @@ type Session struct {
 	stage    stage
 	workMem  int64 // in bytes
 	isolates bool  // enforce_isolation
+	frees    bool  // FreesSpace
 }
 
 // Owner is the session, as far as its settings need it.
@@ -96,11 +97,15 @@ func (s *Session) Apply() {
 	s.Slow = of("log_min_duration_statement")
 	s.Strict = s.Get("strict") == "on"
 	s.isolates = s.Get("enforce_isolation") == "on"
+	s.frees = s.Get(FreesSpace) == "on"
 	s.workMem = min(s.Number("work_mem")<<10, maxWorkMem)
 	s.defaults.readOnly = s.Get("default_transaction_read_only") == "on"
 	s.defaults.isolation = Isolation(s.Get("default_transaction_isolation"))
 	s.owner.SettingsChanged()
 }
+
+// FreesSpace reports whether the session's appends may pass a full disk or a quota.
+func (s *Session) FreesSpace() bool { return s.frees }
 
 // AppendTimeout is how long to wait for the outcome of an append.
 func (s *Session) AppendTimeout() time.Duration {

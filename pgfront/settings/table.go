@@ -192,6 +192,9 @@ const SharesSession = "walle_client.shares_session"
 // batchInterval has such a name too, so a client can set it on a node of any release.
 const batchInterval = "walle_client.batch_interval"
 
+// FreesSpace marks a claim's appends after which the client can trim: see package overdraft. Earlier releases ignore it.
+const FreesSpace = "walle_client.frees_space"
+
 // ownSettings are those that PostgreSQL does not have.
 func ownSettings(c Node) []*definition {
 	timeout := func(name, value, text string) *definition {
@@ -204,6 +207,8 @@ func ownSettings(c Node) []*definition {
 	}
 	appending := timeout("append_timeout", "10s", "How long an append waits for its outcome.")
 	appending.min = 1
+	freeing := flag(FreesSpace, "off", "Whether small appends under a claim may pass a full disk or a quota, so that a trim can follow.")
+	freeing.unlisted = true
 	return []*definition{
 		appending,
 		timeout("fetch_timeout", "0", "How long FETCH waits for rows of a tail; 0 is for ever."),
@@ -223,6 +228,7 @@ func ownSettings(c Node) []*definition {
 		flag("enable_join_planning", "on", "Whether joins are reordered, and correlated subqueries are hashed and remembered."),
 		flag(ChecksGaps, "off", "Whether the client checks by itself that its ACKs skip no entry."),
 		flag(ClosesToRelease, "off", "Whether the client closes its session cleanly only when it no longer relies on its claims."),
+		freeing,
 		{name: "shared_writer", context: contextUser, kind: settingString,
 			category: "Client Connection Defaults / Statement Behavior",
 			text:     "The name under which the session appends to shared streams, for SETTLE STREAM."},

@@ -90,6 +90,8 @@ func (s *shard) propose(w *Writer, c *command) {
 		Wall:     cmp.Or(c.opts.At, s.wall),
 		Deadline: deadline,
 		TooLarge: s.node.tooLarge(w.stream, c.size),
+
+		UseReserve: c.opts.UseReserve,
 	})
 	if w.machine.Next() == next {
 		return // refused

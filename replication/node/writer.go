@@ -101,6 +101,8 @@ type AppendOptions struct {
 	// Steady says that the caller's rate does not depend on how soon it is answered. While many streams have such
 	// appends, each may wait for some milliseconds, to share frames and syncs with others.
 	Steady bool
+	// UseReserve is replication.Propose.UseReserve.
+	UseReserve bool
 	// Trace, if set, records the times of the append. It needs First. A writer traces one
 	// append at a time, the last one that asks for it.
 	Trace *Trace

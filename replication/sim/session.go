@@ -202,7 +202,10 @@ func (s *session) propose(payloads [][]byte, within time.Duration) {
 	if w.trace.on {
 		w.tracef("%v is asked to append proposal %d of %d", s.claim, p, len(payloads))
 	}
-	s.step(replication.Propose{Ref: uint64(p) + 1, Payloads: payloads, First: first, Term: q.term, Wall: s.host.wall(), Deadline: deadline})
+	s.step(replication.Propose{
+		Ref: uint64(p) + 1, Payloads: payloads, First: first, Term: q.term, Wall: s.host.wall(), Deadline: deadline,
+		UseReserve: w.healing == nil && p%16 == 15,
+	})
 }
 
 // risen reports whether the next entry gets another term than the client expects.

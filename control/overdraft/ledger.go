@@ -1,0 +1,74 @@
+// Package overdraft limits the appends that may pass a full disk or a quota.
+//
+// A program that trims its own log must first record why it may, for example with a reference to a checkpoint. If a full
+// log refused that entry too, it would stay full. So a session may mark an append as one that frees space. A node cannot
+// check that promise, so it lends the bytes, and counts them until they are trimmed.
+//
+// Each node counts the appends of its own sessions, in memory. The disks do not depend on that count: replicas admit
+// these entries like all others that are on their way, and so keep the last part of the reserve (replication/node).
+package overdraft
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	// perStream holds four of the Go client's largest references. At most two outlast the trim that they allow.
+	perStream = 320 << 10
+	// perOwner is for all streams of a role. With one limit for all roles, one of them could close the others' way out.
+	perOwner = 64 << 20
+	// perEntry is what an entry counts besides its data. It also bounds the size of the ledger.
+	perEntry = 4 << 10
+)
+
+// Loan is one append.
+type Loan struct {
+	Owner          rights.OID
+	Stream         replication.StreamID
+	Last           replication.EntryID
+	Entries, Bytes int
+}
+
+func (l Loan) cost() int { return l.Bytes + l.Entries*perEntry }
+
+// Ledger has the open loans of a node. Any goroutine may call it.
+type Ledger struct {
+	// Keeps reports whether a stream still exists, and has not trimmed an entry.
+	Keeps func(replication.StreamID, replication.EntryID) bool
+
+	mu   sync.Mutex
+	open []*record
+}
+
+type record struct {
+	Loan
+	cancelled atomic.Bool
+}
+
+// Borrow records a loan if it stays within the limits. The caller cancels it if the append is surely not applied; cancel
+// does not block.
+func (l *Ledger) Borrow(loan Loan) (cancel func(), ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open = slices.DeleteFunc(l.open, func(r *record) bool { return r.cancelled.Load() || !l.Keeps(r.Stream, r.Last) })
+	ofStream, ofOwner := loan.cost(), loan.cost()
+	for _, r := range l.open {
+		if r.Stream == loan.Stream {
+			ofStream += r.cost()
+		}
+		if r.Owner == loan.Owner {
+			ofOwner += r.cost()
+		}
+	}
+	if ofStream > perStream || ofOwner > perOwner {
+		return nil, false
+	}
+	r := &record{Loan: loan}
+	l.open = append(l.open, r)
+	return func() { r.cancelled.Store(true) }, true
+}

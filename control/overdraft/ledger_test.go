@@ -1,0 +1,33 @@
+package overdraft
+
+import (
+	"testing"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// TestLimits fails if a stream or a role can borrow without end or at the cost of another, or if loans count after they
+// were trimmed or cancelled.
+func TestLimits(t *testing.T) {
+	var first replication.EntryID
+	l := Ledger{Keeps: func(_ replication.StreamID, entry replication.EntryID) bool { return entry >= first }}
+	want := func(granted bool, loan Loan) (cancel func()) {
+		t.Helper()
+		cancel, ok := l.Borrow(loan)
+		if ok != granted {
+			t.Fatalf("%+v is granted: %v", loan, ok)
+		}
+		return cancel
+	}
+	want(false, Loan{Entries: perStream/perEntry + 1})
+	want(true, Loan{Bytes: perStream})()
+	want(true, Loan{Bytes: perStream})
+	want(false, Loan{Entries: 1})
+	first = 1
+	const streams = perOwner / perStream
+	for s := range replication.StreamID(streams) {
+		want(true, Loan{Stream: s, Last: 1, Bytes: perStream})
+	}
+	want(false, Loan{Stream: streams, Bytes: perStream})
+	want(true, Loan{Stream: streams, Bytes: perStream, Owner: 1})
+}

@@ -35,8 +35,11 @@ type Pending struct {
 // series is a run of ordered appends that must have no gap, such as the parts of a snapshot. If one of them is refused for
 // lack of space, the rest fail too, and the claim goes on. Either all appends of a claim have a series, or none has.
 type series struct {
-	refusal error // guarded by Claim.mu
+	freesSpace bool  // a trim is going to follow, so the appends may pass a full disk or a quota
+	refusal    error // guarded by Claim.mu
 }
+
+func (p *Pending) freesSpace() bool { return p.series != nil && p.series.freesSpace }
 
 // entries is how many entries p appends.
 func (p *Pending) entries() int {

@@ -32,6 +32,9 @@ type Options struct {
 	// KeepLog makes a leading replica keep commands for at least this long, together with the snapshot or checkpoint
 	// before them, even on a full disk. Campaign ignores it.
 	KeepLog time.Duration
+	// CatchUpBytes limits the commands that the leader of a partition with checkpoints keeps for a live instance that is
+	// fetching or behind. Zero is 16 times SnapshotBytes, and a negative value keeps none. Only ReplicatePartitions uses it.
+	CatchUpBytes int64
 	// Version is a label for this program's version, which [Partitions.Instances] shows. It has no other effect.
 	Version string
 }

@@ -22,16 +22,65 @@ func checkReference(reference []byte) error {
 	return nil
 }
 
+// writeCheckpoint takes a checkpoint, and appends its mark. The caller holds the lock snapshotting.
+func (g *reign) writeCheckpoint(w *snapshotWriter) error {
+	if err := g.checkpoint(w.ctx, &w.mark); err != nil {
+		return err
+	}
+	g.unlogged = mark{}
+	_, err := w.commit(w.mark.encode())
+	if hasCode(err, codeDiskFull) && g.allowsTrim(w.mark) {
+		err = g.commitToFullLog(w.ctx, w.mark)
+	}
+	if hasCode(err, codeDiskFull) {
+		g.unlogged = w.mark
+	}
+	return err
+}
+
+// allowsTrim reports whether a new mark would let the leader trim commands that it has to keep so far. Other marks must
+// not use up the little that a full log still takes.
+func (g *reign) allowsTrim(next mark) bool {
+	m := g.replica.machine
+	if m.lastApplied().Entry == 0 { // an import
+		return false
+	}
+	return next.Entry > m.lastSeen().Entry || m.unfetched.Load() != nil
+}
+
+// commitToFullLog appends a mark beyond the quota, or from the disks' reserve. It first waits for the commands in flight,
+// since the refusal of one fails all appends behind it.
+func (g *reign) commitToFullLog(ctx context.Context, m mark) error {
+	if err := g.lock(ctx); err != nil {
+		return err
+	}
+	defer g.unlock()
+	if err := g.awaitApplied(ctx); err != nil {
+		return err
+	}
+	sent, err := g.submitInTurn(ctx, &series{freesSpace: true}, m.encode())
+	if err != nil {
+		return err
+	}
+	_, err = sent.wait(ctx)
+	return err
+}
+
 // checkpoint calls State.Checkpoint, and completes next with the result.
-func (g *reign) checkpoint(ctx context.Context, next *mark) (previous mark, err error) {
+func (g *reign) checkpoint(ctx context.Context, next *mark) error {
 	r := g.replica
 	var asked Position
-	previous, err = g.capture(next, func() error {
+	err := g.capture(next, func() error {
 		asked = r.machine.known
 		return nil
 	})
 	if err != nil {
-		return mark{}, err
+		return err
+	}
+	if saved := g.unlogged; saved.isCheckpoint() && saved.Entry == next.Entry { // no second upload of the same state
+		saved.ID = next.ID
+		*next = saved
+		return nil
 	}
 	if asked.Entry == 0 { // an import
 		asked = next.statePosition(r.machine.fingerprint)
@@ -43,13 +92,13 @@ func (g *reign) checkpoint(ctx context.Context, next *mark) (previous mark, err 
 		err = errors.Join(checkReference(reference), r.checkReached(ctx, asked, at))
 	}
 	if err != nil {
-		return mark{}, fmt.Errorf("take a checkpoint: %w", err)
+		return fmt.Errorf("take a checkpoint: %w", err)
 	}
 	next.StateEntry, next.StateTerm, next.Reference = at.Entry, at.Term, string(reference)
 	if at.Entry > next.Entry {
 		next.Entry, next.Term = at.Entry, at.Term
 	}
-	return previous, nil
+	return nil
 }
 
 // checkReached fails unless at is the position asked, or a later one that a state of this log can have.
@@ -67,50 +116,4 @@ func (r *Replica) checkReached(ctx context.Context, asked, at Position) error {
 		return r.stream.diverged("entry %d lies within a command", at.Entry)
 	}
 	return err
-}
-
-// errNotFetched is a failure that another call of State.Fetch may cure.
-var errNotFetched = errors.New("cannot fetch the checkpoint")
-
-// fetchCheckpoint replaces the state with a checkpoint. After an error nothing is known about the state, and the machine
-// stays before the entries that it cannot read, so it serves nothing until a later call has succeeded.
-func (r *Replica) fetchCheckpoint(ctx context.Context, from mark) error {
-	m := r.machine
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	at := from.statePosition(m.fingerprint)
-	if m.known != at { // or else only entries without a command were trimmed
-		m.withdrawLocked()
-		m.known = Position{}
-		var err error
-		if at, err = r.callFetch(ctx, at, from.Reference); err != nil {
-			return err
-		}
-	}
-	m.replacedLocked(at)
-	if from.Entry > at.Entry {
-		m.at = Position{m.fingerprint, from.Entry, from.Term}
-	}
-	m.applied, m.snapshot, m.resumed = m.at, mark{}, true
-	m.importing.Store(false)
-	m.publishLocked()
-	return nil
-}
-
-func (r *Replica) callFetch(ctx context.Context, asked Position, reference string) (Position, error) {
-	op := fmt.Sprintf("fetch the checkpoint of entry %d of stream %q", asked.Entry, string(r.stream))
-	if r.machine.state.Fetch == nil {
-		return Position{}, stateError{op, fmt.Errorf("%w, and State.Fetch is nil", ErrTrimmed)}
-	}
-	at, err := r.machine.state.Fetch(ctx, asked, []byte(reference))
-	if err == nil {
-		err = r.checkReached(ctx, asked, at)
-		if errors.Is(err, ErrDiverged) {
-			return Position{}, stateError{op, err}
-		}
-	}
-	if err != nil {
-		return Position{}, fmt.Errorf("%w of entry %d: %v", errNotFetched, asked.Entry, err)
-	}
-	return at, nil
 }

@@ -41,14 +41,14 @@ func (r *Replica) Fetch(ctx context.Context, entry int64) error {
 
 // NoteFullDisk is what a leader does when an append finds no space.
 func (r *Replica) NoteFullDisk() {
-	r.reign.Load().trimmer.noteAppend(&pgconn.PgError{Code: codeDiskFull})
+	r.reign.Load().noteAppend(&pgconn.PgError{Code: codeDiskFull})
 }
 
 // WaitsForSnapshot reports whether a snapshot has held up a hand-over.
 func (ps *Partitions) WaitsForSnapshot() bool {
 	return slices.ContainsFunc(ps.list(), func(p *partition) bool {
 		g := p.reign.Load()
-		return g != nil && g.trimmer.gapUntil.Load() != 0
+		return g != nil && g.schedule.gapUntil.Load() != 0
 	})
 }
 
@@ -57,3 +57,6 @@ func (r *Replica) LoadLast(ctx context.Context) error {
 	_, err := r.loadLast(ctx, func(mark) bool { return true })
 	return err
 }
+
+// IsNeeded reports whether another instance has asked to keep the log.
+func (r *Replica) IsNeeded() bool { return len(r.peers.needsWithin(r.stream, 1, forever)) > 0 }

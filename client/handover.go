@@ -132,7 +132,7 @@ func (p *partition) betterLeader() string {
 	alive := heard > time.Duration(p.wonAt.Load()) && now()-heard < 2*p.group.presence.interval
 	preferred := name == roster.preferred[p.stream] && p.group.hasSettled(roster)
 	stuck := p.Lag() > 0 && now()-time.Duration(p.currentAt.Load()) > max(g.claim.Lease(), maxLag)
-	if alive && (stuck || (preferred && g.trimmer.allowsHandOver())) {
+	if alive && (stuck || (preferred && g.schedule.allowsHandOver())) {
 		return name
 	}
 	return ""

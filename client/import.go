@@ -109,7 +109,7 @@ func (g *reign) importState(ctx context.Context, opening []byte) (mark, error) {
 		return mark{}, ErrNotEmpty
 	}
 	w := &snapshotWriter{ctx: ctx, submit: g.submitInTurn, hash: sha256.New()}
-	_, taken, err := g.writeSnapshot(w, opening, anchor())
+	taken, err := g.writeSnapshot(w, opening, anchor())
 	if err != nil {
 		return mark{}, err
 	}
@@ -120,7 +120,7 @@ func (g *reign) importState(ctx context.Context, opening []byte) (mark, error) {
 // No instance of release 0.5 could start otherwise.
 func (g *reign) trimFailedImport(ctx context.Context) {
 	r, m := g.replica, g.replica.machine
-	if !m.importing.Load() || m.progress.await(ctx, func() bool { return m.logged.Load() > 0 }) != nil {
+	if !m.importing.Load() || m.progress.await(ctx, func() bool { return m.logged.bytes() > 0 }) != nil {
 		return
 	}
 	if err := r.Snapshot(ctx); err != nil && ctx.Err() == nil {

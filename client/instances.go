@@ -20,6 +20,9 @@ type InstancePartition struct {
 	Leading bool
 	Ready   bool  // it has caught up, and could take over at once
 	Lag     int64 // see [Replica.Lag]; -1 on an instance of release 0.6
+
+	// Checkpoint has an Age where the instance leads, and only the text of an error. It is zero before release 0.8.
+	Checkpoint CheckpointStatus
 }
 
 // Instances lists the live instances of the service, including this one, in the order of their names. It makes no
@@ -40,8 +43,10 @@ func (ps *Partitions) Instances() []Instance {
 
 func (ps *Partitions) describe(name string, i *instance) Instance {
 	described, leads := Instance{Name: name, Version: i.Version, Age: now() - i.heard}, setOf(i.Leads)
+	failures := i.failuresByStream()
 	for _, s := range slices.Sorted(maps.Keys(i.streams)) {
 		p := InstancePartition{Stream: string(s), Leading: leads[s], Ready: i.isReady(s), Lag: i.Lags[s]}
+		p.Checkpoint = CheckpointStatus{Age: i.checkpointAge(s), Err: failures[s]}
 		if i.Lags == nil {
 			own := ps.Replica(p.Stream)
 			p.Lag, p.Leading = -1, own != nil && own.Leader().Name == name
@@ -51,16 +56,20 @@ func (ps *Partitions) describe(name string, i *instance) Instance {
 	return described
 }
 
-// details is the part of an announcement that only Instances uses. A change of it waits for the next announcement.
+// details is the part of an announcement that has no say in who leads. A change of it waits for the next announcement.
 type details struct {
 	Version string           `json:"version,omitempty"`
 	Leads   []stream         `json:"leads,omitempty"`
 	Lags    map[stream]int64 `json:"lags"` // those that are not zero; nil from release 0.6
+	needs
+	checkpointReport
 }
 
-func (ps *Partitions) details() details {
+func (ps *Partitions) details(behind []stream) details {
+	status := ps.Status()
 	d := details{Version: ps.opts.Version, Lags: make(map[stream]int64)}
-	for _, s := range ps.Status() {
+	d.needs, d.checkpointReport = needsOf(ps.list(), setOf(behind)), reportCheckpoints(status)
+	for _, s := range status {
 		if s.Leading {
 			d.Leads = append(d.Leads, stream(s.Stream))
 		}

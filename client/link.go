@@ -49,11 +49,12 @@ type request struct {
 const sharedGroupCost = 128 << 10
 
 // nextGroup returns how many appends go into the next group. A row goes alone, since the node may refuse its values.
+// So does an append that frees space, or the others would use up what the node allows for that.
 func nextGroup(appends []*Pending) int {
 	cost := int64(0)
 	for i, p := range appends {
 		cost += p.cost
-		if cost > sharedGroupCost || p.columns != nil {
+		if cost > sharedGroupCost || p.columns != nil || p.freesSpace() {
 			return max(i, 1)
 		}
 	}
@@ -222,8 +223,16 @@ func (l *link) sendRow(id int64, p *Pending) {
 	l.conn.wire.SendSync(&pgproto3.Sync{})
 }
 
+// markFreesSpace marks the rest of a transaction. It returns no row, which would be taken for the answer.
+const markFreesSpace = "SELECT 1 WHERE set_config('walle_client.frees_space', 'on', true) = 'off'"
+
 func (l *link) sendEntries(id int64, appends []*Pending) {
 	plain, returning := l.prepare(nil, false), l.prepare(nil, true)
+	if appends[0].freesSpace() {
+		l.conn.wire.SendParse(&pgproto3.Parse{Query: markFreesSpace})
+		l.params = l.params[:0]
+		l.execute("", nil)
+	}
 	encodedID := make([]byte, 8)
 	for i, p := range appends {
 		for j, data := range p.values {

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -97,13 +98,25 @@ func (m mark) onlyParts() string {
 	return fmt.Sprintf(`CASE WHEN %s = '\x%x'::bytea THEN data END`, headerOfEntry, m.partHeader())
 }
 
-// lastMark returns the newest mark that is at least as old as age, or else the zero mark.
-func (r *Replica) lastMark(ctx context.Context, age time.Duration) (mark, error) {
-	condition := entryIsMark
-	if age > 0 {
-		condition += fmt.Sprintf(" AND appended_at <= now() - interval '%d milliseconds'", age.Milliseconds())
-	}
-	const sql = "SELECT entry_id, data FROM %s WHERE %s ORDER BY entry_id DESC LIMIT 1"
+// olderThan is the condition for entries of at least that age.
+func olderThan(age time.Duration) string {
+	return fmt.Sprintf("appended_at <= now() - interval '%d milliseconds'", age.Milliseconds())
+}
+
+// upTo is the condition for an entry and those before it.
+func upTo(entry int64) string { return fmt.Sprint("entry_id <= ", entry) }
+
+// unlike is the condition for marks with another position or reference than a checkpoint's.
+func unlike(m mark) string {
+	afterID := len(anchor()) + 8
+	return fmt.Sprintf(`substr(data, %d) <> '\x%x'::bytea`, afterID+1, m.encode()[afterID:])
+}
+
+// lastMark returns the newest mark whose entry meets the conditions, or else the zero mark.
+func (r *Replica) lastMark(ctx context.Context, conditions ...string) (mark, error) {
+	const sql = "SELECT entry_id, data, (extract(epoch FROM appended_at) * 1000000)::bigint FROM %s WHERE %s " +
+		"ORDER BY entry_id DESC LIMIT 1"
+	condition := strings.Join(append([]string{entryIsMark}, conditions...), " AND ")
 	row, err := r.search(ctx, fmt.Sprintf(sql, r.stream.sql(), condition))
 	if err != nil || row == nil {
 		return mark{}, err
@@ -112,7 +125,46 @@ func (r *Replica) lastMark(ctx context.Context, age time.Duration) (mark, error)
 	if err != nil {
 		return mark{}, fmt.Errorf("%w: entry %d of stream %q %v", ErrCorrupt, bigint(row[0]), string(r.stream), err)
 	}
+	raise(&r.machine.markedAt, bigint(row[2]))
 	return m, nil
+}
+
+// commandsAfter returns the bytes of the commands that follow an entry.
+func (r *Replica) commandsAfter(ctx context.Context, entry int64) (int64, error) {
+	const sql = `SELECT sum(length(data) + %d)::bigint FROM %s WHERE entry_id > %d AND %s < '\x%x'::bytea`
+	row, err := r.search(ctx, fmt.Sprintf(sql, entryOverhead, r.stream.sql(), entry, kindOfEntry, kindSnapshot))
+	if err != nil {
+		return 0, err
+	}
+	return bigint(row[0]), nil
+}
+
+// recallSnapshot looks up the last snapshot for a state that has survived a restart, or was fetched. That state has not
+// seen it, nor counted the commands since: if it is restarted often, it would never take the next one.
+func (r *Replica) recallSnapshot(ctx context.Context) error {
+	m := r.machine
+	m.mu.Lock()
+	unseen := m.resumed && m.snapshot == mark{}
+	m.mu.Unlock()
+	if !unseen {
+		return nil
+	}
+	last, err := r.lastMark(ctx)
+	if err != nil {
+		return err
+	}
+	logged, err := r.commandsAfter(ctx, last.Entry)
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.snapshot == (mark{}) {
+		m.snapshot, m.resumed = last, false
+		m.logged.drop(forever)
+		m.logged.add(m.applied.Entry, logged)
+	}
+	return nil
 }
 
 // search runs a query that may scan the whole log before it returns its row. It fails if the name has passed to another

@@ -57,7 +57,7 @@ func newPartition(group *Partitions, s stream, state State) *partition {
 		client: r.client, stream: s, opts: r.opts, token: rand.Text(), route: &route{pool: group.claims, stream: s},
 	}
 	p.compared.Store(-1)
-	r.driver, r.followerDelay = p, group.batchInterval+maxFetchDelay+lookEvery
+	r.driver, r.peers, r.followerDelay = p, group.presence, group.batchInterval+maxFetchDelay+lookEvery
 	r.ctx, r.stop = context.WithCancelCause(group.ctx)
 	return p
 }
@@ -89,7 +89,9 @@ func (p *partition) open() error {
 	if d.hasRetention {
 		p.logRetention()
 	}
-	p.machine.tieTo(d.last.Stream)
+	if err := p.machine.tieTo(d.last.Stream); err != nil {
+		return err
+	}
 	p.recoveries.Store(d.recoveries)
 	return p.noteExtent(d.extent)
 }

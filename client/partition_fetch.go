@@ -61,7 +61,7 @@ func (p *partition) catchUp(ctx context.Context, until int64) error {
 	entries, err := p.fetch(ctx, p.machine.position(), until)
 	defer p.timeApply()() // after the fetch, which only tells how slow or distant the cluster is
 	for i := 0; i < len(entries) && err == nil && ctx.Err() == nil; i++ {
-		_, err = p.machine.consume(entries[i].Position, entries[i].Data)
+		_, err = p.machine.consume(entries[i].Position, entries[i].Time, entries[i].Data)
 	}
 	if err == nil {
 		return context.Cause(ctx)

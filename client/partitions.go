@@ -71,7 +71,8 @@ func (c *Client) ReplicatePartitions(
 		presence: newPresence(c, service, opts), campaigns: make(chan struct{}, maxCampaigns), replays: newGate(2),
 		firstReplays: newGate(2), starts: newGate(8), finished: make(chan struct{}), byName: make(map[stream]*partition),
 	}
-	ps.presence.report, ps.presence.details, ps.presence.changed = ps.report, ps.details, ps.wakeVacant
+	ps.presence.report, ps.presence.details = ps.report, ps.details
+	ps.presence.changed, ps.presence.refused = ps.noteRoster, ps.noteRefusal
 	if !opts.ReadOnly {
 		if err := ps.presence.open(ctx); err != nil {
 			return nil, err
@@ -177,6 +178,8 @@ type PartitionStatus struct {
 	Started bool   // the replica has caught up once
 	Lag     int64  // see [Replica.Lag]
 	Err     error  // why the replica has stopped; nil while it runs
+
+	Checkpoint CheckpointStatus
 }
 
 // Status describes all partitions of this instance, in the order of their names. It makes no request.
@@ -186,7 +189,7 @@ func (ps *Partitions) Status() []PartitionStatus {
 		_, notLeading := p.leading()
 		all = append(all, PartitionStatus{
 			Stream: string(p.stream), Leader: p.Leader(), Leading: notLeading == nil, Started: p.compared.Load() >= 0,
-			Lag: p.Lag(), Err: context.Cause(p.ctx),
+			Lag: p.Lag(), Err: context.Cause(p.ctx), Checkpoint: p.CheckpointStatus(),
 		})
 	}
 	return all
@@ -243,11 +246,28 @@ func (ps *Partitions) report() (streams, behind []stream) {
 	return streams, behind
 }
 
-// wakeVacant lets the partitions without a leader look at a new roster.
-func (ps *Partitions) wakeVacant() {
+// noteRoster shows a new roster to the partitions without a leader, and to the leaders that are asked for a checkpoint.
+func (ps *Partitions) noteRoster() {
+	asked := make(map[stream]uint64)
+	for i := range ps.presence.others() {
+		maps.Copy(asked, i.Unfetched)
+	}
 	for _, p := range ps.list() {
 		if p.vacantSince.Load() != 0 {
 			signal(p.wake)
+		}
+		if g := p.reign.Load(); g != nil && asked[p.stream] != 0 {
+			signal(g.schedule.due)
+		}
+	}
+}
+
+// noteRefusal passes the error of an announcement on to the leaders that take checkpoints. A partition without commands
+// learns only in this way that space has run out, and its log may be the one that takes the space.
+func (ps *Partitions) noteRefusal(err error) {
+	for _, p := range ps.list() {
+		if g := p.reign.Load(); g != nil && p.machine.state.Checkpoint != nil {
+			g.noteAppend(err)
 		}
 	}
 }

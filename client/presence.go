@@ -24,11 +24,13 @@ type presence struct {
 	twins    sync.Once
 	interval time.Duration                     // between two announcements if nothing changes
 	report   func() (streams, behind []stream) // what to announce, in sorted lists
-	details  func() details
-	changed  func() // is called after each new roster
+	details  func(behind []stream) details
+	changed  func()      // is called after each new roster
+	refused  func(error) // is called after an announcement has failed
 
 	due    chan struct{} // the announcer should look now
 	asked  atomic.Bool   // an instance lacks this one's streams
+	news   atomic.Bool   // the details should not wait
 	lacks  atomic.Bool   // this instance lacks another's
 	mu     sync.Mutex    // is held while the next roster is built
 	roster atomic.Pointer[roster]
@@ -203,12 +205,13 @@ func (p *presence) announceAll(ctx context.Context) {
 			a.Streams = append([]stream{}, streams...)
 			toldStreams = a.Streams
 		}
-		if a.Streams == nil && slices.Equal(behind, toldBehind) && now() < repeatAt {
+		if !p.news.Swap(false) && a.Streams == nil && slices.Equal(behind, toldBehind) && now() < repeatAt {
 			continue
 		}
-		a.details, toldBehind, repeatAt = p.details(), behind, now()+p.interval-lookEvery/2
+		a.details, toldBehind, repeatAt = p.details(behind), behind, now()+p.interval-lookEvery/2
 		if err := p.publish(ctx, a); err != nil {
 			toldStreams = nil
+			p.refused(err)
 			if now() >= warnAt {
 				warnAt = now() + warnEvery
 				p.warn(ctx, err)

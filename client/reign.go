@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Propose appends a command of any size, waits until it is committed and applied here, and returns the result of Apply.
@@ -67,7 +68,7 @@ func (r *Replica) Update(ctx context.Context, change func(commit func(command []
 	commands := new(series)
 	err = change(func(command []byte) (Position, error) {
 		at, err := g.commitLocked(commands, command)
-		g.trimmer.noteAppend(err)
+		g.noteAppend(err)
 		return at, err
 	})
 	return err
@@ -82,7 +83,9 @@ type reign struct {
 	last      *proposal
 	proposals chan *proposal // sent and not yet applied; if it is full, submit blocks
 
-	snapshotting chan struct{} // a lock
+	snapshotting chan struct{} // a lock; it guards unlogged
+	unlogged     mark          // the last checkpoint, if its mark has found no space
+	schedule     *schedule
 	trimmer      *trimmer
 	guarded      atomic.Int64 // the first entry for which guardSnapshot has done its work
 }
@@ -113,15 +116,25 @@ func newReign(r *Replica, claim *Claim) *reign {
 		replica: r, claim: claim, turn: make(chan struct{}, 1), proposals: make(chan *proposal, maxProposals),
 		snapshotting: make(chan struct{}, 1),
 	}
-	g.trimmer = newTrimmer(g)
+	g.schedule, g.trimmer = newSchedule(g), newTrimmer(g)
 	return g
+}
+
+// noteAppend takes the outcome of an append, after the machine has got it.
+func (g *reign) noteAppend(err error) {
+	if err != nil && hasCode(err, codeDiskFull) {
+		g.trimmer.noteFull()
+		g.schedule.noteFull()
+	}
+	g.schedule.noteCommands()
 }
 
 // run returns after ctx has ended, when no function of the state runs any more.
 func (g *reign) run(ctx context.Context) {
 	var workers sync.WaitGroup
 	workers.Go(g.applyAll)
-	workers.Go(func() { g.trimmer.snapshotWhenDue(ctx) })
+	workers.Go(func() { g.schedule.run(ctx) })
+	workers.Go(func() { g.trimmer.trimLater(ctx) })
 	workers.Go(func() { g.trimmer.trimWhenFull(ctx) })
 	workers.Go(func() { g.guardSnapshot(ctx) })
 	workers.Go(func() { g.trimFailedImport(ctx) })
@@ -203,7 +216,7 @@ func (g *reign) applyAll() {
 		<-p.pending.done
 		if p.err = p.pending.err; p.err == nil {
 			if broken == nil {
-				p.result, broken = g.replica.machine.consume(p.pending.position, p.data)
+				p.result, broken = g.replica.machine.consume(p.pending.position, time.Time{}, p.data)
 			}
 			if broken != nil {
 				g.replica.stop(broken)
@@ -211,7 +224,7 @@ func (g *reign) applyAll() {
 			}
 		}
 		close(p.done)
-		g.trimmer.noteAppend(p.err)
+		g.noteAppend(p.err)
 	}
 }
 

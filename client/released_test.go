@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,21 +30,30 @@ func TestBesideReleasedInstances_Slow(t *testing.T) {
 	if out, err := exec.Command("go", "build", "-C", source, "-o", program, main).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	for name, test := range map[string]func(*fixture, string){
+	for name, test := range map[string]func(*fixture, releasedProgram){
 		"snapshots": testReleasedSnapshots, "checkpoints": testReleasedCheckpoints, "partitions": testReleasedPartitions,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(newFixture(t), program)
+			test(newFixture(t), releasedProgram{path: program})
 		})
 	}
 }
 
+// releasedProgram is testdata/released.go.
+type releasedProgram struct {
+	path        string
+	checkpoints bool
+}
+
 // startReleased starts an instance. The result waits for its end, and returns its state or its error.
-func (f *fixture) startReleased(program string, service ...string) (wait func() string) {
+func (f *fixture) startReleased(program releasedProgram, service ...string) (wait func() string) {
 	var state, log strings.Builder
-	released := exec.CommandContext(f.ctx, program, append([]string{cluster.URL(), f.stream}, service...)...)
+	released := exec.CommandContext(f.ctx, program.path, append([]string{cluster.URL(), f.stream}, service...)...)
 	released.Stdout, released.Stderr = &state, &log
+	if program.checkpoints {
+		released.Env = append(os.Environ(), "CHECKPOINTS=1")
+	}
 	f.ok(released.Start())
 	return func() string {
 		if released.Wait() != nil {
@@ -60,25 +70,26 @@ func (f *fixture) wantOutput(wait func() string, want string) {
 	}
 }
 
-// testReleasedCheckpoints fails if a released instance stops at a reference that it does not need, or goes on without one
-// that it needs.
-func testReleasedCheckpoints(f *fixture, program string) {
+// testReleasedCheckpoints fails if an instance of one release cannot start from the other's checkpoint or import, or if a
+// released one without Fetch goes on without a checkpoint that it needs.
+func testReleasedCheckpoints(f *fixture, program releasedProgram) {
 	var anna text
 	a := f.run(anna.checkpointed(), client.Options{})
 	f.propose(a, "a", "b")
+	f.ok(a.Snapshot(f.ctx))
+	f.wantOutput(f.startReleased(program), "State.Fetch is nil")
+	program.checkpoints = true
 	follower := f.startReleased(program)
 	f.awaitStandbys(1)
-	f.ok(a.Snapshot(f.ctx))
-	f.wantOutput(f.startReleased(program), "no snapshot covers")
 	f.ok(a.Resign(f.ctx))
 	f.wantOutput(follower, "abR")
 	f.wantState(a, &anna, "abR")
+	f.wantFetched("abR")
 
 	f = newFixture(f.TB)
-	c := f.client()
-	_, err := c.ImportCheckpoint(f.ctx, f.stream, []byte("old"), client.Options{})
+	_, err := f.client().ImportCheckpoint(f.ctx, f.stream, []byte("old"), client.Options{})
 	f.ok(err)
-	f.wantOutput(f.startReleased(program), "no snapshot covers")
+	f.wantOutput(f.startReleased(program), "oldR")
 
 	f = newFixture(f.TB) // an import that has not got to its trim
 	role := fmt.Sprint("importer", streams.Add(1))
@@ -86,35 +97,37 @@ func testReleasedCheckpoints(f *fixture, program string) {
 	config, err := pgx.ParseConfig(cluster.URL())
 	f.ok(err)
 	config.RuntimeParams["role"] = role
-	c = client.NewFromConfig(config)
+	c := client.NewFromConfig(config)
 	defer c.Close()
 	_, err = c.ImportCheckpoint(f.ctx, f.stream, []byte("old"), client.Options{})
 	f.fails(err, nil, "42501")
-	f.wantOutput(f.startReleased(program), "was not written by Replicate")
 	f.wantFetched("old")
+	f.wantOutput(f.startReleased(program), "oldR")
 }
 
-// testReleasedPartitions fails if a released instance is not listed, or cannot take a partition over with its snapshots.
-func testReleasedPartitions(service *fixture, program string) {
-	anna, f := service.join("anna", 1, long), service.part(0)
-	a := anna.replicas[0]
+// testReleasedPartitions fails if a released instance is not listed, or cannot take a partition over with its checkpoints.
+func testReleasedPartitions(f *fixture, program releasedProgram) {
+	var state text
+	anna, _ := f.instance("anna", client.Options{})
+	a := f.add(anna, state.checkpointed())
 	f.awaitLead(a)
 	f.propose(a, "a", "b")
 	f.ok(a.Snapshot(f.ctx))
-	released := f.startReleased(program, service.stream)
+	program.checkpoints = true
+	released := f.startReleased(program, f.stream)
 	f.until("anna lists it", func() bool {
 		all := anna.Instances()
-		return len(all) == 2 && len(all[1].Partitions) == 1 && all[1].Partitions[0].Lag == -1
+		return len(all) == 2 && slices.Equal(all[1].Partitions, []client.InstancePartition{{Stream: f.stream, Ready: true}})
 	})
 	f.ok(anna.HandOver(f.ctx))
 	f.wantOutput(released, "abR")
-	f.wantState(a, anna.texts[0], "abR")
+	f.wantState(a, &state, "abR")
 	f.wantFetched("abR")
 }
 
 // testReleasedSnapshots fails if a released instance cannot start from an import or a replaced snapshot, or cannot take
 // turns with a partition.
-func testReleasedSnapshots(service *fixture, program string) {
+func testReleasedSnapshots(service *fixture, program releasedProgram) {
 	f := service.part(0)
 	_, err := f.client().Import(f.ctx, f.stream, writing("old", nil), client.Options{Create: true})
 	f.ok(err)

@@ -60,7 +60,7 @@ func (r *Replica) replay(ctx context.Context, until int64) error {
 func (r *Replica) consume(ctx context.Context, until int64) error {
 	for e, err := range r.client.entriesAs(ctx, r.stream, r.machine.position(), until, withoutParts) {
 		if err == nil {
-			_, err = r.machine.consume(e.Position, e.Data)
+			_, err = r.machine.consume(e.Position, e.Time, e.Data)
 		}
 		if err != nil {
 			return err
@@ -69,14 +69,14 @@ func (r *Replica) consume(ctx context.Context, until int64) error {
 	return nil
 }
 
-// loadLast replaces the state with the last snapshot or checkpoint, if that helps.
+// loadLast replaces the state with the last usable snapshot or checkpoint, if that helps.
 func (r *Replica) loadLast(ctx context.Context, helps func(mark) bool) (mark, error) {
 	place, err := r.client.loading.enter(ctx, r.client.MaxSnapshots)
 	if err != nil {
 		return mark{}, err
 	}
 	defer place.leave()
-	m, err := r.lastMark(ctx, 0)
+	m, err := r.fetcher.choose(ctx, helps)
 	switch {
 	case err != nil:
 		return m, err
@@ -84,7 +84,7 @@ func (r *Replica) loadLast(ctx context.Context, helps func(mark) bool) (mark, er
 		return m, errUncovered
 	case m.isCheckpoint():
 		place.keep(checkpointStall)
-		return m, r.fetchCheckpoint(ctx, m)
+		return m, r.fetcher.fetch(ctx, m)
 	}
 	at := m.statePosition(r.machine.fingerprint)
 	next, stop := iter.Pull2(r.client.entriesAs(ctx, r.stream, at, present, m.onlyParts()))

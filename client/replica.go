@@ -18,6 +18,8 @@ type Replica struct {
 	opts    Options
 	machine *machine
 	driver  driver
+	fetcher fetcher
+	peers   *presence // nil unless it is a partition
 
 	followerDelay time.Duration // how long a healthy follower may wait before it reads an entry
 
@@ -81,13 +83,15 @@ func newReplica(c *Client, s stream, state State, opts Options) *Replica {
 	r.opts.Create, r.opts.NoWait = false, false
 	r.machine = &machine{stream: s, state: state, at: state.Applied, applied: state.Applied}
 	r.machine.reached.Store(state.Applied.Entry)
+	r.fetcher.replica = r
 	r.observed.Store(new(Leader))
 	return r
 }
 
 // open ties the replica to the stream that has the name now.
 func (r *Replica) open(ctx context.Context, create bool) error {
-	return r.client.ask(ctx, r.stream, func(conn *conn) error {
+	var fingerprint int64
+	err := r.client.ask(ctx, r.stream, func(conn *conn) error {
 		if create {
 			if err := r.stream.create(conn); err != nil {
 				return err
@@ -103,9 +107,13 @@ func (r *Replica) open(ctx context.Context, create bool) error {
 		if err != nil {
 			return err
 		}
-		r.machine.tieTo(id.fingerprint())
+		fingerprint = id.fingerprint()
 		return nil
 	})
+	if err != nil {
+		return err
+	}
+	return r.machine.tieTo(fingerprint)
 }
 
 // mayCreate reports whether a new stream would fit the state. One with a position has outlived its stream, and in an

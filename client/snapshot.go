@@ -38,11 +38,12 @@ func (r *Replica) Snapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, taken, err := g.snapshot(ctx, nil, max(e.first-1, 2)) // new instances look for one only if entry 1 is trimmed
+	taken, err := g.snapshot(ctx, nil, max(e.first-1, 2)) // new instances look for one only if entry 1 is trimmed
 	if err != nil {
 		return err
 	}
-	return g.trimmer.trimToLast(ctx, taken)
+	g.trimmer.awaitFollowers(ctx)
+	return g.trimmer.trimTo(ctx, taken, ignoreNeeds)
 }
 
 // trim keeps the snapshot's own entry, with which readers compare their position.
@@ -54,10 +55,10 @@ func (g *reign) trim(ctx context.Context, m mark) error {
 }
 
 // snapshotInTurn is snapshot within the limit of Client.MaxSnapshots.
-func (g *reign) snapshotInTurn(ctx context.Context) (previous, taken mark, err error) {
+func (g *reign) snapshotInTurn(ctx context.Context) (mark, error) {
 	place, err := g.replica.client.saving.enter(ctx, g.replica.client.MaxSnapshots)
 	if err != nil {
-		return mark{}, mark{}, err
+		return mark{}, err
 	}
 	defer place.leave()
 	return g.snapshot(ctx, place, 0)
@@ -65,72 +66,76 @@ func (g *reign) snapshotInTurn(ctx context.Context) (previous, taken mark, err e
 
 // snapshot appends a snapshot or a checkpoint of the present state. If the last command lies before the entry least, it
 // gets an anchor.
-func (g *reign) snapshot(ctx context.Context, place *snapshotPlace, least int64) (previous, taken mark, err error) {
+func (g *reign) snapshot(ctx context.Context, place *snapshotPlace, least int64) (mark, error) {
 	if err := g.acquire(ctx, g.snapshotting); err != nil {
-		return mark{}, mark{}, err
+		return mark{}, err
 	}
 	defer func() { <-g.snapshotting }()
 	w := &snapshotWriter{ctx: ctx, place: place, submit: g.submit, hash: sha256.New()}
+	var anchors [][]byte
 	if g.replica.machine.lastApplied().Entry < least {
-		return g.writeSnapshot(w, anchor())
+		anchors = append(anchors, anchor())
 	}
-	return g.writeSnapshot(w)
+	taken, err := g.writeSnapshot(w, anchors...)
+	if ctx.Err() == nil {
+		g.schedule.noteOutcome(err)
+	}
+	return taken, err
 }
 
 // writeSnapshot appends the anchors, and then a snapshot or a checkpoint. The caller holds the lock snapshotting.
-func (g *reign) writeSnapshot(w *snapshotWriter, anchors ...[]byte) (previous, taken mark, err error) {
+func (g *reign) writeSnapshot(w *snapshotWriter, anchors ...[]byte) (mark, error) {
 	if len(anchors) > 0 {
 		at, err := w.commit(anchors...)
 		if err != nil {
-			return mark{}, mark{}, err
+			return mark{}, err
 		}
 		w.mark.Entry, w.mark.Term = at.Entry, at.Term
 	}
 	if g.replica.machine.state.Checkpoint != nil {
 		w.place.keep(checkpointStall)
-		previous, err = g.checkpoint(w.ctx, &w.mark)
-	} else {
-		previous, err = g.writeParts(w)
+		err := g.writeCheckpoint(w)
+		return w.mark, err
 	}
-	if err != nil {
-		return mark{}, mark{}, err
+	if err := g.writeParts(w); err != nil {
+		return mark{}, err
 	}
-	_, err = w.commit(w.mark.encode())
-	return previous, w.mark, err
+	_, err := w.commit(w.mark.encode())
+	return w.mark, err
 }
 
 // writeParts calls State.Snapshot, appends its data, and completes the writer's mark.
-func (g *reign) writeParts(w *snapshotWriter) (previous mark, err error) {
+func (g *reign) writeParts(w *snapshotWriter) error {
 	var write func(io.Writer) error
-	previous, err = g.capture(&w.mark, func() (err error) {
+	err := g.capture(&w.mark, func() (err error) {
 		write, err = g.replica.machine.state.Snapshot()
 		return err
 	})
 	if err != nil {
-		return mark{}, fmt.Errorf("take a snapshot: %w", err)
+		return fmt.Errorf("take a snapshot: %w", err)
 	}
 	buffered := bufio.NewWriterSize(w, partBytes)
 	if err := cmp.Or(write(buffered), buffered.Flush()); err != nil {
-		return mark{}, fmt.Errorf("write a snapshot: %w", err)
+		return fmt.Errorf("write a snapshot: %w", err)
 	}
 	w.hash.Sum(w.mark.Hash[:0])
-	return previous, nil
+	return nil
 }
 
 // capture calls read between two commands, and notes that position in next, unless next has a later one.
-func (g *reign) capture(next *mark, read func() error) (previous mark, err error) {
+func (g *reign) capture(next *mark, read func() error) error {
 	m := g.replica.machine
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if _, err := g.replica.leading(); err != nil { // the state may be invalid or broken
-		return mark{}, err
+		return err
 	}
 	if m.applied.Entry > next.Entry {
 		next.Entry, next.Term = m.applied.Entry, m.applied.Term
 	}
 	next.ID = max(rand.Uint64(), 1) // 0 is that of anchors
 	m.captured = next.ID
-	return m.snapshot, read()
+	return read()
 }
 
 // snapshotWriter appends the parts of a snapshot. It has at most two in flight, so that commands do not queue behind it.

@@ -67,7 +67,7 @@ func (g *reign) ensureSnapshot(ctx context.Context, first int64) error {
 		return nil
 	}
 	// A state that has survived a restart has not seen the last snapshot.
-	if stored, err := r.lastMark(ctx, 0); err != nil || stored.covers(first) {
+	if stored, err := r.lastMark(ctx); err != nil || stored.covers(first) {
 		return err
 	}
 	if !m.state.saves() {
@@ -75,6 +75,6 @@ func (g *reign) ensureSnapshot(ctx context.Context, first int64) error {
 	}
 	r.client.log().Warn("walle: entries were trimmed that no snapshot covers; taking a new one",
 		"stream", string(r.stream), "first_entry_id", first)
-	_, _, err := g.snapshot(ctx, nil, first) // it is too urgent to wait for other replicas
+	_, err := g.snapshot(ctx, nil, first) // it is too urgent to wait for other replicas
 	return err
 }

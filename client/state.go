@@ -12,16 +12,16 @@ import (
 	"time"
 )
 
-// State is a deterministic state machine. Apply, Snapshot, Restore, Fetch and the function passed to [Replica.Update]
-// never run at the same time, and must not wait for the Replica. Your own reads do run beside them, as do Checkpoint and
-// Release, and need your own lock.
+// State is a deterministic state machine. Apply, Snapshot, Restore, Fetch, Sync and the function passed to
+// [Replica.Update] never run at the same time, and must not wait for the Replica. Your own reads do run beside them, as do
+// Checkpoint and Release, and need your own lock.
 //
 // The log is trimmed only if the state has Snapshot, which copies it into the log, or Checkpoint, which keeps it elsewhere.
 type State struct {
 	// Applied is the position of a state that has survived a restart: the last one that Apply, Restore, Fetch or the
 	// commit of Update gave it. Store it atomically with the state. Neither needs to be synced, since an older state with
-	// its older position is as good. The zero Position means that the state is empty: to begin with existing data, use
-	// [Client.Import].
+	// its older position is as good, unless checkpoints rely on this copy: see Sync. The zero Position means that the state
+	// is empty: to begin with existing data, use [Client.Import].
 	Applied Position
 
 	// Apply applies a committed command, which is yours to keep. It is called on every instance, in the order of the log.
@@ -50,16 +50,23 @@ type State struct {
 
 	// Fetch replaces the whole state with the checkpoint of position at, when the entries that this instance needs have
 	// been trimmed. It stores at with the state, and returns it. It may load a later state instead, such as another
-	// instance's, and then stores and returns the position of that. Switch to the new state in one step.
+	// instance's, and then stores and returns the position of that. Switch to the new state in one step. Without
+	// Sync, a state that other instances may fetch from must be durable when Fetch returns.
 	//
-	// After an error or an earlier position, Fetch is called again with the newest reference. A position that the log
-	// has never had stops the replica with ErrDiverged.
+	// After an error or an earlier position, Fetch is called again: with the newest reference and, if that keeps failing,
+	// also with earlier ones. A position that the log has never had stops the replica with ErrDiverged.
 	Fetch func(ctx context.Context, at Position, reference []byte) (loaded Position, err error)
 
 	// Release tells the leader, after a trim, that the log no longer needs any checkpoint of its stream whose Entry is
 	// less than that of before. A backup may still need them. A call that fails or is missed is made up for by the next.
 	// Release may be nil.
 	Release func(ctx context.Context, before Position) error
+
+	// Sync makes this instance's state and position durable. Set it if the checkpoints are the instances' own disks: each
+	// may become the last copy of the trimmed commands. It is called for a state that starts with a position, after each
+	// Fetch, and at each checkpoint of another instance. The replica waits for it, so one that is ready, or has returned
+	// from [Replica.Sync], has every checkpoint up to its position on its disk. An error stops this replica.
+	Sync func() error
 }
 
 func (s State) saves() bool { return s.Snapshot != nil || s.Checkpoint != nil }
@@ -122,14 +129,19 @@ type machine struct {
 	partial   []byte    // the parts so far of a large command
 	invalid   bool      // the state must be rebuilt
 	snapshot  mark      // the last one that was seen
+	previous  mark      // the last one at an earlier position than that
 	resumed   bool      // the state has come with its position, so it may have passed a snapshot unseen
 	captured  uint64    // the ID of the last snapshot of this very state
 
-	broken atomic.Pointer[stateError] // Apply has failed, perhaps halfway; set under mu
+	broken atomic.Pointer[stateError] // Apply or Sync has failed, perhaps halfway; set under mu
+
+	unfetched atomic.Pointer[fetchFailure] // of the newest checkpoint; nil once that is fetched or replaced
 
 	reached   atomic.Int64 // at.Entry, or -1 if the state is unusable; for those who must not wait for the state
 	progress  event        // reached has changed
-	logged    atomic.Int64 // bytes of commands since the last snapshot
+	logged    tally        // the commands since the last snapshot
+	spanned   atomic.Int64 // bytes of commands between the last two checkpoints
+	markedAt  atomic.Int64 // when the last mark was appended, in Unix microseconds; zero if that is unknown
 	tail      atomic.Int64 // the last entry that is known to be in the log
 	importing atomic.Bool  // it has met the opening of an import, and no snapshot since
 	imported  atomic.Int64 // the entry of an imported snapshot that the machine has met in the log
@@ -158,6 +170,14 @@ func (m *machine) lastSeen() mark {
 	return m.snapshot
 }
 
+// lastButOne is the mark before that, if the machine has met it. Marks at one position count as one, since they may
+// refer to the same data.
+func (m *machine) lastButOne() mark {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.previous
+}
+
 func (m *machine) sinceLastCommand() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -165,9 +185,32 @@ func (m *machine) sinceLastCommand() time.Duration {
 }
 
 // tieTo names the stream whose entries the machine gets. It precedes all other calls.
-func (m *machine) tieTo(fingerprint int64) {
+func (m *machine) tieTo(fingerprint int64) error {
 	m.fingerprint, m.at.Stream = fingerprint, cmp.Or(m.at.Stream, fingerprint)
 	m.known, m.resumed = m.at, m.at.Entry > 0
+	if !m.resumed {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.syncLocked() // the last process may have died between a Fetch and its Sync
+}
+
+// syncLocked calls State.Sync. A failure is final: the next call might succeed without the writes that this one has lost.
+func (m *machine) syncLocked() error {
+	if m.state.Sync == nil {
+		return nil
+	}
+	if err := m.state.Sync(); err != nil {
+		return m.breakLocked(stateError{"sync the state", err})
+	}
+	return nil
+}
+
+func (m *machine) breakLocked(failure stateError) error {
+	m.broken.Store(&failure)
+	m.withdrawLocked()
+	return failure
 }
 
 // position is where reading continues.
@@ -190,13 +233,17 @@ func (m *machine) publishLocked() {
 // withdrawLocked makes Sync wait until the state is published again.
 func (m *machine) withdrawLocked() { m.reached.Store(-1) }
 
-// consume takes the next entry. If that completes a command, it returns the result of Apply.
-func (m *machine) consume(at Position, data []byte) (result any, err error) {
+// consume takes the next entry. If that completes a command, it returns the result of Apply. The leader's own entries
+// have no time.
+func (m *machine) consume(at Position, appended time.Time, data []byte) (result any, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	raise(&m.tail, at.Entry)
 	command, complete, err := m.decodeLocked(data)
-	if err == errImported {
+	if err == nil && !complete && isMark(data) {
+		err = m.noteSnapshotLocked(data, cmp.Or(appended, time.Now()))
+	}
+	if err == errImported || isStateError(err) {
 		return nil, err
 	}
 	if err != nil {
@@ -204,10 +251,7 @@ func (m *machine) consume(at Position, data []byte) (result any, err error) {
 	}
 	if complete {
 		if result, err = m.state.Apply(at, command); err != nil {
-			failure := stateError{fmt.Sprintf("apply entry %d", at.Entry), err}
-			m.broken.Store(&failure)
-			m.withdrawLocked()
-			return nil, failure
+			return nil, m.breakLocked(stateError{fmt.Sprintf("apply entry %d", at.Entry), err})
 		}
 		m.appliedLocked(at, len(command))
 	}
@@ -218,7 +262,7 @@ func (m *machine) consume(at Position, data []byte) (result any, err error) {
 
 func (m *machine) appliedLocked(at Position, size int) {
 	m.at, m.applied, m.known, m.partial, m.appliedAt = at, at, at, nil, time.Now()
-	m.logged.Add(int64(size) + entryOverhead)
+	m.logged.add(at.Entry, int64(size)+entryOverhead)
 }
 
 // decodeLocked drops the parts of a large command if anything else follows them: its leader has given up, or died.
@@ -241,10 +285,6 @@ func (m *machine) decodeLocked(data []byte) (command []byte, complete bool, err 
 		return m.partial, kind == kindLastPart, nil
 	case kindImport, kindImportReference:
 		m.importing.Store(true)
-	case kindSnapshot, kindSnapshotEnd:
-		if isMark(data) {
-			return nil, false, m.noteSnapshotLocked(data)
-		}
 	}
 	return nil, false, nil
 }
@@ -253,7 +293,7 @@ func (m *machine) decodeLocked(data []byte) (command []byte, complete bool, err 
 var errImported = fmt.Errorf("%w: the log begins with imported data", ErrTrimmed)
 
 // noteSnapshotLocked takes a mark. A snapshot that no command precedes has data from elsewhere.
-func (m *machine) noteSnapshotLocked(data []byte) error {
+func (m *machine) noteSnapshotLocked(data []byte, appended time.Time) error {
 	end, err := decodeMark(data)
 	if err != nil {
 		return err
@@ -267,10 +307,24 @@ func (m *machine) noteSnapshotLocked(data []byte) error {
 	if end.Entry > m.applied.Entry {
 		m.applied = Position{m.fingerprint, end.Entry, end.Term}
 	}
+	if end.Entry > m.snapshot.Entry {
+		m.previous = m.snapshot
+	}
 	m.snapshot = end
+	m.markedAt.Store(appended.UnixMicro())
 	m.importing.Store(false)
-	m.logged.Store(0)
-	return nil
+	if f := m.unfetched.Load(); f != nil && end.ID != f.mark.ID && end.Entry >= f.mark.Entry {
+		m.unfetched.Store(nil)
+	}
+	if !end.isCheckpoint() {
+		m.logged.drop(forever) // or a busy log would get one copy of the state after the other
+		return nil
+	}
+	m.spanned.Store(m.logged.drop(end.Entry))
+	if end.ID == m.captured {
+		return nil
+	}
+	return m.syncLocked()
 }
 
 // restore replaces the state, which then is at the given position. The zero position empties it.
@@ -296,6 +350,7 @@ func (m *machine) restore(at Position, r io.Reader) error {
 
 func (m *machine) replacedLocked(at Position) {
 	m.at, m.applied, m.known, m.partial, m.invalid = at, at, at, nil, false
+	m.logged.drop(forever)
 }
 
 // resetIfInvalid empties a state that an Update has left invalid.

@@ -17,11 +17,11 @@ func TestHalfAppliedState(t *testing.T) {
 	g := newReign(r, claim)
 	r.reign.Store(g)
 
-	_, captured := g.capture(new(mark), func() error { return nil })
-	if _, err := r.machine.consume(Position{Entry: 1}, frame(nil)[0]); captured != nil || !errors.Is(err, failure) {
+	captured := g.capture(new(mark), func() error { return nil })
+	if _, err := r.machine.consume(Position{Entry: 1}, time.Time{}, frame(nil)[0]); captured != nil || !errors.Is(err, failure) {
 		t.Fatalf("capture: %v; consume: %v", captured, err)
 	}
-	_, captured = g.capture(new(mark), func() error { return nil })
+	captured = g.capture(new(mark), func() error { return nil })
 	for name, err := range map[string]error{
 		"capture": captured,
 		"Update":  r.Update(t.Context(), func(func([]byte) (Position, error)) error { return nil }),

@@ -11,55 +11,53 @@ import (
 )
 
 const (
-	defaultSnapshotBytes = 64 << 20
-	maxCheckpointPause   = 30 * time.Second
 	// shortOfSpaceFor is how long a leader keeps only one snapshot after it has met a full disk.
 	shortOfSpaceFor = time.Hour
-	// handOverGap is how long no snapshot begins after one has held up a hand-over. The next offer comes before that.
-	handOverGap = 4 * lookEvery
+	// inheritAfter is how long a new leader listens to the other instances before it finishes its predecessor's trim.
+	inheritAfter = 5 * time.Second
+	// retryTrimAfter is the pause after a trim has failed.
+	retryTrimAfter = 30 * time.Second
+	// defaultCatchUp is the default of Options.CatchUpBytes, in units of Options.SnapshotBytes.
+	defaultCatchUp = 16
 )
 
-// trimmer keeps the log of a reign short: it decides when a snapshot or a checkpoint is due, and how far to trim.
+// trimmer decides how far a leader trims its log. It always trims up to a snapshot or a checkpoint.
 //
-// It usually trims only up to the previous one. So a follower that lags a little, or is restoring that snapshot, does not
-// have to start again.
+// Its goal is usually the last but one. So a follower that lags a little does not have to start again, and a damaged
+// checkpoint has a substitute. A trim stops short of the goal for Options.KeepLog, and for what other instances need
+// (needs.go). trimLater then makes up for it, even if no command follows.
 type trimmer struct {
 	*reign
-	dueAt    atomic.Int64  // the value of machine.logged from which a snapshot may be due; zero if none is awaited
-	due      chan struct{} // that value may be reached
-	full     chan struct{} // an append was refused for lack of space
-	trimming chan struct{} // a lock; it guards released
+	full       chan struct{} // an append was refused for lack of space
+	unfinished chan struct{} // a trim has not reached the goal
+	withheld   atomic.Int64  // the entry up to which the last trim would have gone without the needs of others, or zero
+	failure    lastError
+
+	trimming chan struct{} // a lock; it guards the rest of this block
+	goal     mark
 	released Position
 
 	// Times by now().
 	shortUntil atomic.Int64 // of space
-	gapUntil   atomic.Int64
+	heedFrom   atomic.Int64 // the needs of others have filled the log, and are ignored until then
 }
 
 func newTrimmer(g *reign) *trimmer {
-	return &trimmer{reign: g, due: make(chan struct{}, 1), full: make(chan struct{}, 1), trimming: make(chan struct{}, 1)}
-}
-
-// noteAppend takes the outcome of an append, after the machine has got it.
-func (t *trimmer) noteAppend(err error) {
-	if err != nil && hasCode(err, codeDiskFull) {
-		t.shortUntil.Store(int64(now() + shortOfSpaceFor))
-		signal(t.full)
-	}
-	if at := t.dueAt.Load(); at > 0 && t.replica.machine.logged.Load() >= at {
-		signal(t.due)
+	return &trimmer{
+		reign: g, full: make(chan struct{}, 1), unfinished: make(chan struct{}, 1), trimming: make(chan struct{}, 1),
 	}
 }
 
-// allowsHandOver reports whether no work would be lost if the reign ended now. If some would, the next snapshot leaves
-// a gap for the hand-over.
-func (t *trimmer) allowsHandOver() bool {
-	idle := len(t.snapshotting) == 0 && len(t.trimming) == 0
-	if !idle {
-		t.gapUntil.Store(int64(now() + handOverGap))
+func (t *trimmer) noteFull() {
+	until := int64(now() + shortOfSpaceFor)
+	t.shortUntil.Store(until)
+	if t.withheld.Load() != 0 {
+		t.heedFrom.Store(until)
 	}
-	return idle
+	signal(t.full)
 }
+
+func (t *trimmer) isShortOfSpace() bool { return now() < time.Duration(t.shortUntil.Load()) }
 
 func (t *trimmer) warn(ctx context.Context, err error) {
 	if r := t.replica; err != nil && ctx.Err() == nil {
@@ -67,123 +65,179 @@ func (t *trimmer) warn(ctx context.Context, err error) {
 	}
 }
 
-// snapshotWhenDue runs until ctx ends.
-func (t *trimmer) snapshotWhenDue(ctx context.Context) {
-	r, m := t.replica, t.replica.machine
-	if !m.state.saves() || r.opts.SnapshotBytes < 0 {
-		return
+// trimAfter follows a snapshot that was due.
+func (t *trimmer) trimAfter(ctx context.Context, taken mark) error {
+	if !t.isShortOfSpace() {
+		return t.trimTo(ctx, t.replica.machine.lastButOne(), heedNeeds)
 	}
-	t.warn(ctx, r.recallSnapshot(ctx))
-	var failed setback
-	for sleep(ctx, failed.pause) && t.awaitDue(ctx, failed) {
-		sleep(ctx, time.Duration(t.gapUntil.Load())-now())
-		previous, taken, err := t.snapshotInTurn(ctx)
-		switch {
-		case err != nil:
-			failed = t.nextSetback(failed, err)
-		case now() < time.Duration(t.shortUntil.Load()):
-			failed, err = setback{}, t.trimToLast(ctx, taken)
-		default:
-			failed, err = setback{}, t.trimTo(ctx, previous)
-		}
-		t.warn(ctx, err)
-	}
+	t.awaitFollowers(ctx)
+	return t.trimTo(ctx, taken, heedNeeds)
 }
 
-// setback delays the next attempt after a failure. A checkpoint waits for a time. A snapshot waits for commands, because
-// the parts of each attempt stay in the log.
-type setback struct {
-	pause  time.Duration
-	logged int64 // the bytes of commands that have to follow the mark since
-	since  mark
+// awaitFollowers gives healthy followers the time to read the last command.
+func (t *trimmer) awaitFollowers(ctx context.Context) {
+	sleep(ctx, t.replica.followerDelay-t.replica.machine.sinceLastCommand())
 }
 
-func (t *trimmer) nextSetback(last setback, err error) setback {
-	m := t.replica.machine
-	if m.state.Checkpoint != nil {
-		return setback{pause: min(max(2*last.pause, time.Second), maxCheckpointPause)}
-	}
-	since := m.lastSeen()
-	if hasCode(err, codeDiskFull) && since != last.since {
-		// The next command that succeeds shows that trimWhenFull has made room. Commands must not use that up.
-		return setback{logged: m.logged.Load() + 1, since: since}
-	}
-	return setback{logged: m.logged.Load() + t.interval(), since: since}
-}
-
-// interval is the amount of commands between two snapshots.
-func (t *trimmer) interval() int64 {
-	r := t.replica
-	interval := cmp.Or(r.opts.SnapshotBytes, defaultSnapshotBytes)
-	if r.machine.state.Checkpoint != nil {
-		return interval
-	}
-	return max(interval, r.machine.lastSeen().Size)
-}
-
-// awaitDue returns false if ctx ends before a snapshot is due.
-func (t *trimmer) awaitDue(ctx context.Context, failed setback) bool {
-	m := t.replica.machine
-	defer t.dueAt.Store(0)
-	for ctx.Err() == nil {
-		needed := t.interval()
-		t.dueAt.Store(needed)
-		if m.lastSeen() == failed.since { // or else Replica.Snapshot has succeeded meanwhile
-			needed = max(needed, failed.logged)
-		}
-		if m.logged.Load() >= needed {
-			return true
-		}
-		select {
-		case <-t.due:
-		case <-ctx.Done():
-		}
-	}
-	return false
-}
-
-// trimWhenFull gives up all but the last whole snapshot when a disk is full. Only a new snapshot would let the leader
-// trim otherwise, and there is no space for one.
+// trimWhenFull gives up all but the last whole snapshot when the log is full. A checkpoint that this very instance has
+// failed to fetch does not count as whole, and is replaced first.
 func (t *trimmer) trimWhenFull(ctx context.Context) {
+	r, m := t.replica, t.replica.machine
 	for pause := time.Duration(0); sleep(ctx, pause); pause = time.Second {
 		select {
 		case <-t.full:
 		case <-ctx.Done():
 			return
 		}
-		t.warn(ctx, t.replica.recallSnapshot(ctx))
-		if last := t.replica.machine.lastSeen(); last.Entry > t.replica.first.Load() {
-			t.warn(ctx, t.trimTo(ctx, last))
+		t.warn(ctx, r.recallSnapshot(ctx))
+		if m.unfetched.Load() != nil {
+			continue
+		}
+		if last := m.lastSeen(); last.Entry > r.first.Load() {
+			t.warn(ctx, t.trimTo(ctx, last, ignoreNeeds))
 		}
 	}
 }
 
-// trimToLast trims up to a snapshot that has just been taken, once healthy followers have read its commands.
-func (t *trimmer) trimToLast(ctx context.Context, last mark) error {
-	sleep(ctx, t.replica.followerDelay-t.replica.machine.sinceLastCommand())
-	return t.trimTo(ctx, last)
+// trimLater finishes the trims of this leader and of the one before, until ctx ends.
+func (t *trimmer) trimLater(ctx context.Context) {
+	if !t.replica.machine.state.saves() {
+		return
+	}
+	inherit := time.After(inheritAfter)
+	for {
+		select {
+		case <-inherit:
+			t.warn(ctx, t.inherit(ctx))
+		case <-t.unfinished:
+			t.awaitChance(ctx)
+			t.warn(ctx, t.trimTo(ctx, mark{}, heedNeeds))
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
-// trimTo trims up to a mark, or to an earlier one for Options.KeepLog, and tells the program.
-func (t *trimmer) trimTo(ctx context.Context, oldest mark) error {
+// inherit takes over the goal of the previous leader.
+func (t *trimmer) inherit(ctx context.Context) error {
+	r, m := t.replica, t.replica.machine
+	err := r.recallSnapshot(ctx)
+	if err != nil || t.schedule.hasTaken.Load() {
+		return err
+	}
+	goal, last := m.lastButOne(), m.lastSeen()
+	if goal.Entry == 0 && last.Entry > r.first.Load() {
+		goal, err = r.lastMark(ctx, upTo(last.Entry))
+	}
+	if err != nil || goal.Entry <= r.first.Load() {
+		return err
+	}
+	return t.trimTo(ctx, goal, heedNeeds)
+}
+
+// awaitChance waits until another trim may get further than the last. It makes no request.
+func (t *trimmer) awaitChance(ctx context.Context) {
+	switch {
+	case t.failure.get() != nil:
+		sleep(ctx, retryTrimAfter)
+	case t.withheld.Load() != 0:
+		for sleep(ctx, time.Second) && len(t.needsBefore(t.withheld.Load())) > 0 {
+		}
+	default:
+		sleep(ctx, min(max(t.replica.opts.KeepLog/8, time.Second), 10*time.Minute))
+	}
+}
+
+// needsRule says whether a trim leaves the commands that other instances need.
+type needsRule bool
+
+const heedNeeds, ignoreNeeds needsRule = true, false
+
+// trimTo moves the goal forward to a mark, trims as far towards the goal as it may, and tells the program.
+func (t *trimmer) trimTo(ctx context.Context, goal mark, rule needsRule) error {
 	if err := t.acquire(ctx, t.trimming); err != nil {
 		return err
 	}
 	defer func() { <-t.trimming }()
-	r := t.replica
-	if r.opts.KeepLog > 0 {
-		aged, err := r.lastMark(ctx, r.opts.KeepLog)
-		if err != nil {
-			return err
-		}
-		if aged.Entry < oldest.Entry {
-			oldest = aged
-		}
+	if goal.Entry > t.goal.Entry {
+		t.goal = goal
 	}
-	if err := t.trim(ctx, oldest); err != nil {
+	err := t.advance(ctx, rule)
+	if ctx.Err() == nil {
+		t.failure.set(err)
+	}
+	if err != nil || t.replica.first.Load() < t.goal.Entry {
+		signal(t.unfinished)
+	}
+	return err
+}
+
+// advance is one trim. The caller holds the lock trimming.
+func (t *trimmer) advance(ctx context.Context, rule needsRule) error {
+	oldest, err := t.limitByAge(ctx, t.goal)
+	if err != nil {
 		return err
 	}
+	t.withheld.Store(0)
+	if rule == heedNeeds {
+		if oldest, err = t.limitByNeeds(ctx, oldest); err != nil {
+			return err
+		}
+	}
+	if oldest.Entry > t.replica.first.Load() {
+		if err := t.trim(ctx, oldest); err != nil {
+			return err
+		}
+		raise(&t.replica.first, oldest.Entry)
+		t.replica.trimmed.notify()
+	}
 	return t.release(ctx, oldest)
+}
+
+// limitByAge returns goal, or the earlier mark that Options.KeepLog demands.
+func (t *trimmer) limitByAge(ctx context.Context, goal mark) (mark, error) {
+	r := t.replica
+	if r.opts.KeepLog <= 0 || goal.Entry <= r.first.Load() {
+		return goal, nil
+	}
+	old := olderThan(r.opts.KeepLog)
+	if t.isShortOfSpace() { // after an outage, the commands may be much older than their mark
+		row, err := r.search(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE entry_id = %d AND %s", r.stream.sql(), goal.Entry, old))
+		if err != nil || row != nil {
+			return goal, err
+		}
+	}
+	aged, err := r.lastMark(ctx, old)
+	if aged.Entry < goal.Entry {
+		return aged, err
+	}
+	return goal, err
+}
+
+// limitByNeeds returns goal, or an earlier mark for the instance that is furthest behind within Options.CatchUpBytes.
+func (t *trimmer) limitByNeeds(ctx context.Context, goal mark) (mark, error) {
+	r := t.replica
+	for _, need := range t.needsBefore(goal.Entry) {
+		behind, err := r.commandsAfter(ctx, need)
+		if err != nil {
+			return mark{}, err
+		}
+		if behind <= cmp.Or(r.opts.CatchUpBytes, defaultCatchUp*r.opts.snapshotBytes()) {
+			t.withheld.Store(goal.Entry)
+			return r.lastMark(ctx, upTo(need))
+		}
+	}
+	return goal, nil
+}
+
+// needsBefore returns the needs that a trim up to an entry would disappoint, in ascending order. A log with snapshots
+// heeds none, since it would also keep their copies of the state.
+func (t *trimmer) needsBefore(entry int64) []int64 {
+	r := t.replica
+	if r.machine.state.Checkpoint == nil || r.opts.CatchUpBytes < 0 || now() < time.Duration(t.heedFrom.Load()) {
+		return nil
+	}
+	return r.peers.needsWithin(r.stream, r.first.Load()-1, entry)
 }
 
 // release tells the program which checkpoints the log no longer needs.
@@ -208,34 +262,5 @@ func (t *trimmer) release(ctx context.Context, oldest mark) error {
 		return fmt.Errorf("release the checkpoints before entry %d: %w", before.Entry, err)
 	}
 	t.released = before
-	return nil
-}
-
-// recallSnapshot looks up the last snapshot for a state that has survived a restart, or was fetched. That state has not
-// seen it, nor counted the commands since: if it is restarted often, it would never take the next one.
-func (r *Replica) recallSnapshot(ctx context.Context) error {
-	m := r.machine
-	m.mu.Lock()
-	unseen := m.resumed && m.snapshot == mark{}
-	m.mu.Unlock()
-	if !unseen {
-		return nil
-	}
-	last, err := r.lastMark(ctx, 0)
-	if err != nil {
-		return err
-	}
-	sql := fmt.Sprintf("SELECT sum(length(data) + %d)::bigint FROM %s WHERE entry_id > %d AND %s < '\\x%x'::bytea",
-		entryOverhead, r.stream.sql(), last.Entry, kindOfEntry, kindSnapshot)
-	row, err := r.search(ctx, sql)
-	if err != nil {
-		return err
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.snapshot == (mark{}) {
-		m.snapshot, m.resumed = last, false
-		m.logged.Store(bigint(row[0]))
-	}
 	return nil
 }

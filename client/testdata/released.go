@@ -1,5 +1,6 @@
 // This program is built from the source of the last release. It replicates the stream in its second argument, appends a
 // command once it leads, takes a snapshot, prints its state, and ends. A third argument names a service with partitions.
+// With CHECKPOINTS in its environment, it takes checkpoints whose references are its whole state.
 package main
 
 import (
@@ -32,6 +33,15 @@ func main() {
 			text = string(data)
 			return err
 		},
+	}
+	if os.Getenv("CHECKPOINTS") != "" {
+		machine.Checkpoint = func(_ context.Context, at client.Position) (client.Position, []byte, error) {
+			return at, []byte(text), nil
+		}
+		machine.Fetch = func(_ context.Context, at client.Position, reference []byte) (client.Position, error) {
+			text = string(reference)
+			return at, nil
+		}
 	}
 	var r *client.Replica
 	if opts := (client.Options{Name: "released"}); len(os.Args) > 3 {

@@ -100,7 +100,7 @@ func run() (err error) {
 			return err
 		}
 		if *peerList != "" {
-			state.Checkpoint, state.Fetch = p.checkpoint, p.fetch
+			state.Checkpoint, state.Fetch, state.Sync = p.checkpoint, p.fetch, s.db.Flush
 		}
 		if p.replica, err = replicate(s.stream, state); err != nil {
 			return err

@@ -1,0 +1,97 @@
+package client
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+)
+
+// CheckpointStatus tells how the checkpoints or snapshots of a stream are doing.
+type CheckpointStatus struct {
+	// Age is the time since the last one was committed. It is zero if there is none, or none is known yet.
+	Age time.Duration
+	// Err is the instance's last failure to take one, to trim the log, or to fetch the newest. The instance tries again,
+	// and Err is nil after a success.
+	Err error
+}
+
+// CheckpointStatus describes the stream's checkpoints or snapshots, as this instance sees them. It makes no request.
+func (r *Replica) CheckpointStatus() (s CheckpointStatus) {
+	if at := r.machine.markedAt.Load(); at != 0 {
+		s.Age = max(time.Since(time.UnixMicro(at)), time.Millisecond) // a node's clock may be ahead
+	} else { // a follower that has restarted
+		for i := range r.peers.others() {
+			s.Age = cmp.Or(s.Age, i.checkpointAge(r.stream))
+		}
+	}
+	if f := r.machine.unfetched.Load(); f != nil {
+		s.Err = f.err
+	}
+	if g := r.reign.Load(); g != nil {
+		s.Err = cmp.Or(g.schedule.failure.get(), g.trimmer.failure.get(), s.Err)
+	}
+	return s
+}
+
+// lastError is the outcome of the last attempt at something. Any goroutine may use it.
+type lastError struct{ err atomic.Pointer[error] }
+
+func (l *lastError) set(err error) { l.err.Store(&err) }
+
+func (l *lastError) get() error {
+	if err := l.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// checkpointReport is the part of an announcement that has the CheckpointStatus of each partition. A thousand partitions
+// may fail at once while their logs fill the disks, so it has only a few short texts.
+type checkpointReport struct {
+	AgesMS   map[stream]int64    `json:"checkpoint_ages_ms,omitempty"`  // of the partitions that the instance leads
+	Failures map[string][]stream `json:"checkpoint_failures,omitempty"` // by their texts
+}
+
+const (
+	maxFailureTexts  = 8
+	maxFailureLength = 300
+	otherFailure     = "one of many failures; see the Status or the log of that instance"
+)
+
+func reportCheckpoints(partitions []PartitionStatus) checkpointReport {
+	r := checkpointReport{AgesMS: make(map[stream]int64), Failures: make(map[string][]stream)}
+	for _, p := range partitions {
+		if p.Leading && p.Checkpoint.Age > 0 {
+			r.AgesMS[stream(p.Stream)] = p.Checkpoint.Age.Milliseconds()
+		}
+		if p.Checkpoint.Err != nil {
+			text := fmt.Sprintf("%.*s", maxFailureLength, p.Checkpoint.Err.Error())
+			if r.Failures[text] == nil && len(r.Failures) >= maxFailureTexts {
+				text = otherFailure
+			}
+			r.Failures[text] = append(r.Failures[text], stream(p.Stream))
+		}
+	}
+	return r
+}
+
+func (r checkpointReport) failuresByStream() map[stream]error {
+	all := make(map[stream]error)
+	for text, streams := range r.Failures {
+		for _, s := range streams {
+			all[s] = errors.New(text)
+		}
+	}
+	return all
+}
+
+// checkpointAge is zero unless the instance leads the partition.
+func (i *instance) checkpointAge(s stream) time.Duration {
+	ms, ok := i.AgesMS[s]
+	if !ok {
+		return 0
+	}
+	return time.Duration(ms)*time.Millisecond + now() - i.heard
+}

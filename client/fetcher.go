@@ -1,0 +1,159 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+)
+
+// fetcher chooses the checkpoint that a replica loads, and calls State.Fetch. The goroutine that applies entries owns it.
+//
+// A failure does not tell whether the checkpoint is damaged or its store is away, so the fetcher gives up on none. It
+// tries the newest twice, then up to two earlier ones that the log still continues, and begins again.
+type fetcher struct {
+	replica *Replica
+	loading atomic.Int64 // the entry of the checkpoint that is being fetched, or zero; any goroutine may read it
+
+	newest mark
+	failed []mark // the attempts of this round
+
+	last    mark          // of the last attempt
+	endedAt time.Duration // by now()
+}
+
+const (
+	attemptsAtNewest = 2
+	attemptsInRound  = attemptsAtNewest + 2
+	// inARowWithin is how soon a fetch has to follow another to suggest that the instance does not catch up.
+	inARowWithin = 10 * time.Minute
+)
+
+// errNotFetched is a failure that another call of State.Fetch may cure.
+var errNotFetched = errors.New("cannot fetch the checkpoint")
+
+// fetchFailure says that this instance cannot fetch a checkpoint.
+type fetchFailure struct {
+	mark     mark
+	err      error
+	repeated bool // so the leader should take another
+}
+
+// choose returns the snapshot or checkpoint to load next.
+func (f *fetcher) choose(ctx context.Context, helps func(mark) bool) (mark, error) {
+	r := f.replica
+	newest, err := r.lastMark(ctx)
+	if err != nil {
+		return mark{}, err
+	}
+	if newest != f.newest || len(f.failed) >= attemptsInRound {
+		f.newest, f.failed = newest, nil
+	}
+	if len(f.failed) < attemptsAtNewest {
+		return newest, nil
+	}
+	var untried []string
+	for _, m := range f.failed[attemptsAtNewest-1:] {
+		untried = append(untried, unlike(m))
+	}
+	earlier, err := r.lastMark(ctx, untried...)
+	if err != nil {
+		return mark{}, err
+	}
+	e, err := r.extent(ctx)
+	if err != nil {
+		return mark{}, err
+	}
+	loadable := earlier.isCheckpoint() || (earlier != mark{} && r.machine.state.Restore != nil)
+	if loadable && earlier.covers(e.first) && helps(earlier) {
+		return earlier, nil
+	}
+	f.failed = nil
+	return newest, nil
+}
+
+// fetch loads the checkpoint that choose has returned, and lets the leader know.
+func (f *fetcher) fetch(ctx context.Context, from mark) error {
+	r := f.replica
+	f.loading.Store(from.Entry)
+	defer f.loading.Store(0)
+	r.peers.announceSoon()
+	f.warnIfOvertaken(ctx, from)
+	err := f.replaceState(ctx, from)
+	f.last, f.endedAt = from, now()
+	switch {
+	case err == nil && from == f.newest:
+		r.machine.unfetched.Store(nil)
+	case errors.Is(err, errNotFetched) && ctx.Err() == nil:
+		f.failed = append(f.failed, from)
+		if before := r.machine.unfetched.Load(); from == f.newest {
+			r.machine.unfetched.Store(&fetchFailure{mark: from, err: err, repeated: before != nil && before.mark == from})
+		}
+	}
+	return err
+}
+
+// warnIfOvertaken explains a second fetch in a row.
+func (f *fetcher) warnIfOvertaken(ctx context.Context, next mark) {
+	r := f.replica
+	if f.last.Entry == 0 || next.Entry <= f.last.Entry || now()-f.endedAt > inARowWithin {
+		return
+	}
+	if e, err := r.extent(ctx); err != nil || f.last.covers(e.first) { // the fetch reports an error that matters
+		return
+	}
+	remedy := "set Options.KeepLog on the leader to more than the time that a Fetch and the replay after it take"
+	if r.peers != nil && !r.opts.ReadOnly {
+		remedy = "raise Options.CatchUpBytes on the leader and give the log that much space, or " + remedy
+	}
+	r.client.log().Warn("walle: fetching again, because the log was trimmed before this instance had caught up",
+		"stream", string(r.stream), "remedy", remedy)
+}
+
+// replaceState replaces the state with a checkpoint. After an error nothing is known about the state, and the machine
+// stays before the entries that it cannot read, so it serves nothing until a later call has succeeded.
+func (f *fetcher) replaceState(ctx context.Context, from mark) error {
+	m := f.replica.machine
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	at := from.statePosition(m.fingerprint)
+	if m.known != at { // or else only entries without a command were trimmed
+		m.withdrawLocked()
+		m.known = Position{}
+		var err error
+		if at, err = f.call(ctx, at, from.Reference); err != nil {
+			return err
+		}
+	}
+	if err := m.syncLocked(); err != nil {
+		return err
+	}
+	m.replacedLocked(at)
+	if from.Entry > at.Entry {
+		m.at = Position{m.fingerprint, from.Entry, from.Term}
+	}
+	m.applied, m.snapshot, m.previous, m.resumed = m.at, mark{}, mark{}, true
+	m.importing.Store(false)
+	m.publishLocked()
+	return nil
+}
+
+func (f *fetcher) call(ctx context.Context, asked Position, reference string) (Position, error) {
+	r := f.replica
+	op := fmt.Sprintf("fetch the checkpoint of entry %d of stream %q", asked.Entry, string(r.stream))
+	if r.machine.state.Fetch == nil {
+		return Position{}, stateError{op, fmt.Errorf("%w, and State.Fetch is nil", ErrTrimmed)}
+	}
+	at, err := r.machine.state.Fetch(ctx, asked, []byte(reference))
+	if err == nil {
+		err = r.checkReached(ctx, asked, at)
+		if errors.Is(err, ErrDiverged) {
+			return Position{}, stateError{op, err}
+		}
+	}
+	if err != nil {
+		return Position{}, fmt.Errorf("%w of entry %d: %v", errNotFetched, asked.Entry, err)
+	}
+	return at, nil
+}

@@ -1,0 +1,42 @@
+package client
+
+import (
+	"slices"
+	"sync/atomic"
+)
+
+// tally counts the bytes of the commands that no snapshot or checkpoint covers yet.
+//
+// Commands go on during a checkpoint, and only its mark tells which of them it covers. So the tally keeps runs of
+// commands, each up to a sixteenth of the total at its time. It needs few of them, and errs by one run at most, upwards.
+//
+// The machine's lock guards it, except for bytes.
+type tally struct {
+	total atomic.Int64
+	runs  []commandRun
+}
+
+type commandRun struct{ last, bytes int64 }
+
+func (t *tally) bytes() int64 { return t.total.Load() }
+
+// add counts commands that end at an entry.
+func (t *tally) add(entry, bytes int64) {
+	total := t.total.Add(bytes)
+	if n := len(t.runs) - 1; n >= 0 && t.runs[n].bytes+bytes <= total/16 {
+		t.runs[n] = commandRun{entry, t.runs[n].bytes + bytes}
+		return
+	}
+	t.runs = append(t.runs, commandRun{entry, bytes})
+}
+
+// drop forgets the commands up to an entry, and returns their bytes.
+func (t *tally) drop(entry int64) (bytes int64) {
+	n := 0
+	for ; n < len(t.runs) && t.runs[n].last <= entry; n++ {
+		bytes += t.runs[n].bytes
+	}
+	t.runs = slices.Delete(t.runs, 0, n)
+	t.total.Add(-bytes)
+	return bytes
+}

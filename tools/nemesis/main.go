@@ -26,6 +26,7 @@ import (
 	"github.com/walle-log/walle/tools/nemesis/workload/example"
 	"github.com/walle-log/walle/tools/nemesis/workload/jobs"
 	"github.com/walle-log/walle/tools/nemesis/workload/leaders"
+	"github.com/walle-log/walle/tools/nemesis/workload/moves"
 	"github.com/walle-log/walle/tools/nemesis/workload/pgbench"
 	"github.com/walle-log/walle/tools/nemesis/workload/streams"
 	"github.com/walle-log/walle/tools/rig"
@@ -59,6 +60,7 @@ func (o options) allWorkloads() map[string]campaign.Workload {
 		"kv":           &example.Workload{Example: example.KV},
 		"partitions":   &example.Workload{Example: example.Partitioned()},
 		"checkpoints":  &example.Workload{Example: example.Checkpointed()},
+		"moves":        new(moves.Workload),
 		"sqlite":       &example.Workload{Example: example.SQLite},
 		"pgbench":      database,
 		"outbox":       &pgbench.Outbox{Database: database},

@@ -74,6 +74,16 @@ func TestRollBack_Slow(t *testing.T) {
 	nemesis(t, "listed", "-workloads feed -rate 10 -faults rollback")
 }
 
+// TestMoves_Slow fails if a kill after any step of a partition's move loses data.
+func TestMoves_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	report, _ := nemesis(t, "listed", "-workloads moves -faults moves-*")
+	if report.Count("fetches of moved partitions", 0) == 0 {
+		t.Error("no partition was fetched")
+	}
+}
+
 // TestDamage_Slow fails if the fault finds no table or blob file to damage, or if the node does not get over that. With
 // a small reserve the memtables are small too, so that the stream reaches the files.
 func TestDamage_Slow(t *testing.T) {
@@ -96,6 +106,7 @@ func TestPlantedFaults_Slow(t *testing.T) {
 	}{
 		{"archive,idle-queue", "listed", "-faults= -archive dir", false},
 		{"jobs", "listed", "-faults jobs-outage -fault-time 1s", true},
+		{"moves", "listed", "-faults moves-add,moves-delete,moves-delete,moves-delete,moves-delete", true},
 		{"subscribe", "listed", "-faults= -subscriptions 1", true},
 		{"feed", "drill", "-faults kill -rules ../../deploy/prometheus/alerts.yml", true},
 		{"cargo", "listed", "-layout fleet -disk 48 -fill 25 -faults=" + partitions, true},

@@ -114,8 +114,7 @@ func unlike(m mark) string {
 
 // lastMark returns the newest mark whose entry meets the conditions, or else the zero mark.
 func (r *Replica) lastMark(ctx context.Context, conditions ...string) (mark, error) {
-	const sql = "SELECT entry_id, data, (extract(epoch FROM appended_at) * 1000000)::bigint FROM %s WHERE %s " +
-		"ORDER BY entry_id DESC LIMIT 1"
+	const sql = "SELECT entry_id, data, appended_at FROM %s WHERE %s ORDER BY entry_id DESC LIMIT 1"
 	condition := strings.Join(append([]string{entryIsMark}, conditions...), " AND ")
 	row, err := r.search(ctx, fmt.Sprintf(sql, r.stream.sql(), condition))
 	if err != nil || row == nil {
@@ -125,7 +124,7 @@ func (r *Replica) lastMark(ctx context.Context, conditions ...string) (mark, err
 	if err != nil {
 		return mark{}, fmt.Errorf("%w: entry %d of stream %q %v", ErrCorrupt, bigint(row[0]), string(r.stream), err)
 	}
-	raise(&r.machine.markedAt, bigint(row[2]))
+	raise(&r.machine.markedAt, epoch+bigint(row[2]))
 	return m, nil
 }
 

@@ -118,11 +118,13 @@ func (t *trimmer) trimLater(ctx context.Context) {
 	}
 }
 
-// inherit takes over the goal of the previous leader.
+// inherit takes over the goal of the previous leader. A restored stream has no such goal before its first own
+// checkpoint: those of the original may be released or lost, and the commands may have been restored for that reason.
 func (t *trimmer) inherit(ctx context.Context) error {
 	r, m := t.replica, t.replica.machine
 	err := r.recallSnapshot(ctx)
-	if err != nil || t.schedule.hasTaken.Load() {
+	restored := m.markedAt.Load() < epoch+t.claim.identity.createdAt
+	if err != nil || restored || t.schedule.hasTaken.Load() {
 		return err
 	}
 	goal, last := m.lastButOne(), m.lastSeen()

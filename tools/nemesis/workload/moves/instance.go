@@ -108,6 +108,16 @@ func (i *instance) syncAll(ctx context.Context) (err error) {
 	return err
 }
 
+// checkTrimmed fails while an empty instance could still replay a whole log.
+func (i *instance) checkTrimmed(ctx context.Context) error {
+	for n := range partitions {
+		if first, err := i.process.Load().client.Oldest(ctx, streamOf(n)); first <= 1 {
+			return errors.Join(fmt.Errorf("%s is not trimmed", streamOf(n)), err)
+		}
+	}
+	return nil
+}
+
 func (i *instance) wipe() {
 	i.locked(func() { clear(i.disk[:]) })
 }

@@ -107,6 +107,9 @@ func (w *Workload) move(ctx context.Context, fatal string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*rig.Patience)
 	defer cancel()
 	from, to := w.hostAndOther()
+	if err := rig.Retry(ctx, rig.Patience, from.checkTrimmed); err != nil {
+		return err
+	}
 	for _, s := range steps {
 		if err := s.take(ctx, from, to); err != nil {
 			return fmt.Errorf("step %s of a move to %s: %w", s.name, to.name, err)

@@ -9,7 +9,8 @@ import (
 )
 
 func newOverdraft(c Config) *overdraft.Ledger {
-	return &overdraft.Ledger{Keeps: func(stream replication.StreamID, entry replication.EntryID) bool {
+	limit := overdraft.NodeLimit(c.Engine.Status.SpaceHere().Reserve)
+	return &overdraft.Ledger{Limit: limit, Keeps: func(stream replication.StreamID, entry replication.EntryID) bool {
 		_, exists := c.Catalog.Snapshot().StreamByID(stream)
 		known, _ := c.Engine.Known(stream)
 		return exists && entry >= known.First

@@ -20,11 +20,14 @@ import (
 const (
 	// perStream holds four of the Go client's largest references. At most two outlast the trim that they allow.
 	perStream = 320 << 10
-	// perOwner is for all streams of a role. With one limit for all roles, one of them could close the others' way out.
-	perOwner = 64 << 20
 	// perEntry is what an entry counts besides its data. It also bounds the size of the ledger.
-	perEntry = 4 << 10
+	perEntry = 1 << 10
+	// ownersPerNode is how many roles it takes to reach the node's limit. One alone must not close the others' way out.
+	ownersPerNode = 4
 )
+
+// NodeLimit returns how much a node with such a reserve on its disk lends in all.
+func NodeLimit(reserve uint64) int { return int(min(max(reserve/4, 2<<20), 64<<20)) }
 
 // Loan is one append.
 type Loan struct {
@@ -38,6 +41,7 @@ func (l Loan) cost() int { return l.Bytes + l.Entries*perEntry }
 
 // Ledger has the open loans of a node. Any goroutine may call it.
 type Ledger struct {
+	Limit int // see NodeLimit
 	// Keeps reports whether a stream still exists, and has not trimmed an entry.
 	Keeps func(replication.StreamID, replication.EntryID) bool
 
@@ -56,8 +60,9 @@ func (l *Ledger) Borrow(loan Loan) (cancel func(), ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open = slices.DeleteFunc(l.open, func(r *record) bool { return r.cancelled.Load() || !l.Keeps(r.Stream, r.Last) })
-	ofStream, ofOwner := loan.cost(), loan.cost()
+	ofStream, ofOwner, ofNode := loan.cost(), loan.cost(), loan.cost()
 	for _, r := range l.open {
+		ofNode += r.cost()
 		if r.Stream == loan.Stream {
 			ofStream += r.cost()
 		}
@@ -65,7 +70,7 @@ func (l *Ledger) Borrow(loan Loan) (cancel func(), ok bool) {
 			ofOwner += r.cost()
 		}
 	}
-	if ofStream > perStream || ofOwner > perOwner {
+	if ofStream > perStream || ofOwner > l.Limit/ownersPerNode || ofNode > l.Limit {
 		return nil, false
 	}
 	r := &record{Loan: loan}

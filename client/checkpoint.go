@@ -22,18 +22,24 @@ func checkReference(reference []byte) error {
 	return nil
 }
 
+// FromScratch reports whether the call of State.Checkpoint that has got ctx must not build on earlier checkpoints, because
+// those may be damaged or lost. That is so for [Replica.Snapshot], and after an instance has failed to fetch the last one.
+func FromScratch(ctx context.Context) bool { return ctx.Value(fromScratchKey{}) != nil }
+
+type fromScratchKey struct{}
+
+func withFromScratch(ctx context.Context) context.Context {
+	return context.WithValue(ctx, fromScratchKey{}, true)
+}
+
 // writeCheckpoint takes a checkpoint, and appends its mark. The caller holds the lock snapshotting.
 func (g *reign) writeCheckpoint(w *snapshotWriter) error {
 	if err := g.checkpoint(w.ctx, &w.mark); err != nil {
 		return err
 	}
-	g.unlogged = mark{}
 	_, err := w.commit(w.mark.encode())
 	if hasCode(err, codeDiskFull) && g.allowsTrim(w.mark) {
 		err = g.commitToFullLog(w.ctx, w.mark)
-	}
-	if hasCode(err, codeDiskFull) {
-		g.unlogged = w.mark
 	}
 	return err
 }
@@ -45,7 +51,7 @@ func (g *reign) allowsTrim(next mark) bool {
 	if m.lastApplied().Entry == 0 { // an import
 		return false
 	}
-	return next.Entry > m.lastSeen().Entry || m.unfetched.Load() != nil
+	return next.Entry > m.lastSeen().Entry || g.schedule.urgent.Load()
 }
 
 // commitToFullLog appends a mark beyond the quota, or from the disks' reserve. It first waits for the commands in flight,
@@ -76,11 +82,6 @@ func (g *reign) checkpoint(ctx context.Context, next *mark) error {
 	})
 	if err != nil {
 		return err
-	}
-	if saved := g.unlogged; saved.isCheckpoint() && saved.Entry == next.Entry { // no second upload of the same state
-		saved.ID = next.ID
-		*next = saved
-		return nil
 	}
 	if asked.Entry == 0 { // an import
 		asked = next.statePosition(r.machine.fingerprint)

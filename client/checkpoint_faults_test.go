@@ -18,19 +18,22 @@ import (
 
 // bucket is a store of checkpoints. Their references are numbers, from 1 on.
 type bucket struct {
-	objects sync.Map
-	uploads atomic.Int32
-	away    atomic.Bool
+	objects              sync.Map
+	uploads, fromScratch atomic.Int32
+	away                 atomic.Bool
 }
 
 var errAway = errors.New("the bucket is away")
 
 func (b *bucket) state(s *text) client.State {
 	state := s.state()
-	state.Checkpoint = func(context.Context, client.Position) (client.Position, []byte, error) {
+	state.Checkpoint = func(ctx context.Context, _ client.Position) (client.Position, []byte, error) {
 		at, data := s.moment()
 		if b.away.Load() {
 			return at, nil, errAway
+		}
+		if client.FromScratch(ctx) {
+			b.fromScratch.Add(1)
 		}
 		name := fmt.Sprint(b.uploads.Add(1))
 		b.objects.Store(name, data)
@@ -86,28 +89,37 @@ func (f *fixture) brief() *fixture {
 	return &fixture{f.TB, ctx, f.stream}
 }
 
-// TestDamagedCheckpoint fails if an instance does not start from the checkpoint before a damaged one, or if it gives
-// up that whole one before it has taken another.
+// TestDamagedCheckpoint fails if an instance does not start from the checkpoint before some damaged ones, if it gives up
+// that whole one before it has taken another, or if the new one may build on the damaged ones.
 func TestDamagedCheckpoint(t *testing.T) {
 	t.Parallel()
 	f, store := newFixture(t).brief(), new(bucket)
 	var anna, ben text
-	a := f.run(store.state(&anna), client.Options{SnapshotBytes: 1})
-	f.checkpointEach(a, &anna, "a", "b", "c")
-	f.awaitOldest(3)
+	a := f.run(store.state(&anna), client.Options{})
+	f.propose(a, "a", "b")
+	f.ok(a.Snapshot(f.ctx))
 	f.ok(a.Close())
+	a = f.run(store.state(&anna), client.Options{SnapshotBytes: 1, KeepLog: time.Hour})
+	f.checkpointEach(a, &anna, "c", "d")
+	f.until("KeepLog is blamed for a full log", func() bool { a.NoteFullDisk(); return a.CheckpointStatus().Err != nil })
+	f.fails(a.CheckpointStatus().Err, nil, "KeepLog")
+	f.ok(a.Close())
+	store.objects.Delete("2")
 	store.objects.Delete("3")
 
-	follower := f.run(store.state(new(text)), client.Options{ReadOnly: true})
-	f.fails(follower.CheckpointStatus().Err, nil, "checkpoint 3 is damaged")
-	store.away.Store(true)
-	b := f.run(store.state(&ben), client.Options{})
-	f.wantState(b, &ben, "abc")
+	b := f.run(store.state(&ben), client.Options{SnapshotBytes: -1})
+	f.wantState(b, &ben, "abcd")
+	f.fails(b.CheckpointStatus().Err, nil, "checkpoint 3 is damaged")
 	b.NoteFullDisk()
-	f.until("the failure shows", func() bool { return errors.Is(b.CheckpointStatus().Err, errAway) })
-	store.away.Store(false)
-	f.until("it is replaced", func() bool { return b.CheckpointStatus().Err == nil && follower.CheckpointStatus().Err == nil })
-	f.wantOldest(3)
+	f.until("it refuses to trim", func() bool { return strings.Contains(fmt.Sprint(b.CheckpointStatus().Err), "waits for") })
+	f.ok(b.Close())
+
+	c := f.run(store.state(new(text)), client.Options{})
+	f.until("it is replaced", func() bool { return c.CheckpointStatus().Err == nil })
+	f.wantOldest(2)
+	if n := store.fromScratch.Load(); n != 2 {
+		t.Errorf("%d checkpoints were taken from scratch, want that of Snapshot and the replacement", n)
+	}
 }
 
 // TestCheckpointOnRequest_Slow fails if an instance that cannot fetch the only checkpoint gets no other, or if Instances
@@ -229,6 +241,9 @@ func TestLoadDuringCheckpoint(t *testing.T) {
 	f.propose(a, command)
 	<-began
 	f.propose(a, command, command, command)
+	if a.CheckpointStatus().Overdue <= 0 {
+		t.Error("a checkpoint that hangs is not overdue")
+	}
 	close(loaded)
 	f.ok(a.AwaitEntry(f.ctx, 6)) // the second mark
 	f.propose(a, "x")

@@ -12,6 +12,9 @@ import (
 type CheckpointStatus struct {
 	// Age is the time since the last one was committed. It is zero if there is none, or none is known yet.
 	Age time.Duration
+	// Overdue is how long the next one has been due, on the leader. Unlike Age it stays zero while the stream is idle, and
+	// unlike Err it shows a call that hangs.
+	Overdue time.Duration
 	// Err is the instance's last failure to take one, to trim the log, or to fetch the newest. The instance tries again,
 	// and Err is nil after a success.
 	Err error
@@ -23,14 +26,17 @@ func (r *Replica) CheckpointStatus() (s CheckpointStatus) {
 		s.Age = max(time.Since(time.UnixMicro(at)), time.Millisecond) // a node's clock may be ahead
 	} else { // a follower that has restarted
 		for i := range r.peers.others() {
-			s.Age = cmp.Or(s.Age, i.checkpointAge(r.stream))
+			s.Age = cmp.Or(s.Age, i.elapsed(i.AgesMS[r.stream]))
 		}
 	}
 	if f := r.machine.unfetched.Load(); f != nil {
 		s.Err = f.err
 	}
 	if g := r.reign.Load(); g != nil {
-		s.Err = cmp.Or(g.schedule.failure.get(), g.trimmer.failure.get(), s.Err)
+		s.Err = cmp.Or(g.schedule.failure.get(), g.trimmer.problem(), s.Err)
+		if since := g.schedule.dueSince.Load(); since != 0 {
+			s.Overdue = now() - time.Duration(since)
+		}
 	}
 	return s
 }
@@ -50,8 +56,9 @@ func (l *lastError) get() error {
 // checkpointReport is the part of an announcement that has the CheckpointStatus of each partition. A thousand partitions
 // may fail at once while their logs fill the disks, so it has only a few short texts.
 type checkpointReport struct {
-	AgesMS   map[stream]int64    `json:"checkpoint_ages_ms,omitempty"`  // of the partitions that the instance leads
-	Failures map[string][]stream `json:"checkpoint_failures,omitempty"` // by their texts
+	AgesMS    map[stream]int64    `json:"checkpoint_ages_ms,omitempty"` // of the partitions that the instance leads
+	OverdueMS map[stream]int64    `json:"checkpoints_overdue_ms,omitempty"`
+	Failures  map[string][]stream `json:"checkpoint_failures,omitempty"` // by their texts
 }
 
 const (
@@ -61,10 +68,13 @@ const (
 )
 
 func reportCheckpoints(partitions []PartitionStatus) checkpointReport {
-	r := checkpointReport{AgesMS: make(map[stream]int64), Failures: make(map[string][]stream)}
+	r := checkpointReport{AgesMS: map[stream]int64{}, OverdueMS: map[stream]int64{}, Failures: map[string][]stream{}}
 	for _, p := range partitions {
 		if p.Leading && p.Checkpoint.Age > 0 {
 			r.AgesMS[stream(p.Stream)] = p.Checkpoint.Age.Milliseconds()
+		}
+		if ms := p.Checkpoint.Overdue.Milliseconds(); ms > 0 {
+			r.OverdueMS[stream(p.Stream)] = ms
 		}
 		if p.Checkpoint.Err != nil {
 			text := fmt.Sprintf("%.*s", maxFailureLength, p.Checkpoint.Err.Error())
@@ -87,10 +97,9 @@ func (r checkpointReport) failuresByStream() map[stream]error {
 	return all
 }
 
-// checkpointAge is zero unless the instance leads the partition.
-func (i *instance) checkpointAge(s stream) time.Duration {
-	ms, ok := i.AgesMS[s]
-	if !ok {
+// elapsed brings a time that the instance has announced up to date, unless that is zero.
+func (i *instance) elapsed(ms int64) time.Duration {
+	if ms == 0 {
 		return 0
 	}
 	return time.Duration(ms)*time.Millisecond + now() - i.heard

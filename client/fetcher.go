@@ -11,13 +11,13 @@ import (
 // fetcher chooses the checkpoint that a replica loads, and calls State.Fetch. The goroutine that applies entries owns it.
 //
 // A failure does not tell whether the checkpoint is damaged or its store is away, so the fetcher gives up on none. It
-// tries the newest twice, then up to two earlier ones that the log still continues, and begins again.
+// tries the newest twice, then each earlier one that the log still continues, and begins again.
 type fetcher struct {
 	replica *Replica
 	loading atomic.Int64 // the entry of the checkpoint that is being fetched, or zero; any goroutine may read it
 
-	newest mark
-	failed []mark // the attempts of this round
+	newest   mark
+	failures int // in this round
 
 	last    mark          // of the last attempt
 	endedAt time.Duration // by now()
@@ -25,7 +25,6 @@ type fetcher struct {
 
 const (
 	attemptsAtNewest = 2
-	attemptsInRound  = attemptsAtNewest + 2
 	// inARowWithin is how soon a fetch has to follow another to suggest that the instance does not catch up.
 	inARowWithin = 10 * time.Minute
 )
@@ -47,17 +46,13 @@ func (f *fetcher) choose(ctx context.Context, helps func(mark) bool) (mark, erro
 	if err != nil {
 		return mark{}, err
 	}
-	if newest != f.newest || len(f.failed) >= attemptsInRound {
-		f.newest, f.failed = newest, nil
+	if newest != f.newest {
+		f.newest, f.failures = newest, 0
 	}
-	if len(f.failed) < attemptsAtNewest {
+	if f.failures < attemptsAtNewest {
 		return newest, nil
 	}
-	var untried []string
-	for _, m := range f.failed[attemptsAtNewest-1:] {
-		untried = append(untried, unlike(m))
-	}
-	earlier, err := r.lastMark(ctx, untried...)
+	earlier, err := r.lastMark(ctx, upTo(f.last.foundAt-1))
 	if err != nil {
 		return mark{}, err
 	}
@@ -69,7 +64,7 @@ func (f *fetcher) choose(ctx context.Context, helps func(mark) bool) (mark, erro
 	if loadable && earlier.covers(e.first) && helps(earlier) {
 		return earlier, nil
 	}
-	f.failed = nil
+	f.failures = 0
 	return newest, nil
 }
 
@@ -83,10 +78,13 @@ func (f *fetcher) fetch(ctx context.Context, from mark) error {
 	err := f.replaceState(ctx, from)
 	f.last, f.endedAt = from, now()
 	switch {
-	case err == nil && from == f.newest:
-		r.machine.unfetched.Store(nil)
+	case err == nil:
+		f.failures = 0
+		if from == f.newest {
+			r.machine.unfetched.Store(nil)
+		}
 	case errors.Is(err, errNotFetched) && ctx.Err() == nil:
-		f.failed = append(f.failed, from)
+		f.failures++
 		if before := r.machine.unfetched.Load(); from == f.newest {
 			r.machine.unfetched.Store(&fetchFailure{mark: from, err: err, repeated: before != nil && before.mark == from})
 		}
@@ -133,7 +131,8 @@ func (f *fetcher) replaceState(ctx context.Context, from mark) error {
 	if from.Entry > at.Entry {
 		m.at = Position{m.fingerprint, from.Entry, from.Term}
 	}
-	m.applied, m.snapshot, m.previous, m.resumed = m.at, mark{}, mark{}, true
+	m.applied, m.previous, m.resumed = m.at, mark{}, true
+	m.snapshot.Store(nil)
 	m.importing.Store(false)
 	m.publishLocked()
 	return nil

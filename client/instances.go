@@ -21,7 +21,7 @@ type InstancePartition struct {
 	Ready   bool  // it has caught up, and could take over at once
 	Lag     int64 // see [Replica.Lag]; -1 on an instance of release 0.6
 
-	// Checkpoint has an Age where the instance leads, and only the text of an error. It is zero before release 0.8.
+	// Checkpoint has times where the instance leads, and only the text of an error. It is zero before release 0.8.
 	Checkpoint CheckpointStatus
 }
 
@@ -46,7 +46,7 @@ func (ps *Partitions) describe(name string, i *instance) Instance {
 	failures := i.failuresByStream()
 	for _, s := range slices.Sorted(maps.Keys(i.streams)) {
 		p := InstancePartition{Stream: string(s), Leading: leads[s], Ready: i.isReady(s), Lag: i.Lags[s]}
-		p.Checkpoint = CheckpointStatus{Age: i.checkpointAge(s), Err: failures[s]}
+		p.Checkpoint = CheckpointStatus{Age: i.elapsed(i.AgesMS[s]), Overdue: i.elapsed(i.OverdueMS[s]), Err: failures[s]}
 		if i.Lags == nil {
 			own := ps.Replica(p.Stream)
 			p.Lag, p.Leading = -1, own != nil && own.Leader().Name == name

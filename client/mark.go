@@ -27,6 +27,8 @@ type mark struct {
 	// Of a checkpoint:
 	StateEntry, StateTerm int64 // the position that the program knows: it does not see anchors
 	Reference             string
+
+	foundAt int64 // its own entry, if lastMark has returned it
 }
 
 func (m mark) isCheckpoint() bool { return m.StateEntry != 0 }
@@ -106,12 +108,6 @@ func olderThan(age time.Duration) string {
 // upTo is the condition for an entry and those before it.
 func upTo(entry int64) string { return fmt.Sprint("entry_id <= ", entry) }
 
-// unlike is the condition for marks with another position or reference than a checkpoint's.
-func unlike(m mark) string {
-	afterID := len(anchor()) + 8
-	return fmt.Sprintf(`substr(data, %d) <> '\x%x'::bytea`, afterID+1, m.encode()[afterID:])
-}
-
 // lastMark returns the newest mark whose entry meets the conditions, or else the zero mark.
 func (r *Replica) lastMark(ctx context.Context, conditions ...string) (mark, error) {
 	const sql = "SELECT entry_id, data, appended_at FROM %s WHERE %s ORDER BY entry_id DESC LIMIT 1"
@@ -124,6 +120,7 @@ func (r *Replica) lastMark(ctx context.Context, conditions ...string) (mark, err
 	if err != nil {
 		return mark{}, fmt.Errorf("%w: entry %d of stream %q %v", ErrCorrupt, bigint(row[0]), string(r.stream), err)
 	}
+	m.foundAt = bigint(row[0])
 	raise(&r.machine.markedAt, epoch+bigint(row[2]))
 	return m, nil
 }
@@ -143,7 +140,7 @@ func (r *Replica) commandsAfter(ctx context.Context, entry int64) (int64, error)
 func (r *Replica) recallSnapshot(ctx context.Context) error {
 	m := r.machine
 	m.mu.Lock()
-	unseen := m.resumed && m.snapshot == mark{}
+	unseen := m.resumed && m.snapshot.Load() == nil
 	m.mu.Unlock()
 	if !unseen {
 		return nil
@@ -158,8 +155,9 @@ func (r *Replica) recallSnapshot(ctx context.Context) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.snapshot == (mark{}) {
-		m.snapshot, m.resumed = last, false
+	if m.snapshot.Load() == nil {
+		m.snapshot.Store(&last)
+		m.resumed = false
 		m.logged.drop(forever)
 		m.logged.add(m.applied.Entry, logged)
 	}

@@ -33,6 +33,17 @@ func needsOf(partitions []*partition, behind map[stream]bool) needs {
 	return n
 }
 
+// doubt takes the ID of a checkpoint that another instance cannot fetch. A follower remembers it too, since it may lead next.
+func (r *Replica) doubt(id uint64) {
+	if id != r.machine.lastSeen().ID {
+		return
+	}
+	r.machine.doubted.Store(id)
+	if g := r.reign.Load(); g != nil {
+		signal(g.schedule.due)
+	}
+}
+
 // The methods of presence in this file accept nil, which is what a replica of [Client.Replicate] has.
 
 // announceSoon makes the announcer's next look end in an announcement.
@@ -65,14 +76,4 @@ func (p *presence) needsWithin(s stream, from, to int64) (entries []int64) {
 	}
 	slices.Sort(entries)
 	return slices.Compact(entries)
-}
-
-// cannotFetch reports whether another instance asks for a checkpoint in place of m.
-func (p *presence) cannotFetch(s stream, m mark) bool {
-	for i := range p.others() {
-		if id, ok := i.Unfetched[s]; ok && id == m.ID {
-			return true
-		}
-	}
-	return false
 }

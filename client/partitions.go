@@ -246,28 +246,27 @@ func (ps *Partitions) report() (streams, behind []stream) {
 	return streams, behind
 }
 
-// noteRoster shows a new roster to the partitions without a leader, and to the leaders that are asked for a checkpoint.
+// noteRoster shows a new roster to the partitions without a leader, and to those whose checkpoint cannot be fetched.
 func (ps *Partitions) noteRoster() {
-	asked := make(map[stream]uint64)
-	for i := range ps.presence.others() {
-		maps.Copy(asked, i.Unfetched)
-	}
 	for _, p := range ps.list() {
 		if p.vacantSince.Load() != 0 {
 			signal(p.wake)
 		}
-		if g := p.reign.Load(); g != nil && asked[p.stream] != 0 {
-			signal(g.schedule.due)
+	}
+	for i := range ps.presence.others() {
+		for s, id := range i.Unfetched {
+			if r := ps.Replica(string(s)); r != nil {
+				r.doubt(id)
+			}
 		}
 	}
 }
 
-// noteRefusal passes the error of an announcement on to the leaders that take checkpoints. A partition without commands
-// learns only in this way that space has run out, and its log may be the one that takes the space.
-func (ps *Partitions) noteRefusal(err error) {
+// noteRefusal tells the leaders that the announcements find no space.
+func (ps *Partitions) noteRefusal(lasted time.Duration) {
 	for _, p := range ps.list() {
-		if g := p.reign.Load(); g != nil && p.machine.state.Checkpoint != nil {
-			g.noteAppend(err)
+		if g := p.reign.Load(); g != nil {
+			g.schedule.noteFullNearby(lasted)
 		}
 	}
 }

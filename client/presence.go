@@ -25,8 +25,8 @@ type presence struct {
 	interval time.Duration                     // between two announcements if nothing changes
 	report   func() (streams, behind []stream) // what to announce, in sorted lists
 	details  func(behind []stream) details
-	changed  func()      // is called after each new roster
-	refused  func(error) // is called after an announcement has failed
+	changed  func()                     // is called after each new roster
+	refused  func(lasted time.Duration) // is called for each announcement that finds no space
 
 	due    chan struct{} // the announcer should look now
 	asked  atomic.Bool   // an instance lacks this one's streams
@@ -188,6 +188,7 @@ func (p *presence) announceAll(ctx context.Context) {
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
 	var toldStreams, toldBehind []stream // toldStreams is nil after a failure
+	var space shortage
 	var repeatAt, warnAt time.Duration
 	for {
 		select {
@@ -209,9 +210,12 @@ func (p *presence) announceAll(ctx context.Context) {
 			continue
 		}
 		a.details, toldBehind, repeatAt = p.details(behind), behind, now()+p.interval-lookEvery/2
-		if err := p.publish(ctx, a); err != nil {
+		err := p.publish(ctx, a)
+		if lasted, refused := space.note(err); refused {
+			p.refused(lasted)
+		}
+		if err != nil {
 			toldStreams = nil
-			p.refused(err)
 			if now() >= warnAt {
 				warnAt = now() + warnEvery
 				p.warn(ctx, err)

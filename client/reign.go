@@ -83,8 +83,8 @@ type reign struct {
 	last      *proposal
 	proposals chan *proposal // sent and not yet applied; if it is full, submit blocks
 
-	snapshotting chan struct{} // a lock; it guards unlogged
-	unlogged     mark          // the last checkpoint, if its mark has found no space
+	snapshotting chan struct{} // a lock
+	shortage     shortage
 	schedule     *schedule
 	trimmer      *trimmer
 	guarded      atomic.Int64 // the first entry for which guardSnapshot has done its work
@@ -122,9 +122,9 @@ func newReign(r *Replica, claim *Claim) *reign {
 
 // noteAppend takes the outcome of an append, after the machine has got it.
 func (g *reign) noteAppend(err error) {
-	if err != nil && hasCode(err, codeDiskFull) {
+	if lasted, refused := g.shortage.note(err); refused {
 		g.trimmer.noteFull()
-		g.schedule.noteFull()
+		g.schedule.noteFull(lasted, g.replica.machine.logged.bytes())
 	}
 	g.schedule.noteCommands()
 }

@@ -38,7 +38,8 @@ func (r *Replica) Snapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	taken, err := g.snapshot(ctx, nil, max(e.first-1, 2)) // new instances look for one only if entry 1 is trimmed
+	least := max(e.first-1, 2) // new instances look for one only if entry 1 is trimmed
+	taken, err := g.snapshot(withFromScratch(ctx), nil, least)
 	if err != nil {
 		return err
 	}
@@ -77,8 +78,8 @@ func (g *reign) snapshot(ctx context.Context, place *snapshotPlace, least int64)
 		anchors = append(anchors, anchor())
 	}
 	taken, err := g.writeSnapshot(w, anchors...)
-	if ctx.Err() == nil {
-		g.schedule.noteOutcome(err)
+	if err == nil {
+		g.schedule.noteTaken()
 	}
 	return taken, err
 }

@@ -12,8 +12,6 @@ const (
 	// The pause after a checkpoint has failed doubles up to one of these.
 	maxCheckpointPause = 30 * time.Second
 	maxPauseWhenFull   = 5 * time.Second
-	// minGain is how much more a checkpoint must free than its reference takes, to be worth it on a full disk.
-	minGain = 4 << 10
 	// handOverGap is how long no snapshot begins after one has held up a hand-over. The next offer comes before that.
 	handOverGap = 4 * lookEvery
 )
@@ -26,12 +24,15 @@ const (
 //   - an instance cannot fetch the last one.
 type schedule struct {
 	*reign
-	dueAt    atomic.Int64  // the bytes in machine.logged from which a snapshot may be due; zero if none is awaited
-	due      chan struct{} // one may be due
-	urgent   atomic.Bool   // the log is full, and a checkpoint would free some of it
-	hasTaken atomic.Bool   // one of this reign has succeeded
-	gapUntil atomic.Int64  // by now()
-	failure  lastError
+	dueAt   atomic.Int64  // the bytes in machine.logged from which a snapshot may be due; zero if none is awaited
+	due     chan struct{} // one may be due
+	urgent  atomic.Bool   // the log is full, and waits for a checkpoint
+	failure lastError
+
+	// Times by now().
+	dueSince atomic.Int64 // zero while none is due
+	takenAt  atomic.Int64 // zero before the first of this reign
+	gapUntil atomic.Int64
 
 	// The fault may lie with the instance that cannot fetch, so replacements become rare. run owns these.
 	replaceFrom, replacePause time.Duration
@@ -45,20 +46,39 @@ func (s *schedule) noteCommands() {
 	}
 }
 
-func (s *schedule) noteFull() {
-	if s.replica.machine.logged.bytes() > minGain {
+// noteFull takes a shortage of space, and the bytes of commands that a checkpoint would free.
+func (s *schedule) noteFull(lasted time.Duration, commands int64) {
+	if lasted >= worthAfter(commands-int64(len(s.replica.machine.lastSeen().Reference))) {
+		s.urge()
+	}
+}
+
+// noteFullNearby takes a shortage that another stream of the service has met. This log may have no commands to be
+// refused, and yet take the space. It gives nothing up before it has a new checkpoint, whose mark finds out whether it is
+// full too. So the commands before the last checkpoint count as well, once in each shortage.
+func (s *schedule) noteFullNearby(lasted time.Duration) {
+	r, m := s.replica, s.replica.machine
+	commands, last := m.logged.bytes(), m.lastSeen()
+	takenAt := time.Duration(s.takenAt.Load())
+	if last.Entry > r.first.Load() && (takenAt == 0 || takenAt < now()-lasted) {
+		commands += max(m.spanned.Load(), minGain+int64(len(last.Reference))) // a restart forgets the span
+	}
+	s.noteFull(lasted, commands)
+}
+
+func (s *schedule) urge() {
+	if s.replica.machine.state.Checkpoint != nil {
 		s.urgent.Store(true)
 		signal(s.due)
 	}
 }
 
-// noteOutcome takes the outcome of any snapshot or checkpoint, even one that was not due.
-func (s *schedule) noteOutcome(err error) {
-	s.failure.set(err)
-	if err == nil {
-		s.urgent.Store(false)
-		s.hasTaken.Store(true)
-	}
+// noteTaken follows any snapshot or checkpoint, even one that was not due.
+func (s *schedule) noteTaken() {
+	s.takenAt.Store(int64(now()))
+	s.urgent.Store(false)
+	s.dueSince.Store(0)
+	s.failure.set(nil)
 }
 
 // allowsHandOver reports whether no work would be lost if the reign ended now. If some would, the next snapshot leaves
@@ -80,22 +100,35 @@ func (s *schedule) run(ctx context.Context) {
 	s.trimmer.warn(ctx, r.recallSnapshot(ctx))
 	var failed setback
 	for sleep(ctx, failed.pause) && s.awaitDue(ctx, failed) {
+		s.dueSince.CompareAndSwap(0, int64(now()))
 		sleep(ctx, time.Duration(s.gapUntil.Load())-now())
-		replaces := s.shouldReplace()
-		taken, err := s.snapshotInTurn(ctx)
-		if err != nil {
-			failed = s.nextSetback(failed, err)
-			s.trimmer.warn(ctx, err)
-			continue
-		}
-		failed = setback{}
-		if replaces { // no trim follows: the checkpoint before the replaced one may be the only whole one
-			s.replacePause = min(max(2*s.replacePause, time.Minute), time.Hour)
-			s.replaceFrom = now() + s.replacePause
-			continue
-		}
+		err := s.take(ctx)
+		s.failure.set(err)
+		s.trimmer.warn(ctx, err)
+		failed = s.nextSetback(failed, err)
+	}
+}
+
+// take takes one snapshot or checkpoint, and has the log trimmed.
+func (s *schedule) take(ctx context.Context) error {
+	if s.shouldReplace() {
+		return s.replace(ctx)
+	}
+	taken, err := s.snapshotInTurn(ctx)
+	if err == nil {
 		s.trimmer.warn(ctx, s.trimmer.trimAfter(ctx, taken))
 	}
+	return err
+}
+
+// replace takes a checkpoint in place of one that is in doubt. It sets no new goal for the trimmer, which would be that one.
+func (s *schedule) replace(ctx context.Context) error {
+	if _, err := s.snapshotInTurn(withFromScratch(ctx)); err != nil {
+		return err
+	}
+	s.replacePause = min(max(2*s.replacePause, time.Minute), time.Hour)
+	s.replaceFrom = now() + s.replacePause
+	return nil
 }
 
 // setback delays the next attempt after a failure. A checkpoint waits for a time. A snapshot waits for commands, because
@@ -108,10 +141,13 @@ type setback struct {
 
 func (s *schedule) nextSetback(last setback, err error) setback {
 	m := s.replica.machine
+	if err == nil {
+		return setback{}
+	}
 	if m.state.Checkpoint != nil {
 		longest := maxCheckpointPause
-		if s.urgent.Load() {
-			longest = maxPauseWhenFull
+		if s.urgent.Load() && !hasCode(err, codeDiskFull) { // when the store returns, long logs go first again
+			longest = min(max(worthAfter(m.logged.bytes()), maxPauseWhenFull), longest)
 		}
 		return setback{pause: min(max(2*last.pause, time.Second), longest)}
 	}
@@ -135,20 +171,12 @@ func (s *schedule) interval() int64 {
 	if m.state.Checkpoint == nil {
 		return max(usual, m.lastSeen().Size)
 	}
-	interval := min(usual, max(3*usual-m.spanned.Load(), 1))
-	if s.urgent.Load() {
-		return min(interval, int64(len(m.lastSeen().Reference))+minGain)
-	}
-	return interval
+	return min(usual, max(3*usual-m.spanned.Load(), 1))
 }
 
-// shouldReplace reports whether this instance or another asks for a checkpoint in place of the last one.
 func (s *schedule) shouldReplace() bool {
-	r, m := s.replica, s.replica.machine
-	if m.state.Checkpoint == nil || now() < s.replaceFrom {
-		return false
-	}
-	return m.unfetched.Load() != nil || r.peers.cannotFetch(r.stream, m.lastSeen())
+	m := s.replica.machine
+	return m.state.Checkpoint != nil && m.isLastInDoubt() && (now() >= s.replaceFrom || s.urgent.Load())
 }
 
 // awaitDue returns false if ctx ends before a snapshot is due.
@@ -161,7 +189,7 @@ func (s *schedule) awaitDue(ctx context.Context, failed setback) bool {
 		if m.lastSeen() == failed.since { // or else Replica.Snapshot has succeeded meanwhile
 			needed = max(needed, failed.logged)
 		}
-		if m.logged.bytes() >= needed || s.shouldReplace() {
+		if m.logged.bytes() >= needed || s.urgent.Load() || s.shouldReplace() {
 			return true
 		}
 		select {

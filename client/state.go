@@ -45,7 +45,7 @@ type State struct {
 	//
 	// If Checkpoint is set, the leader calls it in place of Snapshot, while commands go on. ctx ends with the leadership.
 	// After an error nothing is trimmed, and it is called again. It may be called twice for one position, and must not
-	// damage the first copy then.
+	// damage the first copy then. An incremental checkpoint must heed [FromScratch].
 	Checkpoint func(ctx context.Context, at Position) (saved Position, reference []byte, err error)
 
 	// Fetch replaces the whole state with the checkpoint of position at, when the entries that this instance needs have
@@ -128,13 +128,14 @@ type machine struct {
 	appliedAt time.Time // when the last command was applied
 	partial   []byte    // the parts so far of a large command
 	invalid   bool      // the state must be rebuilt
-	snapshot  mark      // the last one that was seen
-	previous  mark      // the last one at an earlier position than that
+	previous  mark      // see lastButOne
 	resumed   bool      // the state has come with its position, so it may have passed a snapshot unseen
 	captured  uint64    // the ID of the last snapshot of this very state
 
 	broken atomic.Pointer[stateError] // Apply or Sync has failed, perhaps halfway; set under mu
 
+	snapshot  atomic.Pointer[mark]         // the last one that was seen, or nil; set under mu
+	doubted   atomic.Uint64                // the ID of a checkpoint that another instance has failed to fetch
 	unfetched atomic.Pointer[fetchFailure] // of the newest checkpoint; nil once that is fetched or replaced
 
 	reached   atomic.Int64 // at.Entry, or -1 if the state is unusable; for those who must not wait for the state
@@ -165,12 +166,20 @@ func (m *machine) lastApplied() Position {
 
 // lastSeen is the last mark that the machine has met; zero if there is none.
 func (m *machine) lastSeen() mark {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.snapshot
+	if last := m.snapshot.Load(); last != nil {
+		return *last
+	}
+	return mark{}
 }
 
-// lastButOne is the mark before that, if the machine has met it. Marks at one position count as one, since they may
+// isLastInDoubt reports whether any instance has failed to fetch the last checkpoint. The doubt outlasts that instance's
+// announcements, since a full disk refuses those just when the leader wants to trim most.
+func (m *machine) isLastInDoubt() bool {
+	last := m.lastSeen()
+	return m.unfetched.Load() != nil || (last.isCheckpoint() && last.ID == m.doubted.Load())
+}
+
+// lastButOne is the mark before the last, if the machine has met it. Marks at one position count as one, since they may
 // refer to the same data.
 func (m *machine) lastButOne() mark {
 	m.mu.Lock()
@@ -307,10 +316,10 @@ func (m *machine) noteSnapshotLocked(data []byte, appended time.Time) error {
 	if end.Entry > m.applied.Entry {
 		m.applied = Position{m.fingerprint, end.Entry, end.Term}
 	}
-	if end.Entry > m.snapshot.Entry {
-		m.previous = m.snapshot
+	if last := m.lastSeen(); end.Entry > last.Entry {
+		m.previous = last
 	}
-	m.snapshot = end
+	m.snapshot.Store(&end)
 	m.markedAt.Store(appended.UnixMicro())
 	m.importing.Store(false)
 	if f := m.unfetched.Load(); f != nil && end.ID != f.mark.ID && end.Entry >= f.mark.Entry {

@@ -24,22 +24,22 @@ const (
 // trimmer decides how far a leader trims its log. It always trims up to a snapshot or a checkpoint.
 //
 // Its goal is usually the last but one. So a follower that lags a little does not have to start again, and a damaged
-// checkpoint has a substitute. A trim stops short of the goal for Options.KeepLog, and for what other instances need
-// (needs.go). trimLater then makes up for it, even if no command follows.
+// checkpoint has a substitute. Whoever sets the goal, only advance trims. It stops short for Options.KeepLog and for what
+// other instances need (needs.go), and does nothing while the last checkpoint is in doubt. trimLater then makes up for
+// that, even if no command follows.
 type trimmer struct {
 	*reign
 	full       chan struct{} // an append was refused for lack of space
 	unfinished chan struct{} // a trim has not reached the goal
 	withheld   atomic.Int64  // the entry up to which the last trim would have gone without the needs of others, or zero
 	failure    lastError
+	obstacle   lastError // what has kept the last trim from its goal, while the log was full
 
 	trimming chan struct{} // a lock; it guards the rest of this block
 	goal     mark
 	released Position
 
-	// Times by now().
-	shortUntil atomic.Int64 // of space
-	heedFrom   atomic.Int64 // the needs of others have filled the log, and are ignored until then
+	shortUntil atomic.Int64 // of space, by now()
 }
 
 func newTrimmer(g *reign) *trimmer {
@@ -49,11 +49,7 @@ func newTrimmer(g *reign) *trimmer {
 }
 
 func (t *trimmer) noteFull() {
-	until := int64(now() + shortOfSpaceFor)
-	t.shortUntil.Store(until)
-	if t.withheld.Load() != 0 {
-		t.heedFrom.Store(until)
-	}
+	t.shortUntil.Store(int64(now() + shortOfSpaceFor))
 	signal(t.full)
 }
 
@@ -79,8 +75,7 @@ func (t *trimmer) awaitFollowers(ctx context.Context) {
 	sleep(ctx, t.replica.followerDelay-t.replica.machine.sinceLastCommand())
 }
 
-// trimWhenFull gives up all but the last whole snapshot when the log is full. A checkpoint that this very instance has
-// failed to fetch does not count as whole, and is replaced first.
+// trimWhenFull gives up all but the last whole snapshot when the log is full.
 func (t *trimmer) trimWhenFull(ctx context.Context) {
 	r, m := t.replica, t.replica.machine
 	for pause := time.Duration(0); sleep(ctx, pause); pause = time.Second {
@@ -90,9 +85,6 @@ func (t *trimmer) trimWhenFull(ctx context.Context) {
 			return
 		}
 		t.warn(ctx, r.recallSnapshot(ctx))
-		if m.unfetched.Load() != nil {
-			continue
-		}
 		if last := m.lastSeen(); last.Entry > r.first.Load() {
 			t.warn(ctx, t.trimTo(ctx, last, ignoreNeeds))
 		}
@@ -124,7 +116,7 @@ func (t *trimmer) inherit(ctx context.Context) error {
 	r, m := t.replica, t.replica.machine
 	err := r.recallSnapshot(ctx)
 	restored := m.markedAt.Load() < epoch+t.claim.identity.createdAt
-	if err != nil || restored || t.schedule.hasTaken.Load() {
+	if err != nil || restored || t.schedule.takenAt.Load() != 0 {
 		return err
 	}
 	goal, last := m.lastButOne(), m.lastSeen()
@@ -181,6 +173,18 @@ func (t *trimmer) advance(ctx context.Context, rule needsRule) error {
 		return err
 	}
 	t.withheld.Store(0)
+	switch r := t.replica; {
+	case oldest.Entry > r.first.Load() && r.machine.isLastInDoubt():
+		if t.shortage.lasts() {
+			t.schedule.urge()
+		}
+		t.noteObstacle(ctx, errInDoubt)
+		return nil
+	case oldest.Entry < t.goal.Entry:
+		t.noteObstacle(ctx, errKeepLog)
+	default:
+		t.noteObstacle(ctx, nil)
+	}
 	if rule == heedNeeds {
 		if oldest, err = t.limitByNeeds(ctx, oldest); err != nil {
 			return err
@@ -194,6 +198,30 @@ func (t *trimmer) advance(ctx context.Context, rule needsRule) error {
 		t.replica.trimmed.notify()
 	}
 	return t.release(ctx, oldest)
+}
+
+var (
+	errKeepLog = errors.New("the log is full, and Options.KeepLog keeps its commands: lower that, or add space")
+	errInDoubt = errors.New("the log is full, and waits for a new checkpoint, since an instance has failed to fetch the last one")
+)
+
+// noteObstacle tells the operator why a full log stays so.
+func (t *trimmer) noteObstacle(ctx context.Context, why error) {
+	if !t.shortage.lasts() {
+		why = nil
+	}
+	if why != t.obstacle.get() {
+		t.obstacle.set(why)
+		t.warn(ctx, why)
+	}
+}
+
+// problem is the reason why the log is not being trimmed, or nil.
+func (t *trimmer) problem() error {
+	if t.shortage.lasts() {
+		return cmp.Or(t.failure.get(), t.obstacle.get())
+	}
+	return t.failure.get()
 }
 
 // limitByAge returns goal, or the earlier mark that Options.KeepLog demands.
@@ -236,7 +264,7 @@ func (t *trimmer) limitByNeeds(ctx context.Context, goal mark) (mark, error) {
 // heeds none, since it would also keep their copies of the state.
 func (t *trimmer) needsBefore(entry int64) []int64 {
 	r := t.replica
-	if r.machine.state.Checkpoint == nil || r.opts.CatchUpBytes < 0 || now() < time.Duration(t.heedFrom.Load()) {
+	if r.machine.state.Checkpoint == nil || r.opts.CatchUpBytes < 0 {
 		return nil
 	}
 	return r.peers.needsWithin(r.stream, r.first.Load()-1, entry)

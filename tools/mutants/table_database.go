@@ -27,7 +27,7 @@ func databaseMutants() []mutant {
 		{name: "database: a follower passes a checkpoint unsynced", dir: dir, file: "state.go", rests: whole,
 			test: client("StateSync"), old: "if end.ID == m.captured {", new: "if true {"},
 		{name: "database: a full log keeps only a damaged checkpoint", dir: dir, file: "trimmer.go", rests: whole,
-			test: client("DamagedCheckpoint"), old: "if m.unfetched.Load() != nil {", new: "if false {"},
+			test: client("DamagedCheckpoint"), old: "r.machine.isLastInDoubt():", new: "false:"},
 		{name: "database: only the newest checkpoint is fetched", dir: dir, file: "fetcher.go", rests: "progress",
 			test: client("DamagedCheckpoint"), old: "return earlier, nil", new: "return newest, nil"},
 		{name: "database: a trim overtakes a fetch", dir: dir, file: "trimmer.go", rests: "progress",

@@ -1,0 +1,44 @@
+package client
+
+import (
+	"math"
+	"sync/atomic"
+	"time"
+)
+
+// shortage measures how long the appends to a stream have been refused for lack of space. Any goroutine may use it.
+type shortage struct {
+	since atomic.Int64 // by now(); zero after an append has succeeded
+}
+
+// note takes the outcome of an append.
+func (s *shortage) note(err error) (lasted time.Duration, refused bool) {
+	if err == nil && s.lasts() {
+		s.since.Store(0)
+	}
+	if err == nil || !hasCode(err, codeDiskFull) {
+		return 0, false
+	}
+	at, since := now(), time.Duration(s.since.Load())
+	if since == 0 {
+		s.since.Store(int64(at))
+		return 0, true
+	}
+	return at - since, true
+}
+
+func (s *shortage) lasts() bool { return s.since.Load() != 0 }
+
+// minGain is the least that a checkpoint must free to be taken for that reason.
+const minGain = 4 << 10
+
+// worthAfter is how long a shortage must last to be worth a checkpoint that frees so many bytes: 3 s for 1 MiB, a minute
+// for minGain. A checkpoint may upload gigabytes, and another program may have filled the disk. In this way the longest
+// logs of a service go first, on whichever instance, and the others only if that was not enough.
+func worthAfter(gain int64) time.Duration {
+	const atOnce = 16 << 20
+	if gain < minGain {
+		return forever
+	}
+	return time.Duration((math.Sqrt(atOnce/float64(gain)) - 1) * float64(time.Second))
+}

@@ -161,6 +161,31 @@ func TestCheckpointOnRequest_Slow(t *testing.T) {
 	}
 }
 
+// TestDoubtOutlastsInstance_Slow fails if a full log is trimmed up to a checkpoint that another instance could not fetch.
+func TestDoubtOutlastsInstance_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	f, store, state := newFixture(t).brief(), new(bucket), new(text)
+	anna, log := f.instance("anna", client.Options{SnapshotBytes: 1})
+	a := f.add(anna, store.state(state))
+	f.awaitLead(a)
+	f.checkpointEach(a, state, "a", "b", "c")
+	f.awaitOldest(3)
+	store.objects.Clear()
+	store.away.Store(true)
+	ben, _ := f.instance("ben", client.Options{})
+	f.add(ben, store.state(new(text)))
+	f.until("anna tries to replace it", func() bool { return a.CheckpointStatus().Err != nil })
+	f.ok(ben.Remove(f.stream))
+	f.until("ben asks no more", func() bool { all := anna.Instances(); return len(all) == 2 && all[1].Partitions == nil })
+
+	a.NoteFullDisk()
+	f.until("anna refuses to trim", func() bool { return strings.Contains(log.String(), "waits for a new checkpoint") })
+	f.wantOldest(3)
+	store.away.Store(false)
+	f.awaitOldest(5)
+}
+
 // TestSlowFetch_Slow fails if the leader trims what a fetching instance needs, or keeps that beyond its limit, against a
 // full disk, or afterwards.
 func TestSlowFetch_Slow(t *testing.T) {

@@ -98,7 +98,7 @@ func count(ctx context.Context, t *testing.T, conn *pgx.Conn, stream string) (n 
 }
 
 // TestDiskFull_Slow fails where full disks do more than refuse appends: where they cost a node, an acknowledged entry, a
-// read or a trim, or where a restart is needed once there is room again.
+// read, a trim or the marked append before it, or where a restart is needed once there is room again.
 func TestDiskFull_Slow(t *testing.T) {
 	longtest.Slow(t)
 	c, _ := smallDisks(t)
@@ -122,6 +122,7 @@ func TestDiskFull_Slow(t *testing.T) {
 		if err := conn.QueryRow(ctx, "SELECT count(*) FROM walle.nodes WHERE disk_full AND free_bytes < min_free_bytes").Scan(&full); err != nil || full < 2 {
 			t.Fatalf("round %d: %d nodes are shown as full, %v", round, full, err)
 		}
+		mustExec(t, conn, "BEGIN; SET LOCAL walle_client.frees_space = on; INSERT INTO s (data) VALUES ('reference'); COMMIT")
 		var last string
 		if err := conn.QueryRow(ctx, "SELECT max(entry_id)::text FROM s").Scan(&last); err != nil {
 			t.Fatal(err)

@@ -185,3 +185,23 @@ func TestAheadHasNoSay(t *testing.T) {
 		t.Errorf("after %d questions, sure is %v and the stream ends at %d", questions, sure, c.pins[0].Commit)
 	}
 }
+
+// A clock that is a little ahead puts the cut into the future. An order and its payment can then fall between two answers
+// to one question, and only the next question finds the order.
+func TestAsksUntilNothingIsNew(t *testing.T) {
+	w, questions := newWorld(), 0
+	w.ahead[2] = 100
+	w.append(2)
+	c := New(w, func(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
+		orders, _ := w.ask(ctx, pins[:1])
+		questions++
+		if questions <= 3 {
+			w.append(0, 1)
+		}
+		others, err := w.ask(ctx, pins[1:])
+		return append(orders, others...), err
+	})
+	if sure := w.pin(c, 0, 0, 1, 2); !sure || c.pins[0].Commit != c.pins[1].Commit {
+		t.Errorf("%d orders and %d payments, and sure is %v", c.pins[0].Commit, c.pins[1].Commit, sure)
+	}
+}

@@ -43,7 +43,7 @@ func pinMutants() []mutant {
 		{name: "pins: a later stream is not cut", dir: "engine/cut", file: "backdate.go", rests: "C1",
 			test: test{"server/sim", "^TestReportsOnBusyShop$"}, old: "leftOut < math.MaxInt64", new: "false && leftOut < math.MaxInt64"},
 		{name: "pins: a cut takes the ends only once more", dir: "engine/cut", file: "together.go", rests: "C1",
-			test: test{"engine/cut", "^TestCutsShowStates$"}, old: "if !grown {", new: "if true {"},
+			test: test{"engine/cut", "^TestAsksUntilNothingIsNew$"}, old: "if !grown {", new: "if true {"},
 		{name: "pins: a cut goes back before its transaction", dir: "engine/cut", file: "backdate.go", rests: "C2",
 			test: test{"engine/cut", "^TestCutsShowStates$"}, old: "needed := c.instant", new: "needed := int64(0)"},
 		{name: "pins: a cut shows a later trim", dir: "engine/cut", file: "backdate.go", rests: "C3",

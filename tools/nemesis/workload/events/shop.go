@@ -100,12 +100,14 @@ func (v sighting) hasExisted() bool {
 func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 	const orders = "array(SELECT entry_id FROM shop_orders WHERE data = 'o' ORDER BY entry_id)"
 	const payment = "(SELECT coalesce(max(entry_id), 0) FROM shop_payments)"
+	const linearizable = "BEGIN; SET LOCAL read_consistency = 'linearizable'"
 	repeatable := "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL strict = on"
 	if s.careless {
 		repeatable = "BEGIN"
 	}
 	ways := [][]string{
-		{"BEGIN; SET LOCAL read_consistency = 'linearizable'", "SELECT " + orders + ", -1"},
+		{linearizable, "SELECT " + orders + ", -1"},
+		{linearizable, "SELECT " + orders + ", " + payment},
 		{"BEGIN", "SELECT array(SELECT entry_id FROM walle.read('shop_orders', NULL) WHERE data = 'o'), -1"},
 		{repeatable, "SELECT " + orders + ", " + payment},
 		{repeatable, "SELECT " + orders + ", -1", "SELECT NULL::bigint[], " + payment},

@@ -19,7 +19,7 @@ func (e *Engine) FirstSince(ctx context.Context, req ReadRequest, wall int64) (r
 		return 0, err
 	}
 	search := newTimeSearch(req.From, req.To, wall)
-	var damage error
+	var damage, erased error
 	for id, ok := search.maybeGuess(); ok; id, ok = search.maybeGuess() {
 		at, err := e.appendedAt(ctx, req, id)
 		switch failed, _ := errors.AsType[*Error](err); {
@@ -27,6 +27,7 @@ func (e *Engine) FirstSince(ctx context.Context, req ReadRequest, wall int64) (r
 			search.saw(id, at)
 		case KindOf(err) == KindTrimmed:
 			search.trimmed(max(id+1, failed.First) - 1)
+			erased = err
 		case KindOf(err) == KindCorrupt && failed.Node == 0:
 			search.missed(id)
 			damage = err
@@ -37,6 +38,9 @@ func (e *Engine) FirstSince(ctx context.Context, req ReadRequest, wall int64) (r
 	first, ok := search.maybeResult()
 	if !ok {
 		return 0, damage
+	}
+	if req.Pin != nil && erased != nil && first == req.From { // the result may be any of the erased entries
+		return 0, erased
 	}
 	return first, nil
 }
@@ -66,8 +70,5 @@ func (ps *Pins) LastUntil(ctx context.Context, p *Pin, after replication.EntryID
 		return after, nil
 	}
 	later, err := ps.engine.FirstSince(ctx, ReadRequest{Stream: p.Stream, Config: p.Config, From: after + 1, To: p.Commit, Pin: p}, wall+1)
-	if err == nil && later == after+1 { // a search takes erased entries for any time
-		_, err = ps.TimeOf(ctx, p, later)
-	}
 	return later - 1, err
 }

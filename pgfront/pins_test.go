@@ -17,23 +17,31 @@ func TestReadersOutlastGrace(t *testing.T) {
 		s := serve(t, 2)
 		admin := s.connect(0)
 		exec(t, admin, "CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', members = '{n1}')",
+			"INSERT INTO s VALUES (99), (99)", "TRIM STREAM s TO 3",
 			"INSERT INTO s SELECT g % 10 FROM generate_series(1, 5000) g")
+		var early string
+		if err := admin.QueryRow(t.Context(), "SELECT max(appended_at)::text FROM s").Scan(&early); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		exec(t, admin, "INSERT INTO s VALUES (0)")
 		transactions, cursor := []*pgx.Conn{s.connect(0), s.connect(1)}, s.connect(1)
 		for _, conn := range transactions {
 			exec(t, conn, "BEGIN ISOLATION LEVEL REPEATABLE READ", "SELECT count(*) FROM s", "SAVEPOINT p")
 		}
 		exec(t, cursor, "BEGIN", "DECLARE c CURSOR FOR SELECT k FROM s ORDER BY entry_id DESC",
 			"DECLARE page CURSOR FOR SELECT k FROM walle.read('s', NULL)", "MOVE page")
-		exec(t, admin, "TRIM STREAM s TO 4001")
+		exec(t, admin, "TRIM STREAM s TO 5003")
 		if tag, err := cursor.Exec(t.Context(), "MOVE 4999 IN page"); err != nil || tag.RowsAffected() != 4999 {
 			t.Errorf("the rest of a page: %v, %v", tag, err)
 		}
 		answers := map[string]string{
+			"SELECT sum(k)::text FROM s WHERE appended_at <= '" + early + "'":  "22500",
 			"SELECT sum(k)::text FROM s":                                       "22500",
 			"SELECT sum(k)::text FROM s WHERE k = 3":                           "1500",
 			"SELECT sum(k)::text FROM s WHERE k = 3 AND version <= 2":          "6",
 			"SELECT sum(k)::text FROM s WHERE appended_at > '1999-01-01'":      "22500",
-			"SELECT k::text FROM s ORDER BY entry_id DESC OFFSET 4999 LIMIT 1": "1",
+			"SELECT k::text FROM s ORDER BY entry_id DESC OFFSET 5000 LIMIT 1": "1",
 		}
 		for _, conn := range transactions {
 			for sql, want := range answers {
@@ -75,5 +83,20 @@ func TestWaitingTailEndsWithRecovery(t *testing.T) {
 		if took := time.Since(began); took >= 2*time.Second {
 			t.Errorf("it has ended only after %v", took)
 		}
+	})
+}
+
+// A stream without a majority fails only the statements that read it.
+func TestUnneededStreamWithoutMajority(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		conn := s.connect(0)
+		exec(t, conn, "CREATE STREAM a (n int) WITH (writers = 'any', members = '{n1}')", "INSERT INTO a VALUES (7)",
+			"CREATE STREAM dead (n int) WITH (members = '{n3}')")
+		s.nodes.Nodes[2].Stop()
+		exec(t, conn, "SELECT n FROM dead WHERE false")
+		eventually(t, conn, "7", "SELECT coalesce((SELECT n FROM a), (SELECT n FROM dead))::text")
+		_, err := conn.Exec(t.Context(), "SELECT n FROM a UNION ALL SELECT n FROM dead")
+		wantError(t, "a read of both", err, "57P03")
 	})
 }

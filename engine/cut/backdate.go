@@ -102,7 +102,12 @@ func (c *Cut) rewind(ctx context.Context, p *engine.Pin, until int64) error {
 		if !ok {
 			return errDoubt
 		}
-		p.First = min(first, p.First)
+		if first < p.First {
+			p.First = first
+			if _, err := c.streams.TimeOf(ctx, p, first); err != nil { // it was erased at once, since nobody was reading
+				return err
+			}
+		}
 	}
 	if mayHaveGrown {
 		p.Commit, err = c.streams.LastUntil(ctx, p, p.First-1, until)

@@ -41,7 +41,8 @@ type Reader struct {
 	Memory      engine.Lender // for pages of entries
 	Turns       *turn.Taker
 
-	pageEnd pageEnd // of the last walle.read()
+	tailPages uint64  // counts the pages of entries that tails have got
+	pageEnd   pageEnd // of the last walle.read()
 }
 
 // Session is the conversation with the client.

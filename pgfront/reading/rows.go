@@ -24,7 +24,8 @@ type streamRows struct {
 	entryDecoder
 	// single turns batches off: for a consumer, which must know exactly how far its reader has come, for a tail, of
 	// which a node may have thousands, and for a few rows.
-	single bool
+	single  bool
+	follows bool // they are those of a tail
 
 	ahead []replication.Entry // taken from scan; those before at are gone
 	at    int
@@ -47,6 +48,7 @@ func (r *Stream) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRow
 	rows.readers = r.reader.Session.BeginScan(&r.desc, spec)
 	rows.entryDecoder = r.newEntryDecoder(spec.Columns, spec.Prefilters)
 	rows.single = rows.readers != nil || spec.Follow || (spec.Limit > 0 && spec.Limit < fewestBatched)
+	rows.follows = spec.Follow
 	return rows
 }
 
@@ -134,6 +136,9 @@ func (r *streamRows) nextPage(ctx context.Context) bool {
 	r.forgetPage()
 	if r.scan.Next(ctx) {
 		r.row, r.begun = r.own, true
+		if r.follows {
+			r.stream.reader.tailPages++
+		}
 		e := r.scan.Entry()
 		r.ahead, r.at = r.scan.Ahead(), 0
 		r.stream.reader.Session.CountRead(pageBytes(e, r.ahead), false)

@@ -32,10 +32,24 @@ func (rd *Reader) Snapshot(ctx context.Context, tables []relation.Relation, grow
 	if engine.KindOf(err) != engine.KindNoQuorum {
 		return sn, err
 	}
-	for _, v := range views { // drivers ask for the columns with WHERE false, which needs no majority
-		v.failure = err
+	return sn, rd.pinReachable(ctx, views, err)
+}
+
+// pinReachable leaves out the streams without a majority, which fail only when they are read. The statement may not need
+// them, as when a driver asks for the columns with WHERE false. failure is that of all views together.
+func (rd *Reader) pinReachable(ctx context.Context, views []*streamView, failure error) error {
+	if len(views) == 1 {
+		views[0].failure = failure
+		return nil
 	}
-	return sn, nil
+	var reachable []*streamView
+	for _, v := range views {
+		v.failure = rd.newPinner().pin(ctx, []*streamView{v})
+		if v.failure == nil {
+			reachable = append(reachable, v)
+		}
+	}
+	return rd.pinViews(ctx, reachable)
 }
 
 func (rd *Reader) pinViews(ctx context.Context, views []*streamView) error {

@@ -144,7 +144,7 @@ func (r *Stream) narrow(ctx context.Context, req *engine.ReadRequest, span relat
 		from, err := r.reader.Engine.FirstSince(ctx, within, Wall(span.From))
 		if lost, ok := errors.AsType[*engine.Error](err); ok && errors.Is(err, engine.ErrAbandoned) {
 			from = min(lost.Entry, high+1) // the scan fails if it needs that entry
-		} else if err != nil {
+		} else if err != nil && engine.KindOf(err) != engine.KindTrimmed { // or an erased one
 			return err
 		}
 		if from > low {
@@ -153,7 +153,7 @@ func (r *Stream) narrow(ctx context.Context, req *engine.ReadRequest, span relat
 	}
 	if span.To != math.MaxInt64 {
 		behind, err := r.reader.Engine.FirstSince(ctx, within, Wall(span.To+1))
-		if errors.Is(err, engine.ErrAbandoned) { // as above
+		if errors.Is(err, engine.ErrAbandoned) || engine.KindOf(err) == engine.KindTrimmed { // as above
 			return nil
 		}
 		if err != nil {

@@ -27,6 +27,7 @@ type streamView struct {
 	kept    *KeptPin    // nil unless the transaction keeps the pin
 	failure error       // of any read
 
+	tailPages     uint64 // that of the reader, when a growing view was last pinned
 	warnedEvicted bool
 }
 
@@ -79,11 +80,25 @@ func (v *streamView) checkPin(ctx context.Context) (err error) {
 	}
 	switch {
 	case v.growing:
-		return v.reader.newPinner().pinFound(ctx, []*streamView{v})
+		return v.pinAgain(ctx)
 	case v.kept != nil:
 		return v.kept.Fits(v.reader.Transaction.Appends(v.kept.Stream))
 	}
 	return nil
+}
+
+// pinAgain gives a growing view the present end. One question after each page of the tails finds all that was acknowledged
+// before that page's entries, so its further rows need none.
+func (v *streamView) pinAgain(ctx context.Context) error {
+	p := v.reader.newPinner()
+	if p.level == engine.Fresh && v.tailPages == v.reader.tailPages {
+		p.level = engine.Recent
+	}
+	err := p.pinFound(ctx, []*streamView{v})
+	if err == nil {
+		v.tailPages = v.reader.tailPages
+	}
+	return err
 }
 
 // checkEvicted keeps a local read from taking evicted entries for trimmed ones. Without a lower bound it only warns,

@@ -24,9 +24,9 @@ type Loan interface {
 }
 
 const (
-	// EntryCost is how much memory each byte of a large entry takes on its way to a client: in the store's block, in
-	// the page, and in hexadecimal digits.
-	EntryCost = 5
+	// EntryCost is how much memory each byte of a large entry may need on its way to a client: one byte in the page, and
+	// two hexadecimal digits in the row.
+	EntryCost = 3
 	// remoteBytes is how much of a member's scan may wait in the connection.
 	remoteBytes = 1 << 20
 	// fewRemoteEntries is the least that a scan asks a member for.

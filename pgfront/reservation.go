@@ -22,20 +22,30 @@ const waitsForMemory = "waiting for memory"
 
 func newReservation(a *memory.Account, most int64) reservation {
 	return reservation{account: a, most: most,
-		message: memory.Loan{Account: a, Purpose: memory.Message}, row: memory.Loan{Account: a, Purpose: memory.Read}}
+		message: memory.Loan{Account: a, Purpose: memory.Message}, row: memory.Loan{Account: a, Purpose: memory.Read, Cost: engine.EntryCost}}
 }
 
 func (r *reservation) held() bool { return r.charge.Bytes() > 0 }
 
-// hold makes sure that the session has borrowed size bytes for the purpose of a loan. The page of a scan has usually
-// paid for its row already. hold may have to wait, until ctx ends.
+// hold makes sure that the session has borrowed the memory for size bytes, for the purpose of a loan. The page of a scan
+// has usually paid for its row already. hold may have to wait, until ctx ends.
 func (r *reservation) hold(ctx context.Context, loan *memory.Loan, size int64) error {
-	size = min(size, r.most)
-	if err := r.charge.Count(r.account, max(size, r.charge.Bytes())); err != nil {
+	before := r.charge.Bytes()
+	charged := max(min(size, r.most), before)
+	if err := r.charge.Count(r.account, charged); err != nil {
 		return err
 	}
 	others := r.account.Borrowed(loan.Purpose) - loan.Bytes()
-	return r.releaseAfter(ctx, loan.Await(ctx, size-others))
+	lacking := min(size*max(1, loan.Cost), r.most) - others
+	if loan.Try(lacking) {
+		return nil
+	}
+	_ = r.charge.Count(r.account, max(1, before)) // it holds no more while it waits, and a smaller size is never refused
+	err := loan.Await(ctx, lacking)
+	if err == nil {
+		err = r.charge.Count(r.account, charged)
+	}
+	return r.releaseAfter(ctx, err)
 }
 
 // confirm is called before more bytes of a large message are read.
@@ -92,7 +102,7 @@ func (r *reservation) holdOutput(ctx context.Context, size int) error {
 	if size <= wire.ShortMax {
 		return nil
 	}
-	return r.hold(ctx, &r.row, engine.EntryCost*int64(size))
+	return r.hold(ctx, &r.row, int64(size))
 }
 
 // pageLender lends an account's memory to the scans of package engine.
@@ -102,5 +112,6 @@ type pageLender struct {
 }
 
 func (l *pageLender) NewLoans() (large, ahead engine.Loan) {
-	return &memory.Loan{Account: l.account, Purpose: l.purpose}, &memory.Loan{Account: l.account, Purpose: memory.Ahead}
+	return &memory.Loan{Account: l.account, Purpose: l.purpose, Cost: engine.EntryCost},
+		&memory.Loan{Account: l.account, Purpose: memory.Ahead}
 }

@@ -73,7 +73,10 @@ func (s *session) openAccount() {
 		s.temp = s.server.cfg.Temp
 	}
 	s.life.turns = s.server.turns.NewTaker(turn.Role(s.access.signedIn))
-	s.conn.OnStall(s.life.turns.Pause)
+	s.conn.OnStall(func() {
+		s.life.turns.Pause()
+		s.account.LeaveWorkspaces()
+	})
 	s.reserved, s.pages = newReservation(s.account, s.server.cfg.MessageMemory), pageLender{s.account, memory.Read}
 	s.life.account = s.account
 }

@@ -80,7 +80,8 @@ type Config struct {
 	Reserved       int             // of these, for the user postgres
 	StartupTimeout time.Duration   // for a client to send its user name; 0: 1 min
 	QueryMemory    int64           // bytes of heap beyond which statements fail that keep rows; 0 is 2 GiB
-	Processors     int             // that statements share with appends; 0 is all that the process may use
+	HeapPadding    int64           // bytes of the heap that take no memory, and so do not count for QueryMemory
+	Processors     float64         // that statements share with appends; 0 is all that the process may use
 	MessageMemory  int64           // bytes that large messages can always borrow; 0 is half of QueryMemory
 	CacheBytes     int             // limit of the cache of parsed texts, and of a statement whose plan is cached; 0 is 64 MiB
 	Temp           *tempfile.Space // for what statements have no memory for; nil: they fail with 53200
@@ -112,7 +113,7 @@ func (c *Config) complete() error {
 		c.QueryMemory = 2 << 30
 	}
 	if c.Processors == 0 {
-		c.Processors = runtime.GOMAXPROCS(0)
+		c.Processors = float64(runtime.GOMAXPROCS(0))
 	}
 	if c.MessageMemory == 0 {
 		c.MessageMemory = c.QueryMemory / 2
@@ -189,6 +190,7 @@ func New(c Config) (*Server, error) {
 		listeners: make(map[net.Listener]struct{}),
 		sessions:  make(map[int32]*session), conns: make(map[net.Conn]struct{}), drained: make(chan struct{}),
 	}
+	s.memory.Padding = c.HeapPadding
 	s.cluster = &cluster.View{
 		Catalog: c.Catalog, Remote: c.Remote, Quotas: c.Quotas, Engine: c.Engine, Archive: c.Archive,
 		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests,

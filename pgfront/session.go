@@ -377,6 +377,7 @@ func (s *session) begin(text string) (ctx context.Context, end func()) {
 }
 
 func (s *session) end() {
+	s.account.LeaveWorkspaces()
 	s.out.endRows()
 	if s.followers == 0 { // the client may next send a whole pipeline before it reads
 		s.conn.Uncap()

@@ -99,22 +99,18 @@ func (st *steward) relieve(stuck []stuckReader) {
 	for _, r := range stuck {
 		held += r.bytes
 	}
-	excess := node.Excess(held)
+	excess, urgent := node.Excess(held)
 	if excess == 0 { // then only those with large entries can be in the way
 		excess = node.Awaited()
 		stuck = slices.DeleteFunc(stuck, func(r stuckReader) bool { return r.session.account.Borrowed(memory.Read) == 0 })
 	}
-	if excess == 0 || len(stuck) == 0 {
-		return
-	}
 	slices.SortFunc(stuck, endsBefore)
-	overdrawn := !node.Fits(0)
 	for _, r := range stuck {
 		if excess <= 0 {
 			break
 		}
 		excess -= r.bytes // also if its time has not come, or a later one would go in its place
-		if overdrawn || r.stalled > stuckAfter {
+		if urgent || r.stalled > stuckAfter {
 			r.session.conn.GiveUp(errStuck)
 			node.NoteFreed()
 		}

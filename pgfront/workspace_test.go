@@ -123,16 +123,14 @@ func TestWorkspaceOfFetch(t *testing.T) {
 	n.awaitWaiting(0)
 }
 
-// A cursor that has failed stays open until its transaction ends, but frees its workspace at once.
-func TestWorkspaceOfFailedCursor(t *testing.T) {
+// A cursor holds no workspace between two FETCHes.
+func TestWorkspaceOfIdleCursor(t *testing.T) {
 	n := serveFull(t)
 	conn := n.connect(0)
-	exec(t, conn, "BEGIN", "DECLARE c CURSOR FOR SELECT 1 / (2 - row_number() OVER ()) FROM s GROUP BY n % 2", "FETCH c")
-	eventually(t, n.watcher, "true", hasBorrowed)
-	if got := run(conn, "FETCH ALL c"); got != "22012 division by zero" {
-		t.Fatalf("got %q", got)
-	}
+	exec(t, conn, "BEGIN", "DECLARE c CURSOR FOR SELECT n % 2 FROM s GROUP BY 1", "FETCH c")
 	eventually(t, n.watcher, "false", hasBorrowed)
+	n.holdWorkspaces()
+	exec(t, conn, "FETCH ALL c")
 }
 
 // A summary is appended, and what it replaces is trimmed, while a query waits. The query must see neither.

@@ -55,7 +55,8 @@ func (s *server) serveSQL(context.Context) error {
 		MaxConnections: s.files.connections, Reserved: reservedConnections, ForTests: s.cfg.ForTests,
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: s.memory.Queries, Alive: s.reaches, Temp: temp,
 		Metrics: s.meters, FoundsAlone: s.wouldFoundAlone(), CacheBytes: s.memory.Statements, MessageMemory: s.memory.Messages,
-		NoteSockets: budget.NoteSockets, Loopback: isLoopback(host),
+		NoteSockets: budget.NoteSockets, Processors: budget.Processors(), HeapPadding: budget.Padding(),
+		Loopback: isLoopback(host),
 	})
 	if err != nil {
 		return err

@@ -51,6 +51,8 @@ var habits = map[string]habit{
 	"stuck on built values": ignores("SELECT repeat(n::text, 1000000) FROM generate_series(1, 9) n"),
 	"cursors":               runs("BEGIN;" + repeatNumbered("DECLARE c%[1]d NO SCROLL CURSOR FOR TABLE small; MOVE 500 c%[1]d;", 3)),
 	"cursors on large":      runs("BEGIN; DECLARE c NO SCROLL CURSOR FOR TABLE large; MOVE c"),
+	"sorted cursors":        runs("BEGIN; DECLARE c NO SCROLL CURSOR FOR SELECT * FROM small WHERE entry_id < 1500 ORDER BY data; MOVE c"),
+	"stuck on a sort":       ignores("SELECT * FROM small WHERE entry_id < 3000 ORDER BY data"),
 	"transactions":          runs("BEGIN; INSERT INTO sink SELECT repeat(n::text, 300)::bytea FROM generate_series(1, 500) n"),
 	"plans":                 runs(repeatNumbered("PREPARE p%d AS TABLE wide;", 10)),
 	"sorts":                 runs("SELECT data FROM small WHERE entry_id < 3000 ORDER BY data OFFSET 2990"),
@@ -61,6 +63,7 @@ var habits = map[string]habit{
 }
 
 // TestCrowds_Slow fails if sessions take a node beyond 512 MiB, sockets included, or make a small append fail.
+// They may be refused or disconnected. TestOrdinaryCrowds_Slow has those that must not.
 func TestCrowds_Slow(t *testing.T) {
 	longtest.Slow(t)
 	names := slices.Sorted(maps.Keys(habits))
@@ -119,7 +122,11 @@ func (cr crowd) visit(t *testing.T) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	for n := 1; n <= c.Nodes(); n++ {
-		watching.Go(func() { watchMemory(t, c, n, over) })
+		watching.Go(func() {
+			if peakMiB(t, c, n, over) > crowdedMiB {
+				t.Fail()
+			}
+		})
 	}
 	var longest time.Duration
 	repeatUntil(over, func() {
@@ -168,7 +175,8 @@ func repeatUntil(over <-chan struct{}, f func()) {
 	}
 }
 
-func watchMemory(t *testing.T, c *sqltests.Cluster, node int, over <-chan struct{}) {
+// peakMiB watches the memory of a node and its sockets until over is closed.
+func peakMiB(t *testing.T, c *sqltests.Cluster, node int, over <-chan struct{}) int {
 	var most, inSockets int
 	_, port := c.HostPort(node)
 	repeatUntil(over, func() {
@@ -178,9 +186,7 @@ func watchMemory(t *testing.T, c *sqltests.Cluster, node int, over <-chan struct
 		}
 	})
 	t.Logf("node %d takes %d MiB, %d of them in sockets", node, most>>20, inSockets>>20)
-	if most>>20 > crowdedMiB {
-		t.Fail()
-	}
+	return most >> 20
 }
 
 // queuedBytes adds up the sockets with a local port, also those that their process has closed.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"runtime"
 	"slices"
 	"syscall"
 
@@ -36,6 +35,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/writers"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/server"
+	"github.com/walle-log/walle/server/budget"
 )
 
 // Exit codes.
@@ -47,22 +47,13 @@ const (
 	exitNoReader = 128 + int(syscall.SIGPIPE) // what a shell reports if a write finds the pipe closed
 )
 
-// heapFloor is a minimum of heap growth between two garbage collections. A node's heap is
-// small compared to the data that pass through it (memtables are not part of it). If a
-// collection started whenever the heap has doubled, collections would take an eighth of
-// the node's time. A higher GOGC would help, too, but it would multiply a heap that has
-// grown because a disk is slow; heapFloor only adds to it.
-const heapFloor = 64 << 20
-
 func main() {
 	runners := []string{"lead", "work", lead.GuardName} // their command inherits the user's own mask
 	if len(os.Args) < 2 || !slices.Contains(runners, os.Args[1]) {
 		syscall.Umask(0o027 | syscall.Umask(0o077)) // other users must not read entries, nor copies of their files
 	}
-	floor := make([]byte, heapFloor) // never written to, so it uses no memory
-	code := run(os.Args[1:], os.Stdout, os.Stderr)
-	runtime.KeepAlive(floor)
-	os.Exit(code)
+	budget.PadHeap()
+	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 
 // run executes a command line and returns the exit code. The first SIGINT or SIGTERM ends

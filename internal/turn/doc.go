@@ -4,16 +4,16 @@
 // append. Therefore a statement that has computed for a moment goes on only in a turn, and a node has few of these:
 //
 //	role a   s1 s2 s3 ─┐                 ┌─ turn ─ processor
-//	role b   s4 ───────┼─ in rotation ───┼─ turn ─ processor
+//	role b   s4 ───────┼─ equal time ────┼─ turn ─ processor
 //	role c   s5 s6 ────┘                 └─ turn ─ processor
 //	appends, renewals, short statements ────────── processor
 //
 // The rules:
 //
 //  1. While the log is in use, one processor in four, and at least one, is left without turns. With a single
-//     processor, turns leave pauses.
-//  2. Roles get turns in rotation. Within a role, every other turn goes to a statement that has had none yet, so a
-//     query of 5 ms does not wait behind hundreds of scans.
+//     processor, or a quota of less, turns leave gaps. A process that uses up its quota is stopped as a whole.
+//  2. Roles share time: the next turn goes to the role that has computed least. Within a role, every other turn goes to
+//     a statement that has had none yet, so a query of 5 ms does not wait behind hundreds of scans.
 //  3. A turn expires by itself. A statement that blocks, or forgets its turn, holds up no other.
 //  4. A worker of a parallel scan gets only a turn that no statement wants, and never waits for one.
 //

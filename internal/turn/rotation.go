@@ -1,14 +1,21 @@
 package turn
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 )
 
 // rotation orders the tickets that wait, by rule 2.
 type rotation struct {
-	lines  []*line      // none is empty, and the first is served next
-	firsts atomic.Int32 // tickets in all line.first; it is read without the lock
+	lines []*line // none is empty. Of those with equal leads, the first is served next
+	// leads says how much longer each role has computed than the one that was served last. A role that has computed less
+	// has no entry, so an idle role saves nothing up.
+	leads  map[Role]time.Duration
+	since  time.Duration // when the rotation was last empty
+	firsts atomic.Int32  // tickets in all line.first; it is read without the lock
 }
 
 // line has the waiting tickets of one role.
@@ -45,6 +52,9 @@ func (r *rotation) count(t *ticket, more int32) {
 }
 
 func (r *rotation) add(t *ticket) {
+	if r.empty() {
+		r.since = t.asked
+	}
 	queue := r.lineOf(t.role).queue(t.first)
 	*queue = append(*queue, t)
 	r.count(t, 1)
@@ -59,13 +69,32 @@ func (r *rotation) remove(t *ticket) {
 	r.lines = slices.DeleteFunc(r.lines, (*line).empty)
 }
 
+// charge counts the time for which a turn has kept other statements waiting.
+func (r *rotation) charge(role Role, took time.Duration) {
+	if r.leads == nil {
+		r.leads = make(map[Role]time.Duration)
+	}
+	r.leads[role] += took
+}
+
+// furthestBehind returns the line with the least lead, and measures all leads from there.
+func (r *rotation) furthestBehind() *line {
+	l := slices.MinFunc(r.lines, func(a, b *line) int { return cmp.Compare(r.leads[a.role], r.leads[b.role]) })
+	least := r.leads[l.role]
+	for role := range r.leads {
+		r.leads[role] -= least
+	}
+	maps.DeleteFunc(r.leads, func(_ Role, lead time.Duration) bool { return lead <= 0 })
+	return l
+}
+
 // next takes the ticket whose turn it is. The rotation must not be empty.
 func (r *rotation) next() *ticket {
-	l := r.lines[0]
+	l := r.furthestBehind()
 	l.servedFirst = len(l.later) == 0 || (len(l.first) > 0 && !l.servedFirst)
 	queue := l.queue(l.servedFirst)
 	t := (*queue)[0]
-	*queue, r.lines = (*queue)[1:], r.lines[1:]
+	*queue, r.lines = (*queue)[1:], slices.DeleteFunc(r.lines, func(other *line) bool { return other == l })
 	if !l.empty() {
 		r.lines = append(r.lines, l)
 	}

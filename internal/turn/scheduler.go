@@ -16,8 +16,8 @@ const (
 	expiry = 4 * length
 	// longExpiry replaces it for work that is known to compute, but cannot call Step.
 	longExpiry = 250 * time.Millisecond
-	// gap is the pause after each length of work on a single processor.
-	gap = length / 3
+	// loneShare is how much of a node with less than two processors its statements may use beside the log.
+	loneShare = 0.75
 	// logQuiet is how long after an append or a renewal the node expects another.
 	logQuiet = time.Second
 )
@@ -27,7 +27,8 @@ type Role uint32
 
 // Scheduler hands out the turns of a node. Any goroutine may call it. Its times count from its creation.
 type Scheduler struct {
-	processors int
+	processors int     // whole ones, and at least 1
+	gapRatio   float64 // of a gap to the work before it; 0 if the node needs no gaps
 	storing    func() bool
 	created    time.Time
 	quietAt    atomic.Int64 // see NoteLogUse
@@ -49,10 +50,11 @@ type ticket struct {
 	began, expires time.Duration
 }
 
-// NewScheduler returns the scheduler for so many processors. storing reports whether the node's replicas have stored
-// entries within the last second, which may come from the sessions of other nodes.
-func NewScheduler(processors int, storing func() bool) *Scheduler {
-	return &Scheduler{processors: processors, storing: storing, created: time.Now()}
+// NewScheduler returns the scheduler for so many processors, which a quota can make a fraction. storing reports whether
+// the node's replicas have stored entries within the last second, which may come from the sessions of other nodes.
+func NewScheduler(processors float64, storing func() bool) *Scheduler {
+	return &Scheduler{processors: max(1, int(processors)), gapRatio: max(0, 1/(loneShare*processors)-1),
+		storing: storing, created: time.Now()}
 }
 
 func (s *Scheduler) now() time.Duration { return time.Since(s.created) }
@@ -82,7 +84,7 @@ func (s *Scheduler) exchange(ended, next *ticket) {
 	now := s.now()
 	if i := slices.Index(s.held, ended); i >= 0 {
 		s.held = slices.Delete(s.held, i, i+1)
-		s.worked += now - ended.began
+		s.chargeLocked(ended, now)
 	} else if ended != nil {
 		s.waiting.remove(ended)
 	}
@@ -93,14 +95,30 @@ func (s *Scheduler) exchange(ended, next *ticket) {
 	s.dispatchLocked(now)
 }
 
+// chargeLocked counts the time of a turn that ends. Turns differ in length, because one step may parse a large document.
+func (s *Scheduler) chargeLocked(t *ticket, now time.Duration) {
+	took := min(now, t.expires) - t.began
+	s.worked += took
+	if !s.waiting.empty() {
+		s.waiting.charge(t.role, min(took, now-s.waiting.since))
+	}
+}
+
 func (s *Scheduler) dispatch() { s.exchange(nil, nil) }
 
 // dispatchLocked grants the turns that are free. If statements still wait, it makes sure that it runs again.
 func (s *Scheduler) dispatchLocked(now time.Duration) {
+	for _, t := range s.held {
+		if t.expires <= now {
+			s.chargeLocked(t, now)
+		}
+	}
 	s.held = slices.DeleteFunc(s.held, func(t *ticket) bool { return t.expires <= now })
 	turns, processors := s.capacity(now)
-	if processors == 0 && s.worked >= length {
-		s.worked, s.gapUntil = 0, now+gap
+	if processors > 0 {
+		s.worked = 0
+	} else if s.worked >= length {
+		s.worked, s.gapUntil = 0, now+time.Duration(s.gapRatio*float64(s.worked))
 	}
 	for now >= s.gapUntil && len(s.held) < turns && !s.waiting.empty() {
 		t := s.waiting.next()

@@ -27,6 +27,7 @@ type Taker struct {
 	computing bool
 	since     time.Duration // when computing was set
 	spent     time.Duration // by the statement before that
+	earlier   time.Duration // by all statements before this one
 	afterLong bool          // the previous statement has exceeded the grace
 	hadTurn   bool
 	ticket    *ticket // nil without a turn
@@ -170,6 +171,20 @@ func (t *Taker) Rest() {
 	t.Pause()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.earlier += t.spent
 	t.afterLong, t.spent, t.hadTurn = t.spent > grace, 0, false
 	t.begun.Store(false)
+}
+
+// Computed returns for how long all work of t has computed, without its pauses and its waits for turns.
+func (t *Taker) Computed() time.Duration {
+	if t == nil {
+		return 0
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.computing {
+		return t.earlier + t.spent + t.scheduler.now() - t.since
+	}
+	return t.earlier + t.spent
 }

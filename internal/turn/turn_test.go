@@ -21,7 +21,7 @@ type node struct {
 	running sync.WaitGroup
 }
 
-func onNode(t *testing.T, processors int, test func(*testing.T, *node)) {
+func onNode(t *testing.T, processors float64, test func(*testing.T, *node)) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &node{t: t}
 		n.storing.Store(true)
@@ -67,7 +67,7 @@ func (n *node) wantProcessors(role Role, want float64) {
 }
 
 func TestLogKeepsProcessors(t *testing.T) {
-	for processors, want := range map[int]float64{1: 0.75, 2: 1, 4: 3, 8: 6} {
+	for processors, want := range map[float64]float64{0.5: 0.375, 1: 0.75, 1.5: 1, 2: 1, 2.5: 1, 4: 3, 8: 6} {
 		onNode(t, processors, func(_ *testing.T, n *node) {
 			n.repeat(0, 48, time.Hour)
 			n.wantProcessors(0, want)
@@ -103,6 +103,20 @@ func TestRolesRotate(t *testing.T) {
 		if d := n.Demands(); len(d) != 2 || d[0].Role != 1 || d[0].Holding+d[0].Waiting != 48 || d[0].Longest < 48*length {
 			t.Errorf("the demands are %+v", d)
 		}
+	})
+}
+
+// A role whose steps are ten times as long as a turn must get no more time for that, nor for having been idle.
+func TestRolesShareTime(t *testing.T) {
+	onNode(t, 2, func(_ *testing.T, n *node) {
+		n.repeat(0, 1, time.Hour)
+		n.running.Go(func() {
+			for ctx := n.session(1); ctx.Err() == nil; time.Sleep(10 * length) {
+				LongStep(ctx)
+			}
+		})
+		time.Sleep(20 * length)
+		n.wantProcessors(0, 0.5)
 	})
 }
 

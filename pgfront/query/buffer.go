@@ -38,7 +38,7 @@ const (
 )
 
 func (r *run) buffer(what string, site any, s *tempfile.Spilled) *buffer {
-	return &buffer{run: r, kept: r.NewBudget(what).At(site), spilled: s}
+	return &buffer{run: r, kept: r.yieldingBudget(what, site), spilled: s}
 }
 
 // add appends a copy of a row.
@@ -124,7 +124,8 @@ func (b *buffer) clear() {
 		b.file.Drop()
 	}
 	clear(b.pages)
-	*b = buffer{run: b.run, kept: b.run.NewBudget(b.kept.What).At(b.kept.Site), arena: b.arena, pages: b.pages[:0], loaded: b.loaded[:0], spilled: b.spilled}
+	b.kept.Used = 0
+	*b = buffer{run: b.run, kept: b.kept, arena: b.arena, pages: b.pages[:0], loaded: b.loaded[:0], spilled: b.spilled}
 }
 
 // rows reads from the first row on.

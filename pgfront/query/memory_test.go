@@ -25,7 +25,7 @@ func TestNodeMemory(t *testing.T) {
 			const limit = 1 << 30
 			heap, collections := int64(limit), 0
 			env := memEnv()
-			env.Memory = &memory.Limit{Bytes: limit, Heap: func() int64 { return heap }, Collect: func() {
+			env.Memory = &memory.Limit{Live: func() int64 { return 0 }, Bytes: limit, Heap: func() int64 { return heap }, Collect: func() {
 				collections++
 				if c.garbage != "" {
 					heap = 0
@@ -75,7 +75,7 @@ func TestBeyondWorkMem_Slow(t *testing.T) {
 			t.Errorf("%s\n%v, %v, or other rows with a small work_mem", sql, ample.err, little.err)
 		}
 		const limit = 1 << 30
-		env.Memory = &memory.Limit{Bytes: limit, Heap: func() int64 { return limit }, Collect: func() {}}
+		env.Memory = &memory.Limit{Live: func() int64 { return 0 }, Bytes: limit, Heap: func() int64 { return limit }, Collect: func() {}}
 		if full := ask(env, sql); codeOf(full.err) != "53200" {
 			t.Errorf("%s\nwithout memory: %v, want 53200", sql, full.err)
 		}
@@ -94,7 +94,7 @@ func TestValuesAreReserved(t *testing.T) {
 		`(select a from json_to_record('{"a": "x"}') t (a char(3000000)))`,
 	} {
 		env, sql := memEnv(), "select "+value+" is null"
-		env.Memory = &memory.Limit{Bytes: 1 << 20, Heap: func() int64 { return 0 }, Collect: func() {}}
+		env.Memory = &memory.Limit{Live: func() int64 { return 0 }, Bytes: 1 << 20, Heap: func() int64 { return 0 }, Collect: func() {}}
 		if a := ask(env, sql); a.err != nil {
 			t.Errorf("%s alone: %v", value, a.err)
 		}

@@ -114,6 +114,9 @@ func newGroupWork(n *aggNode, f *frame, first, count int) *groupWork {
 	w := &groupWork{groupLayout: newGroupLayout(n, !n.grouped), f: f, sets: make([]setGroups, count), keys: make([]Value, len(n.keys))}
 	if n.grouped {
 		w.budget = f.run.rowBudget("aggregate", n)
+		if n.grows() {
+			w.budget.MaySpill = nil
+		}
 	} else {
 		w.budget = f.run.NewGrowingBudget("aggregate").At(n)
 	}

@@ -39,7 +39,11 @@ func (n *distinctNode) open(r *run, outer *frame) (Rows, error) {
 }
 
 func (n *distinctNode) rows(in Rows, r *run, outer *frame) Rows {
-	return &distinctRows{Rows: in, node: n, f: frame{outer: outer, run: r}, sorted: n.sorted, seen: map[string]struct{}{}, budget: r.rowBudget("DISTINCT", n)}
+	budget := r.rowBudget("DISTINCT", n)
+	if n.endless {
+		budget.MaySpill = nil
+	}
+	return &distinctRows{Rows: in, node: n, f: frame{outer: outer, run: r}, sorted: n.sorted, seen: map[string]struct{}{}, budget: budget}
 }
 
 // distinctRows returns a row as soon as it comes, as long as there is room to remember its key. Rows with

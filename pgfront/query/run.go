@@ -105,17 +105,33 @@ func (r *run) close() error {
 // rowBudget returns the budget of a step that keeps the rows of its input. From now on a long scan needs a workspace.
 func (r *run) rowBudget(what string, site any) memory.Budget {
 	r.keepsRows = true
-	return r.NewBudget(what).At(site)
+	return r.yieldingBudget(what, site)
+}
+
+// yieldingBudget returns the budget of a step that spills early if the node is short of memory.
+func (r *run) yieldingBudget(what string, site any) memory.Budget {
+	b := r.NewBudget(what).At(site)
+	b.MaySpill = r.maySpill
+	return b
+}
+
+// maySpill reports whether rows that fit into work_mem could go to a file instead, without a risk of an error.
+func (r *run) maySpill() bool {
+	ample, limit := 4*r.WorkMem, r.tempFileLimit() // for several steps, and for the runs that a sort merges
+	return r.env.Temp != nil && !r.follows && (limit < 0 || limit >= ample) && r.env.Temp.HasRoom(ample)
+}
+
+func (r *run) tempFileLimit() int64 {
+	if l, ok := r.env.Session.(TempSetting); ok {
+		return l.TempFileLimit()
+	}
+	return -1
 }
 
 // rowFile makes a list of rows in the statement's temporary file. What is written is counted in s.
 func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile {
 	if r.temp == nil {
-		limit := int64(-1)
-		if l, ok := r.env.Session.(TempSetting); ok {
-			limit = l.TempFileLimit()
-		}
-		r.temp = tempfile.NewFile(r.env.Temp, limit, r.Workspace.Take)
+		r.temp = tempfile.NewFile(r.env.Temp, r.tempFileLimit(), r.Workspace.Take)
 	}
 	return r.temp.NewRowFile(s)
 }
@@ -192,13 +208,7 @@ func (r *result) Next(ctx context.Context) (more bool) {
 		return false
 	}
 	r.run.Ctx = ctx
-	if r.it.Next(ctx) {
-		return true
-	}
-	if r.it.Err() == nil || !r.run.follows { // a cursor may stay open for long after its last row or its error
-		r.run.Workspace.Repay()
-	}
-	return false
+	return r.it.Next(ctx)
 }
 
 func (r *result) Row() []Value { return r.it.Row() }

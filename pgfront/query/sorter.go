@@ -144,7 +144,10 @@ func (s *rowSorter) finish() (Rows, error) {
 		return nil, err
 	}
 	slices.Reverse(s.runs) // the oldest first
-	return s.merge(slices.Concat(s.runs...))
+	runs := slices.Concat(s.runs...)
+	s.rows = nil
+	s.kept.Spilled(int64(len(runs)) * 2 * tempfile.BlockSize) // the end of each run, and the block that is being read
+	return s.merge(runs)
 }
 
 // keptRows were sorted in memory.

@@ -27,3 +27,16 @@ func (h *heapLimit) change(edit func()) {
 		debug.SetMemoryLimit(max(h.share-h.sockets, h.share/2))
 	}
 }
+
+// padding is never written to, so it uses no memory.
+var padding []byte
+
+// PadHeap sets a minimum of heap growth between two garbage collections. A program calls it first of all.
+//
+// A node's heap is small compared to the data that pass through it (memtables are not part of it). If a collection
+// started whenever the heap has doubled, collections would take an eighth of the node's time. A higher GOGC would help,
+// too, but it would multiply a heap that has grown because a disk is slow; the padding only adds to it.
+func PadHeap() { padding = make([]byte, 64<<20) }
+
+// Padding returns how many bytes of the heap are those of PadHeap.
+func Padding() int64 { return int64(len(padding)) }

@@ -35,18 +35,23 @@ func MachineLimit() int64 {
 	return most
 }
 
-// groupFiles lists where Linux may say how much memory the process has: its control group and all
-// around it, as /proc/self/cgroup names it. A container sees its own group as the outermost.
+// groupFiles lists where Linux may say how much memory the process has. Above memory.high, the kernel stalls it.
 func groupFiles(groups string) []string {
+	return controlFiles(groups, "memory", "memory.limit_in_bytes", "memory.max", "memory.high")
+}
+
+// controlFiles lists the files of a controller in the control group of the process and in all around it, by their names
+// in versions 1 and 2. groups is the text of /proc/self/cgroup. A container sees its own group as the outermost.
+func controlFiles(groups, controller, version1 string, version2 ...string) []string {
 	var files []string
 	for line := range strings.Lines(groups) {
 		parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(parts) < 3 {
 			continue
 		}
-		dir, names := "", []string{"memory.max", "memory.high"}      // above the second, the kernel stalls the process
-		if slices.Contains(strings.Split(parts[1], ","), "memory") { // version 1
-			dir, names = "/memory", []string{"memory.limit_in_bytes"}
+		dir, names := "", version2
+		if slices.Contains(strings.Split(parts[1], ","), controller) {
+			dir, names = "/"+controller, []string{version1}
 		} else if parts[1] != "" {
 			continue
 		}

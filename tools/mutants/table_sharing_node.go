@@ -7,6 +7,8 @@ func processorMutants() []mutant {
 	return []mutant{
 		{name: "turns: no processor is left for the log", dir: "internal/turn", file: "scheduler.go",
 			rests: first, test: turns, old: "max(1, s.processors/4)", new: "s.processors/4"},
+		{name: "turns: a long turn counts like a short one", dir: "internal/turn", file: "scheduler.go",
+			rests: "roles share time", test: turns, old: "min(took, now-s.waiting.since)", new: "length"},
 		{name: "turns: a repeated scan has its grace each time", dir: "internal/turn", file: "taker.go",
 			rests: first, test: turns, old: "t.afterLong || t.hadTurn", new: "t.hadTurn"},
 	}
@@ -15,6 +17,7 @@ func processorMutants() []mutant {
 // loanMutants break the account of a node's memory.
 func loanMutants() []mutant {
 	const bounded, unseen = "no reader kills a node", "a client cannot tell that its plan was dropped"
+	const harmless = "a protection acts on the cause"
 	const dir = "pgfront/query/memory"
 	loans, plans := test{dir, "^Test"}, test{"pgfront", "^TestDroppedPlans$"}
 	workspaces := test{"pgfront", "^TestWorkspace"}
@@ -24,7 +27,7 @@ func loanMutants() []mutant {
 		{name: "loans: an idle cursor keeps the floor", dir: dir, file: "lender.go",
 			rests: "a wait names what ends it", test: loans, old: "l.clearFloorLocked(Read)", new: ""},
 		{name: "loans: a spill needs no workspace", dir: "pgfront/query", file: "run.go",
-			rests: bounded, test: workspaces, old: "limit, r.Workspace.Take)", new: "limit, func() error { return nil })"},
+			rests: bounded, test: workspaces, old: "r.Workspace.Take)", new: "func() error { return nil })"},
 		{name: "loans: a cursor that spills waits for long queries", dir: dir, file: "workspace.go",
 			rests: "a wait names what ends it", test: workspaces, old: "context.Background(), Spill)", new: "context.Background(), Work)"},
 		{name: "loans: a long sort needs no workspace", dir: "pgfront/query", file: "scan_parallel.go",
@@ -34,13 +37,19 @@ func loanMutants() []mutant {
 		{name: "loans: the holder of a large entry waits for a workspace", dir: dir, file: "loan.go",
 			rests: "a wait names what ends it", test: loans, old: "a.Borrowed(Work)+a.Borrowed(Read)", new: "a.Borrowed(Work)"},
 		{name: "loans: a queue fails behind queries that compute", dir: dir, file: "lender.go",
-			rests: "slow is not dead", test: loans, old: "l.worked.Swap(false)", new: "false"},
-		{name: "loans: a finished cursor keeps its workspace", dir: "pgfront/query", file: "run.go",
-			rests: "a wait names what ends it", test: workspaces, old: "r.run.Workspace.Repay()", new: ""},
-		{name: "loans: a failed cursor keeps its workspace", dir: "pgfront/query", file: "run.go",
-			rests: "a wait names what ends it", test: workspaces, old: " || !r.run.follows {", new: " {"},
-		{name: "loans: another role's overdraft keeps a queue waiting", dir: dir, file: "workspace.go",
-			rests: "a wait names what ends it", test: loans, old: "&w.Account.role.worked", new: "&w.loan.lender().worked"},
+			rests: "slow is not dead", test: loans, old: "Purpose(i) != Work && ", new: ""},
+		{name: "loans: an idle cursor keeps its workspace", dir: "pgfront", file: "session.go",
+			rests: "a wait names what ends it", test: workspaces, old: "s.account.LeaveWorkspaces()", new: ""},
+		{name: "loans: idle cursors have no limit", dir: dir, file: "workspace.go",
+			rests: bounded, test: loans, old: "return r.refusal()", new: "return nil"},
+		{name: "loans: sorts keep their memory while readers wait", dir: dir, file: "budget.go",
+			rests: harmless, test: loans, old: "b.Node.held() > from", new: "b.Node.held() > 2*from"},
+		{name: "loans: garbage fails a statement", dir: dir, file: "role.go",
+			rests: harmless, test: loans, old: "r.clearGarbage(0)", new: ""},
+		{name: "loans: garbage ends readers", dir: dir, file: "excess.go",
+			rests: harmless, test: loans, old: "l.held()", new: "l.taken()"},
+		{name: "loans: readers are ended for a queue that moves", dir: dir, file: "excess.go",
+			rests: "slow is not dead", test: loans, old: "time.Since(q.moved)", new: "q.waited()"},
 		{name: "loans: sockets are free", dir: dir, file: "reserve.go",
 			rests: bounded, test: loans, old: " + l.sockets.Load()", new: ""},
 		{name: "loans: a dropped plan reads its literals in another zone", dir: "pgfront", file: "kept_statement.go",

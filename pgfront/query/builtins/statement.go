@@ -58,7 +58,6 @@ func (s *Statement) Tick() error {
 
 func (s *Statement) look() error {
 	if s.Ticks&127 == 0 {
-		s.Workspace.NoteProgress()
 		turn.Step(s.Ctx)
 	}
 	return s.Ctx.Err()

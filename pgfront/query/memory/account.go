@@ -90,14 +90,19 @@ func (a *Account) noteLoanLocked(n *Loan) {
 
 // RepayAll ends the loans of a session that has nothing under way. A step of a plan that fails may not close its input.
 func (a *Account) RepayAll() {
-	if !a.hasLoans.Load() {
-		return
+	if a.hasLoans.Load() {
+		a.repayIf(func(*Loan) bool { return true })
 	}
+}
+
+func (a *Account) repayIf(ends func(*Loan) bool) {
 	l := a.role.node.lender
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for n := range a.loans {
-		l.repayLocked(n)
+		if ends(n) {
+			l.repayLocked(n)
+		}
 	}
 }
 
@@ -116,10 +121,15 @@ func (a *Account) Close() {
 // mayKeep returns an error if the node has no room for a session that keeps so many bytes. Within its allowance, a
 // session is refused only if the node is well beyond its bound, which takes hundreds of such sessions.
 func (a *Account) mayKeep(used int64) error {
-	switch node := a.role.node; {
+	node := a.role.node
+	switch {
 	case used > allowance:
 		return a.role.Check()
-	case used <= minimum || a.role.Used() <= max(allowance, node.Bytes/128) || node.Fits(-node.Bytes/16):
+	case used <= minimum || a.role.Used() <= max(allowance, node.Bytes/128):
+		return nil
+	}
+	node.clearGarbage(-node.Bytes / 16)
+	if node.Fits(-node.Bytes / 16) {
 		return nil
 	}
 	return a.role.refusal()

@@ -18,6 +18,9 @@ type Budget struct {
 	// Grows is set for what has to be in memory: one value, or a table that each row may need. Not
 	// work_mem limits it, but the memory of the node.
 	Grows bool
+	// MaySpill reports whether files would take the operator's rows without an error. If so, the operator yields its memory
+	// before others have to wait. It may be nil.
+	MaySpill func() bool
 	// Refused is set once a statement was told that it may keep no more.
 	Refused bool
 
@@ -47,7 +50,30 @@ func (b *Budget) AddBytes(n int64) error {
 
 // Fits counts n bytes more, and tells whether an operator may keep them. One that has files for
 // what does not fit puts it there.
-func (b *Budget) Fits(n int64) bool { return b.count(n) && b.Used <= b.WorkMem }
+func (b *Budget) Fits(n int64) bool {
+	steps := b.Used/budgetStep != (b.Used+n)/budgetStep
+	return b.count(n) && b.Used <= b.WorkMem && !(steps && b.shouldYield())
+}
+
+const (
+	// modestWorkMem replaces work_mem once half of the account is held. It is PostgreSQL's default, at which spilling
+	// costs little time.
+	modestWorkMem = 4 << 20
+	// leastWorkMem replaces it from three quarters on. With less, the buffers of the files would take what the rows free.
+	leastWorkMem = 256 << 10
+)
+
+// shouldYield reports whether the operator should spill although the node still has room.
+func (b *Budget) shouldYield() bool {
+	if b.MaySpill == nil || b.Node == nil || b.Used < leastWorkMem {
+		return false
+	}
+	from := b.Node.Bytes / 2
+	if b.Used < modestWorkMem {
+		from += b.Node.quarter()
+	}
+	return b.Node.held() > from && b.MaySpill()
+}
 
 // count counts n bytes more, and tells whether the node has memory for them. Beyond work_mem there has to
 // be room for a copy too: a list is copied when it grows, and a value when it is sent.
@@ -58,10 +84,20 @@ func (b *Budget) count(n int64) bool {
 		return true
 	}
 	copied := max(0, b.Used-b.WorkMem)
+	if role := b.Ledger.role(); role != nil && b.Grows {
+		role.clearGarbage(copied)
+	}
 	b.overQuota = b.countForRole()
 	b.inReserve = b.Ledger.role() != nil && b.Ledger.role().needsReserve(copied)
 	return b.overQuota == nil && !b.inReserve && b.Node.Fits(copied)
 }
+
+// Spilled says that the operator has put its rows into files, whose buffers take so many bytes.
+func (b *Budget) Spilled(buffers int64) {
+	_ = b.Ledger.Set(b.key(), b.Used+buffers, 0) // if the quota has no room for them, the earlier count stays
+}
+
+func (b *Budget) key() any { return [3]any{b.Site, b.What, b.Grows} }
 
 // countForRole returns an error if the role may not keep what b counts. An operator that can use files takes at most
 // half of what is left of a quota, because the operators after it may not be able to.
@@ -70,7 +106,7 @@ func (b *Budget) countForRole() error {
 	if b.Grows {
 		spare = 0
 	}
-	return b.Ledger.Set([3]any{b.Site, b.What, b.Grows}, b.Used, spare)
+	return b.Ledger.Set(b.key(), b.Used, spare)
 }
 
 // Refusal is the error for an operator that may keep no more.

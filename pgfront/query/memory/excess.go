@@ -1,28 +1,34 @@
 package memory
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
-// longWait is how long a loan waits before stuck readers have to make room for it.
-const longWait = time.Second
+// standstill is how long the queue for large entries must not have moved before stuck readers are ended for it. It ends
+// shortly before patience, after which the waiting statements would fail in their place.
+const standstill = patience - 5*time.Second
 
-// Excess returns how many of the bytes that stuck readers hold should be freed by ending them. It drops spares first.
-// Call it several times a second.
+// Excess returns how many of the bytes that stuck readers hold should be freed by ending them. urgent says that the node
+// is beyond its limit. Excess drops spares first. Call it several times a second.
 //
-// Ending a few readers would not help a node that sorts have filled. So they may keep an eighth of the memory.
-func (l *Limit) Excess(stuck int64) int64 {
-	tolerated := l.Bytes / 8
-	if (stuck <= tolerated && !l.hasSpares()) || l.Fits(l.quarter()) {
-		return 0
+// A slow reader looks the same as a dead one, so readers are ended only if they are the cause of a shortage. They must
+// not fill the reserve by holding over half of the account, nor overdraw the account by holding over an eighth.
+func (l *Limit) Excess(stuck int64) (bytes int64, urgent bool) {
+	if (stuck <= l.Bytes/8 && !l.hasSpares()) || l.Fits(l.quarter()) {
+		return 0, false
 	}
-	return max(0, min(stuck-tolerated, l.taken()+l.quarter()-l.Bytes))
+	overdraft := l.held() - l.Bytes
+	return max(0, min(stuck-l.Bytes/2, overdraft+l.quarter()), min(stuck-l.Bytes/8, overdraft)), overdraft > 0
 }
 
-// Awaited returns how many bytes of loans should be taken from stuck readers, because large messages or entries have been waiting.
+// Awaited returns how many bytes should be taken from stuck readers of large entries, because other readers are about to
+// fail. It is a small step, which repeats until the queue moves.
 func (l *Limit) Awaited() int64 {
 	l.lender.mu.Lock()
 	defer l.lender.mu.Unlock()
-	if l.lender.longestWaitLocked(Message, Read, Serve) > longWait {
-		return l.Bytes / 2
+	if d := &l.lender.desks[Read]; slices.ContainsFunc(d.lines, func(q *line) bool { return time.Since(q.moved) > standstill }) {
+		return d.floor / 4
 	}
 	return 0
 }

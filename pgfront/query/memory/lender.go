@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -13,7 +12,8 @@ import (
 )
 
 const (
-	// patience is how long a loan waits while no loan of its role is granted.
+	// patience is how long a loan waits while no loan of its role is granted. It does not apply to a workspace:
+	// only running statements hold those, and they will end.
 	patience = 30 * time.Second
 	// period is the least time in which a loan is expected to show on the heap.
 	period = 500 * time.Millisecond
@@ -22,7 +22,7 @@ const (
 )
 
 var errSpent = &pgerror.Error{Code: pgerrcode.OutOfMemory, Message: "out of memory",
-	Detail: "Other sessions use the memory for large messages, rows and long queries, and have not freed any for 30 seconds.",
+	Detail: "Other sessions use the memory for large messages and rows, and have not freed any for 30 seconds.",
 	Hint:   "Try again later, close cursors, or start the node with a larger --query-memory."}
 
 // lender grants the loans of a node, in one of two ways.
@@ -36,7 +36,6 @@ var errSpent = &pgerror.Error{Code: pgerrcode.OutOfMemory, Message: "out of memo
 type lender struct {
 	node    *Limit
 	created time.Time
-	worked  atomic.Bool // since the last review: see Workspace.NoteProgress
 
 	mu        sync.Mutex // guards what follows, and all loans
 	desks     [purposes]desk
@@ -56,7 +55,7 @@ type desk struct {
 type line struct {
 	role  *Role
 	loans []*Loan
-	moved time.Time // when it began, one of its loans was granted, or a workspace that it waits for was in use
+	moved time.Time // when it began, or one of its loans was granted
 }
 
 func newLender(node *Limit, transit int64) *lender {
@@ -144,6 +143,7 @@ func (l *lender) force(n *Loan, bytes int64) error {
 // setLocked changes the size of a loan in all books.
 func (l *lender) setLocked(n *Loan, bytes, overdraft int64) {
 	more := bytes - n.Bytes()
+	n.Account.note(n.held(bytes) - n.held(n.Bytes()))
 	l.desks[n.Purpose].lent += more - (overdraft - n.overdraft)
 	if n.overdraft > 0 {
 		l.promised[n.period] -= n.overdraft
@@ -161,9 +161,6 @@ func (l *lender) setLocked(n *Loan, bytes, overdraft int64) {
 	n.Account.noteLoanLocked(n)
 	if n.Purpose == Work {
 		n.Account.role.working += more
-	}
-	if n.Purpose != Message { // that has a Charge too
-		n.Account.note(more)
 	}
 }
 
@@ -244,7 +241,7 @@ func (l *lender) serveLocked(d *desk) {
 }
 
 func (l *lender) reviewLaterLocked() {
-	if !l.reviewing && l.longestWaitLocked(Message, Work, Read, Serve) >= 0 {
+	if !l.reviewing && slices.ContainsFunc(l.desks[:], func(d desk) bool { return len(d.lines) > 0 }) {
 		l.reviewing = true
 		time.AfterFunc(reviewEvery, l.review)
 	}
@@ -257,17 +254,11 @@ func (l *lender) review() {
 	defer l.mu.Unlock()
 	l.clearFloorLocked(Read)
 	l.clearFloorLocked(Serve)
-	worked := l.worked.Swap(false)
-	for _, q := range l.desks[Work].lines {
-		if q.role.worked.Swap(false) || worked {
-			q.moved = time.Now()
-		}
-	}
 	for i := range l.desks {
 		d := &l.desks[i]
 		l.serveLocked(d)
 		for _, q := range slices.Clone(d.lines) {
-			for len(q.loans) > 0 && min(time.Since(q.moved), q.waited()) > patience {
+			for Purpose(i) != Work && len(q.loans) > 0 && min(time.Since(q.moved), q.waited()) > patience {
 				l.dequeueLocked(q.loans[0], errSpent)
 			}
 		}
@@ -292,14 +283,3 @@ func (l *lender) clearFloorLocked(p Purpose) {
 }
 
 func (q *line) waited() time.Duration { return time.Since(q.loans[0].request.Load().since) }
-
-// longestWaitLocked is negative if no loan waits for one of these purposes.
-func (l *lender) longestWaitLocked(awaited ...Purpose) time.Duration {
-	longest := time.Duration(-1)
-	for _, p := range awaited {
-		for _, q := range l.desks[p].lines {
-			longest = max(longest, q.waited())
-		}
-	}
-	return longest
-}

@@ -18,7 +18,9 @@ import (
 // is too much of it ends with 53200. Any goroutine may call it.
 type Limit struct {
 	Bytes    int64
+	Padding  int64         // bytes of Heap and Live that take no memory
 	Heap     func() int64  // bytes, with garbage and stacks
+	Live     func() int64  // the same without garbage, as the last collection has found it
 	Collect  func()        // gets rid of the garbage
 	detached chan struct{} // has one for each computation that was left behind: see RunDetached
 	lender   *lender
@@ -36,16 +38,23 @@ type Limit struct {
 // NewLimit returns an account of so many bytes. Large messages can borrow transit bytes even when it is used up; the
 // floors of the other purposes follow from that.
 func NewLimit(bytes, transit int64) *Limit {
-	l := &Limit{Bytes: bytes, Heap: heapBytes, Collect: runtime.GC, detached: make(chan struct{}, maxDetached)}
+	l := &Limit{Bytes: bytes, Heap: heapBytes, Live: liveBytes, Collect: runtime.GC, detached: make(chan struct{}, maxDetached)}
 	l.lender = newLender(l, transit)
 	return l
 }
 
-func heapBytes() int64 {
-	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
+func heapBytes() int64 { return withStacks("/memory/classes/heap/objects:bytes") }
+func liveBytes() int64 { return withStacks("/gc/heap/live:bytes") }
+
+func withStacks(metric string) int64 {
+	sample := []metrics.Sample{{Name: metric}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(sample)
 	return int64(sample[0].Value.Uint64() + sample[1].Value.Uint64())
 }
+
+// held is what the node really holds. It lags, so it cannot admit memory. But garbage may be half of the heap, and is no
+// reason to spill early or to end a session.
+func (l *Limit) held() int64 { return l.sockets.Load() + l.Live() - l.Padding }
 
 // quarter is the reserve for roles that keep little.
 func (l *Limit) quarter() int64 { return l.Bytes / 4 }
@@ -96,6 +105,19 @@ func (l *Limit) collectGarbage(wanted int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if time.Since(l.freed) >= freeEvery || l.built.Load() > l.Bytes/16 || l.hasSpares() {
+		l.collectLocked(wanted)
+	}
+}
+
+// clearGarbage precedes a question whose refusal would fail a statement. It does not wait for freeEvery if the wanted
+// bytes had ample room at the last collection, because then garbage is probably all that is in their way.
+func (l *Limit) clearGarbage(wanted int64) {
+	if l.taken()+wanted < l.Bytes {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.taken()+wanted >= l.Bytes && l.held()+wanted+l.Bytes/16 < l.Bytes {
 		l.collectLocked(wanted)
 	}
 }

@@ -27,6 +27,8 @@ const (
 type Loan struct {
 	Account *Account
 	Purpose Purpose
+	// Cost is how many bytes are borrowed for each one that is held; 0 is 1. The rest is room for copies that may follow.
+	Cost int64
 
 	bytes atomic.Int64 // lender.mu guards its changes, and what follows
 	// An overdraft is the part of bytes beyond the floor. It was granted in this period: see lender.promised.
@@ -44,6 +46,14 @@ type request struct {
 
 // Bytes returns the size of the loan.
 func (n *Loan) Bytes() int64 { return n.bytes.Load() }
+
+// held returns how much of a loan of so many bytes counts for its role.
+func (n *Loan) held(bytes int64) int64 {
+	if n.Purpose == Message { // that has a Charge
+		return 0
+	}
+	return bytes / max(1, n.Cost)
+}
 
 func (n *Loan) lender() *lender { return n.Account.role.node.lender }
 

@@ -21,6 +21,7 @@ func inBank(t *testing.T, test func(*testing.T, *bank)) {
 		b := &bank{Limit: NewLimit(100*mib, 20*mib)}
 		b.heap.Store(100 * mib)
 		b.Heap, b.Collect = func() int64 { return b.heap.Load() + b.spared.Load() }, func() {}
+		b.Live = b.Heap
 		unlimited := func() Quota { return Quota{Bytes: -1} }
 		b.hog, b.other = b.NewRole(unlimited), b.NewRole(unlimited)
 		test(t, b)
@@ -145,9 +146,9 @@ func TestSparesGoBeforeReaders(t *testing.T) {
 		for _, c := range []struct {
 			heap, stuck, excess int64
 			kept                bool
-		}{{20, 20, 0, true}, {60, 40, 0, false}, {90, 40, 15, false}, {90, 5, 0, false}} {
+		}{{20, 20, 0, true}, {60, 40, 0, false}, {90, 40, 0, false}, {90, 80, 15, false}, {110, 40, 10, false}, {110, 5, 0, false}} {
 			b.heap.Store(c.heap * mib)
-			if got := b.Excess(c.stuck * mib); got != c.excess*mib || (plan.Get() != nil) != c.kept {
+			if got, _ := b.Excess(c.stuck * mib); got != c.excess*mib || (plan.Get() != nil) != c.kept {
 				t.Errorf("%+v: %d bytes are too many, and the plan is %v", c, got, plan.Get())
 			}
 		}
@@ -179,4 +180,51 @@ func TestIdleReaderLeavesTheFloor(t *testing.T) {
 			wantWait(t, loan(b.hog, p), 40*mib, errSpent, patience)
 		})
 	}
+}
+
+// Readers are not ended because of garbage, nor for a queue that moves.
+func TestSlowReadersStay(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		b.heap.Store(150 * mib)
+		b.Live = func() int64 { return 70 * mib }
+		if excess, _ := b.Excess(60 * mib); excess > 0 {
+			t.Errorf("garbage ends readers of %d bytes", excess)
+		}
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		var queue []*Loan
+		for i := range 5 {
+			queue = append(queue, &Loan{Account: b.hog.NewAccount(), Purpose: Read, Cost: 3})
+			_ = queue[i].Await(ended, 9*mib)
+		}
+		for _, n := range queue[:3] {
+			time.Sleep(standstill - time.Second)
+			if b.Awaited() > 0 || b.hog.Used() != 3*mib {
+				t.Errorf("the queue stands still, or one entry of 3 MiB counts %d bytes", b.hog.Used())
+			}
+			n.Repay()
+		}
+		time.Sleep(standstill + time.Second)
+		if b.Awaited() == 0 {
+			t.Error("a reader may keep the others waiting for ever")
+		}
+	})
+}
+
+// A sort spills while loans are still granted, unless its file might fail.
+func TestSortsYieldFirst(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		for _, c := range []struct {
+			heap, keeps int64
+			maySpill    bool
+		}{{40, 64 * mib, true}, {60, modestWorkMem, true}, {80, leastWorkMem, true}, {80, 64 * mib, false}} {
+			b.heap.Store(c.heap * mib)
+			sort := Budget{Node: b.Limit, WorkMem: 64*mib - 1, MaySpill: func() bool { return c.maySpill }}
+			for sort.Fits(budgetStep) {
+			}
+			if sort.Used != c.keeps {
+				t.Errorf("%+v: it spills at %d bytes", c, sort.Used)
+			}
+		}
+	})
 }

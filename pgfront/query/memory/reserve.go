@@ -7,8 +7,8 @@ import "github.com/walle-log/walle/pgfront/query/datum"
 // the reservation until the statement ends would fail a scan that builds and drops one value for each row.
 
 // headroom is how far the values of all sessions together may take the heap beyond the bound. So a statement can still
-// build a value when sorts and caches have filled the heap.
-func (l *Limit) headroom() int64 { return datum.MaxText + l.Bytes/8 }
+// build a value when sorts and caches have filled the heap. The padding comes out of it, since Go's own limit counts that.
+func (l *Limit) headroom() int64 { return datum.MaxText + l.Bytes/8 - l.Padding }
 
 // reserve sets bytes aside until release. It never fails because of garbage.
 func (l *Limit) reserve(bytes int64) error {
@@ -17,7 +17,7 @@ func (l *Limit) reserve(bytes int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fits := func() bool { return l.reserved.Load()+l.Heap()+l.sockets.Load()+bytes < l.Bytes+l.headroom() }
+	fits := func() bool { return l.reserved.Load()+l.Heap()-l.Padding+l.sockets.Load()+bytes < l.Bytes+l.headroom() }
 	if !fits() {
 		l.collectLocked(bytes)
 		if !fits() {
@@ -37,5 +37,5 @@ func (l *Limit) release(bytes int64) {
 
 // taken is the heap, the sockets, and the reservations that the headroom does not cover.
 func (l *Limit) taken() int64 {
-	return max(0, l.reserved.Load()-l.headroom()) + l.Heap() + l.sockets.Load()
+	return max(0, l.reserved.Load()-l.headroom()) + l.Heap() - l.Padding + l.sockets.Load()
 }

@@ -22,8 +22,7 @@ type Role struct {
 	used  atomic.Int64
 	noted atomic.Int64 // beside used, and outside the quota: see Account.note
 
-	working int64       // bytes of its workspaces; lender.mu guards it
-	worked  atomic.Bool // like lender.worked, for its overdrafts
+	working int64 // bytes of its workspaces; lender.mu guards it
 }
 
 // Quota is what a role may keep.
@@ -52,7 +51,17 @@ func (r *Role) keepsMuch() bool {
 
 // needsReserve reports whether so many bytes more would come from the reserve, which is not for this role.
 func (r *Role) needsReserve(bytes int64) bool {
-	return r.keepsMuch() && !r.quota().Superuser && !r.node.Fits(bytes+r.node.quarter())
+	return r.lacksReserve() && !r.node.Fits(bytes+r.node.quarter())
+}
+
+func (r *Role) lacksReserve() bool { return r.keepsMuch() && !r.quota().Superuser }
+
+// clearGarbage is Limit.clearGarbage for this role.
+func (r *Role) clearGarbage(wanted int64) {
+	if r.lacksReserve() {
+		wanted += r.node.quarter()
+	}
+	r.node.clearGarbage(wanted)
 }
 
 // Fits is Limit.Fits for this role.
@@ -68,6 +77,7 @@ func (r *Role) Crowded() bool {
 
 // Check is Limit.Check for this role.
 func (r *Role) Check() error {
+	r.clearGarbage(0)
 	if r.needsReserve(0) {
 		return r.refusal()
 	}

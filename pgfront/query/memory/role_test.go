@@ -6,7 +6,8 @@ const mib = 1 << 20
 
 // node has a limit of 100 MiB, and a heap that the test sets.
 func node(heap *int64) *Limit {
-	return &Limit{Bytes: 100 * mib, Heap: func() int64 { return *heap }, Collect: func() {}}
+	size := func() int64 { return *heap }
+	return &Limit{Bytes: 100 * mib, Heap: size, Live: size, Collect: func() {}}
 }
 
 func account(l *Limit, q Quota) *Account { return l.NewRole(func() Quota { return q }).NewAccount() }
@@ -56,5 +57,19 @@ func TestBudgetWithinQuota(t *testing.T) {
 	ledger.Close()
 	if err := ledger.Set(2, mib, 0); err != nil || a.Role().Used() != 0 {
 		t.Errorf("%d bytes are counted after the statement: %v", a.Role().Used(), err)
+	}
+}
+
+// Neither the padding of the heap nor garbage fails a statement, however soon the garbage is back.
+func TestOnlyHeldBytesRefuse(t *testing.T) {
+	var heap int64
+	l := node(&heap)
+	l.Padding, l.Live, l.Collect = 64*mib, func() int64 { return 120 * mib }, func() { heap = 120 * mib }
+	a := account(l, Quota{Bytes: -1})
+	for range 3 {
+		heap = 200 * mib
+		if err := new(Charge).Keep(a, 10*mib); err != nil {
+			t.Error(err)
+		}
 	}
 }

@@ -15,7 +15,7 @@ type Room struct {
 }
 
 // Reserve sets memory aside for a value that is about to be built. It counts at most the size of the longest text,
-// which a node that is within its bound always has room for.
+// which a node has room for unless it is nearly full.
 func (r Room) Reserve(bytes int64) error { return r.Node.reserve(min(bytes, datum.MaxText)) }
 
 // Release ends a reservation.

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"testing"
 	"time"
 )
@@ -22,7 +23,8 @@ func TestWorkspaces(t *testing.T) {
 		wantWait(t, loan(b.hog, Work), WorkspaceBytes, nil, time.Second)
 		time.AfterFunc(time.Second, other[0].Repay)
 		wantWait(t, loan(b.other, Work), WorkspaceBytes, nil, time.Second)
-		wantWait(t, loan(b.hog, Work), WorkspaceBytes, errSpent, patience)
+		time.AfterFunc(3*patience, hog[2].Account.LeaveWorkspaces)
+		wantWait(t, loan(b.hog, Work), WorkspaceBytes, nil, 3*patience)
 
 		reader := loan(b.hog, Read)
 		reader.Try(mib)
@@ -32,56 +34,23 @@ func TestWorkspaces(t *testing.T) {
 	})
 }
 
-// A statement waits for as long as those before it compute. It ends no stuck reader, and does not wait twice.
-func TestWorkspacesInUse(t *testing.T) {
+// Idle cursors take no places, but cannot fill a node without a limit, or keep another role out.
+func TestIdleCursorsAreBounded(t *testing.T) {
 	inBank(t, func(t *testing.T, b *bank) {
-		var holder Workspace
-		for range leastWorkspaces {
-			holder = Workspace{Account: b.hog.NewAccount()}
-			if err := holder.Await(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+		declare := func(r *Role) error {
+			w := Workspace{Account: r.NewAccount()}
+			defer w.Account.LeaveWorkspaces()
+			b.heap.Add(allowance)
+			return cmp.Or(new(Charge).Count(w.Account, allowance), w.Await(t.Context()))
 		}
-		go func() {
-			for range 100 {
-				<-time.After(time.Second)
-				holder.NoteProgress()
-				if b.Awaited() > 0 {
-					t.Error("stuck readers have to make room for a workspace")
-				}
-			}
-		}()
-		waiter, began := Workspace{Account: b.hog.NewAccount()}, time.Now()
-		for range 2 {
-			if err := waiter.Await(t.Context()); err != errSpent || time.Since(began).Truncate(time.Second) != 100*time.Second+patience {
-				t.Errorf("got %v after %v", err, time.Since(began))
-			}
+		b.heap.Store(0)
+		open := 0
+		for open < 1000 && declare(b.hog) == nil {
+			open++
 		}
-	})
-}
-
-// The places that each role has beyond the floor keep only its own statements waiting.
-func TestWorkspacesOfAnotherRole(t *testing.T) {
-	inBank(t, func(t *testing.T, b *bank) {
-		for range leastWorkspaces {
-			loan(b.hog, Work).Try(WorkspaceBytes)
+		if err := declare(b.other); err != nil || open < 200 || open > 220 {
+			t.Errorf("%d cursors open, and that of another role: %v", open, err)
 		}
-		var holder Workspace
-		for range ownWorkspaces {
-			holder = Workspace{Account: b.other.NewAccount()}
-			if err := holder.Await(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-		}
-		go func() {
-			for range 100 {
-				<-time.After(time.Second)
-				holder.NoteProgress()
-			}
-			holder.Repay()
-		}()
-		wantWait(t, loan(b.hog, Work), WorkspaceBytes, errSpent, patience)
-		wantWait(t, loan(b.other, Work), WorkspaceBytes, nil, 100*time.Second-patience)
 	})
 }
 

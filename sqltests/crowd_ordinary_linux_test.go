@@ -1,0 +1,190 @@
+package sqltests_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/tools/longtest"
+)
+
+// A chore is a fixed amount of ordinary work, which several sessions of a role do at the same time.
+type chore struct {
+	name     string
+	sessions int
+	habit    habit
+}
+
+var chores = []chore{
+	{"slow followers", 16, readsSlowly("SELECT * FROM tail('files', 1) LIMIT 8")},
+	{"reports", 3, runs("SELECT sum(r) FROM (SELECT rank() OVER (ORDER BY note, n) AS r FROM sales) AS x")},
+	{"idle cursors", 200, runs("BEGIN; DECLARE c NO SCROLL CURSOR FOR SELECT n, left(note, 100) FROM sales WHERE entry_id <= 2000 ORDER BY n DESC; FETCH 20 c")},
+	{"dashboards", 4, repeats(5, "SELECT shop, sum(n) FROM sales GROUP BY 1")},
+	{"documents", 1, runs("SELECT sum(jsonb_array_length(body::jsonb)) FROM documents")},
+	{"slow exports", 8, readsSlowly("SELECT * FROM sales WHERE entry_id <= 20000 ORDER BY note")},
+	{"joins", 4, runs("SELECT count(*) FROM sales a JOIN sales b USING (note) WHERE a.shop < 50")},
+	{"followers", 100, runs("SELECT * FROM tail('sales', 1) LIMIT 5000")},
+	{"open transactions", 40, runs("BEGIN; INSERT INTO sink SELECT repeat(n::text, 300)::bytea FROM generate_series(1, 800) n")},
+	{"uploads", 8, repeats(5, "INSERT INTO sink VALUES ('"+strings.Repeat("x", 300_000)+"')")},
+}
+
+func repeats(times int, sql string) habit {
+	return func(ctx context.Context, c *pgconn.PgConn) (err error) {
+		for i := 0; i < times && err == nil; i++ {
+			err = runs(sql)(ctx, c)
+		}
+		return err
+	}
+}
+
+// readsSlowly pauses after the first row, for long enough to look stuck.
+func readsSlowly(sql string) habit {
+	return func(ctx context.Context, c *pgconn.PgConn) error {
+		rows := c.ExecParams(ctx, sql, nil, nil, nil, nil)
+		if rows.NextRow() {
+			time.Sleep(4 * time.Second)
+		}
+		_, err := rows.Close()
+		return err
+	}
+}
+
+// mix has the chores of two roles, in turn.
+type mix []chore
+
+// mixOf draws some chores. The first seeds have the loads that release 0.7 did not serve.
+func mixOf(seed uint64) (m mix) {
+	if fixed := []mix{chores[:2], chores[2:5]}; seed < uint64(len(fixed)) {
+		return fixed[seed]
+	}
+	chance := rand.New(rand.NewPCG(seed, 0))
+	for _, i := range chance.Perm(len(chores))[:3+chance.IntN(3)] {
+		c := chores[i]
+		c.sessions -= chance.IntN(c.sessions/2 + 1)
+		m = append(m, c)
+	}
+	return m
+}
+
+// TestOrdinaryCrowds_Slow fails if the protections of a node with 512 MiB give an ordinary load any error.
+//
+// WALLE_UNPROTECTED may name the program of release 0.6, which had none of them. Then a load that it serves within
+// 400 MiB must also take at most twice as long. A miss is measured once more, since the machine may have been busy.
+func TestOrdinaryCrowds_Slow(t *testing.T) {
+	longtest.Slow(t)
+	seeds, unprotected := uint64(2), os.Getenv("WALLE_UNPROTECTED")
+	if longtest.Wanted() {
+		seeds = 10
+	}
+	for seed := range seeds {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			m := mixOf(seed)
+			for range 2 {
+				got := m.serve(t, walleBinary(t))
+				if got.err != nil || got.mib > crowdedMiB {
+					t.Fatalf("the node takes %d MiB, and the errors are: %v", got.mib, got.err)
+				}
+				if unprotected == "" {
+					return
+				}
+				if was := m.serve(t, unprotected); was.err != nil || was.mib > 400 || got.took <= 2*was.took {
+					return
+				}
+			}
+			t.Error("the load takes more than twice as long as without protections")
+		})
+	}
+}
+
+// service is how a program has served a mix.
+type service struct {
+	took time.Duration // the sum of the chores' times, so that one which mostly waits does not hide the others
+	mib  int
+	err  error
+}
+
+func (m mix) serve(t *testing.T, program string) (s service) {
+	c, err := sqltests.StartSecureCluster(t.Context(), program, t.TempDir(), t.TempDir(), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	prepareChores(t, c)
+	writer, conns := connect(t, c.DSN(1)), m.connect(t, c)
+
+	var working, beside sync.WaitGroup
+	over, times, errs := make(chan struct{}), make([]time.Duration, len(m)), make([]error, len(m))
+	for i, ch := range m {
+		working.Go(func() { times[i], errs[i] = ch.do(t.Context(), conns[i]) })
+	}
+	beside.Go(func() { s.mib = peakMiB(t, c, 1, over) })
+	beside.Go(func() { // only beside appends do statements leave a processor free
+		repeatUntil(over, func() {
+			s.err = errors.Join(s.err, runs("INSERT INTO sink VALUES ('x')")(t.Context(), writer.PgConn()))
+		})
+	})
+	working.Wait()
+	close(over)
+	beside.Wait()
+	for i, ch := range m {
+		t.Logf("%d %s: %v", ch.sessions, ch.name, times[i].Round(time.Millisecond))
+		s.took, s.err = s.took+times[i], errors.Join(s.err, errs[i])
+	}
+	t.Logf("%s: %v in all, errors: %v", program, s.took.Round(time.Millisecond), s.err)
+	return s
+}
+
+func prepareChores(t *testing.T, c *sqltests.Cluster) {
+	restartWith(t, c, "--memory", fmt.Sprint(crowdedMiB, "MiB"))
+	const shared = " WITH (writers = 'any')"
+	const sales = "INSERT INTO sales SELECT n %% 200, n, repeat(md5(n::text), 8) FROM generate_series(%[1]d, %[1]d + 39999) n"
+	mustExec(t, connect(t, c.DSN(1)), "SET append_timeout = '1min'",
+		"CREATE STREAM sales (shop int, n int, note text)"+shared, "CREATE STREAM documents (body text)"+shared,
+		"CREATE STREAM files"+shared, "CREATE STREAM sink"+shared,
+		fmt.Sprintf(sales, 0), fmt.Sprintf(sales, 40000), fmt.Sprintf(sales, 80000),
+		"INSERT INTO files SELECT repeat('x', 1000000)::bytea FROM generate_series(1, 8)",
+		`INSERT INTO documents SELECT '[' || repeat('{"id": 12345, "name": "an item", "tags": ["a", "b"]}, ', 8000) || '0]'
+		 FROM generate_series(1, 8)`,
+		"CREATE USER team0 PASSWORD 'secret'", "CREATE USER team1 PASSWORD 'secret'",
+		"GRANT SELECT, INSERT ON sales, documents, files, sink TO team0, team1")
+}
+
+// connect returns the sessions of each chore. They stay open until the test ends.
+func (m mix) connect(t *testing.T, c *sqltests.Cluster) [][]*pgconn.PgConn {
+	conns := make([][]*pgconn.PgConn, len(m))
+	for i, ch := range m {
+		for range ch.sessions {
+			dsn := fmt.Sprintf("postgres://team%d:secret@%s/walle?sslmode=require&append_timeout=1min&statement_timeout=2min", i%2, c.Addr(1))
+			conn, err := pgconn.Connect(t.Context(), dsn)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { conn.Conn().Close() })
+			conns[i] = append(conns[i], conn)
+		}
+	}
+	return conns
+}
+
+// do returns when all sessions are done, with the error of one that has failed.
+func (ch chore) do(ctx context.Context, conns []*pgconn.PgConn) (took time.Duration, err error) {
+	began, done := time.Now(), make(chan error)
+	for _, conn := range conns {
+		go func() { done <- ch.habit(ctx, conn) }()
+	}
+	for range conns {
+		if failed := <-done; failed != nil {
+			err = fmt.Errorf("%s: %w", ch.name, failed)
+		}
+	}
+	return time.Since(began), err
+}

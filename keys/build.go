@@ -62,7 +62,8 @@ func (s *stream) visit() (more bool) {
 	if list := s.list(); len(list) > 0 && list[0].First() > first { // segments are only ever added at the end
 		s.discard(list[0])
 	}
-	next := span{max(first, lastOf(s.list()).ID+1), p.Commit()}
+	commit := p.Commit()
+	next := span{max(first, lastOf(s.list()).ID+1), commit}
 	for _, gap := range p.Gaps() {
 		if gap.Hi >= next.low {
 			next.high = min(next.high, gap.Lo-1)
@@ -74,6 +75,7 @@ func (s *stream) visit() (more bool) {
 		s.fetch(span{next.low, local - 1}, first)
 	case next.low <= archived.Last.ID || s.isDue(next.len()): // a look-up should not have to scan the archive for a few entries
 		s.note(s.build(s.builder().ctx, next, first, s.index.cfg.Storage.Scan))
+		s.caughtUp.Store(lastOf(s.list()).ID == commit)
 		return span{next.low, next.high - 1}.has(lastOf(s.list()).ID)
 	}
 	return false
@@ -122,6 +124,11 @@ func (s *stream) build(ctx context.Context, next span, first replication.EntryID
 	}
 	if lost, ok := s.index.lost(s.id).At(next.low); ok {
 		return s.writeBlind(next.low, lost.End().Position)
+	}
+	if report, turns := s.definition.Computed, turn.Of(ctx); report != nil {
+		turn.Step(ctx)
+		before := turns.Computed()
+		defer func() { report(turns.Computed() - before) }()
 	}
 	to := min(next.high, next.low-1+replication.EntryID(visitBatches*s.index.cfg.Batch))
 	list, draft := s.list(), segment.NewDraft(s.begin(next.low), span{next.low, to}.len())

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
@@ -18,6 +19,8 @@ type Definition struct {
 	Summarized  int // as in segment.Segment
 	// NewEvaluator returns an evaluator for one goroutine. It is not used again once ctx has ended.
 	NewEvaluator func(ctx context.Context) Evaluator
+	// Computed is told how long each part of the index has taken to build. It may be nil.
+	Computed func(time.Duration)
 
 	column int // of the key
 }

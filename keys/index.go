@@ -129,28 +129,35 @@ func (x *Index) wake(id replication.StreamID) {
 type Progress struct {
 	Indexed  replication.EntryID // the last entry that it covers; 0 if there is none
 	Pending  int                 // the committed entries of the replica after that one
-	Behind   bool                // they are more than wait for the next segment anyway
+	Behind   bool                // it has yet to catch up, or more are pending than wait for the next segment anyway
 	Bytes    uint64
+	Trimmed  uint64 // about how many of Bytes are for trimmed entries, in a file that has others too
 	Failed   int    // entries whose value could not be computed
 	Obstacle string // why the last attempt to go on has failed, or ""
 }
 
 // Progress returns how far this node has built an index of a stream.
 func (x *Index) Progress(id replication.StreamID, index segment.Fingerprint) (p Progress) {
-	s := x.stream(id, index)
+	s, first := x.stream(id, index), replication.EntryID(0)
+	replica, hosted := x.cfg.Engine.Progress(id)
+	if hosted {
+		first = x.cfg.Engine.Tiers.First(id, replica.First())
+	}
 	if s != nil {
 		if err := s.failure.Load(); err != nil {
 			p.Obstacle = (*err).Error()
 		}
 		for _, seg := range s.list() {
 			p.Indexed, p.Bytes, p.Failed = seg.Last.ID, p.Bytes+seg.Bytes(), p.Failed+seg.Failures.Count
+			if seg.First() < first {
+				p.Trimmed += uint64(float64(seg.Bytes()) * min(1, float64(first-seg.First())/float64(seg.Len())))
+			}
 		}
 	}
-	replica, hosted := x.cfg.Engine.Progress(id)
 	if hosted {
-		p.Pending = span{max(p.Indexed+1, x.cfg.Engine.Tiers.First(id, replica.First())), replica.Commit()}.len()
+		p.Pending = span{max(p.Indexed+1, first), replica.Commit()}.len()
 	}
-	p.Behind = s == nil || !hosted || p.Pending > x.cfg.Batch
+	p.Behind = s == nil || !hosted || p.Pending > x.cfg.Batch || (p.Pending > x.cfg.Batch/fewest && !s.caughtUp.Load())
 	return p
 }
 

@@ -23,6 +23,7 @@ type stream struct {
 	archived *state.Archived            // as the builder has last seen it
 	verified atomic.Pointer[comparison] // the last one that verify has made
 	failure  atomic.Pointer[error]      // of the last attempt to write; nil if that has succeeded
+	caughtUp atomic.Bool                // the last visit that built a segment has reached the commit
 
 	// While fetching is true, the goroutine of fetch owns the next three fields. Otherwise the builder does.
 	fetching atomic.Bool
@@ -101,6 +102,9 @@ func (s *stream) discard(bad segment.Segment) (found bool) {
 		found = found || seg == bad
 		return !found
 	})
+	if found {
+		s.caughtUp.Store(false)
+	}
 	s.wake()
 	return found
 }

@@ -426,10 +426,15 @@ const keepDatabaseLogs = "Do not trim a database's log, such as a stream of Repl
 
 // errStoredQuota has the code of a full disk, which programs know how to wait out.
 func errStoredQuota(stream string, excess quota.Excess) error {
-	return pgerror.Newf(pgerrcode.DiskFull, "the owner of stream \"%s\" has reached its quota of stored bytes", quote.Line(stream)).
+	told := pgerror.Newf(pgerrcode.DiskFull, "the owner of stream \"%s\" has reached its quota of stored bytes", quote.Line(stream)).
 		WithDetail("The streams of role \"%s\" take %s, and its max_stored_bytes is %s.",
 			quote.Line(excess.Role), size.Text(excess.Stored), size.Text(excess.Limit)).
 		WithHint("Nothing was appended. TRIM STREAM and DROP STREAM give back space. If there is an archive, both delete "+
 			"its entries too, which a lower local_bytes does not. "+
 			"A superuser can raise the quota with ALTER ROLE %s SET max_stored_bytes. %s", quote.Name(excess.Role), keepDatabaseLogs)
+	if excess.Indexes > 0 {
+		told.Detail += " Their indexes take " + size.Text(excess.Indexes) + "."
+		told.Hint += " Indexes do not count for retention_bytes: lower that to leave room for them, or use DROP INDEX."
+	}
+	return told
 }

@@ -16,7 +16,7 @@ import (
 func openIndexes(s *Server) *index.Registry {
 	c := &s.cfg
 	r := index.NewRegistry(index.Config{Catalog: c.Catalog, Keys: c.Keys, Peers: c.Peers, Memory: s.memory, Node: c.Node,
-		Release: c.Version, Describe: streamDesc, SetHeader: reading.SetHeader})
+		Usage: s.cluster.Usage.Local, Release: c.Version, Describe: streamDesc, SetHeader: reading.SetHeader})
 	if c.Keys != nil {
 		c.Keys.Define(r.Definitions, func() *turn.Taker { return s.turns.NewTaker(0) })
 	}

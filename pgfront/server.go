@@ -195,10 +195,11 @@ func New(c Config) (*Server, error) {
 		Catalog: c.Catalog, Remote: c.Remote, Quotas: c.Quotas, Engine: c.Engine, Archive: c.Archive,
 		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests,
 	}
-	s.cluster.Indexes = openIndexes(s)
-	s.reading = newReadingNode(s)
 	s.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
 	s.cluster.Usage = &usage.Cluster{Self: c.Node, Local: usage.NewLedger(), Peers: c.Peers}
+	s.cluster.Indexes = openIndexes(s)
+	c.Quotas.MeasureIndexes(s.cluster.Indexes.Sizes)
+	s.reading = newReadingNode(s)
 	s.cluster.Health = health.NewChecker(health.Config{
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),

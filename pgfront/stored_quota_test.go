@@ -1,9 +1,12 @@
 package pgfront_test
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
@@ -70,4 +73,61 @@ func TestStoredQuotaNeedsVersion(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		refused(t, serveVersion(t, 1, state.Version9).connect(0), "ALTER ROLE walle SET max_stored_bytes = '1GB'", "0A000")
 	})
+}
+
+// A stream that keeps half of its owner's quota must never be refused.
+func TestRetentionPrecedesQuota(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.Version10).connect(0)
+		exec(t, conn, "ALTER ROLE walle SET max_stored_bytes = '200kB'", "CREATE STREAM s WITH (writers = 'any', retention = '10s')")
+		for range 40 {
+			exec(t, conn, "INSERT INTO s SELECT sha512(random()::text::bytea) FROM generate_series(1, 120)", "SELECT pg_sleep(1)")
+		}
+	})
+}
+
+// All indexes show in walle.roles, but only new ones count for the quota, and not for their trimmed entries.
+func TestIndexesInQuota(t *testing.T) {
+	t.Run("old", func(t *testing.T) { testIndexesInQuota(t, state.Version10, "false") })
+	t.Run("new", func(t *testing.T) { testIndexesInQuota(t, state.Version11, "true") })
+}
+
+func testIndexesInQuota(t *testing.T, version state.ClusterVersion, counted string) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, version).connect(0)
+		exec(t, conn, "CREATE STREAM s (n int) WITH (writers = 'any')", "INSERT INTO s SELECT generate_series(1, 1000)",
+			"CREATE INDEX ON s (n)", "CREATE INDEX twin ON s (n)", "SELECT pg_sleep(0.5)")
+		eventually(t, conn, "building", "SELECT state FROM walle.indexes WHERE name = 'twin'")
+		eventually(t, conn, "ready 0", "SELECT state || ' ' || pending_entries FROM walle.indexes WHERE name = 'twin'")
+		const both = " FROM walle.roles, walle.indexes x WHERE x.name = 'twin'"
+		eventually(t, conn, "true", "SELECT (index_bytes = bytes)::text"+both)
+		eventually(t, conn, counted, "SELECT (stored_bytes >= pg_relation_size('s') + bytes)::text"+both)
+		exec(t, conn, "TRIM STREAM s TO 901")
+		eventually(t, conn, "10", "SELECT round(100.0 * index_bytes / bytes)::text"+both)
+	})
+}
+
+// If an index fills the quota before retention_bytes is reached, the error must say so, and its hint must help.
+func TestQuotaFilledByIndex(t *testing.T) {
+	for _, way := range []string{"DROP INDEX x", "ALTER STREAM s SET (retention_bytes = '10kB')"} {
+		t.Run(way, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				conn := serveVersion(t, 1, state.Version11).connect(0)
+				exec(t, conn, "CREATE STREAM s (n int) WITH (writers = 'any', retention_bytes = '1MB')")
+				for range 20 {
+					exec(t, conn, "INSERT INTO s SELECT generate_series(1, 200)")
+				}
+				var limit string
+				if err := conn.QueryRow(t.Context(), "SELECT (stored_bytes / 1024 + 15) || 'kB' FROM walle.roles").Scan(&limit); err != nil {
+					t.Fatal(err)
+				}
+				exec(t, conn, "ALTER ROLE walle SET max_stored_bytes = '"+limit+"'", "CREATE INDEX x ON s (n)", "SELECT pg_sleep(3)")
+				_, err := conn.Exec(t.Context(), "INSERT INTO s VALUES (1)")
+				if told, ok := errors.AsType[*pgconn.PgError](err); !ok || !strings.Contains(told.Hint, "DROP INDEX") {
+					t.Fatalf("got %v", err)
+				}
+				exec(t, conn, way, "SELECT pg_sleep(5)", "INSERT INTO s VALUES (1)")
+			})
+		})
+	}
 }

@@ -18,6 +18,9 @@ type Index struct {
 	Method IndexMethod
 	Value  Expression
 	Where  Expression `json:",omitempty"` // nil unless the index is partial
+	// Exempt says that the index was created before Version11, and so counts for no quota. Otherwise an upgrade could
+	// stop the appends of its owner.
+	Exempt bool `json:"-"`
 }
 
 // IndexID is unique among the indexes that exist, and below IndexIDs.
@@ -226,5 +229,10 @@ func (c *coder) index(x *Index) {
 			c.string(&f.Text)
 			uvarint(c, &f.Column)
 		})
+	}
+	if c.as >= Version11 {
+		c.bool(&x.Exempt)
+	} else {
+		store(c, &x.Exempt, true)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // An index has a name and an id of its own, survives in a saved fold, and goes with its column or its stream.
 func TestFoldIndexes(t *testing.T) {
 	l := newLog(t)
-	l.fold.raiseTo(Version10)
+	l.fold.raiseTo(VersionNewest)
 	create := created("s")
 	create.Schema = &Schema{Columns: []Column{{Name: "a", Type: 25, Typmod: -1}, {Name: "b", Type: 25, Typmod: -1}}}
 	s, plain := l.add(create).Desc, l.add(created("plain")).Desc

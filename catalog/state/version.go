@@ -42,6 +42,7 @@ const (
 	Version10 ClusterVersion = 10
 	// Version11 is that of release 0.8.
 	// It adds the messages with which a read asks where a stream ends.
+	// It counts new indexes for the quota of stored bytes.
 	Version11 ClusterVersion = 11
 	// VersionNewest is the newest version that this program supports.
 	VersionNewest = Version11

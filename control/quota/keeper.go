@@ -39,8 +39,9 @@ type Keeper struct {
 	Engine  *engine.Engine
 	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
 
-	inUse  atomic.Bool // some role has a quota
-	owners sync.Map    // rights.OID → *owner
+	indexes atomic.Pointer[IndexSizer]
+	inUse   atomic.Bool // some role has a quota
+	owners  sync.Map    // rights.OID → *owner
 }
 
 // owner is what is known of one role.
@@ -64,10 +65,11 @@ func (o *owner) isOlder(streams int, perStream time.Duration) bool {
 	return time.Since(o.last.Load().began) >= time.Duration(streams)*perStream
 }
 
-// Excess describes a role that has reached its quota.
+// Excess compares what a role stores with its quota.
 type Excess struct {
 	Role          string
 	Stored, Limit int64 // bytes
+	Indexes       int64 // as in Size
 }
 
 // excess compares with the quota as it is now, so a higher one applies at once.
@@ -76,7 +78,8 @@ func (k *Keeper) excess(r *rights.Role) (e Excess, reached bool) {
 	if e.Limit == rights.NoLimit {
 		return e, false
 	}
-	e.Stored = k.owner(r.OID).last.Load().bytes
+	last := k.owner(r.OID).last.Load()
+	e.Stored, e.Indexes = last.Stored, last.Indexes
 	return e, e.Stored >= e.Limit
 }
 
@@ -98,13 +101,19 @@ func (k *Keeper) BeforeAppend(stream replication.StreamID) (e Excess, reached bo
 }
 
 // Reached returns the roles that have reached their quotas.
-func (k *Keeper) Reached() map[rights.OID]Excess {
+func (k *Keeper) Reached() map[rights.OID]Excess { return k.using(1) }
+
+// HalfUsed returns the roles that store at least half of their quotas.
+func (k *Keeper) HalfUsed() map[rights.OID]Excess { return k.using(2) }
+
+// using returns the roles that store at least their quota divided by divisor.
+func (k *Keeper) using(divisor int64) map[rights.OID]Excess {
 	if !k.inUse.Load() {
 		return nil
 	}
 	all := make(map[rights.OID]Excess)
 	for _, r := range k.Catalog.Snapshot().Rights().Roles() {
-		if e, reached := k.excess(r); reached {
+		if e, _ := k.excess(r); e.Limit != rights.NoLimit && e.Stored >= e.Limit/divisor {
 			all[r.OID] = e
 		}
 	}
@@ -113,14 +122,14 @@ func (k *Keeper) Reached() map[rights.OID]Excess {
 
 // Stored returns how many bytes the streams of some roles store. It leaves out a role if no member of one of its streams
 // has answered.
-func (k *Keeper) Stored(ctx context.Context, roles []*rights.Role) map[rights.OID]int64 {
+func (k *Keeper) Stored(ctx context.Context, roles []*rights.Role) map[rights.OID]Size {
 	return k.stored(ctx, roles, func(s *state.Snapshot, role rights.OID) bool {
 		return k.owner(role).isOlder(s.Owned(role), busyPerStream)
 	})
 }
 
 // StoredLately is Stored for a caller that asks again and again, and so accepts older measurements.
-func (k *Keeper) StoredLately(ctx context.Context, roles []*rights.Role) map[rights.OID]int64 {
+func (k *Keeper) StoredLately(ctx context.Context, roles []*rights.Role) map[rights.OID]Size {
 	return k.stored(ctx, roles, k.isOutdated)
 }
 
@@ -135,17 +144,17 @@ func (k *Keeper) isDue(s *state.Snapshot, role rights.OID) bool {
 }
 
 // stored first measures the roles that are due.
-func (k *Keeper) stored(ctx context.Context, roles []*rights.Role, due func(*state.Snapshot, rights.OID) bool) map[rights.OID]int64 {
+func (k *Keeper) stored(ctx context.Context, roles []*rights.Role, due func(*state.Snapshot, rights.OID) bool) map[rights.OID]Size {
 	s := k.Catalog.Snapshot()
 	for role, m := range k.measure(ctx, s, slices.DeleteFunc(slices.Clone(roles), func(r *rights.Role) bool { return !due(s, r.OID) })) {
 		if last := &k.owner(role).last; ctx.Err() == nil && !m.began.Before(last.Load().began) {
 			last.Store(m)
 		}
 	}
-	all := make(map[rights.OID]int64)
+	all := make(map[rights.OID]Size)
 	for _, r := range roles {
 		if m := k.owner(r.OID).last.Load(); m.complete {
-			all[r.OID] = m.bytes
+			all[r.OID] = m.Size
 		}
 	}
 	return all

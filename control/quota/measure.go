@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -11,10 +12,25 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
+// Size is what the streams of a role take, in bytes.
+type Size struct {
+	Stored  int64 // what counts for the quota: entries, and indexes that are not exempt
+	Indexes int64 // all indexes
+}
+
+// IndexSize is what the indexes of one replica take, in bytes. Counted leaves out the exempt ones.
+type IndexSize struct{ All, Counted int64 }
+
+// IndexSizer asks a node for the IndexSize of each of some streams. They are zero if it does not answer.
+type IndexSizer func(context.Context, replication.NodeID, []state.Desc) []IndexSize
+
+// MeasureIndexes makes indexes count from now on. Only the SQL layer knows which files belong to an index.
+func (k *Keeper) MeasureIndexes(sizer IndexSizer) { k.indexes.Store(&sizer) }
+
 // measurement is the size of one role's streams. It never changes once measure has returned it.
 type measurement struct {
-	began    time.Time
-	bytes    int64
+	began time.Time
+	Size
 	complete bool // otherwise some streams count as empty, because none of their members has answered
 }
 
@@ -37,11 +53,12 @@ func (k *Keeper) measure(ctx context.Context, s *state.Snapshot, roles []*rights
 			}
 		}
 	}
-	sizes := k.askSizes(ctx, byNode)
+	sizes := k.askSizes(ctx, s, byNode)
 	for id, m := range byStream {
 		if replicas := sizes[id]; len(replicas) > 0 {
-			slices.Sort(replicas)
-			m.bytes += int64(replicas[len(replicas)/2])
+			slices.SortFunc(replicas, func(a, b Size) int { return cmp.Compare(a.Stored, b.Stored) })
+			median := replicas[len(replicas)/2]
+			m.Stored, m.Indexes = m.Stored+median.Stored, m.Indexes+median.Indexes
 		} else {
 			m.complete = false
 		}
@@ -53,8 +70,9 @@ func (k *Keeper) measure(ctx context.Context, s *state.Snapshot, roles []*rights
 const streamsPerCall = 256
 
 // askSizes asks all nodes at the same time, and returns the sizes of each stream's replicas on those that answer.
-func (k *Keeper) askSizes(ctx context.Context, byNode map[replication.NodeID][]replication.StreamID) map[replication.StreamID][]uint64 {
-	sizes := make(map[replication.StreamID][]uint64)
+func (k *Keeper) askSizes(ctx context.Context, s *state.Snapshot,
+	byNode map[replication.NodeID][]replication.StreamID) map[replication.StreamID][]Size {
+	sizes := make(map[replication.StreamID][]Size)
 	var mu sync.Mutex // guards sizes
 	var asking sync.WaitGroup
 	for n, streams := range byNode {
@@ -63,7 +81,7 @@ func (k *Keeper) askSizes(ctx context.Context, byNode map[replication.NodeID][]r
 		}
 		asking.Go(func() {
 			for some := range slices.Chunk(streams, streamsPerCall) {
-				answer, err := k.Engine.Status.Sizes(ctx, n, some)
+				answer, err := k.askNode(ctx, s, n, some)
 				if err != nil {
 					return
 				}
@@ -77,4 +95,25 @@ func (k *Keeper) askSizes(ctx context.Context, byNode map[replication.NodeID][]r
 	}
 	asking.Wait()
 	return sizes
+}
+
+// askNode returns the size of each stream's replica on a node.
+func (k *Keeper) askNode(ctx context.Context, s *state.Snapshot, n replication.NodeID, streams []replication.StreamID) ([]Size, error) {
+	entries, err := k.Engine.Status.Sizes(ctx, n, streams)
+	if err != nil {
+		return nil, err
+	}
+	sizes, descs := make([]Size, len(streams)), make([]state.Desc, len(streams))
+	for i, id := range streams {
+		sizes[i].Stored = int64(entries[i])
+		descs[i], _ = s.StreamByID(id)
+	}
+	sizer := k.indexes.Load()
+	if sizer == nil {
+		return sizes, nil
+	}
+	for i, x := range (*sizer)(ctx, n, descs) {
+		sizes[i] = Size{Stored: sizes[i].Stored + x.Counted, Indexes: x.All}
+	}
+	return sizes, nil
 }

@@ -1,7 +1,7 @@
 // Package retention trims streams by their options retention and retention_bytes. docs/concepts.md explains the terms.
 //
 // Each node makes a pass over its streams every few minutes, and more often while its disk is low (pass.go). A stream
-// whose limits or holds have changed, or whose owner has reached its quota, is trimmed without waiting for a pass. Each
+// whose limits or holds have changed, or whose owner approaches its quota, is trimmed without waiting for a pass. Each
 // limit is applied in four steps (retention.go):
 //
 //	choose ─────────▶ hold ──────────────▶ check ─────────────────▶ trim

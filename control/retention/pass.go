@@ -2,11 +2,14 @@ package retention
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/timetable"
 	"github.com/walle-log/walle/replication"
@@ -96,24 +99,26 @@ func (t *Trimmer) isFirstLive(d state.Desc) bool {
 	return !slices.ContainsFunc(members[:slices.Index(members, t.cfg.Self)], t.cfg.Alive)
 }
 
-// runRelief trims the streams of roles that have reached their max_stored_bytes, as often as those on a low disk, until
+// runRelief trims the streams of roles that approach their max_stored_bytes, as often as those on a low disk, until
 // ctx ends. A pass would not do: it spreads the streams of all roles over minutes.
 func (t *Trimmer) runRelief(ctx context.Context) {
+	var before map[rights.OID]quota.Excess
 	for took := time.Duration(0); ctx.Err() == nil; {
 		backoff.Sleep(ctx, max(t.cfg.Every/64, 10*took))
-		began := time.Now()
-		t.relieve(ctx)
-		took = time.Since(began)
+		began, now := time.Now(), t.cfg.Quotas.HalfUsed()
+		urgent := maps.Clone(now) // a role that rests below its quota is left to the passes
+		maps.DeleteFunc(urgent, func(role rights.OID, e quota.Excess) bool { return e == before[role] && e.Stored < e.Limit })
+		t.relieve(ctx, urgent)
+		before, took = now, time.Since(began)
 	}
 }
 
-func (t *Trimmer) relieve(ctx context.Context) {
-	reached := t.cfg.Quotas.Reached()
-	if len(reached) == 0 {
+func (t *Trimmer) relieve(ctx context.Context, roles map[rights.OID]quota.Excess) {
+	if len(roles) == 0 {
 		return
 	}
 	for d := range t.cfg.Catalog.Snapshot().Held(t.cfg.Self) {
-		if _, full := reached[d.Access.Owner]; full && d.Retention != (state.Retention{}) && t.isFirstLive(d) {
+		if _, urgent := roles[d.Access.Owner]; urgent && d.Retention != (state.Retention{}) && t.isFirstLive(d) {
 			t.trimOrLog(ctx, d)
 		}
 	}

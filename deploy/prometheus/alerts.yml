@@ -229,6 +229,15 @@ groups:
             Find the largest streams by bytes in walle.replicas. Give them a retention, TRIM them, or enlarge the
             disk.
 
+      - alert: WalleQuotaNearlyUsed
+        expr: max by (job, role) (walle_role_stored_bytes / walle_role_max_stored_bytes) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Role {{ $labels.role }} stores over 90% of its max_stored_bytes, at which its appends fail.
+          description: >-
+            Set a retention, trim a stream, drop an index, or raise the quota (docs/sql/roles.md).
+
       - alert: WalleDamage
         expr: |
           max by (job, instance) (

@@ -626,3 +626,24 @@ tests:
       - eval_time: 67m
         expr: *firing
         exp_samples: []
+
+  - name: a role approaches its quota
+    interval: 1m
+    input_series:
+      - series: 'walle_role_stored_bytes{job="walle", instance="a", role="shop"}'
+        values: 80x9 95x9 50x5
+      - series: 'walle_role_max_stored_bytes{job="walle", instance="a", role="shop"}'
+        values: 100x25
+      - series: 'walle_role_stored_bytes{job="walle", instance="a", role="unlimited"}'
+        values: 1000x25
+    promql_expr_test:
+      - eval_time: 12m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 16m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleQuotaNearlyUsed"}', value: 1}
+      - eval_time: 22m
+        expr: *firing
+        exp_samples: []

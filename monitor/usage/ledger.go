@@ -44,6 +44,7 @@ type Role struct {
 
 	ledger                      *Ledger
 	calls, time, appended, read atomic.Int64
+	indexing                    atomic.Int64
 
 	mu         sync.Mutex            // guards statements, and what they point to
 	statements map[uint64]*Statement // by fingerprint; nil once the role is dropped
@@ -99,22 +100,27 @@ func (r *Role) Appended(bytes int) { r.appended.Add(int64(bytes)) }
 // Read adds the data of entries that were read.
 func (r *Role) Read(bytes int) { r.read.Add(int64(bytes)) }
 
+// Indexed adds time in which the node has built indexes of the role's streams.
+func (r *Role) Indexed(took time.Duration) { r.indexing.Add(int64(took)) }
+
 // Totals only rise. Nodes exchange them as JSON, so a field keeps its name.
 type Totals struct {
 	Calls                    int64
 	Time                     time.Duration
 	AppendedBytes, ReadBytes int64
+	IndexTime                time.Duration
 }
 
 func (t Totals) plus(u Totals) Totals {
-	return Totals{t.Calls + u.Calls, t.Time + u.Time, t.AppendedBytes + u.AppendedBytes, t.ReadBytes + u.ReadBytes}
+	return Totals{t.Calls + u.Calls, t.Time + u.Time, t.AppendedBytes + u.AppendedBytes, t.ReadBytes + u.ReadBytes, t.IndexTime + u.IndexTime}
 }
 
-// Totals returns those of the roles that have had a session.
+// Totals returns those of the roles that have had a session or an index.
 func (l *Ledger) Totals() map[rights.OID]Totals {
 	all := make(map[rights.OID]Totals)
 	for _, r := range l.allRoles() {
-		all[r.OID] = Totals{r.calls.Load(), time.Duration(r.time.Load()), r.appended.Load(), r.read.Load()}
+		all[r.OID] = Totals{r.calls.Load(), time.Duration(r.time.Load()), r.appended.Load(), r.read.Load(),
+			time.Duration(r.indexing.Load())}
 	}
 	return all
 }

@@ -43,16 +43,12 @@ func (r *Registry) Reports(ctx context.Context, streams []state.Desc) map[replic
 			asked[member] = append(asked[member], d.ID)
 		}
 	}
-	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	self, _ := r.cfg.Catalog.Snapshot().Node(r.cfg.Node)
-	reports := map[replication.NodeID]Report{self.ID: r.report(ctx, asked[self.ID])}
-	delete(asked, self.ID)
+	reports := make(map[replication.NodeID]Report)
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for member, ids := range asked {
 		asking.Go(func() {
-			report, _ := rpc.CallJSON[Report](ctx, r.cfg.Peers, member, rpc.IndexProgress, ids) // nil after an error
+			report, _ := r.ask(ctx, member, ids) // nil after an error
 			mu.Lock()
 			defer mu.Unlock()
 			reports[member] = report
@@ -60,4 +56,14 @@ func (r *Registry) Reports(ctx context.Context, streams []state.Desc) map[replic
 	}
 	asking.Wait()
 	return reports
+}
+
+// ask returns the report of one node, which may be this one.
+func (r *Registry) ask(ctx context.Context, node replication.NodeID, streams []replication.StreamID) (Report, error) {
+	if self, _ := r.cfg.Catalog.Snapshot().Node(r.cfg.Node); node == self.ID {
+		return r.report(ctx, streams), nil
+	}
+	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	return rpc.CallJSON[Report](ctx, r.cfg.Peers, node, rpc.IndexProgress, streams)
 }

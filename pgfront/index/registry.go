@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
@@ -28,8 +29,9 @@ type Config struct {
 	Keys    *keys.Index // nil if the node builds no indexes
 	Peers   catalog.Peers
 	Memory  *memory.Limit
-	Node    string // this node's name
-	Release string // of the program
+	Usage   *usage.Ledger // gets the time that each role's indexes take to build
+	Node    string        // this node's name
+	Release string        // of the program
 
 	// Describe returns the columns of a stream, and SetHeader fills in those that all streams have.
 	Describe  func(state.Desc) *relation.Desc
@@ -138,6 +140,7 @@ func (r *Registry) Definitions(d state.Desc) (list []keys.Definition) {
 			continue
 		}
 		definition := keys.Definition{Fingerprint: segment.Fingerprint(x.Fingerprint)}
+		definition.Computed = func(took time.Duration) { r.chargeOwner(d.ID, took) }
 		if x.Ranks {
 			definition.Summarized = summarized
 		}

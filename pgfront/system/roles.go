@@ -5,6 +5,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -15,7 +16,8 @@ import (
 var rolesDesc = relation.SystemDesc("roles", firstOID+10,
 	text("name"), bigint("streams"), bigint("max_streams"), bigint("memory_bytes"), bigint("query_memory_bytes"),
 	bigint("stored_bytes"), bigint("max_stored_bytes"),
-	bigint("statements"), double("statement_ms"), bigint("appended_bytes"), bigint("read_bytes"))
+	bigint("statements"), double("statement_ms"), bigint("appended_bytes"), bigint("read_bytes"),
+	double("index_ms"), bigint("index_bytes"))
 
 // roleTable shows the quotas of roles, and what they use. It asks other nodes only for the columns that a query reads.
 type roleTable struct{ *schema }
@@ -36,10 +38,10 @@ func (t roleTable) list(ctx context.Context, l listing) (rows [][]query.Value, e
 	if err != nil {
 		return nil, err
 	}
-	const storedBytes, firstTotal, lastTotal = 5, 7, 10
+	const storedBytes, firstTotal, lastTotal, indexBytes = 5, 7, 11, 12
 	roles := visibleRoles(snapshot, watcher)
-	var stored map[rights.OID]int64
-	if l.needs(storedBytes, storedBytes) {
+	var stored map[rights.OID]quota.Size
+	if l.needs(storedBytes, storedBytes) || l.needs(indexBytes, indexBytes) {
 		stored = t.cluster.Quotas.Stored(ctx, roles)
 	}
 	var totals map[rights.OID]usage.Totals
@@ -51,14 +53,15 @@ func (t roleTable) list(ctx context.Context, l listing) (rows [][]query.Value, e
 		}
 	}
 	for _, r := range roles {
-		used, size := totals[r.OID], datum.Null
+		used, size, indexes := totals[r.OID], datum.Null, datum.Null
 		if bytes, known := stored[r.OID]; known {
-			size = number(bytes)
+			size, indexes = number(bytes.Stored), number(bytes.Indexes)
 		}
 		rows = append(rows, []query.Value{
-			datum.String(r.Name), number(snapshot.Owned(r.OID)), quota(int64(r.MaxStreams())),
-			number(t.session.MemoryOf(r.OID)), quota(settings.QueryMemory(r)), size, quota(r.MaxStoredBytes()),
+			datum.String(r.Name), number(snapshot.Owned(r.OID)), quotaValue(int64(r.MaxStreams())),
+			number(t.session.MemoryOf(r.OID)), quotaValue(settings.QueryMemory(r)), size, quotaValue(r.MaxStoredBytes()),
 			number(used.Calls), exactMilliseconds(used.Time), number(used.AppendedBytes), number(used.ReadBytes),
+			exactMilliseconds(used.IndexTime), indexes,
 		})
 	}
 	return rows, ctx.Err()
@@ -75,8 +78,8 @@ func visibleRoles(snapshot *state.Snapshot, watcher *rights.Actor) (roles []*rig
 	return roles
 }
 
-// quota is null if there is none.
-func quota(n int64) query.Value {
+// quotaValue is null if there is none.
+func quotaValue(n int64) query.Value {
 	if n < 0 {
 		return datum.Null
 	}

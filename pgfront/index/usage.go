@@ -1,0 +1,55 @@
+package index
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/quota"
+	"github.com/walle-log/walle/replication"
+)
+
+// chargeOwner counts the time of building an index for the role that owns its stream now.
+func (r *Registry) chargeOwner(stream replication.StreamID, took time.Duration) {
+	if d, ok := r.cfg.Catalog.Snapshot().StreamByID(stream); ok {
+		r.cfg.Usage.Role(d.Access.Owner).Indexed(took)
+	}
+}
+
+// Sizes is a quota.IndexSizer.
+func (r *Registry) Sizes(ctx context.Context, node replication.NodeID, streams []state.Desc) []quota.IndexSize {
+	var indexed []replication.StreamID
+	for _, d := range streams {
+		if d.Indexes != nil {
+			indexed = append(indexed, d.ID)
+		}
+	}
+	sizes := make([]quota.IndexSize, len(streams))
+	if indexed == nil {
+		return sizes
+	}
+	report, _ := r.ask(ctx, node, indexed) // nil after an error
+	for i := range streams {
+		sizes[i] = r.sizeOf(&streams[i], report)
+	}
+	return sizes
+}
+
+// sizeOf leaves out trimmed entries, so that a trim always makes room. Equal indexes share their files, and only the
+// oldest of them counts.
+func (r *Registry) sizeOf(d *state.Desc, report Report) (size quota.IndexSize) {
+	var seen []uint64
+	for i, x := range r.Of(d) {
+		if slices.Contains(seen, x.Fingerprint) {
+			continue
+		}
+		seen = append(seen, x.Fingerprint)
+		p := report[d.Indexes[i].ID]
+		size.All += int64(p.Bytes - p.Trimmed)
+		if !d.Indexes[i].Exempt {
+			size.Counted += int64(p.Bytes - p.Trimmed)
+		}
+	}
+	return size
+}

@@ -213,8 +213,10 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 	defer s.life.await()()
 	decided := s.server.cfg.Metrics.ClaimBegun(claimModes[stmt.Mode])
 	defer func() { decided(outcomeOfClaim(err)) }()
+	s.life.turns.Pause()
 	for {
-		r, err := claimNamed(ctx, s, stmt, desc)
+		var r *result
+		s.meter.waitFor(func() { r, err = claimNamed(ctx, s, stmt, desc) })
 		if !errors.As(err, new(*leaseCapped)) { // else max_lease was lowered meanwhile: the options are read again
 			return r, slow.correct(err)
 		}

@@ -16,6 +16,7 @@ import (
 func (s *session) commitImplicit() {
 	g := &s.tx.group
 	if err := s.checkReads(); err != nil {
+		g.inserts.Failed()
 		s.out.discard()
 		s.fail(err)
 	}
@@ -34,13 +35,13 @@ func (s *session) commitImplicit() {
 		return
 	}
 	c, r := g.claim, s.out.openReply()
-	r.stream = c.Stream()
-	done := func(outcome engine.AppendResult) { s.out.box.Resolve(r, s.claims.answered(c, outcome)) }
+	r.stream, r.inserts, r.rows = c.Stream(), g.inserts, len(g.payloads)
+	done := func(outcome engine.AppendResult) { r.resolve(nil, s.claims.answered(c, outcome)) }
 	start := func(call func(context.Context) error) {
 		ctx := s.life.resume() // an append that waits for capacity can be cancelled
 		defer s.end()
 		if err := call(ctx); err != nil {
-			s.out.box.Resolve(r, ended(ctx, c.note(err)))
+			r.resolve(nil, ended(ctx, c.note(err)))
 		}
 	}
 	// In a session that many writers share, waiting for each append's writer would keep the appends from travelling
@@ -69,8 +70,10 @@ func (s *session) appendRequest() engine.AppendRequest {
 func (s *session) commitNow() {
 	ctx := s.life.resume()
 	defer s.end()
+	inserts := s.tx.group.inserts
 	if _, err := s.appendNow(ctx); err != nil {
 		s.out.discard()
+		inserts.Failed()
 		s.fail(err)
 	}
 	s.finish(false)
@@ -100,16 +103,16 @@ func (s *session) commitShared() {
 		}
 		gaps = r.results
 	}
-	r.stream, r.series = g.shared.desc.ID, s.shared.sequencer
+	r.stream, r.series, r.inserts, r.rows = g.shared.desc.ID, s.shared.sequencer, g.inserts, len(g.payloads)
 	ctx := s.life.resume() // an append that waits for capacity can be cancelled
 	err := s.shared.start(ctx, &g, s.shared.request(&g), func(outcome sequencer.Result) {
 		if gaps != nil {
 			gaps.outcome = outcome
 		}
-		s.out.box.Resolve(r, outcome.Err)
+		r.resolve(outcome.Versions, outcome.Err)
 	})
 	if err != nil {
-		s.out.box.Resolve(r, err)
+		r.resolve(nil, err)
 	}
 	s.end()
 	s.queueReply() // only now, so that noteReady finds what has arrived during that wait
@@ -135,10 +138,13 @@ func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine
 	if err := s.checkReads(); err != nil {
 		return engine.AppendResult{}, err
 	}
-	c := s.tx.group.claim
+	c, inserts, rows := s.tx.group.claim, s.tx.group.inserts, len(s.tx.group.payloads)
 	done := make(chan engine.AppendResult, 1)
 	err := s.startGroup(ctx, trace, func(r engine.AppendResult) {
 		r.Err = s.claims.answered(c, r)
+		if r.Err == nil {
+			inserts.Appended(rows, nil)
+		}
 		done <- r
 	})
 	if err != nil {
@@ -156,6 +162,9 @@ func (s *session) appendSharedNow(ctx context.Context) (engine.AppendResult, err
 	g := s.tx.group
 	s.tx.group = group{}
 	r, err := s.shared.submit(ctx, &g, s.shared.request(&g)).await(ctx)
+	if err == nil {
+		g.inserts.Appended(len(g.payloads), r.Versions)
+	}
 	if err != nil || !s.out.reply.hasGaps() {
 		return r.AppendResult, err
 	}

@@ -423,6 +423,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 	}
 	s.life.turns.Pause()
 	in.running.Wait() // each append has its own timeout
+	s.meter.cost.Rows = int64(in.durable)
 	s.shared.warnOfDoubt()
 	if err == nil {
 		err = in.failure()

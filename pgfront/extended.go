@@ -271,7 +271,7 @@ func (s *session) execute(p *portal, most int64) error {
 	if s.failedRefuses(stmt) {
 		return errInFailed
 	}
-	ctx, end := s.begin(p.prepared.activityText())
+	ctx, end := s.begin(p.prepared)
 	defer end()
 	began := s.tx.statementAt // COMMIT resets it
 	if usesLog(p.prepared.audited().stmt) {
@@ -303,7 +303,10 @@ func (s *session) execute(p *portal, most int64) error {
 	}
 	s.audit.statement(p.prepared.audited(), err)
 	took := time.Since(began)
-	s.meter.end(p, took, err)
+	outcomes := s.meter.end(p, took, err)
+	if p.result == postponed {
+		s.overlapped.countLastIn(outcomes)
+	}
 	s.timeStatement(p, took)
 	return err
 }

@@ -69,7 +69,8 @@ func (s *session) awaitEntries(ctx context.Context, stream *reading.Stream, wait
 		case beat > 0:
 			some, cancel = context.WithTimeout(ctx, beat)
 		}
-		err := wait(some)
+		var err error
+		s.meter.waitFor(func() { err = wait(some) })
 		passed := some.Err() != nil && ctx.Err() == nil
 		cancel()
 		switch {

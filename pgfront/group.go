@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -25,6 +26,7 @@ type group struct {
 	unchanged *replication.EntryID // see sequencer.Request; checkReads sets it
 	payloads  [][]byte
 	bytes     int
+	inserts   usage.Inserts       // the statements that the rows count for
 	first     replication.EntryID // the id of the first row, as the claim expects it
 	// promised: the client was told of ids, or asked for them. The group must get
 	// them, or fail.

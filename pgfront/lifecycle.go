@@ -25,7 +25,6 @@ type lifecycle struct {
 	turns    *turn.Taker // of all statements
 	account  *memory.Account
 	progress progressSignal // gets the reports of all statements
-	awaited  uint64         // counts the calls of await; the session's goroutine owns it
 
 	mu       sync.Mutex // guards what follows
 	scope    context.Context
@@ -43,6 +42,7 @@ type lifecycle struct {
 type sessionStatus struct {
 	application string
 	statement   string // the running one, or the last one
+	queryID     uint64 // its fingerprint; 0 if it has none
 	state       string // active, idle, idle in transaction …
 	since       time.Time
 }
@@ -54,10 +54,10 @@ func (l *lifecycle) renewScope() {
 }
 
 // begin says that a statement with this text starts. Until end, its context can be cancelled.
-func (l *lifecycle) begin(text string, now time.Time) context.Context {
+func (l *lifecycle) begin(text string, queryID uint64, now time.Time) context.Context {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.status.state, l.status.statement, l.status.since = "active", text, now
+	l.status.state, l.status.statement, l.status.queryID, l.status.since = "active", text, queryID, now
 	return l.resumeLocked()
 }
 
@@ -189,7 +189,6 @@ func (l *lifecycle) await() (end func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.awaiting++
-	l.awaited++
 	if l.leaving {
 		l.stopLocked()
 	}

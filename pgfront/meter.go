@@ -22,8 +22,10 @@ type meter struct {
 	readBytes atomic.Int64
 
 	// These are about the running statement.
-	cost    usage.Cost
-	awaited uint64 // lifecycle.awaited at its start
+	cost     usage.Cost
+	buffered int           // rows of the transaction at its start
+	stalled  time.Duration // socket.Conn.StalledInAll at its start
+	idle     time.Duration // see waitFor
 }
 
 // call is a statement's run, which takes several Execute messages if the client fetches its rows in parts.
@@ -42,7 +44,16 @@ func (m *meter) begin() {
 	}
 	g := &s.tx.group
 	m.cost = usage.Cost{ReadBytes: -m.readBytes.Load(), Entries: -int64(len(g.payloads)), AppendedBytes: -int64(g.bytes)}
-	m.awaited = s.life.awaited
+	m.buffered, m.stalled, m.idle = len(g.payloads), s.conn.StalledInAll(), 0
+}
+
+// waitFor calls a function that waits for new entries, jobs or another writer. That lasts as long as the client likes and
+// costs nothing, so its time would only hide the statements that keep a node busy. What it computes meanwhile does count.
+func (m *meter) waitFor(wait func()) {
+	turns := m.session.life.turns
+	began, computed := time.Now(), turns.Computed()
+	wait()
+	m.idle += max(0, time.Since(began)-(turns.Computed()-computed))
 }
 
 // countGroup counts the rows of a group for the running statement.
@@ -51,48 +62,48 @@ func (m *meter) countGroup(g *group) {
 	m.cost.AppendedBytes += int64(g.bytes)
 }
 
-// end records what a portal has done since begin.
-func (m *meter) end(p *portal, took time.Duration, err error) {
-	ran := p.prepared.audited()
+// end records what a portal has done since begin. It returns nil if the portal has rows left.
+func (m *meter) end(p *portal, took time.Duration, err error) (outcomes *usage.Outcomes) {
+	s, g := m.session, &m.session.tx.group
 	m.cost.ReadBytes += m.readBytes.Load()
-	m.countGroup(&m.session.tx.group)
+	m.countGroup(g)
 	if err != nil || m.cost.Entries <= 0 { // such as a COMMIT, which empties the group
 		m.cost.Entries, m.cost.AppendedBytes = 0, 0
-	} else {
-		m.cost.Rows = m.cost.Entries
 	}
 	if err != nil {
 		m.cost.Errors = 1
 	}
-	if !m.hasWaited(p) {
-		m.cost.Time = took
+	if s.followed || s.followers > 0 { // a follower may also read as slowly as it likes
+		m.idle += s.conn.StalledInAll() - m.stalled
 	}
-	c := call{meter: m, role: m.acting, stmt: ran.stmt}
+	m.cost.Time = max(0, took-m.idle)
+	c := call{meter: m, role: m.acting, stmt: p.prepared.audited().stmt}
 	if p.suspended != nil {
 		c, p.suspended = *p.suspended, nil
 	}
 	c.cost.Add(m.cost)
+	inserts := len(g.payloads) > m.buffered
 	if hasMore := err == nil && !p.ended && p.result != nil && p.result.rows != nil; hasMore {
 		p.suspended = new(c)
 	} else {
-		c.record()
+		if inserts {
+			c.cost.Rows = 0 // those of RETURNING count once they are appended
+		}
+		outcomes = c.record()
 	}
+	if inserts {
+		g.inserts.Add(m.buffered, outcomes)
+	}
+	return outcomes
 }
 
-// hasWaited reports whether a statement may have waited for new entries, jobs or another writer. That lasts as long as
-// its client likes and costs nothing, so its time would only hide the statements that keep a node busy.
-func (m *meter) hasWaited(p *portal) bool {
-	_, fetches := p.prepared.plan.(*fetchPlan)
-	return m.session.life.awaited != m.awaited || (m.session.followers > 0 && (fetches || p.follows()))
-}
-
-func (c *call) record() {
+func (c *call) record() *usage.Outcomes {
 	c.meter.role.Ran(c.cost.Time)
-	c.role.Record(c.stmt, c.cost)
 	if c.meter.isSlow(c.cost.Time) {
-		c.meter.log("slow statement", c.cost.Time, "rows", c.cost.Rows, "read_bytes", c.cost.ReadBytes,
+		c.meter.log("slow statement", c.cost.Time, "rows", max(c.cost.Rows, c.cost.Entries), "read_bytes", c.cost.ReadBytes,
 			"failed", c.cost.Errors > 0, "queryid", int64(c.stmt.Fingerprint()), "statement", c.stmt.Normalized())
 	}
+	return c.role.Record(c.stmt, c.cost)
 }
 
 func (m *meter) read(bytes int) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/pgfront"
 )
@@ -55,5 +56,27 @@ func TestUsage(t *testing.T) {
 			t.Fatal(err)
 		}
 		eventually(t, writer, "1 4", "SELECT calls || ' ' || rows FROM walle.cluster_statements WHERE query LIKE '%series%'")
+	})
+}
+
+// A read that waits counts with the rest of its time.
+func TestUsageOfWaitingRead(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serve(t, 1).connect(0)
+		exec(t, conn, "CREATE STREAM s", "SELECT pg_sleep(3) FROM walle.read('s', wait => '20s')")
+		eventually(t, conn, "3", "SELECT round(total_exec_time / 1000)::text FROM pg_stat_statements WHERE query LIKE '%walle.read%'")
+	})
+}
+
+// INSERTs count with their outcomes, also if they have run ahead of them.
+func TestUsageOfOverlappedInserts(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.VersionNewest).connect(0)
+		const skips, fails = "INSERT INTO s VALUES (1) ON CONFLICT DO NOTHING;", "INSERT INTO s VALUES (1);"
+		exec(t, conn, "CREATE STREAM s (k int PRIMARY KEY) WITH (writers = 'any')", "BEGIN;"+skips+skips+"COMMIT", skips)
+		refused(t, conn, "BEGIN;"+fails+"COMMIT", "23505")
+		exec(t, conn, "ROLLBACK")
+		eventually(t, conn, "1 0 1, 3 1 0", `SELECT string_agg(concat_ws(' ', calls, rows, errors), ', ' ORDER BY calls)
+			FROM pg_stat_statements WHERE query LIKE 'INSERT%'`)
 	})
 }

@@ -76,6 +76,7 @@ var needs = map[string][]need{
 	"Show":             {{nothing, "SHOW work_mem"}},
 	"Reset":            {{nothing, "RESET work_mem"}},
 	"Discard":          {{nothing, "DISCARD PLANS"}},
+	"CreateExtension":  {{nothing, "CREATE EXTENSION IF NOT EXISTS pg_stat_statements"}},
 	"Deallocate":       {{nothing, "DEALLOCATE ALL"}},
 	"Fetch":            {{nothing, "BEGIN; DECLARE c CURSOR FOR SELECT 1; FETCH c"}},
 	"CloseCursor":      {{nothing, "CLOSE ALL"}},

@@ -7,10 +7,13 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/definition"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/replication"
 )
 
 // querySession is a session as package query sees it: pgcatalog.Session and pgcatalog.SessionObjects.
@@ -91,4 +94,24 @@ func (q *querySession) ResetStatements(role, database query.OID, queryID int64) 
 		q.session.server.cluster.Usage.Local.Reset(rights.OID(role), uint64(queryID))
 	}
 	return nil
+}
+
+// StreamOptions is pgcatalog.SessionStreams'.
+func (q *querySession) StreamOptions(stream query.OID) []string {
+	now := q.session.server.cfg.Catalog.Snapshot()
+	if d, ok := streamOfOID(now, stream); ok {
+		return definition.RelOptions(now, d)
+	}
+	return nil
+}
+
+// ScanCounts is pgcatalog.SessionStreams'.
+func (q *querySession) ScanCounts() *pgcatalog.ScanCounts { return &q.session.server.scans }
+
+// streamOfOID finds the stream that has an OID, or whose index has it.
+func streamOfOID(now *state.Snapshot, oid query.OID) (state.Desc, bool) {
+	if id, ok := pgcatalog.CreatedIndexID(oid); ok {
+		return now.StreamOfIndexID(state.IndexID(id))
+	}
+	return now.StreamByID(replication.StreamID(pgcatalog.StreamOID(oid) - firstStreamOID))
 }

@@ -90,7 +90,14 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 	if process := values[2]; !process.IsNull() {
 		want.Worker.Session = queue.SessionNamed(process.Str())
 	}
-	batch, err := rc.whilePermitted(ctx, t, want)
+	var batch *dispatch.Batch
+	ask := func() { batch, err = rc.whilePermitted(ctx, t, want) }
+	if wait > 0 {
+		s.life.turns.Pause()
+		s.meter.waitFor(ask)
+	} else {
+		ask()
+	}
 	if errors.Is(err, dispatch.ErrClogged) {
 		return nil, errClogged(rc.consumer)
 	}

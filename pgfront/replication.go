@@ -47,7 +47,7 @@ func (c *subscriber) run(text string) (is bool, err error) {
 	case s.tx.failed:
 		return true, errInFailed
 	}
-	ctx := s.life.begin(text, time.Now()) // statement_timeout does not apply
+	ctx := s.life.begin(text, 0, time.Now()) // statement_timeout does not apply
 	defer s.end()
 	if err = s.out.box.AwaitAppends(ctx); err == nil {
 		err = c.runCommand(ctx, cmd)

@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/pgfront/outbox"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/replication"
@@ -36,6 +37,8 @@ type reply struct {
 	// These are set at the Sync.
 	stream   replication.StreamID
 	series   *sequencer.Session // nil unless the stream is shared
+	inserts  usage.Inserts
+	rows     int // of the group
 	messages []byte
 	inline   [32]byte // for messages: enough for the answer to one INSERT
 }
@@ -67,6 +70,16 @@ func (r *reply) fixTerm() {
 		r.results = &results{known: true}
 	}
 	r.results.exposed = true
+}
+
+// resolve counts the outcome of the append, and lets the outbox write the reply. Any goroutine may call it.
+func (r *reply) resolve(versions []int64, err error) {
+	if err != nil {
+		r.inserts.Failed()
+	} else {
+		r.inserts.Appended(r.rows, versions)
+	}
+	r.out.box.Resolve(r, err)
 }
 
 // Write is outbox.Reply's.

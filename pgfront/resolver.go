@@ -2,7 +2,6 @@ package pgfront
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -231,35 +230,7 @@ func streamDesc(desc state.Desc) *relation.Desc {
 	if version, ok := desc.Schema.VersionIndex(); ok && keyed {
 		d.Key.Version = reading.DataColumn + version
 	}
-	if desc.Shared {
-		d.Options = []string{"writers=any"}
-		if keyed {
-			d.Options = append(d.Options, "key="+desc.Schema.Columns[key].Name)
-		}
-	}
-	if desc.RowRetries == state.On {
-		d.Options = append(d.Options, "retries=row")
-	}
-	if desc.Independent == state.On {
-		d.Options = append(d.Options, "independent=true")
-	}
-	if desc.ExpiringKeys == state.On {
-		d.Options = append(d.Options, "expiring_keys=true")
-	}
-	d.Options = appendLimits(d.Options, desc.Retention, "retention", "retention_bytes")
-	d.Options = appendLimits(d.Options, desc.Local, "local_retention", "local_bytes")
 	return d
-}
-
-// appendLimits appends the limits that are set, under the names of their options, in a form that ALTER STREAM accepts.
-func appendLimits(options []string, r state.Retention, age, bytes string) []string {
-	if r.Age > 0 {
-		options = append(options, age+"="+r.Age.String())
-	}
-	if r.Bytes > 0 {
-		options = append(options, bytes+"="+strconv.FormatInt(r.Bytes, 10))
-	}
-	return options
 }
 
 // Pages is relation.PageResolver's.

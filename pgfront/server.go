@@ -31,6 +31,7 @@ import (
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/relay"
@@ -149,6 +150,7 @@ type Server struct {
 	settings  *settings.Table
 	memory    *memory.Limit // of all statements
 	turns     *turn.Scheduler
+	scans     pgcatalog.ScanCounts
 	logins    *login.Authenticator
 	shares    roleShares
 	relays    *relay.Proxy
@@ -209,6 +211,10 @@ func New(c Config) (*Server, error) {
 	s.hazards = hazard.NewRecorder(c.Metrics, &s.cluster.Health.Hazards)
 	s.cluster.History = &metrics.History{Node: c.Node, Peers: c.Peers}
 	s.slowAppends = make(chan struct{}, maxSlowAppends)
+	s.scans.Exists = func(oid pgcatalog.OID) bool {
+		_, ok := streamOfOID(c.Catalog.Snapshot(), oid)
+		return ok
+	}
 	s.kinds = newStatementTable()
 	s.logins = login.NewAuthenticator(login.Config{
 		Catalog: loginCatalog{c.Catalog}, Database: c.Database,

@@ -359,11 +359,10 @@ func (s *session) readError(err error) error {
 	return err
 }
 
-// begin starts the statement with this text: until end, it can be cancelled. The context is for
-// what may take long.
-func (s *session) begin(text string) (ctx context.Context, end func()) {
+// begin starts a statement: until end, it can be cancelled. The context is for what may take long.
+func (s *session) begin(p *prepared) (ctx context.Context, end func()) {
 	now := time.Now()
-	ctx = s.life.begin(text, now)
+	ctx = s.life.begin(p.activityText(), p.audited().stmt.Fingerprint(), now)
 	s.tx.statementAt, s.tx.statementTime = now, s.server.cfg.Engine.TimeOfDay(now)
 	if s.tx.began.IsZero() {
 		s.tx.began = s.tx.statementTime

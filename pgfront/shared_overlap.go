@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
@@ -42,6 +43,8 @@ type postponedInsert struct {
 	portal *portal // nil without RETURNING: the session may reuse that portal
 	most   int64   // as in Execute
 	finish func(context.Context) (*result, error)
+
+	outcomes *usage.Outcomes
 
 	// These describe the session when the INSERT had run.
 	statement *prepared
@@ -135,6 +138,13 @@ func (o *overlappedInserts) await(ctx context.Context, trial *group, finish func
 	return postponed, nil
 }
 
+// countLastIn says where the outcome of the INSERT that was just postponed counts.
+func (o *overlappedInserts) countLastIn(outcomes *usage.Outcomes) {
+	if o.pending() {
+		o.inserts[len(o.inserts)-1].outcomes = outcomes
+	}
+}
+
 // beforeMessage lets the session run ahead with the next message, or catches up. An error ends the session.
 func (o *overlappedInserts) beforeMessage() error {
 	s := o.session
@@ -223,11 +233,18 @@ func (o *overlappedInserts) drop() {
 
 // complete waits for the trial, and writes the result. The wait can be cancelled, and time out, like a statement.
 func (p *postponedInsert) complete(s *session) error {
-	ctx, end := s.begin(p.statement.activityText())
+	ctx, end := s.begin(p.statement)
 	defer end()
+	g := &s.tx.group
+	rows, bytes := len(g.payloads), g.bytes
 	r, err := p.finish(ctx)
 	if err != nil {
+		p.outcomes.Failed()
 		return ended(ctx, err)
+	}
+	if len(g.payloads) > rows {
+		g.inserts.Add(rows, p.outcomes)
+		p.outcomes.Gave(len(g.payloads)-rows, g.bytes-bytes)
 	}
 	if p.portal == nil {
 		s.out.sendTag(r.tag)

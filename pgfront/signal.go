@@ -112,7 +112,7 @@ func (s *session) describe() activity.Session {
 	d := activity.Session{
 		Node: s.server.cfg.Node, PID: s.pid, Role: s.access.signedIn, User: s.user, Database: s.database,
 		Client: s.conn.RemoteAddr().String(), Application: activity.Clip(now.application),
-		State: now.state, Statement: activity.Clip(now.statement),
+		State: now.state, Statement: activity.Clip(now.statement), QueryID: now.queryID,
 		Started: s.since, StateSince: now.since, InFlight: inFlight,
 	}
 	d.Sender, d.TemporarySlots = s.slots.Activity()

@@ -84,6 +84,7 @@ func newStatementTable() statementTable {
 		task(discardAll, anyRole, notInBlock).when(isDiscardAll),
 		task(discardSequences, anyRole, none).when(isDiscardSequences),
 		task(discardNothing, anyRole, none),
+		command(admin.CreateExtension, anyRole, none),
 
 		// Prepared statements and cursors. EXECUTE applies the row of the statement that it runs.
 		task(prepare, anyRole, none),

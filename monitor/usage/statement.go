@@ -52,7 +52,8 @@ type Statement struct {
 	Min, Max      time.Duration
 	Mean, Squares float64 // of the times in ns, as in Welford's method
 
-	weight float64 // like Time, but it decays
+	weight   float64   // like Time, but it decays
+	outcomes *Outcomes // Ledger.Statements adds them to Cost
 }
 
 // Deviation is the standard deviation of the calls' times.
@@ -70,30 +71,31 @@ func (s *Statement) addCall(c Cost) {
 	s.weight += took
 }
 
-// Record adds a call of a statement.
-func (r *Role) Record(form Form, c Cost) {
+// Record adds a call of a statement, and returns where the outcome of its append counts.
+func (r *Role) Record(form Form, c Cost) *Outcomes {
 	fingerprint := form.Fingerprint()
-	if r.addCall(fingerprint, c, nil) {
-		return
+	if known := r.addCall(fingerprint, c, nil); known != nil {
+		return known
 	}
 	r.ledger.makeRoom()
-	r.addCall(fingerprint, c, &Statement{Role: r.OID, Fingerprint: fingerprint, Text: form.Normalized(), Min: c.Time})
+	fresh := &Statement{Role: r.OID, Fingerprint: fingerprint, Text: form.Normalized(), Min: c.Time, outcomes: new(Outcomes)}
+	return r.addCall(fingerprint, c, fresh)
 }
 
-// addCall adds a call to a known statement, or else to fresh. It returns false if there is neither.
-func (r *Role) addCall(fingerprint uint64, c Cost, fresh *Statement) bool {
+// addCall adds a call to a known statement, or else to fresh. It returns nil if there is neither.
+func (r *Role) addCall(fingerprint uint64, c Cost, fresh *Statement) *Outcomes {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.statements[fingerprint]
 	if s == nil {
 		if fresh == nil || r.statements == nil {
-			return false
+			return nil
 		}
 		s, r.statements[fingerprint] = fresh, fresh
 		r.ledger.kept.Add(1)
 	}
 	s.addCall(c)
-	return true
+	return s.outcomes
 }
 
 // makeRoom evicts some statements if the ledger is full. It takes them from the role that has the most, so a role
@@ -151,7 +153,11 @@ func (l *Ledger) visit(do func(*Role, *Statement)) {
 // Statements lists all statements, those with the most time first.
 func (l *Ledger) Statements() []Statement {
 	list := make([]Statement, 0, l.kept.Load())
-	l.visit(func(_ *Role, s *Statement) { list = append(list, *s) })
+	l.visit(func(_ *Role, s *Statement) {
+		listed := *s
+		listed.Add(s.outcomes.cost())
+		list = append(list, listed)
+	})
 	slices.SortFunc(list, func(a, b Statement) int { return cmp.Compare(b.Time, a.Time) })
 	return list
 }

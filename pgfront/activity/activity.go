@@ -31,6 +31,7 @@ type Session struct {
 	Application           string
 	State                 string // active, idle, idle in transaction …
 	Statement             string // the start of the running one, or of the last one
+	QueryID               uint64 // of that statement in pg_stat_statements; 0 if it has none
 	Started, StateSince   time.Time
 	InFlight              int    // appends that are not answered yet
 	TLSVersion, TLSCipher string // "" without TLS

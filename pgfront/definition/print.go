@@ -78,6 +78,10 @@ type Setting struct {
 	Value string // as SQL
 }
 
+func (s Setting) unquoted() string {
+	return s.Name + "=" + strings.ReplaceAll(strings.Trim(s.Value, "'"), "''", "'")
+}
+
 // Settings lists the options of a request that differ from their defaults. columns are those of its stream.
 func Settings(req state.CreateRequest, columns *state.Schema) []Setting {
 	return subject{req, columns}.settings()
@@ -89,7 +93,7 @@ func Alterable(snapshot *state.Snapshot, d state.Desc) []string {
 	list := []string{}
 	for _, s := range statedOf(snapshot, d).settings() {
 		if o, _ := optionNamed(s.Name); o.class != fixed {
-			list = append(list, s.Name+"="+strings.ReplaceAll(strings.Trim(s.Value, "'"), "''", "'"))
+			list = append(list, s.unquoted())
 		}
 	}
 	return list

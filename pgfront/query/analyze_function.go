@@ -43,6 +43,8 @@ func (a *analyzer) rangeFunction(r *pg_query.RangeFunction, siblings *scope) (*s
 			return a.verify(f, r)
 		} else if f != nil && isBackup(f) && len(r.Functions) == 1 {
 			return a.backup(f, r)
+		} else if f != nil && isStatementStats(f) && len(r.Functions) == 1 && !r.Ordinality && defined == nil {
+			return a.statementStats(f, r.Alias, siblings)
 		}
 		added, err := a.functionItem(node, call, defined, inner)
 		if err != nil {

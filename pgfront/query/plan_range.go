@@ -71,6 +71,7 @@ func (n *rangeNode) open(r *run, outer *frame) (Rows, error) {
 		spans = nil // only an empty span of time gets here: its conditions are filters
 	}
 	rel := r.view(n.scan.rel)
+	r.Catalog.CountSeek(rel.Desc(), false)
 	stats, _ := implements[relation.RangeStats](rel)
 	total, pending := relation.RangeCount{}, int64(0)
 	for _, s := range spans {

@@ -163,6 +163,7 @@ func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 		return nil, err
 	}
 	spec.Columns = n.used
+	r.Catalog.CountSeek(n.pages.Desc(), spec.Keys != nil)
 	return r.view(n.pages).(relation.Pages).ReadPage(r.Ctx, spec)
 }
 

@@ -123,7 +123,7 @@ func seekFirstRows(in Rows, s *firstRows) {
 	if x == nil {
 		return
 	}
-	scan.spec.Descending = key.desc
+	scan.spec.Descending, scan.ordering = key.desc, x
 	scan.readSpans(scan.spans)
 	scan.spec.Cutoff = func() relation.Lookup {
 		if s.runs != nil || len(s.rows) < s.most {

@@ -26,10 +26,11 @@ type scanRows struct {
 	parts  *parallel.Scan // the same as in, or nil
 	err    error
 
-	indexes indexSet
-	batched bool    // see batch.go
-	dense   bool    // the rows that pass the filter follow each other: see skip.go
-	sample  *sample // whose gaps are skipped, or nil
+	indexes  indexSet
+	ordering *relation.Index // of spec.Cutoff
+	batched  bool            // see batch.go
+	dense    bool            // the rows that pass the filter follow each other: see skip.go
+	sample   *sample         // whose gaps are skipped, or nil
 
 	listed bool // its bounds name single entries
 	many   bool
@@ -93,6 +94,7 @@ func (it *scanRows) begin(ctx context.Context) {
 		it.separate(ctx)
 		return
 	}
+	it.f.run.Catalog.CountScan(it.rel.Desc(), &spec, it.ordering)
 	it.err = it.prepareLong()
 }
 

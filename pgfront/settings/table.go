@@ -251,6 +251,10 @@ func unlistedSettings() []*definition {
 	return []*definition{
 		{name: "default_with_oids", value: "off", context: contextUser, kind: settingBool, check: only("default_with_oids", "off")},
 		{name: "is_superuser", value: "off", context: contextInternal, kind: settingBool},
+		{name: "pg_stat_statements.max", value: "5000", context: contextInternal, kind: settingInteger},
+		{name: "pg_stat_statements.track", value: "top", context: contextUser, kind: settingString},
+		{name: "pg_stat_statements.track_planning", value: "off", context: contextUser, kind: settingBool},
+		{name: "pg_stat_statements.track_utility", value: "on", context: contextUser, kind: settingBool},
 		{name: "role", value: "none", context: contextUser, kind: settingString},
 		{name: "session_authorization", context: contextUser, kind: settingString},
 		{name: "ssl_renegotiation_limit", value: "0", context: contextUser, kind: settingInteger, unit: "kB"},
@@ -272,5 +276,6 @@ func serverSettings(c Node) map[string]string {
 		"port": cmp.Or(port, "0"), "server_encoding": "UTF8", "server_version": serverVersion + " (WALLE " + c.Version + ")",
 		"server_version_num": "150000", "shared_buffers": "0", "superuser_reserved_connections": strconv.Itoa(c.Reserved),
 		"unix_socket_directories": "", "unix_socket_permissions": "0777", "wal_level": "logical",
+		"shared_preload_libraries": "pg_stat_statements",
 	}
 }

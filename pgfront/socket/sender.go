@@ -16,6 +16,7 @@ type sender struct {
 	raw     syscall.RawConn       // nil if Conn has to write, and no wait is noticed
 	attempt func(fd uintptr) bool // writeRest, made a value once and not with each write
 	stalled atomic.Pointer[time.Time]
+	stalls  atomic.Int64          // see StalledInAll
 	reason  atomic.Pointer[error] // see GiveUp
 	capped  atomic.Bool           // see CapUnsent
 	queued  atomic.Int64          // what KernelBytes has last found, and what was written since
@@ -42,7 +43,7 @@ func (s *sender) Write(p []byte) (int, error) {
 	err := s.raw.Write(s.attempt)
 	n := len(p) - len(s.rest)
 	s.rest = nil
-	s.stalled.Store(nil)
+	s.setStalled(nil)
 	return n, cmp.Or(err, s.err)
 }
 
@@ -54,13 +55,22 @@ func (s *sender) writeRest(fd uintptr) (done bool) {
 		s.rest = s.rest[n:]
 		s.queued.Add(int64(n))
 		if n == 0 && s.err == nil {
-			s.stalled.Store(new(time.Now()))
+			s.setStalled(new(time.Now()))
 			s.onStall()
 			return false
 		}
 	}
 	return true
 }
+
+func (s *sender) setStalled(since *time.Time) {
+	if before := s.stalled.Swap(since); before != nil {
+		s.stalls.Add(int64(time.Since(*before)))
+	}
+}
+
+// StalledInAll returns for how long all past writes have waited for the other end. Any goroutine may call it.
+func (c *Conn) StalledInAll() time.Duration { return time.Duration(c.sender.stalls.Load()) }
 
 // OnStall sets a function that a write calls before it waits for the other end. The function must not write.
 func (c *Conn) OnStall(f func()) {

@@ -90,8 +90,8 @@ func hintFor(what string) string {
 		return "A database is a cluster of nodes. DROP CLUSTER removes its name here."
 	case "CREATE SCHEMA", "DROP SCHEMA":
 		return "Streams live in schema public."
-	case "CREATE EXTENSION":
-		return "There are no extensions. pg_stat_statements is built in, and always on."
+	case "CREATE EXTENSION", "ALTER EXTENSION", "DROP EXTENSION":
+		return "The only extension is pg_stat_statements, which is built in."
 	case "LOCK":
 		return "Use CLAIM STREAM name to be its only writer."
 	case "NOTIFY":

@@ -207,3 +207,12 @@ func (p piece) channel(cut string) string {
 	}
 	return cut
 }
+
+// CreateExtension is CREATE EXTENSION of one that is built in. Any other is Unsupported.
+type CreateExtension struct {
+	Source
+	Name        string
+	IfNotExists bool
+}
+
+func (*CreateExtension) Tag() string { return "CREATE EXTENSION" }

@@ -17,6 +17,7 @@ var (
 		text("node"), column("pid", datum.Int4OID), text("user_name"), text("database"), text("client_addr"),
 		text("application_name"), text("state"), text("statement"), column("started_at", datum.TimestamptzOID),
 		column("state_since", datum.TimestamptzOID), bigint("in_flight"), text("tls_version"), text("tls_cipher"),
+		bigint("query_id"),
 	}
 	sessionsDesc        = relation.SystemDesc("sessions", firstOID+5, sessionColumns...)
 	clusterSessionsDesc = relation.SystemDesc("cluster_sessions", firstOID+9, sessionColumns...)
@@ -49,12 +50,15 @@ func (w *schema) sessionRows(list []activity.Session) ([][]query.Value, error) {
 		row := []query.Value{
 			datum.String(s.Node), number(int(s.PID)), datum.String(s.User), datum.String(s.Database),
 			datum.Null, datum.String(s.Application), datum.Null, datum.String("<insufficient privilege>"),
-			datum.Null, datum.Null, datum.Null, datum.Null, datum.Null,
+			datum.Null, datum.Null, datum.Null, datum.Null, datum.Null, datum.Null,
 		}
 		if watcher.Has(rights.PgReadAllStats) || watcher.Has(s.Role) {
 			row[4], row[6], row[7] = datum.String(s.Client), datum.String(s.State), datum.String(s.Statement)
 			row[8], row[9], row[10] = datum.Time(s.Started), datum.Time(s.StateSince), number(s.InFlight)
 			row[11], row[12] = textOrNull(s.TLSVersion), textOrNull(s.TLSCipher)
+			if s.QueryID != 0 {
+				row[13] = number(s.QueryID)
+			}
 		}
 		rows[i] = row
 	}

@@ -37,7 +37,7 @@ func answerMutants() []mutant {
 		{name: "answers: the outbox is not told of a failure", dir: front, file: "commit.go", rests: durable,
 			test: noQuorum("queued"), old: "s.claims.answered(c, outcome)", new: "nil"},
 		{name: "answers: the sequencer's failure is dropped", dir: front, file: "commit.go", rests: durable,
-			test: noQuorum("shared_queued"), old: "Resolve(r, outcome.Err)", new: "Resolve(r, nil)"},
+			test: noQuorum("shared_queued"), old: "outcome.Versions, outcome.Err)", new: "outcome.Versions, nil)"},
 		{name: "answers: COMMIT ignores a failure", dir: front, file: "commit.go", rests: durable,
 			test: noQuorum("block"), old: "return r, r.Err", new: "return r, nil"},
 		{name: "answers: a shared COMMIT ignores a failure", dir: front, file: "commit.go", rests: durable,

@@ -144,7 +144,9 @@ func setFunctions() map[string]SetFunc {
 		"ts_token_type_byid": tokenTypes, "ts_token_type_byname": tokenTypes,
 		"_pg_expandarray(anyarray)": expandArray, "pg_options_to_table": emptySet,
 		"pg_partition_tree": emptySet, "pg_partition_ancestors": emptySet,
-		"pg_available_extensions": emptySet, "pg_available_extension_versions": emptySet, "aclexplode": aclExplode,
+		"pg_available_extensions": availableExtensions("name", "default_version", "comment"), "aclexplode": aclExplode,
+		"pg_available_extension_versions": availableExtensions("name", "version", "superuser", "trusted", "relocatable",
+			"schema", "requires", "comment"),
 		// Directories that monitors look into, which a node does not have.
 		"pg_ls_tmpdir_noargs": emptySet, "pg_ls_tmpdir_1arg": emptySet, "pg_ls_waldir": emptySet, "pg_ls_logdir": emptySet,
 		"pg_ls_archive_statusdir": emptySet, "pg_ls_replslotdir": emptySet,
@@ -155,4 +157,10 @@ func setFunctions() map[string]SetFunc {
 	jsonSets(m)
 	replicationSets(m)
 	return m
+}
+
+func availableExtensions(columns ...string) func(*Call, []Value) (SetRows, error) {
+	return func(c *Call, _ []Value) (SetRows, error) {
+		return tableRows([][]Value{c.Catalog.AvailableExtension(columns)}), nil
+	}
 }

@@ -45,19 +45,25 @@ func listClasses(cat Catalog) []record {
 		if d.Kind == relation.KindTable {
 			method = heapOID
 		}
-		access, options := accessTo(d), datum.Null
-		if d.Options != nil {
-			options = datum.TextArray(d.Options)
-		}
+		access := accessTo(d)
 		list = append(list, record{
 			"oid": oidValue(d.OID), "relname": text(d.Name), "relnamespace": oidValue(SchemaOID(d.Schema)),
 			"relowner": oidValue(OID(access.Owner)), "relacl": cat.ACL(access.ACL), "relam": oidValue(method), "relkind": char(byte(d.Kind)),
 			"relnatts": datum.Int(int64(len(d.Columns) + len(d.Dropped))), "relhasindex": datum.Bool(d.EntryID >= 0),
 			"relpersistence": char('p'), "relreplident": char(identity), "relispopulated": datum.Bool(true),
-			"reltuples": datum.Float(-1), "reloptions": options,
+			"reltuples": datum.Float(-1), "reloptions": cat.options(d),
 		})
 	}
 	return list
+}
+
+func (cat Catalog) options(d *relation.Desc) Value {
+	if s, ok := cat.Session.(SessionStreams); ok && d.EntryID >= 0 {
+		if options := s.StreamOptions(d.OID); options != nil {
+			return datum.TextArray(options)
+		}
+	}
+	return datum.Null
 }
 
 // DatabaseOID is the OID of the database that the session is connected to.

@@ -64,6 +64,13 @@ type SessionObjects interface {
 	ResetStatements(role, database OID, queryID int64) error
 }
 
+// SessionStreams may be implemented by a Session whose node knows more of streams than a plan needs.
+type SessionStreams interface {
+	ScanCounts() *ScanCounts
+	// StreamOptions is pg_class.reloptions; nil if the stream has none.
+	StreamOptions(stream OID) []string
+}
+
 // Cursor is a row of pg_cursors.
 type Cursor struct {
 	Name, Statement      string

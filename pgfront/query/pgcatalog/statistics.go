@@ -17,7 +17,7 @@ func listActivity(cat Catalog) []record {
 			"datid": oidValue(cat.databaseOID(row["database"])), "datname": row["database"], "pid": row["pid"], "usesysid": cat.sessionRole(row["user_name"]),
 			"usename": row["user_name"], "application_name": row["application_name"], "backend_start": row["started_at"],
 			"state": row["state"], "state_change": row["state_since"], "query_start": row["state_since"], "query": row["statement"],
-			"backend_type": text("client backend"),
+			"backend_type": text("client backend"), "query_id": row["query_id"],
 		}
 		if row["state"].Str() == "waiting for memory" { // which is no state of PostgreSQL's
 			rec["state"], rec["wait_event_type"], rec["wait_event"] = text("active"), text("IPC"), text("Memory")
@@ -97,6 +97,11 @@ func tableStats(relation string) lister {
 			}
 			rec := noCounts(cat, relation)
 			rec["relid"], rec["schemaname"], rec["relname"] = oidValue(rel.Desc().OID), text("public"), row["name"]
+			indexScans := int64(0)
+			for _, k := range allIndexesOf(rel.Desc()) {
+				indexScans += cat.scans(k.oid(indexBit))
+			}
+			rec["seq_scan"], rec["idx_scan"] = datum.Int(cat.scans(rel.Desc().OID)), datum.Int(indexScans)
 			rec["n_tup_ins"] = row["tail_entry_id"]
 			rec["n_live_tup"] = datum.Int(max(row["tail_entry_id"].Int()-row["first_entry_id"].Int()+1, 0))
 			list = append(list, rec)
@@ -113,6 +118,7 @@ func indexStats(relation string) lister {
 			rec := noCounts(cat, relation)
 			rec["relid"], rec["schemaname"], rec["relname"] = oidValue(k.Stream.OID), text(k.Stream.Schema), text(k.Stream.Name)
 			rec["indexrelid"], rec["indexrelname"] = oidValue(k.oid(indexBit)), text(k.Name())
+			rec["idx_scan"] = datum.Int(cat.scans(k.oid(indexBit)))
 			list = append(list, rec)
 		}
 		return list

@@ -12,7 +12,7 @@ import (
 
 // pg_catalog and information_schema have the columns of PostgreSQL 15. Relations whose
 // subject exists here are filled from the resolver, the session and package pgdata. All others
-// are empty: of triggers, rules and extensions that is the truth, and a tool that asks for
+// are empty: of triggers and rules that is the truth, and a tool that asks for
 // statistics that are not kept shows none, instead of failing.
 
 // systemSchemas are the schemas and their OIDs.
@@ -171,7 +171,9 @@ var systemListers = sync.OnceValue(func() map[relationKey]lister {
 		"pg_tables": listTables, "pg_views": listViews, "pg_cursors": listCursors, "pg_prepared_statements": listPreparedStatements,
 		"pg_index": listIndexes, "pg_indexes": listIndexDefs, "pg_constraint": listConstraints,
 		"pg_timezone_names": listZones, "pg_stat_activity": listActivity, "pg_stat_database": listDatabaseStats,
-		"pg_stat_ssl": listEncryption, "pg_stat_gssapi": listEncryption,
+		"pg_extension": listExtensions, "pg_available_extensions": listAvailableExtensions,
+		"pg_available_extension_versions": listAvailableExtensions,
+		"pg_stat_ssl":                     listEncryption, "pg_stat_gssapi": listEncryption,
 		"pg_publication": forPublications(publication), "pg_publication_rel": forPublications(publicationMember),
 		"pg_publication_tables": forPublications(publicationTable),
 	} {

@@ -44,7 +44,6 @@ type Desc struct {
 	EntryID    int
 	AppendedAt int
 	Access     rights.Access // of a stream
-	Options    []string      // as pg_class.reloptions lists them
 	Key        *Key          // of a stream; nil if it has none
 	Indexes    []Index       // of a stream
 	Method     string        // of an index, as in pg_am

@@ -1,0 +1,85 @@
+package usage
+
+import (
+	"slices"
+	"sync/atomic"
+)
+
+// Outcomes counts what becomes of a statement's rows. An INSERT only gives them to its transaction, and has been recorded
+// by the time they are appended, skipped or refused. The goroutine that learns of that may own a stream, so Outcomes
+// takes no lock. A nil Outcomes counts nothing.
+type Outcomes struct{ rows, errors, entries, bytes atomic.Int64 }
+
+// Gave counts entries that a call has given to its transaction after it was recorded.
+func (o *Outcomes) Gave(entries, bytes int) {
+	if o != nil {
+		o.entries.Add(int64(entries))
+		o.bytes.Add(int64(bytes))
+	}
+}
+
+func (o *Outcomes) cost() Cost {
+	return Cost{Rows: o.rows.Load(), Errors: o.errors.Load(), Entries: o.entries.Load(), AppendedBytes: o.bytes.Load()}
+}
+
+// Failed counts an error of a call that was recorded without one.
+func (o *Outcomes) Failed() {
+	if o != nil {
+		o.errors.Add(1)
+	}
+}
+
+// Inserts says which statement has given which rows to a transaction. A copy stays valid when the original grows, as a
+// savepoint needs. The zero value is empty.
+type Inserts struct {
+	first *Outcomes // most transactions have only one statement
+	later []insert
+}
+
+// insert has the rows up to those of the next one.
+type insert struct {
+	from int
+	by   *Outcomes
+}
+
+// Add says that the rows from an index on are those of a statement.
+func (in *Inserts) Add(from int, by *Outcomes) {
+	last := in.first
+	if n := len(in.later); n > 0 {
+		last = in.later[n-1].by
+	}
+	if from == 0 {
+		*in = Inserts{first: by}
+	} else if by != last {
+		in.later = append(in.later, insert{from, by})
+	}
+}
+
+// Appended counts the rows of a transaction that has committed. A row whose version is 0 was skipped. versions may be nil.
+func (in Inserts) Appended(rows int, versions []int64) {
+	for _, part := range slices.Backward(in.later) {
+		part.count(rows, versions)
+		rows = min(rows, part.from)
+	}
+	insert{by: in.first}.count(rows, versions)
+}
+
+func (part insert) count(to int, versions []int64) {
+	appended := to - part.from
+	for i := part.from; i < min(to, len(versions)); i++ {
+		if versions[i] == 0 {
+			appended--
+		}
+	}
+	if part.by != nil && appended > 0 {
+		part.by.rows.Add(int64(appended))
+	}
+}
+
+// Failed counts the error of an implicit commit for each statement, since their rows are refused together.
+func (in Inserts) Failed() {
+	in.first.Failed()
+	for _, part := range in.later {
+		part.by.Failed()
+	}
+}

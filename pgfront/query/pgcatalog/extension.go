@@ -1,0 +1,35 @@
+package pgcatalog
+
+import (
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
+
+// The only extension is built in. It has the version of PostgreSQL 15, by which monitors choose its columns.
+const (
+	extensionName    = "pg_stat_statements"
+	extensionVersion = "1.10"
+	extensionOID     = 15001
+)
+
+func listExtensions(Catalog) []record {
+	return []record{{"oid": oidValue(extensionOID), "extname": text(extensionName), "extversion": text(extensionVersion),
+		"extowner": oidValue(OID(rights.Bootstrap)), "extnamespace": oidValue(SchemaOID("public"))}}
+}
+
+// listAvailableExtensions is of pg_available_extensions and pg_available_extension_versions.
+func listAvailableExtensions(Catalog) []record {
+	version, no := text(extensionVersion), datum.Bool(false)
+	return []record{{"name": text(extensionName), "comment": text("statistics of the statements that this node has run"),
+		"version": version, "default_version": version, "installed_version": version,
+		"installed": datum.Bool(true), "superuser": no, "trusted": no, "relocatable": no}}
+}
+
+// AvailableExtension returns some columns of those two views, for the functions behind them.
+func (cat Catalog) AvailableExtension(columns []string) (row []Value) {
+	rec := listAvailableExtensions(cat)[0]
+	for _, name := range columns {
+		row = append(row, rec[name])
+	}
+	return row
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/settings"
@@ -98,6 +99,4 @@ func (s systemSession) KnownCatalog(ctx context.Context, names ...state.Ref) (*s
 	return s.overview(ctx, anyRead, names...)
 }
 
-func (s systemSession) Linearizable() bool {
-	return s.settings.Get("read_consistency") == "linearizable"
-}
+func (s systemSession) Consistency() engine.Consistency { return s.consistency() }

@@ -23,7 +23,8 @@ const (
 // a majority must not hide the others. So its bounds are what this node knows, or nil if that is nothing or the session
 // is linearizable. Only a linearizable query for that one stream waits and fails as a read does.
 func (w *schema) boundsOf(ctx context.Context, l listing) ([]*engine.Bounds, error) {
-	linearizable := w.session.Linearizable()
+	level := w.session.Consistency()
+	linearizable := level == engine.Linearizable
 	if linearizable && len(l.names) == 1 && len(l.streams) == 1 {
 		b, err := w.latestBounds(ctx, l.streams[0])
 		if err != nil && w.dropped(l.streams[0]) {
@@ -35,15 +36,16 @@ func (w *schema) boundsOf(ctx context.Context, l listing) ([]*engine.Bounds, err
 	defer cancel()
 	bounds, errs := make([]*engine.Bounds, len(l.streams)), make([]error, len(l.streams))
 	err := cluster.InParallel(ctx, len(l.streams), func(i int) {
-		var b engine.Bounds
+		var end engine.End
 		d, known := l.streams[i], false
+		target := engine.Target{Stream: d.ID, Config: d.Config}
 		if linearizable {
-			b, errs[i] = w.latestBounds(bounded, d)
-		} else if b, errs[i] = w.cluster.Engine.Bounds(bounded, d.ID, d.Config); errs[i] != nil {
-			b, known = w.cluster.Engine.Known(d.ID)
+			end.Bounds, errs[i] = w.latestBounds(bounded, d)
+		} else if end, errs[i] = w.cluster.Engine.Ends.Find(bounded, level, target); errs[i] != nil {
+			end.Bounds, known = w.cluster.Engine.Known(d.ID)
 		}
 		if errs[i] == nil || known {
-			bounds[i] = &b
+			bounds[i] = &end.Bounds
 		}
 	})
 	if err != nil {

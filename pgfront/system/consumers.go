@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/definition"
 	"github.com/walle-log/walle/pgfront/query"
@@ -97,7 +98,7 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 	if l.needs(consumerLag, consumerLag) || l.needs(consumerState, consumerState) || census {
 		stale = w.refreshStreams(bounded, l)
 	}
-	linearizable := w.session.Linearizable()
+	linearizable := w.session.Consistency() == engine.Linearizable
 	rows := make([][]query.Value, len(l.streams))
 	return rows, cluster.InParallel(ctx, len(rows), func(i int) {
 		d := l.streams[i]

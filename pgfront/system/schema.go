@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -34,8 +35,8 @@ type Session interface {
 	// KnownCatalog falls back to what this node knows, and warns the client of that. If a query asks only about
 	// some names, the catalog need be fresh only for those.
 	KnownCatalog(ctx context.Context, names ...state.Ref) (*state.Snapshot, error)
-	// Linearizable reports whether reads must include all that was acknowledged before they began.
-	Linearizable() bool
+	// Consistency says which appends the session's reads have to see.
+	Consistency() engine.Consistency
 	Settings() []settings.Shown
 	// Sessions lists the sessions of this node.
 	Sessions() []activity.Session

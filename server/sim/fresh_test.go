@@ -87,16 +87,16 @@ func TestFreshBesideFrozenMember(t *testing.T) {
 // The writer does not hear that entry 2 is on a majority. A read must not show it while the writer's node would miss it,
 // and that node must not miss it once the replicas have found the commit.
 func TestFreshWithUninformedWriter(t *testing.T) {
-	stageWritten(t, 1, func(s *scene, writer *session) {
+	stageWritten(t, 4, func(s *scene, writer *session) {
 		s.world.net.mute(replication.Appended{})
 		s.world.calls.start("an append", func() { _ = s.tryAppend(writer) })
 		s.elapse(5 * localTrip)
 		s.wantFresh(2, 1, localTrip)
-		s.wantFresh(1, 1, 0)
-		mend := s.deafen(2, 1)
+		s.wantFresh(4, 1, localTrip)
+		mend := s.deafen(2, 4)
 		s.wantFresh(2, 2, time.Second) // the writer is silent, so the majority decides
 		mend()
-		s.wantFresh(1, 2, time.Second)
+		s.wantFresh(4, 2, time.Second)
 	})
 }
 
@@ -125,7 +125,21 @@ func TestFreshAfterNextAttempt(t *testing.T) {
 			s.must(err)
 			s.append(writer)
 			s.elapse(200 * time.Millisecond)
+			s.endOn(n, engine.Fresh)
 		}
+		s.wantFresh(4, 2, time.Second)
+	})
+}
+
+// A writer whose lease has expired may have a successor that it has not heard of.
+func TestFreshAfterExpiredLease(t *testing.T) {
+	stageScene(t, calm(5, oneRegion), func(s *scene) {
+		s.create(time.Second, 1, 2, 3)
+		s.append(s.claim(4))
+		s.wantFresh(4, 1, time.Second)
+		back := cutOff(s.host(4))
+		s.append(s.claim(5))
+		back()
 		s.wantFresh(4, 2, time.Second)
 	})
 }
@@ -232,6 +246,7 @@ func TestFreshNameAfterLateAnswer(t *testing.T) {
 // The writer's node asks nobody, so a trim must not succeed before that node knows of it.
 func TestFreshTrimOnWritersNode(t *testing.T) {
 	stageWritten(t, 4, func(s *scene, _ *session) {
+		s.wantFresh(4, 1, localTrip)
 		time.AfterFunc(20*localTrip, s.deafen(4, 1, 2, 3))
 		_, err := s.on(5).trim(s.Context(), "s", 2)
 		s.must(err)

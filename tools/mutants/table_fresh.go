@@ -33,7 +33,7 @@ func freshMutants() []mutant {
 		{name: "a default read trusts the lease of an attempt", dir: "engine", file: "ends_lease.go", rests: fresh,
 			test: inSim("TestFreshAfterNextAttempt"), old: "c.attempt.IsZero() && ", new: ""},
 		{name: "a default read trusts an expired lease", dir: "engine", file: "ends_lease.go", rests: fresh,
-			test: inSim("TestFreshOnSequencersNode"), old: " && now < w.ValidUntil", new: ""},
+			test: inSim("TestFreshAfterExpiredLease"), old: " && now < w.ValidUntil", new: ""},
 		{name: "a default read asks nobody after a gap in the lease", dir: "engine", file: "ends_lease.go", rests: fresh,
 			test: inSim("TestFreshOnSequencersNode"), old: "l.Ahead && l.informed", new: "l.Ahead"},
 		{name: "a default read does not keep the sequencer's lease", dir: "engine", file: "ends.go", rests: fresh,

@@ -2,6 +2,7 @@ package question
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -26,8 +27,8 @@ type Node interface {
 // overdueAfter is longer than a round trip within a region.
 const overdueAfter = 5 * time.Millisecond
 
-// Asker sends the questions of one node, and answers those of others. Any goroutine may call it. It has no goroutine of
-// its own, and keeps nothing of a stream between questions.
+// Asker sends the questions of one node, and answers those of others. Any goroutine may call it. It keeps nothing of
+// a stream between questions.
 type Asker struct {
 	self replication.NodeID
 	node Node
@@ -35,7 +36,7 @@ type Asker struct {
 	mu     sync.Mutex // guards what follows, and all rounds and polls
 	nonce  uint64     // of the last poll that has left
 	next   map[memberSet]*round
-	ahead  map[memberSet]*round // the rounds that those in next wait for
+	ahead  map[memberSet]*round // the rounds that are leaving, or that those in next wait for
 	open   map[uint64]*Poll     // by nonce
 	debts  map[replication.NodeID]debt
 	outbox []replication.Envelope
@@ -99,12 +100,10 @@ func New(self replication.NodeID, n Node, nonce uint64) *Asker {
 func (a *Asker) Ask(targets ...Target) []*Poll {
 	polls := make([]*Poll, len(targets))
 	a.mu.Lock()
-	defer a.sendAndUnlock()
+	defer a.mu.Unlock()
 	for i, t := range targets {
 		polls[i] = a.joinLocked(t)
-	}
-	for _, p := range polls {
-		a.startNextLocked(p.round.members)
+		a.startNextLocked(polls[i].round.members)
 	}
 	return polls
 }
@@ -145,8 +144,18 @@ func (a *Asker) startNextLocked(members memberSet) {
 	if r == nil || a.ahead[members] != nil {
 		return
 	}
-	delete(a.next, members)
-	a.ahead[members], r.open = r, len(r.polls)
+	a.ahead[members] = r
+	go a.leave(r)
+}
+
+// leave sends a round. A message costs about as much as a small read, so the sessions that are ready to run may join
+// first. On an idle node that takes no time.
+func (a *Asker) leave(r *round) {
+	runtime.Gosched()
+	a.mu.Lock()
+	defer a.sendAndUnlock()
+	delete(a.next, r.members)
+	r.open = len(r.polls)
 	r.timer = a.after(overdueAfter, func() { a.overdueLocked(r) })
 	for _, p := range r.polls {
 		a.startLocked(p)

@@ -32,6 +32,7 @@ func (*fakeNode) Answer(replication.StreamID, replication.NodeID, replication.As
 // wantAsked checks to which nodes questions have gone since the last call, and returns them.
 func (n *fakeNode) wantAsked(t *testing.T, want ...replication.NodeID) (sent []replication.Envelope) {
 	t.Helper()
+	synctest.Wait()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	sent, n.sent = n.sent, nil

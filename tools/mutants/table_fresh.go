@@ -11,7 +11,7 @@ func freshMutants() []mutant {
 			test: test{"engine/question", "^TestReadersShareNextQuestion$"}, old: "\tr := a.next[members]\n\tif r == nil {\n",
 			new: "if r := a.ahead[members]; r != nil && r.index[about] != nil {\nreturn r.index[about]\n}\nr := a.next[members]\nif r == nil {\n"},
 		{name: "a default read shares no question", dir: "engine/question", file: "asker.go", rests: fresh,
-			test: test{"engine/question", "^TestReadersShareNextQuestion$"}, old: "r == nil || a.ahead[members] != nil", new: "r == nil"},
+			test: test{"engine/question", "^TestReadersShareNextQuestion$"}, old: "a.ahead[members] != nil", new: "a.ahead[members] == r"},
 		{name: "a default read counts a replica with newer members", dir: "engine/question", file: "tally.go", rests: fresh,
 			test: test{"engine/question", "^TestTally$"}, old: " && a.Config <= t.Config.Number", new: ""},
 		{name: "a default read counts a void replica", dir: "engine/question", file: "tally.go", rests: fresh,
@@ -49,6 +49,8 @@ func freshMutants() []mutant {
 			new: "q.first = now.First\nrecovered := e.Rec"},
 		{name: "a default read on the writer's node misses a trim", dir: "engine", file: "trim.go", rests: fresh,
 			test: inSim("TestFreshTrimOnWritersNode"), old: "e.Ends.awaitWriterTrimmed(ctx, req, first)", new: ""},
+		{name: "a linearizable read keeps the columns of its plan", dir: "pgfront", file: "plan.go", rests: fresh,
+			test: test{"pgfront", "^TestLaggingNodePlansAgain$"}, old: "portal.columnsLater || ", new: ""},
 		{name: "a linearizable read checks its name before it knows its end", dir: "catalog", file: "ends.go", rests: fresh,
 			test: inSim("TestFreshNameAfterLateAnswer"), old: "if hasNews(ends, before) {", new: "if false {"},
 	}

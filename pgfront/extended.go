@@ -78,8 +78,9 @@ func (s *session) bindMessage(body []byte) error {
 	if s.failedRefuses(p.stmt) {
 		return errInFailed
 	}
+	columnsLater := s.learnsColumns(p)
 	if p.plan != nil {
-		if err := s.refresh(p); err != nil {
+		if err := s.refresh(p, columnsLater); err != nil {
 			return err
 		}
 	}
@@ -99,7 +100,7 @@ func (s *session) bindMessage(body []byte) error {
 	}
 	s.portals.close("")
 	portal := s.newPortal(name, p)
-	portal.args, portal.formats = args, results
+	portal.args, portal.formats, portal.columnsLater = args, results, columnsLater
 	if name != "" {
 		portal.made = time.Now()
 	}
@@ -393,7 +394,7 @@ func (s *session) run(ctx context.Context, p *portal) error {
 		return copying.transfer(ctx)
 	}
 	p.role = s.access.role()
-	r, err := p.prepared.plan.run(ctx, p.args)
+	r, err := s.start(ctx, p)
 	if err != nil {
 		return err
 	}

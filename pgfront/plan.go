@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
 
@@ -59,9 +60,10 @@ func (s *session) makePlan(p *prepared) error {
 	return nil
 }
 
-// refresh makes p ready to run once more. It plans p again if its streams have changed.
-func (s *session) refresh(p *prepared) error {
-	if p.names.needsFreshColumns() {
+// refresh makes p ready to run once more. It plans p again if its streams have changed. With
+// columnsLater, the caller finds out whether they have changed on another node.
+func (s *session) refresh(p *prepared, columnsLater bool) error {
+	if p.names.needsFreshColumns() && !columnsLater {
 		if _, err := p.names.confirm(lookupTimeout, p.deps); err != nil {
 			return err
 		}
@@ -75,6 +77,40 @@ func (s *session) refresh(p *prepared) error {
 	}
 	p.from = snapshot.Version()
 	return nil
+}
+
+// learnsColumns reports whether p needs fresh columns, and gets them without a round trip of their own: a query that
+// pins its streams brings this node's catalog up to date. At a higher isolation level they may be pinned already.
+func (s *session) learnsColumns(p *prepared) bool {
+	q, isQuery := p.plan.(*selectPlan)
+	if !isQuery || !p.names.needsFreshColumns() || p.names.follows || s.settings.Isolation() != "read committed" {
+		return false
+	}
+	return !slices.ContainsFunc(p.deps, func(d dependency) bool { return !q.prepared.HasTable(streamOID(d.id)) })
+}
+
+// start runs the plan of a portal. A query may find only then that its node had missed a change of columns, or a swap of
+// streams. It has returned no row yet, so it can be planned again.
+func (s *session) start(ctx context.Context, portal *portal) (*result, error) {
+	p := portal.prepared
+	r, err := p.plan.run(ctx, portal.args)
+	_, isQuery := p.plan.(*selectPlan)
+	if !isQuery || !(portal.columnsLater || pgerror.HasCode(err, pgerrcode.SerializationFailure)) {
+		return r, err
+	}
+	if now := (resolver{session: s}); now.now().Version() == p.from || !now.outdates(p.deps) {
+		return r, err
+	}
+	if err == nil {
+		_ = r.rows.Close() // nothing was read
+	}
+	if failed := s.replan(p, p.params(), hashFields(p.columns())); failed != nil {
+		if portal.columnsLater {
+			return nil, failed
+		}
+		return nil, err // the statement may not be a prepared one, so a cached plan would explain nothing
+	}
+	return p.plan.run(ctx, portal.args)
 }
 
 // replan replaces the plan of p. The client has been told the types of its parameters and its result, so they stay.

@@ -36,6 +36,8 @@ type portal struct {
 	role     rights.OID    // that runs it
 	kept     memory.Charge
 
+	columnsLater bool // see session.learnsColumns
+
 	suspended *call // nil unless Execute has left rows for later
 }
 

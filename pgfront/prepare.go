@@ -54,7 +54,7 @@ func planExecute(s *session, stmt *sql.Execute, _ []query.OID, _ *resolver) (sta
 	if p.plan == nil {
 		return nil, pgerror.Unsupported("EXECUTE of an empty statement")
 	}
-	if err := s.refresh(p); err != nil {
+	if err := s.refresh(p, false); err != nil {
 		return nil, err
 	}
 	if want := len(p.params()); want != len(stmt.Args) {

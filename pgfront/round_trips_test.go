@@ -105,6 +105,8 @@ func TestRoundTripsOfReader(t *testing.T) {
 		n2.takes(1, "SELECT * FROM tail('s', 1) LIMIT 1") // it looks the name up
 		n2.takes(0, "LISTEN s", "SELECT 1", "SET read_consistency = 'linearizable'")
 		n2.takes(2, reads...) // the columns, and the end of the stream with its name
+		n2.uncounted("PREPARE page AS SELECT * FROM s")
+		n2.send(1, &pgproto3.Bind{PreparedStatement: "page"}, &pgproto3.Execute{}, &pgproto3.Sync{})
 	})
 }
 

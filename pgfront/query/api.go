@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -185,6 +186,11 @@ type Prepared struct {
 	root   planNode
 	reads  []relation.Relation
 	tables []relation.Relation
+}
+
+// HasTable reports whether the statement names a relation in FROM.
+func (p *Prepared) HasTable(oid OID) bool {
+	return slices.ContainsFunc(p.tables, func(r relation.Relation) bool { return r.Desc().OID == oid })
 }
 
 // Columns describes the result.

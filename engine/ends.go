@@ -55,6 +55,7 @@ type Search struct {
 	links             <-chan struct{}
 	began             replication.Time
 	own               ownLease
+	readable          bool // this node has a replica, or has heard that one knows its writer's commit
 }
 
 // Ask begins to search for the ends of some streams. Their questions travel together.
@@ -91,9 +92,10 @@ func (s *Ends) Find(ctx context.Context, level Consistency, t Target) (End, erro
 // begin notes what this node knows before a question, and decides whether a Fresh read can have one.
 func (q *Search) begin() {
 	e, id := q.ends.engine, q.target.Stream
-	local, _ := e.Tiers.Local(id)
+	local, hosted := e.Tiers.Local(id)
 	q.first, q.localFirst = e.Tiers.First(id, max(local.First, 1)), local.First
 	q.target.Config, q.own = e.newest(id, q.target.Config), q.ends.leaseOf(id)
+	q.readable = hosted || local.Commit >= q.own.Commit
 	if !q.mustAsk() {
 		return
 	}
@@ -109,7 +111,8 @@ func (q *Search) begin() {
 }
 
 func (q *Search) mustAsk() bool {
-	return q.level == Linearizable || (q.level == Fresh && !q.own.suffices())
+	needless := q.own.suffices() && q.readable
+	return q.level == Linearizable || (q.level == Fresh && !needless)
 }
 
 // maxTrimRaces limits how often a search begins again because of a trim.

@@ -30,6 +30,7 @@ func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID
 			Detail: fmt.Sprintf("The last committed entry is %d.", b.Commit)}
 	}
 	if req.First <= b.First && !e.keepsBelow(req.Stream, req.First) {
+		e.Ends.awaitWriterTrimmed(ctx, req, req.First) // the same trim of another session may still be waiting
 		return b.First, nil
 	}
 	archive := e.Tiers.of(req.Stream)

@@ -47,3 +47,28 @@ func TestLaggingNodePlansAgain(t *testing.T) {
 		})
 	}
 }
+
+// Statements other than queries of the stream must also know an append whose commit has not reached their node.
+func TestLaggingNodeFindsEnd(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		writer, other := s.connect(0), s.connect(1)
+		exec(t, writer, "CREATE STREAM s (n int)", "CLAIM STREAM s")
+		exec(t, other, "TABLE s")
+		s.nodes.Lose(func(e replication.Envelope) bool {
+			_, appends := e.Msg.(replication.Append)
+			return appends && e.Stream != replication.SystemStream && e.To == s.nodes.Nodes[1].Peer.ID
+		})
+		want := func(n int, query string) {
+			var got int
+			if err := other.QueryRow(t.Context(), query).Scan(&got); err != nil || got != n {
+				t.Errorf("%s returns %d, %v, want %d", query, got, err, n)
+			}
+		}
+		exec(t, writer, "INSERT INTO s VALUES (1)")
+		want(1, "SELECT tail_entry_id FROM walle.streams WHERE name = 's'")
+		exec(t, writer, "INSERT INTO s VALUES (2)")
+		exec(t, other, "TRIM STREAM s BEFORE now()")
+		want(0, "SELECT count(*) FROM s")
+	})
+}

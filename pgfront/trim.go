@@ -119,7 +119,7 @@ func trimStream(
 // firstSince returns the first entry that was appended at a time or later; the next entry of the stream
 // if there is none. It returns 1 unless it has seen an older entry: a trim must not rest on the bounds alone.
 func firstSince(ctx context.Context, s *session, desc state.Desc, at int64) (replication.EntryID, error) {
-	b, err := s.server.cfg.Engine.Bounds(ctx, desc.ID, desc.Config)
+	b, err := s.server.cfg.Engine.Latest(ctx, desc.ID, desc.Config)
 	if err != nil || b.First > b.Commit {
 		return 1, err
 	}

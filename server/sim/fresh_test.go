@@ -91,8 +91,8 @@ func TestFreshWithUninformedWriter(t *testing.T) {
 		s.world.net.mute(replication.Appended{})
 		s.world.calls.start("an append", func() { _ = s.tryAppend(writer) })
 		s.elapse(5 * localTrip)
-		s.wantFresh(2, 1, localTrip)
-		s.wantFresh(4, 1, localTrip)
+		s.wantFresh(2, 1, 2*localTrip)
+		s.wantFresh(4, 1, 2*localTrip)
 		mend := s.deafen(2, 4)
 		s.wantFresh(2, 2, time.Second) // the writer is silent, so the majority decides
 		mend()
@@ -147,7 +147,7 @@ func TestFreshAfterExpiredLease(t *testing.T) {
 // Only the first read waits for a majority that is gone. When it is back, no read is needed to find that out.
 func TestFreshWithoutMajority(t *testing.T) {
 	stageWritten(t, 1, func(s *scene, writer *session) {
-		s.wantFresh(3, 1, localTrip)
+		s.wantFresh(3, 1, 2*localTrip)
 		s.world.net.mute(replication.End{}, replication.Status{})
 		s.endOn(3, engine.Fresh)
 		for range 10 {
@@ -246,7 +246,7 @@ func TestFreshNameAfterLateAnswer(t *testing.T) {
 // The writer's node asks nobody, so a trim must not succeed before that node knows of it.
 func TestFreshTrimOnWritersNode(t *testing.T) {
 	stageWritten(t, 4, func(s *scene, _ *session) {
-		s.wantFresh(4, 1, localTrip)
+		s.wantFresh(4, 1, 2*localTrip)
 		time.AfterFunc(20*localTrip, s.deafen(4, 1, 2, 3))
 		_, err := s.on(5).trim(s.Context(), "s", 2)
 		s.must(err)
@@ -282,7 +282,7 @@ func TestFreshOnSequencersNode(t *testing.T) {
 			s.wantFresh(1, 1, 0)
 		}
 		s.elapse(3 * lease)
-		s.wantFresh(1, 1, localTrip)
+		s.wantFresh(1, 1, 2*localTrip)
 		s.elapse(2 * localTrip)
 		if _, took := s.endOn(1, engine.Fresh); took == 0 {
 			s.Error("the first read with the renewed lease asks nobody")

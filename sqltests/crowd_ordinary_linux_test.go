@@ -81,7 +81,7 @@ func mixOf(seed uint64) (m mix) {
 // 400 MiB must also take at most twice as long. A miss is measured once more, since the machine may have been busy.
 func TestOrdinaryCrowds_Slow(t *testing.T) {
 	longtest.Slow(t)
-	seeds, unprotected := uint64(2), os.Getenv("WALLE_UNPROTECTED")
+	seeds, unprotected := uint64(4), os.Getenv("WALLE_UNPROTECTED")
 	if longtest.Wanted() {
 		seeds = 10
 	}

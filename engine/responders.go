@@ -64,6 +64,9 @@ func (r *responders) passOver(n replication.NodeID) {
 	r.passedOver[n] = time.Now().Add(passOverFor)
 }
 
+// PassOver makes reads ask a node last for a while, because the caller has found it silent.
+func (e *Engine) PassOver(n replication.NodeID) { e.responders.passOver(n) }
+
 // rankLocked returns the nearness of a node, or less than that of any node while it is passed over.
 func (r *responders) rankLocked(n replication.NodeID) int {
 	if until, ok := r.passedOver[n]; ok && time.Now().Before(until) {

@@ -17,7 +17,7 @@
 //	    is committed.
 //	S2  A node has one pipe to a stream at a time. The sequencer takes a prefix of each session's requests in a pipe, and
 //	    ends a node's older pipe before it serves a newer one.
-//	S3  A request that may have been taken is never sent again. Without an answer its outcome is unknown.
+//	S3  A request that may have been appended is never sent again. Without an answer, only the log can show that it was not.
 //	S4  A pipe that ends cleanly has answered every request that was taken. The others go into the next pipe.
 //	S5  The sequencer checks that the request's name still means the stream.
 //	S6  It decides only with a valid lease. After a gap it renews the lease, and then looks the stream up afresh.
@@ -30,6 +30,41 @@
 //	S12 A version that an abandoned entry may have is issued only on demand, and the result says so.
 //	S13 A dry run whose keys have no entry in flight sees only what is committed, so its answer may leave at once.
 //
+// # Requests in doubt
+//
+// When a pipe breaks, or its sequencer loses the claim with appends in flight, the requests without an outcome are in
+// doubt. Entries carry no id of their request, so the log cannot show that a request was appended: an equal row may be
+// another session's. But it can show that one was not. The sender holds all other requests back, and sends a barrier into
+// its next pipe. That is a request without rows, whose answer names the end of the sequencer's log.
+//
+//	entries   … 40 │ 41  42  43 │ 44 …
+//	               │            └ the answer to the barrier
+//	               └ the last commit that the old pipe had told when the request was sent
+//
+// The request is sent again if the entries in between lack all of its rows, or one that cannot be skipped. That doubles
+// no row:
+//
+//  1. The old sequencer had committed entry 40 before it got the request, so it can only have given it later ids.
+//  2. The old pipe never commits an entry after 43. Each pipe tells a term that its claim has won and begun, and the sender
+//     accepts a barrier only if the new pipe's term is at least the old one's. A claim begins no term once another has
+//     served after it, so the new claim is the same or a later one. The same claim has ended the old pipe before it
+//     served the new one (S2), and answers the barrier when all that it has taken is committed (S1). A later claim has
+//     fenced the old one, and its tail has every entry of that one that will ever be committed (I5). A lease would be no
+//     proof: a replaced sequencer whose clock has stopped still answers, with an end that is too early.
+//  3. The sender reads each of the entries 41 to 43. If one is trimmed or lost, the outcome stays unknown.
+//  4. A sequencer fills in versions, and skips rows as OnConflict allows, but it changes nothing else, and a group is
+//     atomic (I7). So if a request has appended anything, each row that was not skipped equals an entry, apart from the
+//     version. That is not true of calls to a Dispatcher, whose pipes therefore tell no term.
+//  5. All this holds within one history. A recovery can reuse ids, and revive entries that were never committed. So both
+//     pipes, the read, and every pipe that carries the request later must agree on the stream's last recovery.
+//
+// It reorders none either. The requests go into the new pipe in their order, before all that have waited. If one may have
+// been appended, it fails as unknown before any is sent, which stops the later ones of its session (S7). The earlier ones
+// stay unknown too: they may have had a conflict, and would now be appended behind it. The second sending has the
+// deadline, the signature and the columns of the first, so S8 to S10 hold for it.
+//
+// # Files
+//
 // Start at Session.Append, then follow a request:
 //
 //	service.go    Service: the senders and sequencers of one node
@@ -37,6 +72,7 @@
 //	sender.go     the requests of one node for one stream, their timeouts and their limit in bytes
 //	route.go      how a sender finds the sequencer, and notices that it is gone
 //	pipe.go       the sender's end of a pipe
+//	doubt.go      what becomes of the requests of a broken one; search.go looks for their rows
 //	remote.go     pipes between nodes; wire.go has their bytes
 //	detour.go     pipes through a third node, around a broken link
 //	pace.go       how they share a slow link; transfer.go keeps their requests from timing out on it

@@ -85,6 +85,7 @@ func (q *sequencer) admit(in *inlet) (older *inlet) {
 	}
 	in.sequencer, q.inlets[in.from] = q, in
 	if q.phase == serving {
+		q.announce(in)
 		in.replier.ready(q.desc.Config.Recovered)
 	}
 	return older
@@ -128,6 +129,7 @@ func (q *sequencer) enter(next phase) {
 	q.phase = next
 	if next == serving {
 		for _, in := range q.inletsLocked() {
+			q.announce(in)
 			in.replier.ready(q.desc.Config.Recovered)
 		}
 	}

@@ -167,6 +167,7 @@ func (q *sequencer) keep() {
 		case <-read:
 			worked, leased = time.Now(), time.Now()
 		case <-timer.C:
+			q.announceAll()
 		}
 		select {
 		case <-q.claim.Reads():

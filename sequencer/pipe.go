@@ -3,6 +3,7 @@ package sequencer
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/archive"
@@ -29,6 +30,8 @@ type link interface {
 type replier interface {
 	// ready says that the sequencer takes requests. recovered is that of its configuration.
 	ready(recovered replication.ConfigNumber)
+	// claim tells a term that the sequencer's claim has won, and its commit. It comes before ready, and again now and then.
+	claim(term replication.Term, commit replication.EntryID)
 	// answer answers the oldest request without an answer that is not aside, unless it is late.
 	answer(a *answer)
 	// aside says that that request is set aside instead, and gives it the next ticket.
@@ -67,6 +70,8 @@ type pipe struct {
 	ended  chan struct{} // closed when why is set
 
 	recovered replication.ConfigNumber // see ready
+	term      atomic.Uint64            // the first that claim has told; 0 if there is none
+	announced atomic.Uint64            // the last commit that it has told
 
 	// The sender's mutex guards these.
 	why      *engine.Error
@@ -76,6 +81,8 @@ type pipe struct {
 	requests uint64    // how many were sent
 	tickets  uint64    // how many requests were set aside
 	answered bool      // at least once
+
+	seen replication.EntryID // the highest of its answers
 
 	drained chan struct{} // nil unless the pipe is to end as soon as it is empty: see leaveDetour
 }
@@ -108,9 +115,13 @@ func (p *pipe) answer(a *answer) {
 	if a.late != nil && r.traffic != nil {
 		r.traffic.Add(a.late.read)
 	}
-	r.answer(a.Result)
-	d.releaseLocked(r)
-	p.heard, p.answered = time.Now(), true
+	if a.Err != nil && engine.KindOf(a.Err) == engine.KindUnknown { // the sequencer takes nothing more, and ends the pipe
+		d.doubtLocked(p, r, asError(a.Err))
+	} else {
+		r.answer(a.Result)
+		d.releaseLocked(r)
+	}
+	p.heard, p.answered, p.seen = time.Now(), p.answered || !r.isBarrier, max(p.seen, a.seen)
 	d.sendLocked(p.heard)
 }
 
@@ -129,11 +140,15 @@ func (p *pipe) abort() {
 	p.finish(refusal(engine.KindNoQuorum, detail), false)
 }
 
-// finish ends the pipe. Its requests wait for the next one only if the sequencer has said that it did not take them.
+// finish ends the pipe. Its requests are in doubt, unless the sequencer has said that it did not take them.
 func (p *pipe) finish(why *engine.Error, untaken bool) {
+	p.sender.mu.Lock()
+	defer p.sender.mu.Unlock()
+	p.finishLocked(why, untaken)
+}
+
+func (p *pipe) finishLocked(why *engine.Error, untaken bool) {
 	d := p.sender
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	if p.why != nil {
 		return
 	}
@@ -156,10 +171,10 @@ func (p *pipe) finish(why *engine.Error, untaken bool) {
 		unanswered = append(unanswered, d.sent.pop())
 	}
 	for _, r := range unanswered {
-		if untaken && r.done != nil {
+		if untaken && r.done != nil && !r.isBarrier {
 			again = append(again, r)
 		} else {
-			d.dropLocked(r, unknown(why.Detail)) // S3
+			d.doubtLocked(p, r, unknown(why.Detail)) // S3
 		}
 	}
 	d.waiting = slices.Concat(again, d.waiting)
@@ -171,18 +186,23 @@ func (p *pipe) use() {
 	d := p.sender
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if p.why == nil {
-		d.pipe, d.why = p, nil
-		d.sendLocked(time.Now())
+	if p.why != nil {
+		return
 	}
+	d.pipe, d.why = p, nil
+	if d.doubt != nil {
+		d.beginResolvingLocked(p)
+	}
+	d.sendLocked(time.Now())
 }
 
-// silence returns how long the pipe has owed an answer. If it owes none, ok is false, and a request signals wake.
+// silence returns how long the pipe has owed an answer or its end. If it owes neither, ok is false, and a request signals wake.
 func (p *pipe) silence() (silence time.Duration, ok bool) {
 	d := p.sender
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.asleep = d.sent.len() == 0
+	endIsDue := d.doubt != nil && d.doubt.pipe == p
+	d.asleep = d.sent.len() == 0 && !endIsDue
 	return time.Since(p.heard), !d.asleep
 }
 

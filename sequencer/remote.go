@@ -124,6 +124,10 @@ func (r *responder) ready(recovered replication.ConfigNumber) {
 	r.add(func(e *encoder) { e.ready(recovered) })
 }
 
+func (r *responder) claim(term replication.Term, commit replication.EntryID) {
+	r.add(func(e *encoder) { e.claim(term, commit) })
+}
+
 func (r *responder) answer(a *answer) { r.add(func(e *encoder) { e.answer(a) }) }
 func (r *responder) aside()           { r.add((*encoder).aside) }
 func (r *responder) ring()            { r.add((*encoder).ring) }

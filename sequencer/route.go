@@ -34,7 +34,7 @@ func (d *sender) run() {
 		case r.why.Kind == engine.KindNoStream:
 			d.refuseRenamed()
 		case lasting(r.why):
-			d.refuse(func(*request) *engine.Error { return r.why })
+			d.giveUp(r.why)
 		}
 		backoff.Sleep(s.closing, delay.Next()+r.turn(d.stream))
 	}
@@ -167,6 +167,9 @@ func (d *sender) serve(desc state.Desc, to attempt) *pipe {
 	return p
 }
 
+// maxSilence ends a pipe whose other end has closed unnoticed, if a request without a timeout keeps it from being abandoned.
+const maxSilence = time.Minute
+
 // watch returns when a pipe has ended, or should be given up. A node that hangs or loses power closes no connection.
 //
 // A sequencer whose node answers gets one lease to notice that it is replaced. It then ends the pipe cleanly (S4).
@@ -177,7 +180,7 @@ func (d *sender) watch(p *pipe) {
 		case !owes || p.local():
 		case silence < p.lease/2:
 			again = time.After(p.lease/2 - silence)
-		case silence >= d.service.quorumTimeout() && p.abandoned():
+		case silence >= d.service.quorumTimeout() && p.abandoned(), silence >= maxSilence:
 			return
 		default:
 			again = time.After(p.lease / 8)
@@ -223,7 +226,7 @@ func (d *sender) lost(p *pipe) (lost, answers bool) {
 
 // refuseRenamed fails the waiting requests whose names do not mean the stream any more.
 func (d *sender) refuseRenamed() {
-	d.refuse(func(r *request) *engine.Error { r.doubted = true; return nil })
+	d.refuse(func(r *request) *engine.Error { r.checksName = true; return nil })
 	ctx, cancel := context.WithTimeout(d.service.closing, d.service.quorumTimeout())
 	defer cancel()
 	fresh, err := d.service.cfg.Catalog.Refresh(ctx)
@@ -231,11 +234,12 @@ func (d *sender) refuseRenamed() {
 		return
 	}
 	desc, exists := fresh.StreamByID(d.stream)
+	if !exists {
+		d.giveUp(refusal(engine.KindNoStream, "It has been dropped."))
+		return
+	}
 	d.refuse(func(r *request) *engine.Error {
-		switch {
-		case !exists:
-			return refusal(engine.KindNoStream, "It has been dropped.")
-		case r.doubted && r.Name != desc.Name:
+		if r.checksName && r.Name != desc.Name {
 			return refusal(engine.KindNoStream, "It has been renamed.")
 		}
 		return nil

@@ -13,8 +13,8 @@ import (
 )
 
 // sender has the unanswered requests of this node's sessions for one stream, in the order of their arrival: first
-// those in the pipe, then those that wait for one. While there is a pipe, a session puts its request in by itself.
-// The sender's goroutine only opens pipes and watches them (route.go).
+// those in doubt or in the pipe, then those that wait for one. While there is a pipe, a session puts its request in by
+// itself. The sender's goroutine only opens pipes and watches them (route.go).
 type sender struct {
 	service *Service
 	stream  replication.StreamID
@@ -22,10 +22,11 @@ type sender struct {
 
 	mu      sync.Mutex // guards what follows, and the sender's pipes and requests
 	pipe    *pipe      // nil while there is none that is ready
+	doubt   *doubt     // nil while no request is in doubt
 	aside   asideRequests
 	sent    fifo[*request]
 	waiting []*request
-	bytes   int           // of all three
+	bytes   int           // of all four
 	room    chan struct{} // closed when bytes falls; nil while no session waits for that
 	timer   *time.Timer   // calls expire
 	due     time.Time     // when it does; zero if it is not set
@@ -91,11 +92,11 @@ func (d *sender) awaitRoomLocked(ctx context.Context, s *Session) error {
 	return nil
 }
 
-// sendLocked puts the waiting requests into the pipe. They stay back while it is silent: if it breaks, their outcome
-// would be unknown too.
+// sendLocked puts the waiting requests into the pipe. They stay back while it is silent: if it breaks, they would be
+// in doubt too. They also stay behind the requests that are in doubt.
 func (d *sender) sendLocked(now time.Time) {
 	p := d.pipe
-	if p == nil || p.drainingLocked() || len(d.waiting) == 0 {
+	if p == nil || p.drainingLocked() || len(d.waiting) == 0 || d.doubt != nil {
 		return
 	}
 	if d.sent.len() == 0 {
@@ -105,16 +106,25 @@ func (d *sender) sendLocked(now time.Time) {
 	}
 	version := d.service.cfg.Catalog.Snapshot().Version()
 	for _, r := range d.waiting {
-		if r.behind() {
+		switch {
+		case r.absentFrom != nil && r.absentFrom.recovered != p.recovered:
+			d.dropLocked(r, unknown("The stream was recovered during the append."))
+		case r.behind():
 			d.dropLocked(r, behind())
-			continue
+		default:
+			r.after = max(p.seen, replication.EntryID(p.announced.Load()))
+			d.putLocked(r, version)
 		}
-		d.sent.push(r)
-		p.requests++
-		p.link.put(&r.Request, version)
 	}
 	clear(d.waiting)
 	d.waiting = d.waiting[:0]
+}
+
+// putLocked puts a request into the pipe. version is that of this node's catalog.
+func (d *sender) putLocked(r *request, version replication.EntryID) {
+	d.sent.push(r)
+	d.pipe.requests++
+	d.pipe.link.put(&r.Request, version)
 	if d.asleep {
 		d.asleep = false
 		signal(d.wake)
@@ -160,6 +170,18 @@ func (d *sender) refuse(reason func(*request) *engine.Error) {
 	d.refuseLocked(reason)
 }
 
+// giveUp fails all requests. There must be no pipe.
+func (d *sender) giveUp(why *engine.Error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.giveUpLocked(why)
+}
+
+func (d *sender) giveUpLocked(why *engine.Error) {
+	d.leaveUnknownLocked(everyRequest)
+	d.refuseLocked(func(*request) *engine.Error { return why })
+}
+
 // expireAtLocked makes sure that expire runs at a time, or before.
 func (d *sender) expireAtLocked(at time.Time) {
 	if !d.due.IsZero() && !at.Before(d.due) {
@@ -192,7 +214,9 @@ func (d *sender) expire() {
 			r.fail(unknown(detail))
 		}
 	}
+	d.leaveUnknownLocked(func(r *request) bool { return d.passedLocked(r.deadline) })
 	d.expireWaitingLocked()
+	d.sendLocked(time.Now()) // the doubt may have ended
 }
 
 // passedLocked reports whether a deadline has passed. If not, expire runs again by then.
@@ -221,9 +245,12 @@ func (d *sender) retire() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.service.closing.Err() != nil {
-		d.refuseLocked(func(*request) *engine.Error { return refusal(engine.KindShuttingDown, "") })
+		d.giveUpLocked(refusal(engine.KindShuttingDown, ""))
 	}
-	if len(d.waiting) > 0 {
+	// Requests whose clients have gone may have no timeout that would remove them.
+	d.leaveUnknownLocked((*request).behind)
+	d.refuseLocked(func(*request) *engine.Error { return nil })
+	if len(d.waiting) > 0 || d.doubt != nil {
 		return false
 	}
 	d.retired = true

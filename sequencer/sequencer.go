@@ -46,6 +46,8 @@ type sequencer struct {
 	inlets   map[replication.NodeID]*inlet
 	queue    []job
 	advanced time.Time // when the inlets were last told of progress
+
+	announced replication.EntryID // the commit that they were last told
 }
 
 type phase uint8
@@ -212,7 +214,7 @@ func (q *sequencer) decide(j *job) error {
 	if j.Planned.Misses(q.columns) { // S10
 		return q.fail(d, refusal(engine.KindMoving, "The stream's columns have changed."))
 	}
-	if len(rows) == 0 && j.Unchanged == nil && j.signature.writer == 0 { // from AwaitDecided
+	if len(rows) == 0 && j.Unchanged == nil && j.signature.writer == 0 { // from AwaitDecided, or a barrier
 		q.transfer.restart()
 	}
 	outdated := j.Unchanged != nil && *j.Unchanged != q.next-1

@@ -175,12 +175,16 @@ func (s *Session) Abandon() { s.failures.Add(1) }
 // request is a Request that a sender has. The sender's mutex guards it.
 type request struct {
 	Request
-	session  *Session
-	failures uint64 // of the session, as far as its client knew
-	bytes    int
-	traffic  *archive.Traffic // counts what the sequencer reads for it; may be nil
-	doubted  bool             // a fresh catalog decides whether its name still means the stream
-	done     func(Result)     // nil once it is answered
+	session    *Session
+	failures   uint64 // of the session, as far as its client knew
+	bytes      int
+	traffic    *archive.Traffic // counts what the sequencer reads for it; may be nil
+	checksName bool             // a fresh catalog decides whether its name still means the stream
+	done       func(Result)     // nil once it is answered
+
+	after      replication.EntryID // was committed before it was last sent, so its entries can only be later ones
+	absentFrom *pipe               // the last pipe that it was in doubt about; nil if there is none
+	isBarrier  bool                // the sender has made it, for one pipe
 }
 
 // behind reports whether a request of the session has failed that the client did not know of (S7).

@@ -29,6 +29,7 @@ import (
 //	mark      an empty message, also between pieces          asks for an echo, since state.Version8
 //
 //	ready     | 3 | recovered |
+//	claim     | 26 | term | commit |                         since state.Version11
 //	applied   | 4 | seen | first | term | time | flags | versions | version … |   1 is Unchecked, 2 is Doubtful
 //	conflict  | 5 | seen | kind | row | key | given | current | 1 if it differs, 2 if partial |
 //	changed   | 9 | seen |                                   answers a condition
@@ -68,6 +69,7 @@ const (
 	recordAside
 	recordLate
 	recordEarly
+	recordClaim
 )
 
 // encoder writes the messages of one direction.
@@ -151,6 +153,10 @@ func (e *encoder) given(sets []row.Set) {
 
 func (e *encoder) ready(recovered replication.ConfigNumber) {
 	e.numbers(recordReady, uint64(recovered))
+}
+
+func (e *encoder) claim(term replication.Term, commit replication.EntryID) {
+	e.numbers(recordClaim, uint64(term), uint64(commit))
 }
 
 func (e *encoder) aside()   { e.numbers(recordAside) }
@@ -316,6 +322,10 @@ func (d *decoder) replies(message []byte, r replier) bool {
 			recovered := replication.ConfigNumber(d.Uvarint())
 			if d.isReady = d.Err() == nil; d.isReady {
 				r.ready(recovered)
+			}
+		case kind == recordClaim:
+			if term, commit := d.Uvarint(), d.Uvarint(); d.Err() == nil {
+				r.claim(replication.Term(term), replication.EntryID(commit))
 			}
 		case kind == recordAside:
 			r.aside()

@@ -24,6 +24,8 @@ func (r *recorder) ring()                            { *r = append(*r, "ring") }
 func (r *recorder) advance()                         { *r = append(*r, "advance") }
 func (r *recorder) abort()                           {}
 
+func (r *recorder) claim(t replication.Term, c replication.EntryID) { *r = append(*r, t, c) }
+
 func sampleJobs() (jobs []job, message []byte) {
 	jobs = []job{
 		{Request: Request{Name: "s", Rows: [][]byte{{1}, {}}, Timeout: time.Second}, version: 7},
@@ -45,6 +47,7 @@ func sampleReplies() (told recorder, message []byte) {
 	conflict := &VersionError{Row: 1, Key: []byte("k"), Given: 2, Current: 3, Differs: true}
 	var e encoder
 	for _, r := range []replier{&told, writing{&e}} {
+		r.claim(2, 300)
 		r.ready(3)
 		r.answer(&answer{Result{applied, []int64{8, 0, 9}, true, true, nil}, 5, nil})
 		r.answer(&answer{Result: Result{Reply: []byte{1}}})

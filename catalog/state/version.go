@@ -43,6 +43,7 @@ const (
 	// Version11 is that of release 0.8.
 	// It adds the messages with which a read asks where a stream ends.
 	// It counts new indexes for the quota of stored bytes.
+	// It adds the term and the commit that a sequencer tells its senders.
 	Version11 ClusterVersion = 11
 	// VersionNewest is the newest version that this program supports.
 	VersionNewest = Version11

@@ -18,8 +18,7 @@ func TestSequencerDropsLateRequest(t *testing.T) {
 			s.must(s.append(3, s.next(0)))
 			req := s.next(0)
 			req.Timeout = 2 * time.Second
-			s.nodes[0].process.host.world.net.resetNext(late)
-			if r := s.append(3, req); engine.KindOf(r.Err) != engine.KindUnknown {
+			if r := s.abandonInBrokenPipe(3, req, late); engine.KindOf(r.Err) != engine.KindUnknown {
 				s.Fatalf("the append in a broken pipe: %v", r.Err)
 			}
 			// On the sequencer's node: another one would take the idle stream over, and that alone ends the pipe.
@@ -43,8 +42,10 @@ func TestSequencerIsSettledByAnother(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		s.must(s.append(1, s.next(0)))
 		mend := cutOff(s.nodes[0].process.host)
-		stranded := s.start(s.nodes[0].process.shared().NewSession(), s.next(0))
-		settle := sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: 3 * time.Second}
+		req := s.next(0)
+		req.Timeout = 3 * time.Second
+		stranded := s.start(s.nodes[0].process.shared().NewSession(), req)
+		settle := sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: req.Timeout}
 		err := s.nodes[1].process.shared().AwaitDecided(s.Context(), settle)
 		mend()
 		if r := <-stranded; err != nil || r.Err == nil {

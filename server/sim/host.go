@@ -30,6 +30,8 @@ import (
 // host is a node of the cluster, with its disk and clock. It runs one process after the
 // other.
 type host struct {
+	stoppedAt atomic.Pointer[time.Time] // see stopClock
+
 	world   *world
 	index   int
 	self    state.Node
@@ -345,8 +347,17 @@ func (h *host) sleepPaused() {
 	}
 }
 
+// stopClock makes the clock of leases stand still while the host runs.
+func (h *host) stopClock() (undo func()) {
+	h.stoppedAt.Store(new(time.Now()))
+	return func() { h.stoppedAt.Store(nil) }
+}
+
 // nowLocked returns the time as the host's processes see it.
 func (h *host) nowLocked() time.Time {
+	if at := h.stoppedAt.Load(); at != nil {
+		return *at
+	}
 	if now := time.Now(); !now.Before(h.paused) {
 		return now
 	}

@@ -89,13 +89,19 @@ func (c *sequenceCheck) once(a *sharedAppend, e *record, before []*record) error
 	case e.stream != a.desc.ID:
 		return errors.New("is in the wrong stream")
 	case a.repeated && c.trimmed(a): // a retry may add the rest of its group
-	case !a.repeated && (a.request.DryRun || a.outcome == refused || a.outcome == missing):
+	case !a.repeated && a.request.DryRun, !a.repeated && (a.outcome == refused || a.outcome == missing) && !c.mayBeVoid(a, e):
 		return errors.New("was not to be appended")
 	case e.GroupEnd != (p.nth == p.of-1),
 		p.nth > 0 && len(before) > 0 && parsePayload(before[0].Data) != payload{p.statement, p.nth - 1, p.of}:
 		return errors.New("is not within its group")
 	}
 	return nil
+}
+
+// mayBeVoid reports whether an entry may stem from a first sending that a later claim has discarded. The outcome that its
+// session was told is then that of the second sending. Only a recovery can still commit such an entry.
+func (c *sequenceCheck) mayBeVoid(a *sharedAppend, e *record) bool {
+	return e.committedBy == 0 || c.recovered(a)
 }
 
 // counted: an entry has the version after that of its key's last entry, or 1 if the key is unknown. That is the version that
@@ -138,6 +144,9 @@ func (c *sequenceCheck) inOrder(a *sharedAppend, e *record, before []*record) er
 		}
 	}
 	for _, other := range c.appends {
+		if other.mayAppendNothing() && c.mayBeVoid(a, e) {
+			continue
+		}
 		if other.session == a.session && other.resumes == a.resumes && other.desc.ID == a.desc.ID &&
 			other.number < a.number && !present[other] && !other.mayBeAnswered() && !(other.outcome == done && c.recovered(a)) {
 			return fmt.Errorf("was taken without %v", other)
@@ -151,6 +160,10 @@ func (a *sharedAppend) mayBeAnswered() bool {
 	if a.outcome != unknown {
 		return a.result.Err == nil && a.outcome != done || sequencer.IsConflict(a.result.Err)
 	}
+	return a.mayAppendNothing()
+}
+
+func (a *sharedAppend) mayAppendNothing() bool {
 	return a.request.DryRun || a.request.Unchanged != nil || a.request.OnConflict != nil ||
 		versionOf(a.request.Rows[0]) != 0 || a.desc.Schema.IsUnique()
 }

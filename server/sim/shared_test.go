@@ -309,8 +309,7 @@ func TestSequencerVersions(t *testing.T) {
 func TestSequencerEndsOlderPipe(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		s.must(s.append(1, s.next(0)))
-		s.nodes[1].process.host.world.net.resetNext(time.Second / 2)
-		if r := s.append(1, s.next(0)); engine.KindOf(r.Err) != engine.KindUnknown {
+		if r := s.abandonInBrokenPipe(1, s.next(0), time.Second/2); engine.KindOf(r.Err) != engine.KindUnknown {
 			s.Errorf("the append in the broken pipe: %v", r.Err)
 		}
 		before := s.must(s.append(1, s.next(0)))

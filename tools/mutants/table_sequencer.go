@@ -71,6 +71,7 @@ func sequencerMutants() []mutant {
 			old: "p.recovered, a.seen)", new: "p.recovered, 0)"},
 	}
 	list = append(list, asideMutants()...)
+	list = append(list, doubtMutants()...)
 	for i := range list {
 		list[i].name, list[i].dir = "sequencer: "+list[i].name, "sequencer"
 		list[i].hunter = cmp.Or(list[i].hunter, shared)

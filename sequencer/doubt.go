@@ -1,0 +1,167 @@
+package sequencer
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// doubt has the requests that a sequencer may have taken without telling their outcome. The package comment explains how
+// the sender resolves it (S3). Nothing else is sent meanwhile, so a sender has one doubt at most, and all its requests
+// come from one pipe. The sender's mutex guards it.
+type doubt struct {
+	pipe     *pipe
+	requests []*request    // those of each session in their order; never empty while the sender has the doubt
+	why      *engine.Error // for those whose outcome stays unknown
+	searches int           // how many have ended
+}
+
+// maxSearches limits how long entries that cannot be reached hold up the other appends of a node.
+const maxSearches = 3
+
+// announce tells a sender what it needs to resolve a doubt. A dispatcher does not: its log never has the calls themselves,
+// so their absence would prove nothing.
+func (q *sequencer) announce(in *inlet) {
+	if q.desc.HasWorkers() || q.service.cfg.Catalog.Snapshot().ClusterVersion() < state.Version11 {
+		return
+	}
+	in.replier.claim(q.claim.Term(), q.claim.Commit())
+}
+
+// announceAll keeps the search short for a node that seldom appends to a busy stream.
+func (q *sequencer) announceAll() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if commit := q.claim.Commit(); commit != q.announced {
+		q.announced = commit
+		for _, in := range q.inletsLocked() {
+			q.announce(in)
+		}
+	}
+}
+
+func (p *pipe) claim(term replication.Term, commit replication.EntryID) {
+	p.term.CompareAndSwap(0, uint64(term))
+	p.announced.Store(uint64(commit))
+}
+
+// precedes reports whether the claim of p may be earlier than that of another pipe of the same history.
+func (p *pipe) precedes(other *pipe) bool {
+	return p.recovered == other.recovered && p.term.Load() < other.term.Load()
+}
+
+// doubtLocked takes a request of p that is in no list any more, and may have been taken.
+func (d *sender) doubtLocked(p *pipe, r *request, why *engine.Error) {
+	if r.done == nil || r.isBarrier || p.term.Load() == 0 {
+		d.dropLocked(r, why)
+		return
+	}
+	if d.doubt == nil {
+		d.doubt = &doubt{pipe: p, why: why}
+	}
+	d.doubt.requests = append(d.doubt.requests, r)
+	d.expireAtLocked(r.deadline)
+}
+
+// leaveUnknownLocked fails the selected requests in doubt.
+func (d *sender) leaveUnknownLocked(selected func(*request) bool) {
+	x := d.doubt
+	if x == nil {
+		return
+	}
+	x.requests = slices.DeleteFunc(x.requests, func(r *request) bool {
+		fails := selected(r)
+		if fails {
+			d.dropLocked(r, x.why)
+		}
+		return fails
+	})
+	if len(x.requests) == 0 {
+		d.doubt = nil
+	}
+}
+
+func everyRequest(*request) bool { return true }
+
+// beginResolvingLocked sends the barrier as the first request of a new pipe. If that pipe fails, the next one tries again.
+func (d *sender) beginResolvingLocked(p *pipe) {
+	s, x := d.service, d.doubt
+	known, session := s.cfg.Catalog.Snapshot(), s.NewSession()
+	desc, _ := known.StreamByID(d.stream)
+	answered := make(chan error, 1)
+	barrier := &request{
+		Request: Request{Stream: d.stream, Name: desc.Name, DryRun: true, Timeout: timeoutDefault, sessionNumber: session.number},
+		session: session, isBarrier: true, done: func(r Result) { answered <- r.Err },
+	}
+	p.heard = time.Now()
+	barrier.deadline = p.heard.Add(barrier.Timeout)
+	d.expireAtLocked(barrier.deadline)
+	d.putLocked(barrier, known.Version())
+	s.running.Go(func() {
+		if err := <-answered; err == nil && !p.precedes(x.pipe) {
+			d.resolve(x, p)
+		}
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.doubt == x {
+			p.finishLocked(refusal(engine.KindNoQuorum, x.why.Detail), false)
+		}
+	})
+}
+
+// resolve looks for the requests of x in the log, once p has answered the barrier.
+func (d *sender) resolve(x *doubt, p *pipe) {
+	s := d.service
+	d.mu.Lock()
+	through, sentAfter := p.seen, make(map[*request]replication.EntryID)
+	for _, r := range x.requests {
+		sentAfter[r] = r.after
+	}
+	d.mu.Unlock()
+	if p.node != x.pipe.node {
+		s.cfg.Engine.PassOver(x.pipe.node)
+	}
+	ctx, cancel := context.WithTimeout(s.closing, s.quorumTimeout())
+	defer cancel()
+	var present map[*request]bool
+	err := errRecovered
+	if p.recovered == x.pipe.recovered {
+		present, err = search{&s.cfg, d.stream, p.recovered}.find(ctx, sentAfter, through)
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.doubt != x { // its requests have timed out, or another pipe was quicker
+		return
+	}
+	x.searches++
+	switch unreachable := ctx.Err() != nil || engine.KindOf(err) == engine.KindNoQuorum; {
+	case err == nil:
+		d.requeueAbsentLocked(present)
+	case !unreachable || x.searches == maxSearches:
+		s.cfg.Logger.Info("the outcome of appends stays unknown", "stream", x.requests[0].Name, "reason", err)
+		d.leaveUnknownLocked(everyRequest)
+	}
+	d.sendLocked(time.Now())
+}
+
+// requeueAbsentLocked ends the doubt. It judges all requests before it fails any, since a failure changes its session.
+func (d *sender) requeueAbsentLocked(present map[*request]bool) {
+	x := d.doubt
+	overtaken, unknown := make(map[*Session]bool), make(map[*request]bool)
+	for _, r := range slices.Backward(x.requests) {
+		// If the session has had a failure, a later request may have timed out, and may be in the log all the same.
+		unknown[r] = present[r] || overtaken[r.session] || r.behind()
+		overtaken[r.session] = unknown[r]
+		r.absentFrom = x.pipe
+	}
+	d.leaveUnknownLocked(func(r *request) bool { return unknown[r] })
+	d.doubt, d.waiting = nil, slices.Concat(x.requests, d.waiting)
+}
+
+var errRecovered = errors.New("the stream has been recovered")

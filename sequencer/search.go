@@ -1,0 +1,129 @@
+package sequencer
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/replication"
+)
+
+// search looks for the rows of requests in doubt among the committed entries of one history of a stream.
+type search struct {
+	*Config
+	stream    replication.StreamID
+	recovered replication.ConfigNumber // names the history
+}
+
+// A search reads at most this much, since the node's other appends to the stream wait for it.
+const (
+	maxSearchEntries = 1_000_000
+	maxSearchBytes   = 256 << 20
+)
+
+var (
+	errSearchTooLong = errors.New("too much was appended meanwhile")
+	errSearchShort   = errors.New("not all entries could be read")
+)
+
+// find returns the requests that may have been appended up to an entry. Without an error, the others certainly were not.
+// sentAfter has request.after for each of them, since the search runs without the sender's mutex.
+func (s search) find(
+	ctx context.Context, sentAfter map[*request]replication.EntryID, through replication.EntryID,
+) (map[*request]bool, error) {
+	desc, err := s.describe()
+	if err != nil {
+		return nil, err
+	}
+	after, lastEqual := through, make(map[uint64]replication.EntryID) // by the digest of a row
+	for r := range sentAfter {
+		after = min(after, sentAfter[r])
+		for _, data := range r.Rows {
+			lastEqual[digest(desc.Schema, data)] = 0
+		}
+	}
+	err = s.read(ctx, desc, after, through, func(e *replication.Entry) {
+		sum := digest(desc.Schema, e.Data)
+		if _, wanted := lastEqual[sum]; wanted {
+			lastEqual[sum] = e.ID
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	present := make(map[*request]bool)
+	for r := range sentAfter {
+		isInLog := func(data []byte) bool { return lastEqual[digest(desc.Schema, data)] > sentAfter[r] }
+		present[r] = r.mayBeAppended(isInLog)
+	}
+	_, err = s.describe()
+	return present, err
+}
+
+// mayBeAppended judges a request by which of its rows are in the log. A group is atomic, so one absent row decides, unless
+// the sequencer may have skipped that row.
+func (r *Request) mayBeAppended(isInLog func(row []byte) bool) (may bool) {
+	for i, data := range r.Rows {
+		switch {
+		case isInLog(data):
+			may = !r.DryRun
+		case r.onConflict(i) == Fail:
+			return false
+		}
+	}
+	return may
+}
+
+// describe fails unless this node reads the history of the search.
+func (s search) describe() (state.Desc, error) {
+	switch desc, ok := s.Catalog.Snapshot().StreamByID(s.stream); {
+	case !ok:
+		return desc, refusal(engine.KindNoStream, "")
+	case desc.IsRecovering() || desc.Config.Recovered != s.recovered:
+		return desc, errRecovered
+	default:
+		return desc, nil
+	}
+}
+
+// read visits every entry above after and up to through, or fails.
+func (s search) read(ctx context.Context, desc state.Desc, after, through replication.EntryID, visit func(*replication.Entry)) error {
+	if after == through {
+		return nil
+	}
+	if through-after > maxSearchEntries {
+		return errSearchTooLong
+	}
+	if _, err := s.Engine.WaitCommit(ctx, s.stream, desc.Config, through-1); err != nil {
+		return err
+	}
+	req := engine.ReadRequest{Stream: s.stream, Config: desc.Config, From: after + 1, To: through}
+	scan := s.Engine.ReadWithin(req, engine.Bounds{First: req.From, Commit: req.To})
+	defer scan.Close()
+	for bytes := 0; after < through; after++ {
+		if !scan.Next(ctx) || scan.Entry().ID != after+1 {
+			return errors.Join(scan.Err(), errSearchShort)
+		}
+		bytes += len(scan.Entry().Data)
+		if bytes > maxSearchBytes {
+			return errSearchTooLong
+		}
+		visit(scan.Entry())
+	}
+	return nil
+}
+
+// digest is the same for a row and its entry. So it must leave out every field that a sequencer assigns, which is only the
+// version. A collision merely leaves an outcome unknown.
+func digest(schema *state.Schema, data []byte) uint64 {
+	field, versioned := schema.VersionIndex()
+	if !versioned {
+		return xxhash.Sum64(data)
+	}
+	version, rest, _ := row.CutAt(data, field) // a malformed row is never appended
+	return 31*xxhash.Sum64(data[:len(data)-len(rest)-len(version)]) + xxhash.Sum64(rest)
+}

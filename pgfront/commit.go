@@ -150,7 +150,7 @@ func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine
 	if err != nil {
 		return engine.AppendResult{}, ended(ctx, c.note(err))
 	}
-	r, ok := awaitOutcome(ctx, done)
+	r, ok := awaitOutcome(ctx, done, s.unlimited.over)
 	if !ok {
 		return r, errAbandoned(c.desc().ID)
 	}
@@ -216,7 +216,7 @@ func (c *claim) offer(ctx context.Context, req engine.AppendRequest, done func(e
 	if err != nil {
 		return false, err
 	}
-	risen, ok := awaitOutcome(ctx, verdict)
+	risen, ok := awaitOutcome(ctx, verdict, nil) // the verdict needs no majority
 	if !ok {
 		return false, errAbandoned(c.desc().ID)
 	}
@@ -224,12 +224,14 @@ func (c *claim) offer(ctx context.Context, req engine.AppendRequest, done func(e
 }
 
 // awaitOutcome waits for the outcome of an append; ok is false if the statement was cancelled first. A shutdown does not
-// end the wait: an append has its own timeout.
-func awaitOutcome[R any](ctx context.Context, done <-chan R) (r R, ok bool) {
+// end the wait: an append has its own timeout, or else over is closed.
+func awaitOutcome[R any](ctx context.Context, done <-chan R, over <-chan struct{}) (r R, ok bool) {
 	for stop := ctx.Done(); ; stop = nil {
 		select {
 		case r = <-done:
 			return r, true
+		case <-over:
+			return r, false
 		case <-stop:
 			if context.Cause(ctx) != errShutdown {
 				return r, false

@@ -26,6 +26,7 @@ func (s *Server) watchClients(stop <-chan struct{}) {
 			}
 		}
 		for _, session := range s.sessionsNow() {
+			session.unlimited.checkClient()
 			session.tailed.checkReach()
 			session.listened.checkReach()
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/socket"
 )
 
@@ -40,6 +41,9 @@ type presence struct {
 func (p *presence) check(ctx context.Context) error {
 	s := p.session
 	now, silence := time.Now(), max(s.settings.AppendTimeout(), minSilence)
+	if silence == settings.Unlimited {
+		silence = settings.DefaultAppendTimeout
+	}
 	if now.Sub(p.looked) < silence/4 && now.Sub(p.seen) < silence {
 		return nil
 	}

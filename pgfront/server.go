@@ -95,6 +95,9 @@ type Config struct {
 	FoundsAlone bool // see health.Config
 	ForTests    bool // see cluster.View
 	Loopback    bool // only this machine can reach the node
+
+	// MeasureStep returns how long a sync and a round trip between the nodes take now. It may be nil.
+	MeasureStep func(context.Context) time.Duration
 }
 
 func (c *Config) complete() error {
@@ -377,6 +380,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 func (s *Server) stopSessions() {
 	for _, session := range s.sessionsNow() {
 		session.life.stop()
+		session.unlimited.end()
 	}
 	s.running.Go(func() { s.relays.End(login.Stop) })
 	select {

@@ -87,7 +87,8 @@ type session struct {
 	readLong          bool // a long message has arrived since the session last waited
 	toldOfBackslashes bool // see noteBackslashes
 
-	watch watch
+	watch     watch
+	unlimited unlimitedWaits
 	// broken is an error of the connection that a statement has met. It ends the loop.
 	broken error
 
@@ -151,6 +152,7 @@ func (s *Server) makeSession(c *login.Client) *session {
 	session.out = output{server: s, settings: &session.settings, encoding: &session.encoding}
 	role := s.cluster.Usage.Local.Role(c.Role)
 	session.meter = meter{session: session, node: s.cfg.Metrics, role: role, acting: role}
+	session.unlimited.session, session.unlimited.over = session, make(chan struct{})
 	session.watch.session, session.ending = session, session.end
 	session.hazards = hazard.Guard{Recorder: s.hazards, Session: hazardSession{session}}
 	session.shared.session, session.overlapped.session, session.plans.session = session, session, session
@@ -191,6 +193,7 @@ func (s *session) open() {
 // serve runs the session until the client goes, or the server stops.
 func (s *session) serve() {
 	err := s.loop()
+	s.unlimited.sessionEnded()
 	s.drop()
 	s.plans.clear()
 	s.reserved.release()

@@ -3,6 +3,7 @@ package pgfront
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgproto3/v2"
@@ -22,6 +23,13 @@ func (s settingsOwner) IsStandby() bool               { return s.server.isDraine
 func (s settingsOwner) HasAppended() bool             { return !s.tx.group.empty() }
 func (s settingsOwner) Keep(bytes int64) error        { return s.settingsKept.Keep(s.account, bytes) }
 
+func (s settingsOwner) MeasureStep() time.Duration {
+	if measure := s.server.cfg.MeasureStep; measure != nil {
+		return measure(s.life.running())
+	}
+	return 0
+}
+
 func (s settingsOwner) ReportSetting(name, value string) {
 	s.out.Send(&pgproto3.ParameterStatus{Name: name, Value: s.encoding.readable(value)})
 }
@@ -40,6 +48,9 @@ func (s settingsOwner) SettingsChanged() {
 	s.conn.Tune(s.settings.Keepalive())
 	s.life.setApplication(s.settings.Get("application_name"))
 	s.meter.slow.Store(int64(s.settings.Slow))
+	if s.settings.Timeouts.Append == settings.Unlimited {
+		s.unlimited.used.Store(true)
+	}
 }
 
 // CheckRole returns an error if SET ROLE must not change to a role.

@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -82,14 +83,19 @@ func settleByWaiting(ctx context.Context, s *session, stmt *SettleStreamStmt) er
 	if err != nil {
 		return err
 	}
+	const hint = "SET shared_writer = 'name' before you append, and use SETTLE STREAM %s WRITER 'name'."
+	timeout := s.settings.Timeouts.Append
+	if timeout == settings.Unlimited {
+		return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "SETTLE STREAM needs WRITER while append_timeout is 0").
+			WithDetail("It would wait until earlier appends have timed out, which they never do.").
+			WithHint(hint, quote.Name(desc.Name))
+	}
 	warning := pgerror.Newf(pgerrcode.Warning, "SETTLE STREAM without WRITER is not final").
 		WithDetail("A proxy or a pool may still deliver the rows of a closed connection afterwards.").
-		WithHint("SET shared_writer = 'name' before you append, and use SETTLE STREAM %s WRITER 'name'.",
-			quote.Name(desc.Name))
+		WithHint(hint, quote.Name(desc.Name))
 	if err := s.hazards.Check(hazard.UnnamedSettle, warning); err != nil {
 		return err
 	}
-	timeout := s.settings.Timeouts.Append
 	backoff.Sleep(ctx, timeout+2*minSilence) // until the session has handed it over, or has dropped it: see presence.go
 	err = s.server.cfg.Sequencer.AwaitDecided(ctx, sequencer.Request{Stream: desc.ID, Name: desc.Name, Timeout: timeout})
 	return s.server.explainShared(&desc, nil, err)

@@ -174,7 +174,7 @@ func (t *topology) book(s *site, bytes float64) {
 //
 // A node that has grown into its margin hands over large replicas without a gain. They do not come back, since balance
 // leaves a wider margin. Small replicas free no space, so they stay until the node is about to refuse their appends. Only
-// these urgent moves may take a majority to another region.
+// these urgent moves may take a majority to another region, or begin while the nodes are slow.
 func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 	share, large := t.shareOf(d), t.sizes.Of[d.ID] > smallBytes
 	for _, m := range d.Config.Members {
@@ -186,7 +186,7 @@ func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 				margin = noMargin
 			}
 		}
-		if !urgent && gain(share, from.load, t.least, load{}) <= 0 {
+		if !urgent && (t.view.endangersWriter(d) || gain(share, from.load, t.least, load{}) <= 0) {
 			continue
 		}
 		next, ok := t.movedOff(d, m, margin)

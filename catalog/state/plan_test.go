@@ -189,6 +189,27 @@ func TestPlanBalances(t *testing.T) {
 	}
 }
 
+// On slow nodes, a move for balance must wait, and a repair must not.
+func TestPlanWaitsForQuickNodes(t *testing.T) {
+	m := newModel(t, 3, 40)
+	m.apply(&NodeAnnounced{Node: Node{ID: 4, Name: "n4", Newest: VersionNewest}})
+	moves := func(step time.Duration) (n int) {
+		v := m.view()
+		v.Step = step
+		for _, change := range m.fold.now.Plan(v, new(PlanCursor)) {
+			if moved, ok := change.(*StreamMoved); ok && moved.ID != replication.SystemStream {
+				n++
+			}
+		}
+		return n
+	}
+	quick, slow := moves(0), moves(time.Second)
+	m.away = map[replication.NodeID]bool{3: true}
+	if repairs := moves(time.Second); quick == 0 || slow > 0 || repairs == 0 {
+		t.Errorf("%d moves on quick nodes, %d on slow ones, and %d repairs", quick, slow, repairs)
+	}
+}
+
 // The replica of a lost node must go where it keeps the spread, and after the loss of a zone the others
 // must hold all replicas.
 func TestPlanKeepsSpread(t *testing.T) {

@@ -23,6 +23,8 @@ const (
 	surveySoon  = 2 * time.Second
 	// proposedAtOnce is how many changes wait for the catalog's log at a time.
 	proposedAtOnce = 64
+	// slowFor is how long the planner remembers a slow step, since an overloaded machine is quick in between.
+	slowFor = 30 * time.Second
 )
 
 // Planner starts changes of members. It moves replicas away from nodes that are drained, dropped or absent for long, and
@@ -38,6 +40,9 @@ type Planner struct {
 	stirred time.Time                                         // when a draft last had a step
 	repairs map[replication.StreamID]replication.ConfigNumber // moves under way because a node is absent
 	retried map[replication.StreamID]time.Time                // when a move was last tried again, or taken back for room
+
+	slowest   time.Duration // of the recent results of MeasureStep
+	slowestAt time.Time
 }
 
 // NewPlanner returns a Planner that does nothing until Run.
@@ -87,6 +92,7 @@ func (p *Planner) planOnce(ctx context.Context, s *state.Snapshot) (busy bool) {
 		if p.anotherWrites(ctx, s) {
 			return false
 		}
+		p.measureStep(ctx)
 		p.cursor, p.stirred = from, time.Now()
 		v := c.Survey.View(ctx, s, 0, streamsOf(s, steps)...)
 		steps = p.plan(s, v)
@@ -100,8 +106,26 @@ func (p *Planner) planOnce(ctx context.Context, s *state.Snapshot) (busy bool) {
 }
 
 func (p *Planner) plan(s *state.Snapshot, v state.View) []state.Change {
-	v.Resting = p.retried
+	v.Resting, v.Step = p.retried, p.recentStep()
 	return append(s.Plan(v, &p.cursor), p.obsoleteRepairs(s)...)
+}
+
+// measureStep may sync the disk, so it is only for a draft that has found a move.
+func (p *Planner) measureStep(ctx context.Context) {
+	if p.cfg.MeasureStep == nil {
+		return
+	}
+	if took := p.cfg.MeasureStep(ctx); took >= p.recentStep() {
+		p.slowest, p.slowestAt = took, time.Now()
+	}
+}
+
+// recentStep returns the value for state.View.Step.
+func (p *Planner) recentStep() time.Duration {
+	if time.Since(p.slowestAt) > slowFor {
+		return 0
+	}
+	return p.slowest
 }
 
 // standsIn reports whether this node plans although it does not write the catalog. After the writer's restart, no node

@@ -122,6 +122,14 @@ func (j *journaled) sync(end uint64) error {
 	return j.store.failure.first() // see failstopFS
 }
 
+// SyncTime is that of journal.Writer, and 0 for a store that has no journal yet.
+func (s *Store) SyncTime() time.Duration {
+	if j := s.journaled.Load(); j != nil {
+		return j.writer.SyncTime()
+	}
+	return 0
+}
+
 // seal syncs the journal, and records how far it is synced.
 func (j *journaled) seal() error { return j.syncAndSeal(j.writer.End()) }
 

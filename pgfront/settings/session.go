@@ -55,17 +55,29 @@ type Owner interface {
 	Actor() (*rights.Actor, error)
 	// IsStandby reports whether the node takes no writers. Drivers then skip it, as they do a standby of PostgreSQL.
 	IsStandby() bool
+	// MeasureStep returns how long a sync and a round trip take. It may wait for a sync.
+	MeasureStep() time.Duration
 	// HasAppended reports whether the transaction has buffered rows.
 	HasAppended() bool
 	// Keep counts so many bytes for the settings from now on, or returns an error if there is no memory for them.
 	Keep(bytes int64) error
 }
 
-// Timeouts are the settings that every statement looks at; 0 is none.
+// Timeouts are the settings that every statement looks at; 0 is none, but Append is Unlimited then.
 type Timeouts struct {
 	Statement, Lock, Append, Fetch, Follower, Heartbeat time.Duration
 	Idle, IdleInBlock, Batch                            time.Duration
 }
+
+const (
+	// DefaultAppendTimeout is the default of append_timeout.
+	DefaultAppendTimeout = 10 * time.Second
+	// Unlimited stands for an append_timeout of 0. As a duration it needs no special case, here or on older nodes.
+	Unlimited = 10 * 365 * 24 * time.Hour
+)
+
+// stepSetting is measured when it is shown, which is why it is not listed.
+const stepSetting = "walle.step_ms"
 
 // RoleNone is the value of the setting role while current_user is session_user.
 const RoleNone = "none"
@@ -91,7 +103,7 @@ func (s *Session) Apply() {
 		d, _ := ParseDuration(s.Get(name)) // it was checked when it was set
 		return d
 	}
-	s.Timeouts = Timeouts{Statement: of("statement_timeout"), Lock: of("lock_timeout"), Append: of("append_timeout"),
+	s.Timeouts = Timeouts{Statement: of("statement_timeout"), Lock: of("lock_timeout"), Append: cmp.Or(of("append_timeout"), Unlimited),
 		Fetch: of("fetch_timeout"), Follower: of("follower_timeout"), Heartbeat: of("heartbeat_interval"),
 		Idle: of("idle_session_timeout"), IdleInBlock: of("idle_in_transaction_session_timeout"), Batch: of(batchInterval)}
 	s.Slow = of("log_min_duration_statement")
@@ -142,6 +154,8 @@ func (s *Session) show(d *definition) string {
 		return string(s.current().isolation)
 	case "transaction_read_only":
 		return OnOff(s.ReadOnly() || s.owner.IsStandby())
+	case stepSetting:
+		return fmt.Sprint(s.owner.MeasureStep().Milliseconds())
 	case "in_hot_standby":
 		return OnOff(s.owner.IsStandby())
 	case "transaction_deferrable":

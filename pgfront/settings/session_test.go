@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
 )
@@ -12,6 +13,7 @@ import (
 type reports struct{ told []string }
 
 func (r *reports) SettingsChanged()                {}
+func (r *reports) MeasureStep() time.Duration      { return 0 }
 func (r *reports) IsStandby() bool                 { return false }
 func (r *reports) CheckRole(string) error          { return nil }
 func (r *reports) CheckAuthorization(string) error { return nil }

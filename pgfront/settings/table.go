@@ -205,12 +205,10 @@ func ownSettings(c Node) []*definition {
 		return &definition{name: name, value: value, context: contextUser, kind: settingBool,
 			category: "Client Connection Defaults / Statement Behavior", text: text}
 	}
-	appending := timeout("append_timeout", "10s", "How long an append waits for its outcome.")
-	appending.min = 1
 	freeing := flag(FreesSpace, "off", "Whether small appends under a claim may pass a full disk or a quota, so that a trim can follow.")
 	freeing.unlisted = true
 	return []*definition{
-		appending,
+		timeout("append_timeout", DefaultAppendTimeout.String(), "How long an append waits for its outcome; 0 is while its client is connected."),
 		timeout("fetch_timeout", "0", "How long FETCH waits for rows of a tail; 0 is for ever."),
 		timeout("follower_timeout", "1min", "How long a client that follows a stream may not read before it is disconnected; 0 is for ever."),
 		timeout("heartbeat_interval", "0", "How often a client that follows a stream is sent a heartbeat while there are no entries; 0 is never."),
@@ -233,6 +231,8 @@ func ownSettings(c Node) []*definition {
 			category: "Client Connection Defaults / Statement Behavior",
 			text:     "The name under which the session appends to shared streams, for SETTLE STREAM."},
 		{name: "walle.node", value: c.Name, context: contextInternal, kind: settingString, category: "Preset Options", text: "The node that answers."},
+		{name: stepSetting, context: contextInternal, kind: settingString, unlisted: true, category: "Preset Options",
+			text: "How long a sync and a round trip take on this node now, in milliseconds."},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/walle-log/walle/engine/store/directio"
 )
@@ -18,6 +19,9 @@ type Writer struct {
 	dir     Dir
 	synced  atomic.Uint64 // see Synced
 	written atomic.Int64  // see Written
+
+	opened      time.Time
+	began, took atomic.Int64 // of the latest sync, since opened; began is 0 once it has ended
 
 	syncing sync.Mutex // held while the disk works; guards below
 	file    *file
@@ -36,7 +40,7 @@ func (d Dir) NewWriter(at Start) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{MaxSpare: 16 << 20, dir: d, file: f, at: at, frame: make([]byte, headerSize), next: at.Record}
+	w := &Writer{MaxSpare: 16 << 20, dir: d, opened: time.Now(), file: f, at: at, frame: make([]byte, headerSize), next: at.Record}
 	w.synced.Store(at.Record)
 	return w, nil
 }
@@ -66,6 +70,14 @@ func (w *Writer) Synced() uint64 { return w.synced.Load() }
 // Written returns how many bytes the current segment has in its file.
 func (w *Writer) Written() int64 { return w.written.Load() }
 
+// SyncTime returns how long the disk took for the last sync, or has taken for the present one if that is longer.
+func (w *Writer) SyncTime() time.Duration {
+	if began := w.began.Load(); began != 0 {
+		return max(time.Duration(w.took.Load()), time.Since(w.opened)-time.Duration(began))
+	}
+	return time.Duration(w.took.Load())
+}
+
 // Sync returns when the records below end are durable.
 func (w *Writer) Sync(end uint64) error {
 	if end <= w.Synced() {
@@ -86,7 +98,10 @@ func (w *Writer) syncLocked(end uint64) error {
 	w.mu.Unlock()
 
 	frame = directio.Aligned(finishFrame(frame, w.at)) // so that spare needs no copy
+	w.began.Store(int64(time.Since(w.opened)))
 	w.err = w.file.append(frame)
+	w.took.Store(int64(time.Since(w.opened)) - w.began.Load())
+	w.began.Store(0)
 	if w.err != nil {
 		return w.err
 	}

@@ -1,0 +1,62 @@
+package pgfront
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/pgfront/settings"
+)
+
+// unlimitedWaits ends the waits of a session with append_timeout = 0, which last only while its client is connected. A
+// client need not wait for its answers, so its appends still get the default timeout after it has gone.
+type unlimitedWaits struct {
+	session *session
+	used    atomic.Bool   // the session has had that setting, and such an append may still be in flight
+	over    chan struct{} // closed by end
+	ending  sync.Once
+
+	wasConnected, gone bool // checkClient owns them
+}
+
+// checkClient notices a closed connection from which the session does not read, because it waits.
+func (u *unlimitedWaits) checkClient() {
+	if !u.used.Load() || u.gone {
+		return
+	}
+	peer, known := u.session.conn.Peer()
+	u.gone = peer.Closed || (u.wasConnected && !known)
+	if u.gone {
+		time.AfterFunc(settings.DefaultAppendTimeout, u.end)
+	}
+	u.wasConnected = known
+}
+
+// sessionEnded is called by the session's goroutine after its last statement.
+func (u *unlimitedWaits) sessionEnded() {
+	if !u.used.Load() {
+		return
+	}
+	box, series, left := u.session.out.box, u.session.shared.sequencer, settings.DefaultAppendTimeout
+	select {
+	case <-u.over:
+		left = 0
+	default:
+	}
+	time.AfterFunc(left, func() {
+		box.Abandon()
+		if series != nil { // the outbox of a broken connection has forgotten its replies
+			series.Abandon()
+		}
+	})
+}
+
+// end stops the session, and leaves the outcomes of its appends unknown. Any goroutine may call it.
+func (u *unlimitedWaits) end() {
+	if !u.used.Load() {
+		return
+	}
+	u.session.life.stop()
+	u.ending.Do(func() { close(u.over) })
+	u.session.out.box.Abandon()
+}

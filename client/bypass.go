@@ -6,7 +6,7 @@ import (
 )
 
 // A renewal cannot overtake a large append or result on the claim's connection, and at 10 Mbit/s the largest takes
-// longer than the default lease. So while one is slow, a second connection to the same node renews the claim by its token.
+// longer than the default lease. So while one is slow, the claim renews on a siding.
 // Each success also shows that the node reaches a majority, so the claim's watchdog goes on waiting.
 
 const (
@@ -26,8 +26,12 @@ func (c *Claim) bypass(busy *conn, bytes int64) (stop func()) {
 	busy.probeDelay.Store(bytes * int64(probeDelayPerByte))
 	attempt := c.candidate.attempt
 	c.bypasses.Go(func() {
+		siding := c.candidate.client.siding(busy.host)
+		defer siding.keepOpen()()
 		for c.awaitBypassTurn(ctx) {
-			c.renewBeside(ctx, busy, attempt)
+			if siding.renew(ctx, c, attempt) {
+				busy.uploaded.Store(int64(now()))
+			}
 		}
 	})
 	return func() {
@@ -42,25 +46,5 @@ func (c *Claim) awaitBypassTurn(ctx context.Context) bool {
 		return true
 	case <-ctx.Done():
 		return false
-	}
-}
-
-// renewBeside renews on a new connection until that fails. A balancer may have chosen another node, and one of release
-// 0.4 lacks the statement. The claim's own connection reports all errors that matter.
-func (c *Claim) renewBeside(ctx context.Context, busy *conn, attempt int64) {
-	conn, err := c.candidate.client.connectTo(ctx, busy.host)
-	if err != nil {
-		return
-	}
-	defer conn.terminate()
-	defer context.AfterFunc(ctx, conn.close)()
-	for more := true; more; more = c.awaitBypassTurn(ctx) {
-		asked := now()
-		renewed, err := conn.query("RENEW "+c.candidate.object()+" WITH (token = $1, attempt = $2)", c.candidate.token, attempt)
-		if err != nil {
-			return
-		}
-		c.renewed(renewal{asked, milliseconds(renewed.row[validColumn])})
-		busy.uploaded.Store(int64(now()))
 	}
 }

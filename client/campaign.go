@@ -89,9 +89,15 @@ type candidate struct {
 	route    *route // nil unless the claim is a partition's
 }
 
-// reconnect returns the connection for a move.
-func (c *candidate) reconnect(ctx context.Context) (*conn, error) {
-	if c.route != nil {
+// reconnect returns the connection for a move: the one that a scout has opened, or else a new one.
+func (c *candidate) reconnect(ctx context.Context, scouted *conn) (*conn, error) {
+	switch {
+	case scouted != nil && c.route != nil:
+		c.route.use(scouted)
+		return scouted, nil
+	case scouted != nil:
+		return scouted, nil
+	case c.route != nil:
 		return c.route.connect(ctx, c.route.pool.isSlow())
 	}
 	return c.client.connect(ctx)

@@ -23,6 +23,7 @@ type Claim struct {
 
 	deadline atomic.Int64 // the end of the lease, by now()
 	period   atomic.Int64 // the length of the last renewal
+	grace    atomic.Int64 // see SetGrace
 	tail     atomic.Int64
 	expiry   *time.Timer
 	renewal  sync.Mutex // is held while the lease is extended
@@ -89,6 +90,10 @@ func (c *Claim) Remaining() time.Duration {
 	}
 	return max(c.leaseEnd()-now(), 0)
 }
+
+// SetGrace tells the claim that the program begins to stop its work when Remaining falls to grace. The claim then prefers
+// waiting for a silent node to a move that would end later than that.
+func (c *Claim) SetGrace(grace time.Duration) { c.grace.Store(int64(grace)) }
 
 // Lease is the length of the lease: Options.Lease, or else the stream's.
 func (c *Claim) Lease() time.Duration { return c.candidate.opts.Lease }
@@ -192,14 +197,22 @@ func (c *Claim) run(conn *conn) {
 	defer c.expiry.Stop()
 	client := c.candidate.client
 	defer context.AfterFunc(client.ctx, func() { _ = c.resignSoon() })()
+	granted := true // conn has the claim. Otherwise it is the session to move to, or nil
 	err := client.retry(c.life, c.stream, func() (err error) {
-		if conn == nil {
-			if conn, err = c.move(); err != nil {
+		if !granted {
+			if conn, err = c.candidate.reconnect(c.life, conn); err != nil {
 				return err
 			}
+			err = c.move(conn)
 		}
-		defer func() { conn = nil }()
-		return newLink(c, conn).serve()
+		if err == nil {
+			err = newLink(c, conn).serve()
+			if isTemporary(err) && c.life.Err() == nil && c.candidate.route == nil {
+				client.log().Info("walle: the claim leaves its node", "stream", string(c.stream), "reason", err)
+			}
+		}
+		conn, granted = conn.successor, false
+		return err
 	})
 	if conn != nil {
 		conn.close()

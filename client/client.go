@@ -19,8 +19,8 @@ import (
 // Client talks to one cluster. Each claim and observer has a connection of its own, and so has each stream that it
 // publishes to. The followers of a stream share a few connections, and so do the replicas of [Partitions].
 type Client struct {
-	// Logger receives a warning when the cluster stays unreachable or background work fails, and a debug message for
-	// each retry. If it is nil, slog.Default is used. Set it before you use the Client.
+	// Logger receives a warning when the cluster stays unreachable or background work fails, the reason when a claim
+	// leaves its node, and a debug message for each retry. If it is nil, slog.Default is used. Set it before you use the Client.
 	Logger *slog.Logger
 	// BatchInterval lets a node collect new entries for up to this long before it sends them to a follower. On a busy
 	// stream that saves processor time on both sides. Nodes of release 0.4 ignore it. For [Partitions], zero means
@@ -36,6 +36,7 @@ type Client struct {
 	lookups   atomic.Uint32    // rotates the addresses of a host that has several
 
 	signsOfLife sync.Map // a node's address -> the *atomic.Uint64 of its watchdogs
+	sidings     sync.Map // the index of a host -> its *siding
 	queries     *gate    // for the queries of which each replica or follower makes its own
 	retries     *gate    // for those of them that keep failing
 

@@ -28,7 +28,8 @@ type link struct {
 	renewing  bool      // a RENEW is among the requests; guarded by Claim.mu
 	endBypass func()    // of the oldest request; nil if there is none; guarded by Claim.mu
 	renewDue  atomic.Bool
-	worked    bool // an append has got its outcome, or the lease was renewed; the receiver owns it
+	onSiding  atomic.Bool // a renewal is under way there
+	worked    bool        // an append has got its outcome, or the lease was renewed; the receiver owns it
 
 	prepared map[insert]string // names of the statements; the sender owns it
 	params   [][]byte          // scratch space of the sender
@@ -108,6 +109,9 @@ func (c *Claim) watch(conn *conn, times time.Duration) {
 	}
 	late := max(time.Duration(c.period.Load())/3, 2*claimProbeAfter)
 	conn.watchWithin(times*probeAfter, times*patience, times*late)
+	conn.scout = &scout{client: conn.client, lease: c.Lease(), deadline: func(time.Duration) time.Duration {
+		return c.leaseEnd() - time.Duration(c.grace.Load())
+	}}
 }
 
 // serve returns when the connection is no longer usable. If the error is temporary, the claim can move.
@@ -144,6 +148,7 @@ func (l *link) sendAll(ctx context.Context) {
 	age := time.Duration(l.period.Load()) - (l.leaseEnd() - now()) // a slow move has used up some of its lease
 	renew := time.NewTimer(min(l.renewAfter(), l.renewEvery()-age))
 	defer renew.Stop()
+	var late <-chan time.Time // fires when the last renewal should have its answer
 	for {
 		batch := l.nextBatch()
 		for _, r := range batch {
@@ -158,6 +163,9 @@ func (l *link) sendAll(ctx context.Context) {
 		case <-renew.C:
 			l.renewDue.Store(true)
 			renew.Reset(l.renewAfter())
+			late = time.After(l.renewEvery() / 2)
+		case <-late:
+			l.maybeRenewOnSiding(ctx)
 		case <-ctx.Done():
 			return
 		}

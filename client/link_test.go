@@ -74,8 +74,9 @@ func (s *quietSocket) Read([]byte) (int, error) {
 
 // TestProbesAreShared fails if a silent connection probes a node that is talking on another, or never probes.
 func TestProbesAreShared(t *testing.T) {
-	probes := func(signs uint64) (n int) {
-		c := &conn{client: new(Client), redial: func(context.Context) (net.Conn, error) { n++; return nil, net.ErrClosed }}
+	probes := func(signs uint64) int64 {
+		var n atomic.Int64
+		c := &conn{client: new(Client), redial: func(context.Context) (net.Conn, error) { n.Add(1); return nil, net.ErrClosed }}
 		c.signsOfLife = new(atomic.Uint64)
 		c.watch(4*time.Millisecond, time.Hour)
 		c.socket = &quietSocket{timeouts: 10, meanwhile: func() {
@@ -85,7 +86,7 @@ func TestProbesAreShared(t *testing.T) {
 		if _, err := c.Read(make([]byte, 1)); err != nil {
 			t.Fatal(err)
 		}
-		return n
+		return n.Load()
 	}
 	if talking, silent := probes(1), probes(0); talking > 0 || silent == 0 {
 		t.Errorf("%d probes of a node that talks, and %d of one that is silent", talking, silent)

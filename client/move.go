@@ -8,12 +8,8 @@ import (
 	"fmt"
 )
 
-// move claims the stream again, on the node that answers first, and settles the appends that are in doubt.
-func (c *Claim) move() (*conn, error) {
-	conn, err := c.candidate.reconnect(c.life)
-	if err != nil {
-		return nil, err
-	}
+// move claims the stream again, in a new session, and settles the appends that are in doubt.
+func (c *Claim) move(conn *conn) error {
 	defer context.AfterFunc(c.life, conn.close)()
 	c.watch(conn, 2) // a claim takes several steps, and a further move would begin them again
 	g, err := c.candidate.reclaim(conn)
@@ -32,9 +28,8 @@ func (c *Claim) move() (*conn, error) {
 	}
 	if err != nil {
 		conn.close()
-		return nil, err
 	}
-	return conn, nil
+	return err
 }
 
 // reclaim is like claim, for a move, which has only the rest of a lease. So nothing but the CLAIM waits for other nodes.
@@ -43,10 +38,18 @@ func (c *candidate) reclaim(conn *conn) (*grant, error) {
 	if err := conn.declare(); err != nil {
 		return nil, err
 	}
-	asked := now()
+	asked, alone := now(), !conn.isShared()
+	if alone { // a slow CLAIM is no reason to begin again elsewhere: the scout decides that
+		conn.send("SET lock_timeout = 0")
+	}
 	c.stream.sendLocalIdentify(conn)
 	c.sendClaim(conn, "NOWAIT")
 	c.stream.sendLocalIdentify(conn)
+	if alone {
+		if _, _, err := conn.rows(); err != nil {
+			return nil, err
+		}
+	}
 	before, err := conn.receiveIdentity()
 	if err != nil {
 		return nil, err

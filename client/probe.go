@@ -26,9 +26,9 @@ type dialer = func(context.Context) (net.Conn, error)
 
 // probe returns errFrozen if the node does not answer on a second connection, and a witness does. Each answer of a
 // witness has to come within the timeout.
-func (c *conn) probe(timeout time.Duration) error {
+func (c *conn) probe(ctx context.Context, timeout time.Duration) error {
 	began, signs := time.Now(), c.signsOfLife.Load()
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	witnessed := make(chan bool, 1)
 	go func() {

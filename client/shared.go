@@ -74,8 +74,15 @@ func (s *sharedSession) run() {
 	defer sender.Wait()
 	sender.Go(s.sendAll)
 	err = s.receiveAll()
+	if conn.successor != nil { // each claim finds a seat by itself
+		conn.successor.terminate()
+	}
 	s.blame(err)
-	s.end(conn.fail(err))
+	err = conn.fail(err)
+	if conn.scout != nil && s.ctx.Err() == nil {
+		s.pool.client.log().Info("walle: the claims of a session leave their node", "claims", s.occupied(), "reason", err)
+	}
+	s.end(err)
 }
 
 func (s *sharedSession) occupied() int {

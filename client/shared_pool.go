@@ -102,6 +102,9 @@ func (p *sessionPool) watch(conn *conn) {
 	}
 	slowest := max(time.Duration(p.slowest.Load()), p.steps.recent())
 	conn.watchWithin(p.probeAfter(), max(p.leaseShare(10), 4*slowest), max(lease*2/5, p.leaseShare(4)))
+	if conn.scout == nil || conn.scout.lease != lease {
+		conn.scout = &scout{client: p.client, lease: lease, deadline: func(since time.Duration) time.Duration { return since + lease/2 }}
+	}
 }
 
 // listenPatience is long, since no lease depends on a LISTEN, and the node limits it by itself.

@@ -33,10 +33,14 @@ func (r *route) connect(ctx context.Context, inHurry bool) (session *conn, err e
 	if !alone && session == nil { // the nodes may have no further sessions
 		session, err = r.pool.connect(ctx, r.stream)
 	}
+	r.use(session)
+	return session, err
+}
+
+func (r *route) use(session *conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.last = session
-	return session, err
 }
 
 // staysAlone judges how the last connection has ended.

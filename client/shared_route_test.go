@@ -18,7 +18,7 @@ func TestSlowMove(t *testing.T) {
 	cand := &candidate{client: c, route: &route{pool: pool}}
 	for _, step := range []time.Duration{time.Millisecond, defaultLease} {
 		cand.noteStep(step)
-		conn, err := cand.reconnect(t.Context())
+		conn, err := cand.reconnect(t.Context(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

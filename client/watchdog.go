@@ -2,7 +2,10 @@ package client
 
 import (
 	"bufio"
+	"cmp"
+	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"sync/atomic"
@@ -12,6 +15,7 @@ import (
 // A frozen node breaks no connection, and its kernel answers TCP keepalives. So a connection watches for silence while
 // an answer is due. After a short silence it probes the node on a second connection, which tells a frozen or unreachable
 // node from a slow statement (probe.go). After a long one it gives up anyway: the node may be cut off from its peers.
+// The connection of a claim is given up only for a better one (scout.go).
 //
 // Both times grow while the cluster is slow. A wait that was given up counts as a slow answer, so the next attempt waits
 // twice as long, and a statement that is merely slow succeeds in the end.
@@ -19,9 +23,11 @@ import (
 // Whatever the node sends on another connection of the client makes a probe needless. So a hundred waiting claims cost
 // no more probes than one.
 type watchdog struct {
-	probeAfter  time.Duration // the receiving goroutine owns these three
+	probeAfter  time.Duration // the receiving goroutine owns these five
 	patience    time.Duration
 	maxPatience time.Duration // up to which patience may grow
+	scout       *scout        // nil unless a lease depends on the connection
+	successor   *conn         // that the scout has opened, after Read has failed
 
 	signsOfLife *atomic.Uint64 // counts the reads and probes that have succeeded, on all connections to the node
 
@@ -40,7 +46,7 @@ const (
 
 var (
 	errFrozen = errors.New("it does not respond")
-	errLate   = errors.New("its answer is late")
+	errLate   = errors.New("it has not answered")
 )
 
 func (w *watchdog) watch(probeAfter, patience time.Duration) {
@@ -92,45 +98,86 @@ func (c *conn) buffered() io.Reader { return bufio.NewReaderSize(c, 64<<10) }
 
 // Read reads from the socket, and fails if the node is silent for too long.
 func (c *conn) Read(p []byte) (int, error) {
-	var began, alive time.Duration // of the silence; the node's last sign of life
-	var silence, patience time.Duration
-	var verdict error
-	signs := c.signsOfLife.Load()
+	s := silence{conn: c, signs: c.signsOfLife.Load()}
+	defer s.end()
 	for wait := c.probeAfter / 4; ; {
-		if verdict != nil || !c.sleepIfIdle() {
+		if s.verdict != nil || !c.sleepIfIdle() {
 			_ = c.socket.SetReadDeadline(time.Now().Add(wait)) // a closed socket fails the Read, too
 		}
 		n, err := c.socket.Read(p)
 		switch {
 		case n > 0:
 			c.signsOfLife.Add(1)
-			c.noteSilence(silence)
+			c.noteSilence(s.length)
 			return n, nil
 		case !errors.Is(err, os.ErrDeadlineExceeded) || c.closed.Load():
 			return 0, err
-		case verdict != nil:
-			c.noteSilence(silence)
-			return 0, verdict
-		case began == 0:
-			began = now() - wait
+		case s.verdict != nil:
+			c.noteSilence(s.length)
+			c.successor, s.next = s.next, nil
+			return 0, fmt.Errorf("%w after %v", s.verdict, s.length.Round(time.Millisecond))
 		}
-		since := max(began, time.Duration(c.due.Load()))
-		probeAfter, grown := c.timeouts()
-		silence, patience = now()-max(since, time.Duration(c.uploaded.Load())), max(patience, grown)
-		switch {
-		case c.idle.Load():
-			silence = 0
-		case silence > patience:
-			verdict = errLate
-		case c.signsOfLife.Load() != signs:
-			signs, alive = c.signsOfLife.Load(), now()-wait
-		case now()-max(since, alive) > probeAfter+time.Duration(c.probeDelay.Load()):
-			verdict, alive = c.probe(min(probeAfter+min(2*c.handshake, time.Second), patience-silence)), now()
-		}
-		if verdict != nil { // one more look: it may be this process that was paused
+		s.judge(wait)
+		if s.verdict != nil { // one more look: it may be this process that was paused
 			wait = 5 * time.Millisecond
 		}
 	}
+}
+
+// silence is the state of one Read.
+type silence struct {
+	conn     *conn
+	began    time.Duration // by now()
+	alive    time.Duration // the node's last sign of life
+	signs    uint64        // signsOfLife at that time
+	length   time.Duration
+	patience time.Duration
+
+	probing, scouting inquiry
+	finding           // the final one
+}
+
+func (s *silence) end() {
+	s.probing.stop()
+	s.scouting.stop()
+	s.discard()
+}
+
+// judge is called after each wait in vain.
+func (s *silence) judge(waited time.Duration) {
+	c := s.conn
+	s.began = max(cmp.Or(s.began, now()-waited), time.Duration(c.due.Load()))
+	since := max(s.began, time.Duration(c.uploaded.Load()))
+	if now()-since < s.length { // a transfer has made progress
+		s.scouting.stop()
+	}
+	probeAfter, grown := c.timeouts()
+	s.length, s.patience = now()-since, max(s.patience, grown)
+	switch probed, ok := s.probing.maybeFinding(); {
+	case c.idle.Load():
+		s.length = 0
+	case s.scouting.isRunning():
+		s.finding, _ = s.scouting.maybeFinding()
+	case probed.verdict != nil:
+		s.leave(probed.verdict, since)
+	case s.length > s.patience:
+		s.leave(errLate, since)
+	case ok || c.signsOfLife.Load() != s.signs:
+		s.signs, s.alive = c.signsOfLife.Load(), now()-waited
+	case !s.probing.isRunning() && now()-max(s.began, s.alive) > probeAfter+time.Duration(c.probeDelay.Load()):
+		timeout := probeAfter + min(2*c.handshake, time.Second)
+		s.probing.start(c, func(ctx context.Context) finding { return finding{verdict: c.probe(ctx, timeout)} })
+	}
+}
+
+// leave gives the connection up, once its scout agrees.
+func (s *silence) leave(why error, since time.Duration) {
+	c, scout := s.conn, s.conn.scout
+	if scout == nil {
+		s.verdict = why
+		return
+	}
+	s.scouting.start(c, func(ctx context.Context) finding { return finding{why, scout.find(ctx, c, since)} })
 }
 
 // Write writes to the socket. If that blocks, Read notices the silence.

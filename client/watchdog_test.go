@@ -53,12 +53,53 @@ func TestProbe(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			conn, began := connTo(c.nodes...), time.Now()
-			err := conn.probe(claimProbeAfter)
+			err := conn.probe(t.Context(), claimProbeAfter)
 			next, _ := conn.timeouts()
 			if took := time.Since(began); err != c.want || took > time.Second/4 || (next > claimProbeAfter) != c.postponed {
 				t.Errorf("%s: the verdict is %v after %v, and the next probe comes after %v", name, err, took, next)
 			}
 		})
+	}
+}
+
+// TestAnswerDuringProbe fails if an answer is read only when a probe has ended.
+func TestAnswerDuringProbe(t *testing.T) {
+	near, far := net.Pipe()
+	c, read := connTo(func(time.Duration) time.Duration { return time.Hour }), make(chan error, 1)
+	c.socket = near
+	c.redial = func(context.Context) (net.Conn, error) {
+		_ = far.SetWriteDeadline(time.Now().Add(10 * time.Second))
+		_, err := far.Write([]byte("Z")) // returns when it has been read
+		read <- err
+		far.Close()
+		return nil, net.ErrClosed
+	}
+	if _, err := c.Read(make([]byte, 1)); err != nil || <-read != nil {
+		t.Errorf("the answer was not read during the probe: %v", err)
+	}
+}
+
+// TestScout fails if a silent session is left for a move that cannot end in time, or is kept beyond half of the lease.
+func TestScout(t *testing.T) {
+	c, err := New("") // TestMain names the cluster
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	const lease = time.Minute
+	for _, want := range []struct {
+		silence, left time.Duration
+		leaves        bool
+	}{{0, lease / 2, true}, {lease / 4, 0, false}, {lease / 2, 0, true}} {
+		next, err := c.connectTo(t.Context(), 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := scout{c, lease, func(time.Duration) time.Duration { return now() + want.left }}
+		if s.prefers(t.Context(), next, new(conn), now()-want.silence) != want.leaves {
+			t.Errorf("want %+v", want)
+		}
+		next.terminate()
 	}
 }
 

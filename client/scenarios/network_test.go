@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"bytes"
+	"fmt"
 	"net"
 	"strings"
 	"sync"
@@ -18,6 +19,8 @@ type network struct {
 	loss    atomic.Pointer[loss]
 	refusal atomic.Pointer[refusal]
 	stalled sync.RWMutex // is locked while no node answers
+	slow    atomic.Bool  // the nodes seem to have steps of a minute, and an append of the key "late-row" is held back
+	scouts  atomic.Int64 // how often a client has asked for the step meanwhile
 
 	trips    atomic.Int64 // answers of the nodes
 	searches atomic.Int64 // statements that read pages of keys
@@ -35,6 +38,19 @@ func (n *network) deliver(to net.Conn, data []byte) {
 	n.stalled.RLock()
 	defer n.stalled.RUnlock()
 	_, _ = to.Write(data) // the other direction notices a closed connection
+}
+
+// feignSlowness changes a statement in place. It holds a late append back until the client has asked twice whether it can move,
+// which it does only if it has stayed after the first answer.
+func (n *network) feignSlowness(data []byte) {
+	const question = "current_setting('walle.step_ms', true)"
+	if i := bytes.Index(data, []byte(question)); i >= 0 {
+		copy(data[i:], fmt.Sprintf("%-*s", len(question), "'60000'::text"))
+		n.scouts.Add(1)
+	}
+	for bytes.Contains(data, []byte("late-row")) && n.slow.Load() && n.scouts.Load() < 2 {
+		time.Sleep(10 * time.Millisecond)
+	}
 }
 
 // refusal answers the next statement that has the marker with an error, in the node's place.
@@ -89,6 +105,9 @@ func (n *network) serve(client net.Conn, address string) {
 	}
 	var struck atomic.Pointer[loss]
 	go n.forward(client, node, true, func(data []byte) bool {
+		if n.slow.Load() {
+			n.feignSlowness(data)
+		}
 		n.searches.Add(int64(bytes.Count(data, []byte("keys =>"))))
 		l := n.loss.Load()
 		if l == nil || !bytes.Contains(data, []byte(l.marker)) || !n.loss.CompareAndSwap(l, nil) {

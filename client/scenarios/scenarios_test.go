@@ -123,6 +123,17 @@ var scenarios = map[string]func(*scene){
 		}
 		s.await(keys, "answer-lost request-lost")
 	},
+	"lead makes no hopeless move": func(s *scene) {
+		s.sql(owned)
+		l := s.start("lead", "16000")
+		l.expect("leading 0")
+		s.network.slow.Store(true)
+		defer s.network.slow.Store(false)
+		l.ask("before 1", "appended")
+		l.ask("late-row 2", "appended")
+		s.await("SELECT count(DISTINCT term) FROM @s", "1")
+		l.said("deposed", 0)
+	},
 	"lead stays on its node while all stall": func(s *scene) {
 		s.sql(owned)
 		l := s.start("lead", "60000")

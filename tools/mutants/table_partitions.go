@@ -22,7 +22,7 @@ func partitionMutants() []mutant {
 		{name: "replicas: a snapshot has a trimmed position", dir: dir, file: "snapshot.go", rests: whole,
 			test: client("TrimmedSnapshotIsReplaced_Slow"), old: ".Entry < least {", new: ".Entry < 0 {"},
 		{name: "replicas: each connection probes by itself", dir: dir, file: "watchdog.go", rests: idleCost,
-			test: client("ProbesAreShared"), old: "case c.signsOfLife.Load() != signs:", new: "case false && signs > 0:"},
+			test: client("ProbesAreShared"), old: "case ok || c.signsOfLife.Load() != s.signs:", new: "case ok:"},
 		{name: "replicas: a fetch does not compare the last entry", dir: dir, file: "partition_fetch.go", rests: ownLog,
 			test: client("FailingPartitions"), old: "cursor{at: at}", new: "cursor{at: Position{Stream: at.Stream, Entry: at.Entry}}"},
 		{name: "replicas: a fetch trusts the name", dir: dir, file: "partition_fetch.go", rests: ownLog,

@@ -4,6 +4,7 @@ import time
 from collections.abc import Callable
 from contextlib import closing, suppress
 from contextvars import ContextVar
+from functools import partial
 from typing import NamedTuple
 
 import psycopg
@@ -21,6 +22,7 @@ from ._errors import (
     stems_from_stop,
 )
 from ._lease import TICK, Lease, Predicate, elapsed, now
+from ._scout import Scout
 from ._session import PATIENCE, Session, default_name, log, retry
 from ._stream import Row, Stream, check_rows, describe, keeps_name, quote
 from ._threads import spawn
@@ -28,11 +30,16 @@ from ._threads import spawn
 LOST = ("WA001", "55000", "42P01", "42501")  # fenced, not claimed, dropped, revoked
 LEADING = ContextVar("leading", default=False)  # true inside a leader's function
 
+# Neither a slow append nor the slow CLAIM of a move is a reason to begin again elsewhere: the scout decides that.
+LEADER_SETTINGS = "SET append_timeout = '10s'"
+MOVE_SETTINGS = f"{LEADER_SETTINGS}; SET lock_timeout = 0"
+
 
 class Grant(NamedTuple):
     stream: Stream
     term: int
     tail: int
+    lease: float
     asked: float
     period: float
 
@@ -69,7 +76,7 @@ class Candidate:
             self.lease = f"{row['lease_ms']}ms"  # a shorter one would cut short the lease that it succeeds
             stream = known if known and keeps_name(self.session, known) else describe(self.session, row["stream"])
             # This shows that the name still means the claimed stream, and replaces the time that waiting has used up.
-            return Grant(stream, row["term"], row["tail_entry_id"], *self.renew())
+            return Grant(stream, row["term"], row["tail_entry_id"], row["lease_ms"] / 1000, *self.renew())
         except psycopg.Error as error:
             if sqlstate(error) == "55P03":
                 return None
@@ -99,6 +106,8 @@ class Claim(Lease):
         self._turn = threading.Lock()  # to use the session
         self._in_doubt = 0  # rows after the tail that may be in the stream
         self._reason = "its lease has expired"
+        self._scout = Scout(self._session, grant.lease, lambda: self.remaining)
+        self._session.overrides = MOVE_SETTINGS
 
     def append(self, *rows: Row, timeout: float = 30) -> int:
         """Append rows atomically and exactly once, and return the id of the last.
@@ -134,6 +143,9 @@ class Claim(Lease):
     def _run(self, action: Callable[[], object], give_up: Predicate) -> None:
         """Run an action on a session that has the claim, after a renewal if one is due."""
 
+        def is_over() -> bool:
+            return not self.remaining or give_up()
+
         def attempt() -> None:
             # A renewal is due after a sixth of the period, and late after another third. That leaves half for a move.
             late = min(max(self._period / 3, 0.15), PATIENCE)
@@ -141,18 +153,28 @@ class Claim(Lease):
                 self._session.patience = 2 * late  # a claim takes several steps, which a further move would begin again
                 self._move()
             self._session.patience = late
-            if self._renewal_due():
-                self._extend(*self._candidate.renew())
-            if not self.remaining:
-                raise self._lose(self._reason)
-            action()
+            try:
+                if self._renewal_due():
+                    self._extend(*self._candidate.renew())
+                if not self.remaining:
+                    raise self._lose(self._reason)
+                action()
+            except Temporary as error:
+                if not self._session.conn:
+                    log.warning("the claim of %r leaves %s", self._stream.name, error)
+                raise
 
+        self._session.linger = partial(self._scout.linger, is_over)
         try:
-            retry(attempt, lambda: not self.remaining or give_up())
+            retry(attempt, is_over)
         except (Unavailable, psycopg.Error) as error:
             if not self.remaining or sqlstate(error) in LOST:
                 raise self._lose(error) from error
             raise
+        finally:
+            if self._session.successor:
+                self._session.successor.close()
+            self._session.linger = self._session.successor = None
 
     def _move(self) -> None:
         try:
@@ -210,6 +232,7 @@ def absorb(error: Exception, claim: Claim, stopping: bool) -> bool:
 
 def reign(candidate: Candidate, leader: Callable[[Claim], object], stopping: Predicate) -> bool:
     """Wait for the claim, and call the leader. Return whether the claim was lost."""
+    candidate.session.overrides = LEADER_SETTINGS
     with closing(candidate.session):
         grant = candidate.await_grant(stopping)
         if not grant:

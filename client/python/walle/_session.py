@@ -139,12 +139,26 @@ class Session:
         self.conn: psycopg.Connection[DictRow] | None = None
         self.refusals = 0
         self.lacks_read = False  # the node has turned out to be older than walle.read()
+        self.overrides = ""  # statements that follow SETTINGS
+        self.trip = 0.0  # how long a round trip took at the login
+        self.linger: Callable[[Future[Any], float], None] | None = None  # is called before a silent node is given up
+        self.successor: Session | None = None  # whose connection the next open takes over
+
+    def sibling(self) -> "Session":
+        """Return a closed session with the same settings."""
+        other = Session(self.nodes, self.name)
+        other.overrides = self.overrides
+        return other
 
     def open(self) -> None:
         """Connect to the preferred node, unless the session is open."""
         if self.conn:
             return
         self.node, self.stream_id, self.lacks_read = self.nodes.preferred, 0, False
+        successor, self.successor = self.successor, None
+        if successor and successor.conn:
+            self.node, self.conn = successor.node, successor.conn
+            return
         try:
             self.conn = self._log_in()
         except psycopg.OperationalError as error:
@@ -158,9 +172,11 @@ class Session:
         self.conn.add_notice_handler(log_notice)
         load_leniently(self.conn)
         try:
-            self.execute(SETTINGS)
+            self.execute(f"{SETTINGS}; {self.overrides}")
+            asked = now()
             if self.conn.info.backend_pid != self.query("SELECT pg_backend_pid() AS pid")[0]["pid"]:
                 log.warning(POOLED)
+            self.trip = now() - asked
         except psycopg.Error as error:
             self.close()
             if sqlstate(error) == "42704":
@@ -233,21 +249,25 @@ class Session:
 
         It gets a thread, because psycopg has no deadline, and hangs if it tries to cancel.
         """
-        conn = self.conn
+        conn, began = self.conn, now()
         assert conn, "the session is not open"
         with socket.socket(fileno=socket.dup(conn.fileno())) as link:
             answer = spawn(lambda: conn.execute(sql, params))
             try:
                 self._watch(answer, link, quiet)
+                if self.linger and not answer.done():
+                    self.linger(answer, began)
             finally:
-                if abandoned := not answer.done():
+                if abandoned := bool(self.successor) or not answer.done():
                     with suppress(OSError):
                         link.shutdown(socket.SHUT_RDWR)
                     wait([answer])
                 if abandoned or conn.closed:
                     self.close()
+        if abandoned and self.stopping():
+            raise Temporary("the call was stopped")
         if abandoned:
-            raise Temporary("the call was stopped") if self.stopping() else self.fail("it does not respond")
+            raise self.fail(f"it does not respond after {now() - began:.1f} s")
         try:
             return answer.result()
         except psycopg.Error as error:

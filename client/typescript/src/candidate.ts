@@ -7,7 +7,7 @@ import type { LeadOptions } from "./types.js";
 
 type ClaimRow = Record<"term" | "tail_entry_id" | "lease_ms" | "valid_ms", bigint> & { stream: string };
 type Renewal = [asked: number, period: number];
-export type Grant = { stream: Stream; term: bigint; tail: bigint; renewal: Renewal };
+export type Grant = { stream: Stream; term: bigint; tail: bigint; leaseMs: number; renewal: Renewal };
 
 /** What all attempts to get and keep one claim share. With its token, none waits for the lease of an earlier one. */
 export class Candidate {
@@ -47,7 +47,7 @@ export class Candidate {
       const name = this.kind === "STREAM" ? this.target : row.stream;
       const stream = known && (await keepsName(this.session, known)) ? known : await describe(this.session, name);
       // This shows that the name still means what was claimed, and replaces the time that waiting has used up.
-      return { stream, term: row.term, tail: row.tail_entry_id, renewal: await this.renew() };
+      return { stream, term: row.term, tail: row.tail_entry_id, leaseMs: this.#leaseMs, renewal: await this.renew() };
     } catch (error) {
       if (hasCode(error, "55P03")) return undefined;
       const streamRenamed = this.kind === "CONSUMER" && hasCode(error, "42P01");

@@ -3,12 +3,18 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Candidate, Grant } from "./candidate.js";
 import { NotLeader, Stopped, Unavailable, UnknownOutcome } from "./errors.js";
 import { clamp, now, RenewedLease } from "./lease.js";
+import { Temporary } from "./nodes.js";
+import { Scout } from "./scout.js";
 import { hasCode, leavesDoubt, PATIENCE, refusal, type Session } from "./session.js";
 import { causedBy, onAbort } from "./signals.js";
 import { describe, insert, knows, quote, type Stream, toRows } from "./stream.js";
 import type { Claim, Row, Timed } from "./types.js";
 
 const LOST = ["WA001", "55000", "42P01", "42501"]; // fenced, not claimed, dropped, revoked
+
+// Neither a slow append nor the slow CLAIM of a move is a reason to begin again elsewhere: the scout decides that.
+const LEADING = "SET append_timeout = '10s'";
+const MOVING = `${LEADING}; SET lock_timeout = 0`;
 
 const leaderCall = new AsyncLocalStorage<{ running: boolean }>();
 
@@ -21,7 +27,9 @@ class MovingClaim extends RenewedLease implements Claim {
   reason = "its lease has expired";
   readonly #candidate: Candidate;
   readonly #session: Session;
+  readonly #scout: Scout;
   #stream: Stream;
+  #seated = true; // the claim has not begun a move since its last grant
   #queue: Promise<unknown> = Promise.resolve(); // for the session
   #inDoubt = 0n; // rows after the tail that may be in the stream
 
@@ -29,6 +37,8 @@ class MovingClaim extends RenewedLease implements Claim {
     super(...grant.renewal);
     [this.term, this.tail, this.#stream] = [grant.term, grant.tail, grant.stream];
     [this.#candidate, this.#session] = [candidate, candidate.session];
+    this.#scout = new Scout(this.#session, grant.leaseMs, () => this.remainingMs);
+    this.#session.overrides = MOVING;
   }
 
   append(given: object | object[], { timeoutMs = 30_000 }: Timed = {}): Promise<bigint> {
@@ -80,10 +90,12 @@ class MovingClaim extends RenewedLease implements Claim {
 
   /** Runs an action on a session that has the claim, after a renewal if one is due. */
   async #run(action?: () => Promise<void>, deadline = Infinity): Promise<void> {
+    const giveUp = (): boolean => !this.remainingMs || now() >= deadline;
     const attempt = async (): Promise<void> => {
       // A renewal is due after a sixth of the period, and late after another third. That leaves half for a move.
       const late = clamp(this.period / 3, 150, PATIENCE);
       if (!this.#session.isOpen) {
+        if (this.#seated) this.#noteLeaving(this.#session.fail(this.#session.closedBy ?? "the connection is closed"));
         this.#session.patience = 2 * late; // a claim takes several steps, which a further move would begin again
         await this.#move();
       }
@@ -92,11 +104,24 @@ class MovingClaim extends RenewedLease implements Claim {
       if (!this.remainingMs) throw this.#lose(this.reason);
       await action?.();
     };
+    const explain = (error: unknown): never => {
+      if (error instanceof Temporary && this.#seated && !this.#session.isOpen) this.#noteLeaving(error);
+      throw error;
+    };
+    this.#session.linger = (answer, since) => this.#scout.linger(giveUp, answer, since);
     try {
-      await this.#session.nodes.retry(attempt, () => !this.remainingMs || now() >= deadline);
+      await this.#session.nodes.retry(() => attempt().catch(explain), giveUp);
     } catch (error) {
       throw !this.remainingMs || hasCode(error, ...LOST) ? this.#lose(error) : error;
+    } finally {
+      this.#session.successor?.abandon();
+      this.#session.linger = this.#session.successor = undefined;
     }
+  }
+
+  #noteLeaving({ message }: Temporary): void {
+    this.#seated = false;
+    this.#session.nodes.warn(`the claim of "${this.#stream.name}" leaves ${message}`);
   }
 
   async #move(): Promise<void> {
@@ -111,6 +136,7 @@ class MovingClaim extends RenewedLease implements Claim {
       throw this.#lose(`the stream ends at entry ${grant.tail}, not at ${this.tail}`);
     }
     this.extend(...grant.renewal);
+    this.#seated = true;
   }
 
   #adopt(stream: Stream): void {
@@ -128,6 +154,7 @@ class MovingClaim extends RenewedLease implements Claim {
 /** Waits for the claim, and calls the leader. Returns whether the claim was lost. */
 export async function reign(candidate: Candidate, leader: (c: Claim) => unknown, stop: AbortSignal): Promise<boolean> {
   const { nodes } = candidate.session;
+  candidate.session.overrides = LEADING;
   const grant = await candidate.campaign(stop);
   if (!grant) return false;
   const claim = new MovingClaim(candidate, grant);

@@ -37,6 +37,8 @@ export const leavesDoubt = (error: unknown): boolean =>
 export type RawRows = { fields: pg.FieldDef[]; rows: RawRow[]; bytes: number };
 export type RawRow = (string | null)[];
 
+type Link = { client: pg.Client; socket: Socket; owner: Session };
+
 /** A connection that can be opened again after a failure. It runs one statement at a time. */
 export class Session extends EventEmitter<{ notification: [payload: string]; warning: [Warning]; close: [] }> {
   node = 0;
@@ -45,8 +47,13 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
   signal?: AbortSignal; // ends them as the deadline does
   streamId = 0n; // the value of shared_stream_id
   lacksRead = false; // the node has turned out to be older than walle.read()
+  overrides = ""; // statements that follow SETTINGS
+  tripMs = 0; // how long a round trip took at the login
+  linger?: (answer: Promise<unknown>, since: number) => Promise<void>; // is awaited before a silent node is given up
+  successor?: Session; // whose connection the next open takes over
+  closedBy?: Error; // what has broken the connection, if anything
   #abandoned = false;
-  #link?: { client: pg.Client; socket: Socket };
+  #link?: Link;
   #ready = false;
   #refusals = 0;
 
@@ -63,10 +70,21 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
     return this.#link?.client.getTransactionStatus() === "T";
   }
 
+  /** Returns a closed session with the same settings. */
+  sibling(): Session {
+    return Object.assign(new Session(this.nodes, this.name, this.transient), { overrides: this.overrides });
+  }
+
   /** Connects to the preferred node, unless the session is open. */
   async open(): Promise<void> {
     if (this.#ready) return;
     [this.node, this.streamId, this.lacksRead] = [this.nodes.preferred, 0n, false];
+    const next = this.successor;
+    this.successor = this.closedBy = undefined;
+    if (next && next.#link) {
+      [this.node, this.#link, this.#ready] = [next.node, Object.assign(next.#link, { owner: this }), true];
+      return;
+    }
     try {
       await this.nodes.endpoints[this.node]!.negotiate((url, ssl) => this.#connect(url, ssl));
     } catch (error) {
@@ -90,16 +108,23 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
       types: { getTypeParser },
       stream: () => socket,
     });
-    client.on("error", () => this.#link?.client === client && this.close());
-    client.on("notification", ({ payload = "" }) => this.emit("notification", payload));
+    const link: Link = { client, socket, owner: this };
+    client.on("error", (error) => {
+      if (link.owner.#link !== link) return;
+      link.owner.closedBy = error;
+      link.owner.close();
+    });
+    client.on("notification", ({ payload = "" }) => link.owner.emit("notification", payload));
     client.on("notice", ({ severity, code = "", message = "", detail, hint }) => {
       if (severity !== "WARNING") return;
       this.nodes.warn([message, detail, hint].filter(Boolean).join("\n  "));
-      this.emit("warning", { code, message, detail, hint });
+      link.owner.emit("warning", { code, message, detail, hint });
     });
-    this.#link = { client, socket };
-    await this.#watch(client.connect().then(() => client.query(SETTINGS)), socket);
+    this.#link = link;
+    await this.#watch(client.connect().then(() => client.query(`${SETTINGS}; ${this.overrides}`)), socket);
+    const asked = now();
     const { rows } = await this.#watch(client.query<Row>("SELECT pg_backend_pid() AS pid"), socket);
+    this.tripMs = now() - asked;
     if ("processID" in client && client.processID !== rows[0]?.pid) this.nodes.warn(POOLED);
   }
 
@@ -186,7 +211,11 @@ export class Session extends EventEmitter<{ notification: [payload: string]; war
     while (!(await settles(answer, step()))) {
       const unreachable = socket.connecting && now() - began > 2000;
       const hopeless = unreachable || this.signal?.aborted || step() <= 0 || (await shouldLeave());
-      if (hopeless && !(await settles(answer, 1))) throw new Error("it does not respond");
+      if (!hopeless) continue;
+      await this.linger?.(answer, began);
+      if (this.successor || !(await settles(answer, 1))) {
+        throw new Error(`it does not respond after ${Math.round(now() - began)} ms`);
+      }
     }
     return answer;
   }

@@ -50,6 +50,7 @@ func newSupervisor(claim *walle.Claim, g *guard, t *terminal, grace time.Duratio
 // run starts the command, and returns when it is time to kill what is left of its family.
 func (s *supervisor) run(argv, env []string, signals <-chan os.Signal) error {
 	foreground := s.terminal.attach(s.family)
+	s.claim.SetGrace(s.grace + s.margin)
 	left := s.claim.Remaining() - s.margin
 	s.killAt = time.Now().Add(left)
 	if err := s.guard.start(order{After: left, Argv: argv, Env: env, Foreground: foreground}); err != nil {

@@ -56,6 +56,7 @@ func (o options) allWorkloads() map[string]campaign.Workload {
 		"idle-queue":   new(events.IdleQueue),
 		"jobs":         new(jobs.Workload),
 		"leaders":      &leaders.Programs{Packages: os.Getenv("WALLE_PACKAGES")},
+		"go-leader":    new(leaders.Appender),
 		"many-leaders": &leaders.Partitions{Count: o.partitions},
 		"kv":           &example.Workload{Example: example.KV},
 		"partitions":   &example.Workload{Example: example.Partitioned()},
@@ -79,8 +80,8 @@ func (o options) allSchedules() map[string]schedule {
 		"-faults host-*,zone-*,region-*,kill,drain"
 	// No node is killed on an island, because a node does not start to serve without the catalog.
 	const island = "-workloads kv,writers,shared -streams 2 -pace 100ms -faults kv-kill,kv-pause,kv-wipe,pause"
-	const slow = "-workloads leaders,many-leaders -lease 10s -node-flags= " +
-		"-faults slow-*,crawl-*,leaders-*,members,drain-fully,deploy"
+	const slow = "-workloads leaders,go-leader,many-leaders -lease 10s -node-flags= " +
+		"-faults slow-*,crawl-*,bad-*,leaders-*,members,drain-fully,deploy"
 	return map[string]schedule{
 		"slow":    {campaign.Slow, slow},
 		"island":  {campaign.Island, island},

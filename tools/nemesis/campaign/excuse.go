@@ -19,21 +19,36 @@ const (
 	aftermath = 2
 )
 
+// Only these two causes are measured, and only on a bad day: see plainLoop.
+const (
+	plainLapse = "a lapse of the plain loop"
+	closeCall  = "a close call of the plain loop"
+)
+
 // moves are the routine operations that move the members of a stream or the session of its leader.
 var moves = []string{"members", "replicas", "drain", "drain-fully", "deploy"}
 
 // excuse returns why leaders may fail during these faults, or "" if they may not.
 func excuse(faults []Fault) string {
-	var crawling, moving bool
+	var crawling, moving, bad, electing bool
 	for _, f := range faults {
 		switch {
+		case f.Name == plainLapse:
+			return plainLapse
+		case f.Name == closeCall:
 		case slices.Contains(moves, f.Name):
 			moving = true
 		case f.Lane == Speed:
 			crawling = crawling || strings.HasPrefix(f.Name, "crawl-")
-		case f.Lane != Elections:
+			bad = bad || isBadDay(f)
+		case f.Lane == Elections:
+			electing = true
+		default:
 			return "a failure"
 		}
+	}
+	if bad && (moving || electing) {
+		return "a move or an election on a bad day"
 	}
 	if crawling && moving {
 		return "a move on crawling nodes"
@@ -87,6 +102,27 @@ func (l *faultLog) since(t time.Duration) (faults []Fault) {
 	}
 	return faults
 }
+
+// CommandStopped is LeaderFailed for walle lead, which stops its command a quarter of the lease early on purpose.
+func (r *Run) CommandStopped(what string) {
+	if slices.ContainsFunc(r.struck.since(r.Now()-r.Lease), func(f Fault) bool { return f.Name == closeCall }) {
+		r.Count("leaders excused by "+closeCall, 1)
+		return
+	}
+	r.LeaderFailed(r.Now(), what)
+}
+
+// PartitionFailed is LeaderFailed for a partition. Those renew less often than the plain loop, and wait for each other in
+// their shared sessions, so they are held only to the manual's promises.
+func (r *Run) PartitionFailed(since time.Duration, what string) {
+	if slices.ContainsFunc(r.struck.since(since-aftermath*r.Lease), isBadDay) {
+		r.Count("partitions excused by a bad day", 1)
+		return
+	}
+	r.LeaderFailed(since, what)
+}
+
+func isBadDay(f Fault) bool { return strings.HasPrefix(f.Name, "bad-") }
 
 // LeaderFailed reports a leader that has not stayed, come or gone, between a time of Run.Now and the present. That is
 // counted by its cause, and is a violation if it has none.

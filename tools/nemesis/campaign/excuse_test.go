@@ -10,12 +10,14 @@ import (
 func TestExcuses(t *testing.T) {
 	slow, crawl := Fault{Name: "slow-cpus", Lane: Speed}, Fault{Name: "crawl-cpus", Lane: Speed}
 	deploy, kill := Fault{Name: "deploy", Lane: Operations}, Fault{Name: "kill-all", Lane: Processes}
+	bad := Fault{Name: "bad-disks", Lane: Speed}
 	for _, c := range []struct {
 		faults  []Fault
 		excused bool
 	}{
 		{nil, false}, {[]Fault{crawl}, false}, {[]Fault{slow, deploy}, false},
 		{[]Fault{crawl, deploy}, true}, {[]Fault{slow, kill}, true},
+		{[]Fault{bad}, false}, {[]Fault{bad, deploy}, true}, {[]Fault{bad, {Name: plainLapse}}, true},
 	} {
 		r := &Run{Config: Config{Lease: 10 * time.Second}, Report: NewReport(io.Discard)}
 		r.struck.begin(kill, r.Now)()

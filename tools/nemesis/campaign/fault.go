@@ -51,7 +51,7 @@ func Surely(steps ...func()) func() error {
 // clusterFaults returns the faults of the nodes and the store that this run can have.
 func (r *Run) clusterFaults() []Fault {
 	nodes := r.nodeGroup()
-	faults := slices.Concat(nodes.processFaults(Processes), nodes.linkFaults(Links), r.domainFaults(), r.slowFaults())
+	faults := slices.Concat(nodes.processFaults(Processes), nodes.linkFaults(Links), r.domainFaults(), r.slowFaults(), r.badDays())
 	add := func(possible bool, lane Lane, name string, prepare func(*Scene) error, strike func(*Scene) (Strike, error)) {
 		if possible {
 			faults = append(faults, Fault{name, lane, strike, prepare})

@@ -307,7 +307,7 @@ func (w *Network) fate(from, to int) []time.Duration {
 		case w.random() < r.Loss:
 			return nil
 		default:
-			delay += time.Duration(w.random() * float64(r.Delay))
+			delay += r.Latency + time.Duration(w.random()*float64(r.Delay))
 			if w.random() < r.Double {
 				copies = 2
 			}

@@ -7,11 +7,12 @@ import (
 
 // A Rule is what a fault does to packets on some links. Host 0 is the clients.
 type Rule struct {
-	Link   Link
-	Loss   float64       // chance that a packet is lost
-	Double float64       // chance that it arrives twice
-	Delay  time.Duration // maximum; each packet has its own delay, so packets overtake each other
-	Rate   int           // bytes a second that each link carries in each direction; 0 is no limit
+	Link    Link
+	Loss    float64       // chance that a packet is lost
+	Double  float64       // chance that it arrives twice
+	Delay   time.Duration // maximum; each packet has its own delay, so packets overtake each other
+	Latency time.Duration // is added to the delay of every packet
+	Rate    int           // bytes a second that each link carries in each direction; 0 is no limit
 }
 
 // A Link reports whether a rule applies to the packets from one host to another.

@@ -4,13 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"sync"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/internal/backoff"
@@ -52,21 +48,10 @@ func (w *Partitions) Prepare(ctx context.Context, r *campaign.Run) error {
 }
 
 func (w *Partitions) start(ctx context.Context, name string) error {
-	config, err := pgx.ParseConfig(w.run.Cluster.URL())
+	c, err := newClient(w.run, name)
 	if err != nil {
 		return err
 	}
-	log, err := os.Create(w.run.Site.Path(name + ".log"))
-	if err != nil {
-		return err
-	}
-	config.DialFunc = w.run.Site.Dial
-	c := client.NewFromConfig(config)
-	c.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	w.run.Site.OnClose(func() error {
-		c.Close()
-		return log.Close()
-	})
 	states := map[string]client.State{}
 	for i := range w.Count {
 		states[partitionName(i)] = client.State{Apply: func(client.Position, []byte) (any, error) { return nil, nil }}
@@ -127,7 +112,7 @@ func (w *Partitions) watch(ctx context.Context, replica *client.Replica) {
 		if strings.Contains(why, "resigned") { // leaders may be spread again long after a failure
 			since = 0
 		}
-		w.run.LeaderFailed(since, why)
+		w.run.PartitionFailed(since, why)
 	}
 }
 

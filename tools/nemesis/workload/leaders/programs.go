@@ -93,8 +93,13 @@ func (w *Programs) start(client, stream string, number int) *candidate {
 	c := &candidate{file: w.run.Site.Path(name + ".leads")}
 	c.Server = w.run.Site.Clients.NewServer(name, func() *exec.Cmd { return w.command(client, stream, c.file) })
 	c.Excused = func(int) bool {
-		if wasLeading := os.Remove(c.file) == nil; wasLeading && w.working.Load() {
-			w.run.LeaderFailed(w.run.Now(), fmt.Sprintf("%s has lost its claim:\n%s", c, launch.Tail(c.Log)))
+		what := fmt.Sprintf("%s has lost its claim:\n%s", c, launch.Tail(c.Log))
+		switch wasLeading := os.Remove(c.file) == nil; {
+		case !wasLeading || !w.working.Load():
+		case client == "command":
+			w.run.CommandStopped(what)
+		default:
+			w.run.LeaderFailed(w.run.Now(), what)
 		}
 		return true
 	}

@@ -11,7 +11,8 @@ x-node: &node
   healthcheck:
     test: [CMD, walle, sql, --dsn, "127.0.0.1:7432", -c, SELECT 1]
     interval: 10s
-    timeout: 8s
+    timeout: 15s
+    retries: 6
     start_period: 1m
 
 x-environment: &environment

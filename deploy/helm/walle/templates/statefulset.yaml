@@ -122,15 +122,15 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 10
             failureThreshold: 43200
-          readinessProbe:
+          readinessProbe: # slow disks fail it on all nodes at once, and the service would have no endpoint
             httpGet: {path: /readyz, port: metrics, scheme: {{ $scheme }}}
             periodSeconds: 2
-            timeoutSeconds: 2
-            failureThreshold: 2
+            timeoutSeconds: 5
+            failureThreshold: 10
           livenessProbe: # it does not depend on other nodes
             httpGet: {path: /healthz, port: metrics, scheme: {{ $scheme }}}
             periodSeconds: 10
-            timeoutSeconds: 5
+            timeoutSeconds: 10
             failureThreshold: 6
             terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }} # a hung node does not answer preStop
           # With the policy Parallel, a rollout deletes a pod even while one with a lower number is down.

@@ -65,6 +65,9 @@ func (s *scout) prefers(ctx context.Context, next, silent *conn, since time.Dura
 	ctx, cancel := context.WithTimeout(ctx, hope)
 	defer cancel()
 	cost, ok := next.moveTime(ctx)
+	if cost > s.lease/2 { // syncs that slow vary too much for the estimate, and the node is more likely slow than dead
+		return false
+	}
 	return ok && now()+cost < s.deadline(since)
 }
 

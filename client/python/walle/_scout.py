@@ -55,7 +55,7 @@ class Scout:
                     break
                 time.sleep(TICK)
                 continue
-            if now() >= anyway or move_time(spare, anyway) < self.left():
+            if now() >= anyway or move_time(spare, anyway) < min(self.left(), self.lease / 2):
                 break
             spare.fail("it is too slow")
             time.sleep(max(0, min(self.lease / 20, 1, anyway - now())))

@@ -39,7 +39,7 @@ export class Scout {
         continue;
       }
       if (isOver()) return spare.close();
-      if (now() >= anyway || (await moveTime(spare, anyway)) < this.leftMs()) return;
+      if (now() >= anyway || (await moveTime(spare, anyway)) < Math.min(this.leftMs(), this.leaseMs / 2)) return;
       spare.fail("it is too slow");
       await delay(clamp(anyway - now(), 1, Math.min(this.leaseMs / 20, 1000)));
     }

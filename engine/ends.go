@@ -55,7 +55,7 @@ type Search struct {
 	links             <-chan struct{}
 	began             replication.Time
 	own               ownLease
-	readable          bool // this node has a replica, or has heard that one knows its writer's commit
+	hosted            bool // without a replica here, only a question finds a member that can serve the read
 }
 
 // Ask begins to search for the ends of some streams. Their questions travel together.
@@ -95,7 +95,7 @@ func (q *Search) begin() {
 	local, hosted := e.Tiers.Local(id)
 	q.first, q.localFirst = e.Tiers.First(id, max(local.First, 1)), local.First
 	q.target.Config, q.own = e.newest(id, q.target.Config), q.ends.leaseOf(id)
-	q.readable = hosted || local.Commit >= q.own.Commit
+	q.hosted = hosted
 	if !q.mustAsk() {
 		return
 	}
@@ -111,7 +111,7 @@ func (q *Search) begin() {
 }
 
 func (q *Search) mustAsk() bool {
-	needless := q.own.suffices() && q.readable
+	needless := q.own.suffices() && q.hosted
 	return q.level == Linearizable || (q.level == Fresh && !needless)
 }
 

@@ -87,16 +87,16 @@ func TestFreshBesideFrozenMember(t *testing.T) {
 // The writer does not hear that entry 2 is on a majority. A read must not show it while the writer's node would miss it,
 // and that node must not miss it once the replicas have found the commit.
 func TestFreshWithUninformedWriter(t *testing.T) {
-	stageWritten(t, 4, func(s *scene, writer *session) {
+	stageWritten(t, 1, func(s *scene, writer *session) {
 		s.world.net.mute(replication.Appended{})
 		s.world.calls.start("an append", func() { _ = s.tryAppend(writer) })
 		s.elapse(5 * localTrip)
 		s.wantFresh(2, 1, 2*localTrip)
-		s.wantFresh(4, 1, 2*localTrip)
-		mend := s.deafen(2, 4)
+		s.wantFresh(1, 1, 0)
+		mend := s.deafen(1, 2, 3)
 		s.wantFresh(2, 2, time.Second) // the writer is silent, so the majority decides
 		mend()
-		s.wantFresh(4, 2, time.Second)
+		s.wantFresh(1, 2, time.Second)
 	})
 }
 
@@ -117,7 +117,7 @@ func TestFreshAfterNextAttempt(t *testing.T) {
 	stageScene(t, calm(5, oneRegion), func(s *scene) {
 		s.create(time.Minute, 1, 2, 3)
 		attempt := replication.Attempt{Program: [16]byte{1}}
-		for _, n := range []int{4, 5} {
+		for _, n := range []int{3, 5} {
 			attempt.Number++
 			writer := s.on(n)
 			writer.attempt = attempt
@@ -125,9 +125,9 @@ func TestFreshAfterNextAttempt(t *testing.T) {
 			s.must(err)
 			s.append(writer)
 			s.elapse(200 * time.Millisecond)
-			s.endOn(n, engine.Fresh)
+			s.deafen(3, 5)
 		}
-		s.wantFresh(4, 2, time.Second)
+		s.wantFresh(3, 2, time.Second)
 	})
 }
 
@@ -135,12 +135,11 @@ func TestFreshAfterNextAttempt(t *testing.T) {
 func TestFreshAfterExpiredLease(t *testing.T) {
 	stageScene(t, calm(5, oneRegion), func(s *scene) {
 		s.create(time.Second, 1, 2, 3)
-		s.append(s.claim(4))
-		s.wantFresh(4, 1, time.Second)
-		back := cutOff(s.host(4))
+		s.append(s.claim(3))
+		back := cutOff(s.host(3))
 		s.append(s.claim(5))
 		back()
-		s.wantFresh(4, 2, time.Second)
+		s.wantFresh(3, 2, time.Second)
 	})
 }
 
@@ -245,12 +244,11 @@ func TestFreshNameAfterLateAnswer(t *testing.T) {
 
 // The writer's node asks nobody, so a trim must not succeed before that node knows of it.
 func TestFreshTrimOnWritersNode(t *testing.T) {
-	stageWritten(t, 4, func(s *scene, _ *session) {
-		s.wantFresh(4, 1, 2*localTrip)
-		time.AfterFunc(20*localTrip, s.deafen(4, 1, 2, 3))
-		_, err := s.on(5).trim(s.Context(), "s", 2)
+	stageWritten(t, 3, func(s *scene, _ *session) {
+		s.host(3).pause(50 * localTrip)
+		d, err := s.on(1).trim(s.Context(), "s", 2)
 		s.must(err)
-		if end := s.wantFresh(4, 1, time.Second); end.First != 2 {
+		if end, _ := s.on(3).engine.Known(d.ID); end.First != 2 {
 			s.Errorf("the stream begins at %d after its trim", end.First)
 		}
 	})

@@ -85,3 +85,12 @@ type PreparedStatement struct {
 	FromSQL         bool // PREPARE made it
 	Prepared        time.Time
 }
+
+// SessionCounters may be implemented by a Session that can use the counters of tables. Its methods take the OID of the
+// table, and check the role's privileges.
+type SessionCounters interface {
+	NextValue(ctx context.Context, table OID) (int64, error)
+	SetValue(ctx context.Context, table OID, value int64, called bool) error
+	// CounterState returns last_value and is_called, as a SELECT from a sequence does.
+	CounterState(ctx context.Context, table OID) (value int64, called bool, err error)
+}

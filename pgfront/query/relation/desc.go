@@ -28,7 +28,7 @@ const (
 	KindView  Kind = 'v' // system relations
 	KindIndex Kind = 'i' // in the catalogs only
 
-	KindSequence Kind = 'S' // numbers of entries, which only currval() knows
+	KindSequence Kind = 'S' // the Counter of a table, or else the numbers of a stream's entries
 )
 
 // Desc describes a relation. It does not change while a plan refers to it.
@@ -50,9 +50,43 @@ type Desc struct {
 	Shared     bool          // a stream that takes appends from every session
 	// ByName says that the first column is a text, and that every scan returns the rows in its order.
 	ByName bool
+
+	// Hidden is the number of leading Columns that a query must name to get them, like PostgreSQL's ctid: entry_id, term,
+	// appended_at, and any version. It is 0 unless the stream is a table.
+	Hidden  int
+	Counter *Counter // of a table; nil if it has none
+	Checks  []Check  // of a stream
 }
 
-// Number returns the attnum of the column with an index. A column keeps it when others are dropped.
+// Counter numbers the rows of a table: its column is serial, or an identity. It counts up by one, as far as the column's
+// type allows. The column's Default is empty.
+type Counter struct {
+	Column   int
+	Identity byte // as pg_attribute.attidentity: 'a', 'd', or 0 for serial
+	Start    int64
+}
+
+// Check is a CHECK constraint.
+type Check struct {
+	Name      string
+	Condition string // as SQL, without the parentheses of CHECK (…)
+	Columns   []int
+	NotValid  bool // rows from before it may violate it
+}
+
+// IsTable reports whether d is a stream that CREATE TABLE has made.
+func (d *Desc) IsTable() bool { return d.Hidden > 0 }
+
+// Attnum is Number as clients see it. The hidden columns of a table come below PostgreSQL's system columns.
+func (d *Desc) Attnum(index int) int {
+	const tableoid = -6
+	if index < d.Hidden {
+		return tableoid - 1 - index
+	}
+	return d.Number(index) - d.Hidden
+}
+
+// Number returns the number of the column with an index, from 1. A column keeps it when others are dropped.
 func (d *Desc) Number(index int) int {
 	number := index + 1
 	for _, dropped := range d.Dropped {
@@ -74,7 +108,8 @@ type Key struct {
 	// Version is the column that counts the entries of each key, and so rises along entry_id; 0 if there is none.
 	Version int
 	Unique  bool
-	Primary bool // it is Unique, and was declared as PRIMARY KEY
+	Primary bool   // it is Unique, and was declared as PRIMARY KEY
+	Name    string // of the constraint, if its statement has chosen one
 }
 
 // SystemDesc makes the description of a relation in schema walle.

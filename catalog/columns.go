@@ -57,8 +57,10 @@ func (st *Statements) RedefineColumns(ctx context.Context, name string, guard Gu
 	}
 	var ch *state.ColumnsRedefined
 	guard = guard.and(func(d state.Desc) (err error) {
-		ch, err = state.Redefined(d, edit)
-		return err
+		if ch, err = state.Redefined(d, edit); err != nil {
+			return err
+		}
+		return st.checkSchema(ctx, ch.To)
 	})
 	for {
 		d, err := st.change(ctx, "alter", state.Ref{Name: name}, guard, func(state.Desc) state.Change { return ch })
@@ -68,13 +70,27 @@ func (st *Statements) RedefineColumns(ctx context.Context, name string, guard Gu
 	}
 }
 
-// checkSchema returns an error if a new stream cannot have s.
+// SetCounter makes a change, and waits until the table's sequencer hands out no more numbers from before it.
+func (st *Statements) SetCounter(ctx context.Context, ch state.CounterSet) error {
+	ctx, cancel := st.catalog.bounded(ctx)
+	defer cancel()
+	out, err := st.catalog.Propose(ctx, "alter", &ch)
+	if err != nil {
+		return err
+	}
+	return st.awaitWriterInformed(ctx, out.Desc)
+}
+
+// checkSchema returns an error if a stream cannot have s.
 func (st *Statements) checkSchema(ctx context.Context, s *state.Schema) error {
 	if s == nil {
 		return nil
 	}
 	if err := s.Check(); err != nil {
 		return err
+	}
+	if s.HasRules() {
+		return st.catalog.Versions.Requires(ctx, state.Version11, "A table, a CHECK or a DEFAULT that is not a constant")
 	}
 	if s.IsRedefined() {
 		return st.catalog.Versions.Requires(ctx, state.Version8, redefining)

@@ -17,6 +17,9 @@ var ErrOvertaken = errors.New("the definition has changed since it was compared"
 func (st *Statements) Define(ctx context.Context, compared state.Desc, req AlterRequest, columns *state.Schema) (_ state.Desc, err error) {
 	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
+	if err := st.checkSchema(ctx, columns); err != nil {
+		return state.Desc{}, compared.Ref().Named(err)
+	}
 	ch := &state.StreamDefined{From: compared.DefinitionSum(), Columns: columns, Altered: state.StreamAltered{
 		ID: compared.ID, Named: compared.Name, Options: req.Options, Hold: req.Hold, Retries: req.Retries, Flow: req.Flow}}
 	if req.Place != nil {

@@ -91,6 +91,12 @@ func (st *Statements) checkCreate(ctx context.Context, req state.CreateRequest) 
 	if err := st.checkSchema(ctx, req.Schema); err != nil {
 		return err
 	}
+	if err := req.Schema.CheckOptions(req.Options); err != nil {
+		return err
+	}
+	if req.Schema.IsTable() && !req.Shared {
+		return state.Invalid("A table takes appends from every session.", "For writers = 'one', use CREATE STREAM.")
+	}
 	_, keyed := req.Schema.KeyIndex()
 	if _, versioned := req.Schema.VersionIndex(); versioned != (req.Shared && keyed) {
 		return state.Invalid("A stream has a version column exactly if it is shared and has a key.", "")

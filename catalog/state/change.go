@@ -108,6 +108,8 @@ func (*StreamDefined) kind() byte    { return 28 }
 func (*IndexCreated) kind() byte     { return 29 }
 func (*IndexDropped) kind() byte     { return 30 }
 func (*HomeSet) kind() byte          { return 31 }
+func (*NumbersReserved) kind() byte  { return 32 }
+func (*CounterSet) kind() byte       { return 33 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -173,6 +175,10 @@ func newChange(kind byte) Change {
 		return new(IndexDropped)
 	case 31:
 		return new(HomeSet)
+	case 32:
+		return new(NumbersReserved)
+	case 33:
+		return new(CounterSet)
 	}
 	return nil
 }

@@ -41,6 +41,7 @@ type Desc struct {
 
 	FormerColumns []FormerColumn // nil unless it is Shared
 	Fences        Fences         // empty unless it is Shared
+	Counted       Counted        // zero unless its Schema has a Counter
 	Awaited       []string       // as in Inheritance, without the consumers that have been created since
 
 	// FormerRetention has the last limits that the stream had before its latest ALTER, from Version9 on. It tells a limit that was

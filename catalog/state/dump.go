@@ -55,6 +55,7 @@ type StreamDump struct {
 	Archived         bool  `json:",omitempty"` // some of its entries are in the archive
 
 	Abandoned LostRanges `json:",omitempty"`
+	Counted   int64      `json:",omitempty"` // Counted.Last. Only a whole Dump has it, since it changes without a revision
 }
 
 // Dump returns all that a backup needs of s, including the password verifiers. began is a time before s was read.
@@ -77,7 +78,9 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 	}
 	s.byID.Scan(func(_ replication.StreamID, desc *Desc) bool {
 		if desc.Consumer == nil {
-			d.Streams = append(d.Streams, s.DumpStream(desc))
+			stream := s.DumpStream(desc)
+			stream.Counted = desc.Counted.Last
+			d.Streams = append(d.Streams, stream)
 		}
 		return true
 	})

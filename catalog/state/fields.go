@@ -33,10 +33,10 @@ func (c *Column) Missing() []byte {
 }
 
 // Repeats reports whether the INSERT that has made retry may have made stored too, with any columns that the stream has
-// had. Dropped columns do not count, and one for which the statement gave no value may have any of its defaults. The
-// zero Set stands for all columns, as older nodes send none.
+// had. Dropped columns do not count, and one for which the statement gave no value may have any of its defaults, or
+// any value at all if that is generated. The zero Set stands for all columns, as older nodes send none.
 func (s *Schema) Repeats(stored, retry []byte, given row.Set) bool {
-	if same := bytes.Equal(stored, retry); same || !s.IsRedefined() {
+	if same := bytes.Equal(stored, retry); same || !(s.IsRedefined() || s.HasRules()) {
 		return same
 	}
 	for i := range s.Columns {
@@ -50,7 +50,7 @@ func (s *Schema) Repeats(stored, retry []byte, given row.Set) bool {
 		}
 		switch c := &s.Columns[i]; {
 		case c.Dropped, c.sameValue(c.Value(first), c.Value(again)):
-		case given == "", given.Has(i), !c.hasHadDefault(c.Value(first)):
+		case given == "", given.Has(i), !s.isCounted(i) && !c.hasHadDefault(c.Value(first)):
 			return false
 		}
 	}
@@ -58,7 +58,7 @@ func (s *Schema) Repeats(stored, retry []byte, given row.Set) bool {
 }
 
 func (c *Column) hasHadDefault(value []byte) bool {
-	has := func(d Definition) bool { return sameField(d.Default, value) }
+	has := func(d Definition) bool { return d.IsComputed() || sameField(d.Default, value) }
 	return has(c.Current()) || slices.ContainsFunc(c.Former, has)
 }
 

@@ -164,6 +164,10 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.createIndex(c)
 	case *IndexDropped:
 		return f.dropIndex(c)
+	case *NumbersReserved:
+		return f.reserveNumbers(c)
+	case *CounterSet:
+		return f.setCounter(c)
 	case *StreamMoved:
 		return f.move(c)
 	case *HomeSet:
@@ -279,6 +283,7 @@ func (f *Fold) add(e *replication.Entry, c *StreamCreated, id replication.Stream
 		Access:    f.now.rights.NewStream(owner),
 		Schema:    c.Schema,
 		Shared:    c.Shared,
+		Counted:   c.Schema.uncounted(),
 	}
 	if c.Consumer != nil {
 		f.addConsumer(d, *c.Consumer)
@@ -359,7 +364,7 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 
 // checkAltered returns an error if a stream cannot be changed as c says.
 func (f *Fold) checkAltered(d *Desc, c *StreamAltered) error {
-	if err := f.now.checkArchived(c.Options, d.Consumer); err != nil {
+	if err := cmp.Or(f.now.checkArchived(c.Options, d.Consumer), d.Schema.CheckOptions(c.Options)); err != nil {
 		return err
 	}
 	if c.Name != "" && c.Name != d.Name {

@@ -90,6 +90,9 @@ func (c *coder) desc(d *Desc) {
 		c.retention(&d.FormerRetention)
 	}
 	c.indexes(&d.Indexes)
+	if d.Schema != nil && d.Schema.Counter != nil {
+		c.counted(&d.Counted)
+	}
 }
 
 func (c *coder) rewinds(list *[]Rewind) {
@@ -153,9 +156,9 @@ func (c *coder) pendingMove(m *PendingMove) {
 
 // schema begins with a byte: 0 for nil, or else 1 plus an index of uniquenesses. Only a cluster that has had Version7
 // has unique keys. That does not depend on c.as, which is lower for a while after the recovery of an old catalog.
-// Likewise, the bit withHistory is set only for a schema that needs Version8.
+// Likewise, the bit withHistory is set only for a schema that needs Version8, and withRules for Version11.
 func (c *coder) schema(schema **Schema) {
-	const withHistory = 0x80
+	const withHistory, withRules = 0x80, 0x40
 	var form byte
 	if *schema != nil {
 		form = byte(1 + slices.Index(uniquenesses, (*schema).Unique))
@@ -163,13 +166,18 @@ func (c *coder) schema(schema **Schema) {
 	if (*schema).IsRedefined() {
 		form |= withHistory
 	}
+	if (*schema).HasRules() {
+		form |= withRules
+	}
 	fixed8(c, &form)
+	hasRules := form&withRules != 0
+	form &^= withRules
 	redefined := form > withHistory
 	if redefined {
 		form -= withHistory
 	}
 	known := int(form) <= len(uniquenesses)
-	c.require(known)
+	c.require(known && (form != 0 || !hasRules))
 	if form == 0 || !known {
 		return
 	}
@@ -184,7 +192,10 @@ func (c *coder) schema(schema **Schema) {
 	for i := 0; redefined && i < len(s.Columns); i++ {
 		c.history(&s.Columns[i])
 	}
-	c.require(redefined == s.IsRedefined())
+	if hasRules {
+		c.rules(s)
+	}
+	c.require(redefined == s.IsRedefined() && hasRules == s.HasRules())
 }
 
 func (c *coder) columns(list *[]Column) {

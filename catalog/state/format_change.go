@@ -163,6 +163,9 @@ func (ch *StreamRestored) format(c *coder) {
 	}
 	c.lostRanges(&ch.Lost)
 	c.indexes(&ch.Inheritance.Indexes)
+	if schema := ch.Stream.Schema; schema != nil && schema.Counter != nil {
+		uvarint(c, &ch.Inheritance.Counted)
+	}
 }
 
 func (ch *ClusterRecovered) format(c *coder) {

@@ -51,6 +51,18 @@ type Fragment struct {
 	Column int    `json:",omitempty"` // as Schema.NameOf counts
 }
 
+// Text returns an expression as SQL, with the names that its columns have in a schema.
+func (e Expression) Text(s *Schema, quote func(name string) string) string {
+	var b strings.Builder
+	for _, f := range e {
+		b.WriteString(f.Text)
+		if f.Column != 0 {
+			b.WriteString(quote(s.NameOf(f.Column)))
+		}
+	}
+	return b.String()
+}
+
 // NameOf returns the name of a column by its number in SQL, where entry_id is 1; "" if it is dropped or never existed.
 func (s *Schema) NameOf(number int) string {
 	const entryColumns = 3
@@ -224,15 +236,18 @@ func (c *coder) index(x *Index) {
 	uvarint(c, &x.ID)
 	c.string(&x.Name)
 	c.string((*string)(&x.Method))
-	for _, e := range []*Expression{&x.Value, &x.Where} {
-		repeated(c, e, 2, func(f *Fragment) {
-			c.string(&f.Text)
-			uvarint(c, &f.Column)
-		})
-	}
+	c.expression(&x.Value)
+	c.expression(&x.Where)
 	if c.as >= Version11 {
 		c.bool(&x.Exempt)
 	} else {
 		store(c, &x.Exempt, true)
 	}
+}
+
+func (c *coder) expression(e *Expression) {
+	repeated(c, e, 2, func(f *Fragment) {
+		c.string(&f.Text)
+		uvarint(c, &f.Column)
+	})
 }

@@ -6,6 +6,7 @@ import "fmt"
 type Inheritance struct {
 	FormerColumns []FormerColumn `json:",omitempty"`
 	Indexes       Indexes        `json:",omitempty"`
+	Counted       int64          `json:",omitempty"` // as in StreamDump
 	// Awaited names the consumers that the restore creates once the stream has its name. Nobody else may: a reader's
 	// CREATE CONSUMER IF NOT EXISTS … FROM END would skip all entries after the position in the backup.
 	Awaited []string `json:",omitempty"`

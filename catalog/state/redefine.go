@@ -24,8 +24,12 @@ type Definition struct {
 
 // alike reports whether two definitions make the same rows.
 func (d Definition) alike(o Definition) bool {
-	return d.Type == o.Type && d.Typmod == o.Typmod && d.NotNull == o.NotNull && sameField(d.Default, o.Default)
+	return d.Type == o.Type && d.Typmod == o.Typmod && d.NotNull == o.NotNull && sameField(d.Default, o.Default) &&
+		(d.Default != nil || d.DefaultText == o.DefaultText)
 }
+
+// IsComputed reports whether the default is an expression that is evaluated for each row.
+func (d Definition) IsComputed() bool { return d.Default == nil && d.DefaultText != "" }
 
 func sameField(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
@@ -91,7 +95,7 @@ func (s *Schema) IsRedefined() bool {
 // clone returns a copy of s whose columns may be changed.
 func (s *Schema) clone() *Schema {
 	clone := *s
-	clone.Columns = slices.Clone(s.Columns)
+	clone.Columns, clone.Checks = slices.Clone(s.Columns), slices.Clone(s.Checks)
 	return &clone
 }
 
@@ -143,6 +147,7 @@ func (f *Fold) redefineColumns(e *replication.Entry, c *ColumnsRedefined) Outcom
 		}
 		to.Columns[i].Former = former
 	}
+	to.dateChecks(old.Schema, e.AppendedAt)
 	return f.setColumns(e, old, to)
 }
 

@@ -97,6 +97,7 @@ func (f *Fold) finishRestore(e *replication.Entry, c *StreamRestored, r restorin
 	}
 	out.Desc.FormerColumns, out.Desc.Awaited = c.Inheritance.FormerColumns, c.Inheritance.Awaited
 	out.Desc.Indexes = c.Inheritance.Indexes
+	f.doubtCounter(&out.Desc, c.Inheritance.Counted)
 	if c.Access != nil {
 		out.Desc.Access = *c.Access
 	}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"unicode/utf8"
@@ -20,6 +21,12 @@ type Schema struct {
 	Version int `json:",omitempty"`
 	// Unique is the constraint on the key. With one, each key has only version 1. It needs a Version column.
 	Unique Uniqueness `json:",omitempty"`
+
+	// These need Version11: see table.go.
+	Table   bool     `json:",omitempty"` // SQL shows only the declared columns
+	KeyName string   `json:",omitempty"` // of the constraint on a table's key, if its statement has chosen one
+	Counter *Counter `json:",omitempty"`
+	Checks  []Check  `json:",omitempty"` // the oldest first, including dropped ones
 }
 
 // Uniqueness is how a key was declared unique, in the words of SQL. The two constraints differ only in the catalogs.
@@ -41,7 +48,7 @@ type Column struct {
 	Typmod      int32  // -1 if the type has no modifier
 	NotNull     bool   `json:",omitempty"`
 	Default     []byte // as a row stores it; nil is null
-	DefaultText string `json:",omitempty"` // the default as SQL
+	DefaultText string `json:",omitempty"` // the default as SQL; without a Default, it is computed for each row
 	// Tag is 0 unless the column was added later. Then rows carry it beside the value: see TagOf.
 	Tag uint32 `json:",omitempty"`
 
@@ -57,8 +64,11 @@ const (
 	RedefinitionsMax = 10_000  // of all columns together. Dropping one does not count
 )
 
-// VersionColumn is the name of the column at Schema.Version.
-const VersionColumn = "version"
+// The names of the column at Schema.Version. In a table with a unique key it is always 1, and leaves its name to others.
+const (
+	VersionColumn         = "version"
+	InternalVersionColumn = "walle_version"
+)
 
 // reservedColumns are the columns that every stream has, and PostgreSQL's system columns.
 var reservedColumns = []string{"entry_id", "term", "appended_at", "tableoid", "xmin", "xmax", "cmin", "cmax", "ctid"}
@@ -106,10 +116,10 @@ func (s *Schema) IsSystem(name string) bool {
 	return slices.Contains(reservedColumns, name) || ok && s.Columns[version].Name == name
 }
 
-// Equal reports whether two schemas have the same columns and key.
+// Equal reports whether two schemas have the same columns, key and checks.
 func (s *Schema) Equal(o *Schema) bool {
 	unchanged := func(a, b Column) bool { return a.Name == b.Name && len(a.Former) == len(b.Former) }
-	return s == o || s.Extends(o) && slices.EqualFunc(s.Columns, o.Columns, unchanged)
+	return s == o || s.Extends(o) && slices.EqualFunc(s.Columns, o.Columns, unchanged) && slices.EqualFunc(s.Checks, o.Checks, Check.equal)
 }
 
 // Extends reports whether s may have come from old by ALTER STREAM. Then s reads the rows of old correctly.
@@ -118,7 +128,7 @@ func (s *Schema) Extends(old *Schema) bool {
 		return s == old
 	}
 	return s.Key == old.Key && s.Version == old.Version && s.Unique == old.Unique && len(s.Columns) >= len(old.Columns) &&
-		slices.EqualFunc(s.Columns[:len(old.Columns)], old.Columns, Column.continues)
+		slices.EqualFunc(s.Columns[:len(old.Columns)], old.Columns, Column.continues) && s.extendsRules(old)
 }
 
 // ColumnError is the cause of an error about the columns of a stream.
@@ -175,7 +185,7 @@ func (s *Schema) Check() error {
 	case s.Visible(len(s.Columns)) == 0:
 		return columnError(ColumnsAllDropped, "")
 	}
-	return s.checkColumns()
+	return cmp.Or(s.checkColumns(), s.checkRules())
 }
 
 func (s *Schema) checkColumns() error {

@@ -44,6 +44,7 @@ const (
 	// It adds the messages with which a read asks where a stream ends.
 	// It counts new indexes for the quota of stored bytes.
 	// It adds the term and the commit that a sequencer tells its senders.
+	// It adds tables with their counters, computed defaults, and checks.
 	Version11 ClusterVersion = 11
 	// VersionNewest is the newest version that this program supports.
 	VersionNewest = Version11

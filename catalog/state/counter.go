@@ -1,0 +1,162 @@
+package state
+
+import (
+	"math"
+
+	"github.com/walle-log/walle/engine/api"
+	"github.com/walle-log/walle/replication"
+)
+
+// Counter says that a column of a table is serial, or an identity.
+type Counter struct {
+	Column   int      // its position, from 1. Its fields are integers, big endian
+	Identity Identity `json:",omitempty"`
+	Start    int64    // the first number
+}
+
+// Identity is how a counter was declared, in the words of SQL.
+type Identity string
+
+const (
+	Serial    Identity = ""
+	ByDefault Identity = "BY DEFAULT"
+	Always    Identity = "ALWAYS"
+)
+
+// CounterIndex returns the index in Columns of the column with a counter; ok is false if there is none.
+func (s *Schema) CounterIndex() (n int, ok bool) {
+	if s == nil || s.Counter == nil || s.Columns[s.Counter.Column-1].Dropped {
+		return 0, false
+	}
+	return s.Counter.Column - 1, true
+}
+
+func (s *Schema) isCounted(index int) bool { return s.Counter != nil && s.Counter.Column == index+1 }
+
+func (s *Schema) checkCounter() error {
+	switch c := s.Counter; {
+	case c == nil:
+	case !s.Table, c.Column <= s.Version, c.Column > len(s.Columns), s.Columns[c.Column-1].Tag != 0:
+		return Invalid("The counter is not on a column that a table was created with.", "")
+	case c.Start < 1, c.Identity != Serial && c.Identity != ByDefault && c.Identity != Always:
+		return Invalid("The counter does not start at a positive number, or is of an unknown kind.", "")
+	}
+	return nil
+}
+
+// CheckOptions returns an error if a stream with these columns cannot have some options.
+func (s *Schema) CheckOptions(o Options) error {
+	if _, counts := s.CounterIndex(); counts && o.Independent == On {
+		return Invalid("A table with a serial or identity column cannot be independent: its numbers come from the catalog.",
+			"Use a uuid column with DEFAULT gen_random_uuid(), or the column entry_id.")
+	}
+	return nil
+}
+
+// Counted is how far a table's counter has got. The numbers in (Base, Last] are a block, which only its Owner may hand
+// out. sequencer/counter.go has the rules.
+type Counted struct {
+	Base, Last int64
+	Owner      uint64              // identifies one claim of a sequencer; 0 if there is no block
+	Block      replication.EntryID // the version at which the block began
+	// Announced is the number that START or setval(…, false) has named as the next one, or 0.
+	Announced int64
+	// Doubted is the version of a restore or a recovery since which rows may have numbers above Last, or 0.
+	Doubted replication.EntryID
+}
+
+// uncounted returns the state of a new counter.
+func (s *Schema) uncounted() Counted {
+	if s == nil || s.Counter == nil {
+		return Counted{}
+	}
+	return Counted{Last: s.Counter.Start - 1, Announced: s.Counter.Start}
+}
+
+// doubtCounter ends the block of a table that was restored or recovered. The next one begins above reached, and above
+// the numbers of all rows.
+func (f *Fold) doubtCounter(d *Desc, reached int64) {
+	if _, counts := d.Schema.CounterIndex(); !counts {
+		return
+	}
+	if d.Counted == (Counted{}) { // the catalog had lost the table
+		d.Counted = d.Schema.uncounted()
+	}
+	d.Counted = Counted{Last: max(d.Counted.Last, reached), Announced: d.Counted.Announced, Doubted: f.now.version}
+}
+
+// NumbersReserved extends the block of an owner, or ends that of another and begins a new one. It needs Version11.
+type NumbersReserved struct {
+	ID    replication.StreamID
+	Owner uint64
+	Count int64
+	// Doubted must still be that of the counter. Unless it is 0, Greatest is the greatest number in the table.
+	Doubted  replication.EntryID
+	Greatest int64
+}
+
+// CounterSet is setval. It ends the block, and needs Version11.
+type CounterSet struct {
+	ID     replication.StreamID
+	Value  int64 // positive
+	Called bool  // the next number is the one after Value, and not Value itself
+}
+
+func (f *Fold) reserveNumbers(c *NumbersReserved) Outcome {
+	return f.changeCounter(c.ID, func(n *Counted) error {
+		if n.Doubted != c.Doubted {
+			return ErrMovedOn
+		}
+		if n.Owner != c.Owner {
+			base := max(n.Last, c.Greatest)
+			*n = Counted{Base: base, Last: base, Owner: c.Owner, Block: f.now.version, Announced: n.Announced}
+		}
+		n.Last += min(c.Count, math.MaxInt64-n.Last)
+		return nil
+	})
+}
+
+func (f *Fold) setCounter(c *CounterSet) Outcome {
+	return f.changeCounter(c.ID, func(n *Counted) error {
+		*n = Counted{Last: c.Value}
+		if !c.Called {
+			n.Last, n.Announced = c.Value-1, c.Value
+		}
+		return nil
+	})
+}
+
+func (f *Fold) changeCounter(id replication.StreamID, change func(*Counted) error) Outcome {
+	d, _ := f.now.StreamByID(id)
+	if _, counts := d.Schema.CounterIndex(); !counts {
+		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: id}}
+	}
+	if err := change(&d.Counted); err != nil {
+		return Outcome{Desc: d, Err: err}
+	}
+	f.put(&d)
+	return Outcome{Desc: d}
+}
+
+func (ch *NumbersReserved) format(c *coder) {
+	uvarint(c, &ch.ID)
+	fixed64(c, &ch.Owner)
+	uvarint(c, &ch.Count)
+	uvarint(c, &ch.Doubted)
+	uvarint(c, &ch.Greatest)
+}
+
+func (ch *CounterSet) format(c *coder) {
+	uvarint(c, &ch.ID)
+	uvarint(c, &ch.Value)
+	c.bool(&ch.Called)
+}
+
+func (c *coder) counted(n *Counted) {
+	uvarint(c, &n.Base)
+	uvarint(c, &n.Last)
+	fixed64(c, &n.Owner)
+	uvarint(c, &n.Block)
+	uvarint(c, &n.Announced)
+	uvarint(c, &n.Doubted)
+}

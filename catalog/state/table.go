@@ -1,0 +1,149 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Check is a condition that new rows must satisfy. The catalog does not interpret it. A dropped check stays in its
+// Schema, so that a restore can go back to its time.
+type Check struct {
+	Name      string
+	Condition Expression
+	NotValid  bool `json:",omitempty"` // older rows may violate it
+	Dropped   bool `json:",omitempty"`
+	// Since and Until are when it was added and dropped, in µs since 1970. The fold sets them. Since is 0 for a check of
+	// CREATE, and otherwise later than Schema.ChangedAt was before.
+	Since, Until int64 `json:",omitempty"`
+}
+
+// checksSizeMax limits the bytes of all checks of a stream, dropped ones too.
+const checksSizeMax = 1 << 18
+
+// IsTable reports whether CREATE TABLE has made the stream.
+func (s *Schema) IsTable() bool { return s != nil && s.Table }
+
+// HasRules reports whether s is that of a table, or has ever had a check or a computed default. It then needs Version11.
+func (s *Schema) HasRules() bool {
+	computed := func(c Column) bool {
+		return c.Current().IsComputed() || slices.ContainsFunc(c.Former, Definition.IsComputed)
+	}
+	return s != nil && (s.Table || len(s.Checks) > 0 || slices.ContainsFunc(s.Columns, computed))
+}
+
+// VersionName returns the name that the column at s.Version must have.
+func (s *Schema) VersionName() string {
+	if s.IsTable() && s.IsUnique() {
+		return InternalVersionColumn
+	}
+	return VersionColumn
+}
+
+// DeclaresVersion reports whether a table has given the name of its key's version to a declared column.
+func (s *Schema) DeclaresVersion() bool {
+	return s.VersionName() != VersionColumn && s.Index(VersionColumn) >= 0
+}
+
+// CheckIndex returns the index in Checks of the check with a name, or -1.
+func (s *Schema) CheckIndex(name string) int {
+	return slices.IndexFunc(s.Checks, func(c Check) bool { return c.Name == name && !c.Dropped })
+}
+
+// Fits reports whether a schema has all columns of the check.
+func (c Check) Fits(s *Schema) bool { return Index{Value: c.Condition}.Fits(s) }
+
+// ChangedAt returns when a column was last redefined or a check added, in µs since 1970; 0 if that has never happened.
+func (s *Schema) ChangedAt() (at int64) {
+	for i := range s.Columns {
+		if former := s.Columns[i].Former; len(former) > 0 {
+			at = max(at, former[len(former)-1].Until.UnixMicro())
+		}
+	}
+	for i := range s.Checks {
+		at = max(at, s.Checks[i].Since)
+	}
+	return at
+}
+
+// dateChecks gives a time to the changes of checks that have led from old to s.
+func (s *Schema) dateChecks(old *Schema, now int64) {
+	for i := range s.Checks {
+		c := &s.Checks[i]
+		if i >= len(old.Checks) {
+			c.Since = max(now, old.ChangedAt()+1)
+		}
+		if c.Dropped && c.Until == 0 {
+			c.Until = now
+		}
+	}
+}
+
+// RewindChecks undoes the changes of checks after t, in a copy of a schema that has the columns of that time. Validations
+// have no times, so only those count that an earlier schema has.
+func (s *Schema) RewindChecks(t time.Time, earlier *Schema) {
+	later := s.Checks
+	s.Checks = nil
+	for i, c := range later {
+		if c.Since > t.UnixMicro() {
+			break
+		}
+		if c.Until > t.UnixMicro() && c.Fits(s) {
+			c.Dropped, c.Until = false, 0
+		}
+		c.NotValid = i >= len(earlier.Checks) || earlier.Checks[i].NotValid
+		s.Checks = append(s.Checks, c)
+	}
+}
+
+func (c Check) continues(old Check) bool {
+	return c.Name == old.Name && c.Since == old.Since && slices.Equal(c.Condition, old.Condition) && (c.Dropped || !old.Dropped)
+}
+
+func (c Check) equal(o Check) bool {
+	return c.continues(o) && c.Dropped == o.Dropped && c.NotValid == o.NotValid
+}
+
+// extendsRules is the part of Extends for this file.
+func (s *Schema) extendsRules(old *Schema) bool {
+	none := new(Counter)
+	return s.Table == old.Table && s.KeyName == old.KeyName && *cmp.Or(s.Counter, none) == *cmp.Or(old.Counter, none) &&
+		len(s.Checks) >= len(old.Checks) && slices.EqualFunc(s.Checks[:len(old.Checks)], old.Checks, Check.continues)
+}
+
+// checkRules is the part of Check for this file.
+func (s *Schema) checkRules() error {
+	if s.KeyName != "" && (!s.Table || !s.IsUnique() || CheckName(s.KeyName) != nil) {
+		return Invalid(fmt.Sprintf("The key cannot have a constraint with the name %q.", s.KeyName), "")
+	}
+	size, seen := 0, make(map[string]bool)
+	for _, c := range s.Checks {
+		if CheckName(c.Name) != nil || (!c.Dropped && (seen[c.Name] || !c.Fits(s))) {
+			return Invalid(fmt.Sprintf("The check %q has no name of its own, or lacks a column.", c.Name), "")
+		}
+		seen[c.Name] = seen[c.Name] || !c.Dropped
+		size += NameMax + c.Condition.size()
+	}
+	limit := ListError{"bytes in the present and former checks of a stream", checksSizeMax, "Use fewer or shorter conditions."}
+	return cmp.Or(limit.check(size), s.checkCounter())
+}
+
+func (c *coder) rules(s *Schema) {
+	c.bool(&s.Table)
+	c.string(&s.KeyName)
+	optional(c, &s.Counter, func(counter *Counter) {
+		uvarint(c, &counter.Column)
+		c.string((*string)(&counter.Identity))
+		uvarint(c, &counter.Start)
+		c.require(1 <= counter.Column && counter.Column <= len(s.Columns))
+	})
+	repeated(c, &s.Checks, 6, func(check *Check) {
+		c.string(&check.Name)
+		c.expression(&check.Condition)
+		c.bool(&check.NotValid)
+		c.bool(&check.Dropped)
+		uvarint(c, &check.Since)
+		uvarint(c, &check.Until)
+	})
+}

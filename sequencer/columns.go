@@ -1,6 +1,8 @@
 package sequencer
 
 import (
+	"context"
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/catalog"
@@ -16,6 +18,8 @@ import (
 // ALTER does wait for the sequencer, which therefore refuses such rows (S10). It must take those of statements that began
 // before the change, or every ALTER would fail running writers. The two are told apart by the time of day. If B's clock
 // is behind by more than catalog.ColumnsGrace, its old columns are accepted for that much longer.
+//
+// A new check has no such grace, since its validation must see all rows that were made without it.
 
 // Planned is a period in which the columns of a stream must not have been redefined, for some rows to be right. The zero
 // value is empty.
@@ -28,16 +32,16 @@ func PlannedAt(began time.Time, columns *state.Schema) (p Planned) {
 	}
 	const step = 10_000 // so that a pipe seldom has to send another period
 	p.before = began.Add(-catalog.ColumnsGrace).UnixMicro() / step * step
-	for i := range columns.Columns {
-		if former := columns.Columns[i].Former; len(former) > 0 {
-			p.after = max(p.after, former[len(former)-1].Until.UnixMicro())
-		}
-	}
+	p.after = columns.ChangedAt()
 	return p
 }
 
-// Misses reports whether one of the columns was redefined in the period.
+// Misses reports whether one of the columns was redefined in the period, or a check was added since its start.
 func (p Planned) Misses(columns *state.Schema) bool {
+	isNew := func(c state.Check) bool { return c.Since > p.after && !c.Dropped }
+	if p != (Planned{}) && columns != nil && slices.ContainsFunc(columns.Checks, isNew) {
+		return true
+	}
 	for i := 0; columns != nil && i < len(columns.Columns); i++ {
 		former := columns.Columns[i].Former
 		for n := len(former) - 1; n >= 0 && former[n].Until.UnixMicro() > p.after; n-- {
@@ -47,4 +51,11 @@ func (p Planned) Misses(columns *state.Schema) bool {
 		}
 	}
 	return false
+}
+
+// AwaitChecked returns once all rows that were made without a check of d are either committed or never will be. The
+// version in the signature makes the sequencer catch up with this node's catalog, as for a fence.
+func (s *Service) AwaitChecked(ctx context.Context, d state.Desc) error {
+	known := signature{checked: s.cfg.Catalog.Snapshot().Version()}
+	return s.awaitTaken(ctx, Request{Stream: d.ID, Name: d.Name, Timeout: timeoutDefault, signature: known})
 }

@@ -29,6 +29,7 @@
 //	    taken until it resumes, and passes S5 to S10 again.
 //	S12 A version that an abandoned entry may have is issued only on demand, and the result says so.
 //	S13 A dry run whose keys have no entry in flight sees only what is committed, so its answer may leave at once.
+//	S14 A table's numbers come from the newest block in the catalog, and only from the claim that has reserved it.
 //
 // # Requests in doubt
 //
@@ -82,6 +83,7 @@
 //	expiry.go     deadlines, and AwaitDecided
 //	writer.go     names of writers, and their fences
 //	columns.go    rows that were made with outdated columns
+//	counter.go    the numbers of serial and identity columns
 //	flight.go     answers in order; early.go lets some dry runs overtake
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
 //	lost.go       the versions of keys with abandoned entries

@@ -64,23 +64,29 @@ func (s *Service) AwaitDecided(ctx context.Context, req Request) error {
 // awaitTaken returns once the requests that a sequencer has taken are decided. Their entries may still be on their way
 // to a majority. The answer to req, which has no rows, waits for them (S1), or comes from a newer claim.
 func (s *Service) awaitTaken(ctx context.Context, req Request) error {
+	_, err := s.ask(ctx, req)
+	return err
+}
+
+// ask returns the answer to a request without rows. That may be repeated, so its outcome is never unknown.
+func (s *Service) ask(ctx context.Context, req Request) (Result, error) {
 	req.DryRun = true
 	for giveUp := time.Now().Add(req.Timeout); ctx.Err() == nil; {
-		done := make(chan error, 1)
-		if err := s.NewSession().Append(ctx, req, func(r Result) { done <- r.Err }); err != nil {
-			return err
+		done := make(chan Result, 1)
+		if err := s.NewSession().Append(ctx, req, func(r Result) { done <- r }); err != nil {
+			return Result{}, err
 		}
 		select {
 		case <-ctx.Done():
-		case err := <-done:
-			if engine.KindOf(err) != engine.KindUnknown {
-				return err
+		case r := <-done:
+			if engine.KindOf(r.Err) != engine.KindUnknown {
+				return r, r.Err
 			}
 			if time.Now().After(giveUp) {
-				return &engine.Error{Op: "append", Stream: req.Stream, Kind: engine.KindNoQuorum,
-					Detail: asError(err).Detail}
+				return Result{}, &engine.Error{Op: "append", Stream: req.Stream, Kind: engine.KindNoQuorum,
+					Detail: asError(r.Err).Detail}
 			}
 		}
 	}
-	return context.Cause(ctx)
+	return Result{}, context.Cause(ctx)
 }

@@ -32,6 +32,7 @@ type sequencer struct {
 	period   uint64              // of the lease, in which it has last read the catalog afresh
 	versions *versions           // nil if the stream has no key
 	aside    aside
+	counter  *counter      // nil before the first draw
 	columns  *state.Schema // as they were when the batch had arrived
 
 	sendersVersion replication.EntryID // the newest catalog that a request has come with; see versions.compare
@@ -207,6 +208,9 @@ func (j *job) refuse(name string) (why *engine.Error) {
 
 // decide decides a job and starts its append, or returns errAside.
 func (q *sequencer) decide(j *job) error {
+	if j.draw != nil { // S14
+		return q.answerDraw(j)
+	}
 	d, rows := j.decision(), j.Rows
 	if q.isFenced(j) { // S9
 		return q.fail(d, fenced())

@@ -41,6 +41,7 @@ type Request struct {
 
 	deadline      time.Time // when Timeout is over, by this node's clock
 	signature     signature
+	draw          *int64 // see Service.Draw; nil for all other requests
 	sessionNumber uint64 // 0 if its pipe does not tell
 }
 

@@ -25,6 +25,7 @@ import (
 //	planned   | 21 | after | before |                        of the requests after it, since state.Version8
 //	signature | 13 | writer | catalog version |              of the requests after it, since state.Version8
 //	session   | 22 | number |                                likewise
+//	draw      | 30 | count |                                 of the next request, since state.Version11
 //	pieces    | 14 | size |                                  alone; the next messages are pieces of one, since state.Version8
 //	mark      an empty message, also between pieces          asks for an echo, since state.Version8
 //
@@ -71,6 +72,8 @@ const (
 	recordEarly
 	recordClaim
 )
+
+const recordDraw = 30
 
 // encoder writes the messages of one direction.
 type encoder struct {
@@ -128,6 +131,9 @@ func (e *encoder) request(r *Request, version replication.EntryID) {
 	if r.signature != e.signature {
 		e.signature = r.signature
 		e.numbers(recordSignature, uint64(r.signature.writer), uint64(r.signature.checked))
+	}
+	if r.draw != nil {
+		e.numbers(recordDraw, uint64(*r.draw))
 	}
 	if r.Unchanged != nil {
 		e.numbers(recordCondition, uint64(*r.Unchanged))
@@ -225,6 +231,7 @@ type decoder struct {
 	version          replication.EntryID
 	origin, deadline time.Time // see expiry.go
 	given            []row.Set // of the next request
+	draw             *int64    // likewise
 	signature        signature
 	planned          Planned
 	session          uint64
@@ -272,6 +279,8 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 			for i := range d.given {
 				d.given[i] = row.Set(d.Bytes())
 			}
+		case recordDraw:
+			d.draw = new(int64(d.Uvarint()))
 		case recordPlanned:
 			d.planned = Planned{int64(d.Uvarint()), int64(d.Uvarint())}
 		case recordSignature:
@@ -294,6 +303,7 @@ func (d *decoder) request(stream replication.StreamID) Request {
 	flags := d.Uvarint()
 	r.DryRun, r.MustCompare, r.Early = flags&1 != 0, flags&2 != 0, flags&4 != 0
 	r.Given, d.given = d.given, nil
+	r.draw, d.draw = d.draw, nil
 	r.deadline, r.signature, r.Planned, r.sessionNumber = d.deadline, d.signature, d.planned, d.session
 	r.Rows = allocate(&d.freeRows, d.Count(1), 64)
 	for i := range r.Rows {

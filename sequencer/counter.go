@@ -1,0 +1,203 @@
+package sequencer
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/replication"
+)
+
+// A session draws the numbers of a table's counter before it makes its rows, with a request of its own. The sequencer
+// answers from a block that it has reserved in the catalog (state.Counted), so a draw writes nothing.
+//
+// Blocks do not overlap, so no number is drawn twice, whatever the clocks do. That a later draw gets a greater number
+// rests on the lease (S14). The sequencer reads its block first, and checks its lease afterwards. Otherwise:
+//
+//  1. A finds its lease valid, and stalls. B takes over, and reserves the numbers 1 to 10.
+//  2. A reserves 11 to 20, and hands out 11.
+//  3. B has not heard of that, and hands out 2.
+//
+// What is left of a block is lost with its claim. So a claim reserves about as many numbers as it has handed out.
+
+const (
+	// reserveMax is the most numbers that a sequencer reserves beyond those that it was asked for.
+	reserveMax = 1 << 15
+	// reservePatience is how long a reservation may hold up the sequencer. After that, sessions have to ask again.
+	reservePatience = 20 * time.Millisecond
+)
+
+// Draw takes count consecutive numbers from the counter of a table, and returns the one before the first. If they would
+// overflow, it takes none. A count of 0 tells where the counter stands. req has no rows.
+//
+// After a restore or a recovery, Draw waits beyond the request's timeout while the sequencer reads the table.
+func (s *Service) Draw(ctx context.Context, req Request, count int64) (before int64, err error) {
+	req.draw, req.Early, req.Timeout = &count, true, cmp.Or(req.Timeout, timeoutDefault)
+	delay := backoff.Delay{Min: time.Millisecond, Max: 50 * time.Millisecond}
+	for giveUp := time.Now().Add(req.Timeout); ; delay.Wait(ctx) {
+		r, err := s.ask(ctx, req)
+		if err == nil && len(r.Versions) == 1 {
+			return r.Versions[0], nil
+		}
+		if err != nil && (engine.KindOf(err) != engine.KindNoQuorum || time.Now().After(giveUp)) {
+			return 0, err
+		}
+	}
+}
+
+// answerDraw answers with one version, which is the result of Draw, or with none if the session has to ask again. Numbers
+// do not depend on the appends in flight, so a copy of the answer overtakes those.
+func (q *sequencer) answerDraw(j *job) error {
+	if q.counter == nil {
+		q.counter = &counter{sequencer: q, owner: max(q.service.cfg.Random(), 1)}
+	}
+	d := j.decision()
+	before, ok, err := q.counter.draw(*j.draw)
+	if d.Err = err; ok {
+		d.Versions = []int64{before}
+	}
+	if err := q.flight.add(d); err != nil {
+		return err
+	}
+	if !q.flight.empty() {
+		j.inlet.replier.early(j.number, &d.answer)
+	}
+	return nil
+}
+
+// counter hands out numbers for one claim. Only the sequencer's goroutine uses its variables.
+type counter struct {
+	sequencer *sequencer
+	owner     uint64 // as in state.Counted
+
+	block replication.EntryID // likewise; the one that last is in
+	last  int64               // the number before the next one
+	drawn int64               // how many it has handed out
+
+	reserved chan error // gets the outcome of the reservation that is under way; nil if there is none
+	patience time.Time  // until when a draw may wait for that
+}
+
+// draw is Service.Draw, unless the numbers are not there yet.
+func (c *counter) draw(count int64) (before int64, ok bool, err error) {
+	q := c.sequencer
+	for {
+		d, _ := q.service.cfg.Catalog.Snapshot().StreamByID(q.stream)
+		if _, counts := d.Schema.CounterIndex(); !counts {
+			return 0, false, refusal(engine.KindMoving, "The table has no counter.")
+		}
+		if period, valid := q.claim.Period(); !valid || period != q.period { // the next batch renews the lease
+			return 0, false, nil
+		}
+		c.follow(d.Counted)
+		before, left, ahead := c.last, d.Counted.Last-c.last, min(c.drawn, reserveMax)
+		if count > math.MaxInt64-before {
+			return before, true, nil
+		}
+		if d.Counted.Doubted == 0 && count <= left {
+			c.last, c.drawn = c.last+count, c.drawn+count
+			if count > 0 && left-count < ahead/2 {
+				c.reserveAhead(d, ahead)
+			}
+			return before, true, nil
+		}
+		c.reserve(d, count+ahead)
+		if done, err := c.awaitReserved(); !done || err != nil {
+			return 0, false, err
+		}
+	}
+}
+
+// follow moves c to the catalog's block. That of another owner counts as used up.
+func (c *counter) follow(now state.Counted) {
+	switch {
+	case now.Owner != c.owner:
+		c.last = now.Last
+	case now.Block != c.block:
+		c.block, c.last = now.Block, now.Base
+	}
+}
+
+// reserveAhead extends a block before it runs out. A failure matters only to a draw that needs the numbers.
+func (c *counter) reserveAhead(d state.Desc, count int64) {
+	select {
+	case <-c.reserved: // d may be from before that reservation, so the next draw decides
+		c.reserved = nil
+	default:
+		c.reserve(d, count)
+	}
+}
+
+// reserve starts a reservation, unless one is under way.
+func (c *counter) reserve(d state.Desc, count int64) {
+	if c.reserved != nil {
+		return
+	}
+	reserved := make(chan error, 1)
+	c.reserved, c.patience = reserved, time.Now().Add(reservePatience)
+	c.sequencer.service.running.Go(func() { reserved <- c.propose(d, count) })
+}
+
+func (c *counter) awaitReserved() (done bool, err error) {
+	if len(c.reserved) > 0 {
+		err = <-c.reserved
+	} else {
+		select {
+		case err = <-c.reserved:
+		case <-time.After(time.Until(c.patience)):
+			return false, nil
+		}
+	}
+	c.reserved = nil
+	return true, err
+}
+
+// propose runs in the background. It also returns nil if it was overtaken, and has to be repeated.
+func (c *counter) propose(d state.Desc, count int64) (err error) {
+	q := c.sequencer
+	ch := &state.NumbersReserved{ID: d.ID, Owner: c.owner, Count: count, Doubted: d.Counted.Doubted}
+	if ch.Doubted != 0 {
+		if ch.Greatest, err = c.greatest(d); err != nil {
+			return &engine.Error{Op: "append", Kind: engine.KindNoQuorum, Err: err,
+				Detail: "After a restore or a recovery, the counter needs all rows of the table, or a call of setval(): " + err.Error() + "."}
+		}
+	}
+	ctx, cancel := context.WithTimeout(q.ctx, q.service.quorumTimeout())
+	defer cancel()
+	switch out, err := q.service.cfg.Catalog.Propose(ctx, "append", ch); {
+	case err == nil, out.Err != nil:
+		return nil
+	case engine.KindOf(err) == engine.KindDiskFull:
+		return err
+	}
+	return refusal(engine.KindNoQuorum, "The table's counter cannot reserve numbers: a majority of the nodes with the catalog does not answer.")
+}
+
+// greatest reads the whole table, and returns the greatest value of the counter's column, or 0.
+func (c *counter) greatest(d state.Desc) (greatest int64, err error) {
+	q := c.sequencer
+	_, err = q.service.Scan(q.ctx, d, 0, func(e *replication.Entry) error {
+		q.stir()
+		if now, _ := q.service.cfg.Catalog.Snapshot().StreamByID(d.ID); now.Counted.Doubted != d.Counted.Doubted {
+			return state.ErrMovedOn // setval has made the search needless
+		}
+		field, err := row.Field(e.Data, d.Schema.Counter.Column-1)
+		if len(field) > 0 && int8(field[0]) >= 0 {
+			var number int64
+			for _, b := range field {
+				number = number<<8 | int64(b)
+			}
+			greatest = max(greatest, number)
+		}
+		return err
+	})
+	if err == state.ErrMovedOn { // the catalog refuses the reservation
+		return 0, nil
+	}
+	return greatest, err
+}

@@ -71,7 +71,7 @@ func planCopyFrom(s *session, p *copyPlan, r *resolver) (err error) {
 	if p.desc, err = r.streamFor(p.stmt, p.stmt.Stream); err != nil {
 		return err
 	}
-	if p.given, err = newGivenColumns(p.desc, p.stmt, p.stmt.Columns); err != nil {
+	if p.given, err = newGivenColumns(s, p.desc, p.stmt, p.stmt.Columns); err != nil {
 		return err
 	}
 	p.id, p.data, p.width = p.given.id, slices.Index(p.given.places, 0), len(p.given.places)

@@ -23,6 +23,9 @@ type columnsIn struct {
 
 	expected int // the field with the expected version; -1 if there is none
 	warned   hazard.Once
+
+	waiting unnumberedRows
+	lines   []int64 // of those rows
 }
 
 func newColumnsIn(in *copyIn) *columnsIn {
@@ -54,12 +57,36 @@ func (c *columnsIn) row(ctx context.Context, fields [][]byte) error {
 	if id := c.given.id; id >= 0 && c.values[id].IsNull() {
 		return rowcodec.NullError(c.plan.desc.Name, "entry_id")
 	}
-	payload, err := c.given.encode(c.codec, c.values, nil)
+	if !c.given.generates(c.given.counter, nil) {
+		return c.addValues(ctx, c.values)
+	}
+	c.lines = append(c.lines, c.place.Line)
+	if c.waiting.add(c.values) {
+		return c.flush(ctx)
+	}
+	return nil
+}
+
+// flush adds the rows that wait for their numbers.
+func (c *columnsIn) flush(ctx context.Context) error {
+	lines := c.lines
+	c.lines = nil
+	return c.waiting.flush(ctx, c.session, c.given, func(i int, values []query.Value) error {
+		err := c.addValues(ctx, values)
+		if err != nil {
+			c.place = copyformat.Place{Relation: c.place.Relation, Line: lines[i]}
+		}
+		return err
+	})
+}
+
+func (c *columnsIn) addValues(ctx context.Context, values []query.Value) error {
+	payload, err := c.given.encode(ctx, c.codec, values, nil)
 	if id := c.given.id; id >= 0 && err == nil {
-		err = c.checkID(ctx, c.values[id].Int())
+		err = c.checkID(ctx, values[id].Int())
 	}
 	if c.expected >= 0 && err == nil {
-		err = checkVersion(c.session, &c.warned, &c.plan.desc, c.values[c.expected])
+		err = checkVersion(c.session, &c.warned, &c.plan.desc, values[c.expected])
 	}
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ const hintPartialCopy = "Use walle load or several smaller COPY statements, or g
 
 // identifiesRows reports whether the stream would refuse the same input a second time.
 func (p *copyPlan) identifiesRows() bool {
-	return p.id >= 0 || p.desc.Schema.IsUnique() || slices.Contains(p.given.places, p.given.version)
+	return p.id >= 0 || (!p.given.generatesKey(nil) && (p.desc.Schema.IsUnique() || slices.Contains(p.given.places, p.given.version)))
 }
 
 // explainFull returns the error for a row that the group has not taken.

@@ -61,14 +61,22 @@ func (p *copyPlan) copyFrom(ctx context.Context) error {
 		return err
 	}
 	in.start, in.use = len(in.group.payloads), in.row
+	var columns *columnsIn
 	if p.desc.Schema != nil {
-		in.use = newColumnsIn(in).row
+		columns = newColumnsIn(in)
+		in.use = columns.row
 	}
+	s.view.counters.noteAppend(&p.desc)
 
 	buf, mark := s.out.Begin('G')
 	s.out.End(appendCopyFormats(buf, p.options.Format, p.width), mark)
 	s.out.flush()
 	err := in.receive(ctx)
+	if err == nil && columns != nil {
+		if err = columns.flush(ctx); err != nil {
+			err = in.at(err)
+		}
+	}
 	if err == nil {
 		in.warnHeaderOnly()
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
 )
@@ -104,6 +105,9 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 		return err
 	}
 	rows, err := rowcodec.NewVerifier(req.Schema)
+	if err == nil && req.Schema.HasRules() && req.Schema.Check() == nil { // BeginRestore reports that error
+		err = rowrule.Verify(adminSession{s}.Planner(), req.Name, req.Schema)
+	}
 	if err != nil {
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "the columns cannot be restored: %v", err)
 	}

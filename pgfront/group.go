@@ -98,7 +98,8 @@ func (g *group) openShared(to *sharedStream, began time.Time) error {
 
 func (g *group) errOtherStream(other *state.Desc) error {
 	return pgerror.Newf(pgerrcode.FeatureNotSupported, "appends to two streams in one transaction are not supported").
-		WithDetail("The transaction has appended to \"%s\", and this statement appends to \"%s\".", g.desc().Name, other.Name)
+		WithDetail("The transaction has appended to \"%s\", and this statement appends to \"%s\".", g.desc().Name, other.Name).
+		WithHint("Commit before you append to the second one, or use autocommit.")
 }
 
 // setRule gives a rule to the rows after the first n, which have none yet.

@@ -37,7 +37,7 @@ type insertPlan struct {
 	direct    []int           // if every value is a parameter of its column's type: the indices of these parameters
 	verbatim  bool            // and these are $1, $2 … in order, for columns without a type modifier
 	values    *query.Exprs    // else all values, row by row
-	defaults  []bool          // of values: DEFAULT; nil: none is
+	defaults  []bool          // of values, or of each row of query: DEFAULT; nil: none is
 	query     *query.Prepared // of INSERT … SELECT
 	returning *query.Exprs
 	decoder   *rowcodec.Decoder // for RETURNING
@@ -67,7 +67,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 		return nil, err
 	}
 	p := &insertPlan{session: s, stmt: stmt, desc: desc}
-	if p.given, err = newGivenColumns(desc, stmt, stmt.Columns); err != nil {
+	if p.given, err = newGivenColumns(s, desc, stmt, stmt.Columns); err != nil {
 		return nil, err
 	}
 	if err := p.planConflict(); err != nil {
@@ -83,6 +83,9 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 		err = p.planQuery(planner, selectOf(stmt.Rows[0]))
 	}
 	if err != nil {
+		return nil, err
+	}
+	if err := p.checkIdentity(); err != nil {
 		return nil, err
 	}
 	if stmt.Returning != nil {
@@ -104,7 +107,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 func (p *insertPlan) planQuery(planner *query.Planner, tree *pg_query.SelectStmt) (err error) {
 	if p.query, err = planner.SelectInto(tree, p.given.targets); err == nil {
 		p.given.keep(len(p.query.Columns()))
-		p.given.omitDefaults(tree.GetValuesLists())
+		p.defaults, err = p.given.omitDefaults(tree.GetValuesLists())
 	}
 	return err
 }
@@ -169,14 +172,14 @@ func (p *insertPlan) checkWidth(row []sql.Value) error {
 }
 
 func (p *insertPlan) planReturning(planner *query.Planner) (err error) {
-	rel := *streamDesc(p.desc)
+	rel := *p.session.describeStream(p.desc)
 	if p.stmt.Alias != "" {
 		rel.Name = p.stmt.Alias
 	}
 	p.returning, err = planner.Returning(p.stmt.Returning.Targets, &rel)
 	p.decoder = p.given.layout.Decoder(nil)
 	if p.desc.Shared {
-		p.planSharedReturning()
+		p.planSharedReturning(&rel)
 		return err
 	}
 	// A name that is no declared column may be the whole row: *, or its relation's name.
@@ -254,6 +257,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	if err := p.openGroup(ctx); err != nil {
 		return nil, err
 	}
+	s.view.counters.noteAppend(&p.desc)
 	if p.bare && !args[0].IsNull() {
 		return p.addBare(args[0])
 	}
@@ -316,6 +320,9 @@ type insertion struct {
 func (in *insertion) addValues(ctx context.Context, args []query.Value) error {
 	p := in.plan
 	values, err := p.evalValues(ctx, args)
+	if err == nil {
+		err = p.given.draw(ctx, p.session, p.numberedRows())
+	}
 	width := len(p.given.targets)
 	for n := 0; n < len(p.stmt.Rows) && err == nil; n++ {
 		err = in.add(ctx, values[n*width:][:width], p.defaultsOf(n))
@@ -325,8 +332,8 @@ func (in *insertion) addValues(ctx context.Context, args []query.Value) error {
 
 // defaultsOf marks the values of the statement's row n that are DEFAULT. It is nil if no row has one.
 func (p *insertPlan) defaultsOf(n int) []bool {
-	if p.defaults == nil {
-		return nil
+	if p.defaults == nil || p.query != nil {
+		return p.defaults
 	}
 	width := len(p.given.targets)
 	return p.defaults[n*width:][:width]
@@ -363,23 +370,35 @@ func (in *insertion) addQuery(ctx context.Context, args []query.Value) error {
 	}
 	defer rows.Close()
 	var steps turn.Counter
+	var waiting unnumberedRows
+	p := in.plan
+	add := func(_ int, row []query.Value) error { return in.add(ctx, row, p.defaults) }
+	numbered := p.given.generates(p.given.counter, p.defaults)
 	for rows.Next(ctx) {
 		steps.Tick(ctx)
 		row := rows.Row()
 		if in.plan.desc.Schema == nil { // the entry is the value itself
 			row = datum.CloneRow(row)
 		}
-		if err := in.add(ctx, row, nil); err != nil {
+		if !numbered {
+			err = add(0, row)
+		} else if waiting.add(row) {
+			err = waiting.flush(ctx, p.session, p.given, add)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	return rows.Err()
+	if err := rows.Err(); err != nil {
+		return err
+	}
+	return waiting.flush(ctx, p.session, p.given, add)
 }
 
 // add adds one row, unless its entry is there already and that is no error.
 func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool) error {
 	p := in.plan
-	data, err := p.given.encode(p.session.codec, row, defaults)
+	data, err := p.given.encode(ctx, p.session.codec, row, defaults)
 	if err != nil {
 		return err
 	}

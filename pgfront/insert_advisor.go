@@ -100,6 +100,14 @@ func (a *advisor) checkRow(row []query.Value, isDefault []bool) error {
 			return err
 		}
 	}
+	if p.onConflict != sequencer.Fail && p.given.generatesKey(isDefault) {
+		if p.session.released.likePackage { // it repeats the row by itself, and would not show a warning
+			return guard.Refuse(hazard.NeverSkips, errKeyGenerated)
+		}
+		if err := a.once.Check(guard, hazard.NeverSkips, errKeyGenerated); err != nil {
+			return err
+		}
+	}
 	if a.mayChange {
 		if err := a.once.Check(guard, hazard.ChangingValue, errValueChanges); err != nil {
 			return err
@@ -159,6 +167,10 @@ func errNeverSkips(desc *state.Desc) *pgerror.Error {
 	}
 	return told.WithHint("Create the stream with a PRIMARY KEY, such as the id of a request.")
 }
+
+var errKeyGenerated = pgerror.Newf(pgerrcode.Warning, "ON CONFLICT cannot recognize a retry of a row whose key is generated").
+	WithDetail("The row gets another key each time that it is sent.").
+	WithHint("Give the key in the INSERT, and send the same one in each attempt. nextval() draws a number beforehand.")
 
 var errNullVersion = pgerror.Newf(pgerrcode.Warning, "the version of a row is null, so it is not checked").
 	WithDetail("The row gets the next version of its key, whatever other sessions have appended.").

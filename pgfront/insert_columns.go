@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"context"
 	"slices"
 
 	"github.com/jackc/pgerrcode"
@@ -30,16 +31,24 @@ type givenColumns struct {
 	defaults []query.Value // for each column of the layout
 	row      []query.Value // scratch space of the same size
 	named    rowformat.Set // the fields of the targets, once fields has computed them
+
+	generatedColumns
 }
 
 // notDeclared is the place of entry_id, term and appended_at.
 const notDeclared = -2
 
 // newGivenColumns checks a list of columns. No list means the declared columns without the version, or data.
-func newGivenColumns(desc state.Desc, stmt sql.Statement, list []sql.Column) (*givenColumns, error) {
+func newGivenColumns(s *session, desc state.Desc, stmt sql.Statement, list []sql.Column) (_ *givenColumns, err error) {
 	g := &givenColumns{desc: desc, layout: rowcodec.New(desc.Name, desc.Schema), id: -1, version: -1}
 	if place, ok := desc.Schema.VersionIndex(); ok {
 		g.version = place
+		if desc.Schema.Table {
+			g.layout.Rename(place, s.describeStream(desc).Columns[reading.DataColumn+place].Name)
+		}
+	}
+	if g.generatedColumns, err = planGenerated(s, desc); err != nil {
+		return nil, err
 	}
 	g.defaults = g.layout.Defaults()
 	g.row = make([]query.Value, len(g.defaults))
@@ -101,7 +110,7 @@ func (g *givenColumns) add(place int) *query.Target {
 func (g *givenColumns) keep(n int) { g.targets, g.places = g.targets[:n], g.places[:n] }
 
 // encode returns the data of an entry with the given values. isDefault marks those that were DEFAULT; it may be nil.
-func (g *givenColumns) encode(codec *query.Codec, values []query.Value, isDefault []bool) ([]byte, error) {
+func (g *givenColumns) encode(ctx context.Context, codec *query.Codec, values []query.Value, isDefault []bool) ([]byte, error) {
 	copy(g.row, g.defaults)
 	defer clear(g.row) // a prepared statement must not keep the values
 	for i, place := range g.places {
@@ -122,6 +131,20 @@ func (g *givenColumns) encode(codec *query.Codec, values []query.Value, isDefaul
 			return nil, errVersionNotFirst(g.desc.Name, version.Int())
 		}
 	}
+	if g.rules == nil {
+		return g.encodeRow(codec)
+	}
+	if err := g.generate(ctx, isDefault); err != nil {
+		return nil, err
+	}
+	data, err := g.encodeRow(codec) // NOT NULL comes before the checks, as in PostgreSQL
+	if err != nil {
+		return nil, err
+	}
+	return data, g.rules.Check(ctx, codec, g.row)
+}
+
+func (g *givenColumns) encodeRow(codec *query.Codec) ([]byte, error) {
 	size := 0
 	for i := range g.row {
 		size += len(g.row[i].Str())
@@ -155,7 +178,8 @@ func (g *givenColumns) fields(isDefault []bool) rowformat.Set {
 }
 
 // omitDefaults is for VALUES that run as a query, as after WITH. A column that is DEFAULT in all rows counts as omitted.
-func (g *givenColumns) omitDefaults(rows []*pg_query.Node) {
+// The query cannot generate values, so for a stream with such columns it returns the isDefault of all rows.
+func (g *givenColumns) omitDefaults(rows []*pg_query.Node) ([]bool, error) {
 	isDefault := make([]bool, len(g.targets))
 	for i := range isDefault {
 		hasValue := func(row *pg_query.Node) bool {
@@ -163,8 +187,17 @@ func (g *givenColumns) omitDefaults(rows []*pg_query.Node) {
 			return i >= len(items) || items[i].GetSetToDefault() == nil
 		}
 		isDefault[i] = len(rows) > 0 && !slices.ContainsFunc(rows, hasValue)
+		lacksValue := func(row *pg_query.Node) bool { return !hasValue(row) }
+		if !isDefault[i] && slices.Contains(g.generated, g.places[i]) && slices.ContainsFunc(rows, lacksValue) {
+			return nil, pgerror.Unsupported("WITH before rows that mix DEFAULT and values for column \"%s\"", g.targets[i].Name).
+				WithHint("Use two statements, or subqueries in place of WITH.")
+		}
 	}
 	g.named = g.fields(isDefault)
+	if g.generated == nil {
+		return nil, nil
+	}
+	return isDefault, nil
 }
 
 // stillMeant returns an error if the name of a given column belongs to another column by now. That takes two changes

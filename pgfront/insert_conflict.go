@@ -40,7 +40,9 @@ func (p *insertPlan) planConflict() error {
 	switch key := p.desc.Schema.Columns[index].Name; {
 	case target.is(key):
 		p.onConflict = sequencer.SkipKnown
-	case !target.is() && !target.is(key, state.VersionColumn):
+	case !target.is() && p.desc.Schema.Table && p.desc.Schema.IsUnique():
+		return errNoSuchConstraint().WithHint("Use ON CONFLICT (%s).", quote.Name(key))
+	case !target.is() && !target.is(key, p.desc.Schema.VersionName()):
 		return errNoSuchConstraint().WithHint("Use ON CONFLICT (%s, version) to repeat a version, "+
 			"or ON CONFLICT (%[1]s) to skip keys that exist.", quote.Name(key))
 	case p.desc.Schema.IsUnique(), slices.Contains(p.given.places, p.given.version):
@@ -70,7 +72,7 @@ func constraintColumns(desc state.Desc, name string) (conflictTarget, error) {
 		}
 	}
 	if key, keyed := desc.Schema.KeyIndex(); keyed && desc.Shared && name == pgcatalog.VersionKeyName(desc.Name) {
-		return conflictTarget{desc.Schema.Columns[key].Name, state.VersionColumn}, nil
+		return conflictTarget{desc.Schema.Columns[key].Name, desc.Schema.VersionName()}, nil
 	}
 	return nil, pgerror.Newf(pgerrcode.UndefinedObject,
 		"constraint \"%s\" for table \"%s\" does not exist", name, desc.Name)

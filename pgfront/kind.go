@@ -44,6 +44,7 @@ const (
 	writes       rules = 1 << iota // a read-only transaction refuses it
 	audited                        // it has a line in the audit trail, whatever its outcome
 	notInBlock                     // no ROLLBACK would undo it, so a transaction block refuses it
+	addsAtOnce                     // with notInBlock: unless the session is strict, its function decides instead. See tables.go
 	closesGroup                    // outside a block, its function first appends the buffered rows. notInBlock does that too
 	afterFailure                   // a failed transaction accepts it
 	queries                        // after it, the transaction cannot change its level or become writable
@@ -64,10 +65,16 @@ func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error 
 			return err
 		}
 	}
+	if k.has(addsAtOnce) && s.tx.block && !s.hazards.Strict() {
+		return nil
+	}
 	if k.has(notInBlock) && s.tx.block {
 		err := pgerror.Newf(pgerrcode.ActiveSQLTransaction, "%s cannot run inside a transaction block", stmt.Tag())
 		if _, receives := stmt.(*sql.Receive); receives || sql.OfConsumer(stmt) {
 			return err.WithHint("Turn autocommit on: many drivers begin a transaction by themselves.")
+		}
+		if k.has(addsAtOnce) {
+			return errCannotRollBack(stmt)
 		}
 		return err
 	}

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -30,9 +31,15 @@ func reportLastEntry(s *session, last replication.EntryID) {
 }
 
 // LastEntry is the last entry_id that the session was given, in the stream with that OID,
-// or in any if it is 0. Those of an open transaction are promised thereby.
+// or in any if it is 0. Those of an open transaction are promised thereby. For a table with a counter, it is
+// the last number instead.
 func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool, err error) {
 	s := q.session
+	table := cmp.Or(stream, q.counters.latest)
+	if _, counts := q.counters.find(table); counts && !s.tablesAsStreams() {
+		id, ok = q.counters.current[table]
+		return id, ok, nil
+	}
 	if g := &s.tx.group; !g.empty() && (stream == 0 || stream == streamOID(g.desc().ID)) {
 		g.promised = true
 		return int64(g.next()) - 1, g.shared == nil, nil // the rows of a shared stream have no ids yet
@@ -56,6 +63,7 @@ func isDiscardSequences(stmt *sql.Discard) bool { return stmt.Target == "SEQUENC
 
 // discardSequences makes lastval() and currval() undefined again.
 func discardSequences(_ context.Context, s *session, _ *sql.Discard) error {
+	s.view.counters = counters{session: s}
 	s.claims.last.Store(nil)
 	for _, c := range s.claims.byStream {
 		c.last.Store(0)

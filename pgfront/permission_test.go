@@ -46,6 +46,8 @@ var needs = map[string][]need{
 		{owner, "ALTER STREAM s RENAME TO s"}, {superuser, "ALTER STREAM s RECOVER FROM n1"}},
 	"CreateConsumer":   {{"SELECT", "CREATE CONSUMER c ON s FROM 99"}}, // slt/consumer_rights.slt has the others
 	"AlterConsumer":    {{superuser, "ALTER CONSUMER c RECOVER FROM n1"}},
+	"DropTable":        {{elsewhere, ""}},
+	"CreateSchema":     {{elsewhere, ""}},
 	"AckConsumer":      {{elsewhere, ""}},
 	"Receive":          {{elsewhere, ""}},
 	"Receipts":         {{elsewhere, ""}},

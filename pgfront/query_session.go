@@ -19,6 +19,7 @@ import (
 // querySession is a session as package query sees it: pgcatalog.Session and pgcatalog.SessionObjects.
 type querySession struct {
 	*settings.Session
+	counters
 	session *session
 	style   query.Style // of the settings
 	roles   seenRoles

@@ -12,12 +12,7 @@ import (
 )
 
 func newReadingNode(s *Server) *reading.Node {
-	describe := func(desc state.Desc) *relation.Desc {
-		rel := streamDesc(desc)
-		rel.Indexes = s.cluster.Indexes.Of(&desc)
-		return rel
-	}
-	return &reading.Node{Catalog: s.cfg.Catalog, Engine: s.cfg.Engine, Keys: s.cfg.Keys, Describe: describe}
+	return &reading.Node{Catalog: s.cfg.Catalog, Engine: s.cfg.Engine, Keys: s.cfg.Keys}
 }
 
 // newReader needs the session's account.
@@ -44,6 +39,12 @@ type readingSession struct{ *session }
 func (s readingSession) Consistency() engine.Consistency { return s.consistency() }
 func (s readingSession) Codec() *query.Codec             { return s.codec }
 func (s readingSession) Consumes() bool                  { return s.claims.consumes }
+
+func (s readingSession) Describe(desc state.Desc) *relation.Desc {
+	rel := s.describeStream(desc)
+	rel.Indexes = s.server.cluster.Indexes.Of(&desc)
+	return rel
+}
 
 func (s readingSession) FreshCatalog() (*state.Snapshot, error) {
 	return s.server.freshCatalog(s.life.running())

@@ -126,7 +126,7 @@ func (rc *receiver) hasLostColumn() bool {
 		return false
 	}
 	dropped := streamDesc(now).Dropped
-	return slices.ContainsFunc(rc.columns.fields, func(f query.Field) bool { return slices.Contains(dropped, int(f.Column)) })
+	return slices.ContainsFunc(rc.columns.sources, func(i int) bool { return i >= 0 && slices.Contains(dropped, rc.stream.Desc().Number(i)) })
 }
 
 // whilePermitted waits for a batch, as long as the role may read the consumer.

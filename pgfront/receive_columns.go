@@ -42,7 +42,9 @@ func chooseReceived(rel *relation.Desc, list []sql.ReceivedColumn) (receivedColu
 		switch {
 		case c.Name == "":
 			for i := range rel.Columns {
-				rc.add(rel, i, "")
+				if !rel.Columns[i].Internal {
+					rc.add(rel, i, "")
+				}
 			}
 		case c.OfDelivery && isOwn:
 			rc.fields, rc.sources = append(rc.fields, field(cmp.Or(c.Label, c.Name), own.typ)), append(rc.sources, own.source)
@@ -63,6 +65,6 @@ func chooseReceived(rel *relation.Desc, list []sql.ReceivedColumn) (receivedColu
 func (rc *receivedColumns) add(rel *relation.Desc, index int, label string) {
 	c := rel.Columns[index]
 	f := field(cmp.Or(label, c.Name), c.Type)
-	f.Typmod, f.TableOID, f.Column = c.Typmod(), rel.OID, int16(rel.Number(index))
+	f.Typmod, f.TableOID, f.Column = c.Typmod(), rel.OID, int16(rel.Attnum(index))
 	rc.fields, rc.sources, rc.used[index] = append(rc.fields, f), append(rc.sources, index), true
 }

@@ -3,6 +3,7 @@ package pgfront
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/settings"
@@ -17,11 +18,12 @@ import (
 //	package client            its settings                  progressSignal, which any client can ignore
 //	the same, in 0.3 and 0.4  these, and its CLAIM          the two settings that later releases turn on themselves
 //	walle load, 0.3 and 0.4   its setting, and its INSERT   duplicates that are left to COMMIT
+//	all three packages        their settings                settings.TablesAsStreams
 //
-// The packages for Python and TypeScript and the other commands ask for all that they need.
+// The other commands ask for all that they need.
 
 // releasedClient says which clients log in as a session's client has.
-type releasedClient struct{ likePackage, likeLoad bool }
+type releasedClient struct{ likePackage, likeScriptPackage, likeLoad bool }
 
 func recognizeClient(given []login.Setting) releasedClient {
 	has := func(name, value string) bool { return slices.Contains(given, login.Setting{Name: name, Value: value}) }
@@ -31,6 +33,13 @@ func recognizeClient(given []login.Setting) releasedClient {
 		likePackage: linearizable && has("client_encoding", "UTF8") && has("statement_timeout", "0") &&
 			has("idle_session_timeout", "0") && has("lock_timeout", "2s") && has("heartbeat_interval", "250ms"),
 	}
+}
+
+// settingsOfScriptPackages begins the first query of the packages for Python and TypeScript.
+const settingsOfScriptPackages = "SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;\n  "
+
+func (c *releasedClient) noteQuery(text string) {
+	c.likeScriptPackage = c.likeScriptPackage || strings.HasPrefix(text, settingsOfScriptPackages)
 }
 
 // promises reports whether settings.ChecksGaps or settings.ClosesToRelease holds for a claim. A value that the client

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
-	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/system"
 	"github.com/walle-log/walle/replication"
@@ -215,7 +215,7 @@ func streamOID(id replication.StreamID) query.OID {
 }
 
 func streamDesc(desc state.Desc) *relation.Desc {
-	d := relation.StreamDesc(desc.Name, streamOID(desc.ID), rowcodec.Columns(desc.Schema)...)
+	d := rowrule.Describe(desc.Name, streamOID(desc.ID), desc.Schema)
 	d.Access, d.Shared = desc.Access, desc.Shared
 	for i := 0; desc.Schema != nil && i < len(desc.Schema.Columns); i++ {
 		if desc.Schema.Columns[i].Dropped {
@@ -225,7 +225,7 @@ func streamDesc(desc state.Desc) *relation.Desc {
 	key, keyed := desc.Schema.KeyIndex()
 	if keyed {
 		d.Key = &relation.Key{Column: reading.DataColumn + desc.Schema.Visible(key), Unique: desc.Schema.IsUnique(),
-			Primary: desc.Schema.Unique == state.PrimaryKey}
+			Primary: desc.Schema.Unique == state.PrimaryKey, Name: desc.Schema.KeyName}
 	}
 	if version, ok := desc.Schema.VersionIndex(); ok && keyed {
 		d.Key.Version = reading.DataColumn + version
@@ -242,5 +242,5 @@ func (r *resolver) Pages(name string) relation.Pages {
 		planned, r.lacking = state.Desc{Name: name}, name
 		r.used = append(r.used, dependency{name: name, mayLack: true})
 	}
-	return r.session.reads.Pages(planned, streamDesc(planned))
+	return r.session.reads.Pages(planned, r.session.describeStream(planned))
 }

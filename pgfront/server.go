@@ -198,7 +198,7 @@ func New(c Config) (*Server, error) {
 	s.memory.Padding = c.HeapPadding
 	s.cluster = &cluster.View{
 		Catalog: c.Catalog, Remote: c.Remote, Quotas: c.Quotas, Engine: c.Engine, Archive: c.Archive,
-		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests,
+		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests, Sequencer: c.Sequencer,
 	}
 	s.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
 	s.cluster.Usage = &usage.Cluster{Self: c.Node, Local: usage.NewLedger(), Peers: c.Peers}

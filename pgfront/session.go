@@ -164,7 +164,7 @@ func (s *Server) makeSession(c *login.Client) *session {
 		session.subscriber = &subscriber{session: session}
 		session.slots.Connected()
 	}
-	session.view = &querySession{Session: &session.settings, session: session}
+	session.view = &querySession{Session: &session.settings, session: session, counters: counters{session: session}}
 	session.settings = settings.NewSession(s.settings, settingsOwner{session}, c.User)
 	return session
 }
@@ -472,5 +472,8 @@ func (s *session) fail(err error) {
 		s.out.discard()
 	}
 	s.out.release() // no append follows, and the client may wait for the error before it sends Sync
+	if !s.tx.block {
+		warnLasting(s, 0)
+	}
 	s.out.SendError("ERROR", s.out.reported(s.noteClosed(err)))
 }

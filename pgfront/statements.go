@@ -25,13 +25,19 @@ func newStatementTable() statementTable {
 		task(listen, perObject, none),
 		task(unlisten, anyRole, none),
 
+		// Tables
+		task(createTable, perObject, ddl|addsAtOnce).when(createsTable).explain(admin.ExplainCreateStream),
+		task(alterTable, perObject, ddl|addsAtOnce).when(altersTable).explain(admin.ExplainAlterStream),
+		task(dropTable, perObject, ddl|addsAtOnce),
+		command(admin.CreateSchema, anyRole, none),
+
 		// Streams
 		command(admin.CreateStream, perObject, ddl).explain(admin.ExplainCreateStream),
 		command(admin.AlterStream, superuser, ddl).when(admin.IsRecovery).explain(admin.ExplainAlterStream),
 		command(admin.AlterStream, perObject, ddl).explain(admin.ExplainAlterStream),
 		command(admin.DropStream, perObject, ddl),
-		command(admin.CreateIndex, perObject, ddl),
-		command(admin.DropIndex, perObject, ddl),
+		task(createIndex, perObject, ddl|addsAtOnce),
+		task(dropIndex, perObject, ddl),
 		planned(planTrim, perObject, ddl),
 
 		// Consumers. CLAIM, RENEW and RELEASE have the rows of a stream's.

@@ -33,6 +33,7 @@ type transaction struct {
 	pins          *reading.Pins // nil until it reads at REPEATABLE READ or above: see isolation.go
 	savepoints    []savepoint
 	channels      []channelChange
+	lasting       []string      // the changes of tables that no rollback undoes
 	seesNothing   bool          // it uses the snapshot of a new replication slot, in which all streams are empty
 	latest        sql.Statement // that was last parsed, bound or run
 
@@ -47,6 +48,7 @@ type savepoint struct {
 	settings settings.Savepoint
 	deferred bool
 	channels int   // so many changes of channels came before
+	lasting  int   // and so many of tables
 	size     int64 // what was counted for it
 }
 
@@ -162,7 +164,7 @@ func commit(ctx context.Context, s *session, stmt *sql.Commit) (*result, error) 
 		}
 	}
 	if err != nil {
-		s.finish(true)
+		s.endBlock(true, false)
 		return nil, err
 	}
 	if shared {
@@ -201,6 +203,9 @@ func commitUnbegun(ctx context.Context, s *session, chain bool) error {
 }
 
 func (s *session) endBlock(rollback, chain bool) {
+	if rollback {
+		warnLasting(s, 0)
+	}
 	if !chain {
 		s.finish(rollback)
 		return
@@ -227,7 +232,7 @@ func setSavepoint(_ context.Context, s *session, stmt *sql.Savepoint) error {
 	g := s.tx.group
 	g.payloads = slices.Clip(g.payloads)
 	p := savepoint{name: stmt.Name, group: g, settings: s.settings.Savepoint(), channels: len(s.tx.channels)}
-	p.deferred = s.tx.deferred
+	p.deferred, p.lasting = s.tx.deferred, len(s.tx.lasting)
 	p.size = noteBytes + p.settings.Size() + s.tx.newRowList()
 	if err := s.tx.note(s.account, p.size); err != nil {
 		return err
@@ -302,6 +307,7 @@ func rollbackTo(_ context.Context, s *session, stmt *sql.RollbackTo) error {
 	p := s.tx.savepoints[i]
 	s.tx.keepSavepoints(s.account, i+1)
 	s.portals.rollbackTo(i)
+	warnLasting(s, p.lasting)
 	s.tx.group.rollbackTo(p.group)
 	s.tx.failed, s.tx.channels = false, s.tx.channels[:p.channels]
 	s.tx.deferred = p.deferred

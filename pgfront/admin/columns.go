@@ -13,11 +13,13 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -49,11 +51,21 @@ func readColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]state.
 }
 
 func readDefault(ctx context.Context, s Session, c *state.Column, node *pg_query.Node) error {
-	t := datum.OID(c.Type)
-	exprs, err := s.Planner().Exprs([]*pg_query.Node{node}, []query.Target{{Name: c.Name, Type: t, Typmod: c.Typmod}})
+	var err error
+	if sql.IsConstant(node) {
+		err = readConstantDefault(ctx, s, c, node)
+	} else {
+		c.DefaultText, err = rowrule.DefineDefault(s.Planner(), node, *c)
+	}
 	if told, ok := errors.AsType[*pgerror.Error](err); ok && told.Code == pgerrcode.DatatypeMismatch {
 		told.Message = strings.Replace(told.Message, " but expression ", " but default expression ", 1)
 	}
+	return err
+}
+
+func readConstantDefault(ctx context.Context, s Session, c *state.Column, node *pg_query.Node) error {
+	t := datum.OID(c.Type)
+	exprs, err := s.Planner().Exprs([]*pg_query.Node{node}, []query.Target{{Name: c.Name, Type: t, Typmod: c.Typmod}})
 	if err != nil {
 		return err
 	}
@@ -101,11 +113,11 @@ func setKey(schema *state.Schema, opt sql.Option) error {
 
 // addVersion gives a shared stream with a key its column version. It comes first, after the columns of all streams.
 func addVersion(schema *state.Schema) error {
-	if schema.Index(state.VersionColumn) >= 0 {
-		return pgerror.Newf(pgerrcode.DuplicateColumn, "column name \"version\" conflicts with a system column name").
+	if schema.Index(schema.VersionName()) >= 0 {
+		return pgerror.Newf(pgerrcode.DuplicateColumn, "column name \"%s\" conflicts with a system column name", schema.VersionName()).
 			WithHint("A shared stream with a key has the column version, besides those that you declare.")
 	}
-	version := state.Column{Name: state.VersionColumn, Type: uint32(datum.Int8OID), Typmod: -1, NotNull: true}
+	version := state.Column{Name: schema.VersionName(), Type: uint32(datum.Int8OID), Typmod: -1, NotNull: true}
 	schema.Columns, schema.Version, schema.Key = slices.Insert(schema.Columns, 0, version), 1, schema.Key+1
 	return nil
 }
@@ -113,10 +125,20 @@ func addVersion(schema *state.Schema) error {
 // readAddedColumns is readColumns for a stream that may have entries.
 func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]state.Column, error) {
 	columns, err := readColumns(ctx, s, defs)
-	for _, c := range columns {
+	for i, c := range columns {
+		if defs[i].Counter != nil {
+			return nil, pgerror.Unsupported("ADD COLUMN with a counter").WithDetail("The existing rows would have no numbers.").
+				WithHint("Declare the column in CREATE TABLE, or use the column entry_id, which numbers all rows.")
+		}
+		if c.Current().IsComputed() {
+			return nil, pgerror.Unsupported("ADD COLUMN with a DEFAULT that is not a constant").
+				WithDetail("The existing rows would have no value for column \"%s\".", c.Name).
+				WithHint("Add the column with a constant default or none, and then use ALTER COLUMN %s SET DEFAULT %s.", quote.Name(c.Name), c.DefaultText)
+		}
 		if c.NotNull && c.Default == nil {
 			return nil, pgerror.Unsupported("ADD COLUMN … NOT NULL without a DEFAULT").
-				WithDetail("The entries of the stream would have no value for column \"%s\".", c.Name)
+				WithDetail("The entries of the stream would have no value for column \"%s\".", c.Name).
+				WithHint("Give it a constant DEFAULT. You can drop the default afterwards.")
 		}
 	}
 	return columns, err

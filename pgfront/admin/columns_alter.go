@@ -9,10 +9,12 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -52,6 +54,8 @@ type columnsEdit struct {
 	stream  string
 	schema  *state.Schema
 
+	unvalidated []string // the checks that the statement wants the existing rows to satisfy
+
 	// These are for the client, once the change is made.
 	notices []*pgerror.Error
 	risk    *pgerror.Error // why a retry may differ from its entry, or nil
@@ -72,6 +76,9 @@ func (e *columnsEdit) applyAll(ctx context.Context, schema *state.Schema, action
 		}
 	}
 	if err := rowcodec.Check(schema); err != nil {
+		return err
+	}
+	if err := rowrule.Verify(s.Planner(), e.stream, schema); err != nil {
 		return err
 	}
 	if err := refuseChangedRetry(s, e.risk); err != nil {
@@ -101,6 +108,10 @@ func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
 	switch {
 	case a.Verb == sql.AddColumn:
 		return e.add(ctx, a.ColumnDef)
+	case a.Verb == sql.AddCheck:
+		return e.addCheck(a.Check)
+	case a.Verb == sql.DropCheck, a.Verb == sql.ValidateCheck:
+		return e.changeCheck(a)
 	case e.schema.IsSystem(a.Name) && a.Verb == sql.DropColumn:
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot drop system column \"%s\"", a.Name)
 	case e.schema.IsSystem(a.Name):
@@ -111,6 +122,10 @@ func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
 		return nil
 	case i < 0:
 		return pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", a.Name, e.stream)
+	}
+	if counter, ok := e.schema.CounterIndex(); ok && i == counter && (a.Verb == sql.SetDefault || a.Verb == sql.DropDefault || a.Verb == sql.DropNotNull) {
+		return pgerror.Newf(pgerrcode.FeatureNotSupported, "column \"%s\" of table \"%s\" keeps its counter", a.Name, e.stream).
+			WithHint("An INSERT can give its own value, and setval() moves the counter.")
 	}
 	switch a.Verb {
 	case sql.DropColumn:
@@ -148,6 +163,9 @@ func (e *columnsEdit) drop(i int) error {
 			WithHint("Create another stream, and fill it with INSERT … SELECT.")
 	}
 	c.Drop()
+	for n, check := range e.schema.Checks { // as in PostgreSQL, they go with the column
+		e.schema.Checks[n].Dropped = check.Dropped || !check.Fits(e.schema)
+	}
 	e.notices = append(e.notices, pgerror.Newf(pgerrcode.SuccessfulCompletion,
 		"column \"%s\" of stream \"%s\" is hidden, not erased", c.Name, e.stream).
 		WithDetail("Its values stay in the existing entries until they are trimmed, and in backups. walle.backup() still returns them."))
@@ -159,7 +177,8 @@ func (e *columnsEdit) setNotNull(i int, notNull bool) error {
 	switch {
 	case notNull && !c.NotNull:
 		return pgerror.Unsupported("SET NOT NULL").
-			WithDetail("Entries of the stream may have a null in column \"%s\".", c.Name).WithHint(hintOtherColumn)
+			WithDetail("Entries of the stream may have a null in column \"%s\".", c.Name).
+			WithHint("Use ADD CHECK (%s IS NOT NULL).", quote.Name(c.Name))
 	case !notNull && i+1 == e.schema.Key:
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" is the key of stream \"%s\"", c.Name, e.stream).
 			WithDetail("Every entry needs a key.")

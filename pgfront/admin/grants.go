@@ -47,6 +47,8 @@ func Grant(ctx context.Context, s Session, stmt *sql.Grant) error {
 				}
 				g.Streams = append(g.Streams, name)
 			}
+		case g.Kind == rights.Sequences:
+			err = pgerror.Unsupported("%s on a sequence", stmt.Tag()).WithHint("Leave it out. A role that may INSERT into a table may use its counter.")
 		default:
 			err = pgerror.Unsupported("%s on a %s", stmt.Tag(), stmt.On)
 		}

@@ -20,7 +20,7 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// CreateStream runs CREATE [OR ALTER] STREAM.
+// CreateStream runs CREATE [OR ALTER] STREAM and TABLE.
 func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error {
 	c, err := streamCreation(ctx, s, stmt)
 	if err != nil {
@@ -62,6 +62,9 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 		if stmt.OrAlter && !s.Sees(&d) { // the role learns no more than from CREATE STREAM
 			return cmp.Or[error](refusal, d.Ref().ErrorOf("create", engine.KindExists))
 		}
+		if stmt.OrAlter && stmt.Table {
+			return mustBeTable(d, "CREATE OR ALTER")
+		}
 		return nil
 	}
 	return c, explainColumns("", c.name().Named(req.Schema.Check()))
@@ -73,6 +76,7 @@ func createStream(ctx context.Context, s Session, stmt *sql.CreateStream, req st
 	if err != nil || !created {
 		return d, false, explainColumns("", err)
 	}
+	noticeAppendOnly(s, d)
 	WarnFewMembers(s, d)
 	noticeDependent(s, d, req.Independent)
 	warnFullMember(ctx, s, d)
@@ -105,7 +109,7 @@ func WarnFewMembers(s Session, d state.Desc) {
 func readCreation(ctx context.Context, s Session, req *state.CreateRequest, stmt *sql.CreateStream) error {
 	columns, err := readColumns(ctx, s, stmt.Columns)
 	if len(columns) > 0 {
-		req.Schema = &state.Schema{Columns: columns}
+		req.Schema, req.Shared = &state.Schema{Columns: columns, Table: stmt.Table}, stmt.Table
 	}
 	for _, opt := range stmt.Options {
 		if opt.Name == "key" {
@@ -121,6 +125,9 @@ func readCreation(ctx context.Context, s Session, req *state.CreateRequest, stmt
 	}
 	if _, keyed := req.Schema.KeyIndex(); keyed && req.Shared {
 		err = cmp.Or(err, addVersion(req.Schema))
+	}
+	if err == nil {
+		err = cmp.Or(readCounter(req, stmt.Columns), readChecks(s, req, stmt.Checks))
 	}
 	return cmp.Or(err, rowcodec.Check(req.Schema), CheckLease(req.Lease, req.MaxLease),
 		checkRetries(req.RowRetries, req.Schema), checkExpiringKeys(req.ExpiringKeys, req.Schema))
@@ -192,6 +199,7 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	if err != nil {
 		return err
 	}
+	s = limitedFor(s, stmt)
 	switch action := stmt.Action.(type) {
 	case sql.CancelMove:
 		_, err = s.Cluster().Catalog.Statements.CancelMove(ctx, state.Ref{Name: name}, s.MustOwn)
@@ -204,7 +212,7 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	case sql.AddColumns:
 		err = addColumns(ctx, s, name, action.Columns)
 	case sql.AlterColumns:
-		err = redefineColumns(ctx, s, name, action.Actions)
+		err = alterColumnsAndChecks(ctx, s, stmt, action.Actions)
 	case sql.RenameColumn:
 		err = renameColumn(ctx, s, name, action)
 	default:

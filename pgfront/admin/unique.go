@@ -30,7 +30,10 @@ func setUnique(req *state.CreateRequest, key sql.UniqueKey) error {
 			"multiple primary keys for table \"%s\" are not allowed", req.Name)
 	case schema.Key != 0 && schema.Key != i+1:
 		return pgerror.Unsupported("%s on a column other than the key", kind).
-			WithDetail("A stream has one key, which is \"%s\".", schema.Columns[schema.Key-1].Name)
+			WithDetail("A stream has one key, which is \"%s\".", schema.Columns[schema.Key-1].Name).
+			WithHint("Keep the constraint on one column, and use CREATE INDEX for the other. A serial column needs no constraint.")
+	case key.Name != "" && key.Name != name && schema.Table:
+		schema.KeyName = key.Name
 	case key.Name != "" && key.Name != name:
 		return pgerror.Unsupported("choosing the name of a constraint").
 			WithHint("Leave it out. The constraint is called %s, and follows renames.", quote.Name(name))

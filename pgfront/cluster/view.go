@@ -22,23 +22,25 @@ import (
 	"github.com/walle-log/walle/monitor/usage"
 	"github.com/walle-log/walle/pgfront/index"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // View is this node's access to the cluster. It never changes, and all sessions share it.
 type View struct {
-	Catalog  *catalog.Catalog
-	Remote   *remote.Clusters
-	Engine   *engine.Engine
-	Archive  *archive.Service
-	Dispatch *dispatch.Service
-	Health   *health.Checker
-	History  *metrics.History
-	Usage    *usage.Cluster
-	Indexes  *index.Registry
-	Quotas   *quota.Keeper
-	Node     string // this node's name
-	Database string // the cluster's name to clients
-	ForTests bool   // the node accepts definitions that name roles and nodes which it lacks
+	Catalog   *catalog.Catalog
+	Remote    *remote.Clusters
+	Engine    *engine.Engine
+	Archive   *archive.Service
+	Dispatch  *dispatch.Service
+	Sequencer *sequencer.Service
+	Health    *health.Checker
+	History   *metrics.History
+	Usage     *usage.Cluster
+	Indexes   *index.Registry
+	Quotas    *quota.Keeper
+	Node      string // this node's name
+	Database  string // the cluster's name to clients
+	ForTests  bool   // the node accepts definitions that name roles and nodes which it lacks
 	// Alive reports whether a node is this one or connected to it.
 	Alive func(replication.NodeID) bool
 }

@@ -1,6 +1,7 @@
 package definition
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ func (c *comparison) compareColumns() {
 		return
 	}
 	c.compareKey()
+	c.compareCounter()
 	var positions []int
 	for _, def := range c.stated.Columns {
 		wants := stated.Columns[stated.Index(def.Name)]
@@ -37,6 +39,7 @@ func (c *comparison) compareColumns() {
 		c.note(Kept, "its columns are in another order", "Columns are added at the end, and never move. "+
 			"State them in the order of SELECT *, or a program that goes by position mixes up their values.")
 	}
+	c.compareChecks()
 }
 
 // note adds a difference that no ALTER removes.
@@ -86,6 +89,9 @@ func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column) bool 
 		if c.desc.Shared || needsValues { // ALTER would refuse it
 			diff.Alter = ""
 		}
+	case wants.Current().IsComputed():
+		diff.Verdict, diff.Alter = Impossible, ""
+		diff.Reason = "The existing entries would lack its default. Add the column with a constant default or none first."
 	case needsValues:
 		diff.Verdict, diff.Alter = Impossible, ""
 		diff.Reason = "A new column that is NOT NULL needs a DEFAULT, for the existing entries."
@@ -155,7 +161,7 @@ func columnText(c state.Column) string {
 	if c.NotNull {
 		words = append(words, "NOT NULL")
 	}
-	if c.Default != nil {
+	if c.DefaultText != "" {
 		words = append(words, "DEFAULT", defaultText(c))
 	}
 	return strings.Join(words, " ")
@@ -166,7 +172,7 @@ func typeText(c state.Column) string { return datum.FormatType(datum.OID(c.Type)
 // defaultText prints the value of a default. Column.DefaultText also depends on how the value was once written.
 func defaultText(c state.Column) string {
 	if c.Default == nil {
-		return "NULL"
+		return cmp.Or(c.DefaultText, "NULL")
 	}
 	t := datum.OID(c.Type)
 	value, err := rowcodec.ReadValue(&c, c.Default)

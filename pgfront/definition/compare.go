@@ -19,7 +19,7 @@ type Stated struct {
 	Columns []sql.ColumnDef
 	Options []sql.Option
 
-	// SetDefault evaluates a constant for the type of a column, and makes it the column's default.
+	// SetDefault reads an expression for the type of a column, and makes it the column's default.
 	SetDefault func(*state.Column, *pg_query.Node) error
 	// Expires reports whether a limit may remove some of the stream's entries right away.
 	Expires func(state.Retention) bool

@@ -7,7 +7,9 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-func noun(req state.CreateRequest) string { return either(req.Consumer != nil, "CONSUMER", "STREAM") }
+func noun(req state.CreateRequest) string {
+	return either(req.Consumer != nil, "CONSUMER", either(req.Schema.IsTable(), "TABLE", "STREAM"))
+}
 
 // statedOf returns what a statement has to say to create d.
 func statedOf(snapshot *state.Snapshot, d state.Desc) subject {
@@ -60,13 +62,23 @@ func (s subject) text() string {
 
 func declarations(schema *state.Schema) (list []string) {
 	for i, c := range schema.Columns {
-		switch {
-		case c.Dropped, i+1 == schema.Version:
-		case i+1 == schema.Key && schema.IsUnique():
-			c.NotNull = false // the constraint implies it
-			list = append(list, columnText(c)+" "+string(schema.Unique))
-		default:
-			list = append(list, columnText(c))
+		if c.Dropped || i+1 == schema.Version {
+			continue
+		}
+		unique := i+1 == schema.Key && schema.IsUnique()
+		c.NotNull = c.NotNull && !unique // the constraint implies it
+		text := columnText(c)
+		if counter, ok := schema.CounterIndex(); ok && i == counter {
+			text = counterText(c, *schema.Counter)
+		}
+		if unique {
+			text += either(schema.KeyName == "", "", " CONSTRAINT "+quote.Name(schema.KeyName)) + " " + string(schema.Unique)
+		}
+		list = append(list, text)
+	}
+	for _, check := range schema.Checks {
+		if !check.Dropped {
+			list = append(list, checkText(check, schema))
 		}
 	}
 	return list
@@ -109,7 +121,7 @@ func Spell(settings []Setting, sign string) (list []string) {
 
 func (s subject) settings() (list []Setting) {
 	var plain subject
-	plain.Lease = s.DefaultLease()
+	plain.Lease, plain.Shared = s.DefaultLease(), s.Schema.IsTable()
 	if s.hasWorkers() {
 		_, keyed := s.columns.KeyIndex()
 		scheduled := s.workers().Due != 0

@@ -27,8 +27,8 @@ func releasedOptions(d state.Desc) (list []string) {
 		}
 	}
 	key, keyed := d.Schema.KeyIndex()
-	add(d.Shared, "writers=any")
-	add(d.Shared && keyed, "key="+ColumnName(d.Schema, key+1))
+	add(d.Shared && !d.Schema.IsTable(), "writers=any")
+	add(d.Shared && keyed && !d.Schema.IsTable(), "key="+ColumnName(d.Schema, key+1))
 	add(d.RowRetries == state.On, "retries=row")
 	add(d.Independent == state.On, "independent=true")
 	add(d.ExpiringKeys == state.On, "expiring_keys=true")

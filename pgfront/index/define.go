@@ -3,7 +3,6 @@ package index
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
@@ -78,14 +77,7 @@ func expressionOf(n *pg_query.Node, rel *relation.Desc) (e state.Expression, _ e
 
 // textOf returns an expression as SQL, with the present names of its columns.
 func textOf(e state.Expression, schema *state.Schema) string {
-	var b strings.Builder
-	for _, f := range e {
-		b.WriteString(f.Text)
-		if f.Column != 0 {
-			b.WriteString(datum.QuoteIdent(schema.NameOf(f.Column)))
-		}
-	}
-	return b.String()
+	return e.Text(schema, datum.QuoteIdent)
 }
 
 // Statement returns the statement that creates an index unless it exists.

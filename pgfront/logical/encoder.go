@@ -9,7 +9,8 @@ import (
 type Table struct {
 	OID     datum.OID
 	Name    string
-	Columns []Column // the first is the key
+	Columns []Column
+	Key     int // the index of the column that identifies a row; negative if there is none
 	// Row returns the values of an entry. They are valid until the next call.
 	Row func(*replication.Entry) ([]datum.Value, error)
 }

@@ -123,9 +123,15 @@ func (a *analyzer) rangeVar(v *pg_query.RangeVar, s *scope) (*source, error) {
 // relationNames is what a relation makes visible; used, if given, is marked by what is
 // looked up.
 func relationNames(desc *relation.Desc, alias string, used []bool) namespace {
+	return entryNames(desc, alias, used, desc.Hidden)
+}
+
+// entryNames is relationNames with any number of hidden columns. What follows entries shows their ids, also in a table.
+func entryNames(desc *relation.Desc, alias string, used []bool, hidden int) namespace {
 	entry := &rangeEntry{schema: desc.Schema, alias: alias, desc: desc}
 	for i, c := range desc.Columns {
 		col := nameColumn{name: c.Name, e: &column{index: i, t: c.Type, typmod: c.Typmod(), name: alias + "." + c.Name}}
+		col.hidden = i < hidden || c.Internal
 		if used != nil {
 			col.used = &used[i]
 		}
@@ -137,15 +143,15 @@ func relationNames(desc *relation.Desc, alias string, used []bool) namespace {
 // rename applies the column names of an alias.
 func rename(names *namespace, alias *pg_query.Alias, table string, at int32) error {
 	list := syntax.Names(alias.Colnames)
-	entry := names.entries[0]
-	if len(list) > len(entry.columns) {
+	ofEntry, bare := shown(names.entries[0].columns), shown(names.columns)
+	if len(list) > len(ofEntry) {
 		return pgerror.Newf(pgerrcode.InvalidColumnReference, "table \"%s\" has %d columns available but %d columns specified",
-			table, len(entry.columns), len(list)).At(at)
+			table, len(ofEntry), len(list)).At(at)
 	}
 	for i, name := range list {
-		entry.columns[i].rename(table, name)
-		if i < len(names.columns) {
-			names.columns[i].rename(table, name)
+		ofEntry[i].rename(table, name)
+		if i < len(bare) {
+			bare[i].rename(table, name)
 		}
 	}
 	return nil
@@ -386,8 +392,8 @@ func (a *analyzer) joinConditions(j *pg_query.JoinExpr, left, right *source, kin
 
 func commonNames(left, right namespace) []string {
 	var names []string
-	for _, l := range left.columns {
-		if slices.ContainsFunc(right.columns, func(r nameColumn) bool { return r.name == l.name }) {
+	for _, l := range shown(left.columns) {
+		if slices.ContainsFunc(right.columns, func(r nameColumn) bool { return r.name == l.name && !r.hidden }) {
 			names = append(names, l.name)
 		}
 	}

@@ -237,7 +237,7 @@ func relationSource(plan planNode, desc *relation.Desc, used []bool, as *pg_quer
 	if as != nil {
 		alias = as.Aliasname
 	}
-	src := &source{plan: plan, names: relationNames(desc, alias, used), width: len(desc.Columns)}
+	src := &source{plan: plan, names: entryNames(desc, alias, used, 0), width: len(desc.Columns)}
 	if as == nil {
 		return src, nil
 	}

@@ -178,7 +178,7 @@ func (a *analyzer) star(ref *pg_query.ColumnRef, s *scope) ([]target, error) {
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "SELECT * with no tables specified is not valid").At(ref.Location)
 	}
 	var targets []target
-	for _, c := range columns {
+	for _, c := range shown(columns) {
 		c.mark()
 		targets = append(targets, target{name: c.name, e: s.outward(c.e, level)})
 	}

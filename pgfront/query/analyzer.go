@@ -194,7 +194,7 @@ func columnOf(name string, e expr, s *scope) outColumn {
 		for _, entry := range s.names.entries {
 			n := ref.index - entry.first
 			if entry.desc != nil && n >= 0 && n < len(entry.desc.Columns) {
-				c.table, c.attnum = entry.desc.OID, int16(entry.desc.Number(n))
+				c.table, c.attnum = entry.desc.OID, int16(entry.desc.Attnum(n))
 			}
 		}
 	}

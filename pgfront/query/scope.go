@@ -84,9 +84,20 @@ type namespace struct {
 // nameColumn is a name and what it stands for. used, if set, is marked when the name is
 // looked up, so that a scan reads only the columns that something needs.
 type nameColumn struct {
-	name string
-	e    expr
-	used *bool
+	name   string
+	e      expr
+	used   *bool
+	hidden bool // it is not part of * and of the whole row
+}
+
+// shown returns the columns that are not hidden.
+func shown(list []nameColumn) (out []*nameColumn) {
+	for i := range list {
+		if !list[i].hidden {
+			out = append(out, &list[i])
+		}
+	}
+	return out
 }
 
 func (c *nameColumn) rename(table, name string) {
@@ -140,7 +151,7 @@ func (n namespace) shift(delta int) namespace {
 	move := func(list []nameColumn) []nameColumn {
 		out := make([]nameColumn, len(list))
 		for i, c := range list {
-			out[i] = nameColumn{c.name, rebase(c.e, delta), c.used}
+			out[i] = nameColumn{c.name, rebase(c.e, delta), c.used, c.hidden}
 		}
 		return out
 	}

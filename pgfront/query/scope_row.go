@@ -17,6 +17,9 @@ func (e *rangeEntry) wholeRow() expr {
 	}
 	row := &rowExpr{padded: e.padded, witness: e.witness}
 	for i, c := range e.columns {
+		if c.hidden {
+			continue
+		}
 		c.mark()
 		name := c.name
 		if e.desc != nil { // the row is of the relation's type, whatever its columns are called here

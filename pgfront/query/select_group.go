@@ -254,8 +254,8 @@ func (b *selectBuilder) overGroups(e expr) (expr, error) {
 	return out, err
 }
 
-// isDetermined reports whether c is a column of a stream whose entry_id is a key of every grouping set. As with any
-// primary key, each group then has one value of it.
+// isDetermined reports whether c is a column of a stream whose entry_id, or of a table whose primary key, is a key of
+// every grouping set. Each group then has one value of it.
 func (b *selectBuilder) isDetermined(c *column) bool {
 	for _, entry := range b.s.names.entries {
 		d := entry.desc
@@ -264,7 +264,7 @@ func (b *selectBuilder) isDetermined(c *column) bool {
 		}
 		key := slices.IndexFunc(b.groupBy, func(e expr) bool {
 			id, ok := e.(*column)
-			return ok && id.index == entry.first+d.EntryID
+			return ok && (id.index == entry.first+d.EntryID || (d.IsTable() && d.Key != nil && d.Key.Primary && id.index == entry.first+d.Key.Column))
 		})
 		return key >= 0 && !slices.ContainsFunc(b.sets, func(set []int) bool { return !slices.Contains(set, key) })
 	}

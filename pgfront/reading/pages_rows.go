@@ -130,7 +130,7 @@ func (r *pageRows) closingRow(atEnd bool) ([]query.Value, error) {
 		info.Tail = &tail
 	}
 	if stream := r.log.stream.rel; stream.Key != nil {
-		info.Key, info.Versioned = &stream.Columns[stream.Key.Column].Name, stream.Key.Version > 0
+		info.Key, info.Versioned = &stream.Columns[stream.Key.Column].Name, stream.Key.Version > 0 && !stream.Columns[stream.Key.Version].Internal
 		if len(r.keys) == 1 {
 			row[stream.Key.Column] = r.keys[0]
 		}

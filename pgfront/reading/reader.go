@@ -21,10 +21,9 @@ import (
 
 // Node is what all readers of a node share.
 type Node struct {
-	Catalog  *catalog.Catalog
-	Engine   *engine.Engine
-	Keys     *keys.Index // may be nil
-	Describe func(state.Desc) *relation.Desc
+	Catalog *catalog.Catalog
+	Engine  *engine.Engine
+	Keys    *keys.Index // may be nil
 
 	pagesAsked atomic.Pointer[time.Time] // when a walle.read() last asked a majority of the catalog with success
 }
@@ -49,6 +48,8 @@ type Reader struct {
 type Session interface {
 	Consistency() engine.Consistency
 	Codec() *query.Codec
+	// Describe returns a stream as the client sees it.
+	Describe(state.Desc) *relation.Desc
 	// FreshCatalog returns the catalog with all that happened before the call.
 	FreshCatalog() (*state.Snapshot, error)
 	// ConfirmName makes a fresh look-up within the time that a plan has for one.

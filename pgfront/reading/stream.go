@@ -28,7 +28,7 @@ type Stream struct {
 
 // Stream returns the relation for a stream. Authorize must succeed before it is read.
 func (rd *Reader) Stream(desc state.Desc) *Stream {
-	return &Stream{reader: rd, desc: desc, rel: rd.Describe(desc)}
+	return &Stream{reader: rd, desc: desc, rel: rd.Session.Describe(desc)}
 }
 
 // Planned returns the stream as the catalog had it when r was made.

@@ -22,7 +22,10 @@ func Check(schema *state.Schema) error {
 			err = CheckKey(c)
 		}
 		if err == nil && i+1 == schema.Version {
-			err = checkVersion(c)
+			err = checkVersion(c, schema.VersionName())
+		}
+		if err == nil && schema.Counter != nil && i+1 == schema.Counter.Column && !datum.IsInteger(datum.OID(c.Type)) {
+			err = pgerror.Newf(pgerrcode.InvalidParameterValue, "identity column type must be smallint, integer, or bigint")
 		}
 		if err != nil {
 			return err
@@ -32,8 +35,8 @@ func Check(schema *state.Schema) error {
 }
 
 // checkVersion matters for a restore, whose columns come from outside.
-func checkVersion(c state.Column) error {
-	if c.Name != state.VersionColumn || datum.OID(c.Type) != datum.Int8OID || !c.NotNull || c.Default != nil || len(c.Former) > 0 {
+func checkVersion(c state.Column, name string) error {
+	if c.Name != name || datum.OID(c.Type) != datum.Int8OID || !c.NotNull || c.Default != nil || c.DefaultText != "" || len(c.Former) > 0 {
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" cannot hold the versions of keys", c.Name)
 	}
 	return nil

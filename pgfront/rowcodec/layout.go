@@ -61,13 +61,16 @@ func Columns(schema *state.Schema) []relation.Column {
 	for i, field := range visible(schema) {
 		c := &schema.Columns[field]
 		list[i] = relation.Column{Name: c.Name, Type: datum.OID(c.Type), Modifier: c.Typmod + 1, NotNull: c.NotNull,
-			Default: c.DefaultText}
+			Default: c.DefaultText, Computed: c.Current().IsComputed()}
 	}
 	return list
 }
 
 // Columns is the function Columns for this stream.
 func (l *Layout) Columns() []relation.Column { return l.columns }
+
+// Rename gives a declared column another name in this layout.
+func (l *Layout) Rename(index int, name string) { l.columns[index].Name = name }
 
 // Index returns the index of a column in Columns, or -1.
 func (l *Layout) Index(name string) int {

@@ -62,7 +62,7 @@ func (v *Verifier) verifyColumn(c *state.Column) error {
 }
 
 func (v *Verifier) verifyDefault(c *state.Column, d state.Definition) error {
-	if d.Default == nil && d.DefaultText == "" {
+	if d.Default == nil { // package rowrule verifies a computed one
 		return nil
 	}
 	if parts := literal.FindStringSubmatch(d.DefaultText); parts != nil && d.Default != nil {

@@ -183,6 +183,7 @@ var locales = []string{"", "C", "POSIX", "C.UTF-8", "C.utf8", "en_US", "en_US.UT
 const (
 	ChecksGaps      = "walle_client.checks_gaps"
 	ClosesToRelease = "walle_client.closes_to_release"
+	TablesAsStreams = "walle_client.tables_as_streams"
 )
 
 // SharesSession is on in a session that many writers share. Its claims are renewed together, and none serves under another
@@ -227,6 +228,7 @@ func ownSettings(c Node) []*definition {
 		flag(ChecksGaps, "off", "Whether the client checks by itself that its ACKs skip no entry."),
 		flag(ClosesToRelease, "off", "Whether the client closes its session cleanly only when it no longer relies on its claims."),
 		freeing,
+		flag(TablesAsStreams, "off", "Whether a table shows all columns that a shared stream has, and lastval() is an entry_id."),
 		{name: "shared_writer", context: contextUser, kind: settingString,
 			category: "Client Connection Defaults / Statement Behavior",
 			text:     "The name under which the session appends to shared streams, for SETTLE STREAM."},

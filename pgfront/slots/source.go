@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -87,16 +87,23 @@ func (s *source) adopt(now *state.Snapshot) error {
 
 func newTable(d state.Desc, oid datum.OID) *logical.Table {
 	t := &logical.Table{OID: oid, Name: d.Name}
-	for _, c := range relation.StreamDesc(d.Name, oid, rowcodec.Columns(d.Schema)...).Columns {
+	rel := rowrule.Describe(d.Name, oid, d.Schema)
+	if rel.IsTable() {
+		t.Key = -1
+		if d.Schema.Unique == state.PrimaryKey {
+			t.Key = d.Schema.Visible(d.Schema.Key-1) - d.Schema.Version
+		}
+	}
+	for _, c := range rel.Columns[rel.Hidden:] {
 		t.Columns = append(t.Columns, logical.Column{Name: c.Name, Type: c.Type, Typmod: c.Typmod()})
 	}
-	decoder, row := rowcodec.NewDecoder(d.Schema, nil), make([]datum.Value, len(t.Columns))
+	decoder, row := rowcodec.NewDecoder(d.Schema, nil), make([]datum.Value, len(rel.Columns))
 	t.Row = func(e *replication.Entry) ([]datum.Value, error) {
 		row[0], row[1], row[2] = datum.Int(int64(e.ID)), datum.Int(int64(e.Term)), datum.Micros(logical.CommitTime(e))
 		if err := decoder.Decode(e.Data, row[3:]); err != nil {
 			return nil, &engine.Error{Op: "read", Stream: d.ID, Name: d.Name, Kind: engine.KindCorrupt, Entry: e.ID, Err: err}
 		}
-		return row, nil
+		return row[rel.Hidden:], nil
 	}
 	return t
 }

@@ -16,31 +16,34 @@ type ColumnDef struct {
 	NotNull     bool
 	Nullable    bool           // it says NULL
 	Collated    bool           // it has COLLATE, with the order that all texts have
-	Default     *pg_query.Node // made only of constants; nil if there is none
+	Default     *pg_query.Node // nil if there is none
+	Counter     *CounterDef    // likewise
 	IfNotExists bool           // of ADD COLUMN
 }
 
 // columnDefs is (name type …, …), as in CREATE TABLE.
-func (p *Parser) columnDefs() (defs []ColumnDef, unique []UniqueKey) {
+func (p *Parser) columnDefs(s *CreateStream) {
 	open := p.peek()
 	tree := p.asTableStatement("CREATE TABLE t", min(p.closing(p.next)+1, len(p.tokens)))
 	for _, element := range tree.GetCreateStmt().GetTableElts() {
 		switch c := element.GetConstraint(); {
 		case element.GetColumnDef() != nil:
 			def, keys := p.columnDef(element.GetColumnDef())
-			defs, unique = append(defs, def), append(unique, keys...)
+			s.Columns, s.Unique = append(s.Columns, def), append(s.Unique, keys...)
+			s.Checks = append(s.Checks, checksOf(element.GetColumnDef().GetConstraints()...)...)
 		case isUnique(c):
-			unique = append(unique, p.uniqueKey(c, ""))
+			s.Unique = append(s.Unique, p.uniqueKey(c, ""))
+		case isCheck(c):
+			s.Checks = append(s.Checks, checksOf(element)...)
 		case c != nil:
 			p.refuseConstraint(c)
 		default:
 			p.refuse("LIKE", "List the columns.", open.start-p.base)
 		}
 	}
-	if defs == nil {
-		p.refuse("an empty list of columns", "Leave out the parentheses for a stream of bytes.", open.start-p.base)
+	if s.Columns == nil {
+		p.refuse("an empty list of columns", "Declare a column. For a stream of bytes, use CREATE STREAM without parentheses.", open.start-p.base)
 	}
-	return defs, unique
 }
 
 // asTableStatement has PostgreSQL's parser read the tokens before end as the rest of a statement about a table.
@@ -65,6 +68,7 @@ func (p *Parser) asTableStatement(beginning string, end int) *pg_query.Node {
 func (p *Parser) columnDef(n *pg_query.ColumnDef) (def ColumnDef, unique []UniqueKey) {
 	def = ColumnDef{Name: n.GetColname(), Type: n.GetTypeName(), Collated: n.GetCollClause() != nil}
 	p.refuseColumnOptions(n)
+	p.serial(&def)
 	for _, node := range n.GetConstraints() {
 		switch c := node.GetConstraint(); c.GetContype() {
 		case pg_query.ConstrType_CONSTR_NULL:
@@ -73,12 +77,16 @@ func (p *Parser) columnDef(n *pg_query.ColumnDef) (def ColumnDef, unique []Uniqu
 			def.NotNull = true
 		case pg_query.ConstrType_CONSTR_UNIQUE, pg_query.ConstrType_CONSTR_PRIMARY:
 			unique = append(unique, p.uniqueKey(c, def.Name))
-		case pg_query.ConstrType_CONSTR_DEFAULT:
-			if def.Default != nil {
+		case pg_query.ConstrType_CONSTR_CHECK: // see checksOf
+		case pg_query.ConstrType_CONSTR_ATTR_NOT_DEFERRABLE, pg_query.ConstrType_CONSTR_ATTR_IMMEDIATE:
+		case pg_query.ConstrType_CONSTR_DEFAULT, pg_query.ConstrType_CONSTR_IDENTITY:
+			if def.Default != nil || def.Counter != nil {
 				p.failAt(c.GetLocation(), pgerror.Newf(pgerrcode.SyntaxError,
 					"multiple default values specified for column \"%s\"", def.Name))
 			}
-			def.Default = p.constantDefault(c.GetRawExpr(), c.GetLocation())
+			if def.Default = c.GetRawExpr(); def.Default == nil {
+				p.identity(&def, c)
+			}
 		default:
 			p.refuseConstraint(c)
 		}
@@ -91,10 +99,6 @@ func (p *Parser) columnDef(n *pg_query.ColumnDef) (def ColumnDef, unique []Uniqu
 }
 
 func (p *Parser) refuseColumnOptions(n *pg_query.ColumnDef) {
-	switch name, _ := simpleType(n.GetTypeName()); name {
-	case "serial", "smallserial", "bigserial", "serial2", "serial4", "serial8":
-		p.refuse("a column of type "+name, hintNumbered, n.GetTypeName().GetLocation())
-	}
 	if names := n.GetCollClause().GetCollname(); names != nil {
 		if name := names[len(names)-1].GetString_().GetSval(); name != "C" && name != "POSIX" && name != "default" {
 			p.refuse("COLLATE", `Texts sort by their bytes, as with COLLATE "C".`, n.GetCollClause().GetLocation())
@@ -102,36 +106,28 @@ func (p *Parser) refuseColumnOptions(n *pg_query.ColumnDef) {
 	}
 	switch {
 	case n.GetCompression() != "":
-		p.refuse("COMPRESSION", "", n.GetLocation())
+		p.refuse("COMPRESSION", hintLeaveOut, n.GetLocation())
 	case n.GetStorageName() != "":
-		p.refuse("STORAGE", "", n.GetLocation())
+		p.refuse("STORAGE", hintLeaveOut, n.GetLocation())
 	case n.GetFdwoptions() != nil:
-		p.refuse("OPTIONS of a column", "", n.GetLocation())
+		p.refuse("OPTIONS of a column", hintLeaveOut, n.GetLocation())
 	}
 }
 
-func (p *Parser) constantDefault(n *pg_query.Node, location int32) *pg_query.Node {
-	if !isConstant(n) {
-		p.refuse("a DEFAULT that is not a constant",
-			"Give the value in each INSERT. The column appended_at has the time of every entry.", location)
-	}
-	return n
-}
-
-// isConstant reports whether an expression has only literals, operators and arrays. A cast of anything but a literal
+// IsConstant reports whether an expression has only literals, operators and arrays. A cast of anything but a literal
 // may be evaluated anew each time: 'now'::text::date.
-func isConstant(n *pg_query.Node) bool {
+func IsConstant(n *pg_query.Node) bool {
 	switch e := n.GetNode().(type) {
 	case *pg_query.Node_AConst:
 		return true
 	case *pg_query.Node_TypeCast:
 		arg := e.TypeCast.GetArg()
-		return arg.GetAConst() != nil || arg.GetAArrayExpr() != nil && isConstant(arg)
+		return arg.GetAConst() != nil || arg.GetAArrayExpr() != nil && IsConstant(arg)
 	case *pg_query.Node_AExpr:
-		return (e.AExpr.GetLexpr() == nil || isConstant(e.AExpr.GetLexpr())) && isConstant(e.AExpr.GetRexpr())
+		return (e.AExpr.GetLexpr() == nil || IsConstant(e.AExpr.GetLexpr())) && IsConstant(e.AExpr.GetRexpr())
 	case *pg_query.Node_AArrayExpr:
 		for _, element := range e.AArrayExpr.GetElements() {
-			if !isConstant(element) {
+			if !IsConstant(element) {
 				return false
 			}
 		}
@@ -141,34 +137,34 @@ func isConstant(n *pg_query.Node) bool {
 }
 
 const (
-	hintNumbered = "The column entry_id numbers the entries."
+	hintLeaveOut = "Leave it out."
+	hintNumbered = "Declare the column in CREATE TABLE, or use the column entry_id, which numbers the entries."
 
 	addedUnique     = "adding UNIQUE or PRIMARY KEY"
-	hintAddedUnique = "Declare the key in CREATE STREAM, and fill the new stream with INSERT … SELECT."
+	hintAddedUnique = "Declare the key in CREATE TABLE or CREATE STREAM, and copy the rows with INSERT … SELECT."
 )
 
 func (p *Parser) refuseConstraint(c *pg_query.Constraint) {
-	what, hint := "a deferrable constraint", ""
+	what, hint := "a deferrable constraint", hintLeaveOut
 	switch c.GetContype() {
-	case pg_query.ConstrType_CONSTR_CHECK:
-		what = "CHECK"
 	case pg_query.ConstrType_CONSTR_FOREIGN:
-		what = "FOREIGN KEY"
+		what, hint = "FOREIGN KEY", "Declare the column without REFERENCES. Joins need no constraint."
 	case pg_query.ConstrType_CONSTR_EXCLUSION:
-		what = "EXCLUDE"
+		what, hint = "EXCLUDE", "One column can be UNIQUE, and CHECK can test each row by itself."
 	case pg_query.ConstrType_CONSTR_PRIMARY, pg_query.ConstrType_CONSTR_UNIQUE:
 		what, hint = addedUnique, hintAddedUnique
-	case pg_query.ConstrType_CONSTR_IDENTITY:
-		what, hint = "GENERATED AS IDENTITY", hintNumbered
 	case pg_query.ConstrType_CONSTR_GENERATED:
-		what = "GENERATED ALWAYS AS"
+		what, hint = "GENERATED ALWAYS AS", "Compute the value in the query. CREATE INDEX takes an expression."
 	}
 	p.refuse(what, hint, c.GetLocation())
 }
 
-// refuse fails with something that a table can have and a stream cannot.
+// refuse fails with something that only PostgreSQL's tables can have.
 func (p *Parser) refuse(what, hint string, location int32) {
 	err := pgerror.Newf(pgerrcode.FeatureNotSupported, "%s is not supported for streams", what)
+	if p.table {
+		err.Message = what + " is not supported for append-only tables"
+	}
 	err.Hint = hint
 	p.failAt(location, err)
 }

@@ -6,22 +6,26 @@ import pg_query "github.com/pganalyze/pg_query_go/v5"
 type ColumnVerb uint8
 
 // The verbs are in the order in which PostgreSQL carries out the actions of one statement. It does not tell the first
-// three apart.
+// four apart.
 const (
 	DropColumn ColumnVerb = iota
+	DropCheck
 	DropNotNull
 	DropDefault
 	SetType
 	AddColumn
 	SetNotNull
 	SetDefault
+	AddCheck
+	ValidateCheck
 )
 
-// ColumnAction is one action of AlterColumns. Its ColumnDef has the column's name, and what the verb needs.
+// ColumnAction is one action of AlterColumns. Its ColumnDef has the name of the column or the check, and what the verb needs.
 type ColumnAction struct {
 	Verb ColumnVerb
 	ColumnDef
-	IfExists bool               // of DropColumn
+	IfExists bool               // of DropColumn and DropCheck
+	Check    CheckDef           // of AddCheck
 	Using    *pg_query.TypeName // of SetType: the type in USING name::type, or nil
 }
 
@@ -38,6 +42,9 @@ func (p *Parser) columnActions() AlterAction {
 		all.Actions = append(all.Actions, a)
 		if a.Verb == AddColumn {
 			added.Columns = append(added.Columns, a.ColumnDef)
+		}
+		for _, check := range checksOf(node.GetAlterTableCmd().GetDef().GetColumnDef().GetConstraints()...) {
+			all.Actions = append(all.Actions, ColumnAction{Verb: AddCheck, Check: check})
 		}
 	}
 	if len(added.Columns) == len(all.Actions) {
@@ -64,16 +71,29 @@ func (p *Parser) columnAction(cmd *pg_query.AlterTableCmd, at int32) (a ColumnAc
 	case pg_query.AlterTableType_AT_ColumnDefault:
 		a.Verb = DropDefault
 		if cmd.GetDef() != nil {
-			a.Verb, a.Default = SetDefault, p.constantDefault(cmd.GetDef(), at)
+			a.Verb, a.Default = SetDefault, cmd.GetDef()
 		}
 	case pg_query.AlterTableType_AT_AlterColumnType:
 		p.refuseColumnOptions(def)
+		if name, _ := simpleType(def.GetTypeName()); serialTypes[name] != "" {
+			p.refuse("a change to type "+name, "Use "+serialTypes[name]+". A counter goes as far as the type of its column.", at)
+		}
 		a.Verb, a.Type, a.Collated = SetType, def.GetTypeName(), def.GetCollClause() != nil
 		a.Using = p.usingCast(def.GetRawDefault(), a.Name, at)
 	case pg_query.AlterTableType_AT_AddConstraint:
-		p.refuseConstraint(cmd.GetDef().GetConstraint())
+		if checks := checksOf(cmd.GetDef()); checks != nil {
+			a.Verb, a.Check = AddCheck, checks[0]
+		} else {
+			p.refuseConstraint(cmd.GetDef().GetConstraint())
+		}
+	case pg_query.AlterTableType_AT_DropConstraint:
+		a.Verb, a.IfExists = DropCheck, cmd.GetMissingOk()
+	case pg_query.AlterTableType_AT_ValidateConstraint:
+		a.Verb = ValidateCheck
+	case pg_query.AlterTableType_AT_AddIdentity, pg_query.AlterTableType_AT_SetIdentity, pg_query.AlterTableType_AT_DropIdentity:
+		p.refuse("a change of an identity", hintFor("ALTER SEQUENCE"), at)
 	default:
-		p.refuse("this list of actions", "One statement can add and drop columns, and alter their types, defaults and NOT NULL.", at)
+		p.refuse("this list of actions", "One statement can add and drop columns and checks, and alter types, defaults and NOT NULL.", at)
 	}
 	return a
 }

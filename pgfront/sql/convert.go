@@ -36,6 +36,12 @@ func (p piece) convert(node *pg_query.Node) (Statement, *pgerror.Error) {
 		if n.DropStmt.GetRemoveType() == pg_query.ObjectType_OBJECT_INDEX {
 			return dropIndex(src, n.DropStmt)
 		}
+	case *pg_query.Node_CreateStmt:
+		return otherTable(src, n.CreateStmt.GetRelation()), nil
+	case *pg_query.Node_CreateSchemaStmt:
+		if n.CreateSchemaStmt.GetSchemaname() == "public" && n.CreateSchemaStmt.GetIfNotExists() {
+			return &CreateSchema{src}, nil
+		}
 	case *pg_query.Node_TransactionStmt:
 		return p.transaction(src, n.TransactionStmt), nil
 	}

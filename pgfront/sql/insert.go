@@ -51,7 +51,7 @@ func insertHint(n *pg_query.InsertStmt) string {
 	case conflict.GetInfer().GetWhereClause() != nil:
 		return "Use ON CONFLICT DO NOTHING, or ON CONFLICT (entry_id) DO NOTHING."
 	case n.GetOverride() == pg_query.OverridingKind_OVERRIDING_USER_VALUE:
-		return "Leave out entry_id to have it given."
+		return "Leave out entry_id or the identity column to have it given."
 	case writesData(n.GetWithClause()):
 		return "Only SELECT may stand in WITH."
 	}

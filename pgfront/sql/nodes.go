@@ -3,6 +3,7 @@ package sql
 import (
 	"iter"
 
+	pg_query "github.com/pganalyze/pg_query_go/v5"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -30,4 +31,12 @@ func yieldNodes[T proto.Message](m protoreflect.Message, yield func(T) bool) (mo
 		return more
 	})
 	return more
+}
+
+// HasParams reports whether an expression has a parameter.
+func HasParams(e *pg_query.Node) bool {
+	for range nodesOf[*pg_query.ParamRef](e) {
+		return true
+	}
+	return false
 }

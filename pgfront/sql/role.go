@@ -176,7 +176,7 @@ func (p piece) roles(src Source, node *pg_query.Node) (Statement, *pgerror.Error
 	return nil, nil
 }
 
-// alterOwner reads ALTER TABLE s OWNER TO r, as tools write it.
+// alterOwner reads ALTER FOREIGN TABLE s OWNER TO r and its like.
 func (p piece) alterOwner(src Source, n *pg_query.AlterTableStmt) (Statement, *pgerror.Error) {
 	cmds := n.GetCmds()
 	if len(cmds) != 1 || cmds[0].GetAlterTableCmd().GetSubtype() != pg_query.AlterTableType_AT_ChangeOwner {
@@ -184,7 +184,7 @@ func (p piece) alterOwner(src Source, n *pg_query.AlterTableStmt) (Statement, *p
 	}
 	name, err := p.relation(n.GetRelation())
 	to := role(cmds[0].GetAlterTableCmd().GetNewowner())
-	return &AlterStream{Source: src, Stream: name, IfExists: n.GetMissingOk(), Action: SetOwner{To: to}, table: true}, err
+	return &AlterStream{Source: src, Stream: name, IfExists: n.GetMissingOk(), Action: SetOwner{To: to}, Table: true}, err
 }
 
 func role(n *pg_query.RoleSpec) Role {

@@ -87,6 +87,8 @@ type CreateStream struct {
 	OrAlter     bool        // CREATE OR ALTER, which excludes IfNotExists
 	Columns     []ColumnDef // nil for a stream of bytes
 	Unique      []UniqueKey
+	Checks      []CheckDef
+	Table       bool // it said CREATE TABLE
 	Options     []Option
 }
 
@@ -104,7 +106,7 @@ type AlterStream struct {
 	Stream   Name
 	IfExists bool
 	Action   AlterAction
-	table    bool // it said ALTER TABLE
+	Table    bool // it said ALTER TABLE
 }
 
 // ClaimStream is CLAIM STREAM s [WAIT | NOWAIT | FORCE] [WITH (…)], or CLAIM CONSUMER: see OfConsumer.

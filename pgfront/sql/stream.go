@@ -8,6 +8,10 @@ var streamVerbs = []Syntax{
 	NewSyntax[CreateStream]("CREATE OR ALTER STREAM"),
 	NewSyntax[AlterStream]("ALTER STREAM"),
 	NewSyntax[DropStream]("DROP STREAM"),
+	NewSyntax[CreateStream]("CREATE TABLE"),
+	NewSyntax[CreateStream]("CREATE OR ALTER TABLE"),
+	NewSyntax[AlterStream]("ALTER TABLE"),
+	NewSyntax[DropTable]("DROP TABLE"),
 	NewSyntax[ClaimStream]("CLAIM STREAM"),
 	NewSyntax[RenewStream]("RENEW STREAM"),
 	NewSyntax[ReleaseStream]("RELEASE STREAM"),
@@ -35,8 +39,12 @@ func (s *DropStream) Parse(p *Parser) {
 func (s *CreateStream) Parse(p *Parser) {
 	s.OrAlter, s.IfNotExists = p.creationMode(&s.Source)
 	s.Stream = p.Name()
+	if s.tag == "CREATE TABLE" {
+		s.parseTable(p)
+		return
+	}
 	if p.at(p.next, '(') {
-		s.Columns, s.Unique = p.columnDefs()
+		p.columnDefs(s)
 	}
 	if p.Maybe("with") {
 		s.Options = p.Options()
@@ -95,23 +103,31 @@ func (AbandonEntries) alterAction() {}
 
 func (s *AlterStream) Parse(p *Parser) {
 	s.IfExists = p.Maybe("if", "exists")
+	if s.tag == "ALTER TABLE" {
+		s.parseTable(p)
+		return
+	}
 	s.Stream = p.Name()
 	s.Action = p.alterAction()
 	switch next := p.peek(); {
 	case s.Action != nil:
-	case p.isWord(next, "add"), p.isWord(next, "drop"), p.isWord(next, "alter"):
+	case p.isWord(next, "add"), p.isWord(next, "drop"), p.isWord(next, "alter"), p.isWord(next, "validate"):
 		s.Action = p.columnActions()
 	case p.Maybe("abandon", "entries"):
 		first := p.Number()
 		p.Expect("to")
 		s.Action = AbandonEntries{First: first, Last: p.Number(), Force: p.Maybe("force")}
 	case p.Maybe("rename", "column"), p.Maybe("rename"):
-		from := p.Identifier()
-		p.Expect("to")
-		s.Action = RenameColumn{From: from, To: p.Identifier()}
+		s.Action = p.renameColumn()
 	default:
 		p.Unexpected()
 	}
+}
+
+func (p *Parser) renameColumn() RenameColumn {
+	from := p.Identifier()
+	p.Expect("to")
+	return RenameColumn{From: from, To: p.Identifier()}
 }
 
 // alterAction reads an action that streams and consumers have in common; nil if none follows.

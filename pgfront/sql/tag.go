@@ -35,7 +35,7 @@ func (u *Unsupported) Tag() string    { return u.What }
 
 // Tag says TABLE if the statement did.
 func (a *AlterStream) Tag() string {
-	if a.table {
+	if a.Table {
 		return "ALTER TABLE"
 	}
 	return "ALTER STREAM"

@@ -17,13 +17,16 @@ func isUnique(c *pg_query.Constraint) bool {
 // uniqueKey reads a constraint. column is the one that it follows, or "".
 func (p *Parser) uniqueKey(c *pg_query.Constraint, column string) UniqueKey {
 	switch at := c.GetLocation(); {
+	case len(c.GetKeys()) > 1 && p.table:
+		p.refuse("a unique key of several columns", "Make one column the key, such as a text that joins the values. "+
+			"For an id and its version, use WITH (key = 'id') instead: the table then counts and checks the versions.", at)
 	case len(c.GetKeys()) > 1:
 		p.refuse("a unique key of several columns", "The key is one column. In a shared stream, each pair of a key "+
 			"and a version is unique without a constraint.", at)
 	case c.GetDeferrable():
-		p.refuse("a deferrable constraint", "", at)
+		p.refuse("a deferrable constraint", hintLeaveOut, at)
 	case c.GetIncluding() != nil, c.GetOptions() != nil, c.GetIndexspace() != "", c.GetIndexname() != "":
-		p.refuse("an option of an index", "", at)
+		p.refuse("an option of an index", hintLeaveOut, at)
 	case len(c.GetKeys()) == 1:
 		column = c.GetKeys()[0].GetString_().GetSval()
 	}

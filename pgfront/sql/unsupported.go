@@ -74,12 +74,20 @@ func hintFor(what string) string {
 		return hintFor("TRUNCATE") + " To erase personal data, use walle restore --erase: see docs/guide/erase.md."
 	case "TRUNCATE":
 		return "Use TRIM STREAM name TO entry_id to drop the entries below it, or DROP STREAM."
-	case "CREATE TABLE", "CREATE FOREIGN TABLE":
-		return "Use CREATE STREAM name."
-	case "DROP TABLE", "DROP FOREIGN TABLE":
-		return "Use DROP STREAM name."
-	case "ALTER TABLE", "ALTER FOREIGN TABLE":
-		return "Use ALTER STREAM name."
+	case "CREATE TABLE":
+		return hintTableAs
+	case "CREATE FOREIGN TABLE", "DROP FOREIGN TABLE", "ALTER FOREIGN TABLE":
+		return "Leave out FOREIGN."
+	case "CREATE SEQUENCE", "DROP SEQUENCE":
+		return "A counter belongs to its table. Declare a column as bigserial in CREATE TABLE."
+	case "ALTER SEQUENCE":
+		return "CREATE TABLE declares a counter. To move it, use SELECT setval(pg_get_serial_sequence('table', 'column'), number)."
+	case "CREATE TYPE", "CREATE DOMAIN":
+		return "Use a built-in type with a check, such as text CHECK (state IN ('new', 'done'))."
+	case "CREATE TRIGGER":
+		return "DEFAULT and CHECK fill in and test a row. A consumer or LISTEN reacts to new rows."
+	case "COMMENT":
+		return "Comments are not stored. Leave the statement out."
 	case "ALTER INDEX":
 		return "Create the index under its new name, and then drop the old one. Equal indexes share their files."
 	case "CREATE VIEW", "CREATE MATERIALIZED VIEW":
@@ -89,7 +97,7 @@ func hintFor(what string) string {
 	case "DROP DATABASE":
 		return "A database is a cluster of nodes. DROP CLUSTER removes its name here."
 	case "CREATE SCHEMA", "DROP SCHEMA":
-		return "Streams live in schema public."
+		return "Streams and tables live in schema public. Use a prefix in their names instead."
 	case "CREATE EXTENSION", "ALTER EXTENSION", "DROP EXTENSION":
 		return "The only extension is pg_stat_statements, which is built in."
 	case "LOCK":

@@ -16,8 +16,9 @@ import (
 // so the Parse method of a statement handles none.
 type Parser struct {
 	piece
-	next int
-	err  *pgerror.Error
+	next  int
+	err   *pgerror.Error
+	table bool // the statement is about a table
 }
 
 func (p *Parser) fail(err *pgerror.Error) {
@@ -102,7 +103,7 @@ func (p *Parser) Identifier() string {
 	t := p.peek()
 	text := p.text(t)
 	switch {
-	case t.kind == tokenWord && !quote.IsReserved(lower(text)):
+	case t.kind == tokenWord && (!quote.IsReserved(lower(text)) || p.at(p.next-1, '.')):
 		text = lower(text)
 	case t.kind == tokenQuoted && text[0] == '"':
 		text = unquote(text)

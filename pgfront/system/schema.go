@@ -26,6 +26,8 @@ type Session interface {
 	Actor() (*rights.Actor, error)
 	// Sees reports whether the session may know of a stream.
 	Sees(*state.Desc) bool
+	// ShowsKey is false for a table whose key the client would misread.
+	ShowsKey(*state.Desc) bool
 	// MayConsume reports whether the session may receive the entries of a consumer.
 	MayConsume(*state.Desc) bool
 	// MaySelect reports whether the session may read the entries of a stream.
@@ -172,12 +174,16 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 	rows := make([][]query.Value, len(l.streams))
 	for i, d := range l.streams {
 		firstArchived, lastArchived, archivedBytes := archivedOf(d)
+		key, constraint := keyOf(d), keyConstraintOf(d)
+		if !w.session.ShowsKey(&d) {
+			key, constraint = datum.Null, datum.Null
+		}
 		rows[i] = []query.Value{
 			datum.String(d.Name), number(d.ID), number(len(d.Config.Members)), datum.TextArray(cluster.NodeNames(l.snapshot, d.Config.Members)),
 			milliseconds(d.ClaimLease()),
 			datum.Null, datum.Null, datum.Time(d.CreatedAt), limit(d.Retention.Age.Milliseconds()), limit(d.Retention.Bytes), regionsOf(d),
-			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), keyOf(d),
-			datum.Bool(d.Metrics == state.On), writersOf(d), datum.Null, recoveryPoints(d), keyConstraintOf(d),
+			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), key,
+			datum.Bool(d.Metrics == state.On), writersOf(d), datum.Null, recoveryPoints(d), constraint,
 			limit(d.Local.Age.Milliseconds()), limit(d.Local.Bytes), datum.Null, lastArchived, archivedBytes, firstArchived,
 			retriesOf(d), datum.Bool(d.Independent == state.On), datum.Bool(d.ExpiringKeys == state.On),
 		}

@@ -22,23 +22,63 @@ func serialSequence(c *Call, table, column Value) (Value, error) {
 	switch {
 	case i < 0:
 		return Value{}, pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", column.Str(), d.Name)
-	case i != d.EntryID:
+	case i != pgcatalog.SequenceColumn(d):
 		return Value{}, nil
 	}
 	return datum.String(datum.QuoteIdent(d.Schema) + "." + datum.QuoteIdent(pgcatalog.SequenceOf(d).Name)), nil
 }
 
-// currentValue is currval(sequence).
-func currentValue(c *Call, v Value) (Value, error) {
-	oid := OID(v.Int())
+func sequenceOf(c *Call, regclass Value) (*relation.Desc, error) {
+	oid := OID(regclass.Int())
 	d := c.Catalog.RelationByOID(oid)
 	switch {
 	case d == nil:
-		return Value{}, pgerror.Newf(pgerrcode.UndefinedTable, "relation with OID %d does not exist", oid)
+		return nil, pgerror.Newf(pgerrcode.UndefinedTable, "relation with OID %d does not exist", oid)
 	case d.Kind != relation.KindSequence:
-		return Value{}, pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not a sequence", d.Name)
+		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not a sequence", d.Name)
 	}
-	return lastEntry(c, pgcatalog.StreamOID(oid), "currval of sequence \""+d.Name+"\"")
+	return d, nil
+}
+
+// currentValue is currval(sequence).
+func currentValue(c *Call, sequence Value) (Value, error) {
+	d, err := sequenceOf(c, sequence)
+	if err != nil {
+		return Value{}, err
+	}
+	return lastEntry(c, pgcatalog.StreamOID(d.OID), "currval of sequence \""+d.Name+"\"")
+}
+
+// ofCounter makes a function whose first argument is the sequence of a table.
+func ofCounter(f func(c *Call, s pgcatalog.SessionCounters, table OID, args []Value) (Value, error)) FnN {
+	return func(c *Call, args []Value) (Value, error) {
+		d, err := sequenceOf(c, args[0])
+		if err != nil {
+			return Value{}, err
+		}
+		s, ok := c.Catalog.Session.(pgcatalog.SessionCounters)
+		if !ok {
+			return Value{}, pgerror.Unsupported("a counter without a session")
+		}
+		return f(c, s, pgcatalog.StreamOID(d.OID), args[1:])
+	}
+}
+
+func nextValue(c *Call, s pgcatalog.SessionCounters, table OID, _ []Value) (Value, error) {
+	n, err := s.NextValue(c.Ctx, table)
+	return datum.Int(n), err
+}
+
+func setValue(c *Call, s pgcatalog.SessionCounters, table OID, args []Value) (Value, error) {
+	return args[0], s.SetValue(c.Ctx, table, args[0].Int(), len(args) == 1 || args[1].IsTrue())
+}
+
+func lastDrawn(c *Call, s pgcatalog.SessionCounters, table OID, _ []Value) (Value, error) {
+	n, called, err := s.CounterState(c.Ctx, table)
+	if !called {
+		return Value{}, err
+	}
+	return datum.Int(n), err
 }
 
 func lastEntry(c *Call, stream OID, what string) (Value, error) {
@@ -54,5 +94,7 @@ func sequenceFunctions() map[string]any {
 	return map[string]any{
 		"lastval":     Fn0(func(c *Call) (Value, error) { return lastEntry(c, 0, "lastval") }),
 		"currval_oid": Fn1(currentValue), "pg_get_serial_sequence": Fn2(serialSequence),
+		"nextval_oid": ofCounter(nextValue), "setval_oid": ofCounter(setValue), "setval3_oid": ofCounter(setValue),
+		"pg_sequence_last_value": ofCounter(lastDrawn),
 	}
 }

@@ -15,6 +15,8 @@ type Column struct {
 	// Modifier is the modifier of the type plus one, so that zero means none.
 	Modifier int32
 	Default  string // as SQL; "" if there is none
+	Computed bool   // Default is evaluated for each row
+	Internal bool   // no * includes it, not even that of a tail
 }
 
 // Typmod is the modifier of the column's type, -1 if it has none.

@@ -84,6 +84,9 @@ func (s *Scene) refusesNewFormats(ctx context.Context, conn *pgx.Conn) error {
 	if s.Version >= state.Version9 {
 		sql = "ALTER ROLE walle SET max_stored_bytes = '1GB'"
 	}
+	if s.Version >= state.Version10 {
+		sql = "CREATE TABLE numbered (id bigserial PRIMARY KEY)"
+	}
 	_, err := conn.Exec(ctx, sql)
 	refusal, ok := errors.AsType[*pgconn.PgError](err)
 	if ok && refusal.Code == "0A000" && (strings.HasPrefix(refusal.Hint, "Upgrade ") || strings.Contains(refusal.Hint, "--max-cluster-version")) {

@@ -1,0 +1,213 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/pgfront/rowrule"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
+)
+
+// A new check counts as valid only once all rows are known to satisfy it, and appends go on meanwhile:
+//
+//  1. The rows so far are tested. If one fails, nothing has changed.
+//  2. The check is added as NOT VALID. From then on, the sequencer refuses rows that were made without it (S10).
+//  3. The rows that the sequencer has taken since step 1 are tested.
+//  4. The check is marked as valid.
+//
+// A writer with a claim has no such fence, so its stream gets new checks only as NOT VALID.
+
+// readChecks gives a new stream its checks.
+func readChecks(s Session, req *state.CreateRequest, defs []sql.CheckDef) error {
+	for _, def := range defs {
+		check, err := defineCheck(s, def, req.Name, req.Schema)
+		if err != nil {
+			return err
+		}
+		req.Schema.Checks = append(req.Schema.Checks, check)
+		if err := req.Schema.Check(); err != nil { // long before a statement with very many checks has planned them all
+			return explainColumns("", engine.Named(err, req.Name))
+		}
+	}
+	return nil
+}
+
+func defineCheck(s Session, def sql.CheckDef, stream string, schema *state.Schema) (state.Check, error) {
+	if def.Name != "" && (schema.CheckIndex(def.Name) >= 0 || def.Name == keyName(stream, schema)) {
+		return state.Check{}, pgerror.Newf(pgerrcode.DuplicateObject, "constraint \"%s\" for relation \"%s\" already exists", def.Name, stream)
+	}
+	return rowrule.DefineCheck(s.Planner(), def, stream, schema)
+}
+
+// keyName returns the name of the constraint on a unique key, or "".
+func keyName(stream string, schema *state.Schema) string {
+	switch schema.Unique {
+	case state.PrimaryKey:
+		return cmp.Or(schema.KeyName, pgcatalog.PrimaryKeyName(stream))
+	case state.Unique:
+		return cmp.Or(schema.KeyName, pgcatalog.UniqueName(stream, schema.Columns[schema.Key-1].Name))
+	}
+	return ""
+}
+
+func (e *columnsEdit) addCheck(def sql.CheckDef) error {
+	check, err := defineCheck(e.session, def, e.stream, e.schema)
+	if err != nil {
+		return err
+	}
+	check.NotValid = true
+	e.schema.Checks = append(e.schema.Checks, check)
+	if !def.NotValid {
+		e.unvalidated = append(e.unvalidated, check.Name)
+	}
+	return engine.Named(e.schema.Check(), e.stream)
+}
+
+// changeCheck is DROP CONSTRAINT or VALIDATE CONSTRAINT.
+func (e *columnsEdit) changeCheck(a sql.ColumnAction) error {
+	const missing = "constraint \"%s\" of relation \"%s\" does not exist"
+	switch i := e.schema.CheckIndex(a.Name); {
+	case i < 0 && a.Name == keyName(e.stream, e.schema):
+		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot change \"%s\", the key of relation \"%s\"", a.Name, e.stream).
+			WithHint("Create another table, and fill it with INSERT … SELECT.")
+	case i < 0 && a.IfExists:
+		e.notices = append(e.notices, pgerror.Newf(pgerrcode.SuccessfulCompletion, missing+", skipping", a.Name, e.stream))
+	case i < 0:
+		return pgerror.Newf(pgerrcode.UndefinedObject, missing, a.Name, e.stream)
+	case a.Verb == sql.DropCheck:
+		e.schema.Checks[i].Dropped = true
+	case e.schema.Checks[i].NotValid:
+		e.unvalidated = append(e.unvalidated, a.Name)
+	}
+	return nil
+}
+
+// alterColumnsAndChecks is redefineColumns with the steps above.
+func alterColumnsAndChecks(ctx context.Context, s Session, stmt *sql.AlterStream, actions []sql.ColumnAction) error {
+	validates := func(a sql.ColumnAction) bool {
+		return a.Verb == sql.ValidateCheck || (a.Verb == sql.AddCheck && !a.Check.NotValid)
+	}
+	v := validation{session: s}
+	if slices.ContainsFunc(actions, validates) {
+		if err := v.begin(ctx, stmt, actions); err != nil {
+			return err
+		}
+	}
+	if err := redefineColumns(ctx, s, stmt.Stream.Name, actions); err != nil || v.checks == nil {
+		return err
+	}
+	err := v.finish(ctx)
+	if err != nil {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "relation \"%s\" was altered, but its new checks are NOT VALID", v.desc.Name).
+			WithDetail("They apply to new rows.").WithHint("Use VALIDATE CONSTRAINT or DROP CONSTRAINT."))
+	}
+	return err
+}
+
+// validation tests the rows of a shared stream against some of its checks.
+type validation struct {
+	session Session
+	desc    state.Desc // with the schema that the statement makes
+	checks  []state.Check
+	tested  replication.EntryID // the last entry so far
+}
+
+// begin is step 1.
+func (v *validation) begin(ctx context.Context, stmt *sql.AlterStream, actions []sql.ColumnAction) (err error) {
+	s := v.session
+	if v.desc, err = s.FindStream(ctx, stmt, stmt.Stream, 0); err != nil {
+		return err
+	}
+	if err := s.MustOwn(v.desc); err != nil {
+		return err
+	}
+	e := columnsEdit{session: s, stream: v.desc.Name}
+	_, err = state.Redefined(v.desc, func(schema *state.Schema) error { return e.applyAll(ctx, schema, actions) })
+	if err != nil || e.unvalidated == nil {
+		return explainColumns(v.desc.Name, err)
+	}
+	if !v.desc.Shared {
+		return pgerror.Unsupported("validating a check of a stream with one writer").
+			WithDetail("Its writer may still append rows that it has made without the check.").
+			WithHint("Use ADD CHECK (…) NOT VALID, which tests the rows of later statements.")
+	}
+	v.desc.Schema = e.schema
+	for _, name := range e.unvalidated {
+		v.checks = append(v.checks, e.schema.Checks[e.schema.CheckIndex(name)])
+	}
+	return v.testRows(ctx)
+}
+
+// finish is steps 3 and 4.
+func (v *validation) finish(ctx context.Context) error {
+	c := v.session.Cluster()
+	now, _ := c.Catalog.Snapshot().StreamByID(v.desc.ID)
+	isSame := func(d state.Desc) error {
+		if d.ID != v.desc.ID || d.Config.Recovered != v.desc.Config.Recovered || !d.Schema.Equal(now.Schema) || !v.hasChecks(d.Schema) {
+			return pgerror.Newf(pgerrcode.SerializationFailure, "relation \"%s\" has changed during the validation", v.desc.Name)
+		}
+		return nil
+	}
+	if err := isSame(now); err != nil {
+		return err
+	}
+	if err := c.Sequencer.AwaitChecked(ctx, now); err != nil {
+		return err
+	}
+	v.desc = now
+	if err := v.testRows(ctx); err != nil {
+		return err
+	}
+	_, err := c.Catalog.Statements.RedefineColumns(ctx, now.Name, isSame, func(schema *state.Schema) error {
+		for _, check := range v.checks {
+			schema.Checks[schema.CheckIndex(check.Name)].NotValid = false
+		}
+		return nil
+	})
+	return warnUnheard(v.session, err)
+}
+
+func (v *validation) hasChecks(schema *state.Schema) bool {
+	return !slices.ContainsFunc(v.checks, func(check state.Check) bool {
+		i := schema.CheckIndex(check.Name)
+		return i < 0 || !slices.Equal(schema.Checks[i].Condition, check.Condition)
+	})
+}
+
+// testRows tests the entries after v.tested.
+func (v *validation) testRows(ctx context.Context) error {
+	s, schema := v.session, *v.desc.Schema
+	schema.Checks = v.checks
+	rules, err := rowrule.Plan(s.Planner(), nil, rowrule.Describe(v.desc.Name, 0, &schema))
+	if err != nil {
+		return err
+	}
+	decoder, row := rowcodec.NewDecoder(&schema, nil), make([]query.Value, schema.Visible(len(schema.Columns)))
+	var steps turn.Counter
+	v.tested, err = s.Cluster().Sequencer.Scan(ctx, v.desc, v.tested, func(e *replication.Entry) error {
+		steps.Tick(ctx)
+		if err := decoder.Decode(e.Data, row); err != nil {
+			return err
+		}
+		err := rules.Check(ctx, s.Codec(), row)
+		if told, ok := errors.AsType[*pgerror.Error](err); ok && told.Code == pgerrcode.CheckViolation {
+			told.Message = fmt.Sprintf("check constraint \"%s\" of relation \"%s\" is violated by some row", told.Constraint, v.desc.Name)
+			return told.WithDetail("The row has entry_id %d.", e.ID).WithHint("With NOT VALID, a check applies only to new rows.")
+		}
+		return err
+	})
+	return err
+}

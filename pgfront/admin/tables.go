@@ -1,0 +1,136 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/pgfront/rowrule"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+func noticeAppendOnly(s Session, d state.Desc) {
+	if d.Schema.IsTable() {
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "table \"%s\" is append-only", d.Name).
+			WithDetail("It takes INSERT and COPY, but neither UPDATE nor DELETE."))
+	}
+}
+
+// mustBeTable keeps a tool that replaces its table from dropping a log of the same name. verb begins the statement.
+func mustBeTable(d state.Desc, verb string) error {
+	if d.Schema.IsTable() {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.FeatureNotSupported, "%s TABLE is not supported for stream \"%s\"", verb, d.Name).
+		WithDetail("It was not made by CREATE TABLE.").WithHint("Use %s STREAM name.", verb)
+}
+
+// tablesOnly is a session that may change nothing but tables. MustOwn guards the very change in the catalog, so this also
+// holds if a stream takes the name meanwhile.
+type tablesOnly struct {
+	Session
+	verb string
+}
+
+func (s tablesOnly) MustOwn(d state.Desc) error {
+	return cmp.Or(s.Session.MustOwn(d), mustBeTable(d, s.verb))
+}
+
+// limitedFor returns the session that runs an ALTER. Dumps say ALTER TABLE … OWNER TO for any relation.
+func limitedFor(s Session, stmt *sql.AlterStream) Session {
+	if _, setsOwner := stmt.Action.(sql.SetOwner); stmt.Table && !setsOwner {
+		return tablesOnly{s, "ALTER"}
+	}
+	return s
+}
+
+// DropTable runs DROP TABLE. It checks all names before it drops the first table. Unless refusal is nil, it is the error
+// for a table that exists.
+func DropTable(ctx context.Context, s Session, stmt *sql.DropTable, refusal error) error {
+	s = tablesOnly{s, "DROP"}
+	var found []sql.Name
+	for _, name := range stmt.Tables {
+		d, err := s.FindStream(ctx, stmt, name, 0)
+		switch {
+		case isNoStream(err) && stmt.IfExists:
+			s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "table \"%s\" does not exist, skipping", name.Name))
+			continue
+		case isNoStream(err):
+			return pgerror.Newf(pgerrcode.UndefinedTable, "table \"%s\" does not exist", name.Name)
+		case err != nil:
+			return err
+		}
+		if err := cmp.Or(s.MustOwn(d), refusal); err != nil {
+			return err
+		}
+		found = append(found, name)
+		for range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
+			if !stmt.Cascade {
+				return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "cannot drop table \"%s\" because consumers depend on it", d.Name).
+					WithHint("Use DROP TABLE … CASCADE to drop them too.")
+			}
+		}
+	}
+	for _, name := range found {
+		if err := DropStream(ctx, s, &sql.DropStream{Source: stmt.Source, Stream: name, IfExists: true, Cascade: stmt.Cascade}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CreateSchema runs CREATE SCHEMA IF NOT EXISTS public.
+func CreateSchema(_ context.Context, s Session, _ *sql.CreateSchema) error {
+	return skipIf(s, true, pgerror.Newf(pgerrcode.DuplicateSchema, "schema \"public\" already exists"))
+}
+
+// readCounter gives a new table the counter that one of its columns declares.
+func readCounter(req *state.CreateRequest, defs []sql.ColumnDef) error {
+	for _, def := range defs {
+		if def.Counter == nil {
+			continue
+		}
+		schema := req.Schema
+		if schema.Counter != nil {
+			return pgerror.Unsupported("a second serial or identity column").
+				WithHint("Declare %s as a plain integer, or use the column entry_id, which also numbers the rows.", quote.Name(def.Name))
+		}
+		schema.Counter = &state.Counter{Column: schema.Index(def.Name) + 1, Identity: state.Identity(def.Counter.Identity), Start: 1}
+		if err := rowcodec.Check(schema); err != nil {
+			return err
+		}
+		for _, opt := range def.Counter.Options {
+			if err := readCounterOption(req.Name, schema, opt); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readCounterOption takes START, and the other options of a sequence as far as they say what every counter does.
+func readCounterOption(table string, schema *state.Schema, opt sql.Option) error {
+	column := schema.Columns[schema.Counter.Column-1]
+	number, err := strconv.ParseInt(opt.Value, 10, 64)
+	switch greatest := rowrule.CounterMax(column); {
+	case opt.Name == "start" && (err != nil || number < 1 || number > greatest):
+		return pgerror.Newf(pgerrcode.InvalidParameterValue, "START value (%s) must be between 1 and %d", opt.Value, greatest)
+	case opt.Name == "start":
+		schema.Counter.Start = number
+	case opt.Name == "increment" && number == 1, opt.Name == "minvalue" && number == 1, opt.Name == "maxvalue" && number == greatest:
+	case opt.Name == "cache", opt.Name == "cycle" && opt.Value == "false":
+	case opt.Name == "sequence_name" && slices.Contains(opt.List, pgcatalog.SequenceName(table, column.Name)):
+	default:
+		return pgerror.Unsupported("this option of an identity").At(opt.Location).
+			WithHint("Leave it out. A counter goes up by one, from START WITH to the limit of its column's type.")
+	}
+	return nil
+}

@@ -1,0 +1,151 @@
+package pgfront
+
+import (
+	"context"
+	"errors"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/pgfront/rowrule"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// counters are the counters of tables as one session uses them. It is pgcatalog.SessionCounters.
+type counters struct {
+	session *session
+	current map[query.OID]int64 // currval() for each table
+	latest  query.OID           // the table that lastval() is about; 0 if it is about an entry_id
+}
+
+// draw takes count consecutive numbers, and returns the first.
+func (c *counters) draw(ctx context.Context, d *state.Desc, count int) (int64, error) {
+	before, err := c.ask(ctx, d, count)
+	if err != nil {
+		return 0, err
+	}
+	if name, greatest := sequenceOf(d); before > greatest-int64(count) {
+		return 0, pgerror.Newf(pgerrcode.SequenceGeneratorLimitExceeded, "nextval: reached maximum value of sequence \"%s\" (%d)", name, greatest).
+			WithHint("Give the column the type bigint with ALTER TABLE, or move the counter with setval().")
+	}
+	c.setCurrent(d, before+int64(count))
+	c.latest = streamOID(d.ID)
+	return before + 1, nil
+}
+
+// ask is sequencer.Service.Draw.
+func (c *counters) ask(ctx context.Context, d *state.Desc, count int) (int64, error) {
+	s := c.session
+	s.life.turns.Pause()
+	before, err := s.server.cfg.Sequencer.Draw(ctx, sequencer.Request{Stream: d.ID, Name: d.Name, Timeout: s.settings.AppendTimeout()}, int64(count))
+	if err != nil {
+		return 0, s.server.explainShared(d, nil, ended(ctx, err))
+	}
+	return before, nil
+}
+
+func (c *counters) setCurrent(d *state.Desc, number int64) {
+	if c.current == nil {
+		c.current = make(map[query.OID]int64)
+	}
+	c.current[streamOID(d.ID)] = number
+}
+
+// noteAppend gives lastval() back to the ids of entries when the session appends to something other than a table.
+func (c *counters) noteAppend(d *state.Desc) {
+	if !d.Schema.IsTable() {
+		c.latest = 0
+	}
+}
+
+// sequenceOf returns the name and the greatest number of a table's counter.
+func sequenceOf(d *state.Desc) (name string, greatest int64) {
+	column := d.Schema.Columns[d.Schema.Counter.Column-1]
+	return pgcatalog.SequenceName(d.Name, column.Name), rowrule.CounterMax(column)
+}
+
+// find returns a table with a counter.
+func (c *counters) find(table query.OID) (d state.Desc, ok bool) {
+	d, ok = (&resolver{session: c.session}).findByOID(table)
+	_, counts := d.Schema.CounterIndex()
+	return d, ok && counts
+}
+
+// findToChange is find for a function that moves the counter.
+func (c *counters) findToChange(table query.OID, function string) (state.Desc, error) {
+	d, ok := c.find(table)
+	switch {
+	case !ok:
+		return d, errNoCounter
+	case c.session.settings.ReadOnly():
+		return d, pgerror.Newf(pgerrcode.ReadOnlySQLTransaction, "cannot execute %s() in a read-only transaction", function)
+	}
+	return d, nil
+}
+
+var errNoCounter = pgerror.Newf(pgerrcode.FeatureNotSupported, "only an append draws an entry_id").
+	WithHint("Use RETURNING entry_id, or declare a bigserial column in CREATE TABLE.")
+
+// NextValue is nextval().
+func (c *counters) NextValue(ctx context.Context, table query.OID) (int64, error) {
+	d, err := c.findToChange(table, "nextval")
+	if err != nil {
+		return 0, err
+	}
+	if err := c.session.access.mayUse(&d, rights.Insert); err != nil {
+		return 0, err
+	}
+	return c.draw(ctx, &d, 1)
+}
+
+// SetValue is setval().
+func (c *counters) SetValue(ctx context.Context, table query.OID, value int64, called bool) error {
+	s := c.session
+	d, err := c.findToChange(table, "setval")
+	if err != nil {
+		return err
+	}
+	if err := s.access.mustOwn(d); err != nil {
+		return err
+	}
+	name, greatest := sequenceOf(&d)
+	if value < 1 || value > greatest {
+		return pgerror.Newf(pgerrcode.NumericValueOutOfRange, "setval: value %d is out of bounds for sequence \"%s\" (1..%d)", value, name, greatest)
+	}
+	s.life.turns.Pause()
+	err = s.server.cfg.Catalog.Statements.SetCounter(ctx, state.CounterSet{ID: d.ID, Value: value, Called: called})
+	if errors.As(err, new(*catalog.UnheardError)) {
+		return pgerror.Newf(pgerrcode.TransactionResolutionUnknown, "sequence \"%s\" is set, but its sequencer may not know that yet", name).
+			WithHint("Repeat the call.")
+	}
+	if err == nil && called {
+		c.setCurrent(&d, value)
+	}
+	return engine.Named(err, d.Name)
+}
+
+// CounterState returns last_value and is_called.
+func (c *counters) CounterState(ctx context.Context, table query.OID) (value int64, called bool, err error) {
+	d, ok := c.find(table)
+	if !ok {
+		return 0, false, errNoCounter
+	}
+	if err := c.session.access.mayUse(&d, rights.Select); err != nil {
+		return 0, false, err
+	}
+	last, err := c.ask(ctx, &d, 0)
+	if err != nil {
+		return 0, false, err
+	}
+	if last == 0 || last+1 == d.Counted.Announced {
+		return last + 1, false, nil
+	}
+	_, greatest := sequenceOf(&d)
+	return min(last, greatest), true, nil
+}

@@ -1,0 +1,61 @@
+package definition
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/rowrule"
+)
+
+var serialTypes = map[datum.OID]string{datum.Int2OID: "smallserial", datum.Int4OID: "serial", datum.Int8OID: "bigserial"}
+
+// counterText is columnText for the column of a counter.
+func counterText(c state.Column, counter state.Counter) string {
+	if counter.Identity == state.Serial {
+		return quote.Name(c.Name) + " " + serialTypes[datum.OID(c.Type)]
+	}
+	return fmt.Sprintf("%s %s GENERATED %s AS IDENTITY", quote.Name(c.Name), typeText(c), counter.Identity) +
+		either(counter.Start == 1, "", fmt.Sprintf(" (START WITH %d)", counter.Start))
+}
+
+func checkText(c state.Check, schema *state.Schema) string {
+	condition := rowrule.Condition(c, schema)
+	return "CONSTRAINT " + quote.Name(c.Name) + " CHECK " + either(strings.HasPrefix(condition, "("), condition, "("+condition+")")
+}
+
+func (c *comparison) compareCounter() {
+	stated, present := c.stated.Request.Schema, c.desc.Schema
+	wanted, states := stated.CounterIndex()
+	if !states {
+		return
+	}
+	const reason = "Only CREATE TABLE declares a counter."
+	name := stated.Columns[wanted].Name
+	switch has := present.Counter; {
+	case has == nil || (has.Column-1 != c.snapshot.ColumnKnownAs(c.desc, name) && present.Columns[has.Column-1].Name != name):
+		c.note(Impossible, columnFact(name, "has no counter"), reason)
+	case has.Identity != stated.Counter.Identity || has.Start != stated.Counter.Start:
+		c.note(Kept, columnFact(name, "has another kind of counter"), reason)
+	}
+}
+
+// compareChecks matches the stated checks with the present ones by their conditions.
+func (c *comparison) compareChecks() {
+	stated, present := c.stated.Request.Schema, c.desc.Schema
+	for _, check := range stated.Checks {
+		condition := rowrule.Condition(check, stated)
+		if slices.ContainsFunc(present.Checks, func(has state.Check) bool { return !has.Dropped && rowrule.Condition(has, present) == condition }) {
+			continue
+		}
+		action := "ADD " + checkText(check, stated) + either(c.desc.Shared, "", " NOT VALID")
+		if present.CheckIndex(check.Name) >= 0 {
+			action = "DROP CONSTRAINT " + quote.Name(check.Name) + ", " + action
+		}
+		c.found = append(c.found, Difference{Verdict: Kept, Fact: "it lacks the check " + condition, Alter: c.alter(action),
+			Reason: "Existing rows, or other versions of the program, may violate a new check."})
+	}
+}

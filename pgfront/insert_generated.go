@@ -1,0 +1,135 @@
+package pgfront
+
+import (
+	"context"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/rowrule"
+)
+
+// A column is generated if it has a counter or a computed default. A draw from a counter is a round trip to the sequencer,
+// so a statement draws for many rows at once. It draws no more numbers than it needs, or each statement would leave a gap.
+
+// generatedColumns is the part of givenColumns for those columns, and for checks.
+type generatedColumns struct {
+	rules     *rowrule.Rules // nil unless the schema HasRules
+	generated []int          // their places in the layout
+	counter   int            // the place of the counter; -1 if there is none
+	next      int64          // the next of the numbers that the statement has drawn
+}
+
+func planGenerated(s *session, desc state.Desc) (g generatedColumns, err error) {
+	g.counter = -1
+	if !desc.Schema.HasRules() {
+		return g, nil
+	}
+	rel := streamDesc(desc)
+	if rel.Counter != nil {
+		g.counter = rel.Counter.Column - reading.DataColumn
+	}
+	for place, c := range rel.Columns[reading.DataColumn:] {
+		if c.Computed || place == g.counter {
+			g.generated = append(g.generated, place)
+		}
+	}
+	g.rules, err = rowrule.Plan(adminSession{s}.Planner(), s.server.cache, rel)
+	return g, err
+}
+
+// generates reports whether a row leaves the column at a place to be generated. isDefault is as in encode.
+func (g *givenColumns) generates(place int, isDefault []bool) bool {
+	if !slices.Contains(g.generated, place) {
+		return false
+	}
+	i := slices.Index(g.places, place)
+	return i < 0 || (isDefault != nil && isDefault[i])
+}
+
+// generatesKey reports whether a row gets another key each time that it is sent.
+func (g *givenColumns) generatesKey(isDefault []bool) bool {
+	key, keyed := g.desc.Schema.KeyIndex()
+	return keyed && g.generated != nil && g.generates(g.desc.Schema.Visible(key), isDefault)
+}
+
+// draw gets the numbers for the next count rows that need one.
+func (g *givenColumns) draw(ctx context.Context, s *session, count int) (err error) {
+	if count > 0 {
+		g.next, err = s.view.counters.draw(ctx, &g.desc, count)
+	}
+	return err
+}
+
+// generate completes g.row.
+func (g *givenColumns) generate(ctx context.Context, isDefault []bool) (err error) {
+	for _, place := range g.generated {
+		switch {
+		case !g.generates(place, isDefault):
+		case place == g.counter:
+			g.row[place] = datum.Int(g.next)
+			g.next++
+		default:
+			if g.row[place], err = g.rules.Default(ctx, place); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// numberedRows returns how many rows of VALUES take a number from the counter.
+func (p *insertPlan) numberedRows() (count int) {
+	for n := 0; p.given.counter >= 0 && n < len(p.stmt.Rows); n++ {
+		if p.given.generates(p.given.counter, p.defaultsOf(n)) {
+			count++
+		}
+	}
+	return count
+}
+
+// checkIdentity returns an error if the statement gives a value to a column that is GENERATED ALWAYS.
+func (p *insertPlan) checkIdentity() error {
+	g := p.given
+	if g.counter < 0 || p.desc.Schema.Counter.Identity != state.Always || p.stmt.OverridingSystem {
+		return nil
+	}
+	if g.generates(g.counter, p.defaultsOf(0)) && p.numberedRows() == len(p.stmt.Rows) {
+		return nil
+	}
+	name := g.layout.Columns()[g.counter].Name
+	return pgerror.Newf(pgerrcode.GeneratedAlways, "cannot insert a non-DEFAULT value into column \"%s\"", name).
+		WithDetail("Column \"%s\" is an identity column defined as GENERATED ALWAYS.", name).WithHint("Use OVERRIDING SYSTEM VALUE to override.")
+}
+
+// unnumberedRows are rows of a query or of COPY that wait for a common draw.
+type unnumberedRows struct {
+	rows  [][]query.Value
+	bytes int64
+}
+
+// add keeps a copy of a row, and reports whether it is time to draw.
+func (u *unnumberedRows) add(row []query.Value) (full bool) {
+	const maxRows, maxBytes = 4096, 512 << 10
+	u.rows = append(u.rows, datum.CloneRow(row))
+	for _, v := range row {
+		u.bytes += v.Size()
+	}
+	return len(u.rows) >= maxRows || u.bytes >= maxBytes
+}
+
+// flush draws the numbers, and passes the rows on with their indexes.
+func (u *unnumberedRows) flush(ctx context.Context, s *session, given *givenColumns, use func(int, []query.Value) error) error {
+	rows := u.rows
+	*u = unnumberedRows{}
+	err := given.draw(ctx, s, len(rows))
+	for i := 0; i < len(rows) && err == nil; i++ {
+		err = use(i, rows[i])
+	}
+	return err
+}

@@ -1,0 +1,61 @@
+package rowrule
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+)
+
+// entryColumns is how many columns precede those of a schema: entry_id, term and appended_at.
+const entryColumns = 3
+
+// Describe returns the relation of a stream with its columns, counter and checks. schema may be nil.
+func Describe(name string, oid datum.OID, schema *state.Schema) *relation.Desc {
+	d := relation.StreamDesc(name, oid, rowcodec.Columns(schema)...)
+	if schema == nil {
+		return d
+	}
+	if schema.Table {
+		d.Hidden = entryColumns + schema.Version
+	}
+	if version, ok := schema.VersionIndex(); ok {
+		d.Columns[entryColumns+version].Internal = schema.VersionName() == state.InternalVersionColumn
+	}
+	if i, ok := schema.CounterIndex(); ok {
+		d.Counter = &relation.Counter{Column: entryColumns + schema.Visible(i), Identity: identities[schema.Counter.Identity], Start: schema.Counter.Start}
+	}
+	for _, c := range schema.Checks {
+		if !c.Dropped {
+			d.Checks = append(d.Checks, relation.Check{Name: c.Name, Condition: Condition(c, schema), Columns: columnsOf(c, schema), NotValid: c.NotValid})
+		}
+	}
+	slices.SortFunc(d.Checks, func(a, b relation.Check) int { return cmp.Compare(a.Name, b.Name) }) // the order of PostgreSQL's tests
+	return d
+}
+
+var identities = map[state.Identity]byte{state.Always: 'a', state.ByDefault: 'd'}
+
+// Condition returns a check as SQL, with the present names of its columns.
+func Condition(c state.Check, schema *state.Schema) string {
+	return c.Condition.Text(schema, datum.QuoteIdent)
+}
+
+// columnsOf returns the indexes in the relation of the columns that a check reads.
+func columnsOf(c state.Check, schema *state.Schema) (columns []int) {
+	for _, f := range c.Condition {
+		if i := entryColumns + schema.Visible(f.Column-entryColumns-1); f.Column != 0 && !slices.Contains(columns, i) {
+			columns = append(columns, i)
+		}
+	}
+	return columns
+}
+
+// CounterMax returns the greatest number that fits the column of a counter.
+func CounterMax(c state.Column) int64 {
+	return math.MaxInt64 >> (64 - 8*datum.TypeSize(datum.OID(c.Type)))
+}

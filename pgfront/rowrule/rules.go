@@ -1,0 +1,127 @@
+package rowrule
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// Rules are the planned rules of one stream. Their rows have the columns of a rowcodec.Layout. One goroutine at a time
+// uses them.
+type Rules struct {
+	rel      relation.Desc  // with only those columns
+	defaults []*query.Exprs // for each column; nil unless its default is computed
+	checks   []*query.Exprs // for each of rel.Checks
+}
+
+// Plan plans the rules of a relation from Describe for a session. cache may be nil.
+func Plan(session *query.Planner, cache *sql.Cache, rel *relation.Desc) (*Rules, error) {
+	r := &Rules{rel: relation.Desc{Schema: rel.Schema, Name: rel.Name, Columns: rel.Columns[entryColumns:], Checks: rel.Checks}}
+	r.defaults, r.checks = make([]*query.Exprs, len(r.rel.Columns)), make([]*query.Exprs, len(rel.Checks))
+	planner := session.Stored()
+	for i, c := range r.rel.Columns {
+		if !c.Computed {
+			continue
+		}
+		n, err := parse(cache, c.Default)
+		if err == nil {
+			r.defaults[i], err = planner.Default(n, query.Target{Name: c.Name, Type: c.Type, Typmod: c.Typmod()})
+		}
+		if err != nil {
+			return nil, within(err, "DEFAULT "+c.Default)
+		}
+	}
+	for i, c := range rel.Checks {
+		n, err := parse(cache, c.Condition)
+		if err == nil {
+			r.checks[i], err = planner.Check(n, &r.rel)
+		}
+		if err != nil {
+			return nil, within(err, "CHECK "+c.Condition)
+		}
+	}
+	return r, nil
+}
+
+// within names the rule that an error is about. Its position is not one in the client's statement.
+func within(err error, rule string) error {
+	if told, ok := errors.AsType[*pgerror.Error](err); ok {
+		told = new(*told)
+		told.Position, told.Context = 0, rule
+		return told
+	}
+	return err
+}
+
+func parse(cache *sql.Cache, text string) (_ *pg_query.Node, err error) {
+	var list []sql.Statement
+	if cache != nil {
+		list, err = cache.Parse("SELECT " + text)
+	} else {
+		list, err = sql.Parse("SELECT " + text)
+	}
+	if err != nil {
+		return nil, err
+	}
+	selection, ok := list[0].(*sql.Select)
+	if !ok || len(selection.Stmt.GetTargetList()) != 1 {
+		return nil, errNoExpression(text)
+	}
+	return selection.Stmt.GetTargetList()[0].GetResTarget().GetVal(), nil
+}
+
+func errNoExpression(text string) error {
+	return pgerror.Newf(pgerrcode.InvalidTableDefinition, "%q is not the expression of a default or a check", text)
+}
+
+// Default evaluates the computed default of a column.
+func (r *Rules) Default(ctx context.Context, column int) (query.Value, error) {
+	values, err := r.defaults[column].Eval(ctx, nil, nil)
+	if err != nil {
+		return datum.Null, err
+	}
+	return values[0], nil
+}
+
+// Check returns an error with the name of the first check that is false for a row.
+func (r *Rules) Check(ctx context.Context, codec *query.Codec, row []query.Value) error {
+	for i, check := range r.checks {
+		values, err := check.Eval(ctx, nil, row)
+		if err != nil {
+			return err
+		}
+		if !values[0].IsNull() && !values[0].IsTrue() {
+			return r.errViolated(r.rel.Checks[i].Name, codec, row)
+		}
+	}
+	return nil
+}
+
+func (r *Rules) errViolated(check string, codec *query.Codec, row []query.Value) error {
+	const shownBytes = 64 // of each value, as in PostgreSQL
+	var texts []string
+	for i, c := range r.rel.Columns {
+		text := "null"
+		if !row[i].IsNull() {
+			text = codec.Text(c.Type, row[i])
+		}
+		if len(text) > shownBytes {
+			text = datum.CutName(text, shownBytes) + "..."
+		}
+		if !c.Internal {
+			texts = append(texts, text)
+		}
+	}
+	err := pgerror.Newf(pgerrcode.CheckViolation, "new row for relation \"%s\" violates check constraint \"%s\"", r.rel.Name, check)
+	err.Schema, err.Table, err.Constraint = r.rel.Schema, r.rel.Name, check
+	return err.WithDetail("Failing row contains (%s).", strings.Join(texts, ", "))
+}

@@ -1,0 +1,184 @@
+package sql
+
+import (
+	"slices"
+	"strings"
+
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+)
+
+type (
+	// DropTable is DROP TABLE [IF EXISTS] t, … [CASCADE | RESTRICT].
+	DropTable struct {
+		Source
+		Tables   []Name
+		IfExists bool
+		Cascade  bool
+	}
+	// CreateSchema is CREATE SCHEMA IF NOT EXISTS public, with which tools begin.
+	CreateSchema struct{ Source }
+
+	// CheckDef is CHECK (…), after a column or on its own.
+	CheckDef struct {
+		Name      string // of CONSTRAINT name; "" if there is none
+		Condition *pg_query.Node
+		NotValid  bool
+	}
+	// CounterDef is the type serial, or GENERATED … AS IDENTITY.
+	CounterDef struct {
+		Identity string   // ALWAYS or BY DEFAULT; "" for serial
+		Options  []Option // of the sequence
+	}
+)
+
+func (*CreateSchema) Tag() string { return "CREATE SCHEMA" }
+
+func (s *DropTable) Object() string {
+	var names []string
+	for _, n := range s.Tables {
+		names = append(names, n.Name)
+	}
+	return objects(names)
+}
+
+func (s *DropTable) Parse(p *Parser) {
+	s.IfExists = p.Maybe("if", "exists")
+	for more := true; more && p.err == nil; more = p.maybePunct(',') {
+		s.Tables = append(s.Tables, p.Name())
+	}
+	if s.Cascade = p.Maybe("cascade"); !s.Cascade {
+		p.Maybe("restrict")
+	}
+}
+
+const hintTableAs = "Use CREATE TABLE with a list of columns, and then INSERT … SELECT."
+
+// tableClauses are those of CREATE TABLE that are refused, by their first words.
+var tableClauses = []struct{ word, what, hint string }{
+	{"as", "CREATE TABLE AS", hintTableAs},
+	{"partition", "partitioning", "Use one table. To remove old rows, add WITH (retention = '30d')."},
+	{"of", "CREATE TABLE OF", "List the columns."},
+	{"inherits", "INHERITS", "List the columns."},
+	{"using", "USING", hintLeaveOut},
+	{"on", "ON COMMIT", hintLeaveOut},
+	{"tablespace", "TABLESPACE", "Leave it out. The options members and regions say where a table is stored."},
+}
+
+// parseTable reads what follows the name in CREATE TABLE.
+func (s *CreateStream) parseTable(p *Parser) {
+	s.Table, p.table = true, true
+	rest := piece{scanned: p.scanned, tokens: p.tokens[p.next:]}
+	for _, clause := range tableClauses {
+		if i := rest.find(clause.word); i >= 0 {
+			p.refuse(clause.what, clause.hint, rest.tokens[i].start-p.base)
+		}
+	}
+	if !p.at(p.next, '(') {
+		p.Unexpected()
+		return
+	}
+	p.columnDefs(s)
+	if !p.Maybe("without", "oids") && p.Maybe("with") {
+		s.Options = slices.DeleteFunc(p.Options(), func(o Option) bool { return o.Name == "oids" && o.Value == "false" })
+	}
+}
+
+// parseTable reads what follows ALTER TABLE [IF EXISTS].
+func (s *AlterStream) parseTable(p *Parser) {
+	s.Table, p.table = true, true
+	p.Maybe("only")
+	s.Stream = p.Name()
+	p.maybePunct('*')
+	rest := piece{scanned: p.scanned, tokens: p.tokens[p.next:]}
+	switch at := p.peek().start - p.base; {
+	case len(rest.tokens) == 0:
+		p.Unexpected()
+	case p.AtList("set"), p.AtList("reset"), rest.beginsWith([]string{"rename", "to"}), rest.beginsWith([]string{"owner", "to"}):
+		s.Action = p.alterAction()
+	case p.Maybe("rename", "constraint"):
+		p.refuse("RENAME CONSTRAINT", "Add a check under its new name, and drop the old one.", at)
+	case p.Maybe("set", "schema"):
+		p.refuse("SET SCHEMA", hintFor("CREATE SCHEMA"), at)
+	case p.Maybe("rename", "column"), p.Maybe("rename"):
+		s.Action = p.renameColumn()
+	default:
+		s.Action = p.columnActions()
+	}
+}
+
+func isCheck(c *pg_query.Constraint) bool { return c.GetContype() == pg_query.ConstrType_CONSTR_CHECK }
+
+// checksOf returns the checks among some constraints.
+func checksOf(constraints ...*pg_query.Node) (checks []CheckDef) {
+	for _, node := range constraints {
+		if c := node.GetConstraint(); isCheck(c) {
+			checks = append(checks, CheckDef{Name: c.GetConname(), Condition: c.GetRawExpr(), NotValid: c.GetSkipValidation()})
+		}
+	}
+	return checks
+}
+
+var serialTypes = map[string]string{
+	"smallserial": "int2", "serial2": "int2", "serial": "int4", "serial4": "int4", "bigserial": "int8", "serial8": "int8",
+}
+
+// serial turns a column of such a type into an integer with a counter.
+func (p *Parser) serial(def *ColumnDef) {
+	name, _ := simpleType(def.Type)
+	if serialTypes[name] == "" {
+		return
+	}
+	at := def.Type.GetLocation()
+	if !p.table {
+		p.refuse("a column of type "+name, hintNumbered, at)
+	}
+	def.Type.Names = []*pg_query.Node{pg_query.MakeStrNode(serialTypes[name])}
+	def.Counter, def.NotNull = &CounterDef{}, true
+}
+
+func (p *Parser) identity(def *ColumnDef, c *pg_query.Constraint) {
+	if !p.table {
+		p.refuse("GENERATED AS IDENTITY", hintNumbered, c.GetLocation())
+	}
+	def.Counter, def.NotNull = &CounterDef{Identity: "BY DEFAULT"}, true
+	if c.GetGeneratedWhen() == "a" {
+		def.Counter.Identity = "ALWAYS"
+	}
+	for i, o := range options(c.GetOptions()) {
+		if c.GetOptions()[i].GetDefElem().GetArg() != nil { // not NO MINVALUE or NO MAXVALUE
+			def.Counter.Options = append(def.Counter.Options, o)
+		}
+	}
+}
+
+// otherTable is for the forms of CREATE … TABLE that are left to PostgreSQL's parser.
+func otherTable(src Source, n *pg_query.RangeVar) Statement {
+	if n.GetRelpersistence() == "u" {
+		return &Unsupported{Source: src, What: "CREATE UNLOGGED TABLE", Hint: "Leave out UNLOGGED. For a single copy, add WITH (replicas = 1)."}
+	}
+	return &Unsupported{Source: src, What: "CREATE TEMPORARY TABLE", Hint: "Use WITH in the query, or CREATE TABLE and later DROP TABLE."}
+}
+
+// IsOperand reports whether a text can be put into a statement without changing what is around it: it is a name, a call or
+// something in parentheses, and has no comment, parameter or semicolon.
+func IsOperand(text string) bool {
+	s, err := scan(text, maxTokens)
+	if err != nil {
+		return false
+	}
+	p, _ := s.cut(s.tokens)
+	end := int32(0)
+	for _, t := range p.tokens {
+		if strings.Trim(text[end:t.start], " ") != "" || t.kind == tokenParam {
+			return false
+		}
+		end = t.end
+	}
+	next := 0 // the token after any name
+	if !p.at(0, '(') {
+		for next = 1; p.at(next, '.'); {
+			next += 2
+		}
+	}
+	return int(end) == len(text) && (next == len(p.tokens) || (p.at(next, '(') && p.closing(next) == len(p.tokens)-1))
+}

@@ -41,7 +41,8 @@ func (a *Appender) Commit(ctx context.Context) error {
 
 // CommitShared is Commit for a shared stream, and returns the batch's last entry, which is not known earlier.
 func (a *Appender) CommitShared(ctx context.Context) (last int64, err error) {
-	results, err := a.Conn.PgConn().Exec(ctx, "COMMIT; SELECT lastval()").ReadAll()
+	const notOfCounter = "set_config('walle_client.tables_as_streams', 'on', true)"
+	results, err := a.Conn.PgConn().Exec(ctx, "COMMIT; SELECT lastval() FROM "+notOfCounter).ReadAll()
 	switch {
 	case len(results) == 0 || results[0].Err != nil:
 		return 0, err

@@ -32,7 +32,8 @@ func (a *Appender) enterShared(ctx context.Context) error {
 		return err
 	}
 	return a.Conn.QueryRow(ctx, `SELECT coalesce(min(key::text), ''),
-		EXISTS (SELECT FROM pg_constraint WHERE conrelid = $2::text::regclass AND cardinality(conkey) = 1 AND conkey[1] > 3)
+		EXISTS (SELECT FROM pg_constraint WHERE conrelid = $2::text::regclass AND contype <> 'c' AND cardinality(conkey) = 1
+			AND conkey[1] IN (SELECT attnum FROM pg_attribute WHERE attrelid = $2::text::regclass AND attname <> 'entry_id'))
 		FROM walle.streams WHERE name = $1`, s.Name, a.Quoted()).Scan(&s.Key, &s.Unique)
 }
 

@@ -41,6 +41,7 @@ func columnsAt(t time.Time, earlier, later *state.Schema, changes []state.NameCh
 		c.Name = names[i]
 		then.Columns = append(then.Columns, c)
 	}
+	then.RewindChecks(t, earlier)
 	return then
 }
 
@@ -63,7 +64,7 @@ func (j *job) setColumns(t time.Time, later *stream, changes []state.NameChange)
 		j.Schema, j.laterSchema = columnsAt(t, j.Schema, j.Schema, changes), j.Schema
 	case later.Schema.Extends(j.Schema):
 		j.Schema, j.laterSchema = columnsAt(t, j.Schema, later.Schema, changes), later.Schema
-		j.FormerColumns = later.FormerColumns
+		j.FormerColumns, j.Counted = later.FormerColumns, max(j.Counted, later.Counted)
 	}
 }
 
@@ -72,4 +73,14 @@ func (j *job) formerColumns() []state.FormerColumn {
 	return slices.DeleteFunc(slices.Clone(j.FormerColumns), func(c state.FormerColumn) bool {
 		return state.Inheritance{FormerColumns: []state.FormerColumn{c}}.Check(j.Schema) != nil
 	})
+}
+
+// restoredSchema returns the job's schema. Nothing tests erased rows, so their checks are no longer known to be valid.
+func (j *job) restoredSchema() *state.Schema {
+	schema := *j.Schema
+	schema.Checks = slices.Clone(schema.Checks)
+	for i := 0; j.erasure != nil && i < len(schema.Checks); i++ {
+		schema.Checks[i].NotValid = true
+	}
+	return &schema
 }

@@ -280,7 +280,7 @@ func (r *restore) options(j *job) ([]string, error) {
 		options = append(options, j.limits(" ")...)
 	}
 	if j.Schema != nil {
-		schema, err := json.Marshal(j.Schema)
+		schema, err := json.Marshal(j.restoredSchema())
 		if err != nil {
 			return nil, err
 		}
@@ -299,8 +299,8 @@ func (r *restore) options(j *job) ([]string, error) {
 // inheritance returns that option of COPY walle.restore, if the stream needs it.
 func (r *restore) inheritance(ctx context.Context, j *job) ([]string, error) {
 	awaited, err := r.awaited(ctx, j)
-	inherited := state.Inheritance{FormerColumns: j.formerColumns(), Indexes: j.Indexes, Awaited: awaited}
-	if err != nil || len(inherited.FormerColumns)+len(j.Indexes)+len(awaited) == 0 {
+	inherited := state.Inheritance{FormerColumns: j.formerColumns(), Indexes: j.Indexes, Awaited: awaited, Counted: j.Counted}
+	if err != nil || (len(inherited.FormerColumns)+len(j.Indexes)+len(awaited) == 0 && j.Counted == 0) {
 		return nil, err
 	}
 	text, err := json.Marshal(inherited)

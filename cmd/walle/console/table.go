@@ -36,6 +36,10 @@ func relationOf(stream string) string { return "public." + identifier(stream) }
 func listColumns(ctx context.Context, s *session, stream string) ([]column, error) {
 	columns, err := selectAll[column](ctx, s, `SELECT attname, atttypid, format_type(atttypid, atttypmod)
 FROM pg_attribute WHERE attrelid = `+literal(relationOf(stream))+"::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum")
+	if len(columns) > 0 && columns[0].Name != "entry_id" { // a table hides these
+		columns = append([]column{{"entry_id", pgtype.Int8OID, "bigint"}, {"term", pgtype.Int8OID, "bigint"},
+			{"appended_at", pgtype.TimestamptzOID, "timestamp with time zone"}}, columns...)
+	}
 	if err == nil && len(columns) <= entryColumns {
 		err = errNoStream(stream)
 	}

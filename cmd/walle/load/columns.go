@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,19 +14,37 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
+// constant matches the defaults that a node does not compute for each row.
+var constant = regexp.MustCompile(`^(true$|false$|[-+.0-9'])`)
+
+func isGenerated(c table.Column) bool { return c.Generated }
+
+// withoutOmitted removes the generated columns that are not among the given ones.
+func withoutOmitted(columns, given []table.Column) []table.Column {
+	return slices.DeleteFunc(slices.Clone(columns), func(c table.Column) bool {
+		return c.Generated && !slices.ContainsFunc(given, func(g table.Column) bool { return g.Number == c.Number })
+	})
+}
+
 // readColumns returns the declared columns of a stream; none if it does not exist.
 func readColumns(ctx context.Context, conn *pgx.Conn, stream string) ([]table.Column, error) {
-	rows, _ := conn.Query(ctx, `SELECT attnum, attname, atttypid, atttypmod, attnotnull,
+	rows, _ := conn.Query(ctx, `SELECT attnum, attname, atttypid, atttypmod, attnotnull, attidentity <> '',
 			(SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = attrelid AND adnum = attnum)
-		FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 3 AND NOT attisdropped ORDER BY attnum`,
+		FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`,
 		pgx.Identifier{"public", stream}.Sanitize())
 	var columns []table.Column
 	var defaults []string
 	var c table.Column
 	var expression *string
-	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Name, &c.Type, &c.Typmod, &c.NotNull, &expression}, func() error {
+	isTable := true
+	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Name, &c.Type, &c.Typmod, &c.NotNull, &c.Generated, &expression}, func() error {
+		if c.Name == "entry_id" || c.Name == "term" || c.Name == "appended_at" {
+			isTable = false
+			return nil
+		}
+		c.Generated = c.Generated || (expression != nil && !constant.MatchString(*expression))
 		columns, defaults = append(columns, c), append(defaults, "NULL")
-		if expression != nil {
+		if expression != nil && !c.Generated {
 			defaults[len(defaults)-1] = fmt.Sprintf("(%s)::%s", *expression, datum.FormatType(c.Type, c.Typmod))
 		}
 		return nil
@@ -46,7 +65,7 @@ func readColumns(ctx context.Context, conn *pgx.Conn, stream string) ([]table.Co
 		columns[i].Default, columns[i].Key = value, len(listed) == 1 && listed[0]["key"] == columns[i].Name
 		columns[i].Unique = columns[i].Key && listed[0]["key_constraint"] != nil
 	}
-	if len(listed) == 1 && listed[0]["writers"] == "any" && listed[0]["key"] != nil { // the stream assigns versions
+	if !isTable && len(listed) == 1 && listed[0]["writers"] == "any" && listed[0]["key"] != nil { // the stream assigns versions
 		columns = slices.DeleteFunc(columns, func(c table.Column) bool { return c.Name == "version" })
 	}
 	return columns, nil

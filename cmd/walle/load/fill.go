@@ -100,7 +100,7 @@ func insertMissing(ctx context.Context, s *sharedSession, columns []table.Column
 	b := new(pgconn.Batch)
 	b.ExecParams("BEGIN ISOLATION LEVEL READ COMMITTED", nil, nil, nil, nil)
 	b.ExecParams(fmt.Sprintf("SET LOCAL shared_stream_id = '%d'", s.Stream.ID), nil, nil, nil, nil)
-	b.ExecParams("INSERT INTO "+s.Quoted()+" VALUES "+strings.Join(tuples, ",")+" ON CONFLICT DO NOTHING", values, nil, inBinary, nil)
+	b.ExecParams(s.form.(rowForm).insert()+" VALUES "+strings.Join(tuples, ",")+" ON CONFLICT DO NOTHING", values, nil, inBinary, nil)
 	results, err := s.Conn.PgConn().ExecBatch(ctx, b).ReadAll()
 	if err != nil {
 		return 0, err

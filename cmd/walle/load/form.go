@@ -73,8 +73,9 @@ func (byteForm) stored(_ context.Context, _ *pgx.Conn, lines [][]byte, use func(
 // rowForm appends values by their position. By name, they would change places if two columns swapped their names
 // during the load.
 type rowForm struct {
-	stream  string
-	columns []table.Column // as the session has found them
+	stream    string
+	columns   []table.Column // as the session has found them
+	generates bool           // the stream has generated columns, so the statements have to name theirs
 }
 
 // newRowForm returns an error unless the stream still begins with the columns for which the rows are made.
@@ -83,6 +84,8 @@ func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table
 	if err != nil {
 		return rowForm{}, err
 	}
+	generates := slices.ContainsFunc(columns, isGenerated)
+	columns = withoutOmitted(columns, made)
 	same := func(a, b table.Column) bool { return a.Number == b.Number && a.Type == b.Type && a.Typmod == b.Typmod }
 	if len(columns) < len(made) || !slices.EqualFunc(columns[:len(made)], made, same) {
 		return rowForm{}, conflict("stream %s has other columns than when the command began.\n"+
@@ -91,7 +94,15 @@ func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table
 	for i := range made { // the rows leave out values that equal these, whatever the defaults are by now
 		columns[i].Default = made[i].Default
 	}
-	return rowForm{pgx.Identifier{stream}.Sanitize(), columns}, nil
+	return rowForm{pgx.Identifier{stream}.Sanitize(), columns, generates}, nil
+}
+
+// insert returns an INSERT up to its VALUES.
+func (f rowForm) insert() string {
+	if f.generates {
+		return "INSERT INTO " + f.stream + " (" + f.columnList() + ") OVERRIDING SYSTEM VALUE"
+	}
+	return "INSERT INTO " + f.stream
 }
 
 // digest stands for all that decides how a line is stored.
@@ -104,11 +115,16 @@ func (f rowForm) digest() uint64 {
 }
 
 func (f rowForm) queueFirst(b *pgconn.Batch, _ int64, row []byte) {
-	b.ExecParams("INSERT INTO "+f.stream+" VALUES ("+parameters(len(f.columns))+") RETURNING entry_id, term",
+	b.ExecParams(f.insert()+" VALUES ("+parameters(len(f.columns))+") RETURNING entry_id, term",
 		table.Values(row, f.columns), nil, inBinary, inBinary)
 }
 
-func (f rowForm) copyStatement() string { return "COPY " + f.stream + " FROM STDIN (FORMAT binary)" }
+func (f rowForm) copyStatement() string {
+	if f.generates {
+		return "COPY " + f.stream + " (" + f.columnList() + ") FROM STDIN (FORMAT binary)"
+	}
+	return "COPY " + f.stream + " FROM STDIN (FORMAT binary)"
+}
 
 // confirm looks for dropped columns. If as many were added, the node has found nothing wrong with the rows.
 func (f rowForm) confirm(ctx context.Context, conn *pgx.Conn) error {
@@ -134,8 +150,8 @@ func (f rowForm) columnList() string {
 
 // stored asks the node, which rounds numbers and rewrites jsonb.
 func (f rowForm) stored(ctx context.Context, conn *pgx.Conn, rows [][]byte, use func([][]byte)) error {
-	insert, err := conn.PgConn().Prepare(ctx, "stored", fmt.Sprintf("INSERT INTO %s VALUES (%s) RETURNING %s",
-		f.stream, parameters(len(f.columns)), f.columnList()), nil)
+	insert, err := conn.PgConn().Prepare(ctx, "stored", fmt.Sprintf("%s VALUES (%s) RETURNING %s",
+		f.insert(), parameters(len(f.columns)), f.columnList()), nil)
 	if err != nil {
 		return err
 	}

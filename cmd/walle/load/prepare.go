@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -43,8 +44,14 @@ func (p *preparation) prepare(ctx context.Context) ([]table.Column, error) {
 		columns = nil
 	}
 	creating := columns == nil && p.table.create
-	if creating || p.dryRun {
+	generates := slices.ContainsFunc(columns, isGenerated)
+	if creating || generates || p.dryRun {
 		if err := keepPipes(ctx, p.inputs); err != nil {
+			return nil, err
+		}
+	}
+	if generates {
+		if columns, err = p.givenColumns(ctx, columns); err != nil {
 			return nil, err
 		}
 	}
@@ -166,6 +173,32 @@ func (p *preparation) design(ctx context.Context) ([]table.Choice, error) {
 	}
 	p.table.Designed = true
 	return designer.Columns(p.table.key, p.table.shared && p.table.key != "")
+}
+
+// givenColumns leaves the generated columns that no file has to the node.
+func (p *preparation) givenColumns(ctx context.Context, columns []table.Column) ([]table.Column, error) {
+	var given []table.Column
+	r, progress := p.quietPass(true, "finding columns")
+	for _, in := range p.inputs {
+		err := r.scan(ctx, in, progress, func(text table.Source, yield func([]byte) bool) error {
+			named, err := table.NewConverter(columns, p.table.Options).Named(text, yield)
+			given = append(given, named...)
+			return err
+		})
+		if plain := withoutOmitted(columns, nil); err != nil && given == nil && len(plain) == 1 {
+			return plain, nil // whole lines or documents may be its values. Otherwise the check fails too
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	switch columns = withoutOmitted(columns, given); {
+	case len(columns) == 0:
+		return nil, fmt.Errorf("the input has no column of %s", p.stream)
+	case p.table.skipExisting && !hasUniqueKey(columns):
+		return nil, fmt.Errorf("--skip-existing needs the key of %s in the input", p.stream)
+	}
+	return columns, nil
 }
 
 func (p *preparation) check(ctx context.Context, columns []table.Column) error {

@@ -23,14 +23,18 @@ type target struct {
 	input    reading
 }
 
+// hiddenVersion selects the version of a table with the option key, which pg_attribute leaves out.
+const hiddenVersion = `SELECT 'version', 'bigint'::regtype::oid, 0 FROM pg_class
+	WHERE oid = $1::text::regclass AND reloptions[1] LIKE 'key=%'`
+
 // findTarget reads the catalog, and not the stream, because the role may lack SELECT.
 func findTarget(ctx context.Context, conn *pgx.Conn, name string) (*target, error) {
 	t := &target{name: name, types: make(map[string]uint32)}
-	rows, _ := conn.Query(ctx, `SELECT attname::text, atttypid FROM pg_attribute
-		WHERE attrelid = $1::text::regclass AND attnum > 3 AND NOT attisdropped ORDER BY attnum`, stream.SQL(name))
+	rows, _ := conn.Query(ctx, `SELECT attname::text, atttypid, attnum FROM pg_attribute
+		WHERE attrelid = $1::text::regclass AND `+stream.IsDeclared+` UNION ALL `+hiddenVersion+` ORDER BY 3`, stream.SQL(name))
 	var column string
 	var oid uint32
-	_, err := pgx.ForEachRow(rows, []any{&column, &oid}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&column, &oid, nil}, func() error {
 		t.declared, t.types[column] = append(t.declared, column), oid
 		return nil
 	})

@@ -27,6 +27,7 @@ type reader struct {
 
 	// These are set by the first session that gets far enough.
 	oid       uint32 // tells the stream from a later one of the same name; zero until then
+	hidden    string // the columns that * leaves out of a table, each with a comma
 	condition string
 	at        position // every entry up to this one is shown, or does not match
 
@@ -129,6 +130,12 @@ func (r *reader) readEnd(ctx context.Context, conn *pgx.Conn) (oid uint32, last 
 	case result.Err != nil:
 		return 0, last, result.Err
 	}
+	r.hidden = ""
+	for _, f := range result.FieldDescriptions {
+		if int16(f.TableAttributeNumber) < 0 {
+			r.hidden += f.Name + ", "
+		}
+	}
 	row := result.Rows[0]
 	nextPosition, atEnd := string(row[len(row)-3]), string(row[len(row)-2]) == "t"
 	if !atEnd { // the stream has just changed
@@ -187,8 +194,8 @@ func (r *reader) buildCondition(ctx context.Context, conn *pgx.Conn) (string, er
 
 // scan shows the entries after the position, up to another. A recovery meanwhile would give greater terms to its entries.
 func (r *reader) scan(ctx context.Context, conn *pgx.Conn, to position) error {
-	query := fmt.Sprintf("SELECT tableoid, * FROM %s WHERE entry_id BETWEEN %d AND %d AND term <= %d AND %s ORDER BY entry_id",
-		stream.SQL(r.name), r.at.id+1, to.id, cmp.Or(to.term, math.MaxInt64), r.condition)
+	query := fmt.Sprintf("SELECT tableoid, %s* FROM %s WHERE entry_id BETWEEN %d AND %d AND term <= %d AND %s ORDER BY entry_id",
+		r.hidden, stream.SQL(r.name), r.at.id+1, to.id, cmp.Or(to.term, math.MaxInt64), r.condition)
 	rows := conn.PgConn().ExecParams(ctx, query, nil, nil, nil, nil)
 	for rows.NextRow() {
 		if err := r.visit(conn, rows); err != nil {

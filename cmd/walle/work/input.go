@@ -41,6 +41,9 @@ func (in *input) describe(ctx context.Context, conn *pgx.Conn, consumer, createO
 	if err != nil {
 		return nil
 	}
+	if all.Fields[0].Name != "entry_id" { // a table
+		return in.expect(all.Fields)
+	}
 	declared := row.Row{Fields: all.Fields, Values: make([][]byte, len(all.Fields))}.Declared().Fields
 	if versioned {
 		declared = declared[1:]

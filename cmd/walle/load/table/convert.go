@@ -43,6 +43,25 @@ func (c *Converter) Survey(source Source, yield func([]byte) bool) (undecided bo
 	return p.undecided, err
 }
 
+// Named returns the columns for which a file has fields. It calls yield like Survey.
+func (c *Converter) Named(source Source, yield func([]byte) bool) (named []Column, _ error) {
+	p := c.newPass()
+	p.surveying = true
+	for i := range p.columns {
+		p.columns[i].NotNull, p.columns[i].Generated = false, false
+	}
+	err := p.run(source, func(row []byte) bool { return yield(row) && p.file.Format != Delimited }) // its header says all
+	for i, t := range p.columns {
+		if t.seenIn > 0 {
+			named = append(named, c.columns[i])
+		}
+	}
+	if err == ErrStopped {
+		err = nil
+	}
+	return named, err
+}
+
 // ErrStopped means that the consumer needs no more rows.
 var ErrStopped = errors.New("stopped")
 
@@ -233,7 +252,10 @@ func (p *pass) convert(r record) error {
 		}
 	}
 	for i := range p.columns {
-		if t := &p.columns[i]; t.NotNull && p.values[i] == nil {
+		switch t := &p.columns[i]; {
+		case t.Generated && t.seenIn != p.record:
+			return cellError(r.line, t.Name, errors.New("other rows give it, so it is not generated. Load the rows without it separately"))
+		case t.NotNull && p.values[i] == nil:
 			return cellError(r.line, t.Name, errors.New("it has no value, and cannot be null"))
 		}
 	}

@@ -57,6 +57,8 @@ type Column struct {
 	Unique  bool   // it is the key, and each value has at most one entry
 	Default []byte // in binary form; nil: null
 	Number  int16  // its attnum, which no other column of the stream ever gets
+	// Generated says that it has a counter or a computed default. Either all rows of a load give it, or none.
+	Generated bool
 }
 
 // ErrUnfinished means that all lines but the last were read.

@@ -29,7 +29,7 @@ func (st *Statements) AlterColumns(ctx context.Context, req ColumnsRequest) (sta
 		ch.Add[i].Tag = state.TagOf(ch.Add[i])
 	}
 	if len(ch.Add) > 0 { // the fold checks again, but the entry must not be too large
-		if err := (&state.Schema{Columns: ch.Add}).Check(); err != nil {
+		if err := st.checkSchema(ctx, &state.Schema{Columns: ch.Add}); err != nil {
 			return state.Desc{}, engine.Named(err, req.Name)
 		}
 	}
@@ -91,6 +91,9 @@ func (st *Statements) checkSchema(ctx context.Context, s *state.Schema) error {
 	}
 	if s.HasRules() {
 		return st.catalog.Versions.Requires(ctx, state.Version11, "A table, a CHECK or a DEFAULT that is not a constant")
+	}
+	if s.HasAddresses() {
+		return st.catalog.Versions.Requires(ctx, state.Version11, "A column of type inet or cidr")
 	}
 	if s.IsRedefined() {
 		return st.catalog.Versions.Requires(ctx, state.Version8, redefining)

@@ -19,7 +19,7 @@ const revision = 1
 // rankedTypes have ranks and hashes.
 var rankedTypes = []datum.OID{datum.BoolOID, datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.Float4OID, datum.Float8OID,
 	datum.NumericOID, datum.TextOID, datum.VarcharOID, datum.BPCharOID, datum.ByteaOID, datum.UUIDOID, datum.DateOID,
-	datum.TimeOID, datum.TimestampOID, datum.TimestamptzOID, datum.IntervalOID}
+	datum.TimeOID, datum.TimestampOID, datum.TimestamptzOID, datum.IntervalOID, datum.InetOID}
 
 func hasRanks(t datum.OID) bool { return slices.Contains(rankedTypes, t) }
 

@@ -157,7 +157,7 @@ func isIndexable(e expr) bool {
 // No setting changes how these types are printed or parsed. For timestamptz, guarded sees to that.
 var (
 	printedAlike = []OID{datum.TextOID, datum.VarcharOID, datum.BPCharOID, datum.Int2OID, datum.Int4OID, datum.Int8OID,
-		datum.NumericOID, datum.BoolOID, datum.UUIDOID, datum.JSONOID, datum.JSONBOID}
+		datum.NumericOID, datum.BoolOID, datum.UUIDOID, datum.InetOID, datum.JSONOID, datum.JSONBOID}
 	parsedAlike = append([]OID{datum.Float4OID, datum.Float8OID, datum.ByteaOID, datum.TimestamptzOID}, printedAlike...)
 )
 

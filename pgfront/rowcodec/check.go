@@ -49,7 +49,7 @@ func CheckType(column string, t datum.OID) error {
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition,
 			"column \"%s\" has pseudo-type %s", column, datum.TypeName(t))
 	case !datum.Storable(t):
-		return pgerror.Unsupported("a column of type %s", datum.TypeName(t))
+		return pgerror.Unsupported("a column of type %s", datum.TypeName(t)).WithHint("Store its values as text, or as jsonb.")
 	}
 	return nil
 }
@@ -59,10 +59,10 @@ func CheckKey(c state.Column) error {
 	switch t := datum.OID(c.Type); {
 	case datum.IsInteger(t), datum.IsMoment(t), t == datum.NumericOID && c.Typmod >= 0:
 	case t == datum.TextOID, t == datum.VarcharOID, t == datum.ByteaOID, t == datum.UUIDOID:
-	case t == datum.BoolOID, t == datum.TimeOID:
+	case t == datum.BoolOID, t == datum.TimeOID, t == datum.InetOID:
 	default:
 		return pgerror.Unsupported("a key of type %s", datum.TypeName(t)).
-			WithHint("Use text, varchar, bytea, uuid, boolean, an integer, numeric(p, s), a date or a time.")
+			WithHint("Use text, varchar, bytea, uuid, inet, boolean, an integer, numeric(p, s), a date or a time.")
 	}
 	return nil
 }

@@ -412,7 +412,7 @@ func aggregates() map[string]aggDef {
 	m["count()"] = aggDef{make: func([]OID, OID) Aggregator { return &counter{} }}
 	def("count(any)", func([]OID, OID) Aggregator { return &counter{} })
 	for _, t := range []string{"int2", "int4", "int8", "float4", "float8", "numeric", "text", "bpchar", "date", "timestamp",
-		"timestamptz", "time", "interval", "oid", "anyarray", "pg_lsn"} {
+		"timestamptz", "time", "interval", "oid", "anyarray", "pg_lsn", "inet"} {
 		def("min("+t+")", func(types []OID, _ OID) Aggregator { return &extremum{t: types[0], sign: -1} })
 		def("max("+t+")", func(types []OID, _ OID) Aggregator { return &extremum{t: types[0], sign: 1} })
 	}

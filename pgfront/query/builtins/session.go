@@ -158,17 +158,6 @@ func resetStatements(c *Call, given []Value) (Value, error) {
 	return datum.String(""), s.ResetStatements(datum.OID(args[0]), datum.OID(args[1]), args[2])
 }
 
-// address is host(inet): addresses here are those of clients, not of networks.
-func address(_ *Call, v Value) (Value, error) { return v, nil }
-
-// addressWithMask is the cast from inet to text, which has the mask even where the type leaves it out.
-func addressWithMask(_ *Call, v Value) (Value, error) {
-	if strings.Contains(v.Str(), ":") {
-		return datum.String(v.Str() + "/128"), nil
-	}
-	return datum.String(v.Str() + "/32"), nil
-}
-
 func constantValue(v Value) Fn0 { return func(*Call) (Value, error) { return v, nil } }
 
 func sessionFunctions() map[string]any {
@@ -211,6 +200,5 @@ func sessionFunctions() map[string]any {
 			name, _ := s.Setting("client_encoding")
 			return datum.String(name)
 		}),
-		"network_show": Fn1(addressWithMask), "network_host": Fn1(address), "inet_abbrev": Fn1(address),
 	}
 }

@@ -32,7 +32,7 @@ var Load = sync.OnceValue(func() *Table {
 		timeFunctions(), intervalFunctions(), jsonFunctions(), arrayFunctions(), sessionFunctions(), catalogFunctions(),
 		boolFunctions(), extractFunctions(), trigFunctions(), realFunctions(), tocharFunctions(), jsonpathFunctions(),
 		rowFunctions(), bucketFunctions(), jsonEditFunctions(), identFunctions(), regexpPositionFunctions(), encodingFunctions(),
-		walFunctions(), jsonRecordFunctions(), sequenceFunctions(), replicationFunctions(), validityFunctions(),
+		walFunctions(), jsonRecordFunctions(), sequenceFunctions(), replicationFunctions(), validityFunctions(), inetFunctions(),
 	} {
 		maps.Copy(t.scalars, list)
 	}

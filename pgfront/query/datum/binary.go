@@ -3,7 +3,6 @@ package datum
 import (
 	"encoding/binary"
 	"math"
-	"net/netip"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -52,8 +51,8 @@ func (c *Codec) AppendBinary(buf []byte, typ OID, v Value) ([]byte, error) {
 
 func (c *Codec) appendStringBinary(buf []byte, typ OID, s string) ([]byte, error) {
 	switch {
-	case typ == InetOID:
-		return appendAddress(buf, s)
+	case IsNetwork(typ):
+		return appendInetBinary(buf, typ, String(s).Inet()), nil
 	case typ == JSONPathOID:
 		buf = append(buf, 1) // the version of the format
 	case typ == CharOID && s == "":
@@ -63,22 +62,6 @@ func (c *Codec) appendStringBinary(buf []byte, typ OID, s string) ([]byte, error
 	}
 	at := len(buf)
 	return c.Client.EncodeFrom(append(buf, s...), at)
-}
-
-// appendAddress writes an address as type inet has it, which the system relations use:
-//
-//	family 2 (IPv4) or 3 | bits of the network | 0 | bytes of the address | address
-func appendAddress(buf []byte, text string) ([]byte, error) {
-	addr, err := netip.ParseAddr(text)
-	if err != nil {
-		return nil, pgerror.Unsupported("binary output of the address %s", text)
-	}
-	family := byte(2)
-	if addr.Is6() {
-		family = 3
-	}
-	bytes := addr.WithZone("").AsSlice()
-	return append(append(buf, family, byte(addr.BitLen()), 0, byte(len(bytes))), bytes...), nil
 }
 
 // intSize is the width of a type that is held as an integer.
@@ -170,6 +153,8 @@ func (c *Codec) parseBinary(typ OID, data []byte) (Value, error) {
 		return c.parseClientText(typ, data)
 	case ByteaOID:
 		return String(string(data)), nil
+	case InetOID, CIDROID:
+		return parseInetBinary(typ, data)
 	case NumericOID:
 		d, err := parseNumericBinary(data)
 		return wrap(Numeric, d, err)

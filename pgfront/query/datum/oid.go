@@ -33,6 +33,7 @@ const (
 	Float4OID                  OID = 700
 	Float8OID                  OID = 701
 	UnknownOID                 OID = 705
+	CIDROID                    OID = 650
 	InetOID                    OID = 869
 	ACLItemOID                 OID = 1033
 	BPCharOID                  OID = 1042

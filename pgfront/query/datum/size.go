@@ -11,6 +11,8 @@ func Size(typ OID, v Value) (n int, ok bool) {
 		return int(t.Len), true
 	case typ == UnknownOID || typ == CstringOID:
 		return len(v.Str()) + 1, true // ends with a zero
+	case IsNetwork(typ):
+		return 6 + v.Inet().Addr().BitLen()/8, true
 	case v.kind == KindString:
 		return 4 + len(v.Str()), true
 	case v.kind == KindNumeric:

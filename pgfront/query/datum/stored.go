@@ -17,7 +17,7 @@ func Storable(t OID) bool {
 		t = elem
 	}
 	switch t {
-	case TextOID, VarcharOID, BPCharOID, NameOID, ByteaOID, NumericOID, JSONOID, JSONBOID, JSONPathOID:
+	case TextOID, VarcharOID, BPCharOID, NameOID, ByteaOID, NumericOID, JSONOID, JSONBOID, JSONPathOID, InetOID, CIDROID:
 		return true
 	}
 	return fixedSize(t) > 0
@@ -131,6 +131,8 @@ func (r *StoredReader) Read(t OID, data []byte) (Value, error) {
 		return inBlock(KindInterval, iv), nil
 	case size > 0 && size == fixedSize(t):
 		return parseFixed(t, data)
+	case IsNetwork(t):
+		return parseInetBinary(t, data)
 	case ElemType(t) != 0:
 		return parseArrayBinary(ElemType(t), data, r.Read, meter{most: math.MaxInt64})
 	}

@@ -132,6 +132,8 @@ func (c *Codec) parseOther(typ OID, s string) (Value, error) {
 	case IntervalOID:
 		iv, err := c.ParseInterval(s, IntervalFields{})
 		return wrap(IntervalValue, iv, err)
+	case InetOID, CIDROID:
+		return parseInet(typ, s)
 	case UUIDOID:
 		return parseUUID(s)
 	case JSONOID:

@@ -52,7 +52,7 @@ func (c *Codec) Text(typ OID, v Value) string {
 
 func isTextual(typ OID) bool {
 	switch typ {
-	case ByteaOID, UUIDOID, CharOID:
+	case ByteaOID, UUIDOID, CharOID, InetOID, CIDROID:
 		return false
 	}
 	return true
@@ -81,6 +81,8 @@ func (c *Codec) appendStringText(buf []byte, typ OID, s string) []byte {
 	switch typ {
 	case ByteaOID:
 		return appendBytea(buf, s, c.style.ByteaEscape)
+	case InetOID, CIDROID:
+		return appendInet(buf, typ, String(s).Inet())
 	case UUIDOID:
 		return appendUUID(buf, s)
 	case CharOID:

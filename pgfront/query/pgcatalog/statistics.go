@@ -2,8 +2,7 @@ package pgcatalog
 
 import (
 	"context"
-	"net"
-	"strconv"
+	"net/netip"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -29,9 +28,9 @@ func listActivity(cat Catalog) []record {
 }
 
 func (rec record) setClient(address string) {
-	if host, port, err := net.SplitHostPort(address); err == nil {
-		n, _ := strconv.Atoi(port)
-		rec["client_addr"], rec["client_port"] = text(host), datum.Int(int64(n))
+	if client, err := netip.ParseAddrPort(address); err == nil {
+		host := netip.PrefixFrom(client.Addr(), client.Addr().BitLen())
+		rec["client_addr"], rec["client_port"] = datum.Inet(host), datum.Int(int64(client.Port()))
 	}
 }
 

@@ -240,6 +240,9 @@ func (a *analyzer) booleanTest(t *pg_query.BooleanTest, s *scope) (expr, error) 
 func (a *analyzer) typeCast(c *pg_query.TypeCast, s *scope) (expr, error) {
 	t, typmod, err := a.catalog.Type(c.TypeName)
 	if err != nil {
+		if d := a.catalog.RowType(c.TypeName); d != nil {
+			return a.rowCast(c, d, s)
+		}
 		return nil, err
 	}
 	if arr := c.Arg.GetAArrayExpr(); arr != nil && datum.ElemType(t) != 0 {

@@ -100,10 +100,11 @@ func (a *analyzer) functionItem(node *functionNode, n *pg_query.Node, defined []
 	if err == nil && defined != nil {
 		return a.recordItem(node, f, args, defined, c.Location)
 	}
-	if err == nil && f.ResultType == datum.RecordOID && !strings.ContainsAny(f.ArgModes, "ot") {
+	hasRowType := err == nil && names == nil && populatedShape(f, args) != nil
+	if err == nil && !hasRowType && f.ResultType == datum.RecordOID && !strings.ContainsAny(f.ArgModes, "ot") {
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "a column definition list is required for functions returning \"record\"").At(c.Location)
 	}
-	if err != nil || !returnsRows(f) {
+	if err != nil || (!hasRowType && !returnsRows(f)) {
 		return a.scalarItem(node, n, s)
 	}
 	if args, err = a.inOrder(f, args, names, c.Location); err != nil {
@@ -137,11 +138,21 @@ func (a *analyzer) recordItem(node *functionNode, f *overload.Function, args []e
 	if err != nil {
 		return nil, err
 	}
+	call, err := a.recordCall(f, args, columns, at)
+	if err != nil {
+		return nil, err
+	}
+	node.add(call, nil, len(columns))
+	return slices.Clone(columns), nil
+}
+
+// recordCall is a call of a function that makes rows with some columns of JSON objects.
+func (a *analyzer) recordCall(f *overload.Function, args []expr, columns []outColumn, at int32) (*setCall, error) {
 	var fields []builtins.RecordColumn
 	for _, c := range columns {
 		fields = append(fields, builtins.RecordColumn{Name: c.name, Type: c.t, Typmod: c.typmod})
 	}
-	args, err = a.arguments(f, args, at)
+	args, err := a.arguments(f, args, at)
 	if err != nil {
 		return nil, err
 	}
@@ -149,10 +160,8 @@ func (a *analyzer) recordItem(node *functionNode, f *overload.Function, args []e
 	for _, c := range columns {
 		types = append(types, c.t) // tells whether the catalog is looked at
 	}
-	call := &setCall{fn: builtins.RecordFunc(f.Name, fields), args: args, info: call0(types, f.ResultType), shape: columns,
-		text: f.Name + "(" + joinStrings(args) + ")"}
-	node.add(call, nil, len(columns))
-	return slices.Clone(columns), nil
+	return &setCall{fn: builtins.RecordFunc(f.Name, fields), args: args, info: call0(types, f.ResultType), shape: columns,
+		text: f.Name + "(" + joinStrings(args) + ")"}, nil
 }
 
 // definedColumns analyzes a column definition list.

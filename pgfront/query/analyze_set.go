@@ -83,6 +83,9 @@ func isSetResult(l *levelState, e expr) bool {
 
 // newSetCall resolves the implementation and the columns that it returns.
 func (a *analyzer) newSetCall(f *overload.Function, args []expr, at int32) (*setCall, error) {
+	if shape := populatedShape(f, args); shape != nil {
+		return a.recordCall(f, args, shape, at)
+	}
 	fn, ok := builtins.Load().Set(f.Proc)
 	if !ok {
 		return nil, pgerror.Unsupported("function %s", overload.Signature(f.Name, f.ArgTypes)).At(at)

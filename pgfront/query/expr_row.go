@@ -196,6 +196,8 @@ func recordShape(e expr) []outColumn {
 	switch e := e.(type) {
 	case *computed:
 		return e.shape
+	case *typedRow:
+		return e.shape
 	case *column:
 		return e.shape
 	case *outerColumn:

@@ -55,6 +55,9 @@ func (a *analyzer) callFunction(name string, args []expr, at int32) (expr, error
 }
 
 func (a *analyzer) applyFunction(f *overload.Function, args []expr, at int32) (expr, error) {
+	if shape := populatedShape(f, args); shape != nil {
+		return a.populateRow(f, args, shape, at)
+	}
 	fn, ok := builtins.Load().ByProc(f.Proc)
 	if !ok {
 		return nil, pgerror.Unsupported("function %s", overload.Signature(f.Name, f.ArgTypes)).At(at)

@@ -128,6 +128,11 @@ func RecordFunc(name string, columns []RecordColumn) SetFunc {
 				if columns != nil && !slices.EqualFunc(columns, r.columns, func(a, b RecordColumn) bool { return a.Type == b.Type }) {
 					return nil, pgerror.Newf(pgerrcode.DatatypeMismatch, "function return row and query-specified return row do not match")
 				}
+				if v[0].Record().Names != nil { // a record does not carry the modifiers of its row type
+					for i, column := range columns {
+						r.columns[i].Typmod = column.Typmod
+					}
+				}
 			}
 			v, types = v[1:], types[1:]
 		}

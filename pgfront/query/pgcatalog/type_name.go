@@ -9,14 +9,13 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/pgdata"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/query/syntax"
 )
 
 // Type resolves a type in the tree and its modifier.
 func (cat Catalog) Type(n *pg_query.TypeName) (t OID, typmod int32, err error) {
-	var names []string
-	for _, part := range n.Names {
-		names = append(names, part.GetString_().GetSval())
-	}
+	names := syntax.Names(n.Names)
 	if n.PctType || n.Setof {
 		return 0, -1, pgerror.Unsupported("type %s%%TYPE", strings.Join(names, ".")).At(n.Location)
 	}
@@ -49,6 +48,18 @@ func (cat Catalog) Type(n *pg_query.TypeName) (t OID, typmod int32, err error) {
 		return 0, -1, pgerror.Newf(pgerrcode.UndefinedObject, "type \"%s\" does not exist", full).At(n.Location)
 	}
 	return t, typmod, nil
+}
+
+// RowType returns the relation that the name of a type refers to, or nil.
+func (cat Catalog) RowType(n *pg_query.TypeName) *relation.Desc {
+	schema, name, err := cat.qualified(syntax.Names(n.Names))
+	if err != nil || n.Typmods != nil {
+		return nil
+	}
+	if rel := cat.Relation(schema, name); rel != nil {
+		return rel.Desc()
+	}
+	return nil
 }
 
 // readTypmod reads the modifiers of varchar(n), numeric(p, s), timestamp(p) …

@@ -26,20 +26,16 @@ func openIndexes(s *Server) *index.Registry {
 // restorableIndexes returns those indexes of a backup that the restored stream can have, and warns of the others. The
 // entries matter more than an index, so none fails a restore.
 func restorableIndexes(ctx context.Context, s *session, schema *state.Schema, saved state.Indexes) (list state.Indexes) {
-	for _, x := range saved {
-		if !x.Fits(schema) { // at the time to which the stream is restored
+	for parts := range saved.Grouped() {
+		if !parts.Fit(schema) { // at the time to which the stream is restored
 			continue
 		}
-		err := s.server.cfg.Catalog.Versions.Requires(ctx, state.Version10, "An index")
-		if err == nil {
-			err = s.server.cluster.Indexes.Check(ctx, schema, x)
-		}
-		if err != nil {
-			s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "index \"%s\" is not restored", x.Name).
+		if err := s.server.cluster.Indexes.Check(ctx, schema, parts); err != nil {
+			s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "index \"%s\" is not restored", parts[0].Name).
 				WithDetail("%v", err).WithHint("Create it again with CREATE INDEX."))
 			continue
 		}
-		list = append(list, x)
+		list = append(list, parts...)
 	}
 	return list
 }

@@ -1,8 +1,10 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,12 +14,16 @@ import (
 )
 
 // Index is what CREATE INDEX has defined. The catalog does not interpret its expressions. Backups store it as JSON.
+//
+// An index on several columns is an Index for each of them, its parts. They have one name, and come and go together.
 type Index struct {
-	ID     IndexID `json:"-"`
-	Name   string  // unique among the indexes of all streams
-	Method IndexMethod
-	Value  Expression
-	Where  Expression `json:",omitempty"` // nil unless the index is partial
+	ID   IndexID `json:"-"`
+	Name string  // unique among the indexes of all streams
+	// Continues marks each part after the first, from Version11 on.
+	Continues bool `json:",omitempty"`
+	Method    IndexMethod
+	Value     Expression
+	Where     Expression `json:",omitempty"` // nil unless the index is partial
 	// Exempt says that the index was created before Version11, and so counts for no quota. Otherwise an upgrade could
 	// stop the appends of its owner.
 	Exempt bool `json:"-"`
@@ -38,6 +44,7 @@ const (
 // Limits of indexes.
 const (
 	IndexesMax    = 16      // of a stream
+	PartsMax      = 32      // of all indexes of a stream
 	ExpressionMax = 2000    // bytes of an Expression, in which a column counts as one
 	IndexIDs      = 1 << 30 // leaves two bits of an OID free
 )
@@ -78,14 +85,32 @@ func (s *Schema) NameOf(number int) string {
 	return ""
 }
 
-// Fits reports whether a schema has all columns of the index.
-func (x Index) Fits(s *Schema) bool {
-	lacks := func(f Fragment) bool { return f.Column != 0 && s.NameOf(f.Column) == "" }
-	return !slices.ContainsFunc(x.Value, lacks) && !slices.ContainsFunc(x.Where, lacks)
-}
-
 // Indexes are those of one stream, the oldest first. They are never changed in place.
 type Indexes []Index
+
+// Grouped yields the parts of each index.
+func (list Indexes) Grouped() iter.Seq[Indexes] {
+	return func(yield func(Indexes) bool) {
+		start := 0
+		for end := 1; end <= len(list); end++ {
+			if end < len(list) && list[end].Continues {
+				continue
+			}
+			if !yield(list[start:end]) {
+				return
+			}
+			start = end
+		}
+	}
+}
+
+// Fit reports whether a schema has all columns of the indexes.
+func (list Indexes) Fit(s *Schema) bool {
+	lacks := func(f Fragment) bool { return f.Column != 0 && s.NameOf(f.Column) == "" }
+	return !slices.ContainsFunc(list, func(x Index) bool {
+		return slices.ContainsFunc(x.Value, lacks) || slices.ContainsFunc(x.Where, lacks)
+	})
+}
 
 // Sum identifies the content of the list.
 func (list Indexes) Sum() uint64 {
@@ -111,7 +136,9 @@ func (list Indexes) Check() error {
 			return err
 		}
 	}
-	return ListError{"indexes on a stream", IndexesMax, "Drop one with DROP INDEX."}.check(len(list))
+	return cmp.Or(
+		ListError{"indexes on a stream", IndexesMax, "Drop one with DROP INDEX."}.check(len(slices.Collect(list.Grouped()))),
+		ListError{"columns in the indexes of a stream", PartsMax, "Index each column once. A query combines indexes."}.check(len(list)))
 }
 
 func (e Expression) size() (bytes int) {
@@ -132,6 +159,7 @@ type IndexCreated struct {
 	ID    replication.StreamID
 	Named string // as in StreamDropped
 	Index Index
+	More  Indexes // its other parts, from Version11 on
 }
 
 // IndexDropped removes an index, if the stream has it.
@@ -148,10 +176,11 @@ func (f *Fold) createIndex(c *IndexCreated) Outcome {
 	if has(f.now.indexNames, c.Index.Name) {
 		return Outcome{Desc: *old, Err: &api.Error{Op: "alter", Kind: api.KindExists, Name: c.Index.Name}}
 	}
-	if !c.Index.Fits(old.Schema) {
+	parts := append(Indexes{c.Index}, c.More...)
+	if !parts.Fit(old.Schema) {
 		return Outcome{Desc: *old, Err: Invalid("A column of the index was dropped while the statement ran.", "")}
 	}
-	list := append(slices.Clip(old.Indexes), c.Index)
+	list := slices.Concat(old.Indexes, parts)
 	if err := list.Check(); err != nil {
 		return Outcome{Desc: *old, Err: err}
 	}
@@ -181,17 +210,20 @@ func (f *Fold) listIndexes(d *Desc) {
 		return
 	}
 	var kept Indexes
-	for _, x := range d.Indexes {
-		if !x.Fits(d.Schema) {
+	for parts := range d.Indexes.Grouped() {
+		if !parts.Fit(d.Schema) {
 			continue
 		}
-		x.Name = FreeName(x.Name, func(name string) bool { return has(f.now.indexNames, name) })
-		for next := IndexID(f.now.version); x.ID == 0 || has(f.now.indexIDs, x.ID); next++ {
-			x.ID = next % IndexIDs
+		name := FreeName(parts[0].Name, func(name string) bool { return has(f.now.indexNames, name) })
+		f.now.indexNames.Set(name, d)
+		for _, x := range parts {
+			x.Name = name
+			for next := IndexID(f.now.version); x.ID == 0 || has(f.now.indexIDs, x.ID); next++ {
+				x.ID = next % IndexIDs
+			}
+			f.now.indexIDs.Set(x.ID, d)
+			kept = append(kept, x)
 		}
-		f.now.indexNames.Set(x.Name, d)
-		f.now.indexIDs.Set(x.ID, d)
-		kept = append(kept, x)
 	}
 	d.Indexes = kept
 }
@@ -219,6 +251,9 @@ func (ch *IndexCreated) format(c *coder) {
 	uvarint(c, &ch.ID)
 	c.string(&ch.Named)
 	c.index(&ch.Index)
+	if c.as >= Version11 {
+		c.indexes(&ch.More)
+	}
 }
 
 func (ch *IndexDropped) format(c *coder) {
@@ -235,6 +270,9 @@ func (c *coder) indexes(list *Indexes) {
 func (c *coder) index(x *Index) {
 	uvarint(c, &x.ID)
 	c.string(&x.Name)
+	if c.as >= Version11 {
+		c.bool(&x.Continues)
+	}
 	c.string((*string)(&x.Method))
 	c.expression(&x.Value)
 	c.expression(&x.Where)

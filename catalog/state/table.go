@@ -52,7 +52,7 @@ func (s *Schema) CheckIndex(name string) int {
 }
 
 // Fits reports whether a schema has all columns of the check.
-func (c Check) Fits(s *Schema) bool { return Index{Value: c.Condition}.Fits(s) }
+func (c Check) Fits(s *Schema) bool { return Indexes{{Value: c.Condition}}.Fit(s) }
 
 // ChangedAt returns when a column was last redefined or a check added, in µs since 1970; 0 if that has never happened.
 func (s *Schema) ChangedAt() (at int64) {

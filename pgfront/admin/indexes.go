@@ -28,21 +28,30 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 	if err := s.MustOwn(d); err != nil {
 		return err
 	}
-	x, err := s.Cluster().Indexes.Define(ctx, s.Planner(), stmt, d)
+	parts, err := s.Cluster().Indexes.Define(ctx, s.Planner(), stmt, d)
 	if err != nil {
 		return sql.Located(stmt, err)
 	}
 	taken := func(name string) bool { return isRelation(s, name) }
+	var columns []string
+	for _, value := range stmt.Values {
+		columns = append(columns, syntax.ColumnName(value))
+	}
 	for {
-		if stmt.Name == "" {
-			x.Name = state.FreeName(pgcatalog.IndexName(d.Name, syntax.ColumnName(stmt.Value)), taken)
-		} else if taken(x.Name) {
-			return skipIf(s, stmt.IfNotExists, pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", x.Name))
+		name := stmt.Name
+		if name == "" {
+			name = state.FreeName(pgcatalog.IndexName(d.Name, columns...), taken)
+		} else if taken(name) {
+			return skipIf(s, stmt.IfNotExists, pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", name))
 		}
-		if err := append(slices.Clip(d.Indexes), x).Check(); err != nil { // the fold checks again, but its entry must be small
+		for i := range parts {
+			parts[i].Name = name
+		}
+		if err := slices.Concat(d.Indexes, parts).Check(); err != nil { // the fold checks again, but its entry must be small
 			return engine.Named(err, d.Name)
 		}
-		err := s.Cluster().Catalog.Statements.ChangeIndexes(ctx, d.Name, &state.IndexCreated{ID: d.ID, Named: d.Name, Index: x})
+		created := &state.IndexCreated{ID: d.ID, Named: d.Name, Index: parts[0], More: parts[1:]}
+		err := s.Cluster().Catalog.Statements.ChangeIndexes(ctx, d.Name, created)
 		if err == nil {
 			warnOfQuota(s, d)
 		}

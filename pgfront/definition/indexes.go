@@ -10,8 +10,8 @@ import (
 // addIndexes adds the indexes of a stream, in the order of their names.
 func (d *dump) addIndexes(stream state.Desc) {
 	var texts []string
-	for _, x := range stream.Indexes {
-		texts = append(texts, index.Statement(stream, x))
+	for parts := range stream.Indexes.Grouped() {
+		texts = append(texts, index.Statement(stream, parts...))
 	}
 	slices.Sort(texts)
 	d.add(Statement{Stream: stream.Name, Foreign: !d.actor.Owns(&stream.Access)}, "index", texts...)

@@ -3,6 +3,7 @@ package index
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
@@ -17,18 +18,43 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// Define checks a statement with the planner of its session, and returns its index as the catalog stores it.
-func (r *Registry) Define(ctx context.Context, session *query.Planner, stmt *sql.CreateIndex, d state.Desc) (x state.Index, err error) {
+// Define checks a statement with the planner of its session, and returns the parts of its index as the catalog stores them.
+func (r *Registry) Define(ctx context.Context, session *query.Planner, stmt *sql.CreateIndex, d state.Desc) (parts state.Indexes, _ error) {
+	if len(stmt.Values) > state.PartsMax {
+		return nil, pgerror.Newf(pgerrcode.TooManyColumns, "cannot use more than %d columns in an index", state.PartsMax)
+	}
+	for i, value := range stmt.Values {
+		x, err := r.definePart(ctx, session, stmt, value, d)
+		if err != nil {
+			return nil, err
+		}
+		x.Continues = i > 0
+		parts = append(parts, x)
+	}
+	return parts, r.checkVersion(ctx, parts)
+}
+
+// checkVersion returns an error unless every node understands an index with these parts.
+func (r *Registry) checkVersion(ctx context.Context, parts state.Indexes) error {
+	if len(parts) > 1 {
+		return r.cfg.Catalog.Versions.Requires(ctx, state.Version11, "An index on several columns")
+	}
+	return r.cfg.Catalog.Versions.Requires(ctx, state.Version10, "An index")
+}
+
+func (r *Registry) definePart(
+	ctx context.Context, session *query.Planner, stmt *sql.CreateIndex, value *pg_query.Node, d state.Desc,
+) (x state.Index, err error) {
 	x = state.Index{Name: stmt.Name, Method: state.IndexMethod(stmt.Method)}
 	rel := r.cfg.Describe(d)
-	stated, err := session.Indexed(ctx, stmt.Value, stmt.Where, rel)
+	stated, err := session.Indexed(ctx, value, stmt.Where, rel)
 	if err != nil {
 		return x, err
 	}
 	if err := checkMethod(x.Method, stated.Type); err != nil {
 		return x, err
 	}
-	if x.Value, err = expressionOf(stmt.Value, rel); err != nil {
+	if x.Value, err = expressionOf(value, rel); err != nil {
 		return x, err
 	}
 	if x.Where, err = expressionOf(stmt.Where, rel); err != nil {
@@ -81,12 +107,17 @@ func textOf(e state.Expression, schema *state.Schema) string {
 }
 
 // Statement returns the statement that creates an index unless it exists.
-func Statement(d state.Desc, x state.Index) string {
+func Statement(d state.Desc, parts ...state.Index) string {
+	var values []string
+	for _, part := range parts {
+		values = append(values, textOf(part.Value, d.Schema))
+	}
+	x := parts[0]
 	text := "CREATE INDEX IF NOT EXISTS " + quote.Name(x.Name) + " ON " + quote.Name(d.Name)
 	if x.Method != state.BTree {
 		text += " USING " + string(x.Method)
 	}
-	text += " (" + textOf(x.Value, d.Schema) + ")"
+	text += " (" + strings.Join(values, ", ") + ")"
 	if x.Where != nil {
 		text += " WHERE " + textOf(x.Where, d.Schema)
 	}
@@ -101,10 +132,10 @@ func (r *Registry) plan(ctx context.Context, d state.Desc, x state.Index) (*quer
 		return nil, err
 	}
 	stmt, ok := list[0].(*sql.CreateIndex)
-	if !ok || len(list) != 1 {
+	if !ok || len(list) != 1 || len(stmt.Values) != 1 {
 		return nil, pgerror.Newf(pgerrcode.InvalidObjectDefinition, "the definition is not that of an index")
 	}
-	e, err := query.NewIndexPlanner(r.cfg.Memory).Indexed(ctx, stmt.Value, stmt.Where, r.cfg.Describe(d))
+	e, err := query.NewIndexPlanner(r.cfg.Memory).Indexed(ctx, stmt.Values[0], stmt.Where, r.cfg.Describe(d))
 	if err != nil {
 		return nil, err
 	}
@@ -112,9 +143,13 @@ func (r *Registry) plan(ctx context.Context, d state.Desc, x state.Index) (*quer
 }
 
 // Check returns an error unless a stream with a schema can have a stored index.
-func (r *Registry) Check(ctx context.Context, schema *state.Schema, x state.Index) error {
-	_, err := r.plan(ctx, state.Desc{Schema: schema}, x)
-	return err
+func (r *Registry) Check(ctx context.Context, schema *state.Schema, parts state.Indexes) error {
+	for _, x := range parts {
+		if _, err := r.plan(ctx, state.Desc{Schema: schema}, x); err != nil {
+			return err
+		}
+	}
+	return r.checkVersion(ctx, parts)
 }
 
 // StreamOfBuiltIn finds the stream whose index on entry_id or on the key has a name.

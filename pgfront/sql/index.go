@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +20,7 @@ type CreateIndex struct {
 	Stream      Name
 	Method      string
 	IfNotExists bool
-	Value       *pg_query.Node
+	Values      []*pg_query.Node
 	Where       *pg_query.Node // or nil
 }
 
@@ -46,11 +47,12 @@ func (p piece) createIndex(src Source, n *pg_query.IndexStmt) (Statement, *pgerr
 	if what, hint := unsupportedInIndex(n); what != "" {
 		return &Unsupported{Source: src, What: what, Hint: hint}, nil
 	}
-	elem := n.GetIndexParams()[0].GetIndexElem()
 	s := &CreateIndex{Source: src, Name: n.GetIdxname(), Method: n.GetAccessMethod(), IfNotExists: n.GetIfNotExists(),
-		Value: elem.GetExpr(), Where: n.GetWhereClause()}
-	if s.Value == nil {
-		s.Value = pg_query.MakeColumnRefNode([]*pg_query.Node{pg_query.MakeStrNode(elem.GetName())}, -1)
+		Where: n.GetWhereClause()}
+	for _, param := range n.GetIndexParams() {
+		elem := param.GetIndexElem()
+		column := pg_query.MakeColumnRefNode([]*pg_query.Node{pg_query.MakeStrNode(elem.GetName())}, -1)
+		s.Values = append(s.Values, cmp.Or(elem.GetExpr(), column))
 	}
 	var err *pgerror.Error
 	s.Stream, err = p.relation(n.GetRelation())
@@ -59,11 +61,11 @@ func (p piece) createIndex(src Source, n *pg_query.IndexStmt) (Statement, *pgerr
 
 // unsupportedInIndex returns the part of a statement that is not supported, or "", and the nearest form that is.
 func unsupportedInIndex(n *pg_query.IndexStmt) (what, hint string) {
-	switch elem := n.GetIndexParams()[0].GetIndexElem(); {
+	switch {
 	case n.GetUnique():
 		return "CREATE UNIQUE INDEX", "Leave out UNIQUE. To refuse duplicates, declare the column UNIQUE in CREATE STREAM … WITH (writers = 'any')."
-	case len(n.GetIndexParams()) > 1:
-		return "an index on several columns", "Create an index on each column. A query combines them."
+	case len(n.GetIndexParams()) > 1 && n.GetAccessMethod() == "hash":
+		return "a hash index on several columns", "Leave out USING, or create an index on each column."
 	case slices.Contains([]string{"gin", "gist", "spgist"}, n.GetAccessMethod()):
 		return "an index with the method " + n.GetAccessMethod(),
 			"Leave out USING. For JSON, index the member that you search by: CREATE INDEX ON s ((doc ->> 'id'))."
@@ -71,7 +73,7 @@ func unsupportedInIndex(n *pg_query.IndexStmt) (what, hint string) {
 		return "INCLUDE in an index", "Leave it out. A look-up reads the whole entry."
 	case n.GetOptions() != nil, n.GetTableSpace() != "":
 		return "an option of an index", "Leave out WITH and TABLESPACE."
-	case elem.GetOpclass() != nil, elem.GetCollation() != nil:
+	case slices.ContainsFunc(n.GetIndexParams(), hasOwnOrder):
 		return "an operator class or a collation in an index", "Leave it out. Texts are compared by their bytes."
 	}
 	for range nodesOf[*pg_query.SubLink](n) {
@@ -81,6 +83,19 @@ func unsupportedInIndex(n *pg_query.IndexStmt) (what, hint string) {
 		return "a parameter in an index", "Write its value as a constant."
 	}
 	return "", ""
+}
+
+// hasOwnOrder reports whether a column of an index has a collation or an operator class. The classes that compare
+// bytes do not count, since every index does that.
+func hasOwnOrder(param *pg_query.Node) bool {
+	elem := param.GetIndexElem()
+	if class := elem.GetOpclass(); class != nil {
+		bytewise := []string{"text_pattern_ops", "varchar_pattern_ops", "bpchar_pattern_ops"}
+		if !slices.Contains(bytewise, class[len(class)-1].GetString_().GetSval()) {
+			return true
+		}
+	}
+	return elem.GetCollation() != nil
 }
 
 func dropIndex(src Source, n *pg_query.DropStmt) (Statement, *pgerror.Error) {

@@ -53,7 +53,11 @@ func (c *keyClient) changeIndexes(ctx context.Context, s *session, d state.Desc)
 	const headerColumns = 3
 	value := state.Expression{{Column: 1}, {Column: headerColumns + len(d.Schema.Columns)}}[:1+c.random.IntN(indexKinds)]
 	name := fmt.Sprint("index_", d.ID, "_", len(value))
-	var ch state.Change = &state.IndexCreated{ID: d.ID, Named: d.Name, Index: state.Index{Name: name, Method: state.BTree, Value: value}}
+	created := &state.IndexCreated{ID: d.ID, Named: d.Name, Index: state.Index{Name: name, Method: state.BTree, Value: value}}
+	if d.ID%2 == 0 && s.catalog.Snapshot().ClusterVersion() >= state.Version11 {
+		created.More = state.Indexes{{Name: name, Continues: true, Method: state.BTree, Value: value[:1]}}
+	}
+	var ch state.Change = created
 	if _, exists := s.catalog.Snapshot().StreamOfIndex(name); exists {
 		if c.random.IntN(8) > 0 {
 			return

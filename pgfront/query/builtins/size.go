@@ -16,7 +16,7 @@ func relationSize(c *Call, v []Value) (Value, error) {
 		return datum.Int(0), nil
 	}
 	if k, ok := c.Catalog.IndexByOID(oid); ok && k.Created != nil {
-		return sizeOfIndexes(c, k.Stream, *k.Created), nil
+		return sizeOfIndexes(c, k.Stream, k.Created...), nil
 	}
 	rel, ok := c.Catalog.Resolver.RelationByOID(oid)
 	if !ok {

@@ -37,7 +37,7 @@ type Index struct {
 	Columns []int
 	Unique  bool
 	Primary bool
-	Created *relation.Index // nil unless CREATE INDEX has made it. The column of an expression is -1
+	Created []relation.Index // for each column, if CREATE INDEX has made it. The column of an expression is -1
 }
 
 // IndexesOf returns the index on entry_id, followed by any on the key; nil if the relation is no stream.
@@ -82,7 +82,7 @@ func indexName(stream, column, suffix string) string {
 func (k Index) Name() string {
 	switch {
 	case k.Created != nil:
-		return k.Created.Name
+		return k.Created[0].Name
 	case k.Primary:
 		return PrimaryKeyName(k.Stream.Name)
 	case len(k.Columns) > 1:
@@ -95,7 +95,7 @@ func (k Index) Name() string {
 
 // ColumnNames are not quoted.
 func (k Index) ColumnNames() (names []string) {
-	for _, i := range k.Columns {
+	for i := range k.Columns {
 		names = append(names, k.column(i).Name)
 	}
 	return names
@@ -106,12 +106,12 @@ func (k Index) ColumnList() string { return "(" + strings.Join(k.ColumnTexts(), 
 
 // ColumnTexts returns each column or expression as SQL.
 func (k Index) ColumnTexts() []string {
-	if k.Created != nil {
-		return []string{k.Created.Value}
-	}
 	names := k.ColumnNames()
 	for i, name := range names {
 		names[i] = datum.QuoteIdent(name)
+	}
+	for i, x := range k.Created {
+		names[i] = x.Value
 	}
 	return names
 }
@@ -127,7 +127,7 @@ func (k Index) Kind() string {
 // oid returns the OID of the index or of the constraint, depending on the bit.
 func (k Index) oid(bit OID) OID {
 	if k.Created != nil {
-		return createdBits | OID(k.Created.ID)
+		return createdBits | OID(k.Created[0].ID)
 	}
 	if k.Columns[0] != k.Stream.EntryID {
 		bit |= keyBit
@@ -137,7 +137,7 @@ func (k Index) oid(bit OID) OID {
 
 func (k Index) index() *relation.Desc {
 	var columns []relation.Column
-	for _, i := range k.Columns {
+	for i := range k.Columns {
 		c := k.column(i)
 		columns = append(columns, relation.Column{Name: c.Name, Type: c.Type, Modifier: c.Modifier})
 	}
@@ -155,8 +155,8 @@ func (k Index) Definition(schema string) string {
 	}
 	text := fmt.Sprintf("CREATE %s %s ON %s%s USING %s %s",
 		kind, datum.QuoteIdent(k.Name()), schema, datum.QuoteIdent(k.Stream.Name), k.method(), k.ColumnList())
-	if k.Created != nil && k.Created.Where != "" {
-		return text + " WHERE " + k.Created.Where
+	if where := k.predicate(); where != "" {
+		return text + " WHERE " + where
 	}
 	return text
 }
@@ -243,7 +243,7 @@ func listIndexes(cat Catalog) []record {
 	var list []record
 	for _, k := range cat.indexes() {
 		var collations, classes, options []Value
-		for _, i := range k.Columns {
+		for i := range k.Columns {
 			t := k.column(i).Type
 			class := [2]OID{t, methodOIDs[k.method()]}
 			if classOf[class] == 0 {
@@ -257,7 +257,7 @@ func listIndexes(cat Catalog) []record {
 			"indexrelid": oidValue(k.oid(indexBit)), "indrelid": oidValue(k.Stream.OID), "indnatts": count, "indnkeyatts": count,
 			"indisunique": datum.Bool(k.Unique), "indisprimary": datum.Bool(k.Primary),
 			"indimmediate": yes, "indisvalid": yes, "indisready": yes, "indislive": yes,
-			"indisreplident": datum.Bool(!k.Primary && hasOtherPrimaryKey(k.Stream)),
+			"indisreplident": datum.Bool(k.Unique && !k.Primary && hasOtherPrimaryKey(k.Stream)),
 			"indkey":         datum.VectorValue(datum.Int2OID, k.numbers()), "indcollation": datum.VectorValue(datum.OIDOID, collations),
 			"indclass": datum.VectorValue(datum.OIDOID, classes), "indoption": datum.VectorValue(datum.Int2OID, options),
 		}))

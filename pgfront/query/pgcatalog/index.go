@@ -1,6 +1,8 @@
 package pgcatalog
 
 import (
+	"strings"
+
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -13,12 +15,9 @@ var methodOIDs = map[string]OID{"btree": 403, "hash": 405, "brin": 3580}
 // expressionName is the name of an index's column that is no column of its stream.
 const expressionName = "expr"
 
-// IndexName names an index that is no constraint. column is the name that its value would have in a result.
-func IndexName(stream, column string) string {
-	if column == "?column?" {
-		column = expressionName
-	}
-	return indexName(stream, column, "_idx")
+// IndexName names an index that is no constraint. columns are the names that its values would have in a result.
+func IndexName(stream string, columns ...string) string {
+	return indexName(stream, strings.ReplaceAll(strings.Join(columns, "_"), "?column?", expressionName), "_idx")
 }
 
 // CreatedIndexID returns the ID of the relation.Index with an OID; ok is false for the OID of anything else.
@@ -28,8 +27,12 @@ func CreatedIndexID(oid OID) (id uint32, ok bool) {
 
 func allIndexesOf(d *relation.Desc) []Index {
 	list := IndexesOf(d)
-	for i := range d.Indexes {
-		list = append(list, Index{Stream: d, Columns: []int{d.Indexes[i].Column}, Created: &d.Indexes[i]})
+	for i, x := range d.Indexes {
+		if i == 0 || x.Name != d.Indexes[i-1].Name {
+			list = append(list, Index{Stream: d})
+		}
+		k := &list[len(list)-1]
+		k.Columns, k.Created = append(k.Columns, x.Column), append(k.Created, x)
 	}
 	return list
 }
@@ -49,31 +52,43 @@ func (cat Catalog) streamOfIndex(oid OID) *relation.Desc {
 
 func (k Index) method() string {
 	if k.Created != nil {
-		return k.Created.Method
+		return k.Created[0].Method
 	}
 	return "btree"
 }
 
-// column returns one of k.Columns.
-func (k Index) column(i int) relation.Column {
-	if i < 0 {
-		return relation.Column{Name: expressionName, Type: k.Created.Type}
+// column returns the column at a position of the index.
+func (k Index) column(position int) relation.Column {
+	if k.Columns[position] < 0 {
+		return relation.Column{Name: expressionName, Type: k.Created[position].Type}
 	}
-	return k.Stream.Columns[i]
+	return k.Stream.Columns[k.Columns[position]]
+}
+
+// predicate is "" unless the index is partial.
+func (k Index) predicate() string {
+	if k.Created == nil {
+		return ""
+	}
+	return k.Created[0].Where
 }
 
 // withExpressions completes a row of pg_index.
 func (k Index) withExpressions(row record) record {
-	x := k.Created
-	if x == nil {
-		return row
+	var expressions []string
+	for i, x := range k.Created {
+		if x.Invalid != nil {
+			row["indisvalid"] = datum.Bool(false)
+		}
+		if k.Columns[i] < 0 {
+			expressions = append(expressions, x.Value)
+		}
 	}
-	row["indisvalid"], row["indisreplident"] = datum.Bool(x.Invalid == nil), datum.Bool(false)
-	if x.Column < 0 {
-		row["indexprs"] = text(x.Value)
+	if expressions != nil {
+		row["indexprs"] = text(strings.Join(expressions, ", "))
 	}
-	if x.Where != "" {
-		row["indpred"] = text(x.Where)
+	if where := k.predicate(); where != "" {
+		row["indpred"] = text(where)
 	}
 	return row
 }

@@ -2,7 +2,7 @@ package relation
 
 import "github.com/walle-log/walle/pgfront/query/datum"
 
-// Index is an index that CREATE INDEX has made.
+// Index is an index that CREATE INDEX has made. One on several columns is an Index for each, in a row and with one name.
 type Index struct {
 	ID           uint32
 	Name         string

@@ -32,6 +32,7 @@ var needs = map[string][]need{
 	"Copy": {{"SELECT", "COPY s TO STDOUT"}, {"SELECT", "COPY (SELECT FROM s) TO STDOUT"}, {"INSERT", "COPY s FROM STDIN"},
 		{schema, "COPY walle.restore FROM STDIN (FORMAT binary, stream 'restored')"}},
 	"DeclareCursor": {{"SELECT", "DECLARE c CURSOR WITH HOLD FOR SELECT * FROM s"}},
+	"Lock":          {{"SELECT", "LOCK s IN ACCESS SHARE MODE"}},
 	"Listen":        {{"SELECT", "LISTEN s"}},
 	"ClaimStream":   {{"INSERT", "CLAIM STREAM s"}},
 	"Insert": {{"INSERT", "INSERT INTO s VALUES ('x')"}, {"INSERT, SELECT", "INSERT INTO s SELECT data FROM s"},

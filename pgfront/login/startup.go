@@ -165,10 +165,8 @@ func (s *Startup) set(name, value string) error {
 			return pgerror.Unsupported("physical replication").
 				WithHint("For logical replication, connect with replication=database. For a backup, use walle backup.")
 		}
-	case name == "application_name" && slices.Contains([]string{"pg_dump", "pg_dumpall", "pg_restore"}, value):
-		// They would give up in the middle, over some catalog that is of no use here.
-		return pgerror.Unsupported("%s", value).
-			WithHint("Use COPY name TO STDOUT, or COPY (SELECT ...) TO STDOUT, to write a stream to a file.")
+	case name == "application_name" && value == "pg_dumpall": // PostgreSQL would refuse the settings of our roles
+		return pgerror.Unsupported("%s", value).WithHint("Use pg_dump for an export, or walle backup for a backup with the roles.")
 	case name == relayMark:
 		s.relayedTo = value
 	case strings.HasPrefix(name, "_pq_."):

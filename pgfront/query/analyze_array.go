@@ -5,6 +5,7 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/overload"
 	"github.com/walle-log/walle/pgfront/query/syntax"
@@ -98,6 +99,13 @@ func (a *analyzer) subscripts(base expr, list []*pg_query.Node, s *scope, at int
 	if base.typ() == datum.JSONBOID {
 		return a.jsonSubscripts(base, list, s, at)
 	}
+	if first := list[0].GetAIndices(); base.typ() == datum.NameOID && len(list) == 1 && !first.IsSlice {
+		position, err := a.bound(first.Uidx, s)
+		if err != nil {
+			return nil, err
+		}
+		return newCall("name_subscript", nameByte, true, false, []expr{base, position}, datum.CharOID)
+	}
 	elem := datum.AnyElemType(base.typ())
 	if elem == 0 {
 		return nil, pgerror.Newf(pgerrcode.DatatypeMismatch, "cannot subscript type %s because it does not support subscripting",
@@ -132,6 +140,17 @@ func (a *analyzer) subscripts(base expr, list []*pg_query.Node, s *scope, at int
 		}
 	}
 	return out, nil
+}
+
+// nameByte is name[i]. A name is an array of bytes that counts from 0, and is padded with zeros.
+func nameByte(_ *builtins.Call, name, position Value) (Value, error) {
+	switch text, i := name.Str(), int(position.Int()); {
+	case i < 0 || i > datum.NameLen:
+		return Value{}, nil
+	case i < len(text):
+		return datum.String(text[i : i+1]), nil
+	}
+	return datum.String(""), nil
 }
 
 // bound analyzes a subscript, nil for one that was left out.

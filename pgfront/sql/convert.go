@@ -42,6 +42,8 @@ func (p piece) convert(node *pg_query.Node) (Statement, *pgerror.Error) {
 		if n.CreateSchemaStmt.GetSchemaname() == "public" && n.CreateSchemaStmt.GetIfNotExists() {
 			return &CreateSchema{src}, nil
 		}
+	case *pg_query.Node_LockStmt:
+		return p.lock(src, n.LockStmt)
 	case *pg_query.Node_TransactionStmt:
 		return p.transaction(src, n.TransactionStmt), nil
 	}

@@ -101,7 +101,7 @@ func hintFor(what string) string {
 	case "CREATE EXTENSION", "ALTER EXTENSION", "DROP EXTENSION":
 		return "The only extension is pg_stat_statements, which is built in."
 	case "LOCK":
-		return "Use CLAIM STREAM name to be its only writer."
+		return "Use CLAIM STREAM name to be its only writer. Only IN ACCESS SHARE MODE is accepted."
 	case "NOTIFY":
 		return "Append with INSERT; LISTEN and TAIL STREAM tell of it."
 	case "VACUUM", "ANALYZE", "ANALYSE", "REINDEX", "CLUSTER":

@@ -83,11 +83,7 @@ func indexDef(c *Call, v []Value) (Value, error) {
 
 // constraintDef is pg_get_constraintdef.
 func constraintDef(c *Call, v []Value) (Value, error) {
-	k, ok := c.Catalog.ConstraintByOID(OID(v[0].Int()))
-	if !ok {
-		return Value{}, nil
-	}
-	return datum.String(k.Kind() + " " + k.ColumnList()), nil
+	return c.Catalog.ConstraintDefinition(OID(v[0].Int()), len(v) > 1 && v[1].Bool()), nil
 }
 
 // indexesSize is pg_indexes_size. It counts the indexes of CREATE INDEX, on this node.

@@ -32,7 +32,7 @@ func replicaIdentityIndex(c *Call, oid Value) (Value, error) {
 	if !pgcatalog.IsPublished(d) {
 		return datum.Null, nil
 	}
-	return datum.Int(int64(pgcatalog.ReplicaIdentity(d))), nil
+	return pgcatalog.ReplicaIdentity(d), nil
 }
 
 func slotsOf(c *Call) (pgcatalog.SessionSlots, error) {

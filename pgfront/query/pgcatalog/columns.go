@@ -15,19 +15,19 @@ func listAttributes(cat Catalog) []record {
 		first := len(list)
 		for i, c := range d.Columns {
 			t := datum.TypeInfo(c.Type)
-			if t == nil {
+			if t == nil || i < d.Hidden {
 				continue
 			}
 			rec := record{
-				"attrelid": oidValue(d.OID), "attname": text(c.Name), "attnum": datum.Int(int64(d.Number(i))),
+				"attrelid": oidValue(d.OID), "attname": text(c.Name), "attnum": datum.Int(int64(d.Attnum(i))),
 				"atttypid": oidValue(c.Type), "atttypmod": datum.Int(int64(c.Typmod())), "attlen": datum.Int(int64(t.Len)),
 				"attbyval": datum.Bool(t.ByVal), "attstorage": char(t.Storage), "attalign": char(t.Align),
-				"attnotnull": datum.Bool(c.NotNull), "atthasdef": datum.Bool(defaultOf(d, i) != ""),
+				"attnotnull": datum.Bool(cat.isNotNull(d, i)), "atthasdef": datum.Bool(cat.defaultOf(d, i) != ""),
 				"attstattarget": datum.Int(-1), "attcacheoff": datum.Int(-1), "attislocal": datum.Bool(true),
 				"attcollation": oidValue(OID(t.Collation)),
 			}
-			if isIdentity(d, i) {
-				rec["attidentity"] = char('d')
+			if identity := cat.identityOf(d, i); identity != 0 {
+				rec["attidentity"] = char(identity)
 			}
 			if t.IsArray() && d.EntryID >= 0 {
 				rec["attndims"] = datum.Int(1)
@@ -35,6 +35,7 @@ func listAttributes(cat Catalog) []record {
 			list = append(list, rec)
 		}
 		for _, number := range d.Dropped {
+			number -= d.Hidden
 			list = slices.Insert(list, first+number-1, droppedAttribute(d, number))
 		}
 	}
@@ -50,8 +51,25 @@ func droppedAttribute(d *relation.Desc, number int) record {
 	}
 }
 
-// isIdentity reports whether column i is shown as a generated id. See defaultOf for shared streams.
-func isIdentity(d *relation.Desc, i int) bool { return i == d.EntryID && !d.Shared }
+// identityOf returns attidentity, which is 0 unless column i is shown as a generated id. See defaultOf for shared streams.
+func (cat Catalog) identityOf(d *relation.Desc, i int) byte {
+	switch {
+	case d.Counter != nil && d.Counter.Column == i:
+		return d.Counter.Identity
+	case i == d.EntryID && !d.Shared && !cat.exports():
+		return 'd'
+	}
+	return 0
+}
+
+// isNotNull reports whether column i is shown as NOT NULL. In a shared stream, term and appended_at are not: they have
+// no default there, so tools would demand the values that INSERT refuses.
+func (cat Catalog) isNotNull(d *relation.Desc, i int) bool {
+	if d.Shared && d.EntryID < i && i <= d.AppendedAt {
+		return cat.exports()
+	}
+	return d.Columns[i].NotNull
+}
 
 // defaultOf returns the default of column i as SQL; "" if it has none. The columns that an append fills in have one, so
 // that a generated model leaves them out. Some tools recognize a generated id only by nextval().
@@ -60,11 +78,15 @@ func isIdentity(d *relation.Desc, i int) bool { return i == d.EntryID && !d.Shar
 // transaction block fail. The stream accepts nulls for them instead.
 //
 // IMPORT FOREIGN SCHEMA can copy these defaults into PostgreSQL, so they name nothing that only WALLE has.
-func defaultOf(d *relation.Desc, i int) string {
+func (cat Catalog) defaultOf(d *relation.Desc, i int) string {
 	switch {
+	case d.Counter != nil && d.Counter.Column == i && d.Counter.Identity == 0:
+		return counter{d}.nextValue(cat)
+	case d.Columns[i].Default != "" && cat.exports() && !isPortable(d.Columns[i].Default):
+		return ""
 	case d.EntryID < 0 || i > d.AppendedAt:
 		return d.Columns[i].Default
-	case d.Shared:
+	case d.Shared, cat.exports():
 		return ""
 	case i == d.EntryID:
 		return "nextval(NULL::regclass)"
@@ -74,14 +96,17 @@ func defaultOf(d *relation.Desc, i int) string {
 	return "NULL::bigint"
 }
 
-// listDefaults lists pg_attrdef. The OID of a row is made of its stream's and the number of its column.
+// defaultOID returns the OID of a row of pg_attrdef.
+func defaultOID(d *relation.Desc, i int) OID { return d.OID<<11 | OID(d.Number(i)) }
+
+// listDefaults lists pg_attrdef.
 func listDefaults(cat Catalog) []record {
 	var list []record
 	for _, d := range cat.relations() {
 		for i := range d.Columns {
-			if value := defaultOf(d, i); value != "" {
-				list = append(list, record{"oid": oidValue(d.OID<<11 | OID(d.Number(i))), "adrelid": oidValue(d.OID),
-					"adnum": datum.Int(int64(d.Number(i))), "adbin": text(value)})
+			if value := cat.defaultOf(d, i); value != "" {
+				list = append(list, record{"oid": oidValue(defaultOID(d, i)), "adrelid": oidValue(d.OID),
+					"adnum": datum.Int(int64(d.Attnum(i))), "adbin": text(value)})
 			}
 		}
 	}
@@ -91,8 +116,8 @@ func listDefaults(cat Catalog) []record {
 func listInfoColumns(cat Catalog) []record {
 	var list []record
 	for _, d := range cat.relations() {
-		for i, c := range d.Columns {
-			list = append(list, infoColumn(cat, d, i, c))
+		for i, c := range d.Columns[d.Hidden:] {
+			list = append(list, infoColumn(cat, d, d.Hidden+i, c))
 		}
 	}
 	return list
@@ -101,9 +126,9 @@ func listInfoColumns(cat Catalog) []record {
 func infoColumn(cat Catalog, d *relation.Desc, i int, c relation.Column) record {
 	rec := record{
 		"table_catalog": cat.databaseName(), "table_schema": text(d.Schema), "table_name": text(d.Name),
-		"column_name": text(c.Name), "ordinal_position": datum.Int(int64(d.Number(i))), "is_nullable": yesNo(!c.NotNull),
+		"column_name": text(c.Name), "ordinal_position": datum.Int(int64(d.Attnum(i))), "is_nullable": yesNo(!cat.isNotNull(d, i)),
 		"data_type": text(datum.TypeName(c.Type)), "udt_catalog": cat.databaseName(), "udt_schema": text("pg_catalog"),
-		"dtd_identifier": text(strconv.Itoa(d.Number(i))), "is_self_referencing": yesNo(false), "is_identity": yesNo(false),
+		"dtd_identifier": text(strconv.Itoa(d.Attnum(i))), "is_self_referencing": yesNo(false), "is_identity": yesNo(false),
 		"identity_cycle": yesNo(false), "is_generated": text("NEVER"), "is_updatable": yesNo(d.Schema == "public"),
 	}
 	if t := datum.TypeInfo(c.Type); t != nil {
@@ -112,12 +137,19 @@ func infoColumn(cat Catalog, d *relation.Desc, i int, c relation.Column) record 
 			rec["data_type"] = text("ARRAY")
 		}
 	}
-	if value := defaultOf(d, i); value != "" {
+	if value := cat.defaultOf(d, i); value != "" {
 		rec["column_default"] = text(value)
 	}
-	if isIdentity(d, i) {
+	if identity := cat.identityOf(d, i); identity != 0 {
 		rec["is_identity"], rec["identity_generation"] = yesNo(true), text("BY DEFAULT")
 		rec["identity_start"], rec["identity_increment"] = text("1"), text("1")
+		if identity == 'a' {
+			rec["identity_generation"] = text("ALWAYS")
+		}
+		if d.Counter != nil {
+			rec["identity_start"] = decimal(d.Counter.Start)
+			rec["identity_minimum"], rec["identity_maximum"] = decimal(1), decimal(counter{d}.maximum())
+		}
 	}
 	for name, n := range measuresOf(c.Type, c.Typmod()) {
 		rec[name] = datum.Int(int64(n))

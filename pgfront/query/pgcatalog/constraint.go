@@ -17,6 +17,8 @@ import (
 // A key is a second index. That of a shared stream is a constraint: on the key if that is unique, else on the key and
 // the version. If it is the PRIMARY KEY, entry_id is only UNIQUE. But entry_id stays the replica identity, because a key
 // may come again after a trim.
+//
+// A table shows only the key that it has declared.
 
 // The OIDs of a constraint and of its index are the stream's with one of these bits.
 const (
@@ -45,7 +47,7 @@ func IndexesOf(d *relation.Desc) []Index {
 	if d.EntryID < 0 {
 		return nil
 	}
-	list := []Index{{d, []int{d.EntryID}, true, !hasOtherPrimaryKey(d), nil}}
+	list := []Index{{d, []int{d.EntryID}, true, !d.IsTable() && !hasOtherPrimaryKey(d), nil}}
 	switch key := d.Key; {
 	case key == nil:
 		return list
@@ -83,6 +85,8 @@ func (k Index) Name() string {
 	switch {
 	case k.Created != nil:
 		return k.Created[0].Name
+	case k.Columns[0] != k.Stream.EntryID && k.Stream.Key.Name != "":
+		return k.Stream.Key.Name
 	case k.Primary:
 		return PrimaryKeyName(k.Stream.Name)
 	case len(k.Columns) > 1:
@@ -163,7 +167,7 @@ func (k Index) Definition(schema string) string {
 
 func (cat Catalog) indexes() (list []Index) {
 	for _, d := range cat.relations() {
-		list = append(list, allIndexesOf(d)...)
+		list = append(list, cat.shownIndexes(d)...)
 	}
 	return list
 }
@@ -191,14 +195,20 @@ func (cat Catalog) indexByName(schema, name string) *relation.Desc {
 // IndexByOID finds an index.
 func (cat Catalog) IndexByOID(oid OID) (Index, bool) { return cat.constraintByOID(oid, indexBit) }
 
-// ConstraintByOID finds a constraint by its own OID.
-func (cat Catalog) ConstraintByOID(oid OID) (Index, bool) {
-	return cat.constraintByOID(oid, constraintBit)
+// ConstraintDefinition is pg_get_constraintdef.
+func (cat Catalog) ConstraintDefinition(oid OID, pretty bool) Value {
+	if k, ok := cat.constraintByOID(oid, constraintBit); ok {
+		return text(k.Kind() + " " + k.ColumnList())
+	}
+	if c, ok := cat.checkByOID(oid); ok {
+		return text("CHECK " + c.clause(pretty))
+	}
+	return datum.Null
 }
 
 func (cat Catalog) constraintByOID(oid, bit OID) (Index, bool) {
 	if d := cat.streamOfIndex(oid); d != nil {
-		for _, k := range allIndexesOf(d) {
+		for _, k := range cat.shownIndexes(d) {
 			if k.oid(bit) == oid && (k.Unique || bit == indexBit) {
 				return k, true
 			}
@@ -209,7 +219,7 @@ func (cat Catalog) constraintByOID(oid, bit OID) (Index, bool) {
 
 // hasOtherPrimaryKey reports whether the replica identity of a stream is not its primary key.
 func hasOtherPrimaryKey(stream *relation.Desc) bool {
-	return stream.Key != nil && stream.Key.Primary
+	return !stream.IsTable() && stream.Key != nil && stream.Key.Primary
 }
 
 // operatorClass returns the default class of a method for a type, or 0.
@@ -230,10 +240,10 @@ func operatorClass(t, method OID) OID {
 	return OID(classes.Rows[i][0].Int())
 }
 
-// numbers returns the attnum of each column.
-func (k Index) numbers() (list []Value) {
-	for _, i := range k.Columns {
-		list = append(list, datum.Int(int64(k.Stream.Number(i))))
+// attnums returns the attnum of each column, and 0 for an expression.
+func attnums(d *relation.Desc, columns []int) (list []Value) {
+	for _, i := range columns {
+		list = append(list, datum.Int(int64(max(d.Attnum(i), 0))))
 	}
 	return list
 }
@@ -258,7 +268,7 @@ func listIndexes(cat Catalog) []record {
 			"indisunique": datum.Bool(k.Unique), "indisprimary": datum.Bool(k.Primary),
 			"indimmediate": yes, "indisvalid": yes, "indisready": yes, "indislive": yes,
 			"indisreplident": datum.Bool(k.Unique && !k.Primary && hasOtherPrimaryKey(k.Stream)),
-			"indkey":         datum.VectorValue(datum.Int2OID, k.numbers()), "indcollation": datum.VectorValue(datum.OIDOID, collations),
+			"indkey":         datum.VectorValue(datum.Int2OID, attnums(k.Stream, k.Columns)), "indcollation": datum.VectorValue(datum.OIDOID, collations),
 			"indclass": datum.VectorValue(datum.OIDOID, classes), "indoption": datum.VectorValue(datum.Int2OID, options),
 		}))
 	}
@@ -281,12 +291,19 @@ func listConstraints(cat Catalog) []record {
 		if k.Primary {
 			kind = 'p'
 		}
-		list = append(list, record{
-			"oid": oidValue(k.oid(constraintBit)), "conname": text(k.Name()), "connamespace": oidValue(SchemaOID(k.Stream.Schema)),
-			"contype": char(kind), "convalidated": datum.Bool(true), "conrelid": oidValue(k.Stream.OID), "conindid": oidValue(k.oid(indexBit)),
-			"confupdtype": char(' '), "confdeltype": char(' '), "confmatchtype": char(' '), "conislocal": datum.Bool(true),
-			"connoinherit": datum.Bool(true), "conkey": datum.ArrayValue(datum.NewArray(datum.Int2OID, k.numbers())),
-		})
+		rec := pgConstraint(k.Stream, k.Name(), k.Columns)
+		rec["oid"], rec["contype"] = oidValue(k.oid(constraintBit)), char(kind)
+		rec["conindid"], rec["connoinherit"] = oidValue(k.oid(indexBit)), datum.Bool(true)
+		list = append(list, rec)
 	}
 	return list
+}
+
+// pgConstraint is what all rows of pg_constraint have in common.
+func pgConstraint(stream *relation.Desc, name string, columns []int) record {
+	return record{
+		"conname": text(name), "connamespace": oidValue(SchemaOID(stream.Schema)), "conrelid": oidValue(stream.OID),
+		"confupdtype": char(' '), "confdeltype": char(' '), "confmatchtype": char(' '), "conislocal": datum.Bool(true),
+		"convalidated": datum.Bool(true), "conkey": datum.ArrayValue(datum.NewArray(datum.Int2OID, attnums(stream, columns))),
+	}
 }

@@ -17,7 +17,7 @@ import (
 // of its index, or an OID that is made of the relation's.
 var relationColumns = map[string]bool{
 	"oid": true, "relid": true, "attrelid": true, "indrelid": true, "indexrelid": true, "conrelid": true, "conindid": true,
-	"adrelid": true, "prrelid": true, "prpubid": true, "pubname": true,
+	"adrelid": true, "prrelid": true, "prpubid": true, "pubname": true, "seqrelid": true, "refobjid": true,
 	"relname": true, "conname": true, "tablename": true, "viewname": true, "indexname": true, "table_name": true, "constraint_name": true,
 }
 
@@ -33,7 +33,10 @@ func (t *systemTable) Desc() *relation.Desc { return t.desc }
 // HasIndex is relation.Indexed's.
 func (t *systemTable) HasIndex(column int) bool {
 	name := t.desc.Columns[column].Name
-	return relationColumns[name] && (name != "oid" || t.desc.Name != "pg_attrdef")
+	if name == "oid" { // those of defaults and checks do not have all of the stream's
+		return t.desc.Name != "pg_attrdef" && t.desc.Name != "pg_constraint"
+	}
+	return relationColumns[name]
 }
 
 func (t *systemTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
@@ -74,12 +77,13 @@ func (cat Catalog) keysOfStreams() []relation.IndexKey {
 	return []relation.IndexKey{{Column: 0, Values: names}}
 }
 
-// StreamsOfIndex lists the names of the streams that may have an index with this name by themselves.
+// StreamsOfIndex lists the names of the streams that may have an index or a sequence with this name by themselves.
 func StreamsOfIndex(name string) (streams []string) {
 	if stream, ok := strings.CutSuffix(name, "_pkey"); ok {
 		return []string{stream}
 	}
-	if strings.HasSuffix(name, "_key") || strings.HasSuffix(name, "_idx") { // after the stream's name and the column's
+	if strings.HasSuffix(name, "_key") || strings.HasSuffix(name, "_idx") || strings.HasSuffix(name, sequenceSuffix) {
+		// The suffix follows the stream's name and the column's.
 		for i, c := range name[:len(name)-len("_key")] {
 			if c == '_' {
 				streams = append(streams, name[:i])

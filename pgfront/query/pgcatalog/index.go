@@ -1,6 +1,7 @@
 package pgcatalog
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -25,14 +26,28 @@ func CreatedIndexID(oid OID) (id uint32, ok bool) {
 	return uint32(oid &^ createdBits), oid&createdBits == createdBits
 }
 
-func allIndexesOf(d *relation.Desc) []Index {
+// shownIndexes returns the indexes of a relation that the catalogs list. They name no hidden column of a table, except as an
+// expression.
+func (cat Catalog) shownIndexes(d *relation.Desc) []Index {
 	list := IndexesOf(d)
+	if d.IsTable() {
+		list = list[1:]
+		if d.Key != nil && !d.Key.Unique {
+			list[0].Columns, list[0].Unique = []int{d.Key.Column}, false // without the version
+		}
+	}
 	for i, x := range d.Indexes {
 		if i == 0 || x.Name != d.Indexes[i-1].Name {
 			list = append(list, Index{Stream: d})
 		}
+		if x.Column < d.Hidden {
+			x.Column = -1
+		}
 		k := &list[len(list)-1]
 		k.Columns, k.Created = append(k.Columns, x.Column), append(k.Created, x)
+	}
+	if d.Indexes != nil && cat.exports() {
+		return slices.DeleteFunc(list, func(k Index) bool { return !k.isPortable() })
 	}
 	return list
 }

@@ -10,50 +10,36 @@ import (
 )
 
 // constraintRecord is what the views of information_schema on constraints have in common.
-func constraintRecord(cat Catalog, k Index) record {
+func constraintRecord(cat Catalog, stream *relation.Desc, name string) record {
 	return record{
-		"constraint_catalog": cat.databaseName(), "constraint_schema": text(k.Stream.Schema), "constraint_name": text(k.Name()),
-		"table_catalog": cat.databaseName(), "table_schema": text(k.Stream.Schema), "table_name": text(k.Stream.Name),
+		"constraint_catalog": cat.databaseName(), "constraint_schema": text(stream.Schema), "constraint_name": text(name),
+		"table_catalog": cat.databaseName(), "table_schema": text(stream.Schema), "table_name": text(stream.Name),
+		"is_deferrable": yesNo(false), "initially_deferred": yesNo(false), "enforced": yesNo(true),
 	}
 }
 
-// listConstraintRecords adds to each constraint's record what one view has besides.
-func listConstraintRecords(cat Catalog, more func(k Index) record) []record {
-	var list []record
+func listTableConstraints(cat Catalog) (list []record) {
 	for _, k := range cat.constraints() {
-		rec := constraintRecord(cat, k)
-		for name, v := range more(k) {
-			rec[name] = v
+		rec := constraintRecord(cat, k.Stream, k.Name())
+		rec["constraint_type"] = text(k.Kind())
+		if !k.Primary {
+			rec["nulls_distinct"] = yesNo(true)
 		}
 		list = append(list, rec)
 	}
 	return list
 }
 
-func listTableConstraints(cat Catalog) []record {
-	return listConstraintRecords(cat, func(k Index) record {
-		rec := record{"constraint_type": text(k.Kind()), "is_deferrable": yesNo(false), "initially_deferred": yesNo(false), "enforced": yesNo(true)}
-		if !k.Primary {
-			rec["nulls_distinct"] = yesNo(true)
-		}
-		return rec
-	})
-}
-
 // listKeyColumns has a row for each column of a constraint. A view without ordinal_position ignores it.
 func listKeyColumns(cat Catalog) (list []record) {
 	for _, k := range cat.constraints() {
 		for i, name := range k.ColumnNames() {
-			rec := constraintRecord(cat, k)
+			rec := constraintRecord(cat, k.Stream, k.Name())
 			rec["column_name"], rec["ordinal_position"] = text(name), datum.Int(int64(i+1))
 			list = append(list, rec)
 		}
 	}
 	return list
-}
-
-func listConstraintTables(cat Catalog) []record {
-	return listConstraintRecords(cat, func(Index) record { return nil })
 }
 
 // listTablePrivileges has the rights that have an effect: nobody can change an entry.

@@ -43,6 +43,13 @@ func (cat Catalog) ExplicitPath() []string {
 
 // Relation finds a relation, along the search path if schema is empty; nil if there is none.
 func (cat Catalog) Relation(schema, name string) relation.Relation {
+	if rel := cat.tableOrView(schema, name); rel != nil {
+		return rel
+	}
+	return cat.counterRelation(schema, name)
+}
+
+func (cat Catalog) tableOrView(schema, name string) relation.Relation {
 	path := []string{schema}
 	if schema == "" {
 		path = cat.SearchPath()

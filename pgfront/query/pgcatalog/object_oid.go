@@ -158,7 +158,7 @@ func (cat Catalog) classOID(parts []string) (OID, error) {
 			return 0, err
 		}
 	}
-	if rel := cat.Relation(schema, name); rel != nil {
+	if rel := cat.tableOrView(schema, name); rel != nil {
 		return rel.Desc().OID, nil
 	}
 	if d := cat.sequenceByName(schema, name); d != nil {

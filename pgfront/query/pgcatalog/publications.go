@@ -14,14 +14,22 @@ func IsPublished(d *relation.Desc) bool {
 	return d != nil && d.Kind == relation.KindTable && d.EntryID >= 0
 }
 
-// ReplicaIdentity returns the OID of the index by which subscribers tell the rows of a stream apart.
-func ReplicaIdentity(stream *relation.Desc) OID { return stream.OID | indexBit }
+// ReplicaIdentity returns the OID of the index by which subscribers tell the rows of a stream apart. It is null for
+// a table without a primary key.
+func ReplicaIdentity(stream *relation.Desc) Value {
+	for _, k := range IndexesOf(stream) {
+		if k.Primary || !stream.IsTable() {
+			return oidValue(k.oid(indexBit))
+		}
+	}
+	return datum.Null
+}
 
 // forPublications makes a lister of one record for each stream.
 func forPublications(describe func(*relation.Desc) record) lister {
 	return func(cat Catalog) (list []record) {
 		for _, d := range cat.relations() {
-			if IsPublished(d) {
+			if IsPublished(d) && !cat.exports() {
 				list = append(list, describe(d))
 			}
 		}
@@ -39,8 +47,8 @@ func publicationMember(d *relation.Desc) record {
 }
 
 func publicationTable(d *relation.Desc) record {
-	names := make([]Value, len(d.Columns))
-	for i, c := range d.Columns {
+	names := make([]Value, len(d.Columns)-d.Hidden)
+	for i, c := range d.Columns[d.Hidden:] {
 		names[i] = text(c.Name)
 	}
 	return record{"pubname": text(d.Name), "schemaname": text(d.Schema), "tablename": text(d.Name),

@@ -11,22 +11,35 @@ import (
 func listNamespaces(cat Catalog) []record {
 	var list []record
 	for _, s := range systemSchemas {
+		if s.name == "walle" && cat.exports() {
+			continue
+		}
 		access := cat.schemaAccess(s.name)
+		if s.name == "pg_catalog" && cat.exports() {
+			access.ACL = nil // or the dump would grant it again
+		}
 		list = append(list, record{"oid": oidValue(s.oid), "nspname": text(s.name), "nspowner": oidValue(OID(access.Owner)), "nspacl": cat.ACL(access.ACL)})
 	}
 	return list
 }
 
-// classes are the rows of pg_class: streams are followed by their indexes.
+// classes are the rows of pg_class: streams are followed by their sequences and indexes.
 func (cat Catalog) classes() []*relation.Desc {
 	var list []*relation.Desc
 	for _, d := range cat.relations() {
 		list = append(list, d)
-		for _, k := range allIndexesOf(d) {
+		if d.Counter != nil {
+			list = append(list, counter{d}.sequence())
+		}
+		for _, k := range cat.shownIndexes(d) {
 			list = append(list, k.index())
 		}
 	}
 	return list
+}
+
+func hasIndexes(d *relation.Desc) bool {
+	return d.EntryID >= d.Hidden || d.Key != nil || d.Indexes != nil
 }
 
 // heapOID is the access method of tables.
@@ -49,7 +62,8 @@ func listClasses(cat Catalog) []record {
 		list = append(list, record{
 			"oid": oidValue(d.OID), "relname": text(d.Name), "relnamespace": oidValue(SchemaOID(d.Schema)),
 			"relowner": oidValue(OID(access.Owner)), "relacl": cat.ACL(access.ACL), "relam": oidValue(method), "relkind": char(byte(d.Kind)),
-			"relnatts": datum.Int(int64(len(d.Columns) + len(d.Dropped))), "relhasindex": datum.Bool(d.EntryID >= 0),
+			"relnatts": datum.Int(int64(len(d.Columns) + len(d.Dropped) - d.Hidden)), "relhasindex": datum.Bool(hasIndexes(d)),
+			"relchecks":      datum.Int(int64(len(cat.checksOf(d)))),
 			"relpersistence": char('p'), "relreplident": char(identity), "relispopulated": datum.Bool(true),
 			"reltuples": datum.Float(-1), "reloptions": cat.options(d),
 		})
@@ -58,7 +72,7 @@ func listClasses(cat Catalog) []record {
 }
 
 func (cat Catalog) options(d *relation.Desc) Value {
-	if s, ok := cat.Session.(SessionStreams); ok && d.EntryID >= 0 {
+	if s, ok := cat.Session.(SessionStreams); ok && d.EntryID >= 0 && !cat.exports() {
 		if options := s.StreamOptions(d.OID); options != nil {
 			return datum.TextArray(options)
 		}
@@ -108,7 +122,7 @@ func listOfKind(cat Catalog, kind relation.Kind, word string) []record {
 		}
 		list = append(list, record{
 			"schemaname": text(d.Schema), word + "name": text(d.Name), word + "owner": cat.ownerName(accessTo(d).Owner),
-			"hasindexes": datum.Bool(d.EntryID >= 0), "hasrules": datum.Bool(false), "hastriggers": datum.Bool(false), "rowsecurity": datum.Bool(false),
+			"hasindexes": datum.Bool(hasIndexes(d)), "hasrules": datum.Bool(false), "hastriggers": datum.Bool(false), "rowsecurity": datum.Bool(false),
 		})
 	}
 	return list

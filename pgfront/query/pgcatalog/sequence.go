@@ -44,7 +44,7 @@ func (cat Catalog) sequenceByName(schema, name string) *relation.Desc {
 		if c != '_' {
 			continue
 		}
-		if rel := cat.Relation(schema, both[:i]); rel != nil {
+		if rel := cat.tableOrView(schema, both[:i]); rel != nil {
 			if s := SequenceOf(rel.Desc()); s != nil && s.Name == name {
 				return s
 			}

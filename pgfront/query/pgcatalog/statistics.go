@@ -97,7 +97,7 @@ func tableStats(relation string) lister {
 			rec := noCounts(cat, relation)
 			rec["relid"], rec["schemaname"], rec["relname"] = oidValue(rel.Desc().OID), text("public"), row["name"]
 			indexScans := int64(0)
-			for _, k := range allIndexesOf(rel.Desc()) {
+			for _, k := range cat.shownIndexes(rel.Desc()) {
 				indexScans += cat.scans(k.oid(indexBit))
 			}
 			rec["seq_scan"], rec["idx_scan"] = datum.Int(cat.scans(rel.Desc().OID)), datum.Int(indexScans)

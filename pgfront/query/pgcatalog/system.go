@@ -72,6 +72,9 @@ func (cat Catalog) systemRelation(schema, name string) relation.Relation {
 	if rel := cat.slotRelation(desc); rel != nil {
 		return rel
 	}
+	if session, ok := cat.Session.(SessionCounters); ok && name == "pg_sequences" {
+		return cat.sequenceStates(desc, session)
+	}
 	if list, ok := systemListers()[relationKey{schema, name}]; ok {
 		return &systemTable{desc, cat, list}
 	}
@@ -99,7 +102,7 @@ func rowOf(d *relation.Desc, rec record) []Value {
 // relations lists the relations of the resolver, then those of the system.
 func (cat Catalog) relations() []*relation.Desc {
 	if few, ok := cat.Resolver.(*foundRelations); ok {
-		return few.found
+		return cat.exported(few.found)
 	}
 	var list []*relation.Desc
 	if cat.Resolver != nil {
@@ -110,7 +113,7 @@ func (cat Catalog) relations() []*relation.Desc {
 	for _, r := range pgdata.Relations() {
 		list = append(list, systemDescs()[relationKey{r.Schema, r.Name}])
 	}
-	return list
+	return cat.exported(list)
 }
 
 // systemByOID are the descriptions of the system relations, by OID.
@@ -140,6 +143,8 @@ func (cat Catalog) RelationByOID(oid OID) *relation.Desc {
 	switch {
 	case !ok:
 		return nil
+	case oid&sequenceBit != 0 && rel.Desc().Counter != nil:
+		return counter{rel.Desc()}.sequence()
 	case oid&sequenceBit != 0:
 		return SequenceOf(rel.Desc())
 	}
@@ -160,6 +165,11 @@ func text(s string) Value  { return datum.String(s) }
 func oidValue(o OID) Value { return datum.Int(int64(o)) }
 func char(c byte) Value    { return text(string([]byte{c})) }
 
+// catalogOID returns the OID of a table of pg_catalog.
+func catalogOID(name string) Value {
+	return oidValue(systemDescs()[relationKey{"pg_catalog", name}].OID)
+}
+
 // systemListers says which system relations have rows.
 var systemListers = sync.OnceValue(func() map[relationKey]lister {
 	m := map[relationKey]lister{}
@@ -169,7 +179,8 @@ var systemListers = sync.OnceValue(func() map[relationKey]lister {
 		"pg_group": listGroups, "pg_auth_members": listMembers, "pg_db_role_setting": listRoleSettings, "pg_default_acl": listDefaultACLs,
 		"pg_settings": listSettings, "pg_tablespace": listTablespaces,
 		"pg_tables": listTables, "pg_views": listViews, "pg_cursors": listCursors, "pg_prepared_statements": listPreparedStatements,
-		"pg_index": listIndexes, "pg_indexes": listIndexDefs, "pg_constraint": listConstraints,
+		"pg_index": listIndexes, "pg_indexes": listIndexDefs, "pg_constraint": andChecks(listConstraints, check.inConstraints),
+		"pg_sequence": listSequences, "pg_depend": listDependencies,
 		"pg_timezone_names": listZones, "pg_stat_activity": listActivity, "pg_stat_database": listDatabaseStats,
 		"pg_extension": listExtensions, "pg_available_extensions": listAvailableExtensions,
 		"pg_available_extension_versions": listAvailableExtensions,
@@ -190,10 +201,11 @@ var systemListers = sync.OnceValue(func() map[relationKey]lister {
 	}
 	for name, list := range map[string]lister{
 		"tables": listInfoTables, "columns": listInfoColumns, "schemata": listSchemata,
-		"table_constraints": listTableConstraints, "key_column_usage": listKeyColumns,
+		"table_constraints": andChecks(listTableConstraints, check.inViews), "key_column_usage": listKeyColumns,
+		"check_constraints": andChecks(nil, check.inViews), "sequences": listInfoSequences,
 		"table_privileges": listTablePrivileges, "role_table_grants": listTablePrivileges, "enabled_roles": listEnabledRoles,
 		"routines": listRoutines, "parameters": listParameters,
-		"constraint_column_usage": listKeyColumns, "constraint_table_usage": listConstraintTables,
+		"constraint_column_usage": andChecks(listKeyColumns, check.inColumnUsage), "constraint_table_usage": listTableConstraints,
 		"information_schema_catalog_name": func(cat Catalog) []record { return []record{{"catalog_name": cat.databaseName()}} },
 	} {
 		m[relationKey{"information_schema", name}] = list

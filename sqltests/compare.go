@@ -180,6 +180,9 @@ func judgeFailure(want Failure, res Result) (string, []string) {
 func patternText(f Failure) string { return strings.TrimPrefix(f.Pattern.String(), "(?s)") }
 
 func judgeRows(want Rows, res Result, threshold int) (string, []string) {
+	if want.SQLite {
+		return judgeSQLite(want, res)
+	}
 	got, err := cells(want.Types, res)
 	if err != nil {
 		return err.Error(), nil

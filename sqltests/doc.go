@@ -56,6 +56,10 @@
 // retry repeats a query until it agrees or a deadline passes: for what becomes true soon, such as a
 // follower's view.
 //
+// A file whose name ends in .test is read as SQLite's own runner reads it (sqlite.go), and gets an empty database:
+//
+//	go test ./sqltests -args -files '/path/to/sqllogictest/test/select*.test'
+//
 // # Where to start
 //
 // script.go holds the records, parse.go reads them, run.go runs them over sessions (session.go).

@@ -11,7 +11,7 @@ import (
 // tags are the words that skipif and onlyif know: a misspelt one must not silently skip a test.
 var tags = []string{"walle", "postgresql", "simple", "extended", "one", "three"}
 
-// Parse reads a script. name is only for messages.
+// Parse reads a script. name is for messages, and its extension chooses the dialect.
 func Parse(name, text string) (*Script, error) {
 	text = strings.ReplaceAll(text, "\r\n", "\n")
 	p := &parser{name: name, lines: strings.Split(strings.TrimSuffix(text, "\n"), "\n")}
@@ -72,6 +72,10 @@ func (p *parser) record() (rec Record, ok bool, err error) {
 		rest = strings.TrimSpace(rest)
 		switch word {
 		case "skipif", "onlyif":
+			if isSQLite(p.name) {
+				rec.guardByEngine(word, rest)
+				break
+			}
 			if !slices.Contains(tags, rest) {
 				return rec, false, p.errorf(rec.Line, "%s %q: the tags are %s", word, rest, strings.Join(tags, ", "))
 			}
@@ -192,7 +196,7 @@ func (p *parser) query(rest string) (Step, error) {
 	if types == "" || strings.Trim(types, "IRTB") != "" {
 		return nil, fmt.Errorf("query %q: one letter a column, of I R B T", types)
 	}
-	rows := Rows{Types: types, Sort: NoSort}
+	rows := Rows{Types: types, Sort: NoSort, SQLite: isSQLite(p.name)}
 	for _, opt := range strings.Fields(opts) {
 		switch opt {
 		case "nosort", "rowsort", "valuesort":
@@ -208,7 +212,7 @@ func (p *parser) query(rest string) (Step, error) {
 
 func (p *parser) failure(arg string) (Step, error) {
 	f := Failure{}
-	if arg = strings.TrimSpace(arg); arg != "" {
+	if arg = strings.TrimSpace(arg); arg != "" || isSQLite(p.name) { // there, any error will do
 		re, err := pattern(arg)
 		if err != nil {
 			return nil, err

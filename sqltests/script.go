@@ -50,11 +50,12 @@ type (
 	}
 	// Rows demands a result set.
 	Rows struct {
-		Types string
-		Sort  Sort
-		Retry bool
-		Label string
-		Lines []string // as written after ----
+		Types  string
+		Sort   Sort
+		Retry  bool
+		Label  string
+		Lines  []string // as written after ----
+		SQLite bool     // Lines are in the format of sqlite.go
 	}
 )
 

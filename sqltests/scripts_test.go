@@ -109,7 +109,10 @@ func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten 
 				t.Skip(reason)
 			}
 			target := target
-			if script.ActsOnNodes() {
+			switch empty := script.NeedsEmptyDatabase() && dsns == nil; {
+			case empty && target.System == "postgresql":
+				target = oracle(t).Target(target.Protocol)
+			case empty, script.ActsOnNodes():
 				if !*rewrite {
 					t.Parallel() // it mostly waits for leases and timeouts
 				}

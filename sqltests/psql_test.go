@@ -153,15 +153,14 @@ func TestPsqlShowsKey_Slow(t *testing.T) {
 	}
 }
 
-// TestDump_Slow fails where pg_dump does not say at once, and in one line, that it cannot be used.
+// TestDump_Slow fails where pg_dumpall does not say at once, and in one line, that it cannot be used.
 func TestDump_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
 	c := cluster(t, 1)
-	for _, program := range []string{"pg_dump", "pg_dumpall"} {
-		out, err := exec.Command(installed.Client(t, program), "-d", c.DSN(1)).CombinedOutput()
-		if refused := "FATAL:  " + program + " is not supported\nHINT:  "; err == nil || !strings.Contains(string(out), refused) || strings.Count(string(out), "error:") != 1 {
-			t.Errorf("%s: %v\n%s", program, err, out)
-		}
+	out, err := exec.Command(installed.Client(t, "pg_dumpall"), "-d", c.DSN(1)).CombinedOutput()
+	const refused = "FATAL:  pg_dumpall is not supported\nHINT:  Use pg_dump"
+	if err == nil || !strings.Contains(string(out), refused) || strings.Count(string(out), "error:") != 1 {
+		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -50,3 +50,28 @@ func TestFoldIndexes(t *testing.T) {
 	}
 	l.wantKind(add(plain, "more", 4), api.KindInvalid)
 }
+
+// The parts of an index on several columns are saved, renamed and dropped together.
+func TestFoldIndexParts(t *testing.T) {
+	l := newLog(t)
+	l.fold.raiseTo(Version11)
+	create := created("s")
+	create.Schema = &Schema{Columns: []Column{{Name: "a", Type: 25, Typmod: -1}, {Name: "b", Type: 25, Typmod: -1}}}
+	s := l.add(&IndexCreated{ID: l.add(create).Desc.ID, Index: Index{Name: "both", Method: BTree, Value: Expression{{Column: 4}}},
+		More: Indexes{{Name: "both", Continues: true, Method: BTree, Value: Expression{{Column: 5}}}}}).Desc
+
+	saved, err := decodeFold(l.fold.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	twin, _ := saved.now.Stream("s")
+	twin.ID, twin.Name = 99, "restored"
+	saved.put(&twin)
+	if x := twin.Indexes; len(x) != 2 || x[0].Name != "both1" || x[1].Name != "both1" || x[0].ID == x[1].ID {
+		t.Errorf("a copy of the stream has the indexes %+v", x)
+	}
+	drop, _ := Redefined(s, func(to *Schema) error { to.Columns[1].Drop(); return nil })
+	if left := l.add(drop).Desc.Indexes; left != nil || l.fold.now.indexIDs.Len() > 0 {
+		t.Errorf("a dropped column leaves %+v", left)
+	}
+}

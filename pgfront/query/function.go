@@ -1,6 +1,8 @@
 package query
 
 import (
+	"strings"
+
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -60,7 +62,7 @@ func (a *analyzer) applyFunction(f *overload.Function, args []expr, at int32) (e
 	}
 	fn, ok := builtins.Load().ByProc(f.Proc)
 	if !ok {
-		return nil, pgerror.Unsupported("function %s", overload.Signature(f.Name, f.ArgTypes)).At(at)
+		return nil, errUnimplemented(f).At(at)
 	}
 	args, err := a.arguments(f, args, at)
 	if err != nil {
@@ -75,6 +77,18 @@ func (a *analyzer) applyFunction(f *overload.Function, args []expr, at int32) (e
 	}
 	noteProc(e, f.Proc)
 	return foldNull(e), nil
+}
+
+// errUnimplemented refuses one of PostgreSQL's functions, with a hint for those that finished programs call.
+func errUnimplemented(f *overload.Function) *pgerror.Error {
+	err := pgerror.Unsupported("function %s", overload.Signature(f.Name, f.ArgTypes))
+	switch {
+	case f.Name == "pg_export_snapshot":
+		return err.WithHint("Sessions cannot share a snapshot. Run pg_dump without --jobs.")
+	case strings.Contains(f.Name, "_advisory_"):
+		return err.WithHint("Use CLAIM STREAM as a lock. Or turn the program's lock off, and run it under walle lead.")
+	}
+	return err
 }
 
 // arguments converts the arguments to the declared types and collects the VARIADIC ones.

@@ -260,6 +260,8 @@ func unlistedSettings() []*definition {
 		{name: "role", value: "none", context: contextUser, kind: settingString},
 		{name: "session_authorization", context: contextUser, kind: settingString},
 		{name: "ssl_renegotiation_limit", value: "0", context: contextUser, kind: settingInteger, unit: "kB"},
+		// It can only be 0, to which the dumps of PostgreSQL 17 and later set it.
+		{name: "transaction_timeout", value: "0", context: contextUser, kind: settingInteger, unit: "ms"},
 	}
 }
 

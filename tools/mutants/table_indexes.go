@@ -5,6 +5,8 @@ func indexMutants() []mutant {
 	const rests = "an index hides no entry"
 	filters := test{"keys", "^TestFilters$"}
 	return []mutant{
+		{name: "index: a part outlives its column", dir: "catalog/state", file: "index.go", rests: rests,
+			test: test{"catalog/state", "^TestFoldIndexParts$"}, old: "!parts.Fit(d.Schema)", new: "!parts[:1].Fit(d.Schema)"},
 		{name: "index: a failed entry is no candidate", dir: "keys", file: "filter.go", rests: rests,
 			test: filters, old: "seg.Failures.Count > 0", new: "seg.Failures.Count < 0"},
 		{name: "index: entries that are not indexed yet are no candidates", dir: "keys", file: "filter.go", rests: rests,

@@ -36,6 +36,7 @@ var questions = []struct{ words, page string }{
 	{"disaster recovery", "operations/recovery"},
 	{"troubleshooting", "troubleshooting"},
 	{"event sourcing", "guide/event-store"},
+	{"pg_dump", "guide/programs"},
 	{"CDC", "guide/outbox"},
 	{"visibility timeout", "guide/workers"},
 	{"FIFO", "guide/workers"},

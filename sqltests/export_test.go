@@ -1,0 +1,166 @@
+package sqltests_test
+
+import (
+	"context"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
+)
+
+// Both WALLE and PostgreSQL accept these.
+var (
+	exportedTables = []string{
+		`CREATE TABLE logins (id serial PRIMARY KEY, gone int, name varchar(20) NOT NULL CHECK (name <> ''),
+			address inet, tags text[], details jsonb DEFAULT '{}', at timestamptz DEFAULT now())`,
+		`ALTER TABLE logins DROP COLUMN gone`,
+		`CREATE INDEX ON logins (name, at)`,
+		`CREATE TABLE "Odd 'name" (n bigint GENERATED ALWAYS AS IDENTITY (START WITH 5), version text, CONSTRAINT once UNIQUE (version))`,
+		`CREATE TABLE unused (n smallserial)`,
+		`GRANT SELECT ON logins TO PUBLIC`,
+	}
+	exportedRows = []string{
+		`INSERT INTO logins (name, address, tags, at) VALUES (E'a\tb\\', '::1', '{x,NULL}', '2027-01-01Z'), ('é', NULL, NULL, NULL)`,
+		`INSERT INTO "Odd 'name" (version) VALUES ('1.0')`,
+		`SELECT setval('logins_id_seq', 70)`,
+	}
+)
+
+// TestExport_Slow fails if data cannot move between WALLE and PostgreSQL with pg_dump.
+func TestExport_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	pg := postgres(t, installed.Supported())
+	for name, test := range map[string]func(exportScene, *testing.T){
+		"tables":   exportScene.testTables,
+		"streams":  exportScene.testStreams,
+		"snapshot": exportScene.testSnapshot,
+		"import":   exportScene.testImport,
+	} {
+		t.Run(name, func(t *testing.T) { test(exportScene{cluster(t, 3), pg}, t) })
+	}
+}
+
+type exportScene struct {
+	walle *sqltests.Cluster
+	pg    *sqltests.Oracle
+}
+
+// database returns the DSN of a new database in PostgreSQL.
+func (s exportScene) database(t *testing.T, name string) string {
+	t.Helper()
+	mustExec(t, connect(t, s.pg.DSN()), "CREATE DATABASE "+name)
+	return s.pg.Database(name)
+}
+
+// pgDump runs the pg_dump that belongs to the server. A warning is a failure too.
+func pgDump(t *testing.T, dsn string, flags ...string) string {
+	t.Helper()
+	dir, err := installed.Server(installed.Supported())
+	noError(t, err)
+	cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "pg_dump"), append(flags, "--no-owner", dsn)...)
+	var complaints strings.Builder
+	cmd.Stderr = &complaints
+	out, err := cmd.Output()
+	if err != nil || complaints.Len() > 0 {
+		t.Fatalf("pg_dump: %v\n%s", err, &complaints)
+	}
+	return regexp.MustCompile(`(?m)^\\(un)?restrict .*$`).ReplaceAllString(string(out), "") // its key is random
+}
+
+// runFile runs a file of SQL with psql.
+func runFile(t *testing.T, dsn, path string) {
+	t.Helper()
+	application(t, installed.Client(t, "psql"), "-Xq", "-v", "ON_ERROR_STOP=1", "-f", path, dsn)
+}
+
+// transfer dumps one database into another.
+func transfer(t *testing.T, from, to string, flags ...string) {
+	t.Helper()
+	runFile(t, to, writeConfig(t, "dump.sql", pgDump(t, from, flags...)))
+}
+
+// testTables expects the database that the same statements make in PostgreSQL.
+func (s exportScene) testTables(t *testing.T) {
+	native := s.database(t, "native")
+	for _, dsn := range []string{native, s.walle.DSN(1)} {
+		conn := connect(t, dsn)
+		mustExec(t, conn, exportedTables...)
+		mustExec(t, conn, exportedRows...)
+	}
+	for name, flags := range map[string][]string{"whole": nil, "part": {"-t", "logins"}} {
+		loaded := s.database(t, name)
+		transfer(t, s.walle.DSN(2), loaded, flags...)
+		if got, want := pgDump(t, loaded), pgDump(t, native, flags...); got != want {
+			t.Errorf("%s: PostgreSQL has\n%s\nwant\n%s", name, got, want)
+		}
+	}
+}
+
+// testStreams exports what PostgreSQL has no counterpart of.
+func (s exportScene) testStreams(t *testing.T) {
+	conn := connect(t, s.walle.DSN(1))
+	mustExec(t, conn,
+		"CREATE STREAM wal WITH (retention = '1d')", "CLAIM STREAM wal", `INSERT INTO wal VALUES ('a'), ('\x00ff'), ('{}')`,
+		"TRIM STREAM wal TO 2", "CREATE INDEX ON wal ((walle.json(data) ->> 'txn'))", "CREATE CONSUMER reader ON wal",
+		"CREATE STREAM carts (cart text, paid bool) WITH (writers = 'any', key = 'cart')", "INSERT INTO carts (cart) VALUES ('c'), ('c')",
+		"CREATE INDEX ON carts ((cart::int))", "CREATE INDEX ON carts USING brin (paid)",
+		"CREATE STREAM sales (id int PRIMARY KEY) WITH (writers = 'any')", "INSERT INTO sales (id) VALUES (1)",
+		"CREATE TABLE notes (note text CHECK (walle.json(note) IS NOT NULL)) WITH (key = 'note')",
+		"CREATE INDEX ON notes (appended_at)", "INSERT INTO notes VALUES ('1'), ('1')")
+	loaded := s.database(t, "streams")
+	transfer(t, s.walle.DSN(2)+"&application_name=nightly", loaded)
+	for _, name := range []string{"wal", "carts", "sales", "notes"} {
+		query := "SET timezone = 'UTC'; SELECT s::text FROM " + name + " s"
+		wantColumn(t, connect(t, loaded), query, strings.Join(texts(t, conn, query), " "))
+	}
+	wantColumn(t, connect(t, loaded), "SELECT pubname FROM pg_publication UNION SELECT nspname FROM pg_namespace WHERE nspname = 'walle'", "")
+}
+
+// testSnapshot dumps while a program appends each order, and then its payment.
+func (s exportScene) testSnapshot(t *testing.T) {
+	conn, loaded := connect(t, s.walle.DSN(1)), s.database(t, "busy")
+	appends := []string{"INSERT INTO orders DEFAULT VALUES", "INSERT INTO payments DEFAULT VALUES"}
+	mustExec(t, conn, "CREATE TABLE orders (id serial)", "CREATE TABLE payments (id serial)",
+		"CREATE TABLE padding (n int)", "INSERT INTO padding SELECT generate_series(1, 60000)") // is dumped between the two
+	mustExec(t, conn, appends...)
+	ctx, stop := context.WithCancel(t.Context())
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer stop()
+	writer.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			if _, err := conn.Exec(t.Context(), appends[i%2]); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	transfer(t, s.walle.DSN(2), loaded)
+	pg := connect(t, loaded)
+	wantColumn(t, pg, "SELECT count(*) - (SELECT count(*) FROM payments) IN (0, 1) FROM orders", "t")
+	wantColumn(t, pg, "SELECT nextval('orders_id_seq') > max(id) FROM orders", "t")
+}
+
+func (s exportScene) testImport(t *testing.T) {
+	source := s.database(t, "source")
+	pg, conn := connect(t, source), connect(t, s.walle.DSN(1))
+	mustExec(t, pg, exportedTables...)
+	mustExec(t, pg, exportedRows...)
+	mustExec(t, conn, exportedTables...)
+	transfer(t, source, s.walle.DSN(2), "--data-only")
+	for _, query := range []string{
+		"SET timezone = 'UTC'; SELECT l::text FROM logins l",
+		"INSERT INTO logins (name) VALUES ('next') RETURNING id",
+		`INSERT INTO "Odd 'name" (version) VALUES ('2.0') RETURNING n`,
+		"INSERT INTO unused DEFAULT VALUES RETURNING n",
+	} {
+		wantColumn(t, conn, query, strings.Join(texts(t, pg, query), " "))
+	}
+}

@@ -33,3 +33,16 @@ func TestPreparedWithIndex(t *testing.T) {
 		}
 	})
 }
+
+// A node of release 0.7 could read neither an index on several columns, nor a column of type inet.
+func TestPartsAndAddressesAtVersion10(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.Version10).connect(0)
+		exec(t, conn, "CREATE STREAM s (a int, b int)")
+		for _, sql := range []string{"CREATE INDEX ON s (a, b)", "CREATE STREAM t (a inet)", "ALTER STREAM s ADD COLUMN c cidr[]",
+			"ALTER STREAM s DROP COLUMN b, ADD COLUMN c inet", "CREATE OR ALTER STREAM s (a int, b int, c inet)"} {
+			_, err := conn.Exec(t.Context(), sql)
+			wantError(t, sql, err, "0A000")
+		}
+	})
+}

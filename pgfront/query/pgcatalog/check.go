@@ -1,6 +1,8 @@
 package pgcatalog
 
 import (
+	"math/bits"
+
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -12,29 +14,26 @@ type check struct {
 	oid    OID
 }
 
-// The OID of a check has indexBit, which no other row of pg_constraint has. Below it are the check's position, and as much
-// of its stream's OID as fits.
-const checkStreamBits = 25
+// checksBound is more checks than fit into the definition of a stream.
+const checksBound = 1 << 12
+
+// checkBits returns the bits in which the OID of a check differs from its stream's. One is indexBit, which no other row of
+// pg_constraint has. The check's position is counted from the highest bit down, away from the bits that streams use.
+func checkBits(position int) OID { return indexBit | OID(bits.Reverse32(uint32(position))>>1) }
 
 func (cat Catalog) checksOf(d *relation.Desc) (list []check) {
 	for i, c := range d.Checks {
 		if isPortable(c.Condition) || !cat.exports() {
-			list = append(list, check{c, d, indexBit | OID(i)<<checkStreamBits | d.OID%(1<<checkStreamBits)})
+			list = append(list, check{c, d, d.OID ^ checkBits(i)})
 		}
 	}
 	return list
 }
 
 func (cat Catalog) checkByOID(oid OID) (check, bool) {
-	for stream := oid % (1 << checkStreamBits); stream < sequenceBit; stream += 1 << checkStreamBits {
-		d := cat.RelationByOID(stream)
-		if d == nil {
-			continue
-		}
-		for _, c := range cat.checksOf(d) {
-			if c.oid == oid {
-				return c, true
-			}
+	for i := 0; i < checksBound && oid&indexBit != 0; i++ {
+		if d := cat.RelationByOID(oid ^ checkBits(i)); d != nil && i < len(d.Checks) {
+			return check{d.Checks[i], d, oid}, true
 		}
 	}
 	return check{}, false

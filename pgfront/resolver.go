@@ -178,6 +178,9 @@ func (r *resolver) Find(oids []query.OID, names []string) []relation.Relation {
 	for _, name := range names {
 		add(r.find(name))
 		add(r.now().StreamOfIndex(name))
+		for desc := range r.now().WithConstraint(name) {
+			add(desc, true)
+		}
 	}
 	return list
 }

@@ -51,6 +51,7 @@ func NewFold(founders []Node) *Fold {
 		moving:      btree.NewMap[replication.StreamID, *Desc](0),
 		fewer:       btree.NewMap[replication.StreamID, *Desc](0),
 		keyed:       btree.NewMap[replication.StreamID, *Desc](0),
+		constrained: btree.NewMap[replication.StreamID, *Desc](0),
 		indexNames:  btree.NewMap[string, *Desc](0),
 		indexIDs:    btree.NewMap[IndexID, *Desc](0),
 		backfilling: btree.NewMap[replication.StreamID, *Desc](0),
@@ -89,6 +90,7 @@ func (f *Fold) Snapshot() *Snapshot {
 	s.moving = copyMap(f.now.moving)
 	s.fewer = copyMap(f.now.fewer)
 	s.keyed = copyMap(f.now.keyed)
+	s.constrained = copyMap(f.now.constrained)
 	s.indexNames = copyMap(f.now.indexNames)
 	s.indexIDs = copyMap(f.now.indexIDs)
 	s.backfilling = copyMap(f.now.backfilling)
@@ -327,6 +329,7 @@ func (f *Fold) remove(d *Desc) {
 	f.now.moving.Delete(d.ID)
 	f.now.fewer.Delete(d.ID)
 	f.now.keyed.Delete(d.ID)
+	f.now.constrained.Delete(d.ID)
 	f.now.archived.Delete(d.ID)
 	f.now.backfilling.Delete(d.ID)
 	f.now.recovering.Delete(d.ID)
@@ -423,6 +426,7 @@ func (f *Fold) put(d *Desc) {
 	list(f.now.fewer, d, d.Config.Old == nil && (d.Recovery.TargetReplicas > 0 || d.PendingMove.Reverted))
 	_, keyed := d.Schema.KeyIndex()
 	list(f.now.keyed, d, keyed || d.Indexes != nil)
+	list(f.now.constrained, d, d.Schema != nil && (d.Schema.KeyName != "" || len(d.Schema.Checks) > 0))
 	list(f.now.archived, d, d.Archived != nil)
 	list(f.now.backfilling, d, d.Backfill.Open || d.IsRecovering())
 	list(f.now.recovering, d, d.IsRecovering())

@@ -27,6 +27,7 @@ type Snapshot struct {
 	moving      sortedMap[replication.StreamID, *Desc] // the streams whose members change
 	fewer       sortedMap[replication.StreamID, *Desc] // those that lack replicas or have a reverted PendingMove, and do not move
 	keyed       sortedMap[replication.StreamID, *Desc] // those that have a key or an index
+	constrained sortedMap[replication.StreamID, *Desc] // those that have a check, or a name for their key
 	indexNames  sortedMap[string, *Desc]               // the stream of each index
 	indexIDs    sortedMap[IndexID, *Desc]              // likewise
 	backfilling sortedMap[replication.StreamID, *Desc] // those whose Backfill is open, or that are Recovering
@@ -119,6 +120,16 @@ func (s *Snapshot) Streams() iter.Seq[Desc] {
 func (s *Snapshot) StreamsFrom(first string) iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
 		s.byName.Ascend(first, func(_ string, d *Desc) bool { return yield(*d) })
+	}
+}
+
+// WithConstraint yields the streams that have given a name to a check or to their key.
+func (s *Snapshot) WithConstraint(name string) iter.Seq[Desc] {
+	return func(yield func(Desc) bool) {
+		s.constrained.Scan(func(_ replication.StreamID, d *Desc) bool {
+			named := d.Schema.KeyName == name || d.Schema.CheckIndex(name) >= 0
+			return !named || yield(*d)
+		})
 	}
 }
 

@@ -160,5 +160,10 @@ func (r *Registry) StreamOfBuiltIn(name string) (state.Desc, bool) {
 			return d, true
 		}
 	}
+	for d := range r.cfg.Catalog.Snapshot().WithConstraint(name) {
+		if d.Schema.KeyName == name {
+			return d, true
+		}
+	}
 	return state.Desc{}, false
 }

@@ -54,10 +54,11 @@ func andChecks(others lister, describe func(check, Catalog) []record) lister {
 	}
 }
 
-// clause is what follows the word CHECK. Tools expect two pairs of parentheses, unless they ask for the pretty form.
+// clause is what follows the word CHECK. A condition that is no column or call has parentheses of its own, which the
+// pretty form does not double.
 func (c check) clause(pretty bool) string {
-	clause := "(" + c.Condition + ")"
-	if !pretty {
+	clause := c.Condition
+	if !pretty || clause[0] != '(' {
 		clause = "(" + clause + ")"
 	}
 	if c.NotValid {
@@ -69,7 +70,7 @@ func (c check) clause(pretty bool) string {
 func (c check) inConstraints(Catalog) []record {
 	rec := pgConstraint(c.stream, c.Name, c.Columns)
 	rec["oid"], rec["contype"] = oidValue(c.oid), char('c')
-	rec["conbin"], rec["convalidated"] = text("("+c.Condition+")"), datum.Bool(!c.NotValid)
+	rec["conbin"], rec["convalidated"] = text(c.Condition), datum.Bool(!c.NotValid)
 	return []record{rec}
 }
 

@@ -74,6 +74,24 @@ type shape struct {
 	versioned  bool // its version follows the values
 	idempotent bool
 	returning  bool
+	defaults   string // a byte for each value up to the last Default: 1 for a Default, which has no parameter
+}
+
+func (s shape) isDefault(column int) bool { return column < len(s.defaults) && s.defaults[column] == 1 }
+
+// param returns the index of the parameter for a column.
+func (s shape) param(column int) int {
+	return column - strings.Count(s.defaults[:min(column, len(s.defaults))], "\x01")
+}
+
+// defaultsOf returns shape.defaults.
+func defaultsOf(values []any) (defaults string) {
+	for i, v := range values {
+		if v == Default {
+			defaults += strings.Repeat("\x00", i-len(defaults)) + "\x01"
+		}
+	}
+	return defaults
 }
 
 type encodedEvent struct {
@@ -99,7 +117,7 @@ func (l layout) encode(events []Event, repeated bool) (*batch, error) {
 		for _, p := range params {
 			size += len(p)
 		}
-		s := shape{values: len(params), binary: len(e.Values) == 0, returning: i == len(events)-1}
+		s := shape{values: max(len(e.Values), 1), defaults: defaultsOf(e.Values), binary: len(e.Values) == 0, returning: i == len(events)-1}
 		if version := l.versionOf(e); version != 0 {
 			s.versioned, s.idempotent = true, repeated || e.Idempotent
 			params = append(params, strconv.AppendInt(nil, version, 10))
@@ -123,7 +141,13 @@ func (l layout) encodeValues(e Event) ([][]byte, error) {
 		return nil, fmt.Errorf("%w: it has %d Values, and stream %q has %s",
 			errMismatch, len(e.Values), string(l.stream), columnList(l.columns))
 	}
-	return encodeRow(l.columns, e.Values)
+	columns, values := l.columns, e.Values
+	for i, v := range slices.Backward(e.Values) {
+		if v == Default {
+			columns, values = slices.Concat(columns[:i], columns[i+1:]), slices.Concat(values[:i], values[i+1:])
+		}
+	}
+	return encodeRow(columns, values)
 }
 
 // insert returns the statement for events of a shape.
@@ -134,7 +158,10 @@ func (l layout) insert(s shape) string {
 	}
 	params := make([]string, count)
 	for i := range params {
-		params[i] = fmt.Sprint("$", i+1)
+		params[i] = "DEFAULT"
+		if !s.isDefault(i) {
+			params[i] = fmt.Sprint("$", s.param(i)+1)
+		}
 	}
 	sql := fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s)", l.stream.sql(), columns, strings.Join(params, ", "))
 	if s.idempotent {

@@ -19,7 +19,7 @@ type Event struct {
 	// Data is the entry, for a stream of bytes.
 	Data []byte
 	// Values are for a stream with columns: those of the declared columns in their order, in any form that pgx accepts
-	// as a parameter. Columns without a value get their defaults.
+	// as a parameter. Columns without a value get their defaults, and so do those with Default.
 	Values []any
 
 	// Version is for a stream with a key. The event is appended as this version of its key, or not at all; a new key
@@ -30,6 +30,11 @@ type Event struct {
 	// of a call are in the stream, that is a conflict too, unless the key is unique.
 	Idempotent bool
 }
+
+// Default, among the Values of an Event, leaves a column to its default, such as the next number of a table's counter.
+var Default any = columnDefault{}
+
+type columnDefault struct{}
 
 // Receipt says where the last event of a Publish is. Its Position.Stream is zero.
 type Receipt struct {
@@ -179,14 +184,14 @@ func (p *publication) maybeOutdated(err error) error {
 
 // find gets the receipt of a row that the node has skipped, because the key has its version.
 func (p *publication) find(ctx context.Context, l layout, row encodedEvent) error {
-	if l.key >= row.values {
+	if l.key >= row.values || row.isDefault(l.key) {
 		return errors.New("the key has its default, so the entry cannot be found")
 	}
 	sql := fmt.Sprintf("SELECT entry_id, term FROM %s WHERE %s = $1 AND version = $2",
 		p.stream.sql(), pgx.Identifier{l.columns[l.key].Name}.Sanitize())
 	version := l.versionOf(p.events[len(p.events)-1])
 	return p.client.borrow(ctx, func(conn *conn) error {
-		r, err := conn.query(sql, string(row.params[l.key]), version)
+		r, err := conn.query(sql, string(row.params[row.param(l.key)]), version)
 		if err != nil {
 			return err
 		}

@@ -175,6 +175,9 @@ func encodeRow(columns []pgconn.FieldDescription, values []any) (texts [][]byte,
 	defer typeMaps.Put(types)
 	texts = make([][]byte, len(values))
 	for i, v := range values {
+		if v == Default {
+			return nil, fmt.Errorf("column %q: only Publish takes Default", columns[i].Name)
+		}
 		if texts[i], err = types.Encode(columns[i].DataTypeOID, pgtype.TextFormatCode, v, []byte{}); err != nil {
 			return nil, unencodable{fmt.Errorf("column %q: %w", columns[i].Name, err)}
 		}

@@ -45,6 +45,28 @@ var scenarios = map[string]func(*scene){
 		p.ask("answer-lost 9 idempotent", "error Conflict")
 		s.await(keys, "answer-lost request-lost")
 	},
+	"a table is a shared stream": func(s *scene) {
+		s.sql("CREATE TABLE @s (k text PRIMARY KEY, n bigint CHECK (n > 0))", workers)
+		p, f, w := s.start("publish"), s.start("follow"), s.start("work")
+		s.network.loss.Store(&loss{"answer-lost", func() {}})
+		p.ask("answer-lost 1", "published 1")
+		p.ask("answer-lost 9 idempotent", "error Conflict")
+		p.ask("negative -1", "error 23514")
+		f.expect("entry 1 answer-lost 1")
+		w.expect("job answer-lost 1 1")
+	},
+	"a table keeps its own version": func(s *scene) {
+		s.sql("CREATE TABLE @s (k text PRIMARY KEY, n bigint, version int DEFAULT 7)")
+		s.start("publish").ask("a 1", "published 1")
+		s.await("SELECT version FROM @s", "7")
+	},
+	"publish never doubles a generated key": func(s *scene) {
+		s.sql("CREATE TABLE @s (k text, n bigint, id serial PRIMARY KEY, at timestamptz DEFAULT now())")
+		p := s.start("publish")
+		s.network.loss.Store(&loss{"answer-lost", func() {}})
+		p.ask("answer-lost 1", "error UnknownOutcome")
+		p.ask("next 2", "published 2")
+	},
 	"publish never doubles": func(s *scene) {
 		p := s.start("publish")
 		p.ask("early 0", "error 42P01")

@@ -36,7 +36,7 @@ func (s *Schema) isCounted(index int) bool { return s.Counter != nil && s.Counte
 func (s *Schema) checkCounter() error {
 	switch c := s.Counter; {
 	case c == nil:
-	case !s.Table, c.Column <= s.Version, c.Column > len(s.Columns), s.Columns[c.Column-1].Tag != 0:
+	case !s.Table, c.Column < 1, c.Column == s.Version, c.Column > len(s.Columns), s.Columns[c.Column-1].Tag != 0:
 		return Invalid("The counter is not on a column that a table was created with.", "")
 	case c.Start < 1, c.Identity != Serial && c.Identity != ByDefault && c.Identity != Always:
 		return Invalid("The counter does not start at a positive number, or is of an unknown kind.", "")

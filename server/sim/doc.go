@@ -25,6 +25,7 @@
 //	columns.go   how it alters columns, and checks them
 //	key_files.go the files of the index of keys, which get lost and damaged
 //	shared.go    in an eighth of the seeds, and in all with -shared: appends to shared streams
+//	counters.go  in half of those with keys: clients that draw numbers, which must be unique and grow
 //	pipe.go      the pipes of their sequencers
 //	consumers.go in some seeds, and in all with -consumers: readers that claim, acknowledge and restart consumers
 //	workers.go   in some seeds, and in all with -workers: workers that share a consumer

@@ -83,6 +83,9 @@ func (w *world) share(req state.CreateRequest, statement int) state.CreateReques
 	if req.Shared && req.Schema != nil {
 		req.Schema.Columns = append(req.Schema.Columns, state.Column{Name: "version", NotNull: true})
 		req.Schema.Version = 1 + versionColumn
+		if w.hasCounters() {
+			req.Schema.Table, req.Schema.Counter = true, &state.Counter{Column: 1 + payloadColumn, Start: 1}
+		}
 		if w.options.Seed%7 == 3 {
 			req.Schema.Unique = state.Unique
 		}

@@ -60,6 +60,7 @@ type world struct {
 	appends   sharedAppends
 	positions positions
 	jobs      jobs
+	draws     draws
 	operating atomic.Bool // the operator is busy
 	upgraded  atomic.Bool // the old node of a mixed cluster has got the new release
 
@@ -149,6 +150,7 @@ func (w *world) play() {
 	w.startReports()
 	w.startReaders()
 	w.startWorkers()
+	w.startDrawers()
 	for _, h := range w.hosts[w.weights.hosts:][:w.weights.joining] {
 		w.calls.start(fmt.Sprintf("%s joins", h), h.join)
 	}

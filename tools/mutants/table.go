@@ -14,6 +14,7 @@ func mutants() []mutant {
 		exportMutants(), tenureMutants(), plannerMutants(),
 		processorMutants(),
 		loanMutants(),
+		counterMutants(),
 		pagingMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), jobMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),

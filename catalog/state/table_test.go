@@ -1,0 +1,55 @@
+package state
+
+import (
+	"encoding/hex"
+	"reflect"
+	"testing"
+	"time"
+)
+
+func exampleTable() *Schema {
+	return &Schema{Table: true, Key: 2, Version: 1, Unique: PrimaryKey, KeyName: "k", Counter: &Counter{Column: 2, Identity: Always, Start: 3},
+		Columns: []Column{{Name: InternalVersionColumn}, {Name: "id"}, {Name: "at", DefaultText: "now()"}},
+		Checks: []Check{
+			{Name: "a", Condition: Expression{{Text: "0 < ", Column: 5}}, Dropped: true, Until: 20},
+			{Name: "b", Condition: Expression{{Text: "1 < ", Column: 5}}, Since: 30},
+		}}
+}
+
+// The bytes of a table are permanent.
+func TestTableFormat(t *testing.T) {
+	const want = "HEX"
+	type table struct {
+		schema   *Schema
+		counted  Counted
+		reserved NumbersReserved
+		set      CounterSet
+	}
+	format := func(v *table) func(*coder) {
+		return func(c *coder) {
+			c.schema(&v.schema)
+			c.counted(&v.counted)
+			v.reserved.format(c)
+			v.set.format(c)
+		}
+	}
+	written, read := table{exampleTable(), Counted{1, 2, 3, 4, 5, 6}, NumbersReserved{1, 2, 3, 4, 5}, CounterSet{1, 2, true}}, table{}
+	data := encode(Version11, format(&written))
+	if got := hex.EncodeToString(data); got != want {
+		t.Errorf("the bytes are %s", got)
+	}
+	if err := decode(Version11, data, format(&read)); err != nil || !reflect.DeepEqual(read, written) {
+		t.Errorf("they are read as %+v (%v)", read, err)
+	}
+}
+
+// A restore to a time has the checks of that time.
+func TestRewindChecks(t *testing.T) {
+	for at, want := range map[int64][2]int{10: {0, -1}, 20: {-1, -1}, 30: {-1, 1}} {
+		then := exampleTable()
+		then.RewindChecks(time.UnixMicro(at), exampleTable())
+		if got := [2]int{then.CheckIndex("a"), then.CheckIndex("b")}; got != want || !exampleTable().Extends(then) {
+			t.Errorf("at %d, the checks are %+v", at, then.Checks)
+		}
+	}
+}

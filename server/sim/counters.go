@@ -1,0 +1,108 @@
+package sim
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// In some runs the shared streams are tables. The counter is on the column of the payloads, so it has to jump above those
+// after a recovery, as it would above numbers that a program has chosen.
+
+func (w *world) hasCounters() bool {
+	return w.weights.shared && w.weights.keyed && !w.options.Independent && w.options.Seed/16%2 == 0
+}
+
+const numbersGrow = "numbers are unique, and grow"
+
+// draw is a successful call of sequencer.Service.Draw.
+type draw struct {
+	stream       replication.StreamID
+	lineage      state.Lineage // a recovery of the catalog may lose the blocks of numbers that no row has
+	began, ended time.Duration
+	first, last  int64
+}
+
+type draws struct {
+	mu   sync.Mutex // guards list
+	list []draw
+}
+
+// add returns an error if d contradicts an earlier draw.
+func (all *draws) add(d draw) error {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, o := range all.list {
+		isBelow := d.last < o.first && d.began <= o.ended // concurrent draws have any order
+		if o.stream == d.stream && o.lineage == d.lineage && d.first <= o.last && !isBelow {
+			return fmt.Errorf("%+v follows %+v", d, o)
+		}
+	}
+	all.list = append(all.list, d)
+	return nil
+}
+
+func (w *world) startDrawers() {
+	const firstClient, clients = 80, 3
+	for i := uint64(0); i < clients && w.hasCounters(); i++ {
+		r := w.chance(forClients, firstClient+i)
+		w.calls.start(fmt.Sprint("drawer ", i), func() {
+			for ; !w.stopping(); time.Sleep(about(r, 3*w.weights.think)) {
+				if p := w.hosts[r.IntN(len(w.hosts))].running(); p != nil && p.connect() {
+					w.drawNumbers(p, r)
+					p.sessions.Done()
+				}
+			}
+		})
+	}
+}
+
+func (w *world) drawNumbers(p *process, r *rand.Rand) {
+	_, cat := p.parts()
+	known, began, count := cat.Snapshot(), w.now(), 1+r.Int64N(3)
+	d, _ := known.Stream(names[r.IntN(w.weights.names)])
+	if !d.Schema.IsTable() || p.shared() == nil || !caughtUp(cat) {
+		return
+	}
+	p.host.sleepPaused()
+	ctx, cancel := context.WithTimeout(p.serving, 3*time.Second)
+	defer cancel()
+	before, err := p.shared().Draw(ctx, sequencer.Request{Stream: d.ID, Name: d.Name, Timeout: time.Second}, count)
+	if err != nil || p.over.Err() != nil || !cat.Snapshot().SameRecovery(known) {
+		return
+	}
+	w.tell("%s draws %d numbers of %s after %d", p, count, d.Name, before)
+	w.count("draw")
+	w.judge(numbersGrow, w.draws.add(draw{d.ID, known.Lineage(), began, w.now(), before + 1, before + count}))
+	if d.Config.Recovered == 0 {
+		return
+	}
+	w.count("draw after a recovery")
+	_, _ = p.shared().Scan(ctx, d, 0, func(e *replication.Entry) error { // reads may fail during faults
+		if number := numberOf(e.Data); number > before && w.ledger.precedes(e, d.Config.Recovered) {
+			w.fail(numbersGrow, "%s has drawn %d, although entry %v has survived with %d", p, before+1, e, number)
+		}
+		return nil
+	})
+}
+
+func numberOf(data []byte) int64 {
+	field, _ := row.Field(data, payloadColumn)
+	return int64(binary.BigEndian.Uint64(append(make([]byte, 8-len(field)), field...)))
+}
+
+// precedes reports whether an entry was first written before a configuration.
+func (l *ledger) precedes(e *replication.Entry, config replication.ConfigNumber) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := l.records[e.Chain]
+	return r != nil && r.config < config
+}

@@ -1,0 +1,111 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// withTable runs a script on three nodes with the table "s", whose sequencer n1 has handed out the numbers up to 100,
+// and has reserved more.
+func withTable(t *testing.T, script func(*scene)) {
+	with := calm(3, equal)
+	with.shared, with.keyed = true, true
+	stageScene(t, with, func(s *scene) {
+		_, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(), s.world.share(state.CreateRequest{Name: "s", Schema: s.world.schema()}, 0))
+		s.must(err)
+		for want := int64(1); want <= 100; want++ {
+			s.wantNumber(1+int(want-1)%3, want)
+		}
+		script(s)
+	})
+}
+
+func (s *scene) tryDraw(n int) (int64, error) {
+	before, err := s.host(n).running().shared().Draw(s.withTimeout(), sequencer.Request{Stream: s.stream().ID, Name: "s", Timeout: 20 * time.Second}, 1)
+	return before + 1, err
+}
+
+func (s *scene) wantNumber(n int, want int64) {
+	s.Helper()
+	if got, err := s.tryDraw(n); got != want || err != nil {
+		s.Fatalf("n%d draws %d (%v), want %d", n, got, err, want)
+	}
+}
+
+// insertNumber appends a row that gives its own number, and was made with the columns of d.
+func (s *scene) insertNumber(d state.Desc, number int) error {
+	done := make(chan error, 1)
+	req := sequencer.Request{Stream: d.ID, Name: "s", Rows: [][]byte{sharedRow(d.Schema, payload{statement: number}, 0)},
+		Planned: sequencer.PlannedAt(time.Now().Add(-time.Minute), d.Schema)}
+	s.must(s.host(1).running().shared().NewSession().Append(s.Context(), req, func(r sequencer.Result) { done <- r.Err }))
+	return <-done
+}
+
+// A new sequencer begins above the block of the old one, which must not hand out the rest of it.
+func TestCounterFailsOver(t *testing.T) {
+	withTable(t, func(s *scene) {
+		reserved, mend := s.stream().Counted.Last, cutOff(s.host(1))
+		s.wantNumber(2, reserved+1)
+		if number, err := s.tryDraw(1); err == nil {
+			s.Errorf("the former sequencer hands out %d", number)
+		}
+		mend()
+		s.wantNumber(1, reserved+2)
+	})
+}
+
+// setval ends the block before it returns.
+func TestCounterIsSet(t *testing.T) {
+	withTable(t, func(s *scene) {
+		for _, value := range []int64{5000, 7} {
+			s.must(s.on(2).catalog.Statements.SetCounter(s.Context(), state.CounterSet{ID: s.stream().ID, Value: value}))
+			s.wantNumber(1, value)
+			s.wantNumber(3, value+1)
+		}
+	})
+}
+
+func TestCounterIsRecovered(t *testing.T) {
+	for name, recoverOnFirst := range map[string]func(*scene){
+		"stream": func(s *scene) { s.recoverFrom(1) },
+		"catalog": func(s *scene) {
+			s.crash(1, 2, 3)
+			s.must(s.host(1).recoverCatalog(s.hosts(2, 3)))
+			s.start(1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTable(t, func(s *scene) {
+				for _, number := range []int{9999, 5000, 50} {
+					s.must(s.insertNumber(s.stream(), number))
+				}
+				_, err := s.on(1).engine.Trim(s.Context(), engine.TrimRequest{Stream: s.stream().ID, Config: s.stream().Config, First: 2})
+				s.must(err)
+				s.elapse(time.Second)
+				recoverOnFirst(s)
+				s.elapse(time.Second)
+				s.wantNumber(1, 5001)
+			})
+		})
+	}
+}
+
+// However early its statement began, a row that was made without a check is refused.
+func TestCheckFencesRows(t *testing.T) {
+	withTable(t, func(s *scene) {
+		old := s.stream()
+		checked, err := s.on(2).catalog.Statements.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
+			schema.Checks = append(schema.Checks, state.Check{Name: "c"})
+			return nil
+		})
+		s.must(err)
+		if err := s.insertNumber(old, 1); engine.KindOf(err) != engine.KindMoving {
+			s.Errorf("a row without the check gets %v", err)
+		}
+		s.must(s.insertNumber(checked, 2))
+	})
+}

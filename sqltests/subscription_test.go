@@ -55,7 +55,7 @@ func TestSubscription_Slow(t *testing.T) {
 	run(t, map[string]func(subscriptions){
 		"guide": subscriptions.guide, "types": subscriptions.types, "later": subscriptions.later,
 		"mistakes": subscriptions.mistakes, "pg_recvlogical": subscriptions.recvlogical, "late": subscriptions.late,
-		"unique": subscriptions.unique,
+		"unique": subscriptions.unique, "table": subscriptions.table,
 	})
 }
 
@@ -191,6 +191,17 @@ func (s subscriptions) unique() {
 	s.ready("paid")
 	mustExec(s, s.walle, "INSERT INTO paid VALUES (2)")
 	s.same("paid", "paid.*")
+}
+
+// table: the subscriber's table is declared in the same words.
+func (s subscriptions) table() {
+	const create = "CREATE TABLE visits (page text, id serial PRIMARY KEY, at timestamptz DEFAULT now())"
+	mustExec(s, s.walle, create, "INSERT INTO visits VALUES ('a')")
+	mustExec(s, s.pg, create, s.create("visits", "visits", ""))
+	s.ready("visits")
+	mustExec(s, s.walle, "INSERT INTO visits VALUES ('b')")
+	const all = "SELECT string_agg(visits::text, ' ' ORDER BY id) FROM visits"
+	waitFor(s.T, s.pg, texts(s.T, s.walle, all)[0], all)
 }
 
 // mistakes: what CREATE SUBSCRIPTION can know is its own error. The rest is in the subscriber's log.

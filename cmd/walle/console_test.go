@@ -93,6 +93,8 @@ func TestConsole_Slow(t *testing.T) {
 		"CREATE ROLE guest", `GRANT SELECT ON "<b>open" TO guest`, "SELECT 'secret statement'")
 
 	consoleKeepsText(demo)
+	execute(t, conn, "CREATE TABLE notes (id serial PRIMARY KEY, note text)", "INSERT INTO notes (note) VALUES ('first note')")
+	demo.want("first note", "GET /panel/entries", "stream", "notes")
 	consoleOnlyReads(demo, conn)
 	guest := visit(launch(t, "console", "--dsn", "postgres://"+ports.Addr(0)+"/walle?role=guest"))
 	consoleKeepsSecrets(guest)

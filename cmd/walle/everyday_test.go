@@ -119,6 +119,7 @@ func TestEverydayCommands_Slow(t *testing.T) {
 		{"altering", testAltering}, {"nodes", testNodes}, {"closed pipe", testClosedPipe}, {"lost commit", testLostCommit},
 		{"lost commit with a key", testLostCommitWithKey}, {"lost commit with a rival", testLostCommitWithRival},
 		{"renamed column", testRenamedColumn}, {"fenced append", testFencedAppend}, {"schema", testSchema},
+		{"table", testTable},
 		{"failover", testFailover}, // last, because it kills a node
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(shell{t, all}) })

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+)
+
+// The commands fill a table and read it, and its definition and its counter survive a restore.
+func testTable(s shell) {
+	const create = `CREATE OR ALTER TABLE builds (
+    id bigint GENERATED ALWAYS AS IDENTITY (START WITH 10) CONSTRAINT one_build PRIMARY KEY,
+    name text,
+    token uuid NOT NULL DEFAULT gen_random_uuid(),
+    version integer,
+    CONSTRAINT counted CHECK (version > 0)
+);`
+	dir := s.TempDir()
+	sql := func(want, statement string) {
+		s.Helper()
+		s.want(want, "", "sql", "--fail-on-warning", "-c", statement)
+	}
+	load := func(want, name, content string, flags ...string) {
+		s.Helper()
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			s.Fatal(err)
+		}
+		s.want(want, "", append([]string{"load", "builds", path}, flags...)...)
+	}
+	for range 2 {
+		sql("CREATE TABLE", create)
+	}
+	load("…2 rows…", "new.csv", "name,version\na,1\nb,2\n")
+	load("…1 row…", "old.csv", "id,name\n500,c\n")
+	load("…1 row…", "again.csv", "id,name\n500,c\n3,d\n", "--skip-existing")
+	load("…error: …other rows give it…", "mixed.jsonl", `{"name":"x"}`+"\n"+`{"id":4}`+"\n")
+	load("…error: …counted…", "wrong.csv", "id,version\n5,0\n")
+	s.want("…5…", `{"name":"e","version":5}`, "append", "builds")
+	sql("…10a1 11b2 500c 3d 12e5, 5…", "SELECT string_agg(concat(id, name, version), ' ') || ', ' || count(DISTINCT token) FROM builds")
+	s.want(`{"id":12,"name":"e","token":"…","version":5}`, "", "tail", "builds", "-n", "1")
+	s.want("…id…name…token…version…", "", "stream", "show", "builds")
+
+	restore := func() {
+		backup := s.TempDir()
+		s.want("…", "", "backup", backup)
+		sql("DROP TABLE", "DROP TABLE builds")
+		s.want("…", "", "restore", backup, "--stream", "builds")
+		s.want(create, "", "schema", "builds", "--no-owner")
+	}
+	restore()
+	sql("…501…", "INSERT INTO builds DEFAULT VALUES RETURNING id")
+	sql("…900…", "SELECT setval('builds_id_seq', 900)")
+	restore()
+	sql("…901…", "INSERT INTO builds DEFAULT VALUES RETURNING id")
+}

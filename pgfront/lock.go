@@ -5,13 +5,18 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// planLock plans the statement with which pg_dump announces its reads. It gives what a SELECT gives here: it checks that
-// the streams can be read, and makes nobody wait.
+// planLock plans the statement with which pg_dump announces its reads. It gives what a SELECT gives here: it checks
+// that the streams can be read, pins them if the transaction keeps its snapshot, and makes nobody wait.
+//
+// Pinning at the first COPY would be too late. pg_dump reads all counters before any rows, so the dump would have rows
+// with numbers that its counters hand out again.
 func planLock(s *session, stmt *sql.Lock, _ []query.OID, r *resolver) (statementPlan, error) {
-	return newFuncPlan(nil, func(context.Context) (*result, error) {
+	return newFuncPlan(nil, func(ctx context.Context) (*result, error) {
+		var streams []relation.Relation
 		for _, name := range stmt.Streams {
 			d, err := r.streamFor(stmt, name)
 			if r.doubt != nil {
@@ -23,8 +28,10 @@ func planLock(s *session, stmt *sql.Lock, _ []query.OID, r *resolver) (statement
 			if err := s.access.mayUse(&d, rights.Select); err != nil {
 				return nil, err
 			}
+			streams = append(streams, newStreamRelation(s, d))
 		}
 		s.warnOutsideBlock(stmt.Tag())
-		return &result{tag: stmt.Tag()}, nil
+		_, err := s.env(r, nil).Snapshot(ctx, streams, false)
+		return &result{tag: stmt.Tag()}, err
 	}), nil
 }

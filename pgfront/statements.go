@@ -22,7 +22,7 @@ func newStatementTable() statementTable {
 		planned(planTail, perObject, queries),
 		planned(planCopy, perObject, queries),
 		planned(planExplain, perObject, queries),
-		planned(planLock, perObject, none),
+		planned(planLock, perObject, queries),
 		task(listen, perObject, none),
 		task(unlisten, anyRole, none),
 

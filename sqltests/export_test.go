@@ -21,7 +21,8 @@ var (
 			address inet, tags text[], details jsonb DEFAULT '{}', at timestamptz DEFAULT now())`,
 		`ALTER TABLE logins DROP COLUMN gone`,
 		`CREATE INDEX ON logins (name, at)`,
-		`CREATE TABLE "Odd 'name" (n bigint GENERATED ALWAYS AS IDENTITY (START WITH 5), version text, CONSTRAINT once UNIQUE (version))`,
+		`CREATE TABLE "Odd 'name" (n bigint GENERATED ALWAYS AS IDENTITY (START WITH 5), version text NOT NULL,
+			CONSTRAINT once UNIQUE (version))`,
 		`CREATE TABLE unused (n smallserial)`,
 		`GRANT SELECT ON logins TO PUBLIC`,
 	}

@@ -72,6 +72,9 @@ func (q *querySession) Unlock(ctx context.Context) error {
 	return q.session.claims.leaveAll(ctx)
 }
 
+// OwnDatabase is pgcatalog.SessionAlias's.
+func (q *querySession) OwnDatabase() string { return q.session.server.cfg.Database }
+
 // Cursors is for pg_cursors.
 func (q *querySession) Cursors() []pgcatalog.Cursor { return q.session.portals.cursors() }
 

@@ -202,11 +202,12 @@ func (r *resolver) RelationByOID(oid query.OID) (relation.Relation, bool) {
 	return newStreamRelation(r.session, desc), true
 }
 
-// Databases is relation.Resolver's.
+// Databases is relation.Resolver's. A session in the alias postgres sees the real name too: migration tools connect there
+// to ask whether their database exists.
 func (r *resolver) Databases() []string {
-	own := r.session.database
-	others := slices.DeleteFunc(loginCatalog{r.session.server.cfg.Catalog}.ClusterNames(), func(name string) bool { return name == own })
-	return append([]string{own}, others...)
+	own := slices.Compact([]string{r.session.database, r.session.server.cfg.Database})
+	others := slices.DeleteFunc(loginCatalog{r.session.server.cfg.Catalog}.ClusterNames(), func(name string) bool { return slices.Contains(own, name) })
+	return append(own, others...)
 }
 
 // firstStreamOID is PostgreSQL's first OID of what users make. The relations of schema walle are below it.

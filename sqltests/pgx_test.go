@@ -37,8 +37,9 @@ func TestPgx_Slow(t *testing.T) {
 		// Tools look for databases from here, and go on with what they find.
 		var current, listed, stream string
 		err = connect(t, strings.Replace(c.DSN(1), "/walle?", "/postgres?", 1)).QueryRow(t.Context(),
-			"SELECT current_database(), datname, 'app'::regclass::text FROM pg_database").Scan(&current, &listed, &stream)
-		if err != nil || current != "postgres" || listed != current || stream != "app" {
+			"SELECT current_database(), string_agg(datname, ' '), 'app'::regclass::text FROM pg_database "+
+				"WHERE pg_database_size(oid) IS NOT NULL").Scan(&current, &listed, &stream)
+		if err != nil || current != "postgres" || listed != "postgres walle" || stream != "app" {
 			t.Errorf("database postgres calls itself %q, lists %q and has stream %q: %v", current, listed, stream, err)
 		}
 	})

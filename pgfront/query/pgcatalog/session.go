@@ -33,6 +33,12 @@ type Session interface {
 	Unlock(context.Context) error
 }
 
+// SessionAlias may be implemented by a Session whose Database can be an alias.
+type SessionAlias interface {
+	// OwnDatabase returns the real name.
+	OwnDatabase() string
+}
+
 // Setting is a row of pg_settings.
 type Setting struct {
 	Name, Value, Unit, Category, Description string

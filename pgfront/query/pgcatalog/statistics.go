@@ -158,7 +158,8 @@ func (cat Catalog) IsElsewhere(database Value) bool {
 			same = db["datname"].Str() == database.Str()
 		}
 		if same {
-			return i > 0
+			s, ok := cat.Session.(SessionAlias)
+			return i > 0 && (!ok || s.OwnDatabase() != db["datname"].Str())
 		}
 	}
 	return false

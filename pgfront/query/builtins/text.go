@@ -294,7 +294,7 @@ func ofOther(c *Call, a, b Value) (Value, error) {
 	return textCat(c, castToText(c, c.Types[0], a), castToText(c, c.Types[1], b))
 }
 
-// castToText is ::text, which for bool and char(n) is not the plain output.
+// castToText is ::text, which for bool, char(n) and inet is not the plain output.
 func castToText(c *Call, t OID, v Value) Value {
 	switch t {
 	case datum.BoolOID:
@@ -302,6 +302,8 @@ func castToText(c *Call, t OID, v Value) Value {
 			return datum.String("true")
 		}
 		return datum.String("false")
+	case datum.InetOID:
+		return datum.String(c.Codec.Text(datum.CIDROID, v)) // always with the mask
 	case datum.BPCharOID:
 		return datum.String(strings.TrimRight(v.Str(), " "))
 	}

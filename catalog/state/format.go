@@ -166,7 +166,7 @@ func (c *coder) schema(schema **Schema) {
 	if (*schema).IsRedefined() {
 		form |= withHistory
 	}
-	if (*schema).HasRules() {
+	if (*schema).storesRules() {
 		form |= withRules
 	}
 	fixed8(c, &form)
@@ -195,7 +195,7 @@ func (c *coder) schema(schema **Schema) {
 	if hasRules {
 		c.rules(s)
 	}
-	c.require(redefined == s.IsRedefined() && hasRules == s.HasRules())
+	c.require(redefined == s.IsRedefined() && hasRules == s.storesRules())
 }
 
 func (c *coder) columns(list *[]Column) {

@@ -110,6 +110,9 @@ func filled[T any](pointer T, seed string) T {
 		for i := 0; p.To != nil && i < len(p.To.Columns); i++ {
 			p.To.Columns[i].Former = []Definition{*filled(new(Definition), seed)}
 		}
+	case *Index:
+		fillByKind(v, seed, random)
+		p.Continues = false // index_test.go has such parts
 	case *Node:
 		fillByKind(v, seed, random)
 		p.Holds = false // in every format, it is a part of the text of Version

@@ -30,8 +30,11 @@ func (s *Schema) HasRules() bool {
 	computed := func(c Column) bool {
 		return c.Current().IsComputed() || slices.ContainsFunc(c.Former, Definition.IsComputed)
 	}
-	return s != nil && (s.Table || len(s.Checks) > 0 || slices.ContainsFunc(s.Columns, computed))
+	return s.storesRules() || (s != nil && slices.ContainsFunc(s.Columns, computed))
 }
+
+// storesRules reports whether the bytes of s include coder.rules. A computed default needs no field of its own.
+func (s *Schema) storesRules() bool { return s != nil && (s.Table || len(s.Checks) > 0) }
 
 // VersionName returns the name that the column at s.Version must have.
 func (s *Schema) VersionName() string {

@@ -40,6 +40,10 @@ func testTable(s shell) {
 	s.want(`{"id":12,"name":"e","token":"…","version":5}`, "", "tail", "builds", "-n", "1")
 	s.want("…id…name…token…version…", "", "stream", "show", "builds")
 
+	sql("CREATE TABLE", "CREATE TABLE steps (build text, n int) WITH (key = 'build')")
+	s.want("…1…", `{"build":"a","version":1}`, "append", "steps")
+	s.want(`{"version":1,"build":"a","n":null}`, "", "tail", "steps")
+
 	restore := func() {
 		backup := s.TempDir()
 		s.want("…", "", "backup", backup)

@@ -54,6 +54,7 @@ type columnsEdit struct {
 	stream  string
 	schema  *state.Schema
 
+	skipped     []string // the columns of ADD IF NOT EXISTS that exist
 	unvalidated []string // the checks that the statement wants the existing rows to satisfy
 
 	// These are for the client, once the change is made.
@@ -108,6 +109,8 @@ func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
 	switch {
 	case a.Verb == sql.AddColumn:
 		return e.add(ctx, a.ColumnDef)
+	case a.Verb == sql.AddCheck && slices.Contains(e.skipped, a.Name):
+		return nil
 	case a.Verb == sql.AddCheck:
 		return e.addCheck(a.Check)
 	case a.Verb == sql.DropCheck, a.Verb == sql.ValidateCheck:
@@ -141,6 +144,7 @@ func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
 func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
 	if def.IfNotExists && e.schema.Index(def.Name) >= 0 {
 		e.notices = append(e.notices, noticeColumnExists(e.stream, def.Name))
+		e.skipped = append(e.skipped, def.Name)
 		return nil
 	}
 	added, err := readAddedColumns(ctx, e.session, []sql.ColumnDef{def})
@@ -178,7 +182,7 @@ func (e *columnsEdit) setNotNull(i int, notNull bool) error {
 	case notNull && !c.NotNull:
 		return pgerror.Unsupported("SET NOT NULL").
 			WithDetail("Entries of the stream may have a null in column \"%s\".", c.Name).
-			WithHint("Use ADD CHECK (%s IS NOT NULL).", quote.Name(c.Name))
+			WithHint(hintOtherColumn+" Or use ADD CHECK (%s IS NOT NULL).", quote.Name(c.Name))
 	case !notNull && i+1 == e.schema.Key:
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" is the key of stream \"%s\"", c.Name, e.stream).
 			WithDetail("Every entry needs a key.")

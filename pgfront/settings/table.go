@@ -183,12 +183,14 @@ var locales = []string{"", "C", "POSIX", "C.UTF-8", "C.utf8", "en_US", "en_US.UT
 const (
 	ChecksGaps      = "walle_client.checks_gaps"
 	ClosesToRelease = "walle_client.closes_to_release"
-	TablesAsStreams = "walle_client.tables_as_streams"
 )
 
 // SharesSession is on in a session that many writers share. Its claims are renewed together, and none serves under another
 // name than that of its CLAIM. It is a custom setting, which pg_settings does not list.
 const SharesSession = "walle_client.shares_session"
+
+// TablesAsStreams is custom too. With it, a table shows all columns of a shared stream, and lastval() is an entry_id.
+const TablesAsStreams = "walle_client.tables_as_streams"
 
 // batchInterval has such a name too, so a client can set it on a node of any release.
 const batchInterval = "walle_client.batch_interval"

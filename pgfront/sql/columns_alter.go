@@ -40,11 +40,11 @@ func (p *Parser) columnActions() AlterAction {
 	for _, node := range p.asTableStatement("ALTER TABLE t ", len(p.tokens)).GetAlterTableStmt().GetCmds() {
 		a := p.columnAction(node.GetAlterTableCmd(), at)
 		all.Actions = append(all.Actions, a)
-		if a.Verb == AddColumn {
+		if generated := a.Counter != nil || (a.Default != nil && !IsConstant(a.Default)); a.Verb == AddColumn && !generated {
 			added.Columns = append(added.Columns, a.ColumnDef)
 		}
 		for _, check := range checksOf(node.GetAlterTableCmd().GetDef().GetColumnDef().GetConstraints()...) {
-			all.Actions = append(all.Actions, ColumnAction{Verb: AddCheck, Check: check})
+			all.Actions = append(all.Actions, ColumnAction{Verb: AddCheck, ColumnDef: ColumnDef{Name: a.Name}, Check: check})
 		}
 	}
 	if len(added.Columns) == len(all.Actions) {

@@ -83,7 +83,7 @@ type (
 	SetOwner struct{ To Role }
 	// AddColumns is ADD [COLUMN] name type, ADD ….
 	AddColumns struct{ Columns []ColumnDef }
-	// AlterColumns is a list of actions on columns, not all of which are ADD.
+	// AlterColumns is a list of actions on columns, not all of which ADD a plain one.
 	AlterColumns struct{ Actions []ColumnAction }
 	// RenameColumn is RENAME [COLUMN] a TO b.
 	RenameColumn struct{ From, To string }

@@ -50,10 +50,11 @@ func (all *draws) add(d draw) error {
 	return nil
 }
 
+const firstDrawer, drawers = 80, 3 // among the numbers of clients
+
 func (w *world) startDrawers() {
-	const firstClient, clients = 80, 3
-	for i := uint64(0); i < clients && w.hasCounters(); i++ {
-		r := w.chance(forClients, firstClient+i)
+	for i := uint64(0); i < drawers && w.hasCounters(); i++ {
+		r := w.chance(forClients, firstDrawer+i)
 		w.calls.start(fmt.Sprint("drawer ", i), func() {
 			for ; !w.stopping(); time.Sleep(about(r, 3*w.weights.think)) {
 				if p := w.hosts[r.IntN(len(w.hosts))].running(); p != nil && p.connect() {
@@ -62,6 +63,17 @@ func (w *world) startDrawers() {
 				}
 			}
 		})
+	}
+}
+
+// drawOnEachNode follows the faults, since most recoveries end only then.
+func (w *world) drawOnEachNode() {
+	r := w.chance(forClients, firstDrawer+drawers)
+	for _, p := range w.processes() {
+		if w.hasCounters() && !w.failed() && p.connect() {
+			w.drawNumbers(p, r)
+			p.sessions.Done()
+		}
 	}
 }
 

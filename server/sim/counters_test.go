@@ -71,7 +71,13 @@ func TestCounterIsSet(t *testing.T) {
 
 func TestCounterIsRecovered(t *testing.T) {
 	for name, recoverOnFirst := range map[string]func(*scene){
-		"stream": func(s *scene) { s.recoverFrom(1) },
+		"stream": func(s *scene) {
+			s.move(1, 2)
+			s.elapse(10 * time.Second)
+			s.crash(2)
+			s.elapse(10 * time.Second)
+			s.recoverFrom(1)
+		},
 		"catalog": func(s *scene) {
 			s.crash(1, 2, 3)
 			s.must(s.host(1).recoverCatalog(s.hosts(2, 3)))

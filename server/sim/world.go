@@ -114,6 +114,7 @@ func (w *world) run() {
 	w.play()
 	w.outlastMinority()
 	w.heal()
+	w.drawOnEachNode()
 	w.check()
 	for _, p := range w.processes() {
 		p.host.shut()

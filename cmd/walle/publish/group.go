@@ -90,7 +90,7 @@ func (w *writer) stageOnce(ctx context.Context, rows []row) (group, error) {
 
 // knownBeforeCommit returns those of the columns whose values a shared stream can return in a transaction block.
 func (w *writer) knownBeforeCommit(columns []string, rows []row) []string {
-	if w.Stream.Key == "" || w.Stream.Key == "version" || columns[0] != "version" || allGive(rows, "version") {
+	if w.Stream.Key == "" || w.target.unversioned || allGive(rows, "version") {
 		return columns
 	}
 	return slices.DeleteFunc(slices.Clone(columns), func(column string) bool { return column == "version" })

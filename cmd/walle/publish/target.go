@@ -21,25 +21,41 @@ type target struct {
 	types    map[string]uint32 // of these
 	current  []string          // like declared, but read again after a column was renamed
 	input    reading
-}
 
-// hiddenVersion selects the version of a table with the option key, which pg_attribute leaves out.
-const hiddenVersion = `SELECT 'version', 'bigint'::regtype::oid, 0 FROM pg_class
-	WHERE oid = $1::text::regclass AND reloptions[1] LIKE 'key=%'`
+	unversioned bool // it is a table in which a column version would be a declared one
+}
 
 // findTarget reads the catalog, and not the stream, because the role may lack SELECT.
 func findTarget(ctx context.Context, conn *pgx.Conn, name string) (*target, error) {
 	t := &target{name: name, types: make(map[string]uint32)}
-	rows, _ := conn.Query(ctx, `SELECT attname::text, atttypid, attnum FROM pg_attribute
-		WHERE attrelid = $1::text::regclass AND `+stream.IsDeclared+` UNION ALL `+hiddenVersion+` ORDER BY 3`, stream.SQL(name))
+	rows, _ := conn.Query(ctx, `SELECT attname::text, atttypid FROM pg_attribute
+		WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum`, stream.SQL(name))
 	var column string
 	var oid uint32
-	_, err := pgx.ForEachRow(rows, []any{&column, &oid, nil}, func() error {
+	isTable := true
+	_, err := pgx.ForEachRow(rows, []any{&column, &oid}, func() error {
+		if column == "entry_id" || column == "term" || column == "appended_at" {
+			isTable = false
+			return nil
+		}
 		t.declared, t.types[column] = append(t.declared, column), oid
 		return nil
 	})
+	if err == nil && isTable {
+		err = t.findVersion(ctx, conn)
+	}
 	t.current = t.declared
 	return t, err
+}
+
+// findVersion adds the version of a table with the option key, which pg_attribute leaves out.
+func (t *target) findVersion(ctx context.Context, conn *pgx.Conn) error {
+	const query = "SELECT count(key) = count(key_constraint) FROM walle.streams WHERE name = $1"
+	if err := conn.QueryRow(ctx, query, t.name).Scan(&t.unversioned); err != nil || t.unversioned {
+		return err
+	}
+	t.declared, t.types["version"] = append([]string{"version"}, t.declared...), pgtype.Int8OID
+	return nil
 }
 
 // columnsOf lists the columns that an INSERT of rows has to name.

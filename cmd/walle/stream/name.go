@@ -70,6 +70,3 @@ func CompleteWithFiles(cmd *cobra.Command, args []string, prefix string) ([]stri
 	}
 	return Complete(cmd, args, prefix)
 }
-
-// IsDeclared is a condition on pg_attribute for the columns of a table, and for those of a stream after appended_at.
-const IsDeclared = "attnum > 0 AND NOT attisdropped AND attname NOT IN ('entry_id', 'term', 'appended_at')"

@@ -30,7 +30,8 @@ const showQuery = `
 			SELECT attname AS name, format_type(atttypid, atttypmod) AS type, attnotnull AS not_null,
 				pg_get_expr(adbin, adrelid) AS "default"
 			FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
-			WHERE attrelid = to_regclass($2) AND ` + IsDeclared + ` ORDER BY attnum) AS c) AS columns,
+			WHERE attrelid = to_regclass($2) AND attnum > 0 AND NOT attisdropped
+				AND attname NOT IN ('entry_id', 'term', 'appended_at') ORDER BY attnum) AS c) AS columns,
 		r.replica_states,
 		(SELECT json_agg(c ORDER BY name) FROM walle.consumers AS c WHERE stream = $1) AS consumers
 	FROM walle.streams AS s

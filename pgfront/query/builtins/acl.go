@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
@@ -73,6 +74,10 @@ func privilege(p *pgdata.Proc) FnN {
 				return Value{}, err
 			}
 		}
+		asked := v[len(v)-1].Str()
+		if word == "sequence" { // the privileges on a counter are those on its table
+			object, asked = pgcatalog.StreamOID(object), strings.ReplaceAll(strings.ToUpper(asked), "USAGE", "INSERT")
+		}
 		access, of, known := c.Catalog.AccessTo(kind, word == "database", object)
 		switch {
 		case of == 0: // every role may use types, functions and others
@@ -80,7 +85,7 @@ func privilege(p *pgdata.Proc) FnN {
 		case !known:
 			return Value{}, nil
 		}
-		return hasPrivilege(actor, of, &access, v[len(v)-1].Str())
+		return hasPrivilege(actor, of, &access, asked)
 	}
 }
 

@@ -160,8 +160,7 @@ var systemReaders = map[string]rights.OID{
 	"pg_authid": rights.PgReadAllData, "pg_shadow": rights.PgReadAllData,
 	"pg_backend_memory_contexts": rights.PgReadAllStats, "pg_shmem_allocations": rights.PgReadAllStats,
 	"pg_config": 0, "pg_file_settings": 0, "pg_hba_file_rules": 0, "pg_ident_file_mappings": 0, "pg_largeobject": 0,
-	"pg_replication_origin_status": 0, "pg_statistic": 0, "pg_statistic_ext_data": 0, "pg_subscription": 0,
-	"pg_user_mapping": 0,
+	"pg_replication_origin_status": 0, "pg_statistic": 0, "pg_statistic_ext_data": 0, "pg_user_mapping": 0,
 }
 
 // mayRun is mayUse for a plan, which runs again and again. last is who was found to have the privileges the last

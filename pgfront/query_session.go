@@ -25,6 +25,8 @@ type querySession struct {
 	roles   seenRoles
 
 	readClock bool // TransactionTime was called since makePlan has reset this
+
+	warnedOfUnseen bool // see noteUnseen
 }
 
 // seenRoles is the roles as the session sees them, made from those of the catalog.

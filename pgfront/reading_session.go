@@ -42,6 +42,7 @@ func (s readingSession) Consumes() bool                  { return s.claims.consu
 
 func (s readingSession) Describe(desc state.Desc) *relation.Desc {
 	rel := s.describeStream(desc)
+	s.view.exportVersion(rel)
 	rel.Indexes = s.server.cluster.Indexes.Of(&desc)
 	return rel
 }

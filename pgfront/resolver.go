@@ -145,10 +145,16 @@ func (r *resolver) Relation(schema, name string) (relation.Relation, bool) {
 func (r *resolver) Relations() []relation.Relation {
 	r.refreshList()
 	list := r.systemRelations()
+	unseen := false
 	for desc := range r.now().Streams() {
 		if r.session.access.sees(&desc) {
 			list = append(list, newStreamRelation(r.session, desc))
+		} else {
+			unseen = true
 		}
+	}
+	if unseen {
+		r.session.view.noteUnseen()
 	}
 	return list
 }

@@ -117,10 +117,11 @@ func (s exportScene) testStreams(t *testing.T) {
 		"CREATE INDEX ON notes (appended_at)", "INSERT INTO notes VALUES ('1'), ('1')")
 	loaded := s.database(t, "streams")
 	transfer(t, s.walle.DSN(2)+"&application_name=nightly", loaded)
-	for _, name := range []string{"wal", "carts", "sales", "notes"} {
+	for _, name := range []string{"wal", "carts", "sales"} {
 		query := "SET timezone = 'UTC'; SELECT s::text FROM " + name + " s"
 		wantColumn(t, connect(t, loaded), query, strings.Join(texts(t, conn, query), " "))
 	}
+	wantColumn(t, connect(t, loaded), "SELECT n::text FROM notes n", "(1,1) (2,1)")
 	wantColumn(t, connect(t, loaded), "SELECT pubname FROM pg_publication UNION SELECT nspname FROM pg_namespace WHERE nspname = 'walle'", "")
 }
 
@@ -143,7 +144,7 @@ func (s exportScene) testSnapshot(t *testing.T) {
 			}
 		}
 	})
-	transfer(t, s.walle.DSN(2), loaded)
+	transfer(t, s.walle.DSN(2), loaded, "--role=pg_read_all_data") // which is no superuser
 	pg := connect(t, loaded)
 	wantColumn(t, pg, "SELECT count(*) - (SELECT count(*) FROM payments) IN (0, 1) FROM orders", "t")
 	wantColumn(t, pg, "SELECT nextval('orders_id_seq') > max(id) FROM orders", "t")

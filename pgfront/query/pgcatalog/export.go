@@ -10,8 +10,10 @@ import (
 // pg_dump writes a statement for each object in the catalogs, and PostgreSQL has to accept all of them. So its session sees
 // streams as plain tables, and nothing that only WALLE has: no schema walle, no options, and no publications.
 
-// exports reports whether the session is pg_dump's. Its application_name would not tell, since users may set their own.
+// Exports reports whether a session is pg_dump's. Its application_name would not tell, since users may set their own.
 // But every pg_dump begins with these two settings, of which the first has no other effect here.
+func Exports(s Session) bool { return Catalog{Session: s}.exports() }
+
 func (cat Catalog) exports() bool {
 	if cat.Session == nil {
 		return false

@@ -32,7 +32,7 @@ func (cat Catalog) shownIndexes(d *relation.Desc) []Index {
 	list := IndexesOf(d)
 	if d.IsTable() {
 		list = list[1:]
-		if d.Key != nil && !d.Key.Unique {
+		if d.Key != nil && !d.Key.Unique && d.Key.Version < d.Hidden {
 			list[0].Columns, list[0].Unique = []int{d.Key.Column}, false // without the version
 		}
 	}

@@ -121,8 +121,8 @@ func (c *counters) SetValue(ctx context.Context, table query.OID, value int64, c
 	s.life.turns.Pause()
 	err = s.server.cfg.Catalog.Statements.SetCounter(ctx, state.CounterSet{ID: d.ID, Value: value, Called: called})
 	if errors.As(err, new(*catalog.UnheardError)) {
-		return pgerror.Newf(pgerrcode.TransactionResolutionUnknown, "sequence \"%s\" is set, but its sequencer may not know that yet", name).
-			WithHint("Repeat the call.")
+		return &engine.Error{Op: "alter", Stream: d.ID, Name: d.Name, Kind: engine.KindUnknown,
+			Detail: "The counter is set, but the table's sequencer may not know that yet.", Hint: "Call setval() again."}
 	}
 	if err == nil && called {
 		c.setCurrent(&d, value)

@@ -92,7 +92,7 @@ func (g *group) openShared(to *sharedStream, began time.Time) error {
 	case g.planned.Misses(to.desc.Schema):
 		return errRowsOutdated(to.desc.Name)
 	}
-	g.planned = sequencer.PlannedAt(began, to.desc.Schema)
+	g.planned = g.planned.Then(began, to.desc.Schema)
 	return nil
 }
 

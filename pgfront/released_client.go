@@ -19,11 +19,15 @@ import (
 //	the same, in 0.3 and 0.4  these, and its CLAIM          the two settings that later releases turn on themselves
 //	walle load, 0.3 and 0.4   its setting, and its INSERT   duplicates that are left to COMMIT
 //	all three packages        their settings                settings.TablesAsStreams
+//	walle tail, 0.7           its SELECT                    the same, for that statement
 //
 // The other commands ask for all that they need.
 
 // releasedClient says which clients log in as a session's client has.
-type releasedClient struct{ likePackage, likeScriptPackage, likeLoad bool }
+type releasedClient struct {
+	likePackage, likeScriptPackage, likeLoad bool
+	plansTail                                bool // see isScanOfTail
+}
 
 func recognizeClient(given []login.Setting) releasedClient {
 	has := func(name, value string) bool { return slices.Contains(given, login.Setting{Name: name, Value: value}) }
@@ -70,3 +74,8 @@ func (c releasedClient) isProbeOfLoad(prepared statements, running *insertPlan) 
 	p := prepared["stored"]
 	return c.likeLoad && p.hasPlan(running) && p.source == nil && probeOfLoad.MatchString(p.stmt.Text())
 }
+
+var scanOfTail = regexp.MustCompile(`^SELECT tableoid, \* FROM .+ WHERE entry_id BETWEEN \d+ AND \d+ AND term <= \d+ AND `)
+
+// isScanOfTail reports whether walle tail is going to take the first columns of a result for the ids.
+func isScanOfTail(stmt *sql.Select) bool { return scanOfTail.MatchString(stmt.Text()) }

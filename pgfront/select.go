@@ -28,6 +28,8 @@ func (p *selectPlan) run(ctx context.Context, args []query.Value) (*result, erro
 }
 
 func planSelect(s *session, stmt *sql.Select, types []query.OID, r *resolver) (statementPlan, error) {
+	s.released.plansTail = isScanOfTail(stmt)
+	defer func() { s.released.plansTail = false }()
 	return planQuery(s, stmt, stmt.Stmt, types, r)
 }
 

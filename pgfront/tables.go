@@ -18,7 +18,8 @@ import (
 
 // tablesAsStreams reports whether the client is one of WALLE's own, which knows a table only as a shared stream.
 func (s *session) tablesAsStreams() bool {
-	return s.released.likePackage || s.released.likeScriptPackage || s.settings.Custom(settings.TablesAsStreams) == "on"
+	return s.released.likePackage || s.released.likeScriptPackage || s.released.plansTail ||
+		s.settings.Custom(settings.TablesAsStreams) == "on"
 }
 
 // describeStream is streamDesc as the client sees it. If a table has a column version of its own, WALLE's clients must not

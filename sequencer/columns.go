@@ -19,7 +19,7 @@ import (
 // before the change, or every ALTER would fail running writers. The two are told apart by the time of day. If B's clock
 // is behind by more than catalog.ColumnsGrace, its old columns are accepted for that much longer.
 //
-// A new check has no such grace, since its validation must see all rows that were made without it.
+// For a new check that grace ends when it is Fenced, since its validation must see all rows that were made without it.
 
 // Planned is a period in which the columns of a stream must not have been redefined, for some rows to be right. The zero
 // value is empty.
@@ -36,10 +36,22 @@ func PlannedAt(began time.Time, columns *state.Schema) (p Planned) {
 	return p
 }
 
-// Misses reports whether one of the columns was redefined in the period, or a check was added since its start.
+// Then returns the period of a group with the rows of p, to which another statement adds its own. The group still lacks the
+// checks that its first rows lack.
+func (p Planned) Then(began time.Time, columns *state.Schema) Planned {
+	next := PlannedAt(began, columns)
+	if p != (Planned{}) && slices.ContainsFunc(columns.Checks, p.lacks) {
+		next.after = p.after
+	}
+	return next
+}
+
+func (p Planned) lacks(c state.Check) bool { return c.Since > p.after && !c.Dropped }
+
+// Misses reports whether one of the columns was redefined in the period, or a check was added.
 func (p Planned) Misses(columns *state.Schema) bool {
-	isNew := func(c state.Check) bool { return c.Since > p.after && !c.Dropped }
-	if p != (Planned{}) && columns != nil && slices.ContainsFunc(columns.Checks, isNew) {
+	isMissed := func(c state.Check) bool { return p.lacks(c) && (c.Fenced || c.Since < p.before) }
+	if p != (Planned{}) && columns != nil && slices.ContainsFunc(columns.Checks, isMissed) {
 		return true
 	}
 	for i := 0; columns != nil && i < len(columns.Columns); i++ {

@@ -58,7 +58,8 @@ func (q *sequencer) answerDraw(j *job) error {
 	}
 	d := j.decision()
 	before, ok, err := q.counter.draw(*j.draw)
-	if d.Err = err; ok {
+	d.Err = err
+	if ok {
 		d.Versions = []int64{before}
 	}
 	if err := q.flight.add(d); err != nil {

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -24,8 +26,8 @@ import (
 // A new check counts as valid only once all rows are known to satisfy it, and appends go on meanwhile:
 //
 //  1. The rows so far are tested. If one fails, nothing has changed.
-//  2. The check is added as NOT VALID. From then on, the sequencer refuses rows that were made without it (S10).
-//  3. The rows that the sequencer has taken since step 1 are tested.
+//  2. The check is added as NOT VALID. New statements apply it, and the appends under way get time to arrive.
+//  3. The check is fenced, so the sequencer refuses rows that were made without it (S10). Those since step 1 are tested.
 //  4. The check is marked as valid.
 //
 // A writer with a claim has no such fence, so its stream gets new checks only as NOT VALID.
@@ -151,33 +153,46 @@ func (v *validation) begin(ctx context.Context, stmt *sql.AlterStream, actions [
 	return v.testRows(ctx)
 }
 
-// finish is steps 3 and 4.
+// appendGrace is the time in step 2. An empty table does not get it: that is most likely being set up.
+const appendGrace = 500 * time.Millisecond
+
+// finish is what follows the change in step 2.
 func (v *validation) finish(ctx context.Context) error {
 	c := v.session.Cluster()
-	now, _ := c.Catalog.Snapshot().StreamByID(v.desc.ID)
+	if v.tested > 0 {
+		backoff.Sleep(ctx, c.Engine.Patience.For(appendGrace))
+	}
+	if err := v.mark(ctx, func(check *state.Check) { check.Fenced = true }); err != nil {
+		return err
+	}
+	if err := c.Sequencer.AwaitChecked(ctx, v.desc); err != nil {
+		return err
+	}
+	if err := v.testRows(ctx); err != nil {
+		return err
+	}
+	// Only a check that was dropped and added again meanwhile is not fenced.
+	return v.mark(ctx, func(check *state.Check) { check.NotValid = !check.Fenced })
+}
+
+// mark changes the checks in the catalog, provided that the rows which were tested are still those of the stream.
+func (v *validation) mark(ctx context.Context, change func(*state.Check)) error {
 	isSame := func(d state.Desc) error {
-		if d.ID != v.desc.ID || d.Config.Recovered != v.desc.Config.Recovered || !d.Schema.Equal(now.Schema) || !v.hasChecks(d.Schema) {
+		if d.ID != v.desc.ID || d.Config.Recovered != v.desc.Config.Recovered || !v.hasChecks(d.Schema) {
 			return pgerror.Newf(pgerrcode.SerializationFailure, "relation \"%s\" has changed during the validation", v.desc.Name)
 		}
 		return nil
 	}
-	if err := isSame(now); err != nil {
-		return err
-	}
-	if err := c.Sequencer.AwaitChecked(ctx, now); err != nil {
-		return err
-	}
-	v.desc = now
-	if err := v.testRows(ctx); err != nil {
-		return err
-	}
-	_, err := c.Catalog.Statements.RedefineColumns(ctx, now.Name, isSame, func(schema *state.Schema) error {
+	d, err := v.session.Cluster().Catalog.Statements.RedefineColumns(ctx, v.desc.Name, isSame, func(schema *state.Schema) error {
 		for _, check := range v.checks {
-			schema.Checks[schema.CheckIndex(check.Name)].NotValid = false
+			change(&schema.Checks[schema.CheckIndex(check.Name)])
 		}
 		return nil
 	})
-	return warnUnheard(v.session, err)
+	if err = warnUnheard(v.session, err); err == nil {
+		v.desc = d
+	}
+	return err
 }
 
 func (v *validation) hasChecks(schema *state.Schema) bool {

@@ -50,7 +50,7 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 	}
 	c := &creation{session: s, stmt: stmt, stated: definition.Stated{Request: req, Columns: stmt.Columns, Options: stmt.Options}}
 	c.mayCreate = func() error {
-		return cmp.Or(refusal, checkNotIndexName(ctx, s, name), checkNewStream(ctx, s, stmt, req))
+		return cmp.Or(refusal, checkNotIndexName(ctx, s, name), checkSequenceName(s, req), checkNewStream(ctx, s, stmt, req))
 	}
 	c.create = func() (state.Desc, bool, error) {
 		if err := c.mayCreate(); err != nil {
@@ -127,7 +127,7 @@ func readCreation(ctx context.Context, s Session, req *state.CreateRequest, stmt
 		err = cmp.Or(err, addVersion(req.Schema))
 	}
 	if err == nil {
-		err = cmp.Or(readCounter(req, stmt.Columns), readChecks(s, req, stmt.Checks))
+		err = cmp.Or(checkKeyNotNull(s, req.Schema, stmt.Columns), readCounter(req, stmt.Columns), readChecks(s, req, stmt.Checks))
 	}
 	return cmp.Or(err, rowcodec.Check(req.Schema), CheckLease(req.Lease, req.MaxLease),
 		checkRetries(req.RowRetries, req.Schema), checkExpiringKeys(req.ExpiringKeys, req.Schema))

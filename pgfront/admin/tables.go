@@ -134,3 +134,34 @@ func readCounterOption(table string, schema *state.Schema, opt sql.Option) error
 	}
 	return nil
 }
+
+// checkSequenceName returns an error if the counter of a new table would have the name of another.
+func checkSequenceName(s Session, req state.CreateRequest) error {
+	own, counts := req.Schema.CounterIndex()
+	if !counts {
+		return nil
+	}
+	name := pgcatalog.SequenceName(req.Name, req.Schema.Columns[own].Name)
+	for d := range s.Cluster().Catalog.Snapshot().Streams() {
+		if i, counts := d.Schema.CounterIndex(); counts && d.Name != req.Name && pgcatalog.SequenceName(d.Name, d.Schema.Columns[i].Name) == name {
+			return pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", name).
+				WithDetail("The counter of another table has that name.").WithHint("Choose another or a shorter name for the table or its column.")
+		}
+	}
+	return nil
+}
+
+// checkKeyNotNull tells the client that a UNIQUE column of a table takes no nulls, as it would in PostgreSQL.
+func checkKeyNotNull(s Session, schema *state.Schema, defs []sql.ColumnDef) error {
+	if !schema.IsTable() || schema.Unique != state.Unique {
+		return nil
+	}
+	const hint = "Declare it NOT NULL. To allow nulls, use CREATE INDEX in place of UNIQUE."
+	switch key := defs[schema.Key-1-schema.Version]; {
+	case key.Nullable:
+		return pgerror.Unsupported("a UNIQUE column with nulls").WithHint(hint)
+	case !key.NotNull:
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the UNIQUE column \"%s\" takes no nulls", key.Name).WithHint(hint))
+	}
+	return nil
+}

@@ -66,7 +66,7 @@ func declarations(schema *state.Schema) (list []string) {
 			continue
 		}
 		unique := i+1 == schema.Key && schema.IsUnique()
-		c.NotNull = c.NotNull && !unique // the constraint implies it
+		c.NotNull = c.NotNull && (!unique || (schema.Table && schema.Unique == state.Unique)) // otherwise the constraint implies it
 		text := columnText(c)
 		if counter, ok := schema.CounterIndex(); ok && i == counter {
 			text = counterText(c, *schema.Counter)
@@ -78,7 +78,7 @@ func declarations(schema *state.Schema) (list []string) {
 	}
 	for _, check := range schema.Checks {
 		if !check.Dropped {
-			list = append(list, checkText(check, schema))
+			list = append(list, checkText(check, schema)+either(check.NotValid, " NOT VALID", ""))
 		}
 	}
 	return list

@@ -230,7 +230,6 @@ func ownSettings(c Node) []*definition {
 		flag(ChecksGaps, "off", "Whether the client checks by itself that its ACKs skip no entry."),
 		flag(ClosesToRelease, "off", "Whether the client closes its session cleanly only when it no longer relies on its claims."),
 		freeing,
-		flag(TablesAsStreams, "off", "Whether a table shows all columns that a shared stream has, and lastval() is an entry_id."),
 		{name: "shared_writer", context: contextUser, kind: settingString,
 			category: "Client Connection Defaults / Statement Behavior",
 			text:     "The name under which the session appends to shared streams, for SETTLE STREAM."},

@@ -63,7 +63,7 @@ func (p piece) createIndex(src Source, n *pg_query.IndexStmt) (Statement, *pgerr
 func unsupportedInIndex(n *pg_query.IndexStmt) (what, hint string) {
 	switch {
 	case n.GetUnique():
-		return "CREATE UNIQUE INDEX", "Leave out UNIQUE. To refuse duplicates, declare the column UNIQUE in CREATE STREAM … WITH (writers = 'any')."
+		return "CREATE UNIQUE INDEX", "Leave out UNIQUE. To refuse duplicates, declare the column UNIQUE in CREATE TABLE, or in CREATE STREAM … WITH (writers = 'any')."
 	case len(n.GetIndexParams()) > 1 && n.GetAccessMethod() == "hash":
 		return "a hash index on several columns", "Leave out USING, or create an index on each column."
 	case slices.Contains([]string{"gin", "gist", "spgist"}, n.GetAccessMethod()):

@@ -100,18 +100,27 @@ func TestCounterIsRecovered(t *testing.T) {
 	}
 }
 
-// However early its statement began, a row that was made without a check is refused.
+// A row from before a check is taken at first, so that running writers do not fail, but not once the check is fenced.
 func TestCheckFencesRows(t *testing.T) {
 	withTable(t, func(s *scene) {
-		old := s.stream()
-		checked, err := s.on(2).catalog.Statements.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
-			schema.Checks = append(schema.Checks, state.Check{Name: "c"})
-			return nil
-		})
-		s.must(err)
-		if err := s.insertNumber(old, 1); engine.KindOf(err) != engine.KindMoving {
+		old, began := s.stream(), time.Now()
+		edit := func(change func(*state.Schema)) state.Desc {
+			d, err := s.on(2).catalog.Statements.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
+				change(schema)
+				return nil
+			})
+			s.must(err)
+			return d
+		}
+		checked := edit(func(schema *state.Schema) { schema.Checks = []state.Check{{Name: "c"}} })
+		s.must(s.insertNumber(old, 1))
+		fenced := edit(func(schema *state.Schema) { schema.Checks[0].Fenced = true })
+		if err := s.insertNumber(old, 2); engine.KindOf(err) != engine.KindMoving {
 			s.Errorf("a row without the check gets %v", err)
 		}
-		s.must(s.insertNumber(checked, 2))
+		s.must(s.insertNumber(checked, 3))
+		if !sequencer.PlannedAt(began, old.Schema).Then(began, checked.Schema).Misses(fenced.Schema) {
+			s.Error("a group passes because its last row has the check")
+		}
 	})
 }

@@ -15,6 +15,8 @@ func counterMutants() []mutant {
 		{name: "a counter is recovered from the last row", dir: "sequencer", file: "counter.go", rests: "S14", test: recovered,
 			old: "max(greatest, number)", new: "number"},
 		{name: "a row misses a new check", dir: "sequencer", file: "columns.go", rests: "S10", test: inSim("TestCheckFencesRows"),
-			old: "c.Since > p.after && ", new: "c.Since > p.after && c.Since < p.before && "},
+			old: "c.Fenced || ", new: ""},
+		{name: "a later statement hides that a row lacks a check", dir: "sequencer", file: "columns.go", rests: "S10",
+			test: inSim("TestCheckFencesRows"), old: "next.after = p.after", new: "_ = p"},
 	}
 }

@@ -75,12 +75,13 @@ func (j *job) formerColumns() []state.FormerColumn {
 	})
 }
 
-// restoredSchema returns the job's schema. Nothing tests erased rows, so their checks are no longer known to be valid.
+// restoredSchema returns the job's schema. Its checks are not known to hold for erased rows, nor for rows that were
+// trimmed before a check was added.
 func (j *job) restoredSchema() *state.Schema {
 	schema := *j.Schema
 	schema.Checks = slices.Clone(schema.Checks)
-	for i := 0; j.erasure != nil && i < len(schema.Checks); i++ {
-		schema.Checks[i].NotValid = true
+	for i, c := range schema.Checks {
+		schema.Checks[i].NotValid = c.NotValid || j.erasure != nil || (c.Since != 0 && j.Trimmed > j.Base.ID)
 	}
 	return &schema
 }

@@ -54,7 +54,7 @@ func decimal(n int64) Value { return text(strconv.FormatInt(n, 10)) }
 // counterRelation returns the sequence of a counter as a query reads it, or nil.
 func (cat Catalog) counterRelation(schema, name string) relation.Relation {
 	session, ok := cat.Session.(SessionCounters)
-	sequence := cat.sequenceByName(schema, name)
+	sequence, _ := cat.sequenceByName(schema, name) // an ambiguous name means none
 	if !ok || sequence == nil {
 		return nil
 	}

@@ -161,7 +161,9 @@ func (cat Catalog) classOID(parts []string) (OID, error) {
 	if rel := cat.tableOrView(schema, name); rel != nil {
 		return rel.Desc().OID, nil
 	}
-	if d := cat.sequenceByName(schema, name); d != nil {
+	if d, err := cat.sequenceByName(schema, name); err != nil {
+		return 0, err
+	} else if d != nil {
 		return d.OID, nil
 	}
 	if index := cat.indexByName(schema, name); index != nil {

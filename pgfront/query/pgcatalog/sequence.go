@@ -1,8 +1,14 @@
 package pgcatalog
 
 import (
+	"slices"
 	"strings"
+	"unicode/utf8"
 
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
@@ -34,26 +40,48 @@ func SequenceOf(d *relation.Desc) *relation.Desc {
 		OID: d.OID | sequenceBit, Kind: relation.KindSequence, EntryID: -1, AppendedAt: -1}
 }
 
-// sequenceByName finds a sequence, nil if there is none.
-func (cat Catalog) sequenceByName(schema, name string) *relation.Desc {
+// sequenceByName finds a sequence, nil if there is none. Renames can give the counters of two tables the same name.
+func (cat Catalog) sequenceByName(schema, name string) (*relation.Desc, error) {
+	var found *relation.Desc
+	for _, d := range cat.streamsOfSequence(schema, name) {
+		switch {
+		case found == nil, found.Counter == nil && d.Counter != nil:
+			found = d
+		case d.Counter != nil:
+			return nil, pgerror.Newf(pgerrcode.AmbiguousAlias, "the counters of tables \"%s\" and \"%s\" are both called \"%s\"", found.Name, d.Name, name).
+				WithHint("Rename one of the tables, or its column.")
+		}
+	}
+	if found == nil {
+		return nil, nil
+	}
+	return SequenceOf(found), nil
+}
+
+// streamsOfSequence lists the streams whose sequence has a name.
+func (cat Catalog) streamsOfSequence(schema, name string) (streams []*relation.Desc) {
 	both, ok := strings.CutSuffix(name, sequenceSuffix)
 	if !ok {
 		return nil
+	}
+	if stream, ok := strings.CutSuffix(both, "_entry_id"); ok { // each name that is not found would ask the catalog
+		if rel := cat.tableOrView(schema, stream); rel != nil && rel.Desc().EntryID >= 0 && !rel.Desc().IsTable() {
+			return []*relation.Desc{rel.Desc()}
+		}
 	}
 	for i, c := range both {
 		if c != '_' {
 			continue
 		}
 		if rel := cat.tableOrView(schema, both[:i]); rel != nil {
-			if s := SequenceOf(rel.Desc()); s != nil && s.Name == name {
-				return s
-			}
+			streams = append(streams, rel.Desc())
 		}
 	}
-	for _, d := range cat.relations() { // the stream's name may be longer
-		if s := SequenceOf(d); s != nil && s.Name == name && (schema == s.Schema || schema == "" && cat.Visible(s)) {
-			return s
-		}
+	if len(name) > datum.NameLen-2*utf8.UTFMax { // the stream's name may have been cut
+		streams = slices.Clone(cat.relations())
 	}
-	return nil
+	return slices.DeleteFunc(streams, func(d *relation.Desc) bool {
+		s := SequenceOf(d)
+		return s == nil || s.Name != name || (schema != s.Schema && (schema != "" || !cat.Visible(s)))
+	})
 }

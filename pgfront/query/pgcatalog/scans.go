@@ -61,7 +61,7 @@ func (cat Catalog) CountScan(d *relation.Desc, spec *relation.ScanSpec, ordering
 	if !byKey || !spec.KeyLeads(d.Key) {
 		used = appendIndexes(used, d, spec.Lookups)
 		if ordering != nil {
-			used = append(used, createdBits|OID(ordering.ID))
+			used = append(used, wholeIndex(d, ordering))
 		}
 	}
 	switch {
@@ -88,11 +88,21 @@ func (cat Catalog) CountSeek(d *relation.Desc, byKey bool) {
 	}
 }
 
+// wholeIndex returns the OID of the index to which a part belongs, which is that of its first part.
+func wholeIndex(d *relation.Desc, part *relation.Index) OID {
+	for i := range d.Indexes {
+		if d.Indexes[i].Name == part.Name {
+			return createdBits | OID(d.Indexes[i].ID)
+		}
+	}
+	return createdBits | OID(part.ID)
+}
+
 func appendIndexes(used []OID, d *relation.Desc, lookups []relation.Lookup) []OID {
 	for _, l := range lookups {
 		switch {
 		case l.Index != nil:
-			used = append(used, createdBits|OID(l.Index.ID))
+			used = append(used, wholeIndex(d, l.Index))
 		case l.Kind == relation.LookupKey:
 			used = append(used, d.OID|indexBit|keyBit)
 		}

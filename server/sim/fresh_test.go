@@ -117,16 +117,18 @@ func TestFreshAfterNextAttempt(t *testing.T) {
 	stageScene(t, calm(5, oneRegion), func(s *scene) {
 		s.create(time.Minute, 1, 2, 3)
 		attempt := replication.Attempt{Program: [16]byte{1}}
-		for _, n := range []int{3, 5} {
+		appendOn := func(n int) {
 			attempt.Number++
 			writer := s.on(n)
 			writer.attempt = attempt
 			_, _, err := writer.claim(s.Context(), "s", engine.Wait)
 			s.must(err)
 			s.append(writer)
-			s.elapse(200 * time.Millisecond)
-			s.deafen(3, 5)
 		}
+		appendOn(3)
+		back := cutOff(s.host(3))
+		appendOn(5)
+		back()
 		s.wantFresh(3, 2, time.Second)
 	})
 }

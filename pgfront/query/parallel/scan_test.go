@@ -63,7 +63,7 @@ func TestScan(t *testing.T) {
 		"appends with few processors":  {numbers{last: 1000, appending: true}, 2, 1 << 30, false},
 		"little memory":                {numbers{last: 1000}, 8, 32 << 20, false},
 	} {
-		turns := turn.NewScheduler(c.processors, func() bool { return c.source.appending })
+		turns := turn.NewScheduler(float64(c.processors), func() bool { return c.source.appending })
 		ctx := turn.With(t.Context(), turns.NewTaker(1))
 		account := memory.NewLimit(c.memory, 0).NewRole(nil).NewAccount()
 		scan := NewScan(&c.source, Config{Account: account, Workers: 4, Columns: []bool{true}})

@@ -99,13 +99,11 @@ func huntAll(chosen []mutant, o options) ([]verdict, error) {
 	if o.programs, err = build(o.root, dir, chosen); err != nil {
 		return nil, err
 	}
-	passed := make(map[test]bool)
+	passes := make(map[test]func() bool) // without a mutant; each test runs once
 	for _, m := range chosen {
-		t, ok := m.maybeTest()
-		if ok && !passed[t] && !o.passes(&m, 0) {
-			return nil, fmt.Errorf("go test ./%s -run '%s' fails with the code as it is", t.dir, t.run)
+		if t, ok := m.maybeTest(); ok {
+			passes[t] = sync.OnceValue(func() bool { return o.passes(&m, 0) })
 		}
-		passed[t] = true
 	}
 	verdicts := make([]verdict, len(chosen))
 	tokens := make(chan struct{}, o.cores)
@@ -114,7 +112,12 @@ func huntAll(chosen []mutant, o options) ([]verdict, error) {
 		tokens <- struct{}{}
 		all.Go(func() {
 			defer func() { <-tokens }()
-			verdicts[i] = chosen[i].hunt(o)
+			if t, ok := chosen[i].maybeTest(); ok && !passes[t]() {
+				err := fmt.Errorf("go test ./%s -run '%s' fails with the code as it is", t.dir, t.run)
+				verdicts[i] = verdict{mutant: chosen[i], err: err}
+			} else {
+				verdicts[i] = chosen[i].hunt(o)
+			}
 			fmt.Fprintf(os.Stderr, "%3d of %d: %s: %s\n", i+1, len(chosen), chosen[i].name, verdicts[i])
 		})
 	}

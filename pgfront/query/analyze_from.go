@@ -402,7 +402,7 @@ func commonNames(left, right namespace) []string {
 
 func usingColumn(names namespace, name, side string) (expr, error) {
 	var found expr
-	for _, c := range names.columns {
+	for _, c := range withSynonyms(names.columns, name) {
 		if c.name != name {
 			continue
 		}

@@ -53,8 +53,7 @@ func (a *analyzer) rangeFunction(r *pg_query.RangeFunction, siblings *scope) (*s
 		columns = append(columns, added...)
 	}
 	single := len(columns) == 1 && len(node.calls) == 1
-	scalar := single && !r.Ordinality
-	if single && alias != "" && (node.calls[0] == nil || node.calls[0].scalarResult()) {
+	if single && alias != "" && (node.calls[0] == nil || node.calls[0].unnamed) {
 		columns[0].name = alias // the alias of a scalar function names its column too
 	}
 	if alias == "" && len(columns) > 0 {
@@ -64,7 +63,10 @@ func (a *analyzer) rangeFunction(r *pg_query.RangeFunction, siblings *scope) (*s
 		columns = append(columns, outColumn{name: "ordinality", t: datum.Int8OID, typmod: -1})
 	}
 	src := &source{plan: node, names: queryNames(alias, columns), width: len(columns), lateral: siblings.referenced}
-	src.names.entries[0].scalar = scalar
+	src.names.entries[0].scalar = single && !r.Ordinality
+	if single && r.Alias != nil && r.Alias.Colnames == nil && node.calls[0] != nil && node.calls[0].scalarResult() {
+		src.names.columns[0].synonym, src.names.entries[0].columns[0].synonym = alias, alias
+	}
 	if r.Alias != nil {
 		if err := rename(&src.names, r.Alias, alias, 0); err != nil {
 			return nil, err

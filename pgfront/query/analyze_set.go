@@ -15,13 +15,14 @@ import (
 // setCall is a set-returning function in a select list: it makes a row for each of its
 // rows, in step with the others of the list.
 type setCall struct {
-	fn     builtins.SetFunc
-	args   []expr
-	info   builtins.Call
-	strict bool
-	shape  []outColumn
-	slot   int
-	text   string
+	fn      builtins.SetFunc
+	args    []expr
+	info    builtins.Call
+	strict  bool
+	shape   []outColumn
+	slot    int
+	text    string
+	unnamed bool // it returns values, and no OUT parameter names them
 }
 
 // setFunction analyzes a set-returning function in an expression. A call that GROUP BY, ORDER BY or a
@@ -97,6 +98,7 @@ func (a *analyzer) newSetCall(f *overload.Function, args []expr, at int32) (*set
 	call := &setCall{fn: fn, args: args, strict: f.Strict, text: f.Name + "(" + joinStrings(args) + ")"}
 	call.info = call0(typesOf(args), f.ResultType)
 	call.shape = outColumnsOf(f)
+	call.unnamed = call.scalarResult() && call.shape[0].name == f.Name
 	return call, nil
 }
 

@@ -99,7 +99,7 @@ func (it *projectSetRows) step() (any bool, err error) {
 
 // value makes one value of a function's row: a record if it has several columns.
 func (c *setCall) value(row []Value) Value {
-	if len(c.shape) == 1 && c.info.Result != datum.RecordOID {
+	if c.scalarResult() {
 		return row[0]
 	}
 	rec := &datum.Record{Fields: row}

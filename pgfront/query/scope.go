@@ -88,6 +88,18 @@ type nameColumn struct {
 	e      expr
 	used   *bool
 	hidden bool // it is not part of * and of the whole row
+	// synonym is the alias of a function that names its one result, as in jsonb_array_elements(doc) AS item. Programs
+	// call that column item.item, which PostgreSQL does not know. So it counts only where no column has that name.
+	synonym string
+}
+
+// withSynonyms returns the columns among which a name is looked up.
+func withSynonyms(list []nameColumn, name string) []nameColumn {
+	i := slices.IndexFunc(list, func(c nameColumn) bool { return c.synonym == name })
+	if i < 0 || slices.ContainsFunc(list, func(c nameColumn) bool { return c.name == name }) {
+		return list
+	}
+	return []nameColumn{{name: name, e: list[i].e}}
 }
 
 // shown returns the columns that are not hidden.
@@ -151,7 +163,7 @@ func (n namespace) shift(delta int) namespace {
 	move := func(list []nameColumn) []nameColumn {
 		out := make([]nameColumn, len(list))
 		for i, c := range list {
-			out[i] = nameColumn{c.name, rebase(c.e, delta), c.used, c.hidden}
+			out[i] = nameColumn{c.name, rebase(c.e, delta), c.used, c.hidden, c.synonym}
 		}
 		return out
 	}
@@ -263,7 +275,7 @@ func (s *scope) column(parts []string, at int32) (expr, error) {
 	if entry == nil {
 		return nil, s.noTable(alias, at)
 	}
-	e, err := findColumn(entry.columns, name, at)
+	e, err := findColumn(withSynonyms(entry.columns, name), name, at)
 	if err != nil {
 		return nil, err
 	}
@@ -381,10 +393,13 @@ func (s *scope) unqualified(name string, at int32) (e expr, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if entry != nil {
-		return s.variable(entry.wholeRow(), level, at)
+	if entry == nil {
+		return nil, s.noColumn(name, at)
 	}
-	return nil, s.noColumn(name, at)
+	if len(entry.columns) > 0 && entry.columns[0].synonym == name { // even WITH ORDINALITY
+		return s.variable(entry.columns[0].e, level, at)
+	}
+	return s.variable(entry.wholeRow(), level, at)
 }
 
 // noColumn is the error for an unknown column, with the hint of a near name.

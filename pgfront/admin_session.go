@@ -22,10 +22,10 @@ func (s adminSession) Notice(severity string, e *pgerror.Error) { s.out.notice(s
 func (s adminSession) Hazards() hazard.Guard                    { return s.hazards }
 func (s adminSession) User() string                             { return s.user }
 func (s adminSession) Database() string                         { return s.database }
-func (s adminSession) Role() rights.OID                         { return s.access.role() }
-func (s adminSession) Sees(d *state.Desc) bool                  { return s.access.sees(d) }
-func (s adminSession) MustOwn(d state.Desc) error               { return s.access.mustOwn(d) }
-func (s adminSession) MayCreate() (rights.OID, error)           { return s.access.mayCreate() }
+func (s adminSession) Role() rights.OID                         { return s.access.Role() }
+func (s adminSession) Sees(d *state.Desc) bool                  { return s.access.Sees(d) }
+func (s adminSession) MustOwn(d state.Desc) error               { return s.access.MustOwn(d) }
+func (s adminSession) MayCreate() (rights.OID, error)           { return s.access.MayCreate() }
 func (s adminSession) Codec() *query.Codec                      { return s.codec }
 func (s adminSession) RoleDefault(set *sql.Set) (string, error) { return s.settings.RoleDefault(set) }
 func (s adminSession) MayResetDefault(name string) error        { return s.settings.MayResetDefault(name) }
@@ -43,7 +43,7 @@ func (s adminSession) FindStream(
 ) (state.Desc, error) {
 	desc, err := s.streamNamed(ctx, stmt, name, s.finderFor(stmt))
 	if err == nil && needs != 0 {
-		err = s.access.mayUse(&desc, needs)
+		err = s.access.MayUse(&desc, needs)
 	}
 	return desc, err
 }

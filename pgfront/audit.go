@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
@@ -37,7 +38,7 @@ func (s *Server) audit(event string, about ...any) {
 // auditTrail writes the lines of one session.
 type auditTrail struct {
 	server *Server
-	access *access
+	access *access.Session
 	who    []any // the attributes with which each line begins
 }
 
@@ -60,14 +61,14 @@ func (t *auditTrail) statement(p *prepared, err error) {
 	if err != nil {
 		told = t.server.explain(err)
 	}
-	stmt, unseen, roles := p.stmt, t.access.missed, t.access.requested
-	t.access.missed, t.access.requested = false, nil
+	stmt, unseen, roles := p.stmt, t.access.Missed, t.access.Requested
+	t.access.Missed, t.access.Requested = false, nil
 	if !p.kind.has(audited) && roles == nil && !isRefusal(told) {
 		return
 	}
 	about := []any{"statement", auditedStatement(p)}
-	if a := t.access; a.current != a.signedIn {
-		about = append(about, "as", a.roleName(a.current))
+	if a := t.access; a.Current != a.SignedIn {
+		about = append(about, "as", a.RoleName(a.Current))
 	}
 	if told == nil {
 		about = append(about, "outcome", "ok")

@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -29,14 +30,15 @@ type claim struct {
 	reader    *consumer.Reader           // nil unless it is a consumer; the session's goroutine owns it
 	writer    string
 	meters    *metrics.Meters
-	given     atomic.Bool                 // Release has been called
-	replaced  atomic.Bool                 // its session has claimed the stream again
-	restarted atomic.Bool                 // its reader was told that the consumer was restarted, or its stream recovered
-	told      atomic.Bool                 // the client knows that the claim is lost
-	last      atomic.Int64                // the last entry that was appended with it, 0 if none was
-	capped    atomic.Pointer[leaseCapped] // set once the lease exceeds max_lease; that is final
-	permit    permit                      // to append; the session's goroutine owns it
-	named     uint64                      // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
+	given     atomic.Bool                        // Release has been called
+	replaced  atomic.Bool                        // its session has claimed the stream again
+	restarted atomic.Bool                        // its reader was told that the consumer was restarted, or its stream recovered
+	told      atomic.Bool                        // the client knows that the claim is lost
+	last      atomic.Int64                       // the last entry that was appended with it, 0 if none was
+	capped    atomic.Pointer[access.LeaseCapped] // set once the lease exceeds max_lease; that is final
+	server    *Server
+	permit    access.Permit // to append; the session's goroutine owns it
+	named     uint64        // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
 
 	warned          hazard.Once // the session's goroutine owns it
 	removed         bool        // from the session's claims; the session's goroutine owns it
@@ -55,7 +57,7 @@ func (c *claim) check() error {
 	if capped := c.capped.Load(); capped != nil {
 		return capped
 	}
-	return c.permit.check()
+	return c.permit.Check()
 }
 
 // Append is engine.Claim's, as long as the claim is permitted.
@@ -190,7 +192,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 	if err != nil {
 		return nil, err
 	}
-	o, err := readClaimOptions(stmt, desc, s.access.role())
+	o, err := readClaimOptions(stmt, desc, s.access.Role())
 	if err == nil && !o.attempt.IsZero() {
 		err = ended(ctx, s.server.cfg.Catalog.Versions.CheckAttempts(ctx))
 	}
@@ -217,7 +219,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 	for {
 		var r *result
 		s.meter.waitFor(func() { r, err = claimNamed(ctx, s, stmt, desc) })
-		if !errors.As(err, new(*leaseCapped)) { // else max_lease was lowered meanwhile: the options are read again
+		if !errors.As(err, new(*access.LeaseCapped)) { // else max_lease was lowered meanwhile: the options are read again
 			return r, slow.correct(err)
 		}
 	}
@@ -235,7 +237,7 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	mode := claimModes[stmt.Mode]
 	got, desc, err := s.server.cfg.Catalog.Statements.Claim(ctx, desc.Ref(), mode, func(ctx context.Context, desc state.Desc, elected func()) (*engine.Claim, error) {
 		var err error
-		if o, err = readClaimOptions(stmt, desc, s.access.role()); err != nil {
+		if o, err = readClaimOptions(stmt, desc, s.access.Role()); err != nil {
 			return nil, err
 		}
 		return s.claimOnce(ctx, desc, mode, o, elected)
@@ -250,12 +252,12 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	if err != nil {
 		return nil, err
 	}
-	permit := s.permitToClaim(&desc, o.lease)
-	if err := permit.check(); err != nil { // it was taken back while the claim waited
+	permit := s.access.PermitToClaim(&desc, o.lease)
+	if err := permit.Check(); err != nil { // it was taken back while the claim waited
 		got.Abandon(ctx)
 		return nil, err
 	}
-	c := &claim{Claim: got, reader: reader, writer: o.writer, meters: s.server.cfg.Metrics, permit: permit}
+	c := &claim{Claim: got, reader: reader, writer: o.writer, meters: s.server.cfg.Metrics, server: s.server, permit: permit}
 	c.counted = o.quiet || !o.attempt.IsZero()
 	c.releasedAtClose = s.released.promises(settings.ClosesToRelease, &s.settings, stmt)
 	c.sharing.on = s.settings.Custom(settings.SharesSession) == "on"
@@ -266,6 +268,9 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	c.rename(desc)
 	s.claims.byStream[desc.ID] = c
 	s.claims.count.Store(int32(len(s.claims.byStream)))
+	if reader != nil {
+		s.reads.Consumers = &s.claims
+	}
 	if reader != nil && !s.claims.consumes {
 		s.claims.consumes = true
 		s.out.box.SetFailed(false) // nobody has looked at it so far
@@ -278,16 +283,16 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 		s.server.expectClaimReceipt(s.conn, o.lease)
 	}
 	if reader == nil {
-		s.tx.pins.Advance(desc.ID, c.Commit())
+		s.tx.reads.Pins().Advance(desc.ID, c.Commit())
 	} else if known, ok := s.server.cfg.Engine.Known(reader.Stream().ID); ok {
-		s.tx.pins.Advance(reader.Stream().ID, known.Commit)
+		s.tx.reads.Pins().Advance(reader.Stream().ID, known.Commit)
 	}
 	return answer, nil
 }
 
 // claimOnce claims the stream that a name means now.
 func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mode, o claimOptions, elected func()) (*engine.Claim, error) {
-	if err := s.access.mayClaim(&desc); err != nil {
+	if err := s.access.MayClaim(&desc); err != nil {
 		return nil, err
 	}
 	if s.server.isDrained() {
@@ -315,7 +320,7 @@ func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mo
 	if engine.KindOf(err) == engine.KindHeld {
 		return nil, wait.explainHeld(ctx, err)
 	}
-	if capped, ok := errors.AsType[*leaseCapped](context.Cause(ctx)); ok && err != nil {
+	if capped, ok := errors.AsType[*access.LeaseCapped](context.Cause(ctx)); ok && err != nil {
 		return nil, capped
 	}
 	return got, withDetail(ended(ctx, err), reason)

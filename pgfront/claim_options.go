@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -159,18 +157,4 @@ func attemptOption(stmt sql.Statement, opt sql.Option) (uint64, error) {
 		return 0, sql.OptionError(stmt, opt, "option \"attempt\" must be a bigint of at least 1")
 	}
 	return uint64(n), nil
-}
-
-// leaseCapped is the error of a claim whose lease has become longer than the stream's max_lease. Its code makes a
-// leader's loop claim again.
-type leaseCapped struct{ told *pgerror.Error }
-
-func (e *leaseCapped) Error() string { return e.told.Error() }
-func (e *leaseCapped) Unwrap() error { return e.told }
-
-func errLeaseCapped(noun, name string, lease, limit time.Duration) error {
-	return &leaseCapped{pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "the claim of %s \"%s\" has ended", noun, name).
-		WithDetail("Its lease is %v, and the %s's max_lease is now %v.", lease, noun, limit).
-		WithHint("Use CLAIM %s %s again in this session, which releases the old lease at once.",
-			strings.ToUpper(noun), quote.Name(name))}
 }

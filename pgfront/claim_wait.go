@@ -17,6 +17,7 @@ import (
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
@@ -27,7 +28,7 @@ import (
 // claim if the role may not append any more.
 type claimWait struct {
 	session *session
-	permit  permit
+	permit  access.Permit
 	stop    context.CancelCauseFunc
 	desc    state.Desc
 	force   bool                                // the claim fences another writer
@@ -43,7 +44,7 @@ const claimLook = 2 * time.Second
 
 func newClaimWait(s *session, desc state.Desc, lease time.Duration, force bool, stop context.CancelCauseFunc) *claimWait {
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &claimWait{session: s, permit: s.permitToClaim(&desc, lease), stop: stop, desc: desc, force: force, cancel: cancel, done: make(chan struct{})}
+	w := &claimWait{session: s, permit: s.access.PermitToClaim(&desc, lease), stop: stop, desc: desc, force: force, cancel: cancel, done: make(chan struct{})}
 	quiet := !s.settings.Wants("NOTICE")
 	go w.run(ctx, quiet)
 	return w
@@ -69,7 +70,7 @@ func (w *claimWait) run(ctx context.Context, quiet bool) {
 		case <-ctx.Done():
 			return
 		}
-		if err := w.permit.check(); err != nil {
+		if err := w.permit.Check(); err != nil {
 			w.stop(err)
 			return
 		}

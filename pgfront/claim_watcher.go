@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/access"
 )
 
 // claimWatchers holds the watchers of all claims on a node. None has a goroutine while its claim is held: the
@@ -60,10 +61,10 @@ type claimWatcher struct {
 	life   *lifecycle
 	audit  *auditTrail
 
-	mu       sync.Mutex  // guards what follows
-	permit   permit      // a copy of the claim's
-	revoked  bool        // check has ended the claim, and told the client
-	eviction *time.Timer // stops the session; nil unless the node was drained
+	mu       sync.Mutex    // guards what follows
+	permit   access.Permit // a copy of the claim's
+	revoked  bool          // check has ended the claim, and told the client
+	eviction *time.Timer   // stops the session; nil unless the node was drained
 }
 
 // check ends the claim if its role may not append any more, and the session if its node is drained. It does not block.
@@ -89,15 +90,15 @@ func (w *claimWatcher) check(drained bool) {
 // checkPermitLocked returns an error if the claim has to end. A claim whose lease exceeds a new max_lease is not renewed
 // any more, but it is kept, so that the client can release that long lease.
 func (w *claimWatcher) checkPermitLocked() error {
-	err := w.permit.check()
-	capped, ok := errors.AsType[*leaseCapped](err)
+	err := w.permit.Check()
+	capped, ok := errors.AsType[*access.LeaseCapped](err)
 	if !ok {
 		return err
 	}
 	w.claim.capped.Store(capped)
 	w.claim.Quieten()
 	w.notify(err)
-	w.permit.lease = 0
+	w.permit.IgnoreLease()
 	return nil
 }
 

@@ -62,16 +62,16 @@ func findConsumer(ctx context.Context, s *session, name string) (state.Desc, err
 	bounded, cancel := context.WithTimeout(ctx, s.server.cfg.Engine.Patience.For(lookupTimeout))
 	defer cancel()
 	d, ok, err := s.server.cfg.Catalog.FindConsumer(bounded, name)
-	if ok && !s.access.sees(&d) { // as in streamNamed
+	if ok && !s.access.Sees(&d) { // as in streamNamed
 		d, ok, err = s.server.cfg.Catalog.FreshConsumer(bounded, name)
 	}
 	switch {
 	case err != nil:
 		return d, errUnsure(name, ended(bounded, err))
-	case !s.access.mayFind(&d, ok):
+	case !s.access.MayFind(&d, ok):
 		return state.Desc{}, errNoConsumer(name)
 	}
-	return d, s.access.mayClaim(&d)
+	return d, s.access.MayClaim(&d)
 }
 
 // resume gives a claim of a consumer its reader. If that fails, it ends the claim.

@@ -23,9 +23,9 @@ type readerScan struct {
 	scans  []consumer.Scan // one for each consumer of the stream, if the scan delivers
 }
 
-// beginScan returns nil if the scan is of no concern to a consumer.
-func (cs *claims) beginScan(stream *state.Desc, spec relation.ScanSpec) *readerScan {
-	if !cs.consumes || spec.Descending {
+// BeginScan is reading.Consumers'.
+func (cs *claims) BeginScan(stream *state.Desc, spec relation.ScanSpec) reading.Delivery {
+	if spec.Descending {
 		return nil
 	}
 	scan := &readerScan{stream: stream.Name}

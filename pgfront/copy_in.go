@@ -43,7 +43,7 @@ func (p *copyPlan) copyFrom(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.access.mayRun(&p.desc, rights.Insert, new(*rights.Actor)); err != nil {
+	if err := s.access.MayRun(&p.desc, rights.Insert, new(*rights.Actor)); err != nil {
 		return err
 	}
 	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: &s.tx.group, follows: follows}

@@ -42,7 +42,7 @@ func isRestore(stmt *sql.Copy) bool {
 }
 
 func planRestore(s *session, stmt *sql.Copy, _ []query.OID, _ *resolver) (statementPlan, error) {
-	p := &copyPlan{session: s, stmt: stmt, restore: &state.CreateRequest{Owner: s.access.role()}, width: len(reading.BackupDesc.Columns)}
+	p := &copyPlan{session: s, stmt: stmt, restore: &state.CreateRequest{Owner: s.access.Role()}, width: len(reading.BackupDesc.Columns)}
 	if stmt.Columns != nil || stmt.Where != nil {
 		return nil, pgerror.Unsupported("COPY walle.restore with columns or WHERE")
 	}
@@ -97,7 +97,7 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 	s := p.session
 	req := *p.restore
 	var err error
-	if req.Owner, err = s.access.mayCreate(); err != nil {
+	if req.Owner, err = s.access.MayCreate(); err != nil {
 		return err
 	}
 	access, err := p.restoredAccess()
@@ -121,7 +121,7 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 	if p.archived {
 		to.archive, to.keys, to.schema = s.server.cfg.Archive, s.server.cfg.Keys, req.Schema
 	}
-	if s.access.mustBeSuper(p.stmt) == nil {
+	if s.access.MustBeSuper(p.stmt) == nil {
 		to.limit = state.RestoreMax
 	}
 	var columns []string
@@ -155,10 +155,10 @@ func (p *copyPlan) restoredAccess() (*rights.Access, error) {
 	if p.access == nil {
 		return nil, nil
 	}
-	if err := s.access.mustBeSuper(p.stmt); err != nil {
+	if err := s.access.MustBeSuper(p.stmt); err != nil {
 		return nil, err
 	}
-	access, missing := s.server.cfg.Catalog.Snapshot().Rights().LoadAccess(rights.Streams, *p.access, s.access.role())
+	access, missing := s.server.cfg.Catalog.Snapshot().Rights().LoadAccess(rights.Streams, *p.access, s.access.Role())
 	for _, role := range missing {
 		s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
 			"role %q does not exist, so its rights on stream %q are not restored", role, p.restore.Name))

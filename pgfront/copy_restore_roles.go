@@ -42,7 +42,7 @@ func planRestoreRoles(s *session, stmt *sql.Copy) (statementPlan, error) {
 
 func (p *copyPlan) restoreRoles(ctx context.Context) error {
 	s := p.session
-	if err := s.access.mustBeSuper(p.stmt); err != nil {
+	if err := s.access.MustBeSuper(p.stmt); err != nil {
 		return err
 	}
 	var dump *rights.Dump

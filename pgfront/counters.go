@@ -98,7 +98,7 @@ func (c *counters) NextValue(ctx context.Context, table query.OID) (int64, error
 	if err != nil {
 		return 0, err
 	}
-	if err := c.session.access.mayUse(&d, rights.Insert); err != nil {
+	if err := c.session.access.MayUse(&d, rights.Insert); err != nil {
 		return 0, err
 	}
 	return c.draw(ctx, &d, 1)
@@ -111,7 +111,7 @@ func (c *counters) SetValue(ctx context.Context, table query.OID, value int64, c
 	if err != nil {
 		return err
 	}
-	if err := s.access.mustOwn(d); err != nil {
+	if err := s.access.MustOwn(d); err != nil {
 		return err
 	}
 	name, greatest := sequenceOf(&d)
@@ -136,7 +136,7 @@ func (c *counters) CounterState(ctx context.Context, table query.OID) (value int
 	if !ok {
 		return 0, false, errNoCounter
 	}
-	if err := c.session.access.mayUse(&d, rights.Select); err != nil {
+	if err := c.session.access.MayUse(&d, rights.Select); err != nil {
 		return 0, false, err
 	}
 	last, err := c.ask(ctx, &d, 0)

@@ -25,7 +25,6 @@
 //	lifecycle       the running statement, and whether the session ends     lifecycle.go
 //	output          the messages that have yet to go to the outbox          output.go
 //	reply           those of them that wait for an append                   reply.go, reply_results.go
-//	access          the role that it acts as, and what that role may do     access.go, permission.go
 //	auditTrail      its lines in the audit trail                            audit.go
 //	meter           counts its statements, and logs the slow ones           meter.go
 //	transaction     its state and savepoints                                transaction.go
@@ -65,6 +64,7 @@
 // The others need none:
 //
 //	login, password   let a client in; connection.go then starts its session
+//	access            the role that a session acts as, and what that role may do
 //	relay             passes a client's bytes on to another cluster
 //	activity          lists and signals the sessions of all nodes
 //	cluster           asks replicas what they hold, for admin and system

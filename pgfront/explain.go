@@ -71,7 +71,7 @@ func planExplainCommand(s *session, stmt *sql.Explain, options explainOptions) (
 	options.costs = false
 	return newFuncPlan((&explainPlan{options: options}).columns(), func(ctx context.Context) (*result, error) {
 		if k.needs == superuser {
-			if err := s.access.mustBeSuper(inner); err != nil {
+			if err := s.access.MustBeSuper(inner); err != nil {
 				return nil, err
 			}
 		}

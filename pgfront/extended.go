@@ -300,7 +300,7 @@ func (s *session) execute(p *portal, most int64) error {
 		err = ended(ctx, err)
 	}
 	if !s.tx.block && p.prepared.kind.has(notInBlock|closesGroup) {
-		s.tx.pins = nil // it has ended the transaction, and later reads must see its effect
+		s.tx.reads.Unpin() // it has ended the transaction, and later reads must see its effect
 	}
 	s.audit.statement(p.prepared.audited(), err)
 	took := time.Since(began)
@@ -393,7 +393,7 @@ func (s *session) run(ctx context.Context, p *portal) error {
 		p.ended = true
 		return copying.transfer(ctx)
 	}
-	p.role = s.access.role()
+	p.role = s.access.Role()
 	r, err := s.start(ctx, p)
 	if err != nil {
 		return err

@@ -238,7 +238,7 @@ func (p *insertPlan) findDirect() {
 
 // mayRun returns an error unless the session may append to the stream, and read what the rows are made of.
 func (p *insertPlan) mayRun() error {
-	err := p.session.access.mayRun(&p.desc, rights.Insert, &p.granted)
+	err := p.session.access.MayRun(&p.desc, rights.Insert, &p.granted)
 	if err == nil && p.query != nil {
 		err = p.query.MayRun()
 	}

@@ -23,8 +23,8 @@ import (
 // checkReads is called before the transaction's group is appended, which ends the transaction. It returns an error if
 // the level of isolation forbids the append, and leaves to a sequencer what only that can check.
 func (s *session) checkReads() error {
-	g, read := &s.tx.group, s.tx.pins
-	s.tx.pins = nil
+	g, read := &s.tx.group, s.tx.reads.Pins()
+	s.tx.reads.Unpin()
 	if read == nil || g.empty() {
 		return nil
 	}
@@ -37,12 +37,12 @@ func (s *session) checkReads() error {
 			return p.ErrGrown(p.Commit)
 		case target && g.shared == nil:
 			// At REPEATABLE READ too: a writer that reads after its CLAIM relies on knowing all entries.
-			if err := p.Fits(readingTransaction{s}.Appends(p.Stream)); err != nil {
+			if err := p.Fits(readingBuffer{s}.Appends()); err != nil {
 				return err
 			}
 		case !serializable, isHeld(s, p):
 		case target && !p.Local:
-			if err := p.Fits(readingTransaction{s}.Appends(p.Stream)); err != nil {
+			if err := p.Fits(readingBuffer{s}.Appends()); err != nil {
 				return err
 			}
 			if g.unchanged == nil || p.Commit < *g.unchanged {

@@ -61,7 +61,7 @@ func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error 
 		return errReadOnly(stmt)
 	}
 	if k.needs == superuser {
-		if err := s.access.mustBeSuper(stmt); err != nil {
+		if err := s.access.MustBeSuper(stmt); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
@@ -25,7 +26,7 @@ type listener struct {
 	session *session
 	channel string // has the stream's name when it was listened to
 	desc    state.Desc
-	permit  permit
+	permit  access.Permit
 	cancel  context.CancelFunc
 	done    chan struct{}
 }
@@ -60,7 +61,7 @@ func listen(ctx context.Context, s *session, stmt *sql.Listen) (err error) {
 	known := s.server.cfg.Catalog.Snapshot()
 	_, shadowed := known.Stream(stmt.Channel)
 	target, _ := known.Stream(name)
-	c.writer = ofWriter && !shadowed && target.Independent == state.On && s.access.sees(&target)
+	c.writer = ofWriter && !shadowed && target.Independent == state.On && s.access.Sees(&target)
 	if !c.writer {
 		c.desc, err = s.stream(ctx, stmt, sql.Name{Name: stmt.Channel, Location: -1}, rights.Select)
 		c.writer = ofWriter && err != nil && s.server.explain(err).Code == pgerrcode.UndefinedTable
@@ -129,7 +130,7 @@ func (cs *channels) apply(ctx context.Context, c channelChange) error {
 		return &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: fmt.Sprintf("a session cannot listen to more than %d channels", maxChannels)}
 	}
 	l := &listener{
-		session: cs.session, channel: c.channel, desc: c.desc, permit: cs.session.permit(&c.desc, rights.Select),
+		session: cs.session, channel: c.channel, desc: c.desc, permit: cs.session.access.Permit(&c.desc, rights.Select),
 		done: make(chan struct{}),
 	}
 	follow := l.followCommits
@@ -176,11 +177,11 @@ const listenPause = 500 * time.Millisecond
 // gone.
 func (l *listener) run(ctx context.Context, next feed) {
 	defer close(l.done)
-	defer l.permit.close()
+	defer l.permit.Close()
 	s := l.session
 	defer s.listened.remove(l.desc.ID)
 	for {
-		held, refused := l.permit.hold(ctx)
+		held, refused := l.permit.Hold(ctx)
 		if refused != nil {
 			l.ended(s.server.explain(refused))
 			return

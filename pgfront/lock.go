@@ -25,7 +25,7 @@ func planLock(s *session, stmt *sql.Lock, _ []query.OID, r *resolver) (statement
 			if err != nil {
 				return nil, err
 			}
-			if err := s.access.mayUse(&d, rights.Select); err != nil {
+			if err := s.access.MayUse(&d, rights.Select); err != nil {
 				return nil, err
 			}
 			streams = append(streams, newStreamRelation(s, d))

@@ -39,7 +39,7 @@ type call struct {
 // begin starts to measure a statement.
 func (m *meter) begin() {
 	s := m.session
-	if role := s.access.role(); role != m.acting.OID {
+	if role := s.access.Role(); role != m.acting.OID {
 		m.acting = s.server.cluster.Usage.Local.Role(role)
 	}
 	g := &s.tx.group
@@ -148,7 +148,7 @@ func (m *meter) log(event string, took time.Duration, about ...any) {
 func (s *Server) runningTimes() map[rights.OID]time.Duration {
 	times := make(map[rights.OID]time.Duration)
 	for _, session := range s.sessionsNow() {
-		times[session.access.signedIn] += session.life.runningFor()
+		times[session.access.SignedIn] += session.life.runningFor()
 	}
 	return times
 }

@@ -48,7 +48,7 @@ func errNoRelation(stmt sql.Statement, n sql.Name) *pgerror.Error {
 func (s *session) stream(ctx context.Context, stmt sql.Statement, n sql.Name, needs rights.Privileges) (state.Desc, error) {
 	desc, err := s.streamNamed(ctx, stmt, n, s.server.cfg.Catalog.Stream)
 	if err == nil {
-		err = s.access.mayUse(&desc, needs)
+		err = s.access.MayUse(&desc, needs)
 	}
 	return desc, err
 }
@@ -66,7 +66,7 @@ func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Nam
 	bounded, cancel := context.WithTimeout(ctx, s.server.cfg.Engine.Patience.For(lookupTimeout))
 	defer cancel()
 	known, exists := s.server.cfg.Catalog.Snapshot().Stream(name)
-	hidden := exists && !s.access.sees(&known)
+	hidden := exists && !s.access.Sees(&known)
 	if hidden {
 		find = s.server.cfg.Catalog.Fresh
 	}
@@ -76,7 +76,7 @@ func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Nam
 		return desc, errNeedsCatalog(stmt.Tag(), name)
 	case err != nil:
 		return desc, errDoubt(name, ended(bounded, err))
-	case !s.access.mayFind(&desc, ok):
+	case !s.access.MayFind(&desc, ok):
 		return state.Desc{}, errNoRelation(stmt, n)
 	}
 	return desc, nil

@@ -145,7 +145,7 @@ func planUnsupported(_ *session, stmt *sql.Unsupported, _ []query.OID, _ *resolv
 // env is what query plans and runs in.
 func (s *session) env(r *resolver, types []query.OID) query.Env {
 	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
-		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.access.mayRead,
+		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.mayRead,
 		Snapshot: s.reads.Snapshot,
 		NoteTail: func() { r.follows = true }}
 }

@@ -80,9 +80,9 @@ func (s *session) mayGoOn(p *portal) error {
 	if !ok {
 		return nil
 	}
-	now := s.access.current
-	defer func() { s.access.current = now }()
-	s.access.current = p.role
+	now := s.access.Current
+	defer func() { s.access.Current = now }()
+	s.access.Current = p.role
 	return selected.prepared.MayRun()
 }
 

@@ -37,12 +37,12 @@ func (q *querySession) Rights() (*rights.State, rights.OID) {
 	if now := q.session.server.cfg.Catalog.Snapshot().Rights(); now != q.roles.of {
 		q.roles = seenRoles{now, pgcatalog.RightsAs(now, q.session.user)}
 	}
-	return q.roles.seen, q.session.access.role()
+	return q.roles.seen, q.session.access.Role()
 }
 
-func (q *querySession) User() string { return q.session.access.roleName(q.session.access.current) }
+func (q *querySession) User() string { return q.session.access.RoleName(q.session.access.Current) }
 func (q *querySession) SessionUser() string {
-	return q.session.access.roleName(q.session.access.session)
+	return q.session.access.RoleName(q.session.access.SessionUser)
 }
 func (q *querySession) Database() string       { return q.session.database }
 func (q *querySession) BackendPID() int32      { return q.session.pid }
@@ -90,7 +90,7 @@ func (q *querySession) Channels() []string { return q.session.channels.names() }
 
 // ResetStatements is pg_stat_statements_reset.
 func (q *querySession) ResetStatements(role, database query.OID, queryID int64) error {
-	actor, err := q.session.access.actor()
+	actor, err := q.session.access.Actor()
 	switch {
 	case err != nil:
 		return err

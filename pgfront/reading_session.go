@@ -3,10 +3,7 @@ package pgfront
 import (
 	"context"
 
-	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
 )
@@ -18,7 +15,7 @@ func newReadingNode(s *Server) *reading.Node {
 // newReader needs the session's account.
 func newReader(s *session) reading.Reader {
 	return reading.Reader{
-		Node: s.server.reading, Session: readingSession{s}, Rights: readingRights{s}, Transaction: readingTransaction{s},
+		Node: s.server.reading, Client: readingSession{s}, Buffer: readingBuffer{s}, Access: &s.access, Transaction: &s.tx.reads,
 		Settings: &s.settings, Hazards: s.hazards, Account: s.account, Memory: &s.pages, Turns: s.life.turns,
 	}
 }
@@ -33,30 +30,22 @@ func newStreamRelation(s *session, desc state.Desc) *streamRelation {
 	return &streamRelation{s.reads.Stream(desc), s}
 }
 
-// readingSession implements reading.Session.
-type readingSession struct{ *session }
+// mayRead is query.Env's.
+func (s *session) mayRead(rel relation.Relation) error {
+	if r, ok := rel.(*streamRelation); ok {
+		return r.Authorize()
+	}
+	return s.access.MayReadSystem(rel.Desc()) // most show only what the session may see
+}
 
-func (s readingSession) Consistency() engine.Consistency { return s.consistency() }
-func (s readingSession) Codec() *query.Codec             { return s.codec }
-func (s readingSession) Consumes() bool                  { return s.claims.consumes }
+// readingSession implements reading.Client.
+type readingSession struct{ *session }
 
 func (s readingSession) Describe(desc state.Desc) *relation.Desc {
 	rel := s.describeStream(desc)
 	s.view.exportVersion(rel)
 	rel.Indexes = s.server.cluster.Indexes.Of(&desc)
 	return rel
-}
-
-func (s readingSession) FreshCatalog() (*state.Snapshot, error) {
-	return s.server.freshCatalog(s.life.running())
-}
-
-func (s readingSession) ConfirmName(ctx context.Context, name string,
-	find func(context.Context, string) (state.Desc, bool, error)) (state.Desc, bool, error) {
-	bounded, cancel := context.WithTimeout(ctx, s.server.cfg.Engine.Patience.For(lookupTimeout))
-	defer cancel()
-	d, exists, err := find(bounded, name)
-	return d, exists, ended(bounded, err)
 }
 
 func (s readingSession) CountRead(bytes int, inParallel bool) {
@@ -72,49 +61,3 @@ func (s readingSession) AwaitEntries(ctx context.Context, of *reading.Stream, ma
 	}
 	return s.awaitEntries(ctx, of, wait)
 }
-
-func (s readingSession) BeginScan(d *state.Desc, spec relation.ScanSpec) reading.Delivery {
-	if scan := s.claims.beginScan(d, spec); scan != nil {
-		return scan
-	}
-	return nil
-}
-
-// readingRights implements reading.Rights.
-type readingRights struct{ *session }
-
-func (s readingRights) Sees(d *state.Desc) bool       { return s.access.sees(d) }
-func (s readingRights) MaySelect(d *state.Desc) error { return s.access.mayUse(d, rights.Select) }
-
-func (s readingRights) MayFind(d *state.Desc, exists bool) (bool, error) {
-	_, err := s.access.actor()
-	return err == nil && s.access.mayFind(d, exists), err
-}
-
-func (s readingRights) MayRead(d *state.Desc, granted **rights.Actor) error {
-	return s.access.mayRun(d, rights.Select, granted)
-}
-
-func (s readingRights) MayStill(d *state.Desc, granted *rights.Actor) error {
-	p := s.permitToRead(d, granted)
-	return p.check()
-}
-
-func (s readingRights) Permit(d *state.Desc, granted *rights.Actor) reading.Permit {
-	return &readPermit{s.permitToRead(d, granted)}
-}
-
-func (s readingRights) permitToRead(d *state.Desc, granted *rights.Actor) permit {
-	p := s.permit(d, rights.Select)
-	if granted != nil {
-		p.role, p.seen = granted.Role.OID, granted.State
-	}
-	return p
-}
-
-// readPermit implements reading.Permit.
-type readPermit struct{ permit }
-
-func (p *readPermit) Check() error                                      { return p.check() }
-func (p *readPermit) Hold(ctx context.Context) (context.Context, error) { return p.hold(ctx) }
-func (p *readPermit) Close()                                            { p.close() }

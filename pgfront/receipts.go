@@ -144,7 +144,7 @@ func planControl(s *session, stmt *sql.Control, types []query.OID, r *resolver) 
 		if !t.Log.HasWorkers() {
 			return nil, errOneReader(t.Log)
 		}
-		if err := s.access.mustOwn(t.Log); err != nil {
+		if err := s.access.MustOwn(t.Log); err != nil {
 			return nil, err
 		}
 		verb, ids, err := readControl(stmt, v[0])

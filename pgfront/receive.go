@@ -131,10 +131,10 @@ func (rc *receiver) hasLostColumn() bool {
 
 // whilePermitted waits for a batch, as long as the role may read the consumer.
 func (rc *receiver) whilePermitted(ctx context.Context, t dispatch.Target, want dispatch.Demand) (*dispatch.Batch, error) {
-	permit := rc.session.permit(&t.Log, rights.Select)
-	defer permit.close()
+	permit := rc.session.access.Permit(&t.Log, rights.Select)
+	defer permit.Close()
 	for {
-		held, err := permit.hold(ctx)
+		held, err := permit.Hold(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -163,7 +163,7 @@ func (rc *receiver) worker(snapshot *state.Snapshot, session uint32) queue.Worke
 	s := rc.session
 	self, _ := snapshot.Node(s.server.cfg.Node)
 	w := queue.Worker{Token: rand.Uint64(), Name: s.life.seen().application, Node: self.ID, Session: session}
-	if role, ok := snapshot.Rights().ByOID(s.access.role()); ok && w.Name == "" {
+	if role, ok := snapshot.Rights().ByOID(s.access.Role()); ok && w.Name == "" {
 		w.Name = role.Name
 	}
 	return w

@@ -40,7 +40,7 @@ func (s *session) dumpCatalog(ctx context.Context) ([][]query.Value, error) {
 
 // mustReadAll refuses a view to the roles that may not read all data.
 func (s *session) mustReadAll(snapshot *state.Snapshot, view *relation.Desc) error {
-	if a, ok := snapshot.Rights().Actor(s.access.role()); ok && a.Has(rights.PgReadAllData) {
+	if a, ok := snapshot.Rights().Actor(s.access.Role()); ok && a.Has(rights.PgReadAllData) {
 		return nil
 	}
 	return &pgerror.Error{Code: pgerrcode.InsufficientPrivilege,

@@ -35,7 +35,7 @@ func renewByToken(ctx context.Context, s *session, stmt *sql.ClaimStream) (*resu
 	if err != nil {
 		return nil, err
 	}
-	o, err := readClaimOptions(stmt, desc, s.access.role())
+	o, err := readClaimOptions(stmt, desc, s.access.Role())
 	if err != nil {
 		return nil, err
 	}

@@ -106,7 +106,7 @@ func (c *subscriber) createSlot(ctx context.Context, cmd logical.CreateSlot) err
 	if err := s.slots.Create(ctx, cmd); err != nil {
 		return ended(ctx, err)
 	}
-	s.tx.seesNothing = s.tx.seesNothing || cmd.UseSnapshot
+	s.tx.reads.SeesNothing = s.tx.reads.SeesNothing || cmd.UseSnapshot
 	at := logical.Origin
 	if logical.IsSyncSlot(cmd.Slot) {
 		at = logical.SyncOrigin

@@ -90,7 +90,7 @@ func (r *resolver) lookup(name string) (state.Desc, bool) {
 	}
 	if ok {
 		r.used = append(r.used, dependency{name: name, id: desc.ID, schema: desc.Schema, indexes: desc.Indexes.Sum()})
-	} else if _, err := r.session.access.actor(); err != nil {
+	} else if _, err := r.session.access.Actor(); err != nil {
 		r.doubt = r.session.server.explain(err)
 	}
 	return desc, ok
@@ -100,12 +100,12 @@ func (r *resolver) lookup(name string) (state.Desc, bool) {
 // long, as to names that no stream has.
 func (r *resolver) find(name string) (state.Desc, bool) {
 	desc, ok := r.now().Stream(name)
-	return desc, r.session.access.mayFind(&desc, ok)
+	return desc, r.session.access.MayFind(&desc, ok)
 }
 
 func (r *resolver) findByOID(oid query.OID) (state.Desc, bool) {
 	desc, ok := r.now().StreamByID(replication.StreamID(oid - firstStreamOID))
-	return desc, r.session.access.mayFind(&desc, ok && desc.Consumer == nil)
+	return desc, r.session.access.MayFind(&desc, ok && desc.Consumer == nil)
 }
 
 func (r *resolver) systemRelations() []relation.Relation {
@@ -147,7 +147,7 @@ func (r *resolver) Relations() []relation.Relation {
 	list := r.systemRelations()
 	unseen := false
 	for desc := range r.now().Streams() {
-		if r.session.access.sees(&desc) {
+		if r.session.access.Sees(&desc) {
 			list = append(list, newStreamRelation(r.session, desc))
 		} else {
 			unseen = true
@@ -170,7 +170,7 @@ func (r *resolver) Find(oids []query.OID, names []string) []relation.Relation {
 	}
 	listed := make(map[replication.StreamID]bool)
 	add := func(desc state.Desc, ok bool) {
-		if ok && !listed[desc.ID] && r.session.access.mayFind(&desc, ok) {
+		if ok && !listed[desc.ID] && r.session.access.MayFind(&desc, ok) {
 			list, listed[desc.ID] = append(list, newStreamRelation(r.session, desc)), true
 		}
 	}

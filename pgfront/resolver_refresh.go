@@ -9,22 +9,11 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/reading"
 )
 
 // A node's copy of the catalog may lag behind. This file decides when a plan needs a fresh one.
-
-// consistency returns the level of the session's reads, unless they are local.
-func (s *session) consistency() engine.Consistency {
-	switch s.settings.Get("read_consistency") {
-	case "default":
-		return engine.Fresh
-	case "linearizable":
-		return engine.Linearizable
-	}
-	return engine.Recent
-}
 
 // newerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
 // needs fresh columns or names. Otherwise, or if this node finds no newer one, it returns nil.
@@ -105,17 +94,13 @@ func (s *Server) caughtUp() bool {
 	}
 }
 
-// lookupTimeout is how long to ask the cluster about a stream that this node
-// does not know: when all nodes have just started, none knows how far the
-// catalog goes before the lease of its last writer is over.
-const lookupTimeout = 5 * time.Second
+// lookupTimeout limits a question to the catalog without which a statement cannot go on.
+const lookupTimeout = reading.LookupTimeout
 
 // freshCatalog is the catalog with all that happened before the call.
 func (s *Server) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
-	bounded, cancel := context.WithTimeout(ctx, s.cfg.Engine.Patience.For(lookupTimeout))
-	defer cancel()
-	fresh, err := s.cfg.Catalog.Refresh(bounded)
-	return fresh, ended(bounded, err)
+	fresh, err := s.refreshWithin(ctx, lookupTimeout)
+	return fresh, ended(ctx, err)
 }
 
 // listTimeout is how long a list of streams waits for others that do not answer:

@@ -67,12 +67,12 @@ func (rs *roleShares) forgetDropped(now *rights.State) {
 
 // openAccount makes the session count what it uses for the role that has logged in.
 func (s *session) openAccount() {
-	share := s.server.shareOf(s.access.signedIn)
+	share := s.server.shareOf(s.access.SignedIn)
 	s.account, s.temp = share.memory.NewAccount(), share.temp
-	if quotaOf(s.access.roles(), s.access.signedIn).Superuser {
+	if quotaOf(s.access.Roles(), s.access.SignedIn).Superuser {
 		s.temp = s.server.cfg.Temp
 	}
-	s.life.turns = s.server.turns.NewTaker(turn.Role(s.access.signedIn))
+	s.life.turns = s.server.turns.NewTaker(turn.Role(s.access.SignedIn))
 	s.conn.OnStall(func() {
 		s.life.turns.Pause()
 		s.account.LeaveWorkspaces()

@@ -26,6 +26,7 @@ import (
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/monitor/usage"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/hazard"
@@ -159,7 +160,7 @@ type Server struct {
 	relays    *relay.Proxy
 	activity  *activity.Cluster
 	overdraft *overdraft.Ledger
-	rightsNow rightsNow
+	access    *access.Node
 
 	reading  *reading.Node
 	watchers claimWatchers
@@ -204,7 +205,7 @@ func New(c Config) (*Server, error) {
 	s.cluster.Usage = &usage.Cluster{Self: c.Node, Local: usage.NewLedger(), Peers: c.Peers}
 	s.cluster.Indexes = openIndexes(s)
 	c.Quotas.MeasureIndexes(s.cluster.Indexes.Sizes)
-	s.reading = newReadingNode(s)
+	s.access, s.reading = access.NewNode(s.cfg.Catalog), newReadingNode(s)
 	s.cluster.Health = health.NewChecker(health.Config{
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),

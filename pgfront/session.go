@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgproto3/v2"
 
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/outbox"
@@ -38,7 +39,7 @@ type session struct {
 	pid, secret    int32
 	user, database string
 	since          time.Time
-	access         access
+	access         access.Session
 	audit          auditTrail
 	meter          meter
 	hazards        hazard.Guard
@@ -104,8 +105,8 @@ func (s *Server) newSession(c *login.Client) (_ *session, err error) {
 		}
 	}
 	session := s.makeSession(c)
-	session.access = newAccess(s.cfg.Catalog, c)
-	session.settings.SetSuperuser(session.access.provedSuperuser())
+	session.access = s.access.NewSession(c)
+	session.settings.SetSuperuser(session.access.ProvedSuperuser())
 	session.openAccount()
 	session.reads = newReader(session)
 	defer func() {

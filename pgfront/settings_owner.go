@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
@@ -18,7 +19,7 @@ import (
 // settingsOwner is a session as package settings sees it.
 type settingsOwner struct{ *session }
 
-func (s settingsOwner) Actor() (*rights.Actor, error) { return s.access.actor() }
+func (s settingsOwner) Actor() (*rights.Actor, error) { return s.access.Actor() }
 func (s settingsOwner) IsStandby() bool               { return s.server.isDrained() }
 func (s settingsOwner) HasAppended() bool             { return !s.tx.group.empty() }
 func (s settingsOwner) Keep(bytes int64) error        { return s.settingsKept.Keep(s.account, bytes) }
@@ -37,8 +38,8 @@ func (s settingsOwner) ReportSetting(name, value string) {
 // SettingsChanged makes the session go by the settings as they are now.
 func (s settingsOwner) SettingsChanged() {
 	s.plans.clear()
-	s.access.become(s.settings.Get("session_authorization"), s.settings.Get("role"))
-	s.out.role.Store(uint32(s.access.role()))
+	s.access.Become(s.settings.Get("session_authorization"), s.settings.Get("role"))
+	s.out.role.Store(uint32(s.access.Role()))
 	s.view.style = pgcatalog.StyleOf(s.view)
 	s.codec = query.NewCodec(s.env(&resolver{session: s.session}, nil))
 	s.codec.Client = converting(s.settings.Get("client_encoding"))
@@ -58,7 +59,7 @@ func (s settingsOwner) CheckRole(name string) error {
 	if name == settings.RoleNone {
 		return nil
 	}
-	return s.checkBecomes(name, s.access.session, func(from *rights.Actor, to rights.OID) error {
+	return s.checkBecomes(name, s.access.SessionUser, func(from *rights.Actor, to rights.OID) error {
 		if from.Is(to) {
 			return nil
 		}
@@ -69,7 +70,7 @@ func (s settingsOwner) CheckRole(name string) error {
 // CheckAuthorization does so for SET SESSION AUTHORIZATION. Only the role that has signed in counts, whatever
 // the session has become since.
 func (s settingsOwner) CheckAuthorization(name string) error {
-	return s.checkBecomes(name, s.access.signedIn, func(from *rights.Actor, to rights.OID) error {
+	return s.checkBecomes(name, s.access.SignedIn, func(from *rights.Actor, to rights.OID) error {
 		if from.Super() || from.Role.OID == to {
 			return nil
 		}
@@ -81,20 +82,20 @@ func (s settingsOwner) CheckAuthorization(name string) error {
 }
 
 func (s settingsOwner) checkBecomes(name string, from rights.OID, may func(*rights.Actor, rights.OID) error) error {
-	to := s.access.roleNamed(name)
+	to := s.access.RoleNamed(name)
 	if to == 0 {
 		return pgerror.Newf(pgerrcode.InvalidParameterValue, "role \"%s\" does not exist", name)
 	}
-	a, ok := s.access.roles().Actor(from)
+	a, ok := s.access.Roles().Actor(from)
 	if !ok {
-		return errRoleGone
+		return access.ErrRoleGone
 	}
 	return may(a, to)
 }
 
 // RoleSet warns if a name does not stand for the role that has it.
 func (s settingsOwner) RoleSet(name string) {
-	if r, ok := s.access.roles().ByName(name); ok && s.access.believed && r.OID != s.access.roleNamed(name) {
+	if r, ok := s.access.Roles().ByName(name); ok && s.access.Believed && r.OID != s.access.RoleNamed(name) {
 		s.out.notice("WARNING", &pgerror.Error{
 			Code:    pgerrcode.Warning,
 			Message: "the session has the privileges of \"walle\", not those of role \"" + name + "\"",
@@ -106,8 +107,8 @@ func (s settingsOwner) RoleSet(name string) {
 
 // RoleRequested gives the running statement a line in the audit trail, be it SET or a query that calls set_config.
 func (s settingsOwner) RoleRequested(name string) {
-	if a := &s.access; s.server.cfg.Audit && !slices.Contains(a.requested, name) {
-		a.requested = append(a.requested, name)
+	if a := &s.access; s.server.cfg.Audit && !slices.Contains(a.Requested, name) {
+		a.Requested = append(a.Requested, name)
 	}
 }
 

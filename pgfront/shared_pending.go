@@ -24,7 +24,7 @@ type pendingRows struct {
 }
 
 // pending returns the first n rows of the transaction; none unless they are for this stream, and it is shared.
-func (s readingTransaction) pending(r *reading.Stream, n int) pendingRows {
+func (s readingBuffer) pending(r *reading.Stream, n int) pendingRows {
 	g := &s.tx.group
 	if g.shared == nil || g.desc().ID != r.Planned().ID {
 		n = 0

@@ -177,7 +177,7 @@ func counted(schema *state.Schema, data []byte, onConflict sequencer.OnConflict)
 // be both taken and absent. versions are those of the trial's result.
 func (all *sharedStreams) checkSkipped(ctx context.Context, trial *group, versions []int64) error {
 	desc := trial.desc()
-	p := all.session.tx.pins.Of(desc.ID)
+	p := all.session.tx.reads.Pins().Of(desc.ID)
 	if p == nil || !slices.Contains(versions, 0) {
 		return nil
 	}

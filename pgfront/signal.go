@@ -34,7 +34,7 @@ func (s *session) signal(pid int32, signal activity.Signal) (bool, error) {
 	other, unreachable := all.Find(ctx, nodes, pid)
 	done := false
 	if other != nil {
-		if err := s.access.maySignal(other, signal); err != nil {
+		if err := s.access.MaySignal(other, signal); err != nil {
 			return false, err
 		}
 		done, unreachable = all.Signal(ctx, nodes, other, signal)
@@ -110,7 +110,7 @@ func (s *session) describe() activity.Session {
 		now.state = "active"
 	}
 	d := activity.Session{
-		Node: s.server.cfg.Node, PID: s.pid, Role: s.access.signedIn, User: s.user, Database: s.database,
+		Node: s.server.cfg.Node, PID: s.pid, Role: s.access.SignedIn, User: s.user, Database: s.database,
 		Client: s.conn.RemoteAddr().String(), Application: activity.Clip(now.application),
 		State: now.state, Statement: activity.Clip(now.statement), QueryID: now.queryID,
 		Started: s.since, StateSince: now.since, InFlight: inFlight,

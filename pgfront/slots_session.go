@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/logical"
@@ -43,8 +44,8 @@ func (s slotsSession) OfSameUser(ctx context.Context) []activity.Session {
 }
 
 func (s slotsSession) Identity() slots.Identity {
-	user, role := s.access.signedIn, s.access.role()
-	return func(now *rights.State) (*rights.Actor, error) { return actAs(now, user, role) }
+	user, role := s.access.SignedIn, s.access.Role()
+	return func(now *rights.State) (*rights.Actor, error) { return access.ActAs(now, user, role) }
 }
 
 func (s slotsSession) Reserve(ctx context.Context, size int) error {
@@ -90,7 +91,7 @@ func (q *querySession) CurrentLSN(ctx context.Context) (uint64, error) {
 }
 
 func (q *querySession) Senders(ctx context.Context) ([]pgcatalog.Sender, error) {
-	actor, err := q.session.access.actor()
+	actor, err := q.session.access.Actor()
 	if err != nil {
 		return nil, err
 	}

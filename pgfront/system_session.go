@@ -75,10 +75,10 @@ var errOldOverview = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list 
 // systemSession is a session as package system sees it.
 type systemSession struct{ *session }
 
-func (s systemSession) Actor() (*rights.Actor, error) { return s.access.actor() }
-func (s systemSession) Sees(d *state.Desc) bool       { return s.access.sees(d) }
-func (s systemSession) MaySelect(d *state.Desc) bool  { return s.access.mayUse(d, rights.Select) == nil }
-func (s systemSession) MayConsume(d *state.Desc) bool { return s.access.mayClaim(d) == nil }
+func (s systemSession) Actor() (*rights.Actor, error) { return s.access.Actor() }
+func (s systemSession) Sees(d *state.Desc) bool       { return s.access.Sees(d) }
+func (s systemSession) MaySelect(d *state.Desc) bool  { return s.access.MayUse(d, rights.Select) == nil }
+func (s systemSession) MayConsume(d *state.Desc) bool { return s.access.MayClaim(d) == nil }
 func (s systemSession) Account() *memory.Account      { return s.account }
 func (s systemSession) Settings() []settings.Shown    { return s.settings.All() }
 func (s systemSession) RelayedTo(cluster string) int  { return s.server.relays.Count(cluster) }
@@ -99,4 +99,4 @@ func (s systemSession) KnownCatalog(ctx context.Context, names ...state.Ref) (*s
 	return s.overview(ctx, anyRead, names...)
 }
 
-func (s systemSession) Consistency() engine.Consistency { return s.consistency() }
+func (s systemSession) Consistency() engine.Consistency { return s.reads.Consistency() }

@@ -101,7 +101,7 @@ func createIndex(ctx context.Context, s *session, stmt *sql.CreateIndex) error {
 
 func dropIndex(ctx context.Context, s *session, stmt *sql.DropIndex) error {
 	for _, name := range stmt.Indexes {
-		if d, _ := s.server.cfg.Catalog.Snapshot().StreamOfIndex(name.Name); s.inAnyBlock() && d.Schema.IsTable() && s.access.sees(&d) {
+		if d, _ := s.server.cfg.Catalog.Snapshot().StreamOfIndex(name.Name); s.inAnyBlock() && d.Schema.IsTable() && s.access.Sees(&d) {
 			return errCannotRollBack(stmt)
 		}
 	}

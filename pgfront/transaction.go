@@ -30,15 +30,14 @@ type transaction struct {
 	// statementTime is statementAt by the clock that dates entries, like began: TRIM … BEFORE now() must not follow a wrong one.
 	statementTime time.Time
 	group         group
-	pins          *reading.Pins // nil until it reads at REPEATABLE READ or above: see isolation.go
+	reads         reading.Transaction
 	savepoints    []savepoint
 	channels      []channelChange
 	lasting       []string      // the changes of tables that no rollback undoes
-	seesNothing   bool          // it uses the snapshot of a new replication slot, in which all streams are empty
 	latest        sql.Statement // that was last parsed, bound or run
 
 	rowsKept  memory.Charge // of group
-	notesKept memory.Charge // of savepoints, channels and pins
+	notesKept memory.Charge // of savepoints and channels
 }
 
 // savepoint is a state of a transaction to go back to.
@@ -74,7 +73,7 @@ func (s *session) addRow(g *group, payload []byte) error {
 	return g.add(payload)
 }
 
-// noteBytes is about the size of a savepoint, a channelChange or a pin.
+// noteBytes is about the size of a savepoint or a channelChange.
 const noteBytes = 512
 
 // note counts so many bytes more for the transaction.
@@ -86,6 +85,7 @@ func (t *transaction) note(a *memory.Account, bytes int64) error {
 func (t *transaction) release() {
 	t.rowsKept.Release()
 	t.notesKept.Release()
+	t.reads.Unpin()
 }
 
 func (t *transaction) status() byte {

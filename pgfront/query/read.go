@@ -162,7 +162,7 @@ func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	spec.Columns = n.used
+	spec.Columns, spec.Codec = n.used, r.Codec
 	r.Catalog.CountSeek(n.pages.Desc(), spec.Keys != nil)
 	return r.view(n.pages).(relation.Pages).ReadPage(r.Ctx, spec)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -39,11 +40,11 @@ func errOldBackupFormat(stream string) error {
 
 // columnsForBackup returns the columns of a stream as JSON, or null. Every entry that is committed by now was encoded
 // with these columns or fewer, whichever node its writer used.
-func (rd *Reader) columnsForBackup(desc state.Desc) (query.Value, error) {
+func (rd *Reader) columnsForBackup(ctx context.Context, desc state.Desc) (query.Value, error) {
 	if desc.Schema == nil {
 		return datum.Null, nil
 	}
-	fresh, err := rd.Session.FreshCatalog()
+	fresh, err := rd.freshCatalog(ctx)
 	if err != nil {
 		return datum.Null, err
 	}
@@ -93,8 +94,8 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 	if err != nil {
 		return nil, err
 	}
-	rows := &backupRows{client: rd.Session, ahead: []replication.Entry{base}, scan: scan, stream: d.ID, permit: v.found.permit()}
-	if rows.columns, err = rd.columnsForBackup(*d); err != nil { // after the scan's end is fixed
+	rows := &backupRows{client: rd.Client, ahead: []replication.Entry{base}, scan: scan, stream: d.ID, permit: v.found.permit()}
+	if rows.columns, err = rd.columnsForBackup(ctx, *d); err != nil { // after the scan's end is fixed
 		return nil, cmp.Or(err, scan.Close())
 	}
 	return rows, nil
@@ -123,8 +124,8 @@ func (r *backupRelation) pin(ctx context.Context, v *streamView) (base replicati
 }
 
 type backupRows struct {
-	client  Session
-	permit  Permit
+	client  Client
+	permit  access.Permit
 	err     error
 	scan    engine.Scanner
 	stream  replication.StreamID // 0 after the first row

@@ -21,11 +21,6 @@ func ErrColumnsChanged(stream string) error {
 		WithHint("Run the statement again.")
 }
 
-// ErrNoPrivilege is the error for a role that may not use a stream.
-func ErrNoPrivilege(stream string) error {
-	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for table %s", stream)
-}
-
 // errNotARow is the error for an entry whose checksum is right, but that cannot be decoded. Only a restore can append one.
 func errNotARow(stream string, id replication.EntryID, cause error) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.DataCorrupted, "entry %d of stream \"%s\" does not fit the stream's columns",

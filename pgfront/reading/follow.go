@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/memory"
@@ -49,7 +50,7 @@ func (v *streamView) follow(ctx context.Context, spec relation.ScanSpec) (relati
 	if err != nil {
 		return nil, err
 	}
-	waiting := &follower{Scanner: scan, reader: r.reader, stream: r, pin: v.pin, end: r.reader.Session.Follow(r.desc.ID), permit: r.permit()}
+	waiting := &follower{Scanner: scan, reader: r.reader, stream: r, pin: v.pin, end: r.reader.Client.Follow(r.desc.ID), permit: r.permit()}
 	waiting.batch = r.reader.Settings.Timeouts.Batch
 	if pin != nil {
 		return &pinnedTail{Rows: r.newRows(waiting, spec), pin: pin, skips: req.From > pin.Commit+1}, nil
@@ -72,7 +73,7 @@ type follower struct {
 	stream *Stream
 	pin    *engine.Pin
 	end    func() // of the waiting
-	permit Permit
+	permit access.Permit
 	err    error // instead of the Scanner's
 
 	// These belong to the owner of Scanner.
@@ -109,7 +110,7 @@ func (f *follower) Next(ctx context.Context) (more bool) {
 	if ready := relation.PollOf(ctx); ready != nil {
 		return f.poll(ready)
 	}
-	f.err = f.reader.Session.AwaitEntries(ctx, f.stream, true, func(ctx context.Context) (err error) {
+	f.err = f.reader.Client.AwaitEntries(ctx, f.stream, true, func(ctx context.Context) (err error) {
 		if f.waiting == nil {
 			more, err = f.wait(ctx)
 			return err

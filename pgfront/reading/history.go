@@ -23,7 +23,7 @@ import (
 // historyScan is a scan that warns if the oldest entry of a key that it looks up is not version 1.
 type historyScan struct {
 	engine.Scanner
-	stream     *Stream
+	view       *streamView
 	descending bool
 	keys       [][]byte
 	oldest     map[string]int64 // the lowest version of each of them so far; math.MaxInt64 before the first
@@ -31,7 +31,8 @@ type historyScan struct {
 }
 
 // watchHistories wraps a scan that reads the versions of some keys from the beginning of the stream.
-func (r *Stream) watchHistories(scan engine.Scanner, spec relation.ScanSpec) engine.Scanner {
+func (v *streamView) watchHistories(scan engine.Scanner, spec relation.ScanSpec) engine.Scanner {
+	r := v.found
 	version, versioned := r.desc.Schema.VersionIndex()
 	if !versioned || r.desc.Schema.IsUnique() || spec.Columns != nil && !spec.Columns[DataColumn+version] ||
 		spec.Entries.From > 1 || spec.AppendedAt.From != math.MinInt64 {
@@ -39,7 +40,7 @@ func (r *Stream) watchHistories(scan engine.Scanner, spec relation.ScanSpec) eng
 	}
 	for _, wanted := range spec.Keys {
 		if wanted.Column == r.rel.Key.Column && !wanted.Inferred {
-			h := &historyScan{Scanner: scan, stream: r, descending: spec.Descending, oldest: make(map[string]int64)}
+			h := &historyScan{Scanner: scan, view: v, descending: spec.Descending, oldest: make(map[string]int64)}
 			h.keys = StoredKeys(r.desc.Schema, wanted.Values)
 			for _, key := range h.keys {
 				h.oldest[string(key)] = math.MaxInt64
@@ -77,7 +78,7 @@ func (h *historyScan) Ahead() []replication.Entry {
 func (h *historyScan) Err() error { return cmp.Or(h.refusal, h.Scanner.Err()) }
 
 func (h *historyScan) see(e *replication.Entry) {
-	schema := h.stream.desc.Schema
+	schema := h.view.found.desc.Schema
 	key, _ := row.Field(e.Data, schema.Key-1)
 	field, _ := row.Field(e.Data, schema.Version-1)
 	if len(field) != 8 { // the row's decoder reports that
@@ -93,8 +94,8 @@ func (h *historyScan) see(e *replication.Entry) {
 
 // check warns of a key whose oldest entry has been seen, but only of one in each statement.
 func (h *historyScan) check(key []byte) {
-	r, first := h.stream, h.oldest[string(key)]
-	if h.refusal != nil || first == 1 || first == math.MaxInt64 || r.warnedAt.Equal(r.reader.Transaction.StatementBegan()) {
+	r, first := h.view.found, h.oldest[string(key)]
+	if h.refusal != nil || first == 1 || first == math.MaxInt64 || h.view.warnedHistory {
 		return
 	}
 	if now, _ := r.reader.Catalog.Snapshot().StreamByID(r.desc.ID); now.ExpiringKeys == state.On {
@@ -108,7 +109,7 @@ func (h *historyScan) check(key []byte) {
 			"To read only what is kept, give entry_id a lower bound.").
 		WithFact("first_version", first))
 	if h.refusal == nil { // a refusal must come again: a scan that fails to list a subquery's keys leaves the error to its filter
-		r.warnedAt = r.reader.Transaction.StatementBegan()
+		h.view.warnedHistory = true
 	}
 }
 

@@ -44,7 +44,7 @@ func (p *KeptPin) Fits(own Appends) error {
 	if err := p.Check(); err != nil {
 		return err
 	}
-	if own.First > p.Commit+1 {
+	if own.To(p.Stream).First > p.Commit+1 {
 		return p.ErrGrown(own.First - 1)
 	}
 	return nil

@@ -18,7 +18,7 @@ func (r *Stream) pinTail(ctx context.Context, entries relation.Span) (*KeptPin, 
 	if rd.Settings.Isolation() != settings.Serializable {
 		return nil, nil
 	}
-	pins := rd.Transaction.Pins()
+	pins := rd.keptPins()
 	if pins == nil {
 		return nil, nil
 	}

@@ -8,8 +8,10 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/index"
 	"github.com/walle-log/walle/pgfront/paging"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -104,7 +106,7 @@ func (p *streamPages) open(ctx context.Context, spec relation.PageSpec) (*pageRo
 		Until: replication.EntryID(spec.Until), MaxBytes: spec.MaxBytes, EntryBytes: columnBytes * int64(len(log.stream.rel.Columns)),
 	}
 	req.After.Stream = fingerprint(&log.stream.desc)
-	keys, err := parseKeys(log.stream, spec.Keys)
+	keys, err := parseKeys(log.stream, spec.Keys, spec.Codec)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +149,7 @@ func (p *streamPages) findLog(ctx context.Context, after paging.Position, mayCon
 		return nil, err
 	}
 	if p.confirmed.pin == nil { // the right was granted a moment ago
-		return nil, ErrNoPrivilege(p.planned.Name)
+		return nil, access.ErrNoPrivilege(p.planned.Name)
 	}
 	return newPageLog(rd, p.confirmed.desc, p.confirmed), nil
 }
@@ -155,22 +157,24 @@ func (p *streamPages) findLog(ctx context.Context, after paging.Position, mayCon
 // confirm asks how far the stream goes, and then whether it still has the name: pinner.pin gives the reason for
 // that order. If the node turns out to have missed a change, it begins again.
 func (p *streamPages) confirm(ctx context.Context) (confirmedStream, error) {
-	node, access := p.reader.Node, p.reader.Rights
+	node, role := p.reader.Node, p.reader.Access
 	d, exists := node.Catalog.Snapshot().Stream(p.planned.Name)
 	for {
 		var pin *engine.Pin
 		var failure error
-		find, readable := node.Catalog.Fresh, exists && access.MaySelect(&d) == nil
+		find, readable := node.Catalog.Fresh, exists && role.MayUse(&d, rights.Select) == nil
 		if readable {
 			find = node.Catalog.Names.Stream
 			pin = node.Engine.Pins.Begin(d.ID, d.Config)
 			pin.Bounds, failure = latestBounds(ctx, p.reader, &d)
 		}
-		now, found, err := p.reader.Session.ConfirmName(ctx, p.planned.Name, find)
+		limited, cancel := node.forLookup(ctx)
+		now, found, err := find(limited, p.planned.Name)
+		cancel()
 		switch {
 		case err != nil:
 			return confirmedStream{}, err
-		case !found || !access.Sees(&now) || access.MaySelect(&now) != nil:
+		case !found || !role.Sees(&now) || role.MayUse(&now, rights.Select) != nil:
 			return confirmedStream{desc: now, exists: found}, nil
 		case readable && sameHistory(&now, &d) && pin.Check() == nil:
 			return confirmedStream{desc: now, exists: true, pin: pin}, failure
@@ -182,18 +186,17 @@ func (p *streamPages) confirm(ctx context.Context) (confirmedStream, error) {
 // admit checks the rights, and then that the stream is that of the position and of the plan. A role without any right
 // learns that a stream exists only if it has its fingerprint, and so has been told of it before.
 func (p *streamPages) admit(d *state.Desc, exists bool, after paging.Position) error {
-	access, name := p.reader.Rights, p.planned.Name
-	found, err := access.MayFind(d, exists)
-	if err != nil {
+	role, name := p.reader.Access, p.planned.Name
+	if _, err := role.Actor(); err != nil {
 		return err
 	}
-	if !found {
+	if !role.MayFind(d, exists) {
 		if exists && after.Stream == fingerprint(d) {
-			return ErrNoPrivilege(name)
+			return access.ErrNoPrivilege(name)
 		}
 		return ErrNoPages(name)
 	}
-	if err := access.MaySelect(d); err != nil {
+	if err := role.MayUse(d, rights.Select); err != nil {
 		return err
 	}
 	if after.Stream != 0 && after.Stream != fingerprint(d) {
@@ -225,7 +228,7 @@ func parsePosition(text query.Value) (paging.Position, error) {
 }
 
 // parseKeys converts texts to the type of a stream's key. texts may be nil.
-func parseKeys(r *Stream, texts *datum.Array) (keys []query.Value, err error) {
+func parseKeys(r *Stream, texts *datum.Array, codec *datum.Codec) (keys []query.Value, err error) {
 	switch {
 	case texts == nil || len(texts.Elems) == 0:
 		return nil, nil
@@ -237,7 +240,7 @@ func parseKeys(r *Stream, texts *datum.Array) (keys []query.Value, err error) {
 			WithHint("Leave out keys, and filter the entries.")
 	}
 	for _, text := range texts.Elems {
-		key, err := r.reader.Session.Codec().ParseText(r.rel.Columns[r.rel.Key.Column].Type, text.Str())
+		key, err := codec.ParseText(r.rel.Columns[r.rel.Key.Column].Type, text.Str())
 		if err != nil {
 			return nil, err
 		}

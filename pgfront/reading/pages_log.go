@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/paging"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/replication"
@@ -19,7 +20,7 @@ type pageLog struct {
 	reader     *Reader
 	node       *Node
 	stream     *Stream
-	permit     Permit
+	permit     access.Permit
 	keys       [][]byte // as they are stored; nil for all entries
 	continuous bool     // the call keeps the columns with which it began, as a tail does
 
@@ -57,7 +58,9 @@ func (l *pageLog) confirmUnchanged(ctx context.Context, since time.Time) error {
 	if known.Independent == state.On {
 		find = l.node.Catalog.Names.Stream
 	}
-	if _, _, err := l.reader.Session.ConfirmName(ctx, l.stream.desc.Name, find); err != nil {
+	ctx, cancel := l.node.forLookup(ctx)
+	defer cancel()
+	if _, _, err := find(ctx, l.stream.desc.Name); err != nil {
 		return err
 	}
 	if known.Independent != state.On {
@@ -83,7 +86,7 @@ func (l *pageLog) Await(ctx context.Context, after replication.EntryID, deadline
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	commit := after
-	err := l.reader.Session.AwaitEntries(waiting, l.stream, l.continuous, func(ctx context.Context) (err error) {
+	err := l.reader.Client.AwaitEntries(waiting, l.stream, l.continuous, func(ctx context.Context) (err error) {
 		commit, err = l.awaitCommit(ctx, after)
 		return err
 	})

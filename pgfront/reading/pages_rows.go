@@ -55,7 +55,7 @@ func newPageRows(log *pageLog, page *paging.Page, spec relation.PageSpec, keys [
 	r.entries.width, r.entries.own = len(spec.Columns), make([]query.Value, len(spec.Columns))
 	r.entries.follows = spec.Continuous
 	if spec.Wait > 0 {
-		r.release = log.reader.Session.Follow(log.stream.desc.ID)
+		r.release = log.reader.Client.Follow(log.stream.desc.ID)
 	}
 	return r
 }

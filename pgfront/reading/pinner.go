@@ -24,7 +24,7 @@ type pinner struct {
 }
 
 func (rd *Reader) newPinner() *pinner {
-	level := rd.Session.Consistency()
+	level := rd.Consistency()
 	return &pinner{reader: rd, level: level, renames: level != engine.Recent}
 }
 
@@ -74,7 +74,7 @@ func (r *Stream) meant(ctx context.Context, ask bool) (_ *Stream, err error) {
 		return nil, err
 	case ok && now.ID == r.desc.ID && now.Named == r.desc.Named:
 		return r, nil
-	case !ok || !r.reader.Rights.Sees(&now):
+	case !ok || !r.reader.Access.Sees(&now):
 		return nil, &engine.Error{Op: "read", Name: r.desc.Name, Kind: engine.KindNoStream}
 	case now.ID != r.desc.ID && !now.Schema.Equal(r.desc.Schema):
 		return nil, ErrColumnsChanged(r.desc.Name)
@@ -131,7 +131,7 @@ func (r *Stream) ready(ctx context.Context) error {
 	if err := r.MayStill(); err != nil {
 		return err
 	}
-	if err := r.reader.Transaction.Decide(ctx, r); err != nil || r.reader.Settings.ReadsAside() {
+	if err := r.reader.Buffer.Decide(ctx, r); err != nil || r.reader.Settings.ReadsAside() {
 		return err
 	}
 	return r.reader.gathered(ctx, r.desc.ID)

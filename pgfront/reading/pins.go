@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/engine/cut"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/replication"
 )
@@ -22,14 +23,18 @@ type Pins struct {
 	byKey   map[pinKey]*KeptPin
 	byName  map[string]replication.StreamID
 	claimed map[replication.StreamID]replication.EntryID // the tails that CLAIM has returned
+	charge  memory.Charge
 
 	cut    *cut.Cut
 	pinner *pinner // of the statement that is adding pins
 	skewed bool    // the client was told that the pins may show different times
 }
 
-// NewPins returns the pins of a transaction that has read nothing yet.
-func (rd *Reader) NewPins() *Pins {
+// pinBytes is about the memory of a kept pin.
+const pinBytes = 512
+
+// newPins returns the pins of a transaction that has read nothing yet.
+func (rd *Reader) newPins() *Pins {
 	ps := &Pins{reader: rd, byKey: make(map[pinKey]*KeptPin), byName: make(map[string]replication.StreamID),
 		claimed: make(map[replication.StreamID]replication.EntryID)}
 	ps.cut = cut.New(rd.Engine.Pins, func(ctx context.Context, list []*engine.Pin) ([]engine.End, error) {
@@ -76,7 +81,7 @@ func (ps *Pins) pin(ctx context.Context, views []*streamView) error {
 		if err := ps.checkName(v); err != nil {
 			return err
 		}
-		if err := rd.Transaction.Decide(ctx, v.found); err != nil {
+		if err := rd.Buffer.Decide(ctx, v.found); err != nil {
 			return err
 		}
 	}
@@ -104,7 +109,7 @@ func (ps *Pins) checkName(v *streamView) error {
 func (ps *Pins) keep(key pinKey, v *streamView) (*KeptPin, error) {
 	ps.byName[v.desc.Name] = key.stream
 	if ps.byKey[key] == nil {
-		if err := ps.reader.Transaction.ChargePin(); err != nil {
+		if err := ps.charge.Keep(ps.reader.Account, ps.charge.Bytes()+pinBytes); err != nil {
 			return nil, err
 		}
 		p := &KeptPin{Pin: new(*v.pin), pinKey: key, Name: v.desc.Name}
@@ -141,7 +146,7 @@ func (ps *Pins) fit(ctx context.Context, added []*streamView) error {
 // least returns the entry up to which the transaction has to see a stream that it reads later than others. It needs all
 // entries if it has appended rows that depend on them.
 func (ps *Pins) least(p *engine.Pin) replication.EntryID {
-	if ps.reader.Transaction.Appends(p.Stream).Rows > 0 {
+	if ps.reader.Buffer.Appends().To(p.Stream).Rows > 0 {
 		return p.Commit
 	}
 	return ps.claimed[p.Stream]

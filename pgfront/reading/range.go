@@ -67,7 +67,7 @@ func (r *streamRows) Pass(part relation.Part) {
 	p := part.(*streamPart)
 	rest, _ := r.unread()
 	rest.Skip(p.count)
-	r.stream.reader.Session.CountRead(p.bytes, true)
+	r.stream.reader.Client.CountRead(p.bytes, true)
 }
 
 // streamPart implements relation.Part.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -17,9 +18,9 @@ type streamRows struct {
 	scan          engine.Scanner
 	before, after [][]query.Value
 	stream        *Stream
-	permit        Permit   // to read the stream; it is checked for each page
-	kept          *KeptPin // nil unless the transaction keeps the pin of scan
-	readers       Delivery // nil unless the session has claimed a consumer
+	permit        access.Permit // to read the stream; it is checked for each page
+	kept          *KeptPin      // nil unless the transaction keeps the pin of scan
+	readers       Delivery      // nil unless the session has claimed a consumer
 
 	entryDecoder
 	// single turns batches off: for a consumer, which must know exactly how far its reader has come, for a tail, of
@@ -45,7 +46,9 @@ func (r *Stream) Rows(scan engine.Scanner, spec relation.ScanSpec) relation.Rows
 
 func (r *Stream) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRows {
 	rows := &streamRows{scan: scan, stream: r, permit: r.permit(), own: make([]query.Value, len(r.rel.Columns))}
-	rows.readers = r.reader.Session.BeginScan(&r.desc, spec)
+	if r.reader.Consumers != nil {
+		rows.readers = r.reader.Consumers.BeginScan(&r.desc, spec)
+	}
 	rows.entryDecoder = r.newEntryDecoder(spec.Columns, spec.Prefilters)
 	rows.single = rows.readers != nil || spec.Follow || (spec.Limit > 0 && spec.Limit < fewestBatched)
 	rows.follows = spec.Follow
@@ -71,13 +74,13 @@ func (r *streamRows) Next(ctx context.Context) bool {
 		}
 		if r.tested != nil {
 			if err := r.tested.Decode(e.Data, r.own[DataColumn:]); err != nil {
-				return r.fail(e, err)
+				return r.fail(ctx, e, err)
 			}
 			if !r.passesTests() {
 				continue
 			}
 		}
-		return r.show(e)
+		return r.show(ctx, e)
 	}
 	return r.nextPage(ctx)
 }
@@ -141,16 +144,16 @@ func (r *streamRows) nextPage(ctx context.Context) bool {
 		}
 		e := r.scan.Entry()
 		r.ahead, r.at = r.scan.Ahead(), 0
-		r.stream.reader.Session.CountRead(pageBytes(e, r.ahead), false)
+		r.stream.reader.Client.CountRead(pageBytes(e, r.ahead), false)
 		if r.readers != nil {
 			r.readers.Passed(e.ID)
 		}
 		if r.tested != nil {
 			if err := r.tested.Decode(e.Data, r.own[DataColumn:]); err != nil {
-				return r.fail(e, err)
+				return r.fail(ctx, e, err)
 			}
 		}
-		return r.show(e)
+		return r.show(ctx, e)
 	}
 	if r.err = r.kept.Explain(r.scan.Err()); r.err != nil {
 		return false
@@ -165,13 +168,13 @@ func (r *streamRows) forgetPage() {
 }
 
 // show completes the row of e. It returns false if e is not a row of the stream's columns.
-func (r *streamRows) show(e *replication.Entry) bool {
+func (r *streamRows) show(ctx context.Context, e *replication.Entry) bool {
 	SetHeader(r.own, e)
 	if r.bytes {
 		r.own[DataColumn] = datum.Bytes(e.Data)
 	} else if r.others != nil {
 		if err := r.others.Decode(e.Data, r.own[DataColumn:]); err != nil {
-			return r.fail(e, err)
+			return r.fail(ctx, e, err)
 		}
 	}
 	return true
@@ -184,18 +187,18 @@ func SetHeader(row []query.Value, e *replication.Entry) {
 	row[AppendedColumn] = datum.Micros(micros(e))
 }
 
-func (r *streamRows) fail(e *replication.Entry, cause error) bool {
-	r.err = r.stream.explainUnreadable(e, cause)
+func (r *streamRows) fail(ctx context.Context, e *replication.Entry, cause error) bool {
+	r.err = r.stream.explainUnreadable(ctx, e, cause)
 	return false
 }
 
 // explainUnreadable returns the error for an entry that cannot be decoded. A column may have been widened since the
 // statement was planned, even before this node hears of it, and the client still expects the former type.
-func (r *Stream) explainUnreadable(e *replication.Entry, cause error) error {
+func (r *Stream) explainUnreadable(ctx context.Context, e *replication.Entry, cause error) error {
 	if !rowcodec.Exceeds(r.desc.Schema, e.Data) {
 		return errNotARow(r.desc.Name, e.ID, cause)
 	}
-	fresh, err := r.reader.Session.FreshCatalog()
+	fresh, err := r.reader.freshCatalog(ctx)
 	if err != nil {
 		return err
 	}

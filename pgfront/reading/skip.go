@@ -10,7 +10,7 @@ import (
 
 // mustPassAll reports whether a scan may be that of a consumer, which may acknowledge only what its scans have passed.
 func (r *Stream) mustPassAll(spec *relation.ScanSpec) bool {
-	return r.reader.Session.Consumes() && spec.Returned && !spec.Descending && spec.Entries.From > 0
+	return r.reader.Consumers != nil && spec.Returned && !spec.Descending && spec.Entries.From > 0
 }
 
 // MaySkip is relation.Log's. A local read succeeds up to the first entry that the node lacks, but counting
@@ -32,7 +32,7 @@ func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
 // EntriesDuring is relation.Log's.
 func (v *streamView) EntriesDuring(ctx context.Context, entries relation.Span, times relation.Spans) (relation.Spans, error) {
 	var found []relation.Span
-	if v.reader.Transaction.Appends(v.desc.ID).numbered(v.buffered) > 0 { // the transaction's own rows are not in the log yet
+	if v.reader.Buffer.Appends().To(v.desc.ID).numbered(v.buffered) > 0 { // the transaction's own rows are not in the log yet
 		found = append(found, relation.Span{From: int64(v.pin.Commit) + 1, To: math.MaxInt64})
 	}
 	for _, span := range times {

@@ -53,13 +53,13 @@ func (rd *Reader) pinReachable(ctx context.Context, views []*streamView, failure
 }
 
 func (rd *Reader) pinViews(ctx context.Context, views []*streamView) error {
-	if rd.Transaction.SeesNothing() || len(views) == 0 {
+	if rd.Transaction.SeesNothing || len(views) == 0 {
 		for _, v := range views {
 			v.pin = &engine.Pin{End: engine.End{Bounds: engine.Bounds{First: 1}}}
 		}
 		return nil
 	}
-	if kept := rd.Transaction.Pins(); kept != nil {
+	if kept := rd.keptPins(); kept != nil {
 		return kept.pin(ctx, views)
 	}
 	p := rd.newPinner()

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/replication"
@@ -22,13 +22,11 @@ type Stream struct {
 	desc    state.Desc
 	rel     *relation.Desc
 	granted *rights.Actor // who was last found to be allowed to read it; nil if nobody was
-
-	warnedAt time.Time // of the last statement that historyScan has warned
 }
 
 // Stream returns the relation for a stream. Authorize must succeed before it is read.
 func (rd *Reader) Stream(desc state.Desc) *Stream {
-	return &Stream{reader: rd, desc: desc, rel: rd.Session.Describe(desc)}
+	return &Stream{reader: rd, desc: desc, rel: rd.Client.Describe(desc)}
 }
 
 // Planned returns the stream as the catalog had it when r was made.
@@ -38,12 +36,15 @@ func (r *Stream) Planned() *state.Desc { return &r.desc }
 func (r *Stream) stream() *Stream { return r }
 
 // Authorize returns an error unless the session's role may read the stream. That role then counts for the statement.
-func (r *Stream) Authorize() error { return r.reader.Rights.MayRead(&r.desc, &r.granted) }
+func (r *Stream) Authorize() error { return r.reader.Access.MayRun(&r.desc, rights.Select, &r.granted) }
 
 // MayStill returns an error if a statement that runs must not read the stream any more.
-func (r *Stream) MayStill() error { return r.reader.Rights.MayStill(&r.desc, r.granted) }
+func (r *Stream) MayStill() error {
+	p := r.permit()
+	return p.Check()
+}
 
-func (r *Stream) permit() Permit { return r.reader.Rights.Permit(&r.desc, r.granted) }
+func (r *Stream) permit() access.Permit { return r.reader.Access.PermitToRead(&r.desc, r.granted) }
 
 func (r *Stream) Desc() *relation.Desc { return r.rel }
 
@@ -88,7 +89,7 @@ func needsData(spec relation.ScanSpec) bool {
 // DiskUsage is relation.Sized's.
 func (r *Stream) DiskUsage() (bytes int64, ok bool, err error) {
 	now, ok := r.reader.Catalog.Snapshot().StreamByID(r.desc.ID)
-	if !ok || !r.reader.Rights.Sees(&now) {
+	if !ok || !r.reader.Access.Sees(&now) {
 		return 0, false, nil
 	}
 	n, ok, err := r.reader.Engine.Status.DiskUsage(r.desc.ID)
@@ -104,7 +105,7 @@ func (r *Stream) CountRange(ctx context.Context, entries relation.Span) (relatio
 func (r *Stream) countRange(entries relation.Span, b engine.Bounds,
 	buffered int) (c relation.RangeCount, err error) {
 	first, last := int64(b.First), int64(b.Commit)
-	if own := r.reader.Transaction.Appends(r.desc.ID); own.numbered(buffered) > 0 {
+	if own := r.reader.Buffer.Appends().To(r.desc.ID); own.numbered(buffered) > 0 {
 		last = max(last, int64(own.First)+int64(own.numbered(buffered))-1)
 	}
 	if entries.From >= 1 && entries.From < first && entries.From <= min(entries.To, last) {

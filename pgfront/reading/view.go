@@ -29,11 +29,12 @@ type streamView struct {
 
 	tailPages     uint64 // that of the reader, when a growing view was last pinned
 	warnedEvicted bool
+	warnedHistory bool
 }
 
 // newView returns a view that has no pin yet. Outside a snapshot, its first read makes one.
 func (r *Stream) newView() *streamView {
-	return &streamView{Stream: r, found: r, buffered: r.reader.Transaction.Buffered()}
+	return &streamView{Stream: r, found: r, buffered: r.reader.Buffer.Appends().Rows}
 }
 
 func pinsOf(views []*streamView) []*engine.Pin {
@@ -82,7 +83,7 @@ func (v *streamView) checkPin(ctx context.Context) (err error) {
 	case v.growing:
 		return v.pinAgain(ctx)
 	case v.kept != nil:
-		return v.kept.Fits(v.reader.Transaction.Appends(v.kept.Stream))
+		return v.kept.Fits(v.reader.Buffer.Appends())
 	}
 	return nil
 }
@@ -162,7 +163,7 @@ func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation
 	if req.From != from { // so the scan does not see where the history begins
 		spec.Entries.From = int64(req.From)
 	}
-	rows := r.newRows(r.watchHistories(scan, spec), spec)
+	rows := r.newRows(v.watchHistories(scan, spec), spec)
 	rows.before, rows.after, rows.kept = own[:before], own[before:], v.kept
 	return rows, nil
 }
@@ -171,7 +172,7 @@ func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation
 // committed rows.
 func (v *streamView) ownRows(ctx context.Context, spec relation.ScanSpec) (rows [][]query.Value, before int, err error) {
 	r := v.found
-	rows, err = r.reader.Transaction.Rows(ctx, OwnRows{r, v.buffered, v.pin.Commit}, spec)
+	rows, err = r.reader.Buffer.Rows(ctx, OwnRows{r, v.buffered, v.pin.Commit}, spec)
 	if spec.Descending {
 		slices.Reverse(rows)
 		before = len(rows)
@@ -192,5 +193,9 @@ func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (rel
 
 // CountPending is relation.Pending's.
 func (v *streamView) CountPending(ctx context.Context, spec relation.ScanSpec) (int64, error) {
-	return v.reader.Transaction.CountPending(ctx, OwnRows{v.found, v.buffered, v.pin.Commit}, spec)
+	if v.reader.Buffer.Appends().First != 0 { // rows with ids are part of CountRange
+		return 0, nil
+	}
+	rows, err := v.reader.Buffer.Rows(ctx, OwnRows{v.found, v.buffered, v.pin.Commit}, spec)
+	return int64(len(rows)), err
 }

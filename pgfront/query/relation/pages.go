@@ -31,6 +31,7 @@ var PageColumns = []Column{
 type PageSpec struct {
 	After      datum.Value  // a text, or null
 	Keys       *datum.Array // of texts; nil for all entries
+	Codec      *datum.Codec // parses Keys
 	MaxBytes   int64
 	Wait       time.Duration
 	Until      int64

@@ -1,4 +1,4 @@
-package pgfront
+package access
 
 import (
 	"fmt"
@@ -12,48 +12,36 @@ import (
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
-	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
 )
 
-// What a statement needs, it asks for itself, with one of the functions of this file:
-//
-//	mayUse          SELECT, INSERT or TRUNCATE on a stream
-//	mustOwn         ALTER, DROP
-//	mayClaim        CLAIM: INSERT on a stream; USAGE on a consumer, and SELECT on its stream
-//	mayCreate       CREATE STREAM, RENAME: CREATE on schema public
-//
-// What only a superuser may do says so in its row of statements.go.
-//
-// A stream with which a role may do nothing at all does not exist for it: see sees.
-
-// sees reports whether the session may know of a stream or a consumer. A role that sees a stream sees its consumers.
-func (ac *access) sees(d *state.Desc) bool {
-	a, err := ac.actor()
-	return err == nil && (a.SeesStream(&d.Access) || a.SeesStream(ac.consumed(d))) && a.MaySchema(rights.Usage)
+// Sees reports whether the session may know of a stream or a consumer. A role that sees a stream sees its consumers.
+func (s *Session) Sees(d *state.Desc) bool {
+	a, err := s.Actor()
+	return err == nil && (a.SeesStream(&d.Access) || a.SeesStream(s.consumed(d))) && a.MaySchema(rights.Usage)
 }
 
 // consumed returns the access to the stream that d reads. If d is no consumer of a stream, it returns its own.
-func (ac *access) consumed(d *state.Desc) *rights.Access {
+func (s *Session) consumed(d *state.Desc) *rights.Access {
 	if d.Consumer != nil {
-		if stream, ok := ac.catalog.Snapshot().StreamByID(d.Consumer.Stream); ok {
+		if stream, ok := s.node.catalog.Snapshot().StreamByID(d.Consumer.Stream); ok {
 			return &stream.Access
 		}
 	}
 	return &d.Access
 }
 
-// mayClaim returns an error unless the session may claim a stream or a consumer.
-func (ac *access) mayClaim(d *state.Desc) error {
+// MayClaim returns an error unless the session may claim a stream or a consumer.
+func (s *Session) MayClaim(d *state.Desc) error {
 	if d.Consumer == nil {
-		return ac.mayUse(d, rights.Insert)
+		return s.MayUse(d, rights.Insert)
 	}
-	a, err := ac.actor()
+	a, err := s.Actor()
 	if err != nil {
 		return err
 	}
-	return mayConsume(ac.catalog.Snapshot(), a, d)
+	return mayConsume(s.node.catalog.Snapshot(), a, d)
 }
 
 // mayConsume returns an error unless a has USAGE on a consumer, and may read its stream.
@@ -77,40 +65,40 @@ func errNotOwner(d *state.Desc) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of table %s", d.Name)
 }
 
-// mayFind is sees for what a statement names. If no stream has the name, d is empty: the answer takes as long as if one
+// MayFind is Sees for what a statement names. If no stream has the name, d is empty: the answer takes as long as if one
 // had it.
-func (ac *access) mayFind(d *state.Desc, exists bool) bool {
-	may := ac.sees(d)
-	ac.missed = ac.missed || exists && !may
+func (s *Session) MayFind(d *state.Desc, exists bool) bool {
+	may := s.Sees(d)
+	s.Missed = s.Missed || exists && !may
 	return exists && may
 }
 
-// mayUse returns an error unless the session has some privileges on a stream.
-func (ac *access) mayUse(d *state.Desc, p rights.Privileges) error {
-	a, err := ac.actor()
+// MayUse returns an error unless the session has some privileges on a stream.
+func (s *Session) MayUse(d *state.Desc, p rights.Privileges) error {
+	a, err := s.Actor()
 	if err != nil || a.MayStream(&d.Access, p) {
 		return err
 	}
-	return reading.ErrNoPrivilege(d.Name)
+	return ErrNoPrivilege(d.Name)
 }
 
-// mustOwn returns an error unless the session may alter and drop a stream or a consumer. The owner of a stream may do so
+// MustOwn returns an error unless the session may alter and drop a stream or a consumer. The owner of a stream may do so
 // with its consumers.
-func (ac *access) mustOwn(d state.Desc) error {
-	a, err := ac.actor()
+func (s *Session) MustOwn(d state.Desc) error {
+	a, err := s.Actor()
 	switch {
-	case err != nil || a.Owns(&d.Access) || a.Owns(ac.consumed(&d)):
+	case err != nil || a.Owns(&d.Access) || a.Owns(s.consumed(&d)):
 		return err
-	case !ac.mayFind(&d, true):
+	case !s.MayFind(&d, true):
 		return d.Ref().Named(&engine.Error{Op: "alter", Kind: engine.KindNoStream})
 	}
 	return errNotOwner(&d)
 }
 
-// mayCreate returns an error unless the session may give a name to a stream. It returns the role that
+// MayCreate returns an error unless the session may give a name to a stream. It returns the role that
 // owns what the session makes.
-func (ac *access) mayCreate() (owner rights.OID, err error) {
-	a, err := ac.actor()
+func (s *Session) MayCreate() (owner rights.OID, err error) {
+	a, err := s.Actor()
 	switch {
 	case err != nil:
 		return 0, err
@@ -120,9 +108,9 @@ func (ac *access) mayCreate() (owner rights.OID, err error) {
 	return a.Role.OID, nil
 }
 
-// mustBeSuper returns an error unless the session may do what concerns the whole cluster.
-func (ac *access) mustBeSuper(stmt sql.Statement) error {
-	a, err := ac.actor()
+// MustBeSuper returns an error unless the session may do what concerns the whole cluster.
+func (s *Session) MustBeSuper(stmt sql.Statement) error {
+	a, err := s.Actor()
 	if err != nil || a.Super() {
 		return err
 	}
@@ -133,25 +121,17 @@ func (ac *access) mustBeSuper(stmt sql.Statement) error {
 	}
 }
 
-// mayRead is query.Env's.
-func (ac *access) mayRead(rel relation.Relation) error {
-	if r, ok := rel.(*streamRelation); ok {
-		return r.Authorize()
-	}
-	return ac.mayReadSystem(rel.Desc()) // most show only what the session may see
-}
-
-// mayReadSystem returns an error if PostgreSQL shows a system relation only to some roles.
-func (ac *access) mayReadSystem(d *relation.Desc) error {
+// MayReadSystem returns an error if PostgreSQL shows a system relation only to some roles.
+func (s *Session) MayReadSystem(d *relation.Desc) error {
 	reader, restricted := systemReaders[d.Name]
 	if !restricted || d.Schema != "pg_catalog" {
 		return nil
 	}
-	a, err := ac.actor()
+	a, err := s.Actor()
 	if err != nil || a.Super() || reader != 0 && a.Has(reader) {
 		return err
 	}
-	return reading.ErrNoPrivilege(d.Name)
+	return ErrNoPrivilege(d.Name)
 }
 
 // systemReaders has the relations of pg_catalog that not every role may read, and the role that lets others than
@@ -163,14 +143,14 @@ var systemReaders = map[string]rights.OID{
 	"pg_replication_origin_status": 0, "pg_statistic": 0, "pg_statistic_ext_data": 0, "pg_user_mapping": 0,
 }
 
-// mayRun is mayUse for a plan, which runs again and again. last is who was found to have the privileges the last
+// MayRun is MayUse for a plan, which runs again and again. last is who was found to have the privileges the last
 // time: as long as no rights have changed, that is not looked up again.
-func (ac *access) mayRun(d *state.Desc, p rights.Privileges, last **rights.Actor) error {
-	a, err := ac.actor()
+func (s *Session) MayRun(d *state.Desc, p rights.Privileges, last **rights.Actor) error {
+	a, err := s.Actor()
 	if err != nil || a == *last {
 		return err
 	}
-	err = mayStill(ac.catalog.Snapshot(), a, d.ID, d.Name, p)
+	err = mayStill(s.node.catalog.Snapshot(), a, d.ID, d.Name, p)
 	if err == nil {
 		*last = a
 	}
@@ -187,19 +167,19 @@ func mayStill(
 	if a.Super() || exists && a.MayStream(&d.Access, p) {
 		return nil
 	}
-	return reading.ErrNoPrivilege(name)
+	return ErrNoPrivilege(name)
 }
 
-// maySignal allows a signal with pg_signal_backend, or with the rights of the other session's role.
-func (ac *access) maySignal(other *activity.Session, signal activity.Signal) error {
-	a, err := ac.actor()
+// MaySignal allows a signal with pg_signal_backend, or with the rights of the other session's role.
+func (s *Session) MaySignal(other *activity.Session, signal activity.Signal) error {
+	a, err := s.Actor()
 	if err != nil {
 		return err
 	}
 	isSuper := func(r *rights.Role, exists bool) bool { return exists && r.Has(rights.Superuser) }
 	may := a.Has(other.Role) || a.Has(rights.PgSignalBackend)
-	if ac.believed { // all such clients act as a superuser, so their names have to tell them apart
-		may = other.User == ac.user || may && isSuper(a.State.ByName(ac.user))
+	if s.Believed { // all such clients act as a superuser, so their names have to tell them apart
+		may = other.User == s.user || may && isSuper(a.State.ByName(s.user))
 	}
 	superusers, whose := "cancel superuser query", "query is being canceled"
 	if signal == activity.Terminate {
@@ -213,4 +193,9 @@ func (ac *access) maySignal(other *activity.Session, signal activity.Signal) err
 			"must be a member of the role whose %s or member of pg_signal_backend", whose)
 	}
 	return nil
+}
+
+// ErrNoPrivilege is the error for a role that may not use a stream.
+func ErrNoPrivilege(stream string) error {
+	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for table %s", stream)
 }

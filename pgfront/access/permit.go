@@ -1,0 +1,122 @@
+package access
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// Permit is a privilege on a stream that a role needs as long as something goes on: a scan, a follower, a claim,
+// LISTEN. One goroutine at a time uses it.
+type Permit struct {
+	node   *Node
+	user   rights.OID // that has signed in
+	role   rights.OID // that it acts as
+	stream replication.StreamID
+	name   string // the stream's, as the client knows it
+	needs  rights.Privileges
+	lease  time.Duration // of a claim, which the stream must allow; otherwise 0
+	seen   *rights.State // in which the role had it
+
+	held    context.Context // see Hold
+	within  context.Context // of which held is a part
+	release func()
+}
+
+// Permit returns one for the role in whose name the session acts.
+func (s *Session) Permit(d *state.Desc, needs rights.Privileges) Permit {
+	return Permit{node: s.node, user: s.SignedIn, role: s.Current, stream: d.ID, name: d.Name, needs: needs}
+}
+
+// PermitToClaim returns one for a claim with a lease.
+func (s *Session) PermitToClaim(d *state.Desc, lease time.Duration) Permit {
+	p := s.Permit(d, rights.Insert)
+	p.lease = lease
+	return p
+}
+
+// PermitToRead returns one for a scan. granted is the role that MayRun has accepted, or nil for the current one.
+func (s *Session) PermitToRead(d *state.Desc, granted *rights.Actor) Permit {
+	p := s.Permit(d, rights.Select)
+	if granted != nil {
+		p.role, p.seen = granted.Role.OID, granted.State
+	}
+	return p
+}
+
+// Role returns the role that needs the privilege.
+func (p *Permit) Role() rights.OID { return p.role }
+
+// IgnoreLease makes Check stop returning LeaseCapped.
+func (p *Permit) IgnoreLease() { p.lease = 0 }
+
+// Check returns an error once the role does not have the privilege any more.
+func (p *Permit) Check() error {
+	snapshot := p.node.catalog.Snapshot()
+	now := snapshot.Rights()
+	if now == p.seen {
+		return nil
+	}
+	a, err := ActAs(now, p.user, p.role)
+	d, _ := snapshot.StreamByID(p.stream)
+	if err == nil && d.Consumer != nil {
+		err = mayConsume(snapshot, a, &d)
+	} else if err == nil {
+		err = mayStill(snapshot, a, p.stream, p.name, p.needs)
+	}
+	if err == nil && !d.AllowsLease(p.lease) {
+		err = errLeaseCapped(cluster.Noun(d), p.name, p.lease, d.MaxLease)
+	}
+	if err == nil {
+		p.seen = now
+	}
+	return err
+}
+
+// Hold returns a context for a wait within ctx. It ends when rights change or a stream is recovered: then the caller has
+// to check its permit and its pin again.
+func (p *Permit) Hold(ctx context.Context) (context.Context, error) {
+	if p.held != nil && p.held.Err() == nil && p.within == ctx {
+		return p.held, nil
+	}
+	p.Close()
+	same := p.node.unchanged() // before the check: what changes after it ends the wait
+	if err := p.Check(); err != nil {
+		return nil, err
+	}
+	held, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(same, cancel)
+	p.held, p.within, p.release = held, ctx, func() { stop(); cancel() }
+	return held, nil
+}
+
+// Close ends what Hold has returned.
+func (p *Permit) Close() {
+	if p.release != nil {
+		p.release()
+	}
+	p.held, p.within, p.release = nil, nil, nil
+}
+
+// LeaseCapped is the error of a claim whose lease has become longer than the stream's max_lease. Its code makes a
+// leader's loop claim again.
+type LeaseCapped struct{ told *pgerror.Error }
+
+func (e *LeaseCapped) Error() string { return e.told.Error() }
+func (e *LeaseCapped) Unwrap() error { return e.told }
+
+func errLeaseCapped(noun, name string, lease, limit time.Duration) error {
+	return &LeaseCapped{pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "the claim of %s \"%s\" has ended", noun, name).
+		WithDetail("Its lease is %v, and the %s's max_lease is now %v.", lease, noun, limit).
+		WithHint("Use CLAIM %s %s again in this session, which releases the old lease at once.",
+			strings.ToUpper(noun), quote.Name(name))}
+}

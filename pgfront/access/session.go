@@ -1,0 +1,126 @@
+package access
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/login"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/settings"
+)
+
+// Session says in whose name a session acts, and what it may do (permission.go). The session's goroutine owns it.
+type Session struct {
+	node     *Node
+	user     string     // the name that the client gave
+	SignedIn rights.OID // the role of the client; it never changes
+	// Believed: the client has not proved who it is. Whatever its name, it acts as walle.
+	Believed bool
+
+	SessionUser, Current rights.OID    // session_user and current_user
+	names                [2]string     // of session_authorization and role, when these two were found
+	cached               *rights.Actor // see Actor
+
+	// For the audit trail:
+	Missed    bool     // the statement named a stream that the role may not see
+	Requested []string // the roles that the statement has asked to become
+}
+
+// NewSession returns the access of a client that has just logged in.
+func (n *Node) NewSession(c *login.Client) Session {
+	return Session{
+		node: n, user: c.User, SignedIn: c.Role, Believed: c.Proof == login.ProofNone,
+		SessionUser: c.Role, Current: c.Role, names: [2]string{c.User, settings.RoleNone},
+	}
+}
+
+// ProvedSuperuser reports whether the client has proved that it is a superuser.
+func (s *Session) ProvedSuperuser() bool {
+	r, ok := s.Roles().ByOID(s.SignedIn)
+	return ok && !s.Believed && r.Has(rights.Superuser)
+}
+
+// Roles returns all roles as they are now.
+func (s *Session) Roles() *rights.State { return s.node.catalog.Snapshot().Rights() }
+
+// Role is the role in whose name the session acts.
+func (s *Session) Role() rights.OID { return s.Current }
+
+// Actor returns current_user with all that it may do now. It costs a few comparisons, unless rights have changed.
+func (s *Session) Actor() (*rights.Actor, error) {
+	now := s.Roles()
+	if a := s.cached; a != nil && a.State == now && a.Role.OID == s.Current {
+		return a, nil
+	}
+	a, err := ActAs(now, s.SignedIn, s.Current)
+	if err == nil {
+		s.cached = a
+	}
+	return a, err
+}
+
+// ActAs returns a role as an actor, for a client that has signed in as user. It may have become the role by SET ROLE,
+// and has to be a member still.
+func ActAs(now *rights.State, user, role rights.OID) (*rights.Actor, error) {
+	a, ok := now.Actor(role)
+	if !ok {
+		return nil, ErrRoleGone
+	}
+	if role != user {
+		u, ok := now.Actor(user)
+		if !ok {
+			return nil, ErrRoleGone
+		}
+		if !u.Is(role) {
+			return nil, &pgerror.Error{
+				Code:    pgerrcode.InsufficientPrivilege,
+				Message: fmt.Sprintf("role \"%s\" is not a member of role \"%s\" any more", u.Role.Name, a.Role.Name),
+				Hint:    "RESET ROLE ends acting as that role.",
+			}
+		}
+	}
+	return a, nil
+}
+
+// ErrRoleGone is the error of all statements after the role of a session was dropped.
+var ErrRoleGone = &pgerror.Error{Code: pgerrcode.InsufficientPrivilege, Message: "the role of this session was dropped"}
+
+// Become makes the session act as the settings session_authorization and role say. They were checked when they
+// were set, and a role may have got another name since.
+func (s *Session) Become(user, role string) {
+	if s.names[0] != user {
+		s.SessionUser = s.RoleNamed(user)
+	}
+	switch {
+	case strings.EqualFold(role, settings.RoleNone):
+		s.Current = s.SessionUser
+	case s.names[1] != role:
+		s.Current = s.RoleNamed(role)
+	}
+	s.names = [2]string{user, role}
+}
+
+// RoleNamed returns the role with a name; 0, which may do nothing, if there is none any more.
+func (s *Session) RoleNamed(name string) rights.OID {
+	if name == s.user {
+		return s.SignedIn
+	}
+	if r, ok := s.Roles().ByName(name); ok {
+		return r.OID
+	}
+	return 0
+}
+
+// RoleName is what current_user and session_user show.
+func (s *Session) RoleName(role rights.OID) string {
+	if role == s.SignedIn && s.Believed {
+		return s.user
+	}
+	if r, ok := s.Roles().ByOID(role); ok {
+		return r.Name
+	}
+	return fmt.Sprintf("unknown (OID=%d)", role)
+}

@@ -1,0 +1,61 @@
+package pgfront
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+)
+
+// readingBuffer implements reading.Buffer.
+type readingBuffer struct{ *session }
+
+func (s readingBuffer) Appends() reading.Appends {
+	switch g := &s.tx.group; {
+	case g.empty():
+		return reading.Appends{}
+	case g.shared != nil:
+		return reading.Appends{Stream: g.desc().ID, Rows: len(g.payloads)}
+	default:
+		return reading.Appends{Stream: g.desc().ID, Rows: len(g.payloads), First: g.first}
+	}
+}
+
+// Decide waits for the session's earlier appends, so that the rows of its transaction follow the committed ones
+// without a hole.
+func (s readingBuffer) Decide(ctx context.Context, stream *reading.Stream) error {
+	g := &s.tx.group
+	switch {
+	case g.empty() || g.desc().ID != stream.Planned().ID:
+		return nil
+	case g.shared == nil:
+		return s.waits.decided(ctx, g.claim)
+	}
+	return s.pending(stream, len(g.payloads)).decide(ctx)
+}
+
+func (s readingBuffer) Rows(ctx context.Context, own reading.OwnRows, spec relation.ScanSpec) (rows [][]query.Value, _ error) {
+	g, desc := &s.tx.group, own.Stream.Planned()
+	n := min(own.Count, s.Appends().To(desc.ID).Rows)
+	if n == 0 {
+		return nil, nil
+	}
+	if g.shared != nil {
+		return s.pending(own.Stream, n).decoded(ctx, spec, own.Commit)
+	}
+	s.out.reply.fixTerm() // the term in these rows cannot be revised together with that in RETURNING
+	entry, decoder := g.told(), rowcodec.NewDecoder(desc.Schema, nil)
+	for _, data := range g.payloads[:n] {
+		if id := int64(entry.id); id >= spec.Entries.From && id <= spec.Entries.To {
+			row, err := entry.with(data, decoder, len(own.Stream.Desc().Columns))
+			if err != nil {
+				return nil, err
+			}
+			rows = append(rows, row)
+		}
+		entry.id++
+	}
+	return rows, nil
+}

@@ -40,7 +40,7 @@ type Place interface {
 	ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error)
 	// Remove succeeds also if there is no such file. It must not overlap with a Put into the same folder.
 	Remove(ctx context.Context, name string) error
-	// Lock returns ErrLocked if another backup to this place is running. The lock of a bucket can be lost, and
+	// Lock returns ErrLocked if another backup to this destination is running. The lock of a bucket can be lost, and
 	// Put and Remove fail once that is noticed. For a moment two runs may hold it: see lease.
 	Lock(ctx context.Context) (unlock func(), err error)
 	fmt.Stringer
@@ -58,14 +58,14 @@ func sorted(files []File) []File {
 }
 
 // ErrLocked says that the lock of a place is taken.
-var ErrLocked = errors.New("another backup to this place is running")
+var ErrLocked = errors.New("another backup to this destination is running")
 
 // lockName is the file that a running backup holds.
 const lockName = "LOCK"
 
 // Help describes places, for the help of a command.
 const Help = `
-A place is a directory, or s3://BUCKET/PREFIX in Amazon S3 or a compatible store. Set
+Give a directory, or s3://BUCKET/PREFIX in Amazon S3 or a compatible store. Set
 AWS_REGION for Amazon S3, and --endpoint or AWS_ENDPOINT_URL for another store. Credentials
 are found as by the AWS CLI: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a web identity,
 the profile in ~/.aws, or the role of the container or instance.`

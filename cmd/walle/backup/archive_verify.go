@@ -13,7 +13,7 @@ const (
 	hintObject = "Put the object back from a copy or an earlier version. " +
 		"walle restore with --from or --until restores the entries on either side."
 	hintRecord = "Put the record back from a copy or an earlier version. A running cluster writes it within an hour. " +
-		"A stream has none until its first upload, its restore or its move to this place is complete."
+		"A stream has none until its first upload, its restore or its move to this location is complete."
 )
 
 // verify implements source. It checks a dropped stream only on request: its objects are being deleted.

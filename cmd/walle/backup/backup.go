@@ -98,7 +98,7 @@ func (r *run) pass(ctx context.Context) (err error) {
 		return err
 	}
 	if previous != nil && !sameCluster(dump.Nodes, previous.Nodes) {
-		return fmt.Errorf("%s has the backup of another cluster. Use another place for this one", r.place)
+		return fmt.Errorf("%s has the backup of another cluster. Use another destination for this one", r.place)
 	}
 	now := &record{Program: r.program, ClusterDump: dump.ClusterDump}
 	if previous != nil {

@@ -290,7 +290,7 @@ func TestBadBackupCommands(t *testing.T) {
 	for says, args := range map[string][]string{
 		`no subcommand "list"`:   {"list"},
 		`no subcommand "verify"`: {"verify", "place"},
-		"needs one PLACE":        {""},
+		"needs one argument":     {""},
 		"--keep needs --prune":   {"place", "--keep", "30d"},
 		`"6m"`:                   {"place", "--prune", "--keep", "6m"},
 		`"30"`:                   {"place", "--prune", "--keep", "30"},

@@ -32,7 +32,7 @@ func (o *commonFlags) register(cmd *cobra.Command) {
 	output.Register(cmd.Flags())
 	cmd.Flags().Var(&o.rate, "max-rate",
 		"how much data to copy in a second, such as 20MB, to leave room for other work (default: no limit)")
-	cmd.Flags().StringVar(&o.endpoint, "endpoint", "", "`URL` of the store, for a place that begins with s3://")
+	cmd.Flags().StringVar(&o.endpoint, "endpoint", "", "`URL` of the store, for a location that begins with s3://")
 }
 
 type backupFlags struct {
@@ -45,12 +45,12 @@ type backupFlags struct {
 func Command(program string) *cobra.Command {
 	var o backupFlags
 	cmd := &cobra.Command{
-		Use:   "backup [flags] PLACE",
+		Use:   "backup [flags] DESTINATION",
 		Short: "Back up the streams and roles of a running cluster, or what is new since the last time",
-		Long: `Write all streams and roles to PLACE, while the cluster stays in use. The backup has
+		Long: `Write all streams and roles to DESTINATION, while the cluster stays in use. The backup has
 everything that was acknowledged before the command began.
 
-Each run adds to the history in PLACE, and copies only the new entries. What the cluster
+Each run adds to the history in DESTINATION, and copies only the new entries. What the cluster
 trims, drops or renames stays there, and walle restore --until brings it back. Only
 --prune removes anything.
 
@@ -63,8 +63,8 @@ A backup has the password verifiers of all roles. Protect it like a data directo
   walle backup --dsn postgres://backup@10.0.0.1:7432,10.0.0.2:7432/walle s3://backups/walle`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && isVerb(args[0]) {
-				return fmt.Errorf("walle backup has no subcommand %q. Use walle restore PLACE --list, "+
-					"walle verify --backup PLACE, or walle backup --prune --keep 30d PLACE. "+
+				return fmt.Errorf("walle backup has no subcommand %q. Use walle restore SOURCE --list, "+
+					"walle verify --backup SOURCE, or walle backup --prune --keep 30d DESTINATION. "+
 					"For a directory of that name write ./%[1]s", args[0])
 			}
 			return onePlace(cmd, args)
@@ -90,7 +90,7 @@ func isVerb(arg string) bool {
 
 func onePlace(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 || args[0] == "" {
-		return fmt.Errorf("%s needs one PLACE: a directory, or s3://BUCKET/PREFIX", cmd.Name())
+		return fmt.Errorf("%s needs one argument: a directory, or s3://BUCKET/PREFIX", cmd.Name())
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ type restoreFlags struct {
 func RestoreCommand() *cobra.Command {
 	var o restoreFlags
 	cmd := &cobra.Command{
-		Use:   "restore [flags] PLACE",
+		Use:   "restore [flags] SOURCE",
 		Short: "Restore streams and roles from a backup, or streams from an archive",
 		Long: `Create the roles and streams of a backup in a running cluster, with their options, owners
 and grants. Entries keep their ids, terms and times. Streams and roles that exist stay as
@@ -48,12 +48,12 @@ Without --until, each stream gets all entries that the backup has, so the stream
 different times. With it, they have the names and entries that they had at that time, including
 those that were trimmed, dropped or renamed since. --list shows what can be restored.
 
-PLACE may also be a cluster's archive. That has the archived entries of its streams, but no
+SOURCE may also be a cluster's archive. That has the archived entries of its streams, but no
 newer ones, and no roles or consumers. If the cluster of --dsn has an archive of its own, the
 entries of archived streams go there, and need no space on the nodes.
 
 --erase replaces values in the chosen entries of one stream, clears their dropped columns, and
-leaves out all errors of its workers. The original stream and PLACE keep the old values:
+leaves out all errors of its workers. The original stream and SOURCE keep the old values:
 ` + eraseGuide + ` tells how to swap the streams, and how to remove every copy.
 
 A stream appears under its name when all its entries are there. If the command is
@@ -78,12 +78,12 @@ interrupted or killed, run it again: it continues with the streams that are miss
 	f.StringVar(&o.until, "until", "",
 		"restore the state at a `time or entry_id`. Entries that were appended together are never split")
 	f.BoolVar(&o.list, "list", false,
-		"only list the backups and streams in PLACE; with --from, --until or --erase, what would be restored")
+		"only list the backups and streams in SOURCE; with --from, --until or --erase, what would be restored")
 	f.BoolVar(&o.noRetention, "no-retention", false,
 		"leave out the retention of the streams, which may trim old entries at once")
 	f.BoolVar(&o.noRoles, "no-roles", false, "leave out roles, owners and grants")
 	f.StringVar(&o.timeline, "timeline", "", "read the timeline with this `id`, if the archive has forked")
-	f.BoolVar(&o.fromArchive, "from-archive", false, "read the archive in PLACE, even if there is a backup too")
+	f.BoolVar(&o.fromArchive, "from-archive", false, "read the archive in SOURCE, even if there is a backup too")
 	f.BoolVar(&o.toArchive, "to-archive", false,
 		"write the entries to the cluster's archive instead of its nodes (default: if the stream was archived)")
 	f.StringArrayVar(&o.erase.Columns, "erase", nil,

@@ -153,7 +153,7 @@ func (v *verifier) readFiles(ctx context.Context) error {
 	return nil
 }
 
-const hintMalformed = "A restore would refuse it. Back up the stream to a new place."
+const hintMalformed = "A restore would refuse it. Back up the stream to a new destination."
 
 // readFolder checks the files of a stream, and the rows in them. It names the malformed rows of a file as one range.
 func (v *verifier) readFolder(ctx context.Context, s *versions, d *folder) error {

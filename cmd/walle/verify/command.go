@@ -54,7 +54,7 @@ type options struct {
 func Command() *cobra.Command {
 	var o options
 	cmd := &cobra.Command{
-		Use:   "verify {DIR | --dsn DSN | --backup PLACE}",
+		Use:   "verify {DIR | --dsn DSN | --backup SOURCE}",
 		Short: "Check all entries of a data directory, a cluster or a backup for damage",
 		Long: `Check stored data for damage.
 
@@ -70,7 +70,7 @@ replicas, up to the last entry that is committed when the command begins. One
 member of each archived stream reads all its objects.
 
 With --backup, the command reads every file of a backup, and checks that each of
-its runs can be restored. It needs no cluster. PLACE may also be an archive.
+its runs can be restored. It needs no cluster. SOURCE may also be an archive.
 
 The exit code is 0 if there is no damage, 1 if there is, and 2 if something could
 not be verified or the command line is wrong.`,
@@ -86,7 +86,7 @@ not be verified or the command line is wrong.`,
 				}
 			}
 			if given != 1 {
-				return unverified("verify what? Give one data directory, or --dsn with the address of a node, or --backup PLACE")
+				return unverified("verify what? Give one data directory, or --dsn with the address of a node, or --backup SOURCE")
 			}
 			return nil
 		},
@@ -108,8 +108,8 @@ not be verified or the command line is wrong.`,
 	f := cmd.Flags()
 	o.cluster.Register(f)
 	o.cluster.RegisterAlias(f, "cluster")
-	f.StringVar(&o.backup, "backup", "", "check the backup or archive in this `place`: a directory, or s3://BUCKET/PREFIX")
-	f.StringVar(&o.endpoint, "endpoint", "", "`URL` of the store, for a place that begins with s3://")
+	f.StringVar(&o.backup, "backup", "", "check the backup or archive in this `source`: a directory, or s3://BUCKET/PREFIX")
+	f.StringVar(&o.endpoint, "endpoint", "", "`URL` of the store, for a location that begins with s3://")
 	f.StringArrayVar(&o.streams, "stream", nil, "check only this stream, by `name` or id; may be repeated")
 	f.StringVar(&o.resume, "resume", "", "`file` for the progress of a run over a directory (default: DIR.verify)")
 	f.BoolVar(&o.restart, "restart", false, "start from the beginning, even if an earlier run was interrupted")

@@ -24,6 +24,7 @@ type census struct {
 	catalogDown bool
 	unavailable group // streams that cannot take appends
 	recovering  group // those of them that wait for the end of a recovery
+	givenUp     group // those of them whose majority was on nodes that have left the cluster
 	incomplete  int   // streams with fewer complete copies than they should have
 
 	// These explain the incomplete streams.
@@ -88,6 +89,9 @@ func (s *survey) census(viewer Viewer) census {
 			c.catalogDown = !available
 		case d.IsRecovering():
 			c.recovering.add(&d, 0, viewer)
+			c.unavailable.add(&d, 0, viewer)
+		case !d.Config.Majority(func(n replication.NodeID) bool { return s.byID[n] != nil }):
+			c.givenUp.add(&d, 0, viewer)
 			c.unavailable.add(&d, 0, viewer)
 		case !available:
 			c.unavailable.add(&d, 0, viewer)

@@ -199,6 +199,12 @@ func (d *diagnosis) availability() {
 	case d.copies.recovering.all > 0:
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: d.toFinishRecovery(),
 			Reason: "Appends fail for " + unavailable.String() + ", and a recovery has not finished."}.about(unavailable))
+	case d.copies.givenUp.all > 0:
+		d.add(Finding{Status: Down, Problem: StreamsUnavailable,
+			Reason: "Appends fail for " + unavailable.String() + ": no majority of the replicas can take them.",
+			NextStep: "The nodes of " + d.copies.givenUp.String() + " were given up, and must stay off. Start all remaining nodes. " +
+				"If such a stream stays unreadable, see docs/guarantees/recovery.md#the-catalog.",
+		}.about(unavailable))
 	case unavailable.all > 0:
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: recovery,
 			Reason: "Appends fail for " + unavailable.String() + ": no majority of the replicas can take them." + d.aboutIndependent(),

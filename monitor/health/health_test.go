@@ -113,6 +113,17 @@ func TestReportEncoding(t *testing.T) {
 	}
 }
 
+// Health must not ask for the return of nodes that a recovery has given up: they could run as a second cluster.
+func TestStreamOnGivenUpNodes(t *testing.T) {
+	s, viewer := newSurvey(twoRegions(t)), Viewer{Sees: func(*state.Desc) bool { return true }}
+	delete(s.byID, 6)
+	s.nodes = s.nodes[:5]
+	got := diagnose(s, s.census(viewer), viewer)[0]
+	if got.Problem != StreamsUnavailable || !strings.Contains(got.NextStep, `1 stream ("single") were given up, and must stay off`) {
+		t.Errorf("%+v", got)
+	}
+}
+
 // A missing copy must be blamed on a lost node only if there is one.
 func TestReasonOfTooFewMembers(t *testing.T) {
 	for _, test := range []struct {

@@ -33,8 +33,11 @@ type journaled struct {
 const maxUnawaited = 1 << 20
 
 // submit adds c to the journal, and makes it visible. Store.writing must be held.
+//
+// An empty change with a sync is a probe of the disk. It gets a record too, because the writer does not touch the disk
+// while all records are durable.
 func (j *journaled) submit(c *format.Change, sync bool) (node.Pending, error) {
-	if !c.IsEmpty() {
+	if sync || !c.IsEmpty() {
 		size := j.writer.Append(c.AppendTo)
 		j.unawaited += size
 		j.store.backlog.Add(int64(size))

@@ -116,5 +116,11 @@ func (n *Node) Synced(ctx context.Context) bool {
 	case <-ctx.Done():
 	case <-n.stopping:
 	}
-	return h.syncedWithin(clock.Now(), syncedLately)
+	return n.SyncTimes().onSchedule() || h.syncedWithin(clock.Now(), syncedLately)
+}
+
+// onSchedule reports whether the sync under way takes about as long as the last one, at a pace that counts as
+// syncedLately on a busy node. Without this, an idle disk that is slower than the caller's timeout would seem to hang.
+func (t SyncTimes) onSchedule() bool {
+	return t.Oldest < 2*t.Last && max(t.Oldest, t.Last) < syncedLately
 }

@@ -22,7 +22,7 @@ type Storage interface {
 	Load(replication.StreamID) (l replication.Loaded, ok bool, err error)
 	// Apply writes the changes of all streams in order, as one batch. Read and Scan see them
 	// when it returns. It does not wait for the disk: Wait of the result does. With sync false,
-	// Wait is not called.
+	// Wait is not called. With sync, even an empty batch must reach the disk: see Node.Synced.
 	Apply(writes []replication.Write, sync bool) (Pending, error)
 	// Read returns entries for a machine. ReadDone.Err is ErrDamaged, or says why nothing could
 	// be read.

@@ -14,6 +14,7 @@ func mutants() []mutant {
 		exportMutants(), tenureMutants(), plannerMutants(),
 		processorMutants(),
 		loanMutants(),
+		probeMutants(),
 		counterMutants(),
 		pagingMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), jobMutants(), damageMutants(), historyMutants(),

@@ -49,7 +49,7 @@ func checkpointMutants() []mutant {
 			old: "return j.store.failure.first() // see failstopFS", new: "return nil"},
 		{name: "a drop is not in the journal", dir: store, file: "journaled.go",
 			rests: "S1", test: test{store, "TestCrashAtEveryStep_Slow"},
-			old: "if !c.IsEmpty() {", new: "if !c.IsEmpty() && c.Kind != format.DropStream {"},
+			old: "if sync || !c.IsEmpty() {", new: "if !c.IsEmpty() && c.Kind != format.DropStream {"},
 		{name: "Pebble flushes ahead of the journal", dir: store, file: "store.go",
 			rests: "S2", test: test{store, "TestCrashAtEveryStep_Slow"},
 			old: "return j.seal()", new: "return nil"},

@@ -32,6 +32,9 @@ type Config struct {
 	// Met is called with the nodes of the cluster as another node knows them, while this node
 	// cannot read the system stream: it may be on nodes that this one has never met. May be nil.
 	Met func([]state.Node)
+	// RaiseFormat closes the node's disk to the releases that lack a cluster version. It is called when the version rises,
+	// and before each save of the catalog, which may have come from another node. May be nil.
+	RaiseFormat func(clusterVersion int) error
 	// OnFatal is called, at most once, when the catalog cannot follow the system stream
 	// any more. A *RefusedError says that the node does not belong to the cluster.
 	OnFatal func(error)
@@ -85,6 +88,9 @@ func (c *Config) complete() error {
 	c.OnFatal = func(err error) { once.Do(func() { fatal(err) }) }
 	if c.Met == nil {
 		c.Met = func([]state.Node) {}
+	}
+	if c.RaiseFormat == nil {
+		c.RaiseFormat = func(int) error { return nil }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

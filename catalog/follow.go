@@ -302,8 +302,9 @@ func (u *updater) applyEntry(e *replication.Entry) error {
 	}
 	u.unsavedBytes += len(e.Data)
 	if now := u.fold.Now().ClusterVersion(); now != cluster {
-		u.catalog.cfg.Logger.Info("all nodes read newer formats, which are written from now on: no node can go back to an older release",
-			"cluster_version", now)
+		if err := u.enterVersion(now); err != nil {
+			return err
+		}
 	}
 	changed := out.Err == nil && !out.Repeats
 	if changed && u.hosting {
@@ -327,6 +328,14 @@ func (u *updater) applyEntry(e *replication.Entry) error {
 		u.catalog.waiting.deliver(req, out)
 	}
 	return nil
+}
+
+// enterVersion marks the disk with a new cluster version, before a snapshot lets the node write its formats.
+func (u *updater) enterVersion(v state.ClusterVersion) error {
+	cfg := &u.catalog.cfg
+	cfg.Logger.Info("all nodes read newer formats, which are written from now on: no node can go back to an older release",
+		"cluster_version", v)
+	return cfg.Engine.Upkeep.Do(replication.SystemStream, func() error { return cfg.RaiseFormat(int(v)) })
 }
 
 // gain makes the replicas on this node that a change asks for, before a snapshot shows it.

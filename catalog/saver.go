@@ -81,6 +81,9 @@ func (s *saver) write(f *state.Fold) error {
 	if err := upkeep.Await(context.Background(), streams...); err != nil {
 		return err
 	}
+	if err := c.cfg.RaiseFormat(int(f.Now().ClusterVersion())); err != nil {
+		return err
+	}
 	saved := f.Encode()
 	s.size.Store(int64(len(saved)))
 	return c.cfg.Meta.SetMeta(metaFold, saved)

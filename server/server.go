@@ -308,7 +308,7 @@ func (s *server) openCatalog(context.Context) error {
 	}
 	newest := cmp.Or(s.cfg.MaxClusterVersion, state.VersionNewest)
 	c, err := catalog.Open(catalog.Config{
-		Engine: s.engine, Meta: s.store, Peers: s.net,
+		Engine: s.engine, Meta: s.store, RaiseFormat: s.store.RaiseFormat, Peers: s.net,
 		Self: state.Node{
 			ID: s.self.ID, Name: s.self.Name, PeerAddr: s.self.Addr,
 			SQLAddr: s.cfg.sqlAddress(s.sqlAddr(), s.self.Addr), Version: s.cfg.Version,

@@ -37,16 +37,14 @@ const (
 	// Version9 adds independent streams, the hosts of nodes, pins that outlast a stand-in, consumers that follow their
 	// stream, detours around broken links, early answers of sequencers, and CREATE OR ALTER.
 	Version9 ClusterVersion = 9
-	// Version10 adds indexes, the home region, and the quota of stored bytes.
-	// It also adds the option expiring_keys, and the cancelling of entries in flight.
+	// Version10 adds indexes, the home region, the quota of stored bytes, the option expiring_keys, and the cancelling of
+	// entries in flight.
 	Version10 ClusterVersion = 10
-	// Version11 is that of release 0.8.
-	// It adds the messages with which a read asks where a stream ends.
-	// It counts new indexes for the quota of stored bytes.
-	// It adds the term and the commit that a sequencer tells its senders.
-	// It adds tables with their counters, computed defaults, and checks.
+	// Version11 adds tables with their counters, computed defaults, checks, indexes that count for the quota of stored
+	// bytes, and the time of the last backup. Between nodes, it adds a read's question where a stream ends, and the term
+	// and commit that a sequencer tells its senders.
 	Version11 ClusterVersion = 11
-	// VersionNewest is the newest version that this program supports.
+	// VersionNewest is the newest version that this program supports. Raise datadir.NewestFormat with it.
 	VersionNewest = Version11
 )
 

@@ -201,8 +201,8 @@ func TestDirectoryRefused(t *testing.T) {
 	t.Run("newer format", func(t *testing.T) {
 		fs := vfs.NewMem()
 		mustClose(t, mustOpen(t, fs))
-		writeFile(t, fs, "data/WALLE", "WALLE data directory, format 4\nanything\n")
-		if kind, text := refusal(t, fs); kind != datadir.Newer || !strings.Contains(text, "format 4") {
+		writeFile(t, fs, "data/WALLE", "WALLE data directory, format 99\nanything\n")
+		if kind, text := refusal(t, fs); kind != datadir.Newer || !strings.Contains(text, "format 99") {
 			t.Fatal(text)
 		}
 	})
@@ -285,5 +285,27 @@ func TestReadOnly(t *testing.T) {
 	defer mustClose(t, s)
 	if err := s.SetMeta("a", nil); err == nil {
 		t.Fatal("wrote")
+	}
+}
+
+// A raised format must survive a power cut with all records, also in a directory that had no journal yet. A cluster
+// version of release 0.7 must leave a format that 0.7 knows.
+func TestRaiseFormat(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	s, err := Open(Config{Dir: "data", FS: fs, WithoutJournal: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mustClose(t, s)
+	for _, step := range []struct{ version, format int }{{10, 3}, {11, 11}, {10, 11}} {
+		if err := errors.Join(s.SetMeta("record", []byte{byte(step.version)}), s.RaiseFormat(step.version)); err != nil {
+			t.Fatal(err)
+		}
+		next := mustOpen(t, fs.CrashClone(vfs.CrashCloneCfg{}))
+		record, ok, err := next.Meta("record")
+		if !ok || int(record[0]) != step.version || next.dir.Format() != step.format {
+			t.Errorf("%+v: format %d, record %v, %v", step, next.dir.Format(), record, err)
+		}
+		mustClose(t, next)
 	}
 }

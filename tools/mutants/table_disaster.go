@@ -12,3 +12,16 @@ func probeMutants() []mutant {
 			old: "n.SyncTimes().onSchedule() || ", new: ""},
 	}
 }
+
+// formatMutants stamp a data directory with the wrong format.
+func formatMutants() []mutant {
+	raise := test{"engine/store", "TestRaiseFormat"}
+	return []mutant{
+		{name: "the directory's format rises without a journal", dir: "engine/store", file: "version.go",
+			rests: "the stamp says which log counts", test: raise,
+			old: "s.BeginJournal()", new: "error(nil)"},
+		{name: "the directory's format rises in a cluster of 0.7", dir: "engine/store", file: "version.go",
+			rests: "a rollback works", test: raise,
+			old: "clusterVersion < datadir.FirstClusterFormat || ", new: ""},
+	}
+}

@@ -54,8 +54,11 @@ func Inspect(fs vfs.FS, path string) (Identity, error) {
 }
 
 // Open locks a directory and reads its stamp. Unless readOnly, a missing or empty
-// directory becomes that of a new node.
+// directory becomes that of a new node. A directory of a later release is left untouched.
 func Open(fs vfs.FS, path string, readOnly bool) (_ *Dir, err error) {
+	if _, err := Inspect(fs, path); errors.Is(err, errNewer) { // even the lock creates or truncates a file
+		return nil, err
+	}
 	d := &Dir{fs: fs, path: path}
 	if readOnly {
 		if _, err := fs.Stat(path); err != nil {
@@ -182,6 +185,14 @@ func (d *Dir) SetCreated() error { return d.updateStamp(func(s *stamp) { s.creat
 
 // SetJournal records that the journal has begun. From then on release 0.3 refuses the directory.
 func (d *Dir) SetJournal() error { return d.updateStamp(func(s *stamp) { s.format = journalFormat }) }
+
+// Format returns the format of the directory.
+func (d *Dir) Format() int { return d.current().format }
+
+// RaiseFormat gives a directory that has a journal at least this format, durably.
+func (d *Dir) RaiseFormat(format int) error {
+	return d.updateStamp(func(s *stamp) { s.format = max(s.format, format) })
+}
 
 // updateStamp changes the stamp durably.
 func (d *Dir) updateStamp(update func(*stamp)) error {

@@ -55,7 +55,12 @@ const (
 	packFormat = 2
 	// journalFormat has a journal in the place of Pebble's log.
 	journalFormat = 3
-	newestFormat  = journalFormat
+	// From FirstClusterFormat on, the format is the cluster version that the node has reached. So a release can refuse
+	// newer data without opening the database, which would replay and rewrite the journal. Earlier cluster versions
+	// leave the format alone, because their releases know none above journalFormat.
+	FirstClusterFormat = 11
+	// NewestFormat is the newest cluster version that this program supports.
+	NewestFormat = 11
 )
 
 const stampTitle = "WALLE data directory, format "
@@ -84,8 +89,8 @@ func parseStamp(text []byte) (s stamp, err error) {
 	if n, err := fmt.Sscanf(string(title), stampTitle+"%d", &s.format); n != 1 {
 		return s, fmt.Errorf("its first line is not a stamp's: %w", err)
 	}
-	if s.format > newestFormat {
-		return s, fmt.Errorf("format %d, and this release knows up to %d: %w", s.format, newestFormat, errNewer)
+	if s.format > NewestFormat {
+		return s, fmt.Errorf("format %d, and this release knows up to %d: %w", s.format, NewestFormat, errNewer)
 	}
 	var node uint64
 	_, err = fmt.Sscanf(string(text), stampTitle+"%d\nnode %x\nname %q\ncluster %x\ncreated %t\n",

@@ -1,0 +1,26 @@
+package store
+
+import (
+	"fmt"
+
+	"github.com/walle-log/walle/engine/store/datadir"
+)
+
+// RaiseFormat makes the releases that do not support a cluster version refuse the directory, before they change anything
+// in it. It returns when that is durable. An error is the failure of the store, unless that is closed.
+func (s *Store) RaiseFormat(clusterVersion int) error {
+	if clusterVersion < datadir.FirstClusterFormat || clusterVersion <= s.dir.Format() {
+		return nil
+	}
+	if err := s.BeginJournal(); err != nil { // the format also tells the next start to replay the journal
+		return err
+	}
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.users.leave()
+	if err := s.dir.RaiseFormat(clusterVersion); err != nil {
+		return s.failure.fail(fmt.Errorf("stamp data directory %s: %w", s.config.Dir, err))
+	}
+	return nil
+}

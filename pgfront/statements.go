@@ -59,6 +59,7 @@ func newStatementTable() statementTable {
 		own("CREATE CLUSTER", command(admin.CreateCluster, superuser, ddl)),
 		own("ALTER CLUSTER", command(admin.AlterCluster, superuser, ddl)),
 		own("DROP CLUSTER", command(admin.DropCluster, superuser, ddl)),
+		own("RECORD BACKUP", command(admin.RecordBackup, perObject, ddl)),
 		own("ADOPT ARCHIVE", command(admin.AdoptArchive, superuser, ddl)),
 
 		// Roles and rights

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
@@ -62,7 +64,7 @@ func (s *server) metrics() *prometheus.Registry {
 	}
 	s.scrubMetrics(r)
 	r.MustRegister(metrics.Collector(s.collectNode), metrics.Collector(s.collectPeers), s.streamMetrics())
-	r.MustRegister(s.clock.metrics(), metrics.Collector(s.collectArchive), s.roleMetrics())
+	r.MustRegister(s.clock.metrics(), metrics.Collector(s.collectArchive), metrics.Collector(s.collectBackup), s.roleMetrics())
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }
@@ -151,6 +153,14 @@ func (s *server) collectPeers(out metrics.Scrape) {
 			out.Gauge("walle_peer_rtt_seconds", "Round trip of the last ping to the peer.", p.RTT.Seconds(), "peer", p.Name)
 		}
 	}
+}
+
+func (s *server) collectBackup(out metrics.Scrape) {
+	b := s.catalog.Snapshot().LastBackup()
+	out.Flag("walle_backup_overdue", "1 while the last complete backup is older than max_backup_age.",
+		b.IsOverdue(s.engine.TimeOfDay(time.Now())))
+	out.Gauge("walle_backup_timestamp_seconds", "When the last complete backup began, in Unix time; 0 if there is none.",
+		float64(time.UnixMicro(b.AsOf).Unix()))
 }
 
 func (s *server) collectArchive(out metrics.Scrape) {

@@ -110,6 +110,8 @@ func (*IndexDropped) kind() byte     { return 30 }
 func (*HomeSet) kind() byte          { return 31 }
 func (*NumbersReserved) kind() byte  { return 32 }
 func (*CounterSet) kind() byte       { return 33 }
+func (*BackupRecorded) kind() byte   { return 34 }
+func (*MaxBackupAgeSet) kind() byte  { return 35 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -179,6 +181,10 @@ func newChange(kind byte) Change {
 		return new(NumbersReserved)
 	case 33:
 		return new(CounterSet)
+	case 34:
+		return new(BackupRecorded)
+	case 35:
+		return new(MaxBackupAgeSet)
 	}
 	return nil
 }

@@ -176,6 +176,10 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.setHome(c)
 	case *SystemSized:
 		return f.sizeSystem(c)
+	case *BackupRecorded:
+		return f.recordBackup(c)
+	case *MaxBackupAgeSet:
+		return f.setMaxBackupAge(c)
 	case *VersionRaised:
 		return f.raiseVersionPastLost()
 	case *NodeChanged:

@@ -43,6 +43,9 @@ func (ch *SystemSized) format(c *coder)   { uvarint(c, &ch.Replicas) }
 func (ch *HomeSet) format(c *coder)       { c.string(&ch.Region) }
 func (*VersionRaised) format(*coder)      {}
 
+func (ch *BackupRecorded) format(c *coder)  { uvarint(c, &ch.AsOf) }
+func (ch *MaxBackupAgeSet) format(c *coder) { uvarint(c, &ch.MaxAge) }
+
 func (ch *StreamCreated) format(c *coder) {
 	c.string(&ch.Name)
 	c.members(&ch.Members)

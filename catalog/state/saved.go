@@ -67,6 +67,10 @@ func (c *coder) fold(f *Fold, lists *savedLists) {
 	if c.as >= Version10 {
 		c.string(&s.home)
 	}
+	if c.as >= Version11 {
+		uvarint(c, &s.backup.AsOf)
+		uvarint(c, &s.backup.MaxAge)
+	}
 }
 
 func (c *coder) nameChange(n *NameChange) {

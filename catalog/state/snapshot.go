@@ -49,6 +49,8 @@ type Snapshot struct {
 
 	unsearched []replication.NodeID // those that a recovery of the catalog waits for: see search.go
 
+	backup LastBackup
+
 	archive  Archive
 	archived sortedMap[replication.StreamID, *Desc] // the streams with an Archived
 	garbage  sortedMap[replication.StreamID, Garbage]

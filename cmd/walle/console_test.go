@@ -95,6 +95,8 @@ func TestConsole_Slow(t *testing.T) {
 	consoleKeepsText(demo)
 	execute(t, conn, "CREATE TABLE notes (id serial PRIMARY KEY, note text)", "INSERT INTO notes (note) VALUES ('first note')")
 	demo.want("first note", "GET /panel/entries", "stream", "notes")
+	execute(t, conn, "RECORD BACKUP AS OF '2020-01-01 12:00+00'")
+	demo.want("Last backup: 2020-01-01 12:00:00 UTC", "GET /panel/health")
 	consoleOnlyReads(demo, conn)
 	guest := visit(launch(t, "console", "--dsn", "postgres://"+ports.Addr(0)+"/walle?role=guest"))
 	consoleKeepsSecrets(guest)

@@ -89,6 +89,17 @@ groups:
             Check NTP on that machine. Leases do not depend on the time of day, but appended_at, retention and
             certificates do.
 
+      - alert: WalleBackupOverdue
+        # A node that is cut off has missed the latest backups, so all nodes must agree.
+        expr: min by (job) (walle_backup_overdue) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has no complete backup within max_backup_age."
+          description: >-
+            Run walle backup, and check its schedule. If you back up less often or not at all, change
+            max_backup_age (docs/operations/backup.md).
+
       - alert: WalleCertificateExpires
         expr: walle_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: {severity: warning}

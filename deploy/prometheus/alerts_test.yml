@@ -446,6 +446,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="WalleCertificateExpires", instance="a"}', value: 1}
 
+  - name: one node misses the backups, and then they stop
+    interval: 1m
+    input_series:
+      - series: 'walle_backup_overdue{job="walle", instance="a"}'
+        values: 1x20
+      - series: 'walle_backup_overdue{job="walle", instance="b"}'
+        values: 0x10 1x9
+    promql_expr_test:
+      - eval_time: 10m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 17m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleBackupOverdue"}', value: 1}
+
   - name: an upgrade is left unfinished
     interval: 15s
     input_series:

@@ -125,6 +125,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.clockJump()
 	d.datedAhead()
 	d.archive(s.latest.Archive())
+	d.backups()
 	d.versions()
 	d.labels()
 	d.emptyRegions()

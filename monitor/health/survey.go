@@ -40,6 +40,8 @@ type survey struct {
 	// commits has the highest commit of each stream that a member has reported at first.
 	commits map[replication.StreamID]replication.EntryID
 	reached map[rights.OID]quota.Excess // as this node has measured
+	// timeOfDay is at by the cluster's clock, which differs if that of this machine is wrong.
+	timeOfDay time.Time
 }
 
 // nodeState is what is known of one node.
@@ -69,7 +71,7 @@ func (c *Checker) survey(ctx context.Context, snapshot *state.Snapshot, req requ
 	ctx, cancel := context.WithTimeout(ctx, askTimeout+pace.Trips(2)+time.Duration(snapshot.Len())*askPerStream)
 	defer cancel()
 	s := newSurvey(snapshot)
-	s.pace = pace
+	s.pace, s.timeOfDay = pace, c.cfg.Engine.TimeOfDay(s.at)
 	if c.cfg.Quotas != nil {
 		s.reached = c.cfg.Quotas.Reached()
 	}

@@ -85,6 +85,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		deliveryTable{w},
 		queueTable{w},
 		relation.TableFunc(archiveDesc, w.listArchive),
+		relation.TableFunc(lastBackupDesc, w.listLastBackup),
 		relation.TableFunc(survivalDesc, w.listSurvival),
 		relation.TableFunc(definitionsDesc, w.listDefinitions),
 		relation.TableFunc(statementsDesc, w.listStatements),

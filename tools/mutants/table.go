@@ -14,7 +14,7 @@ func mutants() []mutant {
 		exportMutants(), tenureMutants(), plannerMutants(),
 		processorMutants(),
 		loanMutants(),
-		probeMutants(), formatMutants(),
+		probeMutants(), formatMutants(), lastBackupMutants(),
 		counterMutants(),
 		pagingMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), jobMutants(), damageMutants(), historyMutants(),

@@ -25,3 +25,16 @@ func formatMutants() []mutant {
 			old: "clusterVersion < datadir.FirstClusterFormat || ", new: ""},
 	}
 }
+
+// lastBackupMutants record the wrong backups in the cluster.
+func lastBackupMutants() []mutant {
+	const backup = "cmd/walle/backup"
+	return []mutant{
+		{name: "the last backup may lack a stream", dir: backup, file: "backup.go",
+			rests: "only a complete backup counts", test: test{backup, "TestReportOnlyCompleteRuns"},
+			old: "err == nil && r.failed == nil", new: "err == nil"},
+		{name: "the last backup of a read-only role is not recorded", dir: backup, file: "report.go",
+			rests: "a backup needs no new right", test: test{backup, "TestReportByReadOnlyRole"},
+			old: "SET default_transaction_read_only = off", new: "SELECT 1"},
+	}
+}

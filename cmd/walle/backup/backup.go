@@ -202,7 +202,7 @@ func (r *run) survey(ctx context.Context, known map[streamKey]*stream) error {
 	return nil // a backup can do without both
 }
 
-// commit writes the record, and then prunes.
+// commit writes the record, reports a complete backup to the cluster, and then prunes.
 func (r *run) commit(ctx context.Context, now *record) error {
 	err := r.history.add(ctx, now)
 	if r.prune && isDiskFull(err) && len(r.history.records) > 0 {
@@ -212,6 +212,9 @@ func (r *run) commit(ctx context.Context, now *record) error {
 	}
 	if err == nil {
 		err = r.history.checkAlone(ctx)
+	}
+	if err == nil && r.failed == nil {
+		r.report(ctx, now.Began)
 	}
 	if err != nil || !r.prune {
 		return err

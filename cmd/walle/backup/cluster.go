@@ -146,6 +146,7 @@ const year2000 = 946684800 * 1e6
 
 // SQLSTATEs.
 const (
+	syntaxError           = "42601"
 	undefinedTable        = "42P01"
 	undefinedColumn       = "42703"
 	undefinedObject       = "42704"

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -121,8 +122,9 @@ func (l *location) part(name string) *location {
 }
 
 type healthView struct {
-	Verdict verdict
-	Cluster location
+	Verdict    verdict
+	Cluster    location
+	LastBackup *time.Time // nil if there is none
 }
 
 // loadHealth shows the verdict even if the nodes cannot be listed, and the other way round.
@@ -136,6 +138,8 @@ func loadHealth(ctx context.Context, s *session, _ params) (any, error) {
 		host := view.Cluster.part(n.Region).part(n.Zone).part(n.Host)
 		host.Nodes = append(host.Nodes, n)
 	}
+	// A node of release 0.7 lacks the relation.
+	_ = s.conn.QueryRow(ctx, s.note("SELECT as_of FROM walle.last_backup")).Scan(&view.LastBackup)
 	return view, cmp.Or(verdictErr, err)
 }
 

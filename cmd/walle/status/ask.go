@@ -84,6 +84,7 @@ func askHost(ctx context.Context, cfg *pgx.ConnConfig) (a answer) {
 	} else if err == nil {
 		a.report = report{Status: findings[0].Status, Host: a.host, Findings: findings, source: cfg}
 		a.report.deadline, _ = ctx.Deadline()
+		a.report.addLastBackup(ctx, conn)
 	}
 	return a
 }

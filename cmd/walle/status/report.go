@@ -30,6 +30,8 @@ type report struct {
 	Host     string    `json:"host,omitempty"` // that has answered
 	Findings []finding `json:"findings"`
 
+	LastBackup *time.Time `json:"last_backup,omitempty"`
+
 	Survival     []survival.Summary `json:"survival,omitempty"`
 	survivalLate bool               // the host has not told that by the deadline
 
@@ -59,10 +61,10 @@ func (r report) unsettled() *finding {
 	return nil
 }
 
-// nodesWell reports whether all would be well but for problems of consumers or of the archive.
+// nodesWell reports whether all would be well but for problems of consumers, the archive or backups.
 func (r report) nodesWell() bool {
 	return !slices.ContainsFunc(r.Findings, func(f finding) bool {
-		return f.Status != well && !f.Problem.IsOfConsumers() && !f.Problem.IsOfArchive()
+		return f.Status != well && !f.Problem.IsOfConsumers() && !f.Problem.IsOfArchive() && f.Problem != health.BackupOverdue
 	})
 }
 
@@ -79,7 +81,7 @@ func (r report) print(out output.Printer) error {
 		return out.Object(r)
 	}
 	err := out.Line(r.headline())
-	body := r.body()
+	body := append(r.backupLines(), r.body()...)
 	for _, line := range append(body, r.survivalLines(bodyLines-len(body))...) {
 		err = cmp.Or(err, out.Line(output.Plain, line))
 	}

@@ -1,0 +1,57 @@
+package state
+
+import (
+	"cmp"
+	"time"
+)
+
+// DefaultMaxBackupAge lets a daily backup take up to a day.
+const DefaultMaxBackupAge = 48 * time.Hour
+
+// LastBackup is what a cluster knows of its backups. It is no part of a Dump: a restored cluster has no backup yet.
+type LastBackup struct {
+	// AsOf is when the newest complete backup began, in µs since 1970; 0 if there is none. That backup has all that was
+	// acknowledged by then.
+	AsOf int64
+	// MaxAge is the option max_backup_age: 0 if it is not set, or NoLimit.
+	MaxAge time.Duration
+}
+
+// LastBackup returns what the cluster knows of its backups.
+func (s *Snapshot) LastBackup() LastBackup { return s.backup }
+
+// Limit returns the age at which the backup is overdue, or NoLimit.
+func (b LastBackup) Limit() time.Duration { return cmp.Or(b.MaxAge, DefaultMaxBackupAge) }
+
+// IsRequired reports whether an operator has asked for backups, by setting a limit.
+func (b LastBackup) IsRequired() bool { return b.MaxAge > 0 }
+
+// IsOverdue reports whether the backups have stopped, or are required and have never begun.
+func (b LastBackup) IsOverdue(now time.Time) bool {
+	if b.AsOf == 0 {
+		return b.IsRequired()
+	}
+	return b.MaxAge != NoLimit && now.Sub(time.UnixMicro(b.AsOf)) > b.Limit()
+}
+
+// BackupRecorded says that a backup is complete.
+type BackupRecorded struct {
+	AsOf int64 // as in LastBackup
+}
+
+// recordBackup takes the time as it comes, even if it is earlier than the recorded one. Keeping the greater time would let
+// one run with a wrong clock hide all later ones. Runs that overlap can only make the backup seem older than it is.
+func (f *Fold) recordBackup(c *BackupRecorded) Outcome {
+	f.now.backup.AsOf = c.AsOf
+	return Outcome{}
+}
+
+// MaxBackupAgeSet sets or resets the option max_backup_age.
+type MaxBackupAgeSet struct {
+	MaxAge time.Duration // as in LastBackup
+}
+
+func (f *Fold) setMaxBackupAge(c *MaxBackupAgeSet) Outcome {
+	f.now.backup.MaxAge = c.MaxAge
+	return Outcome{}
+}

@@ -1,0 +1,20 @@
+package status
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// addLastBackup leaves the report as it is after a failure, since the host may run an older release.
+func (r *report) addLastBackup(ctx context.Context, conn *pgx.Conn) {
+	_ = conn.QueryRow(ctx, "SELECT as_of FROM walle.last_backup", pgx.QueryExecModeExec).Scan(&r.LastBackup)
+}
+
+func (r report) backupLines() []string {
+	if r.LastBackup == nil {
+		return nil
+	}
+	return []string{"Last backup: " + r.LastBackup.UTC().Format(time.DateTime) + " UTC"}
+}

@@ -62,6 +62,7 @@ var questions = []struct{ words, page string }{
 	{"PITR", "operations/postgres-backups"},
 	{"tiered storage", "operations/archive"},
 	{"TTL", "sql/retention"},
+	{"RPO", "operations/rpo-rto"},
 	{"rolling upgrade", "operations/upgrade"},
 	{"Prometheus", "operations/metrics"},
 	{"docker compose", "operations/compose"},

@@ -83,6 +83,7 @@ func (o *output) spillRows(g *group) error {
 		o.conn.CapUnsent(o.server.cfg.unsentCap())
 	}
 	o.spilled = true
+	o.account.Park() // the client may take any time to read
 	o.flush()
 	return o.box.Err()
 }

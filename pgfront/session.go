@@ -381,6 +381,7 @@ func (s *session) begin(p *prepared) (ctx context.Context, end func()) {
 
 func (s *session) end() {
 	s.account.LeaveWorkspaces()
+	s.account.Park()
 	s.out.endRows()
 	if s.followers == 0 { // the client may next send a whole pipeline before it reads
 		s.conn.Uncap()

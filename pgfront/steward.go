@@ -26,7 +26,8 @@ var errStuck = &pgerror.Error{Code: pgerrcode.ConfigurationLimitExceeded,
 	Detail:  "A node that is short of memory does not wait for follower_timeout.",
 	Hint:    "Continue from the entry after the last one received."}
 
-// steward counts the memory that the kernel holds for clients, and ends stuck readers while the node is short of memory.
+// steward counts the memory that the kernel holds for clients. While the node is short of memory, it spills idle
+// statements, and then ends stuck readers.
 type steward struct {
 	server  *Server
 	sockets int64 // bytes, as last reported to Config.NoteSockets
@@ -52,6 +53,7 @@ func (st *steward) run(stop <-chan struct{}) {
 		}
 		sessions := st.server.sessionsNow()
 		st.measureSockets(sessions)
+		st.server.memory.SpillIdle()
 		st.relieve(stuckReaders(sessions))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
@@ -131,6 +132,24 @@ func TestWorkspaceOfIdleCursor(t *testing.T) {
 	eventually(t, n.watcher, "false", hasBorrowed)
 	n.holdWorkspaces()
 	exec(t, conn, "FETCH ALL c")
+}
+
+// An export whose client has stopped reading leaves its workspace to a query that waits.
+func TestWorkspaceOfSlowExport(t *testing.T) {
+	n := serveFull(t)
+	freeOne := n.holdWorkspaces()
+	var exports []*pgconn.MultiResultReader
+	for range 3 { // more than freeOne makes room for
+		exports = append(exports, n.connect(0).PgConn().Exec(t.Context(), "SELECT repeat(min(n)::text, 2000) FROM s GROUP BY n"))
+	}
+	n.awaitWaiting(len(exports))
+	freeOne()
+	n.awaitWaiting(0)
+	for _, export := range exports {
+		if err := export.Close(); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 // A summary is appended, and what it replaces is trimmed, while a query waits. The query must see neither.

@@ -45,6 +45,7 @@ func (r *result) Batch(ctx context.Context, most int) [][]Value {
 	if r.err != nil {
 		return nil
 	}
+	r.run.Ledger.Resume()
 	r.run.Ctx = ctx
 	return relation.BatchOf(ctx, r.it, most)
 }

@@ -1,7 +1,9 @@
 package query
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sort"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -29,7 +31,7 @@ type buffer struct {
 type page struct {
 	first int       // the number of its first row
 	rows  [][]Value // nil while they are only in the file
-	at    int64     // where they are in the file
+	at    int64     // where they are in the file; -1 if they are not
 }
 
 const (
@@ -64,18 +66,52 @@ func (b *buffer) turn() error {
 		}
 		b.file = b.run.rowFile(b.spilled)
 	}
-	if b.file != nil {
-		p := &b.pages[last]
-		p.at = b.file.Size()
-		for _, row := range p.rows {
-			if err := b.file.Add(row); err != nil {
-				return err
-			}
+	if last >= 0 && b.file != nil {
+		if err := b.write(&b.pages[last]); err != nil {
+			return err
 		}
 		b.loads(last)
 		b.arena = rowArena{size: b.arena.size}
 	}
-	b.pages, b.size = append(b.pages, page{first: b.count}), 0
+	if last == 1 {
+		b.run.offerToSpill(b.kept, b.spill)
+	}
+	b.pages, b.size = append(b.pages, page{first: b.count, at: -1}), 0
+	return nil
+}
+
+// write puts a page into the file, unless it is there.
+func (b *buffer) write(p *page) error {
+	if p.at >= 0 {
+		return nil
+	}
+	at := b.file.Size()
+	for _, row := range p.rows {
+		if err := b.file.Add(row); err != nil {
+			return err
+		}
+	}
+	p.at = at
+	return nil
+}
+
+// spill leaves only the last page in memory.
+func (b *buffer) spill(f *tempfile.File) error {
+	b.file = cmp.Or(b.file, f.NewRowFile(b.spilled))
+	b.arena, b.loaded = rowArena{}, nil
+	for i := range b.pages {
+		p := &b.pages[i]
+		if i == len(b.pages)-1 { // it shares its memory with earlier pages
+			for n, row := range p.rows {
+				p.rows[n] = b.arena.clone(row)
+			}
+			break
+		}
+		if err := b.write(p); err != nil {
+			return err
+		}
+		p.rows = nil
+	}
 	return nil
 }
 
@@ -162,6 +198,7 @@ func KeepRows(env Env) *KeptRows {
 
 // Add appends a copy of a row.
 func (k *KeptRows) Add(row []Value) error {
+	k.buffer.run.Ledger.Resume()
 	k.size += datum.RowSize(row)
 	return k.buffer.add(row)
 }
@@ -173,10 +210,15 @@ func (k *KeptRows) Len() int { return k.buffer.count }
 func (k *KeptRows) Size() int64 { return k.size }
 
 // Row returns row i, from 0.
-func (k *KeptRows) Row(i int) ([]Value, error) { return k.buffer.row(i) }
+func (k *KeptRows) Row(i int) ([]Value, error) {
+	k.buffer.run.Ledger.Resume()
+	row, err := k.buffer.row(i)
+	return slices.Clone(row), err // the original would keep its neighbors in memory after a spill
+}
 
 // Clear drops the rows.
 func (k *KeptRows) Clear() {
+	k.buffer.run.Ledger.Resume()
 	k.buffer.clear()
 	k.size = 0
 }

@@ -69,44 +69,54 @@ func (n *aggNode) open(r *run, outer *frame) (Rows, error) {
 		}
 		return nil, err
 	}
-	return &hashedGroups{work: w, todo: w.parts()}, nil
+	return &hashedGroups{Backlog: w.finished(), node: n, f: &f, todo: w.parts()}, nil
 }
 
 // hashedGroups are the rows of the groups that are in memory, and then of those in one file after the other.
 type hashedGroups struct {
-	base
-	work *groupWork
+	*tempfile.Backlog
+	node *aggNode
+	f    *frame
 	todo []hashedPart
+	err  error
 }
 
-func (it *hashedGroups) Next(context.Context) bool {
-	for it.err == nil && len(it.work.groups) == 0 && len(it.todo) > 0 {
-		it.err = it.turn()
+func (it *hashedGroups) Next(ctx context.Context) bool {
+	for !it.Backlog.Next(ctx) {
+		if it.Err() != nil || len(it.todo) == 0 {
+			return false
+		}
+		it.err = cmp.Or(it.Backlog.Close(), it.turn())
 	}
-	if it.err != nil || len(it.work.groups) == 0 {
-		return false
-	}
-	g := it.work.groups[0]
-	it.work.groups = it.work.groups[1:]
-	it.row, it.err = it.work.finish(g, it.work.f)
-	return it.err == nil
+	return true
 }
+
+func (it *hashedGroups) Err() error { return cmp.Or(it.err, it.Backlog.Err()) }
 
 // turn makes groups of the rows in the next file.
 func (it *hashedGroups) turn() error {
 	part := it.todo[0]
-	w := newGroupWork(it.work.node, it.work.f, part.set, 1)
+	w := newGroupWork(it.node, it.f, part.set, 1)
 	w.depth = part.depth
 	if err := w.collect(part.file.LastRows()); err != nil {
 		return err
 	}
-	it.work, it.todo = w, append(w.parts(), it.todo[1:]...)
+	it.Backlog, it.todo = w.finished(), append(w.parts(), it.todo[1:]...)
 	return nil
 }
 
 func (it *hashedGroups) Close() error {
 	dropParts(it.todo)
-	return nil
+	return it.Backlog.Close()
+}
+
+// finished returns the rows of the groups. They can spill later, unless an aggregate has yet to sort and add its input.
+func (w *groupWork) finished() *tempfile.Backlog {
+	ready := tempfile.NewBacklog(len(w.groups), func(i int) ([]Value, error) { return w.finish(w.groups[i], w.f) })
+	if w.node.grouped && w.budget.IsCounted() && !slices.ContainsFunc(w.node.calls, func(c *aggCall) bool { return c.order != nil }) {
+		w.f.run.offerToSpill(w.budget, ready.Spill)
+	}
+	return ready
 }
 
 // newGroupWork returns the work for count of the node's grouping sets.

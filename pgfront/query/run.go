@@ -117,23 +117,32 @@ func (r *run) yieldingBudget(what string, site any) memory.Budget {
 
 // maySpill reports whether rows that fit into work_mem could go to a file instead, without a risk of an error.
 func (r *run) maySpill() bool {
-	ample, limit := 4*r.WorkMem, r.tempFileLimit() // for several steps, and for the runs that a sort merges
-	return r.env.Temp != nil && !r.follows && (limit < 0 || limit >= ample) && r.env.Temp.HasRoom(ample)
+	ample := 4 * r.WorkMem // for several steps, and for the runs that a sort merges
+	return r.env.Temp != nil && !r.follows && r.tempFile().HasRoom(ample)
 }
 
-func (r *run) tempFileLimit() int64 {
-	if l, ok := r.env.Session.(TempSetting); ok {
-		return l.TempFileLimit()
+func (r *run) tempFile() *tempfile.File {
+	if r.temp == nil {
+		limit := int64(-1)
+		if l, ok := r.env.Session.(TempSetting); ok {
+			limit = l.TempFileLimit()
+		}
+		r.temp = tempfile.NewFile(r.env.Temp, limit, r.Workspace.Take)
+		r.offerToSpill(r.NewBudget("buffers"), (*tempfile.File).FreeBuffers)
 	}
-	return -1
+	return r.temp
 }
 
 // rowFile makes a list of rows in the statement's temporary file. What is written is counted in s.
-func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile {
-	if r.temp == nil {
-		r.temp = tempfile.NewFile(r.env.Temp, r.tempFileLimit(), r.Workspace.Take)
-	}
-	return r.temp.NewRowFile(s)
+func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile { return r.tempFile().NewRowFile(s) }
+
+// offerToSpill lets the node free what b counts while the statement waits for its client: see memory.Ledger.Offer.
+func (r *run) offerToSpill(b memory.Budget, spill func(*tempfile.File) error) {
+	file := r.tempFile()
+	r.Ledger.Offer(b.Key(), func() bool {
+		defer r.Workspace.Repay()
+		return r.maySpill() && spill(file) == nil && file.FreeBuffers() == nil
+	})
 }
 
 // maxRow bounds the values of one row together.
@@ -175,6 +184,7 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 		return nil, err
 	}
 	r := newRun(ctx, p.env, args)
+	r.Ledger.Resume()
 	if len(p.reads) > 0 && p.env.Snapshot != nil {
 		r.follows = p.Follows()
 		if r.snapshot, err = p.env.Snapshot(ctx, p.tables, r.follows); err != nil {
@@ -207,6 +217,7 @@ func (r *result) Next(ctx context.Context) (more bool) {
 	if r.err != nil {
 		return false
 	}
+	r.run.Ledger.Resume()
 	r.run.Ctx = ctx
 	return r.it.Next(ctx)
 }
@@ -222,6 +233,7 @@ func (r *result) Err() error {
 
 func (r *result) Close() (err error) {
 	defer pgerror.Recover(&err)
+	r.run.Ledger.Resume()
 	err = r.it.Close()
 	return cmp.Or(err, r.run.close())
 }

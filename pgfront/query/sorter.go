@@ -138,7 +138,13 @@ func (s *rowSorter) keep(file *tempfile.RowFile, level int) error {
 func (s *rowSorter) finish() (Rows, error) {
 	if s.runs == nil {
 		s.sort()
-		return &keptRows{rows: s.rows}, nil
+		rows := s.rows
+		s.rows, s.arena = nil, rowArena{}
+		ready := tempfile.NewBacklog(len(rows), func(i int) ([]Value, error) { return rows[i].row, nil })
+		if s.kept.IsCounted() && !s.stays {
+			s.run.offerToSpill(*s.kept, ready.Spill)
+		}
+		return ready, nil
 	}
 	if err := s.flush(); err != nil {
 		return nil, err
@@ -147,26 +153,9 @@ func (s *rowSorter) finish() (Rows, error) {
 	runs := slices.Concat(s.runs...)
 	s.rows = nil
 	s.kept.Spilled(int64(len(runs)) * 2 * tempfile.BlockSize) // the end of each run, and the block that is being read
+	s.run.offerToSpill(*s.kept, (*tempfile.File).FreeBuffers)
 	return s.merge(runs)
 }
-
-// keptRows were sorted in memory.
-type keptRows struct {
-	rows []sorted
-	row  []Value
-}
-
-func (it *keptRows) Next(context.Context) bool {
-	if len(it.rows) == 0 {
-		return false
-	}
-	it.row, it.rows = it.rows[0].row, it.rows[1:]
-	return true
-}
-
-func (it *keptRows) Row() []Value { return it.row }
-func (it *keptRows) Err() error   { return nil }
-func (it *keptRows) Close() error { it.rows = nil; return nil }
 
 // mergedRows merges runs: it returns the least of their first rows, again and again.
 type mergedRows struct {

@@ -20,7 +20,7 @@ func loanMutants() []mutant {
 	const harmless = "a protection acts on the cause"
 	const dir = "pgfront/query/memory"
 	loans, plans := test{dir, "^Test"}, test{"pgfront", "^TestDroppedPlans$"}
-	workspaces := test{"pgfront", "^TestWorkspace"}
+	workspaces, idle := test{"pgfront", "^TestWorkspace"}, test{"pgfront", "^TestIdle.*Spill$"}
 	return []mutant{
 		{name: "loans: all readers find the same room", dir: dir, file: "lender.go",
 			rests: bounded, test: loans, old: "+l.promised[now]+", new: "+"},
@@ -41,11 +41,23 @@ func loanMutants() []mutant {
 		{name: "loans: an idle cursor keeps its workspace", dir: "pgfront", file: "session.go",
 			rests: "a wait names what ends it", test: workspaces, old: "s.account.LeaveWorkspaces()", new: ""},
 		{name: "loans: idle cursors have no limit", dir: dir, file: "workspace.go",
-			rests: bounded, test: loans, old: "return r.refusal()", new: "return nil"},
+			rests: bounded, test: loans, old: "return r.checkOverdraft()", new: "return nil"},
+		{name: "loans: a slow export keeps its workspace", dir: "pgfront", file: "role_share.go",
+			rests: "a wait names what ends it", test: workspaces, old: "s.account.LeaveWorkspaces()", new: ""},
+		{name: "idle: a cursor never spills", dir: "pgfront", file: "session.go",
+			rests: harmless, test: idle, old: "s.account.Park()", new: ""},
+		{name: "idle: a slow export never spills", dir: "pgfront", file: "output.go",
+			rests: harmless, test: idle, old: "o.account.Park()", new: ""},
+		{name: "idle: a refusal comes before a spill", dir: dir, file: "limit.go",
+			rests: harmless, test: loans, old: "spilled := true", new: "spilled := false"},
+		{name: "idle: a running statement is spilled", dir: dir, file: "idle.go",
+			rests: harmless, test: loans, old: "idle.ledgers.Remove(l.element)", new: ""},
+		{name: "idle: a spill skips the rows that were read ahead", dir: "pgfront/query/tempfile", file: "rows.go",
+			rests: harmless, test: test{"pgfront/query/tempfile", "^TestBacklog$"}, old: "r.at -= int64(len(r.unread))", new: ""},
 		{name: "loans: sorts keep their memory while readers wait", dir: dir, file: "budget.go",
-			rests: harmless, test: loans, old: "b.Node.held() > from", new: "b.Node.held() > 2*from"},
+			rests: harmless, test: loans, old: "b.Node.half()", new: "b.Node.Bytes"},
 		{name: "loans: garbage fails a statement", dir: dir, file: "role.go",
-			rests: harmless, test: loans, old: "r.clearGarbage(0)", new: ""},
+			rests: harmless, test: loans, old: "r.makeRoom(0)", new: ""},
 		{name: "loans: garbage ends readers", dir: dir, file: "excess.go",
 			rests: harmless, test: loans, old: "l.held()", new: "l.taken()"},
 		{name: "loans: readers are ended for a queue that moves", dir: dir, file: "excess.go",

@@ -25,6 +25,8 @@ type Account struct {
 	loans    map[*Loan]struct{} // that have bytes, or wait; lender.mu guards it
 	hasLoans atomic.Bool
 
+	running []*Ledger // that have offers, and are not parked; the session's goroutine owns it
+
 	mu     sync.Mutex // guards what follows, and the Charges and Ledgers of the account
 	used   int64
 	spares map[droppable]int64 // with their bytes
@@ -121,18 +123,13 @@ func (a *Account) Close() {
 // mayKeep returns an error if the node has no room for a session that keeps so many bytes. Within its allowance, a
 // session is refused only if the node is well beyond its bound, which takes hundreds of such sessions.
 func (a *Account) mayKeep(used int64) error {
-	node := a.role.node
 	switch {
 	case used > allowance:
 		return a.role.Check()
-	case used <= minimum || a.role.Used() <= max(allowance, node.Bytes/128):
+	case used <= minimum || a.role.Used() <= a.role.node.little():
 		return nil
 	}
-	node.clearGarbage(-node.Bytes / 16)
-	if node.Fits(-node.Bytes / 16) {
-		return nil
-	}
-	return a.role.refusal()
+	return a.role.checkOverdraft()
 }
 
 // addLocked counts bytes more, or fewer. It fails if the quota has no room for them and for spare bytes more.
@@ -185,73 +182,14 @@ func (c *Charge) Release() {
 
 // set returns what the whole account counts afterwards.
 func (c *Charge) set(a *Account, bytes int64) (used int64, err error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if err = a.addLocked(bytes-c.bytes, 0); err == nil {
-		c.account, c.bytes = a, bytes
-	}
-	return a.used, err
-}
-
-// Ledger counts what one execution of a statement keeps, by the place in its plan. An operator that starts again
-// replaces its earlier count, so operators need not say when they are done. Without an Account it counts nothing.
-// Any goroutine may call it.
-type Ledger struct {
-	Account *Account
-	sites   map[any]int64
-	closed  bool
-}
-
-// Set counts bytes for a site. It fails if the quota has no room for them and for spare bytes more.
-func (l *Ledger) Set(site any, bytes, spare int64) error {
-	if l.role() == nil {
+	err = a.role.withinQuota(func() error {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if err := a.addLocked(bytes-c.bytes, 0); err != nil {
+			return err
+		}
+		c.account, c.bytes, used = a, bytes, a.used
 		return nil
-	}
-	l.Account.mu.Lock()
-	defer l.Account.mu.Unlock()
-	if l.closed { // a computation that was left behind: see RunDetached
-		return nil
-	}
-	if err := l.Account.addLocked(bytes-l.sites[site], spare); err != nil {
-		return err
-	}
-	if l.sites == nil {
-		l.sites = make(map[any]int64)
-	}
-	l.sites[site] = bytes
-	return nil
-}
-
-// role returns the role for which l counts, or nil.
-func (l *Ledger) role() *Role {
-	if l == nil || l.Account == nil {
-		return nil
-	}
-	return l.Account.role
-}
-
-// Check is Role.Check, or Limit.Check of node without an Account. A statement that has waited for a large entry may work
-// on it, within the headroom.
-func (l *Ledger) Check(node *Limit) error {
-	switch r := l.role(); {
-	case r == nil:
-		return node.Check()
-	case l.Account.Borrowed(Read) > 0:
-		return node.reserve(0)
-	default:
-		return r.Check()
-	}
-}
-
-// Close releases all that was counted.
-func (l *Ledger) Close() {
-	if l.Account == nil {
-		return
-	}
-	l.Account.mu.Lock()
-	defer l.Account.mu.Unlock()
-	for _, bytes := range l.sites {
-		_ = l.Account.addLocked(-bytes, 0) // a smaller size is never refused
-	}
-	l.sites, l.closed = nil, true
+	})
+	return used, err
 }

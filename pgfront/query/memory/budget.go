@@ -55,25 +55,16 @@ func (b *Budget) Fits(n int64) bool {
 	return b.count(n) && b.Used <= b.WorkMem && !(steps && b.shouldYield())
 }
 
-const (
-	// modestWorkMem replaces work_mem once half of the account is held. It is PostgreSQL's default, at which spilling
-	// costs little time.
-	modestWorkMem = 4 << 20
-	// leastWorkMem replaces it from three quarters on. With less, the buffers of the files would take what the rows free.
-	leastWorkMem = 256 << 10
-)
+// leastWorkMem replaces work_mem while the node saves memory. The other half of a workspace is for the buffers of files.
+const leastWorkMem = WorkspaceBytes / 2
 
 // shouldYield reports whether the operator should spill although the node still has room.
 func (b *Budget) shouldYield() bool {
-	if b.MaySpill == nil || b.Node == nil || b.Used < leastWorkMem {
-		return false
-	}
-	from := b.Node.Bytes / 2
-	if b.Used < modestWorkMem {
-		from += b.Node.quarter()
-	}
-	return b.Node.held() > from && b.MaySpill()
+	return b.MaySpill != nil && b.Node != nil && b.Used >= leastWorkMem && b.Node.held() > b.Node.half() && b.MaySpill()
 }
+
+// IsCounted reports whether the operator keeps enough to show in its Ledger.
+func (b *Budget) IsCounted() bool { return b.Used >= budgetStep }
 
 // count counts n bytes more, and tells whether the node has memory for them. Beyond work_mem there has to
 // be room for a copy too: a list is copied when it grows, and a value when it is sent.
@@ -85,7 +76,7 @@ func (b *Budget) count(n int64) bool {
 	}
 	copied := max(0, b.Used-b.WorkMem)
 	if role := b.Ledger.role(); role != nil && b.Grows {
-		role.clearGarbage(copied)
+		role.makeRoom(copied)
 	}
 	b.overQuota = b.countForRole()
 	b.inReserve = b.Ledger.role() != nil && b.Ledger.role().needsReserve(copied)
@@ -94,10 +85,11 @@ func (b *Budget) count(n int64) bool {
 
 // Spilled says that the operator has put its rows into files, whose buffers take so many bytes.
 func (b *Budget) Spilled(buffers int64) {
-	_ = b.Ledger.Set(b.key(), b.Used+buffers, 0) // if the quota has no room for them, the earlier count stays
+	_ = b.Ledger.Set(b.Key(), b.Used+buffers, 0) // if the quota has no room for them, the earlier count stays
 }
 
-func (b *Budget) key() any { return [3]any{b.Site, b.What, b.Grows} }
+// Key is the site of the operator in its Ledger.
+func (b *Budget) Key() any { return [3]any{b.Site, b.What, b.Grows} }
 
 // countForRole returns an error if the role may not keep what b counts. An operator that can use files takes at most
 // half of what is left of a quota, because the operators after it may not be able to.
@@ -106,7 +98,7 @@ func (b *Budget) countForRole() error {
 	if b.Grows {
 		spare = 0
 	}
-	return b.Ledger.Set(b.key(), b.Used, spare)
+	return b.Ledger.Set(b.Key(), b.Used, spare)
 }
 
 // Refusal is the error for an operator that may keep no more.

@@ -102,7 +102,7 @@ func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	bound, role := l.node.Bytes, n.Account.role
 	switch {
 	case n.Purpose == Ahead:
-		bound /= 2
+		bound = l.node.half()
 	case n.Purpose == Work && role.working < ownWorkspaces*WorkspaceBytes:
 		bound = math.MaxInt64
 	case role.keepsMuch() && (n.Purpose != Message || !role.quota().Superuser):

@@ -24,6 +24,7 @@ type Limit struct {
 	Collect  func()        // gets rid of the garbage
 	detached chan struct{} // has one for each computation that was left behind: see RunDetached
 	lender   *lender
+	idle     idleStatements
 	accounts sync.Map     // of open *Account
 	sockets  atomic.Int64 // bytes that the kernel holds
 	spared   atomic.Int64 // bytes of all Spares
@@ -55,9 +56,6 @@ func withStacks(metric string) int64 {
 // held is what the node really holds. It lags, so it cannot admit memory. But garbage may be half of the heap, and is no
 // reason to spill early or to end a session.
 func (l *Limit) held() int64 { return l.sockets.Load() + l.Live() - l.Padding }
-
-// quarter is the reserve for roles that keep little.
-func (l *Limit) quarter() int64 { return l.Bytes / 4 }
 
 // Fits tells whether so many bytes more would stay below the bound. A nil Limit has none.
 func (l *Limit) Fits(bytes int64) bool {
@@ -104,30 +102,40 @@ const freeEvery = time.Second
 func (l *Limit) collectGarbage(wanted int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if time.Since(l.freed) >= freeEvery || l.built.Load() > l.Bytes/16 || l.hasSpares() {
+	if time.Since(l.freed) >= freeEvery || l.built.Load() > l.margin() || l.hasSpares() {
 		l.collectLocked(wanted)
 	}
 }
 
-// clearGarbage precedes a question whose refusal would fail a statement. It does not wait for freeEvery if the wanted
-// bytes had ample room at the last collection, because then garbage is probably all that is in their way.
-func (l *Limit) clearGarbage(wanted int64) {
-	if l.taken()+wanted < l.Bytes {
-		return
+// makeRoom precedes a question whose refusal would fail a statement. It frees garbage, and spills idle statements.
+func (l *Limit) makeRoom(wanted int64) {
+	lacking := func() int64 { return l.taken() + wanted - l.Bytes }
+	if lacking() >= 0 {
+		l.clearGarbage(wanted)
 	}
+	for spilled := true; spilled && lacking() >= 0; {
+		spilled = l.idle.spill(nil, lacking()+l.margin())
+		l.collectSpilled(wanted)
+	}
+}
+
+// clearGarbage does not wait for freeEvery if the wanted bytes had ample room at the last collection, because then
+// garbage is probably all that is in their way.
+func (l *Limit) clearGarbage(wanted int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.taken()+wanted >= l.Bytes && l.held()+wanted+l.Bytes/16 < l.Bytes {
+	if l.taken()+wanted >= l.Bytes && l.held()+wanted+l.margin() < l.Bytes {
 		l.collectLocked(wanted)
 	}
 }
 
-// collectLocked drops the spares too, if the garbage has not made room for the wanted bytes and an eighth more. With
+// collectLocked drops the spares too, if the garbage has not made room for the wanted bytes and a margin. With
 // less, the next collection would follow at once.
 func (l *Limit) collectLocked(wanted int64) {
 	l.built.Store(0)
+	l.idle.freed.Store(0)
 	l.Collect()
-	if l.hasSpares() && l.taken()+wanted+l.Bytes/8 >= l.Bytes {
+	if l.hasSpares() && l.taken()+wanted+l.margin() >= l.Bytes {
 		l.dropSpares()
 		l.Collect()
 	}

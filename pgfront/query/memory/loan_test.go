@@ -217,7 +217,7 @@ func TestSortsYieldFirst(t *testing.T) {
 		for _, c := range []struct {
 			heap, keeps int64
 			maySpill    bool
-		}{{40, 64 * mib, true}, {60, modestWorkMem, true}, {80, leastWorkMem, true}, {80, 64 * mib, false}} {
+		}{{40, 64 * mib, true}, {60, leastWorkMem, true}, {80, 64 * mib, false}} {
 			b.heap.Store(c.heap * mib)
 			sort := Budget{Node: b.Limit, WorkMem: 64*mib - 1, MaySpill: func() bool { return c.maySpill }}
 			for sort.Fits(budgetStep) {

@@ -46,7 +46,7 @@ func (r *Role) add(bytes int64) {
 // keepsMuch reports whether the role is one of those that have filled the heap.
 func (r *Role) keepsMuch() bool {
 	used := r.Used()
-	return used > r.node.Bytes/32 && used > r.node.counted.Load()/4
+	return used > r.node.little() && used > r.node.counted.Load()/4
 }
 
 // needsReserve reports whether so many bytes more would come from the reserve, which is not for this role.
@@ -56,12 +56,12 @@ func (r *Role) needsReserve(bytes int64) bool {
 
 func (r *Role) lacksReserve() bool { return r.keepsMuch() && !r.quota().Superuser }
 
-// clearGarbage is Limit.clearGarbage for this role.
-func (r *Role) clearGarbage(wanted int64) {
+// makeRoom is Limit.makeRoom for this role.
+func (r *Role) makeRoom(wanted int64) {
 	if r.lacksReserve() {
 		wanted += r.node.quarter()
 	}
-	r.node.clearGarbage(wanted)
+	r.node.makeRoom(wanted)
 }
 
 // Fits is Limit.Fits for this role.
@@ -77,11 +77,20 @@ func (r *Role) Crowded() bool {
 
 // Check is Limit.Check for this role.
 func (r *Role) Check() error {
-	r.clearGarbage(0)
+	r.makeRoom(0)
 	if r.needsReserve(0) {
 		return r.refusal()
 	}
 	return r.node.Check()
+}
+
+// checkOverdraft returns an error if the node is beyond its limit by more than the margin.
+func (r *Role) checkOverdraft() error {
+	r.node.makeRoom(-r.node.margin())
+	if r.node.Fits(-r.node.margin()) {
+		return nil
+	}
+	return r.refusal()
 }
 
 // refusal does not ask for a collection: a role that keeps trying would make the node do little else.
@@ -93,6 +102,16 @@ func (r *Role) refusal() error {
 }
 
 const hintFree = "Close cursors, deallocate prepared statements, or wait for the role's other queries."
+
+// withinQuota calls count, which fails if it would exceed the quota. The role's idle statements spill to prevent that.
+func (r *Role) withinQuota(count func() error) error {
+	for count() != nil {
+		if !r.node.idle.spill(r, 1) {
+			return count() // another session may have spilled the last of them
+		}
+	}
+	return nil
+}
 
 // take counts bytes if the quota has room for them and for spare bytes more.
 func (r *Role) take(bytes, spare int64) error {

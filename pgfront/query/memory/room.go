@@ -38,6 +38,7 @@ func (r Room) Check(bytes int64) error {
 		if err := charge.Count(r.Account, bytes); err != nil {
 			return err
 		}
+		r.Account.role.makeRoom(bytes)
 		if role := r.Account.role; role.needsReserve(bytes) {
 			return role.refusal()
 		}

@@ -60,7 +60,7 @@ func (a *Account) dropSpares() {
 }
 
 // hasSpares reports whether dropping them would free enough to be worth making them again.
-func (l *Limit) hasSpares() bool { return l.spared.Load() > l.Bytes/32 }
+func (l *Limit) hasSpares() bool { return l.spared.Load() > l.margin() }
 
 func (l *Limit) dropSpares() {
 	for a := range l.accounts.Range {

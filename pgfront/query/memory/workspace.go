@@ -32,10 +32,10 @@ func (w *Workspace) Await(ctx context.Context) error {
 		return err
 	}
 	r := w.Account.role
-	if r.used.Load() > leastWorkspaces*WorkspaceBytes && r.node.held() > r.node.Bytes+r.node.Bytes/16 && !r.node.Fits(0) {
-		return r.refusal()
+	if r.used.Load() <= leastWorkspaces*WorkspaceBytes || r.node.held() <= r.node.Bytes {
+		return nil
 	}
-	return nil
+	return r.checkOverdraft()
 }
 
 // Take borrows it for a statement that has to spill without having waited. That may be a short one on a full node, and

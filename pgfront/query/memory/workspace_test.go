@@ -34,7 +34,7 @@ func TestWorkspaces(t *testing.T) {
 	})
 }
 
-// Idle cursors take no places, but cannot fill a node without a limit, or keep another role out.
+// Idle cursors take no slots, but cannot fill a node without a limit, or keep another role out.
 func TestIdleCursorsAreBounded(t *testing.T) {
 	inBank(t, func(t *testing.T, b *bank) {
 		declare := func(r *Role) error {

@@ -19,15 +19,33 @@ type File struct {
 	file   *os.File
 	blocks int64
 	free   []int64
+
+	buffered map[*RowFile]struct{} // those that may have a buffer in memory
 }
 
 // NewFile makes no file yet. limit is in bytes, less than 0 for none. admit is called before a RowFile gets a buffer.
 func NewFile(space *Space, limit int64, admit func() error) *File {
-	return &File{space: space, limit: limit, admit: admit}
+	return &File{space: space, limit: limit, admit: admit, buffered: make(map[*RowFile]struct{})}
 }
 
 // NewRowFile makes a list of rows in the file. What is written is counted in s.
 func (f *File) NewRowFile(s *Spilled) *RowFile { return &RowFile{in: f, spilled: s} }
+
+// HasRoom reports whether so many bytes would stay well within the limits.
+func (f *File) HasRoom(bytes int64) bool {
+	mayOpen := f.file != nil || f.space.files.Load() < filesOfRole/2
+	return mayOpen && (f.limit < 0 || f.limit >= bytes) && f.space.hasRoom(bytes)
+}
+
+// FreeBuffers frees the memory of all RowFiles, until they are used again. An error does them no harm.
+func (f *File) FreeBuffers() error {
+	for l := range f.buffered {
+		if err := l.freeBuffers(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // open makes the file. Once it has no name, a crash leaves nothing behind.
 func (f *File) open() (err error) {

@@ -57,10 +57,10 @@ func NewSpace(dir string, room func() (int64, error)) *Space {
 	return &Space{dir: dir, room: room, seed: maphash.MakeSeed()}
 }
 
-// HasRoom reports whether another file of so many bytes would stay well within the limits.
-func (s *Space) HasRoom(bytes int64) bool {
+// hasRoom reports whether so many bytes more would stay well within the limits.
+func (s *Space) hasRoom(bytes int64) bool {
 	room, err := s.room()
-	return err == nil && s.files.Load() < filesOfRole/2 && s.add(0)+3*bytes < room
+	return err == nil && s.add(0)+3*bytes < room
 }
 
 // Used is what all files take.

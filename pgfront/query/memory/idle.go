@@ -1,0 +1,153 @@
+package memory
+
+import (
+	"container/list"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// A cursor, a suspended portal or a slow export keeps its rows for as long as its client likes, and its session does
+// nothing meanwhile. So the session hands the statement over, and any goroutine that needs the memory spills the rows:
+//
+//	running ── Account.Park ──▶ idle ── Limit.SpillIdle, or before a refusal ──▶ spilled
+//	   ▲                         │                                                  │
+//	   └────── Ledger.Resume ────┴──────────────────────────────────────────────────┘
+//
+// Spilling only moves rows that are ready. It reads no input and evaluates no expression, so the client cannot notice
+// it. Running the query to its end instead would also free the hash table of a join, but could take any time.
+
+// idleStatements are the parked statements of a node that have something to spill.
+type idleStatements struct {
+	spilling sync.Mutex   // held for each spill, so that nobody is refused memory that is about to be freed
+	freed    atomic.Int64 // bytes that were spilled since the last forced collection
+
+	mu      sync.Mutex // guards ledgers
+	ledgers list.List  // of *Ledger, the longest idle first
+}
+
+// parking is the part of a Ledger that lets its statement spill while it is idle. The session's goroutine owns it.
+type parking struct {
+	resumable bool                // see Resume
+	offers    map[any]func() bool // by site
+	element   *list.Element       // in idleStatements.ledgers, or removed from it by a spill; nil while the statement runs
+	spilling  sync.Mutex          // held while another goroutine calls the offers
+}
+
+// Offer says how to free the memory of a site while the statement is idle. Another goroutine calls spill, maybe
+// repeatedly. It reports whether it has succeeded; the statement must be able to go on in any case.
+func (l *Ledger) Offer(site any, spill func() bool) {
+	if !l.resumable || l.Account == nil {
+		return
+	}
+	if l.offers == nil {
+		l.offers = make(map[any]func() bool)
+		l.Account.running = append(l.Account.running, l)
+	}
+	l.offers[site] = spill
+}
+
+// Resume takes the statement back for its session, and waits if it is being spilled. A statement that never calls
+// Resume is never spilled.
+func (l *Ledger) Resume() {
+	l.resumable = true
+	if l.element != nil {
+		l.unpark()
+	}
+}
+
+func (l *Ledger) unpark() {
+	idle := &l.Account.role.node.idle
+	idle.mu.Lock()
+	idle.ledgers.Remove(l.element)
+	idle.mu.Unlock()
+	l.spilling.Lock()
+	defer l.spilling.Unlock()
+	l.element, l.Account.running = nil, append(l.Account.running, l)
+}
+
+func (l *Ledger) withdrawOffers() {
+	if l.offers != nil {
+		l.Resume()
+		l.offers, l.Account.running = nil, slices.DeleteFunc(l.Account.running, func(other *Ledger) bool { return other == l })
+	}
+}
+
+// Park is called by the session's goroutine before it may wait for its client, when no statement is computing a row.
+func (a *Account) Park() {
+	if len(a.running) == 0 {
+		return
+	}
+	idle := &a.role.node.idle
+	idle.mu.Lock()
+	defer idle.mu.Unlock()
+	for _, l := range a.running {
+		l.element = idle.ledgers.PushBack(l)
+	}
+	a.running = nil
+}
+
+// SpillIdle spills idle statements while over half of the account is held. Call it several times a second.
+func (l *Limit) SpillIdle() {
+	l.idle.spill(nil, l.held()-l.idle.freed.Load()-l.half())
+	if l.idle.freed.Load() > l.margin() {
+		l.collectSpilled(0)
+	}
+}
+
+// collectSpilled frees the rows that were spilled, unless another goroutine has just done so.
+func (l *Limit) collectSpilled(wanted int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.idle.freed.Load() > 0 {
+		l.collectLocked(wanted)
+	}
+}
+
+// spill spills statements of a role, or of any role if that is nil, until so many bytes are freed. It reports whether it
+// has freed any.
+func (s *idleStatements) spill(role *Role, bytes int64) bool {
+	s.mu.Lock()
+	attempts := s.ledgers.Len() + 1 // a busy cursor comes back at once
+	s.mu.Unlock()
+	total := int64(0)
+	for ; total < bytes && attempts > 0; attempts-- {
+		freed, found := s.spillOldest(role)
+		if !found {
+			break
+		}
+		total += freed
+	}
+	return total > 0
+}
+
+func (s *idleStatements) spillOldest(role *Role) (freed int64, found bool) {
+	s.spilling.Lock()
+	defer s.spilling.Unlock()
+	l := s.lockOldest(role)
+	if l == nil {
+		return 0, false
+	}
+	defer l.spilling.Unlock()
+	for site, spill := range l.offers {
+		if spill() {
+			freed += l.release(site)
+		}
+	}
+	s.freed.Add(freed)
+	return freed, true
+}
+
+// lockOldest removes a ledger from the list, and returns it with its spilling held.
+func (s *idleStatements) lockOldest(role *Role) *Ledger {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for e := s.ledgers.Front(); e != nil; e = e.Next() {
+		if l := e.Value.(*Ledger); role == nil || l.role() == role {
+			s.ledgers.Remove(e)
+			l.spilling.Lock()
+			return l
+		}
+	}
+	return nil
+}

@@ -132,16 +132,27 @@ type Progress struct {
 	Behind   bool                // it has yet to catch up, or more are pending than wait for the next segment anyway
 	Bytes    uint64
 	Trimmed  uint64 // about how many of Bytes are for trimmed entries, in a file that has others too
+	Evicted  uint64 // the same for entries that are only in the archive
 	Failed   int    // entries whose value could not be computed
 	Obstacle string // why the last attempt to go on has failed, or ""
 }
 
+// bytesBefore estimates how much of a segment is for the entries before one.
+func bytesBefore(seg segment.Segment, id replication.EntryID) uint64 {
+	if id <= seg.First() {
+		return 0
+	}
+	return uint64(float64(seg.Bytes()) * min(1, float64(id-seg.First())/float64(seg.Len())))
+}
+
 // Progress returns how far this node has built an index of a stream.
 func (x *Index) Progress(id replication.StreamID, index segment.Fingerprint) (p Progress) {
-	s, first := x.stream(id, index), replication.EntryID(0)
+	var first, local replication.EntryID
+	s := x.stream(id, index)
 	replica, hosted := x.cfg.Engine.Progress(id)
 	if hosted {
-		first = x.cfg.Engine.Tiers.First(id, replica.First())
+		local = replica.First()
+		first = x.cfg.Engine.Tiers.First(id, local)
 	}
 	if s != nil {
 		if err := s.failure.Load(); err != nil {
@@ -149,9 +160,8 @@ func (x *Index) Progress(id replication.StreamID, index segment.Fingerprint) (p 
 		}
 		for _, seg := range s.list() {
 			p.Indexed, p.Bytes, p.Failed = seg.Last.ID, p.Bytes+seg.Bytes(), p.Failed+seg.Failures.Count
-			if seg.First() < first {
-				p.Trimmed += uint64(float64(seg.Bytes()) * min(1, float64(first-seg.First())/float64(seg.Len())))
-			}
+			trimmed := bytesBefore(seg, first)
+			p.Trimmed, p.Evicted = p.Trimmed+trimmed, p.Evicted+bytesBefore(seg, max(first, local))-trimmed
 		}
 	}
 	if hosted {

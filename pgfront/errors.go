@@ -434,7 +434,6 @@ func errStoredQuota(stream string, excess quota.Excess) error {
 			"A superuser can raise the quota with ALTER ROLE %s SET max_stored_bytes. %s", quote.Name(excess.Role), keepDatabaseLogs)
 	if excess.Indexes > 0 {
 		told.Detail += " Their indexes take " + size.Text(excess.Indexes) + "."
-		told.Hint += " Indexes do not count for retention_bytes: lower that to leave room for them, or use DROP INDEX."
 	}
 	return told
 }

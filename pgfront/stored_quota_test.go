@@ -1,13 +1,11 @@
 package pgfront_test
 
 import (
-	"errors"
-	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/walle-log/walle/archive/archivetest"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
 )
@@ -107,27 +105,35 @@ func testIndexesInQuota(t *testing.T, version state.ClusterVersion, counted stri
 	})
 }
 
-// If an index fills the quota before retention_bytes is reached, the error must say so, and its hint must help.
-func TestQuotaFilledByIndex(t *testing.T) {
-	for _, way := range []string{"DROP INDEX x", "ALTER STREAM s SET (retention_bytes = '10kB')"} {
-		t.Run(way, func(t *testing.T) {
-			enginetest.Run(t, func(t *testing.T) {
-				conn := serveVersion(t, 1, state.Version11).connect(0)
-				exec(t, conn, "CREATE STREAM s (n int) WITH (writers = 'any', retention_bytes = '1MB')")
-				for range 20 {
-					exec(t, conn, "INSERT INTO s SELECT generate_series(1, 200)")
-				}
-				var limit string
-				if err := conn.QueryRow(t.Context(), "SELECT (stored_bytes / 1024 + 15) || 'kB' FROM walle.roles").Scan(&limit); err != nil {
-					t.Fatal(err)
-				}
-				exec(t, conn, "ALTER ROLE walle SET max_stored_bytes = '"+limit+"'", "CREATE INDEX x ON s (n)", "SELECT pg_sleep(3)")
-				_, err := conn.Exec(t.Context(), "INSERT INTO s VALUES (1)")
-				if told, ok := errors.AsType[*pgconn.PgError](err); !ok || !strings.Contains(told.Hint, "DROP INDEX") {
-					t.Fatalf("got %v", err)
-				}
-				exec(t, conn, way, "SELECT pg_sleep(5)", "INSERT INTO s VALUES (1)")
-			})
-		})
-	}
+// Indexes must neither stop a stream whose retention_bytes is within the quota, nor make it keep fewer entries. A higher
+// retention_bytes does not hide them.
+func TestBoundedStreamWithIndexes(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.Version11).connect(0)
+		exec(t, conn, "ALTER ROLE walle SET max_stored_bytes = '100kB'",
+			"CREATE STREAM s (n int) WITH (writers = 'any', retention_bytes = '60kB')")
+		for _, factor := range "123456789" {
+			exec(t, conn, "CREATE INDEX ON s ((n * "+string(factor)+"))")
+		}
+		for range 30 {
+			exec(t, conn, "INSERT INTO s SELECT generate_series(1, 200)", "SELECT pg_sleep(4)")
+		}
+		eventually(t, conn, "true", "SELECT (min(entry_id) > 1 AND pg_relation_size('s') > 45000)::text FROM s")
+		exec(t, conn, "ALTER STREAM s SET (retention_bytes = '1TB')", "SELECT pg_sleep(3)")
+		refused(t, conn, "INSERT INTO s VALUES (1)", "53100")
+	})
+}
+
+// The index of an archived stream grows for ever. Only its part for local entries counts.
+func TestArchivedStreamWithIndex(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		nodes := enginetest.New(t, 1)
+		s := &served{t: t, nodes: nodes, newest: state.Version11, archive: &archivetest.Store{}}
+		s.open(nodes.Nodes[0], foundersOf(nodes))
+		conn := s.connect(0)
+		eventually(t, conn, "11", "SELECT min(cluster_version)::text FROM walle.nodes")
+		exec(t, conn, "ALTER CLUSTER SET (archive = '/archive')", "CREATE STREAM s (n int) WITH (writers = 'any', local_retention = '5s')",
+			"CREATE INDEX ON s (n)", "INSERT INTO s SELECT generate_series(1, 2000)", "SELECT pg_sleep(60)")
+		eventually(t, conn, "true", "SELECT (stored_bytes < index_bytes / 10)::text FROM walle.roles")
+	})
 }

@@ -14,11 +14,12 @@ import (
 
 // Size is what the streams of a role take, in bytes.
 type Size struct {
-	Stored  int64 // what counts for the quota: entries, and indexes that are not exempt
+	Stored  int64 // what counts for the quota: see withIndexes
 	Indexes int64 // all indexes
 }
 
-// IndexSize is what the indexes of one replica take, in bytes. Counted leaves out the exempt ones.
+// IndexSize is what the indexes of one replica take, in bytes. Counted leaves out the exempt ones, and the part for
+// entries that are only in the archive.
 type IndexSize struct{ All, Counted int64 }
 
 // IndexSizer asks a node for the IndexSize of each of some streams. They are zero if it does not answer.
@@ -113,7 +114,21 @@ func (k *Keeper) askNode(ctx context.Context, s *state.Snapshot, n replication.N
 		return sizes, nil
 	}
 	for i, x := range (*sizer)(ctx, n, descs) {
-		sizes[i] = Size{Stored: sizes[i].Stored + x.Counted, Indexes: x.All}
+		sizes[i] = Size{Stored: withIndexes(&descs[i], sizes[i].Stored, x.Counted), Indexes: x.All}
 	}
 	return sizes, nil
+}
+
+// withIndexes returns what a replica counts for the quota. Its indexes count only up to the stream's own limit of size.
+//
+// That limit counts entries alone, and promises to keep them. If indexes could take a stream beyond it, a stream whose
+// limit is within the quota could reach the quota first. It would then neither grow nor be trimmed, for ever.
+func withIndexes(d *state.Desc, entries, indexes int64) int64 {
+	total := entries + indexes
+	for _, limit := range []int64{d.Retention.Bytes, d.Local.Bytes} {
+		if limit > 0 {
+			total = min(total, limit)
+		}
+	}
+	return max(entries, total)
 }

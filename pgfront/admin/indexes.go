@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -52,24 +51,9 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 		}
 		created := &state.IndexCreated{ID: d.ID, Named: d.Name, Index: parts[0], More: parts[1:]}
 		err := s.Cluster().Catalog.Statements.ChangeIndexes(ctx, d.Name, created)
-		if err == nil {
-			warnOfQuota(s, d)
-		}
 		if engine.KindOf(err) != engine.KindExists { // otherwise another statement has just taken the name
 			return err
 		}
-	}
-}
-
-// warnOfQuota is for a stream that retention_bytes has kept within its owner's quota. With an index, the quota may come
-// first, and then nothing is ever trimmed. Counting indexes for retention_bytes would delete entries that users expect.
-func warnOfQuota(s Session, d state.Desc) {
-	now := s.Cluster().Catalog.Snapshot()
-	owner, ok := now.Rights().ByOID(d.Access.Owner)
-	if ok && owner.MaxStoredBytes() != rights.NoLimit && d.Retention.Bytes > 0 && now.ClusterVersion() >= state.Version11 {
-		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the index counts for max_stored_bytes, but not for retention_bytes").
-			WithDetail("Appends fail if role \"%s\" reaches its quota before the stream is trimmed.", owner.Name).
-			WithHint("Leave room between the two limits for index_bytes in walle.roles."))
 	}
 }
 

@@ -48,7 +48,7 @@ func (r *Registry) sizeOf(d *state.Desc, report Report) (size quota.IndexSize) {
 		p := report[d.Indexes[i].ID]
 		size.All += int64(p.Bytes - p.Trimmed)
 		if !d.Indexes[i].Exempt {
-			size.Counted += int64(p.Bytes - p.Trimmed)
+			size.Counted += int64(p.Bytes - p.Trimmed - p.Evicted)
 		}
 	}
 	return size

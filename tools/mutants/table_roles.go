@@ -21,6 +21,8 @@ func roleMutants() []mutant {
 			test: test{"pgfront", "^TestRetentionPrecedesQuota$"}, old: "HalfUsed()", new: "Reached()"},
 		{name: "an upgrade makes old indexes count for a quota", dir: "pgfront/index", file: "usage.go", rests: "progress",
 			test: test{"pgfront", "^TestIndexesInQuota$"}, old: "!d.Indexes[i].Exempt", new: "true"},
+		{name: "indexes keep a bounded stream at its quota", dir: "control/quota", file: "measure.go", rests: "progress",
+			test: test{"pgfront", "^TestBoundedStreamWithIndexes$"}, old: "total = min(total, limit)", new: ""},
 		{name: "a skipped row counts as inserted", dir: "monitor/usage", file: "outcome.go", rests: "statistics are true",
 			test: test{"pgfront", "^TestUsage"}, old: "appended--", new: ""},
 		{name: "a read that waits counts with no time", dir: "pgfront", file: "meter.go", rests: "statistics are true",

@@ -125,10 +125,10 @@ func (s *stream) build(ctx context.Context, next span, first replication.EntryID
 	if lost, ok := s.index.lost(s.id).At(next.low); ok {
 		return s.writeBlind(next.low, lost.End().Position)
 	}
-	if report, turns := s.definition.Computed, turn.Of(ctx); report != nil {
-		turn.Step(ctx)
-		before := turns.Computed()
-		defer func() { report(turns.Computed() - before) }()
+	if inTurns := s.definition.InTurns; inTurns != nil {
+		var done func()
+		ctx, done = inTurns(ctx)
+		defer done()
 	}
 	to := min(next.high, next.low-1+replication.EntryID(visitBatches*s.index.cfg.Batch))
 	list, draft := s.list(), segment.NewDraft(s.begin(next.low), span{next.low, to}.len())

@@ -8,7 +8,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/backoff"
-	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
@@ -25,12 +24,11 @@ const (
 // builder is a goroutine that writes segments. A node has one for keys, on which appends to shared streams rely, and one
 // for all other indexes. So a slow expression or a long history never holds up a key.
 type builder struct {
-	index    *Index
-	ctx      context.Context    // ends with the index, and has the builder's turns
-	newTaker func() *turn.Taker // for each goroutine
-	fetches  chan struct{}      // one element for each fetch at work
-	signal   chan struct{}      // woken is not empty
-	behind   bool               // the last round has left entries that were due
+	index   *Index
+	ctx     context.Context // ends with the index
+	fetches chan struct{}   // one element for each fetch at work
+	signal  chan struct{}   // woken is not empty
+	behind  bool            // the last round has left entries that were due
 
 	// Index.mu guards both. Only the builder's goroutine changes streams, so that reads it without the mutex.
 	streams map[replication.StreamID][]*stream
@@ -39,8 +37,7 @@ type builder struct {
 
 func newBuilder(x *Index) *builder {
 	return &builder{index: x, ctx: x.closing, fetches: make(chan struct{}, fetchesAtOnce), signal: make(chan struct{}, 1),
-		newTaker: func() *turn.Taker { return nil },
-		streams:  make(map[replication.StreamID][]*stream), woken: make(map[replication.StreamID]bool)}
+		streams: make(map[replication.StreamID][]*stream), woken: make(map[replication.StreamID]bool)}
 }
 
 // run makes the rounds.
@@ -163,7 +160,6 @@ func (b *builder) wakeLocked(id replication.StreamID) {
 
 // round visits the streams that were woken.
 func (b *builder) round() {
-	defer turn.Of(b.ctx).Rest()
 	b.index.mu.Lock()
 	woken := b.woken
 	b.woken = make(map[replication.StreamID]bool)

@@ -2,11 +2,9 @@ package keys
 
 import (
 	"context"
-	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
-	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
@@ -19,8 +17,9 @@ type Definition struct {
 	Summarized  int // as in segment.Segment
 	// NewEvaluator returns an evaluator for one goroutine. It is not used again once ctx has ended.
 	NewEvaluator func(ctx context.Context) Evaluator
-	// Computed is told how long each part of the index has taken to build. It may be nil.
-	Computed func(time.Duration)
+	// InTurns returns the context in which a part of the index is built, and a function to call afterwards. With nil,
+	// building takes no turns.
+	InTurns func(context.Context) (_ context.Context, done func())
 
 	column int // of the key
 }
@@ -31,10 +30,9 @@ type Evaluator func(e *replication.Entry, v *segment.Value)
 // Definer returns the definitions of a stream's indexes.
 type Definer func(state.Desc) []Definition
 
-// Define begins to build the indexes other than keys, in the turns of takers, which may be nil. Only the first call counts.
-func (x *Index) Define(define Definer, newTaker func() *turn.Taker) {
+// Define begins to build the indexes other than keys. Only the first call counts.
+func (x *Index) Define(define Definer) {
 	x.defined.Do(func() {
-		x.others.ctx, x.others.newTaker = turn.With(x.closing, newTaker()), newTaker
 		x.running.Go(func() { x.others.run(x.catalog.Snapshot, define, othersPause) })
 	})
 }

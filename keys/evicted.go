@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -34,10 +33,8 @@ func (s *stream) fetch(next span, first replication.EntryID) {
 		defer func() { <-b.fetches }()
 		ctx, cancel := context.WithTimeout(x.closing, fetchTimeout)
 		defer cancel()
-		turns := b.newTaker()
-		defer turns.Rest()
 		if !s.copySegment(ctx, next.low) {
-			s.note(s.build(turn.With(ctx, turns), next, first, func(run node.ScanRequest) node.Scanner { return s.scanEvicted(ctx, run) }))
+			s.note(s.build(ctx, next, first, func(run node.ScanRequest) node.Scanner { return s.scanEvicted(ctx, run) }))
 		}
 		if x.stream(s.id, s.fingerprint) != s { // it has left this node meanwhile
 			s.retain(func(segment.Segment) bool { return false })

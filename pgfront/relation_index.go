@@ -6,7 +6,6 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/index"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/reading"
@@ -16,9 +15,9 @@ import (
 func openIndexes(s *Server) *index.Registry {
 	c := &s.cfg
 	r := index.NewRegistry(index.Config{Catalog: c.Catalog, Keys: c.Keys, Peers: c.Peers, Memory: s.memory, Node: c.Node,
-		Usage: s.cluster.Usage.Local, Release: c.Version, Describe: streamDesc, SetHeader: reading.SetHeader})
+		Turns: s.turns, Usage: s.cluster.Usage.Local, Release: c.Version, Describe: streamDesc, SetHeader: reading.SetHeader})
 	if c.Keys != nil {
-		c.Keys.Define(r.Definitions, func() *turn.Taker { return s.turns.NewTaker(0) })
+		c.Keys.Define(r.Definitions)
 	}
 	return r
 }

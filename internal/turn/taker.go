@@ -18,10 +18,11 @@ const herd = 32
 // Taker takes the turns of one session. Any goroutine may call it, and a nil Taker takes none. Within its grace, a
 // statement takes no lock of the node.
 type Taker struct {
-	scheduler *Scheduler
-	role      Role
-	until     atomic.Int64 // when Step has to do more than read the clock
-	begun     atomic.Bool  // Step was called since Rest
+	scheduler  *Scheduler
+	role       Role
+	background bool         // see NewBackgroundTaker
+	until      atomic.Int64 // when Step has to do more than read the clock
+	begun      atomic.Bool  // Step was called since Rest
 
 	mu        sync.Mutex // guards what follows
 	computing bool
@@ -35,6 +36,12 @@ type Taker struct {
 
 // NewTaker returns the taker for a session of a role.
 func (s *Scheduler) NewTaker(role Role) *Taker { return &Taker{scheduler: s, role: role} }
+
+// NewBackgroundTaker returns the taker for work that the node does for a role, such as building an index. It lines up like
+// a new statement each time, since the same goroutine has work for other roles, and must not wait behind fifty scans.
+func (s *Scheduler) NewBackgroundTaker(role Role) *Taker {
+	return &Taker{scheduler: s, role: role, background: true}
+}
 
 type takerKey struct{}
 
@@ -130,7 +137,7 @@ func (t *Taker) lineUp(now time.Duration) *ticket {
 		t.computeLocked(now, free)
 		return nil
 	}
-	next := &ticket{role: t.role, first: !t.hadTurn, granted: make(chan struct{})}
+	next := &ticket{role: t.role, first: !t.hadTurn || t.background, granted: make(chan struct{})}
 	t.hadTurn = true
 	t.scheduler.exchange(ended, next)
 	return next

@@ -120,6 +120,20 @@ func TestRolesShareTime(t *testing.T) {
 	})
 }
 
+// Background work gets half of its role's time, however many statements the role runs, and none of another role's.
+func TestBackgroundWork(t *testing.T) {
+	onNode(t, 2, func(t *testing.T, n *node) {
+		n.repeat(0, 1, time.Hour)
+		n.repeat(1, 48, time.Hour)
+		time.Sleep(200 * time.Millisecond) // until all have had their first turn
+		n.running.Go(func() { n.wantProcessors(0, 0.5) })
+		const work = 20 * length
+		if took := n.compute(With(t.Context(), n.NewBackgroundTaker(1)), work); took > 5*work {
+			t.Errorf("%v of work take %v", work, took)
+		}
+	})
+}
+
 func TestShortStatementsOvertake(t *testing.T) {
 	onNode(t, 2, func(t *testing.T, n *node) {
 		n.repeat(0, 48, time.Hour)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/monitor/usage"
@@ -29,6 +30,7 @@ type Config struct {
 	Keys    *keys.Index // nil if the node builds no indexes
 	Peers   catalog.Peers
 	Memory  *memory.Limit
+	Turns   *turn.Scheduler
 	Usage   *usage.Ledger // gets the time that each role's indexes take to build
 	Node    string        // this node's name
 	Release string        // of the program
@@ -140,7 +142,7 @@ func (r *Registry) Definitions(d state.Desc) (list []keys.Definition) {
 			continue
 		}
 		definition := keys.Definition{Fingerprint: segment.Fingerprint(x.Fingerprint)}
-		definition.Computed = func(took time.Duration) { r.chargeOwner(d.ID, took) }
+		definition.InTurns = func(ctx context.Context) (context.Context, func()) { return r.inTurnsOfOwner(ctx, d.ID) }
 		if x.Ranks {
 			definition.Summarized = summarized
 		}

@@ -3,17 +3,23 @@ package index
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/quota"
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/replication"
 )
 
-// chargeOwner counts the time of building an index for the role that owns its stream now.
-func (r *Registry) chargeOwner(stream replication.StreamID, took time.Duration) {
-	if d, ok := r.cfg.Catalog.Snapshot().StreamByID(stream); ok {
-		r.cfg.Usage.Role(d.Access.Owner).Indexed(took)
+// inTurnsOfOwner is keys.Definition.InTurns. The time comes out of the share of the role that owns the stream now.
+func (r *Registry) inTurnsOfOwner(ctx context.Context, stream replication.StreamID) (_ context.Context, done func()) {
+	d, exists := r.cfg.Catalog.Snapshot().StreamByID(stream)
+	turns := r.cfg.Turns.NewBackgroundTaker(turn.Role(d.Access.Owner))
+	turns.Take(ctx)
+	return turn.With(ctx, turns), func() {
+		turns.Rest()
+		if exists {
+			r.cfg.Usage.Role(d.Access.Owner).Indexed(turns.Computed())
+		}
 	}
 }
 

@@ -20,7 +20,6 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/internal/rpc"
-	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/pace"
@@ -170,7 +169,7 @@ func (p *process) open() error {
 		index = keys.Open(keys.Config{Self: p.host.self.ID, Engine: e, Storage: p.disk, Dir: p.files, Logger: logger,
 			Batch: max(keyBatch, p.host.world.weights.keyBatch)}, c)
 		index.Register(&p.calls)
-		index.Define(defineIndexes, func() *turn.Taker { return nil })
+		index.Define(defineIndexes)
 	}
 	p.mu.Lock()
 	p.catalog, p.jobs, p.keys = c, jobs, index

@@ -217,8 +217,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 	defer func() { decided(outcomeOfClaim(err)) }()
 	s.life.turns.Pause()
 	for {
-		var r *result
-		s.meter.waitFor(func() { r, err = claimNamed(ctx, s, stmt, desc) })
+		r, err := claimNamed(ctx, s, stmt, desc)
 		if !errors.As(err, new(*access.LeaseCapped)) { // else max_lease was lowered meanwhile: the options are read again
 			return r, slow.correct(err)
 		}
@@ -308,8 +307,12 @@ func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mo
 	got, err := s.server.cfg.Engine.Claim(ctx, engine.ClaimRequest{
 		Stream: desc.ID, Config: desc.Config, Mode: mode, Place: place, FinishTakeover: true,
 		Sleeps: s.server.cfg.Catalog.Snapshot().ClusterVersion() >= state.Version9,
-		Lease:  o.lease, Writer: o.writer, Attempt: o.attempt, Quiet: o.quiet, Begun: wait.begun, Elected: elected,
+		Lease:  o.lease, Writer: o.writer, Attempt: o.attempt, Quiet: o.quiet, Begun: wait.begun,
+		Elected: func() { wait.elected(); elected() },
 	})
+	if mode == engine.Wait && place.InLine() {
+		s.meter.idle += wait.untilElected()
+	}
 	reason := wait.end()
 	if err != nil {
 		s.claims.waited.keep(desc.ID, place)

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,8 @@ type claimWait struct {
 	desc    state.Desc
 	force   bool                                // the claim fences another writer
 	own     atomic.Pointer[replication.ClaimID] // nil before the claim has begun
+	since   time.Time
+	won     atomic.Int64 // how long after since a majority has last promised it the stream; 0 before
 	cancel  context.CancelFunc
 	done    chan struct{}
 	reason  string // read after done
@@ -44,13 +47,21 @@ const claimLook = 2 * time.Second
 
 func newClaimWait(s *session, desc state.Desc, lease time.Duration, force bool, stop context.CancelCauseFunc) *claimWait {
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &claimWait{session: s, permit: s.access.PermitToClaim(&desc, lease), stop: stop, desc: desc, force: force, cancel: cancel, done: make(chan struct{})}
+	w := &claimWait{session: s, permit: s.access.PermitToClaim(&desc, lease), stop: stop, desc: desc, force: force,
+		since: time.Now(), cancel: cancel, done: make(chan struct{})}
 	quiet := !s.settings.Wants("NOTICE")
 	go w.run(ctx, quiet)
 	return w
 }
 
 func (w *claimWait) begun(id replication.ClaimID) { w.own.Store(&id) }
+
+func (w *claimWait) elected() { w.won.Store(int64(time.Since(w.since))) }
+
+// untilElected returns for how long the claim has run before it was elected, or so far.
+func (w *claimWait) untilElected() time.Duration {
+	return cmp.Or(time.Duration(w.won.Load()), time.Since(w.since))
+}
 
 // end returns what was waited for at last, as the DETAIL of an error; "" if it was not for long.
 func (w *claimWait) end() string {

@@ -25,7 +25,7 @@ type meter struct {
 	cost     usage.Cost
 	buffered int           // rows of the transaction at its start
 	stalled  time.Duration // socket.Conn.StalledInAll at its start
-	idle     time.Duration // see waitFor
+	idle     time.Duration // see waitFor; also a claim's wait in line
 }
 
 // call is a statement's run, which takes several Execute messages if the client fetches its rows in parts.
@@ -47,7 +47,7 @@ func (m *meter) begin() {
 	m.buffered, m.stalled, m.idle = len(g.payloads), s.conn.StalledInAll(), 0
 }
 
-// waitFor calls a function that waits for new entries, jobs or another writer. That lasts as long as the client likes and
+// waitFor calls a function that waits for new entries or jobs. That lasts as long as the client likes and
 // costs nothing, so its time would only hide the statements that keep a node busy. What it computes meanwhile does count.
 func (m *meter) waitFor(wait func()) {
 	turns := m.session.life.turns

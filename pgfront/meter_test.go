@@ -80,3 +80,17 @@ func TestUsageOfOverlappedInserts(t *testing.T) {
 			FROM pg_stat_statements WHERE query LIKE 'INSERT%'`)
 	})
 }
+
+// A CLAIM counts with its time, but a standby's wait in line does not.
+func TestUsageOfClaims(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		exec(t, s.connect(0), "CREATE STREAM s WITH (lease = '10s')", "CLAIM STREAM s")
+		standby := s.connect(0)
+		exec(t, standby, "SET lock_timeout = '100s'")
+		refused(t, standby, "CLAIM STREAM s", "55P03")
+		exec(t, standby, "CLAIM STREAM s FORCE") // it takes the rest of the lease
+		eventually(t, standby, "2 f, 1 t", `SELECT string_agg(concat_ws(' ', calls, total_exec_time > 1000), ', ' ORDER BY query)
+			FROM pg_stat_statements WHERE query LIKE 'CLAIM%'`)
+	})
+}

@@ -90,16 +90,20 @@ func (q *querySession) Channels() []string { return q.session.channels.names() }
 
 // ResetStatements is pg_stat_statements_reset.
 func (q *querySession) ResetStatements(role, database query.OID, queryID int64) error {
-	actor, err := q.session.access.Actor()
-	switch {
-	case err != nil:
-		return err
-	case !actor.Super():
-		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for function pg_stat_statements_reset")
-	case database == 0 || database == pgcatalog.DatabaseOID:
+	err := q.MustBeSuperuser("pg_stat_statements_reset")
+	if err == nil && (database == 0 || database == pgcatalog.DatabaseOID) {
 		q.session.server.cluster.Usage.Local.Reset(rights.OID(role), uint64(queryID))
 	}
-	return nil
+	return err
+}
+
+// MustBeSuperuser is pgcatalog.SessionStreams'.
+func (q *querySession) MustBeSuperuser(function string) error {
+	actor, err := q.session.access.Actor()
+	if err == nil && !actor.Super() {
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for function %s", function)
+	}
+	return err
 }
 
 // StreamOptions is pgcatalog.SessionStreams'.

@@ -13,6 +13,9 @@ type Place struct {
 	kept atomic.Pointer[replication.Ticket]
 }
 
+// InLine reports whether a claim has had to wait behind a writer or another claim.
+func (p *Place) InLine() bool { return !p.ticket().IsZero() }
+
 func (p *Place) ticket() replication.Ticket {
 	if p == nil || p.kept.Load() == nil {
 		return replication.Ticket{}

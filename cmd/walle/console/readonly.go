@@ -40,7 +40,7 @@ func checkReadOnly(sql string) error {
 }
 
 // signal also matches identifiers with Unicode escapes, which can spell any name.
-var signal = regexp.MustCompile(`(?i)pg_(cancel|terminate)_backend|pg_stat_statements_reset|u&"`)
+var signal = regexp.MustCompile(`(?i)pg_(cancel|terminate)_backend|pg_stat_(statements_)?reset|u&"`)
 
 func checkNoSignal(sql string) error {
 	if found := signal.FindString(sql); found != "" {

@@ -131,6 +131,9 @@ func catalogFunctions() map[string]any {
 		"pg_indexam_has_property":      Fn2(amHasProperty), "pg_index_has_property": Fn2(indexHasProperty),
 		"pg_index_column_has_property": Fn3(indexColumnHasProperty),
 		"obj_description(oid,name)":    FnN(objectDescription), "obj_description(oid)": FnN(objectDescription),
+		"pg_describe_object": Fn3(func(c *Call, catalog, object, column Value) (Value, error) {
+			return c.Catalog.DescribeObject(datum.OID(catalog.Int()), datum.OID(object.Int()), int(column.Int()))
+		}),
 		"pg_get_userbyid": Fn1(userByID), "acldefault_sql": Fn2(aclDefault),
 		"to_regclass": toReg(datum.RegclassOID, pgerrcode.UndefinedTable), "to_regnamespace": toReg(datum.RegnamespaceOID, pgerrcode.InvalidSchemaName),
 		"to_regtype": toReg(datum.RegtypeOID, pgerrcode.UndefinedObject), "to_regrole": toReg(datum.RegroleOID, pgerrcode.UndefinedObject),

@@ -183,6 +183,7 @@ func sessionFunctions() map[string]any {
 		}),
 		"pg_cancel_backend": Fn1(cancelBackend), "pg_terminate_backend": FnN(terminateBackend),
 		"pg_stat_statements_reset": FnN(resetStatements),
+		"pg_stat_reset":            Fn0(func(c *Call) (Value, error) { return datum.String(""), c.Catalog.ResetStatistics() }),
 		"pg_blocking_pids":         Fn1(func(*Call, Value) (Value, error) { return datum.ArrayValue(datum.NewArray(datum.Int4OID, nil)), nil }),
 		"pg_is_in_recovery":        constantValue(datum.Bool(false)),
 		"pg_last_wal_receive_lsn":  constantValue(Value{}), "pg_last_wal_replay_lsn": constantValue(Value{}),

@@ -134,5 +134,5 @@ func listDependencies(cat Catalog) (list []record) {
 		add("pg_attrdef", defaultOID(c.Desc, i), 'a', c.OID, c.Attnum(i))
 		add("pg_attrdef", defaultOID(c.Desc, i), 'n', sequence, 0)
 	}
-	return list
+	return append(list, extensionMembers(cat)...)
 }

@@ -8,11 +8,12 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// ScanCounts has seq_scan and idx_scan of one node, since its start. Any goroutine may call it.
+// ScanCounts has seq_scan and idx_scan of one node, since its start or pg_stat_reset. Any goroutine may call it.
 type ScanCounts struct {
 	Exists func(OID) bool // of a stream or an index
 
-	byOID sync.Map // of a stream or an index, to *atomic.Int64
+	byOID sync.Map                        // of a stream or an index, to *atomic.Int64
+	reset atomic.Pointer[statisticsReset] // the last one, or nil
 
 	mu      sync.Mutex // guards what follows, and the keys of byOID
 	size    int

@@ -53,13 +53,16 @@ func noCounts(cat Catalog, relation string) record {
 func listDatabaseStats(cat Catalog) []record {
 	appended := int64(0)
 	for _, row := range cat.rowsOf("walle", "streams") {
-		appended += row["tail_entry_id"].Int()
+		appended += cat.inserted(row).Int()
 	}
 	var list []record
 	for i, db := range listDatabases(cat) {
 		rec := noCounts(cat, "pg_stat_database")
 		rec["datid"], rec["datname"] = db["oid"], db["datname"]
 		if i == 0 { // the others are clusters with sessions and entries of their own
+			if reset := cat.lastReset(); reset != nil {
+				rec["stats_reset"] = datum.Time(reset.at)
+			}
 			rec["tup_inserted"], rec["numbackends"] = datum.Int(appended), datum.Int(int64(len(cat.rowsOf("walle", "sessions"))))
 		}
 		list = append(list, rec)
@@ -101,7 +104,7 @@ func tableStats(relation string) lister {
 				indexScans += cat.scans(k.oid(indexBit))
 			}
 			rec["seq_scan"], rec["idx_scan"] = datum.Int(cat.scans(rel.Desc().OID)), datum.Int(indexScans)
-			rec["n_tup_ins"] = row["tail_entry_id"]
+			rec["n_tup_ins"] = cat.inserted(row)
 			rec["n_live_tup"] = datum.Int(max(row["tail_entry_id"].Int()-row["first_entry_id"].Int()+1, 0))
 			list = append(list, rec)
 		}

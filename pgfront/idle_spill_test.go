@@ -18,6 +18,7 @@ import (
 var idleQueries = map[string]string{
 	"sort":   "SELECT n, note FROM s ORDER BY note",
 	"groups": "SELECT note, avg(n), array_agg(n), count(DISTINCT n) FROM s GROUP BY 1",
+	"join":   "SELECT a.note, b.note FROM s a FULL JOIN s b ON a.n = b.n + 100",
 	"window": "SELECT note, lag(note, 100) OVER (ORDER BY -n) FROM s",
 	"with":   "WITH w AS MATERIALIZED (SELECT note FROM s) SELECT note, (SELECT count(*) FROM w) FROM w",
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/query/tempfile"
 )
 
 // Sides that come in the order of their entry_ids are passed by each other (join_merge.go). Any other
@@ -44,6 +45,7 @@ type joinSide struct {
 	kept    memory.Budget
 	sieves  []*sieve
 	arena   rowArena
+	shelf   tempfile.Shelf // takes rows when an idle statement spills
 }
 
 // joinPair is what has to be joined.
@@ -134,6 +136,8 @@ func (it *joinRows) begin(p joinPair) error {
 				return err
 			}
 			if ended {
+				sides[0].offerToSpill(it.f.run, joinRowSize)
+				sides[1].offerToSpill(it.f.run, 0)
 				return cmp.Or(it.keep(sides[0], sides[1]), it.fillSieves())
 			}
 			more = more || !sides[0].full
@@ -189,7 +193,7 @@ func (s *joinSide) unpacked(i int) []Value {
 	if s.whole == nil {
 		s.whole = make([]Value, s.width)
 	}
-	return s.unpack(s.whole, s.rows[i])
+	return s.unpack(s.whole, s.shelf.Row(s.rows, i))
 }
 
 // joinRowSize is what it takes to find a row, beside the row.
@@ -300,7 +304,7 @@ func (it *joinRows) firstMatch(ctx context.Context, row []Value) (int32, error) 
 // next takes a row of the side.
 func (s *joinSide) next(ctx context.Context) (row []Value, more bool, err error) {
 	switch {
-	case s.passed < len(s.rows):
+	case s.passed < s.shelf.Len()+len(s.rows):
 		s.passed++
 		return s.unpacked(s.passed - 1), true, nil
 	case s.rest == nil:
@@ -332,7 +336,7 @@ func (it *joinRows) nextMatch() bool {
 	default:
 		it.match = -1
 	}
-	it.kept.unpack(it.out[it.kept.at:], it.kept.rows[i])
+	it.kept.unpack(it.out[it.kept.at:], it.kept.shelf.Row(it.kept.rows, int(i)))
 	if it.cond != nil {
 		it.f.row = it.out
 		v, err := it.cond.eval(&it.f)
@@ -354,7 +358,7 @@ func (it *joinRows) nextUnmatched() bool {
 	for ; it.looked < len(it.matched); it.looked++ {
 		if !it.matched[it.looked] {
 			clear(it.out[it.passing.at : it.passing.at+it.passing.width])
-			it.kept.unpack(it.out[it.kept.at:], it.kept.rows[it.looked])
+			it.kept.unpack(it.out[it.kept.at:], it.kept.shelf.Row(it.kept.rows, it.looked))
 			it.row = it.out
 			it.looked++
 			return true
@@ -400,10 +404,14 @@ func (it *joinRows) Close() error {
 }
 
 func (s *joinSide) close() error {
-	if s == nil || s.rest == nil {
+	if s == nil {
 		return nil
 	}
 	rest := s.rest
-	s.rows, s.rest = nil, nil
+	s.shelf.Drop()
+	s.rows, s.arena, s.rest = nil, rowArena{}, nil
+	if rest == nil {
+		return nil
+	}
 	return rest.Close()
 }

@@ -32,6 +32,19 @@ func (it *joinRows) divide(p joinPair) error {
 	return nil
 }
 
+// offerToSpill is for a side that gets no more rows. For each, tableBytes stay in memory. Without keys, each passing row
+// would read all kept ones from the file.
+func (s *joinSide) offerToSpill(r *run, tableBytes int64) {
+	if len(s.keys) > 0 && s.kept.IsCounted() {
+		s.kept.Unspillable = tableBytes * int64(len(s.rows))
+		r.offerToSpill(s.kept, func(f *tempfile.File) (err error) {
+			s.arena = rowArena{}
+			s.rows, err = s.shelf.Take(s.rows, f)
+			return err
+		})
+	}
+}
+
 func filled(files []*tempfile.RowFile) (n int) {
 	for _, f := range files {
 		if f.Count > 0 {

@@ -136,10 +136,10 @@ func (r *run) tempFile() *tempfile.File {
 // rowFile makes a list of rows in the statement's temporary file. What is written is counted in s.
 func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile { return r.tempFile().NewRowFile(s) }
 
-// offerToSpill lets the node free what b counts while the statement waits for its client: see memory.Ledger.Offer.
+// offerToSpill lets the node free what b counts while the statement waits for its client: see memory.Budget.Offer.
 func (r *run) offerToSpill(b memory.Budget, spill func(*tempfile.File) error) {
 	file := r.tempFile()
-	r.Ledger.Offer(b.Key(), func() bool {
+	b.Offer(func() bool {
 		defer r.Workspace.Repay()
 		return r.maySpill() && spill(file) == nil && file.FreeBuffers() == nil
 	})

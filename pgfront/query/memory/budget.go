@@ -21,6 +21,8 @@ type Budget struct {
 	// MaySpill reports whether files would take the operator's rows without an error. If so, the operator yields its memory
 	// before others have to wait. It may be nil.
 	MaySpill func() bool
+	// Unspillable is the part of Used that an Offer cannot free.
+	Unspillable int64
 	// Refused is set once a statement was told that it may keep no more.
 	Refused bool
 
@@ -85,11 +87,10 @@ func (b *Budget) count(n int64) bool {
 
 // Spilled says that the operator has put its rows into files, whose buffers take so many bytes.
 func (b *Budget) Spilled(buffers int64) {
-	_ = b.Ledger.Set(b.Key(), b.Used+buffers, 0) // if the quota has no room for them, the earlier count stays
+	_ = b.Ledger.Set(b.key(), b.Used+buffers, 0) // if the quota has no room for them, the earlier count stays
 }
 
-// Key is the site of the operator in its Ledger.
-func (b *Budget) Key() any { return [3]any{b.Site, b.What, b.Grows} }
+func (b *Budget) key() any { return [3]any{b.Site, b.What, b.Grows} }
 
 // countForRole returns an error if the role may not keep what b counts. An operator that can use files takes at most
 // half of what is left of a quota, because the operators after it may not be able to.
@@ -98,7 +99,7 @@ func (b *Budget) countForRole() error {
 	if b.Grows {
 		spare = 0
 	}
-	return b.Ledger.Set(b.Key(), b.Used, spare)
+	return b.Ledger.Set(b.key(), b.Used, spare)
 }
 
 // Refusal is the error for an operator that may keep no more.

@@ -15,7 +15,7 @@ import (
 //	   └────── Ledger.Resume ────┴──────────────────────────────────────────────────┘
 //
 // Spilling only moves rows that are ready. It reads no input and evaluates no expression, so the client cannot notice
-// it. Running the query to its end instead would also free the hash table of a join, but could take any time.
+// it. Running the query to its end instead would also free the keys of hash tables, but could take any time.
 
 // idleStatements are the parked statements of a node that have something to spill.
 type idleStatements struct {
@@ -28,23 +28,30 @@ type idleStatements struct {
 
 // parking is the part of a Ledger that lets its statement spill while it is idle. The session's goroutine owns it.
 type parking struct {
-	resumable bool                // see Resume
-	offers    map[any]func() bool // by site
-	element   *list.Element       // in idleStatements.ledgers, or removed from it by a spill; nil while the statement runs
-	spilling  sync.Mutex          // held while another goroutine calls the offers
+	resumable bool          // see Resume
+	offers    map[any]offer // by site
+	element   *list.Element // in idleStatements.ledgers, or removed from it by a spill; nil while the statement runs
+	spilling  sync.Mutex    // held while another goroutine calls the offers
 }
 
-// Offer says how to free the memory of a site while the statement is idle. Another goroutine calls spill, maybe
+// offer is a call of Budget.Offer.
+type offer struct {
+	spill func() bool
+	left  int64 // bytes that stay in memory
+}
+
+// Offer says how to free what b counts while the statement is idle. Another goroutine calls spill, maybe
 // repeatedly. It reports whether it has succeeded; the statement must be able to go on in any case.
-func (l *Ledger) Offer(site any, spill func() bool) {
+func (b *Budget) Offer(spill func() bool) {
+	l := b.Ledger
 	if !l.resumable || l.Account == nil {
 		return
 	}
 	if l.offers == nil {
-		l.offers = make(map[any]func() bool)
+		l.offers = make(map[any]offer)
 		l.Account.running = append(l.Account.running, l)
 	}
-	l.offers[site] = spill
+	l.offers[b.key()] = offer{spill, b.Unspillable}
 }
 
 // Resume takes the statement back for its session, and waits if it is being spilled. A statement that never calls
@@ -129,9 +136,9 @@ func (s *idleStatements) spillOldest(role *Role) (freed int64, found bool) {
 		return 0, false
 	}
 	defer l.spilling.Unlock()
-	for site, spill := range l.offers {
-		if spill() {
-			freed += l.release(site)
+	for site, o := range l.offers {
+		if o.spill() {
+			freed += l.lower(site, o.left)
 		}
 	}
 	s.freed.Add(freed)

@@ -17,8 +17,9 @@ func TestIdleStatementsSpill(t *testing.T) {
 		ledger := &ledgers[i]
 		ledger.Account, heap = a, heap+10*mib
 		ledger.Resume()
-		_ = ledger.Set("sort", 10*mib, 0)
-		ledger.Offer("sort", func() bool {
+		sort := Budget{Node: l, Ledger: ledger, WorkMem: 64 * mib}
+		sort.Fits(10 * mib)
+		sort.Offer(func() bool {
 			spilled, heap = append(spilled, i), heap-10*mib
 			return true
 		})

@@ -34,12 +34,15 @@ func (l *Ledger) set(site any, bytes, spare int64) error {
 	return nil
 }
 
-// release stops counting a site, and returns how many bytes it had.
-func (l *Ledger) release(site any) int64 {
+// lower counts at most so many bytes for a site, and returns the difference.
+func (l *Ledger) lower(site any, most int64) int64 {
 	l.Account.mu.Lock()
 	defer l.Account.mu.Unlock()
-	bytes := l.sites[site]
-	delete(l.sites, site)
+	bytes := l.sites[site] - most
+	if bytes <= 0 {
+		return 0
+	}
+	l.sites[site] = most
 	_ = l.Account.addLocked(-bytes, 0) // a smaller size is never refused
 	return bytes
 }

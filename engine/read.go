@@ -298,6 +298,20 @@ func (s *scanner) localRun() (node.ScanRequest, error) {
 		return emptyRun(run), nil
 	}
 	run.Stream = key
+	return s.runOn(p, run)
+}
+
+// replicaProgress is a node.Progress. Its values may change between any two calls.
+type replicaProgress interface {
+	First() replication.EntryID
+	Intact() replication.EntryID
+	Commit() replication.EntryID
+	Flush() replication.EntryID
+	Gaps() []replication.Gap
+}
+
+// runOn cuts run to the entries that a replica holds.
+func (s *scanner) runOn(p replicaProgress, run node.ScanRequest) (node.ScanRequest, error) {
 	// Read the commit before the gaps: an entry that is committed, and was in a gap then,
 	// either is still in one or has been filled.
 	commit := p.Commit()

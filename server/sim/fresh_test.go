@@ -256,6 +256,27 @@ func TestFreshTrimOnWritersNode(t *testing.T) {
 	})
 }
 
+// A second session finds nothing left to trim while the first still waits for the writer's node. It has to wait too.
+func TestFreshRepeatedTrim(t *testing.T) {
+	stageWritten(t, 3, func(s *scene, _ *session) {
+		d, earlier, first := s.stream(), s.on(1), make(chan error)
+		s.host(3).pause(100 * localTrip)
+		go func() {
+			_, err := earlier.trim(s.Context(), "s", 2)
+			first <- err
+		}()
+		s.elapse(40 * localTrip)
+		if end, _ := s.on(1).engine.Known(d.ID); end.First != 2 {
+			s.Errorf("the first trim has not reached its own node")
+		}
+		_, err := s.on(1).trim(s.Context(), "s", 2)
+		if end, _ := s.on(3).engine.Known(d.ID); err != nil || end.First != 2 {
+			s.Errorf("the stream begins at %d after the second trim: %v", end.First, err)
+		}
+		s.must(<-first)
+	})
+}
+
 // A node hears of a trim while older answers are on their way. It must not show the trim without the append before it.
 func TestFreshTrimOvertakesAnswer(t *testing.T) {
 	stageWritten(t, 1, func(s *scene, writer *session) {

@@ -47,6 +47,8 @@ type boundsCache struct {
 	links    <-chan struct{}     // closed once a link has changed
 	renewing bool                // renew was started for this value of until
 	first    replication.EntryID // the lowest entry kept, as it was known before the last question that a majority has answered
+	// firstSince is when first got its value, and askedAt when that last question was asked. Both are times of day.
+	firstSince, askedAt int64
 	// unanswered is true if no majority has answered the last question.
 	unanswered bool
 	watched    bool             // see Ends.watchCutOff
@@ -150,7 +152,7 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 	exclusive := claim != nil && claim.attempt.IsZero() && claim.Valid() > 0
 	if exclusive && e.acked[id] != nil { // not after Forget: Bounds waits for nothing then
 		if known.First > c.first {
-			c.first = known.First
+			c.first, c.firstSince = known.First, e.cfg.Clock.Wall()
 			e.cache[id] = c
 		}
 		return true, !behind
@@ -179,6 +181,7 @@ func (e *Engine) renew(id replication.StreamID, config replication.Configuration
 	defer e.mu.Unlock()
 	if c := e.cache[id]; c.until == until { // not after markStale, a drop or a recovery
 		c.until, c.renewing, c.unanswered = asked.Add(freshFor), false, false
+		c.askedAt = e.wallAt(asked)
 		e.cache[id] = c
 	}
 }
@@ -189,10 +192,21 @@ func (e *Engine) markFresh(id replication.StreamID, first replication.EntryID, l
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	c := e.cache[id]
+	if answered {
+		c.askedAt = e.wallAt(until.Add(-freshFor))
+	}
+	if first > c.first {
+		c.firstSince = e.cfg.Clock.Wall()
+	}
 	e.cache[id] = boundsCache{
 		bounds: c.bounds, complete: true, first: max(c.first, first), until: until, links: links,
-		unanswered: !answered, watched: c.watched,
+		unanswered: !answered, watched: c.watched, firstSince: c.firstSince, askedAt: c.askedAt,
 	}
+}
+
+// wallAt returns the time of day at a recent moment.
+func (e *Engine) wallAt(t replication.Time) int64 {
+	return e.cfg.Clock.Wall() - e.cfg.Clock.Now().Sub(t).Microseconds()
 }
 
 // markStale makes the next read ask a majority.

@@ -21,6 +21,8 @@ const (
 	// Fresh includes every append that was acknowledged or read before. It relies on the writer's lease. It becomes Recent
 	// on a node that reaches no majority of the members, or whose region has none.
 	Fresh
+	// FreshAnywhere is Fresh, but also asks a majority that is in other regions.
+	FreshAnywhere
 	// Linearizable includes the same appends on every node and with any clock, or fails.
 	Linearizable
 )
@@ -48,6 +50,7 @@ type Search struct {
 	ends   *Ends
 	target Target
 	level  Consistency
+	far    bool           // a Fresh search leaves its region if it has to
 	poll   *question.Poll // a question that is under way; may be nil
 
 	// These were noted before the last question.
@@ -65,6 +68,9 @@ func (s *Ends) Ask(level Consistency, targets ...Target) []Search {
 	for i, t := range targets {
 		q := &searches[i]
 		*q = Search{ends: s, target: t, level: level}
+		if level == FreshAnywhere {
+			q.level, q.far = Fresh, true
+		}
 		if level != Recent {
 			q.begin()
 		}
@@ -89,6 +95,20 @@ func (s *Ends) Find(ctx context.Context, level Consistency, t Target) (End, erro
 	return s.Ask(level, t)[0].Await(ctx)
 }
 
+// CatchUp gives this node's catalog the changes of some streams that a Fresh read would find. It asks once at most, and
+// waits for no entries.
+func (s *Ends) CatchUp(ctx context.Context, targets ...Target) {
+	if !s.catalog().KnowsAskEnd() { // no answer would tell of the catalog
+		return
+	}
+	for _, q := range s.Ask(Fresh, targets...) {
+		if q.poll != nil {
+			turn.Of(ctx).Pause()
+			q.nextTally(ctx)
+		}
+	}
+}
+
 // begin notes what this node knows before a question, and decides whether a Fresh read can have one.
 func (q *Search) begin() {
 	e, id := q.ends.engine, q.target.Stream
@@ -105,7 +125,8 @@ func (q *Search) begin() {
 	} else if p, hosted := e.node.Progress(id); hosted {
 		q.target.Writer = p.Standing().Writer
 	}
-	if q.level == Fresh && (!q.target.Config.Blocks(q.ends.catalog().IsNear) || q.ends.isCutOff(id)) {
+	inReach := q.far || q.target.Config.Blocks(q.ends.catalog().IsNear)
+	if q.level == Fresh && (!inReach || q.ends.isCutOff(id)) {
 		q.level = Recent
 	}
 }

@@ -113,6 +113,24 @@ func (ps *Pins) Fix(p *Pin, end End) {
 	}
 }
 
+// Known tells what earlier questions to a majority prove of a pin, in times of day. The pin has no trim from after trimmed,
+// and all appends and trims that were acknowledged before complete.
+func (ps *Pins) Known(p *Pin) (trimmed, complete int64) {
+	e := ps.engine
+	e.mu.Lock()
+	c := e.cache[p.Stream]
+	e.mu.Unlock()
+	if p.First > max(c.first, 1) {
+		trimmed = e.cfg.Clock.Wall()
+	} else if p.First > 1 {
+		trimmed = c.firstSince
+	}
+	if now, _ := e.Known(p.Stream); now.Commit <= p.Commit && now.First <= p.First { // or the question is newer than p
+		complete = c.askedAt
+	}
+	return trimmed, complete
+}
+
 // Take pins the entries that a read finds now, by Engine.Readable.
 func (ps *Pins) Take(ctx context.Context, req ReadRequest) (p *Pin, err error) {
 	switch {

@@ -18,6 +18,7 @@ type Streams interface {
 	TimeOf(ctx context.Context, p *engine.Pin, id replication.EntryID) (int64, error)
 	LastUntil(ctx context.Context, p *engine.Pin, after replication.EntryID, wall int64) (replication.EntryID, error)
 	FirstAt(ctx context.Context, p *engine.Pin, wall int64) (_ replication.EntryID, ok bool)
+	Known(p *engine.Pin) (trimmed, complete int64)
 }
 
 // Ask returns the present ends of pinned streams.

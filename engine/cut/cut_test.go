@@ -27,6 +27,8 @@ type world struct {
 	bounds  [3]engine.Bounds
 	running [3]*event
 	events  []event // that have ended
+
+	trimmed, complete int64 // see Known
 }
 
 func newWorld() *world {
@@ -91,6 +93,8 @@ func (w *world) FirstAt(_ context.Context, p *engine.Pin, wall int64) (first rep
 	return first + 1, true
 }
 
+func (w *world) Known(*engine.Pin) (trimmed, complete int64) { return w.trimmed, w.complete }
+
 func (w *world) ask(_ context.Context, pins []*engine.Pin) (ends []engine.End, _ error) {
 	for _, p := range pins {
 		w.stir()
@@ -129,15 +133,7 @@ func TestCutsShowStates(t *testing.T) {
 			doubts++
 			continue
 		}
-		shows := func(e event) bool {
-			return e.entry <= c.pins[e.stream].Commit && (!e.trim || e.entry < c.pins[e.stream].First)
-		}
-		for _, e := range w.events {
-			isEffect := func(later event) bool { return shows(later) && e.ended < later.began && !(e.trim && later.trim) }
-			if !shows(e) && (e.ended <= began || slices.ContainsFunc(w.events, isEffect)) {
-				t.Fatalf("seed %d: the cut %v %v %v lacks %+v of\n%v", seed, c.pins[0].Bounds, c.pins[1].Bounds, c.pins[2].Bounds, e, w.events)
-			}
-		}
+		w.check(t, seed, c, began)
 	}
 	if doubts > 1500 { // they come from trims during a question, which are far more frequent here than in life
 		t.Errorf("%d cuts are in doubt", doubts)
@@ -181,7 +177,7 @@ func TestAheadHasNoSay(t *testing.T) {
 		w.append(1)
 		return w.ask(ctx, pins)
 	})
-	if sure := w.pin(c, 0, 0, 1); sure || questions != 2 || c.pins[0].Commit != 1 {
+	if sure := w.pin(c, 0, 0, 1); !sure || questions != 2+3 || c.pins[0].Commit != 1 {
 		t.Errorf("after %d questions, sure is %v and the stream ends at %d", questions, sure, c.pins[0].Commit)
 	}
 }
@@ -203,5 +199,53 @@ func TestAsksUntilNothingIsNew(t *testing.T) {
 	})
 	if sure := w.pin(c, 0, 0, 1, 2); !sure || c.pins[0].Commit != c.pins[1].Commit {
 		t.Errorf("%d orders and %d payments, and sure is %v", c.pins[0].Commit, c.pins[1].Commit, sure)
+	}
+}
+
+// check fails unless a cut of all streams keeps C1 to C3.
+func (w *world) check(t *testing.T, seed uint64, c *Cut, began int64) {
+	shows := func(e event) bool {
+		return e.entry <= c.pins[e.stream].Commit && (!e.trim || e.entry < c.pins[e.stream].First)
+	}
+	for _, e := range w.events {
+		isEffect := func(later event) bool { return shows(later) && e.ended < later.began && !(e.trim && later.trim) }
+		if !shows(e) && (e.ended <= began || slices.ContainsFunc(w.events, isEffect)) {
+			t.Fatalf("seed %d: the cut %v %v %v lacks %+v of\n%v", seed, c.pins[0].Bounds, c.pins[1].Bounds, c.pins[2].Bounds, e, w.events)
+		}
+	}
+}
+
+// With useless clocks, a statement must still find a state that has existed whenever it says so.
+func TestStandstill(t *testing.T) {
+	const seeds = 3000
+	found := 0
+	for seed := range uint64(seeds) {
+		w := newWorld()
+		w.ahead = [3]int64{2 * maxAhead, 3 * maxAhead, 4 * maxAhead}
+		w.append(slices.Repeat([]int{0, 1, 2}, 9)...)
+		w.chance = rand.New(rand.NewPCG(seed, 0))
+		if c, began := New(w, w.ask), w.now; w.pin(c, 0, 0, 1, 2) {
+			found++
+			w.check(t, seed, c, began)
+		}
+	}
+	if found == 0 || found == seeds {
+		t.Errorf("%d of %d cuts are sure", found, seeds)
+	}
+}
+
+// Unconfirmed pins fit together only if a majority has answered after their last change, which is dated 1003 here.
+func TestQuiet(t *testing.T) {
+	for _, c := range []struct {
+		skew, trimmed, complete int64
+		want                    bool
+	}{{0, 0, 1010, true}, {0, 0, 1002, false}, {10, 0, 1010, false}, {0, 1020, 1010, false}} {
+		w := newWorld()
+		w.append(0, 1)
+		w.skew, w.trimmed, w.complete = c.skew, c.trimmed, c.complete
+		pins := []*engine.Pin{{Stream: 0, End: engine.End{Bounds: w.bounds[0]}}, {Stream: 1, End: engine.End{Bounds: w.bounds[1]}}}
+		if New(w, nil).IsQuiet(t.Context(), pins) != c.want {
+			t.Errorf("wrong result for %+v", c)
+		}
 	}
 }

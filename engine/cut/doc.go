@@ -14,6 +14,7 @@
 //	C2  It has every entry that was acknowledged before its first question.
 //	C3  It has no trim without the appends before it, and no append without the trims before it.
 //
-// Where time cannot decide, a cut says that it is in doubt: without a majority, for a stream that is dated ahead, if
-// the entries at the cut are closer than the clocks agree, or if their times cannot be read.
+// Time cannot decide for a stream that is dated ahead, if the entries at the cut are closer than the clocks agree, or if
+// their times cannot be read. A statement then looks for a moment in which only one stream changes (still.go). If it finds
+// none, or no majority answers, the cut says that it is in doubt.
 package cut

@@ -8,19 +8,24 @@ import (
 )
 
 // together cuts streams that were pinned by the same question. It only adds entries at their ends (C2). An error means doubt.
+func (c *Cut) together(ctx context.Context, pins []*engine.Pin) error {
+	ends, err := c.ask(ctx, pins)
+	if err != nil || c.byTime(ctx, pins, ends) == nil {
+		return err
+	}
+	return c.byStandstill(ctx, pins)
+}
+
+// byTime cuts pins by appended_at, unless the second question has found the same ends.
 //
 // The time of the cut is the latest among their last entries. The reader's clock would not do: if it is behind, the cut
 // would lack acknowledged entries. The first entries stay those of the first question, and the ends are at least those of
 // the second, so each trim comes with the appends before it (C3).
-func (c *Cut) together(ctx context.Context, pins []*engine.Pin) error {
-	ends, err := c.ask(ctx, pins)
-	if err != nil {
-		return err
-	}
+func (c *Cut) byTime(ctx context.Context, pins []*engine.Pin, ends []engine.End) error {
 	var doubt error
 	moved := false
 	for i, p := range pins {
-		if !p.Confirmed || !ends[i].Confirmed {
+		if !ends[i].Confirmed {
 			doubt = errDoubt
 		}
 		moved = moved || ends[i].Commit > p.Commit || ends[i].First > p.First

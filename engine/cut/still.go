@@ -1,0 +1,63 @@
+package cut
+
+import (
+	"context"
+	"math"
+
+	"github.com/walle-log/walle/engine"
+)
+
+// IsQuiet reports whether pins fit together although no majority has just confirmed them. They do if their last change is
+// older than the last answer of a majority about each of them (C1, C3). It is false if all are confirmed: Fit needs no
+// clock for those.
+func (c *Cut) IsQuiet(ctx context.Context, pins []*engine.Pin) bool {
+	if confirmed(pins) {
+		return false
+	}
+	_, skew := c.streams.Clocks()
+	changed, known := int64(0), int64(math.MaxInt64)
+	for _, p := range pins {
+		appended, err := c.endTime(ctx, p)
+		if err != nil {
+			return false
+		}
+		trimmed, complete := c.streams.Known(p)
+		if p.Confirmed {
+			complete = c.asked
+		}
+		changed, known = max(changed, appended+skew, trimmed), min(known, complete)
+	}
+	return changed < known
+}
+
+// stillRounds limits the questions of byStandstill.
+const stillRounds = 5
+
+// byStandstill cuts pins where time cannot decide. If at most one stream changes from a first question to a third, the
+// second one has found a state that existed, with any clocks: that of the instant at which the changing stream answered.
+func (c *Cut) byStandstill(ctx context.Context, pins []*engine.Pin) error {
+	var first, second []engine.End
+	for range stillRounds {
+		third, err := c.askConfirmed(ctx, pins)
+		if err != nil {
+			return err
+		}
+		if first != nil && countChanged(first, third) <= 1 {
+			for i, p := range pins {
+				p.Bounds = second[i].Bounds
+			}
+			return nil
+		}
+		first, second = second, third
+	}
+	return errDoubt
+}
+
+func countChanged(before, after []engine.End) (n int) {
+	for i := range before {
+		if before[i].Bounds != after[i].Bounds {
+			n++
+		}
+	}
+	return n
+}

@@ -57,7 +57,8 @@ func excuse(faults []Fault) string {
 }
 
 // minorities are the faults that, like the moves, leave every running node a majority of three or more members.
-var minorities = []string{"kill", "kill-leader", "term", "pause", "power", "cut", "behind", "decommission", "wipe"}
+// The fault recover logs its time without one separately.
+var minorities = []string{"kill", "kill-leader", "term", "pause", "power", "cut", "behind", "decommission", "wipe", "recover"}
 
 // reconnectWithin is how long after a fault a node may still be without its links.
 const reconnectWithin = 3 * time.Second

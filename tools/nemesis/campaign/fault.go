@@ -90,6 +90,7 @@ func (r *Run) clusterFaults() []Fault {
 	add(spare, Operations, "drain", nil, drainInVain)
 	add(spare, Operations, "drain-fully", nil, drainFully)
 	add(spare, Operations, "decommission", nil, decommission)
+	add(r.CanRecover() && len(r.recoverable()) > 0, Operations, "recover", nil, recoverStreams)
 	add(true, Operations, "wipe", nil, wipe)
 	add(streams, Operations, "wipe-restart", nil, wipeAndRestart)
 	add(streams, Operations, "damage", nil, damage)

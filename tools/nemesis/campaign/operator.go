@@ -63,10 +63,15 @@ func (o *Operator) Anywhere(what string, steps ...rig.Step) error {
 	})
 }
 
+// At repeats steps on one node until they succeed.
+func (o *Operator) At(n *rig.Node, what string, steps ...rig.Step) error {
+	return o.Insist(what, func() error { return o.on(n, steps...) })
+}
+
 // Everywhere repeats steps on each member until they succeed there.
 func (o *Operator) Everywhere(what string, steps ...rig.Step) error {
 	for _, n := range o.run.Cluster.Members() {
-		if err := o.Insist(what, func() error { return o.on(n, steps...) }); err != nil {
+		if err := o.At(n, what, steps...); err != nil {
 			return err
 		}
 	}

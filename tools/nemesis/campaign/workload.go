@@ -42,6 +42,8 @@ type Stream struct {
 	Replicas int
 	Local    string // its local limit if the run has an archive, such as "local_bytes = '16kB'"; "" is none
 	Reread   bool   // clients read its old entries, so the run fails unless the archive is read
+
+	Recoverable bool // its clients and checks go on after a recovery that loses nothing
 }
 
 // AddStream runs the statements that create a stream, which may be repeated, and makes it known to the faults.

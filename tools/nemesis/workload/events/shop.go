@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 
@@ -17,7 +18,8 @@ import (
 type Shop struct {
 	run                *campaign.Run
 	selling, reporting *campaign.Progress
-	careless           bool // the planted fault: a report's transaction is only READ COMMITTED
+	careless           bool         // the planted fault: a report's transaction is only READ COMMITTED
+	paid               atomic.Int64 // the last payment that was acknowledged
 }
 
 // keptOrders is how many orders a trim leaves.
@@ -30,8 +32,11 @@ const neverExisted = "a state that has never existed"
 // Prepare creates the streams.
 func (s *Shop) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	s.run, s.selling, s.reporting, s.careless = r, r.Track("shop"), r.Track("reports"), r.Plant(neverExisted)
+	if r.CanRecover() {
+		r.AddFaults(campaign.Fault{Name: "shop-recover", Lane: campaign.Operations, Strike: loseReceipts})
+	}
 	for _, name := range []string{"shop_orders", "shop_payments"} {
-		err = cmp.Or(err, r.AddStream(ctx, campaign.Stream{Name: name, Replicas: 3, Local: "local_retention = '2s'"},
+		err = cmp.Or(err, r.AddStream(ctx, campaign.Stream{Name: name, Replicas: 3, Local: "local_retention = '2s'", Recoverable: true},
 			"CREATE STREAM IF NOT EXISTS "+name+" WITH (lease = '1s')"))
 	}
 	return err
@@ -74,6 +79,7 @@ func (s *Shop) sell(ctx context.Context, conn *pgx.Conn) error {
 		}
 		payment++
 		if _, err = conn.Exec(ctx, "INSERT INTO shop_payments (entry_id, data) VALUES ($1, 'p')", payment); err == nil {
+			s.paid.Store(payment)
 			s.selling.Succeeded(sent)
 		}
 	}
@@ -96,7 +102,12 @@ func (v sighting) hasExisted() bool {
 		((first == firstAfterTrim(last) && paid) || (first == firstAfterTrim(last-1) && (paid || unpaid)))
 }
 
-// report reads in all ways that either show one state or fail, even on a node without a majority.
+// lacks reports whether the sighting is from before a payment.
+func (v sighting) lacks(payment int64) bool {
+	return slices.Max(append([]int64{0}, v.orders...)) < payment || (v.payment >= 0 && v.payment < payment)
+}
+
+// report reads in all ways that show one state, warn or fail, even on a node without a majority.
 func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 	const orders = "array(SELECT entry_id FROM shop_orders WHERE data = 'o' ORDER BY entry_id)"
 	const payment = "(SELECT coalesce(max(entry_id), 0) FROM shop_payments)"
@@ -106,6 +117,8 @@ func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 		repeatable = "BEGIN"
 	}
 	ways := [][]string{
+		{"BEGIN", "SELECT " + orders + ", " + payment},
+		{"BEGIN", "SELECT " + orders + ", -1"},
 		{linearizable, "SELECT " + orders + ", -1"},
 		{linearizable, "SELECT " + orders + ", " + payment},
 		{"BEGIN", "SELECT array(SELECT entry_id FROM walle.read('shop_orders', NULL) WHERE data = 'o'), -1"},
@@ -114,12 +127,17 @@ func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 		{repeatable, "SELECT NULL::bigint[], " + payment, "SELECT " + orders + ", -1"},
 	}
 	for _, way := range slices.Repeat(ways, 10) {
-		sent := s.run.Now()
+		sent, paid := s.run.Now(), s.paid.Load()
 		seen, err := s.look(ctx, conn, way[0], way[1:])
 		if err != nil {
 			return err
 		}
-		if !seen.hasExisted() {
+		if seen.lacks(paid) && s.run.PromisesFreshReads(sent) {
+			s.run.Fail("%q misses order %d or its payment: orders %v, and payments up to %d", way, paid, seen.orders, seen.payment)
+		}
+		if rig.Warned(conn) && way[0] != linearizable {
+			s.run.Count("reports with a warning", 1)
+		} else if !seen.hasExisted() {
 			s.run.Fail("%q shows %s: orders %v, and payments up to %d", way, neverExisted, seen.orders, seen.payment)
 		}
 		s.reporting.Succeeded(sent)

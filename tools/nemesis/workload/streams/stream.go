@@ -65,6 +65,8 @@ type set struct {
 	run     run
 	streams []*stream
 	clients []func(context.Context)
+
+	recoverable bool // see campaign.Stream
 }
 
 // create makes a stream with a local limit, which may be "".
@@ -81,7 +83,8 @@ func (w *set) create(ctx context.Context, s *stream, local string) error {
 	if s.keyed {
 		columns, options = "(cart text, data bytea)", options+", key = 'cart'"
 	}
-	return w.run.AddStream(ctx, campaign.Stream{Name: s.Name, Replicas: s.replicas, Local: local, Reread: local == bySize},
+	known := campaign.Stream{Name: s.Name, Replicas: s.replicas, Local: local, Reread: local == bySize, Recoverable: w.recoverable}
+	return w.run.AddStream(ctx, known,
 		fmt.Sprintf("CREATE STREAM IF NOT EXISTS %s %s WITH (%s, replicas = %d)", s.Name, columns, options, s.replicas))
 }
 

@@ -22,7 +22,7 @@ type Writers struct {
 
 // Prepare creates the streams.
 func (w *Writers) Prepare(ctx context.Context, r *campaign.Run) error {
-	w.run = run{r}
+	w.run, w.recoverable = run{r}, true
 	for i := range w.Streams {
 		s := &stream{Stream: &history.Stream{Name: fmt.Sprint("s", i+1)}, replicas: r.Nodes.Nodes, trims: i%2 == 1}
 		if i%4 >= 2 {

@@ -3,6 +3,7 @@ package pgfront
 import (
 	"context"
 	"encoding/binary"
+	"sync"
 
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/copyformat"
@@ -13,39 +14,22 @@ import (
 // copyTo sends the rows of a query as CopyData, one message a row.
 func (p *copyPlan) copyTo(ctx context.Context) error {
 	s := p.session
-	r, err := p.source.run(ctx, nil)
-	if err != nil {
-		return err
-	}
-	defer r.rows.Close()
 	out := &copyOut{session: s, plan: p, fields: p.source.columns(),
 		encoder: rowEncoder{p.codec(), s.server.memory}, encoding: p.options.LineEncoding(s.encoding.client.Load())}
 	out.writer = copyformat.Writer{Options: p.options, Columns: len(out.fields)}
-	if err := out.begin(); err != nil {
-		return err
-	}
-	n := int64(0)
-	var steps turn.Counter
-	for r.rows.Next(ctx) {
-		steps.Tick(ctx)
-		row := r.rows.Row()
-		if err := s.reserved.holdRow(ctx, row); err != nil {
-			return err
+	begin := sync.OnceValue(out.begin)
+	n, err := repeatOvertaken(func() (int64, error) {
+		r, err := p.source.run(ctx, nil)
+		if err != nil {
+			return 0, err
 		}
-		if err := out.row(ctx, row); err != nil {
-			return err
+		defer r.rows.Close()
+		if err := begin(); err != nil {
+			return 0, err
 		}
-		n++
-		s.meter.cost.Rows++
-		if err := s.out.spillRows(&s.tx.group); err != nil {
-			return err
-		}
-		if s.reserved.held() {
-			s.reserved.release()
-			out.scratch = nil
-		}
-	}
-	if err := r.rows.Err(); err != nil {
+		return out.rows(ctx, r)
+	})
+	if err != nil {
 		return err
 	}
 	out.end()
@@ -64,6 +48,32 @@ type copyOut struct {
 	head     string          // of the binary format, until it is sent with the first row: drivers look for it there
 	scratch  []byte
 	written  int64 // rows, in the format lines
+}
+
+// rows sends the rows of a result, and returns how many it has sent.
+func (c *copyOut) rows(ctx context.Context, r *result) (n int64, _ error) {
+	s := c.session
+	var steps turn.Counter
+	for r.rows.Next(ctx) {
+		steps.Tick(ctx)
+		row := r.rows.Row()
+		if err := s.reserved.holdRow(ctx, row); err != nil {
+			return n, err
+		}
+		if err := c.row(ctx, row); err != nil {
+			return n, err
+		}
+		n++
+		s.meter.cost.Rows++
+		if err := s.out.spillRows(&s.tx.group); err != nil {
+			return n, err
+		}
+		if s.reserved.held() {
+			s.reserved.release()
+			c.scratch = nil
+		}
+	}
+	return n, r.rows.Err()
 }
 
 // begin sends CopyOutResponse and the header of text and csv, if there is one.

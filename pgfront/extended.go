@@ -52,6 +52,9 @@ func (s *session) parseMessage(body []byte) error {
 		p.made = time.Now()
 		err = s.makePlan(p)
 	}
+	if err == nil && (name != "" || !s.reader.ExecuteFollows()) {
+		err = s.confirmResult(p)
+	}
 	if err != nil {
 		return err
 	}
@@ -295,7 +298,12 @@ func (s *session) execute(p *portal, most int64) error {
 		}
 	}
 	s.meter.begin()
-	err := s.executeIn(ctx, p, most)
+	var err error
+	if _, isQuery := p.prepared.audited().plan.(*selectPlan); isQuery && p.result == nil {
+		err = s.executeFirst(ctx, p, most)
+	} else {
+		err = s.executeIn(ctx, p, most)
+	}
 	if err != nil {
 		err = ended(ctx, err)
 	}
@@ -379,7 +387,7 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 
 // run starts a portal, if it does not run yet.
 func (s *session) run(ctx context.Context, p *portal) error {
-	copying, isCopy := p.prepared.plan.(*copyPlan)
+	_, isCopy := p.prepared.plan.(*copyPlan)
 	switch {
 	case isCopy && p.ended, p.result != nil && !p.result.hasRows():
 		return &pgerror.Error{Code: pgerrcode.ObjectNotInPrerequisiteState, Message: fmt.Sprintf("portal \"%s\" cannot be run", p.name)}
@@ -389,11 +397,7 @@ func (s *session) run(ctx context.Context, p *portal) error {
 	if err := p.prepared.kind.admit(ctx, s, p.prepared.stmt); err != nil {
 		return err
 	}
-	if isCopy {
-		p.ended = true
-		return copying.transfer(ctx)
-	}
-	p.role = s.access.Role()
+	p.role, p.ended = s.access.Role(), isCopy
 	r, err := s.start(ctx, p)
 	if err != nil {
 		return err

@@ -261,17 +261,28 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	if p.bare && !args[0].IsNull() {
 		return p.addBare(args[0])
 	}
-	err := p.given.stillMeant(s)
-	if err != nil {
+	if err := p.given.stillMeant(s); err != nil {
 		return nil, err
 	}
-	g := &s.tx.group
+	in := new(insertion)
+	if _, err := repeatOvertaken(func() (int64, error) { return 0, p.addRows(ctx, in, args) }); err != nil {
+		return nil, err
+	}
+	if p.desc.Shared {
+		return in.sharedResult(ctx, args)
+	}
+	return in.result(ctx, args)
+}
+
+// addRows adds all rows of the statement to the transaction's group, or none.
+func (p *insertPlan) addRows(ctx context.Context, in *insertion, args []query.Value) (err error) {
+	s, g := p.session, &p.session.tx.group
 	if p.reads {
-		if p.snapshot, err = s.reads.Snapshot(ctx, p.tables, p.query != nil && p.query.Follows()); err != nil {
-			return nil, err
+		if p.snapshot, err = s.snapshot(ctx, p.tables, p.query != nil && p.query.Follows()); err != nil {
+			return err
 		}
 	}
-	in := &insertion{plan: p, group: g, start: len(g.payloads)}
+	*in = insertion{plan: p, group: g, start: len(g.payloads)}
 	if p.query != nil {
 		err = in.addQuery(ctx, args)
 	} else {
@@ -282,12 +293,8 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	}
 	if err != nil {
 		g.cut(in.start)
-		return nil, err
 	}
-	if p.desc.Shared {
-		return in.sharedResult(ctx, args)
-	}
-	return in.result(ctx, args)
+	return err
 }
 
 // openGroup makes the transaction's group one for the plan's stream.

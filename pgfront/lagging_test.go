@@ -1,14 +1,102 @@
 package pgfront_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 )
+
+// laggingReader returns a session that has run some statements, and whose node has then missed a change of stream s.
+func laggingReader(t *testing.T, before []string, change ...string) *pgx.Conn {
+	s := serve(t, 3)
+	exec(t, s.connect(0), "CREATE STREAM s (n text, o int)", "CLAIM STREAM s", "INSERT INTO s VALUES ('first')", "RELEASE STREAM s",
+		"CREATE STREAM next (m int, n text)", "CLAIM STREAM next", "INSERT INTO next VALUES (0, 'second')", "RELEASE STREAM next")
+	writer := slices.IndexFunc(s.nodes.Nodes, func(n *enginetest.Node) bool { return n.Engine.HasClaim(replication.SystemStream) })
+	lagging := (writer + 1) % 3
+	reader := s.connect(lagging)
+	exec(t, reader, before...)
+	s.nodes.Lose(func(e replication.Envelope) bool {
+		_, appends := e.Msg.(replication.Append)
+		return appends && e.Stream == replication.SystemStream && e.To == s.nodes.Nodes[lagging].Peer.ID
+	})
+	exec(t, s.connect(writer), change...)
+	time.Sleep(10 * time.Millisecond)
+	return reader
+}
+
+// However a client asks, a new statement must have the columns that another node has acknowledged.
+func TestLaggingNodeFindsColumns(t *testing.T) {
+	const all = "SELECT * FROM s WHERE entry_id = 1"
+	names := func(r *pgconn.ResultReader) (list string, err error) {
+		for _, f := range r.FieldDescriptions() {
+			list += "," + f.Name
+		}
+		_, err = r.Close()
+		return list, err
+	}
+	type way func(context.Context, *pgconn.PgConn) (string, error)
+	simple := func(text string) way {
+		return func(ctx context.Context, c *pgconn.PgConn) (list string, _ error) {
+			results := c.Exec(ctx, text)
+			for results.NextResult() {
+				list, _ = names(results.ResultReader()) // Close returns the error too
+			}
+			return list, results.Close()
+		}
+	}
+	prepared := func(name string) way {
+		return func(ctx context.Context, c *pgconn.PgConn) (string, error) {
+			told, err := c.Prepare(ctx, name, all, nil)
+			if err != nil {
+				return "", err
+			}
+			return names(c.ExecPrepared(ctx, name, nil, nil, make([]int16, len(told.Fields))))
+		}
+	}
+	ways := map[string]way{
+		"simple": simple(all), "no rows": simple("TABLE s LIMIT 0"), "named": prepared("q"), "described": prepared(""),
+		"PREPARE":    simple("PREPARE q AS " + all + "; EXECUTE q"),
+		"cursor":     simple("BEGIN; DECLARE c CURSOR FOR " + all + "; FETCH c"),
+		"repeatable": simple("BEGIN ISOLATION LEVEL REPEATABLE READ; " + all),
+		"unnamed": func(ctx context.Context, c *pgconn.PgConn) (string, error) {
+			return names(c.ExecParams(ctx, all, nil, nil, nil, nil))
+		},
+		"COPY": func(ctx context.Context, c *pgconn.PgConn) (string, error) {
+			var out strings.Builder
+			_, err := c.CopyTo(ctx, &out, "COPY ("+all+") TO STDOUT (FORMAT csv, HEADER)")
+			return strings.Split(out.String(), "\n")[0], err
+		},
+	}
+	for change, want := range map[string]string{"ADD COLUMN m int": ",n,o,m", "RENAME COLUMN o TO m": ",n,m", "DROP COLUMN o": ",n"} {
+		for name, read := range ways {
+			t.Run(change+"/"+name, func(t *testing.T) {
+				enginetest.Run(t, func(t *testing.T) {
+					reader := laggingReader(t, []string{all, all, all}, "ALTER STREAM s "+change) // the session keeps that plan
+					if got, err := read(t.Context(), reader.PgConn()); err != nil || !strings.HasSuffix(got, want) {
+						t.Errorf("the columns are %q, %v", got, err)
+					}
+				})
+			})
+		}
+	}
+}
+
+// An INSERT that is planned again must copy the new column, and only once.
+func TestLaggingNodeCopiesColumns(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := laggingReader(t, []string{"CREATE TABLE copies (doc jsonb)"}, "ALTER STREAM s ADD COLUMN m int")
+		exec(t, conn, "INSERT INTO copies SELECT to_jsonb(s) FROM s RETURNING doc")
+		eventually(t, conn, "{t}", "SELECT array_agg(doc ? 'm')::text FROM copies")
+	})
+}
 
 // A prepared query on a node that has missed a change must behave as on any other node.
 func TestLaggingNodePlansAgain(t *testing.T) {
@@ -19,25 +107,16 @@ func TestLaggingNodePlansAgain(t *testing.T) {
 		want         string // the value, or the end of the error
 	}{
 		{"default", "SELECT n FROM s", swap, "second"},
+		{"default", "SELECT n FROM s", []string{"ALTER STREAM s ADD COLUMN m int"}, "first"},
+		{"default", "SELECT * FROM s", []string{"ALTER STREAM s ADD COLUMN m int"}, "(SQLSTATE 0A000)"},
+		{"default", "SELECT n FROM s", []string{"ALTER STREAM s RENAME COLUMN n TO m"}, "(SQLSTATE 42703)"},
 		{"linearizable", "SELECT n FROM s", swap, "second"},
 		{"linearizable", "SELECT n FROM s", []string{"ALTER STREAM s ADD COLUMN m int"}, "first"},
 		{"linearizable", "SELECT * FROM s", []string{"ALTER STREAM s ADD COLUMN m int"}, "(SQLSTATE 0A000)"},
 	} {
 		t.Run(c.level, func(t *testing.T) {
 			enginetest.Run(t, func(t *testing.T) {
-				s := serve(t, 3)
-				exec(t, s.connect(0), "CREATE STREAM s (n text)", "CLAIM STREAM s", "INSERT INTO s VALUES ('first')", "RELEASE STREAM s",
-					"CREATE STREAM next (m int, n text)", "CLAIM STREAM next", "INSERT INTO next VALUES (0, 'second')", "RELEASE STREAM next")
-				writer := slices.IndexFunc(s.nodes.Nodes, func(n *enginetest.Node) bool { return n.Engine.HasClaim(replication.SystemStream) })
-				lagging := (writer + 1) % 3
-				reader := s.connect(lagging)
-				exec(t, reader, "SET read_consistency = '"+c.level+"'", "PREPARE q AS "+c.query)
-				s.nodes.Lose(func(e replication.Envelope) bool {
-					_, appends := e.Msg.(replication.Append)
-					return appends && e.Stream == replication.SystemStream && e.To == s.nodes.Nodes[lagging].Peer.ID
-				})
-				exec(t, s.connect(writer), c.change...)
-				time.Sleep(10 * time.Millisecond)
+				reader := laggingReader(t, []string{"SET read_consistency = '" + c.level + "'", "PREPARE q AS " + c.query}, c.change...)
 				switch r := reader.PgConn().ExecPrepared(t.Context(), "q", nil, nil, nil).Read(); {
 				case r.Err != nil && strings.HasSuffix(r.Err.Error(), c.want):
 				case r.Err != nil || len(r.Rows) != 1 || string(r.Rows[0][0]) != c.want:

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"sync/atomic"
@@ -160,6 +161,17 @@ func (o *output) sendColumns(fields []query.Field, formats []int16) error {
 		return nil
 	}
 	return o.sendRowDescription(fields, formats)
+}
+
+// retractColumns removes a description of rows, and reports whether it was the last message and had not been sent.
+func (o *output) retractColumns(fields []query.Field, formats []int16) bool {
+	end := o.Len()
+	found := o.sendColumns(fields, formats) == nil && bytes.HasSuffix(o.Bytes()[:end], o.Bytes()[end:])
+	if found {
+		end -= o.Len() - end
+	}
+	o.Truncate(end)
+	return found
 }
 
 // sendRowDescription describes rows; formats are as Bind gave them.

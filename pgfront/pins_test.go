@@ -1,6 +1,7 @@
 package pgfront_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -94,9 +95,45 @@ func TestUnneededStreamWithoutMajority(t *testing.T) {
 		exec(t, conn, "CREATE STREAM a (n int) WITH (writers = 'any', members = '{n1}')", "INSERT INTO a VALUES (7)",
 			"CREATE STREAM dead (n int) WITH (members = '{n3}')")
 		s.nodes.Nodes[2].Stop()
-		exec(t, conn, "SELECT n FROM dead WHERE false")
+		for _, query := range []string{"SELECT n FROM dead WHERE false", "SELECT * FROM dead WHERE 1 = 0 ORDER BY n", "TABLE dead LIMIT 0"} {
+			began := time.Now()
+			exec(t, conn, query)
+			if took := time.Since(began); took > 300*time.Millisecond { // by the clock of the bubble
+				t.Errorf("%s waits for %v", query, took)
+			}
+		}
 		eventually(t, conn, "7", "SELECT coalesce((SELECT n FROM a), (SELECT n FROM dead))::text")
 		_, err := conn.Exec(t.Context(), "SELECT n FROM a UNION ALL SELECT n FROM dead")
 		wantError(t, "a read of both", err, "57P03")
 	})
+}
+
+// A statement whose entries are erased starts again, unless it has returned a row.
+func TestOvertakenStatement(t *testing.T) {
+	const late = "SELECT (SELECT sum(n) FROM s) FROM pg_sleep(20)"
+	for query, want := range map[string]string{
+		late:                            "SELECT 1",
+		"COPY (" + late + ") TO STDOUT": "COPY 1",
+		"INSERT INTO sums SELECT 0 UNION ALL " + late: "INSERT 0 2",
+		"SELECT 0 UNION ALL " + late:                  "",
+	} {
+		t.Run(want, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				s := serve(t, 1)
+				admin, reader := s.connect(0), s.connect(0)
+				exec(t, admin, "CREATE TABLE s (n int)", "CREATE TABLE sums (n int)", "INSERT INTO s VALUES (1), (2)")
+				running := reader.PgConn().Exec(t.Context(), query)
+				time.Sleep(time.Second)
+				exec(t, admin, "TRIM STREAM s TO 2")
+				if results, err := running.ReadAll(); want == "" {
+					wantError(t, query, err, "22023")
+				} else if err != nil || results[0].CommandTag.String() != want {
+					t.Errorf("%s: %v, %v", query, results, err)
+				}
+				if strings.HasPrefix(want, "INSERT") {
+					eventually(t, admin, "{0,2}", "SELECT array_agg(n)::text FROM sums")
+				}
+			})
+		})
+	}
 }

@@ -2,7 +2,6 @@ package pgfront
 
 import (
 	"context"
-	"slices"
 
 	"github.com/jackc/pgerrcode"
 
@@ -69,6 +68,8 @@ func (s *session) refresh(p *prepared, columnsLater bool) error {
 		}
 	} else if p.names.wantsFreshNames() {
 		_, _ = p.names.confirm(listTimeout, p.deps) // a tail goes on with the names that this node knows
+	} else if !columnsLater {
+		s.catchUp(p)
 	}
 	snapshot := s.server.cfg.Catalog.Snapshot()
 	p.names.reset(snapshot)
@@ -77,40 +78,6 @@ func (s *session) refresh(p *prepared, columnsLater bool) error {
 	}
 	p.from = snapshot.Version()
 	return nil
-}
-
-// learnsColumns reports whether p needs fresh columns, and gets them without a round trip of their own: a query that
-// pins its streams brings this node's catalog up to date. At a higher isolation level they may be pinned already.
-func (s *session) learnsColumns(p *prepared) bool {
-	q, isQuery := p.plan.(*selectPlan)
-	if !isQuery || !p.names.needsFreshColumns() || p.names.follows || s.settings.Isolation() != "read committed" {
-		return false
-	}
-	return !slices.ContainsFunc(p.deps, func(d dependency) bool { return !q.prepared.HasTable(streamOID(d.id)) })
-}
-
-// start runs the plan of a portal. A query may find only then that its node had missed a change of columns, or a swap of
-// streams. It has returned no row yet, so it can be planned again.
-func (s *session) start(ctx context.Context, portal *portal) (*result, error) {
-	p := portal.prepared
-	r, err := p.plan.run(ctx, portal.args)
-	_, isQuery := p.plan.(*selectPlan)
-	if !isQuery || !(portal.columnsLater || pgerror.HasCode(err, pgerrcode.SerializationFailure)) {
-		return r, err
-	}
-	if now := (resolver{session: s}); now.now().Version() == p.from || !now.outdates(p.deps) {
-		return r, err
-	}
-	if err == nil {
-		_ = r.rows.Close() // nothing was read
-	}
-	if failed := s.replan(p, p.params(), hashFields(p.columns())); failed != nil {
-		if portal.columnsLater {
-			return nil, failed
-		}
-		return nil, err // the statement may not be a prepared one, so a cached plan would explain nothing
-	}
-	return p.plan.run(ctx, portal.args)
 }
 
 // replan replaces the plan of p. The client has been told the types of its parameters and its result, so they stay.
@@ -146,6 +113,6 @@ func planUnsupported(_ *session, stmt *sql.Unsupported, _ []query.OID, _ *resolv
 func (s *session) env(r *resolver, types []query.OID) query.Env {
 	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
 		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.mayRead,
-		Snapshot: s.reads.Snapshot,
+		Snapshot: s.snapshot,
 		NoteTail: func() { r.follows = true }}
 }

@@ -30,6 +30,9 @@ func prepare(ctx context.Context, s *session, stmt *sql.Prepare) error {
 	if err := s.makePlan(p); err != nil {
 		return err
 	}
+	if err := s.confirmResult(p); err != nil {
+		return err
+	}
 	return s.keepStatement(p)
 }
 
@@ -54,7 +57,7 @@ func planExecute(s *session, stmt *sql.Execute, _ []query.OID, _ *resolver) (sta
 	if p.plan == nil {
 		return nil, pgerror.Unsupported("EXECUTE of an empty statement")
 	}
-	if err := s.refresh(p, false); err != nil {
+	if err := s.refresh(p, !p.names.needsFreshColumns()); err != nil {
 		return nil, err
 	}
 	if want := len(p.params()); want != len(stmt.Args) {

@@ -39,6 +39,7 @@ type served struct {
 
 	alive       func(replication.NodeID) bool // as in catalog.Config
 	repairAfter time.Duration
+	regions     map[string]string    // by the names of the nodes
 	newest      state.ClusterVersion // that the nodes announce
 	archive     archive.Store        // nil if the cluster never gets one
 }
@@ -71,7 +72,7 @@ func (s *served) open(node *enginetest.Node, founders []state.Node) {
 		Engine: node.Engine, Meta: node.Store, Peers: node.Net, Founders: founders, Random: rand.Uint64,
 		Alive: s.alive, RepairAfter: s.repairAfter,
 		Self: state.Node{ID: node.Peer.ID, Name: node.Peer.Name, PeerAddr: node.Peer.Addr, SQLAddr: "here", Version: "test",
-			Newest: s.newest},
+			Newest: s.newest, Region: s.regions[node.Peer.Name]},
 		OnFatal: func(err error) {
 			if engine.KindOf(err) != engine.KindShuttingDown { // a test that stops a node closes the engine first
 				t.Errorf("catalog of %s: %v", node.Peer.Name, err)

@@ -69,6 +69,7 @@ type session struct {
 	statements statements
 	plans      planCache
 	portals    portals
+	unchecked  *prepared // the statement that is starting, until snapshot has checked its plan
 	// insertPortal is the memory of the unnamed portal if that is an INSERT of parameters, without RETURNING.
 	insertPortal portal
 	followers    int             // open scans that follow a stream

@@ -72,8 +72,12 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 		}
 	}
 	markReturned(q.plan)
-	return &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: a.simplify(q.plan),
-		reads: a.reads, tables: a.tables}, nil
+	p := &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: a.simplify(q.plan), reads: a.reads}
+	p.readsNothing = a.readsNothing(p.root)
+	if !p.readsNothing {
+		p.tables = a.tables
+	}
+	return p, nil
 }
 
 // assignUnknown gives literals and parameters whose type nothing tells that of the column of

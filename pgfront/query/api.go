@@ -186,9 +186,11 @@ type Prepared struct {
 	root   planNode
 	reads  []relation.Relation
 	tables []relation.Relation
+
+	readsNothing bool
 }
 
-// HasTable reports whether the statement names a relation in FROM.
+// HasTable reports whether a relation is among the tables of the statement's snapshot.
 func (p *Prepared) HasTable(oid OID) bool {
 	return slices.ContainsFunc(p.tables, func(r relation.Relation) bool { return r.Desc().OID == oid })
 }

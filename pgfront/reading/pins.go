@@ -4,12 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/cut"
 	"github.com/walle-log/walle/pgfront/hazard"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/replication"
@@ -135,9 +132,7 @@ func (ps *Pins) fit(ctx context.Context, added []*streamView) error {
 	if len(ps.list) > 0 {
 		first = ps.list[0].Name
 	}
-	err := rd.Hazards.Check(hazard.SkewedSnapshot, pgerror.Newf(pgerrcode.Warning,
-		"the transaction may see streams \"%s\" and \"%s\" at different instants", first, added[len(added)-1].desc.Name).
-		WithDetail("They could not be cut at one time, so an entry may be seen without an earlier one of the other stream.").
+	err := rd.Hazards.Check(hazard.SkewedSnapshot, errSkewed("transaction", first, added[len(added)-1].desc.Name).
 		WithHint("Repeat the transaction, and read all its streams in its first query."))
 	ps.skewed = err == nil
 	return err

@@ -19,7 +19,7 @@ type streamRows struct {
 	before, after [][]query.Value
 	stream        *Stream
 	permit        access.Permit // to read the stream; it is checked for each page
-	kept          *KeptPin      // nil unless the transaction keeps the pin of scan
+	view          *streamView   // that has the pin of scan; may be nil
 	readers       Delivery      // nil unless the session has claimed a consumer
 
 	entryDecoder
@@ -155,7 +155,7 @@ func (r *streamRows) nextPage(ctx context.Context) bool {
 		}
 		return r.show(ctx, e)
 	}
-	if r.err = r.kept.Explain(r.scan.Err()); r.err != nil {
+	if r.err = r.view.explain(r.scan.Err()); r.err != nil {
 		return false
 	}
 	return r.nextOf(&r.after)

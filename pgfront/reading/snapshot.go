@@ -5,6 +5,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/cut"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/replication"
 )
@@ -36,7 +37,7 @@ func (rd *Reader) Snapshot(ctx context.Context, tables []relation.Relation, grow
 }
 
 // pinReachable leaves out the streams without a majority, which fail only when they are read. The statement may not need
-// them, as when a driver asks for the columns with WHERE false. failure is that of all views together.
+// them, as in a branch that its parameters rule out. failure is that of all views together.
 func (rd *Reader) pinReachable(ctx context.Context, views []*streamView, failure error) error {
 	if len(views) == 1 {
 		views[0].failure = failure
@@ -63,13 +64,40 @@ func (rd *Reader) pinViews(ctx context.Context, views []*streamView) error {
 		return kept.pin(ctx, views)
 	}
 	p := rd.newPinner()
-	if err := p.pin(ctx, views); err != nil || len(views) == 1 || rd.Settings.ReadsLocal() {
+	if len(views) == 1 || views[0].growing || rd.Settings.ReadsLocal() {
+		return p.pin(ctx, views)
+	}
+	return p.pinTogether(ctx, views)
+}
+
+// pinTogether pins the streams of a statement at READ COMMITTED, and cuts them at one time.
+//
+// Ends that no majority has confirmed lag by different amounts. Unless the streams have been quiet, the cut therefore asks
+// with the next stronger level: a recent read asks within its region, and a default one beyond it.
+func (p *pinner) pinTogether(ctx context.Context, views []*streamView) error {
+	c := cut.New(p.reader.Engine.Pins, p.askAgain)
+	c.Begin()
+	if err := p.pin(ctx, views); err != nil {
 		return err
 	}
-	// A doubt is no hazard at this level: programs that read without a majority, or from afar, rely on getting rows.
-	cut.New(rd.Engine.Pins, p.askAgain).Fit(ctx, pinsOf(views), nil)
-	if p.level == engine.Linearizable && p.unanswered != nil {
+	pins := pinsOf(views)
+	if c.IsQuiet(ctx, pins) {
+		return nil
+	}
+	switch p.level {
+	case engine.Recent:
+		p.level = engine.Fresh
+	case engine.Fresh:
+		p.level = engine.FreshAnywhere
+	}
+	switch sure := c.Fit(ctx, pins, nil); {
+	case p.level == engine.Linearizable && p.unanswered != nil:
 		return p.unanswered
+	case !sure && ctx.Err() == nil:
+		// Even a strict session is only warned. The result is right for streams that do not depend on each other, and
+		// released programs rely on getting it without a majority.
+		p.reader.Hazards.Warn(hazard.SkewedSnapshot, errSkewed("statement", views[0].desc.Name, views[len(views)-1].desc.Name).
+			WithHint("Run the statement again with the default read_consistency. If the warning stays, check nodes and clocks with walle status."))
 	}
 	return context.Cause(ctx)
 }

@@ -3,6 +3,7 @@ package reading
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -138,7 +139,20 @@ func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (relation
 		return nil, err
 	}
 	rows, err := v.scan(ctx, spec)
-	return rows, v.kept.Explain(err)
+	return rows, v.explain(err)
+}
+
+// explain marks the error for pinned entries that are erased, since new pins would not meet it. v may be nil.
+func (v *streamView) explain(err error) error {
+	switch trim, ok := errors.AsType[*engine.Error](err); {
+	case !ok || v == nil || trim.Kind != engine.KindTrimmed || trim.First <= v.pin.First:
+		return err
+	case v.kept != nil:
+		return v.kept.Explain(err)
+	case v.growing:
+		return err
+	}
+	return Overtaken{err}
 }
 
 func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
@@ -164,7 +178,7 @@ func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation
 		spec.Entries.From = int64(req.From)
 	}
 	rows := r.newRows(v.watchHistories(scan, spec), spec)
-	rows.before, rows.after, rows.kept = own[:before], own[before:], v.kept
+	rows.before, rows.after, rows.view = own[:before], own[before:], v
 	return rows, nil
 }
 

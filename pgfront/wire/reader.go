@@ -106,6 +106,22 @@ func (r *Reader) Peek() (kind byte, body []byte, ok bool) {
 	return message[0], message[5:], true
 }
 
+// ExecuteFollows reports whether an Execute has arrived, with only a Bind and a Describe of a portal before it.
+func (r *Reader) ExecuteFollows() bool {
+	rest := NewBody(r.Rest())
+	kind := rest.Byte()
+	if kind == 'B' {
+		rest.Bytes(int(rest.Int32()) - 4)
+		kind = rest.Byte()
+	}
+	if kind == 'D' {
+		if body := rest.Bytes(int(rest.Int32()) - 4); len(body) > 0 && body[0] == 'P' {
+			kind = rest.Byte()
+		}
+	}
+	return kind == 'E' && !rest.Broken()
+}
+
 // Rest returns what was read ahead, for a connection that this Reader does not read any more.
 func (r *Reader) Rest() []byte { return r.buf[r.start:r.end] }
 

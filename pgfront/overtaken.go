@@ -1,0 +1,38 @@
+package pgfront
+
+import (
+	"context"
+	"errors"
+
+	"github.com/walle-log/walle/pgfront/reading"
+)
+
+// maxOvertaken limits how often one statement starts again.
+const maxOvertaken = 8
+
+// repeatOvertaken runs a statement, and again with new pins if a trim has erased its entries before it has returned a row.
+// Members of release 0.7 erase at once, and so do those that are short of space. Without this, even the shortest query of a
+// stream that is often trimmed would fail there.
+func repeatOvertaken(run func() (rows int64, err error)) (rows int64, err error) {
+	for range maxOvertaken {
+		rows, err = run()
+		if _, overtaken := errors.AsType[reading.Overtaken](err); !overtaken || rows > 0 {
+			break
+		}
+	}
+	return rows, err
+}
+
+// executeFirst is executeIn for a query that has not started.
+func (s *session) executeFirst(ctx context.Context, p *portal, most int64) error {
+	_, err := repeatOvertaken(func() (int64, error) {
+		if p.result != nil {
+			_ = p.result.rows.Close() // they have failed
+			p.result = nil
+		}
+		before := s.meter.cost.Rows
+		err := s.executeIn(ctx, p, most)
+		return s.meter.cost.Rows - before, err
+	})
+	return err
+}

@@ -1,0 +1,151 @@
+package pgfront
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+// A plan is made with this node's catalog, which may lack an ALTER that another node has acknowledged. The members of a
+// stream tell of such a change when a statement asks them where the stream ends. So the usual statement needs no question
+// about its columns:
+//
+//  1. It is planned, and its result is described, but that description waits in the output buffer.
+//  2. It pins its streams, which brings the catalog up to date. It has had no effect yet.
+//  3. If its plan has become outdated, it is planned, described and started again.
+//
+// A client that prepares a statement, or binds a portal for later, relies on the columns before step 2. Then the members are
+// asked at once.
+
+// errOutdated ends step 2.
+var errOutdated = errors.New("the plan is outdated")
+
+// pinningPlan returns the part of a plan that pins streams before anything has an effect, or nil.
+func pinningPlan(plan statementPlan) statementPlan {
+	switch p := plan.(type) {
+	case *selectPlan:
+		return p
+	case *insertPlan:
+		if p.reads {
+			return p
+		}
+	case *declarePlan:
+		return pinningPlan(p.query.plan)
+	case *executePlan:
+		return pinningPlan(p.inner.plan)
+	case *copyPlan:
+		if p.source != nil {
+			return p.source
+		}
+	}
+	return nil
+}
+
+// learnsColumns reports whether a statement that is being bound may leave the check of its columns to step 2. A
+// linearizable one must be sure to ask then: above READ COMMITTED, its streams may be pinned already.
+func (s *session) learnsColumns(p *prepared) bool {
+	if pinningPlan(p.plan) == nil || !s.reader.ExecuteFollows() {
+		return false
+	}
+	if !p.names.needsFreshColumns() {
+		return true
+	}
+	q, isQuery := p.plan.(*selectPlan)
+	if !isQuery || p.names.follows || s.settings.Isolation() != "read committed" {
+		return false
+	}
+	return !slices.ContainsFunc(p.deps, func(d dependency) bool { return !q.prepared.HasTable(streamOID(d.id)) })
+}
+
+// catchUp gives this node the changes of a statement's streams that a default read has to know.
+func (s *session) catchUp(p *prepared) {
+	if pinningPlan(p.plan) == nil || p.names.follows || s.reads.Consistency() != engine.Fresh {
+		return
+	}
+	var targets []engine.Target
+	for _, d := range p.audited().deps {
+		if stream, ok := s.server.cfg.Catalog.Snapshot().StreamByID(d.id); ok {
+			targets = append(targets, engine.Target{Stream: stream.ID, Config: stream.Config})
+		}
+	}
+	s.server.cfg.Engine.Ends.CatchUp(s.life.running(), targets...)
+}
+
+// confirmResult makes sure that a new plan has the present columns, before its client comes to rely on them.
+func (s *session) confirmResult(p *prepared) error {
+	if p.columns() == nil {
+		return nil
+	}
+	s.catchUp(p)
+	if s.isOutdated(p) {
+		return s.makePlan(p)
+	}
+	return nil
+}
+
+func (s *session) isOutdated(p *prepared) bool {
+	now, p := resolver{session: s}, p.audited()
+	return now.now().Version() != p.from && now.outdates(p.deps)
+}
+
+// snapshot is query.Env's, and step 2.
+func (s *session) snapshot(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
+	p := s.unchecked
+	s.unchecked = nil
+	sn, err := s.reads.Snapshot(ctx, tables, growing)
+	if p == nil || (err != nil && !pgerror.HasCode(err, pgerrcode.SerializationFailure)) {
+		return sn, err
+	}
+	if q, isQuery := pinningPlan(p.plan).(*selectPlan); isQuery && q.prepared.ReadsNothing() {
+		s.catchUp(p)
+	}
+	if s.isOutdated(p) {
+		return nil, errOutdated
+	}
+	return sn, err
+}
+
+// start runs the plan of a portal. A second plan needs no check: it has all changes from before the statement began.
+func (s *session) start(ctx context.Context, p *portal) (*result, error) {
+	if !p.columnsLater || pinningPlan(p.prepared.plan) == nil {
+		return p.runPlan(ctx)
+	}
+	s.unchecked = p.prepared
+	r, err := p.runPlan(ctx)
+	s.unchecked = nil
+	if !errors.Is(err, errOutdated) {
+		return r, err
+	}
+	if err := s.replanPortal(p); err != nil {
+		return nil, err
+	}
+	return p.runPlan(ctx)
+}
+
+// runPlan returns no result for COPY, which sends its own messages.
+func (p *portal) runPlan(ctx context.Context) (*result, error) {
+	if copying, ok := p.prepared.plan.(*copyPlan); ok {
+		return nil, copying.transfer(ctx)
+	}
+	return p.prepared.plan.run(ctx, p.args)
+}
+
+// replanPortal is step 3. The result may change only if the client has not seen it, nor chosen formats for its columns.
+func (s *session) replanPortal(portal *portal) error {
+	p := portal.prepared
+	if p.name != "" || len(portal.formats) > 1 || !s.out.retractColumns(p.columns(), portal.formats) {
+		return s.replan(p, p.params(), hashFields(p.columns()))
+	}
+	portal.prepared = &prepared{stmt: p.stmt, types: p.params()} // other portals may share p
+	if err := s.makePlan(portal.prepared); err != nil {
+		portal.prepared = p
+		return err
+	}
+	return s.out.sendColumns(portal.prepared.columns(), portal.formats)
+}

@@ -157,6 +157,18 @@ func (c *checkpointer) runIf(due func() bool) error {
 	return nil
 }
 
+// wipeIdle makes a step of a wipe (J7). While running is held and the store has not failed, the last checkpoint has
+// succeeded. So saved is durable, and neither the writer nor a replay uses the other file.
+func (c *checkpointer) wipeIdle(w *journal.Wipe) (wiped bool, err error) {
+	c.running.Lock()
+	defer c.running.Unlock()
+	if err := c.journaled.store.enter(); err != nil {
+		return false, err
+	}
+	defer c.journaled.store.users.leave()
+	return w.Step(c.saved)
+}
+
 // closePacks closes the packs that are open now.
 func (c *checkpointer) closePacks() error {
 	s := c.journaled.store

@@ -80,6 +80,13 @@ func (r *compactionRoom) grown(free uint64) bool {
 	return 0 < r.need && r.need+r.owed.Load() <= free
 }
 
+// waiting reports whether a compaction has found no room since the last release.
+func (r *compactionRoom) waiting() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.need > 0
+}
+
 // release lets all compactions try again.
 func (r *compactionRoom) release() {
 	r.mu.Lock()

@@ -69,6 +69,10 @@
 // a commit or a pack stands for one that was lost: see lostValue. A bad sector is
 // damage too: see sector.FS. Loading all replicas reads a damaged block once: see sector.Mismatches.
 //
+// # Deleted bytes
+//
+// A trim or a drop deletes keys. The entries stay in files until their space is needed, or until Store.Purge.
+//
 // # The cost of a write
 //
 // Each byte is written twice, to the journal and to a blob file. Compactions rewrite only keys, of about

@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"time"
+
+	"github.com/walle-log/walle/replication"
 )
 
 // Flush writes everything to tables.
@@ -41,4 +43,9 @@ func (s *Store) StreamsInMemory() int {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	return max(len(s.extents), len(s.values), len(s.sizes.of), len(s.hot.bytes), len(s.open.streams()), len(s.trims.list()))
+}
+
+// ExciseStream cuts a stream's entries out of the tables, which may have those of other streams too.
+func (s *Store) ExciseStream(id replication.StreamID) error {
+	return s.files.excise(entriesUpTo(id, 1<<62))
 }

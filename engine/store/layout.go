@@ -27,6 +27,7 @@ type table struct {
 	path       string
 	fileSize   uint64
 	blobs      []blobID // the blob files that hold its values
+	blobBytes  []uint64 // the length of its values in each of them; only an estimate if it is virtual
 	references sstable.BlobReferences
 }
 
@@ -70,7 +71,7 @@ func (f *files) layoutOf(span pebble.KeyRange) (*layout, error) {
 				path: f.tablePath(t.TableBacking.DiskFileNum), fileSize: t.TableBacking.Size,
 			}
 			for _, r := range t.BlobReferences {
-				found.blobs = append(found.blobs, blobID(r.FileID))
+				found.blobs, found.blobBytes = append(found.blobs, blobID(r.FileID)), append(found.blobBytes, r.ValueSize)
 			}
 			l.tables = append(l.tables, found)
 		}
@@ -99,6 +100,25 @@ func (l *layout) spanOf(wanted func(blobID) bool) pebble.KeyRange {
 		}
 	}
 	return span
+}
+
+// referenced returns, for each blob file, the length of the values to which the tables refer.
+func (l *layout) referenced() map[blobID]uint64 {
+	lengths := make(map[blobID]uint64)
+	for _, t := range l.tables {
+		for i, id := range t.blobs {
+			lengths[id] += t.blobBytes[i]
+		}
+	}
+	return lengths
+}
+
+// lastSeqNum returns the sequence number of the newest key in the tables.
+func (l *layout) lastSeqNum() (last pebble.SeqNum) {
+	for _, t := range l.tables {
+		last = max(last, t.LargestSeqNum)
+	}
+	return last
 }
 
 // bounds returns the span of the table's keys.

@@ -234,6 +234,10 @@ func (r *reclaimer) compactDeletions() error {
 // file. Pebble would never free them, or rewrite their blob files again and again, before all others. Compact passes
 // over a table with nothing above it, so its first key is written again as it is.
 func (r *reclaimer) compactParts() error {
+	return r.compactPartsIf(func(t *table) bool { return len(t.blobs) > 0 })
+}
+
+func (r *reclaimer) compactPartsIf(wanted func(*table) bool) error {
 	s := r.store
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -243,7 +247,7 @@ func (r *reclaimer) compactParts() error {
 	}
 	defer l.close()
 	for _, t := range l.tables {
-		if !t.virtual || len(t.blobs) == 0 {
+		if !t.virtual || !wanted(&t) {
 			continue
 		}
 		b, key := s.db.NewBatch(), t.Smallest.UserKey

@@ -59,6 +59,13 @@ func (s *scheduler) hold(held bool) {
 	s.held = held
 }
 
+// idle reports whether no compaction runs, although one could.
+func (s *scheduler) idle() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.running == 0 && s.freeLocked()
+}
+
 // grant starts the compactions that wait, as far as they may run.
 func (s *scheduler) grant() {
 	s.granting.Lock()

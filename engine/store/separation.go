@@ -23,6 +23,7 @@ import (
 type separation struct {
 	on         atomic.Bool
 	lowGarbage atomic.Uint64                       // the bits of a float64: replaces maxGarbage while the disk is nearly full; otherwise 0
+	purging    atomic.Bool                         // no garbage is left alone
 	unlimited  atomic.Bool                         // compactions do not rewrite values, however scattered these are
 	restUntil  atomic.Pointer[time.Time]           // no blob file is rewritten before; monotonic, unlike a Unix time
 	noGains    atomic.Int64                        // rewrites in a row that have freed nothing
@@ -71,13 +72,16 @@ func (s *separation) diskLow() bool { return s.lowGarbage.Load() != 0 }
 func (s *separation) policy() pebble.ValueSeparationPolicy {
 	p := pebble.ValueSeparationPolicy{
 		Enabled: s.on.Load(), MinimumSize: 1, MaxBlobReferenceDepth: maxBlobDepth, TargetGarbageRatio: maxGarbage,
+		RewriteMinimumAge: math.MinInt64, // also files that were written while the clock was ahead
 	}
 	if s.unlimited.Load() || s.diskLow() {
 		p.MaxBlobReferenceDepth = 1 << 30
 	}
-	switch until := s.restUntil.Load(); {
-	case until != nil && time.Now().Before(*until):
+	switch {
+	case s.resting():
 		p.TargetGarbageRatio = 1
+	case s.purging.Load():
+		p.TargetGarbageRatio = 0
 	case s.diskLow():
 		p.TargetGarbageRatio = math.Float64frombits(s.lowGarbage.Load())
 	}
@@ -104,6 +108,11 @@ func (s *separation) rewriteEnded(i pebble.BlobFileRewriteInfo) {
 	default:
 		s.noGains.Store(0)
 	}
+}
+
+func (s *separation) resting() bool {
+	until := s.restUntil.Load()
+	return until != nil && time.Now().Before(*until)
 }
 
 // endRest reports, once, that a rest is over.

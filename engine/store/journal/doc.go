@@ -19,6 +19,7 @@
 //	    before it calls Rotate again.
 //	J5  After a restart, records go into a segment that was never written, so a torn frame cannot be completed.
 //	J6  The first error of a write or sync is final.
+//	J7  A Wipe writes only to the file that the next Rotate may reuse, and never during a checkpoint.
 //
 // Nothing in the files proves that their last frame was synced. The caller can store Synced elsewhere from time to
 // time, and Check then requires the records below it.

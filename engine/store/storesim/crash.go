@@ -1,10 +1,12 @@
 package storesim
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -59,7 +61,7 @@ func (s *Storage) end() error {
 
 // interrupt chooses what the store is doing when it crashes. Its disk does not change after a failure.
 func (s *Storage) interrupt() error {
-	switch s.rand.IntN(4) {
+	switch s.rand.IntN(5) {
 	case 0:
 	case 1:
 		s.disk.fail(nth(1 + s.rand.IntN(30)))
@@ -68,6 +70,11 @@ func (s *Storage) interrupt() error {
 		} else {
 			s.synced = s.applied
 		}
+	case 2:
+		s.disk.fail(nth(1 + s.rand.IntN(100)))
+		if errors.Is(s.purge(), errorfs.ErrInjected) {
+			s.stats.CutPurges.Add(1)
+		}
 	default: // during a sync: everything is in the file, but not on the disk
 		s.disk.fail(func(op errorfs.Op) bool { return isLog(op) && isSync(op) })
 		if s.store.SetMeta("last", nil) == nil {
@@ -75,6 +82,17 @@ func (s *Storage) interrupt() error {
 		}
 	}
 	return nil
+}
+
+// purge syncs a record between the steps of a purge, so that the live file of the journal has something to lose.
+func (s *Storage) purge() error {
+	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond) // compactions pause after a failed read
+	defer cancel()
+	return s.store.Purge(ctx, func(step string, _ uint64) {
+		if s.store.SetMeta("last", []byte(step)) == nil {
+			s.synced = s.applied
+		}
+	})
 }
 
 // restart opens the store on the remaining files. The disk may fail during that, too. Then

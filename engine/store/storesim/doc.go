@@ -12,7 +12,7 @@
 //
 // # What a crash leaves
 //
-// The process ends, often during a sync or at some step of a checkpoint.
+// The process ends, often during a sync or at some step of a checkpoint or a purge.
 // Any part of the unsynced bytes may be on the
 // disk, down to single sectors: all, none, a prefix that ends anywhere, scattered sectors,
 // or a prefix followed by garbage. Some processes end with a clean Close instead. Then the

@@ -62,6 +62,11 @@ func (s *stream) visit() (more bool) {
 	if list := s.list(); len(list) > 0 && list[0].First() > first { // segments are only ever added at the end
 		s.discard(list[0])
 	}
+	if !time.Now().Before(s.retry) {
+		if err := s.purge(oldest); err != nil {
+			s.note(err)
+		}
+	}
 	commit := p.Commit()
 	next := span{max(first, lastOf(s.list()).ID+1), commit}
 	for _, gap := range p.Gaps() {
@@ -215,7 +220,7 @@ func (s *stream) merge(ctx context.Context, first replication.EntryID) error {
 	if err := segment.Merge(ctx, s.index.cfg.Dir, parts); err != nil {
 		return err
 	}
-	s.replace(parts)
+	s.replace(parts, segment.Merged(parts))
 	return nil
 }
 

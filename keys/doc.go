@@ -28,6 +28,7 @@
 //	follow.go   its new entries, which package fanout finds for all followers at once
 //	archived.go its archived candidates
 //	lost.go     abandoned entries
+//	purge.go    removes what a segment has of trimmed entries
 //	import.go   segments of a stream that is restored into the archive
 //	version.go  where a version of a key is
 //	member.go   a look-up on another node

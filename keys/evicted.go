@@ -33,7 +33,9 @@ func (s *stream) fetch(next span, first replication.EntryID) {
 		defer func() { <-b.fetches }()
 		ctx, cancel := context.WithTimeout(x.closing, fetchTimeout)
 		defer cancel()
-		if !s.copySegment(ctx, next.low) {
+		if s.copySegment(ctx, next.low) {
+			s.purgeBelow.Store(uint64(first)) // this node may be purged further than the other member
+		} else {
 			s.note(s.build(ctx, next, first, func(run node.ScanRequest) node.Scanner { return s.scanEvicted(ctx, run) }))
 		}
 		if x.stream(s.id, s.fingerprint) != s { // it has left this node meanwhile

@@ -25,6 +25,9 @@ type stream struct {
 	failure  atomic.Pointer[error]      // of the last attempt to write; nil if that has succeeded
 	caughtUp atomic.Bool                // the last visit that built a segment has reached the commit
 
+	// The files should have nothing of the entries below purgeBelow, and have nothing of those below purged.
+	purgeBelow, purged atomic.Uint64
+
 	// While fetching is true, the goroutine of fetch owns the next three fields. Otherwise the builder does.
 	fetching atomic.Bool
 	due      time.Time // when the few new entries are indexed; zero if none wait
@@ -66,16 +69,17 @@ func (s *stream) add(next segment.Segment) {
 	s.segments = append(slices.Clip(s.segments), next)
 }
 
-// replace puts the result of a merge in the place of its parts, which ended the list, unless some were discarded.
-func (s *stream) replace(parts []segment.Segment) {
+// replace puts the result of a merge or a cut in the place of its parts, unless some were discarded.
+func (s *stream) replace(parts []segment.Segment, result segment.Segment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	merged, at := segment.Merged(parts), slices.Index(s.segments, parts[0])
-	if at < 0 || !slices.Equal(s.segments[at:], parts) {
-		s.index.remove(merged.Name())
+	at := slices.Index(s.segments, parts[0])
+	end := min(at+len(parts), len(s.segments))
+	if at < 0 || !slices.Equal(s.segments[at:end], parts) {
+		s.index.remove(result.Name())
 		return
 	}
-	s.segments = append(s.segments[:at:at], merged)
+	s.segments = slices.Replace(slices.Clone(s.segments), at, end, result)
 	for _, part := range parts {
 		s.index.remove(part.Name())
 	}

@@ -20,6 +20,8 @@ type Dir interface {
 	// may damage it.
 	Write(name string, durable bool, fill func(io.Writer) error) error
 	Remove(name string) error
+	// Sync makes the removals so far durable.
+	Sync() error
 }
 
 // File is a file that is open for reading.
@@ -50,6 +52,18 @@ func (d Disk) Open(name string) (File, error) { return os.Open(d.path(name)) }
 
 // Remove implements Dir.
 func (d Disk) Remove(name string) error { return os.Remove(d.path(name)) }
+
+// Sync implements Dir.
+func (d Disk) Sync() error {
+	f, err := os.Open(string(d))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
 
 // Write implements Dir.
 func (d Disk) Write(name string, durable bool, fill func(io.Writer) error) error {

@@ -115,7 +115,11 @@ type writer struct {
 
 // write writes a file with the records that fill adds in ascending order.
 func write(dir Dir, s Segment, fill func(*writer) error) error {
-	return dir.Write(s.Name(), s.Len() >= durableEntries, func(out io.Writer) error {
+	return writeFile(dir, s, s.Len() >= durableEntries, fill)
+}
+
+func writeFile(dir Dir, s Segment, durable bool, fill func(*writer) error) error {
+	return dir.Write(s.Name(), durable, func(out io.Writer) error {
 		w := &writer{out: out, seed: xxhash.Sum64String(s.Name())}
 		if err := fill(w); err != nil {
 			return err

@@ -114,3 +114,10 @@ func (f *keyFiles) Remove(name string) error {
 	delete(f.files, name)
 	return nil
 }
+
+func (f *keyFiles) Sync() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	clear(f.removed)
+	return nil
+}

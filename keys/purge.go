@@ -1,0 +1,89 @@
+package keys
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+)
+
+// The first segment of an index outlasts most of its entries, with their hashes and, in its summaries, some of their
+// values. A purge has the builder cut that segment, so that only one goroutine ever writes the files of an index.
+
+// Purge asks for the removal of all that the indexes have of dropped streams, and of the entries below firsts. It does
+// not wait: call it until it returns no stream. An error says why one of them makes no progress.
+func (x *Index) Purge(firsts map[replication.StreamID]replication.EntryID) (pending []replication.StreamID, err error) {
+	snapshot := x.catalog.Snapshot()
+	restoring := snapshot.RestoresOn(x.cfg.Self)
+	hasLeft := func(id replication.StreamID) bool {
+		d, _ := snapshot.StreamByID(id)
+		return !d.Config.Has(x.cfg.Self) && !slices.Contains(restoring, id)
+	}
+	for _, s := range x.all() {
+		if first := uint64(firsts[s.id]); hasLeft(s.id) || max(s.purged.Load(), 1) < first {
+			pending = append(pending, s.id)
+			s.purgeBelow.Store(first)
+			s.wake()
+			if failure := s.failure.Load(); failure != nil {
+				err = *failure
+			}
+		}
+	}
+	if len(pending) > 0 {
+		return pending, err
+	}
+	names, err := x.cfg.Dir.List() // a removal may have failed
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if seg, ok := segment.Parse(name); ok && !seg.Blind && (hasLeft(seg.Stream) || seg.First() < firsts[seg.Stream]) {
+			pending = append(pending, seg.Stream)
+		}
+	}
+	return pending, x.cfg.Dir.Sync()
+}
+
+// all lists the indexes of both builders.
+func (x *Index) all() (list []*stream) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, b := range []*builder{x.keys, x.others} {
+		for _, streams := range b.streams {
+			list = append(list, streams...)
+		}
+	}
+	return list
+}
+
+// purge cuts the first segment if a purge asks for that. The segments that end before entry oldest are gone, and those
+// that are built later begin no earlier.
+func (s *stream) purge(oldest replication.EntryID) error {
+	first := min(oldest, replication.EntryID(s.purgeBelow.Load()))
+	if list := s.list(); len(list) > 0 && list[0].First() < first && !list[0].Blind {
+		if err := s.cut(s.builder().ctx, list[0], first); err != nil {
+			return err
+		}
+	}
+	s.purged.Store(uint64(first))
+	return nil
+}
+
+func (s *stream) cut(ctx context.Context, whole segment.Segment, first replication.EntryID) error {
+	if !s.index.hasRoomFor(whole) {
+		return errNoRoom
+	}
+	if inTurns := s.definition.InTurns; inTurns != nil {
+		var done func()
+		ctx, done = inTurns(ctx)
+		defer done()
+	}
+	rest, err := segment.Cut(ctx, s.index.cfg.Dir, whole, first)
+	if err != nil {
+		return err
+	}
+	s.replace([]segment.Segment{whole}, rest)
+	s.failure.Store(nil)
+	return nil
+}

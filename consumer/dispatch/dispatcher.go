@@ -224,6 +224,8 @@ func (d *dispatcher) settle(c *call) (r reply) {
 		return d.cancel(c)
 	case countWorkers:
 		r.workers = d.roster.count(q)
+	case writeSnapshot:
+		d.journal.snapshotDue = true
 	case load:
 		r.outlook = d.load(c)
 	}

@@ -25,5 +25,6 @@
 //	census.go      counts the unfinished entries; roster.go counts the workers
 //	backup.go      a queue in a backup
 //	journal.go     the consumer's log: records, snapshots, trims, and the fold
+//	purge.go       removes the keys and errors of trimmed entries from that log
 //	reader.go      RECEIVE and receipts for a consumer with one reader, which needs no dispatcher
 package dispatch

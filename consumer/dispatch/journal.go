@@ -21,6 +21,7 @@ type journal struct {
 	snapshot      replication.EntryID // the latest one; 0 before the first
 	untilSnapshot int                 // bytes of records
 	trimDue       bool
+	snapshotDue   bool          // even if nothing has changed
 	clock         time.Duration // of the queue, at this dispatcher's last record
 	blank         bool          // the log has no record since the consumer's start
 	owed          bool          // the last round has put a record off
@@ -52,11 +53,11 @@ func (j *journal) record(q *queue.Queue, called bool) []byte {
 	clockDue := now.Delayed > 0 && q.Now.Clock-j.clock >= clockInterval
 	changed := now != j.last && !(j.blank && q.Flow.Paused == state.On) // a restore has yet to load its state
 	j.owed = changed && !q.Decided() && !called && q.Now.Clock-j.clock < totalsInterval
-	if j.owed || !q.Decided() && !changed && !clockDue {
+	if j.owed || !q.Decided() && !changed && !clockDue && !j.snapshotDue {
 		return nil
 	}
-	if now.Extended != j.last.Extended {
-		j.untilSnapshot = 0
+	if now.Extended != j.last.Extended || j.snapshotDue {
+		j.untilSnapshot, j.snapshotDue = 0, false
 	}
 	j.last, j.clock, j.blank = now, q.Now.Clock, false
 	changes := q.Record(j.untilSnapshot <= 0)

@@ -36,6 +36,8 @@ const (
 	load // the state from a backup
 	// CancelRunning is Cancel, also for entries in flight. It needs state.Version10.
 	CancelRunning
+	// writeSnapshot makes the round's record a snapshot. It needs state.Version11, as every purge does.
+	writeSnapshot
 )
 
 // call is a request to a dispatcher. Numbers are uvarints, and texts and lists follow their length.
@@ -125,7 +127,7 @@ func (c *call) decode(b []byte) error {
 		}
 	case load:
 		c.at.Entry, c.snapshot = replication.EntryID(d.Uvarint()), d.Bytes()
-	case Unpark, UnparkAll, Skip, SkipAll, Hasten, HastenAll, SkipTrimmed, countWorkers:
+	case Unpark, UnparkAll, Skip, SkipAll, Hasten, HastenAll, SkipTrimmed, countWorkers, writeSnapshot:
 		c.entries = readList[replication.EntryID](&d)
 	default:
 		d.Fail(errors.New("unknown verb"))

@@ -193,6 +193,12 @@ func decodeRecord(data []byte, extended bool) (r record, err error) {
 	return r, d.Err()
 }
 
+// QuotesBelow reports whether a record has the key or the error of an entry below first.
+func QuotesBelow(data []byte, extended bool, first replication.EntryID) (bool, error) {
+	r, err := decodeRecord(data, extended)
+	return slices.ContainsFunc(r.items, func(it *Item) bool { return it.ID < first && (it.key != "" || it.Error != "") }), err
+}
+
 // listMax bounds the memory that a malformed record can take. It is far above what the default Limits allow.
 const listMax = 1 << 20
 

@@ -78,6 +78,9 @@ func (s *Service) Import(ctx context.Context, r *catalog.Restore, base replicati
 // Add adds the next entry. It waits while the store is busy with earlier ones.
 func (i *Import) Add(e *replication.Entry) error {
 	x := &i.extent
+	if i.open != nil && i.open.Period.EndsBefore(e) {
+		i.store()
+	}
 	if i.open == nil {
 		if i.live.Err() != nil {
 			return importError(context.Cause(i.live))

@@ -3,6 +3,7 @@ package object
 import (
 	"encoding/binary"
 	"fmt"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/klauspost/compress/zstd"
@@ -13,6 +14,9 @@ import (
 const (
 	// FrameBytes is the usual limit of a frame, by Entry.Size. A larger entry has a frame to itself.
 	FrameBytes = 512 << 10
+	// MaxPeriod limits the time between the first and the last append in a new object or backup file. These are deleted
+	// whole, so that is how long a trimmed entry may wait for the retention of the others.
+	MaxPeriod = 24 * time.Hour
 	// compressFrom is the size from which a frame is worth compressing.
 	compressFrom = 1 << 10
 	// skipFrames is how many frames are stored as they are after one that compression did not shorten.
@@ -21,8 +25,27 @@ const (
 	usualBytes = 18 << 20
 )
 
+// Period follows the entries of one file, to keep them within MaxPeriod.
+type Period struct {
+	end   int64 // in µs since 1970; 0 before the first entry
+	whole bool  // the last entry ends a group
+}
+
+// Add notes the next entry of the file.
+func (p *Period) Add(e *replication.Entry) {
+	if p.end == 0 {
+		p.end = e.AppendedAt + MaxPeriod.Microseconds()
+	}
+	p.whole = e.GroupEnd
+}
+
+// EndsBefore reports whether the next entry should begin another file.
+func (p *Period) EndsBefore(e *replication.Entry) bool { return p.whole && e.AppendedAt > p.end }
+
 // Writer makes one object in memory.
 type Writer struct {
+	Period Period
+
 	index      Index
 	frameBytes int
 	data       []byte        // the finished frames
@@ -61,6 +84,7 @@ func (w *Writer) Add(e *replication.Entry) error {
 		w.endFrame()
 	}
 	w.frame.add(e)
+	w.Period.Add(e)
 	w.last, w.size = Mark{e.Position(), e.AppendedAt}, w.size+e.Size()
 	return nil
 }

@@ -10,7 +10,7 @@
 //	Last rises               there is one                            members
 //
 // An object is written once it would be full, or once its first entry is beyond a local limit. It then takes all
-// committed entries, so a quiet stream makes one object for each period of local_retention.
+// committed entries, so a quiet stream makes one object for each period of local_retention, or of object.MaxPeriod.
 //
 //	pace.go      limits how often small objects are written
 //	leftovers.go deletes the objects of failed uploads

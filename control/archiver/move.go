@@ -52,7 +52,7 @@ func (v *visit) transfer(ctx context.Context, rest object.Span, to *archive.Stre
 	}
 	there := *v
 	there.stream = to
-	_, end, err := there.write(ctx, damage.Within(rest), damage.Last, 0) // their chains link the objects (object.Link)
+	_, end, err := there.write(ctx, damage.Within(rest), damage.Last, 0, bySize) // their chains link the objects (object.Link)
 	return end.ID, err
 }
 

@@ -113,7 +113,7 @@ func (v *visit) repair(ctx context.Context, m object.Manifest, damage *archive.D
 		prev = m[i-1].Sum
 	}
 	entries := object.Span{First: max(damage.First, v.alsoLocal().First), Last: damage.Last}
-	names, _, err := v.write(ctx, entries, entries.Last, prev)
+	names, _, err := v.write(ctx, entries, entries.Last, prev, bySize)
 	if err == nil {
 		m, _, err = v.cfg.Archive.Relist(ctx, st, entries)
 	}

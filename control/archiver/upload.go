@@ -54,7 +54,7 @@ func (v *visit) upload(ctx context.Context) error {
 	if rest := v.unarchived(); try.entries.First != rest.First || try.entries.Last > rest.Last || try.recovered != st.Config.Recovered {
 		*try = attempt{rest, due, st.Config.Recovered}
 	}
-	names, last, err := v.write(ctx, try.entries, try.due, x.Head)
+	names, last, err := v.write(ctx, try.entries, try.due, x.Head, bySizeAndTime)
 	if err != nil || len(names) == 0 {
 		return v.explainDamage(ctx, err)
 	}
@@ -118,9 +118,19 @@ func (v *visit) allIfOlder(ctx context.Context, entries object.Span, age time.Du
 	return entries.Last, nil
 }
 
+// division says where objects end.
+type division int
+
+const (
+	bySizeAndTime division = iota // see object.MaxPeriod
+	bySize                        // for a repair, which has to reproduce the longer objects of release 0.7 too
+)
+
 // write puts the first entries of a span into verified objects, which follow the object prev. No object begins after
 // entry due. It returns their last entry too.
-func (v *visit) write(ctx context.Context, entries object.Span, due replication.EntryID, prev uint64) (names []object.Name, last engine.Mark, err error) {
+func (v *visit) write(
+	ctx context.Context, entries object.Span, due replication.EntryID, prev uint64, divide division,
+) (names []object.Name, last engine.Mark, err error) {
 	st := v.stream
 	if err := st.Folder.Check(ctx); err != nil {
 		return nil, last, err
@@ -133,6 +143,7 @@ func (v *visit) write(ctx context.Context, entries object.Span, due replication.
 		return nil, last, err
 	}
 	defer scan.Close()
+	source := &lookahead{Scanner: scan}
 	storing, live := errgroup.WithContext(ctx)
 	for last.ID < due && len(names) < objectsPerStep {
 		if err := v.objects.Acquire(live, 1); err != nil {
@@ -142,7 +153,7 @@ func (v *visit) write(ctx context.Context, entries object.Span, due replication.
 			Stream: st.ID, Recovered: uint64(st.Config.Recovered), Prev: prev,
 			Before: object.Mark{Position: last.Position, AppendedAt: last.AppendedAt},
 		}, v.cfg.FrameBytes)
-		if last, err = v.fill(live, w, scan); err != nil {
+		if last, err = v.fill(live, w, source, divide); err != nil {
 			v.objects.Release(1)
 			return nil, last, cmp.Or(storing.Wait(), err)
 		}
@@ -187,10 +198,28 @@ func markOf(e *replication.Entry) engine.Mark {
 	return engine.Mark{Position: e.Position(), Term: e.Term, AppendedAt: e.AppendedAt}
 }
 
+// lookahead is a scan that can return its current entry once more.
+type lookahead struct {
+	engine.Scanner
+	again bool
+}
+
+func (l *lookahead) Next(ctx context.Context) bool {
+	if l.again {
+		l.again = false
+		return true
+	}
+	return l.Scanner.Next(ctx)
+}
+
 // fill adds whole groups to an object until it is full or the scan ends, and returns the last entry.
-func (v *visit) fill(ctx context.Context, w *object.Writer, scan engine.Scanner) (last engine.Mark, err error) {
+func (v *visit) fill(ctx context.Context, w *object.Writer, scan *lookahead, divide division) (last engine.Mark, err error) {
 	whole := false
 	for (!whole || w.Size() < v.cfg.ObjectBytes) && scan.Next(ctx) {
+		if divide == bySizeAndTime && w.Period.EndsBefore(scan.Entry()) {
+			scan.again = true
+			break
+		}
 		if err := w.Add(scan.Entry()); err != nil {
 			return last, err
 		}

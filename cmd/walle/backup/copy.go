@@ -203,6 +203,11 @@ func (c *copier) copy(ctx context.Context, at *position, last replication.EntryI
 		if e.ID > last {
 			return nil
 		}
+		if w != nil && w.period.EndsBefore(e) {
+			if err := flush(); err != nil {
+				return err
+			}
+		}
 		if w == nil {
 			if w, err = newEntriesWriter(c.run.zip, *at); err != nil {
 				return err

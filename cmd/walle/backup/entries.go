@@ -9,6 +9,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -23,7 +24,7 @@ import (
 const (
 	entriesMagic = "WALLEBK1"
 	entrySize    = 29
-	// fileBytes is how many bytes of entries a file has at least, except for the last of a run.
+	// fileBytes is how many bytes of entries a file has at least, except for the last of a run or of an object.MaxPeriod.
 	fileBytes = 64 << 20
 )
 
@@ -34,6 +35,7 @@ type entriesWriter struct {
 	size   int // before the compression
 	before position
 	last   position
+	period object.Period
 }
 
 func newCompressor() (*zstd.Encoder, error) {
@@ -63,6 +65,7 @@ func (w *entriesWriter) add(e *replication.Entry) error {
 		_, err = w.zip.Write(e.Data)
 	}
 	w.last = positionOf(e)
+	w.period.Add(e)
 	w.size += entrySize + len(e.Data)
 	return err
 }

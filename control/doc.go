@@ -12,6 +12,7 @@
 //	quota      measures what the streams of each role store, for max_stored_bytes
 //	archiver   moves older entries to the archive, and deletes its objects after trims and drops
 //	enforcer   completes the pending changes of independent streams, once their members know of them
+//	purge      removes deleted bytes from the node's files; it starts later than the others, after the indexes
 //	remote     finds the nodes of other clusters, to which clients are relayed
 //
 // Every node runs every job, and no job waits for another. They are connected by the phase of a stream

@@ -18,6 +18,7 @@ import (
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control/overdraft"
+	"github.com/walle-log/walle/control/purge"
 	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
@@ -48,6 +49,7 @@ import (
 type Config struct {
 	Catalog *catalog.Catalog
 	Remote  *remote.Clusters
+	Purger  *purge.Purger
 	Quotas  *quota.Keeper
 	Engine  *engine.Engine
 	Archive *archive.Service
@@ -199,7 +201,7 @@ func New(c Config) (*Server, error) {
 	s.memory.Padding = c.HeapPadding
 	s.cluster = &cluster.View{
 		Catalog: c.Catalog, Remote: c.Remote, Quotas: c.Quotas, Engine: c.Engine, Archive: c.Archive,
-		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests, Sequencer: c.Sequencer,
+		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests, Sequencer: c.Sequencer, Purger: c.Purger,
 	}
 	s.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
 	s.cluster.Usage = &usage.Cluster{Self: c.Node, Local: usage.NewLedger(), Peers: c.Peers}

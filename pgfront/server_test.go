@@ -18,6 +18,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control"
+	"github.com/walle-log/walle/control/purge"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/keys"
@@ -130,6 +131,12 @@ func (s *served) listen(c *catalog.Catalog, jobs *control.Jobs, service *archive
 		Peers: node.Net, Random: rand.Uint64, Logger: log})
 	node.ServePipes(config.Sequencer.Serve)
 	t.Cleanup(config.Sequencer.Close)
+	config.Purger = purge.Start(purge.Config{
+		Self: node.Peer.ID, Catalog: c, Engine: node.Engine, Store: node.Store, Keys: index, Peers: node.Net,
+		Dispatch: &dispatch.Service{Catalog: c, Engine: node.Engine, Sequencer: config.Sequencer},
+		Alive:    func(replication.NodeID) bool { return true }, Random: rand.Uint64, Logger: log})
+	config.Purger.Register(node.Calls)
+	t.Cleanup(config.Purger.Close)
 	for _, o := range s.options {
 		o(&config)
 	}

@@ -61,6 +61,7 @@ func newStatementTable() statementTable {
 		own("DROP CLUSTER", command(admin.DropCluster, superuser, ddl)),
 		own("RECORD BACKUP", command(admin.RecordBackup, perObject, ddl)),
 		own("ADOPT ARCHIVE", command(admin.AdoptArchive, superuser, ddl)),
+		task(vacuumFull, superuser, ddl),
 
 		// Roles and rights
 		command(admin.CreateRole, perObject, ddl),

@@ -63,7 +63,7 @@ func (s *server) metrics() *prometheus.Registry {
 		counter("walle_insecure_peer_connections_total", "Connections with other nodes that --accept-insecure has allowed without TLS.", s.net.Insecure)
 	}
 	s.scrubMetrics(r)
-	r.MustRegister(metrics.Collector(s.collectNode), metrics.Collector(s.collectPeers), s.streamMetrics())
+	r.MustRegister(metrics.Collector(s.collectNode), metrics.Collector(s.collectPeers), metrics.Collector(s.collectPurges), s.streamMetrics())
 	r.MustRegister(s.clock.metrics(), metrics.Collector(s.collectArchive), metrics.Collector(s.collectBackup), s.roleMetrics())
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r

@@ -18,6 +18,7 @@ import (
 	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control"
 	"github.com/walle-log/walle/control/archiver"
+	"github.com/walle-log/walle/control/purge"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/datadir"
@@ -66,6 +67,7 @@ type server struct {
 	keyFiles     *segment.Cache
 	keys         *keys.Index
 	sequencer    *sequencer.Service
+	purger       *purge.Purger
 	sql          *sqlServer
 	monitor      *monitor
 	http         *httpServer
@@ -127,6 +129,7 @@ func (s *server) close() error {
 		s.peers.close()
 	}
 	if s.keys != nil {
+		s.purger.Close()
 		s.sequencer.Close()
 		s.keys.Close()
 		s.keyFiles.Close()
@@ -342,6 +345,7 @@ func (s *server) openCatalog(context.Context) error {
 	s.running.Store(&running{engine: s.engine, catalog: c, sequencer: s.sequencer})
 	c.Register(&s.calls)
 	s.keys.Register(&s.calls)
+	s.startPurger()
 	s.peers.keep(c, s.leave)
 	return nil
 }

@@ -50,7 +50,7 @@ func (s *server) serveSQL(context.Context) error {
 	front, err := pgfront.New(pgfront.Config{
 		Catalog: s.catalog, Remote: s.jobs.Remote, Engine: s.engine, Keys: s.keys, Sequencer: s.sequencer, Peers: s.net,
 		Archive: s.archive, Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
-		Quotas: s.jobs.Quotas, SlowStatement: s.cfg.SlowStatement,
+		Quotas: s.jobs.Quotas, Purger: s.purger, SlowStatement: s.cfg.SlowStatement,
 		Certificates: s.certificates(), Audit: s.cfg.Audit, AcceptInsecure: s.cfg.AcceptInsecure,
 		MaxConnections: s.files.connections, Reserved: reservedConnections, ForTests: s.cfg.ForTests,
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: s.memory.Queries, Alive: s.reaches, Temp: temp,

@@ -112,6 +112,8 @@ func (*NumbersReserved) kind() byte  { return 32 }
 func (*CounterSet) kind() byte       { return 33 }
 func (*BackupRecorded) kind() byte   { return 34 }
 func (*MaxBackupAgeSet) kind() byte  { return 35 }
+func (*PurgeIntervalSet) kind() byte { return 36 }
+func (*NodePurged) kind() byte       { return 37 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -185,6 +187,10 @@ func newChange(kind byte) Change {
 		return new(BackupRecorded)
 	case 35:
 		return new(MaxBackupAgeSet)
+	case 36:
+		return new(PurgeIntervalSet)
+	case 37:
+		return new(NodePurged)
 	}
 	return nil
 }

@@ -145,7 +145,7 @@ var ErrDiverged = errors.New("the catalog was recovered from another node, witho
 func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 	switch c := c.(type) {
 	case *NodeAnnounced:
-		return f.announce(c)
+		return f.announceAt(e, c)
 	case *StreamCreated:
 		return f.create(e, c)
 	case *LeaseNoted:
@@ -170,6 +170,10 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.reserveNumbers(c)
 	case *CounterSet:
 		return f.setCounter(c)
+	case *PurgeIntervalSet:
+		return f.setPurgeInterval(e, c)
+	case *NodePurged:
+		return f.notePurge(c)
 	case *StreamMoved:
 		return f.move(c)
 	case *HomeSet:
@@ -231,7 +235,7 @@ func (f *Fold) announce(c *NodeAnnounced) Outcome {
 func (f *Fold) putNode(n Node) {
 	put, nodes := stateNode{Node: n}, slices.Clone(f.now.nodes)
 	if i := f.now.nodeIndex(n.ID); i >= 0 {
-		put.state = nodes[i].state
+		put.state, put.purged = nodes[i].state, nodes[i].purged
 		nodes = slices.Delete(nodes, i, i+1)
 	}
 	i, _ := slices.BinarySearchFunc(nodes, n.Name, func(o stateNode, name string) int {

@@ -87,6 +87,7 @@ func sampleFold(as ClusterVersion, seed string) *Fold {
 		&s.clusters, &s.restoring, &s.widest, &s.backfill, &s.nameChanges, &s.unsearched, &s.lastLost, &s.home, &s.backup} {
 		filled(field, fmt.Sprint(seed, "/", i))
 	}
+	s.purgeInterval, s.nodes[0].purged = time.Hour, purgeTimes{upTo: 5, since: 6}
 	return f
 }
 

@@ -70,6 +70,7 @@ func (c *coder) fold(f *Fold, lists *savedLists) {
 	if c.as >= Version11 {
 		uvarint(c, &s.backup.AsOf)
 		uvarint(c, &s.backup.MaxAge)
+		c.purges(s, lists.nodes)
 	}
 }
 
@@ -126,7 +127,7 @@ func decodeFold(buf []byte) (*Fold, error) {
 	}
 	for _, n := range lists.nodes {
 		f.putNode(n.Node)
-		f.now.nodes[f.now.nodeIndex(n.ID)].state = n.state
+		f.now.nodes[f.now.nodeIndex(n.ID)] = n
 	}
 	for _, d := range lists.streams {
 		if err := f.restore(d); err != nil {

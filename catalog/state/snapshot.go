@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/replication"
@@ -37,11 +38,14 @@ type Snapshot struct {
 	system      replication.Configuration              // of the system stream
 	widest      int                                    // how many replicas a statement has given the system stream; 0: none has
 	home        string                                 // see HomeRegion
-	recovery    Recovery                               // of the system stream
-	unseen      replication.StreamID                   // how many ids of streams were left out by recoveries
-	lastLost    replication.StreamID                   // the highest id that a recovery since Version6 may have lost
-	dropped     []replication.NodeID                   // nodes that were dropped; they must never come back
-	clusters    []Cluster                              // sorted by name; replaced as a whole
+
+	purgeInterval time.Duration
+
+	recovery Recovery             // of the system stream
+	unseen   replication.StreamID // how many ids of streams were left out by recoveries
+	lastLost replication.StreamID // the highest id that a recovery since Version6 may have lost
+	dropped  []replication.NodeID // nodes that were dropped; they must never come back
+	clusters []Cluster            // sorted by name; replaced as a whole
 
 	nameChanges []NameChange // the oldest first; only appended to
 
@@ -82,7 +86,8 @@ func (s *Snapshot) on(node replication.NodeID, after replication.StreamID) iter.
 // stateNode is a node with its state.
 type stateNode struct {
 	Node
-	state NodeState
+	state  NodeState
+	purged purgeTimes
 }
 
 // Version is the last entry of the system stream that the snapshot includes.

@@ -41,7 +41,7 @@ const (
 	// entries in flight.
 	Version10 ClusterVersion = 10
 	// Version11 adds tables with their counters, computed defaults, checks, indexes that count for the quota of stored
-	// bytes, and the time of the last backup. Between nodes, it adds a read's question where a stream ends, and the term
+	// bytes, purges, and the time of the last backup. Between nodes, it adds a read's question where a stream ends, and the term
 	// and commit that a sequencer tells its senders.
 	Version11 ClusterVersion = 11
 	// VersionNewest is the newest version that this program supports. Raise datadir.NewestFormat with it.

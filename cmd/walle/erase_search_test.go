@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/base64"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -89,8 +90,21 @@ func unpackFile(ctx context.Context, name string, stored []byte) (kind string, p
 		return "table", plain, err
 	case strings.HasSuffix(name, ".journal"):
 		return "journal", nil, nil
+	case strings.Contains(name, ".v1"):
+		return "index", unpackIndex(stored), nil
 	}
 	return name, nil, nil
+}
+
+// unpackIndex makes the words of a segment big endian. A summary alternates between the words of two values, so the even
+// words come first, and then the odd ones.
+func unpackIndex(stored []byte) (plain []byte) {
+	for start := range 2 {
+		for i := 8 * start; i+8 <= len(stored); i += 16 {
+			plain = binary.BigEndian.AppendUint64(plain, binary.LittleEndian.Uint64(stored[i:]))
+		}
+	}
+	return plain
 }
 
 func unpackObject(name object.Name, stored []byte) (plain []byte, err error) {

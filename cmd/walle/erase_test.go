@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,6 +34,8 @@ func TestEraseGuide_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
 	g := newEraseGuide(t)
+	purge, listArchive, prune := g.next(), g.next(), g.next()
+	g.options = g.next()
 	g.fill()
 	g.run("walle backup \"$BACKUP\"")
 	before := g.stopAndRead()
@@ -47,29 +48,45 @@ func TestEraseGuide_Slow(t *testing.T) {
 
 	g.replaceStream()
 	g.resume()
-	g.removeOldBytes()
+	g.removeOldBytes(purge, prune, listArchive)
 
 	after := g.stopAndRead()
 	for _, text := range []string{erasedName, erasedAddress, erasedPhone, erasedError} {
 		after.want(t, text)
 	}
-	after.want(t, keptAddress, "archive", "backup", "blob", "journal")
+	after.want(t, keptAddress, "archive", "backup", "blob")
 	if len(g.blocks) > 0 {
 		t.Errorf("the test has left out %q", g.blocks)
 	}
 }
 
-// eraseGuide is a reader of the guide, with a cluster and a PostgreSQL.
-type eraseGuide struct {
+// erasure is a cluster with an archive and backups, whose files a test searches.
+type erasure struct {
 	t               *testing.T
-	options         string   // the guide's first block, which the others depend on
-	blocks          []string // those that are still to be run
+	options         string // begins each script
 	env             []string
 	backup, archive string
 
-	nodes     []nodeArgs // first those that run, then their replacements
-	running   []*process
-	walle, pg *pgx.Conn
+	nodes   []nodeArgs
+	running []*process
+	walle   *pgx.Conn
+}
+
+func newErasure(t *testing.T) *erasure {
+	c := &erasure{t: t, backup: t.TempDir(), archive: t.TempDir(), nodes: nodes(t, 3)}
+	bin := t.TempDir()
+	c.must(os.Symlink(program(t), filepath.Join(bin, "walle")))
+	c.env = append(os.Environ(), asProgram+"=1", "PATH="+bin+":"+os.Getenv("PATH"), "PSQLRC="+os.DevNull,
+		"BACKUP="+c.backup, "ARCHIVE="+c.archive)
+	c.start()
+	return c
+}
+
+// eraseGuide is a reader of the guide, who also has a PostgreSQL.
+type eraseGuide struct {
+	*erasure
+	blocks []string // of the guide, that are still to be run
+	pg     *pgx.Conn
 }
 
 func newEraseGuide(t *testing.T) *eraseGuide {
@@ -79,7 +96,7 @@ func newEraseGuide(t *testing.T) *eraseGuide {
 	if errors.Is(err, installed.ErrNoServer) {
 		installed.Need(t, err)
 	}
-	g := &eraseGuide{t: t, backup: t.TempDir(), archive: t.TempDir(), nodes: nodes(t, 6)}
+	g := &eraseGuide{erasure: newErasure(t)}
 	g.must(err)
 	t.Cleanup(func() { g.must(server.Close()) })
 	g.pg, err = pgx.Connect(t.Context(), server.DSN())
@@ -91,12 +108,7 @@ func newEraseGuide(t *testing.T) *eraseGuide {
 	for _, match := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```$").FindAllStringSubmatch(string(page), -1) {
 		g.blocks = append(g.blocks, match[1])
 	}
-	g.options = g.next()
-	bin := t.TempDir()
-	g.must(os.Symlink(program(t), filepath.Join(bin, "walle")))
-	g.env = append(os.Environ(), asProgram+"=1", "PATH="+bin+":"+os.Getenv("PATH"), "PSQLRC="+os.DevNull,
-		"BACKUP="+g.backup, "ARCHIVE="+g.archive, "SOURCE="+server.DSN(), "SUBSCRIBER="+server.DSN())
-	g.start()
+	g.env = append(g.env, "SOURCE="+server.DSN(), "SUBSCRIBER="+server.DSN())
 	return g
 }
 
@@ -173,62 +185,38 @@ func (g *eraseGuide) resume() {
 	g.order("82", "'c8', 'Ben', '"+keptAddress+"'")
 	const rows = "SELECT entry_id, term, customer, name, address FROM orders ORDER BY 1"
 	g.await(g.pg, rows, g.query(g.walle, rows))
-	execute(g.t, g.pg, "ALTER SUBSCRIPTION feed DISABLE") // it knows only a node that is about to go
+	execute(g.t, g.pg, "ALTER SUBSCRIPTION feed DISABLE")
 }
 
-func (g *eraseGuide) removeOldBytes() {
-	prune, listArchive, removeNode := g.next(), g.next(), g.next()
-	g.run(prune)
+func (g *eraseGuide) removeOldBytes(purge, prune, listArchive string) {
+	g.run(purge + prune)
 	g.eventually("the archive keeps the original", func() bool {
 		list := g.run(listArchive)
 		return !strings.Contains(list, "dropped") && strings.Count(list, "orders") == 1
 	})
-	for len(g.nodes) > 3 {
-		g.replaceNodes(longtest.Or(3, 1), removeNode)
-	}
-	g.walle = g.nodes[0].dial(g.t)
 	g.await(g.walle, "SELECT count(name), count(address) FROM orders", "82,41")
 	g.await(g.walle, "SELECT ownership FROM walle.archive", "owned")
 }
 
-// replaceNodes replaces the n oldest nodes at the same time.
-func (g *eraseGuide) replaceNodes(n int, removeNode string) {
-	old, oldProcesses := g.nodes[:n], g.running[:n]
-	var start, wait string
-	for i, added := range g.nodes[3 : 3+n] {
-		p := added.launch(g.t, "--min-free", "16MiB", "--join", old[0].peer)
-		added.wantServing(p)
-		g.running = append(g.running, p)
-		start += fmt.Sprintf("(NODE=%s\n%s) & pid%d=$!\n", old[i].name, removeNode, i)
-		wait += fmt.Sprintf("wait $pid%d\n", i)
+func (c *erasure) start() {
+	for _, n := range c.nodes {
+		c.running = append(c.running, n.launch(c.t, "--min-free", "16MiB", "--cluster", clusterFlag(c.nodes)))
 	}
-	g.nodes, g.running = g.nodes[n:], g.running[n:]
-	g.run(start + wait)
-	for i, p := range oldProcesses {
-		p.wantExit(1)
-		g.must(os.RemoveAll(old[i].data))
+	for i, p := range c.running {
+		c.nodes[i].wantReady(p)
 	}
-}
-
-func (g *eraseGuide) start() {
-	for _, n := range g.nodes[:3] {
-		g.running = append(g.running, n.launch(g.t, "--min-free", "16MiB", "--cluster", clusterFlag(g.nodes[:3])))
-	}
-	for i, p := range g.running {
-		g.nodes[i].wantReady(p)
-	}
-	g.walle = g.nodes[0].dial(g.t)
+	c.walle = c.nodes[0].dial(c.t)
 }
 
 // stopAndRead returns the files and the logs of the nodes, the backups and the archive.
-func (g *eraseGuide) stopAndRead() remains {
+func (c *erasure) stopAndRead() remains {
 	var logs [][]byte
-	for _, p := range g.running {
+	for _, p := range c.running {
 		p.terminate()
 		logs = append(logs, []byte(p.out.String()))
 	}
-	g.running = nil
-	all := readRemains(g.t, filepath.Dir(g.nodes[0].data), g.backup, g.archive)
+	c.running = nil
+	all := readRemains(c.t, filepath.Dir(c.nodes[0].data), c.backup, c.archive)
 	all["log"] = logs
 	return all
 }
@@ -238,24 +226,24 @@ func (g *eraseGuide) next() (block string) {
 	return block
 }
 
-func (g *eraseGuide) run(script string) string {
-	g.t.Helper()
-	ctx, cancel := context.WithTimeout(g.t.Context(), patience)
+func (c *erasure) run(script string) string {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
 	defer cancel()
-	host, port, _ := strings.Cut(g.nodes[0].sql, ":")
-	cmd := exec.CommandContext(ctx, installed.Program(g.t, "bash"), "-euc", g.options+script)
-	cmd.Env, cmd.WaitDelay = append(g.env, "PGHOST="+host, "PGPORT="+port), time.Second
+	host, port, _ := strings.Cut(c.nodes[0].sql, ":")
+	cmd := exec.CommandContext(ctx, installed.Program(c.t, "bash"), "-euc", c.options+script)
+	cmd.Env, cmd.WaitDelay = append(c.env, "PGHOST="+host, "PGPORT="+port), time.Second
 	out, err := cmd.CombinedOutput()
-	g.t.Logf("%s\n%s", script, out)
-	g.must(err)
+	c.t.Logf("%s\n%s", script, out)
+	c.must(err)
 	return string(out)
 }
 
 // query returns all values of a result, with commas between them.
-func (g *eraseGuide) query(conn *pgx.Conn, sql string) string {
-	g.t.Helper()
-	result := conn.PgConn().ExecParams(g.t.Context(), sql, nil, nil, nil, nil).Read()
-	g.must(result.Err)
+func (c *erasure) query(conn *pgx.Conn, sql string) string {
+	c.t.Helper()
+	result := conn.PgConn().ExecParams(c.t.Context(), sql, nil, nil, nil, nil).Read()
+	c.must(result.Err)
 	var values []string
 	for _, row := range result.Rows {
 		for _, v := range row {
@@ -265,23 +253,23 @@ func (g *eraseGuide) query(conn *pgx.Conn, sql string) string {
 	return strings.Join(values, ",")
 }
 
-func (g *eraseGuide) await(conn *pgx.Conn, sql, want string) {
-	g.t.Helper()
-	g.eventually(sql+" does not return "+want, func() bool { return g.query(conn, sql) == want })
+func (c *erasure) await(conn *pgx.Conn, sql, want string) {
+	c.t.Helper()
+	c.eventually(sql+" does not return "+want, func() bool { return c.query(conn, sql) == want })
 }
 
-func (g *eraseGuide) eventually(failure string, ok func() bool) {
-	g.t.Helper()
+func (c *erasure) eventually(failure string, ok func() bool) {
+	c.t.Helper()
 	for end := time.Now().Add(patience / 2); !ok(); <-time.After(200 * time.Millisecond) {
 		if time.Now().After(end) {
-			g.t.Fatal(failure)
+			c.t.Fatal(failure)
 		}
 	}
 }
 
-func (g *eraseGuide) must(err error) {
-	g.t.Helper()
+func (c *erasure) must(err error) {
+	c.t.Helper()
 	if err != nil {
-		g.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 }

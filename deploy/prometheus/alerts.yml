@@ -447,6 +447,15 @@ groups:
             walle.replicas lists them. Rescue the entries that you need, and discard the copies
             (docs/operations/copies.md).
 
+      - alert: WallePurgeLate
+        expr: max by (job) (walle_purge_late_nodes) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Deleted data stays on a node for longer than twice purge_interval.
+          description: >-
+            walle.purges shows what holds the node's purge back, and what to do (docs/guide/erase.md).
+
       - alert: WalleArchiveUnreachable
         expr: max by (job) (walle_archive_problems{problem="archive_unreachable"}) > 0
         for: 5m

@@ -643,6 +643,23 @@ tests:
         expr: *firing
         exp_samples: []
 
+  - name: a purge is late
+    interval: 1m
+    input_series:
+      - series: 'walle_purge_late_nodes{job="walle", instance="a"}'
+        values: 0x9 1x9 0x5
+    promql_expr_test:
+      - eval_time: 12m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 16m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WallePurgeLate"}', value: 1}
+      - eval_time: 22m
+        expr: *firing
+        exp_samples: []
+
   - name: a role approaches its quota
     interval: 1m
     input_series:

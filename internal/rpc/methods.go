@@ -97,6 +97,8 @@ const (
 	ArchiveOwned = "archive/owned" // JSON → JSON
 	// ArchiveAcquired tells a node that the cluster has created or adopted a location.
 	ArchiveAcquired = "archive/acquired" // JSON → JSON
+	// Purge asks a node to purge its files, or how far it is. Since state.Version11.
+	Purge = "purge" // JSON → JSON
 	// Health asks a node about its own state.
 	Health = "health" // JSON → JSON
 	// Metrics asks for a node's recent samples.
@@ -130,7 +132,7 @@ var requests = map[string]sizes{
 	Unchanged: words(4, 4), Informed: words(2, 2),
 
 	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
-	IndexSegment: words(4, 4), IndexLookUp: anySize, IndexProgress: anySize,
+	IndexSegment: words(4, 4), IndexLookUp: anySize, IndexProgress: anySize, Purge: anySize,
 	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveLacks: anySize, ArchiveOwned: anySize, ArchiveAcquired: anySize,
 	Keys: anySize, KeysOrIDs: anySize, Health: anySize, Metrics: anySize, Sessions: anySize, Usage: anySize,
 }

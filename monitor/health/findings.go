@@ -48,6 +48,7 @@ const (
 	CertificateExpires Problem = "certificate_expires"
 	SessionsNearLimit  Problem = "sessions_near_limit"
 	QuotaReached       Problem = "quota_reached"
+	PurgeLate          Problem = "purge_late"
 	FoundsAlone        Problem = "founds_alone"
 	TestNode           Problem = "test_node"
 	VersionsDiffer     Problem = "versions_differ"
@@ -122,6 +123,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.placement()
 	d.pendingChanges()
 	d.chores()
+	d.purges()
 	d.clockJump()
 	d.datedAhead()
 	d.archive(s.latest.Archive())

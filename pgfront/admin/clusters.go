@@ -104,6 +104,9 @@ func AlterCluster(ctx context.Context, s Session, stmt *AlterClusterStmt) error 
 	if slices.ContainsFunc(options, isMaxBackupAge) {
 		return setMaxBackupAge(ctx, s, stmt)
 	}
+	if slices.ContainsFunc(options, isPurgeInterval) {
+		return setPurgeInterval(ctx, s, stmt)
+	}
 	if slices.ContainsFunc(options, isArchiveOption) {
 		return alterArchive(ctx, s, stmt)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/control/purge"
 	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
@@ -38,6 +39,7 @@ type View struct {
 	Usage     *usage.Cluster
 	Indexes   *index.Registry
 	Quotas    *quota.Keeper
+	Purger    *purge.Purger
 	Node      string // this node's name
 	Database  string // the cluster's name to clients
 	ForTests  bool   // the node accepts definitions that name roles and nodes which it lacks

@@ -104,7 +104,9 @@ func hintFor(what string) string {
 		return "Use CLAIM STREAM name to be its only writer. Only IN ACCESS SHARE MODE is accepted."
 	case "NOTIFY":
 		return "Append with INSERT; LISTEN and TAIL STREAM tell of it."
-	case "VACUUM", "ANALYZE", "ANALYSE", "REINDEX", "CLUSTER":
+	case "VACUUM":
+		return "Streams need no maintenance. VACUUM FULL, without a table, removes deleted data from the files of all nodes."
+	case "ANALYZE", "ANALYSE", "REINDEX", "CLUSTER":
 		return "Streams need no maintenance."
 	case "PREPARE TRANSACTION", "COMMIT PREPARED", "ROLLBACK PREPARED":
 		return "Use COMMIT."

@@ -87,6 +87,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		relation.TableFunc(archiveDesc, w.listArchive),
 		relation.TableFunc(lastBackupDesc, w.listLastBackup),
 		relation.TableFunc(survivalDesc, w.listSurvival),
+		relation.TableFunc(purgesDesc, w.listPurges),
 		relation.TableFunc(definitionsDesc, w.listDefinitions),
 		relation.TableFunc(statementsDesc, w.listStatements),
 		relation.TableFunc(statementsInfoDesc, w.listStatementsInfo),

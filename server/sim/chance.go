@@ -41,6 +41,7 @@ const (
 	forBandwidth
 	forMinority
 	forFreshness
+	forPurges
 )
 
 // between returns a time from low to high.

@@ -178,6 +178,9 @@ func (p *process) open() error {
 	if p.host.world.weights.shared {
 		p.openShared(logger)
 	}
+	if p.host.world.weights.purges {
+		p.sessions.Go(func() { p.purgeOften(logger) })
+	}
 	return nil
 }
 

@@ -98,6 +98,7 @@ type weights struct {
 	keyed      bool             // streams have columns and a key
 	consumed   bool             // the run has consumers
 	worked     bool             // it has a consumer with workers
+	purges     bool             // see purgeOften
 	shared     bool             // some streams are shared
 	mixed      bool             // one node begins with the last release
 	damaged    bool             // disks lose entries, and nodes scrub them

@@ -100,6 +100,7 @@ func (w *world) run() {
 	w.began = time.Now()
 	w.over = make(chan struct{})
 	w.drawWeights()
+	w.weights.purges = w.weights.shared && w.weights.keyed && w.chance(forPurges).IntN(3) == 0
 	for i := range w.weights.hosts + w.weights.joining + w.weights.spares {
 		w.hosts = append(w.hosts, newHost(w, i))
 		w.hosts[i].busy = i >= w.weights.hosts // there is nothing to disturb before it has joined

@@ -21,5 +21,5 @@ func mutants() []mutant {
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
 		placementMutants(), machineMutants(), answerMutants(), appenderMutants(),
 		independentMutants(), definitionMutants(), pendingMutants(), feedMutants(), roleMutants(),
-		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants(), timelineMutants())
+		spaceMutants(), journalMutants(), purgeMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants(), timelineMutants())
 }

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import psycopg
 from clocks import clock
-from durability import compaction, control, postgres, power, syncs
+from durability import compaction, control, postgres, power, purge, syncs
 from guest import Failure, Guest
 from machine import PEER, UNITS, Machine
 from services import lead, memory, reboot, reload
@@ -23,7 +23,9 @@ from services import lead, memory, reboot, reload
 HERE = Path(__file__).parent
 
 # A scenario gets the machine, and a name for its streams and files. The control may ruin the disks, so it is the last.
-SCENARIOS = {s.__name__: s for s in (reload, lead, clock, memory, syncs, power, compaction, reboot, postgres, control)}
+SCENARIOS = {
+    s.__name__: s for s in (reload, lead, clock, memory, syncs, power, compaction, purge, reboot, postgres, control)
+}
 
 
 def parse_arguments() -> argparse.Namespace:

@@ -44,14 +44,29 @@ def postgres(m: Machine, name: str) -> None:
         print("  commits go on")
 
 
+def runs(m: Machine, function: bytes) -> bool:
+    """Tells whether a function is on a stack of the first node."""
+    url = f"http://{m.address(1 + HTTP)}/debug/pprof/goroutine?debug=1"
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=PATIENCE) as stacks:
+        return function in stacks.read()
+
+
+def purge(m: Machine, name: str) -> None:
+    """a power cut while a purge overwrites a node's journal"""
+    m.run(*NODES)
+    load, disk = writers.on_nodes(m, name), m.guest.disks[0]
+    with writers.running(load):
+        m.sql(2, "ALTER CLUSTER SET (purge_interval = '1s')")
+        disk.dies_if = lambda: random.random() < 0.5 and runs(m, b".(*Wipe).Step+")
+        m.until("n1 has flushed its disk during a wipe", lambda: not disk.powered)
+        cut_power(m)
+    m.guest.boot()
+    writers.check(load)
+    m.sql(2, "ALTER CLUSTER RESET (purge_interval)")
+
+
 def compaction(m: Machine, name: str) -> None:
     """a power cut while a node compacts its files"""
-
-    def compacts() -> bool:
-        url = f"http://{m.address(1 + HTTP)}/debug/pprof/goroutine?debug=1"
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=PATIENCE) as stacks:
-            return b".(*DB).compact+" in stacks.read()
-
     m.run(*NODES)
     load, disk = writers.on_nodes(m, name), m.guest.disks[0]
     m.sql(1, f"CREATE STREAM {name}_bulk WITH (writers = 'any', members = '{{n1}}')")
@@ -61,7 +76,7 @@ def compaction(m: Machine, name: str) -> None:
         for _ in range(160):  # a node frees space once 64 MiB are deleted
             conn.execute(f"INSERT INTO {name}_bulk VALUES (%b)", [random.randbytes(512 << 10)])
     with writers.running([w for w in load if w.server == 1]):
-        disk.dies_if = compacts
+        disk.dies_if = lambda: runs(m, b".(*DB).compact+")
         m.sql(2, f"DROP STREAM {name}_bulk")
         m.until("n1 has flushed its disk during a compaction", lambda: not disk.powered)
         cut_power(m)

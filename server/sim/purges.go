@@ -1,0 +1,41 @@
+package sim
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/walle-log/walle/control/purge"
+)
+
+// Purges cut indexes and trim the logs of consumers, which no checker may notice. storesim has those of the store.
+
+// purgedDisk has no files, and so nothing to rewrite.
+type purgedDisk struct{ *disk }
+
+func (purgedDisk) Purge(context.Context, func(string, uint64)) error { return nil }
+
+// purgeOften asks for purges of all nodes, until the process closes or the faults end.
+func (p *process) purgeOften(logger *slog.Logger) {
+	w := p.host.world
+	e, c := p.parts()
+	random := w.chance(forPurges, uint64(p.host.index), uint64(p.life))
+	purger := purge.Start(purge.Config{
+		Self: p.host.self.ID, Catalog: c, Engine: e, Store: purgedDisk{p.disk}, Keys: p.keys, Dispatch: p.dispatch,
+		Peers: p, Alive: p.reaches, Random: random.Uint64, Logger: logger,
+	})
+	defer purger.Close()
+	purger.Register(&p.calls)
+	for {
+		select {
+		case <-time.After(about(random, 2*time.Second)):
+		case <-w.over:
+			return
+		case <-p.serving.Done():
+			return
+		}
+		ctx, cancel := context.WithTimeout(p.serving, time.Second)
+		_, _ = purger.PurgeAll(ctx, func(purge.NodeStatus) {}) // faults hold most of them back
+		cancel()
+	}
+}

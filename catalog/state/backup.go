@@ -3,6 +3,8 @@ package state
 import (
 	"cmp"
 	"time"
+
+	"github.com/walle-log/walle/replication"
 )
 
 // DefaultMaxBackupAge lets a daily backup take up to a day.
@@ -39,10 +41,12 @@ type BackupRecorded struct {
 	AsOf int64 // as in LastBackup
 }
 
-// recordBackup takes the time as it comes, even if it is earlier than the recorded one. Keeping the greater time would let
-// one run with a wrong clock hide all later ones. Runs that overlap can only make the backup seem older than it is.
-func (f *Fold) recordBackup(c *BackupRecorded) Outcome {
-	f.now.backup.AsOf = c.AsOf
+// recordBackup keeps the later time, because a long run may end after a short one that began later. But it replaces a
+// time in the future, or one run during a jump of the clocks would hide all later ones.
+func (f *Fold) recordBackup(e *replication.Entry, c *BackupRecorded) Outcome {
+	if last := f.now.backup.AsOf; c.AsOf > last || last > e.AppendedAt {
+		f.now.backup.AsOf = c.AsOf
+	}
 	return Outcome{}
 }
 

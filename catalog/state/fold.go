@@ -181,7 +181,7 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 	case *SystemSized:
 		return f.sizeSystem(c)
 	case *BackupRecorded:
-		return f.recordBackup(c)
+		return f.recordBackup(e, c)
 	case *MaxBackupAgeSet:
 		return f.setMaxBackupAge(c)
 	case *VersionRaised:

@@ -16,11 +16,11 @@ func (d *diagnosis) backups() {
 		return
 	}
 	f := Finding{Problem: BackupOverdue, Reason: "max_backup_age is set, but no complete backup has been recorded.",
-		NextStep: "Run walle backup, and check its schedule. If you back up less often, run " +
-			"ALTER CLUSTER SET (max_backup_age = '8d'); -1 turns the check off."}
+		NextStep: "Run walle backup, and check its schedule; runs of release 0.7 do not count. If you back up less often, " +
+			"run ALTER CLUSTER SET (max_backup_age = '8d'); -1 turns the check off."}
 	if b.AsOf != 0 {
-		f.Reason = fmt.Sprintf("A backup is overdue: the last complete one began at %s UTC.",
-			time.UnixMicro(b.AsOf).UTC().Format(time.DateTime))
+		f.Reason = fmt.Sprintf("A backup is overdue: the last complete one began at %s UTC, over %v ago.",
+			time.UnixMicro(b.AsOf).UTC().Format(time.DateTime), b.Limit())
 		if b.IsRequired() {
 			f.Status = Degraded
 		}

@@ -35,6 +35,6 @@ func lastBackupMutants() []mutant {
 			old: "err == nil && r.failed == nil", new: "err == nil"},
 		{name: "the last backup of a read-only role is not recorded", dir: backup, file: "report.go",
 			rests: "a backup needs no new right", test: test{backup, "TestReportByReadOnlyRole"},
-			old: "SET default_transaction_read_only = off", new: "SELECT 1"},
+			old: "SET TRANSACTION READ WRITE; ", new: ""},
 	}
 }

@@ -25,7 +25,9 @@ func TestReportByReadOnlyRole(t *testing.T) {
 	n.exec("CREATE ROLE saver IN ROLE pg_read_all_data", "ALTER CLUSTER SET (max_backup_age = -1)")
 	n.dsn += "?role=saver&default_transaction_read_only=on"
 	n.backup(dir)
-	n.backup(dir)
+	if out := n.backup(dir); strings.Contains(out, "WARNING") {
+		t.Error(out)
+	}
 	history, err := openHistory(t.Context(), place.Directory(dir))
 	if err != nil {
 		t.Fatal(err)

@@ -40,12 +40,12 @@ type claim struct {
 	permit    access.Permit // to append; the session's goroutine owns it
 	named     uint64        // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
 
-	warned          hazard.Once // the session's goroutine owns it
-	removed         bool        // from the session's claims; the session's goroutine owns it
-	counted         bool        // its program counts the lease: it has a token, or renews by itself
-	releasedAtClose bool        // even if it is counted
-	sharing         sharing
-	mustReclaim     atomic.Bool // an error has told the client to claim again, and nothing has succeeded since
+	warned          hazard.Once   // the session's goroutine owns it
+	removed         bool          // from the session's claims; the session's goroutine owns it
+	counted         bool          // its program counts the lease: it has a token, or renews by itself
+	releasedAtClose bool          // even if it is counted
+	sharing         *sharedLeases // nil unless many writers share its session
+	mustReclaim     atomic.Bool   // an error has told the client to claim again, and nothing has succeeded since
 
 	// These are for a consumer. The session's goroutine owns them.
 	delivery    *consumer.Delivery // nil if the client checks by itself that it skips no entry
@@ -259,7 +259,9 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	c := &claim{Claim: got, reader: reader, writer: o.writer, meters: s.server.cfg.Metrics, server: s.server, permit: permit}
 	c.counted = o.quiet || !o.attempt.IsZero()
 	c.releasedAtClose = s.released.promises(settings.ClosesToRelease, &s.settings, stmt)
-	c.sharing.on = s.settings.Custom(settings.SharesSession) == "on"
+	if s.settings.Custom(settings.SharesSession) == "on" {
+		s.claims.shared.add(c)
+	}
 	if reader != nil && !s.released.promises(settings.ChecksGaps, &s.settings, stmt) {
 		c.delivery = consumer.NewDelivery(reader)
 	}
@@ -372,7 +374,7 @@ func renewClaim(ctx context.Context, s *session, c *claim) error {
 	}
 	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", *c.desc())
 	defer cancel()
-	if err := s.claims.renew(ctx, c); err != nil {
+	if err := c.renew(ctx, (*claim).check); err != nil {
 		return ended(ctx, c.note(err))
 	}
 	if c.delivery != nil {

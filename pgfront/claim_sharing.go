@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -10,42 +11,89 @@ import (
 // between regions it would outlast the lease. So the first RENEW asks the members for all leases, and the others find
 // theirs renewed. That is safe because valid_ms is computed from the lease that the members have granted.
 
-// sharing is the state of a claim in such a session. The session's goroutine owns it.
-type sharing struct {
-	on bool
-	// renewed is when the claim's own RENEW was last answered. For half a lease from then, the RENEW of another claim
+// sharedLeases are the leases of such a session. Any goroutine may call it, because the writers renew by their tokens in
+// another session while slow disks hold up their own.
+type sharedLeases struct {
+	mu sync.Mutex // guards what follows
+	// renewed is when each claim's own RENEW was last answered. For half a lease from then, the RENEW of another claim
 	// renews it too. So the lease of a claim that its writer has abandoned still expires.
-	renewed time.Time
+	renewed map[*claim]time.Time
+	round   renewalRound
 }
 
-// renewalRound is the last time that a shared session has asked the members for its leases.
+// renewalRound is the last time that the members were asked for the leases.
 type renewalRound struct{ began, ended time.Time }
 
-// isFresh reports whether a renewal would add little to the lease. That is also so if the lease comes from a round that
-// has just ended, however long that round has taken: the claim's RENEW has been waiting behind it.
-func (c *claim) isFresh(last renewalRound) bool {
-	age, little := c.Lease()/4*3-c.Valid(), c.Lease()/16 // a writer relies on three quarters
-	fromRound := c.Valid() > 0 && age <= time.Since(last.began) && c.sharing.renewed.Before(last.ended)
-	return age < little || (fromRound && time.Since(last.ended) < little)
-}
-
-// renew returns when the lease of c is fresh.
-func (cs *claims) renew(ctx context.Context, c *claim) error {
-	if !c.sharing.on {
+// renew returns when the lease of c is fresh. check says why another claim must not be renewed along with c.
+func (c *claim) renew(ctx context.Context, check func(*claim) error) error {
+	if c.sharing == nil {
 		return c.Renew(ctx)
 	}
-	defer func() { c.sharing.renewed = time.Now() }()
-	if c.isFresh(cs.round) {
+	defer c.sharing.noteRenewal(c)
+	began := time.Now()
+	others, due := c.sharing.dueWith(c)
+	if !due {
 		return nil
 	}
-	began := time.Now()
-	for _, other := range cs.byStream {
-		wanted := began.Sub(other.sharing.renewed) < other.Lease()/2
-		if other != c && wanted && other.Valid() > 0 && !other.isFresh(renewalRound{}) && other.check() == nil {
+	for _, other := range others {
+		if check(other) == nil {
 			other.StartRenewal()
 		}
 	}
-	err := c.Renew(ctx)
-	cs.round = renewalRound{began, time.Now()}
-	return err
+	defer c.sharing.noteRound(began)
+	return c.Renew(ctx)
+}
+
+// dueWith reports whether the lease of c needs a round, and which other claims take part in that.
+func (s *sharedLeases) dueWith(c *claim) (others []*claim, due bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.isFreshLocked(c, s.round) {
+		return nil, false
+	}
+	for other, renewed := range s.renewed {
+		wanted := time.Since(renewed) < other.Lease()/2
+		if wanted && other != c && other.Valid() > 0 && !s.isFreshLocked(other, renewalRound{}) {
+			others = append(others, other)
+		}
+	}
+	return others, true
+}
+
+// isFreshLocked reports whether a renewal would add little to the lease. That is also so if the lease comes from a round
+// that has just ended, however long that round has taken: the claim's RENEW has been waiting behind it.
+func (s *sharedLeases) isFreshLocked(c *claim, last renewalRound) bool {
+	age, little := c.Lease()/4*3-c.Valid(), c.Lease()/16 // a writer relies on three quarters
+	fromRound := c.Valid() > 0 && age <= time.Since(last.began) && s.renewed[c].Before(last.ended)
+	return age < little || (fromRound && time.Since(last.ended) < little)
+}
+
+func (s *sharedLeases) noteRound(began time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.round = renewalRound{began, time.Now()}
+}
+
+func (s *sharedLeases) noteRenewal(c *claim) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, held := s.renewed[c]; held {
+		s.renewed[c] = time.Now()
+	}
+}
+
+// add precedes any use of c by another goroutine.
+func (s *sharedLeases) add(c *claim) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.renewed == nil {
+		s.renewed = make(map[*claim]time.Time)
+	}
+	s.renewed[c], c.sharing = time.Time{}, s
+}
+
+func (s *sharedLeases) remove(c *claim) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.renewed, c)
 }

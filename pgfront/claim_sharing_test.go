@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 )
@@ -41,25 +43,28 @@ func TestSharedSessionRenews(t *testing.T) {
 	})
 }
 
-// TestSharedSessionRenewsSlowly fails if slow members make each claim of a shared session take a round trip of its own.
+// TestSharedSessionRenewsSlowly fails if slow members make each claim of a shared session take a round trip of its own,
+// in that session or by its token.
 func TestSharedSessionRenewsSlowly(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 3)
 		shared := s.connect(0)
 		exec(t, shared, "SET walle_client.shares_session = on")
-		var renewals []string
+		var own, byToken []string
 		for i := range 8 {
-			stream := fmt.Sprint("STREAM s", i)
-			exec(t, shared, "CREATE "+stream, "CLAIM "+stream+" WITH (renew = 'client')", "RENEW "+stream)
-			renewals = append(renewals, "RENEW "+stream)
+			stream, attempt := fmt.Sprint("STREAM s", i), "token = 'a secret of the program', attempt = 1"
+			exec(t, shared, "CREATE "+stream, "CLAIM "+stream+" WITH (renew = 'client', "+attempt+")", "RENEW "+stream)
+			own, byToken = append(own, "RENEW "+stream), append(byToken, "RENEW "+stream+" WITH ("+attempt+")")
 		}
 		const roundTrip = 800 * time.Millisecond
-		s.nodes.Separate(roundTrip)
-		<-time.After(2500 * time.Millisecond)
-		began := time.Now()
-		exec(t, shared, renewals...)
-		if took := time.Since(began); took < roundTrip || took > 4*roundTrip {
-			t.Errorf("the renewals have taken %v of simulated time", took)
+		for session, renewals := range map[*pgx.Conn][]string{shared: own, s.connect(0): byToken} {
+			s.nodes.Separate(roundTrip)
+			<-time.After(2500 * time.Millisecond)
+			began := time.Now()
+			exec(t, session, renewals...)
+			if took := time.Since(began); took < roundTrip || took > 4*roundTrip {
+				t.Errorf("%s and the others have taken %v of simulated time", renewals[0], took)
+			}
 		}
 	})
 }

@@ -24,7 +24,7 @@ type claims struct {
 	byStream map[replication.StreamID]*claim
 	count    atomic.Int32 // of byStream, for other goroutines
 	waited   keptPlace
-	round    renewalRound
+	shared   sharedLeases
 	last     atomic.Pointer[claim] // of the last entry that was appended
 	consumes bool                  // the session has claimed or read a consumer at some time
 	lastScan *readerScan           // the last one that has begun since then
@@ -37,7 +37,7 @@ func (cs *claims) find(ctx context.Context, desc state.Desc) (*claim, error) {
 	if c == nil {
 		return nil, notClaimed(desc)
 	}
-	if c.sharing.on && c.desc().Name != desc.Name { // the statement is meant for the stream that had this name before
+	if c.sharing != nil && c.desc().Name != desc.Name { // the statement is meant for the stream that had this name before
 		return nil, notClaimed(desc)
 	}
 	err := c.Err()
@@ -58,6 +58,7 @@ func (cs *claims) find(ctx context.Context, desc state.Desc) (*claim, error) {
 func (cs *claims) remove(stream replication.StreamID) {
 	if c := cs.byStream[stream]; c != nil {
 		c.removed = true
+		cs.shared.remove(c)
 		delete(cs.byStream, stream)
 		cs.count.Store(int32(len(cs.byStream)))
 	}

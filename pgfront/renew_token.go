@@ -43,15 +43,23 @@ func renewByToken(ctx context.Context, s *session, stmt *sql.ClaimStream) (*resu
 	if c == nil || o.attempt.IsZero() {
 		return nil, errNoAttempt(desc, s.server.cfg.Node)
 	}
-	if capped := c.capped.Load(); capped != nil {
-		return nil, capped
+	if err := c.checkCap(); err != nil {
+		return nil, err
 	}
 	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", desc)
 	defer cancel()
-	if err := c.Renew(ctx); err != nil {
+	if err := c.renew(ctx, (*claim).checkCap); err != nil {
 		return nil, ended(ctx, desc.Ref().Named(err))
 	}
 	return s.claimResult(ctx, stmt, c, desc), nil
+}
+
+// checkCap is the part of claim.check that other sessions may call.
+func (c *claim) checkCap() error {
+	if capped := c.capped.Load(); capped != nil {
+		return capped
+	}
+	return nil
 }
 
 // find returns the claim of an attempt, or nil. It leaves out a claim whose lease has expired, because only its own

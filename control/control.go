@@ -40,9 +40,6 @@ type Config struct {
 	ArchiveScale archiver.Scale
 	// Ask asks a node of another cluster; nil: other clusters cannot be reached.
 	Ask remote.Ask
-
-	// MeasureStep returns how long a sync and a round trip between the nodes take now. It may be nil.
-	MeasureStep func(context.Context) time.Duration
 }
 
 func (c *Config) complete() error {
@@ -89,7 +86,7 @@ func Start(cfg Config) (*Jobs, error) {
 	}
 	moves := mover.Config{
 		Catalog: cfg.Catalog, Engine: cfg.Engine, Self: cfg.Self,
-		Alive: cfg.Alive, Links: cfg.Links, Random: cfg.Random, Logger: cfg.Logger, MeasureStep: cfg.MeasureStep,
+		Alive: cfg.Alive, Links: cfg.Links, Random: cfg.Random, Logger: cfg.Logger,
 	}
 	recoverer := recovery.New(recovery.Config{
 		Catalog: cfg.Catalog, Engine: cfg.Engine, Archive: cfg.Archive, Self: cfg.Self, Alive: cfg.Alive, Logger: cfg.Logger,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/engine/status"
+	"github.com/walle-log/walle/engine/step"
 	"github.com/walle-log/walle/engine/upkeep"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -102,6 +103,7 @@ type Engine struct {
 	Replicas *Replicas
 	Ends     *Ends
 	Status   *status.Inspector
+	Steps    *step.Gauge
 	Scrubber *scrub.Scrubber
 	Verifier *scrub.Verifier
 	Upkeep   *upkeep.Queue
@@ -167,6 +169,8 @@ func Open(c Config) (*Engine, error) {
 		Closing: e.closing, Timeout: e.Patience.question, Failure: e.partFailure, Ended: e.partEnded,
 		Newest: e.newest, Ask: e.ask, Statuses: e.statuses, Serving: e.serving, Links: c.Links,
 	})
+	e.Steps = &step.Gauge{Self: c.Self, Peers: decodingPeers{c.Peers}, Pace: c.Pace}
+	e.Steps.Disk, _ = c.Storage.(step.Disk)
 	e.Verifier = scrub.NewVerifier(scrub.Config{
 		Self: c.Self, Node: n, Storage: c.Storage, Peers: decodingPeers{c.Peers}, Clock: c.Clock, Logger: c.Logger,
 		Closing: e.closing, Timeout: c.QuestionTimeout, Failure: e.partFailure, Ended: e.partEnded,
@@ -180,6 +184,7 @@ func Open(c Config) (*Engine, error) {
 
 // Close ends every claim, read and question, and stops the replicas.
 func (e *Engine) Close() error {
+	defer e.Steps.Close()
 	e.mu.Lock()
 	e.stop()
 	e.mu.Unlock() // no renewal or takeover starts after this

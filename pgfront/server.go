@@ -99,8 +99,6 @@ type Config struct {
 	ForTests    bool // see cluster.View
 	Loopback    bool // only this machine can reach the node
 
-	// MeasureStep returns how long a sync and a round trip between the nodes take now. It may be nil.
-	MeasureStep func(context.Context) time.Duration
 }
 
 func (c *Config) complete() error {

@@ -25,10 +25,7 @@ func (s settingsOwner) HasAppended() bool             { return !s.tx.group.empty
 func (s settingsOwner) Keep(bytes int64) error        { return s.settingsKept.Keep(s.account, bytes) }
 
 func (s settingsOwner) MeasureStep() time.Duration {
-	if measure := s.server.cfg.MeasureStep; measure != nil {
-		return measure(s.life.running())
-	}
-	return 0
+	return s.server.cfg.Engine.Steps.Here(s.life.running())
 }
 
 func (s settingsOwner) ReportSetting(name, value string) {

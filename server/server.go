@@ -77,7 +77,6 @@ type server struct {
 	running atomic.Pointer[running]
 	calls   rpc.Mux // each part registers its handlers once it runs
 
-	syncs syncGauge
 }
 
 type running struct {
@@ -328,7 +327,7 @@ func (s *server) openCatalog(context.Context) error {
 	s.openArchive()
 	s.jobs, err = control.Start(control.Config{
 		Catalog: c, Engine: s.engine, Meta: s.store, Self: s.self.ID, Random: rand.Uint64, Logger: s.log,
-		Alive: s.reaches, Links: s.net.Changed, Ask: s.askCluster, Archive: s.archive, MeasureStep: s.measureStep,
+		Alive: s.reaches, Links: s.net.Changed, Ask: s.askCluster, Archive: s.archive,
 		ArchiveScale: archiver.Scale{MemoryBytes: s.memory.Archiving},
 	})
 	if err != nil {

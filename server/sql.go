@@ -56,7 +56,7 @@ func (s *server) serveSQL(context.Context) error {
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: s.memory.Queries, Alive: s.reaches, Temp: temp,
 		Metrics: s.meters, FoundsAlone: s.wouldFoundAlone(), CacheBytes: s.memory.Statements, MessageMemory: s.memory.Messages,
 		NoteSockets: budget.NoteSockets, Processors: budget.Processors(), HeapPadding: budget.Padding(),
-		Loopback: isLoopback(host), MeasureStep: s.measureStep,
+		Loopback: isLoopback(host),
 	})
 	if err != nil {
 		return err

@@ -186,7 +186,7 @@ func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 				margin = noMargin
 			}
 		}
-		if !urgent && (t.view.endangersWriter(d) || gain(share, from.load, t.least, load{}) <= 0) {
+		if !urgent && gain(share, from.load, t.least, load{}) <= 0 {
 			continue
 		}
 		next, ok := t.movedOff(d, m, margin)
@@ -195,7 +195,7 @@ func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 		}
 		to := t.site(Except(next, d.Config.Members)[0])
 		known := to.class == other && (to.measured || !large)
-		if urgent || (known && t.gainOf(share, from, to) > 0 && t.keepsMajority(d, next)) {
+		if urgent || (known && t.gainOf(share, from, to) > 0 && t.keepsMajority(d, next) && !t.view.balanceWaits(d, next)) {
 			return next, true
 		}
 	}

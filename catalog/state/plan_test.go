@@ -193,9 +193,9 @@ func TestPlanBalances(t *testing.T) {
 func TestPlanWaitsForQuickNodes(t *testing.T) {
 	m := newModel(t, 3, 40)
 	m.apply(&NodeAnnounced{Node: Node{ID: 4, Name: "n4", Newest: VersionNewest}})
-	moves := func(step time.Duration) (n int) {
+	moves := func(slow bool) (n int) {
 		v := m.view()
-		v.Step = step
+		v.BalanceWaits = func(*Desc, []replication.NodeID) bool { return slow }
 		for _, change := range m.fold.now.Plan(v, new(PlanCursor)) {
 			if moved, ok := change.(*StreamMoved); ok && moved.ID != replication.SystemStream {
 				n++
@@ -203,9 +203,9 @@ func TestPlanWaitsForQuickNodes(t *testing.T) {
 		}
 		return n
 	}
-	quick, slow := moves(0), moves(time.Second)
+	quick, slow := moves(false), moves(true)
 	m.away = map[replication.NodeID]bool{3: true}
-	if repairs := moves(time.Second); quick == 0 || slow > 0 || repairs == 0 {
+	if repairs := moves(true); quick == 0 || slow > 0 || repairs == 0 {
 		t.Errorf("%d moves on quick nodes, %d on slow ones, and %d repairs", quick, slow, repairs)
 	}
 }

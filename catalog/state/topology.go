@@ -24,15 +24,12 @@ type View struct {
 	Sizes *Sizes // nil: nothing is known of disks and replicas
 	// Resting has the streams whose move was tried again or taken back less than RetryAfter ago, and when.
 	Resting map[replication.StreamID]time.Time
-	// Step is how long a sync and a round trip have lately taken at worst.
-	Step time.Duration
+	// BalanceWaits reports whether a move to these members has to wait, if it would only balance the nodes.
+	BalanceWaits func(d *Desc, members []replication.NodeID) bool
 }
 
-// endangersWriter reports whether the nodes are too slow for a leader to keep its lease through a move of d. A sequencer
-// is simply replaced.
-func (v *View) endangersWriter(d *Desc) bool {
-	const stepsPerLease = 20 // see docs/guarantees/leaders.md
-	return !d.Sequenced() && stepsPerLease*v.Step > d.ClaimLease()
+func (v *View) balanceWaits(d *Desc, members []replication.NodeID) bool {
+	return v.BalanceWaits != nil && v.BalanceWaits(d, members)
 }
 
 func (v *View) isAway(n replication.NodeID) bool { return v.Away != nil && v.Away(n) }

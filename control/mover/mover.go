@@ -23,9 +23,6 @@ type Config struct {
 	Links   func() <-chan struct{}        // returns a channel that is closed when Alive may have changed
 	Random  func() uint64
 	Logger  *slog.Logger
-
-	// MeasureStep returns how long a sync and a round trip between the nodes take now. It may be nil.
-	MeasureStep func(context.Context) time.Duration
 }
 
 // Mover carries out the changes of members on one node. It visits each stream whose configuration has changed, again

@@ -23,8 +23,6 @@ const (
 	surveySoon  = 2 * time.Second
 	// proposedAtOnce is how many changes wait for the catalog's log at a time.
 	proposedAtOnce = 64
-	// slowFor is how long the planner remembers a slow step, since an overloaded machine is quick in between.
-	slowFor = 30 * time.Second
 )
 
 // Planner starts changes of members. It moves replicas away from nodes that are drained, dropped or absent for long, and
@@ -40,15 +38,14 @@ type Planner struct {
 	stirred time.Time                                         // when a draft last had a step
 	repairs map[replication.StreamID]replication.ConfigNumber // moves under way because a node is absent
 	retried map[replication.StreamID]time.Time                // when a move was last tried again, or taken back for room
-
-	slowest   time.Duration // of the recent results of MeasureStep
-	slowestAt time.Time
+	brake   brake
 }
 
 // NewPlanner returns a Planner that does nothing until Run.
 func NewPlanner(cfg Config) *Planner {
 	return &Planner{
 		cfg:     cfg,
+		brake:   brake{cfg: cfg, slowest: make(map[replication.NodeID]measuredStep)},
 		repairs: make(map[replication.StreamID]replication.ConfigNumber),
 		retried: make(map[replication.StreamID]time.Time),
 	}
@@ -87,12 +84,13 @@ func (p *Planner) planOnce(ctx context.Context, s *state.Snapshot) (busy bool) {
 	maps.DeleteFunc(p.retried, func(_ replication.StreamID, tried time.Time) bool { return time.Since(tried) >= state.RetryAfter })
 	// A draft by the sizes at hand costs no messages. It only shows whether there is a reason to ask for fresh ones.
 	from := p.cursor
+	p.brake.beginDraft()
 	steps := p.plan(s, p.recentView(ctx, s))
 	if len(steps) > 0 {
 		if p.anotherWrites(ctx, s) {
 			return false
 		}
-		p.measureStep(ctx)
+		p.brake.confirm(ctx, s)
 		p.cursor, p.stirred = from, time.Now()
 		v := c.Survey.View(ctx, s, 0, streamsOf(s, steps)...)
 		steps = p.plan(s, v)
@@ -106,26 +104,8 @@ func (p *Planner) planOnce(ctx context.Context, s *state.Snapshot) (busy bool) {
 }
 
 func (p *Planner) plan(s *state.Snapshot, v state.View) []state.Change {
-	v.Resting, v.Step = p.retried, p.recentStep()
+	v.Resting, v.BalanceWaits = p.retried, p.brake.holds
 	return append(s.Plan(v, &p.cursor), p.obsoleteRepairs(s)...)
-}
-
-// measureStep may sync the disk, so it is only for a draft that has found a move.
-func (p *Planner) measureStep(ctx context.Context) {
-	if p.cfg.MeasureStep == nil {
-		return
-	}
-	if took := p.cfg.MeasureStep(ctx); took >= p.recentStep() {
-		p.slowest, p.slowestAt = took, time.Now()
-	}
-}
-
-// recentStep returns the value for state.View.Step.
-func (p *Planner) recentStep() time.Duration {
-	if time.Since(p.slowestAt) > slowFor {
-		return 0
-	}
-	return p.slowest
 }
 
 // standsIn reports whether this node plans although it does not write the catalog. After the writer's restart, no node

@@ -125,12 +125,12 @@ func (j *journaled) sync(end uint64) error {
 	return j.store.failure.first() // see failstopFS
 }
 
-// SyncTime is that of journal.Writer, and 0 for a store that has no journal yet.
-func (s *Store) SyncTime() time.Duration {
+// SyncTimes is that of journal.Writer, and 0 for a store that has no journal yet.
+func (s *Store) SyncTimes() (last, present time.Duration) {
 	if j := s.journaled.Load(); j != nil {
-		return j.writer.SyncTime()
+		return j.writer.SyncTimes()
 	}
-	return 0
+	return 0, 0
 }
 
 // seal syncs the journal, and records how far it is synced.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/engine/store/memstore"
@@ -18,6 +19,7 @@ import (
 type disk struct {
 	*memstore.Store // the current content
 	host            *host
+	testing         atomic.Pointer[time.Time] // since when RefreshMeta is running
 
 	mu       sync.Mutex // guards the rest
 	records  map[string][]byte
@@ -26,6 +28,7 @@ type disk struct {
 	changes  int                                               // number of changes up to the last of states
 	detached bool                                              // its process has ended, or is a clone: the ledger ignores its changes
 	ready    time.Time                                         // when the last sync ends
+	took     time.Duration                                     // the last sync that has ended
 }
 
 // diskImage is the content of a disk after one of its changes. It is immutable.
@@ -75,7 +78,7 @@ func (d *disk) changedLocked(writes []replication.Write) *pending {
 	d.changes++
 	d.ready = later(d.ready.Add(time.Nanosecond), time.Now().Add(d.host.syncTime()))
 	d.ready = d.ready.Add(d.host.world.weights.bandwidth.writeTime(writes))
-	return &pending{disk: d, change: d.changes, ready: d.ready}
+	return &pending{disk: d, change: d.changes, began: time.Now(), ready: d.ready}
 }
 
 func later(a, b time.Time) time.Time {
@@ -89,6 +92,7 @@ func later(a, b time.Time) time.Time {
 type pending struct {
 	disk   *disk
 	change int
+	began  time.Time
 	ready  time.Time
 }
 
@@ -100,6 +104,7 @@ func (p *pending) Wait() error {
 	d := p.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.took = time.Since(p.began)
 	if gone := len(d.states) - 1 - (d.changes - p.change); gone > 0 {
 		d.states = d.states[gone:]
 	}
@@ -160,4 +165,21 @@ func (d *disk) SetMeta(name string, value []byte) error {
 	p := d.changedLocked([]replication.Write{})
 	d.mu.Unlock()
 	return p.Wait()
+}
+
+// RefreshMeta implements step.Disk.
+func (d *disk) RefreshMeta(name string, value []byte) error {
+	d.testing.Store(new(time.Now()))
+	defer d.testing.Store(nil)
+	return d.SetMeta(name, value)
+}
+
+// SyncTimes implements step.Disk. The syncs of this disk overlap, so the present one is that of the gauge's test.
+func (d *disk) SyncTimes() (last, present time.Duration) {
+	if began := d.testing.Load(); began != nil {
+		present = time.Since(*began)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.took, present
 }

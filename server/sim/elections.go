@@ -46,11 +46,7 @@ func (w *world) runElections() {
 		h.start()
 	}
 	w.awaitVersion()
-	create := state.CreateRequest{Name: contested, Options: state.Options{Lease: e.Lease}}
-	if !e.Moves { // the steps are too long for any move, also for one that balances the nodes
-		create.Members = []string{w.hosts[0].self.Name, w.hosts[1].self.Name, w.hosts[2].self.Name}
-	}
-	e.create(create)
+	e.create(state.CreateRequest{Name: contested, Options: state.Options{Lease: e.Lease}})
 	w.slowDown(e.Slowness)
 	e.play(2 + r.IntN(2))
 	w.stop()

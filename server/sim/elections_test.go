@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -77,6 +78,43 @@ func TestMoveIsRevertedForRenewal(t *testing.T) {
 		defer cutOff(s.host(5))()
 		s.elapse(time.Second / 2)
 		s.renewInTime(c)
+	})
+}
+
+// While the disks of other nodes than the planner's are slow, a new node must get no replicas, and leaders must stay.
+// Afterwards it must get its share.
+func TestBalanceWaitsForSlowNodes(t *testing.T) {
+	stageScene(t, weights{hosts: 3, joining: 1, sync: time.Millisecond, delay: time.Millisecond, inOrder: true}, func(s *scene) {
+		var claims []*engine.Claim
+		for i := range 8 {
+			create, leader := state.CreateRequest{Name: fmt.Sprint("s", i), Options: state.Options{Lease: time.Second}}, s.on(1)
+			_, _, err := leader.catalog.Statements.CreateStream(s.Context(), create)
+			s.must(err)
+			c, _, err := leader.claim(s.Context(), create.Name, engine.Wait)
+			s.must(err)
+			claims = append(claims, c)
+		}
+		_, others := s.catalogRoles()
+		slowDown := func(factor float64) {
+			for _, h := range s.hosts(others...) {
+				h.mu.Lock()
+				h.slow = factor
+				h.mu.Unlock()
+			}
+		}
+		hasReplicas := func() bool { return s.world.newest().Replicas(s.host(4).self.ID) > 0 }
+		slowDown(1000)
+		s.join(4)
+		for range 400 {
+			s.elapse(100 * time.Millisecond)
+			lapsed := slices.ContainsFunc(claims, func(c *engine.Claim) bool { return c.Valid() <= 0 })
+			if lapsed || hasReplicas() {
+				s.Fatalf("on slow nodes, a lease has lapsed: %t; the new node has replicas: %t", lapsed, hasReplicas())
+			}
+		}
+		slowDown(0)
+		s.elapse(time.Minute)
+		s.await("the new node has replicas", hasReplicas)
 	})
 }
 

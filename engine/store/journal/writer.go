@@ -70,12 +70,12 @@ func (w *Writer) Synced() uint64 { return w.synced.Load() }
 // Written returns how many bytes the current segment has in its file.
 func (w *Writer) Written() int64 { return w.written.Load() }
 
-// SyncTime returns how long the disk took for the last sync, or has taken for the present one if that is longer.
-func (w *Writer) SyncTime() time.Duration {
+// SyncTimes returns how long the disk took for the last sync, and how long it has taken for the present one, if any.
+func (w *Writer) SyncTimes() (last, present time.Duration) {
 	if began := w.began.Load(); began != 0 {
-		return max(time.Duration(w.took.Load()), time.Since(w.opened)-time.Duration(began))
+		present = time.Since(w.opened) - time.Duration(began)
 	}
-	return time.Duration(w.took.Load())
+	return time.Duration(w.took.Load()), present
 }
 
 // Sync returns when the records below end are durable.

@@ -1,0 +1,130 @@
+// Package step measures how long a step takes, which is a sync and a round trip between nodes.
+//
+// A leader cannot renew its lease while its session or its stream's members move, and a move takes several steps. So
+// clients and the planner ask before they begin a move that could wait. Renewals need no disk, so the disk of a node may
+// have become slow unnoticed, and the gauge tests it on demand.
+package step
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// Disk is a storage that times its syncs.
+type Disk interface {
+	// SyncTimes returns how long the last sync took, and how long the present one has taken so far.
+	SyncTimes() (last, present time.Duration)
+	Space() node.Space
+	RefreshMeta(name string, value []byte) error
+}
+
+// Gauge measures steps. Any goroutine may call it.
+type Gauge struct {
+	Self  replication.NodeID
+	Disk  Disk // nil: syncs take no time
+	Peers rpc.Peers[replication.NodeID]
+	Pace  func() replication.Pace
+
+	mu      sync.Mutex    // guards what follows
+	running chan struct{} // closed at the end of the test; nil while there is none
+	ended   time.Time     // of the last test
+	closed  bool
+}
+
+const (
+	// metaSyncTest is a record that nothing reads. A batch without writes would not do: the journal skips its sync.
+	metaSyncTest = "sync test"
+	// testEvery limits the load that callers can cause.
+	testEvery = time.Second / 2
+	// quickSync is the longest sync that is worth waiting for.
+	quickSync = 200 * time.Millisecond
+	// testPatience limits the wait for a disk that has just become slow.
+	testPatience = 2 * time.Second
+	// callPatience limits the wait for another node.
+	callPatience = testPatience + time.Second
+)
+
+// Register makes mux answer the gauges of other nodes.
+func (g *Gauge) Register(mux *rpc.Mux) {
+	mux.Handle(rpc.SyncTime, func(ctx context.Context, _ []byte) ([]byte, error) {
+		began := time.Now()
+		syncTime := g.syncTime(ctx)
+		return rpc.Encode(uint64(syncTime), uint64(time.Since(began))), nil
+	})
+}
+
+// Here returns the time of a sync on this node, and of a round trip to a majority.
+func (g *Gauge) Here(ctx context.Context) time.Duration { return g.syncTime(ctx) + g.Pace().Trips(1) }
+
+// On returns the time of a sync on a node, and of a round trip to that node. A node that does not answer counts as slow.
+// For a node before release 0.8, only the round trip counts.
+func (g *Gauge) On(ctx context.Context, n replication.NodeID) time.Duration {
+	if n == g.Self {
+		return g.Here(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, callPatience)
+	defer cancel()
+	began := time.Now()
+	answer, err := rpc.CallWords(ctx, g.Peers, n, rpc.SyncTime, nil, 2)
+	if errors.Is(err, rpc.ErrUnsupported) {
+		return time.Since(began)
+	}
+	if err != nil {
+		return callPatience
+	}
+	syncTime, waited := time.Duration(answer[0]), time.Duration(answer[1])
+	return syncTime + max(time.Since(began)-waited, g.Pace().Trips(1))
+}
+
+// syncTime waits for a test only if the last sync was quick. A client that is about to move its claim cannot spare a
+// slow sync, and asks again if the answer keeps it from moving. A slow sync that is still under way is no reason to answer
+// at once, since it may take ten times as long as it has so far.
+func (g *Gauge) syncTime(ctx context.Context) time.Duration {
+	if g.Disk == nil {
+		return 0
+	}
+	last, present := g.Disk.SyncTimes()
+	if running := g.maybeTest(); running != nil && last <= quickSync {
+		select {
+		case <-running:
+		case <-time.After(testPatience - present):
+		case <-ctx.Done():
+		}
+		last, present = g.Disk.SyncTimes()
+	}
+	return max(last, present)
+}
+
+func (g *Gauge) maybeTest() (running <-chan struct{}) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.running != nil || g.closed || time.Since(g.ended) < testEvery || g.Disk.Space().Room == node.RoomNone {
+		return g.running
+	}
+	g.running = make(chan struct{})
+	go func() {
+		_ = g.Disk.RefreshMeta(metaSyncTest, []byte{0}) // if the disk fails, the store ends the node
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		close(g.running)
+		g.running, g.ended = nil, time.Now()
+	}()
+	return g.running
+}
+
+// Close returns when the gauge no longer writes to the disk.
+func (g *Gauge) Close() {
+	g.mu.Lock()
+	g.closed = true
+	running := g.running
+	g.mu.Unlock()
+	if running != nil {
+		<-running
+	}
+}

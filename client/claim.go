@@ -26,8 +26,8 @@ type Claim struct {
 	grace    atomic.Int64 // see SetGrace
 	tail     atomic.Int64
 	expiry   *time.Timer
-	renewal  sync.Mutex // is held while the lease is extended
-	bypasses sync.WaitGroup
+	renewal  sync.Mutex     // is held while the lease is extended
+	onSiding sync.WaitGroup // the goroutines of renewOnSiding
 
 	// The claim ends for the user first. When it is resigned, its connection still has work to do.
 	ctx      context.Context
@@ -218,7 +218,7 @@ func (c *Claim) run(conn *conn) {
 		conn.close()
 	}
 	c.end(err)
-	c.bypasses.Wait()
+	c.onSiding.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.inDoubt {

@@ -6,8 +6,8 @@ import (
 	"unsafe"
 )
 
-// now reads a monotonic clock that, unlike Go's, keeps running while the machine is suspended.
-func now() time.Duration {
+// readClock reads a monotonic clock that, unlike Go's, keeps running while the machine is suspended.
+func readClock() time.Duration {
 	const clockBoottime = 7
 	var t syscall.Timespec
 	_, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockBoottime, uintptr(unsafe.Pointer(&t)), 0)

@@ -13,9 +13,9 @@ var clock = struct {
 	elapsed time.Duration
 }{last: time.Now()}
 
-// now reads a monotonic clock that keeps running while the machine is suspended. Go's may stop, so a forward jump of
+// readClock reads a monotonic clock that keeps running while the machine is suspended. Go's may stop, so a forward jump of
 // the wall clock counts as a suspension.
-func now() time.Duration {
+func readClock() time.Duration {
 	clock.Lock()
 	defer clock.Unlock()
 	t := time.Now()

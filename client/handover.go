@@ -16,8 +16,6 @@ const (
 	handOverTimeout = 2 * time.Second
 	// rosterSettles is how long the roster has to stay the same before leaders follow it.
 	rosterSettles = time.Second
-	// maxRejoins is how many claims return to shared sessions at each look.
-	maxRejoins = 16
 )
 
 // handOverDelay keeps a partition from being offered again and again to an instance that does not get it. rebalance
@@ -108,14 +106,15 @@ func (p *partition) resignAndWait(ctx context.Context, hasSuccessor bool) {
 func (ps *Partitions) rebalance() {
 	for sleep(ps.ctx, 2*lookEvery) && !ps.leaving.Load() {
 		var due []*partition
-		emptying, rejoined, calm := ps.claims.shrink(), 0, ps.claims.isCalm()
+		var staying []*Claim
 		for _, p := range ps.led() {
 			if p.betterLeader() != "" {
 				due = append(due, p)
-			} else if g := p.reign.Load(); calm && g != nil && rejoined < maxRejoins && p.candidate.route.rejoin(g.claim, emptying) {
-				rejoined++
+			} else if g := p.reign.Load(); g != nil {
+				staying = append(staying, g.claim)
 			}
 		}
+		ps.claims.gather(ps.ctx, staying)
 		fewAtATime(ps.ctx, due, (*partition).offer)
 	}
 }

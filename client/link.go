@@ -23,13 +23,14 @@ type link struct {
 	conn   *conn
 	window *windowShare
 
-	requests  []request // sent and not answered, oldest first; guarded by Claim.mu
-	next      int64     // id of the next entry to send; guarded by Claim.mu
-	renewing  bool      // a RENEW is among the requests; guarded by Claim.mu
-	endBypass func()    // of the oldest request; nil if there is none; guarded by Claim.mu
-	renewDue  atomic.Bool
-	onSiding  atomic.Bool // a renewal is under way there
-	worked    bool        // an append has got its outcome, or the lease was renewed; the receiver owns it
+	requests []request // sent and not answered, oldest first; guarded by Claim.mu
+	next     int64     // id of the next entry to send; guarded by Claim.mu
+	renewDue atomic.Bool
+	worked   bool // an append has got its outcome, or the lease was renewed; the receiver owns it
+
+	// These end the renewals on a siding. They are guarded by Claim.mu.
+	endTransfer func() // nil unless a request is unanswered
+	endRenewal  func() // nil unless a RENEW is unanswered
 
 	prepared map[insert]string // names of the statements; the sender owns it
 	params   [][]byte          // scratch space of the sender
@@ -75,19 +76,18 @@ func newLink(c *Claim, conn *conn) *link {
 	return &link{Claim: c, conn: conn, next: c.Tail() + 1, window: share, prepared: make(map[insert]string)}
 }
 
-// A renewal is sent after a sixth of the last one's period, and is late after another third. That leaves half of the
-// period for a move.
-func (c *Claim) renewEvery() time.Duration { return time.Duration(c.period.Load()) / 6 }
+// renewEvery is a tenth of the lease, as in the guide's plain loop: a renewal is usually valid for three quarters of it.
+func (c *Claim) renewEvery() time.Duration { return time.Duration(c.period.Load()) * 2 / 15 }
 
 // renewAfter is the time until the link's next renewal. The claims of a shared session renew at the same moments, so that
-// the node asks the members once for all. They can do so half as often, since that session gives up on a stall sooner.
+// the node asks the members once for all. Thousands of renewals are costly, so they are rarer while a move would be quick.
 func (l *link) renewAfter() time.Duration {
 	if !l.conn.isShared() {
 		return l.renewEvery()
 	}
 	beat := l.Lease() / 4
-	if l.candidate.route.pool.isSlow() { // a move needs more of the lease
-		beat /= 2
+	if l.candidate.route.pool.isSlow() {
+		beat = l.Lease() / 10
 	}
 	return min(beat-now()%beat, 3*l.renewEvery())
 }
@@ -109,10 +109,15 @@ func (c *Claim) watch(conn *conn, times time.Duration) {
 	}
 	late := max(time.Duration(c.period.Load())/3, 2*claimProbeAfter)
 	conn.watchWithin(times*probeAfter, times*patience, times*late)
-	conn.scout = &scout{client: conn.client, lease: c.Lease(), deadline: func(time.Duration) time.Duration {
-		return c.leaseEnd() - time.Duration(c.grace.Load())
-	}}
+	if seat, shared := conn.socket.(*seat); shared {
+		seat.claim.Store(c)
+	} else {
+		conn.scout = &scout{client: conn.client, lease: c.Lease(), deadline: c.moveBy, noteStep: c.candidate.noteStep}
+	}
 }
+
+// moveBy is when a move has to end, by now().
+func (c *Claim) moveBy() time.Duration { return c.leaseEnd() - time.Duration(c.grace.Load()) }
 
 // serve returns when the connection is no longer usable. If the error is temporary, the claim can move.
 func (l *link) serve() error {
@@ -124,9 +129,8 @@ func (l *link) serve() error {
 	cancel()
 	sender.Wait()
 	l.window.close()
-	if l.endBypass != nil {
-		l.endBypass()
-	}
+	callOnce(&l.endTransfer)
+	callOnce(&l.endRenewal)
 
 	var unanswered []*Pending
 	for _, r := range l.requests {
@@ -144,11 +148,18 @@ func (l *link) serve() error {
 	return interruptedIf(l.worked, err)
 }
 
+// callOnce calls a function unless it is nil, and then sets it to nil.
+func callOnce(f *func()) {
+	if *f != nil {
+		(*f)()
+		*f = nil
+	}
+}
+
 func (l *link) sendAll(ctx context.Context) {
 	age := time.Duration(l.period.Load()) - (l.leaseEnd() - now()) // a slow move has used up some of its lease
 	renew := time.NewTimer(min(l.renewAfter(), l.renewEvery()-age))
 	defer renew.Stop()
-	var late <-chan time.Time // fires when the last renewal should have its answer
 	for {
 		batch := l.nextBatch()
 		for _, r := range batch {
@@ -163,9 +174,6 @@ func (l *link) sendAll(ctx context.Context) {
 		case <-renew.C:
 			l.renewDue.Store(true)
 			renew.Reset(l.renewAfter())
-			late = time.After(l.renewEvery() / 2)
-		case <-late:
-			l.maybeRenewOnSiding(ctx)
 		case <-ctx.Done():
 			return
 		}
@@ -180,8 +188,11 @@ func (l *link) nextBatch() []request {
 		return nil
 	}
 	before, asked := len(l.requests), now()
-	if !l.renewing && l.renewDue.Swap(false) {
-		l.requests, l.renewing = append(l.requests, request{asked: asked}), true
+	if l.endRenewal == nil && l.renewDue.Swap(false) {
+		l.requests, l.endRenewal = append(l.requests, request{asked: asked}), func() {}
+		if before > 0 || l.conn.isShared() { // appends may hold it up, in a shared session also those of other claims
+			l.endRenewal = l.renewOnSiding(l.conn.host, maxHoldUp, func() {})
+		}
 	}
 	for len(l.unsent) > 0 {
 		r := request{appends: l.unsent[:nextGroup(l.unsent)], first: l.next, asked: asked}
@@ -207,8 +218,8 @@ func (l *link) nextBatch() []request {
 // expectLocked begins the wait for the answer to the oldest request, unless that has begun.
 func (l *link) expectLocked() {
 	l.conn.expect(len(l.requests) > 0)
-	if len(l.requests) > 0 && l.endBypass == nil {
-		l.endBypass = l.bypass(l.conn, l.requests[0].cost)
+	if len(l.requests) > 0 && l.endTransfer == nil {
+		l.endTransfer = l.passTransfer(l.conn, l.requests[0].cost)
 	}
 }
 
@@ -344,8 +355,7 @@ func (l *link) answered(a answer) error {
 	}
 	r := l.requests[0]
 	l.requests[0], l.requests = request{}, l.requests[1:]
-	l.endBypass()
-	l.endBypass = nil
+	callOnce(&l.endTransfer)
 	l.expectLocked()
 	l.window.answered(r.cost, now()-r.asked > l.lateAfter())
 	if len(l.unsent) > 0 || l.renewDue.Load() {
@@ -366,7 +376,7 @@ func (l *link) answered(a answer) error {
 	case r.release:
 		return errReleased
 	default:
-		l.renewing = false
+		callOnce(&l.endRenewal)
 		l.candidate.noteStep(now() - r.asked)
 		l.renewed(renewal{r.asked, a.valid})
 	}

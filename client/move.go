@@ -83,7 +83,7 @@ func (c *Claim) reconcile(g *grant) error {
 	}
 	if g.tail > c.Tail() {
 		sql := fmt.Sprintf("SELECT * FROM %s WHERE entry_id BETWEEN %d AND %d", c.stream.sql(), c.Tail()+1, g.tail)
-		defer c.bypass(g.conn, c.backlog.Load())()
+		defer c.passTransfer(g.conn, c.backlog.Load())()
 		matched := 0 // entries of the oldest append
 		err := g.conn.scan(sql, func(e Entry) error {
 			if len(c.inDoubt) == 0 || !c.isOwn(e, c.inDoubt[0], matched) {

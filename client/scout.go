@@ -13,20 +13,18 @@ import (
 //	old session   ── silence ──┤ frozen or late ······················┤ closed, unless it has answered
 //	scout                      ├ login ┤├ walle.step_ms ┤ time enough? ├ CLAIM …
 //
-// If all nodes stall, or the network is slow, the answer comes before the login ends. If disks are slow, the scout waits.
+// If all nodes stall, or the network is slow, the answer comes before the login ends. If disks are slow, the scout waits,
+// if need be until the lease ends: the silent node may yet answer, while a move that ends too late loses the claim for certain.
 type scout struct {
-	client *Client
-	lease  time.Duration
-	// deadline returns by when a move has to end. Both times are by now().
-	deadline func(silentSince time.Duration) time.Duration
+	client   *Client
+	lease    time.Duration
+	deadline func() time.Duration // when a move has to end, by now(); forever if no claim has been granted yet
+	noteStep func(time.Duration)
 }
 
-// A CLAIM syncs twice, and each sync may have to wait for one that is under way. A RENEW follows it.
+// A CLAIM syncs twice, and each sync may have to wait for one that is under way. The round trips are those of the scout's
+// question and of the CLAIM.
 const moveSteps, moveTrips = 4, 2
-
-// maxAppendTime is the default of append_timeout. A session that is silent for longer has probably died, even if its node
-// renews on a siding.
-const maxAppendTime = 10 * time.Second
 
 // find returns when it is time to leave a session that has been silent since a time of now(), or when ctx ends. next is the
 // session to move to, if there is one.
@@ -51,39 +49,41 @@ func (s *scout) find(ctx context.Context, silent *conn, since time.Duration) (ne
 
 // prefers reports whether a move to next is the better bet.
 func (s *scout) prefers(ctx context.Context, next, silent *conn, since time.Duration) bool {
-	heard := since
-	if renewed := time.Duration(s.client.siding(silent.host).renewed.Load()); renewed != 0 {
-		heard = min(max(since, renewed), since+maxAppendTime)
-	}
-	hope := heard + s.lease/2 - now() // after that, the silent session is unlikely to answer at all
-	if hope <= 0 {
+	longSilent := now()-since > s.lease/2
+	switch {
+	case longSilent && s.deadline() == forever:
 		return true
+	case !longSilent && next.host == silent.host && len(s.client.hosts) > 1:
+		return false // the other nodes stall, and a CLAIM would wait for them too
 	}
-	if next.host == silent.host && len(s.client.hosts) > 1 { // the other nodes stall, and a CLAIM would wait for them too
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, hope)
-	defer cancel()
-	cost, ok := next.moveTime(ctx)
-	if cost > s.lease/2 { // syncs that slow vary too much for the estimate, and the node is more likely slow than dead
-		return false
-	}
-	return ok && now()+cost < s.deadline(since)
+	stop := context.AfterFunc(ctx, next.close)
+	return s.hasTimeFor(next) && stop()
 }
 
-// moveTime estimates how long a claim would take to move to this session. Nodes before release 0.8 tell no step.
-func (c *conn) moveTime(ctx context.Context) (cost time.Duration, ok bool) {
-	stop := context.AfterFunc(ctx, c.close)
-	defer stop()
+// hasTimeFor reports whether a move to next would end in time. If the node has to test an idle disk before it tells
+// its step, that wait counts as the move's first step, since the CLAIM then finds no sync under way.
+func (s *scout) hasTimeFor(next *conn) bool {
 	began := now()
-	if c.declare() != nil {
-		return 0, false
+	if next.declare() != nil {
+		return false
 	}
-	trip := now() - began
+	asked := now()
+	step, err := next.step()
+	if err != nil {
+		return false
+	}
+	s.noteStep(step)
+	cost := moveSteps*step + moveTrips*(asked-began)
+	// Slower syncs vary too much for the estimate, and the silent node is more likely slow than dead.
+	return cost <= s.lease/2 && max(asked, now()-step)+cost < s.deadline()
+}
+
+// step returns how long a sync and a round trip between the nodes take. It is zero for a node before release 0.8.
+func (c *conn) step() (time.Duration, error) {
 	shown, err := c.query("SELECT current_setting('walle.step_ms', true)")
 	if err != nil {
-		return 0, false
+		return 0, err
 	}
-	step, _ := strconv.Atoi(string(shown.row[0]))
-	return moveSteps*time.Duration(step)*time.Millisecond + moveTrips*trip, stop()
+	ms, _ := strconv.Atoi(string(shown.row[0]))
+	return time.Duration(ms) * time.Millisecond, nil
 }

@@ -91,6 +91,19 @@ func (s *sharedSession) occupied() int {
 	return len(s.seats)
 }
 
+// moveBy is when the moves of all its claims have to end. It allows a twentieth of the lease for their logins.
+func (s *sharedSession) moveBy() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	first := time.Duration(forever)
+	for _, seat := range s.seats {
+		if c := seat.claim.Load(); c != nil {
+			first = min(first, c.moveBy()-c.Lease()/20)
+		}
+	}
+	return first
+}
+
 // evict closes the seat of a stream, if it has one.
 func (s *sharedSession) evict(name stream) {
 	s.mu.Lock()
@@ -153,7 +166,7 @@ func (s *sharedSession) receiveAll() error {
 	var reply []byte
 	claimed := false // it is that of a CLAIM that has succeeded
 	for {
-		s.pool.watch(s.conn)
+		s.pool.watch(s)
 		msg, err := s.conn.wire.Receive()
 		if err != nil {
 			return err

@@ -23,7 +23,7 @@ type sessionPool struct {
 	lease     atomic.Int64 // the shortest of its claims; zero if it has none
 	claimTime atomic.Int64 // how long the quickest CLAIM has taken; zero before the first
 	slowest   atomic.Int64 // how long the slowest of the recent requests has taken
-	steps     pace         // of renewals, also those of claims that have sessions of their own
+	steps     pace         // as nodes report them, and of renewals, also in the sessions of single claims
 	seated    atomic.Int64 // counts the seats, to give their statements different names
 
 	ctx     context.Context // outlasts the client's, because claims still resign when that has ended
@@ -88,14 +88,14 @@ func (p *sessionPool) leaseShare(n int64) time.Duration {
 // probeAfter is longer than for a single claim, because a false alarm moves hundreds.
 // It grows with the renewals: a node that is busy with them answers probes more slowly than an idle witness.
 func (p *sessionPool) probeAfter() time.Duration {
-	return min(max(p.leaseShare(10)/2, 2*p.steps.recent()), p.leaseShare(4))
+	return min(max(p.leaseShare(10)/2, 2*p.steps.recent()), p.leaseShare(10))
 }
 
 // watch sets how long a session waits for a reply. When a renewal is sent, half of the lease is left. That is enough
 // for two sessions to fail, and for a move to a session of the claim's own. While replies are slow it waits longer:
 // the cluster is overloaded then, and moves would only add to that.
-func (p *sessionPool) watch(conn *conn) {
-	lease := time.Duration(p.lease.Load())
+func (p *sessionPool) watch(s *sharedSession) {
+	conn, lease := s.conn, time.Duration(p.lease.Load())
 	if lease == 0 {
 		conn.watch(p.probeAfter(), listenPatience)
 		return
@@ -103,7 +103,7 @@ func (p *sessionPool) watch(conn *conn) {
 	slowest := max(time.Duration(p.slowest.Load()), p.steps.recent())
 	conn.watchWithin(p.probeAfter(), max(p.leaseShare(10), 4*slowest), max(lease*2/5, p.leaseShare(4)))
 	if conn.scout == nil || conn.scout.lease != lease {
-		conn.scout = &scout{client: p.client, lease: lease, deadline: func(since time.Duration) time.Duration { return since + lease/2 }}
+		conn.scout = &scout{client: p.client, lease: lease, deadline: s.moveBy, noteStep: p.steps.note}
 	}
 }
 

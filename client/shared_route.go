@@ -67,9 +67,35 @@ func (r *route) staysAlone() bool {
 	return now() < r.aloneUntil
 }
 
-// rejoin makes a claim move if its time alone is over, or its session is among those that are being emptied. It reports
-// whether it has done so. It takes a fresh renewal, which shows that the stream works and leaves time for the move.
-func (r *route) rejoin(claim *Claim, emptying []*sharedSession) bool {
+// maxRejoins is how many claims return to shared sessions at a time.
+const maxRejoins = 16
+
+// gather brings some claims back to the shared sessions, unless the nodes are slow. Such a move risks the claim's lease,
+// and its CLAIM holds up the session that it joins. Quick renewals say nothing about the disks, so gather asks a node.
+func (p *sessionPool) gather(ctx context.Context, claims []*Claim) {
+	emptying := p.shrink()
+	claims = slices.DeleteFunc(slices.Clone(claims), func(c *Claim) bool { return !c.candidate.route.mayRejoin(c, emptying) })
+	if len(claims) == 0 || !p.isCalm() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.leaseShare(10)) // the leases have to be fresh afterwards
+	defer cancel()
+	err := p.client.borrow(ctx, func(conn *conn) error {
+		step, err := conn.step()
+		p.steps.note(step)
+		return err
+	})
+	if err != nil || !p.isCalm() {
+		return
+	}
+	for _, c := range claims[:min(len(claims), maxRejoins)] {
+		c.candidate.route.rejoin()
+	}
+}
+
+// mayRejoin reports whether a claim's time alone is over, or its session is among those that are being emptied. It takes a
+// fresh renewal, which shows that the stream works and leaves time for the move.
+func (r *route) mayRejoin(claim *Claim, emptying []*sharedSession) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.last == nil {
@@ -78,10 +104,15 @@ func (r *route) rejoin(claim *Claim, emptying []*sharedSession) bool {
 	if seat, shared := r.last.socket.(*seat); shared && !slices.Contains(emptying, seat.session) {
 		return false
 	}
-	if now() < r.aloneUntil || claim.Remaining() < claim.Lease()*5/8 {
-		return false
+	return now() >= r.aloneUntil && claim.Remaining() >= claim.Lease()*5/8
+}
+
+// rejoin makes the claim move.
+func (r *route) rejoin() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.last != nil {
+		r.last.close()
+		r.last, r.aloneUntil = nil, now()
 	}
-	r.last.close()
-	r.last, r.aloneUntil = nil, now()
-	return true
 }

@@ -21,8 +21,9 @@ type seat struct {
 	stream  stream
 	ctx     context.Context // ends when the seat is closed, or the session fails
 	leave   context.CancelCauseFunc
-	blamed  atomic.Bool   // it has held up the session, or could not wait for it
-	arrived chan struct{} // received has grown
+	blamed  atomic.Bool           // it has held up the session, or could not wait for it
+	claim   atomic.Pointer[Claim] // nil until a lease depends on the seat
+	arrived chan struct{}         // received has grown
 
 	// These are guarded by the session's mutex.
 	received bytes.Buffer // replies to the seat's own requests, and notices, which its reader takes at once

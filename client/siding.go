@@ -2,86 +2,162 @@ package client
 
 import (
 	"context"
-	"slices"
-	"sync"
-	"sync/atomic"
+	"time"
 )
 
 // siding is a second connection to a node, on which claims renew by their tokens. Answers keep their order, so a RENEW in a
-// claim's own session waits for the syncs of the appends before it, or for a large transfer (bypass.go). The claims of a
-// client take turns, because a login for each of a thousand partitions would add to an overload.
+// claim's own session waits for the syncs of the appends before it, or for a large append or result. At 10 Mbit/s the
+// largest takes longer than the default lease.
+//
+// The claims of a client share one siding, because a login for each of a thousand partitions would add to an overload.
 type siding struct {
-	client  *Client
-	host    int32
-	users   atomic.Int32 // the last one closes the connection
-	renewed atomic.Int64 // when a renewal has last succeeded, by now()
+	client   *Client
+	host     int32
+	requests chan sidingRequest
+	conn     *conn // nil while the siding is idle; run owns it
+}
 
-	mu   sync.Mutex // is held while conn is used
-	conn *conn      // may be nil
+type sidingRequest struct {
+	candidate *candidate
+	attempt   int64
+	result    chan renewal // has room for the one result, which is zero after a failure
+}
+
+const (
+	// probeDelayPerByte postpones the watchdog's probe, which would queue behind a transfer on a slow link.
+	probeDelayPerByte = 2 * time.Microsecond
+	// transferPerByte allows for 1 Mbit/s to the node, and again from there to the members.
+	transferPerByte = 16 * time.Microsecond
+	// maxHoldUp is three times the default of append_timeout. A session that holds a RENEW up for longer has probably died
+	// silently, and a leader that cannot append must not keep its lease.
+	maxHoldUp = 30 * time.Second
+	// maxSidingBatch keeps the statements within a socket's buffers, since all are sent before an answer is read.
+	maxSidingBatch = 256
+)
+
+// passTransfer renews the claim on a siding until stop is called, if a transfer of this size on busy is a large one. Each
+// success also shows that the node reaches a majority, so the watchdog of busy goes on waiting.
+func (c *Claim) passTransfer(busy *conn, bytes int64) (stop func()) {
+	if bytes <= sharedGroupCost {
+		return func() {}
+	}
+	busy.probeDelay.Store(bytes * int64(probeDelayPerByte))
+	cancel := c.renewOnSiding(busy.host, time.Duration(bytes)*transferPerByte, func() { busy.uploaded.Store(int64(now())) })
+	return func() {
+		cancel()
+		busy.probeDelay.Store(0)
+	}
+}
+
+// renewOnSiding waits for a moment, and then renews the claim again and again, until stop is called or the limit has passed.
+func (c *Claim) renewOnSiding(host int32, limit time.Duration, succeeded func()) (stop func()) {
+	ctx, cancel := context.WithTimeout(c.life, limit)
+	request := sidingRequest{c.candidate, c.candidate.attempt, make(chan renewal, 1)}
+	every := min(c.renewEvery(), patience/3)
+	c.onSiding.Go(func() {
+		for pause := every / 2; sleep(ctx, pause); pause = every {
+			if r := c.candidate.client.siding(host).renew(ctx, request); r.valid > 0 {
+				c.renewed(r)
+				succeeded()
+			}
+		}
+	})
+	return cancel
 }
 
 func (c *Client) siding(host int32) *siding {
-	s, _ := c.sidings.LoadOrStore(host, &siding{client: c, host: host})
+	s, known := c.sidings.LoadOrStore(host, &siding{client: c, host: host, requests: make(chan sidingRequest)})
+	if !known {
+		_ = c.spawn(s.(*siding).run) // the claims of a closed client are about to end
+	}
 	return s.(*siding)
 }
 
-// maybeRenewOnSiding starts a renewal if the link's own is unanswered, and appends may be the cause. In a shared session, those
-// may be the appends of another claim.
-func (l *link) maybeRenewOnSiding(ctx context.Context) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !slices.ContainsFunc(l.requests, func(r request) bool { return r.appends != nil || l.conn.isShared() }) {
-		return
+// renew returns zero if it fails. The claim's own connection reports all errors that matter.
+func (s *siding) renew(ctx context.Context, r sidingRequest) (result renewal) {
+	select {
+	case s.requests <- r:
+	case <-ctx.Done():
 	}
-	if !l.renewing || l.onSiding.Swap(true) {
-		return
+	select {
+	case result = <-r.result:
+	case <-ctx.Done():
 	}
-	attempt := l.candidate.attempt
-	l.bypasses.Go(func() {
-		defer l.onSiding.Store(false)
-		l.conn.client.siding(l.conn.host).renew(ctx, l.Claim, attempt)
-	})
+	return result
 }
 
-// keepOpen keeps the connection between renewals, until release is called.
-func (s *siding) keepOpen() (release func()) {
-	s.users.Add(1)
-	return func() {
-		if s.users.Add(-1) > 0 {
+// run sends the requests that have waited together in one round trip, until the client is closed.
+func (s *siding) run() {
+	defer s.hangUp()
+	var idle <-chan time.Time
+	for {
+		select {
+		case first := <-s.requests:
+			for batch := s.collect(first); len(batch) > 0; {
+				batch = s.send(batch)
+			}
+			idle = time.After(spareTime)
+		case <-idle:
+			s.hangUp()
+		case <-s.client.ctx.Done():
 			return
 		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if s.conn != nil {
-			s.conn.terminate()
-			s.conn = nil
-		}
 	}
 }
 
-// renew reports whether it has renewed a claim. A balancer may have chosen another node, and one of release 0.4 lacks the
-// statement. The claim's own connection reports all errors that matter.
-func (s *siding) renew(ctx context.Context, c *Claim, attempt int64) bool {
-	defer s.keepOpen()()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if ctx.Err() != nil {
-		return false
-	}
-	if s.conn == nil || s.conn.closed.Load() {
-		if s.conn, _ = s.client.connectTo(ctx, s.host); s.conn == nil {
-			return false
+func (s *siding) collect(batch ...sidingRequest) []sidingRequest {
+	for len(batch) < maxSidingBatch {
+		select {
+		case r := <-s.requests:
+			batch = append(batch, r)
+		default:
+			return batch
 		}
-		s.conn.watch(patience, patience) // the claim's own connection probes the node
 	}
-	defer context.AfterFunc(ctx, s.conn.close)()
-	asked := now()
-	renewed, err := s.conn.query("RENEW "+c.candidate.object()+" WITH (token = $1, attempt = $2)", c.candidate.token, attempt)
-	if err != nil {
-		s.conn.terminate()
+	return batch
+}
+
+// send answers requests. If one ends the connection, as that of a stream without a majority does, it returns those behind it.
+func (s *siding) send(batch []sidingRequest) (rest []sidingRequest) {
+	if !s.connect() {
+		for _, r := range batch {
+			r.result <- renewal{}
+		}
+		return nil
+	}
+	defer context.AfterFunc(s.client.ctx, s.conn.close)()
+	asked, worked := now(), false
+	for _, r := range batch {
+		s.conn.send("RENEW "+r.candidate.object()+" WITH (token = $1, attempt = $2)", r.candidate.token, r.attempt)
+	}
+	for ; len(batch) > 0 && !s.conn.closed.Load(); batch = batch[1:] {
+		var result renewal
+		if _, rows, err := s.conn.rows(); err == nil {
+			result, worked = renewal{asked, milliseconds(rows[0][validColumn])}, true
+		}
+		batch[0].result <- result
+	}
+	if !worked { // a balancer may have chosen another node, and one of release 0.4 lacks the statement
+		s.hangUp()
+	}
+	return batch
+}
+
+func (s *siding) connect() (ok bool) {
+	if s.conn != nil && !s.conn.closed.Load() {
+		return true
+	}
+	var err error
+	if s.conn, err = s.client.connectTo(s.client.ctx, s.host); err != nil {
 		return false
 	}
-	c.renewed(renewal{asked, milliseconds(renewed.row[validColumn])})
-	s.renewed.Store(int64(now()))
+	s.conn.watch(patience, patience) // the claims' own connections probe the node
 	return true
+}
+
+func (s *siding) hangUp() {
+	if s.conn != nil {
+		s.conn.terminate()
+		s.conn = nil
+	}
 }

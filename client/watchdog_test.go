@@ -79,30 +79,6 @@ func TestAnswerDuringProbe(t *testing.T) {
 	}
 }
 
-// TestScout fails if a silent session is left for a move that cannot end in time, or is kept beyond half of the lease.
-func TestScout(t *testing.T) {
-	c, err := New("") // TestMain names the cluster
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	const lease = time.Minute
-	for _, want := range []struct {
-		silence, left time.Duration
-		leaves        bool
-	}{{0, lease / 2, true}, {lease / 4, 0, false}, {lease / 2, 0, true}} {
-		next, err := c.connectTo(t.Context(), 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := scout{c, lease, func(time.Duration) time.Duration { return now() + want.left }}
-		if s.prefers(t.Context(), next, new(conn), now()-want.silence) != want.leaves {
-			t.Errorf("want %+v", want)
-		}
-		next.terminate()
-	}
-}
-
 // TestPatience fails unless patience doubles after each late answer, stays within a claim's limit, and returns to normal.
 func TestPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -147,7 +147,7 @@ class Claim(Lease):
             return not self.remaining or give_up()
 
         def attempt() -> None:
-            # A renewal is due after a sixth of the period, and late after another third. That leaves half for a move.
+            # A renewal is late after a third of the period. That leaves over half for a move.
             late = min(max(self._period / 3, 0.15), PATIENCE)
             if not self._session.conn:
                 self._session.patience = 2 * late  # a claim takes several steps, which a further move would begin again
@@ -202,11 +202,15 @@ class Claim(Lease):
         self._end()
         return NotLeader(f"the claim of {self._stream.name!r} has ended: {self._reason}")
 
+    def _renewal_due(self) -> bool:
+        """With the pause of _keep, a claim renews ten times in a lease, like the guide's plain loop."""
+        return 0 < self.remaining < self._period * 0.9
+
     def _keep(self) -> None:
         while self.remaining:
             with self._turn, suppress(NotLeader, psycopg.Error):  # without renewals, the lease expires
                 self._run(lambda: None, lambda: False)
-            time.sleep(min(self._period / 12, 4 * TICK))
+            time.sleep(min(self._period / 30, 4 * TICK))
 
     def _resign(self) -> None:
         self._lose("it was resigned")

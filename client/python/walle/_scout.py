@@ -2,13 +2,12 @@
 
 A renewal needs no disk and one round trip, while a move needs a login and several syncs. And a move cannot be taken
 back, since its CLAIM fences the old session. So that session stays open, and may still answer, while a scout logs in
-on another node and asks how slow that is.
+on another node and asks how slow that is. A move that ends too late loses the claim for certain, so none begins.
 """
 
 import time
 from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, wait
-from contextlib import suppress
 from typing import Any
 
 import psycopg
@@ -19,7 +18,7 @@ from ._session import Session
 from ._threads import spawn
 
 MOVE_STEPS = 4  # a CLAIM syncs twice, and each sync may have to wait for one that is under way
-MOVE_TRIPS = 5  # the statements of Candidate.claim
+MOVE_TRIPS = 6  # the question for the step, and the statements of Candidate.claim
 
 
 class Scout:
@@ -43,10 +42,9 @@ class Scout:
     def _find(self, since: float, is_over: Predicate) -> Session:
         silent, nodes, spare = self.session.node, self.session.nodes, self.session.sibling()
         spare.stopping = is_over
-        anyway = since + self.lease / 2  # then the old node is unlikely to answer at all
         nodes.avoid(silent)
         while not is_over():
-            if now() < anyway:
+            if now() < since + self.lease / 2:  # later, a new session on the silent node is worth a try too
                 nodes.avoid(silent)
             try:
                 spare.open()
@@ -55,18 +53,26 @@ class Scout:
                     break
                 time.sleep(TICK)
                 continue
-            if now() >= anyway or move_time(spare, anyway) < min(self.left(), self.lease / 2):
+            if self._has_time_for(spare):
                 break
             spare.fail("it is too slow")
-            time.sleep(max(0, min(self.lease / 20, 1, anyway - now())))
+            time.sleep(min(self.lease / 20, 1))
         return spare
 
+    def _has_time_for(self, spare: Session) -> bool:
+        """Report whether a move would end in time. Nodes before release 0.8 tell no step.
 
-def move_time(session: Session, deadline: float) -> float:
-    """Estimate how long a claim would take to move to a session. Nodes before release 0.8 tell no step."""
-    cost, session.deadline = float("inf"), deadline
-    with suppress(Temporary, psycopg.Error):
-        [row] = session.query("SELECT current_setting('walle.step_ms', true) AS step")
-        cost = MOVE_STEPS * int(row["step"] or 0) / 1000 + MOVE_TRIPS * session.trip
-    session.deadline = float("inf")
-    return cost
+        If the node has to test an idle disk first, that wait counts as the move's first step, since the CLAIM then
+        finds no sync under way.
+        """
+        asked = now()
+        spare.deadline = asked + self.lease / 4  # the next node may be quicker
+        try:
+            [row] = spare.query("SELECT current_setting('walle.step_ms', true) AS step")
+        except (Temporary, psycopg.Error):
+            return False
+        finally:
+            spare.deadline = float("inf")
+        step = int(row["step"] or 0) / 1000
+        cost = MOVE_STEPS * step + MOVE_TRIPS * spare.trip
+        return cost <= self.lease / 2 and cost - min(now() - asked, step) < self.left()

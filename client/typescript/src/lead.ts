@@ -56,10 +56,15 @@ class MovingClaim extends RenewedLease implements Claim {
     });
   }
 
+  /** With the pause of keep, a claim renews ten times in a lease, like the guide's plain loop. */
+  override get renewalDue(): boolean {
+    return this.remainingMs > 0 && this.remainingMs < this.period * 0.9;
+  }
+
   async keep(): Promise<void> {
     while (this.remainingMs) {
       await this.#inTurn(() => this.#run()).catch(() => {}); // without renewals, the lease expires
-      await delay(Math.min(this.period / 12, 200));
+      await delay(Math.min(this.period / 30, 200));
     }
   }
 
@@ -92,7 +97,7 @@ class MovingClaim extends RenewedLease implements Claim {
   async #run(action?: () => Promise<void>, deadline = Infinity): Promise<void> {
     const giveUp = (): boolean => !this.remainingMs || now() >= deadline;
     const attempt = async (): Promise<void> => {
-      // A renewal is due after a sixth of the period, and late after another third. That leaves half for a move.
+      // A renewal is late after a third of the period. That leaves over half for a move.
       const late = clamp(this.period / 3, 150, PATIENCE);
       if (!this.#session.isOpen) {
         if (this.#seated) this.#noteLeaving(this.#session.fail(this.#session.closedBy ?? "the connection is closed"));

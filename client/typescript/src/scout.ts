@@ -2,15 +2,15 @@
 //
 // A renewal needs no disk and one round trip, while a move needs a login and several syncs. And a move cannot be taken
 // back, since its CLAIM fences the old session. So that session stays open, and may still answer, while a scout logs in
-// on another node and asks how slow that is.
+// on another node and asks how slow that is. A move that ends too late loses the claim for certain, so none begins.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { clamp, now } from "./lease.js";
+import { now } from "./lease.js";
 import { hasCode, type Session } from "./session.js";
 import { settles } from "./signals.js";
 
 const MOVE_STEPS = 4; // a CLAIM syncs twice, and each sync may have to wait for one that is under way
-const MOVE_TRIPS = 5; // the statements of Candidate.claim
+const MOVE_TRIPS = 6; // the question for the step, and the statements of Candidate.claim
 const TICK = 50;
 
 export class Scout {
@@ -28,9 +28,9 @@ export class Scout {
   }
 
   async #find(spare: Session, since: number, isOver: () => boolean): Promise<void> {
-    const anyway = since + this.leaseMs / 2; // then the old node is unlikely to answer at all
     for (let first = true; !isOver(); first = false) {
-      if (first || now() < anyway) spare.nodes.avoid(this.session.node);
+      // After half a lease, a new session on the silent node is worth a try too.
+      if (first || now() < since + this.leaseMs / 2) spare.nodes.avoid(this.session.node);
       try {
         await spare.open();
       } catch (error) {
@@ -39,22 +39,28 @@ export class Scout {
         continue;
       }
       if (isOver()) return spare.close();
-      if (now() >= anyway || (await moveTime(spare, anyway)) < Math.min(this.leftMs(), this.leaseMs / 2)) return;
+      if (await this.#hasTimeFor(spare)) return;
       spare.fail("it is too slow");
-      await delay(clamp(anyway - now(), 1, Math.min(this.leaseMs / 20, 1000)));
+      await delay(Math.min(this.leaseMs / 20, 1000));
     }
   }
-}
 
-/** Estimates how long a claim would take to move to a session. Nodes before release 0.8 tell no step. */
-async function moveTime(session: Session, deadline: number): Promise<number> {
-  session.deadline = deadline;
-  try {
-    const [row] = await session.query("SELECT current_setting('walle.step_ms', true) AS step");
-    return MOVE_STEPS * Number(row!.step) + MOVE_TRIPS * session.tripMs;
-  } catch {
-    return Infinity;
-  } finally {
-    session.deadline = Infinity;
+  /**
+   * Reports whether a move would end in time. Nodes before release 0.8 tell no step. If the node has to test an idle
+   * disk first, that wait counts as the move's first step, since the CLAIM then finds no sync under way.
+   */
+  async #hasTimeFor(spare: Session): Promise<boolean> {
+    const asked = now();
+    spare.deadline = asked + this.leaseMs / 4; // the next node may be quicker
+    try {
+      const [row] = await spare.query("SELECT current_setting('walle.step_ms', true) AS step");
+      const step = Number(row!.step);
+      const cost = MOVE_STEPS * step + MOVE_TRIPS * spare.tripMs;
+      return cost <= this.leaseMs / 2 && cost - Math.min(now() - asked, step) < this.leftMs();
+    } catch {
+      return false;
+    } finally {
+      spare.deadline = Infinity;
+    }
   }
 }

@@ -19,12 +19,6 @@ const (
 	aftermath = 2
 )
 
-// Only these two causes are measured, and only on a bad day: see plainLoop.
-const (
-	plainLapse = "a lapse of the plain loop"
-	closeCall  = "a close call of the plain loop"
-)
-
 // moves are the routine operations that move the members of a stream or the session of its leader.
 var moves = []string{"members", "replicas", "drain", "drain-fully", "deploy"}
 
@@ -33,9 +27,6 @@ func excuse(faults []Fault) string {
 	var crawling, moving, bad, electing bool
 	for _, f := range faults {
 		switch {
-		case f.Name == plainLapse:
-			return plainLapse
-		case f.Name == closeCall:
 		case slices.Contains(moves, f.Name):
 			moving = true
 		case f.Lane == Speed:
@@ -105,33 +96,25 @@ func (l *faultLog) since(t time.Duration) (faults []Fault) {
 }
 
 // CommandStopped is LeaderFailed for walle lead, which stops its command a quarter of the lease early on purpose.
-func (r *Run) CommandStopped(what string) {
-	if slices.ContainsFunc(r.struck.since(r.Now()-r.Lease), func(f Fault) bool { return f.Name == closeCall }) {
+func (r *Run) CommandStopped(stream, what string) {
+	if r.comparison.excuses(closeCall, stream, r.Now()-r.Lease) {
 		r.Count("leaders excused by "+closeCall, 1)
 		return
 	}
-	r.LeaderFailed(r.Now(), what)
-}
-
-// PartitionFailed is LeaderFailed for a partition. Those renew less often than the plain loop, and wait for each other in
-// their shared sessions, so they are held only to the manual's promises.
-func (r *Run) PartitionFailed(since time.Duration, what string) {
-	if slices.ContainsFunc(r.struck.since(since-aftermath*r.Lease), isBadDay) {
-		r.Count("partitions excused by a bad day", 1)
-		return
-	}
-	r.LeaderFailed(since, what)
+	r.LeaderFailed(stream, r.Now(), what)
 }
 
 func isBadDay(f Fault) bool { return strings.HasPrefix(f.Name, "bad-") }
 
 // LeaderFailed reports a leader that has not stayed, come or gone, between a time of Run.Now and the present. That is
 // counted by its cause, and is a violation if it has none.
-func (r *Run) LeaderFailed(since time.Duration, what string) {
+func (r *Run) LeaderFailed(stream string, since time.Duration, what string) {
 	faults := r.struck.since(since - aftermath*r.Lease)
 	switch cause := excuse(faults); {
 	case cause != "":
 		r.Count("leaders excused by "+cause, 1)
+	case r.comparison.excuses(plainLapse, stream, since-r.Lease):
+		r.Count("leaders excused by "+plainLapse, 1)
 	case r.Lease < minPromisedLease:
 		r.Count("leaders excused by a short lease", 1)
 	default:

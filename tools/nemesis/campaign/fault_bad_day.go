@@ -3,10 +3,9 @@ package campaign
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/tools/rig"
@@ -14,16 +13,20 @@ import (
 )
 
 // On a bad day, everything is slower than the manual's promises allow, and nodes pause as well. The measure is then the
-// guide's plain loop, which runs on each node: while those lead on, no other leader may lose its claim.
+// guide's plain loop, which runs on each node: while that leads on, no other leader on its node may lose its claim.
+//
+// No plain loop survives bad-freeze. Its measure is the Go client of release 0.7, which leaves a frozen node at once.
 
 func (r *Run) badDays() (faults []Fault) {
-	add := func(possible bool, name string, slow func(*Scene) Strike) {
+	add := func(possible bool, name string, stop func(*Scene, context.Context), slow func(*Scene) Strike) {
 		if possible {
-			faults = append(faults, Fault{Name: name, Lane: Speed, Strike: func(s *Scene) (Strike, error) { return s.badDay(slow) }})
+			faults = append(faults, Fault{Name: name, Lane: Speed, Strike: func(s *Scene) (Strike, error) { return s.badDay(slow, stop) }})
 		}
 	}
-	add(rig.CanDelaySyncs(), "bad-disks", func(s *Scene) Strike { return s.delayAllSyncs(s.Lease/10 + s.UpTo(s.Lease/10)) })
-	add(r.Site.Network != nil, "bad-links", func(s *Scene) Strike { return s.delayClients(s.Lease/20 + s.UpTo(s.Lease/10)) })
+	percent, pause, freeze := r.Lease/100, (*Scene).pauseNodes, (*Scene).freezeLeaders
+	add(rig.CanDelaySyncs(), "bad-freeze", freeze, func(s *Scene) Strike { return s.delayAllSyncs(8 * percent) })
+	add(rig.CanDelaySyncs(), "bad-disks", pause, func(s *Scene) Strike { return s.delayAllSyncs(10*percent + s.UpTo(20*percent)) })
+	add(r.Site.Network != nil, "bad-links", pause, func(s *Scene) Strike { return s.delayClients(5*percent + s.UpTo(10*percent)) })
 	return faults
 }
 
@@ -37,19 +40,24 @@ func (s *Scene) delayClients(trip time.Duration) Strike {
 	return Strike{fmt.Sprint("a client's round trip takes ", trip), Servers(s.Cluster.Nodes...), Surely(s.Site.Network.Impose(rule))}
 }
 
-func (s *Scene) badDay(slow func(*Scene) Strike) (Strike, error) {
+func (s *Scene) badDay(slow func(*Scene) Strike, stopNodes func(*Scene, context.Context)) (Strike, error) {
 	ctx, cancel := context.WithCancel(s.Operator.Context)
 	var running sync.WaitGroup
 	stop := func() { cancel(); running.Wait() }
 	for _, n := range s.Cluster.Members() {
-		loop := &plainLoop{run: s.Run, stream: "plain_" + n.Name}
-		if err := loop.claim(ctx, n); err != nil {
+		loop := &plainLoop{run: s.Run, node: n, stream: plainPrefix + n.Name}
+		if err := loop.claim(ctx); err != nil {
 			return Strike{Heal: Surely(stop)}, err
 		}
 		running.Go(func() { loop.renew(ctx) })
 	}
+	observer, err := s.Site.Connect(ctx, s.Cluster.URL(), nil)
+	if err != nil {
+		return Strike{Heal: Surely(stop)}, err
+	}
+	running.Go(func() { s.locateLeaders(ctx, observer) })
 	strike, pausing := slow(s), s.fork()
-	running.Go(func() { pausing.pauseNodes(ctx) })
+	running.Go(func() { stopNodes(pausing, ctx) })
 	return Strike{strike.What + ", and nodes pause", strike.Hits, func() error { stop(); return strike.Heal() }}, nil
 }
 
@@ -64,42 +72,12 @@ func (s *Scene) pauseNodes(ctx context.Context) {
 	}
 }
 
-// plainLoop is the loop of docs/guide/leader.md.
-type plainLoop struct {
-	run    *Run
-	stream string
-	conn   *pgx.Conn
-}
-
-func (l *plainLoop) claim(ctx context.Context, n *rig.Node) (err error) {
-	if l.conn, err = l.run.Site.Connect(ctx, n.URL(), nil); err != nil {
-		return err
-	}
-	return rig.Exec(
-		fmt.Sprintf("CREATE STREAM IF NOT EXISTS %s WITH (lease = '%dms')", l.stream, l.run.Lease.Milliseconds()),
-		"CLAIM STREAM "+l.stream+" WITH (renew = 'client')")(ctx, l.conn)
-}
-
-// renew records each lapse and each close call as a fault, which excuses other leaders. These renew at other moments, so a
-// lapse is recorded a tenth of the lease early.
-func (l *plainLoop) renew(ctx context.Context) {
-	defer rig.HangUp(l.conn)
-	r, timers := l.run, make(map[time.Duration]*time.Timer) // by how early they fire
-	for cause, early := range map[string]time.Duration{plainLapse: r.Lease / 10, closeCall: r.Lease/10 + r.Lease/4} {
-		timers[early] = time.AfterFunc(r.Lease*3/4-early, func() {
-			r.Say("%s: %s", l.stream, cause)
-			r.struck.begin(Fault{Name: cause}, r.Now)()
-		})
-		defer timers[early].Stop()
-	}
-	for ; ctx.Err() == nil; backoff.Sleep(ctx, r.Lease/10) {
-		asked, validMS := time.Now(), int64(0)
-		if l.conn.QueryRow(ctx, "RENEW STREAM "+l.stream).Scan(nil, nil, nil, nil, nil, &validMS) != nil {
-			continue
-		}
-		r.Time("a plain RENEW", time.Since(asked))
-		for early, timer := range timers {
-			timer.Reset(time.Duration(validMS)*time.Millisecond - time.Since(asked) - early)
-		}
-	}
+// freezeLeaders stops the node with the most leaders for longer than their leases, so that they have to move.
+func (s *Scene) freezeLeaders(ctx context.Context) {
+	backoff.Sleep(ctx, s.Lease/2+s.UpTo(s.Lease/2))
+	n := slices.MaxFunc(s.Cluster.Members(), func(a, b *rig.Node) int { return s.comparison.leadersOn(a.Name) - s.comparison.leadersOn(b.Name) })
+	s.Count("leaders on a frozen node", s.comparison.leadersOn(n.Name))
+	defer s.comparison.ignore(n.Name)()
+	defer n.Freeze()()
+	backoff.Sleep(ctx, s.Lease*3/2)
 }

@@ -53,12 +53,13 @@ type Run struct {
 	Store   *rig.Store           // nil unless the archive is in S3
 	Archive string               // its location; "" while the cluster has none
 
-	cloneHost *rig.Host
-	streams   []Stream
-	tracked   []*Progress
-	faults    []Fault
-	struck    faultLog
-	symptoms  []string
+	cloneHost  *rig.Host
+	streams    []Stream
+	tracked    []*Progress
+	faults     []Fault
+	struck     faultLog
+	comparison comparison
+	symptoms   []string
 
 	demandsSpace bool
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/walle-log/walle/tools/nemesis/campaign"
 )
 
+const appenderStream = "led_by_go"
+
 // Appender is a leader of the Go client that keeps appending, so that its renewals queue behind syncs. It has to stay.
 type Appender struct {
 	run    *campaign.Run
@@ -50,7 +52,7 @@ func (w *Appender) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 }
 
 func (w *Appender) campaign(ctx context.Context) (err error) {
-	w.claim, err = w.client.Campaign(ctx, "led_by_go", client.Options{Lease: w.run.Lease, Create: true})
+	w.claim, err = w.client.Campaign(ctx, appenderStream, client.Options{Lease: w.run.Lease, Create: true})
 	return err
 }
 
@@ -61,7 +63,7 @@ func (w *Appender) Work(ctx context.Context) {
 		if err == nil {
 			w.run.Count("appends of a Go leader", 1)
 		} else if !w.claim.Valid() {
-			w.run.LeaderFailed(w.run.Now(), fmt.Sprint("the Go leader has lost its claim: ", err))
+			w.run.LeaderFailed(appenderStream, w.run.Now(), fmt.Sprint("the Go leader has lost its claim: ", err))
 			if w.campaign(ctx) != nil {
 				return
 			}

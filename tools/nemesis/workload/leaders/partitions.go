@@ -83,7 +83,7 @@ func (w *Partitions) Work(ctx context.Context) {
 	defer running.Wait()
 	for _, instance := range w.instances {
 		for i := range w.Count {
-			running.Go(func() { w.watch(ctx, instance.Replica(partitionName(i))) })
+			running.Go(func() { w.watch(ctx, partitionName(i), instance.Replica(partitionName(i))) })
 		}
 		running.Go(func() {
 			for w.run.Rest(ctx, 10) {
@@ -97,7 +97,7 @@ func (w *Partitions) Work(ctx context.Context) {
 	}
 }
 
-func (w *Partitions) watch(ctx context.Context, replica *client.Replica) {
+func (w *Partitions) watch(ctx context.Context, stream string, replica *client.Replica) {
 	for {
 		reign, err := replica.Lead(ctx)
 		if err != nil {
@@ -112,7 +112,7 @@ func (w *Partitions) watch(ctx context.Context, replica *client.Replica) {
 		if strings.Contains(why, "resigned") { // leaders may be spread again long after a failure
 			since = 0
 		}
-		w.run.PartitionFailed(since, why)
+		w.run.LeaderFailed(stream, since, why)
 	}
 }
 

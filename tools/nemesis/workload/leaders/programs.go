@@ -97,9 +97,9 @@ func (w *Programs) start(client, stream string, number int) *candidate {
 		switch wasLeading := os.Remove(c.file) == nil; {
 		case !wasLeading || !w.working.Load():
 		case client == "command":
-			w.run.CommandStopped(what)
+			w.run.CommandStopped(stream, what)
 		default:
-			w.run.LeaderFailed(w.run.Now(), what)
+			w.run.LeaderFailed(stream, w.run.Now(), what)
 		}
 		return true
 	}
@@ -131,7 +131,7 @@ func (w *Programs) succession(name string, limit time.Duration, strike func(*can
 		defer strike(leader)()
 		for e.leader() == nil && backoff.Sleep(ctx, lookEvery) {
 			if w.run.Now()-began > limit {
-				w.run.LeaderFailed(began, fmt.Sprintf("%s has no successor after %v", leader, limit))
+				w.run.LeaderFailed(e.stream, began, fmt.Sprintf("%s has no successor after %v", leader, limit))
 				break
 			}
 		}

@@ -163,7 +163,7 @@ func (w *Workload) mark(ctx context.Context, s *rig.Server, conn *pgx.Conn) erro
 		ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
 		if err != nil {
 			if committed && ctx.Err() == nil {
-				w.run.LeaderFailed(sent, fmt.Sprintf("%s has stopped being the primary: %v", s, err))
+				w.run.LeaderFailed(stream, sent, fmt.Sprintf("%s has stopped being the primary: %v", s, err))
 			}
 			return err
 		}

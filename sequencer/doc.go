@@ -64,6 +64,9 @@
 // stay unknown too: they may have had a conflict, and would now be appended behind it. The second sending has the
 // deadline, the signature and the columns of the first, so S8 to S10 hold for it.
 //
+// A request that is NeverRetried, and whose rows are in the log, stops no later one. Those follow the rows, whichever session
+// has appended them, and by step 2 the request cannot arrive any more.
+//
 // # Files
 //
 // Start at Session.Append, then follow a request:

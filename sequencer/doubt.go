@@ -158,6 +158,7 @@ func (d *sender) requeueAbsentLocked(present map[*request]bool) {
 		// If the session has had a failure, a later request may have timed out, and may be in the log all the same.
 		unknown[r] = present[r] || overtaken[r.session] || r.behind()
 		overtaken[r.session] = unknown[r]
+		r.isInLog = present[r]
 		r.absentFrom = x.pipe
 	}
 	d.leaveUnknownLocked(func(r *request) bool { return unknown[r] })

@@ -24,6 +24,9 @@ type Request struct {
 	Given      []row.Set     // for each row with SkipSame, the fields that are no defaults: see state.Schema.Repeats. May be nil
 	Timeout    time.Duration // for the outcome, including any takeover; 0 is 10 s
 	DryRun     bool          // decide and answer, but append nothing
+	// NeverRetried says that the client drops an append that fails, and is not going to send it again. If its outcome stays
+	// unknown only because the log has its rows, the session's later appends go on.
+	NeverRetried bool
 	// Early lets the answer to a DryRun overtake those to earlier requests. It has no effect before state.Version9.
 	Early bool
 	// MustCompare makes the request a dry run if its result is Unchecked or Doubtful. It needs state.Version8.
@@ -185,6 +188,7 @@ type request struct {
 
 	after      replication.EntryID // was committed before it was last sent, so its entries can only be later ones
 	absentFrom *pipe               // the last pipe that it was in doubt about; nil if there is none
+	isInLog    bool                // it was in doubt, and entries equal its rows
 	isBarrier  bool                // the sender has made it, for one pipe
 }
 
@@ -199,7 +203,7 @@ func (r *request) answer(result Result) {
 	}
 	if result.Err != nil {
 		err := r.named(asError(result.Err))
-		if !IsConflict(err) {
+		if harmless := r.isInLog && r.NeverRetried; !harmless && !IsConflict(err) {
 			r.session.failures.CompareAndSwap(r.failures, r.failures+1) // an abandoned one may fail after Resume
 		}
 		result.Err = err

@@ -132,6 +132,24 @@ func TestDoubtPartlySkipped(t *testing.T) {
 	})
 }
 
+// A shipper's pipeline must go on, in its order, behind a batch that is in the log without an answer.
+func TestDoubtShipperGoesOn(t *testing.T) {
+	withDoubt(t, func(s doubting) {
+		ship := func(req sequencer.Request) <-chan sequencer.Result {
+			req.NeverRetried = true
+			return s.send(req)
+		}
+		s.loseAnswers()
+		appended := ship(s.next(1))
+		s.failOver()
+		second, third := ship(s.next(2)), ship(s.next(3))
+		s.expectUnknown(appended)
+		s.must(<-second)
+		s.must(<-third)
+		s.expectKeys(0, 0, 1, 2, 3)
+	})
+}
+
 // A request that had a conflict must not get a second chance behind a later request of its session.
 func TestDoubtKeepsOrder(t *testing.T) {
 	withDoubt(t, func(s doubting) {

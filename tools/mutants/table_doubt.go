@@ -25,6 +25,8 @@ func doubtMutants() []mutant {
 			old: "err := errRecovered", new: "err := errRecovered; x.pipe.recovered = p.recovered"},
 		{name: "a request is absent although a later one is present", file: "doubt.go", test: inSim("TestDoubtKeepsOrder"),
 			old: " || overtaken[r.session]", new: ""},
+		{name: "a shipper's pipeline stops behind rows in the log", file: "doubt.go", test: inSim("TestDoubtShipperGoesOn"),
+			old: "r.isInLog = present[r]", new: ""},
 		{name: "later requests overtake", file: "sender.go", test: inSim("TestDoubtAbsentRows"),
 			old: "len(d.waiting) == 0 || d.doubt != nil", new: "len(d.waiting) == 0"},
 		{name: "it outlasts the timeout", file: "sender.go", test: inSim("TestDoubtTimesOut"),

@@ -80,6 +80,26 @@ func TestIdleHungDisk(t *testing.T) {
 	})
 }
 
+// A disk that is steadily slow must not pass for one that hangs, until it does.
+func TestSlowDiskSyncs(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		hang := f.mayHang(0)
+		e := f.Nodes[0].Engine
+		syncsDuring := func(d time.Duration) bool {
+			time.Sleep(time.Second)
+			defer hang()()
+			e.Status.SyncedHere(f.ctx) // starts the sync
+			time.Sleep(d)
+			return e.Status.SyncedHere(f.ctx)
+		}
+		got := [3]bool{syncsDuring(3 * time.Second), syncsDuring(3 * time.Second), syncsDuring(12 * time.Second)}
+		if got != [3]bool{false, true, false} {
+			t.Errorf("during the first slow sync, the second, and a hang, the disk syncs: %v", got)
+		}
+	})
+}
+
 // older makes the peers of a node answer as those of a release without engine/commits.
 type older struct{ engine.Peers }
 

@@ -16,6 +16,8 @@ const (
 	probeAfter = time.Second
 	// syncedLately is the greatest age of the last sync that Synced accepts.
 	syncedLately = 2 * time.Second
+	// maxSlowWait is from when on a write counts as hung, however slow the last one was.
+	maxSlowWait = 10 * time.Second
 )
 
 // health watches whether the disk makes progress. A disk that hangs reports no error.
@@ -119,8 +121,6 @@ func (n *Node) Synced(ctx context.Context) bool {
 	return n.SyncTimes().onSchedule() || h.syncedWithin(clock.Now(), syncedLately)
 }
 
-// onSchedule reports whether the sync under way takes about as long as the last one, at a pace that counts as
-// syncedLately on a busy node. Without this, an idle disk that is slower than the caller's timeout would seem to hang.
-func (t SyncTimes) onSchedule() bool {
-	return t.Oldest < 2*t.Last && max(t.Oldest, t.Last) < syncedLately
-}
+// onSchedule reports whether the sync under way takes about as long as the last one. Without this, a slow disk would seem
+// to hang. When all disks are slow, a load balancer would then close every session.
+func (t SyncTimes) onSchedule() bool { return t.Oldest < min(2*t.Last, maxSlowWait) }

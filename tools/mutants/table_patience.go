@@ -29,6 +29,8 @@ func patienceMutants() []mutant {
 			test: test{"server/sim", "^TestBalanceWaitsForSlowNodes$"}, old: "Steps.On(ctx, n)", new: "Steps.Here(ctx)"},
 		{name: "patience: a sync is timed before its end", dir: "engine/step", file: "gauge.go", rests: stays,
 			test: test{"engine/step", "^TestFirstSlowSync$"}, old: "last <= quickSync", new: "max(last, present) <= quickSync"},
+		{name: "patience: a slow disk is not ready", dir: "replication/node", file: "health.go", rests: stays,
+			test: test{"engine", "^TestSlowDiskSyncs$"}, old: "2*t.Last, maxSlowWait", new: "2*t.Last, syncedLately"},
 		{name: "patience: it never grows", dir: dir, file: "watchdog.go", rests: comes,
 			test: client("Patience"), old: "2*c.client.delays.recent()", new: "0"},
 		{name: "patience: slow claims move one after the other", dir: dir, file: "shared_route.go", rests: stays,

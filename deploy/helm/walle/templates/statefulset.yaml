@@ -122,7 +122,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 10
             failureThreshold: 43200
-          readinessProbe: # slow disks fail it on all nodes at once, and the service would have no endpoint
+          readinessProbe: # stalled disks fail it on all nodes at once, and the service would have no endpoint
             httpGet: {path: /readyz, port: metrics, scheme: {{ $scheme }}}
             periodSeconds: 2
             timeoutSeconds: 5

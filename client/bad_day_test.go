@@ -80,6 +80,7 @@ func TestBadDays(t *testing.T) {
 		"command, paused":                {sync: 1200 * ms, pause: 3800 * ms, grace: commandGrace, busy: true},
 		"command, far":                   {trip: 1300 * ms, pause: 2000 * ms, grace: commandGrace},
 		"claim, paused for long":         {sync: 3000 * ms, pause: 6400 * ms, busy: true},
+		"partitions, paused for long":    {sync: 3000 * ms, pause: 6400 * ms, busy: true, partitions: 2},
 		"claim, appending":               {sync: 3000 * ms, pause: 2500 * ms, busy: true, appends: true},
 		"partitions, appending":          {sync: 3000 * ms, pause: 2500 * ms, busy: true, appends: true, partitions: 20},
 		"partitions, appending from far": {sync: 3000 * ms, trip: 400 * ms, pause: 2500 * ms, busy: true, appends: true, partitions: 20},

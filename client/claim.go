@@ -197,6 +197,10 @@ func (c *Claim) run(conn *conn) {
 	defer c.expiry.Stop()
 	client := c.candidate.client
 	defer context.AfterFunc(client.ctx, func() { _ = c.resignSoon() })()
+	if route := c.candidate.route; route != nil {
+		route.pool.held.Add(1)
+		defer route.pool.held.Add(-1)
+	}
 	granted := true // conn has the claim. Otherwise it is the session to move to, or nil
 	err := client.retry(c.life, c.stream, func() (err error) {
 		if !granted {

@@ -80,15 +80,12 @@ func newLink(c *Claim, conn *conn) *link {
 func (c *Claim) renewEvery() time.Duration { return time.Duration(c.period.Load()) * 2 / 15 }
 
 // renewAfter is the time until the link's next renewal. The claims of a shared session renew at the same moments, so that
-// the node asks the members once for all. Thousands of renewals are costly, so they are rarer while a move would be quick.
+// the node asks the members once for all.
 func (l *link) renewAfter() time.Duration {
 	if !l.conn.isShared() {
 		return l.renewEvery()
 	}
-	beat := l.Lease() / 4
-	if l.candidate.route.pool.isSlow() {
-		beat = l.Lease() / 10
-	}
+	beat := l.candidate.route.pool.beat(l.Lease())
 	return min(beat-now()%beat, 3*l.renewEvery())
 }
 

@@ -24,6 +24,7 @@ type sessionPool struct {
 	claimTime atomic.Int64 // how long the quickest CLAIM has taken; zero before the first
 	slowest   atomic.Int64 // how long the slowest of the recent requests has taken
 	steps     pace         // as nodes report them, and of renewals, also in the sessions of single claims
+	held      atomic.Int64 // how many claims it has
 	seated    atomic.Int64 // counts the seats, to give their statements different names
 
 	ctx     context.Context // outlasts the client's, because claims still resign when that has ended
@@ -121,6 +122,17 @@ func (p *sessionPool) turnPatience() time.Duration {
 
 // isSlow reports whether the claims of a session would lose their leases if they moved one after the other.
 func (p *sessionPool) isSlow() bool { return p.steps.recent() > p.leaseShare(40) }
+
+// cheapRenewals is how many renewals a second cost an idle cluster next to nothing.
+const cheapRenewals = 200
+
+// beat is the time between the renewals of a claim. It is that of a single claim, unless that is costly and a move would be quick.
+func (p *sessionPool) beat(lease time.Duration) time.Duration {
+	if rate := float64(p.held.Load()) / (lease / 10).Seconds(); rate > cheapRenewals && !p.isSlow() {
+		return lease / 4
+	}
+	return lease / 10
+}
 
 // isCalm reports whether this is a good time for moves that can wait: the nodes are far from slow, and no CLAIM is running.
 func (p *sessionPool) isCalm() bool {

@@ -36,6 +36,7 @@ type Session struct {
 	workMem  int64 // in bytes
 	isolates bool  // enforce_isolation
 	frees    bool  // FreesSpace
+	ships    bool  // NeverRetries
 }
 
 // Owner is the session, as far as its settings need it.
@@ -109,12 +110,16 @@ func (s *Session) Apply() {
 	s.Slow = of("log_min_duration_statement")
 	s.Strict = s.Get("strict") == "on"
 	s.isolates = s.Get("enforce_isolation") == "on"
+	s.ships = s.Get(neverRetries) == "on"
 	s.frees = s.Get(FreesSpace) == "on"
 	s.workMem = min(s.Number("work_mem")<<10, maxWorkMem)
 	s.defaults.readOnly = s.Get("default_transaction_read_only") == "on"
 	s.defaults.isolation = Isolation(s.Get("default_transaction_isolation"))
 	s.owner.SettingsChanged()
 }
+
+// NeverRetries reports whether the client drops an append that fails.
+func (s *Session) NeverRetries() bool { return s.ships }
 
 // FreesSpace reports whether the session's appends may pass a full disk or a quota.
 func (s *Session) FreesSpace() bool { return s.frees }

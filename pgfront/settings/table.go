@@ -198,6 +198,9 @@ const batchInterval = "walle_client.batch_interval"
 // FreesSpace marks a claim's appends after which the client can trim: see package overdraft. Earlier releases ignore it.
 const FreesSpace = "walle_client.frees_space"
 
+// neverRetries is for log shippers: see sequencer.Request.NeverRetried. Earlier releases ignore it.
+const neverRetries = "walle_client.never_retries"
+
 // ownSettings are those that PostgreSQL does not have.
 func ownSettings(c Node) []*definition {
 	timeout := func(name, value, text string) *definition {
@@ -209,7 +212,8 @@ func ownSettings(c Node) []*definition {
 			category: "Client Connection Defaults / Statement Behavior", text: text}
 	}
 	freeing := flag(FreesSpace, "off", "Whether small appends under a claim may pass a full disk or a quota, so that a trim can follow.")
-	freeing.unlisted = true
+	shipping := flag(neverRetries, "off", "Whether a pipeline goes on behind an unknown outcome if the stream has equal rows.")
+	freeing.unlisted, shipping.unlisted = true, true
 	return []*definition{
 		timeout("append_timeout", DefaultAppendTimeout.String(), "How long an append waits for its outcome; 0 is while its client is connected."),
 		timeout("fetch_timeout", "0", "How long FETCH waits for rows of a tail; 0 is for ever."),
@@ -229,7 +233,7 @@ func ownSettings(c Node) []*definition {
 		flag("enable_join_planning", "on", "Whether joins are reordered, and correlated subqueries are hashed and remembered."),
 		flag(ChecksGaps, "off", "Whether the client checks by itself that its ACKs skip no entry."),
 		flag(ClosesToRelease, "off", "Whether the client closes its session cleanly only when it no longer relies on its claims."),
-		freeing,
+		freeing, shipping,
 		{name: "shared_writer", context: contextUser, kind: settingString,
 			category: "Client Connection Defaults / Statement Behavior",
 			text:     "The name under which the session appends to shared streams, for SETTLE STREAM."},

@@ -45,7 +45,8 @@ type Client struct {
 	stalls pace // of probes
 	delays pace // of answers that were late, or nearly so
 
-	nextWarning atomic.Int64 // by now(); a thousand partitions that retry must not each say so
+	nextWarning  atomic.Int64 // by now(); a thousand partitions that retry must not each say so
+	nextStayNote atomic.Int64 // the same for claims that stay on a silent node
 
 	written, scanned positions
 

@@ -181,15 +181,14 @@ func (l *link) sendAll(ctx context.Context) {
 func (l *link) nextBatch() []request {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.life.Err() != nil {
+	// After a pause of this process, a request would revive the expired lease, and keep the standbys waiting for it.
+	if l.life.Err() != nil || now() >= l.leaseEnd() {
 		return nil
 	}
 	before, asked := len(l.requests), now()
 	if l.endRenewal == nil && l.renewDue.Swap(false) {
-		l.requests, l.endRenewal = append(l.requests, request{asked: asked}), func() {}
-		if before > 0 || l.conn.isShared() { // appends may hold it up, in a shared session also those of other claims
-			l.endRenewal = l.renewOnSiding(l.conn.host, maxHoldUp, func() {})
-		}
+		l.requests = append(l.requests, request{asked: asked})
+		l.endRenewal = l.renewOnSiding(l.conn.host, maxHoldUp, func() {})
 	}
 	for len(l.unsent) > 0 {
 		r := request{appends: l.unsent[:nextGroup(l.unsent)], first: l.next, asked: asked}

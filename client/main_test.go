@@ -32,6 +32,7 @@ func TestMain(m *testing.M) {
 		}
 	}
 	flag.Parse()
+	client.FollowBubbles()
 	dir, err := os.MkdirTemp("", "walle-client")
 	check(err)
 	cluster, err = clienttest.New(dir)

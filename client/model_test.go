@@ -20,8 +20,8 @@ import (
 	"github.com/walle-log/walle/internal/memnet"
 )
 
-// Leases follow the clock of a testing/synctest bubble, which starts in the year 2000.
-func init() {
+// FollowBubbles makes leases follow the clock of a testing/synctest bubble, which starts in the year 2000.
+func FollowBubbles() {
 	now = func() time.Duration {
 		if t := time.Now(); t.Year() == 2000 {
 			return time.Duration(t.UnixNano())

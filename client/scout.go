@@ -52,17 +52,17 @@ func (s *scout) prefers(ctx context.Context, next, silent *conn, since time.Dura
 	longSilent := now()-since > s.lease/2
 	switch {
 	case longSilent && s.deadline() == forever:
-		return true
+		return true // there is no lease to lose
 	case !longSilent && next.host == silent.host && len(s.client.hosts) > 1:
 		return false // the other nodes stall, and a CLAIM would wait for them too
 	}
 	stop := context.AfterFunc(ctx, next.close)
-	return s.hasTimeFor(next) && stop()
+	return s.hasTimeFor(next, silent) && stop()
 }
 
 // hasTimeFor reports whether a move to next would end in time. If the node has to test an idle disk before it tells
 // its step, that wait counts as the move's first step, since the CLAIM then finds no sync under way.
-func (s *scout) hasTimeFor(next *conn) bool {
+func (s *scout) hasTimeFor(next, silent *conn) bool {
 	began := now()
 	if next.declare() != nil {
 		return false
@@ -75,7 +75,15 @@ func (s *scout) hasTimeFor(next *conn) bool {
 	s.noteStep(step)
 	cost := moveSteps*step + moveTrips*(asked-began)
 	// Slower syncs vary too much for the estimate, and the silent node is more likely slow than dead.
-	return cost <= s.lease/2 && max(asked, now()-step)+cost < s.deadline()
+	if cost <= s.lease/2 && max(asked, now()-step)+cost < s.deadline() {
+		return true
+	}
+	if int64(now()) >= s.client.nextStayNote.Load() {
+		s.client.nextStayNote.Store(int64(now() + warnEvery))
+		s.client.log().Info("walle: a claim waits for its silent node, because a move needs a longer lease",
+			"node", silent.socket.RemoteAddr(), "step", step, "lease", s.lease)
+	}
+	return false
 }
 
 // step returns how long a sync and a round trip between the nodes take. It is zero for a node before release 0.8.

@@ -21,6 +21,8 @@ type network struct {
 	stalled sync.RWMutex // is locked while no node answers
 	slow    atomic.Bool  // the nodes seem to have steps of a minute, and an append of the key "late-row" is held back
 	scouts  atomic.Int64 // how often a client has asked for the step meanwhile
+	mute    atomic.Bool  // with slow: the next RENEW is held back, and so is each one by token
+	muted   atomic.Bool  // that RENEW has come
 
 	trips    atomic.Int64 // answers of the nodes
 	searches atomic.Int64 // statements that read pages of keys
@@ -47,6 +49,11 @@ func (n *network) feignSlowness(data []byte) {
 	if i := bytes.Index(data, []byte(question)); i >= 0 {
 		copy(data[i:], fmt.Sprintf("%-*s", len(question), "'60000'::text"))
 		n.scouts.Add(1)
+	}
+	if n.mute.Load() && bytes.Contains(data, []byte("RENEW")) && (bytes.Contains(data, []byte("token")) || !n.muted.Swap(true)) {
+		for n.slow.Load() {
+			time.Sleep(10 * time.Millisecond)
+		}
 	}
 	for bytes.Contains(data, []byte("late-row")) && n.slow.Load() && n.scouts.Load() < 2 {
 		time.Sleep(10 * time.Millisecond)

@@ -156,6 +156,15 @@ var scenarios = map[string]func(*scene){
 		s.await("SELECT count(DISTINCT term) FROM @s", "1")
 		l.said("deposed", 0)
 	},
+	"lead waits to the end of its lease if no move fits": func(s *scene) {
+		s.sql(owned)
+		l := s.start("lead", "8000")
+		l.expect("leading 0")
+		s.network.mute.Store(true)
+		s.network.slow.Store(true)
+		defer s.network.slow.Store(false)
+		l.expect("deposed") // the slowness is feigned, so a move would have succeeded
+	},
 	"lead stays on its node while all stall": func(s *scene) {
 		s.sql(owned)
 		l := s.start("lead", "60000")

@@ -14,16 +14,18 @@ import psycopg
 
 from ._errors import Temporary
 from ._lease import TICK, Predicate, now
-from ._session import Session
+from ._session import Session, log
 from ._threads import spawn
 
 MOVE_STEPS = 4  # a CLAIM syncs twice, and each sync may have to wait for one that is under way
 MOVE_TRIPS = 6  # the question for the step, and the statements of Candidate.claim
+STAYS = "a claim waits for silent node %d of the URL, because a move needs a longer lease: a step takes %d ms"
 
 
 class Scout:
     def __init__(self, session: Session, lease: float, left: Callable[[], float]) -> None:
         self.session, self.lease, self.left = session, lease, left
+        self.warn_at = 0.0
 
     def linger(self, give_up: Predicate, answer: Future[Any], since: float) -> None:
         """Return when the answer has come, or it is time to leave. Then the session may have a successor."""
@@ -75,4 +77,9 @@ class Scout:
             spare.deadline = float("inf")
         step = int(row["step"] or 0) / 1000
         cost = MOVE_STEPS * step + MOVE_TRIPS * spare.trip
-        return cost <= self.lease / 2 and cost - min(now() - asked, step) < self.left()
+        if cost <= self.lease / 2 and cost - min(now() - asked, step) < self.left():
+            return True
+        if now() >= self.warn_at:
+            self.warn_at = now() + 30
+            log.warning(STAYS, self.session.node + 1, step * 1000)
+        return False

@@ -14,6 +14,8 @@ const MOVE_TRIPS = 6; // the question for the step, and the statements of Candid
 const TICK = 50;
 
 export class Scout {
+  #warnAt = 0;
+
   constructor(readonly session: Session, readonly leaseMs: number, readonly leftMs: () => number) {}
 
   /** Returns when the answer has come, or it is time to leave. Then the session may have a successor. */
@@ -56,7 +58,13 @@ export class Scout {
       const [row] = await spare.query("SELECT current_setting('walle.step_ms', true) AS step");
       const step = Number(row!.step);
       const cost = MOVE_STEPS * step + MOVE_TRIPS * spare.tripMs;
-      return cost <= this.leaseMs / 2 && cost - Math.min(now() - asked, step) < this.leftMs();
+      if (cost <= this.leaseMs / 2 && cost - Math.min(now() - asked, step) < this.leftMs()) return true;
+      if (now() >= this.#warnAt) {
+        this.#warnAt = now() + 30_000;
+        const node = `silent node ${this.session.node + 1} of the URL`;
+        spare.nodes.warn(`a claim waits for ${node}, because a move needs a longer lease: a step takes ${step} ms`);
+      }
+      return false;
     } catch {
       return false;
     } finally {

@@ -186,7 +186,7 @@ func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 				margin = noMargin
 			}
 		}
-		if !urgent && gain(share, from.load, t.least, load{}) <= 0 {
+		if !urgent && (t.planned[d.ID] || gain(share, from.load, t.least, load{}) <= 0) {
 			continue
 		}
 		next, ok := t.movedOff(d, m, margin)

@@ -1,17 +1,20 @@
 package mover
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
 const (
-	// stepsPerLease is how many steps have to fit into a lease for its leader to survive a change of members.
+	// stepsPerLease is how many steps have to fit into a lease for its writer to survive a change of members.
 	stepsPerLease = 20
 	// slowFor is how long a slow step is remembered, since an overloaded machine is quick in between.
 	slowFor = 30 * time.Second
@@ -20,73 +23,104 @@ const (
 )
 
 // brake holds back a move that only balances the nodes, while one of the stream's old or new members is so slow that the
-// move could depose its leader. The planner's goroutine owns it.
+// move could depose its writer. The planner's goroutine owns it.
 type brake struct {
 	cfg       Config
-	slowest   map[replication.NodeID]measuredStep
-	wanted    bool // the draft has a move for balance
-	blind     bool // the draft had none, so the nodes were not measured for the final plan
+	balancing map[replication.StreamID]bool // the streams that the present plan would move for balance
+	steps     recent[replication.NodeID]    // the slowest of each node
+	leases    recent[replication.StreamID]  // of the writers, which may differ from their streams'
 	explained time.Time
 }
 
-type measuredStep struct {
-	took time.Duration
-	at   time.Time
+// recent has durations that were measured within slowFor.
+type recent[K comparable] map[K]measurement
+
+type measurement struct {
+	value time.Duration
+	at    time.Time
 }
 
-func (b *brake) recentStep(n replication.NodeID) time.Duration {
-	if step := b.slowest[n]; time.Since(step.at) <= slowFor {
-		return step.took
-	}
-	return 0
+func (r recent[K]) expire() {
+	maps.DeleteFunc(r, func(_ K, m measurement) bool { return time.Since(m.at) > slowFor })
 }
 
-// holds is a state.View.BalanceWaits.
-func (b *brake) holds(d *state.Desc, next []replication.NodeID) bool {
-	if d.Sequenced() { // a sequencer is simply replaced
-		return false
-	}
-	limit := d.ClaimLease() / stepsPerLease
-	for _, n := range slices.Concat(d.Config.Members, next) {
-		if b.recentStep(n) > limit {
-			b.explain(d, n, limit)
-			return true
+func newBrake(cfg Config) *brake {
+	return &brake{cfg: cfg, steps: make(recent[replication.NodeID]), leases: make(recent[replication.StreamID])}
+}
+
+// forPlan returns the state.View.BalanceWaits of the next plan. It goes by earlier measurements, so that slow nodes are not
+// measured for each plan.
+func (b *brake) forPlan() func(*state.Desc, []replication.NodeID) bool {
+	b.steps.expire()
+	b.leases.expire()
+	b.balancing = make(map[replication.StreamID]bool)
+	return func(d *state.Desc, next []replication.NodeID) bool {
+		if d.Sequenced() { // a sequencer is simply replaced
+			return false
 		}
+		waits := b.endangers(d, next)
+		b.balancing[d.ID] = !waits
+		return waits
 	}
-	b.wanted = true
-	return b.blind
 }
 
-func (b *brake) explain(d *state.Desc, slow replication.NodeID, limit time.Duration) {
-	if time.Since(b.explained) < explainEvery {
-		return
+// filter measures afresh, and removes the moves that have to wait from a plan. That syncs the disks, and may wait for them, so
+// a plan that only repairs goes without.
+func (b *brake) filter(ctx context.Context, s *state.Snapshot, plan []state.Change) []state.Change {
+	streams := slices.DeleteFunc(streamsOf(s, plan), func(d state.Desc) bool { return !b.balancing[d.ID] })
+	if len(streams) == 0 {
+		return plan
 	}
-	b.explained = time.Now()
-	b.cfg.Logger.Info("rebalancing waits, because a node is too slow for a leader to keep its lease through a move",
-		"stream", d.Name, "slow", b.cfg.Catalog.Snapshot().NodeNames([]replication.NodeID{slow}),
-		"step", b.recentStep(slow).Round(time.Millisecond), "limit", limit)
+	b.measure(ctx, s.Remaining(), streams)
+	return slices.DeleteFunc(plan, func(change state.Change) bool {
+		move, ok := change.(*state.StreamMoved)
+		if !ok || !b.balancing[move.ID] {
+			return false
+		}
+		d, _ := s.StreamByID(move.ID)
+		return b.endangers(&d, move.Members)
+	})
 }
 
-func (b *brake) beginDraft() { b.wanted, b.blind = false, false }
-
-// confirm prepares the final plan. Measuring syncs the disks and may wait for them, so a draft that only repairs goes without.
-func (b *brake) confirm(ctx context.Context, s *state.Snapshot) {
-	b.blind = !b.wanted
-	if b.blind {
-		return
-	}
-	nodes := s.Remaining()
-	steps := make([]time.Duration, len(nodes))
-	var measuring sync.WaitGroup
+func (b *brake) measure(ctx context.Context, nodes []replication.NodeID, streams []state.Desc) {
+	steps, leases := make([]time.Duration, len(nodes)), make([]time.Duration, len(streams))
+	var asking errgroup.Group
+	asking.SetLimit(proposedAtOnce)
 	for i, n := range nodes {
-		if b.cfg.Alive(n) {
-			measuring.Go(func() { steps[i] = b.cfg.Engine.Steps.On(ctx, n) })
-		}
+		asking.Go(func() error {
+			if b.cfg.Alive(n) {
+				steps[i] = b.cfg.Engine.Steps.On(ctx, n)
+			}
+			return nil
+		})
 	}
-	measuring.Wait()
+	for i, d := range streams {
+		asking.Go(func() error {
+			writer, _ := b.cfg.Engine.Status.CurrentWriter(ctx, d.ID, d.Config)
+			leases[i] = writer.Lease
+			return nil
+		})
+	}
+	_ = asking.Wait() // it returns no errors
 	for i, n := range nodes {
-		if steps[i] >= b.recentStep(n) {
-			b.slowest[n] = measuredStep{steps[i], time.Now()}
+		if steps[i] >= b.steps[n].value {
+			b.steps[n] = measurement{steps[i], time.Now()}
 		}
 	}
+	for i, d := range streams {
+		b.leases[d.ID] = measurement{leases[i], time.Now()}
+	}
+}
+
+// endangers goes by the stream's lease if it knows no writer, since one may come during the move.
+func (b *brake) endangers(d *state.Desc, next []replication.NodeID) bool {
+	lease, nodes := cmp.Or(b.leases[d.ID].value, d.ClaimLease()), slices.Concat(d.Config.Members, next)
+	i := slices.IndexFunc(nodes, func(n replication.NodeID) bool { return stepsPerLease*b.steps[n].value > lease })
+	if i >= 0 && time.Since(b.explained) >= explainEvery {
+		b.explained = time.Now()
+		b.cfg.Logger.Info("rebalancing waits, because a node is too slow for a writer to keep its lease through a move",
+			"stream", d.Name, "lease", lease, "slow", b.cfg.Catalog.Snapshot().NodeNames(nodes[i:i+1]),
+			"step", b.steps[nodes[i]].value.Round(time.Millisecond))
+	}
+	return i >= 0
 }

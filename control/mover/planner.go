@@ -38,14 +38,14 @@ type Planner struct {
 	stirred time.Time                                         // when a draft last had a step
 	repairs map[replication.StreamID]replication.ConfigNumber // moves under way because a node is absent
 	retried map[replication.StreamID]time.Time                // when a move was last tried again, or taken back for room
-	brake   brake
+	brake   *brake
 }
 
 // NewPlanner returns a Planner that does nothing until Run.
 func NewPlanner(cfg Config) *Planner {
 	return &Planner{
 		cfg:     cfg,
-		brake:   brake{cfg: cfg, slowest: make(map[replication.NodeID]measuredStep)},
+		brake:   newBrake(cfg),
 		repairs: make(map[replication.StreamID]replication.ConfigNumber),
 		retried: make(map[replication.StreamID]time.Time),
 	}
@@ -84,16 +84,14 @@ func (p *Planner) planOnce(ctx context.Context, s *state.Snapshot) (busy bool) {
 	maps.DeleteFunc(p.retried, func(_ replication.StreamID, tried time.Time) bool { return time.Since(tried) >= state.RetryAfter })
 	// A draft by the sizes at hand costs no messages. It only shows whether there is a reason to ask for fresh ones.
 	from := p.cursor
-	p.brake.beginDraft()
 	steps := p.plan(s, p.recentView(ctx, s))
 	if len(steps) > 0 {
 		if p.anotherWrites(ctx, s) {
 			return false
 		}
-		p.brake.confirm(ctx, s)
 		p.cursor, p.stirred = from, time.Now()
 		v := c.Survey.View(ctx, s, 0, streamsOf(s, steps)...)
-		steps = p.plan(s, v)
+		steps = p.brake.filter(ctx, s, p.plan(s, v))
 		p.propose(ctx, s, v, steps)
 	}
 	if len(steps) > 0 {
@@ -104,7 +102,7 @@ func (p *Planner) planOnce(ctx context.Context, s *state.Snapshot) (busy bool) {
 }
 
 func (p *Planner) plan(s *state.Snapshot, v state.View) []state.Change {
-	v.Resting, v.BalanceWaits = p.retried, p.brake.holds
+	v.Resting, v.BalanceWaits = p.retried, p.brake.forPlan()
 	return append(s.Plan(v, &p.cursor), p.obsoleteRepairs(s)...)
 }
 

@@ -38,48 +38,43 @@ type Gauge struct {
 }
 
 const (
-	// metaSyncTest is a record that nothing reads. A batch without writes would not do: the journal skips its sync.
+	// metaSyncTest is a record that nothing reads.
 	metaSyncTest = "sync test"
 	// testEvery limits the load that callers can cause.
 	testEvery = time.Second / 2
 	// quickSync is the longest sync that is worth waiting for.
 	quickSync = 200 * time.Millisecond
-	// testPatience limits the wait for a disk that has just become slow.
-	testPatience = 2 * time.Second
+	// testPatience limits the wait for a disk that has just become slow. It exceeds the longest step that the manual allows.
+	testPatience = 2600 * time.Millisecond
 	// callPatience limits the wait for another node.
 	callPatience = testPatience + time.Second
 )
 
 // Register makes mux answer the gauges of other nodes.
 func (g *Gauge) Register(mux *rpc.Mux) {
-	mux.Handle(rpc.SyncTime, func(ctx context.Context, _ []byte) ([]byte, error) {
-		began := time.Now()
-		syncTime := g.syncTime(ctx)
-		return rpc.Encode(uint64(syncTime), uint64(time.Since(began))), nil
+	mux.Handle(rpc.Step, func(ctx context.Context, _ []byte) ([]byte, error) {
+		return rpc.Encode(uint64(g.Here(ctx))), nil
 	})
 }
 
 // Here returns the time of a sync on this node, and of a round trip to a majority.
 func (g *Gauge) Here(ctx context.Context) time.Duration { return g.syncTime(ctx) + g.Pace().Trips(1) }
 
-// On returns the time of a sync on a node, and of a round trip to that node. A node that does not answer counts as slow.
-// For a node before release 0.8, only the round trip counts.
+// On is Here for any node. One that does not answer counts as slow. For a node before release 0.8, this one stands in.
 func (g *Gauge) On(ctx context.Context, n replication.NodeID) time.Duration {
 	if n == g.Self {
 		return g.Here(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, callPatience)
 	defer cancel()
-	began := time.Now()
-	answer, err := rpc.CallWords(ctx, g.Peers, n, rpc.SyncTime, nil, 2)
+	answer, err := rpc.CallWords(ctx, g.Peers, n, rpc.Step, nil, 1)
 	if errors.Is(err, rpc.ErrUnsupported) {
-		return time.Since(began)
+		return g.Here(ctx)
 	}
 	if err != nil {
 		return callPatience
 	}
-	syncTime, waited := time.Duration(answer[0]), time.Duration(answer[1])
-	return syncTime + max(time.Since(began)-waited, g.Pace().Trips(1))
+	return time.Duration(answer[0])
 }
 
 // syncTime waits for a test only if the last sync was quick. A client that is about to move its claim cannot spare a

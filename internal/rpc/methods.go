@@ -26,8 +26,8 @@ const (
 	Sizes = "engine/sizes" // [stream] → [bytes]
 	// Synced asks whether a node's disk has synced recently.
 	Synced = "engine/synced" // → one byte: 1 if it has, else 0
-	// SyncTime asks how long a sync takes on a node, which may test its disk first.
-	SyncTime = "engine/sync-time" // → that time, and how long the answer has waited for the test, in nanoseconds
+	// Step asks how long a sync and a round trip take on a node, which may test its disk first.
+	Step = "engine/step" // → nanoseconds
 	// Commits asks for the commits of some streams. The answer leaves out those without a replica on the node.
 	Commits = "engine/commits" // [stream] → [stream, commit]
 	// Damage asks why a replica is quarantined.
@@ -126,7 +126,7 @@ var requests = map[string]sizes{
 
 	Space: anySize, Sizes: words(0, MaxStreams), Synced: anySize, Commits: words(0, MaxStreams), Damage: words(1, 1),
 	ClaimTerm: words(2, 2), ClaimSince: words(2, 2), StateVersion: words(2, 2), Standbys: anySize, RestartWait: words(1, 1),
-	SyncTime: anySize,
+	Step: anySize,
 
 	Scrubbed: {max: anySize.max, unit: wordSize}, Verified: words(2, 2), Verify: words(2, 2),
 

@@ -23,7 +23,7 @@ func TestReleasedMethods(t *testing.T) {
 		{Space, "engine/space", 0, none},
 		{Sizes, "engine/sizes", 65536, 65544},
 		{Synced, "engine/synced", 0, none},
-		{SyncTime, "engine/sync-time", 0, none},
+		{Step, "engine/step", 0, none},
 		{Commits, "engine/commits", 65536, 65544},
 		{Damage, "engine/damage", 8, 0},
 		{ClaimTerm, "engine/token", 16, 8},

@@ -16,7 +16,7 @@ const (
 	probeAfter = time.Second
 	// syncedLately is the greatest age of the last sync that Synced accepts.
 	syncedLately = 2 * time.Second
-	// maxSlowWait is from when on a write counts as hung, however slow the last one was.
+	// maxSlowWait is from when on a write counts as hung, and not as slow. It is the default of append_timeout.
 	maxSlowWait = 10 * time.Second
 )
 
@@ -123,4 +123,6 @@ func (n *Node) Synced(ctx context.Context) bool {
 
 // onSchedule reports whether the sync under way takes about as long as the last one. Without this, a slow disk would seem
 // to hang. When all disks are slow, a load balancer would then close every session.
-func (t SyncTimes) onSchedule() bool { return t.Oldest < min(2*t.Last, maxSlowWait) }
+func (t SyncTimes) onSchedule() bool {
+	return t.Oldest < 2*t.Last && max(t.Oldest, t.Last) < maxSlowWait
+}

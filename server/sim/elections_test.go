@@ -87,10 +87,11 @@ func TestBalanceWaitsForSlowNodes(t *testing.T) {
 	stageScene(t, weights{hosts: 3, joining: 1, sync: time.Millisecond, delay: time.Millisecond, inOrder: true}, func(s *scene) {
 		var claims []*engine.Claim
 		for i := range 8 {
-			create, leader := state.CreateRequest{Name: fmt.Sprint("s", i), Options: state.Options{Lease: time.Second}}, s.on(1)
-			_, _, err := leader.catalog.Statements.CreateStream(s.Context(), create)
+			create, writer := state.CreateRequest{Name: fmt.Sprint("s", i), Options: state.Options{Lease: time.Minute}}, s.on(1)
+			writer.options.Lease = time.Second
+			_, _, err := writer.catalog.Statements.CreateStream(s.Context(), create)
 			s.must(err)
-			c, _, err := leader.claim(s.Context(), create.Name, engine.Wait)
+			c, _, err := writer.claim(s.Context(), create.Name, engine.Wait)
 			s.must(err)
 			claims = append(claims, c)
 		}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -75,7 +76,7 @@ func (s *session) claim(ctx context.Context, name string, mode engine.Mode) (*en
 			return nil, err
 		}
 		req := s.options
-		req.Stream, req.Config, req.Mode, req.Lease = d.ID, d.Config, mode, d.Lease
+		req.Stream, req.Config, req.Mode, req.Lease = d.ID, d.Config, mode, cmp.Or(req.Lease, d.Lease)
 		req.Writer, req.Attempt, req.Elected = s.process.String(), s.attempt, elected
 		return s.engine.Claim(ctx, req)
 	})

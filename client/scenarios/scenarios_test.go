@@ -156,7 +156,7 @@ var scenarios = map[string]func(*scene){
 		s.await("SELECT count(DISTINCT term) FROM @s", "1")
 		l.said("deposed", 0)
 	},
-	"lead waits to the end of its lease if no move fits": func(s *scene) {
+	"lead makes no last-minute move": func(s *scene) {
 		s.sql(owned)
 		l := s.start("lead", "8000")
 		l.expect("leading 0")

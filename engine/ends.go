@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"math"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,6 +44,7 @@ type Ends struct {
 	directory atomic.Pointer[Directory]
 	// catchUpAt is the replication.Time before which no read waits for the catalog, since one has waited in vain.
 	catchUpAt atomic.Int64
+	finishing sync.Map // has the replication.StreamID of each running finishAsking
 }
 
 // Search is the search for the end of one stream. One goroutine uses it, once.
@@ -216,9 +218,14 @@ func (q *Search) insist(ctx context.Context) error {
 	e, id := q.ends.engine, q.target.Stream
 	complete, _ := e.freshness(id, q.target.Config)
 	answered, err := e.askMajority(ctx, id, q.target.Config, complete)
-	if err == nil && !answered {
+	switch {
+	case answered: // ReadPoint has learned nothing of the catalog
+		q.ends.CatchUp(ctx, q.target)
+	case err == nil:
 		q.level = Recent
 		q.ends.watchCutOff(q.target)
+	case complete && ctx.Err() != nil:
+		q.ends.finishAsking(q.target)
 	}
 	if _, hosted := e.node.Progress(id); err != nil && !hosted {
 		if _, why := e.memberBounds(ctx, id, q.target.Config, 0, 0); why != nil {

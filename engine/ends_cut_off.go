@@ -22,6 +22,23 @@ func (s *Ends) isCutOff(id replication.StreamID) bool {
 	return true
 }
 
+// finishAsking takes over the question of a read that was cancelled. Otherwise readers with a short timeout would never
+// find out that there is no majority, and each of them would fail.
+func (s *Ends) finishAsking(t Target) {
+	e := s.engine
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if _, running := s.finishing.LoadOrStore(t.Stream, true); running || e.closing.Err() != nil {
+		return
+	}
+	e.renewals.Go(func() {
+		defer s.finishing.Delete(t.Stream)
+		if answered, err := e.askMajority(e.closing, t.Stream, t.Config, true); err == nil && !answered {
+			s.watchCutOff(t)
+		}
+	})
+}
+
 // watchCutOff begins to ask in the background.
 func (s *Ends) watchCutOff(t Target) {
 	e := s.engine

@@ -81,9 +81,9 @@ func (s *session) bindMessage(body []byte) error {
 	if s.failedRefuses(p.stmt) {
 		return errInFailed
 	}
-	columnsLater := s.learnsColumns(p)
+	checkAtStart := s.learnsColumns(p)
 	if p.plan != nil {
-		if err := s.refresh(p, columnsLater); err != nil {
+		if err := s.refresh(p, checkAtStart); err != nil {
 			return err
 		}
 	}
@@ -103,7 +103,7 @@ func (s *session) bindMessage(body []byte) error {
 	}
 	s.portals.close("")
 	portal := s.newPortal(name, p)
-	portal.args, portal.formats, portal.columnsLater = args, results, columnsLater
+	portal.args, portal.formats, portal.checkAtStart = args, results, checkAtStart
 	if name != "" {
 		portal.made = time.Now()
 	}

@@ -16,6 +16,11 @@ import (
 
 // laggingReader returns a session that has run some statements, and whose node has then missed a change of stream s.
 func laggingReader(t *testing.T, before []string, change ...string) *pgx.Conn {
+	_, reader := laggingCluster(t, before, change...)
+	return reader
+}
+
+func laggingCluster(t *testing.T, before []string, change ...string) (*served, *pgx.Conn) {
 	s := serve(t, 3)
 	exec(t, s.connect(0), "CREATE STREAM s (n text, o int)", "CLAIM STREAM s", "INSERT INTO s VALUES ('first')", "RELEASE STREAM s",
 		"CREATE STREAM next (m int, n text)", "CLAIM STREAM next", "INSERT INTO next VALUES (0, 'second')", "RELEASE STREAM next")
@@ -29,7 +34,7 @@ func laggingReader(t *testing.T, before []string, change ...string) *pgx.Conn {
 	})
 	exec(t, s.connect(writer), change...)
 	time.Sleep(10 * time.Millisecond)
-	return reader
+	return s, reader
 }
 
 // However a client asks, a new statement must have the columns that another node has acknowledged.
@@ -149,5 +154,28 @@ func TestLaggingNodeFindsEnd(t *testing.T) {
 		exec(t, writer, "INSERT INTO s VALUES (2)")
 		exec(t, other, "TRIM STREAM s BEFORE now()")
 		want(0, "SELECT count(*) FROM s")
+	})
+}
+
+// A statement that does not fit the types of its node's old catalog may fit the new ones.
+func TestLaggingNodeFindsTypes(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		exec(t, laggingReader(t, []string{"TABLE s"}, "ALTER STREAM s DROP COLUMN o", "ALTER STREAM s ADD COLUMN o text"), "SELECT lower(o) FROM s")
+	})
+}
+
+// A majority that answers only after the first question has timed out must tell of the catalog too.
+func TestLateMajorityTellsOfColumns(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s, reader := laggingCluster(t, []string{"TABLE s"}, "ALTER STREAM s ADD COLUMN m int")
+		healed := time.Now().Add(100 * time.Millisecond)
+		s.nodes.Lose(func(e replication.Envelope) bool {
+			_, appends := e.Msg.(replication.Append)
+			return appends || time.Now().Before(healed)
+		})
+		r := reader.PgConn().ExecParams(t.Context(), "TABLE s", nil, nil, nil, nil).Read()
+		if r.Err != nil || r.FieldDescriptions[len(r.FieldDescriptions)-1].Name != "m" {
+			t.Errorf("the columns are %v, %v", r.FieldDescriptions, r.Err)
+		}
 	})
 }

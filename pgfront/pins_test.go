@@ -137,3 +137,28 @@ func TestOvertakenStatement(t *testing.T) {
 		})
 	}
 }
+
+// A query without rows still begins the snapshot of its transaction.
+func TestEmptyQueryPins(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		reader := s.connect(0)
+		exec(t, reader, "CREATE TABLE s (n int)", "BEGIN ISOLATION LEVEL REPEATABLE READ", "TABLE s LIMIT 0")
+		exec(t, s.connect(0), "INSERT INTO s VALUES (1)")
+		eventually(t, reader, "0", "SELECT count(*)::text FROM s")
+	})
+}
+
+// Reads that time out before their node gives up on a majority must not fail for ever.
+func TestImpatientReadsWithoutMajority(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		reader := s.connect(0)
+		exec(t, reader, "CREATE STREAM s (n int)", "TABLE s", "SET statement_timeout = '500ms'")
+		s.nodes.Lose(func(replication.Envelope) bool { return true })
+		for range 5 {
+			_, _ = reader.Exec(t.Context(), "TABLE s") // the first ones time out
+		}
+		exec(t, reader, "TABLE s")
+	})
+}

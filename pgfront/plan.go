@@ -60,15 +60,15 @@ func (s *session) makePlan(p *prepared) error {
 }
 
 // refresh makes p ready to run once more. It plans p again if its streams have changed. With
-// columnsLater, the caller finds out whether they have changed on another node.
-func (s *session) refresh(p *prepared, columnsLater bool) error {
-	if p.names.needsFreshColumns() && !columnsLater {
+// checkAtStart, the caller finds out whether they have changed on another node.
+func (s *session) refresh(p *prepared, checkAtStart bool) error {
+	if p.names.needsFreshColumns() && !checkAtStart {
 		if _, err := p.names.confirm(lookupTimeout, p.deps); err != nil {
 			return err
 		}
 	} else if p.names.wantsFreshNames() {
 		_, _ = p.names.confirm(listTimeout, p.deps) // a tail goes on with the names that this node knows
-	} else if !columnsLater {
+	} else if !checkAtStart {
 		s.catchUp(p)
 	}
 	snapshot := s.server.cfg.Catalog.Snapshot()

@@ -102,7 +102,7 @@ func (s *session) snapshot(ctx context.Context, tables []relation.Relation, grow
 	if p == nil || (err != nil && !pgerror.HasCode(err, pgerrcode.SerializationFailure)) {
 		return sn, err
 	}
-	if q, isQuery := pinningPlan(p.plan).(*selectPlan); isQuery && q.prepared.ReadsNothing() {
+	if q, isQuery := pinningPlan(p.plan).(*selectPlan); isQuery && q.prepared.ReadsNothing() && len(tables) == 0 {
 		s.catchUp(p)
 	}
 	if s.isOutdated(p) {
@@ -113,7 +113,7 @@ func (s *session) snapshot(ctx context.Context, tables []relation.Relation, grow
 
 // start runs the plan of a portal. A second plan needs no check: it has all changes from before the statement began.
 func (s *session) start(ctx context.Context, p *portal) (*result, error) {
-	if !p.columnsLater || pinningPlan(p.prepared.plan) == nil {
+	if !p.checkAtStart || pinningPlan(p.prepared.plan) == nil {
 		return p.runPlan(ctx)
 	}
 	s.unchecked = p.prepared

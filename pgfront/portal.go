@@ -36,7 +36,7 @@ type portal struct {
 	role     rights.OID    // that runs it
 	kept     memory.Charge
 
-	columnsLater bool // its plan is checked when it pins its streams: see plan_outdated.go
+	checkAtStart bool // its plan is checked when it pins its streams: see plan_outdated.go
 
 	suspended *call // nil unless Execute has left rows for later
 }

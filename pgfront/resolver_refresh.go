@@ -3,6 +3,7 @@ package pgfront
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -15,10 +16,16 @@ import (
 
 // A node's copy of the catalog may lag behind. This file decides when a plan needs a fresh one.
 
+// mayBeOfColumns reports whether outdated names or types of columns can have caused an error of planning.
+func mayBeOfColumns(err error) bool {
+	told, ok := errors.AsType[*pgerror.Error](err)
+	return ok && pgerrcode.IsSyntaxErrororAccessRuleViolation(told.Code) && told.Code != pgerrcode.InsufficientPrivilege
+}
+
 // newerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
 // needs fresh columns or names. Otherwise, or if this node finds no newer one, it returns nil.
 func (r *resolver) newerCatalog(failure error) *state.Snapshot {
-	suspect := pgerror.HasCode(failure, pgerrcode.UndefinedColumn, pgerrcode.SyntaxError) &&
+	suspect := mayBeOfColumns(failure) &&
 		!r.session.settings.ReadsLocal() && slices.ContainsFunc(r.used, func(d dependency) bool { return d.schema != nil })
 	timeout := listTimeout
 	switch {

@@ -109,7 +109,7 @@ func runSimple(s *session, p *portal) error {
 			return err
 		}
 	}
-	p.columnsLater = true
+	p.checkAtStart = true
 	err := s.execute(p, 0)
 	if p.result != nil && p.result.rows != nil {
 		err = errors.Join(err, p.result.rows.Close())

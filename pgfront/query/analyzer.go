@@ -72,12 +72,9 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 		}
 	}
 	markReturned(q.plan)
-	p := &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: a.simplify(q.plan), reads: a.reads}
-	p.readsNothing = a.readsNothing(p.root)
-	if !p.readsNothing {
-		p.tables = a.tables
-	}
-	return p, nil
+	root := a.simplify(q.plan)
+	return &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: root,
+		reads: a.reads, tables: a.tables, readsNothing: a.readsNothing(root)}, nil
 }
 
 // assignUnknown gives literals and parameters whose type nothing tells that of the column of

@@ -192,7 +192,7 @@ type Prepared struct {
 
 // HasTable reports whether a relation is among the tables of the statement's snapshot.
 func (p *Prepared) HasTable(oid OID) bool {
-	return slices.ContainsFunc(p.tables, func(r relation.Relation) bool { return r.Desc().OID == oid })
+	return slices.ContainsFunc(p.snapshotTables(), func(r relation.Relation) bool { return r.Desc().OID == oid })
 }
 
 // Columns describes the result.

@@ -1,8 +1,20 @@
 package query
 
+import "github.com/walle-log/walle/pgfront/query/relation"
+
 // ReadsNothing reports whether the statement surely reads no relation, as when a driver asks for the columns with
-// WHERE false or LIMIT 0. Its snapshot has no tables.
+// WHERE false or LIMIT 0.
 func (p *Prepared) ReadsNothing() bool { return p.readsNothing }
+
+// snapshotTables returns no tables if the statement reads nothing, unless its transaction keeps the snapshot.
+func (p *Prepared) snapshotTables() []relation.Relation {
+	if p.readsNothing && p.env.Session != nil {
+		if level, _ := p.env.Session.Setting("transaction_isolation"); level == "read committed" {
+			return nil
+		}
+	}
+	return p.tables
+}
 
 func (a *analyzer) readsNothing(p planNode) bool {
 	switch p := p.(type) {

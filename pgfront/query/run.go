@@ -187,7 +187,7 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 	r.Ledger.Resume()
 	if len(p.reads) > 0 && p.env.Snapshot != nil {
 		r.follows = p.Follows()
-		if r.snapshot, err = p.env.Snapshot(ctx, p.tables, r.follows); err != nil {
+		if r.snapshot, err = p.env.Snapshot(ctx, p.snapshotTables(), r.follows); err != nil {
 			return nil, err
 		}
 	}

@@ -27,12 +27,6 @@ func errNotARow(stream string, id replication.EntryID, cause error) *pgerror.Err
 		uint64(id), stream).WithDetail("Cause: %v.", cause)
 }
 
-// errSkewed is the warning for a statement or a transaction whose cut is in doubt.
-func errSkewed(reader, first, last string) *pgerror.Error {
-	return pgerror.Newf(pgerrcode.Warning, "the %s may see streams \"%s\" and \"%s\" at different instants", reader, first, last).
-		WithDetail("They could not be cut at one time, so an entry may be seen without an earlier one of the other stream.")
-}
-
 // Overtaken wraps the error of a statement at READ COMMITTED whose pinned entries a trim has erased.
 type Overtaken struct{ error }
 

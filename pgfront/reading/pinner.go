@@ -6,8 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jackc/pgerrcode"
+
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
@@ -19,8 +22,9 @@ type pinner struct {
 	insists bool // a majority is asked where the level would do without one
 	exact   bool // it is always asked, and must answer
 
-	views      []*streamView // that were pinned last
-	unanswered error         // of askAgain, if no majority has answered
+	views       []*streamView // that were pinned last
+	unanswered  error         // of askAgain, if no majority has answered
+	unconfirmed bool          // the last ends lack a majority for some stream
 }
 
 func (rd *Reader) newPinner() *pinner {
@@ -153,6 +157,7 @@ func (p *pinner) ends(ctx context.Context, streams []state.Desc) ([]engine.End, 
 			p.insists = false
 		}
 	}
+	p.unconfirmed = slices.ContainsFunc(ends, func(end engine.End) bool { return !end.Confirmed })
 	return ends, err
 }
 
@@ -178,4 +183,20 @@ func (p *pinner) askAgain(ctx context.Context, pins []*engine.Pin) ([]engine.End
 		err = cmp.Or(err, pin.Check())
 	}
 	return ends, err
+}
+
+// errSkewed is the warning for a statement or a transaction whose cut is in doubt. Its hint goes by the cause.
+func (p *pinner) errSkewed(reader, first, last string) *pgerror.Error {
+	hint := "Repeat the " + reader + ". If that does not help, check the nodes' clocks with walle status."
+	switch {
+	case p.unconfirmed && p.reader.Consistency() == engine.Recent:
+		hint = "No majority of the replicas has answered nearby. Set read_consistency to 'default', or read on another node."
+	case p.unconfirmed:
+		hint = "This node reaches no majority of the replicas. Read on another node, or start those that are down."
+	case first != p.views[0].desc.Name:
+		hint = "Repeat the transaction, and read all its streams in its first query."
+	}
+	return pgerror.Newf(pgerrcode.Warning, "the %s may see streams \"%s\" and \"%s\" at different instants", reader, first, last).
+		WithDetail("They could not be cut at one time, so an entry may be seen without an earlier one of the other stream.").
+		WithHint("%s", hint)
 }

@@ -132,8 +132,7 @@ func (ps *Pins) fit(ctx context.Context, added []*streamView) error {
 	if len(ps.list) > 0 {
 		first = ps.list[0].Name
 	}
-	err := rd.Hazards.Check(hazard.SkewedSnapshot, errSkewed("transaction", first, added[len(added)-1].desc.Name).
-		WithHint("Repeat the transaction, and read all its streams in its first query."))
+	err := rd.Hazards.Check(hazard.SkewedSnapshot, ps.pinner.errSkewed("transaction", first, added[len(added)-1].desc.Name))
 	ps.skewed = err == nil
 	return err
 }

@@ -96,8 +96,7 @@ func (p *pinner) pinTogether(ctx context.Context, views []*streamView) error {
 	case !sure && ctx.Err() == nil:
 		// Even a strict session is only warned. The result is right for streams that do not depend on each other, and
 		// released programs rely on getting it without a majority.
-		p.reader.Hazards.Warn(hazard.SkewedSnapshot, errSkewed("statement", views[0].desc.Name, views[len(views)-1].desc.Name).
-			WithHint("Run the statement again with the default read_consistency. If the warning stays, check nodes and clocks with walle status."))
+		p.reader.Hazards.Warn(hazard.SkewedSnapshot, p.errSkewed("statement", views[0].desc.Name, views[len(views)-1].desc.Name))
 	}
 	return context.Cause(ctx)
 }

@@ -70,6 +70,8 @@ func pinMutants() []mutant {
 			test: test{"pgfront", "^TestLaggingNodeCutsStreams$"}, old: "p.level = engine.FreshAnywhere", new: ""},
 		{name: "pins: a statement starts again after it has returned rows", dir: "pgfront", file: "overtaken.go", rests: existed,
 			test: test{"pgfront", "^TestOvertakenStatement$"}, old: " || rows > 0", new: ""},
+		{name: "pins: a late majority does not tell of the catalog", dir: "engine", file: "ends.go", rests: existed,
+			test: test{"pgfront", "^TestLateMajorityTellsOfColumns$"}, old: "q.ends.CatchUp(ctx, q.target)", new: ""},
 		{name: "pins: an outdated plan runs", dir: "pgfront", file: "plan_outdated.go", rests: existed,
 			test: test{"pgfront", "^TestLaggingNodeFindsColumns$"}, old: "return nil, errOutdated", new: "return sn, err"},
 	}

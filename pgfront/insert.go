@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
@@ -42,6 +43,7 @@ type insertPlan struct {
 	returning *query.Exprs
 	decoder   *rowcodec.Decoder // for RETURNING
 	stamped   bool              // RETURNING has the term or appended_at
+	wholeRow  bool              // RETURNING has * or the relation's name, so a new column changes its result
 
 	granted *rights.Actor // see mayStill
 	advisor advisor
@@ -178,6 +180,9 @@ func (p *insertPlan) planReturning(planner *query.Planner) (err error) {
 	}
 	p.returning, err = planner.Returning(p.stmt.Returning.Targets, &rel)
 	p.decoder = p.given.layout.Decoder(nil)
+	p.wholeRow = slices.ContainsFunc(p.stmt.Returning.Targets, func(target *pg_query.Node) bool {
+		return refersTo(target.ProtoReflect(), func(name string) bool { return name == "" || name == rel.Name })
+	})
 	if p.desc.Shared {
 		p.planSharedReturning(&rel)
 		return err
@@ -253,6 +258,11 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	s := p.session
 	if err := p.mayRun(); err != nil {
 		return nil, err
+	}
+	if p.wholeRow && len(s.tx.group.payloads) == 0 { // once for a transaction
+		if err := s.checkUnpinned(); err != nil {
+			return nil, err
+		}
 	}
 	if err := p.openGroup(ctx); err != nil {
 		return nil, err

@@ -103,6 +103,22 @@ func TestLaggingNodeCopiesColumns(t *testing.T) {
 	})
 }
 
+// RETURNING must show a new column wherever it shows the whole row, and the row must be appended once.
+func TestLaggingNodeReturnsColumns(t *testing.T) {
+	for returning, want := range map[string]string{"*": "7", "t.*": "7", "to_json(t)": `{"n":2,"m":7}`} {
+		t.Run(returning, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				conn := laggingReader(t, []string{"CREATE TABLE t (n int)"}, "INSERT INTO t VALUES (1)", "ALTER TABLE t ADD COLUMN m int DEFAULT 7")
+				r := conn.PgConn().ExecParams(t.Context(), "INSERT INTO t VALUES (2) RETURNING "+returning, nil, nil, nil, nil).Read()
+				if r.Err != nil || string(r.Rows[0][len(r.Rows[0])-1]) != want {
+					t.Errorf("it returns %q, %v", r.Rows, r.Err)
+				}
+				eventually(t, conn, "{1,2}", "SELECT array_agg(n)::text FROM t")
+			})
+		})
+	}
+}
+
 // A prepared query on a node that has missed a change must behave as on any other node.
 func TestLaggingNodePlansAgain(t *testing.T) {
 	swap := []string{"ALTER STREAM s RENAME TO old", "ALTER STREAM next RENAME TO s"}

@@ -26,13 +26,13 @@ import (
 // errOutdated ends step 2.
 var errOutdated = errors.New("the plan is outdated")
 
-// pinningPlan returns the part of a plan that pins streams before anything has an effect, or nil.
+// pinningPlan returns the part of a plan that takes step 2, or nil.
 func pinningPlan(plan statementPlan) statementPlan {
 	switch p := plan.(type) {
 	case *selectPlan:
 		return p
 	case *insertPlan:
-		if p.reads {
+		if p.reads || p.wholeRow {
 			return p
 		}
 	case *declarePlan:
@@ -109,6 +109,17 @@ func (s *session) snapshot(ctx context.Context, tables []relation.Relation, grow
 		return nil, errOutdated
 	}
 	return sn, err
+}
+
+// checkUnpinned is step 2 for a statement that shows the columns of a stream which it does not read.
+func (s *session) checkUnpinned() error {
+	if s.unchecked == nil {
+		return nil
+	}
+	if s.catchUp(s.unchecked); s.isOutdated(s.unchecked) {
+		return errOutdated
+	}
+	return nil
 }
 
 // start runs the plan of a portal. A second plan needs no check: it has all changes from before the statement began.

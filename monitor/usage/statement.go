@@ -2,7 +2,6 @@ package usage
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -13,7 +12,7 @@ import (
 const (
 	// maxStatements limits the statements of all roles on a node. With their texts they take at most 8 MiB.
 	maxStatements = 5000
-	// An eviction takes one in evictedShare of a role's statements, and multiplies the weights of the others by decay.
+	// An eviction takes up to one in evictedShare of a role's statements, and multiplies the weights of the others by decay.
 	evictedShare = 20
 	decay        = 0.99
 )
@@ -125,13 +124,32 @@ func (r *Role) count() int {
 func (r *Role) evict() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	all := slices.SortedFunc(maps.Values(r.statements), func(a, b *Statement) int { return cmp.Compare(a.weight, b.weight) })
-	for i, s := range all {
-		s.weight *= decay
-		if i <= len(all)/evictedShare {
+	heaviest, left := r.evictedWeightLocked(), 1+len(r.statements)/evictedShare
+	for _, s := range r.statements {
+		if s.weight <= heaviest && left > 0 {
 			r.removeLocked(s)
+			left--
+		}
+		s.weight *= decay
+	}
+}
+
+// evictedWeightLocked estimates the weight that one in evictedShare of the statements does not exceed. It sorts only a
+// sample: a role that appends to more streams than the ledger has room for evicts many times a second, and its other
+// sessions wait meanwhile.
+func (r *Role) evictedWeightLocked() float64 {
+	sample := make([]float64, 0, 10*evictedShare)
+	for _, s := range r.statements { // in random order
+		sample = append(sample, s.weight)
+		if len(sample) == cap(sample) {
+			break
 		}
 	}
+	if len(sample) == 0 {
+		return 0
+	}
+	slices.Sort(sample)
+	return sample[len(sample)/evictedShare]
 }
 
 func (r *Role) removeLocked(s *Statement) {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/engine/packcache"
 	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/engine/step"
@@ -36,6 +37,9 @@ type Config struct {
 	Queues          node.Limits   // of entries in memory
 	GroupBytes      int           // limit of one group; 0 is 16 MiB
 	GroupEntries    int           // limit of one group; 0 is 65536
+
+	PackCacheBytes  int // see package packcache; 0 keeps nothing
+	CachedScanBytes int // how much one scan may put into the block cache; 0 is no limit
 
 	// Links returns a channel that is closed when a link to another node comes up or goes
 	// down. Nil if the transport does not report that.
@@ -116,6 +120,7 @@ type Engine struct {
 	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
 	responders     responders
 	takeovers      takeovers
+	packs          *packcache.Cache
 
 	cfg     Config
 	opened  time.Time
@@ -157,6 +162,7 @@ func Open(c Config) (*Engine, error) {
 		moved:   make(map[replication.StreamID]replication.Configuration),
 		sources: make(map[replication.StreamID]Sources),
 		Upkeep:  upkeep.NewQueue(c.Logger),
+		packs:   packcache.New(c.PackCacheBytes),
 	}
 	e.Replicas = &Replicas{engine: e, node: n, vacating: make(map[replication.StreamID]*hosting)}
 	e.opened, e.Tiers.engine, e.Limits.engine, e.Patience.engine, e.takeovers.engine = time.Now(), e, e, e, e

@@ -3,16 +3,19 @@ package engine
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Picker reads scattered entries of this node's replica, many with one iterator of the store. It is a shortcut that
-// knows no errors: it stops before an entry that is large, trimmed, damaged or not here. The caller reads that entry with
-// a Scanner, which asks a member or the archive, reports the damage, or says what is wrong. One goroutine uses it.
+// Picker reads scattered entries of this node's replica, from the cache of packs or with one iterator of the store.
+// It is a shortcut that knows no errors: it stops before an entry that is large, trimmed, damaged or not here. The
+// caller reads that entry with a Scanner, which asks a member or the archive, reports the damage, or says what is wrong.
+// One goroutine uses it.
 type Picker struct {
 	engine   *Engine
 	req      ReadRequest
@@ -40,8 +43,13 @@ func (p *Picker) Pick(ctx context.Context, ids []replication.EntryID) []replicat
 		p.throttle.Wait(ctx, e.cfg.Clock, e.node.WritePressure(), e.node.Headroom(maxPickBytes))
 	}
 	ids = ids[:min(len(ids), p.count)]
-	run := p.localRun(ids[0], ids[len(ids)-1])
-	if ids[0] < run.From || ids[0] > run.To || e.closing.Err() != nil {
+	replica, hosted := e.node.Progress(p.req.Stream)
+	if !hosted || replica.Gone() || e.closing.Err() != nil {
+		return nil
+	}
+	source := p.newSource(replica, ids[0], ids[len(ids)-1])
+	defer source.close()
+	if !source.has(ids[0]) {
 		return nil
 	}
 	p.count, p.throttle.Since = min(4*p.count, maxPageEntries), e.cfg.Clock.Now()
@@ -50,18 +58,32 @@ func (p *Picker) Pick(ctx context.Context, ids []replication.EntryID) []replicat
 		p.batch.Entries = make([]replication.Entry, 0, len(ids))
 	}
 	if p.req.Memory != nil {
-		run.Gate = smallOnly{}
+		source.run.Gate = smallOnly{}
 		turn.Step(ctx)
 	}
-	it := e.cfg.Storage.Scan(run)
-	defer it.Close() // each entry that was picked has been checked
-	for _, id := range ids {
-		if p.batch.Size() >= maxPickBytes || !skipTo(it, id) {
-			break
+	var cached [firstPickEntries][]byte
+	for some := range slices.Chunk(ids, len(cached)) {
+		e.packs.Find(source.edition, some, cached[:])
+		for i, id := range some {
+			if p.batch.Size() >= maxPickBytes || !source.has(id) {
+				return p.batch.Entries
+			}
+			if !p.addCached(id, cached[i]) && !source.addTo(&p.batch, id) {
+				return p.batch.Entries
+			}
 		}
-		p.batch.Add(it.Entry())
 	}
 	return p.batch.Entries
+}
+
+// addCached adds an entry from the cache of packs, and returns false if its value is nil or damaged.
+func (p *Picker) addCached(id replication.EntryID, value []byte) bool {
+	var entry replication.Entry
+	if value == nil || format.DecodeEntry(&entry, id, value) != nil || entry.Check() != nil {
+		return false
+	}
+	p.batch.Add(&entry)
+	return true
 }
 
 // Rest frees the entries of the last pick before a wait, unless they are few.
@@ -71,20 +93,64 @@ func (p *Picker) Rest() {
 	}
 }
 
-// localRun returns the committed entries between start and end that the replica holds, up to its first gap.
-func (p *Picker) localRun(start, end replication.EntryID) node.ScanRequest {
-	run := node.ScanRequest{Stream: p.req.Stream, Descending: p.req.Descending}
-	replica, hosted := p.engine.node.Progress(p.req.Stream)
-	if !hosted || replica.Gone() {
-		return emptyRun(run)
+// pickSource is the replica as one pick sees it.
+type pickSource struct {
+	engine  *Engine
+	edition node.Edition
+	run     node.ScanRequest // the committed entries of the pick that the replica holds, up to its first gap
+	// cacheable are the entries that stay as they are in this edition. A replica with gaps soon has another one.
+	cacheable Bounds
+
+	scan    node.Scanner        // nil until an entry is not cached
+	offered replication.EntryID // the end of the last pack that was offered to the cache
+}
+
+func (p *Picker) newSource(replica *node.Progress, start, end replication.EntryID) pickSource {
+	s := pickSource{engine: p.engine, edition: replica.Edition()}
+	held := Bounds{First: replica.First(), Commit: replica.Commit()}
+	gaps := replica.Gaps()
+	s.run = node.ScanRequest{Stream: p.req.Stream, Descending: p.req.Descending,
+		From: max(min(start, end), held.First), To: min(max(start, end), held.Commit)}.WithoutGaps(gaps)
+	if len(gaps) == 0 {
+		s.cacheable = held
 	}
-	run.From, run.To = max(min(start, end), replica.First()), min(max(start, end), replica.Commit())
-	return run.WithoutGaps(replica.Gaps())
+	return s
+}
+
+func (s *pickSource) has(id replication.EntryID) bool { return s.run.From <= id && id <= s.run.To }
+
+// addTo adds an entry from the store to a batch, and returns false if it cannot read it.
+func (s *pickSource) addTo(b *store.Batch, id replication.EntryID) bool {
+	if s.scan == nil {
+		s.scan = s.engine.cfg.Storage.Scan(s.run)
+	}
+	if !skipTo(s.scan, id) {
+		return false
+	}
+	b.Add(s.scan.Entry())
+	if local, ok := s.scan.(seeker); ok {
+		s.offer(local.Pack())
+	}
+	return true
+}
+
+func (s *pickSource) offer(pack format.Pack, closed bool) {
+	if closed && pack.Last != s.offered && pack.First() >= s.cacheable.First && pack.Last <= s.cacheable.Commit {
+		s.offered = pack.Last
+		s.engine.packs.Offer(s.edition, pack)
+	}
+}
+
+func (s *pickSource) close() {
+	if s.scan != nil {
+		s.scan.Close() // each entry that was picked has been checked
+	}
 }
 
 // seeker is a scanner of the local store, which moves to an entry without reading those before it.
 type seeker interface {
 	SkipTo(id replication.EntryID) bool
+	Pack() (_ format.Pack, closed bool)
 }
 
 // skipTo moves a scan on to an entry, and returns false if it does not find it.

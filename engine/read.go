@@ -108,6 +108,7 @@ type scanner struct {
 	commit    replication.EntryID // the highest entry known to be committed
 	begun     bool                // an entry has been returned
 	page      page
+	loaded    atomic.Int64 // bytes from the local store, including those of its parts
 	memory    admission
 	idle      idleWait
 	throttle  node.Throttle
@@ -232,6 +233,7 @@ func (s *scanner) nextReplicated(ctx context.Context) (*replication.Entry, error
 		if err := s.closeRemote(); err != nil {
 			return nil, err
 		}
+		here.Uncached = s.bypassesCache()
 		if err := s.page.load(s.engine.cfg.Storage, here); errors.Is(err, node.ErrNotAdmitted) {
 			continue
 		} else if err != nil || s.page.empty() {
@@ -240,8 +242,17 @@ func (s *scanner) nextReplicated(ctx context.Context) (*replication.Entry, error
 			}
 			continue
 		}
+		s.loaded.Add(int64(s.page.DataSize()))
 		return s.page.pop(s.cursor()), nil
 	}
+}
+
+// bypassesCache reports whether the next entries stay out of the block cache. A scan that has filled the cache would only
+// displace its own beginning, so that a repetition finds nothing there. Followers share the newest blocks, however long
+// they run. Any goroutine may call it.
+func (s *scanner) bypassesCache() bool {
+	limit := int64(s.engine.cfg.CachedScanBytes)
+	return s.req.Once || (limit > 0 && !s.req.Follow && s.loaded.Load() >= limit)
 }
 
 // await returns once the entry at the cursor is committed.

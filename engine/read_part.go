@@ -35,13 +35,14 @@ func (e *Engine) Appending() bool { return e.node.Appending() }
 // Part reads entries of a Range ahead of its scanner, on any one goroutine at a time. It reads only this node's replica,
 // and leaves all failures to the scanner.
 type Part struct {
-	scan  scanner // only for localRun
+	scan  scanner  // only for localRun
+	whole *scanner // only for loaded and bypassesCache
 	batch store.Batch
 }
 
 // NewPart returns a reader for parts of the range.
 func (r Range) NewPart() *Part {
-	return &Part{scan: scanner{engine: r.scan.engine, req: r.scan.req, commit: r.scan.commit}}
+	return &Part{scan: scanner{engine: r.scan.engine, req: r.scan.req, commit: r.scan.commit}, whole: r.scan}
 }
 
 // Read returns all of the entries from..to in the scanner's direction, or nil. They are valid until the next call.
@@ -54,7 +55,7 @@ func (p *Part) Read(from, to replication.EntryID) []replication.Entry {
 	b, count := &p.batch, int(to-from+1)
 	b.Reset()
 	b.Reserve(count, partBytes+partBytes/8)
-	run.Gate = smallOnly{}
+	run.Gate, run.Uncached = smallOnly{}, p.whole.bypassesCache()
 	it := p.scan.engine.cfg.Storage.Scan(run)
 	packs, hasPacks := it.(packScanner)
 	for want := firstOf(run); it.Next() && it.Entry().ID == want && b.Size()+len(it.Entry().Data) < maxPartBytes; {
@@ -67,5 +68,6 @@ func (p *Part) Read(from, to replication.EntryID) []replication.Entry {
 	if it.Close() != nil || len(b.Entries) != count || p.scan.req.Pin.Check() != nil {
 		return nil
 	}
+	p.whole.loaded.Add(int64(b.DataSize()))
 	return b.Entries
 }

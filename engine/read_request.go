@@ -33,6 +33,8 @@ type ReadRequest struct {
 	// Aside makes a Local read use the copy that is set aside on this node, the newest if there are several. Its entries
 	// may be others than those of the stream.
 	Aside bool
+	// Once says that nobody is likely to read the entries again soon, as after a backup, so they are not cached.
+	Once bool
 	// Memory admits the pages of a client's read, which then also takes turns. It is nil for the node's own reads.
 	Memory Lender
 	// Pin takes the place of the stream's bounds at the beginning of the read. It may be nil.

@@ -13,7 +13,7 @@ import (
 )
 
 // restartWith restarts all nodes with further flags.
-func restartWith(t *testing.T, c *sqltests.Cluster, flags ...string) {
+func restartWith(t testing.TB, c *sqltests.Cluster, flags ...string) {
 	for n := 1; n <= c.Nodes(); n++ {
 		if err := errors.Join(c.Act(t.Context(), n, "kill"), c.Act(t.Context(), n, "start", flags...)); err != nil {
 			t.Fatal(err)

@@ -138,7 +138,7 @@ func (v *visit) write(
 	if last, err = v.before(ctx, entries.First); err != nil {
 		return nil, last, err
 	}
-	scan, err := v.cfg.Engine.Read(ctx, engine.ReadRequest{Stream: st.ID, Config: st.Config, From: entries.First, To: entries.Last})
+	scan, err := v.cfg.Engine.Read(ctx, engine.ReadRequest{Stream: st.ID, Config: st.Config, From: entries.First, To: entries.Last, Once: true})
 	if err != nil {
 		return nil, last, err
 	}

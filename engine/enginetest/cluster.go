@@ -195,6 +195,7 @@ func (n *Node) serve() {
 		Grace: Grace,
 		Self:  n.Peer.ID, Storage: storage, Transport: lossy{n.cluster, n.Net}, Peers: n.Net, Links: n.Net.Changed,
 		Clock: n.cluster.newClock(), Random: rand.Uint64, OnFatal: n.fail, Logger: logger(n.Peer.Name),
+		PackCacheBytes: 1 << 20, CachedScanBytes: 1 << 20,
 	}
 	if n.Tune != nil {
 		n.Tune(&config)

@@ -19,6 +19,9 @@ const entryOverhead = 64
 // Size is how much memory the batch takes, about.
 func (b *Batch) Size() int { return len(b.data) + entryOverhead*len(b.Entries) }
 
+// DataSize is the part of Size that was copied out of the store.
+func (b *Batch) DataSize() int { return len(b.data) }
+
 // Capacity is how much memory the batch keeps after a Reset, about.
 func (b *Batch) Capacity() int { return cap(b.data) + entryOverhead*cap(b.Entries) }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/blob"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // blobReader reads values from the blob files of a layout, by itself and not through the database or its cache.
@@ -24,9 +25,14 @@ type blobBlock struct {
 	block blob.BlockID
 }
 
+// newBlobReader returns a reader that asks the disk only for the blocks with its values.
 func (f *files) newBlobReader(l *layout) *blobReader {
+	return f.newBlobReaderWith(l, vfs.RandomReadsOption)
+}
+
+func (f *files) newBlobReaderWith(l *layout, access vfs.OpenOption) *blobReader {
 	r := &blobReader{files: f, layout: l, lost: make(map[blobBlock]bool)}
-	r.fetcher.Init(l.mapping, newBlobOpener(f, pebble.BlobFileInfo{}.DiskFileNum), block.NoReadEnv)
+	r.fetcher.Init(l.mapping, newBlobOpener(f, access, pebble.BlobFileInfo{}.DiskFileNum), block.NoReadEnv)
 	return r
 }
 
@@ -52,20 +58,25 @@ func (r *blobReader) read(v pebble.LazyValue) (value []byte, lost bool, err erro
 func (r *blobReader) close() { r.fetcher.Close() } // the files were only read
 
 // blobOpener is a blob.ReaderProvider. N is the type of file numbers, which Pebble does not export.
-type blobOpener[N fmt.Stringer] struct{ files *files }
+type blobOpener[N fmt.Stringer] struct {
+	files  *files
+	access vfs.OpenOption
+}
 
-func newBlobOpener[N fmt.Stringer](f *files, _ N) blobOpener[N] { return blobOpener[N]{f} }
+func newBlobOpener[N fmt.Stringer](f *files, access vfs.OpenOption, _ N) blobOpener[N] {
+	return blobOpener[N]{f, access}
+}
 
 func (o blobOpener[N]) GetValueReader(_ context.Context, number N) (blob.ValueReader, func(), error) {
-	file, err := o.files.openBlob(o.files.blobPath(number))
+	file, err := o.files.openBlob(o.files.blobPath(number), o.access)
 	if err != nil {
 		return nil, nil, err
 	}
 	return file, func() { file.Close() }, nil
 }
 
-func (f *files) openBlob(path string) (*blob.FileReader, error) {
-	content, err := f.openReadable(path)
+func (f *files) openBlob(path string, access vfs.OpenOption) (*blob.FileReader, error) {
+	content, err := f.openReadable(path, access)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +89,7 @@ func (f *files) openBlob(path string) (*blob.FileReader, error) {
 
 // readWholeBlob returns an error unless every block of a blob file can be read.
 func (f *files) readWholeBlob(path string) error {
-	file, err := f.openBlob(path)
+	file, err := f.openBlob(path, vfs.RandomReadsOption)
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func (fs blobFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) 
 // Open checks the footer of a blob file.
 func (fs blobFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	if strings.HasSuffix(name, blobSuffix) {
-		file, err := fs.files.openBlob(name)
+		file, err := fs.files.openBlob(name, vfs.RandomReadsOption)
 		if err != nil {
 			return nil, &blobOpenError{err}
 		}

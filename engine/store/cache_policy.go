@@ -6,8 +6,8 @@ import "sync/atomic"
 // at its end, gains nothing from that, and filling the cache costs more processor time than the rest of the flush.
 //
 // A flush bypasses the cache if it is large, and little was read from blob files since the previous one. The scrub
-// does not count as a reader: on a large disk it runs most of the time. The files of hot streams are always cached,
-// because a bulk load is often followed by a scan.
+// does not count as a reader: on a large disk it runs most of the time. Nor does an uncached scan. The files of hot
+// streams are always cached, because a bulk load is often followed by a scan.
 type cachePolicy struct {
 	hot   *hotStreams
 	large int64 // bytes

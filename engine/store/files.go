@@ -31,8 +31,8 @@ func (f *files) blobPath(number fmt.Stringer) string {
 	return f.disk.PathJoin(f.path, number.String()+blobSuffix)
 }
 
-func (f *files) openReadable(path string) (objstorage.Readable, error) {
-	file, err := f.disk.Open(path, vfs.RandomReadsOption)
+func (f *files) openReadable(path string, access vfs.OpenOption) (objstorage.Readable, error) {
+	file, err := f.disk.Open(path, access)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
@@ -52,7 +53,7 @@ func newTableReader(t *table, span pebble.KeyRange) *tableReader {
 }
 
 func (f *files) openTable(path string) (*sstable.Reader, error) {
-	content, err := f.openReadable(path)
+	content, err := f.openReadable(path, vfs.RandomReadsOption)
 	if err != nil {
 		return nil, err
 	}

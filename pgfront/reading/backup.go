@@ -89,7 +89,7 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 	}
 	base.GroupEnd = true
 	d := &v.found.desc
-	scan, err := rd.Engine.Read(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, Pin: v.pin, Memory: rd.Memory,
+	scan, err := rd.Engine.Read(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, Pin: v.pin, Memory: rd.Memory, Once: true,
 		From: max(base.ID+1, replication.EntryID(max(r.first, 1)))})
 	if err != nil {
 		return nil, err

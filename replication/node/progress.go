@@ -80,6 +80,16 @@ func (p *Progress) Gaps() []replication.Gap {
 	return nil
 }
 
+// Edition is equal for as long as a replica's committed entries stay the same, apart from new ones and trims. A replica
+// replaces a committed entry only to repair it, which opens a gap first. A recovery makes a new replica.
+type Edition struct {
+	replica *Progress
+	gaps    *[]replication.Gap
+}
+
+// Edition returns the current edition. Read it before Commit and Gaps.
+func (p *Progress) Edition() Edition { return Edition{p, p.gaps.Load()} }
+
 // Gone reports whether the replica has left this node: it was unhosted, or the node has closed.
 func (p *Progress) Gone() bool { return p.gone.Load() }
 

@@ -54,6 +54,7 @@ type ScanRequest struct {
 	NoData     bool // Entry.Data may stay nil: the caller needs only the header columns
 	Hidden     bool // another node is also to send trimmed entries that it has not erased yet
 	Scrub      bool // the scan only checks this node's disk, so a cache would not serve it. It is not sent to other nodes
+	Uncached   bool // the entries are not worth a place in the block cache. It is not sent
 	Gate       Gate // may be nil. It is not sent either
 }
 

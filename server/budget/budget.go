@@ -4,7 +4,7 @@
 //	| queries stop growing at 1/2 | large messages, and garbage | outside of Go | the SQL parser |
 //
 // Caches and entries in flight are on the heap, so queries get what they leave. Like Pebble's memory they have their
-// full size from a limit of 2 GiB on, and shrink in proportion below that. Only the block cache grows further.
+// full size from a limit of 2 GiB on, and shrink in proportion below that. Only the caches of blocks and packs grow further.
 package budget
 
 import "cmp"
@@ -46,6 +46,7 @@ type Shares struct {
 	Statements int // the cache of parsed texts
 	Versions   int // the sequencers' cache
 	KeyBlocks  int // the cache of the index of keys
+	Packs      int // the cache of look-ups
 	Archiving  int // objects that are being written
 }
 
@@ -64,6 +65,7 @@ func Divide(c Config) Shares {
 		InFlight: min(16<<20, share(32)), Kept: share(32), Inbox: max(largestMessage, share(64)), DiskQueue: share(128),
 		PeerLog: max(largestMessage, share(48)), PeerBulk: share(32),
 		Statements: share(64), Versions: share(32), KeyBlocks: share(16), Archiving: share(64),
+		Packs: share(16) + int(c.spareForBlocks()/2),
 	}
 }
 
@@ -83,6 +85,9 @@ func heapFor(queries, limit int64) int64 {
 	heap := queries + queries/2
 	return max(heap, min(heap+extra, enough, max(limit, Least)/4*3))
 }
+
+// CachedScan is how much one scan may put into the block cache: nearly all that it holds while two memtables are in use.
+func (s Shares) CachedScan() int { return (s.BlockCache + 2*s.MemTable) / 8 * 7 }
 
 // Overdrawn reports whether the operator's settings give the heap more than Pebble leaves of the limit.
 func (s Shares) Overdrawn() bool {

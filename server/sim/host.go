@@ -135,6 +135,7 @@ func (p *process) open() error {
 		Random: p.draw, OnFatal: p.fatal, Logger: logger,
 		Starting: true, ScrubBytes: p.host.world.weights.scrubBytes(), ScrubEvery: scrubEvery,
 		KeptTerms: func() int { return 1 }, Nearness: p.host.nearness(), Pace: p.gauge.Pace,
+		PackCacheBytes: 16 << 10, CachedScanBytes: 1,
 	})
 	if err != nil {
 		return err

@@ -1,0 +1,112 @@
+// Package packcache keeps the packs from which look-ups often pick single entries.
+//
+// The entries of a key lie far apart. Even if Pebble has all their blocks in memory, each entry costs a seek in every
+// level, and often the opening of a table and a blob file. Here it costs one binary search.
+//
+// Nothing is ever invalidated. The cache has only committed entries, under the node.Edition of their replica, within
+// which they never change. The reader checks first that the replica still has an entry. The packs of trimmed entries and
+// of former editions are displaced in time.
+package packcache
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/engine/store/format"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+const (
+	// Copying a pack costs as much as several seeks, so the cache accepts only one of so many offers. A pack that is read
+	// often gets in soon, and a load that does not fit makes little garbage.
+	acceptOneIn     = 8
+	acceptOneInFull = 128
+	// packOverhead is about the memory that a pack takes beside its bytes.
+	packOverhead = 512
+)
+
+// Cache drops its oldest packs when it is full. Any goroutine may use it.
+type Cache struct {
+	limit  int64
+	offers atomic.Uint64
+	size   atomic.Int64 // changes only under mu
+
+	mu       sync.RWMutex // guards what follows
+	replicas map[node.Edition]replica
+	byAge    []key // the oldest first
+}
+
+// replica has the cached packs of one replica, in ascending order.
+type replica struct {
+	lasts []replication.EntryID // of packs; apart from them, so that a search touches little memory
+	packs []*format.Pack
+}
+
+type key struct {
+	edition node.Edition
+	last    replication.EntryID
+}
+
+// New returns a cache of at most so many bytes.
+func New(bytes int) *Cache {
+	return &Cache{limit: int64(bytes), replicas: make(map[node.Edition]replica)}
+}
+
+// Find sets values[i] to the stored form of entry ids[i], or to nil if that is not cached. The caller must not change
+// a value, and has to verify its checksum.
+func (c *Cache) Find(edition node.Edition, ids []replication.EntryID, values [][]byte) {
+	clear(values)
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	r := c.replicas[edition]
+	for i, id := range ids {
+		if at, _ := slices.BinarySearch(r.lasts, id); at < len(r.packs) && r.packs[at].Has(id) {
+			values[i], _, _ = r.packs[at].Values(id, id) // nil if the pack is malformed
+		}
+	}
+}
+
+// Offer may keep a copy of a pack of committed entries, which a look-up had to read from the store.
+func (c *Cache) Offer(edition node.Edition, p format.Pack) {
+	oneIn := uint64(acceptOneIn)
+	if c.size.Load()+sizeOf(&p) > c.limit {
+		oneIn = acceptOneInFull
+	}
+	if p.Count > 1 && sizeOf(&p) <= c.limit && c.offers.Add(1)%oneIn == 0 {
+		c.add(edition, &format.Pack{Last: p.Last, Count: p.Count, Ends: bytes.Clone(p.Ends), Body: bytes.Clone(p.Body)})
+	}
+}
+
+func sizeOf(p *format.Pack) int64 { return int64(len(p.Ends) + len(p.Body) + packOverhead) }
+
+func (c *Cache) add(edition node.Edition, p *format.Pack) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.replicas[edition]
+	at, cached := slices.BinarySearch(r.lasts, p.Last)
+	if cached {
+		return
+	}
+	c.replicas[edition] = replica{slices.Insert(r.lasts, at, p.Last), slices.Insert(r.packs, at, p)}
+	c.byAge = append(c.byAge, key{edition, p.Last})
+	c.size.Add(sizeOf(p))
+	for c.size.Load() > c.limit {
+		c.dropOldestLocked()
+	}
+}
+
+func (c *Cache) dropOldestLocked() {
+	oldest := c.byAge[0]
+	c.byAge = c.byAge[1:]
+	r := c.replicas[oldest.edition]
+	at, _ := slices.BinarySearch(r.lasts, oldest.last)
+	c.size.Add(-sizeOf(r.packs[at]))
+	if len(r.packs) == 1 {
+		delete(c.replicas, oldest.edition)
+		return
+	}
+	c.replicas[oldest.edition] = replica{slices.Delete(r.lasts, at, at+1), slices.Delete(r.packs, at, at+1)}
+}

@@ -186,10 +186,11 @@ func (c *copier) copy(ctx context.Context, at *position, last replication.EntryI
 		x.limit = uint64(last - at.ID)
 	}
 	var w *entriesWriter // nil between two files
+	var previousSize int
 	flush := func() error {
 		err := c.put(ctx, w)
 		if err == nil {
-			*at, w = w.last, nil
+			*at, previousSize, w = w.last, w.buf.Len(), nil
 		}
 		return err
 	}
@@ -212,6 +213,7 @@ func (c *copier) copy(ctx context.Context, at *position, last replication.EntryI
 			if w, err = newEntriesWriter(c.run.zip, *at); err != nil {
 				return err
 			}
+			w.buf.Grow(previousSize + previousSize/16) // doubling would take four times the memory, and copy the file twice
 		}
 		if err = c.add(ctx, w, e); err == nil && e.GroupEnd && w.size >= fileBytes {
 			err = flush()

@@ -40,9 +40,9 @@ func TestBenchDemo_Slow(t *testing.T) {
 		"filter:entries=2500", "workers:scheduled=9", "due:scheduled=9", "due-kill",
 		"tail", "claim", "force", "kill", "readers", "stopped",
 		"backfill", "sessions:spread", // which needs the node that backfill has just started
-		"memory", "sustained:retention=1MB", "sustained:beside=backup")
+		"memory", "sustained:retention=1MB", "sustained:beside=backup", "backup:rate=0,duration=50ms")
 	p.wantExit(exitOK, "probe: fsync", "sessions:spread ", "one: p50 is", "rows/s were read meanwhile", "of what it had missed",
-		"backups were completed")
+		"backups were completed", "beside a plain writer")
 	want := map[string]int{
 		"one": 20, "window": 20, "sessions:spread": 20, "group": 140, "transaction": 140, "open": 20, "scan:count=2": 1000, "point": 20,
 		"tail": 20, "claim": 20, "force": 1, "kill": 1, "readers": 20, "stopped": 20, "backfill": 20, "memory": 20,
@@ -56,11 +56,11 @@ func TestBenchDemo_Slow(t *testing.T) {
 			t.Errorf("load %s: %d entries, want %d; errors %v", res.Load, res.Entries, n, res.Errors)
 		}
 		name, _, _ := strings.Cut(res.Load, ":")
-		if unmeasured := name == "copy" || name == "scan" || name == "waiting"; unmeasured != (res.Latency == nil) {
+		if unmeasured := name == "copy" || name == "scan" || name == "waiting" || name == "backup"; unmeasured != (res.Latency == nil) {
 			t.Errorf("load %s: latency %v", res.Load, res.Latency)
 		}
 	}
-	if len(results) != 32 {
+	if len(results) != 33 {
 		t.Errorf("%d results", len(results))
 	}
 	if text, err := os.ReadFile(picture); err != nil || !strings.HasPrefix(string(text), "<?xml") {

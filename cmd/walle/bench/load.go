@@ -94,6 +94,8 @@ func kinds() []kind {
 			about: "like open, while a node fetches a --backlog that it has missed"},
 		{name: "sustained", unit: "appends", load: sustained{}, volume: true, onRequest: true,
 			about: "appends to --streams streams in turn, up to a --volume; shows whether the rate falls, and how often each byte is written"},
+		{name: "backup", unit: "appends", load: backupCost{}, rounds: true, onRequest: true, needsDemo: true,
+			about: "like sustained, at --rate or half of the peak; in turns beside a backup of a --backlog and a plain writer of as many bytes"},
 		{name: "memory", unit: "appends", load: flood{}, duration: time.Minute, onRequest: true, needsDemo: true,
 			about: "a writer that is faster than the disk; shows the resident memory of the nodes"},
 		archiveKind("grow", "entries", archiveGrow, "appends a --volume, which may exceed the --disk, and reads it back; shows the nodes' memory"),

@@ -56,19 +56,26 @@ func backUp(ctx context.Context, s *site, p params) (work, error) {
 	if _, err := s.backlog(ctx, p, func() {}); err != nil {
 		return nil, err
 	}
-	dir := filepath.Join(s.demo.Dir, "backup")
 	return func(ctx context.Context, r *recorder) error {
-		for began, runs := time.Now(), 0; ; runs++ {
-			out, err := exec.CommandContext(ctx, s.demo.Program, "backup", "--dsn", dsnOf(s.away()), dir).CombinedOutput()
-			if ctx.Err() != nil {
-				r.note("%d backups were completed meanwhile: %.0f MB/s", runs, float64(bytesBelow(dir))/1e6/time.Since(began).Seconds())
-				return os.RemoveAll(dir)
-			}
-			if err != nil {
-				return fmt.Errorf("walle backup: %w: %s", err, out)
-			}
-		}
+		runs, byteRate, err := s.repeatBackups(ctx)
+		r.note("%d backups were completed meanwhile: %.0f MB/s", runs, byteRate/1e6)
+		return err
 	}, nil
+}
+
+// repeatBackups backs up to a temporary directory until ctx ends. It returns how many bytes a second were written.
+func (s *site) repeatBackups(ctx context.Context) (runs int, byteRate float64, err error) {
+	dir := filepath.Join(s.demo.Dir, "backup")
+	for began := time.Now(); ; runs++ {
+		out, err := exec.CommandContext(ctx, s.demo.Program, "backup", "--dsn", dsnOf(s.away()), dir).CombinedOutput()
+		if ctx.Err() != nil {
+			byteRate = float64(bytesBelow(dir)) / time.Since(began).Seconds()
+			return runs, byteRate, os.RemoveAll(dir)
+		}
+		if err != nil {
+			return runs, 0, fmt.Errorf("walle backup: %w: %s", err, out)
+		}
+	}
 }
 
 // bytesBelow returns the size of the files below dir, as far as they can be listed.

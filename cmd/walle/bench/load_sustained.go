@@ -23,9 +23,11 @@ const (
 	sustainedPeriod = time.Minute
 )
 
+var errOwnStreams = errors.New("the load creates its streams: leave --stream out")
+
 func (sustained) prepare(ctx context.Context, s *site, p params) (work, error) {
 	if s.stream != "" {
-		return nil, errors.New("the load creates its streams: leave --stream out")
+		return nil, errOwnStreams
 	}
 	var other work
 	if p.beside != "" { // first, so that a backup begins with the backlog
@@ -34,20 +36,9 @@ func (sustained) prepare(ctx context.Context, s *site, p params) (work, error) {
 			return nil, err
 		}
 	}
-	streams := p.streams
-	if streams == 0 {
-		streams = sustainedStreams
-	}
-	sessions := min(streams, sustainedSessions)
-	var writers []*pipe
-	for i := range sessions {
-		w, err := s.partitionWriter(ctx, p, i, (streams+i)/sessions)
-		if err != nil {
-			return nil, err
-		}
-		w.inFlight, w.pace.rate = max(1, p.inFlight/sessions), p.rate/float64(sessions)
-		w.pace.tick = sustainedTick
-		writers = append(writers, w)
+	writers, err := s.partitionWriters(ctx, p)
+	if err != nil {
+		return nil, err
 	}
 	appending := together(writers)
 	if other != nil {
@@ -64,6 +55,26 @@ func (sustained) prepare(ctx context.Context, s *site, p params) (work, error) {
 		}
 		return err
 	}, nil
+}
+
+// partitionWriters returns pipes that share --streams new streams.
+func (s *site) partitionWriters(ctx context.Context, p params) ([]*pipe, error) {
+	streams := p.streams
+	if streams == 0 {
+		streams = sustainedStreams
+	}
+	sessions := min(streams, sustainedSessions)
+	var writers []*pipe
+	for i := range sessions {
+		w, err := s.partitionWriter(ctx, p, i, (streams+i)/sessions)
+		if err != nil {
+			return nil, err
+		}
+		w.inFlight, w.pace.rate = max(1, p.inFlight/sessions), p.rate/float64(sessions)
+		w.pace.tick = sustainedTick
+		writers = append(writers, w)
+	}
+	return writers, nil
 }
 
 // partitionWriter returns a pipe that appends to so many new streams in turn.

@@ -56,7 +56,7 @@ func defaults() params {
 // flags adds a flag for each parameter. The current values of p are the defaults.
 func (p *params) flags(f *pflag.FlagSet) {
 	f.DurationVar(&p.warmUp, "warm-up", p.warmUp, "how long a load runs before it is measured")
-	f.DurationVar(&p.duration, "duration", p.duration, "how long a load is measured (default 3s, 30s for backfill, and 1m for memory)")
+	f.DurationVar(&p.duration, "duration", p.duration, "how long a load is measured (default 3s, 6s for each turn of backup, 30s for backfill, and 1m for memory)")
 	f.Int64Var(&p.count, "count", p.count, "measure the first `n` operations instead of a time")
 	f.IntVar(&p.slowest, "slowest", p.slowest, "list the `n` slowest operations that do not overlap, with their time of day")
 	f.Var(&p.size, "size", "`bytes` of an entry: 100, 1KiB, or evenly distributed, 100..4KiB")
@@ -73,7 +73,7 @@ func (p *params) flags(f *pflag.FlagSet) {
 	f.DurationVar(&p.pause, "pause", p.pause, "how long one and point wait before each operation")
 	f.IntVar(&p.entries, "entries", p.entries, "how many entries the reading loads create and read")
 	f.DurationVar(&p.lease, "lease", p.lease, "lease of the writers in force and kill")
-	f.Int64Var(&p.rounds, "rounds", p.rounds, "how often force, kill and due-kill take over, and filter and the archive loads measure")
+	f.Int64Var(&p.rounds, "rounds", p.rounds, "how often force, kill and due-kill take over, and filter, backup and the archive loads measure")
 	f.Var(&p.backlog, "backlog", "how much data a node has missed in the load backfill")
 	f.Var(&p.volume, "volume", "how much data the archive loads append, and sustained unless --duration or --count is given")
 	f.Var(&p.retention, "retention", "retention_bytes of each stream of sustained")

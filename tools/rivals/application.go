@@ -72,18 +72,23 @@ type script struct {
 	mode       mode
 }
 
-func scripts() (list []load) {
+var keyEvents = script{title: "a key's 20 events", values: func(events int) int64 { return int64(events / eventsPerKey) }, rows: eventsPerKey,
+	statements: []string{"SELECT entry_id, body FROM events WHERE k = $1 ORDER BY entry_id"}}
+
+func scripts() []load {
 	const insert = `INSERT INTO orders (id, kind, body)
 		VALUES ($1, 'placed', '{"items": [{"sku": "a1", "n": 2}], "total": 19.9}') ON CONFLICT DO NOTHING`
 	newID := func(int) int64 { return 1 << 62 }
-	for _, s := range []script{
+	return inEachMode([]script{
 		{title: "publish with a primary key", values: newID, rows: 1, statements: []string{insert + " RETURNING entry_id"}},
 		{title: "publish in a transaction", values: newID, statements: []string{"BEGIN", insert, "COMMIT"}},
-		{title: "a key's 20 events", values: func(events int) int64 { return int64(events / eventsPerKey) }, rows: eventsPerKey,
-			statements: []string{"SELECT entry_id, body FROM events WHERE k = $1 ORDER BY entry_id"}},
 		{title: "a page of ten entries", values: func(events int) int64 { return int64(events - pageRows) }, rows: pageRows,
 			statements: []string{fmt.Sprint("SELECT entry_id, body FROM events WHERE entry_id > $1 ORDER BY entry_id LIMIT ", pageRows)}},
-	} {
+	}...)
+}
+
+func inEachMode(scripts ...script) (list []load) {
+	for _, s := range scripts {
 		for _, s.mode = range []mode{simple, unnamed, prepared} {
 			list = append(list, s)
 		}

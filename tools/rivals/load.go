@@ -27,12 +27,12 @@ type load interface {
 }
 
 var (
-	one      = appends{contest.Cost("one 1 KiB append, median", "%.2f ms"), 1, 1}
+	one      = appends{contest.Cost("one 1 KiB append", "%.2f ms"), 1, 1}
 	sessions = appends{contest.Rate("1 KiB appends from 64 sessions"), 64, 1}
 	window   = appends{contest.Rate("1 KiB appends, 1,000 in flight"), 1, 1000}
 )
 
-var loadNames = []string{"one", "sessions", "window", "copy", "jobs", "locks", "queries", "statements", "followers"}
+var loadNames = []string{"one", "paced", "sessions", "window", "copy", "jobs", "locks", "queries", "statements", "keys", "followers"}
 
 // loadsNamed returns all loads if there are no names.
 func loadsNamed(names []string) (list []load, err error) {
@@ -41,8 +41,9 @@ func loadsNamed(names []string) (list []load, err error) {
 	}
 	for _, name := range names {
 		l := map[string][]load{
-			"one": {one}, "sessions": {sessions}, "window": {window}, "copy": {bulk{}}, "jobs": {leasedJobs}, "locks": {lockedJobs},
-			"queries": queries(), "statements": scripts(), "followers": {followers{}},
+			"one": {one}, "paced": {paced{}}, "sessions": {sessions}, "window": {window}, "copy": {bulk{}},
+			"jobs": {leasedJobs}, "locks": {lockedJobs},
+			"queries": queries(), "statements": scripts(), "keys": inEachMode(keyEvents), "followers": {followers{}},
 		}[name]
 		if l == nil {
 			return nil, fmt.Errorf("there is no load %q: there are %s", name, strings.Join(loadNames, ", "))
@@ -88,13 +89,18 @@ func (a appends) run(ctx context.Context, o *options, s system, log string) ([]f
 		return nil, err
 	}
 	if a.Cost {
-		slices.Sort(all)
-		return []figure{
-			{a.Metric, 1000 * contest.Median(all).Seconds()},
-			{contest.Cost("one 1 KiB append, p99", "%.2f ms"), 1000 * all[len(all)*99/100].Seconds()},
-		}, nil
+		return latencyFigures(a.Title, all), nil
 	}
 	return []figure{{a.Metric, float64(len(all)*list[0].entries) / took.Seconds()}}, nil
+}
+
+// latencyFigures returns the median and the p99 of at least one latency.
+func latencyFigures(title string, all []time.Duration) []figure {
+	slices.Sort(all)
+	return []figure{
+		{contest.Cost(title+", median", "%.2f ms"), 1000 * contest.Median(all).Seconds()},
+		{contest.Cost(title+", p99", "%.2f ms"), 1000 * all[len(all)*99/100].Seconds()},
+	}
 }
 
 // runSessions runs sessions side by side for a turn, and returns the latencies of all their requests.

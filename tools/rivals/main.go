@@ -2,7 +2,7 @@
 //
 //	go run ./tools/rivals -walle ./walle
 //	go run ./tools/rivals -walle ./walle -against postgresql -rounds 5 copy
-//	go run ./tools/rivals -walle ./walle -against postgresql -duration 1s -settle 400ms queries statements followers
+//	go run ./tools/rivals -walle ./walle -against postgresql -duration 1s -settle 400ms queries statements keys followers
 //
 // It starts three servers of each system on loopback, and removes them and their data at the end. Each system syncs an
 // entry on two servers before it acknowledges it. The systems take turns, and only the ratios within a round count.
@@ -11,6 +11,7 @@
 // which costs less than any driver.
 //
 //	load      the loads; session: the loop that keeps appends in flight
+//	paced     single appends at a fixed rate, for their tail
 //	jobs      the load of workers, and how each system serves it
 //	application, followers
 //	          what applications send to streams with columns and keys
@@ -37,6 +38,7 @@ type options struct {
 	against    string
 	dir        string
 	rounds     int
+	rate       int
 	duration   time.Duration
 	settle     time.Duration
 	rows, jobs int
@@ -54,9 +56,10 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 3, "how often each system runs each load")
 	flag.DurationVar(&o.duration, "duration", 3*time.Second, "how long a turn of appends or statements lasts")
 	flag.DurationVar(&o.settle, "settle", 3*time.Second, "the longest wait for an idle machine before a turn")
+	flag.IntVar(&o.rate, "rate", 400, "how many appends a second paced makes")
 	flag.IntVar(&o.rows, "rows", 500_000, "how many rows a turn of copy writes and scans")
 	flag.IntVar(&o.jobs, "jobs", 100_000, "the backlog of a turn of jobs or locks, which ends early if that is done")
-	flag.IntVar(&o.events, "events", 1_000_000, "how many rows queries and statements read from")
+	flag.IntVar(&o.events, "events", 1_000_000, "how many rows queries, statements and keys read from")
 	flag.IntVar(&o.followers, "followers", 1000, "how many sessions follow a key each")
 	flag.Usage = func() {
 		fmt.Fprintf(os.Stderr, "usage: rivals [flags] [%s]\n", strings.Join(loadNames, "] ["))
@@ -101,8 +104,8 @@ func (o *options) entrants() ([]entrant, error) {
 }
 
 func (o *options) run(ctx context.Context, s *rig.Site) error {
-	if o.rounds < 1 || o.rows < 1 || o.jobs < batchSize || o.duration <= 0 {
-		return errors.New("-rounds, -rows and -duration must be positive, and -jobs at least a batch")
+	if o.rounds < 1 || o.rate < 1 || o.rows < 1 || o.jobs < batchSize || o.duration <= 0 {
+		return errors.New("-rounds, -rate, -rows and -duration must be positive, and -jobs at least a batch")
 	}
 	if o.followers < 1 || o.events < 1 || o.events%eventsPerKey != 0 {
 		return fmt.Errorf("-followers must be positive, and -events a positive multiple of %d", eventsPerKey)

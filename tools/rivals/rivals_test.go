@@ -5,9 +5,11 @@ import (
 	"bytes"
 	"compress/gzip"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -69,6 +71,22 @@ func TestWindow(t *testing.T) {
 	if _, err := s.run(time.Now().Add(time.Hour)); !errors.Is(err, refusal) {
 		t.Errorf("the session ended with %v", err)
 	}
+}
+
+// At a fixed rate, a stall must also count for the appends that were due during it.
+func TestPaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		takes := []time.Duration{1, 25, 1, 1, 1, 1}
+		s := session{call: func([]byte) error {
+			time.Sleep(takes[0] * time.Millisecond)
+			takes = takes[1:]
+			return nil
+		}}
+		got, err := s.runPaced(10*time.Millisecond, time.Now().Add(50*time.Millisecond))
+		if want := "[1ms 25ms 16ms 7ms 1ms 1ms]"; fmt.Sprint(got) != want {
+			t.Errorf("got %v, want %s; error %v", got, want, err)
+		}
+	})
 }
 
 func TestEntriesDoNotCompress(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/monitor/usage"
-	"github.com/walle-log/walle/pgfront/sql"
 )
 
 // meter counts the work of one session: for the node's metrics, for its role, and for each statement. The session's
@@ -32,7 +31,7 @@ type meter struct {
 type call struct {
 	meter *meter
 	role  *usage.Role
-	stmt  sql.Statement
+	stmt  usage.Form
 	cost  usage.Cost
 }
 
@@ -77,7 +76,7 @@ func (m *meter) end(p *portal, took time.Duration, err error) (outcomes *usage.O
 		m.idle += s.conn.StalledInAll() - m.stalled
 	}
 	m.cost.Time = max(0, took-m.idle)
-	c := call{meter: m, role: m.acting, stmt: p.prepared.audited().stmt}
+	c := call{meter: m, role: m.acting, stmt: p.prepared.audited()}
 	if p.suspended != nil {
 		c, p.suspended = *p.suspended, nil
 	}

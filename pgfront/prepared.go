@@ -43,6 +43,20 @@ type prepared struct {
 
 	made   time.Time
 	source sql.Statement // the PREPARE that made it, if one did
+
+	normalized string // see Normalized
+}
+
+// Fingerprint implements usage.Form.
+func (p *prepared) Fingerprint() uint64 { return p.stmt.Fingerprint() }
+
+// Normalized implements usage.Form. It keeps its result: if a node runs more statements than its statistics have room
+// for, they ask for the text at nearly every execution.
+func (p *prepared) Normalized() string {
+	if p.normalized == "" {
+		p.normalized = p.stmt.Normalized()
+	}
+	return p.normalized
 }
 
 // params and columns are those of the plan; an empty statement has none.

@@ -33,6 +33,7 @@
 // None of them imports this one, except cut and enginetest.
 //
 //	store        the disk
+//	packcache    keeps the packs from which a Picker often takes single entries
 //	question     asks the members where a stream ends, for many readers at once
 //	grace        keeps trimmed entries for the statements that are reading them
 //	cut          makes the pins of several streams show one time

@@ -5,7 +5,7 @@
 //
 // Nothing is ever invalidated. The cache has only committed entries, under the node.Edition of their replica, within
 // which they never change. The reader checks first that the replica still has an entry. The packs of trimmed entries and
-// of former editions are displaced in time.
+// of former editions expire like all others.
 package packcache
 
 import (
@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
@@ -26,6 +27,9 @@ const (
 	acceptOneInFull = 128
 	// packOverhead is about the memory that a pack takes beside its bytes.
 	packOverhead = 512
+	// lifetime limits how long deleted entries, and those that nobody reads any more, stay in memory. A pack that is still
+	// in use soon returns.
+	lifetime = 5 * time.Minute
 )
 
 // Cache drops its oldest packs when it is full. Any goroutine may use it.
@@ -36,7 +40,7 @@ type Cache struct {
 
 	mu       sync.RWMutex // guards what follows
 	replicas map[node.Edition]replica
-	byAge    []key // the oldest first
+	byAge    []addition // the oldest first. Only expire empties it, and is scheduled until then
 }
 
 // replica has the cached packs of one replica, in ascending order.
@@ -45,7 +49,9 @@ type replica struct {
 	packs []*format.Pack
 }
 
-type key struct {
+// addition says when a pack entered the cache.
+type addition struct {
+	at      time.Time
 	edition node.Edition
 	last    replication.EntryID
 }
@@ -91,10 +97,26 @@ func (c *Cache) add(edition node.Edition, p *format.Pack) {
 		return
 	}
 	c.replicas[edition] = replica{slices.Insert(r.lasts, at, p.Last), slices.Insert(r.packs, at, p)}
-	c.byAge = append(c.byAge, key{edition, p.Last})
+	if len(c.byAge) == 0 {
+		time.AfterFunc(lifetime, c.expire)
+	}
+	c.byAge = append(c.byAge, addition{time.Now(), edition, p.Last})
 	c.size.Add(sizeOf(p))
 	for c.size.Load() > c.limit {
 		c.dropOldestLocked()
+	}
+}
+
+// expire drops the oldest pack if its lifetime is over, and runs again until the cache is empty. Look-ups go on between
+// two packs.
+func (c *Cache) expire() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.byAge[0].at) >= lifetime {
+		c.dropOldestLocked()
+	}
+	if len(c.byAge) > 0 {
+		time.AfterFunc(lifetime-time.Since(c.byAge[0].at), c.expire)
 	}
 }
 

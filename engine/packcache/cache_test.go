@@ -4,11 +4,34 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
+
+// The packs of a dropped stream must leave memory even if no others displace them.
+func TestExpiry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(1 << 20)
+		for range 2 {
+			for last := range replication.EntryID(3) {
+				for range acceptOneIn {
+					c.Offer(node.Edition{}, format.Pack{Last: 2 + 2*last, Count: 2})
+				}
+				time.Sleep(lifetime * 2 / 5)
+			}
+			for _, want := range []int64{2, 1, 0} {
+				if got := c.size.Load() / packOverhead; got != want {
+					t.Fatalf("%d packs are cached, want %d", got, want)
+				}
+				time.Sleep(lifetime * 2 / 5)
+			}
+		}
+	})
+}
 
 // Under a load that does not fit, the cache must stay within its limit, and return only the right entry of the right
 // replica, although the memory of each offer is reused. It must then adapt to a load that fits.

@@ -75,7 +75,7 @@ func (c *planCache) bind(g *genericQuery) *portal {
 		args[i] = v
 	}
 	p := &portal{prepared: new(*kept), args: args}
-	p.prepared.stmt = g.AsWritten(kept.stmt)
+	p.prepared.stmt, p.prepared.normalized = g.AsWritten(kept.stmt), ""
 	return p
 }
 

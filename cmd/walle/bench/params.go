@@ -74,7 +74,7 @@ func (p *params) flags(f *pflag.FlagSet) {
 	f.IntVar(&p.entries, "entries", p.entries, "how many entries the reading loads create and read")
 	f.DurationVar(&p.lease, "lease", p.lease, "lease of the writers in force and kill")
 	f.Int64Var(&p.rounds, "rounds", p.rounds, "how often force, kill and due-kill take over, and filter, backup and the archive loads measure")
-	f.Var(&p.backlog, "backlog", "how much data a node has missed in the load backfill")
+	f.Var(&p.backlog, "backlog", "how much data a node has missed in the load backfill, or a backup has to copy")
 	f.Var(&p.volume, "volume", "how much data the archive loads append, and sustained unless --duration or --count is given")
 	f.Var(&p.retention, "retention", "retention_bytes of each stream of sustained")
 	f.StringVar(&p.beside, "beside", p.beside, "what runs during sustained: a scan, or with --demo a backup, a repair or an archive of a --backlog")

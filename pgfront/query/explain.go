@@ -133,6 +133,15 @@ func (x *explainer) describe(n planNode) *ExplainNode {
 	return out
 }
 
+// over describes a node of some type with its inputs.
+func (x *explainer) over(name string, inputs ...*planNode) *ExplainNode {
+	out := &ExplainNode{Type: name}
+	for _, in := range inputs {
+		x.input(out, in)
+	}
+	return out
+}
+
 // input describes an input of a step.
 func (x *explainer) input(out *ExplainNode, in *planNode) {
 	made, child := x.node(*in)

@@ -12,7 +12,7 @@ func (p *Prepared) Resumable() bool { return resumable(p.root) }
 
 func resumable(p planNode) bool {
 	switch p.(type) {
-	case *scanNode, *readNode, *frameNode, *filterNode, *oneTimeFilterNode, *projectNode, *dropColumnsNode, *appendNode:
+	case *scanNode, *readNode, rowStep, *appendNode:
 		return !slices.ContainsFunc(p.children(), func(in planNode) bool { return !resumable(in) })
 	}
 	return !follows(p)
@@ -80,7 +80,7 @@ func (seen tailUses) of(p planNode) (use tailUse, err error) {
 // overTails checks a step that reads tails. use combines its inputs.
 func overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
 	switch n := p.(type) {
-	case *frameNode, *filterNode, *oneTimeFilterNode, *projectNode, *projectSetNode, *dropColumnsNode, *cteNode, *withNode:
+	case rowStep, *projectSetNode, *cteNode, *withNode:
 		return use, nil
 	case *emptyNode:
 		return tailUse{}, nil

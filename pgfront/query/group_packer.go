@@ -14,7 +14,7 @@ func (l *groupLayout) packer() *groupPacker {
 	if l.packed != nil {
 		return l.packed
 	}
-	p := &groupPacker{input: columnsBelow(l.node, nil).layout(l.node.width), wide: make([]Value, l.node.width)}
+	p := &groupPacker{input: l.node.needs(nil).layout(l.node.width), wide: make([]Value, l.node.width)}
 	width := len(p.input.columns)
 	for _, key := range l.node.keys {
 		if c, ok := key.(*column); ok {

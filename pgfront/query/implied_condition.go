@@ -17,17 +17,8 @@ func equalityOf(e expr) (equality, bool) {
 
 // equalities lists the columns that are equal in all rows of p, which begin at column at.
 func equalities(p planNode, at int) []equality {
-	switch n := p.(type) {
-	case *frameNode:
-		return equalities(n.input, at)
-	case *filterNode:
-		return equalities(n.input, at)
-	case *oneTimeFilterNode:
-		return equalities(n.input, at)
-	case *joinNode:
-		if n.kind == innerJoin {
-			return n.equalities(nil, at)
-		}
+	if n, ok := unfiltered(p).(*joinNode); ok && n.kind == innerJoin {
+		return n.equalities(nil, at)
 	}
 	return nil
 }

@@ -16,6 +16,34 @@ type planNode interface {
 	explain(x *explainer) *ExplainNode
 }
 
+// step is a node that demands the same of all its inputs. The simplifier works its way through steps, and has rules of
+// its own for scans, joins, lookups and WITH queries. It leaves any other node as it is, with all below it.
+type step interface {
+	planNode
+	// with returns a copy that has other inputs.
+	with(inputs []planNode) planNode
+	// needs returns the columns that the inputs must have, so that the step has some columns of its own.
+	needs(columnSet) columnSet
+	// pass returns a hint on the step's rows as one on the rows of its inputs; ok is false if it must not go there.
+	pass(hint) (_ hint, ok bool)
+}
+
+// rowStep is a step that makes at most one row of each row of its only input, as soon as that row comes.
+type rowStep interface {
+	step
+	// evaluates returns the expressions that it evaluates for each row.
+	evaluates() []expr
+}
+
+// unfiltered returns the plan below the steps that only drop rows.
+func unfiltered(p planNode) planNode {
+	switch p.(type) {
+	case *frameNode, *filterNode, *oneTimeFilterNode:
+		return unfiltered(p.children()[0])
+	}
+	return p
+}
+
 // base is what most iterators are made of: a row and an error.
 type base struct {
 	row []Value
@@ -44,7 +72,15 @@ type frameNode struct{ input planNode }
 func (n *frameNode) open(r *run, outer *frame) (Rows, error) {
 	return n.input.open(r, &frame{outer: outer, run: r})
 }
-func (n *frameNode) children() []planNode { return []planNode{n.input} }
+func (n *frameNode) children() []planNode              { return []planNode{n.input} }
+func (n frameNode) with(in []planNode) planNode        { n.input = in[0]; return &n }
+func (n *frameNode) evaluates() []expr                 { return nil }
+func (n *frameNode) needs(columns columnSet) columnSet { return columns }
+
+func (n *frameNode) pass(h hint) (hint, bool) {
+	h.cond = deepen(h.cond, 1)
+	return h, true
+}
 
 func (n *frameNode) estimate(x *explainer) Estimate    { return x.estimateInputs(n) }
 func (n *frameNode) explain(x *explainer) *ExplainNode { return x.describe(n.input) }

@@ -32,7 +32,27 @@ type aggNode struct {
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
-func (n *aggNode) children() []planNode { return []planNode{n.input} }
+func (n *aggNode) children() []planNode       { return []planNode{n.input} }
+func (n aggNode) with(in []planNode) planNode { n.input = in[0]; return &n }
+
+func (n *aggNode) needs(columnSet) columnSet {
+	reads := slices.Clone(n.keys)
+	for _, c := range n.calls {
+		reads = append(reads, slices.Concat(c.args, c.direct, keyExprs(c.order), []expr{c.filter})...)
+	}
+	return append(columnSet{}, n.keep...).with(reads...)
+}
+
+func (n *aggNode) pass(h hint) (hint, bool) {
+	firstKey := n.width + len(n.calls)
+	inAllSets := func(column int) bool {
+		return !slices.ContainsFunc(n.sets, func(set []int) bool { return !slices.Contains(set, column-firstKey) })
+	}
+	if _, _, reads := columnRange(h.cond); reads && h.readsOnly(inAllSets) && treatsEqualsAlike(h.cond) {
+		return h.over(n.keys, firstKey)
+	}
+	return h, false
+}
 
 func (n *aggNode) estimate(x *explainer) Estimate {
 	in := n.input.estimate(x)
@@ -46,13 +66,12 @@ func (n *aggNode) estimate(x *explainer) Estimate {
 }
 
 func (n *aggNode) explain(x *explainer) *ExplainNode {
-	out := &ExplainNode{Type: "Aggregate"}
+	out := x.over("Aggregate", &n.input)
 	if n.grouped {
 		out.Type = "HashAggregate"
 	}
 	out.detail("Group Key", x.texts(n.keys)...)
 	x.files(out, &n.spilled)
-	x.input(out, &n.input)
 	return out
 }
 

@@ -33,7 +33,10 @@ func withDuplicates(p planNode) planNode {
 	return p
 }
 
-func (n *appendNode) children() []planNode { return n.inputs }
+func (n *appendNode) children() []planNode              { return n.inputs }
+func (n appendNode) with(in []planNode) planNode        { n.inputs = in; return &n }
+func (n *appendNode) needs(columns columnSet) columnSet { return columns }
+func (n *appendNode) pass(h hint) (hint, bool)          { return h, true }
 
 func (n *appendNode) estimate(x *explainer) Estimate { return x.estimateInputs(n) }
 

@@ -19,14 +19,25 @@ type distinctNode struct {
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
-func (n *distinctNode) children() []planNode { return []planNode{n.input} }
+func (n *distinctNode) children() []planNode       { return []planNode{n.input} }
+func (n distinctNode) with(in []planNode) planNode { n.input = in[0]; return &n }
+
+func (n *distinctNode) needs(columns columnSet) columnSet {
+	if n.on == nil {
+		return nil
+	}
+	return columns.with(n.on...)
+}
+
+func (n *distinctNode) pass(h hint) (hint, bool) {
+	return h, treatsEqualsAlike(h.cond) && (n.on == nil || h.isAmong(n.on))
+}
 
 func (n *distinctNode) estimate(x *explainer) Estimate { return x.estimateInputs(n) }
 
 func (n *distinctNode) explain(x *explainer) *ExplainNode {
-	out := &ExplainNode{Type: "Unique"}
+	out := x.over("Unique", &n.input)
 	x.files(out, &n.spilled)
-	x.input(out, &n.input)
 	return out
 }
 

@@ -80,17 +80,16 @@ type endNode struct {
 	columns []expr
 }
 
-func (n *endNode) children() []planNode { return []planNode{n.input} }
+func (n *endNode) children() []planNode              { return []planNode{n.input} }
+func (n endNode) with(in []planNode) planNode        { n.input = in[0]; return &n }
+func (n *endNode) needs(columns columnSet) columnSet { return columns.with(n.columns...) }
+func (n *endNode) pass(h hint) (hint, bool)          { return h, false }
 
 func (n *endNode) estimate(x *explainer) Estimate {
 	return (&limitNode{input: n.input, limit: newConstant(datum.Int(1), datum.Int8OID)}).estimate(x)
 }
 
-func (n *endNode) explain(x *explainer) *ExplainNode {
-	out := &ExplainNode{Type: "Limit"}
-	x.input(out, &n.input)
-	return out
-}
+func (n *endNode) explain(x *explainer) *ExplainNode { return x.over("Limit", &n.input) }
 
 func (n *endNode) open(r *run, outer *frame) (Rows, error) {
 	in, err := n.input.open(r, outer)
@@ -117,15 +116,13 @@ func (it *endRows) Next(ctx context.Context) bool {
 // endsNode has the first and the last row of a scan. If there is no first row, it does not search the entries again.
 type endsNode struct{ first, last planNode }
 
-func (n *endsNode) children() []planNode           { return []planNode{n.first, n.last} }
-func (n *endsNode) estimate(x *explainer) Estimate { return x.estimateInputs(n) }
+func (n *endsNode) children() []planNode              { return []planNode{n.first, n.last} }
+func (n endsNode) with(in []planNode) planNode        { n.first, n.last = in[0], in[1]; return &n }
+func (n *endsNode) needs(columns columnSet) columnSet { return columns }
+func (n *endsNode) pass(h hint) (hint, bool)          { return h, false }
+func (n *endsNode) estimate(x *explainer) Estimate    { return x.estimateInputs(n) }
 
-func (n *endsNode) explain(x *explainer) *ExplainNode {
-	out := &ExplainNode{Type: "Append"}
-	x.input(out, &n.first)
-	x.input(out, &n.last)
-	return out
-}
+func (n *endsNode) explain(x *explainer) *ExplainNode { return x.over("Append", &n.first, &n.last) }
 
 func (n *endsNode) open(r *run, outer *frame) (Rows, error) {
 	var rows [][]Value

@@ -13,7 +13,11 @@ type filterNode struct {
 	cond  expr
 }
 
-func (n *filterNode) children() []planNode { return []planNode{n.input} }
+func (n *filterNode) children() []planNode              { return []planNode{n.input} }
+func (n filterNode) with(in []planNode) planNode        { n.input = in[0]; return &n }
+func (n *filterNode) evaluates() []expr                 { return []expr{n.cond} }
+func (n *filterNode) needs(columns columnSet) columnSet { return columns.with(n.cond) }
+func (n *filterNode) pass(h hint) (hint, bool)          { return h, !isVolatile(n.cond) }
 
 func (n *filterNode) estimate(x *explainer) Estimate { return n.input.estimate(x).filtered(n.cond) }
 
@@ -75,7 +79,11 @@ type oneTimeFilterNode struct {
 	cond  expr
 }
 
-func (n *oneTimeFilterNode) children() []planNode { return []planNode{n.input} }
+func (n *oneTimeFilterNode) children() []planNode              { return []planNode{n.input} }
+func (n oneTimeFilterNode) with(in []planNode) planNode        { n.input = in[0]; return &n }
+func (n *oneTimeFilterNode) evaluates() []expr                 { return nil }
+func (n *oneTimeFilterNode) needs(columns columnSet) columnSet { return columns }
+func (n *oneTimeFilterNode) pass(h hint) (hint, bool)          { return h, true }
 
 func (n *oneTimeFilterNode) estimate(x *explainer) Estimate { return n.input.estimate(x) }
 

@@ -18,7 +18,10 @@ type limitNode struct {
 	ties          []sortKey
 }
 
-func (n *limitNode) children() []planNode { return []planNode{n.input} }
+func (n *limitNode) children() []planNode              { return []planNode{n.input} }
+func (n limitNode) with(in []planNode) planNode        { n.input = in[0]; return &n }
+func (n *limitNode) needs(columns columnSet) columnSet { return columns.with(keyExprs(n.ties)...) }
+func (n *limitNode) pass(h hint) (hint, bool)          { return h, false }
 
 // estimate takes as much of its input's cost as it takes of the rows.
 func (n *limitNode) estimate(x *explainer) Estimate {
@@ -43,11 +46,7 @@ func (n *limitNode) estimate(x *explainer) Estimate {
 	return e
 }
 
-func (n *limitNode) explain(x *explainer) *ExplainNode {
-	out := &ExplainNode{Type: "Limit"}
-	x.input(out, &n.input)
-	return out
-}
+func (n *limitNode) explain(x *explainer) *ExplainNode { return x.over("Limit", &n.input) }
 
 func (n *limitNode) open(r *run, outer *frame) (Rows, error) {
 	f := &frame{outer: outer, run: r}

@@ -31,12 +31,10 @@ func (n *lookupNode) estimate(x *explainer) Estimate { return n.each.estimate(x)
 
 // explain describes both ways to the rows.
 func (n *lookupNode) explain(x *explainer) *ExplainNode {
-	out := &ExplainNode{Type: "Hash Lookup"}
+	out := x.over("Hash Lookup", &n.each, &n.all)
 	x.files(out, &n.spilled)
 	out.detail("Hash Cond", x.equalities(n.keys))
 	out.detail("Join Filter", x.all(n.rest))
-	x.input(out, &n.each)
-	x.input(out, &n.all)
 	out.Children[0].Of, out.Children[1].Of = "For a Few Rows", "Hash"
 	x.subqueries(out, n.rest...)
 	return out

@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -12,7 +13,24 @@ type projectNode struct {
 	exprs []expr
 }
 
-func (n *projectNode) children() []planNode { return []planNode{n.input} }
+func (n *projectNode) children() []planNode       { return []planNode{n.input} }
+func (n projectNode) with(in []planNode) planNode { n.input = in[0]; return &n }
+func (n *projectNode) evaluates() []expr          { return n.exprs }
+
+func (n *projectNode) needs(columns columnSet) columnSet {
+	var reads []expr
+	for i, e := range n.exprs {
+		if columns.has(i) || callsVolatile(e) {
+			reads = append(reads, e)
+		}
+	}
+	return columnSet{}.with(reads...)
+}
+
+func (n *projectNode) pass(h hint) (hint, bool) {
+	h, ok := h.over(n.exprs, 0)
+	return h, ok && !slices.ContainsFunc(n.exprs, isVolatile)
+}
 
 func (n *projectNode) estimate(x *explainer) Estimate {
 	e := n.input.estimate(x)
@@ -84,7 +102,11 @@ type dropColumnsNode struct {
 	width int
 }
 
-func (n *dropColumnsNode) children() []planNode { return []planNode{n.input} }
+func (n *dropColumnsNode) children() []planNode              { return []planNode{n.input} }
+func (n dropColumnsNode) with(in []planNode) planNode        { n.input = in[0]; return &n }
+func (n *dropColumnsNode) evaluates() []expr                 { return nil }
+func (n *dropColumnsNode) needs(columns columnSet) columnSet { return columns }
+func (n *dropColumnsNode) pass(h hint) (hint, bool)          { return h, true }
 
 func (n *dropColumnsNode) estimate(x *explainer) Estimate    { return x.estimateInputs(n) }
 func (n *dropColumnsNode) explain(x *explainer) *ExplainNode { return x.describe(n.input) }

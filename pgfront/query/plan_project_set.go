@@ -15,15 +15,23 @@ type projectSetNode struct {
 	calls []*setCall
 }
 
-func (n *projectSetNode) children() []planNode { return []planNode{n.input} }
+func (n *projectSetNode) children() []planNode       { return []planNode{n.input} }
+func (n projectSetNode) with(in []planNode) planNode { n.input = in[0]; return &n }
+
+func (n *projectSetNode) needs(columns columnSet) columnSet {
+	for _, c := range n.calls {
+		columns = columns.with(c.args...)
+	}
+	return columns
+}
+
+func (n *projectSetNode) pass(h hint) (hint, bool) {
+	return h, h.readsOnly(func(column int) bool { return column < n.width })
+}
 
 func (n *projectSetNode) estimate(x *explainer) Estimate { return x.estimateInputs(n) }
 
-func (n *projectSetNode) explain(x *explainer) *ExplainNode {
-	out := &ExplainNode{Type: "ProjectSet"}
-	x.input(out, &n.input)
-	return out
-}
+func (n *projectSetNode) explain(x *explainer) *ExplainNode { return x.over("ProjectSet", &n.input) }
 
 func (n *projectSetNode) open(r *run, outer *frame) (Rows, error) {
 	in, err := n.input.open(r, outer)

@@ -38,15 +38,15 @@ type recursiveNode struct {
 	of          *recursion
 }
 
-func (n *recursiveNode) children() []planNode { return []planNode{n.start, n.step} }
+func (n *recursiveNode) children() []planNode       { return []planNode{n.start, n.step} }
+func (n recursiveNode) with(in []planNode) planNode { n.start, n.step = in[0], in[1]; return &n }
+func (n *recursiveNode) needs(columnSet) columnSet  { return nil }
+func (n *recursiveNode) pass(h hint) (hint, bool)   { return h, false }
 
 func (n *recursiveNode) estimate(x *explainer) Estimate { return x.estimateInputs(n) }
 
 func (n *recursiveNode) explain(x *explainer) *ExplainNode {
-	out := &ExplainNode{Type: "Recursive Union"}
-	x.input(out, &n.start)
-	x.input(out, &n.step)
-	return out
+	return x.over("Recursive Union", &n.start, &n.step)
 }
 
 func (n *recursiveNode) open(r *run, outer *frame) (Rows, error) {

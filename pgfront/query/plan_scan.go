@@ -298,17 +298,11 @@ func (n *scanNode) limitHint(f *frame) (int64, error) {
 // scansOf returns the scans whose order the rows of p have, none if it has another. A lookup reads
 // either of two.
 func scansOf(p planNode) []*scanNode {
-	switch n := p.(type) {
+	switch n := unfiltered(p).(type) {
 	case *scanNode:
 		if n.rel.Desc().EntryID >= 0 {
 			return []*scanNode{n}
 		}
-	case *frameNode:
-		return scansOf(n.input)
-	case *filterNode:
-		return scansOf(n.input)
-	case *oneTimeFilterNode:
-		return scansOf(n.input)
 	case *lookupNode:
 		each, all := scansOf(n.each), scansOf(n.all)
 		if each != nil && all != nil {
@@ -323,7 +317,7 @@ func markReturned(p planNode) {
 	switch n := p.(type) {
 	case *scanNode:
 		n.returned = true
-	case *frameNode, *filterNode, *oneTimeFilterNode, *projectNode, *projectSetNode, *dropColumnsNode, *appendNode, *limitNode:
+	case rowStep, *projectSetNode, *appendNode, *limitNode:
 		for _, in := range p.children() {
 			markReturned(in)
 		}

@@ -26,18 +26,19 @@ func newSetOp(n *setOpNode) *setOpNode {
 	return n
 }
 
-func (n *setOpNode) children() []planNode { return []planNode{n.left, n.right} }
+func (n *setOpNode) children() []planNode       { return []planNode{n.left, n.right} }
+func (n setOpNode) with(in []planNode) planNode { n.left, n.right = in[0], in[1]; return &n }
+func (n *setOpNode) needs(columnSet) columnSet  { return nil }
+func (n *setOpNode) pass(h hint) (hint, bool)   { return h, treatsEqualsAlike(h.cond) }
 
 func (n *setOpNode) estimate(x *explainer) Estimate { return x.estimateInputs(n) }
 
 func (n *setOpNode) explain(x *explainer) *ExplainNode {
-	out := &ExplainNode{Type: "HashSetOp Intersect"}
+	out := x.over("HashSetOp Intersect", &n.left, &n.right)
 	if n.except {
 		out.Type = "HashSetOp Except"
 	}
 	x.files(out, &n.spilled)
-	x.input(out, &n.left)
-	x.input(out, &n.right)
 	return out
 }
 

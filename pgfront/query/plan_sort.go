@@ -105,7 +105,13 @@ type sortNode struct {
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
-func (n *sortNode) children() []planNode { return []planNode{n.input} }
+func (n *sortNode) children() []planNode       { return []planNode{n.input} }
+func (n sortNode) with(in []planNode) planNode { n.input = in[0]; return &n }
+func (n *sortNode) pass(h hint) (hint, bool)   { return h, n.limit == nil }
+
+func (n *sortNode) needs(columns columnSet) columnSet {
+	return columns.with(keyExprs(n.keys)...).with(n.on...)
+}
 
 func (n *sortNode) estimate(x *explainer) Estimate {
 	e := n.input.estimate(x)

@@ -24,14 +24,26 @@ func newWindowNode(input planNode, width int, calls []*windowCall) *windowNode {
 	return &windowNode{input: input, width: width, calls: calls}
 }
 
-func (n *windowNode) children() []planNode { return []planNode{n.input} }
+func (n *windowNode) children() []planNode       { return []planNode{n.input} }
+func (n windowNode) with(in []planNode) planNode { n.input = in[0]; return &n }
+
+func (n *windowNode) needs(columns columnSet) columnSet {
+	for _, c := range n.calls {
+		c.eachExpr(func(e *expr) { columns = columns.with(*e) })
+	}
+	return columns
+}
+
+func (n *windowNode) pass(h hint) (hint, bool) {
+	splits := func(c *windowCall) bool { return !h.isAmong(c.partition) }
+	return h, treatsEqualsAlike(h.cond) && !slices.ContainsFunc(n.calls, splits)
+}
 
 func (n *windowNode) estimate(x *explainer) Estimate { return x.estimateInputs(n) }
 
 func (n *windowNode) explain(x *explainer) *ExplainNode {
-	out := &ExplainNode{Type: "WindowAgg"}
+	out := x.over("WindowAgg", &n.input)
 	x.files(out, &n.spilled)
-	x.input(out, &n.input)
 	return out
 }
 

@@ -20,6 +20,9 @@ func withRedrawn(p planNode, w *pg_query.WithClause, s *scope) planNode {
 }
 
 func (n *withNode) children() []planNode              { return []planNode{n.input} }
+func (n withNode) with(in []planNode) planNode        { n.input = in[0]; return &n }
+func (n *withNode) needs(columns columnSet) columnSet { return columns }
+func (n *withNode) pass(h hint) (hint, bool)          { return h, false }
 func (n *withNode) estimate(x *explainer) Estimate    { return x.estimateInputs(n) }
 func (n *withNode) explain(x *explainer) *ExplainNode { return x.describe(n.input) }
 

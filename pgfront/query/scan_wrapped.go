@@ -20,17 +20,11 @@ func maybeWrappedScan(p planNode) (w wrappedScan, ok bool) {
 
 // treatsRowsAlone reports whether a step makes at most one row of each row of its input, whatever the other rows are.
 func treatsRowsAlone(p planNode) bool {
-	switch n := p.(type) {
-	case *frameNode, *oneTimeFilterNode:
-		return true
-	case *filterNode:
-		return !isVolatile(n.cond)
-	case *projectNode:
-		return !slices.ContainsFunc(n.exprs, isVolatile)
-	case *cteNode:
+	if n, ok := p.(*cteNode); ok {
 		return !n.cte.volatile && !n.cte.materialized
 	}
-	return false
+	n, ok := p.(rowStep)
+	return ok && !slices.ContainsFunc(n.evaluates(), isVolatile)
 }
 
 // maybeColumn returns the column of the scan that e is, an expression over the rows of the outermost step.
@@ -50,8 +44,12 @@ func (w wrappedScan) maybeColumn(e expr) (index int, ok bool) {
 // around returns a copy of the steps that reads another scan.
 func (w wrappedScan) around(scan scanNode) (p planNode) {
 	p = &scan
-	for _, step := range slices.Backward(w.steps) {
-		p = mapInputs(step, func(planNode) planNode { return p })
+	for _, outer := range slices.Backward(w.steps) {
+		if reader, ok := outer.(*cteNode); ok {
+			p = reader.reading(p)
+		} else {
+			p = outer.(step).with([]planNode{p})
+		}
 	}
 	return p
 }

@@ -83,11 +83,19 @@ func (s *simplifier) step(p planNode, d demand) planNode {
 		return s.join(n, d)
 	case *lookupNode:
 		return checking(s.lookup(n, d.columns), d.hints)
+	case step:
+		return s.through(n, d)
 	}
-	below := demand{columns: columnsBelow(p, d.columns), hints: hintsFrom(p)}
+	return checking(p, d.hints)
+}
+
+func (s *simplifier) through(p step, d demand) planNode {
+	below := demand{columns: p.needs(d.columns), hints: hintsFrom(p)}
+	_, isFrame := p.(*frameNode)
 	var stopped []hint
 	for _, h := range d.hints {
-		if passed, ok := h.below(p); ok {
+		if passed, ok := p.pass(h); ok {
+			passed.saves = h.saves || !isFrame
 			below.hints = append(below.hints, passed)
 		} else {
 			stopped = append(stopped, h)
@@ -96,11 +104,15 @@ func (s *simplifier) step(p planNode, d demand) planNode {
 	if n, ok := p.(*projectNode); ok {
 		p = n.computing(d.columns)
 	}
-	p = mapInputs(p, func(input planNode) planNode { return s.step(input, below) })
-	if s.simplifies {
-		s.deferErrors(p, d.columns)
+	var inputs []planNode
+	for _, input := range p.children() {
+		inputs = append(inputs, s.step(input, below))
 	}
-	return checking(p, stopped)
+	out := p.with(inputs)
+	if s.simplifies {
+		s.deferErrors(out, d.columns)
+	}
+	return checking(out, stopped)
 }
 
 func (s *simplifier) scan(n *scanNode, d demand) planNode {
@@ -177,71 +189,4 @@ func (s *simplifier) lookup(n *lookupNode, columns columnSet) planNode {
 	}
 	out.all, out.layout = s.step(n.all, demand{columns: columns}), columns.layout(n.layout.width)
 	return &out
-}
-
-// mapInputs returns a copy of a step with other inputs. It leaves joins, lookups and steps without inputs as they are.
-func mapInputs(p planNode, replace func(planNode) planNode) planNode {
-	var inputs []*planNode
-	switch n := p.(type) {
-	case *cteNode:
-		return n.reading(replace(n.cte.q.plan))
-	case *appendNode:
-		n = new(*n)
-		p, n.inputs = n, slices.Clone(n.inputs)
-		for i := range n.inputs {
-			inputs = append(inputs, &n.inputs[i])
-		}
-	case *frameNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *oneTimeFilterNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *filterNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *projectNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *projectSetNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *dropColumnsNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *windowNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *sortNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *distinctNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *aggNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *limitNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *endNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *withNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.input}
-	case *endsNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.first, &n.last}
-	case *setOpNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.left, &n.right}
-	case *recursiveNode:
-		n = new(*n)
-		p, inputs = n, []*planNode{&n.start, &n.step}
-	}
-	for _, input := range inputs {
-		*input = replace(*input)
-	}
-	return p
 }

@@ -81,50 +81,6 @@ func (l rowLayout) unpack(row, packed []Value) []Value {
 	return row
 }
 
-// columnsBelow returns the columns that a step needs of its inputs, to have some columns of its own.
-func columnsBelow(p planNode, columns columnSet) columnSet {
-	var reads []expr
-	switch n := p.(type) {
-	case *frameNode, *oneTimeFilterNode, *dropColumnsNode, *appendNode, *endsNode, *withNode:
-	case *filterNode:
-		reads = []expr{n.cond}
-	case *endNode:
-		reads = n.columns
-	case *limitNode:
-		reads = keyExprs(n.ties)
-	case *sortNode:
-		reads = append(keyExprs(n.keys), n.on...)
-	case *distinctNode:
-		if n.on == nil {
-			return nil
-		}
-		reads = n.on
-	case *projectNode:
-		for i, e := range n.exprs {
-			if columns.has(i) || callsVolatile(e) {
-				reads = append(reads, e)
-			}
-		}
-		columns = columnSet{}
-	case *projectSetNode:
-		for _, c := range n.calls {
-			reads = append(reads, c.args...)
-		}
-	case *windowNode:
-		for _, c := range n.calls {
-			c.eachExpr(func(e *expr) { reads = append(reads, *e) })
-		}
-	case *aggNode:
-		columns, reads = append(columnSet{}, n.keep...), slices.Clone(n.keys)
-		for _, c := range n.calls {
-			reads = append(reads, slices.Concat(c.args, c.direct, keyExprs(c.order), []expr{c.filter})...)
-		}
-	default:
-		return nil
-	}
-	return columns.with(reads...)
-}
-
 func keyExprs(keys []sortKey) (exprs []expr) {
 	for _, k := range keys {
 		exprs = append(exprs, k.e)

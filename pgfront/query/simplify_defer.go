@@ -138,7 +138,7 @@ func (s *simplifier) deferring(p planNode, index int, spares bool) planNode {
 		return nil
 	}
 	if input := s.deferring(p.children()[0], index, spares); input != nil && !readsColumn(index, readers[:]...) {
-		return mapInputs(p, func(planNode) planNode { return input })
+		return p.(step).with([]planNode{input})
 	}
 	return nil
 }

@@ -65,45 +65,6 @@ func checking(p planNode, hints []hint) planNode {
 	return filtered(p, conds)
 }
 
-// below returns the hint for the inputs of a step; ok is false if it must not pass the step.
-func (h hint) below(p planNode) (_ hint, ok bool) {
-	if _, isFrame := p.(*frameNode); isFrame {
-		h.cond = deepen(h.cond, 1)
-		return h, true
-	}
-	h.saves = true
-	switch n := p.(type) {
-	case *oneTimeFilterNode, *dropColumnsNode, *appendNode:
-		return h, true
-	case *filterNode:
-		return h, !isVolatile(n.cond)
-	case *sortNode:
-		return h, n.limit == nil
-	case *projectSetNode:
-		return h, h.readsOnly(func(column int) bool { return column < n.width })
-	case *setOpNode:
-		return h, treatsEqualsAlike(h.cond)
-	case *distinctNode:
-		return h, treatsEqualsAlike(h.cond) && (n.on == nil || h.isAmong(n.on))
-	case *windowNode:
-		splits := func(c *windowCall) bool { return !h.isAmong(c.partition) }
-		return h, treatsEqualsAlike(h.cond) && !slices.ContainsFunc(n.calls, splits)
-	case *projectNode:
-		if !slices.ContainsFunc(n.exprs, isVolatile) {
-			return h.over(n.exprs, 0)
-		}
-	case *aggNode:
-		firstKey := n.width + len(n.calls)
-		inAllSets := func(column int) bool {
-			return !slices.ContainsFunc(n.sets, func(set []int) bool { return !slices.Contains(set, column-firstKey) })
-		}
-		if _, _, reads := columnRange(h.cond); reads && h.readsOnly(inAllSets) && treatsEqualsAlike(h.cond) {
-			return h.over(n.keys, firstKey)
-		}
-	}
-	return h, false
-}
-
 func (h hint) readsOnly(allowed func(column int) bool) bool {
 	return !contains(h.cond, func(e expr) bool {
 		c, ok := e.(*column)

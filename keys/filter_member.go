@@ -22,10 +22,12 @@ type filterQuestion struct {
 	Descending   bool
 	Most, Stride int // as in filtering
 	Filter       Filter
+	// OnlyRuns asks the member to name all candidates. One of release 0.7 ignores it.
+	OnlyRuns bool `json:",omitempty"`
 }
 
 func (s *scanner) askFiltered(ctx context.Context, f Filter) {
-	q := filterQuestion{s.req.Stream, s.rest.low, s.rest.high, s.req.Descending, s.most, s.stride, f}
+	q := filterQuestion{s.req.Stream, s.rest.low, s.rest.high, s.req.Descending, s.most, s.stride, f, false}
 	body, _ := json.Marshal(q) // it has only numbers
 	s.startCall(ctx, rpc.IndexLookUp, body)
 }
@@ -48,7 +50,7 @@ func (x *Index) serveFiltered(ctx context.Context, body []byte) ([]byte, error) 
 	s.alone, s.most, s.stride, s.evicted = true, q.Most, q.Stride, x.lastEvicted(q.Stream)
 	s.sift(ctx, &q.Filter)
 
-	isSent := func(run span) bool { return run.low > s.evicted && run.len() <= x.cfg.Batch }
+	isSent := func(run span) bool { return !q.OnlyRuns && run.low > s.evicted && run.len() <= x.cfg.Batch }
 	if n := slices.IndexFunc(s.runs, func(run span) bool { return isSent(run) != isSent(s.runs[0]) }); n > 0 {
 		s.keepRuns(n)
 	}

@@ -31,6 +31,8 @@ const joinPartBits = 4
 type joinSide struct {
 	rowLayout
 	at      int       // its first column in a joined row
+	other   *joinSide // of the same join; nil for rows in files
+	begun   bool      // its join has
 	keys    []expr    // over its own rows
 	all     bool      // rows without a match are returned, too
 	follows bool      // it has no end
@@ -64,6 +66,9 @@ type joinRows struct {
 	out  []Value // a joined row
 	key  []byte
 	todo []joinPair // after the present one, the next one last
+
+	sides []*joinSide // the left and the right one; nil once the join has begun
+	links []*link
 
 	merge   *joinMerge // for sides in the order of their entry_ids, or nil
 	kept    *joinSide  // in memory
@@ -105,22 +110,21 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 	for _, k := range n.keys {
 		pair.left.keys, pair.right.keys = append(pair.left.keys, k.left), append(pair.right.keys, k.right)
 	}
-	it.todo = []joinPair{pair}
+	it.todo, it.sides = []joinPair{pair}, []*joinSide{pair.left, pair.right}
+	pair.left.other, pair.right.other = pair.right, pair.left
 	if !pair.left.follows && !pair.right.follows {
 		it.merge = newMerge(n, left, right)
+	}
+	if n.narrows {
+		it.connect()
 	}
 	return it, nil
 }
 
 // begin finds the side to keep.
 func (it *joinRows) begin(p joinPair) error {
-	if it.node.narrows && it.merge == nil {
-		p.left.addSieves()
-		p.right.addSieves()
-	}
-	if err := it.seek(p); err != nil {
-		return err
-	}
+	it.seek()
+	it.sides, p.left.begun, p.right.begun = nil, true, true
 	if it.merge != nil {
 		it.mergeWith(p)
 		return nil
@@ -138,7 +142,8 @@ func (it *joinRows) begin(p joinPair) error {
 			if ended {
 				sides[0].offerToSpill(it.f.run, joinRowSize)
 				sides[1].offerToSpill(it.f.run, 0)
-				return cmp.Or(it.keep(sides[0], sides[1]), it.fillSieves())
+				it.fillSieves(sides[0], sides[1])
+				return it.keep(sides[0], sides[1])
 			}
 			more = more || !sides[0].full
 		}
@@ -227,15 +232,9 @@ func (it *joinRows) keep(kept, passing *joinSide) error {
 
 // keyOf makes the key of a side's row; ok is false if a part of it is null, which equals nothing.
 func (it *joinRows) keyOf(s *joinSide, row []Value) (ok bool, err error) {
-	it.f.row, it.key = row, it.key[:0]
-	for _, e := range s.keys {
-		v, err := e.eval(&it.f)
-		if err != nil || v.IsNull() {
-			return false, err
-		}
-		it.key = datum.AppendKey(it.key, e.typ(), v)
-	}
-	return true, nil
+	it.f.row = row
+	it.key, ok, err = keyOver(it.node.keys, s.at > 0, &it.f, it.key[:0])
+	return ok, err
 }
 
 func (it *joinRows) Next(ctx context.Context) bool {

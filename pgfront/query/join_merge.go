@@ -56,27 +56,17 @@ func newMerge(n *joinNode, left, right Rows) *joinMerge {
 }
 
 // byEntryID tells whether rows are in the order of a column that is an entry_id, and have each once.
-func byEntryID(rows Rows, n int) (ordered, once bool) {
-	if r, ok := rows.(*joinRows); ok {
-		m := r.merge
-		return m != nil && (n == m.left.column || n == r.node.leftWidth+m.right.column && r.node.kind == innerJoin), false
-	}
+func byEntryID(rows Rows, index int) (ordered, once bool) {
+	rows, e := below(rows, &column{index: index}, nil)
+	is := func(index int) bool { c, ok := e.(*column); return ok && c.index == index }
 	switch r := rows.(type) {
+	case *joinRows:
+		m := r.merge
+		return m != nil && (is(m.left.column) || is(r.node.leftWidth+m.right.column) && r.node.kind == innerJoin), false
 	case *scanRows:
-		ordered = n == r.rel.Desc().EntryID && !r.spec.Descending && !r.spec.Follow
-		return ordered, ordered
-	case *filterRows:
-		return byEntryID(r.Rows, n)
-	case *dropColumnsRows:
-		return byEntryID(r.Rows, n)
-	case *instrumentedRows:
-		return byEntryID(r.Rows, n)
-	case *projectRows:
-		if c, ok := r.exprs[n].(*column); ok {
-			return byEntryID(r.in, c.index)
-		}
+		ordered = is(r.rel.Desc().EntryID) && !r.spec.Descending && !r.spec.Follow
 	}
-	return false, false
+	return ordered, ordered
 }
 
 // mergeWith begins to pass the right side by the left one.

@@ -6,20 +6,29 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
 // joinChain is a sequence of inner joins, each of which adds one relation. They run in the order in which they are
-// written, unless that would join a relation which no condition connects with the earlier ones. Then the first connected
+// written, unless that would join a relation which no equality connects with the earlier ones. Then a connected
 // relation goes ahead.
+//
+// A program may rely on an earlier join to keep rows away from a cast that would fail for them. So if any condition can
+// fail, the conditions keep their order, and each joins just the relations that it needs:
+//
+//	FROM a, b, c, d WHERE b.x = c.x AND a.x = d.x AND c.y::int = d.y      (a JOIN d) JOIN (b JOIN c)
 type joinChain struct {
-	relations []chainRelation
-	conds     []chainCond
-	width     int
+	groups []joinGroup   // by their first relations
+	conds  []chainCond   // that no join has yet
+	owners []relationSet // of each column of the row as it is written
+	moved  bool          // the order is not the written one
 }
 
-type chainRelation struct {
-	plan      planNode
-	at, width int // its columns in the row as it is written
+// joinGroup is some relations that have been joined.
+type joinGroup struct {
+	plan    planNode
+	members relationSet
+	columns []int // their places in the row as it is written
 }
 
 type chainCond struct {
@@ -36,7 +45,7 @@ const maxChain = 64
 func maybeConnectedFirst(n *joinNode, hints []hint) (_ planNode, ok bool) {
 	var c joinChain
 	c.collect(n, n.leftWidth+n.rightWidth, 0, maxChain)
-	if len(c.relations) < 3 {
+	if len(c.groups) < 3 || readsVersions(n) {
 		return nil, false
 	}
 	var more []expr // with equalities that connect relations too
@@ -51,11 +60,23 @@ func maybeConnectedFirst(n *joinNode, hints []hint) (_ planNode, ok bool) {
 			c.conds = append(c.conds, chainCond{expr: e, needs: needs})
 		}
 	}
-	order := c.order()
-	if slices.IsSorted(order) || c.guardsErrors() || readsVersions(n) {
-		return nil, false
+	slices.SortStableFunc(c.conds, func(a, b chainCond) int { return cmp.Compare(a.rank(), b.rank()) })
+	for inOrder := slices.ContainsFunc(more[len(hints):], mayRejectRow); len(c.groups) > 1; {
+		c.join(c.next(inOrder))
 	}
-	return c.plan(order), true
+	return &projectNode{input: c.groups[0].plan, exprs: c.columnsIn(c.groups[0])}, c.moved
+}
+
+// rank orders conditions as the written joins evaluate them: join by join, and the keys that cannot fail first.
+func (c chainCond) rank() int {
+	rank := 3 * bits.Len64(uint64(c.needs))
+	switch {
+	case !isEquality(c.expr):
+		return rank + 2
+	case mayRejectRow(c.expr):
+		return rank + 1
+	}
+	return rank
 }
 
 // collect adds at most room relations of p, which lies within some frames that the new joins will not have.
@@ -69,7 +90,11 @@ func (c *joinChain) collect(p planNode, width, frames, room int) {
 			c.collect(n.left, n.leftWidth, frames, room-1)
 			c.collect(n.right, n.rightWidth, frames, 1)
 			for _, cond := range n.conds {
-				c.conds = append(c.conds, chainCond{deepen(cond, -frames), c.readBy(cond)})
+				needs := c.readBy(cond)
+				if _, isKey := n.keyOf(cond); !isKey && mayRejectRow(cond) { // the join's other conditions guard it too
+					needs = c.readBy(conjunction(n.conds))
+				}
+				c.conds = append(c.conds, chainCond{deepen(cond, -frames), needs})
 			}
 			return
 		}
@@ -77,126 +102,78 @@ func (c *joinChain) collect(p planNode, width, frames, room int) {
 	for range frames {
 		p = &frameNode{input: p}
 	}
-	c.relations = append(c.relations, chainRelation{plan: p, at: c.width, width: width})
-	c.width += width
-}
-
-// guardsErrors reports whether the written order may keep rows from an expression that would fail for them: from a
-// condition by an earlier join, or from a relation's own filter or columns by a look-up.
-func (c *joinChain) guardsErrors() bool {
-	joined := columnSet{}
-	for _, cond := range c.conds {
-		if mayRejectRow(cond.expr) {
-			return true
-		}
-		joined = joined.with(cond.expr)
+	g := joinGroup{plan: p, members: 1 << len(c.groups)}
+	for range width {
+		g.columns, c.owners = append(g.columns, len(c.owners)), append(c.owners, g.members)
 	}
-	return slices.ContainsFunc(c.relations, func(r chainRelation) bool {
-		if scan, ok := r.plan.(*scanNode); ok && scan.rel.Desc().EntryID >= 0 {
-			if d := scan.rel.Desc(); !joined.has(r.at+d.EntryID) && (d.Key == nil || !joined.has(r.at+d.Key.Column)) {
-				return false
-			}
-		}
-		return rejectsRows(r.plan)
-	})
+	c.groups = append(c.groups, g)
 }
 
 // readsVersions reports whether a plan reads the versions of a stream's keys. A look-up by the written order checks
 // that their histories are whole, and one by another order would lose that hazard.
 func readsVersions(p planNode) bool {
 	if scan, ok := p.(*scanNode); ok {
-		key := scan.rel.Desc().Key
-		return key != nil && !key.Unique && key.Version > 0 && scan.used[key.Version]
+		return hasHistories(scan.rel, scan.used)
 	}
 	return slices.ContainsFunc(p.children(), readsVersions)
 }
 
-// rejectsRows is mayRejectRow for the steps that a join's look-up passes.
-func rejectsRows(p planNode) bool {
-	var exprs []expr
-	switch n := p.(type) {
-	case *scanNode:
-		exprs = n.filter
-	case *filterNode:
-		exprs = []expr{n.cond}
-	case *projectNode:
-		exprs = n.exprs
-	case *joinNode:
-		exprs = n.conds
-	case *cteNode:
-		if *n.cte.uses > 1 { // its rows are shared, unless they vary
-			return n.cte.varies()
-		}
-	case *frameNode, *oneTimeFilterNode, *dropColumnsNode:
-	default:
-		return false
-	}
-	return slices.ContainsFunc(exprs, mayRejectRow) || slices.ContainsFunc(p.children(), rejectsRows)
+func hasHistories(rel relation.Relation, used []bool) bool {
+	key := rel.Desc().Key
+	return key != nil && !key.Unique && key.Version > 0 && used[key.Version]
 }
 
 func (c *joinChain) readBy(e expr) (set relationSet) {
 	walk(e, func(e expr) bool {
 		if read, ok := e.(*column); ok {
-			set |= 1 << slices.IndexFunc(c.relations, func(r chainRelation) bool { return read.index < r.at+r.width })
+			set |= c.owners[read.index]
 		}
 		return true
 	})
 	return set
 }
 
-// order prefers a relation that an equality connects, since that join is hashed.
-func (c *joinChain) order() (order []int) {
-	var joined relationSet
-	for range c.relations {
-		var hashed, connected relationSet
-		for _, link := range c.conds {
-			if missing := link.needs &^ joined; missing != link.needs && bits.OnesCount64(uint64(missing)) == 1 {
-				connected |= missing
-				if isEquality(link.expr) {
-					hashed |= missing
+// next returns two groups that a condition connects, or else the first two. It prefers an equality, since that is hashed.
+func (c *joinChain) next(inOrder bool) (left, right int) {
+	for _, takesAny := range []bool{inOrder, true} {
+		for _, cond := range c.conds {
+			var needed []int
+			for i, g := range c.groups {
+				if g.members&cond.needs != 0 {
+					needed = append(needed, i)
 				}
 			}
+			if len(needed) == 2 && (takesAny || needed[0] == 0 && isEquality(cond.expr)) {
+				return needed[0], needed[1]
+			}
 		}
-		next := bits.TrailingZeros64(uint64(cmp.Or(hashed, connected, ^joined)))
-		order, joined = append(order, next), joined|1<<next
 	}
-	return order
+	return 0, 1
 }
 
-func (c *joinChain) plan(order []int) planNode {
-	var p planNode
-	var joined relationSet
-	columns, width := make([]expr, c.width), 0 // for each written column, where it is now
-	for _, i := range order {
-		r := c.relations[i]
-		for k := range r.width {
-			columns[r.at+k] = &column{index: width + k, t: datum.UnknownOID, typmod: -1}
-		}
-		joined |= 1 << i
-		if p == nil {
-			p = r.plan
-		} else {
-			join := &joinNode{kind: innerJoin, left: p, right: r.plan, leftWidth: width, rightWidth: r.width, ordered: true}
-			c.attachConds(join, joined, columns)
-			p = join
-		}
-		width += r.width
-	}
-	return &projectNode{input: p, exprs: columns}
-}
-
-// attachConds moves the conditions that need only the joined relations from the chain to a join.
-func (c *joinChain) attachConds(join *joinNode, joined relationSet, columns []expr) {
-	var conds []expr
-	var waiting []chainCond
+// join makes one group of two, and gives it the conditions that need no other.
+func (c *joinChain) join(left, right int) {
+	l, r := c.groups[left], c.groups[right]
+	n := &joinNode{kind: innerJoin, left: l.plan, right: r.plan, leftWidth: len(l.columns), rightWidth: len(r.columns), ordered: true}
+	both := joinGroup{n, l.members | r.members, slices.Concat(l.columns, r.columns)}
+	isDue := func(cond chainCond) bool { return cond.needs&^both.members == 0 }
+	columns := c.columnsIn(both)
 	for _, cond := range c.conds {
-		if cond.needs&^joined != 0 {
-			waiting = append(waiting, cond)
-			continue
+		if isDue(cond) {
+			moved, _ := hint{cond: cond.expr}.over(columns, 0)
+			n.conds = append(n.conds, moved.cond)
 		}
-		moved, _ := hint{cond: cond.expr}.over(columns, 0)
-		conds = append(conds, moved.cond)
 	}
-	c.conds = waiting
-	join.setConds(conds)
+	n.setConds(n.conds)
+	c.groups[left] = both
+	c.groups, c.conds, c.moved = slices.Delete(c.groups, right, right+1), slices.DeleteFunc(c.conds, isDue), c.moved || right > 1
+}
+
+// columnsIn returns, for each written column that a group has, where it is there.
+func (c *joinChain) columnsIn(g joinGroup) []expr {
+	columns := make([]expr, len(c.owners))
+	for i, written := range g.columns {
+		columns[written] = &column{index: i, t: datum.UnknownOID, typmod: -1}
+	}
+	return columns
 }

@@ -22,39 +22,39 @@ type sieve struct {
 
 // addSieves is called before the side is read. No step up to the join may fail for a row, or else the statement's error
 // would depend on when the sieve is filled.
-func (s *joinSide) addSieves() {
+func (it *joinRows) addSieves(s *joinSide) {
 	for i, key := range s.keys {
-		c := bareColumn(key)
-		if s.all || c == nil || !isExact(c.t) {
+		scan, e := scanOf(s.rest, key, mayFail)
+		c := bareColumn(e)
+		if it.merge != nil || c == nil || !isExact(c.t) || !scan.rel.Desc().IsDeclared(c.index) {
 			continue
 		}
-		scan, at := scanOf(s.rest, c.index, mayFail)
-		if scan == nil || !scan.mayNarrow() || !scan.rel.Desc().IsDeclared(at) {
-			continue
+		if s.join() != nil { // it is worth filling before that join begins
+			it.addLink(&link{join: it, long: s, short: s.other, scan: scan})
 		}
 		added := &sieve{key: i}
 		s.sieves = append(s.sieves, added)
-		scan.spec.Prefilters = append(scan.spec.Prefilters, relation.Prefilter{Column: at, Kind: relation.PrefilterTest, Test: added.admits})
+		scan.spec.Prefilters = append(scan.spec.Prefilters, relation.Prefilter{Column: c.index, Kind: relation.PrefilterTest, Test: added.admits})
 	}
 }
 
 // fillSieves is called when all rows of the kept side are in memory.
-func (it *joinRows) fillSieves() error {
-	for _, s := range it.passing.sieves {
-		set := make([]uint64, 1<<bits.Len(uint(len(it.kept.rows)/4)))
-		for i := range it.kept.rows {
-			it.f.row = it.kept.unpacked(i)
-			if v, err := it.kept.keys[s.key].eval(&it.f); err == nil { // else an earlier key of the row was null
+func (it *joinRows) fillSieves(kept, passing *joinSide) {
+	for _, s := range passing.sieves {
+		set := make([]uint64, 1<<bits.Len(uint(len(kept.rows)/4)))
+		for i := range kept.rows {
+			if it.f.run.Tick() != nil {
+				return
+			}
+			it.f.row = kept.unpacked(i)
+			if v, err := kept.keys[s.key].eval(&it.f); err == nil { // else the join fails, or an earlier key of the row is null
 				word, bit := bitOf(v, set)
 				*word |= bit
-			}
-			if err := it.f.run.Tick(); err != nil {
-				return err
 			}
 		}
 		s.bits.Store(&set)
 	}
-	return nil
+	passing.sieves = nil
 }
 
 func (s *sieve) admits(v Value) bool {

@@ -229,7 +229,7 @@ func (n *scanNode) applyTerms(it *scanRows) {
 	if !it.listed {
 		it.indexes = n.indexes(it.rel, &it.f)
 	}
-	l := locator{rel: it.rel, f: &it.f, indexes: it.indexes}
+	l := it.locator(&it.f)
 	var named, inferred selection
 	for _, t := range n.terms {
 		if !t.inferred {

@@ -8,79 +8,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// The steps above a scan use its indexes too: a join, a correlated subquery, and a sort that keeps only its first rows.
-
-// scanUnder returns the scan from whose rows an expression over rows follows, and the expression over those; nil if
-// there is no such scan with an index, or if it has begun.
-func scanUnder(rows Rows, e expr) (scan *scanRows, _ expr) {
-	switch r := rows.(type) {
-	case *instrumentedRows:
-		return scanUnder(r.Rows, e)
-	case *dropColumnsRows:
-		return scanUnder(r.Rows, e)
-	case *filterRows:
-		if !isVolatile(r.cond) {
-			return scanUnder(r.Rows, e)
-		}
-	case *projectRows:
-		if _, high, _ := columnRange(e); high < len(r.exprs) && !slices.ContainsFunc(r.exprs, isVolatile) {
-			return scanUnder(r.in, unprojected(e, &projectNode{exprs: r.exprs}))
-		}
-	}
-	single := !mayHaveEffects(e)
-	e = rewrite(e, func(e expr) expr {
-		c, ok := e.(*column)
-		if !ok {
-			return nil
-		}
-		found, at := scanOf(rows, c.index, isVolatile)
-		scan, single = found, single && found != nil && (scan == nil || scan == found)
-		return &column{index: at, t: c.t, typmod: c.typmod}
-	})
-	if !single || scan == nil || scan.indexes.list == nil || !scan.mayNarrow() {
-		return nil, nil
-	}
-	return scan, e
-}
-
-// indexFor returns the scan with an index that answers a comparison of some rows, or nil. It makes c refer to the scan.
-func indexFor(rows Rows, c *comparison) (*scanRows, *relation.Index) {
-	scan, operand := scanUnder(rows, c.operand)
-	if scan == nil {
-		return nil, nil
-	}
-	c.operand = operand
-	if x := scan.indexes.answering(*c); x != nil {
-		return scan, x
-	}
-	return nil, nil
-}
-
-// seekIndexed is seekKeys for the other indexes.
-func (it *joinRows) seekIndexed(short, long *joinSide) (done bool) {
-	for i, key := range long.keys {
-		c := comparison{operand: key, op: "=", t: short.keys[i].typ()}
-		scan, x := indexFor(long.rest, &c)
-		if scan == nil {
-			continue
-		}
-		if !short.endsSoon(it.f.run) {
-			return false
-		}
-		values := make([]Value, len(short.rows))
-		for row := range values {
-			it.f.row = short.unpacked(row)
-			v, err := short.keys[i].eval(&it.f)
-			if err != nil { // the join has the same error if it gets to this row
-				return false
-			}
-			values[row] = v
-		}
-		scan.narrow(scan.indexes.among(x, c, values))
-		return true
-	}
-	return false
-}
+// The steps above a scan use its indexes too: a correlated subquery, and a sort that keeps only its first rows.
 
 // lookupsBeforeHashing returns for how many rows a correlated subquery may look before it hashes all rows. With an
 // index, that pays only once the look-ups have taken about as long as a scan.
@@ -115,8 +43,9 @@ func lookupsBeforeHashing(p planNode, f *frame) int {
 // does not, the scan merely skips less.
 func seekFirstRows(in Rows, s *firstRows) {
 	key := s.by[0]
-	scan, e := scanUnder(in, key.e)
-	if scan == nil || !onlyFilters(in) || scan.spec.Arrange != nil || scan.spec.Descending {
+	in, e := below(in, key.e, isVolatile)
+	scan, ok := in.(*scanRows)
+	if !ok || !scan.mayNarrow() || isStopped(isVolatile, scan.conds...) || scan.spec.Arrange != nil || scan.spec.Descending {
 		return
 	}
 	x := scan.indexes.on(e, false)
@@ -131,22 +60,6 @@ func seekFirstRows(in Rows, s *firstRows) {
 		}
 		return notAfter(x, key, s.rows[0].row[s.at[0]])
 	}
-}
-
-// onlyFilters reports whether no step between rows and their scan depends on the order of the scan, as a join may.
-func onlyFilters(rows Rows) bool {
-	switch r := rows.(type) {
-	case *instrumentedRows:
-		return onlyFilters(r.Rows)
-	case *dropColumnsRows:
-		return onlyFilters(r.Rows)
-	case *filterRows:
-		return onlyFilters(r.Rows)
-	case *projectRows:
-		return onlyFilters(r.in)
-	}
-	_, scans := rows.(*scanRows)
-	return scans
 }
 
 // notAfter returns the rows that a key does not sort after a value.

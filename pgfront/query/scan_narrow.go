@@ -23,20 +23,31 @@ func (it *scanRows) mayNarrow() bool {
 // keyCost is how many small entries are read in the time that it takes to look up a key.
 const keyCost = 32
 
-// beatsLookups reports whether reading all of the scan is faster than looking up so many keys. Keys with versions are
-// always looked up, because that is how a trimmed history is noticed.
+// beatsLookups reports whether reading all of the scan is faster than looking up so many keys.
 func (it *scanRows) beatsLookups(keys int) bool {
-	stats, counts := implements[relation.RangeStats](it.rel)
-	if key := it.rel.Desc().Key; !counts || key == nil || key.Version > 0 || len(it.spans) > 1 {
-		return false
-	}
-	kept, err := stats.CountRange(it.f.run.Ctx, it.spans[0])
-	return err == nil && kept.Count < keyCost*int64(keys)
+	log, ok := implements[relation.Log](it.rel)
+	all := relation.ScanSpec{AppendedAt: it.spec.AppendedAt}
+	return ok && keys >= manySpans && log.Candidates(it.f.run.Ctx, all, it.spans) < keyCost*int64(keys)
 }
+
+// candidates returns about how many entries the scan would read, or 0 if that can no longer be changed.
+func (it *scanRows) candidates() float64 {
+	log, ok := implements[relation.Log](it.rel)
+	if !ok || !it.mayNarrow() {
+		return 0
+	}
+	if it.estimate == nil {
+		it.estimate = new(log.Candidates(it.f.run.Ctx, it.spec, it.spans))
+	}
+	return float64(*it.estimate)
+}
+
+// locator returns a locator for the scan's rows, with the known values of a frame.
+func (it *scanRows) locator(f *frame) locator { return locator{rel: it.rel, f: f, indexes: it.indexes} }
 
 // narrow makes the scan leave out rows that are not in s.
 func (it *scanRows) narrow(s selection) {
-	it.spec.Lookups = append(it.spec.Lookups, s.lookups...)
+	it.spec.Lookups, it.estimate = append(it.spec.Lookups, s.lookups...), nil
 	for _, key := range s.keys {
 		if have := it.spec.Keys; len(have) == 0 || (have[0].Inferred && len(key.Values) <= len(have[0].Values)) {
 			it.spec.Keys = []relation.IndexKey{key}

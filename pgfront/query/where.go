@@ -109,13 +109,15 @@ func unite(alternatives []selection) selection {
 
 // locator finds rows in one relation.
 type locator struct {
-	rel relation.Relation
-	f   *frame // has the known values
-	// column returns the relation's column for one of a term, or -1. With nil, they are the same.
-	column  func(int) int
+	rel     relation.Relation
+	f       *frame // has the known values
 	indexes indexSet
-	// operand is like column for an expression, and returns nil if that does not follow from the relation's row.
-	operand func(expr) expr
+}
+
+// finds reports whether a comparison, by itself, saves reading rows.
+func (l locator) finds(c comparison) bool {
+	by := accessOf(l.rel, c)
+	return by != byVersion && (by != noAccess || l.indexes.answering(c) != nil)
 }
 
 // locate returns a selection with all rows that satisfy a term. A value that fails limits nothing: the condition has the
@@ -144,44 +146,29 @@ func (l locator) locate(t term) (s selection) {
 
 // compare is locate for one comparison. With an error, it returns all rows.
 func (l locator) compare(c comparison) (selection, error) {
-	if l.column != nil && c.column >= 0 {
-		c.column = l.column(c.column)
-	}
-	by := accessOf(l.rel, c)
-	var index *relation.Index
-	if by == noAccess {
-		if index = l.indexFor(&c); index == nil {
-			return selection{}, nil
-		}
+	if accessOf(l.rel, c) == noAccess && l.indexes.answering(c) == nil {
+		return selection{}, nil
 	}
 	v, err := c.value.eval(l.f)
 	if err != nil {
 		return selection{}, err
 	}
-	values := []Value{v}
 	if c.isList && !v.IsNull() {
-		values = v.Array().Elems
+		return l.among(c, v.Array().Elems), nil
 	}
-	if index != nil {
-		return l.indexes.among(index, c, values), nil
-	}
-	return l.among(by, c, values), nil
-}
-
-// indexFor returns the index that answers a comparison, or nil. It makes c refer to the relation's row.
-func (l locator) indexFor(c *comparison) *relation.Index {
-	if l.operand != nil && l.indexes.list != nil {
-		if c.operand = l.operand(c.operand); c.operand == nil {
-			return nil
-		}
-	}
-	return l.indexes.answering(*c)
+	return l.among(c, []Value{v}), nil
 }
 
 // among returns the rows that satisfy a comparison with any of some values.
-func (l locator) among(by access, c comparison, values []Value) selection {
+func (l locator) among(c comparison, values []Value) selection {
+	by := accessOf(l.rel, c)
 	if by == byKey {
-		return keysOf(c, values)
+		if s := keysOf(c, values); s.keys != nil {
+			return s
+		}
+	}
+	if by == byKey || by == noAccess {
+		return l.indexes.among(c, values)
 	}
 	spans := make([]relation.Span, 0, len(values))
 	for _, v := range values {

@@ -115,12 +115,15 @@ func (c comparison) comparesAlike() bool {
 	return datum.HashCompatible(c.operand.typ(), c.t) || isFloat(c.operand.typ()) && isFloat(c.t)
 }
 
-// among returns the rows that satisfy a comparison, which x answers, with any of some values.
-func (set indexSet) among(x *relation.Index, c comparison, values []Value) selection {
+// among returns the rows that satisfy a comparison with any of some values.
+func (set indexSet) among(c comparison, values []Value) selection {
+	x := set.answering(c)
 	l := relation.Lookup{Kind: relation.LookupAny, Index: x}
 	values = slices.DeleteFunc(datum.CloneRow(values), Value.IsNull)
 	exact := c.comparesAlike() && clockOf(c.operand).column == nil
 	switch {
+	case x == nil:
+		return selection{}
 	case c.op == isNullOp:
 		l.Kind = relation.LookupNull
 	case c.op == "=" && exact && x.Hashes:

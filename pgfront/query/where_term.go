@@ -97,12 +97,18 @@ func (isKnown termReader) read(cond expr, not bool) term {
 	if c.op == "" || !isKnown(c.value) {
 		return term{}
 	}
-	if source := cmp.Or(bareColumn(withoutWidening(c.operand)), clockOf(c.operand).column); source != nil && c.column >= 0 {
+	return term{kind: comparedTerm, comparison: c.of(c.operand)}
+}
+
+// of returns the comparison with another operand.
+func (c comparison) of(operand expr) comparison {
+	c.operand = operand
+	if source := cmp.Or(bareColumn(withoutWidening(operand)), clockOf(operand).column); source != nil && c.column >= 0 {
 		c.column = source.index
 	} else {
 		c.column = -1
 	}
-	return term{kind: comparedTerm, comparison: c}
+	return c
 }
 
 // comparisonOf splits a condition into an operand and a value. It returns no operator if cond has another form.
@@ -143,7 +149,8 @@ func equalsBool(operand expr, v Value) comparison {
 	return comparison{column: -1, operand: operand, op: "=", value: newConstant(v, datum.BoolOID), t: datum.BoolOID}
 }
 
-func (t term) isTrue() bool { return t.kind == trueTerm }
+func (t term) isTrue() bool     { return t.kind == trueTerm }
+func (t term) isEquality() bool { return t.op == "=" && !t.isList }
 
 func allOf(parts ...term) term {
 	if parts = slices.DeleteFunc(parts, term.isTrue); len(parts) == 0 {

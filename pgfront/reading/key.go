@@ -25,7 +25,7 @@ func (r *Stream) HasIndex(column int) bool {
 func (r *Stream) read(ctx context.Context, req engine.ReadRequest,
 	spec *relation.ScanSpec) (engine.Scanner, error) {
 	if r.looksUp(spec) {
-		return r.lookUp(ctx, req, spec)
+		return r.reader.Keys.Read(ctx, r.filtered(ctx, req, spec))
 	}
 	node := r.reader.Node
 	for _, key := range spec.Keys {

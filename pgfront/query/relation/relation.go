@@ -54,6 +54,8 @@ type Log interface {
 	MaySkip(ctx context.Context, spec ScanSpec) bool
 	// EntriesDuring returns the ids within entries whose appended_at may be among times. It must follow a CountRange.
 	EntriesDuring(ctx context.Context, entries Span, times Spans) (Spans, error)
+	// Candidates estimates how many entries a scan of some spans would read. It does not count as a read.
+	Candidates(ctx context.Context, spec ScanSpec, spans []Span) int64
 }
 
 // Pending is implemented by a view whose last rows may have null as their entry_id, because they are not committed.

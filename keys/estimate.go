@@ -1,0 +1,48 @@
+package keys
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/internal/turn"
+)
+
+// estimateTime is how long an estimate waits for a member. A wrong estimate only makes a query slower.
+const estimateTime = time.Second
+
+// Estimate returns about how many candidates the Filter of a request has, and reads none of them. It plans the first part
+// of the look-up, and assumes that the others are like it. If no index tells, all entries are candidates.
+func (x *Index) Estimate(ctx context.Context, req Request, bounds engine.Bounds) int64 {
+	s := x.readWithin(req, bounds)
+	defer s.Close()
+	if s.rest.empty() {
+		return 0
+	}
+	s.most = searchBatches * x.cfg.Batch
+	_, hosted := x.cfg.Engine.Progress(req.Stream)
+	if lacks := s.sift(ctx, req.Filter); lacks || !hosted {
+		s.askForRuns(ctx)
+	}
+	found := len(s.received)
+	for _, run := range s.runs {
+		found += run.len()
+	}
+	return int64(float64(found) * float64(s.rest.len()) / float64(max(s.order.upTo(s.rest, s.planned).len(), 1)))
+}
+
+// askForRuns replaces the planned part with that of a member, if one answers.
+func (s *scanner) askForRuns(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, estimateTime)
+	defer cancel()
+	q := filterQuestion{Stream: s.req.Stream, From: s.rest.low, To: s.rest.high, Descending: s.req.Descending,
+		Most: s.most, Filter: *s.req.Filter, OnlyRuns: true}
+	body, _ := json.Marshal(q) // it has only numbers
+	turn.Of(ctx).Pause()
+	answer, err := s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, rpc.IndexLookUp, body)
+	if err == nil && s.receive(answer) == nil && s.received != nil {
+		s.runs = nil
+	}
+}

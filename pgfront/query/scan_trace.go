@@ -1,0 +1,82 @@
+package query
+
+import "slices"
+
+// A join or a sort tells the scans below it which rows it does not need. These functions find those scans among the
+// open iterators. They pass no step that evaluates an expression for which stops is true. stops may be nil.
+
+func isStopped(stops func(expr) bool, exprs ...expr) bool {
+	return stops != nil && slices.ContainsFunc(exprs, stops)
+}
+
+// below follows an expression, which may be nil, down through filters and projections. It returns the rows at which that
+// ends, and the expression over those.
+func below(rows Rows, e expr, stops func(expr) bool) (Rows, expr) {
+	switch r := rows.(type) {
+	case *instrumentedRows:
+		return below(r.Rows, e, stops)
+	case *dropColumnsRows:
+		return below(r.Rows, e, stops)
+	case *filterRows:
+		if !isStopped(stops, r.cond) {
+			return below(r.Rows, e, stops)
+		}
+	case *projectRows:
+		if h, ok := (hint{cond: e}).over(r.exprs, 0); ok && !isStopped(stops, r.exprs...) {
+			return below(r.in, h.cond, stops)
+		}
+	}
+	return rows, e
+}
+
+// scanOf returns the scan from whose rows an expression follows, also through joins, and the expression over those rows.
+// It returns nil unless there is one such scan, and that can still be narrowed.
+//
+// Without stops, it also follows a column into the side that an outer join fills up. A row may be left out there by an
+// equality on the column, because the null in its place does not satisfy that either.
+func scanOf(rows Rows, e expr, stops func(expr) bool) (*scanRows, expr) {
+	rows, e = below(rows, e, stops)
+	switch r := rows.(type) {
+	case *scanRows:
+		if r.mayNarrow() && !isStopped(stops, r.conds...) {
+			return r, e
+		}
+	case *joinRows:
+		side := r.sideOf(e)
+		mayBeNull := stops == nil && bareColumn(e) != nil
+		if side != nil && (!side.other.all || mayBeNull) && !isStopped(stops, r.node.conds...) {
+			return scanOf(side.rest, rebase(e, -side.at), stops)
+		}
+	}
+	return nil, nil
+}
+
+// sideOf returns the only side whose columns e reads. It returns nil if there is none, or if the join has begun.
+func (it *joinRows) sideOf(e expr) *joinSide {
+	low, high, reads := columnRange(e)
+	for _, s := range it.sides {
+		if reads && low >= s.at && high < s.at+s.width {
+			return s
+		}
+	}
+	return nil
+}
+
+// join returns the join whose rows a side has, or nil.
+func (s *joinSide) join() *joinRows {
+	rows, _ := below(s.rest, nil, nil)
+	join, _ := rows.(*joinRows)
+	return join
+}
+
+// source returns the lowest side below s that has all values of one of its columns, and the column there.
+func (s *joinSide) source(index int) (*joinSide, int) {
+	rows, e := below(s.rest, &column{index: index}, nil)
+	join, joins := rows.(*joinRows)
+	if c, handsThrough := e.(*column); joins && handsThrough {
+		if side := join.sideOf(c); side != nil && !side.other.all {
+			return side.source(c.index - side.at)
+		}
+	}
+	return s, index
+}

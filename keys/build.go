@@ -158,6 +158,9 @@ func (s *stream) begin(first replication.EntryID) segment.Segment {
 	if last := lastOf(s.list()); last.ID == seg.After.ID {
 		seg.After = last
 	}
+	if seg.Summarized > 0 && s.builder().keepsGaps.Load() {
+		seg.Gaps = segment.MaxGaps
+	}
 	return seg
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -33,6 +34,8 @@ type builder struct {
 	// Index.mu guards both. Only the builder's goroutine changes streams, so that reads it without the mutex.
 	streams map[replication.StreamID][]*stream
 	woken   map[replication.StreamID]bool // those that the next round visits
+
+	keepsGaps atomic.Bool // all nodes can read summaries with gaps
 }
 
 func newBuilder(x *Index) *builder {
@@ -53,6 +56,7 @@ func (b *builder) run(snapshot func() *state.Snapshot, define Definer, pause tim
 		select {
 		case <-survey:
 			changed, signal = c.Watch(), b.signal
+			b.keepsGaps.Store(c.Snapshot().ClusterVersion() >= state.Version11)
 			b.keep(b.wanted(snapshot(), define))
 			b.wakeArchived(c.Snapshot())
 		case <-changed:

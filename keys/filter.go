@@ -35,6 +35,29 @@ const (
 	Within
 )
 
+// AllOf returns the filter for the entries that all parts need. It makes one range of those on the same index, since a
+// summary with gaps may overlap both x > 5 and x < 9, but nothing between them.
+func AllOf(parts ...Filter) (all Filter) {
+	for _, part := range parts {
+		all.require(part)
+	}
+	return all
+}
+
+func (f *Filter) require(part Filter) {
+	same := slices.IndexFunc(f.Parts, func(have Filter) bool { return have.Kind == Within && have.Index == part.Index })
+	switch {
+	case part.Kind == All:
+		for _, inner := range part.Parts {
+			f.require(inner)
+		}
+	case part.Kind == Within && same >= 0:
+		f.Parts[same].Range = f.Parts[same].Range.Intersect(part.Range)
+	default:
+		f.Parts = append(f.Parts, part)
+	}
+}
+
 const (
 	// denseShare says that entries are scanned if one in so many is a candidate.
 	denseShare = 8

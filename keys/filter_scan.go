@@ -25,7 +25,7 @@ func (s *scanner) planFiltered(ctx context.Context) error {
 	s.most = min(max(4*s.most, batch/4, 1), searchBatches*batch)
 	if s.req.Cutoff != nil {
 		s.stride = min(max(2*s.stride, batch/4, 1), s.rest.len())
-		f = Filter{Kind: All, Parts: []Filter{f, s.req.Cutoff()}}
+		f = AllOf(f, s.req.Cutoff())
 	}
 	_, hosted := s.index.cfg.Engine.Progress(s.req.Stream)
 	lacks := !hosted

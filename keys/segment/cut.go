@@ -9,7 +9,7 @@ import (
 )
 
 // anyValue is a summary that rules nothing out.
-var anyValue = summary{Range: Range{High: MaxRank, Null: true}}
+var anyValue = summary{values: intervals{list: [MaxGaps + 2]interval{{high: MaxRank}}, count: 1}, null: true}
 
 // Cut writes the part of a segment from entry first on, which must lie in it. The new file has no hash and no value of
 // an earlier entry. Cut reads no entries, since they may be archived or abandoned.

@@ -45,7 +45,7 @@ func (d *Draft) Add(entry replication.Position, v *Value) {
 		return
 	}
 	if offset == 0 || int(entry.ID)%d.Summarized == 0 {
-		d.summaries = append(d.summaries, noValues)
+		d.summaries = append(d.summaries, summary{})
 	}
 	d.summaries[len(d.summaries)-1].add(v)
 }

@@ -76,11 +76,13 @@ type Segment struct {
 	Records    int
 	Failures   Failures
 	Summarized int // how many entries a summary covers; 0 if there are no summaries
+	Gaps       int // that a summary may have, up to MaxGaps. Release 0.7 knows only files with 0
 }
 
 const (
 	nameFormat  = "%d-%d-%d-%016x-%d-%016x.v1"
 	indexFormat = "-%016x-%d-%d-%x-%d" // follows, unless the index is the key's
+	gapsFormat  = "-%d"                // follows that, unless it is 0
 	blindSuffix = ".blind"
 )
 
@@ -91,6 +93,9 @@ func (s Segment) Name() string {
 	if s.Index != Key {
 		name += fmt.Sprintf(indexFormat, uint64(s.Index), s.Records, s.Failures.Count, s.Failures.Sum, s.Summarized)
 	}
+	if s.Gaps > 0 {
+		name += fmt.Sprintf(gapsFormat, s.Gaps)
+	}
 	if s.Blind {
 		return name + blindSuffix
 	}
@@ -100,11 +105,11 @@ func (s Segment) Name() string {
 // Parse is the inverse of Name.
 func Parse(name string) (s Segment, ok bool) {
 	// The name of a key's file ends early. The comparison below finds all other errors.
-	_, _ = fmt.Sscanf(name, nameFormat+indexFormat, &s.Stream, &s.Column, &s.After.ID, &s.After.Chain, &s.Last.ID, &s.Last.Chain,
-		&s.Index, &s.Records, &s.Failures.Count, &s.Failures.Sum, &s.Summarized)
+	_, _ = fmt.Sscanf(name, nameFormat+indexFormat+gapsFormat, &s.Stream, &s.Column, &s.After.ID, &s.After.Chain, &s.Last.ID, &s.Last.Chain,
+		&s.Index, &s.Records, &s.Failures.Count, &s.Failures.Sum, &s.Summarized, &s.Gaps)
 	s.Blind = strings.HasSuffix(name, blindSuffix)
 	sized := s.After.ID < s.Last.ID && (s.Blind || s.Last.ID-s.After.ID <= MaxEntries)
-	return s, s.Name() == name && sized && min(s.Records, s.Summarized) >= 0 && s.Records <= s.Len()
+	return s, s.Name() == name && sized && min(s.Records, s.Summarized) >= 0 && s.Records <= s.Len() && s.Gaps <= MaxGaps
 }
 
 // First returns the first entry that s covers.
@@ -125,7 +130,7 @@ func (s Segment) records() int {
 
 func (s Segment) summaryBlocks() int {
 	_, total := s.summaryLevels()
-	return blocksOf(total * summaryWords)
+	return blocksOf(total * s.summaryWords())
 }
 
 func blocksOf(records int) int { return (records + blockRecords - 1) / blockRecords }

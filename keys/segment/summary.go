@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A summary tells the least and the greatest value of some consecutive entries. They begin at the multiples of
+// A summary has a few intervals that include the values of some consecutive entries. Those begin at the multiples of
 // Segment.Summarized, so that a merge only has to join the two summaries where its parts meet. Each further level
 // summarizes fanOut summaries of the level before, so a search passes over a long history in a few steps:
 //
@@ -16,9 +16,12 @@ import (
 //	level 0   | 1..20 | 19..31 | 30..52 | 48..66 | 67..80 | 79..95, null |
 
 const (
-	fanOut       = 32
-	summaryWords = 2*len(Rank{}) + 1
+	fanOut        = 32
+	intervalWords = 2 * len(Rank{})
 )
+
+// summaryWords returns the size of a stored summary: Gaps + 1 intervals, of which some may be empty, and its flags.
+func (s Segment) summaryWords() int { return (s.Gaps+1)*intervalWords + 1 }
 
 // Rank stands for a value in comparisons: a greater value never has a lower rank, and equal values have the same.
 // Different values may share a rank too. The first word counts most.
@@ -42,46 +45,47 @@ type Range struct {
 	Null      bool
 }
 
-func (r *Range) hasValues() bool { return !r.High.below(&r.Low) }
-
-func (r *Range) overlaps(o *Range) bool {
-	if r.Null && o.Null {
-		return true
+// Intersect returns the values that are in both ranges.
+func (r Range) Intersect(o Range) Range {
+	if r.Low.below(&o.Low) {
+		r.Low = o.Low
 	}
-	return r.hasValues() && o.hasValues() && !r.High.below(&o.Low) && !o.High.below(&r.Low)
-}
-
-func (r *Range) widen(low, high *Rank) {
-	if low.below(&r.Low) {
-		r.Low = *low
+	if o.High.below(&r.High) {
+		r.High = o.High
 	}
-	if r.High.below(high) {
-		r.High = *high
-	}
+	r.Null = r.Null && o.Null
+	return r
 }
 
 type summary struct {
-	Range
+	values intervals
+	null   bool
 	sparse bool // one of the summaries below it has no values
 }
 
-var noValues = summary{Range: Range{Low: MaxRank}}
-
 func (s *summary) add(v *Value) {
-	s.Null = s.Null || v.Null
+	s.null = s.null || v.Null
 	if v.HasRank {
-		s.widen(&v.Rank, &v.Rank)
+		s.values.add(interval{v.Rank, v.Rank})
 	}
 }
 
 func (s *summary) join(o *summary) {
-	s.Null = s.Null || o.Null
-	s.widen(&o.Low, &o.High)
+	s.null = s.null || o.null
+	for _, in := range o.values.all() {
+		s.values.add(in)
+	}
+}
+
+func (s *summary) overlaps(r *Range) bool {
+	overlaps := func(in interval) bool { return !in.high.below(&r.Low) && !r.High.below(&in.low) }
+	return (s.null && r.Null) || (!r.High.below(&r.Low) && slices.ContainsFunc(s.values.all(), overlaps))
 }
 
 // isWithin reports whether all summaries below s overlap a range.
 func (s *summary) isWithin(r *Range) bool {
-	return !s.sparse && !s.Low.below(&r.Low) && !r.High.below(&s.High)
+	exceeds := func(in interval) bool { return in.low.below(&r.Low) || r.High.below(&in.high) }
+	return !s.sparse && !slices.ContainsFunc(s.values.all(), exceeds)
 }
 
 // summaries returns how many summaries the first level has.
@@ -115,11 +119,11 @@ const nullFlag, sparseFlag = 1, 2
 func (w *writer) addSummaries(level []summary) {
 	var above []summary
 	for group := range slices.Chunk(level, fanOut) {
-		all := noValues
+		var all summary
 		for i := range group {
 			w.addSummary(&group[i])
 			all.join(&group[i])
-			all.sparse = all.sparse || group[i].sparse || !group[i].hasValues()
+			all.sparse = all.sparse || group[i].sparse || group[i].values.count == 0
 		}
 		above = append(above, all)
 	}
@@ -129,12 +133,18 @@ func (w *writer) addSummaries(level []summary) {
 }
 
 func (w *writer) addSummary(s *summary) {
-	for i := range s.Low {
-		w.add(s.Low[i])
-		w.add(s.High[i])
+	s.values.limit(w.gaps)
+	for n, in := range s.values.list[:w.gaps+1] {
+		if n >= s.values.count {
+			in = interval{low: MaxRank}
+		}
+		for i := range in.low {
+			w.add(in.low[i])
+			w.add(in.high[i])
+		}
 	}
 	var flags uint64
-	if s.Null {
+	if s.null {
 		flags |= nullFlag
 	}
 	if s.sparse {
@@ -145,12 +155,19 @@ func (w *writer) addSummary(s *summary) {
 
 // summary reads the summary with a number.
 func (r *Reader) summary(n int) (s summary) {
-	word := func(i int) uint64 { return r.word(&r.summaries, n*summaryWords+i) }
-	for i := range s.Low {
-		s.Low[i], s.High[i] = word(2*i), word(2*i+1)
+	words := r.segment.summaryWords()
+	word := func(i int) uint64 { return r.word(&r.summaries, n*words+i) }
+	for at := 0; at < words-1; at += intervalWords {
+		var in interval
+		for i := range in.low {
+			in.low[i], in.high[i] = word(at+2*i), word(at+2*i+1)
+		}
+		if !in.high.below(&in.low) {
+			s.values.add(in)
+		}
 	}
-	flags := word(summaryWords - 1)
-	s.Null, s.sparse = flags&nullFlag != 0, flags&sparseFlag != 0
+	flags := word(words - 1)
+	s.null, s.sparse = flags&nullFlag != 0, flags&sparseFlag != 0
 	return s
 }
 

@@ -66,6 +66,49 @@ func TestSummaries(t *testing.T) {
 	}
 }
 
+// TestOutliers: three wrong clocks hide no entry, and add no block to a range of the right times, except in the part of a
+// merged segment that was written without gaps.
+func TestOutliers(t *testing.T) {
+	const summarized, old, now = 64, 200, 5 << 40
+	dir, next := Disk(t.TempDir()), Segment{Stream: 1, Index: 7, Summarized: summarized}
+	rankOf := func(id replication.EntryID) Rank {
+		clocks := []uint64{now, 0, now, 9 << 40, now, now, 2 << 40}
+		return Rank{1, clocks[int(id)%len(clocks)] + uint64(id^5)}
+	}
+	var parts []Segment
+	for _, size := range []int{old, 1, 2500, 30, 900} {
+		draft := NewDraft(next, 0)
+		for range size {
+			draft.Add(replication.Position{ID: draft.Last.ID + 1}, &Value{HasRank: true, Rank: rankOf(draft.Last.ID + 1)})
+		}
+		if err := draft.Write(dir); err != nil {
+			t.Fatal(err)
+		}
+		parts, next.After, next.Gaps = append(parts, draft.Segment), draft.Last, MaxGaps
+	}
+	if err := Merge(t.Context(), dir, parts); err != nil {
+		t.Fatal(err)
+	}
+	merged, ok := Parse(Merged(parts).Name())
+	r, err := Open(dir, merged)
+	if err != nil || !ok {
+		t.Fatal(ok, err)
+	}
+	for id := merged.First(); id <= merged.Last.ID; id++ {
+		found, candidates := false, 0
+		r.Overlapping(Range{Low: rankOf(id), High: rankOf(id)}, 1, merged.Last.ID, false, func(from, to replication.EntryID) bool {
+			found, candidates = found || (from <= id && id <= to), candidates+int(to-from)+1
+			return true
+		})
+		if !found || candidates > old+2*summarized {
+			t.Fatalf("entry %d: found is %t, among %d candidates", id, found, candidates)
+		}
+	}
+	if err := r.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestReleasedNames: the files of a key keep their names, or a node would build them again after its upgrade.
 func TestReleasedNames(t *testing.T) {
 	const name = "21-2-100-00000000000000ab-300-00000000000000cd.v1"

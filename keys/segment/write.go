@@ -41,6 +41,7 @@ func Merged(parts []Segment) Segment {
 	s := parts[0]
 	for _, part := range parts[1:] {
 		s.Last, s.Records, s.Failures = part.Last, s.Records+part.Records, s.Failures.plus(part.Failures)
+		s.Gaps = max(s.Gaps, part.Gaps)
 	}
 	return s
 }
@@ -111,6 +112,7 @@ type writer struct {
 	err     error
 
 	summaries []summary // the first level; they follow the tree
+	gaps      int       // of each
 }
 
 // write writes a file with the records that fill adds in ascending order.
@@ -120,7 +122,7 @@ func write(dir Dir, s Segment, fill func(*writer) error) error {
 
 func writeFile(dir Dir, s Segment, durable bool, fill func(*writer) error) error {
 	return dir.Write(s.Name(), durable, func(out io.Writer) error {
-		w := &writer{out: out, seed: xxhash.Sum64String(s.Name())}
+		w := &writer{out: out, seed: xxhash.Sum64String(s.Name()), gaps: s.Gaps}
 		if err := fill(w); err != nil {
 			return err
 		}

@@ -27,11 +27,12 @@ func (t Translator) Filter(l relation.Lookup) (f keys.Filter) {
 	}
 	switch l.Kind {
 	case relation.LookupAll, relation.LookupAny:
-		if l.Kind == relation.LookupAny {
-			f.Kind = keys.Any
-		}
+		f.Kind = keys.Any
 		for _, part := range l.Parts {
 			f.Parts = append(f.Parts, t.Filter(part))
+		}
+		if l.Kind == relation.LookupAll {
+			f = keys.AllOf(f.Parts...)
 		}
 		slices.SortStableFunc(f.Parts, func(a, b keys.Filter) int { return searchOrder[a.Kind] - searchOrder[b.Kind] })
 		if len(f.Parts) == 1 {

@@ -1,0 +1,63 @@
+package segment
+
+import "math/bits"
+
+// MaxGaps is the most gaps that a summary keeps between its least and its greatest value. Without them, one device whose
+// clock says 1970 would make every summary of an index on time overlap all earlier times.
+const MaxGaps = 3
+
+// interval is the ranks low..high.
+type interval struct{ low, high Rank }
+
+// intervals is a set of ranks that includes all that were added. It stays small by closing its narrowest gaps.
+type intervals struct {
+	list  [MaxGaps + 2]interval // ascending and apart; add needs one spare
+	count int
+}
+
+func (s *intervals) all() []interval { return s.list[:s.count] }
+
+func (s *intervals) add(added interval) {
+	end := s.count // of those that begin within or before added
+	for end > 0 && added.high.below(&s.list[end-1].low) {
+		end--
+	}
+	begin := end // of those that overlap it
+	for begin > 0 && !s.list[begin-1].high.below(&added.low) {
+		begin--
+	}
+	if begin < end && s.list[begin].low.below(&added.low) {
+		added.low = s.list[begin].low
+	}
+	if begin < end && added.high.below(&s.list[end-1].high) {
+		added.high = s.list[end-1].high
+	}
+	s.replace(begin, end, added)
+	s.limit(MaxGaps)
+}
+
+// limit closes the narrowest gaps until at most so many are left.
+func (s *intervals) limit(gaps int) {
+	for s.count > gaps+1 {
+		at, narrowest := 1, MaxRank
+		for i := 1; i < s.count; i++ {
+			if width := s.list[i].low.minus(&s.list[i-1].high); width.below(&narrowest) {
+				at, narrowest = i, width
+			}
+		}
+		s.replace(at-1, at+1, interval{s.list[at-1].low, s.list[at].high})
+	}
+}
+
+func (s *intervals) replace(begin, end int, with interval) {
+	s.count = begin + 1 + copy(s.list[begin+1:], s.list[end:s.count])
+	s.list[begin] = with
+}
+
+func (r *Rank) minus(o *Rank) (difference Rank) {
+	var borrow uint64
+	for i := len(r) - 1; i >= 0; i-- {
+		difference[i], borrow = bits.Sub64(r[i], o[i], borrow)
+	}
+	return difference
+}

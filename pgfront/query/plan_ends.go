@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// onlyEnds returns a cheaper input for aggregates that are all min or max of columns that rise along a scan: they need
-// only the first or the last row that passes its filter. For other aggregates, it returns input itself.
+// onlyEnds returns a cheaper input for aggregates that are all min or max of columns that rise along a scan, or have an
+// index: they need only the first or the last row that passes its filter. For other aggregates, it returns input itself.
 func onlyEnds(input planNode, calls []*aggCall) planNode {
 	if len(calls) == 0 {
 		return input
@@ -31,10 +31,24 @@ func onlyEnds(input planNode, calls []*aggCall) planNode {
 		all := slices.Concat(minima, maxima)
 		return &endsNode{first: endOf(scan, all, false), last: endOf(scan, all, true)}
 	}
-	if end, ok := maybeIndexedEnd(scan, calls[0]); ok && len(calls) == 1 {
-		return end
+	switch first, last := indexedEnd(scan, calls[0]), indexedEnd(scan, calls[len(calls)-1]); {
+	case first == nil || last == nil || len(calls) > 2: // each reads all entries if its values are scattered
+		return input
+	case len(calls) == 1:
+		return first
+	default:
+		return &endsNode{first, last}
 	}
-	return input
+}
+
+// indexedEnd returns the first row in the order of a min or max, or nil if no index can find it.
+func indexedEnd(w wrappedScan, call *aggCall) planNode {
+	isMax := strings.HasPrefix(call.text, "max(")
+	if !isMax && !strings.HasPrefix(call.text, "min(") || mayHaveEffects(call.args[0]) || !mayBeIndexed(w.rel, w.below(call.args[0]), false) {
+		return nil
+	}
+	one := newConstant(datum.Int(1), datum.Int8OID)
+	return &sortNode{input: w.around(*w.scanNode), keys: []sortKey{{e: call.args[0], desc: isMax}}, limit: []expr{one, nil}}
 }
 
 // commonFilter returns the conditions of FILTER. ok is false unless all calls have the same, and these may be evaluated twice.

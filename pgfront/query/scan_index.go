@@ -53,6 +53,7 @@ func seekFirstRows(in Rows, s *firstRows) {
 		return
 	}
 	scan.spec.Descending, scan.ordering = key.desc, x
+	key.nullsFirst = key.nullsFirst && !scan.indexes.holds(scan.indexes.signature(notNull(e)))
 	scan.readSpans(scan.spans)
 	scan.spec.Cutoff = func() relation.Lookup {
 		if s.runs != nil || len(s.rows) < s.most {
@@ -75,16 +76,6 @@ func notAfter(x *relation.Index, key sortKey, last Value) relation.Lookup {
 		return orNull(values)
 	}
 	return values
-}
-
-// maybeIndexedEnd returns the first row in the order of a min or max, if an index may find it.
-func maybeIndexedEnd(w wrappedScan, call *aggCall) (_ planNode, ok bool) {
-	isMax := strings.HasPrefix(call.text, "max(")
-	if !isMax && !strings.HasPrefix(call.text, "min(") || mayHaveEffects(call.args[0]) || !mayBeIndexed(w.rel, w.below(call.args[0])) {
-		return nil, false
-	}
-	one := newConstant(datum.Int(1), datum.Int8OID)
-	return &sortNode{input: w.around(*w.scanNode), keys: []sortKey{{e: call.args[0], desc: isMax}}, limit: []expr{one, nil}}, true
 }
 
 // below returns an expression over the rows of the outermost step as one over the rows of the scan.
@@ -121,8 +112,8 @@ func (n *scanNode) indexTerms(r *run) (conds []expr, used []*relation.Index) {
 	for _, t := range n.terms {
 		var found []*relation.Index
 		finds := func(c comparison) bool {
-			if by := accessOf(n.rel, c); by != noAccess {
-				return by != byVersion && !c.isPattern()
+			if by := accessOf(n.rel, c); by != noAccess && !c.isPattern() {
+				return by != byVersion
 			}
 			x := set.answering(c)
 			if x != nil {

@@ -44,7 +44,7 @@ func scanOf(rows Rows, e expr, stops func(expr) bool) (*scanRows, expr) {
 	case *joinRows:
 		side := r.sideOf(e)
 		mayBeNull := stops == nil && bareColumn(e) != nil
-		if side != nil && (!side.other.all || mayBeNull) && !isStopped(stops, r.node.conds...) {
+		if side != nil && (!side.other.all || mayBeNull) && !isStopped(stops, side.keys...) && !isStopped(stops, r.node.rest...) {
 			return scanOf(side.rest, rebase(e, -side.at), stops)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 // indexSet is the indexes that have all rows of one scan. The zero value has none.
 type indexSet struct {
 	list   []*relation.Index
+	scan   *scanNode
 	f      *frame
 	number func(column int) int // the stream's attnum for a column of the scan
 }
@@ -26,17 +27,13 @@ func (n *scanNode) indexes(rel relation.Relation, f *frame) (set indexSet) {
 		return set
 	}
 	desc := rel.Desc()
-	set = indexSet{f: f, number: desc.Number}
+	set = indexSet{scan: n, f: f, number: desc.Number}
 	if isViewed {
 		set.number = func(column int) int { return desc.Number(viewed.at[column]) }
 	}
-	var given []string
 	for i := range desc.Indexes {
 		x := &desc.Indexes[i]
-		if x.Conditions != nil && given == nil {
-			given = set.conditionsOf(n)
-		}
-		if x.Invalid == nil && !slices.ContainsFunc(x.Conditions, func(c string) bool { return !slices.Contains(given, c) }) {
+		if x.Invalid == nil && !slices.ContainsFunc(x.Conditions, func(c string) bool { return !set.holds(c) }) {
 			set.list = append(set.list, x)
 		}
 	}
@@ -48,21 +45,14 @@ func takesLookups(rel relation.Relation) bool {
 	return ok && s.TakesLookups()
 }
 
-// conditionsOf returns the signatures of conditions that hold for all rows which the reader of a scan keeps.
-func (set indexSet) conditionsOf(n *scanNode) (list []string) {
-	for _, cond := range n.filter {
-		list = append(list, set.signature(cond))
-	}
-	for _, b := range n.bounds {
-		list = append(list, set.signature(b.cond))
-	}
-	for _, t := range n.terms {
-		if t.kind == comparedTerm && t.op != isNullOp {
-			list = append(list, set.signature(&nullTest{arg: withoutTextLabel(t.operand), not: true}))
-		}
-	}
-	return list
+// holds reports whether all rows that the reader of the scan keeps satisfy the condition with a signature.
+func (set indexSet) holds(signature string) bool {
+	is := func(cond expr) bool { return set.signature(cond) == signature }
+	return slices.ContainsFunc(set.scan.filter, is) || slices.ContainsFunc(set.scan.bounds, func(b bound) bool { return is(b.cond) }) ||
+		slices.ContainsFunc(set.scan.terms, func(t scanTerm) bool { return t.kind == comparedTerm && t.op != isNullOp && is(notNull(t.operand)) })
 }
+
+func notNull(e expr) expr { return &nullTest{arg: withoutTextLabel(e), not: true} }
 
 // signature returns "" for an expression that no index can have.
 func (set indexSet) signature(e expr) string {
@@ -96,8 +86,12 @@ func (set indexSet) on(e expr, equality bool) (found *relation.Index) {
 // answering returns the index that finds the rows which satisfy a comparison, or nil.
 func (set indexSet) answering(c comparison) *relation.Index {
 	switch t := c.operand.typ(); {
-	case set.list == nil || c.isPattern():
-	case c.op == isNullOp:
+	case set.list == nil:
+	case c.isPattern():
+		if v, known := fixedValue(c.value, set.f); c.op == "~~" && t == datum.TextOID && (!known || likePrefix(v) != "") {
+			return set.on(c.operand, false)
+		}
+	case c.op == isNullOp || c.op == notNullOp:
 		return set.on(c.operand, false)
 	case clockOf(c.operand).column != nil && datum.IsMoment(c.t):
 		return set.on(clockOf(c.operand).column, false)
@@ -126,6 +120,8 @@ func (set indexSet) among(c comparison, values []Value) selection {
 		return selection{}
 	case c.op == isNullOp:
 		l.Kind = relation.LookupNull
+	case c.op == notNullOp:
+		l.Kind = relation.LookupRange
 	case c.op == "=" && exact && x.Hashes:
 		l.Kind, l.Values = relation.LookupEqual, values
 	case len(values) > maxAlternatives:
@@ -144,6 +140,8 @@ func (set indexSet) among(c comparison, values []Value) selection {
 func (set indexSet) rangeOf(indexed OID, c comparison, v Value) (low, high Value) {
 	var span relation.Span
 	switch {
+	case c.isPattern():
+		return datum.String(likePrefix(v)), datum.String(likePrefix(v) + "\xff") // no text has that byte
 	case indexed == datum.TimestamptzOID:
 		span = timesOf(c, v, set.f.run)
 	case !c.comparesAlike():
@@ -248,8 +246,11 @@ func (s selection) asLookup() (l relation.Lookup) {
 }
 
 // mayBeIndexed guesses, before the arguments are known, whether an index of a relation is on e.
-func mayBeIndexed(rel relation.Relation, e expr) bool {
+func mayBeIndexed(rel relation.Relation, e expr, equality bool) bool {
 	return slices.ContainsFunc(rel.Desc().Indexes, func(x relation.Index) bool {
+		if !equality && !x.Ranks {
+			return false
+		}
 		if c := bareColumn(e); c != nil || x.Column >= 0 {
 			return c != nil && c.index == x.Column
 		}
@@ -260,8 +261,8 @@ func mayBeIndexed(rel relation.Relation, e expr) bool {
 
 // mayFind reports whether the scan may have any way to the rows that satisfy a comparison.
 func (n *scanNode) mayFind(c comparison) bool {
-	if shown := clockOf(c.operand).column; shown != nil && mayBeIndexed(n.rel, shown) {
+	if shown := clockOf(c.operand).column; shown != nil && mayBeIndexed(n.rel, shown, false) {
 		return true
 	}
-	return n.finds(byEntry, byTime)(c) || n.isKeyValue(c) || !c.isPattern() && mayBeIndexed(n.rel, c.operand)
+	return n.finds(byEntry, byTime)(c) || n.isKeyValue(c) || c.op != "~" && mayBeIndexed(n.rel, c.operand, c.op == "=")
 }

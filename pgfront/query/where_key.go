@@ -53,11 +53,8 @@ func bareColumn(e expr) *column {
 // onlyMatch returns the only text that matches a pattern, if there is only one. Tools ask for a name by
 // LIKE 'name', and psql by ~ '^(name)$'.
 func onlyMatch(operator string, pattern Value) (v Value, ok bool) {
-	special, p := "", pattern.Str()
-	switch operator {
-	case "~~":
-		special = "%_"
-	case "~":
+	special, p := "%_", pattern.Str()
+	if operator == "~" {
 		special = `^$.*+?()[]{}|`
 		if p, ok = strings.CutPrefix(p, "^"); !ok {
 			return v, false
@@ -68,24 +65,34 @@ func onlyMatch(operator string, pattern Value) (v Value, ok bool) {
 		if strings.HasPrefix(p, "(") && strings.HasSuffix(p, ")") {
 			p = p[1 : len(p)-1]
 		}
-	default:
-		return v, false
 	}
+	p, ok = literalPrefix(p, special)
+	return datum.String(p), ok
+}
+
+// likePrefix returns the text with which all matches of a pattern of LIKE begin.
+func likePrefix(pattern Value) string {
+	prefix, _ := literalPrefix(pattern.Str(), "%_")
+	return prefix
+}
+
+// literalPrefix returns the text before the first special character of a pattern, and whether that is all of it.
+func literalPrefix(p, special string) (prefix string, whole bool) {
 	var b strings.Builder
 	for i := 0; i < len(p); i++ {
 		switch {
 		case strings.IndexByte(special, p[i]) >= 0:
-			return v, false
+			return b.String(), false
 		case p[i] != '\\':
 			b.WriteByte(p[i])
 		case i+1 == len(p) || isAlphanumeric(p[i+1]): // which means more in a regular expression
-			return v, false
+			return b.String(), false
 		default:
 			i++
 			b.WriteByte(p[i])
 		}
 	}
-	return datum.String(b.String()), true
+	return b.String(), true
 }
 
 func isAlphanumeric(c byte) bool {

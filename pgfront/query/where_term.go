@@ -30,13 +30,13 @@ const (
 type comparison struct {
 	column  int // that the operand shows, or -1 if only an index can answer the comparison
 	operand expr
-	op      string // = < <= > >=, isNullOp, or ~~ and ~ for patterns
+	op      string // = < <= > >=, isNullOp, notNullOp, or ~~ and ~ for patterns
 	value   expr
 	isList  bool // value is an array, and any of its elements may satisfy op
 	t       OID  // of the value, or of its elements
 }
 
-const isNullOp = "IS NULL"
+const isNullOp, notNullOp = "IS NULL", "IS NOT NULL"
 
 // operators are those of a comparison, other than patterns.
 var operators = map[string]struct{ commuted, negated string }{
@@ -57,6 +57,10 @@ func (isKnown termReader) read(cond expr, not bool) term {
 		return isKnown.read(e.expr, not)
 	case *negation:
 		return isKnown.read(e.arg, !not)
+	case *nullTest:
+		if not && e.arg.typ() != datum.RecordOID { // a row may be neither
+			cond, not = &nullTest{arg: e.arg, not: !e.not}, false
+		}
 	case *column, *textCast:
 		if !isKnown(e) {
 			return term{kind: comparedTerm, comparison: equalsBool(e, datum.Bool(!not))}
@@ -119,9 +123,11 @@ func (isKnown termReader) comparisonOf(cond expr) comparison {
 			return equalsBool(e.arg, e.want)
 		}
 	case *nullTest:
-		if t := e.arg.typ(); !e.not {
-			return comparison{column: -1, operand: e.arg, op: isNullOp, value: newConstant(datum.Null, t), t: t}
+		c := comparison{column: -1, operand: e.arg, op: isNullOp, value: newConstant(datum.Null, e.arg.typ()), t: e.arg.typ()}
+		if e.not {
+			c.op = notNullOp
 		}
+		return c
 	case *quantified:
 		if !e.all && e.compare.name == "=" {
 			return comparison{operand: e.left, op: "=", value: e.array, isList: true, t: e.slot.t}

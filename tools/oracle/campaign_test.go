@@ -47,6 +47,15 @@ func TestIndexes_Slow(t *testing.T) {
 	}
 }
 
+// TestLaws_Slow fails if another index, or another order of tables and conditions, makes a query read far more entries.
+func TestLaws_Slow(t *testing.T) {
+	longtest.Slow(t)
+	c := &campaign{seed: 1, count: 60, only: -1}
+	if err := c.laws(t.Context(), testedProgram(t), t.Output()); err != nil {
+		t.Error(err)
+	}
+}
+
 func testedProgram(t *testing.T) string {
 	program := os.Getenv("WALLE_PROGRAM")
 	if program == "" {

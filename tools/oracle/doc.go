@@ -18,6 +18,8 @@
 //	                                            steps and with a small work_mem; errors and hazards beside that release's
 //	go run ./tools/oracle -walle ./walle -indexes
 //	                                            random indexes on random streams; a scan takes the place of PostgreSQL
+//	go run ./tools/oracle -walle ./walle -laws -n 500
+//	                                            another index, or another order, at most doubles the entries read
 //	go run ./tools/oracle a.sql b.sql           PostgreSQL runs these files; every SELECT in them is answered
 //	                                            here too, over PostgreSQL's tables
 //

@@ -218,7 +218,10 @@ func (c *indexedCase) condition(depth int) string {
 	case roll == 5:
 		return pick(c.generator, []string{"k = 5", "k in (1, 50)", fmt.Sprint("entry_id > ", c.keptID())})
 	case roll == 6:
-		return x.sql + " is null"
+		return x.sql + pick(c.generator, []string{" is null", " is not null"})
+	case roll > 12 && slices.Contains(indexFamilies[1], x.t):
+		return fmt.Sprintf("%s like left(%s, %d) || '%s'", x.sql, pick(c.generator, literals[x.t]), c.rng.IntN(4),
+			pick(c.generator, []string{"%", "_%", ""}))
 	case roll == 7:
 		return x.sql + " in (" + c.value(x) + ", " + c.value(x) + ")"
 	case roll == 8:
@@ -242,7 +245,7 @@ func (c *indexedCase) query() string {
 	case 0, 1:
 		order := pick(c.generator, []string{"", " desc", " nulls first", " desc nulls last"})
 		return fmt.Sprintf("select id%s and %s order by %s%s, id limit %d",
-			from, pick(c.generator, []string{"true", c.condition(0)}), x.sql, order, pick(c.generator, []int{1, 20, 400}))
+			from, pick(c.generator, []string{"true", x.sql + " is not null", c.condition(0)}), x.sql, order, pick(c.generator, []int{1, 20, 400}))
 	case 2:
 		return total + " from " + few + pick(c.generator, []string{" join ", " left join "}) + c.name + " on " + x.sql + c.operator() + "v" + where
 	case 3:
@@ -250,6 +253,8 @@ func (c *indexedCase) query() string {
 	case 4:
 		return total + from + " and " + x.sql + " = (select " + pick(c.generator, []string{"min(", "max("}) + x.sql + ")" + from + ")"
 	case 5:
+		return total + from + " and " + x.sql + " in (select unnest(array[min(" + x.sql + "), max(" + x.sql + ")])" + from + ")"
+	case 6:
 		return "select id" + from + " and " + c.condition(1) + " order by entry_id desc limit 5 offset 2"
 	}
 	return total + from + " and " + c.condition(2)

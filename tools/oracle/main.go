@@ -37,12 +37,13 @@ func run(args []string) error {
 	interleaved := flags.Bool("transactions", false, "with -walle: run -n interleavings of transactions on a shared stream")
 	plans := flags.Bool("plans", false, "with -walle: run nested queries, also without the planner's steps and with a small work_mem")
 	indexes := flags.Bool("indexes", false, "with -walle: compare queries with and without random indexes")
+	laws := flags.Bool("laws", false, "with -walle: check that another index or order at most doubles the entries read")
 	released := flags.String("released", "", "with -plans: compare errors and warnings with this `program` of the previous release")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if (*interleaved || *plans || *indexes) && *program == "" {
-		return errors.New("-transactions, -plans and -indexes need -walle")
+	if (*interleaved || *plans || *indexes || *laws) && *program == "" {
+		return errors.New("-transactions, -plans, -indexes and -laws need -walle")
 	}
 	if *released != "" && !*plans {
 		return errors.New("-released needs -plans")
@@ -55,6 +56,9 @@ func run(args []string) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
+	if *laws {
+		return c.laws(ctx, *program, os.Stdout)
+	}
 	if *dsn == "" && !*indexes {
 		o, err := sqltests.StartOracle(ctx, installed.Reference())
 		if err != nil {

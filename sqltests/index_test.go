@@ -56,6 +56,12 @@ var indexedQueries = map[string]int{
 	"SELECT b.n FROM e a JOIN e b ON b.doc ->> 'user' = a.doc ->> 'user' WHERE a.id = 'r3'":  21,
 	"SELECT b.n FROM e a JOIN e b ON b.at BETWEEN a.at AND a.at + '5 s' WHERE a.id = 'r900'": 513,
 	"SELECT (SELECT n FROM e WHERE id = 'r' || g) FROM generate_series(1, 150) g":            150,
+	"SELECT min(at), max(at) FROM e":                                                         1024,
+	"SELECT n FROM e WHERE at IS NOT NULL ORDER BY at DESC LIMIT 1":                          512,
+	"SELECT n FROM e WHERE nullif(n / 19990, 0) IS NOT NULL":                                 256,
+	"SELECT n FROM e WHERE (n + 100000)::text LIKE '1012_4%'":                                512,
+	"SELECT n FROM e WHERE n * sign(n % 100 - 0.5) BETWEEN 990 AND 1010":                     256,
+	"SELECT b.n FROM e b JOIN e a USING (k, id) WHERE a.doc ->> 'user' = 'u5' AND b.n > 0":   40,
 	"WITH v AS (SELECT n, doc ->> 'user' AS who FROM e) SELECT n FROM v WHERE who = 'u5'":    20,
 }
 
@@ -71,7 +77,8 @@ func TestIndexes_Slow(t *testing.T) {
 		"CLAIM STREAM e", "CREATE INDEX ON e USING hash (id)", "CREATE INDEX ON e USING brin (at)",
 		`INSERT INTO e SELECT g % 500, 0, g, 'r' || g, to_timestamp(nullif(g, 5000)), jsonb_build_object('user', 'u' || g % 1000)
 			FROM generate_series(1, 20000) g`,
-		"CREATE INDEX ON e ((doc ->> 'user'))", "CREATE INDEX ON e (n) WHERE k < 3", "CREATE INDEX ON e (gone)")
+		"CREATE INDEX ON e ((doc ->> 'user'))", "CREATE INDEX ON e (n) WHERE k < 3", "CREATE INDEX ON e (gone)",
+		"CREATE INDEX ON e (nullif(n / 19990, 0), ((n + 100000)::text), (n * sign(n % 100 - 0.5)))")
 	check := func(conn *pgx.Conn) {
 		t.Helper()
 		awaitIndexes(t, conn)
@@ -105,7 +112,7 @@ func TestIndexes_Slow(t *testing.T) {
 	walle("backup", dir)
 	mustExec(t, member, "DROP STREAM e")
 	walle("restore", dir)
-	if after := printed(); len(before) != 4 || !slices.Equal(after, before) {
+	if after := printed(); len(before) != 5 || !slices.Equal(after, before) {
 		t.Errorf("the indexes were %q, and are restored as %q", before, after)
 	}
 	mustExec(t, member, strings.Join(before, ""))

@@ -40,6 +40,10 @@ func originOf(in Rows, row []Value) (*scanRows, []Value) {
 		return it, row
 	case *filterRows:
 		return originOf(it.Rows, row)
+	case *aheadRows:
+		if _, scans := it.Rows.(*scanRows); scans || len(it.rows) == 0 {
+			return originOf(it.Rows, row)
+		}
 	case *limitRows:
 		return originOf(it.Rows, row)
 	case *instrumentedRows:

@@ -31,6 +31,7 @@ type frame struct {
 	row   []Value
 	outer *frame
 	run   *run
+	ahead *aheadRows // from which row comes, or nil
 }
 
 // leaf is embedded by expressions without operands.

@@ -29,8 +29,9 @@ const encodedRowSize = 40
 // errTableFull never reaches a client.
 var errTableFull = errors.New("the rows of a subquery exceed work_mem")
 
-func (n *lookupNode) readIntoMemory(r *run, outer *frame) (lookupTable, error) {
-	t, kept, arena := &memoryTable{}, r.NewBudget("subquery").At(n), rowArena{size: maxArena / 4}
+// readIntoMemory takes over the memory of the previous table of the same step.
+func (n *lookupNode) readIntoMemory(r *run, outer *frame, of planNode) (*memoryTable, error) {
+	t, kept, arena := &memoryTable{}, r.NewBudget("subquery").At(of), rowArena{size: maxArena / 4}
 	var buf []byte
 	err := n.readAll(r, outer, func(key []byte, packed []Value) error {
 		buf = datum.AppendRow(buf[:0], packed)

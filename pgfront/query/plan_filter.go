@@ -9,8 +9,10 @@ import (
 
 // filterNode keeps the rows for which cond is true.
 type filterNode struct {
-	input planNode
-	cond  expr
+	input      planNode
+	cond       expr
+	returned   bool // see relation.ScanSpec
+	readsAhead bool // see subquery_batch.go
 }
 
 func (n *filterNode) children() []planNode              { return []planNode{n.input} }
@@ -35,7 +37,12 @@ func (n *filterNode) open(r *run, outer *frame) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &filterRows{Rows: in, cond: n.cond, f: frame{outer: outer, run: r}}, nil
+	it := &filterRows{Rows: in, cond: n.cond, f: frame{outer: outer, run: r}}
+	if n.readsAhead {
+		it.f.ahead = &aheadRows{Rows: in, batches: map[*scanNode]*keyBatch{}}
+		it.Rows = it.f.ahead
+	}
+	return it, nil
 }
 
 type filterRows struct {

@@ -22,6 +22,7 @@ type lookupNode struct {
 	rest []expr    // what a row of all has to satisfy beside the keys
 
 	layout  rowLayout
+	key     []byte            // scratch space
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
@@ -109,7 +110,6 @@ type lookup struct {
 	buildAt int  // the table is built when looked reaches this
 	large   bool // the rows exceed work_mem
 	table   lookupTable
-	key     []byte
 }
 
 func (n *lookupNode) state(r *run) *lookup {
@@ -128,17 +128,8 @@ func (n *lookupNode) open(r *run, outer *frame) (Rows, error) {
 			return nil, err
 		}
 	}
-	if l.table != nil {
-		it := &foundRows{layout: n.layout, cond: conjunction(n.rest), f: frame{outer: outer, run: r}}
-		key, ok, err := keyOver(n.keys, false, &it.f, l.key[:0])
-		switch {
-		case ok:
-			l.key, it.packed = key, l.table.rows(key)
-			return it, nil
-		case err == nil:
-			return relation.RowsOf(), nil
-		}
-		// It is an error only if there is a row to compare with.
+	if rows, ok := n.maybeFind(l.table, r, outer); ok {
+		return rows, nil
 	}
 	began := r.Ticks
 	in, err := n.each.open(r, outer)
@@ -148,16 +139,33 @@ func (n *lookupNode) open(r *run, outer *frame) (Rows, error) {
 	return &lookedRows{Rows: in, lookup: l, run: r, began: began}, nil
 }
 
+// maybeFind returns the rows of a table, which may be nil, for an enclosing row. ok is false if its key fails, which is
+// an error only if there is a row to compare with.
+func (n *lookupNode) maybeFind(table lookupTable, r *run, outer *frame) (_ Rows, ok bool) {
+	if table == nil {
+		return nil, false
+	}
+	it := &foundRows{layout: n.layout, cond: conjunction(n.rest), f: frame{outer: outer, run: r}}
+	key, ok, err := keyOver(n.keys, false, &it.f, n.key[:0])
+	if !ok {
+		return relation.RowsOf(), err == nil
+	}
+	n.key, it.packed = key, table.rows(key)
+	return it, true
+}
+
 // build reads all rows into a table. If they exceed work_mem, they go to a file, but only once single look-ups have cost
 // as much as reading them all. After any other error, which may be about a row that belongs to no enclosing one, the rows
 // are looked for one by one as before.
-func (n *lookupNode) build(l *lookup, r *run, outer *frame) error {
-	read := n.readIntoMemory
-	if l.large {
-		read = n.readIntoFile
-	}
+func (n *lookupNode) build(l *lookup, r *run, outer *frame) (err error) {
+	var table lookupTable
 	l.buildAt = math.MaxInt
-	switch table, err := read(r, outer); {
+	if l.large {
+		table, err = n.readIntoFile(r, outer)
+	} else {
+		table, err = n.readIntoMemory(r, outer, n)
+	}
+	switch {
 	case err == nil:
 		l.table = table
 	case errors.Is(err, errTableFull) && r.env.Temp != nil:

@@ -196,6 +196,11 @@ func (n *scanNode) within(f *frame, bounds []bound) (spans relation.Spans, appen
 }
 
 func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
+	if outer != nil && outer.ahead != nil {
+		if rows, ok := outer.ahead.maybeOpen(n, outer); ok {
+			return rows, nil
+		}
+	}
 	it := &scanRows{conds: n.filter, filter: conjunction(n.filter), f: frame{outer: outer, run: r}}
 	f := &it.f
 	spans, appended, err := n.ranges(f)
@@ -317,6 +322,9 @@ func markReturned(p planNode) {
 	switch n := p.(type) {
 	case *scanNode:
 		n.returned = true
+	case *filterNode:
+		n.returned = true
+		markReturned(n.input)
 	case rowStep, *projectSetNode, *appendNode, *limitNode:
 		for _, in := range p.children() {
 			markReturned(in)

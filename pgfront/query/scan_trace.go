@@ -17,6 +17,8 @@ func below(rows Rows, e expr, stops func(expr) bool) (Rows, expr) {
 		return below(r.Rows, e, stops)
 	case *dropColumnsRows:
 		return below(r.Rows, e, stops)
+	case *aheadRows:
+		return below(r.Rows, e, stops)
 	case *filterRows:
 		if !isStopped(stops, r.cond) {
 			return below(r.Rows, e, stops)

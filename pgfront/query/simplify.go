@@ -14,6 +14,7 @@ import (
 type simplifier struct {
 	// The settings enable_simplify, enable_narrowing and enable_join_planning.
 	simplifies, narrows, plansJoins bool
+	mayReadAhead                    bool // the statement has no tail and nothing volatile
 
 	effort  int      // that is left
 	pending []*query // subqueries and shared WITH queries, which are simplified on their own
@@ -36,7 +37,7 @@ func (a *analyzer) simplify(p planNode) planNode {
 		return nil
 	}
 	s := &simplifier{simplifies: a.enabled("enable_simplify"), narrows: a.enabled("enable_narrowing"),
-		plansJoins: a.enabled("enable_join_planning"), effort: maxEffort, pending: a.subqueries}
+		plansJoins: a.enabled("enable_join_planning"), effort: maxEffort, pending: a.subqueries, mayReadAhead: a.volatile == 0 && !a.hasTail}
 	a.subqueries = nil
 	p = s.step(p, demand{})
 	var plans []planNode
@@ -109,6 +110,9 @@ func (s *simplifier) through(p step, d demand) planNode {
 		inputs = append(inputs, s.step(input, below))
 	}
 	out := p.with(inputs)
+	if n, ok := out.(*filterNode); ok {
+		n.readsAhead = s.plansJoins && s.mayReadAhead && !n.returned && correlates(n.cond)
+	}
 	if s.simplifies {
 		s.deferErrors(out, d.columns)
 	}

@@ -155,11 +155,7 @@ func (a *analyzer) aggregateCall(f *overload.Function, args []expr, c *pg_query.
 	}
 	if c.AggFilter != nil {
 		inner.clause = clauseFilter
-		filter, err := a.expr(c.AggFilter, inner)
-		if err != nil {
-			return nil, 0, err
-		}
-		if call.filter, err = a.coerceToBool(filter, "FILTER", syntax.Location(c.AggFilter)); err != nil {
+		if call.filter, err = a.condition(c.AggFilter, inner, "FILTER"); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -190,11 +186,8 @@ func (a *analyzer) aggregateOrder(c *pg_query.FuncCall, s *scope, args []expr) (
 	var keys []sortKey
 	for _, n := range c.AggOrder {
 		by := n.GetSortBy()
-		e, err := a.expr(by.Node, s)
+		e, err := a.typedExpr(by.Node, s)
 		if err != nil {
-			return nil, err
-		}
-		if e, err = a.unknownToText(e); err != nil {
 			return nil, err
 		}
 		if c.AggDistinct && !containsExpr(args, e) {

@@ -181,17 +181,13 @@ func (a *analyzer) exprs(nodes []*pg_query.Node, s *scope) ([]expr, error) {
 	return list, nil
 }
 
-func (a *analyzer) boolExpr(b *pg_query.BoolExpr, s *scope) (expr, error) {
+func (a *analyzer) boolExpr(b *pg_query.BoolExpr, s *scope) (_ expr, err error) {
 	word := map[pg_query.BoolExprType]string{
 		pg_query.BoolExprType_AND_EXPR: "AND", pg_query.BoolExprType_OR_EXPR: "OR", pg_query.BoolExprType_NOT_EXPR: "NOT",
 	}[b.Boolop]
 	args := make([]expr, len(b.Args))
 	for i, n := range b.Args {
-		e, err := a.expr(n, s)
-		if err != nil {
-			return nil, err
-		}
-		if args[i], err = a.coerceToBool(e, word, syntax.Location(n)); err != nil {
+		if args[i], err = a.condition(n, s, word); err != nil {
 			return nil, err
 		}
 	}
@@ -263,10 +259,7 @@ func (a *analyzer) caseExpr(c *pg_query.CaseExpr, s *scope) (expr, error) {
 	var operand expr
 	var err error
 	if c.Arg != nil {
-		if operand, err = a.expr(c.Arg, s); err != nil {
-			return nil, err
-		}
-		if operand, err = a.unknownToText(operand); err != nil {
+		if operand, err = a.typedExpr(c.Arg, s); err != nil {
 			return nil, err
 		}
 	}
@@ -365,3 +358,21 @@ func (a *analyzer) collate(c *pg_query.CollateClause, s *scope) (expr, error) {
 }
 
 func typeString(v any) string { return fmt.Sprintf("%T", v) }
+
+// condition analyzes the argument of WHERE, AND and their like.
+func (a *analyzer) condition(n *pg_query.Node, s *scope, what string) (expr, error) {
+	e, err := a.expr(n, s)
+	if err != nil {
+		return nil, err
+	}
+	return a.coerceToBool(e, what, syntax.Location(n))
+}
+
+// typedExpr analyzes an expression whose context gives it no type: a literal is text.
+func (a *analyzer) typedExpr(n *pg_query.Node, s *scope) (expr, error) {
+	e, err := a.expr(n, s)
+	if err != nil {
+		return nil, err
+	}
+	return a.unknownToText(e)
+}

@@ -313,7 +313,7 @@ func joinPlan(n *joinNode, conds []expr) planNode {
 		return push(n, conds)
 	}
 	var left, right, both []expr
-	for _, c := range conds {
+	for i, c := range slices.Concat(conds, implied(conds, n.equalities(conds, 0))) {
 		switch {
 		case isVolatile(c) || hasSubquery(c):
 			both = append(both, c)
@@ -321,16 +321,8 @@ func joinPlan(n *joinNode, conds []expr) planNode {
 			right = append(right, rebase(c, -n.leftWidth))
 		case n.kind == rightJoin && n.onLeft(c):
 			left = append(left, c)
-		default:
+		case i < len(conds): // the join need not check what they imply
 			both = append(both, c)
-		}
-	}
-	for _, c := range implied(conds, n.equalities(conds, 0)) {
-		switch {
-		case n.kind == leftJoin && n.onRight(c) && !n.lateral:
-			right = append(right, rebase(c, -n.leftWidth))
-		case n.kind == rightJoin && n.onLeft(c):
-			left = append(left, c)
 		}
 	}
 	n.left, n.right = push(n.left, left), push(n.right, right)
@@ -345,14 +337,8 @@ func (a *analyzer) joinConditions(j *pg_query.JoinExpr, left, right *source, kin
 		using = commonNames(left.names, right.names)
 	}
 	if j.Quals != nil {
-		e, err := a.expr(j.Quals, on)
-		if err != nil {
-			return nil, err
-		}
-		if e, err = a.coerceToBool(e, "JOIN/ON", syntax.Location(j.Quals)); err != nil {
-			return nil, err
-		}
-		return conjuncts(e), nil
+		e, err := a.condition(j.Quals, on, "JOIN/ON")
+		return conjuncts(e), err
 	}
 	var conds []expr
 	var merged []nameColumn
@@ -401,16 +387,9 @@ func commonNames(left, right namespace) []string {
 }
 
 func usingColumn(names namespace, name, side string) (expr, error) {
-	var found expr
-	for _, c := range withSynonyms(names.columns, name) {
-		if c.name != name {
-			continue
-		}
-		if found != nil {
-			return nil, pgerror.Newf(pgerrcode.AmbiguousColumn, "common column name \"%s\" appears more than once in %s table", name, side)
-		}
-		c.mark()
-		found = c.e
+	found, err := findColumn(withSynonyms(names.columns, name), name, 0)
+	if err != nil {
+		return nil, pgerror.Newf(pgerrcode.AmbiguousColumn, "common column name \"%s\" appears more than once in %s table", name, side)
 	}
 	if found == nil {
 		return nil, pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" specified in USING clause does not exist in %s table", name, side)

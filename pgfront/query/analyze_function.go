@@ -202,11 +202,8 @@ func (a *analyzer) unnestMany(node *functionNode, args []expr, at int32) ([]outC
 
 // scalarItem is a function in FROM that returns one value.
 func (a *analyzer) scalarItem(node *functionNode, n *pg_query.Node, s *scope) ([]outColumn, error) {
-	e, err := a.expr(n, s)
+	e, err := a.typedExpr(n, s)
 	if err != nil {
-		return nil, err
-	}
-	if e, err = a.unknownToText(e); err != nil {
 		return nil, err
 	}
 	if e.typ() == datum.RecordOID {

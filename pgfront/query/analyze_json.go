@@ -12,11 +12,8 @@ import (
 
 // jsonTest analyzes IS JSON [VALUE | SCALAR | ARRAY | OBJECT] [WITH UNIQUE KEYS].
 func (a *analyzer) jsonTest(t *pg_query.JsonIsPredicate, s *scope) (expr, error) {
-	e, err := a.expr(t.Expr, s)
+	e, err := a.typedExpr(t.Expr, s)
 	if err != nil {
-		return nil, err
-	}
-	if e, err = a.unknownToText(e); err != nil {
 		return nil, err
 	}
 	if typ := e.typ(); !isJSON(typ) && typ != datum.ByteaOID && datum.Category(typ) != 'S' {

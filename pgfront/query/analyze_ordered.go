@@ -10,7 +10,6 @@ import (
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/overload"
 	"github.com/walle-log/walle/pgfront/query/pgdata"
-	"github.com/walle-log/walle/pgfront/query/syntax"
 )
 
 // orderedSets are the aggregates that need WITHIN GROUP. Some are window functions too.
@@ -51,11 +50,7 @@ func (a *analyzer) orderedSet(name string, c *pg_query.FuncCall, s *scope) (expr
 	if c.AggFilter != nil {
 		inner := s.aggregateArguments()
 		inner.clause = clauseFilter
-		filter, err := a.expr(c.AggFilter, inner)
-		if err != nil {
-			return nil, err
-		}
-		if call.filter, err = a.coerceToBool(filter, "FILTER", syntax.Location(c.AggFilter)); err != nil {
+		if call.filter, err = a.condition(c.AggFilter, inner, "FILTER"); err != nil {
 			return nil, err
 		}
 	}

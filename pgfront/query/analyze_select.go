@@ -115,11 +115,7 @@ func (a *analyzer) where(n *pg_query.Node, s *scope) ([]expr, error) {
 		return nil, nil
 	}
 	s.clause = clauseWhere
-	cond, err := a.expr(n, s)
-	if err != nil {
-		return nil, err
-	}
-	cond, err = a.coerceToBool(cond, "WHERE", syntax.Location(n))
+	cond, err := a.condition(n, s, "WHERE")
 	return conjuncts(cond), err
 }
 

@@ -47,10 +47,7 @@ func (x *explainer) estimateInputs(n planNode) Estimate {
 
 // filtered is the estimate with a condition on the rows.
 func (e Estimate) filtered(cond expr) Estimate {
-	conds := []expr{cond}
-	if j, ok := cond.(*junction); ok && !j.or {
-		conds = j.args
-	}
+	conds := conjuncts(cond)
 	e.Total += e.Rows * operatorCost * float64(len(conds))
 	for _, c := range conds {
 		share := otherShare

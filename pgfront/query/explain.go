@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -72,11 +73,7 @@ func (p *Prepared) Analyze(ctx context.Context, args []Value) (tree *ExplainNode
 	}
 	for rows.Next(ctx) {
 	}
-	err = rows.Err()
-	if cerr := rows.Close(); err == nil {
-		err = cerr
-	}
-	return tree, err
+	return tree, cmp.Or(rows.Err(), rows.Close())
 }
 
 // explainer walks a plan. With analyze it puts an instrumentedNode around each node, in place: the plan

@@ -29,10 +29,7 @@ func (c *callExpr) typ() OID { return c.info.Result }
 
 // newCall makes the node that fits the shape of fn.
 func newCall(name string, fn any, strict, volatile bool, args []expr, result OID) (expr, error) {
-	head := callExpr{name: name, strict: strict, volatile: volatile, info: builtins.Call{Result: result}}
-	for _, a := range args {
-		head.info.Types = append(head.info.Types, a.typ())
-	}
+	head := callExpr{name: name, strict: strict, volatile: volatile, info: call0(typesOf(args), result)}
 	head.usesSession = builtins.Load().UsesSession[name] || slices.ContainsFunc(head.info.Types, hasNames)
 	head.expensive = expensive[name] && (result == datum.NumericOID || result == datum.TextOID)
 	switch fn := fn.(type) {
@@ -68,16 +65,7 @@ func noteProc(e expr, p *pgdata.Proc) {
 
 // foldNull replaces a call of a strict function by null if one of its arguments is that.
 func foldNull(e expr) expr {
-	strict := false
-	switch e := e.(type) {
-	case *call1:
-		strict = e.strict
-	case *call2:
-		strict = e.strict
-	case *callN:
-		strict = e.strict
-	}
-	if strict && slices.ContainsFunc(e.inputs(), isNull) {
+	if c := callOf(e); c != nil && c.strict && slices.ContainsFunc(e.inputs(), isNull) {
 		return newConstant(Value{}, e.typ())
 	}
 	return e

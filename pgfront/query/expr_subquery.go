@@ -41,23 +41,23 @@ func correlates(e expr) bool {
 }
 
 // each calls visit for the rows of the query until visit returns false.
-func (s subplan) each(f *frame, visit func(row []Value) (bool, error)) (err error) {
-	rows, err := s.q.plan.open(f.run, f)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if cerr := rows.Close(); err == nil {
-			err = cerr
-		}
-	}()
-	for rows.Next(f.run.Ctx) {
-		more, err := visit(rows.Row())
-		if err != nil || !more {
-			return err
-		}
-	}
-	return rows.Err()
+func (s subplan) each(f *frame, visit func(row []Value) (bool, error)) error {
+	return eachRow(s.q.plan, f.run, f, visit)
+}
+
+// single returns a value for the only row of the query: null without a row, and an error with two.
+func (s subplan) single(f *frame, valueOf func(row []Value) Value) (Value, error) {
+	return s.once(f, func() (out Value, err error) {
+		found := false
+		err = s.each(f, func(row []Value) (bool, error) {
+			if found {
+				return false, pgerror.Newf(pgerrcode.CardinalityViolation, "more than one row returned by a subquery used as an expression")
+			}
+			out, found = valueOf(row), true
+			return true, nil
+		})
+		return out, err
+	})
 }
 
 // once returns what compute returns, remembered for the run if the query is uncorrelated.
@@ -101,19 +101,7 @@ func (x *scalarQuery) typ() OID         { return x.t }
 func (x *scalarQuery) with([]expr) expr { return x }
 
 func (x *scalarQuery) eval(f *frame) (Value, error) {
-	return x.once(f, func() (Value, error) {
-		var out Value
-		n := 0
-		err := x.each(f, func(row []Value) (bool, error) {
-			n++
-			if n > 1 {
-				return false, manyRows()
-			}
-			out = row[0].Clone()
-			return true, nil
-		})
-		return out, err
-	})
+	return x.single(f, func(row []Value) Value { return row[0].Clone() })
 }
 
 // arrayQuery is ARRAY(SELECT …).
@@ -214,43 +202,14 @@ func (x *rowQuery) with(in []expr) expr {
 func (x *rowQuery) String() string { return "(" + x.compare.String() + " " + x.subplan.String() + ")" }
 
 func (x *rowQuery) eval(f *frame) (Value, error) {
-	row, err := x.row(f)
-	if err != nil || row == nil {
+	row, err := x.single(f, func(row []Value) Value { return datum.RecordValue(&datum.Record{Fields: datum.CloneRow(row)}) })
+	if err != nil || row.IsNull() {
 		return Value{}, err
 	}
 	for i, s := range x.slots {
-		s.value = row[i]
+		s.value = row.Record().Fields[i]
 	}
 	return x.compare.eval(f)
-}
-
-func (x *rowQuery) row(f *frame) ([]Value, error) {
-	read := func() (any, error) {
-		var out []Value
-		err := x.each(f, func(row []Value) (bool, error) {
-			if out != nil {
-				return false, manyRows()
-			}
-			out = datum.CloneRow(row)
-			return true, nil
-		})
-		return out, err
-	}
-	var v any
-	var err error
-	if x.q.correlated {
-		v, err = read()
-	} else {
-		v, err = f.run.share(x.q, read)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return v.([]Value), nil
-}
-
-func manyRows() error {
-	return pgerror.Newf(pgerrcode.CardinalityViolation, "more than one row returned by a subquery used as an expression")
 }
 
 // search compares with one row after the other.

@@ -96,12 +96,7 @@ func (a *analyzer) arguments(f *overload.Function, args []expr, at int32) ([]exp
 	out := make([]expr, len(args))
 	for i, e := range args {
 		var err error
-		if datum.IsPolymorphic(f.ArgTypes[i]) || f.ArgTypes[i] == datum.AnyOID {
-			out[i], err = a.unknownToText(e)
-		} else {
-			out[i], err = a.coerce(e, f.ArgTypes[i], -1, overload.ImplicitCast, at)
-		}
-		if err != nil {
+		if out[i], err = a.operand(e, f.ArgTypes[i], at); err != nil {
 			return nil, err
 		}
 	}

@@ -51,29 +51,11 @@ func plainCondition(e expr) (plain expr, implied bool) {
 // boundedColumn returns the column that a condition compares with a fixed value. Null does not
 // satisfy it.
 func boundedColumn(e expr) (*column, bool) {
-	var sides []expr
 	e, _ = plainCondition(e)
-	switch e := e.(type) {
-	case *quantified:
-		if !e.all && e.compare.name == "=" && isFixed(e.array) {
-			sides = []expr{e.left}
-		}
-	case *call2:
-		if e.op != nil && slices.Contains([]string{"=", "<", "<=", ">", ">="}, e.name) {
-			if isFixed(e.right) {
-				sides = append(sides, e.left)
-			}
-			if isFixed(e.left) {
-				sides = append(sides, e.right)
-			}
-		}
-	}
-	for _, s := range sides {
-		if c, ok := s.(*column); ok && !isVolatile(e) && !hasSubquery(e) {
-			return c, true
-		}
-	}
-	return nil, false
+	c := termReader(isFixed).comparisonOf(e)
+	bounded, isColumn := c.operand.(*column)
+	_, orders := operators[c.op]
+	return bounded, isColumn && orders && isPlain(e) && isFixed(c.value) && !mayHaveEffects(e)
 }
 
 // implied returns what conds say about columns that equal the bounded ones: what bounds a.entry_id

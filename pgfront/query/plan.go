@@ -1,6 +1,10 @@
 package query
 
-import "github.com/walle-log/walle/pgfront/query/relation"
+import (
+	"cmp"
+
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
 
 // planNode is a node of a plan. It holds no state of an execution: open may be called many
 // times, also while rows of an earlier open are still read. outer is the frame of the
@@ -42,6 +46,21 @@ func unfiltered(p planNode) planNode {
 		return unfiltered(p.children()[0])
 	}
 	return p
+}
+
+// eachRow opens a plan, and calls visit for its rows until that returns false or fails.
+func eachRow(p planNode, r *run, outer *frame, visit func(row []Value) (more bool, err error)) (err error) {
+	rows, err := p.open(r, outer)
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, rows.Close()) }()
+	for rows.Next(r.Ctx) {
+		if more, err := visit(rows.Row()); err != nil || !more {
+			return err
+		}
+	}
+	return rows.Err()
 }
 
 // base is what most iterators are made of: a row and an error.

@@ -36,11 +36,16 @@ func (n *aggNode) children() []planNode       { return []planNode{n.input} }
 func (n aggNode) with(in []planNode) planNode { n.input = in[0]; return &n }
 
 func (n *aggNode) needs(columnSet) columnSet {
+	return append(columnSet{}, n.keep...).with(n.reads()...)
+}
+
+// reads returns the expressions over the input, of which some are nil.
+func (n *aggNode) reads() []expr {
 	reads := slices.Clone(n.keys)
 	for _, c := range n.calls {
 		reads = append(reads, slices.Concat(c.args, c.direct, keyExprs(c.order), []expr{c.filter})...)
 	}
-	return append(columnSet{}, n.keep...).with(reads...)
+	return reads
 }
 
 func (n *aggNode) pass(h hint) (hint, bool) {
@@ -168,15 +173,8 @@ func (w *groupWork) collect(in Rows) error {
 	case len(w.node.keys) == 0 && len(w.sets) == 1:
 		add = w.addToOne
 	}
-	err := feed(w.f.run, in, !w.node.mayHaveEffects(), add)
+	err := feed(w.f.run, in, !slices.ContainsFunc(w.node.reads(), mayHaveEffects), add)
 	return cmp.Or(atEntry(err, in, w.f.row), in.Err(), in.Close())
-}
-
-func (n *aggNode) mayHaveEffects() bool {
-	return slices.ContainsFunc(n.keys, mayHaveEffects) || slices.ContainsFunc(n.calls, func(c *aggCall) bool {
-		return slices.ContainsFunc(c.args, mayHaveEffects) || mayHaveEffects(c.filter) ||
-			slices.ContainsFunc(c.order, func(k sortKey) bool { return mayHaveEffects(k.e) })
-	})
 }
 
 func (w *groupWork) addAll(rows [][]Value) error {

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"slices"
 )
@@ -77,10 +78,7 @@ func (it *appendRows) Next(ctx context.Context) bool {
 			it.row = it.in.Row()
 			return true
 		}
-		it.err = it.in.Err()
-		if cerr := it.in.Close(); it.err == nil {
-			it.err = cerr
-		}
+		it.err = cmp.Or(it.in.Err(), it.in.Close())
 		it.in = nil
 	}
 	return false

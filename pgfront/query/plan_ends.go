@@ -1,7 +1,6 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -140,20 +139,13 @@ func (n *endsNode) explain(x *explainer) *ExplainNode { return x.over("Append", 
 
 func (n *endsNode) open(r *run, outer *frame) (Rows, error) {
 	var rows [][]Value
-	for _, end := range n.children() {
-		in, err := end.open(r, outer)
-		if err != nil {
-			return nil, err
-		}
-		for in.Next(r.Ctx) {
-			rows = append(rows, datum.CloneRow(in.Row()))
-		}
-		if err := cmp.Or(in.Err(), in.Close()); err != nil {
-			return nil, err
-		}
-		if rows == nil {
-			break
-		}
+	keep := func(row []Value) (bool, error) {
+		rows = append(rows, datum.CloneRow(row))
+		return true, nil
 	}
-	return relation.RowsOf(rows...), nil
+	err := eachRow(n.first, r, outer, keep)
+	if err == nil && rows != nil {
+		err = eachRow(n.last, r, outer, keep)
+	}
+	return relation.RowsOf(rows...), err
 }

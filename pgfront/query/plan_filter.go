@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -72,12 +73,7 @@ func (it *filterRows) Next(ctx context.Context) bool {
 
 func (it *filterRows) Row() []Value { return it.f.row }
 
-func (it *filterRows) Err() error {
-	if it.err != nil {
-		return it.err
-	}
-	return it.Rows.Err()
-}
+func (it *filterRows) Err() error { return cmp.Or(it.err, it.Rows.Err()) }
 
 // oneTimeFilterNode has the rows of its input if cond, which reads none of them, is true; else the
 // input is not opened.

@@ -1,12 +1,14 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"math/bits"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
@@ -137,19 +139,8 @@ func (it *limitRows) nextTie(ctx context.Context) bool {
 func (it *limitRows) keys() ([]Value, error) {
 	it.f.row = it.Rows.Row()
 	keys := make([]Value, len(it.ties))
-	for i, k := range it.ties {
-		v, err := k.e.eval(&it.f)
-		if err != nil {
-			return nil, err
-		}
-		keys[i] = v.Clone()
-	}
-	return keys, nil
+	err := evalAll(keyExprs(it.ties), &it.f, keys)
+	return datum.CloneRow(keys), err
 }
 
-func (it *limitRows) Err() error {
-	if it.err != nil {
-		return it.err
-	}
-	return it.Rows.Err()
-}
+func (it *limitRows) Err() error { return cmp.Or(it.err, it.Rows.Err()) }

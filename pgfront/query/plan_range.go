@@ -41,23 +41,16 @@ func rangeOf(n *aggNode) planNode {
 	out := &rangeNode{scan: scan, width: n.width}
 	entryID := (&column{index: scan.rel.Desc().EntryID}).String()
 	appendedAt := (&column{index: scan.rel.Desc().AppendedAt}).String()
+	kinds := map[string]string{
+		"count(*)": "rows", "count(" + entryID + ")": "count",
+		"min(" + entryID + ")": "min", "max(" + entryID + ")": "max",
+		"min(" + appendedAt + ")": "since", "max(" + appendedAt + ")": "until",
+	}
 	for _, c := range n.calls {
-		switch c.text {
-		case "count(*)":
-			out.kinds = append(out.kinds, "rows")
-		case "count(" + entryID + ")":
-			out.kinds = append(out.kinds, "count")
-		case "min(" + entryID + ")":
-			out.kinds = append(out.kinds, "min")
-		case "max(" + entryID + ")":
-			out.kinds = append(out.kinds, "max")
-		case "min(" + appendedAt + ")":
-			out.kinds = append(out.kinds, "since")
-		case "max(" + appendedAt + ")":
-			out.kinds = append(out.kinds, "until")
-		default:
+		if kinds[c.text] == "" {
 			return nil
 		}
+		out.kinds = append(out.kinds, kinds[c.text])
 	}
 	return out
 }

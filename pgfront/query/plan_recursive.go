@@ -70,21 +70,17 @@ type recursiveRows struct {
 
 // readStep reads the rows of a step.
 func (it *recursiveRows) readStep(step planNode) error {
-	in, err := step.open(it.run, it.outer)
-	if err != nil {
-		return err
-	}
 	it.made.clear()
-	for err == nil && in.Next(it.run.Ctx) {
-		fresh := false
-		if fresh, err = it.fresh(in.Row()); fresh && err == nil {
-			err = it.made.add(in.Row())
+	err := eachRow(step, it.run, it.outer, func(row []Value) (bool, error) {
+		fresh, err := it.fresh(row)
+		if fresh && err == nil {
+			err = it.made.add(row)
 		}
-		err = cmp.Or(err, it.run.Tick())
-	}
+		return true, cmp.Or(err, it.run.Tick())
+	})
 	it.work, it.made = it.made, it.work
 	it.rows = it.work.rows()
-	return cmp.Or(err, in.Err(), in.Close())
+	return err
 }
 
 // fresh tells whether there was no such row before. With ALL that does not matter. The keys stay in memory,
@@ -118,10 +114,7 @@ func (it *recursiveRows) Next(ctx context.Context) bool {
 
 // advance makes the next step from the rows of the last one.
 func (it *recursiveRows) advance() error {
-	if it.run.shared == nil {
-		it.run.shared = map[any]any{}
-	}
-	it.run.shared[it.node.of] = it.work
+	it.run.keep(it.node.of, it.work)
 	return it.readStep(it.node.step)
 }
 

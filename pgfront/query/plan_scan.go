@@ -1,7 +1,6 @@
 package query
 
 import (
-	"fmt"
 	"math"
 	"slices"
 
@@ -273,11 +272,8 @@ func (n *scanNode) timeBounds() (count int) {
 // limitHint is LIMIT + OFFSET, 0 if there is no limit or rows are filtered by more than their time, key or name,
 // for which the relation finds the first one.
 func (n *scanNode) limitHint(f *frame) (int64, error) {
-	if len(n.limit) == 0 {
-		return 0, nil
-	}
 	found := n.timeBounds()
-	if len(n.filter) > found && (n.keyTerm() != nil || n.nameCondition() != nil) {
+	if n.limit != nil && len(n.filter) > found && (n.keyTerm() != nil || n.nameCondition() != nil) {
 		found++
 	}
 	if len(n.filter) > found {
@@ -336,8 +332,4 @@ func markReturned(p planNode) {
 			markReturned(n.right)
 		}
 	}
-}
-
-func (n *scanNode) String() string {
-	return fmt.Sprintf("Scan %s.%s", n.rel.Desc().Schema, n.rel.Desc().Name)
 }

@@ -70,20 +70,16 @@ func (n *setOpNode) key(buf []byte, row []Value) []byte {
 }
 
 func (n *setOpNode) count(r *run, outer *frame, b *memory.Budget) (map[string]int, error) {
-	in, err := n.right.open(r, outer)
-	if err != nil {
-		return nil, err
-	}
 	counts := map[string]int{}
 	var buf []byte
-	for err == nil && in.Next(r.Ctx) {
-		buf = n.key(buf[:0], in.Row())
+	return counts, eachRow(n.right, r, outer, func(row []Value) (bool, error) {
+		buf = n.key(buf[:0], row)
 		counts[string(buf)]++
-		if counts[string(buf)] == 1 {
-			err = b.AddBytes(int64(len(buf)) + 64)
+		if counts[string(buf)] > 1 {
+			return true, nil
 		}
-	}
-	return counts, cmp.Or(err, in.Err(), in.Close())
+		return true, b.AddBytes(int64(len(buf)) + 64)
+	})
 }
 
 // takes tells whether a left row is returned, where there are count right ones that equal it, and how
@@ -137,16 +133,12 @@ func (n *setOpNode) sort(r *run, outer *frame) (Rows, error) {
 	s.byColumns(append(n.types[:width:width], datum.Int8OID))
 	row := make([]Value, width+1)
 	for side, input := range []planNode{rightSide: n.right, leftSide: n.left} {
-		in, err := input.open(r, outer)
-		if err != nil {
-			return nil, err
-		}
 		row[width] = datum.Int(int64(side))
-		for err == nil && in.Next(r.Ctx) {
-			copy(row[:width], in.Row())
-			err = cmp.Or(r.Tick(), s.add(row))
-		}
-		if err := cmp.Or(err, in.Err(), in.Close()); err != nil {
+		err := eachRow(input, r, outer, func(in []Value) (bool, error) {
+			copy(row[:width], in)
+			return true, cmp.Or(r.Tick(), s.add(row))
+		})
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -20,10 +20,6 @@ type windowNode struct {
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
-func newWindowNode(input planNode, width int, calls []*windowCall) *windowNode {
-	return &windowNode{input: input, width: width, calls: calls}
-}
-
 func (n *windowNode) children() []planNode       { return []planNode{n.input} }
 func (n windowNode) with(in []planNode) planNode { n.input = in[0]; return &n }
 

@@ -55,22 +55,10 @@ func pushSimple(p planNode, conds []expr) planNode {
 func (n *projectNode) restrict(conds []expr) planNode {
 	var down, above []expr
 	for _, c := range conds {
-		computed := false
-		below := rewrite(c, func(e expr) expr {
-			ref, ok := e.(*column)
-			if !ok {
-				return nil
-			}
-			if in, ok := n.exprs[ref.index].(*column); ok {
-				return in
-			}
-			computed = true
-			return e
-		})
-		if computed {
-			above = append(above, c)
+		if (hint{cond: c}).readsOnly(func(column int) bool { return onlyColumns(n.exprs[column : column+1]) }) {
+			down = append(down, unprojected(c, n))
 		} else {
-			down = append(down, below)
+			above = append(above, c)
 		}
 	}
 	return filtered(&projectNode{input: push(n.input, down), exprs: n.exprs}, above)

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,29 +38,11 @@ const keyRows = 10
 
 // rowsWithin is how many rows the bounds of a scan leave.
 func (n *scanNode) rowsWithin(x *explainer) float64 {
-	stats, counts := implements[relation.RangeStats](n.rel)
-	if !counts {
+	if _, counts := implements[relation.RangeStats](n.rel); !counts {
 		return callRows
 	}
-	spans := []relation.Span{relation.FullSpan()}
-	outer := n.readsOuter()
-	if !outer {
-		var err error
-		if spans, _, err = n.ranges(&frame{run: x.run}); err != nil {
-			x.err = err
-			return 0
-		}
-	}
-	rows := 0.0
-	for _, s := range spans {
-		c, err := stats.CountRange(x.run.Ctx, s)
-		if err != nil {
-			x.err = err
-			return 0
-		}
-		rows += float64(c.Count)
-	}
-	if !outer {
+	_, _, rows := n.counted(x)
+	if !n.readsOuter() {
 		return rows
 	}
 	for _, b := range n.bounds { // on what is known only with another row
@@ -106,20 +89,9 @@ func (n *scanNode) explain(x *explainer) *ExplainNode {
 	for _, b := range n.bounds {
 		conds = append(conds, b.cond)
 	}
-	looked, indexes := n.indexTerms(x.run)
-	for _, index := range indexes {
-		out.useIndex(index)
-	}
-	for _, cond := range looked {
+	for _, cond := range n.narrowingConds(x.run, out) {
 		if !contains(cond, listsRows) && !slices.Contains(conds, cond) {
 			conds = append(conds, cond)
-		}
-	}
-	withoutIndex := func(c comparison) bool { return n.finds(byEntry, byTime)(c) || n.isKeyValue(c) }
-	for _, t := range n.terms {
-		narrows := n.narrows && t.inferred && desc.EntryID >= 0 && t.limits(withoutIndex)
-		if narrows && !slices.Contains(conds, t.written) && !contains(t.written, listsRows) {
-			conds = append(conds, t.written)
 		}
 	}
 	out.detail("Index Cond", x.all(conds))
@@ -134,37 +106,33 @@ func (n *scanNode) explain(x *explainer) *ExplainNode {
 	return out
 }
 
+// counted returns the ranges that the bounds ask for, the parts of them that exist, and how many rows those have. It
+// ignores bounds that depend on another row. The relation must be able to count.
+func (n *scanNode) counted(x *explainer) (asked, existing []relation.Span, rows float64) {
+	stats, _ := implements[relation.RangeStats](n.rel)
+	asked = []relation.Span{relation.FullSpan()}
+	if !n.readsOuter() && x.err == nil {
+		asked, _, x.err = n.ranges(&frame{run: x.run})
+	}
+	for i := 0; i < len(asked) && x.err == nil; i++ {
+		var c relation.RangeCount
+		if c, x.err = stats.CountRange(x.run.Ctx, asked[i]); c.Count > 0 {
+			existing, rows = append(existing, relation.Span{From: c.Min, To: c.Max}), rows+float64(c.Count)
+		}
+	}
+	return asked, existing, rows
+}
+
 // explainEntries tells the range that is read.
 func (n *scanNode) explainEntries(x *explainer, out *ExplainNode) {
-	stats, counts := implements[relation.RangeStats](n.rel)
-	if !counts || n.rel.Desc().EntryID < 0 || n.readsOuter() {
+	if _, counts := implements[relation.RangeStats](n.rel); !counts || n.rel.Desc().EntryID < 0 || n.readsOuter() {
 		return
 	}
-	spans, _, err := n.ranges(&frame{run: x.run})
-	if err != nil {
-		x.err = err
-		return
+	if asked, existing, _ := n.counted(x); n.follow {
+		out.detail("Entries", formatSpans(asked))
+	} else {
+		out.detail("Entries", cmp.Or(formatSpans(existing), "none"))
 	}
-	if n.follow {
-		out.detail("Entries", formatSpans(spans))
-		return
-	}
-	var shown []relation.Span
-	for _, s := range spans {
-		c, err := stats.CountRange(x.run.Ctx, s)
-		if err != nil {
-			x.err = err
-			return
-		}
-		if c.Count > 0 {
-			shown = append(shown, relation.Span{From: c.Min, To: c.Max})
-		}
-	}
-	if shown == nil {
-		out.detail("Entries", "none")
-		return
-	}
-	out.detail("Entries", formatSpans(shown))
 }
 
 // spansShown is how many ranges are listed.
@@ -197,9 +165,4 @@ func (n *scanNode) readsOuter() bool {
 	return slices.ContainsFunc(n.bounds, func(b bound) bool { return readsOuter(b.value) }) || n.from != nil && readsOuter(n.from)
 }
 
-func readsOuter(e expr) bool {
-	return contains(e, func(e expr) bool {
-		_, outer := e.(*outerColumn)
-		return outer || queryOf(e) != nil
-	})
-}
+func readsOuter(e expr) bool { return contains(e, isOuterColumn) || hasSubquery(e) }

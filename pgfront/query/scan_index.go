@@ -89,46 +89,45 @@ func (w wrappedScan) below(e expr) expr {
 // useIndexesOf names the indexes of look-ups. Those of a join are known only once the statement runs.
 func (n *ExplainNode) useIndexesOf(lookups []relation.Lookup) {
 	for _, l := range lookups {
-		if l.Index != nil {
-			n.useIndex(l.Index)
+		if l.Index != nil && !slices.Contains(n.Indexes, l.Index.Name) {
+			n.Indexes = append(n.Indexes, l.Index.Name)
+			n.Type = strings.Replace(n.Type, "Stream Scan", "Index Scan", 1)
 		}
 		n.useIndexesOf(l.Parts)
 	}
 }
 
-func (n *ExplainNode) useIndex(x *relation.Index) {
-	if !slices.Contains(n.Indexes, x.Name) {
-		n.Indexes = append(n.Indexes, x.Name)
-	}
-	n.Type = strings.Replace(n.Type, "Stream Scan", "Index Scan", 1)
-}
-
-// indexTerms returns the terms that the scan looks up in indexes other than the key's, and those indexes.
-func (n *scanNode) indexTerms(r *run) (conds []expr, used []*relation.Index) {
-	set, spec := n.indexes(n.rel, &frame{run: r}), relation.ScanSpec{Follow: n.follow, Columns: n.used}
-	if !takesLookups(n.rel) || n.keyTerm() != nil && spec.KeyLeads(n.rel.Desc().Key) {
-		return nil, nil
+// narrowingConds returns the conditions of the filter that tell a stream's scan where to read, and names their indexes.
+func (n *scanNode) narrowingConds(r *run, out *ExplainNode) (conds []expr) {
+	var set indexSet
+	spec := relation.ScanSpec{Follow: n.follow, Columns: n.used}
+	looksUp := takesLookups(n.rel) && (n.keyTerm() == nil || !spec.KeyLeads(n.rel.Desc().Key))
+	if looksUp {
+		set = n.indexes(n.rel, &frame{run: r})
 	}
 	for _, t := range n.terms {
-		var found []*relation.Index
-		finds := func(c comparison) bool {
+		var found []relation.Lookup
+		limits := n.rel.Desc().EntryID >= 0 && t.limits(func(c comparison) bool {
 			if by := accessOf(n.rel, c); by != noAccess && !c.isPattern() {
 				return by != byVersion
 			}
 			x := set.answering(c)
 			if x != nil {
-				found = append(found, x)
+				found = append(found, relation.Lookup{Index: x})
 			}
 			return x != nil
+		})
+		isUsed := n.narrows || (n.follow && found != nil)
+		if !t.inferred {
+			isUsed = looksUp && !t.limits(n.isKeyValue)
 		}
-		if (!t.inferred || n.narrows || n.follow) && t.limits(finds) && (found != nil || !t.inferred && !t.limits(n.isKeyValue)) {
-			conds, used = append(conds, t.written), append(used, found...)
+		if limits && isUsed {
+			conds = append(conds, t.written)
+			out.useIndexesOf(found)
 		}
 	}
-	for _, l := range set.partial() {
-		used = append(used, l.Index)
-	}
-	return conds, used
+	out.useIndexesOf(set.partial())
+	return conds
 }
 
 // indexOfOrder returns the name of the index with which seekFirstRows is going to read the input, or "".

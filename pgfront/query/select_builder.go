@@ -85,7 +85,7 @@ func (b *selectBuilder) listReference(n *pg_query.Node, clause string, inputFirs
 			return b.target(found, clause, inputFirst, ref.Location)
 		}
 	}
-	return b.a.expr(n, b.s)
+	return b.a.typedExpr(n, b.s)
 }
 
 func (b *selectBuilder) target(i int, clause string, grouping bool, at int32) (expr, error) {
@@ -116,16 +116,12 @@ func readsSlot(e expr, slot *int) bool {
 	return contains(e, func(e expr) bool { c, ok := e.(*computed); return ok && c.slot == slot })
 }
 
-func (b *selectBuilder) analyzeHaving() error {
+func (b *selectBuilder) analyzeHaving() (err error) {
 	if b.stmt.HavingClause == nil {
 		return nil
 	}
 	b.s.clause = clauseHaving
-	e, err := b.a.expr(b.stmt.HavingClause, b.s)
-	if err != nil {
-		return err
-	}
-	b.having, err = b.a.coerceToBool(e, "HAVING", syntax.Location(b.stmt.HavingClause))
+	b.having, err = b.a.condition(b.stmt.HavingClause, b.s, "HAVING")
 	return err
 }
 
@@ -154,9 +150,6 @@ func (b *selectBuilder) orderBy() error {
 		if err != nil {
 			return err
 		}
-		if e, err = b.a.unknownToText(e); err != nil {
-			return err
-		}
 		key, err := newSortKey(e, by)
 		if err != nil {
 			return err
@@ -177,9 +170,6 @@ func (b *selectBuilder) distinctOn() error {
 	for _, n := range b.stmt.DistinctClause {
 		e, err := b.listReference(n, "DISTINCT ON", false)
 		if err != nil {
-			return err
-		}
-		if e, err = b.a.unknownToText(e); err != nil {
 			return err
 		}
 		b.on = append(b.on, e)
@@ -219,7 +209,7 @@ func (b *selectBuilder) windows() error {
 	for i, c := range calls {
 		c.slot = b.s.width + i
 	}
-	b.plan = newWindowNode(b.plan, b.s.width, calls)
+	b.plan = &windowNode{input: b.plan, width: b.s.width, calls: calls}
 	b.s.width += len(calls)
 	return nil
 }
@@ -227,10 +217,7 @@ func (b *selectBuilder) windows() error {
 // expand puts the set-returning functions of the list into the plan. As in PostgreSQL, DISTINCT ON
 // with an ORDER BY that needs none of them chooses among the rows before.
 func (b *selectBuilder) expand() error {
-	calls, keys := b.s.level.sets, b.on
-	for _, k := range b.order {
-		keys = append(keys[:len(keys):len(keys)], k.e)
-	}
+	calls, keys := b.s.level.sets, append(keyExprs(b.order), b.on...)
 	if len(calls) > 0 && b.on != nil && len(b.order) > 0 && !slices.ContainsFunc(keys, readsSet(calls)) {
 		b.drawKeys(placesOf(b.on, b.order))
 		b.plan = &distinctNode{input: &sortNode{input: b.plan, keys: alsoBy(b.order, b.on)}, on: b.on, sorted: true}

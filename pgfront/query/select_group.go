@@ -116,9 +116,6 @@ func (b *selectBuilder) groupKey(n *pg_query.Node) ([]int, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e, err = b.a.unknownToText(e); err != nil {
-		return nil, err
-	}
 	if !datum.Comparable(e.typ()) {
 		return nil, noEquality(e.typ(), syntax.Location(n))
 	}

@@ -86,6 +86,7 @@ func TestJoinPlanning(t *testing.T) {
 	const n = "generate_series(1, 20000)"
 	for _, c := range []plannerCase{
 		{"select count(*) from " + n + " a, " + n + " b, " + n + " c where a = c and b = c + 1", "19999", 0},
+		{"select count(*) from " + n + " a, " + n + " b, " + n + " c where c::text::int = a and b = c", "20000", 0},
 		{"select sum(a - b) from " + n + " a cross join " + n + " b join " + n + " c on a = c and b = c + 1", "-19999", 0},
 		{"select count(*) from " + n + " a, " + n + " b where a = b and a > 5 or a = b and b < 3", "19997", 0},
 		{"select count(*) from " + n + " a where a > (select avg(b) from " + n + " b where b % 2 = a % 2)", "10000", 0},

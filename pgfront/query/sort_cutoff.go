@@ -18,12 +18,10 @@ type cutoff struct {
 
 // newCutoff returns nil unless in has columns of a stream's scan that has not begun, and no row can fail the statement.
 func newCutoff(in Rows, key sortKey) *cutoff {
-	c, ok := key.e.(*column)
+	in, e := below(in, key.e, mayFail)
+	c, ok := e.(*column)
 	if !ok || !slices.Contains(cutoffTypes, c.t) {
 		return nil
-	}
-	if project, ok := in.(*projectRows); ok && onlyColumns(project.exprs) {
-		in, c = project.in, project.exprs[c.index].(*column)
 	}
 	scan, ok := in.(*scanRows)
 	if !ok || scan.spec.Follow || scan.rel.Desc().EntryID < 0 || c.index <= scan.rel.Desc().AppendedAt {

@@ -15,5 +15,7 @@ func indexMutants() []mutant {
 			test: filters, old: "if listed.part != among {", new: "if false {"},
 		{name: "index: a merge loses half of a summary", dir: "keys/segment", file: "summary.go", rests: rests,
 			test: test{"keys/segment", "^TestSummaries$"}, old: "list[len(list)-1].join(&s)", new: "list[len(list)-1] = s"},
+		{name: "index: closing a gap loses the values above it", dir: "keys/segment", file: "intervals.go", rests: rests,
+			test: test{"keys/segment", "^TestOutliers$"}, old: "s.list[at].high}", new: "s.list[at].low}"},
 	}
 }

@@ -15,7 +15,9 @@ func plannerMutants() []mutant {
 		{name: "every day has 24 hours", dir: dir, file: "where_time.go", rests: rests,
 			test: test{dir, "^TestTimesOfClocks$"}, old: "span.To = last + shift", new: "span.To = last"},
 		{name: "a cast goes ahead of the join that guards it", dir: dir, file: "join_order.go", rests: rests,
-			test: test{dir, "^TestJoinPlanning$"}, old: " || c.guardsErrors()", new: ""},
+			test: test{dir, "^TestJoinPlanning$"}, old: "[]bool{inOrder, true}", new: "[]bool{false, true}"},
+		{name: "a join narrows the side whose rows it must all return", dir: dir, file: "join_seek.go", rests: rests,
+			test: test{dir, "^TestWhereToRead$"}, old: " && !side.other.all", new: ""},
 		{name: "a subquery's result is remembered for other rows", dir: dir, file: "subquery_memo.go", rests: rests,
 			test: test{dir, "^TestJoinPlanning$"}, old: "m.key[:0], m.reads)", new: "m.key[:0], nil)"},
 	}

@@ -224,7 +224,7 @@ func (s *scope) mayRepeat(lateral bool) bool {
 func queryNames(alias string, columns []outColumn) namespace {
 	entry := &rangeEntry{alias: alias}
 	for i, c := range columns {
-		entry.columns = append(entry.columns, nameColumn{name: c.name,
+		entry.columns = append(entry.columns, nameColumn{name: c.name, synonym: c.synonym,
 			e: &column{index: i, t: c.t, typmod: c.typmod, name: qualified(alias, c.name), shape: c.shape}})
 	}
 	return namespace{columns: slices.Clone(entry.columns), entries: []*rangeEntry{entry}}
@@ -361,11 +361,12 @@ func (a *analyzer) joinConditions(j *pg_query.JoinExpr, left, right *source, kin
 			return nil, err
 		}
 		conds, merged = append(conds, cond), append(merged, nameColumn{name: name, e: e})
+		isMerged := func(c nameColumn) bool {
+			return c.name == name || (c.synonym == name && containsExpr([]expr{l, r}, c.e))
+		}
+		on.names.columns = slices.DeleteFunc(on.names.columns, isMerged)
 	}
-	if merged != nil {
-		rest := slices.DeleteFunc(slices.Clone(on.names.columns), func(c nameColumn) bool { return slices.Contains(using, c.name) })
-		on.names.columns = append(merged, rest...)
-	}
+	on.names.columns = slices.Concat(merged, on.names.columns)
 	if j.JoinUsingAlias != nil {
 		alias := namespace{entries: []*rangeEntry{{alias: j.JoinUsingAlias.Aliasname, columns: merged}}}
 		if err := checkAliases(on.names, alias); err != nil {

@@ -55,6 +55,8 @@ func (a *analyzer) rangeFunction(r *pg_query.RangeFunction, siblings *scope) (*s
 	single := len(columns) == 1 && len(node.calls) == 1
 	if single && alias != "" && (node.calls[0] == nil || node.calls[0].unnamed) {
 		columns[0].name = alias // the alias of a scalar function names its column too
+	} else if single && alias != "" && node.calls[0].scalarResult() {
+		columns[0].synonym = alias
 	}
 	if alias == "" && len(columns) > 0 {
 		alias = functionAlias(r)
@@ -64,9 +66,6 @@ func (a *analyzer) rangeFunction(r *pg_query.RangeFunction, siblings *scope) (*s
 	}
 	src := &source{plan: node, names: queryNames(alias, columns), width: len(columns), lateral: siblings.referenced}
 	src.names.entries[0].scalar = single && !r.Ordinality
-	if single && r.Alias != nil && r.Alias.Colnames == nil && node.calls[0] != nil && node.calls[0].scalarResult() {
-		src.names.columns[0].synonym, src.names.entries[0].columns[0].synonym = alias, alias
-	}
 	if r.Alias != nil {
 		if err := rename(&src.names, r.Alias, alias, 0); err != nil {
 			return nil, err

@@ -59,9 +59,9 @@ func (a *analyzer) queryWith(stmt *pg_query.SelectStmt, outer *scope, visible ma
 
 // target is an item of a select list.
 type target struct {
-	name string
-	e    expr
-	node *pg_query.Node // nil if it came from a star
+	name, synonym string
+	e             expr
+	node          *pg_query.Node // nil if it came from a star
 	// firstUse to lastUse are its own among the level's outerUses.
 	firstUse, lastUse int
 }
@@ -176,7 +176,7 @@ func (a *analyzer) star(ref *pg_query.ColumnRef, s *scope) ([]target, error) {
 	var targets []target
 	for _, c := range shown(columns) {
 		c.mark()
-		targets = append(targets, target{name: c.name, e: s.outward(c.e, level)})
+		targets = append(targets, target{name: c.name, synonym: c.synonym, e: s.outward(c.e, level)})
 	}
 	return targets, nil
 }

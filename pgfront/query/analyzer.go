@@ -178,11 +178,12 @@ type query struct {
 
 // outColumn is a column of a query's result.
 type outColumn struct {
-	name   string
-	t      OID
-	typmod int32
-	table  OID
-	attnum int16
+	name    string
+	t       OID
+	typmod  int32
+	table   OID
+	attnum  int16
+	synonym string // see nameColumn
 	// literal is set for a literal of unknown type, which UNION may still give one.
 	literal *constant
 	shape   []outColumn // of a record, nil if unknown

@@ -89,7 +89,8 @@ type nameColumn struct {
 	used   *bool
 	hidden bool // it is not part of * and of the whole row
 	// synonym is the alias of a function that names its one result, as in jsonb_array_elements(doc) AS item. Programs
-	// call that column item.item, which PostgreSQL does not know. So it counts only where no column has that name.
+	// call that column item.item, which PostgreSQL does not know. So it counts only where PostgreSQL finds no such name.
+	// The column also yields its own name to any other, where PostgreSQL would find that ambiguous.
 	synonym string
 }
 
@@ -113,7 +114,7 @@ func shown(list []nameColumn) (out []*nameColumn) {
 }
 
 func (c *nameColumn) rename(table, name string) {
-	c.name = name
+	c.name, c.synonym = name, ""
 	if e, ok := c.e.(*column); ok {
 		renamed := *e
 		renamed.name = qualified(table, name)
@@ -195,8 +196,9 @@ func (n *namespace) entry(schema, alias string, at int32) (*rangeEntry, error) {
 
 func findColumn(list []nameColumn, name string, at int32) (expr, error) {
 	var found expr
+	owns := func(c nameColumn) bool { return c.name == name && c.synonym == "" }
 	for _, c := range list {
-		if c.name == name {
+		if owns(c) || (c.name == name && !slices.ContainsFunc(list, owns)) {
 			if found != nil {
 				return nil, pgerror.Newf(pgerrcode.AmbiguousColumn, "column reference \"%s\" is ambiguous", name).At(at)
 			}
@@ -393,13 +395,17 @@ func (s *scope) unqualified(name string, at int32) (e expr, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if entry == nil {
+	if entry != nil && (entry.scalar || len(entry.columns) == 0 || entry.columns[0].synonym != name) {
+		return s.variable(entry.wholeRow(), level, at)
+	}
+	level, _ = s.search(func(n *namespace) (_ bool, err error) {
+		e, err = findColumn(withSynonyms(n.columns, name), name, at)
+		return e != nil, err
+	})
+	if e == nil {
 		return nil, s.noColumn(name, at)
 	}
-	if len(entry.columns) > 0 && entry.columns[0].synonym == name { // even WITH ORDINALITY
-		return s.variable(entry.columns[0].e, level, at)
-	}
-	return s.variable(entry.wholeRow(), level, at)
+	return s.variable(e, level, at)
 }
 
 // noColumn is the error for an unknown column, with the hint of a near name.

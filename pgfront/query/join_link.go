@@ -37,7 +37,7 @@ func (it *joinRows) addLinks(side *joinSide) {
 		for _, cond := range it.node.conds {
 			l := &link{join: it, long: side.other, short: short, columns: columns[short]}
 			t, stops := termOf(cond, l.knows), isVolatile
-			if t.isEquality() {
+			if t.isEquality() && !isStopped(noticesRow, l.long.keys...) {
 				stops = nil
 			}
 			if t = l.overScan(t, stops); l.scan != nil && t.limits(l.scan.locator(nil).finds) {

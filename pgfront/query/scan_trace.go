@@ -9,6 +9,8 @@ func isStopped(stops func(expr) bool, exprs ...expr) bool {
 	return stops != nil && slices.ContainsFunc(exprs, stops)
 }
 
+func noticesRow(e expr) bool { return mayRejectRow(e) || mayHaveEffects(e) }
+
 // below follows an expression, which may be nil, down through filters and projections. It returns the rows at which that
 // ends, and the expression over those.
 func below(rows Rows, e expr, stops func(expr) bool) (Rows, expr) {
@@ -35,8 +37,10 @@ func below(rows Rows, e expr, stops func(expr) bool) (Rows, expr) {
 // It returns nil unless there is one such scan, and that can still be narrowed.
 //
 // Without stops, it also follows a column into the side that an outer join fills up. A row may be left out there by an
-// equality on the column, because the null in its place does not satisfy that either.
+// equality on the column, because the null in its place does not satisfy that either. No step on the way may fail
+// for that null, though.
 func scanOf(rows Rows, e expr, stops func(expr) bool) (*scanRows, expr) {
+	safe, _ := below(rows, nil, noticesRow)
 	rows, e = below(rows, e, stops)
 	switch r := rows.(type) {
 	case *scanRows:
@@ -45,7 +49,10 @@ func scanOf(rows Rows, e expr, stops func(expr) bool) (*scanRows, expr) {
 		}
 	case *joinRows:
 		side := r.sideOf(e)
-		mayBeNull := stops == nil && bareColumn(e) != nil
+		mayBeNull := stops == nil && bareColumn(e) != nil && safe == rows
+		if stops == nil && (safe != rows || isStopped(noticesRow, r.node.conds...)) {
+			stops = isVolatile
+		}
 		if side != nil && (!side.other.all || mayBeNull) && !isStopped(stops, side.keys...) && !isStopped(stops, r.node.rest...) {
 			return scanOf(side.rest, rebase(e, -side.at), stops)
 		}
@@ -53,7 +60,7 @@ func scanOf(rows Rows, e expr, stops func(expr) bool) (*scanRows, expr) {
 	return nil, nil
 }
 
-// sideOf returns the only side whose columns e reads. It returns nil if there is none, or if the join has begun.
+// sideOf returns the only side whose columns e reads. It returns nil if there is none, as in a join that has begun.
 func (it *joinRows) sideOf(e expr) *joinSide {
 	low, high, reads := columnRange(e)
 	for _, s := range it.sides {

@@ -62,6 +62,7 @@ var indexedQueries = map[string]int{
 	"SELECT n FROM e WHERE (n + 100000)::text LIKE '1012_4%'":                                512,
 	"SELECT n FROM e WHERE n * sign(n % 100 - 0.5) BETWEEN 990 AND 1010":                     256,
 	"SELECT b.n FROM e b JOIN e a USING (k, id) WHERE a.doc ->> 'user' = 'u5' AND b.n > 0":   40,
+	"SELECT n FROM wide JOIN e USING (k) WHERE n + 0 = 7":                                    20_001,
 	"WITH v AS (SELECT n, doc ->> 'user' AS who FROM e) SELECT n FROM v WHERE who = 'u5'":    20,
 }
 
@@ -79,6 +80,8 @@ func TestIndexes_Slow(t *testing.T) {
 			FROM generate_series(1, 20000) g`,
 		"CREATE INDEX ON e ((doc ->> 'user'))", "CREATE INDEX ON e (n) WHERE k < 3", "CREATE INDEX ON e (gone)",
 		"CREATE INDEX ON e (nullif(n / 19990, 0), ((n + 100000)::text), (n * sign(n % 100 - 0.5)))")
+	mustExec(t, member, "CREATE STREAM wide (k int, body text) WITH (key = 'k', members = 'n1')", "CLAIM STREAM wide",
+		"INSERT INTO wide SELECT g, repeat('.', 30000) FROM generate_series(1, 200) g")
 	check := func(conn *pgx.Conn) {
 		t.Helper()
 		awaitIndexes(t, conn)
@@ -110,7 +113,7 @@ func TestIndexes_Slow(t *testing.T) {
 	printed := func() []string { return regexp.MustCompile("CREATE INDEX.*").FindAllString(walle("schema"), -1) }
 	dir, before := t.TempDir(), printed()
 	walle("backup", dir)
-	mustExec(t, member, "DROP STREAM e")
+	mustExec(t, member, "DROP STREAM e", "DROP STREAM wide")
 	walle("restore", dir)
 	if after := printed(); len(before) != 5 || !slices.Equal(after, before) {
 		t.Errorf("the indexes were %q, and are restored as %q", before, after)

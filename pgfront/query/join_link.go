@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
 // link is a way in which a join narrows a scan below one of its sides. The rows of short are the known values with which
@@ -129,15 +128,4 @@ func (l *link) load(i int) {
 		l.join.out[joined] = row[own]
 	}
 	l.join.f.row = l.join.out
-}
-
-// narrow is called once the short side has ended.
-func (l *link) narrow() {
-	s, guards := l.locate(), l.scan.guard == l
-	if guards && !l.join.node.inferred {
-		l.scan.narrow(s)
-		return
-	}
-	s.keys = slices.DeleteFunc(s.keys, func(key relation.IndexKey) bool { return !guards && l.scan.beatsLookups(len(key.Values)) })
-	l.scan.narrowInferred(s)
 }

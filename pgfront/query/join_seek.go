@@ -24,7 +24,11 @@ func (it *joinRows) seek() {
 		if !l.short.endsSoon(it.f.run) {
 			continue
 		}
-		l.narrow()
+		if l.scan.guard == l && !l.join.node.inferred {
+			l.scan.narrow(l.locate())
+		} else {
+			l.scan.narrowInferred(l.locate())
+		}
 		if l.short == l.long.other && l.long.join() != nil {
 			l.join.fillSieves(l.short, l.long)
 		}
@@ -78,7 +82,7 @@ func (l *link) isObservable() bool {
 	})
 }
 
-// cost returns about how many entries have to be read for the link.
+// cost returns about how many small entries have to be read for the link.
 func (l *link) cost() float64 {
 	if l.short.isLong() {
 		return math.MaxFloat64
@@ -93,7 +97,7 @@ func (s *joinSide) isLong() bool {
 	return ok && scan.dense && scan.candidates()*float64(joinRowSize+int64(s.width)*datum.Null.Size()) > joinAhead
 }
 
-// cost returns about how many entries a side reads in scans that can still be narrowed. All others are read anyway.
+// cost returns about how many small entries a side reads in scans that can still be narrowed. All others are read anyway.
 func (s *joinSide) cost() (entries float64) {
 	rows, _ := below(s.rest, nil, nil)
 	switch r := rows.(type) {
@@ -101,7 +105,9 @@ func (s *joinSide) cost() (entries float64) {
 		if r.guard != nil && !r.guard.isSpent() && !r.guard.short.isLong() {
 			return math.Inf(1)
 		}
-		return r.candidates()
+		if r.candidates() > 0 {
+			return r.candidates() * float64(entryCost(r.rel, r.f.run))
+		}
 	case *joinRows:
 		for _, side := range r.sides {
 			entries += side.cost()

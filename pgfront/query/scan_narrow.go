@@ -20,16 +20,6 @@ func (it *scanRows) mayNarrow() bool {
 	return it.in == nil && it.err == nil && !it.spec.Follow && len(it.spans) > 0 && !it.listed
 }
 
-// keyCost is how many small entries are read in the time that it takes to look up a key.
-const keyCost = 32
-
-// beatsLookups reports whether reading all of the scan is faster than looking up so many keys.
-func (it *scanRows) beatsLookups(keys int) bool {
-	log, ok := implements[relation.Log](it.rel)
-	all := relation.ScanSpec{AppendedAt: it.spec.AppendedAt}
-	return ok && keys >= manySpans && log.Candidates(it.f.run.Ctx, all, it.spans) < keyCost*int64(keys)
-}
-
 // candidates returns about how many entries the scan would read, or 0 if that can no longer be changed.
 func (it *scanRows) candidates() float64 {
 	log, ok := implements[relation.Log](it.rel)
@@ -40,6 +30,15 @@ func (it *scanRows) candidates() float64 {
 		it.estimate = new(log.Candidates(it.f.run.Ctx, it.spec, it.spans))
 	}
 	return float64(*it.estimate)
+}
+
+// entryCost returns how many small entries are read in the time that one of a view's takes.
+func entryCost(view relation.Relation, r *run) int {
+	const smallEntry = 256 // bytes
+	if log, ok := implements[relation.Log](view); ok {
+		return 1 + log.EntrySize(r.Ctx)/smallEntry
+	}
+	return 1
 }
 
 // locator returns a locator for the scan's rows, with the known values of a frame.

@@ -15,7 +15,7 @@ const (
 	minBatch, maxBatch = 64, 1024
 	// batchGain is about how many keys of a batch take as long as a single look-up.
 	batchGain = 4
-	// maxEntriesPerKey ends batches of keys with long histories, of which EXISTS may need only the first entry.
+	// maxEntriesPerKey ends batches of keys with long or large histories, of which EXISTS may need only the first entry.
 	maxEntriesPerKey = 16
 )
 
@@ -114,7 +114,7 @@ func (b *keyBatch) read(n *scanNode, outer frame, rows [][]Value) (ok bool) {
 	}
 	t.isList, t.value = true, newConstant(datum.ArrayValue(datum.NewArray(t.t, keys)), datum.ArrayType(t.t))
 	all.filter, all.terms = nil, []scanTerm{{term: t}}
-	most := maxEntriesPerKey * max(len(keys), minBatch)
+	most := maxEntriesPerKey * max(len(keys), minBatch) / entryCost(outer.run.view(n.rel), outer.run)
 	b.lookup.all = &limitNode{input: all, limit: newConstant(datum.Int(int64(most)), datum.Int8OID)}
 	b.table, err = b.lookup.readIntoMemory(outer.run, nil, n)
 	return err == nil && len(b.table.encoded) < most

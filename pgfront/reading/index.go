@@ -52,33 +52,6 @@ func (r *Stream) filtered(ctx context.Context, req engine.ReadRequest, spec *rel
 	return filtered
 }
 
-// Candidates is relation.Log's. It leaves errors to the scan.
-func (v *streamView) Candidates(ctx context.Context, spec relation.ScanSpec, spans []relation.Span) (count int64) {
-	if v.pin == nil || v.failure != nil {
-		return 0
-	}
-	r, kept := v.found, relation.Span{From: int64(v.pin.First), To: int64(v.pin.Commit)}
-	asked := relation.Union(slices.Clone(spans)...).Intersect(relation.Spans{kept})
-	spec.Entries = asked.Hull()
-	req := r.request(spec, v.pin)
-	if len(asked) == 0 || r.narrow(ctx, &req, spec.AppendedAt) != nil {
-		return 0
-	}
-	for _, span := range asked.Intersect(relation.Spans{{From: int64(req.From), To: cmp.Or(int64(req.To), kept.To)}}) {
-		count += span.To - span.From + 1
-	}
-	if len(spec.Keys) > 0 && spec.KeyLeads(r.rel.Key) {
-		spec.Lookups = nil
-	}
-	switch {
-	case len(spec.Keys)+len(spec.Lookups) > 0 && r.TakesLookups():
-		return min(count, r.reader.Keys.Estimate(ctx, r.filtered(ctx, req, &spec), v.pin.Bounds))
-	case len(spec.Keys) > 0:
-		return min(count, int64(len(spec.Keys[0].Values)))
-	}
-	return count
-}
-
 // IndexBytes is relation.Searchable's.
 func (r *Stream) IndexBytes(x *relation.Index) int64 {
 	if built := r.reader.Keys; built != nil && x.Invalid == nil {

@@ -22,6 +22,8 @@ type Stream struct {
 	desc    state.Desc
 	rel     *relation.Desc
 	granted *rights.Actor // who was last found to be allowed to read it; nil if nobody was
+
+	entrySize int // 0 until it has been estimated
 }
 
 // Stream returns the relation for a stream. Authorize must succeed before it is read.

@@ -56,6 +56,8 @@ type Log interface {
 	EntriesDuring(ctx context.Context, entries Span, times Spans) (Spans, error)
 	// Candidates estimates how many entries a scan of some spans would read. It does not count as a read.
 	Candidates(ctx context.Context, spec ScanSpec, spans []Span) int64
+	// EntrySize estimates the bytes of an entry. It does not count as a read either.
+	EntrySize(ctx context.Context) int
 }
 
 // Pending is implemented by a view whose last rows may have null as their entry_id, because they are not committed.

@@ -52,7 +52,8 @@ func (g *generator) lawQuery() lawQuery {
 	q := lawQuery{tables: []string{"a", "b", "c"}[:pick(g, []int{1, 2, 2, 2, 3, 3, 3})]}
 	q.result = pick(g, []string{"count(*), sum(a.n)", "min(a.at), max(a.at)"})
 	add := func(percent int, forms []string, tables ...string) {
-		if tables = shuffled(g, tables); g.chance(percent) {
+		tables = shuffled(g, tables)
+		if g.chance(percent) {
 			q.conds = append(q.conds, strings.NewReplacer("X", tables[0], "Y", tables[len(tables)-1]).Replace(pick(g, forms)))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 // The first segment of an index outlasts most of its entries, with their hashes and, in its summaries, some of their
 // values. A purge has the builder cut that segment, so that only one goroutine ever writes the files of an index.
+// A blind segment needs no cut, because its file is empty.
 
 // Purge asks for the removal of all that the indexes have of dropped streams, and of the entries below firsts. It does
 // not wait: call it until it returns no stream. An error says why one of them makes no progress.

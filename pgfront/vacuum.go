@@ -3,43 +3,88 @@ package pgfront
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/purge"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/internal/size"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// A purge reports a node's next step after stepNotice, and the same step again after repeatNotice.
-const stepNotice, repeatNotice = time.Second, 30 * time.Second
-
 // vacuumFull runs VACUUM FULL, which purges all nodes.
 func vacuumFull(ctx context.Context, s *session, _ *sql.VacuumFull) error {
-	type notice struct {
-		step  string
-		after time.Duration
-	}
-	began, last := time.Now(), make(map[string]notice)
+	progress := purgeProgress{began: time.Now(), last: make(map[string]toldStep)}
 	held, err := s.server.cluster.Purger.PurgeAll(ctx, func(n purge.NodeStatus) {
-		now, before := notice{n.Step, time.Since(began)}, last[n.Node.Name]
-		if quiet := now.after - before.after; quiet < stepNotice || (now.step == before.step && quiet < repeatNotice) {
-			return
+		if news := progress.news(n); news != "" {
+			s.out.notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "node %s: %s", n.Node.Name, news))
+			s.out.flush()
 		}
-		last[n.Node.Name] = now
-		if n.BytesLeft > 0 {
-			n.Step += ", " + size.Text(n.BytesLeft) + " left"
-		}
-		s.out.notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "node %s: %s", n.Node.Name, n.Step))
-		s.out.flush()
 	})
-	if err != nil || len(held) == 0 {
+	if err != nil {
 		return err
 	}
-	return errHeldBack(held)
+	warnOfDroppedColumns(s)
+	if len(held) > 0 {
+		return errHeldBack(held)
+	}
+	return nil
+}
+
+// purgeProgress chooses what a client is told of a purge.
+type purgeProgress struct {
+	began time.Time
+	last  map[string]toldStep // by node
+}
+
+type toldStep struct {
+	step  string
+	after time.Duration
+}
+
+// A node's next step is reported after stepNotice, and the bytes left of the same step after bytesNotice.
+const stepNotice, bytesNotice = time.Second, 30 * time.Second
+
+// news returns "" if there are none.
+func (p *purgeProgress) news(n purge.NodeStatus) string {
+	if n.Step == "" {
+		return "held back: " + purge.Reasons(n.Holds)
+	}
+	now, before := toldStep{n.Step, time.Since(p.began)}, p.last[n.Node.Name]
+	quiet := now.after - before.after
+	nextStep, moreBytes := now.step != before.step && quiet >= stepNotice, n.BytesLeft > 0 && quiet >= bytesNotice
+	if !nextStep && !moreBytes {
+		return ""
+	}
+	p.last[n.Node.Name] = now
+	if n.BytesLeft == 0 {
+		return n.Step
+	}
+	return n.Step + ", " + size.Text(n.BytesLeft) + " left"
+}
+
+// warnOfDroppedColumns is for users of PostgreSQL, whose VACUUM FULL erases those.
+func warnOfDroppedColumns(s *session) {
+	const mostNamed = 10
+	var names []string
+	for d := range s.server.cluster.Catalog.Snapshot().Streams() {
+		if d.Schema != nil && slices.ContainsFunc(d.Schema.Columns, func(c state.Column) bool { return c.Dropped }) {
+			names = append(names, quote.Name(d.Name))
+		}
+	}
+	if len(names) > mostNamed {
+		names = append(names[:mostNamed], fmt.Sprintf("and %d more", len(names)-mostNamed))
+	}
+	if len(names) > 0 {
+		s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "VACUUM FULL does not erase the dropped columns of %s", strings.Join(names, ", ")).
+			WithDetail("Entries from before DROP COLUMN keep their values until they are trimmed or erased.").
+			WithHint("Unless you have done so, use walle restore --erase COLUMN --erase-entry all: see docs/guide/erase.md."))
+	}
 }
 
 func errHeldBack(held []purge.NodeStatus) error {

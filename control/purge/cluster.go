@@ -57,7 +57,8 @@ func (p *Purger) Survey(ctx context.Context, s *state.Snapshot) []NodeStatus {
 }
 
 // PurgeAll has every node purge itself, and returns those that were held back. It calls progress from the caller's
-// goroutine, about once a second for each node at work. If ctx ends, the nodes go on.
+// goroutine, about once a second for each node at work, and without a Step as soon as one is held back.
+// If ctx ends, the nodes go on.
 func (p *Purger) PurgeAll(ctx context.Context, progress func(NodeStatus)) (held []NodeStatus, err error) {
 	if err := p.cfg.Catalog.Versions.Requires(ctx, state.Version11, "A purge"); err != nil {
 		return nil, err
@@ -69,7 +70,12 @@ func (p *Purger) PurgeAll(ctx context.Context, progress func(NodeStatus)) (held 
 	nodes, updates := listNodes(s), make(chan NodeStatus)
 	var following sync.WaitGroup
 	for i := range nodes {
-		following.Go(func() { nodes[i].Holds = p.follow(ctx, nodes[i].Purged, updates) })
+		following.Go(func() {
+			nodes[i].Holds = p.follow(ctx, nodes[i].Purged, updates)
+			if len(nodes[i].Holds) > 0 && ctx.Err() == nil {
+				updates <- nodes[i]
+			}
+		})
 	}
 	go func() {
 		following.Wait()

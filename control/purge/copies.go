@@ -67,7 +67,7 @@ func (p *pass) awaitChecks(ctx context.Context, open []*stored) {
 				p.firsts[c.key] = c.first
 				return true
 			case errors.Is(c.obstacle, errHidden):
-				p.progress("waiting up to ten minutes for statements that may still read "+name, 0)
+				p.progress("waiting until ten minutes after the trim of "+name+", which was read or backed up shortly before", 0)
 				c.since = time.Time{}
 			case c.since.IsZero():
 				c.since = time.Now()

@@ -82,7 +82,8 @@ func setAside(d state.Desc, node string) Hold {
 
 func unfinished(log state.Desc) Hold {
 	return Hold{nameOf(log) + " keeps the keys or errors of trimmed entries that are not done",
-		fmt.Sprintf("To give these entries up, run SKIP CONSUMER %s TRIMMED.", quote.Name(log.Name))}
+		fmt.Sprintf("To give these entries up, run SKIP CONSUMER %s TRIMMED. If walle.deliveries shows one in flight, "+
+			"first wait for its worker or its timeout.", quote.Name(log.Name))}
 }
 
 func nameOf(d state.Desc) string {

@@ -4,9 +4,15 @@ import (
 	"context"
 	"time"
 
+	"github.com/jackc/pgerrcode"
+
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
+
+// shortPurgeInterval leaves a purge time for its work after it has waited for hidden entries.
+const shortPurgeInterval = 30 * time.Minute
 
 func isPurgeInterval(opt sql.Option) bool { return opt.Name == "purge_interval" }
 
@@ -20,7 +26,7 @@ func setPurgeInterval(ctx context.Context, s Session, stmt *AlterClusterStmt) (e
 	if sets {
 		interval, err = deleteAfterOption(stmt, options[0])
 		if err != nil || interval < time.Second {
-			return sql.InvalidValue(stmt, options[0], "Give at least a second, with its unit, such as '1d'. Or use RESET (purge_interval).")
+			return sql.InvalidValue(stmt, options[0], "Give a time with its unit, such as '1d', and at least a second. RESET (purge_interval) turns purges off.")
 		}
 	}
 	if err := checkThisCluster(s, stmt, "purge_interval"); err != nil {
@@ -31,5 +37,9 @@ func setPurgeInterval(ctx context.Context, s Session, stmt *AlterClusterStmt) (e
 		return err
 	}
 	_, err = c.Propose(ctx, "alter", &state.PurgeIntervalSet{Interval: interval})
+	if err == nil && sets && interval < shortPurgeInterval {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "purges will often be late with such a short purge_interval").
+			WithDetail("After a trim of a stream that has readers, a purge waits ten minutes.").WithHint("Use '1h' or more."))
+	}
 	return err
 }

@@ -39,7 +39,8 @@ func WarnLostConsumers(ctx context.Context, s Session, stream state.Desc, first,
 		s.Hazards().Warn(hazard.LostConsumer, pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" %s lost",
 			plural.Count(len(lost), "consumer", "consumers"), stream.Name, plural.Form(len(lost), "is", "are")).
 			WithDetail("The trim has removed entries that were not acknowledged by %s.", listConsumers(lost)).
-			WithHint("To go on without these entries, use ALTER CONSUMER … RESTART.").WithFact("lost_consumers", len(lost)))
+			WithHint("To go on without these entries, use ALTER CONSUMER … RESTART, or with workers SKIP CONSUMER … TRIMMED.").
+			WithFact("lost_consumers", len(lost)))
 	}
 	if unknown != nil {
 		s.Hazards().Warn(hazard.LostConsumer, pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" may be lost",

@@ -98,7 +98,7 @@ func count(ctx context.Context, t *testing.T, conn *pgx.Conn, stream string) (n 
 }
 
 // TestDiskFull_Slow fails where full disks do more than refuse appends: where they cost a node, an acknowledged entry, a
-// read, a trim or the marked append before it, or where a restart is needed once there is room again.
+// read, a purge, a trim or the marked append before it, or where a restart is needed once there is room again.
 func TestDiskFull_Slow(t *testing.T) {
 	longtest.Slow(t)
 	c, _ := smallDisks(t)
@@ -126,6 +126,9 @@ func TestDiskFull_Slow(t *testing.T) {
 		var last string
 		if err := conn.QueryRow(ctx, "SELECT max(entry_id)::text FROM s").Scan(&last); err != nil {
 			t.Fatal(err)
+		}
+		if round == 1 {
+			mustExec(t, connect(t, c.DSN(2)), "VACUUM FULL")
 		}
 		mustExec(t, conn, "TRIM STREAM s TO "+last)
 		appendsAgain(ctx, t, conn, "s")

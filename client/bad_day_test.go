@@ -148,3 +148,16 @@ func TestRejoinWaitsForQuickDisks(t *testing.T) {
 		}
 	})
 }
+
+// TestSlowAppendMovesNothing fails if partitions leave a healthy node because the first slow append has surprised them.
+func TestSlowAppendMovesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModelCluster(t)
+		_, claims := m.leadPartitions(t, 2)
+		m.sync.Store(int64(800 * time.Millisecond))
+		m.busy.Store(true)
+		if _, err := claims[0].Append(t.Context(), []byte("x")); err != nil || m.claims.Load() != 2 {
+			t.Errorf("%d moves: %v", m.claims.Load()-2, err)
+		}
+	})
+}

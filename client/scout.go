@@ -26,9 +26,25 @@ type scout struct {
 // question and of the CLAIM.
 const moveSteps, moveTrips = 4, 2
 
-// find returns when it is time to leave a session that has been silent since a time of now(), or when ctx ends. next is the
-// session to move to, if there is one.
-func (s *scout) find(ctx context.Context, silent *conn, since time.Duration) (next *conn) {
+// suspect is a session that the watchdog would leave.
+type suspect struct {
+	*conn
+	since time.Duration // it has been silent, by now()
+	why   error
+}
+
+// isAppending reports whether the node runs, and slow disks explain its silence. The append would then take as long on any
+// node. It usually waits for two syncs, and gets more while the lease allows that: the node may also be cut off from its peers.
+func (s suspect) isAppending(ctx context.Context, step time.Duration, canWait bool) bool {
+	limit := step * 5 / 2
+	if canWait {
+		limit *= 2
+	}
+	return s.why == errLate && now()-s.since < limit && answers(ctx, s.redial, step/2)
+}
+
+// find returns when it is time to leave a silent session, or when ctx ends. next is the session to move to, if there is one.
+func (s *scout) find(ctx context.Context, silent suspect) (next *conn) {
 	for pause := time.Duration(0); sleep(ctx, pause); pause = min(s.lease/20, time.Second) {
 		s.client.avoid(silent.host)
 		next, err := s.client.connect(ctx)
@@ -38,7 +54,7 @@ func (s *scout) find(ctx context.Context, silent *conn, since time.Duration) (ne
 		if err != nil {
 			continue
 		}
-		if s.prefers(ctx, next, silent, since) {
+		if s.prefers(ctx, next, silent) {
 			return next
 		}
 		s.client.avoid(next.host)
@@ -48,8 +64,8 @@ func (s *scout) find(ctx context.Context, silent *conn, since time.Duration) (ne
 }
 
 // prefers reports whether a move to next is the better bet.
-func (s *scout) prefers(ctx context.Context, next, silent *conn, since time.Duration) bool {
-	longSilent := now()-since > s.lease/2
+func (s *scout) prefers(ctx context.Context, next *conn, silent suspect) bool {
+	longSilent := now()-silent.since > s.lease/2
 	switch {
 	case longSilent && s.deadline() == forever:
 		return true // there is no lease to lose
@@ -57,12 +73,12 @@ func (s *scout) prefers(ctx context.Context, next, silent *conn, since time.Dura
 		return false // the other nodes stall, and a CLAIM would wait for them too
 	}
 	stop := context.AfterFunc(ctx, next.close)
-	return s.hasTimeFor(next, silent) && stop()
+	return s.movePays(ctx, next, silent) && stop()
 }
 
-// hasTimeFor reports whether a move to next would end in time. If the node has to test an idle disk before it tells
+// movePays reports whether a move to next would help, and end in time. If the node has to test an idle disk before it tells
 // its step, that wait counts as the move's first step, since the CLAIM then finds no sync under way.
-func (s *scout) hasTimeFor(next, silent *conn) bool {
+func (s *scout) movePays(ctx context.Context, next *conn, silent suspect) bool {
 	began := now()
 	if next.declare() != nil {
 		return false
@@ -73,9 +89,12 @@ func (s *scout) hasTimeFor(next, silent *conn) bool {
 		return false
 	}
 	s.noteStep(step)
-	cost := moveSteps*step + moveTrips*(asked-began)
+	cost, tested := moveSteps*step+moveTrips*(asked-began), min(now()-asked, step)
+	if canWait := now()+cost+s.lease/10 < s.deadline(); silent.isAppending(ctx, step, canWait) {
+		return false
+	}
 	// Slower syncs vary too much for the estimate, and the silent node is more likely slow than dead.
-	if cost <= s.lease/2 && max(asked, now()-step)+cost < s.deadline() {
+	if cost <= s.lease/2 && now()+cost-tested < s.deadline() {
 		return true
 	}
 	if int64(now()) >= s.client.nextStayNote.Load() {

@@ -164,10 +164,19 @@ func (s *silence) judge(waited time.Duration) {
 		s.leave(errLate, since)
 	case ok || c.signsOfLife.Load() != s.signs:
 		s.signs, s.alive = c.signsOfLife.Load(), now()-waited
-	case !s.probing.isRunning() && now()-max(s.began, s.alive) > probeAfter+time.Duration(c.probeDelay.Load()):
+	case !s.probing.isRunning() && now()-max(s.began, s.alive) > c.quietBeforeProbe(probeAfter):
 		timeout := probeAfter + min(2*c.handshake, time.Second)
 		s.probing.start(c, func(ctx context.Context) finding { return finding{verdict: c.probe(ctx, timeout)} })
 	}
+}
+
+// quietBeforeProbe is how long a silence goes without a probe. On slow nodes, a claim gives the probe more time, but cannot
+// afford to begin it much later too: a move needs most of the lease there.
+func (c *conn) quietBeforeProbe(probeAfter time.Duration) time.Duration {
+	if c.scout != nil {
+		probeAfter = min(probeAfter, max(c.scout.lease/20, claimProbeAfter))
+	}
+	return probeAfter + time.Duration(c.probeDelay.Load())
 }
 
 // leave gives the connection up, once its scout agrees.
@@ -177,7 +186,7 @@ func (s *silence) leave(why error, since time.Duration) {
 		s.verdict = why
 		return
 	}
-	s.scouting.start(c, func(ctx context.Context) finding { return finding{why, scout.find(ctx, c, since)} })
+	s.scouting.start(c, func(ctx context.Context) finding { return finding{why, scout.find(ctx, suspect{c, since, why})} })
 }
 
 // Write writes to the socket. If that blocks, Read notices the silence.

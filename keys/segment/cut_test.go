@@ -3,6 +3,7 @@ package segment
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"os"
 	"slices"
 	"testing"
@@ -17,7 +18,7 @@ func TestCut(t *testing.T) {
 		word := uint64(0xabcdef<<40 | id<<offsetBits)
 		return &Value{HasHash: true, Hash: Hash(word), HasRank: true, Rank: Rank{word}, Failed: id%100 == 50}
 	}
-	for _, whole := range []Segment{{Stream: 1}, {Stream: 1, Index: 7, Summarized: 8}} {
+	for _, whole := range []Segment{{Stream: 1}, {Stream: 1, Index: 7, Summarized: 8}, {Stream: 1, Index: 7, Summarized: 8, Gaps: MaxGaps}} {
 		dir, draft := Disk(t.TempDir()), NewDraft(whole, 0)
 		for id := replication.EntryID(1); id <= last; id++ {
 			draft.Add(replication.Position{ID: id}, valueOf(id))
@@ -52,6 +53,42 @@ func TestCut(t *testing.T) {
 	}
 }
 
+// A cut file and one that is built again have the same name. A mix of their blocks must hide no entry.
+func TestMixOfCutAndRebuilt(t *testing.T) {
+	const first, last = 2, 119 // 15 summaries and the one above them do not fit into a block
+	valueOf := func(id replication.EntryID) *Value {
+		return &Value{HasHash: true, Hash: 1 << offsetBits, HasRank: true, Rank: Rank{uint64(id % 4)}}
+	}
+	dir := Disk(t.TempDir())
+	build := func(after replication.EntryID) Segment {
+		draft := NewDraft(Segment{Stream: 1, Index: 7, Summarized: 8, Gaps: MaxGaps, After: replication.Position{ID: after}}, 0)
+		for id := after + 1; id <= last; id++ {
+			draft.Add(replication.Position{ID: id}, valueOf(id))
+		}
+		if err := draft.Write(dir); err != nil {
+			t.Fatal(err)
+		}
+		return draft.Segment
+	}
+	path := dir.path(build(first - 1).Name())
+	rebuilt, _ := os.ReadFile(path)
+	rest, err := Cut(t.Context(), dir, build(0), first)
+	mixed, _ := os.ReadFile(path)
+	copy(mixed, rebuilt[:len(rebuilt)-blockBytes])
+	if err := errors.Join(err, os.WriteFile(path, mixed, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	r := newReader(dir, rest, nil)
+	for id := rest.First(); id <= last; id++ {
+		if !finds(r, id, valueOf(id)) {
+			t.Fatalf("entry %d is not found", id)
+		}
+	}
+	if err := r.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
 func finds(r *Reader, id replication.EntryID, v *Value) bool {
 	first, last := r.segment.First(), r.segment.Last.ID
 	if v.Failed {
@@ -64,5 +101,5 @@ func finds(r *Reader, id replication.EntryID, v *Value) bool {
 			return !inRange
 		})
 	}
-	return inRange && slices.Contains(r.Append(nil, v.Hash, first, last, 100, false), id)
+	return inRange && slices.Contains(r.Append(nil, v.Hash, first, last, int(last), false), id)
 }

@@ -130,7 +130,7 @@ func (s Segment) records() int {
 
 func (s Segment) summaryBlocks() int {
 	_, total := s.summaryLevels()
-	return blocksOf(total * s.summaryWords())
+	return blocksOf(s.summaryStart(total))
 }
 
 func blocksOf(records int) int { return (records + blockRecords - 1) / blockRecords }

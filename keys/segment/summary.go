@@ -23,6 +23,20 @@ const (
 // summaryWords returns the size of a stored summary: Gaps + 1 intervals, of which some may be empty, and its flags.
 func (s Segment) summaryWords() int { return (s.Gaps+1)*intervalWords + 1 }
 
+// summaryStart returns the first word of summary n.
+//
+// Two files of the same name can have different summaries, if one was cut or merged and the other built at once. A search
+// may get blocks of both, from the cache or after a copy from two members. Either summary is right, but some intervals of
+// each would leave values out. So a summary with gaps never crosses the end of a block.
+func (s Segment) summaryStart(n int) int {
+	words := s.summaryWords()
+	if s.Gaps == 0 {
+		return n * words
+	}
+	perBlock := blockRecords / words
+	return n/perBlock*blockRecords + n%perBlock*words
+}
+
 // Rank stands for a value in comparisons: a greater value never has a lower rank, and equal values have the same.
 // Different values may share a rank too. The first word counts most.
 type Rank [4]uint64
@@ -133,6 +147,9 @@ func (w *writer) addSummaries(level []summary) {
 }
 
 func (w *writer) addSummary(s *summary) {
+	if words := (Segment{Gaps: w.gaps}).summaryWords(); w.gaps > 0 && w.filled+words > blockRecords { // see summaryStart
+		w.flush()
+	}
 	s.values.limit(w.gaps)
 	for n, in := range s.values.list[:w.gaps+1] {
 		if n >= s.values.count {
@@ -155,8 +172,8 @@ func (w *writer) addSummary(s *summary) {
 
 // summary reads the summary with a number.
 func (r *Reader) summary(n int) (s summary) {
-	words := r.segment.summaryWords()
-	word := func(i int) uint64 { return r.word(&r.summaries, n*words+i) }
+	start, words := r.segment.summaryStart(n), r.segment.summaryWords()
+	word := func(i int) uint64 { return r.word(&r.summaries, start+i) }
 	for at := 0; at < words-1; at += intervalWords {
 		var in interval
 		for i := range in.low {

@@ -35,7 +35,7 @@ func purgeMutants() []mutant {
 			old: "w.summaries[0] = anyValue", new: ""},
 		{name: "a purge hides the entries at its cut", dir: "keys/segment", file: "cut.go",
 			rests: "P1", test: test{"keys/segment", "TestCut"},
-			old: "w.summaries[0] = anyValue", new: "w.summaries[0] = noValues"},
+			old: "w.summaries[0] = anyValue", new: "w.summaries[0] = summary{}"},
 		{name: "a purge does not wait for hidden entries", dir: purge, file: "copies.go",
 			rests: "P2", test: test{purge, "TestPurgeWaitsForGrace"},
 			old: "return errHidden", new: "return nil"},

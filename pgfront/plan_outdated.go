@@ -116,7 +116,8 @@ func (s *session) checkUnpinned() error {
 	if s.unchecked == nil {
 		return nil
 	}
-	if s.catchUp(s.unchecked); s.isOutdated(s.unchecked) {
+	s.catchUp(s.unchecked)
+	if s.isOutdated(s.unchecked) {
 		return errOutdated
 	}
 	return nil

@@ -75,6 +75,6 @@ func pinMutants() []mutant {
 		{name: "pins: an outdated plan runs", dir: "pgfront", file: "plan_outdated.go", rests: existed,
 			test: test{"pgfront", "^TestLaggingNodeFindsColumns$"}, old: "return nil, errOutdated", new: "return sn, err"},
 		{name: "pins: RETURNING * trusts an old catalog", dir: "pgfront", file: "plan_outdated.go", rests: existed,
-			test: test{"pgfront", "^TestLaggingNodeReturnsColumns$"}, old: "s.catchUp(s.unchecked); ", new: ""},
+			test: test{"pgfront", "^TestLaggingNodeReturnsColumns$"}, old: "s.catchUp(s.unchecked)", new: ""},
 	}
 }

@@ -41,14 +41,8 @@ const (
 	// entries in flight.
 	Version10 ClusterVersion = 10
 	// Version11 adds tables with their counters, computed defaults, checks, indexes that count for the quota of stored
-	// bytes, purges, and the time of the last backup. Between nodes, it adds a read's question where a stream ends, and the term
-	// and commit that a sequencer tells its senders.
-	// Version11 is that of release 0.8.
-	// It adds the messages with which a read asks where a stream ends.
-	// It counts new indexes for the quota of stored bytes.
-	// It adds the term and the commit that a sequencer tells its senders.
-	// It adds tables with their counters, computed defaults, and checks.
-	// It adds gaps to the summaries of indexes.
+	// bytes, gaps in the summaries of indexes, purges, and the time of the last backup. Between nodes, it adds a read's
+	// question where a stream ends, and the term and commit that a sequencer tells its senders.
 	Version11 ClusterVersion = 11
 	// VersionNewest is the newest version that this program supports. Raise datadir.NewestFormat with it.
 	VersionNewest = Version11

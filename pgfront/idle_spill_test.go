@@ -86,7 +86,8 @@ func TestIdlePortalsSpill(t *testing.T) { enginetest.Run(t, testIdlePortalsSpill
 
 func testIdlePortalsSpill(t *testing.T) {
 	r := servePressed(t)
-	want := rowsAsText(t, r.other, idleQueries["sort"])
+	const query = "SELECT note, note, note, note, note FROM s ORDER BY -n" // more than a connection buffers
+	want := rowsAsText(t, r.other, query)
 	for _, first := range []uint32{1, 0} {
 		front := r.connect(0).PgConn().Frontend()
 		var got []string
@@ -109,7 +110,7 @@ func testIdlePortalsSpill(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		read(1, &pgproto3.Parse{Query: idleQueries["sort"]}, &pgproto3.Bind{}, &pgproto3.Execute{MaxRows: first}, &pgproto3.Flush{})
+		read(1, &pgproto3.Parse{Query: query}, &pgproto3.Bind{}, &pgproto3.Execute{MaxRows: first}, &pgproto3.Flush{})
 		synctest.Wait()
 		r.press(t)
 		read(len(want), &pgproto3.Execute{}, &pgproto3.Sync{})

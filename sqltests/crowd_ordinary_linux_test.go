@@ -105,6 +105,30 @@ func TestOrdinaryCrowds_Slow(t *testing.T) {
 	}
 }
 
+// TestLargeIdleCursors_Slow fails if cursors whose rows take several times the node's memory are refused, or leave no room
+// for an aggregate that cannot spill.
+func TestLargeIdleCursors_Slow(t *testing.T) {
+	longtest.Slow(t)
+	const opens = "BEGIN; DECLARE c CURSOR FOR %s; FETCH 20 c"
+	c, err := sqltests.StartSecureCluster(t.Context(), walleBinary(t), t.TempDir(), t.TempDir(), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	prepareChores(t, c)
+	queries := []string{"SELECT * FROM sales WHERE entry_id <= 15000 ORDER BY n DESC",
+		"SELECT a.note, b.note FROM sales a JOIN sales b USING (n) WHERE a.entry_id <= 15000 AND b.entry_id <= 15000"}
+	pool := mix{{sessions: 200}}.connect(t, c)[0]
+	for i, conn := range pool {
+		if err := runs(fmt.Sprintf(opens, queries[i%len(queries)]))(t.Context(), conn); err != nil {
+			t.Fatalf("cursor %d: %v", i, err)
+		}
+	}
+	if err := runs("SELECT cardinality(array_agg(note)) FROM sales WHERE entry_id <= 20000")(t.Context(), pool[0]); err != nil {
+		t.Error(err)
+	}
+}
+
 // service is how a program has served a mix.
 type service struct {
 	took time.Duration // the sum of the chores' times, so that one which mostly waits does not hide the others

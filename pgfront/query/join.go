@@ -188,6 +188,7 @@ func (s *joinSide) fetch(ctx context.Context) (row []Value, more bool) {
 		return row, true
 	}
 	if s.batches = s.rest.Next(ctx); !s.batches {
+		s.batch = nil // even an empty one keeps the pages of the scan in memory
 		return nil, false
 	}
 	return s.rest.Row(), true

@@ -102,3 +102,18 @@ func TestTLS(t *testing.T) {
 	_, err = conn.PgConn().ReceiveMessage(t.Context())
 	wantError(t, "an idle session", err, "57P05")
 }
+
+// A record of more than 8 KiB can make libpq's asynchronous interface hang.
+func TestTLSRecordsAreSmall(t *testing.T) {
+	s, ca := serveTLS(t)
+	conn := s.connectSecurely(ca).PgConn()
+	conn.Exec(t.Context(), "SELECT repeat('x', 1000) FROM generate_series(1, 500)")
+	buf := make([]byte, 1<<16)
+	for total := 0; total < 500_000; {
+		n, err := conn.Conn().Read(buf) // returns one record
+		if err != nil || n > 8<<10 {
+			t.Fatalf("a record has %d bytes: %v", n, err)
+		}
+		total += n
+	}
+}

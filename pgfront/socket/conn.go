@@ -3,11 +3,13 @@
 package socket
 
 import (
+	"bytes"
 	"crypto/tls"
 	"io"
 	"net"
 	"os"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -19,7 +21,8 @@ type Conn struct {
 	tls      *tls.Conn // nil before the handshake
 	below    *transport
 	sender   *sender
-	peeked   []byte // what HasInput has taken from tls
+	writing  sync.Mutex // held during writeTLS
+	peeked   []byte     // what HasInput has taken from tls
 
 	keepalive  Keepalive    // owned by the goroutine that calls Tune
 	maxSilence atomic.Int64 // of keepalive, in ns, for the goroutine that calls Dead
@@ -89,7 +92,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 	if c.tls == nil {
 		return c.sender.Write(p)
 	}
-	return c.tls.Write(p)
+	return c.writeTLS(p)
 }
 
 // CloseWrite tells the other end that nothing more will come.
@@ -120,10 +123,12 @@ func (c *Conn) Linger() {
 type transport struct {
 	net.Conn
 	sender     *sender
-	ahead      []byte       // was read before the handshake began
-	beforeRead func()       // nil except in AcceptTLS
-	polling    bool         // a read does not wait
-	timeout    atomic.Int64 // how long a write may make no progress, in ns; 0 is no limit
+	ahead      []byte        // was read before the handshake began
+	beforeRead func()        // nil except in AcceptTLS
+	polling    bool          // a read does not wait
+	corked     atomic.Bool   // another record follows at once
+	unsent     *bytes.Buffer // the records that wait for it, or nil
+	timeout    atomic.Int64  // how long a write may make no progress, in ns; 0 is no limit
 }
 
 func (t *transport) Read(p []byte) (int, error) {
@@ -141,7 +146,7 @@ func (t *transport) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func (t *transport) Write(p []byte) (int, error) {
+func (t *transport) send(p []byte) (int, error) {
 	rest, err := WriteWithin(t.sender, p, time.Duration(t.timeout.Load()))
 	if err != nil {
 		return len(p) - len(rest), err

@@ -18,7 +18,7 @@ func WriteWithin(conn net.Conn, messages []byte, timeout time.Duration) (rest []
 	if c, ok := conn.(*Conn); ok && c.tls != nil {
 		c.below.timeout.Store(int64(timeout))
 		defer c.below.timeout.Store(0)
-		_, err = c.tls.Write(messages)
+		_, err = c.writeTLS(messages)
 		return nil, err
 	}
 	if timeout == 0 {

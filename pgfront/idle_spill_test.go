@@ -63,6 +63,7 @@ func TestIdleCursorsSpill(t *testing.T) {
 	r := servePressed(t)
 	for name, query := range idleQueries {
 		conn := r.connect(0)
+		exec(t, conn, "SET temp_file_limit = '50MB'") // less than work_mem
 		want := rowsAsText(t, conn, query)
 		for _, declare := range []string{"BEGIN; DECLARE c SCROLL CURSOR FOR ", "DECLARE c SCROLL CURSOR WITH HOLD FOR "} {
 			exec(t, conn, declare+query)
@@ -79,6 +80,10 @@ func TestIdleCursorsSpill(t *testing.T) {
 			exec(t, conn, "CLOSE c", "ROLLBACK")
 		}
 	}
+	const spilled = "SELECT concat_ws(' ', temp_files > 0, temp_bytes > 0) FROM pg_stat_database WHERE datname = current_database()"
+	eventually(t, r.other, "t t", spilled)
+	exec(t, r.other, "SELECT pg_stat_reset()")
+	eventually(t, r.other, "f f", spilled)
 }
 
 // The same goes for a suspended portal, and for a result that its client has stopped reading.

@@ -115,6 +115,9 @@ func (q *querySession) StreamOptions(stream query.OID) []string {
 	return nil
 }
 
+// TempTotals is pgcatalog.SessionStreams'.
+func (q *querySession) TempTotals() (files, bytes int64) { return q.session.temp.Totals() }
+
 // ScanCounts is pgcatalog.SessionStreams'.
 func (q *querySession) ScanCounts() *pgcatalog.ScanCounts { return &q.session.server.scans }
 

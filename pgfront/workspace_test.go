@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
@@ -134,21 +134,21 @@ func TestWorkspaceOfIdleCursor(t *testing.T) {
 	exec(t, conn, "FETCH ALL c")
 }
 
-// An export whose client has stopped reading leaves its workspace to a query that waits.
+// An export gives up its workspace when its client stops reading, and can finish without it.
 func TestWorkspaceOfSlowExport(t *testing.T) {
-	n := serveFull(t)
-	freeOne := n.holdWorkspaces()
-	var exports []*pgconn.MultiResultReader
-	for range 3 { // more than freeOne makes room for
-		exports = append(exports, n.connect(0).PgConn().Exec(t.Context(), "SELECT repeat(min(n)::text, 2000) FROM s GROUP BY n"))
-	}
-	n.awaitWaiting(len(exports))
-	freeOne()
-	n.awaitWaiting(0)
-	for _, export := range exports {
-		if err := export.Close(); err != nil {
-			t.Error(err)
+	s := serve(t, 1)
+	conn := s.connect(0)
+	exec(t, conn, "CREATE STREAM s (n int)", "CLAIM STREAM s", "INSERT INTO s SELECT generate_series(1, 2000)")
+	export := conn.PgConn().ExecParams(t.Context(), "SELECT repeat(min(n)::text, 5000) FROM s GROUP BY n", nil, nil, nil, nil)
+	export.NextRow()
+	for began := time.Now(); s.servers[0].Workspaces() > 0; time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > 30*time.Second {
+			t.Error("the export keeps its workspace")
+			break
 		}
+	}
+	if tag, err := export.Close(); err != nil || tag.RowsAffected() != 2000 {
+		t.Errorf("got %v: %v", tag, err)
 	}
 }
 

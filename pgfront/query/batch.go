@@ -42,11 +42,9 @@ func feed(run *run, in Rows, batched bool, add func([][]Value) error) error {
 
 func (r *result) Batch(ctx context.Context, most int) [][]Value {
 	defer pgerror.Recover(&r.err)
-	if r.err != nil {
+	if !r.resume(ctx) {
 		return nil
 	}
-	r.run.Ledger.Resume()
-	r.run.Ctx = ctx
 	return relation.BatchOf(ctx, r.it, most)
 }
 

@@ -25,6 +25,7 @@ type run struct {
 	env                Env
 	shared             map[any]any       // materialized CTEs and uncorrelated subqueries, by their plan node
 	temp               *tempfile.File    // what work_mem does not hold; nil before there is any
+	spillPanic         error             // fails this statement, and not the one that has made it spill
 	hashWidth          int               // see hashedBits; 0 before the first call
 	snapshot           relation.Snapshot // nil: relations are read as they are
 	follows            bool              // the statement reads a tail
@@ -118,7 +119,7 @@ func (r *run) yieldingBudget(what string, site any) memory.Budget {
 // maySpill reports whether rows that fit into work_mem could go to a file instead, without a risk of an error.
 func (r *run) maySpill() bool {
 	ample := 4 * r.WorkMem // for several steps, and for the runs that a sort merges
-	return r.env.Temp != nil && !r.follows && r.tempFile().HasRoom(ample)
+	return !r.follows && r.tempFile().HasRoom(ample)
 }
 
 func (r *run) tempFile() *tempfile.File {
@@ -139,9 +140,10 @@ func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile { return r.tempFile
 // offerToSpill lets the node free what b counts while the statement waits for its client: see memory.Budget.Offer.
 func (r *run) offerToSpill(b memory.Budget, spill func(*tempfile.File) error) {
 	file := r.tempFile()
-	b.Offer(func() bool {
+	b.Offer(func(bytes int64) bool {
+		defer pgerror.Recover(&r.spillPanic)
 		defer r.Workspace.Repay()
-		return r.maySpill() && spill(file) == nil && file.FreeBuffers() == nil
+		return !r.follows && file.HasRoom(2*bytes) && spill(file) == nil && file.FreeBuffers() == nil
 	})
 }
 
@@ -214,12 +216,17 @@ type result struct {
 func (r *result) Next(ctx context.Context) (more bool) {
 	defer func() { more = more && r.err == nil }()
 	defer pgerror.Recover(&r.err)
-	if r.err != nil {
-		return false
-	}
+	return r.resume(ctx) && r.it.Next(ctx)
+}
+
+// resume reports whether the statement can go on.
+func (r *result) resume(ctx context.Context) bool {
 	r.run.Ledger.Resume()
 	r.run.Ctx = ctx
-	return r.it.Next(ctx)
+	if r.err == nil {
+		r.err = r.run.spillPanic
+	}
+	return r.err == nil
 }
 
 func (r *result) Row() []Value { return r.it.Row() }

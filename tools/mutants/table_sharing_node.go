@@ -51,7 +51,7 @@ func loanMutants() []mutant {
 		{name: "idle: a refusal comes before a spill", dir: dir, file: "limit.go",
 			rests: harmless, test: loans, old: "spilled := true", new: "spilled := false"},
 		{name: "idle: a running statement is spilled", dir: dir, file: "idle.go",
-			rests: harmless, test: loans, old: "idle.ledgers.Remove(l.element)", new: ""},
+			rests: harmless, test: loans, old: "l.Account.role.node.idle.remove(l)", new: ""},
 		{name: "idle: a spill skips the rows that were read ahead", dir: "pgfront/query/tempfile", file: "rows.go",
 			rests: harmless, test: test{"pgfront/query/tempfile", "^TestBacklog$"}, old: "r.at -= int64(len(r.unread))", new: ""},
 		{name: "loans: sorts keep their memory while readers wait", dir: dir, file: "budget.go",

@@ -19,8 +19,7 @@ import (
 
 // idleStatements are the parked statements of a node that have something to spill.
 type idleStatements struct {
-	spilling sync.Mutex   // held for each spill, so that nobody is refused memory that is about to be freed
-	freed    atomic.Int64 // bytes that were spilled since the last forced collection
+	freed atomic.Int64 // bytes that were spilled since the last forced collection
 
 	mu      sync.Mutex // guards ledgers
 	ledgers list.List  // of *Ledger, the longest idle first
@@ -32,17 +31,18 @@ type parking struct {
 	offers    map[any]offer // by site
 	element   *list.Element // in idleStatements.ledgers, or removed from it by a spill; nil while the statement runs
 	spilling  sync.Mutex    // held while another goroutine calls the offers
+	listed    bool          // element is in the list; idleStatements.mu guards it
 }
 
 // offer is a call of Budget.Offer.
 type offer struct {
-	spill func() bool
+	spill func(bytes int64) bool
 	left  int64 // bytes that stay in memory
 }
 
-// Offer says how to free what b counts while the statement is idle. Another goroutine calls spill, maybe
-// repeatedly. It reports whether it has succeeded; the statement must be able to go on in any case.
-func (b *Budget) Offer(spill func() bool) {
+// Offer says how to free what b counts while the statement is idle. Another goroutine calls spill with that
+// size, maybe repeatedly. It reports whether it has succeeded; the statement can go on in any case.
+func (b *Budget) Offer(spill func(bytes int64) bool) {
 	l := b.Ledger
 	if !l.resumable || l.Account == nil {
 		return
@@ -64,12 +64,9 @@ func (l *Ledger) Resume() {
 }
 
 func (l *Ledger) unpark() {
-	idle := &l.Account.role.node.idle
-	idle.mu.Lock()
-	idle.ledgers.Remove(l.element)
-	idle.mu.Unlock()
 	l.spilling.Lock()
 	defer l.spilling.Unlock()
+	l.Account.role.node.idle.remove(l)
 	l.element, l.Account.running = nil, append(l.Account.running, l)
 }
 
@@ -89,7 +86,7 @@ func (a *Account) Park() {
 	idle.mu.Lock()
 	defer idle.mu.Unlock()
 	for _, l := range a.running {
-		l.element = idle.ledgers.PushBack(l)
+		l.element, l.listed = idle.ledgers.PushBack(l), true
 	}
 	a.running = nil
 }
@@ -119,42 +116,53 @@ func (s *idleStatements) spill(role *Role, bytes int64) bool {
 	s.mu.Unlock()
 	total := int64(0)
 	for ; total < bytes && attempts > 0; attempts-- {
-		freed, found := s.spillOldest(role)
-		if !found {
+		l := s.oldest(role)
+		if l == nil {
 			break
 		}
-		total += freed
+		total += s.spillOne(l)
 	}
 	return total > 0
 }
 
-func (s *idleStatements) spillOldest(role *Role) (freed int64, found bool) {
-	s.spilling.Lock()
-	defer s.spilling.Unlock()
-	l := s.lockOldest(role)
-	if l == nil {
-		return 0, false
-	}
+// spillOne leaves a statement in the list until it has spilled. So others that need its memory wait for that, and are not
+// refused.
+func (s *idleStatements) spillOne(l *Ledger) (freed int64) {
+	l.spilling.Lock()
 	defer l.spilling.Unlock()
+	if !s.has(l) { // it was resumed or spilled meanwhile
+		return 0
+	}
 	for site, o := range l.offers {
-		if o.spill() {
+		if o.spill(l.counted(site)) {
 			freed += l.lower(site, o.left)
 		}
 	}
 	s.freed.Add(freed)
-	return freed, true
+	s.remove(l)
+	return freed
 }
 
-// lockOldest removes a ledger from the list, and returns it with its spilling held.
-func (s *idleStatements) lockOldest(role *Role) *Ledger {
+func (s *idleStatements) oldest(role *Role) *Ledger {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for e := s.ledgers.Front(); e != nil; e = e.Next() {
 		if l := e.Value.(*Ledger); role == nil || l.role() == role {
-			s.ledgers.Remove(e)
-			l.spilling.Lock()
 			return l
 		}
 	}
 	return nil
+}
+
+func (s *idleStatements) has(l *Ledger) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return l.listed
+}
+
+func (s *idleStatements) remove(l *Ledger) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ledgers.Remove(l.element)
+	l.listed = false
 }

@@ -19,7 +19,7 @@ func TestIdleStatementsSpill(t *testing.T) {
 		ledger.Resume()
 		sort := Budget{Node: l, Ledger: ledger, WorkMem: 64 * mib}
 		sort.Fits(10 * mib)
-		sort.Offer(func() bool {
+		sort.Offer(func(int64) bool {
 			spilled, heap = append(spilled, i), heap-10*mib
 			return true
 		})

@@ -34,6 +34,12 @@ func (l *Ledger) set(site any, bytes, spare int64) error {
 	return nil
 }
 
+func (l *Ledger) counted(site any) int64 {
+	l.Account.mu.Lock()
+	defer l.Account.mu.Unlock()
+	return l.sites[site]
+}
+
 // lower counts at most so many bytes for a site, and returns the difference.
 func (l *Ledger) lower(site any, most int64) int64 {
 	l.Account.mu.Lock()

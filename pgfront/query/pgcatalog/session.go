@@ -73,6 +73,8 @@ type SessionObjects interface {
 // SessionStreams may be implemented by a Session whose node knows more of streams than a plan needs.
 type SessionStreams interface {
 	ScanCounts() *ScanCounts
+	// TempTotals is temp_files and temp_bytes of the node, since its start.
+	TempTotals() (files, bytes int64)
 	// MustBeSuperuser returns the error of a function for superusers, if the current role is none.
 	MustBeSuperuser(function string) error
 	// StreamOptions is pg_class.reloptions; nil if the stream has none.

@@ -60,9 +60,7 @@ func listDatabaseStats(cat Catalog) []record {
 		rec := noCounts(cat, "pg_stat_database")
 		rec["datid"], rec["datname"] = db["oid"], db["datname"]
 		if i == 0 { // the others are clusters with sessions and entries of their own
-			if reset := cat.lastReset(); reset != nil {
-				rec["stats_reset"] = datum.Time(reset.at)
-			}
+			cat.setSinceReset(rec)
 			rec["tup_inserted"], rec["numbackends"] = datum.Int(appended), datum.Int(int64(len(cat.rowsOf("walle", "sessions"))))
 		}
 		list = append(list, rec)

@@ -1,6 +1,7 @@
 package pgcatalog
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 type statisticsReset struct {
 	at    time.Time
 	tails map[int64]int64 // by stream_id. Inserted rows have no counter: they follow from the last entry_id
+
+	tempFiles, tempBytes int64
 }
 
 // ResetStatistics is pg_stat_reset, for this node.
@@ -26,6 +29,7 @@ func (cat Catalog) ResetStatistics() error {
 	for _, stream := range cat.rowsOf("walle", "streams") {
 		reset.tails[stream["stream_id"].Int()] = stream["tail_entry_id"].Int()
 	}
+	reset.tempFiles, reset.tempBytes = s.TempTotals()
 	s.ScanCounts().reset.Store(reset)
 	for _, count := range s.ScanCounts().byOID.Range {
 		count.(*atomic.Int64).Store(0)
@@ -39,6 +43,18 @@ func (cat Catalog) lastReset() *statisticsReset {
 		return s.ScanCounts().reset.Load()
 	}
 	return nil
+}
+
+// setSinceReset fills in stats_reset and the temporary files in a row of pg_stat_database.
+func (cat Catalog) setSinceReset(rec record) {
+	s, ok := cat.Session.(SessionStreams)
+	if !ok {
+		return
+	}
+	reset := cmp.Or(cat.lastReset(), &statisticsReset{at: cat.Session.ServerStart()})
+	files, bytes := s.TempTotals()
+	rec["temp_files"], rec["temp_bytes"] = datum.Int(files-reset.tempFiles), datum.Int(bytes-reset.tempBytes)
+	rec["stats_reset"] = datum.Time(reset.at)
 }
 
 // inserted is n_tup_ins for a row of walle.streams.

@@ -3,7 +3,6 @@ package tempfile
 import (
 	"context"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
@@ -51,7 +50,6 @@ func (b *Backlog) takeNext() (row []datum.Value, ok bool) {
 
 // Spill moves the unread rows to f. After an error, the rest of them stays in memory, and none is lost.
 func (b *Backlog) Spill(f *File) error {
-	defer pgerror.Recover(&b.takeErr) // a bug fails this statement, and not the one that needs its memory
 	for row, ok := b.takeNext(); ok; row, ok = b.takeNext() {
 		if b.spilled == nil {
 			b.spilled = f.NewRowFile(nil).LastRows()

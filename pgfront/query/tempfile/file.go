@@ -33,6 +33,9 @@ func (f *File) NewRowFile(s *Spilled) *RowFile { return &RowFile{in: f, spilled:
 
 // HasRoom reports whether so many bytes would stay well within the limits.
 func (f *File) HasRoom(bytes int64) bool {
+	if f.space == nil {
+		return false
+	}
 	mayOpen := f.file != nil || f.space.files.Load() < filesOfRole/2
 	return mayOpen && (f.limit < 0 || f.limit >= bytes) && f.space.hasRoom(bytes)
 }
@@ -57,6 +60,7 @@ func (f *File) open() (err error) {
 		f.space.files.Add(-1)
 		return tempError("create", err)
 	}
+	f.space.totals.files.Add(1)
 	if err := os.Remove(f.file.Name()); err != nil {
 		return tempError("remove", err)
 	}

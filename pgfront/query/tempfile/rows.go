@@ -55,6 +55,7 @@ func (l *RowFile) writeTail(left int) error {
 		}
 		rest, l.room = rest[size:], l.room-size
 		l.spilled.wrote(size)
+		l.in.space.totals.bytes.Add(size)
 	}
 	return nil
 }

@@ -12,13 +12,24 @@ import (
 // Space is where all statements of a process put the rows for which they have no memory: files
 // without a name, which are gone with their statement or the process. Any goroutine may use it.
 type Space struct {
-	dir   string
-	room  func() (int64, error) // how much is free for such files and all else
-	bytes atomic.Int64
-	seed  maphash.Seed // of the keys by which rows are divided
+	dir    string
+	room   func() (int64, error) // how much is free for such files and all else
+	bytes  atomic.Int64
+	seed   maphash.Seed // of the keys by which rows are divided
+	totals *totals      // shared with all parts
 
 	whole *Space       // of which this is one role's part; nil if it is the whole
 	files atomic.Int64 // that are open in a part
+}
+
+type totals struct{ files, bytes atomic.Int64 }
+
+// Totals returns how many files were ever created, and how many bytes were written to them. s may be nil.
+func (s *Space) Totals() (files, bytes int64) {
+	if s == nil {
+		return 0, 0
+	}
+	return s.totals.files.Load(), s.totals.bytes.Load()
 }
 
 // filesOfRole is how many files one role may have open. They come from the same limit of the process as the store's.
@@ -29,7 +40,7 @@ func (s *Space) ForRole() *Space {
 	if s == nil {
 		return nil
 	}
-	return &Space{dir: s.dir, room: s.room, seed: s.seed, whole: s}
+	return &Space{dir: s.dir, room: s.room, seed: s.seed, totals: s.totals, whole: s}
 }
 
 // add counts bytes more, or fewer. It returns how much of the disk must stay free for them.
@@ -54,7 +65,7 @@ func (s *Space) addFile() error {
 // NewSpace puts files into dir, which is there. They take no more than room leaves besides: half of what
 // was free before.
 func NewSpace(dir string, room func() (int64, error)) *Space {
-	return &Space{dir: dir, room: room, seed: maphash.MakeSeed()}
+	return &Space{dir: dir, room: room, seed: maphash.MakeSeed(), totals: new(totals)}
 }
 
 // hasRoom reports whether so many bytes more would stay well within the limits.

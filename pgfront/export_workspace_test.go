@@ -1,0 +1,11 @@
+package pgfront
+
+import "github.com/walle-log/walle/pgfront/query/memory"
+
+// Workspaces returns how many long statements hold a workspace.
+func (s *Server) Workspaces() (n int64) {
+	for _, session := range s.sessionsNow() {
+		n += session.account.Borrowed(memory.Work) / memory.WorkspaceBytes
+	}
+	return n
+}

@@ -50,12 +50,16 @@ func (c *conn) close() {
 // declare tells the node, before the first claim, what it may trust this package to do. It takes a statement, because
 // pools refuse unknown settings at the login. A pool also closes sessions without being asked, so a Terminate only means
 // "release" without one. PgBouncer gives itself away by reporting a pid of its own.
+//
+// It also raises the default of append_timeout to maxHoldUp. An append that times out on slow disks forces a move, which
+// takes longer still.
 func (c *conn) declare() error {
 	if c.declared {
 		return nil
 	}
 	_, err := c.query("SELECT set_config('walle_client.checks_gaps', 'on', false), "+
-		"set_config('walle_client.closes_to_release', (pg_backend_pid() = $1::bigint)::text, false)", c.pid)
+		"set_config('walle_client.closes_to_release', (pg_backend_pid() = $1::bigint)::text, false), "+
+		"CASE WHEN current_setting('append_timeout') = '10s' THEN set_config('append_timeout', $2, false) END", c.pid, maxHoldUp)
 	c.declared = err == nil
 	return err
 }

@@ -117,3 +117,25 @@ func TestLocalIdentify(t *testing.T) {
 		t.Errorf("reads are %s: %v", shown.row, err)
 	}
 }
+
+// TestClaimAppendTimeout fails if a claim's appends keep the default timeout, or lose one that the user has chosen.
+func TestClaimAppendTimeout(t *testing.T) {
+	for given, want := range map[string]string{"": "30s", "append_timeout=1h": "1h"} {
+		c, err := New(given) // TestMain names the cluster
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		var shown result
+		err = c.borrow(t.Context(), func(conn *conn) (err error) {
+			if err := conn.declare(); err != nil {
+				return err
+			}
+			shown, err = conn.query("SHOW append_timeout")
+			return err
+		})
+		if err != nil || string(shown.row[0]) != want {
+			t.Errorf("with %q, the timeout is %s: %v", given, shown.row, err)
+		}
+	}
+}

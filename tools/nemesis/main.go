@@ -81,7 +81,7 @@ func (o options) allSchedules() map[string]schedule {
 	// No node is killed on an island, because a node does not start to serve without the catalog.
 	const island = "-workloads kv,writers,shared -streams 2 -pace 100ms -faults kv-kill,kv-pause,kv-wipe,pause"
 	const slow = "-workloads leaders,go-leader,many-leaders -lease 10s -node-flags= " +
-		"-faults slow-*,crawl-*,bad-*,leaders-*,members,drain-fully,deploy"
+		"-faults slow-*,crawl-*,bad-disks,bad-links,leaders-*,members,drain-fully,deploy"
 	return map[string]schedule{
 		"slow":    {campaign.Slow, slow},
 		"island":  {campaign.Island, island},

@@ -10,28 +10,15 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-func arrayLength(_ *Call, a, dim Value) (Value, error) {
-	d := a.Array().Dims
-	if dim.Int() < 1 || dim.Int() > int64(len(d)) {
-		return Value{}, nil
+// ofDimension makes a function of one dimension of an array. It is null if the array lacks that dimension.
+func ofDimension(f func(lower, length int64) int64) Fn2 {
+	return func(_ *Call, a, dim Value) (Value, error) {
+		d, i := a.Array().Dims, dim.Int()-1
+		if i < 0 || i >= int64(len(d)) {
+			return Value{}, nil
+		}
+		return datum.Int(f(int64(d[i].Lower), int64(d[i].Len))), nil
 	}
-	return datum.Int(int64(d[dim.Int()-1].Len)), nil
-}
-
-func arrayLower(_ *Call, a, dim Value) (Value, error) {
-	d := a.Array().Dims
-	if dim.Int() < 1 || dim.Int() > int64(len(d)) {
-		return Value{}, nil
-	}
-	return datum.Int(int64(d[dim.Int()-1].Lower)), nil
-}
-
-func arrayUpper(_ *Call, a, dim Value) (Value, error) {
-	d := a.Array().Dims
-	if dim.Int() < 1 || dim.Int() > int64(len(d)) {
-		return Value{}, nil
-	}
-	return datum.Int(int64(d[dim.Int()-1].Lower) + int64(d[dim.Int()-1].Len) - 1), nil
 }
 
 func arrayNdims(_ *Call, a Value) (Value, error) {
@@ -49,12 +36,12 @@ func arrayOrEmpty(v Value, t OID) *datum.Array {
 	return v.Array()
 }
 
-// extended appends elements to a one-dimensional array, keeping its lower bound.
-func extended(a *datum.Array, elems []Value) (Value, error) {
+// extended puts elements around a one-dimensional array, keeping its lower bound.
+func extended(before []Value, a *datum.Array, after []Value) (Value, error) {
 	if len(a.Dims) > 1 {
 		return Value{}, pgerror.Newf(pgerrcode.DataException, "argument must be empty or one-dimensional array")
 	}
-	out := &datum.Array{Elem: a.Elem, Elems: append(append([]Value(nil), a.Elems...), elems...)}
+	out := &datum.Array{Elem: a.Elem, Elems: slices.Concat(before, a.Elems, after)}
 	out.Dims = []datum.Dim{{Len: int32(len(out.Elems)), Lower: 1}}
 	if len(a.Dims) == 1 {
 		out.Dims[0].Lower = a.Dims[0].Lower
@@ -63,20 +50,11 @@ func extended(a *datum.Array, elems []Value) (Value, error) {
 }
 
 func arrayAppend(c *Call, v []Value) (Value, error) {
-	return extended(arrayOrEmpty(v[0], c.Types[0]), v[1:])
+	return extended(nil, arrayOrEmpty(v[0], c.Types[0]), v[1:])
 }
 
 func arrayPrepend(c *Call, v []Value) (Value, error) {
-	a := arrayOrEmpty(v[1], c.Types[1])
-	if len(a.Dims) > 1 {
-		return Value{}, pgerror.Newf(pgerrcode.DataException, "argument must be empty or one-dimensional array")
-	}
-	out := &datum.Array{Elem: a.Elem, Elems: append([]Value{v[0]}, a.Elems...)}
-	out.Dims = []datum.Dim{{Len: int32(len(out.Elems)), Lower: 1}}
-	if len(a.Dims) == 1 {
-		out.Dims[0].Lower = a.Dims[0].Lower
-	}
-	return datum.BoundedArray(out)
+	return extended(v[:1], arrayOrEmpty(v[1], c.Types[1]), nil)
 }
 
 // arrayCat joins two arrays of one shape, or adds a row to an array of one dimension more.
@@ -387,8 +365,11 @@ func trimArray(_ *Call, a, n Value) (Value, error) {
 
 func arrayFunctions() map[string]any {
 	return map[string]any{
-		"array_length": Fn2(arrayLength), "array_lower": Fn2(arrayLower), "array_upper": Fn2(arrayUpper), "array_ndims": Fn1(arrayNdims),
-		"array_dims": Fn1(arrayDims), "array_cardinality": int1(cardinality), "trim_array": Fn2(trimArray),
+		"array_length": ofDimension(func(_, length int64) int64 { return length }),
+		"array_lower":  ofDimension(func(lower, _ int64) int64 { return lower }),
+		"array_upper":  ofDimension(func(lower, length int64) int64 { return lower + length - 1 }),
+		"array_ndims":  Fn1(arrayNdims),
+		"array_dims":   Fn1(arrayDims), "array_cardinality": int1(cardinality), "trim_array": Fn2(trimArray),
 		"array_append": FnN(arrayAppend), "array_prepend": FnN(arrayPrepend), "array_cat": FnN(arrayCat),
 		"array_position": FnN(arrayPosition), "array_position_start": FnN(arrayPosition), "array_positions": FnN(arrayPositions),
 		"array_remove": FnN(arrayRemove), "array_replace": FnN(arrayReplace),

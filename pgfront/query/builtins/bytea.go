@@ -6,7 +6,6 @@ import (
 	"crypto/sha512"
 	"encoding/base64"
 	"encoding/hex"
-	"math"
 	"math/bits"
 	"strings"
 
@@ -35,18 +34,9 @@ func cutBytes(s string, from, to int64) string {
 }
 
 func byteaOverlay(_ *Call, v []Value) (Value, error) {
-	s, with, start := v[0].Str(), v[1].Str(), v[2].Int()
-	n := int64(len(with))
-	if len(v) > 3 {
-		n = v[3].Int()
-	}
-	if start <= 0 {
-		return Value{}, pgerror.Newf(pgerrcode.SubstringError, "negative substring length not allowed")
-	}
-	if start+n > math.MaxInt32 || start+n < math.MinInt32 {
-		return Value{}, pgerror.Newf(pgerrcode.NumericValueOutOfRange, "integer out of range")
-	}
-	return datum.String(cutBytes(s, 1, start) + with + cutBytes(s, start+n, int64(len(s))+1)), nil
+	s, with := v[0].Str(), v[1].Str()
+	start, end, err := overlaid(v, len(with))
+	return datum.String(cutBytes(s, 1, start) + with + cutBytes(s, end, int64(len(s))+1)), err
 }
 
 func byteaPos(_ *Call, s, sub Value) (Value, error) {

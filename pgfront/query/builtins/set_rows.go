@@ -10,16 +10,7 @@ type SetRows func() (row []Value, ok bool, err error)
 func NoRows() ([]Value, bool, error) { return nil, false, nil }
 
 // RowsOnce makes one row.
-func RowsOnce(row []Value) SetRows {
-	done := false
-	return func() ([]Value, bool, error) {
-		if done {
-			return nil, false, nil
-		}
-		done = true
-		return row, true, nil
-	}
-}
+func RowsOnce(row []Value) SetRows { return tableRows([][]Value{row}) }
 
 // one makes a row of one value.
 func one(v Value) []Value { return []Value{v} }

@@ -61,24 +61,28 @@ func textSubstrRest(_ *Call, s, start Value) (Value, error) {
 	return datum.String(out), err
 }
 
-func textOverlay(_ *Call, v []Value) (Value, error) {
-	s, with, start := v[0].Str(), v[1].Str(), v[2].Int()
-	n := int64(utf8.RuneCountInString(with))
+// overlaid returns the positions that overlay replaces. length is that of the replacement.
+func overlaid(v []Value, length int) (start, end int64, err error) {
+	start, end = v[2].Int(), v[2].Int()+int64(length)
 	if len(v) > 3 {
-		n = v[3].Int()
+		end = start + v[3].Int()
 	}
 	if start <= 0 {
-		return Value{}, pgerror.Newf(pgerrcode.SubstringError, "negative substring length not allowed")
+		err = pgerror.Newf(pgerrcode.SubstringError, "negative substring length not allowed")
+	} else if end > math.MaxInt32 {
+		err = pgerror.Newf(pgerrcode.NumericValueOutOfRange, "integer out of range")
 	}
-	if start+n > math.MaxInt32 || start+n < math.MinInt32 {
-		return Value{}, pgerror.Newf(pgerrcode.NumericValueOutOfRange, "integer out of range")
-	}
-	head, err := cutText(s, 1, start-1, true)
+	return start, end, err
+}
+
+func textOverlay(_ *Call, v []Value) (Value, error) {
+	s, with := v[0].Str(), v[1].Str()
+	start, end, err := overlaid(v, utf8.RuneCountInString(with))
 	if err != nil {
 		return Value{}, err
 	}
-	tail, err := cutText(s, start+n, 0, false)
-	return datum.String(head + with + tail), err
+	tail, err := cutText(s, end, 0, false)
+	return datum.String(s[:datum.ByteOffset(s, min(int(start-1), len(s)))] + with + tail), err
 }
 
 // textPos is the position in characters, 0 if it is not there.

@@ -178,33 +178,21 @@ func scaleTime(c *Call, v, typmod Value) (Value, error) {
 }
 
 // atZone makes timezone(zone, timestamptz) and its inverse.
-func atZone(convert func(us int64, c *Call, zone string) (int64, error)) Fn2 {
+func atZone(convert func(*datum.ZoneClock, int64, *time.Location) int64) Fn2 {
 	return func(c *Call, zone, t Value) (Value, error) {
 		if !isFinite(t) {
 			return t, nil
 		}
-		us, err := convert(t.Micros(), c, zone.Str())
-		if err == nil && us != datum.Infinity && us != datum.NegInfinity && !datum.ValidTimestamp(us) {
+		loc, err := c.zoneOf(zone.Str())
+		if err != nil {
+			return Value{}, err
+		}
+		us := convert(&c.clock, t.Micros(), loc)
+		if us != datum.Infinity && us != datum.NegInfinity && !datum.ValidTimestamp(us) {
 			err = pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range")
 		}
 		return datum.Micros(us), err
 	}
-}
-
-func toZone(us int64, c *Call, zone string) (int64, error) {
-	loc, err := c.zoneOf(zone)
-	if err != nil {
-		return 0, err
-	}
-	return c.clock.ToLocal(us, loc), nil
-}
-
-func fromZone(us int64, c *Call, zone string) (int64, error) {
-	loc, err := c.zoneOf(zone)
-	if err != nil {
-		return 0, err
-	}
-	return c.clock.FromLocal(us, loc), nil
 }
 
 // atOffset is AT TIME ZONE with an interval.
@@ -374,7 +362,7 @@ func timeFunctions() map[string]any {
 		"timestamp_timestamptz": Fn1(localToZoned), "timestamptz_timestamp": Fn1(zonedToLocal),
 		"timestamp_time": Fn1(timeOfDay), "timestamptz_time": after(zonedToLocal, timeOfDay),
 		"timestamp_scale": Fn2(scaleTime), "timestamptz_scale": Fn2(scaleTime), "time_scale": Fn2(scaleTime),
-		"timestamptz_zone": atZone(toZone), "timestamp_zone": atZone(fromZone),
+		"timestamptz_zone": atZone((*datum.ZoneClock).ToLocal), "timestamp_zone": atZone((*datum.ZoneClock).FromLocal),
 		"timestamptz_izone": atOffset(1), "timestamp_izone": atOffset(-1),
 		"float8_timestamptz": Fn1(epochToZoned),
 		"make_date":          Fn3(makeDate), "make_time": Fn3(makeTime), "make_timestamp": FnN(makeTimestamp),

@@ -14,14 +14,7 @@ func outOfInput() error {
 }
 
 // finite makes a function that is not defined at infinity.
-func finite(f func(float64) float64) Fn1 {
-	return func(_ *Call, a Value) (Value, error) {
-		if math.IsInf(a.Float(), 0) {
-			return Value{}, outOfInput()
-		}
-		return datum.Float(f(a.Float())), nil
-	}
-}
+func finite(f func(float64) float64) Fn1 { return within(f, -math.MaxFloat64, math.MaxFloat64) }
 
 // Sine and its kin in degrees, scaled so that they are exact at multiples of 30 degrees, the
 // way PostgreSQL does it.

@@ -16,6 +16,7 @@ type link struct {
 	scan    *scanRows
 	terms   []term // their operands are over the scan's row, and their values over the joined row
 	tried   bool
+	back    *link // in place of scan: the link thins out back.short, a side below long that has been read
 }
 
 // addLinks adds the links from one side, and from the relations that are joined in it, to the other side.
@@ -33,6 +34,10 @@ func (it *joinRows) addLinks(side *joinSide) {
 		columns[side][side.at+index], columns[source][side.at+index] = index, at
 	}
 	for _, short := range sources {
+		back := &link{join: it, short: short, columns: columns[short]}
+		if short != side && !side.all && !side.other.follows && back.knownKeys() != nil {
+			it.links = append(it.links, &link{join: it, long: side, short: side.other, back: back})
+		}
 		for _, cond := range it.node.conds {
 			l := &link{join: it, long: side.other, short: short, columns: columns[short]}
 			t, stops := termOf(cond, l.knows), isVolatile
@@ -59,6 +64,40 @@ func (it *joinRows) addLink(l *link, terms ...term) {
 func (l *link) knows(e expr) bool {
 	_, lists := e.(*subqueryValues)
 	return !mayHaveEffects(e) && !lists && hint{cond: e}.readsOnly(func(column int) bool { _, ok := l.columns[column]; return ok })
+}
+
+// knownKeys returns the keys of the join that follow from a row of the short side.
+func (l *link) knownKeys() (keys []joinKey) {
+	for _, k := range l.join.node.keys {
+		if l.knows(k.left) || l.knows(rebase(k.right, l.join.node.leftWidth)) {
+			keys = append(keys, k)
+		}
+	}
+	return keys
+}
+
+// thin drops the rows of back.short whose keys the short side lacks. It leaves a key's error to the join.
+func (l *link) thin() (dropped bool) {
+	it, keys, side := l.join, l.back.knownKeys(), l.back.short
+	var wanted rowIndex
+	for i := range l.short.rows {
+		it.f.row = l.short.unpacked(i)
+		key, _, err := keyOver(keys, l.short.at > 0, &it.f, nil)
+		if err != nil || it.f.run.Tick() != nil {
+			return false
+		}
+		wanted.add(key)
+	}
+	kept := side.rows[:0]
+	for i, row := range side.rows {
+		l.back.load(i)
+		it.f.row = it.out[l.long.at:]
+		if key, ok, err := keyOver(keys, l.long.at > 0, &it.f, nil); err != nil || ok && wanted.first(key) >= 0 {
+			kept = append(kept, row)
+		}
+	}
+	side.rows, dropped = kept, len(kept) < len(side.rows)
+	return dropped
 }
 
 // overScan returns what a term says about the link's scan, which is the first one that can answer a part of it.

@@ -15,8 +15,9 @@ import (
 // A scan that has begun cannot be narrowed, so the choice may be wrong. But any other choice would have read a side that
 // costs at least as much. So neither the written order nor an index that finds too much makes a join much slower.
 func (it *joinRows) seek() {
-	for links := it.allLinks(); ; {
-		if links = slices.DeleteFunc(links, (*link).isSpent); len(links) == 0 {
+	for all := it.allLinks(); ; {
+		links := slices.DeleteFunc(slices.Clone(all), (*link).isIdle)
+		if len(links) == 0 {
 			return
 		}
 		l := slices.MinFunc(links, func(a, b *link) int { return cmp.Compare(a.cost(), b.cost()) })
@@ -24,10 +25,15 @@ func (it *joinRows) seek() {
 		if !l.short.endsSoon(it.f.run) {
 			continue
 		}
-		if l.scan.guard == l && !l.join.node.inferred {
+		switch {
+		case l.back == nil && l.scan.guard == l && !l.join.node.inferred:
 			l.scan.narrow(l.locate())
-		} else {
+		case l.back == nil:
 			l.scan.narrowInferred(l.locate())
+		case l.thin():
+			for _, again := range all { // fewer rows look up fewer entries
+				again.tried = again.tried && again.short != l.back.short
+			}
 		}
 		if l.short == l.long.other && l.long.join() != nil {
 			l.join.fillSieves(l.short, l.long)
@@ -35,8 +41,13 @@ func (it *joinRows) seek() {
 	}
 }
 
-// isSpent reports whether it is too late for a link. A join that has begun may have moved the rows of its sides to files.
-func (l *link) isSpent() bool { return l.tried || l.short.begun || !l.scan.mayNarrow() }
+// isIdle reports whether a link is of no use now. A join that has begun may have moved the rows of its sides to files.
+func (l *link) isIdle() bool {
+	if l.back != nil {
+		return l.tried || l.short.begun || l.back.short.begun || l.back.short.rest != nil
+	}
+	return l.tried || l.short.begun || !l.scan.mayNarrow()
+}
 
 // allLinks returns the links of a join, which may be nil, and of the joins below it.
 func (it *joinRows) allLinks() []*link {
@@ -102,7 +113,7 @@ func (s *joinSide) cost() (entries float64) {
 	rows, _ := below(s.rest, nil, nil)
 	switch r := rows.(type) {
 	case *scanRows:
-		if r.guard != nil && !r.guard.isSpent() && !r.guard.short.isLong() {
+		if r.guard != nil && !r.guard.isIdle() && !r.guard.short.isLong() {
 			return math.Inf(1)
 		}
 		if r.candidates() > 0 {

@@ -50,6 +50,8 @@ func TestWhereToRead(t *testing.T) {
 		{"s e join s x on e.entry_id > x.entry_id where x.entry_id = 1995", "5", 6},
 		{"s left join (values (200)) v(id) on entry_id between id and id + 1", "1900", keptEntries},
 		{"(values (200), (null), (900)) v(id) left join s on entry_id between id and id + 1", "5", 4},
+		{"s join (values (200), (1998)) a(id) on entry_id > id join (values (1998)) b(id) using (id)", "2", 2},
+		{"s join (values (200), (1998)) a(id) on entry_id > id left join (values (1998)) b(id) using (id)", "1802", 1800},
 	} {
 		c.sql = "select count(*) from " + c.sql
 		c.check(t, Env{})

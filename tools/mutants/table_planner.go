@@ -18,6 +18,8 @@ func plannerMutants() []mutant {
 			test: test{dir, "^TestJoinPlanning$"}, old: "[]bool{inOrder, true}", new: "[]bool{false, true}"},
 		{name: "a join narrows the side whose rows it must all return", dir: dir, file: "join_seek.go", rests: rests,
 			test: test{dir, "^TestWhereToRead$"}, old: " && !side.other.all", new: ""},
+		{name: "a join thins the side whose rows it must all return", dir: dir, file: "join_link.go", rests: rests,
+			test: test{dir, "^TestWhereToRead$"}, old: " && !side.all", new: ""},
 		{name: "a subquery's result is remembered for other rows", dir: dir, file: "subquery_memo.go", rests: rests,
 			test: test{dir, "^TestJoinPlanning$"}, old: "m.key[:0], m.reads)", new: "m.key[:0], nil)"},
 	}

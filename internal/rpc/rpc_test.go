@@ -58,6 +58,7 @@ func TestReleasedMethods(t *testing.T) {
 		{ArchiveLacks, "archive/lacks", 2, none},
 		{ArchiveAcquired, "archive/acquired", 2, none},
 		{ArchiveOwned, "archive/owned", 2, none},
+		{Purge, "purge", 2, none},
 		{Health, "health", 2, none},
 		{Metrics, "metrics", 0, none},
 		{Sessions, "sessions", 2, none},

@@ -38,8 +38,10 @@ func TestIdleProbeReachesDisk(t *testing.T) {
 		if !probe(0) {
 			t.Error("a quick disk does not sync")
 		}
-		if probe(hung) || probe(hung) {
-			t.Error("a hung disk syncs")
+		for range 2 { // a second hang must not pass for a steady pace
+			if probe(hung) {
+				t.Error("a hung disk syncs")
+			}
 		}
 		probe(slow)
 		if !probe(slow) {

@@ -38,7 +38,7 @@ func compareScans(b *testing.B, fill func(*benchServer)) {
 	for i, memory := range []string{"512MiB", "24GiB"} { // the second only allows a large cache
 		c := cluster(b, 1)
 		restartWith(b, c, "--memory", memory)
-		s := &benchServer{conn: connect(b, c.DSN(1)), pid: c.PID(1)}
+		s := &benchServer{name: "walle", conn: connect(b, c.DSN(1)), pid: c.PID(1)}
 		mustExec(b, s.conn, "CREATE STREAM s "+orderColumns, "CLAIM STREAM s")
 		fill(s)
 		s.settle(b)

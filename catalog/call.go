@@ -190,6 +190,19 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 	return c.cfg.Engine.Moved(replication.SystemStream) > before
 }
 
+// trackSystem calls findSystem as soon as a refusal shows that the system stream has moved, until ctx ends. Reads would
+// call it only after their timeout, and a claim that moves to this node cannot wait that long for its look-up.
+func (c *Catalog) trackSystem(ctx context.Context) {
+	for {
+		select {
+		case <-c.cfg.Engine.SystemMoved():
+			c.findSystem(ctx)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // systemAnswer is a node's answer to rpc.System.
 type systemAnswer struct {
 	number replication.ConfigNumber

@@ -224,6 +224,7 @@ func Open(cfg Config) (*Catalog, error) {
 	c.running.Go(func() { (&updater{catalog: c, fold: f, lost: lost}).run(c.closing) })
 	c.running.Go(func() { c.saver.run(c.closing) })
 	c.running.Go(func() { c.keepFresh(c.closing) })
+	c.running.Go(func() { c.trackSystem(c.closing) })
 	c.running.Go(func() { (&announcer{c}).run(c.closing) })
 	c.cfg.Engine.Ends.Use(directory{c})
 	c.cfg.Engine.OnUnknown(func(ctx context.Context) { _, _ = c.Refresh(ctx) }) // if it fails, the read reports its own error

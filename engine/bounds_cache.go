@@ -275,6 +275,8 @@ func (e *Engine) statuses(ctx context.Context, id replication.StreamID, config r
 			out[n] = s
 			e.responders.heard(n)
 			e.remember(id, config, Bounds{First: s.First, Commit: s.Commit})
+		} else if !ok {
+			e.noteRefusal(id, a.Config)
 		}
 	}
 	return out

@@ -118,6 +118,7 @@ type Engine struct {
 	Blocked  status.Blocked
 
 	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
+	systemMoved    chan struct{}                         // see SystemMoved; capacity 1
 	responders     responders
 	takeovers      takeovers
 	packs          *packcache.Cache
@@ -159,7 +160,7 @@ func Open(c Config) (*Engine, error) {
 	e := &Engine{
 		cfg: c, node: n, claims: make(map[replication.StreamID]*Claim), superseded: make(map[replication.StreamID][]*Claim),
 		cache: make(map[replication.StreamID]boundsCache), acked: make(map[replication.StreamID]*atomic.Uint64),
-		moved:   make(map[replication.StreamID]replication.Configuration),
+		moved: make(map[replication.StreamID]replication.Configuration), systemMoved: make(chan struct{}, 1),
 		sources: make(map[replication.StreamID]Sources),
 		Upkeep:  upkeep.NewQueue(c.Logger),
 		packs:   packcache.New(c.PackCacheBytes),

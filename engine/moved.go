@@ -11,6 +11,20 @@ import (
 // so far. It is not called for the system stream, through which these changes arrive.
 func (e *Engine) OnUnknown(refresh func(context.Context)) { e.refreshConfigs.Store(&refresh) }
 
+// SystemMoved signals that a member of the system stream has refused a question, and has a newer configuration. This node
+// cannot read that configuration from the stream, so it has to ask other nodes.
+func (e *Engine) SystemMoved() <-chan struct{} { return e.systemMoved }
+
+// noteRefusal signals SystemMoved, if a refusal shows that.
+func (e *Engine) noteRefusal(id replication.StreamID, theirs replication.ConfigNumber) {
+	if id == replication.SystemStream && theirs > max(e.Moved(id), 1) {
+		select {
+		case e.systemMoved <- struct{}{}:
+		default:
+		}
+	}
+}
+
 // hasMoved reports whether a stream has a newer configuration than the one whose members a read has asked in vain.
 // unknown says that one of them had no replica.
 func (e *Engine) hasMoved(ctx context.Context, id replication.StreamID, asked replication.ConfigNumber, unknown bool) bool {

@@ -5,7 +5,10 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -217,4 +220,38 @@ func TestFailedSyncIsFinal(t *testing.T) {
 		}
 		s.before = func(errorfs.Op) error { return nil }
 	}
+}
+
+// Each caller must return with the sync that covers its records, neither earlier nor later, and get that sync's error.
+func TestCallersWaitOnlyForTheirSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, began := newScene(t), time.Now()
+		outcomes, syncs := []error{nil, errorfs.ErrInjected}, 0
+		s.before = func(op errorfs.Op) error {
+			if op.Kind != errorfs.OpFileSyncData {
+				return nil
+			}
+			time.Sleep(time.Second)
+			syncs++
+			return outcomes[syncs-1]
+		}
+		var callers sync.WaitGroup
+		var ends []uint64
+		for i := range 20 {
+			frame := i % 2
+			if frame == len(ends) {
+				s.append("a")
+				ends = append(ends, s.w.End())
+			}
+			end := ends[frame]
+			callers.Go(func() {
+				err := s.w.Sync(end)
+				if took := time.Since(began); took != time.Duration(frame+1)*time.Second || !errors.Is(err, outcomes[frame]) {
+					t.Errorf("a caller in frame %d returns %v after %v", frame, err, took)
+				}
+			})
+			synctest.Wait()
+		}
+		callers.Wait()
+	})
 }

@@ -23,6 +23,9 @@ type Writer struct {
 	opened      time.Time
 	began, took atomic.Int64 // of the latest sync, since opened; began is 0 once it has ended
 
+	turn      sync.Cond // see awaitTurn; its lock guards turnTaken
+	turnTaken bool
+
 	syncing sync.Mutex // held while the disk works; guards below
 	file    *file
 	at      Start  // of the next frame
@@ -41,6 +44,7 @@ func (d Dir) NewWriter(at Start) (*Writer, error) {
 		return nil, err
 	}
 	w := &Writer{MaxSpare: 16 << 20, dir: d, opened: time.Now(), file: f, at: at, frame: make([]byte, headerSize), next: at.Record}
+	w.turn.L = new(sync.Mutex)
 	w.synced.Store(at.Record)
 	return w, nil
 }
@@ -80,12 +84,36 @@ func (w *Writer) SyncTimes() (last, present time.Duration) {
 
 // Sync returns when the records below end are durable.
 func (w *Writer) Sync(end uint64) error {
-	if end <= w.Synced() {
+	if end <= w.Synced() || !w.awaitTurn(end) {
 		return nil
 	}
+	defer w.endTurn()
 	w.syncing.Lock()
 	defer w.syncing.Unlock()
 	return w.syncLocked(end)
+}
+
+// awaitTurn admits one caller of Sync at a time. It returns false, without the turn, if the records below end are durable.
+// A caller that queued for the mutex instead could sit through the next sync, although the last one has covered its records.
+// Rotate does queue there, because turns are not fair, and no other caller does its work.
+func (w *Writer) awaitTurn(end uint64) bool {
+	w.turn.L.Lock()
+	defer w.turn.L.Unlock()
+	for end > w.Synced() {
+		if !w.turnTaken {
+			w.turnTaken = true
+			return true
+		}
+		w.turn.Wait()
+	}
+	return false
+}
+
+func (w *Writer) endTurn() {
+	w.turn.L.Lock()
+	defer w.turn.L.Unlock()
+	w.turnTaken = false
+	w.turn.Broadcast()
 }
 
 func (w *Writer) syncLocked(end uint64) error {

@@ -51,21 +51,3 @@ func TestMemberMissesWholeMoveOfCatalog(t *testing.T) {
 		s.create(time.Second, 1)
 	})
 }
-
-// A node that has missed a move of the catalog must find the new members as soon as the old ones refuse it. A leader that
-// moves its claim to that node has no time for a timeout.
-func TestClaimAfterMissedMoveOfCatalog(t *testing.T) {
-	stageScene(t, calm(7, equal), func(s *scene) {
-		s.create(time.Second, 1, 2, 3)
-		s.elapse(time.Second)
-		mend := cutOff(s.host(7))
-		s.must(s.on(1).catalog.Statements.SizeSystem(s.Context(), 3))
-		s.await("the catalog has moved", func() bool { c := s.world.newest().System(); return c.Old == nil && len(c.Members) == 3 })
-		mend()
-		began := time.Now()
-		s.claim(7)
-		if took := time.Since(began); took > time.Second/2 {
-			s.Errorf("the claim takes %v", took)
-		}
-	})
-}

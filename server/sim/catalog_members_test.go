@@ -51,3 +51,22 @@ func TestMemberMissesWholeMoveOfCatalog(t *testing.T) {
 		s.create(time.Second, 1)
 	})
 }
+
+// A node that has missed a move of the catalog must find the new members as soon as the old ones refuse it. A leader that
+// moves its claim to that node has no time for a timeout.
+func TestClaimAfterMissedMoveOfCatalog(t *testing.T) {
+	stageScene(t, calm(7, equal), func(s *scene) {
+		s.create(time.Second, 1, 2, 3)
+		s.elapse(time.Second)
+		mend := cutOff(s.host(7))
+		s.must(s.on(1).catalog.Statements.SizeSystem(s.Context(), 3))
+		s.await("the catalog has moved", func() bool { c := s.world.newest().System(); return c.Old == nil && len(c.Members) == 3 })
+		mend()
+		moved, known := s.world.newest().System().Number, make(chan replication.ConfigNumber, 1)
+		time.AfterFunc(5*roundTrip, func() { known <- s.on(7).engine.Moved(replication.SystemStream) })
+		s.claim(7)
+		if got := <-known; got < moved {
+			s.Errorf("after the refusals, n7 knows configuration %d, want %d", got, moved)
+		}
+	})
+}

@@ -23,6 +23,8 @@ func livenessMutants() []mutant {
 			test: inSim("TestIdleTailNoticesHungDisk"), old: " || p.saving.Load()", new: ""},
 		{name: "hung disk: a void replica runs on", dir: upkeep, file: "queue.go", rests: "reads see acks",
 			test: test{upkeep, "TestCallerWaitsForUrgentPart"}, old: "if inEffect() {", new: "if true {"},
+		{name: "a missed move of the catalog is found only after a timeout", dir: "catalog", file: "call.go", rests: progress,
+			test: inSim("TestClaimAfterMissedMoveOfCatalog"), old: "\t\t\tc.findSystem(ctx)\n", new: ""},
 		{name: "third copy: replicas hear of no link", dir: "replication/node", file: "links.go", rests: progress,
 			test: inSim("TestThirdCopyAfterOutage"), old: "\t\tn.sweep()\n", new: ""},
 		{name: "third copy: all replicas hear of a link at once", dir: "replication/node", file: "links.go", rests: progress,

@@ -68,7 +68,7 @@ type clone struct {
 // snapshotAll makes the run's clone, in the midst of whatever else is happening. A later one replaces it.
 func snapshotAll(w *world, r *rand.Rand) {
 	c := &clone{world: &world{options: w.options, weights: w.weights, began: w.began, isClone: true}, random: r, exact: r.IntN(2) == 0}
-	c.weights.keyed, c.weights.shared = false, false
+	c.weights.keyed, c.weights.shared, c.weights.purges = false, false, false
 	living := w.living()
 	for _, h := range w.hosts {
 		c.hosts = append(c.hosts, c.copyOf(h, slices.Contains(living, h)))

@@ -64,6 +64,7 @@ func (f *fixture) rawPipeline() func(data []byte, count int) {
 	f.ok(conn.Exec(f.ctx, "CLAIM STREAM "+name).Close())
 	_, err = conn.Prepare(f.ctx, "insert", "INSERT INTO "+name+" (data) VALUES ($1)", nil)
 	f.ok(err)
+	f.ok(conn.SyncConn(f.ctx))
 	raw, err := conn.Hijack()
 	f.ok(err)
 	f.Cleanup(func() { raw.Conn.Close() })

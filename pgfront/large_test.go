@@ -19,7 +19,7 @@ func begun(kind byte, size int) []byte {
 func TestRefusedByLength(t *testing.T) {
 	s := serve(t, 1)
 	for kind, size := range map[byte]int{'Q': 17 << 20, 'P': 18 << 20, 'B': 65 << 20} {
-		conn := s.connect(0).PgConn().Conn()
+		conn := rawConn(t, s.connect(0))
 		if _, err := conn.Write(begun(kind, size)); err != nil {
 			t.Fatal(err)
 		}

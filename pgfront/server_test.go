@@ -204,6 +204,16 @@ func (s *served) connect(node int, options ...func(*pgx.ConnConfig)) *pgx.Conn {
 	return conn
 }
 
+// rawConn returns the connection of a session, for a test that reads it directly. The test must write directly too:
+// after a slow write, pgx reads in the background, and would take a part of the answer.
+func rawConn(t testing.TB, conn *pgx.Conn) net.Conn {
+	t.Helper()
+	if err := conn.PgConn().SyncConn(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return conn.PgConn().Conn()
+}
+
 func exec(t testing.TB, conn *pgx.Conn, statements ...string) {
 	t.Helper()
 	for _, text := range statements {

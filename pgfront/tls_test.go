@@ -106,11 +106,15 @@ func TestTLS(t *testing.T) {
 // A record of more than 8 KiB can make libpq's asynchronous interface hang.
 func TestTLSRecordsAreSmall(t *testing.T) {
 	s, ca := serveTLS(t)
-	conn := s.connectSecurely(ca).PgConn()
-	conn.Exec(t.Context(), "SELECT repeat('x', 1000) FROM generate_series(1, 500)")
+	conn := rawConn(t, s.connectSecurely(ca))
+	client := pgproto3.NewFrontend(conn, conn)
+	client.Send(&pgproto3.Query{String: "SELECT repeat('x', 1000) FROM generate_series(1, 500)"})
+	if err := client.Flush(); err != nil {
+		t.Fatal(err)
+	}
 	buf := make([]byte, 1<<16)
 	for total := 0; total < 500_000; {
-		n, err := conn.Conn().Read(buf) // returns one record
+		n, err := conn.Read(buf) // returns one record
 		if err != nil || n > 8<<10 {
 			t.Fatalf("a record has %d bytes: %v", n, err)
 		}

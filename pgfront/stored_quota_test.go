@@ -1,13 +1,18 @@
 package pgfront_test
 
 import (
+	"fmt"
+	"maps"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/archive/archivetest"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/pgfront"
 )
 
 // fillQuota gives the role tenant a claimed stream that exceeds its quota, and a shared one. It returns the session of
@@ -135,5 +140,26 @@ func TestArchivedStreamWithIndex(t *testing.T) {
 		exec(t, conn, "ALTER CLUSTER SET (archive = '/archive')", "CREATE STREAM s (n int) WITH (writers = 'any', local_retention = '5s')",
 			"CREATE INDEX ON s (n)", "INSERT INTO s SELECT generate_series(1, 2000)", "SELECT pg_sleep(60)")
 		eventually(t, conn, "true", "SELECT (stored_bytes < index_bytes / 10)::text FROM walle.roles")
+	})
+}
+
+// A scrape must not measure many streams in one burst, and a query must not wait for the pauses of a scrape.
+func TestScrapeSpreadsMeasurement(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		var quotas *quota.Keeper
+		s := serve(t, 1, func(c *pgfront.Config) { quotas = c.Quotas })
+		conn := s.connect(0)
+		exec(t, conn, "CREATE ROLE tenant", "GRANT CREATE ON SCHEMA public TO tenant", "SET ROLE tenant")
+		for i := range 300 {
+			exec(t, conn, fmt.Sprint("CREATE STREAM s", i))
+		}
+		exec(t, conn, "CLAIM STREAM s299", "INSERT INTO s299 VALUES ('x')")
+		roles, began := s.catalogs[0].Snapshot().Rights().Roles(), time.Now()
+		scraped := quotas.StoredLately(t.Context(), roles)
+		spread := time.Since(began)
+		queried := quotas.Stored(t.Context(), roles)
+		if waited := time.Since(began) - spread; spread < time.Second || waited > 0 || !maps.Equal(scraped, queried) {
+			t.Errorf("a scrape finds %v in %v, and a query %v in %v", scraped, spread, queried, waited)
+		}
 	})
 }

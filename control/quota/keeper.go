@@ -31,6 +31,9 @@ const (
 	busyPerStream = time.Millisecond
 	// idlePerStream is for the other roles, and counts the streams of all roles.
 	idlePerStream = 20 * time.Millisecond
+	// spreadPause lies between the calls of a measurement for which nobody waits, which then fills a quarter of its
+	// period. Without it, scrapes of all nodes with 10,000 streams take the processors from appends for seconds.
+	spreadPause = streamsPerCall * idlePerStream / 4
 )
 
 // Keeper has one node's measurements. Any goroutine may call it.
@@ -123,14 +126,14 @@ func (k *Keeper) using(divisor int64) map[rights.OID]Excess {
 // Stored returns how many bytes the streams of some roles store. It leaves out a role if no member of one of its streams
 // has answered.
 func (k *Keeper) Stored(ctx context.Context, roles []*rights.Role) map[rights.OID]Size {
-	return k.stored(ctx, roles, func(s *state.Snapshot, role rights.OID) bool {
+	return k.stored(ctx, roles, 0, func(s *state.Snapshot, role rights.OID) bool {
 		return k.owner(role).isOlder(s.Owned(role), busyPerStream)
 	})
 }
 
-// StoredLately is Stored for a caller that asks again and again, and so accepts older measurements.
+// StoredLately is Stored for a caller that asks again and again, and so accepts older and slower measurements.
 func (k *Keeper) StoredLately(ctx context.Context, roles []*rights.Role) map[rights.OID]Size {
-	return k.stored(ctx, roles, k.isOutdated)
+	return k.stored(ctx, roles, spreadPause, k.isOutdated)
 }
 
 func (k *Keeper) isOutdated(s *state.Snapshot, role rights.OID) bool {
@@ -143,10 +146,12 @@ func (k *Keeper) isDue(s *state.Snapshot, role rights.OID) bool {
 	return (o.isOlder(s.Owned(role), busyPerStream) && o.appended.Swap(false)) || k.isOutdated(s, role)
 }
 
-// stored first measures the roles that are due.
-func (k *Keeper) stored(ctx context.Context, roles []*rights.Role, due func(*state.Snapshot, rights.OID) bool) map[rights.OID]Size {
+// stored first measures the roles that are due, with a pause between two calls to a node.
+func (k *Keeper) stored(ctx context.Context, roles []*rights.Role, pause time.Duration,
+	due func(*state.Snapshot, rights.OID) bool) map[rights.OID]Size {
 	s := k.Catalog.Snapshot()
-	for role, m := range k.measure(ctx, s, slices.DeleteFunc(slices.Clone(roles), func(r *rights.Role) bool { return !due(s, r.OID) })) {
+	dueRoles := slices.DeleteFunc(slices.Clone(roles), func(r *rights.Role) bool { return !due(s, r.OID) })
+	for role, m := range k.measure(ctx, s, dueRoles, pause) {
 		if last := &k.owner(role).last; ctx.Err() == nil && !m.began.Before(last.Load().began) {
 			last.Store(m)
 		}
@@ -171,7 +176,7 @@ func (k *Keeper) Run(ctx context.Context) {
 			seen, limited = now, k.adopt(now)
 		}
 		if tick == nil && len(limited) > 0 {
-			k.stored(ctx, limited, k.isDue)
+			k.stored(ctx, limited, 0, k.isDue)
 			tick = time.After(beat.Next(checkEvery))
 		}
 		select {

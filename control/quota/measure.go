@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -37,7 +38,7 @@ type measurement struct {
 
 // measure adds up the size of one replica of each stream, as retention_bytes counts it. So neither a move nor the loss of
 // a node changes the result. It takes the median replica, since one may be behind with appends or with trims.
-func (k *Keeper) measure(ctx context.Context, s *state.Snapshot, roles []*rights.Role) map[rights.OID]*measurement {
+func (k *Keeper) measure(ctx context.Context, s *state.Snapshot, roles []*rights.Role, pause time.Duration) map[rights.OID]*measurement {
 	if len(roles) == 0 {
 		return nil
 	}
@@ -54,7 +55,7 @@ func (k *Keeper) measure(ctx context.Context, s *state.Snapshot, roles []*rights
 			}
 		}
 	}
-	sizes := k.askSizes(ctx, s, byNode)
+	sizes := k.askSizes(ctx, s, pause, byNode)
 	for id, m := range byStream {
 		if replicas := sizes[id]; len(replicas) > 0 {
 			slices.SortFunc(replicas, func(a, b Size) int { return cmp.Compare(a.Stored, b.Stored) })
@@ -71,7 +72,7 @@ func (k *Keeper) measure(ctx context.Context, s *state.Snapshot, roles []*rights
 const streamsPerCall = 256
 
 // askSizes asks all nodes at the same time, and returns the sizes of each stream's replicas on those that answer.
-func (k *Keeper) askSizes(ctx context.Context, s *state.Snapshot,
+func (k *Keeper) askSizes(ctx context.Context, s *state.Snapshot, pause time.Duration,
 	byNode map[replication.NodeID][]replication.StreamID) map[replication.StreamID][]Size {
 	sizes := make(map[replication.StreamID][]Size)
 	var mu sync.Mutex // guards sizes
@@ -82,6 +83,9 @@ func (k *Keeper) askSizes(ctx context.Context, s *state.Snapshot,
 		}
 		asking.Go(func() {
 			for some := range slices.Chunk(streams, streamsPerCall) {
+				if some[0] != streams[0] && !backoff.Sleep(ctx, pause) {
+					return
+				}
 				answer, err := k.askNode(ctx, s, n, some)
 				if err != nil {
 					return

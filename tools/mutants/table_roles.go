@@ -23,6 +23,8 @@ func roleMutants() []mutant {
 			test: test{"pgfront", "^TestIndexesInQuota$"}, old: "!d.Indexes[i].Exempt", new: "true"},
 		{name: "indexes keep a bounded stream at its quota", dir: "control/quota", file: "measure.go", rests: "progress",
 			test: test{"pgfront", "^TestBoundedStreamWithIndexes$"}, old: "total = min(total, limit)", new: ""},
+		{name: "a scrape measures all streams at once", dir: "control/quota", file: "keeper.go", rests: "progress",
+			test: test{"pgfront", "^TestScrapeSpreadsMeasurement$"}, old: "roles, spreadPause,", new: "roles, 0,"},
 		{name: "a skipped row counts as inserted", dir: "monitor/usage", file: "outcome.go", rests: "statistics are true",
 			test: test{"pgfront", "^TestUsage"}, old: "appended--", new: ""},
 		{name: "a read that waits counts with no time", dir: "pgfront", file: "meter.go", rests: "statistics are true",

@@ -157,7 +157,9 @@ func (a *Audit) read(ctx context.Context) Run {
 		return Run{Span: hole, Damage: folder.Missing(hole)}
 	}
 	n := a.manifest[i]
-	err := folder.Scan(ctx, n, a.before, func([]replication.Entry) bool { return true })
+	err := folder.OrRemainder(ctx, n, a.rest.First, func(n object.Name) error {
+		return folder.Scan(ctx, n, a.before, func([]replication.Entry) bool { return true })
+	})
 	if err == nil && n.Last == last.ID && n.Chain != last.Chain {
 		err = folder.damaged(n, "it does not end with the stream's last archived entry")
 	}

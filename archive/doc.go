@@ -15,6 +15,7 @@
 //	    only up to Last, after the stream's record includes them, and after their object was read back just before.
 //	A3  An object is deleted only below a trim or after a drop that the catalog has committed, and a day later. Never
 //	    because the catalog does not know it, unless it is left from a failed upload, and recorded objects have its entries.
+//	    An object that such a trim splits is deleted once its remainder is listed, and another node has read that back.
 //	A4  Only the catalog says where an archived stream begins. That its replicas begin later counts as a trim only if a
 //	    catalog that was read afterwards has no archived entry of it.
 //	A5  Every read checks the chain. A missing or damaged object is an error that names it.

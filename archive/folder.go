@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,6 +117,20 @@ func (f Folder) Put(ctx context.Context, n object.Name, data []byte) error {
 // Remove deletes an object. Only control/archiver calls it (A3).
 func (f Folder) Remove(ctx context.Context, n object.Name) error {
 	return f.Store.Remove(ctx, f.path(n))
+}
+
+// OrRemainder calls read for an object whose entries from first on are needed. If a sweep has replaced the object since it
+// was listed (A3), it calls read again for the remainder.
+func (f Folder) OrRemainder(ctx context.Context, n object.Name, first replication.EntryID, read func(object.Name) error) error {
+	failed := read(n)
+	if damage, ok := errors.AsType[*DamageError](failed); !ok || damage.Problem != problemMissing || n.First >= first {
+		return failed
+	}
+	listed, err := f.ListWithin(ctx, object.Span{First: n.First + 1, Last: min(first, n.Last)})
+	if i := slices.IndexFunc(listed.Names, n.EndsLike); i >= 0 {
+		return read(listed.Names[i])
+	}
+	return cmp.Or(err, failed)
 }
 
 // Get reads a whole object, and checks all of it.

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -38,8 +39,16 @@ type pastScan struct {
 }
 
 func (s *pastScan) Read(ctx context.Context, run engine.ArchiveRun) ([]replication.Entry, error) {
-	entries, err := readingIn(ctx, s.service, s.catalog, s.stream, run.Start(),
-		func(r reader) ([]replication.Entry, error) { return s.read(ctx, r, run) })
+	read := func(relist bool) ([]replication.Entry, error) {
+		return readingIn(ctx, s.service, s.catalog, s.stream, run.Start(), func(r reader) ([]replication.Entry, error) {
+			r.relist = relist
+			return s.read(ctx, r, run)
+		})
+	}
+	entries, err := read(false)
+	if errors.As(err, new(*DamageError)) { // the sweep of an earlier trim may have replaced the object
+		entries, err = read(true)
+	}
 	if err != nil {
 		return nil, &engine.Error{Op: "read", Stream: s.stream, Kind: engine.KindIO, Entry: run.Start(), Err: storeError{err}}
 	}

@@ -14,8 +14,8 @@ import (
 const (
 	// FrameBytes is the usual limit of a frame, by Entry.Size. A larger entry has a frame to itself.
 	FrameBytes = 512 << 10
-	// MaxPeriod limits the time between the first and the last append in a new object or backup file. These are deleted
-	// whole, so that is how long a trimmed entry may wait for the retention of the others.
+	// MaxPeriod limits the time between the first and the last append in a new object or backup file. Retention then
+	// deletes most of them whole, instead of having their remainders copied day after day.
 	MaxPeriod = 24 * time.Hour
 	// compressFrom is the size from which a frame is worth compressing.
 	compressFrom = 1 << 10

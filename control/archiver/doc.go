@@ -19,4 +19,5 @@
 //	lost.go      goes on behind entries that an operator has abandoned
 //	keeper.go    begins a timeline, and finds out what the cluster may do in the archive (A7, A8)
 //	sweep.go     one node deletes the objects of trims and drops (A3)
+//	shorten.go   and replaces an object that a trim splits by its remainder
 package archiver

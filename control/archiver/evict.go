@@ -120,5 +120,6 @@ func (v *visit) check(ctx context.Context, n object.Name) error {
 		return err
 	}
 	defer v.objects.Release(1)
-	return v.stream.Folder.ReadBack(ctx, n)
+	f := v.stream.Folder
+	return f.OrRemainder(ctx, n, v.stream.Extent().First, func(n object.Name) error { return f.ReadBack(ctx, n) })
 }

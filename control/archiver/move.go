@@ -65,18 +65,23 @@ func (v *visit) copyObjects(ctx context.Context, rest object.Span, to *archive.S
 	if err := v.stream.CheckHoles(m, rest); err != nil {
 		return 0, err
 	}
-	m = m.Within(rest)
+	m = slices.Clone(m.Within(rest))
 	if most := 2 * objectsPerStep; len(m) > most { // more than an upload adds, so that the move catches up
 		m, rest.Last = m[:most], m[most-1].Last
 	}
 	copying, live := errgroup.WithContext(ctx)
-	for _, n := range m {
-		copying.Go(func() error { return to.Unexpected(v.copy(live, n, to)) })
+	for i, n := range m {
+		copying.Go(func() error {
+			return to.Unexpected(v.stream.Folder.OrRemainder(live, n, rest.First, func(n object.Name) error {
+				m[i] = n
+				return v.copy(live, n, to)
+			}))
+		})
 	}
 	if err := copying.Wait(); err != nil {
 		return 0, err
 	}
-	needed := slices.DeleteFunc(slices.Clone(m), func(n object.Name) bool { return to.IsAbandoned(n.First, n.Last) })
+	needed := slices.DeleteFunc(m, func(n object.Name) bool { return to.IsAbandoned(n.First, n.Last) })
 	return rest.Last, v.awaitListed(ctx, to, needed)
 }
 

@@ -39,7 +39,7 @@ func (v *visit) scrub(ctx context.Context) error {
 	if r, ok, _ := own.Newest(ctx); !ok || r.Revision < st.Archived.Recorded || own.Dropped() {
 		_, _, err = v.putRecord(ctx)
 	}
-	return err
+	return errors.Join(err, v.repeatTrim(ctx))
 }
 
 // scrubPages limits the pages whose objects one scrub lists. Uploads wait meanwhile.

@@ -111,7 +111,7 @@ func (w *sweeper) collect(ctx context.Context, s *state.Snapshot, at state.Locat
 	if !w.isOver(ctx, g.Next, s.Archive().Grace()) || !w.cfg.Archive.Ownership.MayDelete(s.Archive(), at) {
 		return nil
 	}
-	return w.delete(ctx, at, f, g.Next)
+	return w.delete(ctx, at, f, g)
 }
 
 func (w *sweeper) markDropped(ctx context.Context, s *state.Snapshot, at state.Location, f archive.Folder) error {
@@ -132,10 +132,12 @@ func (w *sweeper) isOver(ctx context.Context, cut state.Cut, grace time.Duration
 }
 
 // delete is the only place that deletes archived entries (A3).
-func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folder, cut state.Cut) error {
+func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folder, g state.Garbage) error {
 	if err := f.Check(ctx); err != nil {
 		return err
 	}
+	cut := g.Next
+	var around []object.Name
 	for listed, err := range f.Batches(ctx, object.Span{Last: cut.Below}, archive.BatchObjects) {
 		if err != nil {
 			return err
@@ -145,6 +147,12 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 				return err
 			}
 		}
+		around = append(around, slices.DeleteFunc(listed.Names, func(n object.Name) bool { return cut.Below > n.Last })...)
+	}
+	// A full store takes no remainder. That must not hold up a later cut, which frees space and covers these entries too.
+	done, failed := w.shorten(ctx, at, f.Stream, cut, around)
+	if leftToLater := failed != nil && g.Latest != cut; !done && !leftToLater {
+		return failed
 	}
 	if cut.IsDrop() {
 		records, err := f.Records(ctx)
@@ -160,7 +168,7 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 		return err
 	}
 	_, err := w.cfg.Catalog.Propose(ctx, "archive", &state.GarbageDeleted{Stream: f.Stream, Cut: cut})
-	return err
+	return cmp.Or(err, failed)
 }
 
 // removalsOf returns the calls that delete the listed objects below a cut, and then the pages.

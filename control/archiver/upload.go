@@ -233,11 +233,11 @@ func (v *visit) fill(ctx context.Context, w *object.Writer, scan *lookahead, div
 }
 
 // store writes an object, and has another node read it back (A2).
-func (v *visit) store(ctx context.Context, st *archive.Stream, name object.Name, data []byte) error {
+func (a *Archiver) store(ctx context.Context, st *archive.Stream, name object.Name, data []byte) error {
 	if err := st.Folder.Put(ctx, name, data); err != nil {
 		return err
 	}
-	return v.cfg.Archive.Verify(ctx, st, name)
+	return a.cfg.Archive.Verify(ctx, st, name)
 }
 
 // awaitListed returns once readers can find some new objects.

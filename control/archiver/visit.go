@@ -122,9 +122,9 @@ func (v *visit) putRecord(ctx context.Context) (_ archive.History, outline objec
 
 // untilListed repeats try for a while, as long as the store lists a new object late. Then it checks the archive
 // again: a directory that was unmounted meanwhile takes files too, and lists them.
-func (v *visit) untilListed(ctx context.Context, st *archive.Stream, try func() error) error {
-	delay := backoff.Delay{Min: v.cfg.Tick / 8, Max: idleTicks * v.cfg.Tick}
-	for end := time.Now().Add(standbyTicks * v.cfg.Tick); ; {
+func (a *Archiver) untilListed(ctx context.Context, st *archive.Stream, try func() error) error {
+	delay := backoff.Delay{Min: a.cfg.Tick / 8, Max: idleTicks * a.cfg.Tick}
+	for end := time.Now().Add(standbyTicks * a.cfg.Tick); ; {
 		err := try()
 		if err == nil {
 			return st.Folder.Check(ctx)

@@ -70,18 +70,23 @@ func (b *blob) maybeEntries() (replication.StreamID, object.Name, bool) {
 // removal is the deletion of an object by a node.
 type removal struct {
 	*blob
-	at       time.Duration
-	replaced bool // it is left over from a failed upload
+	at   time.Duration
+	only replication.EntryID // its last entry that no other object had; 0 if it is left over from a failed upload
 }
 
-// isReplacedLocked reports whether other verified objects in its folder have all entries of one that was just removed.
-func (l *ledger) isReplacedLocked(b *blob) bool {
+// lastUnreplacedLocked returns the last entry of a removed object that no verified object in its folder has; else 0.
+func (l *ledger) lastUnreplacedLocked(b *blob) replication.EntryID {
 	_, name, ok := b.maybeEntries()
 	r := l.records[name.Chain]
-	for ok = ok && r != nil; ok && r != nil && r.ID >= name.First; r = l.parentLocked(r) {
-		ok = r.archivedAt(path.Dir(b.address) + "/")
+	if !ok || r == nil {
+		return name.Last
 	}
-	return ok
+	for ; r != nil && r.ID >= name.First; r = l.parentLocked(r) {
+		if !r.archivedAt(path.Dir(b.address) + "/") {
+			return r.ID
+		}
+	}
+	return 0
 }
 
 // storeClient implements archive.Store for one process and one location.
@@ -222,7 +227,7 @@ func (c storeClient) Remove(ctx context.Context, name string) error {
 			w.tell("%s removes %s", c.process, b.address)
 			delete(objects, b.address)
 			b.data, b.verified = nil, false
-			w.ledger.store.removals = append(w.ledger.store.removals, removal{b, w.now(), w.ledger.isReplacedLocked(b)})
+			w.ledger.store.removals = append(w.ledger.store.removals, removal{b, w.now(), w.ledger.lastUnreplacedLocked(b)})
 		}
 		return nil, nil
 	})

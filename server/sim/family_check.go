@@ -135,13 +135,16 @@ func (c *relative) checkRestore(ctx context.Context, s *session, adopted bool) e
 	restored := make(map[replication.StreamID][]string)
 	for _, h := range slices.DeleteFunc(holdings, func(h archive.Holding) bool { return h.Dropped || h.Damage != nil }) {
 		for _, n := range h.Manifest().Within(object.Span{First: h.Record.First, Last: math.MaxInt64}) {
-			err = cmp.Or(err, h.Folder.Scan(ctx, n, replication.Position{}, func(entries []replication.Entry) bool {
+			use := func(entries []replication.Entry) bool {
 				for _, e := range entries {
 					if e.ID >= h.Record.First {
 						restored[h.Folder.Stream] = append(restored[h.Folder.Stream], string(e.Data))
 					}
 				}
 				return true
+			}
+			err = cmp.Or(err, h.Folder.OrRemainder(ctx, n, h.Record.First, func(n object.Name) error {
+				return h.Folder.Scan(ctx, n, replication.Position{}, use)
 			}))
 		}
 	}

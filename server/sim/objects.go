@@ -213,11 +213,14 @@ func (w *world) checkRemovals(log *catalogLog) error {
 	w.ledger.mu.Lock()
 	defer w.ledger.mu.Unlock()
 	for _, r := range store.removals {
-		if stream, name, ok := r.maybeEntries(); ok && r.replaced {
+		if stream, name, ok := r.maybeEntries(); ok && r.only == 0 {
 			w.count("deleted leftover")
 		} else if ok {
 			w.count("deleted object")
-			if at, cut := log.maybeCut(stream, name.Last); !cut || r.at < at+w.weights.archive.deleteAfter {
+			if r.only < name.Last {
+				w.count("shortened object")
+			}
+			if at, cut := log.maybeCut(stream, r.only); !cut || r.at < at+w.weights.archive.deleteAfter {
 				return fmt.Errorf("%s is deleted at %v. Trimmed or dropped: %t, at %v", r.address, r.at, cut, at)
 			}
 		}

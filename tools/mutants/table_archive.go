@@ -10,7 +10,7 @@ func archiveMutants() []mutant {
 		{name: "archive takes a substitute with another chain", dir: object, file: "manifest.go", rests: "A5",
 			test: test{object, ""}, old: " && n.Chain == chain", new: ""},
 		{name: "archive does not read a new object back", dir: archiver, file: "upload.go", rests: "A2",
-			test: scene("TestBadWrites"), old: "return v.cfg.Archive.Verify(ctx, st, name)", new: "return nil"},
+			test: scene("TestBadWrites"), old: "return a.cfg.Archive.Verify(ctx, st, name)", new: "return nil"},
 		{name: "archive does not compare an object with the stream", dir: archive, file: "verify.go", rests: "A2",
 			test: scene("TestObjectOfAnotherHistory"), old: " || scan.Entry().Chain != n.Chain", new: ""},
 		{name: "archive evicts before the record is written", dir: archiver, file: "evict.go", rests: "A2",

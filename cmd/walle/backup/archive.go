@@ -113,7 +113,7 @@ func (all inventory) find(wanted string) (*archived, error) {
 func (a *archived) folder(objects object.Manifest) *folder {
 	d := new(folder)
 	for i, n := range objects {
-		f := &file{name: n.String(), before: position{ID: n.First - 1}, last: endOf(n), object: &objectFile{a.Folder, n}}
+		f := &file{name: n.String(), before: position{ID: n.First - 1}, last: endOf(n), object: &objectFile{a.Folder, n, a.Record.First}}
 		if i > 0 && objects[i-1].Last == f.before.ID {
 			f.before, f.linked = endOf(objects[i-1]), true
 		}
@@ -136,6 +136,7 @@ func (a *archived) folder(objects object.Manifest) *folder {
 type objectFile struct {
 	folder archive.Folder
 	name   object.Name
+	kept   replication.EntryID // the first entry of the stream that is not trimmed
 }
 
 // objectEntries is file.entries for an object. An entry is valid until the next one.
@@ -145,14 +146,16 @@ func (f *file) objectEntries(ctx context.Context) iter.Seq2[*replication.Entry, 
 		if f.linked {
 			before = replication.Position{ID: f.before.ID, Chain: f.before.Chain}
 		}
-		err := f.object.folder.Scan(ctx, f.object.name, before, func(entries []replication.Entry) bool {
+		use := func(entries []replication.Entry) bool {
 			for i := range entries {
 				if !yield(&entries[i], nil) {
 					return false
 				}
 			}
 			return true
-		})
+		}
+		o := f.object
+		err := o.folder.OrRemainder(ctx, o.name, o.kept, func(n object.Name) error { return o.folder.Scan(ctx, n, before, use) })
 		if errors.As(err, new(*archive.DamageError)) {
 			f.damage = err
 		}

@@ -114,7 +114,11 @@ func (a *archived) findEntries(ctx context.Context, j *job, s selection) (err er
 	if a.lost().Has(want.First) {
 		j.Base = position{ID: want.First - 1}
 	} else if len(objects) > 0 {
-		if j.Base, err = a.before(ctx, objects[0], want.First); err != nil {
+		err := a.Folder.OrRemainder(ctx, objects[0], want.First, func(n object.Name) (err error) {
+			j.Base, err = a.before(ctx, n, want.First)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}

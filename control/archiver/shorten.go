@@ -1,0 +1,108 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// A trim may end inside an object whose other entries stay for years. So the sweep of a trim replaces that object:
+//
+//	before   | 11 … trimmed … 14   15 … 20 | 21 … 30 |
+//	after                        | 15 … 20 | 21 … 30 |
+//
+// It writes the remainder, has another node read it back, waits until it is listed, and deletes the original (A3). The
+// catalog does not change, because readers find the remainder by its chain. After a crash both objects may exist: readers
+// then use the original, and the next sweep writes the same remainder again.
+
+// shortens reports whether the cluster replaces objects. Nodes of release 0.7 would report the originals as missing.
+func shortens(s *state.Snapshot) bool { return s.ClusterVersion() >= state.Version11 }
+
+// isSplit reports whether an object has entries on both sides of a trim, and is not from an unfinished upload.
+func isSplit(d state.Desc, n object.Name, below replication.EntryID) bool {
+	return n.First < below && below <= n.Last && n.Last <= d.Extent().Last.ID
+}
+
+// shorten replaces the objects that a cut splits. around has the listed objects with the first entry after the cut. There
+// are several after a failed upload, a repair or an interrupted sweep.
+func (w *sweeper) shorten(ctx context.Context, at state.Location, id replication.StreamID, cut state.Cut, around []object.Name) (done bool, _ error) {
+	s := w.cfg.Catalog.Snapshot()
+	d, exists := s.StreamByID(id)
+	if !exists || !shortens(s) {
+		return true, nil
+	}
+	st, err := w.cfg.Archive.Stream(ctx, s, d)
+	if err != nil || st.Location != at { // after a move, see repeatTrim
+		return err == nil, err
+	}
+	for _, n := range around {
+		if !isSplit(d, n, cut.Below) {
+			continue
+		}
+		sources := slices.DeleteFunc(slices.Clone(around), func(other object.Name) bool { return !other.EndsLike(n) })
+		remainder, err := w.writeRemainder(ctx, st, sources, cut.Below)
+		if errors.As(err, new(*archive.DamageError)) {
+			w.cfg.Logger.Warn("trimmed entries stay in a damaged object", "stream", d.Name, "reason", err)
+			continue
+		}
+		if err != nil {
+			return false, fmt.Errorf("stream %q: cannot write the entries %d to %d without the trimmed ones: %w", d.Name, cut.Below, n.Last, err)
+		}
+		around = append(around, remainder) // a source for the others, once n is gone
+		if done, err := w.round(ctx, at, id, cut, func(ctx context.Context) error { return st.Folder.Remove(ctx, n) }); !done {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// writeRemainder stores the entries from first on of any intact source, and returns once they are verified and listed.
+func (w *sweeper) writeRemainder(ctx context.Context, st *archive.Stream, sources []object.Name, first replication.EntryID) (n object.Name, err error) {
+	if err := w.objects.Acquire(ctx, 1); err != nil {
+		return n, err
+	}
+	defer w.objects.Release(1)
+	var data []byte
+	for _, n = range sources {
+		if data, err = st.Folder.Get(ctx, n); !errors.As(err, new(*archive.DamageError)) {
+			break
+		}
+	}
+	if err != nil {
+		return n, err
+	}
+	if n, data, err = object.Remainder(n, data, first, w.cfg.FrameBytes); err != nil {
+		return n, err
+	}
+	if err := w.store(ctx, st, n, data); err != nil {
+		return n, err
+	}
+	return n, w.untilListed(ctx, st, func() error {
+		listed, err := st.Folder.ListWithin(ctx, object.Span{First: first, Last: first})
+		if err == nil && !slices.Contains(listed.Names, n) {
+			return archive.ErrNotListed
+		}
+		return err
+	})
+}
+
+// repeatTrim asks for another sweep if the last one has left a split object: because release 0.7 made that sweep, or
+// because the object was damaged then, or had yet to be moved.
+func (v *visit) repeatTrim(ctx context.Context) error {
+	st, first := v.stream, v.stream.Extent().First
+	_, waiting := v.snapshot.GarbageOf(v.id)
+	if waiting || first == 1 || !shortens(v.snapshot) || !v.cfg.Archive.Ownership.MayDelete(v.snapshot.Archive(), st.Location) {
+		return nil
+	}
+	listed, err := st.Folder.ListWithin(ctx, object.Span{Last: first - 1})
+	if !slices.ContainsFunc(listed.Names, func(n object.Name) bool { return isSplit(st.Desc, n, first) }) {
+		return err
+	}
+	return v.commit(ctx, state.StreamArchived{Step: state.ArchiveTrimmed, Extent: state.Extent{First: first}})
+}

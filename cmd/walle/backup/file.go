@@ -61,7 +61,8 @@ func parseFile(listed place.File) (streamKey, *file, bool) {
 	return streamKey{replication.StreamID(number(1, 10)), int64(number(2, 16))}, f, f.before.ID < f.last.ID
 }
 
-// entries reads the file. An error that is the file's fault is errDamaged, and is kept in f.damage.
+// entries reads the file, or its remainder if a prune has just replaced it. An error that is the file's fault is
+// errDamaged, and is kept in f.damage.
 func (f *file) entries(ctx context.Context, p place.Place) iter.Seq2[*replication.Entry, error] {
 	if f.object != nil {
 		return f.objectEntries(ctx)
@@ -70,7 +71,13 @@ func (f *file) entries(ctx context.Context, p place.Place) iter.Seq2[*replicatio
 		if f.lost {
 			return
 		}
+		source := f
 		data, err := p.Get(ctx, f.name)
+		if errors.Is(err, fs.ErrNotExist) {
+			if source = f.remainder(ctx, p); source != nil {
+				data, err = p.Get(ctx, source.name)
+			}
+		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			yield(nil, err)
 			return
@@ -79,7 +86,7 @@ func (f *file) entries(ctx context.Context, p place.Place) iter.Seq2[*replicatio
 		if err != nil {
 			err = errors.New("it was removed meanwhile, perhaps by --prune")
 		} else {
-			err = f.decode(data, func(e *replication.Entry) bool {
+			err = source.decode(data, func(e *replication.Entry) bool {
 				next = e.ID + 1
 				return yield(e, nil)
 			})

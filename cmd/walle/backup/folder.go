@@ -212,7 +212,7 @@ func (d *folder) readAcross(ctx context.Context, base, last position, use func(*
 				return err
 			}
 		}
-		for e, err := range f.entries(ctx, d.place) {
+		for e, err := range f.entriesReaching(ctx, d.place, at.ID+1) {
 			switch {
 			case err != nil:
 				return err
@@ -250,7 +250,7 @@ func (d *folder) cut(ctx context.Context, base, last position, until target) (po
 				end = f.last
 			}
 		}
-		for e, readErr := range files[middle].entries(ctx, d.place) {
+		for e, readErr := range files[middle].entriesReaching(ctx, d.place, base.ID+1) {
 			if err = readErr; err != nil || e.ID > last.ID || e.ID > base.ID && !until.includes(positionOf(e)) {
 				all = false
 				break

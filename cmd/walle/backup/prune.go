@@ -3,8 +3,10 @@ package backup
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -12,7 +14,7 @@ import (
 // all records that remain can be restored, and the next prune finishes the job.
 //
 // A run that begins meanwhile is safe without a lock. It reads a newer catalog and later trim points than the pruning
-// run, so it needs no file that is removed. For a run that began earlier see history.checkAlone.
+// run, so it needs no entry that is removed. For a run that began earlier see history.checkAlone.
 
 // pruneFor prunes after now has become the newest record.
 func (r *run) pruneFor(ctx context.Context, now *record) error {
@@ -25,7 +27,10 @@ func (r *run) pruneFor(ctx context.Context, now *record) error {
 	if err == nil {
 		err = r.removeFiles(ctx, needed, now)
 	}
-	return err
+	if err != nil || slices.ContainsFunc(r.failed, isDiskFull) { // new entries get the free space first
+		return err
+	}
+	return r.shortenFiles(ctx, needed)
 }
 
 // makeRoom prunes as if now had been written, for which the disk is too full. The last record stays until then, even
@@ -67,12 +72,33 @@ func (r *run) expired(now *record) int {
 // span is the entries after base up to last.
 type span struct{ base, last replication.EntryID }
 
+// need is what the remaining records need of a stream.
+type need struct {
+	span
+	baseSoon replication.EntryID // what base will be once the records of another object.MaxPeriod have expired
+}
+
 // needed returns the entries of each stream that must stay for now and for the records from first up to, but
 // excluding, end. Of the streams that still exist, all later entries stay too: another run may have written them.
-func (r *run) needed(ctx context.Context, first, end int, now *record) (map[streamKey]span, error) {
-	needed := make(map[streamKey]span)
-	for key, s := range now.byKey() {
-		needed[key] = span{s.Base.ID, streamEnd}
+func (r *run) needed(ctx context.Context, first, end int, now *record) (map[streamKey]need, error) {
+	oldest := now.Began
+	if first < end {
+		oldest = r.history.records[first].began
+	}
+	needed := make(map[streamKey]need)
+	add := func(in *record, s *stream, last replication.EntryID) {
+		n, known := needed[s.key()]
+		if !known {
+			n.base = s.Base.ID
+		}
+		n.span = span{min(n.base, s.Base.ID), max(n.last, last)}
+		if in.Began.Sub(oldest) <= object.MaxPeriod {
+			n.baseSoon = max(n.baseSoon, s.Base.ID)
+		}
+		needed[s.key()] = n
+	}
+	for _, s := range now.byKey() {
+		add(now, s, streamEnd)
 	}
 	for i := first; i < end; i++ {
 		kept, err := r.history.read(ctx, i)
@@ -80,11 +106,7 @@ func (r *run) needed(ctx context.Context, first, end int, now *record) (map[stre
 			return nil, fmt.Errorf("cannot tell which files are needed: %w. Repair or remove that record", err)
 		}
 		for _, s := range kept.Streams {
-			if other, ok := needed[s.key()]; ok {
-				needed[s.key()] = span{min(other.base, s.Base.ID), max(other.last, s.Last.ID)}
-			} else {
-				needed[s.key()] = span{s.Base.ID, s.Last.ID}
-			}
+			add(kept, &s, s.Last.ID)
 		}
 	}
 	return needed, nil
@@ -102,7 +124,7 @@ func (r *run) removeRecords(ctx context.Context, n int) error {
 	return nil
 }
 
-func (r *run) removeFiles(ctx context.Context, needed map[streamKey]span, now *record) error {
+func (r *run) removeFiles(ctx context.Context, needed map[streamKey]need, now *record) error {
 	for key, d := range r.folders.byKey {
 		keep, known := needed[key]
 		if !known && key.id > now.Settled {

@@ -1,0 +1,96 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"path"
+
+	"github.com/walle-log/walle/archive/place"
+	"github.com/walle-log/walle/replication"
+)
+
+// A trim may end inside a file whose other entries stay for years. Once no record needs the trimmed entries, a prune
+// replaces that file by its remainder. Records name no files, so none changes. A kill may leave both files, and the next
+// prune then writes the same remainder again.
+
+// shortenFiles replaces the files that begin with entries which no record needs. It spares those that will soon be
+// removed whole, or steady retention would have each prune copy a file of each stream.
+func (r *run) shortenFiles(ctx context.Context, needed map[streamKey]need) (failed error) {
+	for key, keep := range needed {
+		for _, f := range r.folders.of(key).from(max(keep.base, keep.baseSoon) + 1) {
+			if f.lost || f.before.ID >= keep.base {
+				continue
+			}
+			if err := r.shorten(ctx, key, f, keep.base); f.damage != nil {
+				r.warn(fmt.Sprintf("%v, so it keeps its trimmed entries. %s", f.damage, hintLost))
+			} else if err != nil && failed == nil {
+				failed = fmt.Errorf("%s keeps its trimmed entries: %w", f.name, err)
+			}
+		}
+	}
+	return failed
+}
+
+// shorten writes the entries of a file after base, reads them back, and removes the file.
+func (r *run) shorten(ctx context.Context, key streamKey, f *file, base replication.EntryID) error {
+	var w *entriesWriter
+	for e, err := range f.entries(ctx, r.place) {
+		switch {
+		case err != nil:
+		case e.ID == base:
+			w, err = newEntriesWriter(r.zip, positionOf(e))
+		case w != nil:
+			err = w.add(e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if w == nil { // another prune has replaced it
+		return nil
+	}
+	data, err := w.finish()
+	if err != nil {
+		return err
+	}
+	remainder := newFile(key, w.before, w.last, len(data))
+	if err := r.place.Put(ctx, remainder.name, data); err != nil {
+		return err
+	}
+	if err := remainder.check(ctx, r.place); err != nil {
+		return err
+	}
+	if remainder.damage != nil {
+		return errors.Join(remainder.damage, r.place.Remove(ctx, remainder.name))
+	}
+	return r.place.Remove(ctx, f.name)
+}
+
+// remainder returns the file by which a prune has replaced f since it was listed; nil if none is found.
+func (f *file) remainder(ctx context.Context, p place.Place) *file {
+	listed, _ := p.List(ctx, path.Dir(f.name)+"/") // the caller reports that f is gone
+	for _, l := range listed {
+		if _, other, ok := parseFile(l); ok && !other.lost && other.last.same(f.last) && other.before.ID > f.before.ID {
+			return other
+		}
+	}
+	return nil
+}
+
+// entriesReaching is entries for a caller that needs all from first on. It fails if a remainder begins too late for that.
+func (f *file) entriesReaching(ctx context.Context, p place.Place, first replication.EntryID) iter.Seq2[*replication.Entry, error] {
+	return func(yield func(*replication.Entry, error) bool) {
+		next := max(first, f.before.ID+1)
+		for e, err := range f.entries(ctx, p) {
+			if err == nil && e.ID > next {
+				err = fmt.Errorf("the trimmed entry %d was removed from %s meanwhile, perhaps by --prune", next, f.name)
+			}
+			if !yield(e, err) || err != nil {
+				return
+			}
+			next = e.ID + 1
+		}
+	}
+}

@@ -63,6 +63,32 @@ func TestPurge_Slow(t *testing.T) {
 	after.want(t, keptData, "backup", "blob")
 }
 
+// TestPurgeInsideFiles_Slow is TestPurge_Slow for a trim in the middle of an archived object and of a backup's file.
+func TestPurgeInsideFiles_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	c := newErasure(t)
+	execute(t, c.walle, "ALTER CLUSTER SET (archive = '"+c.archive+"', archive_delete_after = '1s')",
+		"CREATE STREAM notes (note text) WITH (writers = 'any', local_retention = '1s')",
+		"INSERT INTO notes SELECT CASE WHEN i <= 100 THEN '"+trimmedData+"' ELSE '"+keptData+"' END FROM generate_series(1, 200) i")
+	c.await(c.walle, "SELECT first_local_entry_id FROM walle.streams WHERE name = 'notes'", "201")
+	c.run(`walle backup "$BACKUP"`)
+	c.stopAndRead()
+	readRemains(t, c.archive, c.backup).want(t, trimmedData, "archive", "backup")
+
+	c.start()
+	execute(t, c.walle, "TRIM STREAM notes TO 101", "VACUUM FULL")
+	c.run(`walle backup --prune "$BACKUP"`)
+	c.eventually("the archive keeps trimmed entries", func() bool { return !strings.Contains(c.run(`ls "$ARCHIVE"/*/entries/*`), "001-200-") })
+	c.stopAndRead().want(t, trimmedData)
+
+	c.start()
+	c.run(`walle restore "$ARCHIVE" --stream notes --as from_archive && walle restore "$BACKUP" --stream notes --as from_backup`)
+	for _, stream := range []string{"notes", "from_archive", "from_backup"} {
+		c.await(c.walle, "SELECT count(*), min(entry_id) FROM "+stream+" WHERE note = '"+keptData+"'", "100,101")
+	}
+}
+
 // fillWithMarkers makes a stream whose first ten entries share their files with later ones, and another to drop.
 // Five of the ten are evicted.
 func (c *erasure) fillWithMarkers() {

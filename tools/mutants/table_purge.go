@@ -3,6 +3,7 @@ package main
 // purgeMutants make a purge lose live data (J7, P1), or claim too much (P2 to P4).
 func purgeMutants() []mutant {
 	const store, journal, purge, gone = "engine/store", "engine/store/journal", "control/purge", "deleted bytes are gone"
+	const archiver, backup, restorable = "control/archiver", "cmd/walle/backup", "every record can be restored"
 	leaves := test{store, "TestPurgeLeavesNoDeletedEntry"}
 	return []mutant{
 		{name: "a purge wipes the live journal", dir: journal, file: "wipe.go",
@@ -54,5 +55,29 @@ func purgeMutants() []mutant {
 		{name: "a purge answers a later request", dir: purge, file: "purger.go",
 			rests: "P4", test: test{purge, "TestRequestGetsNewPurge"},
 			old: "p.begun + 1", new: "p.ended + 1"},
+		{name: "a sweep writes no remainder of one entry", dir: archiver, file: "shorten.go",
+			rests: gone, test: test{archiver, "TestTrimInsideObject"},
+			old: "below <= n.Last", new: "below < n.Last"},
+		{name: "a sweep does not read a remainder back", dir: archiver, file: "shorten.go",
+			rests: "A3", test: test{archiver, "TestBadRemainder"},
+			old: "w.store(ctx, st, n, data)", new: "st.Folder.Put(ctx, n, data)"},
+		{name: "a failed remainder holds up later sweeps", dir: archiver, file: "sweep.go",
+			rests: gone, test: test{archiver, "TestBadRemainder"},
+			old: "failed != nil && g.Latest != cut", new: "false"},
+		{name: "a scrub asks for no remainder", dir: archiver, file: "scrub.go",
+			rests: gone, test: test{archiver, "TestTrimFromBeforeUpgrade_Slow"},
+			old: "errors.Join(err, v.repeatTrim(ctx))", new: "err"},
+		{name: "a pinned reader misses a remainder", dir: "archive", file: "past.go",
+			rests: "A3", test: test{archiver, "TestPinFindsRemainder"},
+			old: "read(true)", new: "read(false)"},
+		{name: "a prune keeps a bad remainder", dir: backup, file: "shorten.go",
+			rests: restorable, test: test{backup, "TestTrimInsideFile"},
+			old: "remainder.damage != nil", new: "false"},
+		{name: "a prune puts off a remainder for over a day", dir: backup, file: "prune.go",
+			rests: gone, test: test{backup, "TestPruneSparesExpiringFile"},
+			old: "<= object.MaxPeriod", new: "<= 2*object.MaxPeriod"},
+		{name: "a restore takes a remainder for the whole file", dir: backup, file: "shorten.go",
+			rests: restorable, test: test{backup, "TestReadOfReplacedFile"},
+			old: "err == nil && e.ID > next", new: "false"},
 	}
 }

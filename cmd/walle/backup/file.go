@@ -74,7 +74,7 @@ func (f *file) entries(ctx context.Context, p place.Place) iter.Seq2[*replicatio
 		source := f
 		data, err := p.Get(ctx, f.name)
 		if errors.Is(err, fs.ErrNotExist) {
-			if source = f.remainder(ctx, p); source != nil {
+			if source, err = f.remainder(ctx, p); err == nil {
 				data, err = p.Get(ctx, source.name)
 			}
 		}

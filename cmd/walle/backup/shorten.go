@@ -1,9 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"iter"
 	"path"
 
@@ -17,20 +19,32 @@ import (
 
 // shortenFiles replaces the files that begin with entries which no record needs. It spares those that will soon be
 // removed whole, or steady retention would have each prune copy a file of each stream.
-func (r *run) shortenFiles(ctx context.Context, needed map[streamKey]need) (failed error) {
+func (r *run) shortenFiles(ctx context.Context, needed map[streamKey]need, now *record) (failed error) {
+	streams := now.byKey()
 	for key, keep := range needed {
 		for _, f := range r.folders.of(key).from(max(keep.base, keep.baseSoon) + 1) {
 			if f.lost || f.before.ID >= keep.base {
 				continue
 			}
 			if err := r.shorten(ctx, key, f, keep.base); f.damage != nil {
-				r.warn(fmt.Sprintf("%v, so it keeps its trimmed entries. %s", f.damage, hintLost))
+				failed = errors.Join(failed, r.tellDamage(ctx, f, streams[key]))
 			} else if err != nil && failed == nil {
 				failed = fmt.Errorf("%s keeps its trimmed entries: %w", f.name, err)
 			}
 		}
 	}
 	return failed
+}
+
+// tellDamage returns an error if the new record needs a damaged file, and otherwise warns. s is nil for a dropped stream.
+func (r *run) tellDamage(ctx context.Context, f *file, s *stream) error {
+	if s != nil {
+		if _, err := r.folders.of(s.key()).cover(ctx, s.Base, s.Last); err != nil {
+			return fmt.Errorf("stream %q cannot be restored: %w. %s", s.Name, err, hintLost)
+		}
+	}
+	r.warn(fmt.Sprintf("%v, so it keeps its trimmed entries. %s", f.damage, hintLost))
+	return nil
 }
 
 // shorten writes the entries of a file after base, reads them back, and removes the file.
@@ -65,18 +79,19 @@ func (r *run) shorten(ctx context.Context, key streamKey, f *file, base replicat
 	if remainder.damage != nil {
 		return errors.Join(remainder.damage, r.place.Remove(ctx, remainder.name))
 	}
+	r.summary.files++
 	return r.place.Remove(ctx, f.name)
 }
 
-// remainder returns the file by which a prune has replaced f since it was listed; nil if none is found.
-func (f *file) remainder(ctx context.Context, p place.Place) *file {
-	listed, _ := p.List(ctx, path.Dir(f.name)+"/") // the caller reports that f is gone
+// remainder returns the file by which a prune has replaced f since it was listed; fs.ErrNotExist if there is none.
+func (f *file) remainder(ctx context.Context, p place.Place) (*file, error) {
+	listed, err := p.List(ctx, path.Dir(f.name)+"/")
 	for _, l := range listed {
 		if _, other, ok := parseFile(l); ok && !other.lost && other.last.same(f.last) && other.before.ID > f.before.ID {
-			return other
+			return other, nil
 		}
 	}
-	return nil
+	return nil, cmp.Or(err, fs.ErrNotExist)
 }
 
 // entriesReaching is entries for a caller that needs all from first on. It fails if a remainder begins too late for that.

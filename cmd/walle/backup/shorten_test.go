@@ -70,6 +70,23 @@ func TestTrimInsideFile(t *testing.T) {
 	n.want("SELECT "+entryColumns+" FROM restored", n.query("SELECT "+entryColumns+" FROM s"))
 }
 
+// A prune that finds the new backup damaged must not succeed, and its hint must work.
+func TestTrimInsideDamagedFile(t *testing.T) {
+	t.Parallel()
+	n, dir, ctx := startNode(t), t.TempDir(), t.Context()
+	n.fill("s", 10)
+	n.backup(dir)
+	p, name := garbling{place.Directory(dir)}, wantFiles(t, dir, "1-10").files[0].name
+	data, err := p.Get(ctx, name)
+	must(t, err)
+	must(t, p.Put(ctx, name, data))
+	n.exec("TRIM STREAM s TO 4")
+	wantSays(t, n.fails(Command("test"), "--prune", dir), `stream "s" cannot be restored`, name, "Remove the file")
+	must(t, p.Remove(ctx, name))
+	n.backup("--prune", dir)
+	wantFiles(t, dir, "4-10")
+}
+
 // A restore that has listed a file before its replacement goes on, and fails only if it needs the pruned entries.
 func TestReadOfReplacedFile(t *testing.T) {
 	t.Parallel()
@@ -106,7 +123,7 @@ func TestPruneSparesExpiringFile(t *testing.T) {
 		must(t, r.removeRecords(ctx, len(r.history.records)-2))
 		needed, err := r.needed(ctx, 0, 1, newest)
 		must(t, err)
-		must(t, r.shortenFiles(ctx, needed))
+		must(t, r.shortenFiles(ctx, needed, newest))
 		wantFiles(t, dir, want)
 	}
 }

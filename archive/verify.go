@@ -167,9 +167,12 @@ func (s *Service) readSpan(ctx context.Context, st *Stream, want object.Span, ow
 	}
 	for _, n := range m.Within(want) {
 		agrees := true
-		err := st.Folder.Scan(ctx, n, replication.Position{}, func(entries []replication.Entry) bool {
+		compare := func(entries []replication.Entry) bool {
 			agrees = !slices.ContainsFunc(entries, func(e replication.Entry) bool { return e.ID == own.ID && e.Chain != own.Chain })
 			return agrees
+		}
+		err := st.Folder.OrRemainder(ctx, n, want.First, func(n object.Name) error {
+			return st.Folder.Scan(ctx, n, replication.Position{}, compare)
 		})
 		if err := st.Unexpected(err); err != nil {
 			return err

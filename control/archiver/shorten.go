@@ -45,6 +45,9 @@ func (w *sweeper) shorten(ctx context.Context, at state.Location, id replication
 		if !isSplit(d, n, cut.Below) {
 			continue
 		}
+		if err := w.checkRecorded(ctx, st, object.Span{First: cut.Below, Last: n.Last}); err != nil {
+			return false, err
+		}
 		sources := slices.DeleteFunc(slices.Clone(around), func(other object.Name) bool { return !other.EndsLike(n) })
 		remainder, err := w.writeRemainder(ctx, st, sources, cut.Below)
 		if errors.As(err, new(*archive.DamageError)) {
@@ -60,6 +63,23 @@ func (w *sweeper) shorten(ctx context.Context, at state.Location, id replication
 		}
 	}
 	return true, nil
+}
+
+// checkRecorded returns an error unless the stream's record has the trim and the last entry of a remainder. Beyond the
+// record a restore follows only the checksums of objects, which do not lead through a remainder.
+func (w *sweeper) checkRecorded(ctx context.Context, st *archive.Stream, remainder object.Span) error {
+	if hasPresentRecord(st) {
+		return nil
+	}
+	records, err := st.Folder.Records(ctx)
+	if err != nil {
+		return err
+	}
+	r, _, err := records.On(w.cfg.Archive.Ownership.Access(st.Location).Line).Newest(ctx)
+	if err == nil && (r.First < remainder.First || r.Last.ID < remainder.Last) {
+		return fmt.Errorf("stream %q: its trim is not recorded in the archive yet", st.Name)
+	}
+	return err
 }
 
 // writeRemainder stores the entries from first on of any intact source, and returns once they are verified and listed.

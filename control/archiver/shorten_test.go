@@ -75,6 +75,7 @@ func TestBadRemainder(t *testing.T) {
 		f.must(f.Archives[0].SetDeleteAfter(f.Ctx, time.Millisecond))
 		f.trim(3)
 		f.settle()
+		f.settle()
 		f.wantObjects("1-10 3-10 11-20")
 		if !f.finds(archive.Unswept) {
 			t.Error("the failure is not reported")
@@ -82,6 +83,29 @@ func TestBadRemainder(t *testing.T) {
 		f.sweep(5)
 		f.wantObjects("5-10 11-20")
 		f.wantFrom(5)
+	})
+}
+
+// A restore needs the original as long as the record lacks the trim.
+func TestRemainderWaitsForRecord(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
+		f.evict(20)
+		stuck := make(chan struct{})
+		f.store.BeforePut(func(name string, _ []byte) {
+			if strings.Contains(name, "/records/") {
+				<-stuck
+			}
+		})
+		f.must(f.Archives[0].SetDeleteAfter(f.Ctx, time.Millisecond))
+		before := f.objects()
+		f.trim(3)
+		f.settle()
+		if now := f.objects(); !slices.Equal(now, before) {
+			t.Errorf("the objects are %q", now)
+		}
+		close(stuck)
+		f.awaitSwept()
+		f.wantObjects("3-10 11-20")
 	})
 }
 

@@ -74,9 +74,11 @@ func (v *visit) commit(ctx context.Context, step state.StreamArchived) error {
 }
 
 // isRecorded reports whether the archive has the stream's present record.
-func (v *visit) isRecorded() bool {
-	a := v.stream.Archived
-	return a.Recorded == a.Revision && a.RecordedAt == v.stream.Location.ID
+func (v *visit) isRecorded() bool { return hasPresentRecord(v.stream) }
+
+func hasPresentRecord(st *archive.Stream) bool {
+	a := st.Archived
+	return a.Recorded == a.Revision && a.RecordedAt == st.Location.ID
 }
 
 // record writes the stream's record if that has changed.

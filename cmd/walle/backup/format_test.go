@@ -50,7 +50,7 @@ func TestFormat1Continues(t *testing.T) {
 	}
 	target := startNode(t)
 	target.restore(dir, "--until", then)
-	wantSays(t, n.backup(dir, "--prune"), "pruned 2 earlier backups and 2 files")
+	wantSays(t, n.backup(dir, "--prune"), "pruned 2 earlier backups and 3 files")
 	target.restore(dir, "--stream", "s", "--as", "t")
 	target.wantStreams("dropped 1-5, s 1-30, t 16-40")
 }

@@ -183,33 +183,18 @@ func showsOrder(name string, args []OID) bool {
 }
 
 func (a *analyzer) aggregateOrder(c *pg_query.FuncCall, s *scope, args []expr) ([]sortKey, error) {
-	var keys []sortKey
-	for _, n := range c.AggOrder {
-		by := n.GetSortBy()
-		e, err := a.typedExpr(by.Node, s)
-		if err != nil {
-			return nil, err
-		}
-		if c.AggDistinct && !containsExpr(args, e) {
+	return sortKeysOf(c.AggOrder, func(n *pg_query.Node) (expr, error) {
+		e, err := a.typedExpr(n, s)
+		if err == nil && c.AggDistinct && !containsExpr(args, e) {
 			return nil, pgerror.Newf(pgerrcode.InvalidColumnReference, "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list").
-				At(syntax.Location(by.Node))
+				At(syntax.Location(n))
 		}
-		key, err := newSortKey(e, by)
-		if err != nil {
-			return nil, err
-		}
-		keys = append(keys, key)
-	}
-	return keys, nil
+		return e, err
+	})
 }
 
 func containsExpr(list []expr, e expr) bool {
-	for _, x := range list {
-		if x.String() == e.String() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(list, func(x expr) bool { return x.String() == e.String() })
 }
 
 func (c *aggCall) describe(name string) string {

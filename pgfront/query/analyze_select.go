@@ -361,18 +361,9 @@ func projected(p planNode, exprs []expr) planNode {
 // VALUES and set operations have.
 func (a *analyzer) orderAndLimit(q *query, stmt *pg_query.SelectStmt, s *scope) (*query, error) {
 	result := &scope{outer: s.outer, clause: clauseOrder, names: queryNames("", q.columns), width: len(q.columns)}
-	var keys []sortKey
-	for _, n := range stmt.SortClause {
-		by := n.GetSortBy()
-		e, err := a.resultKey(by.Node, q, result)
-		if err != nil {
-			return nil, err
-		}
-		key, err := newSortKey(e, by)
-		if err != nil {
-			return nil, err
-		}
-		keys = append(keys, key)
+	keys, err := sortKeysOf(stmt.SortClause, func(n *pg_query.Node) (expr, error) { return a.resultKey(n, q, result) })
+	if err != nil {
+		return nil, err
 	}
 	limit, offset, err := a.limits(stmt, s)
 	if err != nil {

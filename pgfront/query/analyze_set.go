@@ -74,12 +74,7 @@ func isSetResult(l *levelState, e expr) bool {
 	if !ok {
 		return false
 	}
-	for _, set := range l.sets {
-		if c.slot == &set.slot {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(l.sets, func(set *setCall) bool { return c.slot == &set.slot })
 }
 
 // newSetCall resolves the implementation and the columns that it returns.

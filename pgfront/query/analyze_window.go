@@ -142,17 +142,12 @@ func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope) e
 		}
 		w.partition = append(w.partition, e)
 	}
-	for _, n := range def.OrderClause {
-		by := n.GetSortBy()
-		e, err := a.windowKey(by.Node, &inner)
-		if err != nil {
-			return err
-		}
-		key, err := newSortKey(e, by)
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(w.order, func(k sortKey) bool { return k.e.String() == e.String() }) {
+	keys, err := sortKeysOf(def.OrderClause, func(n *pg_query.Node) (expr, error) { return a.windowKey(n, &inner) })
+	if err != nil {
+		return err
+	}
+	for _, key := range keys {
+		if !slices.ContainsFunc(w.order, func(k sortKey) bool { return k.e.String() == key.e.String() }) {
 			w.order = append(w.order, key)
 		}
 	}

@@ -204,9 +204,7 @@ func columnOf(name string, e expr, s *scope) outColumn {
 }
 
 func fieldsOf(columns []outColumn) []Field {
-	fields := make([]Field, len(columns))
-	for i, c := range columns {
-		fields[i] = Field{Name: c.name, Type: c.t, Size: datum.TypeSize(c.t), Typmod: c.typmod, TableOID: c.table, Column: c.attnum}
-	}
-	return fields
+	return mapped(columns, func(c outColumn) Field {
+		return Field{Name: c.name, Type: c.t, Size: datum.TypeSize(c.t), Typmod: c.typmod, TableOID: c.table, Column: c.attnum}
+	})
 }

@@ -79,11 +79,7 @@ func BenchmarkScan(b *testing.B) {
 	} {
 		b.Run(bench.name, func(b *testing.B) {
 			env := Env{Resolver: benchResolver{benchStream{newMemStream("s", 1, int64(b.N))}}, Session: newMemSession()}
-			tree, err := pg_query.Parse(bench.sql)
-			if err != nil {
-				b.Fatal(err)
-			}
-			p, err := Plan(tree.Stmts[0].Stmt.GetSelectStmt(), env)
+			p, err := PlanText(bench.sql, env)
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -123,11 +119,8 @@ func BenchmarkTrivial(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		rows, err := p.Execute(ctx, []Value{datum.Int(3)})
-		if err != nil {
+		if err := runToEnd(ctx, p, datum.Int(3)); err != nil {
 			b.Fatal(err)
-		}
-		for rows.Next(ctx) {
 		}
 	}
 	b.ReportMetric(float64(processor(b)-spent)/float64(b.N), "core-ns/op")

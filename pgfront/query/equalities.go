@@ -55,10 +55,7 @@ func joinEqualities(args []expr) []expr {
 func equalToAny(equalities []expr) expr {
 	first := equalities[0].(*call2)
 	elem := first.right.typ()
-	values := make([]expr, len(equalities))
-	for i, e := range equalities {
-		values[i] = e.(*call2).right
-	}
+	values := mapped(equalities, func(e expr) expr { return e.(*call2).right })
 	s := &slot{t: elem}
 	compare := first.with([]expr{first.left, s}).(*call2)
 	return newQuantified(first.left, &arrayExpr{args: values, elem: elem, t: datum.ArrayType(elem)}, compare, s, false)

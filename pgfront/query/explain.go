@@ -223,15 +223,7 @@ func (x *explainer) column(name string) string {
 
 func (x *explainer) text(e expr) string { return x.shown(e).String() }
 
-func (x *explainer) texts(list []expr) []string {
-	out := make([]string, len(list))
-	for i, e := range list {
-		out[i] = x.text(e)
-	}
-	return out
-}
-
-func (x *explainer) all(list []expr) string { return strings.Join(x.texts(list), " AND ") }
+func (x *explainer) all(list []expr) string { return strings.Join(mapped(list, x.text), " AND ") }
 
 // subqueries describes the queries within expressions.
 func (x *explainer) subqueries(n *ExplainNode, list ...expr) {

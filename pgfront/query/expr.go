@@ -3,6 +3,7 @@ package query
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/jackc/pgerrcode"
 
@@ -209,13 +210,10 @@ func rebase(e expr, delta int) expr {
 func columnRange(e expr) (low, high int, ok bool) {
 	walk(e, func(e expr) bool {
 		if c, is := e.(*column); is {
-			if !ok || c.index < low {
-				low = c.index
+			if !ok {
+				low, high, ok = c.index, c.index, true
 			}
-			if !ok || c.index > high {
-				high = c.index
-			}
-			ok = true
+			low, high = min(low, c.index), max(high, c.index)
 		}
 		return true
 	})
@@ -239,13 +237,4 @@ func evalAll(list []expr, f *frame, out []Value) error {
 	return nil
 }
 
-func joinStrings(list []expr) string {
-	s := ""
-	for i, e := range list {
-		if i > 0 {
-			s += ", "
-		}
-		s += e.String()
-	}
-	return s
-}
+func joinStrings(list []expr) string { return strings.Join(mapped(list, expr.String), ", ") }

@@ -245,12 +245,7 @@ func (e *Exprs) HasEffects() bool {
 	acts := func(c *callExpr) bool {
 		return c.volatile && c.name != "gen_random_uuid" && c.name != "random" && c.name != "clock_timestamp"
 	}
-	for _, value := range e.exprs {
-		if hasSubquery(value) || containsCall(value, acts) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(e.exprs, func(value expr) bool { return hasSubquery(value) || containsCall(value, acts) })
 }
 
 func containsCall(e expr, matches func(*callExpr) bool) bool {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgerrcode"
-	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -208,14 +207,7 @@ type answer struct {
 
 // ask runs one SELECT with parameters in text form.
 func ask(env Env, sql string, args ...string) answer {
-	tree, err := pg_query.Parse(sql)
-	if err != nil {
-		return answer{err: err}
-	}
-	if len(tree.Stmts) != 1 || tree.Stmts[0].Stmt.GetSelectStmt() == nil {
-		return answer{err: fmt.Errorf("not one SELECT: %s", sql)}
-	}
-	p, err := Plan(tree.Stmts[0].Stmt.GetSelectStmt(), env)
+	p, err := PlanText(sql, env)
 	if err != nil {
 		return answer{err: err}
 	}

@@ -108,10 +108,4 @@ func (a *analyzer) arguments(f *overload.Function, args []expr, at int32) ([]exp
 	return append(out[:fixed:fixed], &arrayExpr{args: out[fixed:], elem: elem, t: datum.ArrayType(elem)}), nil
 }
 
-func typesOf(list []expr) []OID {
-	types := make([]OID, len(list))
-	for i, e := range list {
-		types[i] = e.typ()
-	}
-	return types
-}
+func typesOf(list []expr) []OID { return mapped(list, expr.typ) }

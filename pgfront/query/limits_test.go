@@ -128,14 +128,7 @@ func runUntil(ctx context.Context, sql string) error {
 	if err != nil {
 		return err
 	}
-	rows, err := p.Execute(ctx, nil)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for rows.Next(ctx) {
-	}
-	return rows.Err()
+	return runToEnd(ctx, p)
 }
 
 // The text of a type comes from a value, so its size was not checked before PostgreSQL's parser reads it.

@@ -75,7 +75,7 @@ func (n *aggNode) explain(x *explainer) *ExplainNode {
 	if n.grouped {
 		out.Type = "HashAggregate"
 	}
-	out.detail("Group Key", x.texts(n.keys)...)
+	out.detail("Group Key", mapped(n.keys, x.text)...)
 	x.files(out, &n.spilled)
 	return out
 }

@@ -22,6 +22,22 @@ type sortKey struct {
 	nullsFirst bool
 }
 
+// sortKeysOf reads an ORDER BY clause, whose expressions analyze resolves.
+func sortKeysOf(clause []*pg_query.Node, analyze func(*pg_query.Node) (expr, error)) (keys []sortKey, _ error) {
+	for _, n := range clause {
+		e, err := analyze(n.GetSortBy().Node)
+		if err != nil {
+			return nil, err
+		}
+		key, err := newSortKey(e, n.GetSortBy())
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}
+
 func newSortKey(e expr, by *pg_query.SortBy) (sortKey, error) {
 	k := sortKey{e: e}
 	switch by.SortbyDir {

@@ -36,10 +36,7 @@ func pushSimple(p planNode, conds []expr) planNode {
 	case *scanNode:
 		return n.restrict(conds)
 	case *frameNode:
-		deeper := make([]expr, len(conds))
-		for i, c := range conds {
-			deeper[i] = deepen(c, 1)
-		}
+		deeper := mapped(conds, func(c expr) expr { return deepen(c, 1) })
 		return &frameNode{input: pushSimple(n.input, deeper)}
 	case *joinNode:
 		return n.restrict(conds)

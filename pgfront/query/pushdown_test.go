@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	pg_query "github.com/pganalyze/pg_query_go/v5"
-
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -209,12 +207,8 @@ func TestCancel(t *testing.T) {
 		"with recursive r(n) as (select 1 union all select 1 from r) select count(*) from r",
 		"select * from tail('big', 1099511627777)",
 	} {
-		tree, err := pg_query.Parse(sql)
-		if err != nil {
-			t.Fatal(err)
-		}
 		env := Env{Resolver: memResolver{streams: []*memStream{newMemStream("big", 1, 1<<40)}}, Session: newMemSession()}
-		p, err := Plan(tree.Stmts[0].Stmt.GetSelectStmt(), env)
+		p, err := PlanText(sql, env)
 		if err != nil {
 			t.Fatalf("%s: %v", sql, err)
 		}
@@ -228,7 +222,11 @@ func TestCancel(t *testing.T) {
 func runFor(p *Prepared, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	rows, err := p.Execute(ctx, nil)
+	return runToEnd(ctx, p)
+}
+
+func runToEnd(ctx context.Context, p *Prepared, args ...Value) error {
+	rows, err := p.Execute(ctx, args)
 	if err != nil {
 		return err
 	}

@@ -162,11 +162,9 @@ func (n *namespace) pad(left int, kind joinKind) {
 // shift moves all columns by delta.
 func (n namespace) shift(delta int) namespace {
 	move := func(list []nameColumn) []nameColumn {
-		out := make([]nameColumn, len(list))
-		for i, c := range list {
-			out[i] = nameColumn{c.name, rebase(c.e, delta), c.used, c.hidden, c.synonym}
-		}
-		return out
+		return mapped(list, func(c nameColumn) nameColumn {
+			return nameColumn{c.name, rebase(c.e, delta), c.used, c.hidden, c.synonym}
+		})
 	}
 	out := namespace{columns: move(n.columns)}
 	for _, e := range n.entries {

@@ -144,22 +144,14 @@ func (b *selectBuilder) settleTargets() error {
 func (b *selectBuilder) orderBy() error {
 	b.s.clause = clauseOrder
 	var have exprIndex
-	for _, n := range b.stmt.SortClause {
-		by := n.GetSortBy()
-		e, err := b.listReference(by.Node, "ORDER BY", false)
-		if err != nil {
-			return err
-		}
-		key, err := newSortKey(e, by)
-		if err != nil {
-			return err
-		}
-		if have.find(e) < 0 {
-			have.add(e, len(b.order))
+	keys, err := sortKeysOf(b.stmt.SortClause, func(n *pg_query.Node) (expr, error) { return b.listReference(n, "ORDER BY", false) })
+	for _, key := range keys {
+		if have.find(key.e) < 0 {
+			have.add(key.e, len(b.order))
 			b.order = append(b.order, key)
 		}
 	}
-	return nil
+	return err
 }
 
 // distinctOn analyzes DISTINCT ON, whose expressions must lead ORDER BY.
@@ -282,10 +274,7 @@ func (b *selectBuilder) finish() (*query, error) {
 	b.useScanOrder(distinct)
 	b.useNameOrder(distinct)
 	sorted := b.sortBeforeEffects(distinct)
-	exprs := make([]expr, len(b.targets))
-	for i, t := range b.targets {
-		exprs[i] = t.e
-	}
+	exprs := mapped(b.targets, func(t target) expr { return t.e })
 	p := &projection{exprs: exprs, index: &exprIndex{}}
 	if len(b.order) > 0 || len(b.on) > 0 {
 		p.index = indexExprs(exprs)
@@ -324,11 +313,7 @@ func alsoBy(keys []sortKey, on []expr) []sortKey {
 }
 
 func columnTypes(columns []outColumn) []OID {
-	types := make([]OID, len(columns))
-	for i, c := range columns {
-		types[i] = c.t
-	}
-	return types
+	return mapped(columns, func(c outColumn) OID { return c.t })
 }
 
 func (b *selectBuilder) checkDistinct(q *query) error {
@@ -431,11 +416,9 @@ func (p *projection) place(e expr) expr {
 
 // placeKeys finds each sort key among the projected columns, or appends it to them.
 func (b *selectBuilder) placeKeys(p *projection) []sortKey {
-	keys := make([]sortKey, len(b.order))
-	for i, k := range b.order {
-		keys[i] = sortKey{e: p.place(k.e), desc: k.desc, nullsFirst: k.nullsFirst}
-	}
-	return keys
+	return mapped(b.order, func(k sortKey) sortKey {
+		return sortKey{e: p.place(k.e), desc: k.desc, nullsFirst: k.nullsFirst}
+	})
 }
 
 func (b *selectBuilder) placeOn(p *projection) (on []expr) {

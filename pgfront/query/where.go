@@ -135,11 +135,7 @@ func (l locator) locate(t term) (s selection) {
 			s.intersect(l.locate(t.parts[i]))
 		}
 	case orTerm:
-		alternatives := make([]selection, len(t.parts))
-		for i, part := range t.parts {
-			alternatives[i] = l.locate(part)
-		}
-		return unite(alternatives)
+		return unite(mapped(t.parts, l.locate))
 	}
 	return s
 }

@@ -66,10 +66,7 @@ func (isKnown termReader) read(cond expr, not bool) term {
 			return term{kind: comparedTerm, comparison: equalsBool(e, datum.Bool(!not))}
 		}
 	case *junction:
-		parts := make([]term, len(e.args))
-		for i, arg := range e.args {
-			parts[i] = isKnown.read(arg, not)
-		}
+		parts := mapped(e.args, func(arg expr) term { return isKnown.read(arg, not) })
 		if e.or != not {
 			return anyOf(parts...)
 		}

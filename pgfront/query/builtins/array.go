@@ -196,12 +196,9 @@ func keysOf(a *datum.Array) map[string]bool {
 
 func arrayContains(outer, inner Value) bool {
 	keys := keysOf(outer.Array())
-	for _, e := range inner.Array().Elems {
-		if e.IsNull() || !keys[string(datum.AppendKey(nil, inner.Array().Elem, e))] {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(inner.Array().Elems, func(e Value) bool {
+		return e.IsNull() || !keys[string(datum.AppendKey(nil, inner.Array().Elem, e))]
+	})
 }
 
 func arrayOverlap(a, b Value) bool {

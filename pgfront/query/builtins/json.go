@@ -1,6 +1,7 @@
 package builtins
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -38,10 +39,8 @@ func jsonText(j *datum.JSON) Value {
 		return Value{}
 	case j.Kind == datum.JSONString:
 		return datum.String(j.Text)
-	case j.Raw != "":
-		return datum.String(j.Raw)
 	}
-	return datum.String(string(datum.AppendJSON(nil, j)))
+	return jsonValue(datum.JSONOID, j)
 }
 
 func element(j *datum.JSON, i int64) *datum.JSON {
@@ -158,12 +157,7 @@ func jsonContains(a, b *datum.JSON) bool {
 		}
 		return true
 	case a.Kind == datum.JSONArray && b.Kind == datum.JSONArray:
-		for _, want := range b.Elems {
-			if !hasElement(a, want) {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(b.Elems, func(want *datum.JSON) bool { return !hasElement(a, want) })
 	case a.Kind == datum.JSONArray && b.Kind != datum.JSONObject:
 		return hasElement(a, b)
 	}
@@ -185,12 +179,7 @@ func jsonbHasKey(j, key Value) bool {
 }
 
 func hasElement(a, want *datum.JSON) bool {
-	for _, have := range a.Elems {
-		if have.Kind == want.Kind && jsonContains(have, want) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(a.Elems, func(have *datum.JSON) bool { return have.Kind == want.Kind && jsonContains(have, want) })
 }
 
 // hasKey is jsonb's ?: a key of an object, a string of an array, or the string itself.
@@ -199,12 +188,7 @@ func hasKey(j *datum.JSON, key string) bool {
 	case datum.JSONObject:
 		return j.Get(key) != nil
 	case datum.JSONArray:
-		for _, e := range j.Elems {
-			if e.Kind == datum.JSONString && e.Text == key {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(j.Elems, func(e *datum.JSON) bool { return e.Kind == datum.JSONString && e.Text == key })
 	}
 	return j.Kind == datum.JSONString && j.Text == key
 }

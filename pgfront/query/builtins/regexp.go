@@ -94,13 +94,19 @@ func regexpReplace(c *Call, v []Value) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	s, with := v[0].Str(), v[2].Str()
+	return p.replace(c, v[0].Str(), v[2].Str(), 0, p.most())
+}
+
+// replace replaces the nth match from a byte on, or all of them with -1.
+func (p *pattern) replace(c *Call, s, with string, from, nth int) (Value, error) {
 	b := datum.TextBuilder{Codec: c.Codec}
-	last := 0
-	err = p.each(c, s, p.most(), func(loc []int) error {
-		b.Add(s[last:loc[0]])
-		expandReplacement(&b, with, s, loc)
-		last = loc[1]
+	last, seen := 0, 0
+	err := p.eachFrom(c, s, from, nth, func(loc []int) error {
+		if seen++; seen >= nth {
+			b.Add(s[last:loc[0]])
+			expandReplacement(&b, with, s, loc)
+			last = loc[1]
+		}
 		return b.Err()
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package builtins
 
 import (
+	"cmp"
 	"strings"
 	"unicode/utf8"
 
@@ -144,26 +145,7 @@ func regexpReplaceFrom(c *Call, v []Value) (Value, error) {
 		return v[0], nil
 	}
 	base := datum.ByteOffset(s, int(min(start-1, int64(len(s)))))
-	b := datum.TextBuilder{Codec: c.Codec}
-	last, i, most := 0, int64(0), -1
-	if n > 0 {
-		most = int(n)
-	}
-	err = p.eachFrom(c, s, base, most, func(loc []int) error {
-		i++
-		if i < n {
-			return nil
-		}
-		b.Add(s[last:loc[0]])
-		expandReplacement(&b, with, s, loc)
-		last = loc[1]
-		return b.Err()
-	})
-	if err != nil {
-		return Value{}, err
-	}
-	b.Add(s[last:])
-	return b.Value()
+	return p.replace(c, s, with, base, cmp.Or(int(n), -1))
 }
 
 func regexpPositionFunctions() map[string]any {

@@ -39,21 +39,7 @@ func Compare(typ OID, a, b Value) int {
 }
 
 // CompareFloat puts NaN above everything and equal to itself.
-func CompareFloat(a, b float64) int {
-	switch an, bn := a != a, b != b; {
-	case an && bn:
-		return 0
-	case an:
-		return 1
-	case bn:
-		return -1
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
-}
+func CompareFloat(a, b float64) int { return cmp.Compare(-b, -a) } // cmp puts NaN below everything
 
 // Span converts an interval to days and µs, with months of 30 days.
 func (iv Interval) Span() (days, micros int64) {

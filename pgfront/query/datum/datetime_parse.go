@@ -1,6 +1,7 @@
 package datum
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -33,34 +34,24 @@ func endOf(word string) int64 {
 
 // ParseTimestamp reads a timestamp without time zone; a zone in the text is ignored.
 func (c *Codec) ParseTimestamp(text string) (int64, error) {
-	r, err := c.readDatetime("timestamp", text)
-	if err != nil {
-		return 0, err
-	}
-	if r.end != "" {
-		return endOf(r.end), nil
-	}
-	us, ok := r.civil.Timestamp()
-	if !ok {
-		return 0, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range: \"%s\"", text)
-	}
-	return us, nil
+	return c.parseTimestamp("timestamp", text, time.UTC)
 }
 
 // ParseTimestamptz reads a timestamp with time zone; without a zone in the text it is in
 // the session's.
 func (c *Codec) ParseTimestamptz(text string) (int64, error) {
-	r, err := c.readDatetime("timestamp with time zone", text)
+	return c.parseTimestamp("timestamp with time zone", text, nil)
+}
+
+func (c *Codec) parseTimestamp(typeName, text string, forcedZone *time.Location) (int64, error) {
+	r, err := c.readDatetime(typeName, text)
 	if err != nil {
 		return 0, err
 	}
 	if r.end != "" {
 		return endOf(r.end), nil
 	}
-	if r.zone == nil {
-		r.zone = c.style.Location
-	}
-	us, ok := r.civil.timestampIn(r.zone)
+	us, ok := r.civil.timestampIn(cmp.Or(forcedZone, r.zone, c.style.Location))
 	if !ok {
 		return 0, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range: \"%s\"", text)
 	}

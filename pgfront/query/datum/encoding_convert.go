@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -132,12 +133,7 @@ func withAccent(c *pgdata.Conversion, text []byte, size int) int {
 
 // IsASCII says whether text is the same in all encodings.
 func IsASCII(text []byte) bool {
-	for _, b := range text {
-		if b >= utf8.RuneSelf {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(text, func(b byte) bool { return b >= utf8.RuneSelf })
 }
 
 // asciiPrefix counts the bytes before the first one that is not ASCII, or 0.

@@ -1,6 +1,8 @@
 package syntax
 
 import (
+	"slices"
+
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/pgfront/query/overload"
@@ -17,10 +19,5 @@ func IsAggregate(c *pg_query.FuncCall) bool {
 	if !ok {
 		return false
 	}
-	for _, p := range pgdata.Load().ProcsByName(name) {
-		if p.Kind == 'a' {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(pgdata.Load().ProcsByName(name), func(p *pgdata.Proc) bool { return p.Kind == 'a' })
 }

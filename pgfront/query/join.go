@@ -33,6 +33,9 @@ type joinSide struct {
 	at      int       // its first column in a joined row
 	other   *joinSide // of the same join; nil for rows in files
 	begun   bool      // its join has
+	guard   *link     // that thins the side if it is read first, or nil
+	rewound bool      // its trial has failed
+	resumed bool      // thinning has made room to read further ahead
 	keys    []expr    // over its own rows
 	all     bool      // rows without a match are returned, too
 	follows bool      // it has no end
@@ -171,11 +174,15 @@ func (s *joinSide) read(r *run, most int64) (ended bool, err error) {
 			return true, err
 		}
 		packed = s.pack(packed[:0], row)
-		s.rows = append(s.rows, s.arena.clone(packed))
-		size := datum.RowSize(packed) + joinRowSize
-		s.size, s.full = s.size+size+int64(s.width-len(packed))*datum.Null.Size(), !s.kept.Fits(size)
+		s.add(packed)
 	}
 	return s.rest == nil, nil
+}
+
+func (s *joinSide) add(packed []Value) {
+	s.rows = append(s.rows, s.arena.clone(packed))
+	size := datum.RowSize(packed) + joinRowSize
+	s.size, s.full = s.size+size+int64(s.width-len(packed))*datum.Null.Size(), !s.kept.Fits(size)
 }
 
 // fetch takes a row of rest.

@@ -6,99 +6,88 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-// link is a way in which a join narrows a scan below one of its sides. The rows of short are the known values with which
-// the join's conditions tell where to read.
+// link is a way in which the rows of a short side save reading below the other side of a join. They are the known values
+// with which the join's conditions narrow a scan, or thin a side that has been read (join_thin.go).
 type link struct {
-	join    *joinRows
-	long    *joinSide   // above the scan
-	short   *joinSide   // the other side of the join, or a side of a join below that
-	columns map[int]int // for each column of the joined row that short has, where it is there
-	scan    *scanRows
-	terms   []term // their operands are over the scan's row, and their values over the joined row
-	tried   bool
-	back    *link // in place of scan: the link thins out back.short, a side below long that has been read
+	join   *joinRows
+	long   *joinSide // above scan and target
+	short  joinSource
+	scan   *scanRows  // nil if the link only thins
+	terms  []term     // their operands are over the scan's row, and their values over the joined row
+	target joinSource // zero if the link only narrows
+	conds  []expr     // that thin target; with a scan, those that look up a key or an entry_id for the join's other side
+	tried  bool
 }
 
-// addLinks adds the links from one side, and from the relations that are joined in it, to the other side.
-func (it *joinRows) addLinks(side *joinSide) {
-	sources, columns := []*joinSide{side}, map[*joinSide]map[int]int{side: {}}
-	read := columnSet{}.with(it.node.conds...)
+// joinSource is a side of a join, or of a join below it.
+type joinSource struct {
+	*joinSide
+	places map[int]int // for each column of the joined row that the side has, where it is there
+}
+
+// sources returns a side, and the relations joined in it that the conditions read.
+func (it *joinRows) sources(side *joinSide) []joinSource {
+	list, read := []joinSource{{side, map[int]int{}}}, columnSet{}.with(it.node.conds...)
 	for _, index := range side.columns {
 		if !read.has(side.at + index) {
 			continue
 		}
-		source, at := side.source(index)
-		if columns[source] == nil {
-			sources, columns[source] = append(sources, source), map[int]int{}
+		lowest, at := side.source(index)
+		i := slices.IndexFunc(list, func(s joinSource) bool { return s.joinSide == lowest })
+		if i < 0 {
+			i, list = len(list), append(list, joinSource{lowest, map[int]int{}})
 		}
-		columns[side][side.at+index], columns[source][side.at+index] = index, at
+		list[0].places[side.at+index], list[i].places[side.at+index] = index, at
 	}
-	for _, short := range sources {
-		back := &link{join: it, short: short, columns: columns[short]}
-		if short != side && !side.all && !side.other.follows && back.knownKeys() != nil {
-			it.links = append(it.links, &link{join: it, long: side, short: side.other, back: back})
+	return list
+}
+
+// addLinks adds the links from one source to the other side, which is the first of the targets.
+func (it *joinRows) addLinks(short joinSource, targets []joinSource) {
+	long := targets[0].joinSide
+	for _, cond := range it.node.conds {
+		l := &link{join: it, long: long, short: short}
+		t, stops := termOf(cond, l.knows), isVolatile
+		if t.isEquality() && !isStopped(noticesRow, long.keys...) {
+			stops = nil
 		}
-		for _, cond := range it.node.conds {
-			l := &link{join: it, long: side.other, short: short, columns: columns[short]}
-			t, stops := termOf(cond, l.knows), isVolatile
-			if t.isEquality() && !isStopped(noticesRow, l.long.keys...) {
-				stops = nil
-			}
-			if t = l.overScan(t, stops); l.scan != nil && t.limits(l.scan.locator(nil).finds) {
-				it.addLink(l, t)
-			}
+		if t = l.overScan(t, stops); l.scan == nil || !t.limits(l.scan.locator(nil).finds) {
+			continue
+		}
+		l = it.addLink(l, t)
+		if short.joinSide == long.other && t.isEquality() && slices.Contains([]access{byEntry, byKey}, accessOf(l.scan.rel, t.comparison)) {
+			l.conds = append(l.conds, cond)
+		}
+	}
+	for _, target := range targets {
+		l := &link{join: it, long: long, short: short, target: target}
+		if l.conds = l.known(it.node.conds); len(l.conds) > 0 {
+			it.links = append(it.links, l)
 		}
 	}
 }
 
-func (it *joinRows) addLink(l *link, terms ...term) {
-	if i := slices.IndexFunc(it.links, func(have *link) bool { return have.short == l.short && have.scan == l.scan }); i >= 0 {
+func (it *joinRows) addLink(l *link, terms ...term) *link {
+	if i := slices.IndexFunc(it.links, func(have *link) bool { return have.short.joinSide == l.short.joinSide && have.scan == l.scan }); i >= 0 {
 		l = it.links[i]
 	} else {
 		it.links = append(it.links, l)
 	}
 	l.terms = append(l.terms, terms...)
+	return l
 }
 
-// knows reports whether an expression over the joined row follows from a row of the short side.
+// knows reports whether an expression over the joined row follows from a row of the short side and one of the target.
 func (l *link) knows(e expr) bool {
 	_, lists := e.(*subqueryValues)
-	return !mayHaveEffects(e) && !lists && hint{cond: e}.readsOnly(func(column int) bool { _, ok := l.columns[column]; return ok })
+	return !mayHaveEffects(e) && !lists && hint{cond: e}.readsOnly(func(c int) bool { return l.short.has(c) || l.target.has(c) })
 }
 
-// knownKeys returns the keys of the join that follow from a row of the short side.
-func (l *link) knownKeys() (keys []joinKey) {
-	for _, k := range l.join.node.keys {
-		if l.knows(k.left) || l.knows(rebase(k.right, l.join.node.leftWidth)) {
-			keys = append(keys, k)
-		}
-	}
-	return keys
+func (l *link) known(conds []expr) []expr {
+	return slices.DeleteFunc(slices.Clone(conds), func(e expr) bool { return !l.knows(e) })
 }
 
-// thin drops the rows of back.short whose keys the short side lacks. It leaves a key's error to the join.
-func (l *link) thin() (dropped bool) {
-	it, keys, side := l.join, l.back.knownKeys(), l.back.short
-	var wanted rowIndex
-	for i := range l.short.rows {
-		it.f.row = l.short.unpacked(i)
-		key, _, err := keyOver(keys, l.short.at > 0, &it.f, nil)
-		if err != nil || it.f.run.Tick() != nil {
-			return false
-		}
-		wanted.add(key)
-	}
-	kept := side.rows[:0]
-	for i, row := range side.rows {
-		l.back.load(i)
-		it.f.row = it.out[l.long.at:]
-		if key, ok, err := keyOver(keys, l.long.at > 0, &it.f, nil); err != nil || ok && wanted.first(key) >= 0 {
-			kept = append(kept, row)
-		}
-	}
-	side.rows, dropped = kept, len(kept) < len(side.rows)
-	return dropped
-}
+func (s joinSource) has(column int) bool { _, ok := s.places[column]; return ok }
 
 // overScan returns what a term says about the link's scan, which is the first one that can answer a part of it.
 func (l *link) overScan(t term, stops func(expr) bool) term {
@@ -135,7 +124,7 @@ func (l *link) locate() (s selection) {
 	}
 	each := make([]selection, len(l.short.rows))
 	for i := 0; i < len(each) && in.f.run.Tick() == nil; i++ {
-		l.load(i)
+		l.join.load(l.short, i)
 		each[i] = in.locate(allOf(others...))
 	}
 	s.intersect(unite(each))
@@ -148,7 +137,7 @@ func (l *link) values(e expr) (values []Value, ok bool) {
 	var seen rowIndex
 	var key []byte
 	for i := range l.short.rows {
-		l.load(i)
+		l.join.load(l.short, i)
 		v, err := e.eval(&l.join.f)
 		if err != nil {
 			return nil, false
@@ -160,11 +149,11 @@ func (l *link) values(e expr) (values []Value, ok bool) {
 	return values, true
 }
 
-// load puts a row of the short side into the join's frame.
-func (l *link) load(i int) {
-	row := l.short.unpacked(i)
-	for joined, own := range l.columns {
-		l.join.out[joined] = row[own]
+// load puts a row of a source into the join's frame.
+func (it *joinRows) load(s joinSource, i int) {
+	row := s.unpacked(i)
+	for joined, own := range s.places {
+		it.out[joined] = row[own]
 	}
-	l.join.f.row = l.join.out
+	it.f.row = it.out
 }

@@ -15,38 +15,54 @@ import (
 // A scan that has begun cannot be narrowed, so the choice may be wrong. But any other choice would have read a side that
 // costs at least as much. So neither the written order nor an index that finds too much makes a join much slower.
 func (it *joinRows) seek() {
-	for all := it.allLinks(); ; {
-		links := slices.DeleteFunc(slices.Clone(all), (*link).isIdle)
+	for all, compared := it.allLinks(), 0.0; ; {
+		links := slices.DeleteFunc(slices.Clone(all), func(l *link) bool {
+			return l.isIdle() || l.scan == nil && l.thinningBudget(all) <= compared
+		})
 		if len(links) == 0 {
 			return
 		}
 		l := slices.MinFunc(links, func(a, b *link) int { return cmp.Compare(a.cost(), b.cost()) })
-		l.tried = true
-		if !l.short.endsSoon(it.f.run) {
+		if had := len(l.short.rows); l.short.rest != nil {
+			l.tried = !l.short.readAhead(it.f.run)
+			retry(all, func(again *link) bool {
+				return again.target.joinSide == l.short.joinSide && again.scan == nil && len(l.short.rows) > had
+			})
 			continue
 		}
+		l.tried = true
 		switch {
-		case l.back == nil && l.scan.guard == l && !l.join.node.inferred:
-			l.scan.narrow(l.locate())
-		case l.back == nil:
-			l.scan.narrowInferred(l.locate())
-		case l.thin():
-			for _, again := range all { // fewer rows look up fewer entries
-				again.tried = again.tried && again.short != l.back.short
+		case l.scan == nil:
+			compared += l.thin(all, l.thinningBudget(all)-compared, l.conds...)
+		case l.mayThin():
+			for _, cond := range l.conds { // the error of one must not keep a row that another drops
+				l.thin(all, math.Inf(1), cond)
 			}
+		case l.scan.guard == l && !l.join.node.inferred && !l.short.resumed:
+			l.scan.narrow(l.locate())
+		default:
+			l.scan.narrowInferred(l.locate())
 		}
-		if l.short == l.long.other && l.long.join() != nil {
-			l.join.fillSieves(l.short, l.long)
+		if l.short.joinSide == l.long.other && l.long.join() != nil {
+			l.join.fillSieves(l.long.other, l.long)
 		}
 	}
 }
 
 // isIdle reports whether a link is of no use now. A join that has begun may have moved the rows of its sides to files.
 func (l *link) isIdle() bool {
-	if l.back != nil {
-		return l.tried || l.short.begun || l.back.short.begun || l.back.short.rest != nil
+	return l.tried || l.short.begun || !l.mayThin() && (l.scan == nil || !l.scan.mayNarrow())
+}
+
+// mayThin reports whether the target has rows to thin. A guard needs all of them.
+func (l *link) mayThin() bool {
+	return l.target.joinSide != nil && len(l.target.rows) > 0 && !l.target.begun && (l.scan == nil || l.target.rest == nil)
+}
+
+func retry(links []*link, isOutdated func(*link) bool) {
+	for _, l := range links {
+		l.tried = l.tried && !isOutdated(l)
 	}
-	return l.tried || l.short.begun || !l.scan.mayNarrow()
 }
 
 // allLinks returns the links of a join, which may be nil, and of the joins below it.
@@ -65,71 +81,63 @@ func (it *joinRows) allLinks() []*link {
 
 // connect gives a join that has just been opened its links and sieves.
 func (it *joinRows) connect() {
-	for _, side := range it.sides {
+	sources := [][]joinSource{it.sources(it.sides[0]), it.sources(it.sides[1])}
+	for i, side := range it.sides {
 		if !side.follows && !side.other.all {
-			it.addLinks(side)
+			for _, short := range sources[i] {
+				it.addLinks(short, sources[1-i])
+			}
 			it.addSieves(side.other)
 		}
 	}
-	if i := slices.IndexFunc(it.links, (*link).isWritten); i >= 0 && it.links[i].isObservable() {
-		it.links[i].scan.guard = it.links[i]
+	if i := slices.IndexFunc(it.links, func(l *link) bool { return l.scan != nil && l.conds != nil }); i >= 0 {
+		it.links[i].guard()
 	}
 }
 
-// isWritten reports whether the link looks up a key or an entry_id for each row of the join's other side.
-func (l *link) isWritten() bool {
-	return l.short == l.long.other && slices.ContainsFunc(l.terms, func(t term) bool {
-		by := accessOf(l.scan.rel, t.comparison)
-		return t.isEquality() && (by == byEntry || by == byKey)
-	})
-}
-
-// isObservable reports whether a program may rely on a look-up: it notices that the history of a key was trimmed, or it
-// keeps rows away from an expression that would fail for them. The scan then waits for the look-up, whatever that costs.
-func (l *link) isObservable() bool {
-	return hasHistories(l.scan.rel, l.scan.spec.Columns) || slices.ContainsFunc(l.long.keys, func(key expr) bool {
-		scan, _ := scanOf(l.long.rest, key, mayRejectRow)
-		return scan == nil || mayRejectRow(key)
-	})
-}
-
-// cost returns about how many small entries have to be read for the link.
+// cost returns about how many small entries have to be read for the link. Rows at hand go first, and thin before they narrow.
 func (l *link) cost() float64 {
-	if l.short.isLong() {
+	switch {
+	case l.short.rest == nil && l.mayThin():
+		return -2
+	case l.short.rest == nil:
+		return -1
+	case l.short.isLong():
 		return math.MaxFloat64
 	}
-	return l.short.cost()
+	return l.short.cost(l.short.mayTry())
 }
 
 // isLong reports whether a side is a scan without a filter that has more rows than a join reads ahead.
 func (s *joinSide) isLong() bool {
-	rows, _ := below(s.rest, nil, hasSubquery)
-	scan, ok := rows.(*scanRows)
-	return ok && scan.dense && scan.candidates()*float64(joinRowSize+int64(s.width)*datum.Null.Size()) > joinAhead
+	scan := s.scan(hasSubquery)
+	return scan != nil && scan.dense && scan.candidates()*float64(joinRowSize+int64(s.width)*datum.Null.Size()) > joinAhead
 }
 
 // cost returns about how many small entries a side reads in scans that can still be narrowed. All others are read anyway.
-func (s *joinSide) cost() (entries float64) {
-	rows, _ := below(s.rest, nil, nil)
-	switch r := rows.(type) {
-	case *scanRows:
-		if r.guard != nil && !r.guard.isIdle() && !r.guard.short.isLong() {
-			return math.Inf(1)
-		}
-		if r.candidates() > 0 {
-			return r.candidates() * float64(entryCost(r.rel, r.f.run))
-		}
-	case *joinRows:
-		for _, side := range r.sides {
-			entries += side.cost()
+func (s *joinSide) cost(onTrial bool) (entries float64) {
+	switch scan, join := s.scan(nil), s.join(); {
+	case !onTrial && (s.guard.isAwaited() || scan != nil && scan.guard.isAwaited()):
+		return math.Inf(1)
+	case s.rewound && scan != nil && scan.mayNarrow():
+		return math.MaxInt64 // after every side that may narrow it
+	case scan != nil && scan.candidates() > 0:
+		return scan.candidates() * float64(entryCost(scan.rel, scan.f.run))
+	case join != nil:
+		for _, side := range join.sides {
+			entries += side.cost(false)
 		}
 	}
 	return entries + min(entries, 1) // a join comes after its last relation, which may have fewer rows
 }
 
-// endsSoon reads ahead, and reports whether the side has ended without an error. Under a LIMIT, the join may never get to
-// the row with the error, so the side returns that after the rows before it.
-func (s *joinSide) endsSoon(r *run) bool {
+// readAhead reports whether the side may be of use to a link: it has ended without an error, or was on trial. Under a LIMIT,
+// the join may never get to the row with the error, so the side returns that after the rows before it.
+func (s *joinSide) readAhead(r *run) bool {
+	if s.mayTry() {
+		s.try(r)
+		return true
+	}
 	ended, err := s.read(r, joinAhead)
 	if ended && err != nil { // else the statement was cancelled, which the next read finds too
 		s.rest = &valuesRows{base: base{err: err}}

@@ -30,7 +30,7 @@ func (it *joinRows) addSieves(s *joinSide) {
 			continue
 		}
 		if s.join() != nil { // it is worth filling before that join begins
-			it.addLink(&link{join: it, long: s, short: s.other, scan: scan})
+			it.addLink(&link{join: it, long: s, short: joinSource{joinSide: s.other}, scan: scan})
 		}
 		added := &sieve{key: i}
 		s.sieves = append(s.sieves, added)

@@ -28,7 +28,7 @@ type scanRows struct {
 
 	indexes  indexSet
 	ordering *relation.Index // of spec.Cutoff
-	guard    *link           // that must narrow the scan before it begins, or nil
+	guard    *link           // see join_guard.go; or nil
 	estimate *int64          // of its candidates; nil until it is needed
 	batched  bool            // see batch.go
 	dense    bool            // the rows that pass the filter follow each other: see skip.go

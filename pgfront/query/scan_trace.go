@@ -78,6 +78,13 @@ func (s *joinSide) join() *joinRows {
 	return join
 }
 
+// scan returns the scan whose rows a side has, or nil.
+func (s *joinSide) scan(stops func(expr) bool) *scanRows {
+	rows, _ := below(s.rest, nil, stops)
+	scan, _ := rows.(*scanRows)
+	return scan
+}
+
 // source returns the lowest side below s that has all values of one of its columns, and the column there.
 func (s *joinSide) source(index int) (*joinSide, int) {
 	rows, e := below(s.rest, &column{index: index}, nil)

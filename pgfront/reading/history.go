@@ -30,12 +30,27 @@ type historyScan struct {
 	refusal    error            // of a strict session; it ends the scan
 }
 
+// readsHistories reports whether a scan reads versions from the beginning of the stream.
+func (v *streamView) readsHistories(spec relation.ScanSpec) bool {
+	schema := v.found.desc.Schema
+	version, versioned := schema.VersionIndex()
+	return versioned && !schema.IsUnique() && (spec.Columns == nil || spec.Columns[DataColumn+version]) &&
+		spec.Entries.From <= 1 && spec.AppendedAt.From == math.MinInt64
+}
+
+// MayLackHistories is relation.Log's.
+func (v *streamView) MayLackHistories(spec relation.ScanSpec) bool {
+	if v.pin == nil || v.failure != nil {
+		return true
+	}
+	now, _ := v.reader.Catalog.Snapshot().StreamByID(v.found.desc.ID)
+	return v.readsHistories(spec) && now.ExpiringKeys != state.On && (v.pin.First > 1 || now.Lost() != nil)
+}
+
 // watchHistories wraps a scan that reads the versions of some keys from the beginning of the stream.
 func (v *streamView) watchHistories(scan engine.Scanner, spec relation.ScanSpec) engine.Scanner {
 	r := v.found
-	version, versioned := r.desc.Schema.VersionIndex()
-	if !versioned || r.desc.Schema.IsUnique() || spec.Columns != nil && !spec.Columns[DataColumn+version] ||
-		spec.Entries.From > 1 || spec.AppendedAt.From != math.MinInt64 {
+	if !v.readsHistories(spec) {
 		return scan
 	}
 	for _, wanted := range spec.Keys {

@@ -1,8 +1,10 @@
 package main
 
-// plannerMutants make a step of the query planner change an answer, or add an error.
+// plannerMutants make a step of the query planner change an answer, add an error, or read too much.
 func plannerMutants() []mutant {
 	const dir, rests = "pgfront/query", "the planner's steps only save time"
+	const anyOrder = "another order of tables at most doubles the entries read"
+	orders := test{"pgfront", "^TestJoinOrder$"}
 	return []mutant{
 		{name: "a hint fails for a row that the statement drops", dir: dir, file: "expr_attempt.go", rests: rests,
 			test: test{dir, "^TestSimplify$"}, old: "datum.Bool(true), f.run.Ctx.Err()", new: "datum.Bool(true), err"},
@@ -16,10 +18,16 @@ func plannerMutants() []mutant {
 			test: test{dir, "^TestTimesOfClocks$"}, old: "span.To = last + shift", new: "span.To = last"},
 		{name: "a cast goes ahead of the join that guards it", dir: dir, file: "join_order.go", rests: rests,
 			test: test{dir, "^TestJoinPlanning$"}, old: "[]bool{inOrder, true}", new: "[]bool{false, true}"},
-		{name: "a join narrows the side whose rows it must all return", dir: dir, file: "join_seek.go", rests: rests,
+		{name: "a join narrows or thins the side whose rows it must all return", dir: dir, file: "join_seek.go", rests: rests,
 			test: test{dir, "^TestWhereToRead$"}, old: " && !side.other.all", new: ""},
-		{name: "a join thins the side whose rows it must all return", dir: dir, file: "join_link.go", rests: rests,
-			test: test{dir, "^TestWhereToRead$"}, old: " && !side.all", new: ""},
+		{name: "a join waits for the look-up that guards a cast", dir: dir, file: "join_seek.go", rests: anyOrder,
+			test: orders, old: "cost(l.short.mayTry())", new: "cost(false)"},
+		{name: "a join's guard leaves the rows of a trial to a cast", dir: dir, file: "join_seek.go", rests: rests,
+			test: orders, old: "range l.conds {", new: "range l.conds[:0] {"},
+		{name: "a join's trial loses the hazard of a trimmed history", dir: "pgfront/reading", file: "history.go", rests: rests,
+			test: orders, old: "v.pin.First > 1 || ", new: ""},
+		{name: "a join thins by equalities alone", dir: dir, file: "join_thin.go", rests: anyOrder,
+			test: orders, old: "args: split.rest", new: "args: nil"},
 		{name: "a subquery's result is remembered for other rows", dir: dir, file: "subquery_memo.go", rests: rests,
 			test: test{dir, "^TestJoinPlanning$"}, old: "m.key[:0], m.reads)", new: "m.key[:0], nil)"},
 	}

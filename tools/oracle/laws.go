@@ -23,7 +23,7 @@ import (
 // The streams events_0, events_1 … have the same rows, and each has one index more than the one before.
 
 const (
-	lawColumns = "(n int, customer int, request text, service int, level text, at timestamptz, doc jsonb) with (key = 'customer', members = 'n1')"
+	lawColumns = "(n int, customer int, request text, service int, level text, at timestamptz, doc jsonb) with (key = 'customer', writers = 'any', members = 'n1')"
 	lawRows    = `select g, g % 2000, md5((g / 4)::text), g % 3, case when g % 2000 = 700 then 'error' when g % 7 > 0 then 'info' end,
 		to_timestamp(g + case when g % 200 = 7 then 0 else 1.7e9 end), jsonb_build_object('cause', g * 7 % 12000)
 		from generate_series(1, 12000) g`
@@ -36,9 +36,11 @@ var (
 	rareFilters = []string{"X.level = 'error'", "X.customer = 77", "X.n in (5, 6000)", "X.entry_id between 900 and 940",
 		"X.request = md5('50')", "X.n % 3000 = 1", "X.at between to_timestamp(1700005000) and to_timestamp(1700005020)"}
 	commonFilters = []string{"X.service = 1", "X.level = 'info'", "X.level <> 'debug'", "X.level is not null", "X.n > 300",
-		"X.entry_id < 9000", "X.request like 'c%'"}
+		"X.entry_id < 9000", "X.request like 'c%'", "(X.doc ->> 'cause')::int % 5 > 0", "X.n::text::int > 9", "X.version < 6"}
 	closeLinks = []string{"X.request = Y.request", "X.customer = Y.customer", "X.entry_id = Y.n", "X.n = Y.n + 3", "X.customer = Y.n",
-		"(X.doc ->> 'cause')::int = Y.n", "X.n / 100 = Y.n / 100 and X.at between Y.at - interval '9 s' and Y.at"}
+		"(X.doc ->> 'cause')::int = Y.n", "X.n / 100 = Y.n / 100 and X.at between Y.at - interval '9 s' and Y.at",
+		"X.customer = Y.customer and X.service::text::int = Y.service", "X.customer = Y.customer and X.n > Y.n + 9000",
+		"X.entry_id = Y.n and X.n + Y.n > 18000", "X.n / 10 = Y.n / 10 and X.entry_id between Y.n - 400 and Y.n"}
 	looseLinks = []string{"X.service = Y.service", "X.level = Y.level", "X.n >= Y.n"}
 )
 
@@ -50,7 +52,7 @@ type lawQuery struct {
 
 func (g *generator) lawQuery() lawQuery {
 	q := lawQuery{tables: []string{"a", "b", "c"}[:pick(g, []int{1, 2, 2, 2, 3, 3, 3})]}
-	q.result = pick(g, []string{"count(*), sum(a.n)", "min(a.at), max(a.at)"})
+	q.result = pick(g, []string{"count(*), sum(a.n)", "min(a.at), max(a.at)", "sum(" + strings.Join(q.tables, ".version + ") + ".version)"})
 	add := func(percent int, forms []string, tables ...string) {
 		tables = shuffled(g, tables)
 		if g.chance(percent) {
@@ -76,8 +78,17 @@ func shuffled(g *generator, list []string) []string {
 	return list
 }
 
+// reordered does not begin with a cross join if the query reads versions. The planner would keep that join, which
+// takes minutes.
 func (q lawQuery) reordered(g *generator) lawQuery {
-	return lawQuery{q.result, shuffled(g, q.tables), shuffled(g, q.conds)}
+	q = lawQuery{q.result, shuffled(g, q.tables), shuffled(g, q.conds)}
+	connects := func(cond string) bool {
+		return strings.Contains(cond, q.tables[0]+".") && strings.Contains(cond, q.tables[1]+".")
+	}
+	if sql := q.over(0); len(q.tables) > 2 && strings.Contains(sql, "version") && !slices.ContainsFunc(q.conds, connects) {
+		return q.reordered(g)
+	}
+	return q
 }
 
 // over returns the query's text for the stream with so many indexes.
@@ -128,7 +139,7 @@ func (c *campaign) laws(ctx context.Context, program string, out io.Writer) (err
 
 func createEvents(ctx context.Context, node *postgres, indexes []string) error {
 	for i := range len(indexes) + 1 {
-		statements := []string{"create stream S " + lawColumns, "claim stream S with (lease = '1min')", "insert into S " + lawRows}
+		statements := []string{"create stream S " + lawColumns, "insert into S " + lawRows}
 		for _, index := range indexes[:i] {
 			statements = append(statements, "create index on S "+index)
 		}

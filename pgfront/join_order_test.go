@@ -1,0 +1,44 @@
+package pgfront_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/walle-log/walle/engine/enginetest"
+)
+
+// TestJoinOrder fails if some order of a join's tables reads too much, meets a row that a look-up should spare, or changes
+// whether a trimmed history is refused.
+func TestJoinOrder(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newScanFixture(t)
+		exec(t, f.conn, "CREATE STREAM e (k int, n int, v text) WITH (key = 'k', writers = 'any')",
+			"INSERT INTO e SELECT g % 2000, g, CASE g WHEN 7 THEN 'none' ELSE '1' END FROM generate_series(1, 6000) g")
+		expect := func(from, where, want string, most int) {
+			t.Helper()
+			sql := "SELECT count(*) FROM e " + strings.Join(strings.Split(from, ""), ", e ") + " WHERE " + where
+			if got, read := strings.Trim(f.answer(sql), "[\"]\n"), f.entriesRead(sql); got != want || read > most {
+				t.Errorf("%s\n%s from %d entries, want %s from at most %d", sql, got, read, want, most)
+			}
+		}
+		const history = "a.k = b.k AND a.n % 2000 = 3 AND b.entry_id < 2010 AND b.n % 2000 = 3 AND b.version > 0"
+		for _, from := range []string{"ab", "ba"} {
+			const pair = "a.k = b.k AND a.n %% 2000 = %d AND b.entry_id < %d AND b.v::int = 1"
+			expect(from, fmt.Sprintf(pair, 3, 5), "3", 16)
+			expect(from, fmt.Sprintf(pair, 3, 99), "3", 6100) // entry 7 fails the trial
+			expect(from, fmt.Sprintf(pair, 7, 99), "22P02", 0)
+			expect(from, history, "6", 2012)
+		}
+		expect("ab", "a.k = b.k AND a.n % 2000 = 3 AND b.entry_id < 9 AND b.v::int = length(a.v)", "3", 32) // the guard drops entry 7
+		for _, from := range []string{"abc", "acb", "bac", "bca", "cab", "cba"} {
+			const ranges = " AND c.n / 10 = a.n / 10 AND c.entry_id >= a.n"
+			expect(from, "a.entry_id IN (5, 5998) AND b.entry_id = a.n AND a.n + b.n > 99"+ranges, "2", 7)
+			expect(from, "b.entry_id = 5000 AND a.entry_id < 5500 AND a.n > 0 AND a.n = b.n"+ranges, "10", 6501) // a is long
+		}
+
+		exec(t, f.conn, "TRIM STREAM e TO 5", "SET strict = on")
+		expect("ab", history, "WA003", 0)
+		expect("ba", history, "2", 2008)
+	})
+}

@@ -1,0 +1,64 @@
+package query
+
+// thin drops the rows of the target that satisfy some conditions with no row of the short side, and counts its comparisons.
+// It keeps a row for which they fail, which leaves the error to the join, and all rows after the most comparisons.
+func (l *link) thin(all []*link, most float64, conds ...expr) (compared float64) {
+	it, split := l.join, joinNode{leftWidth: l.join.node.leftWidth}
+	split.setConds(conds)
+	keyOf := func(s joinSource, i int, side *joinSide) (ok bool, err error) {
+		it.load(s, i)
+		it.f.row = it.out[side.at:]
+		it.key, ok, err = keyOver(split.keys, side.at > 0, &it.f, it.key[:0])
+		return ok, err
+	}
+	var partners rowIndex
+	compared = float64(len(l.target.rows))
+	for i := range l.short.rows {
+		if _, err := keyOf(l.short, i, l.long.other); err != nil || it.f.run.Tick() != nil {
+			return 0
+		}
+		partners.add(it.key) // a null cuts the key short, so that it equals no whole one
+	}
+	rest, kept := attempt{&junction{args: split.rest}}, l.target.rows[:0]
+	for i, row := range l.target.rows {
+		ok, err := keyOf(l.target, i, l.long)
+		keeps := err != nil
+		for p := partners.first(it.key); ok && !keeps && p >= 0; p = partners.next[p] {
+			it.load(l.short, int(p))
+			v, _ := rest.eval(&it.f) // the next read finds a cancellation too
+			compared++
+			keeps = v.IsTrue() || compared > most || it.f.run.Tick() != nil
+		}
+		if keeps {
+			kept = append(kept, row)
+		}
+	}
+	if l.target.shrinkTo(kept) {
+		retry(all, func(again *link) bool { return again.short.joinSide == l.target.joinSide })
+	}
+	return compared
+}
+
+// shrinkTo keeps only some rows. It reports whether they may look up fewer entries, or leave room to read a long side further.
+func (s *joinSide) shrinkTo(rows [][]Value) bool {
+	before := len(s.rows)
+	if s.rows = rows; s.rest == nil || 2*len(rows) > before {
+		return s.rest == nil && len(rows) < before
+	}
+	s.rows, s.arena, s.size, s.kept.Used, s.full, s.resumed = nil, rowArena{}, 0, 0, false, true
+	for _, row := range rows {
+		s.add(row)
+	}
+	return true
+}
+
+// thinningBudget returns how many comparisons are worth making to narrow the scans that remain after the short side.
+func (l *link) thinningBudget(all []*link) (most float64) {
+	const least, perEntry = 4096, 16
+	for _, other := range all {
+		if other.scan != nil && other.scan.mayNarrow() && other.scan != l.short.scan(nil) {
+			most = max(most, least+perEntry*other.scan.candidates())
+		}
+	}
+	return most
+}

@@ -34,7 +34,8 @@ func TestJoinOrder(t *testing.T) {
 		for _, from := range []string{"abc", "acb", "bac", "bca", "cab", "cba"} {
 			const ranges = " AND c.n / 10 = a.n / 10 AND c.entry_id >= a.n"
 			expect(from, "a.entry_id IN (5, 5998) AND b.entry_id = a.n AND a.n + b.n > 99"+ranges, "2", 7)
-			expect(from, "b.entry_id = 5000 AND a.entry_id < 5500 AND a.n > 0 AND a.n = b.n"+ranges, "10", 6501) // a is long
+			expect(from, "b.entry_id = 5000 AND a.entry_id < 5500 AND a.n = b.n"+ranges, "10", 6501) // a is long
+			expect(from, "b.entry_id = 5000 AND a.entry_id < 5500 AND a.n = b.n AND c.k = a.k AND 1 / a.n < 9 AND c.n > 0", "3", 5503)
 		}
 
 		exec(t, f.conn, "TRIM STREAM e TO 5", "SET strict = on")

@@ -44,11 +44,15 @@ func (s *joinSide) mayTry() bool {
 }
 
 // try reads ahead. It rewinds a side that fails, or is too long for its guard to thin: a look-up may spare those rows.
-func (s *joinSide) try(r *run) {
+func (s *joinSide) try(r *run, all []*link) {
 	scan := s.scan(nil)
 	side, unread, guarded := *s, *scan, scan.guard.isAwaited()
 	unread.spans = slices.Clone(scan.spans)
-	if ended, err := s.read(r, joinAhead); err != nil || guarded && !ended {
+	ended, err := s.read(r, joinAhead)
+	for err == nil && guarded && !ended && s.makesRoom(all) {
+		ended, err = s.read(r, joinAhead)
+	}
+	if err != nil || guarded && !ended {
 		_ = s.close() // the next read has any error that matters
 		*s, *scan, s.rewound = side, unread, true
 		forgetErrors(s.rest)

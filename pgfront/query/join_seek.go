@@ -22,9 +22,9 @@ func (it *joinRows) seek() {
 		if len(links) == 0 {
 			return
 		}
-		l := slices.MinFunc(links, func(a, b *link) int { return cmp.Compare(a.cost(), b.cost()) })
+		l := slices.MinFunc(links, func(a, b *link) int { return cmp.Compare(a.cost(all), b.cost(all)) })
 		if had := len(l.short.rows); l.short.rest != nil {
-			l.tried = !l.short.readAhead(it.f.run)
+			l.tried = !l.short.readAhead(it.f.run, all)
 			retry(all, func(again *link) bool {
 				return again.target.joinSide == l.short.joinSide && again.scan == nil && len(l.short.rows) > had
 			})
@@ -96,13 +96,13 @@ func (it *joinRows) connect() {
 }
 
 // cost returns about how many small entries have to be read for the link. Rows at hand go first, and thin before they narrow.
-func (l *link) cost() float64 {
+func (l *link) cost(all []*link) float64 {
 	switch {
 	case l.short.rest == nil && l.mayThin():
 		return -2
 	case l.short.rest == nil:
 		return -1
-	case l.short.isLong():
+	case l.short.isLong() && !slices.ContainsFunc(all, func(by *link) bool { return by.isReadyToThin(l.short.joinSide) }):
 		return math.MaxFloat64
 	}
 	return l.short.cost(l.short.mayTry())
@@ -133,9 +133,9 @@ func (s *joinSide) cost(onTrial bool) (entries float64) {
 
 // readAhead reports whether the side may be of use to a link: it has ended without an error, or was on trial. Under a LIMIT,
 // the join may never get to the row with the error, so the side returns that after the rows before it.
-func (s *joinSide) readAhead(r *run) bool {
+func (s *joinSide) readAhead(r *run, all []*link) bool {
 	if s.mayTry() {
-		s.try(r)
+		s.try(r, all)
 		return true
 	}
 	ended, err := s.read(r, joinAhead)

@@ -52,6 +52,22 @@ func (s *joinSide) shrinkTo(rows [][]Value) bool {
 	return true
 }
 
+// isReadyToThin reports whether the link thins a side by rows that are at hand.
+func (l *link) isReadyToThin(s *joinSide) bool {
+	return l.scan == nil && l.target.joinSide == s && l.short.rest == nil && !l.short.begun
+}
+
+// makesRoom thins a long side, and reports whether it can be read further.
+func (s *joinSide) makesRoom(all []*link) bool {
+	before := s.size
+	for _, l := range all {
+		if l.isReadyToThin(s) {
+			l.thin(all, l.thinningBudget(all), l.conds...)
+		}
+	}
+	return s.size < before
+}
+
 // thinningBudget returns how many comparisons are worth making to narrow the scans that remain after the short side.
 func (l *link) thinningBudget(all []*link) (most float64) {
 	const least, perEntry = 4096, 16

@@ -48,10 +48,7 @@ func maybeConnectedFirst(n *joinNode, hints []hint) (_ planNode, ok bool) {
 	if len(c.groups) < 3 || readsVersions(n) {
 		return nil, false
 	}
-	var more []expr // with equalities that connect relations too
-	for _, h := range hints {
-		more = append(more, h.cond)
-	}
+	more := mapped(hints, func(h hint) expr { return h.cond }) // with equalities that connect relations too
 	for _, cond := range c.conds {
 		more = append(more, cond.expr)
 	}

@@ -63,10 +63,7 @@ func TestFindRelation(t *testing.T) {
 		all.streams = append(all.streams, newMemStream(long, 16600, 1))
 		env.Resolver = listingResolver{all, &lists}
 		got := ask(env, c.sql)
-		var rows []string
-		for _, row := range got.rows {
-			rows = append(rows, strings.Join(row, " | "))
-		}
+		rows := mapped(got.rows, func(row []string) string { return strings.Join(row, " | ") })
 		if text := strings.Join(rows, "\n"); got.err != nil || text != c.want || lists != c.lists {
 			t.Errorf("%s\n%s, want %s\nall relations are listed %d times, %v", c.sql, text, c.want, lists, got.err)
 		}

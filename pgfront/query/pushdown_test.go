@@ -88,10 +88,7 @@ func TestPushDown(t *testing.T) {
 			t.Errorf("%s: %v", tc.sql, a.err)
 			continue
 		}
-		var got []string
-		for _, s := range stream.scans {
-			got = append(got, specText(s))
-		}
+		got := mapped(stream.scans, specText)
 		if text := strings.Join(got, " "); text != tc.scans {
 			t.Errorf("%s\n  scans %s\n  want  %s", tc.sql, text, tc.scans)
 		}

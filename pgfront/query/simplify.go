@@ -105,10 +105,7 @@ func (s *simplifier) through(p step, d demand) planNode {
 	if n, ok := p.(*projectNode); ok {
 		p = n.computing(d.columns)
 	}
-	var inputs []planNode
-	for _, input := range p.children() {
-		inputs = append(inputs, s.step(input, below))
-	}
+	inputs := mapped(p.children(), func(input planNode) planNode { return s.step(input, below) })
 	out := p.with(inputs)
 	if n, ok := out.(*filterNode); ok {
 		n.readsAhead = s.plansJoins && s.mayReadAhead && !n.returned && correlates(n.cond)

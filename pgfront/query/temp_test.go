@@ -167,10 +167,7 @@ func TestSpilling_Slow(t *testing.T) {
 
 // resultOf lists the rows, sorted unless the statement sorts them.
 func resultOf(a answer, sql string) []string {
-	var list []string
-	for _, row := range a.rows {
-		list = append(list, strings.Join(row, "|"))
-	}
+	list := mapped(a.rows, func(row []string) string { return strings.Join(row, "|") })
 	if !strings.Contains(sql, "from x order by") {
 		slices.Sort(list)
 	}

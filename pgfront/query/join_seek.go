@@ -51,7 +51,8 @@ func (it *joinRows) seek() {
 
 // isIdle reports whether a link is of no use now. A join that has begun may have moved the rows of its sides to files.
 func (l *link) isIdle() bool {
-	return l.tried || l.short.begun || !l.mayThin() && (l.scan == nil || !l.scan.mayNarrow())
+	prepares := l.scan == nil && l.short.rest != nil && l.target.mayTry() // to thin the target while that is read
+	return l.tried || l.short.begun || !prepares && !l.mayThin() && (l.scan == nil || !l.scan.mayNarrow())
 }
 
 // mayThin reports whether the target has rows to thin. A guard needs all of them.

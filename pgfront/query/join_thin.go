@@ -68,11 +68,16 @@ func (s *joinSide) makesRoom(all []*link) bool {
 	return s.size < before
 }
 
-// thinningBudget returns how many comparisons are worth making to narrow the scans that remain after the short side.
+// thinningBudget returns how many comparisons are worth making to narrow the scans other than the link's own.
 func (l *link) thinningBudget(all []*link) (most float64) {
 	const least, perEntry = 4096, 16
+	short, target := l.short.scan(nil), l.target.scan(nil)
 	for _, other := range all {
-		if other.scan != nil && other.scan.mayNarrow() && other.scan != l.short.scan(nil) {
+		switch {
+		case other.scan == nil || !other.scan.mayNarrow():
+		case other.scan == short && !other.tried && isStopped(mayRejectRow, other.long.keys...):
+			return 0 // that look-up may keep rows of the short side away from a cast
+		case other.scan != short && other.scan != target:
 			most = max(most, least+perEntry*other.scan.candidates())
 		}
 	}

@@ -36,10 +36,7 @@ func copyExpr(e expr, r *run, inFixed bool) expr {
 	case !inFixed && isFixed(e):
 		return &remembered{expr: copyExpr(e, r, true)}
 	}
-	var inputs []expr
-	for _, in := range e.inputs() {
-		inputs = append(inputs, copyExpr(in, r, inFixed))
-	}
+	inputs := mapped(e.inputs(), func(in expr) expr { return copyExpr(in, r, inFixed) })
 	out := e.with(inputs)
 	switch out := out.(type) {
 	case *call1:

@@ -84,11 +84,7 @@ func (it *widerRows) Row() []Value {
 
 // keys are what the rows are sorted by.
 func (c *windowCall) keys() []sortKey {
-	keys := make([]sortKey, 0, len(c.partition)+len(c.order))
-	for _, e := range c.partition {
-		keys = append(keys, sortKey{e: e})
-	}
-	return append(keys, c.order...)
+	return append(mapped(c.partition, func(e expr) sortKey { return sortKey{e: e} }), c.order...)
 }
 
 // sameWindow tells whether both have the same partitions in the same order.

@@ -81,12 +81,7 @@ func (l rowLayout) unpack(row, packed []Value) []Value {
 	return row
 }
 
-func keyExprs(keys []sortKey) (exprs []expr) {
-	for _, k := range keys {
-		exprs = append(exprs, k.e)
-	}
-	return exprs
-}
+func keyExprs(keys []sortKey) []expr { return mapped(keys, func(k sortKey) expr { return k.e }) }
 
 // callsVolatile reports whether e may call a volatile function, even in a subquery that runs only once.
 func callsVolatile(e expr) bool {

@@ -19,11 +19,7 @@ type firstOfEachKey struct {
 const placeSize = 48
 
 func newFirstOfEachKey(s *rowSorter, on []expr) *firstOfEachKey {
-	d := &firstOfEachKey{rowSorter: s}
-	for _, e := range on {
-		d.on = append(d.on, e.(*column))
-	}
-	return d
+	return &firstOfEachKey{rowSorter: s, on: mapped(on, func(e expr) *column { return e.(*column) })}
 }
 
 func (d *firstOfEachKey) offer(row []Value) error {

@@ -31,6 +31,7 @@ func TestJoinOrder(t *testing.T) {
 			expect(from, history, "6", 2012)
 		}
 		expect("ab", "a.k = b.k AND a.n % 2000 = 3 AND b.entry_id < 9 AND b.v::int = length(a.v)", "3", 32) // the guard drops entry 7
+		expect("ab", "a.entry_id < 30 AND b.n = a.n AND b.k IN (1, 2) AND a.v::int = b.k", "1", 35)
 		for _, from := range []string{"abc", "acb", "bac", "bca", "cab", "cba"} {
 			const ranges = " AND c.n / 10 = a.n / 10 AND c.entry_id >= a.n"
 			expect(from, "a.entry_id IN (5, 5998) AND b.entry_id = a.n AND a.n + b.n > 99"+ranges, "2", 7)
@@ -40,6 +41,7 @@ func TestJoinOrder(t *testing.T) {
 
 		exec(t, f.conn, "TRIM STREAM e TO 5", "SET strict = on")
 		expect("ab", history, "WA003", 0)
+		expect("ab", "a.k = b.k AND a.n = 9 AND b.k IN (3, 9) AND b.version > 0", "WA003", 0)
 		expect("ba", history, "2", 2008)
 	})
 }

@@ -161,7 +161,7 @@ func (x *explainer) files(n *ExplainNode, spilled **tempfile.Spilled) {
 }
 
 func (x *explainer) equalities(keys []joinKey) string {
-	equal := mapped(keys, func(k joinKey) string { return "("+x.text(k.left)+" = "+x.text(k.right)+")" })
+	equal := mapped(keys, func(k joinKey) string { return "(" + x.text(k.left) + " = " + x.text(k.right) + ")" })
 	return strings.Join(equal, " AND ")
 }
 

@@ -49,6 +49,7 @@ type joinSide struct {
 	rest    Rows      // behind rows; nil once it has ended
 	kept    memory.Budget
 	sieves  []*sieve
+	filled  []*sieve // taken from sieves
 	arena   rowArena
 	shelf   tempfile.Shelf // takes rows when an idle statement spills
 }
@@ -302,7 +303,9 @@ func (it *joinRows) firstMatch(ctx context.Context, row []Value) (int32, error) 
 	if it.table == nil {
 		return int32(min(len(it.kept.rows), 1)) - 1, nil
 	}
-	if ok, err := it.keyOf(it.passing, row); !ok {
+	if ok, err := it.keyOf(it.passing, row); err != nil && it.passing.isSievedOut(&it.f) {
+		return -1, nil
+	} else if !ok {
 		return -1, err
 	}
 	return it.table.first(it.key), nil

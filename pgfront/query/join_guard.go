@@ -37,10 +37,16 @@ func (s *joinSide) mayTry() bool {
 	if scan == nil || s.rewound || !scan.mayNarrow() {
 		return false
 	}
-	spec := scan.spec
-	spec.Entries.From = min(scan.spans[0].From, scan.spans[len(scan.spans)-1].From)
-	log, isLog := implements[relation.Log](scan.rel)
-	return isLog && (!scan.guard.isAwaited() || scan.guard == s.guard && !log.MayLackHistories(spec))
+	_, isLog := implements[relation.Log](scan.rel)
+	return isLog && (!scan.guard.isAwaited() || scan.guard == s.guard && !scan.mayLackHistories())
+}
+
+// mayLackHistories reports whether a look-up of keys could raise the hazard trimmed_history. The scan must not have begun.
+func (it *scanRows) mayLackHistories() bool {
+	spec := it.spec
+	spec.Entries.From = min(it.spans[0].From, it.spans[len(it.spans)-1].From)
+	log, isLog := implements[relation.Log](it.rel)
+	return isLog && log.MayLackHistories(spec)
 }
 
 // try reads ahead. It rewinds a side that fails, or is too long for its guard to thin: a look-up may spare those rows.

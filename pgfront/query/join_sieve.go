@@ -3,6 +3,7 @@ package query
 import (
 	"hash/maphash"
 	"math/bits"
+	"slices"
 	"sync/atomic"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -54,7 +55,12 @@ func (it *joinRows) fillSieves(kept, passing *joinSide) {
 		}
 		s.bits.Store(&set)
 	}
-	passing.sieves = nil
+	passing.sieves, passing.filled = nil, append(passing.filled, passing.sieves...)
+}
+
+// isSievedOut reports whether a sieve would have dropped the frame's row, had the row not been read ahead.
+func (s *joinSide) isSievedOut(f *frame) bool {
+	return slices.ContainsFunc(s.filled, func(by *sieve) bool { v, err := s.keys[by.key].eval(f); return err == nil && !by.admits(v) })
 }
 
 func (s *sieve) admits(v Value) bool {

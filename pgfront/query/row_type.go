@@ -28,7 +28,7 @@ func (r *typedRow) inputs() []expr               { return []expr{r.arg} }
 func (r *typedRow) with(in []expr) expr          { return &typedRow{in[0], r.shape} }
 
 func (r *typedRow) String() string {
-	fields := mapped(r.shape, func(c outColumn) string { return datum.QuoteIdent(c.name)+" "+datum.FormatType(c.t, c.typmod) })
+	fields := mapped(r.shape, func(c outColumn) string { return datum.QuoteIdent(c.name) + " " + datum.FormatType(c.t, c.typmod) })
 	return r.arg.String() + "::(" + strings.Join(fields, ", ") + ")"
 }
 

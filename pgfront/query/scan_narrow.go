@@ -51,7 +51,8 @@ func (it *scanRows) narrow(s selection) {
 	for _, key := range s.keys {
 		if have := it.spec.Keys; len(have) == 0 || (have[0].Inferred && len(key.Values) <= len(have[0].Values)) {
 			it.spec.Keys = []relation.IndexKey{key}
-		} else if t := it.rel.Desc().Columns[key.Column].Type; it.guard != nil && isExact(t) && have[0].Column == key.Column {
+		} else if t := it.rel.Desc().Columns[key.Column].Type; it.guard != nil && isExact(t) &&
+			have[0].Column == key.Column && !it.mayLackHistories() {
 			also := datum.NewValueIndex(t, key.Values)
 			have[0].Values = slices.DeleteFunc(slices.Clone(have[0].Values), func(v Value) bool { _, ok := also.Find(v); return !ok })
 		}

@@ -12,7 +12,7 @@ func isStopped(stops func(expr) bool, exprs ...expr) bool {
 func noticesRow(e expr) bool { return mayRejectRow(e) || mayHaveEffects(e) }
 
 // below follows an expression, which may be nil, down through filters and projections. It returns the rows at which that
-// ends, and the expression over those.
+// ends, and the expression over those. forgetErrors must know each of these steps that keeps an error.
 func below(rows Rows, e expr, stops func(expr) bool) (Rows, expr) {
 	switch r := rows.(type) {
 	case *instrumentedRows:

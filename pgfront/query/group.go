@@ -32,9 +32,7 @@ type groupLayout struct {
 // newGroupLayout returns a layout. With alone, there is only one group at a time.
 func newGroupLayout(n *aggNode, alone bool) groupLayout {
 	l := groupLayout{node: n, out: make([]Value, n.width+len(n.calls)+len(n.keys)+len(n.groupings))}
-	for _, c := range n.calls {
-		l.aggs = append(l.aggs, newAggInput(c, alone))
-	}
+	l.aggs = mapped(n.calls, func(c *aggCall) *aggInput { return newAggInput(c, alone) })
 	for i, keep := range n.keep {
 		isColumn := func(key expr) bool { c, ok := key.(*column); return ok && c.index == i }
 		if keep && !slices.ContainsFunc(n.keys, isColumn) {

@@ -42,7 +42,8 @@ func (l *link) thin(all []*link, most float64, conds ...expr) (compared float64)
 // shrinkTo keeps only some rows. It reports whether they may look up fewer entries, or leave room to read a long side further.
 func (s *joinSide) shrinkTo(rows [][]Value) bool {
 	before := len(s.rows)
-	if s.rows = rows; s.rest == nil || 2*len(rows) > before {
+	s.rows = rows
+	if s.rest == nil || 2*len(rows) > before {
 		return s.rest == nil && len(rows) < before
 	}
 	s.rows, s.arena, s.size, s.kept.Used, s.full, s.resumed = nil, rowArena{}, 0, 0, false, true

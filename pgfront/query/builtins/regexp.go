@@ -102,7 +102,8 @@ func (p *pattern) replace(c *Call, s, with string, from, nth int) (Value, error)
 	b := datum.TextBuilder{Codec: c.Codec}
 	last, seen := 0, 0
 	err := p.eachFrom(c, s, from, nth, func(loc []int) error {
-		if seen++; seen >= nth {
+		seen++
+		if seen >= nth {
 			b.Add(s[last:loc[0]])
 			expandReplacement(&b, with, s, loc)
 			last = loc[1]

@@ -63,21 +63,30 @@ func wantLeading(t *testing.T, d time.Duration, claims ...*Claim) {
 // badDay makes all disks and links slow, and then pauses the leaders' node.
 type badDay struct {
 	sync, trip, pause time.Duration
-	busy, appends     bool
+	nextPause         time.Duration // of the second node, a quarter of a lease after the first has ended
+	busy, crowded     bool
+	appends           bool
 	grace             time.Duration
 	partitions        int
 }
 
-// TestBadDays fails if a claim is lost that the guide's plain loop keeps by waiting, or release 0.7 by moving at once.
+// TestBadDays fails if a claim is lost that the guide's plain loop keeps by waiting, or that the manual promises to move.
 func TestBadDays(t *testing.T) {
 	const ms, frozen = time.Millisecond, time.Hour
 	for name, day := range map[string]badDay{
-		"command, frozen, idle disks":    {sync: 800 * ms, pause: frozen, grace: commandGrace},
-		"command, frozen, busy disks":    {sync: 800 * ms, pause: frozen, grace: commandGrace, busy: true},
-		"claim, frozen":                  {sync: 1200 * ms, pause: frozen},
-		"partitions, frozen":             {sync: 800 * ms, pause: frozen, partitions: 20, busy: true},
-		"partitions, frozen, appending":  {sync: 800 * ms, pause: frozen, partitions: 20, busy: true, appends: true},
+		"command, frozen, idle disks":    {sync: 500 * ms, pause: frozen, grace: commandGrace},
+		"command, frozen, busy disks":    {sync: 500 * ms, pause: frozen, grace: commandGrace, busy: true},
+		"command, frozen, crowded":       {sync: 500 * ms, pause: frozen, grace: commandGrace, busy: true, crowded: true},
+		"command, frozen, longer grace":  {sync: 500 * ms, pause: frozen, grace: 3000 * ms},
+		"claim, frozen":                  {sync: 500 * ms, pause: frozen, busy: true, crowded: true},
+		"partitions, frozen":             {sync: 500 * ms, pause: frozen, partitions: 20, busy: true},
+		"partitions, frozen, appending":  {sync: 500 * ms, pause: frozen, partitions: 20, busy: true, appends: true},
 		"command, paused":                {sync: 1200 * ms, pause: 3800 * ms, grace: commandGrace, busy: true},
+		"claim, paused, crowded":         {sync: 1100 * ms, pause: 2500 * ms, busy: true, crowded: true},
+		"partitions, paused, crowded":    {sync: 950 * ms, pause: 2500 * ms, busy: true, crowded: true, partitions: 20},
+		"command, paused, crowded":       {sync: 500 * ms, pause: 2500 * ms, busy: true, crowded: true, grace: 3500 * ms},
+		"claim, paused, third write":     {sync: 820 * ms, pause: 2500 * ms, busy: true, crowded: true, appends: true},
+		"claim, two pauses":              {sync: 680 * ms, pause: 2000 * ms, nextPause: 2500 * ms, busy: true, crowded: true},
 		"command, far":                   {trip: 1300 * ms, pause: 2000 * ms, grace: commandGrace},
 		"claim, paused for long":         {sync: 3000 * ms, pause: 6400 * ms, busy: true},
 		"partitions, paused for long":    {sync: 3000 * ms, pause: 6400 * ms, busy: true, partitions: 2},
@@ -102,6 +111,8 @@ func (day badDay) run(t *testing.T, beforePause time.Duration) {
 	claims[0].SetGrace(day.grace)
 	m.sync.Store(int64(day.sync))
 	m.busy.Store(day.busy)
+	m.crowded.Store(day.crowded)
+	m.lagging.Store(day.crowded && day.appends)
 	m.setTrip(max(day.trip, 2*time.Millisecond))
 	go func() {
 		for day.appends && sleep(t.Context(), time.Second/2) {
@@ -110,6 +121,7 @@ func (day badDay) run(t *testing.T, beforePause time.Duration) {
 	}()
 	wantLeading(t, beforePause, claims...)
 	m.thawAt[0].Store(int64(now() + day.pause))
+	defer time.AfterFunc(day.pause+defaultLease/4, func() { m.thawAt[1].Store(int64(now() + day.nextPause)) }).Stop()
 	wantLeading(t, defaultLease, claims...)
 }
 

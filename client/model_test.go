@@ -39,6 +39,8 @@ type modelCluster struct {
 
 	sync, lastSync atomic.Int64    // how long a sync takes, and how long the last one has taken
 	busy           atomic.Bool     // one sync follows the other, so a write also waits for the one under way
+	crowded        atomic.Bool     // a write waits for three whole syncs, which is the worst case of a real node
+	lagging        atomic.Bool     // a member has missed an append, so a CLAIM needs a third write
 	thawAt         [3]atomic.Int64 // by now()
 	claims         atomic.Int64    // counts the CLAIMs
 	attempts       sync.Map        // a stream -> the attempt of its last CLAIM
@@ -88,6 +90,9 @@ func (m *modelCluster) setTrip(trip time.Duration) {
 func (m *modelCluster) write() time.Duration {
 	sync := time.Duration(m.sync.Load())
 	time.AfterFunc(sync, func() { m.lastSync.Store(int64(sync)) })
+	if m.crowded.Load() {
+		return now() + 3*sync
+	}
 	if m.busy.Load() && sync > 0 {
 		return now() - now()%sync + 2*sync
 	}
@@ -150,9 +155,14 @@ func (s *modelSession) execute(sql string, params [][]byte) {
 	case verb == "CLAIM":
 		s.claims.Add(1)
 		s.held[words[2]] = string(params[1])
-		s.attempts.Store(words[2], s.held[words[2]])
+		if last, ok := s.attempts.Load(words[2]); !ok || last.(string) < s.held[words[2]] { // attempts have one digit here
+			s.attempts.Store(words[2], s.held[words[2]])
+		}
 		s.runUntil(s.write())
 		s.runUntil(s.write())
+		if s.lagging.Load() {
+			s.runUntil(s.write())
+		}
 		s.grant(words[2], s.held[words[2]])
 	case verb == "RENEW" && len(params) > 0:
 		s.grant(words[2], string(params[1]))

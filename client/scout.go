@@ -22,9 +22,16 @@ type scout struct {
 	noteStep func(time.Duration)
 }
 
-// A CLAIM syncs twice, and each sync may have to wait for one that is under way. The round trips are those of the scout's
-// question and of the CLAIM.
-const moveSteps, moveTrips = 4, 2
+const (
+	// moveSteps is for the two writes of a CLAIM. When many claims move at once, each write waits for three syncs: one until
+	// the node has room for another batch, one that has begun just before that batch, and its own.
+	moveSteps = 6
+	// moveTrips is for the scout's question and the CLAIM.
+	moveTrips = 2
+	// minLeaseSteps is what the manual asks of a lease. On slower nodes a claim waits even if a move would just fit. It would
+	// have no reserve for a slower sync, a pause of the next node, or a third write to a member that has missed an append.
+	minLeaseSteps = 20
+)
 
 // suspect is a session that the watchdog would leave.
 type suspect struct {
@@ -93,8 +100,7 @@ func (s *scout) movePays(ctx context.Context, next *conn, silent suspect) bool {
 	if canWait := now()+cost+s.lease/10 < s.deadline(); silent.isAppending(ctx, step, canWait) {
 		return false
 	}
-	// Slower syncs vary too much for the estimate, and the silent node is more likely slow than dead.
-	if cost <= s.lease/2 && now()+cost-tested < s.deadline() {
+	if minLeaseSteps*step <= s.lease && now()+cost-tested < s.deadline() {
 		return true
 	}
 	if int64(now()) >= s.client.nextStayNote.Load() {

@@ -91,14 +91,14 @@ func (s *sharedSession) occupied() int {
 	return len(s.seats)
 }
 
-// moveBy is when the moves of all its claims have to end. It allows a twentieth of the lease for their logins.
+// moveBy is when the moves of all its claims have to end. It allows a tenth of the lease for their logins.
 func (s *sharedSession) moveBy() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	first := time.Duration(forever)
 	for _, seat := range s.seats {
 		if c := seat.claim.Load(); c != nil {
-			first = min(first, c.moveBy()-c.Lease()/20)
+			first = min(first, c.moveBy()-c.Lease()/10)
 		}
 	}
 	return first

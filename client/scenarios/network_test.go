@@ -19,7 +19,7 @@ type network struct {
 	loss    atomic.Pointer[loss]
 	refusal atomic.Pointer[refusal]
 	stalled sync.RWMutex // is locked while no node answers
-	slow    atomic.Bool  // the nodes seem to have steps of a minute, and an append of the key "late-row" is held back
+	slow    atomic.Bool  // the nodes seem to have steps of a second, and an append of the key "late-row" is held back
 	scouts  atomic.Int64 // how often a client has asked for the step meanwhile
 	mute    atomic.Bool  // with slow: the next RENEW is held back, and so is each one by token
 	muted   atomic.Bool  // that RENEW has come
@@ -47,7 +47,7 @@ func (n *network) deliver(to net.Conn, data []byte) {
 func (n *network) feignSlowness(data []byte) {
 	const question = "current_setting('walle.step_ms', true)"
 	if i := bytes.Index(data, []byte(question)); i >= 0 {
-		copy(data[i:], fmt.Sprintf("%-*s", len(question), "'60000'::text"))
+		copy(data[i:], fmt.Sprintf("%-*s", len(question), "'1000'::text"))
 		n.scouts.Add(1)
 	}
 	if n.mute.Load() && bytes.Contains(data, []byte("RENEW")) && (bytes.Contains(data, []byte("token")) || !n.muted.Swap(true)) {

@@ -145,9 +145,9 @@ var scenarios = map[string]func(*scene){
 		}
 		s.await(keys, "answer-lost request-lost")
 	},
-	"lead makes no hopeless move": func(s *scene) {
+	"lead makes no risky move": func(s *scene) {
 		s.sql(owned)
-		l := s.start("lead", "16000")
+		l := s.start("lead", "16000") // a move would fit, but the lease has fewer than twenty steps
 		l.expect("leading 0")
 		s.network.slow.Store(true)
 		defer s.network.slow.Store(false)

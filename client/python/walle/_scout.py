@@ -17,7 +17,8 @@ from ._lease import TICK, Predicate, now
 from ._session import Session, log
 from ._threads import spawn
 
-MOVE_STEPS = 4  # a CLAIM syncs twice, and each sync may have to wait for one that is under way
+MIN_LEASE_STEPS = 20  # with fewer, one slower sync or a pause of the next node could depose a moving leader
+MOVE_STEPS = 6  # a CLAIM writes twice, and on a busy node each write waits for two syncs before its own
 MOVE_TRIPS = 6  # the question for the step, and the statements of Candidate.claim
 STAYS = "a claim waits for silent node %d of the URL, because a move needs a longer lease: a step takes %d ms"
 
@@ -77,7 +78,7 @@ class Scout:
             spare.deadline = float("inf")
         step = int(row["step"] or 0) / 1000
         cost = MOVE_STEPS * step + MOVE_TRIPS * spare.trip
-        if cost <= self.lease / 2 and cost - min(now() - asked, step) < self.left():
+        if MIN_LEASE_STEPS * step <= self.lease and cost - min(now() - asked, step) < self.left():
             return True
         if now() >= self.warn_at:
             self.warn_at = now() + 30

@@ -9,7 +9,8 @@ import { now } from "./lease.js";
 import { hasCode, type Session } from "./session.js";
 import { settles } from "./signals.js";
 
-const MOVE_STEPS = 4; // a CLAIM syncs twice, and each sync may have to wait for one that is under way
+const MIN_LEASE_STEPS = 20; // with fewer, one slower sync or a pause of the next node could depose a moving leader
+const MOVE_STEPS = 6; // a CLAIM writes twice, and on a busy node each write waits for two syncs before its own
 const MOVE_TRIPS = 6; // the question for the step, and the statements of Candidate.claim
 const TICK = 50;
 
@@ -58,7 +59,7 @@ export class Scout {
       const [row] = await spare.query("SELECT current_setting('walle.step_ms', true) AS step");
       const step = Number(row!.step);
       const cost = MOVE_STEPS * step + MOVE_TRIPS * spare.tripMs;
-      if (cost <= this.leaseMs / 2 && cost - Math.min(now() - asked, step) < this.leftMs()) return true;
+      if (MIN_LEASE_STEPS * step <= this.leaseMs && cost - Math.min(now() - asked, step) < this.leftMs()) return true;
       if (now() >= this.#warnAt) {
         this.#warnAt = now() + 30_000;
         const node = `silent node ${this.session.node + 1} of the URL`;

@@ -123,12 +123,12 @@ func (l *plainLoop) claim(ctx context.Context) (err error) {
 		"CLAIM STREAM "+l.stream+" WITH (renew = 'client')")(ctx, l.conn)
 }
 
-// renew records each lapse and each close call. The other leaders of the node renew at other moments, so a
-// lapse is recorded a tenth of the lease early.
+// renew records each lapse and each close call. The other leaders of the node renew at other moments, up to a tenth of
+// the lease earlier, and a renewal behind an append waits for another twentieth. So a lapse is recorded that much early.
 func (l *plainLoop) renew(ctx context.Context) {
 	defer rig.HangUp(l.conn)
 	r, timers := l.run, make(map[time.Duration]*time.Timer) // by how early they fire
-	for cause, early := range map[string]time.Duration{plainLapse: r.Lease / 10, closeCall: r.Lease/10 + r.Lease/4} {
+	for cause, early := range map[string]time.Duration{plainLapse: r.Lease/10 + r.Lease/20, closeCall: r.Lease/10 + r.Lease/4} {
 		timers[early] = time.AfterFunc(r.Lease*3/4-early, func() {
 			r.Say("%s: %s", l.stream, cause)
 			r.comparison.noteTrouble(cause, l.node.Name, r.Now())

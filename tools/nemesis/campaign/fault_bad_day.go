@@ -15,7 +15,7 @@ import (
 // On a bad day, everything is slower than the manual's promises allow, and nodes pause as well. The measure is then the
 // guide's plain loop, which runs on each node: while that leads on, no other leader on its node may lose its claim.
 //
-// No plain loop survives bad-freeze. Its measure is the Go client of release 0.7, which leaves a frozen node at once.
+// No plain loop survives bad-freeze. Its disks leave time for a move, even before the grace of walle lead, so all leaders have to stay.
 
 func (r *Run) badDays() (faults []Fault) {
 	add := func(possible bool, name string, stop func(*Scene, context.Context), slow func(*Scene) Strike) {
@@ -24,10 +24,23 @@ func (r *Run) badDays() (faults []Fault) {
 		}
 	}
 	percent, pause, freeze := r.Lease/100, (*Scene).pauseNodes, (*Scene).freezeLeaders
-	add(rig.CanDelaySyncs(), "bad-freeze", freeze, func(s *Scene) Strike { return s.delayAllSyncs(8 * percent) })
-	add(rig.CanDelaySyncs(), "bad-disks", pause, func(s *Scene) Strike { return s.delayAllSyncs(10*percent + s.UpTo(20*percent)) })
+	add(rig.CanDelaySyncs(), "bad-freeze", freeze, func(s *Scene) Strike { return s.delayAllSyncs(2 * percent) })
+	add(rig.CanDelaySyncs(), "bad-disks", pause, func(s *Scene) Strike { return s.delayAllSyncs(s.badSync()) })
 	add(r.Site.Network != nil, "bad-links", pause, func(s *Scene) Strike { return s.delayClients(5*percent + s.UpTo(10*percent)) })
 	return faults
+}
+
+// badSync returns the time of a sync. Consecutive seeds take turns among three ranges: one in which the clients move,
+// one in which only a lucky move would end in time, and a wide one.
+func (s *Scene) badSync() time.Duration {
+	percent := s.Lease / 100
+	switch s.Seed % 3 {
+	case 0:
+		return 3*percent + s.UpTo(percent)
+	case 1:
+		return 9*percent + s.UpTo(percent)
+	}
+	return 4*percent + s.UpTo(26*percent)
 }
 
 // delayClients delays the links between the nodes and all other hosts.
@@ -57,25 +70,41 @@ func (s *Scene) badDay(slow func(*Scene) Strike, stopNodes func(*Scene, context.
 	}
 	running.Go(func() { s.locateLeaders(ctx, observer) })
 	strike, pausing := slow(s), s.fork()
-	running.Go(func() { stopNodes(pausing, ctx) })
-	return Strike{strike.What + ", and nodes pause", strike.Hits, func() error { stop(); return strike.Heal() }}, nil
+	pauses, endPauses := context.WithCancel(ctx)
+	running.Go(func() { stopNodes(pausing, pauses) })
+	return Strike{strike.What + ", and nodes pause", strike.Hits, func() error {
+		defer stop()
+		endPauses()
+		err := strike.Heal()
+		backoff.Sleep(ctx, s.Lease/2) // the plain loops are the measure until the nodes have caught up
+		return err
+	}}, nil
 }
 
-// pauseNodes stops one node after the other, each for 5 to 25 percent of the lease.
+// pauseNodes stops one node after the other, each for 5 to 25 percent of the lease. Every other pause strikes the node
+// with the most leaders, for long enough that all clients consider a move.
 func (s *Scene) pauseNodes(ctx context.Context) {
 	nodes := shuffled(s, s.Cluster.Members())
 	for i := 0; backoff.Sleep(ctx, s.Lease/4+s.UpTo(s.Lease/4)) && ctx.Err() == nil; i++ {
-		thaw := nodes[i%len(nodes)].Freeze()
-		backoff.Sleep(ctx, s.Lease/20+s.UpTo(s.Lease/5))
+		n, least := nodes[i%len(nodes)], s.Lease/20
+		if i%2 == 0 {
+			n, least = s.nodeWithMostLeaders(), s.Lease/5
+		}
+		thaw := n.Freeze()
+		backoff.Sleep(ctx, least+s.UpTo(s.Lease/4-least))
 		thaw()
 		s.Count("pauses beside plain loops", 1)
 	}
 }
 
+func (s *Scene) nodeWithMostLeaders() *rig.Node {
+	return slices.MaxFunc(s.Cluster.Members(), func(a, b *rig.Node) int { return s.comparison.leadersOn(a.Name) - s.comparison.leadersOn(b.Name) })
+}
+
 // freezeLeaders stops the node with the most leaders for longer than their leases, so that they have to move.
 func (s *Scene) freezeLeaders(ctx context.Context) {
 	backoff.Sleep(ctx, s.Lease/2+s.UpTo(s.Lease/2))
-	n := slices.MaxFunc(s.Cluster.Members(), func(a, b *rig.Node) int { return s.comparison.leadersOn(a.Name) - s.comparison.leadersOn(b.Name) })
+	n := s.nodeWithMostLeaders()
 	s.Count("leaders on a frozen node", s.comparison.leadersOn(n.Name))
 	defer s.comparison.ignore(n.Name)()
 	defer n.Freeze()()

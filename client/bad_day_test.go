@@ -138,6 +138,24 @@ func TestFrozenNodeIsLeftQuickly(t *testing.T) {
 	})
 }
 
+// TestPartitionsMoveTogether fails if the claims of a session wait for each other's slow moves, which the scout does not expect.
+func TestPartitionsMoveTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const n = 10
+		m := newModelCluster(t)
+		_, claims := m.leadPartitions(t, n)
+		m.sync.Store(int64(200 * time.Millisecond))
+		m.thawAt[0].Store(int64(now() + time.Hour))
+		for m.claims.Load() == n {
+			wantLeading(t, time.Millisecond, claims...)
+		}
+		wantLeading(t, time.Second/2, claims...)
+		if moves := m.claims.Load() - n; moves != n {
+			t.Errorf("%d of %d moves have begun", moves, n)
+		}
+	})
+}
+
 // TestRejoinWaitsForQuickDisks fails if a claim with a session of its own returns to a shared one while the disks are slow,
 // or does not once they are quick.
 func TestRejoinWaitsForQuickDisks(t *testing.T) {
@@ -166,7 +184,8 @@ func TestSlowAppendMovesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModelCluster(t)
 		_, claims := m.leadPartitions(t, 2)
-		m.sync.Store(int64(800 * time.Millisecond))
+		m.sync.Store(int64(450 * time.Millisecond))
+		m.crowded.Store(true)
 		m.busy.Store(true)
 		if _, err := claims[0].Append(t.Context(), []byte("x")); err != nil || m.claims.Load() != 2 {
 			t.Errorf("%d moves: %v", m.claims.Load()-2, err)

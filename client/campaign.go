@@ -98,7 +98,7 @@ func (c *candidate) reconnect(ctx context.Context, scouted *conn) (*conn, error)
 	case scouted != nil:
 		return scouted, nil
 	case c.route != nil:
-		return c.route.connect(ctx, c.route.pool.isSlow())
+		return c.route.connect(ctx, c.route.isInHurry())
 	}
 	return c.client.connect(ctx)
 }

@@ -37,6 +37,19 @@ func (r *route) connect(ctx context.Context, inHurry bool) (session *conn, err e
 	return session, err
 }
 
+// isInHurry reports whether a move has no time to wait for its turn. The claims of a failed session all move at once, so
+// for them that begins at shorter steps.
+func (r *route) isInHurry() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.last != nil {
+		if seat, shared := r.last.socket.(*seat); shared && seat.wasCutOff() {
+			return r.pool.steps.recent() > r.pool.leaseShare(80)
+		}
+	}
+	return r.pool.isSlow()
+}
+
 func (r *route) use(session *conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -43,6 +43,8 @@ func patienceMutants() []mutant {
 			test: client("Patience"), old: "2*c.client.delays.recent()", new: "0"},
 		{name: "patience: slow claims move one after the other", dir: dir, file: "shared_route.go", rests: stays,
 			test: client("SlowMove"), old: "if alone || inHurry {", new: "if alone {"},
+		{name: "patience: the claims of a failed session wait in line", dir: dir, file: "shared_route.go", rests: stays,
+			test: client("PartitionsMoveTogether"), old: "leaseShare(80)", new: "leaseShare(40)"},
 		{name: "patience: slow claims renew one after the other", dir: "pgfront", file: "claim_sharing.go", rests: stays,
 			test: test{"pgfront", "^TestSharedSessionRenewsSlowly$"}, old: "(c, s.round)", new: "(c, renewalRound{})"},
 		{name: "patience: window probes need no answer", dir: "pgfront/socket", file: "keepalive_linux.go", rests: goes,

@@ -81,7 +81,7 @@ func (s *scanner) takeRuns() {
 // Ahead implements engine.Scanner. A look-up of keys has to compare each entry, so it returns none.
 func (s *scanner) Ahead() (entries []replication.Entry) {
 	switch {
-	case s.req.Filter == nil:
+	case !s.req.takesAnyKey():
 	case s.reading != nil:
 		entries = s.reading.Ahead()
 	default:
@@ -93,17 +93,17 @@ func (s *scanner) Ahead() (entries []replication.Entry) {
 	return entries
 }
 
-// RangeOf is engine.RangeOf, and also returns the run that a look-up with a Filter is scanning.
+// RangeOf is engine.RangeOf, and also returns the run that a look-up without Keys is scanning.
 func RangeOf(scan engine.Scanner) (engine.Range, bool) {
-	if s, ok := scan.(*scanner); ok && s.req.Filter != nil {
+	if s, ok := scan.(*scanner); ok && s.req.takesAnyKey() {
 		scan = s.reading
 	}
 	return engine.RangeOf(scan)
 }
 
-// LongestRun returns the length of the longest run that a look-up has planned to scan; 0 for any other scanner.
+// LongestRun returns the length of the longest run that a look-up without Keys has planned to scan; 0 for any other scanner.
 func LongestRun(scan engine.Scanner) (entries int) {
-	if s, ok := scan.(*scanner); ok {
+	if s, ok := scan.(*scanner); ok && s.req.takesAnyKey() {
 		for _, run := range s.runs {
 			entries = max(entries, run.len())
 		}

@@ -16,8 +16,8 @@ type Request struct {
 	Column int      // of the key, as row.Field counts
 	Keys   [][]byte // as they are stored
 
-	// Filter takes the place of Keys unless it is nil. The read then returns its candidates, and with Follow, all new
-	// entries. It needs state.Version10.
+	// Filter finds the candidates in place of Keys unless it is nil. Without Keys, the read then returns all of them, and
+	// with Follow, all new entries. It needs state.Version10.
 	Filter *Filter
 	// Cutoff returns a further filter, which may get stricter with each entry that the reader sees. It may be nil.
 	Cutoff func() Filter
@@ -60,6 +60,8 @@ func (x *Index) readWithin(req Request, bounds engine.Bounds) *scanner {
 	s.commit = bounds.Commit
 	return s
 }
+
+func (r *Request) takesAnyKey() bool { return r.Filter != nil && r.Keys == nil }
 
 func (r *Request) within(b engine.Bounds) span {
 	return span{cmp.Or(r.From, b.First), min(b.Commit, cmp.Or(r.To, b.Commit))}
@@ -143,7 +145,7 @@ func (s *scanner) Next(ctx context.Context) bool {
 		s.err = cmp.Or(s.req.Pin.Check(), err)
 		if s.err == nil && e != nil {
 			s.rest, s.entrySize = s.order.after(s.rest, e.ID), e.Size()
-			if s.req.Filter != nil || s.keys[string(keyOf(e, s.req.Column))] {
+			if s.req.takesAnyKey() || s.keys[string(keyOf(e, s.req.Column))] {
 				s.entry = e
 				return true
 			}

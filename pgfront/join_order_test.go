@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
 )
 
@@ -43,5 +44,25 @@ func TestJoinOrder(t *testing.T) {
 		expect("ab", history, "WA003", 0)
 		expect("ab", "a.k = b.k AND a.n = 9 AND b.k IN (3, 9) AND b.version > 0", "WA003", 0)
 		expect("ba", history, "2", 2008)
+	})
+}
+
+// A cast must meet no row of another key, even if the scan also uses an index that lacks entries, or lies below an outer join.
+func TestKeysPrecedeCasts(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.Version10).connect(0)
+		exec(t, conn, "CREATE STREAM e (k int, x int, v text) WITH (key = 'k', writers = 'any')", "CREATE INDEX ON e (x)",
+			"INSERT INTO e SELECT g % 100, g % 2, CASE g WHEN 7 THEN 'none' ELSE '1' END FROM generate_series(1, 200) g")
+		for _, from := range []string{
+			"e WHERE v::int = 1 AND k = 3 AND x = 1",
+			"(VALUES (3, 1), (4, 1)) a (k, x) JOIN e USING (k, x) WHERE v::int = 1",
+			"e a LEFT JOIN (SELECT k, coalesce(x, 2) x FROM e WHERE v::int = 1) b ON a.x = b.x " +
+				"JOIN e c ON c.k = b.k WHERE c.k = 3 AND a.entry_id = 1 AND c.entry_id < 99",
+		} {
+			var count int
+			if err := conn.QueryRow(t.Context(), "SELECT count(*) FROM "+from).Scan(&count); err != nil || count != 2 {
+				t.Errorf("%s\n%d rows, want 2: %v", from, count, err)
+			}
+		}
 	})
 }

@@ -52,7 +52,7 @@ func mayRejectRow(e expr) bool {
 func isTotal(e expr) bool {
 	switch e := e.(type) {
 	case *column, *outerColumn, *computed, *constant, *paramRef, *junction, *negation, *nullTest, *boolTest, *relabel,
-		*coalesce, *caseExpr, *existsHint:
+		*coalesce, *caseExpr, *existsHint, *implication:
 		return true
 	case *quantified:
 		return e.compare.comparesScalars()

@@ -24,15 +24,18 @@ func (r *Stream) HasIndex(column int) bool {
 // read opens the entries of req. If the reader wants only some keys or indexed values, it leaves out others.
 func (r *Stream) read(ctx context.Context, req engine.ReadRequest,
 	spec *relation.ScanSpec) (engine.Scanner, error) {
+	node, lookup := r.reader.Node, keys.Request{ReadRequest: req}
 	if r.looksUp(spec) {
-		return r.reader.Keys.Read(ctx, r.filtered(ctx, req, spec))
+		lookup = r.filtered(ctx, req, spec)
 	}
-	node := r.reader.Node
 	for _, key := range spec.Keys {
 		if r.HasIndex(key.Column) && len(key.Values) <= index.MaxValues {
-			stored := StoredKeys(r.desc.Schema, key.Values)
-			return node.Keys.Read(ctx, keys.Request{ReadRequest: req, Column: r.desc.Schema.Key - 1, Keys: stored})
+			lookup.Column, lookup.Keys = r.desc.Schema.Key-1, StoredKeys(r.desc.Schema, key.Values)
+			return node.Keys.Read(ctx, lookup)
 		}
+	}
+	if lookup.Filter != nil {
+		return node.Keys.Read(ctx, lookup)
 	}
 	return node.Engine.Read(ctx, req)
 }

@@ -8,6 +8,10 @@ func plannerMutants() []mutant {
 	return []mutant{
 		{name: "a hint fails for a row that the statement drops", dir: dir, file: "expr_attempt.go", rests: rests,
 			test: test{dir, "^TestSimplify$"}, old: "datum.Bool(true), f.run.Ctx.Err()", new: "datum.Bool(true), err"},
+		{name: "an index brings other keys to a cast", dir: "keys", file: "scanner.go", rests: rests,
+			test: test{"pgfront", "^TestKeysPrecedeCasts$"}, old: " && r.Keys == nil", new: ""},
+		{name: "an implied condition brings other keys to a cast", dir: dir, file: "expr_attempt.go", rests: rests,
+			test: test{"pgfront", "^TestKeysPrecedeCasts$"}, old: ", *implication:", new: ":"},
 		{name: "a hint splits a group of equal numbers", dir: dir, file: "simplify_hint.go", rests: rests,
 			test: test{dir, "^TestSimplify$"}, old: "return isExact(c.t)", new: "return c != nil"},
 		{name: "a column that only a subquery reads is dropped", dir: dir, file: "simplify_columns.go", rests: rests,

@@ -56,6 +56,7 @@ func TestKeysPrecedeCasts(t *testing.T) {
 		for _, from := range []string{
 			"e WHERE v::int = 1 AND k = 3 AND x = 1",
 			"(VALUES (3, 1), (4, 1)) a (k, x) JOIN e USING (k, x) WHERE v::int = 1",
+			"e a LEFT JOIN e b ON a.entry_id = b.entry_id JOIN (VALUES (3)) c (k) ON b.k = c.k WHERE b.v::int = 1",
 			"e a LEFT JOIN (SELECT k, coalesce(x, 2) x FROM e WHERE v::int = 1) b ON a.x = b.x " +
 				"JOIN e c ON c.k = b.k WHERE c.k = 3 AND a.entry_id = 1 AND c.entry_id < 99",
 		} {

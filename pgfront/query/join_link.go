@@ -48,7 +48,7 @@ func (it *joinRows) addLinks(short joinSource, targets []joinSource) {
 	for _, cond := range it.node.conds {
 		l := &link{join: it, long: long, short: short}
 		t, stops := termOf(cond, l.knows), isVolatile
-		if t.isEquality() && !isStopped(noticesRow, long.keys...) {
+		if t.isEquality() && !isStopped(noticesNull, long.keys...) {
 			stops = nil
 		}
 		if t = l.overScan(t, stops); l.scan == nil || !t.limits(l.scan.locator(nil).finds) {

@@ -9,7 +9,16 @@ func isStopped(stops func(expr) bool, exprs ...expr) bool {
 	return stops != nil && slices.ContainsFunc(exprs, stops)
 }
 
-func noticesRow(e expr) bool { return mayRejectRow(e) || mayHaveEffects(e) }
+// noticesNull reports whether e may have effects, or fail for an outer join's nulls. A cast just passes those on.
+func noticesNull(e expr) bool {
+	return mayHaveEffects(e) || mayRejectRow(e) && contains(e, func(e expr) bool {
+		switch e.(type) {
+		case *column, *constant, *paramRef, *call1, *call2, *relabel, *textCast, *castMember, *junction, *implication:
+			return false
+		}
+		return true
+	})
+}
 
 // below follows an expression, which may be nil, down through filters and projections. It returns the rows at which that
 // ends, and the expression over those. forgetErrors must know each of these steps that keeps an error.
@@ -40,7 +49,7 @@ func below(rows Rows, e expr, stops func(expr) bool) (Rows, expr) {
 // equality on the column, because the null in its place does not satisfy that either. No step on the way may fail
 // for that null, though.
 func scanOf(rows Rows, e expr, stops func(expr) bool) (*scanRows, expr) {
-	safe, _ := below(rows, nil, noticesRow)
+	safe, _ := below(rows, nil, noticesNull)
 	rows, e = below(rows, e, stops)
 	switch r := rows.(type) {
 	case *scanRows:
@@ -50,7 +59,7 @@ func scanOf(rows Rows, e expr, stops func(expr) bool) (*scanRows, expr) {
 	case *joinRows:
 		side := r.sideOf(e)
 		mayBeNull := stops == nil && bareColumn(e) != nil && safe == rows
-		if stops == nil && (safe != rows || isStopped(noticesRow, r.node.conds...)) {
+		if stops == nil && (safe != rows || isStopped(noticesNull, r.node.conds...)) {
 			stops = isVolatile
 		}
 		if side != nil && (!side.other.all || mayBeNull) && !isStopped(stops, side.keys...) && !isStopped(stops, r.node.rest...) {

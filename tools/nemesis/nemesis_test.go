@@ -110,7 +110,7 @@ func TestPlantedFaults_Slow(t *testing.T) {
 		{"subscribe", "listed", "-faults= -subscriptions 1", true},
 		{"feed", "drill", "-faults kill -rules ../../deploy/prometheus/alerts.yml", true},
 		{"cargo", "listed", "-layout fleet -disk 48 -fill 25 -faults=" + partitions, true},
-		{"shared", "island", "-faults= -duration 10s" + partitions, true},
+		{"shared", "island", "-faults kill-all -duration 10s" + partitions, true}, // a sequencer that runs needs no catalog
 		{"sqlite", "listed", "-faults sqlite-isolate,sqlite-isolate" + partitions, true},
 		{"kv", "listed", "-faults kv-isolate,kv-isolate,kv-isolate" + partitions, true},
 		{"pgbench", "listed", "-faults pg-lose-primary" + partitions + " -lease 2s", true},

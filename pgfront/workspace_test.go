@@ -108,7 +108,7 @@ func TestWorkspaceOfScrollingCursor(t *testing.T) {
 	conn := n.connect(0)
 	exec(t, conn, "BEGIN", "DECLARE c SCROLL CURSOR FOR SELECT repeat('x', 500) FROM s")
 	n.holdWorkspaces()
-	exec(t, conn, "MOVE ALL c", "FETCH FIRST c")
+	exec(t, conn, "SET statement_timeout = '1min'", "MOVE ALL c", "FETCH FIRST c")
 }
 
 // A FETCH that begins a long query waits like any other, and can be cancelled.

@@ -24,11 +24,14 @@ type sharing struct {
 	desc  state.Desc
 }
 
-func withShared(t *testing.T, trip time.Duration, test func(*sharing)) {
+func withShared(t *testing.T, trip time.Duration, test func(*sharing), changes ...func(*weights)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := calm(4, func(_, _ int) time.Duration { return trip })
 		w.shared, w.keyed, w.limits.CacheBytes = true, true, 400
 		w.consumed = true // so that disks can fill
+		for _, change := range changes {
+			change(&w)
+		}
 		nodes, shut := startWorld(1, w)
 		defer shut()
 		req := state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}}

@@ -42,7 +42,9 @@ func loan(r *Role, p Purpose) *Loan { return &Loan{Account: r.NewAccount(), Purp
 func wantWait(t *testing.T, n *Loan, bytes int64, want error, after time.Duration) {
 	t.Helper()
 	began := time.Now()
-	if err := n.Await(t.Context(), bytes); err != want || (time.Since(began)-after).Abs() > reviewEvery {
+	ctx, cancel := context.WithTimeout(t.Context(), after+time.Minute)
+	defer cancel()
+	if err := n.Await(ctx, bytes); err != want || (time.Since(began)-after).Abs() > reviewEvery {
 		t.Errorf("got %v after %v, want %v after %v", err, time.Since(began), want, after)
 	}
 }

@@ -105,10 +105,10 @@ func TestWorkspaces(t *testing.T) {
 // A cursor that spills the rows behind it does not wait for long queries.
 func TestWorkspaceOfScrollingCursor(t *testing.T) {
 	n := serveFull(t)
-	conn := n.connect(0)
+	conn := n.connect(0, func(c *pgx.ConnConfig) { c.RuntimeParams["statement_timeout"] = "1min" })
 	exec(t, conn, "BEGIN", "DECLARE c SCROLL CURSOR FOR SELECT repeat('x', 500) FROM s")
 	n.holdWorkspaces()
-	exec(t, conn, "SET statement_timeout = '1min'", "MOVE ALL c", "FETCH FIRST c")
+	exec(t, conn, "MOVE ALL c", "FETCH FIRST c")
 }
 
 // A FETCH that begins a long query waits like any other, and can be cancelled.

@@ -18,7 +18,7 @@ import (
 // after a recovery, as it would above numbers that a program has chosen.
 
 func (w *world) hasCounters() bool {
-	return w.weights.shared && w.weights.keyed && !w.options.Independent && w.options.Seed/16%2 == 0
+	return w.weights.shared && w.weights.keyed && !w.weights.mixed && !w.options.Independent && w.options.Seed/16%2 == 0
 }
 
 const numbersGrow = "numbers are unique, and grow"

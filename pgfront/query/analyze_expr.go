@@ -74,7 +74,7 @@ func unsupportedNode(n *pg_query.Node) error {
 	case *pg_query.Node_NamedArgExpr:
 		return pgerror.Unsupported("named argument \"%s\" here", n.NamedArgExpr.Name).At(n.NamedArgExpr.Location)
 	}
-	name := strings.TrimPrefix(typeString(n.Node), "*pg_query.Node_")
+	name := strings.TrimPrefix(fmt.Sprintf("%T", n.Node), "*pg_query.Node_")
 	return pgerror.Unsupported("expression %s", name)
 }
 
@@ -356,8 +356,6 @@ func (a *analyzer) collate(c *pg_query.CollateClause, s *scope) (expr, error) {
 	}
 	return e, nil
 }
-
-func typeString(v any) string { return fmt.Sprintf("%T", v) }
 
 // condition analyzes the argument of WHERE, AND and their like.
 func (a *analyzer) condition(n *pg_query.Node, s *scope, what string) (expr, error) {

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/jackc/pgerrcode"
@@ -78,7 +79,7 @@ func (a *analyzer) fromItem(n *pg_query.Node, siblings *scope) (*source, error) 
 	case *pg_query.Node_RangeTableSample:
 		return a.tableSample(n.RangeTableSample, siblings)
 	default:
-		return nil, pgerror.Unsupported("FROM item %s", typeString(n))
+		return nil, pgerror.Unsupported("FROM item %T", n)
 	}
 	if err != nil {
 		return nil, err
@@ -106,18 +107,11 @@ func (a *analyzer) rangeVar(v *pg_query.RangeVar, s *scope) (*source, error) {
 	}
 	a.tables = append(a.tables, rel)
 	scan := newScan(rel)
-	alias := v.Relname
-	if v.Alias != nil {
-		alias = v.Alias.Aliasname
-	}
-	names := relationNames(rel.Desc(), alias, scan.used)
+	names := relationNames(rel.Desc(), cmp.Or(v.Alias.GetAliasname(), v.Relname), scan.used)
 	if v.Alias != nil {
 		names.entries[0].schema = ""
-		if err := rename(&names, v.Alias, alias, v.Location); err != nil {
-			return nil, err
-		}
 	}
-	return &source{plan: scan, names: names, width: len(rel.Desc().Columns)}, nil
+	return &source{plan: scan, names: names, width: len(rel.Desc().Columns)}, names.rename(v.Alias, v.Location)
 }
 
 // relationNames is what a relation makes visible; used, if given, is marked by what is
@@ -140,10 +134,13 @@ func entryNames(desc *relation.Desc, alias string, used []bool, hidden int) name
 	return namespace{columns: slices.Clone(entry.columns), entries: []*rangeEntry{entry}}
 }
 
-// rename applies the column names of an alias.
-func rename(names *namespace, alias *pg_query.Alias, table string, at int32) error {
-	list := syntax.Names(alias.Colnames)
-	ofEntry, bare := shown(names.entries[0].columns), shown(names.columns)
+// rename applies the column names of an alias, which may be nil, to a namespace with one entry.
+func (n namespace) rename(as *pg_query.Alias, at int32) error {
+	if as == nil {
+		return nil
+	}
+	table, list := as.Aliasname, syntax.Names(as.Colnames)
+	ofEntry, bare := shown(n.entries[0].columns), shown(n.columns)
 	if len(list) > len(ofEntry) {
 		return pgerror.Newf(pgerrcode.InvalidColumnReference, "table \"%s\" has %d columns available but %d columns specified",
 			table, len(ofEntry), len(list)).At(at)
@@ -170,15 +167,9 @@ func (a *analyzer) cteRef(v *pg_query.RangeVar, s *scope) (*source, error) {
 }
 
 func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (*source, error) {
-	alias := c.name
-	if v.Alias != nil {
-		alias = v.Alias.Aliasname
-	}
-	src := &source{names: queryNames(alias, c.columns), width: len(c.columns)}
-	if v.Alias != nil {
-		if err := rename(&src.names, v.Alias, alias, v.Location); err != nil {
-			return nil, err
-		}
+	src := &source{names: queryNames(cmp.Or(v.Alias.GetAliasname(), c.name), c.columns), width: len(c.columns)}
+	if err := src.names.rename(v.Alias, v.Location); err != nil {
+		return nil, err
 	}
 	// The reader depends on whatever the WITH query does. home is beside its definition: it may be the next WITH query.
 	home := s
@@ -246,15 +237,8 @@ func (a *analyzer) rangeSubselect(r *pg_query.RangeSubselect, siblings *scope) (
 	if err != nil {
 		return nil, err
 	}
-	alias := ""
-	if r.Alias != nil {
-		alias = r.Alias.Aliasname
-	}
-	src := &source{plan: q.plan, names: queryNames(alias, q.columns), width: len(q.columns), lateral: around.referenced}
-	if r.Alias != nil {
-		err = rename(&src.names, r.Alias, alias, 0)
-	}
-	return src, err
+	names := queryNames(r.Alias.GetAliasname(), q.columns)
+	return &source{plan: q.plan, names: names, width: len(q.columns), lateral: around.referenced}, names.rename(r.Alias, 0)
 }
 
 // join analyzes JOIN … ON, USING, NATURAL and CROSS JOIN.
@@ -288,9 +272,7 @@ func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) 
 	node := &joinNode{kind: kind, left: left.plan, right: right.plan, leftWidth: left.width, rightWidth: right.width, lateral: right.lateral,
 		leftFollows: follows(left.plan), rightFollows: follows(right.plan), lateralReads: inner.innerReads}
 	on := &scope{outer: siblings.apart(true), clause: clauseOn, width: left.width + right.width}
-	on.names = left.names
-	on.names.columns = slices.Clone(on.names.columns)
-	on.names.entries = slices.Clone(on.names.entries)
+	on.names.add(left.names)
 	on.names.add(right.names.shift(left.width))
 	conds, err := a.joinConditions(j, left, right, kind, on)
 	if err != nil {
@@ -300,9 +282,8 @@ func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) 
 	src := &source{plan: joinPlan(node, conds), names: on.names, width: on.width, lateral: siblings.referenced}
 	if j.Alias != nil {
 		src.names.entries = []*rangeEntry{{alias: j.Alias.Aliasname, columns: slices.Clone(src.names.columns)}}
-		err = rename(&src.names, j.Alias, j.Alias.Aliasname, 0)
 	}
-	return src, err
+	return src, src.names.rename(j.Alias, 0)
 }
 
 // joinPlan attaches the conditions of ON. Those of an inner join go down into its sides, those of

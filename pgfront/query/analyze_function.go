@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,72 +23,73 @@ func (a *analyzer) rangeFunction(r *pg_query.RangeFunction, siblings *scope) (*s
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "WITH ORDINALITY cannot be used with a column definition list").
 			WithHint("Put the column definition list inside ROWS FROM().").At(syntax.Location(r.Coldeflist[0]))
 	}
-	alias := ""
-	if r.Alias != nil {
-		alias = r.Alias.Aliasname
-	}
 	inner := &scope{outer: siblings, clause: clauseFrom}
 	node := &functionNode{ordinality: r.Ordinality}
-	var columns []outColumn
 	for _, item := range r.Functions {
 		parts := item.GetList().GetItems()
 		call, defined := parts[0], r.Coldeflist
 		if len(parts) > 1 && parts[1].GetList() != nil {
 			defined = parts[1].GetList().Items
 		}
-		if f := call.GetFuncCall(); f != nil && isTail(f) && len(r.Functions) == 1 {
-			return a.tail(f, r.Alias, defined, inner)
-		} else if f != nil && isRead(f) && len(r.Functions) == 1 {
-			return a.read(f, r, defined, inner)
-		} else if f != nil && isVerify(f) && len(r.Functions) == 1 {
-			return a.verify(f, r)
-		} else if f != nil && isBackup(f) && len(r.Functions) == 1 {
-			return a.backup(f, r)
-		} else if f != nil && isStatementStats(f) && len(r.Functions) == 1 && !r.Ordinality && defined == nil {
-			return a.statementStats(f, r.Alias, siblings)
+		if f := call.GetFuncCall(); f != nil && len(r.Functions) == 1 {
+			switch {
+			case isCallOf(f, "tail"), isCallOf(f, "walle", "tail"):
+				return a.tail(f, r.Alias, defined, inner)
+			case isCallOf(f, "walle", "read"):
+				return a.read(f, r, defined, inner)
+			case isCallOf(f, "walle", "verify"), isCallOf(f, "walle", "verify_archive"):
+				return a.verify(f, r.Alias, inner)
+			case isCallOf(f, "walle", "backup"):
+				return a.backup(f, r.Alias, inner)
+			case isStatementStats(f) && !r.Ordinality && defined == nil:
+				return a.statementStats(f, r.Alias, siblings)
+			}
 		}
-		added, err := a.functionItem(node, call, defined, inner)
+		calls, err := a.functionItem(call, defined, inner)
 		if err != nil {
 			return nil, err
 		}
-		columns = append(columns, added...)
+		node.calls = append(node.calls, calls...)
 	}
-	single := len(columns) == 1 && len(node.calls) == 1
-	if single && alias != "" && (node.calls[0] == nil || node.calls[0].unnamed) {
+	return functionSource(node, r, siblings)
+}
+
+func isCallOf(c *pg_query.FuncCall, name ...string) bool {
+	return slices.Equal(syntax.Names(c.Funcname), name)
+}
+
+// functionSource names the columns of a node's calls.
+func functionSource(node *functionNode, r *pg_query.RangeFunction, siblings *scope) (*source, error) {
+	var columns []outColumn
+	for _, c := range node.calls {
+		columns = append(columns, c.shape...)
+	}
+	alias, single := r.Alias.GetAliasname(), len(columns) == 1 && len(node.calls) == 1
+	switch {
+	case alias == "":
+		alias = syntax.ColumnName(r.Functions[0].GetList().GetItems()[0])
+	case single && node.calls[0].unnamed:
 		columns[0].name = alias // the alias of a scalar function names its column too
-	} else if single && alias != "" && node.calls[0].scalarResult() {
+	case single && node.calls[0].scalarResult():
 		columns[0].synonym = alias
-	}
-	if alias == "" && len(columns) > 0 {
-		alias = functionAlias(r)
 	}
 	if r.Ordinality {
 		columns = append(columns, outColumn{name: "ordinality", t: datum.Int8OID, typmod: -1})
 	}
-	src := &source{plan: node, names: queryNames(alias, columns), width: len(columns), lateral: siblings.referenced}
+	node.width = len(columns)
+	src := &source{plan: node, names: queryNames(alias, columns), width: node.width, lateral: siblings.referenced}
 	src.names.entries[0].scalar = single && !r.Ordinality
-	if r.Alias != nil {
-		if err := rename(&src.names, r.Alias, alias, 0); err != nil {
-			return nil, err
-		}
-	}
-	return src, nil
+	return src, src.names.rename(r.Alias, 0)
 }
 
 // scalarResult says whether the function returns values rather than rows of OUT columns.
 func (c *setCall) scalarResult() bool { return len(c.shape) == 1 && c.info.Result != datum.RecordOID }
 
-func functionAlias(r *pg_query.RangeFunction) string {
-	call := r.Functions[0].GetList().GetItems()[0]
-	return syntax.ColumnName(call)
-}
-
-// functionItem adds one function to the node and returns its columns. Those of a function that returns just a
-// record are defined behind it.
-func (a *analyzer) functionItem(node *functionNode, n *pg_query.Node, defined []*pg_query.Node, s *scope) ([]outColumn, error) {
+// functionItem returns the calls that one function in FROM stands for. defined is its column definition list.
+func (a *analyzer) functionItem(n *pg_query.Node, defined []*pg_query.Node, s *scope) ([]*setCall, error) {
 	c := n.GetFuncCall()
 	if c == nil {
-		return a.scalarItem(node, n, s)
+		return a.scalarItem(n, s)
 	}
 	name, _ := overload.FunctionName(syntax.Names(c.Funcname))
 	args, names, err := a.callArguments(c, s)
@@ -95,28 +97,24 @@ func (a *analyzer) functionItem(node *functionNode, n *pg_query.Node, defined []
 		return nil, err
 	}
 	if name == "unnest" && len(args) > 1 {
-		return a.unnestMany(node, args, c.Location)
+		return a.unnestMany(args, c.Location)
 	}
 	f, err := overload.FindFunction(name, typesOf(args), names, c.FuncVariadic, c.Location)
 	if err == nil && defined != nil {
-		return a.recordItem(node, f, args, defined, c.Location)
+		return a.recordItem(f, args, defined, c.Location)
 	}
 	hasRowType := err == nil && names == nil && populatedShape(f, args) != nil
 	if err == nil && !hasRowType && f.ResultType == datum.RecordOID && !strings.ContainsAny(f.ArgModes, "ot") {
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "a column definition list is required for functions returning \"record\"").At(c.Location)
 	}
 	if err != nil || (!hasRowType && !returnsRows(f)) {
-		return a.scalarItem(node, n, s)
+		return a.scalarItem(n, s)
 	}
 	if args, err = a.inOrder(f, args, names, c.Location); err != nil {
 		return nil, err
 	}
 	call, err := a.newSetCall(f, args, c.Location)
-	if err != nil {
-		return nil, err
-	}
-	node.add(call, nil, len(call.shape))
-	return slices.Clone(call.shape), nil
+	return []*setCall{call}, err
 }
 
 // returnsRows reports whether a function in FROM is a set, or has OUT parameters and is implemented as a set of one row.
@@ -126,7 +124,7 @@ func returnsRows(f *overload.Function) bool {
 }
 
 // recordItem is a function with a column definition list.
-func (a *analyzer) recordItem(node *functionNode, f *overload.Function, args []expr, defined []*pg_query.Node, at int32) ([]outColumn, error) {
+func (a *analyzer) recordItem(f *overload.Function, args []expr, defined []*pg_query.Node, at int32) ([]*setCall, error) {
 	switch {
 	case f.ResultType != datum.RecordOID:
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "a column definition list is only allowed for functions returning \"record\"").At(at)
@@ -140,11 +138,7 @@ func (a *analyzer) recordItem(node *functionNode, f *overload.Function, args []e
 		return nil, err
 	}
 	call, err := a.recordCall(f, args, columns, at)
-	if err != nil {
-		return nil, err
-	}
-	node.add(call, nil, len(columns))
-	return slices.Clone(columns), nil
+	return []*setCall{call}, err
 }
 
 // recordCall is a call of a function that makes rows with some columns of JSON objects.
@@ -157,10 +151,7 @@ func (a *analyzer) recordCall(f *overload.Function, args []expr, columns []outCo
 	if err != nil {
 		return nil, err
 	}
-	types := typesOf(args)
-	for _, c := range columns {
-		types = append(types, c.t) // tells whether the catalog is looked at
-	}
+	types := append(typesOf(args), columnTypes(columns)...) // the columns tell whether the catalog is looked at
 	return &setCall{fn: builtins.RecordFunc(f.Name, fields), args: args, info: call0(types, f.ResultType), shape: columns,
 		text: f.Name + "(" + joinStrings(args) + ")"}, nil
 }
@@ -182,25 +173,18 @@ func (a *analyzer) definedColumns(defined []*pg_query.Node) (columns []outColumn
 }
 
 // unnestMany is unnest(a, b, …): each array in a column of its own.
-func (a *analyzer) unnestMany(node *functionNode, args []expr, at int32) ([]outColumn, error) {
-	var columns []outColumn
-	for _, arg := range args {
+func (a *analyzer) unnestMany(args []expr, at int32) ([]*setCall, error) {
+	return tryMapped(args, func(arg expr) (*setCall, error) {
 		f, err := overload.FindFunction("unnest", []OID{arg.typ()}, nil, false, at)
 		if err != nil {
 			return nil, err
 		}
-		call, err := a.newSetCall(f, []expr{arg}, at)
-		if err != nil {
-			return nil, err
-		}
-		node.add(call, nil, 1)
-		columns = append(columns, call.shape...)
-	}
-	return columns, nil
+		return a.newSetCall(f, []expr{arg}, at)
+	})
 }
 
 // scalarItem is a function in FROM that returns one value.
-func (a *analyzer) scalarItem(node *functionNode, n *pg_query.Node, s *scope) ([]outColumn, error) {
+func (a *analyzer) scalarItem(n *pg_query.Node, s *scope) ([]*setCall, error) {
 	e, err := a.typedExpr(n, s)
 	if err != nil {
 		return nil, err
@@ -208,8 +192,8 @@ func (a *analyzer) scalarItem(node *functionNode, n *pg_query.Node, s *scope) ([
 	if e.typ() == datum.RecordOID {
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "a column definition list is required for functions returning \"record\"").At(syntax.Location(n))
 	}
-	node.add(nil, e, 1)
-	return []outColumn{{name: syntax.ColumnName(n), t: e.typ(), typmod: typmodOf(e)}}, nil
+	shape := []outColumn{{name: syntax.ColumnName(n), t: e.typ(), typmod: typmodOf(e)}}
+	return []*setCall{{scalar: e, shape: shape, unnamed: true}}, nil
 }
 
 // namedStream is the stream that the first argument of c names.
@@ -234,29 +218,14 @@ func (a *analyzer) stream(text string, at int32) (relation.Relation, error) {
 	return rel, err
 }
 
-// scanSource is a relation that a function in FROM stands for.
-func scanSource(scan *scanNode, as *pg_query.Alias) (*source, error) {
-	return relationSource(scan, scan.rel.Desc(), scan.used, as)
+// scanSource is a relation that a function in FROM stands for. s is the scope of the function's arguments.
+func scanSource(scan *scanNode, as *pg_query.Alias, s *scope) (*source, error) {
+	return relationSource(scan, scan.rel.Desc(), scan.used, as, s)
 }
 
-func relationSource(plan planNode, desc *relation.Desc, used []bool, as *pg_query.Alias) (*source, error) {
-	alias := desc.Name
-	if as != nil {
-		alias = as.Aliasname
-	}
-	src := &source{plan: plan, names: entryNames(desc, alias, used, 0), width: len(desc.Columns)}
-	if as == nil {
-		return src, nil
-	}
-	return src, rename(&src.names, as, alias, 0)
-}
-
-func isVerify(c *pg_query.FuncCall) bool {
-	return slices.Equal(syntax.Names(c.Funcname), []string{"walle", "verify"}) || isVerifyArchive(c)
-}
-
-func isVerifyArchive(c *pg_query.FuncCall) bool {
-	return slices.Equal(syntax.Names(c.Funcname), []string{"walle", "verify_archive"})
+func relationSource(plan planNode, desc *relation.Desc, used []bool, as *pg_query.Alias, s *scope) (*source, error) {
+	names := entryNames(desc, cmp.Or(as.GetAliasname(), desc.Name), used, 0)
+	return &source{plan: plan, names: names, width: len(desc.Columns), lateral: s.outer.referenced}, names.rename(as, 0)
 }
 
 // defaultBorder is where runs of walle.verify() end if it is not said.
@@ -264,9 +233,10 @@ const defaultBorder = 4096
 
 // verify analyzes walle.verify('stream' [, border]): what this node finds out
 // about its own copy of a stream. walle.verify_archive('stream') is about its archived entries.
-func (a *analyzer) verify(c *pg_query.FuncCall, r *pg_query.RangeFunction) (*source, error) {
+func (a *analyzer) verify(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*source, error) {
+	archived := isCallOf(c, "walle", "verify_archive")
 	border, numbers := int64(defaultBorder), []string{"border"}
-	if isVerifyArchive(c) {
+	if archived {
 		numbers = nil
 	}
 	rel, err := a.streamAndNumbers(c, numbers, &border)
@@ -277,18 +247,14 @@ func (a *analyzer) verify(c *pg_query.FuncCall, r *pg_query.RangeFunction) (*sou
 	if !ok {
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not a stream", rel.Desc().Name).At(c.Location)
 	}
-	if isVerifyArchive(c) {
-		return scanSource(newScan(v.VerifiedArchive()), r.Alias)
+	if archived {
+		return scanSource(newScan(v.VerifiedArchive()), as, s)
 	}
-	return scanSource(newScan(v.Verified(border)), r.Alias)
-}
-
-func isBackup(c *pg_query.FuncCall) bool {
-	return slices.Equal(syntax.Names(c.Funcname), []string{"walle", "backup"})
+	return scanSource(newScan(v.Verified(border)), as, s)
 }
 
 // backup analyzes walle.backup('stream' [, first [, format [, local]]]): the entries with all that a copy of them needs.
-func (a *analyzer) backup(c *pg_query.FuncCall, r *pg_query.RangeFunction) (*source, error) {
+func (a *analyzer) backup(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*source, error) {
 	first, format, local := int64(1), int64(1), int64(0)
 	rel, err := a.streamAndNumbers(c, []string{"first_entry_id", "format", "local"}, &first, &format, &local)
 	if err != nil {
@@ -298,7 +264,7 @@ func (a *analyzer) backup(c *pg_query.FuncCall, r *pg_query.RangeFunction) (*sou
 	if !ok {
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not a stream", rel.Desc().Name).At(c.Location)
 	}
-	return scanSource(newScan(archive.Backup(first, format, local != 0)), r.Alias)
+	return scanSource(newScan(archive.Backup(first, format, local != 0)), as, s)
 }
 
 // streamAndNumbers reads the arguments ('stream' [, n …]) of a function in schema walle. A number that is not given

@@ -23,7 +23,7 @@ func (a *analyzer) relation(schema, name string, at int32) (relation.Relation, e
 // splitName reads schema.name or name, each folded to lower case unless quoted.
 func splitName(text string) (schema, name string, err error) {
 	parts, ok := datum.ParseIdent(text)
-	if !ok || len(parts) == 0 {
+	if !ok {
 		return "", "", pgerror.Newf(pgerrcode.InvalidName, "invalid name syntax")
 	}
 	switch len(parts) {

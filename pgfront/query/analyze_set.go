@@ -23,6 +23,7 @@ type setCall struct {
 	slot    int
 	text    string
 	unnamed bool // it returns values, and no OUT parameter names them
+	scalar  expr // in place of fn and args: a function in FROM that returns one value
 }
 
 // setFunction analyzes a set-returning function in an expression. A call that GROUP BY, ORDER BY or a
@@ -120,16 +121,16 @@ func outColumnsOf(f *overload.Function) []outColumn {
 // rows evaluates the arguments and calls the function; a strict one with a null argument
 // makes no rows.
 func (c *setCall) rows(f *frame) (builtins.SetRows, error) {
+	if c.scalar != nil {
+		v, err := c.scalar.eval(f)
+		return builtins.RowsOnce([]Value{v}), err
+	}
 	values := make([]Value, len(c.args))
 	if err := evalAll(c.args, f, values); err != nil {
 		return nil, err
 	}
-	if c.strict {
-		for _, v := range values {
-			if v.IsNull() {
-				return builtins.NoRows, nil
-			}
-		}
+	if c.strict && slices.ContainsFunc(values, Value.IsNull) {
+		return builtins.NoRows, nil
 	}
 	info := c.info
 	info.Statement = &f.run.Statement

@@ -7,15 +7,10 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-func (n *functionNode) add(c *setCall, scalar expr, width int) {
-	n.calls, n.scalars, n.widths = append(n.calls, c), append(n.scalars, scalar), append(n.widths, width)
-}
-
 // functionNode is a set of functions in FROM, in step as ROWS FROM has them.
 type functionNode struct {
 	calls      []*setCall
-	scalars    []expr // in the place of a call: a function that returns one row
-	widths     []int
+	width      int // of all calls, and the ordinality
 	ordinality bool
 }
 
@@ -24,7 +19,7 @@ func (n *functionNode) children() []planNode { return nil }
 func (n *functionNode) estimate(*explainer) Estimate {
 	e := Estimate{Rows: 1, Width: valueWidth * len(n.calls)}
 	for _, c := range n.calls {
-		if c != nil {
+		if c.scalar == nil {
 			e.Rows = callRows
 		}
 	}
@@ -35,37 +30,12 @@ func (n *functionNode) estimate(*explainer) Estimate {
 func (n *functionNode) explain(*explainer) *ExplainNode { return &ExplainNode{Type: "Function Scan"} }
 
 func (n *functionNode) open(r *run, outer *frame) (Rows, error) {
-	it := &functionRows{node: n}
 	f := &frame{outer: outer, run: r}
-	width := 0
-	for i, c := range n.calls {
-		rows, err := n.rowsOf(i, c, f)
-		if err != nil {
-			return nil, err
-		}
-		it.sets = append(it.sets, rows)
-		width += n.widths[i]
-	}
-	if n.ordinality {
-		width++
-	}
-	it.run, it.row = r, make([]Value, width)
-	return it, nil
-}
-
-func (n *functionNode) rowsOf(i int, c *setCall, f *frame) (builtins.SetRows, error) {
-	if c != nil {
-		return c.rows(f)
-	}
-	v, err := n.scalars[i].eval(f)
+	sets, err := tryMapped(n.calls, func(c *setCall) (builtins.SetRows, error) { return c.rows(f) })
 	if err != nil {
 		return nil, err
 	}
-	row := []Value{v}
-	if v.Kind() == datum.KindRecord {
-		row = v.Record().Fields
-	}
-	return builtins.RowsOnce(row), nil
+	return &functionRows{base: base{row: make([]Value, n.width)}, node: n, run: r, sets: sets}, nil
 }
 
 type functionRows struct {
@@ -86,7 +56,7 @@ func (it *functionRows) Next(context.Context) bool {
 		if err != nil {
 			return it.fail(err)
 		}
-		part := it.row[at : at+it.node.widths[i]]
+		part := it.row[at : at+len(it.node.calls[i].shape)]
 		clear(part)
 		if ok {
 			any = true
@@ -94,7 +64,7 @@ func (it *functionRows) Next(context.Context) bool {
 		} else {
 			it.sets[i] = builtins.NoRows
 		}
-		at += it.node.widths[i]
+		at += len(part)
 	}
 	it.n++
 	if it.node.ordinality {

@@ -46,10 +46,6 @@ var readParameters = [...]readParameter{
 const readUsage = "Write walle.read('stream', after => position). " +
 	"The other arguments are keys, max_bytes, wait, until, continuous and silent."
 
-func isRead(c *pg_query.FuncCall) bool {
-	return slices.Equal(syntax.Names(c.Funcname), []string{"walle", "read"})
-}
-
 // read analyzes walle.read('stream', …): one page of the entries that follow a position.
 func (a *analyzer) read(c *pg_query.FuncCall, r *pg_query.RangeFunction, defined []*pg_query.Node, s *scope) (*source, error) {
 	if r.Ordinality || defined != nil {
@@ -67,11 +63,7 @@ func (a *analyzer) read(c *pg_query.FuncCall, r *pg_query.RangeFunction, defined
 	a.reads = append(a.reads, pages)
 	a.volatile++
 	a.hasTail = a.hasTail || node.follows()
-	src, err := relationSource(node, desc, node.used, r.Alias)
-	if err == nil {
-		src.lateral = s.outer.referenced
-	}
-	return src, err
+	return relationSource(node, desc, node.used, r.Alias, s)
 }
 
 func (a *analyzer) namedPages(c *pg_query.FuncCall) (relation.Pages, error) {

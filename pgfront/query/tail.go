@@ -16,11 +16,6 @@ import (
 	"github.com/walle-log/walle/pgfront/query/syntax"
 )
 
-func isTail(c *pg_query.FuncCall) bool {
-	names := syntax.Names(c.Funcname)
-	return len(names) == 1 && names[0] == "tail" || len(names) == 2 && names[0] == "walle" && names[1] == "tail"
-}
-
 // tail analyzes tail(stream [, first]): the rows of a stream from an entry on, and then those that are appended,
 // without end. defined is its column definition list.
 func (a *analyzer) tail(c *pg_query.FuncCall, as *pg_query.Alias, defined []*pg_query.Node, s *scope) (*source, error) {
@@ -41,11 +36,7 @@ func (a *analyzer) tail(c *pg_query.FuncCall, as *pg_query.Alias, defined []*pg_
 			return nil, err
 		}
 	}
-	src, err := scanSource(scan, as)
-	if err == nil {
-		src.lateral = s.outer.referenced
-	}
-	return src, err
+	return scanSource(scan, as, s)
 }
 
 // errNullStart is usually the result of max(entry_id) + 1 over no rows, which means the very opposite of the default.
@@ -87,22 +78,16 @@ func (a *analyzer) tailScan(c *pg_query.FuncCall, defined []*pg_query.Node, s *s
 	}
 	desc := relation.StreamDesc("tail", 0)
 	if defined != nil {
-		if desc.Columns, err = a.tailColumns(defined); err != nil {
+		columns, err := a.definedColumns(defined)
+		if err != nil {
 			return nil, err
 		}
+		desc.Columns = mapped(columns, func(c outColumn) relation.Column { return relation.Column{Name: c.name, Type: c.t} })
 		desc.EntryID, desc.AppendedAt = columnNamed(desc, "entry_id"), columnNamed(desc, "appended_at")
 	}
 	scan := newScan(&viewedStream{desc: desc})
 	scan.name = name
 	return scan, nil
-}
-
-func (a *analyzer) tailColumns(defined []*pg_query.Node) (columns []relation.Column, err error) {
-	list, err := a.definedColumns(defined)
-	for _, c := range list {
-		columns = append(columns, relation.Column{Name: c.name, Type: c.t})
-	}
-	return columns, err
 }
 
 func columnNamed(d *relation.Desc, name string) int {

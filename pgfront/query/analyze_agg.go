@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -54,18 +55,18 @@ func (a *analyzer) aggregate(f *overload.Function, args []expr, c *pg_query.Func
 	if err := s.allowsAggregates(c.Location); err != nil {
 		return nil, err
 	}
-	call, result, err := a.aggregateCall(f, args, c, s)
+	call, err := a.aggregateCall(f, args, c, s)
 	if err != nil {
 		return nil, err
 	}
 	volatile := call.isVolatile()
 	for _, have := range s.level.aggs {
 		if have.text == call.text && (!volatile || s.clause == clauseOrder || s.clause == clauseWindow) {
-			return &computed{slot: &have.slot, t: result, text: have.text}, nil
+			return &computed{slot: &have.slot, t: f.ResultType, text: have.text}, nil
 		}
 	}
 	s.level.aggs = append(s.level.aggs, call)
-	return &computed{slot: &call.slot, t: result, text: call.text, volatile: volatile}, nil
+	return &computed{slot: &call.slot, t: f.ResultType, text: call.text, volatile: volatile}, nil
 }
 
 func (c *aggCall) isVolatile() bool {
@@ -75,7 +76,7 @@ func (c *aggCall) isVolatile() bool {
 // aggregateLevel is how many levels out the query is to which a call of an aggregate belongs: the nearest
 // of which it reads a column, or else its own. An error is found again when the call is analyzed there.
 func (a *analyzer) aggregateLevel(c *pg_query.FuncCall, s *scope) int {
-	if s.outer == nil || c.Over != nil {
+	if s.outer == nil {
 		return 0
 	}
 	defer s.keepOuterUses()()
@@ -95,13 +96,7 @@ func (a *analyzer) aggregateLevel(c *pg_query.FuncCall, s *scope) int {
 
 // aggregateParts are the expressions over the rows of a group.
 func aggregateParts(c *pg_query.FuncCall) []*pg_query.Node {
-	var parts []*pg_query.Node
-	for _, n := range c.Args {
-		if named := n.GetNamedArgExpr(); named != nil {
-			n = named.Arg
-		}
-		parts = append(parts, n)
-	}
+	parts := mapped(c.Args, func(n *pg_query.Node) *pg_query.Node { return cmp.Or(n.GetNamedArgExpr().GetArg(), n) })
 	for _, n := range c.AggOrder {
 		parts = append(parts, n.GetSortBy().Node)
 	}
@@ -132,47 +127,45 @@ func (a *analyzer) outerAggregate(c *pg_query.FuncCall, s *scope, level int) (ex
 }
 
 // aggregateCall builds the call; windows over aggregates use it too.
-func (a *analyzer) aggregateCall(f *overload.Function, args []expr, c *pg_query.FuncCall, s *scope) (*aggCall, OID, error) {
+func (a *analyzer) aggregateCall(f *overload.Function, args []expr, c *pg_query.FuncCall, s *scope) (*aggCall, error) {
 	if len(args) == 0 && !c.AggStar && f.Name == "count" {
-		return nil, 0, pgerror.Newf(pgerrcode.WrongObjectType, "count(*) must be used to call a parameterless aggregate function").At(c.Location)
+		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "count(*) must be used to call a parameterless aggregate function").At(c.Location)
 	}
 	if orderedSets[f.Name] {
-		return nil, 0, pgerror.Newf(pgerrcode.WrongObjectType, "WITHIN GROUP is required for ordered-set aggregate %s", f.Name).At(c.Location)
+		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "WITHIN GROUP is required for ordered-set aggregate %s", f.Name).At(c.Location)
 	}
 	written := args
 	args, err := a.arguments(f, args, c.Location)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	build, strict, ok := builtins.Load().Aggregate(f.Proc, typesOf(args), f.ResultType)
 	if !ok {
-		return nil, 0, pgerror.Unsupported("aggregate %s", overload.Signature(f.Name, f.ArgTypes)).At(c.Location)
+		return nil, pgerror.Unsupported("aggregate %s", overload.Signature(f.Name, f.ArgTypes)).At(c.Location)
 	}
 	call := &aggCall{make: build, args: args, distinct: c.AggDistinct, strict: strict}
 	inner := s.aggregateArguments()
 	if call.order, err = a.aggregateOrder(c, inner, written); err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	if c.AggFilter != nil {
 		inner.clause = clauseFilter
 		if call.filter, err = a.condition(c.AggFilter, inner, "FILTER"); err != nil {
-			return nil, 0, err
+			return nil, err
 		}
 	}
 	if call.distinct {
 		for _, e := range args {
 			if !datum.Comparable(e.typ()) {
-				return nil, 0, noEquality(e.typ(), c.Location)
+				return nil, noEquality(e.typ(), c.Location)
 			}
 		}
 	}
 	if call.distinct && call.order == nil && showsOrder(f.Name, f.ArgTypes) {
-		for _, e := range args {
-			call.order = append(call.order, sortKey{e: e}) // as PostgreSQL finds duplicates by sorting
-		}
+		call.order = alsoBy(nil, args) // as PostgreSQL finds duplicates by sorting
 	}
 	call.text = call.describe(f.Name)
-	return call, f.ResultType, nil
+	return call, nil
 }
 
 // showsOrder says whether the result of an aggregate depends on the order of its input: floats

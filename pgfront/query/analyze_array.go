@@ -1,6 +1,8 @@
 package query
 
 import (
+	"slices"
+
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
@@ -11,46 +13,30 @@ import (
 	"github.com/walle-log/walle/pgfront/query/syntax"
 )
 
-// array analyzes ARRAY[…] without a cast around it.
-func (a *analyzer) array(x *pg_query.A_ArrayExpr, s *scope) (expr, error) {
-	return a.arrayOf(x, s, 0, -1)
-}
-
-// arrayOf analyzes ARRAY[…], with want as the type of a cast directly around it.
+// arrayOf analyzes ARRAY[…], with want as the type of a cast directly around it, or 0.
 func (a *analyzer) arrayOf(x *pg_query.A_ArrayExpr, s *scope, want OID, typmod int32) (expr, error) {
-	args := make([]expr, len(x.Elements))
-	nested := false
-	for i, n := range x.Elements {
-		var err error
+	args, err := tryMapped(x.Elements, func(n *pg_query.Node) (expr, error) {
 		if inner := n.GetAArrayExpr(); inner != nil {
-			nested = true
-			args[i], err = a.arrayOf(inner, s, want, typmod)
-		} else {
-			args[i], err = a.expr(n, s)
+			return a.arrayOf(inner, s, want, typmod)
 		}
-		if err != nil {
-			return nil, err
-		}
-		nested = nested || datum.ElemType(args[i].typ()) != 0
+		return a.expr(n, s)
+	})
+	if err != nil {
+		return nil, err
 	}
 	if want == 0 {
-		return a.freeArray(args, nested, x.Location)
+		return a.freeArray(args, x.Location)
 	}
 	target := datum.ElemType(want)
-	if nested {
+	if slices.ContainsFunc(args, func(e expr) bool { return datum.ElemType(e.typ()) != 0 }) {
 		target = want
 	}
-	for i, e := range args {
-		var err error
-		if args[i], err = a.coerce(e, target, typmod, overload.ExplicitCast, x.Location); err != nil {
-			return nil, err
-		}
-	}
-	return &arrayExpr{args: args, elem: datum.ElemType(want), t: want}, nil
+	args, err = tryMapped(args, func(e expr) (expr, error) { return a.coerce(e, target, typmod, overload.ExplicitCast, x.Location) })
+	return &arrayExpr{args: args, elem: datum.ElemType(want), t: want}, err
 }
 
 // freeArray takes the type of the array from its elements.
-func (a *analyzer) freeArray(args []expr, nested bool, at int32) (expr, error) {
+func (a *analyzer) freeArray(args []expr, at int32) (expr, error) {
 	if len(args) == 0 {
 		return nil, pgerror.Newf(pgerrcode.IndeterminateDatatype, "cannot determine type of empty array").
 			WithHint("Explicitly cast to the desired type, for example ARRAY[]::integer[].").At(at)
@@ -59,14 +45,19 @@ func (a *analyzer) freeArray(args []expr, nested bool, at int32) (expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if nested && datum.ElemType(t) != 0 {
-		return &arrayExpr{args: args, elem: datum.ElemType(t), t: t}, nil
+	array, elem, err := arrayTypeOf(t, at)
+	return &arrayExpr{args: args, elem: elem, t: array}, err
+}
+
+// arrayTypeOf returns the type of an array of values of type t. If these are arrays, it only has one more dimension.
+func arrayTypeOf(t OID, at int32) (array, elem OID, err error) {
+	if elem := datum.ElemType(t); elem != 0 {
+		return t, elem, nil
 	}
-	arr := datum.ArrayType(t)
-	if arr == 0 {
-		return nil, pgerror.Newf(pgerrcode.UndefinedObject, "could not find array type for data type %s", datum.TypeName(t)).At(at)
+	if array = datum.ArrayType(t); array == 0 {
+		err = pgerror.Newf(pgerrcode.UndefinedObject, "could not find array type for data type %s", datum.TypeName(t)).At(at)
 	}
-	return &arrayExpr{args: args, elem: t, t: arr}, nil
+	return array, t, err
 }
 
 // indirection analyzes what follows an expression: .field, [i], [a:b].
@@ -115,9 +106,7 @@ func (a *analyzer) subscripts(base expr, list []*pg_query.Node, s *scope, at int
 		return nil, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (6)", len(list)).At(at)
 	}
 	out := &subscript{array: base, t: elem}
-	for _, n := range list {
-		out.slice = out.slice || n.GetAIndices().IsSlice
-	}
+	out.slice = slices.ContainsFunc(list, func(n *pg_query.Node) bool { return n.GetAIndices().IsSlice })
 	if out.slice {
 		out.t = base.typ()
 	}
@@ -199,7 +188,7 @@ func (a *analyzer) jsonSubscripts(base expr, list []*pg_query.Node, s *scope, at
 func (a *analyzer) row(x *pg_query.RowExpr, s *scope) (expr, error) {
 	var args []expr
 	for _, n := range x.Args {
-		if ref := n.GetColumnRef(); ref != nil && ref.Fields[len(ref.Fields)-1].GetAStar() != nil {
+		if ref := n.GetColumnRef(); syntax.EndsInStar(ref.GetFields()) {
 			columns, err := a.star(ref, s)
 			if err != nil {
 				return nil, err

@@ -39,10 +39,13 @@ func (a *analyzer) funcCall(c *pg_query.FuncCall, s *scope) (expr, error) {
 		}
 		return nil, overload.ErrNoFunction(name, types, c.Location)
 	}
-	if e, err := a.specialCall(name, args, s, c.Location); e != nil || err != nil {
-		return e, err
-	}
-	if len(args) == 1 && names == nil && !overload.TakesExactly(name, types) {
+	switch {
+	case len(args) != 1:
+	case name == "pg_typeof": // this function and the next are not in package builtins
+		return newConstant(datum.Int(int64(types[0])), datum.RegtypeOID), nil
+	case name == "pg_column_size":
+		return a.columnSize(args[0], s, c.Location)
+	case names == nil && !overload.TakesExactly(name, types):
 		if e, err := a.castByCall(name, args, c); e != nil || err != nil {
 			return e, err
 		}
@@ -65,8 +68,6 @@ func (a *analyzer) dispatchCall(f *overload.Function, args []expr, c *pg_query.F
 		return a.aggregate(f, args, c, s)
 	case f.Kind == 'w':
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "window function %s requires an OVER clause", f.Name).At(c.Location)
-	}
-	switch {
 	case c.AggStar:
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "%s(*) specified, but %s is not an aggregate function", f.Name, f.Name).At(c.Location)
 	case c.AggDistinct:
@@ -77,8 +78,7 @@ func (a *analyzer) dispatchCall(f *overload.Function, args []expr, c *pg_query.F
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "FILTER specified, but %s is not an aggregate function", f.Name).At(c.Location)
 	case f.Set:
 		return a.setFunction(f, args, c, s)
-	}
-	if c.FuncVariadic && OID(f.Variadic) == datum.AnyOID {
+	case c.FuncVariadic && OID(f.Variadic) == datum.AnyOID:
 		return a.spreadCall(f, args, c.Location)
 	}
 	return a.applyFunction(f, args, c.Location)
@@ -113,7 +113,7 @@ func (a *analyzer) callArguments(c *pg_query.FuncCall, s *scope) (args []expr, n
 // castByCall reads int8(x) or text(x) as a cast, where a type has the function's name.
 func (a *analyzer) castByCall(name string, args []expr, c *pg_query.FuncCall) (expr, error) {
 	info := pgdata.Load().TypeByName(name)
-	if info == nil || len(args) != 1 || c.AggStar || c.AggDistinct || c.Over != nil {
+	if info == nil || c.AggStar || c.AggDistinct || c.Over != nil {
 		return nil, nil
 	}
 	t := OID(info.OID)
@@ -124,17 +124,6 @@ func (a *analyzer) castByCall(name string, args []expr, c *pg_query.FuncCall) (e
 		return nil, nil
 	}
 	return a.coerce(args[0], t, -1, overload.ExplicitCast, c.Location)
-}
-
-// specialCall handles functions that are not in package builtins.
-func (a *analyzer) specialCall(name string, args []expr, s *scope, at int32) (expr, error) {
-	switch {
-	case name == "pg_typeof" && len(args) == 1:
-		return newConstant(datum.Int(int64(args[0].typ())), datum.RegtypeOID), nil
-	case name == "pg_column_size" && len(args) == 1:
-		return a.columnSize(args[0], s, at)
-	}
-	return nil, nil
 }
 
 // columnSize is pg_column_size. In a row on disk a short value has a header of 1 byte instead of 4.
@@ -154,34 +143,36 @@ func (a *analyzer) columnSize(arg expr, s *scope, at int32) (expr, error) {
 	return newCall("pg_column_size", builtins.Fn1(size), true, false, []expr{arg}, datum.Int4OID)
 }
 
+// valueFunctions have the function that each keyword calls, and the type to which it casts the result, if any.
+var valueFunctions = map[string]struct {
+	function string
+	cast     OID
+}{
+	"current_date":      {"now", datum.DateOID},
+	"current_timestamp": {"now", datum.TimestamptzOID},
+	"localtimestamp":    {"now", datum.TimestampOID},
+	"localtime":         {"now", datum.TimeOID},
+	"current_role":      {function: "current_user"},
+	"current_user":      {function: "current_user"},
+	"user":              {function: "current_user"},
+	"session_user":      {function: "session_user"},
+	"current_catalog":   {function: "current_database"},
+	"current_schema":    {function: "current_schema"},
+}
+
 // valueFunction analyzes CURRENT_DATE and its like, which have no parentheses.
 func (a *analyzer) valueFunction(v *pg_query.SQLValueFunction) (expr, error) {
-	call := func(name string) (expr, error) { return a.callFunction(name, nil, v.Location) }
-	limited := func(e expr, err error, t OID) (expr, error) {
-		if err != nil {
-			return nil, err
-		}
-		return a.coerce(e, t, v.Typmod, overload.ExplicitCast, v.Location)
+	keyword, ok := valueFunctions[syntax.ValueFunctionName(v.Op)]
+	if !ok {
+		return nil, pgerror.Unsupported("%s", strings.TrimPrefix(v.Op.String(), "SVFOP_")).At(v.Location)
 	}
-	now, err := call("now")
-	switch v.Op {
-	case pg_query.SQLValueFunctionOp_SVFOP_CURRENT_DATE:
-		return limited(now, err, datum.DateOID)
-	case pg_query.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP, pg_query.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP_N:
-		return limited(now, err, datum.TimestamptzOID)
-	case pg_query.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP, pg_query.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP_N:
-		return limited(now, err, datum.TimestampOID)
-	case pg_query.SQLValueFunctionOp_SVFOP_LOCALTIME, pg_query.SQLValueFunctionOp_SVFOP_LOCALTIME_N:
-		return limited(now, err, datum.TimeOID)
-	case pg_query.SQLValueFunctionOp_SVFOP_CURRENT_ROLE, pg_query.SQLValueFunctionOp_SVFOP_CURRENT_USER,
-		pg_query.SQLValueFunctionOp_SVFOP_USER:
-		return call("current_user")
-	case pg_query.SQLValueFunctionOp_SVFOP_SESSION_USER:
-		return call("session_user")
-	case pg_query.SQLValueFunctionOp_SVFOP_CURRENT_CATALOG:
-		return call("current_database")
-	case pg_query.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA:
-		return call("current_schema")
+	f, err := overload.FindFunction(keyword.function, nil, nil, false, v.Location)
+	if err != nil {
+		return nil, err
 	}
-	return nil, pgerror.Unsupported("%s", strings.TrimPrefix(v.Op.String(), "SVFOP_")).At(v.Location)
+	e, err := a.applyFunction(f, nil, v.Location)
+	if err != nil || keyword.cast == 0 {
+		return e, err
+	}
+	return a.coerce(e, keyword.cast, v.Typmod, overload.ExplicitCast, v.Location)
 }

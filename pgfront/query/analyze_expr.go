@@ -50,7 +50,7 @@ func (a *analyzer) expr(n *pg_query.Node, s *scope) (expr, error) {
 	case *pg_query.Node_RowExpr:
 		return a.row(n.RowExpr, s)
 	case *pg_query.Node_AArrayExpr:
-		return a.array(n.AArrayExpr, s)
+		return a.arrayOf(n.AArrayExpr, s, 0, -1)
 	case *pg_query.Node_AIndirection:
 		return a.indirection(n.AIndirection, s)
 	case *pg_query.Node_CollateClause:
@@ -118,7 +118,7 @@ func (a *analyzer) param(p *pg_query.ParamRef) (expr, error) {
 	if err := a.params.use(int(p.Number)); err != nil {
 		return nil, pgerror.At(err, p.Location)
 	}
-	return &paramRef{params: a.params, number: int(p.Number), at: p.Location}, nil
+	return &paramRef{params: a.params, number: int(p.Number)}, nil
 }
 
 func (a *analyzer) columnRef(c *pg_query.ColumnRef, s *scope) (expr, error) {
@@ -159,37 +159,22 @@ func (a *analyzer) fieldOrColumn(parts []string, s *scope, at int32, original er
 }
 
 func (a *analyzer) wholeRowRef(parts []string, s *scope, at int32) (expr, error) {
-	entry, level, err := s.entry("", parts[len(parts)-1], at)
+	entry, level, err := s.table(parts[len(parts)-1:], at)
 	if err != nil {
 		return nil, err
-	}
-	if entry == nil {
-		return nil, s.noTable(parts[len(parts)-1], at)
 	}
 	return s.variable(entry.wholeRow(), level, at)
 }
 
 func (a *analyzer) exprs(nodes []*pg_query.Node, s *scope) ([]expr, error) {
-	list := make([]expr, len(nodes))
-	for i, n := range nodes {
-		e, err := a.expr(n, s)
-		if err != nil {
-			return nil, err
-		}
-		list[i] = e
-	}
-	return list, nil
+	return tryMapped(nodes, func(n *pg_query.Node) (expr, error) { return a.expr(n, s) })
 }
 
-func (a *analyzer) boolExpr(b *pg_query.BoolExpr, s *scope) (_ expr, err error) {
-	word := map[pg_query.BoolExprType]string{
-		pg_query.BoolExprType_AND_EXPR: "AND", pg_query.BoolExprType_OR_EXPR: "OR", pg_query.BoolExprType_NOT_EXPR: "NOT",
-	}[b.Boolop]
-	args := make([]expr, len(b.Args))
-	for i, n := range b.Args {
-		if args[i], err = a.condition(n, s, word); err != nil {
-			return nil, err
-		}
+func (a *analyzer) boolExpr(b *pg_query.BoolExpr, s *scope) (expr, error) {
+	word := strings.TrimSuffix(b.Boolop.String(), "_EXPR") // AND, OR or NOT
+	args, err := tryMapped(b.Args, func(n *pg_query.Node) (expr, error) { return a.condition(n, s, word) })
+	if err != nil {
+		return nil, err
 	}
 	if word == "NOT" {
 		return &negation{arg: args[0]}, nil
@@ -211,25 +196,12 @@ func (a *analyzer) nullTest(t *pg_query.NullTest, s *scope) (expr, error) {
 }
 
 func (a *analyzer) booleanTest(t *pg_query.BooleanTest, s *scope) (expr, error) {
-	e, err := a.expr(t.Arg, s)
-	if err != nil {
-		return nil, err
+	form := strings.ReplaceAll(t.Booltesttype.String(), "_", " ") // such as IS NOT TRUE
+	arg, err := a.condition(t.Arg, s, form)
+	out := &boolTest{arg: arg, not: strings.HasPrefix(form, "IS NOT ")}
+	if !strings.HasSuffix(form, "UNKNOWN") {
+		out.want = datum.Bool(strings.HasSuffix(form, "TRUE"))
 	}
-	out := &boolTest{}
-	word := ""
-	switch t.Booltesttype {
-	case pg_query.BoolTestType_IS_TRUE, pg_query.BoolTestType_IS_NOT_TRUE:
-		out.want, word = datum.Bool(true), "TRUE"
-	case pg_query.BoolTestType_IS_FALSE, pg_query.BoolTestType_IS_NOT_FALSE:
-		out.want, word = datum.Bool(false), "FALSE"
-	default:
-		word = "UNKNOWN"
-	}
-	switch t.Booltesttype {
-	case pg_query.BoolTestType_IS_NOT_TRUE, pg_query.BoolTestType_IS_NOT_FALSE, pg_query.BoolTestType_IS_NOT_UNKNOWN:
-		out.not, word = true, "NOT "+word
-	}
-	out.arg, err = a.coerceToBool(e, "IS "+word, syntax.Location(t.Arg))
 	return out, err
 }
 

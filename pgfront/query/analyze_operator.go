@@ -67,24 +67,14 @@ func (a *analyzer) plainOperator(name string, x *pg_query.A_Expr, s *scope) (exp
 
 // comparedWithNull returns x of x = NULL where transform_null_equals makes x IS NULL of that.
 func (a *analyzer) comparedWithNull(name string, x *pg_query.A_Expr) *pg_query.Node {
-	var tested *pg_query.Node
-	switch {
-	case name != "=":
-		return nil
-	case x.Rexpr.GetAConst().GetIsnull():
-		tested = x.Lexpr
-	case x.Lexpr.GetAConst().GetIsnull():
-		tested = x.Rexpr
-	default:
-		return nil
+	tested, other := x.Lexpr, x.Rexpr
+	if !other.GetAConst().GetIsnull() {
+		tested, other = other, tested
 	}
-	if a.env.Session == nil {
-		return nil
+	if name == "=" && other.GetAConst().GetIsnull() && a.env.setting("transform_null_equals") == "on" {
+		return tested
 	}
-	if on, _ := a.env.Session.Setting("transform_null_equals"); on != "on" {
-		return nil
-	}
-	return tested
+	return nil
 }
 
 func (a *analyzer) operandPair(x *pg_query.A_Expr, s *scope) (left, right expr, err error) {
@@ -109,17 +99,14 @@ func (a *analyzer) distinct(left, right expr, not bool, at int32) (expr, error) 
 		if len(l.args) != len(r.args) {
 			return nil, pgerror.Newf(pgerrcode.SyntaxError, "unequal number of entries in row expressions").At(at)
 		}
-		pairs := make([]expr, len(l.args))
-		for i := range pairs {
-			var err error
-			if pairs[i], err = a.distinct(l.args[i], r.args[i], not, at); err != nil {
-				return nil, err
-			}
-		}
-		return &junction{or: !not, args: pairs}, nil
+		pairs, err := pairwise(l, r, func(left, right expr) (expr, error) { return a.distinct(left, right, not, at) })
+		return &junction{or: !not, args: pairs}, err
 	}
-	if e := nullLiteralTest(left, right, not); e != nil {
-		return e, nil
+	switch {
+	case isNullLiteral(right):
+		return &nullTest{arg: left, not: !not}, nil
+	case isNullLiteral(left):
+		return &nullTest{arg: right, not: !not}, nil
 	}
 	e, err := a.scalarEquality(left, right, at)
 	if err != nil {
@@ -128,20 +115,7 @@ func (a *analyzer) distinct(left, right expr, not bool, at int32) (expr, error) 
 	return &distinctTest{equal: e, not: not}, nil
 }
 
-// nullLiteralTest makes IS [NOT] NULL of a comparison with the literal NULL.
-func nullLiteralTest(left, right expr, not bool) expr {
-	isNull := func(e expr) bool {
-		c, ok := e.(*constant)
-		return ok && c.value.IsNull() && c.t == datum.UnknownOID
-	}
-	switch {
-	case isNull(right):
-		return &nullTest{arg: left, not: !not}
-	case isNull(left):
-		return &nullTest{arg: right, not: !not}
-	}
-	return nil
-}
+func isNullLiteral(e expr) bool { return isNull(e) && e.typ() == datum.UnknownOID }
 
 // scalarEquality makes left = right of two operands that are not rows.
 func (a *analyzer) scalarEquality(left, right expr, at int32) (*call2, error) {
@@ -276,11 +250,9 @@ func (a *analyzer) inArray(name string, left expr, items []expr, all bool, at in
 	if err != nil || datum.ArrayType(t) == 0 || t == datum.RecordOID {
 		return nil, nil // one by one, for the error that this gives
 	}
-	list := make([]expr, len(items))
-	for i, item := range items {
-		if list[i], err = a.coerceCommon(item, t, "IN", at); err != nil {
-			return nil, err
-		}
+	list, err := a.coerceCommon(items, t, "IN", at)
+	if err != nil {
+		return nil, err
 	}
 	return a.arrayComparison(name, left, &arrayExpr{args: list, elem: t, t: datum.ArrayType(t)}, all, at)
 }

@@ -30,11 +30,13 @@ func (a *analyzer) orderedSet(name string, c *pg_query.FuncCall, s *scope) (expr
 	if err != nil {
 		return nil, err
 	}
-	call := &aggCall{}
-	if call.args, err = a.withinOrder(c, s); err != nil {
+	// Literals of unknown type in ORDER BY stay that: the aggregate decides.
+	call, inner := &aggCall{}, s.aggregateArguments()
+	call.args, err = tryMapped(c.AggOrder, func(n *pg_query.Node) (expr, error) { return a.expr(n.GetSortBy().Node, inner) })
+	if err != nil {
 		return nil, err
 	}
-	f, err := overload.FindFunction(name, typesOf(append(slices.Clone(direct), call.args...)), nil, false, c.Location)
+	f, err := overload.FindFunction(name, typesOf(slices.Concat(direct, call.args)), nil, false, c.Location)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +50,6 @@ func (a *analyzer) orderedSet(name string, c *pg_query.FuncCall, s *scope) (expr
 		return nil, err
 	}
 	if c.AggFilter != nil {
-		inner := s.aggregateArguments()
 		inner.clause = clauseFilter
 		if call.filter, err = a.condition(c.AggFilter, inner, "FILTER"); err != nil {
 			return nil, err
@@ -57,23 +58,6 @@ func (a *analyzer) orderedSet(name string, c *pg_query.FuncCall, s *scope) (expr
 	call.text = "WITHIN GROUP " + call.describe(f.Name) + " OF " + joinStrings(call.direct)
 	s.level.aggs = append(s.level.aggs, call)
 	return &computed{slot: &call.slot, t: f.ResultType, text: call.text, volatile: call.isVolatile()}, nil
-}
-
-// withinOrder analyzes what WITHIN GROUP orders by. Literals of unknown type stay that: the
-// aggregate decides.
-func (a *analyzer) withinOrder(c *pg_query.FuncCall, s *scope) ([]expr, error) {
-	if len(c.AggOrder) == 0 {
-		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "WITHIN GROUP is required for ordered-set aggregate").At(c.Location)
-	}
-	inner := s.aggregateArguments()
-	list := make([]expr, len(c.AggOrder))
-	for i, n := range c.AggOrder {
-		var err error
-		if list[i], err = a.expr(n.GetSortBy().Node, inner); err != nil {
-			return nil, err
-		}
-	}
-	return list, nil
 }
 
 // orderedArguments converts direct and ordered arguments to what the aggregate takes, and
@@ -85,7 +69,7 @@ func (a *analyzer) orderedArguments(f *overload.Function, call *aggCall, direct 
 		err = a.hypotheticalArguments(f, call, direct, c.Location)
 	} else {
 		var all []expr
-		if all, err = a.arguments(f, append(slices.Clone(direct), call.args...), c.Location); err == nil {
+		if all, err = a.arguments(f, slices.Concat(direct, call.args), c.Location); err == nil {
 			call.direct, call.args = all[:len(direct)], all[len(direct):]
 		}
 	}
@@ -116,7 +100,7 @@ func (a *analyzer) orderedArguments(f *overload.Function, call *aggCall, direct 
 
 func (a *analyzer) hypotheticalArguments(f *overload.Function, call *aggCall, direct []expr, at int32) error {
 	if len(direct) != len(call.args) {
-		return pgerror.Newf(pgerrcode.UndefinedFunction, "function %s does not exist", overload.Signature(f.Name, typesOf(append(slices.Clone(direct), call.args...)))).
+		return pgerror.Newf(pgerrcode.UndefinedFunction, "function %s does not exist", overload.Signature(f.Name, typesOf(slices.Concat(direct, call.args)))).
 			WithHint("To use the hypothetical-set aggregate %s, the number of hypothetical direct arguments (here %d) must match the number of ordering columns (here %d).", f.Name, len(direct), len(call.args)).At(at)
 	}
 	for i := range direct {

@@ -1,8 +1,11 @@
 package query
 
 import (
+	"cmp"
 	"maps"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
@@ -121,53 +124,29 @@ func (a *analyzer) where(n *pg_query.Node, s *scope) ([]expr, error) {
 
 // targetList analyzes a select list and expands its stars.
 func (a *analyzer) targetList(list []*pg_query.Node, s *scope) ([]target, error) {
-	var targets []target
-	for _, n := range list {
-		res := n.GetResTarget()
-		if ref := res.Val.GetColumnRef(); ref != nil && ref.Fields[len(ref.Fields)-1].GetAStar() != nil {
-			more, err := a.star(ref, s)
-			if err != nil {
-				return nil, err
-			}
-			targets = append(targets, more...)
-			continue
-		}
-		if ind := res.Val.GetAIndirection(); ind != nil && ind.Indirection[len(ind.Indirection)-1].GetAStar() != nil {
-			more, err := a.recordStar(ind, s)
-			if err != nil {
-				return nil, err
-			}
-			targets = append(targets, more...)
-			continue
-		}
-		uses := len(s.level.outerUses)
-		e, err := a.expr(res.Val, s)
-		if err != nil {
-			return nil, err
-		}
-		name := res.Name
-		if name == "" {
-			name = syntax.ColumnName(res.Val)
-		}
-		targets = append(targets, target{name: name, e: e, node: res.Val, firstUse: uses, lastUse: len(s.level.outerUses)})
+	items, err := tryMapped(list, func(n *pg_query.Node) ([]target, error) { return a.targetItem(n.GetResTarget(), s) })
+	return slices.Concat(items...), err
+}
+
+func (a *analyzer) targetItem(res *pg_query.ResTarget, s *scope) ([]target, error) {
+	if ref := res.Val.GetColumnRef(); syntax.EndsInStar(ref.GetFields()) {
+		return a.star(ref, s)
 	}
-	return targets, nil
+	if ind := res.Val.GetAIndirection(); syntax.EndsInStar(ind.GetIndirection()) {
+		return a.recordStar(ind, s)
+	}
+	name, uses := cmp.Or(res.Name, syntax.ColumnName(res.Val)), len(s.level.outerUses)
+	e, err := a.expr(res.Val, s)
+	return []target{{name: name, e: e, node: res.Val, firstUse: uses, lastUse: len(s.level.outerUses)}}, err
 }
 
 // star expands * and alias.*.
 func (a *analyzer) star(ref *pg_query.ColumnRef, s *scope) ([]target, error) {
 	columns, level := s.names.columns, 0
 	if n := len(ref.Fields); n > 1 {
-		alias, schema := ref.Fields[n-2].GetString_().GetSval(), ""
-		if n > 2 {
-			schema = ref.Fields[n-3].GetString_().GetSval()
-		}
-		entry, at, err := s.entry(schema, alias, ref.Location)
+		entry, at, err := s.table(syntax.Names(ref.Fields[:n-1]), ref.Location)
 		if err != nil {
 			return nil, err
-		}
-		if entry == nil {
-			return nil, s.noTable(alias, ref.Location)
 		}
 		columns, level = entry.columns, at
 	} else if len(s.names.entries) == 0 && s.clause == clauseSelect {
@@ -190,26 +169,14 @@ func (a *analyzer) recordStar(ind *pg_query.A_Indirection, s *scope) ([]target, 
 	if err != nil {
 		return nil, err
 	}
-	var names []string
-	if r, ok := e.(*rowExpr); ok {
-		names = datum.FieldNames(r.names, len(r.args))
-	} else {
-		for _, c := range recordShape(e) {
-			names = append(names, c.name)
-		}
-	}
-	if names == nil {
+	shape := recordShape(e)
+	if _, isRow := e.(*rowExpr); shape == nil && !isRow {
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "record type has not been registered").At(syntax.Location(ind.Arg))
 	}
-	var targets []target
-	for _, name := range names {
-		field, err := a.field(e, name, syntax.Location(ind.Arg))
-		if err != nil {
-			return nil, err
-		}
-		targets = append(targets, target{name: name, e: field})
-	}
-	return targets, nil
+	return tryMapped(shape, func(c outColumn) (target, error) {
+		field, err := a.field(e, c.name, syntax.Location(ind.Arg))
+		return target{name: c.name, e: field}, err
+	})
 }
 
 // values analyzes VALUES lists, with ORDER BY and LIMIT.
@@ -228,10 +195,7 @@ func (a *analyzer) values(stmt *pg_query.SelectStmt, s *scope) (*query, error) {
 	}
 	q := &query{}
 	for i := range rows[0] {
-		column := make([]expr, len(rows))
-		for r := range rows {
-			column[r] = rows[r][i]
-		}
+		column := mapped(rows, func(row []expr) expr { return row[i] })
 		list, t, err := a.unify(column, "VALUES", 0)
 		if err != nil {
 			return nil, err
@@ -289,10 +253,7 @@ func (a *analyzer) setOperation(stmt *pg_query.SelectStmt, s *scope) (*query, er
 		return nil, err
 	}
 	s.usesOuter = s.usesOuter || left.correlated || right.correlated
-	word := map[pg_query.SetOperation]string{
-		pg_query.SetOperation_SETOP_UNION: "UNION", pg_query.SetOperation_SETOP_INTERSECT: "INTERSECT",
-		pg_query.SetOperation_SETOP_EXCEPT: "EXCEPT",
-	}[stmt.Op]
+	word := strings.TrimPrefix(stmt.Op.String(), "SETOP_") // UNION, INTERSECT or EXCEPT
 	if len(left.columns) != len(right.columns) {
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "each %s query must have the same number of columns", word)
 	}
@@ -323,7 +284,7 @@ func (a *analyzer) setOperation(stmt *pg_query.SelectStmt, s *scope) (*query, er
 // matchColumns converts both sides to common types.
 func (a *analyzer) matchColumns(left, right *query, word string) (*query, *query, error) {
 	lefts, rights := make([]expr, len(left.columns)), make([]expr, len(left.columns))
-	out := &query{columns: append([]outColumn(nil), left.columns...)}
+	out := &query{columns: slices.Clone(left.columns)}
 	for i := range left.columns {
 		pair := []expr{left.outExpr(i), right.outExpr(i)}
 		list, t, err := a.unify(pair, word, 0)
@@ -340,11 +301,10 @@ func (a *analyzer) matchColumns(left, right *query, word string) (*query, *query
 // outExpr stands for a column of the query's result; a literal of unknown type stays one,
 // so that the other side of a UNION may decide its type.
 func (q *query) outExpr(i int) expr {
-	c := q.columns[i]
-	if c.literal != nil {
-		return c.literal
+	if literal := q.columns[i].literal; literal != nil {
+		return literal
 	}
-	return &column{index: i, t: c.t, typmod: c.typmod, name: c.name}
+	return q.columnExpr(i)
 }
 
 // projected computes exprs over p, unless they are just p's columns.
@@ -402,14 +362,10 @@ func position(n *pg_query.Node, count int, clause string) (index int, ok bool, e
 	if c == nil {
 		return 0, false, nil
 	}
-	ival, isInt := c.Val.(*pg_query.A_Const_Ival)
-	if !isInt && c.Val != nil || c.Isnull {
+	if (c.Val != nil && c.GetIval() == nil) || c.Isnull {
 		return 0, false, pgerror.Newf(pgerrcode.SyntaxError, "non-integer constant in %s", clause).At(c.Location)
 	}
-	num := 0
-	if isInt {
-		num = int(ival.Ival.Ival)
-	}
+	num := int(c.GetIval().GetIval())
 	if num < 1 || num > count {
 		return 0, false, pgerror.Newf(pgerrcode.InvalidColumnReference, "%s position %d is not in select list", clause, num).At(c.Location)
 	}

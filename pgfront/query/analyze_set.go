@@ -38,10 +38,8 @@ func (a *analyzer) setFunction(f *overload.Function, args []expr, c *pg_query.Fu
 	if err != nil {
 		return nil, err
 	}
-	for _, arg := range call.args {
-		if contains(arg, func(e expr) bool { return isSetResult(s.level, e) }) {
-			return nil, pgerror.Unsupported("set-returning function inside another one's arguments").At(c.Location)
-		}
+	if slices.ContainsFunc(call.args, readsSet(s.level.sets)) {
+		return nil, pgerror.Unsupported("set-returning function inside another one's arguments").At(c.Location)
 	}
 	same := slices.IndexFunc(s.level.sets, func(have *setCall) bool { return have.text == call.text })
 	if same >= 0 && s.clause != clauseSelect {
@@ -68,14 +66,6 @@ func withoutSets(s *scope, form string, at int32, analyze func() (expr, error)) 
 			WithHint("You might be able to move the set-returning function into a LATERAL FROM item.").At(at)
 	}
 	return e, err
-}
-
-func isSetResult(l *levelState, e expr) bool {
-	c, ok := e.(*computed)
-	if !ok {
-		return false
-	}
-	return slices.ContainsFunc(l.sets, func(set *setCall) bool { return c.slot == &set.slot })
 }
 
 // newSetCall resolves the implementation and the columns that it returns.

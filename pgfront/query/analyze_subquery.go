@@ -11,10 +11,6 @@ import (
 
 // subLink analyzes a subquery in an expression.
 func (a *analyzer) subLink(l *pg_query.SubLink, s *scope) (expr, error) {
-	stmt := l.Subselect.GetSelectStmt()
-	if stmt == nil {
-		return nil, pgerror.Unsupported("subquery of this kind").At(l.Location)
-	}
 	q, err := a.subquery(l, s)
 	if err != nil {
 		return nil, err
@@ -22,13 +18,15 @@ func (a *analyzer) subLink(l *pg_query.SubLink, s *scope) (expr, error) {
 	switch l.SubLinkType {
 	case pg_query.SubLinkType_EXISTS_SUBLINK:
 		return &existsQuery{subplan: subplan{q.withoutList()}}, nil
-	case pg_query.SubLinkType_EXPR_SUBLINK:
+	case pg_query.SubLinkType_EXPR_SUBLINK, pg_query.SubLinkType_ARRAY_SUBLINK:
 		if len(q.columns) != 1 {
 			return nil, pgerror.Newf(pgerrcode.SyntaxError, "subquery must return only one column").At(l.Location)
 		}
+		if l.SubLinkType == pg_query.SubLinkType_ARRAY_SUBLINK {
+			array, elem, err := arrayTypeOf(q.columns[0].t, l.Location)
+			return &arrayQuery{subplan: subplan{q}, elem: elem, t: array}, err
+		}
 		return &scalarQuery{subplan: subplan{q}, t: q.columns[0].t, typmod: q.columns[0].typmod}, nil
-	case pg_query.SubLinkType_ARRAY_SUBLINK:
-		return a.arrayQuery(q, l)
 	case pg_query.SubLinkType_ANY_SUBLINK, pg_query.SubLinkType_ALL_SUBLINK:
 		return a.quantifiedQuery(q, l, s)
 	}
@@ -57,21 +55,6 @@ func (a *analyzer) subquery(l *pg_query.SubLink, s *scope) (*query, error) {
 		err = errEndless("a subquery in an expression")
 	}
 	return q, err
-}
-
-func (a *analyzer) arrayQuery(q *query, l *pg_query.SubLink) (expr, error) {
-	if len(q.columns) != 1 {
-		return nil, pgerror.Newf(pgerrcode.SyntaxError, "subquery must return only one column").At(l.Location)
-	}
-	elem := q.columns[0].t
-	t := datum.ArrayType(elem)
-	if datum.ElemType(elem) != 0 {
-		t, elem = elem, datum.ElemType(elem)
-	}
-	if t == 0 {
-		return nil, pgerror.Newf(pgerrcode.UndefinedObject, "could not find array type for data type %s", datum.TypeName(elem)).At(l.Location)
-	}
-	return &arrayQuery{subplan: subplan{q}, elem: elem, t: t}, nil
 }
 
 // rowQuery analyzes (x, y) op (SELECT …), a comparison with the one row of the query.

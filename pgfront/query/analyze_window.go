@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -52,14 +53,8 @@ type frameBound struct {
 
 // eachExpr lets every expression of the call be replaced.
 func (w *windowCall) eachExpr(visit func(*expr)) {
-	for i := range w.args {
-		visit(&w.args[i])
-	}
-	for i := range w.partition {
-		visit(&w.partition[i])
-	}
-	for i := range w.order {
-		visit(&w.order[i].e)
+	for _, place := range append(placesOf(w.args, nil), placesOf(w.partition, w.order)...) {
+		visit(place)
 	}
 	if w.agg != nil {
 		w.agg.args = w.args
@@ -79,7 +74,7 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 	var err error
 	switch f.Kind {
 	case 'a':
-		if w.agg, _, err = a.aggregateCall(f, args, c, s); err != nil {
+		if w.agg, err = a.aggregateCall(f, args, c, s); err != nil {
 			return nil, err
 		}
 		if len(w.agg.order) > 0 {
@@ -87,7 +82,7 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 		}
 		w.args = w.agg.args
 	case 'w':
-		fn, ok := windowFunctions()[f.Src]
+		fn, ok := windowFunctions[f.Name]
 		if !ok {
 			return nil, pgerror.Unsupported("window function %s", f.Name).At(c.Location)
 		}
@@ -98,10 +93,8 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 	default:
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "OVER specified, but %s is not a window function nor an aggregate function", f.Name).At(c.Location)
 	}
-	for _, arg := range w.args {
-		if contains(arg, func(e expr) bool { return isSetResult(s.level, e) }) {
-			return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "window function calls cannot contain set-returning function calls").At(c.Location)
-		}
+	if slices.ContainsFunc(w.args, readsSet(s.level.sets)) {
+		return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "window function calls cannot contain set-returning function calls").At(c.Location)
 	}
 	if err := a.windowDef(w, c.Over, s); err != nil {
 		return nil, err
@@ -114,11 +107,7 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 
 // windowDef reads the definition, following a name to the WINDOW clause.
 func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope) error {
-	name := def.Name
-	if name == "" {
-		name = def.Refname
-	}
-	if name != "" {
+	if name := cmp.Or(def.Name, def.Refname); name != "" {
 		base, ok := s.level.namedWindows[name]
 		if !ok {
 			return pgerror.Newf(pgerrcode.UndefinedObject, "window \"%s\" does not exist", name).At(def.Location)
@@ -174,7 +163,6 @@ func (a *analyzer) windowKey(n *pg_query.Node, s *scope) (expr, error) {
 // Bits of WindowDef.frame_options, as in PostgreSQL's parsenodes.h.
 const (
 	frameNonDefault              = 0x00001
-	frameRange                   = 0x00002
 	frameRows                    = 0x00004
 	frameGroups                  = 0x00008
 	frameStartUnboundedPreceding = 0x00020

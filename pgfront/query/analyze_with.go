@@ -116,7 +116,8 @@ func (a *analyzer) recursiveCTE(c *cte, def *pg_query.CommonTableExpr, stmt *pg_
 		if err != nil {
 			return err
 		}
-		first, overall := start.columns[i], commonOf(start.columns[i].t, col.t)
+		first := start.columns[i]
+		overall, _ := overload.CommonType([]OID{first.t, col.t}, "", 0) // 0 if there is none
 		if e == nil || overall != first.t || first.typmod >= 0 && first.typmod != col.typmod {
 			return pgerror.Newf(pgerrcode.DatatypeMismatch, "recursive query \"%s\" column %d has type %s in non-recursive term but type %s overall",
 				c.name, i+1, datum.FormatType(first.t, first.typmod), datum.TypeName(overall)).
@@ -132,12 +133,4 @@ func (a *analyzer) recursiveCTE(c *cte, def *pg_query.CommonTableExpr, stmt *pg_
 	c.steps = slices.Clone(a.steps[before:])
 	s.usesOuter = s.usesOuter || c.q.correlated || around.usesOuter
 	return nil
-}
-
-func commonOf(a, b OID) OID {
-	t, err := overload.CommonType([]OID{a, b}, "", 0)
-	if err != nil {
-		return 0
-	}
-	return t
 }

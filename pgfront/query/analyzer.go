@@ -103,8 +103,8 @@ func (a *analyzer) assignColumns(q *query, targets []Target) (*query, error) {
 	}
 	out := &query{columns: append([]outColumn(nil), q.columns...)}
 	exprs := make([]expr, len(q.columns))
-	for i, c := range q.columns {
-		e, err := a.assign(&column{index: i, t: c.t, typmod: c.typmod, name: c.name}, targets[i], 0)
+	for i := range q.columns {
+		e, err := a.assign(q.columnExpr(i), targets[i], 0)
 		if err != nil {
 			return nil, err
 		}

@@ -63,6 +63,14 @@ func (e *Env) mayRead(list []relation.Relation) error {
 	return nil
 }
 
+// setting returns "" if there is no session, or if the session does not have the setting.
+func (e *Env) setting(name string) (value string) {
+	if e.Session != nil {
+		value, _ = e.Session.Setting(name)
+	}
+	return value
+}
+
 func (e Env) catalog() pgcatalog.Catalog {
 	return pgcatalog.Catalog{Resolver: e.Resolver, Session: e.Session}
 }

@@ -31,12 +31,7 @@ func (a *analyzer) coerceType(e expr, t OID, typmod int32, ctx overload.CastCont
 		return e, nil
 	}
 	if source == datum.UnknownOID {
-		if done, err := a.coerceUnknown(e, t, typmod, at); done != nil || err != nil {
-			return done, err
-		}
-	}
-	if row, ok := e.(*rowExpr); ok && t == datum.RecordOID {
-		return row, nil
+		return a.coerceUnknown(e, t, typmod, at)
 	}
 	path, cast := overload.FindCastPath(source, t, ctx)
 	switch path {
@@ -59,16 +54,14 @@ func (a *analyzer) coerceUnknown(e expr, t OID, typmod int32, at int32) (expr, e
 		if e.value.IsNull() {
 			return newConstant(Value{}, t), nil
 		}
-		if t == datum.UnknownOID {
-			return e, nil
-		}
 		v, err := a.parseLiteral(t, typmod, e.value.Str())
 		if err != nil {
 			return nil, pgerror.At(err, at)
 		}
 		return newConstant(v, t), a.constants.Add(v)
 	case *paramRef:
-		return e, a.params.infer(e, t)
+		a.params.types[e.number-1] = t
+		return e, nil
 	}
 	return &textCast{arg: e, t: t}, nil
 }
@@ -149,7 +142,7 @@ func outgrows(v Value, from []expr) bool {
 func (a *analyzer) arrayCast(e expr, t OID, typmod int32, ctx overload.CastContext, at int32) (expr, error) {
 	slot := &slot{t: datum.ElemType(e.typ())}
 	elem, err := a.coerce(slot, datum.ElemType(t), typmod, ctx, at)
-	if err != nil || elem == nil {
+	if err != nil {
 		return nil, err
 	}
 	return &arrayCast{arg: e, slot: slot, elem: elem, t: t}, nil
@@ -157,18 +150,10 @@ func (a *analyzer) arrayCast(e expr, t OID, typmod int32, ctx overload.CastConte
 
 // coerceToBool makes the condition of WHERE, AND … ; what names it in the message.
 func (a *analyzer) coerceToBool(e expr, what string, at int32) (expr, error) {
-	source := e.typ() // that of a parameter is known only afterwards
-	if source == datum.BoolOID {
-		return e, nil
+	if t := e.typ(); t != datum.BoolOID && t != datum.UnknownOID {
+		return nil, pgerror.Newf(pgerrcode.DatatypeMismatch, "argument of %s must be type boolean, not type %s", what, datum.TypeName(t)).At(at)
 	}
-	out, err := a.coerceType(e, datum.BoolOID, -1, overload.AssignmentCast, at)
-	if err != nil {
-		return nil, err
-	}
-	if out == nil || source != datum.UnknownOID {
-		return nil, pgerror.Newf(pgerrcode.DatatypeMismatch, "argument of %s must be type boolean, not type %s", what, datum.TypeName(source)).At(at)
-	}
-	return out, nil
+	return a.coerceType(e, datum.BoolOID, -1, overload.AssignmentCast, at)
 }
 
 // unknownToText gives what is still of unknown type the type text.
@@ -179,19 +164,15 @@ func (a *analyzer) unknownToText(e expr) (expr, error) {
 	return a.coerce(e, datum.TextOID, -1, overload.ImplicitCast, 0)
 }
 
-// coerceCommon converts one operand to the common type.
-func (a *analyzer) coerceCommon(e expr, t OID, what string, at int32) (expr, error) {
-	if e.typ() == t {
-		return e, nil
-	}
-	out, err := a.coerceType(e, t, -1, overload.ImplicitCast, at)
-	if err != nil {
-		return nil, err
-	}
-	if out == nil {
-		return nil, pgerror.Newf(pgerrcode.CannotCoerce, "%s could not convert type %s to %s", what, datum.TypeName(e.typ()), datum.TypeName(t)).At(at)
-	}
-	return out, nil
+// coerceCommon converts operands to their common type t.
+func (a *analyzer) coerceCommon(list []expr, t OID, what string, at int32) ([]expr, error) {
+	return tryMapped(list, func(e expr) (expr, error) {
+		out, err := a.coerceType(e, t, -1, overload.ImplicitCast, at)
+		if err == nil && out == nil {
+			err = pgerror.Newf(pgerrcode.CannotCoerce, "%s could not convert type %s to %s", what, datum.TypeName(e.typ()), datum.TypeName(t)).At(at)
+		}
+		return out, err
+	})
 }
 
 // unify converts all operands to their common type.
@@ -200,13 +181,8 @@ func (a *analyzer) unify(list []expr, what string, at int32) ([]expr, OID, error
 	if err != nil {
 		return nil, 0, err
 	}
-	out := make([]expr, len(list))
-	for i, e := range list {
-		if out[i], err = a.coerceCommon(e, t, what, at); err != nil {
-			return nil, 0, err
-		}
-	}
-	return out, t, nil
+	list, err = a.coerceCommon(list, t, what, at)
+	return list, t, err
 }
 
 // assign converts e to the type of a column of INSERT.

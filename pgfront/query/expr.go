@@ -113,7 +113,6 @@ type paramRef struct {
 	leaf
 	params *params
 	number int // from 1
-	at     int32
 }
 
 func (p *paramRef) typ() OID         { return p.params.typeOf(p.number) }

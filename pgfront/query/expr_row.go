@@ -87,7 +87,7 @@ func (r *rowComparison) eval(f *frame) (Value, error) {
 func (r *rowComparison) String() string {
 	return "ROW" + r.name + "(" + joinStrings(r.equals) + ")"
 }
-func (r *rowComparison) inputs() []expr { return append(append([]expr(nil), r.equals...), r.last...) }
+func (r *rowComparison) inputs() []expr { return slices.Concat(r.equals, r.last) }
 func (r *rowComparison) with(in []expr) expr {
 	n := len(r.equals)
 	return &rowComparison{name: r.name, equals: in[:n], last: in[n:], allow: r.allow}
@@ -104,6 +104,17 @@ func comparedByField(left, right expr) (l, r *rowExpr, ok bool) {
 	return l, r, (l.names == nil && r.names == nil) || !slices.Equal(typesOf(l.args), typesOf(r.args))
 }
 
+// pairwise compares the fields of two rows that have the same length.
+func pairwise(l, r *rowExpr, compare func(left, right expr) (expr, error)) (pairs []expr, err error) {
+	pairs = make([]expr, len(l.args))
+	for i := range pairs {
+		if pairs[i], err = compare(l.args[i], r.args[i]); err != nil {
+			return nil, err
+		}
+	}
+	return pairs, nil
+}
+
 // rowOperator compares two row constructors; nil if the operands are not both such.
 func (a *analyzer) rowOperator(name string, left, right expr, at int32) (expr, error) {
 	l, r, ok := comparedByField(left, right)
@@ -117,15 +128,7 @@ func (a *analyzer) rowOperator(name string, left, right expr, at int32) (expr, e
 		return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot compare rows of zero length").At(at)
 	}
 	pairs := func(name string) ([]expr, error) {
-		list := make([]expr, len(l.args))
-		for i := range l.args {
-			e, err := a.binary(name, l.args[i], r.args[i], at)
-			if err != nil {
-				return nil, err
-			}
-			list[i] = e
-		}
-		return list, nil
+		return pairwise(l, r, func(left, right expr) (expr, error) { return a.binary(name, left, right, at) })
 	}
 	switch name {
 	case "=", "<>":

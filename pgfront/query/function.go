@@ -47,15 +47,6 @@ func (a *analyzer) defaultArgument(sql string) (expr, error) {
 	return a.expr(tree.Stmts[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val, &scope{})
 }
 
-// callFunction calls a scalar function by name over analyzed arguments.
-func (a *analyzer) callFunction(name string, args []expr, at int32) (expr, error) {
-	f, err := overload.FindFunction(name, typesOf(args), nil, false, at)
-	if err != nil {
-		return nil, err
-	}
-	return a.applyFunction(f, args, at)
-}
-
 func (a *analyzer) applyFunction(f *overload.Function, args []expr, at int32) (expr, error) {
 	if shape := populatedShape(f, args); shape != nil {
 		return a.populateRow(f, args, shape, at)

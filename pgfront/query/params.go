@@ -34,19 +34,6 @@ func (p *params) use(n int) error {
 	return nil
 }
 
-// infer sets the type of a parameter of unknown type.
-func (p *params) infer(ref *paramRef, t OID) error {
-	switch have := p.typeOf(ref.number); have {
-	case datum.UnknownOID:
-		p.types[ref.number-1] = t
-	case t:
-	default:
-		return pgerror.Newf(pgerrcode.AmbiguousParameter, "inconsistent types deduced for parameter $%d", ref.number).
-			WithDetail("%s versus %s", datum.TypeName(have), datum.TypeName(t)).At(ref.at)
-	}
-	return nil
-}
-
 // finish returns all types; a parameter that no context gave a type is an error.
 func (p *params) finish() ([]OID, error) {
 	for i, t := range p.types {

@@ -184,7 +184,7 @@ func (n *scanNode) within(f *frame, bounds []bound) (spans relation.Spans, appen
 		}
 		if !v.IsNull() {
 			all.intersect(selectionOf(byEntry, spanOf(">=", max(v.Int(), 0))))
-		} else if accepts, _ := f.run.env.Session.Setting("tail_accepts_null"); accepts != "on" {
+		} else if f.run.env.setting("tail_accepts_null") != "on" {
 			return nil, appended, errNullStart
 		}
 	}

@@ -8,10 +8,8 @@ func (p *Prepared) ReadsNothing() bool { return p.readsNothing }
 
 // snapshotTables returns no tables if the statement reads nothing, unless its transaction keeps the snapshot.
 func (p *Prepared) snapshotTables() []relation.Relation {
-	if p.readsNothing && p.env.Session != nil {
-		if level, _ := p.env.Session.Setting("transaction_isolation"); level == "read committed" {
-			return nil
-		}
+	if p.readsNothing && p.env.setting("transaction_isolation") == "read committed" {
+		return nil
 	}
 	return p.tables
 }

@@ -52,8 +52,7 @@ func (r *run) maxWorkers() int {
 	if r.env.Account == nil {
 		return 0
 	}
-	text, _ := r.env.Session.Setting("max_parallel_workers_per_gather") // it exists, and SET has checked it
-	n, _ := strconv.Atoi(text)
+	n, _ := strconv.Atoi(r.env.setting("max_parallel_workers_per_gather")) // SET has checked it
 	return n
 }
 

@@ -170,9 +170,7 @@ func (n namespace) shift(delta int) namespace {
 	for _, e := range n.entries {
 		moved := *e
 		moved.columns, moved.first = move(e.columns), e.first+delta
-		if e.witness != nil {
-			moved.witness = rebase(e.witness, delta)
-		}
+		moved.witness = rebase(e.witness, delta)
 		out.entries = append(out.entries, &moved)
 	}
 	return out
@@ -250,9 +248,7 @@ func (s *scope) outward(e expr, level int) expr {
 			at.noteInnerRead(e)
 			return &outerColumn{level: level, index: e.index, t: e.t, typmod: e.typmod, name: e.name, shape: e.shape}
 		case *outerColumn:
-			out := *e
-			out.level += level
-			return &out
+			return deepen(e, level)
 		}
 		return nil
 	})
@@ -264,16 +260,9 @@ func (s *scope) column(parts []string, at int32) (expr, error) {
 		return s.unqualified(parts[0], at)
 	}
 	name := parts[len(parts)-1]
-	schema, alias := "", parts[len(parts)-2]
-	if len(parts) > 2 {
-		schema = parts[len(parts)-3]
-	}
-	entry, level, err := s.entry(schema, alias, at)
+	entry, level, err := s.table(parts[:len(parts)-1], at)
 	if err != nil {
 		return nil, err
-	}
-	if entry == nil {
-		return nil, s.noTable(alias, at)
 	}
 	e, err := findColumn(withSynonyms(entry.columns, name), name, at)
 	if err != nil {
@@ -283,7 +272,7 @@ func (s *scope) column(parts []string, at int32) (expr, error) {
 		e = entry.systemColumn(name)
 	}
 	if e == nil {
-		return nil, pgerror.Newf(pgerrcode.UndefinedColumn, "column %s.%s does not exist", alias, name).At(at)
+		return nil, pgerror.Newf(pgerrcode.UndefinedColumn, "column %s.%s does not exist", entry.alias, name).At(at)
 	}
 	return s.variable(e, level, at)
 }
@@ -375,6 +364,18 @@ func (s *scope) entry(schema, alias string, at int32) (entry *rangeEntry, level 
 	return entry, level, err
 }
 
+// table is like entry for the name [schema.]alias, but fails if there is none.
+func (s *scope) table(parts []string, at int32) (entry *rangeEntry, level int, err error) {
+	schema, alias := "", parts[len(parts)-1]
+	if len(parts) > 1 {
+		schema = parts[len(parts)-2]
+	}
+	if entry, level, err = s.entry(schema, alias, at); entry == nil && err == nil {
+		err = s.noTable(alias, at)
+	}
+	return entry, level, err
+}
+
 func (s *scope) unqualified(name string, at int32) (e expr, err error) {
 	level, err := s.search(func(n *namespace) (_ bool, err error) {
 		if e, err = findColumn(n.columns, name, at); e == nil && err == nil {
@@ -428,17 +429,13 @@ func (s *scope) noColumn(name string, at int32) error {
 
 // systemColumn finds a system column by its bare name, which may stand for that of one relation only.
 func (n *namespace) systemColumn(name string, at int32) (expr, error) {
-	var found expr
+	var found []nameColumn
 	for _, entry := range n.entries {
-		e := entry.systemColumn(name)
-		if e != nil && found != nil {
-			return nil, pgerror.Newf(pgerrcode.AmbiguousColumn, "column reference \"%s\" is ambiguous", name).At(at)
-		}
-		if e != nil {
-			found = e
+		if e := entry.systemColumn(name); e != nil {
+			found = append(found, nameColumn{name: name, e: e})
 		}
 	}
-	return found, nil
+	return findColumn(found, name, at)
 }
 
 // systemColumn is a column that tables have beside those that * lists; nil if there is none of

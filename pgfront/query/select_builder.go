@@ -33,7 +33,7 @@ type selectBuilder struct {
 	order      []sortKey
 	on         []expr // DISTINCT ON
 	chosen     bool   // it is in the plan
-	keySlot    []int  // where each group key is
+	keySlot    int    // where the first group key is
 	// groupings are the keys that each GROUPING is about; from groupingSlot on are their values.
 	groupings    [][]int
 	groupingSlot int
@@ -155,16 +155,13 @@ func (b *selectBuilder) orderBy() error {
 }
 
 // distinctOn analyzes DISTINCT ON, whose expressions must lead ORDER BY.
-func (b *selectBuilder) distinctOn() error {
+func (b *selectBuilder) distinctOn() (err error) {
 	if !b.hasDistinctOn() {
 		return nil
 	}
-	for _, n := range b.stmt.DistinctClause {
-		e, err := b.listReference(n, "DISTINCT ON", false)
-		if err != nil {
-			return err
-		}
-		b.on = append(b.on, e)
+	b.on, err = tryMapped(b.stmt.DistinctClause, func(n *pg_query.Node) (expr, error) { return b.listReference(n, "DISTINCT ON", false) })
+	if err != nil {
+		return err
 	}
 	for i, k := range b.order {
 		if i < len(b.on) && !containsExpr(b.on, k.e) {
@@ -220,9 +217,11 @@ func (b *selectBuilder) expand() error {
 }
 
 func readsSet(calls []*setCall) func(expr) bool {
-	return func(e expr) bool {
-		return slices.ContainsFunc(calls, func(c *setCall) bool { return readsSlot(e, &c.slot) })
+	isResult := func(e expr) bool {
+		c, ok := e.(*computed)
+		return ok && slices.ContainsFunc(calls, func(set *setCall) bool { return c.slot == &set.slot })
 	}
+	return func(e expr) bool { return contains(e, isResult) }
 }
 
 // expandFor puts those that list reads into the plan now, for the step that comes next.
@@ -325,10 +324,7 @@ func (b *selectBuilder) checkDistinct(q *query) error {
 			return noEquality(c.t, 0)
 		}
 	}
-	var listed exprIndex
-	for i, t := range b.targets {
-		listed.add(t.e, i)
-	}
+	listed := indexExprs(mapped(b.targets, func(t target) expr { return t.e }))
 	for _, k := range b.order {
 		if listed.find(k.e) < 0 {
 			return pgerror.Newf(pgerrcode.InvalidColumnReference, "for SELECT DISTINCT, ORDER BY expressions must appear in select list")
@@ -355,15 +351,11 @@ func (b *selectBuilder) useScanOrder(distinct bool) {
 		if slices.ContainsFunc(scans, otherOrder) || b.on != nil || distinct {
 			return
 		}
-		if b.order[0].desc {
-			if scan.follow {
-				return
-			}
-			for _, s := range scans {
-				s.desc = true
-			}
+		if b.order[0].desc && scan.follow {
+			return
 		}
 		for _, s := range scans {
+			s.desc = s.desc || b.order[0].desc
 			s.order = slices.Clone(b.order)
 		}
 		if b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES {

@@ -44,9 +44,7 @@ func (b *selectBuilder) group() error {
 func distinctSets(sets [][]int) [][]int {
 	var out [][]int
 	for _, set := range sets {
-		set = slices.Clone(set)
-		slices.Sort(set)
-		set = slices.Compact(set)
+		set = slices.Compact(slices.Sorted(slices.Values(set)))
 		if !slices.ContainsFunc(out, func(have []int) bool { return slices.Equal(have, set) }) {
 			out = append(out, set)
 		}
@@ -61,15 +59,11 @@ func (b *selectBuilder) groupItem(n *pg_query.Node) ([][]int, error) {
 		key, err := b.groupKey(n)
 		return [][]int{key}, err
 	}
-	var parts [][]int
-	var nested [][]int
-	for _, item := range g.Content {
-		sets, err := b.groupItem(item)
-		if err != nil {
-			return nil, err
-		}
-		parts, nested = append(parts, sets[0]), append(nested, sets...)
+	items, err := tryMapped(g.Content, b.groupItem)
+	if err != nil {
+		return nil, err
 	}
+	parts := mapped(items, func(sets [][]int) []int { return sets[0] })
 	switch g.Kind {
 	case pg_query.GroupingSetKind_GROUPING_SET_EMPTY:
 		return [][]int{nil}, nil
@@ -95,22 +89,15 @@ func (b *selectBuilder) groupItem(n *pg_query.Node) ([][]int, error) {
 		}
 		return out, nil
 	}
-	return nested, nil
+	return slices.Concat(items...), nil
 }
 
 // groupKey analyzes one expression of GROUP BY: an output column by number, a column of
 // FROM, an output column by name, or an expression.
 func (b *selectBuilder) groupKey(n *pg_query.Node) ([]int, error) {
 	if row := n.GetRowExpr(); row != nil && row.RowFormat == pg_query.CoercionForm_COERCE_IMPLICIT_CAST {
-		var keys []int
-		for _, arg := range row.Args {
-			k, err := b.groupKey(arg)
-			if err != nil {
-				return nil, err
-			}
-			keys = append(keys, k...)
-		}
-		return keys, nil
+		keys, err := tryMapped(row.Args, b.groupKey)
+		return slices.Concat(keys...), err
 	}
 	e, err := b.listReference(n, "GROUP BY", true)
 	if err != nil {
@@ -144,10 +131,7 @@ func (b *selectBuilder) aggregate() error {
 	for i, c := range level.aggs {
 		c.slot = n.width + i
 	}
-	b.keySlot = make([]int, len(b.groupBy))
-	for i := range b.groupBy {
-		b.keySlot[i] = n.width + len(level.aggs) + i
-	}
+	b.keySlot = n.width + len(level.aggs)
 	n.keep = make([]bool, n.width)
 	b.kept = n.keep
 	for _, k := range b.groupBy {
@@ -176,7 +160,7 @@ func (b *selectBuilder) aggregate() error {
 	} else if !n.grouped {
 		n.input = onlyEnds(n.input, n.calls)
 	}
-	b.groupingSlot = n.width + len(level.aggs) + len(b.groupBy)
+	b.groupingSlot = b.keySlot + len(b.groupBy)
 	if err := b.regroup(); err != nil {
 		return err
 	}
@@ -274,5 +258,5 @@ func isComputed(e expr) bool { _, is := e.(*computed); return is }
 func (b *selectBuilder) keyIndex(e expr) int { return b.groupIndex.find(e) }
 
 func (b *selectBuilder) key(i int) expr {
-	return &computed{slot: &b.keySlot[i], t: b.groupBy[i].typ(), text: b.groupBy[i].String()}
+	return &computed{slot: new(b.keySlot + i), t: b.groupBy[i].typ(), text: b.groupBy[i].String()}
 }

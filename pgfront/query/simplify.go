@@ -57,13 +57,7 @@ func (a *analyzer) simplify(p planNode) planNode {
 	return p
 }
 
-func (a *analyzer) enabled(setting string) bool {
-	if a.env.Session == nil {
-		return true
-	}
-	value, _ := a.env.Session.Setting(setting) // a session without the setting has the default
-	return value != "off"
-}
+func (a *analyzer) enabled(setting string) bool { return a.env.setting(setting) != "off" }
 
 // step returns a plan with those rows of p that satisfy the hints, and perhaps others. Columns that are not demanded may
 // be null.

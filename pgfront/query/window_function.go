@@ -1,39 +1,30 @@
 package query
 
 import (
-	"sync"
-
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-// windowFunctions are found by the name of PostgreSQL's C function.
-var windowFunctions = sync.OnceValue(func() map[string]windowFunc {
-	return map[string]windowFunc{
-		"window_row_number": func(w *window) (Value, error) { return datum.Int(int64(w.current) + 1), nil },
-		"window_rank":       func(w *window) (Value, error) { return datum.Int(int64(w.peersStart) + 1), nil },
-		"window_dense_rank": func(w *window) (Value, error) { return datum.Int(int64(w.groups)), nil },
-		"window_percent_rank": func(w *window) (Value, error) {
-			if w.rows.count <= 1 {
-				return datum.Float(0), nil
-			}
-			return datum.Float(float64(w.peersStart) / float64(w.rows.count-1)), nil
-		},
-		"window_cume_dist":                    func(w *window) (Value, error) { return datum.Float(float64(w.peersEnd) / float64(w.rows.count)), nil },
-		"window_ntile":                        ntile,
-		"window_lag":                          func(w *window) (Value, error) { return w.neighbour(-1) },
-		"window_lag_with_offset":              func(w *window) (Value, error) { return w.neighbour(-1) },
-		"window_lag_with_offset_and_default":  func(w *window) (Value, error) { return w.neighbour(-1) },
-		"window_lead":                         func(w *window) (Value, error) { return w.neighbour(1) },
-		"window_lead_with_offset":             func(w *window) (Value, error) { return w.neighbour(1) },
-		"window_lead_with_offset_and_default": func(w *window) (Value, error) { return w.neighbour(1) },
-		"window_first_value":                  func(w *window) (Value, error) { return w.inFrame(0, false) },
-		"window_last_value":                   func(w *window) (Value, error) { return w.inFrame(0, true) },
-		"window_nth_value":                    nthValue,
-	}
-})
+var windowFunctions = map[string]windowFunc{
+	"row_number": func(w *window) (Value, error) { return datum.Int(int64(w.current) + 1), nil },
+	"rank":       func(w *window) (Value, error) { return datum.Int(int64(w.peersStart) + 1), nil },
+	"dense_rank": func(w *window) (Value, error) { return datum.Int(int64(w.groups)), nil },
+	"percent_rank": func(w *window) (Value, error) {
+		if w.rows.count <= 1 {
+			return datum.Float(0), nil
+		}
+		return datum.Float(float64(w.peersStart) / float64(w.rows.count-1)), nil
+	},
+	"cume_dist":   func(w *window) (Value, error) { return datum.Float(float64(w.peersEnd) / float64(w.rows.count)), nil },
+	"ntile":       ntile,
+	"lag":         func(w *window) (Value, error) { return w.neighbour(-1) },
+	"lead":        func(w *window) (Value, error) { return w.neighbour(1) },
+	"first_value": func(w *window) (Value, error) { return w.inFrame(0, false) },
+	"last_value":  func(w *window) (Value, error) { return w.inFrame(0, true) },
+	"nth_value":   nthValue,
+}
 
 // neighbour is lag and lead: the row some places away, or the default.
 func (w *window) neighbour(sign int) (Value, error) {

@@ -16,8 +16,5 @@ func IsAggregate(c *pg_query.FuncCall) bool {
 		return false
 	}
 	name, ok := overload.FunctionName(Names(c.Funcname))
-	if !ok {
-		return false
-	}
-	return slices.ContainsFunc(pgdata.Load().ProcsByName(name), func(p *pgdata.Proc) bool { return p.Kind == 'a' })
+	return ok && slices.ContainsFunc(pgdata.Load().ProcsByName(name), func(p *pgdata.Proc) bool { return p.Kind == 'a' })
 }

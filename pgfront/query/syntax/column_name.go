@@ -1,6 +1,10 @@
 package syntax
 
-import pg_query "github.com/pganalyze/pg_query_go/v5"
+import (
+	"strings"
+
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+)
 
 // ColumnName is PostgreSQL's FigureColname: the name of an unnamed column.
 func ColumnName(n *pg_query.Node) string {
@@ -13,11 +17,8 @@ func ColumnName(n *pg_query.Node) string {
 // colname returns a name and how strongly it is meant: 2 for one that was written, 1 for
 // that of a construct or type, 0 for none.
 func colname(n *pg_query.Node) (string, int) {
-	if n == nil {
-		return "", 0
-	}
 	last := func(names []string) string { return names[len(names)-1] }
-	switch n := n.Node.(type) {
+	switch n := n.GetNode().(type) {
 	case *pg_query.Node_ColumnRef:
 		for i := len(n.ColumnRef.Fields) - 1; i >= 0; i-- {
 			if s := n.ColumnRef.Fields[i].GetString_(); s != nil {
@@ -49,12 +50,6 @@ func colname(n *pg_query.Node) (string, int) {
 			return name, strength
 		}
 		return "case", 1
-	}
-	return constructName(n)
-}
-
-func constructName(n *pg_query.Node) (string, int) {
-	switch n := n.Node.(type) {
 	case *pg_query.Node_AArrayExpr:
 		return "array", 2
 	case *pg_query.Node_RowExpr:
@@ -69,7 +64,7 @@ func constructName(n *pg_query.Node) (string, int) {
 	case *pg_query.Node_SubLink:
 		return subLinkName(n.SubLink)
 	case *pg_query.Node_SqlvalueFunction:
-		return valueFunctionName(n.SqlvalueFunction.Op), 2
+		return ValueFunctionName(n.SqlvalueFunction.Op), 2
 	case *pg_query.Node_GroupingFunc:
 		return "grouping", 2
 	}
@@ -95,22 +90,7 @@ func subLinkName(l *pg_query.SubLink) (string, int) {
 	return "", 0
 }
 
-func valueFunctionName(op pg_query.SQLValueFunctionOp) string {
-	return map[pg_query.SQLValueFunctionOp]string{
-		pg_query.SQLValueFunctionOp_SVFOP_CURRENT_DATE:        "current_date",
-		pg_query.SQLValueFunctionOp_SVFOP_CURRENT_TIME:        "current_time",
-		pg_query.SQLValueFunctionOp_SVFOP_CURRENT_TIME_N:      "current_time",
-		pg_query.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP:   "current_timestamp",
-		pg_query.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP_N: "current_timestamp",
-		pg_query.SQLValueFunctionOp_SVFOP_LOCALTIME:           "localtime",
-		pg_query.SQLValueFunctionOp_SVFOP_LOCALTIME_N:         "localtime",
-		pg_query.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP:      "localtimestamp",
-		pg_query.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP_N:    "localtimestamp",
-		pg_query.SQLValueFunctionOp_SVFOP_CURRENT_ROLE:        "current_role",
-		pg_query.SQLValueFunctionOp_SVFOP_CURRENT_USER:        "current_user",
-		pg_query.SQLValueFunctionOp_SVFOP_USER:                "user",
-		pg_query.SQLValueFunctionOp_SVFOP_SESSION_USER:        "session_user",
-		pg_query.SQLValueFunctionOp_SVFOP_CURRENT_CATALOG:     "current_catalog",
-		pg_query.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA:      "current_schema",
-	}[op]
+// ValueFunctionName returns a keyword such as current_time. The parser adds _N to the form that has a precision.
+func ValueFunctionName(op pg_query.SQLValueFunctionOp) string {
+	return strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(op.String(), "SVFOP_"), "_N"))
 }

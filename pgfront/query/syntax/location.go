@@ -4,10 +4,7 @@ import pg_query "github.com/pganalyze/pg_query_go/v5"
 
 // Location returns the byte offset of an expression in the statement, 0 if unknown.
 func Location(n *pg_query.Node) int32 {
-	if n == nil {
-		return 0
-	}
-	switch n := n.Node.(type) {
+	switch n := n.GetNode().(type) {
 	case *pg_query.Node_AConst:
 		return n.AConst.Location
 	case *pg_query.Node_ColumnRef:

@@ -11,11 +11,11 @@ func MayReadWholeRow(stmt *pg_query.SelectStmt, alias string) (found bool) {
 	visit = func(m protoreflect.Message) {
 		switch n := m.Interface().(type) {
 		case *pg_query.ResTarget:
-			if endsInStar(n.Val.GetColumnRef()) { // a list of columns
+			if EndsInStar(n.Val.GetColumnRef().GetFields()) { // a list of columns
 				return
 			}
 		case *pg_query.ColumnRef:
-			found = found || (n.Fields[0].GetString_().GetSval() == alias && (len(n.Fields) == 1 || endsInStar(n)))
+			found = found || (n.Fields[0].GetString_().GetSval() == alias && (len(n.Fields) == 1 || EndsInStar(n.Fields)))
 			return
 		}
 		eachMessage(m, visit)
@@ -24,6 +24,7 @@ func MayReadWholeRow(stmt *pg_query.SelectStmt, alias string) (found bool) {
 	return found
 }
 
-func endsInStar(ref *pg_query.ColumnRef) bool {
-	return ref != nil && ref.Fields[len(ref.Fields)-1].GetAStar() != nil
+// EndsInStar reports whether the last part of a reference is *.
+func EndsInStar(parts []*pg_query.Node) bool {
+	return len(parts) > 0 && parts[len(parts)-1].GetAStar() != nil
 }

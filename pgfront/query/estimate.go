@@ -26,9 +26,6 @@ func EstimateValues(rows int) Estimate {
 	return Estimate{Total: float64(rows) * rowCost, Rows: float64(rows)}
 }
 
-// estimateOne is of a single row.
-func estimateOne() Estimate { return Estimate{Total: rowCost, Rows: 1} }
-
 // estimateInputs is of a node that returns what its inputs do, one after the other.
 func (x *explainer) estimateInputs(n planNode) Estimate {
 	var e Estimate

@@ -46,11 +46,16 @@ type ReadActual struct {
 // Explain describes the plan, with its bounds for args.
 func (p *Prepared) Explain(ctx context.Context, args []Value) (tree *ExplainNode, err error) {
 	defer pgerror.Recover(&err)
+	return p.explain(ctx, args, false)
+}
+
+func (p *Prepared) explain(ctx context.Context, args []Value, analyze bool) (tree *ExplainNode, err error) {
 	if err := p.MayRun(); err != nil {
 		return nil, err
 	}
-	x := newExplainer(ctx, p, args)
-	_, tree = x.node(p.root)
+	x := &explainer{run: newRun(ctx, p.env, args), analyze: analyze, several: scans(p.root) > 1,
+		seen: map[any]bool{}, steps: map[planNode]ExplainNode{}}
+	p.root, tree = x.node(p.root)
 	return tree, x.err
 }
 
@@ -58,14 +63,8 @@ func (p *Prepared) Explain(ctx context.Context, args []Value) (tree *ExplainNode
 // be run any more afterwards.
 func (p *Prepared) Analyze(ctx context.Context, args []Value) (tree *ExplainNode, err error) {
 	defer pgerror.Recover(&err)
-	if err := p.MayRun(); err != nil {
+	if tree, err = p.explain(ctx, args, true); err != nil {
 		return nil, err
-	}
-	x := newExplainer(ctx, p, args)
-	x.analyze = true
-	p.root, tree = x.node(p.root)
-	if x.err != nil {
-		return nil, x.err
 	}
 	rows, err := p.Execute(ctx, args)
 	if err != nil {
@@ -86,10 +85,6 @@ type explainer struct {
 	subplans int
 	several  bool // relations: columns are shown with theirs
 	err      error
-}
-
-func newExplainer(ctx context.Context, p *Prepared, args []Value) *explainer {
-	return &explainer{run: newRun(ctx, p.env, args), seen: map[any]bool{}, steps: map[planNode]ExplainNode{}, several: scans(p.root) > 1}
 }
 
 func scans(p planNode) int {

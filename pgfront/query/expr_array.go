@@ -1,6 +1,10 @@
 package query
 
-import "github.com/walle-log/walle/pgfront/query/datum"
+import (
+	"slices"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
 
 // arrayExpr is ARRAY[…]. Elements that are arrays make further dimensions.
 type arrayExpr struct {
@@ -111,13 +115,7 @@ func (x *subscript) String() string {
 }
 
 func (x *subscript) inputs() []expr {
-	list := []expr{x.array}
-	for _, e := range append(append([]expr(nil), x.lower...), x.upper...) {
-		if e != nil {
-			list = append(list, e)
-		}
-	}
-	return list
+	return slices.DeleteFunc(slices.Concat([]expr{x.array}, x.lower, x.upper), func(e expr) bool { return e == nil })
 }
 
 func (x *subscript) with(in []expr) expr {

@@ -38,19 +38,15 @@ func copyExpr(e expr, r *run, inFixed bool) expr {
 	}
 	inputs := mapped(e.inputs(), func(in expr) expr { return copyExpr(in, r, inFixed) })
 	out := e.with(inputs)
-	switch out := out.(type) {
-	case *call1:
-		out.info.Memo = nil
-	case *call2:
-		out.info.Memo = nil
-	case *callN:
-		if out.isNow() {
+	if c := callOf(out); c != nil {
+		if c.isNow() {
 			return newConstant(datum.Time(r.Now), out.typ())
 		}
-		out.info.Memo = nil
-	case *quantified:
-		out.compare = new(*out.compare)
-		out.compare.info.Memo = nil
+		c.info.Memo = nil
+	}
+	if q, ok := out.(*quantified); ok {
+		q.compare = new(*q.compare)
+		q.compare.info.Memo = nil
 	}
 	return out
 }

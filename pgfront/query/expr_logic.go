@@ -2,6 +2,7 @@ package query
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
@@ -67,14 +68,7 @@ func (j *junction) String() string {
 	if j.or {
 		word = " OR "
 	}
-	s := "("
-	for i, a := range j.args {
-		if i > 0 {
-			s += word
-		}
-		s += a.String()
-	}
-	return s + ")"
+	return "(" + strings.Join(mapped(j.args, expr.String), word) + ")"
 }
 
 func (j *junction) inputs() []expr      { return j.args }
@@ -263,10 +257,7 @@ func (c *caseExpr) String() string {
 	return s + " ELSE " + c.fallback.String() + " END"
 }
 
-func (c *caseExpr) inputs() []expr {
-	list := append(append([]expr(nil), c.conds...), c.results...)
-	return append(list, c.fallback)
-}
+func (c *caseExpr) inputs() []expr { return slices.Concat(c.conds, c.results, []expr{c.fallback}) }
 
 func (c *caseExpr) with(in []expr) expr {
 	n := len(c.conds)

@@ -33,11 +33,7 @@ func (d draws) around(form expr) expr {
 	if len(d) == 0 {
 		return form
 	}
-	out := &drawingForm{expr: form, draws: d}
-	for _, shared := range d {
-		out.operands = append(out.operands, shared.operand)
-	}
-	return out
+	return &drawingForm{expr: form, draws: d, operands: mapped(d, func(shared *draw) expr { return shared.operand })}
 }
 
 // draw stands for a shared operand. The first comparison that needs the operand evaluates it.

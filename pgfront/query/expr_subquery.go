@@ -68,11 +68,7 @@ func (s subplan) once(f *frame, compute func() (Value, error)) (Value, error) {
 	if s.q.correlated {
 		return compute()
 	}
-	v, err := f.run.share(s.q, func() (any, error) { return compute() })
-	if err != nil {
-		return Value{}, err
-	}
-	return v.(Value), nil
+	return share(f.run, s.q, compute)
 }
 
 type existsQuery struct {
@@ -249,7 +245,7 @@ func (x *quantifiedQuery) searchRows(f *frame, rows [][]Value) (Value, error) {
 }
 
 func (x *quantifiedQuery) materialize(f *frame) ([][]Value, error) {
-	v, err := f.run.share(x.q, func() (any, error) {
+	return share(f.run, x.q, func() ([][]Value, error) {
 		var rows [][]Value
 		b := f.run.NewGrowingBudget("subquery").At(x)
 		err := x.each(f, func(row []Value) (bool, error) {
@@ -258,10 +254,6 @@ func (x *quantifiedQuery) materialize(f *frame) ([][]Value, error) {
 		})
 		return rows, err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return v.([][]Value), nil
 }
 
 // hashedRows are the rows of an uncorrelated IN subquery.
@@ -307,11 +299,7 @@ func (x *quantifiedQuery) probe(f *frame) (Value, error) {
 
 // hashed returns the rows of the subquery, which runs at the first call.
 func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
-	v, err := f.run.share(x.q, func() (any, error) { return x.hash(f) })
-	if err != nil {
-		return nil, err
-	}
-	return v.(*hashedRows), nil
+	return share(f.run, x.q, func() (*hashedRows, error) { return x.hash(f) })
 }
 
 func (x *quantifiedQuery) hash(f *frame) (*hashedRows, error) {

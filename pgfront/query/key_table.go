@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"hash/maphash"
 	"slices"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
 // keyTable numbers distinct keys from 0, in the order in which they are added. Unlike a map, it hashes a new key once,
@@ -64,4 +66,12 @@ func (t *keyTable) place(s keySlot) {
 		i = (i + 1) & mask
 	}
 	t.slots[i] = s
+}
+
+// appendRowKey appends the hash key of a row's first columns, which have the given types.
+func appendRowKey(buf []byte, types []OID, row []Value) []byte {
+	for i, t := range types {
+		buf = datum.AppendKey(buf, t, row[i])
+	}
+	return buf
 }

@@ -56,14 +56,14 @@ func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
 	if *n.cte.uses < 2 || (n.cte.varies() && !n.cte.volatile) {
 		return n.cte.q.plan.open(r, outer)
 	}
-	v, err := r.share(n.cte, func() (any, error) {
+	shared, err := share(r, n.cte, func() (*sharedRows, error) {
 		in, err := n.cte.q.plan.open(r, outer)
 		return &sharedRows{in: in, kept: r.buffer("WITH query", n.cte, nil)}, err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &cteRows{of: v.(*sharedRows)}, nil
+	return &cteRows{of: shared}, nil
 }
 
 // sharedRows are the rows of a WITH query that is read in several places. They are kept as far

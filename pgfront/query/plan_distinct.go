@@ -12,7 +12,7 @@ import (
 // distinctNode drops rows whose keys have been seen. With on, only these expressions count.
 type distinctNode struct {
 	input   planNode
-	types   []OID             // of the row's first columns, which are compared
+	types   []OID             // of the row's first columns, which are compared; nil with on
 	on      []expr            // DISTINCT ON
 	sorted  bool              // the input is, by on
 	endless bool              // the input has no end, so rows that went to files would never be returned
@@ -132,14 +132,8 @@ func (it *distinctRows) turn() error {
 }
 
 func (it *distinctRows) makeKey() error {
-	it.key = it.key[:0]
 	it.f.row = it.Rows.Row()
-	if it.node.on == nil {
-		for i, t := range it.node.types {
-			it.key = datum.AppendKey(it.key, t, it.f.row[i])
-		}
-		return nil
-	}
+	it.key = appendRowKey(it.key[:0], it.node.types, it.f.row)
 	for _, e := range it.node.on {
 		v, err := e.eval(&it.f)
 		if err != nil {

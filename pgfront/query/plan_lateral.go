@@ -17,11 +17,11 @@ type lateralRows struct {
 	hit   bool // one of them has matched
 	cond  expr
 	f     frame
-	out   []Value
 }
 
 func (n *joinNode) lateralRows(left Rows, r *run, outer *frame) Rows {
-	return &lateralRows{node: n, left: left, cond: conjunction(n.rest), f: frame{outer: outer, run: r}, out: make([]Value, n.leftWidth+n.rightWidth)}
+	return &lateralRows{node: n, left: left, cond: conjunction(n.rest), f: frame{outer: outer, run: r},
+		base: base{row: make([]Value, n.leftWidth+n.rightWidth)}}
 }
 
 func (it *lateralRows) Next(ctx context.Context) bool {
@@ -34,14 +34,14 @@ func (it *lateralRows) Next(ctx context.Context) bool {
 			if !it.left.Next(ctx) {
 				return it.fail(it.left.Err())
 			}
-			copy(it.out, it.left.Row())
-			outer := &frame{row: it.out[:it.node.leftWidth], outer: it.f.outer, run: it.f.run}
+			copy(it.row, it.left.Row())
+			outer := &frame{row: it.row[:it.node.leftWidth], outer: it.f.outer, run: it.f.run}
 			it.right, it.err = it.node.right.open(it.f.run, outer)
-			it.hit, it.err = false, atEntry(it.err, it, it.out)
+			it.hit, it.err = false, atEntry(it.err, it, it.row)
 		case it.right.Next(ctx):
-			copy(it.out[it.node.leftWidth:], it.right.Row())
+			copy(it.row[it.node.leftWidth:], it.right.Row())
 			if it.matches() {
-				it.hit, it.row = true, it.out
+				it.hit = true
 				return true
 			}
 		case it.right.Err() == relation.ErrPaused:
@@ -50,8 +50,7 @@ func (it *lateralRows) Next(ctx context.Context) bool {
 			it.err = cmp.Or(it.right.Err(), it.right.Close())
 			it.right = nil
 			if it.err == nil && !it.hit && it.node.kind == leftJoin {
-				clear(it.out[it.node.leftWidth:])
-				it.row = it.out
+				clear(it.row[it.node.leftWidth:])
 				return true
 			}
 		}
@@ -63,9 +62,9 @@ func (it *lateralRows) matches() bool {
 	if it.cond == nil {
 		return true
 	}
-	it.f.row = it.out
+	it.f.row = it.row
 	v, err := it.cond.eval(&it.f)
-	it.err = atEntry(err, it, it.out)
+	it.err = atEntry(err, it, it.row)
 	return err == nil && v.IsTrue()
 }
 

@@ -75,17 +75,11 @@ func (it *projectSetRows) Next(ctx context.Context) bool {
 	}
 }
 
-func (it *projectSetRows) start() error {
+func (it *projectSetRows) start() (err error) {
 	it.f.row = it.in.Row()
 	copy(it.row, it.f.row)
-	for _, c := range it.node.calls {
-		rows, err := c.rows(&it.f)
-		if err != nil {
-			return err
-		}
-		it.sets = append(it.sets, rows)
-	}
-	return nil
+	it.sets, err = tryMapped(it.node.calls, func(c *setCall) (builtins.SetRows, error) { return c.rows(&it.f) })
+	return err
 }
 
 func (it *projectSetRows) step() (any bool, err error) {

@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
 )
 
@@ -19,7 +18,7 @@ type workTableNode struct{ of *recursion }
 
 func (n *workTableNode) children() []planNode { return nil }
 
-func (n *workTableNode) estimate(*explainer) Estimate    { return estimateOne() }
+func (n *workTableNode) estimate(*explainer) Estimate    { return EstimateValues(1) }
 func (n *workTableNode) explain(*explainer) *ExplainNode { return &ExplainNode{Type: "WorkTable Scan"} }
 
 func (n *workTableNode) open(r *run, _ *frame) (Rows, error) {
@@ -89,10 +88,7 @@ func (it *recursiveRows) fresh(row []Value) (bool, error) {
 	if it.node.all {
 		return true, nil
 	}
-	it.key = it.key[:0]
-	for i, t := range it.node.of.types {
-		it.key = datum.AppendKey(it.key, t, row[i])
-	}
+	it.key = appendRowKey(it.key[:0], it.node.of.types, row)
 	if _, ok := it.seen[string(it.key)]; ok {
 		return false, nil
 	}

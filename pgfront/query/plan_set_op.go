@@ -62,18 +62,11 @@ func (n *setOpNode) open(r *run, outer *frame) (Rows, error) {
 	return (&distinctNode{types: n.types, spilled: n.spilled}).rows(rows, r, outer), nil
 }
 
-func (n *setOpNode) key(buf []byte, row []Value) []byte {
-	for i, t := range n.types {
-		buf = datum.AppendKey(buf, t, row[i])
-	}
-	return buf
-}
-
 func (n *setOpNode) count(r *run, outer *frame, b *memory.Budget) (map[string]int, error) {
 	counts := map[string]int{}
 	var buf []byte
 	return counts, eachRow(n.right, r, outer, func(row []Value) (bool, error) {
-		buf = n.key(buf[:0], row)
+		buf = appendRowKey(buf[:0], n.types, row)
 		counts[string(buf)]++
 		if counts[string(buf)] > 1 {
 			return true, nil
@@ -109,7 +102,7 @@ func (it *setOpRows) Next(ctx context.Context) bool {
 		if it.err = it.run.Tick(); it.err != nil {
 			return false
 		}
-		it.buf = it.node.key(it.buf[:0], it.Rows.Row())
+		it.buf = appendRowKey(it.buf[:0], it.node.types, it.Rows.Row())
 		count := it.counts[string(it.buf)]
 		taken, left := it.node.takes(count)
 		if left != count {
@@ -158,7 +151,7 @@ type sortedCombination struct {
 
 func (it *sortedCombination) Next(ctx context.Context) bool {
 	for it.Rows.Next(ctx) {
-		if it.key = it.node.key(it.key[:0], it.Row()); string(it.key) != string(it.last) {
+		if it.key = appendRowKey(it.key[:0], it.node.types, it.Row()); string(it.key) != string(it.last) {
 			it.last, it.key = it.key, it.last
 			it.count, it.came = 0, false
 		}

@@ -54,12 +54,9 @@ func newSortKey(e expr, by *pg_query.SortBy) (sortKey, error) {
 				WithHint("Ordering operators must be \"<\" or \">\" members of btree operator families.").At(by.Location)
 		}
 	}
-	switch by.SortbyNulls {
-	case pg_query.SortByNulls_SORTBY_NULLS_FIRST:
-		k.nullsFirst = true
-	case pg_query.SortByNulls_SORTBY_NULLS_LAST:
-	default:
-		k.nullsFirst = k.desc
+	k.nullsFirst = k.desc
+	if by.SortbyNulls != pg_query.SortByNulls_SORTBY_NULLS_DEFAULT {
+		k.nullsFirst = by.SortbyNulls == pg_query.SortByNulls_SORTBY_NULLS_FIRST
 	}
 	if !datum.Comparable(e.typ()) {
 		return k, pgerror.Newf(pgerrcode.UndefinedFunction, "could not identify an ordering operator for type %s", datum.TypeName(e.typ())).

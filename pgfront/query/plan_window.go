@@ -45,12 +45,9 @@ func (n *windowNode) explain(x *explainer) *ExplainNode {
 
 func (n *windowNode) open(r *run, outer *frame) (Rows, error) {
 	f := frame{outer: outer, run: r}
-	offsets := make([]frameOffsets, len(n.calls))
-	for i, c := range n.calls {
-		var err error
-		if offsets[i], err = c.offsets(f); err != nil {
-			return nil, err
-		}
+	offsets, err := tryMapped(n.calls, func(c *windowCall) (frameOffsets, error) { return c.offsets(f) })
+	if err != nil {
+		return nil, err
 	}
 	in, err := n.input.open(r, outer)
 	if err != nil {

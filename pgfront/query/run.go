@@ -39,9 +39,7 @@ func newRun(ctx context.Context, env Env, args []Value) *run {
 	if s, ok := env.Session.(MemorySetting); ok && r.WorkMem == 0 {
 		r.WorkMem = s.WorkMem()
 	}
-	if r.WorkMem == 0 {
-		r.WorkMem = defaultWorkMem
-	}
+	r.WorkMem = cmp.Or(r.WorkMem, defaultWorkMem)
 	if env.Session != nil {
 		r.Now = env.Session.TransactionTime()
 	}
@@ -61,17 +59,19 @@ func (r *run) view(rel relation.Relation) relation.Relation {
 
 // share returns what was stored under key, or stores what build returns. It stores an error too: a hint ignores
 // the error of its subquery, which must neither run again for each row nor succeed for the condition itself.
-func (r *run) share(key any, build func() (any, error)) (any, error) {
-	if v, ok := r.shared[key]; ok {
-		err, _ := v.(error)
-		return v, err
+func share[T any](r *run, key any, build func() (T, error)) (none T, _ error) {
+	switch stored := r.shared[key].(type) {
+	case T:
+		return stored, nil
+	case error:
+		return none, stored
 	}
 	v, err := build()
 	if err != nil {
 		if err != relation.ErrPaused && r.Ctx.Err() == nil {
 			r.keep(key, err)
 		}
-		return nil, err
+		return none, err
 	}
 	r.keep(key, v)
 	return v, nil

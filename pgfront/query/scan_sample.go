@@ -78,9 +78,7 @@ type sampleClause struct {
 
 // sampleIn returns the sample of a run. It stays the same if the run reads the stream again.
 func (c *sampleClause) sampleIn(r *run) (*sample, error) {
-	v, err := r.share(c, func() (any, error) { return c.draw(&frame{run: r}) })
-	s, _ := v.(*sample)
-	return s, err
+	return share(r, c, func() (*sample, error) { return c.draw(&frame{run: r}) })
 }
 
 func (c *sampleClause) draw(f *frame) (*sample, error) {

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/memory"
@@ -19,12 +20,8 @@ type movingAggregate struct {
 }
 
 func newMovingAggregate(c *windowCall) *movingAggregate {
-	m := &movingAggregate{call: c}
-	_, m.removes = c.agg.make().(builtins.Remover)
-	for _, e := range append([]expr{c.agg.filter}, c.args...) {
-		m.removes = m.removes && (e == nil || !isVolatile(e))
-	}
-	return m
+	_, removes := c.agg.make().(builtins.Remover)
+	return &movingAggregate{call: c, removes: removes && !isVolatile(c.agg.filter) && !slices.ContainsFunc(c.args, isVolatile)}
 }
 
 // value moves to the frame of w's current row.

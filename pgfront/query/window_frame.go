@@ -72,8 +72,7 @@ type rangeOffset struct {
 	key, offset *slot
 	bound       expr
 	order       builtins.Ordering // of a key and a bound
-	sign        int               // of an offset: compared with zero by it
-	negative    func(Value) bool
+	zero        Value             // of the type of offset
 	desc        bool
 }
 
@@ -111,7 +110,7 @@ func (a *analyzer) rangeBound(w *windowCall, n *pg_query.Node, preceding bool, s
 	if e, err = a.coerce(e, t, -1, overload.ImplicitCast, syntax.Location(n)); err != nil {
 		return nil, nil, err
 	}
-	r := &rangeOffset{key: &slot{t: key}, offset: &slot{t: t}, negative: negativeOf(t), desc: w.order[0].desc}
+	r := &rangeOffset{key: &slot{t: key}, offset: &slot{t: t}, zero: datum.ZeroOf(t), desc: w.order[0].desc}
 	op := "+"
 	if preceding != w.order[0].desc {
 		op = "-"
@@ -123,10 +122,7 @@ func (a *analyzer) rangeBound(w *windowCall, n *pg_query.Node, preceding bool, s
 	if !ok {
 		return nil, nil, pgerror.Unsupported("RANGE with an offset for column type %s", datum.TypeName(key)).At(at)
 	}
-	r.order, r.sign = order, 1
-	if w.order[0].desc {
-		r.sign = -1
-	}
+	r.order = order
 	return e, r, nil
 }
 
@@ -180,16 +176,11 @@ func infinityOf(t OID, negative bool) Value {
 	return datum.Float(math.Inf(1))
 }
 
-func negativeOf(t OID) func(Value) bool {
-	zero := datum.ZeroOf(t)
-	return func(v Value) bool { return datum.Compare(t, v, zero) < 0 }
-}
-
 // rangeEdge finds the edge of a frame whose bound is an offset in mode RANGE. Nulls are
 // peers of each other and within no distance of anything else.
 func (w *window) rangeEdge(b frameBound, offset Value, e *frameEdge, start bool) (int, error) {
 	r := b.distance
-	if r.negative(offset) || isNaN(r.offset.t, offset) {
+	if datum.Compare(r.offset.t, offset, r.zero) < 0 || isNaN(r.offset.t, offset) {
 		return 0, pgerror.Newf(pgerrcode.InvalidPrecedingOrFollowingSize, "invalid preceding or following size in window function")
 	}
 	key, err := w.key(w.current)
@@ -236,7 +227,10 @@ func (w *window) reached(r *rangeOffset, key, offset Value, preceding, start boo
 	}
 	info := &builtins.Call{Statement: &w.f.run.Statement}
 	return func(v Value) bool {
-		c := r.order(info, v, bound) * r.sign
+		c := r.order(info, v, bound)
+		if r.desc {
+			c = -c
+		}
 		return c > 0 || start && c == 0
 	}, nil
 }

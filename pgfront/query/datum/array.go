@@ -37,10 +37,13 @@ func BoundedArray(a *Array) (Value, error) {
 }
 
 // TextArray makes a text[] value.
-func TextArray(list []string) Value {
+func TextArray(list []string) Value { return ArrayOf(TextOID, list, String) }
+
+// ArrayOf makes a one-dimensional array with a value for each item of a list.
+func ArrayOf[T any](elem OID, list []T, value func(T) Value) Value {
 	elems := make([]Value, len(list))
-	for i, s := range list {
-		elems[i] = String(s)
+	for i, item := range list {
+		elems[i] = value(item)
 	}
-	return ArrayValue(NewArray(TextOID, elems))
+	return ArrayValue(NewArray(elem, elems))
 }

@@ -1,6 +1,8 @@
 package datum
 
 import (
+	"slices"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -8,28 +10,14 @@ import (
 
 // StackArrays joins arrays of equal shape into one of a dimension more.
 func StackArrays(elem OID, list []Value) (Value, error) {
-	mismatch := func() (Value, error) {
-		return Value{}, pgerror.Newf(pgerrcode.ArraySubscriptError, "multidimensional arrays must have array expressions with matching dimensions")
-	}
 	out := &Array{Elem: elem}
 	var inner []Dim
 	for i, v := range list {
-		if v.IsNull() {
-			return mismatch()
+		if v.IsNull() || (i > 0 && !slices.Equal(v.Array().Dims, inner)) {
+			return Value{}, pgerror.Newf(pgerrcode.ArraySubscriptError, "multidimensional arrays must have array expressions with matching dimensions")
 		}
-		a := v.Array()
-		if i == 0 {
-			inner = a.Dims
-		}
-		if len(a.Dims) != len(inner) {
-			return mismatch()
-		}
-		for d := range inner {
-			if a.Dims[d] != inner[d] {
-				return mismatch()
-			}
-		}
-		out.Elems = append(out.Elems, a.Elems...)
+		inner = v.Array().Dims
+		out.Elems = append(out.Elems, v.Array().Elems...)
 	}
 	if len(inner) == 0 {
 		return ArrayValue(out), nil

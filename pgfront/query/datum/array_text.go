@@ -1,13 +1,13 @@
 package datum
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
 // maxArrayElems bounds what one literal or one function may build.
@@ -35,11 +35,8 @@ func (c *Codec) appendArray(buf []byte, typ OID, a *Array) []byte {
 	if len(a.Dims) == 0 {
 		return append(buf, "{}"...)
 	}
-	for _, d := range a.Dims {
-		if d.Lower != 1 {
-			buf = appendBounds(buf, a.Dims)
-			break
-		}
+	if slices.ContainsFunc(a.Dims, func(d Dim) bool { return d.Lower != 1 }) {
+		buf = append(appendBounds(buf, a.Dims), '=')
 	}
 	rest := a.Elems
 	return c.appendDim(buf, a, a.Dims, &rest, new(quoting))
@@ -50,7 +47,7 @@ func appendBounds(buf []byte, dims []Dim) []byte {
 		buf = strconv.AppendInt(append(buf, '['), int64(d.Lower), 10)
 		buf = append(strconv.AppendInt(append(buf, ':'), int64(d.Lower+d.Len-1), 10), ']')
 	}
-	return append(buf, '=')
+	return buf
 }
 
 func (c *Codec) appendDim(buf []byte, a *Array, dims []Dim, rest *[]Value, q *quoting) []byte {
@@ -130,7 +127,7 @@ type arrayParser struct {
 	size  meter
 }
 
-func (c *Codec) parseArray(elem OID, t *pgdata.Type, s string) (Value, error) {
+func (c *Codec) parseArray(elem OID, s string) (Value, error) {
 	p := arrayParser{codec: c, elem: elem, text: s, rest: trimSpace(s), size: newMeter(len(s), c.Room)}
 	lowers, err := p.bounds()
 	if err != nil {
@@ -199,11 +196,7 @@ func (p *arrayParser) bounds() ([]Dim, error) {
 	return dims, nil
 }
 
-func (p *arrayParser) skip() {
-	for p.rest != "" && isSpace(p.rest[0]) {
-		p.rest = p.rest[1:]
-	}
-}
+func (p *arrayParser) skip() { p.rest = p.rest[span(p.rest, 0, isSpace):] }
 
 const maxDimensions = 6
 
@@ -330,7 +323,4 @@ func (p *arrayParser) scanElement() (text string, quoted, ok bool) {
 }
 
 // BoundsText prints dimensions as array_dims does: [1:3][0:1].
-func BoundsText(dims []Dim) string {
-	text := string(appendBounds(nil, dims))
-	return strings.TrimSuffix(text, "=")
-}
+func BoundsText(dims []Dim) string { return string(appendBounds(nil, dims)) }

@@ -3,12 +3,12 @@ package datum
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
 // AppendBinary appends the binary form of v, which must not be null, to buf.
@@ -64,22 +64,11 @@ func (c *Codec) appendStringBinary(buf []byte, typ OID, s string) ([]byte, error
 	return c.Client.EncodeFrom(append(buf, s...), at)
 }
 
-// intSize is the width of a type that is held as an integer.
-func intSize(typ OID) int {
+func appendIntBinary(buf []byte, typ OID, n int64) []byte {
 	switch typ {
 	case Int8OID, PgLsnOID, Xid8OID:
-		return 8
-	case Int2OID:
-		return 2
-	}
-	return 4
-}
-
-func appendIntBinary(buf []byte, typ OID, n int64) []byte {
-	switch intSize(typ) {
-	case 8:
 		return binary.BigEndian.AppendUint64(buf, uint64(n))
-	case 2:
+	case Int2OID:
 		return binary.BigEndian.AppendUint16(buf, uint16(n))
 	}
 	return binary.BigEndian.AppendUint32(buf, uint32(n))
@@ -91,10 +80,8 @@ func appendIntBinary(buf []byte, typ OID, n int64) []byte {
 func (c *Codec) appendArrayBinary(buf []byte, a *Array) ([]byte, error) {
 	be := binary.BigEndian
 	nulls := uint32(0)
-	for _, e := range a.Elems {
-		if e.IsNull() {
-			nulls = 1
-		}
+	if slices.ContainsFunc(a.Elems, Value.IsNull) {
+		nulls = 1
 	}
 	buf = be.AppendUint32(buf, uint32(len(a.Dims)))
 	buf = be.AppendUint32(buf, nulls)
@@ -167,7 +154,7 @@ func (c *Codec) parseBinary(typ OID, data []byte) (Value, error) {
 		}
 		return c.parseClientText(typ, data[1:])
 	}
-	if t := pgdata.Load().TypeByOID(uint32(typ)); t != nil && (t.IsArray() || typ == OIDVectorOID || typ == Int2VectorOID) {
+	if t := TypeInfo(typ); t != nil && (t.IsArray() || typ == OIDVectorOID || typ == Int2VectorOID) {
 		return parseArrayBinary(OID(t.Elem), data, c.parseBinary, newMeter(len(data), c.Room))
 	}
 	return Null, pgerror.Unsupported("binary input of type %s", TypeName(typ))

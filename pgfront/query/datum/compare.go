@@ -3,6 +3,7 @@ package datum
 import (
 	"cmp"
 	"encoding/binary"
+	"slices"
 	"strings"
 )
 
@@ -73,15 +74,9 @@ func compareArray(a, b *Array) int {
 			return c
 		}
 	}
-	if c := cmp.Or(cmp.Compare(len(a.Elems), len(b.Elems)), cmp.Compare(len(a.Dims), len(b.Dims))); c != 0 {
-		return c
-	}
-	for i := range a.Dims {
-		if c := cmp.Or(cmp.Compare(a.Dims[i].Len, b.Dims[i].Len), cmp.Compare(a.Dims[i].Lower, b.Dims[i].Lower)); c != 0 {
-			return c
-		}
-	}
-	return 0
+	byBounds := func(x, y Dim) int { return cmp.Or(cmp.Compare(x.Len, y.Len), cmp.Compare(x.Lower, y.Lower)) }
+	return cmp.Or(cmp.Compare(len(a.Elems), len(b.Elems)), cmp.Compare(len(a.Dims), len(b.Dims)),
+		slices.CompareFunc(a.Dims, b.Dims, byBounds))
 }
 
 func compareRecord(a, b *Record) int {
@@ -94,21 +89,7 @@ func compareRecord(a, b *Record) int {
 }
 
 // jsonRank is jsonb's order of kinds: object, array, boolean, number, string, null.
-func jsonRank(j *JSON) int {
-	switch j.Kind {
-	case JSONNull:
-		return 1
-	case JSONString:
-		return 2
-	case JSONNumber:
-		return 3
-	case JSONBool:
-		return 4
-	case JSONArray:
-		return 5
-	}
-	return 6
-}
+var jsonRank = [...]int{JSONNull: 1, JSONString: 2, JSONNumber: 3, JSONBool: 4, JSONArray: 5, JSONObject: 6}
 
 // CompareJSON orders jsonb values.
 func CompareJSON(a, b *JSON) int {
@@ -123,7 +104,7 @@ func CompareJSON(a, b *JSON) int {
 }
 
 func compareJSON(a, b *JSON) int {
-	if c := cmp.Compare(jsonRank(a), jsonRank(b)); c != 0 {
+	if c := cmp.Compare(jsonRank[a.Kind], jsonRank[b.Kind]); c != 0 {
 		return c
 	}
 	switch a.Kind {
@@ -132,12 +113,7 @@ func compareJSON(a, b *JSON) int {
 	case JSONNumber:
 		return CompareNumeric(a.Number, b.Number)
 	case JSONBool:
-		if a.Bool == b.Bool {
-			return 0
-		} else if b.Bool {
-			return -1
-		}
-		return 1
+		return Compare(BoolOID, Bool(a.Bool), Bool(b.Bool))
 	}
 	if c := cmp.Compare(len(a.Elems), len(b.Elems)); c != 0 {
 		return c

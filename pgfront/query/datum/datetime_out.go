@@ -60,11 +60,7 @@ func (s Style) appendDate(buf []byte, days int64) []byte {
 		return append(buf, "-infinity"...)
 	}
 	y, m, d := DateOf(days)
-	buf = s.appendCalendar(buf, y, m, d)
-	if y <= 0 {
-		buf = append(buf, " BC"...)
-	}
-	return buf
+	return appendEra(s.appendCalendar(buf, y, m, d), y)
 }
 
 func (s Style) appendCalendar(buf []byte, y, m, d int) []byte {
@@ -154,18 +150,19 @@ func infinite(us int64) (string, bool) {
 func (s Style) appendCivil(buf []byte, us int64, zone *zoneText) []byte {
 	c := CivilOf(us)
 	if s.DateFormat == PostgresDates {
-		return s.appendPostgres(buf, us, zone)
+		buf = s.appendPostgres(buf, c)
+	} else {
+		buf = append(s.appendCalendar(buf, c.Year, c.Month, c.Day), ' ')
+		buf = appendClock(buf, c)
 	}
-	buf = append(s.appendCalendar(buf, c.Year, c.Month, c.Day), ' ')
-	buf = appendClock(buf, c)
 	if zone != nil {
 		buf = s.appendZone(buf, zone)
 	}
-	return appendEra(buf, c)
+	return appendEra(buf, c.Year)
 }
 
-func appendEra(buf []byte, c Civil) []byte {
-	if c.Year <= 0 {
+func appendEra(buf []byte, year int) []byte {
+	if year <= 0 {
 		return append(buf, " BC"...)
 	}
 	return buf
@@ -185,10 +182,9 @@ func (s Style) appendZone(buf []byte, zone *zoneText) []byte {
 	return appendOffset(buf, zone.offset)
 }
 
-// appendPostgres prints "Wed Dec 17 07:37:16 1997 PST".
-func (s Style) appendPostgres(buf []byte, us int64, zone *zoneText) []byte {
-	c := CivilOf(us)
-	days, _ := floorDiv(us, MicrosPerDay)
+// appendPostgres prints "Wed Dec 17 07:37:16 1997".
+func (s Style) appendPostgres(buf []byte, c Civil) []byte {
+	days := DayNumber(c.Year, c.Month, c.Day)
 	buf = append(append(buf, DayNames[Weekday(days)][:3]...), ' ')
 	month := MonthNames[c.Month-1][:3]
 	if s.DateOrder == DMY {
@@ -197,11 +193,7 @@ func (s Style) appendPostgres(buf []byte, us int64, zone *zoneText) []byte {
 		buf = pad2(append(append(buf, month...), ' '), c.Day)
 	}
 	buf = append(appendClock(append(buf, ' '), c), ' ')
-	buf = padYear(buf, c.Year)
-	if zone != nil {
-		buf = s.appendZone(buf, zone)
-	}
-	return appendEra(buf, c)
+	return padYear(buf, c.Year)
 }
 
 // DayNames start with Sunday.

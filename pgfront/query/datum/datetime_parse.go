@@ -64,13 +64,8 @@ func (c *Codec) ParseDate(text string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	switch r.end {
-	case "infinity":
-		return DateInf, nil
-	case "-infinity":
-		return DateNegInf, nil
-	case "epoch":
-		return -epochUnix / (24 * 3600), nil
+	if r.end != "" {
+		return TimestampToDate(endOf(r.end)), nil
 	}
 	days := DayNumber(r.civil.Year, r.civil.Month, r.civil.Day)
 	if !ValidDate(days) {

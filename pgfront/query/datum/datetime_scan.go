@@ -114,6 +114,14 @@ func span(text string, i int, in func(byte) bool) int {
 	return i
 }
 
+// skipSign passes over a plus or a minus, if there is one.
+func skipSign(text string, i int) int {
+	if i < len(text) && (text[i] == '+' || text[i] == '-') {
+		return i + 1
+	}
+	return i
+}
+
 func isOffset(c byte) bool   { return isDigit(c) || c == ':' || c == '.' || c == '-' }
 func isZoneName(c byte) bool { return isDigit(c) || isLetter(c) || strings.IndexByte("+-/_.:", c) >= 0 }
 func isDigit(c byte) bool    { return c >= '0' && c <= '9' }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/jackc/pgerrcode"
@@ -177,13 +176,5 @@ func noEquivalent(character []byte, from, to string) error {
 	return pgerror.Newf(pgerrcode.UntranslatableCharacter, "character with byte sequence %s in encoding \"%s\" has no equivalent in encoding \"%s\"", byteSequence(character), from, to)
 }
 
-func byteSequence(bytes []byte) string {
-	var b strings.Builder
-	for i, c := range bytes {
-		if i > 0 {
-			b.WriteByte(' ')
-		}
-		fmt.Fprintf(&b, "0x%02x", c)
-	}
-	return b.String()
-}
+// byteSequence prints bytes as 0xc3 0x28.
+func byteSequence(bytes []byte) string { return fmt.Sprintf("% #x", bytes) }

@@ -46,18 +46,20 @@ func identifier(s string) (name, rest string, ok bool) {
 		}
 		return strings.ToLower(s[:n]), strings.TrimSpace(s[n:]), n > 0
 	}
-	var b strings.Builder
+	name, rest, closed := CutQuotedIdent(s)
+	return name, strings.TrimSpace(rest), closed && name != ""
+}
+
+// CutQuotedIdent reads the name in double quotes that s begins with.
+func CutQuotedIdent(s string) (name, rest string, closed bool) {
 	for i := 1; i < len(s); i++ {
 		if s[i] != '"' {
-			b.WriteByte(s[i])
 			continue
 		}
-		if i+1 < len(s) && s[i+1] == '"' {
-			b.WriteByte('"')
-			i++
-			continue
+		if !strings.HasPrefix(s[i+1:], `"`) {
+			return strings.ReplaceAll(s[1:i], `""`, `"`), s[i+1:], true
 		}
-		return b.String(), strings.TrimSpace(s[i+1:]), b.Len() > 0
+		i++
 	}
 	return "", "", false
 }

@@ -9,9 +9,6 @@ import (
 // The errors of the input functions. PostgreSQL quotes the input as it is, unescaped.
 
 func invalidSyntax(typ, s string) *pgerror.Error {
-	if typ == "bytea" {
-		return pgerror.Newf(pgerrcode.InvalidTextRepresentation, "invalid input syntax for type bytea")
-	}
 	return pgerror.Newf(pgerrcode.InvalidTextRepresentation, "invalid input syntax for type %s: \"%s\"", typ, s)
 }
 

@@ -126,9 +126,7 @@ func scanInterval(t string) ([]string, bool) {
 		start, c, sign := i, t[i], ""
 		switch {
 		case isLetter(c):
-			for i < len(t) && isLetter(t[i]) {
-				i++
-			}
+			i = span(t, i, isLetter)
 			if i < len(t) && strings.IndexByte("-+/.0123456789", t[i]) >= 0 { // a date or a time zone
 				return nil, false
 			}
@@ -136,8 +134,7 @@ func scanInterval(t string) ([]string, bool) {
 			continue
 		case c == '+' || c == '-':
 			sign = t[i : i+1]
-			for i++; i < len(t) && isSpace(t[i]); i++ {
-			}
+			i = span(t, i+1, isSpace)
 			start = i
 			if i == len(t) || !isDigit(t[i]) {
 				return nil, false
@@ -158,61 +155,34 @@ func scanInterval(t string) ([]string, bool) {
 	return tokens, true
 }
 
-var intervalUnitNames = map[string]string{
-	"microsecond": "us usec usecs usecond useconds microsecs microsec microsecon",
-	"millisecond": "ms msec msecs mseconds msecond millisecon",
-	"second":      "seconds sec secs s",
-	"minute":      "minutes min mins m",
-	"hour":        "hours hr hrs h",
-	"day":         "days d",
-	"week":        "weeks w",
-	"month":       "months mon mons",
-	"year":        "years y yr yrs",
-	"decade":      "decades dec decs",
-	"century":     "centuries cent c",
-	"millennium":  "millennia mil mils",
+// intervalUnits has the length of each unit, and its other spellings.
+var intervalUnits = map[string]struct {
+	length    wideInterval
+	spellings string
+}{
+	"microsecond": {wideInterval{micros: 1}, "us usec usecs usecond useconds microsecs microsec microsecon"},
+	"millisecond": {wideInterval{micros: 1000}, "ms msec msecs mseconds msecond millisecon"},
+	"second":      {wideInterval{micros: MicrosPerSecond}, "seconds sec secs s"},
+	"minute":      {wideInterval{micros: MicrosPerMinute}, "minutes min mins m"},
+	"hour":        {wideInterval{micros: MicrosPerHour}, "hours hr hrs h"},
+	"day":         {wideInterval{days: 1}, "days d"},
+	"week":        {wideInterval{days: 7}, "weeks w"},
+	"month":       {wideInterval{months: 1}, "months mon mons"},
+	"year":        {wideInterval{months: 12}, "years y yr yrs"},
+	"decade":      {wideInterval{months: 120}, "decades dec decs"},
+	"century":     {wideInterval{months: 1200}, "centuries cent c"},
+	"millennium":  {wideInterval{months: 12000}, "millennia mil mils"},
 }
 
 // intervalUnitName is the unit that a word stands for, "" if it is none. Ten letters tell.
 func intervalUnitName(word string) string {
 	word = word[:min(len(word), 10)]
-	for unit, others := range intervalUnitNames {
-		if word == unit || slices.Contains(strings.Fields(others), word) {
-			return unit
+	for name, unit := range intervalUnits {
+		if word == name || slices.Contains(strings.Fields(unit.spellings), word) {
+			return name
 		}
 	}
 	return ""
-}
-
-// intervalUnit gives months, days or µs for one of a unit.
-func intervalUnit(name string) (months, days, micros int64, ok bool) {
-	switch name {
-	case "microsecond":
-		return 0, 0, 1, true
-	case "millisecond":
-		return 0, 0, 1000, true
-	case "second":
-		return 0, 0, MicrosPerSecond, true
-	case "minute":
-		return 0, 0, MicrosPerMinute, true
-	case "hour":
-		return 0, 0, MicrosPerHour, true
-	case "day":
-		return 0, 1, 0, true
-	case "week":
-		return 0, 7, 0, true
-	case "month":
-		return 1, 0, 0, true
-	case "year":
-		return 12, 0, 0, true
-	case "decade":
-		return 120, 0, 0, true
-	case "century":
-		return 1200, 0, 0, true
-	case "millennium":
-		return 12000, 0, 0, true
-	}
-	return 0, 0, 0, false
 }
 
 // add adds number units. A fraction of months becomes days (30 a month), one of days µs.
@@ -221,17 +191,17 @@ func (p *intervalParser) add(number, unit string) bool {
 		number = "0"
 	}
 	n, ok := new(big.Rat).SetString(strings.TrimPrefix(number, "+"))
-	months, days, micros, known := intervalUnit(unit)
+	u, known := intervalUnits[unit]
 	if !ok || !known || strings.ContainsAny(number, "eE/_") {
 		return false
 	}
 	switch {
-	case months != 0:
-		p.addMonths(n.Mul(n, big.NewRat(months, 1)), months == 1)
-	case days != 0:
-		p.addDays(n.Mul(n, big.NewRat(days, 1)))
+	case u.length.months != 0:
+		p.addMonths(n.Mul(n, big.NewRat(u.length.months, 1)), u.length.months == 1)
+	case u.length.days != 0:
+		p.addDays(n.Mul(n, big.NewRat(u.length.days, 1)))
 	default:
-		p.addMicros(n.Mul(n, big.NewRat(micros, 1)))
+		p.addMicros(n.Mul(n, big.NewRat(u.length.micros, 1)))
 	}
 	return true
 }
@@ -285,10 +255,7 @@ func (p *intervalParser) clock(tok string) bool {
 		parts = append([]string{"0"}, parts...)
 	}
 	sum := new(big.Rat)
-	for i, unit := range []int64{MicrosPerHour, MicrosPerMinute, MicrosPerSecond} {
-		if i >= len(parts) {
-			break
-		}
+	for i, unit := range []int64{MicrosPerHour, MicrosPerMinute, MicrosPerSecond}[:len(parts)] {
 		n, ok := new(big.Rat).SetString(parts[i])
 		if i > 0 && parts[i] == "" || i == 2 && parts[i] == "." { // "1:"
 			n, ok = new(big.Rat), true

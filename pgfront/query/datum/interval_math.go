@@ -2,7 +2,6 @@ package datum
 
 import (
 	"math"
-	"math/bits"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -14,11 +13,6 @@ func intervalRange() error {
 	return pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "interval out of range")
 }
 
-func add32(a, b int32) (int32, bool) {
-	sum := int64(a) + int64(b)
-	return int32(sum), sum >= math.MinInt32 && sum <= math.MaxInt32
-}
-
 func add64(a, b int64) (int64, bool) {
 	sum := a + b
 	return sum, b == 0 || (sum > a) == (b > 0)
@@ -26,13 +20,11 @@ func add64(a, b int64) (int64, bool) {
 
 // AddInterval adds field by field.
 func AddInterval(a, b Interval) (Interval, error) {
-	months, ok1 := add32(a.Months, b.Months)
-	days, ok2 := add32(a.Days, b.Days)
-	us, ok3 := add64(a.Micros, b.Micros)
-	if !ok1 || !ok2 || !ok3 {
+	micros, ok := add64(a.Micros, b.Micros)
+	if !ok {
 		return Interval{}, intervalRange()
 	}
-	return Interval{Months: months, Days: days, Micros: us}, nil
+	return wideInterval{int64(a.Months) + int64(b.Months), int64(a.Days) + int64(b.Days), micros}.narrow()
 }
 
 // NegInterval negates field by field.
@@ -82,20 +74,13 @@ func scaledInterval(months, days, micros float64) (Interval, error) {
 
 func roundMicrosOf(x float64) float64 { return math.RoundToEven(x*1e6) / 1e6 }
 
-// DateToTimestamp converts a date; the infinities stay what they are.
+// DateToTimestamp converts a date. The infinities, and dates that would overflow, are infinite.
 func DateToTimestamp(days int64) int64 {
-	switch days {
-	case DateInf:
+	switch {
+	case days > Infinity/MicrosPerDay:
 		return Infinity
-	case DateNegInf:
+	case days < NegInfinity/MicrosPerDay:
 		return NegInfinity
-	}
-	high, low := bits.Mul64(uint64(max(days, -days)), MicrosPerDay)
-	if high != 0 || low > math.MaxInt64 {
-		if days < 0 {
-			return NegInfinity
-		}
-		return Infinity
 	}
 	return days * MicrosPerDay
 }
@@ -126,8 +111,8 @@ func AddToTimestamp(us int64, iv Interval) (int64, error) {
 	if !ok {
 		return 0, timestampRange()
 	}
-	sum := us + iv.Micros
-	if overflow := (sum > us) != (iv.Micros > 0) && iv.Micros != 0; overflow || !ValidTimestamp(sum) {
+	sum, ok := add64(us, iv.Micros)
+	if !ok || !ValidTimestamp(sum) {
 		return 0, timestampRange()
 	}
 	return sum, nil

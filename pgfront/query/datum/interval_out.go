@@ -49,20 +49,16 @@ func appendPlainInterval(buf []byte, iv Interval) []byte {
 	} else if before {
 		buf = append(buf, '+')
 	}
+	if hours := iv.Micros / MicrosPerHour; -10 < hours && hours < 10 {
+		buf = append(buf, '0')
+	}
 	return appendDuration(buf, iv.Micros)
 }
 
 // appendDuration prints hours:minutes:seconds without sign; hours may exceed 99.
 func appendDuration(buf []byte, us int64) []byte {
-	u := uint64(us)
-	if us < 0 {
-		u = -u
-	}
-	hours := u / MicrosPerHour
-	if hours < 10 {
-		buf = append(buf, '0')
-	}
-	buf = append(strconv.AppendUint(buf, hours, 10), ':')
+	u := uint64(max(us, -us)) // right for the least number too
+	buf = append(strconv.AppendUint(buf, u/MicrosPerHour, 10), ':')
 	buf = append(pad2(buf, int(u/MicrosPerMinute%60)), ':')
 	return appendFraction(pad2(buf, int(u/MicrosPerSecond%60)), int(u%MicrosPerSecond))
 }
@@ -120,12 +116,6 @@ func appendSQLInterval(buf []byte, iv Interval) []byte {
 		buf = append(strconv.AppendInt(buf, m/12, 10), '-')
 		buf = strconv.AppendInt(buf, m%12, 10)
 	}
-	clock := func() {
-		u := uint64(abs(iv.Micros)) // right for the least number too
-		buf = append(strconv.AppendUint(buf, u/MicrosPerHour, 10), ':')
-		buf = append(pad2(buf, int(u/MicrosPerMinute%60)), ':')
-		buf = appendFraction(pad2(buf, int(u/MicrosPerSecond%60)), int(u%MicrosPerSecond))
-	}
 	switch {
 	case signed:
 		years()
@@ -133,17 +123,15 @@ func appendSQLInterval(buf []byte, iv Interval) []byte {
 		sign(int64(iv.Days))
 		buf = append(strconv.AppendInt(buf, abs(int64(iv.Days)), 10), ' ')
 		sign(iv.Micros)
-		clock()
 	case iv.Months != 0:
 		years()
+		return buf
 	case iv.Days != 0:
 		buf = append(strconv.AppendInt(buf, int64(iv.Days), 10), ' ')
-		clock()
 	default:
 		sign(iv.Micros)
-		clock()
 	}
-	return buf
+	return appendDuration(buf, iv.Micros)
 }
 
 // appendVerboseInterval prints "@ 1 year 2 mons 3 days 4 hours ago".

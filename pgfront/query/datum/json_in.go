@@ -175,10 +175,7 @@ func (p *jsonParser) number() (*JSON, error) {
 // validNumber checks JSON's grammar: no leading zero, no bare point.
 func validNumber(s string) bool {
 	digits := func() int {
-		n := 0
-		for n < len(s) && isDigit(s[n]) {
-			n++
-		}
+		n := span(s, 0, isDigit)
 		s = s[n:]
 		return n
 	}
@@ -196,10 +193,7 @@ func validNumber(s string) bool {
 		}
 	}
 	if s != "" && (s[0] == 'e' || s[0] == 'E') {
-		s = s[1:]
-		if s != "" && (s[0] == '+' || s[0] == '-') {
-			s = s[1:]
-		}
+		s = s[skipSign(s, 1):]
 		if digits() == 0 {
 			return false
 		}
@@ -402,11 +396,9 @@ func (p *jsonParser) surrogate() error {
 }
 
 func (p *jsonParser) unicode() (rune, error) {
-	if p.pos+4 > len(p.text) {
-		return 0, p.fail("\"\\u\" must be followed by four hexadecimal digits.")
-	}
-	n, err := strconv.ParseUint(p.text[p.pos:p.pos+4], 16, 32)
-	if err != nil {
+	digits := p.text[p.pos:min(p.pos+4, len(p.text))]
+	n, err := strconv.ParseUint(digits, 16, 32)
+	if err != nil || len(digits) < 4 {
 		return 0, p.fail("\"\\u\" must be followed by four hexadecimal digits.")
 	}
 	p.pos += 4

@@ -1,15 +1,15 @@
 package datum
 
-import "strings"
+import (
+	"strconv"
+	"strings"
+)
 
 // AppendJSON prints a jsonb: a space after commas and colons.
 func AppendJSON(buf []byte, j *JSON) []byte {
 	switch j.Kind {
 	case JSONBool:
-		if j.Bool {
-			return append(buf, "true"...)
-		}
-		return append(buf, "false"...)
+		return strconv.AppendBool(buf, j.Bool)
 	case JSONNumber:
 		return appendNumeric(buf, j.Number)
 	case JSONString:

@@ -1,6 +1,7 @@
 package datum
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/apd/v3"
@@ -152,17 +153,16 @@ func (p *pathParser) or() (*PathNode, error) {
 		return nil, pgerror.Newf(pgerrcode.StatementTooComplex, "stack depth limit exceeded")
 	}
 	defer func() { p.depth-- }()
-	n, err := p.and()
-	for err == nil && p.mark("||") {
-		n, err = p.both(PathOr, "||", p.and, n, true)
-	}
-	return n, err
+	return p.chain(PathOr, p.and, "||")
 }
 
-func (p *pathParser) and() (*PathNode, error) {
-	n, err := p.comparison()
-	for err == nil && p.mark("&&") {
-		n, err = p.both(PathAnd, "&&", p.comparison, n, true)
+func (p *pathParser) and() (*PathNode, error) { return p.chain(PathAnd, p.comparison, "&&") }
+
+// chain reads operands with operators of one priority between them, which bind to the left.
+func (p *pathParser) chain(kind PathKind, operand func() (*PathNode, error), operators ...string) (*PathNode, error) {
+	n, err := operand()
+	for err == nil && p.peek().kind == pathMark && slices.Contains(operators, p.peek().text) {
+		n, err = p.both(kind, p.next().text, operand, n, kind != PathBinary)
 	}
 	return n, err
 }
@@ -197,10 +197,10 @@ func (p *pathParser) startsWith(n *PathNode) (*PathNode, error) {
 	switch t := p.peek(); t.kind {
 	case pathString:
 		p.next()
-		return &PathNode{Kind: PathStarts, Args: []*PathNode{n, {Kind: PathLiteral, Literal: &JSON{Kind: JSONString, Text: t.text}}}}, nil
+		return &PathNode{Kind: PathStarts, Text: "starts with", Args: []*PathNode{n, {Kind: PathLiteral, Literal: &JSON{Kind: JSONString, Text: t.text}}}}, nil
 	case pathVar:
 		p.next()
-		return &PathNode{Kind: PathStarts, Args: []*PathNode{n, {Kind: PathVariable, Text: t.text}}}, nil
+		return &PathNode{Kind: PathStarts, Text: "starts with", Args: []*PathNode{n, {Kind: PathVariable, Text: t.text}}}, nil
 	}
 	return nil, p.unexpected()
 }
@@ -236,20 +236,7 @@ func (p *pathParser) likeRegex(n *PathNode) (*PathNode, error) {
 	return out, nil
 }
 
-func (p *pathParser) sum() (*PathNode, error) {
-	n, err := p.product()
-	for err == nil {
-		switch {
-		case p.mark("+"):
-			n, err = p.both(PathBinary, "+", p.product, n, false)
-		case p.mark("-"):
-			n, err = p.both(PathBinary, "-", p.product, n, false)
-		default:
-			return n, nil
-		}
-	}
-	return n, err
-}
+func (p *pathParser) sum() (*PathNode, error) { return p.chain(PathBinary, p.product, "+", "-") }
 
 func (p *pathParser) product() (*PathNode, error) {
 	n, err := p.unary()
@@ -481,14 +468,11 @@ func (p *pathParser) level() (int, error) {
 		return -1, nil
 	}
 	t := p.peek()
-	if t.kind != pathNumber || strings.Trim(t.text, "0123456789") != "" || len(t.text) > 9 {
+	n, ok := smallInt(t.text)
+	if t.kind != pathNumber || !ok {
 		return 0, p.unexpected()
 	}
 	p.next()
-	n := 0
-	for _, c := range t.text {
-		n = n*10 + int(c-'0')
-	}
 	return n, nil
 }
 

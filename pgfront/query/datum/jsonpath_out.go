@@ -85,16 +85,10 @@ func (n *PathNode) write(b *strings.Builder, brackets bool) {
 			b.WriteString(n.Text)
 			operand(n.Args[0])
 		})
-	case PathBinary, PathCompare, PathAnd, PathOr:
+	case PathBinary, PathCompare, PathAnd, PathOr, PathStarts:
 		enclosed(func() {
 			operand(n.Args[0])
-			b.WriteString(" " + map[PathKind]string{PathAnd: "&&", PathOr: "||"}[n.Kind] + map[bool]string{true: n.Text}[n.Kind == PathBinary || n.Kind == PathCompare] + " ")
-			operand(n.Args[1])
-		})
-	case PathStarts:
-		enclosed(func() {
-			operand(n.Args[0])
-			b.WriteString(" starts with ")
+			b.WriteString(" " + n.Text + " ")
 			operand(n.Args[1])
 		})
 	case PathRegex:

@@ -62,15 +62,12 @@ func scanPathToken(s string) (pathToken, string, error) {
 		text, rest, err := scanPathString(s[1:])
 		return pathToken{pathVar, text}, rest, err
 	case c == '$' && len(s) > 1 && isPathWord(s[1]):
-		n := 1
-		for n < len(s) && isPathWord(s[n]) && s[n] != '\\' {
-			n++
-		}
+		n := span(s, 1, func(c byte) bool { return isPathWord(c) && c != '\\' })
 		return pathToken{pathVar, s[1:n]}, s[n:], nil
 	case isDigit(c) || c == '.' && len(s) > 1 && isDigit(s[1]):
 		return scanPathNumber(s)
 	case isPathWord(c):
-		text, rest, err := scanPathWord(s)
+		text, rest, err := scanPathText(s, isPathWord)
 		return pathToken{pathWord, text}, rest, err
 	}
 	for _, m := range pathMarks {
@@ -82,25 +79,13 @@ func scanPathToken(s string) (pathToken, string, error) {
 }
 
 func scanPathNumber(s string) (pathToken, string, error) {
-	n := 0
-	digits := func() {
-		for n < len(s) && isDigit(s[n]) {
-			n++
-		}
-	}
-	digits()
+	n := span(s, 0, isDigit)
 	if n < len(s) && s[n] == '.' {
-		n++
-		digits()
+		n = span(s, n+1, isDigit)
 	}
 	if n < len(s) && s[n]|0x20 == 'e' {
-		m := n + 1
-		if m < len(s) && (s[m] == '+' || s[m] == '-') {
-			m++
-		}
-		if m < len(s) && isDigit(s[m]) {
-			n = m
-			digits()
+		if exponent := skipSign(s, n+1); exponent < len(s) && isDigit(s[exponent]) {
+			n = span(s, exponent, isDigit)
 		}
 	}
 	if n > 1 && s[0] == '0' && isDigit(s[1]) {
@@ -114,10 +99,10 @@ func scanPathNumber(s string) (pathToken, string, error) {
 
 func isPathWord(c byte) bool { return isLetter(c) || isDigit(c) || c == '_' || c == '\\' || c >= 0x80 }
 
-// scanPathWord reads a name without quotes; it may have the escapes of a string.
-func scanPathWord(s string) (text, rest string, err error) {
+// scanPathText reads the bytes that are in a set, with their escapes: a name, or the inside of a string.
+func scanPathText(s string, in func(byte) bool) (text, rest string, err error) {
 	var b []byte
-	for s != "" && isPathWord(s[0]) {
+	for s != "" && in(s[0]) {
 		if s[0] != '\\' {
 			b, s = append(b, s[0]), s[1:]
 		} else if b, s, err = appendPathEscape(b, s[1:]); err != nil {
@@ -128,18 +113,14 @@ func scanPathWord(s string) (text, rest string, err error) {
 }
 
 func scanPathString(s string) (text, rest string, err error) {
-	var b []byte
-	for s = s[1:]; s != "" && s[0] != '"'; {
-		if s[0] != '\\' {
-			b, s = append(b, s[0]), s[1:]
-		} else if b, s, err = appendPathEscape(b, s[1:]); err != nil {
-			return "", "", err
-		}
+	text, rest, err = scanPathText(s[1:], func(c byte) bool { return c != '"' })
+	if err != nil {
+		return "", "", err
 	}
-	if s == "" {
+	if rest == "" {
 		return "", "", pgerror.Newf(pgerrcode.SyntaxError, "unterminated quoted string at end of jsonpath input")
 	}
-	return string(b), s[1:], nil
+	return text, rest[1:], nil
 }
 
 // appendPathEscape reads what follows a backslash: \u and \x with a code point, a letter of

@@ -23,9 +23,7 @@ const (
 	minSigDigits     = 16
 )
 
-var (
-	bigTen = apd.NewBigInt(10)
-)
+var bigTen = apd.NewBigInt(10)
 
 // NumericFromInt makes a numeric of scale 0.
 func NumericFromInt(n int64) *apd.Decimal { return apd.New(n, 0) }
@@ -182,6 +180,7 @@ func RoundNumeric(d *apd.Decimal, scale int) *apd.Decimal { return rescale(d, sc
 // TruncNumeric cuts to scale digits after the point.
 func TruncNumeric(d *apd.Decimal, scale int) *apd.Decimal { return rescale(d, scale, false) }
 
+// rescale also takes a d with a positive exponent, as apd's results may have.
 func rescale(d *apd.Decimal, scale int, round bool) *apd.Decimal {
 	if d.Form != apd.Finite {
 		return d

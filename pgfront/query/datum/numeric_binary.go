@@ -89,9 +89,6 @@ func parseNumericBinary(data []byte) (*apd.Decimal, error) {
 }
 
 func parseAnyNumericBinary(data []byte) (*apd.Decimal, error) {
-	bad := func() (*apd.Decimal, error) {
-		return nil, pgerror.Newf(pgerrcode.InvalidBinaryRepresentation, "invalid external \"numeric\" value")
-	}
 	if len(data) < 8 {
 		return nil, insufficientData()
 	}
@@ -114,7 +111,7 @@ func parseAnyNumericBinary(data []byte) (*apd.Decimal, error) {
 		return nil, pgerror.Newf(pgerrcode.InvalidBinaryRepresentation, "invalid scale in external \"numeric\" value")
 	}
 	if len(data) != 8+2*count {
-		return bad()
+		return nil, pgerror.Newf(pgerrcode.InvalidBinaryRepresentation, "invalid external \"numeric\" value")
 	}
 	coeff, base := new(big.Int), big.NewInt(10000)
 	for i := range count {
@@ -127,10 +124,6 @@ func parseAnyNumericBinary(data []byte) (*apd.Decimal, error) {
 	d := &apd.Decimal{Negative: sign == numericNegative}
 	d.Coeff.SetMathBigInt(coeff)
 	// The digits stand for coeff * 10000^(weight+1-count).
-	if shift := 4 * (weight + 1 - count); shift > 0 {
-		d.Coeff.Mul(&d.Coeff, pow10(shift))
-	} else {
-		d.Exponent = int32(shift)
-	}
+	d.Exponent = int32(4 * (weight + 1 - count))
 	return TruncNumeric(d, scale), nil
 }

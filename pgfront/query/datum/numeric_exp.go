@@ -1,7 +1,9 @@
 package datum
 
 import (
+	"cmp"
 	"math"
+	"slices"
 
 	"github.com/cockroachdb/apd/v3"
 	"github.com/jackc/pgerrcode"
@@ -18,16 +20,8 @@ const (
 	log10OfE       = 0.434294481903252
 )
 
-func overflow() error {
-	return pgerror.Newf(pgerrcode.NumericValueOutOfRange, "value overflows numeric format")
-}
-
-func clampDisplay(scale int, least ...int) int {
-	for _, l := range least {
-		scale = max(scale, l)
-	}
-	return min(max(scale, 0), maxDisplayScale)
-}
+// clampDisplay returns the largest of some scales, within the limits of a display scale.
+func clampDisplay(scales ...int) int { return min(max(slices.Max(scales), 0), maxDisplayScale) }
 
 func toFloat(d *apd.Decimal) float64 {
 	f, ok := FloatFromNumeric(d)
@@ -56,7 +50,7 @@ func expScaled(d *apd.Decimal, scale int) (*apd.Decimal, error) {
 	f := toFloat(d)
 	if math.Abs(f) >= 3*maxResultScale {
 		if f > 0 {
-			return nil, overflow()
+			return nil, errNumericOverflow()
 		}
 		return RoundNumeric(new(apd.Decimal), scale), nil
 	}
@@ -66,18 +60,9 @@ func expScaled(d *apd.Decimal, scale int) (*apd.Decimal, error) {
 	out := new(apd.Decimal)
 	ctx := apd.BaseContext.WithPrecision(uint32(max(scale+int(f*log10OfE), 0) + guardDigits))
 	if _, err := ctx.Exp(out, d); err != nil {
-		return nil, overflow()
+		return nil, errNumericOverflow()
 	}
-	return RoundNumeric(plainExponent(out), scale), nil
-}
-
-// plainExponent brings a result of apd to an exponent of at most 0.
-func plainExponent(d *apd.Decimal) *apd.Decimal {
-	if d.Exponent > 0 {
-		d.Coeff.Mul(&d.Coeff, pow10(int(d.Exponent)))
-		d.Exponent = 0
-	}
-	return d
+	return RoundNumeric(out, scale), nil
 }
 
 func logarithmDomain(d *apd.Decimal) error {
@@ -118,7 +103,7 @@ func lnScaled(d *apd.Decimal, scale int) *apd.Decimal {
 	if _, err := ctx.Ln(out, d); err != nil {
 		panic(err) // a positive finite number has a logarithm
 	}
-	return RoundNumeric(plainExponent(out), scale)
+	return RoundNumeric(out, scale)
 }
 
 // lnWeight estimates the decimal weight of ln(d).
@@ -167,14 +152,11 @@ func LogNumeric(base, d *apd.Decimal) (*apd.Decimal, error) {
 	if isNaN(base) || isNaN(d) {
 		return nan(), nil
 	}
-	for _, refuse := range []bool{base.Negative || d.Negative, base.IsZero() || d.IsZero()} {
-		if !refuse {
-			continue
-		}
-		if err := logarithmDomain(base); err != nil && (base.Negative || !d.Negative) {
-			return nil, err
-		}
+	if d.Negative { // is reported before a base of zero
 		return nil, logarithmDomain(d)
+	}
+	if err := cmp.Or(logarithmDomain(base), logarithmDomain(d)); err != nil {
+		return nil, err
 	}
 	switch {
 	case base.Form == apd.Infinite && d.Form == apd.Infinite:
@@ -232,8 +214,7 @@ func infinitePower(a, b *apd.Decimal) *apd.Decimal {
 	case a.IsZero():
 		return zero
 	case b.Form == apd.Infinite:
-		size := new(apd.Decimal).Set(a)
-		size.Negative = false
+		size := new(apd.Decimal).Abs(a)
 		if a.Form == apd.Finite && size.Cmp(one) == 0 {
 			return one
 		}
@@ -256,10 +237,7 @@ func intPower(a *apd.Decimal, n, scale int) (*apd.Decimal, error) {
 		return RoundNumeric(apd.New(1, 0), scale), nil
 	case n == 1:
 		return RoundNumeric(a, scale), nil
-	case n == -1:
-		if a.IsZero() {
-			return nil, errDivisionByZero()
-		}
+	case n == -1: // PowerNumeric has refused a zero
 		return quotient(apd.New(1, 0), a, scale, true), nil
 	case n == 2:
 		return RoundNumeric(MulNumeric(a, a), scale), nil
@@ -269,7 +247,7 @@ func intPower(a *apd.Decimal, n, scale int) (*apd.Decimal, error) {
 	digits, power := leadingDigits(a, 4)
 	weight := float64(n) * (math.Log10(digits) + float64(power))
 	if weight > 3*math.MaxInt16*4 {
-		return nil, overflow()
+		return nil, errNumericOverflow()
 	}
 	if weight+1 < float64(-scale) || weight+1 < -maxDisplayScale {
 		return RoundNumeric(new(apd.Decimal), scale), nil
@@ -279,24 +257,24 @@ func intPower(a *apd.Decimal, n, scale int) (*apd.Decimal, error) {
 	for k := uint(max(n, -n)); k > 0; k >>= 1 {
 		if k&1 == 1 {
 			if _, err := ctx.Mul(product, product, square); err != nil {
-				return nil, overflow()
+				return nil, errNumericOverflow()
 			}
 		}
 		if k > 1 {
 			if _, err := ctx.Mul(square, square, square); err != nil {
-				return nil, overflow()
+				return nil, errNumericOverflow()
 			}
 		}
 	}
 	if n < 0 {
 		if _, err := ctx.Quo(product, apd.New(1, 0), product); err != nil {
-			return nil, overflow()
+			return nil, errNumericOverflow()
 		}
 	}
 	if product.NumDigits()+int64(product.Exponent) > maxNumericWeight {
-		return nil, overflow()
+		return nil, errNumericOverflow()
 	}
-	return RoundNumeric(plainExponent(product), scale), nil
+	return RoundNumeric(product, scale), nil
 }
 
 // realPower is exp(b * ln(a)).
@@ -304,13 +282,12 @@ func realPower(a, b *apd.Decimal) (*apd.Decimal, error) {
 	if a.IsZero() {
 		return RoundNumeric(a, minSigDigits), nil
 	}
-	base := new(apd.Decimal).Set(a)
-	base.Negative = false
+	base := new(apd.Decimal).Abs(a)
 	ln := lnScaled(base, max(8-lnWeight(base), 0))
 	val := toFloat(MulNumeric(ln, b))
 	if math.Abs(val) > 3.01*maxResultScale {
 		if val > 0 {
-			return nil, overflow()
+			return nil, errNumericOverflow()
 		}
 		return RoundNumeric(new(apd.Decimal), maxDisplayScale), nil
 	}

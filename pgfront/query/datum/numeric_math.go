@@ -76,35 +76,27 @@ func MulNumeric(a, b *apd.Decimal) *apd.Decimal {
 }
 
 // DivNumeric returns a/b with the scale that PostgreSQL chooses.
-func DivNumeric(a, b *apd.Decimal) (*apd.Decimal, error) {
-	if out, err, done := specialDiv(a, b); done {
-		return out, err
-	}
-	return quotient(a, b, divScale(a, b), true), nil
-}
+func DivNumeric(a, b *apd.Decimal) (*apd.Decimal, error) { return divide(a, b, false) }
 
 // DivTruncNumeric is div(a, b): the quotient cut to an integer.
-func DivTruncNumeric(a, b *apd.Decimal) (*apd.Decimal, error) {
-	if out, err, done := specialDiv(a, b); done {
-		return out, err
-	}
-	return quotient(a, b, 0, false), nil
-}
+func DivTruncNumeric(a, b *apd.Decimal) (*apd.Decimal, error) { return divide(a, b, true) }
 
-func specialDiv(a, b *apd.Decimal) (*apd.Decimal, error, bool) {
+func divide(a, b *apd.Decimal, whole bool) (*apd.Decimal, error) {
 	switch {
 	case isNaN(a) || isNaN(b):
-		return nan(), nil, true
+		return nan(), nil
 	case a.Form == apd.Infinite && b.Form == apd.Infinite:
-		return nan(), nil, true
+		return nan(), nil
 	case b.IsZero():
-		return nil, errDivisionByZero(), true
+		return nil, errDivisionByZero()
 	case a.Form == apd.Infinite:
-		return &apd.Decimal{Form: apd.Infinite, Negative: a.Negative != b.Negative}, nil, true
+		return &apd.Decimal{Form: apd.Infinite, Negative: a.Negative != b.Negative}, nil
 	case b.Form == apd.Infinite:
-		return new(apd.Decimal), nil, true
+		return new(apd.Decimal), nil
+	case whole:
+		return quotient(a, b, 0, false), nil
 	}
-	return nil, nil, false
+	return quotient(a, b, divScale(a, b), true), nil
 }
 
 func quotient(a, b *apd.Decimal, scale int, round bool) *apd.Decimal {
@@ -167,15 +159,12 @@ func ModNumeric(a, b *apd.Decimal) (*apd.Decimal, error) {
 	switch {
 	case isNaN(a) || isNaN(b):
 		return nan(), nil
+	case b.IsZero():
+		return nil, errDivisionByZero()
 	case a.Form == apd.Infinite:
-		if b.IsZero() {
-			return nil, errDivisionByZero()
-		}
 		return nan(), nil
 	case b.Form == apd.Infinite:
 		return a, nil
-	case b.IsZero():
-		return nil, errDivisionByZero()
 	}
 	scale := max(Scale(a), Scale(b))
 	x, y := rescale(a, scale, false), rescale(b, scale, false)
@@ -216,13 +205,8 @@ func SqrtNumeric(d *apd.Decimal) (*apd.Decimal, error) {
 	case d.Form == apd.Infinite:
 		return d, nil
 	}
-	weight := numericWeight(d)
-	sweight := (weight+1)*4/2 - 1
-	if weight < 0 {
-		sweight = weight*4/2 + 1
-	}
-	scale := min(max(minSigDigits-sweight, Scale(d), 0), maxDisplayScale)
-	return SqrtScaled(d, scale)
+	rootWeight := 2*numericWeight(d) + 1 // in decimal digits
+	return SqrtScaled(d, clampDisplay(minSigDigits-rootWeight, Scale(d)))
 }
 
 // SqrtScaled returns the square root with so many digits after the point.

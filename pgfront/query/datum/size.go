@@ -1,11 +1,9 @@
 package datum
 
-import "github.com/walle-log/walle/pgfront/query/pgdata"
-
 // Size is how many bytes PostgreSQL would take for a value in memory, a header of 4 bytes included where the
 // length varies. ok is false for records.
 func Size(typ OID, v Value) (n int, ok bool) {
-	t := pgdata.Load().TypeByOID(uint32(typ))
+	t := TypeInfo(typ)
 	switch {
 	case t != nil && t.Len > 0:
 		return int(t.Len), true
@@ -42,7 +40,7 @@ func numericSize(v Value) int {
 func arraySize(a *Array) (n int, ok bool) {
 	header, nulls := 16+8*len(a.Dims), false
 	alignment := 1
-	if t := pgdata.Load().TypeByOID(uint32(a.Elem)); t != nil {
+	if t := TypeInfo(a.Elem); t != nil {
 		alignment = map[byte]int{'c': 1, 's': 2, 'i': 4, 'd': 8}[t.Align]
 	}
 	for _, e := range a.Elems {

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
 // ValidText checks that data may be a text in UTF-8.
@@ -34,8 +33,6 @@ func CutText(data []byte) (text, rest []byte, err error) {
 	switch {
 	case len(rest) == 0:
 		return text, nil, nil
-	case rest[0] == 0:
-		return text, nil, pgerror.Newf(pgerrcode.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\": 0x00")
 	case len(rest) < announced(rest[0]):
 		return text, rest, nil
 	}
@@ -76,16 +73,8 @@ func announced(c byte) int {
 
 // invalidUTF8 names the bytes that the first one announces, as PostgreSQL does.
 func invalidUTF8(data []byte) error {
-	var b strings.Builder
-	for i := range min(announced(data[0]), len(data)) {
-		if i > 0 {
-			b.WriteByte(' ')
-		}
-		b.WriteString("0x")
-		b.WriteByte(hexDigits[data[i]>>4])
-		b.WriteByte(hexDigits[data[i]&15])
-	}
-	return pgerror.Newf(pgerrcode.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\": %s", b.String())
+	character := data[:min(announced(data[0]), len(data))]
+	return pgerror.Newf(pgerrcode.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\": %s", byteSequence(character))
 }
 
 // ParseText is the input function of a type.
@@ -157,12 +146,12 @@ func (c *Codec) parseOther(typ OID, s string) (Value, error) {
 	case VoidOID:
 		return String(""), nil
 	}
-	t := pgdata.Load().TypeByOID(uint32(typ))
+	t := TypeInfo(typ)
 	switch {
 	case IsReg(typ):
 		return c.parseReg(typ, s)
 	case t != nil && t.IsArray():
-		return c.parseArray(OID(t.Elem), t, s)
+		return c.parseArray(OID(t.Elem), s)
 	case t != nil && t.Kind == 'p':
 		return Null, pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot accept a value of type %s", TypeName(typ))
 	}
@@ -194,7 +183,6 @@ func CutName(s string, n int) string {
 	return s[:n]
 }
 
-// parseChar reads the one byte of type "char", which may be written in octal.
 // ParseChar reads a "char": a byte, or \\ and its three octal digits.
 func ParseChar(s string) Value {
 	if len(s) == 4 && s[0] == '\\' {
@@ -206,24 +194,10 @@ func ParseChar(s string) Value {
 }
 
 func parseBool(s string) (Value, error) {
-	t := strings.ToLower(strings.TrimSpace(s))
-	if t == "" {
-		return Null, invalidSyntax("boolean", s)
-	}
-	for _, word := range []string{"true", "yes", "1"} {
-		if strings.HasPrefix(word, t) {
-			return Bool(true), nil
-		}
-	}
-	for _, word := range []string{"false", "no", "0"} {
-		if strings.HasPrefix(word, t) {
-			return Bool(false), nil
-		}
-	}
-	switch t {
-	case "on":
+	switch strings.ToLower(strings.TrimSpace(s)) {
+	case "t", "tr", "tru", "true", "y", "ye", "yes", "on", "1":
 		return Bool(true), nil
-	case "of", "off":
+	case "f", "fa", "fal", "fals", "false", "n", "no", "of", "off", "0":
 		return Bool(false), nil
 	}
 	return Null, invalidSyntax("boolean", s)
@@ -251,45 +225,24 @@ func ParseInt(typ OID, s string) (Value, error) {
 		bits, name = 32, "integer"
 	}
 	t := trimSpace(s)
-	if digits := strings.TrimLeft(t, "+-"); len(t)-len(digits) > 1 || digits == "" || strings.Trim(digits, "0123456789") != "" {
-		if leadingOverflow(t, bits) {
-			return Null, outOfRange(name, s)
-		}
-		return Null, invalidSyntax(name, s)
-	}
-	n, err := strconv.ParseInt(t, 10, bits)
-	if err != nil {
+	end := span(t, skipSign(t, 0), isDigit)
+	n, err := strconv.ParseInt(t[:end], 10, bits)
+	switch {
+	case err == nil && end == len(t):
+		return Int(n), nil
+	case errors.Is(err, strconv.ErrRange): // PostgreSQL sees too many digits before it sees that the rest is no number
 		return Null, outOfRange(name, s)
 	}
-	return Int(n), nil
-}
-
-// leadingOverflow says whether the digits that a text begins with are too many already:
-// PostgreSQL sees that before it sees that the rest is no number.
-func leadingOverflow(s string, bits int) bool {
-	n := 0
-	if s != "" && (s[0] == '-' || s[0] == '+') {
-		n = 1
-	}
-	for n < len(s) && isDigit(s[n]) {
-		n++
-	}
-	_, err := strconv.ParseInt(s[:n], 10, bits)
-	var syntax *strconv.NumError
-	return errors.As(err, &syntax) && syntax.Err == strconv.ErrRange
+	return Null, invalidSyntax(name, s)
 }
 
 func parseOID(typ OID, s string) (Value, error) {
-	name := TypeName(typ)
 	n, err := strconv.ParseInt(trimSpace(s), 10, 64)
-	if err != nil {
-		if ne, ok := err.(*strconv.NumError); ok && ne.Err == strconv.ErrRange {
-			return Null, outOfRange(name, s)
-		}
-		return Null, invalidSyntax(name, s)
-	}
-	if n < math.MinInt32 || n > math.MaxUint32 {
-		return Null, outOfRange(name, s)
+	switch {
+	case errors.Is(err, strconv.ErrSyntax):
+		return Null, invalidSyntax(TypeName(typ), s)
+	case err != nil || n < math.MinInt32 || n > math.MaxUint32:
+		return Null, outOfRange(TypeName(typ), s)
 	}
 	return Int(int64(uint32(n))), nil
 }
@@ -305,13 +258,10 @@ func ParseFloat(typ OID, s string) (Value, error) {
 		return Null, invalidSyntax(name, s)
 	}
 	f, err := strconv.ParseFloat(t, bits)
-	if err != nil {
-		if math.IsInf(f, 0) {
-			return Null, pgerror.Newf(pgerrcode.NumericValueOutOfRange, "\"%s\" is out of range for type %s", t, name)
-		}
+	if errors.Is(err, strconv.ErrSyntax) {
 		return Null, invalidSyntax(name, s)
 	}
-	if f == 0 && strings.ContainsAny(mantissa(t), "123456789") {
+	if underflow := f == 0 && strings.ContainsAny(mantissa(t), "123456789"); err != nil || underflow {
 		return Null, pgerror.Newf(pgerrcode.NumericValueOutOfRange, "\"%s\" is out of range for type %s", t, name)
 	}
 	return Float(f), nil

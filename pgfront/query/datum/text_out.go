@@ -5,8 +5,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-
-	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
 // AppendText appends the text form of v, which must not be null, to buf.
@@ -17,10 +15,7 @@ func (c *Codec) AppendText(buf []byte, typ OID, v Value) []byte {
 	case KindString:
 		return c.appendStringText(buf, typ, v.Str())
 	case KindTime:
-		if typ == TimestamptzOID {
-			return c.appendTimestamptz(buf, v.num)
-		}
-		return c.style.appendTimeText(buf, typ, v.num)
+		return c.appendTimeText(buf, typ, v.num)
 	case KindBool:
 		if v.num != 0 {
 			return append(buf, 't')
@@ -103,16 +98,16 @@ func appendUUID(buf []byte, s string) []byte {
 	return buf
 }
 
-func (s Style) appendTimeText(buf []byte, typ OID, n int64) []byte {
+func (c *Codec) appendTimeText(buf []byte, typ OID, n int64) []byte {
 	switch typ {
 	case TimestampOID:
-		return s.appendTimestamp(buf, n)
+		return c.style.appendTimestamp(buf, n)
 	case DateOID:
-		return s.appendDate(buf, n)
+		return c.style.appendDate(buf, n)
 	case TimeOID:
 		return appendTime(buf, n)
 	}
-	return s.appendTimestamptz(buf, n)
+	return c.appendTimestamptz(buf, n)
 }
 
 // appendFloat prints the shortest form that reads back, or with extra_float_digits <= 0
@@ -129,46 +124,22 @@ func appendFloat(buf []byte, typ OID, f float64, extra int) []byte {
 		return append(buf, "Infinity"...)
 	case math.IsInf(f, -1):
 		return append(buf, "-Infinity"...)
+	case extra <= 0:
+		return strconv.AppendFloat(buf, f, 'g', max(digits+extra, 1), bits)
 	}
-	precision := -1
-	if extra <= 0 {
-		precision = max(digits+extra, 1)
-	}
-	return appendG(buf, f, precision, bits, digits)
-}
-
-// appendG prints as C's %g does: exponents have two digits at least, and are used below
-// 1e-4 and from 1e15 (1e6 for float4; with a given precision, from there).
-func appendG(buf []byte, f float64, precision, bits, digits int) []byte {
-	sci := strconv.FormatFloat(f, 'e', max(precision-1, -1), bits)
-	if precision < 0 && bits == 32 {
+	// As with C's %g, exponents have two digits at least, and are used below 1e-4 and from 1e15 (1e6 for float4).
+	sci := strconv.FormatFloat(f, 'e', -1, bits)
+	if bits == 32 {
 		sci = clearly(float32(f), sci)
 	}
-	i := strings.IndexByte(sci, 'e')
-	exp, err := strconv.Atoi(sci[i+1:])
+	exp, err := strconv.Atoi(sci[strings.IndexByte(sci, 'e')+1:])
 	if err != nil {
 		panic(err) // FormatFloat always writes an exponent
 	}
-	limit := digits
-	if precision > 0 {
-		limit = precision
+	if exp >= -4 && exp < digits {
+		return strconv.AppendFloat(buf, f, 'f', -1, bits)
 	}
-	if exp >= -4 && exp < limit {
-		places := -1
-		if precision > 0 {
-			places = max(precision-1-exp, 0)
-		}
-		text := strconv.FormatFloat(f, 'f', places, bits)
-		if precision > 0 && strings.Contains(text, ".") {
-			text = strings.TrimRight(strings.TrimRight(text, "0"), ".")
-		}
-		return append(buf, text...)
-	}
-	m := sci[:i]
-	if precision > 0 && strings.Contains(m, ".") {
-		m = strings.TrimRight(strings.TrimRight(m, "0"), ".")
-	}
-	return append(append(buf, m...), sci[i:]...)
+	return append(buf, sci...)
 }
 
 // clearly adds digits to the shortest text of f if that is half way to the next float: it is read as f
@@ -188,43 +159,31 @@ func clearly(f float32, text string) string {
 	}
 }
 
+// sqlTypeNames are the names that differ from those in pg_type.
+var sqlTypeNames = map[OID]string{
+	BoolOID:        "boolean",
+	CharOID:        `"char"`,
+	Int2OID:        "smallint",
+	Int4OID:        "integer",
+	Int8OID:        "bigint",
+	Float4OID:      "real",
+	Float8OID:      "double precision",
+	BPCharOID:      "character",
+	VarcharOID:     "character varying",
+	TimeOID:        "time without time zone",
+	TimetzOID:      "time with time zone",
+	TimestampOID:   "timestamp without time zone",
+	TimestamptzOID: "timestamp with time zone",
+	AnyOID:         `"any"`,
+	1562:           "bit varying",
+}
+
 // TypeName is format_type without a modifier: "integer", "timestamp with time zone" …
 func TypeName(typ OID) string {
-	switch typ {
-	case BoolOID:
-		return "boolean"
-	case CharOID:
-		return `"char"`
-	case Int2OID:
-		return "smallint"
-	case Int4OID:
-		return "integer"
-	case Int8OID:
-		return "bigint"
-	case Float4OID:
-		return "real"
-	case Float8OID:
-		return "double precision"
-	case BPCharOID:
-		return "character"
-	case VarcharOID:
-		return "character varying"
-	case TimeOID:
-		return "time without time zone"
-	case TimetzOID:
-		return "time with time zone"
-	case TimestampOID:
-		return "timestamp without time zone"
-	case TimestamptzOID:
-		return "timestamp with time zone"
-	case AnyOID:
-		return `"any"`
-	case 1560:
-		return "bit"
-	case 1562:
-		return "bit varying"
+	if name, ok := sqlTypeNames[typ]; ok {
+		return name
 	}
-	t := pgdata.Load().TypeByOID(uint32(typ))
+	t := TypeInfo(typ)
 	switch {
 	case t == nil:
 		return "???"

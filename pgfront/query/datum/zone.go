@@ -116,10 +116,7 @@ func scanOffset(s string) (seconds int, ok bool) {
 	if len(parts) > 3 {
 		return 0, false
 	}
-	for i, unit := range []int{3600, 60, 1} {
-		if i >= len(parts) {
-			break
-		}
+	for i, unit := range []int{3600, 60, 1}[:len(parts)] {
 		n, ok := smallInt(parts[i])
 		if i > 0 && parts[i] == "" { // "+1:"
 			n, ok = 0, true
@@ -136,17 +133,8 @@ func scanOffset(s string) (seconds int, ok bool) {
 }
 
 func smallInt(s string) (int, bool) {
-	if s == "" || len(s) > 9 {
-		return 0, false
-	}
-	n := 0
-	for i := range len(s) {
-		if s[i] < '0' || s[i] > '9' {
-			return 0, false
-		}
-		n = n*10 + int(s[i]-'0')
-	}
-	return n, true
+	n, err := strconv.ParseUint(s, 10, 32)
+	return int(n), err == nil && len(s) <= 9
 }
 
 // ZoneOffset returns the seconds east of UTC that hold in loc at a timestamptz.
@@ -160,10 +148,7 @@ func ZoneOffset(us int64, loc *time.Location) (seconds int, abbrev string) {
 
 // ToLocal turns a timestamptz into the wall clock of loc.
 func ToLocal(us int64, loc *time.Location) int64 {
-	if us == Infinity || us == NegInfinity {
-		return us
-	}
-	if loc == time.UTC {
+	if us == Infinity || us == NegInfinity || loc == time.UTC {
 		return us
 	}
 	off, _ := ZoneOffset(us, loc)

@@ -42,10 +42,7 @@ func posixName(text string) (name, rest string) {
 
 // posixOffset cuts off [+-]h[:m[:s]], of less than a week.
 func posixOffset(text string) (offset, rest string, ok bool) {
-	at := 0
-	if text != "" && (text[0] == '+' || text[0] == '-') {
-		at = 1
-	}
+	at := skipSign(text, 0)
 	for i, end := range []int{7 * 24, 60, 60} {
 		if i > 0 {
 			if at == len(text) || text[at] != ':' {

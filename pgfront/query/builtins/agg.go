@@ -251,54 +251,22 @@ func (a *numericVariance) Result(*Call) (Value, error) {
 	return numericValue(v, err)
 }
 
-// boolFold is bool_and and bool_or.
-type boolFold struct {
-	or  bool
-	any bool
-	all bool // the conjunction, or the disjunction if or
+// fold combines values with an operator: bool_and, bit_or and the like.
+type fold struct {
+	op     func(a, b Value) Value
+	result Value
 }
 
-func (a *boolFold) Add(_ *Call, v []Value) error {
-	switch {
-	case !a.any:
-		a.any, a.all = true, v[0].Bool()
-	case a.or:
-		a.all = a.all || v[0].Bool()
-	default:
-		a.all = a.all && v[0].Bool()
+func (a *fold) Add(_ *Call, v []Value) error {
+	if a.result.IsNull() {
+		a.result = v[0]
+	} else {
+		a.result = a.op(a.result, v[0])
 	}
 	return nil
 }
 
-func (a *boolFold) Result(*Call) (Value, error) {
-	if !a.any {
-		return Value{}, nil
-	}
-	return datum.Bool(a.all), nil
-}
-
-// bitFold is bit_and, bit_or and bit_xor.
-type bitFold struct {
-	op  func(a, b int64) int64
-	any bool
-	n   int64
-}
-
-func (a *bitFold) Add(_ *Call, v []Value) error {
-	if !a.any {
-		a.any, a.n = true, v[0].Int()
-		return nil
-	}
-	a.n = a.op(a.n, v[0].Int())
-	return nil
-}
-
-func (a *bitFold) Result(*Call) (Value, error) {
-	if !a.any {
-		return Value{}, nil
-	}
-	return datum.Int(a.n), nil
-}
+func (a *fold) Result(*Call) (Value, error) { return a.result, nil }
 
 // stringAgg is string_agg of text and bytea.
 type stringAgg struct {
@@ -460,13 +428,17 @@ func spreadAggregates(def func(string, func([]OID, OID) Aggregator)) {
 }
 
 func foldAggregates(def func(string, func([]OID, OID) Aggregator)) {
-	def("bool_and(bool)", func([]OID, OID) Aggregator { return &boolFold{} })
-	def("every(bool)", func([]OID, OID) Aggregator { return &boolFold{} })
-	def("bool_or(bool)", func([]OID, OID) Aggregator { return &boolFold{or: true} })
+	defFold := func(signature string, op func(a, b Value) Value) {
+		def(signature, func([]OID, OID) Aggregator { return &fold{op: op} })
+	}
+	and := func(a, b Value) Value { return datum.Bool(a.Bool() && b.Bool()) }
+	defFold("bool_and(bool)", and)
+	defFold("every(bool)", and)
+	defFold("bool_or(bool)", func(a, b Value) Value { return datum.Bool(a.Bool() || b.Bool()) })
 	for _, t := range []string{"int2", "int4", "int8"} {
-		def("bit_and("+t+")", func([]OID, OID) Aggregator { return &bitFold{op: func(a, b int64) int64 { return a & b }} })
-		def("bit_or("+t+")", func([]OID, OID) Aggregator { return &bitFold{op: func(a, b int64) int64 { return a | b }} })
-		def("bit_xor("+t+")", func([]OID, OID) Aggregator { return &bitFold{op: func(a, b int64) int64 { return a ^ b }} })
+		defFold("bit_and("+t+")", func(a, b Value) Value { return datum.Int(a.Int() & b.Int()) })
+		defFold("bit_or("+t+")", func(a, b Value) Value { return datum.Int(a.Int() | b.Int()) })
+		defFold("bit_xor("+t+")", func(a, b Value) Value { return datum.Int(a.Int() ^ b.Int()) })
 	}
 }
 
@@ -476,8 +448,8 @@ func collectAggregates(m map[string]aggDef) {
 	m["string_agg(bytea,bytea)"] = m["string_agg(text,text)"]
 	m["array_agg(anynonarray)"] = aggDef{make: func(types []OID, _ OID) Aggregator { return &arrayAgg{elem: types[0]} }}
 	m["array_agg(anyarray)"] = aggDef{make: func(types []OID, _ OID) Aggregator { return &arrayStack{elem: datum.ElemType(types[0])} }}
-	for _, t := range []string{"json", "jsonb"} {
-		m[t+"_agg(anyelement)"] = aggDef{make: func(_ []OID, result OID) Aggregator { return newJSONAgg(result) }}
-		m[t+"_object_agg(any,any)"] = aggDef{make: func(_ []OID, result OID) Aggregator { return newJSONObjectAgg(result) }}
-	}
+	m["json_agg(anyelement)"] = aggDef{make: func([]OID, OID) Aggregator { return &jsonAgg{} }}
+	m["jsonb_agg(anyelement)"] = aggDef{make: func([]OID, OID) Aggregator { return &jsonbAgg{} }}
+	m["json_object_agg(any,any)"] = aggDef{make: func([]OID, OID) Aggregator { return &jsonObjectAgg{} }}
+	m["jsonb_object_agg(any,any)"] = aggDef{make: func([]OID, OID) Aggregator { return &jsonbObjectAgg{} }}
 }

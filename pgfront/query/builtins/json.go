@@ -210,8 +210,7 @@ func array(elems []*datum.JSON) *datum.JSON { return &datum.JSON{Kind: datum.JSO
 func jsonConcat(_ *Call, a, b Value) (Value, error) {
 	x, y := a.JSON(), b.JSON()
 	if x.Kind == datum.JSONObject && y.Kind == datum.JSONObject {
-		keys := append(append([]string(nil), x.Keys...), y.Keys...)
-		return datum.JSONValue(datum.NewJSONObject(keys, append(append([]*datum.JSON(nil), x.Elems...), y.Elems...))), nil
+		return datum.JSONValue(datum.NewJSONObject(slices.Concat(x.Keys, y.Keys), slices.Concat(x.Elems, y.Elems))), nil
 	}
 	list := func(j *datum.JSON) []*datum.JSON {
 		if j.Kind == datum.JSONArray {
@@ -219,7 +218,7 @@ func jsonConcat(_ *Call, a, b Value) (Value, error) {
 		}
 		return []*datum.JSON{j}
 	}
-	return datum.JSONValue(array(append(append([]*datum.JSON(nil), list(x)...), list(y)...))), nil
+	return datum.JSONValue(array(slices.Concat(list(x), list(y)))), nil
 }
 
 // without drops the members or elements for which drop is true.
@@ -238,7 +237,7 @@ func without(j *datum.JSON, drop func(i int) bool) *datum.JSON {
 }
 
 func scalarDelete(j *datum.JSON) error {
-	if j.Kind != datum.JSONObject && j.Kind != datum.JSONArray {
+	if isScalar(j) {
 		return pgerror.Newf(pgerrcode.InvalidParameterValue, "cannot delete from scalar")
 	}
 	return nil
@@ -250,16 +249,13 @@ func deleteKeys(v Value, keys []Value) (Value, error) {
 		return Value{}, err
 	}
 	return datum.JSONValue(without(j, func(i int) bool {
-		for _, k := range keys {
-			if k.IsNull() {
-				continue
-			}
-			if j.Kind == datum.JSONObject && j.Keys[i] == k.Str() ||
-				j.Kind == datum.JSONArray && j.Elems[i].Kind == datum.JSONString && j.Elems[i].Text == k.Str() {
-				return true
-			}
+		name := j.Elems[i].Text
+		if j.Kind == datum.JSONObject {
+			name = j.Keys[i]
+		} else if j.Elems[i].Kind != datum.JSONString {
+			return false
 		}
-		return false
+		return slices.ContainsFunc(keys, func(k Value) bool { return !k.IsNull() && k.Str() == name })
 	})), nil
 }
 
@@ -339,7 +335,7 @@ func setPath(j *datum.JSON, path []Value, value *datum.JSON, create, insert, aft
 		return nil, pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "path element at position 1 is null")
 	}
 	key, last := path[0].Str(), len(path) == 1
-	out := &datum.JSON{Kind: j.Kind, Keys: append([]string(nil), j.Keys...), Elems: append([]*datum.JSON(nil), j.Elems...)}
+	out := &datum.JSON{Kind: j.Kind, Keys: slices.Clone(j.Keys), Elems: slices.Clone(j.Elems)}
 	switch j.Kind {
 	case datum.JSONObject:
 		have := j.Get(key)
@@ -352,17 +348,12 @@ func setPath(j *datum.JSON, path []Value, value *datum.JSON, create, insert, aft
 			return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "cannot replace existing key").
 				WithHint("Try using the function jsonb_set to replace key value.")
 		}
-		for i := range out.Keys {
-			if out.Keys[i] == key {
-				var err error
-				out.Elems[i] = value
-				if !last {
-					out.Elems[i], err = setPath(have, path[1:], value, create, insert, after)
-				}
-				return out, err
-			}
+		var err error
+		if !last {
+			value, err = setPath(have, path[1:], value, create, insert, after)
 		}
-		return out, nil
+		out.Elems[slices.Index(out.Keys, key)] = value
+		return out, err
 	case datum.JSONArray:
 		return setElement(out, path, value, create, insert, after)
 	}
@@ -370,12 +361,11 @@ func setPath(j *datum.JSON, path []Value, value *datum.JSON, create, insert, aft
 }
 
 func setElement(out *datum.JSON, path []Value, value *datum.JSON, create, insert, after bool) (*datum.JSON, error) {
-	i, err := strconv.Atoi(strings.TrimSpace(path[0].Str()))
+	at, err := strconv.Atoi(strings.TrimSpace(path[0].Str()))
 	if err != nil {
 		return nil, pgerror.Newf(pgerrcode.InvalidTextRepresentation, "path element at position 1 is not an integer: \"%s\"", path[0].Str())
 	}
 	n := len(out.Elems)
-	at := i
 	if at < 0 {
 		at += n
 	}
@@ -388,7 +378,7 @@ func setElement(out *datum.JSON, path []Value, value *datum.JSON, create, insert
 		if after && inside {
 			at++
 		}
-		out.Elems = append(out.Elems[:at:at], append([]*datum.JSON{value}, out.Elems[at:]...)...)
+		out.Elems = slices.Insert(out.Elems, at, value)
 	case inside:
 		out.Elems[at] = value
 	case create && at < 0:

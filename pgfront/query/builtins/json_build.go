@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -13,35 +14,30 @@ import (
 )
 
 // appendJSONValue prints any value as JSON the way to_json does; null is "null".
-func appendJSONValue(c *datum.Codec, buf []byte, t OID, v Value) ([]byte, error) {
+func appendJSONValue(c *datum.Codec, buf []byte, t OID, v Value) []byte {
 	switch {
 	case v.IsNull():
-		return append(buf, "null"...), nil
+		return append(buf, "null"...)
 	case t == datum.JSONOID:
-		return append(buf, v.Str()...), nil
+		return append(buf, v.Str()...)
 	case v.Kind() == datum.KindJSON:
-		return datum.AppendJSON(buf, v.JSON()), nil
+		return datum.AppendJSON(buf, v.JSON())
 	case v.Kind() == datum.KindBool:
-		if v.Bool() {
-			return append(buf, "true"...), nil
-		}
-		return append(buf, "false"...), nil
+		return strconv.AppendBool(buf, v.Bool())
 	case v.Kind() == datum.KindFloat && (math.IsNaN(v.Float()) || math.IsInf(v.Float(), 0)):
-		return datum.AppendJSONString(buf, c.Text(t, v)), nil
+		return datum.AppendJSONString(buf, c.Text(t, v))
 	case v.Kind() == datum.KindNumeric && v.Numeric().Form != 0:
-		return datum.AppendJSONString(buf, c.Text(t, v)), nil
+		return datum.AppendJSONString(buf, c.Text(t, v))
 	case datum.Category(t) == 'N' && !datum.IsReg(t) && t != datum.OIDOID:
-		return append(buf, c.Text(t, v)...), nil
+		return append(buf, c.Text(t, v)...)
 	case v.Kind() == datum.KindArray && datum.ElemType(t) != 0:
-		a := v.Array()
-		rest := a.Elems
-		return appendJSONArray(c, buf, a, a.Dims, &rest)
+		return appendJSONArray(c, buf, *v.Array(), ",")
 	case v.Kind() == datum.KindRecord:
 		return appendJSONRecord(c, buf, v.Record())
 	case v.Kind() == datum.KindTime && datum.IsMoment(t):
-		return datum.AppendJSONString(buf, jsonTime(c, t, v)), nil
+		return datum.AppendJSONString(buf, jsonTime(c, t, v))
 	}
-	return datum.AppendJSONString(buf, c.Text(t, v)), nil
+	return datum.AppendJSONString(buf, c.Text(t, v))
 }
 
 // jsonTime is ISO 8601 whatever DateStyle says.
@@ -58,31 +54,28 @@ func jsonTime(c *datum.Codec, t OID, v Value) string {
 	return s
 }
 
-func appendJSONArray(c *datum.Codec, buf []byte, a *datum.Array, dims []datum.Dim, rest *[]Value) ([]byte, error) {
-	buf = append(buf, '[')
-	n := 0
-	if len(dims) > 0 {
-		n = int(dims[0].Len)
+// appendJSONArray prints an array with a separator between its outermost elements.
+func appendJSONArray(c *datum.Codec, buf []byte, a datum.Array, separator string) []byte {
+	if len(a.Dims) == 0 {
+		return append(buf, "[]"...)
 	}
+	buf = append(buf, '[')
+	n := int(a.Dims[0].Len)
 	for i := range n {
 		if i > 0 {
-			buf = append(buf, ',')
+			buf = append(buf, separator...)
 		}
-		var err error
-		if len(dims) > 1 {
-			buf, err = appendJSONArray(c, buf, a, dims[1:], rest)
+		if len(a.Dims) > 1 {
+			size := len(a.Elems) / n
+			buf = appendJSONArray(c, buf, datum.Array{Elem: a.Elem, Dims: a.Dims[1:], Elems: a.Elems[i*size:][:size]}, ",")
 		} else {
-			buf, err = appendJSONValue(c, buf, a.Elem, (*rest)[0])
-			*rest = (*rest)[1:]
-		}
-		if err != nil {
-			return nil, err
+			buf = appendJSONValue(c, buf, a.Elem, a.Elems[i])
 		}
 	}
-	return append(buf, ']'), nil
+	return append(buf, ']')
 }
 
-func appendJSONRecord(c *datum.Codec, buf []byte, r *datum.Record) ([]byte, error) {
+func appendJSONRecord(c *datum.Codec, buf []byte, r *datum.Record) []byte {
 	buf = append(buf, '{')
 	names := datum.FieldNames(r.Names, len(r.Fields))
 	for i, f := range r.Fields {
@@ -90,12 +83,9 @@ func appendJSONRecord(c *datum.Codec, buf []byte, r *datum.Record) ([]byte, erro
 			buf = append(buf, ',')
 		}
 		buf = append(datum.AppendJSONString(buf, names[i]), ':')
-		var err error
-		if buf, err = appendJSONValue(c, buf, r.Types[i], f); err != nil {
-			return nil, err
-		}
+		buf = appendJSONValue(c, buf, r.Types[i], f)
 	}
-	return append(buf, '}'), nil
+	return append(buf, '}')
 }
 
 // fromText makes a json or jsonb value of JSON text.
@@ -107,11 +97,7 @@ func fromText(c *Call, buf []byte) (Value, error) {
 }
 
 func toJSON(c *Call, v Value) (Value, error) {
-	buf, err := appendJSONValue(c.Codec, nil, c.Types[0], v)
-	if err != nil {
-		return Value{}, err
-	}
-	return fromText(c, buf)
+	return fromText(c, appendJSONValue(c.Codec, nil, c.Types[0], v))
 }
 
 func buildArray(c *Call, v []Value) (Value, error) {
@@ -120,10 +106,7 @@ func buildArray(c *Call, v []Value) (Value, error) {
 		if i > 0 {
 			buf = append(buf, ", "...)
 		}
-		var err error
-		if buf, err = appendJSONValue(c.Codec, buf, c.Types[i], v[i]); err != nil {
-			return Value{}, err
-		}
+		buf = appendJSONValue(c.Codec, buf, c.Types[i], v[i])
 	}
 	return fromText(c, append(buf, ']'))
 }
@@ -159,7 +142,7 @@ func appendPair(c *Call, buf []byte, i int, v []Value) ([]byte, error) {
 		return nil, err
 	}
 	buf = append(datum.AppendJSONString(buf, key), " : "...)
-	return appendJSONValue(c.Codec, buf, c.Types[i+1], v[i+1])
+	return appendJSONValue(c.Codec, buf, c.Types[i+1], v[i+1]), nil
 }
 
 // jsonKey is the text of a key, which must be no array, record or json.
@@ -179,21 +162,7 @@ type jsonAgg struct {
 	counted int // bytes of buf
 }
 
-func newJSONAgg(result OID) Aggregator {
-	if result == datum.JSONBOID {
-		return &jsonbAgg{}
-	}
-	return &jsonAgg{}
-}
-
-func newJSONObjectAgg(result OID) Aggregator {
-	if result == datum.JSONBOID {
-		return &jsonbObjectAgg{}
-	}
-	return &jsonObjectAgg{}
-}
-
-func (a *jsonAgg) Add(c *Call, v []Value) (err error) {
+func (a *jsonAgg) Add(c *Call, v []Value) error {
 	if a.buf == nil {
 		a.buf = []byte{'['}
 	} else {
@@ -202,9 +171,7 @@ func (a *jsonAgg) Add(c *Call, v []Value) (err error) {
 			a.buf = append(a.buf, "\n "...)
 		}
 	}
-	if a.buf, err = appendJSONValue(c.Codec, a.buf, c.Types[0], v[0]); err != nil {
-		return err
-	}
+	a.buf = appendJSONValue(c.Codec, a.buf, c.Types[0], v[0])
 	return a.check(c)
 }
 
@@ -255,10 +222,8 @@ type jsonbAgg struct {
 
 func (a *jsonbAgg) Add(c *Call, v []Value) error { return a.add(c, c.Types[0], v[0]) }
 
-func (a *jsonbAgg) add(c *Call, t OID, v Value) (err error) {
-	if a.buf, err = appendJSONValue(c.Codec, a.buf[:0], t, v); err != nil {
-		return err
-	}
+func (a *jsonbAgg) add(c *Call, t OID, v Value) error {
+	a.buf = appendJSONValue(c.Codec, a.buf[:0], t, v)
 	j, err := datum.ParseJSON(string(a.buf))
 	if err != nil {
 		return err
@@ -325,7 +290,7 @@ func jsonRows(kind datum.JSONKind, name string, row func(t OID, key string, e *d
 }
 
 func wrongKind(j *datum.JSON, kind datum.JSONKind, name string) error {
-	scalar := j.Kind != datum.JSONArray && j.Kind != datum.JSONObject
+	scalar := isScalar(j)
 	switch {
 	case kind == datum.JSONArray && scalar:
 		return pgerror.Newf(pgerrcode.InvalidParameterValue, "cannot extract elements from a scalar")

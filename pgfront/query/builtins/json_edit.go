@@ -1,6 +1,7 @@
 package builtins
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -85,11 +86,7 @@ func withoutPath(j *datum.JSON, steps []Value, depth int) (*datum.JSON, error) {
 	at := -1
 	switch j.Kind {
 	case datum.JSONObject:
-		for i, k := range j.Keys {
-			if k == steps[0].Str() {
-				at = i
-			}
-		}
+		at = slices.Index(j.Keys, steps[0].Str())
 	case datum.JSONArray:
 		i, err := pathIndex(steps[0].Str(), depth)
 		if err != nil {
@@ -112,7 +109,7 @@ func withoutPath(j *datum.JSON, steps []Value, depth int) (*datum.JSON, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &datum.JSON{Kind: j.Kind, Keys: j.Keys, Elems: append([]*datum.JSON(nil), j.Elems...)}
+	out := &datum.JSON{Kind: j.Kind, Keys: j.Keys, Elems: slices.Clone(j.Elems)}
 	out.Elems[at] = inner
 	return out, nil
 }
@@ -132,10 +129,7 @@ func jsonSetLax(c *Call, v []Value) (Value, error) {
 	if v[0].IsNull() || v[1].IsNull() || v[3].IsNull() {
 		return Value{}, nil
 	}
-	if v[4].IsNull() {
-		return Value{}, pgerror.Newf(pgerrcode.InvalidParameterValue, "null_value_treatment must be \"delete_key\", \"return_target\", \"use_json_null\", or \"raise_exception\"")
-	}
-	if !v[2].IsNull() {
+	if !v[2].IsNull() && !v[4].IsNull() {
 		return jsonSet(c, v[:4])
 	}
 	switch v[4].Str() {
@@ -168,11 +162,7 @@ func objectOfTexts(c *Call, v []Value) (Value, error) {
 			buf = append(buf, ", "...)
 		}
 		buf = append(datum.AppendJSONString(buf, k.Str()), " : "...)
-		if values[i].IsNull() {
-			buf = append(buf, "null"...)
-		} else {
-			buf = datum.AppendJSONString(buf, values[i].Str())
-		}
+		buf = appendJSONValue(c.Codec, buf, datum.TextOID, values[i])
 	}
 	return fromText(c, append(buf, '}'))
 }
@@ -208,25 +198,7 @@ func prettyArray(c *Call, v []Value) (Value, error) {
 	if !v[1].Bool() || len(v[0].Array().Elems) == 0 {
 		return toJSON(c, v[0])
 	}
-	a := v[0].Array()
-	buf := []byte{'['}
-	per := len(a.Elems) / int(a.Dims[0].Len)
-	for i := range int(a.Dims[0].Len) {
-		if i > 0 {
-			buf = append(buf, ",\n "...)
-		}
-		rest := a.Elems[i*per : (i+1)*per]
-		var err error
-		if len(a.Dims) > 1 {
-			buf, err = appendJSONArray(c.Codec, buf, a, a.Dims[1:], &rest)
-		} else {
-			buf, err = appendJSONValue(c.Codec, buf, a.Elem, rest[0])
-		}
-		if err != nil {
-			return Value{}, err
-		}
-	}
-	return fromText(c, append(buf, ']'))
+	return fromText(c, appendJSONArray(c.Codec, nil, *v[0].Array(), ",\n "))
 }
 
 // prettyRow is row_to_json(row, pretty).

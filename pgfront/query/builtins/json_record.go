@@ -28,25 +28,16 @@ func (r *recordReader) row(j *datum.JSON, base []Value) ([]Value, error) {
 	row := make([]Value, len(r.columns))
 	copy(row, base)
 	for i, c := range r.columns {
-		at := lastKey(j, c.Name)
-		if at < 0 {
+		found := j.Get(c.Name)
+		if found == nil {
 			continue
 		}
 		var err error
-		if row[i], err = r.column(c, j.Elems[at]); err != nil {
+		if row[i], err = r.column(c, found); err != nil {
 			return nil, err
 		}
 	}
 	return row, nil
-}
-
-func lastKey(j *datum.JSON, key string) int {
-	for i := len(j.Keys) - 1; i >= 0; i-- {
-		if j.Keys[i] == key {
-			return i
-		}
-	}
-	return -1
 }
 
 func (r *recordReader) column(c RecordColumn, j *datum.JSON) (Value, error) {

@@ -166,12 +166,7 @@ func (p *pathRun) likeRegex(n *datum.PathNode, v *datum.JSON) (truth, error) {
 	}
 	re := p.regexes[n]
 	if re == nil {
-		flags := strings.Map(func(f rune) rune {
-			if f == 's' || f == 'm' {
-				return -1
-			}
-			return f
-		}, n.Flags)
+		flags := strings.NewReplacer("s", "", "m", "").Replace(n.Flags)
 		switch dot, lines := strings.Contains(n.Flags, "s"), strings.Contains(n.Flags, "m"); {
 		case !dot && lines:
 			flags += "n"

@@ -57,9 +57,9 @@ func (p *pathRun) item(n *datum.PathNode, v *datum.JSON, unwrap bool, out emit) 
 	case datum.PathLiteral:
 		return p.next(n, n.Literal, out)
 	case datum.PathVariable:
-		found, err := p.variable(n.Text)
-		if err != nil {
-			return err
+		found := p.vars.Get(n.Text)
+		if found == nil {
+			return pgerror.Newf(pgerrcode.UndefinedObject, "could not find jsonpath variable \"%s\"", n.Text)
 		}
 		return p.next(n, found, out)
 	case datum.PathLast:
@@ -69,7 +69,7 @@ func (p *pathRun) item(n *datum.PathNode, v *datum.JSON, unwrap bool, out emit) 
 	case datum.PathAnyKey:
 		switch {
 		case v.Kind == datum.JSONObject:
-			return p.each(n, v.Elems, p.lax, out)
+			return p.each(n, v.Elems, out)
 		case unwrap && v.Kind == datum.JSONArray:
 			return p.unwrapped(n, v, out)
 		case !p.lenient:
@@ -79,7 +79,7 @@ func (p *pathRun) item(n *datum.PathNode, v *datum.JSON, unwrap bool, out emit) 
 	case datum.PathAnyElem:
 		switch {
 		case v.Kind == datum.JSONArray:
-			return p.each(n, v.Elems, p.lax, out)
+			return p.each(n, v.Elems, out)
 		case p.lax:
 			return p.next(n, v, out)
 		case !p.lenient:
@@ -117,15 +117,9 @@ func (p *pathRun) item(n *datum.PathNode, v *datum.JSON, unwrap bool, out emit) 
 }
 
 // each goes on with every value of a list.
-func (p *pathRun) each(n *datum.PathNode, list []*datum.JSON, unwrap bool, out emit) error {
+func (p *pathRun) each(n *datum.PathNode, list []*datum.JSON, out emit) error {
 	for _, e := range list {
-		var err error
-		if n.Next == nil {
-			err = out(e)
-		} else {
-			err = p.item(n.Next, e, unwrap, out)
-		}
-		if err != nil {
+		if err := p.next(n, e, out); err != nil {
 			return err
 		}
 	}
@@ -140,13 +134,6 @@ func (p *pathRun) unwrapped(n *datum.PathNode, v *datum.JSON, out emit) error {
 		}
 	}
 	return nil
-}
-
-func (p *pathRun) variable(name string) (*datum.JSON, error) {
-	if found := member(p.vars, name); found != nil {
-		return found, nil
-	}
-	return nil, pgerror.Newf(pgerrcode.UndefinedObject, "could not find jsonpath variable \"%s\"", name)
 }
 
 func (p *pathRun) key(n *datum.PathNode, v *datum.JSON, unwrap bool, out emit) error {
@@ -222,35 +209,23 @@ func (p *pathRun) index(n *datum.PathNode, v *datum.JSON) (int, error) {
 func (p *pathRun) any(n *datum.PathNode, v *datum.JSON, out emit) error {
 	lenient := p.lenient
 	defer func() { p.lenient = lenient }()
-	if n.First == 0 {
-		p.lenient = true
-		if err := p.next(n, v, out); err != nil {
-			return err
-		}
-		p.lenient = lenient
-	}
-	return p.below(n, v, 1, out)
+	p.lenient = true
+	return p.below(n, v, 0, out)
 }
 
 func (p *pathRun) below(n *datum.PathNode, v *datum.JSON, level int, out emit) error {
 	if n.Last >= 0 && level > n.Last {
 		return nil
 	}
-	for _, e := range v.Elems {
-		container := e.Kind == datum.JSONArray || e.Kind == datum.JSONObject
-		if n.First >= 0 && level >= n.First || n.First < 0 && n.Last < 0 && !container {
-			lenient := p.lenient
-			p.lenient = true
-			err := p.next(n, e, out)
-			p.lenient = lenient
-			if err != nil {
-				return err
-			}
+	leavesOnly := n.First < 0 && n.Last < 0
+	if (n.First >= 0 && level >= n.First) || (leavesOnly && level > 0 && isScalar(v)) {
+		if err := p.next(n, v, out); err != nil {
+			return err
 		}
-		if container {
-			if err := p.below(n, e, level+1, out); err != nil {
-				return err
-			}
+	}
+	for _, e := range v.Elems {
+		if err := p.below(n, e, level+1, out); err != nil {
+			return err
 		}
 	}
 	return nil

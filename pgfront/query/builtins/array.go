@@ -72,14 +72,9 @@ func arrayCat(_ *Call, v []Value) (Value, error) {
 	case len(b.Dims) == 0:
 		return v[0], nil
 	}
-	out := &datum.Array{Elem: a.Elem, Elems: append(append([]Value(nil), a.Elems...), b.Elems...)}
+	out := &datum.Array{Elem: a.Elem, Elems: slices.Concat(a.Elems, b.Elems)}
 	inner := func(x, y []datum.Dim) bool {
-		for i := range x {
-			if x[i].Len != y[i].Len {
-				return false
-			}
-		}
-		return len(x) == len(y)
+		return slices.EqualFunc(x, y, func(p, q datum.Dim) bool { return p.Len == q.Len })
 	}
 	switch {
 	case len(a.Dims) == len(b.Dims) && inner(a.Dims[1:], b.Dims[1:]):
@@ -145,42 +140,37 @@ func arrayPositions(_ *Call, v []Value) (Value, error) {
 	return datum.ArrayValue(datum.NewArray(datum.Int4OID, found)), nil
 }
 
-// edited makes array_remove and array_replace.
-func edited(v []Value, edit func(elem OID, e Value) (Value, bool)) (Value, error) {
+func arrayRemove(_ *Call, v []Value) (Value, error) {
 	if v[0].IsNull() {
 		return Value{}, nil
 	}
 	a := v[0].Array()
-	var out []Value
-	for _, e := range a.Elems {
-		if e, keep := edit(a.Elem, e); keep {
-			out = append(out, e)
-		}
-	}
-	if len(out) == len(a.Elems) {
-		return datum.ArrayValue(&datum.Array{Elem: a.Elem, Dims: a.Dims, Elems: out}), nil
-	}
-	edited := datum.NewArray(a.Elem, out)
-	if len(out) > 0 {
-		edited.Dims[0].Lower = a.Dims[0].Lower
-	}
-	return datum.ArrayValue(edited), nil
-}
-
-func arrayRemove(_ *Call, v []Value) (Value, error) {
-	if !v[0].IsNull() && len(v[0].Array().Dims) > 1 {
+	if len(a.Dims) > 1 {
 		return Value{}, pgerror.Newf(pgerrcode.FeatureNotSupported, "removing elements from multidimensional arrays is not supported")
 	}
-	return edited(v, func(elem OID, e Value) (Value, bool) { return e, !sameElem(elem, e, v[1]) })
+	kept := slices.DeleteFunc(slices.Clone(a.Elems), func(e Value) bool { return sameElem(a.Elem, e, v[1]) })
+	if len(kept) == len(a.Elems) {
+		return v[0], nil
+	}
+	out := datum.NewArray(a.Elem, kept)
+	if len(kept) > 0 {
+		out.Dims[0].Lower = a.Dims[0].Lower
+	}
+	return datum.ArrayValue(out), nil
 }
 
 func arrayReplace(_ *Call, v []Value) (Value, error) {
-	return edited(v, func(elem OID, e Value) (Value, bool) {
-		if sameElem(elem, e, v[1]) {
-			return v[2], true
+	if v[0].IsNull() {
+		return Value{}, nil
+	}
+	out := *v[0].Array()
+	out.Elems = slices.Clone(out.Elems)
+	for i, e := range out.Elems {
+		if sameElem(out.Elem, e, v[1]) {
+			out.Elems[i] = v[2]
 		}
-		return e, true
-	})
+	}
+	return datum.ArrayValue(&out), nil
 }
 
 // keysOf hashes the elements of an array; nulls are left out.
@@ -313,11 +303,8 @@ func arrayFill(c *Call, v []Value) (Value, error) {
 		if len(v) > 2 {
 			lower = v[2].Array().Elems[i].Int()
 		}
-		if d.Int() < 0 {
-			return Value{}, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "array size exceeds the maximum allowed (%d)", maxArray)
-		}
 		n *= d.Int()
-		if n > datum.MaxText/48 {
+		if d.Int() < 0 || n > datum.MaxText/48 {
 			return Value{}, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "array size exceeds the maximum allowed (%d)", maxArray)
 		}
 		out.Dims = append(out.Dims, datum.Dim{Len: int32(d.Int()), Lower: int32(lower)})

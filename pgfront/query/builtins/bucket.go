@@ -2,6 +2,8 @@ package builtins
 
 import (
 	"math"
+	"slices"
+	"sort"
 
 	"github.com/cockroachdb/apd/v3"
 	"github.com/jackc/pgerrcode"
@@ -14,27 +16,11 @@ func badBucket(format string, args ...any) error {
 	return pgerror.Newf(pgerrcode.InvalidArgumentForWidthBucketFunction, format, args...)
 }
 
-// bucketCount checks the number of buckets of width_bucket.
-func bucketCount(n int64) error {
-	if n <= 0 {
-		return badBucket("count must be greater than zero")
-	}
-	return nil
-}
-
-func bucketOverflow(n int64) (Value, error) {
-	if n == math.MaxInt32 {
-		return Value{}, pgerror.Newf(pgerrcode.NumericValueOutOfRange, "integer out of range")
-	}
-	return datum.Int(n + 1), nil
-}
-
 func floatBucket(_ *Call, v []Value) (Value, error) {
 	x, low, high, n := v[0].Float(), v[1].Float(), v[2].Float(), v[3].Int()
-	if err := bucketCount(n); err != nil {
-		return Value{}, err
-	}
 	switch {
+	case n <= 0:
+		return Value{}, badBucket("count must be greater than zero")
 	case math.IsNaN(x) || math.IsNaN(low) || math.IsNaN(high):
 		return Value{}, badBucket("operand, lower bound, and upper bound cannot be NaN")
 	case math.IsInf(low, 0) || math.IsInf(high, 0):
@@ -48,7 +34,7 @@ func floatBucket(_ *Call, v []Value) (Value, error) {
 	case x < low:
 		return datum.Int(0), nil
 	case x >= high:
-		return bucketOverflow(n)
+		return width4.value(n+1, true)
 	}
 	// Halves keep the differences finite.
 	if math.IsInf(high-low, 0) {
@@ -59,28 +45,23 @@ func floatBucket(_ *Call, v []Value) (Value, error) {
 
 func numericBucket(_ *Call, v []Value) (Value, error) {
 	x, low, high, n := v[0].Numeric(), v[1].Numeric(), v[2].Numeric(), v[3].Int()
-	if err := bucketCount(n); err != nil {
-		return Value{}, err
-	}
-	for _, d := range []*apd.Decimal{x, low, high} {
-		if d.Form == apd.NaN {
-			return Value{}, badBucket("operand, lower bound, and upper bound cannot be NaN")
-		}
-	}
-	if low.Form != apd.Finite || high.Form != apd.Finite {
+	switch order := datum.CompareNumeric(low, high); {
+	case n <= 0:
+		return Value{}, badBucket("count must be greater than zero")
+	case x.Form == apd.NaN || low.Form == apd.NaN || high.Form == apd.NaN:
+		return Value{}, badBucket("operand, lower bound, and upper bound cannot be NaN")
+	case low.Form != apd.Finite || high.Form != apd.Finite:
 		return Value{}, badBucket("lower and upper bounds must be finite")
-	}
-	switch c := datum.CompareNumeric(low, high); {
-	case c == 0:
+	case order == 0:
 		return Value{}, badBucket("lower bound cannot equal upper bound")
-	case c > 0:
+	case order > 0:
 		x, low, high = datum.NegNumeric(x), datum.NegNumeric(low), datum.NegNumeric(high)
 	}
 	switch {
 	case datum.CompareNumeric(x, low) < 0:
 		return datum.Int(0), nil
 	case datum.CompareNumeric(x, high) >= 0:
-		return bucketOverflow(n)
+		return width4.value(n+1, true)
 	}
 	part := datum.MulNumeric(datum.SubNumeric(x, low), datum.NumericFromInt(n))
 	q, err := datum.DivTruncNumeric(part, datum.SubNumeric(high, low))
@@ -97,21 +78,11 @@ func arrayBucket(_ *Call, v []Value) (Value, error) {
 	if len(a.Dims) > 1 {
 		return Value{}, pgerror.Newf(pgerrcode.ArraySubscriptError, "thresholds must be one-dimensional array")
 	}
-	low, high := 0, len(a.Elems)
-	for _, e := range a.Elems {
-		if e.IsNull() {
-			return Value{}, pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "thresholds array must not contain NULLs")
-		}
+	if slices.ContainsFunc(a.Elems, Value.IsNull) {
+		return Value{}, pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "thresholds array must not contain NULLs")
 	}
-	for low < high {
-		mid := (low + high) / 2
-		if datum.Compare(a.Elem, v[0], a.Elems[mid]) < 0 {
-			high = mid
-		} else {
-			low = mid + 1
-		}
-	}
-	return datum.Int(int64(low)), nil
+	bucket := sort.Search(len(a.Elems), func(i int) bool { return datum.Compare(a.Elem, v[0], a.Elems[i]) < 0 })
+	return datum.Int(int64(bucket)), nil
 }
 
 func bucketFunctions() map[string]any {

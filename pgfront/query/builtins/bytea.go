@@ -1,7 +1,6 @@
 package builtins
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/base64"
@@ -179,23 +178,15 @@ func digest(sum func([]byte) []byte) Fn1 {
 	return func(_ *Call, v Value) (Value, error) { return datum.Bytes(sum(v.Bytes())), nil }
 }
 
-func byteaTrimmer(trim func(s []byte, cut []byte) []byte) Fn2 {
-	return func(_ *Call, s, cut Value) (Value, error) {
-		return datum.String(string(trim(s.Bytes(), cut.Bytes()))), nil
-	}
-}
-
-func inSet(cut []byte, b byte) bool { return bytes.IndexByte(cut, b) >= 0 }
-
-func trimLeftBytes(s, cut []byte) []byte {
-	for len(s) > 0 && inSet(cut, s[0]) {
+func trimLeftBytes(s, cut string) string {
+	for len(s) > 0 && strings.IndexByte(cut, s[0]) >= 0 {
 		s = s[1:]
 	}
 	return s
 }
 
-func trimRightBytes(s, cut []byte) []byte {
-	for len(s) > 0 && inSet(cut, s[len(s)-1]) {
+func trimRightBytes(s, cut string) string {
+	for len(s) > 0 && strings.IndexByte(cut, s[len(s)-1]) >= 0 {
 		s = s[:len(s)-1]
 	}
 	return s
@@ -213,7 +204,7 @@ func byteaFunctions() map[string]any {
 		"sha256_bytea": digest(func(b []byte) []byte { s := sha256.Sum256(b); return s[:] }),
 		"sha384_bytea": digest(func(b []byte) []byte { s := sha512.Sum384(b); return s[:] }),
 		"sha512_bytea": digest(func(b []byte) []byte { s := sha512.Sum512(b); return s[:] }),
-		"byteatrim":    byteaTrimmer(func(s, cut []byte) []byte { return trimRightBytes(trimLeftBytes(s, cut), cut) }),
-		"bytealtrim":   byteaTrimmer(trimLeftBytes), "byteartrim": byteaTrimmer(trimRightBytes),
+		"byteatrim":    trimmer(func(s, cut string) string { return trimRightBytes(trimLeftBytes(s, cut), cut) }),
+		"bytealtrim":   trimmer(trimLeftBytes), "byteartrim": trimmer(trimRightBytes),
 	}
 }

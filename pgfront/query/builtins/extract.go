@@ -10,9 +10,8 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-// extractor finds a field of a moment; ok is false if the type has no such field, which may
-// still exist for others (known).
-type extractor func(c *Call, unit string, v Value) (d *apd.Decimal, known, ok bool)
+// extractor finds a field of a moment; ok is false if the type has no such field.
+type extractor func(c *Call, unit string, v Value) (d *apd.Decimal, ok bool)
 
 func whole(n int64) *apd.Decimal               { return datum.NumericFromInt(n) }
 func scaled(n int64, scale int32) *apd.Decimal { return apd.New(n, -scale) }
@@ -93,10 +92,7 @@ func dateField(unit string, days int64) (*apd.Decimal, bool) {
 		_, week := datum.ISOWeek(days)
 		return whole(int64(week)), true
 	case "decade":
-		if year >= 0 {
-			return whole(int64(year / 10)), true
-		}
-		return whole(int64(-((8 - (year - 1)) / 10))), true
+		return whole(int64(floorTo(year, 10) / 10)), true
 	case "century":
 		return whole(countedFromOne(year, 100)), true
 	case "millennium":
@@ -149,101 +145,95 @@ func epochOf(us int64) *apd.Decimal {
 	return datum.AddNumeric(scaled(us, 6), whole(946684800))
 }
 
-func timestampField(_ *Call, unit string, v Value) (*apd.Decimal, bool, bool) {
+func timestampField(_ *Call, unit string, v Value) (*apd.Decimal, bool) {
 	if !isFinite(v) {
-		return ever(unit, v.Micros() < 0), knownUnits[unit], knownUnits[unit]
+		return ever(unit, v.Micros() < 0), knownUnits[unit]
 	}
 	if unit == "epoch" {
-		return epochOf(v.Micros()), true, true
+		return epochOf(v.Micros()), true
 	}
-	d, ok := localField(unit, v.Micros())
-	return d, knownUnits[unit], ok
+	return localField(unit, v.Micros())
 }
 
-func zonedField(c *Call, unit string, v Value) (*apd.Decimal, bool, bool) {
+func zonedField(c *Call, unit string, v Value) (*apd.Decimal, bool) {
 	if !isFinite(v) {
-		return ever(unit, v.Micros() < 0), knownUnits[unit], knownUnits[unit]
+		return ever(unit, v.Micros() < 0), knownUnits[unit]
 	}
 	offset, _ := c.clock.Offset(v.Micros(), c.Codec.Style().Location)
 	switch unit {
 	case "epoch":
-		return epochOf(v.Micros()), true, true
+		return epochOf(v.Micros()), true
 	case "timezone":
-		return whole(int64(offset)), true, true
+		return whole(int64(offset)), true
 	case "timezone_h":
-		return whole(int64(offset / 3600)), true, true
+		return whole(int64(offset / 3600)), true
 	case "timezone_m":
-		return whole(int64(offset % 3600 / 60)), true, true
+		return whole(int64(offset % 3600 / 60)), true
 	}
-	d, ok := localField(unit, v.Micros()+int64(offset)*datum.MicrosPerSecond)
-	return d, knownUnits[unit], ok
+	return localField(unit, v.Micros()+int64(offset)*datum.MicrosPerSecond)
 }
 
-func dateFieldOf(_ *Call, unit string, v Value) (*apd.Decimal, bool, bool) {
+func dateFieldOf(_ *Call, unit string, v Value) (*apd.Decimal, bool) {
 	switch unit {
 	case "microseconds", "milliseconds", "second", "minute", "hour", "timezone", "timezone_h", "timezone_m":
-		return nil, true, false
+		return nil, false
 	}
 	if v.Int() == datum.DateInf || v.Int() == datum.DateNegInf {
-		return ever(unit, v.Int() < 0), knownUnits[unit], knownUnits[unit]
+		return ever(unit, v.Int() < 0), knownUnits[unit]
 	}
 	switch unit {
 	case "epoch":
-		return whole(v.Int()*86400 + 946684800), true, true
+		return whole(v.Int()*86400 + 946684800), true
 	case "julian":
-		return whole(datum.JulianDay(v.Int())), true, true
+		return whole(datum.JulianDay(v.Int())), true
 	}
-	d, ok := dateField(unit, v.Int())
-	return d, knownUnits[unit], ok
+	return dateField(unit, v.Int())
 }
 
-func timeField(_ *Call, unit string, v Value) (*apd.Decimal, bool, bool) {
+func timeField(_ *Call, unit string, v Value) (*apd.Decimal, bool) {
 	if unit == "epoch" {
-		return scaled(v.Micros(), 6), true, true
+		return scaled(v.Micros(), 6), true
 	}
-	d, ok := clockField(unit, v.Micros())
-	return d, knownUnits[unit], ok
+	return clockField(unit, v.Micros())
 }
 
-func intervalField(_ *Call, unit string, v Value) (*apd.Decimal, bool, bool) {
+func intervalField(_ *Call, unit string, v Value) (*apd.Decimal, bool) {
 	iv := v.Interval()
 	if d, ok := clockField(unit, iv.Micros); ok {
-		return d, true, true
+		return d, true
 	}
 	years := int64(iv.Months / 12)
 	switch unit {
 	case "day":
-		return whole(int64(iv.Days)), true, true
+		return whole(int64(iv.Days)), true
 	case "month":
-		return whole(int64(iv.Months % 12)), true, true
+		return whole(int64(iv.Months % 12)), true
 	case "quarter":
-		return whole(int64(iv.Months%12/3 + 1)), true, true
+		return whole(int64(iv.Months%12/3 + 1)), true
 	case "year":
-		return whole(years), true, true
+		return whole(years), true
 	case "decade":
-		return whole(years / 10), true, true
+		return whole(years / 10), true
 	case "century":
-		return whole(years / 100), true, true
+		return whole(years / 100), true
 	case "millennium":
-		return whole(years / 1000), true, true
+		return whole(years / 1000), true
 	case "epoch":
 		// A year has 365.25 days, what is left of the months 30 each.
 		days := years*1461*6 + int64(iv.Months%12)*30*24 + int64(iv.Days)*24 // in hours
-		return datum.AddNumeric(scaled(iv.Micros, 6), whole(days*3600)), true, true
+		return datum.AddNumeric(scaled(iv.Micros, 6), whole(days*3600)), true
 	}
-	return nil, knownUnits[unit], false
+	return nil, false
 }
 
 // extract makes extract() of numeric, and date_part() of float8.
 func extract(field extractor, float bool) Fn2 {
 	return func(c *Call, unit, v Value) (Value, error) {
-		d, known, ok := field(c, unitName(unit.Str()), v)
-		name := datum.TypeName(c.Types[1])
+		name := unitName(unit.Str())
+		d, ok := field(c, name, v)
 		switch {
-		case !ok && known:
-			return Value{}, pgerror.Newf(pgerrcode.FeatureNotSupported, "unit \"%s\" not supported for type %s", strings.ToLower(unit.Str()), name)
 		case !ok:
-			return Value{}, pgerror.Newf(pgerrcode.InvalidParameterValue, "unit \"%s\" not recognized for type %s", strings.ToLower(unit.Str()), name)
+			return Value{}, badUnit(unit.Str(), c.Types[1], knownUnits[name])
 		case d == nil:
 			return Value{}, nil
 		case float:
@@ -264,10 +254,7 @@ var clockUnits = map[string]int64{
 // result is out of range.
 func truncateLocal(unit string, us int64) (out int64, known, ok bool) {
 	if length := clockUnits[unit]; length != 0 {
-		rest := us % length
-		if rest < 0 {
-			rest += length
-		}
+		rest := floorMod(us, length)
 		return us - rest, true, datum.ValidTimestamp(us - rest)
 	}
 	if unit == "week" {
@@ -295,12 +282,16 @@ func truncateLocal(unit string, us int64) (out int64, known, ok bool) {
 	return out, true, ok
 }
 
-func floorTo(n, unit int) int {
-	if n < 0 {
-		return -((-n + unit - 1) / unit * unit)
+// floorMod is the remainder of n/unit that is never negative.
+func floorMod[T int | int64](n, unit T) T {
+	rest := n % unit
+	if rest < 0 {
+		rest += unit
 	}
-	return n / unit * unit
+	return rest
 }
+
+func floorTo(n, unit int) int { return n - floorMod(n, unit) }
 
 func truncate(unit string, us int64, t OID) (int64, error) {
 	out, known, ok := truncateLocal(unitName(unit), us)
@@ -316,7 +307,12 @@ func truncate(unit string, us int64, t OID) (int64, error) {
 // badTruncation is the error for a unit that values of type t cannot be truncated to. PostgreSQL knows
 // other units here than extract does.
 func badTruncation(unit string, t OID) error {
-	if strings.HasPrefix(unitName(unit), "timezone") {
+	return badUnit(unit, t, strings.HasPrefix(unitName(unit), "timezone"))
+}
+
+// badUnit is the error for a unit that type t lacks. known says that another type has it.
+func badUnit(unit string, t OID, known bool) error {
+	if known {
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "unit \"%s\" not supported for type %s", strings.ToLower(unit), datum.TypeName(t))
 	}
 	return pgerror.Newf(pgerrcode.InvalidParameterValue, "unit \"%s\" not recognized for type %s", strings.ToLower(unit), datum.TypeName(t))
@@ -353,37 +349,22 @@ func zonedTrunc(c *Call, v []Value) (Value, error) {
 	return datum.Micros(c.clock.FromLocal(us, loc)), nil
 }
 
+// calendarUnits are the units that consist of whole months, in months.
+var calendarUnits = map[string]int32{"month": 1, "quarter": 3, "year": 12, "decade": 120, "century": 1200, "millennium": 12000}
+
 func intervalTrunc(_ *Call, unit, v Value) (Value, error) {
-	iv := v.Interval()
-	switch folded := unitName(unit.Str()); folded {
-	case "microseconds":
-	case "milliseconds":
-		iv.Micros = iv.Micros / 1000 * 1000
-	case "second":
-		iv.Micros = iv.Micros / datum.MicrosPerSecond * datum.MicrosPerSecond
-	case "minute":
-		iv.Micros = iv.Micros / datum.MicrosPerMinute * datum.MicrosPerMinute
-	case "hour":
-		iv.Micros = iv.Micros / datum.MicrosPerHour * datum.MicrosPerHour
-	case "day":
+	iv, name := v.Interval(), unitName(unit.Str())
+	switch micros, months := clockUnits[name], calendarUnits[name]; {
+	case name == "day":
 		iv.Micros = 0
-	case "month":
-		iv.Micros, iv.Days = 0, 0
-	case "quarter":
-		iv = datum.Interval{Months: iv.Months / 3 * 3}
-	case "year":
-		iv = datum.Interval{Months: iv.Months / 12 * 12}
-	case "decade":
-		iv = datum.Interval{Months: iv.Months / 120 * 120}
-	case "century":
-		iv = datum.Interval{Months: iv.Months / 1200 * 1200}
-	case "millennium":
-		iv = datum.Interval{Months: iv.Months / 12000 * 12000}
+	case micros != 0:
+		iv.Micros -= iv.Micros % micros
+	case months != 0:
+		iv = datum.Interval{Months: iv.Months / months * months}
+	case name == "week":
+		return Value{}, pgerror.Newf(pgerrcode.FeatureNotSupported, "unit \"week\" not supported for type interval").
+			WithDetail("Months usually have fractional weeks.")
 	default:
-		if folded == "week" {
-			return Value{}, pgerror.Newf(pgerrcode.FeatureNotSupported, "unit \"week\" not supported for type interval").
-				WithDetail("Months usually have fractional weeks.")
-		}
 		return Value{}, badTruncation(unit.Str(), datum.IntervalOID)
 	}
 	return datum.IntervalValue(iv), nil

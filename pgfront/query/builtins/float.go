@@ -1,28 +1,16 @@
 package builtins
 
 import (
+	"maps"
 	"math"
 	"math/big"
 	"math/rand/v2"
-	"strconv"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
-
-func text32(base int) Fn1 {
-	return func(_ *Call, a Value) (Value, error) {
-		return datum.String(strconv.FormatUint(uint64(uint32(a.Int())), base)), nil
-	}
-}
-
-func text64(base int) Fn1 {
-	return func(_ *Call, a Value) (Value, error) {
-		return datum.String(strconv.FormatUint(uint64(a.Int()), base)), nil
-	}
-}
 
 func floatOverflow() error {
 	return pgerror.Newf(pgerrcode.NumericValueOutOfRange, "value out of range: overflow")
@@ -155,11 +143,18 @@ func floatSqrt(_ *Call, a Value) (Value, error) {
 }
 
 func floatExp(_ *Call, a Value) (Value, error) {
-	r := math.Exp(a.Float())
+	if math.IsInf(a.Float(), 0) {
+		return datum.Float(math.Exp(a.Float())), nil
+	}
+	return inFloatRange(math.Exp(a.Float()))
+}
+
+// inFloatRange checks the rounded form of a result that is neither infinite nor zero.
+func inFloatRange(r float64) (Value, error) {
 	switch {
-	case math.IsInf(r, 0) && !math.IsInf(a.Float(), 0):
+	case math.IsInf(r, 0):
 		return Value{}, floatOverflow()
-	case r == 0 && !math.IsInf(a.Float(), 0):
+	case r == 0:
 		return Value{}, floatUnderflow()
 	}
 	return datum.Float(r), nil
@@ -172,15 +167,10 @@ func floatPower(_ *Call, a, b Value) (Value, error) {
 		return Value{}, pgerror.Newf(pgerrcode.InvalidArgumentForPowerFunction, "zero raised to a negative power is undefined")
 	case x < 0 && !math.IsNaN(y) && !math.IsInf(y, 0) && y != math.Floor(y):
 		return Value{}, pgerror.Newf(pgerrcode.InvalidArgumentForPowerFunction, "a negative number raised to a non-integer power yields a complex result")
+	case x == 0 || math.IsInf(x, 0) || math.IsInf(y, 0):
+		return datum.Float(power(x, y)), nil
 	}
-	r := power(x, y)
-	switch {
-	case math.IsInf(r, 0) && !math.IsInf(x, 0) && !math.IsInf(y, 0):
-		return Value{}, floatOverflow()
-	case r == 0 && x != 0 && !math.IsInf(x, 0) && !math.IsInf(y, 0):
-		return Value{}, floatUnderflow()
-	}
-	return datum.Float(r), nil
+	return inFloatRange(power(x, y))
 }
 
 // floatToInt rounds half to even and checks the range.
@@ -204,14 +194,10 @@ func intToFloat(single bool) Fn1 {
 }
 
 func doubleToSingle(_ *Call, a Value) (Value, error) {
-	r := float64(float32(a.Float()))
-	switch {
-	case math.IsInf(r, 0) && !math.IsInf(a.Float(), 0):
-		return Value{}, floatOverflow()
-	case r == 0 && a.Float() != 0:
-		return Value{}, floatUnderflow()
+	if a.Float() == 0 || math.IsInf(a.Float(), 0) {
+		return a, nil
 	}
-	return datum.Float(r), nil
+	return inFloatRange(float64(float32(a.Float())))
 }
 
 func floatFunctions() map[string]any {
@@ -230,7 +216,7 @@ func floatFunctions() map[string]any {
 		m[prefix+"abs"], m[prefix+"up"] = float1(math.Abs), Fn1(same)
 	}
 	pi := Fn0(func(*Call) (Value, error) { return datum.Float(math.Pi), nil })
-	for name, fn := range map[string]any{
+	maps.Copy(m, map[string]any{
 		"ftod": Fn1(same), "dtof": Fn1(doubleToSingle),
 		"dtoi2": floatToInt(width2), "dtoi4": floatToInt(width4), "dtoi8": floatToInt(width8),
 		"ftoi2": floatToInt(width2), "ftoi4": floatToInt(width4), "ftoi8": floatToInt(width8),
@@ -250,8 +236,6 @@ func floatFunctions() map[string]any {
 		"dlog1": floatLog(log), "dlog10": floatLog(log10),
 		"dpi":     pi,
 		"drandom": Fn0(func(*Call) (Value, error) { return datum.Float(rand.Float64()), nil }),
-	} {
-		m[name] = fn
-	}
+	})
 	return m
 }

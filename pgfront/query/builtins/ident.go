@@ -42,23 +42,14 @@ func badIdent(s string) *pgerror.Error {
 // identPart reads one part, quoted or not.
 func identPart(rest, whole string, afterDot bool) (part, after string, err error) {
 	if strings.HasPrefix(rest, `"`) {
-		end := 1
-		for {
-			i := strings.IndexByte(rest[end:], '"')
-			if i < 0 {
-				return "", "", badIdent(whole).WithDetail("String has unclosed double quotes.")
-			}
-			end += i + 1
-			if !strings.HasPrefix(rest[end:], `"`) {
-				break
-			}
-			end++
+		part, after, closed := datum.CutQuotedIdent(rest)
+		if !closed {
+			return "", "", badIdent(whole).WithDetail("String has unclosed double quotes.")
 		}
-		part = strings.ReplaceAll(rest[1:end-1], `""`, `"`)
 		if part == "" {
 			return "", "", badIdent(whole).WithDetail("Quoted identifier must not be empty.")
 		}
-		return part, rest[end:], nil
+		return part, after, nil
 	}
 	n := 0
 	for n < len(rest) && isIdentByte(rest[n], n > 0) {
@@ -95,21 +86,13 @@ func unistr(_ *Call, v Value) (Value, error) {
 	var b strings.Builder
 	high := rune(0)
 	for s != "" {
-		if s[0] != '\\' {
+		if s[0] != '\\' || strings.HasPrefix(s, `\\`) {
 			if high != 0 {
 				return Value{}, badUnicode()
 			}
-			_, n := utf8.DecodeRuneInString(s)
-			b.WriteString(s[:n])
-			s = s[n:]
-			continue
-		}
-		if strings.HasPrefix(s, `\\`) {
-			if high != 0 {
-				return Value{}, badUnicode()
-			}
-			b.WriteByte('\\')
-			s = s[2:]
+			s = strings.TrimPrefix(s, `\`)
+			b.WriteByte(s[0])
+			s = s[1:]
 			continue
 		}
 		r, rest, ok := unicodeEscape(s)

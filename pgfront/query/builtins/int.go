@@ -1,8 +1,10 @@
 package builtins
 
 import (
+	"maps"
 	"math"
 	"math/bits"
+	"strconv"
 
 	"github.com/jackc/pgerrcode"
 
@@ -46,18 +48,11 @@ func (w intWidth) sub(_ *Call, a, b Value) (Value, error) {
 }
 
 func (w intWidth) mul(_ *Call, a, b Value) (Value, error) {
-	n, ok := mulInt(a.Int(), b.Int())
-	return w.value(n, ok)
+	return w.value(mulInt(a.Int(), b.Int()))
 }
 
 func mulInt(x, y int64) (int64, bool) {
-	abs := func(n int64) uint64 {
-		if n < 0 {
-			return -uint64(n)
-		}
-		return uint64(n)
-	}
-	high, low := bits.Mul64(abs(x), abs(y))
+	high, low := bits.Mul64(uint64(max(x, -x)), uint64(max(y, -y))) // right for the least number too
 	if high != 0 {
 		return 0, false
 	}
@@ -80,11 +75,8 @@ func (w intWidth) div(_ *Call, a, b Value) (Value, error) {
 }
 
 func (w intWidth) mod(_ *Call, a, b Value) (Value, error) {
-	switch b.Int() {
-	case 0:
+	if b.Int() == 0 {
 		return Value{}, divisionByZero()
-	case -1:
-		return datum.Int(0), nil
 	}
 	return datum.Int(a.Int() % b.Int()), nil
 }
@@ -125,10 +117,6 @@ func (w intWidth) shr(_ *Call, a, b Value) (Value, error) {
 func (w intWidth) gcd(_ *Call, a, b Value) (Value, error) {
 	x, y := a.Int(), b.Int()
 	for y != 0 {
-		if y == -1 {
-			x, y = 1, 0
-			break
-		}
 		x, y = y, x%y
 	}
 	if x == w.min {
@@ -146,10 +134,7 @@ func (w intWidth) lcm(c *Call, a, b Value) (Value, error) {
 		return Value{}, err
 	}
 	n, ok := mulInt(a.Int()/g.Int(), b.Int())
-	if !ok || n == math.MinInt64 {
-		return Value{}, w.overflow()
-	}
-	return w.value(max(n, -n), true)
+	return w.value(max(n, -n), ok && n != math.MinInt64)
 }
 
 // intFunctions registers arithmetic for every pair of widths: the result has the wider one.
@@ -174,16 +159,18 @@ func intFunctions() map[string]any {
 		m[prefix+"larger"] = Fn2(func(_ *Call, a, b Value) (Value, error) { return datum.Int(max(a.Int(), b.Int())), nil })
 		m[prefix+"smaller"] = Fn2(func(_ *Call, a, b Value) (Value, error) { return datum.Int(min(a.Int(), b.Int())), nil })
 	}
-	for name, fn := range map[string]any{
+	maps.Copy(m, map[string]any{
 		"int48": Fn1(same), "int28": Fn1(same), "i2toi4": Fn1(same), "i4toi2": Fn1(width2.fit),
 		"int84": Fn1(width4.fit), "int82": Fn1(width2.fit),
 		"i8tooid": Fn1(intToOID), "oidtoi8": Fn1(same),
 		"btint4cmp": Fn2(compareInts), "btint8cmp": Fn2(compareInts),
-		"to_hex32": text32(16), "to_hex64": text64(16),
-	} {
-		m[name] = fn
-	}
+		"to_hex32": Fn1(toHex[uint32]), "to_hex64": Fn1(toHex[uint64]),
+	})
 	return m
+}
+
+func toHex[T uint32 | uint64](_ *Call, a Value) (Value, error) {
+	return datum.String(strconv.FormatUint(uint64(T(a.Int())), 16)), nil
 }
 
 func compareInts(_ *Call, a, b Value) (Value, error) {

@@ -31,7 +31,7 @@ func intervalTimes(f func(datum.Interval, float64) (datum.Interval, error)) Fn2 
 	}
 }
 
-func justify(f func(datum.Interval) (datum.Interval, error)) Fn1 {
+func interval1(f func(datum.Interval) (datum.Interval, error)) Fn1 {
 	return func(_ *Call, v Value) (Value, error) {
 		iv, err := f(v.Interval())
 		return datum.IntervalValue(iv), err
@@ -40,20 +40,12 @@ func justify(f func(datum.Interval) (datum.Interval, error)) Fn1 {
 
 // makeInterval is make_interval(years, months, weeks, days, hours, mins, secs), all with
 // defaults of zero.
-func makeInterval(_ *Call, v []Value) (Value, error) {
-	n := func(i int) int64 {
-		if i < len(v) {
-			return v[i].Int()
-		}
-		return 0
-	}
-	secs := 0.0
-	if len(v) > 6 {
-		secs = v[6].Float()
-	}
-	months, days := n(0)*12+n(1), n(2)*7+n(3)
-	fraction := math.RoundToEven(secs * 1e6)
-	us := n(4)*datum.MicrosPerHour + n(5)*datum.MicrosPerMinute
+func makeInterval(_ *Call, given []Value) (Value, error) {
+	var v [7]Value // those that are left out read as 0
+	copy(v[:], given)
+	months, days := v[0].Int()*12+v[1].Int(), v[2].Int()*7+v[3].Int()
+	fraction := math.RoundToEven(v[6].Float() * 1e6)
+	us := v[4].Int()*datum.MicrosPerHour + v[5].Int()*datum.MicrosPerMinute
 	if math.Abs(float64(months)) > math.MaxInt32 || math.Abs(float64(days)) > math.MaxInt32 || !(math.Abs(float64(us)+fraction) < math.MaxInt64) {
 		return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "interval out of range")
 	}
@@ -63,15 +55,12 @@ func makeInterval(_ *Call, v []Value) (Value, error) {
 func intervalFunctions() map[string]any {
 	return map[string]any{
 		"interval_pl": interval2(datum.AddInterval), "interval_mi": interval2(subInterval),
-		"interval_um": Fn1(func(_ *Call, v Value) (Value, error) {
-			iv, err := datum.NegInterval(v.Interval())
-			return datum.IntervalValue(iv), err
-		}),
+		"interval_um":  interval1(datum.NegInterval),
 		"interval_mul": intervalTimes(datum.MulInterval), "interval_div": intervalTimes(datum.DivInterval),
 		"mul_d_interval":            swapped(intervalTimes(datum.MulInterval)),
-		"interval_justify_hours":    justify(datum.JustifyHours),
-		"interval_justify_days":     justify(datum.JustifyDays),
-		"interval_justify_interval": justify(datum.JustifyInterval),
+		"interval_justify_hours":    interval1(datum.JustifyHours),
+		"interval_justify_days":     interval1(datum.JustifyDays),
+		"interval_justify_interval": interval1(datum.JustifyInterval),
 		"interval_finite":           Fn1(func(*Call, Value) (Value, error) { return datum.Bool(true), nil }),
 		"interval_scale": Fn2(func(_ *Call, v, typmod Value) (Value, error) {
 			if typmod.Int() < 0 {

@@ -112,11 +112,14 @@ func numericTrunc(_ *Call, a, n Value) (Value, error) {
 	return datum.Numeric(datum.TruncNumeric(a.Numeric(), clampScale(n.Int()))), nil
 }
 
-func numericScale(_ *Call, a Value) (Value, error) {
-	if a.Numeric().Form != apd.Finite {
-		return Value{}, nil
+// scaleOf makes scale and min_scale, which are null for NaN and the infinities.
+func scaleOf(scale func(*apd.Decimal) int) Fn1 {
+	return func(_ *Call, a Value) (Value, error) {
+		if a.Numeric().Form != apd.Finite {
+			return Value{}, nil
+		}
+		return datum.Int(int64(scale(a.Numeric()))), nil
 	}
-	return datum.Int(int64(datum.Scale(a.Numeric()))), nil
 }
 
 // multiply checks the product, because each one can double the number of digits.
@@ -132,8 +135,8 @@ func numericFunctions() map[string]any {
 		"numeric_mod": numeric2e(datum.ModNumeric), "numeric_div_trunc": numeric2e(datum.DivTruncNumeric),
 		"numeric_uminus": numeric1(datum.NegNumeric), "numeric_uplus": Fn1(same), "numeric_abs": numeric1(numericAbs),
 		"numeric_sign": numeric1(numericSign), "numeric_floor": numeric1(numericFloor), "numeric_ceil": numeric1(numericCeil),
-		"numeric_round": Fn2(numericRound), "numeric_trunc": Fn2(numericTrunc), "numeric_scale": Fn1(numericScale),
-		"numeric_sqrt":   Fn1(func(_ *Call, a Value) (Value, error) { return numericValue(datum.SqrtNumeric(a.Numeric())) }),
+		"numeric_round": Fn2(numericRound), "numeric_trunc": Fn2(numericTrunc), "numeric_scale": scaleOf(datum.Scale),
+		"numeric_sqrt":   numeric1e(datum.SqrtNumeric),
 		"round(numeric)": numeric1(func(d *apd.Decimal) *apd.Decimal { return datum.RoundNumeric(d, 0) }),
 		"trunc(numeric)": numeric1(func(d *apd.Decimal) *apd.Decimal { return datum.TruncNumeric(d, 0) }),
 		"numeric_int2":   numericToInt(width2), "numeric_int4": numericToInt(width4), "numeric_int8": numericToInt(width8),
@@ -174,13 +177,6 @@ func log10Numeric(d *apd.Decimal) (*apd.Decimal, error) {
 	return datum.LogNumeric(datum.NumericFromInt(10), d)
 }
 
-func numericMinScale(_ *Call, a Value) (Value, error) {
-	if a.Numeric().Form != apd.Finite {
-		return Value{}, nil
-	}
-	return datum.Int(int64(datum.MinScale(a.Numeric()))), nil
-}
-
 func trimScale(d *apd.Decimal) *apd.Decimal {
 	if d.Form != apd.Finite {
 		return d
@@ -195,6 +191,6 @@ func realFunctions() map[string]any {
 		"numeric_log": numeric2e(datum.LogNumeric), "numeric_power": numeric2e(datum.PowerNumeric),
 		"log(numeric)": numeric1e(log10Numeric), "log10(numeric)": numeric1e(log10Numeric),
 		"numeric_gcd": numeric2(datum.GcdNumeric), "numeric_lcm": numeric2(datum.LcmNumeric),
-		"numeric_fac": Fn1(numericFactorial), "numeric_min_scale": Fn1(numericMinScale), "numeric_trim_scale": numeric1(trimScale),
+		"numeric_fac": Fn1(numericFactorial), "numeric_min_scale": scaleOf(datum.MinScale), "numeric_trim_scale": numeric1(trimScale),
 	}
 }

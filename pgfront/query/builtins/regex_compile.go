@@ -192,11 +192,7 @@ func (t *regexTranslator) step() error {
 	case t.expanded && strings.IndexByte(" \t\n\r", c) >= 0:
 		t.consume(1)
 	case t.expanded && c == '#':
-		end := strings.IndexByte(t.rest, '\n')
-		if end < 0 {
-			end = len(t.rest) - 1
-		}
-		t.consume(end + 1)
+		_, t.rest, _ = strings.Cut(t.rest, "\n")
 	case strings.HasPrefix(t.rest, "(?"):
 		return t.group()
 	default:
@@ -241,9 +237,9 @@ func (t *regexTranslator) escape() error {
 	c := t.consume(2)[1]
 	switch c {
 	case 'd', 'w', 's':
-		t.out.WriteString("[" + classOf(c) + "]")
+		t.out.WriteString("[" + escapeClasses[c] + "]")
 	case 'D', 'W', 'S':
-		t.out.WriteString("[^" + classOf(c|0x20) + "]")
+		t.out.WriteString("[^" + escapeClasses[c|0x20] + "]")
 	case 'A':
 		t.out.WriteString(`\A`)
 	case 'Z':
@@ -285,15 +281,8 @@ func (t *regexTranslator) mark(edge rune) {
 	t.out.WriteRune(edge)
 }
 
-func classOf(c byte) string {
-	switch c {
-	case 'd':
-		return digitClass
-	case 'w':
-		return wordClass
-	}
-	return spaceClass
-}
+// escapeClasses are those of \d, \w and \s.
+var escapeClasses = map[byte]string{'d': digitClass, 'w': wordClass, 's': spaceClass}
 
 // namedClasses are those of [[:name:]].
 var namedClasses = map[string]string{
@@ -349,7 +338,7 @@ func (t *regexTranslator) bracketEscape() error {
 	c := t.consume(2)[1]
 	switch c {
 	case 'd', 'w', 's':
-		t.out.WriteString(classOf(c))
+		t.out.WriteString(escapeClasses[c])
 	case 'n', 't', 'r', 'f', 'v', 'a':
 		t.out.WriteString(`\` + string(c))
 	default:

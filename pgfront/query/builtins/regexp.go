@@ -2,7 +2,6 @@ package builtins
 
 import (
 	"strings"
-	"unicode/utf8"
 
 	"github.com/jackc/pgerrcode"
 
@@ -127,9 +126,7 @@ func expandReplacement(b *datum.TextBuilder, with, s string, loc []int) {
 		i++
 		switch c := with[i]; {
 		case c >= '1' && c <= '9':
-			if n := int(c - '0'); 2*n < len(loc) && loc[2*n] >= 0 {
-				b.Add(s[loc[2*n]:loc[2*n+1]])
-			}
+			b.Add(textOf(s, loc, int(c-'0')).Str())
 		case c == '&':
 			b.Add(s[loc[0]:loc[1]])
 		case c == '\\':
@@ -157,10 +154,7 @@ func regexpSubstr(c *Call, s, re Value) (Value, error) {
 }
 
 func regexpSplit(c *Call, v []Value) ([]Value, error) {
-	if strings.Contains(flagsOf(v, 2), "g") {
-		return nil, noGlobal("regexp_split_to_array")
-	}
-	p, err := compilePattern(c, v[1].Str(), flagsOf(v, 2))
+	p, err := compileNonGlobal(c, "regexp_split_to_array", v[1].Str(), flagsOf(v, 2))
 	if err != nil {
 		return nil, err
 	}
@@ -184,22 +178,18 @@ func regexpSplitArray(c *Call, v []Value) (Value, error) {
 }
 
 func regexpCount(c *Call, v []Value) (Value, error) {
-	if len(v) > 2 && v[2].Int() <= 0 {
-		return Value{}, badParameter("start", v[2].Int())
-	}
-	if strings.Contains(flagsOf(v, 3), "g") {
-		return Value{}, noGlobal("regexp_count")
-	}
-	p, err := compilePattern(c, v[1].Str(), flagsOf(v, 3))
+	start, err := optional(v, 2, "start", 1, 1)
 	if err != nil {
 		return Value{}, err
 	}
-	s, from := v[0].Str(), 0
-	if len(v) > 2 {
-		if v[2].Int()-1 > int64(utf8.RuneCountInString(s)) {
-			return datum.Int(0), nil
-		}
-		from = datum.ByteOffset(s, int(v[2].Int()-1))
+	p, err := compileNonGlobal(c, "regexp_count", v[1].Str(), flagsOf(v, 3))
+	if err != nil {
+		return Value{}, err
+	}
+	s := v[0].Str()
+	from, ok := searchStart(s, start)
+	if !ok {
+		return datum.Int(0), nil
 	}
 	n := int64(0)
 	err = p.eachFrom(c, s, from, -1, func([]int) error { n++; return nil })
@@ -207,10 +197,7 @@ func regexpCount(c *Call, v []Value) (Value, error) {
 }
 
 func regexpLike(c *Call, v []Value) (Value, error) {
-	if strings.Contains(flagsOf(v, 2), "g") {
-		return Value{}, noGlobal("regexp_like")
-	}
-	p, err := compilePattern(c, v[1].Str(), flagsOf(v, 2))
+	p, err := compileNonGlobal(c, "regexp_like", v[1].Str(), flagsOf(v, 2))
 	if err != nil {
 		return Value{}, err
 	}

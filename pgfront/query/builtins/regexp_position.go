@@ -11,17 +11,6 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-// regexpCall is what regexp_instr, regexp_substr and regexp_replace have in common: the
-// arguments behind text and pattern, all optional.
-type regexpCall struct {
-	p      *pattern
-	text   string
-	from   int  // byte at which the search starts
-	beyond bool // it starts behind the text, where nothing matches, not even nothing
-	n      int  // which match
-	group  int
-}
-
 func badParameter(name string, n int64) error {
 	return pgerror.Newf(pgerrcode.InvalidParameterValue, "invalid value for parameter \"%s\": %d", name, n)
 }
@@ -37,9 +26,9 @@ func optional(v []Value, at int, name string, absent, least int64) (int64, error
 	return v[at].Int(), nil
 }
 
-// newRegexpCall reads start, N, flags and the number of a group from their places.
-func newRegexpCall(c *Call, name string, v []Value, flagsAt, groupAt int) (*regexpCall, error) {
-	r := &regexpCall{text: v[0].Str()}
+// nthMatch is what regexp_instr and regexp_substr have in common. It reads the optional start, N, flags and number of a
+// group from their places, and returns the bounds of that group in the N-th match; nil if there is none.
+func nthMatch(c *Call, name string, v []Value, flagsAt, groupAt int) (bounds []int, err error) {
 	start, err := optional(v, 2, "start", 1, 1)
 	if err != nil {
 		return nil, err
@@ -52,41 +41,40 @@ func newRegexpCall(c *Call, name string, v []Value, flagsAt, groupAt int) (*rege
 	if err != nil {
 		return nil, err
 	}
-	flags := flagsOf(v, flagsAt)
-	if strings.Contains(flags, "g") {
-		return nil, noGlobal(name)
-	}
-	if r.p, err = compilePattern(c, v[1].Str(), flags); err != nil {
+	p, err := compileNonGlobal(c, name, v[1].Str(), flagsOf(v, flagsAt))
+	if err != nil {
 		return nil, err
 	}
-	r.n, r.group = int(n), int(group)
-	if group == 1 && r.p.NumSubexp() == 0 {
-		r.group = 0 // without any, the match itself counts as the first
+	if group == 1 && p.NumSubexp() == 0 {
+		group = 0 // without any, the match itself counts as the first
 	}
-	r.beyond = start-1 > int64(utf8.RuneCountInString(r.text))
-	r.from = datum.ByteOffset(r.text, int(min(start-1, int64(len(r.text)))))
-	return r, nil
-}
-
-func noGlobal(name string) error {
-	return pgerror.Newf(pgerrcode.InvalidParameterValue, "%s() does not support the \"global\" option", name)
-}
-
-// find returns the bounds of the group of the n-th match, -1 if there is none.
-func (r *regexpCall) find(c *Call) (from, to int, err error) {
-	from, to = -1, -1
-	if r.beyond {
-		return from, to, nil
+	from, ok := searchStart(v[0].Str(), start)
+	if !ok {
+		return nil, nil
 	}
-	n := 0
-	err = r.p.eachFrom(c, r.text, r.from, r.n, func(loc []int) error {
-		n++
-		if n == r.n && 2*r.group < len(loc) && loc[2*r.group] >= 0 {
-			from, to = loc[2*r.group], loc[2*r.group+1]
+	err = p.eachFrom(c, v[0].Str(), from, int(n), func(loc []int) error {
+		n--
+		if n == 0 && 2*int(group) < len(loc) && loc[2*group] >= 0 {
+			bounds = loc[2*group : 2*group+2]
 		}
 		return nil
 	})
-	return from, to, err
+	return bounds, err
+}
+
+// searchStart converts a position in characters, from 1, to a byte. ok is false behind the text, where not even an empty
+// pattern matches.
+func searchStart(s string, start int64) (from int, ok bool) {
+	from = datum.ByteOffset(s, int(start-1))
+	return from, int64(utf8.RuneCountInString(s[:from])) == start-1
+}
+
+// compileNonGlobal is compilePattern for a function that refuses the flag g.
+func compileNonGlobal(c *Call, function, source, flags string) (*pattern, error) {
+	if strings.Contains(flags, "g") {
+		return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "%s() does not support the \"global\" option", function)
+	}
+	return compilePattern(c, source, flags)
 }
 
 func regexpInstr(c *Call, v []Value) (Value, error) {
@@ -96,34 +84,19 @@ func regexpInstr(c *Call, v []Value) (Value, error) {
 			return Value{}, badParameter("endoption", end)
 		}
 	}
-	r, err := newRegexpCall(c, "regexp_instr", v, 5, 6)
-	if err != nil {
-		return Value{}, err
-	}
-	from, to, err := r.find(c)
-	switch {
-	case from < 0:
+	bounds, err := nthMatch(c, "regexp_instr", v, 5, 6)
+	if bounds == nil {
 		return datum.Int(0), err
-	case end == 1:
-		from = to
 	}
-	return datum.Int(int64(utf8.RuneCountInString(r.text[:from])) + 1), nil
+	return datum.Int(int64(utf8.RuneCountInString(v[0].Str()[:bounds[end]])) + 1), nil
 }
 
 func regexpSubstring(c *Call, v []Value) (Value, error) {
-	r, err := newRegexpCall(c, "regexp_substr", v, 4, 5)
-	if err != nil {
-		return Value{}, err
-	}
-	from, to, err := r.find(c)
-	if from < 0 {
-		return Value{}, err
-	}
-	return datum.String(r.text[from:to]), nil
+	bounds, err := nthMatch(c, "regexp_substr", v, 4, 5)
+	return textOf(v[0].Str(), bounds, 0), err
 }
 
-// regexpReplaceFrom is regexp_replace with a start and the number of a match; without the
-// number the flags say whether all are replaced, and 0 is all.
+// regexpReplaceFrom is regexp_replace with a start and the number of a match, of which 0 is all.
 func regexpReplaceFrom(c *Call, v []Value) (Value, error) {
 	start, err := optional(v, 3, "start", 1, 1)
 	if err != nil {
@@ -137,15 +110,11 @@ func regexpReplaceFrom(c *Call, v []Value) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	if p.global && len(v) < 5 {
-		n = 0
-	}
-	s, with := v[0].Str(), v[2].Str()
-	if start-1 > int64(utf8.RuneCountInString(s)) {
+	from, ok := searchStart(v[0].Str(), start)
+	if !ok {
 		return v[0], nil
 	}
-	base := datum.ByteOffset(s, int(min(start-1, int64(len(s)))))
-	return p.replace(c, s, with, base, cmp.Or(int(n), -1))
+	return p.replace(c, v[0].Str(), v[2].Str(), from, cmp.Or(int(n), -1))
 }
 
 func regexpPositionFunctions() map[string]any {

@@ -16,26 +16,24 @@ func countNulls(null bool) FnN {
 }
 
 // overlaps is (a, b) OVERLAPS (c, d) of moments: b and d may be intervals, which add.
-func overlaps(add func(c *Call, t OID, us int64, iv datum.Interval) (int64, error)) FnN {
-	return func(c *Call, v []Value) (Value, error) {
-		var ends [4]Value
-		for i := range v {
-			ends[i] = v[i]
-			if c.Types[i] != datum.IntervalOID || v[i].IsNull() {
-				continue
-			}
-			if ends[i-1].IsNull() {
-				ends[i] = Value{}
-				continue
-			}
-			us, err := add(c, c.Types[0], ends[i-1].Micros(), v[i].Interval())
-			if err != nil {
-				return Value{}, err
-			}
-			ends[i] = datum.Micros(us)
+func overlaps(c *Call, v []Value) (Value, error) {
+	var ends [4]Value
+	for i := range v {
+		ends[i] = v[i]
+		if c.Types[i] != datum.IntervalOID || v[i].IsNull() {
+			continue
 		}
-		return overlap(ends), nil
+		if ends[i-1].IsNull() {
+			ends[i] = Value{}
+			continue
+		}
+		us, err := addMoment(c, c.Types[0], ends[i-1].Micros(), v[i].Interval())
+		if err != nil {
+			return Value{}, err
+		}
+		ends[i] = datum.Micros(us)
 	}
+	return overlap(ends), nil
 }
 
 // overlap follows the SQL standard: a period is the lesser end up to the greater one, one
@@ -93,12 +91,12 @@ func addMoment(c *Call, t OID, us int64, iv datum.Interval) (int64, error) {
 func rowFunctions() map[string]any {
 	m := map[string]any{
 		"pg_num_nulls": countNulls(true), "pg_num_nonnulls": countNulls(false),
-		"overlaps_timestamp": overlaps(addMoment), "overlaps_time": overlaps(addMoment),
+		"overlaps_timestamp": FnN(overlaps), "overlaps_time": FnN(overlaps),
 		"text_format": FnN(formatText), "text_format_nv": FnN(formatText),
 	}
 	for _, t := range []string{"timestamptz", "timestamp", "time"} {
 		for _, args := range []string{t + ",interval," + t + ",interval", t + "," + t + "," + t + ",interval", t + ",interval," + t + "," + t} {
-			m["overlaps("+args+")"] = overlaps(addMoment)
+			m["overlaps("+args+")"] = FnN(overlaps)
 		}
 	}
 	return m

@@ -36,11 +36,7 @@ func currentSchemas(c *Call, implicit Value) (Value, error) {
 	if implicit.Bool() {
 		path = c.Catalog.SearchPath()
 	}
-	elems := make([]Value, len(path))
-	for i, s := range path {
-		elems[i] = datum.String(s)
-	}
-	return datum.ArrayValue(datum.NewArray(datum.NameOID, elems)), nil
+	return datum.ArrayOf(datum.NameOID, path, datum.String), nil
 }
 
 func currentSchema(c *Call) (Value, error) {
@@ -75,8 +71,7 @@ func setConfig(c *Call, name, value, local Value) (Value, error) {
 	}
 	var given *string
 	if !value.IsNull() {
-		text := value.Str()
-		given = &text
+		given = new(value.Str())
 	}
 	text, err := c.Catalog.Session.Set(strings.ToLower(name.Str()), given, local.IsTrue())
 	if err != nil {
@@ -194,7 +189,6 @@ func sessionFunctions() map[string]any {
 		"pg_is_wal_replay_paused": Fn0(func(*Call) (Value, error) {
 			return Value{}, pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "recovery is not in progress").WithHint("Recovery control functions can only be executed during recovery.")
 		}),
-		"pg_is_in_backup":  constantValue(datum.Bool(false)),
 		"inet_client_addr": constantValue(Value{}), "inet_client_port": constantValue(Value{}),
 		"inet_server_addr": constantValue(Value{}), "inet_server_port": constantValue(Value{}),
 		"pg_client_encoding": ofSession(func(s pgcatalog.Session) Value {

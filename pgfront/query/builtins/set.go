@@ -1,6 +1,8 @@
 package builtins
 
 import (
+	"slices"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -37,19 +39,13 @@ func seriesOfNumerics(_ *Call, v []Value) (SetRows, error) {
 	if len(v) > 2 {
 		step = v[2].Numeric()
 	}
-	for i, what := range []string{"start", "stop", "step size"} {
-		if i >= len(v) {
-			break
-		}
+	for i, what := range []string{"start value", "stop value", "step size"}[:len(v)] {
 		if d := v[i].Numeric(); d.Form != 0 {
 			kind := "infinity"
 			if d.Form > 1 {
 				kind = "NaN"
 			}
-			if what == "step size" {
-				return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "step size cannot be %s", kind)
-			}
-			return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "%s value cannot be %s", what, kind)
+			return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "%s cannot be %s", what, kind)
 		}
 	}
 	if step.IsZero() {
@@ -66,7 +62,7 @@ func seriesOfNumerics(_ *Call, v []Value) (SetRows, error) {
 }
 
 // seriesOfTimes is generate_series over timestamps; add steps by the interval.
-func seriesOfTimes(add func(c *Call, us int64, iv datum.Interval) (int64, error)) SetFunc {
+func seriesOfTimes(add adder) SetFunc {
 	return func(c *Call, v []Value) (SetRows, error) {
 		at, end, step := v[0].Micros(), v[1].Micros(), v[2].Interval()
 		sign := datum.CompareInterval(step, datum.Interval{})
@@ -99,9 +95,7 @@ func generateSubscripts(_ *Call, v []Value) (SetRows, error) {
 		list = append(list, datum.Int(int64(d.Lower+i)))
 	}
 	if len(v) > 2 && v[2].Bool() {
-		for i, j := 0, len(list)-1; i < j; i, j = i+1, j-1 {
-			list[i], list[j] = list[j], list[i]
-		}
+		slices.Reverse(list)
 	}
 	return listRows(list), nil
 }
@@ -129,12 +123,11 @@ func regexpSplitTable(c *Call, v []Value) (SetRows, error) {
 func emptySet(*Call, []Value) (SetRows, error) { return NoRows, nil }
 
 func setFunctions() map[string]SetFunc {
-	local := func(_ *Call, us int64, iv datum.Interval) (int64, error) { return datum.AddToTimestamp(us, iv) }
 	m := map[string]SetFunc{
 		"generate_series_int4": seriesOfInts, "generate_series_step_int4": seriesOfInts,
 		"generate_series_int8": seriesOfInts, "generate_series_step_int8": seriesOfInts,
 		"generate_series_numeric": seriesOfNumerics, "generate_series_step_numeric": seriesOfNumerics,
-		"generate_series_timestamp": seriesOfTimes(local), "generate_series_timestamptz": seriesOfTimes(addZoned),
+		"generate_series_timestamp": seriesOfTimes(addLocal), "generate_series_timestamptz": seriesOfTimes(addZoned),
 		"array_unnest": unnest, "generate_subscripts": generateSubscripts, "generate_subscripts_nodir": generateSubscripts,
 		"text_to_table": stringToTable, "text_to_table_null": stringToTable,
 		"regexp_matches": regexpMatches, "regexp_matches_no_flags": regexpMatches,

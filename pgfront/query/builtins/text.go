@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -32,33 +33,22 @@ func textCat(_ *Call, a, b Value) (Value, error) {
 	return datum.String(a.Str() + b.Str()), nil
 }
 
-// cutText returns n characters from the start-th on (from 1; before it, nothing is).
-func cutText(s string, start, n int64, bounded bool) (string, error) {
-	end := start + n
-	if bounded {
-		if n < 0 {
-			return "", pgerror.Newf(pgerrcode.SubstringError, "negative substring length not allowed")
-		}
-		if end <= 1 {
-			return "", nil
-		}
-	}
-	from := max(start, 1)
-	low := datum.ByteOffset(s, int(min(from-1, int64(len(s)))))
-	if !bounded || end-from > int64(len(s)) {
-		return s[low:], nil
-	}
-	return s[low : low+datum.ByteOffset(s[low:], int(max(end-from, 0)))], nil
-}
+// textFrom returns the characters from the start-th on (from 1; before it, nothing is).
+func textFrom(s string, start int64) string { return s[datum.ByteOffset(s, int(max(start-1, 0))):] }
 
 func textSubstr(_ *Call, s, start, n Value) (Value, error) {
-	out, err := cutText(s.Str(), start.Int(), n.Int(), true)
-	return datum.String(out), err
+	if n.Int() < 0 {
+		return Value{}, pgerror.Newf(pgerrcode.SubstringError, "negative substring length not allowed")
+	}
+	rest := textFrom(s.Str(), start.Int())
+	if count := start.Int() + n.Int() - max(start.Int(), 1); count < int64(len(rest)) {
+		rest = rest[:datum.ByteOffset(rest, int(max(count, 0)))]
+	}
+	return datum.String(rest), nil
 }
 
 func textSubstrRest(_ *Call, s, start Value) (Value, error) {
-	out, err := cutText(s.Str(), start.Int(), 0, false)
-	return datum.String(out), err
+	return datum.String(textFrom(s.Str(), start.Int())), nil
 }
 
 // overlaid returns the positions that overlay replaces. length is that of the replacement.
@@ -81,8 +71,7 @@ func textOverlay(_ *Call, v []Value) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	tail, err := cutText(s, end, 0, false)
-	return datum.String(s[:datum.ByteOffset(s, min(int(start-1), len(s)))] + with + tail), err
+	return datum.String(s[:datum.ByteOffset(s, min(int(start-1), len(s)))] + with + textFrom(s, end)), nil
 }
 
 // textPos is the position in characters, 0 if it is not there.
@@ -230,15 +219,13 @@ func splitPart(_ *Call, s, sep, n Value) (Value, error) {
 func translate(_ *Call, s, from, to Value) (Value, error) {
 	src, dst := []rune(from.Str()), []rune(to.Str())
 	return datum.String(strings.Map(func(r rune) rune {
-		for i, f := range src {
-			if f == r {
-				if i < len(dst) {
-					return dst[i]
-				}
-				return -1
-			}
+		switch i := slices.Index(src, r); {
+		case i < 0:
+			return r
+		case i < len(dst):
+			return dst[i]
 		}
-		return r
+		return -1
 	}, s.Str())), nil
 }
 
@@ -302,10 +289,7 @@ func ofOther(c *Call, a, b Value) (Value, error) {
 func castToText(c *Call, t OID, v Value) Value {
 	switch t {
 	case datum.BoolOID:
-		if v.Bool() {
-			return datum.String("true")
-		}
-		return datum.String("false")
+		return datum.String(strconv.FormatBool(v.Bool()))
 	case datum.InetOID:
 		return datum.String(c.Codec.Text(datum.CIDROID, v)) // always with the mask
 	case datum.BPCharOID:
@@ -319,18 +303,14 @@ func charText(c *Call, v Value) (Value, error) {
 	return datum.String(strings.Trim(c.Codec.Text(datum.CharOID, v), "\x00")), nil
 }
 
-func toBpchar(c *Call, v []Value) (Value, error) {
-	if n := v[1].Int(); n >= 4 {
-		return c.Codec.Fit(v[0], datum.BPCharOID, int32(n), v[2].Bool())
+// fitText makes the cast to char(n) or varchar(n): of a text, a modifier, and whether the cast is explicit.
+func fitText(t OID) FnN {
+	return func(c *Call, v []Value) (Value, error) {
+		if n := v[1].Int(); n >= 4 {
+			return c.Codec.Fit(v[0], t, int32(n), v[2].Bool())
+		}
+		return v[0], nil
 	}
-	return v[0], nil
-}
-
-func toVarchar(_ *Call, v []Value) (Value, error) {
-	if n := v[1].Int(); n >= 4 {
-		return datum.FitString(datum.VarcharOID, v[0], int(n)-4, v[2].Bool())
-	}
-	return v[0], nil
 }
 
 func textFunctions() map[string]any {
@@ -353,18 +333,13 @@ func textFunctions() map[string]any {
 		"text_starts_with": bool2(func(a, b Value) bool { return strings.HasPrefix(a.Str(), b.Str()) }),
 		"text_concat":      FnN(concat), "text_concat_ws": FnN(concatWS),
 		"quote_ident": text1(datum.QuoteIdent), "quote_literal": text1(quoteLiteralText),
-		"quote_nullable": Fn1(func(_ *Call, v Value) (Value, error) {
-			if v.IsNull() {
-				return datum.String("NULL"), nil
-			}
-			return datum.String(quoteLiteralText(v.Str())), nil
-		}),
-		"md5_text": Fn1(md5Text), "md5_bytea": Fn1(md5Text),
+		"quote_nullable": Fn1(quoteAny),
+		"md5_text":       Fn1(md5Text), "md5_bytea": Fn1(md5Text),
 		"textanycat(text,anynonarray)": Fn2(ofOther), "anytextcat(anynonarray,text)": Fn2(ofOther),
 		"text_name": toName, "bpchar_name": text1(func(s string) string { return datum.TruncateName(strings.TrimRight(s, " ")) }),
 		"name_text": Fn1(same), "name_bpchar": Fn1(same), "char_text": Fn1(charText), "char_bpchar": Fn1(charText),
 		"text_char": Fn1(func(_ *Call, v Value) (Value, error) { return datum.ParseChar(v.Str()), nil }),
-		"bpchar":    FnN(toBpchar), "varchar": FnN(toVarchar),
+		"bpchar":    fitText(datum.BPCharOID), "varchar": fitText(datum.VarcharOID),
 		"chartoi4": Fn1(func(_ *Call, v Value) (Value, error) {
 			if v.Str() == "" {
 				return datum.Int(0), nil

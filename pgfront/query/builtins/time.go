@@ -53,8 +53,7 @@ func swapped(f Fn2) Fn2 { return func(c *Call, a, b Value) (Value, error) { retu
 // dateUp converts a date to a timestamp, checking the smaller range.
 func dateUp(v Value) (int64, error) {
 	us := datum.DateToTimestamp(v.Int())
-	if us != datum.Infinity && us != datum.NegInfinity && !datum.ValidTimestamp(us) ||
-		us == datum.Infinity && v.Int() != datum.DateInf || us == datum.NegInfinity && v.Int() != datum.DateNegInf {
+	if isFiniteDate(v) && !datum.ValidTimestamp(us) {
 		return 0, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "date out of range for timestamp")
 	}
 	return us, nil
@@ -74,7 +73,7 @@ func datePlusInterval(negate bool) Fn2 {
 // datePlusDays makes date + integer.
 func datePlusDays(sign int64) Fn2 {
 	return func(_ *Call, d, n Value) (Value, error) {
-		if d.Int() == datum.DateInf || d.Int() == datum.DateNegInf {
+		if !isFiniteDate(d) {
 			return d, nil
 		}
 		days := d.Int() + sign*n.Int()
@@ -86,10 +85,8 @@ func datePlusDays(sign int64) Fn2 {
 }
 
 func dateMinusDate(_ *Call, a, b Value) (Value, error) {
-	for _, v := range []Value{a, b} {
-		if v.Int() == datum.DateInf || v.Int() == datum.DateNegInf {
-			return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "cannot subtract infinite dates")
-		}
+	if !isFiniteDate(a) || !isFiniteDate(b) {
+		return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "cannot subtract infinite dates")
 	}
 	return datum.Int(a.Int() - b.Int()), nil
 }
@@ -99,7 +96,11 @@ func datePlusTime(_ *Call, d, t Value) (Value, error) {
 	if err != nil || us == datum.Infinity || us == datum.NegInfinity {
 		return datum.Micros(us), err
 	}
-	us += t.Micros()
+	return finiteTimestamp(us + t.Micros())
+}
+
+// finiteTimestamp makes a timestamp, or returns an error if us is out of range.
+func finiteTimestamp(us int64) (Value, error) {
 	if !datum.ValidTimestamp(us) {
 		return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range")
 	}
@@ -114,11 +115,8 @@ func timestampMinus(_ *Call, a, b Value) (Value, error) {
 // timePlus keeps within the day.
 func timePlus(sign int64) Fn2 {
 	return func(_ *Call, t, iv Value) (Value, error) {
-		us := (t.Micros() + sign*(iv.Interval().Micros%datum.MicrosPerDay)) % datum.MicrosPerDay
-		if us < 0 {
-			us += datum.MicrosPerDay
-		}
-		return datum.Micros(us), nil
+		us := t.Micros() + sign*(iv.Interval().Micros%datum.MicrosPerDay)
+		return datum.Micros(floorMod(us, datum.MicrosPerDay)), nil
 	}
 }
 
@@ -156,14 +154,10 @@ func after(f, g Fn1) Fn1 {
 }
 
 func timeOfDay(_ *Call, v Value) (Value, error) {
-	if v.Micros() == datum.Infinity || v.Micros() == datum.NegInfinity {
+	if !isFinite(v) {
 		return Value{}, nil
 	}
-	us := v.Micros() % datum.MicrosPerDay
-	if us < 0 {
-		us += datum.MicrosPerDay
-	}
-	return datum.Micros(us), nil
+	return datum.Micros(floorMod(v.Micros(), datum.MicrosPerDay)), nil
 }
 
 func scaleTime(c *Call, v, typmod Value) (Value, error) {
@@ -187,11 +181,7 @@ func atZone(convert func(*datum.ZoneClock, int64, *time.Location) int64) Fn2 {
 		if err != nil {
 			return Value{}, err
 		}
-		us := convert(&c.clock, t.Micros(), loc)
-		if us != datum.Infinity && us != datum.NegInfinity && !datum.ValidTimestamp(us) {
-			err = pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range")
-		}
-		return datum.Micros(us), err
+		return finiteTimestamp(convert(&c.clock, t.Micros(), loc))
 	}
 }
 
@@ -206,11 +196,7 @@ func atOffset(sign int64) Fn2 {
 			return Value{}, pgerror.Newf(pgerrcode.InvalidParameterValue, "interval time zone \"%s\" must not include months or days",
 				datum.NewCodec(datum.DefaultStyle(), nil).Text(datum.IntervalOID, iv))
 		}
-		us := t.Micros() + sign*(step.Micros/datum.MicrosPerSecond*datum.MicrosPerSecond)
-		if !datum.ValidTimestamp(us) {
-			return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range")
-		}
-		return datum.Micros(us), nil
+		return finiteTimestamp(t.Micros() + sign*(step.Micros/datum.MicrosPerSecond*datum.MicrosPerSecond))
 	}
 }
 
@@ -236,17 +222,12 @@ func makeDate(_ *Call, y, m, d Value) (Value, error) {
 	year := int(y.Int())
 	if year < 0 {
 		year++ // -1 is 1 BC
-	} else if year == 0 {
-		return Value{}, makeDateError(y, m, d)
 	}
-	if m.Int() < 1 || m.Int() > 12 || d.Int() < 1 || year > 5874897 || year < -4713 || int(d.Int()) > datum.DaysIn(year, int(m.Int())) {
-		return Value{}, makeDateError(y, m, d)
+	validYear := y.Int() != 0 && year >= -4713 && year <= 5874897
+	if !validYear || m.Int() < 1 || m.Int() > 12 || d.Int() < 1 || int(d.Int()) > datum.DaysIn(year, int(m.Int())) {
+		return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "date field value out of range: %d-%02d-%02d", y.Int(), m.Int(), d.Int())
 	}
 	return datum.Days(datum.DayNumber(year, int(m.Int()), int(d.Int()))), nil
-}
-
-func makeDateError(y, m, d Value) error {
-	return pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "date field value out of range: %d-%02d-%02d", y.Int(), m.Int(), d.Int())
 }
 
 func makeTime(_ *Call, h, m, s Value) (Value, error) {
@@ -280,11 +261,7 @@ func makeTimestamptz(c *Call, v []Value) (Value, error) {
 		if err != nil {
 			return Value{}, err
 		}
-		us := datum.FromLocal(t.Micros(), loc)
-		if isFinite(t) && !datum.ValidTimestamp(us) {
-			return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range")
-		}
-		return datum.Micros(us), nil
+		return finiteTimestamp(datum.FromLocal(t.Micros(), loc))
 	}
 	return localToZoned(c, t)
 }
@@ -309,14 +286,11 @@ func bin(_ *Call, stride, t, origin Value) (Value, error) {
 	if (diff < 0) != (t.Micros() < origin.Micros()) {
 		return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "interval out of range")
 	}
-	rest := diff % step
-	if rest < 0 {
-		rest += step
-	}
-	return datum.Micros(t.Micros() - rest), nil
+	return datum.Micros(t.Micros() - floorMod(diff, step)), nil
 }
 
-func isFinite(v Value) bool { return v.Micros() != datum.Infinity && v.Micros() != datum.NegInfinity }
+func isFiniteDate(v Value) bool { return v.Int() != datum.DateInf && v.Int() != datum.DateNegInf }
+func isFinite(v Value) bool     { return v.Micros() != datum.Infinity && v.Micros() != datum.NegInfinity }
 
 func ageIn(loc *time.Location, a, b Value) (Value, error) {
 	if a.Micros() == datum.NegInfinity || b.Micros() == datum.NegInfinity {
@@ -370,7 +344,7 @@ func timeFunctions() map[string]any {
 		"timestamp_bin": Fn3(bin), "timestamptz_bin": Fn3(bin),
 		"timestamp_finite": finite,
 		"date_finite": Fn1(func(_ *Call, v Value) (Value, error) {
-			return datum.Bool(v.Int() != datum.DateInf && v.Int() != datum.DateNegInf), nil
+			return datum.Bool(isFiniteDate(v)), nil
 		}),
 		"timestamp_age": Fn2(ageOf), "timestamptz_age": Fn2(ageOfZoned),
 		"age(timestamp)": Fn1(func(c *Call, v Value) (Value, error) { return ageOf(c, today(c), v) }),

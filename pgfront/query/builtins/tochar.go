@@ -70,10 +70,7 @@ func toTimestamp(c *Call, v, pattern Value) (Value, error) {
 	if r.Places > 0 {
 		us = datum.RoundMicros(us, r.Places)
 	}
-	if !datum.ValidTimestamp(us) {
-		return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range")
-	}
-	return datum.Micros(us), nil
+	return finiteTimestamp(us)
 }
 
 func toDate(_ *Call, v, pattern Value) (Value, error) {

@@ -1,6 +1,8 @@
 package tochar
 
 import (
+	"strings"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -37,8 +39,7 @@ func badTemplate(format string, args ...any) error {
 // parseNumber reads and checks a template of a number.
 func parseNumber(template string) (*number, error) {
 	d := &number{nodes: parse(template, numberKeywords, false)}
-	for i := range d.nodes {
-		n := &d.nodes[i]
+	for _, n := range d.nodes {
 		if n.kind != action {
 			continue
 		}
@@ -54,13 +55,7 @@ func upperKey(key string) string {
 	if key == "th" || key == "rn" {
 		return key
 	}
-	b := []byte(key)
-	for i := range b {
-		if b[i] >= 'a' && b[i] <= 'z' {
-			b[i] -= 'a' - 'A'
-		}
-	}
-	return string(b)
+	return strings.ToUpper(key)
 }
 
 // note adds what one keyword says to the description.

@@ -247,13 +247,10 @@ func (w *numberWriter) prepare() {
 
 // lastSignificant is the last decimal that is not 0, or the point; -1 without a point.
 func lastSignificant(digits string) int {
-	last := strings.IndexByte(digits, '.')
-	for i := last + 1; last >= 0 && i < len(digits); i++ {
-		if digits[i] != '0' {
-			last = i
-		}
+	if !strings.Contains(digits, ".") {
+		return -1
 	}
-	return last
+	return len(strings.TrimRight(digits, "0")) - 1
 }
 
 // endsInPoint says whether FM keeps nothing behind the point.

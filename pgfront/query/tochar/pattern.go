@@ -1,6 +1,7 @@
 package tochar
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -35,12 +36,10 @@ var numberKeywords = byLength(`, . 0 9 B C D EEEE FM G L MI PL PR RN SG SP S TH 
 // byLength files keywords by their first byte, the longest first.
 func byLength(list string) map[byte][]string {
 	m := map[byte][]string{}
-	for _, k := range strings.Fields(list) {
-		at := 0
-		for at < len(m[k[0]]) && len(m[k[0]][at]) >= len(k) {
-			at++
-		}
-		m[k[0]] = append(m[k[0]][:at:at], append([]string{k}, m[k[0]][at:]...)...)
+	keywords := strings.Fields(list)
+	slices.SortFunc(keywords, func(a, b string) int { return len(b) - len(a) })
+	for _, k := range keywords {
+		m[k[0]] = append(m[k[0]], k)
 	}
 	return m
 }

@@ -1,7 +1,9 @@
 package tochar
 
 import (
+	"cmp"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -45,7 +47,6 @@ type timeParser struct {
 	fields     map[string]int
 	yearDigits int
 	half       bool // a twelve-hour clock
-	isoMode    bool
 	mode       string
 	zoneSign   int
 }
@@ -137,9 +138,9 @@ func (p *timeParser) field(nodes []node, i int) error {
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "formatting field \"%s\" is only supported in to_char", n.text)
 	case "AM", "PM", "A.M.", "P.M.":
 		p.half = true
-		return p.word(n, "pm", marks("am", "pm", n.text), 0)
+		return p.word(n, "pm", []string{dotted("am", n.text), dotted("pm", n.text)}, 0)
 	case "AD", "BC", "A.D.", "B.C.":
-		return p.word(n, "bc", marks("ad", "bc", n.text), 0)
+		return p.word(n, "bc", []string{dotted("ad", n.text), dotted("bc", n.text)}, 0)
 	case "MONTH":
 		return p.word(n, "mm", months, 1)
 	case "MON":
@@ -168,20 +169,16 @@ func (p *timeParser) setMode(key string) error {
 	switch key {
 	case "ID", "IDDD", "IW", "IYYY", "IYY", "IY", "I":
 		mode = "iso"
-	case "CC", "DDD", "DD", "D", "MM", "MONTH", "MON", "RM", "WW", "W", "Y,YYY", "YYYY", "YYY", "YY", "Y", "DAY", "DY", "AD", "BC", "A.D.", "B.C.":
+	case "CC", "DDD", "DD", "D", "MM", "MONTH", "MON", "RM", "WW", "W", "Y,YYY", "YYYY", "YYY", "YY", "Y":
 		mode = "calendar"
-		if key == "DAY" || key == "DY" || strings.HasPrefix(key, "A") || strings.HasPrefix(key, "B") {
-			mode = ""
-		}
+	default:
+		return nil
 	}
-	if mode != "" && p.mode != "" && p.mode != mode {
+	if p.mode != "" && p.mode != mode {
 		return pgerror.Newf(pgerrcode.InvalidDatetimeFormat, "invalid combination of date conventions").
 			WithHint("Do not mix Gregorian and ISO week date conventions in a formatting template.")
 	}
-	if mode != "" {
-		p.mode = mode
-	}
-	p.isoMode = p.mode == "iso"
+	p.mode = mode
 	return nil
 }
 
@@ -209,7 +206,7 @@ func (p *timeParser) set(n node, field string, value int) error {
 func (p *timeParser) number(nodes []node, i int, field string, digits int) (taken int, err error) {
 	n := nodes[i]
 	start := len(p.rest)
-	p.skipLeading()
+	p.rest = strings.TrimLeft(p.rest, spaces)
 	word := p.rest[:min(digits, len(p.rest))]
 	whole := p.rest
 	if !n.fill && !endsNumber(nodes, i) {
@@ -235,18 +232,12 @@ func (p *timeParser) number(nodes []node, i int, field string, digits int) (take
 	return start - len(p.rest), p.set(n, field, value)
 }
 
-func (p *timeParser) skipLeading() {
-	for p.rest != "" && isSpace(p.rest[0]) {
-		p.rest = p.rest[1:]
-	}
-}
+const spaces = " \t\n\v\f\r"
 
 // leadingInt is C's strtol over the whole of an int4.
 func leadingInt(s string) (value, used int, ok bool) {
-	i := 0
-	for i < len(s) && isSpace(s[i]) {
-		i++
-	}
+	start := len(s) - len(strings.TrimLeft(s, spaces))
+	i := start
 	if i < len(s) && (s[i] == '-' || s[i] == '+') {
 		i++
 	}
@@ -257,7 +248,7 @@ func leadingInt(s string) (value, used int, ok bool) {
 	if i == first {
 		return 0, 0, true
 	}
-	n, err := strconv.ParseInt(strings.TrimPrefix(strings.TrimLeft(s[:i], " \t\n\v\f\r"), "+"), 10, 32)
+	n, err := strconv.ParseInt(s[start:i], 10, 32)
 	return int(n), i, err == nil
 }
 
@@ -289,13 +280,6 @@ func abbreviated(list []string) []string {
 	return out
 }
 
-func marks(first, second, like string) []string {
-	if strings.Contains(like, ".") {
-		return []string{first[:1] + "." + first[1:] + ".", second[:1] + "." + second[1:] + "."}
-	}
-	return []string{first, second}
-}
-
 // word reads one of a list, in any case; its value is its place, from base.
 func (p *timeParser) word(n node, field string, list []string, base int) error {
 	for i, w := range list {
@@ -309,7 +293,7 @@ func (p *timeParser) word(n node, field string, list []string, base int) error {
 }
 
 func firstWord(s string) string {
-	if i := strings.IndexAny(s, " \t\n\v\f\r"); i >= 0 {
+	if i := strings.IndexAny(s, spaces); i >= 0 {
 		return s[:i]
 	}
 	return s
@@ -317,18 +301,13 @@ func firstWord(s string) string {
 
 // roman reads a month; of those that fit the longest is meant.
 func (p *timeParser) roman(n node) error {
-	order := []int{11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0}
-	best := -1
-	for _, i := range order {
-		if w := romans[i]; len(p.rest) >= len(w) && strings.EqualFold(p.rest[:len(w)], w) && (best < 0 || len(w) > len(romans[best])) {
-			best = i
+	for i, w := range slices.Backward(romans) { // a numeral comes after those that it begins with
+		if len(p.rest) >= len(w) && strings.EqualFold(p.rest[:len(w)], w) {
+			p.rest = p.rest[len(w):]
+			return p.set(n, "mm", i+1)
 		}
 	}
-	if best < 0 {
-		return p.word(n, "mm", nil, 0)
-	}
-	p.rest = p.rest[len(romans[best]):]
-	return p.set(n, "mm", best+1)
+	return p.word(n, "mm", nil, 0)
 }
 
 func (p *timeParser) zoneHour(nodes []node, i int) error {
@@ -360,19 +339,17 @@ func (p *timeParser) isoWeekday(nodes []node, i int) error {
 }
 
 func (p *timeParser) commaYear(n node) error {
-	var thousands, years int
 	head, tail, found := strings.Cut(p.rest, ",")
-	value, used, ok := leadingInt(head)
+	thousands, used, ok := leadingInt(head)
 	digits := min(3, len(tail))
 	low, lowUsed, _ := leadingInt(tail[:digits])
 	if !found || !ok || used == 0 || used != len(head) || lowUsed == 0 {
 		return pgerror.Newf(pgerrcode.InvalidDatetimeFormat, "invalid input string for \"Y,YYY\"")
 	}
-	thousands, years = value, low
 	p.rest = tail[lowUsed:]
 	p.yearDigits = 4
 	p.skipOrdinal(n)
-	return p.set(n, "year", years+thousands*1000)
+	return p.set(n, "year", low+thousands*1000)
 }
 
 // year reads a year of so many digits; fewer than four mean one near 2020.
@@ -409,18 +386,14 @@ func nearYear(y int) int {
 
 // fraction reads MS, US and FF1 to FF6.
 func (p *timeParser) fraction(nodes []node, i int, key string) error {
-	field, digits := "us", 6
+	field, digits, places := "us", 6, 6
 	switch key {
 	case "MS":
-		field, digits = "ms", 3
+		field, digits, places = "ms", 3, 3
 	case "US":
 	default:
 		digits = int(key[2] - '0')
 		p.fields["ff"] = digits
-	}
-	places := 6
-	if key == "MS" {
-		places = 3
 	}
 	taken, err := p.number(nodes, i, field, digits)
 	if err != nil {
@@ -460,15 +433,9 @@ func (p *timeParser) outOfRange() error {
 
 func (p *timeParser) clock() (int64, error) {
 	f := p.fields
-	hour, minute, second := f["ssss"]/3600, f["ssss"]%3600/60, f["ssss"]%60
-	set := func(to *int, field string) {
-		if f[field] != 0 {
-			*to = f[field]
-		}
-	}
-	set(&hour, "hh")
-	set(&minute, "mi")
-	set(&second, "ss")
+	hour := cmp.Or(f["hh"], f["ssss"]/3600)
+	minute := cmp.Or(f["mi"], f["ssss"]%3600/60)
+	second := cmp.Or(f["ss"], f["ssss"]%60)
 	if p.half {
 		if hour < 1 || hour > 12 {
 			return 0, pgerror.Newf(pgerrcode.InvalidDatetimeFormat, "hour \"%d\" is invalid for the 12-hour clock", hour).
@@ -492,12 +459,11 @@ func (d *date) setDays(days int64) { d.year, d.month, d.day = datum.DateOf(days)
 
 func (p *timeParser) date(d *date) error {
 	f := p.fields
-	known := p.setYear(d)
+	p.setYear(d)
 	if f["j"] != 0 {
 		d.setDays(int64(f["j"]) - datum.JulianDay(0))
-		known = true
 	}
-	if f["ww"] != 0 && p.isoMode {
+	if f["ww"] != 0 && p.mode == "iso" {
 		monday := isoWeekStart(d.year, f["ww"])
 		if f["d"] > 1 {
 			monday += int64(f["d"] - 2)
@@ -505,32 +471,25 @@ func (p *timeParser) date(d *date) error {
 			monday += 6
 		}
 		d.setDays(monday)
-		known = true
 	} else if f["ww"] != 0 {
 		f["ddd"] = (f["ww"]-1)*7 + 1
 	}
 	if f["w"] != 0 {
 		f["dd"] = (f["w"]-1)*7 + 1
 	}
-	if f["dd"] != 0 {
-		d.day, known = f["dd"], true
-	}
-	if f["mm"] != 0 {
-		d.month, known = f["mm"], true
-	}
+	d.day, d.month = cmp.Or(f["dd"], d.day), cmp.Or(f["mm"], d.month)
 	if f["ddd"] != 0 && (d.month <= 1 || d.day <= 1) {
 		if err := p.setYearDay(d); err != nil {
 			return err
 		}
-		known = true
 	}
-	if known && (d.month < 1 || d.month > 12 || d.day < 1 || d.day > datum.DaysIn(d.year, d.month)) {
+	if d.month < 1 || d.month > 12 || d.day < 1 || d.day > datum.DaysIn(d.year, d.month) {
 		return p.outOfRange()
 	}
 	return nil
 }
 
-func (p *timeParser) setYear(d *date) bool {
+func (p *timeParser) setYear(d *date) {
 	f := p.fields
 	century := f["cc"]
 	if f["bc"] != 0 {
@@ -561,10 +520,7 @@ func (p *timeParser) setYear(d *date) bool {
 		d.year = (century-1)*100 + 1
 	case century < 0:
 		d.year = century*100 + 1
-	default:
-		return false
 	}
-	return true
 }
 
 // setYearDay takes month and day from the day of the year, as far as they are not given.
@@ -572,7 +528,7 @@ func (p *timeParser) setYearDay(d *date) error {
 	if d.year == 0 && p.fields["bc"] == 0 {
 		return pgerror.Newf(pgerrcode.InvalidDatetimeFormat, "cannot calculate day of year without year information")
 	}
-	if p.isoMode {
+	if p.mode == "iso" {
 		d.setDays(isoWeekStart(d.year, 1) - 1 + int64(p.fields["ddd"]))
 		return nil
 	}

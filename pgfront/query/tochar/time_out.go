@@ -1,7 +1,9 @@
 package tochar
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -13,11 +15,9 @@ import (
 
 // A Moment is what a template can show of a timestamp or an interval.
 type Moment struct {
-	Year, Month, Day     int // of an interval: its years, months and days
-	Hour, Minute, Second int
-	Micros               int   // of the second
-	Days                 int64 // since 2000-01-01, not for an interval
-	Interval             bool
+	datum.Civil       // of an interval: its years, months, days and time
+	Days        int64 // since 2000-01-01, not for an interval
+	Interval    bool
 	// Zone is set for a timestamp with time zone: its abbreviation and seconds east.
 	Zone   string
 	Offset int
@@ -26,15 +26,13 @@ type Moment struct {
 // MomentOf takes a timestamp apart.
 func MomentOf(us int64) Moment {
 	c := datum.CivilOf(us)
-	m := Moment{Year: c.Year, Month: c.Month, Day: c.Day, Hour: c.Hour, Minute: c.Minute, Second: c.Second, Micros: c.Micros}
-	m.Days = datum.DayNumber(c.Year, c.Month, c.Day)
-	return m
+	return Moment{Civil: c, Days: datum.DayNumber(c.Year, c.Month, c.Day)}
 }
 
 // MomentOfInterval takes an interval apart.
 func MomentOfInterval(iv datum.Interval) Moment {
 	rest := iv.Micros
-	m := Moment{Interval: true, Year: int(iv.Months / 12), Month: int(iv.Months % 12), Day: int(iv.Days)}
+	m := Moment{Interval: true, Civil: datum.Civil{Year: int(iv.Months / 12), Month: int(iv.Months % 12), Day: int(iv.Days)}}
 	m.Hour, rest = int(rest/datum.MicrosPerHour), rest%datum.MicrosPerHour
 	m.Minute, rest = int(rest/datum.MicrosPerMinute), rest%datum.MicrosPerMinute
 	m.Second, m.Micros = int(rest/datum.MicrosPerSecond), int(rest%datum.MicrosPerSecond)
@@ -42,8 +40,8 @@ func MomentOfInterval(iv datum.Interval) Moment {
 }
 
 var (
-	months   = strings.Fields("January February March April May June July August September October November December")
-	weekdays = strings.Fields("Sunday Monday Tuesday Wednesday Thursday Friday Saturday")
+	months   = datum.MonthNames[:]
+	weekdays = datum.DayNames[:]
 	romans   = strings.Fields("I II III IV V VI VII VIII IX X XI XII")
 )
 
@@ -82,8 +80,7 @@ func (t *Time) Format(m Moment) (string, error) {
 // field is what a keyword shows.
 func (m Moment) field(n node) (string, error) {
 	key := strings.ToUpper(n.text)
-	if m.Interval && strings.Contains(" A.D. AD B.C. BC DAY DY D ID OF TZ TZH TZM ", " "+key+" ") ||
-		m.Interval && (key == "MONTH" || key == "MON") {
+	if m.Interval && strings.Contains(" A.D. AD B.C. BC DAY DY D ID OF TZ TZH TZM MONTH MON ", " "+key+" ") {
 		return "", pgerror.Newf(pgerrcode.InvalidDatetimeFormat, "invalid format specification for an interval value").
 			WithHint("Intervals are not tied to specific calendar dates.")
 	}
@@ -119,7 +116,7 @@ func (m Moment) word(n node, key string) (string, bool) {
 	switch key {
 	case "AM", "PM", "A.M.", "P.M.":
 		half := "AM"
-		if mod(m.Hour, 24) >= 12 {
+		if m.Hour%24 >= 12 {
 			half = "PM"
 		}
 		return dotted(half, n.text), true
@@ -182,9 +179,6 @@ func digits(v, width int) string {
 	return s
 }
 
-// mod is C's remainder, which keeps the sign.
-func mod(n, d int) int { return n % d }
-
 // number is the fields that are numbers; ok is false if nothing is shown.
 func (m Moment) number(n node, key string) (string, bool) {
 	// width of two digits, three with a sign
@@ -199,10 +193,7 @@ func (m Moment) number(n node, key string) (string, bool) {
 	}
 	switch key {
 	case "HH", "HH12":
-		if h := mod(m.Hour, 12); h != 0 {
-			return two(h, m.Hour), true
-		}
-		return two(12, m.Hour), true
+		return two(cmp.Or(m.Hour%12, 12), m.Hour), true
 	case "HH24":
 		return two(m.Hour, m.Hour), true
 	case "MI":
@@ -211,11 +202,7 @@ func (m Moment) number(n node, key string) (string, bool) {
 		return two(m.Second, m.Second), true
 	case "FF1", "FF2", "FF3", "FF4", "FF5", "FF6":
 		places := int(key[2] - '0')
-		unit := 1
-		for range 6 - places {
-			unit *= 10
-		}
-		return digits(m.Micros/unit, places), true
+		return digits(m.Micros/int(math.Pow10(6-places)), places), true
 	case "MS":
 		return digits(m.Micros/1000, 3), true
 	case "US":
@@ -263,12 +250,9 @@ func (m Moment) dateNumber(n node, key string, two func(v, sign int) string) (st
 		}
 		return fmt.Sprint((m.Month-1)/3 + 1), true
 	case "J":
-		return fmt.Sprint(m.julian()), true
+		return fmt.Sprint(julianOf(m.Year, m.Month, m.Day)), true
 	case "CC":
 		c := m.century()
-		if c > 99 || c < -99 {
-			return fmt.Sprint(c), true
-		}
 		return two(c, c), true
 	}
 	return m.yearNumber(n, key)
@@ -295,11 +279,11 @@ func (m Moment) yearNumber(n node, key string) (string, bool) {
 	case "YYYY", "IYYY":
 		return padded(year, 4), true
 	case "YYY", "IYY":
-		return padded(mod(year, 1000), 3), true
+		return padded(year%1000, 3), true
 	case "YY", "IY":
-		return padded(mod(year, 100), 2), true
+		return padded(year%100, 2), true
 	}
-	return fmt.Sprint(mod(year, 10)), true
+	return fmt.Sprint(year % 10), true
 }
 
 // shownYear has no year 0: that is 1 BC.
@@ -342,7 +326,7 @@ func (m Moment) isoYear() int {
 // isoYearStart is the Monday of the week with 4 January.
 func isoYearStart(year int) int {
 	fourth := julianOf(year, 1, 4)
-	return fourth - mod(mod(fourth, 7)+7, 7)
+	return fourth - (fourth%7+7)%7
 }
 
 func (m Moment) isoYearDay() int {
@@ -350,13 +334,6 @@ func (m Moment) isoYearDay() int {
 }
 
 func (m Moment) isoWeek() int { return (m.isoYearDay()-1)/7 + 1 }
-
-func (m Moment) julian() int {
-	if m.Interval {
-		return julianOf(m.Year, m.Month, m.Day)
-	}
-	return int(datum.JulianDay(m.Days))
-}
 
 // julianOf is PostgreSQL's date2j, also for what is no date.
 func julianOf(y, m, d int) int {

@@ -1,6 +1,7 @@
 package overload
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -88,7 +89,7 @@ func preferredMatches(declared, args []OID) int {
 // takes one, else the one that all have; and within it the preferred type. It returns nil
 // if that cannot be settled.
 func byUnknowns[T any](list []candidate[T], args []OID) []candidate[T] {
-	categories, wantPreferred := make([]byte, len(args)), make([]bool, len(args))
+	out := slices.Clone(list)
 	for i, t := range args {
 		if t != datum.UnknownOID {
 			continue
@@ -97,19 +98,9 @@ func byUnknowns[T any](list []candidate[T], args []OID) []candidate[T] {
 		if !ok {
 			return nil
 		}
-		categories[i], wantPreferred[i] = cat, pref
-	}
-	var out []candidate[T]
-	for _, c := range list {
-		keep := true
-		for i, cat := range categories {
-			if cat != 0 && (datum.Category(c.args[i]) != cat || wantPreferred[i] && !datum.Preferred(c.args[i])) {
-				keep = false
-			}
-		}
-		if keep {
-			out = append(out, c)
-		}
+		out = slices.DeleteFunc(out, func(c candidate[T]) bool {
+			return datum.Category(c.args[i]) != cat || (pref && !datum.Preferred(c.args[i]))
+		})
 	}
 	return out
 }
@@ -149,16 +140,7 @@ func byKnownType[T any](list []candidate[T], args []OID) (candidate[T], bool) {
 	if known == 0 || unknowns == 0 {
 		return candidate[T]{}, false
 	}
-	all := make([]OID, len(args))
-	for i := range all {
-		all[i] = known
-	}
-	var found []candidate[T]
-	for _, c := range list {
-		if CanCoerce(all, c.args, ImplicitCast) {
-			found = append(found, c)
-		}
-	}
+	found := match(list, slices.Repeat([]OID{known}, len(args)))
 	if len(found) == 1 {
 		return found[0], true
 	}

@@ -101,13 +101,6 @@ func CanCoerce(sources, targets []OID, ctx CastContext) bool {
 // UNION, ARRAY … are converted to. what names the construct in the message.
 func CommonType(types []OID, what string, at int32) (OID, error) {
 	common := types[0]
-	same := common != datum.UnknownOID
-	for _, t := range types[1:] {
-		same = same && t == common
-	}
-	if same {
-		return common, nil
-	}
 	for _, t := range types[1:] {
 		switch {
 		case t == datum.UnknownOID || t == common:

@@ -18,11 +18,7 @@ func TakesExactly(name string, types []OID) bool {
 
 // ConcreteOut finds the type of a polymorphic OUT parameter from the arguments.
 func (f *Function) ConcreteOut(t OID) OID {
-	declared := make([]OID, len(f.ArgTypes))
-	for i := range f.ArgTypes {
-		declared[i] = OID(f.Args[i])
-	}
-	r, ok := resolvePolymorphic(declared, f.ArgTypes, t)
+	r, ok := resolvePolymorphic(datum.OIDs(f.Args), f.ArgTypes, t)
 	if !ok {
 		return datum.TextOID
 	}
@@ -42,20 +38,14 @@ type Function struct {
 // positional ones; expanded says that VARIADIC was written.
 func FindFunction(name string, args []OID, names []string, expanded bool, at int32) (*Function, error) {
 	candidates := functionCandidates(name, args, names, expanded)
-	if len(candidates) == 0 {
-		return nil, ErrNoFunction(name, args, at)
-	}
 	for _, c := range candidates {
 		if slices.Equal(c.args, args) {
 			return c.what.resolve(args, at)
 		}
 	}
 	matching := match(candidates, args)
-	switch len(matching) {
-	case 0:
+	if len(matching) == 0 {
 		return nil, ErrNoFunction(name, args, at)
-	case 1:
-		return matching[0].what.resolve(args, at)
 	}
 	if c, ok := choose(matching, args); ok {
 		return c.what.resolve(args, at)
@@ -95,9 +85,7 @@ func functionCandidates(name string, args []OID, names []string, expanded bool) 
 
 // spellOut returns the types that p declares for n arguments.
 func spellOut(p *pgdata.Proc, n int, expanded bool) (declared []OID, variadic int, ok bool) {
-	for _, t := range p.Args {
-		declared = append(declared, OID(t))
-	}
+	declared = datum.OIDs(p.Args)
 	fixed := len(declared)
 	if p.Variadic != 0 && !expanded && n >= fixed {
 		collected := n - fixed + 1

@@ -29,10 +29,7 @@ func FindOperator(name string, left, right OID, at int32) (*Operator, error) {
 		}
 	}
 	matching := match(candidates, args)
-	if len(matching) == 1 {
-		return concrete(matching[0].what, left, right), nil
-	}
-	if len(matching) > 1 {
+	if len(matching) > 0 {
 		if c, ok := choose(matching, args); ok {
 			return concrete(c.what, left, right), nil
 		}

@@ -20,7 +20,7 @@ func resolvePolymorphic(declared, actual []OID, result OID) (resolved, bool) {
 	if !ok {
 		return resolved{}, false
 	}
-	pick := func(t, given OID) OID {
+	pick := func(t OID) OID {
 		switch t {
 		case datum.AnyElementOID, datum.AnyNonArrayOID:
 			return exact
@@ -33,9 +33,9 @@ func resolvePolymorphic(declared, actual []OID, result OID) (resolved, bool) {
 		}
 		return t
 	}
-	out := resolved{args: make([]OID, len(actual)), result: pick(result, 0)}
+	out := resolved{args: make([]OID, len(actual)), result: pick(result)}
 	for i, t := range declared[:len(actual)] {
-		out.args[i] = pick(t, actual[i])
+		out.args[i] = pick(t)
 		if datum.IsPolymorphic(t) && out.args[i] == 0 {
 			return resolved{}, false
 		}

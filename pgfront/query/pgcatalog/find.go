@@ -50,11 +50,7 @@ func (t *systemTable) Scan(ctx context.Context, spec relation.ScanSpec) (relatio
 		}
 	}
 	return relation.TableFunc(t.desc, func(context.Context) ([][]Value, error) {
-		var rows [][]Value
-		for _, rec := range t.list(cat) {
-			rows = append(rows, rowOf(t.desc, rec))
-		}
-		return rows, nil
+		return layOut(t.desc, t.list(cat)), nil
 	}).Scan(ctx, spec)
 }
 

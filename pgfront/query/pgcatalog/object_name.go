@@ -1,6 +1,7 @@
 package pgcatalog
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -66,12 +67,7 @@ func regprocText(p *pgdata.Proc, withTypes bool) string {
 	return name
 }
 
-func ProcSchema(p *pgdata.Proc) string {
-	if p.Schema != "" {
-		return p.Schema
-	}
-	return "pg_catalog"
-}
+func ProcSchema(p *pgdata.Proc) string { return cmp.Or(p.Schema, "pg_catalog") }
 
 func regoperatorText(o *pgdata.Operator, withTypes bool) string {
 	switch {

@@ -152,8 +152,6 @@ func (cat Catalog) classOID(parts []string) (OID, error) {
 	schema, name := "", parts[len(parts)-1]
 	if len(parts) == 2 {
 		schema = parts[0]
-	}
-	if schema != "" {
 		if _, err := namespaceOID(schema); err != nil {
 			return 0, err
 		}

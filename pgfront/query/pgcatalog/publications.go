@@ -47,12 +47,9 @@ func publicationMember(d *relation.Desc) record {
 }
 
 func publicationTable(d *relation.Desc) record {
-	names := make([]Value, len(d.Columns)-d.Hidden)
-	for i, c := range d.Columns[d.Hidden:] {
-		names[i] = text(c.Name)
-	}
+	name := func(c relation.Column) Value { return text(c.Name) }
 	return record{"pubname": text(d.Name), "schemaname": text(d.Schema), "tablename": text(d.Name),
-		"attnames": datum.ArrayValue(datum.NewArray(datum.NameOID, names))}
+		"attnames": datum.ArrayOf(datum.NameOID, d.Columns[d.Hidden:], name)}
 }
 
 // checkSubscription lets a session refuse a query for the tables of some publications. CREATE SUBSCRIPTION asks that

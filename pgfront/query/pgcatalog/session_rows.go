@@ -4,12 +4,7 @@ import "github.com/walle-log/walle/pgfront/query/datum"
 
 // SettingRows are the rows of pg_settings.
 func (cat Catalog) SettingRows() [][]Value {
-	desc := systemDescs()[relationKey{"pg_catalog", "pg_settings"}]
-	var rows [][]Value
-	for _, rec := range listSettings(cat) {
-		rows = append(rows, rowOf(desc, rec))
-	}
-	return rows
+	return layOut(systemDescs()[relationKey{"pg_catalog", "pg_settings"}], listSettings(cat))
 }
 
 func listSettings(cat Catalog) []record {
@@ -60,13 +55,9 @@ func listPreparedStatements(cat Catalog) []record {
 	}
 	var list []record
 	for _, p := range s.PreparedStatements() {
-		types := make([]Value, len(p.Params))
-		for i, t := range p.Params {
-			types[i] = oidValue(t)
-		}
 		list = append(list, record{
 			"name": text(p.Name), "statement": text(p.Statement), "prepare_time": datum.Time(p.Prepared),
-			"parameter_types": datum.ArrayValue(datum.NewArray(datum.RegtypeOID, types)), "from_sql": datum.Bool(p.FromSQL),
+			"parameter_types": datum.ArrayOf(datum.RegtypeOID, p.Params, oidValue), "from_sql": datum.Bool(p.FromSQL),
 			"generic_plans": datum.Int(0), "custom_plans": datum.Int(0),
 		})
 	}

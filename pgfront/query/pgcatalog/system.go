@@ -86,6 +86,14 @@ func (cat Catalog) systemRelation(schema, name string) relation.Relation {
 	})
 }
 
+// layOut makes a row of each record.
+func layOut(d *relation.Desc, list []record) (rows [][]Value) {
+	for _, rec := range list {
+		rows = append(rows, rowOf(d, rec))
+	}
+	return rows
+}
+
 // rowOf lays a record out in the order of the columns.
 func rowOf(d *relation.Desc, rec record) []Value {
 	row := make([]Value, len(d.Columns))

@@ -189,21 +189,15 @@ func resetStatements() Proc {
 }
 
 func (c *Catalog) signature(name string, args []uint32) string {
-	var b strings.Builder
-	b.WriteString(name)
-	b.WriteByte('(')
+	names := make([]string, len(args))
 	for i, a := range args {
-		if i > 0 {
-			b.WriteByte(',')
-		}
 		if t := c.typeByOID[a]; t != nil {
-			b.WriteString(t.Name)
+			names[i] = t.Name
 		} else {
-			b.WriteString(strconv.FormatUint(uint64(a), 10))
+			names[i] = strconv.FormatUint(uint64(a), 10)
 		}
 	}
-	b.WriteByte(')')
-	return b.String()
+	return name + "(" + strings.Join(names, ",") + ")"
 }
 
 func (c *Catalog) loadOperators() {

@@ -2,8 +2,6 @@ package pgdata
 
 import (
 	_ "embed"
-	"encoding/hex"
-	"fmt"
 	"unicode/utf8"
 )
 
@@ -25,7 +23,7 @@ func LoadConversion(encoding string) *Conversion {
 	c := &Conversion{Characters: map[uint32]string{}, Codes: map[string]uint32{}}
 	for r := range rows(encodingsTSV) {
 		if r[0] == encoding {
-			c.add(r.char(1), r.code(2), r[3])
+			c.add(r.char(1), uint32(number(r[2], 16)), r[3])
 		}
 	}
 	return c
@@ -46,17 +44,4 @@ func (c *Conversion) add(direction byte, code uint32, characters string) {
 		}
 		code++
 	}
-}
-
-// code reads the bytes of a character, in hex.
-func (r row) code(i int) uint32 {
-	bytes, err := hex.DecodeString(r[i])
-	if err != nil {
-		panic(fmt.Sprintf("pgdata: column %d of %q: %v", i, r, err))
-	}
-	code := uint32(0)
-	for _, b := range bytes {
-		code = code<<8 | uint32(b)
-	}
-	return code
 }

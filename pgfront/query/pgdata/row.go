@@ -30,12 +30,15 @@ func rows(tsv string) iter.Seq[row] {
 	}
 }
 
-func (r row) int(i int) int {
-	n, err := strconv.Atoi(r[i])
+func (r row) int(i int) int { return number(r[i], 10) }
+
+// number reads a field, or a part of one, in a base.
+func number(s string, base int) int {
+	n, err := strconv.ParseInt(s, base, 64)
 	if err != nil {
-		panic(fmt.Sprintf("pgdata: column %d of %q: %v", i, r, err))
+		panic(fmt.Sprintf("pgdata: %v", err))
 	}
-	return n
+	return int(n)
 }
 
 func (r row) oid(i int) uint32 {

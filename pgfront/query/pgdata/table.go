@@ -2,9 +2,7 @@ package pgdata
 
 import (
 	"embed"
-	"fmt"
 	"iter"
-	"strconv"
 	"strings"
 )
 
@@ -68,14 +66,7 @@ func (r TableRow) text(column string) string {
 	return r.Fields[i]
 }
 
-func (r TableRow) int(column string) int {
-	n, err := strconv.Atoi(r.text(column))
-	if err != nil {
-		panic(fmt.Sprintf("pgdata: %s of %q: %v", column, r.Fields, err))
-	}
-	return n
-}
-
+func (r TableRow) int(column string) int    { return number(r.text(column), 10) }
 func (r TableRow) oid(column string) uint32 { return uint32(r.int(column)) }
 func (r TableRow) bool(column string) bool  { return r.text(column) == "t" }
 func (r TableRow) char(column string) byte  { return r.text(column)[0] }
@@ -95,11 +86,7 @@ func (r TableRow) list(column string) []string {
 func (r TableRow) oids(column string) []uint32 {
 	var list []uint32
 	for _, f := range r.list(column) {
-		n, err := strconv.ParseUint(f, 10, 32)
-		if err != nil {
-			panic(fmt.Sprintf("pgdata: %s of %q: %v", column, r.Fields, err))
-		}
-		list = append(list, uint32(n))
+		list = append(list, uint32(number(f, 10)))
 	}
 	return list
 }

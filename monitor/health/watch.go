@@ -27,9 +27,9 @@ var choreProblems = []Problem{
 func (c chores) add(p Problem, id replication.StreamID) { c[p] = append(c[p], id) }
 
 const (
-	// The pause between two looks grows with the catalog, so that they take about 1% of a core.
+	// The pause between two looks grows with the catalog, so that they take under 1% of a busy core.
 	watchEvery     = time.Second
-	watchPerStream = 200 * time.Microsecond
+	watchPerStream = 500 * time.Microsecond
 )
 
 // Watch looks for chores and overload until ctx ends. The node runs it once.

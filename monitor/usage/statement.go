@@ -13,8 +13,11 @@ const (
 	// maxStatements limits the statements of all roles on a node. With their texts they take at most 8 MiB.
 	maxStatements = 5000
 	// An eviction takes up to one in evictedShare of a role's statements, and multiplies the weights of the others by decay.
-	evictedShare = 20
-	decay        = 0.99
+	// It visits all of them, so the share decides what a new statement costs in a full ledger.
+	evictedShare = 5
+	decay        = 0.96
+	// sampledWeights is how many weights an eviction sorts.
+	sampledWeights = 200
 )
 
 // Form is a statement without its values. It is an sql.Statement.
@@ -138,7 +141,7 @@ func (r *Role) evict() {
 // sample: a role that appends to more streams than the ledger has room for evicts many times a second, and its other
 // sessions wait meanwhile.
 func (r *Role) evictedWeightLocked() float64 {
-	sample := make([]float64, 0, 10*evictedShare)
+	sample := make([]float64, 0, sampledWeights)
 	for _, s := range r.statements { // in random order
 		sample = append(sample, s.weight)
 		if len(sample) == cap(sample) {

@@ -1,10 +1,6 @@
 package node
 
-import (
-	"container/heap"
-
-	"github.com/walle-log/walle/replication"
-)
+import "github.com/walle-log/walle/replication"
 
 // deadlines holds the machines of a shard that have a deadline, as a heap with the earliest
 // first. A machine whose deadline is Never is not in it and costs nothing.
@@ -12,6 +8,10 @@ import (
 // Each append postpones deadlines that are still far. Such a machine keeps its place until it reaches the top, so only
 // the time at the top is exact, and the others may be too early.
 type deadlines struct{ heap []deadline }
+
+// heapChildren makes the heap half as deep as that of container/heap. Each level that a deadline passes costs a write to
+// another slot, which with thousands of streams is not in the processor's caches.
+const heapChildren = 4
 
 // deadline holds the time next to the slot, so that comparing thousands of deadlines does not
 // load their machines into the processor's caches.
@@ -26,25 +26,24 @@ func (d *deadlines) set(s *slot, at replication.Time) {
 	queued := s.queued()
 	switch {
 	case at == replication.Never && queued:
-		heap.Remove(d, s.index-1)
+		d.remove(s)
 	case at == replication.Never:
 	case !queued:
-		heap.Push(d, deadline{at, s})
+		d.heap = append(d.heap, deadline{})
+		d.replace(len(d.heap)-1, deadline{at, s})
 	case at < d.heap[s.index-1].at:
-		d.heap[s.index-1].at = at
-		heap.Fix(d, s.index-1)
+		d.replace(s.index-1, deadline{at, s})
 	}
 }
 
 // first is the earliest deadline, or Never.
 func (d *deadlines) first() replication.Time {
 	for len(d.heap) > 0 {
-		top := &d.heap[0]
+		top := d.heap[0]
 		if top.at == top.slot.deadline {
 			return top.at
 		}
-		top.at = top.slot.deadline
-		heap.Fix(d, 0)
+		d.replace(0, deadline{top.slot.deadline, top.slot})
 	}
 	return replication.Never
 }
@@ -54,25 +53,49 @@ func (d *deadlines) pop(now replication.Time) (*slot, bool) {
 	if d.first() > now || len(d.heap) == 0 {
 		return nil, false
 	}
-	return heap.Pop(d).(deadline).slot, true
+	s := d.heap[0].slot
+	d.remove(s)
+	return s, true
 }
 
-// Len, Less, Swap, Push and Pop implement heap.Interface.
-func (d *deadlines) Len() int           { return len(d.heap) }
-func (d *deadlines) Less(i, j int) bool { return d.heap[i].at < d.heap[j].at }
-func (d *deadlines) Swap(i, j int) {
-	d.heap[i], d.heap[j] = d.heap[j], d.heap[i]
-	d.heap[i].slot.index, d.heap[j].slot.index = i+1, j+1
-}
-func (d *deadlines) Push(x any) {
-	d.heap = append(d.heap, x.(deadline))
-	d.heap[len(d.heap)-1].slot.index = len(d.heap)
-}
-func (d *deadlines) Pop() any {
+func (d *deadlines) remove(s *slot) {
 	n := len(d.heap) - 1
 	last := d.heap[n]
 	d.heap[n] = deadline{}
 	d.heap = d.heap[:n]
-	last.slot.index = 0
-	return last
+	if last.slot != s {
+		d.replace(s.index-1, last)
+	}
+	s.index = 0
 }
+
+// replace overwrites the deadline at i, and moves the new one up or down to where it belongs.
+func (d *deadlines) replace(i int, with deadline) {
+	for i > 0 {
+		parent := (i - 1) / heapChildren
+		if d.heap[parent].at <= with.at {
+			break
+		}
+		d.put(i, d.heap[parent])
+		i = parent
+	}
+	for child := d.earliestChild(i); child < len(d.heap) && d.heap[child].at < with.at; child = d.earliestChild(i) {
+		d.put(i, d.heap[child])
+		i = child
+	}
+	d.put(i, with)
+}
+
+// earliestChild returns an index beyond the heap if i has no child.
+func (d *deadlines) earliestChild(i int) int {
+	earliest := i*heapChildren + 1
+	end := min(earliest+heapChildren, len(d.heap))
+	for child := earliest + 1; child < end; child++ {
+		if d.heap[child].at < d.heap[earliest].at {
+			earliest = child
+		}
+	}
+	return earliest
+}
+
+func (d *deadlines) put(i int, entry deadline) { d.heap[i], entry.slot.index = entry, i+1 }

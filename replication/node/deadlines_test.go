@@ -46,8 +46,8 @@ func TestDeadlines(t *testing.T) {
 			d.set(s, at)
 			want[s] = at
 		}
-		if d.first() != first() || d.Len() != len(want) {
-			t.Fatalf("first %d of %d, want %d of %d", d.first(), d.Len(), first(), len(want))
+		if d.first() != first() || len(d.heap) != len(want) {
+			t.Fatalf("first %d of %d, want %d of %d", d.first(), len(d.heap), first(), len(want))
 		}
 	}
 }

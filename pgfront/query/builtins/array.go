@@ -152,6 +152,7 @@ func arrayRemove(_ *Call, v []Value) (Value, error) {
 	if len(kept) == len(a.Elems) {
 		return v[0], nil
 	}
+	kept = slices.Clone(kept) // the size of a value does not count spare capacity
 	out := datum.NewArray(a.Elem, kept)
 	if len(kept) > 0 {
 		out.Dims[0].Lower = a.Dims[0].Lower

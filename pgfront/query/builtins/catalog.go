@@ -149,7 +149,7 @@ func catalogFunctions() map[string]any {
 		"pg_size_pretty_numeric":             Fn1(sizePrettyNumeric),
 		"pg_is_other_temp_schema":            Fn1(func(*Call, Value) (Value, error) { return datum.Bool(false), nil }),
 		"pg_my_temp_schema":                  constantValue(datum.Int(0)),
-		"row_security_active_oid":            Fn1(func(*Call, Value) (Value, error) { return datum.Bool(false), nil }),
+		"row_security_active":                Fn1(func(*Call, Value) (Value, error) { return datum.Bool(false), nil }),
 		"pg_relation_size":                   FnN(relationSize),
 		"pg_relation_size(regclass)":         FnN(relationSize),
 		"pg_table_size":                      FnN(relationSize),

@@ -67,3 +67,36 @@ func TestKeysPrecedeCasts(t *testing.T) {
 		}
 	})
 }
+
+// In each of these joins, a look-up spares the key 7, for which the casts fail. Programs may rely on that.
+func TestLookupsPrecedeCasts(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := scanFixture{t: t, conn: serveVersion(t, 1, state.Version10).connect(0)}
+		exec(t, f.conn, "CREATE STREAM e (k int, n int, x int, v text) WITH (key = 'k', writers = 'any')",
+			"INSERT INTO e SELECT g % 100, g, g % 100, CASE g % 100 WHEN 7 THEN 'none' ELSE '1' END FROM generate_series(1, 400) g",
+			"CREATE INDEX ON e (x)")
+		eventually(t, f.conn, "ready", "SELECT state FROM walle.indexes")
+		const outer = "e a RIGHT JOIN e b ON a.k = b.k JOIN e c ON c.x = a.k WHERE b.k = 3"
+		for from, want := range map[string]string{
+			"e a JOIN e b ON b.x = a.n AND b.v::int = length(a.v) WHERE a.n = 3 AND b.entry_id < 9": "1",
+			"e a JOIN e b ON a.k = b.n AND b.v::int <= a.n JOIN e c ON b.x = c.n JOIN (VALUES (3), (7)) d (k) ON b.k = d.k " +
+				"WHERE c.n = 3": "4",
+			"e a FULL JOIN e b ON a.n = b.n JOIN (VALUES (3)) c (k) ON b.k = c.k WHERE b.v::int = 1 AND b.x IS NOT NULL":            "4",
+			"(VALUES (3), (4)) a (k) JOIN (e b JOIN e c ON c.k = b.k) ON c.k = a.k WHERE b.entry_id < 20 AND b.v::int = 1":          "8",
+			"e a JOIN e b ON b.k = a.n WHERE a.entry_id = 1 AND a.n = 0 AND b.v::int = 1 AND b.x = 7":                               "0",
+			"e a LEFT JOIN e b ON b.entry_id = a.n AND b.v::int > 0 JOIN e c ON c.n = a.x WHERE a.entry_id < 13 AND c.n % 1000 = 3": "1",
+			"(VALUES (3), (4), (5)) a (k) JOIN e b ON b.k = a.k JOIN e c ON b.k = c.n WHERE c.entry_id IN (3, 7) AND b.v::int = 1":  "4",
+			"e a JOIN e b ON b.entry_id = a.n AND a.v::int > b.x - 9 JOIN e c ON c.k = b.k " +
+				"WHERE c.k IN (3, 20, 21, 22, 23, 24) AND a.entry_id < 9 AND b.entry_id < 9": "4",
+			outer + " AND c.v::int = 1":                        "64",
+			outer + " AND c.v::int = 1 AND a.n::text::int > 0": "64",
+		} {
+			if got := strings.Trim(f.answer("SELECT count(*) FROM "+from), "[\"]\n"); got != want {
+				t.Errorf("%s\n%s, want %s", from, got, want)
+			}
+		}
+		if read := f.entriesRead("SELECT count(*) FROM " + outer); read > 12 {
+			t.Errorf("%s\nreads %d entries, want 12", outer, read)
+		}
+	})
+}

@@ -33,7 +33,7 @@ type joinSide struct {
 	at      int       // its first column in a joined row
 	other   *joinSide // of the same join; nil for rows in files
 	begun   bool      // its join has
-	guard   *link     // that thins the side if it is read first, or nil
+	guards  []*link   // that go first, or thin the side after its trial
 	rewound bool      // its trial has failed
 	resumed bool      // thinning has made room to read further ahead
 	keys    []expr    // over its own rows

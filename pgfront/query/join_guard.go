@@ -6,26 +6,60 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// A program may rely on a join's first look-up of a key or an entry_id: it keeps rows away from an expression that would
-// fail for them, or it notices that the history of a key was trimmed. Such a link is the guard of its scan. The scan may
-// go ahead of it only on trial, and the guard then thins the scan's rows before any join sees them.
+// A program may rely on a join's look-up: it keeps rows away from an expression that would fail for them, or it notices
+// that the history of a key was trimmed. Such a link is the guard of its scan. The scan may go ahead of it only on trial,
+// and the guard then thins the scan's rows before any join sees them.
+
+// addGuards considers the join's first look-up of a key or an entry_id, or else all of its look-ups by equalities.
+// That of a scan which has keys of its own does not count as the first.
+func (it *joinRows) addGuards() {
+	isNamed := func(key relation.IndexKey) bool { return !key.Inferred }
+	first := slices.IndexFunc(it.links, func(l *link) bool { return l.byKey })
+	if first >= 0 && slices.ContainsFunc(it.links[first].scan.spec.Keys, isNamed) {
+		first = -1
+	}
+	for i, l := range it.links {
+		if i == first || first < 0 && l.scan != nil && l.conds != nil {
+			l.guard()
+		}
+	}
+}
 
 // guard makes the link the guard of its scan, if a program could tell the difference.
 func (l *link) guard() {
-	if !hasHistories(l.scan.rel, l.scan.spec.Columns) && !slices.ContainsFunc(l.long.keys, func(key expr) bool {
-		scan, _ := scanOf(l.long.rest, key, mayRejectRow)
-		return scan == nil || mayRejectRow(key)
-	}) {
+	checksHistories := l.byKey && hasHistories(l.scan.rel, l.scan.spec.Columns)
+	if !checksHistories && !l.long.mayRejectRow() {
 		return
 	}
-	l.scan.guard = l
+	if l.byKey || l.scan.guard == nil {
+		l.scan.guard = l
+	}
 	for _, l.target = range l.join.sources(l.long) {
 		if l.target.scan(nil) == l.scan && len(l.known(l.conds)) == len(l.conds) {
-			l.target.guard = l
+			l.target.guards = append(l.target.guards, l)
 			return
 		}
 	}
 	l.target = joinSource{}
+	if l.long.join() != nil {
+		l.long.guards = append(l.long.guards, l)
+	}
+}
+
+// mayRejectRow reports whether the side's keys, or a step that a look-up passes, may fail for a row. All sides of a lower
+// join count, since each may narrow the others.
+func (s *joinSide) mayRejectRow() bool {
+	safe, _ := below(s.rest, nil, mayRejectRow)
+	if rows, _ := below(safe, nil, nil); rows != safe || isStopped(mayRejectRow, s.keys...) {
+		return true
+	}
+	switch r := safe.(type) {
+	case *scanRows:
+		return isStopped(mayRejectRow, r.conds...)
+	case *joinRows:
+		return isStopped(mayRejectRow, r.node.rest...) || slices.ContainsFunc(r.sides, (*joinSide).mayRejectRow)
+	}
+	return false
 }
 
 // isAwaited reports whether a guard, which may be nil, has yet to do its work.
@@ -38,7 +72,7 @@ func (s *joinSide) mayTry() bool {
 		return false
 	}
 	_, isLog := implements[relation.Log](scan.rel)
-	return isLog && (!scan.guard.isAwaited() || scan.guard == s.guard && !scan.mayLackHistories())
+	return isLog && (!scan.guard.isAwaited() || slices.Contains(s.guards, scan.guard) && !scan.mayLackHistories())
 }
 
 // mayLackHistories reports whether a look-up of keys could raise the hazard trimmed_history. The scan must not have begun.

@@ -15,7 +15,8 @@ type link struct {
 	scan   *scanRows  // nil if the link only thins
 	terms  []term     // their operands are over the scan's row, and their values over the joined row
 	target joinSource // zero if the link only narrows
-	conds  []expr     // that thin target; with a scan, those that look up a key or an entry_id for the join's other side
+	conds  []expr     // that thin target; with a scan, the equalities that it looks up for the join's other side
+	byKey  bool       // one of those is on the key or entry_id
 	tried  bool
 }
 
@@ -55,8 +56,9 @@ func (it *joinRows) addLinks(short joinSource, targets []joinSource) {
 			continue
 		}
 		l = it.addLink(l, t)
-		if short.joinSide == long.other && t.isEquality() && slices.Contains([]access{byEntry, byKey}, accessOf(l.scan.rel, t.comparison)) {
+		if short.joinSide == long.other && t.isEquality() {
 			l.conds = append(l.conds, cond)
+			l.byKey = l.byKey || slices.Contains([]access{byEntry, byKey}, accessOf(l.scan.rel, t.comparison))
 		}
 	}
 	for _, target := range targets {

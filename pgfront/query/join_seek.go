@@ -91,10 +91,15 @@ func (it *joinRows) connect() {
 			it.addSieves(side.other)
 		}
 	}
-	if i := slices.IndexFunc(it.links, func(l *link) bool { return l.scan != nil && l.conds != nil }); i >= 0 {
-		it.links[i].guard()
-	}
+	it.addGuards()
 }
+
+// These costs put a side after all that can be counted, since one of those may narrow it.
+const (
+	costGuarded = 1e30 // it may fail unless it is narrowed
+	costRewound = 1e60 // it has failed
+	costLong    = 1e90 // it will not end
+)
 
 // cost returns about how many small entries have to be read for the link. Rows at hand go first, and thin before they narrow.
 func (l *link) cost(all []*link) float64 {
@@ -104,7 +109,7 @@ func (l *link) cost(all []*link) float64 {
 	case l.short.rest == nil:
 		return -1
 	case l.short.isLong() && !slices.ContainsFunc(all, func(by *link) bool { return by.isReadyToThin(l.short.joinSide) }):
-		return math.MaxFloat64
+		return costLong
 	}
 	return l.short.cost(l.short.mayTry())
 }
@@ -118,10 +123,10 @@ func (s *joinSide) isLong() bool {
 // cost returns about how many small entries a side reads in scans that can still be narrowed. All others are read anyway.
 func (s *joinSide) cost(onTrial bool) (entries float64) {
 	switch scan, join := s.scan(nil), s.join(); {
-	case !onTrial && (s.guard.isAwaited() || scan != nil && scan.guard.isAwaited()):
-		return math.Inf(1)
 	case s.rewound && scan != nil && scan.mayNarrow():
-		return math.MaxInt64 // after every side that may narrow it
+		return costRewound
+	case !onTrial && (slices.ContainsFunc(s.guards, (*link).isAwaited) || scan != nil && scan.guard.isAwaited()):
+		return costGuarded
 	case scan != nil && scan.candidates() > 0:
 		return scan.candidates() * float64(entryCost(scan.rel, scan.f.run))
 	case join != nil:

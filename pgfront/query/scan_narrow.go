@@ -49,12 +49,14 @@ func (it *scanRows) locator(f *frame) locator { return locator{rel: it.rel, f: f
 func (it *scanRows) narrow(s selection) {
 	it.spec.Lookups, it.estimate = append(it.spec.Lookups, s.lookups...), nil
 	for _, key := range s.keys {
-		if have := it.spec.Keys; len(have) == 0 || (have[0].Inferred && len(key.Values) <= len(have[0].Values)) {
-			it.spec.Keys = []relation.IndexKey{key}
-		} else if t := it.rel.Desc().Columns[key.Column].Type; it.guard != nil && isExact(t) &&
-			have[0].Column == key.Column && !it.mayLackHistories() {
+		have, t := it.spec.Keys, it.rel.Desc().Columns[key.Column].Type
+		switch {
+		case len(have) > 0 && have[0].Column == key.Column && it.guard != nil && isExact(t) && !it.mayLackHistories():
 			also := datum.NewValueIndex(t, key.Values)
 			have[0].Values = slices.DeleteFunc(slices.Clone(have[0].Values), func(v Value) bool { _, ok := also.Find(v); return !ok })
+			have[0].Inferred = have[0].Inferred && key.Inferred
+		case len(have) == 0 || have[0].Inferred && len(key.Values) <= len(have[0].Values):
+			it.spec.Keys = []relation.IndexKey{key}
 		}
 	}
 	if it.rel.Desc().EntryID < 0 || (s.spans[byEntry] == nil && s.spans[byTime] == nil) {
@@ -69,7 +71,9 @@ func (it *scanRows) narrow(s selection) {
 func (it *scanRows) narrowInferred(s selection) {
 	first, last := it.spans[0], it.spans[len(it.spans)-1]
 	entries := max(first.To, last.To) - max(min(first.From, last.From), 0)
-	s.keys = slices.DeleteFunc(s.keys, func(key relation.IndexKey) bool { return entries < worthSeeking*int64(len(key.Values)) })
+	if !isStopped(mayRejectRow, it.conds...) { // else even a slow look-up may spare a row that fails
+		s.keys = slices.DeleteFunc(s.keys, func(key relation.IndexKey) bool { return entries < worthSeeking*int64(len(key.Values)) })
+	}
 	for i := range s.keys {
 		s.keys[i].Inferred = true
 	}

@@ -11,9 +11,12 @@ func isStopped(stops func(expr) bool, exprs ...expr) bool {
 
 // noticesNull reports whether e may have effects, or fail for an outer join's nulls. A cast just passes those on.
 func noticesNull(e expr) bool {
+	if and, ok := e.(*junction); ok && !and.or {
+		return slices.ContainsFunc(and.args, noticesNull)
+	}
 	return mayHaveEffects(e) || mayRejectRow(e) && contains(e, func(e expr) bool {
 		switch e.(type) {
-		case *column, *constant, *paramRef, *call1, *call2, *relabel, *textCast, *castMember, *junction, *implication:
+		case *column, *constant, *paramRef, *call1, *call2, *relabel, *textCast, *castMember, *junction, *implication, *attempt:
 			return false
 		}
 		return true

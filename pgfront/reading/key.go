@@ -31,6 +31,9 @@ func (r *Stream) read(ctx context.Context, req engine.ReadRequest,
 	for _, key := range spec.Keys {
 		if r.HasIndex(key.Column) && len(key.Values) <= index.MaxValues {
 			lookup.Column, lookup.Keys = r.desc.Schema.Key-1, StoredKeys(r.desc.Schema, key.Values)
+			if lookup.Keys == nil { // a Filter would then take any key
+				lookup.Filter = nil
+			}
 			return node.Keys.Read(ctx, lookup)
 		}
 	}

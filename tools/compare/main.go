@@ -8,7 +8,8 @@
 //
 // A machine's speed also changes within a pair. With -turn, the two runs of a pair begin together, and stop and continue
 // in turns, so they meet the same machine. That needs Linux, and a single load that is limited by processors or
-// by the disk. It cannot measure the tail of latencies, to which the pauses belong.
+// by the disk. It cannot measure the tail of latencies, to which the pauses belong. After a long setup, such as that of
+// thousands of streams, the two loads may not overlap.
 package main
 
 import (

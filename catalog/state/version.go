@@ -44,8 +44,10 @@ const (
 	// bytes, gaps in the summaries of indexes, purges, and the time of the last backup. Between nodes, it adds a read's
 	// question where a stream ends, and the term and commit that a sequencer tells its senders.
 	Version11 ClusterVersion = 11
+	// Version12 is that of release 0.9.
+	Version12 ClusterVersion = 12
 	// VersionNewest is the newest version that this program supports. Raise datadir.NewestFormat with it.
-	VersionNewest = Version11
+	VersionNewest = Version12
 )
 
 // The first release reads a node's Version as plain text, so the cluster version

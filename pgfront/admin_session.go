@@ -70,14 +70,14 @@ func (s adminSession) finderFor(stmt sql.Statement) streamFinder {
 }
 
 func (s adminSession) Holds(id replication.StreamID) bool {
-	c := s.claims.byStream[id]
+	c := s.claims.Get(id)
 	return c != nil && c.Err() == nil
 }
 
 func (s adminSession) WillDrop(name state.Ref) {
-	for _, c := range s.claims.byStream {
+	for c := range s.claims.All() {
 		if c.desc().Ref() == name {
-			c.told.Store(true)
+			c.dropping.Store(true)
 		}
 	}
 }

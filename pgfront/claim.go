@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/access"
+	"github.com/walle-log/walle/pgfront/claiming"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -23,39 +24,27 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// claim is a stream or a consumer that the session has claimed.
+// claim is a claiming.Claim with its rights and meters, and with what SQL needs to know of it.
 type claim struct {
-	*engine.Claim
-	known     atomic.Pointer[state.Desc] // see desc
-	reader    *consumer.Reader           // nil unless it is a consumer; the session's goroutine owns it
-	writer    string
-	meters    *metrics.Meters
-	given     atomic.Bool                        // Release has been called
-	replaced  atomic.Bool                        // its session has claimed the stream again
-	restarted atomic.Bool                        // its reader was told that the consumer was restarted, or its stream recovered
-	told      atomic.Bool                        // the client knows that the claim is lost
-	last      atomic.Int64                       // the last entry that was appended with it, 0 if none was
-	capped    atomic.Pointer[access.LeaseCapped] // set once the lease exceeds max_lease; that is final
-	server    *Server
-	permit    access.Permit // to append; the session's goroutine owns it
-	named     uint64        // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
-
-	warned          hazard.Once   // the session's goroutine owns it
-	removed         bool          // from the session's claims; the session's goroutine owns it
-	counted         bool          // its program counts the lease: it has a token, or renews by itself
-	releasedAtClose bool          // even if it is counted
-	sharing         *sharedLeases // nil unless many writers share its session
-	mustReclaim     atomic.Bool   // an error has told the client to claim again, and nothing has succeeded since
+	claiming.Claim
+	writer   string
+	meters   *metrics.Meters
+	server   *Server
+	last     atomic.Int64  // the last entry that was appended with it, 0 if none was
+	dropping atomic.Bool   // its own session has asked to drop the stream, so that is no loss
+	permit   access.Permit // to append; the session's goroutine owns it
+	warned   hazard.Once   // the session's goroutine owns it
 
 	// These are for a consumer. The session's goroutine owns them.
+	reader      *consumer.Reader   // nil for a stream
 	delivery    *consumer.Delivery // nil if the client checks by itself that it skips no entry
 	rightStream bool               // the session has read the consumer's stream
 }
 
 // check returns an error once the role may not append any more, or not with this lease.
 func (c *claim) check() error {
-	if capped := c.capped.Load(); capped != nil {
-		return capped
+	if err := c.Capped(); err != nil {
+		return err
 	}
 	return c.permit.Check()
 }
@@ -70,35 +59,8 @@ func (c *claim) Append(ctx context.Context, req engine.AppendRequest, done func(
 	return err
 }
 
-// Release is engine.Claim's.
-func (c *claim) Release(ctx context.Context) error {
-	c.given.Store(true)
-	return c.Claim.Release(ctx)
-}
-
-// desc is the stream, as the session last found it. Any goroutine may call it.
-func (c *claim) desc() *state.Desc { return c.known.Load() }
-
-func (c *claim) rename(now state.Desc) { c.known.Store(&now) }
-
-// note keeps what an append, or a renewal, said of the claim, and returns it with
-// the stream's name. Any goroutine may call it.
-func (c *claim) note(err error) error {
-	if err == nil {
-		return nil
-	}
-	switch engine.KindOf(err) {
-	case engine.KindFenced:
-		if c.Err() == nil { // the error is the reader's
-			c.restarted.Store(true)
-		}
-		c.told.Store(true)
-		c.mustReclaim.Store(true)
-	case engine.KindUnknown:
-		c.mustReclaim.Store(true)
-	}
-	return c.desc().Ref().Named(err)
-}
+func (c *claim) desc() *state.Desc    { return c.Desc() }
+func (c *claim) note(err error) error { return c.Note(err) }
 
 // claimFields describe the row of CLAIM and RENEW.
 var claimFields = []query.Field{
@@ -193,7 +155,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 		return nil, err
 	}
 	o, err := readClaimOptions(stmt, desc, s.access.Role())
-	if err == nil && !o.attempt.IsZero() {
+	if err == nil && !o.Attempt.IsZero() {
 		err = ended(ctx, s.server.cfg.Catalog.Versions.CheckAttempts(ctx))
 	}
 	if err != nil {
@@ -232,7 +194,7 @@ func locksFirst(t settings.Timeouts) bool {
 
 // claimNamed claims the stream that has the name of desc.
 func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc state.Desc) (*result, error) {
-	var o claimOptions
+	var o claiming.Options
 	mode := claimModes[stmt.Mode]
 	got, desc, err := s.server.cfg.Catalog.Statements.Claim(ctx, desc.Ref(), mode, func(ctx context.Context, desc state.Desc, elected func()) (*engine.Claim, error) {
 		var err error
@@ -251,24 +213,19 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	if err != nil {
 		return nil, err
 	}
-	permit := s.access.PermitToClaim(&desc, o.lease)
+	permit := s.access.PermitToClaim(&desc, o.Lease)
 	if err := permit.Check(); err != nil { // it was taken back while the claim waited
 		got.Abandon(ctx)
 		return nil, err
 	}
-	c := &claim{Claim: got, reader: reader, writer: o.writer, meters: s.server.cfg.Metrics, server: s.server, permit: permit}
-	c.counted = o.quiet || !o.attempt.IsZero()
-	c.releasedAtClose = s.released.promises(settings.ClosesToRelease, &s.settings, stmt)
-	if s.settings.Custom(settings.SharesSession) == "on" {
-		s.claims.shared.add(c)
-	}
+	c := &claim{reader: reader, writer: o.Writer, meters: s.server.cfg.Metrics, server: s.server, permit: permit}
+	o.ClosesToRelease = s.released.promises(settings.ClosesToRelease, &s.settings, stmt)
+	o.SharesSession = s.settings.Custom(settings.SharesSession) == "on"
+	s.claims.Add(c, got, desc, o)
 	if reader != nil && !s.released.promises(settings.ChecksGaps, &s.settings, stmt) {
 		c.delivery = consumer.NewDelivery(reader)
 	}
 	c.meters.Writers.Add(1)
-	c.rename(desc)
-	s.claims.byStream[desc.ID] = c
-	s.claims.count.Store(int32(len(s.claims.byStream)))
 	if reader != nil {
 		s.reads.Consumers = &s.claims
 	}
@@ -279,9 +236,9 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	watcher := &claimWatcher{claim: c, permit: permit, server: s.server, out: &s.out, life: &s.life, audit: &s.audit}
 	s.server.watchers.add(watcher, &s.watchers)
 	answer := s.claimResult(ctx, stmt, c, desc)
-	if !o.quiet { // the node renews the lease
+	if !o.Quiet { // the node renews the lease
 		answer.urgent = true
-		s.server.expectClaimReceipt(s.conn, o.lease)
+		s.server.expectClaimReceipt(s.conn, o.Lease)
 	}
 	if reader == nil {
 		s.tx.reads.Pins().Advance(desc.ID, c.Commit())
@@ -292,33 +249,26 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 }
 
 // claimOnce claims the stream that a name means now.
-func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mode, o claimOptions, elected func()) (*engine.Claim, error) {
+func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mode, o claiming.Options, elected func()) (*engine.Claim, error) {
 	if err := s.access.MayClaim(&desc); err != nil {
 		return nil, err
 	}
 	if s.server.isDrained() {
 		return nil, errDrained(s.server.cfg.Node)
 	}
-	if err := s.claims.makeWay(ctx, desc, o.attempt); err != nil {
-		return nil, err
+	if err := s.claims.MakeWay(ctx, desc, o.Attempt); err != nil {
+		return nil, ended(ctx, err)
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	wait := newClaimWait(s, desc, o.lease, mode == engine.Force, stop)
-	place := s.claims.waited.take(desc.ID)
-	got, err := s.server.cfg.Engine.Claim(ctx, engine.ClaimRequest{
-		Stream: desc.ID, Config: desc.Config, Mode: mode, Place: place, FinishTakeover: true,
-		Sleeps: s.server.cfg.Catalog.Snapshot().ClusterVersion() >= state.Version9,
-		Lease:  o.lease, Writer: o.writer, Attempt: o.attempt, Quiet: o.quiet, Begun: wait.begun,
-		Elected: func() { wait.elected(); elected() },
+	wait := newClaimWait(s, desc, o.Lease, mode == engine.Force, stop)
+	got, inLine, err := s.claims.Ask(ctx, desc, claiming.Request{
+		Options: o, Mode: mode, Begun: wait.begun, Elected: func() { wait.elected(); elected() },
 	})
-	if mode == engine.Wait && place.InLine() {
+	if inLine {
 		s.meter.idle += wait.untilElected()
 	}
 	reason := wait.end()
-	if err != nil {
-		s.claims.waited.keep(desc.ID, place)
-	}
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil, err // the name is looked up again
 	}
@@ -347,11 +297,11 @@ func renewStream(ctx context.Context, s *session, stmt *sql.RenewStream) (*resul
 	if err != nil {
 		return nil, err
 	}
-	c, err := s.claims.find(ctx, desc)
+	c, err := s.claims.Find(ctx, desc)
 	if err != nil {
 		return nil, err
 	}
-	if !c.counted && c.reader == nil {
+	if c.Reliance() == claiming.OnSession && c.reader == nil {
 		if err := c.warned.Check(s.hazards, hazard.UnguardedLease, errUnguardedLease); err != nil {
 			return nil, err
 		}
@@ -374,7 +324,8 @@ func renewClaim(ctx context.Context, s *session, c *claim) error {
 	}
 	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", *c.desc())
 	defer cancel()
-	if err := c.renew(ctx, (*claim).check); err != nil {
+	permitted := func(other *claiming.Claim) error { return s.claims.Get(other.Stream()).permit.Check() }
+	if err := c.Renew(ctx, permitted); err != nil {
 		return ended(ctx, c.note(err))
 	}
 	if c.delivery != nil {
@@ -382,7 +333,7 @@ func renewClaim(ctx context.Context, s *session, c *claim) error {
 			return err
 		}
 	}
-	c.mustReclaim.Store(false)
+	c.NoteSuccess()
 	return nil
 }
 
@@ -394,14 +345,5 @@ func releaseStream(ctx context.Context, s *session, stmt *sql.ReleaseStream) err
 	if err != nil {
 		return err
 	}
-	c, err := s.claims.find(ctx, desc)
-	if err != nil {
-		return err
-	}
-	s.claims.remove(desc.ID)
-	if err := c.Release(ctx); err != nil {
-		c.Drop()
-		return ended(ctx, err)
-	}
-	return nil
+	return ended(ctx, s.claims.Release(ctx, desc))
 }

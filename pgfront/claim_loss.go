@@ -3,6 +3,7 @@ package pgfront
 import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/pgfront/claiming"
 )
 
 // recordEnd counts the end of a claim. If that is a loss, it also logs and counts the cause. revoked is the error of
@@ -25,15 +26,15 @@ var lossByEnding = map[engine.Ending]metrics.ClaimLoss{
 
 // causeOfLoss returns false if the program has released the claim, or has replaced it by another.
 func (w *claimWatcher) causeOfLoss(end metrics.ClaimEnd) (cause metrics.ClaimLoss, lost bool) {
-	givenUp := end == metrics.EndReleased || end == metrics.EndAbandoned && w.claim.replaced.Load()
+	givenUp := end == metrics.EndReleased || (end == metrics.EndAbandoned && w.claim.Exit() == claiming.Replaced)
 	switch ending := w.claim.Ending(); {
 	case end == metrics.EndDropped:
-		return metrics.LossDropped, !w.claim.told.Load() // unless this session has dropped it
+		return metrics.LossDropped, !w.claim.dropping.Load()
 	case end == metrics.EndRevoked:
 		return metrics.LossRevoked, true
-	case w.claim.capped.Load() != nil:
+	case w.claim.Capped() != nil:
 		return metrics.LossMaxLease, true
-	case w.claim.reader != nil && w.claim.restarted.Load():
+	case w.claim.reader != nil && w.claim.Verdict() == claiming.Restarted:
 		return metrics.LossRestarted, true
 	case ending == engine.EndedBySuccessor, givenUp && (ending == engine.EndedHere || ending == engine.EndedUnrenewed):
 		return "", false

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
@@ -13,11 +12,11 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/admin"
+	"github.com/walle-log/walle/pgfront/claiming"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/sql"
-	"github.com/walle-log/walle/replication"
 )
 
 // planClaim plans CLAIM, whose options may be parameters.
@@ -87,20 +86,12 @@ func bindClaim(stmt sql.ClaimStream, values []query.Value) *sql.ClaimStream {
 	return &stmt
 }
 
-// claimOptions are those of CLAIM … WITH.
-type claimOptions struct {
-	lease   time.Duration
-	writer  string
-	quiet   bool
-	attempt replication.Attempt
-}
-
 // maxWriter is the longest name of a writer, in bytes. Every replica keeps it in memory until the next claim.
 const maxWriter = 4 << 10
 
 // readClaimOptions returns the options of a statement without parameters, which role runs.
-func readClaimOptions(stmt *sql.ClaimStream, desc state.Desc, role rights.OID) (o claimOptions, err error) {
-	o.lease = desc.ClaimLease()
+func readClaimOptions(stmt *sql.ClaimStream, desc state.Desc, role rights.OID) (o claiming.Options, err error) {
+	o.Lease = desc.ClaimLease()
 	hasToken := false
 	for _, opt := range stmt.Options {
 		name := opt.Name
@@ -109,23 +100,23 @@ func readClaimOptions(stmt *sql.ClaimStream, desc state.Desc, role rights.OID) (
 		}
 		switch name {
 		case "lease":
-			if o.lease, err = admin.LeaseOption(stmt, opt); err == nil {
-				err = admin.CheckLease(o.lease, desc.MaxLease)
+			if o.Lease, err = admin.LeaseOption(stmt, opt); err == nil {
+				err = admin.CheckLease(o.Lease, desc.MaxLease)
 			}
 		case "writer":
-			if o.writer = opt.Value; len(o.writer) > maxWriter {
+			if o.Writer = opt.Value; len(o.Writer) > maxWriter {
 				err = pgerror.Newf(pgerrcode.ProgramLimitExceeded, "option \"%s\" is too long", opt.Name).
-					WithDetail("It has %d bytes, and the maximum is %d.", len(o.writer), maxWriter)
+					WithDetail("It has %d bytes, and the maximum is %d.", len(o.Writer), maxWriter)
 			}
 		case "renew":
-			if o.quiet = opt.Value == "client"; !o.quiet && opt.Value != "node" {
+			if o.Quiet = opt.Value == "client"; !o.Quiet && opt.Value != "node" {
 				err = sql.OptionError(stmt, opt, "renew is 'node' or 'client'")
 			}
 		case "token":
-			hasToken, o.attempt.Role = true, uint32(role)
-			o.attempt.Program, err = tokenOption(stmt, opt)
+			hasToken, o.Attempt.Role = true, uint32(role)
+			o.Attempt.Program, err = tokenOption(stmt, opt)
 		case "attempt":
-			o.attempt.Number, err = attemptOption(stmt, opt)
+			o.Attempt.Number, err = attemptOption(stmt, opt)
 		default:
 			err = sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of %s", opt.Name, stmt.Tag()))
 		}
@@ -133,7 +124,7 @@ func readClaimOptions(stmt *sql.ClaimStream, desc state.Desc, role rights.OID) (
 			return o, err
 		}
 	}
-	if hasToken == o.attempt.IsZero() {
+	if hasToken == o.Attempt.IsZero() {
 		return o, pgerror.Newf(pgerrcode.InvalidParameterValue, "options \"token\" and \"attempt\" must be given together").
 			WithHint("Make a random token when the program starts, and count its claims from 1.")
 	}

@@ -95,8 +95,7 @@ func (w *claimWatcher) checkPermitLocked() error {
 	if !ok {
 		return err
 	}
-	w.claim.capped.Store(capped)
-	w.claim.Quieten()
+	w.claim.Cap(capped)
 	w.notify(err)
 	w.permit.IgnoreLease()
 	return nil
@@ -119,7 +118,7 @@ func (w *claimWatcher) reportLoss() {
 	case engine.KindNotClaimed, engine.KindShuttingDown:
 		return
 	case engine.KindNoStream:
-		if c.told.Load() { // this session has dropped it
+		if c.dropping.Load() {
 			return
 		}
 	}

@@ -46,7 +46,7 @@ func (s *session) commitImplicit() {
 	}
 	// In a session that many writers share, waiting for each append's writer would keep the appends from travelling
 	// together. There a term that has just risen is error 40001.
-	if r.isRevisable() && c.sharing == nil { // the messages are not final before the writer has accepted the group
+	if r.isRevisable() && !c.SharesSession() { // the messages are not final before the writer has accepted the group
 		start(func(ctx context.Context) error { return s.startGroup(ctx, nil, done) })
 		s.queueReply()
 		return

@@ -95,7 +95,7 @@ func planAck(s *session, stmt *sql.AckConsumer, types []query.OID, r *resolver) 
 		if err != nil {
 			return err
 		}
-		c, err := s.claims.find(ctx, d)
+		c, err := s.claims.Find(ctx, d)
 		if err != nil {
 			return err
 		}
@@ -118,7 +118,7 @@ func acknowledge(ctx context.Context, s *session, c *claim, n replication.EntryI
 	if err := c.reader.Ack(ctx, n); err != nil {
 		return ended(ctx, c.note(err))
 	}
-	c.mustReclaim.Store(false)
+	c.NoteSuccess()
 	return nil
 }
 
@@ -142,7 +142,7 @@ func planRestart(s *session, stmt *sql.AlterConsumer, types []query.OID, r *reso
 	start := stmt.Action.(sql.RestartConsumer).From
 	return s.planStart(stmt, start, types, r, func(ctx context.Context, from replication.EntryID) error {
 		d, err := admin.RestartConsumer(ctx, adminSession{s}, stmt, from)
-		if c := s.claims.byStream[d.ID]; err == nil && c != nil && c.Err() == nil {
+		if c := s.claims.Get(d.ID); err == nil && c != nil && c.Err() == nil {
 			_ = c.reader.Reload(ctx) // the restart is made: after a failure, the next ACK is fenced
 		}
 		return err

@@ -29,7 +29,7 @@ func (cs *claims) BeginScan(stream *state.Desc, spec relation.ScanSpec) reading.
 		return nil
 	}
 	scan := &readerScan{stream: stream.Name}
-	for _, c := range cs.byStream {
+	for c := range cs.All() {
 		if c.delivery != nil && c.reader.Stream().ID == stream.ID {
 			c.rightStream = true
 			if spec.Returned && spec.Entries.From > 0 { // others count by the ids that they return: see returnedIDs
@@ -59,7 +59,7 @@ func (cs *claims) returnedIDs(fields []query.Field) (ids []returnedID) {
 	if !cs.consumes {
 		return nil
 	}
-	for _, c := range cs.byStream {
+	for c := range cs.All() {
 		for i, f := range fields {
 			if c.delivery != nil && f.TableOID == streamOID(c.reader.Stream().ID) && f.Column == reading.EntryColumn+1 {
 				ids = append(ids, returnedID{i, c.delivery})

@@ -31,7 +31,7 @@
 //	group           the rows that the transaction is going to append        group.go, close_group.go
 //	batch           the statements since the last Sync                      batch.go
 //	pipeline        whether the client has waited for its answers           pipeline.go
-//	claims          the streams that the session may append to              claims.go, claim_end.go
+//	claims          the streams that the session may append to              claims.go, claim.go
 //	claimWatcher    reports the loss of one claim                           claim_watcher.go
 //	sharedStreams   appends to shared streams                               shared.go
 //	overlappedInserts  those in a block that share a round trip             shared_overlap.go
@@ -57,6 +57,7 @@
 //	system     the relations of schema walle                                 system_session.go
 //	settings   SET, SHOW, and what a rollback restores                       settings_owner.go
 //	reading    what a statement sees of a stream, and its rows               reading_*.go
+//	claiming   how a session gets, keeps and ends its claims                 claims.go, claim_end.go
 //	hazard     warnings that the setting strict turns into errors            hazard_session.go
 //	slots      replication slots, for the commands of replication.go         slots_session.go
 //	query      types, and the execution of SELECT                            query_session.go

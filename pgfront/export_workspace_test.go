@@ -9,3 +9,11 @@ func (s *Server) Workspaces() (n int64) {
 	}
 	return n
 }
+
+// Claims returns how many claims the sessions keep.
+func (s *Server) Claims() (n int) {
+	for _, session := range s.sessionsNow() {
+		n += session.claims.Len()
+	}
+	return n
+}

@@ -17,10 +17,7 @@ type keptClaim struct {
 // current returns the claim if claims.forAppend would do so without further work; otherwise nil.
 func (k keptClaim) current() *claim {
 	c := k.claim
-	if c == nil || c.removed || c.desc() != k.desc || c.Err() != nil {
-		return nil
-	}
-	if period, valid := c.Period(); !valid || period != c.named {
+	if c == nil || c.Desc() != k.desc || !c.IsCurrent() {
 		return nil
 	}
 	return c

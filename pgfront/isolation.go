@@ -82,7 +82,7 @@ func checkOnNode(ctx context.Context, s *session, desc *state.Desc, end replicat
 
 // isHeld reports whether the session's own claim keeps the stream from growing beyond p.
 func isHeld(s *session, p *reading.KeptPin) bool {
-	c := s.claims.byStream[p.Stream]
+	c := s.claims.Get(p.Stream)
 	return c != nil && c.Valid() > 0 && c.Next() == p.Commit+1
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/pgfront/claiming"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/sequencer"
@@ -111,7 +112,7 @@ func endOfClaim(c *claim, revoked error) metrics.ClaimEnd {
 		return metrics.EndRevoked
 	case kind == engine.KindFenced:
 		return metrics.EndFenced
-	case c.given.Load():
+	case c.Exit() == claiming.Released:
 		return metrics.EndReleased
 	}
 	return metrics.EndAbandoned

@@ -71,7 +71,7 @@ func (q *querySession) Unlock(ctx context.Context) error {
 		return &pgerror.Error{Code: pgerrcode.ActiveSQLTransaction, Message: "pg_advisory_unlock_all() cannot run in a transaction that has appended",
 			Hint: "COMMIT the transaction first."}
 	}
-	return q.session.claims.leaveAll(ctx)
+	return ended(ctx, q.session.claims.Reset(ctx))
 }
 
 // OwnDatabase is pgcatalog.SessionAlias's.

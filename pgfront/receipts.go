@@ -87,7 +87,7 @@ func settleReceipts(ctx context.Context, s *session, t dispatch.Target, what dis
 	if what.Verb != dispatch.Ack && what.Verb != dispatch.Renew {
 		return nil, errOneReader(t.Log)
 	}
-	c, err := s.claims.find(ctx, t.Log)
+	c, err := s.claims.Find(ctx, t.Log)
 	if err != nil {
 		return nil, err
 	}

@@ -151,7 +151,7 @@ func (rc *receiver) receive(ctx context.Context, t dispatch.Target, want dispatc
 		want.Worker = rc.worker(s.server.cfg.Catalog.Snapshot(), want.Worker.Session)
 		return s.server.cluster.Dispatch.Receive(ctx, t, want)
 	}
-	c, err := s.claims.find(ctx, t.Log)
+	c, err := s.claims.Find(ctx, t.Log)
 	if err != nil {
 		return nil, err
 	}

@@ -39,27 +39,19 @@ func renewByToken(ctx context.Context, s *session, stmt *sql.ClaimStream) (*resu
 	if err != nil {
 		return nil, err
 	}
-	c := s.server.watchers.find(desc.ID, o.attempt)
-	if c == nil || o.attempt.IsZero() {
+	c := s.server.watchers.find(desc.ID, o.Attempt)
+	if c == nil || o.Attempt.IsZero() {
 		return nil, errNoAttempt(desc, s.server.cfg.Node)
 	}
-	if err := c.checkCap(); err != nil {
+	if err := c.Capped(); err != nil {
 		return nil, err
 	}
 	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", desc)
 	defer cancel()
-	if err := c.renew(ctx, (*claim).checkCap); err != nil {
+	if err := c.Renew(ctx, nil); err != nil { // only their own session can check the permits of claims
 		return nil, ended(ctx, desc.Ref().Named(err))
 	}
 	return s.claimResult(ctx, stmt, c, desc), nil
-}
-
-// checkCap is the part of claim.check that other sessions may call.
-func (c *claim) checkCap() error {
-	if capped := c.capped.Load(); capped != nil {
-		return capped
-	}
-	return nil
 }
 
 // find returns the claim of an attempt, or nil. It leaves out a claim whose lease has expired, because only its own

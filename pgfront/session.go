@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/pgfront/access"
+	"github.com/walle-log/walle/pgfront/claiming"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/outbox"
@@ -186,10 +187,8 @@ func (s *session) open() {
 	s.out.box, s.out.account = outbox.New(s.conn, limit), s.account
 	s.out.conn, s.out.gathering = s.conn, memory.Loan{Account: s.account, Purpose: memory.Ahead}
 	s.waits = quorumWaits{settings: &s.settings, box: s.out.box}
-	s.claims = claims{
-		catalog: s.server.cfg.Catalog, meter: &s.meter, waits: &s.waits, notice: s.out.notice,
-		hazards: s.hazards, byStream: make(map[replication.StreamID]*claim),
-	}
+	s.claims = claims{meter: &s.meter, waits: &s.waits, notice: s.out.notice, hazards: s.hazards}
+	s.claims.Set = claiming.NewSet[*claim](s.server.cfg.Catalog, s.server.cfg.Engine, &s.claims)
 }
 
 // serve runs the session until the client goes, or the server stops.
@@ -294,6 +293,7 @@ func (s *session) rest() error {
 		s.retries.close()
 		s.waits.rest()
 	}
+	s.claims.Prune()
 	if err := s.out.box.Err(); err != nil {
 		return err
 	}

@@ -73,8 +73,8 @@ func isDiscardAll(stmt *sql.Discard) bool { return stmt.Target == "ALL" }
 
 // discardAll also ends the session's claims, as PostgreSQL releases its locks.
 func discardAll(ctx context.Context, s *session, stmt *sql.Discard) error {
-	if err := s.claims.leaveAll(ctx); err != nil {
-		return err
+	if err := s.claims.Reset(ctx); err != nil {
+		return ended(ctx, err)
 	}
 	s.channels.closeAll()
 	s.portals.closeAll()

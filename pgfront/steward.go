@@ -38,7 +38,7 @@ type stuckReader struct {
 	session          *session
 	stalled          time.Duration
 	bytes, roleBytes int64
-	claims           int32
+	claims           int
 }
 
 func (st *steward) run(stop <-chan struct{}) {
@@ -84,7 +84,7 @@ func stuckReaders(sessions []*session) (stuck []stuckReader) {
 	for _, s := range sessions {
 		if stalled := s.conn.Stalled(); stalled > stuckAfterOverdrawn {
 			stuck = append(stuck, stuckReader{session: s, stalled: stalled,
-				bytes: readerBytes + s.account.Used(), roleBytes: s.account.Role().Used(), claims: s.claims.count.Load()})
+				bytes: readerBytes + s.account.Used(), roleBytes: s.account.Role().Used(), claims: s.claims.Len()})
 		}
 	}
 	return stuck

@@ -56,7 +56,7 @@ func (c *candidate) run() {
 		}
 		if s := newSession(p); caughtUp(s.catalog) {
 			c.ended(p, c.lead(p.serving, s))
-			s.leave(p.serving, false)
+			s.claims.Close(p.serving, false)
 		}
 		p.sessions.Done()
 	}
@@ -116,12 +116,12 @@ func (c *candidate) leads(until time.Duration) {
 
 // claim repeats CLAIM for as long as it runs into lock_timeout.
 func (c *candidate) claim(ctx context.Context, s *session) (*engine.Claim, error) {
-	s.options = engine.ClaimRequest{Quiet: true, Sleeps: true, FinishTakeover: true, Place: new(engine.Place)}
+	s.options.Quiet = true
 	for {
 		if !c.attempt.IsZero() {
 			c.attempt.Number++
 		}
-		s.attempt = c.attempt
+		s.options.Attempt = c.attempt
 		limited, cancel := s.engine.Patience.WithLockTimeout(ctx, lockTimeouts[c.elections.world.options.Seed%2], errLockTimeout)
 		claim, _, err := s.claim(limited, contested, engine.Wait)
 		cancel()

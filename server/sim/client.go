@@ -62,6 +62,8 @@ func (c *client) with(p *process, name string, use func(*client)) {
 
 // visit makes some statements in a session.
 func (c *client) visit() {
+	c.session.options.ClosesToRelease = c.number%2 == 0
+	c.session.options.SharesSession = c.world.options.Seed%4 == 1
 	for range 1 + c.random.IntN(30) {
 		if c.session.process.serving.Err() != nil || c.world.stopping() {
 			break
@@ -74,17 +76,20 @@ func (c *client) visit() {
 	}
 }
 
-// leave ends the session, usually cleanly.
+// leave ends the session, usually cleanly. Sometimes a pool resets it first. A client with a token relies on its leases
+// through both, unless it has promised otherwise.
 func (c *client) leave() {
 	s := c.session
 	inOrder := s.process.serving.Err() == nil && c.random.IntN(5) > 0
-	if inOrder {
+	reset := inOrder && !c.patient && c.world.options.Seed%3 == 1
+	if inOrder && (c.attempt.IsZero() || s.options.ClosesToRelease && !reset) {
 		c.world.history.giveUp(s, c.world.now())
 	}
 	<-c.world.calls.start(fmt.Sprintf("client %d leaves %s", c.number, s.process), func() {
 		ctx, cancel := context.WithTimeout(s.process.serving, 5*time.Second)
 		defer cancel()
-		s.leave(ctx, inOrder)
+		failed := reset && s.claims.Reset(ctx) != nil
+		s.claims.Close(ctx, inOrder && !failed)
 	})
 }
 

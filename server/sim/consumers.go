@@ -75,7 +75,7 @@ func (r *reader) run() {
 
 func (r *reader) connect(p *process) {
 	r.session = newSession(p)
-	r.service = consumer.Service{Catalog: r.session.catalog, Engine: r.session.engine, TrimEvery: ackTrimEvery}
+	r.service = r.session.consumers()
 }
 
 // statement returns the context of one statement.
@@ -182,7 +182,7 @@ func (r *reader) claim(mode engine.Mode) (*consumer.Reader, error) {
 	ctx, cancel := r.statement()
 	defer cancel()
 	began := r.world.now()
-	held, err := r.service.Claim(ctx, r.name, engine.ClaimRequest{Mode: mode, Writer: r.session.process.String()})
+	held, err := r.session.claimConsumer(ctx, r.name, mode)
 	if err != nil {
 		r.told(err, "claim")
 		return nil, err
@@ -201,7 +201,7 @@ func (r *reader) read(mode engine.Mode, batches int) error {
 	if err != nil {
 		return err
 	}
-	defer r.leave(held)
+	defer r.leave()
 	for ; batches > 0 && err == nil && (r.patient || !r.world.stopping()); batches-- {
 		var last replication.EntryID
 		if last, err = r.process(held); err == nil {
@@ -212,12 +212,10 @@ func (r *reader) read(mode engine.Mode, batches int) error {
 	return err
 }
 
-func (r *reader) leave(held *consumer.Reader) {
+func (r *reader) leave() {
 	ctx, cancel := r.statement()
 	defer cancel()
-	if !r.patient && r.random.IntN(5) == 0 || held.Release(ctx) != nil {
-		held.Drop()
-	}
+	r.session.claims.Close(ctx, r.patient || r.random.IntN(5) > 0)
 }
 
 // process reads some entries after the position, and returns the last.
@@ -380,7 +378,7 @@ func (o *operator) readAhead(d state.Desc) (acknowledge func()) {
 	last, err := r.process(held)
 	return func() {
 		defer p.sessions.Done()
-		defer r.leave(held)
+		defer r.leave()
 		write(4)
 		if err == nil {
 			_ = r.ack(held, last) // it is fenced if the recovery has succeeded

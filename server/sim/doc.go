@@ -16,7 +16,7 @@
 //	network.go   node.Transport, and the Peers of engine and catalog
 //	bandwidth.go in an eighth of the seeds, and in all with -slow: bytes take time; lane.go has the transport's queues
 //	connected.go which nodes are connected, as far as others know
-//	session.go   what pgfront does with a statement about streams
+//	session.go   what pgfront does with a statement about streams; its claims are those of package claiming
 //	client.go    what clients do next
 //	verbs.go     their statements, one by one
 //	view.go      their look at the writer of a stream

@@ -120,7 +120,7 @@ func TestFreshAfterNextAttempt(t *testing.T) {
 		appendOn := func(n int) {
 			attempt.Number++
 			writer := s.on(n)
-			writer.attempt = attempt
+			writer.options.Attempt = attempt
 			_, _, err := writer.claim(s.Context(), "s", engine.Wait)
 			s.must(err)
 			s.append(writer)
@@ -231,7 +231,7 @@ func TestFreshNameAfterLateAnswer(t *testing.T) {
 	stageScene(t, calm(8, oneRegion), func(s *scene) {
 		catalogWriter, others := s.catalogRoles()
 		reader, d := others[len(others)-1], s.create(time.Minute, 6, 7, 8)
-		claim := s.claim(6).claims[d.ID]
+		claim := s.claim(6).claims.Get(d.ID)
 		s.endOn(reader, engine.Linearizable)
 		s.deafen(reader, catalogWriter)
 		mend := s.deafen(reader, 6, 7, 8)

@@ -28,7 +28,7 @@ func (h *history) giveUp(s *session, at time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, t := range h.trusts {
-		if t.session == s || t.claim.Attempt().SharesSecret(s.attempt) {
+		if t.session == s || t.claim.Attempt().SharesSecret(s.options.Attempt) {
 			t.until = min(t.until, at)
 		}
 	}

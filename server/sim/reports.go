@@ -43,7 +43,7 @@ func (c *client) sell(steps int) {
 		if !ok || d.Shared {
 			continue
 		}
-		if c.session.claims[d.ID] == nil {
+		if c.session.claims.Get(d.ID) == nil {
 			c.claimBy(engine.Force)
 		}
 		var told sync.WaitGroup

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/claiming"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -20,16 +20,25 @@ type session struct {
 	process *process
 	engine  *engine.Engine
 	catalog *catalog.Catalog
-	attempt replication.Attempt // of the next claim; zero if its client has no token
-	options engine.ClaimRequest // further settings of its claims
-	claims  map[replication.StreamID]*engine.Claim
-	named   map[*engine.Claim]uint64 // the period of the lease in which the stream had its name
-	shared  *sharedSession           // nil before the first append to a shared stream
+	options claiming.Options // of its next claim; a Lease of 0 is the stream's
+	claims  *claiming.Set[*claiming.Claim]
+	shared  *sharedSession // nil before the first append to a shared stream
 }
 
 func newSession(p *process) *session {
 	e, c := p.parts()
-	return &session{process: p, engine: e, catalog: c, claims: make(map[replication.StreamID]*engine.Claim), named: make(map[*engine.Claim]uint64)}
+	return &session{process: p, engine: e, catalog: c, claims: claiming.NewSet[*claiming.Claim](c, e, lenient{})}
+}
+
+// lenient is the claiming.Session of a client that sets no limits, ignores warnings, and awaits its appends by itself.
+type lenient struct{}
+
+func (lenient) AwaitAppends(context.Context) error { return nil }
+func (lenient) MayReplace(state.Desc) error        { return nil }
+func (lenient) WarnDetached(*claiming.Claim)       {}
+
+func (lenient) AwaitMajority(ctx context.Context, _ *claiming.Claim, ask func(context.Context) error) error {
+	return ask(ctx)
 }
 
 // lookupTimeout limits the look-up of a name.
@@ -65,78 +74,61 @@ func (s *session) told(err error) error {
 	return &doubt
 }
 
-func notClaimed(d state.Desc) error {
-	return &engine.Error{Op: "append", Stream: d.ID, Name: d.Name, Kind: engine.KindNotClaimed}
-}
-
 // claim is CLAIM STREAM.
 func (s *session) claim(ctx context.Context, name string, mode engine.Mode) (*engine.Claim, state.Desc, error) {
-	c, d, err := s.catalog.Statements.Claim(ctx, state.Ref{Name: name}, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
-		if err := s.releaseOld(ctx, d.ID); err != nil {
-			return nil, err
-		}
-		req := s.options
-		req.Stream, req.Config, req.Mode, req.Lease = d.ID, d.Config, mode, cmp.Or(req.Lease, d.Lease)
-		req.Writer, req.Attempt, req.Elected = s.process.String(), s.attempt, elected
-		return s.engine.Claim(ctx, req)
-	})
+	won, d, err := s.win(ctx, state.Ref{Name: name}, mode)
 	if err == nil {
-		s.claims[d.ID] = c
+		s.claims.Add(new(claiming.Claim), won, d, s.options)
 	}
-	return c, d, err
+	return won, d, err
 }
 
-// releaseOld ends the session's earlier claim of a stream. An attempt leaves its lease to the next one.
-func (s *session) releaseOld(ctx context.Context, id replication.StreamID) error {
-	old := s.claims[id]
-	delete(s.claims, id)
-	if old == nil || old.Err() != nil {
-		return nil
+func (s *session) consumers() consumer.Service {
+	return consumer.Service{Catalog: s.catalog, Engine: s.engine, TrimEvery: ackTrimEvery}
+}
+
+// claimConsumer is CLAIM CONSUMER.
+func (s *session) claimConsumer(ctx context.Context, name string, mode engine.Mode) (*consumer.Reader, error) {
+	won, d, err := s.win(ctx, state.Ref{Name: name, Consumer: true}, mode)
+	if err != nil {
+		return nil, err
 	}
-	if !s.attempt.IsZero() {
-		old.Drop()
-		return nil
+	reader, err := s.consumers().Resume(ctx, won, d)
+	if err == nil {
+		s.claims.Add(new(claiming.Claim), won, d, s.options)
 	}
-	return old.Release(ctx)
+	return reader, err
+}
+
+func (s *session) win(ctx context.Context, name state.Ref, mode engine.Mode) (*engine.Claim, state.Desc, error) {
+	return s.catalog.Statements.Claim(ctx, name, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
+		req := claiming.Request{Options: s.options, Mode: mode, Elected: elected}
+		req.Lease, req.Writer = cmp.Or(req.Lease, d.ClaimLease()), s.process.String()
+		if err := s.claims.MakeWay(ctx, d, req.Attempt); err != nil {
+			return nil, err
+		}
+		won, _, err := s.claims.Ask(ctx, d, req)
+		return won, err
+	})
 }
 
 // claimed returns the session's claim of the stream that has a name now.
-func (s *session) claimed(ctx context.Context, name string) (*engine.Claim, state.Desc, error) {
+func (s *session) claimed(ctx context.Context, name string) (*claiming.Claim, state.Desc, error) {
+	s.claims.Prune()
 	d, err := s.stream(ctx, name, s.catalog.Stream)
 	if err != nil {
 		return nil, d, err
 	}
-	c := s.claims[d.ID]
-	if c == nil {
-		return nil, d, notClaimed(d)
-	}
-	if err := c.Err(); err != nil {
-		delete(s.claims, d.ID)
-		return nil, d, err
-	}
-	return c, d, s.stillNamed(ctx, c, d)
+	c, err := s.claims.Find(ctx, d)
+	return c, d, err
 }
 
-// stillNamed checks that the name still belongs to the claimed stream if the claim's lease
-// has expired: then a change of the name does not wait for this node any more.
-func (s *session) stillNamed(ctx context.Context, c *engine.Claim, d state.Desc) error {
-	period, valid := c.Period()
-	if valid && period == s.named[c] {
-		return nil
+// noted tells c the outcome of a statement that has used it, and returns that.
+func noted(c *claiming.Claim, err error) error {
+	if err == nil {
+		c.NoteSuccess()
 	}
-	now, ok, err := s.catalog.Names.Stream(ctx, d.Name)
-	switch {
-	case err != nil:
-		return err
-	case !ok:
-		return noStream("append", d.Name)
-	case now.ID != d.ID:
-		return notClaimed(now)
-	}
-	if valid {
-		s.named[c] = period
-	}
-	return nil
+	return c.Note(err)
 }
 
 // renew is RENEW STREAM.
@@ -145,7 +137,7 @@ func (s *session) renew(ctx context.Context, name string) (*engine.Claim, state.
 	if err != nil {
 		return nil, d, err
 	}
-	return c, d, c.Renew(ctx)
+	return c.Claim, d, noted(c, c.Renew(ctx, nil))
 }
 
 // insert is INSERT. It passes the outcome to done.
@@ -154,21 +146,19 @@ func (s *session) insert(ctx context.Context, name string, payloads [][]byte, do
 	if err != nil {
 		return d, err
 	}
-	return d, c.Append(ctx, engine.AppendRequest{Payloads: rowsOf(d.Schema, payloads)}, done)
+	return d, c.Note(c.Append(ctx, engine.AppendRequest{Payloads: rowsOf(d.Schema, payloads)}, func(r engine.AppendResult) {
+		r.Err = noted(c, r.Err)
+		done(r)
+	}))
 }
 
 // release is RELEASE STREAM.
 func (s *session) release(ctx context.Context, name string) (state.Desc, error) {
-	c, d, err := s.claimed(ctx, name)
+	d, err := s.stream(ctx, name, s.catalog.Stream)
 	if err != nil {
 		return d, err
 	}
-	delete(s.claims, d.ID)
-	if err := c.Release(ctx); err != nil {
-		c.Drop()
-		return d, err
-	}
-	return d, nil
+	return d, s.claims.Release(ctx, d)
 }
 
 // read is SELECT.
@@ -243,14 +233,4 @@ func (s *session) trimKeeping(ctx context.Context, name string, first replicatio
 	}
 	kept, err := s.engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: d.Config, First: first})
 	return d, min(kept, first), err
-}
-
-// leave ends the session. It releases the claims if the client has ended it cleanly;
-// otherwise their leases expire.
-func (s *session) leave(ctx context.Context, inOrder bool) {
-	for _, id := range slices.Sorted(maps.Keys(s.claims)) {
-		if c := s.claims[id]; !inOrder || c.Release(ctx) != nil {
-			c.Drop()
-		}
-	}
 }

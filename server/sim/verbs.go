@@ -64,7 +64,7 @@ func (c *client) withTimeout(s *statement, ctx context.Context) (context.Context
 	if c.timeout > 0 {
 		return context.WithTimeout(ctx, c.timeout)
 	}
-	if c.patient || s.number%3 > 0 && (s.verb != claim || len(c.session.claims) == 0) {
+	if c.patient || s.number%3 > 0 && (s.verb != claim || c.session.claims.Len() == 0) {
 		return context.WithCancel(ctx)
 	}
 	return context.WithTimeout(ctx, time.Duration(s.number%7+1)*time.Second)
@@ -157,7 +157,7 @@ func (c *client) claimBy(mode engine.Mode) {
 		c.world.history.giveUp(c.session, c.world.now()) // an earlier claim of the stream is released first
 	} else {
 		c.attempt.Number++
-		c.session.attempt = c.attempt
+		c.session.options.Attempt = c.attempt
 	}
 	var until time.Duration
 	var got *engine.Claim

@@ -37,7 +37,7 @@ func partitionMutants() []mutant {
 			test: client("DistantSuccessor_Slow"), old: fetch + "\n\t" + timeApply, new: timeApply + "\n" + fetch},
 		{name: "replicas: loads have no bound", dir: dir, file: "roster.go", rests: "leaders are even",
 			test: client("Spread"), old: " && room[b.instance] >= whole {", new: " {"},
-		{name: "standbys: a shared session renews an abandoned claim", dir: "pgfront", file: "claim_sharing.go", rests: "progress",
+		{name: "standbys: a shared session renews an abandoned claim", dir: "pgfront/claiming", file: "sharing.go", rests: "progress",
 			test: test{"pgfront", "^TestSharedSessionRenews$"}, old: "< other.Lease()/2", new: "< time.Hour"},
 		{name: "standbys: a waiting claim never sleeps", file: "turn.go", rests: idleCost, hunter: scripts,
 			old: "if w.maySleep() {", new: "if false {"},

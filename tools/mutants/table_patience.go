@@ -45,7 +45,7 @@ func patienceMutants() []mutant {
 			test: client("SlowMove"), old: "if alone || inHurry {", new: "if alone {"},
 		{name: "patience: the claims of a failed session wait in line", dir: dir, file: "shared_route.go", rests: stays,
 			test: client("PartitionsMoveTogether"), old: "leaseShare(80)", new: "leaseShare(40)"},
-		{name: "patience: slow claims renew one after the other", dir: "pgfront", file: "claim_sharing.go", rests: stays,
+		{name: "patience: slow claims renew one after the other", dir: "pgfront/claiming", file: "sharing.go", rests: stays,
 			test: test{"pgfront", "^TestSharedSessionRenewsSlowly$"}, old: "(c, s.round)", new: "(c, renewalRound{})"},
 		{name: "patience: window probes need no answer", dir: "pgfront/socket", file: "keepalive_linux.go", rests: goes,
 			test: test{"pgfront/socket", "^TestOwesAnswer$"}, old: " || info.Probes >= lostWindowProbes", new: ""},

@@ -21,7 +21,7 @@ func sessionMutants() []mutant {
 			test: inSim("TestSequencerIsNear"), old: "r.failures[p.node]++", new: ""},
 
 		{name: "sessions: a dead standby keeps its claim", dir: "pgfront", file: "claim.go", rests: majority,
-			test: standby, old: "s.server.expectClaimReceipt(s.conn, o.lease)", new: ""},
+			test: standby, old: "s.server.expectClaimReceipt(s.conn, o.Lease)", new: ""},
 		{name: "sessions: the answer to a claim waits for later statements", dir: "pgfront", file: "claim.go", rests: majority,
 			test: standby, old: "answer.urgent = true", new: ""},
 		{name: "sessions: a relay keeps a dead standby", dir: "pgfront/relay", file: "claims.go", rests: majority,

@@ -1,4 +1,4 @@
-package pgfront
+package claiming
 
 import (
 	"time"

@@ -1,4 +1,4 @@
-package pgfront
+package claiming
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// With settings.SharesSession, hundreds of independent writers use one session, and send their RENEWs at the same moment.
+// With Options.SharesSession, hundreds of independent writers use one session, and send their RENEWs at the same moment.
 // A session runs its statements one after the other, so a round trip for each would hold up the appends for long, and
 // between regions it would outlast the lease. So the first RENEW asks the members for all leases, and the others find
 // theirs renewed. That is safe because valid_ms is computed from the lease that the members have granted.
@@ -17,17 +17,21 @@ type sharedLeases struct {
 	mu sync.Mutex // guards what follows
 	// renewed is when each claim's own RENEW was last answered. For half a lease from then, the RENEW of another claim
 	// renews it too. So the lease of a claim that its writer has abandoned still expires.
-	renewed map[*claim]time.Time
+	renewed map[*Claim]time.Time
 	round   renewalRound
 }
 
 // renewalRound is the last time that the members were asked for the leases.
 type renewalRound struct{ began, ended time.Time }
 
-// renew returns when the lease of c is fresh. check says why another claim must not be renewed along with c.
-func (c *claim) renew(ctx context.Context, check func(*claim) error) error {
+// SharesSession is that of the claim's Options.
+func (c *Claim) SharesSession() bool { return c.sharing != nil }
+
+// Renew returns when the lease of c is fresh. Other claims of a shared session are renewed along with it, unless they are
+// capped, or check returns an error for them. check may be nil.
+func (c *Claim) Renew(ctx context.Context, check func(*Claim) error) error {
 	if c.sharing == nil {
-		return c.Renew(ctx)
+		return c.Claim.Renew(ctx)
 	}
 	defer c.sharing.noteRenewal(c)
 	began := time.Now()
@@ -36,16 +40,16 @@ func (c *claim) renew(ctx context.Context, check func(*claim) error) error {
 		return nil
 	}
 	for _, other := range others {
-		if check(other) == nil {
+		if other.Capped() == nil && (check == nil || check(other) == nil) {
 			other.StartRenewal()
 		}
 	}
 	defer c.sharing.noteRound(began)
-	return c.Renew(ctx)
+	return c.Claim.Renew(ctx)
 }
 
 // dueWith reports whether the lease of c needs a round, and which other claims take part in that.
-func (s *sharedLeases) dueWith(c *claim) (others []*claim, due bool) {
+func (s *sharedLeases) dueWith(c *Claim) (others []*Claim, due bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.isFreshLocked(c, s.round) {
@@ -62,7 +66,7 @@ func (s *sharedLeases) dueWith(c *claim) (others []*claim, due bool) {
 
 // isFreshLocked reports whether a renewal would add little to the lease. That is also so if the lease comes from a round
 // that has just ended, however long that round has taken: the claim's RENEW has been waiting behind it.
-func (s *sharedLeases) isFreshLocked(c *claim, last renewalRound) bool {
+func (s *sharedLeases) isFreshLocked(c *Claim, last renewalRound) bool {
 	age, little := c.Lease()/4*3-c.Valid(), c.Lease()/16 // a writer relies on three quarters
 	fromRound := c.Valid() > 0 && age <= time.Since(last.began) && s.renewed[c].Before(last.ended)
 	return age < little || (fromRound && time.Since(last.ended) < little)
@@ -74,7 +78,7 @@ func (s *sharedLeases) noteRound(began time.Time) {
 	s.round = renewalRound{began, time.Now()}
 }
 
-func (s *sharedLeases) noteRenewal(c *claim) {
+func (s *sharedLeases) noteRenewal(c *Claim) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, held := s.renewed[c]; held {
@@ -83,16 +87,16 @@ func (s *sharedLeases) noteRenewal(c *claim) {
 }
 
 // add precedes any use of c by another goroutine.
-func (s *sharedLeases) add(c *claim) {
+func (s *sharedLeases) add(c *Claim) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.renewed == nil {
-		s.renewed = make(map[*claim]time.Time)
+		s.renewed = make(map[*Claim]time.Time)
 	}
 	s.renewed[c], c.sharing = time.Time{}, s
 }
 
-func (s *sharedLeases) remove(c *claim) {
+func (s *sharedLeases) remove(c *Claim) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.renewed, c)

@@ -1,0 +1,149 @@
+package claiming
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+)
+
+// Claim is a stream or a consumer that a session has claimed. Set.Add fills it in. Any goroutine may call its methods,
+// except for IsCurrent.
+type Claim struct {
+	*engine.Claim
+	reliance Reliance
+	sharing  *sharedLeases // nil unless many writers share its session
+
+	desc    atomic.Pointer[state.Desc]
+	verdict atomic.Int32          // a Verdict
+	exit    atomic.Int32          // an Exit
+	capped  atomic.Pointer[error] // see Cap
+
+	named uint64 // the period of the lease in which the stream had its name; the session's goroutine owns it
+}
+
+// Reliance is what tells a program that it still holds its claim. end.go explains why that matters.
+type Reliance int
+
+// The kinds of Reliance.
+const (
+	OnSession         Reliance = iota // the claim lasts as long as the session has it
+	OnLease                           // the program counts the lease: it has a token, or renews by itself
+	OnLeaseUntilClose                 // the same, but it stops counting before it closes the session
+)
+
+// Verdict is what errors have told the client about its claim. Each but Sound tells it to claim again. An error never
+// replaces a verdict by an earlier one of this list.
+type Verdict int32
+
+// The verdicts.
+const (
+	Sound     Verdict = iota // nothing has failed since the last success
+	InDoubt                  // the outcome of an append is unknown
+	Restarted                // the consumer was restarted, or its stream recovered, while the claim was held
+	Fenced                   // the claim is lost; that is final
+)
+
+// Exit is how a claim has left its session.
+type Exit int32
+
+// The exits.
+const (
+	Kept     Exit = iota // it has not, although it may be lost
+	Removed              // it was lost, or a pool has reset the session
+	Replaced             // the session has claimed the stream again, and has left the lease running
+	Released             // the session has given the lease back, or tried to
+)
+
+func (c *Claim) base() *Claim { return c }
+
+// Desc is the stream, as the session last found it. The pointer changes with the stream's name.
+func (c *Claim) Desc() *state.Desc { return c.desc.Load() }
+
+func (c *Claim) rename(now state.Desc) { c.desc.Store(&now) }
+
+// Reliance follows from the claim's Options.
+func (c *Claim) Reliance() Reliance { return c.reliance }
+
+// Verdict follows from the calls of Note and NoteSuccess.
+func (c *Claim) Verdict() Verdict { return Verdict(c.verdict.Load()) }
+
+// Exit is set before the session ends the engine's claim.
+func (c *Claim) Exit() Exit { return Exit(c.exit.Load()) }
+
+// Note keeps what an error, which the client is about to get, says of the claim. It returns the error with the
+// stream's name.
+func (c *Claim) Note(err error) error {
+	if err == nil {
+		return nil
+	}
+	switch kind := engine.KindOf(err); {
+	case kind == engine.KindUnknown:
+		c.worsen(InDoubt)
+	case kind == engine.KindFenced && c.Err() == nil: // the error comes from the consumer's reader
+		c.worsen(Restarted)
+	case kind == engine.KindFenced:
+		c.worsen(Fenced)
+	}
+	return c.Desc().Ref().Named(err)
+}
+
+func (c *Claim) worsen(to Verdict) {
+	for v := c.Verdict(); v < to; v = c.Verdict() {
+		c.verdict.CompareAndSwap(int32(v), int32(to))
+	}
+}
+
+// NoteSuccess records that an append, an ACK or a renewal has succeeded, so that the client relies on the claim again.
+func (c *Claim) NoteSuccess() {
+	if v := c.Verdict(); v == InDoubt || v == Restarted {
+		c.verdict.CompareAndSwap(int32(v), int32(Sound))
+	}
+}
+
+// Cap ends all renewals of a lease that has become longer than allowed. The client can still release it.
+func (c *Claim) Cap(why error) {
+	c.capped.Store(&why)
+	c.Quieten()
+}
+
+// Capped returns the argument of Cap, or nil.
+func (c *Claim) Capped() error {
+	if why := c.capped.Load(); why != nil {
+		return *why
+	}
+	return nil
+}
+
+// isSpent reports whether the client was told to claim again. Only that CLAIM shows that it has given up the lease: until
+// then it may go by valid_ms.
+func (c *Claim) isSpent() bool { return c.Verdict() != Sound || c.Capped() != nil }
+
+// IsCurrent reports whether Set.Find would return c for its Desc without further work.
+func (c *Claim) IsCurrent() bool {
+	period, valid := c.Period()
+	return valid && period == c.named && c.Exit() == Kept && c.Err() == nil
+}
+
+// release gives the lease back. If that fails, the lease runs out.
+func (c *Claim) release(ctx context.Context) error {
+	c.exit.Store(int32(Released))
+	err := c.Release(ctx)
+	if err != nil {
+		c.Drop()
+	}
+	return err
+}
+
+// drop lets the lease run out, and waits until the claim has ended. Otherwise its successor would fence it, and the
+// client would be told of a loss.
+func (c *Claim) drop(ctx context.Context) error {
+	c.Drop()
+	select {
+	case <-c.Lost():
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

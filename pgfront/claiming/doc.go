@@ -1,0 +1,16 @@
+// Package claiming keeps the claims of one session: how it asks for them, when a statement may use one, and how they
+// end. Sessions of pgfront and those of the simulator, server/sim, both use it. So it knows nothing of SQL, of rights or
+// of the connection.
+//
+// CLAIM takes these steps. The first two run inside catalog.Statements.Claim, which repeats them if the name moves:
+//
+//	Set.MakeWay   ends the session's earlier claim of the stream   end.go
+//	Set.Ask       waits in line, and wins the stream               set.go, place.go
+//	Set.Add       gives the claim to the session                   set.go
+//
+// Later statements get the claim from Set.Find. Beside the engine's claim, a Claim has three states (claim.go):
+//
+//	Reliance   what its program relies on, and so whether the session may release it unasked
+//	Verdict    what errors have told the client about it
+//	Exit       how it has left its session
+package claiming

@@ -1,0 +1,118 @@
+package claiming
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// A session is not a program: a pool closes, resets and shares sessions without asking their clients.
+//
+//  1. Program A renews a lease of 30 s. Its connection to the pool breaks, so it goes by valid_ms.
+//  2. The pool sends DISCARD ALL, to prepare the session for its next client.
+//  3. If that released the claim, B would lead at once, beside A.
+//
+// So a claim whose program counts its lease ends early only by RELEASE. Otherwise it is detached: the session loses it,
+// and its lease runs out.
+
+// Release is RELEASE.
+func (s *Set[C]) Release(ctx context.Context, desc state.Desc) error {
+	held, err := s.Find(ctx, desc)
+	if err != nil {
+		return err
+	}
+	s.remove(held.base(), Released)
+	return held.base().release(ctx)
+}
+
+// MakeWay ends the session's claim of a stream before its next one. A later attempt does not wait for the lease, so the
+// lease stays and keeps rivals away.
+func (s *Set[C]) MakeWay(ctx context.Context, desc state.Desc, next replication.Attempt) error {
+	held, ok := s.byStream[desc.ID]
+	if !ok {
+		return nil
+	}
+	c := held.base()
+	switch {
+	case !next.SharesSecret(c.Attempt()):
+		if c.Err() == nil && c.Valid() > 0 && !c.isSpent() {
+			if err := s.session.MayReplace(desc); err != nil {
+				return err
+			}
+		}
+		return s.leave(ctx, c, Replaced)
+	case next.Role != c.Attempt().Role:
+		if c.Err() == nil {
+			return &engine.Error{Op: "claim", Stream: desc.ID, Kind: engine.KindForeignToken}
+		}
+	case !next.Succeeds(c.Attempt()):
+		return &engine.Error{Op: "claim", Stream: desc.ID, Kind: engine.KindStale, Attempt: c.Attempt().Number}
+	}
+	s.remove(c, Replaced)
+	return c.drop(ctx)
+}
+
+// Reset ends all claims, up to the first that fails. It is for a pool's reset of the session.
+func (s *Set[C]) Reset(ctx context.Context) error {
+	for _, c := range s.sorted() {
+		if err := s.leave(ctx, c, Removed); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close ends all claims with the session. Unless the client has terminated it, their leases run out: a client whose
+// connection broke may still believe in its claims, and so may a client of a node that shuts down until it reads from the
+// connection.
+func (s *Set[C]) Close(ctx context.Context, terminated bool) {
+	var ending sync.WaitGroup
+	for _, c := range s.sorted() {
+		ending.Go(func() { // after an error, the claim is dropped all the same
+			switch {
+			case !terminated:
+				c.Drop()
+			case c.reliance == OnLease:
+				_ = s.detach(ctx, c)
+			default:
+				_ = c.release(ctx)
+			}
+		})
+	}
+	ending.Wait()
+}
+
+// leave ends a claim of a session that goes on, for another reason than RELEASE.
+func (s *Set[C]) leave(ctx context.Context, c *Claim, how Exit) error {
+	s.remove(c, how)
+	switch {
+	case c.Err() != nil:
+		return nil
+	case c.reliance == OnSession, how == Replaced && c.isSpent():
+		return c.release(ctx)
+	}
+	s.session.WarnDetached(c)
+	return s.detach(ctx, c)
+}
+
+// detach ends a claim once its appends are answered, and lets its lease run out.
+func (s *Set[C]) detach(ctx context.Context, c *Claim) error {
+	if err := s.session.AwaitAppends(ctx); err != nil {
+		c.Drop()
+		return err
+	}
+	return c.drop(ctx)
+}
+
+// sorted lists the claims in a fixed order, so that a seed of the simulator repeats.
+func (s *Set[C]) sorted() (list []*Claim) {
+	for _, id := range slices.Sorted(maps.Keys(s.byStream)) {
+		list = append(list, s.byStream[id].base())
+	}
+	return list
+}

@@ -1,0 +1,203 @@
+package claiming
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Session is what a Set needs of the session that owns it.
+type Session interface {
+	// AwaitAppends returns once all appends of the session are answered. Several goroutines may call it at once.
+	AwaitAppends(ctx context.Context) error
+	// AwaitMajority calls ask, which needs a majority on behalf of c, within the session's limit for such a wait.
+	AwaitMajority(ctx context.Context, c *Claim, ask func(context.Context) error) error
+	// MayReplace can refuse a CLAIM that would replace a claim on which some client of the session still relies.
+	MayReplace(desc state.Desc) error
+	// WarnDetached tells the client that the session no longer holds c, and that the lease still runs.
+	WarnDetached(c *Claim)
+}
+
+// Held is *Claim, or a pointer to a struct that embeds Claim beside what else a session knows of it.
+type Held interface{ base() *Claim }
+
+// Set holds the claims of a session. Only the session's goroutine may call its methods, except for Len.
+type Set[C Held] struct {
+	catalog *catalog.Catalog
+	engine  *engine.Engine
+	session Session
+
+	byStream map[replication.StreamID]C
+	count    atomic.Int32        // of byStream
+	pruned   replication.EntryID // the version of the catalog for which Prune has nothing left to do
+	waited   keptPlace
+	shared   sharedLeases
+}
+
+// NewSet returns an empty set.
+func NewSet[C Held](c *catalog.Catalog, e *engine.Engine, session Session) *Set[C] {
+	return &Set[C]{catalog: c, engine: e, session: session, byStream: make(map[replication.StreamID]C)}
+}
+
+// Options are what a client has chosen for a claim.
+type Options struct {
+	Lease   time.Duration
+	Writer  string
+	Quiet   bool                // the client renews the lease, and the node does not
+	Attempt replication.Attempt // zero without a token
+
+	ClosesToRelease bool // see OnLeaseUntilClose
+	SharesSession   bool // see sharing.go
+}
+
+func (o Options) reliance() Reliance {
+	switch {
+	case !o.Quiet && o.Attempt.IsZero():
+		return OnSession
+	case o.ClosesToRelease:
+		return OnLeaseUntilClose
+	}
+	return OnLease
+}
+
+// Request asks for a claim. engine.ClaimRequest describes its fields.
+type Request struct {
+	Options
+	Mode    engine.Mode
+	Begun   func(replication.ClaimID)
+	Elected func()
+}
+
+// Ask claims a stream, after MakeWay. It also reports whether the claim has waited in line, even if it then failed.
+func (s *Set[C]) Ask(ctx context.Context, desc state.Desc, req Request) (won *engine.Claim, inLine bool, err error) {
+	place := s.waited.take(desc.ID)
+	won, err = s.engine.Claim(ctx, engine.ClaimRequest{
+		Stream: desc.ID, Config: desc.Config, Mode: req.Mode, Place: place, FinishTakeover: true,
+		Sleeps: s.catalog.Snapshot().ClusterVersion() >= state.Version9,
+		Lease:  req.Lease, Writer: req.Writer, Attempt: req.Attempt, Quiet: req.Quiet,
+		Begun: req.Begun, Elected: req.Elected,
+	})
+	if err != nil {
+		s.waited.keep(desc.ID, place)
+	}
+	return won, req.Mode == engine.Wait && place.InLine(), err
+}
+
+// Add fills in the Claim of held, which is zero, from what Ask has won, and gives it to the session.
+func (s *Set[C]) Add(held C, won *engine.Claim, desc state.Desc, o Options) {
+	c := held.base()
+	c.Claim, c.reliance = won, o.reliance()
+	c.rename(desc)
+	if o.SharesSession {
+		s.shared.add(c)
+	}
+	s.byStream[desc.ID] = held
+	s.count.Store(int32(len(s.byStream)))
+}
+
+func (s *Set[C]) remove(c *Claim, how Exit) {
+	c.exit.Store(int32(how))
+	s.shared.remove(c)
+	delete(s.byStream, c.Stream())
+	s.count.Store(int32(len(s.byStream)))
+}
+
+// Len counts the claims, also the lost ones that Find has yet to report.
+func (s *Set[C]) Len() int { return int(s.count.Load()) }
+
+// All yields the claims that Len counts.
+func (s *Set[C]) All() iter.Seq[C] { return maps.Values(s.byStream) }
+
+// Get returns the claim of a stream without any check, or nil.
+func (s *Set[C]) Get(stream replication.StreamID) C { return s.byStream[stream] }
+
+// Find returns the claim for a statement that names desc. A lost claim is an error of its own once. After that the
+// stream is not claimed.
+func (s *Set[C]) Find(ctx context.Context, desc state.Desc) (none C, err error) {
+	held, ok := s.byStream[desc.ID]
+	if !ok {
+		if _, exists := s.catalog.Snapshot().StreamByID(desc.ID); !exists { // Prune may have removed its claim
+			return none, noStream(desc)
+		}
+		return none, notClaimed(desc)
+	}
+	c := held.base()
+	renamed := c.Desc().Name != desc.Name
+	if renamed && c.sharing != nil { // the statement is meant for the stream that had this name before
+		return none, notClaimed(desc)
+	}
+	if err := c.Err(); err != nil {
+		s.remove(c, Removed)
+		if c.Verdict() >= Restarted || engine.KindOf(err) == engine.KindNotClaimed {
+			return none, notClaimed(desc)
+		}
+		return none, c.Desc().Ref().Named(err)
+	}
+	if renamed {
+		c.rename(desc)
+	}
+	return held, s.stillNamed(ctx, c)
+}
+
+// stillNamed returns an error if c's stream has lost its name and this node may not know. A node that
+// renames or drops a stream waits until the writer's node has heard of it, or the writer's lease is
+// over. So a writer without a lease has to ask, and once more when it has a lease again.
+func (s *Set[C]) stillNamed(ctx context.Context, c *Claim) error {
+	period, valid := c.Period()
+	if valid && period == c.named {
+		return nil
+	}
+	var now state.Desc
+	var exists bool
+	err := s.session.AwaitMajority(ctx, c, func(ctx context.Context) (err error) {
+		now, exists, err = s.catalog.Names.Find(ctx, c.Desc().Ref())
+		return err
+	})
+	switch {
+	case err != nil:
+		return err
+	case !exists:
+		return noStream(*c.Desc())
+	case now.ID != c.Stream():
+		return notClaimed(now)
+	}
+	if valid {
+		c.named = period
+	}
+	return nil
+}
+
+// Prune forgets the claims of dropped streams, which no statement can name any more. A session calls it between
+// statements. It costs next to nothing unless the catalog has changed.
+func (s *Set[C]) Prune() {
+	known := s.catalog.Snapshot()
+	if known.Version() == s.pruned {
+		return
+	}
+	s.pruned = known.Version()
+	for id, held := range s.byStream {
+		c := held.base()
+		switch _, exists := known.StreamByID(id); {
+		case exists:
+		case c.Err() == nil: // the engine has yet to hear of the drop
+			s.pruned = 0
+		default:
+			s.remove(c, Removed)
+		}
+	}
+}
+
+func notClaimed(desc state.Desc) error {
+	return &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindNotClaimed}
+}
+
+func noStream(desc state.Desc) error {
+	return desc.Ref().Named(&engine.Error{Op: "append", Stream: desc.ID, Kind: engine.KindNoStream})
+}

@@ -1,0 +1,16 @@
+package main
+
+// claimingMutants break the claims of a session, which the simulator of whole nodes shares with pgfront.
+func claimingMutants() []mutant {
+	const dir = "pgfront/claiming"
+	return []mutant{
+		{name: "claiming: a closed session releases a lease that its program counts", dir: dir, file: "end.go", rests: "I8",
+			hunter: nodes, old: "case c.reliance == OnLease:", new: "case false:"},
+		{name: "claiming: a reset releases a lease that its program counts", dir: dir, file: "end.go", rests: "I8",
+			hunter: nodes, old: "how == Replaced && c.isSpent()", new: "how == Removed"},
+		{name: "claiming: a writer without a lease trusts its stream's name", dir: dir, file: "set.go",
+			rests: "a name means one stream", hunter: nodes, old: "return held, s.stillNamed(ctx, c)", new: "return held, nil"},
+		{name: "claiming: the claims of dropped streams stay", dir: "pgfront", file: "session.go", rests: "bounded memory",
+			test: test{"pgfront", "^TestDroppedClaimsAreForgotten$"}, old: "s.claims.Prune()", new: ""},
+	}
+}

@@ -89,7 +89,8 @@ func (r *resolver) lookup(name string) (state.Desc, bool) {
 		desc, ok = r.find(name)
 	}
 	if ok {
-		r.used = append(r.used, dependency{name: name, id: desc.ID, schema: desc.Schema, indexes: desc.Indexes.Sum()})
+		// The argument may be borrowed from a row, as in to_regclass(column).
+		r.used = append(r.used, dependency{name: desc.Name, id: desc.ID, schema: desc.Schema, indexes: desc.Indexes.Sum()})
 	} else if _, err := r.session.access.Actor(); err != nil {
 		r.doubt = r.session.server.explain(err)
 	}

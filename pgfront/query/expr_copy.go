@@ -1,6 +1,9 @@
 package query
 
-import "github.com/walle-log/walle/pgfront/query/datum"
+import (
+	"github.com/walle-log/walle/pgfront/query/builtins"
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
 
 // isPortable reports whether ownCopy can copy e, and the copy needs neither the session nor other rows. A kind of
 // expression that is not listed here stays on the session's goroutine.
@@ -42,11 +45,11 @@ func copyExpr(e expr, r *run, inFixed bool) expr {
 		if c.isNow() {
 			return newConstant(datum.Time(r.Now), out.typ())
 		}
-		c.info.Memo = nil
+		c.info.Memo = builtins.Memo{}
 	}
 	if q, ok := out.(*quantified); ok {
 		q.compare = new(*q.compare)
-		q.compare.info.Memo = nil
+		q.compare.info.Memo = builtins.Memo{}
 	}
 	return out
 }

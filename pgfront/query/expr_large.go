@@ -75,7 +75,7 @@ func (c *callExpr) detach(r *run, bytes int64, fn func(*builtins.Call) (Value, e
 		return fn(&c.info)
 	}
 	own := c.info
-	own.Statement, c.info.Memo = &r.Statement, nil
+	own.Statement, c.info.Memo = &r.Statement, builtins.Memo{}
 	if t := datum.TypeInfo(own.Result); t != nil && t.Len > 0 { // as of length() or a comparison
 		bytes = 0
 	}

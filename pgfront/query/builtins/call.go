@@ -16,7 +16,7 @@ type Call struct {
 	*Statement
 	Types  []OID // of the arguments
 	Result OID
-	Memo   any            // what the function wants to keep for its next call at this place
+	Memo   Memo           // for the next call at this place
 	Budget *memory.Budget // of an aggregate: what all groups keep
 }
 

@@ -11,22 +11,15 @@ import (
 
 // compiledPath is what a call keeps of its path.
 type compiledPath struct {
-	text    string
 	path    *datum.Path
 	regexes map[*datum.PathNode]*pattern
 }
 
 func pathOf(c *Call, text string) (*compiledPath, error) {
-	if kept, ok := c.Memo.(*compiledPath); ok && kept.text == text {
-		return kept, nil
-	}
-	path, err := datum.ParsePath(text)
-	if err != nil {
-		return nil, err
-	}
-	kept := &compiledPath{text: text, path: path, regexes: map[*datum.PathNode]*pattern{}}
-	c.Memo = kept
-	return kept, nil
+	return memoized(&c.Memo, text, "", func(text, _ string) (*compiledPath, error) {
+		path, err := datum.ParsePath(text)
+		return &compiledPath{path: path, regexes: map[*datum.PathNode]*pattern{}}, err
+	})
 }
 
 // pathItems evaluates a path over a document; v are the document, the path and, optional,

@@ -176,7 +176,7 @@ func (p *pathRun) likeRegex(n *datum.PathNode, v *datum.JSON) (truth, error) {
 			flags += "w"
 		}
 		var err error
-		if re, err = compilePattern(&Call{Statement: p.call.Statement}, n.Text, flags); err != nil {
+		if re, err = newPattern(n.Text, flags); err != nil {
 			return isUnknown, err
 		}
 		p.regexes[n] = re

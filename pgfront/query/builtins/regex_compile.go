@@ -15,10 +15,9 @@ import (
 // pattern is a compiled regular expression of PostgreSQL.
 type pattern struct {
 	*regexp.Regexp
-	source, flags string
-	global, lazy  bool
-	empty         bool         // matches nothing somewhere
-	prog          *syntax.Prog // for long texts
+	global, lazy bool
+	empty        bool         // matches nothing somewhere
+	prog         *syntax.Prog // for long texts
 }
 
 // embeddedFlags are those with which a pattern may begin.
@@ -27,13 +26,15 @@ var embeddedFlags = regexp.MustCompile(`^\(\?([bceimnpqstwx]+)\)`)
 // repetition is {m}, {m,} or {m,n}, of up to 255. What begins with { and a digit has to be one.
 var repetition = regexp.MustCompile(`^\{(25[0-5]|2[0-4]\d|1?\d?\d)(,(25[0-5]|2[0-4]\d|1?\d?\d)?)?\}`)
 
-// compilePattern translates PostgreSQL's advanced regular expressions. What Go's engine
-// does not have (back references, lookaround) is refused; its time is linear in the text.
+// compilePattern returns the pattern of a call's arguments.
 func compilePattern(c *Call, source, flags string) (*pattern, error) {
-	if p, ok := c.Memo.(*pattern); ok && p.source == source && p.flags == flags {
-		return p, nil
-	}
-	p := &pattern{source: source, flags: flags}
+	return memoized(&c.Memo, source, flags, newPattern)
+}
+
+// newPattern translates PostgreSQL's advanced regular expressions. What Go's engine
+// does not have (back references, lookaround) is refused; its time is linear in the text.
+func newPattern(source, flags string) (*pattern, error) {
+	p := &pattern{}
 	t := regexTranslator{rest: strings.TrimPrefix(source, "***:")}
 	if own := embeddedFlags.FindStringSubmatch(t.rest); own != nil {
 		flags, t.rest = flags+own[1], t.rest[len(own[0]):]
@@ -66,7 +67,6 @@ func compilePattern(c *Call, source, flags string) (*pattern, error) {
 		return nil, pgerror.Unsupported("mixing greedy and non-greedy parts in a regular expression")
 	}
 	p.Regexp, p.lazy, p.empty = re, t.lazy, re.MatchString("")
-	c.Memo = p
 	return p, nil
 }
 

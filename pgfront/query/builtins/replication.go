@@ -50,7 +50,7 @@ func ofSlots(f func(*Call, pgcatalog.SessionSlots, []Value) (Value, error)) FnN 
 		if err != nil {
 			return datum.Null, err
 		}
-		return f(c, s, v)
+		return f(c, s, datum.CloneRow(v)) // a slot keeps its name
 	}
 }
 
@@ -82,7 +82,7 @@ func slotChanges(variant pgcatalog.ChangesRequest) SetFunc {
 		if err != nil {
 			return nil, err
 		}
-		req, err := readChangesRequest(variant, v)
+		req, err := readChangesRequest(variant, datum.CloneRow(v))
 		if err != nil {
 			return nil, err
 		}

@@ -69,6 +69,7 @@ func setConfig(c *Call, name, value, local Value) (Value, error) {
 	if c.Catalog.Session == nil {
 		return Value{}, pgerror.Unsupported("set_config here")
 	}
+	name, value = name.Clone(), value.Clone() // the session keeps them
 	var given *string
 	if !value.IsNull() {
 		given = new(value.Str())

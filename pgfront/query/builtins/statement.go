@@ -2,7 +2,6 @@ package builtins
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/walle-log/walle/internal/turn"
@@ -22,28 +21,15 @@ type Statement struct {
 	Workspace memory.Workspace
 	WorkMem   int64
 	Ticks     int
-	zone      zone
+	zone      Memo
 	clock     datum.ZoneClock
 	lsn       *uint64 // of pg_current_wal_lsn(), once it was called
 }
 
-// zone is the one that was named last. A statement names one for all of its rows, and to find
+// zoneOf finds the zone that AT TIME ZONE names. A statement names one for all of its rows, and to find
 // it in the database takes longer than all else that is done with it.
-type zone struct {
-	name string
-	loc  *time.Location
-}
-
-// zoneOf finds the zone that AT TIME ZONE names.
 func (s *Statement) zoneOf(name string) (*time.Location, error) {
-	if s.zone.loc != nil && s.zone.name == name {
-		return s.zone.loc, nil
-	}
-	loc, err := datum.LoadZone(name)
-	if err == nil {
-		s.zone = zone{strings.Clone(name), loc} // a row's text goes with the row
-	}
-	return loc, err
+	return memoized(&s.zone, name, "", func(name, _ string) (*time.Location, error) { return datum.LoadZone(name) })
 }
 
 // Tick is called in every loop that may run long; it looks at the context now and then, and

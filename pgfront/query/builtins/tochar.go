@@ -16,11 +16,9 @@ func shown(moment func(c *Call, v Value) tochar.Moment) Fn2 {
 		if pattern.Str() == "" || c.Types[0] != datum.IntervalOID && !isFinite(v) {
 			return Value{}, nil
 		}
-		t, ok := c.Memo.(*tochar.Time)
-		if !ok || t.String() != pattern.Str() {
-			t = tochar.NewTime(pattern.Str())
-			c.Memo = t
-		}
+		t, _ := memoized(&c.Memo, pattern.Str(), "", func(text, _ string) (*tochar.Time, error) {
+			return tochar.NewTime(text), nil
+		})
 		s, err := t.Format(moment(c, v))
 		return datum.String(s), err
 	}

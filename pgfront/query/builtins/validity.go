@@ -3,7 +3,6 @@ package builtins
 import (
 	"errors"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/jackc/pgerrcode"
@@ -32,20 +31,17 @@ func unlessInvalid(err error) error {
 
 // namedType is the type that pg_input_is_valid was last asked about.
 type namedType struct {
-	name   string
 	oid    OID
 	typmod int32
 }
 
 func inputIsValid(c *Call, input, name Value) (Value, error) {
-	t, ok := c.Memo.(*namedType)
-	if !ok || t.name != name.Str() {
-		oid, typmod, err := c.Catalog.ParseType(name.Str())
-		if err != nil {
-			return Value{}, err
-		}
-		t = &namedType{strings.Clone(name.Str()), oid, typmod}
-		c.Memo = t
+	t, err := memoized(&c.Memo, name.Str(), "", func(name, _ string) (namedType, error) {
+		oid, typmod, err := c.Catalog.ParseType(name)
+		return namedType{oid, typmod}, err
+	})
+	if err != nil {
+		return Value{}, err
 	}
 	v, err := c.Codec.ParseText(t.oid, input.Str())
 	if err == nil && t.typmod >= 0 {

@@ -51,13 +51,10 @@ type Time struct {
 	nodes []node
 }
 
-// NewTime reads a template.
+// NewTime reads a template, and keeps its text.
 func NewTime(text string) *Time {
-	text = strings.Clone(text) // a row's text goes with the row
 	return &Time{text: text, nodes: parse(text, timeKeywords, true)}
 }
-
-func (t *Time) String() string { return t.text }
 
 // Format is to_char.
 func (t *Time) Format(m Moment) (string, error) {

@@ -1,0 +1,27 @@
+package builtins
+
+import (
+	"testing"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
+
+// TestMemoOutlivesRow fails if a row gets the pattern or the flags of the row that had its memory before.
+func TestMemoOutlivesRow(t *testing.T) {
+	var c Call
+	row := make([]byte, 2)
+	source, flags := datum.Bytes(row[:1]).Str(), datum.Bytes(row[1:]).Str()
+	for _, next := range []struct {
+		row     string
+		matches bool
+	}{{"ac", true}, {"Ac", false}, {"Ai", true}} {
+		copy(row, next.row)
+		p, err := compilePattern(&c, source, flags)
+		if err != nil || p.MatchString("a") != next.matches {
+			t.Errorf("the pattern %s with the flag %s has become %v (%v)", source, flags, p, err)
+		}
+		if again, _ := compilePattern(&c, next.row[:1], next.row[1:]); again != p {
+			t.Errorf("%v was compiled twice", p)
+		}
+	}
+}

@@ -32,16 +32,16 @@ type JSON struct {
 	Raw  string // the text of the node, from ParseRawJSON only
 }
 
-// clone copies what may be a part of the text that was parsed. Numbers are not.
+// clone returns a tree that shares no memory with j.
 func (j *JSON) clone() *JSON {
 	out := *j
 	out.Text, out.Raw = strings.Clone(j.Text), strings.Clone(j.Raw)
-	out.Elems, out.Keys = slices.Clone(j.Elems), slices.Clone(j.Keys)
+	out.Elems, out.Keys = slices.Clone(j.Elems), cloneStrings(j.Keys)
 	for i, e := range out.Elems {
 		out.Elems[i] = e.clone()
 	}
-	for i, k := range out.Keys {
-		out.Keys[i] = strings.Clone(k)
+	if j.Number != nil {
+		out.Number = new(apd.Decimal).Set(j.Number)
 	}
 	return &out
 }

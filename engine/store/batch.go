@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine/store/format"
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -26,7 +27,7 @@ func (b *Batch) DataSize() int { return len(b.data) }
 func (b *Batch) Capacity() int { return cap(b.data) + entryOverhead*cap(b.Entries) }
 
 // Reset drops the entries, and keeps their memory for the next ones.
-func (b *Batch) Reset() { b.Entries, b.data = b.Entries[:0], b.data[:0] }
+func (b *Batch) Reset() { b.Entries, b.data = b.Entries[:0], borrowed.Reuse(b.data) }
 
 // Reserve makes room in an empty batch for so many entries with a total Size of size.
 func (b *Batch) Reserve(entries, size int) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
@@ -32,7 +33,7 @@ func (d *Decoder) Decode(data []byte, last bool) (text []byte, err error) {
 		return data, nil
 	}
 	if len(d.cut) > 0 {
-		d.joined = append(append(d.joined[:0], d.cut...), data...)
+		d.joined = append(append(borrowed.Reuse(d.joined), d.cut...), data...)
 		data = d.joined
 	}
 	if !d.begun {
@@ -74,7 +75,7 @@ func (d *Decoder) convert(data []byte) (text, rest []byte, err error) {
 	if d.from == nil {
 		return datum.CutText(data)
 	}
-	text, rest, err = d.from.AppendDecoded(d.text[:0], data)
+	text, rest, err = d.from.AppendDecoded(borrowed.Reuse(d.text), data)
 	d.text = text
 	return text, rest, err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"unicode/utf8"
 
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
@@ -83,7 +84,7 @@ func (in *delimitedReader) force() {
 
 // split cuts a line into fields.
 func (in *delimitedReader) split(line []byte) error {
-	in.fields, in.count, in.buf = in.fields[:0], 0, in.buf[:0]
+	in.fields, in.count, in.buf = in.fields[:0], 0, borrowed.Reuse(in.buf)
 	if cap(in.buf) <= len(line) { // so that fields stay where they are, and are never nil
 		in.buf = make([]byte, 0, 2*len(line)+1)
 	}

@@ -1,6 +1,7 @@
 package logical
 
 import (
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/replication"
 )
@@ -40,7 +41,7 @@ func (c *Encoder) Transaction(t *Table, e *replication.Entry) error {
 		return err
 	}
 	defer clear(row) // it would keep a large entry in memory
-	buf := c.Plugin.begin(c.buf[:0], e)
+	buf := c.Plugin.begin(borrowed.Reuse(c.buf), e)
 	begun := len(buf)
 	if t != c.described {
 		if buf, err = c.Plugin.describe(buf, t); err != nil {

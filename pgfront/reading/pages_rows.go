@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/pgfront/paging"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -66,7 +67,7 @@ func (r *pageRows) Next(ctx context.Context) bool {
 	}
 	r.err = nil
 	if r.entries.Next(ctx) {
-		r.row, r.texts = r.entries.Row(), r.texts[:0]
+		r.row, r.texts = r.entries.Row(), borrowed.Reuse(r.texts)
 		r.complete(r.row)
 		return true
 	}
@@ -106,7 +107,7 @@ func (r *pageRows) Batch(ctx context.Context, most int) [][]query.Value {
 		return nil
 	}
 	rows := r.entries.Batch(ctx, most)
-	r.texts = r.texts[:0]
+	r.texts = borrowed.Reuse(r.texts)
 	for _, row := range rows {
 		r.complete(row)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -33,6 +34,7 @@ type streamRows struct {
 	begun bool // scan has returned an entry
 	row   []query.Value
 	own   []query.Value
+	loan  borrowed.Loan // of the data that own points into
 	err   error
 }
 
@@ -165,15 +167,17 @@ func (r *streamRows) nextPage(ctx context.Context) bool {
 func (r *streamRows) forgetPage() {
 	r.ahead, r.at = nil, 0
 	clear(r.own)
+	r.loan.End()
 }
 
 // show completes the row of e. It returns false if e is not a row of the stream's columns.
 func (r *streamRows) show(ctx context.Context, e *replication.Entry) bool {
 	SetHeader(r.own, e)
+	data := r.loan.Lend(e.Data)
 	if r.bytes {
-		r.own[DataColumn] = datum.Bytes(e.Data)
+		r.own[DataColumn] = datum.Bytes(data)
 	} else if r.others != nil {
-		if err := r.others.Decode(e.Data, r.own[DataColumn:]); err != nil {
+		if err := r.others.Decode(data, r.own[DataColumn:]); err != nil {
 			return r.fail(ctx, e, err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
@@ -66,7 +67,7 @@ func (d *Decoder) Decode(data []byte, values []datum.Value) (err error) {
 			field = u.added.Value(field)
 		}
 		if u.narrowed != nil && field != nil {
-			d.widened = appendWidened(d.widened[:0], u.narrowed, field)
+			d.widened = appendWidened(borrowed.Reuse(d.widened), u.narrowed, field)
 			field = d.widened
 		}
 		if field == nil {
@@ -105,7 +106,7 @@ func (d *Decoder) DecodeAll(entries [][]byte, rows [][]datum.Value, first int) e
 }
 
 func (d *Decoder) widenAll(c *state.Column, fields [][]byte) {
-	buf := d.widened[:0]
+	buf := borrowed.Reuse(d.widened)
 	for i, field := range fields {
 		if start := len(buf); len(field) > 0 {
 			buf = appendWidened(buf, c, field)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgproto3/v2"
 
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/internal/idle"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
@@ -82,7 +83,7 @@ const keptCapacity = 8 << 10
 // Reset empties the buffer. A larger one is used again only if it was needed, and until the garbage is collected.
 func (b *Buffer) Reset() {
 	used := len(b.buf)
-	b.buf = b.buf[:0]
+	b.buf = borrowed.Reuse(b.buf)
 	switch size := cap(b.buf); {
 	case size <= keptCapacity:
 	case size > 2*bufferSize && used < size/4:

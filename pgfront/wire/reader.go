@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/internal/idle"
 )
 
@@ -48,6 +49,7 @@ type Reader struct {
 	long       idle.Buffer[[]byte] // for the body of a message that is longer than that
 	calm       bool                // small would have held the last read
 	left       int                 // bytes of a long message that have not been read
+	loan       borrowed.Loan       // of the last body
 }
 
 // NewReader reads from src. Until Admit, messages are at most StartupMax long.
@@ -139,6 +141,7 @@ func (r *Reader) Startup() ([]byte, error) {
 // call. An io.EOF means that the client is gone between two messages. After a
 // *LongError, which comes with the type, Long or Skip has to follow.
 func (r *Reader) Message() (kind byte, body []byte, err error) {
+	r.loan.End()
 	head, err := r.peek(5)
 	if err != nil {
 		return 0, nil, err
@@ -155,6 +158,7 @@ var ErrFull = errors.New("input buffer full")
 // notices when its client is gone. What Message returned last is not valid any
 // more.
 func (r *Reader) Fill() error {
+	r.loan.End()
 	if r.start > 0 {
 		copy(r.buf, r.buf[r.start:r.end])
 		r.start, r.end = 0, r.end-r.start
@@ -230,7 +234,7 @@ func (r *Reader) body(length []byte, head int) ([]byte, error) {
 		return nil, unexpected(err)
 	}
 	r.start += len(frame)
-	return frame[head:], nil
+	return r.loan.Lend(frame[head:]), nil
 }
 
 // Skip passes over what is left of a long message, if there is anything.
@@ -295,6 +299,7 @@ func (r *Reader) Long(room func(bytes int) error) ([]byte, error) {
 	}
 	if cap(body) <= growth {
 		r.long.Put(new(body[:0]))
+		body = r.loan.Lend(body)
 	}
 	return body, nil
 }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -44,10 +45,11 @@ func (m *rawMessage) code(c *coder) {
 
 // buffer gives the memory of the previous message to the codec.
 func (m *rawMessage) buffer(n int) []byte {
-	if cap(m.room) < n {
+	if m.room = borrowed.Reuse(m.room); cap(m.room) < n {
 		m.room = make([]byte, n)
 	}
-	return m.room[:n]
+	m.room = m.room[:n]
+	return m.room
 }
 
 // sendReply sends a copy of an encoded reply.

@@ -1,10 +1,20 @@
 package main
 
-// valueMutants make a query evaluate an expression too often, or too seldom.
+// valueMutants make a query evaluate an expression too often or too seldom, or keep a value that is only borrowed.
 func valueMutants() []mutant {
 	const rests = "an expression has one value for each row"
 	scripts := test{"pgfront/query", "^TestScripts$"}
+	const kept = "a row keeps its own values"
+	clones, memos := test{"pgfront/query/datum", "^TestClone"}, test{"pgfront/query/builtins", "^TestMemo"}
 	return []mutant{
+		{name: "the clone of a numeric shares the decimal that COPY reuses", dir: "pgfront/query/datum", file: "value.go",
+			rests: kept, test: clones, old: "return Numeric(new(apd.Decimal).Set(v.Numeric()))", new: "return v"},
+		{name: "the clone of a document shares its numbers", dir: "pgfront/query/datum", file: "json.go",
+			rests: kept, test: clones, old: "if j.Number != nil {", new: "if false {"},
+		{name: "a memo keeps the borrowed text of a pattern", dir: "pgfront/query/builtins", file: "memo.go",
+			rests: kept, test: memos, old: "strings.Clone(text)", new: "text"},
+		{name: "a memo keeps the borrowed flags of a pattern", dir: "pgfront/query/builtins", file: "memo.go",
+			rests: kept, test: memos, old: "strings.Clone(flags)", new: "flags"},
 		{name: "the reader of a correlated WITH query runs once", dir: "pgfront/query", file: "analyze_from.go",
 			rests: rests, test: scripts, old: "if c.recursive == nil && c.q.correlated {", new: "if false {"},
 		{name: "CASE draws its operand for each branch", dir: "pgfront/query", file: "expr_once.go",

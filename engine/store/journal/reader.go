@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/internal/borrowed"
 )
 
 // Check finds the end of a journal that no Writer has open, from the saved Start on. It returns the Start for the next
@@ -156,7 +158,7 @@ func (r *reader) load(f *file, offset int64, wanted func(Start) bool) (bool, err
 	if !wanted(at) || size <= headerSize || offset+int64(size) > f.size {
 		return false, nil
 	}
-	r.frame = slices.Grow(r.frame[:0], size)[:size]
+	r.frame = slices.Grow(borrowed.Reuse(r.frame), size)[:size]
 	if _, err := f.ReadAt(r.frame, offset); err != nil {
 		return false, err
 	}

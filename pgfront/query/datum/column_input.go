@@ -1,6 +1,10 @@
 package datum
 
-import "github.com/cockroachdb/apd/v3"
+import (
+	"github.com/cockroachdb/apd/v3"
+
+	"github.com/walle-log/walle/internal/borrowed"
+)
 
 // ColumnInput reads many values of one type, as COPY does. It gives the results of Codec.ParseModified, but allocates
 // no memory for the usual ones: a value is valid only until the next call, and while its input is.
@@ -10,18 +14,23 @@ type ColumnInput struct {
 	typmod int32
 	format int16
 
-	number    apd.Decimal
-	document  jsonText
+	input     borrowed.Loan
+	number    *apd.Decimal
+	document  *jsonText
 	reprinter jsonReprinter
 }
 
 // NewColumnInput returns a reader of values in a format. In the text format, they must be valid UTF-8.
 func (c *Codec) NewColumnInput(t OID, typmod int32, format int16) *ColumnInput {
-	return &ColumnInput{codec: c, typ: t, typmod: typmod, format: format}
+	return &ColumnInput{codec: c, typ: t, typmod: typmod, format: format, number: new(apd.Decimal), document: new(jsonText)}
 }
 
 // Read reads a value that is not null.
 func (in *ColumnInput) Read(data []byte) (v Value, err error) {
+	if borrowed.Checked {
+		in.overwrite()
+		data = in.input.Lend(data)
+	}
 	var ok bool
 	if in.format == TextFormat {
 		v, ok = in.usualText(Bytes(data).Str())
@@ -39,6 +48,13 @@ func (in *ColumnInput) Read(data []byte) (v Value, err error) {
 	return in.codec.ParseModified(in.typ, in.typmod, in.format, data)
 }
 
+// overwrite is borrowed.Reuse for the parts of the previous value that are not bytes.
+func (in *ColumnInput) overwrite() {
+	in.number.SetInt64(-0xfdfdfdfd)
+	*in.document = jsonText{text: "\xfd"}
+	in.number, in.document = new(apd.Decimal), new(jsonText)
+}
+
 func (in *ColumnInput) usualText(s string) (v Value, ok bool) {
 	switch in.typ {
 	case TextOID, VarcharOID, BPCharOID:
@@ -50,12 +66,12 @@ func (in *ColumnInput) usualText(s string) (v Value, ok bool) {
 	case Int2OID:
 		return shortInt(s, 4)
 	case NumericOID:
-		return Numeric(&in.number), setSmallNumeric(&in.number, s)
+		return Numeric(in.number), setSmallNumeric(in.number, s)
 	case DateOID, TimestampOID, TimestamptzOID:
 		return in.codec.parseISO(in.typ, s)
 	case JSONBOID:
 		printed, ok := in.reprinter.reprint(s)
-		in.document = jsonText{}
+		*in.document = jsonText{}
 		return in.document.set(Bytes(printed).Str()), ok
 	}
 	return Null, false
@@ -70,8 +86,8 @@ func (in *ColumnInput) usualBinary(data []byte) (v Value, ok bool) {
 	case UUIDOID:
 		return Bytes(data), len(data) == 16
 	case NumericOID:
-		in.number = apd.Decimal{}
-		return Numeric(&in.number), parseSmallNumericBinary(&in.number, data)
+		*in.number = apd.Decimal{}
+		return Numeric(in.number), parseSmallNumericBinary(in.number, data)
 	case JSONBOID:
 		if in.codec.Client == nil && len(data) > 0 && data[0] == 1 && ValidText(data[1:]) == nil {
 			return in.usualText(Bytes(data[1:]).Str())

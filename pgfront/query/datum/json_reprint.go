@@ -3,6 +3,8 @@ package datum
 import (
 	"slices"
 	"strings"
+
+	"github.com/walle-log/walle/internal/borrowed"
 )
 
 // jsonReprinter turns a JSON text into what AppendJSON would print of its tree, without building the tree. It gives up
@@ -28,7 +30,7 @@ const (
 
 // reprint returns a text that is valid until the next call.
 func (p *jsonReprinter) reprint(text string) (printed []byte, ok bool) {
-	p.rest, p.out, p.members = text, p.out[:0], p.members[:0]
+	p.rest, p.out, p.members = text, borrowed.Reuse(p.out), p.members[:0]
 	ok = len(text) <= reprintBytes && p.value(0)
 	p.peek()
 	return p.out, ok && p.rest == ""

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
@@ -103,9 +104,10 @@ type RowReader struct {
 	row     []datum.Value
 	err     error
 	of      *RowFile
-	at, end int64  // of the bytes that are not in buf yet
-	buf     []byte // what was read
-	unread  []byte // of buf
+	at, end int64         // of the bytes that are not in buf yet
+	buf     []byte        // what was read
+	unread  []byte        // of buf
+	loan    borrowed.Loan // of the bytes that row points into
 }
 
 func (r *RowReader) Next(context.Context) bool {
@@ -116,7 +118,7 @@ func (r *RowReader) Next(context.Context) bool {
 	if !r.has(size) {
 		return false
 	}
-	r.row = datum.ReadRow(r.unread[4:size], r.row)
+	r.row = datum.ReadRow(r.loan.Lend(r.unread[4:size]), r.row)
 	r.unread = r.unread[size:]
 	return true
 }

@@ -107,6 +107,9 @@ func (p *pipeline) open(ctx context.Context) (err error) {
 		return err
 	}
 	context.AfterFunc(ctx, p.conn.close)
+	if _, err := p.conn.query("SET walle_client.tables_as_streams = on"); err != nil {
+		return err
+	}
 	if p.layout, err = p.stream.layout(p.conn); err != nil {
 		return err
 	}

@@ -124,6 +124,9 @@ func (p *publication) try(ctx context.Context) error {
 		if err := p.target.mustBeOf(pipe.layout.identity); err != nil { // a retry would not find the earlier rows
 			return err
 		}
+		if !pipe.layout.canRepeat(p.events) {
+			return errors.New("the table now declares a column version, so the events cannot be sent again")
+		}
 	}
 	p.target = pipe.layout
 	b, err := pipe.layout.encode(p.events, p.inDoubt)
@@ -187,11 +190,13 @@ func (p *publication) find(ctx context.Context, l layout, row encodedEvent) erro
 	if l.key >= row.values || row.isDefault(l.key) {
 		return errors.New("the key has its default, so the entry cannot be found")
 	}
-	sql := fmt.Sprintf("SELECT entry_id, term FROM %s WHERE %s = $1 AND version = $2",
-		p.stream.sql(), pgx.Identifier{l.columns[l.key].Name}.Sanitize())
+	sql := fmt.Sprintf("SELECT entry_id, term FROM %s WHERE %s = $1", p.stream.sql(), pgx.Identifier{l.columns[l.key].Name}.Sanitize())
 	version := l.versionOf(p.events[len(p.events)-1])
+	if !l.unique {
+		sql += fmt.Sprint(" AND version = ", version)
+	}
 	return p.client.borrow(ctx, func(conn *conn) error {
-		r, err := conn.query(sql, string(row.params[row.param(l.key)]), version)
+		r, err := conn.query(sql, string(row.params[row.param(l.key)]))
 		if err != nil {
 			return err
 		}

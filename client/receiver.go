@@ -38,13 +38,14 @@ type receiver struct {
 	unnamed bool   // its RECEIVE has no PROCESS
 	oldNode bool   // its RECEIVE has no list of columns
 	table   uint32 // the stream's OID in the last batch
+	version bool   // mayBeVersion held for the last batch
 
 	// What describe has found:
 	describedAt time.Time
 	timeout     time.Duration
 	maxAttempts int
 	stream      identity
-	versioned   bool // the column after the system's is the version
+	keyed       bool // it is shared, and has been listed with a key
 }
 
 func (r *receiver) describe() error {
@@ -73,7 +74,8 @@ func (r *receiver) describe() error {
 		return temporaryError{errors.New("the consumer's stream has just been renamed or dropped")}
 	}
 	r.describedAt, r.timeout, r.maxAttempts = time.Now(), milliseconds(c.row[0]), int(bigint(c.row[3]))
-	r.stream, r.versioned = identity{bigint(c.row[2]), bigint(s.row[0])}, len(s.row[1]) > 0
+	described := identity{bigint(c.row[2]), bigint(s.row[0])}
+	r.stream, r.keyed = described, len(s.row[1]) > 0 || (r.keyed && described == r.stream)
 	return nil
 }
 
@@ -96,8 +98,9 @@ func (r *receiver) next(conn *conn, limit int) ([]delivery, error) {
 		return nil, fmt.Errorf("%w: %w", ErrTrimmed, err)
 	case err != nil:
 		return nil, err
-	case columns[0].TableOID != r.table: // the name may have passed to a consumer of another stream
-		r.table = columns[0].TableOID
+	case columns[0].TableOID != r.table, // the name may have passed to a consumer of another stream
+		mayBeVersion(columns[systemColumns]) != r.version:
+		r.table, r.version = columns[0].TableOID, mayBeVersion(columns[systemColumns])
 		if err := r.describe(); err != nil {
 			return nil, err
 		}
@@ -110,6 +113,13 @@ func (r *receiver) next(conn *conn, limit int) ([]delivery, error) {
 		batch[i].asked = asked
 	}
 	return batch, nil
+}
+
+// mayBeVersion reports whether the column after the system's is the key's version, provided that there is a key. A table
+// can declare a column of that name at any time. It then shows neither its versions nor its key.
+func mayBeVersion(c pgconn.FieldDescription) bool {
+	number := int16(c.TableAttributeNumber) // negative for a hidden column
+	return c.Name == "version" && (number <= 0 || number == systemColumns+1)
 }
 
 func (r *receiver) query(limit int) ([]pgconn.FieldDescription, [][][]byte, error) {
@@ -137,7 +147,7 @@ func (r *receiver) decode(columns []pgconn.FieldDescription, values [][]byte) (d
 	e := &d.entry
 	e.Stream = r.stream.fingerprint()
 	system := []any{&e.Entry, &e.Term, &e.Time}
-	if r.versioned {
+	if r.keyed && r.version {
 		system = append(system, &e.Version)
 	}
 	ofDelivery := []any{&e.Attempt, &d.receipt, &d.alone}

@@ -115,7 +115,7 @@ func TestEverydayCommands_Slow(t *testing.T) {
 		{"bytes", testBytes}, {"columns", testColumns}, {"names", testNames}, {"deleting", testDeleting},
 		{"sql", testStatements}, {"writers", testWriters}, {"replaced", testReplacedStream},
 		{"shared", testSharedStream}, {"consumers", testConsumers}, {"work", testWork},
-		{"work controls", testWorkControls}, {"work input", testWorkInput},
+		{"work controls", testWorkControls}, {"work input", testWorkInput}, {"work on a table", testWorkOnTable},
 		{"altering", testAltering}, {"nodes", testNodes}, {"closed pipe", testClosedPipe}, {"lost commit", testLostCommit},
 		{"lost commit with a key", testLostCommitWithKey}, {"lost commit with a rival", testLostCommitWithRival},
 		{"renamed column", testRenamedColumn}, {"fenced append", testFencedAppend}, {"schema", testSchema},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -136,4 +137,22 @@ func testWorkInput(s shell) {
 	object.terminate()
 	s.want("…Position 3\n…In flight 0\nDelayed 0\n…", "", "consumer", "show", "single")
 	s.want("dropped…", "", "stream", "drop", "signups", "-y", "--cascade")
+}
+
+// testWorkOnTable fails if the command gets a value under the name of another column.
+func testWorkOnTable(s shell) {
+	sql := func(statement string) { s.want("…", "", "sql", "-c", statement) }
+	sql("CREATE TABLE mails (id int PRIMARY KEY, sender text, subject text, body text, recipient text)")
+	sql("INSERT INTO mails VALUES (7, 'anna', 'hello', 'text', 'ben')")
+	worker := s.work("--create-on", "mails", "--columns", "recipient,id", "mailer", "--", "sh", "-c", `echo "<$(cat)>"`)
+	worker.awaitSaid(`<{"recipient":"ben","id":7}>`)
+	for i, change := range []string{"ADD version int DEFAULT 5", "RENAME recipient TO address", "DROP version"} {
+		sql("ALTER TABLE mails " + change)
+		for _, id := range []int{10 + i, 20 + i} { // the RECEIVE that gets the first may be older than the change
+			sql(fmt.Sprintf("INSERT INTO mails VALUES (%d, 'anna', 'hello', 'text', 'cai')", id))
+			worker.awaitSaid(fmt.Sprintf(`<{"recipient":"cai","id":%d}>`, id))
+		}
+	}
+	worker.terminate()
+	sql("DROP TABLE mails CASCADE")
 }

@@ -52,6 +52,8 @@ class Publication:
         if stream.unique:  # with a version, ON CONFLICT compares the values too
             rows = [{"version": 1, **row} for row in rows]
         repeatable = can_repeat(stream, rows)
+        if self.doubt and not repeatable:
+            raise Error("the table now declares a column version, so they cannot be sent again")
         if self.idempotent and not repeatable:
             raise ValueError("idempotent needs a stream with a unique key, or a version in each row")
         sql, params = stream.insert(rows)

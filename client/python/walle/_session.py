@@ -34,7 +34,8 @@ LOGIN_PATIENCE = 12  # after wrong passwords from this address, a node delays ea
 STALLED_LOGIN_PATIENCE = 5  # while no node answers promptly
 
 # A healthy node ends each of these waits well within PATIENCE.
-SETTINGS = """SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
+SETTINGS = """SET walle_client.tables_as_streams = on;
+    SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
     SET idle_session_timeout = 0; SET lock_timeout = '500ms'; SET fetch_timeout = '500ms'; SET append_timeout = '5s';
     SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'"""
 POOLED = "the URL leads to a pool, which can lose this session's settings and claims: list the nodes instead"

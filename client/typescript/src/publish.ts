@@ -56,6 +56,9 @@ export class Publication {
     // With a version, ON CONFLICT compares the values too.
     if (stream.unique) rows = rows.map((row) => ({ ...row, version: row.version ?? 1 }));
     const repeatable = canRepeat(stream, rows);
+    if (this.#doubt && !repeatable) {
+      throw new WalleError("the table now declares a column version, so they cannot be sent again");
+    }
     if (this.idempotent && !repeatable) {
       throw new TypeError("idempotent needs a stream with a unique key, or a version in each row");
     }

@@ -16,7 +16,8 @@ export const PATIENCE = 10_000; // with a node that answers probes, but not the 
 const MAX_DISCARDED = 4 << 20; // bytes of a result; beyond them, a new connection is cheaper
 
 // A healthy node ends each of these waits well within PATIENCE.
-const SETTINGS = `SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
+const SETTINGS = `SET walle_client.tables_as_streams = on;
+  SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
   SET idle_session_timeout = 0; SET lock_timeout = '500ms'; SET append_timeout = '5s';
   SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'; SET client_encoding = 'UTF8'`;
 const POOLED = "the URL leads to a pool, which can lose this session's settings and claims: list the nodes instead";

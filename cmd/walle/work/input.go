@@ -26,12 +26,19 @@ type input struct {
 	mu      sync.Mutex                // guards what follows
 	columns []pgconn.FieldDescription // that the command expects; nil until they are known
 	warned  bool
+
+	described []pgconn.FieldDescription // all declared columns at the start; nil after the first entry
+	ids       uint16                    // how many columns precede them
 }
 
 // describe asks the cluster for the columns. If it gets no answer, Work reports why or waits, and the first entry decides.
 func (in *input) describe(ctx context.Context, conn *pgx.Conn, consumer, createOn string) error {
 	const query = `SELECT name, writers = 'any' AND key IS NOT NULL FROM walle.streams
 		WHERE name = coalesce((SELECT stream FROM walle.consumers WHERE name = $1), $2)`
+	defer conn.Exec(ctx, "ROLLBACK")
+	if _, err := conn.Exec(ctx, "BEGIN; SET LOCAL walle_client.tables_as_streams = on"); err != nil { // as Work sees them
+		return nil
+	}
 	var name string
 	var versioned bool
 	if conn.QueryRow(ctx, query, consumer, createOn).Scan(&name, &versioned) != nil {
@@ -41,14 +48,28 @@ func (in *input) describe(ctx context.Context, conn *pgx.Conn, consumer, createO
 	if err != nil {
 		return nil
 	}
-	if all.Fields[0].Name != "entry_id" { // a table
-		return in.expect(all.Fields)
-	}
 	declared := row.Row{Fields: all.Fields, Values: make([][]byte, len(all.Fields))}.Declared().Fields
-	if versioned {
+	if versioned && declared[0].Name == "version" {
 		declared = declared[1:]
 	}
+	in.described, in.ids = slices.Clone(declared), uint16(len(all.Fields)-len(declared))
 	return in.expect(declared)
+}
+
+// renumberLocked takes the columns of the first entry. A pool may drop the settings with which Work logs in, and then the
+// numbers of a table's columns do not count its ids.
+func (in *input) renumberLocked(declared []pgconn.FieldDescription) {
+	isRenumbered := func(c pgconn.FieldDescription) bool {
+		c.TableAttributeNumber += in.ids
+		i := indexOf(in.described, c)
+		return i >= 0 && in.described[i].Name == c.Name
+	}
+	if slices.ContainsFunc(declared, isRenumbered) {
+		for i := range in.columns {
+			in.columns[i].TableAttributeNumber -= in.ids
+		}
+	}
+	in.described = nil
 }
 
 func (in *input) expect(declared []pgconn.FieldDescription) error {
@@ -71,6 +92,9 @@ func (in *input) of(e walle.Entry) ([]byte, error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	declared, values := e.Raw()
+	if in.described != nil {
+		in.renumberLocked(declared)
+	}
 	if in.columns == nil {
 		if err := in.expect(declared); err != nil {
 			return nil, err

@@ -220,7 +220,7 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	}
 	c := &claim{reader: reader, writer: o.Writer, meters: s.server.cfg.Metrics, server: s.server, permit: permit}
 	o.ClosesToRelease = s.released.promises(settings.ClosesToRelease, &s.settings, stmt)
-	o.SharesSession = s.settings.Custom(settings.SharesSession) == "on"
+	o.SharesSession = s.settings.Get(settings.SharesSession) == "on"
 	s.claims.Add(c, got, desc, o)
 	if reader != nil && !s.released.promises(settings.ChecksGaps, &s.settings, stmt) {
 		c.delivery = consumer.NewDelivery(reader)

@@ -61,7 +61,7 @@ func (cs *claims) returnedIDs(fields []query.Field) (ids []returnedID) {
 	}
 	for c := range cs.All() {
 		for i, f := range fields {
-			if c.delivery != nil && f.TableOID == streamOID(c.reader.Stream().ID) && f.Column == reading.EntryColumn+1 {
+			if c.delivery != nil && f.TableOID == streamOID(c.reader.Stream().ID) && f.Number == reading.EntryColumn+1 {
 				ids = append(ids, returnedID{i, c.delivery})
 			}
 		}

@@ -11,7 +11,7 @@ import (
 // exportVersion shows pg_dump the version of a table with the option key. Nothing else in a dump orders the rows of a key.
 func (q *querySession) exportVersion(d *relation.Desc) {
 	if d.IsTable() && d.Key != nil && !d.Key.Unique && pgcatalog.Exports(q) {
-		d.Hidden = d.Key.Version
+		d.Exposed = max(d.Exposed, 1)
 	}
 }
 

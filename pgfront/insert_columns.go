@@ -40,6 +40,9 @@ const notDeclared = -2
 
 // newGivenColumns checks a list of columns. No list means the declared columns without the version, or data.
 func newGivenColumns(s *session, desc state.Desc, stmt sql.Statement, list []sql.Column) (_ *givenColumns, err error) {
+	if err := checkPublishedVersion(s, desc, stmt); err != nil {
+		return nil, err
+	}
 	g := &givenColumns{desc: desc, layout: rowcodec.New(desc.Name, desc.Schema), id: -1, version: -1}
 	if place, ok := desc.Schema.VersionIndex(); ok {
 		g.version = place

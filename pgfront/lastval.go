@@ -32,11 +32,11 @@ func reportLastEntry(s *session, last replication.EntryID) {
 
 // LastEntry is the last entry_id that the session was given, in the stream with that OID,
 // or in any if it is 0. Those of an open transaction are promised thereby. For a table with a counter, it is
-// the last number instead.
+// the last number instead, except for the lastval() of a client that sees tables as streams.
 func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool, err error) {
 	s := q.session
 	table := cmp.Or(stream, q.counters.latest)
-	if _, counts := q.counters.find(table); counts && !s.tablesAsStreams() {
+	if _, counts := q.counters.find(table); counts && (stream != 0 || !s.tablesAsStreams()) {
 		id, ok = q.counters.current[table]
 		return id, ok, nil
 	}

@@ -185,7 +185,7 @@ func (o *output) sendRowDescription(fields []query.Field, formats []int16) error
 		}
 		buf = append(buf, 0)
 		buf = binary.BigEndian.AppendUint32(buf, uint32(f.TableOID))
-		buf = binary.BigEndian.AppendUint16(buf, uint16(f.Column))
+		buf = binary.BigEndian.AppendUint16(buf, uint16(f.Attnum))
 		buf = binary.BigEndian.AppendUint32(buf, uint32(f.Type))
 		buf = binary.BigEndian.AppendUint16(buf, uint16(f.Size))
 		buf = binary.BigEndian.AppendUint32(buf, uint32(f.Typmod))

@@ -35,6 +35,11 @@ func (s *session) mayRead(rel relation.Relation) error {
 	if r, ok := rel.(*streamRelation); ok {
 		return r.Authorize()
 	}
+	if _, ok := rel.(relation.Pages); ok {
+		if err := s.toldVersions.checkPage(rel.Desc()); err != nil {
+			return err
+		}
+	}
 	return s.access.MayReadSystem(rel.Desc()) // most show only what the session may see
 }
 

@@ -104,7 +104,7 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 	if err != nil {
 		return nil, ended(ctx, err)
 	}
-	if rc.hasLostColumn() {
+	if rc.hasLostColumn() || s.toldVersions.outdated(rc.stream.Desc()) {
 		batch.GiveBack()
 		_ = batch.Close() // nothing was read
 		return nil, reading.ErrColumnsChanged(rc.stream.Planned().Name)

@@ -65,6 +65,6 @@ func chooseReceived(rel *relation.Desc, list []sql.ReceivedColumn) (receivedColu
 func (rc *receivedColumns) add(rel *relation.Desc, index int, label string) {
 	c := rel.Columns[index]
 	f := field(cmp.Or(label, c.Name), c.Type)
-	f.Typmod, f.TableOID, f.Column = c.Typmod(), rel.OID, int16(rel.Attnum(index))
+	f.Typmod, f.Origin = c.Typmod(), rel.Origin(index)
 	rc.fields, rc.sources, rc.used[index] = append(rc.fields, f), append(rc.sources, index), true
 }

@@ -21,7 +21,7 @@ import (
 //	all three packages        their settings                settings.TablesAsStreams
 //	walle tail, 0.7           its SELECT                    the same, for that statement
 //
-// The other commands ask for all that they need.
+// The list is closed: a new client asks for what it needs.
 
 // releasedClient says which clients log in as a session's client has.
 type releasedClient struct {
@@ -39,11 +39,15 @@ func recognizeClient(given []login.Setting) releasedClient {
 	}
 }
 
-// settingsOfScriptPackages begins the first query of the packages for Python and TypeScript.
+// settingsOfScriptPackages begins the first query of the packages for Python and TypeScript, up to 0.8.
 const settingsOfScriptPackages = "SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;\n  "
 
 func (c *releasedClient) noteQuery(text string) {
 	c.likeScriptPackage = c.likeScriptPackage || strings.HasPrefix(text, settingsOfScriptPackages)
+}
+
+func (c releasedClient) needsTablesAsStreams() bool {
+	return c.likePackage || c.likeScriptPackage || c.plansTail
 }
 
 // promises reports whether settings.ChecksGaps or settings.ClosesToRelease holds for a claim. A value that the client

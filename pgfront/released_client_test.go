@@ -41,14 +41,16 @@ func TestReleasedLoad(t *testing.T) {
 	})
 }
 
+const loginOfPackage = "&client_encoding=UTF8&read_consistency=linearizable&statement_timeout=0&idle_session_timeout=0" +
+	"&lock_timeout=2s&heartbeat_interval=250ms"
+
 // TestReleasedPackage fails if package client of release 0.4 cannot resign by closing its session, or if another program
 // loses a lease in that way while it may still rely on it.
 func TestReleasedPackage(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 1)
 		rival := s.connect(0)
-		const login = "&client_encoding=UTF8&read_consistency=linearizable&statement_timeout=0&idle_session_timeout=0" +
-			"&lock_timeout=2s&heartbeat_interval=250ms"
+		const login = loginOfPackage
 		const options = "renew = 'client', token = $1, attempt = $2, writer = $3"
 		for i, c := range []struct {
 			login, first, options string
@@ -69,6 +71,32 @@ func TestReleasedPackage(t *testing.T) {
 			eventually(t, rival, "1", "SELECT count(*)::text FROM walle.sessions")
 			if refusal := run(rival, "CLAIM "+stream+" NOWAIT"); (refusal == "") != c.released {
 				t.Errorf("%+v: the rival's claim gets %q", c, refusal)
+			}
+		}
+	})
+}
+
+// TestReleasedViewOfTable fails if a package of release 0.8 finds other columns in a table than on a node of its own
+// release, or other numbers: package client would take those for a dropped column.
+func TestReleasedViewOfTable(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		exec(t, s.connect(0), "CREATE TABLE t (id int PRIMARY KEY, fax text, note text)", "ALTER TABLE t DROP fax")
+		const asStream = "entry_id:1 entry_id:1 term:2 appended_at:3 version:4 id:5 note:7 "
+		for _, c := range []struct{ login, first, want string }{
+			{"", "SELECT", "entry_id:-7 id:1 note:3 "},
+			{loginOfPackage, "SELECT", asStream},
+			{"", "SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;\n  SELECT", asStream},
+			{"", "SET walle_client.tables_as_streams = on", asStream},
+		} {
+			conn, got := must(s.dial(s.dsn(0)+c.login)), ""
+			defer conn.Close(t.Context())
+			exec(t, conn, c.first)
+			for _, f := range must(conn.Prepare(t.Context(), "", "SELECT entry_id, * FROM t")).Fields {
+				got += fmt.Sprintf("%s:%d ", f.Name, int16(f.TableAttributeNumber))
+			}
+			if got != c.want {
+				t.Errorf("%+v: got %s", c, got)
 			}
 		}
 	})

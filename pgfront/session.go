@@ -47,7 +47,8 @@ type session struct {
 
 	warnedOfExpiry []replication.StreamID // see checkTrimmedVersions
 
-	released releasedClient
+	released     releasedClient
+	toldVersions toldVersions
 
 	account      *memory.Account // what the session keeps in memory
 	settingsKept memory.Charge

@@ -8,39 +8,10 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/relation"
-	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
 )
-
-// tablesAsStreams reports whether the client is one of WALLE's own, which knows a table only as a shared stream.
-func (s *session) tablesAsStreams() bool {
-	return s.released.likePackage || s.released.likeScriptPackage || s.released.plansTail ||
-		s.settings.Custom(settings.TablesAsStreams) == "on"
-}
-
-// describeStream is streamDesc as the client sees it. If a table has a column version of its own, WALLE's clients must not
-// take that for the key's. So they see no versions in it, and walle.streams shows them no key.
-func (s *session) describeStream(desc state.Desc) *relation.Desc {
-	d := streamDesc(desc)
-	if !d.IsTable() || !s.tablesAsStreams() {
-		return d
-	}
-	d.Hidden = 0
-	if d.Key != nil && !desc.Schema.DeclaresVersion() {
-		version := &d.Columns[d.Key.Version]
-		version.Name, version.Internal = state.VersionColumn, false
-	}
-	return d
-}
-
-// ShowsKey is system.Session's.
-func (s systemSession) ShowsKey(d *state.Desc) bool {
-	return !d.Schema.DeclaresVersion() || !s.session.tablesAsStreams()
-}
 
 // The catalog has no transactions, but most tools create their tables in one. So a block accepts the statements that only
 // add to a table. They take effect at once, and a rollback warns of them. A statement that drops or renames something is

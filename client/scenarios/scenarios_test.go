@@ -60,6 +60,18 @@ var scenarios = map[string]func(*scene){
 		s.start("publish").ask("a 1", "published 1")
 		s.await("SELECT version FROM @s", "7")
 	},
+	"a table gets its own version": func(s *scene) {
+		s.sql("CREATE TABLE @s (k text PRIMARY KEY, n bigint)", workers)
+		p, f, w := s.start("publish"), s.start("follow"), s.start("work")
+		for i, k := range []string{"a", "b", "c"} {
+			p.ask(k+" 1", fmt.Sprint("published ", i+1))
+			f.expect(fmt.Sprintf("entry %d %s 1", i+1, k))
+			w.expect("job " + k + " 1")
+			w.expect("finished " + k)
+			s.sql("ALTER TABLE @s ADD IF NOT EXISTS version bigint DEFAULT 7")
+		}
+		s.await("SELECT string_agg(version::text, ' ') FROM @s", "7 7 7")
+	},
 	"publish never doubles a generated key": func(s *scene) {
 		s.sql("CREATE TABLE @s (k text, n bigint, id serial PRIMARY KEY, at timestamptz DEFAULT now())")
 		p := s.start("publish")

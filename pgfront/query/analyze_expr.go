@@ -138,7 +138,7 @@ func (a *analyzer) columnRef(c *pg_query.ColumnRef, s *scope) (expr, error) {
 	if len(parts) == 4 {
 		parts = parts[1:]
 	}
-	e, err := s.column(parts, c.Location)
+	e, err := s.column(parts, c.Location, a.outermost)
 	if err == nil || len(parts) < 2 {
 		return e, err
 	}
@@ -147,7 +147,7 @@ func (a *analyzer) columnRef(c *pg_query.ColumnRef, s *scope) (expr, error) {
 
 // fieldOrColumn reads a.b as field b of the composite column a, if there is no table a.
 func (a *analyzer) fieldOrColumn(parts []string, s *scope, at int32, original error) (expr, error) {
-	base, err := s.column(parts[:len(parts)-1], at)
+	base, err := s.column(parts[:len(parts)-1], at, a.outermost)
 	if err != nil {
 		return nil, original
 	}
@@ -163,7 +163,7 @@ func (a *analyzer) wholeRowRef(parts []string, s *scope, at int32) (expr, error)
 	if err != nil {
 		return nil, err
 	}
-	return s.variable(entry.wholeRow(), level, at)
+	return s.variable(entry.wholeRow(a.outermost), level, at)
 }
 
 func (a *analyzer) exprs(nodes []*pg_query.Node, s *scope) ([]expr, error) {

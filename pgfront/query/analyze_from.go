@@ -125,7 +125,10 @@ func entryNames(desc *relation.Desc, alias string, used []bool, hidden int) name
 	entry := &rangeEntry{schema: desc.Schema, alias: alias, desc: desc}
 	for i, c := range desc.Columns {
 		col := nameColumn{name: c.Name, e: &column{index: i, t: c.Type, typmod: c.Typmod(), name: alias + "." + c.Name}}
-		col.hidden = i < hidden || c.Internal
+		col.hidden = i < min(hidden, desc.Unlisted()) || c.Internal
+		if i < hidden && !col.hidden {
+			col.exposure = exposureIn(desc)
+		}
 		if used != nil {
 			col.used = &used[i]
 		}
@@ -145,7 +148,9 @@ func (n namespace) rename(as *pg_query.Alias, at int32) error {
 		return pgerror.Newf(pgerrcode.InvalidColumnReference, "table \"%s\" has %d columns available but %d columns specified",
 			table, len(ofEntry), len(list)).At(at)
 	}
-	for i, name := range list {
+	places := aliasedColumns(ofEntry, len(list))
+	for n, name := range list {
+		i := places[n]
 		ofEntry[i].rename(table, name)
 		if i < len(bare) {
 			bare[i].rename(table, name)
@@ -215,7 +220,7 @@ func (s *scope) mayRepeat(lateral bool) bool {
 func queryNames(alias string, columns []outColumn) namespace {
 	entry := &rangeEntry{alias: alias}
 	for i, c := range columns {
-		entry.columns = append(entry.columns, nameColumn{name: c.name, synonym: c.synonym,
+		entry.columns = append(entry.columns, nameColumn{name: c.name, synonym: c.synonym, exposure: c.exposure,
 			e: &column{index: i, t: c.t, typmod: c.typmod, name: qualified(alias, c.name), shape: c.shape}})
 	}
 	return namespace{columns: slices.Clone(entry.columns), entries: []*rangeEntry{entry}}
@@ -361,7 +366,7 @@ func (a *analyzer) joinConditions(j *pg_query.JoinExpr, left, right *source, kin
 func commonNames(left, right namespace) []string {
 	var names []string
 	for _, l := range shown(left.columns) {
-		if slices.ContainsFunc(right.columns, func(r nameColumn) bool { return r.name == l.name && !r.hidden }) {
+		if !l.exposed && slices.ContainsFunc(right.columns, func(r nameColumn) bool { return r.name == l.name && !r.hidden && !r.exposed }) {
 			names = append(names, l.name)
 		}
 	}

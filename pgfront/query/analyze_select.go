@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/overload"
+	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/query/syntax"
 )
 
@@ -33,6 +34,10 @@ func (a *analyzer) queryWith(stmt *pg_query.SelectStmt, outer *scope, visible ma
 	if len(stmt.LockingClause) > 0 {
 		return nil, pgerror.Unsupported("FOR UPDATE and FOR SHARE").
 			WithHint("Entries never change; a plain SELECT reads what is committed.")
+	}
+	if a.outermost == nil {
+		a.outermost = stmt
+		defer func() { a.outermost = nil }()
 	}
 	s, volatile := &scope{outer: outer, level: &levelState{}, ctes: visible}, a.volatile
 	if stmt.WithClause != nil {
@@ -67,6 +72,7 @@ type target struct {
 	node          *pg_query.Node // nil if it came from a star
 	// firstUse to lastUse are its own among the level's outerUses.
 	firstUse, lastUse int
+	exposure
 }
 
 // simpleSelect analyzes SELECT … FROM …; the clauses in the order in which they see each
@@ -104,6 +110,10 @@ func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, er
 	targets, err := a.targetList(stmt.TargetList, s)
 	if err != nil {
 		return nil, err
+	}
+	targets = withoutSeparatingIDs(targets, stmt)
+	if a.into == stmt && a.targets != nil && len(targets) != len(a.targets) {
+		targets = slices.DeleteFunc(targets, target.isExposed)
 	}
 	if err := a.assignUnknown(stmt, targets); err != nil {
 		return nil, err
@@ -155,7 +165,7 @@ func (a *analyzer) star(ref *pg_query.ColumnRef, s *scope) ([]target, error) {
 	var targets []target
 	for _, c := range shown(columns) {
 		c.mark()
-		targets = append(targets, target{name: c.name, synonym: c.synonym, e: s.outward(c.e, level)})
+		targets = append(targets, target{name: c.name, synonym: c.synonym, e: s.outward(c.e, level), exposure: c.exposure})
 	}
 	return targets, nil
 }
@@ -175,7 +185,7 @@ func (a *analyzer) recordStar(ind *pg_query.A_Indirection, s *scope) ([]target, 
 	}
 	return tryMapped(shape, func(c outColumn) (target, error) {
 		field, err := a.field(e, c.name, syntax.Location(ind.Arg))
-		return target{name: c.name, e: field}, err
+		return target{name: c.name, e: field, exposure: c.exposure}, err
 	})
 }
 
@@ -254,6 +264,7 @@ func (a *analyzer) setOperation(stmt *pg_query.SelectStmt, s *scope) (*query, er
 	}
 	s.usesOuter = s.usesOuter || left.correlated || right.correlated
 	word := strings.TrimPrefix(stmt.Op.String(), "SETOP_") // UNION, INTERSECT or EXCEPT
+	alignIDs(left, right, syntax.ComparesSides(stmt))
 	if len(left.columns) != len(right.columns) {
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "each %s query must have the same number of columns", word)
 	}
@@ -265,7 +276,7 @@ func (a *analyzer) setOperation(stmt *pg_query.SelectStmt, s *scope) (*query, er
 	types := make([]OID, len(q.columns))
 	for i := range q.columns {
 		c := &q.columns[i]
-		types[i], c.table, c.attnum = c.t, 0, 0
+		types[i], c.origin = c.t, relation.Origin{}
 		if (word != "UNION" || !stmt.All) && !datum.Comparable(c.t) {
 			return nil, noEquality(c.t, 0)
 		}
@@ -348,7 +359,7 @@ func (a *analyzer) resultKey(n *pg_query.Node, q *query, s *scope) (expr, error)
 			WithDetail("Only result column names can be used, not expressions or functions.").
 			WithHint("Add the expression/function to every SELECT, or move the UNION into a FROM clause.").At(syntax.Location(n))
 	}
-	return s.unqualified(ref.Fields[0].GetString_().GetSval(), ref.Location)
+	return s.unqualified(ref.Fields[0].GetString_().GetSval(), ref.Location, nil)
 }
 
 func (q *query) columnExpr(i int) expr {

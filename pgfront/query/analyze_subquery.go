@@ -19,6 +19,7 @@ func (a *analyzer) subLink(l *pg_query.SubLink, s *scope) (expr, error) {
 	case pg_query.SubLinkType_EXISTS_SUBLINK:
 		return &existsQuery{subplan: subplan{q.withoutList()}}, nil
 	case pg_query.SubLinkType_EXPR_SUBLINK, pg_query.SubLinkType_ARRAY_SUBLINK:
+		q.fit(1)
 		if len(q.columns) != 1 {
 			return nil, pgerror.Newf(pgerrcode.SyntaxError, "subquery must return only one column").At(l.Location)
 		}
@@ -108,6 +109,7 @@ func (a *analyzer) compareWithRow(name string, left expr, q *query, at int32) (s
 	if row, ok := left.(*rowExpr); ok && (row.names == nil || len(q.columns) != 1 || q.columns[0].t != datum.RecordOID) {
 		lefts = row.args
 	}
+	q.fit(len(lefts))
 	if len(lefts) < len(q.columns) {
 		return nil, nil, pgerror.Newf(pgerrcode.SyntaxError, "subquery has too many columns").At(at)
 	}

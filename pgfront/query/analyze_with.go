@@ -77,9 +77,9 @@ func (c *cte) rename(def *pg_query.CommonTableExpr) error {
 	c.columns = append([]outColumn(nil), c.columns...)
 	for i := range c.columns {
 		c.columns[i].literal = nil
-		if i < len(names) {
-			c.columns[i].name = names[i]
-		}
+	}
+	for n, i := range aliasedColumns(c.columns, len(names))[:len(names)] {
+		c.columns[i].name, c.columns[i].exposure = names[n], exposure{}
 	}
 	return nil
 }
@@ -98,6 +98,9 @@ func (a *analyzer) recursiveCTE(c *cte, def *pg_query.CommonTableExpr, stmt *pg_
 	if err != nil {
 		return err
 	}
+	if !stmt.All && slices.ContainsFunc(start.columns, outColumn.separatesRows) {
+		start.dropIDs()
+	}
 	c.columns, c.recursive = start.columns, &recursion{types: columnTypes(start.columns)}
 	if err := c.rename(def); err != nil {
 		return err
@@ -107,6 +110,7 @@ func (a *analyzer) recursiveCTE(c *cte, def *pg_query.CommonTableExpr, stmt *pg_
 	if err != nil {
 		return err
 	}
+	step.fit(len(start.columns))
 	if len(step.columns) != len(start.columns) {
 		return pgerror.Newf(pgerrcode.SyntaxError, "each UNION query must have the same number of columns")
 	}

@@ -22,6 +22,8 @@ type analyzer struct {
 	// into is the SELECT of INSERT … SELECT, whose columns are assigned to targets.
 	into    *pg_query.SelectStmt
 	targets []Target
+	// outermost is the query that all others which are being analyzed are part of.
+	outermost *pg_query.SelectStmt
 	// steps are the recursions whose present step has been read from so far.
 	steps []*recursion
 	// volatile counts the calls of volatile functions so far.
@@ -95,6 +97,7 @@ func (a *analyzer) assignUnknown(stmt *pg_query.SelectStmt, list []target) (err 
 
 // assignColumns converts the columns of a query to the targets of INSERT … SELECT.
 func (a *analyzer) assignColumns(q *query, targets []Target) (*query, error) {
+	q.fit(len(targets))
 	if len(q.columns) > len(targets) {
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "INSERT has more expressions than target columns")
 	}
@@ -181,12 +184,12 @@ type outColumn struct {
 	name    string
 	t       OID
 	typmod  int32
-	table   OID
-	attnum  int16
+	origin  relation.Origin
 	synonym string // see nameColumn
 	// literal is set for a literal of unknown type, which UNION may still give one.
 	literal *constant
 	shape   []outColumn // of a record, nil if unknown
+	exposure
 }
 
 func columnOf(name string, e expr, s *scope) outColumn {
@@ -196,7 +199,7 @@ func columnOf(name string, e expr, s *scope) outColumn {
 		for _, entry := range s.names.entries {
 			n := ref.index - entry.first
 			if entry.desc != nil && n >= 0 && n < len(entry.desc.Columns) {
-				c.table, c.attnum = entry.desc.OID, int16(entry.desc.Attnum(n))
+				c.origin = entry.desc.Origin(n)
 			}
 		}
 	}
@@ -205,6 +208,6 @@ func columnOf(name string, e expr, s *scope) outColumn {
 
 func fieldsOf(columns []outColumn) []Field {
 	return mapped(columns, func(c outColumn) Field {
-		return Field{Name: c.name, Type: c.t, Size: datum.TypeSize(c.t), Typmod: c.typmod, TableOID: c.table, Column: c.attnum}
+		return Field{Name: c.name, Type: c.t, Size: datum.TypeSize(c.t), Typmod: c.typmod, Origin: c.origin}
 	})
 }

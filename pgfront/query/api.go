@@ -90,9 +90,7 @@ type Field struct {
 	Type   OID
 	Size   int16 // bytes of a fixed-size type, -1 otherwise
 	Typmod int32 // -1 if none
-	// TableOID and Column (1-based) are set for a plain column of a relation.
-	TableOID OID
-	Column   int16
+	relation.Origin
 }
 
 // Planner plans the parts of one statement: parameters are numbered and inferred across

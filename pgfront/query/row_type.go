@@ -1,6 +1,7 @@
 package query
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -39,10 +40,15 @@ func (a *analyzer) rowCast(c *pg_query.TypeCast, to *relation.Desc, s *scope) (e
 		return nil, err
 	}
 	var shape []outColumn
-	for _, column := range to.Columns[to.Hidden:] {
-		shape = append(shape, outColumn{name: column.Name, t: column.Type, typmod: column.Typmod()})
+	for i, column := range to.Columns {
+		if i >= to.Unlisted() && !column.Internal {
+			shape = append(shape, outColumn{name: column.Name, t: column.Type, typmod: column.Typmod(), exposure: exposure{exposed: i < to.Hidden}})
+		}
 	}
 	row, isRow := e.(*rowExpr)
+	if isRow && len(row.args) != len(shape) {
+		shape = slices.DeleteFunc(shape, outColumn.isExposed)
+	}
 	switch isNull := c.Arg.GetAConst().GetIsnull(); {
 	case c.TypeName.ArrayBounds != nil, !isRow && !isNull:
 		return nil, pgerror.Unsupported("this cast to the row type of \"%s\"", to.Name).At(c.Location).

@@ -92,6 +92,7 @@ type nameColumn struct {
 	// call that column item.item, which PostgreSQL does not know. So it counts only where PostgreSQL finds no such name.
 	// The column also yields its own name to any other, where PostgreSQL would find that ambiguous.
 	synonym string
+	exposure
 }
 
 // withSynonyms returns the columns among which a name is looked up.
@@ -114,7 +115,7 @@ func shown(list []nameColumn) (out []*nameColumn) {
 }
 
 func (c *nameColumn) rename(table, name string) {
-	c.name, c.synonym = name, ""
+	c.name, c.synonym, c.exposure = name, "", exposure{}
 	if e, ok := c.e.(*column); ok {
 		renamed := *e
 		renamed.name = qualified(table, name)
@@ -163,7 +164,8 @@ func (n *namespace) pad(left int, kind joinKind) {
 func (n namespace) shift(delta int) namespace {
 	move := func(list []nameColumn) []nameColumn {
 		return mapped(list, func(c nameColumn) nameColumn {
-			return nameColumn{c.name, rebase(c.e, delta), c.used, c.hidden, c.synonym}
+			c.e = rebase(c.e, delta)
+			return c
 		})
 	}
 	out := namespace{columns: move(n.columns)}
@@ -254,10 +256,10 @@ func (s *scope) outward(e expr, level int) expr {
 	})
 }
 
-// column resolves a reference of one to three parts.
-func (s *scope) column(parts []string, at int32) (expr, error) {
+// column resolves a reference of one to three parts. outermost is the analyzer's.
+func (s *scope) column(parts []string, at int32, outermost *pg_query.SelectStmt) (expr, error) {
 	if len(parts) == 1 {
-		return s.unqualified(parts[0], at)
+		return s.unqualified(parts[0], at, outermost)
 	}
 	name := parts[len(parts)-1]
 	entry, level, err := s.table(parts[:len(parts)-1], at)
@@ -376,7 +378,7 @@ func (s *scope) table(parts []string, at int32) (entry *rangeEntry, level int, e
 	return entry, level, err
 }
 
-func (s *scope) unqualified(name string, at int32) (e expr, err error) {
+func (s *scope) unqualified(name string, at int32, outermost *pg_query.SelectStmt) (e expr, err error) {
 	level, err := s.search(func(n *namespace) (_ bool, err error) {
 		if e, err = findColumn(n.columns, name, at); e == nil && err == nil {
 			e, err = n.systemColumn(name, at)
@@ -395,7 +397,7 @@ func (s *scope) unqualified(name string, at int32) (e expr, err error) {
 		return nil, err
 	}
 	if entry != nil && (entry.scalar || len(entry.columns) == 0 || entry.columns[0].synonym != name) {
-		return s.variable(entry.wholeRow(), level, at)
+		return s.variable(entry.wholeRow(outermost), level, at)
 	}
 	level, _ = s.search(func(n *namespace) (_ bool, err error) {
 		e, err = findColumn(withSynonyms(n.columns, name), name, at)

@@ -9,15 +9,16 @@ import (
 	"github.com/walle-log/walle/pgfront/query/syntax"
 )
 
-// wholeRow is what the entry's alias alone stands for.
-func (e *rangeEntry) wholeRow() expr {
+// wholeRow is what the entry's alias alone stands for in a query.
+func (e *rangeEntry) wholeRow(outermost *pg_query.SelectStmt) expr {
 	if e.scalar && len(e.columns) == 1 {
 		e.columns[0].mark()
 		return e.columns[0].e
 	}
 	row := &rowExpr{padded: e.padded, witness: e.witness}
+	dropsIDs := slices.ContainsFunc(e.columns, nameColumn.isExposed) && syntax.MayCompareRow(outermost, e.alias)
 	for i, c := range e.columns {
-		if c.hidden {
+		if c.hidden || (c.exposed && dropsIDs) {
 			continue
 		}
 		c.mark()

@@ -258,7 +258,7 @@ func (b *selectBuilder) finish() (*query, error) {
 			return nil, err
 		}
 		c := columnOf(t.name, e, b.s)
-		c.synonym = t.synonym
+		c.synonym, c.exposure = t.synonym, t.exposure
 		if lit, ok := t.e.(*constant); ok && lit.t == datum.UnknownOID {
 			c.literal = lit
 		}

@@ -182,15 +182,6 @@ func (s *Session) IsGiven(name string) bool {
 	return source != "default"
 }
 
-// Custom is the value of a parameter of the client's own; empty if it was not set.
-func (s *Session) Custom(name string) string {
-	d, err := s.lookup(name)
-	if err != nil {
-		return ""
-	}
-	return s.show(d)
-}
-
 // Number is the value of a number, in its unit.
 func (s *Session) Number(name string) int64 {
 	n, _ := ParseNumber(s.Get(name), s.table.byName[name].unit) // it was checked when it was set

@@ -211,6 +211,9 @@ func ownSettings(c Node) []*definition {
 		return &definition{name: name, value: value, context: contextUser, kind: settingBool,
 			category: "Client Connection Defaults / Statement Behavior", text: text}
 	}
+	custom := func(name string) *definition { // like any name of the client's own, it is unknown until it is set
+		return &definition{name: name, context: contextUser, kind: settingString, unlisted: true, own: true, check: checkCustomFlag(name)}
+	}
 	freeing := flag(FreesSpace, "off", "Whether small appends under a claim may pass a full disk or a quota, so that a trim can follow.")
 	shipping := flag(neverRetries, "off", "Whether a pipeline goes on behind an unknown outcome if the stream has equal rows.")
 	freeing.unlisted, shipping.unlisted = true, true
@@ -233,13 +236,23 @@ func ownSettings(c Node) []*definition {
 		flag("enable_join_planning", "on", "Whether joins are reordered, and correlated subqueries are hashed and remembered."),
 		flag(ChecksGaps, "off", "Whether the client checks by itself that its ACKs skip no entry."),
 		flag(ClosesToRelease, "off", "Whether the client closes its session cleanly only when it no longer relies on its claims."),
-		freeing, shipping,
+		freeing, shipping, custom(SharesSession), custom(TablesAsStreams),
 		{name: "shared_writer", context: contextUser, kind: settingString,
 			category: "Client Connection Defaults / Statement Behavior",
 			text:     "The name under which the session appends to shared streams, for SETTLE STREAM."},
 		{name: "walle.node", value: c.Name, context: contextInternal, kind: settingString, category: "Preset Options", text: "The node that answers."},
 		{name: stepSetting, context: contextInternal, kind: settingString, unlisted: true, category: "Preset Options",
 			text: "How long a sync and a round trip take on this node now, in milliseconds."},
+	}
+}
+
+// checkCustomFlag accepts a Boolean in any spelling, and the empty text that a custom setting has after RESET.
+func checkCustomFlag(name string) func(string) (string, error) {
+	return func(text string) (string, error) {
+		if text == "" {
+			return "", nil
+		}
+		return (&definition{name: name, kind: settingBool}).parse(text)
 	}
 }
 

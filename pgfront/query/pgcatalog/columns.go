@@ -15,7 +15,7 @@ func listAttributes(cat Catalog) []record {
 		first := len(list)
 		for i, c := range d.Columns {
 			t := datum.TypeInfo(c.Type)
-			if t == nil || i < d.Hidden {
+			if t == nil || i < d.Unlisted() {
 				continue
 			}
 			rec := record{
@@ -35,7 +35,7 @@ func listAttributes(cat Catalog) []record {
 			list = append(list, rec)
 		}
 		for _, number := range d.Dropped {
-			number -= d.Hidden
+			number = d.AttnumOf(number)
 			list = slices.Insert(list, first+number-1, droppedAttribute(d, number))
 		}
 	}
@@ -116,8 +116,8 @@ func listDefaults(cat Catalog) []record {
 func listInfoColumns(cat Catalog) []record {
 	var list []record
 	for _, d := range cat.relations() {
-		for i, c := range d.Columns[d.Hidden:] {
-			list = append(list, infoColumn(cat, d, d.Hidden+i, c))
+		for i, c := range d.Columns[d.Unlisted():] {
+			list = append(list, infoColumn(cat, d, d.Unlisted()+i, c))
 		}
 	}
 	return list

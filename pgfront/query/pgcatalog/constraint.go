@@ -47,7 +47,7 @@ func IndexesOf(d *relation.Desc) []Index {
 	if d.EntryID < 0 {
 		return nil
 	}
-	list := []Index{{d, []int{d.EntryID}, true, !d.IsTable() && !hasOtherPrimaryKey(d), nil}}
+	list := []Index{{d, []int{d.EntryID}, true, !d.IsListedAsTable() && !hasOtherPrimaryKey(d), nil}}
 	switch key := d.Key; {
 	case key == nil:
 		return list
@@ -219,7 +219,7 @@ func (cat Catalog) constraintByOID(oid, bit OID) (Index, bool) {
 
 // hasOtherPrimaryKey reports whether the replica identity of a stream is not its primary key.
 func hasOtherPrimaryKey(stream *relation.Desc) bool {
-	return !stream.IsTable() && stream.Key != nil && stream.Key.Primary
+	return !stream.IsListedAsTable() && stream.Key != nil && stream.Key.Primary
 }
 
 // operatorClass returns the default class of a method for a type, or 0.

@@ -30,9 +30,9 @@ func CreatedIndexID(oid OID) (id uint32, ok bool) {
 // expression.
 func (cat Catalog) shownIndexes(d *relation.Desc) []Index {
 	list := IndexesOf(d)
-	if d.IsTable() {
+	if d.IsListedAsTable() {
 		list = list[1:]
-		if d.Key != nil && !d.Key.Unique && d.Key.Version < d.Hidden {
+		if d.Key != nil && !d.Key.Unique && d.Key.Version < d.Unlisted() {
 			list[0].Columns, list[0].Unique = []int{d.Key.Column}, false // without the version
 		}
 	}
@@ -40,7 +40,7 @@ func (cat Catalog) shownIndexes(d *relation.Desc) []Index {
 		if i == 0 || x.Name != d.Indexes[i-1].Name {
 			list = append(list, Index{Stream: d})
 		}
-		if x.Column < d.Hidden {
+		if x.Column < d.Unlisted() {
 			x.Column = -1
 		}
 		k := &list[len(list)-1]

@@ -18,7 +18,7 @@ func IsPublished(d *relation.Desc) bool {
 // a table without a primary key.
 func ReplicaIdentity(stream *relation.Desc) Value {
 	for _, k := range IndexesOf(stream) {
-		if k.Primary || !stream.IsTable() {
+		if k.Primary || !stream.IsListedAsTable() {
 			return oidValue(k.oid(indexBit))
 		}
 	}
@@ -49,7 +49,7 @@ func publicationMember(d *relation.Desc) record {
 func publicationTable(d *relation.Desc) record {
 	name := func(c relation.Column) Value { return text(c.Name) }
 	return record{"pubname": text(d.Name), "schemaname": text(d.Schema), "tablename": text(d.Name),
-		"attnames": datum.ArrayOf(datum.NameOID, d.Columns[d.Hidden:], name)}
+		"attnames": datum.ArrayOf(datum.NameOID, d.Columns[d.Unlisted():], name)}
 }
 
 // checkSubscription lets a session refuse a query for the tables of some publications. CREATE SUBSCRIPTION asks that

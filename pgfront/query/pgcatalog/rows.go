@@ -39,7 +39,7 @@ func (cat Catalog) classes() []*relation.Desc {
 }
 
 func hasIndexes(d *relation.Desc) bool {
-	return d.EntryID >= d.Hidden || d.Key != nil || d.Indexes != nil
+	return d.EntryID >= d.Unlisted() || d.Key != nil || d.Indexes != nil
 }
 
 // heapOID is the access method of tables.
@@ -62,7 +62,7 @@ func listClasses(cat Catalog) []record {
 		list = append(list, record{
 			"oid": oidValue(d.OID), "relname": text(d.Name), "relnamespace": oidValue(SchemaOID(d.Schema)),
 			"relowner": oidValue(OID(access.Owner)), "relacl": cat.ACL(access.ACL), "relam": oidValue(method), "relkind": char(byte(d.Kind)),
-			"relnatts": datum.Int(int64(len(d.Columns) + len(d.Dropped) - d.Hidden)), "relhasindex": datum.Bool(hasIndexes(d)),
+			"relnatts": datum.Int(int64(len(d.Columns) + len(d.Dropped) - d.Unlisted())), "relhasindex": datum.Bool(hasIndexes(d)),
 			"relchecks":      datum.Int(int64(len(cat.checksOf(d)))),
 			"relpersistence": char('p'), "relreplident": char(identity), "relispopulated": datum.Bool(true),
 			"reltuples": datum.Float(-1), "reloptions": cat.options(d),

@@ -65,7 +65,7 @@ func (cat Catalog) streamsOfSequence(schema, name string) (streams []*relation.D
 		return nil
 	}
 	if stream, ok := strings.CutSuffix(both, "_entry_id"); ok { // each name that is not found would ask the catalog
-		if rel := cat.tableOrView(schema, stream); rel != nil && rel.Desc().EntryID >= 0 && !rel.Desc().IsTable() {
+		if rel := cat.tableOrView(schema, stream); rel != nil && rel.Desc().EntryID >= 0 && !rel.Desc().IsListedAsTable() {
 			return []*relation.Desc{rel.Desc()}
 		}
 	}

@@ -55,7 +55,10 @@ type Desc struct {
 
 	// Hidden is the number of leading Columns that a query must name to get them, like PostgreSQL's ctid: entry_id, term,
 	// appended_at, and any version. It is 0 unless the stream is a table.
-	Hidden  int
+	Hidden int
+	// Exposed says how many of them, from the last one, this client sees anyway: in the catalogs, and in * wherever they
+	// change no rows.
+	Exposed int
 	Counter *Counter // of a table; nil if it has none
 	Checks  []Check  // of a stream
 }
@@ -79,25 +82,11 @@ type Check struct {
 // IsTable reports whether d is a stream that CREATE TABLE has made.
 func (d *Desc) IsTable() bool { return d.Hidden > 0 }
 
-// Attnum is Number as clients see it. The hidden columns of a table come below PostgreSQL's system columns.
-func (d *Desc) Attnum(index int) int {
-	const tableoid = -6
-	if index < d.Hidden {
-		return tableoid - 1 - index
-	}
-	return d.Number(index) - d.Hidden
-}
+// Unlisted returns the number of leading Columns that the client finds neither in the catalogs nor in *.
+func (d *Desc) Unlisted() int { return d.Hidden - d.Exposed }
 
-// Number returns the number of the column with an index, from 1. A column keeps it when others are dropped.
-func (d *Desc) Number(index int) int {
-	number := index + 1
-	for _, dropped := range d.Dropped {
-		if dropped <= number {
-			number++
-		}
-	}
-	return number
-}
+// IsListedAsTable is IsTable, unless the client sees tables as streams.
+func (d *Desc) IsListedAsTable() bool { return d.Unlisted() > 0 }
 
 // IsDeclared reports whether a column is one that a stream's owner has declared. It may miss a single bytea.
 func (d *Desc) IsDeclared(column int) bool {

@@ -1,0 +1,125 @@
+package pgfront
+
+import (
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// WALLE's own clients know a table only as a shared stream. This file gives them that view: the hidden columns are exposed,
+// and the version of a unique key is called "version". If the table declares a column of that name, they see no key and no
+// versions instead.
+//
+// So ALTER TABLE can change what "version" means, while a client remembers the old meaning:
+//
+//  1. A publisher learns that the key is unique, and adds version = 1 to each row.
+//  2. A migration adds the column version.
+//  3. The next row would store that 1 in the new column. A worker would take a job's first column for its version.
+//
+// Such a client gets 40001, after which all packages look at the table again.
+
+// tablesAsStreams reports whether the session has that view.
+func (s *session) tablesAsStreams() bool {
+	return s.released.needsTablesAsStreams() || s.settings.Get(settings.TablesAsStreams) == "on"
+}
+
+// describeStream is streamDesc as the client sees it.
+func (s *session) describeStream(desc state.Desc) *relation.Desc {
+	d := streamDesc(desc)
+	if !d.IsTable() || !s.tablesAsStreams() {
+		return d
+	}
+	d.Exposed = d.Hidden
+	if d.Key != nil && !desc.Schema.DeclaresVersion() {
+		version := &d.Columns[d.Key.Version]
+		version.Name, version.Internal = state.VersionColumn, false
+	}
+	return d
+}
+
+// versionMayChange reports whether ALTER TABLE can change what "version" means to a session.
+func versionMayChange(s *session, schema *state.Schema) bool {
+	return schema.IsTable() && schema.IsUnique() && s.tablesAsStreams()
+}
+
+// ShowsKey is system.Session's.
+func (s systemSession) ShowsKey(d *state.Desc) bool {
+	if !versionMayChange(s.session, d.Schema) {
+		return true
+	}
+	shows := !d.Schema.DeclaresVersion()
+	s.session.toldVersions.note(streamOID(d.ID), shows)
+	return shows
+}
+
+// toldVersions remembers for each table whether its rows had versions when the session first asked. Readers ask in each
+// session, through walle.streams or walle.read().
+type toldVersions map[query.OID]bool
+
+func (t *toldVersions) note(table query.OID, versioned bool) {
+	if *t == nil {
+		*t = make(toldVersions)
+	}
+	if _, told := (*t)[table]; !told {
+		(*t)[table] = versioned
+	}
+}
+
+// outdated reports, once, that the session was told something other than what the rows of rel are like.
+func (t *toldVersions) outdated(rel *relation.Desc) bool {
+	versioned, told := (*t)[rel.OID]
+	if !told || rel.Exposed == 0 || versioned == showsVersion(rel) {
+		return false
+	}
+	delete(*t, rel.OID)
+	return true
+}
+
+// checkPage is called for each walle.read(), whose page_info describes the rows.
+func (t *toldVersions) checkPage(rel *relation.Desc) error {
+	if t.outdated(rel) {
+		return errVersionChanged(rel.Name)
+	}
+	if rel.Exposed > reading.DataColumn {
+		t.note(rel.OID, showsVersion(rel))
+	}
+	return nil
+}
+
+// showsVersion takes a table with a key.
+func showsVersion(rel *relation.Desc) bool { return !rel.Columns[reading.DataColumn].Internal }
+
+// checkPublishedVersion returns an error if an INSERT gives the other "version" than its client means. A publisher remembers
+// a table across sessions, so only its statement can tell. It sets shared_stream_id because it relies on what it remembers,
+// and it asks for a receipt: the entry's ids, with the version exactly if it knows of a key.
+func checkPublishedVersion(s *session, desc state.Desc, stmt sql.Statement) error {
+	insert, ok := stmt.(*sql.Insert)
+	if !ok || insert.Returning == nil || !versionMayChange(s, desc.Schema) || s.settings.Get("shared_stream_id") == "" {
+		return nil
+	}
+	var returned []string
+	for _, target := range insert.Returning.Targets {
+		returned = append(returned, columnName(target.GetResTarget().GetVal().GetColumnRef()))
+	}
+	isReceipt := returned[0] == "entry_id" && !slices.ContainsFunc(returned, func(name string) bool { return !slices.Contains(idColumns, name) })
+	givesVersion := slices.ContainsFunc(insert.Columns, func(c sql.Column) bool { return c.Name == state.VersionColumn })
+	meansDeclared := !slices.Contains(returned, state.VersionColumn)
+	if isReceipt && givesVersion && meansDeclared != desc.Schema.DeclaresVersion() {
+		return errVersionChanged(desc.Name)
+	}
+	return nil
+}
+
+func errVersionChanged(table string) error {
+	return pgerror.Newf(pgerrcode.SerializationFailure, "\"version\" has another meaning in table \"%s\" than the client expects", table).
+		WithDetail("It is the version of the key, unless the table declares a column of that name.").
+		WithHint("Read the table's columns and its row of walle.streams again.")
+}

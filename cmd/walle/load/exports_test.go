@@ -29,9 +29,9 @@ func TestJSONArrays(t *testing.T) {
 		{twoTexts, "[{},\n{\"x\":1}]", "", "", `object 2, line 2, column "x"`},
 		{twoTexts, "{\n\"a\": 1\n}\n", "", "", "add --format json"},
 		{twoTexts, "{\n\"a\": 1\n}\n", "--format json", "1|∅\n", ""},
-		{document, "[{\"a\":1}]\n", "", "[{\"a\": 1}]\n", ""},
-		{document, "[{\"a\":1}]\n", "--format json", "{\"a\": 1}\n", ""},
-		{document, "[\n{\"a\":1}]\n", "", "{\"a\": 1}\n", ""},
+		{document, "[{\"a\":1}]\n", "", "[{\"a\": 1}]\n", "appended whole"},
+		{document, "[{\"a\":1}]\n", "--format json", "{\"a\": 1}\n", "appended whole"},
+		{document, "[\n{\"a\":1}]\n", "", "{\"a\": 1}\n", "appended whole"},
 	})
 }
 

@@ -177,22 +177,18 @@ func (p *preparation) design(ctx context.Context) ([]table.Choice, error) {
 
 // givenColumns leaves the generated columns that no file has to the node.
 func (p *preparation) givenColumns(ctx context.Context, columns []table.Column) ([]table.Column, error) {
-	var given []table.Column
+	if len(columns) == 1 {
+		return columns, nil
+	}
+	fields := table.NewFields(columns, p.table.Options)
 	r, progress := p.quietPass(true, "finding columns")
 	for _, in := range p.inputs {
-		err := r.scan(ctx, in, progress, func(text table.Source, yield func([]byte) bool) error {
-			named, err := table.NewConverter(columns, p.table.Options).Named(text, yield)
-			given = append(given, named...)
-			return err
-		})
-		if plain := withoutOmitted(columns, nil); err != nil && given == nil && len(plain) == 1 {
-			return plain, nil // whole lines or documents may be its values. Otherwise the check fails too
-		}
-		if err != nil {
+		if err := r.scan(ctx, in, progress, fields.Add); err != nil {
 			return nil, err
 		}
 	}
-	switch columns = withoutOmitted(columns, given); {
+	columns, p.table.Objects = fields.Choose(p.say)
+	switch {
 	case len(columns) == 0:
 		return nil, fmt.Errorf("the input has no column of %s", p.stream)
 	case p.table.skipExisting && !hasUniqueKey(columns):

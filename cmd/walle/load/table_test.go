@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -45,6 +46,13 @@ func readTable(t *testing.T, columns []table.Column, text string, args ...string
 			columns = append(columns, c.Column)
 		}
 		told = strings.Join(strings.Fields(createStatement("s", chosen, o.table.shared)), " ")
+	}
+	if slices.ContainsFunc(columns, isGenerated) {
+		p.say = func(text string) { told += text }
+		var err error
+		if columns, err = p.givenColumns(t.Context(), columns); err != nil {
+			return "", "error: " + err.Error()
+		}
 	}
 	err := p.check(t.Context(), columns)
 	if err == nil {

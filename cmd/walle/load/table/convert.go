@@ -43,25 +43,6 @@ func (c *Converter) Survey(source Source, yield func([]byte) bool) (undecided bo
 	return p.undecided, err
 }
 
-// Named returns the columns for which a file has fields. It calls yield like Survey.
-func (c *Converter) Named(source Source, yield func([]byte) bool) (named []Column, _ error) {
-	p := c.newPass()
-	p.surveying = true
-	for i := range p.columns {
-		p.columns[i].NotNull, p.columns[i].Generated = false, false
-	}
-	err := p.run(source, func(row []byte) bool { return yield(row) && p.file.Format != Delimited }) // its header says all
-	for i, t := range p.columns {
-		if t.seenIn > 0 {
-			named = append(named, c.columns[i])
-		}
-	}
-	if err == ErrStopped {
-		err = nil
-	}
-	return named, err
-}
-
 // ErrStopped means that the consumer needs no more rows.
 var ErrStopped = errors.New("stopped")
 
@@ -152,7 +133,7 @@ func (p *pass) run(source Source, yield func(row []byte) bool) error {
 }
 
 func (p *pass) open(source Source) (err error) {
-	documents := len(p.columns) == 1 && isJSON(p.columns[0].Type)
+	documents := len(p.columns) == 1 && isJSON(p.columns[0].Type) && p.options.Objects != AsRows
 	if p.file, err = open(source, p.options, p.names, documents); err != nil {
 		return err
 	}

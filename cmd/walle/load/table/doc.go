@@ -10,6 +10,7 @@
 //	quotes.go, title.go             doubts about which lines are rows
 //	order.go                        exports that run backwards
 //	tally.go                        what has become of each line
+//	fields.go                       records → the generated columns that a load gives
 //	design.go                       records → the columns of a new stream
 //	convert.go, value.go            records → rows in PostgreSQL's binary form
 //	notation.go                     which way a file writes its numbers and dates

@@ -90,7 +90,10 @@ func (f *file) isRow(columns *names) (bool, error) {
 	object, err := row.ParseObject(first.text, f.isBytea)
 	other := func(m row.Member) bool { return !columns.has(m.Name) }
 	switch {
+	case f.Objects == AsDocuments, isBlank(first.text):
+		return false, nil
 	case err != nil, len(object.Members) > 1, slices.ContainsFunc(object.Members, other):
+		f.say(fmt.Sprintf("each document is appended whole to column %q", columns.all[0]))
 		return false, nil
 	case object.System != nil && !f.IgnoreUnknown:
 		return false, lineError(first.number, "this is an entry as walle tail --json prints it. --ignore-unknown "+

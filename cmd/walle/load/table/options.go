@@ -20,9 +20,19 @@ const (
 	JSON  // arrays of objects, or objects, in any layout
 )
 
+// Objects says what the objects of a JSON file are, if the load gives only one column, and that is JSON.
+type Objects int
+
+const (
+	ByFirstLine Objects = iota // so that a pipe can be appended while it is read
+	AsRows
+	AsDocuments // each is a value of the column
+)
+
 // Options say what is not to be detected. Error messages refer to them by the flags of walle load.
 type Options struct {
 	Format        Format
+	Objects       Objects
 	Encoding      *datum.Encoding // nil: UTF-8
 	Delimiter     byte
 	NoQuotes      bool     // a quote is a character like any other

@@ -1,15 +1,13 @@
 package pgfront
 
 import (
-	"slices"
-
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
-// PostgreSQL's COPY is atomic, so programs repeat one that has failed. Here it appends group after group, and the
+// PostgreSQL's COPY is atomic, so programs repeat one that has failed. Here it may append group after group, and the
 // repetition would double the first rows. Nobody knows beforehand whether a COPY will fail. So in a strict session it is
 // one group, and is refused if it does not fit. Other sessions are warned when it has failed.
 
@@ -17,12 +15,12 @@ const hintPartialCopy = "Use walle load or several smaller COPY statements, or g
 
 // identifiesRows reports whether the stream would refuse the same input a second time.
 func (p *copyPlan) identifiesRows() bool {
-	return p.id >= 0 || (!p.given.generatesKey(nil) && (p.desc.Schema.IsUnique() || slices.Contains(p.given.places, p.given.version)))
+	return p.id >= 0 || (!p.given.generatesKey(nil) && p.mayConflict())
 }
 
 // explainFull returns the error for a row that the group has not taken.
 func (in *copyIn) explainFull(err error) error {
-	if !in.atomic || in.own.empty() || in.session.server.explain(err).Code != pgerrcode.ProgramLimitExceeded {
+	if !in.buffer.strict || in.own.empty() || in.session.server.explain(err).Code != pgerrcode.ProgramLimitExceeded {
 		return err
 	}
 	return in.session.hazards.Refuse(hazard.PartialCopy, pgerror.Newf(pgerrcode.Warning, "this COPY is too large to be atomic").

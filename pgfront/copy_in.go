@@ -7,15 +7,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/copyformat"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -23,18 +20,10 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/wire"
-	"github.com/walle-log/walle/sequencer"
-)
-
-// Groups of COPY are appended when they have so many bytes or rows.
-const (
-	copyGroupBytes = 512 << 10
-	copyGroupRows  = 8192
 )
 
 // copyFrom appends what the client sends: within a transaction block to its
-// group, else in groups of its own, which are started without waiting for each
-// other.
+// group, else in groups of its own.
 func (p *copyPlan) copyFrom(ctx context.Context) error {
 	s := p.session
 	follows := !s.tx.group.empty()
@@ -52,7 +41,9 @@ func (p *copyPlan) copyFrom(ctx context.Context) error {
 	in.place.Relation = p.desc.Name
 	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
 	if !s.tx.block {
-		in.group, in.atomic = &in.own, s.hazards.Strict() && !p.identifiesRows()
+		in.group = &in.own
+		in.buffer.open(p)
+		defer in.buffer.close()
 	}
 	if err := in.openGroup(ctx); err != nil {
 		return err
@@ -105,9 +96,9 @@ type copyIn struct {
 	reader  copyformat.Reader
 	group   *group // where rows go: own, or the transaction's
 	own     group
-	start   int    // rows that group had before
-	follows bool   // earlier statements of the transaction have rows
-	atomic  bool   // all rows go into one group, although there is no transaction block
+	start   int  // rows that group had before
+	follows bool // earlier statements of the transaction have rows
+	buffer  copyBuffer
 	rest    []byte // what has arrived of a row
 	ended   bool   // the rows have: what follows is passed over
 	steps   turn.Counter
@@ -161,9 +152,16 @@ func (in *copyIn) receive(ctx context.Context) error {
 		if refills && !s.conn.HasInput() {
 			s.life.turns.Pause()
 		}
+		if refills {
+			if err := in.awaitInput(ctx); err != nil {
+				return err
+			}
+		}
 		kind, body, err := s.reader.Message()
-		var long *wire.LongError
-		if errors.As(err, &long) {
+		if long, ok := errors.AsType[*wire.LongError](err); ok {
+			if err := in.buffer.reserve(ctx); err != nil {
+				return err
+			}
 			body, err = s.receiveLong(ctx, kind, long.Length)
 		}
 		if refused := new(refusal); errors.As(err, &refused) {
@@ -200,10 +198,32 @@ func (in *copyIn) receive(ctx context.Context) error {
 	}
 }
 
+// awaitInput ends the atomicity of the COPY when its time is up, even if the client is silent. Until then it returns when
+// the next message can be read. It leaves errors of the connection to that read.
+func (in *copyIn) awaitInput(ctx context.Context) error {
+	if !in.buffer.mayEnd() {
+		return nil
+	}
+	s := in.session
+	_ = s.life.setReadDeadline(in.buffer.until)
+	for ctx.Err() == nil && !s.reader.Ready() && s.reader.Fill() == nil {
+	}
+	_ = s.life.setReadDeadline(time.Time{})
+	if ctx.Err() == nil && in.buffer.expired() {
+		return in.endAtomicity(ctx)
+	}
+	return ctx.Err() // the deadline of a cancellation may just have been overwritten
+}
+
 // readRows reads the rows of data, and of what was left of the data before.
 func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	if in.ended {
 		return nil
+	}
+	if len(in.rest)+len(data) > wire.ShortMax {
+		if err := in.buffer.reserve(ctx); err != nil {
+			return err
+		}
 	}
 	if err := in.session.reserved.holdInput(ctx, len(in.rest)+len(data)); err != nil {
 		return in.at(err)
@@ -306,17 +326,6 @@ func (in *copyIn) checkID(ctx context.Context, id int64) error {
 	return in.session.wrongID(ctx, in.group, id)
 }
 
-// add adds an entry to the group, and starts to append the group when it is large.
-func (in *copyIn) add(ctx context.Context, payload []byte) error {
-	if err := in.session.addRow(in.group, payload); err != nil {
-		return in.explainFull(err)
-	}
-	if in.group == &in.own && !in.atomic && (in.own.bytes >= copyGroupBytes || len(in.own.payloads) >= copyGroupRows) {
-		return in.append(ctx)
-	}
-	return nil
-}
-
 // payload reads the field of data.
 func (in *copyIn) payload(field []byte) ([]byte, error) {
 	if in.plan.options.Format.Code() == byte(datum.BinaryFormat) || bytes.IndexByte(field, '\\') < 0 {
@@ -346,122 +355,4 @@ func (in *copyIn) room(n int) []byte {
 	room := in.block[:0:n]
 	in.block = in.block[n:]
 	return room
-}
-
-// append starts to append the group.
-func (in *copyIn) append(ctx context.Context) error {
-	in.session.server.turns.NoteLogUse(time.Now())
-	in.session.life.turns.Pause() // the group may have to wait for those in flight
-	if slices.Contains(in.plan.given.places, in.plan.given.version) {
-		in.running.Wait() // the sequencer would go on after a group whose version it has refused
-	}
-	if in.failure() != nil {
-		return in.outcome()
-	}
-	in.groups++
-	g, number, rows := in.own, in.groups, len(in.own.payloads)
-	in.own = group{claim: g.claim, shared: g.shared, planned: g.planned, first: g.next(), payloads: make([][]byte, 0, rows)}
-	in.running.Add(1)
-	err := in.startGroup(ctx, &g, func(err error) { in.answered(number, int64(rows), err) })
-	if err != nil {
-		in.answered(number, 0, err)
-		return in.outcome()
-	}
-	return nil
-}
-
-// startGroup starts to append g. Unless it returns an error, it calls done once.
-func (in *copyIn) startGroup(ctx context.Context, g *group, done func(error)) error {
-	s, c := in.session, g.claim
-	s.meter.countGroup(g)
-	if g.shared != nil {
-		return s.shared.start(ctx, g, s.shared.request(g), func(r sequencer.Result) { done(r.Err) })
-	}
-	g.promised = true // groups in flight keep their order, or fail
-	req := g.request(s.settings.AppendTimeout())
-	return c.note(c.Append(ctx, req, func(r engine.AppendResult) { done(s.claims.answered(c, r)) }))
-}
-
-// answered notes the outcome of a group. Any goroutine may call it.
-func (in *copyIn) answered(number int, rows int64, err error) {
-	defer in.running.Done()
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	switch {
-	case err == nil:
-		in.durable += rows
-	case engine.KindOf(err) == engine.KindUnknown:
-		in.unknown += rows
-	}
-	if err != nil && (in.failed == nil || number < in.failedGroup) {
-		in.failed, in.failedGroup = err, number
-	}
-}
-
-// outcome waits for the groups in flight, and returns the cause of a failure. The groups behind a refused one would leave
-// a hole, and may say so before that one has its answer.
-func (in *copyIn) outcome() error {
-	in.running.Wait()
-	return in.failure()
-}
-
-func (in *copyIn) failure() error {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	return in.failed
-}
-
-// finish appends what is left, waits for all groups, and says how many rows are
-// durable.
-func (in *copyIn) finish(ctx context.Context, err error) error {
-	s := in.session
-	if in.group != &in.own {
-		if err == nil {
-			err = s.shared.checkInserted(ctx, in.start)
-		}
-		if err != nil {
-			in.group.cut(in.start)
-			return ended(ctx, err)
-		}
-		s.out.sendTag(countedTag("COPY", int64(len(in.group.payloads)-in.start)))
-		return nil
-	}
-	if err == nil && !in.own.empty() {
-		err = in.append(ctx)
-	}
-	s.life.turns.Pause()
-	in.running.Wait() // each append has its own timeout
-	s.meter.cost.Rows = int64(in.durable)
-	s.shared.warnOfDoubt()
-	if err == nil {
-		err = in.failure()
-	}
-	if err != nil {
-		in.warnPartial()
-		told := *s.server.explain(ended(ctx, err))
-		if told.Constraint != "" && told.Column == state.VersionColumn { // the current version stays at the end
-			told.Detail = in.became() + " " + told.Detail
-			told.Context = "" // the input has moved on since that row
-		} else {
-			told.Detail = strings.TrimSpace(told.Detail + " " + in.became())
-		}
-		if in.follows || in.durable+in.unknown > 0 {
-			told.Hint = strings.TrimPrefix(told.Hint, nothingAppended)
-		}
-		return told.WithFact("rows_appended", in.durable).WithFact("rows_unknown", in.unknown)
-	}
-	if in.own.shared != nil && in.durable > 0 {
-		s.batch.lastval = in.own.shared.last.Load()
-	}
-	s.batch.noteAppend()
-	s.out.sendTag(countedTag("COPY", in.durable))
-	return nil
-}
-
-// became says what is in the stream after an error. Nothing is in flight.
-func (in *copyIn) became() string {
-	if in.unknown == 0 {
-		return fmt.Sprintf("Rows of the input that are in the stream: %d.", in.durable)
-	}
-	return fmt.Sprintf("Rows of the input that are surely in the stream: %d; of the next %d it is not known.", in.durable, in.unknown)
 }

@@ -16,7 +16,7 @@ func mutants() []mutant {
 		loanMutants(),
 		probeMutants(), formatMutants(), lastBackupMutants(),
 		counterMutants(),
-		pagingMutants(),
+		pagingMutants(), bulkMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), jobMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
 		placementMutants(), machineMutants(), answerMutants(), appenderMutants(),

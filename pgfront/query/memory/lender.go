@@ -40,6 +40,7 @@ type lender struct {
 	mu        sync.Mutex // guards what follows, and all loans
 	desks     [purposes]desk
 	promised  map[int64]int64 // overdrafts by their period
+	copying   int64           // bytes of all loans for Copy
 	reviewing bool            // review is going to run
 }
 
@@ -60,7 +61,7 @@ type line struct {
 
 func newLender(node *Limit, transit int64) *lender {
 	return &lender{node: node, created: time.Now(), promised: make(map[int64]int64), desks: [purposes]desk{
-		Message: {floor: transit}, Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
+		Copy: {floor: transit / 2}, Message: {floor: transit}, Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
 		Work: {floor: max(node.quarter(), leastWorkspaces*WorkspaceBytes)}, Spill: {floor: leastWorkspaces * WorkspaceBytes},
 	}}
 }
@@ -103,6 +104,8 @@ func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	switch {
 	case n.Purpose == Ahead:
 		bound = l.node.half()
+	case n.Purpose == Copy: // clients may take longer than two periods to fill these, and the append needs room too
+		bound -= l.copying + l.node.quarter()
 	case n.Purpose == Work && role.working < ownWorkspaces*WorkspaceBytes:
 		bound = math.MaxInt64
 	case role.keepsMuch() && (n.Purpose != Message || !role.quota().Superuser):
@@ -159,8 +162,11 @@ func (l *lender) setLocked(n *Loan, bytes, overdraft int64) {
 	n.bytes.Store(bytes)
 	n.Account.borrowed[n.Purpose].Add(more)
 	n.Account.noteLoanLocked(n)
-	if n.Purpose == Work {
+	switch n.Purpose {
+	case Work:
 		n.Account.role.working += more
+	case Copy:
+		l.copying += more
 	}
 }
 

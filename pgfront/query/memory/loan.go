@@ -13,7 +13,8 @@ import (
 type Purpose int
 
 const (
-	Message Purpose = iota // a large message of a client
+	Copy    Purpose = iota // the rows that an atomic COPY keeps back
+	Message                // a large message of a client
 	Work                   // the buffers of a long statement: see Workspace
 	Spill                  // the same for any other statement that spills. Nothing waits for them
 	Read                   // a large entry or row, on its way to a client

@@ -230,3 +230,18 @@ func TestSortsYieldFirst(t *testing.T) {
 		}
 	})
 }
+
+// Buffers of COPY that stay empty for a while must not all be granted the same room.
+func TestEmptyCopyBuffersCount(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		b.heap.Store(10 * mib)
+		granted := 0
+		for granted < 50 && loan(b.hog, Copy).Try(20*mib) {
+			granted++
+			<-time.After(4 * period)
+		}
+		if granted != 3 {
+			t.Errorf("%d buffers of 20 MiB were granted out of 65", granted)
+		}
+	})
+}

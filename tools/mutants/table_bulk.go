@@ -1,0 +1,20 @@
+package main
+
+// bulkMutants make COPY and walle load store other rows than the user expects.
+func bulkMutants() []mutant {
+	const prefix, atomic = "a failed COPY leaves a prefix", "a COPY into a table is atomic while it fits"
+	failed, waits := test{"pgfront", "^TestFailedCopyLeavesPrefix$"}, test{"pgfront", "^TestCopyWaitsForBuffer$"}
+	return []mutant{
+		{name: "bulk: COPY goes on after a duplicate key", dir: "pgfront", file: "copy_groups.go", rests: prefix, test: failed,
+			old: "p.desc.Schema.IsUnique() || ", new: ""},
+		{name: "bulk: COPY into a table appends group by group", dir: "pgfront", file: "copy_buffer.go", rests: atomic, test: failed,
+			old: " || p.desc.Schema.IsTable()", new: ""},
+		{name: "bulk: the wait for memory ends a COPY's atomicity", dir: "pgfront", file: "copy_buffer.go", rests: atomic, test: waits,
+			old: "b.until = time.Now().Add(left)", new: "_ = left"},
+		{name: "bulk: a silent client's rows stay in the buffer", dir: "pgfront", file: "copy_in.go", rests: atomic,
+			test: test{"pgfront", "^TestOpenCopyAppends$"}, old: "setReadDeadline(in.buffer.until)", new: "setReadDeadline(time.Time{})"},
+		{name: "bulk: a row with an unknown key is loaded as a document", dir: "cmd/walle/load/table", file: "fields.go",
+			rests: "fields go to their columns", test: test{"cmd/walle/load", "^TestRowsOrDocuments$"},
+			old: "f.named[f.names.find(column)] || ", new: ""},
+	}
+}

@@ -21,7 +21,8 @@ func TestPython_Slow(t *testing.T) {
 	longtest.Slow(t)
 	oldest, newest := packages(t), newestPython(t)
 	t.Parallel()
-	core := []string{"test_values", "test_follow", "test_work", "test_lead", "test_cancel", "test_statements", "test_guide"}
+	core := []string{"test_values", "test_follow", "test_work", "test_lead", "test_cancel", "test_statements", "test_guide",
+		"test_signals"}
 	var running sync.WaitGroup
 	defer running.Wait()
 	for name, run := range map[string]func(*scene){

@@ -31,8 +31,9 @@ type bucket struct {
 	notify       func(string)
 	retryTimeout time.Duration
 
-	answered atomic.Bool           // the store has answered a request, if only with an error
-	lease    atomic.Pointer[lease] // nil unless the place is locked
+	answered atomic.Bool               // the store has answered a request, if only with an error
+	lease    atomic.Pointer[lease]     // nil unless the place is locked
+	noticed  atomic.Pointer[time.Time] // when the user last heard of a failure
 }
 
 var bucketName = regexp.MustCompile(`^[A-Za-z0-9][\w.:-]+[A-Za-z0-9]$`)

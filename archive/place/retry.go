@@ -44,7 +44,7 @@ func (f final) Unwrap() error { return f.error }
 // retry repeats an idempotent operation on a file until it succeeds or fails for good. The SDK's own retries count
 // attempts rather than time, and do not cover reading a body.
 func (b *bucket) retry(ctx context.Context, name string, attempt func() error) error {
-	var failingSince, noticed time.Time
+	var failingSince time.Time
 	delay := backoff.Delay{Min: firstPause, Max: longestPause}
 	for n := 1; ; n++ {
 		err := attempt()
@@ -64,14 +64,19 @@ func (b *bucket) retry(ctx context.Context, name string, attempt func() error) e
 			return b.failed(name, err)
 		case time.Since(failingSince) >= b.retryTimeout:
 			return final{fmt.Errorf("%w; giving up after %v", b.failed(name, err), b.retryTimeout)}
-		case n >= firstAttempts && time.Since(noticed) >= noticeEvery && ctx.Value(background{}) == nil:
-			noticed = time.Now()
+		case n >= firstAttempts && ctx.Value(background{}) == nil && b.claimNotice():
 			b.notify(fmt.Sprintf("%v; trying again", b.failed(name, err)))
 		}
 		if pause := delay.Next(); !backoff.Sleep(ctx, pause/2+rand.N(pause/2)) {
 			return b.failed(name, ctx.Err())
 		}
 	}
+}
+
+// claimNotice reports whether it is time for a notice. Operations that fail together share one.
+func (b *bucket) claimNotice() bool {
+	last := b.noticed.Load()
+	return (last == nil || time.Since(*last) >= noticeEvery) && b.noticed.CompareAndSwap(last, new(time.Now()))
 }
 
 // background is the key of a context whose operations the user does not wait for, and is not told of.

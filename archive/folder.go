@@ -47,11 +47,13 @@ func (f Folder) Foreign(n object.Name) *DamageError {
 }
 
 func (f Folder) damaged(n object.Name, problem string) *DamageError {
-	return &DamageError{object.Span{First: n.First, Last: n.Last}, f.Address(f.path(n)), problem}
+	return &DamageError{object.Span{First: n.First, Last: n.Last}, f.Address(f.Path(n)), problem}
 }
 
-func (f Folder) entries() string           { return fmt.Sprintf("%s/entries/%d/", f.Cluster, f.Stream) }
-func (f Folder) path(n object.Name) string { return f.entries() + n.String() }
+func (f Folder) entries() string { return fmt.Sprintf("%s/entries/%d/", f.Cluster, f.Stream) }
+
+// Path returns the name of an object in the store.
+func (f Folder) Path(n object.Name) string { return f.entries() + n.String() }
 
 // Listing is what a store shows of a folder.
 type Listing struct {
@@ -111,12 +113,12 @@ func (f Folder) Batches(ctx context.Context, s object.Span, size int) iter.Seq2[
 
 // Put writes an object.
 func (f Folder) Put(ctx context.Context, n object.Name, data []byte) error {
-	return f.Store.Put(ctx, f.path(n), data)
+	return f.Store.Put(ctx, f.Path(n), data)
 }
 
 // Remove deletes an object. Only control/archiver calls it (A3).
 func (f Folder) Remove(ctx context.Context, n object.Name) error {
-	return f.Store.Remove(ctx, f.path(n))
+	return f.Store.Remove(ctx, f.Path(n))
 }
 
 // OrRemainder calls read for an object whose entries from first on are needed. If a sweep has replaced the object since it
@@ -154,7 +156,7 @@ func (f Folder) ReadBack(ctx context.Context, n object.Name) error {
 }
 
 func (f Folder) getRange(ctx context.Context, n object.Name, r object.Range) ([]byte, error) {
-	data, err := f.Store.GetRange(ctx, f.path(n), r.Offset, r.Length)
+	data, err := f.Store.GetRange(ctx, f.Path(n), r.Offset, r.Length)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, f.damaged(n, problemMissing)
 	}

@@ -24,6 +24,11 @@ const nameChangesMax = 4096
 // NameChanges lists the most recent changes, the oldest first. The caller must not change them.
 func (s *Snapshot) NameChanges() []NameChange { return s.nameChanges }
 
+// HasNameChangesSince reports whether the catalog had forgotten no change after t when it was dumped.
+func (d *Dump) HasNameChangesSince(t time.Time) bool {
+	return len(d.NameChanges) < nameChangesMax || d.NameChanges[0].At.Before(t)
+}
+
 // ColumnKnownAs returns the index of the column of d that has a name, or else of the last one that has lost the name by
 // RENAME, or -1. Unless the stream is shared, a former name is known only while it is among the NameChanges.
 func (s *Snapshot) ColumnKnownAs(d Desc, name string) int {

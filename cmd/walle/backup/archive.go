@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/cmd/walle/backup/ahead"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -21,12 +22,13 @@ type inventory []*archived
 // archived is a stream in an archive.
 type archived struct {
 	archive.Holding
+	ahead   *ahead.Place // the store of Folder
 	objects object.Manifest
 	last    position // the last entry, which may be beyond that of the record
 }
 
-func newArchived(h archive.Holding) *archived {
-	a := &archived{Holding: h, objects: h.Manifest()}
+func newArchived(h archive.Holding, store *ahead.Place) *archived {
+	a := &archived{Holding: h, ahead: store, objects: h.Manifest()}
 	a.last = a.recorded()
 	if n := len(a.objects); n > 0 && a.objects[n-1].Last > a.last.ID {
 		a.last = endOf(a.objects[n-1])
@@ -111,7 +113,7 @@ func (all inventory) find(wanted string) (*archived, error) {
 
 // folder presents some objects as the files of a backup.
 func (a *archived) folder(objects object.Manifest) *folder {
-	d := new(folder)
+	d := &folder{ahead: a.ahead}
 	for i, n := range objects {
 		f := &file{name: n.String(), before: position{ID: n.First - 1}, last: endOf(n), object: &objectFile{a.Folder, n, a.Record.First}}
 		if i > 0 && objects[i-1].Last == f.before.ID {

@@ -7,6 +7,7 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/archive/timeline"
+	"github.com/walle-log/walle/cmd/walle/backup/ahead"
 )
 
 // timelineChoice picks the timelines of an archive that a command reads.
@@ -33,7 +34,8 @@ func namedOrOnly(name string) timelineChoice {
 }
 
 func openInventory(ctx context.Context, p place.Place, choose timelineChoice, warn func(string)) (all inventory, err error) {
-	root, err := archive.OpenRoot(ctx, p)
+	store := &ahead.Place{Place: p}
+	root, err := archive.OpenRoot(ctx, store)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +59,7 @@ func openInventory(ctx context.Context, p place.Place, choose timelineChoice, wa
 			if h.Elsewhere {
 				warn(fmt.Sprintf("stream %d is left out, because only other timelines than %v have its record", h.Folder.Stream, id))
 			} else {
-				all = append(all, newArchived(h))
+				all = append(all, newArchived(h, store))
 			}
 		}
 	}

@@ -24,8 +24,13 @@ func (all inventory) verify(ctx context.Context, streams []string, bar *terminal
 	}
 	chosen = chosen.where(func(a *archived) bool { return !a.Dropped || streams != nil })
 	var total uint64
+	var files []*file
 	for _, a := range chosen {
 		total += uint64(a.last.ID + 1 - a.kept().First)
+		files = append(files, a.keptFolder().files...)
+	}
+	if len(chosen) > 0 {
+		defer chosen[0].ahead.Expect(stored(files))()
 	}
 	bar.Start(0, total)
 	result := Verified{Archive: true}
@@ -41,6 +46,8 @@ func (all inventory) verify(ctx context.Context, streams []string, bar *terminal
 	return result, nil
 }
 
+func (a *archived) keptFolder() *folder { return a.folder(a.objects.Within(a.kept())) }
+
 func (a *archived) verify(ctx context.Context, v *verifier) error {
 	tell := func(entries object.Span, what error, hint string) {
 		v.Damage = append(v.Damage,
@@ -53,9 +60,9 @@ func (a *archived) verify(ctx context.Context, v *verifier) error {
 	for _, hole := range a.holes(a.kept()) {
 		tell(hole, a.Folder.Missing(hole), hintObject)
 	}
-	d := a.folder(a.objects.Within(a.kept()))
+	d := a.keptFolder()
 	s := &versions{key: streamKey{id: a.Folder.Stream}, names: []string{a.name()}, schema: a.Record.Stream.Schema}
-	if err := v.readFolder(ctx, s, d); err != nil {
+	if err := v.readFiles(ctx, s, d, d.files); err != nil {
 		return err
 	}
 	for _, f := range d.files {

@@ -28,6 +28,8 @@ type run struct {
 	prune   bool
 	keep    time.Duration // of the history, when pruning
 
+	acceptRollback string // the time of a record that the cluster need not continue
+
 	history *history
 	folders *folders
 	names   map[replication.StreamID]string   // of the streams, as last seen
@@ -97,11 +99,13 @@ func (r *run) pass(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if previous != nil && !sameCluster(dump.Nodes, previous.Nodes) {
-		return fmt.Errorf("%s has the backup of another cluster. Use another destination for this one", r.place)
+	if previous != nil {
+		if err := r.checkContinues(ctx, previous, dump); err != nil {
+			return err
+		}
 	}
 	now := &record{Program: r.program, ClusterDump: dump.ClusterDump}
-	if previous != nil {
+	if previous != nil && previous.Began.Before(now.Began) {
 		now.NameChanges = slices.DeleteFunc(now.NameChanges, func(c state.NameChange) bool {
 			return c.At.Before(previous.Began.Add(-clockSkew))
 		})
@@ -114,11 +118,6 @@ func (r *run) pass(ctx context.Context) (err error) {
 	}
 	r.summary.streams = len(now.Streams)
 	return r.commit(ctx, now)
-}
-
-// sameCluster compares the Nodes of two dumps.
-func sameCluster(a, b []string) bool {
-	return slices.ContainsFunc(a, func(node string) bool { return slices.Contains(b, node) })
 }
 
 // clockSkew is by how much the clocks of two nodes are assumed to differ at most.
@@ -182,7 +181,7 @@ func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 // survey notes where the streams begin, and starts the bar with an estimate of the new entries.
 func (r *run) survey(ctx context.Context, known map[streamKey]*stream) error {
 	rows, _ := r.cluster.Query(ctx, `SELECT stream_id, created_at, first_entry_id, tail_entry_id FROM walle.streams
-		WHERE tail_entry_id > 0`)
+		WHERE tail_entry_id >= 0`)
 	var s stream
 	var first, tail, total uint64
 	r.bases = make(map[streamKey]replication.EntryID)

@@ -168,7 +168,7 @@ func TestIdsIssuedAgain(t *testing.T) {
 	other, afterLoss := n.query(entries+"s"), now()
 	n.fill("s", 1)
 	n.exec("ALTER CONSUMER c RESTART FROM END")
-	wantSays(t, n.backup(dir), "no longer has entry 25", "16 entries were new")
+	wantSays(t, n.backup(dir, n.refusedRollback(dir, "entry 25")), "no longer has entry 25", "16 entries were new")
 	wantIntact(t, dir)
 	n.restore(dir, "--stream", "s", "--as", "before", "--until", beforeLoss)
 	n.restore(dir, "--stream", "s", "--as", "after", "--until", afterLoss)
@@ -278,6 +278,8 @@ func TestDamagedRecord(t *testing.T) {
 	if damage := verify(t, dir); len(damage) != 1 || damage[0].Stream != "" {
 		t.Fatalf("%+v", damage)
 	}
+	unclaimed := newFile(streamKey{id: 1}, position{}, position{ID: 1}, 1) // no other record needs it
+	must(t, place.Directory(dir).Put(t.Context(), unclaimed.name, []byte{0}))
 	wantSays(t, n.fails(Command("test"), dir, "--prune", "--keep", "1d"), "cannot tell which files are needed")
 	n.restore(dir, "--stream", "s", "--as", "t")
 	n.wantStreams("s 1-20, t 1-20")

@@ -37,8 +37,9 @@ func (o *commonFlags) register(cmd *cobra.Command) {
 
 type backupFlags struct {
 	commonFlags
-	prune bool
-	keep  period
+	prune          bool
+	keep           period
+	acceptRollback string
 }
 
 // Command returns the command walle backup.
@@ -75,6 +76,8 @@ A backup has the password verifiers of all roles. Protect it like a data directo
 	cmd.Flags().BoolVar(&o.prune, "prune", false,
 		"afterwards remove the history that is older than --keep; without --keep, all but this backup")
 	cmd.Flags().Var(&o.keep, "keep", "how far back --prune leaves every time restorable, such as 30d, 4w or 12h")
+	cmd.Flags().StringVar(&o.acceptRollback, "accept-rollback", "",
+		"go on although the cluster does not continue the last backup; the refusal shows the `token`")
 	return cmd
 }
 
@@ -115,7 +118,7 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 	}
 	defer c.close(ctx)
 	r := &run{place: p, cluster: c, bar: bar, pace: pace{limit: int64(o.rate)}, program: program,
-		prune: o.prune, keep: time.Duration(o.keep)}
+		prune: o.prune, keep: time.Duration(o.keep), acceptRollback: o.acceptRollback}
 	err = r.backup(ctx)
 	bar.Clear()
 	if ctx.Err() != nil {

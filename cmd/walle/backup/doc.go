@@ -13,8 +13,8 @@
 // at both ends, so a listing is enough to follow them back from a record's last entry, and to notice a file that is
 // missing or cut off. docs/internals/backup-format.md has the details and the reasons.
 //
-// Start with record.go and folder.go. A run is backup.go, copy.go, prune.go and shorten.go; a restore is
-// plan.go and restore.go.
+// Start with record.go and folder.go. A run is backup.go, rollback.go and copy.go; its prune is expire.go, prune.go and
+// shorten.go; a restore is plan.go and restore.go. Whatever reads many files announces them to package ahead.
 //
 // A cluster's archive is a second source for a restore (source.go): archive.go presents its objects as files, and
 // archive_plan.go makes the same jobs of them. tiers.go decides whether restored entries go to the new cluster's archive.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,21 +18,24 @@ import (
 // file is a file of entries: what its name says, and what reading it has shown.
 type file struct {
 	name         string
+	size         int64    // in bytes; 0 if it is not known
 	before, last position // the entry before its first one, and its last one
 	format1      bool
-	lost         bool  // it has no entries, because they are abandoned
-	linked       bool  // before.Chain is known for certain
-	suspect      bool  // it does not have the size that its name says, and has not been read yet
-	damage       error // what reading it has found
+	lost         bool     // it has no entries, because they are abandoned
+	linked       bool     // before.Chain is known for certain
+	suspect      bool     // it does not have the size that its name says, and has not been read yet
+	damage       error    // what reading it has found
+	within       position // the last entry that was looked up in it
+	verified     bool     // a verify has read it
 
 	object *objectFile // nil unless the source is an archive
 }
 
 // newFile describes a file that is about to be written.
 func newFile(key streamKey, before, last position, size int) *file {
-	name := fmt.Sprintf("%s%d-%x/%019d-%019d-%016x-%016x-%d.zst", streamsPrefix, uint64(key.id), key.created,
+	name := fmt.Sprintf("%s%019d-%019d-%016x-%016x-%d.zst", key.folder(),
 		uint64(before.ID+1), uint64(last.ID), uint64(last.Chain), uint64(before.Chain), size)
-	return &file{name: name, before: before, last: last, linked: true}
+	return &file{name: name, size: int64(size), before: before, last: last, linked: true}
 }
 
 // fileName matches the names of both formats. Those of format 1 end after the first chain.
@@ -49,6 +53,7 @@ func parseFile(listed place.File) (streamKey, *file, bool) {
 	}
 	f := &file{
 		name:    listed.Name,
+		size:    cmp.Or(listed.Size, int64(number(7, 10))),
 		before:  position{ID: replication.EntryID(number(3, 10)) - 1, Chain: replication.Chain(number(6, 16))},
 		last:    position{ID: replication.EntryID(number(4, 10)), Chain: replication.Chain(number(5, 16))},
 		format1: m[6] == "",
@@ -59,6 +64,18 @@ func parseFile(listed place.File) (streamKey, *file, bool) {
 		f.lost, f.suspect, f.last.At = true, false, int64(number(7, 10))
 	}
 	return streamKey{replication.StreamID(number(1, 10)), int64(number(2, 16))}, f, f.before.ID < f.last.ID
+}
+
+// stored returns what reading some files fetches from the place.
+func stored(files []*file) (list []place.File) {
+	for _, f := range files {
+		if o := f.object; o != nil {
+			list = append(list, place.File{Name: o.folder.Path(o.name), Size: o.name.Size})
+		} else if !f.lost {
+			list = append(list, place.File{Name: f.name, Size: f.size})
+		}
+	}
+	return list
 }
 
 // entries reads the file, or its remainder if a prune has just replaced it. An error that is the file's fault is
@@ -148,13 +165,27 @@ func (f *file) has(ctx context.Context, p place.Place, at position) (bool, error
 	if ok, err := f.intact(ctx, p); !ok || at.ID == f.last.ID {
 		return ok && at.same(f.last), err
 	}
-	for e, err := range f.entries(ctx, p) {
-		if err != nil && f.damage == nil {
+	if f.within.ID != at.ID {
+		e, err := f.entry(ctx, p, at.ID)
+		if e == nil {
 			return false, err
 		}
-		if err == nil && e.ID == at.ID {
-			return e.Chain == at.Chain, nil
+		f.within = positionOf(e)
+	}
+	return f.within.same(at), nil
+}
+
+// entry returns an entry without its data; nil if the file lacks it, or is damaged before it.
+func (f *file) entry(ctx context.Context, p place.Place, id replication.EntryID) (*replication.Entry, error) {
+	for e, err := range f.entries(ctx, p) {
+		if err != nil && f.damage == nil {
+			return nil, err
+		}
+		if err == nil && e.ID == id {
+			found := *e
+			found.Data = nil
+			return &found, nil
 		}
 	}
-	return false, nil
+	return nil, nil
 }

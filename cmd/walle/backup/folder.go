@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/archive/place"
+	"github.com/walle-log/walle/cmd/walle/backup/ahead"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -16,13 +17,15 @@ const streamsPrefix = "streams/"
 // folders are the files of entries of a place, by stream.
 type folders struct {
 	place place.Place
+	ahead *ahead.Place // what place reads from
 	byKey map[streamKey]*folder
 }
 
 // listFolders ignores names of other forms.
 func listFolders(ctx context.Context, p place.Place) (*folders, error) {
 	listed, err := p.List(ctx, streamsPrefix)
-	all := &folders{place: &fuse{Place: p}, byKey: make(map[streamKey]*folder)}
+	source := &ahead.Place{Place: p}
+	all := &folders{place: &fuse{Place: source}, ahead: source, byKey: make(map[streamKey]*folder)}
 	for _, l := range listed {
 		if key, f, ok := parseFile(l); ok {
 			all.of(key).add(f)
@@ -33,7 +36,7 @@ func listFolders(ctx context.Context, p place.Place) (*folders, error) {
 
 func (all *folders) of(key streamKey) *folder {
 	if all.byKey[key] == nil {
-		all.byKey[key] = &folder{place: all.place}
+		all.byKey[key] = &folder{place: all.place, ahead: all.ahead}
 	}
 	return all.byKey[key]
 }
@@ -42,7 +45,8 @@ func (all *folders) of(key streamKey) *folder {
 // different entries under the same ids. The chain checksums tell which files belong together.
 type folder struct {
 	place place.Place
-	files []*file // ordered by their last entries, then by their first
+	ahead *ahead.Place // what the files are read from, in the end; all folders of a source share it
+	files []*file      // ordered by their last entries, then by their first
 }
 
 // add adds a file, or replaces the one with its name.
@@ -56,6 +60,22 @@ func (d *folder) add(f *file) {
 	} else {
 		d.files = slices.Insert(d.files, i, f)
 	}
+}
+
+// relist brings the folder up to date with the place, and keeps what is known of the files that are still there.
+func (d *folder) relist(ctx context.Context, key streamKey) error {
+	listed, err := d.place.List(ctx, key.folder())
+	known := make(map[string]*file, len(d.files))
+	for _, f := range d.files {
+		known[f.name] = f
+	}
+	d.files = nil
+	for _, l := range listed {
+		if _, f, ok := parseFile(l); ok {
+			d.add(cmp.Or(known[f.name], f))
+		}
+	}
+	return err
 }
 
 // from returns the files whose last entry is id or a later one.
@@ -157,7 +177,8 @@ func (d *folder) continues(ctx context.Context, p, last position) (bool, error) 
 		return true, nil
 	}
 	if files[0].before.ID < p.ID {
-		return files[0].has(ctx, d.place, p)
+		next, err := files[0].entry(ctx, d.place, p.ID+1) // a prune may just have removed the entry at p itself
+		return next != nil && p.Chain.Next(next.Sum) == next.Chain, err
 	}
 	err = d.link(ctx, files[0])
 	return files[0].before.same(p), err
@@ -177,15 +198,11 @@ func (d *folder) find(ctx context.Context, id replication.EntryID, last position
 	} else if f.lost {
 		return position{ID: id}, nil
 	}
-	for e, err := range files[0].entries(ctx, d.place) {
-		if err != nil && files[0].damage == nil {
-			return position{}, err
-		}
-		if err == nil && e.ID == id {
-			return positionOf(e), nil
-		}
+	e, err := files[0].entry(ctx, d.place, id)
+	if e == nil {
+		return position{}, err
 	}
-	return position{}, nil
+	return positionOf(e), nil
 }
 
 // read calls use for the entries after base up to last. It has checked each of them, and that it follows the one
@@ -200,6 +217,7 @@ func (d *folder) readAcross(ctx context.Context, base, last position, use func(*
 	if err != nil {
 		return err
 	}
+	defer d.ahead.Expect(stored(files))()
 	at := base
 	for i, f := range files {
 		end := last

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/archive/place"
+	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -102,7 +104,7 @@ func TestUnseal(t *testing.T) {
 func TestRecordAtTime(t *testing.T) {
 	var h history
 	for i, began := range []int64{100, 200, 1, 400, 9000, 600} {
-		h.insert(recordName{i, time.Unix(began, 0)})
+		h.insert(recordName{number: i, began: time.Unix(began, 0)})
 	}
 	for at, want := range map[int64]int{0: -1, 100: 0, 150: 0, 250: 1, 450: 3, 600: 5} {
 		if got := h.at(time.Unix(at, 0)); got != want {
@@ -113,9 +115,9 @@ func TestRecordAtTime(t *testing.T) {
 
 // A run whose clock was behind must not make the records before it expire.
 func TestExpiredWithWrongClock(t *testing.T) {
-	r := run{history: &history{}, keep: 500 * time.Second}
+	r := run{history: &history{}, keep: 500 * time.Second, bar: terminal.NewBar(io.Discard)}
 	for i, began := range []int64{100, 1, 200, 2, 300} {
-		r.history.insert(recordName{i, time.Unix(began, 0)})
+		r.history.insert(recordName{number: i, began: time.Unix(began, 0)})
 	}
 	for at, want := range map[int64]int{550: 0, 650: 0, 750: 2, 800: 4} {
 		var now record
@@ -124,6 +126,12 @@ func TestExpiredWithWrongClock(t *testing.T) {
 			t.Errorf("at %d, %d records have expired, want %d", at, got, want)
 		}
 	}
+}
+
+func emptyFolder(t *testing.T) *folder {
+	all, err := listFolders(t.Context(), place.Directory(t.TempDir()))
+	must(t, err)
+	return all.of(streamKey{})
 }
 
 // writeFile adds n entries after before to a folder.
@@ -150,7 +158,7 @@ func writeFile(t *testing.T, d *folder, before position, n int) *file {
 
 // One changed byte anywhere in a file must be noticed, and the entry named. No wrong entry may reach the cluster.
 func TestDamage(t *testing.T) {
-	ctx, d := t.Context(), &folder{place: place.Directory(t.TempDir())}
+	ctx, d := t.Context(), emptyFolder(t)
 	f := writeFile(t, d, writeFile(t, d, position{}, 20).last, 20)
 	read := func() (entries []string, err error) {
 		err = d.read(ctx, position{}, f.last, func(e *replication.Entry) error {
@@ -182,7 +190,7 @@ func TestDamage(t *testing.T) {
 
 // The search for the end of a restore must agree with a plain reading, wherever the files begin and end.
 func TestCut(t *testing.T) {
-	d, at := &folder{place: place.Directory(t.TempDir())}, []position{{}}
+	d, at := emptyFolder(t), []position{{}}
 	for _, n := range []int{2, 6, 2, 4, 2} {
 		writeFile(t, d, at[len(at)-1], n)
 		must(t, d.read(t.Context(), at[len(at)-1], d.files[len(d.files)-1].last, func(e *replication.Entry) error {

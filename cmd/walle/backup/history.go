@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/walle-log/walle/archive/place"
+	"github.com/walle-log/walle/cmd/walle/backup/ahead"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 
 // history is the records of a place, as they were when it was opened.
 type history struct {
-	place   place.Place
+	place   *ahead.Place
 	records []recordName // the oldest first
 	format1 *record      // that of backup.json, if the backup has format 1; its number is 0
 	marked  bool         // backup.json has the present format
@@ -36,6 +37,7 @@ type history struct {
 type recordName struct {
 	number int
 	began  time.Time
+	size   int64 // of its file, if that was listed
 }
 
 func (n recordName) String() string {
@@ -50,7 +52,7 @@ func listRecords(ctx context.Context, p place.Place) (names []recordName, err er
 	for _, f := range files {
 		base := strings.TrimSuffix(strings.TrimPrefix(f.Name, recordsPrefix), recordSuffix)
 		number, began, _ := strings.Cut(base, "-")
-		var n recordName
+		n := recordName{size: f.Size}
 		n.number, _ = strconv.Atoi(number)
 		n.began, _ = time.Parse(recordTime, began)
 		if n.String() == f.Name {
@@ -62,7 +64,7 @@ func listRecords(ctx context.Context, p place.Place) (names []recordName, err er
 
 // openHistory lists the records of a place. There may be none.
 func openHistory(ctx context.Context, p place.Place) (*history, error) {
-	h := &history{place: p}
+	h := &history{place: &ahead.Place{Place: p}}
 	// backup.json is read first: a run copies the record of format 1 before it replaces that file.
 	data, err := p.Get(ctx, formatName)
 	if err == nil {
@@ -70,7 +72,11 @@ func openHistory(ctx context.Context, p place.Place) (*history, error) {
 		h.marked = err == nil && h.format1 == nil
 	}
 	var listErr error
-	if h.records, listErr = listRecords(ctx, p); listErr != nil {
+	h.records, listErr = listRecords(ctx, p)
+	if listErr == nil && h.marked && h.records == nil { // a listing can miss both a new record and the one that it replaces
+		h.records, listErr = listRecords(ctx, p)
+	}
+	if listErr != nil {
 		return nil, listErr
 	}
 	dispensable := errors.Is(err, fs.ErrNotExist) || errors.Is(err, errDamaged) && len(h.records) > 0
@@ -78,7 +84,7 @@ func openHistory(ctx context.Context, p place.Place) (*history, error) {
 		return nil, fmt.Errorf("%s: %w", p, err)
 	}
 	if h.format1 != nil {
-		h.insert(recordName{0, h.format1.Began})
+		h.insert(recordName{began: h.format1.Began})
 	}
 	return h, nil
 }
@@ -101,10 +107,33 @@ func (h *history) at(t time.Time) int {
 	return best
 }
 
+// expect fetches records ahead until done is called. They must be read in the order of names.
+func (h *history) expect(names []recordName) (done func()) {
+	var files []place.File
+	for _, n := range names {
+		if !h.isFormat1(n) {
+			files = append(files, place.File{Name: n.String(), Size: n.size})
+		}
+	}
+	return h.place.Expect(files)
+}
+
+// expectBackward is expect for all records, from the newest on.
+func (h *history) expectBackward() (done func()) {
+	names := slices.Clone(h.records)
+	slices.Reverse(names)
+	return h.expect(names)
+}
+
+// isFormat1 reports whether a record is the one in backup.json.
+func (h *history) isFormat1(n recordName) bool {
+	return h.format1 != nil && n.compare(recordName{began: h.format1.Began}) == 0
+}
+
 // read returns the record with an index.
 func (h *history) read(ctx context.Context, i int) (*record, error) {
 	n := h.records[i]
-	if h.format1 != nil && n.compare(recordName{0, h.format1.Began}) == 0 {
+	if h.isFormat1(n) {
 		return h.format1, nil
 	}
 	data, err := h.place.Get(ctx, n.String())
@@ -137,7 +166,7 @@ func (h *history) newest(ctx context.Context, warn func(string)) (*record, error
 // add writes a record. If the backup has format 1, it gets the present format first, so that older programs refuse it.
 func (h *history) add(ctx context.Context, r *record) error {
 	if h.format1 != nil {
-		if err := h.write(ctx, recordName{0, h.format1.Began}, h.format1); err != nil {
+		if err := h.write(ctx, recordName{began: h.format1.Began}, h.format1); err != nil {
 			return err
 		}
 	}
@@ -147,7 +176,7 @@ func (h *history) add(ctx context.Context, r *record) error {
 		}
 		h.format1, h.marked = nil, true
 	}
-	n := recordName{1, r.Began}
+	n := recordName{number: 1, began: r.Began}
 	if len(h.records) > 0 {
 		n.number += h.records[len(h.records)-1].number
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,8 +19,12 @@ func (h *history) list(ctx context.Context, out output.Printer, names []string) 
 	var backups []listedBackup
 	var lives []*life
 	byKey := make(map[streamKey]*life)
+	defer h.expect(h.records)()
 	for i, n := range h.records {
 		r, err := h.read(ctx, i)
+		if errors.Is(err, fs.ErrNotExist) && i < len(h.records)-1 { // pruned meanwhile
+			continue
+		}
 		if errors.Is(err, errDamaged) {
 			backups = append(backups, listedBackup{Began: timeText(n.began), Damaged: true})
 			continue

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -194,6 +195,9 @@ func (m *model) wantNoGarbage() {
 		m.t.Fatal(err)
 	}
 	for key, d := range all.byKey {
+		if key.created > m.runs[0].at.UnixMicro() { // what a killed run has left of it may stay as long as a record would
+			continue
+		}
 		for _, f := range d.files {
 			if !slices.ContainsFunc(m.runs, func(r moment) bool {
 				s, ok := r.streams[int(key.id)]
@@ -276,10 +280,9 @@ func (m *model) checkRestore() {
 func (m *model) killedRestore(at time.Time) {
 	ctx, kill := context.WithCancel(m.t.Context())
 	defer kill()
-	left := -1
+	var left atomic.Int32
 	h, err := openHistory(ctx, watched{place.Directory(m.dir), func(string, string) error {
-		left--
-		if left == 0 {
+		if left.Add(-1) == 0 {
 			kill()
 		}
 		return ctx.Err()
@@ -291,7 +294,7 @@ func (m *model) killedRestore(at time.Time) {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	left = 1 + m.random.IntN(4)
+	left.Store(int32(1 + m.random.IntN(4)))
 	r := &restore{cluster: m.target.connect(), bar: terminal.NewBar(io.Discard), cut: true}
 	m.t.Logf("killed restore: %v", r.run(ctx, p))
 	r.cluster.close(ctx)

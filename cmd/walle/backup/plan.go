@@ -100,7 +100,7 @@ func (p *planner) load(ctx context.Context, i int) (*indexed, error) {
 // plan implements source.
 func (h *history) plan(ctx context.Context, s selection, warn func(string)) (all *plan, err error) {
 	p := &planner{history: h, selection: s, warn: warn, loaded: make(map[int]*indexed)}
-	if p.folders, err = listFolders(ctx, h.place); err != nil {
+	if p.folders, err = listFolders(ctx, h.place.Place); err != nil {
 		return nil, err
 	}
 	if p.until.at.IsZero() {
@@ -213,6 +213,7 @@ func (p *planner) search(ctx context.Context, name string, present []*job) (*job
 // that were created before the target.
 func (p *planner) lastNamed(ctx context.Context, name string) (found *stream, err error) {
 	newest := make(map[streamKey]stream) // a stream may have been renamed before it was dropped
+	defer p.history.expectBackward()()
 	for i := len(p.history.records) - 1; i >= 0; i-- {
 		r, err := p.history.read(ctx, i)
 		if err != nil {
@@ -236,6 +237,7 @@ func (p *planner) lastNamed(ctx context.Context, name string) (found *stream, er
 // asOfEntry returns the job for --until with an entry, from the newest record that has that entry.
 func (p *planner) asOfEntry(ctx context.Context, j *job) (*job, error) {
 	entry, first, last := p.until.entry, streamEnd, replication.EntryID(0)
+	defer p.history.expectBackward()()
 	for i := len(p.history.records) - 1; i >= 0; i-- {
 		r, err := p.history.read(ctx, i)
 		if err != nil {
@@ -289,6 +291,7 @@ func (j *job) cut(ctx context.Context, until target) error {
 func (p *planner) findTerms(ctx context.Context, all *plan) error {
 	byKey, byName := make(map[streamKey]replication.Term), make(map[string]replication.Term)
 	unseen := func(j *job) bool { _, seen := byKey[j.key()]; return !seen && j.err == nil }
+	defer p.history.expectBackward()()
 	for i, name := range slices.Backward(p.history.records) {
 		r, err := p.history.read(ctx, i)
 		if errors.Is(err, errDamaged) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -13,9 +14,10 @@ import (
 
 // earliest returns the lowest position from which the files lead to the job's entries.
 func (p *planner) earliest(ctx context.Context, j *job) (position, error) {
+	defer p.history.expect(p.history.records)()
 	for i := range p.history.records {
 		r, err := p.history.read(ctx, i)
-		if errors.Is(err, errDamaged) {
+		if errors.Is(err, errDamaged) || errors.Is(err, fs.ErrNotExist) { // or pruned meanwhile
 			continue
 		}
 		if err != nil {

@@ -1,10 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/replication"
@@ -20,6 +20,11 @@ import (
 func (r *run) pruneFor(ctx context.Context, now *record) error {
 	newest := len(r.history.records) - 1
 	expired := min(r.expired(now), newest)
+	if stay, err := r.allFilesStay(ctx, expired, newest, now); err != nil {
+		return err
+	} else if stay {
+		return r.removeRecords(ctx, expired)
+	}
 	needed, err := r.needed(ctx, expired, newest, now)
 	if err == nil {
 		err = r.removeRecords(ctx, expired)
@@ -50,25 +55,6 @@ func (r *run) makeRoom(ctx context.Context, now *record) error {
 	return err
 }
 
-// expired returns how many records are not needed to restore any time within r.keep before now. The last record before
-// that period is needed. The clocks of the node and of this machine must both agree that a record is old.
-func (r *run) expired(now *record) int {
-	if r.keep == 0 {
-		return len(r.history.records)
-	}
-	present := now.Began
-	if here := time.Now(); here.Before(present) {
-		present = here
-	}
-	n, records := 0, r.history.records
-	for i := 0; i < len(records) && !records[i].began.After(present.Add(-r.keep)); i++ {
-		if !records[i].began.Before(records[n].began) { // otherwise its clock was behind, and it stands for no other
-			n = i
-		}
-	}
-	return n
-}
-
 // span is the entries after base up to last.
 type span struct{ base, last replication.EntryID }
 
@@ -76,6 +62,14 @@ type span struct{ base, last replication.EntryID }
 type need struct {
 	span
 	baseSoon replication.EntryID // what base will be once the records of another object.MaxPeriod have expired
+}
+
+// includes reports whether a file has a needed entry.
+func (n need) includes(f *file) bool { return f.last.ID > n.base && f.before.ID < n.last }
+
+// shortens reports whether a file is to be replaced by its remainder: see shortenFiles.
+func (n need) shortens(f *file) bool {
+	return !f.lost && f.before.ID < n.base && f.last.ID > max(n.base, n.baseSoon)
 }
 
 // needed returns the entries of each stream that must stay for now and for the records from first up to, but
@@ -100,16 +94,62 @@ func (r *run) needed(ctx context.Context, first, end int, now *record) (map[stre
 	for _, s := range now.byKey() {
 		add(now, s, streamEnd)
 	}
+	defer r.history.expect(r.history.records[first:end])()
 	for i := first; i < end; i++ {
-		kept, err := r.history.read(ctx, i)
+		kept, err := r.readKept(ctx, i)
 		if err != nil {
-			return nil, fmt.Errorf("cannot tell which files are needed: %w. Repair or remove that record", err)
+			return nil, err
 		}
 		for _, s := range kept.Streams {
 			add(kept, &s, s.Last.ID)
 		}
 	}
 	return needed, nil
+}
+
+// allFilesStay reports whether a prune can leave the files as they are, which it tells from two of the records that
+// needed would read. It expects trim points to rise, and dropped streams to stay away. A recovery breaks both rules, so
+// no file is removed on this evidence alone.
+//
+// The files of a stream that is younger than the oldest record stay. If a killed run has left one that no record needs,
+// it goes no later than if that run had succeeded.
+func (r *run) allFilesStay(ctx context.Context, first, end int, now *record) (bool, error) {
+	if first == end {
+		return false, nil
+	}
+	oldest, err := r.readKept(ctx, first)
+	if err != nil {
+		return false, err
+	}
+	dayLater := r.history.at(oldest.Began.Add(object.MaxPeriod))
+	soon, err := r.readKept(ctx, max(first, dayLater))
+	if err != nil {
+		return false, err
+	}
+	inOldest, inSoon, inNewest := oldest.byKey(), soon.byKey(), now.byKey()
+	for key, d := range r.folders.byKey {
+		s := cmp.Or(inOldest[key], inNewest[key])
+		if len(d.files) == 0 || (inOldest[key] == nil && key.id > oldest.Settled) {
+			continue
+		}
+		if s == nil {
+			return false, nil
+		}
+		keep := need{span{s.Base.ID, streamEnd}, cmp.Or(inSoon[key], s).Base.ID}
+		if slices.ContainsFunc(d.files, func(f *file) bool { return !keep.includes(f) || keep.shortens(f) }) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// readKept reads a record that the prune keeps.
+func (r *run) readKept(ctx context.Context, i int) (*record, error) {
+	kept, err := r.history.read(ctx, i)
+	if err != nil {
+		return nil, fmt.Errorf("cannot tell which files are needed: %w. Repair or remove that record", err)
+	}
+	return kept, nil
 }
 
 // removeRecords removes the n oldest records.
@@ -132,7 +172,7 @@ func (r *run) removeFiles(ctx context.Context, needed map[streamKey]need, now *r
 		}
 		var kept []*file
 		for _, f := range d.files {
-			if f.last.ID > keep.base && f.before.ID < keep.last {
+			if keep.includes(f) {
 				kept = append(kept, f)
 				continue
 			}

@@ -57,7 +57,14 @@ type streamKey struct {
 	created int64 // µs since 1970
 }
 
-func (s *stream) key() streamKey { return streamKey{s.ID, s.Created.UnixMicro()} }
+func keyOf(d state.StreamDump) streamKey { return streamKey{d.ID, d.Created.UnixMicro()} }
+
+func (s *stream) key() streamKey { return keyOf(s.StreamDump) }
+
+// folder returns the name of the stream's folder, with a slash at its end.
+func (k streamKey) folder() string {
+	return fmt.Sprintf("%s%d-%x/", streamsPrefix, uint64(k.id), k.created)
+}
 
 // byKey indexes the streams that existed at the time of r, which may be nil.
 func (r *record) byKey() map[streamKey]*stream {

@@ -49,14 +49,17 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 		return err
 	}
 	var total uint64
+	var missing []*job
 	for _, j := range p.jobs {
 		if j.erasure != nil {
 			j.err = r.findErasureStep(ctx, j)
 		}
 		if _, exists := r.taken[j.as]; j.err == nil && !exists {
 			total += uint64(j.Last.ID - j.Base.ID)
+			missing = append(missing, j)
 		}
 	}
+	defer expectFiles(ctx, missing)()
 	r.bar.Start(0, total)
 	var failed []error
 	replicas := make(map[string]int)
@@ -92,6 +95,19 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 		return err
 	}
 	return &streamsError{"cannot restore", failed, fmt.Sprintf("Restored: %s.", count(r.restored+r.there, "stream"))}
+}
+
+// expectFiles fetches the files of some jobs ahead, from one stream into the next, until done is called.
+func expectFiles(ctx context.Context, jobs []*job) (done func()) {
+	if len(jobs) == 0 {
+		return func() {}
+	}
+	var all []*file
+	for _, j := range jobs {
+		files, _ := j.folder.cover(ctx, j.Base, j.Last) // the job meets the error again, and reports it
+		all = append(all, files...)
+	}
+	return jobs[0].folder.ahead.Expect(stored(all))
 }
 
 // restoreRoles comes before the streams, which get their owners and grants together with their names.

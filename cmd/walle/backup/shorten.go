@@ -22,8 +22,8 @@ import (
 func (r *run) shortenFiles(ctx context.Context, needed map[streamKey]need, now *record) (failed error) {
 	streams := now.byKey()
 	for key, keep := range needed {
-		for _, f := range r.folders.of(key).from(max(keep.base, keep.baseSoon) + 1) {
-			if f.lost || f.before.ID >= keep.base {
+		for _, f := range r.folders.of(key).files {
+			if !keep.shortens(f) {
 				continue
 			}
 			if err := r.shorten(ctx, key, f, keep.base); f.damage != nil {

@@ -87,7 +87,9 @@ func (j *job) lackOfSnapshot(ctx context.Context) string {
 // nextSnapshot continues l with the entries after the job's, up to the end of a snapshot; that is zero if there is none.
 // It passes over files that cannot be read, since the job does not need them.
 func (j *job) nextSnapshot(ctx context.Context, l stateLog) (_ stateLog, end position) {
-	for _, f := range j.folder.from(j.Last.ID + 1) {
+	files := j.folder.from(j.Last.ID + 1)
+	defer j.folder.ahead.Expect(stored(files))()
+	for _, f := range files {
 		for e, err := range f.entries(ctx, j.folder.place) {
 			if err != nil || e.ID <= j.Last.ID {
 				continue

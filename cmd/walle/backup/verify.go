@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/walle-log/walle/archive/place"
-	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/replication"
@@ -42,128 +40,86 @@ func Verify(ctx context.Context, p place.Place, streams []string, bar *terminal.
 
 // verify implements source.
 func (h *history) verify(ctx context.Context, streams []string, bar *terminal.Bar) (Verified, error) {
-	v := &verifier{history: h, bar: bar, streams: make(map[streamKey]*versions)}
-	if err := v.readRecords(ctx); err != nil {
-		return v.Verified, err
+	records := &recorded{history: h, streams: make(map[streamKey]*versions)}
+	if err := records.read(ctx); err != nil {
+		return Verified{}, err
 	}
-	if err := v.choose(streams); err != nil {
-		return v.Verified, err
-	}
-	if err := v.readFiles(ctx); err != nil || v.Damage == nil {
-		return v.Verified, err
-	}
-	now, err := openHistory(ctx, h.place)
-	if err == nil && (len(now.records) == 0 || now.records[0].compare(h.records[0]) != 0) {
-		return Verified{}, fmt.Errorf("%s was pruned meanwhile. Run the command again", h.place)
-	}
-	return v.Verified, err
-}
-
-type verifier struct {
-	history *history
-	bar     *terminal.Bar
-	streams map[streamKey]*versions
-	order   []*versions
-	Verified
-}
-
-// versions is a stream as the records have it, without repetitions.
-type versions struct {
-	key    streamKey
-	names  []string      // the last one is the newest
-	ranges [][2]position // Base and Last
-	unread bool          // in the newest record
-	schema *state.Schema // of the last record with the stream. It reads the rows of all
-}
-
-func (v *verifier) readRecords(ctx context.Context) error {
-	for i := range v.history.records {
-		r, err := v.history.read(ctx, i)
-		if errors.Is(err, errDamaged) {
-			v.Damage = append(v.Damage, Damage{What: err.Error(),
-				Hint: "The other records do not depend on this one. Remove it, or replace it from a copy."})
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		for _, s := range r.Streams {
-			if v.streams[s.key()] == nil {
-				v.streams[s.key()] = &versions{key: s.key()}
-				v.order = append(v.order, v.streams[s.key()])
-			}
-			all := v.streams[s.key()]
-			all.names, all.ranges = appendNew(all.names, s.Name), appendNew(all.ranges, [2]position{s.Base, s.Last})
-			all.schema = s.Schema
-			if s.Unread && i == len(v.history.records)-1 {
-				all.unread = true
-			}
-		}
-	}
-	return nil
-}
-
-// appendNew appends an element unless it is the last one already.
-func appendNew[E comparable](list []E, e E) []E {
-	if len(list) > 0 && list[len(list)-1] == e {
-		return list
-	}
-	return append(list, e)
-}
-
-// choose keeps the streams that have had one of some names or ids.
-func (v *verifier) choose(wanted []string) error {
-	means := func(w string, s *versions) bool {
-		return slices.Contains(s.names, w) || w == strconv.FormatUint(uint64(s.key.id), 10)
-	}
-	for _, w := range wanted {
-		if !slices.ContainsFunc(v.order, func(s *versions) bool { return means(w, s) }) {
-			return fmt.Errorf("the backup has no stream %q", w)
-		}
-	}
-	v.order = slices.DeleteFunc(v.order, func(s *versions) bool {
-		return wanted != nil && !slices.ContainsFunc(wanted, func(w string) bool { return means(w, s) })
-	})
-	return nil
-}
-
-// readFiles reads each file once. That shows that their names are true, which is enough to check the records.
-func (v *verifier) readFiles(ctx context.Context) error {
-	all, err := listFolders(ctx, v.history.place)
+	chosen, err := records.choose(streams)
 	if err != nil {
-		return err
+		return Verified{}, err
 	}
+	all, err := listFolders(ctx, h.place.Place)
+	if err != nil {
+		return Verified{}, err
+	}
+	var files []*file
 	var total uint64
-	for _, s := range v.order {
-		for _, f := range all.of(s.key).files {
-			total += uint64(f.last.ID - f.before.ID)
+	for _, s := range chosen {
+		for _, f := range s.unverified(all.of(s.key)) {
+			files, total = append(files, f), total+uint64(f.last.ID-f.before.ID)
 		}
 	}
-	v.bar.Start(0, total)
-	for _, s := range v.order {
-		d := all.of(s.key)
-		if err := v.readFolder(ctx, s, d); err != nil {
-			return err
-		}
-		if err := v.checkRanges(ctx, s, d); err != nil {
-			return err
+	defer all.ahead.Expect(stored(files))()
+	bar.Start(0, total)
+	v := &verifier{bar: bar}
+	for _, s := range chosen {
+		if err := v.checkStream(ctx, records, s, all.of(s.key)); err != nil {
+			return v.Verified, err
 		}
 		v.Streams++
 	}
-	return nil
+	v.Damage = append(records.damage, v.Damage...)
+	return v.Verified, nil
+}
+
+type verifier struct {
+	bar *terminal.Bar
+	Verified
+}
+
+// checkStream reads each file of a stream once. That shows that their names are true, which is enough to check the records.
+//
+// A prune beside it looks like damage: it removes records, and then their files. So damage counts only if it is found
+// again, with the records and files that the place has afterwards.
+func (v *verifier) checkStream(ctx context.Context, records *recorded, s *versions, d *folder) error {
+	var suspected []Damage
+	for {
+		if err := v.readFiles(ctx, s, d, s.unverified(d)); err != nil {
+			return err
+		}
+		found, err := s.checkRanges(ctx, d)
+		if err != nil {
+			return err
+		}
+		if found == nil || slices.Equal(found, suspected) {
+			v.Damage = append(v.Damage, found...)
+			return nil
+		}
+		suspected = found
+		if err := records.refresh(ctx); err != nil {
+			return err
+		}
+		if err := d.relist(ctx, s.key); err != nil {
+			return err
+		}
+	}
 }
 
 const hintMalformed = "A restore would refuse it. Back up the stream to a new destination."
 
-// readFolder checks the files of a stream, and the rows in them. It names the malformed rows of a file as one range.
-func (v *verifier) readFolder(ctx context.Context, s *versions, d *folder) error {
+// readFiles checks some files of a stream, and the rows in them. It names the malformed rows of a file as one range.
+func (v *verifier) readFiles(ctx context.Context, s *versions, d *folder, files []*file) error {
 	name := s.names[len(s.names)-1]
 	rows, err := rowcodec.NewVerifier(s.schema)
 	if err != nil {
-		v.Damage = append(v.Damage, Damage{name, uint64(s.key.id), 0, 0, err.Error(), hintMalformed})
+		if malformed := (Damage{name, uint64(s.key.id), 0, 0, err.Error(), hintMalformed}); !slices.Contains(v.Damage, malformed) {
+			v.Damage = append(v.Damage, malformed)
+		}
 		rows, _ = rowcodec.NewVerifier(nil)
 	}
-	for _, f := range d.files {
+	defer d.ahead.Expect(stored(files))()
+	for _, f := range files {
+		f.verified = true
 		if f.lost {
 			continue
 		}
@@ -190,30 +146,31 @@ func (v *verifier) readFolder(ctx context.Context, s *versions, d *folder) error
 const hintLost = "Remove the file if it is there, and run walle backup: it reads the entries again unless the " +
 	"cluster has trimmed them."
 
-func (v *verifier) checkRanges(ctx context.Context, s *versions, d *folder) error {
+// checkRanges returns what keeps the stream from being restored as each record has it.
+func (s *versions) checkRanges(ctx context.Context, d *folder) (found []Damage, _ error) {
 	told := make(map[string]bool)
 	tell := func(first, last replication.EntryID, what, hint string) {
 		if !told[what] {
 			told[what] = true
-			v.Damage = append(v.Damage,
+			found = append(found,
 				Damage{s.names[len(s.names)-1], uint64(s.key.id), uint64(first), uint64(last), what, hint})
 		}
 	}
 	if s.unread {
 		tell(0, 0, errUnread.Error(), "walle backup says why.")
 	}
-	var good [2]position // the last range that is whole: the next one usually adds a file to it
+	var good savedRange // the last range that is whole: the next one usually adds a file to it
 	for _, r := range s.ranges {
-		base, last := r[0], r[1]
+		base, last := r.base, r.last
 		whole, err := false, error(nil)
-		if good[0].ID <= base.ID && base.ID <= good[1].ID {
-			whole, err = d.continues(ctx, good[1], last)
+		if good.base.ID <= base.ID && base.ID <= good.last.ID {
+			whole, err = d.continues(ctx, good.last, last)
 		}
 		if !whole && err == nil {
 			whole, err = d.continues(ctx, base, last)
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if whole {
 			good = r
@@ -228,12 +185,12 @@ func (v *verifier) checkRanges(ctx context.Context, s *versions, d *folder) erro
 		if missing, ok := errors.AsType[*missingError](err); ok {
 			tell(d.endBelow(missing.entry, base.ID)+1, missing.entry, missing.Error(), hintLost)
 		} else if err != nil {
-			return err
+			return nil, err
 		} else {
 			tell(base.ID+1, last.ID, fmt.Sprintf("the files do not follow entry %d", base.ID), hintLost)
 		}
 	}
-	return nil
+	return found, nil
 }
 
 // endBelow returns the highest end of a file below id, at least floor.

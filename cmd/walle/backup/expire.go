@@ -1,0 +1,44 @@
+package backup
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// expired returns how many records are not needed to restore any time within r.keep before now. The last record before
+// that period is needed. The clocks of the node and of this machine must both agree that a record is old.
+//
+// A record that both clocks place in the future has a wrong date. It expires when a later one becomes the oldest needed.
+func (r *run) expired(now *record) int {
+	records := r.history.records
+	if r.keep == 0 {
+		return len(records)
+	}
+	clocks := []time.Time{now.Began, time.Now()}
+	slices.SortFunc(clocks, time.Time.Compare)
+	isOld := func(i int) bool { return !records[i].began.After(clocks[0].Add(-r.keep)) }
+	isAhead := func(i int) bool { return records[i].began.After(clocks[1]) }
+
+	n := 0
+	if len(records) > 1 && isAhead(0) && isOld(1) {
+		n = 1 // but if a history begins with several such records, it may be both clocks that are wrong
+	}
+	recent := -1 // the first record that may be within the period
+	for i := n; i < len(records); i++ {
+		switch {
+		case !isOld(i):
+			if recent < 0 && (i == n || !isAhead(i)) {
+				recent = i
+			}
+		case records[i].began.Before(records[n].began) && isOld(n): // its clock was behind, and it stands for no other
+		case recent < 0:
+			n = i
+		default:
+			r.warn(fmt.Sprintf("pruning stops at %s, which is dated after the later %s. If the first date is the wrong one, "+
+				"remove that record", records[recent], records[i]))
+			return n
+		}
+	}
+	return n
+}

@@ -49,6 +49,11 @@ func (d *diagnosis) chores() {
 		d.add(Finding{Problem: ConsumerParked, Reason: "Entries have failed in all attempts, and are parked by " + g.consumers() + ".",
 			NextStep: "walle.deliveries has their errors. Run RETRY CONSUMER … PARKED ALL, or give them up with SKIP CONSUMER."})
 	}
+	if g := d.choresOf(StateExpires, d.nodes...); g.all > 0 {
+		d.add(Finding{Problem: StateExpires,
+			Reason:   "The retention of " + g.String() + " may delete the only snapshot of Replicate, or what walle postgres needs to recover.",
+			NextStep: "Run ALTER STREAM … RESET (retention, retention_bytes). These programs trim their streams themselves."})
+	}
 	if g := d.choresOf(RestoreUnfinished, d.nodes...); g.all > 0 {
 		d.add(Finding{Problem: RestoreUnfinished, Reason: "A restore has yet to create the consumers of " + g.String() + ".",
 			NextStep: "If walle restore was interrupted, run it again."})

@@ -1,0 +1,79 @@
+package health
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// StateExpires is the note that a retention may trim the only snapshot or base backup of a service.
+const StateExpires Problem = "state_expires"
+
+const (
+	// sampleEntries is how many entries settle what a stream holds. Random bytes pass for a state once in 40 entries.
+	sampleEntries = 4
+	// samplesPerLook spreads the reads of a node that starts with many streams.
+	samplesPerLook = 100
+)
+
+// stateWatch finds the streams of client.Replicate and of walle postgres that have a retention. The catalog does not know
+// which program writes a stream, so it reads the last entries of each candidate, usually once.
+type stateWatch struct {
+	engine  *engine.Engine
+	samples map[replication.StreamID]stateSample
+}
+
+type stateSample struct {
+	commit  replication.EntryID // of the stream when it was read
+	isState bool
+	settled bool
+}
+
+func (w *stateWatch) look(ctx context.Context, snapshot *state.Snapshot, self replication.NodeID, found chores) {
+	samples, reads := make(map[replication.StreamID]stateSample), 0
+	for d := range snapshot.Held(self) {
+		if d.Retention == (state.Retention{}) || d.Schema != nil || d.Shared || d.Consumer != nil {
+			continue
+		}
+		s := w.samples[d.ID]
+		if !s.settled && reads < samplesPerLook {
+			if known, _ := w.engine.Known(d.ID); known.Commit != s.commit {
+				s = w.sample(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, To: known.Commit})
+				reads++
+			}
+		}
+		if s.isState {
+			found.add(StateExpires, d.ID)
+		}
+		samples[d.ID] = s
+	}
+	w.samples = samples
+}
+
+// sample reads this node's last entries up to req.To. What it cannot read is left until the stream has grown.
+func (w *stateWatch) sample(ctx context.Context, req engine.ReadRequest) stateSample {
+	ctx, cancel := context.WithTimeout(ctx, headTimeout)
+	defer cancel()
+	s := stateSample{commit: req.To}
+	req.Local, req.Descending, req.Few = true, true, 1
+	scan, err := w.engine.Read(ctx, req)
+	if err != nil {
+		return s
+	}
+	defer scan.Close()
+	for n := 1; !s.settled && scan.Next(ctx); n++ {
+		s.isState = isOfState(scan.Entry().Data)
+		s.settled = !s.isState || n == sampleEntries
+	}
+	return s
+}
+
+// isOfState recognizes the stored formats of docs/internals/client.md and of cmd/walle/postgres/ledger. The bytes fe and ff
+// count only alone, because they also begin JPEG and UTF-16.
+func isOfState(data []byte) bool {
+	isReplicated := len(data) > 0 && data[0] >= 0xf8 && (data[0] <= 0xfd || len(data) == 1)
+	return isReplicated || bytes.HasPrefix(data, []byte("WPG1"))
+}

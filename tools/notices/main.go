@@ -1,5 +1,5 @@
 // Command notices prints the licences of all that is linked into walle besides its own
-// source: of Go, of each module, of C files that have one of their own, of the
+// source: of Go, of each module, of packages and source files that have one of their own, of the
 // library that the console embeds, and of PostgreSQL's catalogs. A release has to carry them.
 //
 //	go run ./tools/notices >THIRD_PARTY_NOTICES
@@ -22,6 +22,9 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 )
 
 func main() {
@@ -56,6 +59,8 @@ func run(out io.Writer) error {
 type module struct {
 	Path, Version, Dir string
 	Main               bool
+
+	folders []string // of its linked packages, and above them
 }
 
 // linked lists the modules with packages in walle, and Go itself.
@@ -64,13 +69,16 @@ func linked() ([]module, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := goCommand("list", "-deps", "-json=Module", "./cmd/walle")
+	text, err := goCommand("list", "-deps", "-json=Dir,Module", "./cmd/walle")
 	if err != nil {
 		return nil, err
 	}
 	modules := []module{{Path: "Go", Version: runtime.Version(), Dir: strings.TrimSpace(string(goroot))}}
 	for packages := json.NewDecoder(bytes.NewReader(text)); ; {
-		var p struct{ Module *module }
+		var p struct {
+			Dir    string
+			Module *module
+		}
 		err := packages.Decode(&p)
 		if errors.Is(err, io.EOF) {
 			break
@@ -78,8 +86,15 @@ func linked() ([]module, error) {
 		if err != nil {
 			return nil, err
 		}
-		if p.Module != nil && !p.Module.Main && !slices.Contains(modules, *p.Module) {
-			modules = append(modules, *p.Module)
+		if p.Module == nil || p.Module.Main {
+			continue
+		}
+		i := slices.IndexFunc(modules, func(m module) bool { return m.Path == p.Module.Path })
+		if i < 0 {
+			i, modules = len(modules), append(modules, *p.Module)
+		}
+		for dir := p.Dir; len(dir) > len(p.Module.Dir); dir = filepath.Dir(dir) {
+			modules[i].folders = append(modules[i].folders, dir)
 		}
 	}
 	slices.SortFunc(modules[1:], func(a, b module) int { return strings.Compare(a.Path, b.Path) })
@@ -93,41 +108,93 @@ func goCommand(args ...string) ([]byte, error) {
 }
 
 var (
-	licenceFile = regexp.MustCompile(`(?i)(^|_)(licen[cs]e|copying|notice)`)
-	cComment    = regexp.MustCompile(`(?s)/\*.*?\*/`)
-	grant       = regexp.MustCompile(`Redistribution and use in source|Permission (to use|is hereby granted)`)
+	licenceFile = regexp.MustCompile(`(?i)(^|_)(licen[cs]e|copying|notice|patents)`)
+	comments    = regexp.MustCompile(`(?s:/\*.*?\*/)|(?m:^//.*\n)+`)
 )
 
+// extras has the licences that are in no usual place, and the credit that a licence demands.
+var extras = map[string]struct{ file, credit string }{
+	"github.com/cockroachdb/crlib": {file: "licenses/BSD-golang.txt"},
+	"golang.org/x/image":           {file: "font/gofont/ttfs/README"},
+	"github.com/golang/freetype": {file: "licenses/ftl.txt", credit: "WALLE uses this module under the FreeType License, " +
+		"and is based in part on the work of the FreeType Team.\n" +
+		"Portions of this software are copyright © 2010 The FreeType Project (www.freetype.org). All rights reserved."},
+}
+
+// files lists the licence files that apply to the linked packages.
+func (m module) files() (files []string, _ error) {
+	for _, dir := range append([]string{m.Dir}, m.folders...) {
+		entries, err := os.ReadDir(dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			switch path := filepath.Join(dir, e.Name()); {
+			case !licenceFile.MatchString(e.Name()) || filepath.Ext(path) == ".go":
+			case !e.IsDir():
+				files = append(files, path)
+			case extras[m.Path].file == "":
+				return nil, fmt.Errorf("%s is a folder: name the licence that applies in extras", path)
+			}
+		}
+	}
+	if file := extras[m.Path].file; file != "" {
+		files = append(files, filepath.Join(m.Dir, file))
+	}
+	return files, nil
+}
+
 // licences returns the texts of a module, each once.
-func (m module) licences() ([]string, error) {
-	entries, err := os.ReadDir(m.Dir)
+func (m module) licences() (texts []string, _ error) {
+	add := func(text string) {
+		if !utf8.ValidString(text) {
+			text, _ = charmap.ISO8859_1.NewDecoder().String(text) // all bytes are valid in it
+		}
+		if text = strings.TrimSpace(text); text != "" && !slices.Contains(texts, text) {
+			texts = append(texts, text)
+		}
+	}
+	add(extras[m.Path].credit)
+	files, err := m.files()
 	if err != nil {
 		return nil, err
 	}
-	var texts []string
-	for _, e := range entries {
-		if e.Type().IsRegular() && licenceFile.MatchString(e.Name()) && filepath.Ext(e.Name()) != ".go" {
-			text, err := os.ReadFile(filepath.Join(m.Dir, e.Name()))
-			if err != nil {
-				return nil, err
-			}
-			texts = append(texts, strings.TrimSpace(string(text)))
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
 		}
+		add(string(text))
 	}
 	if m.Path == "Go" { // all of it is under one licence
 		return texts, nil
 	}
 	err = filepath.WalkDir(m.Dir, func(path string, d fs.DirEntry, err error) error {
-		if ext := filepath.Ext(path); err != nil || d.IsDir() || ext != ".c" && ext != ".h" {
+		if err != nil || d.IsDir() || !m.isSource(path) {
 			return err
 		}
 		text, err := os.ReadFile(path)
-		for _, comment := range cComment.FindAllString(string(text), -1) {
-			if grant.MatchString(comment) && !slices.Contains(texts, comment) {
-				texts = append(texts, comment)
+		if !hasGrant(string(text)) {
+			return err
+		}
+		for _, comment := range comments.FindAllString(string(text), -1) {
+			if hasGrant(comment) {
+				add(comment)
 			}
 		}
 		return err
 	})
 	return texts, err
+}
+
+// isSource reports whether a file of the module may be compiled into the program.
+func (m module) isSource(path string) bool {
+	ext, dir := filepath.Ext(path), filepath.Dir(path)
+	isLinked := (dir == m.Dir || slices.Contains(m.folders, dir)) && !strings.HasSuffix(path, "_test.go")
+	return ext == ".c" || ext == ".h" || (ext == ".go" && isLinked)
+}
+
+func hasGrant(text string) bool {
+	return strings.Contains(text, "Redistribution and use in source") || strings.Contains(text, "Permission to use") ||
+		strings.Contains(text, "Permission is hereby granted")
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
@@ -215,7 +216,7 @@ func (p *pass) columnOf(field string) (int, error) {
 
 // convert makes p.row of a record.
 func (p *pass) convert(r record) error {
-	p.line, p.buf = r.line, p.buf[:0]
+	p.line, p.buf = r.line, borrowed.Reuse(p.buf)
 	p.record++
 	for i := range p.columns {
 		p.values[i] = p.columns[i].Default
@@ -240,7 +241,7 @@ func (p *pass) convert(r record) error {
 			return cellError(r.line, t.Name, errors.New("it has no value, and cannot be null"))
 		}
 	}
-	if p.row = appendRow(p.row[:0], p.values, p.columns); len(p.row) > maxRow {
+	if p.row = appendRow(borrowed.Reuse(p.row), p.values, p.columns); len(p.row) > maxRow {
 		return lineError(r.line, "an entry cannot have more than 16 MiB")
 	}
 	return nil

@@ -1,8 +1,14 @@
 # The commands of the README and of CI; plain go does the rest, after ". tools/env".
-.PHONY: demo install program test test-slow long bench ci site release nemesis explore nodes deploy vm
+.PHONY: compiler demo install program test test-slow long bench ci site release nemesis explore nodes deploy vm
 
 GO = . tools/env && go
 WITH_PROGRAM = WALLE_PROGRAM=$$(tools/program) && export WALLE_PROGRAM &&
+
+# Without a C compiler, go would compile for minutes, and then miss some functions of the SQL parser.
+demo install program test: compiler
+compiler:
+	@cc=$$(go env CC) && { command -v "$${cc%% *}" >/dev/null && [ "$$(go env CGO_ENABLED)" = 1 ] || { \
+		echo "WALLE needs cgo and a C compiler: install $$cc or set CC, and do not set CGO_ENABLED=0." >&2; exit 1; }; }
 
 demo:
 	$(GO) run ./cmd/walle demo

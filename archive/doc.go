@@ -18,7 +18,7 @@
 //	    An object that such a trim splits is deleted once its remainder is listed, and another node has read that back.
 //	A4  Only the catalog says where an archived stream begins. That its replicas begin later counts as a trim only if a
 //	    catalog that was read afterwards has no archived entry of it.
-//	A5  Every read checks the chain. A missing or damaged object is an error that names it.
+//	A5  Every read checks the chain. A missing or damaged object is an error that names it, unless another has the entry.
 //	A6  A recovery continues after Last. If the catalog was recovered too, the records tell Last.
 //	A7  A cluster writes only to a timeline that it has begun since all its nodes were last down, so no copy of it writes
 //	    the same records. Package timeline has the rules, T1 to T5.
@@ -35,6 +35,7 @@
 //	bounds.go     where a stream begins, and trims (A4)
 //	read.go       entries by id and by time, through cache.go; read_ahead.go fills the window.go of each scan
 //	manifest.go   finds their objects, by listings and pages.go; link.go gets past missing ones
+//	stand_in.go   other objects with the entries of a damaged one
 //	verify.go     reading back on another node (A2)
 //	owner.go      whether this node may change a location (A7, A8); look.go finds that out, and adopt.go is ADOPT ARCHIVE
 //	timelines.go  the files of timelines; records.go picks the records of one, and site.go has the registrations

@@ -64,11 +64,9 @@ func (s *Service) RetryUnreadable(ctx context.Context) {
 			continue
 		}
 		_, err := reading(ctx, s, f.Stream, unreadable.entry, func(r reader) (any, error) {
-			n, x, err := r.find(ctx, unreadable.entry)
-			if err != nil {
-				return nil, err
-			}
-			return r.stream.Folder.frame(ctx, n, x, x.Find(unreadable.entry)) // past the cache
+			return fromAny(ctx, r, unreadable.entry, func(in source) (any, error) {
+				return r.stream.Folder.frame(ctx, in.name, in.index, in.index.Find(unreadable.entry)) // past the cache
+			})
 		})
 		if engine.KindOf(err) != engine.KindIO && ctx.Err() == nil {
 			s.Findings.Set(f.Stream, Unreachable, nil)

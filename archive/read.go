@@ -74,15 +74,11 @@ func (s *scan) read(ctx context.Context, r reader, run engine.ArchiveRun) ([]rep
 		s.window.move(object.Span{First: run.From, Last: run.To})
 		r.ahead = &lookahead{window: &s.window, stream: r.stream, run: run, frames: frames}
 	}
-	n, x, err := r.find(ctx, id)
+	entries, err := fromAny(ctx, r, id, func(in source) ([]replication.Entry, error) { return r.frame(ctx, in, in.index.Find(id)) })
 	if err != nil {
 		return nil, err
 	}
-	entries, err := fetch[[]replication.Entry](ctx, r, r.stream.framePart(n, x, x.Find(id)))
-	if err != nil {
-		return nil, err
-	}
-	has := x.Span(x.Find(id))
+	has := object.Span{First: entries[0].ID, Last: entries[len(entries)-1].ID}
 	entries = entries[max(run.From, has.First)-has.First : min(run.To, has.Last)+1-has.First]
 	taken := len(entries)
 	if run.Only != nil {
@@ -90,6 +86,17 @@ func (s *scan) read(ctx context.Context, r reader, run engine.ArchiveRun) ([]rep
 	}
 	r.Traffic.count(ctx, func(t *Traffic) { t.Entries.Add(int64(taken)) })
 	return entries, nil
+}
+
+// frame returns the trusted entries of a frame, which must have some.
+func (r reader) frame(ctx context.Context, in source, frame int) ([]replication.Entry, error) {
+	entries, err := fetch[[]replication.Entry](ctx, r, r.stream.framePart(in.name, in.index, frame))
+	if err != nil {
+		return nil, err
+	}
+	has := in.index.Span(frame)
+	trusted := has.Within(in.trusted)
+	return entries[trusted.First-has.First : trusted.Last+1-has.First], nil
 }
 
 // fetch returns a part, and reads ahead while it waits.
@@ -111,24 +118,25 @@ func fetch[T any](ctx context.Context, r reader, p part) (T, error) {
 
 // Before implements engine.Archive. Before an abandoned entry it knows only the id.
 func (s *Service) Before(ctx context.Context, stream replication.StreamID, id replication.EntryID) (replication.Entry, error) {
-	return reading(ctx, s, stream, id, func(r reader) (e replication.Entry, err error) {
+	return reading(ctx, s, stream, id, func(r reader) (replication.Entry, error) {
 		if r.stream.Lost().Has(id) {
 			return replication.Entry{ID: id - 1}, nil
 		}
-		n, x, err := r.find(ctx, id)
-		if err != nil {
-			return e, err
-		}
-		if id == n.First {
-			return replication.Entry{ID: x.Before.ID, Chain: x.Before.Chain, AppendedAt: x.Before.AppendedAt}, nil
-		}
-		entries, err := fetch[[]replication.Entry](ctx, r, r.stream.framePart(n, x, x.Find(id-1)))
-		if err != nil {
-			return e, err
-		}
-		e = entries[id-1-entries[0].ID]
-		return replication.Entry{ID: e.ID, Chain: e.Chain, AppendedAt: e.AppendedAt}, nil
+		return fromAny(ctx, r, id, func(in source) (replication.Entry, error) { return r.markIn(ctx, in.name, in.index, id-1) })
 	})
+}
+
+// markIn returns the id, the chain and the time of an entry of an object, or of the entry before its first.
+func (r reader) markIn(ctx context.Context, n object.Name, x *object.Index, id replication.EntryID) (replication.Entry, error) {
+	if id < n.First {
+		return replication.Entry{ID: x.Before.ID, Chain: x.Before.Chain, AppendedAt: x.Before.AppendedAt}, nil
+	}
+	entries, err := fetch[[]replication.Entry](ctx, r, r.stream.framePart(n, x, x.Find(id)))
+	if err != nil {
+		return replication.Entry{}, err
+	}
+	e := &entries[id-entries[0].ID]
+	return replication.Entry{ID: e.ID, Chain: e.Chain, AppendedAt: e.AppendedAt}, nil
 }
 
 // FirstSince implements engine.Archive. Missing objects are an error only if the result depends on them.
@@ -148,14 +156,15 @@ func (s *Service) FirstSince(ctx context.Context, stream replication.StreamID, f
 		}
 		i := sort.Search(len(m), func(i int) bool { return m[i].Until >= wall })
 		if i < len(m) && m[i].From < wall {
-			first, err := r.firstSinceIn(ctx, m[i], wall)
-			return max(first, all.First), err
+			return r.firstSince(ctx, all.Within(m[i].Span()), wall)
 		}
 		if i > 0 {
 			all.First = m[i-1].Last + 1
 		}
 		if _, ok := m.Find(all.First); !ok && all.First <= all.Last {
-			return 0, r.stream.Folder.Missing(m.Holes(all)[0])
+			if all.First, err = r.firstSince(ctx, m.Holes(all)[0], wall); err != nil { // stand-ins may have the entries
+				return 0, err
+			}
 		}
 		return all.First, errAbandoned(r.stream.Desc, all.First)
 	})
@@ -173,46 +182,59 @@ func (r reader) manifestAt(ctx context.Context, all object.Span, wall int64) (ob
 	return m.Within(all), err
 }
 
-func (r reader) firstSinceIn(ctx context.Context, n object.Name, wall int64) (replication.EntryID, error) {
-	x, err := fetch[*object.Index](ctx, r, r.stream.indexPart(n))
-	if err != nil {
-		return 0, err
+// firstSince returns the first of some entries that is not older than wall, or else the one after them.
+func (r reader) firstSince(ctx context.Context, rest object.Span, wall int64) (replication.EntryID, error) {
+	for rest.First <= rest.Last {
+		entries, err := fromAny(ctx, r, rest.First, func(in source) ([]replication.Entry, error) {
+			x := in.index
+			frame := sort.Search(x.Find(in.trusted.Last), func(i int) bool { return x.Frames[i].Last.AppendedAt >= wall })
+			return r.frame(ctx, in, max(frame, x.Find(rest.First)))
+		})
+		if err != nil {
+			return 0, err
+		}
+		if i := sort.Search(len(entries), func(i int) bool { return entries[i].AppendedAt >= wall }); i < len(entries) {
+			return max(entries[i].ID, rest.First), nil
+		}
+		rest.First = entries[len(entries)-1].ID + 1
 	}
-	frame := sort.Search(len(x.Frames), func(i int) bool { return x.Frames[i].Last.AppendedAt >= wall })
-	entries, err := fetch[[]replication.Entry](ctx, r, r.stream.framePart(n, x, frame))
-	if err != nil {
-		return 0, err
-	}
-	return entries[sort.Search(len(entries), func(i int) bool { return entries[i].AppendedAt >= wall })].ID, nil
+	return rest.First, nil
 }
 
-// find returns the object with an entry.
-func (r reader) find(ctx context.Context, id replication.EntryID) (n object.Name, x *object.Index, err error) {
+// find returns the manifest's object with an entry. If that is missing, the name that comes with the error describes the
+// hole: its entries, and its last chain if that is known.
+func (r reader) find(ctx context.Context, id replication.EntryID) (n object.Name, err error) {
 	if err := errAbandoned(r.stream.Desc, id); err != nil {
-		return n, nil, err
+		return n, err
 	}
-	want, all := object.Span{First: id, Last: id}, SpanOf(r.stream.Extent())
+	want, whole := object.Span{First: id, Last: id}, r.stream.endFrom(0)
 	m, err := r.outline(ctx, r.stream, want)
 	if err != nil {
-		return n, nil, err
+		return n, err
 	}
 	if r.ahead != nil {
 		r.ahead.outline = m
 	}
 	i, ok := m.Find(id)
 	if ok && m[i].IsPage() {
-		all = all.Within(m[i].Span())
+		whole = m[i]
 		if m, err = r.page(ctx, m[i], want); err != nil {
-			return n, nil, err
+			return n, err
 		}
 		i, ok = m.Find(id)
 	}
-	if !ok {
-		holes := Holes(m, all, r.stream.Lost())
-		return n, nil, r.stream.Folder.Missing(holes[sort.Search(len(holes), func(i int) bool { return holes[i].Last >= id })])
+	if ok {
+		return m[i], nil
 	}
-	x, err = fetch[*object.Index](ctx, r, r.stream.indexPart(m[i]))
-	return m[i], x, err
+	holes := Holes(m, whole.Span().Within(SpanOf(r.stream.Extent())), r.stream.Lost())
+	hole := holes[sort.Search(len(holes), func(i int) bool { return holes[i].Last >= id })]
+	n = object.Name{First: hole.First, Last: hole.Last}
+	if hole.Last == whole.Last {
+		n.Chain = whole.Chain
+	} else if i < len(m) && m[i].First == hole.Last+1 {
+		n.Chain = m[i].Base
+	}
+	return n, r.stream.Folder.Missing(hole)
 }
 
 // page returns the objects of a page. It lists them if the page lacks wanted entries, whose object may have been put back.
@@ -256,7 +278,7 @@ func (st *Stream) framePart(n object.Name, x *object.Index, frame int) part {
 // may seem to be missing because this node's catalog or a page is old, so read gets a second try without them.
 func reading[T any](ctx context.Context, s *Service, stream replication.StreamID, id replication.EntryID, read func(reader) (T, error)) (T, error) {
 	result, err := readingIn(ctx, s, s.cfg.Catalog.Snapshot(), stream, id, read)
-	if errors.As(err, new(*DamageError)) {
+	if isDamage(err) {
 		var fresh *state.Snapshot
 		if fresh, err = s.cfg.Catalog.Refresh(ctx); err == nil {
 			result, err = readingIn(ctx, s, fresh, stream, id, func(r reader) (T, error) {
@@ -305,7 +327,7 @@ func readingIn[T any](
 		return result, st.Folder.Missing(object.Span{First: x.Last.ID + 1, Last: max(id+1, local.First) - 1})
 	}
 	result, err = read(reader{Service: s, stream: st})
-	if errors.As(err, new(*DamageError)) {
+	if isDamage(err) {
 		s.remember(st, nil)
 		err = cmp.Or(st.Folder.Check(ctx), err) // a directory that is not mounted lacks all objects
 	}

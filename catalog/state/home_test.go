@@ -90,3 +90,22 @@ func TestHomeAndFullDisksSettle(t *testing.T) {
 		})
 	}
 }
+
+// With two founders in each region, the catalog must not need both regions once there is a home, unless a statement has
+// asked for four replicas.
+func TestHomeOfFourFounders(t *testing.T) {
+	for _, home := range []string{"eu", "us"} {
+		m := zoned(t, "eu/a", "eu/b", "us/a", "us/b")
+		wantFour := func(when string) {
+			m.runPlans()
+			if got := m.fold.now.system.Members; len(got) != 4 {
+				t.Errorf("%s, the system stream has the members %v", when, got)
+			}
+		}
+		wantFour("without a home")
+		m.apply(&HomeSet{Region: home})
+		m.wantMajorities(home)
+		m.apply(&SystemSized{Replicas: 4})
+		wantFour("with four replicas set")
+	}
+}

@@ -70,6 +70,8 @@ func (t *topology) systemReplicas(d *Desc) int {
 		return most
 	case odd < replicasDefault:
 		return max(now, min(d.Recovery.TargetReplicas, nodes)) // two are better than one
+	case widest == 0 && t.home != 0 && t.majorityRegion(d.Config.Members) == 0:
+		return odd // two of four replicas are no majority for the home region, but two of three are
 	case odd < now && !t.leaves(d):
 		return now
 	}

@@ -238,22 +238,7 @@ func (p *pathParser) likeRegex(n *PathNode) (*PathNode, error) {
 
 func (p *pathParser) sum() (*PathNode, error) { return p.chain(PathBinary, p.product, "+", "-") }
 
-func (p *pathParser) product() (*PathNode, error) {
-	n, err := p.unary()
-	for err == nil {
-		op := ""
-		for _, m := range []string{"*", "/", "%"} {
-			if p.mark(m) {
-				op = m
-			}
-		}
-		if op == "" {
-			return n, nil
-		}
-		n, err = p.both(PathBinary, op, p.unary, n, false)
-	}
-	return n, err
-}
+func (p *pathParser) product() (*PathNode, error) { return p.chain(PathBinary, p.unary, "*", "/", "%") }
 
 func (p *pathParser) unary() (*PathNode, error) {
 	for _, op := range []string{"+", "-"} {

@@ -131,7 +131,7 @@ func TestRecoverKeepsLateNode_Slow(t *testing.T) {
 	}
 	recovers("--keep", "n4").wantExit(exitRefused, "NAME=IDENTITY@HOST:PORT")
 	recovers("--keep", "n4="+id+".1048577@"+list[3].peer, "--yes").wantExit(exitRefused, "has followed a recovery")
-	recovers("--keep", keep, "--yes").wantExit(exitOK, "is kept: n1, n4.", `ALTER STREAM "orders" SET (retention = '86400000ms');`)
+	recovers("--keep", keep, "--yes").wantExit(exitOK, "is kept: n1, n4.", `ALTER STREAM "orders" SET (retention = '1d');`)
 	list[0].wantServing(list[0].launch(t))
 	running[3] = list[3].launch(t)
 	list[3].wantServing(running[3])

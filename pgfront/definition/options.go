@@ -130,11 +130,12 @@ func sizeText(bytes int64) string {
 	return either(bytes > 0, "'"+new(size.Bytes(bytes)).String()+either(bytes%1024 == 0, "'", "B'"), "-1")
 }
 
-// durationText writes a duration in the largest unit that divides it.
 func durationText(d time.Duration, none string) string {
-	if d <= 0 {
-		return none
-	}
+	return either(d > 0, DurationLiteral(d), none)
+}
+
+// DurationLiteral writes the value of an option in the largest unit that divides it, with quotes.
+func DurationLiteral(d time.Duration) string {
 	d = d.Round(time.Microsecond) // durations are read as floating-point numbers
 	names := []string{"d", "h", "min", "s", "ms"}
 	for i, unit := range []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second, time.Millisecond} {

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/definition"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -69,7 +70,7 @@ func (r *recovery) printRetention() {
 		"Check that each is still right before you set it again: one that is too low deletes entries at once.\n\n"
 	for d := range r.catalog.Streams() {
 		if age := d.Retention.Age; age > 0 {
-			fmt.Fprintf(r.out, "%s  ALTER STREAM %s SET (retention = '%dms');\n", heading, quote.Delimited(d.Name), age.Milliseconds())
+			fmt.Fprintf(r.out, "%s  ALTER STREAM %s SET (retention = %s);\n", heading, quote.Delimited(d.Name), definition.DurationLiteral(age))
 			heading = ""
 		}
 		if bytes := d.Retention.Bytes; bytes > 0 {

@@ -83,7 +83,8 @@ type updater struct {
 	timeout time.Duration          // of the next scan
 	fetched savedCatalog           // what has arrived of the catalog of another node
 
-	unsavedBytes int // of the entries since the last call of save
+	unsavedBytes int  // of the entries since the last call of save
+	reserved     bool // the last entry has only reserved numbers, and saveIfDue has seen all before it
 }
 
 // run follows the system stream until ctx ends.
@@ -219,7 +220,7 @@ func (u *updater) host() error {
 	if err := u.awaitReplicas(); err != nil {
 		return err
 	}
-	u.dropped, u.hosting = nil, true
+	u.dropped, u.hosting, u.reserved = nil, true, false
 	u.catalog.cfg.Engine.Started()
 	u.catalog.show(u.fold.Snapshot())
 	u.notifyJobs(u.fold.Now().SystemDesc())
@@ -301,6 +302,7 @@ func (u *updater) applyEntry(e *replication.Entry) error {
 		return err
 	}
 	u.unsavedBytes += len(e.Data)
+	_, u.reserved = ch.(*state.NumbersReserved)
 	if now := u.fold.Now().ClusterVersion(); now != cluster {
 		if err := u.enterVersion(now); err != nil {
 			return err
@@ -453,6 +455,8 @@ func (u *updater) saveIfDue() {
 		u.saveFully()
 	case (many || large) && !c.cfg.Engine.Upkeep.IsOverdue(replication.SystemStream):
 		u.save()
+	case u.reserved: // the saved fold matters only to a recovery, which doubts every counter anyway
+		c.saver.saveLater(u.fold)
 	default:
 		c.saver.saveSoon(u.fold)
 	}

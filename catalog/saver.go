@@ -44,14 +44,31 @@ func (s *saver) run(ctx context.Context) {
 
 // saveSoon has f saved as it is now. The caller must have asked the engine to delete all streams that f has dropped.
 func (s *saver) saveSoon(f *state.Fold) {
-	s.next.Store(f.Encodable())
+	s.saveLater(f)
+	s.hurry()
+}
+
+// saveLater is saveSoon for a change that can wait for the next write.
+func (s *saver) saveLater(f *state.Fold) { s.next.Store(f.Encodable()) }
+
+// hurry has the fold of the last saveLater written soon, unless it has been.
+func (s *saver) hurry() {
+	if s.next.Load() == nil {
+		return
+	}
 	select {
 	case s.wake <- struct{}{}:
 	default: // the signal is pending already
 	}
 }
 
-// flush returns once the fold of the last saveSoon is on disk. If it cannot be written, the next start only has to
+// report returns the version on disk to a node that may be waiting for a later one.
+func (s *saver) report() replication.EntryID {
+	s.hurry()
+	return replication.EntryID(s.catalog.saved.Load())
+}
+
+// flush returns once the fold of the last saveLater is on disk. If it cannot be written, the next start only has to
 // read more entries.
 func (s *saver) flush() {
 	s.writing <- struct{}{}

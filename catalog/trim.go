@@ -141,7 +141,7 @@ func (t *systemTrimmer) savedVersions(ctx context.Context, nodes []replication.N
 // savedOn returns the version of the catalog that a node has on disk.
 func savedOn(ctx context.Context, c *Catalog, n replication.NodeID) (replication.EntryID, error) {
 	if n == c.cfg.Self.ID {
-		return replication.EntryID(c.saved.Load()), nil
+		return c.saver.report(), nil
 	}
 	body, err := c.cfg.Peers.Call(ctx, n, rpc.Saved, nil)
 	version, _ := binary.Uvarint(body)
@@ -161,5 +161,5 @@ func (c *Catalog) AwaitSavedOn(ctx context.Context, n replication.NodeID, versio
 }
 
 func (c *Catalog) serveSaved(context.Context, []byte) ([]byte, error) {
-	return binary.AppendUvarint(nil, c.saved.Load()), nil
+	return binary.AppendUvarint(nil, uint64(c.saver.report())), nil
 }

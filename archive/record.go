@@ -37,8 +37,10 @@ type Record struct {
 // RecordOf returns the record of a stream that has an Archived.
 func RecordOf(s *state.Snapshot, d state.Desc) Record {
 	at, _ := s.LocationOf(d)
+	stream := s.DumpStream(&d)
+	stream.SavedCounter = s.SaveCounter(&d, 0)
 	return Record{
-		Timeline: s.Archive().Timelines.Current(), Revision: d.Archived.Revision, Stream: s.DumpStream(&d), Extent: d.Extent(),
+		Timeline: s.Archive().Timelines.Current(), Revision: d.Archived.Revision, Stream: stream, Extent: d.Extent(),
 		Recovered: d.Config.Recovered, Rewinds: d.Rewinds, Config: d.Config.Number,
 		Contested: at.ID <= s.Archive().Contested, Branches: s.Archive().Branches.Numbers(),
 	}
@@ -54,7 +56,7 @@ func (r Record) Recorded(at state.LocationID) *state.Recorded {
 		Extent: r.Extent, Location: at, Contested: r.Contested, Revision: r.Revision, Term: r.Term(),
 		Recovered: r.Recovered, Rewinds: r.Rewinds, Replicas: s.Replicas,
 		Local:  state.Retention{Age: time.Duration(s.LocalRetentionMS) * time.Millisecond, Bytes: s.LocalBytes},
-		Schema: s.Schema, Shared: s.Shared, FormerColumns: s.FormerColumns, Lost: s.Abandoned,
+		Schema: s.Schema, Shared: s.Shared, FormerColumns: s.FormerColumns, Lost: s.Abandoned, Counter: s.SavedCounter,
 	}
 }
 

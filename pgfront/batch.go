@@ -18,6 +18,8 @@ type batch struct {
 	complete bool  // one has, and no row has been buffered or refused since
 	acked    bool  // an ACK has followed rows
 	lastval  int64 // an entry of a shared stream that lastval() returns without a warning: see lastval.go
+
+	following []sql.Statement // the statements of the Query after the running one
 }
 
 // noteAppend notes that a statement has appended all rows so far.

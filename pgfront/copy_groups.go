@@ -31,6 +31,7 @@ func (in *copyIn) add(ctx context.Context, payload []byte) error {
 	if err := in.session.addRow(in.group, payload); err != nil {
 		return in.explainFull(err)
 	}
+	in.group.noteGenerated(in.plan.given.identifier(nil))
 	switch {
 	case in.own.bytes < copyGroupBytes && len(in.own.payloads) < copyGroupRows:
 		return nil

@@ -3,6 +3,7 @@ package pgfront
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/jackc/pgerrcode"
 
@@ -13,7 +14,6 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
-	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/sequencer"
 )
 
@@ -22,11 +22,12 @@ type counters struct {
 	session *session
 	current map[query.OID]int64 // currval() for each table
 	latest  query.OID           // the table that lastval() is about; 0 if it is about an entry_id
+	ahead   drawnAhead
 }
 
 // draw takes count consecutive numbers, and returns the first.
 func (c *counters) draw(ctx context.Context, d *state.Desc, count int) (int64, error) {
-	before, err := c.ask(ctx, d, count)
+	before, err := c.take(ctx, d, count)
 	if err != nil {
 		return 0, err
 	}
@@ -37,6 +38,35 @@ func (c *counters) draw(ctx context.Context, d *state.Desc, count int) (int64, e
 	c.setCurrent(d, before+int64(count))
 	c.latest = streamOID(d.ID)
 	return before + 1, nil
+}
+
+// take is ask, unless the numbers were drawn ahead.
+func (c *counters) take(ctx context.Context, d *state.Desc, count int) (before int64, err error) {
+	if !c.hasAhead(d, count) {
+		c.ahead = drawnAhead{} // they would follow greater ones
+		return c.ask(ctx, d, count)
+	}
+	before = c.ahead.before
+	c.ahead.before, c.ahead.count = before+int64(count), c.ahead.count-count
+	return before, nil
+}
+
+func (c *counters) hasAhead(d *state.Desc, count int) bool {
+	return c.ahead.table == d.ID && count <= c.ahead.count && c.session.reader.Offset() <= c.ahead.until
+}
+
+// drawAhead gets the count numbers that an INSERT is about to draw, together with those of the statements behind it.
+func (c *counters) drawAhead(ctx context.Context, p *insertPlan, count int) error {
+	if count == 0 || c.hasAhead(&p.desc, count) {
+		return nil
+	}
+	following := lookAhead(p)
+	count += following.count
+	before, err := c.ask(ctx, &p.desc, count)
+	if err == nil && before <= math.MaxInt64-int64(count) { // otherwise the sequencer has handed out none
+		c.ahead = drawnAhead{table: p.desc.ID, before: before, count: count, until: following.until}
+	}
+	return err
 }
 
 // ask is sequencer.Service.Draw.
@@ -67,7 +97,7 @@ func (c *counters) noteAppend(d *state.Desc) {
 // sequenceOf returns the name and the greatest number of a table's counter.
 func sequenceOf(d *state.Desc) (name string, greatest int64) {
 	column := d.Schema.Columns[d.Schema.Counter.Column-1]
-	return pgcatalog.SequenceName(d.Name, column.Name), rowrule.CounterMax(column)
+	return pgcatalog.SequenceName(d.Name, column.Name), column.CounterMax()
 }
 
 // find returns a table with a counter.
@@ -118,6 +148,7 @@ func (c *counters) SetValue(ctx context.Context, table query.OID, value int64, c
 	if value < 1 || value > greatest {
 		return pgerror.Newf(pgerrcode.NumericValueOutOfRange, "setval: value %d is out of bounds for sequence \"%s\" (1..%d)", value, name, greatest)
 	}
+	c.ahead = drawnAhead{}
 	s.life.turns.Pause()
 	err = s.server.cfg.Catalog.Statements.SetCounter(ctx, state.CounterSet{ID: d.ID, Value: value, Called: called})
 	if errors.As(err, new(*catalog.UnheardError)) {

@@ -36,7 +36,8 @@ type group struct {
 	stamp engine.Stamp
 
 	// These are for a shared stream.
-	planned sequencer.Planned   // of the last statement
+	planned sequencer.Planned // of the last statement
+	witness sequencer.Witness
 	keyed   *keyedRows          // nil until a statement of a block needs it; savepoints share it
 	vetted  replication.EntryID // no row has a conflict with the entries up to there: see pendingRows.vet
 	warned  hazard.Once         // by queries that use the ids of the rows
@@ -124,12 +125,22 @@ func (g *group) add(payload []byte) error {
 	return nil
 }
 
+// noteGenerated says what identifies the row that was added last; 0 is nothing.
+func (g *group) noteGenerated(value sequencer.Generated) {
+	if g.witness.Value == 0 {
+		g.witness = sequencer.Witness{Row: len(g.payloads) - 1, Value: value}
+	}
+}
+
 // cut drops the rows behind the first n.
 func (g *group) cut(n int) {
 	for _, p := range g.payloads[n:] {
 		g.bytes -= len(p)
 	}
 	g.payloads, g.rules = g.payloads[:n], g.rules[:min(n, len(g.rules))]
+	if g.witness.Row >= n {
+		g.witness = sequencer.Witness{}
+	}
 }
 
 // rollbackTo returns to the rows of a savepoint. What the client has been told of those rows since then stays true.

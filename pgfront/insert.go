@@ -338,7 +338,7 @@ func (in *insertion) addValues(ctx context.Context, args []query.Value) error {
 	p := in.plan
 	values, err := p.evalValues(ctx, args)
 	if err == nil {
-		err = p.given.draw(ctx, p.session, p.numberedRows())
+		err = p.drawForValues(ctx)
 	}
 	width := len(p.given.targets)
 	for n := 0; n < len(p.stmt.Rows) && err == nil; n++ {
@@ -432,7 +432,11 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 		}
 		in.group.promised = true
 	}
-	return p.session.addRow(in.group, data)
+	if err := p.session.addRow(in.group, data); err != nil {
+		return err
+	}
+	in.group.noteGenerated(p.given.identifier(defaults))
+	return nil
 }
 
 // place checks that the next row gets the id that it asks for. With ON CONFLICT DO

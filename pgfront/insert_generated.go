@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowrule"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // A column is generated if it has a counter or a computed default. A draw from a counter is a round trip to the sequencer,
@@ -58,6 +59,20 @@ func (g *givenColumns) generatesKey(isDefault []bool) bool {
 	return keyed && g.generated != nil && g.generates(g.desc.Schema.Visible(key), isDefault)
 }
 
+// identifier returns the kind of generated value that tells a row from those of all other statements; 0 if it has none.
+func (g *givenColumns) identifier(isDefault []bool) (kind sequencer.Generated) {
+	for _, place := range g.generated {
+		switch {
+		case !g.generates(place, isDefault):
+		case place == g.counter:
+			kind = sequencer.DrawnNumber
+		case g.rules.IsRandomUUID(place):
+			return sequencer.RandomUUID
+		}
+	}
+	return kind
+}
+
 // draw gets the numbers for the next count rows that need one.
 func (g *givenColumns) draw(ctx context.Context, s *session, count int) (err error) {
 	if count > 0 {
@@ -81,6 +96,15 @@ func (g *givenColumns) generate(ctx context.Context, isDefault []bool) (err erro
 		}
 	}
 	return nil
+}
+
+// drawForValues gets the numbers for the rows of VALUES.
+func (p *insertPlan) drawForValues(ctx context.Context) error {
+	count := p.numberedRows()
+	if err := p.session.view.counters.drawAhead(ctx, p, count); err != nil {
+		return err
+	}
+	return p.given.draw(ctx, p.session, count)
 }
 
 // numberedRows returns how many rows of VALUES take a number from the counter.

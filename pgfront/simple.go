@@ -56,7 +56,8 @@ func (s *session) simpleText(text string, valid bool) error {
 		return err
 	}
 	s.batch.several = len(statements) > 1
-	for _, stmt := range statements {
+	for i, stmt := range statements {
+		s.batch.following = statements[i+1:]
 		if err := s.simpleStatement(stmt, generic); err != nil {
 			return err
 		}

@@ -23,11 +23,14 @@ import (
 //  2. A reserves 11 to 20, and hands out 11.
 //  3. B has not heard of that, and hands out 2.
 //
-// What is left of a block is lost with its claim. So a claim reserves about as many numbers as it has handed out.
+// What is left of a block is lost when its node stops, or another node takes over. So an owner reserves about as many
+// numbers as it has handed out.
 
 const (
 	// reserveMax is the most numbers that a sequencer reserves beyond those that it was asked for.
 	reserveMax = 1 << 15
+	// reserveShare limits them to a part of all that the column has left. Two restarts must not use up a smallserial.
+	reserveShare = 256
 	// reservePatience is how long a reservation may hold up the sequencer. After that, sessions have to ask again.
 	reservePatience = 20 * time.Millisecond
 )
@@ -35,7 +38,7 @@ const (
 // Draw takes count consecutive numbers from the counter of a table, and returns the one before the first. If they would
 // overflow, it takes none. A count of 0 tells where the counter stands. req has no rows.
 //
-// After a restore or a recovery, Draw waits beyond the request's timeout while the sequencer reads the table.
+// After a restore or a recovery, Draw waits beyond the request's timeout while the sequencer reads the entries in doubt.
 func (s *Service) Draw(ctx context.Context, req Request, count int64) (before int64, err error) {
 	req.draw, req.Early, req.Timeout = &count, true, cmp.Or(req.Timeout, timeoutDefault)
 	delay := backoff.Delay{Min: time.Millisecond, Max: 50 * time.Millisecond}
@@ -54,7 +57,8 @@ func (s *Service) Draw(ctx context.Context, req Request, count int64) (before in
 // do not depend on the appends in flight, so a copy of the answer overtakes those.
 func (q *sequencer) answerDraw(j *job) error {
 	if q.counter == nil {
-		q.counter = &counter{sequencer: q, owner: max(q.service.cfg.Random(), 1)}
+		s := q.service
+		q.counter = &counter{sequencer: q, position: s.positions.resume(s.cfg.Catalog.Snapshot(), q.stream, max(s.cfg.Random(), 1))}
 	}
 	d := j.decision()
 	before, ok, err := q.counter.draw(*j.draw)
@@ -74,11 +78,7 @@ func (q *sequencer) answerDraw(j *job) error {
 // counter hands out numbers for one claim. Only the sequencer's goroutine uses its variables.
 type counter struct {
 	sequencer *sequencer
-	owner     uint64 // as in state.Counted
-
-	block replication.EntryID // likewise; the one that last is in
-	last  int64               // the number before the next one
-	drawn int64               // how many it has handed out
+	*position
 
 	reserved chan error // gets the outcome of the reservation that is under way; nil if there is none
 	patience time.Time  // until when a draw may wait for that
@@ -89,14 +89,16 @@ func (c *counter) draw(count int64) (before int64, ok bool, err error) {
 	q := c.sequencer
 	for {
 		d, _ := q.service.cfg.Catalog.Snapshot().StreamByID(q.stream)
-		if _, counts := d.Schema.CounterIndex(); !counts {
+		column, counts := d.Schema.CounterIndex()
+		if !counts {
 			return 0, false, refusal(engine.KindMoving, "The table has no counter.")
 		}
 		if period, valid := q.claim.Period(); !valid || period != q.period { // the next batch renews the lease
 			return 0, false, nil
 		}
 		c.follow(d.Counted)
-		before, left, ahead := c.last, d.Counted.Last-c.last, min(c.drawn, reserveMax)
+		before, left := c.last, d.Counted.Last-c.last
+		ahead := min(c.drawn, reserveMax, max(0, d.Schema.Columns[column].CounterMax()-before)/reserveShare)
 		if count > math.MaxInt64-before {
 			return before, true, nil
 		}
@@ -165,7 +167,7 @@ func (c *counter) propose(d state.Desc, count int64) (err error) {
 	if ch.Doubted != 0 {
 		if ch.Greatest, err = c.greatest(d); err != nil {
 			return &engine.Error{Op: "append", Kind: engine.KindNoQuorum, Err: err,
-				Detail: "After a restore or a recovery, the counter needs all rows of the table, or a call of setval(): " + err.Error() + "."}
+				Detail: "After a restore or a recovery, the counter has to read the table, or a call of setval(): " + err.Error() + "."}
 		}
 	}
 	ctx, cancel := context.WithTimeout(q.ctx, q.service.quorumTimeout())
@@ -179,26 +181,31 @@ func (c *counter) propose(d state.Desc, count int64) (err error) {
 	return refusal(engine.KindNoQuorum, "The table's counter cannot reserve numbers: a majority of the nodes with the catalog does not answer.")
 }
 
-// greatest reads the whole table, and returns the greatest value of the counter's column, or 0.
+// greatest reads the entries in doubt, and returns the greatest value of the counter's column, or 0.
 func (c *counter) greatest(d state.Desc) (greatest int64, err error) {
 	q := c.sequencer
-	_, err = q.service.Scan(q.ctx, d, 0, func(e *replication.Entry) error {
+	_, err = q.service.Scan(q.ctx, d, d.Counted.Sure, func(e *replication.Entry) error {
 		q.stir()
 		if now, _ := q.service.cfg.Catalog.Snapshot().StreamByID(d.ID); now.Counted.Doubted != d.Counted.Doubted {
 			return state.ErrMovedOn // setval has made the search needless
 		}
-		field, err := row.Field(e.Data, d.Schema.Counter.Column-1)
-		if len(field) > 0 && int8(field[0]) >= 0 {
-			var number int64
-			for _, b := range field {
-				number = number<<8 | int64(b)
-			}
-			greatest = max(greatest, number)
-		}
-		return err
+		greatest = max(greatest, numberOf(d.Schema, e.Data))
+		return nil
 	})
 	if err == state.ErrMovedOn { // the catalog refuses the reservation
 		return 0, nil
 	}
 	return greatest, err
+}
+
+// numberOf returns the value of the counter's column in a row; 0 if that is null or negative.
+func numberOf(schema *state.Schema, data []byte) (number int64) {
+	field, _ := row.Field(data, schema.Counter.Column-1) // a malformed row is never appended
+	if len(field) == 0 || int8(field[0]) < 0 {
+		return 0
+	}
+	for _, b := range field {
+		number = number<<8 | int64(b)
+	}
+	return number
 }

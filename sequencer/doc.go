@@ -29,13 +29,14 @@
 //	    taken until it resumes, and passes S5 to S10 again.
 //	S12 A version that an abandoned entry may have is issued only on demand, and the result says so.
 //	S13 A dry run whose keys have no entry in flight sees only what is committed, so its answer may leave at once.
-//	S14 A table's numbers come from the newest block in the catalog, and only from the claim that has reserved it.
+//	S14 A table's numbers come from the newest block in the catalog, and only from the process that has reserved it.
+//	S15 A request without an answer has succeeded if the log has its group, with a value that was generated for it alone.
 //
 // # Requests in doubt
 //
 // When a pipe breaks, or its sequencer loses the claim with appends in flight, the requests without an outcome are in
-// doubt. Entries carry no id of their request, so the log cannot show that a request was appended: an equal row may be
-// another session's. But it can show that one was not. The sender holds all other requests back, and sends a barrier into
+// doubt. Entries carry no id of their request, so an equal row does not show that a request was appended: it may be
+// another session's. The log can show that one was not. The sender holds all other requests back, and sends a barrier into
 // its next pipe. That is a request without rows, whose answer names the end of the sequencer's log.
 //
 //	entries   … 40 │ 41  42  43 │ 44 …
@@ -67,6 +68,16 @@
 // A request that is NeverRetried, and whose rows are in the log, stops no later one. Those follow the rows, whichever session
 // has appended them, and by step 2 the request cannot arrive any more.
 //
+// A request with a Witness has a row that no other session can have made. If exactly one group among those entries equals
+// the request, byte for byte but for the versions, and has a term that the old claim can have had, then that group
+// gives the request its answer (S15). A number is no witness if a setval may have had it drawn twice:
+//
+//  1. Session A draws 7. The counter is set back, and session B draws 7 too. Their rows are equal.
+//  2. One of the two requests is appended, and the other is lost with its pipe. It must not succeed on that entry.
+//
+// One case remains: a client that sends an equal group in such a term, and gives the generated value itself. A number
+// from a catalog that a recovery has since abandoned counts as given.
+//
 // # Files
 //
 // Start at Session.Append, then follow a request:
@@ -77,6 +88,7 @@
 //	route.go      how a sender finds the sequencer, and notices that it is gone
 //	pipe.go       the sender's end of a pipe
 //	doubt.go      what becomes of the requests of a broken one; search.go looks for their rows
+//	witness.go    which of those rows are certainly their own
 //	remote.go     pipes between nodes; wire.go has their bytes
 //	detour.go     pipes through a third node, around a broken link
 //	pace.go       how they share a slow link; transfer.go keeps their requests from timing out on it
@@ -86,7 +98,7 @@
 //	expiry.go     deadlines, and AwaitDecided
 //	writer.go     names of writers, and their fences
 //	columns.go    rows that were made with outdated columns
-//	counter.go    the numbers of serial and identity columns
+//	counter.go    the numbers of serial and identity columns; counter_kept.go keeps a block between claims
 //	flight.go     answers in order; early.go lets some dry runs overtake
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
 //	lost.go       the versions of keys with abandoned entries

@@ -128,10 +128,10 @@ func (d *sender) resolve(x *doubt, p *pipe) {
 	}
 	ctx, cancel := context.WithTimeout(s.closing, s.quorumTimeout())
 	defer cancel()
-	var present map[*request]bool
+	var found findings
 	err := errRecovered
 	if p.recovered == x.pipe.recovered {
-		present, err = search{&s.cfg, d.stream, p.recovered}.find(ctx, sentAfter, through)
+		found, err = search{&s.cfg, d.stream, x.pipe, p}.find(ctx, sentAfter, through)
 	}
 
 	d.mu.Lock()
@@ -142,7 +142,7 @@ func (d *sender) resolve(x *doubt, p *pipe) {
 	x.searches++
 	switch unreachable := ctx.Err() != nil || engine.KindOf(err) == engine.KindNoQuorum; {
 	case err == nil:
-		d.requeueAbsentLocked(present)
+		d.endDoubtLocked(found)
 	case !unreachable || x.searches == maxSearches:
 		s.cfg.Logger.Info("the outcome of appends stays unknown", "stream", x.requests[0].Name, "reason", err)
 		d.leaveUnknownLocked(everyRequest)
@@ -150,9 +150,10 @@ func (d *sender) resolve(x *doubt, p *pipe) {
 	d.sendLocked(time.Now())
 }
 
-// requeueAbsentLocked ends the doubt. It judges all requests before it fails any, since a failure changes its session.
-func (d *sender) requeueAbsentLocked(present map[*request]bool) {
-	x := d.doubt
+// endDoubtLocked answers the requests that are in the log, and queues the absent ones again. It judges all requests before
+// it fails any, since a failure changes its session.
+func (d *sender) endDoubtLocked(found findings) {
+	x, present := d.doubt, found.present
 	overtaken, unknown := make(map[*Session]bool), make(map[*request]bool)
 	for _, r := range slices.Backward(x.requests) {
 		// If the session has had a failure, a later request may have timed out, and may be in the log all the same.
@@ -161,8 +162,19 @@ func (d *sender) requeueAbsentLocked(present map[*request]bool) {
 		r.isInLog = present[r]
 		r.absentFrom = x.pipe
 	}
-	d.leaveUnknownLocked(func(r *request) bool { return unknown[r] })
-	d.doubt, d.waiting = nil, slices.Concat(x.requests, d.waiting)
+	var again []*request
+	for _, r := range x.requests {
+		switch result, isOwn := found.own[r]; {
+		case isOwn: // S15
+			r.answer(result)
+			d.releaseLocked(r)
+		case unknown[r]:
+			d.dropLocked(r, x.why)
+		default:
+			again = append(again, r)
+		}
+	}
+	d.doubt, d.waiting = nil, slices.Concat(again, d.waiting)
 }
 
 var errRecovered = errors.New("the stream has been recovered")

@@ -15,8 +15,15 @@ import (
 // search looks for the rows of requests in doubt among the committed entries of one history of a stream.
 type search struct {
 	*Config
-	stream    replication.StreamID
-	recovered replication.ConfigNumber // names the history
+	stream replication.StreamID
+	broken *pipe // has carried the requests, and names the history
+	next   *pipe // has answered the barrier
+}
+
+// findings are the result of a search.
+type findings struct {
+	present map[*request]bool   // these may have been appended, and the others certainly were not
+	own     map[*request]Result // these certainly were
 }
 
 // A search reads at most this much, since the node's other appends to the stream wait for it.
@@ -30,17 +37,19 @@ var (
 	errSearchShort   = errors.New("not all entries could be read")
 )
 
-// find returns the requests that may have been appended up to an entry. Without an error, the others certainly were not.
-// sentAfter has request.after for each of them, since the search runs without the sender's mutex.
+// find looks for requests up to an entry. sentAfter has request.after for each of them, since the search runs without
+// the sender's mutex.
 func (s search) find(
 	ctx context.Context, sentAfter map[*request]replication.EntryID, through replication.EntryID,
-) (map[*request]bool, error) {
+) (findings, error) {
 	desc, err := s.describe()
 	if err != nil {
-		return nil, err
+		return findings{}, err
 	}
 	after, lastEqual := through, make(map[uint64]replication.EntryID) // by the digest of a row
+	witnessed := newRecognizer(desc.Schema)
 	for r := range sentAfter {
+		witnessed.lookFor(r)
 		after = min(after, sentAfter[r])
 		for _, data := range r.Rows {
 			lastEqual[digest(desc.Schema, data)] = 0
@@ -51,17 +60,21 @@ func (s search) find(
 		if _, wanted := lastEqual[sum]; wanted {
 			lastEqual[sum] = e.ID
 		}
+		witnessed.visit(e, sum)
 	})
 	if err != nil {
-		return nil, err
+		return findings{}, err
 	}
 	present := make(map[*request]bool)
 	for r := range sentAfter {
 		isInLog := func(data []byte) bool { return lastEqual[digest(desc.Schema, data)] > sentAfter[r] }
 		present[r] = r.mayBeAppended(isInLog)
 	}
-	_, err = s.describe()
-	return present, err
+	own, err := s.ownGroups(ctx, witnessed, sentAfter)
+	if err == nil {
+		_, err = s.describe()
+	}
+	return findings{present, own}, err
 }
 
 // mayBeAppended judges a request by which of its rows are in the log. A group is atomic, so one absent row decides, unless
@@ -83,7 +96,7 @@ func (s search) describe() (state.Desc, error) {
 	switch desc, ok := s.Catalog.Snapshot().StreamByID(s.stream); {
 	case !ok:
 		return desc, refusal(engine.KindNoStream, "")
-	case desc.IsRecovering() || desc.Config.Recovered != s.recovered:
+	case desc.IsRecovering() || desc.Config.Recovered != s.broken.recovered:
 		return desc, errRecovered
 	default:
 		return desc, nil
@@ -117,13 +130,20 @@ func (s search) read(ctx context.Context, desc state.Desc, after, through replic
 	return nil
 }
 
-// digest is the same for a row and its entry. So it must leave out every field that a sequencer assigns, which is only the
-// version. A collision merely leaves an outcome unknown.
-func digest(schema *state.Schema, data []byte) uint64 {
+// cutRow is a row around its version, which is the only field that a sequencer assigns.
+type cutRow struct{ before, version, after []byte }
+
+func cutVersion(schema *state.Schema, data []byte) cutRow {
 	field, versioned := schema.VersionIndex()
 	if !versioned {
-		return xxhash.Sum64(data)
+		return cutRow{before: data}
 	}
 	version, rest, _ := row.CutAt(data, field) // a malformed row is never appended
-	return 31*xxhash.Sum64(data[:len(data)-len(rest)-len(version)]) + xxhash.Sum64(rest)
+	return cutRow{data[:len(data)-len(rest)-len(version)], version, rest}
+}
+
+// digest is the same for a row and its entry. A collision merely leaves an outcome unknown.
+func digest(schema *state.Schema, data []byte) uint64 {
+	cut := cutVersion(schema, data)
+	return 31*xxhash.Sum64(cut.before) + xxhash.Sum64(cut.after)
 }

@@ -50,6 +50,8 @@ type Service struct {
 	stop     context.CancelFunc
 	running  sync.WaitGroup
 
+	positions keptPositions
+
 	mu         sync.Mutex // guards what follows, and is held while closing ends. No other lock is taken under it
 	senders    map[replication.StreamID]*sender
 	sequencers map[replication.StreamID]*sequencer

@@ -24,6 +24,7 @@ type Request struct {
 	Given      []row.Set     // for each row with SkipSame, the fields that are no defaults: see state.Schema.Repeats. May be nil
 	Timeout    time.Duration // for the outcome, including any takeover; 0 is 10 s
 	DryRun     bool          // decide and answer, but append nothing
+	Witness    Witness       // the caller must not put that row into another request, except for dry runs
 	// NeverRetried says that the client drops an append that fails, and is not going to send it again. If its outcome stays
 	// unknown only because the log has its rows, the session's later appends go on.
 	NeverRetried bool

@@ -24,6 +24,7 @@ type Recorded struct {
 	Shared        bool
 	FormerColumns []FormerColumn
 	Lost          LostRanges
+	Counter       SavedCounter
 }
 
 // completedBy returns d as its record completes it; r may be nil.
@@ -138,6 +139,11 @@ func (c *coder) recorded(r *Recorded) {
 	c.bool(&r.Shared)
 	c.formerColumns(&r.FormerColumns)
 	c.lostRanges(&r.Lost)
+	if c.as >= Version12 {
+		uvarint(c, &r.Counter.Counted)
+		uvarint(c, &r.Counter.CounterSure)
+		c.bool(&r.Counter.CounterSetBack)
+	}
 }
 
 func (c *coder) join(j *api.Join) {

@@ -31,6 +31,18 @@ func (s *Schema) CounterIndex() (n int, ok bool) {
 	return s.Counter.Column - 1, true
 }
 
+// CounterMax returns the greatest number that fits the column of a counter.
+func (c Column) CounterMax() int64 {
+	const smallint, integer = 21, 23 // the OIDs of these types
+	switch c.Type {
+	case smallint:
+		return math.MaxInt16
+	case integer:
+		return math.MaxInt32
+	}
+	return math.MaxInt64
+}
+
 func (s *Schema) isCounted(index int) bool { return s.Counter != nil && s.Counter.Column == index+1 }
 
 func (s *Schema) checkCounter() error {
@@ -57,12 +69,23 @@ func (s *Schema) CheckOptions(o Options) error {
 // out. sequencer/counter.go has the rules.
 type Counted struct {
 	Base, Last int64
-	Owner      uint64              // identifies one claim of a sequencer; 0 if there is no block
+	Owner      uint64              // a random number that one node has in memory; 0 if there is no block
 	Block      replication.EntryID // the version at which the block began
 	// Announced is the number that START or setval(…, false) has named as the next one, or 0.
 	Announced int64
 	// Doubted is the version of a restore or a recovery since which rows may have numbers above Last, or 0.
 	Doubted replication.EntryID
+
+	// These are 0 before Version12.
+	Sure        replication.EntryID // a doubt does not concern the entries up to here: see counter_saved.go
+	Spent       int64               // the greatest Last before any setval
+	Interrupted uint64              // the Snapshot.Revision of the last setval, restore or recovery
+}
+
+// DrawnOnce reports whether the counter of a table cannot have handed out a number twice. After a setval it may have.
+func (s *Snapshot) DrawnOnce(table replication.StreamID, number int64) bool {
+	d, ok := s.StreamByID(table)
+	return ok && s.cluster >= Version12 && number > d.Counted.Spent
 }
 
 // uncounted returns the state of a new counter.
@@ -73,16 +96,13 @@ func (s *Schema) uncounted() Counted {
 	return Counted{Last: s.Counter.Start - 1, Announced: s.Counter.Start}
 }
 
-// doubtCounter ends the block of a table that was restored or recovered. The next one begins above reached, and above
-// the numbers of all rows.
-func (f *Fold) doubtCounter(d *Desc, reached int64) {
-	if _, counts := d.Schema.CounterIndex(); !counts {
-		return
+// interrupted returns a counter without its block, for a setval, a restore or a recovery.
+func (s *Snapshot) interrupted(n Counted) Counted {
+	n.Base, n.Owner, n.Block, n.Interrupted = 0, 0, 0, s.Revision()
+	if s.cluster < Version12 {
+		n.Sure, n.Spent, n.Interrupted = 0, 0, 0
 	}
-	if d.Counted == (Counted{}) { // the catalog had lost the table
-		d.Counted = d.Schema.uncounted()
-	}
-	d.Counted = Counted{Last: max(d.Counted.Last, reached), Announced: d.Counted.Announced, Doubted: f.now.version}
+	return n
 }
 
 // NumbersReserved extends the block of an owner, or ends that of another and begins a new one. It needs Version11.
@@ -90,7 +110,7 @@ type NumbersReserved struct {
 	ID    replication.StreamID
 	Owner uint64
 	Count int64
-	// Doubted must still be that of the counter. Unless it is 0, Greatest is the greatest number in the table.
+	// Doubted must still be that of the counter. Unless it is 0, Greatest is the greatest number after Counted.Sure.
 	Doubted  replication.EntryID
 	Greatest int64
 }
@@ -108,8 +128,8 @@ func (f *Fold) reserveNumbers(c *NumbersReserved) Outcome {
 			return ErrMovedOn
 		}
 		if n.Owner != c.Owner {
-			base := max(n.Last, c.Greatest)
-			*n = Counted{Base: base, Last: base, Owner: c.Owner, Block: f.now.version, Announced: n.Announced}
+			n.Last, n.Doubted = max(n.Last, c.Greatest), 0
+			n.Base, n.Owner, n.Block = n.Last, c.Owner, f.now.version
 		}
 		n.Last += min(c.Count, math.MaxInt64-n.Last)
 		return nil
@@ -118,7 +138,7 @@ func (f *Fold) reserveNumbers(c *NumbersReserved) Outcome {
 
 func (f *Fold) setCounter(c *CounterSet) Outcome {
 	return f.changeCounter(c.ID, func(n *Counted) error {
-		*n = Counted{Last: c.Value}
+		*n = f.now.interrupted(Counted{Last: c.Value, Sure: n.Sure, Spent: max(n.Spent, n.Last)})
 		if !c.Called {
 			n.Last, n.Announced = c.Value-1, c.Value
 		}
@@ -131,8 +151,13 @@ func (f *Fold) changeCounter(id replication.StreamID, change func(*Counted) erro
 	if _, counts := d.Schema.CounterIndex(); !counts {
 		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: id}}
 	}
+	old := d.Counted
 	if err := change(&d.Counted); err != nil {
 		return Outcome{Desc: d, Err: err}
+	}
+	// The archive's record can do without a reservation, since its entries have none of those numbers.
+	if f.now.cluster >= Version12 && (old.Doubted != 0 || old.Interrupted != d.Counted.Interrupted) {
+		f.revise(&d)
 	}
 	f.put(&d)
 	return Outcome{Desc: d}
@@ -159,4 +184,9 @@ func (c *coder) counted(n *Counted) {
 	uvarint(c, &n.Block)
 	uvarint(c, &n.Announced)
 	uvarint(c, &n.Doubted)
+	if c.as >= Version12 {
+		uvarint(c, &n.Sure)
+		uvarint(c, &n.Spent)
+		uvarint(c, &n.Interrupted)
+	}
 }

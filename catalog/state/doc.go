@@ -20,7 +20,7 @@
 //	plan.go, repair.go       which replicas to move next, also for pins.go and follows.go; forecast.go looks ahead
 //	independent.go           streams that work without the catalog; pending_change.go has how they are changed
 //	index.go                 the definitions of indexes
-//	table.go, counter.go     tables and checks; the numbers that a table's sequencer may hand out
+//	table.go, counter*.go    tables and checks; the numbers that a table's sequencer may hand out
 //	archive*.go              where the archive is, which entries it has, and which objects may be deleted
 //	recover*.go              the loss of a majority; survivors.go decides how a stream resumes
 //

@@ -55,7 +55,9 @@ type StreamDump struct {
 	Archived         bool  `json:",omitempty"` // some of its entries are in the archive
 
 	Abandoned LostRanges `json:",omitempty"`
-	Counted   int64      `json:",omitempty"` // Counted.Last. Only a whole Dump has it, since it changes without a revision
+
+	// DumpStream leaves the counter out. A whole Dump has only its Counted, so that release 0.8 can still make backups.
+	SavedCounter
 }
 
 // Dump returns all that a backup needs of s, including the password verifiers. began is a time before s was read.

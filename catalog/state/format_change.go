@@ -168,6 +168,10 @@ func (ch *StreamRestored) format(c *coder) {
 	c.indexes(&ch.Inheritance.Indexes)
 	if schema := ch.Stream.Schema; schema != nil && schema.Counter != nil {
 		uvarint(c, &ch.Inheritance.Counted)
+		if c.as >= Version12 {
+			uvarint(c, &ch.Inheritance.CounterSure)
+			c.bool(&ch.Inheritance.CounterTrusted)
+		}
 	}
 }
 

@@ -1,12 +1,19 @@
 package state
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/walle-log/walle/replication"
+)
 
 // Inheritance is what a restored stream gets from its original, and a new stream cannot have.
 type Inheritance struct {
 	FormerColumns []FormerColumn `json:",omitempty"`
 	Indexes       Indexes        `json:",omitempty"`
-	Counted       int64          `json:",omitempty"` // as in StreamDump
+	// These are as in SavedCounter. CounterTrusted says that no entry follows CounterSure. Before Version12, only Counted counts.
+	Counted        int64               `json:",omitempty"`
+	CounterSure    replication.EntryID `json:",omitempty"`
+	CounterTrusted bool                `json:",omitempty"`
 	// Awaited names the consumers that the restore creates once the stream has its name. Nobody else may: a reader's
 	// CREATE CONSUMER IF NOT EXISTS … FROM END would skip all entries after the position in the backup.
 	Awaited []string `json:",omitempty"`
@@ -25,6 +32,9 @@ func (i Inheritance) Check(s *Schema) error {
 		if n := s.Index(former.Name); n >= 0 && n != former.Index {
 			return columnError(ColumnFormer, former.Name)
 		}
+	}
+	if i.Counted < 0 {
+		return Invalid("The counter is negative.", "")
 	}
 	if err := i.Indexes.Check(); err != nil {
 		return err

@@ -86,7 +86,7 @@ func (f *Fold) resume(c *StreamResumed) Outcome {
 	}
 	d.Config, d.Recovery, d.Backfill, d.Recovering = c.Config, c.Recovery, c.Backfill, Recovering{}
 	f.resumeArchive(&d, c)
-	f.doubtCounter(&d, 0)
+	f.recoverCounter(old, &d, c)
 	d.PendingMove = PendingMove{} // the nodes that it names may be lost; Recovery keeps their number
 	d.Pinned = d.Pinned && slices.Equal(d.Config.Members, old.Config.Members)
 	f.load(old, -1)

@@ -97,7 +97,7 @@ func (f *Fold) finishRestore(e *replication.Entry, c *StreamRestored, r restorin
 	}
 	out.Desc.FormerColumns, out.Desc.Awaited = c.Inheritance.FormerColumns, c.Inheritance.Awaited
 	out.Desc.Indexes = c.Inheritance.Indexes
-	f.doubtCounter(&out.Desc, c.Inheritance.Counted)
+	out.Desc.Counted = f.now.restoredCounter(c)
 	if c.Access != nil {
 		out.Desc.Access = *c.Access
 	}
@@ -137,14 +137,14 @@ func (s *Snapshot) RestoreLocation() (Location, error) {
 	return at, nil
 }
 
-// Preview returns the stream that a RestoreDone is going to make, as far as DumpStream and its terms are concerned.
+// Preview returns the stream that a RestoreDone is going to make, as far as its record in the archive is concerned.
 func (c *StreamRestored) Preview(s *Snapshot, now time.Time) Desc {
 	n := &c.Stream
 	return Desc{
 		ID: c.ID, Name: n.Name, Config: replication.Configuration{Number: firstNumber(c.Term), Members: n.Members},
 		Options: n.Options, CreatedAt: now.UTC(), Regions: n.Regions, Recovery: Recovery{TargetReplicas: n.Replicas},
 		Access: *cmp.Or(c.Access, new(s.rights.NewStream(n.owner()))), Schema: n.Schema, Shared: n.Shared,
-		FormerColumns: c.Inheritance.FormerColumns, Indexes: c.Inheritance.Indexes,
+		FormerColumns: c.Inheritance.FormerColumns, Indexes: c.Inheritance.Indexes, Counted: s.restoredCounter(c),
 	}
 }
 

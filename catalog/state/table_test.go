@@ -34,13 +34,22 @@ func TestTableFormat(t *testing.T) {
 			v.set.format(c)
 		}
 	}
-	written, read := table{exampleTable(), Counted{1, 2, 3, 4, 5, 6}, NumbersReserved{1, 2, 3, 4, 5}, CounterSet{1, 2, true}}, table{}
+	written, read := table{exampleTable(), Counted{1, 2, 3, 4, 5, 6, 0, 0, 0}, NumbersReserved{1, 2, 3, 4, 5}, CounterSet{1, 2, true}}, table{}
 	data := encode(Version11, format(&written))
 	if got := hex.EncodeToString(data); got != want {
 		t.Errorf("the bytes are %s", got)
 	}
 	if err := decode(Version11, data, format(&read)); err != nil || !reflect.DeepEqual(read, written) {
 		t.Errorf("they are read as %+v (%v)", read, err)
+	}
+}
+
+func TestCountedFormat(t *testing.T) {
+	written, read := Counted{1, 2, 3, 4, 5, 6, 7, 8, 9}, Counted{}
+	data := encode(Version12, func(c *coder) { c.counted(&written) })
+	err := decode(Version12, data, func(c *coder) { c.counted(&read) })
+	if got := hex.EncodeToString(data); got != "01020300000000000000040506070809" || err != nil || read != written {
+		t.Errorf("the bytes %s are read as %+v (%v)", got, read, err)
 	}
 }
 

@@ -44,7 +44,8 @@ const (
 	// bytes, gaps in the summaries of indexes, purges, and the time of the last backup. Between nodes, it adds a read's
 	// question where a stream ends, and the term and commit that a sequencer tells its senders.
 	Version11 ClusterVersion = 11
-	// Version12 is that of release 0.9.
+	// Version12 adds the entry up to which a counter is sure, also in backups and the archive, and the numbers that it had
+	// spent before a setval.
 	Version12 ClusterVersion = 12
 	// VersionNewest is the newest version that this program supports. Raise datadir.NewestFormat with it.
 	VersionNewest = Version12

@@ -13,7 +13,6 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/rowcodec"
-	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -120,7 +119,7 @@ func readCounter(req *state.CreateRequest, defs []sql.ColumnDef) error {
 func readCounterOption(table string, schema *state.Schema, opt sql.Option) error {
 	column := schema.Columns[schema.Counter.Column-1]
 	number, err := strconv.ParseInt(opt.Value, 10, 64)
-	switch greatest := rowrule.CounterMax(column); {
+	switch greatest := column.CounterMax(); {
 	case opt.Name == "start" && (err != nil || number < 1 || number > greatest):
 		return pgerror.Newf(pgerrcode.InvalidParameterValue, "START value (%s) must be between 1 and %d", opt.Value, greatest)
 	case opt.Name == "start":

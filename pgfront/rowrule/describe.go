@@ -2,7 +2,6 @@ package rowrule
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -53,9 +52,4 @@ func columnsOf(c state.Check, schema *state.Schema) (columns []int) {
 		}
 	}
 	return columns
-}
-
-// CounterMax returns the greatest number that fits the column of a counter.
-func CounterMax(c state.Column) int64 {
-	return math.MaxInt64 >> (64 - 8*datum.TypeSize(datum.OID(c.Type)))
 }

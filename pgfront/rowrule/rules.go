@@ -3,6 +3,7 @@ package rowrule
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -12,6 +13,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/query/syntax"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -20,6 +22,7 @@ import (
 type Rules struct {
 	rel      relation.Desc  // with only those columns
 	defaults []*query.Exprs // for each column; nil unless its default is computed
+	random   []int          // the columns of IsRandomUUID
 	checks   []*query.Exprs // for each of rel.Checks
 }
 
@@ -38,6 +41,9 @@ func Plan(session *query.Planner, cache *sql.Cache, rel *relation.Desc) (*Rules,
 		}
 		if err != nil {
 			return nil, within(err, "DEFAULT "+c.Default)
+		}
+		if isRandomUUID(n) {
+			r.random = append(r.random, i)
 		}
 	}
 	for i, c := range rel.Checks {
@@ -82,6 +88,19 @@ func parse(cache *sql.Cache, text string) (_ *pg_query.Node, err error) {
 func errNoExpression(text string) error {
 	return pgerror.Newf(pgerrcode.InvalidTableDefinition, "%q is not the expression of a default or a check", text)
 }
+
+// isRandomUUID reports whether an expression is gen_random_uuid(), with no cast that could shorten it.
+func isRandomUUID(n *pg_query.Node) bool {
+	if cast := n.GetTypeCast(); cast != nil {
+		to := cast.GetTypeName()
+		keepsAll := func(name string) bool { return name == "uuid" || name == "text" || name == "varchar" }
+		return len(to.GetTypmods()) == 0 && slices.ContainsFunc(syntax.Names(to.GetNames()), keepsAll) && isRandomUUID(cast.GetArg())
+	}
+	return slices.Contains(syntax.Names(n.GetFuncCall().GetFuncname()), "gen_random_uuid")
+}
+
+// IsRandomUUID reports whether the default of a column is a new random uuid, or its text.
+func (r *Rules) IsRandomUUID(column int) bool { return slices.Contains(r.random, column) }
 
 // Default evaluates the computed default of a column.
 func (r *Rules) Default(ctx context.Context, column int) (query.Value, error) {

@@ -50,6 +50,7 @@ type Reader struct {
 	calm       bool                // small would have held the last read
 	left       int                 // bytes of a long message that have not been read
 	loan       borrowed.Loan       // of the last body
+	offset     int64               // see Offset
 }
 
 // NewReader reads from src. Until Admit, messages are at most StartupMax long.
@@ -123,6 +124,9 @@ func (r *Reader) ExecuteFollows() bool {
 	}
 	return kind == 'E' && !rest.Broken()
 }
+
+// Offset returns how many bytes of the input lead up to the end of the current message.
+func (r *Reader) Offset() int64 { return r.offset }
 
 // Rest returns what was read ahead, for a connection that this Reader does not read any more.
 func (r *Reader) Rest() []byte { return r.buf[r.start:r.end] }
@@ -225,6 +229,7 @@ func (r *Reader) body(length []byte, head int) ([]byte, error) {
 	case n > int64(r.max):
 		return nil, fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrLength, n, r.max)
 	case int(n) > bufferSize-head:
+		r.offset += int64(head) + n
 		r.start += head
 		r.left = int(n)
 		return nil, &LongError{Length: int(n)}
@@ -233,6 +238,7 @@ func (r *Reader) body(length []byte, head int) ([]byte, error) {
 	if err != nil {
 		return nil, unexpected(err)
 	}
+	r.offset += int64(len(frame))
 	r.start += len(frame)
 	return r.loan.Lend(frame[head:]), nil
 }

@@ -15,7 +15,8 @@ import (
 )
 
 // In some runs the shared streams are tables. The counter is on the column of the payloads, so it has to jump above those
-// after a recovery, as it would above numbers that a program has chosen.
+// after a recovery, as it would above numbers that a program has chosen. An archived entry stands for a row with the
+// last number that was drawn before it.
 
 func (w *world) hasCounters() bool {
 	return w.weights.shared && w.weights.keyed && !w.weights.mixed && !w.options.Independent && w.options.Seed/16%2 == 0
@@ -27,6 +28,7 @@ const numbersGrow = "numbers are unique, and grow"
 type draw struct {
 	stream       replication.StreamID
 	lineage      state.Lineage // a recovery of the catalog may lose the blocks of numbers that no row has
+	config       replication.ConfigNumber
 	began, ended time.Duration
 	first, last  int64
 }
@@ -48,6 +50,18 @@ func (all *draws) add(d draw) error {
 	}
 	all.list = append(all.list, d)
 	return nil
+}
+
+// lastBefore returns the greatest number that was drawn in the configuration of an entry, before that was written.
+func (all *draws) lastBefore(e *record) (last int64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, d := range all.list {
+		if d.stream == e.stream && d.config == e.config && d.ended < e.written {
+			last = max(last, d.last)
+		}
+	}
+	return last
 }
 
 const firstDrawer, drawers = 80, 3 // among the numbers of clients
@@ -93,13 +107,25 @@ func (w *world) drawNumbers(p *process, r *rand.Rand) {
 	}
 	w.tell("%s draws %d numbers of %s after %d", p, count, d.Name, before)
 	w.count("draw")
-	w.judge(numbersGrow, w.draws.add(draw{d.ID, known.Lineage(), began, w.now(), before + 1, before + count}))
+	w.judge(numbersGrow, w.draws.add(draw{d.ID, known.Lineage(), d.Config.Number, began, w.now(), before + 1, before + count}))
 	if d.Config.Recovered == 0 {
 		return
 	}
 	w.count("draw after a recovery")
+	now, _ := w.newest().StreamByID(d.ID)
+	if now.Counted.Sure > now.Extent().Last.ID {
+		w.fail(numbersGrow, "the counter %+v is sure of entries that were never archived", now.Counted)
+	}
 	_, _ = p.shared().Scan(ctx, d, 0, func(e *replication.Entry) error { // reads may fail during faults
-		if number := numberOf(e.Data); number > before && w.ledger.precedes(e, d.Config.Recovered) {
+		written, number := w.ledger.firstWrite(e), numberOf(e.Data)
+		if written == nil || written.config >= d.Config.Recovered {
+			return nil
+		}
+		if e.ID <= max(d.Counted.Sure, now.Counted.Sure) {
+			w.count("draw after archived rows")
+			number = w.draws.lastBefore(written)
+		}
+		if number > before {
 			w.fail(numbersGrow, "%s has drawn %d, although entry %v has survived with %d", p, before+1, e, number)
 		}
 		return nil
@@ -111,10 +137,9 @@ func numberOf(data []byte) int64 {
 	return int64(binary.BigEndian.Uint64(append(make([]byte, 8-len(field)), field...)))
 }
 
-// precedes reports whether an entry was first written before a configuration.
-func (l *ledger) precedes(e *replication.Entry, config replication.ConfigNumber) bool {
+// firstWrite returns the record of an entry, or nil.
+func (l *ledger) firstWrite(e *replication.Entry) *record {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := l.records[e.Chain]
-	return r != nil && r.config < config
+	return l.records[e.Chain]
 }

@@ -58,6 +58,27 @@ func TestCounterFailsOver(t *testing.T) {
 	})
 }
 
+// A quiet table goes on with its block, unless another node has drawn, or its own has forgotten the position.
+func TestCounterOutlastsClaim(t *testing.T) {
+	withTable(t, func(s *scene) {
+		const idle = 35 * time.Second
+		block := s.stream().Counted
+		s.elapse(idle)
+		s.wantNumber(1, 101)
+		if now := s.stream().Counted; now != block {
+			s.Errorf("the block %+v has become %+v", block, now)
+		}
+		for _, n := range []int{2, 1} {
+			s.elapse(idle)
+			s.wantNumber(n, s.stream().Counted.Last+1)
+		}
+		s.crash(1)
+		s.start(1)
+		s.elapse(5 * time.Second)
+		s.wantNumber(1, s.stream().Counted.Last+1)
+	})
+}
+
 // setval ends the block before it returns.
 func TestCounterIsSet(t *testing.T) {
 	withTable(t, func(s *scene) {

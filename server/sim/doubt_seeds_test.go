@@ -29,6 +29,9 @@ func TestDoubtSeeds(t *testing.T) {
 				}
 				for _, sh := range shippers {
 					total[sh.habit] = total[sh.habit].plus(sh.sent)
+					if got := (tally{}).plus(sh.sent); sh.numbered && seed%2 == 1 && got.unknown+got.refused > 0 {
+						s.Errorf("a session of n%d with numbers of its own has had failures: %+v", sh.node+1, got)
+					}
 				}
 			})
 		})
@@ -40,16 +43,23 @@ func TestDoubtSeeds(t *testing.T) {
 
 // habit is how a session appends. None repeats a request.
 type habit struct {
-	depth int  // how many requests it sends before it waits
-	mixed bool // some of its rows equal those of other sessions, and some are skipped
+	depth    int  // how many requests it sends before it waits
+	mixed    bool // some of its rows equal those of other sessions, and some are skipped
+	numbered bool // it draws its payloads from the counter
 }
 
-var habits = []habit{{1, false}, {4, false}, {1, true}, {4, true}}
+var habits = []habit{
+	{depth: 1}, {depth: 4}, {depth: 1, mixed: true}, {depth: 4, mixed: true}, {depth: 1, numbered: true}, {depth: 4, numbered: true},
+}
+
+// firstNumber is above the payloads that all sessions use.
+const firstNumber = 100
 
 type shipper struct {
 	habit
-	node int
-	sent []*shipment
+	node  int
+	sent  []*shipment
+	drawn []sequencer.Request // for its next burst, if it is numbered
 }
 
 // shipment is a request with its outcome.
@@ -71,8 +81,17 @@ func (s *sharing) shipDuringFailovers(seed uint64) (shippers []*shipper) {
 			shippers = append(shippers, &shipper{habit: h, node: node})
 		}
 	}
+	s.setNext(firstNumber)
 	for range 3 {
 		s.elapse(roundTrip)
+		for _, sh := range shippers {
+			if sh.numbered && seed%2 == 0 { // so that sessions draw equal numbers
+				s.setNext(firstNumber)
+			}
+			for sh.numbered && len(sh.drawn) < burstRounds*sh.depth {
+				sh.drawn = append(sh.drawn, s.numbered(sh.node, 1+r.IntN(2)))
+			}
+		}
 		for node := range s.nodes {
 			s.append(node, s.rows(sequencer.SkipKnown, sharedRow(s.desc.Schema, skippedRow, 0))) // opens its pipe
 		}
@@ -88,10 +107,12 @@ func (s *sharing) shipDuringFailovers(seed uint64) (shippers []*shipper) {
 	return shippers
 }
 
+const burstRounds = 3
+
 // burst sends a few requests, whose payloads are numbered from base on.
 func (sh *shipper) burst(s *sharing, r *rand.Rand, base int) {
 	session := s.nodes[sh.node].process.shared().NewSession()
-	for range 3 {
+	for range burstRounds {
 		var answered sync.WaitGroup
 		for range sh.depth {
 			s.elapse(between(r, 1, 3*time.Millisecond))
@@ -110,6 +131,13 @@ func (sh *shipper) burst(s *sharing, r *rand.Rand, base int) {
 
 func (sh *shipper) draw(s *sharing, r *rand.Rand, number int) (*shipment, sequencer.Request) {
 	m, req := new(shipment), sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: time.Minute}
+	if sh.numbered {
+		req, sh.drawn = sh.drawn[0], sh.drawn[1:]
+		for _, data := range req.Rows {
+			m.rows = append(m.rows, parsePayload(data))
+		}
+		return m, req
+	}
 	for nth := range 1 + r.IntN(2) {
 		p, mode := payload{statement: number, nth: nth}, sequencer.Fail
 		if sh.mixed {
@@ -179,7 +207,7 @@ func checkShipments(shippers []*shipper, log []payload) error {
 				switch id := m.result.First + replication.EntryID(i); {
 				case engine.KindOf(m.result.Err) == engine.KindUnknown:
 					possible[p]++
-					if p != commonRow {
+					if p != commonRow && !sh.numbered {
 						m.at = replication.EntryID(slices.Index(log, p) + 1)
 					}
 				case m.result.Err != nil:

@@ -226,6 +226,9 @@ func (c *sequenceCheck) answers() error {
 		if err := a.consistent(); err != nil {
 			return fmt.Errorf("%v:\n%v", err, a)
 		}
+		if a.result.Err == nil && a.result.First != 0 && a.repeats == nil && !c.ownsEntries(a) {
+			return fmt.Errorf("its answer %+v does not describe its own entries:\n%v", a.result, a)
+		}
 		d, _ := c.world.latest.StreamByID(a.desc.ID)
 		if a.early && d.Config.Number == 1 && !c.recovered(a) && !c.trimmed(a) {
 			return fmt.Errorf("it was told of a version that no majority had yet:\n%v", a)
@@ -245,6 +248,19 @@ func (c *sequenceCheck) answers() error {
 		}
 	}
 	return nil
+}
+
+// ownsEntries reports whether each entry that a was told of has a payload of a, and the term and time of the answer.
+func (c *sequenceCheck) ownsEntries(a *sharedAppend) bool {
+	isOwn := func(e *record) bool {
+		return parsePayload(e.Data).statement == a.number && e.Term == a.result.Term && e.AppendedAt == a.result.AppendedAt.UnixMicro()
+	}
+	for id := a.result.First; id <= a.result.Last; id++ {
+		if !slices.ContainsFunc(c.world.ledger.lineageLocked(a.desc.ID).at[id], isOwn) {
+			return false
+		}
+	}
+	return true
 }
 
 // unsafe reports whether the answer to a, which has appended nothing, rests on a version that no majority of the stream's

@@ -222,6 +222,9 @@ func (c *client) nextAppend(d state.Desc) *sharedAppend {
 		a.request.OnConflict = slices.Repeat([]sequencer.OnConflict{sequencer.SkipSame}, len(a.request.Rows))
 		a.request.Given = slices.Repeat([]row.Set{givenFields}, len(a.request.Rows))
 	}
+	if versionOf(a.request.Rows[0]) == 0 && a.number%3 != 0 { // its payloads name it, and no append repeats them
+		a.request.Witness.Value = sequencer.RandomUUID
+	}
 	w.appends.add(a)
 	return a
 }

@@ -1,0 +1,65 @@
+package state
+
+import (
+	"cmp"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// A number is reserved before its row is made. So a counter that is read after an entry was committed is beyond the
+// number that was drawn for that entry: it is sure up to there.
+//
+//	entries   1 ………………………… Sure │ …………………… end
+//	          the counter is trusted │ the first draw after a disaster reads these, and continues above every number
+//
+// A backup reads the counter after all its entries. The catalog learns of entries when they are archived, so a disaster
+// makes no counter read the archive.
+
+// SavedCounter is a counter outside of its catalog. The names of its fields are part of the formats of backups and of the
+// archive. Before Version12 it has at most Counted.
+type SavedCounter struct {
+	Counted     int64               `json:",omitempty"` // Counted.Last
+	CounterSure replication.EntryID `json:",omitempty"` // as in Counted
+	// CounterSetBack says that the counter had been further, so it does not fit an earlier state of the table.
+	CounterSetBack bool `json:",omitempty"`
+}
+
+// SaveCounter returns the counter of d. committed is an entry that was committed before s was read, or 0.
+func (s *Snapshot) SaveCounter(d *Desc, committed replication.EntryID) SavedCounter {
+	if _, counts := d.Schema.CounterIndex(); !counts || s.cluster < Version12 {
+		return SavedCounter{}
+	}
+	n := d.Counted
+	if n.Doubted == 0 {
+		n.Sure = max(n.Sure, d.Extent().Last.ID, committed)
+	}
+	return SavedCounter{Counted: n.Last, CounterSure: n.Sure, CounterSetBack: n.Spent > n.Last}
+}
+
+// recoverCounter ends the block of a table that resumes as d. The next block begins above all that the catalog and the
+// archive's record know, and above the numbers of the entries that neither is sure of.
+func (f *Fold) recoverCounter(old, d *Desc, c *StreamResumed) {
+	if _, counts := d.Schema.CounterIndex(); !counts {
+		return
+	}
+	known, recorded := f.now.SaveCounter(old, 0), cmp.Or(c.Recorded, new(Recorded)).Counter
+	n := cmp.Or(d.Counted, d.Schema.uncounted()) // the catalog may have lost the table
+	n.Last, n.Doubted = max(n.Last, recorded.Counted), f.now.version
+	n.Sure = min(max(known.CounterSure, recorded.CounterSure), c.Kept) // later ids may be issued again
+	d.Counted = f.now.interrupted(n)
+}
+
+// restoredCounter returns the counter of a stream that is being restored.
+func (s *Snapshot) restoredCounter(c *StreamRestored) Counted {
+	n, inherited := c.Stream.Schema.uncounted(), c.Inheritance
+	if _, counts := c.Stream.Schema.CounterIndex(); !counts {
+		return n
+	}
+	n.Sure = inherited.CounterSure
+	if inherited.CounterTrusted && s.cluster >= Version12 {
+		n.Last = cmp.Or(inherited.Counted, n.Last)
+	} else {
+		n.Last, n.Doubted = max(inherited.Counted, n.Last), s.version
+	}
+	return s.interrupted(n)
+}

@@ -1,0 +1,154 @@
+package pgfront
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/replication"
+)
+
+// A driver's executemany sends hundreds of INSERTs without waiting for their results, and a draw is a round trip. So an
+// INSERT looks at the input that has arrived, and also draws for the INSERTs into the same table that directly follow it:
+//
+//	input   Bind Execute   Bind Execute   Bind Execute   Sync │ Bind Execute …
+//	        draws 7 to 9   takes 8        takes 9             │ has not arrived yet, and draws for itself
+//
+// No client can tell the difference, because the draw happens after each of these statements was sent, and before it is
+// answered. That is not true of later input, which therefore never gets numbers that an error has left over.
+
+// drawnAhead are the numbers that a session has drawn and not used yet.
+type drawnAhead struct {
+	table  replication.StreamID
+	before int64 // the number before the next one
+	count  int
+	until  int64 // the wire.Reader.Offset after the last message that may use them
+}
+
+// lookahead counts the numbers that the statements behind a running INSERT are going to need. It plans nothing, so it
+// can be wrong about a statement that is going to fail, which only leaves a gap.
+type lookahead struct {
+	plan  *insertPlan
+	count int
+	until int64 // as in drawnAhead
+
+	parsed map[string]sql.Statement // by the Parse messages so far
+	bound  sql.Statement            // to the unnamed portal
+
+	last      sql.Statement // the last one that was counted
+	lastCount int
+}
+
+// lookAhead returns the lookahead of an INSERT of VALUES that is about to draw.
+func lookAhead(p *insertPlan) lookahead {
+	s := p.session
+	l := lookahead{plan: p, until: s.reader.Offset()}
+	switch {
+	case s.batch.several:
+		for _, stmt := range s.batch.following {
+			if !l.addStatement(stmt) {
+				break
+			}
+		}
+	case s.tx.latest == p.stmt && isPipelined(p): // during other statements, the session's watch uses the reader
+		l.addInput()
+	}
+	if l.count > 0 && mayMoveCounter(p.stmt) {
+		l.count = 0
+	}
+	return l
+}
+
+// addInput counts the messages that have arrived.
+func (l *lookahead) addInput() {
+	s := l.plan.session
+	for s.conn.HasInput() { // with TLS, the reader gets one record at a time
+		if s.reader.Fill() != nil {
+			break // its buffer is full, or the next read gets the connection's error again
+		}
+	}
+	const lengthBytes = 4
+	for rest := wire.NewBody(s.reader.Rest()); ; {
+		kind, length := rest.Byte(), int(rest.Int32())
+		body := rest.Bytes(length - lengthBytes)
+		if rest.Broken() || !l.addMessage(kind, wire.NewBody(body)) {
+			return
+		}
+		l.until += int64(1 + length)
+	}
+}
+
+// addMessage returns false if the series of INSERTs ends before a message.
+func (l *lookahead) addMessage(kind byte, body wire.Body) bool {
+	switch name := body.CString(); kind {
+	case 'S', 'H', 'D':
+		return true
+	case 'P':
+		stmt, err := l.plan.session.server.cache.ParseOne(string(body.CString()))
+		if l.parsed == nil {
+			l.parsed = make(map[string]sql.Statement)
+		}
+		l.parsed[string(name)] = stmt
+		return err == nil
+	case 'B':
+		l.bound = l.prepared(string(body.CString()))
+		return len(name) == 0
+	case 'E':
+		return len(name) == 0 && l.addStatement(l.bound)
+	}
+	return false
+}
+
+// prepared returns the statement that a name is going to mean, or nil.
+func (l *lookahead) prepared(name string) sql.Statement {
+	if stmt, ok := l.parsed[name]; ok {
+		return stmt
+	}
+	if kept, ok := l.plan.session.statements[name]; ok {
+		return kept.stmt
+	}
+	return nil
+}
+
+// addStatement returns false if the series of INSERTs ends before a statement, which may be nil.
+func (l *lookahead) addStatement(stmt sql.Statement) bool {
+	if execute, ok := stmt.(*sql.Execute); ok && !mayMoveCounter(execute) {
+		stmt = l.prepared(execute.Name)
+	}
+	insert, ok := stmt.(*sql.Insert)
+	if !ok || insert.Stream.Name != l.plan.stmt.Stream.Name || insert.Query != nil {
+		return false
+	}
+	if stmt != l.last {
+		if mayMoveCounter(stmt) {
+			return false
+		}
+		l.last, l.lastCount = stmt, l.numberedRows(insert)
+	}
+	l.count += l.lastCount
+	return true
+}
+
+// numberedRows is insertPlan.numberedRows for a statement that has no plan yet.
+func (l *lookahead) numberedRows(insert *sql.Insert) (count int) {
+	g := l.plan.given
+	i := g.counter // among the values of a row
+	if len(insert.Columns) > 0 {
+		i = slices.IndexFunc(insert.Columns, func(c sql.Column) bool { return g.layout.Index(c.Name) == g.counter })
+	} else if 0 <= g.version && g.version < g.counter {
+		i--
+	}
+	for _, row := range insert.Rows {
+		if i < 0 || i >= len(row) || row[i].Kind == sql.ValueDefault {
+			count++
+		}
+	}
+	return count
+}
+
+// mayMoveCounter reports whether a statement mentions a function that would get between the numbers of a common draw.
+func mayMoveCounter(stmt sql.Statement) bool {
+	text := strings.ToLower(stmt.Text())
+	return strings.Contains(text, "nextval") || strings.Contains(text, "setval")
+}

@@ -1,0 +1,45 @@
+package sequencer
+
+import (
+	"maps"
+	"sync"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// position is how far an owner has got in its block. It exists only in memory. The owner must never outlast the rest:
+// whoever had only the owner would begin the block again.
+type position struct {
+	owner uint64              // as in state.Counted
+	block replication.EntryID // likewise; the one that last is in
+	last  int64               // the number before the next one
+	drawn int64               // how many the owner has handed out
+}
+
+// keptPositions pass a position from one claim of this node to its next, so that a quiet table needs no reservation for
+// each row. While the catalog shows the same owner, no other node has handed out a number. Any goroutine may call them.
+type keptPositions struct {
+	mu      sync.Mutex // guards what follows. A position belongs to the node's only sequencer of its table
+	byTable map[replication.StreamID]*position
+	swept   int // the size of byTable when dropped tables were last removed
+}
+
+// resume returns the position for a new claim of a table. That has newOwner, unless the node still owns the block.
+func (k *keptPositions) resume(catalog *state.Snapshot, table replication.StreamID, newOwner uint64) *position {
+	d, _ := catalog.StreamByID(table)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if p := k.byTable[table]; p != nil && p.owner == d.Counted.Owner {
+		return p
+	}
+	if k.byTable == nil {
+		k.byTable = make(map[replication.StreamID]*position)
+	}
+	if len(k.byTable) > 2*k.swept {
+		maps.DeleteFunc(k.byTable, func(id replication.StreamID, _ *position) bool { return !catalog.Has(id) })
+		k.swept = len(k.byTable)
+	}
+	k.byTable[table] = &position{owner: newOwner}
+	return k.byTable[table]
+}

@@ -130,6 +130,8 @@ func (r *resolver) Relation(schema, name string) (relation.Relation, bool) {
 		switch name {
 		case backupCatalogDesc.Name:
 			return relation.TableFunc(backupCatalogDesc, r.session.dumpCatalog), true
+		case backupCountersDesc.Name:
+			return relation.TableFunc(backupCountersDesc, r.session.view.counters.dump), true
 		case verifyNodeDesc.Name:
 			return relation.TableFunc(verifyNodeDesc, r.session.verifyNode), true
 		}

@@ -85,6 +85,10 @@ func (r *run) pass(ctx context.Context) (err error) {
 		return err
 	}
 	known := previous.byKey()
+	counters, err := r.cluster.counters(ctx)
+	if err != nil {
+		return err
+	}
 	if err := r.survey(ctx, known); err != nil {
 		return err
 	}
@@ -111,6 +115,9 @@ func (r *run) pass(ctx context.Context) (err error) {
 		})
 	}
 	if now.Streams, err = r.copyStreams(ctx, dump.Streams, known); err != nil {
+		return err
+	}
+	if err := r.addCounters(ctx, now.Streams, counters); err != nil {
 		return err
 	}
 	if err := r.addConsumers(ctx, now.Streams, positions, known); err != nil {

@@ -13,7 +13,7 @@
 // at both ends, so a listing is enough to follow them back from a record's last entry, and to notice a file that is
 // missing or cut off. docs/internals/backup-format.md has the details and the reasons.
 //
-// Start with record.go and folder.go. A run is backup.go, rollback.go and copy.go; its prune is expire.go, prune.go and
+// Start with record.go and folder.go. A run is backup.go, rollback.go, copy.go and counters.go; its prune is expire.go, prune.go and
 // shorten.go; a restore is plan.go and restore.go. Whatever reads many files announces them to package ahead.
 //
 // A cluster's archive is a second source for a restore (source.go): archive.go presents its objects as files, and

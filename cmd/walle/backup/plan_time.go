@@ -149,6 +149,7 @@ func (p *planner) findEntries(ctx context.Context, j *job) error {
 	case before == nil && after == nil:
 		return errUnread
 	}
+	j.setCounter(before, after)
 	first := cmp.Or(before, after)
 	j.Term, j.Base, j.Last, j.Trimmed = cmp.Or(after, before).Term, first.Base, first.Last, first.Trimmed
 	if before == nil && j.Base.ID > 0 {

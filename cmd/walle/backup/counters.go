@@ -1,0 +1,80 @@
+package backup
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// A run reads the counters of tables after their entries, so each is beyond all numbers that were drawn for those, and a
+// restore can trust it. Where that is in doubt, CounterSure stays below the last entry, and the first draw in the restored
+// table reads the rest (state.SavedCounter).
+
+// counter is a row of walle.backup_counters.
+type counter struct {
+	state.SavedCounter
+	interrupted uint64 // changes with each setval and recovery
+}
+
+// counters returns nil if the node is older than release 0.9.
+func (c *cluster) counters(ctx context.Context) (map[replication.StreamID]counter, error) {
+	rows, _ := c.Query(ctx, "SELECT stream_id, interrupted, counter FROM walle.backup_counters")
+	all := make(map[replication.StreamID]counter)
+	var id replication.StreamID
+	var interrupted uint64
+	var text []byte
+	_, err := pgx.ForEachRow(rows, []any{&id, &interrupted, &text}, func() error {
+		found := counter{interrupted: interrupted}
+		err := parseStrictly(text, &found.SavedCounter)
+		all[id] = found
+		return err
+	})
+	if hasCode(err, undefinedTable) {
+		return nil, nil
+	}
+	return all, err
+}
+
+// addCounters gives the tables their counters, once their entries are read. before has those from the start of the run.
+func (r *run) addCounters(ctx context.Context, streams []stream, before map[replication.StreamID]counter) error {
+	after, err := r.cluster.counters(ctx)
+	for i := range streams {
+		s := &streams[i]
+		now, exists := after[s.ID]
+		if !exists || s.Incomplete || now.interrupted != before[s.ID].interrupted { // the entries may be from before a setval
+			s.Counted = max(s.Counted, now.Counted)
+			continue
+		}
+		s.SavedCounter = now.SavedCounter
+		s.CounterSure = min(s.CounterSure, s.Last.ID)
+	}
+	return err
+}
+
+// setCounter gives a job the counter for entries from two records. Either may be nil.
+func (j *job) setCounter(before, after *stream) {
+	for _, s := range []*stream{before, after} {
+		if s != nil {
+			j.Counted, j.CounterSure, j.CounterSetBack = max(j.Counted, s.Counted), s.CounterSure, j.CounterSetBack || s.CounterSetBack
+		}
+	}
+	if _, ok := recoveryBetween(before, after); ok && before != nil { // the later counter may not know the earlier entries
+		j.CounterSure = 0
+	}
+}
+
+// inheritCounter passes the counter of a job on to its new table.
+func (r *restore) inheritCounter(ctx context.Context, j *job, to *state.Inheritance) {
+	to.Counted = j.Counted
+	isEarlier := r.from || r.cut // than the state in which the counter was saved
+	if _, counts := j.Schema.CounterIndex(); !counts || (isEarlier && j.CounterSetBack) {
+		return
+	}
+	// An older node would refuse these fields. Any other error does not matter here.
+	if _, err := r.cluster.Exec(ctx, "SELECT FROM walle.backup_counters LIMIT 0"); !hasCode(err, undefinedTable) {
+		to.CounterSure, to.CounterTrusted = min(j.CounterSure, j.Last.ID), j.Last.ID <= j.CounterSure
+	}
+}

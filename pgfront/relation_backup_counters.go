@@ -1,0 +1,43 @@
+package pgfront
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+// backupCountersDesc is walle.backup_counters, which serves walle backup like walle.backup_catalog. It has a row for each
+// counter, with its state.Counted.Interrupted, and its state.SavedCounter as JSON. That holds only for the entries that
+// were read before.
+var backupCountersDesc = &relation.Desc{
+	Schema: schemaWalle, Name: "backup_counters", Kind: relation.KindView,
+	Columns: []relation.Column{bigint("stream_id"), bigint("interrupted"), text("counter")}, EntryID: -1, AppendedAt: -1,
+}
+
+// dump lists walle.backup_counters.
+func (c *counters) dump(ctx context.Context) (rows [][]query.Value, err error) {
+	snapshot, err := c.session.server.freshCatalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.session.mustReadAll(snapshot, backupCountersDesc); err != nil {
+		return nil, err
+	}
+	for d := range snapshot.Logs() {
+		saved := snapshot.SaveCounter(&d, math.MaxInt64)
+		if saved == (state.SavedCounter{}) || d.IsRecovering() { // it is doubted only when the recovery ends
+			continue
+		}
+		counter, err := json.Marshal(saved)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, []query.Value{number(d.ID), number(d.Counted.Interrupted), datum.String(string(counter))})
+	}
+	return rows, nil
+}

@@ -163,6 +163,13 @@ func (e *Engine) WatchCommit(ctx context.Context, id replication.StreamID, confi
 
 // waitCommit is like WaitCommit, but also ends once needless returns true.
 func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, needless func() bool) (replication.EntryID, error) {
+	if e.acknowledged(id) > after {
+		// The entry is committed, but perhaps by a sequencer whose link to this node is broken. Other members know of it.
+		if b, err := e.waitReplica(ctx, id, config, after, lateAfter); err != nil || b.Commit > after {
+			return b.Commit, err
+		}
+		e.statuses(ctx, id, config, false, lateAfter)
+	}
 	// A replica that no writer reaches learns nothing, and perhaps only a new claim can find the
 	// commit. So a majority is asked too, at growing intervals.
 	delay := backoff.Delay{Min: freshFor, Max: maxAskInterval}
@@ -186,9 +193,13 @@ func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, confi
 	if b, ok := e.Tiers.Local(id); ok && b.Commit > after {
 		return b, nil
 	}
-	if p, hosted := e.node.Progress(id); hosted && p.Full() {
+	if p, hosted := e.node.Progress(id); hosted && (p.Full() || e.node.Stalled()) {
+		limit := maxBoundsWait
+		if !p.Full() { // a stalled disk may be back at any moment
+			limit = freshFor
+		}
 		asked := time.Now() // without other members, the answer comes at once
-		b, err := e.memberBounds(ctx, id, config, after, min(wait, maxBoundsWait))
+		b, err := e.memberBounds(ctx, id, config, after, min(wait, limit))
 		if err == nil && (b.Commit > after || time.Since(asked) >= min(wait, node.StallTime)) {
 			return b, nil
 		}

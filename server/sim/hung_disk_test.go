@@ -8,7 +8,9 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 func (s *scene) dropStream() {
@@ -186,6 +188,28 @@ func TestThirdCopyAfterOutage(t *testing.T) {
 		s.elapse(time.Second)
 		if tails := []replication.EntryID{s.tail(1, id), s.tail(2, id), s.tail(3, id)}; slices.Min(tails) != 4 {
 			s.Errorf("the replicas end at %v", tails)
+		}
+	})
+}
+
+// n3 writes the stream, and knows that its disk hangs. A join asks for the ends of its streams several times, so no
+// question may wait for that disk again.
+func TestReadsSkipHungDisk(t *testing.T) {
+	stageScene(t, calm(3, allNear), func(s *scene) {
+		s.createWritten(1, 2, 3)
+		writer := s.claim(3)
+		defer s.release(writer)
+		defer s.host(3).hangDisk()()
+		s.append(writer)
+		s.elapse(node.StallTime)
+		target := engine.Target{Stream: s.stream().ID, Config: s.stream().Config}
+		for i, level := range []engine.Consistency{engine.Recent, engine.Fresh, engine.Linearizable} {
+			s.append(writer)
+			began := time.Now()
+			end, err := writer.engine.Ends.Find(s.Context(), level, target)
+			if took := time.Since(began); err != nil || int(end.Commit) != 5+i || took >= node.StallTime/2 {
+				s.Errorf("at level %d, the stream ends at %d after %v: %v", level, end.Commit, took, err)
+			}
 		}
 	})
 }

@@ -39,11 +39,37 @@ func (c *Catalog) forward(ctx context.Context, to route, body []byte) error {
 	if to.relayed || !unreached(err) {
 		return err
 	}
-	_ = c.claimSystem(ctx, engine.NoWait) // it fails if the other node is still the writer
-	if c.writer.held() != nil {
-		return err
+	return c.claimOrRelay(ctx, to.node, body, err)
+}
+
+// claimHeadStart is enough for a claim that all members answer.
+const claimHeadStart = 100 * time.Millisecond
+
+// claimOrRelay is relay, unless this node becomes the writer. The claim goes on meanwhile: if only the link to the writer
+// is silent, it takes a second to fail, and the claims of concurrent changes take turns.
+func (c *Catalog) claimOrRelay(ctx context.Context, writer replication.NodeID, body []byte, failed error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	claimed := make(chan struct{})
+	go func() {
+		defer close(claimed)
+		_ = c.claimSystem(ctx, engine.NoWait) // it fails if the other node is still the writer
+		if c.writer.held() != nil {
+			cancel()
+		}
+	}()
+	select {
+	case <-claimed:
+	case <-time.After(c.cfg.Engine.Patience.ForWrite(claimHeadStart)):
 	}
-	return c.relay(ctx, to.node, body, err)
+	if ctx.Err() == nil {
+		failed = c.relay(ctx, writer, body, failed)
+	}
+	if failed == nil {
+		cancel()
+	}
+	<-claimed
+	return failed
 }
 
 // relay sends a change to the nodes that hold the system stream, because its writer cannot be reached from here. It

@@ -2,6 +2,7 @@ package sequencer
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -28,7 +29,7 @@ type detour struct{ from, to replication.NodeID }
 const linkProbeEvery = 5 * time.Second
 
 // firstHop returns the node to dial for a pipe to the holder of the claim: the holder itself, or another member. Each
-// miss moves on to the next candidate, since a node that counts as connected may still refuse new connections.
+// miss moves on to the next candidate, since a node that counts as responsive may still refuse new connections.
 func (r *route) firstHop(desc state.Desc, holder replication.NodeID) replication.NodeID {
 	cfg := &r.service.cfg
 	if holder == cfg.Self || cfg.Catalog.Snapshot().ClusterVersion() < state.Version9 {
@@ -41,11 +42,33 @@ func (r *route) firstHop(desc state.Desc, holder replication.NodeID) replication
 		}
 	}
 	cfg.Catalog.Snapshot().NearestFirst(cfg.Self, hops[1:])
-	hops = slices.DeleteFunc(hops, func(n replication.NodeID) bool { return !cfg.Peers.Connected(n) })
+	hops = slices.DeleteFunc(hops, func(n replication.NodeID) bool { return !cfg.Peers.Responsive(n) })
 	if len(hops) == 0 {
 		return holder
 	}
 	return hops[r.misses[holder]%len(hops)]
+}
+
+// needsDetour reports whether a pipe is silent because the link to its first hop is, while a majority of the members
+// can be reached. The transport would take several more seconds to close the pipe, and the requests would time out.
+func (p *pipe) needsDetour(hop replication.NodeID) bool {
+	cfg := &p.sender.service.cfg
+	silence, owes := p.silence()
+	if !owes || silence < cfg.Engine.Patience.For(p.lease) || cfg.Peers.Responsive(hop) {
+		return false
+	}
+	desc, _ := cfg.Catalog.Snapshot().StreamByID(p.sender.stream)
+	return desc.Config.Majority(func(n replication.NodeID) bool { return n == cfg.Self || cfg.Peers.Responsive(n) })
+}
+
+// abortForDetour is abort, but the next pipe leads to the same sequencer. Asking the members for it would take a second,
+// since a claim waits that long for the silent one.
+func (p *pipe) abortForDetour(hop replication.NodeID) {
+	s := p.sender.service
+	s.cfg.Engine.PassOver(hop)
+	why := refusal(engine.KindNoQuorum, fmt.Sprintf("The stream's sequencer cannot be reached: node %q is silent.", s.nameOf(hop)))
+	why.Node = p.node
+	p.finish(why, false)
 }
 
 // passOn connects a pipe of another node to its destination. It returns when either half breaks, or the service closes.
@@ -126,5 +149,5 @@ func (p *pipe) drainingLocked() bool {
 func (s *Service) responds(node replication.NodeID) bool {
 	ctx, cancel := context.WithTimeout(s.closing, quorumTimeout)
 	defer cancel()
-	return s.cfg.Peers.Connected(node) && s.cfg.Engine.Status.Responds(ctx, node)
+	return s.cfg.Peers.Responsive(node) && s.cfg.Engine.Status.Responds(ctx, node)
 }

@@ -106,7 +106,7 @@ func (r *route) next(desc state.Desc) attempt {
 	case held && r.why.Node != 0 && r.why.Node != r.last:
 		// When the lease is over, another member can claim the stream.
 		return attempt{r.why.Node, r.firstHop(desc, r.why.Node), max(r.why.Remaining, lease/4)}
-	case r.why.Kind == engine.KindNoQuorum && r.why.Node == r.last: // see endAfterFailure and leaveDetour
+	case r.why.Kind == engine.KindNoQuorum && r.why.Node == r.last: // see endAfterFailure, abortForDetour and leaveDetour
 		return attempt{r.last, r.firstHop(desc, r.last), lease}
 	case desc.Config.Has(cfg.Self) && r.last != cfg.Self:
 		return attempt{node: cfg.Self, hop: cfg.Self}
@@ -119,7 +119,7 @@ func (r *route) next(desc state.Desc) attempt {
 // has failed goes to the end of the line, so that a near one cannot keep the sender from a far one that works.
 func (r *route) candidate(desc state.Desc) replication.NodeID {
 	cfg := &r.service.cfg
-	isAway := func(n replication.NodeID) bool { return n != cfg.Self && !cfg.Peers.Connected(n) }
+	isAway := func(n replication.NodeID) bool { return n != cfg.Self && !cfg.Peers.Responsive(n) }
 	members := desc.Config.Nodes()
 	first := cfg.Random() % uint64(len(members)) // among equals
 	members = slices.Concat(members[first:], members[:first])
@@ -157,7 +157,7 @@ func (d *sender) serve(desc state.Desc, to attempt) *pipe {
 		if to.hop != to.node {
 			s.running.Go(p.leaveDetour)
 		}
-		d.watch(p)
+		d.watch(p, to.hop)
 	case <-p.ended:
 	case <-late:
 	case <-s.closing.Done():
@@ -173,7 +173,7 @@ const maxSilence = time.Minute
 // watch returns when a pipe has ended, or should be given up. A node that hangs or loses power closes no connection.
 //
 // A sequencer whose node answers gets one lease to notice that it is replaced. It then ends the pipe cleanly (S4).
-func (d *sender) watch(p *pipe) {
+func (d *sender) watch(p *pipe, hop replication.NodeID) {
 	for trusted := time.Now(); ; { // when the sequencer last did not seem lost
 		var again <-chan time.Time
 		switch silence, owes := p.silence(); {
@@ -187,6 +187,10 @@ func (d *sender) watch(p *pipe) {
 			if lost, answers := d.lost(p); !lost {
 				trusted = time.Now()
 			} else if !answers || min(silence, time.Since(trusted)) > p.lease {
+				return
+			}
+			if p.needsDetour(hop) {
+				p.abortForDetour(hop)
 				return
 			}
 		}

@@ -35,8 +35,8 @@ type Config struct {
 // Peers opens pipes to other nodes, where they are passed to Service.Serve.
 type Peers interface {
 	Pipe(ctx context.Context, to replication.NodeID) (grpcnet.Pipe, error)
-	// Connected reports whether a node has been heard from in the last seconds.
-	Connected(replication.NodeID) bool
+	// Responsive reports whether a node has answered in the last two seconds.
+	Responsive(replication.NodeID) bool
 }
 
 // Service runs the senders and sequencers of one node. Both exist only while their stream is in use. Any goroutine

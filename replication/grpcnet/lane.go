@@ -52,6 +52,7 @@ type link struct {
 	stop     context.CancelCauseFunc // ends run
 	heard    atomic.Int64            // when the newest frame came, as Net.now
 	answered atomic.Int64            // when the newest ping that was answered was sent, as Net.now
+	ponged   atomic.Int64            // when that answer came, as Net.now
 	working  atomic.Int32            // how many of run, write and read have not ended
 	gone     chan struct{}           // closed when all of them have ended
 }
@@ -90,6 +91,7 @@ func (l *lane) run(ctx context.Context, s stream, md metadata.MD, ready func() e
 		return k, err
 	}
 	k.heard.Store(int64(l.net.now()))
+	k.ponged.Store(int64(l.net.now())) // the handshake was a round trip too
 	l.change(true, nil)
 	k.working.Add(2)
 	l.net.running.Go(k.write)
@@ -198,6 +200,7 @@ func (k *link) answer(list []replication.Envelope, begun joiner) ([]replication.
 			l.queue.put(&replication.Envelope{Msg: pong(m)})
 		case pong:
 			k.answered.Store(int64(m.SentAt))
+			k.ponged.Store(int64(l.net.now()))
 			roundTrip := l.net.now().Sub(m.SentAt)
 			l.rtt.Store(int64(roundTrip))
 			if l == l.peer.live {

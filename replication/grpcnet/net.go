@@ -286,6 +286,17 @@ func (n *Net) Connected(id replication.NodeID) bool {
 	return up
 }
 
+// Responsive is like Connected, but turns false as soon as no answer to a ping has arrived for the time of two pings. It
+// also notices a link that is silent in one direction. On a slow link the answers are late, but they keep arriving.
+func (n *Net) Responsive(id replication.NodeID) bool {
+	p := n.peer(id)
+	if p == nil {
+		return false
+	}
+	k := p.live.current()
+	return k != nil && n.now().Sub(replication.Time(k.ponged.Load())) < 2*n.cfg.Ping
+}
+
 // Changed returns a channel that is closed when a lane comes up or goes down, or a peer announces
 // a new address. To miss no change, take it before Peers.
 func (n *Net) Changed() <-chan struct{} {

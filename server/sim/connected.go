@@ -9,19 +9,25 @@ import (
 // silentFor is how long a node may be silent before others count it as disconnected.
 const silentFor = 5 * time.Second
 
+// unresponsiveAfter is the same for grpcnet.Net.Responsive.
+const unresponsiveAfter = 2 * time.Second
+
 // reaches reports whether a node is connected to this one, as catalog.Config.Alive. The end of a
 // process is noticed at once, a blocked link only after a while.
-func (p *process) reaches(id replication.NodeID) bool {
+func (p *process) reaches(id replication.NodeID) bool { return p.hasHeard(id, silentFor) }
+
+// hasHeard reports whether a node runs, and its link to this one has worked within some time.
+func (p *process) hasHeard(id replication.NodeID, within time.Duration) bool {
 	to, net := p.host.world.hostOf(id), p.host.world.net
-	return to == p.host || to.running() != nil && !net.silent(p.host.index, to.index) && !net.silent(to.index, p.host.index)
+	return to == p.host || to.running() != nil && !net.silent(p.host.index, to.index, within) && !net.silent(to.index, p.host.index, within)
 }
 
-// silent reports whether a link has been blocked for long.
-func (n *network) silent(from, to int) bool {
+// silent reports whether a link has been blocked for d or longer.
+func (n *network) silent(from, to int, d time.Duration) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	l := &n.links[from][to]
-	return l.cuts > 0 && time.Since(l.cut) >= silentFor
+	return l.cuts > 0 && time.Since(l.cut) >= d
 }
 
 // Changed returns a channel that is closed when a process starts or ends, or a silent link is back.

@@ -46,8 +46,8 @@ func (p *process) Pipe(ctx context.Context, to replication.NodeID) (grpcnet.Pipe
 	return here, nil
 }
 
-// Connected implements sequencer.Peers.
-func (p *process) Connected(id replication.NodeID) bool { return p.reaches(id) }
+// Responsive implements sequencer.Peers.
+func (p *process) Responsive(id replication.NodeID) bool { return p.hasHeard(id, unresponsiveAfter) }
 
 // Send now and then breaks the pipe at this end, while the message is still on its way, and late.
 func (e *pipeEnd) Send(message []byte) error {

@@ -67,6 +67,8 @@ type Config struct {
 	// Alive reports whether a node is this one or connected to it, for
 	// walle.nodes. Nil: all are.
 	Alive func(replication.NodeID) bool
+	// IsCutOff reports whether this node reaches no majority at all: see package cutoff. Nil: never.
+	IsCutOff func() bool
 
 	Peers catalog.Peers // calls other nodes about their sessions
 
@@ -131,6 +133,9 @@ func (c *Config) complete() error {
 	}
 	if c.Alive == nil {
 		c.Alive = func(replication.NodeID) bool { return true }
+	}
+	if c.IsCutOff == nil {
+		c.IsCutOff = func() bool { return false }
 	}
 	if c.Metrics == nil {
 		c.Metrics = metrics.New()

@@ -20,7 +20,8 @@ import (
 type settingsOwner struct{ *session }
 
 func (s settingsOwner) Actor() (*rights.Actor, error) { return s.access.Actor() }
-func (s settingsOwner) IsStandby() bool               { return s.server.isDrained() }
+func (s settingsOwner) IsCutOff() bool                { return s.server.cfg.IsCutOff() }
+func (s settingsOwner) IsDrained() bool               { return s.server.isDrained() }
 func (s settingsOwner) HasAppended() bool             { return !s.tx.group.empty() }
 func (s settingsOwner) Keep(bytes int64) error        { return s.settingsKept.Keep(s.account, bytes) }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/monitor/cutoff"
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 	"github.com/walle-log/walle/replication"
@@ -47,6 +48,7 @@ func (s *server) serveSQL(context.Context) error {
 		return err
 	}
 	host, _, _ := net.SplitHostPort(s.sqlAddr())
+	detector := &cutoff.Detector{Self: s.self.ID, Catalog: s.catalog.Snapshot, Links: s.net.Peers}
 	front, err := pgfront.New(pgfront.Config{
 		Catalog: s.catalog, Remote: s.jobs.Remote, Engine: s.engine, Keys: s.keys, Sequencer: s.sequencer, Peers: s.net,
 		Archive: s.archive, Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
@@ -56,7 +58,7 @@ func (s *server) serveSQL(context.Context) error {
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: s.memory.Queries, Alive: s.reaches, Temp: temp,
 		Metrics: s.meters, FoundsAlone: s.wouldFoundAlone(), CacheBytes: s.memory.Statements, MessageMemory: s.memory.Messages,
 		NoteSockets: budget.NoteSockets, Processors: budget.Processors(), HeapPadding: budget.Padding(),
-		Loopback: isLoopback(host),
+		Loopback: isLoopback(host), IsCutOff: detector.IsCutOff,
 	})
 	if err != nil {
 		return err

@@ -71,7 +71,7 @@ variables. The defaults are those of "walle demo" and "walle start".`,
 				}
 				args = append(args, "-c", source.Argument)
 			}
-			return runPsql(cluster, args)
+			return runPsql(cmd.Context(), cluster, args)
 		},
 	}
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
@@ -140,13 +140,13 @@ func runStatements(cmd *cobra.Command, cluster client.Flags, sources []query.Sou
 }
 
 // runPsql replaces this process with psql. It returns only if that fails.
-func runPsql(cluster client.Flags, options []string) error {
+func runPsql(ctx context.Context, cluster client.Flags, options []string) error {
 	path, err := exec.LookPath("psql")
 	if err != nil {
 		return errors.New("psql is not installed. It comes with the package postgresql-client (Debian, Ubuntu), " +
 			"postgresql (Fedora, Arch) or libpq (Homebrew); walle sql -c works without it")
 	}
-	args, env, err := cluster.Psql()
+	args, env, err := cluster.Psql(ctx)
 	if err != nil {
 		return &exit.Error{Code: exitNoConnection, Err: err}
 	}

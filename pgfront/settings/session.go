@@ -37,6 +37,8 @@ type Session struct {
 	isolates bool  // enforce_isolation
 	frees    bool  // FreesSpace
 	ships    bool  // NeverRetries
+
+	beganCutOff bool // the node has been cut off since the login: see standby.go
 }
 
 // Owner is the session, as far as its settings need it.
@@ -54,8 +56,9 @@ type Owner interface {
 	RoleSet(name string)
 	// Actor is the role in whose name the session acts.
 	Actor() (*rights.Actor, error)
-	// IsStandby reports whether the node takes no writers. Drivers then skip it, as they do a standby of PostgreSQL.
-	IsStandby() bool
+	// IsDrained and IsCutOff report why the node poses as a standby, if it does.
+	IsDrained() bool
+	IsCutOff() bool
 	// MeasureStep returns how long a sync and a round trip take. It may wait for a sync.
 	MeasureStep() time.Duration
 	// HasAppended reports whether the transaction has buffered rows.
@@ -94,7 +97,11 @@ func (s *Session) SetSuperuser(is bool) { s.values.start["is_superuser"] = OnOff
 // ReportAll tells the client the parameters that PostgreSQL reports when a session begins.
 func (s *Session) ReportAll() {
 	for _, d := range s.table.reported {
-		s.owner.ReportSetting(d.name, s.show(d))
+		if d.name == inHotStandby {
+			s.reportStandby()
+		} else {
+			s.owner.ReportSetting(d.name, s.show(d))
+		}
 	}
 }
 
@@ -158,11 +165,11 @@ func (s *Session) show(d *definition) string {
 	case "transaction_isolation":
 		return string(s.current().isolation)
 	case "transaction_read_only":
-		return OnOff(s.ReadOnly() || s.owner.IsStandby())
+		return OnOff(s.ReadOnly() || s.isStandby())
 	case stepSetting:
 		return fmt.Sprint(s.owner.MeasureStep().Milliseconds())
-	case "in_hot_standby":
-		return OnOff(s.owner.IsStandby())
+	case inHotStandby:
+		return OnOff(s.isStandby())
 	case "transaction_deferrable":
 		if value, source := s.values.get(d); source != "default" {
 			return value

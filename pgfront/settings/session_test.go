@@ -14,7 +14,8 @@ type reports struct{ told []string }
 
 func (r *reports) SettingsChanged()                {}
 func (r *reports) MeasureStep() time.Duration      { return 0 }
-func (r *reports) IsStandby() bool                 { return false }
+func (r *reports) IsCutOff() bool                  { return false }
+func (r *reports) IsDrained() bool                 { return false }
 func (r *reports) CheckRole(string) error          { return nil }
 func (r *reports) CheckAuthorization(string) error { return nil }
 func (r *reports) Actor() (*rights.Actor, error)   { return nil, errors.New("no role") }

@@ -115,6 +115,9 @@ func (s *Session) EndTransaction(rollback bool) {
 		v.local = nil
 		s.change(v)
 	}
+	if s.beganCutOff {
+		s.reportStandby()
+	}
 }
 
 // Chain ends a transaction block, and begins another one with the same modes.

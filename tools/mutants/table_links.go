@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 // linkMutants make the layers above the protocol give up on bulk data that is still moving.
 func linkMutants() []mutant {
 	list := []mutant{
@@ -22,5 +24,5 @@ func linkMutants() []mutant {
 		list[i].name, list[i].rests = "slow link: "+list[i].name, "timeouts measure progress"
 		list[i].test = test{"server/sim", "^TestSlowLink"}
 	}
-	return list
+	return slices.Concat(list, silenceMutants(), cutOffMutants())
 }

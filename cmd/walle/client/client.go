@@ -31,7 +31,11 @@ const (
 // Connect connects to the first host of cfg that answers. cfg is from Flags.Config, which gives each host its own
 // timeout: one deadline for all would be used up by the first host that hangs.
 func Connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
-	return pgx.ConnectConfig(ctx, cfg)
+	conn, err := pgx.ConnectConfig(ctx, cfg)
+	if hasSkippedStandby(err) {
+		return pgx.ConnectConfig(ctx, acceptingCutOff(cfg))
+	}
+	return conn, err
 }
 
 // ForWriter returns a copy of cfg that skips the hosts which are drained.

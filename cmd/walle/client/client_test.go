@@ -139,7 +139,7 @@ func TestCertificates(t *testing.T) {
 func TestPsql(t *testing.T) {
 	withoutVariables(t)
 	t.Setenv("PGPORT", "1")
-	args, env, err := Flags{DSN: "postgres://ann:secret@h/d?sslpassword=phrase"}.Psql()
+	args, env, err := Flags{DSN: "postgres://ann:secret@h/d?sslpassword=phrase"}.Psql(t.Context())
 	if got := strings.Join(args, " "); err != nil || got != "--dbname dbname='d' host='h' user='ann'" {
 		t.Fatalf("arguments %s, %v", got, err)
 	}

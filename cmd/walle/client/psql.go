@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"os"
 	"strconv"
@@ -40,7 +41,7 @@ func (f Flags) PsqlConfig(notice, warning func(string)) (*pgx.ConnConfig, error)
 
 // Psql returns the arguments and the additional environment variables with which psql connects as the flags say.
 // The arguments contain no password, since every user of the machine can read them.
-func (f Flags) Psql() (args []string, env map[string]string, err error) {
+func (f Flags) Psql(ctx context.Context) (args []string, env map[string]string, err error) {
 	given, secure, err := f.parse()
 	if err != nil {
 		return nil, nil, err
@@ -62,6 +63,10 @@ func (f Flags) Psql() (args []string, env map[string]string, err error) {
 			return nil, nil, err
 		}
 		env["PGSERVICE"] = "walle"
+	}
+	if f.findsOnlyCutOff(ctx) {
+		delete(given, "target_session_attrs")
+		env["PGTARGETSESSIONATTRS"] = "any"
 	}
 	delete(given, "password")
 	delete(given, "sslpassword")

@@ -47,6 +47,12 @@ func currentSchema(c *Call) (Value, error) {
 	return datum.String(path[0]), nil
 }
 
+// isStandby reports whether the node poses as a standby, because it is drained or cut off.
+func isStandby(s pgcatalog.Session) bool {
+	value, err := s.Setting("in_hot_standby")
+	return err == nil && value == "on"
+}
+
 // currentSetting is current_setting(name [, missing_ok]).
 func currentSetting(c *Call, v []Value) (Value, error) {
 	if c.Catalog.Session == nil {
@@ -181,13 +187,16 @@ func sessionFunctions() map[string]any {
 		"pg_stat_statements_reset": FnN(resetStatements),
 		"pg_stat_reset":            Fn0(func(c *Call) (Value, error) { return datum.String(""), c.Catalog.ResetStatistics() }),
 		"pg_blocking_pids":         Fn1(func(*Call, Value) (Value, error) { return datum.ArrayValue(datum.NewArray(datum.Int4OID, nil)), nil }),
-		"pg_is_in_recovery":        constantValue(datum.Bool(false)),
+		"pg_is_in_recovery":        ofSession(func(s pgcatalog.Session) Value { return datum.Bool(isStandby(s)) }),
 		"pg_last_wal_receive_lsn":  constantValue(Value{}), "pg_last_wal_replay_lsn": constantValue(Value{}),
 		"pg_last_xact_replay_timestamp": constantValue(Value{}),
 		// A transaction is numbered by the microsecond in which it began.
 		"pg_current_xact_id":             ofSession(func(s pgcatalog.Session) Value { return datum.Int(s.TransactionTime().UnixMicro()) }),
 		"pg_current_xact_id_if_assigned": constantValue(Value{}),
-		"pg_is_wal_replay_paused": Fn0(func(*Call) (Value, error) {
+		"pg_is_wal_replay_paused": Fn0(func(c *Call) (Value, error) {
+			if s := c.Catalog.Session; s != nil && isStandby(s) {
+				return datum.Bool(false), nil
+			}
 			return Value{}, pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "recovery is not in progress").WithHint("Recovery control functions can only be executed during recovery.")
 		}),
 		"inet_client_addr": constantValue(Value{}), "inet_client_port": constantValue(Value{}),

@@ -3,12 +3,9 @@ package sql
 import (
 	"cmp"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
@@ -112,39 +109,4 @@ func dropIndex(src Source, n *pg_query.DropStmt) (Statement, *pgerror.Error) {
 		s.Indexes = append(s.Indexes, Name{Database: parts[0], Schema: parts[1], Name: parts[2], Location: -1})
 	}
 	return s, nil
-}
-
-// CutAtColumns prints an expression without parameters in a normal form, and in parentheses unless it is a column or a
-// call. It returns the names of its columns, and the texts before, between and after them.
-func CutAtColumns(e *pg_query.Node) (texts, columns []string, err error) {
-	var names []string
-	e = proto.CloneOf(e)
-	for n := range nodesOf[*pg_query.Node](e) {
-		if call := n.GetFuncCall(); call != nil { // the printer omits the parentheses around a form such as AT TIME ZONE
-			call.Funcformat = pg_query.CoercionForm_COERCE_EXPLICIT_CALL
-		}
-		if fields := n.GetColumnRef().GetFields(); fields != nil {
-			names = append(names, fields[len(fields)-1].GetString_().GetSval())
-			n.Node = pg_query.MakeParamRefNode(int32(len(names)), -1).Node
-		}
-	}
-	selection := &pg_query.SelectStmt{TargetList: []*pg_query.Node{pg_query.MakeResTargetNodeWithVal(e, -1)},
-		Op: pg_query.SetOperation_SETOP_NONE, LimitOption: pg_query.LimitOption_LIMIT_OPTION_DEFAULT}
-	stmt := &pg_query.Node{Node: &pg_query.Node_SelectStmt{SelectStmt: selection}}
-	text, err := pg_query.Deparse(&pg_query.ParseResult{Stmts: []*pg_query.RawStmt{{Stmt: stmt}}})
-	if err != nil {
-		return nil, nil, err
-	}
-	text = strings.TrimPrefix(text, "SELECT ")
-	if e.GetParamRef() == nil && e.GetFuncCall() == nil {
-		text = "(" + text + ")"
-	}
-	p, at := pieceOf(text), 0
-	for _, t := range p.tokens {
-		if t.kind == tokenParam {
-			number, _ := strconv.Atoi(p.text(t)[1:]) // it was printed above
-			texts, columns, at = append(texts, text[at:t.start]), append(columns, names[number-1]), int(t.end)
-		}
-	}
-	return append(texts, text[at:]), columns, nil
 }

@@ -1,0 +1,113 @@
+package sql
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+	"google.golang.org/protobuf/proto"
+)
+
+// CutAtColumns prints an expression without parameters in a normal form, and in parentheses unless it is a column or a
+// call. It returns the names of its columns, and the texts before, between and after them.
+func CutAtColumns(e *pg_query.Node) (texts, columns []string, err error) {
+	var names []string
+	e = proto.CloneOf(e)
+	for n := range nodesOf[*pg_query.Node](e) {
+		if call := n.GetFuncCall(); call != nil { // the printer omits the parentheses around a form such as AT TIME ZONE
+			call.Funcformat = pg_query.CoercionForm_COERCE_EXPLICIT_CALL
+		}
+		if fields := n.GetColumnRef().GetFields(); fields != nil {
+			names = append(names, fields[len(fields)-1].GetString_().GetSval())
+			n.Node = pg_query.MakeParamRefNode(int32(len(names)), -1).Node
+		}
+	}
+	text, err := printFaithfully(e)
+	if err != nil {
+		return nil, nil, err
+	}
+	if e.GetParamRef() == nil && e.GetFuncCall() == nil {
+		text = "(" + text + ")"
+	}
+	p, at := pieceOf(text), 0
+	for _, t := range p.tokens {
+		if t.kind == tokenParam {
+			number, _ := strconv.Atoi(p.text(t)[1:]) // it was printed above
+			texts, columns, at = append(texts, text[at:t.start]), append(columns, names[number-1]), int(t.end)
+		}
+	}
+	return append(texts, text[at:]), columns, nil
+}
+
+// printFaithfully returns a text whose operators have the operands that they have in e. The library's printer leaves out
+// parentheses that are needed, as in (a IS NULL)::int + 1. Its text is kept wherever it is right, because catalogs have
+// stored it, and CREATE OR ALTER recognizes a check, a default or an index by its text.
+func printFaithfully(e *pg_query.Node) (string, error) {
+	plain, err := printPlain(e)
+	if err != nil {
+		return "", err
+	}
+	enclosed, err := printEnclosed(e)
+	if err != nil {
+		return "", err
+	}
+	if meant := structureOf(enclosed); meant == "" || structureOf(plain) == meant { // "": too deep to be read again
+		return plain, nil
+	}
+	return enclosed, nil
+}
+
+// structureOf returns a text that is equal for expressions that are parsed alike; "" if there is an error.
+func structureOf(expression string) string {
+	list, err := Parse("SELECT (" + expression + ")")
+	if err != nil {
+		return ""
+	}
+	text, _ := printEnclosed(list[0].(*Select).Stmt.TargetList[0].GetResTarget().Val)
+	return text
+}
+
+func printPlain(e *pg_query.Node) (string, error) {
+	selection := &pg_query.SelectStmt{TargetList: []*pg_query.Node{pg_query.MakeResTargetNodeWithVal(e, -1)},
+		Op: pg_query.SetOperation_SETOP_NONE, LimitOption: pg_query.LimitOption_LIMIT_OPTION_DEFAULT}
+	stmt := &pg_query.Node{Node: &pg_query.Node_SelectStmt{SelectStmt: selection}}
+	text, err := pg_query.Deparse(&pg_query.ParseResult{Stmts: []*pg_query.RawStmt{{Stmt: stmt}}})
+	return strings.TrimPrefix(text, "SELECT "), err
+}
+
+// printEnclosed puts every inner operation in parentheses, as PostgreSQL does. A tree has no node for parentheses, so they
+// are printed as the call of a function, whose name is then removed.
+func printEnclosed(e *pg_query.Node) (string, error) {
+	const function = "walle_parentheses"
+	enclosed := func(n *pg_query.Node) *pg_query.Node {
+		return pg_query.MakeFuncCallNode([]*pg_query.Node{pg_query.MakeStrNode(function)}, []*pg_query.Node{n}, -1)
+	}
+	e = proto.CloneOf(e)
+	for _, n := range slices.Collect(nodesOf[*pg_query.Node](e)) {
+		switch part := n.Node.(type) {
+		case *pg_query.Node_AExpr, *pg_query.Node_BoolExpr, *pg_query.Node_NullTest, *pg_query.Node_BooleanTest,
+			*pg_query.Node_CollateClause, *pg_query.Node_JsonIsPredicate:
+			if n != e {
+				n.Node = enclosed(&pg_query.Node{Node: n.Node}).Node
+			}
+		case *pg_query.Node_AIndirection:
+			if arg := part.AIndirection.Arg; arg.GetParamRef() == nil {
+				part.AIndirection.Arg = enclosed(arg)
+			}
+		}
+	}
+	text, err := printPlain(e)
+	if err != nil {
+		return "", err
+	}
+	var out strings.Builder
+	p, at := pieceOf(text), 0
+	for _, t := range p.tokens {
+		if p.text(t) == function {
+			out.WriteString(text[at:t.start])
+			at = int(t.end)
+		}
+	}
+	return out.String() + text[at:], nil
+}

@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"net"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -73,6 +74,10 @@ func (q *querySession) Unlock(ctx context.Context) error {
 	}
 	return ended(ctx, q.session.claims.Reset(ctx))
 }
+
+// ClientAddress and ServerAddress are pgcatalog.SessionAddresses'.
+func (q *querySession) ClientAddress() net.Addr { return q.session.conn.RemoteAddr() }
+func (q *querySession) ServerAddress() net.Addr { return q.session.conn.LocalAddr() }
 
 // OwnDatabase is pgcatalog.SessionAlias's.
 func (q *querySession) OwnDatabase() string { return q.session.server.cfg.Database }

@@ -3,6 +3,8 @@ package builtins
 import (
 	"crypto/rand"
 	"errors"
+	"net"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -30,6 +32,21 @@ func ofSession(f func(pgcatalog.Session) Value) Fn0 {
 		return f(c.Catalog.Session), nil
 	}
 }
+
+// ofAddress makes a function of one end of the session's connection. It returns null unless that is TCP.
+func ofAddress(end func(pgcatalog.SessionAddresses) net.Addr, part func(netip.AddrPort) Value) Fn0 {
+	return func(c *Call) (Value, error) {
+		if s, ok := c.Catalog.Session.(pgcatalog.SessionAddresses); ok {
+			if address, err := netip.ParseAddrPort(end(s).String()); err == nil {
+				return part(address), nil
+			}
+		}
+		return Value{}, nil
+	}
+}
+
+func hostOf(a netip.AddrPort) Value { return datum.Inet(netip.PrefixFrom(a.Addr(), a.Addr().BitLen())) }
+func portOf(a netip.AddrPort) Value { return datum.Int(int64(a.Port())) }
 
 func currentSchemas(c *Call, implicit Value) (Value, error) {
 	path := c.Catalog.ExplicitPath()
@@ -164,6 +181,7 @@ func constantValue(v Value) Fn0 { return func(*Call) (Value, error) { return v, 
 
 func sessionFunctions() map[string]any {
 	now := ofSession(func(s pgcatalog.Session) Value { return datum.Time(s.TransactionTime()) })
+	client, server := pgcatalog.SessionAddresses.ClientAddress, pgcatalog.SessionAddresses.ServerAddress
 	return map[string]any{
 		"pgsql_version":    Fn0(versionText),
 		"current_user":     ofSession(func(s pgcatalog.Session) Value { return datum.String(s.User()) }),
@@ -199,8 +217,8 @@ func sessionFunctions() map[string]any {
 			}
 			return Value{}, pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "recovery is not in progress").WithHint("Recovery control functions can only be executed during recovery.")
 		}),
-		"inet_client_addr": constantValue(Value{}), "inet_client_port": constantValue(Value{}),
-		"inet_server_addr": constantValue(Value{}), "inet_server_port": constantValue(Value{}),
+		"inet_client_addr": ofAddress(client, hostOf), "inet_client_port": ofAddress(client, portOf),
+		"inet_server_addr": ofAddress(server, hostOf), "inet_server_port": ofAddress(server, portOf),
 		"pg_client_encoding": ofSession(func(s pgcatalog.Session) Value {
 			name, _ := s.Setting("client_encoding")
 			return datum.String(name)

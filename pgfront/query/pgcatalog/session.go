@@ -2,6 +2,7 @@ package pgcatalog
 
 import (
 	"context"
+	"net"
 	"time"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -37,6 +38,12 @@ type Session interface {
 type SessionAlias interface {
 	// OwnDatabase returns the real name.
 	OwnDatabase() string
+}
+
+// SessionAddresses may be implemented by a Session that has a connection.
+type SessionAddresses interface {
+	ClientAddress() net.Addr
+	ServerAddress() net.Addr
 }
 
 // Setting is a row of pg_settings.

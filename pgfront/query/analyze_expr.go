@@ -138,6 +138,11 @@ func (a *analyzer) columnRef(c *pg_query.ColumnRef, s *scope) (expr, error) {
 	if len(parts) == 4 {
 		parts = parts[1:]
 	}
+	if len(parts) == 1 {
+		if err := a.checkCapture(parts[0], s, c.Location); err != nil {
+			return nil, err
+		}
+	}
 	e, err := s.column(parts, c.Location, a.outermost)
 	if err == nil || len(parts) < 2 {
 		return e, err

@@ -27,7 +27,7 @@ func (a *analyzer) from(stmt *pg_query.SelectStmt, s *scope) (planNode, error) {
 	}
 	var p planNode
 	for _, item := range stmt.FromClause {
-		siblings := &scope{outer: s.outer, ctes: s.ctes, names: s.names, width: s.width, lateral: true, fromOf: stmt}
+		siblings := &scope{outer: s.outer, ctes: s.ctes, names: s.names, width: s.width, lateral: true, partOf: stmt}
 		src, err := a.fromItem(item, siblings)
 		if err != nil {
 			return nil, err

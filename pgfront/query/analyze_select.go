@@ -39,7 +39,7 @@ func (a *analyzer) queryWith(stmt *pg_query.SelectStmt, outer *scope, visible ma
 		a.outermost = stmt
 		defer func() { a.outermost = nil }()
 	}
-	s, volatile := &scope{outer: outer, level: &levelState{}, ctes: visible}, a.volatile
+	s, volatile := &scope{outer: outer, level: &levelState{}, ctes: visible, partOf: stmt}, a.volatile
 	if stmt.WithClause != nil {
 		s.ctes = map[string]*cte{}
 		maps.Copy(s.ctes, visible)

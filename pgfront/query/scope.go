@@ -42,8 +42,8 @@ type scope struct {
 	joined bool
 	// padded says that the join may fill up names with nulls: a LATERAL item cannot have them.
 	padded bool
-	// fromOf is set in the scope around an item of FROM.
-	fromOf *pg_query.SelectStmt
+	// partOf is set in the scope of a query, and in that around an item of its FROM.
+	partOf *pg_query.SelectStmt
 }
 
 // clause is the part of a statement that is being analyzed; it decides what is allowed.

@@ -67,10 +67,10 @@ func (src *source) reachable() []expr {
 	return row
 }
 
-// statement returns the SELECT to whose FROM clause a scope of siblings belongs.
+// statement returns the SELECT that a scope is part of; nil if there is none.
 func (s *scope) statement() *pg_query.SelectStmt {
-	for s.fromOf == nil {
+	for s.partOf == nil && s.outer != nil {
 		s = s.outer
 	}
-	return s.fromOf
+	return s.partOf
 }

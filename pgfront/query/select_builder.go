@@ -64,7 +64,8 @@ func (b *selectBuilder) listReference(n *pg_query.Node, clause string, inputFirs
 	}
 	if ref := n.GetColumnRef(); ref != nil && len(ref.Fields) == 1 && ref.Fields[0].GetString_() != nil {
 		name := ref.Fields[0].GetString_().Sval
-		if inputFirst {
+		renames := func(t target) bool { return t.name == name && t.node != nil && !syntax.Mentions(name, t.node) }
+		if inputFirst && !(b.s.names.findsHidden(name) && slices.ContainsFunc(b.targets, renames)) {
 			if e, err := findColumn(b.s.names.columns, name, 0); err == nil && e != nil {
 				return e, nil
 			}

@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"cmp"
 	"slices"
 
 	pg_query "github.com/pganalyze/pg_query_go/v5"
@@ -28,4 +29,40 @@ func hasPart(tree protoreflect.Message, matches func(part any) bool) bool {
 	found := matches(tree.Interface())
 	eachMessage(tree, func(part protoreflect.Message) { found = found || hasPart(part, matches) })
 	return found
+}
+
+// Introduces reports whether a query gives a name to a table, or to a column that it does not compute from one of that name.
+func Introduces(stmt *pg_query.SelectStmt, name string) bool {
+	return stmt != nil && hasPart(stmt.ProtoReflect(), func(part any) bool {
+		switch n := part.(type) {
+		case *pg_query.Alias:
+			return n.Aliasname == name || slices.Contains(Names(n.Colnames), name)
+		case *pg_query.CommonTableExpr:
+			return n.Ctename == name || slices.Contains(Names(n.Aliascolnames), name)
+		case *pg_query.ColumnDef:
+			return n.Colname == name
+		case *pg_query.ResTarget:
+			return cmp.Or(n.Name, ColumnName(n.Val)) == name && !Mentions(name, n.Val)
+		}
+		return false
+	})
+}
+
+// MeansInnerColumn reports whether a subquery uses a bare name in a way that makes no sense for a column of an enclosing
+// query: as in entry_id > x.entry_id, max(entry_id), or ORDER BY entry_id.
+func MeansInnerColumn(stmt *pg_query.SelectStmt, name string) bool {
+	isNamed := func(n *pg_query.Node) bool { return lastName(n.GetColumnRef()) == name }
+	isBare := func(n *pg_query.Node) bool { return isNamed(n) && len(n.GetColumnRef().Fields) == 1 }
+	return stmt != nil && hasPart(stmt.ProtoReflect(), func(part any) bool {
+		switch n := part.(type) {
+		case *pg_query.A_Expr:
+			return isNamed(n.Lexpr) && isNamed(n.Rexpr) && isBare(n.Lexpr) != isBare(n.Rexpr)
+		case *pg_query.FuncCall:
+			function := Names(n.Funcname)[len(n.Funcname)-1]
+			return (function == "min" || function == "max") && slices.ContainsFunc(n.Args, isBare)
+		case *pg_query.SortBy:
+			return isBare(n.Node)
+		}
+		return false
+	})
 }

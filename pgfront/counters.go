@@ -23,6 +23,7 @@ type counters struct {
 	current map[query.OID]int64 // currval() for each table
 	latest  query.OID           // the table that lastval() is about; 0 if it is about an entry_id
 	ahead   drawnAhead
+	pending pendingDraw
 }
 
 // draw takes count consecutive numbers, and returns the first.
@@ -116,7 +117,7 @@ func (c *counters) findToChange(table query.OID, function string) (state.Desc, e
 	case c.session.settings.ReadOnly():
 		return d, pgerror.Newf(pgerrcode.ReadOnlySQLTransaction, "cannot execute %s() in a read-only transaction", function)
 	}
-	return d, nil
+	return d, c.pending.beforeMove()
 }
 
 var errNoCounter = pgerror.Newf(pgerrcode.FeatureNotSupported, "only an append draws an entry_id").

@@ -45,6 +45,10 @@ type insertPlan struct {
 	stamped   bool              // RETURNING has the term or appended_at
 	wholeRow  bool              // RETURNING has * or the relation's name, so a new column changes its result
 
+	rowCalls, returningCalls query.CounterCalls // see insert_counter_calls.go
+	rewinds                  bool               // RETURNING needs rewindCounter
+	rowTypes                 []dependency       // all streams of the statement, if it uses one as a type
+
 	granted *rights.Actor // see mayStill
 	advisor advisor
 	sharedInsert
@@ -90,6 +94,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	if err := p.checkIdentity(); err != nil {
 		return nil, err
 	}
+	p.rowCalls = planner.TakeCounterCalls()
 	if stmt.Returning != nil {
 		if err := p.planReturning(planner); err != nil {
 			return nil, err
@@ -97,6 +102,9 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	}
 	if p.types, err = planner.Params(); err != nil {
 		return nil, err
+	}
+	if r.hasRowType {
+		p.rowTypes = r.used
 	}
 	p.findDirect()
 	p.bare = p.isBare()
@@ -179,6 +187,8 @@ func (p *insertPlan) planReturning(planner *query.Planner) (err error) {
 		rel.Name = p.stmt.Alias
 	}
 	p.returning, err = planner.Returning(p.stmt.Returning.Targets, &rel)
+	p.returningCalls = planner.TakeCounterCalls()
+	p.rewinds = p.returningCalls.Reads && p.drawsOnePerRow()
 	p.decoder = p.given.layout.Decoder(nil)
 	p.wholeRow = slices.ContainsFunc(p.stmt.Returning.Targets, func(target *pg_query.Node) bool {
 		return refersTo(target.ProtoReflect(), func(name string) bool { return name == "" || name == rel.Name })
@@ -259,7 +269,11 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	if err := p.mayRun(); err != nil {
 		return nil, err
 	}
-	if p.wholeRow && len(s.tx.group.payloads) == 0 { // once for a transaction
+	if p.rowTypes != nil {
+		if err := confirmRowTypes(ctx, s, p.rowTypes); err != nil {
+			return nil, err
+		}
+	} else if p.wholeRow && len(s.tx.group.payloads) == 0 { // once for a transaction
 		if err := s.checkUnpinned(); err != nil {
 			return nil, err
 		}
@@ -293,10 +307,16 @@ func (p *insertPlan) addRows(ctx context.Context, in *insertion, args []query.Va
 		}
 	}
 	*in = insertion{plan: p, group: g, start: len(g.payloads)}
-	if p.query != nil {
+	switch {
+	case p.query != nil:
 		err = in.addQuery(ctx, args)
-	} else {
+	case p.rowCalls.Reads || p.rowCalls.Moves:
+		err = in.addValuesInOrder(ctx, args)
+	default:
 		err = in.addValues(ctx, args)
+	}
+	if err == nil {
+		err = p.checkReturnedCalls(len(g.payloads) - in.start)
 	}
 	if err == nil && in.trimmedTo > 0 {
 		err = s.hazards.Check(hazard.UncomparedRetry, errNotCompared(p.desc.Name, in.trimmedTo))
@@ -391,6 +411,11 @@ func (in *insertion) addQuery(ctx context.Context, args []query.Value) error {
 	p := in.plan
 	add := func(_ int, row []query.Value) error { return in.add(ctx, row, p.defaults) }
 	numbered := p.given.generates(p.given.counter, p.defaults)
+	flush := func() error { return waiting.flush(ctx, p.session, p.given, add) }
+	if counters := &p.session.view.counters; numbered {
+		counters.pending = p.pendingDrawOfQuery(flush)
+		defer func() { counters.pending = pendingDraw{} }()
+	}
 	for rows.Next(ctx) {
 		steps.Tick(ctx)
 		row := rows.Row()
@@ -400,7 +425,7 @@ func (in *insertion) addQuery(ctx context.Context, args []query.Value) error {
 		if !numbered {
 			err = add(0, row)
 		} else if waiting.add(row) {
-			err = waiting.flush(ctx, p.session, p.given, add)
+			err = flush()
 		}
 		if err != nil {
 			return err
@@ -409,7 +434,7 @@ func (in *insertion) addQuery(ctx context.Context, args []query.Value) error {
 	if err := rows.Err(); err != nil {
 		return err
 	}
-	return waiting.flush(ctx, p.session, p.given, add)
+	return flush()
 }
 
 // add adds one row, unless its entry is there already and that is no error.
@@ -565,6 +590,9 @@ func (p *insertPlan) returningOf(ctx context.Context, args []query.Value, e entr
 	}
 	if column, ok := p.desc.Schema.VersionIndex(); ok && version != 0 {
 		row[reading.DataColumn+column] = number(version)
+	}
+	if p.rewinds {
+		defer p.rewindCounter(row)()
 	}
 	return p.returning.Eval(ctx, args, row)
 }

@@ -103,6 +103,29 @@ func TestLaggingNodeCopiesColumns(t *testing.T) {
 	})
 }
 
+// A row type must have the new column, although the statement reads nothing of its table.
+func TestLaggingNodeFindsRowType(t *testing.T) {
+	const row = `jsonb_populate_record(NULL::t, '{"n": 2, "m": 7}')`
+	const insert = "INSERT INTO t SELECT * FROM " + row + " RETURNING n"
+	for name, c := range map[string]struct{ before, text, want, stored string }{
+		"query":    {"SELECT", "SELECT r::text FROM " + row + " r", "(2,7)", "0"},
+		"insert":   {"SELECT", insert, "2", "1"},
+		"prepared": {"PREPARE p AS " + insert, "EXECUTE p", "2", "1"},
+		"recent":   {"SET read_consistency = recent", insert, "2", "1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				conn := laggingReader(t, []string{"CREATE TABLE t (n int)", c.before}, "INSERT INTO t VALUES (1)", "ALTER TABLE t ADD m int")
+				r := conn.PgConn().ExecParams(t.Context(), c.text, nil, nil, nil, nil).Read()
+				if r.Err != nil || string(r.Rows[0][0]) != c.want {
+					t.Errorf("it returns %q, %v", r.Rows, r.Err)
+				}
+				eventually(t, conn, c.stored, "SELECT count(*)::text FROM t WHERE m = 7")
+			})
+		})
+	}
+}
+
 // RETURNING must show a new column wherever it shows the whole row, and the row must be appended once.
 func TestLaggingNodeReturnsColumns(t *testing.T) {
 	for returning, want := range map[string]string{"*": "7", "t.*": "7", "to_json(t)": `{"n":2,"m":7}`} {

@@ -35,8 +35,14 @@ func reportLastEntry(s *session, last replication.EntryID) {
 // the last number instead, except for the lastval() of a client that sees tables as streams.
 func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool, err error) {
 	s := q.session
+	ofCounter := stream != 0 || !s.tablesAsStreams()
+	if ofCounter {
+		if err := q.counters.pending.beforeRead(stream); err != nil {
+			return 0, false, err
+		}
+	}
 	table := cmp.Or(stream, q.counters.latest)
-	if _, counts := q.counters.find(table); counts && (stream != 0 || !s.tablesAsStreams()) {
+	if _, counts := q.counters.find(table); counts && ofCounter {
 		id, ok = q.counters.current[table]
 		return id, ok, nil
 	}

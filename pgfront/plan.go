@@ -114,5 +114,5 @@ func (s *session) env(r *resolver, types []query.OID) query.Env {
 	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
 		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.mayRead,
 		Snapshot: s.snapshot,
-		NoteTail: func() { r.follows = true }}
+		NoteTail: func() { r.follows = true }, NoteRowType: func() { r.hasRowType = true }}
 }

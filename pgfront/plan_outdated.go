@@ -68,13 +68,16 @@ func (s *session) catchUp(p *prepared) {
 	if pinningPlan(p.plan) == nil || p.names.follows || s.reads.Consistency() != engine.Fresh {
 		return
 	}
-	var targets []engine.Target
-	for _, d := range p.audited().deps {
+	s.server.cfg.Engine.Ends.CatchUp(s.life.running(), s.targetsOf(p.audited().deps)...)
+}
+
+func (s *session) targetsOf(deps []dependency) (targets []engine.Target) {
+	for _, d := range deps {
 		if stream, ok := s.server.cfg.Catalog.Snapshot().StreamByID(d.id); ok {
 			targets = append(targets, engine.Target{Stream: stream.ID, Config: stream.Config})
 		}
 	}
-	s.server.cfg.Engine.Ends.CatchUp(s.life.running(), targets...)
+	return targets
 }
 
 // confirmResult makes sure that a new plan has the present columns, before its client comes to rely on them.
@@ -129,7 +132,11 @@ func (s *session) start(ctx context.Context, p *portal) (*result, error) {
 		return p.runPlan(ctx)
 	}
 	s.unchecked = p.prepared
-	r, err := p.runPlan(ctx)
+	var r *result
+	err := checkRowTypes(s)
+	if err == nil {
+		r, err = p.runPlan(ctx)
+	}
 	s.unchecked = nil
 	if !errors.Is(err, errOutdated) {
 		return r, err

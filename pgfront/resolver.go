@@ -33,6 +33,8 @@ type resolver struct {
 	readsColumns bool
 	// follows: the plan has a tail.
 	follows bool
+	// hasRowType: the plan uses a relation as a type.
+	hasRowType bool
 	// doubt is what to say in place of "does not exist" about a stream that this
 	// node does not know, if it could not ask.
 	doubt *pgerror.Error
@@ -42,7 +44,7 @@ type resolver struct {
 
 // reset makes the resolver of a plan look names up again, in the catalog as it is now.
 func (r *resolver) reset(now *state.Snapshot) {
-	*r = resolver{session: r.session, snapshot: now, readsColumns: r.readsColumns, follows: r.follows, running: true}
+	*r = resolver{session: r.session, snapshot: now, readsColumns: r.readsColumns, follows: r.follows, hasRowType: r.hasRowType, running: true}
 }
 
 func (r *resolver) now() *state.Snapshot {

@@ -27,7 +27,8 @@ type analyzer struct {
 	// steps are the recursions whose present step has been read from so far.
 	steps []*recursion
 	// volatile counts the calls of volatile functions so far.
-	volatile int
+	volatile     int
+	counterCalls CounterCalls
 	// reads are the relations that were named so far, and tables those of them that stand in FROM by themselves.
 	reads, tables []relation.Relation
 	// subqueries are those in expressions that have not been simplified yet.

@@ -48,6 +48,8 @@ type Env struct {
 	Snapshot func(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error)
 	// NoteTail is called for each tail() that is planned, in any part of a statement. It may be nil.
 	NoteTail func()
+	// NoteRowType is the same for each use of a relation as a type.
+	NoteRowType func()
 }
 
 // mayRead asks Env.MayRead for some relations.

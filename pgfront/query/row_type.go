@@ -39,6 +39,9 @@ func (a *analyzer) rowCast(c *pg_query.TypeCast, to *relation.Desc, s *scope) (e
 	if err != nil {
 		return nil, err
 	}
+	if a.env.NoteRowType != nil {
+		a.env.NoteRowType()
+	}
 	var shape []outColumn
 	for i, column := range to.Columns {
 		if i >= to.Unlisted() && !column.Internal {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"iter"
 
 	"github.com/jackc/pgerrcode"
 
@@ -246,7 +247,27 @@ func (r *result) Close() (err error) {
 }
 
 // Eval evaluates the list over row, a row of the relation of RETURNING (nil for Exprs).
-func (e *Exprs) Eval(ctx context.Context, args []Value, row []Value) (out []Value, err error) {
+func (e *Exprs) Eval(ctx context.Context, args []Value, row []Value) ([]Value, error) {
+	return e.eval(ctx, args, row, evalAll)
+}
+
+// EvalInOrder evaluates the expressions with some indexes, each as soon as order yields it. The others are null.
+func (e *Exprs) EvalInOrder(ctx context.Context, args []Value, order iter.Seq[int]) ([]Value, error) {
+	return e.eval(ctx, args, nil, func(list []expr, f *frame, out []Value) (err error) {
+		tally := memory.Tally{Room: f.run.Room()}
+		for i := range order {
+			if out[i], err = list[i].eval(f); err == nil && mayBeLarge(out[i]) {
+				err = tally.Add(out[i])
+			}
+			if err != nil {
+				break
+			}
+		}
+		return err
+	})
+}
+
+func (e *Exprs) eval(ctx context.Context, args, row []Value, evalList func([]expr, *frame, []Value) error) (out []Value, err error) {
 	defer pgerror.Recover(&err)
 	if err := e.MayRun(); err != nil {
 		return nil, err
@@ -259,7 +280,7 @@ func (e *Exprs) Eval(ctx context.Context, args []Value, row []Value) (out []Valu
 		}
 	}
 	defer func() { err = cmp.Or(err, f.run.close()) }()
-	if err := evalAll(e.exprs, f, out); err != nil {
+	if err := evalList(e.exprs, f, out); err != nil {
 		return nil, err
 	}
 	return out, nil

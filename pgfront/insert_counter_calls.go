@@ -1,0 +1,156 @@
+package pgfront
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/reading"
+)
+
+// An INSERT draws the numbers of many rows at once, after it has computed their values. PostgreSQL draws each number by
+// itself, and currval(), lastval(), nextval() and setval() within the statement can tell:
+//
+//	one row of VALUES       all columns are computed in the table's order, the counter among them
+//	several rows            each row in the statement's order, and then the counter if the statement omits it
+//	INSERT … SELECT         a row of the query, and then the counter
+//	RETURNING               before the next row
+//
+// So the statement notes the numbers that PostgreSQL would have drawn by now, and such a call draws them first.
+
+// pendingDraw is the draw that a running INSERT has put off.
+type pendingDraw struct {
+	table query.OID
+	draw  func() error // nil if there is none
+	// unreadable, if set, is the error for reading the table's counter now.
+	unreadable error
+}
+
+// beforeRead precedes currval() of a table, or lastval() if that is 0.
+func (d *pendingDraw) beforeRead(table query.OID) error {
+	switch {
+	case d.draw == nil, table != 0 && table != d.table:
+		return nil
+	case d.unreadable != nil:
+		return d.unreadable
+	}
+	return d.draw()
+}
+
+// beforeMove precedes nextval() or setval(), of any table because of lastval(). A row that reads a counter afterwards
+// is not asking for its own number.
+func (d *pendingDraw) beforeMove() error {
+	if d.draw == nil {
+		return nil
+	}
+	if d.unreadable == errPreviousNumber {
+		d.unreadable = nil
+	}
+	return d.draw()
+}
+
+var (
+	errPreviousNumber = pgerror.Unsupported("reading the table's own counter in several rows of VALUES").
+				WithDetail("Each row would get the number of the previous row, and not its own.").
+				WithHint("List the counter's column first, with DEFAULT as its value. For another table's number, use currval().")
+	errCounterInQuery = pgerror.Unsupported("reading the table's own counter in this form of VALUES").
+				WithDetail("After WITH, or with a function that returns a set, the row's number is drawn too late.").
+				WithHint("Give the counter's column the value nextval(), before the columns that need its number.")
+	errCounterInReturning = pgerror.Unsupported("currval() or lastval() in RETURNING of these rows").
+				WithDetail("The statement has several rows, and they do not each draw exactly one number.").
+				WithHint("Return the counter's column.")
+)
+
+// addValuesInOrder is addValues for values that call a function of a counter.
+func (in *insertion) addValuesInOrder(ctx context.Context, args []query.Value) error {
+	p, g := in.plan, in.plan.given
+	var numbers []int64
+	owed := 0
+	pending := &p.session.view.counters.pending
+	defer func() { *pending = pendingDraw{} }()
+	*pending = pendingDraw{table: streamOID(p.desc.ID), draw: func() error {
+		err := g.draw(ctx, p.session, owed)
+		for i := range owed {
+			numbers = append(numbers, g.next+int64(i))
+		}
+		owed = 0
+		return err
+	}}
+	width, order := len(g.targets), p.evaluationOrder()
+	values, err := p.values.EvalInOrder(ctx, args, func(evaluate func(int) bool) {
+		for n := range p.stmt.Rows {
+			for _, i := range order {
+				omitted := i == width
+				if (omitted || g.places[i] == g.counter) && g.generates(g.counter, p.defaultsOf(n)) {
+					owed++
+				} else if !evaluate(n*width + i) {
+					return
+				}
+			}
+			if len(order) > width {
+				pending.unreadable = errPreviousNumber
+			}
+		}
+	})
+	if err == nil {
+		err = pending.draw()
+	}
+	for n := 0; n < len(p.stmt.Rows) && err == nil; n++ {
+		if g.generates(g.counter, p.defaultsOf(n)) {
+			g.next, numbers = numbers[0], numbers[1:]
+		}
+		err = in.add(ctx, values[n*width:][:width], p.defaultsOf(n))
+	}
+	return err
+}
+
+// evaluationOrder returns the indexes of the values of a row. One beyond them stands for a counter that is omitted.
+func (p *insertPlan) evaluationOrder() []int {
+	places := p.given.places
+	if p.given.generates(p.given.counter, nil) {
+		places = append(slices.Clip(places), p.given.counter)
+	}
+	order := make([]int, len(places))
+	for i := range order {
+		order[i] = i
+	}
+	if len(p.stmt.Rows) == 1 {
+		slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(places[a], places[b]) })
+	}
+	return order
+}
+
+// pendingDrawOfQuery is for a query whose rows wait for their numbers until flush.
+func (p *insertPlan) pendingDrawOfQuery(flush func() error) pendingDraw {
+	d := pendingDraw{table: streamOID(p.desc.ID), draw: flush}
+	isValues := p.stmt.Query == nil || p.stmt.Query.ValuesLists != nil
+	if isValues && slices.ContainsFunc(p.given.places, func(place int) bool { return place >= p.given.counter }) {
+		d.unreadable = errCounterInQuery
+	}
+	return d
+}
+
+// drawsOnePerRow reports whether each row takes a number from the counter, and the statement moves no counter otherwise.
+func (p *insertPlan) drawsOnePerRow() bool {
+	return !p.rowCalls.Moves && !p.returningCalls.Moves &&
+		p.given.generates(p.given.counter, p.defaultsOf(0)) && p.numberedRows() == len(p.stmt.Rows)
+}
+
+// checkReturnedCalls returns an error if RETURNING, which follows all rows, cannot tell what a counter was after each.
+func (p *insertPlan) checkReturnedCalls(rows int) error {
+	if rows > 1 && p.returningCalls.Reads && !p.rewinds && (p.rowCalls.Moves || p.numberedRows() > 0) {
+		return errCounterInReturning
+	}
+	return nil
+}
+
+// rewindCounter makes currval() and lastval() return the number of a row, for its RETURNING.
+func (p *insertPlan) rewindCounter(row []query.Value) (restore func()) {
+	c, table := &p.session.view.counters, streamOID(p.desc.ID)
+	number, latest := c.current[table], c.latest
+	c.setCurrent(&p.desc, row[reading.DataColumn+p.given.counter].Int())
+	c.latest = table
+	return func() { c.current[table], c.latest = number, latest }
+}

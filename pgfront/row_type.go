@@ -1,0 +1,37 @@
+package pgfront
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/pgfront/reading"
+)
+
+// A statement can use the columns of a stream without reading it, as in jsonb_populate_record(NULL::logs, $1). It pins
+// nothing that would tell a lagging node of a new column, and the field for that column would be ignored. So it asks.
+
+// checkRowTypes is step 2 of plan_outdated.go for a query that names a row type.
+func checkRowTypes(s *session) error {
+	p := s.unchecked.audited()
+	if _, inserts := p.plan.(*insertPlan); inserts || !p.names.hasRowType {
+		return nil
+	}
+	return s.checkUnpinned()
+}
+
+// confirmRowTypes is the same for an INSERT. What that stores lasts, so unlike a query it does not go on without an answer,
+// whatever read_consistency says.
+func confirmRowTypes(ctx context.Context, s *session, deps []dependency) error {
+	now := resolver{session: s}
+	if !s.server.cfg.Engine.Ends.ConfirmDefinitions(ctx, s.targetsOf(deps)...) {
+		if _, err := now.confirm(s.settings.AppendTimeout(), deps); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !now.outdates(deps):
+		return nil
+	case s.unchecked != nil:
+		return errOutdated
+	}
+	return reading.ErrColumnsChanged(deps[0].name)
+}

@@ -19,7 +19,8 @@ import (
 type disk struct {
 	*memstore.Store // the current content
 	host            *host
-	testing         atomic.Pointer[time.Time] // since when RefreshMeta is running
+	testing         atomic.Pointer[time.Time]  // since when RefreshMeta is running
+	checked         atomic.Pointer[node.Space] // by the last CheckSpace
 
 	mu       sync.Mutex // guards the rest
 	records  map[string][]byte

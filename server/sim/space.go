@@ -10,8 +10,8 @@ import (
 // reserve is that of the disks in runs with consumers. In the others, nodes do not watch their disks, which saves time.
 const reserve = 1 << 30
 
-// Space implements node.Storage. How full a disk is does not depend on its content here.
-func (d *disk) Space() node.Space {
+// measure returns how full a disk is. That does not depend on its content here.
+func (d *disk) measure() node.Space {
 	if !d.host.world.weights.consumed {
 		return node.Space{}
 	}
@@ -24,7 +24,19 @@ func (d *disk) Space() node.Space {
 }
 
 // CheckSpace implements node.Storage.
-func (d *disk) CheckSpace() node.Space { return d.Space() }
+func (d *disk) CheckSpace() node.Space {
+	now := d.measure()
+	d.checked.Store(&now)
+	return now
+}
+
+// Space implements node.Storage.
+func (d *disk) Space() node.Space {
+	if last := d.checked.Load(); last != nil {
+		return *last
+	}
+	return node.Space{}
+}
 
 // fillDisks fills some disks for a while, each to its reserve or beyond.
 func fillDisks(w *world, r *rand.Rand) {

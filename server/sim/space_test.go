@@ -235,3 +235,20 @@ func (h *heldStream) ack() error {
 	defer r.Drop()
 	return r.Ack(h.t.Context(), 1)
 }
+
+// A disk that is full only between two checks of its node must not leave the replicas full for ever. It would if the
+// simulated disk showed them more than the last check has seen.
+func TestDiskFullBetweenChecks(t *testing.T) {
+	with := calm(1, func(_, _ int) time.Duration { return time.Millisecond })
+	with.consumed = true
+	stageScene(t, with, func(s *scene) {
+		s.create(time.Hour, 1)
+		writer := s.claim(1)
+		s.elapse(noticeRoom)
+		s.host(1).room.Store(uint32(node.RoomLow))
+		s.append(writer)
+		s.host(1).room.Store(uint32(node.RoomEnough))
+		s.elapse(noticeRoom)
+		s.append(writer)
+	})
+}

@@ -62,6 +62,8 @@ func foundMutants() []mutant {
 // simulatorMutants make the simulator of whole nodes fail a run in which the program is right.
 func simulatorMutants() []mutant {
 	list := []mutant{
+		{name: "a disk shows space that no check has seen", file: "space.go", test: inSim("TestDiskFullBetweenChecks"),
+			old: "return *last", new: "return d.measure()"},
 		{name: "a stream with a hole has settled", file: "progress.go", test: inSim("TestSurvivorBringsGap"),
 			old: "case w.hole(d) > 0:", new: "case false:"},
 		{name: "the operator insists on a DROP NODE that is refused", file: "operator.go", test: inSim("TestOperatorKeepsRefusedNode"),

@@ -25,7 +25,7 @@ jobs:
       - id: list
         run: |
           jobs=$(.ci/run --jobs)
-          parts=$(.ci/long --parts)
+          if [ "$GITHUB_REF_TYPE" = tag ]; then parts=$(.ci/long --tag-parts); else parts=$(.ci/long --parts); fi
           printf 'jobs=%s\nparts=%s\n' "$jobs" "$parts" >>"$GITHUB_OUTPUT"
 
   run:
@@ -71,6 +71,7 @@ jobs:
         env:
           RESULT: ${{ needs.run.result }}
 
+  # Each weekly run draws new seeds, and its log names them. A seed may not fail again, so its story is kept.
   long:
     name: long-${{ matrix.part }}
     needs: plan
@@ -92,6 +93,11 @@ jobs:
       - run: make "long-$PART"
         env:
           PART: ${{ matrix.part }}
+      - if: failure() && matrix.part == 'seeds-nodes'
+        uses: actions/upload-artifact@v7
+        with:
+          name: stories
+          path: /tmp/catalog-sim-*.txt
 
   vulnerabilities:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -41,6 +41,7 @@ func run(args []string, out io.Writer) (broken bool, err error) {
 	states := flags.Int("states", 0, "how many of one scope to visit at most; 0 for all")
 	cores := flags.Int("cores", 2, "how many states are followed at one time")
 	quiet := flags.Bool("q", false, "no progress")
+	exhaust := flags.Bool("exhaust", false, "fail if a scope is not exhausted")
 	list := flags.Bool("list", false, "only name the scopes")
 	if err := flags.Parse(args); err != nil {
 		return false, err
@@ -49,6 +50,7 @@ func run(args []string, out io.Writer) (broken bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	var unfinished []string
 	for _, s := range scopes {
 		fmt.Fprintln(out, s)
 		if *list {
@@ -58,6 +60,12 @@ func run(args []string, out io.Writer) (broken bool, err error) {
 		if err != nil || r.Failure != nil {
 			return r != nil, err
 		}
+		if !r.Exhausted {
+			unfinished = append(unfinished, s.Name)
+		}
+	}
+	if *exhaust && unfinished != nil {
+		return false, fmt.Errorf("these scopes have outgrown the limits: %q", unfinished)
 	}
 	return false, nil
 }

@@ -5,6 +5,7 @@
 //	go run ./tools/mutants -quick        those that the first few seeds catch
 //	go run ./tools/mutants -sample 3      a sample of those that are always caught soon
 //	go run ./tools/mutants -run lease    those whose name matches
+//	go run ./tools/mutants -in ^engine   those that the tests of these packages have to catch
 package main
 
 import (
@@ -33,7 +34,10 @@ const quickSeeds = 1000
 func run(args []string) error {
 	flags := flag.NewFlagSet("mutants", flag.ContinueOnError)
 	var o options
-	match := flags.String("run", "", "only mutants whose name matches this `expression`")
+	var name, in, notIn regexp.Regexp
+	flags.TextVar(&name, "run", regexp.MustCompile(""), "only mutants whose name matches this `expression`")
+	flags.TextVar(&in, "in", regexp.MustCompile(""), "only those whose hunter's package matches this `expression`")
+	flags.TextVar(&notIn, "not-in", regexp.MustCompile("^$"), "only those whose hunter's package does not match this `expression`")
 	slow := flags.Bool("slow", false, "only those that a quick hunt leaves out")
 	quick := flags.Bool("quick", false, "only those that the first few seeds catch")
 	sample := flags.Int("sample", -1, "only this `part`, from 0 to 19, of those that are always caught soon")
@@ -49,10 +53,6 @@ func run(args []string) error {
 	if o.root, err = filepath.Abs(o.root); err != nil {
 		return err
 	}
-	name, err := regexp.Compile(*match)
-	if err != nil {
-		return err
-	}
 	if *quick {
 		o.seeds = quickSeeds
 	}
@@ -62,6 +62,9 @@ func run(args []string) error {
 	}
 	var chosen []mutant
 	for _, m := range list {
+		if pkg, _ := m.program(); !in.MatchString(pkg) || notIn.MatchString(pkg) {
+			continue
+		}
 		ofProtocol := m.test == test{} && (m.hunter == seeds || m.hunter == scripts || m.hunter == worlds)
 		if !name.MatchString(m.name) || *quick && !m.quick || *slow && m.quick || *by != "" && !ofProtocol {
 			continue

@@ -17,11 +17,11 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-var megabytes = flag.Int64("megabytes", 2, "size of the stream before the disaster")
+var megabytes = flag.Int64("megabytes", 2, "size of the table before the disaster")
 
 const entryBytes = 1000
 
-// drill follows the stream orders and its writer through one disaster.
+// drill follows the table orders through one disaster.
 type drill struct {
 	t       *testing.T
 	ctx     context.Context
@@ -29,12 +29,12 @@ type drill struct {
 	program string
 
 	cluster      *rig.Cluster // the original one, and then its successor
-	writer       *pgx.Conn    // has the claim in the original cluster
+	writer       *pgx.Conn    // is a session of the original cluster
 	acknowledged int64        // the writer's last entry
 	struck       time.Time
 }
 
-// newDrill starts three nodes, and fills the stream. It has a consumer, and a role that may read it.
+// newDrill starts three nodes, and fills the table. It has a consumer, and a role that may read it.
 func newDrill(t *testing.T, layout []rig.Slot) *drill {
 	d := &drill{t: t, ctx: t.Context()}
 	var err error
@@ -52,8 +52,8 @@ func newDrill(t *testing.T, layout []rig.Slot) *drill {
 	d.writer, err = d.site.Connect(d.ctx, d.cluster.Nodes[0].URL(), map[string]string{"append_timeout": "2min"})
 	d.must(err)
 	t.Cleanup(func() { rig.HangUp(d.writer) })
-	d.must(rig.Exec("CREATE STREAM orders", "CREATE CONSUMER billing ON orders", "CREATE ROLE clerk",
-		"GRANT SELECT ON orders TO clerk", "CLAIM STREAM orders")(d.ctx, d.writer))
+	d.must(rig.Exec("CREATE TABLE orders (id bigserial PRIMARY KEY, data bytea)",
+		"CREATE CONSUMER billing ON orders", "CREATE ROLE clerk", "GRANT SELECT ON orders TO clerk")(d.ctx, d.writer))
 	for range *megabytes {
 		d.must(d.append(1e6 / entryBytes))
 	}
@@ -122,19 +122,20 @@ func (d *drill) destroy(nodes ...*rig.Node) {
 	}
 }
 
-// resume has a new leader append an entry, which ends the outage. It checks that the stream has kept between least and
-// most entries, unchanged and without a gap, and that the new term fences the old one.
+// resume inserts a row, which ends the outage. It checks that the table has kept between least and most entries, unchanged
+// and without a gap, that the first number is above theirs, and that the new term fences the old one.
 func (d *drill) resume(least, most int64) {
 	d.t.Helper()
-	var kept int64
-	d.must(d.site.Await(d.ctx, d.cluster.URL(), rig.Exec("CLAIM STREAM orders"),
-		rig.Scan("INSERT INTO orders (data) VALUES ('back') RETURNING entry_id", &kept)))
+	var kept, drawn int64
+	d.must(d.site.Await(d.ctx, d.cluster.URL(), rig.Scan("SELECT nextval('orders_id_seq')", &drawn)))
+	d.must(d.site.Await(d.ctx, d.cluster.URL(), rig.Scan("INSERT INTO orders (data) VALUES ('back') RETURNING entry_id", &kept)))
 	kept--
 	d.t.Logf("%d MB: lost %d of %d acknowledged entries; next append after %.1f s",
 		*megabytes, max(0, d.acknowledged-kept), d.acknowledged, time.Since(d.struck).Seconds())
 	if kept < least || kept > most {
 		d.t.Errorf("%d entries are kept, want %d to %d", kept, least, most)
 	}
+	d.do(rig.Holds(fmt.Sprintf("SELECT max(id) < %d FROM orders WHERE entry_id <= %d", drawn, kept)))
 	d.do(intactUpTo(kept), rig.Holds(fmt.Sprintf(`SELECT (SELECT term FROM orders WHERE entry_id = %d) <
 		(SELECT term FROM orders WHERE entry_id = %d)`, kept, kept+1)))
 }

@@ -122,6 +122,13 @@ class Values(Scene):
                 self.client.publish(self.name, {"at": NAIVE, "local": NAIVE, "zoned": AWARE, "many": [NAIVE]})
         self.assertEqual([record.args[0] for record in logs.records], ["at", "many"])
 
+    def test_list_of_times_and_texts(self):
+        self.create("days date[], spans interval[]")
+        row = {"days": [[date.min], ["infinity"]], "spans": [timedelta(days=-1, microseconds=1), "1 mon", None]}
+        self.client.publish(self.name, row)
+        [entry] = self.client.follow(self.name, wait=False)
+        self.assertEqual(entry.row, row)
+
     def test_repeated_key_with_cast(self):
         keys = {"text": 17, "varchar(40)": UUID(int=1), "numeric(10,2)": 1.005, "timestamptz(3)": AWARE, "date": NAIVE}
         for column, key in keys.items():

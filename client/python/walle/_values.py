@@ -2,7 +2,7 @@
 
 import json
 import re
-from datetime import UTC, datetime, time
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any
 from uuid import uuid4
@@ -64,8 +64,19 @@ def encode_array(array: list[object], column_type: int | None) -> list[object]:
         return [encode(element, JSON) for element in array]
     if len({element.tzinfo is None for element in elements(array) if isinstance(element, datetime | time)}) > 1:
         raise ValueError("a list has times with and without a zone, and psycopg would drop the zones")
+    if any(isinstance(element, str) for element in elements(array)):
+        array = [times_as_text(part) for part in array]
     element_type = BYTEA if column_type == BYTEA_ARRAY else None
     return [encode(part, column_type if isinstance(part, list) else element_type) for part in array]
+
+
+def times_as_text(value: object) -> object:
+    """A reader gets a time such as infinity as text, and psycopg refuses a list that mixes texts with times."""
+    if isinstance(value, list):
+        return [times_as_text(part) for part in value]
+    if isinstance(value, timedelta):
+        return f"{value.days} days +{value.seconds}.{value.microseconds:06} seconds"
+    return value.isoformat() if isinstance(value, date | time) else value
 
 
 def lacks_zone(value: object, column_type: int | None) -> bool:

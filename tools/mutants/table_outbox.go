@@ -24,6 +24,8 @@ func outboxMutants() []mutant {
 			test: test{command, "^TestSequenceSetBack_Slow$"}, old: "if recorded != nil || stray != nil {", new: "if false {"},
 		{name: "outbox: a consumer's column may be left out", dir: command, file: "match.go", rests: "no job is early or skipped",
 			test: test{command, "^TestNeededColumns_Slow$"}, old: `if len(t.omitted) == 0 {`, new: `if true {`},
+		{name: "a relay refuses an inet for a column of that type", dir: command, file: "columns.go", rests: "values arrive unchanged",
+			test: test{command, "^TestOtherTypes_Slow$"}, old: `slices.Contains(textualKinds, c.element())`, new: `false`},
 		{name: "outbox: a renamed id becomes null", dir: command, file: "match.go", rests: "values arrive unchanged",
 			test: test{command, "^TestRenamedID_Slow$"}, old: `t.sendsID = sends`, new: ``},
 		{name: "outbox: a business table is emptied", dir: command, file: "pairing.go", rests: "deletion needs consent",

@@ -33,6 +33,9 @@ var sharedKinds = []string{
 	"timestamp with time zone", "interval", "json", "jsonb", "jsonpath", "uuid",
 }
 
+// textualKinds also arrive unchanged in a column of their own type. But --create makes them text, on which readers rely.
+var textualKinds = []string{"inet", "cidr", "pg_lsn", "xid", "cid"}
+
 // noRowsOf is a query whose result describes a table or a stream.
 func noRowsOf(relation string) string { return "SELECT * FROM " + relation + " LIMIT 0" }
 
@@ -93,6 +96,8 @@ func (c column) fits(target column) bool {
 	from, to := c.TypeModifier, target.TypeModifier
 	switch {
 	case target.declared == "text", target.declared == "character varying", target.declared == c.streamType():
+		return true
+	case c.kind == target.kind && slices.Contains(textualKinds, c.element()):
 		return true
 	case c.isArray() != target.isArray():
 		return false

@@ -90,7 +90,7 @@ func TestOtherTypes_Slow(t *testing.T) {
 	o := newOutbox(t, "")
 	for i, pair := range []string{
 		"int < bigint", "numeric(10,2) < numeric(14,3)", "varchar(3) < varchar(4)", "uuid[] < text[]", "time(0) < time",
-		"jsonb < json", "bigint < numeric", "numeric > int",
+		"jsonb < json", "bigint < numeric", "numeric > int", "inet < inet", "cidr[] < cidr[]", "inet > cidr",
 		"numeric(10,4) > numeric(14,2)", "numeric > numeric(14,2)", "numeric(5) > numeric(5,-1)", "float8 > real", "json > jsonb",
 		"timestamptz > timestamp", "time(3) > time(2)", "text > bytea", "text > varchar(3)", "char(2) > char(3)", "int > int[]",
 	} {

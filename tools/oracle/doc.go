@@ -20,6 +20,9 @@
 //	                                            random indexes on random streams; a scan takes the place of PostgreSQL
 //	go run ./tools/oracle -walle ./walle -laws -n 500
 //	                                            another index, or another order, at most doubles the entries read
+//	go run ./tools/oracle -walle ./walle -roundtrip -n 20000
+//	                                            values come out as they went in: see package roundtrip. -only prints the
+//	                                            statements of a case that fails
 //	go run ./tools/oracle a.sql b.sql           PostgreSQL runs these files; every SELECT in them is answered
 //	                                            here too, over PostgreSQL's tables
 //

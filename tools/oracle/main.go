@@ -38,12 +38,14 @@ func run(args []string) error {
 	plans := flags.Bool("plans", false, "with -walle: run nested queries, also without the planner's steps and with a small work_mem")
 	indexes := flags.Bool("indexes", false, "with -walle: compare queries with and without random indexes")
 	laws := flags.Bool("laws", false, "with -walle: check that another index or order at most doubles the entries read")
+	trips := flags.Bool("roundtrip", false, "with -walle: check in -n cases that values come out as they went in")
+	nodes := flags.Int("nodes", 3, "with -roundtrip: how many nodes to start")
 	released := flags.String("released", "", "with -plans: compare errors and warnings with this `program` of the previous release")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if (*interleaved || *plans || *indexes || *laws) && *program == "" {
-		return errors.New("-transactions, -plans, -indexes and -laws need -walle")
+	if (*interleaved || *plans || *indexes || *laws || *trips) && *program == "" {
+		return errors.New("-transactions, -plans, -indexes, -laws and -roundtrip need -walle")
 	}
 	if *released != "" && !*plans {
 		return errors.New("-released needs -plans")
@@ -56,6 +58,9 @@ func run(args []string) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
+	if *trips {
+		return c.roundTrips(ctx, *program, max(1, *nodes), os.Stdout)
+	}
 	if *laws {
 		return c.laws(ctx, *program, os.Stdout)
 	}

@@ -1,0 +1,22 @@
+// Package roundtrip checks on the real program that every value comes out as it went in. Other tests try each feature
+// alone; this one tries them together.
+//
+//	create a relation ─→ append rows by a way in ─→ read all rows by some ways out
+//	                       ↑                  │
+//	                       └─ change columns ←┘
+//
+// A Case chooses these from a seed. Its rows differ in every value, so a value from another row or column shows. The
+// generator writes values as PostgreSQL prints them, and a model of the relation keeps them: nothing that is expected
+// comes from WALLE or its code, and a test checks the generator against PostgreSQL. The one exception is a counter, which
+// may leave gaps. Its numbers must rise, and then be the same on every way out.
+//
+// Each dimension is a list. listed_test.go compares the types, the forms of statements and the sizes with the product.
+//
+//	relations  kinds.go; relation.go is the model, batch.go adds rows to it, and changes.go alters it
+//	types      types.go; values.go, arrays.go, binary.go and json.go have the forms of their values
+//	ways in    insert.go and copy.go, which frames.go sends; in_programs.go
+//	sizes      sizes.go
+//	ways out   out_sql.go, out_programs.go
+//
+// cases.go combines them, trip.go runs one case, and compare.go judges it. site.go has the servers.
+package roundtrip

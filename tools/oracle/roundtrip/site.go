@@ -1,0 +1,104 @@
+package roundtrip
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
+)
+
+// Config says what the cases can use. They leave out the ways that need more.
+type Config struct {
+	Program  string // walle
+	Nodes    int
+	Postgres bool   // start one, for the outbox, subscriptions and pg_dump
+	Packages string // the directory that ".ci/run packages" has filled, or ""
+}
+
+// A Site has the servers on which cases run.
+type Site struct {
+	Config
+	dir      string
+	cluster  *sqltests.Cluster
+	postgres *sqltests.Oracle
+	// catalog is held for reading by each change of the catalog, and for writing by programs that such changes would fail.
+	catalog sync.RWMutex
+}
+
+// Open starts the servers in a temporary directory.
+func Open(ctx context.Context, cfg Config) (*Site, error) {
+	s := &Site{Config: cfg}
+	if err := s.start(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *Site) start(ctx context.Context) (err error) {
+	if s.dir, err = os.MkdirTemp("", "walle-trip-"); err != nil {
+		return err
+	}
+	if s.Postgres {
+		s.postgres, err = sqltests.StartOracle(ctx, installed.Supported(), "wal_retrieve_retry_interval=20ms",
+			"max_logical_replication_workers=40", "max_worker_processes=50", "max_replication_slots=40")
+		if err != nil {
+			return err
+		}
+	}
+	if s.cluster, err = sqltests.StartCluster(ctx, s.Program, s.dir, s.Nodes); err != nil {
+		return err
+	}
+	archive := filepath.Join(s.dir, "archive")
+	if err := os.Mkdir(archive, 0o700); err != nil {
+		return err
+	}
+	conn, err := pgconn.Connect(ctx, s.cluster.DSN(1))
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	return conn.Exec(ctx, "ALTER CLUSTER SET (archive = "+literal(value(archive))+")").Close()
+}
+
+// Close stops the servers, and deletes their data.
+func (s *Site) Close() (err error) {
+	if s.postgres != nil {
+		err = s.postgres.Close()
+	}
+	if s.cluster != nil {
+		err = errors.Join(err, s.cluster.Close())
+	}
+	return errors.Join(err, os.RemoveAll(s.dir))
+}
+
+// concurrentCases is more than a small machine has processors, because cases often wait for a sync or a timer.
+const concurrentCases = 12
+
+// RunAll runs cases until ctx ends, and returns how many have passed. It reports one failure at a time.
+func (s *Site) RunAll(ctx context.Context, cases []Case, report func(*Failure)) (passed int) {
+	var mu sync.Mutex // guards passed and report
+	var group errgroup.Group
+	group.SetLimit(concurrentCases)
+	for _, c := range cases {
+		group.Go(func() error {
+			failure := s.Run(ctx, c)
+			mu.Lock()
+			defer mu.Unlock()
+			if failure == nil {
+				passed++
+			} else if ctx.Err() == nil {
+				report(failure)
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // no function returns an error
+	return passed
+}

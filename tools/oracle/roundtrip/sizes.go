@@ -1,0 +1,65 @@
+package roundtrip
+
+// A size is that of a batch.
+type size struct {
+	rows     int
+	rowBytes int // the least for each row
+}
+
+// cost is in ordinary rows. The limit of a transaction is 65,536 both by its rows and by its bytes.
+func (s size) cost() int { return s.rows * (1 + s.rowBytes/256) }
+
+// transactionCost is a cost that surely fits into one transaction.
+const transactionCost = 20_000
+
+// A boundary is a constant of the product at which rows are cut into batches, or a buffer is reused.
+type boundary struct {
+	dir, constant string
+	value         int
+}
+
+var rowBoundaries = []boundary{
+	{"pgfront/query", "singleRows", 16},
+	{"engine", "firstPickEntries", 32},
+	{"engine", "firstPageEntries", 128},
+	{"pgfront", "maxQueuedRows", 256},
+	{"cmd/walle/outbox", "fetchRows", 1000},
+	{"pgfront/query/relation", "batchValues", 1024},
+	{"cmd/walle/load", "fillRows", 2000},
+	{"pgfront", "maxRows", 4096}, // of a draw from a counter
+	{"pgfront", "copyGroupRows", 8192},
+	{"engine", "maxPageEntries", 8192},
+	{"cmd/walle/outbox", "maxBatchRows", 8192},
+	{"pgfront", "batchMax", 10_000},
+	{"pgfront", "maxGroupRows", 65536},
+	{"cmd/walle/load", "batchLines", 65536},
+}
+
+var byteBoundaries = []boundary{
+	{"pgfront/query/tempfile", "BlockSize", 8 << 10},
+	{"engine", "firstPageBytes", 16 << 10},
+	{"engine/store/format", "PackBytes", 32 << 10},
+	{"pgfront/rowcodec", "maxBlock", 32 << 10},
+	{"pgfront/wire", "bufferSize", 64 << 10},
+	{"engine", "maxFollowPageBytes", 128 << 10},
+	{"engine", "maxPageBytes", 256 << 10},
+	{"pgfront", "copyGroupBytes", 512 << 10},
+	{"archive/object", "FrameBytes", 512 << 10},
+	{"engine/restore", "importBatch", 1 << 20},
+	{"cmd/walle/outbox", "maxBatchBytes", 1 << 20},
+	{"cmd/walle/load", "batchBytes", 4 << 20},
+	{"pgfront", "maxGroupBytes", 16 << 20},
+}
+
+// largeSizes have one row beyond a boundary.
+var largeSizes = append(
+	mapped(rowBoundaries, func(b boundary) size { return size{rows: b.value + 1} }),
+	mapped(byteBoundaries, func(b boundary) size { return size{rows: 9, rowBytes: b.value / 8} })...)
+
+// anySize draws a larger size less often, so that each takes about the same time in all.
+func anySize(d dice) size {
+	if s := pick(d, largeSizes...); d.oneIn(3 + s.cost()/50) {
+		return s
+	}
+	return size{rows: pick(d, 1, 3, 3)}
+}

@@ -40,7 +40,7 @@ func Small() []Scope {
 
 // Default returns scopes that take some minutes together.
 func Default() []Scope {
-	pair := []int{1, 2}
+	one, pair := []int{1}, []int{1, 2}
 	return []Scope{
 		own("duel", Bounds{}, force(), force()),
 		own("tail of another", Bounds{}, force(1, 1), force(), force()).with(Dead).after(ServedClaim{[]int{1, 3}, [][]int{{1, 3}, {1, 3}}}),
@@ -54,6 +54,22 @@ func Default() []Scope {
 			with(Paused).replicas(1).after(ServedClaim{Served: []int{1}}),
 		shared("turn given up", 2, Bounds{Ticks: 1}, releases(force()), quits(wait)).
 			replicas(1).after(ServedClaim{Served: []int{1}}),
+
+		// These are deep scopes with fewer replicas or faults. A search that stops early sees only short stories.
+		own("crash of a pair", Bounds{Crashes: 1}, force(1), force()).with(Dead).replicas(2),
+		own("lag in a recovery", Bounds{Lags: 1}, force(1), force()).with(Dead).after(ServedClaim{pair, [][]int{{1}}}),
+		own("lag of a pair", Bounds{Lags: 1, Crashes: 1}, force(1), force()).with(Dead).replicas(2).after(ServedClaim{pair, [][]int{{1}}}),
+		own("longest of a pair", Bounds{}, force(1, 1), force(1), force()).with(Dead).replicas(2).after(ServedClaim{pair, [][]int{{1}, {1}}}),
+		own("three claims of a pair", Bounds{}, force(2), force(1), force(1)).with(Dead).replicas(2),
+		shared("lease chain of a pair", 2, Bounds{Ticks: 1, Timers: Free, Crashes: 1}, force(), force(), force()).
+			with(Paused).replicas(2).after(ServedClaim{Served: pair}),
+		shared("successor of a pair", 2, Bounds{Ticks: 1}, attempt(1, force()), attempt(2, releases(wait)), force()).
+			with(Paused).replicas(2).after(ServedClaim{Served: pair}),
+		own("turn of one", Bounds{}, quits(wait), wait).with(Dead).replicas(1),
+		own("replace and crash", Bounds{Crashes: 1}, force(1)).moves(one, []int{2}).after(ServedClaim{one, [][]int{one}}),
+		own("replace one of a pair", Bounds{}, force(1)).moves(pair, []int{1, 3}).after(ServedClaim{pair, [][]int{pair}}),
+		own("grow", Bounds{Crashes: 1}, force(1)).moves(one, pair).after(ServedClaim{one, [][]int{one}}),
+		own("shrink", Bounds{Crashes: 1}, force(1)).moves(pair, one).after(ServedClaim{pair, [][]int{pair}}),
 	}
 }
 

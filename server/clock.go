@@ -32,6 +32,12 @@ func (s *server) openClock(context.Context) error {
 	return nil
 }
 
+// compareClock lets the node step to the agreed time before it serves. Without peers, its first claim does that.
+func (s *server) compareClock(ctx context.Context) error {
+	s.clock.EnsureCompared(ctx)
+	return nil
+}
+
 func (s *server) clockPeers() (peers []clock.Peer) {
 	for _, p := range s.net.Peers() {
 		peers = append(peers, clock.Peer{ID: p.ID, Name: p.Name, Connected: p.Connected})

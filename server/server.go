@@ -99,7 +99,7 @@ func (s *server) open(ctx context.Context) error {
 	defer context.AfterFunc(s.alive, func() { cancel(context.Cause(s.alive)) })()
 	for _, step := range []func(context.Context) error{
 		s.openCerts, s.openPassword, s.openStore, s.checkFounding, s.incarnate, s.listen, s.awaitDispute, s.form,
-		s.openClock, s.openEngine, s.openCatalog, s.setPassword, s.serveSQL, s.startMonitor, s.serveHTTP,
+		s.openClock, s.openEngine, s.openCatalog, s.compareClock, s.setPassword, s.serveSQL, s.startMonitor, s.serveHTTP,
 	} {
 		err := step(ctx)
 		if err := cmp.Or(context.Cause(s.alive), context.Cause(ctx), err); err != nil {

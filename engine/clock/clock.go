@@ -2,8 +2,9 @@
 //
 // No entry's time is lower than that of the one before, and retention deletes by these times. So one append from
 // a machine that is ten years ahead would date all later entries, and the entries of one that is behind would be
-// trimmed at once. Nodes therefore compare their clocks: see Clock.Run. A node uses its own clock as long as that
-// is within Tolerance of the majority's. Otherwise it uses the majority's time.
+// trimmed at once. Snapshots of several streams are cut by these times too, so there even a millisecond matters. Nodes
+// therefore compare their clocks (compare.go), agree on a time (agree.go), and correct their own by it (correct.go). A node
+// steps to that time when it starts, and forward at any time. Back it slews, unless it is beyond Tolerance.
 //
 // Between comparisons the majority's time goes on with the monotonic clock. So a jump of the machine's clock is
 // corrected from the first reading on, and the node keeps the time while no majority can be reached. jump.go deals with
@@ -51,19 +52,22 @@ type Clock struct {
 	cfg     Config
 	started replication.Time
 	recent  atomic.Pointer[correction] // nil if it must be computed again; stored with mu held
-	jumped  chan struct{}              // makes Run compare at once
+	wake    chan struct{}              // makes Run compare at once
 
-	comparing sync.Mutex    // held during a comparison; guards said
+	comparing chan struct{} // a lock for a comparison, which waits for the network; guards said and moved
 	begun     atomic.Uint64 // how many comparisons have begun
 	said      verdict       // what was logged last
+	moved     bool          // the last comparison has found a new agreed time, so the next one tells the peers
 
 	mu      sync.Mutex // guards below
+	own     origin     // of the machine, at the last look
 	agreed  origin     // of the majority, when there last was one
 	known   bool       // agreed is set
-	wrong   bool       // the machine's clock was beyond Tolerance at the last look
-	jump    *jump      // nil unless the majority's clock has jumped
+	settled bool       // a comparison of this node has found a majority
+	slew    slew
+	jump    *jump // nil unless the majority's clock has jumped
 	offsets map[string]time.Duration
-	skew    time.Duration
+	skew    Skew
 }
 
 // origin stands for a clock: it is what that clock showed when this node's monotonic clock was 0, in µs since 1970.
@@ -84,56 +88,15 @@ func (o origin) agrees(other origin) bool {
 	return max(o-other, other-o) <= origin(Tolerance.Microseconds())
 }
 
-// correction is what to add to readings of the machine's clock shortly after at. Both are in µs.
-type correction struct{ at, add int64 }
-
-// correctionLife is for how long a correction is used, by the machine's clock. That saves appends a reading of the
-// monotonic clock. A jump that matters leaves this window.
-const correctionLife = time.Second
-
 // New returns a clock that shows the machine's time until the first comparison.
 func New(cfg Config) *Clock {
-	return &Clock{cfg: cfg, started: cfg.Machine.Now(), jumped: make(chan struct{}, 1)}
+	now := cfg.Machine.Now()
+	return &Clock{cfg: cfg, started: now, own: originOf(cfg.Machine.Wall(), now),
+		wake: make(chan struct{}, 1), comparing: make(chan struct{}, 1)}
 }
 
 // Now reads the machine's monotonic clock.
 func (c *Clock) Now() replication.Time { return c.cfg.Machine.Now() }
-
-// Wall is the time of day in µs since 1970.
-func (c *Clock) Wall() int64 { return c.Correct(c.cfg.Machine.Wall()) }
-
-// Correct returns the time of day for a reading of the machine's clock that was just taken.
-func (c *Clock) Correct(wall int64) int64 {
-	if r := c.recent.Load(); r != nil && r.at <= wall && wall < r.at+correctionLife.Microseconds() {
-		return wall + r.add
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.correctLocked(wall)
-}
-
-func (c *Clock) correctLocked(wall int64) int64 {
-	r, own := &correction{at: wall}, originOf(wall, c.Now())
-	wrong := c.known && !own.agrees(c.agreed)
-	if wrong {
-		r.add = int64(c.agreed - own)
-	}
-	if wrong != c.wrong { // all clocks may have been set
-		select {
-		case c.jumped <- struct{}{}:
-		default:
-		}
-	}
-	c.wrong = wrong
-	c.recent.Store(r)
-	return wall + r.add
-}
-
-// Correction is what the node adds to the machine's clock; 0 while that is within Tolerance.
-func (c *Clock) Correction() time.Duration {
-	wall := c.cfg.Machine.Wall()
-	return time.Duration(c.Correct(wall)-wall) * time.Microsecond
-}
 
 // Offsets returns how far the clocks of the peers that answered the last comparison are ahead of this machine's, by
 // their names. The caller must not change the map.

@@ -23,15 +23,17 @@ const decade = 10 * 365 * 24 * time.Hour
 
 // machine is a node in simulated time, whose clock is off by some duration.
 type machine struct {
-	off     atomic.Int64
-	paused  atomic.Int64 // for how long its monotonic clock has stood still
-	down    atomic.Bool
-	older   bool // it runs an older release
-	hold    time.Duration
-	started time.Time
-	clock   *clock.Clock
-	stop    context.CancelFunc
-	log     sharedLog
+	off         atomic.Int64
+	paused      atomic.Int64 // for how long its monotonic clock has stood still
+	down        atomic.Bool
+	older       bool         // it runs an older release
+	uncorrected bool         // it runs release 0.8
+	slow        atomic.Int64 // how long its answers take
+	hold        time.Duration
+	started     time.Time
+	clock       *clock.Clock
+	stop        context.CancelFunc
+	log         sharedLog
 }
 
 // sharedLog may be read while the clock runs.
@@ -96,17 +98,20 @@ func (c cluster) start(i int) {
 	})
 }
 
-func (c cluster) call(_ context.Context, to replication.NodeID, method string, _ []byte) ([]byte, error) {
+func (c cluster) call(_ context.Context, to replication.NodeID, method string, body []byte) ([]byte, error) {
 	switch m := c[to]; {
+	case m.uncorrected:
+		return rpc.Encode(uint64(m.Wall()), uint64(m.Wall()), 1), nil
 	case !m.older && method == rpc.Clock:
-		return m.clock.ServeCall(context.Background(), nil)
+		defer time.Sleep(time.Duration(m.slow.Load()))
+		return m.clock.ServeCall(context.Background(), body)
 	case m.older && method == "engine/wall":
 		return binary.BigEndian.AppendUint64(nil, uint64(m.Wall())), nil
 	}
 	return nil, errors.New("no such method")
 }
 
-// A node must use its own clock unless a majority agrees on a time that is more than a minute away.
+// A node must use the median of the clocks if a majority agrees, and warn if that is more than a minute away.
 func TestMajorityDecides(t *testing.T) {
 	for _, test := range []struct {
 		offs    []time.Duration // this node's first
@@ -116,9 +121,9 @@ func TestMajorityDecides(t *testing.T) {
 		{[]time.Duration{decade, 0, 0}, 0, "clock is wrong"},
 		{[]time.Duration{-decade, 0, 0}, 0, "clock is wrong"},
 		{[]time.Duration{61 * time.Second, 0, 0}, 0, "clock is wrong"},
-		{[]time.Duration{59 * time.Second, 0, 0}, 59 * time.Second, ""},
+		{[]time.Duration{59 * time.Second, 0, 0}, 0, ""},
 		{[]time.Duration{0, decade, 0}, 0, ""},
-		{[]time.Duration{decade, decade, -time.Second, 0, time.Second}, 0, "clock is wrong"},
+		{[]time.Duration{decade, decade, -time.Second, 0, time.Second}, time.Second, "clock is wrong"},
 		{[]time.Duration{decade}, decade, ""},
 		{[]time.Duration{decade, 0}, decade, "no majority"},
 		{[]time.Duration{decade, 0, -decade}, decade, "no majority"},
@@ -165,7 +170,7 @@ func TestJump(t *testing.T) {
 				t.Errorf("the correction is %v", got)
 			}
 			c[0].off.Store(int64(time.Second))
-			c[0].wantOff(t, time.Second)
+			c[0].wantOff(t, 0)
 		})
 	}
 }

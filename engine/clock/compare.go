@@ -9,26 +9,39 @@ import (
 
 const (
 	compareEvery = 10 * time.Second
+	skewedEvery  = time.Second            // while the times differ
 	compareRest  = 100 * time.Millisecond // the least time between two comparisons of Run
 )
 
-// Run compares the clocks until ctx ends: regularly, when a link changes, and when the machine's clock has jumped.
+// Run compares the clocks until ctx ends: regularly, when a link changes, when the machine's clock has stepped, and
+// when a node has changed its time.
 func (c *Clock) Run(ctx context.Context) {
 	for {
 		links := c.cfg.Links()
 		c.compare(ctx)
+		pause := compareEvery
+		if _, known := c.majority(); !known || c.Skew().Left > 0 {
+			pause = skewedEvery
+		}
 		select {
 		case <-time.After(compareRest):
 		case <-ctx.Done():
 			return
 		}
 		select {
-		case <-time.After(compareEvery):
+		case <-time.After(pause):
 		case <-links:
-		case <-c.jumped:
+		case <-c.wake:
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+func (c *Clock) compareSoon() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
 	}
 }
 
@@ -44,39 +57,61 @@ func (c *Clock) EnsureCompared(ctx context.Context) {
 // it does not end with the context of one of them.
 func (c *Clock) compare(ctx context.Context) {
 	begun := c.begun.Load()
-	c.comparing.Lock()
-	defer c.comparing.Unlock()
+	c.comparing <- struct{}{}
+	defer func() { <-c.comparing }()
 	if c.begun.Load() > begun || ctx.Err() != nil {
 		return
 	}
 	c.begun.Add(1)
 	peers := c.cfg.Peers()
 	readings := c.readAll(context.WithoutCancel(ctx), peers)
-	began := c.Now()
-	own := originOf(c.cfg.Machine.Wall(), c.Now())
-	here := reading{machine: own, error: c.Now().Sub(began) + time.Microsecond}
-	offsets := make(map[string]time.Duration)
-	for _, r := range readings {
-		offsets[r.peer] = r.machine.since(own)
-	}
-	agreed, known := majorityOf(own, readings, 1+len(peers))
 	c.mu.Lock()
 	before := c.jump
-	if !c.known {
-		c.inheritLocked(readings)
+	majority := c.adjustLocked(readings, 1+len(peers))
+	own, after := c.own, c.jump
+	c.offsets = make(map[string]time.Duration)
+	for _, r := range readings {
+		c.offsets[r.peer] = ((r.machine.low + r.machine.high) / 2).since(own)
 	}
-	if known {
-		c.followLocked(agreed, steadyClocks(readings))
-		c.skew = skewOf(append(slices.Clip(readings), here), agreed)
-	}
-	after := c.jump
-	c.offsets = offsets
-	c.recent.Store(nil)
 	c.mu.Unlock()
-	c.reportJump(before, after, agreed)
+	if c.moved {
+		c.compareSoon()
+	}
+	c.reportJump(before, after, majority)
 	if after == nil {
 		c.report(own, readings)
 	}
+}
+
+// adjustLocked corrects the node's time by the readings of a comparison, and returns the majority's clock if there is one.
+func (c *Clock) adjustLocked(readings []reading, nodes int) origin {
+	now := c.watchMachineLocked()
+	shown, current := c.shownLocked(now), c.agreed
+	goal := shown - c.slew.left(now)
+	if !c.settled {
+		current = earliest
+	}
+	if !c.known {
+		c.inheritLocked(readings)
+	}
+	majority, found := agree(current, c.own, readings, nodes)
+	if found {
+		c.followLocked(majority, steadyClocks(readings))
+	}
+	c.slew = slew{at: now}
+	if c.settled && shown > c.agreed && shown.agrees(c.agreed) {
+		c.slew.lead = shown - c.agreed
+	}
+	c.moved = found && (!c.settled || c.agreed.since(goal).Abs() >= noticeable)
+	c.settled = c.settled || found
+	c.recent.Store(nil)
+
+	left := c.skewLocked(readings)
+	if rise := max(left-c.skew.Left, c.shownLocked(now).since(shown).Abs()); rise >= noticeable && nodes > 1 {
+		c.skew.Total += min(rise, Tolerance)
+	}
+	c.skew.Left = left
+	return majority
 }
 
 // readAll returns the readings of the peers that answer.
@@ -88,7 +123,7 @@ func (c *Clock) readAll(ctx context.Context, peers []Peer) (readings []reading) 
 			continue
 		}
 		asking.Go(func() {
-			if r, ok := c.read(ctx, p); ok {
+			if r, ok := c.readBest(ctx, p); ok {
 				mu.Lock()
 				defer mu.Unlock()
 				readings = append(readings, r)
@@ -99,37 +134,13 @@ func (c *Clock) readAll(ctx context.Context, peers []Peer) (readings []reading) 
 	return readings
 }
 
-// majorityOf returns a clock with which those of a majority of all nodes agree: this machine's, if it is one.
-func majorityOf(own origin, readings []reading, nodes int) (agreed origin, ok bool) {
-	clocks := []origin{own}
-	for _, r := range readings {
-		clocks = append(clocks, r.machine)
-	}
-	var supported []origin
-	for _, candidate := range clocks {
-		votes := 0
-		for _, other := range clocks {
-			if candidate.agrees(other) {
-				votes++
-			}
-		}
-		if votes > nodes/2 {
-			supported = append(supported, candidate)
-		}
-	}
-	if slices.Contains(supported, own) {
-		return own, true
-	}
-	return median(supported)
-}
-
 // remembered returns the time that peers have kept from an earlier majority. A node needs it when it starts
 // with a wrong clock, and its only peer that runs cannot outvote it.
 func remembered(readings []reading) (agreed origin, ok bool) {
 	var clocks []origin
 	for _, r := range readings {
 		if r.known {
-			clocks = append(clocks, r.agreed)
+			clocks = append(clocks, r.agreed.best)
 		}
 	}
 	return median(clocks)
@@ -155,7 +166,7 @@ const (
 // report logs the verdict of a comparison when it changes.
 func (c *Clock) report(own origin, readings []reading) {
 	agreed, known := c.majority()
-	differs := slices.IndexFunc(readings, func(r reading) bool { return !own.agrees(r.machine) })
+	differs := slices.IndexFunc(readings, func(r reading) bool { return !own.agrees(r.machine.best) })
 	now := right
 	if known && !own.agrees(agreed) {
 		now = wrong
@@ -171,7 +182,7 @@ func (c *Clock) report(own origin, readings []reading) {
 		c.cfg.Logger.Warn("this machine's clock is wrong: the node uses the time of the majority. Check NTP", "ahead_by", ahead(own, agreed))
 	case disputed:
 		c.cfg.Logger.Warn("the clocks of the nodes differ, and no majority tells the time: the node uses this machine's clock. Check NTP",
-			"peer", readings[differs].peer, "ahead_by", ahead(own, readings[differs].machine))
+			"peer", readings[differs].peer, "ahead_by", ahead(own, readings[differs].machine.best))
 	case right:
 		c.cfg.Logger.Info("this machine's clock no longer differs from the others")
 	}

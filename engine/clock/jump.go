@@ -44,7 +44,7 @@ type jump struct {
 func steadyClocks(readings []reading) (steady []origin) {
 	for _, r := range readings {
 		if r.steady {
-			steady = append(steady, r.agreed)
+			steady = append(steady, r.agreed.best)
 		}
 	}
 	return steady
@@ -58,7 +58,7 @@ func (c *Clock) inheritLocked(readings []reading) {
 	c.agreed, c.known = remembered(readings)
 	for _, r := range readings {
 		if r.jump != nil && c.cfg.Hold > 0 && (c.jump == nil || c.jump.taken) {
-			c.agreed, c.jump = r.agreed, r.jump
+			c.agreed, c.jump = r.agreed.best, r.jump
 		}
 	}
 }

@@ -10,76 +10,99 @@ import (
 // readTimeout limits the wait for an answer. So a reading is exact to half of it.
 const readTimeout = time.Second
 
-// ServeCall answers rpc.Clock with the machine's time, the agreed time if the node knows one, and 1 if the node is steady.
-// A node that is not, and distrusts a jump, sends 0, the former time, the new time, and the nanoseconds that are left.
-// Older releases send and read only the first two words.
-func (c *Clock) ServeCall(context.Context, []byte) ([]byte, error) {
-	times := []uint64{uint64(c.cfg.Machine.Wall())}
+// ServeCall answers rpc.Clock with these words. Releases up to 0.8 neither send nor read the last one, so their answers
+// never have four or seven.
+//
+//	the machine's time       nothing follows unless the node knows the agreed time
+//	the agreed time
+//	1 if the node is steady
+//	from, to, ns left        only if it is not, and distrusts a jump
+//	the µs left to slew
+//
+// A request that is not empty says that the caller has changed its time.
+func (c *Clock) ServeCall(_ context.Context, request []byte) ([]byte, error) {
+	if len(request) > 0 {
+		c.compareSoon()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now := c.Now()
-	if c.known {
-		times = append(times, uint64(c.agreed.wall(now)))
+	now := c.watchMachineLocked()
+	if !c.known {
+		return rpc.Encode(uint64(c.own.wall(now))), nil
 	}
-	if c.known && c.isSteadyLocked() {
-		times = append(times, 1)
+	times := []uint64{uint64(c.own.wall(now)), uint64(c.agreed.wall(now)), 0}
+	if c.isSteadyLocked() {
+		times[2] = 1
 	} else if j := c.jump; c.distrustsLocked() {
-		times = append(times, 0, uint64(j.from.wall(now)), uint64(j.to.wall(now)), uint64(j.until.Sub(now)))
+		times = append(times, uint64(j.from.wall(now)), uint64(j.to.wall(now)), uint64(j.until.Sub(now)))
 	}
-	return rpc.Encode(times...), nil
+	return rpc.Encode(append(times, uint64(c.slew.left(now)))...), nil
 }
 
 // reading is the answer of a peer.
 type reading struct {
-	peer    string
-	machine origin
-	error   time.Duration // machine may be wrong by so much
-	agreed  origin
-	known   bool  // agreed is set
-	steady  bool  // see jump.go
-	jump    *jump // that the peer distrusts; nil if it is steady
+	peer     string
+	took     time.Duration
+	machine  measured
+	agreed   measured // machine, unless known
+	slew     slew
+	known    bool
+	corrects bool  // its release uses the agreed time at any offset
+	steady   bool  // see jump.go
+	jump     *jump // that the peer distrusts; nil if it is steady
 }
 
-func (c *Clock) read(ctx context.Context, p Peer) (r reading, ok bool) {
+// A busy node answers late, which could hide an offset. So a peer is asked again, within these limits, until it has
+// answered within exactTrip.
+const (
+	exactTrip   = 500 * time.Microsecond
+	maxReadings = 5
+	rereadFor   = 100 * time.Millisecond
+)
+
+// readBest returns the most exact of some readings.
+func (c *Clock) readBest(ctx context.Context, p Peer) (best reading, ok bool) {
+	var news []byte
+	if c.moved {
+		news = []byte{1}
+	}
+	began := c.Now()
+	best, ok = c.read(ctx, p, news)
+	for n := 1; ok && n < maxReadings && best.took > exactTrip && c.Now().Sub(began) < rereadFor; n++ {
+		if r, answered := c.read(ctx, p, nil); answered && r.took < best.took {
+			best = r
+		}
+	}
+	return best, ok
+}
+
+func (c *Clock) read(ctx context.Context, p Peer, request []byte) (r reading, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	asked := c.Now()
-	answer, err := c.cfg.Call(ctx, p.ID, rpc.Clock, nil)
+	answer, err := c.cfg.Call(ctx, p.ID, rpc.Clock, request)
 	if err != nil { // an older release has only this method, and the first release has neither
 		answer, err = c.cfg.Call(ctx, p.ID, rpc.Wall, nil)
 	}
-	took := c.Now().Sub(asked)
+	c.mu.Lock()
+	took := c.watchMachineLocked().Sub(asked)
+	own := c.own
+	c.mu.Unlock()
 	times := rpc.Decode[uint64](answer)
 	if err != nil || len(times) == 0 || took > readTimeout { // the process may have been paused
 		return reading{}, false
 	}
 	at := asked.Add(took / 2)
-	r = reading{peer: p.Name, machine: originOf(int64(times[0]), at), error: took / 2, steady: len(times) > 2 && times[2] == 1}
-	if r.known = len(times) > 1; r.known {
-		r.agreed = originOf(int64(times[1]), at)
+	word := func(i int) origin { return originOf(int64(times[i]), at) }
+	r = reading{
+		peer: p.Name, took: took, machine: measure(word(0), took/2, own), agreed: measure(word(min(1, len(times)-1)), took/2, own),
+		known: len(times) > 1, steady: len(times) > 2 && times[2] == 1, corrects: len(times) == 4 || len(times) == 7,
+	}
+	if r.corrects {
+		r.slew = slew{origin(times[len(times)-1]), at}
 	}
 	if len(times) > 5 {
-		from, to := originOf(int64(times[3]), at), originOf(int64(times[4]), at)
-		r.jump = &jump{from: from, to: to, until: at.Add(time.Duration(times[5])), taken: r.agreed.agrees(to)}
+		r.jump = &jump{from: word(3), to: word(4), until: at.Add(time.Duration(times[5])), taken: word(1).agrees(word(4))}
 	}
 	return r, true
-}
-
-// skewOf returns by how much the clocks that date entries surely differ. Those that disagree with the majority are
-// corrected, and do not count.
-func skewOf(readings []reading, majority origin) time.Duration {
-	latest, earliest := -Tolerance, Tolerance
-	for _, r := range readings {
-		if offset := r.machine.since(majority); r.machine.agrees(majority) {
-			latest, earliest = max(latest, offset-r.error), min(earliest, offset+r.error)
-		}
-	}
-	return max(0, latest-earliest)
-}
-
-// Skew is by how much the nodes' times of day differed at the last comparison, beyond the error of the measurement.
-func (c *Clock) Skew() time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.skew
 }

@@ -43,7 +43,7 @@ type report struct {
 
 	Unconnected             []replication.NodeID
 	Sessions, SessionsLimit int64
-	ClockAhead              time.Duration // of its machine, if that is so far off that the node corrects it
+	ClockAhead              time.Duration // of its machine, if that is beyond clock.Tolerance
 	ClockJump               clock.Jump    `json:",omitzero"`
 	CertificateLeft         *time.Duration
 	FoundsAlone             bool // see Config
@@ -93,8 +93,9 @@ func (c *Checker) describe() report {
 	r := report{
 		Started: c.started, Syncs: e.Status.SyncTimes(), Space: e.Status.SpaceHere(), damageReport: damageOf(e.Scrubber.Totals()),
 		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone, TestNode: c.cfg.TestNode,
-		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second), Archive: reportArchive(c.cfg.Archive.List(), now),
-		Blocked: e.Blocked.List(), Stalls: c.stalls(), Overload: c.load.found.Load(),
+		ClockAhead: clock.BeyondTolerance(now.Sub(e.TimeOfDay(now))).Round(time.Second),
+		Archive:    reportArchive(c.cfg.Archive.List(), now),
+		Blocked:    e.Blocked.List(), Stalls: c.stalls(), Overload: c.load.found.Load(),
 		ClockJump: e.Limits.ClockJump(), Kernel: c.kernel,
 	}
 	select {

@@ -12,7 +12,7 @@ func machineMutants() []mutant {
 		{name: "one paused machine is late", dir: clock, file: "jump.go", rests: times,
 			test: test{clock, "^TestPauseOfOneMachine$"}, old: "ContainsFunc(steady, ", new: "ContainsFunc(steady[:0], "},
 		{name: "restarts end a jump of the clocks", dir: clock, file: "jump.go", rests: times,
-			test: test{clock, "^TestRestartsDuringJump$"}, old: "r.agreed, r.jump", new: "r.agreed, nil"},
+			test: test{clock, "^TestRestartsDuringJump$"}, old: "r.agreed.best, r.jump", new: "r.agreed.best, nil"},
 		{name: "four founders keep the catalog in both regions", dir: "catalog/state", file: "system.go", rests: home,
 			test: test{"catalog/state", "^TestHomeOfFourFounders$"}, old: "widest == 0 && t.home != 0", new: "false"},
 		{name: "the load chooses the region of a majority", dir: "catalog/state", file: "rank.go", rests: home, test: second,

@@ -1,0 +1,116 @@
+package clock
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// The agreed time is the median of the machines' clocks. A node knows only a range for that: a measurement is exact to half
+// its round trip, and the clock of a node that does not answer may show anything.
+//
+//	machines   A 10:00:00     B 10:00:02     C 10:00:50
+//	all answer                [ B ]
+//	A is down                 [ B ................. C ]
+//
+//	A1  A node changes its time only if that is surely outside the range. So neither a slow answer nor a missing node undoes
+//	    a correction, and nodes with good clocks add nothing to them.
+//	A2  Within the range it follows the peer that is furthest ahead, since it can step forward at once.
+//	A3  The first nodes to start take the beginning of the range, for the same reason.
+
+// measured is a clock of another node. It is surely between low and high.
+type measured struct{ low, best, high origin }
+
+// measure returns a clock that was read with some error. If it may be equal to this machine's, that is the best guess.
+func measure(read origin, err time.Duration, own origin) measured {
+	margin := origin(err.Microseconds()) + rounding
+	m := measured{read - margin, read, read + margin}
+	if m.low <= own && own <= m.high {
+		m.best = own
+	}
+	return m
+}
+
+// rounding is by how many µs origins of the same clock may differ.
+const rounding = 5
+
+// earliest stands for the time of a node that has none to keep (A3).
+const earliest origin = math.MinInt64
+
+// agree returns the time for a node that has had current so far. ok is false unless the machines of a majority of all nodes
+// are within Tolerance of one of them.
+func agree(current, own origin, readings []reading, nodes int) (_ origin, ok bool) {
+	machines := []measured{{own, own, own}}
+	for _, r := range readings {
+		machines = append(machines, r.machine)
+		if r.corrects && r.agreed.low > current {
+			current = r.agreed.best
+		}
+	}
+	majority := nodes/2 + 1
+	if !slices.ContainsFunc(machines, func(m measured) bool { return countAgreeing(machines, m) >= majority }) {
+		return 0, false
+	}
+	if begin := ranked(machines, len(machines)-majority); current < begin.low {
+		return begin.best, true
+	}
+	if end := ranked(machines, majority-1); current > end.high {
+		return end.best, true
+	}
+	return current, true
+}
+
+func countAgreeing(clocks []measured, with measured) (n int) {
+	for _, m := range clocks {
+		if m.best.agrees(with.best) {
+			n++
+		}
+	}
+	return n
+}
+
+// ranked returns the clock that has so many others behind it, whichever that is.
+func ranked(clocks []measured, behind int) measured {
+	var low, best, high []origin
+	for _, m := range clocks {
+		low, best, high = append(low, m.low), append(best, m.best), append(high, m.high)
+	}
+	slices.Sort(low)
+	slices.Sort(best)
+	slices.Sort(high)
+	return measured{low[behind], best[behind], high[behind]}
+}
+
+// skewLocked returns by how much the times that date entries surely differ. A peer that does not know the agreed time yet
+// learns it from this node before it dates any.
+func (c *Clock) skewLocked(readings []reading) time.Duration {
+	here := c.shownLocked(c.Now())
+	latest, soonest := here, here
+	for _, r := range readings {
+		if (r.known || !c.known) && r.agreed.best.agrees(here) {
+			lead := r.slew.left(c.Now())
+			latest, soonest = max(latest, r.agreed.low+lead), min(soonest, r.agreed.high+lead)
+		}
+	}
+	return latest.since(soonest)
+}
+
+// Skew says how far the nodes' times of day are apart.
+type Skew struct {
+	// Left is the offset that was not yet corrected at the last comparison, beyond the error of the measurement.
+	Left time.Duration
+	// Total adds up the rises of Left and the steps of this node, from noticeable on.
+	Total time.Duration
+}
+
+// Since returns how far the times may have been apart between an earlier Skew and s.
+func (s Skew) Since(earlier Skew) time.Duration {
+	return max(s.Left, earlier.Left+s.Total-earlier.Total)
+}
+
+// Skew returns the present skew.
+func (c *Clock) Skew() Skew {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.skew
+}

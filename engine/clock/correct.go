@@ -1,0 +1,91 @@
+package clock
+
+import (
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// slewRatio makes a node that is ahead lose a second in so many. A step back would leave its streams dated ahead.
+const slewRatio = 10
+
+// slew is how far a node was ahead of the agreed time at some moment.
+type slew struct {
+	lead origin
+	at   replication.Time
+}
+
+func (s slew) left(now replication.Time) origin {
+	return max(0, s.lead-origin(now.Sub(s.at).Microseconds()/slewRatio))
+}
+
+// shownLocked returns the clock that dates entries now.
+func (c *Clock) shownLocked(now replication.Time) origin {
+	if !c.known {
+		return c.own
+	}
+	return c.agreed + c.slew.left(now)
+}
+
+// correction is what to add to readings of the machine's clock shortly after at: add, and what is left of lead. All are in µs.
+type correction struct{ at, add, lead int64 }
+
+func (r *correction) apply(wall int64) int64 {
+	return wall + r.add + max(0, r.lead-max(0, wall-r.at)/slewRatio)
+}
+
+// noticeable is the least change of a clock that counts as a step, and not as drift. A correction is used for so long, by
+// the machine's clock. That saves most appends a reading of the monotonic clock, and a step leaves this window.
+const noticeable = time.Millisecond
+
+// Wall is the time of day in µs since 1970.
+func (c *Clock) Wall() int64 { return c.Correct(c.cfg.Machine.Wall()) }
+
+// Correct returns the time of day for a reading of the machine's clock that was just taken.
+func (c *Clock) Correct(wall int64) int64 {
+	if r := c.recent.Load(); r != nil && r.at <= wall && wall < r.at+noticeable.Microseconds() {
+		return r.apply(wall)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.correctLocked(wall)
+}
+
+func (c *Clock) correctLocked(wall int64) int64 {
+	now := c.watchMachineLocked()
+	lead := c.slew.left(now)
+	r := &correction{at: c.own.wall(now), add: int64(c.shownLocked(now) - lead - c.own), lead: int64(lead)}
+	c.recent.Store(r)
+	if wall > r.at+rounding || !originOf(wall, now).agrees(c.own) { // the machine's clock was set after the caller had read it
+		wall = r.at
+	}
+	return r.apply(wall)
+}
+
+// watchMachineLocked updates c.own, and returns the monotonic time. The node's time follows a drift of the machine's clock,
+// but a step only if a comparison confirms it. The goroutine may pause at any point, so it reads the monotonic clock twice.
+func (c *Clock) watchMachineLocked() replication.Time {
+	before, wall, now := c.Now(), c.cfg.Machine.Wall(), c.Now()
+	own := min(max(c.own, originOf(wall, now)), originOf(wall, before))
+	if own.since(c.own).Abs() < noticeable {
+		c.agreed += own - c.own
+	} else {
+		c.compareSoon()
+	}
+	c.own = own
+	return now
+}
+
+// Correction is what the node adds to a machine's clock that is wrong; 0 while that is within Tolerance.
+func (c *Clock) Correction() time.Duration {
+	wall := c.cfg.Machine.Wall()
+	return BeyondTolerance(time.Duration(c.Correct(wall)-wall) * time.Microsecond)
+}
+
+// BeyondTolerance returns the offset of a machine's clock if that makes it wrong, and otherwise 0.
+func BeyondTolerance(offset time.Duration) time.Duration {
+	if offset.Abs() <= Tolerance {
+		return 0
+	}
+	return offset
+}

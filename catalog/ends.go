@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -21,12 +22,10 @@ func (n Names) Ends(ctx context.Context, level engine.Consistency, streams ...st
 	return awaitEnds(ctx, n.catalog.cfg.Engine.Ends.Ask(level, targets...))
 }
 
-func awaitEnds(ctx context.Context, searches []engine.Search) (ends []engine.End, err error) {
-	ends = make([]engine.End, len(searches))
-	for i := range searches {
-		if ends[i], err = searches[i].Await(ctx); err != nil {
-			return nil, err
-		}
+func awaitEnds(ctx context.Context, searches []engine.Search) ([]engine.End, error) {
+	ends, errs := engine.AwaitAll(ctx, searches)
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
 	}
 	return ends, nil
 }

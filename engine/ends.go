@@ -32,6 +32,7 @@ const (
 type End struct {
 	Bounds
 	Confirmed bool // false if they are only Recent
+	CutOff    bool // they are, and no majority has answered the last question
 }
 
 // Target names a stream whose end is wanted.
@@ -53,6 +54,7 @@ type Search struct {
 	target Target
 	level  Consistency
 	far    bool           // a Fresh search leaves its region if it has to
+	cutOff bool           // it has become Recent, because no majority answers
 	poll   *question.Poll // a question that is under way; may be nil
 
 	// These were noted before the last question.
@@ -129,7 +131,7 @@ func (q *Search) begin() {
 	}
 	inReach := q.far || q.target.Config.Blocks(q.ends.catalog().IsNear)
 	if q.level == Fresh && (!inReach || q.ends.isCutOff(id)) {
-		q.level = Recent
+		q.level, q.cutOff = Recent, inReach
 	}
 }
 
@@ -165,12 +167,33 @@ func (q *Search) Await(ctx context.Context) (End, error) {
 		}
 		recovered := e.Recovered(id) > q.target.Config.Recovered
 		if !recovered && (now.First <= q.first || races >= maxTrimRaces) {
-			return End{Bounds{First: min(q.first, now.First), Commit: max(commit, now.Last.ID)}, true}, nil
+			return End{Bounds: Bounds{First: min(q.first, now.First), Commit: max(commit, now.Last.ID)}, Confirmed: true}, nil
 		}
 		q.begin()
 	}
 	b, err := e.Bounds(ctx, id, q.target.Config)
-	return End{Bounds: b}, err
+	return End{Bounds: b, CutOff: q.cutOff || q.ends.isUnanswered(id)}, err
+}
+
+// AwaitAll is Await for several searches, with a result for each. They wait together: each may take a second to give up
+// on a majority, or a lease to outlast a dead writer.
+func AwaitAll(ctx context.Context, searches []Search) ([]End, []error) {
+	ends, errs := make([]End, len(searches)), make([]error, len(searches))
+	if len(searches) == 1 {
+		ends[0], errs[0] = searches[0].Await(ctx)
+		return ends, errs
+	}
+	var awaiting sync.WaitGroup
+	for i := range searches {
+		await := func() { ends[i], errs[i] = searches[i].Await(ctx) }
+		if q := &searches[i]; i == len(searches)-1 || (q.level == Fresh && !q.mustAsk()) {
+			await()
+		} else {
+			awaiting.Go(await)
+		}
+	}
+	awaiting.Wait()
+	return ends, errs
 }
 
 // commit finds the commit in the cheapest way that works, or lowers the level to Recent.
@@ -222,7 +245,7 @@ func (q *Search) insist(ctx context.Context) error {
 	case answered: // ReadPoint has learned nothing of the catalog
 		q.ends.CatchUp(ctx, q.target)
 	case err == nil:
-		q.level = Recent
+		q.level, q.cutOff = Recent, true
 		q.ends.watchCutOff(q.target)
 	case complete && ctx.Err() != nil:
 		q.ends.finishAsking(q.target)

@@ -22,6 +22,13 @@ func (s *Ends) isCutOff(id replication.StreamID) bool {
 	return true
 }
 
+// isUnanswered reports whether no majority has answered the last question about a stream.
+func (s *Ends) isUnanswered(id replication.StreamID) bool {
+	s.engine.mu.Lock()
+	defer s.engine.mu.Unlock()
+	return s.engine.cache[id].unanswered
+}
+
 // finishAsking takes over the question of a read that was cancelled. Otherwise readers with a short timeout would never
 // find out that there is no majority, and each of them would fail.
 func (s *Ends) finishAsking(t Target) {

@@ -142,6 +142,7 @@ func (e *Engine) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.Wall, e.Limits.serveWall)
 	mux.Handle(rpc.Reading, e.Pins.serveReading)
 	mux.Handle(rpc.FirstAt, e.Pins.serveFirstAt)
+	mux.Handle(rpc.Expired, e.Pins.serveExpired)
 	e.Status.Register(mux)
 	e.Steps.Register(mux)
 	e.Scrubber.Register(mux)

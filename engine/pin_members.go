@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"iter"
 	"sync"
 	"time"
 
@@ -79,26 +80,13 @@ func (ps *Pins) confirmTrim(id replication.StreamID) {
 func (ps *Pins) FirstAt(ctx context.Context, p *Pin, wall int64) (first replication.EntryID, ok bool) {
 	e := ps.engine
 	if p.archive != nil { // replicas cannot tell a trim from an eviction
-		if first, since, archived := e.Tiers.of(p.Stream).AsOfNow().Trimmed(p.Stream); archived {
+		if first, since, archived := e.Tiers.of(p.Stream).AsOfNow().Trimmed(p.Stream); archived || since > wall {
 			return first, since <= wall
 		}
 	}
-	type answer struct {
-		from  replication.NodeID
-		first uint64
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	var asking sync.WaitGroup
-	defer asking.Wait()
-	defer cancel()
-	config, request := e.newest(p.Stream, p.Config), rpc.Encode(uint64(p.Stream), uint64(wall))
-	answers, told := make(chan answer, len(config.Nodes())), make(map[replication.NodeID]bool)
-	for _, n := range config.Nodes() {
-		asking.Go(func() { answers <- answer{n, ps.call(ctx, n, rpc.FirstAt, ps.serveFirstAt, request)} })
-	}
-	for range config.Nodes() {
-		a := <-answers
-		first, told[a.from] = max(first, replication.EntryID(a.first)), a.first > 0
+	config, told := e.newest(p.Stream, p.Config), make(map[replication.NodeID]bool)
+	for from, began := range ps.callAll(ctx, config, rpc.FirstAt, ps.serveFirstAt, rpc.Encode(uint64(p.Stream), uint64(max(wall, 0)))) {
+		first, told[from] = max(first, began), began > 0
 		if config.Majority(func(n replication.NodeID) bool { return told[n] }) {
 			return first, true
 		}
@@ -106,8 +94,53 @@ func (ps *Pins) FirstAt(ctx context.Context, p *Pin, wall int64) (first replicat
 	return 0, false
 }
 
+// callAll calls all members at once, and yields their answers as they arrive.
+func (ps *Pins) callAll(ctx context.Context, config replication.Configuration, method string, here rpc.Handler,
+	request []byte) iter.Seq2[replication.NodeID, replication.EntryID] {
+	type answer struct {
+		from  replication.NodeID
+		entry uint64
+	}
+	return func(yield func(replication.NodeID, replication.EntryID) bool) {
+		ctx, cancel := context.WithCancel(ctx)
+		var asking sync.WaitGroup
+		defer asking.Wait()
+		defer cancel()
+		answers := make(chan answer, len(config.Nodes()))
+		for _, n := range config.Nodes() {
+			asking.Go(func() { answers <- answer{n, ps.call(ctx, n, method, here, request)} })
+		}
+		for range config.Nodes() {
+			if a := <-answers; !yield(a.from, replication.EntryID(a.entry)) {
+				return
+			}
+		}
+	}
+}
+
 // serveFirstAt answers rpc.FirstAt.
 func (ps *Pins) serveFirstAt(_ context.Context, request []byte) ([]byte, error) {
 	w := rpc.Decode[uint64](request)
 	return rpc.Encode(ps.grace.FirstAt(replication.StreamID(w[0]), int64(w[1]))), nil
+}
+
+// NoteExpired is called on a member before it trims a stream by its retention.
+func (ps *Pins) NoteExpired(id replication.StreamID, below replication.EntryID) {
+	ps.grace.NoteExpired(id, below)
+}
+
+// IsExpired reports whether a member has found all entries below one to be beyond their retention. Their times and sizes
+// cannot tell, since they may be erased.
+func (ps *Pins) IsExpired(ctx context.Context, p *Pin, below replication.EntryID) bool {
+	for _, expired := range ps.callAll(ctx, ps.engine.newest(p.Stream, p.Config), rpc.Expired, ps.serveExpired, rpc.Encode(p.Stream)) {
+		if expired >= below {
+			return true
+		}
+	}
+	return false
+}
+
+// serveExpired answers rpc.Expired.
+func (ps *Pins) serveExpired(_ context.Context, request []byte) ([]byte, error) {
+	return rpc.Encode(ps.grace.ExpiredBelow(rpc.Decode[replication.StreamID](request)[0])), nil
 }

@@ -73,11 +73,14 @@ func (l Limits) ClockJump() clock.Jump {
 	return clock.Jump{}
 }
 
-// Clocks returns this node's time of day in µs since 1970, and by how many µs those of the nodes are known to differ.
-func (ps *Pins) Clocks() (wall, skew int64) {
+// Clocks returns this node's time of day in µs since 1970, and how far those of the nodes are known to differ.
+func (ps *Pins) Clocks() (wall int64, skew clock.Skew) {
 	c := ps.engine.cfg.Clock
-	if measured, ok := c.(interface{ Skew() time.Duration }); ok {
-		skew = measured.Skew().Microseconds()
+	if measured, ok := c.(interface{ Skew() clock.Skew }); ok {
+		skew = measured.Skew()
 	}
 	return c.Wall(), skew
 }
+
+// CompareClock makes sure that a node which has just started has compared its clock.
+func (ps *Pins) CompareClock(ctx context.Context) { ps.engine.compareClock(ctx) }

@@ -33,7 +33,7 @@ func TestLaggingNodeCutsStreams(t *testing.T) {
 				}
 				warned := false
 				writer, reader := s.connect(0), s.connect(2, func(cfg *pgx.ConnConfig) {
-					cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { warned = n.ConstraintName == "skewed_snapshot" }
+					cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { warned = warned || n.ConstraintName == "skewed_snapshot" }
 				})
 				sell := func() {
 					exec(t, writer, "INSERT INTO orders VALUES (1)", "INSERT INTO payments VALUES (1)")

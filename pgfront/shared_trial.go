@@ -8,7 +8,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -109,7 +108,7 @@ func (t runningTrial) verdict(ctx context.Context) (sequencer.Result, error) {
 	r, err := t.await(ctx)
 	switch {
 	case err == nil:
-		return r, t.all.checkSkipped(ctx, t.group, r.Versions)
+		return r, t.all.checkPremises(ctx, t.group, r.Versions)
 	case engine.KindOf(err) != engine.KindUnknown:
 		return r, err
 	case ctx.Err() != nil: // the outcome is known, since a trial appends nothing
@@ -173,36 +172,29 @@ func counted(schema *state.Schema, data []byte, onConflict sequencer.OnConflict)
 	return data
 }
 
-// checkSkipped returns an error if a trial has skipped a row for an entry beyond the transaction's pin: its key would
-// be both taken and absent. versions are those of the trial's result.
-func (all *sharedStreams) checkSkipped(ctx context.Context, trial *group, versions []int64) error {
-	desc := trial.desc()
-	p := all.session.tx.reads.Pins().Of(desc.ID)
-	if p == nil || !slices.Contains(versions, 0) {
+// checkPremises returns an error if a trial has skipped a row for an entry beyond the transaction's pin: its key would
+// be both taken and absent. If the stream has no pin yet, its first read checks that, and also that the cut hides no version
+// before that of a row. versions are those of the trial's result.
+func (all *sharedStreams) checkPremises(ctx context.Context, trial *group, versions []int64) error {
+	desc, pins := trial.desc(), all.session.tx.reads.Pins()
+	if pins == nil { // a snapshot that begins later has all that the trial has seen
 		return nil
 	}
-	req := keys.Request{Column: desc.Schema.Key - 1,
-		ReadRequest: engine.ReadRequest{Stream: desc.ID, Config: desc.Config, From: p.Commit + 1}}
-	needed := make(map[string]int64) // the version of each key that the transaction has to see
-	for i, data := range trial.payloads {
-		if versions[i] != 0 {
-			continue
-		}
-		key, version := keyOf(desc.Schema, data), versionOf(desc.Schema, data)
-		if trial.rules[i].onConflict == sequencer.SkipKnown {
-			version = 1
-		}
-		req.Keys, needed[string(key)] = append(req.Keys, key), max(needed[string(key)], version)
-	}
-	scan, err := all.session.server.cfg.Keys.Read(ctx, req)
-	if err != nil {
-		return p.Explain(err)
-	}
-	defer scan.Close()
-	for scan.Next(ctx) {
-		if e := scan.Entry(); versionOf(desc.Schema, e.Data) <= needed[string(keyOf(desc.Schema, e.Data))] {
-			return reading.ErrChanged(p.Name, "got a row with a conflicting key")
+	p, premises := pins.Of(desc.ID), make(reading.Premises)
+	for i, got := range versions {
+		key, given := keyOf(desc.Schema, trial.payloads[i]), versionOf(desc.Schema, trial.payloads[i])
+		switch {
+		case got == 0 && trial.rules[i].onConflict == sequencer.SkipKnown:
+			premises.Add(key, 1)
+		case got == 0:
+			premises.Add(key, given)
+		case given > 1 && p == nil:
+			premises.Add(key, given-1)
 		}
 	}
-	return p.Explain(scan.Err())
+	if p == nil {
+		pins.RestOn(desc.ID, premises)
+		return nil
+	}
+	return all.session.reads.CheckPremises(ctx, desc, p.Commit, premises)
 }

@@ -6,13 +6,53 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/replication"
 )
 
-// backdate cuts streams that a transaction reads later than others. An error means doubt.
+// window is the time at which a transaction's later streams are cut. They need what is dated up to until, and must not have
+// what is dated after from. Usually the two are equal. Otherwise only a stream that has not changed between them fits.
+type window struct {
+	from, until int64
+	cause       error // why they differ
+}
+
+// widened allows for clocks that differ by skew.
+func (w window) widened(skew int64) window {
+	if skew == 0 {
+		return w
+	}
+	return window{w.from - skew, w.until + skew, Clocks}
+}
+
+// backdate returns the time for the streams that a transaction reads from now on. It returns nil if no earlier pin has
+// changed, so that all pins can show the present.
+func (c *Cut) backdate(ctx context.Context) *window {
+	if change := c.firstChange(ctx); change < math.MaxInt64 {
+		return new(c.windowUpTo(ctx, min(change-1, c.asked)))
+	}
+	c.instant, c.stale = c.asked, nil
+	if len(c.pins) < maxEarlier {
+		return nil
+	}
+	return &window{from: c.instant, until: c.instant}
+}
+
+// firstChange returns the time of the earliest change that the pins leave out: math.MaxInt64 if there is none, and 0 if
+// it may have come right after them.
+func (c *Cut) firstChange(ctx context.Context) int64 {
+	ends, err := c.askConfirmed(ctx, c.pins)
+	if err != nil || !slices.EqualFunc(c.pins, ends, func(p *engine.Pin, e engine.End) bool { return e.First <= p.First }) {
+		return 0
+	}
+	leftOut, err := c.firstLeftOut(ctx, c.pins, ends)
+	if err != nil {
+		return 0
+	}
+	return leftOut
+}
+
+// windowUpTo returns the time of the cut, given that nothing up to safe is the effect of a change that the pins leave out.
 //
-// If no earlier pin has changed, all pins show the present. Otherwise the new ones end just before the earliest entry that
-// the earlier ones leave out. But that entry may have been on its way for long:
+// That is safe itself, unless the first such change was on its way for long:
 //
 //  1. An order is dated 10, and waits for its majority.
 //  2. A payment for another order is dated 11, and acknowledged.
@@ -20,97 +60,49 @@ import (
 //
 // The transaction must find the payment (C2). Nothing that was dated before step 3 can be the effect of an entry that
 // the pins leave out, so the cut is never earlier than that.
-func (c *Cut) backdate(ctx context.Context, added []*engine.Pin, least func(*engine.Pin) replication.EntryID) error {
-	ends, err := c.askConfirmed(ctx, c.pins)
-	if err != nil {
-		return err
+func (c *Cut) windowUpTo(ctx context.Context, safe int64) window {
+	needed, undated := c.latestEnd(ctx)
+	at := max(needed, safe-2*c.skew()) // widened then stays clear of the effects of that change
+	w := window{from: at, until: at}
+	if undated != nil { // but the causes of a pinned entry are older than the answer that has pinned it
+		w = window{needed, max(needed, c.answered), undated}
+	} else if err := c.checkTrimsUntil(ctx, at); err != nil {
+		w = window{at, c.answered, err}
 	}
-	leftOut, err := c.firstLeftOut(ctx, c.pins, ends)
-	if err != nil {
-		return err
+	if c.stale != nil && safe < w.from {
+		w.from, w.cause = safe, c.stale
 	}
-	for i, p := range c.pins {
-		if ends[i].First > p.First && !c.stale && !c.Exact { // the trim may have come right after the pin
-			leftOut = min(leftOut, c.instant)
-		}
-	}
-	if leftOut < math.MaxInt64 {
-		return c.rewindAll(ctx, added, leftOut, least)
-	}
-	c.instant, c.stale = c.asked, false
-	return nil
+	return w
 }
 
-// rewindAll cuts new pins before the time of the earliest change that the earlier ones leave out.
-func (c *Cut) rewindAll(ctx context.Context, added []*engine.Pin, leftOut int64, least func(*engine.Pin) replication.EntryID) error {
-	if c.Exact {
-		return errDoubt
-	}
-	needed := c.instant
+// latestEnd returns the latest time among the instant and the pinned entries, and why any stream has had no say in it.
+func (c *Cut) latestEnd(ctx context.Context) (latest int64, undated error) {
+	latest = c.instant
 	for _, p := range c.pins {
 		at, err := c.endTime(ctx, p)
-		if err != nil {
-			return err
+		if c.isAhead(at, c.answered) { // even if the clock has caught up since
+			at, err = 0, Ahead
 		}
-		needed = max(needed, at)
+		latest, undated = max(latest, at), worse(undated, err)
 	}
-	safe := leftOut - 1 // an entry up to this time is not the effect of one that is left out
-	if !c.stale {
-		safe = max(safe, needed)
-	}
-	_, skew := c.streams.Clocks()
-	until := max(safe-skew, needed+skew)
-	if c.showsTrimAfter(ctx, until) {
-		return errDoubt
-	}
-	then := make([]engine.Pin, len(added))
-	for i, p := range added {
-		then[i] = *p
-		if err := c.rewind(ctx, &then[i], until); err != nil {
-			return err
+	return latest, undated
+}
+
+// checkTrimsUntil fails if a pin may have a trim that came after a time, as during its question.
+func (c *Cut) checkTrimsUntil(ctx context.Context, wall int64) error {
+	for _, p := range c.pins {
+		if wall < c.answered && p.Confirmed && c.hasTrimAfter(ctx, p, wall) {
+			return TrimError{p.Stream}
 		}
-		if at, err := c.endTime(ctx, &then[i]); err != nil || at > safe-skew || then[i].Commit < min(least(p), p.Commit) {
-			return errDoubt
-		}
-	}
-	for i, p := range added {
-		*p = then[i]
 	}
 	return nil
 }
 
-// showsTrimAfter reports whether an earlier pin may have a trim that came after a time, as during its question.
-func (c *Cut) showsTrimAfter(ctx context.Context, wall int64) bool {
-	return wall < c.answered && slices.ContainsFunc(c.pins, func(p *engine.Pin) bool {
-		if p.First <= 1 {
-			return false
-		}
-		first, ok := c.streams.FirstAt(ctx, p, wall)
-		return !ok || first < p.First
-	})
-}
-
-// rewind gives p the bounds that its stream had at a time (C3).
-func (c *Cut) rewind(ctx context.Context, p *engine.Pin, until int64) error {
-	last, err := c.endTime(ctx, p)
-	if err != nil {
-		return err
+// hasTrimAfter reports whether p may have a trim from after a time, other than by its retention.
+func (c *Cut) hasTrimAfter(ctx context.Context, p *engine.Pin, wall int64) bool {
+	if p.First <= 1 {
+		return false
 	}
-	mayHaveGrown := last > until || p.Commit < p.First
-	if p.First > 1 {
-		first, ok := c.streams.FirstAt(ctx, p, until)
-		if !ok {
-			return errDoubt
-		}
-		if first < p.First {
-			p.First = first
-			if _, err := c.streams.TimeOf(ctx, p, first); err != nil { // it was erased at once, since nobody was reading
-				return err
-			}
-		}
-	}
-	if mayHaveGrown {
-		p.Commit, err = c.streams.LastUntil(ctx, p, p.First-1, until)
-	}
-	return err
+	first, ok := c.streams.FirstAt(ctx, p, wall)
+	return (!ok || first < p.First) && !c.streams.IsExpired(ctx, p, p.First)
 }

@@ -2,22 +2,24 @@ package cut
 
 import (
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/replication"
 )
 
 // Streams tells when the entries of pinned streams were appended and trimmed. *engine.Pins implements it. Times are in µs
 // since 1970.
 type Streams interface {
-	Clocks() (wall, skew int64)
+	Clocks() (wall int64, skew clock.Skew)
+	CompareClock(ctx context.Context)
 	TimeOf(ctx context.Context, p *engine.Pin, id replication.EntryID) (int64, error)
 	LastUntil(ctx context.Context, p *engine.Pin, after replication.EntryID, wall int64) (replication.EntryID, error)
 	FirstAt(ctx context.Context, p *engine.Pin, wall int64) (_ replication.EntryID, ok bool)
+	IsExpired(ctx context.Context, p *engine.Pin, below replication.EntryID) bool
 	Known(p *engine.Pin) (trimmed, complete int64)
 }
 
@@ -26,55 +28,84 @@ type Ask func(context.Context, []*engine.Pin) ([]engine.End, error)
 
 // Cut is the pins of one statement or transaction. One goroutine uses it.
 type Cut struct {
-	// Exact keeps new pins from being cut back to earlier ones. They are in doubt if one of those has grown.
-	Exact bool
-
 	streams  Streams
 	ask      Ask
 	pins     []*engine.Pin
-	asked    int64 // the time of the last Begin
-	answered int64 // that of the last Keep
-	instant  int64 // the pins have all entries that were acknowledged before this time
-	stale    bool  // unless this is set
+	asked    int64      // the time of the last Begin
+	answered int64      // that of the last Keep
+	instant  int64      // the pins have all entries that were acknowledged before this time
+	stale    error      // unless this says why not
+	clocks   clock.Skew // at the first question
+	fixed    *window    // nil while new pins may show the present
 }
 
 const (
-	// maxAhead is how far the end of a stream may be dated ahead of this node's clock. If it had a say beyond that, the
-	// other streams would keep getting entries that belong to the cut.
-	maxAhead = int64(time.Second / time.Microsecond)
+	// maxAhead is how far the end of a stream may be dated ahead of this node's clock, beyond the skew. If it had a
+	// say then, the other streams would keep getting entries that belong to the cut.
+	maxAhead = int64(10 * time.Millisecond / time.Microsecond)
 	// maxRounds limits the questions while a writer whose clock is behind keeps appending such entries.
 	maxRounds = 8
-	// maxEarlier is with how many earlier pins new ones are compared. Each is asked again for every new one.
+	// maxEarlier is from how many pins on the time of the cut is fixed. Until then each is asked again for every new one.
 	maxEarlier = 64
 )
-
-var errDoubt = errors.New("time cannot decide")
 
 // New returns a cut without pins.
 func New(streams Streams, ask Ask) *Cut { return &Cut{streams: streams, ask: ask} }
 
 // Begin is to be called before the question for new pins.
-func (c *Cut) Begin() { c.asked, _ = c.streams.Clocks() }
-
-// Fit moves the bounds of new pins to the time of the cut, and reports whether that is beyond doubt. Otherwise they
-// lack no entry that they may need. least returns the entry up to which a new pin must reach in any case.
-func (c *Cut) Fit(ctx context.Context, added []*engine.Pin, least func(*engine.Pin) replication.EntryID) (sure bool) {
-	sure = len(added) == 1 || c.together(ctx, added) == nil
+func (c *Cut) Begin() {
+	now, skew := c.streams.Clocks()
+	c.asked = now
 	if len(c.pins) == 0 {
-		c.instant, c.stale = c.asked, !confirmed(added)
-		return sure
+		c.instant, c.clocks = now, skew
 	}
-	return sure && confirmed(added) && len(c.pins) < maxEarlier && c.backdate(ctx, added, least) == nil
+}
+
+// Fit moves the bounds of new pins to the time of the cut. After an error they may show another time, and DoubtOf tells
+// whether that is excused. least returns the entry up to which a new pin must reach because its stream is claimed.
+func (c *Cut) Fit(ctx context.Context, added []*engine.Pin, least func(*engine.Pin) replication.EntryID) (err error) {
+	if c.fixed == nil && len(added) > 1 {
+		err = c.together(ctx, added)
+	}
+	if len(c.pins) == 0 {
+		return err
+	}
+	if c.fixed == nil {
+		c.streams.CompareClock(ctx)
+		c.fixed = c.backdate(ctx)
+	}
+	if c.fixed != nil {
+		return c.rewindAll(ctx, added, least)
+	}
+	if !confirmed(added) {
+		return worse(err, NoMajority)
+	}
+	return err
 }
 
 // Keep adds a pin for which Fit has been called.
 func (c *Cut) Keep(p *engine.Pin) {
 	c.pins = append(c.pins, p)
 	c.answered, _ = c.streams.Clocks()
+	if !p.Confirmed {
+		c.stale = NoMajority
+	}
 }
 
-// Moved says that the caller has moved the end of a pin to a later time.
-func (c *Cut) Moved() { c.stale = true }
+// Moved says that a claim has moved the end of a pin to a later time.
+func (c *Cut) Moved() {
+	c.stale, c.fixed = Claimed, nil
+	c.answered, _ = c.streams.Clocks()
+}
+
+// skew returns by how many µs the clocks may have differed since the first question.
+func (c *Cut) skew() int64 {
+	_, now := c.streams.Clocks()
+	return now.Since(c.clocks).Microseconds()
+}
+
+// isAhead reports whether an entry that existed at some time cannot have got its date from a right clock.
+func (c *Cut) isAhead(dated, existed int64) bool { return dated > existed+c.skew()+maxAhead }
 
 func confirmed(pins []*engine.Pin) bool {
 	return !slices.ContainsFunc(pins, func(p *engine.Pin) bool { return !p.Confirmed })
@@ -84,7 +115,7 @@ func confirmed(pins []*engine.Pin) bool {
 func (c *Cut) askConfirmed(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
 	ends, err := c.ask(ctx, pins)
 	if err == nil && slices.ContainsFunc(ends, func(e engine.End) bool { return !e.Confirmed }) {
-		return nil, errDoubt
+		return nil, NoMajority
 	}
 	return ends, err
 }
@@ -102,8 +133,8 @@ func (c *Cut) endTime(ctx context.Context, p *engine.Pin) (int64, error) {
 		return 0, nil
 	}
 	at, err := c.streams.TimeOf(ctx, p, p.Commit)
-	if now, _ := c.streams.Clocks(); err == nil && at > now+maxAhead {
-		return 0, errDoubt
+	if now, _ := c.streams.Clocks(); err == nil && c.isAhead(at, now) {
+		return 0, Ahead
 	}
 	return at, err
 }

@@ -5,8 +5,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -29,6 +31,7 @@ type world struct {
 	events  []event // that have ended
 
 	trimmed, complete int64 // see Known
+	erases, expires   bool  // what trims do, and whether a retention makes them
 }
 
 func newWorld() *world {
@@ -68,9 +71,18 @@ func (w *world) stir() {
 	}
 }
 
-func (w *world) Clocks() (wall, skew int64) { return w.now, w.skew }
+func (w *world) Clocks() (int64, clock.Skew) {
+	return w.now, clock.Skew{Left: time.Duration(w.skew) * time.Microsecond}
+}
+
+func (w *world) CompareClock(context.Context) {}
+
+func (w *world) IsExpired(context.Context, *engine.Pin, replication.EntryID) bool { return w.expires }
 
 func (w *world) TimeOf(_ context.Context, p *engine.Pin, id replication.EntryID) (int64, error) {
+	if w.erases && id < w.bounds[p.Stream].First {
+		return 0, &engine.Error{Kind: engine.KindTrimmed}
+	}
 	i := slices.IndexFunc(w.events, func(e event) bool { return e.stream == int(p.Stream) && !e.trim && e.entry == id })
 	return w.events[i].began + w.ahead[p.Stream], nil
 }
@@ -104,39 +116,95 @@ func (w *world) ask(_ context.Context, pins []*engine.Pin) (ends []engine.End, _
 }
 
 func (w *world) pin(c *Cut, least replication.EntryID, streams ...int) (sure bool) {
+	return w.fit(c, least, streams...) == nil
+}
+
+func (w *world) fit(c *Cut, least replication.EntryID, streams ...int) error {
 	c.Begin()
 	var added []*engine.Pin
 	for _, s := range streams {
 		w.stir()
 		added = append(added, &engine.Pin{Stream: replication.StreamID(s), End: engine.End{Bounds: w.bounds[s], Confirmed: true}})
 	}
-	sure = c.Fit(context.Background(), added, func(*engine.Pin) replication.EntryID { return least })
+	err := c.Fit(context.Background(), added, func(*engine.Pin) replication.EntryID { return least })
 	for _, p := range added {
 		c.Keep(p)
 	}
-	return sure
+	return err
 }
 
 // C1 to C3, for every way in which a transaction can come to its streams.
 func TestCutsShowStates(t *testing.T) {
-	doubts := 0
-	for seed := range uint64(10000) {
+	failures := 0
+	for seed := range uint64(20000) {
 		w := newWorld()
 		w.append(0, 1, 2, 0, 1, 2)
-		w.chance = rand.New(rand.NewPCG(seed, 0))
+		w.chance, w.expires = rand.New(rand.NewPCG(seed, 0)), seed >= 10000
 		w.stir()
-		c, began, sure := New(w, w.ask), w.now, true
+		c, began := New(w, w.ask), w.now
+		var err error
 		for _, streams := range [][][]int{{{0, 1, 2}}, {{0}, {1, 2}}, {{0, 1}, {2}}, {{0}, {1}, {2}}}[seed%4] {
-			sure = w.pin(c, 0, streams...) && sure
+			err = worse(err, w.fit(c, 0, streams...))
 		}
-		if !sure {
-			doubts++
-			continue
+		switch {
+		case err == nil:
+			w.check(t, seed, c, began)
+		case w.expires || DoubtOf(err) != "":
+			t.Fatalf("seed %d: %v", seed, err)
+		default:
+			failures++
 		}
-		w.check(t, seed, c, began)
 	}
-	if doubts > 1500 { // they come from trims during a question, which are far more frequent here than in life
-		t.Errorf("%d cuts are in doubt", doubts)
+	if failures > 1500 { // they come from trims during a question, which are far more frequent here than in life
+		t.Errorf("%d cuts have failed", failures)
+	}
+}
+
+// Erased entries fail a cut unless they had expired, even if another stream is in doubt.
+func TestErased(t *testing.T) {
+	for expires, want := range map[bool]error{false: TrimError{2}, true: Ahead} {
+		w := newWorld()
+		w.erases, w.expires, w.ahead[1] = true, expires, 2*maxAhead
+		c := New(w, w.ask)
+		w.append(0, 1, 2, 2)
+		w.pin(c, 0, 0)
+		w.append(0, 2)
+		w.step(2, true)
+		w.step(2, true)
+		if err := w.fit(c, 0, 1, 2); err != want || c.pins[2].Bounds != (engine.Bounds{First: 2, Commit: 2}) {
+			t.Errorf("expired %v: %v, %v", expires, c.pins[2].Bounds, err)
+		}
+	}
+}
+
+// Any number of streams is cut, and the questions stop growing with it.
+func TestManyStreams(t *testing.T) {
+	w, asked := newWorld(), 0
+	c := New(w, func(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
+		asked += len(pins)
+		return w.ask(ctx, pins)
+	})
+	w.append(0, 1)
+	for range 200 {
+		w.pin(c, 0, 0)
+	}
+	w.append(0, 1)
+	if err := w.fit(c, 0, 1); err != nil || c.pins[200].Commit != 1 || asked > maxEarlier*maxEarlier {
+		t.Errorf("after %d questions, the last stream ends at %d: %v", asked, c.pins[200].Commit, err)
+	}
+}
+
+// A stream that was dated ahead when it was pinned must not move the cut to that date, once that has passed.
+func TestAheadAtFirstRead(t *testing.T) {
+	w := newWorld()
+	w.ahead[0] = 2 * maxAhead
+	c := New(w, w.ask)
+	w.append(0, 1)
+	w.pin(c, 0, 0)
+	w.append(0, 1)
+	w.now += 3 * maxAhead
+	if err := w.fit(c, 0, 1); err != nil || c.pins[1].Commit != 1 {
+		t.Errorf("the later stream ends at %d: %v", c.pins[1].Commit, err)
 	}
 }
 
@@ -146,14 +214,14 @@ func TestDoubt(t *testing.T) {
 		skew        int64
 		ahead       [3]int64
 		least, want replication.EntryID
-		sure        bool
+		doubt       error
 	}{
-		"good clocks":            {want: 1, sure: true},
-		"a small difference":     {skew: 2, want: 1, sure: true},
-		"a large difference":     {skew: 50, want: 2},
-		"the first one is ahead": {ahead: [3]int64{2 * maxAhead}, want: 2},
-		"the later one is ahead": {ahead: [3]int64{0, 2 * maxAhead}, want: 2},
-		"a claim needs the end":  {least: 2, want: 2},
+		"good clocks":            {want: 1},
+		"a small difference":     {skew: 2, want: 1},
+		"a large difference":     {skew: 50, want: 2, doubt: Clocks},
+		"the first one is ahead": {ahead: [3]int64{2 * maxAhead}, want: 1},
+		"the later one is ahead": {ahead: [3]int64{0, 2 * maxAhead}, want: 2, doubt: Ahead},
+		"a claim needs the end":  {least: 2, want: 2, doubt: Claimed},
 	} {
 		w := newWorld()
 		w.skew, w.ahead = c.skew, c.ahead
@@ -161,8 +229,8 @@ func TestDoubt(t *testing.T) {
 		w.append(0, 1, 2, 2)
 		w.pin(cut, 0, 0)
 		w.append(2, 2, 0, 1)
-		if sure := w.pin(cut, c.least, 1); sure != c.sure || cut.pins[1].Commit != c.want {
-			t.Errorf("%s: the stream ends at %d, and sure is %v", name, cut.pins[1].Commit, sure)
+		if err := w.fit(cut, c.least, 1); err != c.doubt || cut.pins[1].Commit != c.want {
+			t.Errorf("%s: the stream ends at %d: %v", name, cut.pins[1].Commit, err)
 		}
 	}
 }
@@ -208,7 +276,10 @@ func (w *world) check(t *testing.T, seed uint64, c *Cut, began int64) {
 		return e.entry <= c.pins[e.stream].Commit && (!e.trim || e.entry < c.pins[e.stream].First)
 	}
 	for _, e := range w.events {
-		isEffect := func(later event) bool { return shows(later) && e.ended < later.began && !(e.trim && later.trim) }
+		isEffect := func(later event) bool {
+			expired := w.expires && later.entry < c.pins[later.stream].First
+			return shows(later) && e.ended < later.began && !(e.trim && later.trim) && !expired
+		}
 		if !shows(e) && (e.ended <= began || slices.ContainsFunc(w.events, isEffect)) {
 			t.Fatalf("seed %d: the cut %v %v %v lacks %+v of\n%v", seed, c.pins[0].Bounds, c.pins[1].Bounds, c.pins[2].Bounds, e, w.events)
 		}

@@ -12,9 +12,13 @@
 //	C1  A cut that has an entry also has all that were acknowledged before that entry was dated, unless the clocks of their
 //	    writers differ by more than the time between the two.
 //	C2  It has every entry that was acknowledged before its first question.
-//	C3  It has no trim without the appends before it, and no append without the trims before it.
+//	C3  It has no trim without the appends before it, and no append without the trims before it. Only entries that a retention
+//	    has expired may be gone early.
+//	C4  Otherwise it fails, unless a repetition would fail again. Then it is in doubt (doubt.go).
 //
 // Time cannot decide for a stream that is dated ahead, if the entries at the cut are closer than the clocks agree, or if
-// their times cannot be read. A statement then looks for a moment in which only one stream changes (still.go). If it finds
-// none, or no majority answers, the cut says that it is in doubt.
+// their times cannot be read. A statement then looks for a moment in which only one stream changes (still.go).
+//
+// The streams that a transaction reads later show the present until an earlier one has changed. Then the cut chooses one time
+// (backdate.go), and takes each further stream back to it (rewind.go).
 package cut

@@ -14,7 +14,7 @@ func (c *Cut) IsQuiet(ctx context.Context, pins []*engine.Pin) bool {
 	if confirmed(pins) {
 		return false
 	}
-	_, skew := c.streams.Clocks()
+	skew := c.skew()
 	changed, known := int64(0), int64(math.MaxInt64)
 	for _, p := range pins {
 		appended, err := c.endTime(ctx, p)
@@ -33,24 +33,24 @@ func (c *Cut) IsQuiet(ctx context.Context, pins []*engine.Pin) bool {
 // stillRounds limits the questions of byStandstill.
 const stillRounds = 5
 
-// byStandstill cuts pins where time cannot decide. If at most one stream changes from a first question to a third, the
-// second one has found a state that existed, with any clocks: that of the instant at which the changing stream answered.
-func (c *Cut) byStandstill(ctx context.Context, pins []*engine.Pin) error {
+// byStandstill tries to cut pins where time cannot decide. If at most one stream changes from a first question to a third,
+// the second one has found a state that existed, with any clocks: that of the instant at which the changing stream answered.
+func (c *Cut) byStandstill(ctx context.Context, pins []*engine.Pin) (found bool) {
 	var first, second []engine.End
 	for range stillRounds {
 		third, err := c.askConfirmed(ctx, pins)
 		if err != nil {
-			return err
+			return false
 		}
 		if first != nil && countChanged(first, third) <= 1 {
 			for i, p := range pins {
 				p.Bounds = second[i].Bounds
 			}
-			return nil
+			return true
 		}
 		first, second = second, third
 	}
-	return errDoubt
+	return false
 }
 
 func countChanged(before, after []engine.End) (n int) {

@@ -1,19 +1,21 @@
 package cut
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/walle-log/walle/engine"
 )
 
-// together cuts streams that were pinned by the same question. It only adds entries at their ends (C2). An error means doubt.
+// together cuts streams that were pinned by the same question. It only adds entries at their ends (C2).
 func (c *Cut) together(ctx context.Context, pins []*engine.Pin) error {
 	ends, err := c.ask(ctx, pins)
-	if err != nil || c.byTime(ctx, pins, ends) == nil {
+	if err != nil {
 		return err
 	}
-	return c.byStandstill(ctx, pins)
+	if err := c.byTime(ctx, pins, ends); err != nil && !c.byStandstill(ctx, pins) {
+		return err
+	}
+	return nil
 }
 
 // byTime cuts pins by appended_at, unless the second question has found the same ends.
@@ -26,7 +28,7 @@ func (c *Cut) byTime(ctx context.Context, pins []*engine.Pin, ends []engine.End)
 	moved := false
 	for i, p := range pins {
 		if !ends[i].Confirmed {
-			doubt = errDoubt
+			doubt = NoMajority
 		}
 		moved = moved || ends[i].Commit > p.Commit || ends[i].First > p.First
 		p.Commit = max(p.Commit, ends[i].Commit)
@@ -38,18 +40,22 @@ func (c *Cut) byTime(ctx context.Context, pins []*engine.Pin, ends []engine.End)
 	var dated []*engine.Pin
 	for _, p := range pins {
 		if at, err := c.endTime(ctx, p); err != nil {
-			doubt = err
+			doubt = worse(doubt, err)
 		} else {
 			until, dated = max(until, at), append(dated, p)
 		}
 	}
-	return cmp.Or(c.extend(ctx, dated, until), doubt)
+	return worse(doubt, c.extend(ctx, dated, until))
 }
 
 // extend adds the entries up to a time, until a question finds no more of them. An entry that one question finds may be
 // the effect of one that was acknowledged while that question was on its way (C1).
+//
+// Among many streams, each question may find another slow append. But the causes of those were acknowledged before the time
+// of the cut, so any question after that time has found them.
 func (c *Cut) extend(ctx context.Context, pins []*engine.Pin, until int64) error {
-	for range maxRounds {
+	for round := 1; ; round++ {
+		asked, _ := c.streams.Clocks()
 		ends, err := c.ask(ctx, pins)
 		if err != nil {
 			return err
@@ -62,29 +68,31 @@ func (c *Cut) extend(ctx context.Context, pins []*engine.Pin, until int64) error
 			}
 			grown, p.Commit = grown || last > p.Commit, last
 		}
-		if !grown {
+		if !grown || (round == maxRounds && asked > until+c.skew()) {
 			return c.finish(ctx, pins, ends, until)
 		}
+		if round == maxRounds {
+			return Clocks
+		}
 	}
-	return errDoubt
 }
 
 // finish adds the trims up to the time of the cut (C3). ends are those of the last question.
 func (c *Cut) finish(ctx context.Context, pins []*engine.Pin, ends []engine.End, until int64) (doubt error) {
 	for i, p := range pins {
 		if !ends[i].Confirmed {
-			doubt = errDoubt
+			doubt = worse(doubt, NoMajority)
 		} else if ends[i].First > p.First {
 			if first, ok := c.streams.FirstAt(ctx, p, until); ok {
 				p.First = max(p.First, min(first, ends[i].First, p.Commit+1))
-			} else {
-				doubt = errDoubt
+			} else if !c.streams.IsExpired(ctx, p, ends[i].First) {
+				doubt = worse(doubt, TrimError{p.Stream})
 			}
 		}
 	}
-	if _, skew := c.streams.Clocks(); skew > 0 {
+	if skew := c.skew(); skew > 0 {
 		if next, err := c.firstLeftOut(ctx, pins, ends); err != nil || next <= until+skew {
-			return errDoubt
+			return worse(doubt, Clocks)
 		}
 	}
 	return doubt

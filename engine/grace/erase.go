@@ -108,7 +108,11 @@ func (k *Keeper) dueLocked() map[replication.StreamID]int {
 	for _, id := range ids {
 		owner, bytes := k.cfg.Owner(id), sizes[id]
 		for _, r := range k.hidden[id] {
-			expired := now.Sub(r.since) >= k.cfg.Period-sweepEvery && len(due) < erasedAtOnce
+			period := k.cfg.Period - sweepEvery
+			if r.unread && now >= k.streamLocked(id).readUntil {
+				period = firstReaderWait
+			}
+			expired := now.Sub(r.since) >= period && len(due) < erasedAtOnce
 			if !expired && total+bytes < limit && owned[owner]+bytes < limit/2 {
 				break
 			}

@@ -54,3 +54,22 @@ func (k *Keeper) FirstAt(id replication.StreamID, wall int64) replication.EntryI
 	}
 	return 0
 }
+
+// NoteExpired says that the entries of a replica below one are beyond their retention.
+func (k *Keeper) NoteExpired(id replication.StreamID, below replication.EntryID) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if s := k.streams[id]; s != nil {
+		s.expired = max(s.expired, below)
+	}
+}
+
+// ExpiredBelow returns the highest entry that NoteExpired has got, or 0.
+func (k *Keeper) ExpiredBelow(id replication.StreamID) replication.EntryID {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if s := k.streams[id]; s != nil {
+		return s.expired
+	}
+	return 0
+}

@@ -39,6 +39,7 @@ type Keeper struct {
 type stream struct {
 	readUntil replication.Time // trims hide entries until then
 	history   history
+	expired   replication.EntryID // see NoteExpired
 }
 
 // run is the entries from..below-1, which were hidden at about the same time.
@@ -47,10 +48,15 @@ type run struct {
 	since       replication.Time
 	bytes       uint64
 	measured    bool
+	unread      bool // a retention has trimmed them while the stream had no readers: see firstReaderWait
 }
 
 // runSpan is for how long further trims join a run. It bounds the memory for a stream that is trimmed all the time.
 const runSpan = 10 * time.Second
+
+// firstReaderWait is for how long the member that applies a retention hides the entries of a stream without readers. A first
+// reader may be pinning them just then, before the trim shows, or before the news of that reader has arrived.
+const firstReaderWait = 3 * time.Second
 
 // New returns a Keeper. Run must be running while it is used.
 func New(cfg Config) *Keeper {
@@ -112,15 +118,16 @@ func (k *Keeper) hides(w *replication.Write) bool {
 	if w.Below == 0 {
 		return false
 	}
-	if !w.Intact || now >= s.readUntil || nodeCap(k.Space()) == 0 {
+	unread := now >= s.readUntil
+	if !w.Intact || (unread && w.Below > s.expired) || nodeCap(k.Space()) == 0 {
 		delete(k.hidden, w.Stream)
 		return false
 	}
 	runs := k.hidden[w.Stream]
-	if n := len(runs); n > 0 && now.Sub(runs[n-1].since) < runSpan {
+	if n := len(runs); n > 0 && !unread && now.Sub(runs[n-1].since) < runSpan {
 		runs[n-1].below, runs[n-1].measured = w.Below, false
 	} else {
-		k.hidden[w.Stream] = append(runs, run{from: from, below: w.Below, since: now})
+		k.hidden[w.Stream] = append(runs, run{from: from, below: w.Below, since: now, unread: unread})
 	}
 	k.signal()
 	return true

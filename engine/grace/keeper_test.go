@@ -175,3 +175,18 @@ func TestFirstAt(t *testing.T) {
 		}
 	})
 }
+
+// A reader may pin entries just as a retention trims them. Without one, they must go within seconds.
+func TestRetentionAwaitsFirstReader(t *testing.T) {
+	play(t, func(f *fixture) {
+		f.fill(1)
+		f.wantStored(1, 2*period, 100)
+		f.keeper.NoteExpired(1, 21)
+		f.trim(1, 10)
+		f.wantStored(1, firstReaderWait+sweepEvery, 90)
+		f.trim(1, 20)
+		f.wantStored(1, time.Second, 90)
+		f.keeper.NoteRead(1)
+		f.wantStored(1, period-time.Minute, 90)
+	})
+}

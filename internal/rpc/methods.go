@@ -12,13 +12,16 @@ const (
 	// Wall asks for a node's time of day, in µs since 1970.
 	Wall = "engine/wall" // → time
 	// Clock asks for the time of a node's machine, and for that of the majority if the node has ever learned it.
-	Clock = "clock/read" // → machine, and perhaps majority and steady
+	Clock = "clock/read" // see clock.Clock.ServeCall
 
 	// Reading tells a member that statements read a stream, so that trims only hide its entries. Release 0.7 answers this
 	// and the next with an error.
 	Reading = "engine/reading" // stream → 1
 	// FirstAt asks where a replica began at a recent time of day, in µs since 1970; 0 if the node cannot tell.
 	FirstAt = "engine/first-at" // stream, time → entry
+	// Expired asks below which entry a member has last trimmed a stream by its retention; 0 if it has not since its start.
+	// Release 0.8 answers with an error.
+	Expired = "engine/expired" // stream → entry
 
 	// Space asks for the space on a node's disk.
 	Space = "engine/space" // → free, total, reserve, and one byte: a node.Room
@@ -122,7 +125,7 @@ const (
 var requests = map[string]sizes{
 	Bounds: words(3, 3), Within: words(3, 3), Wall: anySize, Clock: anySize,
 
-	Reading: words(1, 1), FirstAt: words(2, 2),
+	Reading: words(1, 1), FirstAt: words(2, 2), Expired: words(1, 1),
 
 	Space: anySize, Sizes: words(0, MaxStreams), Synced: anySize, Commits: words(0, MaxStreams), Damage: words(1, 1),
 	ClaimTerm: words(2, 2), ClaimSince: words(2, 2), StateVersion: words(2, 2), Standbys: anySize, RestartWait: words(1, 1),

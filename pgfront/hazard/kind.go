@@ -29,6 +29,7 @@ const (
 	EarlierLastval
 	UnassignedIDs
 	SkewedSnapshot
+	StaleRead
 
 	ReplacedClaim
 	UnguardedLease
@@ -64,6 +65,7 @@ var table = [...]struct{ name, risk string }{
 	EarlierLastval:  {"earlier_lastval", "lastval() may return the entry of another client of a pool"},
 	UnassignedIDs:   {"unassigned_ids", "a query uses ids or versions that its transaction's rows do not have yet"},
 	SkewedSnapshot:  {"skewed_snapshot", "a transaction sees two streams at different instants"},
+	StaleRead:       {"stale_read", "a node that reaches no majority may miss acknowledged rows"},
 
 	ReplacedClaim:  {"replaced_claim", "a CLAIM ends another one of its session"},
 	UnguardedLease: {"unguarded_lease", "a program renews a lease that a pool may release"},

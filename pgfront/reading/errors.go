@@ -9,8 +9,12 @@ import (
 
 // ErrChanged is the error for a transaction whose pin of a stream no longer serves.
 func ErrChanged(stream, how string) error {
+	return errNotSerializable("Stream \"%s\" %s after the transaction had read it.", stream, how)
+}
+
+func errNotSerializable(detail string, args ...any) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.SerializationFailure, "could not serialize access due to concurrent update").
-		WithDetail("Stream \"%s\" %s after the transaction had read it.", stream, how).
+		WithDetail(detail, args...).
 		WithHint("Repeat the transaction.")
 }
 

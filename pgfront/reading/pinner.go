@@ -6,11 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
@@ -19,12 +16,10 @@ type pinner struct {
 	reader  *Reader
 	level   engine.Consistency
 	renames bool // names are compared with the catalog, even if their streams still exist
-	insists bool // a majority is asked where the level would do without one
-	exact   bool // it is always asked, and must answer
+	exact   bool // a majority is asked whatever the level is, and must answer
 
-	views       []*streamView // that were pinned last
-	unanswered  error         // of askAgain, if no majority has answered
-	unconfirmed bool          // the last ends lack a majority for some stream
+	views      []*streamView // that were pinned last
+	unanswered error         // of askAgain, if no majority has answered
 }
 
 func (rd *Reader) newPinner() *pinner {
@@ -142,23 +137,35 @@ func (r *Stream) ready(ctx context.Context) error {
 }
 
 func (p *pinner) ends(ctx context.Context, streams []state.Desc) ([]engine.End, error) {
-	node := p.reader.Node
-	ends, err := node.Catalog.Names.Ends(ctx, p.level, streams...)
-	for i := range ends {
-		if wanted := p.exact || (p.insists && !ends[i].Confirmed); !wanted || p.level == engine.Linearizable {
-			continue
-		}
-		switch b, err := node.Engine.Latest(ctx, streams[i].ID, streams[i].Config); {
-		case err == nil:
-			ends[i] = engine.End{Bounds: b, Confirmed: true}
-		case p.exact || engine.KindOf(err) != engine.KindNoQuorum:
-			return nil, err
-		default: // REPEATABLE READ works without a majority, and need not wait for one again
-			p.insists = false
-		}
+	ends, err := p.reader.Catalog.Names.Ends(ctx, p.level, streams...)
+	if err != nil || !p.exact || p.level == engine.Linearizable {
+		return ends, err
 	}
-	p.unconfirmed = slices.ContainsFunc(ends, func(end engine.End) bool { return !end.Confirmed })
-	return ends, err
+	ends, errs := p.reader.findEnds(ctx, engine.Linearizable, streams)
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
+	}
+	return ends, nil
+}
+
+// findEnds has a result for each stream, and confirms no names.
+func (n *Node) findEnds(ctx context.Context, level engine.Consistency, streams []state.Desc) ([]engine.End, []error) {
+	targets := make([]engine.Target, len(streams))
+	for i := range streams {
+		targets[i] = engine.Target{Stream: streams[i].ID, Config: streams[i].Config}
+	}
+	return engine.AwaitAll(ctx, n.Engine.Ends.Ask(level, targets...))
+}
+
+// askFurther raises the level for a cut, since ends that no majority has confirmed lag by different amounts. A recent read
+// then asks within its region, and a default one beyond it.
+func (p *pinner) askFurther() {
+	switch p.level {
+	case engine.Recent:
+		p.level = engine.Fresh
+	case engine.Fresh:
+		p.level = engine.FreshAnywhere
+	}
 }
 
 // askAgain is a cut.Ask. It fails after a rename, for the reason that pin gives.
@@ -183,20 +190,4 @@ func (p *pinner) askAgain(ctx context.Context, pins []*engine.Pin) ([]engine.End
 		err = cmp.Or(err, pin.Check())
 	}
 	return ends, err
-}
-
-// errSkewed is the warning for a statement or a transaction whose cut is in doubt. Its hint goes by the cause.
-func (p *pinner) errSkewed(reader, first, last string) *pgerror.Error {
-	hint := "Repeat the " + reader + ". If that does not help, check the nodes' clocks with walle status."
-	switch {
-	case p.unconfirmed && p.reader.Consistency() == engine.Recent:
-		hint = "No majority of the replicas has answered nearby. Set read_consistency to 'default', or read on another node."
-	case p.unconfirmed:
-		hint = "This node reaches no majority of the replicas. Read on another node, or start those that are down."
-	case first != p.views[0].desc.Name:
-		hint = "Repeat the transaction, and read all its streams in its first query."
-	}
-	return pgerror.Newf(pgerrcode.Warning, "the %s may see streams \"%s\" and \"%s\" at different instants", reader, first, last).
-		WithDetail("They could not be cut at one time, so an entry may be seen without an earlier one of the other stream.").
-		WithHint("%s", hint)
 }

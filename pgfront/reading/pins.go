@@ -15,16 +15,17 @@ import (
 // Pins are those that a transaction keeps at REPEATABLE READ and SERIALIZABLE. No savepoint takes them back: the client
 // has seen the rows.
 type Pins struct {
-	reader  *Reader
-	list    []*KeptPin
-	byKey   map[pinKey]*KeptPin
-	byName  map[string]replication.StreamID
-	claimed map[replication.StreamID]replication.EntryID // the tails that CLAIM has returned
-	charge  memory.Charge
+	reader   *Reader
+	list     []*KeptPin
+	byKey    map[pinKey]*KeptPin
+	byName   map[string]replication.StreamID
+	claimed  map[replication.StreamID]replication.EntryID // the tails that CLAIM has returned
+	premises map[replication.StreamID]*keptPremises
+	charge   memory.Charge
 
 	cut    *cut.Cut
-	pinner *pinner // of the statement that is adding pins
-	skewed bool    // the client was told that the pins may show different times
+	pinner *pinner     // of the statement that is adding pins
+	warned hazard.Once // that the pins may show different times
 }
 
 // pinBytes is about the memory of a kept pin.
@@ -33,7 +34,7 @@ const pinBytes = 512
 // newPins returns the pins of a transaction that has read nothing yet.
 func (rd *Reader) newPins() *Pins {
 	ps := &Pins{reader: rd, byKey: make(map[pinKey]*KeptPin), byName: make(map[string]replication.StreamID),
-		claimed: make(map[replication.StreamID]replication.EntryID)}
+		claimed: make(map[replication.StreamID]replication.EntryID), premises: make(map[replication.StreamID]*keptPremises)}
 	ps.cut = cut.New(rd.Engine.Pins, func(ctx context.Context, list []*engine.Pin) ([]engine.End, error) {
 		return ps.pinner.askAgain(ctx, list)
 	})
@@ -63,13 +64,10 @@ func (ps *Pins) lacking(views []*streamView) []*streamView {
 // pin gives the views of a statement the transaction's pins, and makes those that are missing.
 func (ps *Pins) pin(ctx context.Context, views []*streamView) error {
 	rd, asked := ps.reader, ps.lacking(views)
-	ps.pinner = rd.newPinner()
-	ps.pinner.exact = rd.Settings.Isolation() == settings.Serializable
-	ps.pinner.insists = !ps.skewed && len(ps.list)+len(asked) > 1
+	ps.pinner = ps.newPinner(len(asked))
 	if ps.pinner.level == engine.Linearizable { // for their names
 		asked = views
 	}
-	ps.cut.Exact = ps.pinner.exact
 	ps.cut.Begin()
 	if err := ps.pinner.pin(ctx, asked); err != nil {
 		return err
@@ -95,6 +93,21 @@ func (ps *Pins) pin(ctx context.Context, views []*streamView) error {
 	return nil
 }
 
+// newPinner returns the pinner for so many new pins. Even the first one needs a majority: if it lagged, a later stream would
+// have to lag too, and could hide what the session has written.
+func (ps *Pins) newPinner(adding int) *pinner {
+	p := ps.reader.newPinner()
+	switch {
+	case ps.reader.Settings.Isolation() == settings.Serializable:
+		p.exact = true
+	case len(ps.list)+adding > 1:
+		p.level = max(p.level, engine.FreshAnywhere)
+	default:
+		p.askFurther()
+	}
+	return p
+}
+
 func (ps *Pins) checkName(v *streamView) error {
 	if before, ok := ps.byName[v.desc.Name]; ok && before != v.found.desc.ID {
 		return ErrChanged(v.desc.Name, "was replaced by another of that name")
@@ -118,29 +131,38 @@ func (ps *Pins) keep(key pinKey, v *streamView) (*KeptPin, error) {
 	return ps.byKey[key], nil
 }
 
-// fit makes new pins show the same time as each other, and as the earlier ones. A doubt is a hazard and no error,
-// because postgres_fdw runs every join at REPEATABLE READ.
+// fit makes new pins show the same time as each other, and as the earlier ones.
 func (ps *Pins) fit(ctx context.Context, added []*streamView) error {
 	rd := ps.reader
-	if len(added) == 0 || ps.skewed || rd.Settings.ReadsLocal() || ps.cut.Fit(ctx, pinsOf(added), ps.least) {
+	if len(added) == 0 || rd.Settings.ReadsLocal() {
 		return nil
 	}
+	unfit := ps.cut.Fit(ctx, pinsOf(added), ps.least)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	first := added[0].desc.Name
+	for _, v := range added {
+		if err := ps.checkKeptPremises(ctx, v); err != nil {
+			return err
+		}
+	}
+	if unfit == nil {
+		return nil
+	}
+	first, last := added[0].desc.Name, added[len(added)-1].desc.Name
 	if len(ps.list) > 0 {
 		first = ps.list[0].Name
 	}
-	err := rd.Hazards.Check(hazard.SkewedSnapshot, ps.pinner.errSkewed("transaction", first, added[len(added)-1].desc.Name))
-	ps.skewed = err == nil
-	return err
+	if !rd.isExcused(unfit) {
+		return rd.errUncut(unfit, first, last)
+	}
+	return ps.warned.Check(rd.Hazards, hazard.SkewedSnapshot, rd.errSkewed(unfit, "transaction", first, last))
 }
 
 // least returns the entry up to which the transaction has to see a stream that it reads later than others. It needs all
-// entries if it has appended rows that depend on them.
+// entries if the ids of its own rows follow them.
 func (ps *Pins) least(p *engine.Pin) replication.EntryID {
-	if ps.reader.Buffer.Appends().To(p.Stream).Rows > 0 {
+	if ps.reader.Buffer.Appends().To(p.Stream).First != 0 {
 		return p.Commit
 	}
 	return ps.claimed[p.Stream]

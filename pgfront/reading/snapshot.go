@@ -3,6 +3,7 @@ package reading
 import (
 	"context"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/cut"
 	"github.com/walle-log/walle/pgfront/hazard"
@@ -30,10 +31,13 @@ func (rd *Reader) Snapshot(ctx context.Context, tables []relation.Relation, grow
 		}
 	}
 	err := rd.pinViews(ctx, views)
-	if engine.KindOf(err) != engine.KindNoQuorum {
-		return sn, err
+	if engine.KindOf(err) == engine.KindNoQuorum {
+		err = rd.pinReachable(ctx, views, err)
 	}
-	return sn, rd.pinReachable(ctx, views, err)
+	if err == nil {
+		rd.warnIfCutOff(views...)
+	}
+	return sn, err
 }
 
 // pinReachable leaves out the streams without a majority, which fail only when they are read. The statement may not need
@@ -43,9 +47,19 @@ func (rd *Reader) pinReachable(ctx context.Context, views []*streamView, failure
 		views[0].failure = failure
 		return nil
 	}
+	streams, failures := make([]state.Desc, len(views)), make([]error, len(views))
+	for i, v := range views {
+		streams[i] = v.found.desc
+	}
+	if !rd.Settings.ReadsLocal() { // so that they do not wait one after the other
+		_, failures = rd.findEnds(ctx, rd.Consistency(), streams)
+	}
 	var reachable []*streamView
-	for _, v := range views {
-		v.failure = rd.newPinner().pin(ctx, []*streamView{v})
+	for i, v := range views {
+		v.failure = failures[i]
+		if engine.KindOf(v.failure) != engine.KindNoQuorum {
+			v.failure = rd.newPinner().pin(ctx, []*streamView{v})
+		}
 		if v.failure == nil {
 			reachable = append(reachable, v)
 		}
@@ -71,9 +85,6 @@ func (rd *Reader) pinViews(ctx context.Context, views []*streamView) error {
 }
 
 // pinTogether pins the streams of a statement at READ COMMITTED, and cuts them at one time.
-//
-// Ends that no majority has confirmed lag by different amounts. Unless the streams have been quiet, the cut therefore asks
-// with the next stronger level: a recent read asks within its region, and a default one beyond it.
 func (p *pinner) pinTogether(ctx context.Context, views []*streamView) error {
 	c := cut.New(p.reader.Engine.Pins, p.askAgain)
 	c.Begin()
@@ -84,19 +95,14 @@ func (p *pinner) pinTogether(ctx context.Context, views []*streamView) error {
 	if c.IsQuiet(ctx, pins) {
 		return nil
 	}
-	switch p.level {
-	case engine.Recent:
-		p.level = engine.Fresh
-	case engine.Fresh:
-		p.level = engine.FreshAnywhere
-	}
-	switch sure := c.Fit(ctx, pins, nil); {
+	p.askFurther()
+	switch err := c.Fit(ctx, pins, nil); {
 	case p.level == engine.Linearizable && p.unanswered != nil:
 		return p.unanswered
-	case !sure && ctx.Err() == nil:
+	case err != nil && ctx.Err() == nil:
 		// Even a strict session is only warned. The result is right for streams that do not depend on each other, and
 		// released programs rely on getting it without a majority.
-		p.reader.Hazards.Warn(hazard.SkewedSnapshot, p.errSkewed("statement", views[0].desc.Name, views[len(views)-1].desc.Name))
+		p.reader.Hazards.Warn(hazard.SkewedSnapshot, p.reader.errSkewed(err, "statement", views[0].desc.Name, views[len(views)-1].desc.Name))
 	}
 	return context.Cause(ctx)
 }

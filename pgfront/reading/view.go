@@ -72,7 +72,10 @@ func (v *streamView) checkPin(ctx context.Context) (err error) {
 	if v.pin == nil {
 		p := v.reader.newPinner()
 		p.renames = v.linearizable() // a cursor may open its tail long after the name was looked up
-		return p.pin(ctx, []*streamView{v})
+		if err = p.pin(ctx, []*streamView{v}); err == nil {
+			v.reader.warnIfCutOff(v)
+		}
+		return err
 	}
 	if !v.reader.Settings.ReadsLocal() && !v.reader.Catalog.Snapshot().Has(v.found.desc.ID) {
 		return &engine.Error{Op: "read", Name: v.desc.Name, Kind: engine.KindNoStream}

@@ -42,6 +42,7 @@ const (
 	forMinority
 	forFreshness
 	forPurges
+	forOffsets
 )
 
 // between returns a time from low to high.

@@ -2,15 +2,54 @@ package sim
 
 import (
 	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
+// mayOffsetClocks reports whether the world has no checker that compares the nodes' times of day with the true one.
+func (w *weights) mayOffsetClocks() bool {
+	return w.hosts > 1 && w.unlimited && w.archive == nil && !w.keyed && !w.consumed && !w.worked && !w.damaged
+}
+
+// offsetClocks sets one founder's clock ahead and another's behind, each by 1 ms to 50 s.
+func (w *weights) offsetClocks(r *rand.Rand) {
+	w.clockHold, w.offsets = time.Minute, make([]time.Duration, w.hosts)
+	for i, host := range r.Perm(w.hosts)[:2] {
+		w.offsets[host] = time.Duration(1-2*i) * scaled(r, time.Millisecond, 50*time.Second)
+	}
+}
+
 // Wall implements node.Clock.
-func (p *process) Wall() int64 { return time.Now().Add(time.Duration(p.host.ahead.Load())).UnixMicro() }
+func (p *process) Wall() int64 {
+	ahead := time.Duration(p.host.ahead.Load())
+	if offsets := p.host.world.weights.offsets; p.host.index < len(offsets) {
+		ahead += offsets[p.host.index]
+	}
+	return time.Now().Add(ahead).UnixMicro()
+}
+
+// steadyMachine has a monotonic clock that keeps pace with its time of day, as on a real machine. The one for leases drifts.
+type steadyMachine struct{ *process }
+
+func (m steadyMachine) Now() replication.Time { return replication.Time(m.host.world.now()) }
+
+// agreedClock has the agreed time of day, and the monotonic clock for leases.
+type agreedClock struct {
+	*clock.Clock
+	process *process
+}
+
+func (c agreedClock) Now() replication.Time { return c.process.Now() }
+
+// Correct ignores its argument, since time.Now is not the clock of a simulated machine.
+func (c agreedClock) Correct(int64) int64 { return c.Wall() }
 
 // openClock returns the clock of the engine. Nodes compare their clocks only in worlds where these may be wrong.
 func (p *process) openClock(logger *slog.Logger) node.Clock {
@@ -19,11 +58,11 @@ func (p *process) openClock(logger *slog.Logger) node.Clock {
 		return p
 	}
 	c := clock.New(clock.Config{
-		Machine: p, Peers: p.clockPeers, Links: w.net.Changed, Call: p.Call, Logger: logger, Hold: w.weights.clockHold,
+		Machine: steadyMachine{p}, Peers: p.clockPeers, Links: w.net.Changed, Call: p.Call, Logger: logger, Hold: w.weights.clockHold,
 	})
 	p.calls.Handle(rpc.Clock, c.ServeCall)
 	go c.Run(p.serving)
-	return c
+	return agreedClock{c, p}
 }
 
 func (p *process) clockPeers() (peers []clock.Peer) {
@@ -31,4 +70,43 @@ func (p *process) clockPeers() (peers []clock.Peer) {
 		peers = append(peers, clock.Peer{ID: id, Name: p.host.world.hostOf(id).self.Name, Connected: p.reaches(id)})
 	}
 	return peers
+}
+
+// spreads records how far the times of day of the running nodes have truly been apart.
+type spreads struct {
+	mu      sync.Mutex
+	samples []spread
+}
+
+type spread struct{ at, width time.Duration }
+
+// sample does nothing in a world with right clocks.
+func (s *spreads) sample(w *world) {
+	if w.weights.offsets == nil {
+		return
+	}
+	var walls []int64
+	for _, p := range w.processes() {
+		if e, _ := p.parts(); e != nil {
+			wall, _ := e.Pins.Clocks()
+			walls = append(walls, wall)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if walls != nil {
+		s.samples = append(s.samples, spread{w.now(), time.Duration(slices.Max(walls)-slices.Min(walls)) * time.Microsecond})
+	}
+}
+
+// widest returns the greatest spread with an effect between two times. An entry that is dated ahead has one until its date.
+func (s *spreads) widest(from, to time.Duration) (width time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, x := range s.samples {
+		if x.at <= to && x.at+x.width >= from {
+			width = max(width, x.width)
+		}
+	}
+	return width
 }

@@ -22,6 +22,7 @@
 //	view.go      their look at the writer of a stream
 //	keys.go      in a quarter of the seeds: a client that compares look-ups by key with scans
 //	reports.go   in a third of the seeds: transactions that pin several streams, beside quick appends and trims
+//	transaction.go how those pin their streams
 //	columns.go   how it alters columns, and checks them
 //	key_files.go the files of the index of keys, which get lost and damaged
 //	shared.go    in an eighth of the seeds, and in all with -shared: appends to shared streams
@@ -36,7 +37,7 @@
 //	independent.go  with -independent: streams whose members are cut off from the catalog, and mixed clusters
 //	elections.go with -leaders: all nodes are slow (slowness.go), and programs (candidate.go) must keep and get the lead
 //	fault.go     what happens to nodes and links
-//	clocks.go    times of day that jump
+//	clocks.go    times of day that jump, or that differ in some seeds with reports
 //	hung_disk.go disks whose syncs do not end
 //	minority.go  in some seeds, and in all with -minority: a node stays broken, and the others must make progress
 //	space.go     in the seeds with consumers: disks that fill

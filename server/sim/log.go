@@ -37,6 +37,9 @@ func (w *world) catalogLog() (*catalogLog, error) {
 		decided := slices.ContainsFunc(system.at[id], func(r *record) bool { return r.committedBy > 0 })
 		for _, r := range system.at[id] {
 			c := &change{record: *r, parent: of[l.parentLocked(r)], at: time.UnixMicro(r.AppendedAt).Sub(w.began), beaten: decided && r.committedBy == 0}
+			if w.weights.offsets != nil { // the entry may not have the true time
+				c.at = r.written
+			}
 			if err := c.replay(w.founders()); err != nil {
 				return nil, fmt.Errorf("entry %v of the catalog's log: %w", r.Entry, err)
 			}

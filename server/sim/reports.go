@@ -9,7 +9,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/engine/cut"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -60,7 +59,7 @@ func (c *client) sell(steps int) {
 type reporter struct {
 	world   *world
 	random  *rand.Rand
-	reports []report // that were beyond doubt
+	reports []report // that have no excuse
 }
 
 // report is what a transaction has seen.
@@ -84,8 +83,8 @@ func (r *reporter) run() {
 func (r *reporter) act(p *process) error {
 	ctx, cancel := context.WithTimeout(p.serving, 5*time.Second)
 	defer cancel()
-	t := &transaction{session: newSession(p), way: r.random.IntN(4), sure: true}
-	t.cut = cut.New(t.engine.Pins, t.ask)
+	t := newTransaction(newSession(p), isolation(r.random.IntN(int(isolations))))
+	r.world.spreads.sample(r.world)
 	seen := report{node: p.String(), began: r.world.now()}
 	for _, i := range r.random.Perm(r.world.weights.names)[:1+r.random.IntN(r.world.weights.names)] {
 		if d, ok := t.catalog.Snapshot().Stream(names[i]); ok {
@@ -96,6 +95,7 @@ func (r *reporter) act(p *process) error {
 		if err := t.pin(ctx, some); err != nil {
 			return err
 		}
+		r.world.spreads.sample(r.world)
 		seen.ended = r.world.now()
 		time.Sleep(about(r.random, 2*r.world.weights.think))
 	}
@@ -105,7 +105,12 @@ func (r *reporter) act(p *process) error {
 		}
 		seen.bounds = append(seen.bounds, pin.Bounds)
 	}
-	if t.sure && p.over.Err() == nil {
+	// A warning is an excuse only for a cause that the world confirms.
+	excused := t.doubted && (t.unanswered || r.world.weights.offsets != nil)
+	if !excused && p.over.Err() == nil {
+		if r.world.weights.offsets != nil {
+			r.world.count("report with clocks that differ")
+		}
 		r.reports = append(r.reports, seen)
 	}
 	return nil
@@ -139,63 +144,4 @@ func (r *reporter) scan(ctx context.Context, s *session, pin *engine.Pin) error 
 		r.world.fail(statesExisted, "%s has pinned %v of stream %d, and reads %v", s.process, pin.Bounds, pin.Stream, entries)
 	}
 	return nil
-}
-
-// transaction pins streams as package reading does.
-type transaction struct {
-	*session
-	way  int // how it asks: 0 as walle.read() does, 1 linearizably, and otherwise by default
-	cut  *cut.Cut
-	pins []*engine.Pin
-	sure bool
-}
-
-func (t *transaction) pin(ctx context.Context, streams []state.Desc) error {
-	t.cut.Begin()
-	var added []*engine.Pin
-	for _, d := range streams {
-		added = append(added, t.engine.Pins.Begin(d.ID, d.Config))
-		if _, err := t.catalog.AwaitRecovered(ctx, d); err != nil {
-			return err
-		}
-	}
-	ends, err := t.ask(ctx, added)
-	if err != nil {
-		return err
-	}
-	for i, pin := range added {
-		t.engine.Pins.Fix(pin, ends[i])
-		t.sure = t.sure && pin.Confirmed
-	}
-	t.sure = t.cut.Fit(ctx, added, func(*engine.Pin) replication.EntryID { return 0 }) && t.sure
-	for _, pin := range added {
-		t.cut.Keep(pin)
-	}
-	t.pins = append(t.pins, added...)
-	return nil
-}
-
-func (t *transaction) ask(ctx context.Context, pins []*engine.Pin) (ends []engine.End, _ error) {
-	var streams []state.Desc
-	for _, pin := range pins {
-		d, ok := t.catalog.Snapshot().StreamByID(pin.Stream)
-		if !ok {
-			return nil, noStream("read", "")
-		}
-		streams = append(streams, d)
-	}
-	switch t.way {
-	case 0:
-		for _, d := range streams {
-			b, err := t.engine.Latest(ctx, d.ID, d.Config)
-			if err != nil {
-				return nil, err
-			}
-			ends = append(ends, engine.End{Bounds: b, Confirmed: true})
-		}
-		return ends, nil
-	case 1:
-		return t.catalog.Names.Ends(ctx, engine.Linearizable, streams...)
-	}
-	return t.catalog.Names.Ends(ctx, engine.Fresh, streams...)
 }

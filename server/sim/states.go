@@ -22,7 +22,8 @@ func isWhole(entries []replication.Entry, b engine.Bounds) bool {
 }
 
 // checkStates demands that no report lacks an append or a trim that was acknowledged before one that it shows began. A
-// recovery gives ids to other entries, so only what was answered before the first one counts.
+// recovery gives ids to other entries, so only what was answered before the first one counts. No node can measure
+// a clock exactly, so events count as simultaneous if they are closer than the corrected clocks (C1).
 func (w *world) checkStates() error {
 	if w.reporter == nil {
 		return nil
@@ -35,12 +36,13 @@ func (w *world) checkStates() error {
 	for _, r := range w.reporter.reports {
 		shown, lacking := r.compare(statements)
 		for _, l := range lacking {
-			after := slices.IndexFunc(shown, func(s *statement) bool { return l.ended.at < s.began.at })
+			acknowledged := l.ended.at + w.spreads.widest(min(l.began.at, r.began), r.ended)
+			after := slices.IndexFunc(shown, func(s *statement) bool { return acknowledged < s.began.at })
 			switch {
 			case r.ended >= until:
 			case after >= 0:
 				return fmt.Errorf("from %v to %v, %s pins %v. That shows\n%v\nwithout\n%v", r.began, r.ended, r.node, r.bounds, shown[after], l)
-			case l.verb == insert && l.ended.at < r.began:
+			case l.verb == insert && acknowledged < r.began:
 				return fmt.Errorf("from %v to %v, %s pins %v. That lacks\n%v", r.began, r.ended, r.node, r.bounds, l)
 			}
 		}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -9,8 +10,8 @@ import (
 	"github.com/walle-log/walle/engine/cut"
 )
 
-// A busy shop, and reports on every node, while some messages are late. No report may fail, or show a state
-// that has never existed.
+// A busy shop, and reports on every node, while some messages are late. No report may show a state that has never
+// existed, and only a trim during its first question may fail it.
 func TestReportsOnBusyShop(t *testing.T) {
 	with := calm(4, nil)
 	with.names, with.think, with.delay, with.spikes = 2, time.Millisecond, time.Millisecond, 0.02
@@ -28,7 +29,7 @@ func TestReportsOnBusyShop(t *testing.T) {
 			reporters[i] = r
 			w.calls.start("a reporter", func() {
 				for !w.stopping() {
-					if err := r.act(w.hosts[i].running()); err != nil {
+					if err := r.act(w.hosts[i].running()); err != nil && !errors.As(err, new(cut.TrimError)) {
 						s.Errorf("a report on %v: %v", w.hosts[i], err)
 						return
 					}
@@ -43,7 +44,7 @@ func TestReportsOnBusyShop(t *testing.T) {
 		for _, w.reporter = range reporters {
 			s.must(w.checkStates())
 			if n := len(w.reporter.reports); n < 20 {
-				s.Errorf("only %d reports are beyond doubt", n)
+				s.Errorf("only %d reports have succeeded", n)
 			}
 		}
 	})
@@ -57,8 +58,7 @@ func TestLateTrim(t *testing.T) {
 		s.append(writer)
 		s.append(writer)
 		read := func() engine.Bounds {
-			tx := &transaction{session: s.on(3), way: 2}
-			tx.cut = cut.New(tx.engine.Pins, tx.ask)
+			tx := newTransaction(s.on(3), readCommitted)
 			s.must(tx.pin(s.Context(), []state.Desc{d}))
 			return tx.pins[0].Bounds
 		}

@@ -89,8 +89,9 @@ var operatedFaults = table[fault]{
 
 // weights are the parameters of a run, drawn from the seed.
 type weights struct {
-	keyBatch  int           // replaces the constant in a scene, if it is greater
-	clockHold time.Duration // of the nodes, in a scene whose clocks jump
+	keyBatch  int             // replaces the constant in a scene, if it is greater
+	clockHold time.Duration   // of the nodes, in a scene whose clocks jump or differ
+	offsets   []time.Duration // of the first hosts' clocks
 
 	hosts      int              // that form the cluster
 	joining    int              // hosts that join it later
@@ -205,6 +206,9 @@ func (w *world) drawWeights() {
 	}
 	if r := w.chance(forBandwidth); r.IntN(8) == 0 || w.options.Slow {
 		w.weights.throttle(r)
+	}
+	if r := w.chance(forOffsets); w.hasReports() && w.weights.mayOffsetClocks() && r.IntN(3) > 0 {
+		w.weights.offsetClocks(r)
 	}
 }
 

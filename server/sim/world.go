@@ -60,6 +60,7 @@ type world struct {
 	appends   sharedAppends
 	positions positions
 	jobs      jobs
+	spreads   spreads
 	draws     draws
 	operating atomic.Bool // the operator is busy
 	upgraded  atomic.Bool // the old node of a mixed cluster has got the new release
@@ -168,6 +169,7 @@ func (w *world) play() {
 
 // begin records the start of a statement.
 func (w *world) begin(s *statement) {
+	w.spreads.sample(w)
 	w.history.begin(s, w.now())
 	if s.number == w.weights.statements {
 		w.stop()

@@ -5,7 +5,7 @@ import "slices"
 // mutants returns all mutants: one-line mistakes that this protocol, or a similar one, had or
 // could have.
 func mutants() []mutant {
-	return slices.Concat(foundMutants(), simulatorMutants(), healerMutants(), scanMutants(), pinMutants(), valueMutants(), livenessMutants(),
+	return slices.Concat(foundMutants(), simulatorMutants(), healerMutants(), scanMutants(), pinMutants(), snapshotMutants(), valueMutants(), livenessMutants(),
 		promiseMutants(), attemptMutants(), partitionMutants(), databaseMutants(), patienceMutants(),
 		turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		freshMutants(),

@@ -1,0 +1,74 @@
+package cut
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+func (c *Cut) rewindAll(ctx context.Context, added []*engine.Pin, least func(*engine.Pin) replication.EntryID) (err error) {
+	for _, p := range added {
+		err = worse(err, c.rewind(ctx, p, least(p)))
+	}
+	return err
+}
+
+// rewind gives a new pin the bounds that its stream had at the time of the cut. The pin stays as it is if it would end
+// before least, or if its times are of no use.
+func (c *Cut) rewind(ctx context.Context, p *engine.Pin, least replication.EntryID) error {
+	then, w := *p, c.fixed.widened(c.skew())
+	trimmed := c.rewindFirst(ctx, &then, w)
+	last, err := c.rewindEnd(ctx, &then, w.until)
+	if err != nil {
+		return err
+	}
+	if then.Commit < min(least, p.Commit) {
+		return Claimed
+	}
+	*p = then
+	if last > max(w.from, 0) {
+		return worse(trimmed, w.cause)
+	}
+	return trimmed
+}
+
+// rewindFirst takes back the later trims (C3). Their entries were erased at once if nobody was reading the stream. That is
+// no failure if a retention had expired them: pg_dump and postgres_fdw repeat nothing, and no append sums up such entries.
+func (c *Cut) rewindFirst(ctx context.Context, p *engine.Pin, w window) error {
+	if !p.Confirmed {
+		return NoMajority
+	}
+	if p.First <= 1 {
+		return nil
+	}
+	first, ok := c.streams.FirstAt(ctx, p, w.until)
+	if ok && (first >= p.First || c.isReadable(ctx, *p, first)) {
+		p.First = min(p.First, first)
+	} else if !c.streams.IsExpired(ctx, p, p.First) {
+		return TrimError{p.Stream}
+	}
+	if w.from < w.until && c.hasTrimAfter(ctx, p, w.from) {
+		return w.cause
+	}
+	return nil
+}
+
+// isReadable reports whether the trimmed entries from first on are only hidden.
+func (c *Cut) isReadable(ctx context.Context, p engine.Pin, first replication.EntryID) bool {
+	p.First = first
+	_, err := c.streams.TimeOf(ctx, &p, first)
+	return err == nil
+}
+
+// rewindEnd leaves out the entries after a time, and returns the endTime of the rest.
+func (c *Cut) rewindEnd(ctx context.Context, p *engine.Pin, until int64) (int64, error) {
+	last, err := c.endTime(ctx, p)
+	if err != nil || last <= until {
+		return last, err
+	}
+	if p.Commit, err = c.streams.LastUntil(ctx, p, p.First-1, until); err != nil {
+		return 0, err
+	}
+	return c.endTime(ctx, p)
+}

@@ -1,0 +1,98 @@
+package reading
+
+import (
+	"context"
+	"encoding/binary"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/replication"
+)
+
+// Premises are the entries of a shared stream on which an INSERT has rested: those for which it has skipped rows, and those
+// that its versions follow. The map has the highest such version of each key. A snapshot that hid one of them would show a
+// key as both taken and absent, or a history with a hole.
+type Premises map[string]int64
+
+// Add notes that an INSERT rests on a key's entries up to a version.
+func (all Premises) Add(key []byte, version int64) { all[string(key)] = max(all[string(key)], version) }
+
+// keptPremises wait for the transaction's first read of their stream. If that never comes, they fail nothing.
+type keptPremises struct {
+	byKey Premises
+	bytes int
+	upTo  replication.EntryID // stands for those beyond maxPremiseBytes: the end of the stream when they were found
+}
+
+const maxPremiseBytes, premiseOverhead = 1 << 20, 48
+
+// RestOn notes the premises of an INSERT into a stream that the transaction has not pinned yet.
+func (ps *Pins) RestOn(stream replication.StreamID, premises Premises) {
+	kept := ps.premises[stream]
+	if kept == nil {
+		kept = &keptPremises{byKey: make(Premises)}
+		ps.premises[stream] = kept
+	}
+	for key, version := range premises {
+		kept.bytes += len(key) + premiseOverhead
+		if kept.bytes > maxPremiseBytes {
+			known, _ := ps.reader.Engine.Known(stream)
+			kept.upTo = known.Commit
+			return
+		}
+		kept.byKey.Add([]byte(key), version)
+	}
+}
+
+// checkKeptPremises fails if the new pin of a view hides a premise of an earlier INSERT.
+func (ps *Pins) checkKeptPremises(ctx context.Context, v *streamView) error {
+	kept := ps.premises[v.pin.Stream]
+	switch {
+	case kept == nil:
+		return nil
+	case kept.upTo > v.pin.Commit:
+		return errHiddenPremise(v.desc.Name)
+	}
+	return ps.reader.CheckPremises(ctx, &v.found.desc, v.pin.Commit, kept.byKey)
+}
+
+// CheckPremises fails if a premise comes after the entry at which a transaction's snapshot of a stream ends.
+func (n *Node) CheckPremises(ctx context.Context, d *state.Desc, end replication.EntryID, premises Premises) error {
+	if len(premises) == 0 {
+		return nil
+	}
+	found, err := n.hasPremiseAfter(ctx, d, end, premises)
+	switch {
+	case found:
+		return errHiddenPremise(d.Name)
+	case engine.KindOf(err) == engine.KindTrimmed:
+		return ErrChanged(d.Name, "was trimmed")
+	}
+	return err
+}
+
+func (n *Node) hasPremiseAfter(ctx context.Context, d *state.Desc, end replication.EntryID, premises Premises) (bool, error) {
+	req := keys.Request{Column: d.Schema.Key - 1, ReadRequest: engine.ReadRequest{Stream: d.ID, Config: d.Config, From: end + 1}}
+	for key := range premises {
+		req.Keys = append(req.Keys, []byte(key))
+	}
+	scan, err := n.Keys.Read(ctx, req)
+	if err != nil {
+		return false, err
+	}
+	defer scan.Close()
+	for scan.Next(ctx) {
+		key, _ := row.Field(scan.Entry().Data, req.Column) // the sequencer has accepted the row
+		version, _ := row.Field(scan.Entry().Data, d.Schema.Version-1)
+		if needed, ok := premises[string(key)]; ok && (d.Schema.IsUnique() || int64(binary.BigEndian.Uint64(version)) <= needed) {
+			return true, nil
+		}
+	}
+	return false, scan.Err()
+}
+
+func errHiddenPremise(stream string) error {
+	return errNotSerializable("Stream \"%s\" got a row with a conflicting key after the transaction had taken its snapshot.", stream)
+}

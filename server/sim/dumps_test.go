@@ -1,0 +1,85 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// A program appends to 200 streams in turn, through nodes whose clocks differ. Dumps of all of them, at every level, must
+// neither fail nor doubt, and must show a point in that sequence.
+func TestDumpsOfManyStreams(t *testing.T) {
+	for off, count := range map[time.Duration]int{time.Millisecond: 6, 30 * time.Millisecond: 200, 50 * time.Second: 6} {
+		with := calm(3, func(_, _ int) time.Duration { return 200 * time.Microsecond })
+		with.clockHold, with.offsets = clockHold, []time.Duration{0, -off, off}
+		stageScene(t, with, func(s *scene) {
+			ring := newRing(s, count)
+			s.elapse(2 * time.Second)
+			var appending sync.WaitGroup
+			defer appending.Wait()
+			defer s.world.stop()
+			appending.Go(ring.run)
+			for level := range isolations {
+				for _, atOnce := range []int{1, 5, count} { // pg_dump 15 locks one table at a time, and 18 all at once
+					ring.dump(newTransaction(s.on(1+(int(level)+atOnce)%3), level), atOnce)
+				}
+			}
+		})
+	}
+}
+
+// ring is streams that get an entry one after the other, over and over.
+type ring struct {
+	*scene
+	streams []state.Desc
+	writers []*session
+}
+
+func newRing(s *scene, streams int) *ring {
+	r := &ring{scene: s}
+	for i := range streams {
+		writer := s.on(1 + i%3)
+		d, _, err := writer.catalog.Statements.CreateStream(s.Context(),
+			state.CreateRequest{Name: fmt.Sprint("s", i), Members: s.names(1, 2, 3), Options: state.Options{Lease: time.Minute}})
+		s.must(err)
+		_, _, err = writer.claim(s.Context(), d.Name, engine.Wait)
+		s.must(err)
+		r.streams, r.writers = append(r.streams, d), append(r.writers, writer)
+	}
+	return r
+}
+
+func (r *ring) run() {
+	answered := make(chan error, 1)
+	for i := 0; !r.world.stopping(); i = (i + 1) % len(r.streams) {
+		_, err := r.writers[i].insert(r.Context(), r.streams[i].Name, [][]byte{{1}}, func(a engine.AppendResult) { answered <- a.Err })
+		if err == nil {
+			err = <-answered
+		}
+		if err != nil {
+			r.Error(err)
+			return
+		}
+	}
+}
+
+func (r *ring) dump(tx *transaction, atOnce int) {
+	for some := range slices.Chunk(r.streams, atOnce) {
+		r.must(tx.pin(r.Context(), some))
+		r.elapse(100 * time.Microsecond)
+	}
+	var ends []replication.EntryID
+	for _, pin := range slices.Backward(tx.pins) {
+		ends = append(ends, pin.Commit)
+	}
+	if !slices.IsSorted(ends) || ends[len(ends)-1] > ends[0]+1 || tx.doubted {
+		r.Errorf("with the offsets %v, %v pins %d at once. Doubted: %v. From the last stream on, the ends are %v",
+			r.world.weights.offsets, tx.process, atOnce, tx.doubted, ends)
+	}
+}

@@ -34,8 +34,8 @@ import (
 
 // options are the flags that are not part of campaign.Config.
 type options struct {
-	workloads, faults, nodeFlags, rules, layout    string
-	streams, subscriptions, rate, fill, partitions int
+	workloads, faults, nodeFlags, rules, layout             string
+	streams, subscriptions, rate, fill, partitions, shelves int
 }
 
 func (o options) allWorkloads() map[string]campaign.Workload {
@@ -48,7 +48,7 @@ func (o options) allWorkloads() map[string]campaign.Workload {
 		"retention":    new(streams.Retention),
 		"names":        new(streams.Names),
 		"feed":         &events.Feed{Stream: "orders", Rate: o.rate},
-		"shop":         new(events.Shop),
+		"shop":         &events.Shop{Shelves: o.shelves},
 		"subscribe":    &events.Subscribe{Feed: events.Feed{Stream: "events", Rate: o.rate}, Subscriptions: o.subscriptions},
 		"archive":      &events.Archive{Feed: events.Feed{Stream: "chronicle", Rate: o.rate}},
 		"cargo":        &events.Cargo{Percent: int64(o.fill)},

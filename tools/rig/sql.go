@@ -27,7 +27,8 @@ func (s *Site) Connect(ctx context.Context, url string, settings map[string]stri
 	maps.Copy(cfg.RuntimeParams, settings)
 	cfg.OnNotice = func(conn *pgconn.PgConn, n *pgconn.Notice) {
 		if n.Severity == "WARNING" {
-			conn.CustomData()["warned"] = true
+			earlier, _ := conn.CustomData()["warnings"].([]*pgconn.Notice)
+			conn.CustomData()["warnings"] = append(earlier[max(0, len(earlier)-keptWarnings):], n)
 		}
 	}
 	return pgx.ConnectConfig(ctx, cfg)
@@ -123,12 +124,21 @@ func Texts(ctx context.Context, conn *pgx.Conn, query string, args ...any) ([]st
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-// Warned reports whether there was a WARNING since the last call.
-func Warned(conn *pgx.Conn) bool {
+const keptWarnings = 1000
+
+// Warnings returns the latest warnings since the last call of it, or of Warned.
+func Warnings(conn *pgx.Conn) []*pgconn.Notice {
 	data := conn.PgConn().CustomData()
-	defer delete(data, "warned")
-	return data["warned"] != nil
+	defer delete(data, "warnings")
+	warnings, _ := data["warnings"].([]*pgconn.Notice)
+	return warnings
 }
+
+// IsStaleRead reports whether a warning says that a read has had no majority.
+func IsStaleRead(n *pgconn.Notice) bool { return n.ConstraintName == "stale_read" }
+
+// Warned reports whether Warnings has any, other than of stale reads.
+func Warned(conn *pgx.Conn) bool { return len(slices.DeleteFunc(Warnings(conn), IsStaleRead)) > 0 }
 
 // HangUp closes a session cleanly. An error only means that the connection was broken
 // already.

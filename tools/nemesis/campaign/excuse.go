@@ -58,11 +58,15 @@ const reconnectWithin = 3 * time.Second
 // acknowledged or read before. It has to unless its node may be of an older release, or without a near majority.
 func (r *Run) PromisesFreshReads(since time.Duration) bool {
 	faults := r.struck.since(since - reconnectWithin)
-	hasRegion := func(n *rig.Node) bool { return n.Location.Region != "" }
-	if r.Old != "" || len(faults) > 1 || slices.ContainsFunc(r.Cluster.Members(), hasRegion) {
+	if !r.WarnsOfStaleReads() || len(faults) > 1 {
 		return false
 	}
 	return len(faults) == 0 || slices.Contains(minorities, faults[0].Name) || slices.Contains(moves, faults[0].Name)
+}
+
+// WarnsOfStaleReads reports whether a default read has to warn unless it is fresh.
+func (r *Run) WarnsOfStaleReads() bool {
+	return r.Old == "" && !slices.ContainsFunc(r.Cluster.Members(), func(n *rig.Node) bool { return n.Location.Region != "" })
 }
 
 // faultLog remembers when faults were in effect. It is safe for concurrent use.

@@ -31,6 +31,7 @@ type Config struct {
 	Memory       int64  // the bytes of each node's container; 0 is no limit
 	ArchiveIn    string // "s3", "dir", or "" for no archive
 	StoreLatency time.Duration
+	Offset       time.Duration // by which the clock of n1 is ahead, and that of n2 behind
 
 	Duration  time.Duration // of a schedule that has no end of its own
 	FaultTime time.Duration // the longest that a fault lasts
@@ -115,6 +116,11 @@ func (r *Run) prepare(ctx context.Context) error {
 func (r *Run) startCluster(ctx context.Context) (err error) {
 	if r.Mbits > 0 && r.Site.Network == nil {
 		return errors.New("slow links need a network of namespaces, and so root")
+	}
+	if r.Offset != 0 {
+		if r.Nodes.Program, err = r.Build("cmd/walle", rig.OffsetClocks(map[string]time.Duration{"n1": r.Offset, "n2": -r.Offset})); err != nil {
+			return err
+		}
 	}
 	if r.Nodes.Program == "" {
 		if r.Nodes.Program, err = rig.Program(r.Site.Dir); err != nil {

@@ -3,11 +3,15 @@ package events
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/tools/nemesis/campaign"
 	"github.com/walle-log/walle/tools/rig"
@@ -16,6 +20,8 @@ import (
 // A Shop takes three steps in turn, each after the one before was acknowledged: it appends order n, appends payment n, and
 // trims all but the last orders. So the bounds of its streams tell whether a report shows a state that has existed.
 type Shop struct {
+	Shelves int // how many idle streams some reports read between the orders and the payments
+
 	run                *campaign.Run
 	selling, reporting *campaign.Progress
 	careless           bool         // the planted fault: a report's transaction is only READ COMMITTED
@@ -38,6 +44,9 @@ func (s *Shop) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	for _, name := range []string{"shop_orders", "shop_payments"} {
 		err = cmp.Or(err, r.AddStream(ctx, campaign.Stream{Name: name, Replicas: 3, Local: "local_retention = '2s'", Recoverable: true},
 			"CREATE STREAM IF NOT EXISTS "+name+" WITH (lease = '1s')"))
+	}
+	for i := 0; i < s.Shelves && err == nil; i++ {
+		err = r.Operator(ctx).Anywhere("create a shelf", rig.Exec(fmt.Sprint("CREATE STREAM IF NOT EXISTS shop_shelf", i)))
 	}
 	return err
 }
@@ -107,38 +116,55 @@ func (v sighting) lacks(payment int64) bool {
 	return slices.Max(append([]int64{0}, v.orders...)) < payment || (v.payment >= 0 && v.payment < payment)
 }
 
-// report reads in all ways that show one state, warn or fail, even on a node without a majority.
-func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
+// A way is a transaction in which a report reads.
+type way struct {
+	begin   string
+	queries []string
+	shelves bool // it reads them between its queries
+}
+
+const linearizable = "BEGIN; SET LOCAL read_consistency = 'linearizable'"
+
+// ways lists all that show one state, warn or fail, even on a node without a majority.
+func (s *Shop) ways() []way {
 	const orders = "array(SELECT entry_id FROM shop_orders WHERE data = 'o' ORDER BY entry_id)"
 	const payment = "(SELECT coalesce(max(entry_id), 0) FROM shop_payments)"
-	const linearizable = "BEGIN; SET LOCAL read_consistency = 'linearizable'"
-	repeatable := "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL strict = on"
-	if s.careless {
-		repeatable = "BEGIN"
+	const both, onlyOrders, onlyPayment = "SELECT " + orders + ", " + payment, "SELECT " + orders + ", -1", "SELECT NULL::bigint[], " + payment
+	const paged = "SELECT array(SELECT entry_id FROM walle.read('shop_orders', NULL) WHERE data = 'o'), -1"
+	ways := []way{{"BEGIN", []string{paged}, false}}
+	for _, begin := range []string{"BEGIN", linearizable} {
+		ways = append(ways, way{begin, []string{both}, false}, way{begin, []string{onlyOrders}, false})
 	}
-	ways := [][]string{
-		{"BEGIN", "SELECT " + orders + ", " + payment},
-		{"BEGIN", "SELECT " + orders + ", -1"},
-		{linearizable, "SELECT " + orders + ", -1"},
-		{linearizable, "SELECT " + orders + ", " + payment},
-		{"BEGIN", "SELECT array(SELECT entry_id FROM walle.read('shop_orders', NULL) WHERE data = 'o'), -1"},
-		{repeatable, "SELECT " + orders + ", " + payment},
-		{repeatable, "SELECT " + orders + ", -1", "SELECT NULL::bigint[], " + payment},
-		{repeatable, "SELECT NULL::bigint[], " + payment, "SELECT " + orders + ", -1"},
+	for _, begin := range []string{"BEGIN ISOLATION LEVEL REPEATABLE READ", "BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY"} {
+		if s.careless {
+			begin = "BEGIN"
+		}
+		ways = append(ways, way{begin, []string{both}, false},
+			way{begin, []string{onlyOrders, onlyPayment}, true}, way{begin, []string{onlyPayment, onlyOrders}, false})
 	}
-	for _, way := range slices.Repeat(ways, 10) {
+	return ways
+}
+
+func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
+	for _, way := range slices.Repeat(s.ways(), 7) {
 		sent, paid := s.run.Now(), s.paid.Load()
-		seen, err := s.look(ctx, conn, way[0], way[1:])
+		seen, err := s.look(ctx, conn, way)
+		warnings := rig.Warnings(conn)
+		if rig.Code(err) == "40001" { // the shop trims
+			s.run.Refused("report", err)
+			continue
+		}
 		if err != nil {
 			return err
 		}
-		if seen.lacks(paid) && s.run.PromisesFreshReads(sent) {
-			s.run.Fail("%q misses order %d or its payment: orders %v, and payments up to %d", way, paid, seen.orders, seen.payment)
+		silent := s.run.WarnsOfStaleReads() && len(warnings) == 0
+		if seen.lacks(paid) && (silent || s.run.PromisesFreshReads(sent)) {
+			s.run.Fail("%v misses order %d or its payment: orders %v, and payments up to %d", way, paid, seen.orders, seen.payment)
 		}
-		if rig.Warned(conn) && way[0] != linearizable {
-			s.run.Count("reports with a warning", 1)
+		if slices.ContainsFunc(warnings, func(n *pgconn.Notice) bool { return s.excuses(n, way, sent) }) {
+			s.run.Count("reports with an excuse", 1)
 		} else if !seen.hasExisted() {
-			s.run.Fail("%q shows %s: orders %v, and payments up to %d", way, neverExisted, seen.orders, seen.payment)
+			s.run.Fail("%v shows %s: orders %v, and payments up to %d", way, neverExisted, seen.orders, seen.payment)
 		}
 		s.reporting.Succeeded(sent)
 		s.run.Count("reports", 1)
@@ -146,10 +172,28 @@ func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-func (s *Shop) look(ctx context.Context, conn *pgx.Conn, begin string, queries []string) (sighting, error) {
+// excuses reports whether a warning of a skewed snapshot names a cause that the run may have had.
+func (s *Shop) excuses(warning *pgconn.Notice, w way, sent time.Duration) bool {
+	switch hint := warning.Hint; {
+	case warning.ConstraintName != "skewed_snapshot":
+		return false
+	case strings.Contains(hint, "correcting their clocks"), strings.Contains(hint, "dated ahead"):
+		return s.run.Offset != 0
+	case w.begin == linearizable:
+		return false
+	case strings.Contains(hint, "no majority"):
+		return !s.run.PromisesFreshReads(sent)
+	}
+	return s.run.Old != "" || (w.begin == "BEGIN" && s.run.Archive != "") // the archive tells only the time of its last trim
+}
+
+func (s *Shop) look(ctx context.Context, conn *pgx.Conn, w way) (sighting, error) {
 	seen := sighting{payment: -1}
-	_, err := conn.Exec(ctx, begin)
-	for _, query := range queries {
+	_, err := conn.Exec(ctx, w.begin)
+	for i, query := range w.queries {
+		for shelf := 0; i > 0 && w.shelves && shelf < s.Shelves && err == nil; shelf++ {
+			_, err = conn.Exec(ctx, fmt.Sprint("TABLE shop_shelf", shelf))
+		}
 		var part sighting
 		err = cmp.Or(err, conn.QueryRow(ctx, query).Scan(&part.orders, &part.payment))
 		seen = sighting{append(seen.orders, part.orders...), max(seen.payment, part.payment)}

@@ -1,6 +1,7 @@
 package pgfront_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -109,12 +110,12 @@ func TestOpenCopyAppends(t *testing.T) {
 // A large COPY must wait for the memory of its buffer, and still be atomic afterwards. A small one must not wait.
 func TestCopyWaitsForBuffer(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		s := serve(t, 1, func(c *pgfront.Config) { c.QueryMemory, c.MessageMemory = 40<<20, 20<<20 })
+		s := serve(t, 1, func(c *pgfront.Config) { c.QueryMemory, c.MessageMemory = 1<<20, 1000<<10 })
 		first, second, small := s.connect(0), s.connect(0), s.connect(0)
 		exec(t, first, "CREATE TABLE a (n int)", "CREATE TABLE b (n int)", "SET strict = on")
-		endFirst := beginCopy(t, first, "a", numberLines(1, 9000))
+		endFirst := beginCopy(t, first, "a", numberLines(1, 20_000))
 		<-time.After(time.Second)
-		endSecond := beginCopy(t, second, "b", numberLines(4, 9000))
+		endSecond := beginCopy(t, second, "b", numberLines(4, 20_000))
 		if err := beginCopy(t, small, "b", numberLines(1, 3))(""); err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +125,22 @@ func TestCopyWaitsForBuffer(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantError(t, "a bad last row", endSecond("x\n"), "22P02")
-		wantPrefix(t, small, "a", 9000)
+		wantPrefix(t, small, "a", 20_000)
 		wantPrefix(t, small, "b", 3)
+	})
+}
+
+// Statements that stay open must take only the memory that they have filled.
+func TestOpenCopiesLeaveRoom(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1, func(c *pgfront.Config) { c.QueryMemory, c.MessageMemory = 1<<20, 8<<20 })
+		idle, busy := s.connect(0), s.connect(0)
+		exec(t, idle, "CREATE TABLE s (n int)", "SET strict = on")
+		end := beginCopy(t, idle, "s", numberLines(20_001, 40_000))
+		<-time.After(time.Second)
+		if err := errors.Join(beginCopy(t, busy, "s", numberLines(1, 20_000))(""), end("")); err != nil {
+			t.Fatal(err)
+		}
+		wantPrefix(t, busy, "s", 40_000)
 	})
 }

@@ -12,36 +12,47 @@ const (
 	// readers must see the rows meanwhile.
 	copyAtomicFor = 10 * time.Second
 	// copyBufferBytes has room for the largest group, with the list of its rows.
-	copyBufferBytes = maxGroupBytes + 32*maxGroupRows
+	copyBufferBytes = maxGroupBytes + copyRowBytes*maxGroupRows
+	copyRowBytes    = 32
 )
 
 // copyBuffer says whether a COPY outside of a transaction block keeps its rows back, to append them atomically, and has
 // the memory for them. The zero value keeps nothing back.
 //
-// All of the memory is borrowed at once, because half-filled buffers would wait for each other. That happens when the rows
-// outgrow an ordinary group, so small statements never wait. It also happens before any loan for a long message: a COPY that
-// waited with such a loan would hold up the ones whose buffers it is waiting for.
+// An ordinary group needs no loan. Beyond that the buffer borrows what it fills, as long as the node has room. Half-filled
+// buffers must not wait for each other, so one that finds no room waits once, for all that it can ever need.
 type copyBuffer struct {
 	atomic bool      // rows are kept back
 	strict bool      // and the COPY fails if they do not fit
 	until  time.Time // otherwise it stops being atomic then, or when they do not fit
-	loan   memory.Loan
+
+	filled, whole memory.Loan
 }
 
 // open decides for a COPY outside of a transaction block. The caller must close the buffer.
 func (b *copyBuffer) open(p *copyPlan) {
 	b.strict = p.session.hazards.Strict() && !p.identifiesRows()
 	b.atomic, b.until = b.strict || p.desc.Schema.IsTable(), time.Now().Add(copyAtomicFor)
-	b.loan.Account, b.loan.Purpose = p.session.account, memory.Copy
+	b.filled.Account, b.filled.Purpose = p.session.account, memory.Rows
+	b.whole.Account, b.whole.Purpose = p.session.account, memory.Copy
 }
 
-// reserve waits for the memory, unless the buffer has it or needs none. The wait does not count towards copyAtomicFor.
-func (b *copyBuffer) reserve(ctx context.Context) error {
-	if !b.atomic || b.loan.Try(copyBufferBytes) {
+// reserve makes room for the rows of g, and for so many bytes of input. A wait does not count towards copyAtomicFor.
+func (b *copyBuffer) reserve(ctx context.Context, s *session, g *group, input int) error {
+	if !b.atomic || b.whole.Bytes() > 0 {
 		return nil
 	}
+	groups := min(g.bytes+copyRowBytes*len(g.payloads)+input, copyBufferBytes) / copyGroupBytes
+	if b.filled.Try(int64(groups * copyGroupBytes)) {
+		return nil
+	}
+	defer b.filled.Repay()
+	if b.whole.Try(copyBufferBytes) {
+		return nil
+	}
+	s.reserved.release() // the statements that have the buffers may need this loan for their own long messages
 	left := time.Until(b.until)
-	err := b.loan.Await(ctx, copyBufferBytes)
+	err := b.whole.Await(ctx, copyBufferBytes)
 	b.until = time.Now().Add(left)
 	return err
 }
@@ -51,4 +62,7 @@ func (b *copyBuffer) mayEnd() bool { return b.atomic && !b.strict }
 
 func (b *copyBuffer) expired() bool { return b.mayEnd() && !time.Now().Before(b.until) }
 
-func (b *copyBuffer) close() { b.loan.Repay() }
+func (b *copyBuffer) close() {
+	b.filled.Repay()
+	b.whole.Repay()
+}

@@ -36,7 +36,7 @@ func (in *copyIn) add(ctx context.Context, payload []byte) error {
 	case in.own.bytes < copyGroupBytes && len(in.own.payloads) < copyGroupRows:
 		return nil
 	case in.buffer.atomic:
-		return in.buffer.reserve(ctx)
+		return in.buffer.reserve(ctx, in.session, &in.own, 0)
 	}
 	return in.append(ctx)
 }
@@ -158,6 +158,9 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		}
 		if in.failure() != nil && told.Code == s.server.explain(in.failure()).Code {
 			told.Context = "" // the input has moved on since that group
+		}
+		if in.plan.desc.Schema.IsUnique() && strings.Contains(told.Hint, "ON CONFLICT") {
+			told.Hint += " That needs INSERT; for a file, use walle load --skip-existing."
 		}
 		if in.follows || in.durable+in.unknown > 0 {
 			told.Hint = strings.TrimPrefix(told.Hint, nothingAppended)

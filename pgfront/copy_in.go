@@ -159,7 +159,7 @@ func (in *copyIn) receive(ctx context.Context) error {
 		}
 		kind, body, err := s.reader.Message()
 		if long, ok := errors.AsType[*wire.LongError](err); ok {
-			if err := in.buffer.reserve(ctx); err != nil {
+			if err := in.buffer.reserve(ctx, s, &in.own, len(in.rest)+long.Length); err != nil {
 				return err
 			}
 			body, err = s.receiveLong(ctx, kind, long.Length)
@@ -220,10 +220,8 @@ func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	if in.ended {
 		return nil
 	}
-	if len(in.rest)+len(data) > wire.ShortMax {
-		if err := in.buffer.reserve(ctx); err != nil {
-			return err
-		}
+	if err := in.buffer.reserve(ctx, in.session, &in.own, len(in.rest)+len(data)); err != nil {
+		return err
 	}
 	if err := in.session.reserved.holdInput(ctx, len(in.rest)+len(data)); err != nil {
 		return in.at(err)

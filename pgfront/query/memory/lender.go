@@ -61,7 +61,8 @@ type line struct {
 
 func newLender(node *Limit, transit int64) *lender {
 	return &lender{node: node, created: time.Now(), promised: make(map[int64]int64), desks: [purposes]desk{
-		Copy: {floor: transit / 2}, Message: {floor: transit}, Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
+		Copy: {floor: transit / 2}, Rows: {floor: transit / 2},
+		Message: {floor: transit}, Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
 		Work: {floor: max(node.quarter(), leastWorkspaces*WorkspaceBytes)}, Spill: {floor: leastWorkspaces * WorkspaceBytes},
 	}}
 }
@@ -91,7 +92,7 @@ func (l *lender) try(n *Loan, bytes int64) bool {
 func (l *lender) lendFloorLocked(n *Loan, bytes int64) bool {
 	d := &l.desks[n.Purpose]
 	others := d.lent - (n.Bytes() - n.overdraft)
-	if alone := others == 0 && n.Purpose != Ahead; !alone && others+bytes > d.floor {
+	if alone := others == 0 && !n.Purpose.isOptional(); !alone && others+bytes > d.floor {
 		return false
 	}
 	l.setLocked(n, bytes, 0)
@@ -102,7 +103,7 @@ func (l *lender) lendFloorLocked(n *Loan, bytes int64) bool {
 func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	bound, role := l.node.Bytes, n.Account.role
 	switch {
-	case n.Purpose == Ahead:
+	case n.Purpose.isOptional():
 		bound = l.node.half()
 	case n.Purpose == Copy: // clients may take longer than two periods to fill these, and the append needs room too
 		bound -= l.copying + l.node.quarter()

@@ -13,7 +13,8 @@ import (
 type Purpose int
 
 const (
-	Copy    Purpose = iota // the rows that an atomic COPY keeps back
+	Copy    Purpose = iota // all the rows that an atomic COPY can keep back
+	Rows                   // those that it has kept so far. Nothing waits for them
 	Message                // a large message of a client
 	Work                   // the buffers of a long statement: see Workspace
 	Spill                  // the same for any other statement that spills. Nothing waits for them
@@ -22,6 +23,9 @@ const (
 	Ahead                  // buffers that only make a read faster. Nothing waits for them
 	purposes
 )
+
+// isOptional reports whether the borrower has another way if it is refused.
+func (p Purpose) isOptional() bool { return p == Rows || p == Ahead }
 
 // Loan is memory that is admitted before it is filled, and repaid when its content has been passed on. One goroutine at
 // a time calls it. It must not be copied after its first use.

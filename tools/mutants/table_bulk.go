@@ -15,6 +15,6 @@ func bulkMutants() []mutant {
 			test: test{"pgfront", "^TestOpenCopyAppends$"}, old: "setReadDeadline(in.buffer.until)", new: "setReadDeadline(time.Time{})"},
 		{name: "bulk: a row with an unknown key is loaded as a document", dir: "cmd/walle/load/table", file: "fields.go",
 			rests: "fields go to their columns", test: test{"cmd/walle/load", "^TestRowsOrDocuments$"},
-			old: "f.named[f.names.find(column)] || ", new: ""},
+			old: " || known > 1", new: ""},
 	}
 }

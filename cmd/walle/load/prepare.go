@@ -187,8 +187,10 @@ func (p *preparation) givenColumns(ctx context.Context, columns []table.Column) 
 			return nil, err
 		}
 	}
-	columns, p.table.Objects = fields.Choose(p.say)
-	switch {
+	var err error
+	switch columns, p.table.Objects, err = fields.Choose(p.say); {
+	case err != nil:
+		return nil, err
 	case len(columns) == 0:
 		return nil, fmt.Errorf("the input has no column of %s", p.stream)
 	case p.table.skipExisting && !hasUniqueKey(columns):

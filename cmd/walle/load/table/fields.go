@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/walle-log/walle/cmd/walle/row"
 )
 
 // Fields collects the names in the files of a load, for a stream that has generated columns. They decide which columns the
@@ -15,16 +17,28 @@ type Fields struct {
 	options Options
 	names   *names
 
+	document int // the only column that is not generated, if that is JSON; else noColumn
+
 	named   []bool // by column
 	objects bool   // a file is JSON
-	entries bool   // a line is an entry as walle tail --json prints it
+	arrays  bool   // and not JSON Lines
+	rows    bool   // a line is surely a row: see noteObject
 	others  bool   // a line has a key without a column, or is no object
+	foreign bool   // a line has only such keys
 }
 
 func NewFields(columns []Column, o Options) *Fields {
 	f := &Fields{columns: columns, options: o, names: newNames(), named: make([]bool, len(columns))}
-	for _, c := range columns {
+	var plain []int
+	for i, c := range columns {
 		f.names.add(c.Name)
+		if !c.Generated {
+			plain = append(plain, i)
+		}
+	}
+	f.document = noColumn
+	if len(plain) == 1 && isJSON(columns[plain[0]].Type) {
+		f.document = plain[0]
 	}
 	return f
 }
@@ -52,49 +66,68 @@ func (f *Fields) Add(source Source, yield func([]byte) bool) error {
 			continue
 		}
 		object, err := file.parseObject(l.text)
-		f.objects, f.entries, f.others = true, f.entries || object.System != nil, f.others || err != nil
-		for _, m := range slices.Concat(object.System, object.Members) {
-			f.others = !f.note(m.Name) || f.others
-		}
+		f.objects, f.arrays, f.others = true, f.arrays || file.elements != nil, f.others || err != nil
+		f.noteObject(object)
 	}
 	return ErrStopped
 }
 
-// note reports whether a field has a column.
-func (f *Fields) note(field string) bool {
+// note returns the result of names.find.
+func (f *Fields) note(field string) int {
 	i := f.names.find(field)
 	if i >= 0 {
 		f.named[i] = true
 	}
-	return i != noColumn
+	return i
+}
+
+// noteObject takes an exported entry for a row. So it does an object with a key for the JSON column, unless all its further
+// keys are unknown: many documents have a member such as "data".
+func (f *Fields) noteObject(o row.Object) {
+	known, unknown, hasDocument := 0, 0, false
+	for _, m := range slices.Concat(o.System, o.Members) {
+		if i := f.note(m.Name); i == noColumn {
+			unknown++
+		} else {
+			known, hasDocument = known+1, hasDocument || i == f.document
+		}
+	}
+	f.rows = f.rows || o.System != nil || (hasDocument && (unknown == 0 || known > 1))
+	f.others = f.others || unknown > 0
+	f.foreign = f.foreign || (unknown > 0 && known == 0)
 }
 
 // Choose returns the columns that the load gives, and how it reads JSON objects. Where they could be either rows or
 // documents, it says what it has chosen.
-func (f *Fields) Choose(say func(text string)) (given []Column, _ Objects) {
-	var plain []Column
-	var generated []string // that the files name
+func (f *Fields) Choose(say func(text string)) (given []Column, _ Objects, _ error) {
+	var named []string
 	for i, c := range f.columns {
-		switch {
-		case !c.Generated:
-			given, plain = append(given, c), append(plain, c)
-		case f.named[i]:
-			given, generated = append(given, c), append(generated, c.Name)
+		if f.named[i] {
+			named = append(named, c.Name)
+		}
+		if f.named[i] || !c.Generated {
+			given = append(given, c)
 		}
 	}
-	if !f.objects || len(plain) != 1 || !isJSON(plain[0].Type) {
-		return given, AsRows
+	if !f.objects || f.document == noColumn {
+		return given, AsRows, nil
 	}
-	column := plain[0].Name
-	if f.named[f.names.find(column)] || f.entries || !f.others || (f.options.IgnoreUnknown && generated != nil) {
-		say(fmt.Sprintf("the objects are read as rows, with a key for each column. --format lines appends each line "+
-			"whole to column %q", column))
-		return given, AsRows
+	column := f.columns[f.document]
+	whole := fmt.Sprintf("--format lines appends each line whole to column %q", column.Name)
+	if f.arrays {
+		whole += ", and jq -c '.[]' makes lines of an array"
 	}
-	say(fmt.Sprintf("no object has the key %q, so each is appended whole to that column", column))
-	if generated != nil {
-		say(fmt.Sprintf("warning: these columns get new values, although objects have keys for them: %s",
-			strings.Join(generated, ", ")))
+	switch ignores := f.options.IgnoreUnknown && named != nil; {
+	case ignores && f.foreign && !f.rows:
+		return nil, 0, fmt.Errorf("some objects have no key of a column, so --ignore-unknown would leave nothing of them. %s", whole)
+	case ignores, f.rows, !f.others:
+		say("the objects are read as rows, with a key for each column. " + whole)
+		return given, AsRows, nil
 	}
-	return plain, AsDocuments
+	say(fmt.Sprintf("each document is appended whole to column %q", column.Name))
+	if named != nil {
+		say(fmt.Sprintf("warning: these keys stay in the documents, and do not go to their columns: %s. --ignore-unknown "+
+			"reads rows instead, and leaves all other keys out", strings.Join(named, ", ")))
+	}
+	return []Column{column}, AsDocuments, nil
 }

@@ -193,7 +193,7 @@ func (a *analyzer) row(x *pg_query.RowExpr, s *scope) (expr, error) {
 			if err != nil {
 				return nil, err
 			}
-			if slices.ContainsFunc(columns, target.isExposed) && syntax.MayCompareRow(a.outermost, syntax.Names(ref.Fields)[0]) {
+			if slices.ContainsFunc(columns, target.isExposed) && syntax.MayCompareRow(a.outermost, syntax.Names(ref.Fields)[0], ref.Location) {
 				columns = slices.DeleteFunc(columns, target.isExposed)
 			}
 			for _, c := range columns {

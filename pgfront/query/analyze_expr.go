@@ -139,8 +139,8 @@ func (a *analyzer) columnRef(c *pg_query.ColumnRef, s *scope) (expr, error) {
 		parts = parts[1:]
 	}
 	if len(parts) == 1 {
-		if err := a.checkCapture(parts[0], s, c.Location); err != nil {
-			return nil, err
+		if e, err := a.coveredColumn(parts[0], s, c.Location); e != nil || err != nil {
+			return e, err
 		}
 	}
 	e, err := s.column(parts, c.Location, a.outermost)
@@ -168,7 +168,7 @@ func (a *analyzer) wholeRowRef(parts []string, s *scope, at int32) (expr, error)
 	if err != nil {
 		return nil, err
 	}
-	return s.variable(entry.wholeRow(a.outermost), level, at)
+	return s.variable(entry.wholeRow(a.outermost, at), level, at)
 }
 
 func (a *analyzer) exprs(nodes []*pg_query.Node, s *scope) ([]expr, error) {

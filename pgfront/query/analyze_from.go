@@ -108,6 +108,9 @@ func (a *analyzer) rangeVar(v *pg_query.RangeVar, s *scope) (*source, error) {
 	a.tables = append(a.tables, rel)
 	scan := newScan(rel)
 	names := relationNames(rel.Desc(), cmp.Or(v.Alias.GetAliasname(), v.Relname), scan.used)
+	if a.keepsIDs {
+		names.unmarkIDs()
+	}
 	if v.Alias != nil {
 		names.entries[0].schema = ""
 	}

@@ -24,6 +24,8 @@ type analyzer struct {
 	targets []Target
 	// outermost is the query that all others which are being analyzed are part of.
 	outermost *pg_query.SelectStmt
+	// keepsIDs says that exposed columns count like any others: see mayNeedIDs.
+	keepsIDs bool
 	// steps are the recursions whose present step has been read from so far.
 	steps []*recursion
 	// volatile counts the calls of volatile functions so far.
@@ -57,6 +59,11 @@ const maxColumns = 1664
 func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*Prepared, error) {
 	a.into, a.targets = stmt, targets
 	q, err := a.query(stmt, nil)
+	if a.mayNeedIDs(err) {
+		*a = *newAnalyzer(a.env)
+		a.keepsIDs = true
+		return a.prepareSelect(stmt, targets)
+	}
 	if err != nil {
 		return nil, err
 	}

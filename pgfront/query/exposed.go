@@ -3,8 +3,10 @@ package query
 import (
 	"slices"
 
+	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/query/syntax"
 )
@@ -34,8 +36,27 @@ func exposureIn(table *relation.Desc) exposure {
 func (x exposure) isExposed() bool     { return x.exposed }
 func (x exposure) separatesRows() bool { return x.exposed && x.uniqueIn == 0 }
 
+// mayNeedIDs reports whether a query may have failed because it names an id that was left out, as SELECT DISTINCT * … ORDER BY
+// entry_id does. No other client can run such a query, so it is analyzed again, and keeps all ids.
+func (a *analyzer) mayNeedIDs(err error) bool {
+	lacksColumn := pgerror.HasCode(err, pgerrcode.UndefinedColumn) || pgerror.HasCode(err, pgerrcode.InvalidColumnReference)
+	return lacksColumn && !a.keepsIDs && slices.ContainsFunc(a.tables, func(t relation.Relation) bool { return t.Desc().Exposed > 0 })
+}
+
+// unmarkIDs takes the names of one relation.
+func (n namespace) unmarkIDs() {
+	for i := range n.columns {
+		n.columns[i].exposure, n.entries[0].columns[i].exposure = exposure{}, exposure{}
+	}
+}
+
 // withoutSeparatingIDs removes the ids from a select list whose equal rows are going to be merged.
 func withoutSeparatingIDs(list []target, stmt *pg_query.SelectStmt) []target {
+	for _, key := range stmt.DistinctClause {
+		if i, ok, _ := position(key, len(list), ""); ok && list[i].exposed { // the builder reports an error
+			return slices.DeleteFunc(list, target.isExposed)
+		}
+	}
 	if !slices.ContainsFunc(list, target.separatesRows) {
 		return list
 	}

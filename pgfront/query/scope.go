@@ -397,7 +397,7 @@ func (s *scope) unqualified(name string, at int32, outermost *pg_query.SelectStm
 		return nil, err
 	}
 	if entry != nil && (entry.scalar || len(entry.columns) == 0 || entry.columns[0].synonym != name) {
-		return s.variable(entry.wholeRow(outermost), level, at)
+		return s.variable(entry.wholeRow(outermost, at), level, at)
 	}
 	level, _ = s.search(func(n *namespace) (_ bool, err error) {
 		e, err = findColumn(withSynonyms(n.columns, name), name, at)

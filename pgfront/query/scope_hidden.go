@@ -16,7 +16,7 @@ import (
 //
 // A query that was written for WALLE may mean the hidden column in the same place:
 //
-//	SELECT version, (SELECT version FROM carts WHERE cart = d.cart LIMIT 1) FROM documents d
+//	SELECT (SELECT term FROM notes WHERE body = w.term) FROM unnest($1) w (term)
 //
 // Either choice would give one of them a wrong result, so such a name is ambiguous.
 
@@ -42,33 +42,56 @@ func (n *namespace) findsHidden(name string) (found bool) {
 	return found
 }
 
-// checkCapture returns an error if a bare name finds a hidden column, and may be meant for something that this covers.
-func (a *analyzer) checkCapture(name string, s *scope, at int32) error {
-	for s != nil && !s.names.findsHidden(name) {
-		if slices.ContainsFunc(s.names.columns, func(c nameColumn) bool { return c.name == name }) {
-			return nil
+// coveredColumn returns what a bare name stands for if a hidden column has to yield to that. It returns nil if the usual
+// rules apply.
+func (a *analyzer) coveredColumn(name string, s *scope, at int32) (expr, error) {
+	isNamed := func(c nameColumn) bool { return c.name == name }
+	inner := s
+	for !slices.ContainsFunc(inner.names.columns, isNamed) {
+		if inner = inner.outer; inner == nil {
+			return nil, nil
 		}
-		s = s.outer
 	}
+	i := slices.IndexFunc(inner.names.columns, func(c nameColumn) bool { return isNamed(c) && c.isUndeclared() })
 	covers := false
-	for around := s; around != nil; around = around.outer {
+	for around := inner; i >= 0 && around != nil; around = around.outer {
 		covers = covers || around.names.has(name)
 	}
-	if !covers || !a.isUsersName(name) || syntax.MeansInnerColumn(s.statement(), name) {
-		return nil
+	switch {
+	case !covers:
+	case name == "version" && inner.names.columns[i].uniqueIn != 0: // it is always 1, and other clients do not have it
+		return s.declaredColumn(name, at)
+	case !a.isUsersName(name):
+	case !inner.names.findsHidden(name): // both are in one FROM, so it has never meant the hidden one
+		return s.declaredColumn(name, at)
+	case !syntax.MeansInnerColumn(inner.statement(), name):
+		return nil, errCovered(name, at)
 	}
+	return nil, nil
+}
+
+// declaredColumn finds a column as if tables had no hidden ones; nil if there is none.
+func (s *scope) declaredColumn(name string, at int32) (e expr, err error) {
+	level, err := s.search(func(n *namespace) (_ bool, err error) {
+		e, err = findColumn(slices.DeleteFunc(slices.Clone(n.columns), nameColumn.isUndeclared), name, at)
+		return e != nil, err
+	})
+	if e == nil {
+		return nil, err
+	}
+	return s.variable(e, level, at)
+}
+
+func errCovered(name string, at int32) error {
 	return pgerror.Newf(pgerrcode.AmbiguousColumn, "column reference \"%s\" is ambiguous", name).At(at).
 		WithDetail("It could refer to the hidden column of a table, or to something else that the query calls \"%s\".", name).
 		WithHint("Qualify it with the alias of its table or function, or choose another name.")
 }
 
-// isUsersName reports whether the statement or one of its relations has given a name to something. Otherwise all columns
-// of that name are WALLE's, such as the entry_id of an outer stream, and the innermost is meant as usual.
+// isUsersName reports whether the statement has given a name to something, or reads a relation of that name. Otherwise the
+// innermost column is meant as usual: the outer one is the id of a stream, or the inner one is the version of a table with
+// the option key, which no program for PostgreSQL has.
 func (a *analyzer) isUsersName(name string) bool {
-	declares := func(rel relation.Relation) bool {
-		d := rel.Desc()
-		i := slices.IndexFunc(d.Columns, func(c relation.Column) bool { return c.Name == name })
-		return d.Name == name || (d.IsDeclared(i) && (d.Key == nil || i != d.Key.Version))
-	}
-	return slices.ContainsFunc(a.reads, declares) || syntax.Introduces(a.outermost, name)
+	isNamed := func(rel relation.Relation) bool { return rel.Desc().Name == name }
+	return slices.ContainsFunc(a.reads, isNamed) || syntax.Introduces(a.outermost, name)
 }

@@ -10,13 +10,13 @@ import (
 )
 
 // wholeRow is what the entry's alias alone stands for in a query.
-func (e *rangeEntry) wholeRow(outermost *pg_query.SelectStmt) expr {
+func (e *rangeEntry) wholeRow(outermost *pg_query.SelectStmt, at int32) expr {
 	if e.scalar && len(e.columns) == 1 {
 		e.columns[0].mark()
 		return e.columns[0].e
 	}
 	row := &rowExpr{padded: e.padded, witness: e.witness}
-	dropsIDs := slices.ContainsFunc(e.columns, nameColumn.isExposed) && syntax.MayCompareRow(outermost, e.alias)
+	dropsIDs := slices.ContainsFunc(e.columns, nameColumn.isExposed) && syntax.MayCompareRow(outermost, e.alias, at)
 	for i, c := range e.columns {
 		if c.hidden || (c.exposed && dropsIDs) {
 			continue

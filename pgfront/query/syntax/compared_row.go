@@ -18,21 +18,31 @@ func ComparesSides(stmt *pg_query.SelectStmt) bool {
 	return stmt.Larg != nil && (stmt.Op != pg_query.SetOperation_SETOP_UNION || !stmt.All)
 }
 
-// MayCompareRow reports whether a query may compare, sort or group by the whole row of an alias, or by a value that it
-// computes from that row. Otherwise the row only goes into the result. It judges by names, whatever their scopes.
-func MayCompareRow(stmt *pg_query.SelectStmt, alias string) bool {
-	search := rowSearch{names: []string{alias}}
-	for known := 0; stmt != nil && known < len(search.names); {
-		known = len(search.names)
+// MayCompareRow reports whether a query may compare, sort or group by the whole row that it names at a location, or by a
+// value that it computes from that. Otherwise the row only goes into the result. Computed columns are followed by their
+// names, whatever their scopes.
+func MayCompareRow(stmt *pg_query.SelectStmt, alias string, at int32) bool {
+	search := rowSearch{alias: alias, at: at}
+	for known := -1; stmt != nil && known < len(search.computed); {
+		known = len(search.computed)
 		search.visit(stmt.ProtoReflect(), false)
 	}
 	return search.found
 }
 
 type rowSearch struct {
-	names []string // the alias, and then the columns that are computed from its row
-	uses  int      // how many references to these were visited
-	found bool     // one of them is compared
+	alias    string
+	at       int32
+	computed []string // the columns that are computed from the row
+	uses     int      // how many references to the row and to these were visited
+	found    bool     // one of them is compared
+}
+
+func (r *rowSearch) hasRow(e *pg_query.Node) bool {
+	return hasPart(e.ProtoReflect(), func(part any) bool {
+		ref, ok := part.(*pg_query.ColumnRef)
+		return ok && cmp.Or(lastName(ref), Names(ref.Fields)[0]) == r.alias
+	})
 }
 
 var comparisons = []string{"=", "<>", "<", "<=", ">", ">="}
@@ -43,7 +53,7 @@ func (r *rowSearch) visit(m protoreflect.Message, compared bool) {
 		r.visitSelect(n, compared)
 		return
 	case *pg_query.ColumnRef:
-		if names := Names(n.Fields); slices.Contains(r.names, cmp.Or(lastName(n), names[0])) {
+		if n.Location == r.at || slices.Contains(r.computed, lastName(n)) {
 			r.uses, r.found = r.uses+1, r.found || compared
 		}
 	case *pg_query.A_Indirection:
@@ -52,8 +62,8 @@ func (r *rowSearch) visit(m protoreflect.Message, compared bool) {
 		}
 	case *pg_query.JoinExpr:
 		r.visit(n.Quals.ProtoReflect(), true)
-		isComputed := func(name string) bool { return slices.Contains(r.names[1:], name) }
-		r.found = r.found || (n.IsNatural && len(r.names) > 1) || slices.ContainsFunc(Names(n.UsingClause), isComputed)
+		isComputed := func(name string) bool { return slices.Contains(r.computed, name) }
+		r.found = r.found || (n.IsNatural && r.computed != nil) || slices.ContainsFunc(Names(n.UsingClause), isComputed)
 		r.visit(n.Larg.ProtoReflect(), compared)
 		r.visit(n.Rarg.ProtoReflect(), compared)
 		return
@@ -70,7 +80,7 @@ func (r *rowSearch) visit(m protoreflect.Message, compared bool) {
 }
 
 func (r *rowSearch) visitSelect(stmt *pg_query.SelectStmt, compared bool) {
-	compared = compared || IsDistinct(stmt) || ComparesSides(stmt)
+	compared = compared || IsDistinct(stmt) || ComparesSides(stmt) || slices.ContainsFunc(stmt.GroupClause, r.hasRow)
 	keys := slices.Concat(stmt.GroupClause, stmt.DistinctClause, stmt.SortClause)
 	for i, item := range stmt.TargetList {
 		isPosition := func(key *pg_query.Node) bool {
@@ -87,12 +97,12 @@ func (r *rowSearch) visitSelect(stmt *pg_query.SelectStmt, compared bool) {
 
 func (r *rowSearch) visitTarget(target *pg_query.ResTarget, compared bool) {
 	if EndsInStar(target.Val.GetColumnRef().GetFields()) { // a list of columns, which may have the computed ones
-		r.found = r.found || (compared && len(r.names) > 1)
+		r.found = r.found || (compared && r.computed != nil)
 		return
 	}
 	before := r.uses
 	r.visit(target.Val.ProtoReflect(), compared)
-	if name := cmp.Or(target.Name, ColumnName(target.Val)); r.uses > before && !slices.Contains(r.names[1:], name) {
-		r.names = append(r.names, name)
+	if name := cmp.Or(target.Name, ColumnName(target.Val)); r.uses > before && !slices.Contains(r.computed, name) {
+		r.computed = append(r.computed, name)
 	}
 }

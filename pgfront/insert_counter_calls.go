@@ -26,6 +26,19 @@ type pendingDraw struct {
 	draw  func() error // nil if there is none
 	// unreadable, if set, is the error for reading the table's counter now.
 	unreadable error
+
+	counters *counters
+	before   query.OID // counters.latest when the statement began
+	foreign  bool      // lastval() was then about something other than this table
+}
+
+func newPendingDraw(p *insertPlan, draw func() error) pendingDraw {
+	s := p.session
+	d := pendingDraw{table: streamOID(p.desc.ID), draw: draw, counters: &s.view.counters, before: s.view.counters.latest}
+	_, claimed := s.claims.lastEntry(0)
+	_, shared := s.shared.lastEntry(0)
+	d.foreign = d.before != d.table && (d.before != 0 || claimed || shared)
+	return d
 }
 
 // beforeRead precedes currval() of a table, or lastval() if that is 0.
@@ -36,7 +49,16 @@ func (d *pendingDraw) beforeRead(table query.OID) error {
 	case d.unreadable != nil:
 		return d.unreadable
 	}
-	return d.draw()
+	if err := d.draw(); err != nil {
+		return err
+	}
+	// In INSERT INTO items (order_id) VALUES (lastval()), PostgreSQL stores the item's number, and release 0.8 the order's.
+	// Nobody could repair the rows of a program that expects the other one.
+	if table == 0 && d.foreign && d.counters.latest == d.table {
+		d.counters.latest = d.before // so that a repetition fails too
+		return errWhichLastval
+	}
+	return nil
 }
 
 // beforeMove precedes nextval() or setval(), of any table because of lastval(). A row that reads a counter afterwards
@@ -45,6 +67,7 @@ func (d *pendingDraw) beforeMove() error {
 	if d.draw == nil {
 		return nil
 	}
+	d.foreign = false
 	if d.unreadable == errPreviousNumber {
 		d.unreadable = nil
 	}
@@ -52,6 +75,9 @@ func (d *pendingDraw) beforeMove() error {
 }
 
 var (
+	errWhichLastval = pgerror.Unsupported("lastval() of another table in an INSERT that has drawn a number").
+			WithDetail("It would be the number of this statement, and not that of the previous one.").
+			WithHint("Name the sequence, as in currval('orders_id_seq').")
 	errPreviousNumber = pgerror.Unsupported("reading the table's own counter in several rows of VALUES").
 				WithDetail("Each row would get the number of the previous row, and not its own.").
 				WithHint("List the counter's column first, with DEFAULT as its value. For another table's number, use currval().")
@@ -70,14 +96,14 @@ func (in *insertion) addValuesInOrder(ctx context.Context, args []query.Value) e
 	owed := 0
 	pending := &p.session.view.counters.pending
 	defer func() { *pending = pendingDraw{} }()
-	*pending = pendingDraw{table: streamOID(p.desc.ID), draw: func() error {
+	*pending = newPendingDraw(p, func() error {
 		err := g.draw(ctx, p.session, owed)
 		for i := range owed {
 			numbers = append(numbers, g.next+int64(i))
 		}
 		owed = 0
 		return err
-	}}
+	})
 	width, order := len(g.targets), p.evaluationOrder()
 	values, err := p.values.EvalInOrder(ctx, args, func(evaluate func(int) bool) {
 		for n := range p.stmt.Rows {
@@ -124,7 +150,7 @@ func (p *insertPlan) evaluationOrder() []int {
 
 // pendingDrawOfQuery is for a query whose rows wait for their numbers until flush.
 func (p *insertPlan) pendingDrawOfQuery(flush func() error) pendingDraw {
-	d := pendingDraw{table: streamOID(p.desc.ID), draw: flush}
+	d := newPendingDraw(p, flush)
 	isValues := p.stmt.Query == nil || p.stmt.Query.ValuesLists != nil
 	if isValues && slices.ContainsFunc(p.given.places, func(place int) bool { return place >= p.given.counter }) {
 		d.unreadable = errCounterInQuery

@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"slices"
 
 	"github.com/walle-log/walle/pgfront/reading"
 )
@@ -19,13 +20,17 @@ func checkRowTypes(s *session) error {
 }
 
 // confirmRowTypes is the same for an INSERT. What that stores lasts, so unlike a query it does not go on without an answer,
-// whatever read_consistency says.
+// whatever read_consistency says. A transaction asks once: in PostgreSQL, a later ALTER would wait for its end.
 func confirmRowTypes(ctx context.Context, s *session, deps []dependency) error {
 	now := resolver{session: s}
-	if !s.server.cfg.Engine.Ends.ConfirmDefinitions(ctx, s.targetsOf(deps)...) {
-		if _, err := now.confirm(s.settings.AppendTimeout(), deps); err != nil {
+	unconfirmed := slices.DeleteFunc(slices.Clone(deps), func(d dependency) bool { return slices.Contains(s.tx.rowTypes, d.id) })
+	if len(unconfirmed) > 0 && !s.server.cfg.Engine.Ends.ConfirmDefinitions(ctx, s.targetsOf(unconfirmed)...) {
+		if _, err := now.confirm(s.settings.AppendTimeout(), unconfirmed); err != nil {
 			return err
 		}
+	}
+	for _, d := range unconfirmed {
+		s.tx.rowTypes = append(s.tx.rowTypes, d.id)
 	}
 	switch {
 	case !now.outdates(deps):

@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
 )
 
 // transaction is what a session has begun and not ended. There always is one:
@@ -33,8 +34,9 @@ type transaction struct {
 	reads         reading.Transaction
 	savepoints    []savepoint
 	channels      []channelChange
-	lasting       []string      // the changes of tables that no rollback undoes
-	latest        sql.Statement // that was last parsed, bound or run
+	lasting       []string               // the changes of tables that no rollback undoes
+	rowTypes      []replication.StreamID // see confirmRowTypes
+	latest        sql.Statement          // that was last parsed, bound or run
 
 	rowsKept  memory.Charge // of group
 	notesKept memory.Charge // of savepoints and channels

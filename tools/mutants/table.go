@@ -12,7 +12,7 @@ func mutants() []mutant {
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		lookUpMutants(), indexMutants(),
 		exportMutants(), tenureMutants(), plannerMutants(),
-		processorMutants(), claimingMutants(),
+		processorMutants(), tableColumnMutants(), claimingMutants(),
 		loanMutants(),
 		probeMutants(), formatMutants(), lastBackupMutants(),
 		counterMutants(),

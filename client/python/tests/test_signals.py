@@ -56,3 +56,11 @@ class Signals(unittest.TestCase):
             assert os.wait()[1] == 0 and not stop.is_set()
             receive_in_thread(signal.SIGTERM)
         """)
+
+    def test_green_threads_get_no_waker(self):
+        self.run_program("""
+            real = threading.get_ident
+            threading.get_ident = lambda: real()  # gevent replaces it too
+            walle.stop_on_signals()
+            assert threading.active_count() == 1 and signal.set_wakeup_fd(-1) == -1
+        """)

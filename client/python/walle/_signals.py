@@ -1,9 +1,10 @@
 import os
 import signal
+import threading
 import time
 from collections.abc import Callable
 from functools import cache
-from threading import Event, get_ident, local
+from threading import Event, local
 
 from ._threads import spawn
 
@@ -52,9 +53,11 @@ class Waker:
     """
 
     def __init__(self, is_armed: Callable[[int], bool]) -> None:
-        self.is_armed, self.main, self.closed = is_armed, get_ident(), False
+        self.is_armed, self.main, self.closed = is_armed, threading.get_ident(), False
         self.reader, self.writer = os.pipe()
         os.set_blocking(self.writer, False)
+        if threading.get_ident.__module__ != "_thread":  # with gevent's threads, watch would block the only real one
+            return
         if (other := signal.set_wakeup_fd(self.writer)) != -1:
             signal.set_wakeup_fd(other)
             return

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -84,19 +83,9 @@ type entriesReader struct {
 	last position
 }
 
-// decoders has the *zstd.Decoder of closed readers. A new one costs more than reading a small file.
-var decoders sync.Pool
-
-func newDecoder(data []byte) (*zstd.Decoder, error) {
-	if zip, ok := decoders.Get().(*zstd.Decoder); ok {
-		return zip, zip.Reset(bytes.NewReader(data))
-	}
-	return zstd.NewReader(bytes.NewReader(data), zstd.WithDecoderConcurrency(1))
-}
-
 // openEntries begins to read the content of a file.
 func openEntries(data []byte) (*entriesReader, error) {
-	zip, err := newDecoder(data)
+	zip, err := zstd.NewReader(bytes.NewReader(data), zstd.WithDecoderConcurrency(1))
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +97,7 @@ func openEntries(data []byte) (*entriesReader, error) {
 		err = errors.New("it is not a file of entries")
 	}
 	if err != nil {
-		r.close()
+		zip.Close()
 		return nil, err
 	}
 	r.last.ID = replication.EntryID(binary.LittleEndian.Uint64(head[8:]))
@@ -149,10 +138,7 @@ func (r *entriesReader) next() (*replication.Entry, error) {
 // maxEntry is more than an entry can have.
 const maxEntry = 64 << 20
 
-func (r *entriesReader) close() {
-	_ = r.zip.Reset(nil) // fails only after Close
-	decoders.Put(r.zip)
-}
+func (r *entriesReader) close() { r.zip.Close() }
 
 // cut says that a file ends within an entry, unless err is more precise.
 func cut(err error) error {

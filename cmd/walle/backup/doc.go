@@ -5,11 +5,13 @@
 // A backup is a history. Each run adds a record of the cluster at that time, and the entries that are new:
 //
 //	backup.json                                          the format
+//	reported                                             the last run that the cluster knows of (report.go)
 //	records/NUMBER-TIME.json.zst                         one run: the catalog, and each stream's first and last entry
 //	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-SIZE.zst  the entries FIRST to LAST of a stream
 //	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-TIME.lost stands in for abandoned ones (lost.go)
 //
-// Files never change, and a run writes its record last. A record names no files. Their names have the chain checksums
+// Records and entries never change, and a run writes its record after its entries.
+// A record names no files. Their names have the chain checksums
 // at both ends, so a listing is enough to follow them back from a record's last entry, and to notice a file that is
 // missing or cut off. docs/internals/backup-format.md has the details and the reasons.
 //

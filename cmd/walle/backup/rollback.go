@@ -12,7 +12,8 @@ import (
 
 // A clone from an old disk snapshot has the identities of the original's nodes, and often its timer for backups. Its
 // record would become the newest one, and its prune would remove all that the original has written since the snapshot.
-// So before a run writes anything, it looks for a contradiction between the cluster and the previous record.
+// So before a run writes anything, it looks for a contradiction between the cluster and the previous record. The surest
+// is that it lacks the report of that run (report.go). The others name what is missing, and need no report.
 //
 // A recovery loses changes too, but an operator has then decided that this cluster is the one that goes on.
 
@@ -26,7 +27,7 @@ func (r *run) checkContinues(ctx context.Context, previous *record, dump *state.
 		return nil
 	}
 	c := comparison{previous: previous, saved: previous.byKey(), dump: dump, bases: r.bases}
-	lostEntry, err := c.lostEntry(ctx, r.cluster)
+	lacking, err := c.lackingEntries(ctx, r.cluster)
 	if err != nil {
 		return err
 	}
@@ -34,14 +35,21 @@ func (r *run) checkContinues(ctx context.Context, previous *record, dump *state.
 	if c.recoveries, err = r.cluster.recoveries(ctx); err != nil {
 		return err
 	}
-	contradiction := cmp.Or(c.lostStream(), lostEntry, c.strayStream(), c.lostChanges())
-	if contradiction == "" || c.isRecovered() {
+	lostReport, err := r.lostReport(ctx, previous.Began, dump.Began)
+	if err != nil {
+		return err
+	}
+	contradiction := cmp.Or(c.lostStream(), c.lostEntry(lacking), c.strayStream(), c.lostChanges(), lostReport)
+	if contradiction == "" || c.isCatalogRecovered() {
 		return nil
+	}
+	if r.acceptRollback != "" {
+		contradiction += ", and the token of --accept-rollback is not for that backup"
 	}
 	return fmt.Errorf("the cluster does not continue the last backup in %s: %s. Nothing was changed.\n"+
 		"If this cluster is a clone, give it another destination. If you have rolled it back on purpose, or a clone has "+
-		"made that backup, run the command once with --accept-rollback %s. "+
-		"What the cluster lacks then stays only in the earlier backups, until --prune removes them", r.place, contradiction, began)
+		"made that backup, you can go on: what the cluster lacks then stays only in the earlier backups, until --prune "+
+		"removes them. To do so, run the command once with --accept-rollback %s", r.place, contradiction, began)
 }
 
 // sameCluster compares the Nodes of two dumps.
@@ -82,9 +90,9 @@ func (c *comparison) lostStream() string {
 	return ""
 }
 
-// lostEntry looks for a stream that lacks its last saved entry. It passes over those that cannot be read: the run
+// lackingEntries lists the saved streams whose last entry is gone. It passes over those that cannot be read: the run
 // reports them later, and keeps what the previous record has of them.
-func (c *comparison) lostEntry(ctx context.Context, from *cluster) (string, error) {
+func (c *comparison) lackingEntries(ctx context.Context, from *cluster) (lacking []*stream, _ error) {
 	for _, d := range c.dump.Streams {
 		saved := c.saved[keyOf(d)]
 		if _, available := c.bases[keyOf(d)]; !available || saved == nil || saved.Last.Chain == 0 {
@@ -93,13 +101,23 @@ func (c *comparison) lostEntry(ctx context.Context, from *cluster) (string, erro
 		b, entries, err := from.peek(ctx,
 			extract{name: d.Name, from: saved.Last.ID, limit: 1, columns: d.Schema != nil, local: d.Archived})
 		if err != nil && from.gone(ctx) {
-			return "", err
+			return nil, err
 		}
 		if err == nil && b.stream == d.ID && contradicts(saved, b, entries) {
-			return fmt.Sprintf("its stream %q lacks the backup's entry %d", d.Name, saved.Last.ID), nil
+			lacking = append(lacking, saved)
 		}
 	}
-	return "", nil
+	return lacking, nil
+}
+
+// lostEntry looks among those for one that was not recovered.
+func (c *comparison) lostEntry(lacking []*stream) string {
+	for _, s := range lacking {
+		if !c.isRecovered(s) {
+			return fmt.Sprintf("its stream %q lacks the backup's entry %d", s.Name, s.Last.ID)
+		}
+	}
+	return ""
 }
 
 // contradicts reports whether a read from the last saved entry on shows that the stream has never had that entry.
@@ -136,15 +154,26 @@ func (c *comparison) lostChanges() string {
 	return ""
 }
 
-// isRecovered reports whether the cluster has had a recovery that the record does not know. One of the catalog gives
-// each stream a new point. In case no stream is left, it also shows in the ids that it has skipped.
-func (c *comparison) isRecovered() bool {
-	for _, d := range c.dump.Streams {
-		if saved, points := c.saved[keyOf(d)], c.recoveries[d.ID]; saved != nil {
-			if !slices.Equal(points, saved.Recoveries[:min(len(points), len(saved.Recoveries))]) {
-				return true
-			}
-		}
+// isRecovered reports whether a saved stream has had a recovery that the record does not know.
+func (c *comparison) isRecovered(saved *stream) bool {
+	points := c.recoveries[saved.ID]
+	return !slices.Equal(points, saved.Recoveries[:min(len(points), len(saved.Recoveries))])
+}
+
+// isCatalogRecovered reports the same of the whole cluster. That usually shows in the ids that it has skipped. If the
+// survivor had missed about as many, it still shows in a point that each stream gets.
+func (c *comparison) isCatalogRecovered() (recovered bool) {
+	if c.dump.Settled > c.previous.Settled+state.RecoveryGap/2 {
+		return true
 	}
-	return c.dump.Settled > c.previous.Settled+state.RecoveryGap/2
+	for key, saved := range c.saved {
+		if _, available := c.bases[key]; !available {
+			continue
+		}
+		if c.recoveries[key.id] == nil {
+			return false
+		}
+		recovered = recovered || c.isRecovered(saved)
+	}
+	return recovered
 }

@@ -18,7 +18,7 @@ func (n *node) refusedRollback(dir, reason string) string {
 	n.t.Helper()
 	out := n.fails(Command("test"), dir, "--prune")
 	wantSays(n.t, out, "does not continue the last backup", reason)
-	return "--accept-rollback=" + regexp.MustCompile(`--accept-rollback (\S+Z)`).FindStringSubmatch(out)[1]
+	return "--accept-rollback=" + regexp.MustCompile(`--accept-rollback (\S+)`).FindStringSubmatch(out)[1]
 }
 
 // A clone must leave the original's backup as it is, also after more changes of its own than it has missed.
@@ -44,6 +44,7 @@ func TestCloneIsRefused(t *testing.T) {
 		{[]string{"INSERT INTO a VALUES (2)"}, append([]string{"INSERT INTO a VALUES (3), (4)"}, roles...), "lacks the backup's entry 2"},
 		{[]string{"DROP TABLE a"}, roles, `"a" did not exist`},
 		{roles, nil, "its catalog is older"},
+		{[]string{"INSERT INTO a VALUES (5)"}, append([]string{"DROP TABLE a", "CREATE TABLE a (n int)"}, roles...), "does not know of that backup"},
 	} {
 		t.Run(test.original[0], func(t *testing.T) {
 			t.Parallel()
@@ -81,9 +82,15 @@ func TestRecoveryContinues(t *testing.T) {
 		s := stream{Recoveries: test.saved}
 		previous := &record{ClusterDump: state.ClusterDump{Settled: 100}, Streams: []stream{s}}
 		c := comparison{previous: previous, saved: previous.byKey(), recoveries: recoveries{s.ID: test.now},
-			dump: &state.Dump{ClusterDump: state.ClusterDump{Settled: test.settled}, Streams: []state.StreamDump{s.StreamDump}}}
-		if c.isRecovered() != test.want {
+			bases: map[streamKey]replication.EntryID{s.key(): 0},
+			dump:  &state.Dump{ClusterDump: state.ClusterDump{Settled: test.settled}, Streams: []state.StreamDump{s.StreamDump}}}
+		if c.isCatalogRecovered() != test.want {
 			t.Errorf("%+v", test)
+		}
+		other := &stream{StreamDump: state.StreamDump{ID: 1}}
+		c.saved[other.key()], c.bases[other.key()] = other, 0
+		if test.now != nil && (c.isCatalogRecovered() || c.lostEntry([]*stream{other}) == "") {
+			t.Errorf("%+v excuses another stream", test)
 		}
 	}
 	if contradicts(&stream{Term: 3, Last: position{ID: 9, Chain: 1}}, beginning{term: 2 << 32}, nil) {

@@ -10,7 +10,6 @@ import (
 	"github.com/walle-log/walle/pgfront/claiming"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -70,11 +69,11 @@ func (cs *claims) answered(c *claim, r engine.AppendResult) error {
 	return c.note(r.Err)
 }
 
-// lastEntry is the last entry_id that was appended to the stream with this OID, or to any if it is 0.
-func (cs *claims) lastEntry(stream query.OID) (id int64, ok bool) {
+// lastEntry is the last entry_id that was appended to a stream, or to any if it is 0.
+func (cs *claims) lastEntry(stream replication.StreamID) (id int64, ok bool) {
 	c := cs.last.Load()
 	if !c.isOf(stream) {
-		c = cs.Get(replication.StreamID(stream - firstStreamOID))
+		c = cs.Get(stream)
 	}
 	if c == nil || c.last.Load() == 0 {
 		return 0, false
@@ -82,7 +81,7 @@ func (cs *claims) lastEntry(stream query.OID) (id int64, ok bool) {
 	return c.last.Load(), true
 }
 
-// isOf reports whether c is the claim of the stream with this OID, or any claim if it is 0.
-func (c *claim) isOf(stream query.OID) bool {
-	return c != nil && (stream == 0 || streamOID(c.desc().ID) == stream)
+// isOf reports whether c is the claim of a stream, or any claim if it is 0.
+func (c *claim) isOf(stream replication.StreamID) bool {
+	return c != nil && (stream == 0 || c.desc().ID == stream)
 }

@@ -50,10 +50,14 @@ func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool, err error
 		g.promised = true
 		return int64(g.next()) - 1, g.shared == nil, nil // the rows of a shared stream have no ids yet
 	}
-	if id, ok = s.claims.lastEntry(stream); ok {
+	d, exists := s.server.cfg.Catalog.Snapshot().StreamByOID(uint32(stream))
+	if stream != 0 && !exists {
+		return 0, false, nil
+	}
+	if id, ok = s.claims.lastEntry(d.ID); ok {
 		return id, true, nil
 	}
-	id, ok = s.shared.lastEntry(stream)
+	id, ok = s.shared.lastEntry(d.ID)
 	if ok && id != s.batch.lastval {
 		err = s.shared.warned.Check(s.hazards, hazard.EarlierLastval, errEarlierEntry)
 	}

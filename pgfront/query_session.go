@@ -14,7 +14,6 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/settings"
-	"github.com/walle-log/walle/replication"
 )
 
 // querySession is a session as package query sees it: pgcatalog.Session and pgcatalog.SessionObjects.
@@ -131,5 +130,5 @@ func streamOfOID(now *state.Snapshot, oid query.OID) (state.Desc, bool) {
 	if id, ok := pgcatalog.CreatedIndexID(oid); ok {
 		return now.StreamOfIndexID(state.IndexID(id))
 	}
-	return now.StreamByID(replication.StreamID(pgcatalog.StreamOID(oid) - firstStreamOID))
+	return now.StreamByOID(uint32(pgcatalog.StreamOID(oid)))
 }

@@ -107,7 +107,7 @@ func (r *resolver) find(name string) (state.Desc, bool) {
 }
 
 func (r *resolver) findByOID(oid query.OID) (state.Desc, bool) {
-	desc, ok := r.now().StreamByID(replication.StreamID(oid - firstStreamOID))
+	desc, ok := r.now().StreamByOID(uint32(oid))
 	return desc, r.session.access.MayFind(&desc, ok && desc.Consumer == nil)
 }
 
@@ -182,7 +182,7 @@ func (r *resolver) Find(oids []query.OID, names []string) []relation.Relation {
 	for _, oid := range oids {
 		if id, ok := pgcatalog.CreatedIndexID(oid); ok {
 			add(r.now().StreamOfIndexID(state.IndexID(id)))
-		} else if oid >= firstStreamOID {
+		} else if oid >= state.FirstOID {
 			add(r.findByOID(oid))
 		}
 	}
@@ -198,7 +198,7 @@ func (r *resolver) Find(oids []query.OID, names []string) []relation.Relation {
 
 // RelationByOID is relation.Resolver's.
 func (r *resolver) RelationByOID(oid query.OID) (relation.Relation, bool) {
-	if oid < firstStreamOID {
+	if oid < state.FirstOID {
 		for _, rel := range r.systemRelations() {
 			if rel.Desc().OID == oid {
 				return rel, true
@@ -221,13 +221,7 @@ func (r *resolver) Databases() []string {
 	return append(own, others...)
 }
 
-// firstStreamOID is PostgreSQL's first OID of what users make. The relations of schema walle are below it.
-const firstStreamOID = 16384
-
-// streamOID is a stream's, as long as fewer than 4 billion were ever made.
-func streamOID(id replication.StreamID) query.OID {
-	return query.OID(firstStreamOID + uint32(id))
-}
+func streamOID(id replication.StreamID) query.OID { return query.OID(state.OID(id)) }
 
 func streamDesc(desc state.Desc) *relation.Desc {
 	d := rowrule.Describe(desc.Name, streamOID(desc.ID), desc.Schema)

@@ -168,3 +168,11 @@ func (c *Cluster) BeginRestore(i int, name string, n int) *catalog.Restore {
 	}
 	return r
 }
+
+// SkipIDs ages the catalog through node i, as if its changes had used up the ids up to last.
+func (c *Cluster) SkipIDs(i int, last replication.StreamID) {
+	c.T.Helper()
+	if _, err := c.Catalogs[i].Propose(c.Ctx, "alter", &state.IDsSkipped{UpTo: last}); err != nil {
+		c.T.Fatal(err)
+	}
+}

@@ -139,7 +139,7 @@ func (a *Archived) NextToCopy(to LocationID) replication.EntryID {
 }
 
 // Revision returns a number that rises with each change, also across a recovery of the catalog.
-func (s *Snapshot) Revision() uint64 { return uint64(s.unseen) + uint64(s.version) }
+func (s *Snapshot) Revision() uint64 { return uint64(s.unseen+s.skipped) + uint64(s.version) }
 
 // revisionAfter returns the next revision of a stream's record. The last one may be from a history of the catalog that
 // a recovery has abandoned.

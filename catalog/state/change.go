@@ -22,7 +22,7 @@ type Change interface {
 // new.
 type NodeAnnounced struct{ Node Node }
 
-// StreamCreated creates a stream. The stream's id is that of the entry, plus firstStream.
+// StreamCreated creates a stream. The stream's id follows from that of the entry: see ids.go.
 type StreamCreated struct {
 	Name    string
 	Members []replication.NodeID
@@ -114,6 +114,7 @@ func (*BackupRecorded) kind() byte   { return 34 }
 func (*MaxBackupAgeSet) kind() byte  { return 35 }
 func (*PurgeIntervalSet) kind() byte { return 36 }
 func (*NodePurged) kind() byte       { return 37 }
+func (*IDsSkipped) kind() byte       { return 38 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -191,6 +192,8 @@ func newChange(kind byte) Change {
 		return new(PurgeIntervalSet)
 	case 37:
 		return new(NodePurged)
+	case 38:
+		return new(IDsSkipped)
 	}
 	return nil
 }

@@ -91,7 +91,7 @@ func (f *Fold) startConsumer(e *replication.Entry, c *ConsumerStarted) Outcome {
 		return Outcome{Err: Invalid("The consumer reads another stream.", "")}
 	}
 	next := *d.Consumer
-	next.Stream, next.Start, next.StartID = c.Stream, c.Start, uint64(f.newID(e))
+	next.Stream, next.Start, next.StartID = c.Stream, c.Start, uint64(f.now.lastID())
 	next.StartedAt, next.Unconfirmed = time.UnixMicro(e.AppendedAt).UTC(), false
 	if err := f.now.checkStart(&next); err != nil {
 		return Outcome{Err: err}

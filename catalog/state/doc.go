@@ -19,6 +19,7 @@
 //	rank.go                  the one choice of nodes, by topology.go, room.go, home.go and load.go
 //	plan.go, repair.go       which replicas to move next, also for pins.go and follows.go; forecast.go looks ahead
 //	independent.go           streams that work without the catalog; pending_change.go has how they are changed
+//	ids.go, derived.go       the ids and OIDs of streams, and the names of counters
 //	index.go                 the definitions of indexes
 //	table.go, counter*.go    tables and checks; the numbers that a table's sequencer may hand out
 //	archive*.go              where the archive is, which entries it has, and which objects may be deleted

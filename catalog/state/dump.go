@@ -64,7 +64,7 @@ type StreamDump struct {
 func (s *Snapshot) Dump(began time.Time) *Dump {
 	d := &Dump{ClusterDump: ClusterDump{
 		Began:       began.UTC().Truncate(time.Microsecond),
-		Settled:     s.unseen + replication.StreamID(s.version) + firstStream,
+		Settled:     s.lastID(),
 		NameChanges: s.nameChanges,
 		Rights:      s.rights.Dump(),
 	}}

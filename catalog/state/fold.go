@@ -45,6 +45,8 @@ func NewFold(founders []Node) *Fold {
 		cluster:     VersionFirst,
 		byName:      btree.NewMap[string, *Desc](0),
 		byID:        btree.NewMap[replication.StreamID, *Desc](0),
+		bySlot:      btree.NewMap[uint32, streamIDs](0),
+		bySequence:  btree.NewMap[string, streamIDs](0),
 		consumers:   btree.NewMap[string, *Desc](0),
 		children:    btree.NewBTreeGOptions(child.before, btree.Options{NoLocks: true}),
 		reserved:    btree.NewBTreeGOptions(formerName.before, btree.Options{NoLocks: true}),
@@ -84,6 +86,8 @@ func (f *Fold) Snapshot() *Snapshot {
 	s := f.now
 	s.byName = copyMap(f.now.byName)
 	s.byID = copyMap(f.now.byID)
+	s.bySlot = copyMap(f.now.bySlot)
+	s.bySequence = copyMap(f.now.bySequence)
 	s.consumers = copyMap(f.now.consumers)
 	s.children = copySet(f.now.children)
 	s.reserved = copySet(f.now.reserved)
@@ -206,6 +210,8 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.found(e, c)
 	case *NodeSearched:
 		return f.searched(c)
+	case *IDsSkipped:
+		return f.skipIDs(c)
 	case *ConsumerStarted:
 		return f.startConsumer(e, c)
 	case *ArchiveChanged:
@@ -256,12 +262,7 @@ func (f *Fold) create(e *replication.Entry, c *StreamCreated) Outcome {
 			return Outcome{Err: Invalid("The stream was renamed while the statement ran.", "Repeat the statement.")}
 		}
 	}
-	return f.add(e, c, f.newID(e), replication.Configuration{Number: 1, Members: c.Members})
-}
-
-// newID returns the id of the stream that e makes.
-func (f *Fold) newID(e *replication.Entry) replication.StreamID {
-	return f.now.unseen + replication.StreamID(e.ID) + firstStream
+	return f.add(e, c, f.newID(), replication.Configuration{Number: 1, Members: c.Members})
 }
 
 // add adds a stream with an id and its first configuration.
@@ -332,6 +333,7 @@ func (f *Fold) remove(d *Desc) {
 		}
 	}
 	f.unlistIndexes(d.ID)
+	f.unlistDerived(d.ID)
 	f.now.byID.Delete(d.ID)
 	f.now.namespace(d.Ref()).Delete(d.Name)
 	f.now.moving.Delete(d.ID)
@@ -418,6 +420,7 @@ func (f *Fold) meant(id replication.StreamID, named string) (*Desc, bool) {
 func (f *Fold) put(d *Desc) {
 	f.keepLeases(d)
 	f.listIndexes(d)
+	f.listDerived(d)
 	d.Restoring = d.Restoring && d.mayStayAlone()
 	f.now.namespace(d.Ref()).Set(d.Name, d)
 	if d.Consumer != nil && d.Consumer.Stream != 0 {

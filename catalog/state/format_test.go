@@ -84,7 +84,8 @@ func sampleFold(as ClusterVersion, seed string) *Fold {
 	s := &f.now
 	s.cluster, s.rights = as, s.rights.With(&rights.Change{Roles: []rights.Role{*filled(new(rights.Role), seed)}}, 3)
 	for i, field := range []any{&s.version, &s.nodes[0].state, &s.system, &s.dropped, &s.recovery, &s.unseen, &f.chain,
-		&s.clusters, &s.restoring, &s.widest, &s.backfill, &s.nameChanges, &s.unsearched, &s.lastLost, &s.home, &s.backup} {
+		&s.clusters, &s.restoring, &s.widest, &s.backfill, &s.nameChanges, &s.unsearched, &s.lastLost, &s.home, &s.backup,
+		&s.skipped} {
 		filled(field, fmt.Sprint(seed, "/", i))
 	}
 	s.purgeInterval, s.nodes[0].purged = time.Hour, purgeTimes{upTo: 5, since: 6}

@@ -20,9 +20,9 @@ type ClusterRecovered struct {
 	Archives []Location
 }
 
-// RecoveryGap is more than the number of changes that the lost nodes can have made without the survivor. By
-// so much the numbers of streams and configurations rise, because some may have been given out that
-// the survivor does not know, and other nodes have data under them.
+// RecoveryGap is by how much a recovery raises the numbers of streams and configurations, because some may have been
+// given out that the survivor does not know, and other nodes have data under them. No stream has that many
+// configurations. But the survivor may have missed more changes, so a search that finds a higher id skips more (IDsSkipped).
 const RecoveryGap = 1 << 20
 
 func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
@@ -65,7 +65,7 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	if c.ComparesCopies {
 		f.now.restoring = nil // a change that is lost may have ended a restore: its node must not abandon the stream
 		f.now.unsearched = f.now.Remaining()
-		f.now.lastLost = f.now.unseen + replication.StreamID(f.now.version) + firstStream
+		f.now.lastLost = f.now.lastID()
 	}
 	var streams []*Desc
 	f.now.byID.Scan(func(_ replication.StreamID, d *Desc) bool {
@@ -110,9 +110,9 @@ func (s *Snapshot) DroppedSince(old *Snapshot, hosted []replication.StreamID) (d
 		hosted = append(hosted, id)
 		return true
 	})
-	high := s.unseen + replication.StreamID(s.version) + firstStream
+	high := s.lastID()
 	for _, id := range hosted {
-		lost := s.MayHaveLost(id)
+		lost := s.MayHaveLost(id) || s.IsBeyondGap(id)
 		if old.Has(id) {
 			lost = !s.SameRecovery(old)
 		}

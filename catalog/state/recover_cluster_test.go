@@ -38,12 +38,13 @@ func TestLostInLongCatalog(t *testing.T) {
 	f := NewFold([]Node{{ID: 1, Name: "n1"}})
 	f.now.version = version
 	before := f.Snapshot()
-	lost := f.newID(&replication.Entry{ID: version + 5})
+	lost := f.now.lastID() + 5
 	f.now.version++
 	if out := f.recoverCluster(&ClusterRecovered{Survivor: 1, System: RecoveryGap, ComparesCopies: true}); out.Err != nil {
 		t.Fatal(out.Err)
 	}
-	since := f.newID(&replication.Entry{ID: version + 2})
+	f.searched(&NodeSearched{Node: 1, Unseen: RecoveryGap})
+	since := f.now.lastID() + 1
 	f.now.version += 10
 	saved, err := decodeFold(f.Encode())
 	if err != nil {

@@ -57,7 +57,7 @@ type restoring struct {
 
 func (f *Fold) restored(e *replication.Entry, c *StreamRestored) Outcome {
 	if c.Step == RestoreBegun {
-		return f.beginRestore(e, c)
+		return f.beginRestore(c)
 	}
 	i := slices.IndexFunc(f.now.restoring, func(r restoring) bool { return r.id == c.ID })
 	if i < 0 {
@@ -158,7 +158,7 @@ func (d Desc) mayStayAlone() bool {
 // RestoringDetail explains to a client why a Restoring stream takes no appends.
 const RestoringDetail = "The stream is being restored, and its other replicas have not joined yet."
 
-func (f *Fold) beginRestore(e *replication.Entry, c *StreamRestored) Outcome {
+func (f *Fold) beginRestore(c *StreamRestored) Outcome {
 	if refused := f.now.checkNew("restore", &c.Stream); refused.Err != nil {
 		return refused
 	}
@@ -169,7 +169,7 @@ func (f *Fold) beginRestore(e *replication.Entry, c *StreamRestored) Outcome {
 		return Outcome{Err: &api.Error{Op: "restore", Kind: api.KindInvalid, Name: c.Stream.Name,
 			Detail: "The node of this session takes no new replicas.", Hint: "Connect to another node."}}
 	}
-	id := f.newID(e)
+	id := f.newID()
 	f.now.restoring = append(slices.Clip(f.now.restoring), restoring{id, c.Node})
 	return Outcome{Desc: Desc{ID: id}}
 }

@@ -72,6 +72,9 @@ func (c *coder) fold(f *Fold, lists *savedLists) {
 		uvarint(c, &s.backup.MaxAge)
 		c.purges(s, lists.nodes)
 	}
+	if c.as >= Version12 {
+		uvarint(c, &s.skipped)
+	}
 }
 
 func (c *coder) nameChange(n *NameChange) {

@@ -18,6 +18,8 @@ type Snapshot struct {
 	cluster     ClusterVersion
 	byName      sortedMap[string, *Desc]
 	byID        sortedMap[replication.StreamID, *Desc]
+	bySlot      sortedMap[uint32, streamIDs]           // see oidSlots
+	bySequence  sortedMap[string, streamIDs]           // by the names of their counters
 	consumers   sortedMap[string, *Desc]               // by name; byID has them too, and byName does not
 	children    sortedSet[child]                       // the consumers by their streams
 	reserved    sortedSet[formerName]                  // the FormerNames of all consumers
@@ -43,6 +45,7 @@ type Snapshot struct {
 
 	recovery Recovery             // of the system stream
 	unseen   replication.StreamID // how many ids of streams were left out by recoveries
+	skipped  replication.StreamID // how many more were left out: see ids.go
 	lastLost replication.StreamID // the highest id that a recovery since Version6 may have lost
 	dropped  []replication.NodeID // nodes that were dropped; they must never come back
 	clusters []Cluster            // sorted by name; replaced as a whole

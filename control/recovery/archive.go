@@ -132,7 +132,7 @@ func (found survey) lostBy(ctx context.Context, s *state.Snapshot) (ids []replic
 		for id := range location.Records {
 			_, dropped := s.GarbageOf(id)
 			droppedAt := func(l archive.Surveyed) bool { return l.Records[id].On(found.Line).Dropped() }
-			if !s.MayHaveLost(id) || dropped || slices.ContainsFunc(found.Locations, droppedAt) {
+			if !isLost(s, id) || dropped || slices.ContainsFunc(found.Locations, droppedAt) {
 				continue
 			}
 			// If the record cannot be read, the stream waits for it like any other.
@@ -143,6 +143,14 @@ func (found survey) lostBy(ctx context.Context, s *state.Snapshot) (ids []replic
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
+}
+
+// ids lists all streams with a record or a note of their drop, on any timeline.
+func (found survey) ids() (ids []replication.StreamID) {
+	for _, location := range found.Locations {
+		ids = slices.AppendSeq(ids, maps.Keys(location.Records))
+	}
+	return ids
 }
 
 // missedBy returns what the newest record of d adds to the catalog, or nil.

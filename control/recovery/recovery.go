@@ -27,7 +27,10 @@ type Config struct {
 }
 
 // Recoverer does one node's part of all recoveries.
-type Recoverer struct{ cfg Config }
+type Recoverer struct {
+	cfg             Config
+	askedForUpgrade bool // see skipAbove. The goroutine of resumeStreams owns it
+}
 
 const (
 	// askEvery is how often nodes that have not answered are asked again.
@@ -39,7 +42,7 @@ const (
 )
 
 // New returns a Recoverer that does nothing until Run.
-func New(cfg Config) *Recoverer { return &Recoverer{cfg} }
+func New(cfg Config) *Recoverer { return &Recoverer{cfg: cfg} }
 
 // Run carries out recoveries until ctx ends.
 func (r *Recoverer) Run(ctx context.Context) {

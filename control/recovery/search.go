@@ -20,7 +20,7 @@ func (r *Recoverer) search(ctx context.Context, s *state.Snapshot) (done bool) {
 		if d, ok := undone.StreamByID(id); ok {
 			was = &d
 		}
-		missing := s.MayHaveLost(id) || was != nil && s.Undescribed(id)
+		missing := isLost(s, id) || (was != nil && s.Undescribed(id))
 		if !missing || !slices.ContainsFunc(r.cfg.Engine.Replicas.Copies(id, false), engine.Copy.Usable) {
 			continue
 		}
@@ -39,7 +39,7 @@ func (r *Recoverer) search(ctx context.Context, s *state.Snapshot) (done bool) {
 	return err == nil
 }
 
-// searchArchive adds the lost streams that have a record, and reports whether that is done.
+// searchArchive adds the lost streams that have a record, and goes above all other ids. It reports whether that is done.
 func (r *Recoverer) searchArchive(ctx context.Context, s *state.Snapshot) (done bool) {
 	found, err := r.surveyArchive(ctx, s)
 	r.noteWait(ctx, 0, err)
@@ -51,11 +51,40 @@ func (r *Recoverer) searchArchive(ctx context.Context, s *state.Snapshot) (done 
 			return false
 		}
 	}
-	return true
+	// The remaining ids have no entries to bring back, so they are not worth waiting for an upgrade.
+	return s.ClusterVersion() < state.Version12 || r.skipAbove(ctx, slices.Concat(found.ids(), r.cfg.Engine.Replicas.Stored())...)
+}
+
+// isLost reports whether a stream that was found on a disk or in the archive may be one that the catalog has lost.
+func isLost(s *state.Snapshot, id replication.StreamID) bool {
+	return s.MayHaveLost(id) || s.IsBeyondGap(id)
+}
+
+// skipAbove reports whether the catalog's next ids are now above some that the search has found. It leaves another gap,
+// for later streams of which nothing is found.
+func (r *Recoverer) skipAbove(ctx context.Context, ids ...replication.StreamID) bool {
+	s := r.cfg.Catalog.Snapshot()
+	ids = slices.DeleteFunc(ids, func(id replication.StreamID) bool { return !s.IsBeyondGap(id) })
+	if len(ids) == 0 {
+		return true
+	}
+	if s.ClusterVersion() < state.Version12 {
+		if !r.askedForUpgrade {
+			r.cfg.Logger.Warn("the recovery has found a stream that is far newer than its catalog, and waits until all "+
+				"remaining nodes run this release without --max-cluster-version", "stream", ids[0])
+		}
+		r.askedForUpgrade = true
+		return false
+	}
+	_, err := r.cfg.Catalog.Propose(ctx, "alter", &state.IDsSkipped{UpTo: slices.Max(ids) + state.RecoveryGap})
+	return err == nil
 }
 
 // addAgain reports whether the catalog has a lost stream now, or can never have it.
 func (r *Recoverer) addAgain(ctx context.Context, id replication.StreamID, was *state.Desc) bool {
+	if !r.skipAbove(ctx, id) {
+		return false
+	}
 	out, err := r.cfg.Catalog.Propose(ctx, "create", &state.StreamFound{ID: id, Node: r.cfg.Self, Was: was})
 	if err == nil {
 		r.cfg.Logger.Warn("the recovered catalog had lost a stream, which is added again", "stream", out.Desc.Name)

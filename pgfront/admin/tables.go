@@ -136,13 +136,9 @@ func readCounterOption(table string, schema *state.Schema, opt sql.Option) error
 
 // checkSequenceName returns an error if the counter of a new table would have the name of another.
 func checkSequenceName(s Session, req state.CreateRequest) error {
-	own, counts := req.Schema.CounterIndex()
-	if !counts {
-		return nil
-	}
-	name := pgcatalog.SequenceName(req.Name, req.Schema.Columns[own].Name)
-	for d := range s.Cluster().Catalog.Snapshot().Streams() {
-		if i, counts := d.Schema.CounterIndex(); counts && d.Name != req.Name && pgcatalog.SequenceName(d.Name, d.Schema.Columns[i].Name) == name {
+	name := req.Schema.SequenceName(req.Name)
+	for _, d := range s.Cluster().Catalog.Snapshot().WithSequence(name) {
+		if d.Name != req.Name {
 			return pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", name).
 				WithDetail("The counter of another table has that name.").WithHint("Choose another or a shorter name for the table or its column.")
 		}

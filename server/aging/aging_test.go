@@ -57,9 +57,9 @@ var swings = figures{
 	"changes of the catalog": 2, "terms in histories": 2, "objects of the heap": 5000,
 }
 
-// dropBytes is what the catalog keeps of a dropped stream. It keeps the last 4,096, more than a run makes, so they are
-// left out of its size.
-const dropBytes = 44
+// The catalog keeps a few bytes of each of the last 4,096 dropped streams, and of the last 8,192 changes. That is more
+// than a run makes, so they are left out of its size.
+const dropBytes, changeBytes = 47, 8
 
 func (c *cluster) measure() figures {
 	synctest.Wait()
@@ -71,7 +71,8 @@ func (c *cluster) measure() figures {
 
 	saved, _, err := n.Store.Meta("catalog")
 	c.must(err)
-	f["bytes of the catalog"] = int64(len(saved) - dropBytes*len(c.Catalogs[measured].Snapshot().NameChanges()))
+	s := c.Catalogs[measured].Snapshot()
+	f["bytes of the catalog"] = int64(len(saved) - dropBytes*len(s.NameChanges()) - changeBytes*int(s.Version()))
 	streams, err := n.Store.Streams()
 	c.must(err)
 	f["replicas"] = int64(len(streams))

@@ -1,6 +1,7 @@
 package aging
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -19,6 +20,7 @@ import (
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 	"github.com/walle-log/walle/tools/longtest"
 )
 
@@ -28,13 +30,21 @@ const (
 	day             = checkpointsADay * time.Second
 )
 
-// cluster has two streams. "events" has a key, a retention and a consumer, and gets an entry before each checkpoint.
-// "ledger" keeps everything, and gets an entry a day.
+// cluster has two streams and two tables. "events" has a key, a retention and a consumer, and gets an entry before each checkpoint.
+// "ledger" keeps everything, and gets an entry a day. The tables have a counter and a retention. "busy" gets a row
+// each hour, and "quiet" so rarely that its sequencer ends in between.
 type cluster struct {
 	*catalogtest.Cluster
 	keyDirs        [nodes]segment.Disk
 	events, ledger state.Desc
 	written        []string // to the ledger
+	sequencers     [nodes]*sequencer.Service
+	busy, quiet    table
+}
+
+type table struct {
+	state.Desc
+	last int64 // of the numbers that were drawn
 }
 
 // roomyDisk reports a size, so that the store watches its space and frees that of trimmed entries.
@@ -69,8 +79,40 @@ func newCluster(t *testing.T, retention time.Duration) *cluster {
 		CreateRequest: state.CreateRequest{Name: "reader"}, Stream: c.events, Hold: true,
 	})
 	c.must(err)
+	c.busy = c.createTable("busy", retention)
+	c.SkipIDs(0, state.OIDPeriod-3)
+	c.quiet = c.createTable("quiet", retention)
 	<-time.After(time.Second)
 	return c
+}
+
+func (c *cluster) createTable(name string, retention time.Duration) table {
+	const bigint = 20
+	req := state.CreateRequest{Name: name, Shared: true}
+	req.Retention.Age = retention
+	req.Schema = &state.Schema{
+		Table: true, Counter: &state.Counter{Column: 1, Start: 1}, Columns: []state.Column{{Name: "id", Type: bigint, NotNull: true}},
+	}
+	d, _, err := c.Catalogs[0].Statements.CreateStream(c.Ctx, req)
+	c.must(err)
+	return table{Desc: d}
+}
+
+// insert adds a row with the next number through node i.
+func (c *cluster) insert(i int, into *table) {
+	req := sequencer.Request{Stream: into.ID, Name: into.Name}
+	before, err := c.sequencers[i].Draw(c.Ctx, req, 1)
+	c.must(err)
+	if before < into.last {
+		c.T.Fatalf("%s draws %d after %d", into.Name, before+1, into.last)
+	}
+	into.last = before + 1
+	b := row.NewBuilder(nil)
+	b.Add(binary.BigEndian.AppendUint64(nil, uint64(into.last)))
+	req.Rows = [][]byte{b.Bytes()}
+	done := make(chan error, 1)
+	c.must(c.sequencers[i].NewSession().Append(c.Ctx, req, func(r sequencer.Result) { done <- r.Err }))
+	c.must(<-done)
 }
 
 func (c *cluster) must(err error) {
@@ -91,7 +133,12 @@ func (c *cluster) startJobs(i int) (stop func()) {
 		Self: n.Peer.ID, Engine: n.Engine, Storage: n.Store, Dir: c.keyDirs[i], Batch: 64,
 	}, c.Catalogs[i])
 	index.Register(n.Calls)
+	c.sequencers[i] = sequencer.Open(sequencer.Config{
+		Self: n.Peer.ID, Engine: n.Engine, Catalog: c.Catalogs[i], Keys: index, Peers: n.Net, Random: rand.Uint64, IdleAfter: day / 12,
+	})
+	n.ServePipes(c.sequencers[i].Serve)
 	return func() {
+		c.sequencers[i].Close()
 		index.Close()
 		jobs.Close()
 	}
@@ -110,6 +157,11 @@ func (c *cluster) liveDay(number int) {
 	scratch := c.Create(i, "scratch")
 	<-time.After(time.Second) // until all nodes have it
 	c.Append(i, scratch, text)
+	for _, d := range []state.Desc{c.ledger, c.events, c.busy.Desc, c.quiet.Desc, scratch} {
+		if found, _ := c.Catalogs[i].Snapshot().StreamByOID(state.OID(d.ID)); found.ID != d.ID {
+			c.T.Fatalf("the OID of %s finds %q", d.Name, found.Name)
+		}
+	}
 
 	writer, err := c.Nodes[i].Engine.Claim(c.Ctx, engine.ClaimRequest{Stream: c.events.ID, Config: c.events.Config, Lease: time.Minute})
 	c.must(err)
@@ -119,6 +171,10 @@ func (c *cluster) liveDay(number int) {
 		last := c.appendEvent(writer)
 		if step%6 == 0 {
 			c.must(reader.Ack(c.Ctx, last))
+			c.insert(i, &c.busy)
+		}
+		if step%48 == 0 {
+			c.insert(i, &c.quiet)
 		}
 		<-time.After(day / checkpointsADay)
 		c.must(c.Nodes[measured].Store.Checkpoint())

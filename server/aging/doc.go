@@ -1,5 +1,6 @@
 // Package aging tests that a quiet cluster does not grow with its age. Three nodes with real stores, catalogs,
-// retention and indexes of keys run in simulated time: for nine days, or with LONG_TESTS=1 for a year.
+// retention, sequencers and indexes of keys run in simulated time: for nine days, or with LONG_TESTS=1 for a year.
+// The ids of streams begin just below the point where OIDs wrap around.
 //
 // The node that is measured makes all 144 checkpoints of a day, but a second apart instead of ten minutes.
 // go test -v prints the figures of each period.

@@ -25,7 +25,7 @@ var cores = map[string][]string{
 	"catalog/state": {
 		"unicode/utf8", "github.com/tidwall/btree", module + "/replication", module + "/catalog/rights",
 		module + "/internal/codec", module + "/internal/plural", module + "/internal/quote", module + "/engine/api",
-		"hash/fnv", module + "/internal/row",
+		"hash/fnv", module + "/internal/row", module + "/internal/pgname",
 	},
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/internal/pgname"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
@@ -167,21 +168,13 @@ func wrap[T any](value func(T) Value, v T, err error) (Value, error) {
 }
 
 // NameLen is how long a name may be, in bytes.
-const NameLen = 63
+const NameLen = pgname.MaxLen
 
 // TruncateName cuts an identifier to NameLen.
 func TruncateName(s string) string { return CutName(s, NameLen) }
 
 // CutName cuts an identifier to n bytes at most, at a character's end.
-func CutName(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n]
-}
+func CutName(s string, n int) string { return pgname.Cut(s, n) }
 
 // ParseChar reads a "char": a byte, or \\ and its three octal digits.
 func ParseChar(s string) Value {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/internal/pgname"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -71,14 +72,7 @@ func VersionKeyName(stream string) string {
 }
 
 // UniqueName names UNIQUE on a column.
-func UniqueName(stream, column string) string { return indexName(stream, column, "_key") }
-
-// indexName cuts the longer part first, as PostgreSQL does.
-func indexName(stream, column, suffix string) string {
-	room := datum.NameLen - len("_") - len(suffix)
-	forColumn := min(len(column), max(room/2, room-len(stream)))
-	return datum.CutName(stream, room-forColumn) + "_" + datum.CutName(column, forColumn) + suffix
-}
+func UniqueName(stream, column string) string { return pgname.Derive(stream, column, "_key") }
 
 // Name is that of the index, and of its constraint.
 func (k Index) Name() string {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/walle-log/walle/internal/pgname"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -78,7 +79,7 @@ func StreamsOfIndex(name string) (streams []string) {
 	if stream, ok := strings.CutSuffix(name, "_pkey"); ok {
 		return []string{stream}
 	}
-	if strings.HasSuffix(name, "_key") || strings.HasSuffix(name, "_idx") || strings.HasSuffix(name, sequenceSuffix) {
+	if strings.HasSuffix(name, "_key") || strings.HasSuffix(name, "_idx") || strings.HasSuffix(name, pgname.SequenceSuffix) {
 		// The suffix follows the stream's name and the column's.
 		for i, c := range name[:len(name)-len("_key")] {
 			if c == '_' {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/walle-log/walle/internal/pgname"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -18,7 +19,7 @@ const expressionName = "expr"
 
 // IndexName names an index that is no constraint. columns are the names that its values would have in a result.
 func IndexName(stream string, columns ...string) string {
-	return indexName(stream, strings.ReplaceAll(strings.Join(columns, "_"), "?column?", expressionName), "_idx")
+	return pgname.Derive(stream, strings.ReplaceAll(strings.Join(columns, "_"), "?column?", expressionName), "_idx")
 }
 
 // CreatedIndexID returns the ID of the relation.Index with an OID; ok is false for the OID of anything else.

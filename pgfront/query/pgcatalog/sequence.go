@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/internal/pgname"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -18,8 +19,6 @@ import (
 //
 // The sequence of a table with a counter is that counter instead. Its name follows those of the table and the column.
 
-const sequenceSuffix = "_seq"
-
 // SequenceColumn returns the index of the column that the sequence of a stream numbers.
 func SequenceColumn(d *relation.Desc) int {
 	if d.Counter != nil {
@@ -29,7 +28,9 @@ func SequenceColumn(d *relation.Desc) int {
 }
 
 // SequenceName names the sequence of a column.
-func SequenceName(stream, column string) string { return indexName(stream, column, sequenceSuffix) }
+func SequenceName(stream, column string) string {
+	return pgname.Derive(stream, column, pgname.SequenceSuffix)
+}
 
 // SequenceOf describes the sequence of a stream; nil if the relation is none.
 func SequenceOf(d *relation.Desc) *relation.Desc {
@@ -60,7 +61,7 @@ func (cat Catalog) sequenceByName(schema, name string) (*relation.Desc, error) {
 
 // streamsOfSequence lists the streams whose sequence has a name.
 func (cat Catalog) streamsOfSequence(schema, name string) (streams []*relation.Desc) {
-	both, ok := strings.CutSuffix(name, sequenceSuffix)
+	both, ok := strings.CutSuffix(name, pgname.SequenceSuffix)
 	if !ok {
 		return nil
 	}

@@ -1,0 +1,66 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/walle-log/walle/internal/pgname"
+	"github.com/walle-log/walle/replication"
+)
+
+// SQL finds a stream by its OID, and a table by the name of its counter. Both are derived from a Desc, and several
+// streams may share a key in their indexes: a slot after a recovery or from before Version12, and a name after a rename.
+
+// SequenceName returns the name that the counter of a table with these columns has; "" if there is none.
+func (s *Schema) SequenceName(table string) string {
+	if i, counts := s.CounterIndex(); counts {
+		return pgname.Derive(table, s.Columns[i].Name, pgname.SequenceSuffix)
+	}
+	return ""
+}
+
+// WithSequence lists the tables whose counter has a name.
+func (s *Snapshot) WithSequence(name string) (tables []Desc) {
+	ids, _ := s.bySequence.Get(name)
+	for _, id := range ids {
+		d, _ := s.StreamByID(id)
+		tables = append(tables, d)
+	}
+	return tables
+}
+
+// listDerived adds d to both indexes, in place of its previous description, which byID must still have.
+func (f *Fold) listDerived(d *Desc) {
+	if old, ok := f.now.byID.Get(d.ID); ok && old.Name == d.Name && old.Schema == d.Schema {
+		return
+	}
+	f.unlistDerived(d.ID)
+	addID(f.now.bySlot, oidSlot(d.ID), d.ID)
+	if name := d.Schema.SequenceName(d.Name); name != "" {
+		addID(f.now.bySequence, name, d.ID)
+	}
+}
+
+func (f *Fold) unlistDerived(id replication.StreamID) {
+	if d, ok := f.now.byID.Get(id); ok {
+		removeID(f.now.bySlot, oidSlot(id), id)
+		removeID(f.now.bySequence, d.Schema.SequenceName(d.Name), id)
+	}
+}
+
+// streamIDs is sorted, and never changed in place.
+type streamIDs = []replication.StreamID
+
+func addID[K cmp.Ordered](index sortedMap[K, streamIDs], key K, id replication.StreamID) {
+	ids, _ := index.Get(key)
+	ids = append(slices.Clip(ids), id)
+	slices.Sort(ids)
+	index.Set(key, ids)
+}
+
+func removeID[K cmp.Ordered](index sortedMap[K, streamIDs], key K, id replication.StreamID) {
+	ids, _ := index.Delete(key)
+	if i := slices.Index(ids, id); len(ids) > 1 {
+		index.Set(key, slices.Concat(ids[:i], ids[i+1:]))
+	}
+}

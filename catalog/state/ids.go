@@ -1,0 +1,84 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Each change of the catalog uses up an id, whether or not it creates a stream. Counters make changes all the time, so
+// ids grow with a cluster's age. They have 64 bits. But an OID has 32, and SQL uses some of those to derive the OIDs of a
+// table's sequence, indexes, checks and defaults. So OIDs wrap around, and a new stream skips the ids whose OIDs would
+// clash with those of an existing one.
+
+const (
+	// FirstOID is PostgreSQL's first OID of what users make. The relations of schema walle are below it.
+	FirstOID = 16384
+	// OIDPeriod is the first id whose OID wraps around. It leaves the upper three bits of an OID free.
+	OIDPeriod = 1<<29 - FirstOID
+	// oidSlots is how many streams all derived OIDs can tell apart: that of a default keeps only 21 bits of its table's.
+	oidSlots = 1 << 21
+)
+
+// OID returns the OID of a stream.
+func OID(id replication.StreamID) uint32 { return FirstOID + uint32(id%OIDPeriod) }
+
+func oidSlot(id replication.StreamID) uint32 { return OID(id) % oidSlots }
+
+// StreamByOID finds a stream, or the log of a consumer, by its OID.
+func (s *Snapshot) StreamByOID(oid uint32) (Desc, bool) {
+	ids, _ := s.bySlot.Get(oid % oidSlots)
+	for _, id := range ids {
+		if OID(id) == oid {
+			return s.StreamByID(id)
+		}
+	}
+	return Desc{}, false
+}
+
+// lastID returns the id that belongs to the last change. No stream has a higher one.
+func (s *Snapshot) lastID() replication.StreamID {
+	return replication.StreamID(s.Revision()) + firstStream
+}
+
+// newID returns the id for a stream that the present change makes.
+func (f *Fold) newID() replication.StreamID {
+	s := &f.now
+	hasFreeSlot := s.bySlot.Len()+len(s.restoring) < oidSlots
+	for s.cluster >= Version12 && hasFreeSlot && s.isSlotTaken(oidSlot(s.lastID())) {
+		s.skipped++
+	}
+	return s.lastID()
+}
+
+func (s *Snapshot) isSlotTaken(slot uint32) bool {
+	return has(s.bySlot, slot) || slices.ContainsFunc(s.restoring, func(r restoring) bool { return oidSlot(r.id) == slot })
+}
+
+// IDsSkipped keeps the ids up to UpTo from being given to new streams. While a recovery searches for lost streams, it
+// also lets that find the ones with these ids. It needs Version12.
+//
+// The ids do not count as unseen, from which a recovery makes terms: those have no room for a number of this size.
+type IDsSkipped struct{ UpTo replication.StreamID }
+
+func (ch *IDsSkipped) format(c *coder) { uvarint(c, &ch.UpTo) }
+
+func (f *Fold) skipIDs(c *IDsSkipped) Outcome {
+	s := &f.now
+	s.skipped += c.UpTo - min(c.UpTo, s.lastID())
+	if _, searching := s.Searching(); searching { // later, a missing stream may have been created and dropped
+		s.lastLost = max(s.lastLost, c.UpTo)
+	}
+	return Outcome{}
+}
+
+// IsBeyondGap reports whether an id that a recovery has found shows that it has left out too few. No stream is created
+// while the nodes search, so the id comes from the changes that the catalog has missed.
+func (s *Snapshot) IsBeyondGap(id replication.StreamID) bool {
+	const implausible = 1 << 52 // such as the name of a stray folder in the archive
+	if id <= s.lastLost || id >= implausible || s.Has(id) {
+		return false
+	}
+	_, searching := s.Searching()
+	return searching
+}

@@ -43,6 +43,7 @@ const (
 	forFreshness
 	forPurges
 	forOffsets
+	forAge
 )
 
 // between returns a time from low to high.

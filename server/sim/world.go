@@ -113,10 +113,12 @@ func (w *world) run() {
 		h.start()
 	}
 	w.awaitVersion()
+	w.startAging()
 	w.play()
 	w.outlastMinority()
 	w.heal()
 	w.drawOnEachNode()
+	w.checkIDs()
 	w.check()
 	for _, p := range w.processes() {
 		p.host.shut()

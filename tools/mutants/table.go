@@ -14,7 +14,7 @@ func mutants() []mutant {
 		exportMutants(), tenureMutants(), plannerMutants(),
 		processorMutants(), tableColumnMutants(), claimingMutants(),
 		loanMutants(),
-		probeMutants(), formatMutants(), lastBackupMutants(),
+		probeMutants(), formatMutants(), lastBackupMutants(), ageMutants(),
 		counterMutants(),
 		pagingMutants(), bulkMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), jobMutants(), damageMutants(), historyMutants(),

@@ -2,7 +2,6 @@ package pgfront
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
@@ -15,8 +14,11 @@ import (
 //	input   Bind Execute   Bind Execute   Bind Execute   Sync │ Bind Execute …
 //	        draws 7 to 9   takes 8        takes 9             │ has not arrived yet, and draws for itself
 //
-// No client can tell the difference, because the draw happens after each of these statements was sent, and before it is
+// The numbers keep their order, because the draw happens after each of these statements was sent, and before it is
 // answered. That is not true of later input, which therefore never gets numbers that an error has left over.
+
+// aheadShare limits a lookahead to a part of all numbers of the column, or a few failed batches would use up a smallserial.
+const aheadShare = 2048
 
 // drawnAhead are the numbers that a session has drawn and not used yet.
 type drawnAhead struct {
@@ -54,7 +56,7 @@ func lookAhead(p *insertPlan) lookahead {
 	case s.tx.latest == p.stmt && isPipelined(p): // during other statements, the session's watch uses the reader
 		l.addInput()
 	}
-	if l.count > 0 && mayMoveCounter(p.stmt) {
+	if l.count > 0 && p.stmt.NoticesDraws() {
 		l.count = 0
 	}
 	return l
@@ -113,18 +115,21 @@ func (l *lookahead) prepared(name string) sql.Statement {
 
 // addStatement returns false if the series of INSERTs ends before a statement, which may be nil.
 func (l *lookahead) addStatement(stmt sql.Statement) bool {
-	if execute, ok := stmt.(*sql.Execute); ok && !mayMoveCounter(execute) {
+	if execute, ok := stmt.(*sql.Execute); ok && !execute.NoticesDraws() {
 		stmt = l.prepared(execute.Name)
 	}
 	insert, ok := stmt.(*sql.Insert)
-	if !ok || insert.Stream.Name != l.plan.stmt.Stream.Name || insert.Query != nil {
+	if !ok || insert.Stream.Name != l.plan.stmt.Stream.Name {
 		return false
 	}
 	if stmt != l.last {
-		if mayMoveCounter(stmt) {
+		if insert.NoticesDraws() {
 			return false
 		}
 		l.last, l.lastCount = stmt, l.numberedRows(insert)
+	}
+	if schema := l.plan.desc.Schema; int64(l.count+l.lastCount) > schema.Columns[schema.Counter.Column-1].CounterMax()/aheadShare {
+		return false
 	}
 	l.count += l.lastCount
 	return true
@@ -145,10 +150,4 @@ func (l *lookahead) numberedRows(insert *sql.Insert) (count int) {
 		}
 	}
 	return count
-}
-
-// mayMoveCounter reports whether a statement mentions a function that would get between the numbers of a common draw.
-func mayMoveCounter(stmt sql.Statement) bool {
-	text := strings.ToLower(stmt.Text())
-	return strings.Contains(text, "nextval") || strings.Contains(text, "setval")
 }

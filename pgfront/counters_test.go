@@ -36,7 +36,7 @@ func TestCommonDrawNumbersAlike(t *testing.T) {
 		"INSERT INTO s VALUES (5, DEFAULT), (6, -1) RETURNING id", "INSERT INTO s (id, n) VALUES (-2, 7)", "INSERT INTO s VALUES (8)",
 		"INSERT INTO s (n) VALUES (NextVal('s_id_seq')), (9) RETURNING *", "INSERT INTO s (n) VALUES (lastval()) RETURNING *",
 		"INSERT INTO s (n) VALUES (setval('s_id_seq', 50)) RETURNING id", "INSERT INTO s (n) SELECT 10 RETURNING id",
-		"SELECT nextval('s_id_seq')", "SELECT last_value FROM s_id_seq",
+		"INSERT INTO s (n) VALUES ((SELECT last_value FROM s_id_seq))", "SELECT nextval('s_id_seq')", "SELECT last_value FROM s_id_seq",
 	}
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 1)
@@ -81,7 +81,7 @@ func TestCommonDrawEnds(t *testing.T) {
 			const one, many = "INSERT INTO s DEFAULT VALUES RETURNING id", "INSERT INTO s (n) VALUES ($1)"
 			exec(t, a, "DROP TABLE IF EXISTS s", "CREATE TABLE s (id "+kind+", n int CHECK (n <> 3))")
 			answersTo(t, a, 0, executeMany(many, 0)...)
-			if first, second := number(b, one), number(a, one); second != first+1 {
+			if first, second := number(b, one), number(a, one); second != first+1 || (kind == "smallserial" && first > 20) {
 				t.Errorf("%s: %d follows %d", kind, second, first)
 			}
 			exec(t, a, fmt.Sprintf("SELECT setval('s_id_seq', %d)", last-5))

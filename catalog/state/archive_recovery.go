@@ -142,7 +142,7 @@ func (c *coder) recorded(r *Recorded) {
 	if c.as >= Version12 {
 		uvarint(c, &r.Counter.Counted)
 		uvarint(c, &r.Counter.CounterSure)
-		c.bool(&r.Counter.CounterSetBack)
+		uvarint(c, &r.Counter.CounterSpent)
 	}
 }
 

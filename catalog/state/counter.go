@@ -78,7 +78,7 @@ type Counted struct {
 
 	// These are 0 before Version12.
 	Sure        replication.EntryID // a doubt does not concern the entries up to here: see counter_saved.go
-	Spent       int64               // the greatest Last before any setval
+	Spent       int64               // the greatest Last of a block that a setval or a recovery has ended
 	Interrupted uint64              // the Snapshot.Revision of the last setval, restore or recovery
 }
 
@@ -98,6 +98,9 @@ func (s *Schema) uncounted() Counted {
 
 // interrupted returns a counter without its block, for a setval, a restore or a recovery.
 func (s *Snapshot) interrupted(n Counted) Counted {
+	if n.Owner != 0 {
+		n.Spent = max(n.Spent, n.Last)
+	}
 	n.Base, n.Owner, n.Block, n.Interrupted = 0, 0, 0, s.Revision()
 	if s.cluster < Version12 {
 		n.Sure, n.Spent, n.Interrupted = 0, 0, 0
@@ -138,7 +141,8 @@ func (f *Fold) reserveNumbers(c *NumbersReserved) Outcome {
 
 func (f *Fold) setCounter(c *CounterSet) Outcome {
 	return f.changeCounter(c.ID, func(n *Counted) error {
-		*n = f.now.interrupted(Counted{Last: c.Value, Sure: n.Sure, Spent: max(n.Spent, n.Last)})
+		*n = f.now.interrupted(*n)
+		n.Last, n.Announced, n.Doubted = c.Value, 0, 0
 		if !c.Called {
 			n.Last, n.Announced = c.Value-1, c.Value
 		}

@@ -18,10 +18,9 @@ import (
 // SavedCounter is a counter outside of its catalog. The names of its fields are part of the formats of backups and of the
 // archive. Before Version12 it has at most Counted.
 type SavedCounter struct {
-	Counted     int64               `json:",omitempty"` // Counted.Last
-	CounterSure replication.EntryID `json:",omitempty"` // as in Counted
-	// CounterSetBack says that the counter had been further, so it does not fit an earlier state of the table.
-	CounterSetBack bool `json:",omitempty"`
+	Counted      int64               `json:",omitempty"` // Counted.Last
+	CounterSure  replication.EntryID `json:",omitempty"` // as in Counted
+	CounterSpent int64               `json:",omitempty"` // likewise; an earlier state of the table may have numbers up to it
 }
 
 // SaveCounter returns the counter of d. committed is an entry that was committed before s was read, or 0.
@@ -33,7 +32,7 @@ func (s *Snapshot) SaveCounter(d *Desc, committed replication.EntryID) SavedCoun
 	if n.Doubted == 0 {
 		n.Sure = max(n.Sure, d.Extent().Last.ID, committed)
 	}
-	return SavedCounter{Counted: n.Last, CounterSure: n.Sure, CounterSetBack: n.Spent > n.Last}
+	return SavedCounter{Counted: n.Last, CounterSure: n.Sure, CounterSpent: n.Spent}
 }
 
 // recoverCounter ends the block of a table that resumes as d. The next block begins above all that the catalog and the
@@ -45,6 +44,7 @@ func (f *Fold) recoverCounter(old, d *Desc, c *StreamResumed) {
 	known, recorded := f.now.SaveCounter(old, 0), cmp.Or(c.Recorded, new(Recorded)).Counter
 	n := cmp.Or(d.Counted, d.Schema.uncounted()) // the catalog may have lost the table
 	n.Last, n.Doubted = max(n.Last, recorded.Counted), f.now.version
+	n.Spent = max(n.Spent, recorded.CounterSpent)
 	n.Sure = min(max(known.CounterSure, recorded.CounterSure), c.Kept) // later ids may be issued again
 	d.Counted = f.now.interrupted(n)
 }

@@ -34,6 +34,7 @@ func (s *sharing) setNext(next int64) {
 // A request with a drawn number must get its full answer from the log, and its session must go on in order.
 func TestWitnessGetsAnswer(t *testing.T) {
 	withDoubt(t, func(s doubting) {
+		s.setNext(1 << 30) // by mistake
 		s.setNext(4)
 		first, second := s.numbered(3, 2), s.numbered(3, 1)
 		s.loseAnswers()

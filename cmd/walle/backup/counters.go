@@ -58,7 +58,7 @@ func (r *run) addCounters(ctx context.Context, streams []stream, before map[repl
 func (j *job) setCounter(before, after *stream) {
 	for _, s := range []*stream{before, after} {
 		if s != nil {
-			j.Counted, j.CounterSure, j.CounterSetBack = max(j.Counted, s.Counted), s.CounterSure, j.CounterSetBack || s.CounterSetBack
+			j.Counted, j.CounterSure = max(j.Counted, s.Counted, s.CounterSpent), s.CounterSure
 		}
 	}
 	if _, ok := recoveryBetween(before, after); ok && before != nil { // the later counter may not know the earlier entries
@@ -69,8 +69,10 @@ func (j *job) setCounter(before, after *stream) {
 // inheritCounter passes the counter of a job on to its new table.
 func (r *restore) inheritCounter(ctx context.Context, j *job, to *state.Inheritance) {
 	to.Counted = j.Counted
-	isEarlier := r.from || r.cut // than the state in which the counter was saved
-	if _, counts := j.Schema.CounterIndex(); !counts || (isEarlier && j.CounterSetBack) {
+	if r.from || r.cut { // the rows may be from before the counter was set back
+		to.Counted = max(j.Counted, j.CounterSpent)
+	}
+	if _, counts := j.Schema.CounterIndex(); !counts {
 		return
 	}
 	// An older node would refuse these fields. Any other error does not matter here.

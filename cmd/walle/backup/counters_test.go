@@ -32,6 +32,7 @@ func TestRestoredCounter(t *testing.T) {
 	n.exec("CREATE TABLE a (n int)", "INSERT INTO a VALUES (1)", createCounted, placeholder)
 	dir := backUpDuring(drawTen)
 	n.wantNext("11", dir)
+	n.wantNext("11", dir, "--erase", "n", "--erase-entry", "2")
 
 	n.exec("SELECT setval('s_id_seq', 100)", drawTen, "INSERT INTO s VALUES (5000)")
 	between := now()
@@ -41,19 +42,20 @@ func TestRestoredCounter(t *testing.T) {
 	// An earlier state has rows from before the counter was set back.
 	n.exec("DROP TABLE s", createCounted)
 	n.backup(dir)
-	n.exec(drawTen)
+	n.exec(drawTen, "INSERT INTO s VALUES (500)")
 	between = now()
 	n.exec("SELECT setval('s_id_seq', 3)")
 	n.backup(dir)
 	n.wantNext("4", dir)
 	n.wantNext("11", dir, "--until", between)
+	n.wantNext("11", dir, "--until", "10")
 
 	// A setval during the run leaves a doubt, which outlasts a restore and another backup.
 	dir = backUpDuring("SELECT setval('s_id_seq', 2)")
 	n.exec("DROP TABLE s")
 	n.restore(dir, "--stream", "s")
 	n.backup(dir)
-	n.wantNext("11", dir)
+	n.wantNext("501", dir)
 }
 
 // The archive must keep a counter, also in the first record of a restored table.

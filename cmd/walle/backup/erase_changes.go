@@ -39,6 +39,7 @@ func (r *restore) checkUnchanged(ctx context.Context, j *job, name string) error
 // sameDefinition ignores the name, and what the cluster changes by itself.
 func sameDefinition(a, b state.StreamDump) bool {
 	a.Name, a.Archived, a.FormerColumns = b.Name, b.Archived, b.FormerColumns
+	a.CounterSure, a.CounterSpent = b.CounterSure, b.CounterSpent // only a record has these
 	return sameJSON(a, b)
 }
 

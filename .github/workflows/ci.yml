@@ -94,10 +94,12 @@ jobs:
         env:
           PART: ${{ matrix.part }}
       - if: failure() && matrix.part == 'seeds-nodes'
+        run: cp "$(dirname "$(mktemp -u)")"/catalog-sim-*.txt .
+      - if: failure() && matrix.part == 'seeds-nodes'
         uses: actions/upload-artifact@v7
         with:
           name: stories
-          path: /tmp/catalog-sim-*.txt
+          path: catalog-sim-*.txt
 
   vulnerabilities:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -146,7 +147,9 @@ func (s *Shop) ways() []way {
 }
 
 func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
-	for _, way := range slices.Repeat(s.ways(), 7) {
+	ways := slices.Repeat(s.ways(), 7)
+	for _, i := range rand.Perm(len(ways)) { // a slow session does not get to the last ones
+		way := ways[i]
 		sent, paid := s.run.Now(), s.paid.Load()
 		seen, err := s.look(ctx, conn, way)
 		warnings := rig.Warnings(conn)

@@ -143,6 +143,7 @@ func (e *Engine) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.Reading, e.Pins.serveReading)
 	mux.Handle(rpc.FirstAt, e.Pins.serveFirstAt)
 	mux.Handle(rpc.Expired, e.Pins.serveExpired)
+	mux.Handle(rpc.LeadAt, e.Pins.serveLeadAt)
 	e.Status.Register(mux)
 	e.Steps.Register(mux)
 	e.Scrubber.Register(mux)

@@ -84,24 +84,42 @@ func (ps *Pins) FirstAt(ctx context.Context, p *Pin, wall int64) (first replicat
 			return first, since <= wall
 		}
 	}
-	config, told := e.newest(p.Stream, p.Config), make(map[replication.NodeID]bool)
-	for from, began := range ps.callAll(ctx, config, rpc.FirstAt, ps.serveFirstAt, rpc.Encode(uint64(p.Stream), uint64(max(wall, 0)))) {
-		first, told[from] = max(first, began), began > 0
+	began, ok := ps.highestAt(ctx, p, rpc.FirstAt, ps.serveFirstAt, wall)
+	return replication.EntryID(began), ok
+}
+
+// LeadAt returns by how many µs a pinned stream may have been dated ahead at a recent time of day, as far as its members tell.
+func (ps *Pins) LeadAt(ctx context.Context, p *Pin, wall int64) int64 {
+	lead, _ := ps.highestAt(ctx, p, rpc.LeadAt, ps.serveLeadAt, wall)
+	return int64(lead)
+}
+
+// serveLeadAt answers rpc.LeadAt.
+func (ps *Pins) serveLeadAt(_ context.Context, request []byte) ([]byte, error) {
+	w := rpc.Decode[uint64](request)
+	return rpc.Encode(uint64(max(1, ps.grace.LeadAt(replication.StreamID(w[0]), int64(w[1])).Microseconds()))), nil
+}
+
+// highestAt asks the members about a time of day. It returns the highest answer, and whether a majority has given one above 0.
+func (ps *Pins) highestAt(ctx context.Context, p *Pin, method string, here rpc.Handler, wall int64) (highest uint64, ok bool) {
+	config, told := ps.engine.newest(p.Stream, p.Config), make(map[replication.NodeID]bool)
+	for from, answer := range ps.callAll(ctx, config, method, here, rpc.Encode(uint64(p.Stream), uint64(max(wall, 0)))) {
+		highest, told[from] = max(highest, answer), answer > 0
 		if config.Majority(func(n replication.NodeID) bool { return told[n] }) {
-			return first, true
+			return highest, true
 		}
 	}
-	return 0, false
+	return highest, false
 }
 
 // callAll calls all members at once, and yields their answers as they arrive.
 func (ps *Pins) callAll(ctx context.Context, config replication.Configuration, method string, here rpc.Handler,
-	request []byte) iter.Seq2[replication.NodeID, replication.EntryID] {
+	request []byte) iter.Seq2[replication.NodeID, uint64] {
 	type answer struct {
-		from  replication.NodeID
-		entry uint64
+		from replication.NodeID
+		word uint64
 	}
-	return func(yield func(replication.NodeID, replication.EntryID) bool) {
+	return func(yield func(replication.NodeID, uint64) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		var asking sync.WaitGroup
 		defer asking.Wait()
@@ -111,7 +129,7 @@ func (ps *Pins) callAll(ctx context.Context, config replication.Configuration, m
 			asking.Go(func() { answers <- answer{n, ps.call(ctx, n, method, here, request)} })
 		}
 		for range config.Nodes() {
-			if a := <-answers; !yield(a.from, replication.EntryID(a.entry)) {
+			if a := <-answers; !yield(a.from, a.word) {
 				return
 			}
 		}
@@ -133,7 +151,7 @@ func (ps *Pins) NoteExpired(id replication.StreamID, below replication.EntryID) 
 // cannot tell, since they may be erased.
 func (ps *Pins) IsExpired(ctx context.Context, p *Pin, below replication.EntryID) bool {
 	for _, expired := range ps.callAll(ctx, ps.engine.newest(p.Stream, p.Config), rpc.Expired, ps.serveExpired, rpc.Encode(p.Stream)) {
-		if expired >= below {
+		if expired >= uint64(below) {
 			return true
 		}
 	}

@@ -16,7 +16,7 @@ import (
 //	A1  A node changes its time only if that is surely outside the range. So neither a slow answer nor a missing node undoes
 //	    a correction, and nodes with good clocks add nothing to them.
 //	A2  Within the range it follows the peer that is furthest ahead, since it can step forward at once.
-//	A3  The first nodes to start take the beginning of the range, for the same reason.
+//	A3  The first nodes to start take the beginning of the range, for the same reason, or the latest date on their disks.
 
 // measured is a clock of another node. It is surely between low and high.
 type measured struct{ low, best, high origin }
@@ -36,6 +36,16 @@ const rounding = 5
 
 // earliest stands for the time of a node that has none to keep (A3).
 const earliest origin = math.MinInt64
+
+// NotBefore tells the clock of a date that the node has stored before its start (A3).
+func (c *Clock) NotBefore(wall int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if stored := originOf(wall, c.Now()); stored.agrees(c.own) && (!c.settled || stored > c.agreed) {
+		c.floor = max(c.floor, stored)
+		c.compareSoon()
+	}
+}
 
 // agree returns the time for a node that has had current so far. ok is false unless the machines of a majority of all nodes
 // are within Tolerance of one of them.

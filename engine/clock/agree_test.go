@@ -130,3 +130,16 @@ func TestPeerThatDoesNotCorrect(t *testing.T) {
 		}
 	})
 }
+
+// After a power cut, a peer whose clock is behind must not take a node back before its own entries.
+func TestStartAfterStoredDates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(0, -30*time.Second, 0)
+		c[2].down.Store(true)
+		c[0].clock.NotBefore(time.Now().Add(-time.Second).UnixMicro())
+		c[0].run(t)
+		c[1].run(t)
+		<-time.After(2 * time.Second)
+		c[:2].wantAgreed(t, -time.Second)
+	})
+}

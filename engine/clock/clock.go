@@ -64,6 +64,7 @@ type Clock struct {
 	agreed  origin     // of the majority, when there last was one
 	known   bool       // agreed is set
 	settled bool       // a comparison of this node has found a majority
+	floor   origin     // see NotBefore; earliest once a comparison has used it
 	slew    slew
 	jump    *jump // nil unless the majority's clock has jumped
 	offsets map[string]time.Duration
@@ -91,7 +92,7 @@ func (o origin) agrees(other origin) bool {
 // New returns a clock that shows the machine's time until the first comparison.
 func New(cfg Config) *Clock {
 	now := cfg.Machine.Now()
-	return &Clock{cfg: cfg, started: now, own: originOf(cfg.Machine.Wall(), now),
+	return &Clock{cfg: cfg, started: now, own: originOf(cfg.Machine.Wall(), now), floor: earliest,
 		wake: make(chan struct{}, 1), comparing: make(chan struct{}, 1)}
 }
 

@@ -94,9 +94,10 @@ func (c *Clock) adjustLocked(readings []reading, nodes int) origin {
 	if !c.known {
 		c.inheritLocked(readings)
 	}
-	majority, found := agree(current, c.own, readings, nodes)
+	majority, found := agree(max(current, c.floor), c.own, readings, nodes)
 	if found {
 		c.followLocked(majority, steadyClocks(readings))
+		c.floor = earliest
 	}
 	c.slew = slew{at: now}
 	if c.settled && shown > c.agreed && shown.agrees(c.agreed) {

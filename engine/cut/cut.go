@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/clock"
+	"github.com/walle-log/walle/engine/grace"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -19,6 +20,7 @@ type Streams interface {
 	TimeOf(ctx context.Context, p *engine.Pin, id replication.EntryID) (int64, error)
 	LastUntil(ctx context.Context, p *engine.Pin, after replication.EntryID, wall int64) (replication.EntryID, error)
 	FirstAt(ctx context.Context, p *engine.Pin, wall int64) (_ replication.EntryID, ok bool)
+	LeadAt(ctx context.Context, p *engine.Pin, wall int64) int64
 	IsExpired(ctx context.Context, p *engine.Pin, below replication.EntryID) bool
 	Known(p *engine.Pin) (trimmed, complete int64)
 }
@@ -42,7 +44,7 @@ type Cut struct {
 const (
 	// maxAhead is how far the end of a stream may be dated ahead of this node's clock, beyond the skew. If it had a
 	// say then, the other streams would keep getting entries that belong to the cut.
-	maxAhead = int64(10 * time.Millisecond / time.Microsecond)
+	maxAhead = int64(grace.MinLead / time.Microsecond)
 	// maxRounds limits the questions while a writer whose clock is behind keeps appending such entries.
 	maxRounds = 8
 	// maxEarlier is from how many pins on the time of the cut is fixed. Until then each is asked again for every new one.

@@ -75,6 +75,8 @@ func (w *world) Clocks() (int64, clock.Skew) {
 	return w.now, clock.Skew{Left: time.Duration(w.skew) * time.Microsecond}
 }
 
+func (w *world) LeadAt(_ context.Context, p *engine.Pin, _ int64) int64 { return w.ahead[p.Stream] }
+
 func (w *world) CompareClock(context.Context) {}
 
 func (w *world) IsExpired(context.Context, *engine.Pin, replication.EntryID) bool { return w.expires }
@@ -194,17 +196,22 @@ func TestManyStreams(t *testing.T) {
 	}
 }
 
-// A stream that was dated ahead when it was pinned must not move the cut to that date, once that has passed.
+// A date that was ahead at the first read must neither move the cut nor hide acknowledged entries, even once it has passed.
 func TestAheadAtFirstRead(t *testing.T) {
-	w := newWorld()
-	w.ahead[0] = 2 * maxAhead
-	c := New(w, w.ask)
-	w.append(0, 1)
-	w.pin(c, 0, 0)
-	w.append(0, 1)
-	w.now += 3 * maxAhead
-	if err := w.fit(c, 0, 1); err != nil || c.pins[1].Commit != 1 {
-		t.Errorf("the later stream ends at %d: %v", c.pins[1].Commit, err)
+	for stream, want := range []struct {
+		end   replication.EntryID
+		doubt error
+	}{{1, nil}, {2, Ahead}} {
+		w := newWorld()
+		w.ahead[stream] = 2 * maxAhead
+		c := New(w, w.ask)
+		w.append(0, 1)
+		w.pin(c, 0, 0)
+		w.append(0, 1)
+		w.now += 3 * maxAhead
+		if err := w.fit(c, 0, 1); err != want.doubt || c.pins[1].Commit != want.end {
+			t.Errorf("stream %d was ahead, and the later one ends at %d: %v", stream, c.pins[1].Commit, err)
+		}
 	}
 }
 

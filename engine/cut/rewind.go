@@ -67,6 +67,9 @@ func (c *Cut) rewindEnd(ctx context.Context, p *engine.Pin, until int64) (int64,
 	if err != nil || last <= until {
 		return last, err
 	}
+	if p.Confirmed && c.isAhead(until+c.streams.LeadAt(ctx, p, until), until) { // the clock has caught up since
+		return 0, Ahead
+	}
 	if p.Commit, err = c.streams.LastUntil(ctx, p, p.First-1, until); err != nil {
 		return 0, err
 	}

@@ -39,6 +39,7 @@ type Keeper struct {
 type stream struct {
 	readUntil replication.Time // trims hide entries until then
 	history   history
+	ahead     ahead
 	expired   replication.EntryID // see NoteExpired
 }
 
@@ -96,8 +97,12 @@ func (k *Keeper) MaybeHidden(id replication.StreamID) (from, below replication.E
 func (k *Keeper) Apply(writes []replication.Write, sync bool) (node.Pending, error) {
 	k.lockWriting()
 	defer k.unlockWriting()
+	wall := k.cfg.Clock.Wall()
 	for i := range writes {
 		w := &writes[i]
+		if n := len(w.Entries); n > 0 {
+			k.noteDate(w.Stream, &w.Entries[n-1], wall)
+		}
 		if w.Below > 0 {
 			k.cfg.OnTrim(w.Stream)
 		}
@@ -150,7 +155,11 @@ func (k *Keeper) Load(id replication.StreamID) (replication.Loaded, bool, error)
 	if l.Tail != nil && l.Tail.ID < l.State.First {
 		l.Tail = nil
 	}
-	if ok && k.adopt(id, &l.State) && k.hasBelow(id, l.State.First) {
+	adopted := ok && k.adopt(id, &l.State)
+	if adopted && l.Tail != nil {
+		k.noteStored(id, l.Tail)
+	}
+	if adopted && k.hasBelow(id, l.State.First) {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		k.hidden[id] = []run{{from: l.State.First, below: l.State.First, since: k.cfg.Clock.Now().Add(-k.cfg.Period)}}

@@ -190,3 +190,23 @@ func TestRetentionAwaitsFirstReader(t *testing.T) {
 		f.wantStored(1, period-time.Minute, 90)
 	})
 }
+
+// A replica must remember that it was dated ahead, whether it has written that entry or found it at its start.
+func TestLead(t *testing.T) {
+	play(t, func(f *fixture) {
+		entries := (&storetest.Log{Term: 1}).Noise(1, 1)
+		entries[0].AppendedAt = time.Now().Add(time.Minute).UnixMicro()
+		f.write(replication.Write{Stream: 1, Entries: entries})
+		writer, then := f.keeper, clock{}.Wall()
+		f.start()
+		if _, _, err := f.keeper.Load(1); err != nil {
+			f.Fatal(err)
+		}
+		f.wantStored(1, 2*time.Minute, 1)
+		for _, k := range []*Keeper{writer, f.keeper} {
+			if was, is := k.LeadAt(1, then), k.LeadAt(1, clock{}.Wall()); was != time.Minute || is != 0 {
+				f.Errorf("the lead was %v, and is %v", was, is)
+			}
+		}
+	})
+}

@@ -21,6 +21,7 @@ func TestReleasedMethods(t *testing.T) {
 		{Reading, "engine/reading", 8, 0},
 		{FirstAt, "engine/first-at", 16, 8},
 		{Expired, "engine/expired", 8, 0},
+		{LeadAt, "engine/lead-at", 16, 8},
 		{Space, "engine/space", 0, none},
 		{Sizes, "engine/sizes", 65536, 65544},
 		{Synced, "engine/synced", 0, none},

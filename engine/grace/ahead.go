@@ -1,0 +1,61 @@
+package grace
+
+import (
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// ahead remembers that a replica has held entries before their dates. Once those have passed, nothing else tells such entries
+// from later ones, and a cut would hide them although they were acknowledged before its time.
+type ahead struct {
+	until int64         // the latest of those dates, in µs since 1970
+	lead  time.Duration // the most by which one was ahead
+
+	// The last entry from before the node's start. It is judged later, since the clock may not be corrected yet.
+	stored   int64
+	loadedAt replication.Time
+}
+
+// MinLead is how far an entry may be dated ahead by a clock that is as right as nodes can measure.
+const MinLead = 10 * time.Millisecond
+
+// noteStored takes the last entry of a replica at the node's start.
+func (k *Keeper) noteStored(id replication.StreamID, last *replication.Entry) {
+	if agreed, ok := k.cfg.Clock.(interface{ NotBefore(wall int64) }); ok {
+		agreed.NotBefore(last.AppendedAt)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	a := &k.streamLocked(id).ahead
+	a.stored, a.loadedAt = last.AppendedAt, k.cfg.Clock.Now()
+}
+
+// noteDate takes an entry that a replica writes at a time of day.
+func (k *Keeper) noteDate(id replication.StreamID, last *replication.Entry, wall int64) {
+	if last.AppendedAt <= wall+MinLead.Microseconds() {
+		return
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	a := &k.streamLocked(id).ahead
+	if wall-a.until > historySpan.Microseconds() {
+		a.lead = 0
+	}
+	a.until, a.lead = max(a.until, last.AppendedAt), max(a.lead, time.UnixMicro(last.AppendedAt).Sub(time.UnixMicro(wall)))
+}
+
+// LeadAt returns how far a replica's entries may have been dated ahead at a recent time of day.
+func (k *Keeper) LeadAt(id replication.StreamID, wall int64) (lead time.Duration) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	s := k.streams[id]
+	if s != nil && s.ahead.until > wall {
+		lead = s.ahead.lead
+	}
+	if s != nil && s.ahead.stored > wall {
+		loaded := time.UnixMicro(k.cfg.Clock.Wall()).Add(s.ahead.loadedAt.Sub(k.cfg.Clock.Now()))
+		lead = max(lead, time.UnixMicro(s.ahead.stored).Sub(loaded))
+	}
+	return lead
+}

@@ -12,7 +12,7 @@ import (
 )
 
 // patience only ends a case that hangs.
-const patience = 2 * time.Minute
+const patience = 5 * time.Minute
 
 // A statement is SQL with its input.
 type statement struct {

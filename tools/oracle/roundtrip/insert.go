@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// These keep the text of a statement within the limit of tokens, and rows that wait for each other within seconds.
+// These keep a statement within the limits of a transaction and of tokens, and rows that go one by one within seconds.
 var (
 	oneStatement = limits{most: transactionCost}
 	longText     = limits{most: 300}

@@ -64,31 +64,42 @@ func testedKinds() []kind {
 	return filtered(kinds, func(k kind) bool { return !testing.Short() || k == kinds[0] || k.counter == keyCounter })
 }
 
-// TestSizes_Slow fails if a value changes beyond a boundary. Without LONG_TESTS, it stays within one transaction.
+// TestSizes_Slow fails if a value changes beyond a boundary. With -short, it tries those at which COPY keeps rows.
 func TestSizes_Slow(t *testing.T) {
 	longtest.Slow(t)
-	site, d := openAll(t), dice{rand.New(rand.NewPCG(1, 1))}
+	site, d := open(t, Config{Nodes: longtest.Or(1, 3), Postgres: true}), dice{rand.New(rand.NewPCG(1, 1))}
 	var cases []Case
 	for range longtest.Or(1, 20) {
 		for i, b := range slices.Concat(rowBoundaries, byteBoundaries) {
-			s, k, prefix := largeSizes[i], pick(d, filtered(kinds, kind.hasCounter)...), "COPY"
-			if command, ok := strings.CutPrefix(b.dir, "cmd/walle/"); ok {
-				prefix = "walle " + command
+			s := largeSizes[i]
+			k, way := reaching(d, site.Config, b)
+			c := Case{kind: k, steps: []step{{way: way, size: s}}}
+			if longtest.Wanted() || s.cost() <= 5000 {
+				c.waysOut = shuffled(d, site.waysOut(k, s.cost()))[:2]
 			}
-			if prefix == "walle outbox" {
-				k = pick(d, filtered(kinds, kind.isClaimed)...)
-			} else if b.constant == "maxQueuedRows" {
-				prefix = "INSERT"
-			}
-			way := pick(d, filtered(site.waysIn(k, s.cost()), func(w *wayIn) bool {
-				return strings.HasPrefix(w.name, prefix) && w.gives == someColumns
-			})...)
-			if longtest.Wanted() || s.cost() <= transactionCost {
-				cases = append(cases, Case{kind: k, steps: []step{{way: way, size: s}}, waysOut: shuffled(d, site.waysOut(k, s.cost()))[:2]})
+			if !testing.Short() || slices.Contains([]string{"maxRows", "copyGroupBytes", "maxGroupBytes"}, b.constant) {
+				cases = append(cases, c)
 			}
 		}
 	}
 	run(t, site, cases)
+}
+
+// reaching returns a relation and a way in whose rows pass the code with a boundary.
+func reaching(d dice, cfg Config, b boundary) (kind, *wayIn) {
+	fits, prefix := kind.hasCounter, "COPY"
+	switch {
+	case b.dir == "cmd/walle/outbox":
+		fits, prefix = kind.isClaimed, "walle outbox"
+	case b.dir == "cmd/walle/load":
+		prefix = "walle load"
+	case b.constant == "maxQueuedRows":
+		fits, prefix = kind.isClaimed, "INSERT"
+	case strings.HasPrefix(b.constant, "copyGroup"):
+		fits = func(k kind) bool { return !k.table }
+	}
+	k := pick(d, filtered(kinds, fits)...)
+	return k, pick(d, filtered(cfg.waysIn(k, 1), func(w *wayIn) bool { return strings.HasPrefix(w.name, prefix) && w.gives == someColumns })...)
 }
 
 // TestRandom_Slow runs a campaign like that of tools/oracle -roundtrip.

@@ -87,6 +87,9 @@ func (s *Site) RunAll(ctx context.Context, cases []Case, report func(*Failure)) 
 	var group errgroup.Group
 	group.SetLimit(concurrentCases)
 	for _, c := range cases {
+		if ctx.Err() != nil {
+			break
+		}
 		group.Go(func() error {
 			failure := s.Run(ctx, c)
 			mu.Lock()

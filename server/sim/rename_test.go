@@ -265,3 +265,19 @@ func TestClaimByOutdatedName(t *testing.T) {
 		}
 	})
 }
+
+// The lease of n8's writer has expired, so a change of the name does not wait for n8, which misses it. The writer still
+// reaches the members, but must not append under the former name.
+func TestExpiredWriterChecksName(t *testing.T) {
+	stageScene(t, calm(8, allNear), func(s *scene) {
+		s.create(time.Second, 6, 7, 8)
+		_, writer := s.lead(8)
+		s.elapse(2 * time.Second)
+		mend := s.deafen(8, 1, 2, 3, 4, 5, 6, 7)
+		s.renameOn(1)
+		time.AfterFunc(100*time.Millisecond, mend)
+		if err := s.tryAppend(writer); engine.KindOf(err) != engine.KindNoStream {
+			s.Errorf("the append under the former name ends with %v", err)
+		}
+	})
+}

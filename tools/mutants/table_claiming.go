@@ -9,7 +9,8 @@ func claimingMutants() []mutant {
 		{name: "claiming: a reset releases a lease that its program counts", dir: dir, file: "end.go", rests: "I8",
 			hunter: nodes, old: "how == Replaced && c.isSpent()", new: "how == Removed"},
 		{name: "claiming: a writer without a lease trusts its stream's name", dir: dir, file: "set.go",
-			rests: "a name means one stream", hunter: nodes, old: "return held, s.stillNamed(ctx, c)", new: "return held, nil"},
+			rests: "a name means one stream", test: inSim("TestExpiredWriterChecksName"),
+			old: "return held, s.stillNamed(ctx, c)", new: "return held, nil"},
 		{name: "claiming: the claims of dropped streams stay", dir: "pgfront", file: "session.go", rests: "bounded memory",
 			test: test{"pgfront", "^TestDroppedClaimsAreForgotten$"}, old: "s.claims.Prune()", new: ""},
 	}

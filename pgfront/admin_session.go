@@ -76,7 +76,7 @@ func (s adminSession) Holds(id replication.StreamID) bool {
 
 func (s adminSession) WillDrop(name state.Ref) {
 	for c := range s.claims.All() {
-		if c.desc().Ref() == name {
+		if c.Desc().Ref() == name {
 			c.dropping.Store(true)
 		}
 	}

@@ -118,7 +118,7 @@ func isRefusal(told *pgerror.Error) bool {
 // loss notes why a session has lost its claim, if another one has taken the stream.
 func (t *auditTrail) loss(c *claim, why error) {
 	if engine.KindOf(why) == engine.KindFenced {
-		t.write("fenced", "stream", c.desc().Label(), "term", uint64(c.Term()))
+		t.write("fenced", "stream", c.Desc().Label(), "term", uint64(c.Term()))
 	}
 }
 

@@ -59,9 +59,6 @@ func (c *claim) Append(ctx context.Context, req engine.AppendRequest, done func(
 	return err
 }
 
-func (c *claim) desc() *state.Desc    { return c.Desc() }
-func (c *claim) note(err error) error { return c.Note(err) }
-
 // claimFields describe the row of CLAIM and RENEW.
 var claimFields = []query.Field{
 	field("stream", datum.TextOID), field("term", datum.Int8OID), field("writer", datum.TextOID),
@@ -76,7 +73,7 @@ func (c *claim) row(statementAt time.Time, bound time.Duration) []query.Value {
 		valid = min(valid+time.Since(statementAt), c.Lease()/4*3)
 	}
 	return []query.Value{
-		datum.String(c.desc().Name), datum.Int(int64(c.Term())), datum.String(c.writer),
+		datum.String(c.Desc().Name), datum.Int(int64(c.Term())), datum.String(c.writer),
 		number(c.Commit()), milliseconds(c.Lease()), milliseconds(valid),
 	}
 }
@@ -317,16 +314,16 @@ func renewStream(ctx context.Context, s *session, stmt *sql.RenewStream) (*resul
 func renewClaim(ctx context.Context, s *session, c *claim) error {
 	err := c.check()
 	if err == nil && c.reader != nil {
-		err = c.note(c.reader.Check())
+		err = c.Note(c.reader.Check())
 	}
 	if err != nil {
 		return err
 	}
-	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", *c.desc())
+	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", *c.Desc())
 	defer cancel()
 	permitted := func(other *claiming.Claim) error { return s.claims.Get(other.Stream()).permit.Check() }
 	if err := c.Renew(ctx, permitted); err != nil {
-		return ended(ctx, c.note(err))
+		return ended(ctx, c.Note(err))
 	}
 	if c.delivery != nil {
 		if err := c.delivery.Check(); err != nil {

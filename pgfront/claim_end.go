@@ -57,7 +57,7 @@ func (cs *claims) shutdownError() *pgerror.Error {
 	for c := range cs.All() {
 		if c.Err() == nil {
 			kept = append(kept, fmt.Sprintf("The lease on %s \"%s\" runs for up to %v more.",
-				cluster.Noun(*c.desc()), c.desc().Name, c.Lease()))
+				cluster.Noun(*c.Desc()), c.Desc().Name, c.Lease()))
 		}
 	}
 	if len(kept) == 0 {

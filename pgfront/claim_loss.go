@@ -14,7 +14,7 @@ func (w *claimWatcher) recordEnd(revoked error) {
 	c.meters.ClaimEnded(end)
 	if cause, lost := w.causeOfLoss(end); lost {
 		c.meters.ClaimLost(cause)
-		w.server.cfg.Logger.Info("a session has lost its claim", "stream", c.desc().Label(), "writer", c.writer,
+		w.server.cfg.Logger.Info("a session has lost its claim", "stream", c.Desc().Label(), "writer", c.writer,
 			"term", uint64(c.Term()), "cause", string(cause), "token", !c.Attempt().IsZero())
 	}
 }

@@ -34,7 +34,7 @@ func (c *claim) appendWithinSpace(ctx context.Context, req engine.AppendRequest,
 }
 
 func (c *claim) borrow(group [][]byte) (cancel func(), ok bool) {
-	d := c.desc()
+	d := c.Desc()
 	c.First(d.Config) // tells the engine of the trims that only the claim has heard of
 	return c.server.overdraft.Borrow(overdraft.Loan{
 		Owner: d.Access.Owner, Stream: d.ID, Last: c.Next() + replication.EntryID(len(group)) - 1,

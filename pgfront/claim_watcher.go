@@ -122,7 +122,7 @@ func (w *claimWatcher) reportLoss() {
 			return
 		}
 	}
-	w.notify(c.desc().Ref().Named(err))
+	w.notify(c.Desc().Ref().Named(err))
 }
 
 func (w *claimWatcher) notify(err error) { w.out.notify("NOTICE", w.server.explain(err)) }

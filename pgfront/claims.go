@@ -65,8 +65,8 @@ func (cs *claims) answered(c *claim, r engine.AppendResult) error {
 		cs.last.Store(c)
 		c.NoteSuccess()
 	}
-	countAppend(cs.meter, c.desc().Name, r)
-	return c.note(r.Err)
+	countAppend(cs.meter, c.Desc().Name, r)
+	return c.Note(r.Err)
 }
 
 // lastEntry is the last entry_id that was appended to a stream, or to any if it is 0.
@@ -83,5 +83,5 @@ func (cs *claims) lastEntry(stream replication.StreamID) (id int64, ok bool) {
 
 // isOf reports whether c is the claim of a stream, or any claim if it is 0.
 func (c *claim) isOf(stream replication.StreamID) bool {
-	return c != nil && (stream == 0 || c.desc().ID == stream)
+	return c != nil && (stream == 0 || c.Desc().ID == stream)
 }

@@ -41,7 +41,7 @@ func (s *session) commitImplicit() {
 		ctx := s.life.resume() // an append that waits for capacity can be cancelled
 		defer s.end()
 		if err := call(ctx); err != nil {
-			r.resolve(nil, ended(ctx, c.note(err)))
+			r.resolve(nil, ended(ctx, c.Note(err)))
 		}
 	}
 	// In a session that many writers share, waiting for each append's writer would keep the appends from travelling
@@ -148,11 +148,11 @@ func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine
 		done <- r
 	})
 	if err != nil {
-		return engine.AppendResult{}, ended(ctx, c.note(err))
+		return engine.AppendResult{}, ended(ctx, c.Note(err))
 	}
 	r, ok := awaitOutcome(ctx, done, s.unlimited.over)
 	if !ok {
-		return r, errAbandoned(c.desc().ID)
+		return r, errAbandoned(c.Desc().ID)
 	}
 	return r, r.Err
 }
@@ -218,7 +218,7 @@ func (c *claim) offer(ctx context.Context, req engine.AppendRequest, done func(e
 	}
 	risen, ok := awaitOutcome(ctx, verdict, nil) // the verdict needs no majority
 	if !ok {
-		return false, errAbandoned(c.desc().ID)
+		return false, errAbandoned(c.Desc().ID)
 	}
 	return risen, nil
 }

@@ -116,7 +116,7 @@ func acknowledge(ctx context.Context, s *session, c *claim, n replication.EntryI
 		return err
 	}
 	if err := c.reader.Ack(ctx, n); err != nil {
-		return ended(ctx, c.note(err))
+		return ended(ctx, c.Note(err))
 	}
 	c.NoteSuccess()
 	return nil

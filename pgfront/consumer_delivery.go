@@ -80,9 +80,9 @@ func (s *session) checkDelivered(ctx context.Context, c *claim, n replication.En
 	if c.delivery == nil {
 		return nil
 	}
-	ctx, cancel := s.server.bounded(ctx, s.settings.AppendTimeout(), "renew", *c.desc())
+	ctx, cancel := s.server.bounded(ctx, s.settings.AppendTimeout(), "renew", *c.Desc())
 	defer cancel()
-	return ended(ctx, c.note(c.delivery.MayAck(ctx, n)))
+	return ended(ctx, c.Note(c.delivery.MayAck(ctx, n)))
 }
 
 // checkRead finds the hazard of an ACK that covers entries which the session has not read. The client may have read them
@@ -92,9 +92,9 @@ func (cs *claims) checkRead(ctx context.Context, c *claim, n replication.EntryID
 		return nil
 	}
 	if err := c.reader.MayAck(ctx, n); err != nil { // such an error says more
-		return ended(ctx, c.note(err))
+		return ended(ctx, c.Note(err))
 	}
-	name, stream, unread := c.desc().Name, c.reader.Stream().Name, c.delivery.Through()+1
+	name, stream, unread := c.Desc().Name, c.reader.Stream().Name, c.delivery.Through()+1
 	warning := pgerror.Newf(pgerrcode.Warning, "ACK of consumer \"%s\" covers entries that this session has not read", name).
 		WithDetail("Entry %d of stream \"%s\" is the first of them.", unread, stream).
 		WithHint("Acknowledge only what RECEIVE has returned. To skip entries, use ALTER CONSUMER %s RESTART FROM %d.",

@@ -91,7 +91,7 @@ func (in *copyIn) startGroup(ctx context.Context, g *group, done func(error)) er
 	}
 	g.promised = true // groups in flight keep their order, or fail
 	req := g.request(s.settings.AppendTimeout())
-	return c.note(c.Append(ctx, req, func(r engine.AppendResult) { done(s.claims.answered(c, r)) }))
+	return c.Note(c.Append(ctx, req, func(r engine.AppendResult) { done(s.claims.answered(c, r)) }))
 }
 
 // answered notes the outcome of a group. Any goroutine may call it.

@@ -46,9 +46,9 @@ func (s *session) appendTimed(ctx context.Context) (*appendTimes, error) {
 		return &appendTimes{result: r, quorum: time.Since(began)}, err
 	}
 	c := s.tx.group.claim
-	config := c.desc().Config
+	config := c.Desc().Config
 	asked := time.Now()
-	network := s.server.roundTrips(ctx, c.desc().ID, config)
+	network := s.server.roundTrips(ctx, c.Desc().ID, config)
 	measured := time.Since(asked)
 	began := time.Now()
 	trace := c.NewTrace(len(config.Members))

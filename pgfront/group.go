@@ -48,7 +48,7 @@ func (g *group) desc() *state.Desc {
 	if g.shared != nil {
 		return &g.shared.desc
 	}
-	return g.claim.desc()
+	return g.claim.Desc()
 }
 
 // told is a row with the id, term and time of the first entry. From then on the group must get them, or
@@ -78,7 +78,7 @@ func (g *group) open(c *claim) error {
 	case g.empty():
 		*g = group{claim: c, first: c.Next(), repeat: g.repeat, payloads: g.payloads[:0]}
 	case g.claim != c:
-		return g.errOtherStream(c.desc())
+		return g.errOtherStream(c.Desc())
 	}
 	return nil
 }

@@ -339,7 +339,7 @@ func (p *insertPlan) openGroup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.kept = keptClaim{c, c.desc()}
+	p.kept = keptClaim{c, c.Desc()}
 	return p.session.tx.group.open(c)
 }
 
@@ -490,7 +490,7 @@ func (s *session) wrongID(ctx context.Context, g *group, id int64) error {
 	if id < 1 {
 		return &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("entry_id %d is not positive", id), Hint: "Entries are numbered from 1."}
 	}
-	desc := g.claim.desc()
+	desc := g.claim.Desc()
 	failed := &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindHole, Entry: replication.EntryID(id)}
 	if failed.Entry < g.next() {
 		failed.Kind = engine.KindEntryExists

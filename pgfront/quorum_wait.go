@@ -37,7 +37,7 @@ func (w *quorumWaits) committed(ctx context.Context, c *claim, id replication.En
 	ctx, cancel := w.bound(ctx)
 	defer cancel()
 	if err := c.AwaitCommit(ctx, id); err != nil {
-		return c.note(err)
+		return c.Note(err)
 	}
 	w.until = time.Time{} // there is a majority again
 	return nil

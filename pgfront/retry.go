@@ -33,14 +33,14 @@ func (r *retries) close() {
 // read returns the data of entry id, which is committed. Entries that
 // are asked for in their order are read in pages, wherever the replicas are.
 func (r *retries) read(ctx context.Context, e *engine.Engine, c *claim, id replication.EntryID) ([]byte, error) {
-	if r.scan == nil || r.stream != c.desc().ID || r.next != id {
+	if r.scan == nil || r.stream != c.Desc().ID || r.next != id {
 		r.close()
 		// A scan that follows has small pages, and no end to run into.
-		scan, err := e.Read(ctx, engine.ReadRequest{Stream: c.desc().ID, Config: c.desc().Config, From: id, Follow: true, Few: 1})
+		scan, err := e.Read(ctx, engine.ReadRequest{Stream: c.Desc().ID, Config: c.Desc().Config, From: id, Follow: true, Few: 1})
 		if err != nil {
 			return nil, err
 		}
-		r.scan, r.stream, r.next = scan, c.desc().ID, id
+		r.scan, r.stream, r.next = scan, c.Desc().ID, id
 	}
 	if !r.scan.Next(ctx) {
 		err := r.scan.Err()
@@ -78,7 +78,7 @@ func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data [
 	if now, _ := s.server.cfg.Catalog.Snapshot().StreamByID(in.plan.desc.ID); now.Schema.Repeats(stored, data, given) {
 		return nil
 	}
-	desc := g.claim.desc()
+	desc := g.claim.Desc()
 	return &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindEntryExists, Entry: id, Tail: g.last(),
 		Detail: "It has other data than the row.",
 		Hint:   "The row is not in the stream. Give it the next entry_id, or none, to append it."}

@@ -23,7 +23,7 @@ func checkStored(s *Server, d *state.Desc) error {
 
 // checkStored leaves a lost claim, and entries that exist already, to the engine's errors.
 func (c *claim) checkStored(req *engine.AppendRequest) error {
-	err := checkStored(c.server, c.desc())
+	err := checkStored(c.server, c.Desc())
 	if err == nil || c.Err() != nil || (req.First != 0 && req.First < c.Next()) {
 		return nil
 	}

@@ -43,7 +43,7 @@ func answerMutants() []mutant {
 		{name: "answers: a shared COMMIT ignores a failure", dir: front, file: "commit.go", rests: durable,
 			test: noQuorum("shared_block"), old: "return r.AppendResult, err", new: "return r.AppendResult, nil"},
 		{name: "answers: a cancelled COMMIT succeeds", dir: front, file: "commit.go", rests: durable,
-			test: noQuorum("cancel_block"), old: "return r, errAbandoned(c.desc().ID)", new: "return r, nil"},
+			test: noQuorum("cancel_block"), old: "return r, errAbandoned(c.Desc().ID)", new: "return r, nil"},
 		{name: "answers: a refused group keeps its first tag", dir: front, file: "commit.go", rests: durable,
 			test: named("TestWire/close_group"), old: "(ctx); err != nil {\n\t\ts.out.discard()", new: "(ctx); err != nil {"},
 		{name: "answers: a failed RETURNING denies the append", dir: front, file: "commit.go", rests: outcomes,

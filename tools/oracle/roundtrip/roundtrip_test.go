@@ -64,7 +64,7 @@ func testedKinds() []kind {
 	return filtered(kinds, func(k kind) bool { return !testing.Short() || k == kinds[0] || k.counter == keyCounter })
 }
 
-// TestSizes_Slow fails if a value changes beyond a boundary. With -short, it tries those at which COPY keeps rows.
+// TestSizes_Slow fails if a value changes beyond a boundary. With -short, it tries only the draws and groups of COPY.
 func TestSizes_Slow(t *testing.T) {
 	longtest.Slow(t)
 	site, d := open(t, Config{Nodes: longtest.Or(1, 3), Postgres: true}), dice{rand.New(rand.NewPCG(1, 1))}
@@ -77,7 +77,7 @@ func TestSizes_Slow(t *testing.T) {
 			if longtest.Wanted() || s.cost() <= 5000 {
 				c.waysOut = shuffled(d, site.waysOut(k, s.cost()))[:2]
 			}
-			if !testing.Short() || slices.Contains([]string{"maxRows", "copyGroupBytes", "maxGroupBytes"}, b.constant) {
+			if !testing.Short() || slices.Contains([]string{"maxRows", "copyGroupBytes"}, b.constant) {
 				cases = append(cases, c)
 			}
 		}

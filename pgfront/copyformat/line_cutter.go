@@ -89,7 +89,7 @@ func (l *lineCutter) whole(line []byte, n int) ([]byte, int, error) {
 // unclear says whether what follows rest may change the meaning of the byte that it
 // begins with.
 func (l *lineCutter) unclear(rest []byte) bool {
-	switch string(rest) {
+	switch string(rest[:min(len(rest), 4)]) { // the race detector would check all of a long row
 	case "\r":
 		return l.csv || l.ending == "" || l.ending == "\r\n"
 	case `\`, `\.`, "\\.\r":

@@ -74,6 +74,9 @@ func (s *Scene) install(n *rig.Node, program string, flags []string, kill bool) 
 
 // refusesNewFormats checks that an upgraded node refuses what the others cannot read yet, and says why.
 func (s *Scene) refusesNewFormats(ctx context.Context, conn *pgx.Conn) error {
+	if s.Version >= state.Version11 {
+		return s.countsInOldFormat(ctx, conn)
+	}
 	sql := "ALTER CLUSTER SET (archive = " + literal(s.Site.Path("archive")) + ")"
 	if s.Version >= state.Version7 {
 		sql = "CREATE STREAM relayed (k int) WITH (writers = 'any', key = 'k', retries = 'row')"
@@ -93,4 +96,19 @@ func (s *Scene) refusesNewFormats(ctx context.Context, conn *pgx.Conn) error {
 		return nil
 	}
 	return fmt.Errorf("it does not refuse %q with the nodes to upgrade: %w", sql, cmp.Or(err, rig.ErrWrong))
+}
+
+// countsInOldFormat stands in for a refusal, because no statement needs state.Version12. That version changes how counters
+// are stored, so the node moves one, and the old program has to read that after the rollback.
+func (s *Scene) countsInOldFormat(ctx context.Context, conn *pgx.Conn) error {
+	for _, sql := range []string{
+		"CREATE TABLE IF NOT EXISTS numbered (id bigserial PRIMARY KEY)",
+		"SELECT setval('numbered_id_seq', nextval('numbered_id_seq') + 100)",
+		"INSERT INTO numbered VALUES (DEFAULT)",
+	} {
+		if _, err := conn.Exec(ctx, sql); err != nil {
+			return err
+		}
+	}
+	return rig.Holds(fmt.Sprintf("SELECT max(cluster_version) = %d FROM walle.nodes", s.Version))(ctx, conn)
 }

@@ -107,12 +107,12 @@ func (q *sequencer) serve() (err error) {
 
 // nextBatch waits for a signal, and returns the jobs that have arrived. It reuses the memory of the previous batch.
 func (q *sequencer) nextBatch(previous []job) (batch []job, err error) {
+	clear(previous) // before the wait, or an idle sequencer would keep its last rows in memory
 	select {
 	case <-q.wake:
 	case <-q.ctx.Done():
 		return nil, context.Cause(q.ctx)
 	}
-	clear(previous)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	batch, q.queue = q.queue, previous[:0]
@@ -155,6 +155,7 @@ func (q *sequencer) decideAll(batch []job) error {
 	q.beginDeciding()
 	defer func() { q.deciding.Store(len(q.aside.jobs) > 0) }()
 	if q.versions != nil {
+		defer q.versions.unload()
 		if err := q.versions.load(q.ctx, batch); err != nil {
 			return err
 		}

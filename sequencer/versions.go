@@ -84,8 +84,6 @@ func (v *versions) load(ctx context.Context, batch []job) error {
 	v.first = max(v.first, q.claim.First(q.desc.Config), 1)
 	stream, _ := q.service.cfg.Catalog.Snapshot().StreamByID(q.stream)
 	v.lost = stream.Lost()
-	clear(v.rows)
-	v.rows = v.rows[:0]
 	for i := range batch {
 		start := len(v.rows)
 		for _, data := range batch[i].Rows {
@@ -105,6 +103,12 @@ func (v *versions) load(ctx context.Context, batch []job) error {
 		_, err = v.lookUp(ctx, batch[i].parsed)
 	}
 	return err
+}
+
+// unload ends a batch. Its parsed keys would keep all its rows in memory until the next one.
+func (v *versions) unload() {
+	clear(v.rows)
+	v.rows = v.rows[:0]
 }
 
 // keepAside keeps the keys of the jobs that are aside in the cache. A second record would count the same versions again.

@@ -14,6 +14,8 @@ const (
 	// copyBufferBytes has room for the largest group, with the list of its rows.
 	copyBufferBytes = maxGroupBytes + copyRowBytes*maxGroupRows
 	copyRowBytes    = 32
+	// copyAppendCost adds room for the copies that the sequencer, the journal and the links make of a group.
+	copyAppendCost = 3
 )
 
 // copyBuffer says whether a COPY outside of a transaction block keeps its rows back, to append them atomically, and has
@@ -34,7 +36,7 @@ func (b *copyBuffer) open(p *copyPlan) {
 	b.strict = p.session.hazards.Strict() && !p.identifiesRows()
 	b.atomic, b.until = b.strict || p.desc.Schema.IsTable(), time.Now().Add(copyAtomicFor)
 	b.filled.Account, b.filled.Purpose = p.session.account, memory.Rows
-	b.whole.Account, b.whole.Purpose = p.session.account, memory.Copy
+	b.whole.Account, b.whole.Purpose, b.whole.Cost = p.session.account, memory.Copy, copyAppendCost
 }
 
 // reserve makes room for the rows of g, and for so many bytes of input. A wait does not count towards copyAtomicFor.
@@ -47,12 +49,12 @@ func (b *copyBuffer) reserve(ctx context.Context, s *session, g *group, input in
 		return nil
 	}
 	defer b.filled.Repay()
-	if b.whole.Try(copyBufferBytes) {
+	if b.whole.Try(copyAppendCost * copyBufferBytes) {
 		return nil
 	}
 	s.reserved.release() // the statements that have the buffers may need this loan for their own long messages
 	left := time.Until(b.until)
-	err := b.whole.Await(ctx, copyBufferBytes)
+	err := b.whole.Await(ctx, copyAppendCost*copyBufferBytes)
 	b.until = time.Now().Add(left)
 	return err
 }

@@ -103,7 +103,9 @@ func (l *lender) lendFloorLocked(n *Loan, bytes int64) bool {
 func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	bound, role := l.node.Bytes, n.Account.role
 	switch {
-	case n.Purpose.isOptional():
+	case n.Purpose == Rows: // their append takes several times as much
+		bound = l.node.quarter()
+	case n.Purpose == Ahead:
 		bound = l.node.half()
 	case n.Purpose == Copy: // clients may take longer than two periods to fill these, and the append needs room too
 		bound -= l.copying + l.node.quarter()

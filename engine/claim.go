@@ -35,6 +35,9 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 		engine: e, stream: req.Stream, lease: req.Lease, writer: w, tail: next - 1, next: next, at: ready.TailAt,
 		acked: e.acknowledgedBy(req.Stream), attempt: req.Attempt, since: e.cfg.Clock.Wall(), reads: make(chan struct{}, 1),
 	}
+	if req.Shared {
+		c.informedIn.Store(neverInformed)
+	}
 	raise(c.acked, c.tail)
 	e.markFresh(req.Stream, 0, links, e.cfg.Clock.Now().Add(freshFor), true)
 	e.mu.Lock()

@@ -40,6 +40,7 @@ type ClaimRequest struct {
 	// so a holder that hangs loses the claim.
 	Quiet bool
 	// Shared says that the appends come from many sessions, so the node lets more of them travel together.
+	// Their reads rely on the lease only after Claim.NoteInformed.
 	Shared bool
 	// Begun, if set, is called with the identity under which replicas will know the claim; again if it starts anew.
 	Begun func(replication.ClaimID)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"math"
 
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
@@ -43,6 +44,13 @@ func (l ownLease) noteAnswered() {
 		l.claim.informedIn.Store(l.period)
 	}
 }
+
+// neverInformed is no period of any lease.
+const neverInformed = math.MaxUint64
+
+// NoteInformed records that this node has looked the stream up afresh since the claim began. Until then it may have
+// missed a change that found no writer to wait for.
+func (c *Claim) NoteInformed() { c.informedIn.CompareAndSwap(neverInformed, 0) }
 
 // isCurrent reports whether the stream has not been recovered or dropped since the claim began.
 func (c *Claim) isCurrent() bool {

@@ -9,7 +9,7 @@ import (
 )
 
 func newReadingNode(s *Server) *reading.Node {
-	return &reading.Node{Catalog: s.cfg.Catalog, Engine: s.cfg.Engine, Keys: s.cfg.Keys}
+	return &reading.Node{Catalog: s.cfg.Catalog, Engine: s.cfg.Engine, Keys: s.cfg.Keys, Readers: s.cfg.Sequencer.Readers}
 }
 
 // newReader needs the session's account.

@@ -95,6 +95,7 @@
 //	inlet.go      the sequencer's end of a pipe
 //	sequencer.go  takes batches, decides, appends
 //	lease.go      its claim, from the start to the handover
+//	readers.go    steady reads start one for an idle stream; caretaker.go hands that over, and streak.go counts for both
 //	expiry.go     deadlines, and AwaitDecided
 //	writer.go     names of writers, and their fences
 //	columns.go    rows that were made with outdated columns

@@ -52,6 +52,7 @@ func (q *sequencer) begin() (err error) {
 		return withoutMajority(err)
 	}
 	if err = q.confirm(); err == nil {
+		q.claim.NoteInformed()
 		_, err = q.described()
 	}
 	return err
@@ -142,12 +143,13 @@ func (q *sequencer) refresh(ctx context.Context) error {
 }
 
 // keep renews the lease while there are requests or reads on this node, and for one lease longer. It stops the sequencer
-// when that has been idle for long, has lost its claim, or may not go on on this node.
+// when that has been idle for long, has lost its claim, or may not go on on this node. Occasional reads count as idle,
+// or they would keep the stream from a node that reads it all the time.
 func (q *sequencer) keep() {
 	cfg, lease := &q.service.cfg, q.claim.Lease()
 	timer := time.NewTimer(lease / 4)
 	defer timer.Stop()
-	worked, leased := time.Now(), time.Now()
+	requested, worked, leased := time.Now(), time.Now(), time.Now()
 	var stirred, read <-chan struct{} // nil while the lease is renewed
 	for {
 		changed := cfg.Catalog.Watch()
@@ -175,14 +177,14 @@ func (q *sequencer) keep() {
 		default:
 		}
 		if q.worked.Swap(false) || q.deciding.Load() || !q.flight.empty() {
-			worked = time.Now()
+			requested, worked = time.Now(), time.Now()
 		}
-		switch idle := time.Since(worked); {
-		case idle >= cfg.IdleAfter:
+		switch left := q.caretaker.timeLeft(requested); {
+		case left <= 0:
 			q.stop(refusal(engine.KindNotClaimed, ""))
-		case idle >= lease:
+		case time.Since(worked) >= lease:
 			stirred, read = q.stirred, q.claim.Reads()
-			timer.Reset(cfg.IdleAfter - idle)
+			timer.Reset(left)
 		default:
 			stirred, read = nil, nil
 			timer.Reset(lease / 4)

@@ -88,15 +88,17 @@ func (r *route) note(p *pipe) {
 	}
 }
 
+// claimTurn is how long a member lets each one before it go first with a claim.
+const claimTurn = 20 * time.Millisecond
+
 // turn returns how long this node lets other members go first. When a sequencer dies, all notice that together, and
 // claims that collide take ten times as long.
 func (r *route) turn(stream replication.StreamID) time.Duration {
-	const each = 20 * time.Millisecond
 	if r.broken == 0 {
 		return 0
 	}
 	desc, _ := r.service.cfg.Catalog.Snapshot().StreamByID(stream)
-	return each * time.Duration(max(0, slices.Index(desc.Config.Members, r.service.cfg.Self)))
+	return claimTurn * time.Duration(max(0, slices.Index(desc.Config.Members, r.service.cfg.Self)))
 }
 
 // next returns the pipe to try next.

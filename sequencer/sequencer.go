@@ -23,6 +23,9 @@ type sequencer struct {
 	flight   flight
 	transfer transfer
 
+	caretaker caretaker
+	begun     chan struct{} // closed when its claim has succeeded or failed
+
 	// These are set before it serves.
 	claim *engine.Claim
 	desc  state.Desc // as it was then
@@ -62,8 +65,9 @@ const (
 func newSequencer(s *Service, id replication.StreamID) *sequencer {
 	q := &sequencer{
 		service: s, stream: id, wake: make(chan struct{}, 1), stirred: make(chan struct{}, 1),
-		inlets: make(map[replication.NodeID]*inlet),
+		inlets: make(map[replication.NodeID]*inlet), begun: make(chan struct{}),
 	}
+	q.caretaker = caretaker{sequencer: q, appends: make(map[replication.NodeID]streak)}
 	q.ctx, q.stop = context.WithCancelCause(progress.WithObserver(s.closing, q.advance))
 	q.flight.wake = q.wake
 	return q
@@ -72,6 +76,7 @@ func newSequencer(s *Service, id replication.StreamID) *sequencer {
 func (q *sequencer) run() {
 	var keeping sync.WaitGroup
 	err := q.begin()
+	close(q.begun)
 	if err == nil {
 		q.transfer.restart() // the previous sequencer may have answered AwaitDecided while this one read the tail
 		q.enter(serving)
@@ -84,17 +89,17 @@ func (q *sequencer) run() {
 }
 
 // serve decides batch after batch, and returns why it cannot go on.
-func (q *sequencer) serve() (err error) {
+func (q *sequencer) serve() error {
 	if q.desc.HasWorkers() {
 		return q.dispatch()
 	}
 	q.continueLog()
 	defer q.dropAside()
-	var batch []job
-	for {
-		if batch, err = q.nextBatch(batch); err != nil {
-			return err
-		}
+	batch, err := q.nextBatch(nil)
+	q.service.caches.Add(1)
+	defer q.service.caches.Add(-1)
+	for ; err == nil; batch, err = q.nextBatch(batch) {
+		q.caretaker.noteAppends(batch)
 		err = q.flight.err()
 		if err == nil && len(batch)+len(q.aside.jobs) > 0 {
 			err = q.decideAll(batch)
@@ -102,7 +107,11 @@ func (q *sequencer) serve() (err error) {
 		if err != nil && !q.resume(asError(err)) {
 			return err
 		}
+		if why := q.caretaker.maybeMakeWay(); why != nil {
+			return why
+		}
 	}
+	return err
 }
 
 // nextBatch waits for a signal, and returns the jobs that have arrived. It reuses the memory of the previous batch.

@@ -29,7 +29,8 @@ type Config struct {
 
 	PipeBytes  int           // limit of this node's unanswered requests for one stream; 0 is 8 MiB
 	CacheBytes int           // limit of the versions that this node's sequencers remember together; 0 is 32 MiB
-	IdleAfter  time.Duration // a sequencer without requests ends after this time; 0 is 30 s
+	IdleAfter  time.Duration // a sequencer without requests or steady reads ends after this time; 0 is 30 s
+	Steady     Steady        // zero is 16 times, for half a second
 }
 
 // Peers opens pipes to other nodes, where they are passed to Service.Serve.
@@ -42,10 +43,13 @@ type Peers interface {
 // Service runs the senders and sequencers of one node. Both exist only while their stream is in use. Any goroutine
 // may call it.
 type Service struct {
+	Readers *Readers
+
 	cfg      Config
 	process  uint64        // tells this process's pipes from those of the node's earlier ones
 	pipes    atomic.Uint64 // how many it has opened
 	sessions atomic.Uint64 // likewise
+	caches   atomic.Int64  // how many of its sequencers have had requests; those with only reads remember no versions
 	closing  context.Context
 	stop     context.CancelFunc
 	running  sync.WaitGroup
@@ -63,10 +67,12 @@ func Open(cfg Config) *Service {
 	cfg.PipeBytes = cmp.Or(cfg.PipeBytes, 8<<20)
 	cfg.CacheBytes = cmp.Or(cfg.CacheBytes, 32<<20)
 	cfg.IdleAfter = cmp.Or(cfg.IdleAfter, 30*time.Second)
+	cfg.Steady = cmp.Or(cfg.Steady, Steady{Count: 16, For: time.Second / 2})
 	s := &Service{
 		cfg: cfg, process: cfg.Random(),
 		senders: make(map[replication.StreamID]*sender), sequencers: make(map[replication.StreamID]*sequencer),
 	}
+	s.Readers = &Readers{service: s, byStream: make(map[replication.StreamID]*readership)}
 	s.closing, s.stop = context.WithCancel(context.Background())
 	return s
 }
@@ -128,12 +134,15 @@ func (s *Service) sequencer(id replication.StreamID) *sequencer {
 	return s.sequencers[id]
 }
 
-// cacheShare returns how many bytes of versions one sequencer may remember.
-func (s *Service) cacheShare() int {
+// existingSequencer returns this node's sequencer of a stream, or nil.
+func (s *Service) existingSequencer(id replication.StreamID) *sequencer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.cfg.CacheBytes / max(1, len(s.sequencers))
+	return s.sequencers[id]
 }
+
+// cacheShare returns how many bytes of versions one sequencer may remember.
+func (s *Service) cacheShare() int { return s.cfg.CacheBytes / max(1, int(s.caches.Load())) }
 
 // nameOf returns the name of a node, for people.
 func (s *Service) nameOf(id replication.NodeID) string {

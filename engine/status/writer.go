@@ -49,6 +49,25 @@ func (in *Inspector) CurrentWriter(ctx context.Context, id replication.StreamID,
 	return in.WriterOf(ctx, id, config, in.FirstMajority(ctx, id, config))
 }
 
+// IsVacant reports whether a majority of the members knows of no writer. A writer that has let its lease expire still
+// counts, as long as its node says that it serves.
+func (in *Inspector) IsVacant(ctx context.Context, id replication.StreamID, config replication.Configuration) bool {
+	statuses := in.cfg.Statuses(ctx, id, config, false, in.cfg.Timeout())
+	var all replication.Statuses
+	var newest replication.Status
+	for _, n := range config.Nodes() {
+		all = append(all, statuses[n])
+		if statuses[n].Promised > newest.Promised {
+			newest = statuses[n]
+		}
+	}
+	answers := func(n replication.NodeID) bool { _, ok := statuses[n]; return ok }
+	if !config.Majority(answers) || len(all.Reserving()) > 0 {
+		return false
+	}
+	return newest.Lease == 0 || newest.Claim.IsZero() || in.termOf(ctx, id, newest.Claim) == 0
+}
+
 // FirstMajority is like Replicas, but does not wait for a member that is down.
 func (in *Inspector) FirstMajority(ctx context.Context, id replication.StreamID, config replication.Configuration) (replicas []Replica) {
 	for n, s := range in.cfg.Statuses(ctx, id, in.cfg.Newest(id, config), false, in.cfg.Timeout()) {

@@ -121,6 +121,9 @@ func (p *pinner) take(ctx context.Context, views []*streamView) (_ []*engine.Pin
 	ends, err := p.ends(ctx, streams)
 	for i, end := range ends {
 		all.Fix(pins[i], end)
+		if !p.exact {
+			p.reader.Readers.Note(&streams[i], p.level, end)
+		}
 	}
 	return pins, err
 }

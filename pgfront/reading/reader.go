@@ -17,6 +17,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // Node is what all readers of a node share.
@@ -24,6 +25,7 @@ type Node struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
 	Keys    *keys.Index // may be nil
+	Readers *sequencer.Readers
 
 	pagesAsked atomic.Pointer[time.Time] // when a walle.read() last asked a majority of the catalog with success
 }

@@ -44,6 +44,7 @@ const (
 	forPurges
 	forOffsets
 	forAge
+	forCaretakers
 )
 
 // between returns a time from low to high.

@@ -69,6 +69,9 @@ func (s *session) checkedEnd(ctx context.Context, level engine.Consistency, d st
 		return engine.End{}, err
 	}
 	end := ends[0]
+	if shared := s.process.shared(); shared != nil {
+		shared.Readers.Note(&d, level, end)
+	}
 	now, exists := s.catalog.Snapshot().StreamByID(d.ID)
 	switch {
 	case !exists || s.process.over.Err() != nil:

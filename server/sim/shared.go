@@ -48,7 +48,7 @@ func tightLimits(r *rand.Rand) sequencer.Config {
 
 // openShared opens the sequencer of a process whose catalog is open.
 func (p *process) openShared(logger *slog.Logger) {
-	cfg := p.host.world.weights.limits
+	cfg := p.host.world.sequencerLimits()
 	cfg.Engine, cfg.Catalog = p.parts()
 	cfg.Self, cfg.Keys, cfg.Peers, cfg.Random, cfg.Logger = p.host.self.ID, p.keys, p, p.draw, logger
 	cfg.Dispatch = dispatch.Start

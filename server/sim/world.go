@@ -143,6 +143,7 @@ func (w *world) awaitVersion() {
 // play runs clients and faults at the same time.
 func (w *world) play() {
 	w.startFreshReaders()
+	w.startSteadyReaders()
 	w.startArchivist()
 	for i := range w.weights.clients {
 		c := &client{world: w, number: i + 1, random: w.chance(forClients, uint64(i))}

@@ -9,6 +9,7 @@ func mutants() []mutant {
 		promiseMutants(), attemptMutants(), partitionMutants(), databaseMutants(), patienceMutants(),
 		turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		freshMutants(),
+		caretakerMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		lookUpMutants(), indexMutants(),
 		exportMutants(), tenureMutants(), plannerMutants(),

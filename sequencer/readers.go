@@ -1,0 +1,135 @@
+package sequencer
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+)
+
+// A default read asks a majority where its stream ends, unless its node has the lease. An idle stream has no sequencer,
+// so every node would ask for every read. A member that keeps reading such a stream therefore starts a sequencer in the
+// background. That is a caretaker: it works like any other, but makes way for a node that keeps appending (caretaker.go).
+//
+// Nothing here matters for safety, since the claim is an ordinary one. The conditions keep a caretaker from being in the
+// way: once it has the claim, the appends of all nodes depend on it.
+
+const (
+	// maxReadPause ends a streak of reads. For rarer reads, renewing the lease would cost about as much as asking.
+	maxReadPause = 250 * time.Millisecond
+	// maxCaretakerLease is the longest lease that reads may take. If their node dies, an append has to outlast it.
+	maxCaretakerLease = timeoutDefault / 2
+	// maxVolunteering is how many streams a node tries to claim at a time. The others try after their next streak.
+	maxVolunteering = 32
+	// claimEvery limits the terms that a node's reads start on one stream, if each of its claims fails or ends at once.
+	claimEvery = 10 * time.Second
+)
+
+// Readers watches the reads of one node. Any goroutine may call it.
+type Readers struct {
+	service *Service
+
+	mu           sync.Mutex // guards what follows
+	byStream     map[replication.StreamID]*readership
+	swept        int // the size of byStream when the streams without readers were last removed
+	volunteering int
+}
+
+// readership is what a node remembers of the reads of one stream.
+type readership struct {
+	streak
+	commit       replication.EntryID // that all reads of the streak have found
+	volunteering bool
+	claimed      time.Time // when the reads last started a sequencer
+}
+
+// Note records that a statement has found the end of a stream. It does not wait.
+func (r *Readers) Note(d *state.Desc, level engine.Consistency, end engine.End) {
+	if !d.Shared || !end.Confirmed || level == engine.Linearizable { // a lease would not have helped
+		return
+	}
+	if reads, steady := r.count(d.ID, end.Commit); steady {
+		r.keepOrVolunteer(d.ID, end.Commit, reads)
+	}
+}
+
+func (r *Readers) count(id replication.StreamID, commit replication.EntryID) (reads *readership, steady bool) {
+	now := time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if reads = r.byStream[id]; reads == nil {
+		r.sweepLocked(now)
+		reads = new(readership)
+		r.byStream[id] = reads
+	}
+	if commit != reads.commit { // the stream is not idle
+		reads.commit, reads.streak = commit, streak{}
+	}
+	return reads, reads.add(now, maxReadPause, r.service.cfg.Steady)
+}
+
+func (r *Readers) sweepLocked(now time.Time) {
+	if len(r.byStream) > 2*r.swept {
+		maps.DeleteFunc(r.byStream, func(_ replication.StreamID, reads *readership) bool { return now.Sub(reads.last) > claimEvery })
+		r.swept = len(r.byStream)
+	}
+}
+
+// keepOrVolunteer follows a streak of reads: it keeps this node's sequencer from ending, or tries to start one.
+func (r *Readers) keepOrVolunteer(id replication.StreamID, commit replication.EntryID, reads *readership) {
+	s := r.service
+	snapshot := s.cfg.Catalog.Snapshot()
+	d, _ := snapshot.StreamByID(id)
+	if !isWellPlaced(snapshot, d, s.cfg.Self) {
+		return
+	}
+	if q := s.existingSequencer(id); q != nil {
+		q.caretaker.noteReads()
+		return
+	}
+	if snapshot.ClusterVersion() < state.Version11 { // older nodes do not tell the writer's node of a trim
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	isDue := !reads.volunteering && time.Since(reads.claimed) >= claimEvery && r.volunteering < maxVolunteering
+	if !isDue || d.ClaimLease() > maxCaretakerLease || !s.enter() {
+		return
+	}
+	reads.volunteering = true
+	r.volunteering++
+	go func() {
+		defer s.running.Done()
+		claimed := r.volunteer(d, commit)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		reads.volunteering = false
+		r.volunteering--
+		if claimed {
+			reads.claimed = time.Now()
+		}
+	}()
+}
+
+// volunteer starts a caretaker if the stream has no sequencer, and reports whether it has. It returns when the claim has
+// succeeded or failed.
+func (r *Readers) volunteer(d state.Desc, commit replication.EntryID) bool {
+	s := r.service
+	backoff.Sleep(s.closing, claimTurn*time.Duration(slices.Index(d.Config.Members, s.cfg.Self)))
+	ctx, cancel := context.WithTimeout(s.closing, s.quorumTimeout())
+	defer cancel()
+	if !s.cfg.Engine.Status.IsVacant(ctx, d.ID, d.Config) || !s.canTakeOver(ctx, d, s.cfg.Self, commit) {
+		return false
+	}
+	if q := s.sequencer(d.ID); q != nil {
+		q.caretaker.active.Store(true)
+		<-q.begun
+	}
+	return true
+}

@@ -49,7 +49,7 @@ type readingSession struct{ *session }
 func (s readingSession) Describe(desc state.Desc) *relation.Desc {
 	rel := s.describeStream(desc)
 	s.view.exportVersion(rel)
-	rel.Indexes = s.server.cluster.Indexes.Of(&desc)
+	rel.Indexes = s.server.cluster.Indexes.Searched(&desc)
 	return rel
 }
 

@@ -124,6 +124,7 @@ func (s *served) listen(c *catalog.Catalog, jobs *control.Jobs, service *archive
 	config.Archive = service
 	index := keys.Open(keys.Config{Self: node.Peer.ID, Engine: node.Engine, Storage: node.Store,
 		Dir: segment.Disk(t.TempDir()), Logger: log}, c)
+	index.Register(node.Calls)
 	t.Cleanup(index.Close)
 	config.Keys = index
 	config.Sequencer = sequencer.Open(sequencer.Config{

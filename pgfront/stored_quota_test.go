@@ -110,6 +110,17 @@ func testIndexesInQuota(t *testing.T, version state.ClusterVersion, counted stri
 	})
 }
 
+// An upgrade gives the keys of existing tables derived indexes, which must not bring their owners closer to a quota.
+func TestDerivedIndexIsNotInQuota(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.Version11).connect(0)
+		exec(t, conn, "CREATE TABLE s (id int PRIMARY KEY, n int)", "INSERT INTO s SELECT g, g FROM generate_series(1, 2000) g",
+			"CREATE INDEX ON s (n)")
+		eventually(t, conn, "ready 0", "SELECT state || ' ' || pending_entries FROM walle.indexes")
+		eventually(t, conn, "true", "SELECT (index_bytes = bytes)::text FROM walle.roles, walle.indexes")
+	})
+}
+
 // Indexes must neither stop a stream whose retention_bytes is within the quota, nor make it keep fewer entries. A higher
 // retention_bytes does not hide them.
 func TestBoundedStreamWithIndexes(t *testing.T) {

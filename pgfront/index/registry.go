@@ -51,9 +51,11 @@ type Registry struct {
 
 // planned is the indexes of a stream, with what they were planned from.
 type planned struct {
+	name    string
 	schema  *state.Schema
 	sum     uint64
-	indexes []relation.Index
+	sources state.Indexes    // from withDerived
+	indexes []relation.Index // for each of sources
 }
 
 // NewRegistry returns an empty registry.
@@ -62,21 +64,26 @@ func NewRegistry(cfg Config) *Registry {
 }
 
 // Of returns an element for each of d.Indexes. The caller must not change them.
-func (r *Registry) Of(d *state.Desc) []relation.Index {
-	if d.Indexes == nil {
-		return nil
+func (r *Registry) Of(d *state.Desc) []relation.Index { return r.Searched(d)[:len(d.Indexes)] }
+
+// Searched is Of, followed by the derived indexes.
+func (r *Registry) Searched(d *state.Desc) []relation.Index { return r.plannedFor(d).indexes }
+
+func (r *Registry) plannedFor(d *state.Desc) planned {
+	if d.Indexes == nil && !d.Schema.IsTable() {
+		return planned{}
 	}
 	r.mu.Lock()
 	p := r.streams[d.ID]
 	r.mu.Unlock()
-	if sum := d.Indexes.Sum(); p.sum != sum || p.schema != d.Schema {
-		p = planned{schema: d.Schema, sum: sum}
-		for _, x := range d.Indexes {
+	if sum := d.Indexes.Sum(); p.sum != sum || p.schema != d.Schema || p.name != d.Name {
+		p = planned{name: d.Name, schema: d.Schema, sum: sum, sources: withDerived(d.Indexes, r.cfg.Describe(*d))}
+		for _, x := range p.sources {
 			p.indexes = append(p.indexes, r.describe(*d, x))
 		}
 		r.keep(d.ID, p)
 	}
-	return p.indexes
+	return p
 }
 
 func (r *Registry) keep(id replication.StreamID, p planned) {
@@ -137,7 +144,8 @@ func (r *Registry) fingerprint(schema *state.Schema, method state.IndexMethod, e
 
 // Definitions is a keys.Definer.
 func (r *Registry) Definitions(d state.Desc) (list []keys.Definition) {
-	for i, x := range r.Of(&d) {
+	p := r.plannedFor(&d)
+	for i, x := range p.indexes {
 		if x.Invalid != nil {
 			continue
 		}
@@ -147,7 +155,7 @@ func (r *Registry) Definitions(d state.Desc) (list []keys.Definition) {
 			definition.Summarized = summarized
 		}
 		definition.NewEvaluator = func(ctx context.Context) keys.Evaluator {
-			e, err := r.plan(ctx, d, d.Indexes[i])
+			e, err := r.plan(ctx, d, p.sources[i])
 			if err != nil {
 				return func(_ *replication.Entry, v *segment.Value) { v.Failed = true }
 			}

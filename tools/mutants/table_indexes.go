@@ -7,6 +7,8 @@ func indexMutants() []mutant {
 	return []mutant{
 		{name: "index: a part outlives its column", dir: "catalog/state", file: "index.go", rests: rests,
 			test: test{"catalog/state", "^TestFoldIndexParts$"}, old: "!parts.Fit(d.Schema)", new: "!parts[:1].Fit(d.Schema)"},
+		{name: "index: a partial index stands in for that of a key", dir: "pgfront/index", file: "derived.go", rests: "progress",
+			test: test{"pgfront", "^TestKeysServeReads$"}, old: "have.Where == nil && ", new: ""},
 		{name: "index: a failed entry is no candidate", dir: "keys", file: "filter.go", rests: rests,
 			test: filters, old: "seg.Failures.Count > 0", new: "seg.Failures.Count < 0"},
 		{name: "index: entries that are not indexed yet are no candidates", dir: "keys", file: "filter.go", rests: rests,

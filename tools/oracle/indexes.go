@@ -14,7 +14,8 @@ import (
 )
 
 // A case of a campaign over indexes is a stream with random columns, rows and indexes. Its queries are answered by a
-// scan, by the indexes on its only member, and through a node without a replica.
+// scan, by the indexes on its only member, and through a node without a replica. Some cases are tables, whose unique
+// keys serve as indexes too.
 
 const (
 	indexesOfCase        = 6
@@ -41,6 +42,7 @@ type indexedCase struct {
 	*generator
 	name    string
 	rows    int
+	id      string // the unique value of row g
 	indexes []indexedValue
 }
 
@@ -152,7 +154,14 @@ func (c *indexedCase) build(run func(sql string) error) error {
 		c.columns = append(c.columns, column{fmt.Sprint("c", i), t})
 		definitions += fmt.Sprintf(", c%d %s", i, strings.TrimSuffix(datum.FormatType(t, -1), "(1)"))
 	}
-	if err := run("create stream " + c.name + " (" + definitions + ") with (key = 'k', members = 'n1'); claim stream " + c.name); err != nil {
+	create := "create stream " + c.name + " (" + definitions + ") with (key = 'k', members = 'n1'); claim stream " + c.name
+	c.id = "g"
+	if c.chance(40) {
+		create = "create table " + c.name + " (" + definitions + ", primary key (id)) with (members = 'n1')"
+		c.id = pick(c.generator, []string{"g", "-g", "g # 5", "g * 7919 % 10007", "case when g % 300 = 0 then 9000 - g else g end"})
+		c.indexes = []indexedValue{{"id", "true", datum.Int4OID}}
+	}
+	if err := run(create); err != nil {
 		return err
 	}
 	for attempt := 0; c.rows < 2500 || len(c.indexes) < indexesOfCase; attempt++ {
@@ -171,7 +180,7 @@ func (c *indexedCase) build(run func(sql string) error) error {
 
 // insert returns a run of rows in which each column has a usual value and a rare one, so that blocks differ.
 func (c *indexedCase) insert() (sql string, rows int) {
-	rows, sql = 1+c.rng.IntN(500), "insert into "+c.name+" select g % 97, g"
+	rows, sql = 1+c.rng.IntN(500), "insert into "+c.name+" select g % 97, "+c.id
 	for _, col := range c.columns {
 		sql += fmt.Sprintf(", case when g %% %d = 0 then %s else %s end",
 			pick(c.generator, []int{3, 50, 700}), pick(c.generator, literals[col.t]), pick(c.generator, literals[col.t]))

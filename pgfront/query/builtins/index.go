@@ -92,7 +92,7 @@ func indexesSize(c *Call, stream Value) (Value, error) {
 	if d == nil {
 		return noSize(c, stream)
 	}
-	return sizeOfIndexes(c, d, d.Indexes...), nil
+	return sizeOfIndexes(c, d, d.CreatedIndexes()...), nil
 }
 
 func sizeOfIndexes(c *Call, stream *relation.Desc, indexes ...relation.Index) Value {

@@ -70,7 +70,7 @@ func databaseSize(c *Call, database Value) (Value, error) {
 				return Value{}, err
 			}
 			if !n.IsNull() {
-				total += n.Int() + sizeOfIndexes(c, rel.Desc(), rel.Desc().Indexes...).Int()
+				total += n.Int() + sizeOfIndexes(c, rel.Desc(), rel.Desc().CreatedIndexes()...).Int()
 			}
 		}
 	}

@@ -37,7 +37,7 @@ func (cat Catalog) shownIndexes(d *relation.Desc) []Index {
 			list[0].Columns, list[0].Unique = []int{d.Key.Column}, false // without the version
 		}
 	}
-	for i, x := range d.Indexes {
+	for i, x := range d.CreatedIndexes() {
 		if i == 0 || x.Name != d.Indexes[i-1].Name {
 			list = append(list, Index{Stream: d})
 		}

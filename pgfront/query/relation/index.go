@@ -2,7 +2,8 @@ package relation
 
 import "github.com/walle-log/walle/pgfront/query/datum"
 
-// Index is an index that CREATE INDEX has made. One on several columns is an Index for each, in a row and with one name.
+// Index is an index that CREATE INDEX has made, or that is derived from a unique key. One on several columns is an Index for
+// each, in a row and with one name.
 type Index struct {
 	ID           uint32
 	Name         string
@@ -15,6 +16,18 @@ type Index struct {
 	Fingerprint   uint64
 	// Invalid is why its expressions do not fit the stream's columns any more, or nil. An invalid index finds nothing.
 	Invalid error
+}
+
+// IsDerived reports whether the index serves the reads of a unique key, whose name it has. The catalogs show only the key.
+func (x *Index) IsDerived() bool { return x.ID == 0 }
+
+// CreatedIndexes returns the indexes without the derived ones, which come last.
+func (d *Desc) CreatedIndexes() []Index {
+	list := d.Indexes
+	for len(list) > 0 && list[len(list)-1].IsDerived() {
+		list = list[:len(list)-1]
+	}
+	return list
 }
 
 // IndexedValue is what the planner knows of the expressions of an index.

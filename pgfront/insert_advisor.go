@@ -71,7 +71,7 @@ func withoutCasts(n *pg_query.Node) *pg_query.Node {
 
 // changingFunctions give another value in each attempt of a statement.
 var changingFunctions = []string{
-	"now", "transaction_timestamp", "statement_timestamp", "clock_timestamp", "random", "gen_random_uuid",
+	"now", "transaction_timestamp", "statement_timestamp", "clock_timestamp", "random", "gen_random_uuid", "uuid_generate_v4",
 }
 
 // differsEachTime reports whether an expression is the time or a random value.

@@ -62,6 +62,7 @@ func newStatementTable() statementTable {
 		own("RECORD BACKUP", command(admin.RecordBackup, perObject, ddl)),
 		own("ADOPT ARCHIVE", command(admin.AdoptArchive, superuser, ddl)),
 		task(vacuumFull, superuser, ddl),
+		task(analyze, perObject, none),
 
 		// Roles and rights
 		command(admin.CreateRole, perObject, ddl),

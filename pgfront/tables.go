@@ -30,6 +30,10 @@ func alterTable(ctx context.Context, s *session, stmt *sql.AlterStream) error {
 	switch action := stmt.Action.(type) {
 	case sql.AddColumns:
 		adds = true
+	case sql.SetOptions:
+		adds = len(action.Options) == 0 // it had only PostgreSQL's storage parameters
+	case sql.ResetOptions:
+		adds = len(action.Options) == 0
 	case sql.RenameStream, sql.RenameColumn:
 		removes = true
 	case sql.AlterColumns:

@@ -9,7 +9,11 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// CreateExtension answers as PostgreSQL does for an extension that is installed.
+// CreateExtension answers as PostgreSQL does for an extension that is installed. Migrations expect a new database to lack
+// uuid-ossp, so creating that always succeeds.
 func CreateExtension(_ context.Context, s Session, stmt *sql.CreateExtension) error {
+	if stmt.Name == "uuid-ossp" {
+		return nil
+	}
 	return skipIf(s, stmt.IfNotExists, pgerror.Newf(pgerrcode.DuplicateObject, "extension \"%s\" already exists", stmt.Name))
 }

@@ -29,7 +29,7 @@ func (p piece) convert(node *pg_query.Node) (Statement, *pgerror.Error) {
 	case *pg_query.Node_IndexStmt:
 		return p.createIndex(src, n.IndexStmt)
 	case *pg_query.Node_CreateExtensionStmt:
-		if e := n.CreateExtensionStmt; e.Extname == "pg_stat_statements" {
+		if e := n.CreateExtensionStmt; e.Extname == "pg_stat_statements" || e.Extname == "uuid-ossp" {
 			return &CreateExtension{Source: src, Name: e.Extname, IfNotExists: e.IfNotExists}, nil
 		}
 	case *pg_query.Node_DropStmt:
@@ -42,6 +42,11 @@ func (p piece) convert(node *pg_query.Node) (Statement, *pgerror.Error) {
 		if n.CreateSchemaStmt.GetSchemaname() == "public" && n.CreateSchemaStmt.GetIfNotExists() {
 			return &CreateSchema{src}, nil
 		}
+	case *pg_query.Node_VacuumStmt:
+		if n.VacuumStmt.GetIsVacuumcmd() {
+			return p.vacuum(src, n.VacuumStmt), nil
+		}
+		return p.analyze(src, n.VacuumStmt)
 	case *pg_query.Node_LockStmt:
 		return p.lock(src, n.LockStmt)
 	case *pg_query.Node_TransactionStmt:

@@ -68,7 +68,7 @@ func unsupportedInIndex(n *pg_query.IndexStmt) (what, hint string) {
 			"Leave out USING. For JSON, index the member that you search by: CREATE INDEX ON s ((doc ->> 'id'))."
 	case n.GetIndexIncludingParams() != nil:
 		return "INCLUDE in an index", "Leave it out. A look-up reads the whole entry."
-	case n.GetOptions() != nil, n.GetTableSpace() != "":
+	case hasUnknownOption(n.GetOptions()), n.GetTableSpace() != "":
 		return "an option of an index", "Leave out WITH and TABLESPACE."
 	case slices.ContainsFunc(n.GetIndexParams(), hasOwnOrder):
 		return "an operator class or a collation in an index", "Leave it out. Texts are compared by their bytes."

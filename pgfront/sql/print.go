@@ -7,6 +7,9 @@ import (
 
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/walle-log/walle/pgfront/query/overload"
+	"github.com/walle-log/walle/pgfront/query/syntax"
 )
 
 // CutAtColumns prints an expression without parameters in a normal form, and in parentheses unless it is a column or a
@@ -17,6 +20,9 @@ func CutAtColumns(e *pg_query.Node) (texts, columns []string, err error) {
 	for n := range nodesOf[*pg_query.Node](e) {
 		if call := n.GetFuncCall(); call != nil { // the printer omits the parentheses around a form such as AT TIME ZONE
 			call.Funcformat = pg_query.CoercionForm_COERCE_EXPLICIT_CALL
+			if overload.IsUUIDAlias(syntax.Names(call.Funcname)) { // so a dump needs no extension, and any release reads it
+				call.Funcname = []*pg_query.Node{pg_query.MakeStrNode("gen_random_uuid")}
+			}
 		}
 		if fields := n.GetColumnRef().GetFields(); fields != nil {
 			names = append(names, fields[len(fields)-1].GetString_().GetSval())

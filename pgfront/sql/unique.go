@@ -25,7 +25,7 @@ func (p *Parser) uniqueKey(c *pg_query.Constraint, column string) UniqueKey {
 			"and a version is unique without a constraint.", at)
 	case c.GetDeferrable():
 		p.refuse("a deferrable constraint", hintLeaveOut, at)
-	case c.GetIncluding() != nil, c.GetOptions() != nil, c.GetIndexspace() != "", c.GetIndexname() != "":
+	case c.GetIncluding() != nil, hasUnknownOption(c.GetOptions()), c.GetIndexspace() != "", c.GetIndexname() != "":
 		p.refuse("an option of an index", hintLeaveOut, at)
 	case len(c.GetKeys()) == 1:
 		column = c.GetKeys()[0].GetString_().GetSval()

@@ -99,14 +99,14 @@ func hintFor(what string) string {
 	case "CREATE SCHEMA", "DROP SCHEMA":
 		return "Streams and tables live in schema public. Use a prefix in their names instead."
 	case "CREATE EXTENSION", "ALTER EXTENSION", "DROP EXTENSION":
-		return "The only extension is pg_stat_statements, which is built in."
+		return "The only extensions are pg_stat_statements and uuid-ossp. They are built in, as is gen_random_uuid()."
 	case "LOCK":
 		return "Use CLAIM STREAM name to be its only writer. Only IN ACCESS SHARE MODE is accepted."
 	case "NOTIFY":
 		return "Append with INSERT; LISTEN and TAIL STREAM tell of it."
 	case "VACUUM":
 		return "Streams need no maintenance. VACUUM FULL, without a table, removes deleted data from the files of all nodes."
-	case "ANALYZE", "ANALYSE", "REINDEX", "CLUSTER":
+	case "REINDEX", "CLUSTER":
 		return "Streams need no maintenance."
 	case "PREPARE TRANSACTION", "COMMIT PREPARED", "ROLLBACK PREPARED":
 		return "Use COMMIT."

@@ -124,8 +124,6 @@ func (p piece) session(src Source, node *pg_query.Node) Statement {
 			s.First = names[0].GetRangeVar().GetRelname()
 		}
 		return s
-	case *pg_query.Node_VacuumStmt:
-		return p.vacuum(src, n.VacuumStmt)
 	case *pg_query.Node_DiscardStmt:
 		return &Discard{Source: src, Target: discarded(n.DiscardStmt.GetTarget())}
 	}

@@ -25,7 +25,7 @@ func (p piece) vacuum(src Source, n *pg_query.VacuumStmt) Statement {
 			return p.unsupported(src)
 		}
 	}
-	if !full || !n.GetIsVacuumcmd() || len(n.GetRels()) > 0 {
+	if !full || len(n.GetRels()) > 0 {
 		return p.unsupported(src)
 	}
 	return &VacuumFull{Source: src}

@@ -220,7 +220,7 @@ func (p *Parser) options(parameters bool) []Option {
 		options = append(options, o)
 	}
 	p.punct(')')
-	return options
+	return p.withoutStorage(options)
 }
 
 // OptionNames is (name, …).
@@ -229,11 +229,11 @@ func (p *Parser) OptionNames() []Option {
 	p.punct('(')
 	for more := true; more && p.err == nil; more = p.maybePunct(',') {
 		o := Option{Location: p.peek().start - p.base}
-		o.Name = p.Identifier()
+		o.Name = p.restOfOptionName(p.Identifier())
 		options = append(options, o)
 	}
 	p.punct(')')
-	return options
+	return p.withoutStorage(options)
 }
 
 func (p *Parser) option(parameters bool) Option {
@@ -245,6 +245,7 @@ func (p *Parser) option(parameters bool) Option {
 	} else {
 		o.Name = p.Identifier()
 	}
+	o.Name = p.restOfOptionName(o.Name)
 	if !p.maybePunct('=') {
 		return o
 	}

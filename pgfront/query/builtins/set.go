@@ -154,6 +154,6 @@ func setFunctions() map[string]SetFunc {
 
 func availableExtensions(columns ...string) func(*Call, []Value) (SetRows, error) {
 	return func(c *Call, _ []Value) (SetRows, error) {
-		return tableRows([][]Value{c.Catalog.AvailableExtension(columns)}), nil
+		return tableRows(c.Catalog.AvailableExtensions(columns)), nil
 	}
 }

@@ -144,9 +144,17 @@ func (f *Function) resolve(actual []OID, at int32) (*Function, error) {
 	return f, nil
 }
 
+// IsUUIDAlias reports whether a called function is uuid_generate_v4 of the extension uuid-ossp. Here that is another name of
+// gen_random_uuid.
+func IsUUIDAlias(names []string) bool {
+	return slices.Equal(names, []string{"uuid_generate_v4"}) || slices.Equal(names, []string{"public", "uuid_generate_v4"})
+}
+
 // FunctionName is the name by which package pgdata knows a called function.
 func FunctionName(names []string) (string, bool) {
 	switch {
+	case IsUUIDAlias(names):
+		return "gen_random_uuid", true
 	case len(names) == 1:
 		return names[0], true
 	case len(names) == 2 && names[0] == "pg_catalog":

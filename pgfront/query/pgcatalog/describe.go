@@ -21,10 +21,7 @@ func (cat Catalog) DescribeObject(catalog, object OID, column int) (Value, error
 	case "pg_type":
 		return cat.describeAs("type", datum.RegtypeOID, object), nil
 	case "pg_extension":
-		if object != extensionOID {
-			return datum.Null, nil
-		}
-		return text("extension " + extensionName), nil
+		return describeExtension(object), nil
 	}
 	return datum.Null, pgerror.Unsupported("pg_describe_object for anything but relations, functions, types and extensions")
 }

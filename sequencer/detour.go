@@ -61,14 +61,20 @@ func (p *pipe) needsDetour(hop replication.NodeID) bool {
 	return desc.Config.Majority(func(n replication.NodeID) bool { return n == cfg.Self || cfg.Peers.Responsive(n) })
 }
 
-// abortForDetour is abort, but the next pipe leads to the same sequencer. Asking the members for it would take a second,
-// since a claim waits that long for the silent one.
+// abortForDetour is abort, but the pipe may still answer (overdue.go), and the next one leads to the same sequencer. Asking
+// the members for it would take a second, since a claim waits that long for the silent one.
 func (p *pipe) abortForDetour(hop replication.NodeID) {
-	s := p.sender.service
+	d, s := p.sender, p.sender.service
 	s.cfg.Engine.PassOver(hop)
 	why := refusal(engine.KindNoQuorum, fmt.Sprintf("The stream's sequencer cannot be reached: node %q is silent.", s.nameOf(hop)))
 	why.Node = p.node
-	p.finish(why, false)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.pipe == p {
+		p.leaveLocked()
+		p.finishLocked(why, false)
+		d.settleOverdueLocked()
+	}
 }
 
 // passOn connects a pipe of another node to its destination. It returns when either half breaks, or the service closes.

@@ -90,7 +90,7 @@
 //	doubt.go      what becomes of the requests of a broken one; search.go looks for their rows
 //	witness.go    which of those rows are certainly their own
 //	remote.go     pipes between nodes; wire.go has their bytes
-//	detour.go     pipes through a third node, around a broken link
+//	detour.go     pipes through a third node, around a broken link; overdue.go waits for the answers that it holds up
 //	pace.go       how they share a slow link; transfer.go keeps their requests from timing out on it
 //	inlet.go      the sequencer's end of a pipe
 //	sequencer.go  takes batches, decides, appends

@@ -58,7 +58,7 @@ func (p *pipe) precedes(other *pipe) bool {
 // doubtLocked takes a request of p that is in no list any more, and may have been taken.
 func (d *sender) doubtLocked(p *pipe, r *request, why *engine.Error) {
 	if r.done == nil || r.isBarrier || p.term.Load() == 0 {
-		d.dropLocked(r, why)
+		d.undecidedLocked(p, r, why)
 		return
 	}
 	if d.doubt == nil {
@@ -68,22 +68,23 @@ func (d *sender) doubtLocked(p *pipe, r *request, why *engine.Error) {
 	d.expireAtLocked(r.deadline)
 }
 
-// leaveUnknownLocked fails the selected requests in doubt.
+// leaveUnknownLocked gives up the search for the selected requests in doubt.
 func (d *sender) leaveUnknownLocked(selected func(*request) bool) {
 	x := d.doubt
 	if x == nil {
 		return
 	}
 	x.requests = slices.DeleteFunc(x.requests, func(r *request) bool {
-		fails := selected(r)
-		if fails {
-			d.dropLocked(r, x.why)
+		leaves := selected(r)
+		if leaves {
+			d.undecidedLocked(x.pipe, r, x.why)
 		}
-		return fails
+		return leaves
 	})
 	if len(x.requests) == 0 {
 		d.doubt = nil
 	}
+	d.settleOverdueLocked()
 }
 
 func everyRequest(*request) bool { return true }
@@ -169,12 +170,13 @@ func (d *sender) endDoubtLocked(found findings) {
 			r.answer(result)
 			d.releaseLocked(r)
 		case unknown[r]:
-			d.dropLocked(r, x.why)
+			d.undecidedLocked(x.pipe, r, x.why)
 		default:
 			again = append(again, r)
 		}
 	}
 	d.doubt, d.waiting = nil, slices.Concat(again, d.waiting)
+	d.settleOverdueLocked()
 }
 
 var errRecovered = errors.New("the stream has been recovered")

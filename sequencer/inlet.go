@@ -59,7 +59,7 @@ func (s *Service) attach(from replication.NodeID, open opening, r replier) *inle
 		older = q.admit(in)
 	}
 	if older != nil {
-		older.replier.abort()
+		time.AfterFunc(farewell, older.replier.abort) // in case the sequencer does not get to endSuperseded
 	}
 	if in.sequencer == nil {
 		r.end(refusal(engine.KindShuttingDown, "The stream's sequencer is being replaced."))
@@ -82,6 +82,8 @@ func (q *sequencer) admit(in *inlet) (older *inlet) {
 	}
 	if older != nil {
 		older.ended.Store(true)
+		q.superseded = append(q.superseded, older)
+		signal(q.wake)
 	}
 	in.sequencer, q.inlets[in.from] = q, in
 	if q.phase == serving {
@@ -89,6 +91,14 @@ func (q *sequencer) admit(in *inlet) (older *inlet) {
 		in.replier.ready(q.desc.Config.Recovered)
 	}
 	return older
+}
+
+// endSuperseded ends the pipes that newer ones have replaced, cleanly: their senders may still be listening (overdue.go). It
+// must be called between two batches, when the flight has all decisions about their requests.
+func (q *sequencer) endSuperseded(inlets []*inlet) {
+	for _, in := range inlets {
+		_ = q.flight.add(decision{inlet: in, refusal: refusal(engine.KindNoQuorum, "The connection to the stream's sequencer was replaced.")})
+	}
 }
 
 func (in *inlet) put(r *Request, version replication.EntryID) {

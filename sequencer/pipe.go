@@ -85,6 +85,7 @@ type pipe struct {
 	seen replication.EntryID // the highest of its answers
 
 	drained chan struct{} // nil unless the pipe is to end as soon as it is empty: see leaveDetour
+	left    *leftPipe     // nil unless the sender has left it for a detour; only its goroutine sets it
 }
 
 func (p *pipe) local() bool { return p.node == p.sender.service.cfg.Self }
@@ -103,6 +104,8 @@ func (p *pipe) answer(a *answer) {
 	defer d.mu.Unlock()
 	var r *request
 	switch {
+	case p.left != nil:
+		p.left.noteAnswer(a)
 	case d.pipe != p:
 	case a.late != nil:
 		r = d.aside.remove(a.late.ticket)
@@ -142,9 +145,15 @@ func (p *pipe) abort() {
 
 // finish ends the pipe. Its requests are in doubt, unless the sequencer has said that it did not take them.
 func (p *pipe) finish(why *engine.Error, untaken bool) {
-	p.sender.mu.Lock()
-	defer p.sender.mu.Unlock()
+	d := p.sender
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	p.finishLocked(why, untaken)
+	if l := p.left; l != nil && !l.ended {
+		l.ended, l.cleanly = true, untaken
+		d.settleOverdueLocked()
+		d.sendLocked(time.Now())
+	}
 }
 
 func (p *pipe) finishLocked(why *engine.Error, untaken bool) {

@@ -164,8 +164,10 @@ func (d *sender) serve(desc state.Desc, to attempt) *pipe {
 	case <-late:
 	case <-s.closing.Done():
 	}
-	p.abort()
-	p.link.close()
+	if p.left == nil {
+		p.abort()
+		p.link.close()
+	}
 	return p
 }
 

@@ -23,10 +23,11 @@ type sender struct {
 	mu      sync.Mutex // guards what follows, and the sender's pipes and requests
 	pipe    *pipe      // nil while there is none that is ready
 	doubt   *doubt     // nil while no request is in doubt
+	overdue overdueRequests
 	aside   asideRequests
 	sent    fifo[*request]
 	waiting []*request
-	bytes   int           // of all four
+	bytes   int           // of all five
 	room    chan struct{} // closed when bytes falls; nil while no session waits for that
 	timer   *time.Timer   // calls expire
 	due     time.Time     // when it does; zero if it is not set
@@ -93,7 +94,7 @@ func (d *sender) awaitRoomLocked(ctx context.Context, s *Session) error {
 }
 
 // sendLocked puts the waiting requests into the pipe. They stay back while it is silent: if it breaks, they would be
-// in doubt too. They also stay behind the requests that are in doubt.
+// in doubt too. They also stay behind the requests that are in doubt, and behind overdue ones of their session.
 func (d *sender) sendLocked(now time.Time) {
 	p := d.pipe
 	if p == nil || p.drainingLocked() || len(d.waiting) == 0 || d.doubt != nil {
@@ -105,8 +106,11 @@ func (d *sender) sendLocked(now time.Time) {
 		return
 	}
 	version := d.service.cfg.Catalog.Snapshot().Version()
+	held := d.waiting[:0]
 	for _, r := range d.waiting {
 		switch {
+		case d.overdue.sessions[r.session]:
+			held = append(held, r)
 		case r.absentFrom != nil && r.absentFrom.recovered != p.recovered:
 			d.dropLocked(r, unknown("The stream was recovered during the append."))
 		case r.behind():
@@ -116,8 +120,8 @@ func (d *sender) sendLocked(now time.Time) {
 			d.putLocked(r, version)
 		}
 	}
-	clear(d.waiting)
-	d.waiting = d.waiting[:0]
+	clear(d.waiting[len(held):])
+	d.waiting = held
 }
 
 // putLocked puts a request into the pipe. version is that of this node's catalog.
@@ -179,6 +183,10 @@ func (d *sender) giveUp(why *engine.Error) {
 
 func (d *sender) giveUpLocked(why *engine.Error) {
 	d.leaveUnknownLocked(everyRequest)
+	for _, o := range d.overdue.list {
+		o.pipe.ended = true
+	}
+	d.settleOverdueLocked()
 	d.refuseLocked(func(*request) *engine.Error { return why })
 }
 
@@ -215,6 +223,7 @@ func (d *sender) expire() {
 		}
 	}
 	d.leaveUnknownLocked(func(r *request) bool { return d.passedLocked(r.deadline) })
+	d.settleOverdueLocked()
 	d.expireWaitingLocked()
 	d.sendLocked(time.Now()) // the doubt may have ended
 }
@@ -250,7 +259,7 @@ func (d *sender) retire() bool {
 	// Requests whose clients have gone may have no timeout that would remove them.
 	d.leaveUnknownLocked((*request).behind)
 	d.refuseLocked(func(*request) *engine.Error { return nil })
-	if len(d.waiting) > 0 || d.doubt != nil {
+	if len(d.waiting) > 0 || d.doubt != nil || len(d.overdue.list) > 0 {
 		return false
 	}
 	d.retired = true

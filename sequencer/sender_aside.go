@@ -53,6 +53,9 @@ func (p *pipe) aside() {
 	d := p.sender
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if p.left != nil {
+		p.left.noteAside()
+	}
 	if d.pipe != p || d.sent.len() == 0 {
 		return
 	}

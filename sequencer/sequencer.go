@@ -45,11 +45,12 @@ type sequencer struct {
 	worked   atomic.Bool   // it has had one since keep looked last
 	stirred  chan struct{} // signals that worked was set
 
-	mu       sync.Mutex // guards what follows
-	phase    phase
-	inlets   map[replication.NodeID]*inlet
-	queue    []job
-	advanced time.Time // when the inlets were last told of progress
+	mu         sync.Mutex // guards what follows
+	phase      phase
+	inlets     map[replication.NodeID]*inlet
+	superseded []*inlet // see endSuperseded
+	queue      []job
+	advanced   time.Time // when the inlets were last told of progress
 
 	announced replication.EntryID // the commit that they were last told
 }
@@ -123,8 +124,10 @@ func (q *sequencer) nextBatch(previous []job) (batch []job, err error) {
 		return nil, context.Cause(q.ctx)
 	}
 	q.mu.Lock()
-	defer q.mu.Unlock()
-	batch, q.queue = q.queue, previous[:0]
+	superseded := q.superseded
+	batch, q.queue, q.superseded = q.queue, previous[:0], nil
+	q.mu.Unlock()
+	q.endSuperseded(superseded)
 	return batch, nil
 }
 

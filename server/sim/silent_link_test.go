@@ -1,12 +1,15 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // silences has the ways in which the link between two nodes, counted from 0, can fall silent.
@@ -28,19 +31,74 @@ func TestSilentLink(t *testing.T) {
 					net := s.nodes[0].process.host.world.net
 					silence(net, sender, 0, 1)
 					defer silence(net, sender, 0, -1)
-					began, appended := time.Now(), s.append(sender, s.next(2))
-					if way != "answers" || engine.KindOf(appended.Err) != engine.KindUnknown {
-						s.must(appended)
-					}
+					began, first := time.Now(), s.start(s.session(sender), s.next(2))
+					s.elapse(time.Second)
 					version := s.must(s.append(sender, s.next(2))).Versions[0]
 					s.Logf("appends stop for %v", time.Since(began))
 					if version != 2 || time.Since(began) >= 3*s.desc.ClaimLease() {
 						s.Errorf("the second append gets version %d after %v", version, time.Since(began))
 					}
+					if r := <-first; way != "answers" || engine.KindOf(r.Err) != engine.KindUnknown {
+						s.must(r)
+					}
+					if version := s.must(s.append(sender, s.next(2))).Versions[0]; version != 3 {
+						s.Errorf("the third append gets version %d", version)
+					}
 				})
 			})
 		}
 	}
+}
+
+// Appends must succeed once each and in order if a silent link returns, however that falls with the detour. They are equal to
+// those of the sequencer's own node, so the log cannot decide about them.
+func TestSilentLinkReturns(t *testing.T) {
+	for way, silence := range silences {
+		for lasts := 2 * time.Second; lasts < silentFor; lasts += 300 * time.Millisecond {
+			t.Run(fmt.Sprint(way, " for ", lasts), func(t *testing.T) {
+				withShared(t, 2*time.Millisecond, func(s *sharing) {
+					s.elapse(roundTrip)
+					defer s.keepAppending(0)()
+					s.must(s.append(2, s.next(1)))
+					silence(s.world().net, 2, 0, 1)
+					time.AfterFunc(lasts, func() { silence(s.world().net, 2, 0, -1) })
+					session := s.session(2)
+					results := []<-chan sequencer.Result{s.start(session, s.next(2)), s.start(session, s.next(2))}
+					s.elapse(time.Second)
+					results = append(results, s.start(session, s.next(2)))
+					rival := s.must(s.append(0, s.next(2))).Versions[0]
+					want := slices.DeleteFunc([]int64{1, 2, 3, 4}, func(v int64) bool { return v == rival })
+					for i, result := range results {
+						if got := s.must(<-result).Versions[0]; got != want[i] {
+							s.Errorf("append %d gets version %d, want %d", i+1, got, want[i])
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+// An overdue append must fail at its own timeout, and stop the later ones of its session.
+func TestOverdueAppendTimesOut(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		s.elapse(roundTrip)
+		defer s.keepAppending(0)()
+		s.must(s.append(2, s.next(1)))
+		s.world().net.cut(0, 2, 1)
+		defer s.world().net.cut(0, 2, -1)
+		session, req := s.session(2), s.next(2)
+		req.Timeout = 4 * time.Second
+		began, overdue := time.Now(), s.start(session, req)
+		s.elapse(time.Second)
+		later := s.start(session, s.next(2))
+		if err := (<-overdue).Err; engine.KindOf(err) != engine.KindUnknown || time.Since(began) != req.Timeout {
+			s.Errorf("after %v: %v", time.Since(began), err)
+		}
+		if err := (<-later).Err; !errors.Is(err, sequencer.ErrBehind) {
+			s.Errorf("the later append: %v", err)
+		}
+	})
 }
 
 // A sender that gave up the pipe in one of these cases would not learn the outcome of its append.

@@ -1,0 +1,119 @@
+package sequencer
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+)
+
+// A silent link may come back, and deliver the answers that it has held up. So a sender goes on listening to a pipe that
+// it has left for a detour. The requests of that pipe are in doubt as usual, but one that the log cannot decide does not
+// fail yet. It is overdue until its timeout, or until the old pipe ends:
+//
+//	the old pipe           the request
+//	has answered it        gets that answer
+//	has ended cleanly      was not taken, and is sent again (S4)
+//	has broken             stays unknown
+//
+// The sequencer ends the old pipe when it admits the detour, so the end arrives right behind the answers. Meanwhile the
+// later requests of the same session wait (S7), and those of other sessions take the detour.
+
+// leftPipe collects what a pipe says after its sender has left it. The sender's mutex guards it.
+type leftPipe struct {
+	sent    []*request           // in the order of the answers to come
+	aside   map[uint64]*request  // by ticket
+	tickets uint64               // as in pipe
+	results map[*request]*Result // of all that it owed an answer; nil until that arrives
+
+	ended, cleanly bool
+}
+
+// leaveLocked is to be called just before p, which must be the sender's pipe, is finished.
+func (p *pipe) leaveLocked() {
+	d := p.sender
+	l := &leftPipe{
+		sent: slices.Clone(d.sent.all()), tickets: p.tickets,
+		aside: make(map[uint64]*request), results: make(map[*request]*Result),
+	}
+	maps.Copy(l.aside, d.aside.byTicket)
+	for _, r := range slices.AppendSeq(slices.Clone(l.sent), maps.Values(l.aside)) {
+		l.results[r] = nil
+	}
+	p.left = l
+	time.AfterFunc(maxSilence, p.link.close)
+}
+
+// next returns the request whose turn it is, or nil.
+func (l *leftPipe) next() (r *request) {
+	if len(l.sent) > 0 {
+		r, l.sent = l.sent[0], l.sent[1:]
+	}
+	return r
+}
+
+func (l *leftPipe) noteAnswer(a *answer) {
+	if a.late != nil {
+		l.results[l.aside[a.late.ticket]] = new(a.Result)
+	} else {
+		l.results[l.next()] = new(a.Result)
+	}
+}
+
+func (l *leftPipe) noteAside() {
+	l.tickets++
+	l.aside[l.tickets] = l.next()
+}
+
+// owed reports whether r had no answer when the pipe was left. l may be nil.
+func (l *leftPipe) owed(r *request) (ok bool) {
+	if l != nil {
+		_, ok = l.results[r]
+	}
+	return ok
+}
+
+// overdueRequests wait for pipes that were left. The sender's mutex guards them.
+type overdueRequests struct {
+	list     []overdueRequest // those of each session in their order
+	sessions map[*Session]bool
+}
+
+type overdueRequest struct {
+	*request
+	pipe *leftPipe
+	why  *engine.Error // if its outcome stays unknown
+}
+
+// undecidedLocked takes a request of p that is in no list any more, and whose outcome the log does not tell. If p was left,
+// settleOverdueLocked must follow.
+func (d *sender) undecidedLocked(p *pipe, r *request, why *engine.Error) {
+	if r.done == nil || r.isBarrier || !p.left.owed(r) {
+		d.dropLocked(r, why)
+		return
+	}
+	d.overdue.list = append(d.overdue.list, overdueRequest{r, p.left, why})
+}
+
+// settleOverdueLocked answers, fails or queues the overdue requests that have nothing more to wait for.
+func (d *sender) settleOverdueLocked() {
+	still := overdueRequests{sessions: make(map[*Session]bool)}
+	var again []*request
+	for _, o := range d.overdue.list {
+		switch r, result := o.request, o.pipe.results[o.request]; {
+		case result != nil:
+			r.isInLog = r.isInLog && engine.KindOf(result.Err) == engine.KindUnknown
+			r.answer(*result)
+			d.releaseLocked(r)
+		case r.behind(), d.passedLocked(r.deadline), o.pipe.ended && !o.pipe.cleanly:
+			d.dropLocked(r, o.why)
+		case o.pipe.ended:
+			r.isInLog = false // those rows are another session's
+			again = append(again, r)
+		default:
+			still.list, still.sessions[r.session] = append(still.list, o), true
+		}
+	}
+	d.overdue, d.waiting = still, append(again, d.waiting...)
+}

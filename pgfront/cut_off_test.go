@@ -9,17 +9,16 @@ import (
 	"github.com/walle-log/walle/pgfront"
 )
 
-// A node that is cut off must pose as a standby to the sessions that begin meanwhile, and only while it is cut off.
-func TestCutOffNodeIsStandby(t *testing.T) {
+// A node that is cut off must pose as read-only to the sessions that begin meanwhile, and only while it is cut off.
+func TestCutOffNodeIsReadOnly(t *testing.T) {
 	var isCutOff atomic.Bool
 	s := serve(t, 1, func(c *pgfront.Config) { c.IsCutOff = isCutOff.Load })
-	const primary, standby = "off off f, reported off", "on on t f, reported "
+	const primary, readOnly = "off off f, reported off", "off on f, reported "
 	want := func(which string, conn *pgx.Conn, want string) {
 		t.Helper()
 		var got string
 		err := conn.QueryRow(t.Context(), `SELECT concat_ws(' ', current_setting('in_hot_standby'),
-			current_setting('transaction_read_only'), pg_is_in_recovery(),
-			CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END)`).Scan(&got)
+			current_setting('transaction_read_only'), pg_is_in_recovery())`).Scan(&got)
 		got += ", reported " + conn.PgConn().ParameterStatus("in_hot_standby")
 		if got != want || err != nil {
 			t.Errorf("%s: got %q (%v), want %q", which, got, err, want)
@@ -30,7 +29,7 @@ func TestCutOffNodeIsStandby(t *testing.T) {
 	isCutOff.Store(true)
 	newer := s.connect(0)
 	want("an older session", older, primary)
-	want("a new session", newer, standby)
+	want("a new session", newer, readOnly)
 	exec(t, newer, "INSERT INTO t VALUES (1)")
 	patient := s.connect(0, func(c *pgx.ConnConfig) { c.RuntimeParams["append_timeout"] = "0" })
 	want("a session without a timeout", patient, primary)

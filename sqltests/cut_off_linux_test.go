@@ -12,7 +12,8 @@ import (
 	"github.com/walle-log/walle/tools/longtest"
 )
 
-// Drivers that look for a primary must skip the last survivor of a cluster until a majority is back. The commands must get in.
+// Drivers that want to write must skip the last survivor of a cluster until a majority is back, and those that look for a
+// standby must not find one. The commands must get in.
 func TestLastSurvivor_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
@@ -34,28 +35,23 @@ func TestLastSurvivor_Slow(t *testing.T) {
 	}
 	prints := func(want, program string, args ...string) {
 		t.Helper()
-		cmd := exec.Command(program, append(args, "-c", "SELECT 'standby: ' || pg_is_in_recovery()")...)
+		cmd := exec.Command(program, append(args, "-c", "SELECT 'read-only: ' || current_setting('transaction_read_only')")...)
 		cmd.Env = append(cmd.Environ(), "LC_ALL=C")
 		if out, _ := cmd.CombinedOutput(); !strings.Contains(string(out), want) {
 			t.Errorf("%s does not print %q:\n%s", cmd, want, out)
 		}
 	}
-	refusals := map[string]string{
-		c.DSN(1) + "&target_session_attrs=read-write": "session is read-only",
-		c.DSN(1) + "&target_session_attrs=primary":    "server is in hot standby mode",
-	}
+	writable, standby := c.DSN(1)+"&target_session_attrs=read-write", c.DSN(1)+"&target_session_attrs=standby"
 	mustAct(t, c, 2, "kill")
 	mustAct(t, c, 3, "kill")
-	for dsn, refusal := range refusals {
-		awaitAccepted(dsn, false)
-		prints(refusal, psql, "-X", "-d", dsn)
-		prints("standby: false", psql, "-X", "-d", dsn+"&options=-cappend_timeout%3D0")
-		prints("standby: true", walle, "sql", "--dsn", dsn)
-		prints("standby: true", walle, "sql", "--dsn", dsn, "--", "-X")
-	}
+	awaitAccepted(writable, false)
+	prints("session is read-only", psql, "-X", "-d", writable)
+	prints("read-only: off", psql, "-X", "-d", writable+"&options=-cappend_timeout%3D0")
+	prints("read-only: on", walle, "sql", "--dsn", writable)
+	prints("read-only: on", walle, "sql", "--dsn", writable, "--", "-X")
+	awaitAccepted(standby, false)
+	prints("server is not in hot standby mode", psql, "-X", "-d", standby)
 	mustAct(t, c, 2, "start")
-	for dsn := range refusals {
-		awaitAccepted(dsn, true)
-		prints("standby: false", psql, "-X", "-d", dsn)
-	}
+	awaitAccepted(writable, true)
+	prints("read-only: off", psql, "-X", "-d", writable)
 }

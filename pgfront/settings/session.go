@@ -56,7 +56,7 @@ type Owner interface {
 	RoleSet(name string)
 	// Actor is the role in whose name the session acts.
 	Actor() (*rights.Actor, error)
-	// IsDrained and IsCutOff report why the node poses as a standby, if it does.
+	// IsDrained and IsCutOff report why the node poses as read-only, if it does.
 	IsDrained() bool
 	IsCutOff() bool
 	// MeasureStep returns how long a sync and a round trip take. It may wait for a sync.
@@ -165,11 +165,11 @@ func (s *Session) show(d *definition) string {
 	case "transaction_isolation":
 		return string(s.current().isolation)
 	case "transaction_read_only":
-		return OnOff(s.ReadOnly() || s.isStandby())
+		return OnOff(s.ReadOnly() || s.posesAsReadOnly())
 	case stepSetting:
 		return fmt.Sprint(s.owner.MeasureStep().Milliseconds())
 	case inHotStandby:
-		return OnOff(s.isStandby())
+		return OnOff(s.owner.IsDrained())
 	case "transaction_deferrable":
 		if value, source := s.values.get(d); source != "default" {
 			return value

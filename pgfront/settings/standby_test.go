@@ -14,7 +14,7 @@ type partitioned struct {
 
 func (p *partitioned) IsCutOff() bool { return p.isCutOff }
 
-// A session must see a standby only while its node has been cut off since the login, and only by asking.
+// A session must seem read-only only while its node has been cut off since the login, and only by asking.
 func TestCutOff(t *testing.T) {
 	for name, c := range map[string]struct {
 		timeout      string
@@ -34,7 +34,7 @@ func TestCutOff(t *testing.T) {
 		s.Apply()
 		s.ReportAll()
 		owner.isCutOff = c.now
-		shown := s.Get(inHotStandby)
+		shown := s.Get("transaction_read_only")
 		s.EndTransaction(false)
 		told := slices.DeleteFunc(owner.told, func(report string) bool { return !strings.HasPrefix(report, inHotStandby) })
 		if shown != c.shown || strings.Join(told, " ") != c.told {

@@ -67,10 +67,10 @@ func cutOffMutants() []mutant {
 			test: test{"pgfront/settings", "TestCutOff"}, old: "s.Timeouts.Append != Unlimited && ", new: ""},
 		{name: "cut off: the login reports a primary", dir: "pgfront/settings", file: "standby.go", rests: rests,
 			test: test{"pgfront/settings", "TestCutOff"}, old: "if !s.beganCutOff {", new: "if true {"},
-		{name: "cut off: the node is not in recovery", dir: "pgfront/query/builtins", file: "session.go", rests: rests,
-			test: test{"pgfront", "TestCutOffNodeIsStandby"}, old: "datum.Bool(isStandby(s))", new: "datum.Bool(false)"},
+		{name: "cut off: prefer-standby seeks the node out", dir: "pgfront/settings", file: "session.go", rests: rests,
+			test: test{"pgfront", "TestCutOffNodeIsReadOnly"}, old: "OnOff(s.owner.IsDrained())", new: "OnOff(s.posesAsReadOnly())"},
 		{name: "cut off: a command stays outside", dir: "cmd/walle/client", file: "client.go", rests: rests,
-			test: test{"cmd/walle/client", "TestCutOffNodeIsLastChoice"}, old: "if hasSkippedStandby(err) {", new: "if false {"},
+			test: test{"cmd/walle/client", "TestCutOffNodeIsLastChoice"}, old: "if hasSkippedReadOnly(err) {", new: "if false {"},
 		{name: "cut off: a command accepts a drained node", dir: "cmd/walle/client", file: "cut_off.go", rests: rests,
 			test: test{"cmd/walle/client", "TestCutOffNodeIsLastChoice"}, old: "if isCutOff(conn) {", new: "if true {"},
 	}

@@ -32,7 +32,7 @@ const (
 // timeout: one deadline for all would be used up by the first host that hangs.
 func Connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, cfg)
-	if hasSkippedStandby(err) {
+	if hasSkippedReadOnly(err) {
 		return pgx.ConnectConfig(ctx, acceptingCutOff(cfg))
 	}
 	return conn, err

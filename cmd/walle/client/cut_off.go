@@ -8,17 +8,15 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A node that is cut off poses as a standby, so target_session_attrs=read-write skips it. But operators copy the address
+// A node that is cut off poses as read-only, so target_session_attrs=read-write skips it. But operators copy the address
 // from their applications, and the last survivor of a cluster is where they inspect and recover it. So the commands
 // accept such a node if no other host suits.
 
 // isCutOff reports whether the node was cut off when a session began. Only then does it leave this parameter out.
 func isCutOff(conn *pgconn.PgConn) bool { return conn.ParameterStatus("in_hot_standby") == "" }
 
-// hasSkippedStandby reports whether target_session_attrs has rejected one of the hosts as a standby.
-func hasSkippedStandby(err error) bool {
-	return errors.Is(err, pgconn.ErrReadOnlyConnection) || errors.Is(err, pgconn.ErrStandbyConnection)
-}
+// hasSkippedReadOnly reports whether target_session_attrs has rejected one of the hosts as read-only.
+func hasSkippedReadOnly(err error) bool { return errors.Is(err, pgconn.ErrReadOnlyConnection) }
 
 // acceptingCutOff returns a copy of cfg whose target_session_attrs does not apply to a node that is cut off.
 func acceptingCutOff(cfg *pgx.ConnConfig) *pgx.ConnConfig {

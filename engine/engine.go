@@ -33,7 +33,7 @@ type Config struct {
 
 	AppendTimeout   time.Duration // for an append without its own timeout; 0 is 10 s
 	QuestionTimeout time.Duration // how long to wait for a member's answer; 0 is 1 s
-	Grace           time.Duration // how long a trim may only hide its entries: see package grace; 0 is ten minutes
+	Grace           time.Duration // how long a trim may only hide its entries; 0 is grace.DefaultPeriod
 	Queues          node.Limits   // of entries in memory
 	GroupBytes      int           // limit of one group; 0 is 16 MiB
 	GroupEntries    int           // limit of one group; 0 is 65536

@@ -5,7 +5,6 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/walle-log/walle/engine/grace"
 	"github.com/walle-log/walle/replication"
@@ -67,8 +66,8 @@ type readHistory struct {
 func newPins(c *Config) *Pins {
 	ps := &Pins{news: make(chan struct{})}
 	ps.UseOwners(func(replication.StreamID) uint32 { return 0 })
-	ps.grace = grace.New(grace.Config{Storage: c.Storage, Clock: c.Clock, Period: cmp.Or(c.Grace, 10*time.Minute), OnTrim: ps.confirmTrim,
-		Owner: func(id replication.StreamID) uint32 { return (*ps.owner.Load())(id) }})
+	ps.grace = grace.New(grace.Config{Storage: c.Storage, Clock: c.Clock, Period: cmp.Or(c.Grace, grace.DefaultPeriod),
+		OnTrim: ps.confirmTrim, Owner: func(id replication.StreamID) uint32 { return (*ps.owner.Load())(id) }})
 	return ps
 }
 

@@ -2,7 +2,6 @@ package grace
 
 import (
 	"slices"
-	"time"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -18,7 +17,7 @@ type beginning struct {
 // These limit a history.
 const (
 	historyMax  = 256
-	historySpan = 10 * time.Minute
+	historySpan = DefaultPeriod
 )
 
 func (h history) first() replication.EntryID {

@@ -11,6 +11,10 @@ import (
 // NoteEvery is how often a reader has to call NoteRead.
 const NoteEvery = time.Minute
 
+// DefaultPeriod lets a transaction of ten minutes read all that it has pinned. It has a margin, since entries are erased with
+// their run, up to runSpan early, and since a member may apply a trim before a reader hears of it.
+const DefaultPeriod = 10*time.Minute + 30*time.Second
+
 // Config configures a Keeper. All fields are required.
 type Config struct {
 	Storage node.Storage

@@ -33,7 +33,7 @@ func (d *disk) SizeOf(id replication.StreamID, from, to replication.EntryID) (n 
 	return n, scan.Close()
 }
 
-const period = 10 * time.Minute
+const period = DefaultPeriod
 
 type clock struct{}
 
@@ -102,6 +102,25 @@ func TestPeriod(t *testing.T) {
 		f.wantStored(1, period, 80)
 		f.trim(1, 30) // nobody has read it lately
 		f.wantStored(1, 0, 70)
+	})
+}
+
+// A transaction must find its entries for ten minutes, even if their trim has joined a run from before its snapshot.
+func TestTenMinutes(t *testing.T) {
+	play(t, func(f *fixture) {
+		f.fill(1)
+		f.trim(1, 10)
+		time.Sleep(runSpan - time.Millisecond)
+		snapshot := clock{}.Wall()
+		time.Sleep(time.Microsecond)
+		f.trim(1, 20)
+		time.Sleep(10*time.Minute + time.Second)
+		f.trim(1, 30)
+		f.wantStored(1, 0, 100)
+		if first := f.keeper.FirstAt(1, snapshot); first != 11 {
+			f.Errorf("the snapshot begins at %d", first)
+		}
+		f.wantStored(1, 30*time.Second, 80)
 	})
 }
 

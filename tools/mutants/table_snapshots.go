@@ -21,6 +21,8 @@ func snapshotMutants() []mutant {
 			old: "t.cfg.Engine.Pins.NoteExpired(d.ID, first)", new: ""},
 		{name: "snapshots: a retention overtakes a first reader", dir: "engine/grace", file: "keeper.go", rests: "G1",
 			test: test{"engine/grace", "^TestRetentionAwaitsFirstReader$"}, old: " && w.Below > s.expired", new: ""},
+		{name: "snapshots: ten minutes have no margin", dir: "engine/grace", file: "keeper.go", rests: "G2",
+			test: test{"engine/grace", "^TestTenMinutes$"}, old: " + 30*time.Second", new: " + sweepEvery"},
 		{name: "snapshots: a cut-off node says nothing", dir: reading, file: "snapshot.go", rests: "a stale read warns", test: cutOff,
 			old: "rd.warnIfCutOff(views...)", new: ""},
 		{name: "snapshots: streams wait one after the other", dir: "engine", file: "ends.go", rests: "waits do not add up", test: cutOff,

@@ -76,12 +76,16 @@ func (ps *Pins) confirmTrim(id replication.StreamID) {
 }
 
 // FirstAt returns where a pinned stream began at a recent time of day, in µs since 1970. The result has every trim that
-// was acknowledged by then, and none that was begun later. ok is false unless a majority of the members can tell.
+// was acknowledged by then, and none that was begun later. ok is false unless a majority of the members can tell, and
+// the result may then lack trims.
 func (ps *Pins) FirstAt(ctx context.Context, p *Pin, wall int64) (first replication.EntryID, ok bool) {
 	e := ps.engine
 	if p.archive != nil { // replicas cannot tell a trim from an eviction
 		if first, since, archived := e.Tiers.of(p.Stream).AsOfNow().Trimmed(p.Stream); archived || since > wall {
-			return first, since <= wall
+			if since > wall {
+				return 0, false
+			}
+			return first, true
 		}
 	}
 	began, ok := ps.highestAt(ctx, p, rpc.FirstAt, ps.serveFirstAt, wall)
@@ -142,9 +146,18 @@ func (ps *Pins) serveFirstAt(_ context.Context, request []byte) ([]byte, error) 
 	return rpc.Encode(ps.grace.FirstAt(replication.StreamID(w[0]), int64(w[1]))), nil
 }
 
-// NoteExpired is called on a member before it trims a stream by its retention.
-func (ps *Pins) NoteExpired(id replication.StreamID, below replication.EntryID) {
+// NoteExpired is called on a member before it trims a stream by its retention. It also tells the other members, without
+// waiting for them, since a restart makes this one forget.
+func (ps *Pins) NoteExpired(id replication.StreamID, config replication.Configuration, below replication.EntryID) {
 	ps.grace.NoteExpired(id, below)
+	e, request := ps.engine, rpc.Encode(uint64(id), uint64(below))
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, n := range config.Nodes() {
+		if n != e.cfg.Self && e.closing.Err() == nil {
+			e.renewals.Go(func() { ps.call(e.closing, n, rpc.Expired, ps.serveExpired, request) })
+		}
+	}
 }
 
 // IsExpired reports whether a member has found all entries below one to be beyond their retention. Their times and sizes
@@ -160,5 +173,10 @@ func (ps *Pins) IsExpired(ctx context.Context, p *Pin, below replication.EntryID
 
 // serveExpired answers rpc.Expired.
 func (ps *Pins) serveExpired(_ context.Context, request []byte) ([]byte, error) {
-	return rpc.Encode(ps.grace.ExpiredBelow(rpc.Decode[replication.StreamID](request)[0])), nil
+	w := rpc.Decode[uint64](request)
+	id := replication.StreamID(w[0])
+	if p, hosted := ps.engine.node.Progress(id); hosted && len(w) > 1 {
+		ps.grace.NoteExpired(id, min(replication.EntryID(w[1]), p.Commit()+1)) // a recovery may give later ids to other entries
+	}
+	return rpc.Encode(ps.grace.ExpiredBelow(id)), nil
 }

@@ -97,7 +97,7 @@ func (t *Trimmer) trimBy(ctx context.Context, d state.Desc, limit state.Retentio
 		limit.Age > 0 && !holdersOf(s, d.ID).among(asked) {
 		return nil // the next pass uses the new description
 	}
-	t.cfg.Engine.Pins.NoteExpired(d.ID, first)
+	t.cfg.Engine.Pins.NoteExpired(d.ID, now.Config, first)
 	_, err = t.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: now.Config, First: first})
 	return err
 }

@@ -103,6 +103,6 @@ func (c *Cut) hasTrimAfter(ctx context.Context, p *engine.Pin, wall int64) bool 
 	if p.First <= 1 {
 		return false
 	}
-	first, ok := c.streams.FirstAt(ctx, p, wall)
-	return (!ok || first < p.First) && !c.streams.IsExpired(ctx, p, p.First)
+	first, _ := c.streams.FirstAt(ctx, p, wall)
+	return first < p.First && !c.streams.IsExpired(ctx, p, p.First)
 }

@@ -43,7 +43,7 @@ func (c *Cut) rewindFirst(ctx context.Context, p *engine.Pin, w window) error {
 		return nil
 	}
 	first, ok := c.streams.FirstAt(ctx, p, w.until)
-	if ok && (first >= p.First || c.isReadable(ctx, *p, first)) {
+	if first >= p.First || (ok && c.isReadable(ctx, *p, first)) { // one member is enough to show that no trim is later
 		p.First = min(p.First, first)
 	} else if !c.streams.IsExpired(ctx, p, p.First) {
 		return TrimError{p.Stream}

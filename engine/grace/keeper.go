@@ -59,7 +59,7 @@ type run struct {
 // runSpan is for how long further trims join a run. It bounds the memory for a stream that is trimmed all the time.
 const runSpan = 10 * time.Second
 
-// firstReaderWait is for how long the member that applies a retention hides the entries of a stream without readers. A first
+// firstReaderWait is for how long a retention only hides the entries of a stream without readers. A first
 // reader may be pinning them just then, before the trim shows, or before the news of that reader has arrived.
 const firstReaderWait = 3 * time.Second
 

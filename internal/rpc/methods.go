@@ -19,9 +19,9 @@ const (
 	Reading = "engine/reading" // stream → 1
 	// FirstAt asks where a replica began at a recent time of day, in µs since 1970; 0 if the node cannot tell.
 	FirstAt = "engine/first-at" // stream, time → entry
-	// Expired asks below which entry a member has last trimmed a stream by its retention; 0 if it has not since its start.
+	// Expired asks below which entry a stream's retention has trimmed it; 0 if the member has heard of none since its start.
 	// Release 0.8 answers this and the next with an error.
-	Expired = "engine/expired" // stream → entry
+	Expired = "engine/expired" // stream, and such an entry if the caller tells one → entry
 	// LeadAt asks how far the entries of a replica may have been dated ahead at a recent time of day.
 	LeadAt = "engine/lead-at" // stream, time → µs, at least 1
 
@@ -127,7 +127,7 @@ const (
 var requests = map[string]sizes{
 	Bounds: words(3, 3), Within: words(3, 3), Wall: anySize, Clock: anySize,
 
-	Reading: words(1, 1), FirstAt: words(2, 2), Expired: words(1, 1), LeadAt: words(2, 2),
+	Reading: words(1, 1), FirstAt: words(2, 2), Expired: words(1, 2), LeadAt: words(2, 2),
 
 	Space: anySize, Sizes: words(0, MaxStreams), Synced: anySize, Commits: words(0, MaxStreams), Damage: words(1, 1),
 	ClaimTerm: words(2, 2), ClaimSince: words(2, 2), StateVersion: words(2, 2), Standbys: anySize, RestartWait: words(1, 1),

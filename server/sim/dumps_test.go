@@ -34,6 +34,45 @@ func TestDumpsOfManyStreams(t *testing.T) {
 	}
 }
 
+// A transaction on a member must outlast restarts of all other members. Of the streams that it reads afterwards, one was trimmed
+// before its snapshot, and one since then by a retention.
+func TestReportOutlastsRestarts(t *testing.T) {
+	stageScene(t, calm(3, allNear), func(s *scene) {
+		ring := newRing(s, 3)
+		appendToAll := func() {
+			for i := range ring.streams {
+				s.must(ring.appendTo(i))
+			}
+			s.elapse(time.Second)
+		}
+		trim := func(d state.Desc) {
+			_, err := s.on(2).engine.Trim(s.Context(), engine.TrimRequest{Stream: d.ID, Config: d.Config, First: 2})
+			s.must(err)
+		}
+		appendToAll()
+		trim(ring.streams[1])
+		appendToAll()
+		tx := newTransaction(s.on(1), repeatableRead)
+		s.must(tx.pin(s.Context(), ring.streams[:1]))
+		s.elapse(time.Second)
+		appendToAll()
+		s.on(2).engine.Pins.NoteExpired(ring.streams[2].ID, ring.streams[2].Config, 2)
+		trim(ring.streams[2])
+		for _, n := range []int{2, 3} {
+			s.elapse(10 * time.Second)
+			s.crash(n)
+			s.start(n)
+		}
+		s.elapse(10 * time.Second)
+		s.must(tx.pin(s.Context(), ring.streams[1:]))
+		for _, pin := range tx.pins[1:] {
+			if pin.First != 2 || pin.Commit != 2 || tx.doubted {
+				s.Errorf("stream %d shows the entries %d to %d. Doubted: %v", pin.Stream, pin.First, pin.Commit, tx.doubted)
+			}
+		}
+	})
+}
+
 // ring is streams that get an entry one after the other, over and over.
 type ring struct {
 	*scene
@@ -55,14 +94,18 @@ func newRing(s *scene, streams int) *ring {
 	return r
 }
 
-func (r *ring) run() {
+func (r *ring) appendTo(i int) error {
 	answered := make(chan error, 1)
+	_, err := r.writers[i].insert(r.Context(), r.streams[i].Name, [][]byte{{1}}, func(a engine.AppendResult) { answered <- a.Err })
+	if err != nil {
+		return err
+	}
+	return <-answered
+}
+
+func (r *ring) run() {
 	for i := 0; !r.world.stopping(); i = (i + 1) % len(r.streams) {
-		_, err := r.writers[i].insert(r.Context(), r.streams[i].Name, [][]byte{{1}}, func(a engine.AppendResult) { answered <- a.Err })
-		if err == nil {
-			err = <-answered
-		}
-		if err != nil {
+		if err := r.appendTo(i); err != nil {
 			r.Error(err)
 			return
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/tools/longtest"
 )
 
-// scopes are also listed in docs/internals/models.md.
+// scopes are those whose every state is visited. docs/internals/models.md says what they leave out.
 var scopes = []struct {
 	model, definitions string
 	size               size

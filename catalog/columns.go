@@ -89,6 +89,12 @@ func (st *Statements) checkSchema(ctx context.Context, s *state.Schema) error {
 	if err := s.Check(); err != nil {
 		return err
 	}
+	if len(s.Keys) > 0 {
+		return st.catalog.Versions.Requires(ctx, state.Version12, "A further unique key")
+	}
+	if slices.ContainsFunc(s.Columns, state.Column.BecameNotNull) {
+		return st.catalog.Versions.Requires(ctx, state.Version12, "Adding NOT NULL to a table")
+	}
 	if s.HasRules() {
 		return st.catalog.Versions.Requires(ctx, state.Version11, "A table, a CHECK or a DEFAULT that is not a constant")
 	}

@@ -37,11 +37,14 @@ func (x *Index) Define(define Definer) {
 	})
 }
 
-func defineKey(d state.Desc) []Definition {
+func defineKeys(d state.Desc) (list []Definition) {
 	if column, keyed := d.Schema.KeyIndex(); keyed {
-		return []Definition{keyDefinition(column)}
+		list = append(list, keyDefinition(column))
 	}
-	return nil
+	for _, f := range FurtherOf(d.Schema) {
+		list = append(list, f.definition())
+	}
+	return list
 }
 
 func keyDefinition(column int) Definition {

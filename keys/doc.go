@@ -23,6 +23,7 @@
 //	stream.go   the segments of one index of one stream
 //	build.go    how they follow the replica, and are merged
 //	evicted.go  segments of entries that are only in the archive; copy.go takes them from another member
+//	further.go  the further keys of a table
 //	search.go   candidates
 //	scanner.go  a look-up
 //	follow.go   its new entries, which package fanout finds for all followers at once

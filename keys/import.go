@@ -13,44 +13,68 @@ import (
 //
 // It needs no Close: the catalog shows whether the restore has succeeded. After a failure, the rest of the index is
 // built from the archive.
-type Import struct {
-	stream *stream
-	open   *segment.Draft
+type Import []*importedKey
+
+type importedKey struct {
+	stream   *stream
+	evaluate Evaluator
+	open     *segment.Draft
 }
 
-// Import begins the index of an unfinished restore whose entries follow base.
-func (x *Index) Import(id replication.StreamID, column int, base replication.Position) *Import {
-	s := &stream{index: x, id: id, column: column, definition: new(keyDefinition(column))}
+// Import begins the indexes of the keys of an unfinished restore whose entries follow base.
+func (x *Index) Import(id replication.StreamID, schema *state.Schema, base replication.Position) (all Import) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.imports[id] = s
-	return &Import{stream: s, open: segment.NewDraft(segment.Segment{Stream: id, Column: column, After: base}, 0)}
+	for _, d := range defineKeys(state.Desc{Schema: schema}) {
+		s := &stream{index: x, id: id, fingerprint: d.Fingerprint, column: d.column, definition: &d}
+		x.imports[id] = append(x.imports[id], s)
+		k := &importedKey{stream: s, evaluate: d.NewEvaluator(x.closing)}
+		k.begin(base)
+		all = append(all, k)
+	}
+	return all
 }
 
 // Add adds the next entry.
-func (i *Import) Add(e *replication.Entry) {
-	i.open.Add(e.Position(), &segment.Value{Hash: segment.HashOf(keyOf(e, i.open.Column)), HasHash: true})
-	if i.open.Len() >= visitBatches*i.stream.index.cfg.Batch {
-		i.Flush()
+func (all Import) Add(e *replication.Entry) {
+	for _, k := range all {
+		var v segment.Value
+		k.evaluate(e, &v)
+		k.open.Add(e.Position(), &v)
+		if k.open.Len() >= visitBatches*k.stream.index.cfg.Batch {
+			k.flush()
+		}
 	}
 }
 
 // SkipLost passes the next entries, up to end, which are abandoned.
-func (i *Import) SkipLost(end replication.Position) {
-	i.Flush()
-	if i.stream.failure.Load() == nil {
-		i.stream.note(i.stream.writeBlind(i.open.First(), end))
+func (all Import) SkipLost(end replication.Position) {
+	for _, k := range all {
+		k.flush()
+		if k.stream.failure.Load() == nil {
+			k.stream.note(k.stream.writeBlind(k.open.First(), end))
+		}
+		k.begin(end)
 	}
-	i.open.After, i.open.Last = end, end
 }
 
 // Flush writes the entries so far. Call it before the stream gets its name, and not afterwards.
-func (i *Import) Flush() {
-	if i.open.Len() > 0 && i.stream.failure.Load() == nil {
-		i.stream.note(i.stream.write(i.stream.index.closing, i.open, 0))
+func (all Import) Flush() {
+	for _, k := range all {
+		k.flush()
 	}
-	i.open.After = i.open.Last
-	i.open = segment.NewDraft(i.open.Segment, 0)
+}
+
+func (k *importedKey) flush() {
+	if k.open.Len() > 0 && k.stream.failure.Load() == nil {
+		k.stream.note(k.stream.write(k.stream.index.closing, k.open, 0))
+	}
+	k.begin(k.open.Last)
+}
+
+func (k *importedKey) begin(after replication.Position) {
+	s := k.stream
+	k.open = segment.NewDraft(segment.Segment{Stream: s.id, Index: s.fingerprint, Column: s.column, After: after}, 0)
 }
 
 // snapshotAfterImports returns the catalog, and makes the imports that it shows to be over ordinary streams. So keep
@@ -59,11 +83,11 @@ func (x *Index) snapshotAfterImports() *state.Snapshot {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	snapshot := x.catalog.Snapshot() // under the mutex, so that it knows the restore of each import
-	maps.DeleteFunc(x.imports, func(id replication.StreamID, s *stream) bool {
+	maps.DeleteFunc(x.imports, func(id replication.StreamID, list []*stream) bool {
 		if _, named := snapshot.StreamByID(id); !named && snapshot.Has(id) {
 			return false
 		}
-		x.keys.streams[id] = []*stream{s}
+		x.keys.streams[id] = list
 		x.keys.wakeLocked(id)
 		return true
 	})

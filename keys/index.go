@@ -43,8 +43,8 @@ type Index struct {
 	blocks    segment.Blocks
 	followers fanout.Hub
 
-	mu      sync.Mutex                       // guards imports, and the maps of the builders
-	imports map[replication.StreamID]*stream // see Import
+	mu      sync.Mutex                         // guards imports, and the maps of the builders
+	imports map[replication.StreamID][]*stream // see Import
 }
 
 // Open returns an index that keeps the streams which have a key, and of which the catalog makes this node a member.
@@ -52,14 +52,14 @@ type Index struct {
 func Open(cfg Config, c *catalog.Catalog) *Index {
 	x := newIndex(cfg)
 	x.catalog = c
-	x.running.Go(func() { x.keys.run(x.snapshotAfterImports, defineKey, keysPause) })
+	x.running.Go(func() { x.keys.run(x.snapshotAfterImports, defineKeys, keysPause) })
 	return x
 }
 
 func newIndex(cfg Config) *Index {
 	cfg.Batch = cmp.Or(cfg.Batch, 1024)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	x := &Index{cfg: cfg, imports: make(map[replication.StreamID]*stream)}
+	x := &Index{cfg: cfg, imports: make(map[replication.StreamID][]*stream)}
 	x.closing, x.stop = context.WithCancel(context.Background())
 	x.blocks = segment.NewBlocks(cfg.CacheBytes)
 	x.keys, x.others = newBuilder(x), newBuilder(x)
@@ -102,7 +102,7 @@ func (x *Index) remove(name string) {
 }
 
 func (x *Index) builderOf(index segment.Fingerprint) *builder {
-	if index == segment.Key {
+	if index.IsKey() {
 		return x.keys
 	}
 	return x.others
@@ -112,11 +112,15 @@ func (x *Index) builderOf(index segment.Fingerprint) *builder {
 func (x *Index) stream(id replication.StreamID, index segment.Fingerprint) *stream {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	s := x.builderOf(index).findLocked(id, index)
-	if s == nil && index == segment.Key {
-		return x.imports[id]
+	if s := x.builderOf(index).findLocked(id, index); s != nil {
+		return s
 	}
-	return s
+	for _, s := range x.imports[id] {
+		if s.fingerprint == index {
+			return s
+		}
+	}
+	return nil
 }
 
 // wake has all indexes of a stream visited.

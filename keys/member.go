@@ -57,6 +57,11 @@ type memberCall struct {
 
 // askMember asks a member to decide the next part.
 func (s *scanner) askMember(ctx context.Context) {
+	if f := s.req.Further; f != nil { // with hashes, the member need not know the key's columns
+		s.most = s.index.cfg.Batch
+		s.askFiltered(ctx, Filter{Kind: Equal, Index: f.Fingerprint, Hashes: s.hashes})
+		return
+	}
 	body := appendFixed(nil, question{Stream: s.req.Stream, From: s.rest.low, To: s.rest.high,
 		Column: uint32(s.req.Column), Few: uint32(s.req.Few), Descending: s.req.Descending})
 	for _, key := range s.req.Keys {
@@ -131,7 +136,7 @@ func (s *scanner) receive(answer []byte) error {
 	var passed replication.EntryID
 	var entries []replication.Entry
 	d.BigEndian(&passed)
-	if passed == 0 && s.req.Filter != nil {
+	if passed == 0 && (s.req.Filter != nil || s.req.Further != nil) {
 		return s.receiveRuns(answer)
 	}
 	if passed == 0 {

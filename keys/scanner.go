@@ -15,6 +15,8 @@ type Request struct {
 	engine.ReadRequest
 	Column int      // of the key, as row.Field counts
 	Keys   [][]byte // as they are stored
+	// Further, if set, takes the place of Column, and Keys are its values. Such a read cannot Follow.
+	Further *Further
 
 	// Filter finds the candidates in place of Keys unless it is nil. Without Keys, the read then returns all of them, and
 	// with Follow, all new entries. It needs state.Version10.
@@ -75,7 +77,8 @@ type scanner struct {
 	order  direction
 	keys   map[string]bool
 	hashes []segment.Hash
-	alone  bool // members are not asked
+	value  []byte // scratch space of keyOf
+	alone  bool   // members are not asked
 
 	commit replication.EntryID // when the read began
 	rest   span                // the entries that it has not passed yet
@@ -145,13 +148,21 @@ func (s *scanner) Next(ctx context.Context) bool {
 		s.err = cmp.Or(s.req.Pin.Check(), err)
 		if s.err == nil && e != nil {
 			s.rest, s.entrySize = s.order.after(s.rest, e.ID), e.Size()
-			if s.req.takesAnyKey() || s.keys[string(keyOf(e, s.req.Column))] {
+			if s.req.takesAnyKey() || s.keys[string(s.keyOf(e))] {
 				s.entry = e
 				return true
 			}
 		}
 	}
 	return false
+}
+
+func (s *scanner) keyOf(e *replication.Entry) []byte {
+	if s.req.Further == nil {
+		return keyOf(e, s.req.Column)
+	}
+	s.value = s.req.Further.Value(e.Data, s.value)
+	return s.value
 }
 
 // step returns the next entry that may have a key, or nil after it has prepared for that.
@@ -264,6 +275,9 @@ func (s *scanner) planIndexed(ctx context.Context) (unindexed span) {
 
 // segments returns the committed part of this node's index of the key, which may be empty.
 func (s *scanner) segments() (own *stream, list []segment.Segment, covered span) {
+	if f := s.req.Further; f != nil {
+		return s.segmentsOf(f.Fingerprint, 0)
+	}
 	return s.segmentsOf(segment.Key, s.req.Column)
 }
 

@@ -161,7 +161,9 @@ func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine
 func (s *session) appendSharedNow(ctx context.Context) (engine.AppendResult, error) {
 	g := s.tx.group
 	s.tx.group = group{}
-	r, err := s.shared.submit(ctx, &g, s.shared.request(&g)).await(ctx)
+	req := s.shared.request(&g)
+	s.shared.marks.endWith(&req)
+	r, err := s.shared.submit(ctx, &g, req).await(ctx)
 	if err == nil {
 		g.inserts.Appended(len(g.payloads), r.Versions)
 	}

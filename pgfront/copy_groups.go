@@ -57,7 +57,7 @@ func (in *copyIn) endAtomicity(ctx context.Context) error {
 // mayConflict reports whether the sequencer can refuse a group because of its keys or versions. Unlike a failure, such a
 // conflict does not stop the session's later appends.
 func (p *copyPlan) mayConflict() bool {
-	return p.desc.Schema.IsUnique() || slices.Contains(p.given.places, p.given.version)
+	return p.desc.Schema.HasUniqueKey() || slices.Contains(p.given.places, p.given.version)
 }
 
 // append starts to append the group.
@@ -159,7 +159,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		if in.failure() != nil && told.Code == s.server.explain(in.failure()).Code {
 			told.Context = "" // the input has moved on since that group
 		}
-		if in.plan.desc.Schema.IsUnique() && strings.Contains(told.Hint, "ON CONFLICT") {
+		if in.plan.desc.Schema.HasUniqueKey() && strings.Contains(told.Hint, "ON CONFLICT") {
 			told.Hint += " That needs INSERT; for a file, use walle load --skip-existing."
 		}
 		if in.follows || in.durable+in.unknown > 0 {

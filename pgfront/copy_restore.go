@@ -196,7 +196,7 @@ type restoreIn struct {
 	objects *archive.Import  // nil before the first row, and without archive
 	keys    *keys.Index
 	schema  *state.Schema
-	index   *keys.Import // like objects, and nil without a key
+	index   keys.Import // like objects, and nil without a key
 }
 
 // row takes a row of walle.backup().
@@ -240,9 +240,7 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) error 
 	if err := r.log.Skip(e); err != nil {
 		return err
 	}
-	if r.index != nil {
-		r.index.Add(&e)
-	}
+	r.index.Add(&e)
 	return r.objects.Add(&e)
 }
 
@@ -250,9 +248,7 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) error 
 func (r *restoreIn) skipLost(ctx context.Context, end replication.Entry) error {
 	r.last = end.Position()
 	r.log.SkipLost(end)
-	if r.index != nil {
-		r.index.SkipLost(r.last)
-	}
+	r.index.SkipLost(r.last)
 	return r.objects.SkipLost(ctx, end)
 }
 
@@ -263,8 +259,8 @@ func (r *restoreIn) begin(ctx context.Context, base replication.Entry) (err erro
 	if r.log, err = r.engine.Replicas.Import(r.restore.ID, base); err != nil || r.archive == nil {
 		return err
 	}
-	if column, keyed := r.schema.KeyIndex(); keyed && r.keys != nil {
-		r.index = r.keys.Import(r.restore.ID, column, r.last)
+	if r.keys != nil {
+		r.index = r.keys.Import(r.restore.ID, r.schema, r.last)
 	}
 	r.objects, err = r.archive.Import(ctx, r.restore, base, archive.ImportObjectBytes)
 	return err
@@ -278,9 +274,7 @@ func (r *restoreIn) finish(ctx context.Context) error {
 	if err := r.log.Finish(ctx, r.term); err != nil || r.objects == nil {
 		return err
 	}
-	if r.index != nil {
-		r.index.Flush()
-	}
+	r.index.Flush()
 	return r.objects.Finish(ctx)
 }
 

@@ -63,6 +63,8 @@ func (g *group) told() entryRow {
 
 func (g *group) empty() bool { return len(g.payloads) == 0 }
 
+func (g *group) hasRowsOf(stream string) bool { return !g.empty() && g.desc().Name == stream }
+
 // next is the id that the next row will get.
 func (g *group) next() replication.EntryID { return g.first + replication.EntryID(len(g.payloads)) }
 

@@ -18,9 +18,9 @@ import (
 // advisor finds the hazards of an INSERT that asks to be guarded against duplicates or lost updates, and is not. A
 // prepared statement gets each warning once.
 type advisor struct {
-	plan    *insertPlan
-	version int  // the index of the version among the values of a row; -1 if the statement has none
-	byKey   bool // ON CONFLICT skips a row for its key alone
+	plan     *insertPlan
+	version  int     // the index of the version among the values of a row; -1 if the statement has none
+	arbiters [][]int // see insertPlan.arbiters
 
 	// The hazards that the form of the statement allows.
 	mayNeverSkip, mayChange, mayMiss bool
@@ -32,17 +32,34 @@ type advisor struct {
 func newAdvisor(p *insertPlan) advisor {
 	a := advisor{plan: p, version: slices.Index(p.given.places, p.given.version)}
 	unique, skips := p.desc.Schema.IsUnique(), p.onConflict != sequencer.Fail
-	a.byKey = p.onConflict == sequencer.SkipKnown || skips && unique
-	a.mayNeverSkip = p.stmt.OnConflictDoNothing && !a.byKey
+	a.arbiters = p.arbiters()
+	a.mayNeverSkip = p.stmt.OnConflictDoNothing && a.arbiters == nil
 	a.expectsVersion = a.version >= 0 && !unique
 	a.mayMiss = skips
 	if p.stmt.OnConflictDoNothing && (skips || p.given.id >= 0) {
+		var changing []int
 		for i, place := range p.given.places {
-			compared := !a.byKey || place == p.desc.Schema.Visible(p.desc.Schema.Key-1)
-			a.mayChange = a.mayChange || compared && slices.ContainsFunc(a.expressions(i), differsEachTime)
+			if slices.ContainsFunc(a.expressions(i), differsEachTime) {
+				changing = append(changing, place)
+			}
 		}
+		a.mayChange = changing != nil && a.spoilsArbiters(func(place int) bool { return slices.Contains(changing, place) })
 	}
 	return a
+}
+
+// spoilsArbiters reports whether each of the arbiters has a place that differs from one attempt to the next.
+func (a *advisor) spoilsArbiters(differs func(place int) bool) bool {
+	return !slices.ContainsFunc(a.arbiters, func(places []int) bool { return !slices.ContainsFunc(places, differs) })
+}
+
+// generatesKey reports whether defaults keep ON CONFLICT from recognizing a row that is sent again.
+func (a *advisor) generatesKey(isDefault []bool) bool {
+	given := a.plan.given
+	if a.arbiters == nil {
+		return given.generatesKey(isDefault)
+	}
+	return a.spoilsArbiters(func(place int) bool { return given.generates(place, isDefault) })
 }
 
 // expressions returns those that make one value of the rows. A nil one stands for a query that does not show its own.
@@ -100,7 +117,7 @@ func (a *advisor) checkRow(row []query.Value, isDefault []bool) error {
 			return err
 		}
 	}
-	if p.onConflict != sequencer.Fail && p.given.generatesKey(isDefault) {
+	if p.onConflict != sequencer.Fail && a.generatesKey(isDefault) {
 		if p.session.released.likePackage { // it repeats the row by itself, and would not show a warning
 			return guard.Refuse(hazard.NeverSkips, errKeyGenerated)
 		}
@@ -158,7 +175,7 @@ func errNeverSkips(desc *state.Desc) *pgerror.Error {
 	switch key, keyed := desc.Schema.KeyIndex(); {
 	case !desc.Shared:
 		return told.WithHint("Give the row its entry_id.")
-	case desc.Schema.IsUnique():
+	case desc.Schema.HasUniqueKey():
 		return told.WithHint("Use ON CONFLICT DO NOTHING without a target.")
 	case keyed:
 		return told.WithHint("Use ON CONFLICT (%s) DO NOTHING to skip keys that exist, or declare the key as PRIMARY KEY "+

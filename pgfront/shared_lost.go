@@ -1,8 +1,6 @@
 package pgfront
 
 import (
-	"slices"
-
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
@@ -15,12 +13,11 @@ import (
 // it has to wait for the outcome.
 func (all *sharedStreams) mayBeDoubtful(g *group) bool {
 	desc := g.desc()
-	if _, keyed := desc.Schema.KeyIndex(); !keyed {
+	if _, keyed := desc.Schema.KeyIndex(); !keyed && !desc.Schema.HasFurtherKeys() {
 		return false
 	}
 	now, _ := all.session.server.cfg.Catalog.Snapshot().StreamByID(desc.ID)
-	givesVersion := func(data []byte) bool { return versionOf(desc.Schema, data) != 0 }
-	return now.Lost() != nil && (len(g.rules) > 0 || slices.ContainsFunc(g.payloads, givesVersion))
+	return now.Lost() != nil && (len(g.rules) > 0 || g.mayBeRefused())
 }
 
 // judgeDoubt returns a result that is Doubtful as the client gets it. Any goroutine may call it.

@@ -60,8 +60,7 @@ func (p pendingRows) decide(ctx context.Context) error {
 // The read, which ends at commit, would show both rows.
 func (p pendingRows) vet(ctx context.Context, commit replication.EntryID) error {
 	g, shared := p.group, &p.session.shared
-	versioned := func(data []byte) bool { return versionOf(g.desc().Schema, data) != 0 }
-	if commit <= g.vetted || shared.session.tx.deferred || !slices.ContainsFunc(g.payloads, versioned) {
+	if commit <= g.vetted || shared.session.tx.deferred || !g.mayBeRefused() {
 		return nil
 	}
 	if err := shared.try(ctx, g.trialUpTo(p.count)).checkDuplicates(ctx); err != nil {

@@ -29,7 +29,7 @@ func firstRepeat(desc *state.Desc, req sequencer.Request, versions []int64) *rep
 			continue
 		}
 		row.version = int64(binary.BigEndian.Uint64(fieldOf(data, desc.Schema.Version-1)))
-		if req.OnConflict[i] == sequencer.SkipSame && !own[row] {
+		if req.OnConflict[i] == sequencer.SkipSame && row.version != 0 && !own[row] {
 			return &row
 		}
 	}

@@ -13,28 +13,32 @@ import (
 )
 
 // The sequencer decides about a group at its commit. But the client of an open transaction acts on what each statement
-// tells it, so the session asks earlier, in a trial: a request that is decided and not appended. A trial reserves
-// nothing. Where PostgreSQL would make the second of two transactions wait, the second one to commit fails.
+// tells it, so the session asks earlier, in a trial: a request that is decided and not appended. In a table it
+// marks its keys, so a rival waits for a while (shared_marks.go). Otherwise the second of two transactions to commit fails.
 
 // keyedRows finds the rows of a group by their keys.
 type keyedRows struct {
-	keys  []string         // of the group's first rows
-	byKey map[string][]int // the indexes of those rows, ascending
+	keys  [][]reading.KeyValue       // of the group's first rows
+	byKey map[reading.KeyValue][]int // the indexes of those rows, ascending
 }
 
 // cover makes k describe exactly these rows. Each statement calls it with the rows before its own, so k drops what a
 // savepoint has taken back before other rows get the same indexes.
 func (k *keyedRows) cover(schema *state.Schema, rows [][]byte) {
 	for len(k.keys) > len(rows) {
-		key := k.keys[len(k.keys)-1]
-		k.keys, k.byKey[key] = k.keys[:len(k.keys)-1], k.byKey[key][:len(k.byKey[key])-1]
-		if len(k.byKey[key]) == 0 {
-			delete(k.byKey, key)
+		for _, key := range k.keys[len(k.keys)-1] {
+			k.byKey[key] = k.byKey[key][:len(k.byKey[key])-1]
+			if len(k.byKey[key]) == 0 {
+				delete(k.byKey, key)
+			}
 		}
+		k.keys = k.keys[:len(k.keys)-1]
 	}
 	for i := len(k.keys); i < len(rows); i++ {
-		key := string(keyOf(schema, rows[i]))
-		k.keys, k.byKey[key] = append(k.keys, key), append(k.byKey[key], i)
+		k.keys = append(k.keys, reading.KeyValues(schema, rows[i]))
+		for _, key := range k.keys[i] {
+			k.byKey[key] = append(k.byKey[key], i)
+		}
 	}
 }
 
@@ -53,9 +57,9 @@ func versionOf(schema *state.Schema, data []byte) int64 {
 }
 
 // rowsByKey returns the indexes of the first n rows by their keys.
-func (g *group) rowsByKey(n int) map[string][]int {
+func (g *group) rowsByKey(n int) map[reading.KeyValue][]int {
 	if g.keyed == nil {
-		g.keyed = &keyedRows{byKey: make(map[string][]int)}
+		g.keyed = &keyedRows{byKey: make(map[reading.KeyValue][]int)}
 	}
 	g.keyed.cover(g.desc().Schema, g.payloads[:n])
 	return g.keyed.byKey
@@ -69,17 +73,19 @@ func (g *group) trialFrom(start int) *group {
 	return trial
 }
 
-// copyRelated adds those of the first n rows of g to trial that have the key of one of rows.
+// copyRelated adds those of the first n rows of g to trial that share a key with one of rows.
 func (g *group) copyRelated(trial *group, n int, rows [][]byte) {
-	byKey, related := g.rowsByKey(n), make(map[string][]int)
+	byKey, related := g.rowsByKey(n), make(map[reading.KeyValue][]int)
 	for _, data := range rows {
-		if key := keyOf(g.desc().Schema, data); byKey[string(key)] != nil {
-			related[string(key)] = byKey[string(key)]
+		for _, key := range reading.KeyValues(g.desc().Schema, data) {
+			if byKey[key] != nil {
+				related[key] = byKey[key]
+			}
 		}
 	}
 	earlier := slices.Concat(slices.Collect(maps.Values(related))...)
 	slices.Sort(earlier)
-	for _, i := range earlier {
+	for _, i := range slices.Compact(earlier) {
 		trial.payloads = append(trial.payloads, g.payloads[i])
 		if i < len(g.rules) {
 			trial.setRule(len(trial.payloads)-1, g.rules[i])
@@ -100,6 +106,7 @@ type runningTrial struct{ submission }
 func (all *sharedStreams) try(ctx context.Context, trial *group) runningTrial {
 	req := all.request(trial)
 	req.DryRun, req.Early = true, all.session.tx.block // BEGIN has waited for the session's own appends
+	req.Block = all.marks.forTrial(all.session, trial.desc())
 	return runningTrial{all.submit(ctx, trial, req)}
 }
 
@@ -107,6 +114,9 @@ func (all *sharedStreams) try(ctx context.Context, trial *group) runningTrial {
 func (t runningTrial) verdict(ctx context.Context) (sequencer.Result, error) {
 	r, err := t.await(ctx)
 	switch {
+	case err == nil && r.Versions == nil: // the table has lost its last key
+		r.Versions = slices.Repeat([]int64{1}, len(t.group.payloads))
+		return r, nil
 	case err == nil:
 		return r, t.all.checkPremises(ctx, t.group, r.Versions)
 	case engine.KindOf(err) != engine.KindUnknown:
@@ -142,7 +152,13 @@ func (all *sharedStreams) needsCheck(start int) bool {
 		return false
 	}
 	_, keyed := g.desc().Schema.KeyIndex()
-	return keyed && g.mayConflict(start) && !all.session.tx.deferred
+	return !all.session.tx.deferred && (g.desc().Schema.HasFurtherKeys() || (keyed && g.mayConflict(start)))
+}
+
+// mayBeRefused reports whether a row has a unique key, or gives a version.
+func (g *group) mayBeRefused() bool {
+	schema := g.desc().Schema
+	return schema.HasFurtherKeys() || slices.ContainsFunc(g.payloads, func(data []byte) bool { return versionOf(schema, data) != 0 })
 }
 
 // mayConflict reports whether a row from start on needs a trial. A version that follows one of an earlier row does not,
@@ -152,7 +168,7 @@ func (g *group) mayConflict(start int) bool {
 	for _, data := range g.payloads[start:] {
 		key, version := string(keyOf(schema, data)), versionOf(schema, data)
 		previous, seen := latest[key]
-		if earlier := byKey[key]; !seen && earlier != nil {
+		if earlier := byKey[reading.KeyValue{Value: key}]; !seen && earlier != nil {
 			previous = versionOf(schema, g.payloads[earlier[len(earlier)-1]])
 		}
 		if version != 0 && (previous == 0 || version != previous+1) {
@@ -182,14 +198,11 @@ func (all *sharedStreams) checkPremises(ctx context.Context, trial *group, versi
 	}
 	p, premises := pins.Of(desc.ID), make(reading.Premises)
 	for i, got := range versions {
-		key, given := keyOf(desc.Schema, trial.payloads[i]), versionOf(desc.Schema, trial.payloads[i])
-		switch {
-		case got == 0 && trial.rules[i].onConflict == sequencer.SkipKnown:
-			premises.Add(key, 1)
-		case got == 0:
-			premises.Add(key, given)
-		case given > 1 && p == nil:
-			premises.Add(key, given-1)
+		data := trial.payloads[i]
+		if given := versionOf(desc.Schema, data); got == 0 {
+			addSkipped(premises, desc.Schema, data, trial.rules[i].onConflict)
+		} else if given > 1 && p == nil {
+			premises.Add(reading.KeyValue{Value: string(keyOf(desc.Schema, data))}, given-1)
 		}
 	}
 	if p == nil {
@@ -197,4 +210,16 @@ func (all *sharedStreams) checkPremises(ctx context.Context, trial *group, versi
 		return nil
 	}
 	return all.session.reads.CheckPremises(ctx, desc, p.Commit, premises)
+}
+
+// addSkipped adds the entries for which a row may have been skipped. Without a target, any of its keys may be the reason.
+func addSkipped(premises reading.Premises, schema *state.Schema, data []byte, mode sequencer.OnConflict) {
+	for _, key := range reading.KeyValues(schema, data) {
+		switch {
+		case mode == sequencer.SkipSame && key.Further == 0:
+			premises.Add(key, versionOf(schema, data))
+		case mode == sequencer.SkipSame, mode.Further() == key.Further:
+			premises.Add(key, 1)
+		}
+	}
 }

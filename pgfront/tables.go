@@ -26,7 +26,7 @@ func createTable(ctx context.Context, s *session, stmt *sql.CreateStream) error 
 
 func alterTable(ctx context.Context, s *session, stmt *sql.AlterStream) error {
 	var verbs []sql.ColumnVerb
-	adds, removes := false, false
+	adds, removes, tightens := false, false, false
 	switch action := stmt.Action.(type) {
 	case sql.AddColumns:
 		adds = true
@@ -40,18 +40,36 @@ func alterTable(ctx context.Context, s *session, stmt *sql.AlterStream) error {
 		for _, a := range action.Actions {
 			verbs = append(verbs, a.Verb)
 		}
+		tightens = slices.ContainsFunc(action.Actions, func(a sql.ColumnAction) bool { return tightensTable(s, stmt.Stream, a) })
 		removes = slices.Contains(verbs, sql.DropColumn) || slices.Contains(verbs, sql.DropCheck)
 		adds = !removes && !slices.Contains(verbs, sql.DropNotNull) && !slices.Contains(verbs, sql.SetType)
 	}
 	if (s.tx.block && !adds) || (s.inAnyBlock() && removes) {
 		return errCannotRollBack(stmt)
 	}
-	if g := &s.tx.group; slices.Contains(verbs, sql.AddCheck) && !g.empty() && g.desc().Name == stmt.Stream.Name {
+	if tightens {
+		return errOwnRows
+	}
+	if slices.Contains(verbs, sql.AddCheck) && s.tx.group.hasRowsOf(stmt.Stream.Name) {
 		return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "cannot add a check in a transaction that has inserted into the table").
 			WithHint("Add the check before the rows, or after COMMIT.")
 	}
 	return changeAtOnce(s, stmt, stmt.Stream, func() error { return admin.AlterStream(ctx, adminSession{s}, stmt) })
 }
+
+// tightensTable reports whether an action needs an empty table, into which the transaction has inserted.
+func tightensTable(s *session, table sql.Name, a sql.ColumnAction) bool {
+	if !a.Tightens() || !s.tx.group.hasRowsOf(table.Name) {
+		return false
+	}
+	schema := s.tx.group.desc().Schema
+	_, hasKey := schema.KeyNamed(a.Key.Name)
+	i := schema.Index(a.Name)
+	return schema.IsTable() && !hasKey && (i < 0 || (a.Verb == sql.SetNotNull && !schema.Columns[i].NotNull))
+}
+
+var errOwnRows = pgerror.Newf(pgerrcode.ActiveSQLTransaction, "cannot add a unique key or NOT NULL in a transaction that has inserted into the table").
+	WithHint("Add it before the first row.")
 
 func dropTable(ctx context.Context, s *session, stmt *sql.DropTable) error {
 	var refusal error
@@ -62,6 +80,9 @@ func dropTable(ctx context.Context, s *session, stmt *sql.DropTable) error {
 }
 
 func createIndex(ctx context.Context, s *session, stmt *sql.CreateIndex) error {
+	if stmt.Unique != nil && tightensTable(s, stmt.Stream, sql.ColumnAction{Verb: sql.AddKey, Key: *stmt.Unique}) {
+		return errOwnRows
+	}
 	if s.tx.block {
 		d, err := adminSession{s}.FindStream(ctx, stmt, stmt.Stream, 0)
 		if err != nil {

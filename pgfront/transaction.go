@@ -126,6 +126,7 @@ func (t *transaction) fail() {
 // finish ends the transaction, with its settings and portals.
 func (s *session) finish(rollback bool) {
 	s.settings.EndTransaction(rollback)
+	s.shared.marks.end()
 	s.tx.release()
 	s.tx = transaction{}
 	s.out.box.HoldLatest(false)
@@ -213,6 +214,7 @@ func (s *session) endBlock(rollback, chain bool) {
 		return
 	}
 	s.settings.Chain(rollback)
+	s.shared.marks.end()
 	s.tx.release()
 	s.tx = transaction{block: true}
 	s.portals.endTransaction()
@@ -311,6 +313,9 @@ func rollbackTo(_ context.Context, s *session, stmt *sql.RollbackTo) error {
 	s.portals.rollbackTo(i)
 	warnLasting(s, p.lasting)
 	s.tx.group.rollbackTo(p.group)
+	if p.group.empty() {
+		s.shared.marks.end()
+	}
 	s.tx.failed, s.tx.channels = false, s.tx.channels[:p.channels]
 	s.tx.deferred = p.deferred
 	s.settings.RollbackTo(p.settings)

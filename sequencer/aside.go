@@ -21,15 +21,16 @@ import (
 // The sender is told, and expects the answer out of order. A node of an older release names no sessions. Its whole pipe
 // then counts as one session, so its answers stay in order.
 
-// aside has the requests that wait for the archive, or behind one that does. Only the sequencer's goroutine uses it. The
-// senders' limits bound it.
+// aside has the requests that wait for the archive or a rival (marks.go), or behind one that does. Only the
+// sequencer's goroutine uses it. The senders' limits bound it.
 type aside struct {
 	jobs     []*job // in the order of their arrival
 	sessions map[sessionID]bool
+	rivals   map[sessionID]bool // those of the sessions whose first job waits for a mark
 	keys     map[*latest]bool
 	failed   []*inlet    // the pipes that end after this batch
 	timer    *time.Timer // wakes the sequencer at due
-	due      time.Time   // when the next job is given up; zero if there is none
+	due      time.Time   // when the next job is given up, or may go on; zero if there is none
 }
 
 type sessionID struct {
@@ -72,12 +73,26 @@ func (j *job) delayed() *delay {
 	return j.delay
 }
 
+func (a *aside) prepare() {
+	if a.sessions == nil {
+		a.sessions, a.rivals, a.keys = make(map[sessionID]bool), make(map[sessionID]bool), make(map[*latest]bool)
+	}
+}
+
+// awaitRival sets a job aside until a mark ends. Neither it nor the later jobs of its session block their keys, or else
+// the commit that they wait for would stay behind them.
+func (q *sequencer) awaitRival(j *job, until time.Time) error {
+	a := &q.aside
+	a.prepare()
+	a.sessions[j.sessionID()], a.rivals[j.sessionID()] = true, true
+	q.wakeAt(until)
+	return q.setAside(j)
+}
+
 // setAside keeps a job for later, or fails it if it has waited in vain.
 func (q *sequencer) setAside(j *job) error {
 	a, d := &q.aside, j.delayed()
-	if a.sessions == nil {
-		a.sessions, a.keys = make(map[sessionID]bool), make(map[*latest]bool)
-	}
+	a.prepare()
 	isNext := !a.sessions[j.sessionID()] // the answers of a session keep their order
 	a.sessions[j.sessionID()] = true
 	if isNext && (d.failure != nil || !time.Now().Before(d.giveUp)) {
@@ -91,8 +106,12 @@ func (q *sequencer) setAside(j *job) error {
 		j.parsed, j.kept = slices.Clone(j.parsed), true
 	}
 	a.jobs = append(a.jobs, j)
-	for _, p := range j.parsed {
-		a.keys[p.latest] = true
+	if a.rivals[j.sessionID()] {
+		d.compared = nil
+	} else {
+		for _, p := range j.values() {
+			a.keys[p.latest] = true
+		}
 	}
 	q.versions.fetchUnknown(j)
 	if d.ticket != 0 || j.sessionNumber == 0 {

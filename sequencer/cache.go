@@ -6,7 +6,8 @@ import "github.com/walle-log/walle/replication"
 type latest struct {
 	version int64
 	entry   replication.EntryID
-	unknown bool // it has yet to be looked up
+	mark    *mark // the last one that a block has set, or nil
+	unknown bool  // it has yet to be looked up
 
 	// These are set if entry is the end of an abandoned range: see lost.go.
 	unseen bool  // no entry of the key can be read, so at most its hash says that it exists
@@ -28,7 +29,7 @@ type cache struct {
 }
 
 // keyOverhead is about what a key costs in addition to its bytes.
-const keyOverhead = 80
+const keyOverhead = 96
 
 // newCache returns the cache of a log whose entries up to tail are committed.
 func newCache(tail replication.EntryID) cache {

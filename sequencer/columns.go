@@ -1,12 +1,14 @@
 package sequencer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 )
 
 // A node makes rows with the columns that it knows, and ALTER does not wait for a node that is cut off:
@@ -20,6 +22,7 @@ import (
 // is behind by more than catalog.ColumnsGrace, its old columns are accepted for that much longer.
 //
 // For a new check that grace ends when it is Fenced, since its validation must see all rows that were made without it.
+// A new key or NOT NULL has no grace, because only an empty table gets one.
 
 // Planned is a period in which the columns of a stream must not have been redefined, for some rows to be right. The zero
 // value is empty.
@@ -48,10 +51,11 @@ func (p Planned) Then(began time.Time, columns *state.Schema) Planned {
 
 func (p Planned) lacks(c state.Check) bool { return c.Since > p.after && !c.Dropped }
 
-// Misses reports whether one of the columns was redefined in the period, or a check was added.
+// Misses reports whether one of the columns was redefined in the period, or a check or a key was added.
 func (p Planned) Misses(columns *state.Schema) bool {
 	isMissed := func(c state.Check) bool { return p.lacks(c) && (c.Fenced || c.Since < p.before) }
-	if p != (Planned{}) && columns != nil && slices.ContainsFunc(columns.Checks, isMissed) {
+	isNew := func(k state.UniqueKey) bool { return k.Since > p.after && !k.Dropped }
+	if p != (Planned{}) && columns != nil && (slices.ContainsFunc(columns.Checks, isMissed) || slices.ContainsFunc(columns.Keys, isNew)) {
 		return true
 	}
 	for i := 0; columns != nil && i < len(columns.Columns); i++ {
@@ -65,7 +69,37 @@ func (p Planned) Misses(columns *state.Schema) bool {
 	return false
 }
 
-// AwaitChecked returns once all rows that were made without a check of d are either committed or never will be. The
+// misses reports whether a request does not fit the present columns.
+func (r *Request) misses(columns *state.Schema) bool {
+	if columns == nil {
+		return false
+	}
+	for i := range columns.Columns {
+		isNull := func(data []byte) bool { return columns.IsNull(data, i) }
+		if columns.Columns[i].BecameNotNull() && slices.ContainsFunc(r.Rows, isNull) {
+			return true
+		}
+	}
+	lacksTarget := func(c OnConflict) bool {
+		n := c.Further()
+		return n > 0 && (n > len(columns.Keys) || columns.FurtherKey(n).Dropped)
+	}
+	return r.Planned.Misses(columns) || slices.ContainsFunc(r.OnConflict, lacksTarget)
+}
+
+// changeKeys begins anew after a further key was added or dropped. The requests that are not decided were parsed for the
+// former keys. Their pipes end cleanly, so they come again (S4).
+func (q *sequencer) changeKeys() error {
+	if err := cmp.Or(q.flight.await(q.ctx), q.flight.err()); err != nil {
+		return err
+	}
+	why := refusal(engine.KindNoQuorum, "The table's unique keys have changed.")
+	why.Node = q.service.cfg.Self
+	q.startOver(why)
+	return nil
+}
+
+// AwaitChecked returns once all rows that were made without a rule of d are either committed or never will be. The
 // version in the signature makes the sequencer catch up with this node's catalog, as for a fence.
 func (s *Service) AwaitChecked(ctx context.Context, d state.Desc) error {
 	known := signature{checked: s.cfg.Catalog.Snapshot().Version()}

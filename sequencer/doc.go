@@ -31,6 +31,7 @@
 //	S13 A dry run whose keys have no entry in flight sees only what is committed, so its answer may leave at once.
 //	S14 A table's numbers come from the newest block in the catalog, and only from the process that has reserved it.
 //	S15 A request without an answer has succeeded if the log has its group, with a value that was generated for it alone.
+//	S16 A request waits for a transaction block that has checked one of its keys, but no decision rests on that.
 //
 // # Requests in doubt
 //
@@ -101,7 +102,9 @@
 //	columns.go    rows that were made with outdated columns
 //	counter.go    the numbers of serial and identity columns; counter_kept.go keeps a block between claims
 //	flight.go     answers in order; early.go lets some dry runs overtake
-//	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
+//	versions.go   the decision about versions and unique keys
+//	key.go        one key of the stream; cache.go and lookup.go know the latest entry of each value
+//	marks.go      the keys of open transaction blocks
 //	lost.go       the versions of keys with abandoned entries
 //	aside.go      requests that wait for the archive; fetch.go reads it, and sender_aside.go expects their answers
 //	dispatcher.go the same pipes and claim for the log of a consumer with workers, which another package decides

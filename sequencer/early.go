@@ -20,7 +20,7 @@ func (q *sequencer) maybeAnswerEarly(j *job, a *answer) {
 		return
 	}
 	commit := q.claim.Commit()
-	if !slices.ContainsFunc(j.parsed, func(p parsed) bool { return p.latest.entry > commit }) {
+	if !slices.ContainsFunc(j.parsed, func(p parsed) bool { return p.latest != nil && p.latest.entry > commit }) {
 		j.inlet.replier.early(j.number, &answer{Result: a.Result, seen: commit})
 	}
 }

@@ -12,7 +12,8 @@ import (
 // one. Nothing of the request was appended.
 type VersionError struct {
 	Row     int    // its index in the request
-	Key     []byte // as it is stored
+	Further int    // the number of the further key that is taken; 0 for the stream's key
+	Key     []byte // as it is stored, or the value of the further key
 	Given   int64
 	Current int64 // of the key, without the rows of the request; 0 if the key is unknown
 	Differs bool  // SkipSame has found other data

@@ -68,19 +68,20 @@ func (f *fetcher) close() {
 	f.running.Wait()
 }
 
-// fetchUnknown begins to look up the keys of j whose versions are unknown.
+// fetchUnknown begins to look up the unknown values of j, for one key at a time.
 //
 // The result cannot be outdated when it arrives. Nothing is appended with a key while its record is unknown, and a record
 // that has left the cache meanwhile is not used any more.
 func (v *versions) fetchUnknown(j *job) {
-	if j.delay.fetching || j.delay.failure != nil || !slices.ContainsFunc(j.parsed, parsed.isUnknown) {
+	unknown := slices.IndexFunc(j.parsed, parsed.isUnknown)
+	if j.delay.fetching || j.delay.failure != nil || unknown < 0 {
 		return
 	}
-	log, horizon, rows := v.log, v.cache.horizon, j.parsed
-	list := unknownKeys(rows)
+	k, rows := j.parsed[unknown].of, j.parsed
+	log, horizon, list := k.log, k.cache.horizon, k.unknownValues(rows)
 	var found map[string]latest
 	v.fetcher.start(j, func(ctx context.Context) (err error) {
 		found, err = log.findLatest(ctx, list, horizon, log.walkFar)
 		return err
-	}, func(complete bool) { learn(rows, found, complete) })
+	}, func(complete bool) { k.learn(rows, found, complete) })
 }

@@ -37,8 +37,8 @@ type job struct {
 	version replication.EntryID // of the sender's catalog
 	drift   time.Duration       // by how much its deadline has arrived early on purpose
 
-	parsed []parsed // its rows, if the stream has a key
-	delay  *delay   // nil unless it has had to wait for the archive
+	parsed []parsed // the keys of its rows: see keysOf
+	delay  *delay   // nil unless it has had to wait for the archive or a rival
 	kept   bool     // it is not in the memory of a batch
 }
 

@@ -117,7 +117,9 @@ func (q *sequencer) name(batch []job) (string, error) {
 			d, err = q.described()
 		}
 	}
-	q.columns = d.Schema
+	if err == nil {
+		q.columns = d.Schema
+	}
 	return d.Name, err
 }
 

@@ -12,12 +12,19 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// log reads the committed entries of a stream with a key. Any goroutine may use a copy of it.
+// log reads the committed entries of a stream by one of its keys. Any goroutine may use a copy of it.
 type log struct {
 	sequencer            *sequencer
 	keyField, countField int                 // the indexes of the key and the version in a row
+	further              *keys.Further       // takes their place unless it is nil
 	first                replication.EntryID // the entries below are trimmed
 	lost                 state.LostRanges
+}
+
+// request completes a look-up of some values.
+func (l *log) request(read engine.ReadRequest, list [][]byte) keys.Request {
+	read.Stream, read.Config = l.sequencer.stream, l.sequencer.desc.Config
+	return keys.Request{ReadRequest: read, Column: l.keyField, Further: l.further, Keys: list}
 }
 
 // visitor gets an entry of a key, and says whether it needs no older one.
@@ -48,9 +55,8 @@ func (l *log) walk(ctx context.Context, list [][]byte, from replication.EntryID,
 func (l *log) walkRun(ctx context.Context, list [][]byte, wanted map[string]bool, run state.Run, visit visitor) error {
 	for q, from := l.sequencer, run.Last; len(wanted) > 0 && from >= run.First; {
 		list = slices.DeleteFunc(list, func(key []byte) bool { return !wanted[string(key)] })
-		read := engine.ReadRequest{Stream: q.stream, Config: q.desc.Config, To: from, Descending: true, Few: len(list)}
-		scan := q.service.cfg.Keys.ReadWithin(keys.Request{ReadRequest: read, Column: l.keyField, Keys: list},
-			engine.Bounds{First: run.First, Commit: from})
+		read := l.request(engine.ReadRequest{To: from, Descending: true, Few: len(list)}, list)
+		scan := q.service.cfg.Keys.ReadWithin(read, engine.Bounds{First: run.First, Commit: from})
 		// A key that is done may have a million older entries. Once they cost more than a new search, it is left out.
 		for needless := 0; len(wanted) > 0 && needless <= len(wanted); {
 			if !scan.Next(ctx) {
@@ -89,7 +95,7 @@ func (l *log) walkFar(ctx context.Context, list [][]byte, from replication.Entry
 		return err
 	}
 	from = asError(err).Entry
-	read := keys.Request{ReadRequest: engine.ReadRequest{Stream: q.stream, Config: q.desc.Config}, Column: l.keyField, Keys: rest()}
+	read := l.request(engine.ReadRequest{}, rest())
 	scan := q.service.cfg.Keys.ReadNewest(ctx, read, engine.Bounds{First: l.first, Commit: from})
 	defer scan.Close()
 	for scan.Next(ctx) {
@@ -109,7 +115,7 @@ type walker func(context.Context, [][]byte, replication.EntryID, visitor) error
 func (l *log) findLatest(ctx context.Context, list [][]byte, from replication.EntryID, walk walker) (map[string]latest, error) {
 	found := make(map[string]latest)
 	err := walk(ctx, list, from, func(e *replication.Entry, p parsed) (done bool) {
-		found[string(p.key)] = latest{version: p.given, entry: e.ID}
+		found[string(p.key)] = latest{version: max(p.given, 1), entry: e.ID}
 		return true
 	})
 	if l.lost == nil {
@@ -218,21 +224,20 @@ func (v *versions) compareBy(
 	var list [][]byte
 	var from replication.EntryID
 	for _, i := range repeated {
-		p, _ := v.parse(j.Rows[i])
+		p := j.keysOf(i)[0]
 		at := keyVersion{string(p.key), p.given}
 		c.rows[at] = append(c.rows[at], i)
 		if c.ahead[at.key] == nil {
 			list = append(list, p.key)
 		}
 		c.ahead[at.key] = append(c.ahead[at.key], p.given)
-		l, _ := v.cache.get(p.key)
-		from = max(from, min(l.entry, q.next-1))
+		from = max(from, min(p.latest.entry, q.next-1))
 	}
 	for _, ahead := range c.ahead {
 		slices.Sort(ahead)
 	}
 	for _, data := range accepted {
-		p, _ := v.parse(data)
+		p, _ := v.keys[0].parse(data)
 		c.with(data, p)
 	}
 	if from > q.claim.Commit() { // a read finds only what is committed
@@ -243,7 +248,7 @@ func (v *versions) compareBy(
 			return nil, false, err
 		}
 	}
-	log := v.log
+	log := v.keys[0].log
 	if err := log.compareAll(archive.WithoutStore(ctx), c, list, from, log.walk); !errors.Is(err, archive.ErrNeedsStore) {
 		return c.wrong, len(c.rows) > 0, err
 	}

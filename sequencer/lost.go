@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -20,7 +19,7 @@ import (
 // addLost completes the latest readable entries of some keys with the abandoned entries behind them. The keys
 // have no entries above horizon.
 func (l *log) addLost(ctx context.Context, found map[string]latest, horizon replication.EntryID) {
-	req := keys.Request{ReadRequest: engine.ReadRequest{Stream: l.sequencer.stream}, Column: l.keyField}
+	req := l.request(engine.ReadRequest{}, nil)
 	var readable []replication.EntryID
 	for key, k := range found {
 		req.Keys, readable = append(req.Keys, []byte(key)), append(readable, k.entry)
@@ -52,11 +51,11 @@ func (l *log) addLost(ctx context.Context, found map[string]latest, horizon repl
 }
 
 // highest returns the highest version that a key may have.
-func (v *versions) highest(l *latest) int64 {
+func (k *key) highest(l *latest) int64 {
 	switch {
-	case l.entry < v.first:
+	case l.entry < k.first:
 		return 0
-	case v.unique:
+	case k.unique:
 		return 1
 	}
 	return l.version + l.doubt

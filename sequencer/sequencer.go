@@ -35,6 +35,7 @@ type sequencer struct {
 	period   uint64              // of the lease, in which it has last read the catalog afresh
 	versions *versions           // nil if the stream has no key
 	aside    aside
+	marks    marks
 	counter  *counter      // nil before the first draw
 	columns  *state.Schema // as they were when the batch had arrived
 
@@ -94,6 +95,7 @@ func (q *sequencer) serve() error {
 	if q.desc.HasWorkers() {
 		return q.dispatch()
 	}
+	q.columns = q.desc.Schema
 	q.continueLog()
 	defer q.dropAside()
 	batch, err := q.nextBatch(nil)
@@ -134,9 +136,7 @@ func (q *sequencer) nextBatch(previous []job) (batch []job, err error) {
 // continueLog makes the claim's log the state of the sequencer. All of it must be committed.
 func (q *sequencer) continueLog() {
 	q.next = q.claim.Next()
-	if _, keyed := q.desc.Schema.KeyIndex(); keyed {
-		q.versions = newVersions(q)
-	}
+	q.versions = newVersions(q)
 }
 
 // resume goes on after a failure that a new claim would not mend, such as full disks, and reports whether it has. It
@@ -145,10 +145,15 @@ func (q *sequencer) resume(why *engine.Error) bool {
 	if !lasting(why) || q.flight.await(q.ctx) != nil || !q.flight.reset() {
 		return false
 	}
+	q.startOver(why)
+	return true
+}
+
+// startOver forgets all requests and decisions. Nothing may be in flight.
+func (q *sequencer) startOver(why *engine.Error) {
 	q.endPipes(why)
 	q.dropAside()
 	q.continueLog()
-	return true
 }
 
 func (q *sequencer) beginDeciding() {
@@ -172,7 +177,11 @@ func (q *sequencer) decideAll(batch []job) error {
 			return err
 		}
 	}
+	loaded := q.columns
 	name, err := q.name(batch)
+	if err == nil && !haveSameKeys(loaded, q.columns) {
+		return q.changeKeys()
+	}
 	if err == nil {
 		err = q.resumeAside(name)
 	}
@@ -195,6 +204,12 @@ func (q *sequencer) consider(j *job, name string) error {
 	}
 	if q.aside.blocks(j) {
 		return q.setAside(j)
+	}
+	if until, waits := q.marks.await(j); waits { // S16
+		return q.awaitRival(j, until)
+	}
+	if j.EndsBlock && q.marks.end(j) {
+		q.wakeAt(time.Now())
 	}
 	dryRun := j.DryRun
 	if err := q.decide(j); err != errAside {
@@ -228,10 +243,10 @@ func (q *sequencer) decide(j *job) error {
 	if q.isFenced(j) { // S9
 		return q.fail(d, fenced())
 	}
-	if j.Planned.Misses(q.columns) { // S10
+	if j.misses(q.columns) { // S10
 		return q.fail(d, refusal(engine.KindMoving, "The stream's columns have changed."))
 	}
-	if len(rows) == 0 && j.Unchanged == nil && j.signature.writer == 0 { // from AwaitDecided, or a barrier
+	if len(rows) == 0 && j.Unchanged == nil && j.signature.writer == 0 && !j.EndsBlock { // from AwaitDecided, or a barrier
 		q.transfer.restart()
 	}
 	outdated := j.Unchanged != nil && *j.Unchanged != q.next-1
@@ -245,6 +260,9 @@ func (q *sequencer) decide(j *job) error {
 	}
 	if outdated && d.Err == nil {
 		d.Result = Result{AppendResult: engine.AppendResult{Err: changed(q.next - 1)}}
+	}
+	if j.Block != 0 && !j.EndsBlock && d.Err == nil {
+		q.marks.set(j, d.Versions)
 	}
 	if j.DryRun {
 		rows = nil

@@ -39,6 +39,10 @@ type Request struct {
 	Writer *Writer
 	// Planned says with which columns the rows were made. If those were outdated, the error is of KindMoving.
 	Planned Planned
+	// Block, if set, is the transaction block of the request. Its dry runs mark their keys, so that rivals wait until a
+	// request EndsBlock.
+	Block     Block
+	EndsBlock bool
 	// Ring is for a call to a Dispatcher. It is called when that has news, or its pipe has ended, until a later request
 	// of this node brings another Ring. It must not block.
 	Ring func()
@@ -53,14 +57,20 @@ type Request struct {
 const timeoutDefault = 10 * time.Second
 
 // OnConflict says which rows are skipped. If the key is unique, each row stands for itself: SkipSame skips it whatever
-// the other rows are, and is SkipKnown for a row without a version.
-type OnConflict uint8
+// the other rows are, and skips a row without a version if any of its unique keys has an entry.
+type OnConflict uint16
 
 const (
 	Fail      OnConflict = iota // none
 	SkipSame                    // a row whose given version exists with the same data, unless other rows are new
 	SkipKnown                   // a row whose key has an entry
 )
+
+// SkipFurther is SkipKnown for the further key with a number.
+func SkipFurther(number int) OnConflict { return SkipKnown + OnConflict(number) }
+
+// Further is the inverse of SkipFurther. It returns 0 for the other values.
+func (c OnConflict) Further() int { return int(max(c, SkipKnown) - SkipKnown) }
 
 func (r *Request) onConflict(row int) OnConflict {
 	if row >= len(r.OnConflict) {
@@ -90,7 +100,7 @@ func (r *Request) size() int {
 // are none. Only after an error of KindUnknown may rows be in the stream.
 type Result struct {
 	engine.AppendResult
-	Versions  []int64 // of each row, 0 if it was skipped; nil if the stream has no key
+	Versions  []int64 // of each row, 0 if it was skipped; without Schema.Key, 1 for the others, or nil if none was
 	Unchecked bool    // SkipSame has skipped a row whose entry is trimmed, without comparing them
 	Doubtful  bool    // a row was appended or skipped, although abandoned entries may have called for the opposite
 	Reply     []byte  // of a Dispatcher; nothing else is set then

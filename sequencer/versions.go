@@ -4,21 +4,17 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"slices"
 
-	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
 )
 
-// versions decides the requests for a stream with a key. Only the sequencer's goroutine uses it.
+// versions decides the requests for a stream with keys. Only the sequencer's goroutine uses it.
 type versions struct {
-	log
-	unique  bool // each key has only version 1
-	cache   cache
-	fetcher *fetcher
+	sequencer *sequencer
+	keys      []*key // only the first can have versions above 1, and rows that give theirs
+	fetcher   *fetcher
 
 	rows []parsed // of all jobs of the current batch
 	undo []change // of the current job
@@ -29,80 +25,52 @@ type versions struct {
 	freeVersions []int64
 }
 
-// parsed is what the sequencer needs to know of a row.
-type parsed struct {
-	key    []byte
-	given  int64   // its version; 0 if it takes the next one
-	offset int     // of the version in the row
-	latest *latest // of its key; nil if the row is malformed
-}
-
-func (p parsed) isUnknown() bool { return p.latest != nil && p.latest.unknown }
-
-func unknownKeys(rows []parsed) (list [][]byte) {
-	for _, p := range rows {
-		if p.isUnknown() {
-			list = append(list, p.key)
-		}
-	}
-	return list
-}
-
 // change is a change of the cache that may have to be undone.
 type change struct {
 	of     *latest
 	before latest
 }
 
-const versionBytes = 8
-
+// newVersions returns nil if the stream has no keys.
 func newVersions(q *sequencer) *versions {
-	v := &versions{log: log{sequencer: q}, fetcher: newFetcher(q), unique: q.desc.Schema.IsUnique(), cache: newCache(q.next - 1)}
-	v.keyField, _ = q.desc.Schema.KeyIndex()
-	v.countField, _ = q.desc.Schema.VersionIndex()
-	return v
-}
-
-// parse returns false unless data is a row with a key and a version.
-func (l *log) parse(data []byte) (p parsed, ok bool) {
-	p.key, _ = row.Field(data, l.keyField)
-	version, rest, _ := row.CutAt(data, l.countField)
-	if p.key == nil || len(version) != versionBytes {
-		return p, false
+	list := newKeys(q)
+	if list == nil {
+		return nil
 	}
-	p.given, p.offset = int64(binary.BigEndian.Uint64(version)), len(data)-len(rest)-versionBytes
-	return p, p.given >= 0
+	return &versions{sequencer: q, keys: list, fetcher: newFetcher(q)}
 }
 
-// load parses a batch, and brings all its keys into the cache, usually with one look-up. Those that need the archive stay
-// unknown. After an error v is useless.
+// load parses a batch, and brings all its values into the caches, usually with one look-up for each key. Those that need
+// the archive stay unknown. After an error v is useless.
 func (v *versions) load(ctx context.Context, batch []job) error {
 	q := v.sequencer
-	if v.cache.turn(q.service.cacheShare(), q.claim.Commit(), q.next-1) {
-		v.keepAside()
-	}
-	v.first = max(v.first, q.claim.First(q.desc.Config), 1)
 	stream, _ := q.service.cfg.Catalog.Snapshot().StreamByID(q.stream)
-	v.lost = stream.Lost()
+	first, share := q.claim.First(q.desc.Config), q.service.cacheShare()/len(v.keys)
+	for _, k := range v.keys {
+		if k.cache.turn(share, q.claim.Commit(), q.next-1) {
+			k.keepAside()
+		}
+		k.first, k.lost = max(k.first, first, 1), stream.Lost()
+	}
 	for i := range batch {
 		start := len(v.rows)
 		for _, data := range batch[i].Rows {
-			p, ok := v.parse(data)
-			if ok {
-				var known bool
-				if p.latest, known = v.cache.get(p.key); !known {
-					p.latest.unknown = v.cache.horizon >= v.first
-				}
+			for _, k := range v.keys {
+				v.rows = append(v.rows, k.load(data))
 			}
-			v.rows = append(v.rows, p)
 		}
 		batch[i].parsed = v.rows[start:]
 	}
-	complete, err := v.lookUp(ctx, v.rows)
-	for i := 0; !complete && len(batch) > 1 && i < len(batch) && err == nil; i++ { // some jobs may have only new keys
-		_, err = v.lookUp(ctx, batch[i].parsed)
+	for _, k := range v.keys {
+		complete, err := k.lookUp(ctx, v.rows)
+		for i := 0; !complete && len(batch) > 1 && i < len(batch) && err == nil; i++ { // some jobs may have only new values
+			_, err = k.lookUp(ctx, batch[i].parsed)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // unload ends a batch. Its parsed keys would keep all its rows in memory until the next one.
@@ -111,62 +79,19 @@ func (v *versions) unload() {
 	v.rows = v.rows[:0]
 }
 
-// keepAside keeps the keys of the jobs that are aside in the cache. A second record would count the same versions again.
-func (v *versions) keepAside() {
-	for _, j := range v.sequencer.aside.jobs {
-		for _, p := range j.parsed {
-			if p.latest != nil {
-				v.cache.keep(p.key, p.latest)
-			}
-		}
-	}
-}
-
-// lookUp finds the unknown keys of some rows, until it needs the archive.
-func (v *versions) lookUp(ctx context.Context, rows []parsed) (complete bool, err error) {
-	list := unknownKeys(rows)
-	if list == nil {
-		return true, nil
-	}
-	found, err := v.findLatest(archive.WithoutStore(ctx), list, v.cache.horizon, v.walk)
-	learn(rows, found, err == nil)
-	if errors.Is(err, archive.ErrNeedsStore) {
-		return false, nil
-	}
-	return true, err
-}
-
-// learn fills in the unknown keys of some rows. If the search was complete, those that it has not found are new.
-func learn(rows []parsed, found map[string]latest, complete bool) {
-	for _, p := range rows {
-		if l, ok := found[string(p.key)]; p.isUnknown() && (ok || complete) {
-			*p.latest = l
-		}
-	}
-}
-
-// current returns the version of a key. A key is known while one of its entries is kept.
-func (v *versions) current(l *latest) int64 {
-	if l.entry < v.first {
-		return 0
-	}
-	return l.version
-}
-
 // decide decides a loaded job. It returns the rows to append, with their versions, and fills in result.
 // An error means that it could not decide.
 func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte, error) {
-	rows := j.parsed
-	if slices.ContainsFunc(rows, func(p parsed) bool { return p.latest == nil }) {
+	if slices.ContainsFunc(j.parsed, parsed.isMalformed) {
 		result.Err = refusal(engine.KindInvalid, "A row has no key, or no valid version.")
 		return nil, nil
 	}
-	if slices.ContainsFunc(rows, parsed.isUnknown) {
+	if slices.ContainsFunc(j.parsed, parsed.isUnknown) {
 		return nil, errAside
 	}
 	v.undo = v.undo[:0]
-	result.Versions = allocate(&v.freeVersions, len(rows), 256)
-	accepted, repeated, wrong := v.assign(j, rows, result)
+	result.Versions = allocate(&v.freeVersions, len(j.Rows), 256)
+	accepted, repeated, wrong := v.assign(j, result)
 	if wrong == nil && len(repeated) > 0 {
 		var err error
 		wrong, result.Unchecked, err = v.compare(ctx, j, repeated, accepted)
@@ -176,8 +101,8 @@ func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte
 		}
 		j.DryRun = j.DryRun || (j.MustCompare && result.Unchecked)
 		// A unique key identifies its row. After a trim, rows of a true retry may look new.
-		if wrong == nil && len(accepted) > 0 && !v.unique && !result.Unchecked {
-			wrong = v.partialRetry(rows, repeated)
+		if wrong == nil && len(accepted) > 0 && !v.keys[0].unique && !result.Unchecked {
+			wrong = v.partialRetry(j, repeated)
 		}
 	}
 	j.DryRun = j.DryRun || (j.MustCompare && result.Doubtful)
@@ -185,12 +110,8 @@ func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte
 		v.undoJob()
 	}
 	if wrong != nil {
-		p := rows[wrong.row]
 		*result = Result{}
-		result.Err = &engine.Error{Op: "append", Kind: wrong.kind, Err: &VersionError{
-			Row: wrong.row, Key: p.key, Given: p.given, Current: v.current(p.latest),
-			Differs: wrong.differs, Partial: wrong.partial,
-		}}
+		result.Err = wrong.explain(j)
 		return nil, nil
 	}
 	return accepted, nil
@@ -205,24 +126,36 @@ func (v *versions) undoJob() {
 // conflict is the reason why a request appends nothing.
 type conflict struct {
 	row     int
+	key     int // an index of versions.keys
 	kind    engine.Kind
 	differs bool
 	partial bool
 }
 
+// explain returns the error of a job whose changes have been undone.
+func (c *conflict) explain(j *job) error {
+	p := j.keysOf(c.row)[c.key]
+	cause := &VersionError{Row: c.row, Key: p.key, Given: p.given, Current: p.of.current(p.latest), Differs: c.differs, Partial: c.partial}
+	if p.of.further != nil {
+		cause.Further = p.of.further.Number
+	}
+	return &engine.Error{Op: "append", Kind: c.kind, Err: cause}
+}
+
 // partialRetry returns a conflict if a job with new rows repeats one of an earlier job. Groups are atomic, so the job
 // is no retry, and the row only looks like its own: two transfers from one account may have equal debits. A batch that
 // has grown since its first attempt looks the same, so the owner of the stream can allow both.
-func (v *versions) partialRetry(rows []parsed, repeated []int) *conflict {
+func (v *versions) partialRetry(j *job, repeated []int) *conflict {
 	if q := v.sequencer; q.service.cfg.Catalog.Snapshot().RetriesByRow(q.stream) {
 		return nil
 	}
 	before := make(map[*latest]int64) // the versions of the keys that the job has changed
 	for _, c := range slices.Backward(v.undo) {
-		before[c.of] = v.current(&c.before)
+		before[c.of] = v.keys[0].current(&c.before)
 	}
 	for _, i := range repeated {
-		if version, changed := before[rows[i].latest]; !changed || rows[i].given <= version {
+		p := j.keysOf(i)[0]
+		if version, changed := before[p.latest]; !changed || p.given <= version {
 			return &conflict{row: i, kind: engine.KindEntryExists, partial: true}
 		}
 	}
@@ -231,41 +164,73 @@ func (v *versions) partialRetry(rows []parsed, repeated []int) *conflict {
 
 // assign gives the rows of a job their versions, in the cache too. repeated lists the rows that are skipped only if
 // their entries have the same data.
-func (v *versions) assign(
-	j *job, rows []parsed, result *Result,
-) (accepted [][]byte, repeated []int, wrong *conflict) {
-	versions := result.Versions
-	accepted = allocate(&v.freeRows, len(rows), 256)[:0]
-	for i, p := range rows {
-		current, highest, mode := v.current(p.latest), v.highest(p.latest), j.onConflict(i)
-		next := highest + 1
-		if v.unique || mode == SkipKnown { // the row is meant for a new key
-			next = current + 1
+func (v *versions) assign(j *job, result *Result) (accepted [][]byte, repeated []int, wrong *conflict) {
+	accepted = allocate(&v.freeRows, len(j.Rows), 256)[:0]
+	for i, data := range j.Rows {
+		keys, mode := j.keysOf(i), j.onConflict(i)
+		if known := skippedFor(keys, mode); known != nil {
+			result.Doubtful = result.Doubtful || known.unseen
+			continue
 		}
-		switch {
-		case current > 0 && (mode == SkipKnown || v.unique && mode == SkipSame && p.given == 0):
-			result.Doubtful = result.Doubtful || p.latest.unseen
-		case current > 0 && v.unique && p.given != 1:
-			return nil, nil, &conflict{row: i, kind: engine.KindEntryExists}
-		case p.given == 0 || (current < p.given && p.given <= next):
-			versions[i] = cmp.Or(p.given, next)
-			result.Doubtful = result.Doubtful || versions[i] <= highest
-			v.undo = append(v.undo, change{p.latest, *p.latest})
-			*p.latest = latest{version: versions[i], entry: v.sequencer.next + replication.EntryID(len(accepted))}
-			// The request keeps its row: it goes to another sequencer if the engine refuses this append.
-			data := allocate(&v.freeBytes, len(j.Rows[i]), 16<<10)
-			copy(data, j.Rows[i])
-			binary.BigEndian.PutUint64(data[p.offset:], uint64(versions[i]))
-			accepted = append(accepted, data)
-		case p.given > current:
-			return nil, nil, &conflict{row: i, kind: engine.KindHole}
-		case mode == SkipSame:
+		if first := keys[0]; mode == SkipSame && first.given != 0 && first.given <= first.of.current(first.latest) {
 			repeated = append(repeated, i)
-		default:
-			return nil, nil, &conflict{row: i, kind: engine.KindEntryExists}
+			continue
 		}
+		entry := v.sequencer.next + replication.EntryID(len(accepted))
+		result.Versions[i] = 1
+		for n, p := range keys {
+			if p.latest == nil {
+				continue
+			}
+			version, refused := p.nextVersion(mode)
+			if version == 0 {
+				return nil, nil, &conflict{row: i, key: n, kind: refused}
+			}
+			result.Doubtful = result.Doubtful || version <= p.of.highest(p.latest)
+			v.undo = append(v.undo, change{p.latest, *p.latest})
+			*p.latest = latest{version: version, entry: entry}
+			if p.of.further == nil {
+				result.Versions[i], data = version, v.withVersion(data, p.offset, version)
+			}
+		}
+		accepted = append(accepted, data)
 	}
 	return accepted, repeated, nil
+}
+
+// skippedFor returns the record for which a row with some keys is skipped whatever its values are, or nil. A row that
+// gives its version asks whether it is a retry, which another row's further key must not seem to confirm.
+func skippedFor(keys []parsed, mode OnConflict) *latest {
+	anyKey := mode == SkipSame && keys[0].given == 0
+	for _, p := range keys {
+		if (mode == p.of.target || (anyKey && p.of.unique)) && p.of.current(p.latest) > 0 {
+			return p.latest
+		}
+	}
+	return nil
+}
+
+// nextVersion returns the version that a row gets in one of its keys, or else 0 and the reason.
+func (p parsed) nextVersion(mode OnConflict) (version int64, refused engine.Kind) {
+	current, next := p.of.current(p.latest), p.of.highest(p.latest)+1
+	if p.of.unique || mode == SkipKnown { // the row is meant for a new value
+		next = current + 1
+	}
+	switch {
+	case current > 0 && p.of.unique, p.given != 0 && p.given <= current:
+		return 0, engine.KindEntryExists
+	case p.given > next:
+		return 0, engine.KindHole
+	}
+	return cmp.Or(p.given, next), 0
+}
+
+// withVersion returns a copy. The request keeps its row: it goes to another sequencer if the engine refuses this append.
+func (v *versions) withVersion(data []byte, offset int, version int64) []byte {
+	out := allocate(&v.freeBytes, len(data), 16<<10)
+	copy(out, data)
+	binary.BigEndian.PutUint64(out[offset:], uint64(version))
+	return out
 }
 
 // allocate returns n zero items. It cuts few of them from free, which it replaces by a new block when necessary.

@@ -26,13 +26,14 @@ import (
 //	signature | 13 | writer | catalog version |              of the requests after it, since state.Version8
 //	session   | 22 | number |                                likewise
 //	draw      | 30 | count |                                 of the next request, since state.Version11
+//	block     | 35 | number | 1 if it ends |                 of the next request, since state.Version12
 //	pieces    | 14 | size |                                  alone; the next messages are pieces of one, since state.Version8
 //	mark      an empty message, also between pieces          asks for an echo, since state.Version8
 //
 //	ready     | 3 | recovered |
 //	claim     | 26 | term | commit |                         since state.Version11
 //	applied   | 4 | seen | first | term | time | flags | versions | version … |   1 is Unchecked, 2 is Doubtful
-//	conflict  | 5 | seen | kind | row | key | given | current | 1 if it differs, 2 if partial |
+//	conflict  | 5 | seen | kind | row | key | given | current | reason |   1 differs, 2 partial, 4n further key n
 //	changed   | 9 | seen |                                   answers a condition
 //	reply     | 11 | bytes |                                 of a Dispatcher
 //	ring      | 12 |                                         likewise; it answers no request
@@ -73,7 +74,7 @@ const (
 	recordClaim
 )
 
-const recordDraw = 30
+const recordDraw, recordBlock = 30, 35
 
 // encoder writes the messages of one direction.
 type encoder struct {
@@ -134,6 +135,9 @@ func (e *encoder) request(r *Request, version replication.EntryID) {
 	}
 	if r.draw != nil {
 		e.numbers(recordDraw, uint64(*r.draw))
+	}
+	if r.Block != 0 {
+		e.numbers(recordBlock, uint64(r.Block), bit(r.EndsBlock))
 	}
 	if r.Unchanged != nil {
 		e.numbers(recordCondition, uint64(*r.Unchanged))
@@ -196,7 +200,7 @@ func (e *encoder) answer(a *answer) {
 	if v, ok := err.Err.(*VersionError); ok {
 		e.numbers(recordConflict, uint64(a.seen), uint64(err.Kind), uint64(v.Row))
 		e.bytes(v.Key)
-		e.numbers(uint64(v.Given), uint64(v.Current), bit(v.Differs)+2*bit(v.Partial))
+		e.numbers(uint64(v.Given), uint64(v.Current), bit(v.Differs)+2*bit(v.Partial)+4*uint64(v.Further))
 		return
 	}
 	if err.Kind == engine.KindChanged {
@@ -232,6 +236,8 @@ type decoder struct {
 	origin, deadline time.Time // see expiry.go
 	given            []row.Set // of the next request
 	draw             *int64    // likewise
+	block            Block     // likewise
+	endsBlock        bool      // likewise
 	signature        signature
 	planned          Planned
 	session          uint64
@@ -281,6 +287,8 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 			}
 		case recordDraw:
 			d.draw = new(int64(d.Uvarint()))
+		case recordBlock:
+			d.block, d.endsBlock = Block(d.Uvarint()), d.Uvarint() != 0
 		case recordPlanned:
 			d.planned = Planned{int64(d.Uvarint()), int64(d.Uvarint())}
 		case recordSignature:
@@ -304,6 +312,7 @@ func (d *decoder) request(stream replication.StreamID) Request {
 	r.DryRun, r.MustCompare, r.Early = flags&1 != 0, flags&2 != 0, flags&4 != 0
 	r.Given, d.given = d.given, nil
 	r.draw, d.draw = d.draw, nil
+	r.Block, r.EndsBlock, d.block, d.endsBlock = d.block, d.endsBlock, 0, false
 	r.deadline, r.signature, r.Planned, r.sessionNumber = d.deadline, d.signature, d.planned, d.session
 	r.Rows = allocate(&d.freeRows, d.Count(1), 64)
 	for i := range r.Rows {
@@ -387,7 +396,7 @@ func (d *decoder) readAnswer(kind uint64) (ok bool) {
 		kind := engine.Kind(d.Uvarint())
 		v := &VersionError{Row: int(d.Uvarint()), Key: d.Bytes(), Given: int64(d.Uvarint()), Current: int64(d.Uvarint())}
 		reason := d.Uvarint()
-		v.Differs, v.Partial = reason == 1, reason == 2
+		v.Differs, v.Partial, v.Further = reason&1 != 0, reason&2 != 0, int(reason/4)
 		a.Err = &engine.Error{Op: "append", Kind: kind, Err: v}
 	case recordChanged:
 		a.seen = replication.EntryID(d.Uvarint())

@@ -89,7 +89,7 @@ func (s search) ownGroups(ctx context.Context, c *recognizer, sentAfter map[*req
 		groups = slices.DeleteFunc(groups, func(g Result) bool { return g.First <= sentAfter[r] || !s.isBrokenTerm(g.Term) })
 		switch {
 		case len(groups) != 1: // of two, one is a copy that a client has made
-		case groups[0].Versions != nil && len(desc.Lost()) > 0: // only the sequencer knew whether the result is Doubtful
+		case (groups[0].Versions != nil || desc.Schema.HasFurtherKeys()) && len(desc.Lost()) > 0: // only the sequencer knew whether the result is Doubtful
 		case r.Witness.Value == RandomUUID, fresh.DrawnOnce(s.stream, numberOf(c.schema, r.Rows[r.Witness.Row])):
 			own[r] = groups[0]
 		}

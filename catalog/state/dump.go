@@ -102,7 +102,7 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
 		Metrics: d.Metrics == On, RowRetries: d.RowRetries == On, FormerColumns: d.FormerColumns,
 		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
-		Indexes: d.Indexes, Abandoned: d.Lost(), Independent: d.Independent == On, ExpiringKeys: d.ExpiringKeys == On,
+		Indexes: d.Indexes.Created(), Abandoned: d.Lost(), Independent: d.Independent == On, ExpiringKeys: d.ExpiringKeys == On,
 	}
 }
 

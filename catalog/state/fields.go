@@ -32,6 +32,12 @@ func (c *Column) Missing() []byte {
 	return c.Default
 }
 
+// IsNull reports whether a row has no value in the column with an index.
+func (s *Schema) IsNull(data []byte, column int) bool {
+	field, _ := row.Field(data, column)
+	return s.Columns[column].Value(field) == nil
+}
+
 // Repeats reports whether the INSERT that has made retry may have made stored too, with any columns that the stream has
 // had. Dropped columns do not count, and one for which the statement gave no value may have any of its defaults, or
 // any value at all if that is generated. The zero Set stands for all columns, as older nodes send none.

@@ -158,7 +158,7 @@ func (c *coder) pendingMove(m *PendingMove) {
 // has unique keys. That does not depend on c.as, which is lower for a while after the recovery of an old catalog.
 // Likewise, the bit withHistory is set only for a schema that needs Version8, and withRules for Version11.
 func (c *coder) schema(schema **Schema) {
-	const withHistory, withRules = 0x80, 0x40
+	const withHistory, withRules, withKeys = 0x80, 0x40, 0x20
 	var form byte
 	if *schema != nil {
 		form = byte(1 + slices.Index(uniquenesses, (*schema).Unique))
@@ -169,15 +169,18 @@ func (c *coder) schema(schema **Schema) {
 	if (*schema).storesRules() {
 		form |= withRules
 	}
+	if *schema != nil && len((*schema).Keys) > 0 {
+		form |= withKeys
+	}
 	fixed8(c, &form)
-	hasRules := form&withRules != 0
-	form &^= withRules
+	hasRules, hasKeys := form&withRules != 0, form&withKeys != 0
+	form &^= withRules | withKeys
 	redefined := form > withHistory
 	if redefined {
 		form -= withHistory
 	}
 	known := int(form) <= len(uniquenesses)
-	c.require(known && (form != 0 || !hasRules))
+	c.require(known && (form != 0 || !hasRules) && (hasRules || !hasKeys))
 	if form == 0 || !known {
 		return
 	}
@@ -194,6 +197,9 @@ func (c *coder) schema(schema **Schema) {
 	}
 	if hasRules {
 		c.rules(s)
+	}
+	if hasKeys {
+		c.keys(s)
 	}
 	c.require(redefined == s.IsRedefined() && hasRules == s.storesRules())
 }

@@ -27,6 +27,8 @@ type Index struct {
 	// Exempt says that the index was created before Version11, and so counts for no quota. Otherwise an upgrade could
 	// stop the appends of its owner.
 	Exempt bool `json:"-"`
+	// OfKey says that the fold has derived the index from the further key with its name, from Version12 on.
+	OfKey bool `json:"-"`
 }
 
 // IndexID is unique among the indexes that exist, and below IndexIDs.
@@ -70,9 +72,11 @@ func (e Expression) Text(s *Schema, quote func(name string) string) string {
 	return b.String()
 }
 
+// entryColumns precede those of a Schema.
+const entryColumns = 3
+
 // NameOf returns the name of a column by its number in SQL, where entry_id is 1; "" if it is dropped or never existed.
 func (s *Schema) NameOf(number int) string {
-	const entryColumns = 3
 	switch i := number - entryColumns - 1; {
 	case number < 1:
 	case i < 0:
@@ -87,6 +91,16 @@ func (s *Schema) NameOf(number int) string {
 
 // Indexes are those of one stream, the oldest first. They are never changed in place.
 type Indexes []Index
+
+// Created returns a new list without the indexes of further keys.
+func (list Indexes) Created() (created Indexes) {
+	for _, x := range list {
+		if !x.OfKey {
+			created = append(created, x)
+		}
+	}
+	return created
+}
 
 // Grouped yields the parts of each index.
 func (list Indexes) Grouped() iter.Seq[Indexes] {
@@ -124,6 +138,7 @@ func (list Indexes) Sum() uint64 {
 
 // Check returns an error unless a stream can have the indexes.
 func (list Indexes) Check() error {
+	list = list.Created()
 	for _, x := range list {
 		if err := CheckName(x.Name); err != nil {
 			return err
@@ -206,6 +221,7 @@ func (f *Fold) setIndexes(d Desc, list Indexes) Outcome {
 // that was restored or found may bring names and ids that other streams have by now, so such an index gets new ones.
 func (f *Fold) listIndexes(d *Desc) {
 	f.unlistIndexes(d.ID)
+	f.deriveIndexes(d)
 	if d.Indexes == nil {
 		return
 	}
@@ -214,7 +230,10 @@ func (f *Fold) listIndexes(d *Desc) {
 		if !parts.Fit(d.Schema) {
 			continue
 		}
-		name := FreeName(parts[0].Name, func(name string) bool { return has(f.now.indexNames, name) })
+		name := FreeName(parts[0].Name, func(name string) bool {
+			_, isKey := d.Schema.KeyNamed(name)
+			return has(f.now.indexNames, name) || (isKey && !parts[0].OfKey)
+		})
 		f.now.indexNames.Set(name, d)
 		for _, x := range parts {
 			x.Name = name
@@ -280,6 +299,9 @@ func (c *coder) index(x *Index) {
 		c.bool(&x.Exempt)
 	} else {
 		store(c, &x.Exempt, true)
+	}
+	if c.as >= Version12 {
+		c.bool(&x.OfKey)
 	}
 }
 

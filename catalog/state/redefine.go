@@ -87,6 +87,13 @@ func (c Column) continues(old Column) bool {
 	return !old.Dropped && c.Former[n].alike(old.Current())
 }
 
+// BecameNotNull reports whether c is NOT NULL, although a row that was made with earlier columns may have a null in it.
+// That needs Version12, whose sequencers refuse such rows.
+func (c Column) BecameNotNull() bool {
+	allowsNull := func(d Definition) bool { return !d.NotNull }
+	return c.NotNull && ((c.Tag != 0 && c.Missing() == nil) || slices.ContainsFunc(c.Former, allowsNull))
+}
+
 // IsRedefined reports whether a column has been altered or dropped. Such a schema needs Version8.
 func (s *Schema) IsRedefined() bool {
 	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return len(c.Former) > 0 })
@@ -95,7 +102,7 @@ func (s *Schema) IsRedefined() bool {
 // clone returns a copy of s whose columns may be changed.
 func (s *Schema) clone() *Schema {
 	clone := *s
-	clone.Columns, clone.Checks = slices.Clone(s.Columns), slices.Clone(s.Checks)
+	clone.Columns, clone.Checks, clone.Keys = slices.Clone(s.Columns), slices.Clone(s.Checks), slices.Clone(s.Keys)
 	return &clone
 }
 
@@ -148,6 +155,7 @@ func (f *Fold) redefineColumns(e *replication.Entry, c *ColumnsRedefined) Outcom
 		to.Columns[i].Former = former
 	}
 	to.dateChecks(old.Schema, e.AppendedAt)
+	to.dateKeys(old.Schema, e.AppendedAt)
 	return f.setColumns(e, old, to)
 }
 

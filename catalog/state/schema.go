@@ -27,6 +27,8 @@ type Schema struct {
 	KeyName string   `json:",omitempty"` // of the constraint on a table's key, if its statement has chosen one
 	Counter *Counter `json:",omitempty"`
 	Checks  []Check  `json:",omitempty"` // the oldest first, including dropped ones
+
+	Keys []UniqueKey `json:",omitempty"` // likewise. They need Version12
 }
 
 // Uniqueness is how a key was declared unique, in the words of SQL. The two constraints differ only in the catalogs.
@@ -124,10 +126,11 @@ func (s *Schema) HasAddresses() bool {
 	})
 }
 
-// Equal reports whether two schemas have the same columns, key and checks.
+// Equal reports whether two schemas have the same columns, keys and checks.
 func (s *Schema) Equal(o *Schema) bool {
 	unchanged := func(a, b Column) bool { return a.Name == b.Name && len(a.Former) == len(b.Former) }
-	return s == o || s.Extends(o) && slices.EqualFunc(s.Columns, o.Columns, unchanged) && slices.EqualFunc(s.Checks, o.Checks, Check.equal)
+	return s == o || s.Extends(o) && slices.EqualFunc(s.Columns, o.Columns, unchanged) &&
+		slices.EqualFunc(s.Checks, o.Checks, Check.equal) && slices.EqualFunc(s.Keys, o.Keys, UniqueKey.equal)
 }
 
 // Extends reports whether s may have come from old by ALTER STREAM. Then s reads the rows of old correctly.
@@ -193,7 +196,7 @@ func (s *Schema) Check() error {
 	case s.Visible(len(s.Columns)) == 0:
 		return columnError(ColumnsAllDropped, "")
 	}
-	return cmp.Or(s.checkColumns(), s.checkRules())
+	return cmp.Or(s.checkColumns(), s.checkRules(), s.checkKeys())
 }
 
 func (s *Schema) checkColumns() error {

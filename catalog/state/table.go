@@ -58,7 +58,7 @@ func (s *Schema) CheckIndex(name string) int {
 // Fits reports whether a schema has all columns of the check.
 func (c Check) Fits(s *Schema) bool { return Indexes{{Value: c.Condition}}.Fit(s) }
 
-// ChangedAt returns when a column was last redefined or a check added, in µs since 1970; 0 if that has never happened.
+// ChangedAt returns when a column was last redefined or a check or a key added, in µs since 1970; 0 if never.
 func (s *Schema) ChangedAt() (at int64) {
 	for i := range s.Columns {
 		if former := s.Columns[i].Former; len(former) > 0 {
@@ -67,6 +67,9 @@ func (s *Schema) ChangedAt() (at int64) {
 	}
 	for i := range s.Checks {
 		at = max(at, s.Checks[i].Since)
+	}
+	for i := range s.Keys {
+		at = max(at, s.Keys[i].Since)
 	}
 	return at
 }
@@ -113,7 +116,8 @@ func (c Check) equal(o Check) bool {
 func (s *Schema) extendsRules(old *Schema) bool {
 	none := new(Counter)
 	return s.Table == old.Table && s.KeyName == old.KeyName && *cmp.Or(s.Counter, none) == *cmp.Or(old.Counter, none) &&
-		len(s.Checks) >= len(old.Checks) && slices.EqualFunc(s.Checks[:len(old.Checks)], old.Checks, Check.continues)
+		len(s.Checks) >= len(old.Checks) && slices.EqualFunc(s.Checks[:len(old.Checks)], old.Checks, Check.continues) &&
+		len(s.Keys) >= len(old.Keys) && slices.EqualFunc(s.Keys[:len(old.Keys)], old.Keys, UniqueKey.continues)
 }
 
 // checkRules is the part of Check for this file.

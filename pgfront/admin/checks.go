@@ -48,8 +48,8 @@ func readChecks(s Session, req *state.CreateRequest, defs []sql.CheckDef) error 
 }
 
 func defineCheck(s Session, def sql.CheckDef, stream string, schema *state.Schema) (state.Check, error) {
-	if def.Name != "" && (schema.CheckIndex(def.Name) >= 0 || def.Name == keyName(stream, schema)) {
-		return state.Check{}, pgerror.Newf(pgerrcode.DuplicateObject, "constraint \"%s\" for relation \"%s\" already exists", def.Name, stream)
+	if def.Name != "" && hasConstraint(stream, schema, def.Name) {
+		return state.Check{}, errConstraintExists(stream, def.Name)
 	}
 	return rowrule.DefineCheck(s.Planner(), def, stream, schema)
 }
@@ -81,7 +81,10 @@ func (e *columnsEdit) addCheck(def sql.CheckDef) error {
 // changeCheck is DROP CONSTRAINT or VALIDATE CONSTRAINT.
 func (e *columnsEdit) changeCheck(a sql.ColumnAction) error {
 	const missing = "constraint \"%s\" of relation \"%s\" does not exist"
+	key, isKey := e.schema.KeyNamed(a.Name)
 	switch i := e.schema.CheckIndex(a.Name); {
+	case isKey && key.Constraint != state.NotUnique:
+		e.changeKey(key, a.Verb)
 	case i < 0 && a.Name == keyName(e.stream, e.schema):
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot change \"%s\", the key of relation \"%s\"", a.Name, e.stream).
 			WithHint("Create another table, and fill it with INSERT … SELECT.")
@@ -136,7 +139,7 @@ func (v *validation) begin(ctx context.Context, stmt *sql.AlterStream, actions [
 	if err := s.MustOwn(v.desc); err != nil {
 		return err
 	}
-	e := columnsEdit{session: s, stream: v.desc.Name}
+	e := columnsEdit{session: s, stream: v.desc.Name, tightening: beginTightening(ctx, s, v.desc.Name, actions)}
 	_, err = state.Redefined(v.desc, func(schema *state.Schema) error { return e.applyAll(ctx, schema, actions) })
 	if err != nil || e.unvalidated == nil {
 		return explainColumns(v.desc.Name, err)

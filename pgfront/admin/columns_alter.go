@@ -21,15 +21,16 @@ import (
 // redefineColumns carries out an ALTER STREAM that drops or alters columns, and may add some too.
 func redefineColumns(ctx context.Context, s Session, name string, actions []sql.ColumnAction) error {
 	var e columnsEdit
-	_, err := s.Cluster().Catalog.Statements.RedefineColumns(ctx, name, s.MustOwn, func(schema *state.Schema) error {
-		e = columnsEdit{session: s, stream: name}
+	begun := beginTightening(ctx, s, name, actions)
+	changed, err := s.Cluster().Catalog.Statements.RedefineColumns(ctx, name, s.MustOwn, func(schema *state.Schema) error {
+		e = columnsEdit{session: s, stream: name, tightening: begun}
 		return e.applyAll(ctx, schema, actions)
 	})
 	if err := warnUnheard(s, explainColumns(name, err)); err != nil {
 		return err
 	}
 	e.report()
-	return nil
+	return e.tightening.finish(ctx, s, changed)
 }
 
 // errMoved returns a warning if a change gives the position of a dropped column to another, and otherwise nil.
@@ -56,6 +57,7 @@ type columnsEdit struct {
 
 	skipped     []string // the columns of ADD IF NOT EXISTS that exist
 	unvalidated []string // the checks that the statement wants the existing rows to satisfy
+	tightening  tightening
 
 	// These are for the client, once the change is made.
 	notices []*pgerror.Error
@@ -109,8 +111,10 @@ func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
 	switch {
 	case a.Verb == sql.AddColumn:
 		return e.add(ctx, a.ColumnDef)
-	case a.Verb == sql.AddCheck && slices.Contains(e.skipped, a.Name):
+	case (a.Verb == sql.AddCheck || a.Verb == sql.AddKey) && slices.Contains(e.skipped, a.Name):
 		return nil
+	case a.Verb == sql.AddKey:
+		return e.addKey(a)
 	case a.Verb == sql.AddCheck:
 		return e.addCheck(a.Check)
 	case a.Verb == sql.DropCheck, a.Verb == sql.ValidateCheck:
@@ -147,11 +151,14 @@ func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
 		e.skipped = append(e.skipped, def.Name)
 		return nil
 	}
-	added, err := readAddedColumns(ctx, e.session, []sql.ColumnDef{def})
+	added, err := readAddedColumns(ctx, e.session, []sql.ColumnDef{def}, &e.tightening)
 	if err != nil {
 		return err
 	}
 	added[0].Tag = state.TagOf(added[0])
+	if added[0].BecameNotNull() {
+		e.tightening.notNull = append(e.tightening.notNull, len(e.schema.Columns))
+	}
 	d, _ := e.session.Cluster().Catalog.Snapshot().Stream(e.stream)
 	d.Schema = e.schema
 	e.risk = cmp.Or(e.risk, errPassedName(e.session, d, state.ColumnRename{To: def.Name}))
@@ -165,6 +172,9 @@ func (e *columnsEdit) drop(i int) error {
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot drop column \"%s\", the key of stream \"%s\"", c.Name, e.stream).
 			WithDetail("The index, versions and consumers of a stream depend on its key.").
 			WithHint("Create another stream, and fill it with INSERT … SELECT.")
+	}
+	if err := e.mustBeInNoKey(i); err != nil {
+		return err
 	}
 	c.Drop()
 	for n, check := range e.schema.Checks { // as in PostgreSQL, they go with the column
@@ -180,12 +190,18 @@ func (e *columnsEdit) setNotNull(i int, notNull bool) error {
 	c := &e.schema.Columns[i]
 	switch {
 	case notNull && !c.NotNull:
-		return pgerror.Unsupported("SET NOT NULL").
+		refusal := pgerror.Unsupported("SET NOT NULL").
 			WithDetail("Entries of the stream may have a null in column \"%s\".", c.Name).
 			WithHint(hintOtherColumn+" Or use ADD CHECK (%s IS NOT NULL).", quote.Name(c.Name))
+		if err := e.tightening.allow(refusal); err != nil {
+			return err
+		}
+		e.tightening.notNull = append(e.tightening.notNull, i)
 	case !notNull && i+1 == e.schema.Key:
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" is the key of stream \"%s\"", c.Name, e.stream).
 			WithDetail("Every entry needs a key.")
+	case !notNull && slices.Contains(e.schema.PrimaryColumns(), i+1):
+		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" is in a primary key", c.Name)
 	}
 	d := c.Current()
 	d.NotNull = notNull

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -27,6 +28,9 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 	if err := s.MustOwn(d); err != nil {
 		return err
 	}
+	if stmt.Unique != nil {
+		return createUniqueIndex(ctx, s, stmt, d)
+	}
 	parts, err := s.Cluster().Indexes.Define(ctx, s.Planner(), stmt, d)
 	if err != nil {
 		return sql.Located(stmt, err)
@@ -41,7 +45,7 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 		if name == "" {
 			name = state.FreeName(pgcatalog.IndexName(d.Name, columns...), taken)
 		} else if taken(name) {
-			return skipIf(s, stmt.IfNotExists, pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", name))
+			return skipIf(s, stmt.IfNotExists, errRelationExists(name))
 		}
 		for i := range parts {
 			parts[i].Name = name
@@ -80,8 +84,7 @@ func checkNotIndexName(ctx context.Context, s Session, name string) error {
 	if now, err := c.Refresh(ctx); err != nil || !isTaken(now) {
 		return err
 	}
-	return pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", name).
-		WithDetail("An index has that name.").WithHint("Choose another name, or drop the index.")
+	return errRelationExists(name).WithDetail("An index has that name.").WithHint("Choose another name, or drop the index.")
 }
 
 // skipIf returns an error, or makes a notice of it for IF EXISTS and IF NOT EXISTS.
@@ -111,7 +114,7 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 			return err
 		}
 		if d, ok := now.StreamOfIndex(name); ok && s.Sees(&d) {
-			names, err = append(names, name), s.MustOwn(d)
+			names, err = append(names, name), cmp.Or(s.MustOwn(d), mustBeNoConstraint(d, name))
 		} else {
 			err = errNoIndex(s, now, name, stmt.IfExists)
 		}
@@ -121,7 +124,12 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 	}
 	for _, name := range names {
 		d, _ := now.StreamOfIndex(name)
-		if err := c.Statements.ChangeIndexes(ctx, d.Name, &state.IndexDropped{ID: d.ID, Name: name}); err != nil {
+		if k, isKey := d.Schema.KeyNamed(name); isKey {
+			err = dropUniqueIndex(ctx, s, d, k.Number)
+		} else {
+			err = c.Statements.ChangeIndexes(ctx, d.Name, &state.IndexDropped{ID: d.ID, Name: name})
+		}
+		if err != nil {
 			return err
 		}
 	}

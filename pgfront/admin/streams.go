@@ -50,7 +50,7 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 	}
 	c := &creation{session: s, stmt: stmt, stated: definition.Stated{Request: req, Columns: stmt.Columns, Options: stmt.Options}}
 	c.mayCreate = func() error {
-		return cmp.Or(refusal, checkNotIndexName(ctx, s, name), checkSequenceName(s, req), checkNewStream(ctx, s, stmt, req))
+		return cmp.Or(refusal, checkNotIndexName(ctx, s, name), checkSequenceName(s, req), checkKeyNames(s, req), checkNewStream(ctx, s, stmt, req))
 	}
 	c.create = func() (state.Desc, bool, error) {
 		if err := c.mayCreate(); err != nil {
@@ -118,13 +118,8 @@ func readCreation(ctx context.Context, s Session, req *state.CreateRequest, stmt
 			err = cmp.Or(err, ReadCreateOption(req, stmt, opt))
 		}
 	}
-	for _, key := range stmt.Unique {
-		if err == nil {
-			err = pgerror.At(setUnique(req, key), key.Location)
-		}
-	}
-	if _, keyed := req.Schema.KeyIndex(); keyed && req.Shared {
-		err = cmp.Or(err, addVersion(req.Schema))
+	if err == nil {
+		err = readKeys(s, req, stmt)
 	}
 	if err == nil {
 		err = cmp.Or(checkKeyNotNull(s, req.Schema, stmt.Columns), readCounter(req, stmt.Columns), readChecks(s, req, stmt.Checks))

@@ -151,7 +151,7 @@ func checkKeyNotNull(s Session, schema *state.Schema, defs []sql.ColumnDef) erro
 	if !schema.IsTable() || schema.Unique != state.Unique {
 		return nil
 	}
-	const hint = "Declare it NOT NULL. To allow nulls, use CREATE INDEX in place of UNIQUE."
+	const hint = "Declare it NOT NULL. To allow nulls, declare it NULL UNIQUE, without the option key."
 	switch key := defs[schema.Key-1-schema.Version]; {
 	case key.Nullable:
 		return pgerror.Unsupported("a UNIQUE column with nulls").WithHint(hint)

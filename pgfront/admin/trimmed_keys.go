@@ -12,7 +12,7 @@ import (
 
 // checkExpiringKeys returns an error if a statement gives the option expiring_keys to a stream on which it has no effect.
 func checkExpiringKeys(given state.Switch, schema *state.Schema) error {
-	if _, versioned := schema.VersionIndex(); given != state.On || versioned {
+	if _, versioned := schema.VersionIndex(); given != state.On || versioned || (schema != nil && len(schema.Keys) > 0) {
 		return nil
 	}
 	return pgerror.Newf(pgerrcode.InvalidParameterValue, "option \"expiring_keys\" needs a shared stream with a key").
@@ -26,7 +26,7 @@ func warnRetainedKeys(ctx context.Context, s Session, d state.Desc, set state.Op
 		warning := errTrimmedKeys(d)
 		warning.Detail += " " + s.Cluster().Health.Expiries.Of(ctx, d).Consequence()
 		s.Hazards().Warn(hazard.ForgottenKeys, warning)
-	case d.Schema.IsUnique() && d.ExpiringKeys != state.On && hasLimit(set.Retention): // the usual way to bound retries
+	case d.Schema.HasUniqueKey() && d.ExpiringKeys != state.On && hasLimit(set.Retention): // the usual way to bound retries
 		s.Notice("NOTICE", errKeysForgotten(pgerrcode.SuccessfulCompletion, d.Name))
 	}
 }
@@ -49,7 +49,7 @@ func WarnTrimmedKeys(s Session, d state.Desc) {
 func errTrimmedKeys(d state.Desc) *pgerror.Error {
 	switch _, versioned := d.Schema.VersionIndex(); {
 	case d.ExpiringKeys == state.On:
-	case d.Schema.IsUnique():
+	case d.Schema.IsUnique(), !versioned && d.Schema.HasFurtherKeys():
 		return errKeysForgotten(pgerrcode.Warning, d.Name).
 			WithHint("Keep entries for longer than clients retry, and confirm that with the option expiring_keys = true.")
 	case versioned:

@@ -1,37 +1,99 @@
 package admin
 
 import (
+	"cmp"
+	"slices"
+	"strings"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// setUnique makes the column of a constraint the key of a new stream, whose options have been read.
-func setUnique(req *state.CreateRequest, key sql.UniqueKey) error {
-	schema, i := req.Schema, req.Schema.Index(key.Column)
-	kind, name := state.Unique, pgcatalog.UniqueName(req.Name, key.Column)
-	if key.Primary {
-		kind, name = state.PrimaryKey, pgcatalog.PrimaryKeyName(req.Name)
+// readKeys gives its unique keys and any column version to a new stream, whose options have been read.
+func readKeys(s Session, req *state.CreateRequest, stmt *sql.CreateStream) error {
+	var further []sql.UniqueKey
+	own := []string{ownKey(req.Schema, stmt)}
+	for _, key := range stmt.Unique {
+		if stmt.Table && !slices.Equal(key.Columns, own) {
+			further = addDistinct(further, key)
+		} else if err := setUnique(req, key); err != nil {
+			return pgerror.At(err, key.Location)
+		}
 	}
+	schema := req.Schema
+	if _, keyed := schema.KeyIndex(); keyed && req.Shared {
+		if err := addVersion(schema); err != nil {
+			return err
+		}
+		avoidKeyName(s, req)
+	}
+	for _, key := range further {
+		if err := declareKey(s, req.Name, schema, key); err != nil {
+			return pgerror.At(err, key.Location)
+		}
+		for _, position := range schema.PrimaryColumns() {
+			schema.Columns[position-1].NotNull = true
+		}
+	}
+	return nil
+}
+
+// ownKey returns the column whose constraints make Schema.Key of a new table, or "". That is the one of the option key, of
+// the primary key, or of all constraints.
+func ownKey(schema *state.Schema, stmt *sql.CreateStream) string {
+	if key, keyed := schema.KeyIndex(); keyed {
+		return schema.Columns[key].Name
+	}
+	for _, key := range stmt.Unique {
+		i := schema.Index(key.Columns[0])
+		if i < 0 || len(key.Columns) > 1 || rowcodec.CheckKey(schema.Columns[i]) != nil {
+			continue
+		}
+		isOnly := !slices.ContainsFunc(stmt.Unique, func(other sql.UniqueKey) bool { return !slices.Equal(other.Columns, key.Columns) })
+		if key.Primary || (isOnly && !stmt.Columns[i].Nullable) {
+			return key.Columns[0]
+		}
+	}
+	return ""
+}
+
+// addDistinct merges constraints on the same columns, as PostgreSQL does within CREATE TABLE.
+func addDistinct(list []sql.UniqueKey, key sql.UniqueKey) []sql.UniqueKey {
+	for i, k := range list {
+		if slices.Equal(k.Columns, key.Columns) && k.NullsEqual == key.NullsEqual && !(k.Primary && key.Primary) {
+			list[i].Name, list[i].Primary = cmp.Or(k.Name, key.Name), k.Primary || key.Primary
+			return list
+		}
+	}
+	return append(list, key)
+}
+
+// setUnique makes the column of a constraint the key of a new stream.
+func setUnique(req *state.CreateRequest, key sql.UniqueKey) error {
+	schema, i := req.Schema, req.Schema.Index(key.Columns[0])
+	kind, name := kindAndName(req.Name, key)
 	switch {
 	case !req.Shared:
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "%s is not supported for streams with one writer", kind).
 			WithHint("Add WITH (writers = 'any'). Or leave it out: entries are unique by entry_id. " +
 				"To find them by a column, add WITH (key = 'column').")
+	case len(key.Columns) > 1:
+		return pgerror.Newf(pgerrcode.FeatureNotSupported, "a unique key of several columns is not supported for streams").
+			WithHint("Use CREATE TABLE. In a shared stream, each pair of a key and a version is unique without a constraint.")
 	case i < 0:
-		return pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" named in key does not exist", key.Column).
-			WithHint("The key is one of the declared columns.")
+		return errNoKeyColumn(key.Columns[0])
 	case key.Primary && schema.Unique == state.PrimaryKey:
-		return pgerror.Newf(pgerrcode.InvalidTableDefinition,
-			"multiple primary keys for table \"%s\" are not allowed", req.Name)
+		return errSecondPrimaryKey(req.Name)
 	case schema.Key != 0 && schema.Key != i+1:
 		return pgerror.Unsupported("%s on a column other than the key", kind).
 			WithDetail("A stream has one key, which is \"%s\".", schema.Columns[schema.Key-1].Name).
-			WithHint("Keep the constraint on one column, and use CREATE INDEX for the other. A serial column needs no constraint.")
+			WithHint("Use CREATE TABLE, which takes several unique keys.")
 	case key.Name != "" && key.Name != name && schema.Table:
 		schema.KeyName = key.Name
 	case key.Name != "" && key.Name != name:
@@ -43,4 +105,98 @@ func setUnique(req *state.CreateRequest, key sql.UniqueKey) error {
 		schema.Unique = kind
 	}
 	return nil
+}
+
+// avoidKeyName names the key of a new table if a further key has its usual name: those do not follow renames.
+func avoidKeyName(s Session, req *state.CreateRequest) {
+	name := keyName(req.Name, req.Schema)
+	other, _ := s.Cluster().Catalog.Snapshot().StreamOfIndex(name)
+	if _, isKey := other.Schema.KeyNamed(name); isKey && req.Schema.Table && req.Schema.KeyName == "" {
+		req.Schema.KeyName = state.FreeName(name, func(name string) bool { return isRelation(s, name) })
+	}
+}
+
+// kindAndName returns the constraint of a key, and the name that PostgreSQL derives for it.
+func kindAndName(table string, key sql.UniqueKey) (state.Uniqueness, string) {
+	switch {
+	case key.Primary:
+		return state.PrimaryKey, pgcatalog.PrimaryKeyName(table)
+	case key.Index:
+		return state.NotUnique, pgcatalog.IndexName(table, key.Columns...)
+	}
+	return state.Unique, pgcatalog.UniqueName(table, strings.Join(key.Columns, "_"))
+}
+
+// declareKey adds a further key to the schema of a table.
+func declareKey(s Session, table string, schema *state.Schema, def sql.UniqueKey) error {
+	switch {
+	case def.NullsEqual:
+		return pgerror.Unsupported("NULLS NOT DISTINCT").WithHint("Leave it out, and declare the columns NOT NULL.")
+	case def.Primary && schema.PrimaryColumns() != nil:
+		return errSecondPrimaryKey(table)
+	case len(def.Columns) > state.PartsMax:
+		return pgerror.Newf(pgerrcode.TooManyColumns, "cannot use more than %d columns in an index", state.PartsMax)
+	case schema.CheckIndex(def.Name) >= 0:
+		return errConstraintExists(table, def.Name)
+	case def.Name != "" && (def.Name == table || hasConstraint(table, schema, def.Name)):
+		return errRelationExists(def.Name)
+	}
+	kind, derived := kindAndName(table, def)
+	isTaken := func(name string) bool {
+		return hasConstraint(table, schema, name) || isOtherRelation(s, table, name)
+	}
+	key := state.UniqueKey{Name: cmp.Or(def.Name, state.FreeName(derived, isTaken)), Constraint: kind}
+	for _, column := range def.Columns {
+		position := schema.Index(column) + 1
+		switch {
+		case position == 0 || schema.IsSystem(column):
+			return errNoKeyColumn(column)
+		case slices.Contains(key.Columns, position) && !def.Index:
+			return pgerror.Newf(pgerrcode.DuplicateColumn, "column \"%s\" appears twice in %s constraint", column, strings.ToLower(string(kind)))
+		}
+		key.Columns = append(key.Columns, position)
+	}
+	schema.Keys = append(schema.Keys, key)
+	return explainColumns("", state.Ref{Name: table}.Named(schema.Check()))
+}
+
+// checkKeyNames returns an error if a further key of a new table has the name of a relation.
+func checkKeyNames(s Session, req state.CreateRequest) error {
+	for _, k := range req.Schema.FurtherKeys() {
+		if isOtherRelation(s, req.Name, k.Name) && !isRelation(s, req.Name) {
+			return errRelationExists(k.Name)
+		}
+	}
+	return nil
+}
+
+// isOtherRelation is isRelation, except for the further keys of one table, which the statement may drop or restate.
+func isOtherRelation(s Session, table, name string) bool {
+	exists := isRelation(s, name)
+	d, _ := s.Cluster().Catalog.Snapshot().Stream(table)
+	_, isOwn := d.Schema.KeyNamed(name)
+	return exists && !isOwn
+}
+
+// hasConstraint reports whether a check or any key of a table has a name.
+func hasConstraint(table string, schema *state.Schema, name string) bool {
+	_, isFurther := schema.KeyNamed(name)
+	return isFurther || schema.CheckIndex(name) >= 0 || name == keyName(table, schema)
+}
+
+func errRelationExists(name string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", name)
+}
+
+func errConstraintExists(table, name string) error {
+	return pgerror.Newf(pgerrcode.DuplicateObject, "constraint \"%s\" for relation \"%s\" already exists", name, table)
+}
+
+func errNoKeyColumn(name string) error {
+	return pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" named in key does not exist", name).
+		WithHint("A key consists of declared columns.")
+}
+
+func errSecondPrimaryKey(table string) error {
+	return pgerror.Newf(pgerrcode.InvalidTableDefinition, "multiple primary keys for table \"%s\" are not allowed", table)
 }

@@ -24,6 +24,7 @@ func (c *comparison) compareColumns() {
 		return
 	}
 	c.compareKey()
+	c.compareFurtherKeys()
 	c.compareCounter()
 	var positions []int
 	for _, def := range c.stated.Columns {
@@ -67,7 +68,9 @@ func (c *comparison) compareKey() {
 		return
 	}
 	name := stated.Columns[stated.Key-1].Name
+	isUnique, _ := c.findUnique(name)
 	switch key, keyed := present.KeyIndex(); {
+	case stated.IsUnique() && isUnique: // ALTER TABLE may have added it
 	case !keyed || key != c.snapshot.ColumnKnownAs(c.desc, name):
 		c.note(Impossible, columnFact(name, "is not its key"), reason)
 	case stated.IsUnique() && !present.IsUnique():
@@ -112,7 +115,7 @@ func (c *comparison) compareColumn(def sql.ColumnDef, wants state.Column, index 
 	switch {
 	case wants.NotNull && !has.NotNull:
 		c.note(Kept, columnFact(def.Name, "allows nulls"), "A column never becomes NOT NULL, because entries may have nulls in it.")
-	case !wants.NotNull && has.NotNull && index+1 != c.desc.Schema.Key:
+	case !wants.NotNull && has.NotNull && index+1 != c.desc.Schema.Key && !slices.Contains(c.desc.Schema.PrimaryColumns(), index+1):
 		diff := c.columnChange(def, sql.DropNotNull, "is NOT NULL", "DROP NOT NULL")
 		if !def.Nullable {
 			diff.Verdict, diff.Reason = Kept, "Allowing nulls cannot be undone, so the column has to be stated with NULL."

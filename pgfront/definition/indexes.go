@@ -4,14 +4,20 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/index"
 )
 
 // addIndexes adds the indexes of a stream, in the order of their names.
 func (d *dump) addIndexes(stream state.Desc) {
 	var texts []string
-	for parts := range stream.Indexes.Grouped() {
+	for parts := range stream.Indexes.Created().Grouped() {
 		texts = append(texts, index.Statement(stream, parts...))
+	}
+	for _, k := range stream.Schema.FurtherKeys() {
+		if k.Constraint == state.NotUnique {
+			texts = append(texts, "CREATE UNIQUE INDEX IF NOT EXISTS "+quote.Name(k.Name)+" ON "+quote.Name(stream.Name)+" "+keyColumnsText(k))
+		}
 	}
 	slices.Sort(texts)
 	d.add(Statement{Stream: stream.Name, Foreign: !d.actor.Owns(&stream.Access)}, "index", texts...)

@@ -114,7 +114,8 @@ func either(condition bool, yes, no string) string {
 }
 
 func keyText(s subject) string {
-	if s.Schema == nil || s.Schema.IsUnique() { // a unique key is declared with its column
+	// A unique key is declared with its column. But of several UNIQUE constraints, none becomes the key by itself.
+	if s.Schema == nil || s.Schema.Unique == state.PrimaryKey || (s.Schema.IsUnique() && len(constraintsOf(s.Schema)) == 0) {
 		return unset
 	}
 	return columnOption(s.Schema, s.Schema.Key)

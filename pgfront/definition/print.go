@@ -67,7 +67,7 @@ func declarations(schema *state.Schema) (list []string) {
 		}
 		unique := i+1 == schema.Key && schema.IsUnique()
 		c.NotNull = c.NotNull && (!unique || (schema.Table && schema.Unique == state.Unique)) // otherwise the constraint implies it
-		text := columnText(c)
+		text := columnText(c) + either(needsNull(schema, i), " NULL", "")
 		if counter, ok := schema.CounterIndex(); ok && i == counter {
 			text = counterText(c, *schema.Counter)
 		}
@@ -75,6 +75,9 @@ func declarations(schema *state.Schema) (list []string) {
 			text += either(schema.KeyName == "", "", " CONSTRAINT "+quote.Name(schema.KeyName)) + " " + string(schema.Unique)
 		}
 		list = append(list, text)
+	}
+	for _, k := range constraintsOf(schema) {
+		list = append(list, constraintText(k))
 	}
 	for _, check := range schema.Checks {
 		if !check.Dropped {

@@ -139,7 +139,7 @@ func (r *Registry) fingerprint(schema *state.Schema, method state.IndexMethod, e
 			text = fmt.Appendf(text, " added %d %#v", c.Tag, c.Missing())
 		}
 	}
-	return max(xxhash.Sum64(text), uint64(segment.Key)+1)
+	return max(xxhash.Sum64(text), uint64(segment.LastKey)+1)
 }
 
 // Definitions is a keys.Definer.

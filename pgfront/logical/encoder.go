@@ -11,7 +11,7 @@ type Table struct {
 	OID     datum.OID
 	Name    string
 	Columns []Column
-	Key     int // the index of the column that identifies a row; negative if there is none
+	Key     []int // the indexes of the columns that identify a row
 	// Row returns the values of an entry. They are valid until the next call.
 	Row func(*replication.Entry) ([]datum.Value, error)
 }

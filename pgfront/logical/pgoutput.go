@@ -72,7 +72,7 @@ func (p *pgOutput) describe(buf []byte, t *Table) ([]byte, error) {
 	}
 	buf = be.AppendUint16(append(buf, 'd'), uint16(len(t.Columns)))
 	for i, c := range t.Columns {
-		if buf, err = p.appendName(append(buf, flagByte(i == t.Key)), c.Name); err != nil {
+		if buf, err = p.appendName(append(buf, flagByte(slices.Contains(t.Key, i))), c.Name); err != nil {
 			return nil, err
 		}
 		buf = be.AppendUint32(be.AppendUint32(buf, uint32(c.Type)), uint32(c.Typmod))

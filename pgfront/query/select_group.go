@@ -243,11 +243,15 @@ func (b *selectBuilder) isDetermined(c *column) bool {
 		if d == nil || d.EntryID < 0 || c.index < entry.first || c.index >= entry.first+len(d.Columns) {
 			continue
 		}
-		key := slices.IndexFunc(b.groupBy, func(e expr) bool {
-			id, ok := e.(*column)
-			return ok && (id.index == entry.first+d.EntryID || (d.IsTable() && d.Key != nil && d.Key.Primary && id.index == entry.first+d.Key.Column))
-		})
-		return key >= 0 && !slices.ContainsFunc(b.sets, func(set []int) bool { return !slices.Contains(set, key) })
+		varies := func(index int) bool {
+			key := slices.IndexFunc(b.groupBy, func(e expr) bool {
+				id, ok := e.(*column)
+				return ok && id.index == entry.first+index
+			})
+			return key < 0 || slices.ContainsFunc(b.sets, func(set []int) bool { return !slices.Contains(set, key) })
+		}
+		primary := d.PrimaryColumns()
+		return !varies(d.EntryID) || (d.IsTable() && primary != nil && !slices.ContainsFunc(primary, varies))
 	}
 	return false
 }

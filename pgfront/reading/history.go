@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"fmt"
 	"math"
 
 	"github.com/jackc/pgerrcode"
@@ -14,7 +13,6 @@ import (
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/replication"
@@ -116,7 +114,7 @@ func (h *historyScan) check(key []byte) {
 	if now, _ := r.reader.Catalog.Snapshot().StreamByID(r.desc.ID); now.ExpiringKeys == state.On {
 		return // r.desc is as old as the prepared statement
 	}
-	text := KeyText(&r.desc.Schema.Columns[r.desc.Schema.Key-1], key)
+	text := rowcodec.KeyText(&r.desc.Schema.Columns[r.desc.Schema.Key-1], key)
 	h.refusal = r.reader.Hazards.Check(hazard.TrimmedHistory, pgerror.Newf(pgerrcode.Warning,
 		"the first entries of a key of stream \"%s\" have been trimmed", r.desc.Name).
 		WithDetail("Key %s begins at version %d.", text, first).
@@ -126,13 +124,4 @@ func (h *historyScan) check(key []byte) {
 	if h.refusal == nil { // a refusal must come again: a scan that fails to list a subquery's keys leaves the error to its filter
 		h.view.warnedHistory = true
 	}
-}
-
-// KeyText prints a key as it is stored.
-func KeyText(key *state.Column, stored []byte) string {
-	v, err := rowcodec.ReadValue(key, stored)
-	if err != nil {
-		return fmt.Sprintf("%x", stored)
-	}
-	return datum.NewCodec(datum.DefaultStyle(), nil).Text(datum.OID(key.Type), v)
 }

@@ -14,10 +14,30 @@ import (
 // Premises are the entries of a shared stream on which an INSERT has rested: those for which it has skipped rows, and those
 // that its versions follow. The map has the highest such version of each key. A snapshot that hid one of them would show a
 // key as both taken and absent, or a history with a hole.
-type Premises map[string]int64
+type Premises map[KeyValue]int64
+
+// KeyValue is a value of one of a stream's keys.
+type KeyValue struct {
+	Further int // the number of a further key; 0 for the stream's own
+	Value   string
+}
+
+// KeyValues returns the values of all keys of a well-formed row, except for nulls.
+func KeyValues(schema *state.Schema, data []byte) (list []KeyValue) {
+	if column, keyed := schema.KeyIndex(); keyed {
+		value, _ := row.Field(data, column)
+		list = append(list, KeyValue{Value: string(value)})
+	}
+	for _, k := range schema.FurtherKeys() {
+		if value := k.Value(data, nil); value != nil {
+			list = append(list, KeyValue{k.Number, string(value)})
+		}
+	}
+	return list
+}
 
 // Add notes that an INSERT rests on a key's entries up to a version.
-func (all Premises) Add(key []byte, version int64) { all[string(key)] = max(all[string(key)], version) }
+func (all Premises) Add(key KeyValue, version int64) { all[key] = max(all[key], version) }
 
 // keptPremises wait for the transaction's first read of their stream. If that never comes, they fail nothing.
 type keptPremises struct {
@@ -36,13 +56,13 @@ func (ps *Pins) RestOn(stream replication.StreamID, premises Premises) {
 		ps.premises[stream] = kept
 	}
 	for key, version := range premises {
-		kept.bytes += len(key) + premiseOverhead
+		kept.bytes += len(key.Value) + premiseOverhead
 		if kept.bytes > maxPremiseBytes {
 			known, _ := ps.reader.Engine.Known(stream)
 			kept.upTo = known.Commit
 			return
 		}
-		kept.byKey.Add([]byte(key), version)
+		kept.byKey.Add(key, version)
 	}
 }
 
@@ -63,7 +83,12 @@ func (n *Node) CheckPremises(ctx context.Context, d *state.Desc, end replication
 	if len(premises) == 0 {
 		return nil
 	}
-	found, err := n.hasPremiseAfter(ctx, d, end, premises)
+	found, err := n.hasPremiseAfter(ctx, d, end, premises, nil)
+	for _, further := range keys.FurtherOf(d.Schema) {
+		if !found && err == nil {
+			found, err = n.hasPremiseAfter(ctx, d, end, premises, further)
+		}
+	}
 	switch {
 	case found:
 		return errHiddenPremise(d.Name)
@@ -73,10 +98,20 @@ func (n *Node) CheckPremises(ctx context.Context, d *state.Desc, end replication
 	return err
 }
 
-func (n *Node) hasPremiseAfter(ctx context.Context, d *state.Desc, end replication.EntryID, premises Premises) (bool, error) {
+// hasPremiseAfter looks for the premises of a further key, or with nil for those of the stream's own.
+func (n *Node) hasPremiseAfter(ctx context.Context, d *state.Desc, end replication.EntryID, premises Premises, further *keys.Further) (bool, error) {
 	req := keys.Request{Column: d.Schema.Key - 1, ReadRequest: engine.ReadRequest{Stream: d.ID, Config: d.Config, From: end + 1}}
+	number := 0
+	if further != nil {
+		req.Further, number = further, further.Number
+	}
 	for key := range premises {
-		req.Keys = append(req.Keys, []byte(key))
+		if key.Further == number {
+			req.Keys = append(req.Keys, []byte(key.Value))
+		}
+	}
+	if req.Keys == nil {
+		return false, nil
 	}
 	scan, err := n.Keys.Read(ctx, req)
 	if err != nil {
@@ -84,9 +119,12 @@ func (n *Node) hasPremiseAfter(ctx context.Context, d *state.Desc, end replicati
 	}
 	defer scan.Close()
 	for scan.Next(ctx) {
+		if further != nil || d.Schema.IsUnique() {
+			return true, nil
+		}
 		key, _ := row.Field(scan.Entry().Data, req.Column) // the sequencer has accepted the row
 		version, _ := row.Field(scan.Entry().Data, d.Schema.Version-1)
-		if needed, ok := premises[string(key)]; ok && (d.Schema.IsUnique() || int64(binary.BigEndian.Uint64(version)) <= needed) {
+		if int64(binary.BigEndian.Uint64(version)) <= premises[KeyValue{Value: string(key)}] {
 			return true, nil
 		}
 	}

@@ -1,6 +1,8 @@
 package rowcodec
 
 import (
+	"slices"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -13,12 +15,17 @@ func Check(schema *state.Schema) error {
 	if schema == nil {
 		return nil
 	}
+	var further []int
+	for _, k := range schema.FurtherKeys() {
+		further = append(further, k.Columns...)
+	}
 	for i, c := range schema.Columns {
 		err := CheckType(c.Name, datum.OID(c.Type))
 		if err == nil && c.Default != nil {
 			_, err = ReadValue(&c, c.Default)
 		}
-		if err == nil && i+1 == schema.Key {
+		isPadded := datum.OID(c.Type) == datum.BPCharOID && c.Typmod >= 0 // so rows agree, although a query's value may not
+		if err == nil && (i+1 == schema.Key || (slices.Contains(further, i+1) && !isPadded)) {
 			err = CheckKey(c)
 		}
 		if err == nil && i+1 == schema.Version {

@@ -128,7 +128,7 @@ func (l *Layout) Encode(values []datum.Value) ([]byte, error) {
 	if l.last = len(data); l.last <= cap(l.free) {
 		l.free = data[l.last:]
 	}
-	return slices.Clip(data), nil
+	return slices.Clip(data), l.checkKeySizes(data)
 }
 
 // reserve makes room for a row like the previous one. Blocks grow, so a statement with one row needs none.

@@ -119,7 +119,7 @@ var errNull = errors.New("it is null")
 func (v *Verifier) verifyField(i int, field []byte) error {
 	schema := v.schema
 	switch c := &schema.Columns[i]; {
-	case c.Tag == 0 && field == nil && c.NotNull:
+	case c.Tag == 0 && field == nil && c.NotNull && !c.BecameNotNull(): // otherwise it may have arrived during that change
 		return errNull
 	case field == nil:
 		return nil
@@ -137,7 +137,7 @@ func (v *Verifier) verifyField(i int, field []byte) error {
 		return nil
 	case len(field) > state.TagSize:
 		return v.verifyValue(c, field[state.TagSize+1:])
-	case c.NotNull:
+	case c.NotNull && !c.BecameNotNull():
 		return errNull
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 // entryColumns is how many columns precede those of a schema: entry_id, term and appended_at.
 const entryColumns = 3
 
-// Describe returns the relation of a stream with its columns, counter and checks. schema may be nil.
+// Describe returns the relation of a stream with its columns, counter, checks and further keys. schema may be nil.
 func Describe(name string, oid datum.OID, schema *state.Schema) *relation.Desc {
 	d := relation.StreamDesc(name, oid, rowcodec.Columns(schema)...)
 	if schema == nil {
@@ -34,6 +34,13 @@ func Describe(name string, oid datum.OID, schema *state.Schema) *relation.Desc {
 		}
 	}
 	slices.SortFunc(d.Checks, func(a, b relation.Check) int { return cmp.Compare(a.Name, b.Name) }) // the order of PostgreSQL's tests
+	for _, k := range schema.FurtherKeys() {
+		key := relation.FurtherKey{Name: k.Name, Constraint: k.Constraint != state.NotUnique, Primary: k.Constraint == state.PrimaryKey, NotValid: k.NotValid}
+		for _, position := range k.Columns {
+			key.Columns = append(key.Columns, entryColumns+schema.Visible(position-1))
+		}
+		d.Further = append(d.Further, key)
+	}
 	return d
 }
 

@@ -86,12 +86,12 @@ func (s *source) adopt(now *state.Snapshot) error {
 }
 
 func newTable(d state.Desc, oid datum.OID) *logical.Table {
-	t := &logical.Table{OID: oid, Name: d.Name}
+	t := &logical.Table{OID: oid, Name: d.Name, Key: []int{0}}
 	rel := rowrule.Describe(d.Name, oid, d.Schema)
 	if rel.IsTable() {
-		t.Key = -1
-		if d.Schema.Unique == state.PrimaryKey {
-			t.Key = d.Schema.Visible(d.Schema.Key-1) - d.Schema.Version
+		t.Key = nil
+		for _, position := range d.Schema.PrimaryColumns() {
+			t.Key = append(t.Key, d.Schema.Visible(position-1)-d.Schema.Version)
 		}
 	}
 	for _, c := range rel.Columns[rel.Hidden:] {

@@ -139,9 +139,6 @@ func IsConstant(n *pg_query.Node) bool {
 const (
 	hintLeaveOut = "Leave it out."
 	hintNumbered = "Declare the column in CREATE TABLE, or use the column entry_id, which numbers the entries."
-
-	addedUnique     = "adding UNIQUE or PRIMARY KEY"
-	hintAddedUnique = "Declare the key in CREATE TABLE or CREATE STREAM, and copy the rows with INSERT … SELECT."
 )
 
 func (p *Parser) refuseConstraint(c *pg_query.Constraint) {
@@ -150,9 +147,7 @@ func (p *Parser) refuseConstraint(c *pg_query.Constraint) {
 	case pg_query.ConstrType_CONSTR_FOREIGN:
 		what, hint = "FOREIGN KEY", "Declare the column without REFERENCES. Joins need no constraint."
 	case pg_query.ConstrType_CONSTR_EXCLUSION:
-		what, hint = "EXCLUDE", "One column can be UNIQUE, and CHECK can test each row by itself."
-	case pg_query.ConstrType_CONSTR_PRIMARY, pg_query.ConstrType_CONSTR_UNIQUE:
-		what, hint = addedUnique, hintAddedUnique
+		what, hint = "EXCLUDE", "UNIQUE refuses equal values, and CHECK can test each row by itself."
 	case pg_query.ConstrType_CONSTR_GENERATED:
 		what, hint = "GENERATED ALWAYS AS", "Compute the value in the query. CREATE INDEX takes an expression."
 	}

@@ -16,6 +16,7 @@ const (
 	AddColumn
 	SetNotNull
 	SetDefault
+	AddKey
 	AddCheck
 	ValidateCheck
 )
@@ -26,11 +27,17 @@ type ColumnAction struct {
 	ColumnDef
 	IfExists bool               // of DropColumn and DropCheck
 	Check    CheckDef           // of AddCheck
+	Key      UniqueKey          // of AddKey
 	Using    *pg_query.TypeName // of SetType: the type in USING name::type, or nil
 }
 
 // Pass returns when an action is carried out: the lowest first.
 func (a ColumnAction) Pass() int { return int(max(a.Verb, DropDefault)) }
+
+// Tightens reports whether an action adds a rule that only an empty table can get.
+func (a ColumnAction) Tightens() bool {
+	return a.Verb == AddKey || a.Verb == SetNotNull || (a.Verb == AddColumn && a.NotNull && !IsConstant(a.Default))
+}
 
 // columnActions is a list of ADD, DROP and ALTER [COLUMN] …, as in ALTER TABLE.
 func (p *Parser) columnActions() AlterAction {
@@ -38,10 +45,13 @@ func (p *Parser) columnActions() AlterAction {
 	var all AlterColumns
 	var added AddColumns
 	for _, node := range p.asTableStatement("ALTER TABLE t ", len(p.tokens)).GetAlterTableStmt().GetCmds() {
-		a := p.columnAction(node.GetAlterTableCmd(), at)
+		a, keys := p.columnAction(node.GetAlterTableCmd(), at)
 		all.Actions = append(all.Actions, a)
-		if generated := a.Counter != nil || (a.Default != nil && !IsConstant(a.Default)); a.Verb == AddColumn && !generated {
+		if generated := a.Counter != nil || (a.Default != nil && !IsConstant(a.Default)); a.Verb == AddColumn && !generated && !a.Tightens() {
 			added.Columns = append(added.Columns, a.ColumnDef)
+		}
+		for _, key := range keys {
+			all.Actions = append(all.Actions, ColumnAction{Verb: AddKey, ColumnDef: ColumnDef{Name: a.Name}, Key: key})
 		}
 		for _, check := range checksOf(node.GetAlterTableCmd().GetDef().GetColumnDef().GetConstraints()...) {
 			all.Actions = append(all.Actions, ColumnAction{Verb: AddCheck, ColumnDef: ColumnDef{Name: a.Name}, Check: check})
@@ -53,14 +63,12 @@ func (p *Parser) columnActions() AlterAction {
 	return all
 }
 
-func (p *Parser) columnAction(cmd *pg_query.AlterTableCmd, at int32) (a ColumnAction) {
+// columnAction also returns the keys that a new column declares.
+func (p *Parser) columnAction(cmd *pg_query.AlterTableCmd, at int32) (a ColumnAction, keys []UniqueKey) {
 	a.Name = cmd.GetName()
 	switch def := cmd.GetDef().GetColumnDef(); cmd.GetSubtype() {
 	case pg_query.AlterTableType_AT_AddColumn:
-		var unique []UniqueKey
-		if a.ColumnDef, unique = p.columnDef(def); unique != nil {
-			p.refuse(addedUnique, hintAddedUnique, unique[0].Location)
-		}
+		a.ColumnDef, keys = p.columnDef(def)
 		a.Verb, a.IfNotExists = AddColumn, cmd.GetMissingOk()
 	case pg_query.AlterTableType_AT_DropColumn:
 		a.Verb, a.IfExists = DropColumn, cmd.GetMissingOk()
@@ -83,6 +91,8 @@ func (p *Parser) columnAction(cmd *pg_query.AlterTableCmd, at int32) (a ColumnAc
 	case pg_query.AlterTableType_AT_AddConstraint:
 		if checks := checksOf(cmd.GetDef()); checks != nil {
 			a.Verb, a.Check = AddCheck, checks[0]
+		} else if c := cmd.GetDef().GetConstraint(); isUnique(c) {
+			a.Verb, a.Key = AddKey, p.uniqueKey(c, "")
 		} else {
 			p.refuseConstraint(cmd.GetDef().GetConstraint())
 		}
@@ -93,9 +103,9 @@ func (p *Parser) columnAction(cmd *pg_query.AlterTableCmd, at int32) (a ColumnAc
 	case pg_query.AlterTableType_AT_AddIdentity, pg_query.AlterTableType_AT_SetIdentity, pg_query.AlterTableType_AT_DropIdentity:
 		p.refuse("a change of an identity", hintFor("ALTER SEQUENCE"), at)
 	default:
-		p.refuse("this list of actions", "One statement can add and drop columns and checks, and alter types, defaults and NOT NULL.", at)
+		p.refuse("this list of actions", "One statement can add and drop columns and constraints, and alter types, defaults and NOT NULL.", at)
 	}
-	return a
+	return a, keys
 }
 
 // usingCast accepts the USING that tools for migrations write: the column itself, or a cast of it. It returns the type

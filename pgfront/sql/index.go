@@ -19,6 +19,7 @@ type CreateIndex struct {
 	IfNotExists bool
 	Values      []*pg_query.Node
 	Where       *pg_query.Node // or nil
+	Unique      *UniqueKey     // likewise
 }
 
 // DropIndex is DROP INDEX.
@@ -45,7 +46,7 @@ func (p piece) createIndex(src Source, n *pg_query.IndexStmt) (Statement, *pgerr
 		return &Unsupported{Source: src, What: what, Hint: hint}, nil
 	}
 	s := &CreateIndex{Source: src, Name: n.GetIdxname(), Method: n.GetAccessMethod(), IfNotExists: n.GetIfNotExists(),
-		Where: n.GetWhereClause()}
+		Where: n.GetWhereClause(), Unique: indexedKey(n)}
 	for _, param := range n.GetIndexParams() {
 		elem := param.GetIndexElem()
 		column := pg_query.MakeColumnRefNode([]*pg_query.Node{pg_query.MakeStrNode(elem.GetName())}, -1)
@@ -59,8 +60,12 @@ func (p piece) createIndex(src Source, n *pg_query.IndexStmt) (Statement, *pgerr
 // unsupportedInIndex returns the part of a statement that is not supported, or "", and the nearest form that is.
 func unsupportedInIndex(n *pg_query.IndexStmt) (what, hint string) {
 	switch {
-	case n.GetUnique():
-		return "CREATE UNIQUE INDEX", "Leave out UNIQUE. To refuse duplicates, declare the column UNIQUE in CREATE TABLE, or in CREATE STREAM … WITH (writers = 'any')."
+	case n.GetUnique() && slices.Contains(indexedKey(n).Columns, ""):
+		return "a unique index on an expression", "Store the value in a column, and make that unique."
+	case n.GetUnique() && n.GetWhereClause() != nil:
+		return "a unique index with WHERE", "Leave out WHERE. A row with a null in one of the columns is exempt."
+	case n.GetUnique() && n.GetAccessMethod() != "btree":
+		return "a unique index with the method " + n.GetAccessMethod(), "Leave out USING."
 	case len(n.GetIndexParams()) > 1 && n.GetAccessMethod() == "hash":
 		return "a hash index on several columns", "Leave out USING, or create an index on each column."
 	case slices.Contains([]string{"gin", "gist", "spgist"}, n.GetAccessMethod()):

@@ -42,6 +42,7 @@ func columnsAt(t time.Time, earlier, later *state.Schema, changes []state.NameCh
 		then.Columns = append(then.Columns, c)
 	}
 	then.RewindChecks(t, earlier)
+	then.RewindKeys(t)
 	return then
 }
 

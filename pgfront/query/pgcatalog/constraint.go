@@ -19,7 +19,7 @@ import (
 // the version. If it is the PRIMARY KEY, entry_id is only UNIQUE. But entry_id stays the replica identity, because a key
 // may come again after a trim.
 //
-// A table shows only the key that it has declared.
+// A table shows only the keys that it has declared.
 
 // The OIDs of a constraint and of its index are the stream's with one of these bits.
 const (
@@ -29,33 +29,39 @@ const (
 	keyBit            = sequenceBit // beside one of the first two: it is on the key, not on entry_id
 
 	createdBits = indexBit | constraintBit // the rest is the ID of a relation.Index, not the OID of its stream
+	// furtherBits are those in which the constraint of a further key differs from its index. No other row of
+	// pg_constraint lacks both of createdBits.
+	furtherBits = createdBits | keyBit
 )
 
 // StreamOID is the OID of the stream to which an index, constraint or sequence belongs.
 func StreamOID(oid OID) OID { return oid &^ (indexBit | constraintBit | sequenceBit) }
 
-// Index is an index of a stream. One that is Unique is also a constraint.
+// Index is an index of a stream.
 type Index struct {
 	Stream  *relation.Desc
 	Columns []int
 	Unique  bool
 	Primary bool
-	Created []relation.Index // for each column, if CREATE INDEX has made it. The column of an expression is -1
+	Created []relation.Index     // for each column, if CREATE INDEX has made it. The column of an expression is -1
+	Further *relation.FurtherKey // if it is that of a further key. Created then has only the leading columns
 }
+
+func (k Index) isConstraint() bool { return k.Unique && (k.Further == nil || k.Further.Constraint) }
 
 // IndexesOf returns the index on entry_id, followed by any on the key; nil if the relation is no stream.
 func IndexesOf(d *relation.Desc) []Index {
 	if d.EntryID < 0 {
 		return nil
 	}
-	list := []Index{{d, []int{d.EntryID}, true, !d.IsListedAsTable() && !hasOtherPrimaryKey(d), nil}}
+	list := []Index{{Stream: d, Columns: []int{d.EntryID}, Unique: true, Primary: !d.IsListedAsTable() && !hasOtherPrimaryKey(d)}}
 	switch key := d.Key; {
 	case key == nil:
 		return list
 	case key.Version == 0 || key.Unique:
-		return append(list, Index{d, []int{key.Column}, key.Unique, key.Primary, nil})
+		return append(list, Index{Stream: d, Columns: []int{key.Column}, Unique: key.Unique, Primary: key.Primary})
 	default:
-		return append(list, Index{d, []int{key.Column, key.Version}, true, false, nil})
+		return append(list, Index{Stream: d, Columns: []int{key.Column, key.Version}, Unique: true})
 	}
 }
 
@@ -124,6 +130,9 @@ func (k Index) Kind() string {
 
 // oid returns the OID of the index or of the constraint, depending on the bit.
 func (k Index) oid(bit OID) OID {
+	if k.Further != nil && bit == constraintBit {
+		return k.oid(indexBit) ^ furtherBits
+	}
 	if k.Created != nil {
 		return createdBits | OID(k.Created[0].ID)
 	}
@@ -167,7 +176,7 @@ func (cat Catalog) indexes() (list []Index) {
 }
 
 func (cat Catalog) constraints() []Index {
-	return slices.DeleteFunc(cat.indexes(), func(k Index) bool { return !k.Unique })
+	return slices.DeleteFunc(cat.indexes(), func(k Index) bool { return !k.isConstraint() })
 }
 
 // indexByName finds the index of that name, nil if there is none.
@@ -201,9 +210,13 @@ func (cat Catalog) ConstraintDefinition(oid OID, pretty bool) Value {
 }
 
 func (cat Catalog) constraintByOID(oid, bit OID) (Index, bool) {
-	if d := cat.streamOfIndex(oid); d != nil {
+	owner := oid
+	if bit == constraintBit && oid&createdBits == 0 {
+		owner ^= furtherBits
+	}
+	if d := cat.streamOfIndex(owner); d != nil {
 		for _, k := range cat.shownIndexes(d) {
-			if k.oid(bit) == oid && (k.Unique || bit == indexBit) {
+			if k.oid(bit) == oid && (k.isConstraint() || bit == indexBit) {
 				return k, true
 			}
 		}
@@ -213,7 +226,7 @@ func (cat Catalog) constraintByOID(oid, bit OID) (Index, bool) {
 
 // hasOtherPrimaryKey reports whether the replica identity of a stream is not its primary key.
 func hasOtherPrimaryKey(stream *relation.Desc) bool {
-	return !stream.IsListedAsTable() && stream.Key != nil && stream.Key.Primary
+	return !stream.IsListedAsTable() && stream.PrimaryColumns() != nil
 }
 
 // operatorClass returns the default class of a method for a type, or 0.
@@ -260,8 +273,8 @@ func listIndexes(cat Catalog) []record {
 		list = append(list, k.withExpressions(record{
 			"indexrelid": oidValue(k.oid(indexBit)), "indrelid": oidValue(k.Stream.OID), "indnatts": count, "indnkeyatts": count,
 			"indisunique": datum.Bool(k.Unique), "indisprimary": datum.Bool(k.Primary),
-			"indimmediate": yes, "indisvalid": yes, "indisready": yes, "indislive": yes,
-			"indisreplident": datum.Bool(k.Unique && !k.Primary && hasOtherPrimaryKey(k.Stream)),
+			"indimmediate": yes, "indisvalid": datum.Bool(k.Further == nil || !k.Further.NotValid), "indisready": yes, "indislive": yes,
+			"indisreplident": datum.Bool(k.Unique && k.Columns[0] == k.Stream.EntryID && hasOtherPrimaryKey(k.Stream)),
 			"indkey":         datum.VectorValue(datum.Int2OID, attnums(k.Stream, k.Columns)), "indcollation": datum.VectorValue(datum.OIDOID, collations),
 			"indclass": datum.VectorValue(datum.OIDOID, classes), "indoption": datum.VectorValue(datum.Int2OID, options),
 		}))

@@ -47,8 +47,14 @@ func (cat Catalog) shownIndexes(d *relation.Desc) []Index {
 		k := &list[len(list)-1]
 		k.Columns, k.Created = append(k.Columns, x.Column), append(k.Created, x)
 	}
+	for _, key := range d.Further {
+		if i := slices.IndexFunc(list, func(k Index) bool { return k.Created != nil && k.Name() == key.Name }); i >= 0 {
+			k := &list[i]
+			k.Further, k.Columns, k.Unique, k.Primary = &key, key.Columns, true, key.Primary
+		}
+	}
 	if d.Indexes != nil && cat.exports() {
-		return slices.DeleteFunc(list, func(k Index) bool { return !k.isPortable() })
+		return slices.DeleteFunc(list, func(k Index) bool { return !k.Unique && !k.isPortable() })
 	}
 	return list
 }

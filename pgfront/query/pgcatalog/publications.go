@@ -17,7 +17,7 @@ func IsPublished(d *relation.Desc) bool {
 // ReplicaIdentity returns the OID of the index by which subscribers tell the rows of a stream apart. It is null for
 // a table without a primary key.
 func ReplicaIdentity(stream *relation.Desc) Value {
-	for _, k := range IndexesOf(stream) {
+	for _, k := range (Catalog{}).shownIndexes(stream) {
 		if k.Primary || !stream.IsListedAsTable() {
 			return oidValue(k.oid(indexBit))
 		}

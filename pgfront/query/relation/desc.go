@@ -61,6 +61,30 @@ type Desc struct {
 	Exposed int
 	Counter *Counter // of a table; nil if it has none
 	Checks  []Check  // of a stream
+	// Further has the unique keys of a table besides Key. Each has an Index with its name.
+	Further []FurtherKey
+}
+
+// FurtherKey is a unique key of one or more columns.
+type FurtherKey struct {
+	Name       string
+	Columns    []int
+	Constraint bool // false for CREATE UNIQUE INDEX
+	Primary    bool
+	NotValid   bool
+}
+
+// PrimaryColumns returns the columns of the declared PRIMARY KEY, or nil.
+func (d *Desc) PrimaryColumns() []int {
+	if d.Key != nil && d.Key.Primary {
+		return []int{d.Key.Column}
+	}
+	for _, k := range d.Further {
+		if k.Primary {
+			return k.Columns
+		}
+	}
+	return nil
 }
 
 // Counter numbers the rows of a table: its column is serial, or an identity. It counts up by one, as far as the column's

@@ -1,0 +1,234 @@
+package state
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/internal/row"
+)
+
+// UniqueKey declares a further key: a unique key of a table other than Schema.Key. Rows store nothing for it, and one
+// with a null in any of its columns is exempt. A dropped key stays in its Schema, like a Check.
+type UniqueKey struct {
+	Name    string // also that of its Index
+	Columns []int  // their positions in the Schema, from 1
+	// Constraint is NotUnique for a key of CREATE UNIQUE INDEX, which SQL does not count as a constraint.
+	Constraint Uniqueness `json:",omitempty"`
+	NotValid   bool       `json:",omitempty"` // the rows that arrived while it was added have not been tested
+	Dropped    bool       `json:",omitempty"`
+
+	Since, Until int64 `json:",omitempty"` // as in Check
+}
+
+// Limits of the further keys of a table.
+const (
+	FurtherKeysMax = 16
+	KeyNumberMax   = 1000 // includes the dropped ones
+)
+
+// FurtherKey is a UniqueKey together with its table's columns.
+type FurtherKey struct {
+	*UniqueKey
+	Number int // its position in Schema.Keys, from 1
+	schema *Schema
+}
+
+// FurtherKey returns the key with a number.
+func (s *Schema) FurtherKey(number int) FurtherKey { return FurtherKey{&s.Keys[number-1], number, s} }
+
+// FurtherKeys returns the keys that are not dropped, the oldest first.
+func (s *Schema) FurtherKeys() (list []FurtherKey) {
+	for i := 0; s != nil && i < len(s.Keys); i++ {
+		if !s.Keys[i].Dropped {
+			list = append(list, s.FurtherKey(i+1))
+		}
+	}
+	return list
+}
+
+// HasFurtherKeys reports whether FurtherKeys would return any.
+func (s *Schema) HasFurtherKeys() bool {
+	return s != nil && slices.ContainsFunc(s.Keys, func(k UniqueKey) bool { return !k.Dropped })
+}
+
+// HasUniqueKey reports whether the stream's key is unique, or it has a further one.
+func (s *Schema) HasUniqueKey() bool { return s.IsUnique() || s.HasFurtherKeys() }
+
+// KeyNamed finds a further key that is not dropped.
+func (s *Schema) KeyNamed(name string) (FurtherKey, bool) {
+	for _, k := range s.FurtherKeys() {
+		if k.Name == name {
+			return k, true
+		}
+	}
+	return FurtherKey{}, false
+}
+
+// PrimaryColumns returns the positions of the columns of the declared PRIMARY KEY, from 1; nil if there is none.
+func (s *Schema) PrimaryColumns() []int {
+	if s.Unique == PrimaryKey {
+		return []int{s.Key}
+	}
+	for _, k := range s.FurtherKeys() {
+		if k.Constraint == PrimaryKey {
+			return k.Columns
+		}
+	}
+	return nil
+}
+
+// Column returns the key's column with an index.
+func (k FurtherKey) Column(i int) *Column { return &k.schema.Columns[k.Columns[i]-1] }
+
+// ColumnNames are not quoted.
+func (k FurtherKey) ColumnNames() (names []string) {
+	for i := range k.Columns {
+		names = append(names, k.Column(i).Name)
+	}
+	return names
+}
+
+// Value returns the key of a row: a row of the values that a reader finds in its columns. It is nil if one of them is
+// null, or data is malformed. The result may use the memory of scratch.
+func (k FurtherKey) Value(data, scratch []byte) []byte {
+	b := row.NewBuilder(scratch[:0])
+	for i, position := range k.Columns {
+		field, err := row.Field(data, position-1)
+		value := k.Column(i).Value(field)
+		if err != nil || value == nil {
+			return nil
+		}
+		b.Add(value)
+	}
+	return b.Bytes()
+}
+
+// Sum covers all that Value depends on. The number alone does not identify a key, since a recovery of the catalog may
+// give it to another one.
+func (k FurtherKey) Sum() uint32 {
+	var text []byte
+	for i, position := range k.Columns {
+		text = fmt.Appendf(text, "%d ", position)
+		if c := k.Column(i); c.Tag != 0 {
+			text = fmt.Appendf(text, "added %d %#v ", c.Tag, c.Missing())
+		}
+	}
+	return crc32.ChecksumIEEE(text)
+}
+
+func (k UniqueKey) fits(s *Schema) bool {
+	return len(k.Columns) > 0 && !slices.ContainsFunc(k.Columns, func(position int) bool {
+		return position <= s.Version || position > len(s.Columns) || (s.Columns[position-1].Dropped && !k.Dropped)
+	})
+}
+
+// continues ignores the names, because a restore may have to change them.
+func (k UniqueKey) continues(old UniqueKey) bool {
+	return slices.Equal(k.Columns, old.Columns) && k.Constraint == old.Constraint && k.Since == old.Since && (k.Dropped || !old.Dropped)
+}
+
+func (k UniqueKey) equal(o UniqueKey) bool {
+	return k.continues(o) && k.Dropped == o.Dropped && k.NotValid == o.NotValid
+}
+
+// checkKeys is the part of Check for this file.
+func (s *Schema) checkKeys() error {
+	for i, k := range s.Keys {
+		if !s.Table || !k.fits(s) || len(k.Columns) > PartsMax || !slices.Contains(uniquenesses, k.Constraint) {
+			return Invalid(fmt.Sprintf("The unique key %q is not on the columns of a table.", k.Name), "")
+		}
+		if err := CheckName(k.Name); err != nil {
+			return err
+		}
+		if !k.Dropped && slices.ContainsFunc(s.Keys[:i], func(o UniqueKey) bool { return o.Name == k.Name && !o.Dropped }) {
+			return Invalid(fmt.Sprintf("Two unique keys have the name %q.", k.Name), "")
+		}
+	}
+	if err := (ListError{"further unique keys of a table", FurtherKeysMax, "Drop one."}).check(len(s.FurtherKeys())); err != nil {
+		return err
+	}
+	return ListError{"present and former unique keys of a table", KeyNumberMax, "Create the table anew."}.check(len(s.Keys))
+}
+
+// dateKeys is like dateChecks.
+func (s *Schema) dateKeys(old *Schema, now int64) {
+	for i := range s.Keys {
+		k := &s.Keys[i]
+		if i >= len(old.Keys) {
+			k.Since = max(now, old.ChangedAt()+1)
+		}
+		if k.Dropped && k.Until == 0 {
+			k.Until = now
+		}
+	}
+}
+
+// RewindKeys undoes the changes of further keys after t, in a copy of a schema that has the columns of that time.
+func (s *Schema) RewindKeys(t time.Time) {
+	later := s.Keys
+	s.Keys = nil
+	for _, k := range later {
+		if k.Until > t.UnixMicro() {
+			k.Dropped, k.Until = false, 0
+		}
+		if k.Since > t.UnixMicro() || !k.fits(s) {
+			break
+		}
+		s.Keys = append(s.Keys, k)
+	}
+}
+
+// deriveIndexes gives d exactly one index for each further key. That index serves queries, and
+// holds the key's name and OID. A key whose name another index has gets a new one. The indexes of d must be unlisted.
+func (f *Fold) deriveIndexes(d *Desc) {
+	list := slices.DeleteFunc(slices.Clone(d.Indexes), func(x Index) bool {
+		k, exists := d.Schema.KeyNamed(x.Name)
+		return x.OfKey && (!exists || !k.hasParts(d.Indexes) || has(f.now.indexNames, x.Name))
+	})
+	for _, k := range d.Schema.FurtherKeys() {
+		if slices.ContainsFunc(list, func(x Index) bool { return x.OfKey && x.Name == k.Name }) {
+			continue
+		}
+		name := FreeName(k.Name, func(name string) bool {
+			_, isKey := d.Schema.KeyNamed(name)
+			return has(f.now.indexNames, name) || (isKey && name != k.Name) || slices.ContainsFunc(list, func(x Index) bool { return x.Name == name })
+		})
+		if name != k.Name {
+			d.Schema = d.Schema.clone()
+			d.Schema.FurtherKey(k.Number).Name = name
+		}
+		list = append(list, d.Schema.FurtherKey(k.Number).parts()...)
+	}
+	d.Indexes = list
+}
+
+// parts returns the index of a key. Of several columns it omits the last, which is usually a version: the others already
+// leave few rows.
+func (k UniqueKey) parts() (list Indexes) {
+	for i, position := range k.Columns[:max(1, len(k.Columns)-1)] {
+		list = append(list, Index{Name: k.Name, Continues: i > 0, Method: BTree, Value: Expression{{Column: entryColumns + position}}, OfKey: true})
+	}
+	return list
+}
+
+// hasParts reports whether a list has the index of k, and not that of a former key with its name.
+func (k UniqueKey) hasParts(list Indexes) bool {
+	named := slices.DeleteFunc(slices.Clone(list), func(x Index) bool { return x.Name != k.Name })
+	return slices.EqualFunc(named, k.parts(), func(a, b Index) bool { return slices.Equal(a.Value, b.Value) })
+}
+
+func (c *coder) keys(s *Schema) {
+	repeated(c, &s.Keys, 7, func(k *UniqueKey) {
+		c.string(&k.Name)
+		repeated(c, &k.Columns, 1, func(position *int) { uvarint(c, position) })
+		c.string((*string)(&k.Constraint))
+		c.bool(&k.NotValid)
+		c.bool(&k.Dropped)
+		uvarint(c, &k.Since)
+		uvarint(c, &k.Until)
+		c.require(k.fits(s))
+	})
+	c.require(len(s.Keys) > 0)
+}

@@ -1,0 +1,34 @@
+package keys
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+)
+
+// Further is the index of a further key of a table. It is built and searched like that of the stream's key, but has no
+// record for a row with a null.
+type Further struct {
+	state.FurtherKey
+	Fingerprint segment.Fingerprint
+}
+
+// FurtherOf returns the indexes of a table's further keys.
+func FurtherOf(schema *state.Schema) (list []*Further) {
+	for _, k := range schema.FurtherKeys() {
+		list = append(list, &Further{k, segment.FurtherKey(k.Number, k.Sum())})
+	}
+	return list
+}
+
+func (f *Further) definition() Definition {
+	return Definition{Fingerprint: f.Fingerprint, NewEvaluator: func(context.Context) Evaluator {
+		var value []byte
+		return func(e *replication.Entry, v *segment.Value) {
+			value = f.Value(e.Data, value)
+			v.Hash, v.HasHash = segment.HashOf(value), value != nil
+		}
+	}}
+}

@@ -1,0 +1,40 @@
+package pgfront
+
+import (
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// blockMarks stands for the keys that the trials of a transaction block have marked in a table's sequencer. The zero
+// value has none.
+type blockMarks struct {
+	service *sequencer.Service
+	table   *state.Desc
+	block   sequencer.Block
+}
+
+// forTrial returns Request.Block for a trial.
+func (m *blockMarks) forTrial(s *session, d *state.Desc) sequencer.Block {
+	if m.block != 0 && m.table.ID != d.ID { // all rows for that table were skipped
+		m.end()
+	}
+	if service := s.server.cfg.Sequencer; m.block == 0 && s.tx.block && d.Schema.IsTable() {
+		*m = blockMarks{service, d, service.NewBlock()}
+	}
+	return m.block
+}
+
+// endWith lets the request of the commit remove the marks.
+func (m *blockMarks) endWith(req *sequencer.Request) {
+	if m.block != 0 && m.table.ID == req.Stream {
+		req.Block, req.EndsBlock, *m = m.block, true, blockMarks{}
+	}
+}
+
+// end removes the marks that no commit has.
+func (m *blockMarks) end() {
+	if m.block != 0 {
+		m.service.EndBlock(m.table, m.block)
+		*m = blockMarks{}
+	}
+}

@@ -1,0 +1,153 @@
+package sequencer
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/keys"
+)
+
+// key is what a sequencer knows of the stream's key, or of a further one. A further key is a unique key whose rows
+// never give a version.
+type key struct {
+	log
+	unique bool       // each value has only version 1
+	target OnConflict // names this key
+	cache  cache
+}
+
+// newKeys returns the keys of the sequencer's present columns. The stream's own comes first.
+func newKeys(q *sequencer) (list []*key) {
+	add := func(l log, unique bool, target OnConflict) {
+		list = append(list, &key{l, unique, target, newCache(q.next - 1)})
+	}
+	if field, keyed := q.columns.KeyIndex(); keyed {
+		add(log{sequencer: q, keyField: field, countField: q.columns.Version - 1}, q.columns.IsUnique(), SkipKnown)
+	}
+	for _, further := range keys.FurtherOf(q.columns) {
+		add(log{sequencer: q, further: further}, true, SkipFurther(further.Number))
+	}
+	return list
+}
+
+func haveSameKeys(a, b *state.Schema) bool {
+	isSame := func(x, y *keys.Further) bool { return x.Fingerprint == y.Fingerprint }
+	return a == b || slices.EqualFunc(keys.FurtherOf(a), keys.FurtherOf(b), isSame)
+}
+
+// parsed is what the sequencer needs to know of one key of a row.
+type parsed struct {
+	of     *key
+	key    []byte
+	given  int64   // its version; 0 if it takes the next one
+	offset int     // of the version in the row
+	latest *latest // of its value; nil if it has none
+}
+
+func (p parsed) isUnknown() bool   { return p.latest != nil && p.latest.unknown }
+func (p parsed) isMalformed() bool { return p.latest == nil && p.of.further == nil }
+
+// keysOf returns an element for each key of the stream.
+func (j *job) keysOf(row int) []parsed {
+	n := len(j.parsed) / len(j.Rows)
+	return j.parsed[row*n : (row+1)*n]
+}
+
+// values yields the keys of all rows that are not null, with the indexes of their rows.
+func (j *job) values() iter.Seq2[int, parsed] {
+	return func(yield func(int, parsed) bool) {
+		for i := range j.Rows {
+			for _, p := range j.keysOf(i) {
+				if p.latest != nil && !yield(i, p) {
+					return
+				}
+			}
+		}
+	}
+}
+
+const versionBytes = 8
+
+// parse returns false unless data is a row with a value of the key, and with any version that belongs to it.
+func (l *log) parse(data []byte) (p parsed, ok bool) {
+	if l.further != nil {
+		p.key = l.further.Value(data, make([]byte, 0, min(len(data), 64)))
+		return p, p.key != nil
+	}
+	p.key, _ = row.Field(data, l.keyField)
+	version, rest, _ := row.CutAt(data, l.countField)
+	if p.key == nil || len(version) != versionBytes {
+		return p, false
+	}
+	p.given, p.offset = int64(binary.BigEndian.Uint64(version)), len(data)-len(rest)-versionBytes
+	return p, p.given >= 0
+}
+
+// load parses a row, and gives its value a record in the cache.
+func (k *key) load(data []byte) parsed {
+	p, ok := k.parse(data)
+	if p.of = k; ok {
+		var known bool
+		if p.latest, known = k.cache.get(p.key); !known {
+			p.latest.unknown = k.cache.horizon >= k.first
+		}
+	}
+	return p
+}
+
+// keepAside keeps the values of the jobs that are aside in the cache. A second record would count the same versions again.
+func (k *key) keepAside() {
+	for _, j := range k.sequencer.aside.jobs {
+		for _, p := range j.values() {
+			if p.of == k {
+				k.cache.keep(p.key, p.latest)
+			}
+		}
+	}
+}
+
+func (k *key) unknownValues(rows []parsed) (list [][]byte) {
+	for _, p := range rows {
+		if p.of == k && p.isUnknown() {
+			list = append(list, p.key)
+		}
+	}
+	return list
+}
+
+// lookUp finds the unknown values of some rows, until it needs the archive.
+func (k *key) lookUp(ctx context.Context, rows []parsed) (complete bool, err error) {
+	list := k.unknownValues(rows)
+	if list == nil {
+		return true, nil
+	}
+	found, err := k.findLatest(archive.WithoutStore(ctx), list, k.cache.horizon, k.walk)
+	k.learn(rows, found, err == nil)
+	if errors.Is(err, archive.ErrNeedsStore) {
+		return false, nil
+	}
+	return true, err
+}
+
+// learn fills in the unknown values of some rows. If the search was complete, those that it has not found are new.
+func (k *key) learn(rows []parsed, found map[string]latest, complete bool) {
+	for _, p := range rows {
+		if l, ok := found[string(p.key)]; p.of == k && p.isUnknown() && (ok || complete) {
+			*p.latest = l
+		}
+	}
+}
+
+// current returns the version of a value, which is known while one of its entries is kept. That of a null is 0.
+func (k *key) current(l *latest) int64 {
+	if l == nil || l.entry < k.first {
+		return 0
+	}
+	return l.version
+}

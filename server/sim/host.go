@@ -98,6 +98,8 @@ type process struct {
 	keys      *keys.Index        // set with catalog, if the run has keys
 	sequencer *sequencer.Service // set after catalog, if the run has shared streams
 	dispatch  *dispatch.Service  // set with sequencer
+
+	pipes atomic.Int64 // how many it has opened
 }
 
 func (p *process) String() string { return fmt.Sprintf("%s/%d", p.host, p.life) }

@@ -37,6 +37,7 @@ func (p *process) Pipe(ctx context.Context, to replication.NodeID) (grpcnet.Pipe
 	if at == nil || at.shared() == nil || p.over.Err() != nil {
 		return nil, errRefused
 	}
+	p.pipes.Add(1)
 	here, there := newPipeEnd(p), newPipeEnd(at)
 	here.peer, there.peer = there, here
 	context.AfterFunc(ctx, here.Close)

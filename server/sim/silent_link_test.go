@@ -31,7 +31,9 @@ func TestSilentLink(t *testing.T) {
 					net := s.nodes[0].process.host.world.net
 					silence(net, sender, 0, 1)
 					defer silence(net, sender, 0, -1)
-					began, first := time.Now(), s.start(s.session(sender), s.next(2))
+					patient := s.next(2)
+					patient.Timeout = 2 * deadTime // so its pipe breaks first
+					began, first := time.Now(), s.start(s.session(sender), patient)
 					s.elapse(time.Second)
 					version := s.must(s.append(sender, s.next(2))).Versions[0]
 					s.Logf("appends stop for %v", time.Since(began))
@@ -79,6 +81,23 @@ func TestSilentLinkReturns(t *testing.T) {
 	}
 }
 
+// Overdue answers must reach the right appends, although one has waited for the archive since before or during the silence.
+func TestOverdueAppendIsAside(t *testing.T) {
+	for _, before := range []time.Duration{0, storeTime / 2} {
+		withDormant(t, 2, 3, func(s *sharing) {
+			defer s.keepDoing(func() { s.append(0, s.events(0, active)) })()
+			dormant := s.start(s.session(3), s.events(0, 1))
+			s.elapse(before)
+			s.world().net.cut(0, 3, 1)
+			time.AfterFunc(4*time.Second, func() { s.world().net.cut(0, 3, -1) })
+			fresh := s.must(s.append(3, s.events(0, 7)))
+			if got := slices.Concat(s.must(<-dormant).Versions, fresh.Versions); !slices.Equal(got, []int64{4, 1}) {
+				s.Errorf("the versions are %v", got)
+			}
+		})
+	}
+}
+
 // An overdue append must fail at its own timeout, and stop the later ones of its session.
 func TestOverdueAppendTimesOut(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
@@ -101,7 +120,7 @@ func TestOverdueAppendTimesOut(t *testing.T) {
 	})
 }
 
-// A sender that gave up the pipe in one of these cases would not learn the outcome of its append.
+// In these cases a sender must not leave its pipe, which would cost a search of the log and gain nothing.
 func TestPipeIsKept(t *testing.T) {
 	for name, c := range map[string]struct {
 		unheard           []int // by the sender
@@ -122,7 +141,11 @@ func TestPipeIsKept(t *testing.T) {
 					time.AfterFunc(c.before+c.meanwhile, func() { net.clear(node, 3) })
 				}
 				s.elapse(c.before)
+				opened := s.nodes[3].process.pipes.Load()
 				s.must(s.append(3, s.next(2)))
+				if more := s.nodes[3].process.pipes.Load() - opened; more > 0 {
+					s.Errorf("the sender has opened %d more pipes", more)
+				}
 			})
 		})
 	}

@@ -223,6 +223,21 @@ func TestCaretakerIsFit(t *testing.T) {
 	}
 }
 
+// A member that was down during the last appends must get the lease once it has caught up.
+func TestCaretakerAfterRestart(t *testing.T) {
+	stageIdle(t, func(s *scene) {
+		s.crash(3)
+		s.elapse(5 * time.Second)
+		s.must(<-s.publish(1, s.stream(), 1))
+		s.elapse(2 * idleAfter)
+		s.start(3)
+		<-s.on(3).catalog.CaughtUp()
+		defer s.repeatOn([]int{3}, often, func(n int) { s.endOn(n, engine.Fresh) })()
+		s.wantAfter(10*time.Second, 3)
+		s.wantFresh(3, 2, 0)
+	})
+}
+
 // A node of an older release would trim the stream without telling the caretaker.
 func TestCaretakerNeedsVersion(t *testing.T) {
 	stageIdle(t, func(s *scene) {

@@ -111,6 +111,24 @@ func TestPickCached(t *testing.T) {
 	})
 }
 
+// A short read that is repeated must not need the store. One that goes on beyond its hint must miss nothing.
+func TestShortReadsAreCached(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newCacheFixture(t, 3000)
+		for range 50 {
+			f.scans.cached.Store(0)
+			f.read(0, engine.ReadRequest{From: 1500, To: 1509, Few: 10}, 1500, 1509)
+			f.read(0, engine.ReadRequest{From: 1500, To: 1504, Few: 10, Descending: true}, 1500, 1504)
+		}
+		if n := f.scans.cached.Load(); n > 0 {
+			t.Errorf("%d scans of the store", n)
+		}
+		f.read(0, engine.ReadRequest{From: 1500, Few: 10}, 1500, 3000)
+		storetest.Spoil(t, f.Nodes[0].Store, stream, 50)
+		f.read(0, engine.ReadRequest{From: 45, To: 54, Few: 10}, 45, 54)
+	})
+}
+
 // An entry that is not committed must not enter the cache with its pack: the next writer may replace it.
 func TestPickBesideUncommitted(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

@@ -42,6 +42,15 @@ func (p *Picker) Pick(ctx context.Context, ids []replication.EntryID) []replicat
 	if p.batch.Size() >= maxPickBytes && !p.req.Follow { // a long look-up yields to appends, as a long scan does
 		p.throttle.Wait(ctx, e.cfg.Clock, e.node.WritePressure(), e.node.Headroom(maxPickBytes))
 	}
+	if p.req.Memory != nil {
+		turn.Step(ctx)
+	}
+	return p.pickNow(ids, maxPickBytes)
+}
+
+// pickNow is Pick without a wait. It stops once the entries have so many bytes.
+func (p *Picker) pickNow(ids []replication.EntryID, bytes int) []replication.Entry {
+	e := p.engine
 	ids = ids[:min(len(ids), p.count)]
 	replica, hosted := e.node.Progress(p.req.Stream)
 	if !hosted || replica.Gone() || e.closing.Err() != nil {
@@ -59,13 +68,12 @@ func (p *Picker) Pick(ctx context.Context, ids []replication.EntryID) []replicat
 	}
 	if p.req.Memory != nil {
 		source.run.Gate = smallOnly{}
-		turn.Step(ctx)
 	}
 	var cached [firstPickEntries][]byte
 	for some := range slices.Chunk(ids, len(cached)) {
 		e.packs.Find(source.edition, some, cached[:])
 		for i, id := range some {
-			if p.batch.Size() >= maxPickBytes || !source.has(id) {
+			if p.batch.Size() >= bytes || !source.has(id) {
 				return p.batch.Entries
 			}
 			if !p.addCached(id, cached[i]) && !source.addTo(&p.batch, id) {

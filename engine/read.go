@@ -87,7 +87,6 @@ func (e *Engine) newScanner(req ReadRequest, bounds Bounds) *scanner {
 		s.high, s.page.limit = min(s.high, bounds.Commit), maxPageBytes
 	}
 	s.memory.lender, s.page.memory = req.Memory, &s.memory
-	s.listMembers()
 	return s
 }
 
@@ -95,6 +94,13 @@ func (e *Engine) newScanner(req ReadRequest, bounds Bounds) *scanner {
 func (s *scanner) listMembers() {
 	config := s.engine.newest(s.req.Stream, s.req.Config)
 	s.members, s.listed = s.engine.readFrom(s.req.Stream, config), config.Number
+}
+
+// needMembers lists the members at their first use. Most scans ask none.
+func (s *scanner) needMembers() {
+	if s.members == nil {
+		s.listMembers()
+	}
 }
 
 // scanner returns the entries low..high, and moves one of the two ends as it goes. Entries
@@ -232,6 +238,9 @@ func (s *scanner) nextReplicated(ctx context.Context) (*replication.Entry, error
 		}
 		if err := s.closeRemote(); err != nil {
 			return nil, err
+		}
+		if s.pickFirstPage(here) {
+			return s.page.pop(s.cursor()), nil
 		}
 		here.Uncached = s.bypassesCache()
 		if err := s.page.load(s.engine.cfg.Storage, here); errors.Is(err, node.ErrNotAdmitted) {
@@ -393,6 +402,7 @@ func (s *scanner) missing(key replication.StreamID, cause error) error {
 	if errors.Is(cause, node.ErrDamaged) && !s.req.Local { // a Local read may have read an uncommitted entry that a new writer replaces
 		s.engine.node.Damaged(s.req.Stream, s.cursor(), s.cursor())
 	}
+	s.needMembers()
 	if s.here || len(s.members) == 0 {
 		e := s.engine.failure("read", s.req.Stream, cause)
 		if e.Kind == KindInternal {
@@ -422,6 +432,7 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 			Err: errors.New("the entry is not on this member")}
 	}
 	turn.Of(ctx).Pause()
+	s.needMembers()
 	s.returnToNearest()
 	if s.engine.responders.hasFallback(s.members) {
 		if e := s.fromFirst(ctx); e != nil {

@@ -1,4 +1,4 @@
-// Package packcache keeps the packs from which look-ups often pick single entries.
+// Package packcache keeps the packs from which look-ups and short reads often pick entries.
 //
 // The entries of a key lie far apart. Even if Pebble has all their blocks in memory, each entry costs a seek in every
 // level, and often the opening of a table and a blob file. Here it costs one binary search.
@@ -49,6 +49,10 @@ type replica struct {
 	packs []*format.Pack
 }
 
+func (r replica) has(at int, id replication.EntryID) bool {
+	return at < len(r.packs) && r.packs[at].Has(id)
+}
+
 // addition says when a pack entered the cache.
 type addition struct {
 	at      time.Time
@@ -68,8 +72,12 @@ func (c *Cache) Find(edition node.Edition, ids []replication.EntryID, values [][
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	r := c.replicas[edition]
+	at := len(r.packs)
 	for i, id := range ids {
-		if at, _ := slices.BinarySearch(r.lasts, id); at < len(r.packs) && r.packs[at].Has(id) {
+		if !r.has(at, id) { // neighbours mostly share their pack
+			at, _ = slices.BinarySearch(r.lasts, id)
+		}
+		if r.has(at, id) {
 			values[i], _, _ = r.packs[at].Values(id, id) // nil if the pack is malformed
 		}
 	}

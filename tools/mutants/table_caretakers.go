@@ -21,7 +21,7 @@ func caretakerMutants() []mutant {
 		{name: "a caretaker is being drained", dir: "sequencer", file: "caretaker.go", rests: rule,
 			test: inSim("TestCaretakerIsFit/draining"), old: " && s.StateOf(node) == state.NodeActive", new: ""},
 		{name: "a caretaker lags", dir: "sequencer", file: "caretaker.go", rests: rule,
-			test: inSim("TestCaretakerIsFit/lagging"), old: " && report.Status.Flush >= commit && report.Status.Missing == 0", new: ""},
+			test: inSim("TestCaretakerIsFit/lagging"), old: " && report.Status.Flush >= commit && report.Status.Missing == 0", new: " && report.Config >= 0"},
 		{name: "a caretaker claims again at once", dir: "sequencer", file: "readers.go", rests: rule,
 			test: inSim("TestCaretakerPausesAfterFailure"), old: "reads.claimed = time.Now()", new: ""},
 		{name: "a caretaker hands over without a catalog", dir: "sequencer", file: "caretaker.go", rests: rule,

@@ -18,6 +18,10 @@ type intervals struct {
 func (s *intervals) all() []interval { return s.list[:s.count] }
 
 func (s *intervals) add(added interval) {
+	if s.count > 0 && added.low.isSuccessorOf(&s.list[s.count-1].high) { // as in nearly every row with a serial key
+		s.list[s.count-1].high = added.high
+		return
+	}
 	end := s.count // of those that begin within or before added
 	for end > 0 && added.high.below(&s.list[end-1].low) {
 		end--
@@ -53,6 +57,9 @@ func (s *intervals) replace(begin, end int, with interval) {
 	s.count = begin + 1 + copy(s.list[begin+1:], s.list[end:s.count])
 	s.list[begin] = with
 }
+
+// isSuccessorOf reports whether r would be the rank of the next integer after that of o.
+func (r *Rank) isSuccessorOf(o *Rank) bool { return r[0] != 0 && r[0]-1 == o[0] && r[1]|o[1] == 0 }
 
 func (r *Rank) minus(o *Rank) (difference Rank) {
 	var borrow uint64

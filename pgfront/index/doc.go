@@ -5,7 +5,7 @@
 //	                                            └────▶ keys.Definition, for the builder
 //	relation.Lookup ──Translator──▶ keys.Filter
 //
-// The unique keys of a table add indexes of the same kind (derived.go).
+// The unique key of a table adds an index of the same kind (derived.go).
 //
 // An index hides no entry as long as the builder and a query agree on the value of each entry, and on its hash and rank
 // (value.go). All on which that depends is in the index's fingerprint (registry.go).

@@ -66,7 +66,7 @@ func NewRegistry(cfg Config) *Registry {
 // Of returns an element for each of d.Indexes. The caller must not change them.
 func (r *Registry) Of(d *state.Desc) []relation.Index { return r.Searched(d)[:len(d.Indexes)] }
 
-// Searched is Of, followed by the derived indexes.
+// Searched is Of, followed by any derived index.
 func (r *Registry) Searched(d *state.Desc) []relation.Index { return r.plannedFor(d).indexes }
 
 func (r *Registry) plannedFor(d *state.Desc) planned {

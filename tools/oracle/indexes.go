@@ -157,9 +157,9 @@ func (c *indexedCase) build(run func(sql string) error) error {
 	create := "create stream " + c.name + " (" + definitions + ") with (key = 'k', members = 'n1'); claim stream " + c.name
 	c.id = "g"
 	if c.chance(40) {
-		create = "create table " + c.name + " (" + definitions + ", primary key (id)) with (members = 'n1')"
+		create = "create table " + c.name + " (" + definitions + ", primary key (id), unique (k, id)) with (members = 'n1')"
 		c.id = pick(c.generator, []string{"g", "-g", "g # 5", "g * 7919 % 10007", "case when g % 300 = 0 then 9000 - g else g end"})
-		c.indexes = []indexedValue{{"id", "true", datum.Int4OID}}
+		c.indexes = []indexedValue{{"id", "true", datum.Int4OID}, {"k", "true", datum.Int4OID}}
 	}
 	if err := run(create); err != nil {
 		return err

@@ -92,11 +92,7 @@ func (cat Catalog) CountSeek(d *relation.Desc, byKey bool) {
 // wholeIndex returns the OID of the index to which a part belongs, which is that of its key or of its first part.
 func wholeIndex(d *relation.Desc, part *relation.Index) OID {
 	if part.IsDerived() {
-		for _, key := range IndexesOf(d)[1:] {
-			if key.Name() == part.Name {
-				return key.oid(indexBit)
-			}
-		}
+		return d.OID | indexBit | keyBit
 	}
 	for i := range d.Indexes {
 		if d.Indexes[i].Name == part.Name {

@@ -18,16 +18,15 @@ type Index struct {
 	Invalid error
 }
 
-// IsDerived reports whether the index serves the reads of a unique key, whose name it has. The catalogs show only the key.
+// IsDerived reports whether the index serves the ranges of Desc.Key, whose name it has. The catalogs show only the key.
 func (x *Index) IsDerived() bool { return x.ID == 0 }
 
-// CreatedIndexes returns the indexes without the derived ones, which come last.
+// CreatedIndexes returns the indexes without the derived one, which comes last.
 func (d *Desc) CreatedIndexes() []Index {
-	list := d.Indexes
-	for len(list) > 0 && list[len(list)-1].IsDerived() {
-		list = list[:len(list)-1]
+	if last := len(d.Indexes) - 1; last >= 0 && d.Indexes[last].IsDerived() {
+		return d.Indexes[:last]
 	}
-	return list
+	return d.Indexes
 }
 
 // IndexedValue is what the planner knows of the expressions of an index.

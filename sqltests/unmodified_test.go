@@ -26,6 +26,8 @@ func TestUnmodified_Slow(t *testing.T) {
 	t.Run("Django", func(t *testing.T) {
 		application(t, python(t, "psycopg2", "django"), "testdata/tables/django_app.py", c.DSN(3), t.TempDir())
 	})
+	t.Run("GORM", func(t *testing.T) { testGo("./gorm_table")(t, c) })
+	t.Run("evtstore", func(t *testing.T) { testNode("evtstore.js")(t, c) })
 	t.Run("dbmate", func(t *testing.T) { testDbmate(t, c) })
 	t.Run("rsyslog", func(t *testing.T) { testRsyslog(t, c) })
 }

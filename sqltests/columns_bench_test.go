@@ -20,7 +20,7 @@ import (
 
 var (
 	benchKeys    = flag.Int("keys", 1_000_000, "how many different keys the benchmarks of columns have")
-	benchEntries = flag.String("entries", "1000000,10000000", "the sizes at which BenchmarkKeyLookup and BenchmarkIndex measure")
+	benchEntries = flag.String("entries", "1000000,10000000", "the sizes at which the benchmarks of keys and indexes measure")
 )
 
 // orderColumns are the five columns of the benchmarks. A row has about 100 bytes.

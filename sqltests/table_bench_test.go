@@ -3,7 +3,6 @@ package sqltests_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -18,6 +17,8 @@ import (
 //	go test ./sqltests -run xxx -bench TableAppend -benchtime 15s
 func BenchmarkTableAppend(b *testing.B) {
 	const create = "CREATE TABLE events (id bigserial PRIMARY KEY, at timestamptz DEFAULT now(), note text)"
+	const insert = "INSERT INTO events (note) VALUES ($1)"
+	row := func() []any { return []any{eventData} }
 	nodes, primary := cluster(b, 3), replicatedPostgres(b)
 	mustExec(b, connect(b, nodes.DSN(1)), create)
 	mustExec(b, primary, create)
@@ -29,7 +30,7 @@ func BenchmarkTableAppend(b *testing.B) {
 			}
 			var here, there []time.Duration
 			for b.Loop() {
-				here, there = append(here, tableAppends(b, walle)), append(there, tableAppends(b, postgres))
+				here, there = append(here, tableAppends(b, walle, insert, row)), append(there, tableAppends(b, postgres, insert, row))
 			}
 			slices.Sort(here)
 			slices.Sort(there)
@@ -39,15 +40,15 @@ func BenchmarkTableAppend(b *testing.B) {
 }
 
 // tableAppends returns the time of a turn, divided by its rows.
-func tableAppends(b *testing.B, conns []*pgx.Conn) time.Duration {
+func tableAppends(b *testing.B, conns []*pgx.Conn, insert string, nextRow func() []any) time.Duration {
 	const rows = 1600
 	var started atomic.Int64
 	var clients sync.WaitGroup
-	note, began := strings.Repeat("x", 100), time.Now()
+	began := time.Now()
 	for _, conn := range conns {
 		clients.Go(func() {
 			for started.Add(1) <= rows {
-				if _, err := conn.Exec(b.Context(), "INSERT INTO events (note) VALUES ($1)", note); err != nil {
+				if _, err := conn.Exec(b.Context(), insert, nextRow()...); err != nil {
 					b.Error(err)
 					return
 				}

@@ -24,6 +24,22 @@ type benchResult struct {
 	Processor  *struct{}
 }
 
+// Two demos take turns, and both are removed.
+func TestBenchAgainst_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	data := t.TempDir()
+	p := launch(t, "bench", "--demo", "--tls", "--dir", data, "--against", self, "--turns", "2", "--count", "20", "one")
+	p.wantExit(exitOK, "with TLS", "one, against "+self, "its quartiles", "p75 ms")
+	if left, _ := os.ReadDir(data); len(left) > 0 {
+		t.Errorf("the demos have left %v", left)
+	}
+}
+
 // TestBenchDemo_Slow fails if a load does not complete on a demo, or if something of the demo
 // is left afterwards.
 func TestBenchDemo_Slow(t *testing.T) {
@@ -38,7 +54,7 @@ func TestBenchDemo_Slow(t *testing.T) {
 		"shared", "versions:keys=6", "near", "far", "--workers", "3", "--batch", "1",
 		"workers", "ordered:stuck=9,entries=12", "pickup", "waiting:pause=1ms",
 		"filter:entries=2500", "workers:scheduled=9", "due:scheduled=9", "due-kill",
-		"tail", "claim", "force", "kill", "readers", "stopped",
+		"tail", "claim", "force", "kill", "readers", "queries:pause=1ms", "stopped",
 		"backfill", "sessions:spread", // which needs the node that backfill has just started
 		"memory", "sustained:retention=1MB", "sustained:beside=backup", "backup:rate=0,duration=50ms")
 	p.wantExit(exitOK, "probe: fsync", "sessions:spread ", "one: p50 is", "rows/s were read meanwhile", "of what it had missed",

@@ -27,8 +27,11 @@ type options struct {
 	cluster client.Flags
 	demo    bool
 	dir     string
-	program string // of the demo's nodes; "" is this one
-	share   int    // processors that each node of the demo uses
+	program string   // of the demo's nodes; "" is this one
+	against []string // other programs, each with its own demo
+	turns   int
+	tls     bool
+	share   int // processors that each node of the demo uses
 	link    link
 	disk    size.Bytes
 	stream  string
@@ -57,6 +60,7 @@ takes about a minute. Ctrl-C prints the results so far.
   walle bench --demo --plot latency.svg --json run.json window:size=100 window open:rate=20000
   walle bench --dsn postgres://app@10.0.0.1:7432,10.0.0.2:7432/walle sessions:sessions=200,spread
   walle bench --demo --delay 25ms one claim force
+  walle bench --demo --against /usr/bin/walle --duration 1s one sessions
   walle bench --demo memory:duration=2m`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -71,6 +75,9 @@ takes about a minute. Ctrl-C prints the results so far.
 	f.StringVar(&o.dir, "dir", os.TempDir(), "`directory` for the demo's data, on the disk to measure")
 	f.Var(&o.disk, "disk", "give each node of the demo a disk of this `size` in memory; needs root")
 	f.StringVar(&o.program, "program", "", "start the nodes of the demo from this `file`, to measure another release with the same client")
+	f.StringArrayVar(&o.against, "against", nil, "compare with a demo of the program in this `file`, in alternating turns; may be repeated")
+	f.IntVar(&o.turns, "turns", 10, "how often each program runs each load, with --against")
+	f.BoolVar(&o.tls, "tls", false, "give the demo certificates, so that its nodes and clients use TLS")
 	f.IntVar(&o.share, "processors", 0, "how many processors each node of the demo uses at a time; 0 is all")
 	f.DurationVar(&o.link.delay, "delay", 0, "delay what the nodes of the demo send each other, as between regions: 25ms each way")
 	f.DurationVar(&o.link.jitter, "jitter", 0, "delay it by up to so much more")
@@ -120,6 +127,12 @@ func (o *options) specs(args []string) ([]spec, error) {
 	if o.program != "" && !o.demo {
 		return nil, errors.New("--program is for the nodes of a --demo")
 	}
+	if (o.against != nil || o.tls) && !o.demo {
+		return nil, errors.New("--against and --tls are for the nodes of a --demo")
+	}
+	if o.against != nil && (o.turns < 1 || o.plot != "") {
+		return nil, errors.New("--against needs --turns of at least 1, and draws no --plot")
+	}
 	if o.disk != 0 && !o.demo {
 		return nil, errors.New("--disk is for the nodes of a --demo")
 	}
@@ -159,40 +172,56 @@ func (o *options) run(ctx context.Context, args []string, r *report) (err error)
 	defer func() { err = errors.Join(err, files.close()) }()
 	r.summary = summary{
 		Version: o.version, At: time.Now().Round(time.Second), System: runtime.GOOS + "/" + runtime.GOARCH,
-		Go: runtime.Version(), Processors: runtime.NumCPU(), Demo: o.demo, NodeProgram: o.program, NodeProcessors: o.share,
+		Go: runtime.Version(), Processors: runtime.NumCPU(), Demo: o.demo, TLS: o.tls, NodeProgram: o.program, NodeProcessors: o.share,
 		RoundTrip: 2 * float64((o.link.delay + o.link.jitter/2).Microseconds()) / 1000,
 	}
-	var d *demo
-	cluster := o.cluster
-	if cluster == (client.Flags{}) {
-		cluster.DSN = defaultDSN
-	} else if cluster.DSN == "" {
-		cluster.DSN = demoHosts
-	}
-	if o.demo {
-		if d, err = o.openDemo(ctx); err != nil {
+	var sites []*site
+	for _, program := range append([]string{o.program}, o.against...) {
+		var s *site
+		if s, err = o.open(ctx, program); err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, d.close()) }()
-		cluster = client.Flags{DSN: dsnOf(d.Nodes[0])}
+		defer func() { err = errors.Join(err, s.cleanUp(o.keep)) }()
+		sites = append(sites, s)
 	}
-	s, err := openSite(ctx, cluster, o.stream, d)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, s.cleanUp(o.keep)) }()
-	r.summary.Nodes = s.nodes
+	r.summary.Nodes = sites[0].nodes
 	dir := o.dir
-	if d != nil {
-		dir = d.Dir
+	if o.demo {
+		dir = sites[0].demo.Dir
 	}
 	if r.summary.Probe, err = probe(ctx, dir, int(o.params.size.most)); err != nil {
 		return err
 	}
 	r.head()
-	err = r.runAll(ctx, &runner{site: s, progress: r.second}, specs)
-	r.table()
+	if o.against != nil {
+		err = r.compareAll(ctx, sites, specs, o.turns)
+	} else {
+		err = r.runAll(ctx, &runner{site: sites[0], progress: r.second}, specs)
+		r.table()
+	}
 	return errors.Join(err, files.write(&r.summary))
+}
+
+// open connects to the cluster of the flags, or to a new demo of program.
+func (o *options) open(ctx context.Context, program string) (*site, error) {
+	if !o.demo {
+		cluster := o.cluster
+		if cluster == (client.Flags{}) {
+			cluster.DSN = defaultDSN
+		} else if cluster.DSN == "" {
+			cluster.DSN = demoHosts
+		}
+		return openSite(ctx, cluster, o.stream, nil)
+	}
+	d, err := o.openDemo(ctx, program)
+	if err != nil {
+		return nil, err
+	}
+	s, err := openSite(ctx, d.flagsOf(d.Nodes[0]), o.stream, d)
+	if err != nil {
+		return nil, errors.Join(err, d.close())
+	}
+	return s, nil
 }
 
 func (r *report) runAll(ctx context.Context, run *runner, specs []spec) error {

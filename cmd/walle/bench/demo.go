@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -20,7 +21,8 @@ import (
 // demo is a cluster of processes, in a temporary directory.
 type demo struct {
 	launch.Cluster
-	share int // processors that each node uses; 0 is all
+	share int    // processors that each node uses; 0 is all
+	certs string // the directory of its certificates; "" without TLS
 	link  link
 	far   []*proxy // to each node, if the link has a delay
 
@@ -38,7 +40,7 @@ const (
 )
 
 // openDemo starts a cluster in a new directory below o.dir.
-func (o *options) openDemo(ctx context.Context) (*demo, error) {
+func (o *options) openDemo(ctx context.Context, program string) (*demo, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -47,7 +49,10 @@ func (o *options) openDemo(ctx context.Context) (*demo, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--dir: %w", err)
 	}
-	d := &demo{Cluster: launch.Cluster{Program: cmp.Or(o.program, self), Dir: dir}, share: o.share, link: o.link, disk: int64(o.disk)}
+	d := &demo{Cluster: launch.Cluster{Program: cmp.Or(program, self), Dir: dir}, share: o.share, link: o.link, disk: int64(o.disk)}
+	if o.tls {
+		d.certs = filepath.Join(dir, "certs")
+	}
 	if err := d.open(ctx); err != nil {
 		return nil, errors.Join(err, d.close())
 	}
@@ -60,6 +65,9 @@ func (d *demo) open(ctx context.Context) error {
 	}
 	if err := d.mountDisks(); err != nil {
 		return fmt.Errorf("--disk needs root on Linux: %w", err)
+	}
+	if err := d.issueCertificates(ctx); err != nil {
+		return err
 	}
 	var members []string
 	for _, n := range d.Nodes {
@@ -75,6 +83,9 @@ func (d *demo) open(ctx context.Context) error {
 	}
 	for _, n := range d.Nodes {
 		n.Flags = []string{"--cluster", strings.Join(members, ","), "--log-level", "warn"}
+		if d.certs != "" {
+			n.Flags = append(n.Flags, "--certs", d.certs)
+		}
 		n.Env = seaweedfs.Env()
 		if d.share > 0 {
 			n.Env = append(n.Env, fmt.Sprintf("GOMAXPROCS=%d", d.share))
@@ -84,6 +95,23 @@ func (d *demo) open(ctx context.Context) error {
 		}
 	}
 	return d.awaitAll(ctx)
+}
+
+func (d *demo) issueCertificates(ctx context.Context) error {
+	if d.certs == "" {
+		return nil
+	}
+	subjects := [][]string{{"ca"}, {"user", "walle"}}
+	for _, n := range d.Nodes {
+		subjects = append(subjects, []string{"node", n.Name, "127.0.0.1"})
+	}
+	for _, subject := range subjects {
+		args := append([]string{"cert", "--dir", d.certs}, subject...)
+		if out, err := exec.CommandContext(ctx, d.Program, args...).CombinedOutput(); err != nil {
+			return fmt.Errorf("walle cert: %w: %s", err, out)
+		}
+	}
+	return nil
 }
 
 func (d *demo) mountDisks() error {
@@ -129,7 +157,7 @@ func (d *demo) await(ctx context.Context, n *launch.Node) error {
 }
 
 func (d *demo) ask(ctx context.Context, n *launch.Node) error {
-	cfg, err := client.Flags{DSN: dsnOf(n)}.Config(nil)
+	cfg, err := d.flagsOf(n).Config(nil)
 	if err != nil {
 		return err
 	}
@@ -146,7 +174,13 @@ func (d *demo) ask(ctx context.Context, n *launch.Node) error {
 	return err
 }
 
-func dsnOf(n *launch.Node) string { return "postgres://bench@" + n.SQL + "/walle?sslmode=disable" }
+// flagsOf tells a client how to reach a node.
+func (d *demo) flagsOf(n *launch.Node) client.Flags {
+	if d.certs != "" {
+		return client.Flags{DSN: "postgres://walle@" + n.SQL + "/walle", Certs: d.certs}
+	}
+	return client.Flags{DSN: "postgres://bench@" + n.SQL + "/walle?sslmode=disable"}
+}
 
 // close kills the nodes and deletes their data.
 func (d *demo) close() error {

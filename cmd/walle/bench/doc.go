@@ -12,6 +12,7 @@
 //	recorder  latencies: an HdrHistogram of all operations, and one for each second
 //	slowest   the slowest operations, and when they were due
 //	runner    one load, from its preparation to its result
+//	pairs     a load on several programs in turns, and the ratios of their results
 //	report    results as text and JSON; plot: as a picture
 //
 // The benchmark measures latency as a client sees it, and uses little processor time

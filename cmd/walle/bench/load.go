@@ -88,6 +88,8 @@ func kinds() []kind {
 			about: "--workers wait on an empty stream, for 5s or a --pause at a time; shows what the nodes write and compute"},
 		{name: "readers", unit: "appends", load: beside{scanAll}, onRequest: true,
 			about: "like open, while another session repeatedly reads --entries entries"},
+		{name: "queries", unit: "appends", load: beside{queryNowAndThen}, onRequest: true,
+			about: "like open, while another session computes a query every 300ms, or after each --pause"},
 		{name: "stopped", unit: "appends", load: beside{stopNode}, onRequest: true, needsDemo: true,
 			about: "like open, while one of the three nodes is stopped (SIGSTOP)"},
 		{name: "backfill", unit: "appends", load: beside{backfill}, duration: 30 * time.Second, onRequest: true, needsDemo: true,

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/launch"
 )
 
@@ -65,9 +67,9 @@ func backUp(ctx context.Context, s *site, p params) (work, error) {
 
 // repeatBackups backs up to a temporary directory until ctx ends. It returns how many bytes a second were written.
 func (s *site) repeatBackups(ctx context.Context) (runs int, byteRate float64, err error) {
-	dir := filepath.Join(s.demo.Dir, "backup")
+	dir, node := filepath.Join(s.demo.Dir, "backup"), s.demo.flagsOf(s.away())
 	for began := time.Now(); ; runs++ {
-		out, err := exec.CommandContext(ctx, s.demo.Program, "backup", "--dsn", dsnOf(s.away()), dir).CombinedOutput()
+		out, err := exec.CommandContext(ctx, s.demo.Program, "backup", "--dsn", node.DSN, "--certs", node.Certs, dir).CombinedOutput()
 		if ctx.Err() != nil {
 			byteRate = float64(bytesBelow(dir)) / time.Since(began).Seconds()
 			return runs, byteRate, os.RemoveAll(dir)
@@ -140,6 +142,23 @@ func scanAll(ctx context.Context, s *site, p params) (work, error) {
 		r.note("%s rows/s were read meanwhile: %.0f MB/s", count(m.rate()), float64(m.Bytes)/1e6/m.Seconds)
 		return err
 	}, nil
+}
+
+// queryNowAndThen runs a query that computes for some tens of milliseconds, on the writer's node.
+func queryNowAndThen(ctx context.Context, s *site, p params) (work, error) {
+	conn, err := s.connect(ctx, 0)
+	return func(ctx context.Context, r *recorder) error {
+		for queries := 0; ; queries++ {
+			if backoff.Sleep(ctx, cmp.Or(p.pause, 300*time.Millisecond)); ctx.Err() != nil {
+				r.note("%d queries ran meanwhile", queries)
+				return nil
+			}
+			_, err := conn.Exec(context.WithoutCancel(ctx), "SELECT max(md5(g::text)) FROM generate_series(1, 50000) g")
+			if err != nil {
+				return err
+			}
+		}
+	}, err
 }
 
 // away returns the node that is stopped or killed: no session uses it.

@@ -256,7 +256,9 @@ type point struct {
 // latency in milliseconds.
 type latency struct {
 	Mean  float64 `json:"mean"`
+	P25   float64 `json:"p25"`
 	P50   float64 `json:"p50"`
+	P75   float64 `json:"p75"`
 	P90   float64 `json:"p90"`
 	P99   float64 `json:"p99"`
 	P999  float64 `json:"p99_9"`
@@ -266,7 +268,7 @@ type latency struct {
 
 func latencyOf(h *hdrhistogram.Histogram) *latency {
 	at := func(percentile float64) float64 { return milliseconds(h.ValueAtQuantile(percentile)) }
-	return &latency{h.Mean() / float64(time.Millisecond), at(50), at(90), at(99), at(99.9), at(99.99), milliseconds(h.Max())}
+	return &latency{h.Mean() / float64(time.Millisecond), at(25), at(50), at(75), at(90), at(99), at(99.9), at(99.99), milliseconds(h.Max())}
 }
 
 // result returns the results. Nothing may be recorded afterwards.

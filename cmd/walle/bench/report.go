@@ -29,6 +29,9 @@ type summary struct {
 	Probe       *probed  `json:"probe"`
 	Results     []result `json:"results"`
 	Interrupted bool     `json:"interrupted,omitempty"`
+	TLS         bool     `json:"tls,omitempty"` // of the demo
+	// Comparisons take the place of Results with --against.
+	Comparisons []comparison `json:"comparisons,omitempty"`
 }
 
 func (s *summary) writeJSON(w io.Writer) error {
@@ -48,6 +51,9 @@ func (r *report) head() {
 	where := "nodes " + strings.Join(s.Nodes, " ")
 	if s.Demo {
 		where = fmt.Sprintf("demo of %d processes on this machine", len(s.Nodes))
+		if s.TLS {
+			where += ", with TLS"
+		}
 		if s.NodeProgram != "" {
 			where += ", started from " + s.NodeProgram
 		}

@@ -127,10 +127,13 @@ func (s *site) settle() {
 // dropTime limits the time for dropping the streams.
 const dropTime = 30 * time.Second
 
-// cleanUp drops the streams that were created.
+// cleanUp drops the streams that were created, or removes the demo.
 func (s *site) cleanUp(keep bool) error {
 	s.settle()
-	if keep || s.demo != nil || len(s.made) == 0 {
+	if s.demo != nil {
+		return s.demo.close()
+	}
+	if keep || len(s.made) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), dropTime)

@@ -68,8 +68,12 @@ func backUp(ctx context.Context, s *site, p params) (work, error) {
 // repeatBackups backs up to a temporary directory until ctx ends. It returns how many bytes a second were written.
 func (s *site) repeatBackups(ctx context.Context) (runs int, byteRate float64, err error) {
 	dir, node := filepath.Join(s.demo.Dir, "backup"), s.demo.flagsOf(s.away())
+	command := []string{s.demo.Program, "backup", "--dsn", node.DSN, "--certs", node.Certs, dir}
+	if nice, err := exec.LookPath("nice"); err == nil { // as the manual advises
+		command = append([]string{nice, "-n", "10"}, command...)
+	}
 	for began := time.Now(); ; runs++ {
-		out, err := exec.CommandContext(ctx, s.demo.Program, "backup", "--dsn", node.DSN, "--certs", node.Certs, dir).CombinedOutput()
+		out, err := exec.CommandContext(ctx, command[0], command[1:]...).CombinedOutput()
 		if ctx.Err() != nil {
 			byteRate = float64(bytesBelow(dir)) / time.Since(began).Seconds()
 			return runs, byteRate, os.RemoveAll(dir)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/engine/store/journal"
+	"github.com/walle-log/walle/internal/procs"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -141,6 +142,7 @@ func (c *checkpointer) runIf(due func() bool) error {
 	if !due() {
 		return nil
 	}
+	procs.Widen()
 	backlog := s.backlog.Load()
 	next, err := c.journaled.writer.Rotate()
 	if err == nil {

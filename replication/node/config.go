@@ -34,9 +34,8 @@ type Config struct {
 	// OnFatal is called once, by its own goroutine, when the storage has failed and the node
 	// acknowledges nothing any more. It must not call Close, which waits for it.
 	OnFatal func(error)
-	// OnSync is called after each sync, with the time that its batch took to become durable, and whether that was so
-	// small that waking up for it cost more than the work. It must not block.
-	OnSync func(time.Duration, bool)
+	// OnSync is called after each sync, with the time that its batch took to become durable. It must not block.
+	OnSync func(time.Duration)
 	// Load returns the share of the machine's processor time that is in use; nil is an idle machine. It must not block.
 	Load func() float64
 	// Links returns a channel that is closed when a link to another node comes up or goes down. Nil if the transport
@@ -73,7 +72,10 @@ type Limits struct {
 	Readers int // 4
 }
 
-const processorsPerShard = 4
+const (
+	processorsPerShard = 4
+	maxShards          = 4
+)
 
 func (c *Config) complete() error {
 	switch {
@@ -88,7 +90,7 @@ func (c *Config) complete() error {
 		// An owner uses about a fifth of the processor time that its streams need. A
 		// second owner, before the first is busy, only makes more and smaller batches,
 		// each with its own wake-ups.
-		c.Shards = max(1, runtime.GOMAXPROCS(0)/processorsPerShard)
+		c.Shards = min(max(1, runtime.GOMAXPROCS(0)/processorsPerShard), maxShards)
 	}
 	if c.OnFatal == nil {
 		c.OnFatal = func(error) {}
@@ -97,7 +99,7 @@ func (c *Config) complete() error {
 		c.Load = func() float64 { return 0 }
 	}
 	if c.OnSync == nil {
-		c.OnSync = func(time.Duration, bool) {}
+		c.OnSync = func(time.Duration) {}
 	}
 	if c.Nearness == nil {
 		c.Nearness = func() replication.Nearness { return nil }

@@ -118,7 +118,8 @@ func (g *governor) watchWindow() (calm bool) {
 	syncs, used, began := g.syncs.Load(), g.processorTime(), time.Now()
 	for range windowLooks {
 		due := time.Now().Add(look)
-		if time.Sleep(look); g.wanted.Load() || time.Since(due) > late {
+		time.Sleep(look)
+		if g.wanted.Load() || time.Since(due) > late {
 			return false
 		}
 	}

@@ -153,7 +153,8 @@ func queryNowAndThen(ctx context.Context, s *site, p params) (work, error) {
 	conn, err := s.connect(ctx, 0)
 	return func(ctx context.Context, r *recorder) error {
 		for queries := 0; ; queries++ {
-			if backoff.Sleep(ctx, cmp.Or(p.pause, 300*time.Millisecond)); ctx.Err() != nil {
+			backoff.Sleep(ctx, cmp.Or(p.pause, 300*time.Millisecond))
+			if ctx.Err() != nil {
 				r.note("%d queries ran meanwhile", queries)
 				return nil
 			}

@@ -72,7 +72,8 @@ func (f *file) SyncData() error {
 
 func (f *file) Close() error {
 	t := f.thread
-	if f.thread = nil; t == nil {
+	f.thread = nil
+	if t == nil {
 		return os.ErrClosed
 	}
 	return errors.Join(t.stop(), f.File.Close())

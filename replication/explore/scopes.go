@@ -45,17 +45,15 @@ func Default() []Scope {
 		own("duel", Bounds{}, force(), force()),
 		own("tail of another", Bounds{}, force(1, 1), force(), force()).with(Dead).after(ServedClaim{[]int{1, 3}, [][]int{{1, 3}, {1, 3}}}),
 		own("gap", Bounds{Crashes: 1}, force(1, 1, 1)).keep(1).after(ServedClaim{pair, [][]int{pair, pair}}),
-		own("measure", Bounds{Timers: 1}, force(1), force()).with(Dead).after(ServedClaim{pair, [][]int{{1}}}),
-		own("group", Bounds{Crashes: 1}, force(2), force()).with(Dead).after(ServedClaim{Served: pair}),
-		own("rise", Bounds{Timers: 1}, force(), force()).after(ServedClaim{Served: pair}),
-		own("catch up", Bounds{Timers: 1}, force(1), force()).with(Dead).after(ServedClaim{pair, [][]int{pair}}),
-		own("catch up apart", Bounds{Timers: 1}, force(1), force(1), force()).with(Dead).after(ServedClaim{[]int{1, 3}, [][]int{{3}}}, ServedClaim{pair, [][]int{pair}}),
 		shared("turn at expiry", 1, Bounds{Ticks: 1, Timers: 1, Crashes: 1}, force(), quits(wait)).
 			with(Paused).replicas(1).after(ServedClaim{Served: []int{1}}),
 		shared("turn given up", 2, Bounds{Ticks: 1}, releases(force()), quits(wait)).
 			replicas(1).after(ServedClaim{Served: []int{1}}),
 
 		// These are deep scopes with fewer replicas or faults. A search that stops early sees only short stories.
+		own("measure of a pair", Bounds{Timers: 1}, force(1), force()).with(Dead).replicas(2).after(ServedClaim{pair, [][]int{{1}}}),
+		own("group of a pair", Bounds{Crashes: 1}, force(2), force()).with(Dead).replicas(2).after(ServedClaim{Served: pair}),
+		own("rise of a pair", Bounds{Timers: 1}, force(), force()).replicas(2).after(ServedClaim{Served: pair}),
 		own("crash of a pair", Bounds{Crashes: 1}, force(1), force()).with(Dead).replicas(2),
 		own("lag in a recovery", Bounds{Lags: 1}, force(1), force()).with(Dead).after(ServedClaim{pair, [][]int{{1}}}),
 		own("lag of a pair", Bounds{Lags: 1, Crashes: 1}, force(1), force()).with(Dead).replicas(2).after(ServedClaim{pair, [][]int{{1}}}),
@@ -77,6 +75,11 @@ func Default() []Scope {
 func Deep() []Scope {
 	all, pair := []int{1, 2, 3}, []int{1, 2}
 	return []Scope{
+		own("measure", Bounds{Timers: 1}, force(1), force()).with(Dead).after(ServedClaim{pair, [][]int{{1}}}),
+		own("group", Bounds{Crashes: 1}, force(2), force()).with(Dead).after(ServedClaim{Served: pair}),
+		own("rise", Bounds{Timers: 1}, force(), force()).after(ServedClaim{Served: pair}),
+		own("catch up", Bounds{Timers: 1}, force(1), force()).with(Dead).after(ServedClaim{pair, [][]int{pair}}),
+		own("catch up apart", Bounds{Timers: 1}, force(1), force(1), force()).with(Dead).after(ServedClaim{[]int{1, 3}, [][]int{{3}}}, ServedClaim{pair, [][]int{pair}}),
 		own("crash", Bounds{Crashes: 1}, force(1), force()).with(Dead),
 		own("lag", Bounds{Lags: 1, Crashes: 1}, force(1), force()).with(Dead).after(ServedClaim{pair, [][]int{{1}}}),
 		own("longest", Bounds{}, force(1, 1), force(1), force()).with(Dead).after(ServedClaim{pair, [][]int{{1}, {1}}}),

@@ -241,6 +241,7 @@ func (s *session) drop() {
 	s.overlapped.drop()
 	s.portals.closeAll()
 	s.retries.close()
+	s.shared.marks.end()
 	s.tx.group = group{}
 	s.out.discard()
 }

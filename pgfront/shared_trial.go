@@ -18,8 +18,8 @@ import (
 
 // keyedRows finds the rows of a group by their keys.
 type keyedRows struct {
-	keys  [][]reading.KeyValue       // of the group's first rows
-	byKey map[reading.KeyValue][]int // the indexes of those rows, ascending
+	keys  [][]state.KeyValue       // of the group's first rows
+	byKey map[state.KeyValue][]int // the indexes of those rows, ascending
 }
 
 // cover makes k describe exactly these rows. Each statement calls it with the rows before its own, so k drops what a
@@ -35,7 +35,7 @@ func (k *keyedRows) cover(schema *state.Schema, rows [][]byte) {
 		k.keys = k.keys[:len(k.keys)-1]
 	}
 	for i := len(k.keys); i < len(rows); i++ {
-		k.keys = append(k.keys, reading.KeyValues(schema, rows[i]))
+		k.keys = append(k.keys, schema.KeyValues(rows[i]))
 		for _, key := range k.keys[i] {
 			k.byKey[key] = append(k.byKey[key], i)
 		}
@@ -57,9 +57,9 @@ func versionOf(schema *state.Schema, data []byte) int64 {
 }
 
 // rowsByKey returns the indexes of the first n rows by their keys.
-func (g *group) rowsByKey(n int) map[reading.KeyValue][]int {
+func (g *group) rowsByKey(n int) map[state.KeyValue][]int {
 	if g.keyed == nil {
-		g.keyed = &keyedRows{byKey: make(map[reading.KeyValue][]int)}
+		g.keyed = &keyedRows{byKey: make(map[state.KeyValue][]int)}
 	}
 	g.keyed.cover(g.desc().Schema, g.payloads[:n])
 	return g.keyed.byKey
@@ -75,9 +75,9 @@ func (g *group) trialFrom(start int) *group {
 
 // copyRelated adds those of the first n rows of g to trial that share a key with one of rows.
 func (g *group) copyRelated(trial *group, n int, rows [][]byte) {
-	byKey, related := g.rowsByKey(n), make(map[reading.KeyValue][]int)
+	byKey, related := g.rowsByKey(n), make(map[state.KeyValue][]int)
 	for _, data := range rows {
-		for _, key := range reading.KeyValues(g.desc().Schema, data) {
+		for _, key := range g.desc().Schema.KeyValues(data) {
 			if byKey[key] != nil {
 				related[key] = byKey[key]
 			}
@@ -168,7 +168,7 @@ func (g *group) mayConflict(start int) bool {
 	for _, data := range g.payloads[start:] {
 		key, version := string(keyOf(schema, data)), versionOf(schema, data)
 		previous, seen := latest[key]
-		if earlier := byKey[reading.KeyValue{Value: key}]; !seen && earlier != nil {
+		if earlier := byKey[state.KeyValue{Value: key}]; !seen && earlier != nil {
 			previous = versionOf(schema, g.payloads[earlier[len(earlier)-1]])
 		}
 		if version != 0 && (previous == 0 || version != previous+1) {
@@ -202,7 +202,7 @@ func (all *sharedStreams) checkPremises(ctx context.Context, trial *group, versi
 		if given := versionOf(desc.Schema, data); got == 0 {
 			addSkipped(premises, desc.Schema, data, trial.rules[i].onConflict)
 		} else if given > 1 && p == nil {
-			premises.Add(reading.KeyValue{Value: string(keyOf(desc.Schema, data))}, given-1)
+			premises.Add(state.KeyValue{Value: string(keyOf(desc.Schema, data))}, given-1)
 		}
 	}
 	if p == nil {
@@ -214,7 +214,7 @@ func (all *sharedStreams) checkPremises(ctx context.Context, trial *group, versi
 
 // addSkipped adds the entries for which a row may have been skipped. Without a target, any of its keys may be the reason.
 func addSkipped(premises reading.Premises, schema *state.Schema, data []byte, mode sequencer.OnConflict) {
-	for _, key := range reading.KeyValues(schema, data) {
+	for _, key := range schema.KeyValues(data) {
 		switch {
 		case mode == sequencer.SkipSame && key.Further == 0:
 			premises.Add(key, versionOf(schema, data))

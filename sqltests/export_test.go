@@ -24,11 +24,14 @@ var (
 		`CREATE TABLE "Odd 'name" (n bigint GENERATED ALWAYS AS IDENTITY (START WITH 5), version text NOT NULL,
 			CONSTRAINT once UNIQUE (version))`,
 		`CREATE TABLE unused (n smallserial)`,
+		`CREATE TABLE pairs (a text, b int, c char(2) UNIQUE, PRIMARY KEY (b, a))`,
+		`CREATE UNIQUE INDEX ON pairs (c, a, b)`,
 		`GRANT SELECT ON logins TO PUBLIC`,
 	}
 	exportedRows = []string{
 		`INSERT INTO logins (name, address, tags, at) VALUES (E'a\tb\\', '::1', '{x,NULL}', '2027-01-01Z'), ('é', NULL, NULL, NULL)`,
 		`INSERT INTO "Odd 'name" (version) VALUES ('1.0')`,
+		`INSERT INTO pairs VALUES ('a', 1), ('a', 2)`,
 		`SELECT setval('logins_id_seq', 70)`,
 	}
 )
@@ -42,6 +45,7 @@ func TestExport_Slow(t *testing.T) {
 		"tables":   exportScene.testTables,
 		"streams":  exportScene.testStreams,
 		"snapshot": exportScene.testSnapshot,
+		"keys":     exportScene.testKeys,
 		"import":   exportScene.testImport,
 	} {
 		t.Run(name, func(t *testing.T) { test(exportScene{cluster(t, 3), pg}, t) })
@@ -101,6 +105,21 @@ func (s exportScene) testTables(t *testing.T) {
 		if got, want := pgDump(t, loaded), pgDump(t, native, flags...); got != want {
 			t.Errorf("%s: PostgreSQL has\n%s\nwant\n%s", name, got, want)
 		}
+	}
+}
+
+// testKeys loads a dump back. pg_dump writes the keys after the rows, so the schema goes first.
+func (s exportScene) testKeys(t *testing.T) {
+	dsn := s.walle.DSN(1)
+	conn := connect(t, dsn)
+	mustExec(t, conn, "CREATE TABLE facts (id int PRIMARY KEY, a text, b int, UNIQUE (a, b))", "CREATE UNIQUE INDEX ON facts (b)",
+		"INSERT INTO facts VALUES (1, 'a', 0), (2, 'a', NULL)")
+	want, inOrder := pgDump(t, dsn), pgDump(t, dsn, "--schema-only")+pgDump(t, dsn, "--data-only")
+	mustExec(t, conn, "DROP TABLE facts")
+	runFile(t, dsn, writeConfig(t, "dump.sql", inOrder))
+	mustExec(t, conn, "INSERT INTO facts VALUES (1, 'b', 1), (3, 'b', 0) ON CONFLICT DO NOTHING")
+	if got := pgDump(t, dsn); got != want {
+		t.Errorf("the table is now\n%s\nwant\n%s", got, want)
 	}
 }
 

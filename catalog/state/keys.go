@@ -105,6 +105,26 @@ func (k FurtherKey) Value(data, scratch []byte) []byte {
 	return b.Bytes()
 }
 
+// KeyValue is a value of one of a stream's keys.
+type KeyValue struct {
+	Further int // the number of a further key; 0 for the stream's own
+	Value   string
+}
+
+// KeyValues returns the values of all keys of a well-formed row, except for nulls.
+func (s *Schema) KeyValues(data []byte) (list []KeyValue) {
+	if column, keyed := s.KeyIndex(); keyed {
+		value, _ := row.Field(data, column)
+		list = append(list, KeyValue{Value: string(value)})
+	}
+	for _, k := range s.FurtherKeys() {
+		if value := k.Value(data, nil); value != nil {
+			list = append(list, KeyValue{k.Number, string(value)})
+		}
+	}
+	return list
+}
+
 // Sum covers all that Value depends on. The number alone does not identify a key, since a recovery of the catalog may
 // give it to another one.
 func (k FurtherKey) Sum() uint32 {
@@ -120,7 +140,7 @@ func (k FurtherKey) Sum() uint32 {
 
 func (k UniqueKey) fits(s *Schema) bool {
 	return len(k.Columns) > 0 && !slices.ContainsFunc(k.Columns, func(position int) bool {
-		return position <= s.Version || position > len(s.Columns) || (s.Columns[position-1].Dropped && !k.Dropped)
+		return position < 1 || position == s.Version || position > len(s.Columns) || (s.Columns[position-1].Dropped && !k.Dropped)
 	})
 }
 

@@ -57,3 +57,38 @@ func testTable(s shell) {
 	restore()
 	sql("…901…", "INSERT INTO builds DEFAULT VALUES RETURNING id")
 }
+
+// Further keys guard a load, are printed as they are, and hold in a restored table, also after a trim or an erasure.
+func testTableKeys(s shell) {
+	const create = `CREATE OR ALTER TABLE facts (
+    id bigserial PRIMARY KEY,
+    stream text NOT NULL,
+    version integer NOT NULL,
+    mail text NULL,
+    CONSTRAINT once UNIQUE (stream, version),
+    CONSTRAINT one_mail UNIQUE (mail)
+) WITH (expiring_keys = true);
+CREATE UNIQUE INDEX IF NOT EXISTS placed ON facts (stream, id);`
+	sql := func(want, statement string) {
+		s.Helper()
+		s.want(want, "", "sql", "--fail-on-warning", "-c", statement)
+	}
+	const again = "INSERT INTO facts (stream, version, mail) VALUES ('a', 0, 'z')"
+	sql("…CREATE INDEX", create)
+	file, backup := inputFile(s.T, "facts.csv", "stream,version,mail\na,0,x\na,1,y\na,0,z\n"), s.TempDir()
+	s.want("…error: …once…--skip-existing…", "", "load", "facts", file)
+	s.want("…2 rows…", "", "load", "facts", file, "--skip-existing")
+	sql("…CREATE INDEX", create)
+
+	s.want("…", "", "backup", backup)
+	sql("…", "TRIM STREAM facts BEFORE 2")
+	sql("INSERT 0 1", again)
+	s.want("…", "", "backup", backup)
+	sql("DROP TABLE", "DROP TABLE facts")
+	s.want("…error: …one_mail…", "", "restore", backup, "--stream", "facts", "--erase", "mail=gone", "--erase-entry", "all")
+	s.want("…error: …version…", "", "restore", backup, "--stream", "facts", "--from", "1")
+	s.want("…", "", "restore", backup, "--stream", "facts")
+	s.want(create, "", "schema", "facts", "--no-owner")
+	sql("…error: …once…", again)
+	sql("…[y z]…", "SELECT '[' || string_agg(mail, ' ') || ']' FROM facts")
+}

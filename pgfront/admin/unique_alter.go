@@ -32,7 +32,7 @@ func errKeyOfStream(what string) error {
 func (e *columnsEdit) addKey(a sql.ColumnAction) error {
 	name := a.Key.Name
 	existing, isKey := e.schema.KeyNamed(name)
-	switch exists := isKey || isOtherRelation(e.session, e.stream, name); {
+	switch exists := isKey || (name != "" && isOtherRelation(e.session, e.stream, name)); {
 	case !e.schema.Table:
 		return errKeyOfStream("adding UNIQUE or PRIMARY KEY")
 	case exists && !a.IfNotExists:

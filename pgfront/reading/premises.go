@@ -14,30 +14,10 @@ import (
 // Premises are the entries of a shared stream on which an INSERT has rested: those for which it has skipped rows, and those
 // that its versions follow. The map has the highest such version of each key. A snapshot that hid one of them would show a
 // key as both taken and absent, or a history with a hole.
-type Premises map[KeyValue]int64
-
-// KeyValue is a value of one of a stream's keys.
-type KeyValue struct {
-	Further int // the number of a further key; 0 for the stream's own
-	Value   string
-}
-
-// KeyValues returns the values of all keys of a well-formed row, except for nulls.
-func KeyValues(schema *state.Schema, data []byte) (list []KeyValue) {
-	if column, keyed := schema.KeyIndex(); keyed {
-		value, _ := row.Field(data, column)
-		list = append(list, KeyValue{Value: string(value)})
-	}
-	for _, k := range schema.FurtherKeys() {
-		if value := k.Value(data, nil); value != nil {
-			list = append(list, KeyValue{k.Number, string(value)})
-		}
-	}
-	return list
-}
+type Premises map[state.KeyValue]int64
 
 // Add notes that an INSERT rests on a key's entries up to a version.
-func (all Premises) Add(key KeyValue, version int64) { all[key] = max(all[key], version) }
+func (all Premises) Add(key state.KeyValue, version int64) { all[key] = max(all[key], version) }
 
 // keptPremises wait for the transaction's first read of their stream. If that never comes, they fail nothing.
 type keptPremises struct {
@@ -124,7 +104,7 @@ func (n *Node) hasPremiseAfter(ctx context.Context, d *state.Desc, end replicati
 		}
 		key, _ := row.Field(scan.Entry().Data, req.Column) // the sequencer has accepted the row
 		version, _ := row.Field(scan.Entry().Data, d.Schema.Version-1)
-		if int64(binary.BigEndian.Uint64(version)) <= premises[KeyValue{Value: string(key)}] {
+		if int64(binary.BigEndian.Uint64(version)) <= premises[state.KeyValue{Value: string(key)}] {
 			return true, nil
 		}
 	}

@@ -5,33 +5,35 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
 )
 
 // A key of a shared stream starts again at version 1 once all its entries are trimmed. A trim has no time, so a job may
 // have entries from both sides of it. But the new version 1 proves that the key's earlier entries were gone by then.
+// Each value of a further key counts as a version 1.
 
 var errEnough = errors.New("the other entries are not needed")
 
 // trimRepeatedVersions moves Base past the entries whose versions were issued again.
 func (j *job) trimRepeatedVersions(ctx context.Context) error {
-	if _, versioned := j.Schema.VersionIndex(); !versioned || j.Trimmed <= j.Base.ID {
+	if _, versioned := j.Schema.VersionIndex(); (!versioned && !j.Schema.HasFurtherKeys()) || j.Trimmed <= j.Base.ID {
 		return nil
 	}
 	begun, err := j.firstVersions(ctx)
 	if err != nil || len(begun) == 0 {
 		return err
 	}
-	keyField, _ := j.Schema.KeyIndex()
 	base := j.Base
 	err = j.folder.read(ctx, j.Base, j.Last, func(e *replication.Entry) error {
 		if e.ID > j.Trimmed {
 			return errEnough
 		}
-		if key, _ := row.Field(e.Data, keyField); begun[string(key)] > e.ID {
+		if slices.ContainsFunc(j.Schema.KeyValues(e.Data), func(key state.KeyValue) bool { return begun[key] > e.ID }) {
 			base = positionOf(e)
 		}
 		return nil
@@ -48,18 +50,19 @@ func (j *job) trimRepeatedVersions(ctx context.Context) error {
 }
 
 // firstVersions returns the last entry with version 1 of each key that may have begun again.
-func (j *job) firstVersions(ctx context.Context) (map[string]replication.EntryID, error) {
-	keyField, _ := j.Schema.KeyIndex()
+func (j *job) firstVersions(ctx context.Context) (map[state.KeyValue]replication.EntryID, error) {
 	versionField, _ := j.Schema.VersionIndex()
 	from := j.Base
 	if j.orderly.ID > from.ID {
 		from = j.orderly
 	}
-	begun := make(map[string]replication.EntryID)
+	begun := make(map[state.KeyValue]replication.EntryID)
 	return begun, j.folder.read(ctx, from, j.Last, func(e *replication.Entry) error {
-		if version, _ := row.Field(e.Data, versionField); len(version) == 8 && binary.BigEndian.Uint64(version) == 1 {
-			key, _ := row.Field(e.Data, keyField)
-			begun[string(key)] = e.ID
+		version, _ := row.Field(e.Data, versionField)
+		for _, key := range j.Schema.KeyValues(e.Data) {
+			if key.Further != 0 || (len(version) == 8 && binary.BigEndian.Uint64(version) == 1) {
+				begun[key] = e.ID
+			}
 		}
 		return nil
 	})

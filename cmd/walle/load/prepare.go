@@ -119,7 +119,7 @@ func (p *preparation) checkFlags(columns []table.Column) error {
 	case !bytes && p.fromLine > 0:
 		return fmt.Errorf("stream %s has columns, so the load counts rows and not lines. Use --from-row", p.stream)
 	case p.table.skipExisting && !hasUniqueKey(columns):
-		return fmt.Errorf("--skip-existing needs a stream with a PRIMARY KEY or UNIQUE column, and %s has none", p.stream)
+		return fmt.Errorf("--skip-existing needs a stream with a PRIMARY KEY or UNIQUE columns that are NOT NULL, and %s has none", p.stream)
 	case p.dryRun && hasUniqueKey(columns) && !p.table.skipExisting:
 		p.say("a dry run does not look for keys that exist. " + hintSkipExisting)
 	case columns != nil && p.table.create:

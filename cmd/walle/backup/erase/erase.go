@@ -42,6 +42,7 @@ type Eraser struct {
 	base    replication.Position
 	columns columns
 	choice  choice
+	keys    []state.FurtherKey // those with a replaced column
 }
 
 // New checks a request as far as that is possible without the entries.
@@ -60,7 +61,7 @@ func New(r Request, s Stream) (*Eraser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Eraser{s.Base, columns, choice}, nil
+	return &Eraser{s.Base, columns, choice, columns.keysIn(s.Schema)}, nil
 }
 
 // Pass rewrites all entries of the stream once, in order.
@@ -68,6 +69,7 @@ type Pass struct {
 	eraser    *Eraser
 	foundKeys map[string]bool
 	result    Result
+	taken     map[state.KeyValue]replication.EntryID // see checkUnique
 }
 
 // Result describes the stream after a Pass.
@@ -79,12 +81,16 @@ type Result struct {
 
 // Begin starts a Pass.
 func (x *Eraser) Begin() *Pass {
-	return &Pass{eraser: x, foundKeys: make(map[string]bool), result: Result{Chain: x.base.Chain}}
+	return &Pass{eraser: x, foundKeys: make(map[string]bool), taken: make(map[state.KeyValue]replication.EntryID),
+		result: Result{Chain: x.base.Chain}}
 }
 
 // Rewrite returns what takes the place of the next entry. It does not write to e.Data.
 func (p *Pass) Rewrite(e replication.Entry) (replication.Entry, error) {
 	data, err := p.erase(&e)
+	if err == nil {
+		err = p.checkUnique(e.ID, data)
+	}
 	if err != nil {
 		return e, fmt.Errorf("entry %d: %w", e.ID, err)
 	}

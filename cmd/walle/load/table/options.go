@@ -64,7 +64,7 @@ type Column struct {
 	Typmod  int32 // -1: none
 	NotNull bool
 	Key     bool
-	Unique  bool   // it is the key, and each value has at most one entry
+	Unique  bool   // a row that gives it has a whole unique key
 	Default []byte // in binary form; nil: null
 	Number  int16  // its attnum, which no other column of the stream ever gets
 	// Generated says that it has a counter or a computed default. Either all rows of a load give it, or none.

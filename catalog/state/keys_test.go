@@ -1,0 +1,50 @@
+package state
+
+import (
+	"reflect"
+	"testing"
+	"time"
+)
+
+// A further key must keep its index through other changes and a save, and get another name in a copy of its table. A
+// restore to an earlier time must bring a dropped key back.
+func TestFoldFurtherKeys(t *testing.T) {
+	l := newLog(t)
+	l.fold.raiseTo(VersionNewest)
+	create := created("s")
+	create.Shared = true
+	create.Schema = &Schema{Table: true, Columns: []Column{{Name: "a"}, {Name: "b"}, {Name: "c"}},
+		Keys: []UniqueKey{{Name: "once", Columns: []int{3, 1, 2}, Constraint: Unique}}}
+	first := l.add(create).Desc
+	s := l.add(&ColumnsAltered{ID: first.ID, Rename: ColumnRename{"a", "z"}}).Desc
+	saved, err := decodeFold(l.fold.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, _ := saved.now.StreamOfIndex("once")
+	if len(d.Indexes) != 2 || !reflect.DeepEqual(d.Indexes, first.Indexes) || !reflect.DeepEqual(d.Schema.Keys, s.Schema.Keys) {
+		t.Fatalf("the saved table is %+v, want %+v", d, s)
+	}
+
+	twin := s
+	twin.ID, twin.Name = 99, "restored"
+	saved.put(&twin)
+	if x := twin.Indexes[0]; x.Name != "once1" || twin.Schema.Keys[0].Name != x.Name || s.Schema.Keys[0].Name != "once" {
+		t.Errorf("a copy has %+v and %+v, and the original %+v", x, twin.Schema.Keys, s.Schema.Keys)
+	}
+
+	replace, _ := Redefined(s, func(to *Schema) error {
+		to.Keys[0].Dropped = true
+		to.Keys = append(to.Keys, UniqueKey{Name: "once", Columns: []int{2}})
+		return nil
+	})
+	d = l.add(replace).Desc
+	if len(d.Indexes) != 1 || d.Schema.NameOf(d.Indexes[0].Value[0].Column) != "b" {
+		t.Errorf("another key of the same name has the index %+v", d.Indexes)
+	}
+	then := d.Schema.clone()
+	then.RewindKeys(time.UnixMicro(then.Keys[1].Since - 1))
+	if !then.Equal(s.Schema) {
+		t.Errorf("before that change, the keys were %+v", then.Keys)
+	}
+}

@@ -83,7 +83,7 @@ func (c *sequenceCheck) forgetsDefaults(a *sharedAppend, stored, retried []byte)
 		return false
 	}
 	d, _ := c.world.latest.StreamByID(a.desc.ID)
-	for i := versionColumn + 1; i <= versionColumn+1+c.world.keyClient.added; i++ { // the column "due", and all added ones
+	for i := versionColumn + 1; i <= versionColumn+1+c.world.keyClient.added; i++ { // "due" or "ticket", and all added ones
 		was, _ := row.Field(stored, i)
 		is, _ := row.Field(retried, i)
 		if !bytes.Equal(was, is) && !(knowsDefault(d.Schema, i, was) && knowsDefault(d.Schema, i, is)) {

@@ -31,6 +31,8 @@ func (p payload) due() time.Time {
 // field returns what an entry has in a column after those of its key, its payload and its version.
 func (p payload) field(c state.Column) []byte {
 	switch {
+	case c.Type == ticketType:
+		return p.ticket()
 	case c.Type != dueType:
 		return defaultField(c)
 	case p.due().IsZero():

@@ -27,6 +27,7 @@
 //	key_files.go the files of the index of keys, which get lost and damaged
 //	shared.go    in an eighth of the seeds, and in all with -shared: appends to shared streams
 //	counters.go  in half of those with keys: clients that draw numbers, which must be unique and grow
+//	further.go   in some of those: a further unique key, with its checkers
 //	pipe.go      the pipes of their sequencers
 //	consumers.go in some seeds, and in all with -consumers: readers that claim, acknowledge and restart consumers
 //	workers.go   in some seeds, and in all with -workers: workers that share a consumer

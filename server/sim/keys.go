@@ -197,7 +197,11 @@ func (w *world) unindexed() (found []string) {
 			if !hosted || e.Tiers.First(d.ID, replica.First()) > replica.Commit() {
 				continue
 			}
-			for _, x := range append(defineIndexes(d), keys.Definition{Fingerprint: segment.Key}) {
+			wanted := append(defineIndexes(d), keys.Definition{Fingerprint: segment.Key})
+			for _, further := range keys.FurtherOf(d.Schema) {
+				wanted = append(wanted, keys.Definition{Fingerprint: further.Fingerprint})
+			}
+			for _, x := range wanted {
 				index := indexOfStream{d.ID, x.Fingerprint}
 				delete(files, index)
 				if indexed, commit := p.keys.Progress(d.ID, x.Fingerprint).Indexed, replica.Commit(); indexed != commit {

@@ -32,11 +32,13 @@ func (w *world) checkSequences(revived map[int]bool) {
 	once, versions, order, answers := c.eachEntry(c.once), c.eachEntry(c.counted), c.eachEntry(c.inOrder), c.answers()
 	conditions := cmp.Or(c.eachEntry(c.unchanged), c.changes())
 	fences, columns := c.eachEntry(c.fenced), c.eachEntry(c.plannedAnew)
+	further := cmp.Or(c.eachEntry(c.unrivalled), c.rivalsExist())
 	w.ledger.mu.Unlock()
 	w.judge("appends happen once", once)
 	w.judge("versions count entries", versions)
 	w.judge("sessions keep their order", order)
 	w.judge("answers are linearizable", answers)
+	w.judge("further keys are unique", further)
 	w.judge("conditions hold", conditions)
 	w.judge("fences are final", fences)
 	w.judge("columns are as told", columns)
@@ -165,7 +167,7 @@ func (a *sharedAppend) mayBeAnswered() bool {
 
 func (a *sharedAppend) mayAppendNothing() bool {
 	return a.request.DryRun || a.request.Unchanged != nil || a.request.OnConflict != nil ||
-		versionOf(a.request.Rows[0]) != 0 || a.desc.Schema.IsUnique()
+		versionOf(a.request.Rows[0]) != 0 || a.desc.Schema.HasUniqueKey()
 }
 
 // recovered reports whether a recovery may have taken entries from the stream of a.
@@ -186,6 +188,9 @@ type observation struct {
 }
 
 func (a *sharedAppend) observations() (list []observation) {
+	if _, taken := a.takenRow(); taken {
+		return nil
+	}
 	of := func(row int) streamKey { return streamKey{a.desc.ID, parsePayload(a.request.Rows[row]).key()[0]} }
 	if e, ok := errors.AsType[*sequencer.VersionError](a.result.Err); ok {
 		list = append(list, observation{streamKey: of(e.Row), version: e.Current})
@@ -291,10 +296,10 @@ func (l *ledger) withVersionLocked(o observation) (found []*record) {
 // consistent checks that the kind of a conflict follows from its versions.
 func (a *sharedAppend) consistent() error {
 	e, ok := errors.AsType[*sequencer.VersionError](a.result.Err)
-	if !ok {
+	if !ok || e.Further != 0 {
 		return nil
 	}
-	hole, skips := engine.KindOf(a.result.Err) == engine.KindHole, a.request.OnConflict != nil
+	hole, skips := engine.KindOf(a.result.Err) == engine.KindHole, a.request.OnConflict != nil && a.request.OnConflict[0].Further() == 0
 	if a.desc.Schema.IsUnique() && !hole && e.Current == 1 && (e.Given > 1 || e.Given == 0 && !skips) {
 		return nil
 	}

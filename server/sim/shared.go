@@ -199,6 +199,9 @@ func (c *client) nextAppend(d state.Desc) *sharedAppend {
 		a.request.Timeout += time.Duration(r.IntN(2)) * 2 * time.Second
 		a.request.DryRun, kind = r.IntN(30) == 0, appendKinds.draw(r)
 		a.request.Early = a.request.DryRun
+		if a.request.DryRun && d.Schema.HasFurtherKeys() { // the block never ends, so its rivals wait as long as they can
+			a.request.Block = c.session.process.shared().NewBlock()
+		}
 		if kind != insertAgain && r.IntN(6) == 0 {
 			a.request.Unchanged = new(w.appends.guessEnd(d.ID))
 		}
@@ -216,6 +219,8 @@ func (c *client) nextAppend(d state.Desc) *sharedAppend {
 		a.request.Rows = append(a.request.Rows, sharedRow(d.Schema, p, given))
 	}
 	switch {
+	case kind == insertIfNew && d.Schema.HasFurtherKeys() && a.number%3 != 0:
+		a.request.OnConflict = []sequencer.OnConflict{sequencer.SkipFurther(1)}
 	case kind == insertIfNew:
 		a.request.OnConflict = []sequencer.OnConflict{sequencer.SkipKnown}
 	case kind == insertOrSkip, kind == insertAgain && w.appends.repeat(a, r):

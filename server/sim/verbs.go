@@ -85,11 +85,11 @@ func (c *client) create() {
 	members, lease := c.members(), time.Duration(1+c.random.IntN(20))*leaseStep
 	limit, local := c.retention(), c.localLimits()
 	c.do(&statement{verb: create, name: c.name, age: limit.Age}, func(ctx context.Context, s *statement) (state.Desc, error) {
-		d, _, err := c.session.catalog.Statements.CreateStream(ctx, c.world.share(state.CreateRequest{
+		d, _, err := c.session.catalog.Statements.CreateStream(ctx, c.world.withFurtherKey(c.world.share(state.CreateRequest{
 			Name: s.name, Members: members, Schema: c.world.schema(),
 			Options: state.Options{Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit, Local: local,
 				Independent: c.independence(s.number)},
-		}, s.number))
+		}, s.number)))
 		return d, err
 	})
 }

@@ -6,8 +6,8 @@ func asideMutants() []mutant {
 	return []mutant{
 		{name: "a session overtakes its request that is aside", file: "aside.go", rests: "S11", test: order,
 			old: "return a.sessions[j.sessionID()] || ", new: "return "},
-		{name: "a key leaves the cache while its request is aside", file: "versions.go", rests: "S11", test: order,
-			old: "v.cache.keep(p.key, p.latest)", new: "_ = p"},
+		{name: "a key leaves the cache while its request is aside", file: "key.go", rests: "S11", test: order,
+			old: "k.cache.keep(p.key, p.latest)", new: "_ = p"},
 		{name: "requests that were aside are sent again last", file: "pipe.go", rests: "S4", test: order,
 			old: "append(unanswered, d.sent.pop())", new: "slices.Insert(unanswered, 0, d.sent.pop())"},
 		{name: "a request that was aside ignores its deadline", file: "sequencer.go", rests: "S8", test: settled,

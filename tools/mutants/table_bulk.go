@@ -6,7 +6,7 @@ func bulkMutants() []mutant {
 	failed, waits := test{"pgfront", "^TestFailedCopyLeavesPrefix$"}, test{"pgfront", "^TestCopyWaitsForBuffer$"}
 	return []mutant{
 		{name: "bulk: COPY goes on after a duplicate key", dir: "pgfront", file: "copy_groups.go", rests: prefix, test: failed,
-			old: "p.desc.Schema.IsUnique() || ", new: ""},
+			old: "p.desc.Schema.HasUniqueKey() || ", new: ""},
 		{name: "bulk: COPY into a table appends group by group", dir: "pgfront", file: "copy_buffer.go", rests: atomic, test: failed,
 			old: " || p.desc.Schema.IsTable()", new: ""},
 		{name: "bulk: the wait for memory ends a COPY's atomicity", dir: "pgfront", file: "copy_buffer.go", rests: atomic, test: waits,

@@ -17,7 +17,7 @@ func sequencerMutants() []mutant {
 	}
 	f.decisions.push(d)
 `},
-		{name: "a new sequencer ignores the log", file: "versions.go", rests: "S1",
+		{name: "a new sequencer ignores the log", file: "key.go", rests: "S1",
 			old: "newCache(q.next - 1)", new: "newCache(0)"},
 		{name: "an older pipe is served beside a newer one", file: "inlet.go", rests: "S2", hunter: scenes,
 			old: "older = q.inlets[in.from]",
@@ -52,7 +52,7 @@ func sequencerMutants() []mutant {
 			test: inSim("TestSequencerRowRetries"),
 			old:  "q.service.cfg.Catalog.Snapshot().RetriesByRow(q.stream)", new: "q.desc.RowRetries == 2"},
 		{name: "a unique key gets a second version", file: "versions.go", rests: "keys are unique",
-			old: "case current > 0 && v.unique && p.given != 1:", new: "case false:"},
+			old: "case current > 0 && p.of.unique, ", new: "case "},
 		{name: "a condition ignores the appends in flight", file: "sequencer.go", rests: "conditions hold",
 			old: "*j.Unchanged != q.next-1", new: "*j.Unchanged != q.claim.Commit()"},
 		{name: "a fence is left to the writer's node", file: "writer.go", rests: "S9", hunter: scenes,
@@ -66,11 +66,16 @@ func sequencerMutants() []mutant {
 		{name: "a sequencer does not read a new fence", file: "lease.go", rests: "S9", hunter: scenes,
 			old: " || j.announcesFence(version)", new: ""},
 		{name: "rows with outdated columns are taken", file: "sequencer.go", rests: "S10", hunter: scenes,
-			old: "if j.Planned.Misses(q.columns)", new: "if false"},
+			old: "if j.misses(q.columns)", new: "if false"},
 		{name: "a node does not wait for what it has forwarded", file: "pipe.go", rests: "a session reads its appends",
 			old: "p.recovered, a.seen)", new: "p.recovered, 0)"},
+		{name: "a decided batch stays in the queue", file: "sequencer.go", rests: "idle costs little", test: inSim("TestSequencerFreesBatch"),
+			old: "clear(previous)", new: ""},
+		{name: "a decided batch stays parsed", file: "versions.go", rests: "idle costs little", test: inSim("TestSequencerFreesBatch"),
+			old: "clear(v.rows)", new: ""},
 	}
 	list = append(list, asideMutants()...)
+	list = append(list, furtherMutants()...)
 	list = append(list, doubtMutants()...)
 	for i := range list {
 		list[i].name, list[i].dir = "sequencer: "+list[i].name, "sequencer"

@@ -1,0 +1,29 @@
+package main
+
+// furtherMutants break the further keys of package sequencer, and its rule S16. sequencerMutants completes them.
+func furtherMutants() []mutant {
+	const unique = "keys are unique"
+	changes, rivals := inSim("TestFurtherKeyComesAndGoes"), inSim("TestRivalWaits")
+	return []mutant{
+		{name: "a further key is forgotten with the cache", file: "lookup.go", rests: unique,
+			old: "version: max(p.given, 1)", new: "version: p.given"},
+		{name: "the nulls of a further key are equal", file: "key.go", rests: "a conflict has a reason",
+			old: "return p, p.key != nil", new: "return p, true"},
+		{name: "a further key passes for a retry", file: "versions.go", rests: "a retry is exact", test: inSim("TestFurtherKeyIsNoRetry"),
+			old: "mode == SkipSame && keys[0].given == 0", new: "mode == SkipSame"},
+		{name: "a new further key waits for the next claim", file: "sequencer.go", rests: unique, test: changes,
+			old: "!haveSameKeys(loaded, q.columns)", new: "!haveSameKeys(loaded, loaded)"},
+		{name: "a row misses a new further key", file: "columns.go", rests: "S10", test: changes,
+			old: "k.Since > p.after && !k.Dropped", new: "false"},
+		{name: "a dropped further key stays a target", file: "columns.go", rests: "S10", test: changes,
+			old: " || columns.FurtherKey(n).Dropped", new: ""},
+		{name: "a row misses a new NOT NULL", file: "columns.go", rests: "S10", test: changes,
+			old: "columns.Columns[i].BecameNotNull() &&", new: "false &&"},
+		{name: "a rival does not wait", file: "marks.go", rests: "S16", test: rivals,
+			old: "p.latest.mark = own", new: "_ = own"},
+		{name: "a rival holds up the commit that it waits for", file: "aside.go", rests: "S16", test: rivals,
+			old: "if a.rivals[j.sessionID()] {", new: "if false {"},
+		{name: "a rival outwaits a rollback", file: "marks.go", rests: "S16", test: rivals,
+			old: "delete(m.open, j.blockID())", new: ""},
+	}
+}

@@ -74,9 +74,6 @@ func (s *Scene) install(n *rig.Node, program string, flags []string, kill bool) 
 
 // refusesNewFormats checks that an upgraded node refuses what the others cannot read yet, and says why.
 func (s *Scene) refusesNewFormats(ctx context.Context, conn *pgx.Conn) error {
-	if s.Version >= state.Version11 {
-		return s.countsInOldFormat(ctx, conn)
-	}
 	sql := "ALTER CLUSTER SET (archive = " + literal(s.Site.Path("archive")) + ")"
 	if s.Version >= state.Version7 {
 		sql = "CREATE STREAM relayed (k int) WITH (writers = 'any', key = 'k', retries = 'row')"
@@ -90,6 +87,12 @@ func (s *Scene) refusesNewFormats(ctx context.Context, conn *pgx.Conn) error {
 	if s.Version >= state.Version10 {
 		sql = "CREATE TABLE numbered (id bigserial PRIMARY KEY)"
 	}
+	if s.Version >= state.Version11 {
+		if err := s.countsInOldFormat(ctx, conn); err != nil {
+			return err
+		}
+		sql = "CREATE TABLE paired (a int, b int, UNIQUE (a, b))"
+	}
 	_, err := conn.Exec(ctx, sql)
 	refusal, ok := errors.AsType[*pgconn.PgError](err)
 	if ok && refusal.Code == "0A000" && (strings.HasPrefix(refusal.Hint, "Upgrade ") || strings.Contains(refusal.Hint, "--max-cluster-version")) {
@@ -98,8 +101,8 @@ func (s *Scene) refusesNewFormats(ctx context.Context, conn *pgx.Conn) error {
 	return fmt.Errorf("it does not refuse %q with the nodes to upgrade: %w", sql, cmp.Or(err, rig.ErrWrong))
 }
 
-// countsInOldFormat stands in for a refusal, because no statement needs state.Version12. That version changes how counters
-// are stored, so the node moves one, and the old program has to read that after the rollback.
+// countsInOldFormat moves a counter, which state.Version12 stores differently. The old program has to read it after the
+// rollback.
 func (s *Scene) countsInOldFormat(ctx context.Context, conn *pgx.Conn) error {
 	for _, sql := range []string{
 		"CREATE TABLE IF NOT EXISTS numbered (id bigserial PRIMARY KEY)",

@@ -92,7 +92,8 @@ func (l *log) parse(data []byte) (p parsed, ok bool) {
 // load parses a row, and gives its value a record in the cache.
 func (k *key) load(data []byte) parsed {
 	p, ok := k.parse(data)
-	if p.of = k; ok {
+	p.of = k
+	if ok {
 		var known bool
 		if p.latest, known = k.cache.get(p.key); !known {
 			p.latest.unknown = k.cache.horizon >= k.first

@@ -20,12 +20,16 @@ type shape struct {
 }
 
 var shapes = []shape{
-	{"(k int, v int) with (writers = 'any')", "(k int, v int)", "(k, v)", "(%v, %v)", ""},
-	{"(k int primary key, v int) with (writers = 'any')", "(k int primary key, v int)",
+	{"stream RELATION (k int, v int) with (writers = 'any')", "(k int, v int)", "(k, v)", "(%v, %v)", ""},
+	{"stream RELATION (k int primary key, v int) with (writers = 'any')", "(k int primary key, v int)",
 		"(k, v)", "(%v, %v)", " on conflict do nothing"},
-	{"(k int, v int) with (writers = 'any', key = 'k')", "(k int primary key, version bigint, v int)",
+	{"stream RELATION (k int, v int) with (writers = 'any', key = 'k')", "(k int primary key, version bigint, v int)",
 		"(k, version, v)", "(%v, 1, %v)", " on conflict (k) do nothing"},
+	{"table RELATION " + furtherKey, furtherKey, "(k, v)", "(%v, %v)", " on conflict do nothing"},
 }
+
+// furtherKey has k in a further key. The steps run one at a time, so a rival waits until the mark of a block expires.
+const furtherKey = "(id serial primary key, k int, v int, part text default 'p', unique (k, part))"
 
 const (
 	readCommitted  = "read committed"

@@ -58,7 +58,7 @@ func (c *campaign) transactions(ctx context.Context, program string, out io.Writ
 
 // run runs the steps on a new stream, reads the stream at the end, and judges each answer.
 func (j *judge) run(ctx context.Context, steps []step, sessions []*pgconn.PgConn) (transcript string, err error) {
-	j.must(ctx, sessions[0], "create stream RELATION "+j.shape.stream)
+	j.must(ctx, sessions[0], "create "+j.shape.stream)
 	j.must(ctx, j.others, "create unlogged table RELATION "+j.shape.table)
 	last := step{verb: verbBatch, sql: "select k, v from RELATION order by v, k"}
 	open := make([]transaction, len(sessions))

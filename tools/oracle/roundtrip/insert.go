@@ -185,6 +185,7 @@ func insertVersions(t *trip, b batch) []statement {
 }
 
 func insertKeys(t *trip, b batch) []statement {
-	half := insertUnlessConflict(t, b.slice(0, (len(b.rows)+1)/2), "("+t.keyColumn.name+")")
-	return append(half, insertUnlessConflict(t, b, "ON CONSTRAINT "+t.name+"_pkey")...)
+	name, columns := t.constraint()
+	half := insertUnlessConflict(t, b.slice(0, (len(b.rows)+1)/2), columns)
+	return append(half, insertUnlessConflict(t, b, "ON CONSTRAINT "+name)...)
 }

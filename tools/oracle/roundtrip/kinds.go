@@ -8,6 +8,7 @@ type kind struct {
 	bytes   bool // it declares no columns
 	key     keyUse
 	counter counterUse
+	further bool // its unique key has a second column, and any counter is the primary key
 }
 
 type counterUse int
@@ -32,6 +33,8 @@ var kinds = []kind{
 	{name: "table with a counter", shared: true, table: true, counter: plainCounter},
 	{name: "table with a counter and a unique key", shared: true, table: true, key: uniqueKey, counter: plainCounter},
 	{name: "table with a counter as its key", shared: true, table: true, key: uniqueKey, counter: keyCounter},
+	{name: "table with a further key", shared: true, table: true, key: uniqueKey, further: true},
+	{name: "table with two keys", shared: true, table: true, key: uniqueKey, counter: plainCounter, further: true},
 }
 
 func (k kind) noun() string {

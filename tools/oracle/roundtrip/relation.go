@@ -17,6 +17,7 @@ type relation struct {
 	named   int // how many names its columns have had
 
 	keyColumn, counterColumn *column // nil if there is none
+	secondKeyColumn          *column // of a further key
 	ballast                  *column // its values are lengthened to reach a size in bytes; may be nil
 	counterForm              counterForm
 
@@ -119,6 +120,19 @@ func (r *relation) addCounterAndKey(d dice, rows int) {
 		r.keyColumn = r.addFixed(pick(d, filtered(allTypes, func(t *columnType) bool { return t.key >= r.key })...))
 		r.keyColumn.notNull = true
 	}
+	if r.further {
+		r.secondKeyColumn = r.addFixed(pick(d, filtered(allTypes, func(t *columnType) bool { return t.key != noKey })...))
+		r.secondKeyColumn.notNull = true
+		r.secondKeyColumn.drawDefault(d, false)
+	}
+}
+
+// constraint returns the name of the unique key with keyColumn, and the list of its columns.
+func (r *relation) constraint() (name, columns string) {
+	if r.further {
+		return r.name + "_once", "(" + r.keyColumn.name + ", " + r.secondKeyColumn.name + ")"
+	}
+	return r.name + "_pkey", "(" + r.keyColumn.name + ")"
 }
 
 // drawDefault gives the column a new default. A computed one is volatile, but has a known value.
@@ -149,7 +163,7 @@ func (r *relation) declaration(c *column) string {
 	if c.defaultSQL != "" {
 		sql += " DEFAULT " + c.defaultSQL
 	}
-	if c == r.keyColumn && r.hasUniqueKey() {
+	if (c == r.keyColumn && r.hasUniqueKey() && !r.further) || (c == r.counterColumn && r.further) {
 		sql += " PRIMARY KEY"
 	}
 	return sql
@@ -160,6 +174,10 @@ func (r *relation) create(members []string) string {
 	sql := "CREATE " + r.noun() + " " + r.name
 	if !r.bytes {
 		checks := mapped(r.checks, func(condition string) string { return "CHECK (" + condition + ")" })
+		if r.further {
+			name, columns := r.constraint()
+			checks = append(checks, "CONSTRAINT "+name+" UNIQUE "+columns)
+		}
 		sql += " (" + strings.Join(append(mapped(r.columns, r.declaration), checks...), ", ") + ")"
 	}
 	sql += fmt.Sprintf(" WITH (members = '%s', lease = '1min'", braced(members))

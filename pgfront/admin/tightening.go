@@ -105,8 +105,7 @@ func (t *tightening) testRows(ctx context.Context, s Session) error {
 			stored := k.Value(e.Data, nil)
 			v := value{n, sha256.Sum256(stored)}
 			if seen[v] {
-				return pgerror.Newf(pgerrcode.UniqueViolation, "could not create unique index \"%s\"", k.Name).
-					WithDetail("%s is duplicated.", rowcodec.DescribeKey(k, stored))
+				return errKeyNeedsEmpty(t.table.Name).WithDetail("%s is duplicated in rows that have arrived meanwhile.", rowcodec.DescribeKey(k, stored))
 			}
 			seen[v] = stored != nil
 		}

@@ -140,6 +140,8 @@ func (st *Statements) DropExactly(ctx context.Context, s rights.Stream, cascade 
 	if err := st.awaitRemaining(ctx); err != nil {
 		return err
 	}
+	d, _ := st.catalog.Snapshot().StreamByID(s.ID)
+	defer st.watchSequencer(ctx, d)()
 	out, err := st.catalog.Propose(ctx, "drop", &state.StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil
@@ -210,11 +212,12 @@ func (st *Statements) change(ctx context.Context, op string, name state.Ref, gua
 			}
 			return state.Desc{}, err
 		}
-		ch := of(d)
+		ch, awaitSequencer := of(d), func() {}
 		if _, drops := ch.(*state.StreamDropped); drops {
 			if err := st.awaitRemaining(ctx); err != nil {
 				return state.Desc{}, err
 			}
+			awaitSequencer = st.watchSequencer(ctx, d)
 		}
 		var out state.Outcome
 		out, err = st.catalog.Propose(ctx, op, ch)
@@ -223,6 +226,9 @@ func (st *Statements) change(ctx context.Context, op string, name state.Ref, gua
 				err = st.awaitWriterInformed(ctx, out.Desc)
 			} else if errors.As(err, new(*state.ColumnError)) { // such as a column that a pending change has added
 				err = cmp.Or(st.catalog.Pending.awaitName(ctx, op, name), err)
+			}
+			if err == nil {
+				awaitSequencer()
 			}
 			return out.Desc, name.Named(err)
 		}

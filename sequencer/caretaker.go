@@ -89,6 +89,11 @@ func (c *caretaker) maybeMakeWay() *engine.Error {
 	if successor == nil || len(q.aside.jobs) > 0 || q.flight.await(q.ctx) != nil || q.flight.err() != nil {
 		return nil
 	}
+	if q.counter != nil {
+		ctx, cancel := context.WithTimeout(q.ctx, q.claim.Lease()/4)
+		q.counter.giveBack(ctx)
+		cancel()
+	}
 	why := &engine.Error{Op: "append", Kind: engine.KindHeld, Node: *successor, Remaining: q.claim.Lease()}
 	q.stop(why)
 	ctx, cancel := context.WithTimeout(q.service.closing, q.claim.Lease()/4)

@@ -23,8 +23,8 @@ import (
 //  2. A reserves 11 to 20, and hands out 11.
 //  3. B has not heard of that, and hands out 2.
 //
-// What is left of a block is lost when its node stops, or another node takes over. So an owner reserves about as many
-// numbers as it has handed out.
+// What is left of a block is lost when its node stops, or another node takes over unasked. So an owner reserves about as
+// many numbers as it has handed out.
 
 const (
 	// reserveMax is the most numbers that a sequencer reserves beyond those that it was asked for.

@@ -1,6 +1,7 @@
 package sequencer
 
 import (
+	"context"
 	"maps"
 	"sync"
 
@@ -42,4 +43,27 @@ func (k *keptPositions) resume(catalog *state.Snapshot, table replication.Stream
 	}
 	k.byTable[table] = &position{owner: newOwner}
 	return k.byTable[table]
+}
+
+func (k *keptPositions) forget(table replication.StreamID) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	delete(k.byTable, table)
+}
+
+// giveBack returns the rest of the block to the catalog. The sequencer must not draw afterwards. Nor may the node's next
+// one go on with the block: the change can still take effect after ctx has ended. A failure only leaves a gap.
+func (c *counter) giveBack(ctx context.Context) {
+	q, s := c.sequencer, c.sequencer.service
+	if s.cfg.Catalog.Snapshot().ClusterVersion() < state.Version12 {
+		return
+	}
+	s.positions.forget(q.stream)
+	if c.reserved != nil { // it would extend the block again
+		select {
+		case <-c.reserved:
+		case <-ctx.Done():
+		}
+	}
+	_, _ = s.cfg.Catalog.Propose(ctx, "append", &state.NumbersReturned{ID: q.stream, Block: c.block, Owner: c.owner, Last: c.last})
 }

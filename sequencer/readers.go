@@ -23,8 +23,8 @@ import (
 const (
 	// maxReadPause ends a streak of reads. For rarer reads, renewing the lease would cost about as much as asking.
 	maxReadPause = 250 * time.Millisecond
-	// maxCaretakerLease is the longest lease that reads may take. If their node dies, an append has to outlast it.
-	maxCaretakerLease = timeoutDefault / 2
+	// maxCaretakerLease is the longest lease that reads may take. If their node dies, appends and DROP wait that long.
+	maxCaretakerLease = state.LeaseShared
 	// maxVolunteering is how many streams a node tries to claim at a time. The others try after their next streak.
 	maxVolunteering = 32
 	// claimEvery limits the terms that a node's reads start on one stream, if each of its claims fails or ends at once.

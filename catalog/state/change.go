@@ -115,6 +115,7 @@ func (*MaxBackupAgeSet) kind() byte  { return 35 }
 func (*PurgeIntervalSet) kind() byte { return 36 }
 func (*NodePurged) kind() byte       { return 37 }
 func (*IDsSkipped) kind() byte       { return 38 }
+func (*NumbersReturned) kind() byte  { return 39 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -194,6 +195,8 @@ func newChange(kind byte) Change {
 		return new(NodePurged)
 	case 38:
 		return new(IDsSkipped)
+	case 39:
+		return new(NumbersReturned)
 	}
 	return nil
 }

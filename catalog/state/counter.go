@@ -118,6 +118,14 @@ type NumbersReserved struct {
 	Greatest int64
 }
 
+// NumbersReturned shortens a block whose owner will never draw again, so that the next block leaves no gap. It needs Version12.
+type NumbersReturned struct {
+	ID    replication.StreamID
+	Block replication.EntryID // must still be that of the counter, like Owner
+	Owner uint64
+	Last  int64 // the owner has handed out no greater number of the block
+}
+
 // CounterSet is setval. It ends the block, and needs Version11.
 type CounterSet struct {
 	ID     replication.StreamID
@@ -135,6 +143,16 @@ func (f *Fold) reserveNumbers(c *NumbersReserved) Outcome {
 			n.Base, n.Owner, n.Block = n.Last, c.Owner, f.now.version
 		}
 		n.Last += min(c.Count, math.MaxInt64-n.Last)
+		return nil
+	})
+}
+
+func (f *Fold) returnNumbers(c *NumbersReturned) Outcome {
+	return f.changeCounter(c.ID, func(n *Counted) error {
+		if n.Owner != c.Owner || n.Block != c.Block {
+			return ErrMovedOn
+		}
+		n.Last = c.Last
 		return nil
 	})
 }
@@ -173,6 +191,13 @@ func (ch *NumbersReserved) format(c *coder) {
 	uvarint(c, &ch.Count)
 	uvarint(c, &ch.Doubted)
 	uvarint(c, &ch.Greatest)
+}
+
+func (ch *NumbersReturned) format(c *coder) {
+	uvarint(c, &ch.ID)
+	uvarint(c, &ch.Block)
+	fixed64(c, &ch.Owner)
+	uvarint(c, &ch.Last)
 }
 
 func (ch *CounterSet) format(c *coder) {

@@ -172,6 +172,8 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.dropIndex(c)
 	case *NumbersReserved:
 		return f.reserveNumbers(c)
+	case *NumbersReturned:
+		return f.returnNumbers(c)
 	case *CounterSet:
 		return f.setCounter(c)
 	case *PurgeIntervalSet:

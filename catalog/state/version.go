@@ -46,7 +46,7 @@ const (
 	Version11 ClusterVersion = 11
 	// Version12 adds the entry up to which a counter is sure, also in backups and the archive, and the numbers that it had
 	// spent before a setval. It also skips ids of streams (ids.go), and adds further keys, NOT NULL for an existing
-	// table, and the marks of transaction blocks.
+	// table, the marks of transaction blocks, and the return of unused numbers.
 	Version12 ClusterVersion = 12
 	// VersionNewest is the newest version that this program supports. Raise datadir.NewestFormat with it.
 	VersionNewest = Version12

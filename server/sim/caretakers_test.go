@@ -258,7 +258,7 @@ func TestCaretakerPausesAfterFailure(t *testing.T) {
 	})
 }
 
-// The stream must move to a member that keeps appending, once, and without a failed append or a repeated number.
+// The stream must move to a member that keeps appending, once, and without a failed append or a gap in the numbers.
 func TestCaretakerHandsOver(t *testing.T) {
 	for _, startedBy := range []string{"reads", "an append"} {
 		t.Run(startedBy, func(t *testing.T) {
@@ -271,7 +271,7 @@ func TestCaretakerHandsOver(t *testing.T) {
 				var last int64
 				defer s.repeatOn([]int{2}, localTrip, func(n int) {
 					number, err := s.tryDraw(n)
-					if err != nil || number <= last {
+					if err != nil || number != last+1 {
 						s.Errorf("%d is drawn after %d: %v", number, last, err)
 					}
 					last = number
@@ -354,6 +354,37 @@ func TestCaretakerLearnsOfChanges(t *testing.T) {
 		s.host(reader).pause(50 * localTrip)
 		s.renameOn(4)
 		s.wantRenamedOn(reader)
+	})
+}
+
+// A caretaker that is cut off must not vouch for a stream whose DROP has returned.
+func TestCaretakerMissesDrop(t *testing.T) {
+	stageIdle(t, func(s *scene) {
+		catalogWriter, followers := s.catalogRoles()
+		reader := slices.Min(followers)
+		stop := s.keepReading(often, reader)
+		s.wantAfter(time.Second, reader)
+		stop()
+		defer cutOff(s.host(reader))()
+		_, err := s.on(catalogWriter).catalog.Statements.Drop(s.Context(), catalog.DropRequest{Ref: s.stream().Ref()})
+		s.must(err)
+		if end, _ := s.endOn(reader, engine.Fresh); !end.CutOff {
+			s.Errorf("the caretaker finds %+v", end)
+		}
+	})
+}
+
+// Numbers that are returned late must not set back the block of the next sequencer.
+func TestCaretakerReturnsNumbersLate(t *testing.T) {
+	withTable(t, func(s *scene) {
+		old := s.stream().Counted
+		s.crash(1)
+		s.wantNumber(2, old.Last+1)
+		want := s.stream().Counted
+		out, _ := s.on(2).catalog.Propose(s.Context(), "append", &state.NumbersReturned{ID: s.stream().ID, Block: old.Block, Owner: old.Owner, Last: 100})
+		if out.Desc.Counted != want {
+			s.Errorf("the block %+v has become %+v", want, out.Desc.Counted)
+		}
 	})
 }
 

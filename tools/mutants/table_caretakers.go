@@ -36,5 +36,9 @@ func caretakerMutants() []mutant {
 			test: inSim("TestCaretakerAwaitsItsAppends"), old: " || q.flight.await(q.ctx) != nil", new: ""},
 		{name: "a caretaker is trusted before it knows the catalog", dir: "engine", file: "claim.go", rests: rule,
 			test: inSim("TestCaretakerAsksUntilInformed"), old: "c.informedIn.Store(neverInformed)", new: ""},
+		{name: "a caretaker outlasts a drop", dir: "catalog", file: "drop_readers.go", rests: rule,
+			test: inSim("TestCaretakerMissesDrop"), old: "if !d.Shared {", new: "if true {"},
+		{name: "a caretaker returns the numbers of its successor", dir: "catalog/state", file: "counter.go", rests: "S14",
+			test: inSim("TestCaretakerReturnsNumbersLate"), old: "n.Owner != c.Owner || n.Block != c.Block", new: "false"},
 	}
 }

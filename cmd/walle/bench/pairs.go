@@ -58,12 +58,17 @@ func sum[T int64 | float64](values []T) (total float64) {
 
 // compareAll runs each load on all sites in turns, and compares the first site with each other one.
 func (r *report) compareAll(ctx context.Context, sites []*site, specs []spec, turns int) error {
+	for _, s := range sites {
+		s.peak = sites[0].peak // so that an open loop has the same rate on all
+	}
 	for _, sp := range specs {
 		results, err := r.takeTurns(ctx, sites, sp, turns)
 		for i, other := range sites[1:] {
 			c := comparison{Load: sp.text, Against: other.demo.Program, Figures: compare(results[0], results[i+1])}
-			r.summary.Comparisons = append(r.summary.Comparisons, c)
-			c.write(r.out)
+			if c.Figures != nil {
+				r.summary.Comparisons = append(r.summary.Comparisons, c)
+				c.write(r.out)
+			}
 		}
 		if ctx.Err() != nil {
 			r.summary.Interrupted = true

@@ -21,10 +21,7 @@ static answer write_and_sync(request r) {
 		else if (n == 0 || errno != EINTR)
 			return (answer){written, n == 0 ? EIO : errno};
 	}
-	while (fdatasync(r.file) != 0)
-		if (errno != EINTR)
-			return (answer){written, errno};
-	return (answer){written, 0};
+	return (answer){written, fdatasync(r.file) == 0 ? 0 : errno};
 }
 
 // serve answers requests until their pipe is closed. A pipe never splits such small messages.

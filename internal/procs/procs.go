@@ -51,7 +51,10 @@ func Adapt(ctx context.Context) {
 func NoteSync() { process.noteSync() }
 
 // Widen returns when the process has all its processors. That may take until a garbage collection has ended.
-func Widen() { process.widen() }
+func Widen() {
+	process.widen()
+	_, _ = syscall.Write(-1, nil) // any ordinary call wakes the runtime's monitor, which has to preempt long work
+}
 
 type governor struct {
 	processorTime func() time.Duration

@@ -39,10 +39,10 @@ func NewVerifier(schema *state.Schema) (*Verifier, error) {
 // literal matches a constant as pg_get_expr prints it, and its type. Tools run that text.
 var literal = regexp.MustCompile(`^(?:true|false|[-+.0-9eE]+|'(?:[^']|'')*'::(.+))$`)
 
-// verifyColumn replays the changes of a column.
+// verifyColumn replays the changes of a column. Only in a table can it have become NOT NULL.
 func (v *Verifier) verifyColumn(c *state.Column) error {
 	history := c.History()
-	if c.Tag != 0 && history[0].NotNull && history[0].Default == nil {
+	if !v.schema.Table && c.Tag != 0 && history[0].NotNull && history[0].Default == nil {
 		return errors.New("it was added as NOT NULL without a default")
 	}
 	var then *state.Column
@@ -50,7 +50,7 @@ func (v *Verifier) verifyColumn(c *state.Column) error {
 		switch t := datum.OID(d.Type); {
 		case !datum.Storable(t) || !validTypmod(t, d.Typmod):
 			return fmt.Errorf("%d is no modifier of type %s", d.Typmod, datum.TypeName(t))
-		case then != nil && (!Widens(then, t, d.Typmod) || d.NotNull && !then.NotNull):
+		case then != nil && (!Widens(then, t, d.Typmod) || (d.NotNull && !then.NotNull && !v.schema.Table)):
 			return errors.New("it accepts fewer values than before")
 		}
 		then = &state.Column{Type: d.Type, Typmod: d.Typmod, NotNull: d.NotNull, Former: history[:n]}

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
@@ -42,7 +43,9 @@ func defineKeys(d state.Desc) (list []Definition) {
 		list = append(list, keyDefinition(column))
 	}
 	for _, f := range FurtherOf(d.Schema) {
-		list = append(list, f.definition())
+		if !slices.ContainsFunc(list, func(d Definition) bool { return d.Fingerprint == f.Fingerprint }) {
+			list = append(list, f.definition())
+		}
 	}
 	return list
 }

@@ -18,7 +18,7 @@ type Further struct {
 // FurtherOf returns the indexes of a table's further keys.
 func FurtherOf(schema *state.Schema) (list []*Further) {
 	for _, k := range schema.FurtherKeys() {
-		list = append(list, &Further{k, segment.FurtherKey(k.Number, k.Sum())})
+		list = append(list, &Further{k, segment.FurtherKey(k.Sum())})
 	}
 	return list
 }

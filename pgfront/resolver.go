@@ -224,7 +224,7 @@ func (r *resolver) Databases() []string {
 func streamOID(id replication.StreamID) query.OID { return query.OID(state.OID(id)) }
 
 func streamDesc(desc state.Desc) *relation.Desc {
-	d := rowrule.Describe(desc.Name, streamOID(desc.ID), desc.Schema)
+	d := rowrule.Describe(desc.Name, streamOID(desc.ID), desc.ListedSchema())
 	d.Access, d.Shared = desc.Access, desc.Shared
 	for i := 0; desc.Schema != nil && i < len(desc.Schema.Columns); i++ {
 		if desc.Schema.Columns[i].Dropped {

@@ -472,6 +472,9 @@ func (s *session) functionCall([]byte) error {
 // fail tells the client of a statement's error, and dooms the transaction.
 func (s *session) fail(err error) {
 	s.tx.fail()
+	if n := len(s.tx.savepoints); n == 0 || s.tx.savepoints[n-1].group.empty() { // none of its rows can be committed
+		s.shared.marks.end()
+	}
 	s.out.box.SetFailed(true)
 	if s.out.reply.hasGaps() || s.failsBeforeClosing() { // otherwise earlier results stay, as in PostgreSQL
 		s.out.discard()

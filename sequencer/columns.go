@@ -22,7 +22,7 @@ import (
 // is behind by more than catalog.ColumnsGrace, its old columns are accepted for that much longer.
 //
 // For a new check that grace ends when it is Fenced, since its validation must see all rows that were made without it.
-// A new key or NOT NULL has no grace, because only an empty table gets one.
+// A new key or NOT NULL has no grace.
 
 // Planned is a period in which the columns of a stream must not have been redefined, for some rows to be right. The zero
 // value is empty.
@@ -71,8 +71,8 @@ func (p Planned) Misses(columns *state.Schema) bool {
 
 // misses reports whether a request does not fit the present columns.
 func (r *Request) misses(columns *state.Schema) bool {
-	if columns == nil {
-		return false
+	if !columns.IsTable() {
+		return r.Planned.Misses(columns)
 	}
 	for i := range columns.Columns {
 		isNull := func(data []byte) bool { return columns.IsNull(data, i) }

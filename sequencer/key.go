@@ -37,7 +37,7 @@ func newKeys(q *sequencer) (list []*key) {
 }
 
 func haveSameKeys(a, b *state.Schema) bool {
-	isSame := func(x, y *keys.Further) bool { return x.Fingerprint == y.Fingerprint }
+	isSame := func(x, y *keys.Further) bool { return x.Number == y.Number && x.Fingerprint == y.Fingerprint }
 	return a == b || slices.EqualFunc(keys.FurtherOf(a), keys.FurtherOf(b), isSame)
 }
 

@@ -61,6 +61,7 @@ func (f *Fold) setColumns(e *replication.Entry, old *Desc, schema *Schema) Outco
 	marks := f.markPending(&d)
 	f.revise(&d)
 	f.put(&d)
+	f.passKeyNames(old.Indexes)
 	return Outcome{Desc: d, Pending: marks}
 }
 

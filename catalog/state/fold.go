@@ -323,6 +323,7 @@ func (f *Fold) drop(e *replication.Entry, c *StreamDropped) Outcome {
 	consumers = f.dropConsumers(consumers)
 	marks := f.markDropped(*d, consumers)
 	f.remove(d)
+	f.passKeyNames(d.Indexes)
 	return Outcome{Desc: *d, Consumers: consumers, Pending: marks}
 }
 
@@ -439,7 +440,7 @@ func (f *Fold) put(d *Desc) {
 	list(f.now.fewer, d, d.Config.Old == nil && (d.Recovery.TargetReplicas > 0 || d.PendingMove.Reverted))
 	_, keyed := d.Schema.KeyIndex()
 	list(f.now.keyed, d, keyed || d.Indexes != nil)
-	list(f.now.constrained, d, d.Schema != nil && (d.Schema.KeyName != "" || len(d.Schema.Checks) > 0))
+	list(f.now.constrained, d, d.Schema != nil && (d.Schema.KeyName != "" || len(d.Schema.Checks)+len(d.Schema.Keys) > 0))
 	list(f.now.archived, d, d.Archived != nil)
 	list(f.now.backfilling, d, d.Backfill.Open || d.IsRecovering())
 	list(f.now.recovering, d, d.IsRecovering())

@@ -114,7 +114,7 @@ func filled[T any](pointer T, seed string) T {
 		}
 	case *Index:
 		fillByKind(v, seed, random)
-		p.Continues, p.OfKey = false, false // index_test.go and keys_test.go have such parts
+		p.Continues, p.Key = false, 0 // index_test.go and keys_test.go have such parts
 	case *Node:
 		fillByKind(v, seed, random)
 		p.Holds = false // in every format, it is a part of the text of Version

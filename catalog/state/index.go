@@ -27,8 +27,8 @@ type Index struct {
 	// Exempt says that the index was created before Version11, and so counts for no quota. Otherwise an upgrade could
 	// stop the appends of its owner.
 	Exempt bool `json:"-"`
-	// OfKey says that the fold has derived the index from the further key with its name, from Version12 on.
-	OfKey bool `json:"-"`
+	// Key is the number of the further key from which the fold has derived the index, or 0. It needs Version12.
+	Key int `json:"-"`
 }
 
 // IndexID is unique among the indexes that exist, and below IndexIDs.
@@ -95,7 +95,7 @@ type Indexes []Index
 // Created returns a new list without the indexes of further keys.
 func (list Indexes) Created() (created Indexes) {
 	for _, x := range list {
-		if !x.OfKey {
+		if x.Key == 0 {
 			created = append(created, x)
 		}
 	}
@@ -221,7 +221,7 @@ func (f *Fold) setIndexes(d Desc, list Indexes) Outcome {
 // that was restored or found may bring names and ids that other streams have by now, so such an index gets new ones.
 func (f *Fold) listIndexes(d *Desc) {
 	f.unlistIndexes(d.ID)
-	f.deriveIndexes(d)
+	d.deriveIndexes()
 	if d.Indexes == nil {
 		return
 	}
@@ -230,10 +230,7 @@ func (f *Fold) listIndexes(d *Desc) {
 		if !parts.Fit(d.Schema) {
 			continue
 		}
-		name := FreeName(parts[0].Name, func(name string) bool {
-			_, isKey := d.Schema.KeyNamed(name)
-			return has(f.now.indexNames, name) || (isKey && !parts[0].OfKey)
-		})
+		name := FreeName(parts[0].Name, func(name string) bool { return has(f.now.indexNames, name) })
 		f.now.indexNames.Set(name, d)
 		for _, x := range parts {
 			x.Name = name
@@ -301,7 +298,7 @@ func (c *coder) index(x *Index) {
 		store(c, &x.Exempt, true)
 	}
 	if c.as >= Version12 {
-		c.bool(&x.OfKey)
+		uvarint(c, &x.Key)
 	}
 }
 

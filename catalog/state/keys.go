@@ -2,7 +2,7 @@ package state
 
 import (
 	"fmt"
-	"hash/crc32"
+	"hash/fnv"
 	"slices"
 	"time"
 
@@ -12,8 +12,8 @@ import (
 // UniqueKey declares a further key: a unique key of a table other than Schema.Key. Rows store nothing for it, and one
 // with a null in any of its columns is exempt. A dropped key stays in its Schema, like a Check.
 type UniqueKey struct {
-	Name    string // also that of its Index
-	Columns []int  // their positions in the Schema, from 1
+	Name    string
+	Columns []int // their positions in the Schema, from 1
 	// Constraint is NotUnique for a key of CREATE UNIQUE INDEX, which SQL does not count as a constraint.
 	Constraint Uniqueness `json:",omitempty"`
 	NotValid   bool       `json:",omitempty"` // the rows that arrived while it was added have not been tested
@@ -125,9 +125,8 @@ func (s *Schema) KeyValues(data []byte) (list []KeyValue) {
 	return list
 }
 
-// Sum covers all that Value depends on. The number alone does not identify a key, since a recovery of the catalog may
-// give it to another one.
-func (k FurtherKey) Sum() uint32 {
+// Sum covers all that Value depends on.
+func (k FurtherKey) Sum() uint64 {
 	var text []byte
 	for i, position := range k.Columns {
 		text = fmt.Appendf(text, "%d ", position)
@@ -135,7 +134,9 @@ func (k FurtherKey) Sum() uint32 {
 			text = fmt.Appendf(text, "added %d %#v ", c.Tag, c.Missing())
 		}
 	}
-	return crc32.ChecksumIEEE(text)
+	h := fnv.New64a()
+	h.Write(text)
+	return h.Sum64()
 }
 
 func (k UniqueKey) fits(s *Schema) bool {
@@ -144,9 +145,9 @@ func (k UniqueKey) fits(s *Schema) bool {
 	})
 }
 
-// continues ignores the names, because a restore may have to change them.
 func (k UniqueKey) continues(old UniqueKey) bool {
-	return slices.Equal(k.Columns, old.Columns) && k.Constraint == old.Constraint && k.Since == old.Since && (k.Dropped || !old.Dropped)
+	return k.Name == old.Name && slices.Equal(k.Columns, old.Columns) && k.Constraint == old.Constraint &&
+		k.Since == old.Since && (k.Dropped || !old.Dropped)
 }
 
 func (k UniqueKey) equal(o UniqueKey) bool {
@@ -198,45 +199,6 @@ func (s *Schema) RewindKeys(t time.Time) {
 		}
 		s.Keys = append(s.Keys, k)
 	}
-}
-
-// deriveIndexes gives d exactly one index for each further key. That index serves queries, and
-// holds the key's name and OID. A key whose name another index has gets a new one. The indexes of d must be unlisted.
-func (f *Fold) deriveIndexes(d *Desc) {
-	list := slices.DeleteFunc(slices.Clone(d.Indexes), func(x Index) bool {
-		k, exists := d.Schema.KeyNamed(x.Name)
-		return x.OfKey && (!exists || !k.hasParts(d.Indexes) || has(f.now.indexNames, x.Name))
-	})
-	for _, k := range d.Schema.FurtherKeys() {
-		if slices.ContainsFunc(list, func(x Index) bool { return x.OfKey && x.Name == k.Name }) {
-			continue
-		}
-		name := FreeName(k.Name, func(name string) bool {
-			_, isKey := d.Schema.KeyNamed(name)
-			return has(f.now.indexNames, name) || (isKey && name != k.Name) || slices.ContainsFunc(list, func(x Index) bool { return x.Name == name })
-		})
-		if name != k.Name {
-			d.Schema = d.Schema.clone()
-			d.Schema.FurtherKey(k.Number).Name = name
-		}
-		list = append(list, d.Schema.FurtherKey(k.Number).parts()...)
-	}
-	d.Indexes = list
-}
-
-// parts returns the index of a key. Of several columns it omits the last, which is usually a version: the others already
-// leave few rows.
-func (k UniqueKey) parts() (list Indexes) {
-	for i, position := range k.Columns[:max(1, len(k.Columns)-1)] {
-		list = append(list, Index{Name: k.Name, Continues: i > 0, Method: BTree, Value: Expression{{Column: entryColumns + position}}, OfKey: true})
-	}
-	return list
-}
-
-// hasParts reports whether a list has the index of k, and not that of a former key with its name.
-func (k UniqueKey) hasParts(list Indexes) bool {
-	named := slices.DeleteFunc(slices.Clone(list), func(x Index) bool { return x.Name != k.Name })
-	return slices.EqualFunc(named, k.parts(), func(a, b Index) bool { return slices.Equal(a.Value, b.Value) })
 }
 
 func (c *coder) keys(s *Schema) {

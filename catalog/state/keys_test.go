@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A further key must keep its index through other changes and a save, and get another name in a copy of its table. A
+// A further key must keep its index through other changes and a save, and its name in a copy of its table. A
 // restore to an earlier time must bring a dropped key back.
 func TestFoldFurtherKeys(t *testing.T) {
 	l := newLog(t)
@@ -22,15 +22,15 @@ func TestFoldFurtherKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	d, _ := saved.now.StreamOfIndex("once")
-	if len(d.Indexes) != 2 || !reflect.DeepEqual(d.Indexes, first.Indexes) || !reflect.DeepEqual(d.Schema.Keys, s.Schema.Keys) {
+	if len(d.Indexes) != 3 || !reflect.DeepEqual(d.Indexes, first.Indexes) || !reflect.DeepEqual(d.Schema.Keys, s.Schema.Keys) {
 		t.Fatalf("the saved table is %+v, want %+v", d, s)
 	}
 
 	twin := s
 	twin.ID, twin.Name = 99, "restored"
 	saved.put(&twin)
-	if x := twin.Indexes[0]; x.Name != "once1" || twin.Schema.Keys[0].Name != x.Name || s.Schema.Keys[0].Name != "once" {
-		t.Errorf("a copy has %+v and %+v, and the original %+v", x, twin.Schema.Keys, s.Schema.Keys)
+	if listed := twin.ListedSchema().Keys[0].Name; listed != "once1" || twin.Schema.Keys[0].Name != "once" {
+		t.Errorf("a copy has the key %+v, which is listed as %s", twin.Schema.Keys, listed)
 	}
 
 	replace, _ := Redefined(s, func(to *Schema) error {

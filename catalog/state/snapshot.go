@@ -133,11 +133,12 @@ func (s *Snapshot) StreamsFrom(first string) iter.Seq[Desc] {
 	}
 }
 
-// WithConstraint yields the streams that have given a name to a check or to their key.
+// WithConstraint yields the streams that have given a name to a check or to a key.
 func (s *Snapshot) WithConstraint(name string) iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
 		s.constrained.Scan(func(_ replication.StreamID, d *Desc) bool {
-			named := d.Schema.KeyName == name || d.Schema.CheckIndex(name) >= 0
+			_, isFurther := d.Schema.KeyNamed(name)
+			named := isFurther || d.Schema.KeyName == name || d.Schema.CheckIndex(name) >= 0
 			return !named || yield(*d)
 		})
 	}

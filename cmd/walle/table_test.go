@@ -91,4 +91,18 @@ CREATE UNIQUE INDEX IF NOT EXISTS placed ON facts (stream, id);`
 	s.want(create, "", "schema", "facts", "--no-owner")
 	sql("…error: …once…", again)
 	sql("…[y z]…", "SELECT '[' || string_agg(mail, ' ') || ']' FROM facts")
+
+	// A table that was set up in steps, and whose copy takes its place.
+	const index = "CREATE UNIQUE INDEX IF NOT EXISTS paired ON staged (b, c)"
+	sql("…INSERT 0 1", "CREATE TABLE staged (a int, b int); ALTER TABLE staged ADD PRIMARY KEY (a), ADD c int NOT NULL, "+
+		"ADD at timestamptz NOT NULL DEFAULT now(); "+index+"; INSERT INTO staged VALUES (1, 1, 1)")
+	s.want("…", "", "backup", backup)
+	s.want("…", "", "restore", backup, "--stream", "staged", "--as", "staged_new")
+	s.want("…paired1…", "", "schema", "staged_new")
+	sql("ALTER TABLE", "ALTER TABLE staged RENAME TO staged_old")
+	sql("ALTER TABLE", "ALTER TABLE staged_new RENAME TO staged")
+	sql("…CREATE INDEX", index)
+	sql(`…error: …"paired"…`, "INSERT INTO staged VALUES (2, 1, 1)")
+	sql("DROP TABLE", "DROP TABLE staged_old")
+	sql("…[paired staged_pkey]…", "SELECT '[' || string_agg(indexname, ' ' ORDER BY indexname) || ']' FROM pg_indexes WHERE tablename = 'staged'")
 }

@@ -51,13 +51,11 @@ const Key Fingerprint = 0
 // LastKey is the greatest fingerprint of a further key.
 const LastKey Fingerprint = 1<<42 - 1
 
-// FurtherKey returns the fingerprint of a further key, whose number is between 1 and 1023.
-func FurtherKey(number int, sum uint32) Fingerprint {
-	return Fingerprint(number)<<32 | Fingerprint(sum)
-}
+// FurtherKey returns the fingerprint of a further key with a checksum. Keys on the same columns share their files.
+func FurtherKey(sum uint64) Fingerprint { return 1<<41 | Fingerprint(sum)&LastKey }
 
 // IsKey reports whether f is that of a stream's key, or of a further one.
-func (f Fingerprint) IsKey() bool { return f == Key || (FurtherKey(1, 0) <= f && f <= LastKey) }
+func (f Fingerprint) IsKey() bool { return f == Key || (FurtherKey(0) <= f && f <= LastKey) }
 
 // Failures are the entries of a segment whose values could not be computed. A timeout may strike other entries when the
 // segment is built again. Sum tells the two files apart, so that a search never mixes their blocks.

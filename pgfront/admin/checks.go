@@ -83,7 +83,7 @@ func (e *columnsEdit) changeCheck(a sql.ColumnAction) error {
 	const missing = "constraint \"%s\" of relation \"%s\" does not exist"
 	key, isKey := e.schema.KeyNamed(a.Name)
 	switch i := e.schema.CheckIndex(a.Name); {
-	case isKey && key.Constraint != state.NotUnique:
+	case isKey && (key.Constraint == state.NotUnique) == a.Key.Index:
 		e.changeKey(key, a.Verb)
 	case i < 0 && a.Name == keyName(e.stream, e.schema):
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot change \"%s\", the key of relation \"%s\"", a.Name, e.stream).

@@ -57,6 +57,7 @@ type columnsEdit struct {
 
 	skipped     []string // the columns of ADD IF NOT EXISTS that exist
 	unvalidated []string // the checks that the statement wants the existing rows to satisfy
+	droppedKeys []state.FurtherKey
 	tightening  tightening
 
 	// These are for the client, once the change is made.
@@ -87,6 +88,9 @@ func (e *columnsEdit) applyAll(ctx context.Context, schema *state.Schema, action
 	if err := refuseChangedRetry(s, e.risk); err != nil {
 		return err
 	}
+	if lost := e.errKeyLost(); lost != nil && s.Hazards().Strict() {
+		return s.Hazards().Refuse(hazard.DroppedKey, lost)
+	}
 	if e.moved = errMoved(e.stream, before, schema.Columns); e.moved != nil && s.Hazards().Strict() {
 		return s.Hazards().Refuse(hazard.MovedColumns, e.moved)
 	}
@@ -100,6 +104,9 @@ func (e *columnsEdit) report() {
 	}
 	if e.risk != nil {
 		e.session.Hazards().Warn(hazard.ChangedRetry, e.risk)
+	}
+	if lost := e.errKeyLost(); lost != nil {
+		e.session.Hazards().Warn(hazard.DroppedKey, lost)
 	}
 	if e.moved != nil {
 		e.session.Hazards().Warn(hazard.MovedColumns, e.moved)

@@ -124,7 +124,7 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 	}
 	for _, name := range names {
 		d, _ := now.StreamOfIndex(name)
-		if k, isKey := d.Schema.KeyNamed(name); isKey {
+		if k, isKey := d.ListedSchema().KeyNamed(name); isKey {
 			err = dropUniqueIndex(ctx, s, d, k.Number)
 		} else {
 			err = c.Statements.ChangeIndexes(ctx, d.Name, &state.IndexDropped{ID: d.ID, Name: name})

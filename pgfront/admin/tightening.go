@@ -38,7 +38,12 @@ type tightening struct {
 // beginTightening is step 1. It precedes the reading of the columns, or else IF NOT EXISTS could miss a key, and then
 // find the rows that have followed it.
 func beginTightening(ctx context.Context, s Session, name string, actions []sql.ColumnAction) (t tightening) {
-	if !slices.ContainsFunc(actions, sql.ColumnAction.Tightens) {
+	known, _ := s.Cluster().Catalog.Snapshot().Stream(name)
+	dependsOnRows := func(a sql.ColumnAction) bool {
+		_, isKey := known.Schema.KeyNamed(a.Name)
+		return a.Tightens() || (a.Verb == sql.DropCheck && isKey) // see errKeyLost
+	}
+	if !slices.ContainsFunc(actions, dependsOnRows) {
 		return t
 	}
 	t.table, _, t.unknown = s.Cluster().Catalog.Names.Find(ctx, state.Ref{Name: name})

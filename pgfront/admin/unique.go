@@ -26,6 +26,9 @@ func readKeys(s Session, req *state.CreateRequest, stmt *sql.CreateStream) error
 			return pgerror.At(err, key.Location)
 		}
 	}
+	if i := slices.IndexFunc(further, func(k sql.UniqueKey) bool { return k.Primary }); i > 0 { // PostgreSQL checks it first
+		further = slices.Concat(further[i:i+1], further[:i], further[i+1:])
+	}
 	schema := req.Schema
 	if _, keyed := schema.KeyIndex(); keyed && req.Shared {
 		if err := addVersion(schema); err != nil {

@@ -47,11 +47,12 @@ func (e *columnsEdit) addKey(a sql.ColumnAction) error {
 	if err := declareKey(e.session, e.stream, e.schema, a.Key); err != nil {
 		return err
 	}
-	if err := e.tightening.allow(errKeyNeedsEmpty(e.stream)); err != nil {
-		return err
+	if added := e.schema.FurtherKey(len(e.schema.Keys)); !hasTwin(added, e.droppedKeys) && !hasTwin(added, e.schema.FurtherKeys()) {
+		if err := e.tightening.allow(errKeyNeedsEmpty(e.stream)); err != nil {
+			return err
+		}
+		added.NotValid, e.tightening.keys = true, append(e.tightening.keys, added.Number)
 	}
-	added := e.schema.FurtherKey(len(e.schema.Keys))
-	added.NotValid, e.tightening.keys = true, append(e.tightening.keys, added.Number)
 	for _, position := range e.schema.PrimaryColumns() {
 		if err := e.setNotNull(position-1, true); err != nil {
 			return err
@@ -60,16 +61,36 @@ func (e *columnsEdit) addKey(a sql.ColumnAction) error {
 	return nil
 }
 
+// hasTwin reports whether another valid key has the columns of k. The rows then satisfy k, and its index exists.
+func hasTwin(k state.FurtherKey, among []state.FurtherKey) bool {
+	return slices.ContainsFunc(among, func(o state.FurtherKey) bool {
+		return o.Number != k.Number && !o.NotValid && slices.Equal(o.Columns, k.Columns)
+	})
+}
+
 func errKeyNeedsEmpty(table string) *pgerror.Error {
 	return pgerror.Unsupported("adding a unique key to a table that has had rows").
-		WithDetail("Table \"%s\" has not got the key, and does not refuse its duplicates.", table).
-		WithHint("Create another table with the key, and fill it with INSERT … SELECT. Of a dump, load the whole schema before the data.")
+		WithDetail("Table \"%s\" has only the keys that it had before.", table).
+		WithHint("Create another table with the key, fill it with INSERT … SELECT, and move any counter past the rows with setval(). " +
+			"To load a dump, run its whole schema before its data.")
+}
+
+// errKeyLost returns a warning if the statement drops a key that cannot be added again, and otherwise nil.
+func (e *columnsEdit) errKeyLost() *pgerror.Error {
+	for _, k := range e.droppedKeys {
+		if !e.tightening.isEmpty && !hasTwin(k, e.schema.FurtherKeys()) {
+			return pgerror.Newf(pgerrcode.Warning, "table \"%s\" loses the unique key \"%s\" for good", e.stream, k.Name).
+				WithDetail("A key cannot be added to a table that has had rows.").
+				WithHint("To replace a key by one on the same columns, add the new one first, or in the same statement.")
+		}
+	}
+	return nil
 }
 
 // changeKey is DROP CONSTRAINT or VALIDATE CONSTRAINT.
 func (e *columnsEdit) changeKey(k state.FurtherKey, verb sql.ColumnVerb) {
 	if verb == sql.DropCheck {
-		k.Dropped = true
+		k.Dropped, e.droppedKeys = true, append(e.droppedKeys, k)
 	} else if k.NotValid {
 		e.tightening.awaited = append(e.tightening.awaited, k.Number)
 	}
@@ -96,16 +117,15 @@ func dropKeyText(table string, k state.FurtherKey) string {
 
 // mustBeNoConstraint returns an error if an index of d belongs to a constraint.
 func mustBeNoConstraint(d state.Desc, index string) error {
-	if k, isKey := d.Schema.KeyNamed(index); isKey && k.Constraint != state.NotUnique {
+	if k, isKey := d.ListedSchema().KeyNamed(index); isKey && k.Constraint != state.NotUnique {
 		return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "cannot drop index %s because constraint %[1]s on table %s requires it", index, d.Name).
-			WithHint("Use %s.", dropKeyText(d.Name, k))
+			WithHint("Use %s.", dropKeyText(d.Name, d.Schema.FurtherKey(k.Number)))
 	}
 	return nil
 }
 
 func dropUniqueIndex(ctx context.Context, s Session, d state.Desc, number int) error {
-	return changeSame(ctx, s, d, func(schema *state.Schema) error {
-		schema.FurtherKey(number).Dropped = true
-		return nil
-	})
+	drop := sql.ColumnAction{Verb: sql.DropCheck, Key: sql.UniqueKey{Index: true}}
+	drop.Name = d.Schema.FurtherKey(number).Name
+	return redefineColumns(ctx, s, d.Name, []sql.ColumnAction{drop})
 }

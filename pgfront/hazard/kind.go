@@ -42,6 +42,7 @@ const (
 	ForgottenKeys
 	ChangedRetry
 	MovedColumns
+	DroppedKey
 	ClaimedName
 	UnnotedMove
 )
@@ -78,6 +79,7 @@ var table = [...]struct{ name, risk string }{
 	ForgottenKeys: {"forgotten_keys", "a trim or a retention makes a shared stream forget keys"},
 	ChangedRetry:  {"changed_retry", "a change of columns makes a retry differ from its entry"},
 	MovedColumns:  {"moved_columns", "values that go by position stand for other columns after DROP COLUMN"},
+	DroppedKey:    {"dropped_key", "a table loses a unique key that cannot be added again"},
 	ClaimedName:   {"claimed_name", "a name becomes free while its leader may still act"},
 	UnnotedMove:   {"unnoted_move", "the archive has moved, and a recovery from earlier snapshots cannot know that"},
 }

@@ -27,7 +27,7 @@ type ColumnAction struct {
 	ColumnDef
 	IfExists bool               // of DropColumn and DropCheck
 	Check    CheckDef           // of AddCheck
-	Key      UniqueKey          // of AddKey
+	Key      UniqueKey          // of AddKey. With Index, DropCheck stands for DROP INDEX
 	Using    *pg_query.TypeName // of SetType: the type in USING name::type, or nil
 }
 

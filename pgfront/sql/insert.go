@@ -49,7 +49,7 @@ func insertHint(n *pg_query.InsertStmt) string {
 	case conflict.GetAction() == pg_query.OnConflictAction_ONCONFLICT_UPDATE:
 		return "Entries never change. Use ON CONFLICT DO NOTHING."
 	case conflict.GetInfer().GetWhereClause() != nil:
-		return "Use ON CONFLICT DO NOTHING, or ON CONFLICT (entry_id) DO NOTHING."
+		return "Use ON CONFLICT DO NOTHING, with no target or only the columns of a unique key."
 	case n.GetOverride() == pg_query.OverridingKind_OVERRIDING_USER_VALUE:
 		return "Leave out entry_id or the identity column to have it given."
 	case writesData(n.GetWithClause()):
@@ -62,7 +62,7 @@ func insertHint(n *pg_query.InsertStmt) string {
 	}
 	for _, element := range conflict.GetInfer().GetIndexElems() {
 		if element.GetIndexElem().GetName() == "" {
-			return "Use ON CONFLICT DO NOTHING, or ON CONFLICT (entry_id) DO NOTHING."
+			return "Use ON CONFLICT DO NOTHING, with no target or only the columns of a unique key."
 		}
 	}
 	return ""

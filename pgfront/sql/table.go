@@ -96,7 +96,7 @@ func (s *AlterStream) parseTable(p *Parser) {
 	case p.AtList("set"), p.AtList("reset"), rest.beginsWith([]string{"rename", "to"}), rest.beginsWith([]string{"owner", "to"}):
 		s.Action = p.alterAction()
 	case p.Maybe("rename", "constraint"):
-		p.refuse("RENAME CONSTRAINT", "Add a check under its new name, and drop the old one.", at)
+		p.refuse("RENAME CONSTRAINT", "Add the constraint under its new name, and drop the old one.", at)
 	case p.Maybe("set", "schema"):
 		p.refuse("SET SCHEMA", hintFor("CREATE SCHEMA"), at)
 	case p.Maybe("rename", "column"), p.Maybe("rename"):

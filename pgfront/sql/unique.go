@@ -21,7 +21,9 @@ func (p *Parser) uniqueKey(c *pg_query.Constraint, column string) UniqueKey {
 	switch at := c.GetLocation(); {
 	case c.GetDeferrable():
 		p.refuse("a deferrable constraint", hintLeaveOut, at)
-	case c.GetIncluding() != nil, hasUnknownOption(c.GetOptions()), c.GetIndexspace() != "", c.GetIndexname() != "":
+	case c.GetIndexname() != "":
+		p.refuse("USING INDEX", "List the columns of the index, and drop it afterwards.", at)
+	case c.GetIncluding() != nil, hasUnknownOption(c.GetOptions()), c.GetIndexspace() != "":
 		p.refuse("an option of an index", hintLeaveOut, at)
 	}
 	key := UniqueKey{Primary: c.GetContype() == pg_query.ConstrType_CONSTR_PRIMARY, NullsEqual: c.GetNullsNotDistinct(),

@@ -7,23 +7,24 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// analyze runs ANALYZE, which only checks its names: the planner takes its estimates from the log and its indexes.
-func analyze(ctx context.Context, s *session, stmt *sql.Analyze) error {
+// planAnalyze plans ANALYZE, which only checks its names: the planner takes its estimates from the log and its indexes.
+func planAnalyze(s *session, stmt *sql.Analyze, _ []query.OID, r *resolver) (statementPlan, error) {
 	for _, target := range stmt.Targets {
-		d, err := adminSession{s}.FindStream(ctx, stmt, target.Stream, 0)
-		if err != nil {
-			return err
+		rel := pgcatalog.Catalog{Resolver: r, Session: s.env(r, nil).Session}.Relation(target.Stream.Schema, target.Stream.Name)
+		if rel == nil {
+			return nil, pgerror.Newf(pgerrcode.UndefinedTable, "relation \"%s\" does not exist", target.Stream.Name)
 		}
-		columns := streamDesc(d).Columns
 		for _, name := range target.Columns {
-			if !slices.ContainsFunc(columns, func(c relation.Column) bool { return c.Name == name }) {
-				return pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name, d.Name)
+			if !slices.ContainsFunc(rel.Desc().Columns, func(c relation.Column) bool { return c.Name == name }) {
+				return nil, pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name, rel.Desc().Name)
 			}
 		}
 	}
-	return nil
+	return newFuncPlan(nil, func(context.Context) (*result, error) { return &result{tag: stmt.Tag()}, nil }), nil
 }

@@ -64,6 +64,7 @@ var needs = map[string][]need{
 	"CreateCluster":    {{superuser, "CREATE CLUSTER c WITH (address = '127.0.0.1:1', connect = false)"}},
 	"AlterCluster":     {{superuser, "ALTER CLUSTER c RENAME TO d"}, {superuser, "ALTER CLUSTER c SET (address = '127.0.0.1:2', connect = false)"}},
 	"AdoptArchive":     {{superuser, "ADOPT ARCHIVE"}},
+	"AlterIndex":       {{nothing, "ALTER INDEX IF EXISTS nowhere RESET (fillfactor)"}},
 	"Analyze":          {{nothing, "ANALYZE"}},
 	"VacuumFull":       {{superuser, "VACUUM FULL"}},
 	"DropCluster":      {{superuser, "DROP CLUSTER d"}},

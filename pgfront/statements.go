@@ -62,7 +62,6 @@ func newStatementTable() statementTable {
 		own("RECORD BACKUP", command(admin.RecordBackup, perObject, ddl)),
 		own("ADOPT ARCHIVE", command(admin.AdoptArchive, superuser, ddl)),
 		task(vacuumFull, superuser, ddl),
-		task(analyze, perObject, none),
 
 		// Roles and rights
 		command(admin.CreateRole, perObject, ddl),
@@ -94,7 +93,11 @@ func newStatementTable() statementTable {
 		task(discardAll, anyRole, notInBlock).when(isDiscardAll),
 		task(discardSequences, anyRole, none).when(isDiscardSequences),
 		task(discardNothing, anyRole, none),
+
+		// Statements that have nothing to do here
 		command(admin.CreateExtension, anyRole, none),
+		command(admin.AlterIndex, perObject, none),
+		planned(planAnalyze, perObject, none),
 
 		// Prepared statements and cursors. EXECUTE applies the row of the statement that it runs.
 		task(prepare, anyRole, none),

@@ -146,3 +146,23 @@ func errNoIndex(s Session, now *state.Snapshot, name string, ifExists bool) erro
 	}
 	return skipIf(s, ifExists, pgerror.Newf(pgerrcode.UndefinedObject, "index \"%s\" does not exist", name))
 }
+
+// AlterIndex runs ALTER INDEX, which changes nothing.
+func AlterIndex(ctx context.Context, s Session, stmt *sql.AlterIndex) error {
+	name, err := s.StreamName(stmt, stmt.Index)
+	if err != nil {
+		return err
+	}
+	now, err := s.Cluster().Catalog.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	d, found := now.StreamOfIndex(name)
+	if !found {
+		d, found = s.Cluster().Indexes.StreamOfBuiltIn(name)
+	}
+	if !found || !s.Sees(&d) {
+		return skipIf(s, stmt.IfExists, pgerror.Newf(pgerrcode.UndefinedTable, "index \"%s\" does not exist", name))
+	}
+	return s.MustOwn(d)
+}

@@ -28,6 +28,10 @@ func (p piece) convert(node *pg_query.Node) (Statement, *pgerror.Error) {
 		return p.declare(src, n.DeclareCursorStmt)
 	case *pg_query.Node_IndexStmt:
 		return p.createIndex(src, n.IndexStmt)
+	case *pg_query.Node_AlterTableStmt:
+		if altersIndexStorage(n.AlterTableStmt) {
+			return p.alterIndex(src, n.AlterTableStmt)
+		}
 	case *pg_query.Node_CreateExtensionStmt:
 		if e := n.CreateExtensionStmt; e.Extname == "pg_stat_statements" || e.Extname == "uuid-ossp" {
 			return &CreateExtension{Source: src, Name: e.Extname, IfNotExists: e.IfNotExists}, nil

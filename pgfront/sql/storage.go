@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 // PostgreSQL's storage parameters tune its pages and its vacuum, and change no result. The parser drops them, whatever
@@ -34,6 +36,32 @@ func (p *Parser) restOfOptionName(first string) string {
 		return first + "." + p.Identifier()
 	}
 	return first
+}
+
+// AlterIndex is an ALTER INDEX that only sets or resets storage parameters.
+type AlterIndex struct {
+	Source
+	Index    Name
+	IfExists bool
+}
+
+func (*AlterIndex) Tag() string { return "ALTER INDEX" }
+
+func altersIndexStorage(n *pg_query.AlterTableStmt) bool {
+	for _, node := range n.GetCmds() {
+		cmd := node.GetAlterTableCmd()
+		verb := cmd.GetSubtype()
+		hasOptions := verb == pg_query.AlterTableType_AT_SetRelOptions || verb == pg_query.AlterTableType_AT_ResetRelOptions
+		if !hasOptions || hasUnknownOption(cmd.GetDef().GetList().GetItems()) {
+			return false
+		}
+	}
+	return n.GetObjtype() == pg_query.ObjectType_OBJECT_INDEX
+}
+
+func (p piece) alterIndex(src Source, n *pg_query.AlterTableStmt) (Statement, *pgerror.Error) {
+	name, err := p.relation(n.GetRelation())
+	return &AlterIndex{Source: src, Index: name, IfExists: n.GetMissingOk()}, err
 }
 
 // hasUnknownOption reports whether the WITH of an index or a unique key has anything but storage parameters.

@@ -26,10 +26,7 @@ func (x *Index) Estimate(ctx context.Context, req Request, bounds engine.Bounds)
 	if lacks := s.sift(ctx, req.Filter); lacks || !hosted {
 		s.askForRuns(ctx)
 	}
-	found := len(s.received)
-	for _, run := range s.runs {
-		found += run.len()
-	}
+	found := len(s.received) + runs(s.runs).entries()
 	return int64(float64(found) * float64(s.rest.len()) / float64(max(s.order.upTo(s.rest, s.planned).len(), 1)))
 }
 

@@ -63,6 +63,8 @@ const (
 	denseShare = 8
 	// hashCost is how many small entries are scanned in the time that it takes to search for a hash.
 	hashCost = 32
+	// fewSearches take next to no time.
+	fewSearches = 8
 )
 
 // runs is a set of entries. Its spans ascend, and none is empty or touches the next.
@@ -84,6 +86,14 @@ func union(spans []span) runs {
 	return out
 }
 
+// entries returns the size of the set.
+func (r runs) entries() (n int) {
+	for _, run := range r {
+		n += run.len()
+	}
+	return n
+}
+
 func (r runs) intersect(o runs) (out runs) {
 	for len(r) > 0 && len(o) > 0 {
 		if both := r[0].within(o[0]); !both.empty() {
@@ -102,8 +112,9 @@ func (r runs) intersect(o runs) (out runs) {
 // nothing is a candidate.
 type sifting struct {
 	scan *scanner
-	// part is the entries for which the result is complete. It shrinks when an index yields about scan.most runs.
-	part span
+	// part is the entries for which the result is complete. It shrinks when an index yields about enough runs.
+	part   span
+	enough int
 	// lacks says that an index is so far behind that a member should be asked.
 	lacks bool
 }
@@ -133,11 +144,13 @@ func (q *sifting) find(ctx context.Context, f *Filter, among span) (found runs) 
 	return union(found)
 }
 
-// findInRuns is find for several runs. It searches a few of them one by one, since they may lie far apart.
+// findInRuns is find for several runs. It searches them one by one if they are few or lie far apart, since a common value
+// may have any number of entries between them.
 func (q *sifting) findInRuns(ctx context.Context, f *Filter, among runs) (found runs) {
-	const few = 8
-	if len(among) > few || len(f.Hashes)+len(f.Parts) > few {
-		return among.intersect(q.find(ctx, f, span{among[0].low, among[len(among)-1].high}))
+	hull := span{among[0].low, among[len(among)-1].high}
+	areClose := len(among) > fewSearches && hull.len() < len(among)*q.scan.index.cfg.Batch
+	if areClose || len(f.Hashes)+len(f.Parts) > fewSearches {
+		return among.intersect(q.find(ctx, f, hull))
 	}
 	for _, run := range among {
 		found = append(found, q.find(ctx, f, run)...)
@@ -201,7 +214,7 @@ func (q *sifting) inSegments(ctx context.Context, own *stream, list []segment.Se
 	return found, nil
 }
 
-func (q *sifting) most(hashes []segment.Hash) int { return max(q.scan.most, 4*len(hashes)) }
+func (q *sifting) most(hashes []segment.Hash) int { return max(q.enough, 4*len(hashes)) }
 
 // endPart makes the part end with a run at the latest.
 func (q *sifting) endPart(run span) { q.part = q.scan.order.upTo(q.part, q.scan.order.end(run)) }
@@ -235,7 +248,7 @@ func (q *sifting) appendRanked(found []span, r *segment.Reader, wanted segment.R
 			found[last] = span{min(found[last].low, from), max(found[last].high, to)}
 			return true
 		}
-		if found = append(found, span{from, to}); len(found) < q.scan.most {
+		if found = append(found, span{from, to}); len(found) < q.enough {
 			return true
 		}
 		q.endPart(span{from, to})

@@ -45,8 +45,8 @@ func (s *scanner) planFiltered(ctx context.Context) error {
 
 // sift takes the next part from the indexes on this node, and reports whether a member may know far better.
 func (s *scanner) sift(ctx context.Context, f *Filter) (lacks bool) {
-	q := sifting{scan: s, part: s.rest}
-	found := q.find(ctx, f, s.rest)
+	q := sifting{scan: s, part: s.rest, enough: s.most}
+	found := q.find(ctx, s.rarestFirst(ctx, *f), s.rest)
 	s.runs, s.planned = found.intersect(runs{q.part}), s.order.end(q.part)
 	if s.order == descending {
 		slices.Reverse(s.runs)
@@ -59,6 +59,31 @@ func (s *scanner) sift(ctx context.Context, f *Filter) (lacks bool) {
 		}
 	}
 	return q.lacks
+}
+
+// rarestFirst returns f with the rarest of the values that it requires before the others, which are then searched only
+// among the entries of that one. Otherwise kind = 'cart' AND id = 7 would list all carts. A short search for each value tells.
+func (s *scanner) rarestFirst(ctx context.Context, f Filter) *Filter {
+	var values []int
+	for i, part := range f.Parts {
+		if f.Kind == All && part.Kind == Equal && len(part.Hashes) <= fewSearches {
+			values = append(values, i)
+		}
+	}
+	if len(values) < 2 {
+		return &f
+	}
+	rarest, least := values[0], 1.0
+	for _, i := range values {
+		trial := sifting{scan: s, part: s.rest, enough: max(s.index.cfg.Batch/4, 1)}
+		found := trial.find(ctx, &f.Parts[i], s.rest)
+		if share := float64(found.intersect(runs{trial.part}).entries()) / float64(trial.part.len()); share < least {
+			rarest, least = i, share
+		}
+	}
+	f.Parts = slices.Clone(f.Parts)
+	f.Parts[values[0]], f.Parts[rarest] = f.Parts[rarest], f.Parts[values[0]]
+	return &f
 }
 
 // keepRuns makes the part end with its first n runs.

@@ -87,6 +87,13 @@ func TestFilters(t *testing.T) {
 				span{6, 6}, span{406, 406}, span{700, 900}, unindexed)
 			f.wantCandidates(x, Filter{Kind: Equal, Index: testIndex + 1}, span{1, 1003})
 		}
+		for _, parts := range [][]Filter{{tens(50), key}, {key, tens(50)}} {
+			f.wantCandidates(f.index, AllOf(parts...), span{806, 806}, unindexed)
+			s := f.index.newScanner(Request{ReadRequest: engine.ReadRequest{Stream: testStream}}, span{1, 1003})
+			if got := s.rarestFirst(f.Context(), AllOf(parts...)); got.Parts[0].Index != segment.Key {
+				t.Errorf("the search begins with the common value: %+v", got)
+			}
+		}
 		f.must(os.RemoveAll(dir))
 		f.wantCandidates(f.index, tens(30), span{1, 1003})
 	})

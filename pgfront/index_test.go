@@ -29,7 +29,7 @@ func TestKeysServeReads(t *testing.T) {
 		exec(t, s.connect(0), "CREATE TABLE e (id bigserial PRIMARY KEY, kind text, stream int, version int, "+
 			"UNIQUE (kind, stream, version)) WITH (replicas = 1)",
 			"CREATE INDEX ON e (id) WHERE version = 0", "CREATE INDEX ON e USING hash (id)",
-			"INSERT INTO e (kind, stream, version) SELECT 'cart', g % 500, g / 500 FROM generate_series(1, 5000) g", "SELECT pg_sleep(3)")
+			"INSERT INTO e (kind, stream, version) SELECT 'cart', g % 2, g / 2 FROM generate_series(1, 5000) g", "SELECT pg_sleep(3)")
 		for node := range 2 {
 			conn := s.connect(node)
 			for sql, want := range map[string]string{
@@ -37,8 +37,9 @@ func TestKeysServeReads(t *testing.T) {
 				"SELECT id FROM e ORDER BY id DESC LIMIT 3":                     "5000 4999 4998",
 				"SELECT id FROM e WHERE id > 2000 ORDER BY id LIMIT 2":          "2001 2002",
 				"SELECT count(*) FROM e WHERE id > 5000":                        "0",
-				"SELECT stream FROM e WHERE id BETWEEN 3007 AND 3008":           "7 8",
-				"SELECT max(version) FROM e WHERE kind = 'cart' AND stream = 7": "9",
+				"SELECT stream FROM e WHERE id BETWEEN 3007 AND 3008":           "1 0",
+				"SELECT max(version) FROM e WHERE kind = 'cart' AND stream = 1": "2499",
+				"SELECT id FROM e WHERE stream = 1 AND version = 70":            "141",
 			} {
 				eventually(t, conn, want, "SELECT array_to_string(ARRAY("+sql+"), ' ')")
 				var plan string

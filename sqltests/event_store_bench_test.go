@@ -110,10 +110,13 @@ func compareEventStores(b *testing.B, walle, rival *eventStore, rows int) {
 		})
 	}
 	compare("append", "µs/row", (*eventStore).appends)
-	read("stream", "SELECT * FROM events WHERE stream = $1 ORDER BY version", eventsOfStream, func(int64) any {
+	anyStream := func(int64) any {
 		stream, _ := streamAndVersion(rand.IntN(rows))
 		return stream
-	})
+	}
+	read("stream", "SELECT * FROM events WHERE stream = $1 ORDER BY version", eventsOfStream, anyStream)
+	read("one event", "SELECT * FROM events WHERE version = 5 AND stream = $1", 1, anyStream)
+	read("last version", "SELECT max(version) FROM events WHERE stream = $1", 1, anyStream)
 	read("latest", "SELECT * FROM events ORDER BY id DESC LIMIT $1", 20, func(int64) any { return 20 })
 	read("empty poll", "SELECT * FROM events WHERE id > $1 ORDER BY id LIMIT 100", 0, func(lastID int64) any { return lastID })
 }

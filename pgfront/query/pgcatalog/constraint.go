@@ -44,7 +44,7 @@ type Index struct {
 	Unique  bool
 	Primary bool
 	Created []relation.Index     // for each column, if CREATE INDEX has made it. The column of an expression is -1
-	Further *relation.FurtherKey // if it is that of a further key. Created then has only the leading columns
+	Further *relation.FurtherKey // if it is that of a further key
 }
 
 func (k Index) isConstraint() bool { return k.Unique && (k.Further == nil || k.Further.Constraint) }

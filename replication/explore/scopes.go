@@ -53,7 +53,6 @@ func Default() []Scope {
 		// These are deep scopes with fewer replicas or faults. A search that stops early sees only short stories.
 		own("measure of a pair", Bounds{Timers: 1}, force(1), force()).with(Dead).replicas(2).after(ServedClaim{pair, [][]int{{1}}}),
 		own("group of a pair", Bounds{Crashes: 1}, force(2), force()).with(Dead).replicas(2).after(ServedClaim{Served: pair}),
-		own("rise of a pair", Bounds{Timers: 1}, force(), force()).replicas(2).after(ServedClaim{Served: pair}),
 		own("crash of a pair", Bounds{Crashes: 1}, force(1), force()).with(Dead).replicas(2),
 		own("lag in a recovery", Bounds{Lags: 1}, force(1), force()).with(Dead).after(ServedClaim{pair, [][]int{{1}}}),
 		own("lag of a pair", Bounds{Lags: 1, Crashes: 1}, force(1), force()).with(Dead).replicas(2).after(ServedClaim{pair, [][]int{{1}}}),

@@ -26,9 +26,9 @@ type Config struct {
 	Peers     Peers
 	Clock     node.Clock
 	Random    func() uint64
-	OnFatal   func(error)         // see node.Config
-	OnSync    func(time.Duration) // see node.Config
-	Load      func() float64      // see node.Config
+	OnFatal   func(error)               // see node.Config
+	OnSync    func(time.Duration, bool) // see node.Config
+	Load      func() float64            // see node.Config
 	Logger    *slog.Logger
 
 	AppendTimeout   time.Duration // for an append without its own timeout; 0 is 10 s

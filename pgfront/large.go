@@ -7,7 +7,6 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/internal/procs"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
@@ -50,17 +49,9 @@ type refusal struct{ reason error }
 
 func (r *refusal) Error() string { return r.reason.Error() }
 
-// briefMessage is the size up to which a message is parsed too quickly to hold up the appends of other sessions.
-const briefMessage = 8 << 10
-
 // receive reads the next message. Before it reads a long one it waits until there is room
 // for it. The body of one that is ignored is not read.
 func (s *session) receive() (kind byte, body []byte, err error) {
-	defer func() {
-		if len(body) > briefMessage {
-			procs.Widen()
-		}
-	}()
 	kind, body, err = s.reader.Message()
 	if err == nil {
 		return kind, body, nil

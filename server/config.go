@@ -61,9 +61,6 @@ type Config struct {
 	MaxClusterVersion state.ClusterVersion
 
 	ForTests bool // see cluster.View
-
-	// OwnsProcess lets the node change the number of Go's processors: see package procs.
-	OwnsProcess bool
 }
 
 const (

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-
-	"github.com/walle-log/walle/internal/procs"
 )
 
 // httpServer serves /healthz, /readyz and /prestop to everybody, and /metrics and the profiles of /debug/pprof/ to
@@ -39,7 +37,7 @@ func (s *server) serveHTTP(context.Context) error {
 		listener = s.certs.ServeTLS(listener, "http/1.1")
 	}
 	mux := http.NewServeMux()
-	handle := func(pattern string, h http.Handler) { mux.Handle(pattern, s.forMonitors(onAllProcessors(h))) }
+	handle := func(pattern string, h http.Handler) { mux.Handle(pattern, s.forMonitors(h)) }
 	handle("/metrics", promhttp.HandlerFor(s.metrics(), promhttp.HandlerOpts{}))
 	mux.HandleFunc("/healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("/readyz", func(w http.ResponseWriter, r *http.Request) {
@@ -78,12 +76,4 @@ func (h *httpServer) close() error {
 	}
 	h.running.Wait()
 	return err
-}
-
-// onAllProcessors is for a handler that computes, as that of the metrics does for each stream.
-func onAllProcessors(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		procs.Widen()
-		h.ServeHTTP(w, r)
-	})
 }

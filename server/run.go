@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-
-	"github.com/walle-log/walle/internal/procs"
 )
 
 // Run runs a node until ctx ends, the cluster refuses it, or its storage fails. cfg must be valid.
@@ -28,9 +26,6 @@ func (s *server) run(ctx context.Context) error {
 	}
 	s.logLimits()
 	s.log.Info("node serves", "node", s.self.Name, "sql", s.sqlAddr(), "peer", s.net.Addr(), "version", s.cfg.Version)
-	if s.cfg.OwnsProcess {
-		go procs.Adapt(ctx)
-	}
 	s.notifyReady(ctx)
 	select {
 	case <-ctx.Done():

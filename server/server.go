@@ -23,9 +23,9 @@ import (
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/internal/cpuload"
-	"github.com/walle-log/walle/internal/procs"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/internal/size"
+	"github.com/walle-log/walle/internal/sysmon"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/monitor/health"
@@ -282,9 +282,11 @@ func (s *server) form(ctx context.Context) error {
 }
 
 func (s *server) openEngine(context.Context) (err error) {
-	synced := func(took time.Duration) {
+	synced := func(took time.Duration, small bool) {
 		s.meters.Synced(took)
-		procs.NoteSync()
+		if small { // larger batches share their wake-ups, and their tail gains from a quick monitor
+			sysmon.Request()
+		}
 	}
 	s.engine, err = engine.Open(engine.Config{
 		Self: s.self.ID, Storage: s.store, Transport: s.net, Peers: s.net, Links: s.net.Changed, Clock: s.clock,

@@ -14,7 +14,6 @@ import (
 
 	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/engine/store/journal"
-	"github.com/walle-log/walle/internal/procs"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -142,7 +141,6 @@ func (c *checkpointer) runIf(due func() bool) error {
 	if !due() {
 		return nil
 	}
-	procs.Widen()
 	backlog := s.backlog.Load()
 	next, err := c.journaled.writer.Rotate()
 	if err == nil {

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/walle-log/walle/internal/procs"
 )
 
 // pace spreads flushes and compactions over time, since appends need the processors and the disk.
@@ -106,7 +104,6 @@ type pacedFile struct {
 
 func (f *pacedFile) Write(p []byte) (int, error) {
 	if ran := time.Since(f.since); ran > minRun {
-		procs.Widen()
 		time.Sleep(min(time.Duration(f.pause())*ran, maxPause))
 		f.since = time.Now()
 	}

@@ -5,16 +5,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/walle-log/walle/internal/procs"
 )
 
 // grace is how long a statement computes without a turn. A statement that follows a longer one in its session has only
 // its first step free. Otherwise hundreds of sessions that repeat a scan would fill all processors with their grace.
 const grace = 2 * time.Millisecond
-
-// brief is how long a statement computes before it asks for all processors: see package procs.
-const brief = grace / 8
 
 // herd is how many statements may wait for their first turn before new ones lose their grace in the same way. A thousand
 // scans that begin at once would have two seconds of it.
@@ -76,7 +71,6 @@ func LongStep(ctx context.Context) {
 	if t == nil {
 		return
 	}
-	procs.Widen()
 	if !t.begun.Load() {
 		Step(ctx) // uses up the free step
 	}
@@ -114,10 +108,7 @@ func (t *Taker) held() *ticket {
 
 // proceed goes on with the grace, or waits for the next turn.
 func (t *Taker) proceed(ctx context.Context, now time.Duration) {
-	next, spent := t.lineUp(now)
-	if next != nil || spent >= brief {
-		procs.Widen()
-	}
+	next := t.lineUp(now)
 	if next == nil {
 		return
 	}
@@ -133,8 +124,8 @@ func (t *Taker) proceed(ctx context.Context, now time.Duration) {
 	t.computeLocked(t.scheduler.now(), length)
 }
 
-// lineUp returns the ticket to wait for, or nil if the statement needs none yet, and how long it has computed.
-func (t *Taker) lineUp(now time.Duration) (next *ticket, spent time.Duration) {
+// lineUp returns the ticket to wait for, or nil if the statement needs none yet.
+func (t *Taker) lineUp(now time.Duration) *ticket {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	ended := t.stopLocked(now)
@@ -143,13 +134,13 @@ func (t *Taker) lineUp(now time.Duration) (next *ticket, spent time.Duration) {
 		free = 0
 	}
 	if isFirst := !t.begun.Swap(true); isFirst || free > 0 {
-		t.computeLocked(now, min(free, brief))
-		return nil, t.spent
+		t.computeLocked(now, free)
+		return nil
 	}
-	next = &ticket{role: t.role, first: !t.hadTurn || t.background, granted: make(chan struct{})}
+	next := &ticket{role: t.role, first: !t.hadTurn || t.background, granted: make(chan struct{})}
 	t.hadTurn = true
 	t.scheduler.exchange(ended, next)
-	return next, t.spent
+	return next
 }
 
 func (t *Taker) computeLocked(now, allowed time.Duration) {

@@ -74,9 +74,6 @@ func (w *loadWatch) add(sample *overload) {
 	}
 }
 
-// processors is read at the start, since a calm node runs on one: see package procs.
-var processors = runtime.GOMAXPROCS(0)
-
 // sample returns nil if the node is calm.
 func (w *loadWatch) sample(delay time.Duration) *overload {
 	o := &overload{Delay: delay}
@@ -88,7 +85,7 @@ func (w *loadWatch) sample(delay time.Duration) *overload {
 		o.Waiting += d.Waiting
 	}
 	switch {
-	case o.Waiting < waitingPerProcessor*processors && delay < longDelay:
+	case o.Waiting < waitingPerProcessor*runtime.GOMAXPROCS(0) && delay < longDelay:
 		return nil
 	case o.Waiting > 0:
 		o.Role = rights.OID(demands[0].Role)

@@ -8,25 +8,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestSocketOptions(t *testing.T) {
+func TestFarConnectionsUseBBR(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	conn, err := net.Dial("tcp", listener.Addr().String())
+	conn, err := tcp{}.Dial(t.Context(), listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if _, err := tune(conn, nil); err != nil {
-		t.Fatal(err)
-	}
-	var ms int
-	control(conn, func(fd uintptr) { ms, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT) })
-	if ms != int(deadTime.Milliseconds()) {
-		t.Errorf("data may stay unacknowledged for %d ms: %v", ms, err)
-	}
 	raw, err := conn.(*net.TCPConn).SyscallConn()
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,3 @@ import (
 
 // tolerateLoss does nothing: the system chooses.
 func tolerateLoss(net.Conn, time.Duration) {}
-
-// limitSilence does nothing: keepalives find a dead connection.
-func limitSilence(net.Conn, time.Duration) {}

@@ -34,8 +34,9 @@ type Config struct {
 	// OnFatal is called once, by its own goroutine, when the storage has failed and the node
 	// acknowledges nothing any more. It must not call Close, which waits for it.
 	OnFatal func(error)
-	// OnSync is called after each sync, with the time that its batch took to become durable. It must not block.
-	OnSync func(time.Duration)
+	// OnSync is called after each sync, with the time that its batch took to become durable, and whether that was so
+	// small that waking up for it cost more than the work. It must not block.
+	OnSync func(time.Duration, bool)
 	// Load returns the share of the machine's processor time that is in use; nil is an idle machine. It must not block.
 	Load func() float64
 	// Links returns a channel that is closed when a link to another node comes up or goes down. Nil if the transport
@@ -99,7 +100,7 @@ func (c *Config) complete() error {
 		c.Load = func() float64 { return 0 }
 	}
 	if c.OnSync == nil {
-		c.OnSync = func(time.Duration) {}
+		c.OnSync = func(time.Duration, bool) {}
 	}
 	if c.Nearness == nil {
 		c.Nearness = func() replication.Nearness { return nil }

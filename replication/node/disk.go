@@ -19,7 +19,7 @@ type disk struct {
 	storage Storage
 	shards  []*shard
 	fail    func(error) // stops the node
-	onSync  func(time.Duration)
+	onSync  func(time.Duration, bool)
 	clock   Clock
 	limit   int64 // for queued
 
@@ -220,7 +220,7 @@ func (d *disk) sync(b *batch) {
 	now := d.clock.Now()
 	d.pressure.observe(b.began, now)
 	d.health.synced(b.began, now)
-	d.onSync(now.Sub(b.began))
+	d.onSync(now.Sub(b.began), b.replicas <= 2 && b.cost <= smallBytes)
 	d.report(b)
 }
 

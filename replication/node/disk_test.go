@@ -62,7 +62,7 @@ func (j *journal) expect(t *testing.T, want ...string) {
 func newTestDisk(t *testing.T) (*disk, *journal, *shard) {
 	j := &journal{sync: make(chan error)}
 	c := Config{Storage: j, Clock: bubbleClock{}, Shards: 1, Limits: Limits{Batches: 2, BatchBytes: 150, DiskBytes: 200, Messages: 1}}
-	c.OnSync = func(time.Duration) {}
+	c.OnSync = func(time.Duration, bool) {}
 	d := newDisk(&c, Space{}, func(error) {})
 	s := &shard{inbox: newInbox(c.Limits)}
 	s.turn.Lock()

@@ -1,0 +1,97 @@
+// Package sysmon keeps the monitor thread of Go's runtime from waking up for each small request.
+//
+// That thread normally polls every 10 ms. But whenever the whole process has been idle, the next system call sets it
+// back to 20 µs. A node that gets one append at a time is idle after each, so the monitor causes nearly half of its
+// context switches, and takes a fifth of its processor time. The runtime has no setting for that.
+//
+// A goroutine in a short system call does not count as idle. So while requests are frequent, one goroutine sleeps in
+// the kernel, on a processor of the runtime that is added for it. The monitor then behaves as in any busy process. Only
+// speed depends on this: walle bench --demo one shows the context switches.
+package sysmon
+
+import (
+	"os"
+	"runtime"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// nap is just below the time after which the monitor takes the processor from a system call.
+	nap = 8 * time.Millisecond
+	// With so many requests in a window, the naps cost less than they save. They end at half of that.
+	frequent = 100
+	window   = time.Second
+)
+
+// The state belongs to the process, as the monitor does.
+var (
+	requests atomic.Int64
+	counted  atomic.Int64 // when requests was last a multiple of frequent, in Unix nanoseconds
+	active   atomic.Bool
+)
+
+// Request counts something that has woken the process.
+func Request() {
+	if !supported || requests.Add(1)%frequent != 0 {
+		return
+	}
+	now := time.Now().UnixNano()
+	if time.Duration(now-counted.Swap(now)) < window && active.CompareAndSwap(false, true) {
+		go run()
+	}
+}
+
+// run ends when requests have become rare. It does not nap while the process uses half of its processors: that would
+// take the added one too, and exceed the limit of its container.
+func run() {
+	defer active.Store(false)
+	processors := runtime.GOMAXPROCS(0)
+	for load := light; load != rare; {
+		if load == heavy {
+			load = measure(processors, time.Sleep)
+			continue
+		}
+		runtime.GOMAXPROCS(processors + 1)
+		for load == light {
+			load = measure(processors, napFor)
+		}
+		restoreProcessors(processors)
+	}
+}
+
+// load describes a window.
+type load int
+
+const (
+	rare load = iota
+	light
+	heavy
+)
+
+func measure(processors int, wait func(time.Duration)) load {
+	before, used := requests.Load(), processorTime()
+	wait(window)
+	switch {
+	case requests.Load()-before < frequent/2:
+		return rare
+	case processorTime()-used > time.Duration(processors)*window/2:
+		return heavy
+	}
+	return light
+}
+
+func napFor(d time.Duration) {
+	for began := time.Now(); time.Since(began) < d; {
+		sleepInKernel(nap)
+		runtime.Gosched() // or the monitor would preempt it
+	}
+}
+
+func restoreProcessors(n int) {
+	if os.Getenv("GOMAXPROCS") != "" {
+		runtime.GOMAXPROCS(n)
+		return
+	}
+	runtime.SetDefaultGOMAXPROCS() // which follows a container's limit again
+}

@@ -170,7 +170,7 @@ func TestIndependentColumnIsPending(t *testing.T) {
 	stageRegion(t, state.CreateRequest{Schema: &state.Schema{Columns: []state.Column{{Name: "a"}}}}, func(r region) {
 		r.cutFromCatalog(6, 7, 8)
 		for range 2 {
-			_, err := r.on(1).catalog.Statements.AlterColumns(r.within(time.Second), catalog.ColumnsRequest{Name: "s", Add: []state.Column{{Name: "b"}}})
+			_, err := r.on(1).catalog.Statements.AlterColumns(r.within(patience), catalog.ColumnsRequest{Name: "s", Add: []state.Column{{Name: "b"}}})
 			r.want(catalog.ErrPending, err)
 		}
 	})
@@ -183,7 +183,7 @@ func TestIndependentDefinitionIsPending(t *testing.T) {
 		d, _ := c.Snapshot().Stream("s")
 		r.must(r.on(6).catalog.Statements.AwaitDefined(r.within(time.Second), d.Ref()))
 		columns := &state.Schema{Columns: []state.Column{{Name: "a"}, {Name: "b", Tag: 1}}}
-		_, err := c.Statements.Define(r.within(time.Second), d, catalog.AlterRequest{}, columns)
+		_, err := c.Statements.Define(r.within(patience), d, catalog.AlterRequest{}, columns)
 		r.want(catalog.ErrPending, err)
 		r.want(catalog.ErrPending, c.Statements.AwaitDefined(r.within(time.Second), d.Ref()))
 		mend()

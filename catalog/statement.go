@@ -120,8 +120,8 @@ type DropRequest struct {
 	Guard    Guard // nil: any stream may be dropped
 }
 
-// Drop deletes a stream or a consumer. Its id is never used again. It returns once nothing can be appended to it any
-// more; if that takes too long, it returns an *UnheardError.
+// Drop deletes a stream or a consumer. Its id is never used again. It returns once it serves no more appends or
+// fresh reads; if that takes too long, it returns an *UnheardError.
 func (st *Statements) Drop(ctx context.Context, req DropRequest) (dropped bool, err error) {
 	_, err = st.change(ctx, "drop", req.Ref, req.Guard, func(d state.Desc) state.Change {
 		return &state.StreamDropped{ID: d.ID, Named: req.Name, Cascade: req.Cascade}
@@ -141,13 +141,16 @@ func (st *Statements) DropExactly(ctx context.Context, s rights.Stream, cascade 
 		return err
 	}
 	d, _ := st.catalog.Snapshot().StreamByID(s.ID)
-	defer st.watchSequencer(ctx, d)()
+	awaitLease := st.watchLease(ctx, d)
 	out, err := st.catalog.Propose(ctx, "drop", &state.StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil
 	}
 	if err == nil && out.Pending == nil {
 		err = st.awaitWriterInformed(ctx, out.Desc)
+	}
+	if err == nil {
+		err = awaitLease()
 	}
 	return state.Ref{Name: s.Name, Consumer: s.Consumer}.Named(err)
 }
@@ -212,12 +215,12 @@ func (st *Statements) change(ctx context.Context, op string, name state.Ref, gua
 			}
 			return state.Desc{}, err
 		}
-		ch, awaitSequencer := of(d), func() {}
+		ch, awaitLease := of(d), func() error { return nil }
 		if _, drops := ch.(*state.StreamDropped); drops {
 			if err := st.awaitRemaining(ctx); err != nil {
 				return state.Desc{}, err
 			}
-			awaitSequencer = st.watchSequencer(ctx, d)
+			awaitLease = st.watchLease(ctx, d)
 		}
 		var out state.Outcome
 		out, err = st.catalog.Propose(ctx, op, ch)
@@ -228,7 +231,7 @@ func (st *Statements) change(ctx context.Context, op string, name state.Ref, gua
 				err = cmp.Or(st.catalog.Pending.awaitName(ctx, op, name), err)
 			}
 			if err == nil {
-				awaitSequencer()
+				err = awaitLease()
 			}
 			return out.Desc, name.Named(err)
 		}

@@ -1,10 +1,8 @@
 package engine
 
 import (
-	"context"
 	"math"
 
-	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -66,35 +64,5 @@ func (c *Claim) noteRead() {
 	select {
 	case c.reads <- struct{}{}:
 	default:
-	}
-}
-
-// awaitWriterTrimmed returns once a writer with a lease knows of a trim, because reads on its node ask nobody. The
-// replicas tell the writer whenever they answer a trim. A silent writer delays the trim by one question at most.
-func (s *Ends) awaitWriterTrimmed(ctx context.Context, req TrimRequest, first replication.EntryID) {
-	e := s.engine
-	if req.Stream == replication.SystemStream || !s.catalog().KnowsAskEnd() || s.leaseOf(req.Stream).Term != 0 {
-		return
-	}
-	var version replication.EntryID
-	if e.Tiers.known(req.Stream, first).Last.ID > 0 { // the catalog says where an archived stream begins
-		version = s.catalog().Version()
-	}
-	target := Target{Stream: req.Stream, Config: e.newest(req.Stream, req.Config)}
-	tally := s.asker.Ask(target)[0].Wait(ctx)
-	writer := tally.Writer()
-	target.Config = replication.Configuration{Members: []replication.NodeID{writer}}
-	for deadline := e.uptime() + s.timeout(); writer != 0 && e.uptime() < deadline && ctx.Err() == nil; {
-		switch a := tally.Of(writer); {
-		case a == nil && s.asker.Silence(writer) >= s.timeout():
-			return
-		case a == nil:
-		case a.Lease.Term == 0, a.First >= first && a.Catalog >= version:
-			return
-		default:
-			backoff.Sleep(ctx, trimPause)
-			_, _ = e.trimOnce(ctx, req, false, s.timeout()) // the trim has succeeded already
-		}
-		tally = s.asker.Ask(target)[0].Wait(ctx)
 	}
 }

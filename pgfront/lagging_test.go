@@ -218,3 +218,22 @@ func TestLateMajorityTellsOfColumns(t *testing.T) {
 		}
 	})
 }
+
+// Reads on the writer's node ask nobody. Once a TRIM has returned, they must not show its rows as if they were current.
+func TestTrimOutlastsSilentWriter(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		exec(t, s.connect(0), "CREATE STREAM s (n int)")
+		other := slices.IndexFunc(s.nodes.Nodes, func(n *enginetest.Node) bool { return n.Engine.HasClaim(replication.SystemStream) })
+		silent := (other + 1) % 3
+		writer, id := s.connect(silent), s.nodes.Nodes[silent].Peer.ID
+		exec(t, writer, "CLAIM STREAM s", "INSERT INTO s VALUES (1), (2)", "SELECT n FROM s")
+		time.Sleep(100 * time.Millisecond)
+		s.nodes.Lose(func(e replication.Envelope) bool { return e.From == id || e.To == id })
+		began := time.Now()
+		exec(t, s.connect(other), "TRIM STREAM s TO 2")
+		if took := time.Since(began); took < 9*time.Second || took > 11*time.Second {
+			t.Errorf("the trim takes %v of simulated time, want the rest of the lease of 10 s", took)
+		}
+	})
+}

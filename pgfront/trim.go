@@ -109,11 +109,22 @@ func trimStream(
 	if err == nil {
 		admin.NoticeArchivedDeleted(adminSession{s}, desc, replication.EntryID(first))
 		admin.WarnLostConsumers(ctx, adminSession{s}, desc, before.First, replication.EntryID(first))
+		awaitTrimmed(ctx, s, desc, min(kept, replication.EntryID(first)))
 	}
 	if err == nil && replication.EntryID(first) > max(before.First, 1) {
 		admin.WarnTrimmedKeys(adminSession{s}, desc)
 	}
 	return &result{tag: stmt.Tag()}, ended(ctx, err)
+}
+
+// awaitTrimmed waits until default reads on every node begin at first or later, or else warns.
+func awaitTrimmed(ctx context.Context, s *session, desc state.Desc, first replication.EntryID) {
+	if first <= 1 || s.server.cfg.Engine.Ends.AwaitTrimmed(ctx, engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: first}) {
+		return
+	}
+	adminSession{s}.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the writer of stream \"%s\" may not know of the trim yet", desc.Name).
+		WithDetail("The entries are trimmed, but the writer's node has not confirmed that. Reads there may show them until its lease expires.").
+		WithHint("Repeat the statement to wait longer."))
 }
 
 // firstSince returns the first entry that was appended at a time or later; the next entry of the stream

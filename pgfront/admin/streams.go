@@ -183,7 +183,7 @@ func warnUnheard(s Session, err error) error {
 	s.Notice("WARNING", &pgerror.Error{
 		Code:    pgerrcode.Warning,
 		Message: fmt.Sprintf("the writer of stream \"%s\" may not know of the change yet", quote.Line(unheard.Stream)),
-		Detail:  fmt.Sprintf("The change is made, but %s. Until that node learns of it, entries may be appended under the old name.", who),
+		Detail:  fmt.Sprintf("The change is made, but %s. Until that node learns of it, entries may be read or appended under the old name.", who),
 	})
 	return nil
 }

@@ -61,7 +61,7 @@ func TestBenchDemo_Slow(t *testing.T) {
 		"backups were completed", "beside a plain writer")
 	want := map[string]int{
 		"one": 20, "window": 20, "sessions:spread": 20, "group": 140, "transaction": 140, "open": 20, "scan:count=2": 1000, "point": 20,
-		"tail": 20, "claim": 20, "force": 1, "kill": 1, "readers": 20, "stopped": 20, "backfill": 20, "memory": 20,
+		"tail": 20, "claim": 20, "force": 1, "kill": 1, "readers": 20, "queries:pause=1ms": 20, "stopped": 20, "backfill": 20, "memory": 20,
 		"workers": 20, "ordered:stuck=9,entries=12": 12, "pickup": 20, "waiting:pause=1ms": 20,
 		"filter:entries=2500": 2500, "workers:scheduled=9": 20, "due:scheduled=9": 20, "due-kill": 1,
 		"shared": 20, "versions:keys=6": 20, "near": 20, "far": 20, "sustained:retention=1MB": 20, "sustained:beside=backup": 20,
@@ -76,7 +76,7 @@ func TestBenchDemo_Slow(t *testing.T) {
 			t.Errorf("load %s: latency %v", res.Load, res.Latency)
 		}
 	}
-	if len(results) != 33 {
+	if len(results) != 34 {
 		t.Errorf("%d results", len(results))
 	}
 	if text, err := os.ReadFile(picture); err != nil || !strings.HasPrefix(string(text), "<?xml") {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -32,9 +33,28 @@ func (st *Statements) StartConsumer(ctx context.Context, d state.Desc, stream re
 	if err := st.awaitRemaining(ctx); err != nil { // the StartID is made like an id
 		return state.Desc{}, err
 	}
+	if err := st.skipLostStart(ctx, d); err != nil {
+		return state.Desc{}, err
+	}
 	out, err := st.catalog.Propose(ctx, "alter", &state.ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
 	if err == nil && out.Pending == nil {
 		err = st.awaitWriterInformed(ctx, out.Desc)
 	}
 	return out.Desc, d.Ref().Named(err)
+}
+
+// skipLostStart makes a consumer's next StartID exceed the one in its log. A recovered catalog may have missed more changes
+// than state.RecoveryGap, and among them a start. The acknowledgements after that would override every new start.
+func (st *Statements) skipLostStart(ctx context.Context, d state.Desc) error {
+	if !st.catalog.Snapshot().MayHaveLostStart(d.Consumer) {
+		return nil
+	}
+	p, err := st.catalog.ProgressOf(ctx, d)
+	if engine.KindOf(err) == engine.KindCorrupt { // damage must not prevent a restart
+		return nil
+	}
+	if err == nil && p.StartID > max(st.catalog.Snapshot().Revision(), p.Log.Consumer.StartID) {
+		_, err = st.catalog.Propose(ctx, "alter", &state.IDsSkipped{UpTo: replication.StreamID(p.StartID)})
+	}
+	return err
 }

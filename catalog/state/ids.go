@@ -82,3 +82,6 @@ func (s *Snapshot) IsBeyondGap(id replication.StreamID) bool {
 	_, searching := s.Searching()
 	return searching
 }
+
+// MayHaveLostStart reports whether a consumer was last started before a recovery of the catalog.
+func (s *Snapshot) MayHaveLostStart(c *Consumer) bool { return c.StartID <= uint64(s.lastLost) }

@@ -132,7 +132,8 @@ func (r *Replica) offerSummary(now Time, env Envelope, m Status, out *Output) {
 }
 
 // measuredCommit is the highest entry that a majority holds in logs of this replica's own term;
-// 0 if there is no such majority.
+// 0 if there is no such majority. Only entries that were here before the question count: late answers may tell of
+// new ones, of whose commit the writer has to know first (AheadFor, testdata/commit/late_answers).
 func (r *Replica) measuredCommit() EntryID {
 	if r.measure.answers[0].last == 0 {
 		return 0
@@ -142,7 +143,7 @@ func (r *Replica) measuredCommit() EntryID {
 		if i < 0 {
 			return 0, false
 		}
-		return r.measure.answers[i].flush, true
+		return min(r.measure.answers[i].flush, r.measure.answers[0].flush), true
 	})
 }
 

@@ -48,7 +48,7 @@ type Replica struct {
 	saved       EntryID   // the commit as last written
 	unsaved     int       // bytes of entries written since then
 	saveAt      Time      // when to write the commit if no other write carries it
-	heardAt     Time      // when the writer was last heard; earlier after a start, to ask the others soon
+	heardAt     Time      // when the writer was last heard, or may have been before a restart
 	tight       bool      // see Space
 	low         bool      // the disk is nearly full
 	blocked     bool      // see Space
@@ -124,8 +124,12 @@ func RestoreReplica(self NodeID, stream StreamID, l Loaded, now Time) *Replica {
 		r.holdOthersOff(now)
 	}
 	r.restarted = true
-	// Ask the other members at once what was committed before the restart.
-	r.heardAt = now - Time(measureAfter)
+	// The last entries may have arrived a moment ago, and reads rely on their writer to be the first that knows of their
+	// commit (AheadFor, testdata/commit/quick_restart). If no read does, ask the other members at once.
+	r.heardAt = now
+	if stream == SystemStream || r.state.Released && r.begun() {
+		r.heardAt -= Time(measureAfter)
+	}
 	return r
 }
 

@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -58,15 +59,25 @@ func (f *family) finish() {
 	if !f.checkReads(c) {
 		return
 	}
-	f.judge("a restore has one history", f.try(c, func(ctx context.Context, s *session) error { return c.checkRestore(ctx, s, adopts) }))
+	err := f.try(c, func(ctx context.Context, s *session) error { return c.checkRestore(ctx, s, adopts) })
+	if hole, ok := errors.AsType[holeError](err); ok && f.mayLose(c, hole.stream, int(hole.last)) {
+		return // reads have found the entries in a third cluster's object, which a restore does not use
+	}
+	f.judge("a restore has one history", err)
 	own := slices.DeleteFunc(slices.Clone(f.snapshots), func(s snapshot) bool { return s.of != c })
 	if len(own) > 0 && len(c.hosts) > 1 && !c.deposed {
 		f.recover(c, own[f.random.IntN(len(own))])
 	}
 }
 
-// checkReads demands that a cluster reads only its own entries, and reports whether it can read all. It may lose one only
-// to another cluster's trim or drop, and only if it has inherited the entry, or an operator has deposed it.
+// mayLose reports whether a cluster may lose an entry: only to another cluster's trim or drop, and only if it has inherited
+// the entry, or an operator has deposed it.
+func (f *family) mayLose(c *relative, id replication.StreamID, entry int) bool {
+	cut := slices.ContainsFunc(f.cuts[id], func(other *relative) bool { return other != c })
+	return cut && (entry <= c.streams[id].inherited || c.deposed)
+}
+
+// checkReads demands that a cluster reads only its own entries, and reports whether it can read all.
 func (f *family) checkReads(c *relative) (complete bool) {
 	complete = true
 	for _, id := range slices.Sorted(maps.Keys(c.streams)) {
@@ -88,10 +99,9 @@ func (f *family) checkReads(c *relative) (complete bool) {
 					return nil
 				}
 			}
-			cut := slices.ContainsFunc(f.cuts[id], func(other *relative) bool { return other != c })
 			switch {
 			case next <= want.trimmed:
-			case cut && engine.KindOf(scan.Err()) == engine.KindCorrupt && (next <= want.inherited || c.deposed):
+			case engine.KindOf(scan.Err()) == engine.KindCorrupt && f.mayLose(c, id, next):
 				complete = false
 			default:
 				f.fail("a copy does no harm", "%s lacks entry %d of stream %d: %v, %+v", c.name, next, id, scan.Err(), want)
@@ -117,6 +127,16 @@ func (c *relative) checkArchived(s *session) error {
 	return nil
 }
 
+// holeError is the refusal to restore a stream that lacks objects.
+type holeError struct {
+	stream replication.StreamID
+	last   replication.EntryID
+}
+
+func (e holeError) Error() string {
+	return fmt.Sprintf("no object has entry %d of stream %d", e.last, e.stream)
+}
+
 // checkRestore reads the archive as walle restore does. After an adoption, it must need no choice of a timeline.
 func (c *relative) checkRestore(ctx context.Context, s *session, adopted bool) error {
 	a, tree := s.catalog.Snapshot().Archive(), timeline.NewTree()
@@ -134,6 +154,11 @@ func (c *relative) checkRestore(ctx context.Context, s *session, adopted bool) e
 	holdings, err := root.Inventory(ctx, tree, tree.Line(own))
 	restored := make(map[replication.StreamID][]string)
 	for _, h := range slices.DeleteFunc(holdings, func(h archive.Holding) bool { return h.Dropped || h.Damage != nil }) {
+		if _, exists := c.streams[h.Folder.Stream]; exists {
+			if holes := h.Manifest().Holes(archive.SpanOf(h.Record.Extent)); holes != nil {
+				return holeError{h.Folder.Stream, holes[len(holes)-1].Last}
+			}
+		}
 		for _, n := range h.Manifest().Within(object.Span{First: h.Record.First, Last: math.MaxInt64}) {
 			use := func(entries []replication.Entry) bool {
 				for _, e := range entries {

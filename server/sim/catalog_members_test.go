@@ -54,13 +54,23 @@ func TestMemberMissesWholeMoveOfCatalog(t *testing.T) {
 
 // A node that has missed a move of the catalog must find the new members as soon as the old ones refuse it. A leader that
 // moves its claim to that node has no time for a timeout.
+//
+// The node also learns of the move when the network resends the blocked entries of its scan. So the links come back at
+// several points between two resends, and at one of them the entries come too late to help.
 func TestClaimAfterMissedMoveOfCatalog(t *testing.T) {
+	for phase := time.Duration(0); phase < sendAgain; phase += roundTrip {
+		t.Run(phase.String(), func(t *testing.T) { claimAfterMissedMove(t, phase) })
+	}
+}
+
+func claimAfterMissedMove(t *testing.T, phase time.Duration) {
 	stageScene(t, calm(7, equal), func(s *scene) {
 		s.create(time.Second, 1, 2, 3)
 		s.elapse(time.Second)
-		mend := cutOff(s.host(7))
+		cutAt, mend := time.Now(), cutOff(s.host(7))
 		s.must(s.on(1).catalog.Statements.SizeSystem(s.Context(), 3))
 		s.await("the catalog has moved", func() bool { c := s.world.newest().System(); return c.Old == nil && len(c.Members) == 3 })
+		s.elapse(sendAgain - time.Since(cutAt)%sendAgain + phase)
 		mend()
 		moved, known := s.world.newest().System().Number, make(chan replication.ConfigNumber, 1)
 		time.AfterFunc(5*roundTrip, func() { known <- s.on(7).engine.Moved(replication.SystemStream) })

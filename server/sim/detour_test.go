@@ -110,11 +110,19 @@ func TestDetourEndsWhenLinkIsBack(t *testing.T) {
 	})
 }
 
-// A detour must count as a pipe of its sender (S2). As one of the member in between, it would break that member's own.
+// A detour must count as a pipe of its sender (S2). As one of the member in between, it would replace that member's own.
+// That fails no append, since they are sent again, but it delays them.
 func TestDetourBelongsToItsSender(t *testing.T) {
 	withShared(t, roundTrip, func(s *sharing) {
 		defer s.keepAppending(0)()
-		defer s.keepAppending(1)()
+		s.must(s.append(1, s.next(1)))
+		defer s.keepDoing(func() {
+			began := time.Now()
+			r := s.append(1, s.next(1))
+			if trips := time.Since(began).Round(roundTrip) / roundTrip; r.Err != nil || trips != 2 {
+				s.Errorf("an append on n2 takes %d round trips, want 2: %v", trips, r.Err)
+			}
+		})()
 		s.must(s.append(2, s.next(0)))
 		defer s.sever(0, 2)()
 		if r := s.append(2, s.next(0)); engine.KindOf(r.Err) != engine.KindUnknown {

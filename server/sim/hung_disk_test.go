@@ -97,14 +97,13 @@ func TestCatalogOutlastsHungDisk(t *testing.T) {
 }
 
 // The first thing that hangs on n3 is the deletion of a replica, so no batch of writes ever begins. n3 must notice that
-// all the same, and read the entries of its own writer from the other members.
+// all the same, and read from the other members: the entries of its own writer, and those that only they can tell it of.
 func TestReadBehindHungDeletion(t *testing.T) {
 	stageScene(t, calm(3, allNear), func(s *scene) {
 		s.createWritten(1, 2, 3)
 		other, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(), state.CreateRequest{Name: "other"})
 		s.must(err)
 		writer := s.claim(3)
-		defer s.release(writer)
 		s.elapse(time.Second)
 		defer s.host(3).hangDisk()()
 		s.must(s.on(3).engine.Replicas.Delete(other.ID)) // a DROP would first make n3 write to the catalog
@@ -114,6 +113,16 @@ func TestReadBehindHungDeletion(t *testing.T) {
 		defer cancel()
 		if entries, _, err := writer.read(ctx, "s", false); err != nil || len(entries) != 4 {
 			s.Errorf("n3 reads %d of 4 entries: %v", len(entries), err)
+		}
+
+		s.release(writer)
+		remote := s.claim(1)
+		defer s.release(remote)
+		s.append(remote)
+		ctx, cancel = context.WithTimeout(s.Context(), time.Second)
+		defer cancel()
+		if _, err := s.on(3).engine.WaitCommit(ctx, s.stream().ID, s.stream().Config, 4); err != nil {
+			s.Errorf("a follower on n3 misses the entry of n1: %v", err)
 		}
 	})
 }

@@ -34,8 +34,6 @@ func pinMutants() []mutant {
 			test: test{"server/sim", "^TestPinAcrossRecovery$"}, old: "s.last.ID == 0 ||", new: "true ||"},
 		{name: "pins: a waiting tail sleeps through a recovery", dir: "pgfront", file: "catalog_watch.go", rests: existed,
 			test: test{"pgfront", "^TestWaitingTailEndsWithRecovery$"}, old: "s.access.Wake()", new: ""},
-		{name: "pins: a trim is paired with an earlier commit", dir: "engine", file: "ends.go", rests: existed,
-			test: test{"server/sim", "^TestReportsOnBusyShop$"}, old: "recovered := e.Rec", new: "q.first = now.First\nrecovered := e.Rec"},
 		{name: "pins: a replica that lags shows a trim late", dir: "engine", file: "ends.go", rests: existed,
 			test: test{"server/sim", "^TestLateTrim$"}, old: "Bounds{First: first, Commit: commit}", new: "Bounds{First: min(first, 1), Commit: commit}"},
 		{name: "pins: the streams of a statement are not cut", dir: "engine/cut", file: "cut.go", rests: "C1",

@@ -18,7 +18,7 @@ import (
 // Claim makes the caller the writer of a stream. It returns once the claim is ready for
 // appends, or with KindHeld, KindFenced, KindStale, KindForeignToken, KindNoQuorum or KindCancelled.
 func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
-	links := e.cfg.Links()
+	links, began := e.cfg.Links(), e.cfg.Clock.Now()
 	ctx, givenUp := e.takeovers.watch(ctx, req)
 	w, err := e.claimHosted(ctx, req)
 	if err != nil {
@@ -35,6 +35,7 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 		engine: e, stream: req.Stream, lease: req.Lease, writer: w, tail: next - 1, next: next, at: ready.TailAt,
 		acked: e.acknowledgedBy(req.Stream), attempt: req.Attempt, since: e.cfg.Clock.Wall(), reads: make(chan struct{}, 1),
 	}
+	c.informedAt.Store(int64(began))
 	if req.Shared {
 		c.informedIn.Store(neverInformed)
 	}
@@ -111,6 +112,7 @@ type Claim struct {
 
 	reads      chan struct{} // see Reads
 	informedIn atomic.Uint64 // the last period of the lease for which ownLease.informed holds
+	informedAt atomic.Int64  // the replication.Time at which the claim, or the last question that a majority answered, began
 
 	mu       sync.Mutex // guards what follows
 	next     replication.EntryID

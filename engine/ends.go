@@ -129,7 +129,7 @@ func (q *Search) begin() {
 	} else if p, hosted := e.node.Progress(id); hosted {
 		q.target.Writer = p.Standing().Writer
 	}
-	inReach := q.far || q.target.Config.Blocks(q.ends.catalog().IsNear)
+	inReach := q.far || q.own.overdue || q.target.Config.Blocks(q.ends.catalog().IsNear)
 	if q.level == Fresh && (!inReach || q.ends.isCutOff(id)) {
 		q.level, q.cutOff = Recent, inReach
 	}

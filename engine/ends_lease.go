@@ -12,8 +12,15 @@ type ownLease struct {
 	claim              *Claim // nil if there is none
 	period             uint64 // of the lease
 	informed           bool   // the claim has begun in this period, or a majority has answered a question in it
+	overdue            bool   // the lease is long, and no majority has answered a question for informedFor
 	first, tail        replication.EntryID
+	at                 replication.Time
 }
+
+// informedFor is how long reads rely on a majority's answer, if the lease is longer than maxLeaseWait. A TRIM or a DROP
+// stops waiting for an unreachable writer after maxLeaseWait, so by then its node must have stopped reading without a
+// question. A quarter is left for clock drift, as in a lease. A renewal does not count, because it tells of no trim.
+const informedFor = maxLeaseWait / 4 * 3
 
 // leaseOf describes this node's writer. The lease of an attempt does not count: its successor does not wait for it.
 func (s *Ends) leaseOf(id replication.StreamID) ownLease {
@@ -25,21 +32,24 @@ func (s *Ends) leaseOf(id replication.StreamID) ownLease {
 		return ownLease{}
 	}
 	w := c.writer.Status()
-	l := ownLease{claim: c, period: w.Period, informed: c.informedIn.Load() == w.Period, first: w.First, tail: w.Next - 1}
-	if now := e.cfg.Clock.Now(); c.attempt.IsZero() && now < w.ValidUntil {
+	now := e.cfg.Clock.Now()
+	l := ownLease{claim: c, period: w.Period, informed: c.informedIn.Load() == w.Period, first: w.First, tail: w.Next - 1, at: now}
+	if c.attempt.IsZero() && now < w.ValidUntil {
 		l.Leased = replication.Leased{Term: w.Term, Commit: w.Commit, Ahead: now < w.AheadUntil}
+		l.overdue = c.lease > maxLeaseWait && now.Sub(replication.Time(c.informedAt.Load())) >= informedFor
 	}
 	return l
 }
 
 // suffices reports whether a Fresh read needs no question. Trims and changes of the stream wait for the writer's node
 // only while the lease is valid, so the first read after a gap has to ask.
-func (l ownLease) suffices() bool { return l.Ahead && l.informed }
+func (l ownLease) suffices() bool { return l.Ahead && l.informed && !l.overdue }
 
 // noteAnswered records that a majority has answered a question that was asked after l was taken.
 func (l ownLease) noteAnswered() {
 	if l.Term != 0 {
 		l.claim.informedIn.Store(l.period)
+		l.claim.informedAt.Store(int64(l.at))
 	}
 }
 

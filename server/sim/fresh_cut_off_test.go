@@ -12,7 +12,7 @@ import (
 )
 
 // testRemovalBehindWriter removes the only entry of a stream while the writer's node is cut off. Reads there ask nobody,
-// so the statement has to outlast the lease, or else warn.
+// so the statement has to outlast the lease. A long lease gives a warning, and reads must not rely on all of it.
 func testRemovalBehindWriter(t *testing.T, remove func(s *scene, on *session) (warns bool)) {
 	for _, lease := range []time.Duration{state.LeaseShared, state.LeaseDefault, time.Minute} {
 		stageScene(t, calm(3, oneRegion), func(s *scene) {
@@ -27,7 +27,7 @@ func testRemovalBehindWriter(t *testing.T, remove func(s *scene, on *session) (w
 			if took := time.Since(began); warns != (lease == time.Minute) || took > min(lease, 15*time.Second)+2*time.Second {
 				s.Errorf("with a lease of %v, the statement takes %v, and warns: %v", lease, took, warns)
 			}
-			if end, _ := s.endOn(writer, engine.Fresh); !warns && !end.CutOff {
+			if end, _ := s.endOn(writer, engine.Fresh); !end.CutOff {
 				s.Errorf("with a lease of %v, the writer's node finds %+v", lease, end)
 			}
 		})
@@ -49,5 +49,26 @@ func TestFreshDropBehindWriter(t *testing.T) {
 			s.must(err)
 		}
 		return err != nil
+	})
+}
+
+// With a long lease, the writer's node asks a majority now and then, even in other regions, and not for each read.
+func TestFreshWithLongLease(t *testing.T) {
+	stageScene(t, calm(3, func(_, _ int) time.Duration { return roundTrip }), func(s *scene) {
+		s.crash(3)
+		s.elapse(time.Second)
+		s.host(3).self.Region = "far"
+		s.start(3)
+		s.elapse(10 * time.Second)
+		s.create(time.Hour, 1, 2, 3)
+		s.append(s.claim(3))
+		for range 2 {
+			s.elapse(15 * time.Second)
+			if end, took := s.endOn(3, engine.Fresh); !end.Confirmed || took < roundTrip {
+				s.Errorf("after a pause, the writer's node finds %+v in %v", end, took)
+			}
+			s.elapse(10 * time.Second)
+			s.wantFresh(3, 1, 0)
+		}
 	})
 }

@@ -55,6 +55,8 @@ func freshMutants() []mutant {
 			old: ", r.measure.answers[0].flush)", new: ")"},
 		{name: "a silent writer's lease outlasts a trim", dir: "engine", file: "ends_trim.go", rests: fresh,
 			test: inSim("TestFreshTrimBehindWriter"), old: "known && len(holders) == 0", new: "known || len(holders) == 0"},
+		{name: "reads rely on all of a long lease", dir: "engine", file: "ends_lease.go", rests: fresh,
+			test: inSim("TestFreshTrimBehindWriter"), old: " && !l.overdue", new: ""},
 		{name: "a silent writer's lease outlasts a drop", dir: "catalog", file: "drop_readers.go", rests: fresh,
 			test: inSim("TestFreshDropBehindWriter"), old: "ctx, writer.Lease)", new: "ctx, state.LeaseShared)"},
 		{name: "a linearizable read keeps the columns of its plan", dir: "pgfront", file: "plan_outdated.go", rests: fresh,

@@ -124,7 +124,7 @@ func (r *run) pass(ctx context.Context) (err error) {
 		return err
 	}
 	r.summary.streams = len(now.Streams)
-	return r.commit(ctx, now)
+	return r.commit(ctx, previous, now)
 }
 
 // clockSkew is by how much the clocks of two nodes are assumed to differ at most.
@@ -209,11 +209,21 @@ func (r *run) survey(ctx context.Context, known map[streamKey]*stream) error {
 }
 
 // commit writes the record, reports a complete backup to the cluster, and then prunes.
-func (r *run) commit(ctx context.Context, now *record) error {
-	err := r.history.add(ctx, now)
+func (r *run) commit(ctx context.Context, previous, now *record) error {
+	newGrace, err := r.applyGrace(ctx, previous, now)
+	if err != nil {
+		return err
+	}
+	write := func() error {
+		if err := newGrace.save(ctx, r.place); err != nil {
+			return err
+		}
+		return r.history.add(ctx, now)
+	}
+	err = write()
 	if r.prune && isDiskFull(err) && len(r.history.records) > 0 {
 		if err = r.makeRoom(ctx, now); err == nil {
-			err = r.history.add(ctx, now)
+			err = write()
 		}
 	}
 	if err == nil {

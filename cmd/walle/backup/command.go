@@ -77,7 +77,7 @@ A backup has the password verifiers of all roles. Protect it like a data directo
 		"afterwards remove the history that is older than --keep; without --keep, all but this backup")
 	cmd.Flags().Var(&o.keep, "keep", "how far back --prune leaves every time restorable, such as 30d, 4w or 12h")
 	cmd.Flags().StringVar(&o.acceptRollback, "accept-rollback", "",
-		"go on although the cluster does not continue the last backup; the refusal shows the `token`")
+		"go on although the cluster lacks entries of the backup; the refusal or warning shows the `token`")
 	return cmd
 }
 

@@ -6,6 +6,7 @@
 //
 //	backup.json                                          the format
 //	reported                                             the last run that the cluster knows of (report.go)
+//	recovered                                            until when prunes hold back after a recovery (grace.go)
 //	records/NUMBER-TIME.json.zst                         one run: the catalog, and each stream's first and last entry
 //	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-SIZE.zst  the entries FIRST to LAST of a stream
 //	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-TIME.lost stands in for abandoned ones (lost.go)

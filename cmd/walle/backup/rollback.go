@@ -15,7 +15,8 @@ import (
 // So before a run writes anything, it looks for a contradiction between the cluster and the previous record. The surest
 // is that it lacks the report of that run (report.go). The others name what is missing, and need no report.
 //
-// A recovery loses changes too, but an operator has then decided that this cluster is the one that goes on.
+// A recovery loses changes too, but an operator has then decided that this cluster is the one that goes on. Only its
+// prunes hold back: see grace.go.
 
 // checkContinues returns an error unless the cluster, whose catalog is dump, may add to a history that ends with previous.
 func (r *run) checkContinues(ctx context.Context, previous *record, dump *state.Dump) error {
@@ -156,8 +157,12 @@ func (c *comparison) lostChanges() string {
 
 // isRecovered reports whether a saved stream has had a recovery that the record does not know.
 func (c *comparison) isRecovered(saved *stream) bool {
-	points := c.recoveries[saved.ID]
-	return !slices.Equal(points, saved.Recoveries[:min(len(points), len(saved.Recoveries))])
+	return saved.lacksRecovery(c.recoveries[saved.ID])
+}
+
+// lacksRecovery reports whether a stream's later recovery points have one that its record does not know.
+func (s *stream) lacksRecovery(points []replication.EntryID) bool {
+	return !slices.Equal(points, s.Recoveries[:min(len(points), len(s.Recoveries))])
 }
 
 // isCatalogRecovered reports the same of the whole cluster. That usually shows in the ids that it has skipped. If the

@@ -40,9 +40,9 @@ func TestPruneAfterRecover_Slow(t *testing.T) {
 	prune := func(more ...string) *process {
 		return launch(t, append([]string{"backup", "--dsn", clone.dsn(), "--prune", dir}, more...)...)
 	}
-	prune().wantExit(exitOK, "the cluster was recovered", "pruned 0 earlier backups and 0 files")
+	prune().wantExit(exitOK, "precedes a recovery", "pruned 0 earlier backups and 0 files")
 	second := prune()
-	second.wantExit(exitOK, "the cluster was recovered", "pruned 0 earlier backups and 0 files")
+	second.wantExit(exitOK, "precedes a recovery", "pruned 0 earlier backups and 0 files")
 
 	token := regexp.MustCompile(`--accept-rollback (\S+)`).FindStringSubmatch(second.out.String())[1]
 	launch(t, "restore", "--dsn", clone.dsn(), "--stream", "orders", "--until", token, dir).wantExit(exitOK)

@@ -34,13 +34,16 @@ type grace struct {
 }
 
 // applyGrace raises r.keep during a grace period. If this run begins or ends one, it returns the new state, which has to
-// be saved before the record: no later run would see the recovery again.
+// be saved before the record: no later run would see the recovery again. A damaged file begins a new period.
 func (r *run) applyGrace(ctx context.Context, previous, now *record) (changed *grace, err error) {
-	var g grace
-	if previous != nil && isRecoveredBetween(previous, now) {
+	if previous == nil {
+		return nil, nil
+	}
+	g, err := readGrace(ctx, r.place)
+	if errors.Is(err, errDamaged) || (err == nil && isRecoveredBetween(previous, now)) {
 		g = grace{Token: timeText(previous.Began), Until: now.Began.Add(gracePeriod)}
 		changed = &g
-	} else if g, err = readGrace(ctx, r.place); err != nil {
+	} else if err != nil {
 		return nil, err
 	}
 	if g.Token != "" && g.Token == r.acceptRollback {
@@ -49,8 +52,8 @@ func (r *run) applyGrace(ctx context.Context, previous, now *record) (changed *g
 	isOver := now.Began.After(g.Until) && time.Now().After(g.Until) // as in expired, both clocks must agree
 	if r.prune && r.keep < gracePeriod && !isOver {
 		r.keep = gracePeriod
-		r.warn(fmt.Sprintf("the cluster was recovered after the backup of %s, which may have the only copy of lost entries. "+
-			"Until %s, --prune keeps the last 7 days. If this cluster is a clone, give it another destination. "+
+		r.warn(fmt.Sprintf("the backup of %s precedes a recovery, and may have the only copy of lost entries. "+
+			"Until %s, --prune keeps the last 7 days. If a clone was recovered, give the clone another destination. "+
 			"To prune as usual, run the command once with --accept-rollback %[1]s", g.Token, timeText(g.Until)))
 	}
 	return changed, nil
@@ -65,8 +68,8 @@ func readGrace(ctx context.Context, p place.Place) (g grace, _ error) {
 	if err != nil {
 		return g, err
 	}
-	if err := json.Unmarshal(data, &g); err != nil {
-		return g, fmt.Errorf("the file %q in %s is damaged: %w. Remove it, and use --keep 7d for a week after a recovery", graceName, p, err)
+	if json.Unmarshal(data, &g) != nil {
+		return g, errDamaged
 	}
 	return g, nil
 }

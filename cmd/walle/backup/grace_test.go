@@ -54,5 +54,7 @@ func TestGracePeriod(t *testing.T) {
 	wantSays(t, n.backup(dir, "--prune"), "pruned 4 earlier backups")
 	recovered(time.Now())
 	wantSays(t, n.backup(dir, "--prune"), "pruned 1 earlier backup")
+	must(t, place.Directory(dir).Put(t.Context(), graceName, []byte("damaged")))
+	wantSays(t, n.backup(dir, "--prune"), "precedes a recovery", "pruned 0 earlier backups")
 	wantIntact(t, dir)
 }

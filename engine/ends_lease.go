@@ -19,7 +19,7 @@ type ownLease struct {
 
 // informedFor is how long reads rely on a majority's answer, if the lease is longer than maxLeaseWait. A TRIM or a DROP
 // stops waiting for an unreachable writer after maxLeaseWait, so by then its node must have stopped reading without a
-// question. A quarter is left for clock drift, as in a lease. A renewal does not count, because it tells of no trim.
+// question. A quarter is left for clock drift, as in a lease. A renewal does not count: it tells of no change of the catalog.
 const informedFor = maxLeaseWait / 4 * 3
 
 // leaseOf describes this node's writer. The lease of an attempt does not count: its successor does not wait for it.

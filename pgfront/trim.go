@@ -123,8 +123,8 @@ func awaitTrimmed(ctx context.Context, s *session, desc state.Desc, first replic
 		return
 	}
 	adminSession{s}.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the writer of stream \"%s\" may not know of the trim yet", desc.Name).
-		WithDetail("The entries are trimmed, but the writer's node has not confirmed that.").
-		WithHint("Use walle status to find nodes that are down or cut off."))
+		WithDetail("The entries are trimmed, but the writer's node has not confirmed that. Reads there may still show them.").
+		WithHint("Repeat the statement to wait longer."))
 }
 
 // firstSince returns the first entry that was appended at a time or later; the next entry of the stream

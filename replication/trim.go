@@ -55,6 +55,14 @@ func (r *Replica) answerTrim(env Envelope, out *Output) {
 	}
 }
 
+// remindOfTrim tells a writer of a trim that it has missed. Otherwise the writer could renew its lease for ever, and reads
+// on its node, which ask nobody, would go on showing the entries (testdata/space/trim_reminder).
+func (r *Replica) remindOfTrim(env Envelope, m Append, out *Output) {
+	if max(m.First, 1) < r.state.First && r.synced >= r.trim.seq {
+		r.answer(env, Trimmed{First: r.state.First}, out)
+	}
+}
+
 // trimSynced answers the Trims that waited for the last trim's write.
 func (r *Replica) trimSynced(out *Output) {
 	if r.synced < r.trim.seq {

@@ -242,9 +242,9 @@ func (i *Import) append(ctx context.Context, entries []replication.Entry) error 
 }
 
 // append is the message that adds entries to the log. All before them is committed: this node is the
-// only member.
+// only member. Without First, the replica would answer that the writer has missed a trim.
 func (l *importedLog) append(term replication.Term, entries []replication.Entry) replication.Append {
-	return replication.Append{Term: term, Prev: l.tail, PrevAt: l.tailAt, Entries: entries, Commit: l.tail.ID}
+	return replication.Append{Term: term, Prev: l.tail, PrevAt: l.tailAt, Entries: entries, Commit: l.tail.ID, First: l.base.ID + 1}
 }
 
 // extend adds the terms of the next entries to the history, or without any a term that has no entry yet.

@@ -72,3 +72,23 @@ func TestFreshWithLongLease(t *testing.T) {
 		}
 	})
 }
+
+// A writer that misses a trim, and keeps its lease, must learn of the trim from its next renewal.
+func TestFreshTrimMissedByWriter(t *testing.T) {
+	stageScene(t, calm(3, oneRegion), func(s *scene) {
+		s.create(state.LeaseDefault, 1, 2, 3)
+		other, followers := s.catalogRoles()
+		writer := slices.Min(followers)
+		s.append(s.claim(writer))
+		s.elapse(10 * localTrip)
+		heal := cutOff(s.host(writer))
+		_, err := s.on(other).trim(s.Context(), "s", 2)
+		s.must(err)
+		s.elapse(time.Second)
+		heal()
+		s.elapse(state.LeaseDefault / 2)
+		if end := s.wantFresh(writer, 1, 0); end.First != 2 {
+			s.Errorf("the writer's node finds %+v", end)
+		}
+	})
+}

@@ -55,6 +55,8 @@ func freshMutants() []mutant {
 			old: ", r.measure.answers[0].flush)", new: ")"},
 		{name: "a silent writer's lease outlasts a trim", dir: "engine", file: "ends_trim.go", rests: fresh,
 			test: inSim("TestFreshTrimBehindWriter"), old: "known && len(holders) == 0", new: "known || len(holders) == 0"},
+		{name: "a writer never hears of a trim that it has missed", file: "log.go", rests: fresh, hunter: scripts,
+			old: "r.remindOfTrim(env, m, out)", new: ""},
 		{name: "reads rely on all of a long lease", dir: "engine", file: "ends_lease.go", rests: fresh,
 			test: inSim("TestFreshTrimBehindWriter"), old: " && !l.overdue", new: ""},
 		{name: "a silent writer's lease outlasts a drop", dir: "catalog", file: "drop_readers.go", rests: fresh,

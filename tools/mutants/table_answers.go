@@ -82,8 +82,8 @@ func appenderMutants() []mutant {
 			test: test{client, "^TestBadAppend$"}, old: "if ordered {", new: "if false {"},
 		{name: "client: an unanswered event counts as refused", dir: client, file: "pipeline.go", rests: outcomes,
 			test: test{client, "^TestPublishWithoutAnswer$"}, old: "err), unknown: true}", new: "err)}"},
-		{name: "client: any event is published again", dir: client, file: "publish.go", rests: once,
-			test: test{client, "^TestPublishWithoutAnswer$"}, old: "if pipe.layout.canRepeat(p.events) {", new: "if true {"},
+		{name: "client: any event is published again", dir: client, file: "layout.go", rests: once,
+			test: test{client, "^TestPublishWithoutAnswer$"}, old: "return l.versionOf(e) == 0 })", new: "return false })"},
 
 		{name: "load: another writer's entries count as the batch", dir: appender, file: "commit.go", rests: once,
 			test: resume, old: "s.Term == batch.Term+1", new: "s.Term > batch.Term"},

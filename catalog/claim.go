@@ -33,10 +33,14 @@ func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mod
 		if d.Shared {
 			return nil, d, name.Named(state.Invalid("A shared stream cannot be claimed.", "Append to it without a claim."))
 		}
-		if d, err = st.awaitRestored(ctx, d); err != nil {
-			break
+		if d, err = st.awaitRestored(ctx, d); err == nil {
+			d, err = st.catalog.AwaitRecovered(ctx, d)
 		}
-		if d, err = st.catalog.AwaitRecovered(ctx, d); err != nil {
+		if engine.KindOf(err) == engine.KindNoStream { // it may have been dropped long ago, and have a successor
+			d, ok, err = st.catalog.FindFresh(ctx, name)
+			continue
+		}
+		if err != nil {
 			break
 		}
 		again := lookup{catalog: st.catalog, name: name}

@@ -25,6 +25,8 @@ func foundMutants() []mutant {
 			test: inSim("TestReadDuringRecovery/leased"), old: "exclusive && e.acked[id] != nil", new: "exclusive"},
 		{name: "a read after a recovery ends with what a majority has", dir: "engine/question", file: "tally.go", rests: reads,
 			test: inSim("TestReadWhatOneSurvivorHas"), old: "t.Config.SinceRecovery(t.Of(n).Last)", new: "true"},
+		{name: "a claim misses the successor of a stream that was dropped in its recovery", dir: "catalog", file: "claim.go", rests: "a name means one stream",
+			test: inSim("TestClaimOutlastsDroppedRecovery"), old: "engine.KindOf(err) == engine.KindNoStream", new: "false"},
 		{name: "a superseded claim does not hear of new members", dir: "engine", file: "membership.go", rests: progress,
 			test: inSim("TestSupersededClaimEnds/move"), old: "\te.moveSuperseded(id)\n", new: ""},
 		{name: "a superseded claim outlasts the DROP of its stream", dir: "engine", file: "membership.go", rests: progress,

@@ -146,12 +146,12 @@ func (e *Edit) mayAlter(r *Role, o RoleOptions) error {
 	return nil
 }
 
-// SetRole is ALTER ROLE … SET and RESET: setting is "name=value", or "name" to reset it, or "" to reset all.
-// The caller checks that the acting role may change that parameter.
+// SetRole is ALTER ROLE … SET. setting is "name=value", with the name as it is stored. The caller checks that the acting
+// role may change that parameter.
 func (e *Edit) SetRole(name, setting string) error {
-	key, _, sets := strings.Cut(setting, "=")
-	r, err := e.withSettings(name, func(known string) bool { return setting != "" && !strings.EqualFold(known, key) })
-	if err == nil && sets {
+	parameter, _, _ := strings.Cut(setting, "=")
+	r, err := e.withSettings(name, func(known string) bool { return !strings.EqualFold(known, parameter) })
+	if err == nil {
 		r.Settings = append(r.Settings, setting)
 		err = r.checkSettings()
 	}
@@ -161,9 +161,10 @@ func (e *Edit) SetRole(name, setting string) error {
 	return err
 }
 
-// ResetRole is ALTER ROLE … RESET ALL. As in PostgreSQL, it keeps the parameters that the acting role may not change.
-func (e *Edit) ResetRole(name string, protected func(parameter string) bool) error {
-	r, err := e.withSettings(name, protected)
+// ResetRole is ALTER ROLE … RESET. keep is asked about the name of each stored parameter. It must keep those that the
+// acting role may not change.
+func (e *Edit) ResetRole(name string, keep func(parameter string) bool) error {
+	r, err := e.withSettings(name, keep)
 	if err == nil {
 		e.edit(Change{Roles: []Role{r}})
 	}

@@ -298,9 +298,8 @@ func TestSettings(t *testing.T) {
 	if !slices.Equal(a.Settings, []string{"timezone=UTC", "work_mem=2MB"}) {
 		t.Errorf("settings %q", a.Settings)
 	}
-	set("a", "", "work_mem")
-	set("a", "", "")
-	if a, _ = w.state.ByName("a"); len(a.Settings) != 0 {
+	w.as("a", "", func(e *Edit) error { return e.ResetRole("a", func(p string) bool { return p == "timezone" }) })
+	if a, _ = w.state.ByName("a"); !slices.Equal(a.Settings, []string{"timezone=UTC"}) {
 		t.Errorf("settings %q", a.Settings)
 	}
 }

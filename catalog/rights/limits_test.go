@@ -46,7 +46,7 @@ func TestSizeLimits(t *testing.T) {
 		e, _ := w.state.NewEdit(role.OID, w)
 		return e.SetRole("r1", setting) == nil && e.CheckSize() == nil
 	}
-	if allowed("admin", "a.c=1") || !allowed("admin", "a.b") || !allowed("walle", "a.c=1") {
+	if allowed("admin", "a.c=1") || !allowed("admin", "a.b=") || !allowed("walle", "a.c=1") {
 		t.Error("only a superuser may make the roles grow beyond the limit")
 	}
 }

@@ -89,8 +89,10 @@ func TestFoldIgnoresSizeLimits(t *testing.T) {
 	}
 	for setting, want := range map[string]string{"a.c": "<nil>", "a.b": "<nil>", "a.c=2": `settings of role "anna" are too large`} {
 		e, err := l.fold.now.rights.NewEdit(anna, rightsStreams{&l.fold.now})
-		if err == nil {
+		if err == nil && strings.Contains(setting, "=") {
 			err = e.SetRole("anna", setting)
+		} else if err == nil {
+			err = e.ResetRole("anna", func(parameter string) bool { return parameter != setting })
 		}
 		if fmt.Sprint(err) != want {
 			t.Errorf("%s: %v, want %s", setting, err, want)

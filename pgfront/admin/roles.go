@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/pgfront/password"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -225,21 +226,34 @@ func SetRoleDefault(ctx context.Context, s Session, stmt *sql.SetRoleDefault) er
 	})
 }
 
-func setRoleDefault(s Session, e *rights.Edit, role string, stmt sql.Statement) (err error) {
-	setting := ""
+func setRoleDefault(s Session, e *rights.Edit, role string, stmt sql.Statement) error {
 	switch stmt := stmt.(type) {
 	case *sql.Set:
-		setting, err = s.RoleDefault(stmt)
-	case *sql.Reset:
-		if stmt.All {
-			return e.ResetRole(role, func(name string) bool { return s.MayResetDefault(name) != nil })
+		setting, err := s.RoleDefault(stmt)
+		switch {
+		case err != nil:
+			return err
+		case stmt.Default:
+			return resetRoleDefaults(s, e, role, &sql.Reset{Name: stmt.Name})
 		}
-		setting, err = stmt.Name, s.MayResetDefault(stmt.Name)
+		return e.SetRole(role, setting)
+	case *sql.Reset:
+		return resetRoleDefaults(s, e, role, stmt)
 	}
-	if err != nil {
+	return pgerror.Unsupported("ALTER ROLE … SET of a transaction's modes").
+		WithHint("Set default_transaction_read_only, default_transaction_isolation or default_transaction_deferrable.")
+}
+
+// resetRoleDefaults checks the right to remove each parameter under its stored name, whatever the statement calls it.
+// As in PostgreSQL, RESET ALL silently keeps those that the session may not change.
+func resetRoleDefaults(s Session, e *rights.Edit, role string, stmt *sql.Reset) error {
+	if err := s.MayResetDefault(stmt.Name); err != nil {
 		return err
 	}
-	return e.SetRole(role, setting)
+	return e.ResetRole(role, func(stored string) bool {
+		named := stmt.All || settings.SameParameter(stored, stmt.Name)
+		return !named || s.MayResetDefault(stored) != nil
+	})
 }
 
 // RenameRole runs ALTER ROLE … RENAME.

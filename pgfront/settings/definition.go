@@ -52,11 +52,20 @@ const (
 // oldNames are settings that PostgreSQL has renamed.
 var oldNames = map[string]string{"sort_mem": "work_mem", "vacuum_mem": "maintenance_work_mem"}
 
+// keyOf returns the name under which the table has a parameter.
+func keyOf(name string) string {
+	name = strings.ToLower(name)
+	return cmp.Or(oldNames[name], name)
+}
+
+// SameParameter reports whether two names mean the same parameter.
+func SameParameter(a, b string) bool { return keyOf(a) == keyOf(b) }
+
 // find looks a parameter up; names do not care for case. A name with a dot that
 // is none of WALLE's is one of the client's own.
 func (t *Table) find(name string) (*definition, error) {
-	name = strings.ToLower(name)
-	d := t.byName[cmp.Or(oldNames[name], name)]
+	name = keyOf(name)
+	d := t.byName[name]
 	switch {
 	case d != nil:
 		return d, nil

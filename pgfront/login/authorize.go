@@ -44,13 +44,17 @@ func (a *Authenticator) actorOf(name string, proof Proof) (*rights.Actor, error)
 	role, exists := roles.ByName(name)
 	switch {
 	case !exists:
-		return nil, pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification, "role \"%s\" does not exist", name)
+		return nil, errNoRole(name)
 	case !role.Has(rights.Login) && (role.OID != rights.Bootstrap || proof == ProofPassword):
 		return nil, pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification,
 			"role \"%s\" is not permitted to log in", name)
 	}
 	actor, _ := roles.Actor(role.OID)
 	return actor, nil
+}
+
+func errNoRole(name string) error {
+	return pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification, "role \"%s\" does not exist", name)
 }
 
 // checkDatabase returns an error unless the client asks for this cluster. A relayed client names it as the other

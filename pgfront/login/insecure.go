@@ -41,11 +41,17 @@ func (a *Authenticator) Insecure() uint64 {
 	return a.insecure.total
 }
 
-// allowInsecure lets a client in that would be refused without AcceptInsecure.
-func (p *Pending) allowInsecure(user string, why error) {
+// refuseUnlessInsecure is for a client that cannot prove who it is. It returns the reason, unless AcceptInsecure lets
+// such a client in as the first superuser.
+func (p *Pending) refuseUnlessInsecure(user string, why error) error {
+	if !p.auth.cfg.AcceptInsecure {
+		return why
+	}
+	p.proof = ProofNone
 	host, _, _ := net.SplitHostPort(p.conn.RemoteAddr().String()) // "" for a connection that is not TCP
 	if p.auth.insecure.add(insecureClient{user, host}) {
 		p.auth.cfg.Logger.Warn("let a client in that will be refused without --accept-insecure",
 			"user", user, "client", host, "reason", why)
 	}
+	return nil
 }

@@ -23,7 +23,6 @@ type Pending struct {
 
 	proof       Proof
 	certificate certs.Kind // of the one on which the login relies; 0 if none
-	asked       bool       // for its password
 	// authenticated: a refusal comes after AuthenticationOk, as in PostgreSQL for a database that does not exist.
 	// Balancers look no further than that.
 	authenticated bool

@@ -28,43 +28,43 @@ var (
 func (p *Pending) authenticate(startup Startup, remote bool) error {
 	p.proof = ProofNone
 	cfg := &p.auth.cfg
-	var err error
 	switch {
 	case cfg.Certificates == nil:
-	case p.tls == nil:
-		err = errPlainText
-	case remote:
-	case startup.relayed():
-		err = p.authenticateRelayed(startup.User)
-	default:
-		err = p.authenticateDirect(startup.User)
-	}
-	if err != nil && err != errStarting && cfg.AcceptInsecure && !p.asked {
-		p.proof = ProofNone
-		p.allowInsecure(startup.User, err)
 		return nil
+	case p.tls == nil:
+		return p.refuseUnlessInsecure(startup.User, errPlainText)
+	case remote:
+		return nil
+	case startup.relayed():
+		return p.authenticateRelayed(startup.User)
 	}
-	return err
+	return p.authenticateDirect(startup.User)
 }
 
 // authenticateDirect takes the client's certificate if that is for the role, and asks for the password otherwise.
 func (p *Pending) authenticateDirect(role string) error {
 	certified, complaint := p.tls.certifies(role)
-	if complaint != "" && p.tls.names(role) {
-		return &pgerror.Error{Code: pgerrcode.InvalidAuthorizationSpecification,
-			Message: fmt.Sprintf("certificate authentication failed for user \"%s\"", role),
-			Detail:  complaint, Hint: "To use a password, connect without the certificate."}
-	}
 	if certified {
 		p.proof, p.certificate = ProofCertificate, certs.User
 		return p.checkCertified(role)
+	}
+	unproven := errNoProof
+	if complaint != "" && p.tls.names(role) {
+		unproven = &pgerror.Error{Code: pgerrcode.InvalidAuthorizationSpecification,
+			Message: fmt.Sprintf("certificate authentication failed for user \"%s\"", role), // package pghost knows it
+			Detail:  complaint, Hint: "To use a password, connect without the certificate."}
+		if !p.auth.cfg.AcceptInsecure {
+			return unproven
+		}
 	}
 	roles, err := p.auth.awaitRoles()
 	if err != nil {
 		return err
 	}
-	if _, ok := verifierOf(roles, role); !ok && p.auth.cfg.AcceptInsecure {
-		return errNoProof // a client that has no password either would give up when asked for it
+	// A client that has no password either would give up when asked for it. An expired password counts as one: it must
+	// lock the client out, and not make it the first superuser.
+	if r, exists := roles.ByName(role); p.auth.cfg.AcceptInsecure && (!exists || r.Verifier == "") {
+		return p.refuseUnlessInsecure(role, unproven)
 	}
 	return withDetail(p.askPassword(role, roles, p.tls.binding()), complaint)
 }
@@ -75,11 +75,14 @@ func (p *Pending) checkCertified(role string) error {
 	if role == rights.BootstrapName {
 		return nil
 	}
-	_, err := p.auth.awaitRoles()
-	if err == nil && p.auth.cfg.AcceptInsecure { // a client may get its certificate before its role exists
-		_, err = p.auth.actorOf(role, ProofCertificate)
+	roles, err := p.auth.awaitRoles()
+	if err != nil {
+		return err
 	}
-	return err
+	if _, exists := roles.ByName(role); !exists && p.auth.cfg.AcceptInsecure { // it may get its certificate first
+		return p.refuseUnlessInsecure(role, errNoRole(role))
+	}
+	return nil
 }
 
 // authenticateRelayed is for a client that has come through a node of another cluster. That node ends the client's
@@ -87,9 +90,9 @@ func (p *Pending) checkCertified(role string) error {
 func (p *Pending) authenticateRelayed(role string) error {
 	// Otherwise a third party could use relayMark to turn channel binding off.
 	if _, err := p.tls.certs.Verify(p.tls.PeerCertificates, certs.Node, time.Now()); err != nil {
-		return pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification,
+		return p.refuseUnlessInsecure(role, pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification,
 			"only a node can relay clients of another cluster").
-			WithDetail("Its certificate is not accepted: %v.", err)
+			WithDetail("Its certificate is not accepted: %v.", err))
 	}
 	p.certificate = certs.Node
 	roles, err := p.auth.awaitRoles()

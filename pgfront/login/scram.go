@@ -105,7 +105,7 @@ func (p *Pending) converse(role string, with *scram.ServerConversation, plus boo
 	if plus {
 		mechanisms = []string{mechanismPlus, mechanism}
 	}
-	p.asked, p.proof = true, ProofPassword
+	p.proof = ProofPassword
 	message, err := p.ask(&pgproto3.AuthenticationSASL{AuthMechanisms: mechanisms})
 	if err != nil {
 		return err

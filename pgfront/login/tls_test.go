@@ -84,6 +84,36 @@ func TestAcceptInsecure(t *testing.T) {
 	}
 }
 
+// TestAcceptInsecureKeepsLocks fails if a client that has identified itself becomes the first superuser, because its
+// role is locked out or because it has an unrelated certificate.
+func TestAcceptInsecureKeepsLocks(t *testing.T) {
+	s, ca := serveTLS(t, func(c *login.Config) { c.AcceptInsecure = true })
+	s.catalog.AddRole(t, "locked", "secret", rights.RoleOptions{})
+	s.catalog.AddRole(t, "expired", "secret", rights.RoleOptions{Set: rights.Login, ValidUntil: &rights.Expiry{Set: true}})
+	s.catalog.AddRole(t, "anna", "secret", rights.RoleOptions{Set: rights.Login})
+	ca.Add(certs.User, "locked")
+	ca.Add(certs.User, "future")
+	crt, key := certstest.New(t).Add(certs.User, "anna")
+	unrelated := "&sslcert=" + crt + "&sslkey=" + key
+	for dsn, code := range map[string]string{
+		s.secureDSN(ca, "locked", "user.locked"):       "28000",
+		s.passwordDSN(ca, "locked", "secret"):          "28000",
+		s.passwordDSN(ca, "expired", "secret"):         "28P01",
+		s.passwordDSN(ca, "anna", "wrong") + unrelated: "28P01",
+	} {
+		_, err := pgx.Connect(t.Context(), dsn)
+		wantError(t, dsn, err, code)
+	}
+	s.connect(s.passwordDSN(ca, "anna", "secret") + unrelated)
+	if n := s.auth.Insecure(); n != 0 {
+		t.Errorf("%d clients act as the first superuser", n)
+	}
+	s.connect(s.secureDSN(ca, "future", "user.future"))
+	if n := s.auth.Insecure(); n != 1 {
+		t.Errorf("%d insecure sessions, want that of the role that does not exist yet", n)
+	}
+}
+
 // TestDirectTLS: libpq 17 can begin with TLS, which needs ALPN.
 func TestDirectTLS(t *testing.T) {
 	s, ca := serveTLS(t)

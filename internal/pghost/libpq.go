@@ -101,7 +101,7 @@ func (k *keywords) addresses() {
 			attempt.Host = cmp.Or(address, attempt.Host)
 		}
 	}
-	Set(k.Config, hosts...)
+	set(k.Config, hosts...)
 }
 
 // listed is like List, but has a host as often as the connection string does.
@@ -122,7 +122,7 @@ func (k *keywords) balance() {
 	if k.oneOf("load_balance_hosts", "disable", "random") != "random" {
 		return
 	}
-	Set(k.Config, shuffled(List(k.Config))...)
+	set(k.Config, shuffled(List(k.Config))...)
 	lookup := k.LookupFunc
 	k.LookupFunc = func(ctx context.Context, host string) ([]string, error) {
 		addresses, err := lookup(ctx, host)

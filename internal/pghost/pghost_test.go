@@ -21,7 +21,7 @@ func TestList(t *testing.T) {
 		t.Fatal(err)
 	}
 	hosts := List(cfg)
-	Set(cfg, hosts[2], hosts[0], hosts[1], hosts[2])
+	set(cfg, hosts[2], hosts[0], hosts[1], hosts[2])
 	var got string
 	for _, h := range List(cfg) {
 		got += fmt.Sprintln(h.Addr(), len(h), h[0].TLSConfig.ServerName, h[1].TLSConfig == nil)

@@ -6,7 +6,6 @@ package client
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -32,6 +31,11 @@ const (
 // timeout: one deadline for all would be used up by the first host that hangs.
 func Connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, cfg)
+	if second := pghost.WithoutCertificate(&cfg.Config, err); second != nil {
+		cfg = cfg.Copy()
+		cfg.Config = *second
+		conn, err = pgx.ConnectConfig(ctx, cfg)
+	}
 	if hasSkippedReadOnly(err) {
 		return pgx.ConnectConfig(ctx, acceptingCutOff(cfg))
 	}
@@ -64,22 +68,9 @@ func ConnectTo(ctx context.Context, cfg *pgx.ConnConfig, addr string) (*pgx.Conn
 		return nil, err
 	}
 	other := cfg.Copy()
-	attempts := pghost.List(&other.Config)[0]
-	for _, attempt := range attempts {
-		attempt.Host, attempt.Port = host, uint16(n)
-		nameServer(attempt.TLSConfig, host)
-	}
-	pghost.Set(&other.Config, attempts)
+	pghost.Redirect(&other.Config, host, uint16(n))
 	other.Database = database
 	return Connect(ctx, other)
-}
-
-// nameServer sets the host name that a certificate must have, if the name is checked at
-// all.
-func nameServer(c *tls.Config, host string) {
-	if c != nil && c.ServerName != "" {
-		c.ServerName = host
-	}
 }
 
 // ReadsAll returns an error unless the role of conn may read all streams. It would not even see the others, and a command

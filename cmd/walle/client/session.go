@@ -101,8 +101,7 @@ func (f Flags) Resume(ctx context.Context, r Resumption) error {
 // Rotate returns a copy of cfg in which the first host is the last.
 func Rotate(cfg *pgx.ConnConfig) *pgx.ConnConfig {
 	cfg = cfg.Copy()
-	hosts := pghost.List(&cfg.Config)
-	pghost.Set(&cfg.Config, append(hosts[1:], hosts[0])...)
+	pghost.Rotate(&cfg.Config)
 	return cfg
 }
 

@@ -84,6 +84,9 @@ func (p piece) parse() (Statement, error) {
 	if err := p.weigh(p.tokens); err != nil {
 		return nil, err
 	}
+	if err := p.checkCopies(); err != nil {
+		return nil, err
+	}
 	statement, err := p.parseAny()
 	if err != nil {
 		return nil, err

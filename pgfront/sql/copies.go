@@ -1,0 +1,66 @@
+package sql
+
+import (
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// maxNameParts bounds a dotted name.
+const maxNameParts = 256
+
+// checkCopies refuses the two forms for which the memory of PostgreSQL's parser does not follow from the length of the
+// text. That memory is outside the heap, so no account of the node sees it.
+func (p piece) checkCopies() *pgerror.Error {
+	dots, updates := 0, false
+	for i, t := range p.tokens {
+		switch {
+		case !p.is(t, '.'):
+			updates = updates || p.isWord(t, "update")
+		case i >= 2 && p.is(p.tokens[i-2], '.'):
+			dots++
+		default:
+			dots = 1
+		}
+		if dots == maxNameParts { // the parser copies the name of a setting for each part
+			return p.errCopies(t).WithDetail("A name may have %d parts.", maxNameParts)
+		}
+	}
+	if updates {
+		return p.checkAssignments()
+	}
+	return nil
+}
+
+// checkAssignments bounds UPDATE … SET (a, b) = source. Its tree has a copy of the source for each column, and the
+// source may contain another UPDATE. The check takes the whole statement for the source.
+func (p piece) checkAssignments() *pgerror.Error {
+	most := min(maxTokens/len(p.tokens), MaxQuery/int(p.after.end-p.base))
+	copies, sets := 1, false
+	var columns []int // of each open bracket
+	for i, t := range p.tokens {
+		top := len(columns) - 1
+		switch {
+		case p.isWord(t, "set"):
+			sets = true
+		case !sets:
+		case p.is(t, '('):
+			columns = append(columns, 1)
+		case top >= 0 && p.is(t, ','):
+			columns[top]++
+		case top >= 0 && p.is(t, ')'):
+			if i+1 < len(p.tokens) && p.text(p.tokens[i+1])[0] == '=' {
+				copies *= columns[top]
+			}
+			columns = columns[:top]
+		}
+		if copies > max(most, 1) {
+			return p.errCopies(t).WithDetail("It assigns to too many columns at once.")
+		}
+	}
+	return nil
+}
+
+func (p piece) errCopies(t token) *pgerror.Error {
+	return &pgerror.Error{Code: pgerrcode.StatementTooComplex, Message: "statement too complex", Position: p.position(t)}
+}

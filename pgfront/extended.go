@@ -389,7 +389,7 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 func (s *session) run(ctx context.Context, p *portal) error {
 	_, isCopy := p.prepared.plan.(*copyPlan)
 	switch {
-	case isCopy && p.ended, p.result != nil && !p.result.hasRows():
+	case p.entered, isCopy && p.ended, p.result != nil && !p.result.hasRows():
 		return &pgerror.Error{Code: pgerrcode.ObjectNotInPrerequisiteState, Message: fmt.Sprintf("portal \"%s\" cannot be run", p.name)}
 	case p.result != nil:
 		return s.mayGoOn(p)
@@ -398,7 +398,9 @@ func (s *session) run(ctx context.Context, p *portal) error {
 		return err
 	}
 	p.role, p.ended = s.access.Role(), isCopy
+	p.entered = true
 	r, err := s.start(ctx, p)
+	p.entered = false
 	if err != nil {
 		return err
 	}

@@ -95,9 +95,11 @@ func (f *fetchPlan) params() []query.OID { return nil }
 
 func (f *fetchPlan) columns() []query.Field {
 	p, err := f.session.portals.cursor(f.stmt.Cursor)
-	if err != nil || f.stmt.Move {
+	if err != nil || f.stmt.Move || p.entered {
 		return nil
 	}
+	p.entered = true
+	defer func() { p.entered = false }()
 	return p.prepared.columns()
 }
 

@@ -26,6 +26,7 @@ type portal struct {
 	formats  []int16
 	result   *result // nil: not run yet
 	ended    bool    // all rows have been sent
+	entered  bool    // it is being started or described. A FETCH may name the portal that it runs in
 	cursor   *cursor // of DECLARE, or once it was named by FETCH
 	hold     bool    // WITH HOLD …
 	held     bool    // … and it has outlived its transaction

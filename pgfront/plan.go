@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"time"
 
 	"github.com/jackc/pgerrcode"
 
@@ -36,6 +37,10 @@ func (c *funcPlan) run(ctx context.Context, args []query.Value) (*result, error)
 
 // makePlan plans p.stmt for the catalog as it is now.
 func (s *session) makePlan(p *prepared) error {
+	if s.current == nil {
+		defer s.beginPlanning(p.stmt)()
+	}
+	ctx := s.current
 	r := &resolver{session: s, snapshot: s.server.cfg.Catalog.Snapshot()}
 	p.kind = s.server.kinds.kindOf(p.stmt)
 	s.view.readClock = false
@@ -43,6 +48,9 @@ func (s *session) makePlan(p *prepared) error {
 	if fresh := r.newerCatalog(err); fresh != nil {
 		r = &resolver{session: s, snapshot: fresh}
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
+	}
+	if cause, ok := context.Cause(ctx).(*pgerror.Error); ok && (err != nil || cause != errStatementTimeout) {
+		return cause // the statement's own context would know nothing of this cancel request
 	}
 	if r.lacking != "" && (r.doubt != nil || pgerror.HasCode(err, pgerrcode.UndefinedColumn)) {
 		err = reading.ErrNoPages(r.lacking)
@@ -57,6 +65,21 @@ func (s *session) makePlan(p *prepared) error {
 	r.running, p.readClock = true, s.view.readClock
 	p.plan, p.names, p.deps, p.from = made, r, r.used, r.snapshot.Version()
 	return nil
+}
+
+// beginPlanning is like begin for a statement that is planned before it runs, and starts no transaction.
+func (s *session) beginPlanning(stmt sql.Statement) (end func()) {
+	text := stmt.Text()
+	if _, ok := stmt.(*sql.Execute); ok { // see activityText
+		text = stmt.Tag()
+	}
+	cancel := s.bound(s.life.begin(text, stmt.Fingerprint(), time.Now()))
+	return func() {
+		cancel()
+		s.current = nil
+		s.life.turns.Pause()
+		s.life.end(s.tx.state())
+	}
 }
 
 // refresh makes p ready to run once more. It plans p again if its streams have changed. With
@@ -113,6 +136,6 @@ func planUnsupported(_ *session, stmt *sql.Unsupported, _ []query.OID, _ *resolv
 func (s *session) env(r *resolver, types []query.OID) query.Env {
 	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
 		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.mayRead,
-		Snapshot: s.snapshot,
+		Snapshot: s.snapshot, Running: func() context.Context { return s.current },
 		NoteTail: func() { r.follows = true }, NoteRowType: func() { r.hasRowType = true }}
 }

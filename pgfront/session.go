@@ -96,9 +96,10 @@ type session struct {
 	// broken is an error of the connection that a statement has met. It ends the loop.
 	broken error
 
-	life   lifecycle
-	view   *querySession
-	ending func() // end, made a value once and not with each statement
+	life    lifecycle
+	current context.Context // of the statement that is being planned or run, with its timeout; nil if there is none
+	view    *querySession
+	ending  func() // end, made a value once and not with each statement
 }
 
 func (s *Server) newSession(c *login.Client) (_ *session, err error) {
@@ -374,15 +375,24 @@ func (s *session) begin(p *prepared) (ctx context.Context, end func()) {
 	if s.tx.began.IsZero() {
 		s.tx.began = s.tx.statementTime
 	}
-	timeout := s.settings.Timeouts.Statement
-	if timeout == 0 {
+	cancel := s.bound(ctx)
+	if s.current == ctx {
 		return ctx, s.ending
 	}
-	bounded, cancel := context.WithTimeoutCause(ctx, timeout, errStatementTimeout)
-	return bounded, func() { cancel(); s.end() }
+	return s.current, func() { cancel(); s.end() }
+}
+
+// bound makes ctx, with statement_timeout, the current context.
+func (s *session) bound(ctx context.Context) (cancel func()) {
+	s.current, cancel = ctx, func() {}
+	if timeout := s.settings.Timeouts.Statement; timeout > 0 {
+		s.current, cancel = context.WithTimeoutCause(ctx, timeout, errStatementTimeout)
+	}
+	return cancel
 }
 
 func (s *session) end() {
+	s.current = nil
 	s.account.LeaveWorkspaces()
 	s.account.Park()
 	s.out.endRows()

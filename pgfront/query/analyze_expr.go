@@ -15,6 +15,8 @@ import (
 
 // expr analyzes one expression of the tree.
 func (a *analyzer) expr(n *pg_query.Node, s *scope) (expr, error) {
+	a.work.enter()
+	defer a.work.leave()
 	if n == nil {
 		return nil, pgerror.Newf(pgerrcode.InternalError, "missing expression")
 	}
@@ -22,7 +24,11 @@ func (a *analyzer) expr(n *pg_query.Node, s *scope) (expr, error) {
 	case *pg_query.Node_AConst:
 		return a.literal(n.AConst)
 	case *pg_query.Node_ColumnRef:
-		return a.columnRef(n.ColumnRef, s)
+		e, err := a.columnRef(n.ColumnRef, s)
+		if err == nil && len(e.inputs()) > 0 { // a whole row, or a column of USING
+			a.work.reuse(e)
+		}
+		return e, err
 	case *pg_query.Node_ParamRef:
 		return a.param(n.ParamRef)
 	case *pg_query.Node_AExpr:
@@ -86,8 +92,10 @@ func (a *analyzer) literal(c *pg_query.A_Const) (expr, error) {
 	case *pg_query.A_Const_Ival:
 		return newConstant(datum.Int(int64(v.Ival.Ival)), datum.Int4OID), nil
 	case *pg_query.A_Const_Fval:
+		a.work.build(len(v.Fval.Fval) / textPerPart)
 		return a.numberLiteral(v.Fval.Fval)
 	case *pg_query.A_Const_Sval:
+		a.work.build(len(v.Sval.Sval) / textPerPart)
 		return newConstant(datum.String(v.Sval.Sval), datum.UnknownOID), nil
 	case *pg_query.A_Const_Boolval:
 		return newConstant(datum.Bool(v.Boolval.Boolval), datum.BoolOID), nil
@@ -277,6 +285,7 @@ func (a *analyzer) caseCondition(operand expr, when *pg_query.CaseWhen, s *scope
 		return nil, err
 	}
 	if operand != nil {
+		a.work.reuse(operand)
 		return a.binary("=", operand, cond, when.Location)
 	}
 	return a.coerceToBool(cond, "CASE/WHEN", syntax.Location(when.Expr))

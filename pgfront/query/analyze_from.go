@@ -46,6 +46,7 @@ func (a *analyzer) from(stmt *pg_query.SelectStmt, s *scope) (planNode, error) {
 		}
 		s.names.add(src.names.shift(s.width))
 		s.width += src.width
+		a.work.build(s.width + len(s.names.entries)) // each join has a row of its own
 	}
 	return p, nil
 }
@@ -65,6 +66,8 @@ func checkAliases(have, more namespace) error {
 // only by LATERAL items, and then the enclosing queries. The plan that is returned is opened
 // with the frame around siblings, unless it is lateral: then with that of siblings.
 func (a *analyzer) fromItem(n *pg_query.Node, siblings *scope) (*source, error) {
+	a.work.enter()
+	defer a.work.leave()
 	var src *source
 	var err error
 	switch n := n.Node.(type) {
@@ -106,6 +109,7 @@ func (a *analyzer) rangeVar(v *pg_query.RangeVar, s *scope) (*source, error) {
 		return nil, err
 	}
 	a.tables = append(a.tables, rel)
+	a.work.build(len(rel.Desc().Columns))
 	scan := newScan(rel)
 	names := relationNames(rel.Desc(), cmp.Or(v.Alias.GetAliasname(), v.Relname), scan.used)
 	if a.keepsIDs {
@@ -190,6 +194,8 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 	if c.recursive == nil && c.q.correlated {
 		home.useOuter()
 	}
+	a.work.reach(c.depth)
+	a.work.build(len(c.steps))
 	a.steps = append(a.steps, c.steps...)
 	if c.recursive != nil {
 		a.steps = append(a.steps, c.recursive)
@@ -280,6 +286,7 @@ func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) 
 	node := &joinNode{kind: kind, left: left.plan, right: right.plan, leftWidth: left.width, rightWidth: right.width, lateral: right.lateral,
 		leftFollows: follows(left.plan), rightFollows: follows(right.plan), lateralReads: inner.innerReads}
 	on := &scope{outer: siblings.apart(true), clause: clauseOn, width: left.width + right.width}
+	a.work.build(on.width)
 	on.names.add(left.names)
 	on.names.add(right.names.shift(left.width))
 	conds, err := a.joinConditions(j, left, right, kind, on)
@@ -287,7 +294,7 @@ func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) 
 		return nil, err
 	}
 	on.names.pad(len(left.names.entries), kind)
-	src := &source{plan: joinPlan(node, conds), names: on.names, width: on.width, lateral: siblings.referenced}
+	src := &source{plan: a.joinPlan(node, conds), names: on.names, width: on.width, lateral: siblings.referenced}
 	if j.Alias != nil {
 		src.names.entries = []*rangeEntry{{alias: j.Alias.Aliasname, columns: slices.Clone(src.names.columns)}}
 	}
@@ -297,12 +304,12 @@ func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) 
 // joinPlan attaches the conditions of ON. Those of an inner join go down into its sides, those of
 // an outer join into the side that is filled up with nulls, if they are about that side alone: its
 // rows that do not satisfy them match nothing.
-func joinPlan(n *joinNode, conds []expr) planNode {
+func (a *analyzer) joinPlan(n *joinNode, conds []expr) planNode {
 	if n.kind == innerJoin {
-		return push(n, conds)
+		return a.push(n, conds)
 	}
 	var left, right, both []expr
-	for i, c := range slices.Concat(conds, implied(conds, n.equalities(conds, 0))) {
+	for i, c := range slices.Concat(conds, a.implied(conds, n.equalities(conds, 0))) {
 		switch {
 		case isVolatile(c) || hasSubquery(c):
 			both = append(both, c)
@@ -314,7 +321,7 @@ func joinPlan(n *joinNode, conds []expr) planNode {
 			both = append(both, c)
 		}
 	}
-	n.left, n.right = push(n.left, left), push(n.right, right)
+	n.left, n.right = a.push(n.left, left), a.push(n.right, right)
 	n.setConds(both)
 	return n
 }
@@ -323,7 +330,7 @@ func joinPlan(n *joinNode, conds []expr) planNode {
 func (a *analyzer) joinConditions(j *pg_query.JoinExpr, left, right *source, kind joinKind, on *scope) ([]expr, error) {
 	using := syntax.Names(j.UsingClause)
 	if j.IsNatural {
-		using = commonNames(left.names, right.names)
+		using = a.commonNames(left.names, right.names)
 	}
 	if j.Quals != nil {
 		e, err := a.condition(j.Quals, on, "JOIN/ON")
@@ -333,6 +340,7 @@ func (a *analyzer) joinConditions(j *pg_query.JoinExpr, left, right *source, kin
 	var merged []nameColumn
 	shifted := right.names.shift(left.width)
 	for _, name := range using {
+		a.work.step(1)
 		l, err := usingColumn(left.names, name, "left")
 		if err != nil {
 			return nil, err
@@ -366,9 +374,10 @@ func (a *analyzer) joinConditions(j *pg_query.JoinExpr, left, right *source, kin
 	return conds, nil
 }
 
-func commonNames(left, right namespace) []string {
+func (a *analyzer) commonNames(left, right namespace) []string {
 	var names []string
 	for _, l := range shown(left.columns) {
+		a.work.step(1)
 		if !l.exposed && slices.ContainsFunc(right.columns, func(r nameColumn) bool { return r.name == l.name && !r.hidden && !r.exposed }) {
 			names = append(names, l.name)
 		}

@@ -25,6 +25,8 @@ func (a *analyzer) query(stmt *pg_query.SelectStmt, outer *scope) (*query, error
 // queryWith is like query, but the query also sees the WITH queries in visible, which belong to
 // the enclosing statement.
 func (a *analyzer) queryWith(stmt *pg_query.SelectStmt, outer *scope, visible map[string]*cte) (*query, error) {
+	a.work.enter()
+	defer a.work.leave()
 	if stmt == nil {
 		return nil, pgerror.Unsupported("query of this kind")
 	}
@@ -42,6 +44,7 @@ func (a *analyzer) queryWith(stmt *pg_query.SelectStmt, outer *scope, visible ma
 	s, volatile := &scope{outer: outer, level: &levelState{}, ctes: visible, partOf: stmt}, a.volatile
 	if stmt.WithClause != nil {
 		s.ctes = map[string]*cte{}
+		a.work.step(len(visible))
 		maps.Copy(s.ctes, visible)
 	}
 	if err := a.with(stmt.WithClause, s); err != nil {
@@ -89,9 +92,9 @@ func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, er
 		return nil, err
 	}
 	if alone && s.usesOuter {
-		p = newLookup(p, s.width, conds)
+		p = a.newLookup(p, s.width, conds)
 	} else {
-		p = push(p, conds)
+		p = a.push(p, conds)
 	}
 	s.level.after = true
 	s.level.namedWindows = map[string]*pg_query.WindowDef{}
@@ -165,6 +168,7 @@ func (a *analyzer) star(ref *pg_query.ColumnRef, s *scope) ([]target, error) {
 	var targets []target
 	for _, c := range shown(columns) {
 		c.mark()
+		a.work.reuse(c.e)
 		targets = append(targets, target{name: c.name, synonym: c.synonym, e: s.outward(c.e, level), exposure: c.exposure})
 	}
 	return targets, nil
@@ -185,6 +189,7 @@ func (a *analyzer) recordStar(ind *pg_query.A_Indirection, s *scope) ([]target, 
 	}
 	return tryMapped(shape, func(c outColumn) (target, error) {
 		field, err := a.field(e, c.name, syntax.Location(ind.Arg))
+		a.work.reuse(field)
 		return target{name: c.name, e: field, exposure: c.exposure}, err
 	})
 }
@@ -294,6 +299,7 @@ func (a *analyzer) setOperation(stmt *pg_query.SelectStmt, s *scope) (*query, er
 
 // matchColumns converts both sides to common types.
 func (a *analyzer) matchColumns(left, right *query, word string) (*query, *query, error) {
+	a.work.build(len(left.columns))
 	lefts, rights := make([]expr, len(left.columns)), make([]expr, len(left.columns))
 	out := &query{columns: slices.Clone(left.columns)}
 	for i := range left.columns {
@@ -348,6 +354,7 @@ func (a *analyzer) orderAndLimit(q *query, stmt *pg_query.SelectStmt, s *scope) 
 }
 
 func (a *analyzer) resultKey(n *pg_query.Node, q *query, s *scope) (expr, error) {
+	a.work.step(1)
 	if i, ok, err := position(n, len(q.columns), "ORDER BY"); err != nil {
 		return nil, err
 	} else if ok {

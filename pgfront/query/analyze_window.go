@@ -96,7 +96,7 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 	if slices.ContainsFunc(w.args, readsSet(s.level.sets)) {
 		return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "window function calls cannot contain set-returning function calls").At(c.Location)
 	}
-	if err := a.windowDef(w, c.Over, s); err != nil {
+	if err := a.windowDef(w, c.Over, s, 0); err != nil {
 		return nil, err
 	}
 	w.text = w.describe(f.Name)
@@ -105,14 +105,22 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 	return &computed{slot: &w.slot, t: f.ResultType, text: w.text, volatile: volatile}, nil
 }
 
-// windowDef reads the definition, following a name to the WINDOW clause.
-func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope) error {
+// windowDef reads the definition, following a name to the WINDOW clause. followed counts the names that have led to def.
+func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope, followed int) error {
+	a.work.enter()
+	defer a.work.leave()
 	if name := cmp.Or(def.Name, def.Refname); name != "" {
 		base, ok := s.level.namedWindows[name]
-		if !ok {
+		missing := func() *pgerror.Error {
 			return pgerror.Newf(pgerrcode.UndefinedObject, "window \"%s\" does not exist", name).At(def.Location)
 		}
-		if err := a.windowDef(w, base, s); err != nil {
+		if !ok {
+			return missing()
+		}
+		if followed == len(s.level.namedWindows) {
+			return missing().WithDetail("A window cannot be defined by itself.")
+		}
+		if err := a.windowDef(w, base, s, followed+1); err != nil {
 			return err
 		}
 		if def.Name != "" {
@@ -135,8 +143,11 @@ func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope) e
 	if err != nil {
 		return err
 	}
+	a.work.step(len(w.order))
+	have := indexExprs(keyExprs(w.order))
 	for _, key := range keys {
-		if !slices.ContainsFunc(w.order, func(k sortKey) bool { return k.e.String() == key.e.String() }) {
+		if have.find(key.e) < 0 {
+			have.add(key.e, len(w.order))
 			w.order = append(w.order, key)
 		}
 	}
@@ -147,6 +158,7 @@ func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope) e
 // windowKey analyzes an expression of PARTITION BY or ORDER BY only once, however many calls name its window.
 func (a *analyzer) windowKey(n *pg_query.Node, s *scope) (expr, error) {
 	if e := s.level.windowKeys[n]; e != nil {
+		a.work.reuse(e)
 		return e, nil
 	}
 	e, err := a.expr(n, s)
@@ -214,6 +226,8 @@ func (a *analyzer) windowFrame(w *windowCall, def *pg_query.WindowDef, s *scope)
 
 // frameOffset analyzes the offset of one end: a number of rows or groups, or a distance.
 func (a *analyzer) frameOffset(w *windowCall, b *frameBound, n *pg_query.Node, at int32, s *scope) (err error) {
+	defer func(around clause) { s.clause = around }(s.clause)
+	s.clause = clauseWindow        // a call in the offset could name this window
 	uses := len(s.level.outerUses) // columns that its subqueries read
 	if w.frame.mode == rangeFrame {
 		b.offset, b.distance, err = a.rangeBound(w, n, b.preceding, s, at)

@@ -29,7 +29,7 @@ func (a *analyzer) with(w *pg_query.WithClause, s *scope) error {
 	list := w.Ctes
 	if w.Recursive {
 		var err error
-		if list, err = syntax.InOrderOfUse(list); err != nil {
+		if list, err = syntax.InOrderOfUse(list, a.work.step); err != nil {
 			return err
 		}
 	}
@@ -45,6 +45,7 @@ func (a *analyzer) with(w *pg_query.WithClause, s *scope) error {
 		c, volatile := &cte{name: def.Ctename, uses: new(0)}, a.volatile
 		c.materialized = def.Ctematerialized == pg_query.CTEMaterialize_CTEMaterializeAlways
 		c.notMaterialized = def.Ctematerialized == pg_query.CTEMaterialize_CTEMaterializeNever
+		depth := a.work.measure()
 		if w.Recursive && syntax.RefersTo(stmt, def.Ctename) {
 			if err := a.recursiveCTE(c, def, stmt, s); err != nil {
 				return err
@@ -61,7 +62,7 @@ func (a *analyzer) with(w *pg_query.WithClause, s *scope) error {
 		if err := c.rename(def); err != nil {
 			return err
 		}
-		c.volatile = a.volatile > volatile
+		c.volatile, c.depth = a.volatile > volatile, depth()
 		s.ctes[c.name] = c
 	}
 	return nil
@@ -89,6 +90,7 @@ func (a *analyzer) recursiveCTE(c *cte, def *pg_query.CommonTableExpr, stmt *pg_
 	if err := syntax.CheckRecursion(stmt, c.name, def.Location); err != nil {
 		return err
 	}
+	a.work.step(len(s.ctes))
 	around := &scope{outer: s.outer, ctes: maps.Clone(s.ctes)}
 	if err := a.with(stmt.WithClause, around); err != nil {
 		return err

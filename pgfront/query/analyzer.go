@@ -39,6 +39,7 @@ type analyzer struct {
 	hasTail bool
 	// constants counts the values of the plan that can be much larger than their text.
 	constants memory.Tally
+	work      work
 }
 
 func newAnalyzer(env Env) *analyzer {
@@ -48,6 +49,7 @@ func newAnalyzer(env Env) *analyzer {
 		params:    &params{types: append([]OID(nil), env.ParamTypes...)},
 		codec:     NewCodec(env),
 		constants: memory.Tally{Room: env.room()},
+		work:      work{running: env.Running, memory: env.Memory},
 	}
 }
 

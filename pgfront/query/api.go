@@ -50,6 +50,8 @@ type Env struct {
 	NoteTail func()
 	// NoteRowType is the same for each use of a relation as a type.
 	NoteRowType func()
+	// Running returns the context of the statement that is being planned. It may be nil, and may return nil.
+	Running func() context.Context
 }
 
 // mayRead asks Env.MayRead for some relations.

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"slices"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -115,7 +117,12 @@ func (a *analyzer) fold(e expr, immutable bool) (expr, error) {
 	if len(e.inputs()) == 0 || !immutable {
 		return e, nil
 	}
-	v, err := e.eval(&frame{run: &run{env: a.env, Statement: builtins.Statement{Catalog: a.catalog, Codec: a.codec, Memory: a.env.Memory}}})
+	r := &run{env: a.env, Statement: builtins.Statement{Catalog: a.catalog, Codec: a.codec, Memory: a.env.Memory}}
+	if slices.ContainsFunc(e.inputs(), func(in expr) bool { return mayBeLarge(in.(*constant).value) }) {
+		r.Ctx = a.work.context() // it may take long
+	}
+	v, err := e.eval(&frame{run: r})
+	a.work.step(1)
 	if err != nil {
 		return e, nil // an error only if it is evaluated: it may stand in a CASE
 	}

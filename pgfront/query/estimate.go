@@ -26,9 +26,13 @@ func EstimateValues(rows int) Estimate {
 	return Estimate{Total: float64(rows) * rowCost, Rows: float64(rows)}
 }
 
-// estimateInputs is of a node that returns what its inputs do, one after the other.
+// estimateInputs is of a node that returns what its inputs do, one after the other. It remembers its results,
+// since many paths may lead to the plan of a WITH query.
 func (x *explainer) estimateInputs(n planNode) Estimate {
-	var e Estimate
+	e, known := x.estimates[n]
+	if known {
+		return e
+	}
 	for i, c := range n.children() {
 		in := c.estimate(x)
 		if i == 0 {
@@ -39,6 +43,10 @@ func (x *explainer) estimateInputs(n planNode) Estimate {
 	if e.Rows == 0 {
 		e = Estimate{Total: rowCost, Rows: 1, Width: e.Width}
 	}
+	if x.estimates == nil {
+		x.estimates = map[planNode]Estimate{}
+	}
+	x.estimates[n] = e
 	return e
 }
 

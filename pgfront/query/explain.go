@@ -53,9 +53,12 @@ func (p *Prepared) explain(ctx context.Context, args []Value, analyze bool) (tre
 	if err := p.MayRun(); err != nil {
 		return nil, err
 	}
-	x := &explainer{run: newRun(ctx, p.env, args), analyze: analyze, several: scans(p.root) > 1,
+	x := &explainer{run: newRun(ctx, p.env, args), analyze: analyze, several: scansSeveral(p.root),
 		seen: map[any]bool{}, steps: map[planNode]ExplainNode{}}
 	p.root, tree = x.node(p.root)
+	if x.err == nil && tree.textLeft(datum.MaxText, 0) == 0 {
+		return nil, errTooComplex("Its plan is too large to be shown.")
+	}
 	return tree, x.err
 }
 
@@ -78,24 +81,46 @@ func (p *Prepared) Analyze(ctx context.Context, args []Value) (tree *ExplainNode
 // explainer walks a plan. With analyze it puts an instrumentedNode around each node, in place: the plan
 // cannot be used for anything else afterwards.
 type explainer struct {
-	run      *run
-	analyze  bool
-	seen     map[any]bool             // WITH queries and subqueries that were shown
-	steps    map[planNode]ExplainNode // as they were shown. Both ways of a lookup may lead to one: it counts for both
-	subplans int
-	several  bool // relations: columns are shown with theirs
-	err      error
+	run       *run
+	analyze   bool
+	seen      map[any]bool             // WITH queries and subqueries that were shown
+	steps     map[planNode]ExplainNode // as they were shown. Both ways of a lookup may lead to one: it counts for both
+	estimates map[planNode]Estimate    // see estimateInputs
+	subplans  int
+	several   bool // relations: columns are shown with theirs
+	err       error
 }
 
-func scans(p planNode) int {
-	n := 0
-	if _, ok := p.(*scanNode); ok {
-		n = 1
+// scansSeveral reports whether a plan has more than one scan. One in a WITH query counts for each of its readers.
+func scansSeveral(p planNode) bool {
+	scans, repeats := 0, false
+	read := map[any]int{}
+	walkPlan(p, func(p planNode) bool {
+		if _, ok := p.(*scanNode); ok {
+			scans++
+		}
+		if key := sharedPart(p); key != nil {
+			read[key]++
+			repeats = repeats || (read[key] == 2 && hasScan(p, func(*scanNode) bool { return true }))
+		}
+		return scans < 2 && !repeats
+	})
+	return scans > 1 || repeats
+}
+
+// textLeft subtracts about the length of the text of a step, at some depth, from a number of bytes. It stops at 0.
+func (n *ExplainNode) textLeft(bytes, depth int) int {
+	const indentation = 16
+	bytes -= indentation * depth
+	for _, d := range n.Details {
+		bytes -= indentation*depth + len(d.Text)
 	}
-	for _, c := range p.children() {
-		n += scans(c)
+	for _, c := range n.Children {
+		if bytes > 0 {
+			bytes = c.textLeft(bytes, depth+1)
+		}
 	}
-	return n
+	return max(bytes, 0)
 }
 
 // node describes n. With analyze, what is returned is to be run in its place.
@@ -117,6 +142,7 @@ func (x *explainer) describe(n planNode) *ExplainNode {
 	if again, ok := x.steps[n]; ok {
 		return &again
 	}
+	stopIfEnded(x.run.Ctx)
 	estimate := n.estimate(x) // before anything is instrumented
 	out := n.explain(x)
 	out.Estimate = estimate

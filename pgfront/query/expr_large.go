@@ -50,7 +50,7 @@ func copySize(args ...Value) (bytes int64) {
 	return bytes
 }
 
-// detach runs build as Limit.RunDetached does, with so many bytes reserved. Constants are computed without a context.
+// detach runs build as Limit.RunDetached does, with so many bytes reserved. Small constants are computed without a context.
 func (r *run) detach(bytes int64, build func() (Value, error)) (Value, error) {
 	compute := func() (Value, error) { return r.Codec.Build(bytes, build) }
 	if r.Ctx == nil {

@@ -21,16 +21,21 @@ func resumable(p planNode) bool {
 // Follows tells whether the statement has no end, because it reads a tail.
 func (p *Prepared) Follows() bool { return follows(p.root) }
 
-func follows(p planNode) bool {
-	switch p := p.(type) {
-	case *scanNode:
-		return p.follow
-	case *readNode:
-		return p.follows()
-	case *joinNode:
-		return p.leftFollows || p.rightFollows
-	}
-	return slices.ContainsFunc(p.children(), follows)
+func follows(p planNode) (found bool) {
+	walkPlan(p, func(p planNode) bool {
+		switch p := p.(type) {
+		case *scanNode:
+			found = found || p.follow
+		case *readNode:
+			found = found || p.follows()
+		case *joinNode:
+			found = found || p.leftFollows || p.rightFollows
+		default:
+			return !found
+		}
+		return false
+	})
+	return found
 }
 
 // tailUse is what the tails below a step of a plan mean for its rows. It is zero if there are none.

@@ -60,8 +60,9 @@ func boundedColumn(e expr) (*column, bool) {
 
 // implied returns what conds say about columns that equal the bounded ones: what bounds a.entry_id
 // bounds b.entry_id too if the two are equal.
-func implied(conds []expr, equal []equality) []expr {
+func (a *analyzer) implied(conds []expr, equal []equality) []expr {
 	all := slices.Clone(conds)
+	var have *exprIndex             // of all, once there is a candidate
 	for i := 0; i < len(all); i++ { // what is added may imply more
 		bounded, ok := boundedColumn(all[i])
 		if !ok {
@@ -81,7 +82,13 @@ func implied(conds []expr, equal []equality) []expr {
 				}
 				return nil
 			})
-			if !containsExpr(all, more) {
+			a.work.step(1)
+			if have == nil {
+				have = indexExprs(all)
+			}
+			if have.find(more) < 0 {
+				a.work.reuse(more)
+				have.add(more, len(all))
 				all = append(all, &implication{more})
 			}
 		}
@@ -91,14 +98,19 @@ func implied(conds []expr, equal []equality) []expr {
 
 // impliedByWhere returns what follows for the join's sides from conditions on its result. An outer join also returns rows
 // for which ON is false, so a bound on such a row says nothing about its other columns.
-func (n *joinNode) impliedByWhere(conds []expr) []expr {
+func (a *analyzer) impliedByWhere(n *joinNode, conds []expr) []expr {
 	equal := n.equalities(conds, 0)
 	if n.kind == innerJoin {
-		return implied(conds, equal)
+		return a.implied(conds, equal)
 	}
 	from := func(onSide func(expr) bool, unmatched bool) []expr {
 		bounds := slices.DeleteFunc(slices.Clone(conds), func(c expr) bool { return !onSide(c) })
-		return slices.DeleteFunc(implied(bounds, equal), func(c expr) bool { return unmatched && onSide(c) || containsExpr(conds, c) })
+		more := a.implied(bounds, equal)
+		if len(more) == 0 {
+			return nil
+		}
+		stated := indexExprs(conds)
+		return slices.DeleteFunc(more, func(c expr) bool { return unmatched && onSide(c) || stated.find(c) >= 0 })
 	}
 	return append(from(n.onLeft, n.kind != rightJoin), from(n.onRight, n.kind != leftJoin)...)
 }

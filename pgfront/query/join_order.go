@@ -109,10 +109,7 @@ func (c *joinChain) collect(p planNode, width, frames, room int) {
 // readsVersions reports whether a plan reads the versions of a stream's keys. A look-up by the written order checks
 // that their histories are whole, and one by another order would lose that hazard.
 func readsVersions(p planNode) bool {
-	if scan, ok := p.(*scanNode); ok {
-		return hasHistories(scan.rel, scan.used)
-	}
-	return slices.ContainsFunc(p.children(), readsVersions)
+	return hasScan(p, func(scan *scanNode) bool { return hasHistories(scan.rel, scan.used) })
 }
 
 func hasHistories(rel relation.Relation, used []bool) bool {

@@ -1,8 +1,10 @@
 package query
 
 import (
+	"cmp"
 	"context"
 
+	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
@@ -11,6 +13,7 @@ type cte struct {
 	name    string
 	columns []outColumn
 	q       *query
+	depth   int  // of its plan, with the WITH queries that it reads
 	uses    *int // shared with the copies that hints make
 	// materialized is AS MATERIALIZED, which keeps hints out. notMaterialized is AS NOT MATERIALIZED.
 	materialized, notMaterialized bool
@@ -49,6 +52,9 @@ func (n *cteNode) explain(x *explainer) *ExplainNode {
 }
 
 func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
+	if err := r.noteOpenedCTE(); err != nil {
+		return nil, err
+	}
 	// A hint may have taken an uncorrelated subquery further out than it was written, and that needs no frames.
 	for i := 0; i < n.levels && outer != nil; i++ {
 		outer = outer.outer
@@ -64,6 +70,17 @@ func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
 		return nil, err
 	}
 	return &cteRows{of: shared}, nil
+}
+
+// noteOpenedCTE lets a statement be stopped before it has read any row. WITH queries that are opened for each reader,
+// and read each other twice, double the iterators at each level.
+func (r *run) noteOpenedCTE() error {
+	r.openedCTEs++
+	if r.openedCTEs%stepsPerLook != 0 {
+		return nil
+	}
+	turn.Step(r.Ctx)
+	return cmp.Or(r.Ctx.Err(), r.env.Memory.CheckHeadroom())
 }
 
 // sharedRows are the rows of a WITH query that is read in several places. They are kept as far

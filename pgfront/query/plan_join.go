@@ -125,8 +125,8 @@ func (c *call2) hashes() bool {
 	return c.op != nil && c.name == "=" && datum.HashCompatible(c.left.typ(), c.right.typ())
 }
 
-// restrict pushes conditions to the sides where an outer join allows it.
-func (n *joinNode) restrict(conds []expr) planNode {
+// pushIntoJoin pushes conditions to the sides where an outer join allows it.
+func (a *analyzer) pushIntoJoin(n *joinNode, conds []expr) planNode {
 	var left, right, both, above []expr
 	for _, c := range conds {
 		switch {
@@ -142,7 +142,7 @@ func (n *joinNode) restrict(conds []expr) planNode {
 	}
 	// Bounds that are checked above keep rows out of the sides all the same: a row that
 	// loses its match by them is filled up with nulls, which do not satisfy them.
-	more := n.impliedByWhere(conds)
+	more := a.impliedByWhere(n, conds)
 	for _, c := range above {
 		if _, ok := boundedColumn(c); ok {
 			more = append(more, &implication{c})
@@ -157,7 +157,7 @@ func (n *joinNode) restrict(conds []expr) planNode {
 		}
 	}
 	out := *n
-	out.left, out.right = push(n.left, left), push(n.right, right)
+	out.left, out.right = a.push(n.left, left), a.push(n.right, right)
 	out.setConds(append(append([]expr(nil), n.conds...), both...))
 	return filtered(&out, above)
 }

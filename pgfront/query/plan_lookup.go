@@ -42,8 +42,8 @@ func (n *lookupNode) explain(x *explainer) *ExplainNode {
 }
 
 // newLookup plans WHERE over from, which reads no enclosing query itself.
-func newLookup(from planNode, width int, conds []expr) planNode {
-	n := &lookupNode{each: push(from, conds), layout: wholeRows(width)}
+func (a *analyzer) newLookup(from planNode, width int, conds []expr) planNode {
+	n := &lookupNode{each: a.push(from, conds), layout: wholeRows(width)}
 	var own []expr
 	for _, c := range conds {
 		k, ok := outerKey(c)
@@ -64,7 +64,7 @@ func newLookup(from planNode, width int, conds []expr) planNode {
 	if n.keys == nil || follows(from) || isPoint(n.each) {
 		return n.each
 	}
-	n.all = push(from, own)
+	n.all = a.push(from, own)
 	return n
 }
 
@@ -86,15 +86,14 @@ func isOuterColumn(e expr) bool { _, is := e.(*outerColumn); return is }
 
 // isPoint says whether p finds by entry_id or by key what belongs to an enclosing row: nothing is quicker.
 func isPoint(p planNode) bool {
-	if s, ok := p.(*scanNode); ok {
+	return hasScan(p, func(s *scanNode) bool {
 		if key := s.keyTerm(); key != nil && contains(key.written, isOuterColumn) {
 			return true
 		}
 		return slices.ContainsFunc(s.bounds, func(b bound) bool {
 			return !b.onTime && b.op == "=" && readsOuter(b.value)
 		})
-	}
-	return slices.ContainsFunc(p.children(), isPoint)
+	})
 }
 
 const (

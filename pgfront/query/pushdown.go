@@ -2,12 +2,13 @@ package query
 
 // push applies conditions to the rows of p, as far down as they keep their meaning: into
 // the bounds of scans and the keys of joins.
-func push(p planNode, conds []expr) planNode {
+func (a *analyzer) push(p planNode, conds []expr) planNode {
 	if len(conds) == 0 {
 		return p
 	}
 	var down, here, once []expr
 	for _, c := range conds {
+		a.work.step(1)
 		if fixed, ok := c.(*constant); ok && !fixed.value.IsTrue() {
 			return &emptyNode{input: p}
 		}
@@ -22,7 +23,7 @@ func push(p planNode, conds []expr) planNode {
 		}
 	}
 	if len(down) > 0 {
-		p = pushSimple(p, down)
+		p = a.pushSimple(p, down)
 	}
 	p = filtered(p, here)
 	if len(once) > 0 {
@@ -31,25 +32,25 @@ func push(p planNode, conds []expr) planNode {
 	return p
 }
 
-func pushSimple(p planNode, conds []expr) planNode {
+func (a *analyzer) pushSimple(p planNode, conds []expr) planNode {
 	switch n := p.(type) {
 	case *scanNode:
 		return n.restrict(conds)
 	case *frameNode:
 		deeper := mapped(conds, func(c expr) expr { return deepen(c, 1) })
-		return &frameNode{input: pushSimple(n.input, deeper)}
+		return &frameNode{input: a.pushSimple(n.input, deeper)}
 	case *joinNode:
-		return n.restrict(conds)
+		return a.pushIntoJoin(n, conds)
 	case *oneTimeFilterNode:
-		return &oneTimeFilterNode{input: pushSimple(n.input, conds), cond: n.cond}
+		return &oneTimeFilterNode{input: a.pushSimple(n.input, conds), cond: n.cond}
 	case *projectNode:
-		return n.restrict(conds)
+		return a.pushIntoProjection(n, conds)
 	}
 	return filtered(p, conds)
 }
 
-// restrict pushes conditions on columns that are only handed through.
-func (n *projectNode) restrict(conds []expr) planNode {
+// pushIntoProjection pushes conditions on columns that are only handed through.
+func (a *analyzer) pushIntoProjection(n *projectNode, conds []expr) planNode {
 	var down, above []expr
 	for _, c := range conds {
 		if (hint{cond: c}).readsOnly(func(column int) bool { return onlyColumns(n.exprs[column : column+1]) }) {
@@ -58,7 +59,7 @@ func (n *projectNode) restrict(conds []expr) planNode {
 			above = append(above, c)
 		}
 	}
-	return filtered(&projectNode{input: push(n.input, down), exprs: n.exprs}, above)
+	return filtered(&projectNode{input: a.push(n.input, down), exprs: n.exprs}, above)
 }
 
 // deepen makes an expression for some frames further in.

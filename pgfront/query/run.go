@@ -31,6 +31,7 @@ type run struct {
 	snapshot           relation.Snapshot // nil: relations are read as they are
 	follows            bool              // the statement reads a tail
 	keepsRows          bool              // it has begun a step that does: see rowBudget
+	openedCTEs         int
 }
 
 func newRun(ctx context.Context, env Env, args []Value) *run {

@@ -12,15 +12,20 @@ import (
 
 // lookupsBeforeHashing returns for how many rows a correlated subquery may look before it hashes all rows. With an
 // index, that pays only once the look-ups have taken about as long as a scan.
-func lookupsBeforeHashing(p planNode, f *frame) int {
+func lookupsBeforeHashing(p planNode, f *frame) (rows int) {
+	walkPlan(p, func(p planNode) bool {
+		rows = max(rows, lookupsOfStep(p, f))
+		return true
+	})
+	return rows
+}
+
+func lookupsOfStep(p planNode, f *frame) int {
 	const scannedPerLooked = 8
 	if w, ok := p.(*instrumentedNode); ok {
 		p = w.planNode
 	}
 	rows := manyLooked
-	for _, child := range p.children() {
-		rows = max(rows, lookupsBeforeHashing(child, f))
-	}
 	n, ok := p.(*scanNode)
 	if !ok {
 		return rows

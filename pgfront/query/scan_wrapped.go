@@ -57,7 +57,7 @@ func (w wrappedScan) around(scan scanNode) (p planNode) {
 // versionColumn is that of the scan once the conditions of the steps have reached it.
 func (w wrappedScan) versionColumn() int {
 	if key := w.rel.Desc().Key; len(w.steps) > 0 && key != nil && key.Version > 0 {
-		s := simplifier{simplifies: true, narrows: true, effort: maxEffort}
+		s := simplifier{simplifies: true, narrows: true, work: &work{}, effort: maxEffort}
 		w, _ = maybeWrappedScan(s.step(w.steps[0], demand{}))
 	}
 	return w.scanNode.versionColumn()

@@ -55,6 +55,7 @@ func (b *selectBuilder) build() (*query, error) {
 // listReference analyzes an expression of GROUP BY, ORDER BY or DISTINCT ON that may name a
 // column of the select list. inputFirst says that a column of FROM wins (GROUP BY).
 func (b *selectBuilder) listReference(n *pg_query.Node, clause string, inputFirst bool) (expr, error) {
+	b.a.work.step(1)
 	i, ok, err := position(n, len(b.targets), clause)
 	if err != nil {
 		return nil, err
@@ -75,6 +76,7 @@ func (b *selectBuilder) listReference(n *pg_query.Node, clause string, inputFirs
 			if t.name != name {
 				continue
 			}
+			b.a.work.step(1)
 			if found >= 0 && asWritten(b.targets[found].e).String() != asWritten(t.e).String() {
 				return nil, pgerror.Newf(pgerrcode.AmbiguousColumn, "%s \"%s\" is ambiguous", clause, name).At(ref.Location)
 			}
@@ -91,6 +93,7 @@ func (b *selectBuilder) listReference(n *pg_query.Node, clause string, inputFirs
 
 func (b *selectBuilder) target(i int, clause string, grouping bool, at int32) (expr, error) {
 	e := b.targets[i].e
+	b.a.work.reuse(e)
 	if grouping {
 		for _, agg := range b.s.level.aggs {
 			if readsSlot(e, &agg.slot) {
@@ -164,8 +167,9 @@ func (b *selectBuilder) distinctOn() (err error) {
 	if err != nil {
 		return err
 	}
+	on := indexExprs(b.on)
 	for i, k := range b.order {
-		if i < len(b.on) && !containsExpr(b.on, k.e) {
+		if i < len(b.on) && on.find(k.e) < 0 {
 			return pgerror.Newf(pgerrcode.InvalidColumnReference, "SELECT DISTINCT ON expressions must match initial ORDER BY expressions")
 		}
 	}
@@ -201,6 +205,7 @@ func (b *selectBuilder) windows() error {
 	}
 	b.plan = &windowNode{input: b.plan, width: b.s.width, calls: calls}
 	b.s.width += len(calls)
+	b.a.work.build(len(calls) * b.s.width / 4) // each window may have a row of its own
 	return nil
 }
 
@@ -229,11 +234,13 @@ func readsSet(calls []*setCall) func(expr) bool {
 func (b *selectBuilder) expandFor(list []expr) {
 	var now []*setCall
 	for _, c := range b.s.level.sets {
+		b.a.work.step(1)
 		if slices.ContainsFunc(list, func(e expr) bool { return readsSlot(e, &c.slot) }) {
 			now = append(now, c)
 		}
 	}
 	b.s.level.sets = slices.DeleteFunc(b.s.level.sets, func(c *setCall) bool {
+		b.a.work.step(1)
 		return slices.ContainsFunc(now, func(other *setCall) bool { return other.text == c.text })
 	})
 	b.expandCalls(now)
@@ -246,6 +253,7 @@ func (b *selectBuilder) expandCalls(calls []*setCall) {
 	for i, c := range calls {
 		c.slot = b.s.width + i
 	}
+	b.a.work.build(b.s.width)
 	b.plan = &projectSetNode{input: b.plan, width: b.s.width, calls: calls}
 	b.s.width += len(calls)
 }
@@ -303,9 +311,9 @@ func (b *selectBuilder) finish() (*query, error) {
 
 // alsoBy sorts by all of on, so that rows which are equal in them follow each other.
 func alsoBy(keys []sortKey, on []expr) []sortKey {
-	by := slices.Clone(keys)
+	by, have := slices.Clone(keys), indexExprs(keyExprs(keys))
 	for _, e := range on {
-		if !slices.ContainsFunc(keys, func(k sortKey) bool { return k.e.String() == e.String() }) {
+		if have.find(e) < 0 {
 			by = append(by, sortKey{e: e})
 		}
 	}

@@ -23,27 +23,46 @@ func (b *selectBuilder) group() error {
 		if err != nil {
 			return err
 		}
+		if len(b.sets)*len(sets) > maxGroupingSets {
+			return errTooManySets()
+		}
+		if len(b.sets) == 1 && len(sets) == 1 { // a plain list needs no copies
+			b.sets[0] = append(b.sets[0], sets[0]...)
+			continue
+		}
 		var crossed [][]int
 		for _, have := range b.sets {
 			for _, more := range sets {
-				crossed = append(crossed, append(slices.Clone(have), more...))
+				crossed = append(crossed, b.unionOf(have, more))
 			}
-		}
-		if len(crossed) > 4096 {
-			return pgerror.Newf(pgerrcode.StatementTooComplex, "too many grouping sets present (maximum 4096)")
 		}
 		b.sets = crossed
 	}
 	if b.stmt.GroupDistinct {
-		b.sets = distinctSets(b.sets)
+		b.sets = b.distinctSets(b.sets)
 	}
 	return nil
 }
 
+const maxGroupingSets = 4096
+
+func errTooManySets() error {
+	return pgerror.Newf(pgerrcode.StatementTooComplex, "too many grouping sets present (maximum %d)", maxGroupingSets)
+}
+
+// unionOf returns a new grouping set with the keys of some others.
+func (b *selectBuilder) unionOf(sets ...[]int) []int {
+	const keysPerPart = 8
+	keys := slices.Concat(sets...)
+	b.a.work.build(1 + len(keys)/keysPerPart)
+	return keys
+}
+
 // distinctSets drops the sets that have the keys of one before.
-func distinctSets(sets [][]int) [][]int {
+func (b *selectBuilder) distinctSets(sets [][]int) [][]int {
 	var out [][]int
 	for _, set := range sets {
+		b.a.work.step(1)
 		set = slices.Compact(slices.Sorted(slices.Values(set)))
 		if !slices.ContainsFunc(out, func(have []int) bool { return slices.Equal(have, set) }) {
 			out = append(out, set)
@@ -68,9 +87,12 @@ func (b *selectBuilder) groupItem(n *pg_query.Node) ([][]int, error) {
 	case pg_query.GroupingSetKind_GROUPING_SET_EMPTY:
 		return [][]int{nil}, nil
 	case pg_query.GroupingSetKind_GROUPING_SET_ROLLUP:
+		if len(parts) >= maxGroupingSets {
+			return nil, errTooManySets()
+		}
 		var out [][]int
 		for i := len(parts); i >= 0; i-- {
-			out = append(out, slices.Concat(parts[:i]...))
+			out = append(out, b.unionOf(parts[:i]...))
 		}
 		return out, nil
 	case pg_query.GroupingSetKind_GROUPING_SET_CUBE:
@@ -79,13 +101,13 @@ func (b *selectBuilder) groupItem(n *pg_query.Node) ([][]int, error) {
 		}
 		var out [][]int
 		for mask := 1<<len(parts) - 1; mask >= 0; mask-- {
-			var set []int
+			var chosen [][]int
 			for i, p := range parts {
 				if mask&(1<<(len(parts)-1-i)) != 0 {
-					set = append(set, p...)
+					chosen = append(chosen, p)
 				}
 			}
-			out = append(out, set)
+			out = append(out, b.unionOf(chosen...))
 		}
 		return out, nil
 	}
@@ -218,6 +240,7 @@ func (b *selectBuilder) regroup() (err error) {
 func (b *selectBuilder) overGroups(e expr) (expr, error) {
 	var err error
 	out := rewrite(e, func(e expr) expr {
+		b.a.work.step(1)
 		if i := b.keyIndex(e); i >= 0 && (!isFixed(e) || contains(e, isComputed)) {
 			return b.key(i)
 		}

@@ -44,6 +44,7 @@ func (b *selectBuilder) separateTargets() error {
 
 // appendColumn adds a step that computes e behind the columns of the row, and returns that column.
 func (b *selectBuilder) appendColumn(e expr) expr {
+	b.a.work.build(b.s.width)
 	exprs := make([]expr, b.s.width, b.s.width+1)
 	for i := range exprs {
 		exprs[i] = &column{index: i, t: datum.UnknownOID, typmod: -1}

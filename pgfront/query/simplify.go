@@ -16,6 +16,7 @@ type simplifier struct {
 	simplifies, narrows, plansJoins bool
 	mayReadAhead                    bool // the statement has no tail and nothing volatile
 
+	work    *work
 	effort  int      // that is left
 	pending []*query // subqueries and shared WITH queries, which are simplified on their own
 	seen    map[*query]bool
@@ -37,7 +38,8 @@ func (a *analyzer) simplify(p planNode) planNode {
 		return nil
 	}
 	s := &simplifier{simplifies: a.enabled("enable_simplify"), narrows: a.enabled("enable_narrowing"),
-		plansJoins: a.enabled("enable_join_planning"), effort: maxEffort, pending: a.subqueries, mayReadAhead: a.volatile == 0 && !a.hasTail}
+		plansJoins: a.enabled("enable_join_planning"), work: &a.work, effort: maxEffort, pending: a.subqueries,
+		mayReadAhead: a.volatile == 0 && !a.hasTail}
 	a.subqueries = nil
 	p = s.step(p, demand{})
 	var plans []planNode
@@ -66,6 +68,7 @@ func (s *simplifier) step(p planNode, d demand) planNode {
 	if s.effort < 0 {
 		return p
 	}
+	s.work.step(copiedParts(p, d))
 	if !s.simplifies {
 		d = demand{}
 	}
@@ -82,6 +85,21 @@ func (s *simplifier) step(p planNode, d demand) planNode {
 		return s.through(n, d)
 	}
 	return checking(p, d.hints)
+}
+
+// copiedParts estimates how much the simplifier copies at a step.
+func copiedParts(p planNode, d demand) int {
+	parts := 1 + len(d.columns)
+	for _, h := range d.hints {
+		parts += countNodes(h.cond, maxPlanParts)
+	}
+	switch n := p.(type) {
+	case *projectNode:
+		parts += len(n.exprs)
+	case *aggNode:
+		parts += len(n.calls) + len(n.keys)
+	}
+	return parts
 }
 
 func (s *simplifier) through(p step, d demand) planNode {

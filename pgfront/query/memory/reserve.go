@@ -28,6 +28,9 @@ func (l *Limit) reserve(bytes int64) error {
 	return nil
 }
 
+// CheckHeadroom fails if the heap is beyond even the headroom. It is for work that grows in many small allocations.
+func (l *Limit) CheckHeadroom() error { return l.reserve(0) }
+
 func (l *Limit) release(bytes int64) {
 	if l != nil {
 		l.built.Add(bytes)

@@ -188,25 +188,50 @@ func eachMessage(m protoreflect.Message, visit func(protoreflect.Message), but .
 	})
 }
 
-// InOrderOfUse sorts the queries of WITH RECURSIVE so that each comes behind those that it reads.
-func InOrderOfUse(list []*pg_query.Node) ([]*pg_query.Node, error) {
-	rest, sorted := slices.Clone(list), []*pg_query.Node(nil)
-	for len(rest) > 0 {
-		next := slices.IndexFunc(rest, func(n *pg_query.Node) bool { return !readsAny(n.GetCommonTableExpr(), rest) })
-		if next < 0 {
-			return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "mutual recursion between WITH items is not implemented").
-				At(rest[0].GetCommonTableExpr().Location)
+// InOrderOfUse sorts the queries of WITH RECURSIVE so that each comes behind those that it reads, and otherwise keeps
+// their order. Their names must differ. It calls step for each unit of its work.
+func InOrderOfUse(list []*pg_query.Node, step func(int)) (sorted []*pg_query.Node, _ error) {
+	places := map[string]int{}
+	for i, n := range list {
+		places[n.GetCommonTableExpr().Ctename] = i
+	}
+	const done = -1
+	awaited := make([]int, len(list)) // how many of its inputs are not sorted yet, or done
+	readers := make([][]int, len(list))
+	for i, n := range list {
+		stmt := n.GetCommonTableExpr().Ctequery.GetSelectStmt()
+		step(1)
+		for name := range relationNames(stmt) {
+			step(1)
+			if read, ok := places[name]; ok && read != i && RefersTo(stmt, name) {
+				awaited[i], readers[read] = awaited[i]+1, append(readers[read], i)
+			}
 		}
-		sorted = append(sorted, rest[next])
-		rest = slices.Delete(rest, next, next+1)
+	}
+	for len(sorted) < len(list) {
+		step(1)
+		next := slices.Index(awaited, 0)
+		if next < 0 {
+			first := list[slices.IndexFunc(awaited, func(n int) bool { return n != done })]
+			return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "mutual recursion between WITH items is not implemented").
+				At(first.GetCommonTableExpr().Location)
+		}
+		sorted, awaited[next] = append(sorted, list[next]), done
+		for _, reader := range readers[next] {
+			awaited[reader]--
+		}
 	}
 	return sorted, nil
 }
 
-// readsAny says whether a WITH query reads another one of the list.
-func readsAny(def *pg_query.CommonTableExpr, list []*pg_query.Node) bool {
-	return slices.ContainsFunc(list, func(n *pg_query.Node) bool {
-		name := n.GetCommonTableExpr().Ctename
-		return name != def.Ctename && RefersTo(def.Ctequery.GetSelectStmt(), name)
+// relationNames returns the names in FROM at any depth of a query, which may be nil.
+func relationNames(stmt *pg_query.SelectStmt) map[string]bool {
+	names := map[string]bool{}
+	hasPart(stmt.ProtoReflect(), func(part any) bool {
+		if v, ok := part.(*pg_query.RangeVar); ok {
+			names[v.Relname] = true
+		}
+		return false
 	})
+	return names
 }

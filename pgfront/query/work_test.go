@@ -1,0 +1,152 @@
+package query
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/tools/longtest"
+)
+
+// numbered joins the texts of a format for 1 to n. In the format, %[1]d is the number and %[2]d the one before.
+func numbered(format string, n int, separator string) string {
+	list := make([]string, n)
+	for i := range list {
+		list[i] = strings.NewReplacer("%[1]d", fmt.Sprint(i+1), "%[2]d", fmt.Sprint(i)).Replace(format)
+	}
+	return strings.Join(list, separator)
+}
+
+// nested puts a form into its own %s.
+func nested(form, innermost string, n int) string {
+	before, after, _ := strings.Cut(form, "%s")
+	return strings.Repeat(before, n) + innermost + strings.Repeat(after, n)
+}
+
+// withChain has n WITH queries behind the first, each of which reads c%[2]d. It returns the rows of the last.
+func withChain(first, next string, n int) string {
+	return fmt.Sprintf("with c0 as (%s), %s select * from c%d", first, numbered("c%[1]d as "+next, n, ", "), n)
+}
+
+const (
+	unionTwice = "(select a from c%[2]d union select a from c%[2]d)"
+	joinTwice  = "(select a from c%[2]d x join c%[2]d y using (a))"
+)
+
+// A walk that followed each reader of a WITH query would take 2^40 steps here.
+func TestWithQueryIsVisitedOnce(t *testing.T) {
+	const first = "select entry_id as a from s where entry_id = 2"
+	for _, sql := range []string{
+		withChain(first, unionTwice, 40),
+		withChain(first, joinTwice, 40),
+		"select x.a from (" + withChain(first, joinTwice, 40) + ") x, t, t u where u.entry_id = x.a and t.entry_id = 1",
+		"select (select a from (" + withChain(first, unionTwice, 40) + ") x where a = g) from generate_series(2, 2) g",
+	} {
+		if a := ask(memEnv(), sql); a.err != nil || fmt.Sprint(a.rows) != "[[2]]" {
+			t.Errorf("%.100s: %v, %v", sql, a.rows, a.err)
+		}
+		p, err := PlanText(sql, memEnv())
+		if err == nil {
+			_, err = p.Analyze(t.Context(), nil)
+		}
+		if err != nil {
+			t.Errorf("EXPLAIN ANALYZE %.100s: %v", sql, err)
+		}
+	}
+}
+
+// WITH queries that depend on an outer row are opened for each reader, all before the first row.
+func TestOpeningCanBeStopped(t *testing.T) {
+	sql := "select (" + withChain("select g as a", joinTwice, 40) + ") from generate_series(1, 1) g"
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := runUntil(ctx, sql); err != context.Canceled {
+		t.Errorf("%v, want that it is cancelled", err)
+	}
+}
+
+// costlyPlans are short statements whose plans would take hours, or gigabytes.
+func costlyPlans() map[string]string {
+	text := "'" + strings.Repeat("x", 1<<20) + "'::text"
+	columns := "(select " + numbered("1 as a%[1]d", 3000, ", ") + ") v"
+	return map[string]string{
+		"aggregates":      "select " + nested("(select max(%s) from generate_series(1, 1))", "1", 40),
+		"between":         "select " + nested("(true between symmetric false and %s)", "true", 40),
+		"stars":           withChain("select 1", "(select *, * from c%[2]d)", 40),
+		"whole rows":      "select row(" + numbered("v", 3000, ", ") + ") from " + columns,
+		"cross joins":     "select from " + numbered("(select) t%[1]d", 4000, ", "),
+		"copies in CASE":  "select case " + text + numbered(" when data::text then 1", 500, "") + " end from s order by 1",
+		"positions":       "select distinct on (" + numbered("1", 500, ", ") + ") " + text,
+		"named windows":   "select row(" + numbered("rank() over w", 500, ", ") + ") window w as (partition by " + text + ")",
+		"volatile keys":   "select random() order by " + numbered("random() + %[1]d", 4000, ", "),
+		"cubes":           "select from s group by grouping sets (" + numbered("cube ("+numbered("term", 12, ", ")+")", 1000, ", ") + ")",
+		"chain of WITH":   withChain("select 1", "(table c%[2]d)", maxPlanDepth/2),
+		"chain of WINDOW": "select rank() over w20001 window w0 as (), " + numbered("w%[1]d as (w%[2]d)", 20001, ", "),
+	}
+}
+
+func TestPlanIsBounded_Slow(t *testing.T) {
+	longtest.Slow(t)
+	for name, sql := range costlyPlans() {
+		if _, err := PlanText(sql, memEnv()); codeOf(err) != "54001" {
+			t.Errorf("%s: %.200v, want 54001", name, err)
+		}
+	}
+}
+
+// A plan that is within the fixed bounds must not take a small node beyond its memory.
+func TestPlanFitsIntoMemory(t *testing.T) {
+	env, looks := memEnv(), 0
+	env.Memory = memory.NewLimit(1<<30, 0)
+	env.Memory.Collect = func() {}
+	env.Memory.Heap = func() int64 {
+		looks++
+		return int64(looks) << 20
+	}
+	_, err := PlanText("select "+nested("(true between symmetric false and %s)", "true", 19), env)
+	if codeOf(err) != "54001" || looks > 2000 {
+		t.Errorf("%v after %d looks at the heap, want 54001", err, looks)
+	}
+}
+
+// Each phase of planning has to look at the context. It ends here at a look that the earlier phases do not reach.
+func TestPlanningCanBeStopped(t *testing.T) {
+	joins := "s s0" + numbered(" join s s%[1]d on s%[1]d.term = s%[2]d.term", 100, "")
+	for name, sql := range map[string]string{
+		"analysis":           costlyPlans()["aggregates"],
+		"implied conditions": "select from " + joins + " where s0.term > 1",
+	} {
+		ctx, cancel := context.WithCancel(t.Context())
+		env, looks := memEnv(), 0
+		env.Running = func() context.Context {
+			if looks++; looks == 5000 {
+				cancel()
+			}
+			return ctx
+		}
+		if _, err := PlanText(sql, env); codeOf(err) != "57014" || looks != 5000 {
+			t.Errorf("%s: %v after %d looks, want 57014 after 5000", name, err, looks)
+		}
+		cancel()
+	}
+}
+
+func TestManyRecursiveQueries(t *testing.T) {
+	sql := "with recursive " + numbered("c%[2]d as (select a + 1 as a from c%[1]d)", 2000, ", ") + ", c2000 as (select 0 as a) table c0"
+	if a := ask(memEnv(), sql); a.err != nil || fmt.Sprint(a.rows) != "[[2000]]" {
+		t.Errorf("%v, %v", a.rows, a.err)
+	}
+}
+
+// The indentation of a deep plan grows with the square of its depth.
+func TestExplanationIsBounded(t *testing.T) {
+	p, err := PlanText(withChain("select 1", "materialized (table c%[2]d)", 4000), memEnv())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.Explain(t.Context(), nil); codeOf(err) != "54001" {
+		t.Errorf("%v, want 54001", err)
+	}
+}

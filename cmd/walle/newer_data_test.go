@@ -43,7 +43,7 @@ func TestNewerDataIsUntouched(t *testing.T) {
 	}
 }
 
-// An older release must not change the data directory of this one. The gate's step upgrade runs this test.
+// A release with an earlier cluster version must not change the data directory of this one. make long-releases runs this.
 func TestOlderReleaseLeavesDataUntouched(t *testing.T) {
 	program := os.Getenv("WALLE_OLDER")
 	if program == "" {

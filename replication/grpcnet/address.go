@@ -2,8 +2,8 @@ package grpcnet
 
 import (
 	"context"
-	"errors"
 	"net"
+	"net/netip"
 
 	grpcpeer "google.golang.org/grpc/peer"
 )
@@ -33,27 +33,21 @@ func (p *peer) suggest(addr string) {
 	defer p.mu.Unlock()
 	if addr != p.address.addr && !(up && p.address.own) {
 		p.address = address{addr: addr}
-		p.closeCallsLocked()
+		p.closeCallsLocked(errDialAgain)
 	}
 }
 
 // learn sets the address that the peer has announced in a handshake. ctx is that of the stream.
 func (n *Net) learn(ctx context.Context, p *peer, addr string) {
-	_, port, err := net.SplitHostPort(addr)
-	if err != nil {
+	if _, _, err := net.SplitHostPort(addr); err != nil {
 		return // an older release announces none
 	}
-	learned := address{addr: addr, own: true}
-	if remote, ok := grpcpeer.FromContext(ctx); ok {
-		if tcp, ok := remote.Addr.(*net.TCPAddr); ok {
-			learned.source = net.JoinHostPort(tcp.IP.String(), port)
-		}
-	}
+	learned := address{addr: addr, source: withHost(addr, remoteIP(ctx)), own: true}
 	p.mu.Lock()
 	before := p.address
 	p.address = learned
 	if before.addr != addr {
-		p.closeCallsLocked()
+		p.closeCallsLocked(errDialAgain)
 	}
 	p.mu.Unlock()
 	if before.addr != addr {
@@ -62,18 +56,29 @@ func (n *Net) learn(ctx context.Context, p *peer, addr string) {
 	}
 }
 
-// dial connects to the peer at addr.
-func (p *peer) dial(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := p.network.Dial(ctx, addr)
-	p.mu.Lock()
-	source := p.address.source
-	p.mu.Unlock()
-	if source != "" && errors.As(err, new(*net.DNSError)) {
-		conn, err = p.network.Dial(ctx, source)
+// remoteIP returns the IP address at the other end of the stream with the context ctx; "" if it has none.
+func remoteIP(ctx context.Context) string {
+	if remote, ok := grpcpeer.FromContext(ctx); ok {
+		if tcp, ok := remote.Addr.(*net.TCPAddr); ok {
+			return tcp.IP.String()
+		}
 	}
-	failure, failed := errors.AsType[net.Error](err)
-	p.absent.Store(failed && !failure.Timeout() && ctx.Err() == nil)
-	return conn, err
+	return ""
+}
+
+// withHost returns host with the port of addr; "" if either is missing.
+func withHost(addr, host string) string {
+	_, port, err := net.SplitHostPort(addr)
+	if err != nil || host == "" {
+		return ""
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// hasName reports whether the host of addr is a name, and not an IP address.
+func hasName(addr string) bool {
+	_, err := netip.ParseAddrPort(addr)
+	return err != nil
 }
 
 // withBoundPort returns addr with the port of a listener, if it has left the port to the system.

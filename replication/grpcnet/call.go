@@ -19,8 +19,11 @@ import (
 // nor an *Error means that the outcome of the call is unknown.
 var ErrNotSent = errors.New("not sent")
 
-// ErrAbsent is in the chain of an error of Call if nothing listens at the other node's address. A node that is frozen
-// or cut off does not refuse connections, so it is not absent.
+// notSent adds ErrNotSent to the chain of err.
+func notSent(err error) error { return fmt.Errorf("%w: %w", ErrNotSent, err) }
+
+// ErrAbsent is in the chain of an error of Call if nothing listens at the other node's address, or a third node does. A
+// node that is frozen or cut off does not refuse connections, so it is not absent.
 var ErrAbsent = errors.New("the node is not running")
 
 // Error is the error of a handler, as the caller on another node gets it. If the handler's
@@ -117,21 +120,21 @@ func (n *Net) ask(ctx context.Context, to replication.NodeID, method string, req
 	if p == nil {
 		return nil, fmt.Errorf("%w: no such peer", ErrNotSent)
 	}
-	slot := &p.calls
+	use := forCalls
 	if method == methodScan {
-		slot = &p.scans
+		use = forScans
 	}
-	conn, err := p.conn(n, slot, askWindow)
+	conn, err := p.conn(ctx, use)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNotSent, err)
+		return nil, notSent(err)
 	}
 	return open(metadata.AppendToOutgoingContext(n.withHandshake(ctx, to), replyPartsKey, "1"), conn, method, req)
 }
 
 func open(ctx context.Context, conn *grpc.ClientConn, method string, req layout) (grpc.ClientStream, error) {
-	s, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
+	s, err := conn.NewStream(ctx, bothWays, method)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNotSent, callError(ctx, err))
+		return nil, notSent(callError(ctx, err))
 	}
 	if err := s.SendMsg(req); err != nil && err != io.EOF { // after io.EOF, RecvMsg returns the reason
 		return nil, err
@@ -149,7 +152,7 @@ func answerError(ctx context.Context, s grpc.ClientStream, err error) error {
 		return e
 	}
 	if err = callError(ctx, err); errors.Is(err, errNotAdmitted) {
-		return fmt.Errorf("%w: %w", ErrNotSent, err)
+		return notSent(err)
 	}
 	return err
 }
@@ -172,6 +175,9 @@ func (n *Net) serveCall(s grpc.ServerStream) error {
 	var r request
 	if err := s.RecvMsg(&r); err != nil {
 		return err
+	}
+	if r.method == noMethod {
+		return s.SendMsg(new(answer))
 	}
 	ctx, stop := n.untilClose(s.Context())
 	defer stop()

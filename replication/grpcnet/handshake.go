@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/incarnation"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -134,6 +135,8 @@ func (n *Net) admit(ctx context.Context) (*peer, *sighting, error) {
 	}
 	if err != nil {
 		n.refused(b, err)
+		// The other node may have dialled a stale name, and then reports which node it has reached instead.
+		_ = grpc.SetTrailer(ctx, metadata.Pairs(handshakeKey, string(encode(n.handshakeFor(b.from)))))
 		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
 	return p, met, nil

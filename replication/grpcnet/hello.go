@@ -79,7 +79,7 @@ func (n *Net) hello(ctx context.Context, addr string, h Hello) (answer Hello, er
 	}
 	conn, err := n.newConn(addr, askWindow, n.cfg.Network.Dial)
 	if err != nil {
-		return answer, fmt.Errorf("%w: %w", ErrNotSent, err)
+		return answer, notSent(err)
 	}
 	defer conn.Close()
 	s, err := open(ctx, conn, methodHello, &hello{out})

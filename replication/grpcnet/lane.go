@@ -25,6 +25,12 @@ type stream interface {
 	RecvMsg(m any) error
 }
 
+// farEnd is the other end of a stream.
+type farEnd struct {
+	headers metadata.MD
+	ip      string // "" unless the network is TCP
+}
+
 // lane carries one kind of message between this node and one peer, both ways. It has at most
 // one stream at a time; either node may have dialled it.
 type lane struct {
@@ -68,8 +74,8 @@ var (
 
 // run carries messages over s until it fails, ctx ends, or the peer opens another stream. It
 // calls ready when the lane accepts messages. After run has returned, the caller must end s;
-// the link is gone a little later. md has the headers of the other end.
-func (l *lane) run(ctx context.Context, s stream, md metadata.MD, ready func() error) (*link, error) {
+// the link is gone a little later.
+func (l *lane) run(ctx context.Context, s stream, other farEnd, ready func() error) (*link, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	k := &link{lane: l, stream: s, stop: stop, gone: make(chan struct{})}
@@ -83,27 +89,37 @@ func (l *lane) run(ctx context.Context, s stream, md metadata.MD, ready func() e
 		return k, err
 	}
 	if l.probed {
-		l.peer.closeFailedCalls()
+		l.peer.linked(other.ip)
 	}
-	l.queue.start(!readsPieces(md))
+	l.queue.start(!readsPieces(other.headers))
+	k.heard.Store(int64(l.net.now()))
 	if err := ready(); err != nil {
-		l.queue.stop()
+		k.unlink(err)
 		return k, err
 	}
-	k.heard.Store(int64(l.net.now()))
 	k.ponged.Store(int64(l.net.now())) // the handshake was a round trip too
 	l.change(true, nil)
 	k.working.Add(2)
 	l.net.running.Go(k.write)
 	l.net.running.Go(k.read)
 	err := k.watch(ctx)
-	if errors.Is(err, errSilent) {
-		l.peer.closeCalls()
-	}
-	l.queue.stop()
+	k.unlink(err)
 	l.change(false, err)
 	return k, err
 }
+
+// unlink stops the lane's queue after k has ended with err. A peer that has moved may open its next stream before this
+// node has given up on k, so a shorter silence counts too.
+func (k *link) unlink(err error) {
+	l := k.lane
+	if l.probed {
+		l.peer.unlinked(errors.Is(err, errSilent) || k.silence() > 2*l.net.cfg.Ping)
+	}
+	l.queue.stop()
+}
+
+// silence returns for how long no frame has come. It is negative while a frame is being delivered.
+func (k *link) silence() time.Duration { return k.lane.net.now().Sub(replication.Time(k.heard.Load())) }
 
 // replace ends the link before k and waits until it is gone, so that their messages do not mix.
 func (k *link) replace(ctx context.Context, before *link) error {
@@ -138,7 +154,7 @@ func (k *link) watch(ctx context.Context) error {
 			return context.Cause(ctx)
 		case <-ticks:
 			ticks = beat.After(l.net.cfg.Ping)
-			if silent := l.net.now().Sub(replication.Time(k.heard.Load())); silent > l.net.cfg.DeadAfter {
+			if silent := k.silence(); silent > l.net.cfg.DeadAfter {
 				return fmt.Errorf("%w for %v", errSilent, silent.Round(time.Millisecond))
 			}
 			l.queue.put(&replication.Envelope{Msg: ping{l.net.now()}})
@@ -335,7 +351,7 @@ func (l *lane) awaitTurn(ctx context.Context) bool {
 // it was ever up.
 func (l *lane) connect(ctx context.Context) (carried bool, err error) {
 	n := l.net
-	conn, err := n.newConn(l.peer.addr(), laneWindow, l.peer.dial)
+	conn, err := l.peer.connect(ctx, laneWindow)
 	if err != nil {
 		return false, err
 	}
@@ -345,37 +361,37 @@ func (l *lane) connect(ctx context.Context) (carried bool, err error) {
 	timer := time.AfterFunc(n.cfg.OpenTimeout, func() {
 		cancel(fmt.Errorf("%w for %v while connecting", errSilent, n.cfg.OpenTimeout))
 	})
-	s, md, err := l.open(ctx, conn)
+	s, other, err := l.open(ctx, conn)
 	if !timer.Stop() && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
 		return false, err
 	}
-	k, err := l.run(ctx, s, md, func() error { return nil })
+	k, err := l.run(ctx, s, other, func() error { return nil })
 	cancel(nil)
 	<-k.gone
 	return true, err
 }
 
-// open opens a stream on conn and waits until the peer has accepted it. It also returns the headers of the peer.
-func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (stream, metadata.MD, error) {
-	s, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, l.method)
+// open opens a stream on conn and waits until the peer has accepted it.
+func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (stream, farEnd, error) {
+	s, err := conn.NewStream(ctx, bothWays, l.method)
 	if err != nil {
-		return nil, nil, streamError(err)
+		return nil, farEnd{}, streamError(err)
 	}
 	md, err := s.Header()
 	if err == nil && md == nil { // the stream ended without headers; its status says why
 		err = s.RecvMsg(new(envelopes))
 	}
 	if err != nil {
-		return nil, nil, streamError(err)
+		return nil, farEnd{}, streamError(err)
 	}
 	met, err := l.net.checkAnswer(s.Context(), l.peer, md)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %v", errNotAdmitted, err)
+		return nil, farEnd{}, fmt.Errorf("%w: %v", errNotAdmitted, err)
 	}
-	return l.net.marked(adapted(s, md), met), md, nil
+	return l.net.marked(adapted(s, md), met), farEnd{md, remoteIP(s.Context())}, nil
 }
 
 // serve runs a stream that the peer opened.
@@ -386,6 +402,6 @@ func (l *lane) serve(s grpc.ServerStream, met *sighting) error {
 	defer stop()
 	md, _ := metadata.FromIncomingContext(s.Context())
 	ready := func() error { return s.SendHeader(l.net.handshakeFor(l.peer.ID).header()) }
-	_, err := l.run(ctx, l.net.marked(adapted(s, md), met), md, ready)
+	_, err := l.run(ctx, l.net.marked(adapted(s, md), met), farEnd{md, remoteIP(s.Context())}, ready)
 	return err
 }

@@ -128,7 +128,7 @@ func TestSilentPeer(t *testing.T) {
 	b.SetPeers([]Peer{a.asPeer()})
 	a.await(t, "connected", func(s PeerStatus) bool { return s.Connected })
 	b.await(t, "connected", func(s PeerStatus) bool { return s.Connected })
-	conn, err := a.peer(2).conn(a.Net, &a.peer(2).calls, askWindow)
+	conn, err := a.peer(2).conn(t.Context(), forCalls)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestSilentPeer(t *testing.T) {
 		t.Errorf("reason is %q", reason)
 	}
 	b.await(t, "a is silent", down)
-	if again, err := a.peer(2).conn(a.Net, &a.peer(2).calls, askWindow); err != nil || again == conn {
+	if again, err := a.peer(2).conn(shortly(t), forCalls); again == conn {
 		t.Errorf("questions still go over the connection that is dead, %v", err)
 	}
 	wire.resume()
@@ -158,7 +158,7 @@ func TestSuccession(t *testing.T) {
 	lane := n.newPeer(Peer{ID: 2, Name: "b"}).bulk
 	var runs sync.WaitGroup
 	run := func(s *fakeStream) {
-		runs.Go(func() { lane.run(t.Context(), s, nil, func() error { close(s.ready); return nil }) })
+		runs.Go(func() { lane.run(t.Context(), s, farEnd{}, func() error { close(s.ready); return nil }) })
 		<-s.ready
 	}
 	last := newFakeStream()

@@ -376,7 +376,8 @@ func (n *Net) newServer() *grpc.Server {
 
 // newConn prepares a connection to addr; it is dialled when first used.
 func (n *Net) newConn(addr string, window int32, dial func(context.Context, string) (net.Conn, error)) (*grpc.ClientConn, error) {
-	retry := backoff.Config{BaseDelay: n.cfg.RetryMin, Multiplier: 2, Jitter: 0.5, MaxDelay: n.cfg.RetryMax}
+	// No caller waits for a second attempt, whose error must not replace that of the first.
+	retry := backoff.Config{BaseDelay: n.cfg.OpenTimeout, Multiplier: 1, MaxDelay: n.cfg.OpenTimeout}
 	return grpc.NewClient("passthrough:///"+addr,
 		grpc.WithContextDialer(dial),
 		grpc.WithTransportCredentials(n.credentials),

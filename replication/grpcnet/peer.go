@@ -8,8 +8,6 @@ import (
 
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/outflow"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/connectivity"
 )
 
 // Peer is another node.
@@ -26,7 +24,8 @@ type PeerStatus struct {
 	Connected bool   // whether the live lane is up
 	Since     time.Time
 	Reason    string        // why it is not connected
-	Absent    bool          // the last attempt to connect failed at once: nothing listens at its address
+	Absent    bool          // at the last attempt to connect, nothing or another node listened at its address
+	CallsFail bool          // it is connected, but the last attempt to dial it for calls, scans or pipes has failed
 	RTT       time.Duration // of the newest ping on the live lane
 	Live      LaneStatus
 	Bulk      LaneStatus
@@ -45,7 +44,7 @@ type LaneStatus struct {
 type peer struct {
 	ID         replication.NodeID
 	Name       string
-	network    Network
+	net        *Net
 	live, bulk *lane
 	version    atomic.Pointer[string]
 	absent     atomic.Bool  // see PeerStatus
@@ -56,13 +55,12 @@ type peer struct {
 
 	mu      sync.Mutex // guards what follows
 	address address
-	calls   *grpc.ClientConn // for calls, made when first needed
-	scans   *grpc.ClientConn // likewise for scans, which fill the buffers of a slow link
-	pipes   *grpc.ClientConn // likewise for pipes
+	laneEnd string              // the IP address at the other end of the live lane; "" while that is down
+	kept    [purposes]*keptConn // each is made when first needed
 }
 
 func (n *Net) newPeer(info Peer) *peer {
-	p := &peer{ID: info.ID, Name: info.Name, network: n.cfg.Network, address: address{addr: info.Addr}}
+	p := &peer{ID: info.ID, Name: info.Name, net: n, address: address{addr: info.Addr}}
 	p.ctx, p.stop = context.WithCancelCause(n.ctx)
 	p.live = &lane{net: n, peer: p, since: time.Now(), err: errNotYet, name: "live", method: methodLive, probed: true, queue: n.newQueue(n.cfg.LogBytes)}
 	p.bulk = &lane{net: n, peer: p, since: time.Now(), err: errNotYet, name: "bulk", method: methodBulk, queue: n.newQueue(n.cfg.BulkBytes)}
@@ -79,38 +77,7 @@ func (p *peer) start(n *Net) {
 // end closes all connections to the peer, without waiting for that.
 func (p *peer) end(why error) {
 	p.stop(why)
-	p.closeCalls()
-}
-
-// closeCalls closes the connections for scans, calls and pipes; the next one dials again. The live lane
-// calls it when the peer has been silent. After lost packets, TCP stays silent for as long
-// again, even when the network works again.
-func (p *peer) closeCalls() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.closeCallsLocked()
-}
-
-func (p *peer) closeCallsLocked() {
-	for _, conn := range []*grpc.ClientConn{p.calls, p.scans, p.pipes} {
-		if conn != nil {
-			conn.Close()
-		}
-	}
-	p.calls, p.scans, p.pipes = nil, nil, nil
-}
-
-// closeFailedCalls closes those of these connections that could not be dialled. The live lane calls it when the peer is
-// back: until its next attempt, gRPC would answer every call with the old error.
-func (p *peer) closeFailedCalls() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, slot := range []**grpc.ClientConn{&p.calls, &p.scans, &p.pipes} {
-		if conn := *slot; conn != nil && conn.GetState() == connectivity.TransientFailure {
-			conn.Close()
-			*slot = nil
-		}
-	}
+	p.closeCalls(why)
 }
 
 // send queues e for the peer.
@@ -122,31 +89,16 @@ func (p *peer) send(e *replication.Envelope) {
 	p.live.queue.put(e)
 }
 
-// conn returns the connection in slot, which is calls, scans or pipes.
-func (p *peer) conn(n *Net, slot **grpc.ClientConn, window int32) (*grpc.ClientConn, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err := context.Cause(p.ctx); err != nil {
-		return nil, err
-	}
-	if *slot == nil {
-		conn, err := n.newConn(p.address.addr, window, p.dial)
-		if err != nil {
-			return nil, err
-		}
-		*slot = conn
-	}
-	return *slot, nil
-}
-
 func (p *peer) status() PeerStatus {
 	s := PeerStatus{Peer: Peer{ID: p.ID, Name: p.Name, Addr: p.addr()}, RTT: time.Duration(p.live.rtt.Load()), Live: p.live.status(), Bulk: p.bulk.status()}
 	if v := p.version.Load(); v != nil {
 		s.Version = *v
 	}
+	callsFail := p.callsFail()
 	p.live.mu.Lock()
 	defer p.live.mu.Unlock()
 	s.Connected, s.Since, s.Absent = p.live.up, p.live.since, !p.live.up && p.absent.Load()
+	s.CallsFail = p.live.up && callsFail
 	if p.live.err != nil {
 		s.Reason = p.live.err.Error()
 	}

@@ -45,7 +45,7 @@ func TestCallsToReturnedPeer(t *testing.T) {
 func TestClosedCallsAreNotCancelled(t *testing.T) {
 	caller := newHost(t, 1, Handlers{})
 	hang := func(ctx context.Context) error {
-		caller.peer(2).closeCalls()
+		caller.peer(2).closeCalls(errSilent)
 		<-ctx.Done()
 		return ctx.Err()
 	}

@@ -25,12 +25,12 @@ func (n *Net) Pipe(ctx context.Context, to replication.NodeID) (Pipe, error) {
 	if p == nil {
 		return nil, fmt.Errorf("pipe to %v: no such peer", to)
 	}
-	conn, err := p.conn(n, &p.pipes, laneWindow)
+	conn, err := p.conn(ctx, forPipes)
 	if err != nil {
 		return nil, fmt.Errorf("pipe to %v: %w", to, err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	s, err := conn.NewStream(n.withHandshake(ctx, to), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, methodPipe)
+	s, err := conn.NewStream(n.withHandshake(ctx, to), bothWays, methodPipe)
 	if err != nil {
 		err = callError(ctx, err)
 		cancel()

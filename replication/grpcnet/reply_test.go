@@ -24,7 +24,7 @@ func TestReplyParts(t *testing.T) {
 			t.Fatalf("%d bytes: got %d, %v and %d reports, want %d reports", size, len(got), err, reports, want)
 		}
 		var whole answer
-		s, err := open(a.withHandshake(t.Context(), 2), a.peer(2).calls, methodCall, &request{"echo", body})
+		s, err := open(a.withHandshake(t.Context(), 2), a.peer(2).kept[forCalls].conn, methodCall, &request{"echo", body})
 		if err == nil {
 			err = s.RecvMsg(&whole)
 		}

@@ -14,6 +14,9 @@ const (
 	methodHello = "/" + serviceName + "/Hello"
 )
 
+// bothWays describes each of the methods to a client.
+var bothWays = &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}
+
 // service describes the methods of a Net to gRPC. Every method is a stream, even if only one
 // message goes each way, so that the handshake is checked before a message is read.
 func service() *grpc.ServiceDesc {

@@ -28,6 +28,10 @@ func slowMutants() []mutant {
 		{name: "a call on a closed connection looks cancelled", dir: grpcnet, file: "call.go", rests: progress,
 			test: test{grpcnet, "TestClosedCallsAreNotCancelled"}, old: "codes.Canceled && ctx.Err() != nil", new: "codes.Canceled"},
 		{name: "calls to a peer that is back wait for the next attempt to dial", dir: grpcnet, file: "lane.go", rests: progress,
-			test: test{grpcnet, "TestCallsToReturnedPeer"}, old: "\t\tl.peer.closeFailedCalls()\n", new: ""},
+			test: test{grpcnet, "TestCallsToReturnedPeer"}, old: "\t\tl.peer.linked(other.ip)\n", new: ""},
+		{name: "a connected peer is dialled only by its name", dir: grpcnet, file: "kept.go", rests: progress,
+			test: test{grpcnet, "TestStaleName"}, old: "p.laneEnd = remote", new: "_ = remote"},
+		{name: "a connection to the wrong node is kept", dir: grpcnet, file: "dial.go", rests: progress,
+			test: test{grpcnet, "TestStaleName"}, old: "err = p.confirm(ctx, conn, addr); err == nil", new: "err == nil"},
 	}
 }

@@ -1,0 +1,154 @@
+package grpcnet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"google.golang.org/grpc"
+)
+
+// A peer's name may be stale: after the peer has moved, it leads nowhere for a while, or to the node that has got the
+// old address. So a connection is used only after the peer has accepted a handshake on it, and it is never dialled a
+// second time. While the peer is connected, the other end of its live lane is tried too:
+//
+//	name   ├─ dial ─ handshake ─┤
+//	lane   ├─── head start ───────┼─ dial ─ handshake ─┤     at once if the name has failed
+//
+// Rejected: dialling only the end of the lane. Behind NAT, that address is a stranger's.
+
+// nameHeadStart is how long a name may take to lead to the peer, besides the round trips of a new connection.
+const nameHeadStart = 250 * time.Millisecond
+
+// connectTrips counts the round trips of a new connection: TCP, TLS, HTTP/2 and the handshake.
+const connectTrips = 4
+
+// WrongNodeError is in the chain of an error of Call, Scan or Pipe if another node answers at the address of the peer.
+type WrongNodeError struct {
+	Addr    string
+	Name    string // of the node that answers
+	Foreign bool   // it belongs to another cluster
+	refusal error
+}
+
+func (e *WrongNodeError) Error() string { return e.refusal.Error() }
+func (e *WrongNodeError) Unwrap() error { return e.refusal }
+
+// connect returns a new connection on which the peer has accepted a handshake. The connection outlasts ctx.
+func (p *peer) connect(ctx context.Context, window int32) (conn *grpc.ClientConn, err error) {
+	timeout := p.net.cfg.OpenTimeout
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w for %v while connecting", errSilent, timeout))
+	defer cancel()
+	p.mu.Lock()
+	address, laneEnd := p.address, p.laneEnd
+	p.mu.Unlock()
+	if fallback := withHost(address.addr, laneEnd); fallback != "" && hasName(address.addr) {
+		conn, err = p.connectEither(ctx, address.addr, fallback, window)
+	} else {
+		conn, err = p.connectAt(ctx, address.addr, window)
+		if address.source != "" && errors.As(err, new(*net.DNSError)) {
+			conn, err = p.connectAt(ctx, address.source, window)
+		}
+	}
+	failure, failed := errors.AsType[net.Error](err)
+	p.absent.Store(failed && !failure.Timeout() || errors.As(err, new(*WrongNodeError)))
+	return conn, err
+}
+
+// connectEither connects by name, or at fallback if the name fails or is slow. The error is that of the name.
+func (p *peer) connectEither(ctx context.Context, name, fallback string, window int32) (*grpc.ClientConn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	nameFailed, second := make(chan struct{}), make(chan *grpc.ClientConn, 1)
+	go func() {
+		defer close(second)
+		select {
+		case <-time.After(nameHeadStart + connectTrips*time.Duration(p.distance.Load())):
+		case <-nameFailed:
+		case <-ctx.Done():
+			return
+		}
+		if conn, err := p.connectAt(ctx, fallback, window); err == nil {
+			second <- conn
+			cancel()
+		}
+	}()
+	conn, err := p.connectAt(ctx, name, window)
+	if err == nil {
+		cancel()
+		if surplus := <-second; surplus != nil {
+			surplus.Close()
+		}
+		return conn, nil
+	}
+	close(nameFailed)
+	if conn = <-second; conn == nil {
+		return nil, err
+	}
+	p.net.log.Info("a peer is not reached by its name, but at the address of its connection",
+		"peer", p.Name, "id", p.ID, "addr", name, "reached", fallback)
+	return conn, nil
+}
+
+// connectAt connects to the peer at one address.
+func (p *peer) connectAt(ctx context.Context, addr string, window int32) (conn *grpc.ClientConn, err error) {
+	defer func() {
+		if awaitDeadline(ctx); err != nil && ctx.Err() != nil {
+			err = context.Cause(ctx)
+		}
+	}()
+	socket, err := p.net.cfg.Network.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	if conn, err = p.net.newConn(addr, window, onlyOnce(socket)); err == nil {
+		if err = p.confirm(ctx, conn, addr); err == nil {
+			return conn, nil
+		}
+		conn.Close()
+	}
+	socket.Close() // gRPC may not have taken it
+	return nil, err
+}
+
+var errLost = errors.New("the connection was lost")
+
+// onlyOnce returns a dialer that has nothing but socket. gRPC would replace a lost connection without a handshake.
+func onlyOnce(socket net.Conn) func(context.Context, string) (net.Conn, error) {
+	unused := make(chan net.Conn, 1)
+	unused <- socket
+	return func(context.Context, string) (net.Conn, error) {
+		select {
+		case socket := <-unused:
+			return socket, nil
+		default:
+			return nil, errLost
+		}
+	}
+}
+
+// noMethod is called to find out whether a node accepts a handshake. Up to release 0.9 the handler of calls answers it,
+// with an error.
+const noMethod = ""
+
+// confirm returns nil if the other end of conn, which was dialled at addr, is the peer and accepts this node.
+func (p *peer) confirm(ctx context.Context, conn *grpc.ClientConn, addr string) error {
+	ctx, cancel := context.WithCancel(p.net.withHandshake(ctx, p.ID))
+	defer cancel()
+	s, err := conn.NewStream(ctx, bothWays, methodCall)
+	if err != nil {
+		return streamError(err)
+	}
+	_ = s.SendMsg(&request{method: noMethod}) // if it fails, RecvMsg returns the reason
+	if err = s.RecvMsg(new(answer)); err == nil || len(s.Trailer().Get(errorKey)) > 0 {
+		return nil
+	}
+	err = streamError(err)
+	if other, bad := readHandshake(s.Trailer()); bad == nil && other.wire == wireVersion && other.from != p.ID {
+		foreign := other.cluster != 0 && other.cluster != p.net.cluster.Load()
+		return &WrongNodeError{Addr: addr, Name: other.name, Foreign: foreign, refusal: err}
+	}
+	return err
+}

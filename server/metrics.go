@@ -147,6 +147,8 @@ func (s *server) collectPeers(out metrics.Scrape) {
 		out.Flag("walle_peer_up", "1 while this node is connected to the peer.", p.Connected, "peer", p.Name)
 		out.Flag("walle_peer_silent", "1 while the peer neither answers nor refuses connections.",
 			!p.Connected && !p.Absent, "peer", p.Name)
+		out.Flag("walle_peer_calls_failing", "1 while the peer is connected, but cannot be dialled for calls.",
+			p.CallsFail, "peer", p.Name)
 		out.Counter("walle_peer_sent_bytes_total", "Bytes of replication messages sent to the peer.",
 			float64(p.Live.Sent+p.Bulk.Sent), "peer", p.Name)
 		if p.Connected && p.RTT > 0 {

@@ -13,7 +13,7 @@ groups:
         annotations:
           summary: Node {{ $labels.peer }} is down.
           description: >-
-            Its machine refuses connections, so the process is not running. Start it; its log says why it stopped.
+            Its machine refuses connections, or another node has its address. Start it; its log says why it stopped.
             If its data is lost, replace the node (docs/operations/nodes.md). Stop no other node meanwhile.
 
       - alert: WalleNodeHung
@@ -37,6 +37,16 @@ groups:
           description: >-
             Check the network and the firewall between the two, and their certificates. Their logs say why
             connecting fails.
+
+      - alert: WalleCallsFail
+        expr: walle_peer_calls_failing == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is connected to node {{ $labels.peer }}, but cannot call it."
+          description: >-
+            Statements that need both nodes may fail. Run walle status on that instance: it says what answers at
+            the peer's address. Check the peer's --advertise, DNS and the firewall.
 
       - alert: WalleClusterUnreachable
         expr: max by (job) (up{job=~".*walle.*"}) == 0

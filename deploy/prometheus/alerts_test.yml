@@ -28,6 +28,22 @@ tests:
           - {labels: '{alertname="WalleNodeDown", peer="n3"}', value: 1}
           - {labels: '{alertname="WalleCopiesMissing"}', value: 1}
 
+  - name: the name of one connected peer is stale for a minute, and that of another stays wrong
+    interval: 15s
+    input_series:
+      - series: 'walle_peer_calls_failing{job="walle", instance="a", peer="n2"}'
+        values: 0x3 1x3 0x20
+      - series: 'walle_peer_calls_failing{job="walle", instance="a", peer="n3"}'
+        values: 0x3 1x24
+    promql_expr_test:
+      - eval_time: 2m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 4m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleCallsFail", instance="a", peer="n3"}', value: 1}
+
   - name: a standby of walle postgres lags, the backups fail, and then the primary dies
     interval: 1m
     input_series:

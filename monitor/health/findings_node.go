@@ -1,6 +1,7 @@
 package health
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/internal/size"
+	"github.com/walle-log/walle/replication/grpcnet"
 )
 
 func (n *nodeState) String() string { return quote.Line(n.Name) }
@@ -38,17 +40,36 @@ func (d *diagnosis) nodeFault(n *nodeState) {
 }
 
 func (n *nodeState) describeAbsence() (reason, step string) {
+	const checkAddress = "Check that its --advertise leads to it from the other nodes. A name may be stale for a while."
+	wrong, misled := errors.AsType[*grpcnet.WrongNodeError](n.failure)
 	switch {
 	case n.absence == NodeStarting:
 		return fmt.Sprintf("Node %v is starting.", n), "Wait a moment. If it does not finish, read its log."
+	case n.absence == LinkDown && misled:
+		return fmt.Sprintf("Node %v is connected, but cannot be called: %s.", n, whoAnswers(wrong)), checkAddress
+	case n.absence == LinkDown:
+		return fmt.Sprintf("Node %v is connected, but cannot be called at %s: %s.",
+			n, quote.Line(n.PeerAddr), quote.Line(n.failure.Error())), checkAddress
+	case misled:
+		return fmt.Sprintf("Node %v is down or has moved: %s.", n, whoAnswers(wrong)),
+			fmt.Sprintf("Start %v if it has stopped. %s", n, checkAddress)
 	case n.absence == NodeDown:
 		return fmt.Sprintf("Node %v is down: no process accepts connections at %s.", n, quote.Line(n.PeerAddr)),
 			fmt.Sprintf("Start %v; its log says why it stopped. If its data is lost, replace it: see "+
 				"docs/operations/nodes.md.", n)
 	}
-	return fmt.Sprintf("Node %v hangs: it neither answers nor refuses connections, so it is frozen or cut off.", n),
+	return fmt.Sprintf("Node %v hangs: it neither answers nor refuses connections, so it is frozen or cut off, or its "+
+			"machine or container is off.", n),
 		fmt.Sprintf("Check the machine of %v, its network and its log. If the process is frozen, kill it and start it "+
 			"again.", n)
+}
+
+func whoAnswers(wrong *grpcnet.WrongNodeError) string {
+	who := "another node"
+	if wrong.Foreign {
+		who = "a node of another cluster"
+	}
+	return fmt.Sprintf("%s, %s, answers at %s", who, quote.Line(wrong.Name), quote.Line(wrong.Addr))
 }
 
 func (n *nodeState) describeDisk(viewer Viewer) (reason, step string) {

@@ -2,6 +2,7 @@ package health
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/node"
 )
 
@@ -41,6 +43,31 @@ func TestDiskFaults(t *testing.T) {
 		}
 		if got := (Members{s}).Works(1, stream); got != (test.accepts && !test.report.Unsynced) {
 			t.Errorf("%+v: Works is %v", test.report, got)
+		}
+	}
+}
+
+// A node that cannot be called must not be said to be starting, and the node that has its address must be named.
+func TestUncallableNode(t *testing.T) {
+	wrong := func(foreign bool) error {
+		return errors.Join(grpcnet.ErrNotSent, &grpcnet.WrongNodeError{Addr: "n2:7433", Name: "n3", Foreign: foreign})
+	}
+	for _, test := range []struct {
+		connected bool
+		failure   error
+		problem   Problem
+		says      string
+	}{
+		{true, wrong(false), LinkDown, "Node n2 is connected, but cannot be called: another node, n3, answers at n2:7433."},
+		{true, grpcnet.ErrNotSent, LinkDown, "Node n2 is connected, but cannot be called at n2:7433: not sent."},
+		{false, errors.Join(wrong(true), grpcnet.ErrAbsent), NodeDown,
+			"Node n2 is down or has moved: a node of another cluster, n3, answers at n2:7433."},
+	} {
+		c := &Checker{cfg: Config{Alive: func(replication.NodeID) bool { return test.connected }}}
+		n := &nodeState{Node: state.Node{ID: 2, Name: "n2", PeerAddr: "n2:7433"}, failure: test.failure}
+		n.absence = c.absenceOf(t.Context(), n, test.failure)
+		if said, _ := n.describeAbsence(); n.absence != test.problem || said != test.says {
+			t.Errorf("got %s: %q, want %s: %q", n.absence, said, test.problem, test.says)
 		}
 	}
 }

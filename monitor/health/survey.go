@@ -47,7 +47,8 @@ type survey struct {
 // nodeState is what is known of one node.
 type nodeState struct {
 	state.Node
-	absence  Problem // NodeDown, NodeHung or NodeStarting if it has given no report
+	absence  Problem // NodeDown, NodeHung, NodeStarting or LinkDown if it has given no report
+	failure  error   // of the call, if it has given no report
 	older    bool    // it answers, but its release has no reports
 	late     bool    // it is overloaded and has not answered in time, so report is an earlier one
 	report   report
@@ -81,7 +82,7 @@ func (c *Checker) survey(ctx context.Context, snapshot *state.Snapshot, req requ
 			var err error
 			n.report, err = c.ask(ctx, n, req)
 			_, n.older = errors.AsType[*grpcnet.Error](err)
-			n.absence = c.absenceOf(ctx, n, err)
+			n.absence, n.failure = c.absenceOf(ctx, n, err), err
 			if err == nil {
 				c.late.note(n.ID, n.report)
 			} else if n.absence == NodeHung {
@@ -119,8 +120,8 @@ func (c *Checker) absenceOf(ctx context.Context, n *nodeState, err error) Proble
 		return ""
 	case errors.Is(err, grpcnet.ErrAbsent):
 		return NodeDown
-	case ctx.Err() == nil && c.cfg.Alive(n.ID): // it has just connected to this node, which has yet to dial back
-		return NodeStarting
+	case ctx.Err() == nil && c.cfg.Alive(n.ID):
+		return LinkDown
 	}
 	return NodeHung
 }

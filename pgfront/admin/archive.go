@@ -29,6 +29,8 @@ func isArchiveOption(opt sql.Option) bool {
 type archiveChange struct {
 	location    *state.Location
 	deleteAfter *time.Duration
+
+	deleteAfterOption sql.Option // as it was written
 }
 
 // alterArchive runs ALTER CLUSTER with the options of the archive.
@@ -51,7 +53,11 @@ func alterArchive(ctx context.Context, s Session, stmt *AlterClusterStmt) error 
 	if change.deleteAfter == nil {
 		return nil
 	}
-	return s.Cluster().Archive.SetDeleteAfter(ctx, *change.deleteAfter)
+	if err := s.Cluster().Archive.SetDeleteAfter(ctx, *change.deleteAfter); err != nil {
+		return err
+	}
+	noticeAge(s, change.deleteAfterOption, *change.deleteAfter)
+	return nil
 }
 
 func relocateArchive(ctx context.Context, s Session, to state.Location, force bool) error {
@@ -105,7 +111,7 @@ func readArchiveChange(stmt *AlterClusterStmt) (change archiveChange, err error)
 		case !isArchiveOption(opt):
 			err = sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of the archive", opt.Name))
 		case opt.Name == "archive_delete_after":
-			change.deleteAfter = new(time.Duration)
+			change.deleteAfter, change.deleteAfterOption = new(time.Duration), opt
 			if sets {
 				*change.deleteAfter, err = deleteAfterOption(stmt, opt)
 			}
@@ -186,7 +192,7 @@ func checkAddress(stmt sql.Statement, opt sql.Option) error {
 
 func deleteAfterOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	age, err := ageOption(stmt, opt)
-	if err != nil || age <= 0 || unclearSize.MatchString(opt.Value) {
+	if err != nil || age <= 0 || lacksUnit(opt.Value) {
 		return 0, sql.InvalidValue(stmt, opt, "Give a time above zero with its unit, such as '1d' or '12h'.")
 	}
 	return age, nil

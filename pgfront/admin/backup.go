@@ -75,7 +75,11 @@ func setMaxBackupAge(ctx context.Context, s Session, stmt *AlterClusterStmt) (er
 	if err := checkThisCluster(s, stmt, "max_backup_age"); err != nil {
 		return err
 	}
-	return changeLastBackup(ctx, s, &change)
+	if err := changeLastBackup(ctx, s, &change); err != nil {
+		return err
+	}
+	noticeAge(s, options[0], change.MaxAge)
+	return nil
 }
 
 func changeLastBackup(ctx context.Context, s Session, change state.Change) error {

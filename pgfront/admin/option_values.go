@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -65,21 +66,35 @@ func ageOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	if opt.Value == noLimit {
 		return state.NoLimit, nil
 	}
-	age, ok := settings.ParseDuration(opt.Value)
+	age, ok := parseDuration(opt.Value)
 	if !ok {
 		age, ok = parseInterval(opt.Value)
 	}
 	if !ok || age < time.Millisecond {
 		return 0, sql.InvalidValue(stmt, opt, "Give a time such as '7d', '12h' or '2 weeks', or -1 for no limit. Without a unit it is in milliseconds.")
 	}
-	if _, err := strconv.ParseFloat(opt.Value, 64); err == nil && age < unitBelow { // days or seconds were meant, and nearly all entries would go
-		return 0, sql.InvalidValue(stmt, opt, fmt.Sprintf("Without a unit it is in milliseconds. Write '%sms' if you mean that, or a time such as '7d'.", opt.Value))
+	if lacksUnit(opt.Value) && age < unitBelow { // days or seconds were meant, and nearly all entries would go
+		return 0, sql.InvalidValue(stmt, opt, fmt.Sprintf("Without a unit it is in milliseconds. Write '%sms' if you mean that, or a time such as '7d'.", strings.TrimSpace(opt.Value)))
 	}
 	return age, nil
 }
 
 // unitBelow is the age below which a number must have a unit.
 const unitBelow = time.Minute
+
+// leadingZeros would make the number of a setting octal. Nobody means '030d' as 24 days.
+var leadingZeros = regexp.MustCompile(`^(\s*[-+]?)0+([0-9])`)
+
+// parseDuration reads the duration of an option as that of a setting, but never as an octal number.
+func parseDuration(text string) (time.Duration, bool) {
+	return settings.ParseDuration(leadingZeros.ReplaceAllString(text, "$1$2"))
+}
+
+// lacksUnit reports whether a text is only a number.
+func lacksUnit(text string) bool {
+	_, isNumber := settings.ParseNumber(text, "")
+	return isNumber
+}
 
 func parseInterval(text string) (time.Duration, bool) {
 	iv, err := datum.NewCodec(datum.DefaultStyle(), nil).ParseInterval(text, datum.IntervalFields{})
@@ -110,7 +125,7 @@ func bytesOption(stmt sql.Statement, opt sql.Option) (int64, error) {
 // LeaseOption reads a lease: PostgreSQL's durations and Go's, milliseconds
 // without a unit.
 func LeaseOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
-	lease, ok := settings.ParseDuration(opt.Value)
+	lease, ok := parseDuration(opt.Value)
 	if !ok || lease < state.LeaseMin || lease > state.LeaseMax {
 		return 0, &pgerror.Error{
 			Code:     pgerrcode.InvalidParameterValue,

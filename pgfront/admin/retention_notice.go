@@ -18,26 +18,27 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-var (
-	// unclearAge matches a time without a unit, or with an m, which may be meant as months.
-	unclearAge = regexp.MustCompile(`(?i)^\s*[0-9.e+]+\s*m?\s*$`)
-	// unclearSize matches a size without a unit.
-	unclearSize = regexp.MustCompile(`(?i)^\s*[0-9.e+]+\s*$`)
-)
+// unclearMinutes matches a time with an m, which may be meant as months.
+var unclearMinutes = regexp.MustCompile(`(?i)^\s*[0-9.e+]+\s*m\s*$`)
 
 // noticeUnits says how the limits of a statement were read, if they are easily meant otherwise.
 func noticeUnits(s Session, options []sql.Option, o state.Options) {
 	ages := map[string]time.Duration{"retention": o.Retention.Age, "local_retention": o.Local.Age}
 	sizes := map[string]int64{"retention_bytes": o.Retention.Bytes, "local_bytes": o.Local.Bytes}
 	for _, opt := range options {
-		switch age, bytes := ages[opt.Name], sizes[opt.Name]; {
-		case age > 0 && unclearAge.MatchString(opt.Value):
-			s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "%s '%s' means %s", opt.Name, opt.Value, ageText(age)).
-				WithHint("A number without a unit is in milliseconds, and m is minutes. Write the unit out, as in '7 days' or '6 months'."))
-		case bytes > 0 && unclearSize.MatchString(opt.Value):
+		noticeAge(s, opt, ages[opt.Name])
+		if bytes := sizes[opt.Name]; bytes > 0 && lacksUnit(opt.Value) {
 			s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "%s '%s' means %s", opt.Name,
 				opt.Value, plural.Count(bytes, "byte", "bytes")).WithHint("Give the size a unit, as in '10GB'."))
 		}
+	}
+}
+
+// noticeAge is noticeUnits for one option, which was read as age.
+func noticeAge(s Session, opt sql.Option, age time.Duration) {
+	if age > 0 && (lacksUnit(opt.Value) || unclearMinutes.MatchString(opt.Value)) {
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "%s '%s' means %s", opt.Name, opt.Value, ageText(age)).
+			WithHint("A number without a unit is in milliseconds, and m is minutes. Write the unit out, as in '7 days' or '6 months'."))
 	}
 }
 
@@ -125,7 +126,7 @@ func mayExpire(ctx context.Context, s Session, stmt sql.Statement, d state.Desc,
 	if s.MustOwn(d) != nil {
 		needs = rights.Select
 	}
-	d, err := s.FindStream(ctx, stmt, sql.Name{Name: d.Name}, needs)
+	d, err := s.FindStream(ctx, stmt, sql.Name{Schema: "public", Name: d.Name}, needs)
 	if err != nil {
 		return true
 	}

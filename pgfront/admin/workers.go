@@ -13,7 +13,6 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -134,11 +133,11 @@ func attemptsOption(stmt sql.Statement, opt sql.Option) (int, error) {
 
 // waitOption reads a timeout or a delay. It needs a unit: 30 would be milliseconds in a setting, and seconds in WAIT.
 func waitOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
-	d, ok := settings.ParseDuration(opt.Value)
+	d, ok := parseDuration(opt.Value)
 	if !ok {
 		d, ok = parseInterval(opt.Value)
 	}
-	if _, err := strconv.ParseFloat(opt.Value, 64); err == nil || !ok || d < time.Millisecond || d > WaitMax {
+	if lacksUnit(opt.Value) || !ok || d < time.Millisecond || d > WaitMax {
 		return 0, sql.InvalidValue(stmt, opt, "Give a time with its unit, from '1ms' to '30d'.")
 	}
 	return d, nil

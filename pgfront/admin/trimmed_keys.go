@@ -11,8 +11,9 @@ import (
 )
 
 // checkExpiringKeys returns an error if a statement gives the option expiring_keys to a stream on which it has no effect.
+// A table can get its key later, and keeps the option when it loses the key. Its printed definition has to run either way.
 func checkExpiringKeys(given state.Switch, schema *state.Schema) error {
-	if _, versioned := schema.VersionIndex(); given != state.On || versioned || (schema != nil && len(schema.Keys) > 0) {
+	if _, versioned := schema.VersionIndex(); given != state.On || versioned || schema.IsTable() || (schema != nil && len(schema.Keys) > 0) {
 		return nil
 	}
 	return pgerror.Newf(pgerrcode.InvalidParameterValue, "option \"expiring_keys\" needs a shared stream with a key").

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
 // transaction reads BEGIN, COMMIT, ROLLBACK and the savepoints.
@@ -86,13 +88,29 @@ func values(nodes []*pg_query.Node) []string {
 	list := make([]string, len(nodes))
 	for i, node := range nodes {
 		if cast := node.GetTypeCast(); cast != nil {
-			_, text := literal(cast.GetArg().GetAConst())
-			list[i] = "INTERVAL '" + text + "'"
+			list[i] = "INTERVAL '" + intervalText(cast) + "'"
 			continue
 		}
 		_, list[i] = literal(node.GetAConst())
 	}
 	return list
+}
+
+// intervalText returns the text of an interval literal, with fields such as HOUR applied to it.
+func intervalText(cast *pg_query.TypeCast) string {
+	_, text := literal(cast.GetArg().GetAConst())
+	modifiers := cast.GetTypeName().GetTypmods()
+	if len(modifiers) != 1 { // with two, it has all fields and a precision
+		return text
+	}
+	const anyPrecision, textFormat = 0xffff, 0
+	typmod := modifiers[0].GetAConst().GetIval().GetIval()<<16 | anyPrecision
+	codec := datum.NewCodec(datum.DefaultStyle(), nil)
+	interval, err := codec.ParseModified(datum.IntervalOID, typmod, textFormat, []byte(text))
+	if err != nil {
+		return text // SET reports it
+	}
+	return codec.Text(datum.IntervalOID, interval)
 }
 
 // session reads what concerns prepared statements, cursors, channels and the

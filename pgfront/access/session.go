@@ -37,9 +37,9 @@ func (n *Node) NewSession(c *login.Client) Session {
 	}
 }
 
-// ProvedSuperuser reports whether the client has proved that it is a superuser.
+// ProvedSuperuser reports whether the client has proved who it is, and acts as a superuser.
 func (s *Session) ProvedSuperuser() bool {
-	r, ok := s.Roles().ByOID(s.SignedIn)
+	r, ok := s.Roles().ByOID(s.Current)
 	return ok && !s.Believed && r.Has(rights.Superuser)
 }
 

@@ -91,7 +91,7 @@ func NewSession(table *Table, owner Owner, user string) Session {
 	return Session{table: table, owner: owner, values: Values{start: map[string]string{"session_authorization": user}}}
 }
 
-// SetSuperuser sets is_superuser, which psql shows in its prompt.
+// SetSuperuser sets is_superuser, which psql shows in its prompt. It is for Owner.SettingsChanged.
 func (s *Session) SetSuperuser(is bool) { s.values.start["is_superuser"] = OnOff(is) }
 
 // ReportAll tells the client the parameters that PostgreSQL reports when a session begins.
@@ -345,17 +345,24 @@ func (s *Session) grow(v Values) error {
 // change goes to new values, or back to old ones. The client is told of those that PostgreSQL
 // reports.
 func (s *Session) change(v Values) {
-	old := s.values
+	before := s.reported()
 	s.values = v
 	_ = s.owner.Keep(v.Size()) // it fails only for larger values of a savepoint, which were counted with that
 	s.Apply()
-	for _, d := range s.table.reported {
-		before, _ := old.get(d)
-		now, _ := v.get(d)
-		if before != now {
-			s.owner.ReportSetting(d.name, now)
+	for i, now := range s.reported() {
+		if now != before[i] {
+			s.owner.ReportSetting(s.table.reported[i].name, now)
 		}
 	}
+}
+
+// reported returns the values of the parameters that PostgreSQL reports, in the order of the table.
+func (s *Session) reported() []string {
+	values := make([]string, len(s.table.reported))
+	for i, d := range s.table.reported {
+		values[i], _ = s.values.get(d)
+	}
+	return values
 }
 
 // Settings that SET gives several values, and among them those that are lists of names.
@@ -432,16 +439,12 @@ func (s *Session) reset(name string, local bool) error {
 		return err
 	}
 	s.keepBefore()
-	if d.own { // it is known from now on, though empty
+	if _, hasInitial := s.values.start[d.name]; d.own && !hasInitial { // it is known from now on, though empty
 		return s.grow(s.values.with(d.name, "", local))
 	}
-	v := s.values.without(strings.ToLower(d.name))
-	if local {
-		value, _ := v.get(d)
-		v = s.values.with(strings.ToLower(d.name), value, true)
-	}
+	v := s.values.reset(d, local)
 	if d.name == "session_authorization" {
-		v = v.with("role", RoleNone, local)
+		v = v.reset(s.table.byName["role"], local)
 	}
 	if d.setsRole() {
 		name, _ := v.get(d)

@@ -26,7 +26,13 @@ func (v Values) with(name, value string, local bool) Values {
 	return v
 }
 
-func (v Values) without(name string) Values {
+// reset returns v with the value that d had at the start of the session.
+func (v Values) reset(d *definition, local bool) Values {
+	name := strings.ToLower(d.name)
+	if local {
+		initial, _ := Values{start: v.start}.get(d)
+		return v.with(name, initial, true)
+	}
 	v.session, v.local = cloned(v.session), cloned(v.local)
 	delete(v.session, name)
 	delete(v.local, name)

@@ -23,6 +23,8 @@ func (s adminSession) Hazards() hazard.Guard                    { return s.hazar
 func (s adminSession) User() string                             { return s.user }
 func (s adminSession) Database() string                         { return s.database }
 func (s adminSession) Role() rights.OID                         { return s.access.Role() }
+func (s adminSession) SessionUser() rights.OID                  { return s.access.SessionUser }
+func (s adminSession) IsOffPath(name sql.Name) bool             { return s.view.isOffPath(name) }
 func (s adminSession) Sees(d *state.Desc) bool                  { return s.access.Sees(d) }
 func (s adminSession) MustOwn(d state.Desc) error               { return s.access.MustOwn(d) }
 func (s adminSession) MayCreate() (rights.OID, error)           { return s.access.MayCreate() }

@@ -27,6 +27,7 @@ func (s *session) streamName(stmt sql.Statement, n sql.Name) (string, error) {
 	}
 	switch n.Schema {
 	case "", schemaPublic:
+		s.view.warnIfOffPath(stmt, n)
 		return n.Name, nil
 	case schemaWalle, "pg_catalog", "information_schema":
 		return "", &pgerror.Error{Code: pgerrcode.WrongObjectType, Position: stmt.Position(n.Location),

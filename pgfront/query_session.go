@@ -26,7 +26,8 @@ type querySession struct {
 
 	readClock bool // TransactionTime was called since makePlan has reset this
 
-	warnedOfUnseen bool // see noteUnseen
+	warnedOfUnseen bool                // see noteUnseen
+	offPath        map[offPathUse]bool // what warnIfOffPath has warned of
 }
 
 // seenRoles is the roles as the session sees them, made from those of the catalog.

@@ -50,6 +50,33 @@ func TestRevoke(t *testing.T) {
 	})
 }
 
+// TestRevokeSchema fails if a role without USAGE on the schema goes on with what it has begun, or changes its streams.
+func TestRevokeSchema(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		p := servePeople(t, 1, "anna")
+		boss, anna := p.as("walle", 0), p.as("anna", 0)
+		exec(t, boss, "CREATE STREAM s", "ALTER STREAM s OWNER TO anna")
+		exec(t, anna, "CLAIM STREAM s", "INSERT INTO s VALUES ('a'), ('b')", "CREATE CONSUMER c ON s", "CLAIM CONSUMER c",
+			"PREPARE rows AS SELECT * FROM s", "EXECUTE rows", "DECLARE kept CURSOR WITH HOLD FOR SELECT * FROM s")
+		follower, ended := p.as("anna", 0), make(chan string, 1)
+		go func() { ended <- run(follower, "TAIL STREAM s") }()
+		p.started(boss, "TAIL")
+		exec(t, boss, "REVOKE USAGE ON SCHEMA public FROM PUBLIC")
+		for _, text := range []string{"FETCH kept", "EXECUTE rows", "INSERT INTO s VALUES ('c')", "RENEW STREAM s",
+			"ACK CONSUMER c TO 1", "GRANT SELECT ON s TO PUBLIC", "ALTER STREAM s SET (lease = '3s')", "DROP CONSUMER c",
+			"DROP STREAM s CASCADE"} {
+			if got := run(anna, text); !strings.HasPrefix(got, "42") {
+				t.Errorf("%s: %q", text, got)
+			}
+		}
+		if !t.Failed() {
+			if got := <-ended; got != "42501 permission denied for schema public" {
+				t.Errorf("the follower ends with %q", got)
+			}
+		}
+	})
+}
+
 // TestRevokeCursor: an open cursor, and a portal, show no row after a REVOKE, even if it is in memory already.
 func TestRevokeCursor(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

@@ -22,3 +22,40 @@ func TestRoleKeepsItsQuota(t *testing.T) {
 		}
 	})
 }
+
+// TestResetReturnsToLogin fails if RESET forgets a value with which the session began.
+func TestResetReturnsToLogin(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		p := servePeople(t, 1, "anna", "team")
+		exec(t, p.as("walle", 0), "GRANT team TO anna", "ALTER ROLE anna SET app.tenant = 7", "ALTER ROLE anna SET role = team")
+		anna := p.as("anna", 0)
+		for _, reset := range [][]string{
+			{"RESET app.tenant", "RESET SESSION AUTHORIZATION"},
+			{"SELECT set_config('app.tenant', NULL, false)", "SET SESSION AUTHORIZATION DEFAULT"},
+			{"RESET ALL", "RESET ROLE"},
+			{"DISCARD ALL"},
+			{"BEGIN", "SET LOCAL app.tenant TO DEFAULT", "SET LOCAL SESSION AUTHORIZATION DEFAULT"},
+		} {
+			exec(t, anna, "SET app.tenant = 8", "SET ROLE NONE")
+			exec(t, anna, reset...)
+			eventually(t, anna, "7 team", "SELECT current_setting('app.tenant') || ' ' || current_user")
+		}
+		exec(t, anna, "COMMIT")
+		eventually(t, anna, "8 anna", "SELECT current_setting('app.tenant') || ' ' || current_user")
+	})
+}
+
+// TestDropOwnedRevokesAll fails if a grant outlives the grant option from which it came, two steps away.
+func TestDropOwnedRevokesAll(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		p := servePeople(t, 1, "a", "b", "c")
+		admin := p.as("walle", 0)
+		exec(t, admin, "GRANT CREATE ON SCHEMA public TO a WITH GRANT OPTION")
+		exec(t, p.as("a", 0), "GRANT CREATE ON SCHEMA public TO b WITH GRANT OPTION")
+		exec(t, p.as("b", 0), "GRANT CREATE ON SCHEMA public TO c")
+		exec(t, admin, "DROP OWNED BY a")
+		if got := run(p.as("c", 0), "CREATE STREAM s"); got != "42501 permission denied for schema public" {
+			t.Errorf("c creates a stream: %q", got)
+		}
+	})
+}

@@ -30,8 +30,9 @@ type StreamList interface {
 // Edit is what a statement does to roles and rights, before it becomes a Change. Each method does
 // what a statement says, or returns an *Error. After an error the Edit is of no use.
 type Edit struct {
-	By      *Actor   // the role whose statement it is
-	Notices []*Error // what the client is told besides the result
+	By          *Actor   // the role whose statement it is
+	SessionUser OID      // the role that has become By with SET ROLE; at first By itself
+	Notices     []*Error // what the client is told besides the result
 
 	base    *State
 	now     *State
@@ -45,8 +46,12 @@ func (s *State) NewEdit(by OID, streams StreamList) (*Edit, error) {
 	if !ok {
 		return nil, errorf(NoRole, "role with OID %d does not exist", by)
 	}
-	return &Edit{By: actor, base: s, now: s, streams: streams, access: make(map[replication.StreamID]Access)}, nil
+	access := make(map[replication.StreamID]Access)
+	return &Edit{By: actor, SessionUser: by, base: s, now: s, streams: streams, access: access}, nil
 }
+
+// SessionUserName returns the name that SESSION_USER stands for.
+func (e *Edit) SessionUserName() string { return e.nameOf(e.SessionUser) }
 
 // Change returns what has changed; ok is false if nothing has.
 func (e *Edit) Change() (c Change, ok bool) {

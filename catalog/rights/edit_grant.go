@@ -74,7 +74,7 @@ func (e *Edit) streamsOf(g Grant) (list []Stream, err error) {
 	}
 	if g.AllStreams {
 		for s := range e.all() {
-			if !s.Consumer && e.By.SeesStream(&s.Access) {
+			if !s.Consumer && e.sees(&s) {
 				list = append(list, s)
 			}
 		}
@@ -85,11 +85,14 @@ func (e *Edit) streamsOf(g Grant) (list []Stream, err error) {
 // stream finds a stream of which the acting role may know.
 func (e *Edit) stream(name string) (Stream, error) {
 	s, ok := e.find(name)
-	if !ok || !e.By.SeesStream(&s.Access) {
+	if !ok || !e.sees(&s) {
 		return s, errorf(NoStream, "relation \"%s\" does not exist", name)
 	}
 	return s, nil
 }
+
+// sees reports whether the acting role may know of a stream.
+func (e *Edit) sees(s *Stream) bool { return e.By.SeesStream(&s.Access) && e.By.MaySchema(Usage) }
 
 // meaning finds the roles and the privileges of a grant. kind is what the objects are called.
 func (e *Edit) meaning(g Grant, kind string) (*meant, error) {

@@ -1,9 +1,13 @@
 package rights
 
+import "github.com/walle-log/walle/internal/quote"
+
 // Membering is GRANT role TO role, or REVOKE.
 type Membering struct {
 	Roles, Members []string
 	Admin          bool   // WITH ADMIN OPTION; of REVOKE: only that option
+	NoAdmin        bool   // WITH ADMIN FALSE: a member loses the option
+	Inherit        bool   // WITH INHERIT TRUE
 	GrantedBy      string // "" is the acting role
 }
 
@@ -68,7 +72,12 @@ func (e *Edit) GrantRoles(m Membering) error {
 				return errorf(BadGrant, "role \"%s\" is a member of role \"%s\"", role.Name, member.Name)
 			}
 		}
-		if old, is := member.Membership(role.OID); is && (old.Admin || !m.Admin) {
+		if m.Inherit && !member.Has(Inherit) {
+			return errorf(NotHere, "option \"inherit\" of a membership is not supported for role \"%s\"", member.Name).
+				withDetail("The role has NOINHERIT, which applies to all its memberships.").
+				withHint("Leave the option out, or use ALTER ROLE " + quote.Name(member.Name) + " INHERIT.")
+		}
+		if old, is := member.Membership(role.OID); is && (old.Admin && !m.NoAdmin || old.Admin == m.Admin) {
 			e.tell(Told, "role \"%s\" is already a member of role \"%s\"", member.Name, role.Name)
 			return nil
 		}

@@ -130,17 +130,17 @@ func (e *Edit) DropOwned(names []string) (streams []Stream, err error) {
 	for s := range e.all() {
 		if roles[s.Owner] {
 			streams = append(streams, s)
-		} else if access := s.without(roles); !access.same(&s.Access) {
+		} else if access := e.without(roles, Streams, s.Access); !access.same(&s.Access) {
 			e.access[s.ID] = access
 		}
 	}
-	schema, database := e.now.Schema.without(roles), e.now.Database.without(roles)
+	schema, database := e.without(roles, Schemas, e.now.Schema), e.without(roles, Databases, e.now.Database)
 	c := Change{Schema: &schema, Database: &database}
 	for _, d := range e.now.defaults {
 		if roles[d.Role] {
 			d.ACL = nil
 			c.Defaults = append(c.Defaults, d)
-		} else if left := (&Access{ACL: d.ACL}).without(roles); len(left.ACL) < len(d.ACL) {
+		} else if left := e.without(roles, d.Kind, Access{Owner: d.Role, ACL: d.ACL}); len(left.ACL) < len(d.ACL) {
 			if d.ACL = left.ACL; d.Public && len(d.ACL) == 0 {
 				d.ACL = nil
 			}
@@ -151,18 +151,15 @@ func (e *Edit) DropOwned(names []string) (streams []Stream, err error) {
 	return streams, nil
 }
 
-// without returns the access without the grants to some roles, and those that they have made. As in
-// PostgreSQL, the owner's own privileges and grants stay as long as the object does.
-func (a *Access) without(roles map[OID]bool) Access {
-	if a.ACL == nil {
-		return *a
-	}
+// without returns the access without the grants to some roles, those that they have made, and all that rest on either.
+// As in PostgreSQL, the owner's own privileges and grants stay as long as the object does.
+func (e *Edit) without(roles map[OID]bool, kind Kind, a Access) Access {
 	gone := func(role OID) bool { return roles[role] && role != a.Owner }
-	left := ACL{}
+	g := granting{state: e.now, kind: kind, access: a, cascade: true}
 	for _, item := range a.ACL {
-		if !gone(item.Grantee) && !gone(item.Grantor) {
-			left = append(left, item)
+		if gone(item.Grantee) || gone(item.Grantor) {
+			_ = g.revoke(item) // it fails only without cascade
 		}
 	}
-	return Access{Owner: a.Owner, ACL: left}
+	return g.access
 }

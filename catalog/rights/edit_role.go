@@ -203,6 +203,9 @@ func (e *Edit) RenameRole(name, to string) error {
 	if old.OID == e.By.Role.OID {
 		return errorf(NotHere, "current user cannot be renamed")
 	}
+	if old.OID == e.SessionUser {
+		return errorf(NotHere, "session user cannot be renamed")
+	}
 	if err := checkReserved(name, `Role names starting with "pg_" are reserved.`); err != nil {
 		return err
 	}
@@ -251,6 +254,8 @@ func (e *Edit) mayDrop(r *Role) error {
 	switch {
 	case r.OID == e.By.Role.OID:
 		return errorf(InUse, "current user cannot be dropped")
+	case r.OID == e.SessionUser:
+		return errorf(InUse, "session user cannot be dropped")
 	case r.Has(Superuser) && !e.By.super:
 		return errorf(Denied, "must be superuser to drop superusers")
 	case r.OID < FirstOID:
@@ -287,7 +292,7 @@ func (e *Edit) uses(role OID) (list []string) {
 	hidden := false
 	for s := range e.all() {
 		switch {
-		case !e.By.SeesStream(&s.Access):
+		case !e.sees(&s):
 			hidden = hidden || s.Access.RefersTo(role)
 		case s.Consumer:
 			add(&s.Access, "consumer "+s.Name)

@@ -159,6 +159,21 @@ func (d *Desc) hold(hold Switch) {
 	}
 }
 
+// MayDropTogether returns the error of a drop without CASCADE if one of some streams has a consumer that is not among them.
+func (s *Snapshot) MayDropTogether(list []rights.Stream) error {
+	dropped := make(map[replication.StreamID]bool)
+	for _, stream := range list {
+		dropped[stream.ID] = true
+	}
+	for _, stream := range list {
+		others := slices.DeleteFunc(slices.Collect(s.ConsumersOf(stream.ID)), func(c Desc) bool { return dropped[c.ID] })
+		if d, exists := s.StreamByID(stream.ID); exists && len(others) > 0 {
+			return errConsumed(&d, others)
+		}
+	}
+	return nil
+}
+
 // consumersShown is how many consumers an error names.
 const consumersShown = 5
 

@@ -46,6 +46,9 @@ func (s *Session) MayClaim(d *state.Desc) error {
 
 // mayConsume returns an error unless a has USAGE on a consumer, and may read its stream.
 func mayConsume(now *state.Snapshot, a *rights.Actor, d *state.Desc) error {
+	if !a.MaySchema(rights.Usage) {
+		return errSchemaDenied()
+	}
 	if !a.MayConsume(&d.Access) {
 		if !d.HasWorkers() {
 			return errNotOwner(d)
@@ -56,6 +59,10 @@ func mayConsume(now *state.Snapshot, a *rights.Actor, d *state.Desc) error {
 		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for the stream of consumer %s", d.Name)
 	}
 	return nil
+}
+
+func errSchemaDenied() error {
+	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for schema public")
 }
 
 func errNotOwner(d *state.Desc) *pgerror.Error {
@@ -87,7 +94,7 @@ func (s *Session) MayUse(d *state.Desc, p rights.Privileges) error {
 func (s *Session) MustOwn(d state.Desc) error {
 	a, err := s.Actor()
 	switch {
-	case err != nil || a.Owns(&d.Access) || a.Owns(s.consumed(&d)):
+	case err != nil || (a.Owns(&d.Access) || a.Owns(s.consumed(&d))) && a.MaySchema(rights.Usage):
 		return err
 	case !s.MayFind(&d, true):
 		return d.Ref().Named(&engine.Error{Op: "alter", Kind: engine.KindNoStream})
@@ -103,7 +110,7 @@ func (s *Session) MayCreate() (owner rights.OID, err error) {
 	case err != nil:
 		return 0, err
 	case !a.MaySchema(rights.Create):
-		return 0, &pgerror.Error{Code: pgerrcode.InsufficientPrivilege, Message: "permission denied for schema public"}
+		return 0, errSchemaDenied()
 	}
 	return a.Role.OID, nil
 }
@@ -163,6 +170,9 @@ func (s *Session) MayRun(d *state.Desc, p rights.Privileges, last **rights.Actor
 func mayStill(
 	now *state.Snapshot, a *rights.Actor, stream replication.StreamID, name string, p rights.Privileges,
 ) error {
+	if !a.MaySchema(rights.Usage) {
+		return errSchemaDenied()
+	}
 	d, exists := now.StreamByID(stream)
 	if a.Super() || exists && a.MayStream(&d.Access, p) {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
@@ -22,7 +23,7 @@ var grantKinds = map[sql.GrantTarget]rights.Kind{
 
 // Grant runs GRANT and REVOKE on objects.
 func Grant(ctx context.Context, s Session, stmt *sql.Grant) error {
-	return statedGrant(s, stmt).change(ctx, s, func(e *rights.Edit) error {
+	err := statedGrant(s, stmt).change(ctx, s, func(e *rights.Edit) error {
 		g, err := readGrant(e, stmt)
 		if err != nil {
 			return err
@@ -57,6 +58,10 @@ func Grant(ctx context.Context, s Session, stmt *sql.Grant) error {
 		}
 		return e.Grant(g)
 	})
+	if err == nil && stmt.On == sql.GrantDatabases {
+		warnOfAlias(s, stmt.Names...)
+	}
+	return err
 }
 
 // hasVerifiers reports whether a name means one of the catalogs on which a pooler's role usually gets a grant.
@@ -102,6 +107,17 @@ func checkDatabases(s Session, names []string) error {
 	return nil
 }
 
+// warnOfAlias warns if a statement has changed the rights on the database under the name postgres alone. Scripts that
+// harden PostgreSQL close that database, and expect the others to stay open.
+func warnOfAlias(s Session, names ...string) {
+	own := s.Cluster().Database
+	if slices.Contains(names, login.MaintenanceDatabase) && !slices.Contains(names, own) {
+		s.Hazards().Warn(hazard.OneDatabase, pgerror.Newf(pgerrcode.Warning, "the change also applies to database \"%s\"", own).
+			WithDetail("\"%s\" is only another name of that database.", login.MaintenanceDatabase).
+			WithHint("Check that your roles still have CONNECT, with \\l in psql."))
+	}
+}
+
 // AlterDefaults runs ALTER DEFAULT PRIVILEGES.
 func AlterDefaults(ctx context.Context, s Session, stmt *sql.AlterDefaults) error {
 	stated := statedRights{roles: slices.Concat(stmt.For, stmt.Grant.To),
@@ -119,13 +135,21 @@ func AlterDefaults(ctx context.Context, s Session, stmt *sql.AlterDefaults) erro
 }
 
 // setOwner is ALTER STREAM … OWNER TO.
-func setOwner(ctx context.Context, s Session, name string, to sql.Role) error {
+func setOwner(ctx context.Context, s Session, stmt *sql.AlterStream, to sql.Role) error {
+	name := stmt.Stream.Name
+	if stmt.Other != "" {
+		if _, err := s.FindStream(ctx, stmt, stmt.Stream, 0); err != nil {
+			return err
+		}
+		return pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not %s", name, stmt.Other).
+			WithHint("Use ALTER TABLE to change the owner of a table or a stream.")
+	}
 	return statedOwner(to).change(ctx, s, func(e *rights.Edit) error { return e.SetOwner(name, roleName(e, to)) })
 }
 
 // AlterOwner runs ALTER SCHEMA and ALTER DATABASE … OWNER TO.
 func AlterOwner(ctx context.Context, s Session, stmt *sql.AlterOwner) error {
-	return statedOwner(stmt.To).change(ctx, s, func(e *rights.Edit) error {
+	err := statedOwner(stmt.To).change(ctx, s, func(e *rights.Edit) error {
 		err := checkSchemas([]string{stmt.Name})
 		if stmt.On == sql.GrantDatabases {
 			err = checkDatabases(s, []string{stmt.Name})
@@ -135,6 +159,10 @@ func AlterOwner(ctx context.Context, s Session, stmt *sql.AlterOwner) error {
 		}
 		return e.SetOwnerOf(grantKinds[stmt.On], stmt.Name, roleName(e, stmt.To))
 	})
+	if err == nil && stmt.On == sql.GrantDatabases {
+		warnOfAlias(s, stmt.Name)
+	}
+	return err
 }
 
 // ReassignOwned runs REASSIGN OWNED.
@@ -144,14 +172,16 @@ func ReassignOwned(ctx context.Context, s Session, stmt *sql.ReassignOwned) erro
 	})
 }
 
-// DropOwned runs DROP OWNED.
+// DropOwned runs DROP OWNED. It checks all streams before it changes anything.
 func DropOwned(ctx context.Context, s Session, stmt *sql.DropOwned) error {
 	var streams []rights.Stream
 	var roles []string
 	err := changeRights(ctx, s, true, func(e *rights.Edit) (err error) {
 		roles = roleNames(e, stmt.Roles)
-		streams, err = e.DropOwned(roles)
-		return err
+		if streams, err = e.DropOwned(roles); err != nil || stmt.Cascade {
+			return err
+		}
+		return s.Cluster().Catalog.Snapshot().MayDropTogether(streams)
 	})
 	for _, stream := range slices.Backward(streams) { // the consumers first
 		if err != nil {

@@ -96,7 +96,11 @@ func (r statedRights) change(ctx context.Context, s Session, edit func(*rights.E
 
 func changesNothing(s Session, edit func(*rights.Edit) error) bool {
 	e, err := s.Cluster().Catalog.Snapshot().EditRights(s.Role())
-	if err != nil || edit(e) != nil || len(e.Notices) > 0 {
+	if err != nil {
+		return false
+	}
+	e.SessionUser = s.SessionUser()
+	if edit(e) != nil || len(e.Notices) > 0 {
 		return false
 	}
 	_, changed := e.Change()

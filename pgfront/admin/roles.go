@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/password"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -24,6 +25,7 @@ import (
 func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.Edit) error) error {
 	var notices []*rights.Error
 	unheard, err := s.Cluster().Catalog.Statements.ChangeRights(ctx, s.Role(), func(e *rights.Edit) error {
+		e.SessionUser = s.SessionUser()
 		err := edit(e)
 		notices = e.Notices
 		return err
@@ -85,8 +87,11 @@ func rightsError(e *rights.Error) *pgerror.Error {
 
 // roleName is the name of the role that a statement means.
 func roleName(e *rights.Edit, r sql.Role) string {
-	if r.As != sql.RoleNamed {
+	switch r.As {
+	case sql.RoleCurrent:
 		return e.By.Role.Name
+	case sql.RoleSession:
+		return e.SessionUserName()
 	}
 	return r.Name
 }
@@ -215,7 +220,7 @@ func verifierOf(e *rights.Edit, opt sql.RoleOption) (string, error) {
 
 // SetRoleDefault runs ALTER ROLE … SET and RESET.
 func SetRoleDefault(ctx context.Context, s Session, stmt *sql.SetRoleDefault) error {
-	return changeRights(ctx, s, false, func(e *rights.Edit) error {
+	err := changeRights(ctx, s, false, func(e *rights.Edit) error {
 		if stmt.Role == (sql.Role{}) {
 			return pgerror.Unsupported("ALTER ROLE ALL SET")
 		}
@@ -224,6 +229,12 @@ func SetRoleDefault(ctx context.Context, s Session, stmt *sql.SetRoleDefault) er
 		}
 		return setRoleDefault(s, e, roleName(e, stmt.Role), stmt.Set)
 	})
+	if err == nil && stmt.Database != "" {
+		s.Hazards().Warn(hazard.OneDatabase, pgerror.Newf(pgerrcode.Warning, "IN DATABASE changes the role's general settings").
+			WithDetail("A role has one value for each parameter, which every SET replaces and every RESET removes.").
+			WithHint("Leave IN DATABASE out. rolconfig in pg_roles shows the role's settings."))
+	}
+	return err
 }
 
 func setRoleDefault(s Session, e *rights.Edit, role string, stmt sql.Statement) error {
@@ -287,8 +298,11 @@ func GrantRole(ctx context.Context, s Session, stmt *sql.GrantRole) error {
 			switch {
 			case o.Name == "admin":
 				m.Admin = stmt.Revoke || o.Value == "true"
-			case stmt.Revoke || o.Value != "true":
+				m.NoAdmin = !m.Admin
+			case stmt.Revoke || o.Value != "true" || o.Name != "inherit" && o.Name != "set":
 				return pgerror.Unsupported("option \"%s\" of a membership", o.Name)
+			case o.Name == "inherit":
+				m.Inherit = true
 			}
 		}
 		if stmt.Revoke {

@@ -24,11 +24,14 @@ type Session interface {
 	// User and Database are the names with which the client has connected.
 	User() string
 	Database() string
-	// Role is the role in whose name the session acts.
+	// Role is the role in whose name the session acts, and SessionUser the one without SET ROLE.
 	Role() rights.OID
+	SessionUser() rights.OID
 
 	// StreamName checks that a name is in the schema of streams, and returns its last part.
 	StreamName(sql.Statement, sql.Name) (string, error)
+	// IsOffPath reports whether a name lacks a schema, and search_path keeps queries from finding the stream by it.
+	IsOffPath(sql.Name) bool
 	// FindStream looks a stream up in a fresh catalog. The role must see it, and have the privileges, if any.
 	FindStream(ctx context.Context, stmt sql.Statement, name sql.Name, needs rights.Privileges) (state.Desc, error)
 	// Sees reports whether the role may know of a stream or a consumer.

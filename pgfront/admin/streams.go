@@ -140,6 +140,9 @@ func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 		if d.Consumer == nil {
 			was = d
 		}
+		if d.Schema.IsTable() {
+			return cmp.Or(s.MustOwn(d), mustBeOnPath(s, stmt.Stream))
+		}
 		return s.MustOwn(d)
 	}
 	leader, err := leaderWarning(ctx, s, req.Ref)
@@ -203,7 +206,7 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	case sql.AbandonEntries:
 		err = abandonEntries(ctx, s, stmt, action)
 	case sql.SetOwner:
-		err = setOwner(ctx, s, name, action.To)
+		err = setOwner(ctx, s, stmt, action.To)
 	case sql.AddColumns:
 		err = addColumns(ctx, s, name, action.Columns)
 	case sql.AlterColumns:

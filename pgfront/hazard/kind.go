@@ -45,6 +45,9 @@ const (
 	DroppedKey
 	ClaimedName
 	UnnotedMove
+
+	OffPath
+	OneDatabase
 )
 
 // table has the name of each kind, which programs and dashboards depend on, and what walle.health says of it.
@@ -82,6 +85,9 @@ var table = [...]struct{ name, risk string }{
 	DroppedKey:    {"dropped_key", "a table loses a unique key that cannot be added again"},
 	ClaimedName:   {"claimed_name", "a name becomes free while its leader may still act"},
 	UnnotedMove:   {"unnoted_move", "the archive has moved, and a recovery from earlier snapshots cannot know that"},
+
+	OffPath:     {"off_path", "a statement uses a stream that search_path hides from SELECT"},
+	OneDatabase: {"one_database", "a statement that is meant for one database applies to the whole cluster"},
 }
 
 func (k Kind) String() string { return table[k].name }

@@ -184,7 +184,13 @@ func (p piece) alterOwner(src Source, n *pg_query.AlterTableStmt) (Statement, *p
 	}
 	name, err := p.relation(n.GetRelation())
 	to := role(cmds[0].GetAlterTableCmd().GetNewowner())
-	return &AlterStream{Source: src, Stream: name, IfExists: n.GetMissingOk(), Action: SetOwner{To: to}, Table: true}, err
+	return &AlterStream{Source: src, Stream: name, IfExists: n.GetMissingOk(), Action: SetOwner{To: to}, Table: true,
+		Other: otherRelations[n.GetObjtype()]}, err
+}
+
+var otherRelations = map[pg_query.ObjectType]string{
+	pg_query.ObjectType_OBJECT_VIEW: "a view", pg_query.ObjectType_OBJECT_MATVIEW: "a materialized view",
+	pg_query.ObjectType_OBJECT_SEQUENCE: "a sequence", pg_query.ObjectType_OBJECT_INDEX: "an index",
 }
 
 func role(n *pg_query.RoleSpec) Role {

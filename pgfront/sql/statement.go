@@ -106,7 +106,8 @@ type AlterStream struct {
 	Stream   Name
 	IfExists bool
 	Action   AlterAction
-	Table    bool // it said ALTER TABLE
+	Table    bool   // it said ALTER TABLE
+	Other    string // what it took the relation for, such as "a view", if no stream can be that
 }
 
 // ClaimStream is CLAIM STREAM s [WAIT | NOWAIT | FORCE] [WITH (…)], or CLAIM CONSUMER: see OfConsumer.

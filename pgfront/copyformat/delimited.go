@@ -2,6 +2,7 @@ package copyformat
 
 import (
 	"bytes"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/walle-log/walle/internal/borrowed"
@@ -175,9 +176,9 @@ func unescape(s []byte) (c byte, n int) {
 func digits(s []byte, base, most int) (c byte, n int) {
 	value := 0
 	for n < most && n < len(s) {
-		d := bytes.IndexByte([]byte("0123456789abcdef"), s[n]|0x20)
-		if s[n] >= '0' && s[n] <= '9' {
-			d = int(s[n] - '0')
+		d := strings.IndexByte("0123456789abcdefABCDEF", s[n])
+		if d >= 16 {
+			d -= len("ABCDEF")
 		}
 		if d < 0 || d >= base {
 			break

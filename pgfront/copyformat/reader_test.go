@@ -76,6 +76,7 @@ func TestReader(t *testing.T) {
 		{text, "a\tb\nc\t\\N\n", `"a" "b"|"c" NULL`},
 		{text, "a\tb\r\nc\td", `"a" "b"|"c" "d"`},
 		{text, "\\x41\\101\t\\t\\\\\\n\\q\n", `"AA" "\t\\\nq"`},
+		{text, "\\x4\x11\\1\x10\t\\x\x19\\x4a\\x4A\n", `"\x04\x11\x01\x10" "x\x19JJ"`},
 		{text, "a\\\nb\t\n", `"a\nb" ""`},
 		{text, "a\tb\n\\.\nrubbish\n", `"a" "b"`},
 		{text, "a\n", `"a"`},

@@ -53,6 +53,9 @@ var beyond = map[string]func(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) 
 		return "SELECT ('[1' || repeat(',1e131000', 5000) || ']')::jsonb"
 	}),
 	"the tokens of a `jsonpath`": simply(func() string { return "SELECT ('$' || repeat('.a', 500000))::jsonpath" }),
+	"the steps and operators in a row of a `jsonpath`": simply(func() string {
+		return "SELECT ('$' || repeat('.a', 2000))::jsonpath"
+	}),
 	"the `former_names` of a consumer": simply(func() string {
 		return "CREATE CONSUMER c ON s WITH (former_names = 'a" + strings.Repeat(",a", 10_000) + "')"
 	}),

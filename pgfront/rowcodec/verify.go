@@ -149,10 +149,11 @@ func (v *Verifier) verifyValue(c *state.Column, stored []byte) error {
 		v.buf, err = AppendValue(v.buf[:0], c, value)
 	}
 	switch {
-	case err != nil && datum.StoredOutOfRange(datum.OID(c.Type), stored):
+	case err == nil && bytes.Equal(v.buf, stored):
+	case datum.StoredOutOfRange(datum.OID(c.Type), stored):
 	case err != nil:
 		return errors.New(message(err))
-	case !bytes.Equal(v.buf, stored):
+	default:
 		return errors.New("its value is not in the stored form")
 	}
 	return nil

@@ -113,7 +113,7 @@ func arrayPosition(_ *Call, v []Value) (Value, error) {
 		if v[2].IsNull() {
 			return Value{}, pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "initial position must not be null")
 		}
-		start = v[2].Int() - 1
+		start = v[2].Int() - int64(a.Dims[0].Lower)
 	}
 	for i := max(start, 0); i < int64(len(a.Elems)); i++ {
 		if sameElem(a.Elem, a.Elems[i], v[1]) {

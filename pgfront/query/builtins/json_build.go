@@ -152,8 +152,10 @@ func jsonKey(c *Call, t OID, v Value) (string, error) {
 		return "", pgerror.Newf(pgerrcode.InvalidParameterValue, "key value must be scalar, not array, composite, or json")
 	case datum.IsMoment(t):
 		return jsonTime(c.Codec, t, v), nil
+	case t == datum.BoolOID:
+		return castToText(c, t, v).Str(), nil
 	}
-	return castToText(c, t, v).Str(), nil
+	return c.Codec.Text(t, v), nil
 }
 
 // jsonAgg is json_agg.

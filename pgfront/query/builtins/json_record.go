@@ -48,12 +48,12 @@ func (r *recordReader) column(c RecordColumn, j *datum.JSON) (Value, error) {
 	if j.Kind != datum.JSONArray {
 		return Value{}, pgerror.Newf(pgerrcode.InvalidTextRepresentation, "expected JSON array").WithHint("See the value of key \"%s\".", c.Name)
 	}
-	out := &datum.Array{Elem: elem}
-	if len(j.Elems) > 0 {
-		out.Dims = nestedDims(j)
-	}
+	out := &datum.Array{Elem: elem, Dims: nestedDims(j)}
 	if err := r.elements(out, j, out.Dims, c.Typmod); err != nil {
 		return Value{}, err
+	}
+	if len(out.Elems) == 0 {
+		out.Dims = nil
 	}
 	return datum.ArrayValue(out), nil
 }
@@ -99,11 +99,7 @@ func (r *recordReader) value(t OID, typmod int32, j *datum.JSON) (Value, error) 
 	if t == datum.JSONOID || t == datum.JSONBOID {
 		s = jsonValue(datum.JSONOID, j) // keeps the quotes of a string
 	}
-	v, err := r.codec.ParseText(t, s.Str())
-	if err != nil || typmod < 0 {
-		return v, err
-	}
-	return r.codec.Fit(v, t, typmod, false)
+	return r.codec.ParseModifiedText(t, typmod, s.Str())
 }
 
 // RecordFunc makes one of the functions whose columns the query defines. Those with a record as first argument

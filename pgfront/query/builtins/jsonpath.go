@@ -17,7 +17,7 @@ type compiledPath struct {
 
 func pathOf(c *Call, text string) (*compiledPath, error) {
 	return memoized(&c.Memo, text, "", func(text, _ string) (*compiledPath, error) {
-		path, err := datum.ParsePath(text)
+		path, err := c.Codec.ParsePath(text)
 		return &compiledPath{path: path, regexes: map[*datum.PathNode]*pattern{}}, err
 	})
 }

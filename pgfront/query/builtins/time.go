@@ -11,14 +11,17 @@ import (
 )
 
 // addZoned adds an interval to a timestamptz: months and days on the wall clock of the
-// session, the time on the time line.
+// session, the time on the time line. The months come first, and may end in an hour that the clocks skip.
 func addZoned(c *Call, us int64, iv datum.Interval) (int64, error) {
 	if us == datum.Infinity || us == datum.NegInfinity {
 		return us, nil
 	}
 	loc := c.Codec.Style().Location
-	if iv.Months != 0 || iv.Days != 0 {
-		local, err := datum.AddToTimestamp(c.clock.ToLocal(us, loc), datum.Interval{Months: iv.Months, Days: iv.Days})
+	for _, step := range [...]datum.Interval{{Months: iv.Months}, {Days: iv.Days}} {
+		if step == (datum.Interval{}) {
+			continue
+		}
+		local, err := datum.AddToTimestamp(c.clock.ToLocal(us, loc), step)
 		if err != nil {
 			return 0, err
 		}
@@ -227,7 +230,12 @@ func makeDate(_ *Call, y, m, d Value) (Value, error) {
 	if !validYear || m.Int() < 1 || m.Int() > 12 || d.Int() < 1 || int(d.Int()) > datum.DaysIn(year, int(m.Int())) {
 		return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "date field value out of range: %d-%02d-%02d", y.Int(), m.Int(), d.Int())
 	}
-	return datum.Days(datum.DayNumber(year, int(m.Int()), int(d.Int()))), nil
+	days := datum.DayNumber(year, int(m.Int()), int(d.Int()))
+	if !datum.ValidDate(days) {
+		return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "date out of range: %d-%02d-%02d",
+			year, m.Int(), d.Int())
+	}
+	return datum.Days(days), nil
 }
 
 func makeTime(_ *Call, h, m, s Value) (Value, error) {

@@ -43,10 +43,7 @@ func inputIsValid(c *Call, input, name Value) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	v, err := c.Codec.ParseText(t.oid, input.Str())
-	if err == nil && t.typmod >= 0 {
-		_, err = c.Codec.Fit(v, t.oid, t.typmod, false)
-	}
+	_, err = c.Codec.ParseModifiedText(t.oid, t.typmod, input.Str())
 	return datum.Bool(err == nil), unlessInvalid(err)
 }
 

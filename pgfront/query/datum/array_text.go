@@ -118,17 +118,18 @@ func appendQuotedField(buf []byte, s string) []byte {
 
 // arrayParser reads '{1,2,"a b"}' and '[0:1]={1,2}'.
 type arrayParser struct {
-	codec *Codec
-	elem  OID
-	text  string
-	rest  string
-	lens  []int32 // of each dimension, -1 until the first one is closed
-	elems []Value
-	size  meter
+	codec  *Codec
+	elem   OID
+	typmod int32
+	text   string
+	rest   string
+	lens   []int32 // of each dimension, -1 until the first one is closed
+	elems  []Value
+	size   meter
 }
 
-func (c *Codec) parseArray(elem OID, s string) (Value, error) {
-	p := arrayParser{codec: c, elem: elem, text: s, rest: trimSpace(s), size: newMeter(len(s), c.Room)}
+func (c *Codec) parseArray(elem OID, typmod int32, s string) (Value, error) {
+	p := arrayParser{codec: c, elem: elem, typmod: typmod, text: s, rest: trimSpace(s), size: newMeter(len(s), c.Room)}
 	lowers, err := p.bounds()
 	if err != nil {
 		return Null, err
@@ -278,7 +279,7 @@ func (p *arrayParser) element(depth int) error {
 		p.elems = append(p.elems, Null)
 		return p.size.add(Null.Size())
 	}
-	v, err := p.codec.ParseText(p.elem, text)
+	v, err := p.codec.parseWithFields(p.elem, p.typmod, text)
 	if err != nil {
 		return err
 	}
@@ -286,8 +287,10 @@ func (p *arrayParser) element(depth int) error {
 	return p.size.add(v.Size())
 }
 
+// scanElement reports an element with a backslash as quoted too, since that is not the word NULL either.
 func (p *arrayParser) scanElement() (text string, quoted, ok bool) {
 	var b strings.Builder
+	escaped := false
 	inQuotes, keep := false, 0 // keep: bytes that trailing space must not be cut from
 	for i := 0; i < len(p.rest); i++ {
 		c := p.rest[i]
@@ -298,7 +301,7 @@ func (p *arrayParser) scanElement() (text string, quoted, ok bool) {
 				return "", false, false
 			}
 			b.WriteByte(p.rest[i])
-			keep = b.Len()
+			keep, escaped = b.Len(), true
 		case c == '"' && !inQuotes && (quoted || b.Len() > 0):
 			return "", false, false // an element is quoted as a whole
 		case c == '"':
@@ -309,7 +312,7 @@ func (p *arrayParser) scanElement() (text string, quoted, ok bool) {
 			keep = b.Len()
 		case c == ',' || c == '}' || c == '{':
 			p.rest = p.rest[i:]
-			return b.String()[:keep], quoted, true
+			return b.String()[:keep], quoted || escaped, true
 		case quoted && !isSpace(c):
 			return "", false, false
 		default:

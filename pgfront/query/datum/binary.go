@@ -201,26 +201,27 @@ func parseFixed(typ OID, data []byte) (Value, error) {
 		return Float(math.Float64frombits(be.Uint64(data))), nil
 	case DateOID:
 		days := int64(int32(be.Uint32(data)))
-		if days != DateInf && days != DateNegInf && !ValidDate(days) {
-			return Null, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "date out of range")
-		}
-		return Days(days), nil
-	case TimeOID:
+		return wrap(Days, days, checkTimeRange(typ, days))
+	case TimeOID, TimestampOID, TimestamptzOID:
 		us := int64(be.Uint64(data))
-		if us < 0 || us > MicrosPerDay {
-			return Null, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "time out of range")
-		}
-		return Micros(us), nil
-	case TimestampOID, TimestamptzOID:
-		us := int64(be.Uint64(data))
-		if us != Infinity && us != NegInfinity && !ValidTimestamp(us) {
-			return Null, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range")
-		}
-		return Micros(us), nil
+		return wrap(Micros, us, checkTimeRange(typ, us))
 	case IntervalOID:
 		return IntervalValue(readInterval(data)), nil
 	}
 	return Int(int64(be.Uint32(data))), nil
+}
+
+// checkTimeRange returns an error if a date, a time or a timestamp is beyond the range of its type.
+func checkTimeRange(typ OID, n int64) error {
+	switch {
+	case typ == DateOID && n != DateInf && n != DateNegInf && !ValidDate(n):
+		return pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "date out of range")
+	case typ == TimeOID && (n < 0 || n > MicrosPerDay):
+		return pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "time out of range")
+	case (typ == TimestampOID || typ == TimestamptzOID) && n != Infinity && n != NegInfinity && !ValidTimestamp(n):
+		return timestampRange()
+	}
+	return nil
 }
 
 func readInterval(data []byte) Interval {

@@ -86,7 +86,8 @@ func (c Civil) timestampIn(zone *time.Location) (us int64, ok bool) {
 	if days < minDate-1 || days > endTimestamp/MicrosPerDay+1 {
 		return 0, false
 	}
-	us = FromLocal(days*MicrosPerDay+c.TimeOfDay(), zone)
+	fraction := int64(c.Micros) // may have been rounded up to a second, which must not decide the offset
+	us = FromLocal(days*MicrosPerDay+c.TimeOfDay()-fraction, zone) + fraction
 	return us, ValidTimestamp(us)
 }
 

@@ -60,3 +60,12 @@ func FuzzColumnInput(tf *testing.F) {
 		}
 	})
 }
+
+// TestIntervalFields fails if COPY ignores the fields of a column, which say what a bare number means.
+func TestIntervalFields(t *testing.T) {
+	codec := NewCodec(DefaultStyle(), nil)
+	v, err := codec.NewColumnInput(IntervalArrayOID, IntervalTypmod([]int{maskMinute}), TextFormat).Read([]byte("{5}"))
+	if got := codec.Text(IntervalArrayOID, v); err != nil || got != "{00:05:00}" {
+		t.Errorf("{5} is %s in an interval minute[]: %v", got, err)
+	}
+}

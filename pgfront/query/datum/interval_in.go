@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgerrcode"
 
@@ -20,14 +21,27 @@ type IntervalFields struct {
 
 // ParseInterval reads PostgreSQL's formats: "1 year 2 days 03:04:05", "@ 3 min ago",
 // "1-2 3 4:05:06" and ISO 8601's "P1Y2M3DT4H5M6S". With IntervalStyle sql_standard a minus before
-// the first number holds for all of them if no other has a sign.
+// the first number holds for all of them if no other has a sign. It also reads durations as Go prints them.
 func (c *Codec) ParseInterval(text string, fields IntervalFields) (Interval, error) {
 	p := intervalParser{text: text, fields: fields, leadingSign: c.style.IntervalMode == SQLStandardIntervals}
 	t := strings.TrimSpace(text)
 	if strings.HasPrefix(t, "P") || strings.HasPrefix(t, "p") {
 		return p.iso(t[1:])
 	}
-	return p.words(t)
+	iv, err := p.words(t)
+	d, notDuration := time.ParseDuration(t)
+	if notDuration != nil || d.String() != t {
+		return iv, err
+	}
+	switch duration := (Interval{Micros: roundRat(big.NewRat(int64(d), 1000)).Int64()}); {
+	case err != nil: // PostgreSQL lacks the units µs and ns
+		return duration, nil
+	case iv != duration:
+		return Interval{}, pgerror.Newf(pgerrcode.InvalidDatetimeFormat, "interval \"%s\" is ambiguous", text).
+			WithDetail("In Go the minus applies to the whole duration, but in PostgreSQL only to the first number.").
+			WithHint("For the whole duration, write '%s ago'.", t[1:])
+	}
+	return iv, nil
 }
 
 type intervalParser struct {
@@ -127,10 +141,14 @@ func scanInterval(t string) ([]string, bool) {
 		switch {
 		case isLetter(c):
 			i = span(t, i, isLetter)
-			if i < len(t) && strings.IndexByte("-+/.0123456789", t[i]) >= 0 { // a date or a time zone
+			word, zoneMarks := strings.ToLower(t[start:i]), "-+/.0123456789"
+			if len(word) == 1 || word == "mon" { // a number may follow at once, as in 1h30m
+				zoneMarks = "-/."
+			}
+			if i < len(t) && strings.IndexByte(zoneMarks, t[i]) >= 0 { // a date or a time zone
 				return nil, false
 			}
-			tokens = append(tokens, strings.ToLower(t[start:i]))
+			tokens = append(tokens, word)
 			continue
 		case c == '+' || c == '-':
 			sign = t[i : i+1]
@@ -321,8 +339,10 @@ func (p *intervalParser) isoPart(part, separator, letters string, units ...strin
 func (p *intervalParser) isoOrdered(part, separator string, units []string) bool {
 	numbers := strings.SplitN(part[1:], separator, len(units)+1) // the first may have a sign
 	numbers[0] = part[:1] + numbers[0]
-	if n := len(part); len(numbers) == 1 && (separator == "-" && n == 8 || separator == ":" && n == 6) {
-		numbers = []string{part[:n-4], part[n-4 : n-2], part[n-2:]}
+	sign := part[:skipSign(part, 0)]
+	digits := part[len(sign):]
+	if n := span(digits, 0, isDigit); len(numbers) == 1 && (separator == "-" && n == 8 || separator == ":" && n == 6) {
+		numbers = []string{sign + digits[:n-4], sign + digits[n-4:n-2], sign + digits[n-2:]}
 	}
 	for i, number := range numbers {
 		if i == len(units) || !p.add(number, units[i]) {

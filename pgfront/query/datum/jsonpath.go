@@ -59,11 +59,36 @@ func (n *PathNode) predicate() bool {
 	return n.Kind >= PathCompare && n.Next == nil
 }
 
-// maxPathDepth bounds the nesting of a path.
+// maxPathDepth bounds the recursion of all that reads, prints or evaluates a path. Parentheses, operators and steps
+// each take a level.
 const maxPathDepth = 2000
 
-// ParsePath reads what jsonpath's input function reads.
-func ParsePath(s string) (*Path, error) {
+func pathTooDeep() error {
+	return pgerror.Newf(pgerrcode.StatementTooComplex, "stack depth limit exceeded").
+		WithDetail("A jsonpath may have %d steps, operators or parentheses in a row.", maxPathDepth)
+}
+
+// deeperThan reports whether n, which may be nil, has more than so many levels of operands and steps.
+func (n *PathNode) deeperThan(levels int) bool {
+	deeper := func(below *PathNode) bool { return below.deeperThan(levels - 1) }
+	return n != nil && (levels == 0 || deeper(n.Next) || slices.ContainsFunc(n.Args, deeper))
+}
+
+// pathValue is the input function of jsonpath. The value is the printed path, which each use parses again.
+func (c *Codec) pathValue(s string) (Value, error) {
+	path, err := c.ParsePath(s)
+	if err != nil {
+		return Null, err
+	}
+	printed := path.String()
+	if len(printed) > maxPathDepth && printed != s { // the parentheses that printing adds count against the limits
+		_, err = c.ParsePath(printed)
+	}
+	return wrap(String, printed, err)
+}
+
+// ParsePath reads the text of a jsonpath.
+func (c *Codec) ParsePath(s string) (*Path, error) {
 	if s == "" {
 		return nil, invalidSyntax("jsonpath", s)
 	}
@@ -71,20 +96,26 @@ func ParsePath(s string) (*Path, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := pathParser{tokens: tokens, size: newMeter(len(s), nil)}
-	path := &Path{}
+	p, path := pathParser{tokens: tokens, size: newMeter(len(s), nil)}, &Path{}
+	_, err = c.Build(int64(len(tokens))*pathTokenSize, func() (Value, error) { return Null, p.read(path) })
+	return path, err
+}
+
+func (p *pathParser) read(path *Path) (err error) {
 	if p.word("strict") {
 		path.Strict = true
 	} else {
 		p.word("lax")
 	}
-	if path.Root, err = p.or(); err != nil {
-		return nil, err
+	switch path.Root, err = p.or(); {
+	case err != nil:
+		return err
+	case p.peek().kind != pathEnd:
+		return p.unexpected()
+	case path.Root.deeperThan(maxPathDepth):
+		return pathTooDeep()
 	}
-	if p.peek().kind != pathEnd {
-		return nil, p.unexpected()
-	}
-	return path, nil
+	return nil
 }
 
 // pathParser descends: or, and, not, comparison, sum, product, unary, steps.
@@ -150,7 +181,7 @@ func (p *pathParser) both(kind PathKind, text string, parse func() (*PathNode, e
 func (p *pathParser) or() (*PathNode, error) {
 	p.depth++
 	if p.depth > maxPathDepth {
-		return nil, pgerror.Newf(pgerrcode.StatementTooComplex, "stack depth limit exceeded")
+		return nil, pathTooDeep()
 	}
 	defer func() { p.depth-- }()
 	return p.chain(PathOr, p.and, "||")
@@ -245,9 +276,10 @@ func (p *pathParser) unary() (*PathNode, error) {
 		if p.mark(op) {
 			p.depth++
 			if p.depth > maxPathDepth {
-				return nil, pgerror.Newf(pgerrcode.StatementTooComplex, "stack depth limit exceeded")
+				return nil, pathTooDeep()
 			}
 			arg, err := p.unary()
+			p.depth--
 			if err != nil {
 				return nil, err
 			}
@@ -256,16 +288,6 @@ func (p *pathParser) unary() (*PathNode, error) {
 			}
 			return signed(op, arg), nil
 		}
-	}
-	if p.mark("!") {
-		return p.negation()
-	}
-	if p.word("exists") {
-		arg, err := p.parenthesized()
-		if err != nil {
-			return nil, err
-		}
-		return &PathNode{Kind: PathExists, Args: []*PathNode{arg}}, nil
 	}
 	return p.steps()
 }
@@ -286,7 +308,7 @@ func (p *pathParser) negation() (*PathNode, error) {
 	if t := p.peek(); !(t.kind == pathMark && t.text == "(") && !(t.kind == pathWord && strings.EqualFold(t.text, "exists")) {
 		return nil, p.unexpected()
 	}
-	arg, err := p.unary()
+	arg, err := p.head()
 	if err != nil {
 		return nil, err
 	}
@@ -307,23 +329,37 @@ func (p *pathParser) parenthesized() (*PathNode, error) {
 	return n, p.expect(")")
 }
 
-// steps is a primary and the accessors behind it.
-func (p *pathParser) steps() (*PathNode, error) {
-	n, closed, err := p.primary()
-	if err != nil {
-		return nil, err
+// head is what accessors may follow: a primary, or a predicate that does not end in an operand. PostgreSQL needs
+// parentheses around the latter, but prints none.
+func (p *pathParser) head() (*PathNode, error) {
+	if p.mark("!") {
+		return p.negation()
 	}
-	if closed && n.predicate() && p.word("is") {
+	if p.word("exists") {
+		arg, err := p.parenthesized()
+		return &PathNode{Kind: PathExists, Args: []*PathNode{arg}}, err
+	}
+	n, closed, err := p.primary()
+	if err == nil && closed && n.predicate() && p.word("is") {
 		if !p.word("unknown") {
 			return nil, p.unexpected()
 		}
 		return &PathNode{Kind: PathUnknown, Args: []*PathNode{n}}, nil
 	}
+	return n, err
+}
+
+// steps is a head and the accessors behind it.
+func (p *pathParser) steps() (*PathNode, error) {
+	n, err := p.head()
+	if err != nil {
+		return nil, err
+	}
 	last := n
 	for last.Next != nil {
 		last = last.Next
 	}
-	for {
+	for range maxPathDepth {
 		step, err := p.accessor()
 		if err != nil || step == nil {
 			return n, err
@@ -331,6 +367,7 @@ func (p *pathParser) steps() (*PathNode, error) {
 		last.Next = step
 		last = step
 	}
+	return nil, pathTooDeep()
 }
 
 func (p *pathParser) primary() (n *PathNode, closed bool, err error) {

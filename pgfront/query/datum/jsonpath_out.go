@@ -1,12 +1,12 @@
 package datum
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 )
 
-// String prints a path as jsonpath's output function does.
+// String prints a path so that it is parsed as the same one. PostgreSQL's text is the same, except that it may omit
+// the parentheses before a step, as in (@.a - @.b).abs().
 func (p *Path) String() string {
 	var b strings.Builder
 	if p.Strict {
@@ -15,6 +15,8 @@ func (p *Path) String() string {
 	p.Root.write(&b, true)
 	return b.String()
 }
+
+const primaryPriority = 6
 
 // pathPriority is how tightly an operator binds.
 func pathPriority(n *PathNode) int {
@@ -33,12 +35,28 @@ func pathPriority(n *PathNode) int {
 	case PathUnary:
 		return 5
 	}
-	return 6
+	return primaryPriority
 }
 
 // write prints a node and the steps behind it. Brackets says
 // that an operator gets parentheses.
 func (n *PathNode) write(b *strings.Builder, brackets bool) {
+	isNumber := n.Kind == PathLiteral && n.Literal.Kind == JSONNumber
+	endsInOperand := pathPriority(n) < primaryPriority || n.Kind == PathRegex
+	if n.Next != nil && (endsInOperand || isNumber) { // or the step would belong to that operand, or to the digits
+		b.WriteByte('(')
+		n.writeAlone(b, false)
+		b.WriteByte(')')
+	} else {
+		n.writeAlone(b, brackets)
+	}
+	if n.Next != nil {
+		n.Next.write(b, true)
+	}
+}
+
+// writeAlone is write without the steps.
+func (n *PathNode) writeAlone(b *strings.Builder, brackets bool) {
 	operand := func(arg *PathNode) { arg.write(b, pathPriority(arg) <= pathPriority(n)) }
 	enclosed := func(body func()) {
 		if brackets {
@@ -59,11 +77,7 @@ func (n *PathNode) write(b *strings.Builder, brackets bool) {
 	case PathVariable:
 		b.Write(AppendJSONString([]byte{'$'}, n.Text))
 	case PathLiteral:
-		text := AppendJSON(nil, n.Literal)
-		if n.Literal.Kind == JSONNumber && n.Next != nil { // or its dot would be the step's
-			text = slices.Concat([]byte("("), text, []byte(")"))
-		}
-		b.Write(text)
+		b.Write(AppendJSON(nil, n.Literal))
 	case PathKey:
 		b.Write(AppendJSONString([]byte{'.'}, n.Text))
 	case PathAnyKey:
@@ -101,9 +115,6 @@ func (n *PathNode) write(b *strings.Builder, brackets bool) {
 		if n.Kind == PathUnknown {
 			b.WriteString(" is unknown")
 		}
-	}
-	if n.Next != nil {
-		n.Next.write(b, true)
 	}
 }
 

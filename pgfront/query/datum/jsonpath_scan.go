@@ -31,8 +31,10 @@ type pathToken struct {
 // pathMarks are tried in this order.
 var pathMarks = []string{"**", "&&", "||", "==", "!=", "<>", "<=", ">=", "<", ">", "=", "!", "+", "-", "*", "/", "%", "(", ")", "[", "]", "{", "}", "?", ".", ",", "@", "$"}
 
-// maxPathTokens bounds the memory of a path: some 200 bytes a token.
-const maxPathTokens = 1_000_000
+const (
+	maxPathTokens = 1_000_000
+	pathTokenSize = 200 // about the bytes that a parsed path takes for each
+)
 
 func scanPath(s string) ([]pathToken, error) {
 	var tokens []pathToken

@@ -90,6 +90,13 @@ func LnNumeric(d *apd.Decimal) (*apd.Decimal, error) {
 }
 
 func lnScaled(d *apd.Decimal, scale int) *apd.Decimal {
+	if power := d.NumDigits() + int64(d.Exponent); power > maxResultScale { // apd has smaller exponents than numeric
+		scaled := new(apd.Decimal).Set(d)
+		scaled.Exponent -= int32(power)
+		finer := scale + 2*guardDigits
+		shift := MulNumeric(lnScaled(apd.New(10, 0), finer), NumericFromInt(power))
+		return RoundNumeric(AddNumeric(lnScaled(RoundNumeric(scaled, finer), finer), shift), scale)
+	}
 	out := new(apd.Decimal)
 	ctx := apd.BaseContext.WithPrecision(uint32(max(scale+lnWeight(d), 0) + guardDigits))
 	// Digits of d further behind than those of the result are too small to be seen in it.

@@ -76,8 +76,9 @@ const (
 	AnyCompatibleNonArrayOID   OID = 5079
 	AnyCompatibleRangeOID      OID = 5080
 
-	Int4ArrayOID    OID = 1007
-	TextArrayOID    OID = 1009
-	Int8ArrayOID    OID = 1016
-	NumericArrayOID OID = 1231
+	Int4ArrayOID     OID = 1007
+	TextArrayOID     OID = 1009
+	Int8ArrayOID     OID = 1016
+	IntervalArrayOID OID = 1187
+	NumericArrayOID  OID = 1231
 )

@@ -6,6 +6,9 @@ import (
 	"math"
 
 	"github.com/cockroachdb/apd/v3"
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 // The rows of streams store values in PostgreSQL's binary form, with texts in UTF-8. Unlike the input of a client, a
@@ -35,12 +38,9 @@ func AppendStored(buf []byte, t OID, v Value) ([]byte, error) {
 }
 
 func checkStorable(t OID, v Value) (err error) {
-	if (t == TimestampOID || t == TimestamptzOID) && !v.IsNull() { // rounding and date_bin can leave the range
-		if us := v.Micros(); us != Infinity && us != NegInfinity && !ValidTimestamp(us) {
-			return timestampRange()
-		}
-	}
 	switch v.kind {
+	case KindTime: // rounding, date_bin and a change of zone can leave the range
+		return checkTimeRange(t, v.num)
 	case KindNumeric:
 		return CheckNumeric(v.Numeric())
 	case KindJSON:
@@ -51,6 +51,9 @@ func checkStorable(t OID, v Value) (err error) {
 		if n := len(v.Array().Dims); n > maxDimensions {
 			return tooManyDimensions(n)
 		}
+		if _, err := BoundedArray(v.Array()); err != nil {
+			return err
+		}
 		for _, e := range v.Array().Elems {
 			if err = checkStorable(ElemType(t), e); err != nil {
 				break
@@ -60,22 +63,31 @@ func checkStorable(t OID, v Value) (err error) {
 	return err
 }
 
-// StoredOutOfRange reports whether data is one of the values beyond their type's limits that release 0.3 has stored.
-// A StoredReader reads or refuses them safely.
+// StoredOutOfRange reports whether data is one of the values beyond their type's limits that an earlier release has
+// stored. A StoredReader reads or refuses them safely.
 func StoredOutOfRange(t OID, data []byte) bool {
 	if ElemType(t) != 0 && len(data) >= 4 && binary.BigEndian.Uint32(data) > maxDimensions {
 		return true
 	}
-	elem := cmp.Or(ElemType(t), t)
-	if elem != TimestampOID && elem != TimestamptzOID && elem != IntervalOID {
+	v, err := new(StoredReader).Read(t, data)
+	if err != nil {
 		return false
 	}
-	v, err := new(StoredReader).Read(t, data)
-	if err == nil && elem == IntervalOID {
+	switch elem := cmp.Or(ElemType(t), t); {
+	case v.kind == KindArray && len(v.Array().Elems) == 0: // an empty array that has dimensions
+		return len(data) > 12 && len(data) == 12+8*int(binary.BigEndian.Uint32(data))
+	case IsMoment(elem):
+		err = checkStorable(t, v)
+	case elem == IntervalOID:
 		_, err = Fit(v, t, IntervalTypmod([]int{intervalFullRange, 0}), false)
-		return err != nil
+	case t == JSONPathOID:
+		_, err = new(Codec).parseBinary(t, data)
+		return pgerror.HasCode(err, pgerrcode.StatementTooComplex)
 	}
-	return err == nil && checkStorable(t, v) != nil
+	if err == nil && v.kind == KindArray {
+		_, err = BoundedArray(v.Array())
+	}
+	return err != nil
 }
 
 // mayExceedLimits reports whether ParseJSON might refuse the text of a document, which functions may have built.
@@ -115,6 +127,8 @@ func (r *StoredReader) Read(t OID, data []byte) (Value, error) {
 		return Int(int64(int32(be.Uint32(data)))), nil
 	case size == 8 && (t == TimestamptzOID || t == TimestampOID):
 		return Micros(int64(be.Uint64(data))), nil
+	case size == 4 && t == DateOID:
+		return Days(int64(int32(be.Uint32(data)))), nil
 	case size == 8 && t == Float8OID:
 		return Float(math.Float64frombits(be.Uint64(data))), nil
 	case t == NumericOID:

@@ -2,6 +2,7 @@ package datum
 
 import (
 	"bytes"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -145,5 +146,34 @@ func checkSmall(t *testing.T, d, other *apd.Decimal, precision, scale int) {
 	if got, ok := fitSmall(d, precision, scale); ok &&
 		(FormatNumeric(got) != FormatNumeric(rounded) || int(rounded.NumDigits()) > precision) {
 		t.Fatalf("%v as numeric(%d, %d) is %v", d, precision, scale, got)
+	}
+}
+
+// TestBeyondRange fails if a value that is no valid input can be stored, or if one that an earlier release has stored
+// cannot be read.
+func TestBeyondRange(t *testing.T) {
+	overflowing := &Array{Elem: Int4OID, Dims: []Dim{{Len: 2, Lower: math.MaxInt32}}, Elems: []Value{Int(1), Int(2)}}
+	codec := NewCodec(DefaultStyle(), nil)
+	for typ, v := range map[OID]Value{
+		DateOID: Days(minDate - 1), TimestampOID: Micros(minTimestamp - 1), Int4ArrayOID: ArrayValue(overflowing),
+		OID(TypeInfo(DateOID).Array): ArrayValue(NewArray(DateOID, []Value{Null, Days(endDate)})),
+	} {
+		if _, err := AppendStored(nil, typ, v); err == nil {
+			t.Errorf("%s is stored", codec.Text(typ, v))
+		}
+		data, _ := codec.AppendBinary(nil, typ, v)
+		read, err := new(StoredReader).Read(typ, data)
+		if err != nil || codec.Text(typ, read) != codec.Text(typ, v) || !StoredOutOfRange(typ, data) {
+			t.Errorf("%s is not read, or counts as damage: %v", codec.Text(typ, v), err)
+		}
+	}
+}
+
+// TestEmptyArrayWithDimensions fails if the {{}} that an earlier release has stored keeps its stream out of backups.
+func TestEmptyArrayWithDimensions(t *testing.T) {
+	nested := &Array{Elem: Int4OID, Dims: []Dim{{Len: 1, Lower: 1}, {Lower: 1}}}
+	data, _ := new(Codec).AppendBinary(nil, Int4ArrayOID, ArrayValue(nested))
+	if !StoredOutOfRange(Int4ArrayOID, data) || StoredOutOfRange(Int4ArrayOID, append(data, 0)) {
+		t.Error("it counts as damage, or bytes behind it do not")
 	}
 }

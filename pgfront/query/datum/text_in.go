@@ -135,11 +135,7 @@ func (c *Codec) parseOther(typ OID, s string) (Value, error) {
 		j, err := parseJSON(s, c.Room)
 		return wrap(JSONValue, j, err)
 	case JSONPathOID:
-		path, err := ParsePath(s)
-		if err != nil {
-			return Null, err
-		}
-		return String(path.String()), nil // each use parses it anew, and keeps that
+		return c.pathValue(s)
 	case PgLsnOID:
 		return parseLSN(s)
 	case Int2VectorOID, OIDVectorOID:
@@ -152,7 +148,7 @@ func (c *Codec) parseOther(typ OID, s string) (Value, error) {
 	case IsReg(typ):
 		return c.parseReg(typ, s)
 	case t != nil && t.IsArray():
-		return c.parseArray(OID(t.Elem), s)
+		return c.parseArray(OID(t.Elem), -1, s)
 	case t != nil && t.Kind == 'p':
 		return Null, pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot accept a value of type %s", TypeName(typ))
 	}
@@ -252,6 +248,9 @@ func ParseFloat(typ OID, s string) (Value, error) {
 	}
 	f, err := strconv.ParseFloat(t, bits)
 	if errors.Is(err, strconv.ErrSyntax) {
+		if strings.EqualFold(t[skipSign(t, 0):], "nan") { // C prints it with a sign
+			return Float(math.NaN()), nil
+		}
 		return Null, invalidSyntax(name, s)
 	}
 	if underflow := f == 0 && strings.ContainsAny(mantissa(t), "123456789"); err != nil || underflow {

@@ -69,18 +69,37 @@ func fitElements(a *Array, typmod int32, explicit bool) (_ Value, err error) {
 
 // ParseModified is Parse for a type with a modifier, as COPY reads a column.
 func (c *Codec) ParseModified(t OID, typmod int32, format int16, data []byte) (v Value, err error) {
-	if t == IntervalOID && format == TextFormat { // the modifier says what a bare number means
-		if v, err = c.Parse(TextOID, format, data); err == nil {
-			iv, failed := c.ParseInterval(v.Str(), IntervalFieldsOf(typmod))
-			v, err = IntervalValue(iv), failed
+	if format == TextFormat && (t == IntervalOID || t == IntervalArrayOID) {
+		if v, err = c.Parse(TextOID, format, data); err != nil {
+			return Null, err
 		}
-	} else {
-		v, err = c.Parse(t, format, data)
+		return c.ParseModifiedText(t, typmod, v.Str())
 	}
-	if err != nil {
+	if v, err = c.Parse(t, format, data); err != nil {
 		return Null, err
 	}
 	return c.Fit(v, t, typmod, false)
+}
+
+// ParseModifiedText is ParseText for a type with a modifier, or with -1 for none.
+func (c *Codec) ParseModifiedText(t OID, typmod int32, s string) (Value, error) {
+	v, err := c.parseWithFields(t, typmod, s)
+	if err != nil || typmod < 0 {
+		return v, err
+	}
+	return c.Fit(v, t, typmod, false)
+}
+
+// parseWithFields is ParseText, except that the modifier of an interval says what a bare number means.
+func (c *Codec) parseWithFields(t OID, typmod int32, s string) (Value, error) {
+	switch t {
+	case IntervalOID:
+		iv, err := c.ParseInterval(s, IntervalFieldsOf(typmod))
+		return wrap(IntervalValue, iv, err)
+	case IntervalArrayOID:
+		return c.parseArray(IntervalOID, typmod, s)
+	}
+	return c.ParseText(t, s)
 }
 
 // FitString cuts or pads to n characters. What is cut must be spaces unless the cast is

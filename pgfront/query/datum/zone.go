@@ -1,15 +1,18 @@
 package datum
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	_ "time/tzdata" // a zone must not be unknown because the machine has no database
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
 // SettingZone finds the zone that SET TimeZone names: hours or an INTERVAL east of UTC, or what
@@ -62,12 +65,21 @@ func loadZone(name string) (*time.Location, error) {
 	return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "time zone \"%s\" not recognized", name)
 }
 
-// namedZone loads Area/City in the case in which the database has it.
+// zoneSpellings maps the names of zones in lower case to those of the tz database.
+var zoneSpellings = sync.OnceValue(func() map[string]string {
+	spellings := map[string]string{}
+	for _, name := range pgdata.Zones() {
+		spellings[strings.ToLower(name)] = name
+	}
+	return spellings
+})
+
+// namedZone loads a zone whose name is in any case. For one that is newer than the list, it guesses the capitals.
 func namedZone(name string) (*time.Location, bool) {
 	if name == "" || strings.EqualFold(name, "local") || strings.Contains(name, "..") {
 		return nil, false
 	}
-	if loc, err := time.LoadLocation(name); err == nil {
+	if loc, err := time.LoadLocation(cmp.Or(zoneSpellings()[strings.ToLower(name)], name)); err == nil {
 		return loc, true
 	}
 	parts := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return r == '/' })

@@ -34,7 +34,7 @@ func FormatNumeric(v *apd.Decimal, template string) (string, error) {
 		return d.scientific(v), nil
 	}
 	if d.multi {
-		v = datum.MulNumeric(v, datum.NumericFromInt(int64(math.Pow10(d.shift))))
+		v = datum.MulNumeric(v, apd.New(1, int32(d.shift)))
 		d.before += d.shift
 	}
 	return d.writeAny(datum.FormatNumeric(datum.RoundNumeric(v, d.after)))
@@ -56,7 +56,7 @@ func FormatInt(n int64, template string, limit int64) (string, error) {
 	}
 	if d.multi {
 		factor := int64(math.Pow10(min(d.shift, 18)))
-		if n > limit/factor || n < -limit/factor {
+		if n > limit/factor || n < -limit/factor || (n != 0 && d.shift > 18) {
 			return "", pgerror.Newf(pgerrcode.NumericValueOutOfRange, "%s out of range", map[bool]string{true: "bigint", false: "integer"}[limit > math.MaxInt32])
 		}
 		n *= factor

@@ -21,6 +21,7 @@
 //	datum      values: their forms, their order, their arithmetic
 //	memory     what statements may keep; tempfile: what they put into files
 //	tochar     the patterns of to_char and to_date
+//	regex      regular expressions
 //	relation   what is read: the interfaces of relations and scans
 //	parallel   workers that read and filter ahead of a long scan
 //	overload   which function, operator or cast a call means

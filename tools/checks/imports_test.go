@@ -92,7 +92,8 @@ func TestNoRowsDecodedByOldProtocol(t *testing.T) {
 }
 
 // queryLayers are the packages below pgfront/query, each above those that it may import.
-var queryLayers = []string{"pgdata", "datum", "memory", "tempfile", "tochar", "relation", "parallel", "overload", "syntax", "pgcatalog", "builtins"}
+var queryLayers = []string{"pgdata", "datum", "memory", "tempfile", "tochar", "regex", "relation", "parallel",
+	"overload", "syntax", "pgcatalog", "builtins"}
 
 // TestQueryLayers fails where a package below pgfront/query imports one to its right in queryLayers, or package
 // query itself, or where it is not in the list.

@@ -7,18 +7,19 @@ import (
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/regex"
 )
 
 // compiledPath is what a call keeps of its path.
 type compiledPath struct {
 	path    *datum.Path
-	regexes map[*datum.PathNode]*pattern
+	regexes map[*datum.PathNode]*regex.Pattern
 }
 
 func pathOf(c *Call, text string) (*compiledPath, error) {
 	return memoized(&c.Memo, text, "", func(text, _ string) (*compiledPath, error) {
 		path, err := c.Codec.ParsePath(text)
-		return &compiledPath{path: path, regexes: map[*datum.PathNode]*pattern{}}, err
+		return &compiledPath{path: path, regexes: map[*datum.PathNode]*regex.Pattern{}}, err
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/regex"
 )
 
 // truth is three-valued.
@@ -176,11 +177,11 @@ func (p *pathRun) likeRegex(n *datum.PathNode, v *datum.JSON) (truth, error) {
 			flags += "w"
 		}
 		var err error
-		if re, err = newPattern(n.Text, flags); err != nil {
+		if re, err = regex.Compile(n.Text, flags); err != nil {
 			return isUnknown, err
 		}
 		p.regexes[n] = re
 	}
-	found, err := re.match(p.call, v.Text)
+	found, err := re.Match(p.call.Statement, v.Text)
 	return truthOf(found), err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/query/regex"
 )
 
 // pathRun evaluates one path over one document.
@@ -23,7 +24,7 @@ type pathRun struct {
 	lenient bool
 	probing bool // only whether there is an item is asked
 	size    int  // of the array whose subscript is evaluated, -1 outside
-	regexes map[*datum.PathNode]*pattern
+	regexes map[*datum.PathNode]*regex.Pattern
 }
 
 // errEnough ends an evaluation that has found what it wanted.

@@ -17,7 +17,10 @@ func TestMemoOutlivesRow(t *testing.T) {
 	}{{"ac", true}, {"Ac", false}, {"Ai", true}} {
 		copy(row, next.row)
 		p, err := compilePattern(&c, source, flags)
-		if err != nil || p.MatchString("a") != next.matches {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if matches, err := p.Match(&Statement{}, "a"); err != nil || matches != next.matches {
 			t.Errorf("the pattern %s with the flag %s has become %v (%v)", source, flags, p, err)
 		}
 		if again, _ := compilePattern(&c, next.row[:1], next.row[1:]); again != p {

@@ -2,19 +2,32 @@ package builtins
 
 import (
 	"strings"
+	"unicode"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/regex"
 )
 
-// most is how many matches the flags ask for.
-func (p *pattern) most() int {
-	if p.global {
+// compilePattern returns the pattern of a call's arguments.
+func compilePattern(c *Call, source, flags string) (*regex.Pattern, error) {
+	return memoized(&c.Memo, source, flags, regex.Compile)
+}
+
+// mostMatches is how many matches the flags ask for; -1 is all.
+func mostMatches(p *regex.Pattern) int {
+	if p.Global() {
 		return -1
 	}
 	return 1
+}
+
+// firstMatch returns the bounds of the first match and its groups, nil if there is none.
+func firstMatch(c *Call, p *regex.Pattern, s string) (loc []int, err error) {
+	err = p.Each(c.Statement, s, regex.Want{Most: 1, Groups: true}, func(found []int) error { loc = found; return nil })
+	return loc, err
 }
 
 // matches makes ~ and its kin.
@@ -24,7 +37,7 @@ func matches(flags string, not bool) Fn2 {
 		if err != nil {
 			return Value{}, err
 		}
-		found, err := p.match(c, s.Str())
+		found, err := p.Match(c.Statement, s.Str())
 		return datum.Bool(found != not), err
 	}
 }
@@ -66,7 +79,7 @@ func regexpMatch(c *Call, v []Value) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	loc, err := p.find(c, v[0].Str())
+	loc, err := firstMatch(c, p, v[0].Str())
 	if loc == nil {
 		return Value{}, err
 	}
@@ -81,7 +94,7 @@ func regexpMatches(c *Call, v []Value) (SetRows, error) {
 	}
 	var rows []Value
 	s, kept := v[0].Str(), c.NewGrowingBudget("matches")
-	err = p.each(c, s, p.most(), func(loc []int) error {
+	err = p.Each(c.Statement, s, regex.Want{Most: mostMatches(p), Groups: true}, func(loc []int) error {
 		rows = append(rows, captures(s, loc))
 		return kept.AddRow(rows[len(rows)-1:])
 	})
@@ -93,14 +106,15 @@ func regexpReplace(c *Call, v []Value) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	return p.replace(c, v[0].Str(), v[2].Str(), 0, p.most())
+	return replaceMatches(c, p, v[0].Str(), v[2].Str(), 0, mostMatches(p))
 }
 
-// replace replaces the nth match from a byte on, or all of them with -1.
-func (p *pattern) replace(c *Call, s, with string, from, nth int) (Value, error) {
+// replaceMatches replaces the nth match from a byte on, or all of them with -1.
+func replaceMatches(c *Call, p *regex.Pattern, s, with string, from, nth int) (Value, error) {
 	b := datum.TextBuilder{Codec: c.Codec}
 	last, seen := 0, 0
-	err := p.eachFrom(c, s, from, nth, func(loc []int) error {
+	want := regex.Want{From: from, Most: nth, Groups: strings.Contains(with, `\`)}
+	err := p.Each(c.Statement, s, want, func(loc []int) error {
 		seen++
 		if seen >= nth {
 			b.Add(s[last:loc[0]])
@@ -143,7 +157,7 @@ func regexpSubstr(c *Call, s, re Value) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	loc, err := p.find(c, s.Str())
+	loc, err := firstMatch(c, p, s.Str())
 	switch {
 	case loc == nil:
 		return Value{}, err
@@ -161,7 +175,7 @@ func regexpSplit(c *Call, v []Value) ([]Value, error) {
 	s, last := v[0].Str(), 0
 	var parts []Value
 	kept := c.NewGrowingBudget("array")
-	err = p.each(c, s, -1, func(loc []int) error {
+	err = p.Each(c.Statement, s, regex.Want{Most: -1}, func(loc []int) error {
 		if loc[1] == loc[0] && (loc[0] == last || loc[0] == len(s)) {
 			return nil // an empty match at the edge of a piece splits nothing
 		}
@@ -192,7 +206,7 @@ func regexpCount(c *Call, v []Value) (Value, error) {
 		return datum.Int(0), nil
 	}
 	n := int64(0)
-	err = p.eachFrom(c, s, from, -1, func([]int) error { n++; return nil })
+	err = p.Each(c.Statement, s, regex.Want{From: from, Most: -1}, func([]int) error { n++; return nil })
 	return datum.Int(n), err
 }
 
@@ -201,7 +215,7 @@ func regexpLike(c *Call, v []Value) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	found, err := p.match(c, v[0].Str())
+	found, err := p.Match(c.Statement, v[0].Str())
 	return datum.Bool(found), err
 }
 
@@ -216,7 +230,7 @@ func similarToEscape(_ *Call, v []Value) (Value, error) {
 	}
 	var b strings.Builder
 	b.WriteString("^(?:")
-	inBracket := false
+	bracket := 0 // where the members of an open bracket expression begin in b
 	rest := v[0].Str()
 	for rest != "" {
 		n := charLen(rest, false)
@@ -228,20 +242,19 @@ func similarToEscape(_ *Call, v []Value) (Value, error) {
 				return Value{}, pgerror.Newf(pgerrcode.InvalidEscapeSequence, "SIMILAR TO pattern must not end with escape character")
 			}
 			n := charLen(rest, false)
-			if rest[:n] == `"` {
+			if rest[:n] == `"` && bracket == 0 {
 				return Value{}, pgerror.Unsupported("substring with SIMILAR")
 			}
 			b.WriteString(`\` + rest[:n])
 			rest = rest[n:]
-		case inBracket:
-			if c == `\` {
-				b.WriteByte('\\')
+		case bracket > 0:
+			if c == "]" && closesBracket(b.String()[bracket:]) {
+				bracket = 0
 			}
-			b.WriteString(c)
-			inBracket = c != "]"
+			b.WriteString(strings.ReplaceAll(c, `\`, `\\`))
 		case c == "[":
 			b.WriteString(c)
-			inBracket = true
+			bracket = b.Len()
 		case c == "%":
 			b.WriteString(".*")
 		case c == "_":
@@ -256,6 +269,13 @@ func similarToEscape(_ *Call, v []Value) (Value, error) {
 	}
 	b.WriteString(")$")
 	return datum.String(b.String()), nil
+}
+
+// closesBracket reports whether a ] behind these members ends them. It may also be the first one, or end [:name:].
+func closesBracket(members string) bool {
+	name, colon := strings.CutSuffix(members, ":")
+	endsClass := colon && strings.HasSuffix(strings.TrimRightFunc(name, unicode.IsLetter), "[:")
+	return members != "" && members != "^" && !endsClass
 }
 
 func regexpFunctions() map[string]any {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/regex"
 )
 
 func badParameter(name string, n int64) error {
@@ -45,14 +46,15 @@ func nthMatch(c *Call, name string, v []Value, flagsAt, groupAt int) (bounds []i
 	if err != nil {
 		return nil, err
 	}
-	if group == 1 && p.NumSubexp() == 0 {
+	if group == 1 && p.Groups() == 0 {
 		group = 0 // without any, the match itself counts as the first
 	}
 	from, ok := searchStart(v[0].Str(), start)
 	if !ok {
 		return nil, nil
 	}
-	err = p.eachFrom(c, v[0].Str(), from, int(n), func(loc []int) error {
+	want := regex.Want{From: from, Most: int(n), Groups: group > 0}
+	err = p.Each(c.Statement, v[0].Str(), want, func(loc []int) error {
 		n--
 		if n == 0 && 2*int(group) < len(loc) && loc[2*group] >= 0 {
 			bounds = loc[2*group : 2*group+2]
@@ -70,7 +72,7 @@ func searchStart(s string, start int64) (from int, ok bool) {
 }
 
 // compileNonGlobal is compilePattern for a function that refuses the flag g.
-func compileNonGlobal(c *Call, function, source, flags string) (*pattern, error) {
+func compileNonGlobal(c *Call, function, source, flags string) (*regex.Pattern, error) {
 	if strings.Contains(flags, "g") {
 		return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "%s() does not support the \"global\" option", function)
 	}
@@ -114,7 +116,7 @@ func regexpReplaceFrom(c *Call, v []Value) (Value, error) {
 	if !ok {
 		return v[0], nil
 	}
-	return p.replace(c, v[0].Str(), v[2].Str(), from, cmp.Or(int(n), -1))
+	return replaceMatches(c, p, v[0].Str(), v[2].Str(), from, cmp.Or(int(n), -1))
 }
 
 func regexpPositionFunctions() map[string]any {

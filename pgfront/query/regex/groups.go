@@ -1,0 +1,113 @@
+package regex
+
+import "slices"
+
+func (s *search) setBounds(start, end int, groups bool) {
+	s.bounds = append(slices.Grow(s.bounds[:0], 2+2*s.groups), start, end)
+	if groups {
+		for range s.groups {
+			s.bounds = append(s.bounds, nowhere, nowhere)
+		}
+		s.divide(s.root, start, end)
+	}
+}
+
+// divide finds the groups in n, which matches the text between two positions. Its rules are PostgreSQL's. It reads that
+// text at most twice for each part of the pattern.
+func (s *search) divide(n *node, from, to int) {
+	if !n.captures || from == nowhere || to == nowhere || !s.spend(tryCost) {
+		return
+	}
+	switch n.op {
+	case group:
+		s.bounds[2*n.number], s.bounds[2*n.number+1] = from, to
+		s.divide(n.parts[0], from, to)
+	case choice:
+		for _, part := range n.parts {
+			if s.matches(part, from, to) {
+				s.divide(part, from, to)
+				return
+			}
+		}
+	case sequence:
+		s.divideSequence(n, from, to)
+	case repeat:
+		s.divide(n.parts[0], s.lastRound(n, from, to), to)
+	}
+}
+
+func (s *search) matches(n *node, from, to int) bool {
+	end, _ := s.scan(s.automaton(task{node: n}), from, to, long, nil, nil)
+	return end == to
+}
+
+// divideSequence gives each part in turn as much or as little as it prefers, such that the others match the rest.
+func (s *search) divideSequence(n *node, from, to int) {
+	last := len(n.parts) - 1
+	for i, part := range n.parts {
+		end := to
+		switch {
+		case i == last:
+		case part.width != unbounded:
+			end = s.move(from, part.width)
+		case i+1 == last && n.parts[last].width != unbounded:
+			end = s.move(to, -n.parts[last].width)
+		default:
+			s.markStarts(task{node: n, skip: int32(i + 1), mode: backward}, from, to, &s.cuts)
+			end = s.cut(task{node: part}, from, to, part.prefers, nil)
+		}
+		if end == nowhere {
+			return
+		}
+		s.divide(part, from, end)
+		from = end
+	}
+}
+
+// lastRound returns the start of the last round of a repeat, which is the one that captures; nowhere if it has none.
+func (s *search) lastRound(n *node, from, to int) int {
+	part, cuts := n.parts[0], &s.cuts
+	switch {
+	case n.min > 0: // the earlier rounds together take what the quantifier prefers
+		s.markStarts(task{node: part, mode: backward}, from, to, cuts)
+		return s.cut(task{node: n, skip: 1}, from, to, n.prefers, nil)
+	case from == to && (part.prefers == short || !s.matches(part, from, to)):
+		return nowhere
+	case from == to || n.max == 1:
+		return from
+	}
+	// Each round in turn takes what the part prefers, but at least a character.
+	for round := int32(1); ; round++ {
+		if round == 1 || n.max != unbounded {
+			s.rounds.reset(from)
+			s.markStarts(task{node: n, skip: round, mode: backward}, from, to, cuts)
+		}
+		cuts.remove(from)
+		end := s.cut(task{node: part}, from, to, part.prefers, &s.rounds)
+		if end == to {
+			return from
+		}
+		if end == nowhere || !s.spend(tryCost) {
+			return nowhere
+		}
+		from = end
+	}
+}
+
+// cut returns the preferred end of a match that starts at from, among the marked cuts.
+func (s *search) cut(t task, from, to int, prefers greed, tried *marks) int {
+	end, _ := s.scan(s.automaton(t), from, to, prefers, &s.cuts, tried)
+	return end
+}
+
+// move returns the position that is so many characters behind pos, or before it.
+func (s *search) move(pos, chars int) int {
+	for ; chars > 0; chars-- {
+		pos = s.behind(pos)
+	}
+	for ; chars < 0; chars++ {
+		_, width := s.charBefore(pos)
+		pos -= width
+	}
+	return pos
+}

@@ -1,0 +1,44 @@
+package regex
+
+import "sync"
+
+// A workspace is the memory that searches reuse, one search at a time. It keeps the caches of recent patterns under
+// their texts, so a statement profits from the states of earlier ones, and an idle statement holds none.
+type workspace struct {
+	caches map[string]*cache
+	bytes  int // roughly, without the cache that is in use
+
+	starts marks // of matches
+	tried  marks // by the scans for matches
+	cuts   marks // where a match may be divided
+	rounds marks // tried by the scans for the rounds of a repeat
+}
+
+const workspaceBytes = 4 << 20
+
+var workspaces = sync.Pool{New: func() any { return &workspace{caches: map[string]*cache{}} }}
+
+func (p *Pattern) search(interrupter Interrupter, text string, from int) search {
+	w := workspaces.Get().(*workspace)
+	c := w.caches[p.key]
+	if c == nil {
+		c = newCache(p)
+		w.caches[p.key] = c
+		w.bytes += entryBytes * (8 + len(p.key)) // the empty cache, and the tree
+	}
+	w.bytes -= c.bytes
+	if w.bytes > workspaceBytes {
+		*w = workspace{caches: map[string]*cache{p.key: c}}
+	}
+	w.tried.reset(from)
+	return search{cache: c, workspace: w, text: text, interrupter: interrupter}
+}
+
+// close returns the error that has ended the search, if any.
+func (s *search) close() error {
+	if len(s.text) < workspaceBytes { // or its marks are too large to keep
+		s.workspace.bytes += s.cache.bytes
+		workspaces.Put(s.workspace)
+	}
+	return s.err
+}

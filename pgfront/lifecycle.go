@@ -25,6 +25,9 @@ type lifecycle struct {
 	turns    *turn.Taker // of all statements
 	account  *memory.Account
 	progress progressSignal // gets the reports of all statements
+	// patience ends with stop and expel. Until then, a session that leaves waits for the outcomes of its appends.
+	patience    context.Context
+	endPatience context.CancelFunc
 
 	mu       sync.Mutex // guards what follows
 	scope    context.Context
@@ -45,6 +48,12 @@ type sessionStatus struct {
 	queryID     uint64 // its fingerprint; 0 if it has none
 	state       string // active, idle, idle in transaction …
 	since       time.Time
+}
+
+// open prepares a new session's lifecycle.
+func (l *lifecycle) open() {
+	l.patience, l.endPatience = context.WithCancel(context.Background())
+	l.renewScope()
 }
 
 // renewScope makes the context that statements run in, until one is cancelled.
@@ -142,6 +151,7 @@ func (l *lifecycle) interrupt(cause *pgerror.Error) bool {
 func (l *lifecycle) stop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.endPatience()
 	l.stopLocked()
 }
 
@@ -154,6 +164,7 @@ func (l *lifecycle) expel(why *pgerror.Error) {
 		time.AfterFunc(endTimeout, func() { l.conn.Close() })
 	}
 	l.expelled = why
+	l.endPatience()
 	l.stopLocked()
 }
 

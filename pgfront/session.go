@@ -125,7 +125,7 @@ func (s *Server) newSession(c *login.Client) (_ *session, err error) {
 		}
 	}
 	session.settings.Apply()
-	session.life.renewScope()
+	session.life.open()
 	session.open()
 	session.released = recognizeClient(c.Settings)
 	if session.released.likePackage {
@@ -219,6 +219,9 @@ func (s *session) serve() {
 		s.out.flush()
 	}
 	s.channels.closeAll()
+	if err == errShutdown { // the end of a claim would leave its appends in doubt
+		_ = s.claims.AwaitAppends(s.life.patience)
+	}
 	s.claims.close(err == nil, s.server.cfg.ReleaseTimeout)
 	s.out.box.Close(broken)
 	if told != nil && told == s.out.box.Err() {

@@ -76,6 +76,39 @@ func TestStopping(t *testing.T) {
 	})
 }
 
+// TestShutdownAwaitsAppends: an append in flight gets the whole drain time to find its majority, and no longer.
+func TestShutdownAwaitsAppends(t *testing.T) {
+	for _, outage := range []time.Duration{7 * time.Second, time.Minute} {
+		t.Run(outage.String(), func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) { testShutdownAmidOutage(t, outage) })
+		})
+	}
+}
+
+func testShutdownAmidOutage(t *testing.T, outage time.Duration) {
+	var cut atomic.Bool
+	s := serveTuned(t, 2, func(node int, c *engine.Config) { c.Transport = severed{c.Transport, &cut} })
+	conn, watcher := s.connect(0), s.connect(0)
+	exec(t, conn, "CREATE STREAM s WITH (lease = '1h')", "CLAIM STREAM s", "SET append_timeout = '1h'")
+	cut.Store(true)
+	appended := make(chan error, 1)
+	go func() {
+		_, err := conn.Exec(context.Background(), "INSERT INTO s VALUES ('x')")
+		appended <- err
+	}()
+	eventually(t, watcher, "1", "SELECT count(*)::text FROM walle.sessions WHERE in_flight = 1")
+	stopped := s.stopping(0, 20*time.Second)
+	defer time.AfterFunc(outage, func() { cut.Store(false) }).Stop()
+	if err := <-appended; outage == time.Minute {
+		wantError(t, "an append that outlasts the drain time", err, "08007")
+	} else if err != nil {
+		t.Errorf("an append that was in flight: %v", err)
+	}
+	if err := <-stopped; err != nil {
+		t.Error(err)
+	}
+}
+
 // stopping starts to shut a node down, and returns once it lets no client in.
 func (s *served) stopping(node int, timeout time.Duration) (ended chan error) {
 	s.t.Helper()

@@ -2,10 +2,13 @@ package catalog
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
 )
 
 // watchLease is called before a stream is dropped. It returns a function to call after awaitWriterInformed, which waits
@@ -14,27 +17,27 @@ import (
 //  1. The writer on A is cut off. B and C delete their replicas, and with them the record of its lease.
 //  2. Nothing can be appended any more, so DROP returns.
 //  3. Reads on A still rely on the lease, and return the stream's rows without a warning.
+//
+// Reads rely on no lease for longer than engine.MaxLeaseWait, so the wait ends then, even if ctx allows more.
 func (st *Statements) watchLease(ctx context.Context, d state.Desc) (await func() error) {
 	if d.Name == "" || d.Consumer != nil { // no statement reads it
 		return func() error { return nil }
 	}
-	writer, leased := st.cfg.Engine.Status.CurrentWriter(ctx, d.ID, d.Config)
+	lessees, lease := st.cfg.Engine.Status.Lessees(ctx, d.ID, d.Config, st.catalog.others())
 	return func() error {
-		if !leased || writer.Node == st.cfg.Self.ID {
-			return nil
-		}
-		lease, cancel := context.WithTimeout(ctx, writer.Lease)
+		waiting, cancel := context.WithTimeout(ctx, min(lease, engine.MaxLeaseWait))
 		defer cancel()
+		version := st.catalog.Snapshot().Version()
+		knows := func(n replication.NodeID) bool { return n == st.cfg.Self.ID || st.hasHeard(waiting, n, version) }
+		unaware := slices.DeleteFunc(slices.Clone(lessees), knows)
 		delay := backoff.Delay{Min: time.Millisecond, Max: 100 * time.Millisecond}
-		for version := st.catalog.Snapshot().Version(); lease.Err() == nil; delay.Wait(lease) {
-			if st.hasHeard(lease, writer.Node, version) {
-				return nil
-			}
+		for len(unaware) > 0 && delay.Wait(waiting) {
+			unaware = slices.DeleteFunc(unaware, knows)
 		}
-		if ctx.Err() == nil {
+		if expired := ctx.Err() == nil && lease <= engine.MaxLeaseWait; len(unaware) == 0 || expired {
 			return nil
 		}
-		n, _ := st.catalog.Snapshot().NodeByID(writer.Node)
+		n, _ := st.catalog.Snapshot().NodeByID(unaware[0])
 		return &UnheardError{Stream: d.Name, Node: n.Name}
 	}
 }

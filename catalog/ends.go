@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -87,6 +88,10 @@ func (d directory) KnowsAskEnd() bool {
 
 func (d directory) IsNear(n replication.NodeID) bool {
 	return d.catalog.Snapshot().Distance(d.catalog.cfg.Self.ID, n) < state.OtherRegion
+}
+
+func (d directory) Nodes() []replication.NodeID {
+	return append(slices.Clone(d.catalog.others()), d.catalog.cfg.Self.ID)
 }
 
 // Version is 0 while the snapshot may have changes that are never committed, so that no other node waits for them.

@@ -17,10 +17,10 @@ type ownLease struct {
 	at                 replication.Time
 }
 
-// informedFor is how long reads rely on a majority's answer, if the lease is longer than maxLeaseWait. A TRIM or a DROP
-// stops waiting for an unreachable writer after maxLeaseWait, so by then its node must have stopped reading without a
+// informedFor is how long reads rely on a majority's answer, if the lease is longer than MaxLeaseWait. A TRIM or a DROP
+// stops waiting for an unreachable writer after MaxLeaseWait, so by then its node must have stopped reading without a
 // question. A quarter is left for clock drift, as in a lease. A renewal does not count: it tells of no change of the catalog.
-const informedFor = maxLeaseWait / 4 * 3
+const informedFor = MaxLeaseWait / 4 * 3
 
 // leaseOf describes this node's writer. The lease of an attempt does not count: its successor does not wait for it.
 func (s *Ends) leaseOf(id replication.StreamID) ownLease {
@@ -36,7 +36,7 @@ func (s *Ends) leaseOf(id replication.StreamID) ownLease {
 	l := ownLease{claim: c, period: w.Period, informed: c.informedIn.Load() == w.Period, first: w.First, tail: w.Next - 1, at: now}
 	if c.attempt.IsZero() && now < w.ValidUntil {
 		l.Leased = replication.Leased{Term: w.Term, Commit: w.Commit, Ahead: now < w.AheadUntil}
-		l.overdue = c.lease > maxLeaseWait && now.Sub(replication.Time(c.informedAt.Load())) >= informedFor
+		l.overdue = c.lease > MaxLeaseWait && now.Sub(replication.Time(c.informedAt.Load())) >= informedFor
 	}
 	return l
 }

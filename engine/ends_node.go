@@ -14,6 +14,8 @@ type Directory interface {
 	KnowsAskEnd() bool
 	// IsNear reports whether a node is in this node's region.
 	IsNear(n replication.NodeID) bool
+	// Nodes lists all nodes of the cluster.
+	Nodes() []replication.NodeID
 	Version() replication.EntryID
 	// Definition returns a digest of all that decides what a read of a stream returns, apart from its log.
 	Definition(id replication.StreamID) uint64
@@ -26,6 +28,7 @@ type noDirectory struct{}
 
 func (noDirectory) KnowsAskEnd() bool                                       { return false }
 func (noDirectory) IsNear(replication.NodeID) bool                          { return true }
+func (noDirectory) Nodes() []replication.NodeID                             { return nil }
 func (noDirectory) Version() replication.EntryID                            { return 0 }
 func (noDirectory) Definition(replication.StreamID) uint64                  { return 0 }
 func (noDirectory) IsDropped(replication.StreamID) bool                     { return false }

@@ -2,23 +2,25 @@ package engine
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/walle-log/walle/engine/question"
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
 
-// maxLeaseWait is how long AwaitTrimmed waits for the lease of a silent writer. It exceeds the default lease.
-const maxLeaseWait = 15 * time.Second
+// MaxLeaseWait is how long a TRIM or a DROP waits for the lease of a silent writer. It exceeds the default lease.
+const MaxLeaseWait = 15 * time.Second
 
 // AwaitTrimmed follows a successful trim, and returns true once no Fresh read can miss it: the writer knows of it, or has
 // no lease. Engine.Trim does not wait that long, or one dead node would hold up the retention of all streams.
 func (s *Ends) AwaitTrimmed(ctx context.Context, req TrimRequest) bool {
-	ctx, cancel := context.WithTimeout(ctx, maxLeaseWait)
+	ctx, cancel := context.WithTimeout(ctx, MaxLeaseWait)
 	defer cancel()
 	pause := backoff.Delay{Min: trimPause, Max: 100 * time.Millisecond}
-	for !s.awaitWriterTrimmed(ctx, req, req.First) {
+	for !s.awaitWriterTrimmed(ctx, req, req.First) || !s.awaitLesseesTrimmed(ctx, req) {
 		holders, known := s.engine.Status.Holders(ctx, req.Stream, req.Config, status.HolderSearch{})
 		if known && len(holders) == 0 {
 			break
@@ -30,24 +32,53 @@ func (s *Ends) AwaitTrimmed(ctx context.Context, req TrimRequest) bool {
 	return true
 }
 
-// awaitWriterTrimmed returns true once a writer with a lease knows of a trim, because reads on its node ask nobody. The
-// replicas tell the writer whenever they answer a trim. It gives up on a silent writer after one question.
+// hasNoRemoteLease reports whether no read on another node can rely on a lease of the stream.
+func (s *Ends) hasNoRemoteLease(id replication.StreamID) bool {
+	return id == replication.SystemStream || !s.catalog().KnowsAskEnd() || s.leaseOf(id).Term != 0
+}
+
+// awaitWriterTrimmed returns true once the newest claim knows of a trim or has no lease, because reads on a node with a
+// lease ask nobody. It gives up on a silent writer after one question.
 func (s *Ends) awaitWriterTrimmed(ctx context.Context, req TrimRequest, first replication.EntryID) bool {
-	e := s.engine
-	if req.Stream == replication.SystemStream || !s.catalog().KnowsAskEnd() || s.leaseOf(req.Stream).Term != 0 {
+	if s.hasNoRemoteLease(req.Stream) {
 		return true
 	}
+	tally := s.asker.Ask(Target{Stream: req.Stream, Config: s.engine.newest(req.Stream, req.Config)})[0].Wait(ctx)
+	if tally.Writer() == 0 {
+		return tally.IsMajority()
+	}
+	return s.awaitNodeTrimmed(ctx, req, first, tally.Writer(), tally)
+}
+
+// awaitLesseesTrimmed is awaitWriterTrimmed for a lease that is not that of the newest claim:
+//
+//  1. The writer on A is cut off, and its lease still runs.
+//  2. A session on B claims with FORCE, and waits for that lease. The replicas name B now, which has no lease.
+//  3. If TRIM returned, reads on A would still show the trimmed entries, without a warning.
+func (s *Ends) awaitLesseesTrimmed(ctx context.Context, req TrimRequest) bool {
+	if s.hasNoRemoteLease(req.Stream) {
+		return true
+	}
+	nodes, _ := s.engine.Status.Lessees(ctx, req.Stream, req.Config, s.catalog().Nodes())
+	unaware := func(n replication.NodeID) bool {
+		return !s.awaitNodeTrimmed(ctx, req, req.First, n, s.askNode(ctx, req.Stream, n))
+	}
+	return !slices.ContainsFunc(nodes, unaware) && ctx.Err() == nil
+}
+
+// awaitNodeTrimmed returns true once a node knows of a trim, or has no lease. The replicas tell the writer whenever they
+// answer a trim. tally has the answers to the last question.
+func (s *Ends) awaitNodeTrimmed(
+	ctx context.Context, req TrimRequest, first replication.EntryID, n replication.NodeID, tally question.Tally,
+) bool {
+	e := s.engine
 	var version replication.EntryID
 	if e.Tiers.known(req.Stream, first).Last.ID > 0 { // the catalog says where an archived stream begins
 		version = s.catalog().Version()
 	}
-	target := Target{Stream: req.Stream, Config: e.newest(req.Stream, req.Config)}
-	tally := s.asker.Ask(target)[0].Wait(ctx)
-	writer := tally.Writer()
-	target.Config = replication.Configuration{Members: []replication.NodeID{writer}}
-	for deadline := e.uptime() + s.timeout(); writer != 0 && e.uptime() < deadline && ctx.Err() == nil; {
-		switch a := tally.Of(writer); {
-		case a == nil && s.asker.Silence(writer) >= s.timeout():
+	for deadline := e.uptime() + s.timeout(); e.uptime() < deadline && ctx.Err() == nil; {
+		switch a := tally.Of(n); {
+		case a == nil && s.asker.Silence(n) >= s.timeout():
 			return false
 		case a == nil:
 		case a.Lease.Term == 0, a.First >= first && a.Catalog >= version:
@@ -56,7 +87,13 @@ func (s *Ends) awaitWriterTrimmed(ctx context.Context, req TrimRequest, first re
 			backoff.Sleep(ctx, trimPause)
 			_, _ = e.trimOnce(ctx, req, false, s.timeout()) // the trim has succeeded already
 		}
-		tally = s.asker.Ask(target)[0].Wait(ctx)
+		tally = s.askNode(ctx, req.Stream, n)
 	}
-	return writer == 0 && tally.IsMajority()
+	return false
+}
+
+// askNode asks one node, which need not be a member, for the end of a stream.
+func (s *Ends) askNode(ctx context.Context, id replication.StreamID, n replication.NodeID) question.Tally {
+	alone := replication.Configuration{Members: []replication.NodeID{n}}
+	return s.asker.Ask(Target{Stream: id, Config: alone})[0].Wait(ctx)
 }

@@ -49,6 +49,22 @@ func (in *Inspector) CurrentWriter(ctx context.Context, id replication.StreamID,
 	return in.WriterOf(ctx, id, config, in.FirstMajority(ctx, id, config))
 }
 
+// Lessees returns the nodes whose reads may rely on a lease of the stream, and the longest that they may do so once they
+// cannot renew it. That is usually the node of the writer. But while a claim with FORCE waits for the lease of the writer
+// that it has fenced, the replicas name only the new claim, so any of the nodes in all may have that writer.
+func (in *Inspector) Lessees(
+	ctx context.Context, id replication.StreamID, config replication.Configuration, all []replication.NodeID,
+) (nodes []replication.NodeID, lease time.Duration) {
+	replicas := in.FirstMajority(ctx, id, config)
+	if writer, ok := in.WriterOf(ctx, id, config, replicas); ok {
+		return []replication.NodeID{writer.Node}, writer.Lease
+	}
+	if fenced := Of(replicas).FencedLease(); fenced > 0 {
+		return all, fenced
+	}
+	return nil, 0
+}
+
 // IsVacant reports whether a majority of the members knows of no writer. A writer that has let its lease expire still
 // counts, as long as its node says that it serves.
 func (in *Inspector) IsVacant(ctx context.Context, id replication.StreamID, config replication.Configuration) bool {

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -12,9 +14,17 @@ import (
 )
 
 // testRemovalBehindWriter removes the only entry of a stream while the writer's node is cut off. Reads there ask nobody,
-// so the statement has to outlast the lease. A long lease gives a warning, and reads must not rely on all of it.
+// so the statement has to outlast the lease. A long lease gives a warning, and reads must not rely on all of it. All
+// that also holds if a claim with FORCE has fenced the writer, and is waiting for its lease.
 func testRemovalBehindWriter(t *testing.T, remove func(s *scene, on *session) (warns bool)) {
-	for _, lease := range []time.Duration{state.LeaseShared, state.LeaseDefault, time.Minute} {
+	for _, test := range []struct {
+		lease  time.Duration
+		forced bool
+	}{
+		{state.LeaseShared, false}, {state.LeaseDefault, false}, {time.Minute, false},
+		{state.LeaseDefault, true}, {time.Minute, true},
+	} {
+		lease := test.lease
 		stageScene(t, calm(3, oneRegion), func(s *scene) {
 			s.create(lease, 1, 2, 3)
 			other, followers := s.catalogRoles()
@@ -22,16 +32,48 @@ func testRemovalBehindWriter(t *testing.T, remove func(s *scene, on *session) (w
 			s.append(s.claim(writer))
 			s.elapse(10 * localTrip)
 			defer cutOff(s.host(writer))()
+			if test.forced {
+				defer s.force(other)()
+			}
 			began := time.Now()
 			warns := remove(s, s.on(other))
 			if took := time.Since(began); warns != (lease == time.Minute) || took > min(lease, 15*time.Second)+2*time.Second {
-				s.Errorf("with a lease of %v, the statement takes %v, and warns: %v", lease, took, warns)
+				s.Errorf("with %+v, the statement takes %v, and warns: %v", test, took, warns)
 			}
 			if end, _ := s.endOn(writer, engine.Fresh); !end.CutOff {
-				s.Errorf("with a lease of %v, the writer's node finds %+v", lease, end)
+				s.Errorf("with %+v, the writer's node finds %+v", test, end)
 			}
 		})
 	}
+}
+
+// force fences the writer of "s" with a claim that goes on waiting for the lease, until giveUp.
+func (s *scene) force(n int) (giveUp func()) {
+	ctx, cancel := context.WithCancel(s.Context())
+	var claiming sync.WaitGroup
+	claiming.Go(func() { _, _, _ = s.on(n).claim(ctx, "s", engine.Force) })
+	s.elapse(time.Second)
+	return func() {
+		cancel()
+		claiming.Wait()
+	}
+}
+
+// If all nodes answer, neither TRIM nor DROP has a reason to wait for the lease of a fenced writer.
+func TestFreshRemovalBesideFencedWriter(t *testing.T) {
+	stageScene(t, calm(3, oneRegion), func(s *scene) {
+		s.create(time.Hour, 1, 2, 3)
+		s.append(s.claim(1))
+		defer s.force(2)()
+		began := time.Now()
+		d, err := s.on(3).trim(s.Context(), "s", 2)
+		s.must(err)
+		known := s.on(3).engine.Ends.AwaitTrimmed(s.Context(), engine.TrimRequest{Stream: d.ID, Config: d.Config, First: 2})
+		_, err = s.on(3).catalog.Statements.Drop(s.Context(), catalog.DropRequest{Ref: d.Ref()})
+		if took := time.Since(began); !known || err != nil || took > 2*time.Second {
+			s.Errorf("the statements take %v; the trim is known: %v; the drop returns %v", took, known, err)
+		}
+	})
 }
 
 func TestFreshTrimBehindWriter(t *testing.T) {
@@ -44,7 +86,9 @@ func TestFreshTrimBehindWriter(t *testing.T) {
 
 func TestFreshDropBehindWriter(t *testing.T) {
 	testRemovalBehindWriter(t, func(s *scene, on *session) bool {
-		_, err := on.catalog.Statements.Drop(s.Context(), catalog.DropRequest{Ref: s.stream().Ref()})
+		ctx, cancel := context.WithTimeout(s.Context(), time.Hour) // a long statement_timeout must not lengthen the wait
+		defer cancel()
+		_, err := on.catalog.Statements.Drop(ctx, catalog.DropRequest{Ref: s.stream().Ref()})
 		if !errors.As(err, new(*catalog.UnheardError)) {
 			s.must(err)
 		}

@@ -37,7 +37,7 @@ func caretakerMutants() []mutant {
 		{name: "a caretaker is trusted before it knows the catalog", dir: "engine", file: "claim.go", rests: rule,
 			test: inSim("TestCaretakerAsksUntilInformed"), old: "c.informedIn.Store(neverInformed)", new: ""},
 		{name: "a caretaker outlasts a drop", dir: "catalog", file: "drop_readers.go", rests: rule,
-			test: inSim("TestCaretakerMissesDrop"), old: "if !leased ||", new: "if d.Shared || !leased ||"},
+			test: inSim("TestCaretakerMissesDrop"), old: "|| d.Consumer != nil {", new: "|| d.Consumer != nil || d.Shared {"},
 		{name: "a caretaker returns the numbers of its successor", dir: "catalog/state", file: "counter.go", rests: "S14",
 			test: inSim("TestCaretakerReturnsNumbersLate"), old: "n.Owner != c.Owner || n.Block != c.Block", new: "false"},
 	}

@@ -13,7 +13,9 @@ type comparing interface {
 	Correct(wall int64) int64
 	Doubt() time.Duration
 	ExpiryTime() time.Time
+	Spare(cutoff int64) int64
 	Jump() clock.Jump
+	Slew() clock.Slew
 }
 
 var _ comparing = (*clock.Clock)(nil)
@@ -63,6 +65,27 @@ func (l Limits) ExpiryTime(ctx context.Context) time.Time {
 	}
 	c.EnsureCompared(ctx)
 	return c.ExpiryTime()
+}
+
+// OldBefore returns the date before which data have surely reached an age. It is usually that long before ExpiryTime.
+func (l Limits) OldBefore(ctx context.Context, age time.Duration) time.Time {
+	return time.UnixMicro(l.spare(l.ExpiryTime(ctx).Add(-age).UnixMicro()))
+}
+
+// spare is clock.Clock.Spare.
+func (l Limits) spare(cutoff int64) int64 {
+	if c, ok := l.engine.cfg.Clock.(comparing); ok {
+		return c.Spare(cutoff)
+	}
+	return cutoff
+}
+
+// ClockSlew tells whether this node is notably ahead, after the clocks were set back.
+func (l Limits) ClockSlew() clock.Slew {
+	if c, ok := l.engine.cfg.Clock.(comparing); ok {
+		return c.Slew()
+	}
+	return clock.Slew{}
 }
 
 // ClockJump returns the jump of the clocks that suspends the limits of age; zero if there is none.

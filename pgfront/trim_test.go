@@ -21,6 +21,8 @@ type disputedClock struct {
 func (*disputedClock) EnsureCompared(context.Context) {}
 func (*disputedClock) ExpiryTime() time.Time          { return time.Time{} }
 func (*disputedClock) Jump() clock.Jump               { return clock.Jump{} }
+func (*disputedClock) Slew() clock.Slew               { return clock.Slew{} }
+func (*disputedClock) Spare(cutoff int64) int64       { return cutoff }
 func (*disputedClock) Correct(wall int64) int64       { return wall }
 func (c *disputedClock) Doubt() time.Duration         { return time.Duration(c.ahead.Load()) }
 

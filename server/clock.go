@@ -2,11 +2,17 @@ package server
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/walle-log/walle/engine/clock"
+	"github.com/walle-log/walle/internal/atomicfile"
 	"github.com/walle-log/walle/replication/node"
 )
 
@@ -23,13 +29,41 @@ func (s *server) openClock(context.Context) error {
 	if err != nil {
 		return err
 	}
+	file := backdatedFile(filepath.Join(s.cfg.Data, "BACKDATED"))
+	backdated, err := file.load()
+	if err != nil { // refusing to start would do more harm
+		s.log.Warn("cannot read the past jumps of the clocks: retention may delete entries early", "file", file, "error", err)
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	k := &clockKeeper{stop: stop, Clock: clock.New(clock.Config{
 		Machine: machine, Peers: s.clockPeers, Links: s.net.Changed, Call: s.net.Call, Logger: s.log, Hold: s.cfg.ClockHold,
+		Backdated: backdated, Save: file.save,
 	})}
 	k.running.Go(func() { k.Run(ctx) })
 	s.clock = k
 	return nil
+}
+
+// backdatedFile is the path of the file that keeps the clock's periods. It exists only after a jump of the clocks.
+type backdatedFile string
+
+func (f backdatedFile) load() (periods []clock.Period, err error) {
+	text, err := os.ReadFile(string(f))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &periods)
+	}
+	return periods, err
+}
+
+func (f backdatedFile) save(periods []clock.Period) error {
+	text, err := json.Marshal(periods)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(string(f), text, 0o600)
 }
 
 // compareClock lets the node step to the agreed time before it serves. Without peers, its first claim does that.

@@ -77,33 +77,6 @@ func TestFirstNodesTakeEarlierTime(t *testing.T) {
 	})
 }
 
-// When the majority's clocks are set back, no node's time may go back, and what is left of that must show as skew.
-func TestSlewsBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := running(t, 0, 0, 0)
-		c[0].off.Store(int64(-time.Second))
-		c[1].off.Store(int64(-time.Second))
-		watch := func(d time.Duration) {
-			for last, end := c[0].clock.Wall(), time.Now().Add(d); time.Now().Before(end); {
-				<-time.After(370 * time.Microsecond)
-				now := c[0].clock.Wall()
-				if now <= last {
-					t.Fatalf("the time goes from %d to %d", last, now)
-				}
-				last = now
-			}
-		}
-		watch(5 * time.Second)
-		c.restart(t, 2)
-		synctest.Wait()
-		if left := c[2].clock.Skew().Left; left.Round(100*time.Millisecond) != time.Second/2 {
-			t.Errorf("halfway, the skew is %v", left)
-		}
-		watch(7 * time.Second)
-		c.wantAgreed(t, -time.Second)
-	})
-}
-
 // A small step of one machine's clock must not date a single entry.
 func TestStepOfOneClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

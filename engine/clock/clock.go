@@ -4,11 +4,11 @@
 // a machine that is ten years ahead would date all later entries, and the entries of one that is behind would be
 // trimmed at once. Snapshots of several streams are cut by these times too, so there even a millisecond matters. Nodes
 // therefore compare their clocks (compare.go), agree on a time (agree.go), and correct their own by it (correct.go). A node
-// steps to that time when it starts, and forward at any time. Back it slews, unless it is beyond Tolerance.
+// steps to that time when it starts, and forward at any time. Back it slews (slew.go), unless it is beyond Tolerance.
 //
 // Between comparisons the majority's time goes on with the monotonic clock. So a jump of the machine's clock is
 // corrected from the first reading on, and the node keeps the time while no majority can be reached. jump.go deals with
-// a jump of all clocks.
+// a jump of all clocks, and backdated.go with the entries that are dated too early meanwhile.
 //
 // This is no replacement for NTP, and leases do not depend on it.
 package clock
@@ -16,6 +16,7 @@ package clock
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,7 +31,7 @@ const Tolerance = time.Minute
 // IsFuture reports whether t is further ahead of now than the clocks of two nodes that agree with a third can differ.
 func IsFuture(t, now time.Time) bool { return t.Sub(now) > 2*Tolerance }
 
-// Config configures a Clock. All fields but Hold are required.
+// Config configures a Clock. The fields before Hold are required.
 type Config struct {
 	Machine node.Clock
 	Peers   func() []Peer          // all other nodes of the cluster
@@ -38,6 +39,9 @@ type Config struct {
 	Call    func(ctx context.Context, to replication.NodeID, method string, body []byte) ([]byte, error)
 	Logger  *slog.Logger
 	Hold    time.Duration // for how long a jump of the majority's clocks is not trusted; 0 trusts it at once
+
+	Backdated []Period             // what Save has stored before the node's start
+	Save      func([]Period) error // replaces the stored periods
 }
 
 // Peer is another node.
@@ -54,21 +58,24 @@ type Clock struct {
 	recent  atomic.Pointer[correction] // nil if it must be computed again; stored with mu held
 	wake    chan struct{}              // makes Run compare at once
 
-	comparing chan struct{} // a lock for a comparison, which waits for the network; guards said and moved
-	begun     atomic.Uint64 // how many comparisons have begun
-	said      verdict       // what was logged last
-	moved     bool          // the last comparison has found a new agreed time, so the next one tells the peers
+	comparing   chan struct{} // a lock for a comparison, which waits for the network; guards said, saidSlewing and moved
+	begun       atomic.Uint64 // how many comparisons have begun
+	said        verdict       // what was logged last
+	saidSlewing bool          // the log has told of a slew, and not of its end
+	moved       bool          // the last comparison has found a new agreed time, so the next one tells the peers
 
-	mu      sync.Mutex // guards below
-	own     origin     // of the machine, at the last look
-	agreed  origin     // of the majority, when there last was one
-	known   bool       // agreed is set
-	settled bool       // a comparison of this node has found a majority
-	floor   origin     // see NotBefore; earliest once a comparison has used it
-	slew    slew
-	jump    *jump // nil unless the majority's clock has jumped
-	offsets map[string]time.Duration
-	skew    Skew
+	mu        sync.Mutex // guards below
+	own       origin     // of the machine, at the last look
+	agreed    origin     // of the majority, when there last was one
+	known     bool       // agreed is set
+	settled   bool       // a comparison of this node has found a majority
+	floor     origin     // see NotBefore; earliest once a comparison has used it
+	slew      slew
+	slewLimit slew  // how far the node may follow a peer that is ahead (A5)
+	jump      *jump // nil unless the majority's clock has jumped
+	backdated []Period
+	offsets   map[string]time.Duration
+	skew      Skew
 }
 
 // origin stands for a clock: it is what that clock showed when this node's monotonic clock was 0, in µs since 1970.
@@ -93,7 +100,7 @@ func (o origin) agrees(other origin) bool {
 func New(cfg Config) *Clock {
 	now := cfg.Machine.Now()
 	return &Clock{cfg: cfg, started: now, own: originOf(cfg.Machine.Wall(), now), floor: earliest,
-		wake: make(chan struct{}, 1), comparing: make(chan struct{}, 1)}
+		backdated: slices.Clone(cfg.Backdated), wake: make(chan struct{}, 1), comparing: make(chan struct{}, 1)}
 }
 
 // Now reads the machine's monotonic clock.

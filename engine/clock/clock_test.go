@@ -26,10 +26,13 @@ type machine struct {
 	off         atomic.Int64
 	paused      atomic.Int64 // for how long its monotonic clock has stood still
 	down        atomic.Bool
-	older       bool         // it runs an older release
-	uncorrected bool         // it runs release 0.8
-	slow        atomic.Int64 // how long its answers take
+	older       bool          // it runs an older release
+	uncorrected bool          // it runs release 0.8
+	slow        atomic.Int64  // how long its answers take
+	gains       time.Duration // both its clocks run fast, by so much in a second
+	late        atomic.Int64  // how long requests to it take
 	hold        time.Duration
+	saved       atomic.Pointer[[]clock.Period]
 	started     time.Time
 	clock       *clock.Clock
 	stop        context.CancelFunc
@@ -55,10 +58,16 @@ func (l *sharedLog) String() string {
 }
 
 func (m *machine) Now() replication.Time {
-	return replication.Time(time.Since(m.started)) - replication.Time(m.paused.Load())
+	return replication.Time(time.Since(m.started)+m.gained()) - replication.Time(m.paused.Load())
 }
 
-func (m *machine) Wall() int64 { return time.Now().Add(time.Duration(m.off.Load())).UnixMicro() }
+func (m *machine) gained() time.Duration {
+	return time.Duration(time.Since(m.started).Seconds() * float64(m.gains))
+}
+
+func (m *machine) Wall() int64 {
+	return time.Now().Add(time.Duration(m.off.Load()) + m.gained()).UnixMicro()
+}
 
 // wantOff fails unless the node's time of day is off by so much.
 func (m *machine) wantOff(t *testing.T, want time.Duration) {
@@ -85,7 +94,12 @@ func newCluster(offs ...time.Duration) (c cluster) {
 func (c cluster) start(i int) {
 	m := c[i]
 	m.started = time.Now().Add(-time.Duration(i) * time.Hour) // monotonic clocks have nothing in common
+	var backdated []clock.Period
+	if saved := m.saved.Load(); saved != nil {
+		backdated = *saved
+	}
 	m.clock = clock.New(clock.Config{
+		Backdated: backdated, Save: func(periods []clock.Period) error { m.saved.Store(&periods); return nil },
 		Machine: m, Hold: m.hold, Call: c.call, Links: func() <-chan struct{} { return nil }, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
 		Peers: func() (peers []clock.Peer) {
 			for k, other := range c {
@@ -103,6 +117,7 @@ func (c cluster) call(_ context.Context, to replication.NodeID, method string, b
 	case m.uncorrected:
 		return rpc.Encode(uint64(m.Wall()), uint64(m.Wall()), 1), nil
 	case !m.older && method == rpc.Clock:
+		time.Sleep(time.Duration(m.late.Load()))
 		defer time.Sleep(time.Duration(m.slow.Load()))
 		return m.clock.ServeCall(context.Background(), body)
 	case m.older && method == "engine/wall":

@@ -16,9 +16,10 @@ const (
 // Run compares the clocks until ctx ends: regularly, when a link changes, when the machine's clock has stepped, and
 // when a node has changed its time.
 func (c *Clock) Run(ctx context.Context) {
-	for {
+	for saved := c.cfg.Backdated; ; {
 		links := c.cfg.Links()
 		c.compare(ctx)
+		saved = c.saveBackdated(saved) // not in compare, because claims wait for that
 		pause := compareEvery
 		if _, known := c.majority(); !known || c.Skew().Left > 0 {
 			pause = skewedEvery
@@ -68,6 +69,7 @@ func (c *Clock) compare(ctx context.Context) {
 	c.mu.Lock()
 	before := c.jump
 	majority := c.adjustLocked(readings, 1+len(peers))
+	c.noteBackdatedLocked()
 	own, after := c.own, c.jump
 	c.offsets = make(map[string]time.Duration)
 	for _, r := range readings {
@@ -78,6 +80,7 @@ func (c *Clock) compare(ctx context.Context) {
 		c.compareSoon()
 	}
 	c.reportJump(before, after, majority)
+	c.reportSlew()
 	if after == nil {
 		c.report(own, readings)
 	}
@@ -103,6 +106,7 @@ func (c *Clock) adjustLocked(readings []reading, nodes int) origin {
 	if c.settled && shown > c.agreed && shown.agrees(c.agreed) {
 		c.slew.lead = shown - c.agreed
 	}
+	c.slewTogetherLocked(readings, goal, now)
 	c.moved = found && (!c.settled || c.agreed.since(goal).Abs() >= noticeable)
 	c.settled = c.settled || found
 	c.recent.Store(nil)

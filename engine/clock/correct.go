@@ -6,19 +6,6 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// slewRatio makes a node that is ahead lose a second in so many. A step back would leave its streams dated ahead.
-const slewRatio = 10
-
-// slew is how far a node was ahead of the agreed time at some moment.
-type slew struct {
-	lead origin
-	at   replication.Time
-}
-
-func (s slew) left(now replication.Time) origin {
-	return max(0, s.lead-origin(now.Sub(s.at).Microseconds()/slewRatio))
-}
-
 // shownLocked returns the clock that dates entries now.
 func (c *Clock) shownLocked(now replication.Time) origin {
 	if !c.known {

@@ -128,3 +128,69 @@ func TestRestartsDuringJump(t *testing.T) {
 		}
 	}
 }
+
+// wantSpared checks for entries that were dated at some times whether a retention keeps them now.
+func (c cluster) wantSpared(t *testing.T, retention time.Duration, want map[int64]bool) {
+	t.Helper()
+	synctest.Wait()
+	for _, m := range c {
+		cutoff := m.clock.Spare(m.clock.ExpiryTime().Add(-retention).UnixMicro())
+		for date, spared := range want {
+			if date >= cutoff != spared {
+				t.Errorf("the entry of %v is spared: %v", time.UnixMicro(date).UTC(), !spared)
+			}
+		}
+	}
+}
+
+// After a pause of all machines, entries must live for their whole retention, although they are dated before the pause.
+// That holds through a second pause, and through restarts during the jump or after it. Older entries must go on time.
+func TestPauseOfAllMachines(t *testing.T) {
+	for _, event := range []string{"none", "pause", "early restart", "late restart"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := holding(t, 3, time.Hour)
+			restartAll := func() {
+				for _, m := range c {
+					m.stop()
+					m.down.Store(true)
+				}
+				for i := range c {
+					c.restart(t, i)
+				}
+			}
+			old := c[0].clock.Wall()
+			<-time.After(time.Hour)
+			uncorrected := c[0].clock.Wall() // the machines run again, and NTP has yet to correct them
+			<-time.After(time.Minute)
+			c.set(8 * time.Hour)
+			<-time.After(5 * time.Minute)
+			held := c[0].clock.Wall()
+			switch event {
+			case "pause":
+				c.set(16 * time.Hour)
+			case "early restart":
+				restartAll()
+			}
+			<-time.After(11 * time.Minute)
+			if event == "late restart" {
+				restartAll()
+			}
+			<-time.After(time.Minute)
+			c.wantSpared(t, 6*time.Hour, map[int64]bool{old: false, uncorrected: true, held: true})
+			c.wantSpared(t, 13*time.Minute, map[int64]bool{old: false, uncorrected: true, held: true})
+			c.wantSpared(t, time.Second, map[int64]bool{uncorrected: false, held: false})
+		})
+	}
+}
+
+// A jump from which the clocks return must not hold up retention until its date has come.
+func TestJumpThatReturnsSparesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := holding(t, 3, time.Hour)
+		c.set(decade)
+		held := c[0].clock.Wall()
+		c.set(0)
+		<-time.After(2 * time.Minute)
+		c.wantSpared(t, time.Minute, map[int64]bool{held: false})
+	})
+}

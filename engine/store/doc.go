@@ -10,7 +10,8 @@
 //	db/       Pebble's files; the journal's two; and SYNCED, which says how far the manifest and the journal were synced
 //	damaged/  damaged files of Pebble that were replaced, and files with entries that could not be trusted then
 //
-// The server keeps other directories beside these, which hold nothing that it cannot make again: tmp/ and keys/.
+// The server keeps other directories beside these, which hold nothing that it cannot make again: tmp/ and keys/. After a
+// jump of the clocks it also has the file BACKDATED: see package clock.
 //
 // Open makes a new directory if there is none: see package datadir. It returns a datadir.Error if the
 // directory is locked, foreign, of a newer format, or has lost its database.

@@ -44,6 +44,7 @@ const (
 	ChangePending      Problem = "change_pending"
 	ClockWrong         Problem = "clock_wrong"
 	ClockJumped        Problem = "clock_jumped"
+	ClockSlewing       Problem = "clock_slewing"
 	CertificateExpired Problem = "certificate_expired"
 	CertificateExpires Problem = "certificate_expires"
 	SessionsNearLimit  Problem = "sessions_near_limit"
@@ -125,6 +126,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.chores()
 	d.purges()
 	d.clockJump()
+	d.clockSlew()
 	d.datedAhead()
 	d.archive(s.latest.Archive())
 	d.backups()

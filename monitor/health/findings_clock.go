@@ -31,6 +31,22 @@ func (d *diagnosis) clockJump() {
 			jump.Left.Round(time.Second))})
 }
 
+// clockSlew reports a slew once, as the node sees it that is furthest ahead. It is only a note, because it ends by itself.
+func (d *diagnosis) clockSlew() {
+	var slew clock.Slew
+	for _, n := range d.nodes {
+		if n.report.ClockSlew.Lead > slew.Lead {
+			slew = n.report.ClockSlew
+		}
+	}
+	if slew.Lead > 0 {
+		d.add(Finding{Problem: ClockSlewing,
+			Reason: fmt.Sprintf("The clocks were set back, and the nodes' time is still up to %v ahead of them. "+
+				"now() and appended_at are ahead by that much, and scheduled jobs come early.", slew.Lead),
+			NextStep: fmt.Sprintf("Wait for %v: the nodes run 10%% slower until the clocks have caught up.", slew.Left)})
+	}
+}
+
 // datedAhead reports the streams whose last entry lies in the future. It is only a note, because it may last for a year, and
 // must not hold up every rolling restart until then.
 func (d *diagnosis) datedAhead() {

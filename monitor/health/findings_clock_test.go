@@ -23,3 +23,17 @@ func TestClockFindings(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// A slew must be one note, which names the greatest lead.
+func TestSlewFinding(t *testing.T) {
+	s := newSurvey(state.NewFold([]state.Node{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}}).Snapshot())
+	for i, n := range s.nodes {
+		lead := time.Duration(29+i) * time.Second
+		n.report = report{CaughtUp: true, ClockSlew: clock.Slew{Lead: lead, Left: 10 * lead}}
+	}
+	got := diagnose(s, census{}, Viewer{})
+	if len(got) < 2 || got[0].Status != Well || got[1].Problem != ClockSlewing ||
+		!strings.Contains(got[1].Reason, "30s ahead") || !strings.Contains(got[1].NextStep, "5m0s") {
+		t.Errorf("%+v", got)
+	}
+}

@@ -45,6 +45,7 @@ type report struct {
 	Sessions, SessionsLimit int64
 	ClockAhead              time.Duration // of its machine, if that is beyond clock.Tolerance
 	ClockJump               clock.Jump    `json:",omitzero"`
+	ClockSlew               clock.Slew    `json:",omitzero"`
 	CertificateLeft         *time.Duration
 	FoundsAlone             bool // see Config
 	TestNode                bool `json:",omitempty"` // likewise
@@ -96,7 +97,7 @@ func (c *Checker) describe() report {
 		ClockAhead: clock.BeyondTolerance(now.Sub(e.TimeOfDay(now))).Round(time.Second),
 		Archive:    reportArchive(c.cfg.Archive.List(), now),
 		Blocked:    e.Blocked.List(), Stalls: c.stalls(), Overload: c.load.found.Load(),
-		ClockJump: e.Limits.ClockJump(), Kernel: c.kernel,
+		ClockJump: e.Limits.ClockJump(), ClockSlew: e.Limits.ClockSlew(), Kernel: c.kernel,
 	}
 	select {
 	case <-c.cfg.Catalog.CaughtUp():

@@ -20,6 +20,7 @@ type RetainRequest struct {
 	Config replication.Configuration
 	Age    time.Duration // since an entry was appended; 0 is no limit
 	Bytes  int64         // what the entries take on the disk of a replica; 0 is no limit
+	Exact  bool          // allow no slack
 }
 
 // FirstRetained returns the first entry of a stream that is within the limits; 0 if there is
@@ -36,20 +37,29 @@ func (l Limits) FirstRetained(ctx context.Context, req RetainRequest) (replicati
 	if all.From > all.To {
 		return 0, nil
 	}
-	first, err := l.firstWithin(ctx, all, req.Bytes)
+	first, err := l.firstWithin(ctx, all, req)
 	if err != nil {
 		return 0, err
 	}
-	young, err := l.firstYoung(ctx, all, req.Age)
+	young, err := l.firstYoung(ctx, all, req)
 	if first = max(first, young); err != nil || first == all.From {
 		return 0, err
 	}
 	return first, nil
 }
 
-// retainSlack is the part of a limit by which a stream may exceed it before it is trimmed, so
-// that a stream with a steady flow is not trimmed all the time.
-const retainSlack = 100
+// maxAgeSlack keeps a retention of a year from acting days late.
+const maxAgeSlack = 10 * time.Minute
+
+// withSlack returns the limits that a stream has to exceed before it is trimmed back to those of r. They are 1% higher,
+// so that a stream with a steady flow is not trimmed all the time.
+func (r RetainRequest) withSlack() RetainRequest {
+	if !r.Exact {
+		r.Age += min(r.Age/100, maxAgeSlack)
+		r.Bytes += r.Bytes / 100
+	}
+	return r
+}
 
 // measured is a storage that can find entries by the space that they take.
 type measured interface {
@@ -59,15 +69,15 @@ type measured interface {
 // firstWithin returns the first entry of all from which on the entries take at most so many
 // bytes, or the first of its group. Sizes are estimates and differ between disks, so it
 // returns no more than a majority of the members do.
-func (l Limits) firstWithin(ctx context.Context, all ReadRequest, bytes int64) (replication.EntryID, error) {
-	if bytes == 0 {
+func (l Limits) firstWithin(ctx context.Context, all ReadRequest, req RetainRequest) (replication.EntryID, error) {
+	if req.Bytes == 0 {
 		return all.From, nil
 	}
-	first, err := l.FirstWithinHere(all.Stream, all.To, uint64(bytes+bytes/retainSlack))
+	first, err := l.FirstWithinHere(all.Stream, all.To, uint64(req.withSlack().Bytes))
 	if err != nil || first <= all.From {
 		return all.From, err
 	}
-	request := rpc.Encode(uint64(all.Stream), uint64(all.To), uint64(bytes))
+	request := rpc.Encode(uint64(all.Stream), uint64(all.To), uint64(req.Bytes))
 	first = min(all.To, agreed[replication.EntryID](ctx, l.engine, all.Config, rpc.Within, l.serveWithin, request))
 	return l.FirstOfGroup(ctx, all, first)
 }
@@ -121,51 +131,57 @@ func (l Limits) FirstWithinHere(
 	return first, nil
 }
 
-// firstYoung returns the first entry of all that is not older than age, or the entry after
+// firstYoung returns the first entry of all that is not older than req.Age, or the entry after
 // all. The entries of a group have the same age.
-func (l Limits) firstYoung(ctx context.Context, all ReadRequest, age time.Duration) (replication.EntryID, error) {
-	if age == 0 {
+func (l Limits) firstYoung(ctx context.Context, all ReadRequest, req RetainRequest) (replication.EntryID, error) {
+	if req.Age == 0 {
 		return all.From, nil
 	}
 	// Most streams have nothing to trim, and need not ask for the time. If the first entry cannot be read, a later one
 	// may still show that it is old.
 	oldest := all
 	oldest.To = all.From
-	young, err := l.engine.FirstSince(ctx, oldest, l.engine.cfg.Clock.Wall()-(age+age/retainSlack).Microseconds())
+	young, err := l.engine.FirstSince(ctx, oldest, l.engine.cfg.Clock.Wall()-req.withSlack().Age.Microseconds())
 	if err == nil && young == all.From {
 		return all.From, nil
 	}
 	if err != nil && KindOf(err) != KindCorrupt {
 		return 0, err
 	}
-	here := l.ExpiryTime(ctx)
-	if here.IsZero() {
+	if l.ExpiryTime(ctx).IsZero() {
 		return all.From, nil
 	}
-	now, err := l.agreedWall(ctx, all.Config)
+	cutoff, err := l.agreedCutoff(ctx, all.Config, req.Age)
 	if err != nil {
 		return 0, err
 	}
-	young, err = l.engine.FirstSince(ctx, all, min(now, here.UnixMicro())-age.Microseconds())
+	young, err = l.engine.FirstSince(ctx, all, min(cutoff, l.OldBefore(ctx, req.Age).UnixMicro()))
 	if lost, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrAbandoned) { // the range goes once all of it is old
 		return lost.Entry, nil
 	}
 	return young, err
 }
 
-// serveWall answers rpc.Wall.
-func (l Limits) serveWall(context.Context, []byte) ([]byte, error) {
-	return rpc.Encode(uint64(l.engine.cfg.Clock.Wall())), nil
+// serveWall answers rpc.Wall with the time of day. If the request has an age in µs, the answer is the time from which that
+// age may be subtracted: it is earlier if the age reaches back to backdated entries. Releases up to 0.9 ignore the request.
+func (l Limits) serveWall(_ context.Context, request []byte) ([]byte, error) {
+	wall := l.engine.cfg.Clock.Wall()
+	if words := rpc.Decode[uint64](request); len(words) > 0 {
+		age := int64(words[0])
+		wall = l.spare(wall-age) + age
+	}
+	return rpc.Encode(uint64(wall)), nil
 }
 
-// agreedWall returns the latest time that the wall clocks of a majority of the members have
-// reached. So one wrong clock cannot make entries old.
-func (l Limits) agreedWall(ctx context.Context, config replication.Configuration) (int64, error) {
-	wall := agreed[replication.Time](ctx, l.engine, config, rpc.Wall, l.serveWall, nil)
+// agreedCutoff returns the date before which entries have reached an age for a majority of the members. So neither one
+// wrong clock can make entries old, nor a member that was down while they were backdated.
+func (l Limits) agreedCutoff(ctx context.Context, config replication.Configuration, age time.Duration) (int64, error) {
+	request := rpc.Encode(uint64(age.Microseconds()))
+	wall := agreed[replication.Time](ctx, l.engine, config, rpc.Wall, l.serveWall, request)
 	if wall == 0 {
 		return 0, &Error{Op: "trim", Kind: KindNoQuorum, Err: errors.New("a majority of the members does not tell the time")}
 	}
-	return int64(wall), nil
+	return int64(wall) - age.Microseconds(), nil
 }
 
 // agreed calls a method that answers with a number on all members, and returns the highest number that

@@ -162,3 +162,26 @@ func TestRetainDamaged(t *testing.T) {
 		}
 	})
 }
+
+// A long retention may act some minutes late, but not days, and not at all if it has to be exact.
+func TestRetainSlack(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 1)
+		f.mustAppend(f.claim(0, engine.Wait, long), 10)
+		n := f.Nodes[0]
+		n.Tune = func(c *engine.Config) { c.Clock = aheadClock{c.Clock} }
+		n.Stop()
+		n.Start()
+		f.read(0, engine.ReadRequest{}, 1, 10)
+		for _, test := range []struct {
+			overdue time.Duration
+			exact   bool
+			want    replication.EntryID
+		}{{-time.Hour, true, 0}, {time.Second, true, 11}, {time.Second, false, 0}, {11 * time.Minute, false, 11}} {
+			req := engine.RetainRequest{Stream: stream, Config: f.config, Age: 365*24*time.Hour - test.overdue, Exact: test.exact}
+			if first, err := n.Engine.Limits.FirstRetained(f.ctx, req); first != test.want || err != nil {
+				t.Errorf("%+v: the first entry is %d: %v", test, first, err)
+			}
+		}
+	})
+}

@@ -128,7 +128,7 @@ func (w *sweeper) markDropped(ctx context.Context, s *state.Snapshot, at state.L
 
 // isOver reports whether the objects of a trim or a drop have stayed long enough.
 func (w *sweeper) isOver(ctx context.Context, cut state.Cut, grace time.Duration) bool {
-	return w.cfg.Engine.Limits.ExpiryTime(ctx).Sub(time.UnixMicro(cut.At)) >= grace
+	return cut.At <= w.cfg.Engine.Limits.OldBefore(ctx, grace).UnixMicro()
 }
 
 // delete is the only place that deletes archived entries (A3).

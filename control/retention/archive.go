@@ -15,14 +15,16 @@ import (
 // As long as a stream uses the archive, a limit of bytes has one measure: the size in objects. An entry can take many
 // times as much on a disk, so a few new ones would push intact history over the limit. Entries that wait for their
 // upload do not count yet. Once archiving is stopped, new ones count with the size that their objects would have.
-func (t *Trimmer) firstWithin(ctx context.Context, d state.Desc, limit state.Retention) (replication.EntryID, error) {
+func (t *Trimmer) firstWithin(ctx context.Context, d state.Desc, limit state.Retention, how precision) (replication.EntryID, error) {
 	switch {
 	case limit.Bytes > 0 && !d.Extent().Empty():
 		return t.firstArchivedWithin(ctx, d, limit.Bytes)
 	case limit.Bytes > 0 && d.Archives():
 		return 0, nil
 	}
-	return t.cfg.Engine.Limits.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Age: limit.Age, Bytes: limit.Bytes})
+	return t.cfg.Engine.Limits.FirstRetained(ctx, engine.RetainRequest{
+		Stream: d.ID, Config: d.Config, Age: limit.Age, Bytes: limit.Bytes, Exact: how == exactly,
+	})
 }
 
 // firstArchivedWithin returns the first archived entry that a limit of bytes keeps; 0 if it keeps all. Objects count

@@ -87,7 +87,7 @@ func (t *Trimmer) nextPass(ctx context.Context, last pass) pass {
 		mu.Unlock()
 		neglected, checked := known.First == last.firsts[d.ID], (this.number+uint64(i))%checkEvery == 0
 		if t.isFirstLive(d) || neglected || checked || t.diskLow() {
-			t.trimOrLog(ctx, d)
+			t.trimOrLog(ctx, d, withSlack)
 		}
 	})
 	return this
@@ -119,7 +119,7 @@ func (t *Trimmer) relieve(ctx context.Context, roles map[rights.OID]quota.Excess
 	}
 	for d := range t.cfg.Catalog.Snapshot().Held(t.cfg.Self) {
 		if _, urgent := roles[d.Access.Owner]; urgent && d.Retention != (state.Retention{}) && t.isFirstLive(d) {
-			t.trimOrLog(ctx, d)
+			t.trimOrLog(ctx, d, withSlack)
 		}
 	}
 }

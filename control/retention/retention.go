@@ -55,14 +55,22 @@ func (t *Trimmer) trimLimited(ctx context.Context) {
 		ids := t.cfg.Catalog.Limited.Take(ctx)
 		timetable.Run(ctx, len(ids), t.cfg.Every/16, trimsAtOnce, func(i int) {
 			if d, ok := t.cfg.Catalog.Snapshot().StreamByID(ids[i]); ok {
-				t.trimOrLog(ctx, d)
+				t.trimOrLog(ctx, d, exactly) // ALTER STREAM has told its client what is deleted now
 			}
 		})
 	}
 }
 
-func (t *Trimmer) trimOrLog(ctx context.Context, d state.Desc) {
-	err := t.trimStream(ctx, d)
+// precision says whether a stream that is only just beyond its limits is trimmed.
+type precision int
+
+const (
+	withSlack precision = iota // it is left for a later pass
+	exactly
+)
+
+func (t *Trimmer) trimOrLog(ctx context.Context, d state.Desc, how precision) {
+	err := t.trimStream(ctx, d, how)
 	if err != nil && ctx.Err() == nil && engine.KindOf(err) != engine.KindTrimmed { // another member was faster
 		t.cfg.Logger.Info("old entries of a stream are not trimmed yet", "stream", d.Name, "reason", err)
 	}
@@ -70,16 +78,16 @@ func (t *Trimmer) trimOrLog(ctx context.Context, d state.Desc) {
 
 // trimStream trims a stream by the Retention of d. The two limits are applied separately, since only the age waits
 // for consumers.
-func (t *Trimmer) trimStream(ctx context.Context, d state.Desc) error {
-	bySize := t.trimBy(ctx, d, state.Retention{Bytes: d.Retention.Bytes})
-	return errors.Join(bySize, t.trimBy(ctx, d, state.Retention{Age: d.Retention.Age}))
+func (t *Trimmer) trimStream(ctx context.Context, d state.Desc, how precision) error {
+	bySize := t.trimBy(ctx, d, state.Retention{Bytes: d.Retention.Bytes}, how)
+	return errors.Join(bySize, t.trimBy(ctx, d, state.Retention{Age: d.Retention.Age}, how))
 }
 
 // trimBy trims a stream by one of the limits of d. A pass over all streams can take minutes, so d may be old. A trim
 // cannot be undone, so it checks the limits and the holders again after it has chosen the entries. It also checks that no
 // recovery has given their ids to other entries.
-func (t *Trimmer) trimBy(ctx context.Context, d state.Desc, limit state.Retention) error {
-	first, err := t.firstWithin(ctx, d, limit)
+func (t *Trimmer) trimBy(ctx context.Context, d state.Desc, limit state.Retention, how precision) error {
+	first, err := t.firstWithin(ctx, d, limit, how)
 	var asked holders
 	if first > 0 && limit.Age > 0 {
 		asked = holdersOf(t.cfg.Catalog.Snapshot(), d.ID)

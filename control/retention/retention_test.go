@@ -30,7 +30,7 @@ func TestRetentionRemovedDuringPass(t *testing.T) {
 			return d
 		}
 		firstAfterPass := func(d state.Desc) replication.EntryID {
-			if err := newTrimmer(f, 0).trimStream(f.Ctx, d); err != nil {
+			if err := newTrimmer(f, 0).trimStream(f.Ctx, d, withSlack); err != nil {
 				t.Fatal(err)
 			}
 			b, err := f.Nodes[0].Engine.Bounds(f.Ctx, d.ID, d.Config)

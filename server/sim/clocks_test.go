@@ -90,3 +90,23 @@ func TestClocksJumpAfterStart(t *testing.T) {
 		s.wantRetained(1)
 	})
 }
+
+// All machines are paused for longer than the retention. The entries that the nodes then date by the former time must not
+// be deleted, not even by a member that has restarted and does not know of the pause.
+func TestClocksAfterPause(t *testing.T) {
+	stageClocks(t, func(s *scene) {
+		s.createWritten(1, 2, 3)
+		s.elapse(3 * clockHold)
+		s.setClocks(2*month, 1, 2, 3)
+		s.elapse(15 * time.Second)
+		s.append(s.claim(2))
+		s.elapse(2 * clockHold)
+		s.crash(1)
+		s.start(1)
+		<-s.on(1).catalog.CaughtUp()
+		s.wantRetained(1)
+		if first := s.on(1).engine.Limits.OldBefore(s.Context(), month); first.Before(time.Now()) {
+			s.Errorf("n1 knows of the pause: entries are old before %v", first)
+		}
+	})
+}

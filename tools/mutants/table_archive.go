@@ -22,7 +22,7 @@ func archiveMutants() []mutant {
 		{name: "archive trusts a read below a mount point", dir: archive, file: "store.go", rests: "A2",
 			test: scene("TestUnmountedNodeVerifiesNothing"), old: "read func() error) error {", new: "read func() error) error {\nif true {\nreturn read()\n}"},
 		{name: "archive deletes objects without a delay", dir: archiver, file: "sweep.go", rests: "A3",
-			test: scene("TestTrimAndDrop"), old: ">= grace", new: ">= 0"},
+			test: scene("TestTrimAndDrop"), old: "OldBefore(ctx, grace)", new: "OldBefore(ctx, 0)"},
 		{name: "archive deletes by an outdated delay", dir: archiver, file: "sweep.go", rests: "A3",
 			test: scene("TestDelayRaisedDuringSweep"), old: " || !w.isOver(ctx, cut, s.Archive().Grace())", new: ""},
 		{name: "archive deletes an object that is partly trimmed", dir: archiver, file: "sweep.go", rests: "A3",

@@ -51,6 +51,25 @@ func Start(t testing.TB, flags ...string) *Instance {
 	return i
 }
 
+// StartClient is Start for an example that has no address and no directory.
+func StartClient(t testing.TB, flags ...string) *Instance {
+	t.Helper()
+	i := &Instance{t: t, flags: flags, log: filepath.Join(t.TempDir(), "log")}
+	i.Restart()
+	t.Cleanup(func() { i.Kill() })
+	return i
+}
+
+// Output returns what all processes of the instance have printed.
+func (i *Instance) Output() string {
+	i.t.Helper()
+	text, err := os.ReadFile(i.log)
+	if err != nil {
+		i.t.Fatal(err)
+	}
+	return string(text)
+}
+
 // StartPeers starts n instances, each with the addresses of all in -peers.
 func StartPeers(t testing.TB, n int, flags ...string) []*Instance {
 	t.Helper()

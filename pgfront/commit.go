@@ -105,7 +105,9 @@ func (s *session) commitShared() {
 	}
 	r.stream, r.series, r.inserts, r.rows = g.shared.desc.ID, s.shared.sequencer, g.inserts, len(g.payloads)
 	ctx := s.life.resume() // an append that waits for capacity can be cancelled
-	err := s.shared.start(ctx, &g, s.shared.request(&g), func(outcome sequencer.Result) {
+	req := s.shared.request(&g)
+	s.shared.marks.endWith(&req)
+	err := s.shared.start(ctx, &g, req, func(outcome sequencer.Result) {
 		if gaps != nil {
 			gaps.outcome = outcome
 		}

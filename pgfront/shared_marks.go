@@ -5,8 +5,8 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// blockMarks stands for the keys that the trials of a transaction block have marked in a table's sequencer. The zero
-// value has none.
+// blockMarks stands for the keys that the trials of a transaction have marked in a table's sequencer. Without BEGIN,
+// there is a trial only if the batch reads its own rows. The zero value has no marks.
 type blockMarks struct {
 	service *sequencer.Service
 	table   *state.Desc
@@ -18,7 +18,7 @@ func (m *blockMarks) forTrial(s *session, d *state.Desc) sequencer.Block {
 	if m.block != 0 && m.table.ID != d.ID { // all rows for that table were skipped
 		m.end()
 	}
-	if service := s.server.cfg.Sequencer; m.block == 0 && s.tx.block && d.Schema.IsTable() {
+	if service := s.server.cfg.Sequencer; m.block == 0 && d.Schema.IsTable() {
 		*m = blockMarks{service, d, service.NewBlock()}
 	}
 	return m.block

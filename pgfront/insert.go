@@ -281,8 +281,8 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	if err := p.openGroup(ctx); err != nil {
 		return nil, err
 	}
-	s.view.counters.noteAppend(&p.desc)
 	if p.bare && !args[0].IsNull() {
+		s.view.counters.noteAppend(&p.desc)
 		return p.addBare(args[0])
 	}
 	if err := p.given.stillMeant(s); err != nil {
@@ -292,6 +292,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	if _, err := repeatOvertaken(func() (int64, error) { return 0, p.addRows(ctx, in, args) }); err != nil {
 		return nil, err
 	}
+	s.view.counters.noteAppend(&p.desc) // only now, since the rows may call lastval()
 	if p.desc.Shared {
 		return in.sharedResult(ctx, args)
 	}

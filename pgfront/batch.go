@@ -1,6 +1,8 @@
 package pgfront
 
 import (
+	"strings"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -19,7 +21,19 @@ type batch struct {
 	acked    bool  // an ACK has followed rows
 	lastval  int64 // an entry of a shared stream that lastval() returns without a warning: see lastval.go
 
+	// explained says that it has run EXPLAIN ANALYZE INSERT. Programs measure several streams in one such batch, so rows
+	// for another stream close the group instead of being refused.
+	explained bool
+
 	following []sql.Statement // the statements of the Query after the running one
+}
+
+// continues reports whether another statement of the batch has arrived. rest is the input behind the current message.
+func (b *batch) continues(rest []byte) bool {
+	if b.following != nil { // it is a Query
+		return len(b.following) > 0
+	}
+	return len(rest) > 0 && strings.IndexByte("PBE", rest[0]) >= 0
 }
 
 // noteAppend notes that a statement has appended all rows so far.

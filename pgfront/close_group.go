@@ -62,6 +62,24 @@ func (s *session) noteClosed(err error) error {
 }
 
 // failsBeforeClosing reports whether an error now is one of a statement that has yet to close the group.
-func (s *session) failsBeforeClosing() bool {
-	return s.out.reply != nil && s.tx.latest != nil && s.server.kinds.kindOf(s.tx.latest).has(notInBlock|closesGroup)
+func (s *session) failsBeforeClosing() bool { return s.out.reply != nil && latestIsIrrevocable(s) }
+
+func latestIsIrrevocable(s *session) bool {
+	return s.tx.latest != nil && s.server.kinds.kindOf(s.tx.latest).has(irrevocable)
+}
+
+// keepSessionChanges commits the SET and LISTEN before a statement that cannot be undone, whatever its outcome. Programs
+// send "SET lock_timeout = …; CLAIM …", and after an error they repeat only the CLAIM.
+func keepSessionChanges(s *session) {
+	s.settings.KeepChanges()
+	s.channels.settle(false)
+}
+
+// undoSessionChanges takes back the SET and LISTEN of an implicit transaction that has failed.
+func undoSessionChanges(s *session) {
+	if latestIsIrrevocable(s) { // it may have failed while it was planned, before admit
+		keepSessionChanges(s)
+	}
+	s.settings.EndTransaction(true)
+	s.channels.settle(true)
 }

@@ -26,7 +26,8 @@ func (s *session) commitImplicit() {
 		s.out.release()
 		return
 	}
-	if s.batch.appends > 0 { // an error has to say so, which the outbox could not
+	// The outbox can neither tell of earlier appends in an error, nor undo SET and LISTEN before the next batch begins.
+	if s.batch.appends > 0 || s.settings.HasChanged() || s.channels.unsettled {
 		s.commitNow()
 		return
 	}

@@ -177,8 +177,7 @@ func (e *explainPlan) query(ctx context.Context, p *query.Prepared, args []query
 	return p.Explain(ctx, args)
 }
 
-// insert explains an INSERT. With ANALYZE it is done, and outside of a
-// transaction block the group is appended at once, to see what that takes.
+// insert explains an INSERT. With ANALYZE it also runs it.
 func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Value) (*query.ExplainNode, *appendTimes, error) {
 	if err := p.mayRun(); err != nil {
 		return nil, nil, err
@@ -196,41 +195,67 @@ func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Va
 	if !e.options.analyze {
 		return top, nil, nil
 	}
-	s := e.session
+	times, err := e.analyzeInsert(ctx, p, args, top)
+	return top, times, err
+}
+
+// analyzeInsert runs an INSERT, and adds the measurements to its node. If its rows are all that the transaction is going
+// to append, it appends them at once, to see what that takes. Otherwise they wait for the commit, and it returns no times.
+func (e *explainPlan) analyzeInsert(
+	ctx context.Context, p *insertPlan, args []query.Value, top *query.ExplainNode,
+) (times *appendTimes, err error) {
+	s, g := e.session, &e.session.tx.group
 	if err := s.server.kinds.kindOf(p.stmt).admit(ctx, s, p.stmt); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if !s.tx.block {
-		if err := s.closeGroup(ctx, e.stmt); err != nil {
-			return nil, nil, err
+	s.batch.explained = true
+	began, before := time.Now(), 0
+	if g.hasRowsOf(p.desc.Name) {
+		before = len(g.payloads)
+	}
+	r, err := p.run(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+	if r.insert != nil {
+		r.insert.withdraw()
+	}
+	var rows int64
+	switch {
+	case s.tx.block || before > 0 || s.batch.continues(s.reader.Rest()):
+		text := "at COMMIT, " + plural.Count(len(g.payloads), "row is", "rows are") + " buffered"
+		top.Details = append(top.Details, query.ExplainDetail{Name: "Append", Text: text})
+		if rows, err = bufferedRows(ctx, s, before); err != nil {
+			return nil, err
 		}
-	}
-	began, before := time.Now(), len(s.tx.group.payloads)
-	if _, err := p.run(ctx, args); err != nil {
-		return nil, nil, err
-	}
-	n := int64(len(s.tx.group.payloads) - before)
-	var times *appendTimes
-	if !s.tx.block && n > 0 {
-		var err error
+	case !g.empty():
 		times, err = s.appendTimed(ctx)
 		s.out.release() // whatever the outcome: the INSERT has written no messages
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		s.batch.noteAppend()
-	}
-	took := time.Since(began)
-	if times != nil {
-		took -= times.waited
-		n = 0
+		began = began.Add(times.waited)
 		if times.result.First != 0 { // a sequencer may skip rows
-			n = int64(times.result.Last-times.result.First) + 1
+			rows = int64(times.result.Last-times.result.First) + 1
 		}
 	}
-	top.Actual = &query.ExplainActual{Startup: took, Total: took, Rows: n, Loops: 1}
-	if s.tx.block {
-		top.Details = append(top.Details, query.ExplainDetail{Name: "Append", Text: "at COMMIT, " + plural.Count(len(s.tx.group.payloads), "row is", "rows are") + " buffered"})
+	took := time.Since(began)
+	top.Actual = &query.ExplainActual{Startup: took, Total: took, Rows: rows, Loops: 1}
+	return times, nil
+}
+
+// bufferedRows counts the rows of the transaction from start on, without those that ON CONFLICT skips.
+func bufferedRows(ctx context.Context, s *session, start int) (int64, error) {
+	g := &s.tx.group
+	if err := (pendingRows{session: s, group: g, count: len(g.payloads)}).decide(ctx); err != nil {
+		return 0, err
 	}
-	return top, times, nil
+	rows := len(g.payloads) - start
+	for _, rule := range g.rules[min(start, len(g.rules)):] {
+		if rule.skipped {
+			rows--
+		}
+	}
+	return int64(rows), nil
 }

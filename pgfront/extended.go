@@ -307,7 +307,7 @@ func (s *session) execute(p *portal, most int64) error {
 	if err != nil {
 		err = ended(ctx, err)
 	}
-	if !s.tx.block && p.prepared.kind.has(notInBlock|closesGroup) {
+	if !s.tx.block && p.prepared.kind.has(irrevocable) {
 		s.tx.reads.Unpin() // it has ended the transaction, and later reads must see its effect
 	}
 	s.audit.statement(p.prepared.audited(), err)

@@ -278,6 +278,11 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 			return nil, err
 		}
 	}
+	if s.batch.explained && !s.tx.block && !s.tx.group.hasRowsOf(p.desc.Name) {
+		if err := s.closeGroup(ctx, p.stmt); err != nil {
+			return nil, err
+		}
+	}
 	if err := p.openGroup(ctx); err != nil {
 		return nil, err
 	}

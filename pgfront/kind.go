@@ -50,10 +50,16 @@ const (
 	queries                        // after it, the transaction cannot change its level or become writable
 )
 
+// irrevocable has the rules of statements that cannot be rolled back: see close_group.go.
+const irrevocable = notInBlock | closesGroup
+
 func (k *kind) has(r rules) bool { return k.rules&r != 0 }
 
 // admit returns an error if the row of a statement does not let it run now. All ways to run a statement pass here.
 func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error {
+	if k.has(irrevocable) && !s.tx.block {
+		keepSessionChanges(s)
+	}
 	if k.has(queries) {
 		s.settings.BeginQuery()
 	}

@@ -29,6 +29,10 @@ type listener struct {
 	permit  access.Permit
 	cancel  context.CancelFunc
 	done    chan struct{}
+
+	// The session's goroutine owns these. See channels.settle.
+	tentative bool // a rollback ends it
+	leaving   bool // a commit ends it
 }
 
 // feed waits for the next news of a channel, and notifies the client. It may also return without any.
@@ -43,10 +47,13 @@ type channelChange struct {
 	writer  bool // the channel is that of the stream's writer
 }
 
-// channels are what a session listens to. They change at once, or when the transaction block commits.
+// channels are what a session listens to. A transaction block changes them when it commits. Without a block, LISTEN
+// takes effect at once, so that no commit is missed between it and a read in the same batch. UNLISTEN waits for the end
+// of the batch, so that no commit is missed if the batch fails.
 type channels struct {
 	session   *session
 	listening map[string]*listener // by channel
+	unsettled bool                 // a listener may be tentative or leaving
 }
 
 // maxChannels is how many channels a session may listen to. Each costs a
@@ -111,27 +118,49 @@ func (cs *channels) commit(ctx context.Context) {
 	}
 }
 
+// settle commits or rolls back the changes that apply has made.
+func (cs *channels) settle(rollback bool) {
+	if !cs.unsettled {
+		return
+	}
+	cs.unsettled = false
+	for channel, l := range cs.listening {
+		if (rollback && l.tentative) || (!rollback && l.leaving) {
+			cs.close(channel)
+		}
+		l.tentative, l.leaving = false, false
+	}
+}
+
+// apply makes a change that settle can still take back.
 func (cs *channels) apply(ctx context.Context, c channelChange) error {
+	cs.unsettled = true
 	switch {
 	case c.channel == "":
-		cs.closeAll()
+		for channel := range cs.listening {
+			cs.leave(channel)
+		}
 		return nil
 	case !c.listen:
-		cs.close(c.channel)
+		cs.leave(c.channel)
 		return nil
 	}
+	tentative := true
 	if old := cs.listening[c.channel]; old != nil {
-		if old.desc.ID == c.desc.ID && !old.hasEnded() {
+		// The channel may have been another stream's name, or the right to read it was taken back for a time.
+		serves := old.desc.ID == c.desc.ID && !old.hasEnded()
+		if serves && !old.leaving {
 			return nil
 		}
-		cs.close(c.channel) // it was another stream's name, or the right to read it was taken back for a time
+		tentative = !serves
+		cs.close(c.channel) // after UNLISTEN too, since a new listener tells the present writer again
 	}
-	if len(cs.listening) >= maxChannels {
+	if len(cs.listening) >= maxChannels && cs.staying() >= maxChannels {
 		return &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: fmt.Sprintf("a session cannot listen to more than %d channels", maxChannels)}
 	}
 	l := &listener{
 		session: cs.session, channel: c.channel, desc: c.desc, permit: cs.session.access.Permit(&c.desc, rights.Select),
-		done: make(chan struct{}),
+		done: make(chan struct{}), tentative: tentative,
 	}
 	follow := l.followCommits
 	if c.writer {
@@ -147,6 +176,25 @@ func (cs *channels) apply(ctx context.Context, c channelChange) error {
 	cs.session.listened.add(c.desc.ID, cs.session.settings.Wants("WARNING"))
 	go l.run(life, next)
 	return nil
+}
+
+// leave is UNLISTEN.
+func (cs *channels) leave(channel string) {
+	if l := cs.listening[channel]; l != nil && !l.tentative {
+		l.leaving = true
+		return
+	}
+	cs.close(channel)
+}
+
+// staying counts the channels that a commit would leave.
+func (cs *channels) staying() (n int) {
+	for _, l := range cs.listening {
+		if !l.leaving {
+			n++
+		}
+	}
+	return n
 }
 
 func (cs *channels) close(channel string) {
@@ -167,7 +215,9 @@ func (cs *channels) closeAll() {
 // names are the channels that still tell something, in the order of their names.
 func (cs *channels) names() []string {
 	names := slices.Sorted(maps.Keys(cs.listening))
-	return slices.DeleteFunc(names, func(name string) bool { return cs.listening[name].hasEnded() })
+	return slices.DeleteFunc(names, func(name string) bool {
+		return cs.listening[name].leaving || cs.listening[name].hasEnded()
+	})
 }
 
 // listenPause is how long to wait after no replica could say what is committed.

@@ -33,6 +33,7 @@ type reply struct {
 	out     *output
 	from    int      // an offset in the messages
 	results *results // nil unless a statement shows what the append assigns
+	reports []byte   // a copy of its ParameterStatus messages, which an error must not replace
 
 	// These are set at the Sync.
 	stream   replication.StreamID
@@ -87,6 +88,7 @@ func (r *reply) Write(out *wire.Buffer, err error) {
 	switch {
 	case err != nil:
 		out.Raw(r.messages[:r.from])
+		out.Raw(r.reports)
 		out.SendError("ERROR", r.out.reported(err))
 		out.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 	case r.results != nil:
@@ -128,6 +130,15 @@ func (o *output) openReply() *reply {
 	return o.reply
 }
 
+// report tells the client the value of a parameter.
+func (o *output) report(name, value string) {
+	from := o.Len()
+	o.Send(&pgproto3.ParameterStatus{Name: name, Value: o.encoding.readable(value)})
+	if r := o.reply; r != nil {
+		r.reports = append(r.reports, o.Bytes()[from:]...)
+	}
+}
+
 // queue hands the output to the outbox, as the messages of its reply. It returns false if the client has gone.
 func (o *output) queue() bool {
 	r := o.reply
@@ -150,6 +161,7 @@ func (o *output) release() {
 func (o *output) discard() {
 	if o.reply != nil {
 		o.Truncate(o.reply.from)
+		o.Raw(o.reply.reports)
 	}
 	o.release()
 }

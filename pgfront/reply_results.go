@@ -74,6 +74,9 @@ func (r *reply) addResult(result *insertResult) {
 	r.results.list = append(r.results.list, result)
 }
 
+// withdraw takes back the result that was added last, if the client is not going to get it.
+func (r *insertResult) withdraw() { r.all.list = r.all.list[:len(r.all.list)-1] }
+
 // addSpan notes where the answer to an Execute is.
 func (all *results) addSpan(at span) { all.spans = append(all.spans, at) }
 

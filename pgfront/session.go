@@ -497,4 +497,7 @@ func (s *session) fail(err error) {
 		warnLasting(s, 0)
 	}
 	s.out.SendError("ERROR", s.out.reported(s.noteClosed(err)))
+	if !s.tx.block {
+		undoSessionChanges(s)
+	}
 }

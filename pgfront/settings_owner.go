@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgerrcode"
-	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/access"
@@ -29,9 +28,7 @@ func (s settingsOwner) MeasureStep() time.Duration {
 	return s.server.cfg.Engine.Steps.Here(s.life.running())
 }
 
-func (s settingsOwner) ReportSetting(name, value string) {
-	s.out.Send(&pgproto3.ParameterStatus{Name: name, Value: s.encoding.readable(value)})
-}
+func (s settingsOwner) ReportSetting(name, value string) { s.out.report(name, value) }
 
 // SettingsChanged makes the session go by the settings as they are now.
 func (s settingsOwner) SettingsChanged() {

@@ -123,9 +123,10 @@ func (t *transaction) fail() {
 	t.failed = true
 }
 
-// finish ends the transaction, with its settings and portals.
+// finish ends the transaction, with its settings, channels and portals.
 func (s *session) finish(rollback bool) {
 	s.settings.EndTransaction(rollback)
+	s.channels.settle(rollback)
 	s.shared.marks.end()
 	s.tx.release()
 	s.tx = transaction{}
@@ -214,6 +215,7 @@ func (s *session) endBlock(rollback, chain bool) {
 		return
 	}
 	s.settings.Chain(rollback)
+	s.channels.settle(rollback)
 	s.shared.marks.end()
 	s.tx.release()
 	s.tx = transaction{block: true}

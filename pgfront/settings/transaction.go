@@ -2,6 +2,7 @@ package settings
 
 import (
 	"cmp"
+	"maps"
 
 	"github.com/jackc/pgerrcode"
 
@@ -140,3 +141,11 @@ func (s *Session) RollbackTo(p Savepoint) {
 	s.modes.readOnly = p.readOnly
 	s.change(p.Values)
 }
+
+// HasChanged reports whether a commit would leave other settings than a rollback.
+func (s *Session) HasChanged() bool {
+	return s.before != nil && !maps.Equal(s.before.session, s.values.session)
+}
+
+// KeepChanges exempts what the transaction has SET so far from its rollback. SET LOCAL still ends with the transaction.
+func (s *Session) KeepChanges() { s.before = nil }

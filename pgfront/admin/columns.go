@@ -54,6 +54,9 @@ func readDefault(ctx context.Context, s Session, c *state.Column, node *pg_query
 	var err error
 	if sql.IsConstant(node) {
 		err = readConstantDefault(ctx, s, c, node)
+		if text, ok := maybeZonedDefault(s, *c, node); ok && err == nil {
+			c.Default, c.DefaultText = nil, text
+		}
 	} else {
 		c.DefaultText, err = rowrule.DefineDefault(s.Planner(), node, *c)
 	}
@@ -63,9 +66,26 @@ func readDefault(ctx context.Context, s Session, c *state.Column, node *pg_query
 	return err
 }
 
+// maybeZonedDefault returns the text of a default that has only literals, and yet depends on the time zone of the session
+// that appends, as a date for a timestamptz does. A default that cannot be stored as text, such as 'today'::date, stays
+// a constant.
+func maybeZonedDefault(s Session, c state.Column, node *pg_query.Node) (text string, ok bool) {
+	planned, err := s.Planner().Default(node, query.Target{Name: c.Name, Type: datum.OID(c.Type), Typmod: c.Typmod})
+	if err != nil || !planned.UsesTimeZone() {
+		return "", false
+	}
+	text, err = rowrule.DefineDefault(s.Planner(), node, c)
+	return text, err == nil
+}
+
+// readConstantDefault evaluates a default. Its text keeps the digits that the column rounds away, for rowcodec.Widen.
 func readConstantDefault(ctx context.Context, s Session, c *state.Column, node *pg_query.Node) error {
 	t := datum.OID(c.Type)
-	exprs, err := s.Planner().Exprs([]*pg_query.Node{node}, []query.Target{{Name: c.Name, Type: t, Typmod: c.Typmod}})
+	nodes, targets := []*pg_query.Node{node}, []query.Target{{Name: c.Name, Type: t, Typmod: c.Typmod}}
+	if c.Typmod >= 0 && rowcodec.MayRound(t) {
+		nodes, targets = append(nodes, node), append(targets, query.Target{Name: c.Name, Type: t, Typmod: -1})
+	}
+	exprs, err := s.Planner().Exprs(nodes, targets)
 	if err != nil {
 		return err
 	}
@@ -73,11 +93,15 @@ func readConstantDefault(ctx context.Context, s Session, c *state.Column, node *
 	if err != nil || values[0].IsNull() {
 		return err
 	}
+	shown := values[0]
+	if len(values) > 1 && datum.Compare(t, values[0], values[1]) != 0 {
+		shown = values[1]
+	}
 	codec := datum.NewCodec(datum.DefaultStyle(), nil) // any session must be able to read the text
 	if datum.IsReg(t) {
 		codec = s.Codec()
 	}
-	c.DefaultText = defaultText(t, codec.Text(t, values[0]), node.GetAConst())
+	c.DefaultText = defaultText(t, codec.Text(t, shown), node.GetAConst())
 	c.Default, err = rowcodec.AppendValue([]byte{}, c, values[0])
 	return err
 }
@@ -125,7 +149,13 @@ func addVersion(schema *state.Schema) error {
 // readAddedColumns is readColumns for a stream that may have entries.
 func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef, t *tightening) ([]state.Column, error) {
 	columns, err := readColumns(ctx, s, defs)
-	for i, c := range columns {
+	for i := range columns {
+		c := &columns[i]
+		if c.Current().IsComputed() && sql.IsConstant(defs[i].Default) { // existing rows go by this session's time zone
+			if err := readConstantDefault(ctx, s, c, defs[i].Default); err != nil {
+				return nil, err
+			}
+		}
 		if defs[i].Counter != nil {
 			return nil, pgerror.Unsupported("ADD COLUMN with a counter").WithDetail("The existing rows would have no numbers.").
 				WithHint("Declare the column in CREATE TABLE, or use the column entry_id, which numbers all rows.")
@@ -150,6 +180,15 @@ func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef, t *t
 	return columns, err
 }
 
+// hasZonedDefault is maybeZonedDefault for a column of readAddedColumns.
+func hasZonedDefault(s Session, c state.Column, def sql.ColumnDef) bool {
+	if c.Default == nil {
+		return false
+	}
+	_, zoned := maybeZonedDefault(s, c, def.Default)
+	return zoned
+}
+
 // addColumns carries out ALTER STREAM … ADD COLUMN.
 func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDef) error {
 	req := catalog.ColumnsRequest{Name: name}
@@ -162,6 +201,15 @@ func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDe
 			s.Notice("NOTICE", noticeColumnExists(name, def.Name))
 		}
 		return nil
+	}
+	var actions []sql.ColumnAction
+	zoned := false
+	for i, def := range defs {
+		actions = append(actions, sql.ColumnAction{Verb: sql.AddColumn, ColumnDef: def})
+		zoned = zoned || hasZonedDefault(s, req.Add[i], def)
+	}
+	if zoned { // such a column needs two definitions: see columnsEdit.add
+		return redefineColumns(ctx, s, name, actions)
 	}
 	for defs = slices.Clone(defs); len(defs) > 0; {
 		err := alterColumns(ctx, s, req)

@@ -170,6 +170,9 @@ func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
 	d.Schema = e.schema
 	e.risk = cmp.Or(e.risk, errPassedName(e.session, d, state.ColumnRename{To: def.Name}))
 	e.schema.Columns = append(e.schema.Columns, added[0])
+	if hasZonedDefault(e.session, added[0], def) { // its first definition serves only the existing rows
+		return e.setDefault(ctx, len(e.schema.Columns)-1, sql.ColumnAction{ColumnDef: def})
+	}
 	return e.checkDefaults()
 }
 

@@ -84,7 +84,8 @@ func (c *comparison) compareKey() {
 func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column) bool {
 	diff := c.columnChange(def, sql.AddColumn, "is missing", "ADD COLUMN "+columnText(wants))
 	dropped := slices.ContainsFunc(c.desc.Schema.Columns, func(has state.Column) bool { return has.Name == def.Name })
-	needsValues := wants.NotNull && wants.Default == nil
+	isConstant := sql.IsConstant(def.Default) // ADD COLUMN has a value for it, even if that depends on the time zone
+	needsValues := wants.NotNull && wants.Default == nil && !(isConstant && wants.Current().IsComputed())
 	switch {
 	case dropped || c.snapshot.ColumnKnownAs(c.desc, def.Name) >= 0:
 		diff.Verdict, diff.Fact = Kept, columnFact(def.Name, "was dropped or renamed")
@@ -92,7 +93,7 @@ func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column) bool 
 		if c.desc.Shared || needsValues { // ALTER would refuse it
 			diff.Alter = ""
 		}
-	case wants.Current().IsComputed():
+	case wants.Current().IsComputed() && !isConstant:
 		diff.Verdict, diff.Alter = Impossible, ""
 		diff.Reason = "The existing entries would lack its default. Add the column with a constant default or none first."
 	case needsValues:

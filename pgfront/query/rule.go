@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/jackc/pgerrcode"
@@ -91,3 +92,10 @@ func isMutable(e expr) bool {
 
 // Same reports whether two lists compute the same.
 func (e *Exprs) Same(other *Exprs) bool { return joinStrings(e.exprs) == joinStrings(other.exprs) }
+
+// UsesTimeZone reports whether the expressions compute with a time in the session's zone.
+func (e *Exprs) UsesTimeZone() bool {
+	hasZone := func(e expr) bool { return cmp.Or(datum.ElemType(e.typ()), e.typ()) == datum.TimestamptzOID }
+	usesZone := func(e expr) bool { return isMutable(e) && (hasZone(e) || slices.ContainsFunc(e.inputs(), hasZone)) }
+	return slices.ContainsFunc(e.exprs, func(e expr) bool { return contains(e, usesZone) })
+}

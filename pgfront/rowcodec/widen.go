@@ -56,7 +56,7 @@ func Widen(c *state.Column, to datum.OID, typmod int32) error {
 	d := c.Current()
 	d.Type, d.Typmod = uint32(to), typmod
 	c.Redefine(d)
-	if to != datum.NumericOID || c.Default == nil {
+	if !MayRound(to) || c.Default == nil {
 		return nil
 	}
 	// The text of a default may have digits that the former type has rounded away.
@@ -66,6 +66,15 @@ func Widen(c *state.Column, to datum.OID, typmod int32) error {
 		c.Default, err = AppendValue(nil, c, v)
 	}
 	return err
+}
+
+// MayRound reports whether the modifier of a type rounds values, and can be widened.
+func MayRound(t datum.OID) bool {
+	switch cmp.Or(datum.ElemType(t), t) {
+	case datum.NumericOID, datum.TimeOID, datum.TimestampOID, datum.TimestamptzOID:
+		return true
+	}
+	return false
 }
 
 // RoundsLess reports whether a widened column keeps digits that it has rounded away under a former definition.

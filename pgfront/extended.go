@@ -32,6 +32,9 @@ func (s *session) parseMessage(body []byte) error {
 	if !m.Valid() {
 		return errFormat
 	}
+	if name == "" { // if this Parse fails, a later Bind must not run the previous statement
+		s.statements.remove("")
+	}
 	stmt, err := s.server.cache.ParseOne(text)
 	if err != nil {
 		return err

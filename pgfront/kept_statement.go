@@ -8,40 +8,39 @@ import (
 
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/sql"
 )
 
 // fewBytes is how much memory the unnamed statement or portal, or a running query, may take without being counted.
 const fewBytes = 64 << 10
 
 // keptStatement is a statement that a client has prepared. If it is a named SELECT or INSERT, the node may drop its plan,
-// which is then made again for the next use.
+// which is then made again for the next use. An EXECUTE is planned for each use, since its name may stand for another
+// statement by then.
 type keptStatement struct {
-	*prepared // without a plan if that is in spare
+	*prepared // without a plan if that is in spare, or the statement is an EXECUTE
+	session   *session
 	kept      memory.Charge
-	spare     *sparePlan // nil if the plan has to stay
+	spare     *sparePlan // nil unless the plan can be dropped
 }
 
 // sparePlan is a plan that can be dropped, and what a new one must have in common with it.
 type sparePlan struct {
 	memory.Spare[prepared]
-	session *session
-	params  []query.OID
-	result  uint64      // see hashFields
-	style   query.Style // in which the literals were read
+	params []query.OID
+	result uint64      // see hashFields
+	style  query.Style // in which the literals were read
 }
 
 // keepStatement makes a statement one that the client can use, if there is memory for it.
 func (s *session) keepStatement(p *prepared) error {
 	size := cmp.Or(p.source, p.stmt).Footprint() + int64(len(p.name))
-	if executes, ok := p.plan.(*executePlan); ok { // it outlives a DEALLOCATE of that statement
-		size += executes.inner.stmt.Footprint()
-	}
-	named := p.name != ""
-	if named && !p.isRepeatable() {
+	named, executes := p.name != "", isExecute(p.stmt)
+	if named && !p.isRepeatable() && !executes {
 		size += p.price()
 	}
 	s.statements.remove(p.name)
-	k := keptStatement{prepared: p}
+	k := keptStatement{prepared: p, session: s}
 	if named || size > fewBytes {
 		s.reserved.release()
 		if err := k.kept.Keep(s.account, size); err != nil {
@@ -49,13 +48,29 @@ func (s *session) keepStatement(p *prepared) error {
 		}
 	}
 	p.names.reset(nil) // each run takes the catalog anew, and an old snapshot would stay in memory until then
-	if named && p.isRepeatable() {
-		k.prepared = &prepared{name: p.name, stmt: p.stmt, types: p.types, made: p.made, source: p.source}
-		k.spare = &sparePlan{session: s, params: p.params(), result: hashFields(p.columns()), style: s.view.style}
+	if executes {
+		k.prepared = p.unplanned()
+	} else if named && p.isRepeatable() {
+		k.prepared = p.unplanned()
+		k.spare = &sparePlan{params: p.params(), result: hashFields(p.columns()), style: s.view.style}
 		k.spare.Keep(s.account, p, p.price())
 	}
 	s.statements[p.name] = k
 	return nil
+}
+
+// unplanned returns a copy of the statement without its plan.
+func (p *prepared) unplanned() *prepared {
+	return &prepared{name: p.name, stmt: p.stmt, types: p.types, made: p.made, source: p.source}
+}
+
+// isExecute reports whether a statement runs or explains a prepared one.
+func isExecute(stmt sql.Statement) bool {
+	if explain, ok := stmt.(*sql.Explain); ok {
+		stmt = explain.Statement
+	}
+	_, is := stmt.(*sql.Execute)
+	return is
 }
 
 // isRepeatable reports whether planning the statement again, with the same catalog and settings, gives the same plan.
@@ -69,15 +84,19 @@ func (p *prepared) isRepeatable() bool {
 
 // planned returns the statement with its plan.
 func (k keptStatement) planned() (*prepared, error) {
-	if k.spare == nil {
+	if k.spare != nil {
+		if p := k.spare.Get(); p != nil {
+			return p, nil
+		}
+	} else if !isExecute(k.stmt) {
 		return k.prepared, nil
 	}
-	if p := k.spare.Get(); p != nil {
-		return p, nil
-	}
-	s, p := k.spare.session, new(*k.prepared)
+	s, p := k.session, k.unplanned()
 	if s.failedRefuses(p.stmt) {
 		return nil, errInFailed
+	}
+	if k.spare == nil {
+		return p, s.makePlan(p)
 	}
 	style := s.view.style
 	s.view.style = k.spare.style

@@ -350,6 +350,9 @@ func (s *session) awaitMessage() (kind byte, body []byte, err error) {
 
 // refuseMessage answers a message that its handler has not seen.
 func (s *session) refuseMessage(kind byte, err error) {
+	if kind == 'P' { // see parseMessage
+		s.statements.remove("")
+	}
 	s.fail(err)
 	if kind == 'Q' {
 		s.endQuery()

@@ -20,6 +20,11 @@ func sessionMutants() []mutant {
 		{name: "sessions: near members that fail are asked for ever", dir: "sequencer", file: "route.go", rests: majority,
 			test: inSim("TestSequencerIsNear"), old: "r.failures[p.node]++", new: ""},
 
+		{name: "sessions: a Bind after a failed Parse repeats the previous statement", dir: "pgfront", file: "extended.go",
+			rests: ownAnswer, test: test{"pgfront", "TestWire"}, old: `s.statements.remove("")`, new: ""},
+		{name: "sessions: a prepared EXECUTE repeats a deallocated statement", dir: "pgfront", file: "kept_statement.go",
+			rests: ownAnswer, test: test{"pgfront", "TestWire"}, old: "_, is := stmt.(*sql.Execute)", new: "is := false"},
+
 		{name: "sessions: a dead standby keeps its claim", dir: "pgfront", file: "claim.go", rests: majority,
 			test: standby, old: "s.server.expectClaimReceipt(s.conn, o.Lease)", new: ""},
 		{name: "sessions: the answer to a claim waits for later statements", dir: "pgfront", file: "claim.go", rests: majority,

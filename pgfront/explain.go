@@ -21,7 +21,7 @@ type explainPlan struct {
 	stmt    *sql.Explain
 	options explainOptions
 	inner   statementPlan // *selectPlan or *insertPlan
-	args    *query.Exprs  // of EXECUTE, else nil
+	execute *executePlan  // for the arguments of EXECUTE, else nil
 }
 
 // explainOptions are those of EXPLAIN (…) that change its answer.
@@ -100,7 +100,7 @@ func explainExecute(s *session, e *explainPlan, stmt *sql.Execute) error {
 	}
 	switch fresh.plan.(type) {
 	case *selectPlan, *insertPlan:
-		e.inner, e.args = fresh.plan, made.(*executePlan).args
+		e.inner, e.execute = fresh.plan, made.(*executePlan)
 		return nil
 	}
 	return pgerror.Unsupported("EXPLAIN of %s", named.stmt.Tag())
@@ -128,7 +128,7 @@ func readExplainOptions(stmt *sql.Explain) (explainOptions, error) {
 }
 
 func (e *explainPlan) params() []query.OID {
-	if e.args != nil {
+	if e.execute != nil {
 		return nil
 	}
 	return e.inner.params()
@@ -142,9 +142,9 @@ func (e *explainPlan) columns() []query.Field {
 }
 
 func (e *explainPlan) run(ctx context.Context, args []query.Value) (*result, error) {
-	if e.args != nil {
+	if e.execute != nil {
 		var err error
-		if args, err = e.args.Eval(ctx, nil, nil); err != nil {
+		if args, err = e.execute.evalArgs(ctx); err != nil {
 			return nil, err
 		}
 	}

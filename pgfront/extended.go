@@ -137,6 +137,10 @@ func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.
 		return nil, nil
 	}
 	args, tally := make([]query.Value, n), memory.Tally{Room: memory.Room{Node: s.server.memory, Account: s.account}}
+	var texts []query.Value
+	if p.rereads != nil {
+		texts = make([]query.Value, n)
+	}
 	for i := range args {
 		data := m.Value()
 		if m.Broken() {
@@ -156,6 +160,12 @@ func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.
 			s.noteBackslashes(string(data))
 		}
 		args[i] = v
+		if texts != nil && formatOf(formats, i) == datum.TextFormat {
+			texts[i], _ = s.codec.Parse(datum.TextOID, datum.TextFormat, data) // its encoding has just been checked
+		}
+	}
+	if texts != nil {
+		return withTexts(s, p, args, texts), nil
 	}
 	return args, nil
 }

@@ -234,13 +234,12 @@ func refersTo(m protoreflect.Message, matches func(name string) bool) (found boo
 	return found
 }
 
-// findDirect notes if every value is a parameter of its column's type: then
-// there is nothing to evaluate.
+// findDirect notes if every value is a parameter that needs no conversion: then there is nothing to evaluate.
 func (p *insertPlan) findDirect() {
 	verbatim := true
 	for _, row := range p.stmt.Rows {
 		for i, v := range row {
-			if v.Kind != sql.ValueParam || p.types[v.Param-1] != p.given.targets[i].Type {
+			if v.Kind != sql.ValueParam || p.values == nil || !p.values.IsParam(len(p.direct)) {
 				p.direct = nil
 				return
 			}

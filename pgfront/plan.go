@@ -41,12 +41,12 @@ func (s *session) makePlan(p *prepared) error {
 		defer s.beginPlanning(p.stmt)()
 	}
 	ctx := s.current
-	r := &resolver{session: s, snapshot: s.server.cfg.Catalog.Snapshot()}
+	r := &resolver{session: s, snapshot: s.server.cfg.Catalog.Snapshot(), rereads: p.rereads}
 	p.kind = s.server.kinds.kindOf(p.stmt)
 	s.view.readClock = false
 	made, err := p.kind.plan(s, p.stmt, p.types, r)
 	if fresh := r.newerCatalog(err); fresh != nil {
-		r = &resolver{session: s, snapshot: fresh}
+		r = &resolver{session: s, snapshot: fresh, rereads: p.rereads}
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
 	}
 	if cause, ok := context.Cause(ctx).(*pgerror.Error); ok && (err != nil || cause != errStatementTimeout) {
@@ -62,7 +62,7 @@ func (s *session) makePlan(p *prepared) error {
 		s.audit.statement(p, err)
 		return sql.Located(p.stmt, err)
 	}
-	r.running, p.readClock = true, s.view.readClock
+	r.running, p.readClock, p.rereads = true, s.view.readClock, r.rereads
 	p.plan, p.names, p.deps, p.from = made, r, r.used, r.snapshot.Version()
 	return nil
 }
@@ -105,7 +105,7 @@ func (s *session) refresh(p *prepared, checkAtStart bool) error {
 
 // replan replaces the plan of p. The client has been told the types of its parameters and its result, so they stay.
 func (s *session) replan(p *prepared, params []query.OID, result uint64) error {
-	next := &prepared{stmt: p.stmt, types: params}
+	next := &prepared{stmt: p.stmt, types: params, rereads: p.rereads}
 	if err := s.makePlan(next); err != nil {
 		return err
 	}
@@ -137,5 +137,6 @@ func (s *session) env(r *resolver, types []query.OID) query.Env {
 	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
 		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.mayRead,
 		Snapshot: s.snapshot, Running: func() context.Context { return s.current },
+		Rereads: r.rereads, NoteRereads: func(all query.Rereads) { r.rereads = all },
 		NoteTail: func() { r.follows = true }, NoteRowType: func() { r.hasRowType = true }}
 }

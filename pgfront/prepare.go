@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -71,7 +72,7 @@ func planExecute(s *session, stmt *sql.Execute, _ []query.OID, _ *resolver) (sta
 	if err != nil {
 		return nil, err
 	}
-	return &executePlan{session: s, inner: *p, args: args}, nil
+	return &executePlan{session: s, stmt: stmt, inner: *p, args: args}, nil
 }
 
 func planArgs(s *session, stmt *sql.Execute, p *prepared) (*query.Exprs, error) {
@@ -93,6 +94,7 @@ func planArgs(s *session, stmt *sql.Execute, p *prepared) (*query.Exprs, error) 
 // executePlan runs a prepared statement with arguments.
 type executePlan struct {
 	session *session
+	stmt    *sql.Execute
 	inner   prepared // as it was when EXECUTE was planned
 	args    *query.Exprs
 }
@@ -104,9 +106,23 @@ func (p *executePlan) run(ctx context.Context, _ []query.Value) (*result, error)
 	if err := p.inner.kind.admit(ctx, p.session, p.inner.stmt); err != nil {
 		return nil, err
 	}
-	args, err := p.args.Eval(ctx, nil, nil)
+	args, err := p.evalArgs(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return p.inner.plan.run(ctx, args)
+}
+
+func (p *executePlan) evalArgs(ctx context.Context) ([]query.Value, error) {
+	args, err := p.args.Eval(ctx, nil, nil)
+	if err != nil || p.inner.rereads == nil {
+		return args, err
+	}
+	texts := make([]query.Value, len(args))
+	for i, arg := range p.stmt.Args {
+		if arg.Kind == sql.ValueString && arg.Cast == "" {
+			texts[i] = datum.String(arg.Text)
+		}
+	}
+	return withTexts(p.session, &p.inner, args, texts), nil
 }

@@ -22,6 +22,7 @@ const (
 	PartialCopy
 	UnnamedSettle
 	UncheckedRead
+	NarrowedParameter
 
 	TrimmedHistory
 	ArchivedEntries
@@ -62,6 +63,8 @@ var table = [...]struct{ name, risk string }{
 	PartialCopy:     {"partial_copy", "a failed COPY leaves rows that the next attempt would double"},
 	UnnamedSettle:   {"unnamed_settle", "rows may still arrive after SETTLE STREAM"},
 	UncheckedRead:   {"unchecked_read", "a SERIALIZABLE transaction appends, and what it has read may have grown"},
+
+	NarrowedParameter: {"narrowed_parameter", "a parameter is used as two types, and may have lost a part of its value"},
 
 	TrimmedHistory:  {"trimmed_history", "a key's history is read without its first entries"},
 	ArchivedEntries: {"archived_entries", "a local read leaves out archived entries"},

@@ -123,10 +123,11 @@ func (a *analyzer) numberLiteral(s string) (expr, error) {
 }
 
 func (a *analyzer) param(p *pg_query.ParamRef) (expr, error) {
-	if err := a.params.use(int(p.Number)); err != nil {
+	ref, err := a.params.use(int(p.Number))
+	if err != nil {
 		return nil, pgerror.At(err, p.Location)
 	}
-	return &paramRef{params: a.params, number: int(p.Number)}, nil
+	return ref, nil
 }
 
 func (a *analyzer) columnRef(c *pg_query.ColumnRef, s *scope) (expr, error) {
@@ -201,7 +202,7 @@ func (a *analyzer) nullTest(t *pg_query.NullTest, s *scope) (expr, error) {
 		return nil, err
 	}
 	if _, isParam := e.(*paramRef); isParam {
-		if e, err = a.unknownToText(e); err != nil {
+		if e, err = a.anyType(e); err != nil {
 			return nil, err
 		}
 	}

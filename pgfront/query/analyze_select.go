@@ -87,14 +87,10 @@ func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, er
 		return nil, err
 	}
 	alone := !s.usesOuter && len(a.steps) == steps
-	conds, err := a.where(stmt.WhereClause, s)
-	if err != nil {
-		return nil, err
-	}
-	if alone && s.usesOuter {
-		p = a.newLookup(p, s.width, conds)
-	} else {
-		p = a.push(p, conds)
+	if !a.params.isStrict() {
+		if p, err = a.filtered(p, stmt.WhereClause, s, alone); err != nil {
+			return nil, err
+		}
 	}
 	s.level.after = true
 	s.level.namedWindows = map[string]*pg_query.WindowDef{}
@@ -114,6 +110,11 @@ func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, er
 	if err != nil {
 		return nil, err
 	}
+	if a.params.isStrict() {
+		if p, err = a.filtered(p, stmt.WhereClause, s, alone); err != nil {
+			return nil, err
+		}
+	}
 	targets = withoutSeparatingIDs(targets, stmt)
 	if a.into == stmt && a.targets != nil && len(targets) != len(a.targets) {
 		targets = slices.DeleteFunc(targets, target.isExposed)
@@ -123,6 +124,22 @@ func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, er
 	}
 	b := &selectBuilder{a: a, s: s, stmt: stmt, plan: p, targets: targets}
 	return b.build()
+}
+
+// filtered applies WHERE to the plan of FROM, before or after the select list is analyzed. alone says that the plan needs
+// no row of an enclosing query.
+func (a *analyzer) filtered(p planNode, where *pg_query.Node, s *scope, alone bool) (planNode, error) {
+	usesOuter, after := s.usesOuter, s.level.after
+	s.usesOuter, s.level.after = false, false
+	defer func() { s.usesOuter, s.level.after = s.usesOuter || usesOuter, after }()
+	conds, err := a.where(where, s)
+	switch {
+	case err != nil:
+		return nil, err
+	case alone && s.usesOuter:
+		return a.newLookup(p, s.width, conds), nil
+	}
+	return a.push(p, conds), nil
 }
 
 // where analyzes the conditions that all have to be true.
@@ -225,26 +242,12 @@ func (a *analyzer) values(stmt *pg_query.SelectStmt, s *scope) (*query, error) {
 }
 
 // valuesRow analyzes one row of VALUES. In WITH … INSERT … VALUES, each value is assigned to its column.
-func (a *analyzer) valuesRow(stmt *pg_query.SelectStmt, items []*pg_query.Node, s *scope) (row []expr, err error) {
+func (a *analyzer) valuesRow(stmt *pg_query.SelectStmt, items []*pg_query.Node, s *scope) ([]expr, error) {
 	plain := stmt.SortClause == nil && stmt.LimitCount == nil && stmt.LimitOffset == nil
 	if a.into != stmt || !plain || len(items) > len(a.targets) {
 		return a.exprs(items, s)
 	}
-	row = make([]expr, len(items))
-	for i, item := range items {
-		target := a.targets[i]
-		if item.GetSetToDefault() != nil && target.Default != nil {
-			row[i] = newConstant(*target.Default, target.Type)
-			continue
-		}
-		if row[i], err = a.expr(item, s); err == nil {
-			row[i], err = a.assign(row[i], target, syntax.Location(item))
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return row, nil
+	return a.assignedRow(items, a.targets, s)
 }
 
 func commonTypmod(list []expr) int32 {

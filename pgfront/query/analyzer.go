@@ -46,7 +46,7 @@ func newAnalyzer(env Env) *analyzer {
 	return &analyzer{
 		env:       env,
 		catalog:   env.catalog(),
-		params:    &params{types: append([]OID(nil), env.ParamTypes...)},
+		params:    newParams(env),
 		codec:     NewCodec(env),
 		constants: memory.Tally{Room: env.room()},
 		work:      work{running: env.Running, memory: env.Memory},
@@ -62,8 +62,9 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 	a.into, a.targets = stmt, targets
 	q, err := a.query(stmt, nil)
 	if a.mayNeedIDs(err) {
+		typing := a.params.typing
 		*a = *newAnalyzer(a.env)
-		a.keepsIDs = true
+		a.keepsIDs, a.params.typing = true, typing
 		return a.prepareSelect(stmt, targets)
 	}
 	if err != nil {
@@ -90,13 +91,16 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 }
 
 // assignUnknown gives literals and parameters whose type nothing tells that of the column of
-// INSERT … SELECT into which they go.
+// INSERT … SELECT into which they go. A parameter that has its type from another use is converted here too, where it is
+// still known to be one.
 func (a *analyzer) assignUnknown(stmt *pg_query.SelectStmt, list []target) (err error) {
-	if a.into != stmt || len(stmt.DistinctClause) > 0 || len(stmt.SortClause) > 0 {
+	if a.into != stmt {
 		return nil
 	}
+	compares := len(stmt.DistinctClause) > 0 || len(stmt.SortClause) > 0
 	for i := range min(len(list), len(a.targets)) {
-		if e := list[i].e; e.typ() == datum.UnknownOID {
+		e := list[i].e
+		if unknown := e.typ() == datum.UnknownOID; (unknown && !compares) || (!unknown && isOpenParam(e)) {
 			if list[i].e, err = a.assign(e, a.targets[i], syntax.Location(list[i].node)); err != nil {
 				return err
 			}
@@ -135,20 +139,41 @@ func (a *analyzer) prepareExprs(nodes []*pg_query.Node, targets []Target) (*Expr
 	}
 	s := &scope{clause: clauseValues, level: &levelState{}}
 	out := &Exprs{env: a.env}
-	for i, n := range nodes {
-		e, err := a.expr(n, s)
-		if err != nil {
-			return nil, err
-		}
-		if e, err = a.assign(e, targets[i], syntax.Location(n)); err != nil {
-			return nil, err
-		}
-		out.exprs = append(out.exprs, e)
+	var err error
+	if out.exprs, err = a.assignedRow(nodes, targets, s); err != nil {
+		return nil, err
+	}
+	for i, e := range out.exprs {
 		out.fields = append(out.fields, fieldsOf([]outColumn{{name: targets[i].Name, t: e.typ(), typmod: typmodOf(e)}})...)
 	}
 	a.simplify(nil)
 	out.reads, out.tables = a.reads, a.tables
 	return out, nil
+}
+
+// assignedRow analyzes values and assigns them to their targets. PostgreSQL analyzes all before it assigns the first.
+func (a *analyzer) assignedRow(nodes []*pg_query.Node, targets []Target, s *scope) (row []expr, err error) {
+	row = make([]expr, len(nodes))
+	assign := func(i int) (err error) {
+		row[i], err = a.assign(row[i], targets[i], syntax.Location(nodes[i]))
+		return err
+	}
+	for i, n := range nodes {
+		if n.GetSetToDefault() != nil && targets[i].Default != nil {
+			row[i] = newConstant(*targets[i].Default, targets[i].Type)
+		} else if row[i], err = a.expr(n, s); err == nil && !a.params.isStrict() {
+			err = assign(i)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	for i, n := range nodes {
+		if err == nil && a.params.isStrict() && n.GetSetToDefault() == nil {
+			err = assign(i)
+		}
+	}
+	return row, err
 }
 
 // prepareReturning plans a RETURNING list.

@@ -50,6 +50,10 @@ type Env struct {
 	NoteTail func()
 	// NoteRowType is the same for each use of a relation as a type.
 	NoteRowType func()
+	// Rereads are those of an earlier plan of the statement, whose inferred types are ParamTypes now.
+	Rereads Rereads
+	// NoteRereads is told those of this plan, if it has any. It may be nil.
+	NoteRereads func(Rereads)
 	// Running returns the context of the statement that is being planned. It may be nil, and may return nil.
 	Running func() context.Context
 }
@@ -107,7 +111,8 @@ type Field struct {
 //
 // After the last part, Params closes it.
 type Planner struct {
-	a *analyzer
+	a     *analyzer
+	begun bool // inBestTyping has analyzed the first part
 }
 
 // NewPlanner starts the planning of a statement.
@@ -155,22 +160,21 @@ func PlanText(sql string, env Env) (*Prepared, error) {
 }
 
 // Select plans a SELECT, VALUES or set operation.
-func (p *Planner) Select(stmt *pg_query.SelectStmt) (prepared *Prepared, err error) {
-	defer pgerror.Recover(&err)
-	return p.a.prepareSelect(stmt, nil)
+func (p *Planner) Select(stmt *pg_query.SelectStmt) (*Prepared, error) {
+	return p.SelectInto(stmt, nil)
 }
 
 // SelectInto plans a SELECT whose columns are assigned to targets, as INSERT … SELECT does.
 func (p *Planner) SelectInto(stmt *pg_query.SelectStmt, targets []Target) (prepared *Prepared, err error) {
 	defer pgerror.Recover(&err)
-	return p.a.prepareSelect(stmt, targets)
+	return inBestTyping(p, func(a *analyzer) (*Prepared, error) { return a.prepareSelect(stmt, targets) })
 }
 
 // Exprs plans scalar expressions without a row to refer to, each assigned to its target;
 // a SetToDefault node is refused (the caller knows the defaults).
 func (p *Planner) Exprs(nodes []*pg_query.Node, targets []Target) (exprs *Exprs, err error) {
 	defer pgerror.Recover(&err)
-	return p.a.prepareExprs(nodes, targets)
+	return inBestTyping(p, func(a *analyzer) (*Exprs, error) { return a.prepareExprs(nodes, targets) })
 }
 
 // Returning plans a RETURNING list over a row of rel.
@@ -186,7 +190,12 @@ func (p *Planner) Type(name *pg_query.TypeName) (t OID, typmod int32, err error)
 
 // Params returns the types of all parameters, or 42P18 if one cannot be told. It is called
 // once, after the last part has been planned.
-func (p *Planner) Params() ([]OID, error) { return p.a.params.finish() }
+func (p *Planner) Params() ([]OID, error) {
+	if note, rereads := p.a.env.NoteRereads, p.a.params.rereads; note != nil && rereads != nil {
+		note(rereads)
+	}
+	return p.a.params.finish()
+}
 
 // Prepared is a planned SELECT. It may be executed many times, one at a time.
 type Prepared struct {

@@ -29,6 +29,9 @@ func (a *analyzer) coerce(e expr, t OID, typmod int32, ctx overload.CastContext,
 // coerceType converts the type and leaves the modifier to the caller; nil if there is no way.
 func (a *analyzer) coerceType(e expr, t OID, typmod int32, ctx overload.CastContext, at int32) (expr, error) {
 	source := e.typ()
+	if isOpenParam(e) && t != datum.AnyOID && t != datum.UnknownOID && !datum.IsPolymorphic(t) {
+		return a.coerceOpen(e.(*paramRef), t, typmod, ctx, at)
+	}
 	if source == t || t == datum.AnyOID || datum.IsPolymorphic(t) && source != datum.UnknownOID {
 		return e, nil
 	}

@@ -113,9 +113,20 @@ type paramRef struct {
 	leaf
 	params *params
 	number int // from 1
+	// open says that the use has not been given a type yet, and should not simply take that of the other uses. Under
+	// strictTyping it has come before the parameter had a type; under lenientTyping, the type is an inferred one.
+	open bool
 }
 
-func (p *paramRef) typ() OID         { return p.params.typeOf(p.number) }
+func isOpenParam(e expr) bool { p, ok := e.(*paramRef); return ok && p.open }
+
+func (p *paramRef) typ() OID {
+	if p.open && p.params.isStrict() {
+		return datum.UnknownOID
+	}
+	return p.params.typeOf(p.number)
+}
+
 func (p *paramRef) with([]expr) expr { return p }
 func (p *paramRef) String() string   { return "$" + strconv.Itoa(p.number) }
 

@@ -48,7 +48,7 @@ func (a *analyzer) applyOperator(op *overload.Operator, left, right expr, at int
 // operand converts an operand or argument to what the operator or function takes.
 func (a *analyzer) operand(e expr, t OID, at int32) (expr, error) {
 	if datum.IsPolymorphic(t) || t == datum.AnyOID {
-		return a.unknownToText(e)
+		return a.anyType(e)
 	}
 	return a.coerce(e, t, -1, overload.ImplicitCast, at)
 }

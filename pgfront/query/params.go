@@ -1,20 +1,75 @@
 package query
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/overload"
 )
 
 // maxParams is the most that Bind can carry.
 const maxParams = 65535
 
-// params are the types of $1, $2 …: given, or taken from the first context that wants one.
+// A parameter without a given type takes it from the first use that wants one. If it has several uses, the order in which
+// they are analyzed therefore decides about its value: $1::date before $1::timestamptz loses the time of day.
+//
+// WALLE accepts more statements than PostgreSQL does, which refuses uses that want different types (42P08). So a statement
+// that repeats such a parameter is analyzed twice. If it is valid in PostgreSQL's order, that plan counts. Otherwise the
+// lenient one does, in which a use does not suffer from the type of another: see reread.
+
+// typing is a way to give parameters their types.
+type typing uint8
+
+const (
+	// plainTyping is for the later parts of a statement: the first use decides, and the others are casts.
+	plainTyping typing = iota
+	// lenientTyping takes WHERE before the select list, and each value of VALUES together with its column.
+	lenientTyping
+	// strictTyping is PostgreSQL's. A use that is analyzed before the type is known must come to want that very type.
+	strictTyping
+)
+
+// params are the types of $1, $2 …
 type params struct {
 	types []OID
 	cast  bool // see Prepared.CastsParams
+
+	typing   typing
+	inferred map[int]bool // the numbers of those that had no type at their first use
+	repeated bool         // one of them has a second use
+	open     int          // counts the uses that are open: see paramRef
+	rereads  Rereads
 }
+
+func newParams(env Env) *params {
+	return &params{types: slices.Clone(env.ParamTypes), rereads: maps.Clone(env.Rereads)}
+}
+
+// inBestTyping analyzes a part of a statement.
+func inBestTyping[T any](p *Planner, analyze func(*analyzer) (T, error)) (T, error) {
+	if p.begun {
+		return analyze(p.a)
+	}
+	p.begun, p.a.params.typing = true, lenientTyping
+	defer func() { p.a.params.typing = plainTyping }()
+	lenient, err := analyze(p.a)
+	if used := p.a.params; !used.repeated && (err == nil || used.inferred == nil) {
+		return lenient, err
+	}
+	second := newAnalyzer(p.a.env)
+	second.codec, second.params.typing = p.a.codec, strictTyping
+	if strict, err := analyze(second); err == nil && second.params.open == 0 {
+		p.a = second
+		return strict, nil
+	}
+	return lenient, err
+}
+
+func (p *params) isStrict() bool { return p.typing == strictTyping }
 
 func (p *params) typeOf(n int) OID {
 	if t := p.types[n-1]; t != 0 {
@@ -23,15 +78,50 @@ func (p *params) typeOf(n int) OID {
 	return datum.UnknownOID
 }
 
-// use makes room for $n.
-func (p *params) use(n int) error {
+// use returns a new use of $n.
+func (p *params) use(n int) (*paramRef, error) {
 	if n < 1 || n > maxParams {
-		return pgerror.Newf(pgerrcode.UndefinedParameter, "there is no parameter $%d", n)
+		return nil, pgerror.Newf(pgerrcode.UndefinedParameter, "there is no parameter $%d", n)
 	}
 	for len(p.types) < n {
 		p.types = append(p.types, 0)
 	}
-	return nil
+	_, isReread := p.rereads[n]
+	ref := &paramRef{params: p, number: n, open: p.typing == lenientTyping && (p.inferred[n] || isReread)}
+	p.repeated = p.repeated || p.inferred[n]
+	if p.typeOf(n) == datum.UnknownOID && p.typing != plainTyping {
+		if p.inferred == nil {
+			p.inferred = map[int]bool{}
+		}
+		p.inferred[n], ref.open = true, true
+	}
+	if ref.open {
+		p.open++
+	}
+	return ref, nil
+}
+
+// anyType is unknownToText for a place that takes any type. PostgreSQL gives a parameter no type there.
+func (a *analyzer) anyType(e expr) (expr, error) {
+	if a.params.isStrict() && isOpenParam(e) {
+		return nil, pgerror.Newf(pgerrcode.IndeterminateDatatype, "could not determine data type of parameter %s", e)
+	}
+	return a.unknownToText(e)
+}
+
+// coerceOpen is coerceType for an open use of a parameter.
+func (a *analyzer) coerceOpen(ref *paramRef, t OID, typmod int32, ctx overload.CastContext, at int32) (expr, error) {
+	ref.open = false
+	a.params.open--
+	source := ref.typ()
+	if a.params.isStrict() && source != datum.UnknownOID && source != t {
+		return nil, pgerror.Newf(pgerrcode.AmbiguousParameter, "inconsistent types deduced for parameter $%d", ref.number)
+	}
+	cast, err := a.coerceType(ref, t, typmod, ctx, at)
+	if cast == nil || err != nil {
+		return nil, err
+	}
+	return a.params.maybeReread(ref, source, cast), nil
 }
 
 // finish returns all types; a parameter that no context gave a type is an error.
@@ -42,4 +132,14 @@ func (p *params) finish() ([]OID, error) {
 		}
 	}
 	return p.types, nil
+}
+
+// IsParam reports whether expression i is a parameter as it was sent, but for the modifier of its target.
+func (e *Exprs) IsParam(i int) bool {
+	arg := e.exprs[i]
+	if m, ok := arg.(*modifier); ok && !m.explicit {
+		arg = m.arg
+	}
+	_, is := arg.(*paramRef)
+	return is
 }

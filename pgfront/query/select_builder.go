@@ -43,8 +43,11 @@ type selectBuilder struct {
 }
 
 func (b *selectBuilder) build() (*query, error) {
-	for _, step := range []func() error{b.separateTargets, b.group, b.analyzeHaving, b.settleTargets, b.orderBy, b.distinctOn,
-		b.analyzeLimits, b.aggregate, b.windows, b.expand} {
+	steps := []func() error{b.separateTargets, b.group, b.analyzeHaving, b.settleTargets, b.orderBy}
+	if b.a.params.isStrict() {
+		steps = []func() error{b.separateTargets, b.analyzeHaving, b.orderBy, b.group, b.settleTargets}
+	}
+	for _, step := range append(steps, b.distinctOn, b.analyzeLimits, b.aggregate, b.windows, b.expand) {
 		if err := step(); err != nil {
 			return nil, err
 		}

@@ -18,6 +18,7 @@ type wayIn struct {
 	gives   columnChoice                  // which columns its rows have
 	carries func(*columnType) bool        // nil: every type
 	takes   func(*columnType, value) bool // nil: every value
+	casts   bool                          // it applies the cuts of casts.go
 	first   bool                          // it needs an empty relation
 	limits
 }
@@ -120,6 +121,8 @@ func (r *relation) drawCell(d dice, way *wayIn, c *column, rowBytes int) (v cell
 			v = exactly(string(pick(d, c.values...)))
 		case c == r.ballast && rowBytes > 0:
 			v = lengthened(d, c.typ, n, rowBytes)
+		case way.casts && r.cutOf(c) != nil:
+			v = r.cutOf(c).cell(d, n)
 		case c == r.keyColumn, n%3 == 0: // so no column has only nulls in three rows
 			v = c.typ.distinctCell(d, n)
 		default:

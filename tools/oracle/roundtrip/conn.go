@@ -18,6 +18,7 @@ const patience = 5 * time.Minute
 type statement struct {
 	sql                       string
 	params                    []value
+	paramTypes                []uint32 // 0, or a missing one, is left to the server
 	paramFormat, resultFormat int16
 	copied                    [][]byte // the messages of COPY FROM
 }
@@ -53,7 +54,7 @@ func (r *request) addBatch(simple bool, list ...statement) {
 	for _, s := range list {
 		if s.sql != r.parsed { // otherwise the plan runs again, with whatever it has kept
 			r.parsed = s.sql
-			r.add(&pgproto3.Parse{Query: s.sql})
+			r.add(&pgproto3.Parse{Query: s.sql, ParameterOIDs: s.paramTypes})
 		}
 		r.add(&pgproto3.Bind{Parameters: s.params, ParameterFormatCodes: []int16{s.paramFormat}, ResultFormatCodes: []int16{s.resultFormat}})
 		r.add(&pgproto3.Describe{ObjectType: 'P'})

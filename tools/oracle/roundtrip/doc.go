@@ -14,7 +14,7 @@
 //
 //	relations  kinds.go; relation.go is the model, batch.go adds rows to it, and changes.go alters it
 //	types      types.go; values.go, arrays.go, binary.go and json.go have the forms of their values
-//	ways in    insert.go and copy.go, which frames.go sends; in_programs.go
+//	ways in    insert.go, casts.go and copy.go, which frames.go sends; in_programs.go
 //	sizes      sizes.go
 //	ways out   out_sql.go, out_programs.go
 //

@@ -1,0 +1,75 @@
+package roundtrip
+
+import (
+	"fmt"
+	"strings"
+)
+
+// A cut is a cast to a narrower type, which drops a part of a value.
+type cut struct {
+	to   string
+	draw generator // of that type
+	// These follow a drawn text, in the value that is given and in the one that the column then has.
+	given, stored string
+}
+
+// cuts has one for some types of columns.
+var cuts = map[string]*cut{
+	"timestamp":   {to: "date", draw: date, given: " 17:45:00", stored: " 00:00:00"},
+	"timestamptz": {to: "date", draw: date, given: " 17:45:00+00", stored: " 00:00:00+00"},
+	"numeric":     {to: "int8", draw: numbers(3, 0), given: ".25"},
+	"float8":      {to: "int8", draw: numbers(3, 0), given: ".25"},
+}
+
+// cutOf returns nil if the column has no cut. That of a key could make two keys equal.
+func (r *relation) cutOf(c *column) *cut {
+	if c == r.keyColumn {
+		return nil
+	}
+	return cuts[c.typ.sql]
+}
+
+func (c *cut) cell(d dice, n int) cell {
+	text := c.draw(d, n)
+	return cell{value(text + c.given), value(text + c.stored)}
+}
+
+// insertCut gives the parameters the types of their columns, so that only their casts keep them from being stored as
+// they are.
+func insertCut(t *trip, b batch) []statement {
+	return mapped(b.chunks(), func(b batch) (s statement) {
+		tuples := b.tuples(func(c *column, v value) string {
+			s.params = append(s.params, v)
+			if cut := t.cutOf(c); cut != nil {
+				s.paramTypes = append(s.paramTypes, c.typ.oid)
+				return fmt.Sprintf("$%d::%s", len(s.params), cut.to)
+			}
+			s.paramTypes = append(s.paramTypes, 0)
+			return fmt.Sprint("$", len(s.params))
+		})
+		s.sql = t.into(b.columns) + " VALUES " + tuples + t.returning
+		return s
+	})
+}
+
+// narrowerTypes read the same texts as the types of some columns, and keep less of them.
+var narrowerTypes = map[string]string{"timestamp": "date", "timestamptz": "date", "float8": "float4", "numeric": "float8"}
+
+// insertTwice uses the parameters of one row in WHERE too, as narrower types. Unless the select list has casts, the
+// uses want different types, which PostgreSQL refuses.
+func insertTwice(casts bool) statementsFunc {
+	return func(t *trip, b batch) []statement {
+		items, conditions := make([]string, len(b.columns)), []string{"true"}
+		for i, c := range b.columns {
+			items[i] = fmt.Sprint("$", i+1)
+			if narrower := narrowerTypes[c.typ.sql]; narrower != "" {
+				conditions = append(conditions, fmt.Sprintf("%s::%s IS NULL", items[i], narrower))
+			}
+			if casts {
+				items[i] += "::" + c.typ.sql
+			}
+		}
+		query := " SELECT " + strings.Join(items, ", ") + " WHERE " + strings.Join(conditions, " OR ")
+		return t.inserting(t.into(b.columns)+query, b.rows[0]...)
+	}
+}

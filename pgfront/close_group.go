@@ -68,8 +68,8 @@ func latestIsIrrevocable(s *session) bool {
 	return s.tx.latest != nil && s.server.kinds.kindOf(s.tx.latest).has(irrevocable)
 }
 
-// keepSessionChanges commits the SET and LISTEN before a statement that cannot be undone, whatever its outcome. Programs
-// send "SET lock_timeout = …; CLAIM …", and after an error they repeat only the CLAIM.
+// keepSessionChanges commits the SET and LISTEN before a statement that cannot be undone, whatever its outcome.
+// Programs send "SET lock_timeout = …; CLAIM …", and after an error they repeat only the CLAIM.
 func keepSessionChanges(s *session) {
 	s.settings.KeepChanges()
 	s.channels.settle(false)

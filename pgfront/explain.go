@@ -199,8 +199,9 @@ func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Va
 	return top, times, err
 }
 
-// analyzeInsert runs an INSERT, and adds the measurements to its node. If its rows are all that the transaction is going
-// to append, it appends them at once, to see what that takes. Otherwise they wait for the commit, and it returns no times.
+// analyzeInsert runs an INSERT, and adds the measurements to its node. If its rows are all that the transaction is
+// going to append, it appends them at once, to see what that takes. Otherwise they wait for the commit, and it returns
+// no times.
 func (e *explainPlan) analyzeInsert(
 	ctx context.Context, p *insertPlan, args []query.Value, top *query.ExplainNode,
 ) (times *appendTimes, err error) {

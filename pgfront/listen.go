@@ -48,8 +48,8 @@ type channelChange struct {
 }
 
 // channels are what a session listens to. A transaction block changes them when it commits. Without a block, LISTEN
-// takes effect at once, so that no commit is missed between it and a read in the same batch. UNLISTEN waits for the end
-// of the batch, so that no commit is missed if the batch fails.
+// takes effect at once, so that no commit is missed between it and a read in the same batch. UNLISTEN waits for the
+// end of the batch, so that no commit is missed if the batch fails.
 type channels struct {
 	session   *session
 	listening map[string]*listener // by channel

@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-// withTexts completes the arguments of a statement that has query.Rereads. texts has the text of each argument, or null
-// if the client has converted it to the parameter's type already. A part of the value may be gone then, which is a hazard.
-// Even a strict session is only warned, since the value may never have had that part.
+// withTexts completes the arguments of a statement that has query.Rereads. texts has the text of each argument, or
+// null if the client has converted it to the parameter's type already. A part of the value may be gone then, which is
+// a hazard. Even a strict session is only warned, since the value may never have had that part.
 func withTexts(s *session, p *prepared, args, texts []query.Value) []query.Value {
 	for i, text := range texts {
 		if p.rereads[i+1] && text.IsNull() && !args[i].IsNull() && !p.warnedOfNarrowing {

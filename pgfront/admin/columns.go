@@ -66,9 +66,9 @@ func readDefault(ctx context.Context, s Session, c *state.Column, node *pg_query
 	return err
 }
 
-// maybeZonedDefault returns the text of a default that has only literals, and yet depends on the time zone of the session
-// that appends, as a date for a timestamptz does. A default that cannot be stored as text, such as 'today'::date, stays
-// a constant.
+// maybeZonedDefault returns the text of a default that has only literals, and yet depends on the time zone of the
+// session that appends, as a date for a timestamptz does. A default that cannot be stored as text, such as
+// 'today'::date, stays a constant.
 func maybeZonedDefault(s Session, c state.Column, node *pg_query.Node) (text string, ok bool) {
 	planned, err := s.Planner().Default(node, query.Target{Name: c.Name, Type: datum.OID(c.Type), Typmod: c.Typmod})
 	if err != nil || !planned.UsesTimeZone() {

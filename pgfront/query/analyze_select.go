@@ -126,8 +126,8 @@ func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, er
 	return b.build()
 }
 
-// filtered applies WHERE to the plan of FROM, before or after the select list is analyzed. alone says that the plan needs
-// no row of an enclosing query.
+// filtered applies WHERE to the plan of FROM, before or after the select list is analyzed. alone says that the plan
+// needs no row of an enclosing query.
 func (a *analyzer) filtered(p planNode, where *pg_query.Node, s *scope, alone bool) (planNode, error) {
 	usesOuter, after := s.usesOuter, s.level.after
 	s.usesOuter, s.level.after = false, false

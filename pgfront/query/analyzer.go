@@ -91,8 +91,8 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 }
 
 // assignUnknown gives literals and parameters whose type nothing tells that of the column of
-// INSERT … SELECT into which they go. A parameter that has its type from another use is converted here too, where it is
-// still known to be one.
+// INSERT … SELECT into which they go. A parameter that has its type from another use is converted here too, where it
+// is still known to be one.
 func (a *analyzer) assignUnknown(stmt *pg_query.SelectStmt, list []target) (err error) {
 	if a.into != stmt {
 		return nil

@@ -21,8 +21,8 @@ var widerTypes = map[OID][]OID{
 	datum.Float8OID:    {datum.NumericOID},
 }
 
-// maybeReread wraps the cast of a parameter in a reread, if the parameter's type may have lost what the target would keep.
-// An integer loses the zeros of '007'.
+// maybeReread wraps the cast of a parameter in a reread, if the parameter's type may have lost what the target would
+// keep. An integer loses the zeros of '007'.
 func (p *params) maybeReread(ref *paramRef, source OID, cast expr) expr {
 	from, to := cmp.Or(datum.ElemType(source), source), cmp.Or(datum.ElemType(cast.typ()), cast.typ())
 	narrows := slices.Contains(widerTypes[from], to)

@@ -14,12 +14,12 @@ import (
 // maxParams is the most that Bind can carry.
 const maxParams = 65535
 
-// A parameter without a given type takes it from the first use that wants one. If it has several uses, the order in which
-// they are analyzed therefore decides about its value: $1::date before $1::timestamptz loses the time of day.
+// A parameter without a given type takes it from the first use that wants one. If it has several uses, the order in
+// which they are analyzed therefore decides about its value: $1::date before $1::timestamptz loses the time of day.
 //
-// WALLE accepts more statements than PostgreSQL does, which refuses uses that want different types (42P08). So a statement
-// that repeats such a parameter is analyzed twice. If it is valid in PostgreSQL's order, that plan counts. Otherwise the
-// lenient one does, in which a use does not suffer from the type of another: see reread.
+// WALLE accepts more statements than PostgreSQL does, which refuses uses that want different types (42P08). So a
+// statement that repeats such a parameter is analyzed twice. If it is valid in PostgreSQL's order, that plan counts.
+// Otherwise the lenient one does, in which a use does not suffer from the type of another: see reread.
 
 // typing is a way to give parameters their types.
 type typing uint8
@@ -115,7 +115,7 @@ func (a *analyzer) coerceOpen(ref *paramRef, t OID, typmod int32, ctx overload.C
 	a.params.open--
 	source := ref.typ()
 	if a.params.isStrict() && source != datum.UnknownOID && source != t {
-		return nil, pgerror.Newf(pgerrcode.AmbiguousParameter, "inconsistent types deduced for parameter $%d", ref.number)
+		return nil, pgerror.Newf(pgerrcode.AmbiguousParameter, "inconsistent types deduced for parameter %s", ref)
 	}
 	cast, err := a.coerceType(ref, t, typmod, ctx, at)
 	if cast == nil || err != nil {

@@ -147,5 +147,6 @@ func (s *Session) HasChanged() bool {
 	return s.before != nil && !maps.Equal(s.before.session, s.values.session)
 }
 
-// KeepChanges exempts what the transaction has SET so far from its rollback. SET LOCAL still ends with the transaction.
+// KeepChanges exempts what the transaction has SET so far from its rollback. SET LOCAL still ends with the
+// transaction.
 func (s *Session) KeepChanges() { s.before = nil }

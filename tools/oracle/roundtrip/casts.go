@@ -53,7 +53,9 @@ func insertCut(t *trip, b batch) []statement {
 }
 
 // narrowerTypes read the same texts as the types of some columns, and keep less of them.
-var narrowerTypes = map[string]string{"timestamp": "date", "timestamptz": "date", "float8": "float4", "numeric": "float8"}
+var narrowerTypes = map[string]string{
+	"timestamp": "date", "timestamptz": "date", "float8": "float4", "numeric": "float8",
+}
 
 // insertTwice uses the parameters of one row in WHERE too, as narrower types. Unless the select list has casts, the
 // uses want different types, which PostgreSQL refuses.

@@ -47,10 +47,12 @@ func (s *session) keepStatement(p *prepared) error {
 			return err
 		}
 	}
-	p.names.reset(nil) // each run takes the catalog anew, and an old snapshot would stay in memory until then
 	if executes {
 		k.prepared = p.unplanned()
-	} else if named && p.isRepeatable() {
+	} else {
+		p.names.reset(nil) // each run takes the catalog anew, and an old snapshot would stay in memory until then
+	}
+	if named && p.isRepeatable() {
 		k.prepared = p.unplanned()
 		k.spare = &sparePlan{params: p.params(), result: hashFields(p.columns()), style: s.view.style}
 		k.spare.Keep(s.account, p, p.price())

@@ -82,7 +82,8 @@ func TestValues(t *testing.T) {
 		{"SET", set, "set"},
 		{"SET LOCAL", local, "local"},
 		{"SET after SET LOCAL", local.with("name", "again", false), "again"},
-		{"RESET", local.without("name"), "start"},
+		{"RESET", local.reset(d, false), "start"},
+		{"SET LOCAL to the default", set.reset(d, true), "start"},
 		{"SET again, after RESET of a copy", set, "set"},
 	} {
 		if got, _ := c.v.get(d); got != c.want {

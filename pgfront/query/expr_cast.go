@@ -17,9 +17,7 @@ type relabel struct {
 // converted.
 func newRelabel(e expr, t OID) expr {
 	if c, ok := e.(*constant); ok {
-		out := *c
-		out.t, out.value = t, relabeled(c.value, t)
-		return &out
+		return newConstant(relabeled(c.value, t), t)
 	}
 	return &relabel{arg: e, t: t, typmod: -1}
 }

@@ -7,6 +7,7 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/syntax"
 )
 
 // insert reads INSERT. What it cannot say in its own terms is a row of
@@ -54,6 +55,8 @@ func insertHint(n *pg_query.InsertStmt) string {
 		return "Leave out entry_id or the identity column to have it given."
 	case writesData(n.GetWithClause()):
 		return "Only SELECT may stand in WITH."
+	case n.GetWithClause() != nil && returningReadsWith(n):
+		return "RETURNING cannot read a WITH query. Write that query as a subquery in RETURNING."
 	}
 	for _, column := range n.GetCols() {
 		if len(column.GetResTarget().GetIndirection()) > 0 {
@@ -76,6 +79,14 @@ func writesData(with *pg_query.WithClause) bool {
 		}
 	}
 	return false
+}
+
+// returningReadsWith reports whether a subquery in RETURNING names a query of the WITH in front of INSERT.
+func returningReadsWith(n *pg_query.InsertStmt) bool {
+	returning := &pg_query.SelectStmt{TargetList: n.GetReturningList()}
+	return slices.ContainsFunc(n.GetWithClause().GetCtes(), func(cte *pg_query.Node) bool {
+		return syntax.RefersTo(returning, cte.GetCommonTableExpr().GetCtename())
+	})
 }
 
 // relation is the name that a statement of PostgreSQL's grammar writes to or

@@ -31,12 +31,11 @@ type aggCall struct {
 
 // aggregateArguments is the scope in which an aggregate's arguments are analyzed.
 func (s *scope) aggregateArguments() *scope {
-	inner := *s
-	inner.copyOf, inner.clause = s, clauseAggArgs
+	inner := s.within(clauseAggArgs)
 	if s.level != nil {
 		inner.level = &levelState{}
 	}
-	return &inner
+	return inner
 }
 
 // allowsAggregates says whether aggregates may stand in the clause.
@@ -145,6 +144,9 @@ func (a *analyzer) aggregateCall(f *overload.Function, args []expr, c *pg_query.
 	}
 	call := &aggCall{make: build, args: args, distinct: c.AggDistinct, strict: strict}
 	inner := s.aggregateArguments()
+	if c.Over != nil {
+		inner = s.within(clauseAggArgs) // a window sees the groups, and not their rows
+	}
 	if call.order, err = a.aggregateOrder(c, inner, written); err != nil {
 		return nil, err
 	}

@@ -188,24 +188,18 @@ func (a *analyzer) jsonSubscripts(base expr, list []*pg_query.Node, s *scope, at
 func (a *analyzer) row(x *pg_query.RowExpr, s *scope) (expr, error) {
 	var args []expr
 	for _, n := range x.Args {
-		if ref := n.GetColumnRef(); syntax.EndsInStar(ref.GetFields()) {
-			columns, err := a.star(ref, s)
-			if err != nil {
-				return nil, err
-			}
-			if slices.ContainsFunc(columns, target.isExposed) && syntax.MayCompareRow(a.outermost, syntax.Names(ref.Fields)[0], ref.Location) {
-				columns = slices.DeleteFunc(columns, target.isExposed)
-			}
-			for _, c := range columns {
-				args = append(args, c.e)
-			}
-			continue
-		}
-		e, err := a.expr(n, s)
+		columns, err := a.listItem(n, s)
 		if err != nil {
 			return nil, err
 		}
-		args = append(args, e)
+		ref := n.GetColumnRef()
+		if ref != nil && slices.ContainsFunc(columns, target.isExposed) &&
+			syntax.MayCompareRow(a.outermost, syntax.Names(ref.Fields)[0], ref.Location) {
+			columns = slices.DeleteFunc(columns, target.isExposed)
+		}
+		for _, c := range columns {
+			args = append(args, c.e)
+		}
 	}
 	return &rowExpr{args: args}, nil
 }

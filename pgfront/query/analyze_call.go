@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -42,12 +43,13 @@ func (a *analyzer) funcCall(c *pg_query.FuncCall, s *scope) (expr, error) {
 	switch {
 	case len(args) != 1:
 	case name == "pg_typeof": // this function and the next are not in package builtins
-		return newConstant(datum.Int(int64(types[0])), datum.RegtypeOID), nil
+		return newConstant(datum.Int(int64(types[0])), datum.RegtypeOID), checkPlainCall(name, c)
 	case name == "pg_column_size":
-		return a.columnSize(args[0], s, c.Location)
+		e, err := a.columnSize(args[0], s, c.Location)
+		return e, cmp.Or(err, checkPlainCall(name, c))
 	case names == nil && !overload.TakesExactly(name, types):
 		if e, err := a.castByCall(name, args, c); e != nil || err != nil {
-			return e, err
+			return e, cmp.Or(err, checkPlainCall(name, c))
 		}
 	}
 	f, err := overload.FindFunction(name, types, names, c.FuncVariadic, c.Location)
@@ -62,20 +64,16 @@ func (a *analyzer) funcCall(c *pg_query.FuncCall, s *scope) (expr, error) {
 
 func (a *analyzer) dispatchCall(f *overload.Function, args []expr, c *pg_query.FuncCall, s *scope) (expr, error) {
 	switch {
-	case c.Over != nil:
+	case c.Over != nil && (f.Kind == 'a' || f.Kind == 'w'):
 		return a.windowCall(f, args, c, s)
 	case f.Kind == 'a':
 		return a.aggregate(f, args, c, s)
 	case f.Kind == 'w':
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "window function %s requires an OVER clause", f.Name).At(c.Location)
-	case c.AggStar:
-		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "%s(*) specified, but %s is not an aggregate function", f.Name, f.Name).At(c.Location)
-	case c.AggDistinct:
-		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "DISTINCT specified, but %s is not an aggregate function", f.Name).At(c.Location)
-	case c.AggOrder != nil:
-		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "ORDER BY specified, but %s is not an aggregate function", f.Name).At(c.Location)
-	case c.AggFilter != nil:
-		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "FILTER specified, but %s is not an aggregate function", f.Name).At(c.Location)
+	}
+	switch err := checkPlainCall(f.Name, c); {
+	case err != nil:
+		return nil, err
 	case f.Set:
 		return a.setFunction(f, args, c, s)
 	case c.FuncVariadic && OID(f.Variadic) == datum.AnyOID:
@@ -84,10 +82,32 @@ func (a *analyzer) dispatchCall(f *overload.Function, args []expr, c *pg_query.F
 	return a.applyFunction(f, args, c.Location)
 }
 
+// checkPlainCall refuses the clauses that only a call of an aggregate or a window function may have.
+func checkPlainCall(name string, c *pg_query.FuncCall) error {
+	clause, kind := "", "an aggregate function"
+	switch {
+	case c.Over != nil:
+		clause, kind = "OVER", "a window function nor an aggregate function"
+	case c.AggStar:
+		clause = name + "(*)"
+	case c.AggDistinct:
+		clause = "DISTINCT"
+	case c.AggOrder != nil:
+		clause = "ORDER BY"
+	case c.AggFilter != nil:
+		clause = "FILTER"
+	default:
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.WrongObjectType, "%s specified, but %s is not %s", clause, name, kind).At(c.Location)
+}
+
 // callArguments analyzes the arguments; names are nil if all are positional.
 func (a *analyzer) callArguments(c *pg_query.FuncCall, s *scope) (args []expr, names []string, err error) {
 	inner := s
-	if syntax.IsAggregate(c) {
+	if c.AggWithinGroup {
+		inner = s.within(clauseAggArgs) // direct arguments see the groups, and not their rows
+	} else if syntax.IsAggregate(c) {
 		inner = s.aggregateArguments()
 	}
 	for i, n := range c.Args {

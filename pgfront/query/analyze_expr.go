@@ -287,7 +287,9 @@ func (a *analyzer) caseCondition(operand expr, when *pg_query.CaseWhen, s *scope
 	}
 	if operand != nil {
 		a.work.reuse(operand)
-		return a.binary("=", operand, cond, when.Location)
+		cond, err = a.binary("=", operand, cond, when.Location)
+		markImplied(cond)
+		return cond, err
 	}
 	return a.coerceToBool(cond, "CASE/WHEN", syntax.Location(when.Expr))
 }
@@ -328,20 +330,23 @@ func (a *analyzer) collate(c *pg_query.CollateClause, s *scope) (expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	return e, checkCollation(c, e.typ())
+}
+
+// checkCollation accepts the collations that compare bytes, for a type that has collations.
+func checkCollation(c *pg_query.CollateClause, t OID) error {
 	names := syntax.Names(c.Collname)
 	name := names[len(names)-1]
 	switch strings.ToLower(name) {
 	case "c", "posix", "default", "ucs_basic", "c.utf8", "c.utf-8":
 	default:
-		return nil, pgerror.Unsupported("collation \"%s\"", name).At(c.Location)
+		return pgerror.Unsupported("collation \"%s\"", name).At(c.Location)
 	}
-	if e.typ() == datum.UnknownOID {
-		return e, nil
+	if t != datum.UnknownOID && t != datum.NameOID && datum.Category(t) != 'S' && datum.Category(t) != 'A' {
+		return pgerror.Newf(pgerrcode.DatatypeMismatch, "collations are not supported by type %s", datum.TypeName(t)).
+			At(c.Location)
 	}
-	if datum.Category(e.typ()) != 'S' && e.typ() != datum.NameOID && datum.Category(e.typ()) != 'A' {
-		return nil, pgerror.Newf(pgerrcode.DatatypeMismatch, "collations are not supported by type %s", datum.TypeName(e.typ())).At(c.Location)
-	}
-	return e, nil
+	return nil
 }
 
 // condition analyzes the argument of WHERE, AND and their like.

@@ -293,7 +293,7 @@ func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) 
 	if err != nil {
 		return nil, err
 	}
-	on.names.pad(len(left.names.entries), kind)
+	on.names.pad(len(left.names.entries), len(right.names.entries), kind)
 	src := &source{plan: a.joinPlan(node, conds), names: on.names, width: on.width, lateral: siblings.referenced}
 	if j.Alias != nil {
 		src.names.entries = []*rangeEntry{{alias: j.Alias.Aliasname, columns: slices.Clone(src.names.columns)}}

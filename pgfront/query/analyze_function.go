@@ -31,18 +31,12 @@ func (a *analyzer) rangeFunction(r *pg_query.RangeFunction, siblings *scope) (*s
 		if len(parts) > 1 && parts[1].GetList() != nil {
 			defined = parts[1].GetList().Items
 		}
-		if f := call.GetFuncCall(); f != nil && len(r.Functions) == 1 {
-			switch {
-			case isCallOf(f, "tail"), isCallOf(f, "walle", "tail"):
-				return a.tail(f, r.Alias, defined, inner)
-			case isCallOf(f, "walle", "read"):
-				return a.read(f, r, defined, inner)
-			case isCallOf(f, "walle", "verify"), isCallOf(f, "walle", "verify_archive"):
-				return a.verify(f, r.Alias, inner)
-			case isCallOf(f, "walle", "backup"):
-				return a.backup(f, r.Alias, inner)
-			case isStatementStats(f) && !r.Ordinality && defined == nil:
-				return a.statementStats(f, r.Alias, siblings)
+		if f := call.GetFuncCall(); f != nil && !syntax.IsAggregate(f) {
+			if err := checkPlainCall(strings.Join(syntax.Names(f.Funcname), "."), f); err != nil {
+				return nil, err
+			}
+			if src, err := a.relationFunction(f, r, defined, inner); src != nil || err != nil {
+				return src, err
 			}
 		}
 		calls, err := a.functionItem(call, defined, inner)
@@ -52,6 +46,36 @@ func (a *analyzer) rangeFunction(r *pg_query.RangeFunction, siblings *scope) (*s
 		node.calls = append(node.calls, calls...)
 	}
 	return functionSource(node, r, siblings)
+}
+
+// relationFunction analyzes a function that stands for a relation, such as tail(). It returns nil for other functions.
+func (a *analyzer) relationFunction(
+	f *pg_query.FuncCall, r *pg_query.RangeFunction, defined []*pg_query.Node, s *scope,
+) (src *source, err error) {
+	switch {
+	case len(r.Functions) > 1:
+	case isCallOf(f, "tail"), isCallOf(f, "walle", "tail"):
+		src, err = a.tail(f, r.Alias, defined, s)
+		defined = nil // tail has used them
+	case isCallOf(f, "walle", "read"):
+		src, err = a.read(f, r.Alias, s)
+	case isCallOf(f, "walle", "verify"), isCallOf(f, "walle", "verify_archive"):
+		src, err = a.verify(f, r.Alias, s)
+	case isCallOf(f, "walle", "backup"):
+		src, err = a.backup(f, r.Alias, s)
+	case isStatementStats(f):
+		src, err = a.statementStats(f, r.Alias, s.outer)
+	}
+	name := strings.Join(syntax.Names(f.Funcname), ".")
+	switch {
+	case src != nil && r.Ordinality:
+		return nil, pgerror.Unsupported("%s() WITH ORDINALITY", name).At(f.Location).
+			WithHint("Leave it out. The column entry_id numbers the entries of a stream.")
+	case src != nil && defined != nil:
+		return nil, pgerror.Unsupported("%s() with a column definition list", name).At(f.Location).
+			WithHint("Leave out the types of the columns.")
+	}
+	return src, err
 }
 
 func isCallOf(c *pg_query.FuncCall, name ...string) bool {
@@ -64,13 +88,13 @@ func functionSource(node *functionNode, r *pg_query.RangeFunction, siblings *sco
 	for _, c := range node.calls {
 		columns = append(columns, c.shape...)
 	}
-	alias, single := r.Alias.GetAliasname(), len(columns) == 1 && len(node.calls) == 1
+	alias, single := r.Alias.GetAliasname(), len(node.calls) == 1 && node.calls[0].scalarResult()
 	switch {
 	case alias == "":
 		alias = syntax.ColumnName(r.Functions[0].GetList().GetItems()[0])
 	case single && node.calls[0].unnamed:
 		columns[0].name = alias // the alias of a scalar function names its column too
-	case single && node.calls[0].scalarResult():
+	case single:
 		columns[0].synonym = alias
 	}
 	if r.Ordinality {
@@ -83,11 +107,14 @@ func functionSource(node *functionNode, r *pg_query.RangeFunction, siblings *sco
 }
 
 // scalarResult says whether the function returns values rather than rows of OUT columns.
-func (c *setCall) scalarResult() bool { return len(c.shape) == 1 && c.info.Result != datum.RecordOID }
+func (c *setCall) scalarResult() bool { return len(c.shape) == 1 && !c.record }
 
 // functionItem returns the calls that one function in FROM stands for. defined is its column definition list.
 func (a *analyzer) functionItem(n *pg_query.Node, defined []*pg_query.Node, s *scope) ([]*setCall, error) {
 	c := n.GetFuncCall()
+	if c == nil && defined != nil {
+		return nil, errNeedlessColumns(syntax.Location(n))
+	}
 	if c == nil {
 		return a.scalarItem(n, s)
 	}
@@ -97,10 +124,16 @@ func (a *analyzer) functionItem(n *pg_query.Node, defined []*pg_query.Node, s *s
 		return nil, err
 	}
 	if name == "unnest" && len(args) > 1 {
-		return a.unnestMany(args, c.Location)
+		return a.unnestMany(args, defined, c.Location)
 	}
 	f, err := overload.FindFunction(name, typesOf(args), names, c.FuncVariadic, c.Location)
-	if err == nil && defined != nil {
+	if defined != nil {
+		if err != nil {
+			return nil, err
+		}
+		if args, err = a.inOrder(f, args, names, c.Location); err != nil {
+			return nil, err
+		}
 		return a.recordItem(f, args, defined, c.Location)
 	}
 	hasRowType := err == nil && names == nil && populatedShape(f, args) != nil
@@ -127,7 +160,7 @@ func returnsRows(f *overload.Function) bool {
 func (a *analyzer) recordItem(f *overload.Function, args []expr, defined []*pg_query.Node, at int32) ([]*setCall, error) {
 	switch {
 	case f.ResultType != datum.RecordOID:
-		return nil, pgerror.Newf(pgerrcode.SyntaxError, "a column definition list is only allowed for functions returning \"record\"").At(at)
+		return nil, errNeedlessColumns(at)
 	case strings.ContainsAny(f.ArgModes, "ot"):
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "a column definition list is redundant for a function with OUT parameters").At(at)
 	case !strings.Contains(f.Name, "_to_record") && !strings.Contains(f.Name, "_populate_record"):
@@ -139,6 +172,11 @@ func (a *analyzer) recordItem(f *overload.Function, args []expr, defined []*pg_q
 	}
 	call, err := a.recordCall(f, args, columns, at)
 	return []*setCall{call}, err
+}
+
+func errNeedlessColumns(at int32) error {
+	const message = `a column definition list is only allowed for functions returning "record"`
+	return pgerror.Newf(pgerrcode.SyntaxError, message).At(at)
 }
 
 // recordCall is a call of a function that makes rows with some columns of JSON objects.
@@ -153,7 +191,7 @@ func (a *analyzer) recordCall(f *overload.Function, args []expr, columns []outCo
 	}
 	types := append(typesOf(args), columnTypes(columns)...) // the columns tell whether the catalog is looked at
 	return &setCall{fn: builtins.RecordFunc(f.Name, fields), args: args, info: call0(types, f.ResultType), shape: columns,
-		text: f.Name + "(" + joinStrings(args) + ")"}, nil
+		record: true, text: f.Name + "(" + joinStrings(args) + ")"}, nil
 }
 
 // definedColumns analyzes a column definition list.
@@ -164,6 +202,9 @@ func (a *analyzer) definedColumns(defined []*pg_query.Node) (columns []outColumn
 			return nil, pgerror.Newf(pgerrcode.DuplicateColumn, "column name \"%s\" specified more than once", def.Colname).At(def.Location)
 		}
 		t, typmod, err := a.catalog.Type(def.TypeName)
+		if err == nil && def.CollClause != nil {
+			err = checkCollation(def.CollClause, t)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -172,15 +213,28 @@ func (a *analyzer) definedColumns(defined []*pg_query.Node) (columns []outColumn
 	return columns, nil
 }
 
-// unnestMany is unnest(a, b, …): each array in a column of its own.
-func (a *analyzer) unnestMany(args []expr, at int32) ([]*setCall, error) {
-	return tryMapped(args, func(arg expr) (*setCall, error) {
+// unnestMany is unnest(a, b, …): each array in a column of its own. PostgreSQL refuses a column definition list for
+// it. Here, a list that has the types of the elements names the columns.
+func (a *analyzer) unnestMany(args []expr, defined []*pg_query.Node, at int32) ([]*setCall, error) {
+	calls, err := tryMapped(args, func(arg expr) (*setCall, error) {
 		f, err := overload.FindFunction("unnest", []OID{arg.typ()}, nil, false, at)
 		if err != nil {
 			return nil, err
 		}
 		return a.newSetCall(f, []expr{arg}, at)
 	})
+	if err != nil || defined == nil {
+		return calls, err
+	}
+	columns, err := a.definedColumns(defined)
+	fits := func(call *setCall, c outColumn) bool { return call.shape[0].t == c.t && c.typmod < 0 }
+	if err != nil || !slices.EqualFunc(calls, columns, fits) {
+		return nil, cmp.Or(err, errNeedlessColumns(at))
+	}
+	for i, call := range calls {
+		call.shape[0].name = columns[i].name
+	}
+	return calls, nil
 }
 
 // scalarItem is a function in FROM that returns one value.

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"slices"
+
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
@@ -104,9 +106,9 @@ func (a *analyzer) distinct(left, right expr, not bool, at int32) (expr, error) 
 	}
 	switch {
 	case isNullLiteral(right):
-		return &nullTest{arg: left, not: !not}, nil
+		return &nullTest{arg: left, not: !not, whole: left.typ() == datum.RecordOID}, nil
 	case isNullLiteral(left):
-		return &nullTest{arg: right, not: !not}, nil
+		return &nullTest{arg: right, not: !not, whole: right.typ() == datum.RecordOID}, nil
 	}
 	e, err := a.scalarEquality(left, right, at)
 	if err != nil {
@@ -143,6 +145,7 @@ func (a *analyzer) nullIf(x *pg_query.A_Expr, s *scope) (expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	markImplied(equal)
 	var shared draws
 	equal.left = shared.share(equal.left) // as it was converted to compare
 	return shared.around(&nullIf{arg: equal.left, equal: equal}), nil
@@ -197,8 +200,8 @@ func (a *analyzer) between(x *pg_query.A_Expr, s *scope) (expr, error) {
 	return shared.around(&junction{or: !not, args: []expr{there, back}}), nil
 }
 
-// inList makes an array comparison of what is constant and has one type, and ORs (or ANDs)
-// the rest, as PostgreSQL does.
+// inList makes an array comparison of a list that is constant and has one type. It ORs (or ANDs) the comparisons with
+// the items of any other list.
 func (a *analyzer) inList(name string, x *pg_query.A_Expr, s *scope) (expr, error) {
 	left, err := a.expr(x.Lexpr, s)
 	if err != nil {
@@ -209,8 +212,12 @@ func (a *analyzer) inList(name string, x *pg_query.A_Expr, s *scope) (expr, erro
 		return nil, err
 	}
 	all := name == "<>"
-	if e, err := a.inArray(name, left, items, all, x.Location); e != nil || err != nil {
-		return e, err
+	t, err := a.unifyInList(left, items, x.Location)
+	if err != nil {
+		return nil, err
+	}
+	if t != 0 && !slices.ContainsFunc(items, func(item expr) bool { return isVariable(item) || hasSubquery(item) }) {
+		return a.arrayComparison(name, left, &arrayExpr{args: items, elem: t, t: datum.ArrayType(t)}, all, x.Location)
 	}
 	var args []expr
 	var shared draws
@@ -233,28 +240,33 @@ func (a *analyzer) inList(name string, x *pg_query.A_Expr, s *scope) (expr, erro
 	return shared.around(&junction{or: !all, args: args}), nil
 }
 
-// inArray handles lists without variables; nil if the list is not one.
-func (a *analyzer) inArray(name string, left expr, items []expr, all bool, at int32) (expr, error) {
-	if _, isRow := left.(*rowExpr); isRow || len(items) < 2 {
-		return nil, nil
+// unifyInList converts the items that read no column of the row to the type that they have in common with left, and
+// returns that type. As in PostgreSQL, this needs two such items. It returns 0 if it leaves the items as they are.
+func (a *analyzer) unifyInList(left expr, items []expr, at int32) (OID, error) {
+	fixed := slices.DeleteFunc(slices.Clone(items), isVariable)
+	if len(fixed) < 2 {
+		return 0, nil
 	}
-	for _, item := range items {
-		if _, _, ok := columnRange(item); ok || hasSubquery(item) {
-			return nil, nil
+	types := typesOf(append([]expr{left}, fixed...))
+	t, err := overload.CommonType(types, "IN", at)
+	if err != nil || datum.ArrayType(t) == 0 || t == datum.RecordOID ||
+		!overload.CanCoerce(types[1:], slices.Repeat([]OID{t}, len(fixed)), overload.ImplicitCast) {
+		return 0, nil // each comparison finds an operator of its own, or an error
+	}
+	if fixed, err = a.coerceCommon(fixed, t, "IN", at); err != nil {
+		return 0, err
+	}
+	for i, item := range items {
+		if !isVariable(item) {
+			items[i], fixed = fixed[0], fixed[1:]
 		}
-		if _, isRow := item.(*rowExpr); isRow {
-			return nil, nil
-		}
 	}
-	t, err := overload.CommonType(typesOf(append([]expr{left}, items...)), "IN", at)
-	if err != nil || datum.ArrayType(t) == 0 || t == datum.RecordOID {
-		return nil, nil // one by one, for the error that this gives
-	}
-	list, err := a.coerceCommon(items, t, "IN", at)
-	if err != nil {
-		return nil, err
-	}
-	return a.arrayComparison(name, left, &arrayExpr{args: list, elem: t, t: datum.ArrayType(t)}, all, at)
+	return t, nil
+}
+
+// isVariable reports whether e reads a column of the row.
+func isVariable(e expr) bool {
+	return reads(e, func(e expr) bool { _, is := e.(*column); return is })
 }
 
 // anyAll analyzes expression op ANY (array).

@@ -67,6 +67,10 @@ func (a *analyzer) orderedArguments(f *overload.Function, call *aggCall, direct 
 	var err error
 	if hypothetical {
 		err = a.hypotheticalArguments(f, call, direct, c.Location)
+	} else if len(call.args) != 1 { // only a percentile takes two arguments
+		err = pgerror.Newf(pgerrcode.UndefinedFunction, "function %s does not exist",
+			overload.Signature(f.Name, typesOf(call.args))).At(c.Location).
+			WithHint("There is an ordered-set aggregate %s, but it requires 1 direct argument, not 0.", f.Name)
 	} else {
 		var all []expr
 		if all, err = a.arguments(f, slices.Concat(direct, call.args), c.Location); err == nil {

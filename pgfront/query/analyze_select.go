@@ -75,6 +75,8 @@ type target struct {
 	node          *pg_query.Node // nil if it came from a star
 	// firstUse to lastUse are its own among the level's outerUses.
 	firstUse, lastUse int
+	// isKey says that GROUP BY means this very item, and not only one that is written alike.
+	isKey bool
 	exposure
 }
 
@@ -154,20 +156,28 @@ func (a *analyzer) where(n *pg_query.Node, s *scope) ([]expr, error) {
 
 // targetList analyzes a select list and expands its stars.
 func (a *analyzer) targetList(list []*pg_query.Node, s *scope) ([]target, error) {
-	items, err := tryMapped(list, func(n *pg_query.Node) ([]target, error) { return a.targetItem(n.GetResTarget(), s) })
+	items, err := tryMapped(list, func(n *pg_query.Node) ([]target, error) {
+		res := n.GetResTarget()
+		items, err := a.listItem(res.Val, s)
+		if err == nil && len(items) == 1 && items[0].node != nil {
+			items[0].name = cmp.Or(res.Name, a.subqueryNames.ColumnName(res.Val))
+		}
+		return items, err
+	})
 	return slices.Concat(items...), err
 }
 
-func (a *analyzer) targetItem(res *pg_query.ResTarget, s *scope) ([]target, error) {
-	if ref := res.Val.GetColumnRef(); syntax.EndsInStar(ref.GetFields()) {
+// listItem analyzes an item of a select list, of ROW(…) or of VALUES. There, a star stands for several expressions.
+func (a *analyzer) listItem(n *pg_query.Node, s *scope) ([]target, error) {
+	if ref := n.GetColumnRef(); syntax.EndsInStar(ref.GetFields()) {
 		return a.star(ref, s)
 	}
-	if ind := res.Val.GetAIndirection(); syntax.EndsInStar(ind.GetIndirection()) {
+	if ind := n.GetAIndirection(); syntax.EndsInStar(ind.GetIndirection()) {
 		return a.recordStar(ind, s)
 	}
-	name, uses := cmp.Or(res.Name, syntax.ColumnName(res.Val)), len(s.level.outerUses)
-	e, err := a.expr(res.Val, s)
-	return []target{{name: name, e: e, node: res.Val, firstUse: uses, lastUse: len(s.level.outerUses)}}, err
+	uses := s.level.countOuterUses()
+	e, err := a.expr(n, s)
+	return []target{{e: e, node: n, firstUse: uses, lastUse: s.level.countOuterUses()}}, err
 }
 
 // star expands * and alias.*.
@@ -186,7 +196,11 @@ func (a *analyzer) star(ref *pg_query.ColumnRef, s *scope) ([]target, error) {
 	for _, c := range shown(columns) {
 		c.mark()
 		a.work.reuse(c.e)
-		targets = append(targets, target{name: c.name, synonym: c.synonym, e: s.outward(c.e, level), exposure: c.exposure})
+		e, err := s.variable(c.e, level, ref.Location)
+		if err != nil {
+			return nil, err
+		}
+		targets = append(targets, target{name: c.name, synonym: c.synonym, e: e, exposure: c.exposure})
 	}
 	return targets, nil
 }
@@ -204,11 +218,12 @@ func (a *analyzer) recordStar(ind *pg_query.A_Indirection, s *scope) ([]target, 
 	if _, isRow := e.(*rowExpr); shape == nil && !isRow {
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "record type has not been registered").At(syntax.Location(ind.Arg))
 	}
-	return tryMapped(shape, func(c outColumn) (target, error) {
-		field, err := a.field(e, c.name, syntax.Location(ind.Arg))
-		a.work.reuse(field)
-		return target{name: c.name, e: field, exposure: c.exposure}, err
-	})
+	targets := make([]target, len(shape))
+	for i, c := range shape {
+		targets[i] = target{name: c.name, e: fieldAt(e, shape, i), exposure: c.exposure}
+		a.work.reuse(targets[i].e)
+	}
+	return targets, nil
 }
 
 // values analyzes VALUES lists, with ORDER BY and LIMIT.
@@ -245,9 +260,24 @@ func (a *analyzer) values(stmt *pg_query.SelectStmt, s *scope) (*query, error) {
 func (a *analyzer) valuesRow(stmt *pg_query.SelectStmt, items []*pg_query.Node, s *scope) ([]expr, error) {
 	plain := stmt.SortClause == nil && stmt.LimitCount == nil && stmt.LimitOffset == nil
 	if a.into != stmt || !plain || len(items) > len(a.targets) {
-		return a.exprs(items, s)
+		return a.declaredValues(items, s)
 	}
 	return a.assignedRow(items, a.targets, s)
+}
+
+// declaredValues analyzes a row of VALUES in which a star stands for the declared columns of a table.
+func (a *analyzer) declaredValues(items []*pg_query.Node, s *scope) ([]expr, error) {
+	row := make([]expr, 0, len(items))
+	for _, item := range items {
+		columns, err := a.listItem(item, s)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range slices.DeleteFunc(columns, target.isExposed) {
+			row = append(row, c.e)
+		}
+	}
+	return row, nil
 }
 
 func commonTypmod(list []expr) int32 {
@@ -345,6 +375,11 @@ func (a *analyzer) orderAndLimit(q *query, stmt *pg_query.SelectStmt, s *scope) 
 	if err != nil {
 		return nil, err
 	}
+	if result.usesOuter && stmt.Op != pg_query.SetOperation_SETOP_NONE {
+		outer := slices.IndexFunc(keys, func(k sortKey) bool { return contains(k.e, isOuterColumn) })
+		return nil, errResultKey(stmt.SortClause[max(outer, 0)].GetSortBy().Node)
+	}
+	s.usesOuter = s.usesOuter || result.usesOuter
 	limit, offset, err := a.limits(stmt, s)
 	if err != nil {
 		return nil, err
@@ -365,11 +400,16 @@ func (a *analyzer) resultKey(n *pg_query.Node, q *query, s *scope) (expr, error)
 	}
 	ref := n.GetColumnRef()
 	if ref == nil || len(ref.Fields) != 1 {
-		return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "invalid UNION/INTERSECT/EXCEPT ORDER BY clause").
-			WithDetail("Only result column names can be used, not expressions or functions.").
-			WithHint("Add the expression/function to every SELECT, or move the UNION into a FROM clause.").At(syntax.Location(n))
+		return nil, errResultKey(n)
 	}
 	return s.unqualified(ref.Fields[0].GetString_().GetSval(), ref.Location, nil)
+}
+
+func errResultKey(key *pg_query.Node) error {
+	return pgerror.Newf(pgerrcode.FeatureNotSupported, "invalid UNION/INTERSECT/EXCEPT ORDER BY clause").
+		WithDetail("Only result column names can be used, not expressions or functions.").
+		WithHint("Add the expression/function to every SELECT, or move the UNION into a FROM clause.").
+		At(syntax.Location(key))
 }
 
 func (q *query) columnExpr(i int) expr {

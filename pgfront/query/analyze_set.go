@@ -23,6 +23,7 @@ type setCall struct {
 	slot    int
 	text    string
 	unnamed bool // it returns values, and no OUT parameter names them
+	record  bool // it returns rows of shape, even if that has one column
 	scalar  expr // in place of fn and args: a function in FROM that returns one value
 }
 
@@ -48,7 +49,7 @@ func (a *analyzer) setFunction(f *overload.Function, args []expr, c *pg_query.Fu
 		s.level.sets = append(s.level.sets, call)
 	}
 	out := &computed{slot: &call.slot, t: f.ResultType, text: call.text, volatile: slices.ContainsFunc(call.args, isVolatile)}
-	if len(call.shape) > 1 || f.ResultType == datum.RecordOID {
+	if !call.scalarResult() {
 		out.t, out.shape = datum.RecordOID, call.shape
 	}
 	return out, nil

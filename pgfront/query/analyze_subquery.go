@@ -27,6 +27,7 @@ func (a *analyzer) subLink(l *pg_query.SubLink, s *scope) (expr, error) {
 			array, elem, err := arrayTypeOf(q.columns[0].t, l.Location)
 			return &arrayQuery{subplan: subplan{q}, elem: elem, t: array}, err
 		}
+		a.subqueryNames.Add(l, q.columns[0].name)
 		return &scalarQuery{subplan: subplan{q}, t: q.columns[0].t, typmod: q.columns[0].typmod}, nil
 	case pg_query.SubLinkType_ANY_SUBLINK, pg_query.SubLinkType_ALL_SUBLINK:
 		return a.quantifiedQuery(q, l, s)

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -70,33 +71,37 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 	if c.AggDistinct {
 		return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "DISTINCT is not implemented for window functions").At(c.Location)
 	}
-	w := &windowCall{}
+	if c.AggOrder != nil {
+		return nil, pgerror.Newf(pgerrcode.FeatureNotSupported,
+			"aggregate ORDER BY is not implemented for window functions").At(c.Location)
+	}
+	w := &windowCall{fn: windowFunctions[f.Name]}
 	var err error
-	switch f.Kind {
-	case 'a':
+	switch {
+	case f.Kind == 'a':
 		if w.agg, err = a.aggregateCall(f, args, c, s); err != nil {
 			return nil, err
 		}
-		if len(w.agg.order) > 0 {
-			return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "aggregate ORDER BY is not implemented for window functions").At(c.Location)
-		}
 		w.args = w.agg.args
-	case 'w':
-		fn, ok := windowFunctions[f.Name]
-		if !ok {
-			return nil, pgerror.Unsupported("window function %s", f.Name).At(c.Location)
-		}
+	case w.fn == nil:
+		return nil, pgerror.Unsupported("window function %s", f.Name).At(c.Location)
+	case c.AggFilter != nil:
+		return nil, pgerror.Newf(pgerrcode.FeatureNotSupported,
+			"FILTER is not implemented for non-aggregate window functions").At(c.Location)
+	default:
 		if w.args, err = a.arguments(f, args, c.Location); err != nil {
 			return nil, err
 		}
-		w.fn = fn
-	default:
-		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "OVER specified, but %s is not a window function nor an aggregate function", f.Name).At(c.Location)
 	}
 	if slices.ContainsFunc(w.args, readsSet(s.level.sets)) {
 		return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "window function calls cannot contain set-returning function calls").At(c.Location)
 	}
-	if err := a.windowDef(w, c.Over, s, 0); err != nil {
+	inner := s.within(clauseWindow)
+	framed, err := a.windowDef(w, c.Over, inner, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.windowFrame(w, framed, inner); err != nil {
 		return nil, err
 	}
 	w.text = w.describe(f.Name)
@@ -105,54 +110,81 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 	return &computed{slot: &w.slot, t: f.ResultType, text: w.text, volatile: volatile}, nil
 }
 
-// windowDef reads the definition, following a name to the WINDOW clause. followed counts the names that have led to def.
-func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope, followed int) error {
+// windowDef reads the keys of a definition, after those of the window that it names. followed counts the names that
+// have led to def. It returns the definition whose frame applies, which is the nearest one that has a frame.
+func (a *analyzer) windowDef(
+	w *windowCall, def *pg_query.WindowDef, s *scope, followed int,
+) (framed *pg_query.WindowDef, err error) {
 	a.work.enter()
 	defer a.work.leave()
-	if name := cmp.Or(def.Name, def.Refname); name != "" {
-		base, ok := s.level.namedWindows[name]
-		missing := func() *pgerror.Error {
-			return pgerror.Newf(pgerrcode.UndefinedObject, "window \"%s\" does not exist", name).At(def.Location)
+	name := cmp.Or(def.Name, def.Refname)
+	if name != "" {
+		base, err := s.level.namedWindow(name, followed)
+		if err != nil {
+			return nil, pgerror.At(err, def.Location)
 		}
-		if !ok {
-			return missing()
-		}
-		if followed == len(s.level.namedWindows) {
-			return missing().WithDetail("A window cannot be defined by itself.")
-		}
-		if err := a.windowDef(w, base, s, followed+1); err != nil {
-			return err
-		}
-		if def.Name != "" {
-			return nil
+		if framed, err = a.windowDef(w, base, s, followed+1); err != nil {
+			return nil, err
 		}
 	}
-	inner := *s
-	inner.clause = clauseWindow
+	if framed == nil || def.FrameOptions&frameNonDefault != 0 {
+		framed = def
+	}
+	partition, order, err := a.windowKeys(def, s)
+	overrides := func(clause string) error {
+		return pgerror.Newf(pgerrcode.WindowingError, "cannot override %s clause of window \"%s\"", clause, name).
+			At(def.Location)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case contradicts(partition, w.partition):
+		return nil, overrides("PARTITION BY")
+	case contradicts(order, w.order):
+		return nil, overrides("ORDER BY")
+	}
+	if partition != nil {
+		w.partition = partition
+	}
+	if order != nil {
+		w.order = order
+	}
+	return framed, nil
+}
+
+// contradicts reports whether the keys of a window neither leave those of its base as they are, nor continue them.
+func contradicts[K fmt.Stringer](own, base []K) bool {
+	same := func(a, b K) bool { return a.String() == b.String() }
+	return own != nil && !slices.EqualFunc(own[:min(len(own), len(base))], base, same)
+}
+
+// namedWindow finds a definition of the WINDOW clause. followed counts the names that have led to this one.
+func (l *levelState) namedWindow(name string, followed int) (*pg_query.WindowDef, error) {
+	def, ok := l.namedWindows[name]
+	if ok && followed < len(l.namedWindows) {
+		return def, nil
+	}
+	err := pgerror.Newf(pgerrcode.UndefinedObject, "window \"%s\" does not exist", name)
+	if ok {
+		err = err.WithDetail("A window cannot be defined by itself.")
+	}
+	return nil, err
+}
+
+// windowKeys analyzes the PARTITION BY and the ORDER BY that a definition has itself.
+func (a *analyzer) windowKeys(def *pg_query.WindowDef, s *scope) (partition []expr, order []sortKey, _ error) {
 	for _, n := range def.PartitionClause {
-		e, err := a.windowKey(n, &inner)
+		e, err := a.windowKey(n, s)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 		if !datum.Comparable(e.typ()) {
-			return noEquality(e.typ(), syntax.Location(n))
+			return nil, nil, noEquality(e.typ(), syntax.Location(n))
 		}
-		w.partition = append(w.partition, e)
+		partition = append(partition, e)
 	}
-	keys, err := sortKeysOf(def.OrderClause, func(n *pg_query.Node) (expr, error) { return a.windowKey(n, &inner) })
-	if err != nil {
-		return err
-	}
-	a.work.step(len(w.order))
-	have := indexExprs(keyExprs(w.order))
-	for _, key := range keys {
-		if have.find(key.e) < 0 {
-			have.add(key.e, len(w.order))
-			w.order = append(w.order, key)
-		}
-	}
-	s.usesOuter = s.usesOuter || inner.usesOuter
-	return a.windowFrame(w, def, s)
+	keys, err := sortKeysOf(def.OrderClause, func(n *pg_query.Node) (expr, error) { return a.windowKey(n, s) })
+	return partition, distinctKeys(keys), err
 }
 
 // windowKey analyzes an expression of PARTITION BY or ORDER BY only once, however many calls name its window.
@@ -226,15 +258,12 @@ func (a *analyzer) windowFrame(w *windowCall, def *pg_query.WindowDef, s *scope)
 
 // frameOffset analyzes the offset of one end: a number of rows or groups, or a distance.
 func (a *analyzer) frameOffset(w *windowCall, b *frameBound, n *pg_query.Node, at int32, s *scope) (err error) {
-	defer func(around clause) { s.clause = around }(s.clause)
-	s.clause = clauseWindow        // a call in the offset could name this window
-	uses := len(s.level.outerUses) // columns that its subqueries read
 	if w.frame.mode == rangeFrame {
 		b.offset, b.distance, err = a.rangeBound(w, n, b.preceding, s, at)
 	} else if b.offset, err = a.expr(n, s); err == nil {
 		b.offset, err = a.coerce(b.offset, datum.Int8OID, -1, overload.AssignmentCast, syntax.Location(n))
 	}
-	if err == nil && (contains(b.offset, readsRow) || len(s.level.outerUses) > uses) {
+	if err == nil && reads(b.offset, readsRow) {
 		return pgerror.Newf(pgerrcode.InvalidColumnReference, "argument of %s must not contain variables", w.frame.mode).At(syntax.Location(n))
 	}
 	return err
@@ -255,15 +284,18 @@ func (w *windowCall) describe(name string) string {
 	if w.agg != nil && w.agg.filter != nil {
 		b.WriteString(" FILTER " + w.agg.filter.String())
 	}
-	b.WriteString(" OVER (PARTITION BY " + joinStrings(w.partition) + " ORDER BY")
-	for _, k := range w.order {
-		b.WriteString(" " + k.String())
-	}
+	b.WriteString(" OVER (" + w.window())
 	if w.frame != defaultFrame {
 		b.WriteString(" " + w.frame.String())
 	}
 	b.WriteString(")")
 	return b.String()
+}
+
+// window is a text that is the same for calls with the same partitions in the same order.
+func (w *windowCall) window() string {
+	order := strings.Join(mapped(w.order, sortKey.String), ", ")
+	return "PARTITION BY " + joinStrings(w.partition) + " ORDER BY " + order
 }
 
 func (f windowFrame) String() string {

@@ -31,6 +31,9 @@ type analyzer struct {
 	// volatile counts the calls of volatile functions so far.
 	volatile     int
 	counterCalls CounterCalls
+	// hasEffects says that one of those calls does more than compute a value.
+	hasEffects    bool
+	subqueryNames syntax.SubqueryNames
 	// reads are the relations that were named so far, and tables those of them that stand in FROM by themselves.
 	reads, tables []relation.Relation
 	// subqueries are those in expressions that have not been simplified yet.

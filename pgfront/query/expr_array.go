@@ -26,7 +26,13 @@ func (x *arrayExpr) eval(f *frame) (Value, error) {
 	return datum.ArrayValue(datum.NewArray(x.elem, values)), nil
 }
 
-func (x *arrayExpr) String() string { return "ARRAY[" + joinStrings(x.args) + "]" }
+func (x *arrayExpr) String() string {
+	if len(x.args) == 0 {
+		return "ARRAY[]::" + datum.TypeName(x.t)
+	}
+	return "ARRAY[" + joinStrings(x.args) + "]"
+}
+
 func (x *arrayExpr) inputs() []expr { return x.args }
 func (x *arrayExpr) with(in []expr) expr {
 	return &arrayExpr{args: in, elem: x.elem, t: x.t}
@@ -98,6 +104,9 @@ func elementAt(a *datum.Array, at []*int64) Value {
 
 func (x *subscript) String() string {
 	s := x.array.String()
+	if _, nested := x.array.(*subscript); nested { // (a[1:2])[1:1] is not a[1:2][1:1]
+		s = "(" + s + ")"
+	}
 	for i, u := range x.upper {
 		s += "["
 		if x.slice {

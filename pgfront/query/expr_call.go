@@ -134,6 +134,17 @@ type call2 struct {
 	op          *overload.Operator // set if the call is an operator
 	ints        intOp              // what it is of whole numbers
 	numerics    intOp              // which comparison it is of numerics
+	implied     bool               // see markImplied
+}
+
+// markImplied marks the comparisons that a form such as CASE x WHEN 1 makes. They print like x = 1, but the statement
+// does not have that expression.
+func markImplied(comparisons ...expr) {
+	for _, e := range comparisons {
+		if c, ok := e.(*call2); ok {
+			c.implied = true
+		}
+	}
 }
 
 // eval looks at columns and constants without asking them: a filter is run for every row.
@@ -242,10 +253,13 @@ func isVolatile(e expr) bool {
 
 // HasEffects reports whether evaluating the expressions may do more than compute values, as set_config does.
 func (e *Exprs) HasEffects() bool {
-	acts := func(c *callExpr) bool {
-		return c.volatile && c.name != "gen_random_uuid" && c.name != "random" && c.name != "clock_timestamp"
-	}
+	acts := func(c *callExpr) bool { return c.volatile && !onlyComputes(c.name) }
 	return slices.ContainsFunc(e.exprs, func(value expr) bool { return hasSubquery(value) || containsCall(value, acts) })
+}
+
+// onlyComputes reports whether a volatile function has no effect other than its result.
+func onlyComputes(function string) bool {
+	return function == "gen_random_uuid" || function == "random" || function == "clock_timestamp"
 }
 
 func containsCall(e expr, matches func(*callExpr) bool) bool {

@@ -122,6 +122,8 @@ type nullTest struct {
 	boolean
 	arg expr
 	not bool
+	// whole is set for IS [NOT] DISTINCT FROM NULL of a row, which asks whether there is a row at all.
+	whole bool
 }
 
 func (t *nullTest) eval(f *frame) (Value, error) {
@@ -129,7 +131,7 @@ func (t *nullTest) eval(f *frame) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	if v.Kind() == datum.KindRecord {
+	if v.Kind() == datum.KindRecord && !t.whole {
 		for _, field := range v.Record().Fields {
 			if field.IsNull() == t.not {
 				return datum.Bool(false), nil
@@ -141,14 +143,19 @@ func (t *nullTest) eval(f *frame) (Value, error) {
 }
 
 func (t *nullTest) String() string {
-	if t.not {
+	switch {
+	case t.whole && t.not:
+		return "(" + t.arg.String() + " IS DISTINCT FROM NULL)"
+	case t.whole:
+		return "(" + t.arg.String() + " IS NOT DISTINCT FROM NULL)"
+	case t.not:
 		return "(" + t.arg.String() + " IS NOT NULL)"
 	}
 	return "(" + t.arg.String() + " IS NULL)"
 }
 
 func (t *nullTest) inputs() []expr      { return []expr{t.arg} }
-func (t *nullTest) with(in []expr) expr { return &nullTest{arg: in[0], not: t.not} }
+func (t *nullTest) with(in []expr) expr { return &nullTest{arg: in[0], not: t.not, whole: t.whole} }
 
 // boolTest is IS [NOT] TRUE, FALSE or UNKNOWN; want is null for UNKNOWN.
 type boolTest struct {

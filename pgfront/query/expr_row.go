@@ -142,75 +142,9 @@ func (a *analyzer) rowOperator(name string, left, right expr, at int32) (expr, e
 			return nil, err
 		}
 		last, err := pairs(name[:1])
+		markImplied(slices.Concat(equals, last)...)
 		return shared.around(&rowComparison{name: name, equals: equals, last: last, allow: len(name) == 2}), err
 	}
 	return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", name).
 		WithHint("Row comparison operators must be associated with btree operator families.").At(at)
-}
-
-// fieldSelect is (record).name, when the record's shape is known only as it is evaluated.
-type fieldSelect struct {
-	arg   expr
-	index int
-	name  string
-	t     OID
-}
-
-func (s *fieldSelect) typ() OID { return s.t }
-
-func (s *fieldSelect) eval(f *frame) (Value, error) {
-	v, err := s.arg.eval(f)
-	if err != nil || v.IsNull() {
-		return Value{}, err
-	}
-	return v.Record().Fields[s.index], nil
-}
-
-func (s *fieldSelect) String() string { return "(" + s.arg.String() + ")." + s.name }
-func (s *fieldSelect) inputs() []expr { return []expr{s.arg} }
-func (s *fieldSelect) with(in []expr) expr {
-	return &fieldSelect{arg: in[0], index: s.index, name: s.name, t: s.t}
-}
-
-// field analyzes (base).name.
-func (a *analyzer) field(base expr, name string, at int32) (expr, error) {
-	if r, ok := base.(*rowExpr); ok {
-		for i, n := range datum.FieldNames(r.names, len(r.args)) {
-			if n == name {
-				return r.args[i], nil
-			}
-		}
-		return nil, pgerror.Newf(pgerrcode.UndefinedColumn, "could not identify column \"%s\" in record data type", name).At(at)
-	}
-	if shape := recordShape(base); shape != nil {
-		for i, c := range shape {
-			if c.name == name {
-				return &fieldSelect{arg: base, index: i, name: name, t: c.t}, nil
-			}
-		}
-		return nil, pgerror.Newf(pgerrcode.UndefinedColumn, "could not identify column \"%s\" in record data type", name).At(at)
-	}
-	return nil, pgerror.Newf(pgerrcode.WrongObjectType, "column notation .%s applied to type %s, which is not a composite type",
-		name, datum.TypeName(base.typ())).At(at)
-}
-
-// recordShape returns the fields of a record that a function or a subquery returns, nil if unknown.
-func recordShape(e expr) []outColumn {
-	switch e := e.(type) {
-	case *computed:
-		return e.shape
-	case *typedRow:
-		return e.shape
-	case *column:
-		return e.shape
-	case *outerColumn:
-		return e.shape
-	case *rowExpr:
-		var shape []outColumn
-		for i, name := range datum.FieldNames(e.names, len(e.args)) {
-			shape = append(shape, outColumn{name: name, t: e.args[i].typ(), typmod: typmodOf(e.args[i])})
-		}
-		return shape
-	}
-	return nil
 }

@@ -2,6 +2,7 @@ package query
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
 
@@ -32,6 +33,14 @@ func queryOf(e expr) *query {
 	return nil
 }
 
+// reads is like contains, but also tries what the subqueries within e read of the row.
+func reads(e expr, match func(expr) bool) bool {
+	return contains(e, func(e expr) bool {
+		q := queryOf(e)
+		return match(e) || (q != nil && slices.ContainsFunc(q.outerReads, match))
+	})
+}
+
 // correlates says whether a subquery within e has another value for each row.
 func correlates(e expr) bool {
 	return contains(e, func(e expr) bool {
@@ -60,16 +69,34 @@ func (s subplan) single(f *frame, valueOf func(row []Value) Value) (Value, error
 	})
 }
 
-// once returns what compute returns, remembered for the run if the query is uncorrelated.
+// once returns what compute returns, and remembers it if the query does not run for each row.
 func (s subplan) once(f *frame, compute func() (Value, error)) (Value, error) {
-	if s.q.correlated && s.q.remembers {
+	switch {
+	case !s.runsForRow(f):
+		return share(f.run, s.q, compute)
+	case s.q.remembers:
 		return s.q.remembered(f, compute)
 	}
-	if s.q.correlated {
-		return compute()
-	}
-	return share(f.run, s.q, compute)
+	return compute()
 }
+
+// runsForRow reports whether the query has to run for the frame's row. Otherwise its result is shared in the run.
+//
+// A volatile query that reads only rows further out has one result for all rows of the query around it, as in
+// PostgreSQL. That result is forgotten when the query around it is opened again, which makes a new frame.
+func (s subplan) runsForRow(f *frame) bool {
+	if !s.q.correlated || !s.q.volatile || len(s.q.outerReads) > 0 {
+		return s.q.correlated
+	}
+	if key := (drawnFor{s.q}); f.run.shared[key] != f {
+		delete(f.run.shared, s.q)
+		f.run.keep(key, f)
+	}
+	return false
+}
+
+// drawnFor is the key under which a run keeps the frame to which the shared result of a query belongs.
+type drawnFor struct{ q *query }
 
 type existsQuery struct {
 	boolean
@@ -166,7 +193,7 @@ func (x *quantifiedQuery) String() string {
 }
 
 func (x *quantifiedQuery) eval(f *frame) (Value, error) {
-	if x.q.correlated {
+	if x.runsForRow(f) {
 		return x.search(f, func(visit func([]Value) (bool, error)) error { return x.each(f, visit) })
 	}
 	if x.keys != nil {

@@ -61,6 +61,7 @@ func (a *analyzer) applyFunction(f *overload.Function, args []expr, at int32) (e
 	}
 	if f.Volatile == 'v' {
 		a.volatile++
+		a.hasEffects = a.hasEffects || !onlyComputes(f.Name)
 		a.counterCalls.note(f.Name)
 	}
 	e, err := newCall(f.Name, fn, f.Strict, f.Volatile == 'v', args, f.ResultType)

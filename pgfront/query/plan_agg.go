@@ -29,7 +29,9 @@ type aggNode struct {
 	groupings [][]int
 	// grouped says that there is a GROUP BY.
 	grouped bool
-	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
+	// readsOnce says that the input may have effects, such as those of nextval(), which a second reading would repeat.
+	readsOnce bool
+	spilled   *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
 func (n *aggNode) children() []planNode       { return []planNode{n.input} }
@@ -82,13 +84,17 @@ func (n *aggNode) explain(x *explainer) *ExplainNode {
 
 func (n *aggNode) open(r *run, outer *frame) (Rows, error) {
 	f := frame{outer: outer, run: r}
+	maySort := n.grouped && r.env.Temp != nil
+	if maySort && n.readsOnce && n.grows() {
+		return &sortedGroups{groupLayout: newGroupLayout(n, true), f: f}, nil
+	}
 	in, err := n.input.open(r, outer)
 	if err != nil {
 		return nil, err
 	}
 	w := newGroupWork(n, &f, 0, len(n.sets))
 	if err := w.collect(in); err != nil {
-		if w.budget.Refused && n.grouped && r.env.Temp != nil {
+		if w.budget.Refused && maySort && !n.readsOnce {
 			return &sortedGroups{groupLayout: newGroupLayout(n, true), f: f}, nil
 		}
 		return nil, err

@@ -6,7 +6,8 @@ import (
 )
 
 // sortedGroups are the groups of an aggregation that does not fit into work_mem, and whose groups take more memory with
-// each row. The input is read again and sorted by the keys, so that only one group at a time is in memory.
+// each row. The input is read again and sorted by the keys, so that only one group at a time is in memory. An input
+// that must be read only once is sorted from the start.
 type sortedGroups struct {
 	base
 	groupLayout

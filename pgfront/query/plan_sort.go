@@ -38,6 +38,18 @@ func sortKeysOf(clause []*pg_query.Node, analyze func(*pg_query.Node) (expr, err
 	return keys, nil
 }
 
+// distinctKeys drops the keys whose expression an earlier key has.
+func distinctKeys(keys []sortKey) (distinct []sortKey) {
+	var have exprIndex
+	for _, key := range keys {
+		if have.find(key.e) < 0 {
+			have.add(key.e, len(distinct))
+			distinct = append(distinct, key)
+		}
+	}
+	return distinct
+}
+
 func newSortKey(e expr, by *pg_query.SortBy) (sortKey, error) {
 	k := sortKey{e: e}
 	switch by.SortbyDir {

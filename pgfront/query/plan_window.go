@@ -11,12 +11,12 @@ import (
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 )
 
-// windowNode computes window functions, and appends the results to the rows. Those over the same window
-// are computed together.
+// windowNode computes window functions, and appends the results to the rows.
 type windowNode struct {
 	input   planNode
 	width   int
 	calls   []*windowCall
+	passes  [][]*windowCall   // see windowPasses
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
@@ -45,7 +45,9 @@ func (n *windowNode) explain(x *explainer) *ExplainNode {
 
 func (n *windowNode) open(r *run, outer *frame) (Rows, error) {
 	f := frame{outer: outer, run: r}
-	offsets, err := tryMapped(n.calls, func(c *windowCall) (frameOffsets, error) { return c.offsets(f) })
+	offsets, err := tryMapped(n.passes, func(calls []*windowCall) ([]frameOffsets, error) {
+		return tryMapped(calls, func(c *windowCall) (frameOffsets, error) { return c.offsets(f) })
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -54,17 +56,38 @@ func (n *windowNode) open(r *run, outer *frame) (Rows, error) {
 		return nil, err
 	}
 	in = &widerRows{Rows: in, width: n.width, row: make([]Value, n.width+len(n.calls))}
-	for from := 0; from < len(n.calls); {
-		to := from + 1
-		for to < len(n.calls) && n.calls[from].sameWindow(n.calls[to]) {
-			to++
-		}
-		if in, err = n.window(in, f, n.calls[from:to], offsets[from:to]); err != nil {
+	for i, calls := range n.passes {
+		if in, err = n.window(in, f, calls, offsets[i]); err != nil {
 			return nil, err
 		}
-		from = to
 	}
 	return in, nil
+}
+
+// windowPasses groups the calls that are computed together, after one sort. Calls over the same window share a pass, so
+// that they see equal rows in the same order. A call comes after the passes of any calls in its arguments.
+func windowPasses(calls []*windowCall) (passes [][]*windowCall) {
+	passOf := map[*int]int{}      // by the slot of a call
+	latestFor := map[string]int{} // by the text of a window
+	for _, c := range calls {
+		earliest := 0
+		for _, arg := range c.args {
+			walk(arg, func(e expr) bool {
+				if result, ok := e.(*computed); ok {
+					earliest = max(earliest, passOf[result.slot])
+				}
+				return true
+			})
+		}
+		window := c.window()
+		if latestFor[window] <= earliest { // passes count from 1 here
+			passes = append(passes, nil)
+			latestFor[window] = len(passes)
+		}
+		pass := latestFor[window]
+		passes[pass-1], passOf[&c.slot] = append(passes[pass-1], c), pass
+	}
+	return passes
 }
 
 // widerRows have room for the results behind them.
@@ -82,13 +105,6 @@ func (it *widerRows) Row() []Value {
 // keys are what the rows are sorted by.
 func (c *windowCall) keys() []sortKey {
 	return append(mapped(c.partition, func(e expr) sortKey { return sortKey{e: e} }), c.order...)
-}
-
-// sameWindow tells whether both have the same partitions in the same order.
-func (c *windowCall) sameWindow(d *windowCall) bool {
-	return len(c.partition) == len(d.partition) && slices.EqualFunc(c.keys(), d.keys(), func(a, b sortKey) bool {
-		return a.String() == b.String()
-	})
 }
 
 // offsets evaluates the distances of the frame's edges: they are the same for all rows, and an

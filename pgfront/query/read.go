@@ -47,10 +47,7 @@ const readUsage = "Write walle.read('stream', after => position). " +
 	"The other arguments are keys, max_bytes, wait, until, continuous and silent."
 
 // read analyzes walle.read('stream', …): one page of the entries that follow a position.
-func (a *analyzer) read(c *pg_query.FuncCall, r *pg_query.RangeFunction, defined []*pg_query.Node, s *scope) (*source, error) {
-	if r.Ordinality || defined != nil {
-		return nil, pgerror.Unsupported("walle.read() with ORDINALITY or a column definition list").At(c.Location)
-	}
+func (a *analyzer) read(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*source, error) {
 	pages, err := a.namedPages(c)
 	if err != nil {
 		return nil, err
@@ -63,7 +60,7 @@ func (a *analyzer) read(c *pg_query.FuncCall, r *pg_query.RangeFunction, defined
 	a.reads = append(a.reads, pages)
 	a.volatile++
 	a.hasTail = a.hasTail || node.follows()
-	return relationSource(node, desc, node.used, r.Alias, s)
+	return relationSource(node, desc, node.used, as, s)
 }
 
 func (a *analyzer) namedPages(c *pg_query.FuncCall) (relation.Pages, error) {

@@ -149,9 +149,9 @@ func (n *namespace) add(o namespace) {
 	n.entries = append(n.entries, o.entries...)
 }
 
-// pad marks the entries of the sides that an outer join fills up; the first left are of its left side.
-func (n *namespace) pad(left int, kind joinKind) {
-	for i, e := range n.entries {
+// pad marks the entries of the sides that an outer join fills up. left and right count the entries of each side.
+func (n *namespace) pad(left, right int, kind joinKind) {
+	for i, e := range n.entries[:left+right] {
 		if kind == fullJoin || kind == leftJoin && i >= left || kind == rightJoin && i < left {
 			padded := *e
 			padded.padded = true
@@ -205,6 +205,13 @@ func findColumn(list []nameColumn, name string, at int32) (expr, error) {
 		}
 	}
 	return found, nil
+}
+
+// within is the scope for a part of an expression in which other rules apply.
+func (s *scope) within(part clause) *scope {
+	inner := *s
+	inner.copyOf, inner.clause = s, part
+	return &inner
 }
 
 func (s *scope) original() *scope {
@@ -266,7 +273,7 @@ func (s *scope) column(parts []string, at int32, outermost *pg_query.SelectStmt)
 	if err != nil {
 		return nil, err
 	}
-	e, err := findColumn(withSynonyms(entry.columns, name), name, at)
+	e, err := findColumn(withSynonyms(preferDeclared(entry.columns, name), name), name, at)
 	if err != nil {
 		return nil, err
 	}
@@ -488,6 +495,13 @@ func (l *levelState) noteOuterUse(e expr) {
 	if l != nil && l.after {
 		l.outerUses = append(l.outerUses, e)
 	}
+}
+
+func (l *levelState) countOuterUses() int {
+	if l == nil {
+		return 0
+	}
+	return len(l.outerUses)
 }
 
 // keepOuterUses returns a function that forgets what has been noted of enclosing queries since.

@@ -42,6 +42,15 @@ func (n *namespace) findsHidden(name string) (found bool) {
 	return found
 }
 
+// preferDeclared returns the columns among which a name is looked up: a hidden column yields to a declared one.
+func preferDeclared(list []nameColumn, name string) []nameColumn {
+	isHidden := func(c nameColumn) bool { return c.name == name && c.isUndeclared() }
+	if !slices.ContainsFunc(list, isHidden) || (&namespace{columns: list}).findsHidden(name) {
+		return list
+	}
+	return slices.DeleteFunc(slices.Clone(list), isHidden)
+}
+
 // coveredColumn returns what a bare name stands for if a hidden column has to yield to that. It returns nil if the usual
 // rules apply.
 func (a *analyzer) coveredColumn(name string, s *scope, at int32) (expr, error) {

@@ -32,10 +32,10 @@ func (e *rangeEntry) wholeRow(outermost *pg_query.SelectStmt, at int32) expr {
 }
 
 // addWitness gives a side of an outer join one more column, which is null only where the join has filled the side up.
-// Otherwise a subquery's row of nulls could not be told from a missing row. No relation has such a row.
+// Otherwise a row of nulls could not be told from a missing row.
 func (src *source) addWitness(stmt *pg_query.SelectStmt) {
 	needs := func(e *rangeEntry) bool {
-		return e.desc == nil && e.witness == nil && syntax.MayReadWholeRow(stmt, e.alias)
+		return e.mayBeAllNull() && e.witness == nil && syntax.MayReadWholeRow(stmt, e.alias)
 	}
 	if !slices.ContainsFunc(src.names.entries, needs) {
 		return
@@ -47,6 +47,16 @@ func (src *source) addWitness(stmt *pg_query.SelectStmt) {
 		}
 	}
 	src.width++
+}
+
+// mayBeAllNull reports whether the entry may have a row whose fields are all null.
+func (e *rangeEntry) mayBeAllNull() bool {
+	for i := 0; e.desc != nil && i < len(e.columns); i++ {
+		if e.desc.Columns[i].NotNull && !e.columns[i].isUndeclared() {
+			return false
+		}
+	}
+	return true
 }
 
 // reachable returns the columns of the source's rows, with null for those that no name stands for.

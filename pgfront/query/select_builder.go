@@ -37,7 +37,8 @@ type selectBuilder struct {
 	// groupings are the keys that each GROUPING is about; from groupingSlot on are their values.
 	groupings    [][]int
 	groupingSlot int
-	kept         []bool // the columns of the input that each group keeps
+	keyCalls     []*setCall // the set-returning calls that the keys need, which come before the grouping
+	kept         []bool     // the columns of the input that each group keeps
 	limit        expr
 	offset       expr
 }
@@ -47,7 +48,8 @@ func (b *selectBuilder) build() (*query, error) {
 	if b.a.params.isStrict() {
 		steps = []func() error{b.separateTargets, b.analyzeHaving, b.orderBy, b.group, b.settleTargets}
 	}
-	for _, step := range append(steps, b.distinctOn, b.analyzeLimits, b.aggregate, b.windows, b.expand) {
+	steps = append(steps, b.settleKeys, b.distinctOn, b.analyzeLimits, b.aggregate, b.windows, b.expand)
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -70,7 +72,7 @@ func (b *selectBuilder) listReference(n *pg_query.Node, clause string, inputFirs
 		name := ref.Fields[0].GetString_().Sval
 		renames := func(t target) bool { return t.name == name && t.node != nil && !syntax.Mentions(name, t.node) }
 		if inputFirst && !(b.s.names.findsHidden(name) && slices.ContainsFunc(b.targets, renames)) {
-			if e, err := findColumn(b.s.names.columns, name, 0); err == nil && e != nil {
+			if e, err := findColumn(preferDeclared(b.s.names.columns, name), name, 0); err == nil && e != nil {
 				return e, nil
 			}
 		}
@@ -114,13 +116,14 @@ func (b *selectBuilder) target(i int, clause string, grouping bool, at int32) (e
 		b.targets[i].e = settled
 		if grouping { // what its subqueries refer to is read before the grouping
 			clear(b.s.level.outerUses[b.targets[i].firstUse:b.targets[i].lastUse])
+			b.targets[i].isKey = true
 		}
 	}
 	return settled, err
 }
 
 func readsSlot(e expr, slot *int) bool {
-	return contains(e, func(e expr) bool { c, ok := e.(*computed); return ok && c.slot == slot })
+	return reads(e, func(e expr) bool { c, ok := e.(*computed); return ok && c.slot == slot })
 }
 
 func (b *selectBuilder) analyzeHaving() (err error) {
@@ -150,15 +153,18 @@ func (b *selectBuilder) settleTargets() error {
 
 func (b *selectBuilder) orderBy() error {
 	b.s.clause = clauseOrder
-	var have exprIndex
 	keys, err := sortKeysOf(b.stmt.SortClause, func(n *pg_query.Node) (expr, error) { return b.listReference(n, "ORDER BY", false) })
-	for _, key := range keys {
-		if have.find(key.e) < 0 {
-			have.add(key.e, len(b.order))
-			b.order = append(b.order, key)
-		}
-	}
+	b.order = keys
 	return err
+}
+
+// settleKeys follows GROUP BY and ORDER BY, which are analyzed in either order.
+func (b *selectBuilder) settleKeys() error {
+	if len(b.sets) > 1 {
+		b.separateConstants()
+	}
+	b.order = distinctKeys(b.order)
+	return nil
 }
 
 // distinctOn analyzes DISTINCT ON, whose expressions must lead ORDER BY.
@@ -197,16 +203,13 @@ func (b *selectBuilder) windows() error {
 	var keys []*expr
 	for _, c := range calls {
 		keys = append(keys, placesOf(c.partition, c.order)...)
-		b.expandFor(c.partition)
-		for _, k := range c.order {
-			b.expandFor([]expr{k.e})
-		}
 	}
+	b.expandFor(mapped(keys, func(key *expr) expr { return *key }))
 	b.drawKeys(keys)
 	for i, c := range calls {
 		c.slot = b.s.width + i
 	}
-	b.plan = &windowNode{input: b.plan, width: b.s.width, calls: calls}
+	b.plan = &windowNode{input: b.plan, width: b.s.width, calls: calls, passes: windowPasses(calls)}
 	b.s.width += len(calls)
 	b.a.work.build(len(calls) * b.s.width / 4) // each window may have a row of its own
 	return nil
@@ -219,7 +222,7 @@ func (b *selectBuilder) expand() error {
 	if len(calls) > 0 && b.on != nil && len(b.order) > 0 && !slices.ContainsFunc(keys, readsSet(calls)) {
 		b.drawKeys(placesOf(b.on, b.order))
 		b.plan = &distinctNode{input: &sortNode{input: b.plan, keys: alsoBy(b.order, b.on)}, on: b.on, sorted: true}
-		b.on, b.order, b.chosen = nil, nil, true
+		b.on, b.chosen = nil, true
 	}
 	b.expandCalls(calls)
 	return nil
@@ -233,20 +236,28 @@ func readsSet(calls []*setCall) func(expr) bool {
 	return func(e expr) bool { return contains(e, isResult) }
 }
 
-// expandFor puts those that list reads into the plan now, for the step that comes next.
-func (b *selectBuilder) expandFor(list []expr) {
-	var now []*setCall
+// expandFor puts the set-returning calls that list reads into the plan now, for the step that comes next, and returns
+// them. Calls that are written alike go with them, so that they make their rows in step.
+func (b *selectBuilder) expandFor(list []expr) (now []*setCall) {
+	if len(b.s.level.sets) == 0 {
+		return nil
+	}
+	needed := map[string]bool{}
 	for _, c := range b.s.level.sets {
 		b.a.work.step(1)
-		if slices.ContainsFunc(list, func(e expr) bool { return readsSlot(e, &c.slot) }) {
+		needed[c.text] = needed[c.text] || slices.ContainsFunc(list, func(e expr) bool { return readsSlot(e, &c.slot) })
+	}
+	var later []*setCall
+	for _, c := range b.s.level.sets {
+		if needed[c.text] {
 			now = append(now, c)
+		} else {
+			later = append(later, c)
 		}
 	}
-	b.s.level.sets = slices.DeleteFunc(b.s.level.sets, func(c *setCall) bool {
-		b.a.work.step(1)
-		return slices.ContainsFunc(now, func(other *setCall) bool { return other.text == c.text })
-	})
+	b.s.level.sets = later
 	b.expandCalls(now)
+	return now
 }
 
 func (b *selectBuilder) expandCalls(calls []*setCall) {
@@ -282,9 +293,12 @@ func (b *selectBuilder) finish() (*query, error) {
 			return nil, err
 		}
 	}
+	if b.chosen && b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES {
+		b.order = nil // the rows are sorted, and only WITH TIES needs the keys again
+	}
 	b.useScanOrder(distinct)
 	b.useNameOrder(distinct)
-	sorted := b.sortBeforeEffects(distinct)
+	sorted := b.chosen || b.sortBeforeEffects(distinct)
 	exprs := mapped(b.targets, func(t target) expr { return t.e })
 	p := &projection{exprs: exprs, index: &exprIndex{}}
 	if len(b.order) > 0 || len(b.on) > 0 {

@@ -142,11 +142,12 @@ func (b *selectBuilder) aggregate() error {
 	if len(level.aggs) == 0 && b.sets == nil && b.having == nil && !level.grouping {
 		return nil
 	}
-	b.expandFor(b.groupBy)
+	b.keyCalls = b.expandFor(b.groupBy)
 	for _, c := range level.aggs {
 		b.drawArguments(c)
 	}
-	n := &aggNode{input: b.plan, width: b.s.width, calls: level.aggs, keys: b.groupBy, sets: b.sets, grouped: b.sets != nil}
+	n := &aggNode{input: b.plan, width: b.s.width, calls: level.aggs, keys: b.groupBy, sets: b.sets,
+		grouped: b.sets != nil, readsOnce: b.a.hasEffects}
 	if n.sets == nil {
 		n.sets = [][]int{nil}
 	}
@@ -165,15 +166,8 @@ func (b *selectBuilder) aggregate() error {
 		})
 	}
 	for _, use := range level.outerUses {
-		if use == nil {
-			continue
-		}
-		if _, err := b.overGroups(use); err != nil {
-			c, ok := use.(*column)
-			if !ok {
-				return err
-			}
-			return pgerror.Newf(pgerrcode.GroupingError, "subquery uses ungrouped column \"%s\" from outer query", c.name)
+		if err := b.checkOuterUse(use); err != nil {
+			return err
 		}
 	}
 	b.plan = n
@@ -192,98 +186,4 @@ func (b *selectBuilder) aggregate() error {
 	}
 	b.s.width += len(level.aggs) + len(b.groupBy) + len(b.groupings)
 	return nil
-}
-
-// regroup rewrites everything that is evaluated after grouping.
-func (b *selectBuilder) regroup() (err error) {
-	over := func(e *expr) {
-		if err == nil && *e != nil {
-			*e, err = b.overGroups(*e)
-		}
-	}
-	listed := func(e *expr) {
-		if i := b.keyIndex(*e); i >= 0 && err == nil {
-			*e = b.key(i)
-			return
-		}
-		over(e)
-	}
-	over(&b.having)
-	for _, agg := range b.s.level.aggs {
-		for i := range agg.direct {
-			over(&agg.direct[i])
-		}
-	}
-	for i := range b.targets {
-		listed(&b.targets[i].e)
-	}
-	for i := range b.order {
-		listed(&b.order[i].e)
-	}
-	for i := range b.on {
-		listed(&b.on[i])
-	}
-	for _, w := range b.s.level.windows {
-		w.eachExpr(over)
-	}
-	for _, set := range b.s.level.sets {
-		for i := range set.args {
-			over(&set.args[i])
-		}
-	}
-	return err
-}
-
-// overGroups replaces group keys by their slots; a column that is left over is an error. Keys
-// that read no column are left: HAVING count(*) > 1 does not mean a key 1, which a grouping
-// set without it makes null.
-func (b *selectBuilder) overGroups(e expr) (expr, error) {
-	var err error
-	out := rewrite(e, func(e expr) expr {
-		b.a.work.step(1)
-		if i := b.keyIndex(e); i >= 0 && (!isFixed(e) || contains(e, isComputed)) {
-			return b.key(i)
-		}
-		if g, ok := e.(*groupingExpr); ok && err == nil {
-			e, err = b.groupingOf(g)
-			return e
-		}
-		if c, ok := e.(*column); ok && b.isDetermined(c) {
-			b.kept[c.index] = true
-		} else if ok && err == nil {
-			err = pgerror.Newf(pgerrcode.GroupingError, "column \"%s\" must appear in the GROUP BY clause or be used in an aggregate function", c.name)
-		}
-		return nil
-	})
-	return out, err
-}
-
-// isDetermined reports whether c is a column of a stream whose entry_id, or of a table whose primary key, is a key of
-// every grouping set. Each group then has one value of it.
-func (b *selectBuilder) isDetermined(c *column) bool {
-	for _, entry := range b.s.names.entries {
-		d := entry.desc
-		if d == nil || d.EntryID < 0 || c.index < entry.first || c.index >= entry.first+len(d.Columns) {
-			continue
-		}
-		varies := func(index int) bool {
-			key := slices.IndexFunc(b.groupBy, func(e expr) bool {
-				id, ok := e.(*column)
-				return ok && id.index == entry.first+index
-			})
-			return key < 0 || slices.ContainsFunc(b.sets, func(set []int) bool { return !slices.Contains(set, key) })
-		}
-		primary := d.PrimaryColumns()
-		return !varies(d.EntryID) || (d.IsTable() && primary != nil && !slices.ContainsFunc(primary, varies))
-	}
-	return false
-}
-
-func isComputed(e expr) bool { _, is := e.(*computed); return is }
-
-// keyIndex finds e among the group keys, -1 if it is none.
-func (b *selectBuilder) keyIndex(e expr) int { return b.groupIndex.find(e) }
-
-func (b *selectBuilder) key(i int) expr {
-	return &computed{slot: new(b.keySlot + i), t: b.groupBy[i].typ(), text: b.groupBy[i].String()}
 }

@@ -10,7 +10,8 @@ import (
 // This file gives a volatile expression of a SELECT one value for each row, however many steps of the plan use it.
 
 // repeatedTarget is a volatile item of a select list that is written like an earlier one. It has a value of its own, and
-// so a text of its own: in SELECT random(), random() ORDER BY 2, the key is not the first column.
+// so a text of its own: in SELECT random(), random() ORDER BY 2, the key is not the first column. See also
+// separateConstants.
 type repeatedTarget struct {
 	expr
 	position int

@@ -43,7 +43,8 @@ func bareColumn(e expr) *column {
 	case *column:
 		return e
 	case *relabel:
-		if e.typ() != datum.BPCharOID { // which ignores trailing spaces
+		changesSign := (e.t == datum.Int4OID) != (e.arg.typ() == datum.Int4OID) // an oid has none
+		if e.t != datum.BPCharOID && !changesSign {                             // char(n) ignores trailing spaces
 			return bareColumn(e.arg)
 		}
 	}

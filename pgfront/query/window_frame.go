@@ -110,6 +110,13 @@ func (a *analyzer) rangeBound(w *windowCall, n *pg_query.Node, preceding bool, s
 	if e, err = a.coerce(e, t, -1, overload.ImplicitCast, syntax.Location(n)); err != nil {
 		return nil, nil, err
 	}
+	if key == datum.TimeOID {
+		// time + interval wraps around at midnight, and a frame does not. So this counts in microseconds.
+		key, t = datum.Int8OID, datum.Int8OID
+		if e, err = newCall("microseconds", builtins.Fn1(timePart), true, false, []expr{e}, t); err != nil {
+			return nil, nil, err
+		}
+	}
 	r := &rangeOffset{key: &slot{t: key}, offset: &slot{t: t}, zero: datum.ZeroOf(t), desc: w.order[0].desc}
 	op := "+"
 	if preceding != w.order[0].desc {
@@ -125,6 +132,9 @@ func (a *analyzer) rangeBound(w *windowCall, n *pg_query.Node, preceding bool, s
 	r.order = order
 	return e, r, nil
 }
+
+// timePart returns the microseconds of an interval, without its days and months.
+func timePart(_ *builtins.Call, v Value) (Value, error) { return datum.Int(v.Interval().Micros), nil }
 
 // offsetType chooses the type of an offset by what was written.
 func offsetType(key, have OID) (OID, error) {

@@ -6,17 +6,34 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 )
 
+// SubqueryNames has the name of the column of each scalar subquery that has been analyzed. The tree alone does not tell
+// that of SELECT *.
+type SubqueryNames map[*pg_query.SubLink]string
+
+// Add notes the name of a subquery's column.
+func (known *SubqueryNames) Add(l *pg_query.SubLink, name string) {
+	if *known == nil {
+		*known = SubqueryNames{}
+	}
+	(*known)[l] = name
+}
+
+const unnamed = "?column?"
+
 // ColumnName is PostgreSQL's FigureColname: the name of an unnamed column.
-func ColumnName(n *pg_query.Node) string {
-	if name, _ := colname(n); name != "" {
+func ColumnName(n *pg_query.Node) string { return SubqueryNames(nil).ColumnName(n) }
+
+// ColumnName is like the function ColumnName, but knows the names of analyzed subqueries.
+func (known SubqueryNames) ColumnName(n *pg_query.Node) string {
+	if name, _ := known.colname(n); name != "" {
 		return name
 	}
-	return "?column?"
+	return unnamed
 }
 
 // colname returns a name and how strongly it is meant: 2 for one that was written, 1 for
 // that of a construct or type, 0 for none.
-func colname(n *pg_query.Node) (string, int) {
+func (known SubqueryNames) colname(n *pg_query.Node) (string, int) {
 	last := func(names []string) string { return names[len(names)-1] }
 	switch n := n.GetNode().(type) {
 	case *pg_query.Node_ColumnRef:
@@ -31,7 +48,7 @@ func colname(n *pg_query.Node) (string, int) {
 				return s.Sval, 2
 			}
 		}
-		return colname(n.AIndirection.Arg)
+		return known.colname(n.AIndirection.Arg)
 	case *pg_query.Node_FuncCall:
 		return last(Names(n.FuncCall.Funcname)), 2
 	case *pg_query.Node_AExpr:
@@ -39,14 +56,14 @@ func colname(n *pg_query.Node) (string, int) {
 			return "nullif", 2
 		}
 	case *pg_query.Node_TypeCast:
-		if name, strength := colname(n.TypeCast.Arg); strength > 1 {
+		if name, strength := known.colname(n.TypeCast.Arg); strength > 1 {
 			return name, strength
 		}
 		return last(Names(n.TypeCast.TypeName.Names)), 1
 	case *pg_query.Node_CollateClause:
-		return colname(n.CollateClause.Arg)
+		return known.colname(n.CollateClause.Arg)
 	case *pg_query.Node_CaseExpr:
-		if name, strength := colname(n.CaseExpr.Defresult); strength > 1 {
+		if name, strength := known.colname(n.CaseExpr.Defresult); strength > 1 {
 			return name, strength
 		}
 		return "case", 1
@@ -62,7 +79,7 @@ func colname(n *pg_query.Node) (string, int) {
 		}
 		return "greatest", 2
 	case *pg_query.Node_SubLink:
-		return subLinkName(n.SubLink)
+		return known.subLinkName(n.SubLink)
 	case *pg_query.Node_SqlvalueFunction:
 		return ValueFunctionName(n.SqlvalueFunction.Op), 2
 	case *pg_query.Node_GroupingFunc:
@@ -71,13 +88,16 @@ func colname(n *pg_query.Node) (string, int) {
 	return "", 0
 }
 
-func subLinkName(l *pg_query.SubLink) (string, int) {
+func (known SubqueryNames) subLinkName(l *pg_query.SubLink) (string, int) {
 	switch l.SubLinkType {
 	case pg_query.SubLinkType_EXISTS_SUBLINK:
 		return "exists", 2
 	case pg_query.SubLinkType_ARRAY_SUBLINK:
 		return "array", 2
 	case pg_query.SubLinkType_EXPR_SUBLINK:
+		if name := known[l]; name != "" && name != unnamed {
+			return name, 2
+		}
 		list := l.Subselect.GetSelectStmt().GetTargetList()
 		if len(list) == 0 {
 			return "", 0
@@ -85,7 +105,7 @@ func subLinkName(l *pg_query.SubLink) (string, int) {
 		if name := list[0].GetResTarget().GetName(); name != "" {
 			return name, 2
 		}
-		return colname(list[0].GetResTarget().GetVal())
+		return known.colname(list[0].GetResTarget().GetVal())
 	}
 	return "", 0
 }

@@ -79,25 +79,34 @@ func TestSlewsTogether(t *testing.T) {
 	}
 }
 
-// Slow requests make each peer look ahead, and restarts begin anew. Neither may draw a slew out.
+// Slow requests make each peer look ahead. That must not draw a slew out.
 func TestSlewEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := running(t, 0, 0, 0)
+		c := running(t, -time.Second, 0, time.Second)
 		c.setBack(10 * time.Second)
-		end := time.After(100 * time.Second)
+		<-time.After(2 * time.Second)
 		for _, m := range c {
 			m.late.Store(int64(400 * time.Millisecond))
 		}
-		for i := range 6 {
-			<-time.After(15 * time.Second)
-			c.restart(t, i%3)
-		}
-		<-end
-		c.wantAgreed(t, -10*time.Second)
+		<-time.After(99 * time.Second)
 		for _, m := range c {
+			m.wantOff(t, -10*time.Second)
 			m.late.Store(0)
 		}
 		<-time.After(time.Second) // for the requests under way
+	})
+}
+
+// Each node that restarts joins the slew of the others. That must not draw it out either.
+func TestSlewEndsDespiteRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := running(t, 0, 0, 0)
+		c.setBack(10 * time.Second)
+		for i := range 10 {
+			<-time.After(10 * time.Second)
+			c.restart(t, i%3)
+		}
+		c.wantAgreed(t, -10*time.Second)
 	})
 }
 

@@ -58,9 +58,13 @@ func TestPartition_Slow(t *testing.T) {
 		heal := w.Impose(&network.Rule{Loss: 1, Link: network.Between([]int{1}, []int{2, 3})})
 		began := time.Now()
 		for saved := 0; saved < 2*connections; {
-			if err := exec(pool, fmt.Sprintf("INSERT INTO visits VALUES (%d)", round+1)); err == nil {
+			err := exec(pool, fmt.Sprintf("INSERT INTO visits VALUES (%d)", round+1))
+			if err == nil {
 				saved++
-			} else if t.Logf("after %v: %v", time.Since(began), err); time.Since(began) > limit {
+				continue
+			}
+			t.Logf("after %v: %v", time.Since(began), err)
+			if time.Since(began) > limit {
 				t.Fatal("the pool has not left the node")
 			}
 		}

@@ -2,6 +2,8 @@ package sqltests_test
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -47,6 +49,7 @@ func TestExport_Slow(t *testing.T) {
 		"snapshot": exportScene.testSnapshot,
 		"keys":     exportScene.testKeys,
 		"import":   exportScene.testImport,
+		"recipe":   exportScene.testImportRecipe,
 	} {
 		t.Run(name, func(t *testing.T) { test(exportScene{cluster(t, 3), pg}, t) })
 	}
@@ -184,4 +187,33 @@ func (s exportScene) testImport(t *testing.T) {
 	} {
 		wantColumn(t, conn, query, strings.Join(texts(t, pg, query), " "))
 	}
+}
+
+// testImportRecipe follows "Import from PostgreSQL" in the manual, after each hint for a plain dump has led there.
+func (s exportScene) testImportRecipe(t *testing.T) {
+	page, err := os.ReadFile("../docs/guide/programs.md")
+	noError(t, err)
+	recipe := regexp.MustCompile("(?s)## Import from PostgreSQL.*?```sql\n(.*?)```.*?```sh\n(.*?)```").FindStringSubmatch(string(page))
+	source, target := s.database(t, "events"), s.walle.DSN(1)
+	pg, conn, psql := connect(t, source), connect(t, target), installed.Client(t, "psql")
+	mustExec(t, pg, recipe[1], "SELECT setval('events_id_seq', 5000)", // the pages have the later versions first
+		"INSERT INTO events SELECT n, 'order ' || n % 3, n, E'a\\tb' FROM generate_series(30, 1, -1) n",
+		"CREATE TABLE other (id int GENERATED ALWAYS AS IDENTITY)")
+
+	said, _ := exec.CommandContext(t.Context(), psql, "-Xq", "-f", writeConfig(t, "dump.sql", pgDump(t, source)), target).CombinedOutput()
+	hints := regexp.MustCompile("HINT: .*").FindAllString(string(said), -1)
+	if len(hints) < 6 || strings.Count(string(said), `"Import from PostgreSQL" in docs/guide/programs.md`) != len(hints) {
+		t.Errorf("not all hints lead to the recipe:\n%s", said)
+	}
+	mustExec(t, conn, "DROP TABLE events, other", recipe[1])
+
+	commands := strings.Replace(recipe[2], "postgres://app@localhost:7432/walle", fmt.Sprintf("%q", target), 1)
+	shell := exec.CommandContext(t.Context(), "bash", "-eo", "pipefail", "-c", commands)
+	shell.Env = append(os.Environ(), "POSTGRESQL="+source, "PATH="+filepath.Dir(psql)+":"+os.Getenv("PATH"))
+	if out, err := shell.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	wantColumn(t, conn, "SELECT e::text FROM events e ORDER BY entry_id", strings.Join(texts(t, pg, "SELECT e::text FROM events e ORDER BY id"), " "))
+	wantColumn(t, conn, "INSERT INTO events (stream, version) VALUES ('order 0', 31) RETURNING id", "5001")
+	wantColumn(t, conn, "INSERT INTO events (stream, version) VALUES ('order 0', 30) ON CONFLICT DO NOTHING RETURNING id", "")
 }

@@ -72,7 +72,7 @@ func errKeyNeedsEmpty(table string) *pgerror.Error {
 	return pgerror.Unsupported("adding a unique key to a table that has had rows").
 		WithDetail("Table \"%s\" has only the keys that it had before.", table).
 		WithHint("Create another table with the key, fill it with INSERT … SELECT, and move any counter past the rows with setval(). " +
-			"To load a dump, run its whole schema before its data.")
+			sql.HintImport)
 }
 
 // errKeyLost returns a warning if the statement drops a key that cannot be added again, and otherwise nil.

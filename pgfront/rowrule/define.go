@@ -21,7 +21,7 @@ import (
 // DefineDefault checks an expression with the planner of its session, and returns it as the DefaultText of a column.
 func DefineDefault(session *query.Planner, n *pg_query.Node, c state.Column) (string, error) {
 	if name := syntax.Names(n.GetFuncCall().GetFuncname()); slices.Contains(name, "nextval") {
-		return "", pgerror.Unsupported("nextval() in a DEFAULT").WithHint("Declare the column as bigserial in CREATE TABLE.")
+		return "", pgerror.Unsupported("nextval() in a DEFAULT").WithHint("Declare the column as bigserial in CREATE TABLE. " + sql.HintImport)
 	}
 	texts, columns, err := cut(n)
 	if err != nil {

@@ -65,6 +65,9 @@ func isAdjective(word string) bool {
 	return false
 }
 
+// HintImport ends the hint of each error that the output of pg_dump meets.
+const HintImport = `A dump does not load as it is: follow "Import from PostgreSQL" in docs/guide/programs.md.`
+
 // hintFor says what to use instead.
 func hintFor(what string) string {
 	switch what {
@@ -79,9 +82,9 @@ func hintFor(what string) string {
 	case "CREATE FOREIGN TABLE", "DROP FOREIGN TABLE", "ALTER FOREIGN TABLE":
 		return "Leave out FOREIGN."
 	case "CREATE SEQUENCE", "DROP SEQUENCE":
-		return "A counter belongs to its table. Declare a column as bigserial in CREATE TABLE."
+		return "A counter belongs to its table. Declare a column as bigserial in CREATE TABLE. " + HintImport
 	case "ALTER SEQUENCE":
-		return "CREATE TABLE declares a counter. To move it, use SELECT setval(pg_get_serial_sequence('table', 'column'), number)."
+		return "CREATE TABLE declares a counter. To move it, use SELECT setval(pg_get_serial_sequence('table', 'column'), number). " + HintImport
 	case "CREATE TYPE", "CREATE DOMAIN":
 		return "Use a built-in type with a check, such as text CHECK (state IN ('new', 'done'))."
 	case "CREATE TRIGGER":

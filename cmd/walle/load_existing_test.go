@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"testing"
 
@@ -26,4 +27,32 @@ func TestLoadSkipsExistingKeys_Slow(t *testing.T) {
 		t.Error("the mark of the failed load is left")
 	}
 	launch(t, "load", "--dsn", n.dsn(), "--skip-existing", "plain", file).wantExit(exitRefused, "PRIMARY KEY or UNIQUE")
+}
+
+// A counter that is behind must not make new rows look like repeats, whichever of the given keys other rows repeat.
+func TestLoadBehindCounter_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	n := nodes(t, 1)[0]
+	n.wantServing(n.launch(t, n.alone()...))
+	conn := n.dial(t)
+	execute(t, conn, "CREATE TABLE paid (id bigserial PRIMARY KEY, data text NOT NULL UNIQUE, receipt int UNIQUE)")
+	load := func(text string, flags ...string) *process {
+		return launch(t, append([]string{"load", "--dsn", n.dsn(), "paid", inputFile(t, "paid.csv", text)}, flags...)...)
+	}
+	const setval = "SELECT setval(pg_get_serial_sequence('paid', 'id'), max(id)) FROM paid"
+	history := "id,data,receipt\n"
+	var want []string
+	for i := 1; i <= 20; i++ {
+		history, want = history+fmt.Sprintf("%d,old%[1]d,%[1]d\n", i), append(want, fmt.Sprint("old", i))
+	}
+	load(history).wantExit(exitOK, setval)
+
+	const today = "data,receipt\na,101\nold1,102\nb,2\nc,\nd,101\ne,103\n"
+	load("data\nnew\n").wantExit(exitRefused, "setval")
+	load(today, "--skip-existing").wantExit(exitRefused, "setval")
+	wantLines(t, conn, "paid", want)
+	execute(t, conn, setval)
+	load(today, "--skip-existing").wantExit(exitOK, "3 rows were appended to stream paid, and 3 keys")
+	wantLines(t, conn, "paid", append(want, "a", "c", "e"))
 }

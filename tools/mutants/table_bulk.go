@@ -16,5 +16,11 @@ func bulkMutants() []mutant {
 		{name: "bulk: a row with an unknown key is loaded as a document", dir: "cmd/walle/load/table", file: "fields.go",
 			rests: "fields go to their columns", test: test{"cmd/walle/load", "^TestRowsOrDocuments$"},
 			old: " || known > 1", new: ""},
+		{name: "bulk: a counter that is behind makes new rows look like repeats", dir: "cmd/walle/load", file: "fill.go",
+			rests: "--skip-existing skips only for the keys of the input", test: test{"cmd/walle", "^TestLoadBehindCounter_Slow$"},
+			old: "if !generated {", new: "if generated {"},
+		{name: "bulk: a backup forgets a trim that has freed a further key", dir: "cmd/walle/backup", file: "copy.go",
+			rests: "a restored table has no key twice", test: test{"cmd/walle/backup", "^TestFurtherKeyAcrossTrim$"},
+			old: " || c.Schema.HasFurtherKeys()", new: ""},
 	}
 }

@@ -37,12 +37,13 @@ func readColumns(ctx context.Context, conn *pgx.Conn, stream string) ([]table.Co
 	var c table.Column
 	var expression *string
 	isTable := true
-	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Name, &c.Type, &c.Typmod, &c.NotNull, &c.Generated, &expression}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Name, &c.Type, &c.Typmod, &c.NotNull, &c.Counter, &expression}, func() error {
 		if c.Name == "entry_id" || c.Name == "term" || c.Name == "appended_at" {
 			isTable = false
 			return nil
 		}
-		c.Generated = c.Generated || (expression != nil && !constant.MatchString(*expression))
+		c.Counter = c.Counter || (expression != nil && strings.HasPrefix(*expression, "nextval("))
+		c.Generated = c.Counter || (expression != nil && !constant.MatchString(*expression))
 		columns, defaults = append(columns, c), append(defaults, "NULL")
 		if expression != nil && !c.Generated {
 			defaults[len(defaults)-1] = fmt.Sprintf("(%s)::%s", *expression, datum.FormatType(c.Type, c.Typmod))
@@ -65,37 +66,10 @@ func readColumns(ctx context.Context, conn *pgx.Conn, stream string) ([]table.Co
 		columns[i].Default, columns[i].Key = value, len(listed) == 1 && listed[0]["key"] == columns[i].Name
 		columns[i].Unique = columns[i].Key && listed[0]["key_constraint"] != nil
 	}
-	if isTable {
-		return columns, markUnique(ctx, conn, stream, columns)
-	}
-	if len(listed) == 1 && listed[0]["writers"] == "any" && listed[0]["key"] != nil { // the stream assigns versions
+	if !isTable && len(listed) == 1 && listed[0]["writers"] == "any" && listed[0]["key"] != nil { // the stream assigns versions
 		columns = slices.DeleteFunc(columns, func(c table.Column) bool { return c.Name == "version" })
 	}
 	return columns, nil
-}
-
-// markUnique sets Unique for each key of a table that can recognize any row which is sent twice, so not for one with
-// nulls. A load sends all columns but the generated ones, so such a column stands for its key.
-func markUnique(ctx context.Context, conn *pgx.Conn, stream string, columns []table.Column) error {
-	rows, _ := conn.Query(ctx, "SELECT string_to_array(indkey::text, ' ')::int2[] FROM pg_index WHERE indrelid = to_regclass($1) AND indisunique",
-		pgx.Identifier{"public", stream}.Sanitize())
-	keys, err := pgx.CollectRows(rows, pgx.RowTo[[]int16])
-	for _, numbers := range keys {
-		var generated, others []*table.Column
-		for i, c := range columns {
-			switch {
-			case !c.NotNull || !slices.Contains(numbers, c.Number):
-			case c.Generated:
-				generated = append(generated, &columns[i])
-			default:
-				others = append(others, &columns[i])
-			}
-		}
-		if all := slices.Concat(generated, others); len(all) == len(numbers) && len(generated) <= 1 {
-			all[0].Unique = true
-		}
-	}
-	return err
 }
 
 // newNumber returns the attnum that the declared column with an index gets in a new stream.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -82,7 +83,7 @@ The exit code is 0 if all lines are in the stream, otherwise 1.`,
 	}
 	f := cmd.Flags()
 	o.cluster.Register(f)
-	f.StringVar(&o.resume, "resume", "", "`file` for the progress (default: FILE.load; none for the standard input)")
+	f.StringVar(&o.resume, "resume", "", "`file` for the progress (default: FILE.load; none for a pipe of the shell)")
 	f.BoolVar(&o.restart, "restart", false, "append all lines, even if an earlier run has appended some")
 	f.Int64Var(&o.fromLine, "from-line", 0,
 		"append the lines from this `number` on, counted through all files, whatever an earlier run has appended")
@@ -106,6 +107,7 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	if err != nil {
 		return err
 	}
+	loaded := s.loaded()
 	if o.dryRun {
 		s.file = ""
 	}
@@ -116,8 +118,11 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	defer unlock()
 	defer closeKept(s.inputs)
 
-	p := &preparation{options: o, cmd: cmd, bar: bar, say: say, cfg: cfg, stream: stream, inputs: s.inputs}
+	p := &preparation{options: o, cmd: cmd, bar: bar, say: say, cfg: cfg, stream: stream, inputs: s.inputs, loaded: loaded}
 	columns, err := p.prepare(cmd.Context())
+	if err != nil && s.fromLine > 0 && !o.dryRun {
+		err = fmt.Errorf("%w\nNothing was appended. To try again, keep --restart, --from-line or --from-row", err)
+	}
 	if err != nil || o.dryRun {
 		return err
 	}
@@ -137,7 +142,7 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	l.progress = func(n int64) { show(plural.Count(n, l.mark.unit(), l.mark.unit()+"s")) }
 	defer l.feed.stop()
 	if o.table.skipExisting {
-		f := &filler{appender: l.appender, connect: l.connect, feed: l.feed, streamID: p.streamID, progress: show}
+		f := &filler{appender: l.appender, connect: l.connect, feed: l.feed, streamID: p.streamID, keys: p.keys, progress: show}
 		if err := f.run(cmd.Context()); err != nil {
 			return f.explain(err, cmd)
 		}
@@ -145,7 +150,8 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 		bar.Clear()
 		return f.finish(cmd.OutOrStdout(), s)
 	}
-	if err := l.run(cmd.Context()); hasUniqueKey(columns) && client.Code(err) == codeOtherData {
+	err = l.run(cmd.Context())
+	if hasUniqueKey(columns) && client.Code(err) == codeOtherData && !isGeneratedKey(err, p.keys, columns) {
 		return fmt.Errorf("%w\n%s. %s", client.Explain(err), l.mark.summary(), hintSkipExisting)
 	} else if err != nil {
 		return l.explain(err, cmd, s.file)
@@ -159,12 +165,15 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	return s.file.remove()
 }
 
+// descriptor matches the names that a shell gives to its pipes, as for <(…). No file can be created beside them.
+var descriptor = regexp.MustCompile(`^(-|/dev/stdin|(/dev|/proc/[^/]+)/fd/\d+)$`)
+
 func (o *options) start(names []string) (s start, err error) {
 	if names = withoutMarks(names, o.resume); len(names) == 0 {
 		return s, errors.New("the files hold the progress of a load, not its input")
 	}
 	s = start{file: markFile(o.resume), named: o.resume != "", fromLine: max(o.fromLine, o.fromRow)}
-	if !s.named && names[0] != stdin {
+	if !s.named && !descriptor.MatchString(names[0]) {
 		s.file = markFile(names[0] + markSuffix)
 	}
 	if o.restart {
@@ -194,11 +203,15 @@ func showProgress(cmd *cobra.Command, bar *terminal.Bar, r *reader, inputs []inp
 
 // summary says which lines are in the stream.
 func (m *mark) summary() string {
-	text := plural.Count(m.appended(), m.unit()+" is", m.unit()+"s are") + " in stream " + m.Stream
-	if m.Skipped > 0 {
-		text += fmt.Sprintf(", from %s %d of the input on", m.unit(), m.Skipped+1)
+	return plural.Count(m.appended(), m.unit()+" is", m.unit()+"s are") + " in stream " + m.Stream + m.beginning()
+}
+
+// beginning continues a summary if the first lines are left out.
+func (m *mark) beginning() string {
+	if m.Skipped == 0 {
+		return ""
 	}
-	return text
+	return fmt.Sprintf(", from %s %d of the input on", m.unit(), m.Skipped+1)
 }
 
 // explain adds to an error how many lines are in the stream, and how to append the rest.
@@ -230,6 +243,10 @@ func commandLine(cmd *cobra.Command) string {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch value := f.Value.String(); {
 		case f.Name == "restart" || f.Name == "from-line" || f.Name == "from-row":
+		case f.Name == "null":
+			for _, word := range f.Value.(pflag.SliceValue).GetSlice() {
+				words = append(words, "--null", quote.Word(word))
+			}
 		case f.NoOptDefVal == value:
 			words = append(words, "--"+f.Name)
 		case f.NoOptDefVal != "":

@@ -13,7 +13,7 @@
 // recovery after the loss of a majority can drop acknowledged entries.
 //
 // Start with loader.run. reconcile.go has the reasoning of a new session. A feed reads ahead of the loader, through
-// input.go (files and compression) and lines.go.
+// input.go (files and compression), pipe.go and lines.go.
 //
 // A shared stream has no claim, and its terms prove nothing: shared.go says what takes their place. fill.go is the
 // simpler load that skips existing keys.

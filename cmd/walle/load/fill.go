@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,10 +24,6 @@ const hintSkipExisting = "To leave out the rows whose keys exist, whatever their
 // fillRows is the most rows in one INSERT of a filler.
 const fillRows = 2000
 
-func hasUniqueKey(columns []table.Column) bool {
-	return slices.ContainsFunc(columns, func(c table.Column) bool { return c.Unique })
-}
-
 // filler takes the place of the loader for --skip-existing: it appends the rows whose unique keys the stream lacks. A
 // row that is sent twice is skipped too. So it needs no mark, and simply sends a batch again if it gets no answer.
 type filler struct {
@@ -34,6 +31,7 @@ type filler struct {
 	connect  func(context.Context) (session, claim, error)
 	feed     *feed
 	streamID int64 // for which the input was checked
+	keys     []uniqueKey
 	progress func(what string)
 
 	claim          claim // of the first session
@@ -63,7 +61,8 @@ func (f *filler) run(ctx context.Context) error {
 
 func (f *filler) useSession(ctx context.Context, s *sharedSession) error {
 	columns := s.form.(rowForm).columns
-	for {
+	target, most := f.firstTarget(columns), min(fillRows, math.MaxUint16/len(columns))
+	for size := most; ; {
 		rows, err := f.feed.peek(ctx, 1)
 		if errors.Is(err, io.EOF) {
 			break
@@ -71,11 +70,19 @@ func (f *filler) useSession(ctx context.Context, s *sharedSession) error {
 		if err != nil {
 			return err
 		}
-		rows = rows[:min(len(rows), fillRows, math.MaxUint16/len(columns))]
-		appended, err := insertMissing(ctx, s, columns, rows)
+		rows = rows[:min(len(rows), size)]
+		appended, err := insertMissing(ctx, s, target, rows)
+		if key, ok := violatedKey(err, f.keys); ok && key.target(columns) != "" {
+			// A row has another of the given keys. Skip by that key from now on, and narrow down which row it is.
+			target, size, appended = key.target(columns), len(rows)/2, 0
+			if _, err = s.Conn.Exec(ctx, "ROLLBACK"); err == nil && size > 0 {
+				continue
+			}
+		}
 		if err != nil {
 			return err
 		}
+		size = min(max(2*size, 1), most)
 		f.rows, f.appended = f.rows+int64(len(rows)), f.appended+appended
 		f.feed.discard(len(rows))
 		f.progress(plural.Count(f.rows, "row", "rows"))
@@ -87,8 +94,22 @@ func (f *filler) useSession(ctx context.Context, s *sharedSession) error {
 	return err
 }
 
+// firstTarget returns the target of ON CONFLICT to begin with. Without a target, an INSERT skips for any key. That is
+// wrong if the node generates one: a counter that is behind would make new rows look like repeats.
+func (f *filler) firstTarget(given []table.Column) (target string) {
+	generated := false
+	for _, k := range f.keys {
+		generated, target = generated || k.target(given) == "", cmp.Or(target, k.target(given))
+	}
+	if !generated {
+		return ""
+	}
+	return target
+}
+
 // insertMissing returns how many of rows it has appended.
-func insertMissing(ctx context.Context, s *sharedSession, columns []table.Column, rows [][]byte) (int64, error) {
+func insertMissing(ctx context.Context, s *sharedSession, target string, rows [][]byte) (int64, error) {
+	columns := s.form.(rowForm).columns
 	var values [][]byte
 	tuples, numbers := make([]string, len(rows)), make([]string, len(columns))
 	for i, row := range rows {
@@ -100,7 +121,8 @@ func insertMissing(ctx context.Context, s *sharedSession, columns []table.Column
 	b := new(pgconn.Batch)
 	b.ExecParams("BEGIN ISOLATION LEVEL READ COMMITTED", nil, nil, nil, nil)
 	b.ExecParams(fmt.Sprintf("SET LOCAL shared_stream_id = '%d'", s.Stream.ID), nil, nil, nil, nil)
-	b.ExecParams(s.form.(rowForm).insert()+" VALUES "+strings.Join(tuples, ",")+" ON CONFLICT DO NOTHING", values, nil, inBinary, nil)
+	b.ExecParams(s.form.(rowForm).insert()+" VALUES "+strings.Join(tuples, ",")+" ON CONFLICT "+target+" DO NOTHING",
+		values, nil, inBinary, nil)
 	results, err := s.Conn.PgConn().ExecBatch(ctx, b).ReadAll()
 	if err != nil {
 		return 0, err

@@ -77,6 +77,61 @@ func TestEmptyRows(t *testing.T) {
 	})
 }
 
+// A delimiter within a value moves an empty last value beyond the header, where only its row's width shows it.
+func TestBlankExtraField(t *testing.T) {
+	wantReadings(t, []reading{
+		{twoTexts, "a,b\nx,\n1,234,\n", "", "x|∅\n1|234\n", "line 3 has a blank extra field, unlike line 2"},
+		{twoTexts, "a,b\n1,234,\n2,345,\nx,\n", "", "1|234\n2|345\nx|∅\n", "2 rows from line 2 on have"},
+		{twoTexts, "a,b,\nx,,\n1,234,,\n", "", "x|∅\n1|234\n", "line 3 has a blank extra field"},
+		{twoTexts, "a,b\nx,y,\nz,,\n", "", "x|y\nz|∅\n", ""},
+	})
+}
+
+// Each word of --null must count in each format, but not where quotes show that it is text.
+func TestNullWords(t *testing.T) {
+	wantReadings(t, []reading{
+		{twoTexts, "a,b\nNA,-\n", "--null NA --null -", "∅|∅\n", ""},
+		{twoTexts, `{"a":"NA","b":"NAN"}` + "\n", "--null NA", "∅|NAN\n", ""},
+		{twoTexts, `{"a":"","b":"x"}` + "\n", "--null=", "|x\n", ""},
+		{oneText, "x\nNA\n", "--null NA --format lines", "x\n∅\n", ""},
+		{twoTexts, "\"a\",\"b\"\n\"Namibia\",\"NA\"\n\"Atlantis\",NA\n", "--null NA", "Namibia|NA\nAtlantis|∅\n", ""},
+		{twoTexts, "\"a\",\"b\"\n\"x\",\"NA\"\n", "--null NA", "x|∅\n", "null despite its quotes"},
+	})
+}
+
+// A guess that could as well have gone the other way must be named.
+func TestGuessesAreNamed(t *testing.T) {
+	id := []table.Column{column("id", datum.Int4OID)}
+	wantReadings(t, []reading{
+		{twoTexts, "anna,x|y\n", "--columns a,b", "anna,x|y\n", `separated by "|", but line 1 could also be split at ","`},
+		{twoTexts, "anna,x\ty\n", "--columns a,b --format csv", "anna|x\ty\n", `separated by ","`},
+		{twoTexts, "anna;1,5\n", "--columns a,b --format csv", "anna|1,5\n", `separated by ";"`},
+		{twoTexts, "anna;1\n", "--columns a,b", "anna|1\n", ""},
+		{nil, "k,v\nx,2024.1.2\n", "", "x|2024-01-02\n", "read as a date, not as a version"},
+		{nil, "k,v\nx,2024-01-31 09:00-10:00\n", "", "x|2024-01-31 19:00:00+00\n", "not as a span of time"},
+		{nil, "k,v\nx,f\ny,f\n", "", "x|f\ny|f\n", `"f" in line 2 is read as a boolean`},
+		{nil, "k,v\nx,f\ny,t\n", "", "x|f\ny|t\n", "v boolean )"},
+		{twoTexts, `{"payload":{"a":1}}` + "\n", "--ignore-unknown", "∅|∅\n", `line 1: key "payload" has no column`},
+		{id, `{"_id":"64f","id":7}` + "\n", "--ignore-unknown", "7\n", `key "_id" has no column`},
+		{id, "_id,id\n64f,7\n", "", "", `--ignore-unknown leaves out "_id"`},
+	})
+}
+
+// The summary must name the fields whose values were left out, also those without a name.
+func TestLeftOutIsCounted(t *testing.T) {
+	var tally table.Tally
+	for _, text := range []string{"a,,c\n1,2,3\n4,,\n5,6,7,\n", `{"a":"8","c":9}` + "\n"} {
+		source := table.Source{Text: strings.NewReader(text), Say: func(string) {}, Tally: &tally}
+		if err := table.NewConverter(oneText, table.Options{IgnoreUnknown: true}).Rows(source, func([]byte) bool { return true }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const want = `left out, for lack of a column: 2 values of field 2, 3 values of "c"; warning: 1 row has a blank extra field`
+	if got := strings.Join(tally.Summary(), "; "); got != want {
+		t.Error(got)
+	}
+}
+
 // The summary must add up to the lines of the input.
 func TestEveryLineIsCounted(t *testing.T) {
 	var tally table.Tally

@@ -22,7 +22,8 @@ const stdin = "-"
 type input struct {
 	name string
 	info fs.FileInfo      // when the command began; nil for what can be read only once, such as a pipe
-	kept *os.File         // a copy of a pipe, or nil
+	kept *os.File         // a copy of a pipe, or of its beginning; or nil
+	rest *pipe            // what follows kept; nil if the pipe has ended
 	rows *table.Converter // nil for a stream of bytes
 }
 
@@ -45,41 +46,15 @@ func findInputs(names []string) (inputs []input, err error) {
 	return inputs, nil
 }
 
-// keep copies an input that can be read only once to a temporary file, which the caller must close.
-func (in *input) keep(ctx context.Context) (err error) {
-	if in.kept, err = os.CreateTemp("", "walle-load-"); err != nil {
-		return err
-	}
-	done := make(chan error, 1)
-	go func(name string, to *os.File) { // a read from a pipe cannot be interrupted
-		from, err := os.Stdin, os.Remove(to.Name())
-		if err == nil && name != stdin {
-			if from, err = os.Open(name); err == nil {
-				defer from.Close()
-			}
-		}
-		if err == nil {
-			_, err = io.Copy(to, from)
-		}
-		done <- err
-	}(in.name, in.kept)
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case err = <-done:
-	}
-	if err == nil {
-		in.info, err = in.kept.Stat()
-	}
-	return err
-}
-
 // A parser calls yield with each line or row of a text. It returns errStopped if that returns false.
 type parser func(text table.Source, yield func([]byte) bool) error
 
 func parseLines(text table.Source, yield func([]byte) bool) error {
 	return (&splitter{text: bufio.NewReaderSize(text.Text, readSize), say: text.Say, growing: text.Growing}).split(yield)
 }
+
+// repeatable reports whether the input, or its beginning, can be read more than once.
+func (in input) repeatable() bool { return in.info != nil || in.kept != nil }
 
 func (in input) parser() parser {
 	if in.rows != nil {
@@ -93,6 +68,7 @@ type reader struct {
 	say     func(text string)
 	columns bool          // the stream has some
 	bytes   atomic.Uint64 // read from the inputs, before decompression
+	partial bool          // it stops where the copy of a pipe ends
 	tally   table.Tally   // of the lines of tables. Only the goroutine that reads may use it, until it has finished
 }
 
@@ -100,7 +76,7 @@ type reader struct {
 // append cannot be taken back, and the checksum of a compressed file comes last.
 func (r *reader) check(ctx context.Context, inputs []input, progress func()) (err error) {
 	for _, in := range inputs {
-		if in.info == nil {
+		if !in.repeatable() {
 			continue
 		}
 		again := in.rows == nil
@@ -167,10 +143,16 @@ func (r *reader) readOne(in input, parse parser, yield func(line []byte) bool) e
 	}
 	say := func(text string) { r.say(name + ": " + text) }
 	var from io.Reader = file
-	if in.info != nil { // on macOS /dev/stdin keeps its offset when it is opened again
+	if in.repeatable() { // on macOS /dev/stdin keeps its offset when it is opened again
 		from = io.NewSectionReader(file, 0, math.MaxInt64)
 	}
-	how := decoding{checked: in.info != nil && !changed(), utf16: r.columns, say: say}
+	checked := in.info != nil && !changed()
+	if in.rest != nil && r.partial {
+		from, checked = io.MultiReader(from, errReader{errUnfinished}), true
+	} else if in.rest != nil {
+		from = io.MultiReader(from, in.rest)
+	}
+	how := decoding{checked: checked, utf16: r.columns, say: say}
 	text, release, err := how.decode(counted{from, &r.bytes})
 	if err == nil {
 		defer release()
@@ -182,9 +164,9 @@ func (r *reader) readOne(in input, parse parser, yield func(line []byte) bool) e
 	return nil
 }
 
-// account says what has become of the lines, if some were skipped or joined. The inputs must have been read.
+// account says what was skipped, joined or left out. The inputs must have been read.
 func (r *reader) account() {
-	if text := r.tally.String(); text != "" {
+	for _, text := range r.tally.Summary() {
 		r.say(text)
 	}
 }

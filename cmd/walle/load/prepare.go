@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,8 +13,10 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/load/table"
+	"github.com/walle-log/walle/cmd/walle/rowcheck"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
@@ -27,7 +30,10 @@ type preparation struct {
 	stream string
 	inputs []input
 
+	loaded int64 // the first rows of the input, which this run will not append
+
 	streamID int64 // of the stream for which the files were checked
+	keys     []uniqueKey
 }
 
 // prepare checks the files against the stream, and creates that if the flags ask for it. It returns the columns, or nil
@@ -46,7 +52,7 @@ func (p *preparation) prepare(ctx context.Context) ([]table.Column, error) {
 	creating := columns == nil && p.table.create
 	generates := slices.ContainsFunc(columns, isGenerated)
 	if creating || generates || p.dryRun {
-		if err := keepPipes(ctx, p.inputs); err != nil {
+		if err := p.keepPipes(ctx, columns, creating || p.dryRun); err != nil {
 			return nil, err
 		}
 	}
@@ -70,6 +76,8 @@ func (p *preparation) prepare(ctx context.Context) ([]table.Column, error) {
 	}
 	if creating {
 		err = p.create(ctx, createStatement(p.stream, chosen, p.table.shared))
+	} else if columns != nil {
+		err = p.connected(ctx, func(conn *pgx.Conn) error { return p.checkConstraints(ctx, conn, columns) })
 	}
 	if err == nil && p.dryRun {
 		err = p.count(ctx, columns != nil)
@@ -99,6 +107,10 @@ func (p *preparation) describe(ctx context.Context) (columns []table.Column, err
 		if columns, err = readColumns(ctx, conn, p.stream); err != nil || holdsBytes(columns) {
 			return err
 		}
+		if p.keys, err = readKeys(ctx, conn, p.stream); err != nil {
+			return err
+		}
+		markUnique(p.keys, columns)
 		p.table.Zone, err = datum.SettingZone(conn.PgConn().ParameterStatus("TimeZone"))
 		return err
 	})
@@ -135,29 +147,25 @@ func errNoStream(stream string) error {
 			". Or add --create, which gives it a column for each field of a CSV or JSON Lines file."})
 }
 
-func keepPipes(ctx context.Context, inputs []input) error {
-	for i := range inputs {
-		if inputs[i].info == nil {
-			if err := inputs[i].keep(ctx); err != nil {
-				return err
-			}
+// keepPipes copies the pipes among the inputs, so that they can be read before the load. Without whole, it may leave
+// the rest of the last one.
+func (p *preparation) keepPipes(ctx context.Context, columns []table.Column, whole bool) (err error) {
+	for i := 0; i < len(p.inputs) && err == nil; i++ {
+		switch in := &p.inputs[i]; {
+		case in.info != nil:
+		case whole || i < len(p.inputs)-1:
+			err = in.keep(ctx, 0)
+		default:
+			err = p.keepBeginning(ctx, in, columns)
 		}
 	}
-	return nil
-}
-
-func closeKept(inputs []input) {
-	for _, in := range inputs {
-		if in.kept != nil {
-			in.kept.Close()
-		}
-	}
+	return err
 }
 
 // quietPass returns a reader without warnings, which come when the lines are appended, and a function that moves the
 // bar.
 func (p *preparation) quietPass(columns bool, what string) (*reader, func()) {
-	r := &reader{say: func(string) {}, columns: columns}
+	r := &reader{say: func(string) {}, columns: columns, partial: true}
 	show := showProgress(p.cmd, p.bar, r, p.inputs)
 	return r, func() { show(what) }
 }
@@ -187,6 +195,7 @@ func (p *preparation) givenColumns(ctx context.Context, columns []table.Column) 
 			return nil, err
 		}
 	}
+	all := columns
 	var err error
 	switch columns, p.table.Objects, err = fields.Choose(p.say); {
 	case err != nil:
@@ -195,6 +204,16 @@ func (p *preparation) givenColumns(ctx context.Context, columns []table.Column) 
 		return nil, fmt.Errorf("the input has no column of %s", p.stream)
 	case p.table.skipExisting && !hasUniqueKey(columns):
 		return nil, fmt.Errorf("--skip-existing needs the key of %s in the input", p.stream)
+	}
+	for _, c := range all {
+		switch given := slices.ContainsFunc(columns, func(g table.Column) bool { return g.Number == c.Number }); {
+		case !given:
+			p.table.Omitted = append(p.table.Omitted, c.Name)
+		case c.Counter:
+			p.say(fmt.Sprintf("the rows give %q, so its counter does not move. Before it draws a number again, run: "+
+				"SELECT setval(pg_get_serial_sequence(%s, %s), max(%s)) FROM %s", c.Name,
+				datum.QuoteLiteral(quote.Name(p.stream)), datum.QuoteLiteral(c.Name), quote.Name(c.Name), quote.Name(p.stream)))
+		}
 	}
 	return columns, nil
 }
@@ -205,6 +224,38 @@ func (p *preparation) check(ctx context.Context, columns []table.Column) error {
 	}
 	r, progress := p.quietPass(columns != nil, "checking")
 	return r.check(ctx, p.inputs, progress)
+}
+
+// checkConstraints tests the rows against the stream's CHECK constraints.
+func (p *preparation) checkConstraints(ctx context.Context, conn *pgx.Conn, columns []table.Column) error {
+	var names []string
+	for _, c := range columns {
+		names = append(names, c.Name)
+	}
+	checker, err := rowcheck.New(ctx, conn, p.stream, names, pgx.BinaryFormatCode)
+	if checker == nil {
+		return err
+	}
+	r, progress := p.quietPass(true, "testing constraints")
+	for _, in := range p.inputs {
+		if !in.repeatable() {
+			continue
+		}
+		err := r.scan(ctx, in, progress, func(text table.Source, yield func([]byte) bool) error {
+			var refusal error
+			err := in.rows.Rows(text, func(row []byte) bool {
+				if r.tally.Rows > p.loaded {
+					refusal = checker.Add(ctx, fmt.Sprint("line ", r.tally.Line), table.Values(row, columns))
+				}
+				return refusal == nil && yield(row)
+			})
+			return cmp.Or(refusal, checker.Flush(ctx), err)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // create shows the statement, and runs it.
@@ -229,12 +280,16 @@ func (p *preparation) count(ctx context.Context, columns bool) error {
 	if errors.Is(err, errStopped) {
 		return ctx.Err()
 	}
-	if err == nil {
-		r.account()
-		p.bar.Clear()
-		unit := (&mark{Rows: columns}).unit()
-		_, err = fmt.Fprintf(p.cmd.OutOrStdout(), "%s can be loaded into stream %s\n",
-			plural.Count(n, unit, unit+"s"), p.stream)
+	m := &mark{Rows: columns, Lines: n, Skipped: max(p.fromLine, p.fromRow, 1) - 1}
+	if err == nil && n < m.Skipped {
+		err = m.errTooShort(n)
 	}
+	if err != nil {
+		return err
+	}
+	r.account()
+	p.bar.Clear()
+	_, err = fmt.Fprintf(p.cmd.OutOrStdout(), "%s can be loaded into stream %s%s\n",
+		plural.Count(m.appended(), m.unit(), m.unit()+"s"), p.stream, m.beginning())
 	return err
 }

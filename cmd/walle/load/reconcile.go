@@ -73,6 +73,12 @@ func (l *loader) reconcile(ctx context.Context) error {
 	return nil
 }
 
+// errTooShort is the error for an input that has fewer lines than are to be skipped.
+func (m *mark) errTooShort(lines int64) error {
+	return conflict("cannot begin with %s %d: the input has only %s", m.unit(), m.Skipped+1,
+		plural.Count(lines, m.unit(), m.unit()+"s"))
+}
+
 // passOverMark removes the lines that the mark covers from the feed.
 func (l *loader) passOverMark(ctx context.Context) error {
 	m := l.mark
@@ -80,8 +86,7 @@ func (l *loader) passOverMark(ctx context.Context) error {
 		lines, err := l.feed.peek(ctx, 1)
 		switch {
 		case errors.Is(err, io.EOF) && l.passed.lines < m.Skipped:
-			return conflict("cannot begin with %s %d: the input has only %s", m.unit(), m.Skipped+1,
-				plural.Count(l.passed.lines, m.unit(), m.unit()+"s"))
+			return m.errTooShort(l.passed.lines)
 		case errors.Is(err, io.EOF):
 			return l.errChanged()
 		case err != nil:

@@ -101,7 +101,7 @@ func (s *sqlSession) open(ctx context.Context, columns []table.Column) (session,
 			return nil, claim{}, err
 		}
 		s.form, c.columns = f, f.digest()
-		c.Unique = c.Unique && (!f.generates || hasUniqueKey(columns)) // a generated key identifies no line
+		c.Unique = hasUniqueKey(columns) // of any number of columns, but not generated: that identifies no line
 	}
 	if c.Shared {
 		return openShared(ctx, s, c)

@@ -18,6 +18,17 @@ type start struct {
 	streamID int64 // of the stream for which the inputs were checked
 }
 
+// loaded returns how many of the first lines this run is likely to pass over.
+func (s start) loaded() int64 {
+	if s.fromLine > 0 {
+		return s.fromLine - 1
+	}
+	if m, _ := s.file.read(); m != nil { // start.mark reports what is wrong with the file
+		return m.Lines
+	}
+	return 0
+}
+
 // mark returns the mark of an earlier run of the load, or a new one.
 func (s start) mark(ctx context.Context, c claim) (*mark, error) {
 	if c.ID != s.streamID {

@@ -25,7 +25,7 @@ type tableFlags struct {
 
 	skipExisting bool
 
-	format, encoding, delimiter, names, null, decimal, dateOrder string
+	format, encoding, delimiter, names, decimal, dateOrder string
 }
 
 func (t *tableFlags) register(all *pflag.FlagSet) {
@@ -41,7 +41,7 @@ func (t *tableFlags) register(all *pflag.FlagSet) {
 	f.BoolVar(&t.KeepEmpty, "keep-empty", false, "append a row of nulls for a line whose fields are all empty")
 	f.IntVar(&t.HeaderLine, "header-line", 0, "the `number` of the line that names the fields (default: detected)")
 	f.StringVar(&t.names, "columns", "", "`names` of the fields, separated by commas, if the files have no header")
-	f.StringVar(&t.null, "null", "", "a `text` that stands for null, beside an empty field")
+	f.StringArrayVar(&t.Null, "null", nil, "a `text` that stands for null, beside an empty field; can be repeated")
 	f.BoolVar(&t.IgnoreUnknown, "ignore-unknown", false, "leave out fields for which the stream has no column")
 	f.BoolVar(&t.skipExisting, "skip-existing", false, "leave out rows whose unique key is in the stream already")
 	f.BoolVar(&t.AnyOrder, "any-order", false, "append exported entries even if the newest comes first")
@@ -72,9 +72,7 @@ func (t *tableFlags) read() error {
 		choose(&t.DateOrder, "--date-order", t.dateOrder, map[string]table.Notations{
 			"dmy": table.DayFirst, "mdy": table.MonthFirst, "ymd": table.YearFirst}),
 		t.readDelimiter(), t.readNames())
-	if t.set.Changed("null") {
-		t.Null = &t.null
-	}
+	t.CSV = strings.EqualFold(t.format, "csv")
 	if t.encoding != "" {
 		if t.Encoding = datum.FindEncoding(t.encoding); t.Encoding == nil {
 			return fmt.Errorf("--encoding: %q is none of PostgreSQL's encodings. UTF-16 needs no flag", t.encoding)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/outbox/relay"
+	"github.com/walle-log/walle/cmd/walle/rowcheck"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/rowcodec"
@@ -143,7 +144,11 @@ func (d dryRun) checkStream() (rules rowRules, err error) {
 		target, _ := findColumn(d.s.columns, name)
 		rules.targets = append(rules.targets, target)
 	}
-	return rules, nil
+	err = d.s.do(context.Background(), func(ctx context.Context) (err error) {
+		rules.checks, err = rowcheck.New(ctx, d.s.conn, d.stream, namesOf(rules.targets), pgx.TextFormatCode)
+		return err
+	})
+	return rules, err
 }
 
 func (d dryRun) checkWriter() error {

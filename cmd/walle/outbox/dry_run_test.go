@@ -38,6 +38,18 @@ func TestDryRun_Slow(t *testing.T) {
 	o.database.want("SELECT xmin FROM outbox_walle", written)
 }
 
+// TestDryRunTestsChecks_Slow fails if a dry run passes a row that a check of the stream would refuse.
+func TestDryRunTestsChecks_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	o := newOutbox(t, identity+"n int")
+	o.walle.run("CREATE STREAM @ (n int CONSTRAINT small CHECK (n < 3))")
+	o.insert(1, 2)
+	o.dryRun().said("2 rows would be moved")
+	o.insert(3, 4)
+	o.start("--dry-run").fails(1, "the row with id 3 ", `"small"`)
+}
+
 // TestSerialIDs_Slow fails if the ids of common frameworks are refused, or if such a table is emptied without a confirmation.
 func TestSerialIDs_Slow(t *testing.T) {
 	longtest.Slow(t)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/cmd/walle/rowcheck"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
@@ -17,6 +18,7 @@ type rowRules struct {
 	targets []column // the stream's columns that get values
 	notNull []string
 	key     string
+	checks  *rowcheck.Checker // nil if the stream has none
 }
 
 const (
@@ -41,6 +43,9 @@ func (r rowRules) checkRows(ctx context.Context, t *table) (int64, error) {
 	scan := rowScan{rowRules: r, t: t, codec: datum.NewCodec(datum.DefaultStyle(), nil)}
 	for err == nil && !scan.done {
 		err = errors.Join(ctx.Err(), t.do(scan.fetch))
+	}
+	if err == nil && r.checks != nil {
+		err = t.do(func(ctx context.Context) error { return explainViolation(r.checks.Flush(ctx)) })
 	}
 	return scan.count, err
 }
@@ -67,6 +72,11 @@ func (s *rowScan) fetch(ctx context.Context) error {
 		if refusal := s.refusal(rows.Values()[1:]); refusal != "" {
 			return errBadRow(id, refusal)
 		}
+		if s.checks != nil {
+			if err := s.checks.Add(ctx, id, rows.Values()[1:]); err != nil {
+				return explainViolation(err)
+			}
+		}
 		s.count, s.lastID = s.count+1, id
 	}
 	fetched, err := rows.Close()
@@ -74,6 +84,13 @@ func (s *rowScan) fetch(ctx context.Context) error {
 		return s.t.blameRow(ctx, int(s.count), err)
 	}
 	s.done = fetched.RowsAffected() < fetchRows
+	return err
+}
+
+func explainViolation(err error) error {
+	if v, ok := errors.AsType[*rowcheck.Violation](err); ok {
+		return errBadRow(v.Row, "In the stream, "+v.Reason+".")
+	}
 	return err
 }
 

@@ -21,10 +21,20 @@ type Converter struct {
 	columns   []Column
 	options   Options
 	notations []notation // by column, as Survey has found them
+	bareNulls bool       // likewise: see file
 }
 
 func NewConverter(columns []Column, o Options) *Converter {
 	return &Converter{columns: columns, options: o}
+}
+
+// NewLenientConverter returns a Converter that takes rows with any of the columns, and any other fields.
+func NewLenientConverter(columns []Column, o Options) *Converter {
+	columns, o.IgnoreUnknown = slices.Clone(columns), true
+	for i := range columns {
+		columns[i].Generated, columns[i].NotNull = false, false
+	}
+	return NewConverter(columns, o)
 }
 
 // Survey is a first pass over the file, after which a late value can decide how an early one is read. It calls yield
@@ -37,11 +47,11 @@ func (c *Converter) Survey(source Source, yield func([]byte) bool) (undecided bo
 	if err == nil {
 		err = p.file.lines.checkEncoding()
 	}
-	c.notations = nil
+	c.notations, c.bareNulls = nil, p.file != nil && p.file.bareNulls
 	for _, t := range p.columns {
 		c.notations = append(c.notations, t.notation)
 	}
-	return p.undecided, err
+	return p.undecided || c.bareNulls && p.file.told&quotedNulls != 0, err
 }
 
 // ErrStopped means that the consumer needs no more rows.
@@ -58,6 +68,8 @@ type pass struct {
 	options    Options
 	columns    []target
 	names      *names
+	omitted    *names // Options.Omitted
+	bareNulls  bool
 	local, utc calendar
 	surveying  bool
 	undecided  bool // a survey has met a value that it could not read yet
@@ -65,6 +77,7 @@ type pass struct {
 	file     *file
 	line     int      // of the current record
 	record   int      // its number. The header counts as one, and a line of JSON may have several
+	indexes  []int    // of the columns for its cells
 	values   [][]byte // of that record, by column
 	buf, row []byte
 }
@@ -78,6 +91,7 @@ type target struct {
 
 	field                      string // the name of its field in the last record that had one
 	seenIn                     int    // the number of that record
+	exactIn                    int    // of the last record with a field that has exactly its name
 	toldNotation, toldRounding bool
 	toldCentury, toldSpelling  bool
 	toldEscapes                bool
@@ -88,8 +102,8 @@ func (t *target) integer() bool { return datum.IsInteger(t.Type) }
 
 func (c *Converter) newPass() *pass {
 	o := c.options
-	p := &pass{options: o, names: newNames(), local: newCalendar(o.Zone), utc: newCalendar(nil),
-		values: make([][]byte, len(c.columns)), buf: make([]byte, 0, 1024)}
+	p := &pass{options: o, names: newNames(), omitted: newNames(), bareNulls: c.bareNulls,
+		local: newCalendar(o.Zone), utc: newCalendar(nil), values: make([][]byte, len(c.columns)), buf: make([]byte, 0, 1024)}
 	for i, column := range c.columns {
 		t := target{Column: column, element: datum.ElemType(column.Type)}
 		switch typ := column.Type; {
@@ -105,6 +119,9 @@ func (c *Converter) newPass() *pass {
 		}
 		p.columns = append(p.columns, t)
 		p.names.add(column.Name)
+	}
+	for _, name := range o.Omitted {
+		p.omitted.add(name)
 	}
 	return p
 }
@@ -139,6 +156,7 @@ func (p *pass) open(source Source) (err error) {
 		return err
 	}
 	f, only := p.file, p.columns[0]
+	f.bareNulls = p.bareNulls
 	f.isBytea = func(field string) bool {
 		i := p.names.find(field)
 		return i >= 0 && p.columns[i].Type == datum.ByteaOID
@@ -167,14 +185,13 @@ func (p *pass) open(source Source) (err error) {
 // checkHeader matches the fields with the columns, so that an error names the header's line.
 func (p *pass) checkHeader() error {
 	p.line, p.record = p.file.headerAt, 1
-	for _, name := range p.file.header {
-		if name == "" {
-			continue
-		}
-		if i, err := p.columnOf(name); err != nil {
-			return err
-		} else if i == noColumn {
-			p.file.say(fmt.Sprintf("field %q has no column, and is left out", name))
+	header := p.file.headerRecord()
+	if err := p.match(header.cells); err != nil {
+		return err
+	}
+	for k, c := range header.cells {
+		if p.indexes[k] == noColumn {
+			p.file.say(fmt.Sprintf("field %q has no column, and is left out", c.name))
 		}
 	}
 	for i := range p.columns {
@@ -189,12 +206,33 @@ func (p *pass) checkHeader() error {
 	return nil
 }
 
-// columnOf returns the index of the column for a field of the current line, or noColumn if the field is left out.
-func (p *pass) columnOf(field string) (int, error) {
-	i := p.names.find(field)
+// match sets p.indexes for the cells of the current record. A cell that is left out gets noColumn.
+func (p *pass) match(cells []cell) (err error) {
+	p.indexes = p.indexes[:0]
+	for _, c := range cells {
+		i := p.names.find(c.name)
+		if i >= 0 && c.name == p.columns[i].Name {
+			p.columns[i].exactIn = p.record
+		}
+		p.indexes = append(p.indexes, i)
+	}
+	for k := 0; k < len(cells) && err == nil; k++ {
+		p.indexes[k], err = p.columnOf(cells[k].name, p.indexes[k])
+	}
+	return err
+}
+
+// columnOf confirms the result of names.find for a field of the current record.
+func (p *pass) columnOf(field string, i int) (int, error) {
+	displaced := i >= 0 && p.columns[i].exactIn == p.record && field != p.columns[i].Name // as "_id" is by "id"
 	switch {
-	case i == noColumn && p.options.IgnoreUnknown:
-		return i, nil
+	case i == noColumn && p.omitted.has(field):
+		return i, cellError(p.line, field, errors.New("the first rows lack it, so it is generated. Load the rows with it separately"))
+	case (i == noColumn || displaced) && p.options.IgnoreUnknown:
+		return noColumn, nil
+	case displaced:
+		name := p.columns[i].Name
+		return i, fmt.Errorf("%w. --ignore-unknown leaves out %q", errSameColumn(p.line, name, field, name), field)
 	case i == noColumn:
 		return i, cellError(p.line, field, fmt.Errorf("the stream has no such column, only %s. "+
 			"--ignore-unknown leaves the field out", p.names))
@@ -221,12 +259,14 @@ func (p *pass) convert(r record) error {
 	for i := range p.columns {
 		p.values[i] = p.columns[i].Default
 	}
-	for _, from := range r.cells {
-		i, err := p.columnOf(from.name)
-		if err != nil {
-			return err
-		}
+	err := p.match(r.cells)
+	if err != nil {
+		return err
+	}
+	for k, from := range r.cells {
+		i := p.indexes[k]
 		if i == noColumn {
+			p.leaveOut(from)
 			continue
 		}
 		if p.values[i], err = p.convertCell(&p.columns[i], from); err != nil {
@@ -245,6 +285,13 @@ func (p *pass) convert(r record) error {
 		return lineError(r.line, "an entry cannot have more than 16 MiB")
 	}
 	return nil
+}
+
+// leaveOut accounts for a cell without a column. For a delimited file, checkHeader has named its field.
+func (p *pass) leaveOut(c cell) {
+	if !c.null && p.file.tally.leaveOut(shown(c.name)) && c.json != nil {
+		p.file.say(fmt.Sprintf("line %d: key %s has no column, and is left out", p.line, shown(c.name)))
+	}
 }
 
 // convertCell returns the binary form of a cell, which is valid until the next record.

@@ -43,6 +43,8 @@ type sketch struct {
 	noList   bool      // a separator shows that the values are numbers
 	dotted   string    // the first number that may be a code such as 12.300.400, with its line
 	commas   bool      // one of the numbers has a comma
+	doubt    string    // how the first value is read, while all of them may mean something else: see addDoubt
+	values   int
 
 	// PostgreSQL's COPY writes booleans and JSON as texts. These say whether all values are such texts.
 	noBoolean, noJSON bool
@@ -69,13 +71,7 @@ func (d *Designer) Add(source Source, yield func([]byte) bool) error {
 		f.header = []string{"line"}
 	}
 	d.commas = d.commas || f.Format == Delimited && f.Delimiter == ','
-	header := record{line: f.headerAt}
-	for _, name := range f.header {
-		if name != "" {
-			header.cells = append(header.cells, cell{name: name, null: true})
-		}
-	}
-	err = d.addRecord(header)
+	err = d.addRecord(f.headerRecord())
 	for err == nil {
 		var r record
 		if r, err = f.next(); err == nil {
@@ -156,6 +152,7 @@ func (d *Designer) addValue(s *sketch, c cell, line int) {
 		s.noBoolean, s.noJSON = true, true
 	}
 	s.addSpelling(c)
+	s.addDoubt(strings.TrimSpace(c.text), line)
 	if t == datum.NumericOID {
 		s.commas = s.commas || strings.Contains(c.text, ",")
 		if s.dotted == "" && strings.Count(c.text, ".") > 1 {
@@ -172,6 +169,34 @@ func (d *Designer) addValue(s *sketch, c cell, line int) {
 	s.typed = s.typed || t != datum.TextOID
 	if s.typ = commonType(s.typ, t); s.typ == datum.TextOID && s.reason == "" {
 		s.reason = fmt.Sprintf("line %d has %s", line, shown(c.text))
+	}
+}
+
+var (
+	versionShape = regexp.MustCompile(`^\d{4}\.\d\d?\.\d\d?$`)
+	slotShape    = regexp.MustCompile(`[ T]\d\d?:\d\d ?-\d\d:\d\d$`)
+)
+
+// addDoubt notes whether all values so far are as likely to be versions, slots of time or letters as what their type
+// makes of them.
+func (s *sketch) addDoubt(text string, line int) {
+	if s.values++; s.values > 1 && s.doubt == "" {
+		return
+	}
+	var reading string
+	switch {
+	case text == "f":
+		reading = "a boolean"
+	case versionShape.MatchString(text):
+		reading = "a date, not as a version"
+	case slotShape.MatchString(text):
+		reading = "a time with its offset from UTC, not as a span of time"
+	default:
+		s.doubt = ""
+		return
+	}
+	if s.values == 1 {
+		s.doubt = fmt.Sprintf("%s in line %d is read as %s", shown(text), line, reading)
 	}
 }
 
@@ -315,6 +340,9 @@ func (d *Designer) Columns(key string, versioned bool) (columns []Choice, err er
 			remarks = append(remarks, s.list+" is read with a decimal comma")
 		case s.typ == datum.TextOID && s.typed:
 			remarks = append(remarks, "text, because "+s.reason)
+		}
+		if s.doubt != "" && c.Type != datum.TextOID {
+			remarks = append(remarks, s.doubt)
 		}
 		c.Remark = strings.Join(remarks, "; ")
 		columns = append(columns, c)

@@ -7,7 +7,7 @@
 //	lines.go                        text → lines
 //	elements.go                     a JSON array → lines
 //	file.go, header.go, json.go     lines → records: values with the names that the file gives them
-//	quotes.go, title.go             doubts about which lines are rows
+//	quotes.go, title.go, width.go   doubts about which lines are rows, and where their fields end
 //	order.go                        exports that run backwards
 //	tally.go                        what has become of each line
 //	fields.go                       records → the generated columns that a load gives

@@ -21,7 +21,7 @@ type cell struct {
 	text   string
 	null   bool
 	quoted bool
-	json   *row.Member // nil if the file is not JSON. Otherwise read sets text and null
+	json   *row.Member // nil if the file is not JSON. Otherwise read sets text
 }
 
 // record is a row as a file has it. It is valid until the next one is read.
@@ -52,6 +52,11 @@ type file struct {
 	allQuoted bool // the header has every field in quotes
 	exported  bool // the header is that of the console's export
 
+	bareNulls bool // a word of Options.Null stands without quotes somewhere
+
+	narrowest narrowest
+	toldWide  int
+
 	quotedIn, bareQuoteIn int // the first line with a quoted field, and with a quote in another field
 
 	entries   int    // records so far that are exported entries
@@ -68,6 +73,7 @@ const (
 	guardedFormulas
 	innerReturns
 	fallingEntries
+	quotedNulls
 )
 
 // once reports whether a warning is yet to be given, and notes it.
@@ -160,7 +166,7 @@ func (f *file) next() (r record, err error) {
 			}
 		}
 		if r.line > 0 {
-			f.tally.Rows++
+			f.tally.Rows, f.tally.Line = f.tally.Rows+1, r.line
 			return r, f.checkOrder(r)
 		}
 	}
@@ -210,7 +216,11 @@ func (f *file) nextDelimited() (record, error) {
 	if totals.MatchString(r.cells[0].text) {
 		f.say(fmt.Sprintf("warning: line %d may be a row of totals. It is appended like the others", r.line))
 	}
-	return f.nameCells(r)
+	named, err := f.nameCells(r)
+	if err == nil {
+		f.checkWidth(r)
+	}
+	return named, err
 }
 
 // skipsEmpty reports whether a record of blank fields is skipped. A spreadsheet saves an empty row as COPY writes a row
@@ -265,7 +275,11 @@ func (f *file) nameCells(r record) (record, error) {
 	named := r.cells[:0]
 	for i, c := range r.cells {
 		if i >= len(f.header) || f.header[i] == "" {
-			if isBlank(c.text) || f.IgnoreUnknown && i < len(f.header) {
+			if isBlank(c.text) {
+				continue
+			}
+			if f.IgnoreUnknown && i < len(f.header) {
+				f.tally.leaveOut(fmt.Sprint("field ", i+1))
 				continue
 			}
 			return r, f.errUnnamed(r.line, i, c)
@@ -278,9 +292,7 @@ func (f *file) nameCells(r record) (record, error) {
 			return r, cellError(r.line, c.name, errors.New(`\N may stand for null. If so, add --null '\N'; `+
 				`if it is text, add --null ''`))
 		}
-		if !c.quoted || emptyIsNull {
-			c.null = c.text == "" || f.Null != nil && c.text == *f.Null
-		}
+		c.null = c.text == "" && (!c.quoted || emptyIsNull) || f.isNullWord(c, r.line, emptyIsNull)
 		if f.exported && strings.HasPrefix(c.text, "'") && row.IsFormula(c.text[1:]) && f.once(guardedFormulas) {
 			f.say(fmt.Sprintf("warning: line %d, column %q: %s keeps its apostrophe, which the console's export may "+
 				"have added. An export as JSON Lines has the exact values", r.line, c.name, shown(c.text)))
@@ -288,6 +300,23 @@ func (f *file) nameCells(r record) (record, error) {
 		named = append(named, c)
 	}
 	return record{r.line, named}, nil
+}
+
+// isNullWord reports whether a cell is one of the words of --null. In quotes it is text, unless the file quotes every
+// field. R quotes all but NA, so a row of texts alone does not show that.
+func (f *file) isNullWord(c cell, line int, allQuoted bool) bool {
+	switch {
+	case c.text == "" || !slices.Contains(f.Null, c.text):
+		return false
+	case !c.quoted:
+		f.bareNulls = true
+		return true
+	case !allQuoted || f.bareNulls:
+		return false
+	case f.once(quotedNulls):
+		f.say(fmt.Sprintf("line %d, column %q: %s is null despite its quotes, since every field has them", line, c.name, shown(c.text)))
+	}
+	return true
 }
 
 func (f *file) errUnnamed(line, i int, c cell) error {

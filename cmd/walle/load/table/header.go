@@ -31,6 +31,9 @@ func (f *file) delimiters() []byte {
 	if f.Delimiter != 0 {
 		return []byte{f.Delimiter}
 	}
+	if f.CSV {
+		return []byte{';', ',', '\t', '|'}
+	}
 	return []byte{'\t', ';', '|', ','}
 }
 
@@ -108,6 +111,17 @@ func (f *file) takeNames(header record) error {
 	return nil
 }
 
+// headerRecord returns a record with a null for each field that has a name.
+func (f *file) headerRecord() record {
+	header := record{line: f.headerAt}
+	for _, name := range f.header {
+		if name != "" {
+			header.cells = append(header.cells, cell{name: name, null: true})
+		}
+	}
+	return header
+}
+
 // best splits the record after some lines with each delimiter, and returns the candidate with the highest score.
 // Among equals, that with the most fields wins.
 func (f *file) best(after int, score func([]cell) int) (best candidate, err error) {
@@ -143,7 +157,15 @@ func (f *file) firstRow(after int) (candidate, error) {
 			break
 		}
 	}
-	return f.best(after, func(cells []cell) int { return -max(len(cells)-len(f.Names), len(f.Names)-len(cells)) })
+	first, err := f.best(after, func(cells []cell) int { return -max(len(cells)-len(f.Names), len(f.Names)-len(cells)) })
+	for _, other := range f.delimiters() {
+		if r, _, _ := f.split(after, other, nil); other != first.delimiter && len(first.cells) > 1 && len(r.cells) >= len(first.cells) {
+			f.say(fmt.Sprintf("warning: the fields are taken to be separated by %q, but line %d could also be split at %q. "+
+				"--delimiter decides", string(first.delimiter), r.line, string(other)))
+			break
+		}
+	}
+	return first, err
 }
 
 // headerByNames returns the first record that names two columns, or else the first that names one. It reads no further
@@ -237,7 +259,7 @@ func (f *file) hasOnlyValues(rows []candidate, field int) (found bool) {
 	return found
 }
 
-func (f *file) isMissing(c cell) bool { return isBlank(c.text) || f.Null != nil && c.text == *f.Null }
+func (f *file) isMissing(c cell) bool { return isBlank(c.text) || slices.Contains(f.Null, c.text) }
 
 // isPadded reports whether a record has a space after each delimiter.
 func isPadded(cells []cell) bool {

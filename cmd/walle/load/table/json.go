@@ -35,10 +35,19 @@ func (f *file) nextLine() (record, error) {
 	f.cells = f.cells[:0]
 	for _, members := range [][]row.Member{object.System, object.Members} {
 		for i, m := range members {
-			f.cells = append(f.cells, cell{name: m.Name, quoted: m.IsString(), json: &members[i]})
+			f.cells = append(f.cells, cell{name: m.Name, quoted: m.IsString(), json: &members[i], null: f.isNullString(m)})
 		}
 	}
 	return record{l.number, f.cells}, nil
+}
+
+// isNullString reports whether a member is a string that --null names. An empty word only says that \N is text.
+func (f *file) isNullString(m row.Member) bool {
+	if f.Null == nil || !m.IsString() {
+		return false
+	}
+	text, _, _ := m.Text(datum.TextOID) // an error comes again when the cell is read
+	return text != "" && slices.Contains(f.Null, text)
 }
 
 func (f *file) takeLine() (line, error) {
@@ -75,7 +84,7 @@ func (f *file) parseObject(line string) (row.Object, error) {
 
 // read gives a cell of JSON its text for a type.
 func (c *cell) read(t datum.OID) (err error) {
-	if c.json == nil {
+	if c.json == nil || c.null {
 		return nil
 	}
 	if c.text, c.null, err = c.json.Text(t); err != nil {

@@ -98,7 +98,7 @@ func (p *pass) choose(column *target, text string, r readings) (int, error) {
 			return 0, errUndecided
 		}
 		if !p.assume(column, text, r) {
-			return 0, fmt.Errorf("%s %s", shown(text), n.kind.question)
+			return 0, ambiguity{fmt.Errorf("%s %s", shown(text), n.kind.question)}
 		}
 	}
 	usual := n.kind == numbers && n.possible == DecimalPoint && !n.assumed

@@ -35,12 +35,14 @@ type Options struct {
 	Objects       Objects
 	Encoding      *datum.Encoding // nil: UTF-8
 	Delimiter     byte
+	CSV           bool     // a comma is likelier as the delimiter than a tab or a bar
 	NoQuotes      bool     // a quote is a character like any other
 	Quotes        bool     // the file quotes its values, whatever its lines look like
 	KeepEmpty     bool     // a row of empty fields is a row of nulls, and is not skipped
 	HeaderLine    int      // counted from 1
 	Names         []string // of the fields. Without HeaderLine, the file has no header
-	Null          *string  // stands for null, beside an empty field
+	Null          []string // stand for null, beside an empty field
+	Omitted       []string // the generated columns that the load leaves to the node
 	IgnoreUnknown bool     // fields without a column are left out
 	AnyOrder      bool     // exported entries need not be in their order
 	Decimal       Notations
@@ -69,10 +71,18 @@ type Column struct {
 	Number  int16  // its attnum, which no other column of the stream ever gets
 	// Generated says that it has a counter or a computed default. Either all rows of a load give it, or none.
 	Generated bool
+	Counter   bool
 }
 
 // ErrUnfinished means that all lines but the last were read.
 var ErrUnfinished = errors.New("the last line is incomplete")
+
+// ErrAmbiguous is wrapped by the error for a value with two meanings, which a later value could have decided.
+var ErrAmbiguous = errors.New("ambiguous")
+
+type ambiguity struct{ error }
+
+func (ambiguity) Is(target error) bool { return target == ErrAmbiguous }
 
 func lineError(line int, format string, args ...any) error {
 	return fmt.Errorf("line %d: "+format, append([]any{line}, args...)...)

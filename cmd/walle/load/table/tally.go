@@ -1,6 +1,7 @@
 package table
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/walle-log/walle/internal/plural"
@@ -14,6 +15,52 @@ type Tally struct {
 	Repeats int64 // later headers
 	Empty   int64
 	Joined  int64 // lines that continue a quoted value
+
+	Line    int   // at which the last row begins, in its file
+	Wide    int64 // rows with a blank extra field
+	leftOut []leftOut
+}
+
+// leftOut counts the values of a field without a column. The last of over maxTold stands for all further fields.
+type leftOut struct {
+	field  string
+	values int64
+}
+
+// leaveOut counts a value, and reports whether it is the first of its field.
+func (t *Tally) leaveOut(field string) (first bool) {
+	i := slices.IndexFunc(t.leftOut, func(l leftOut) bool { return l.field == field })
+	switch {
+	case i >= 0:
+	case len(t.leftOut) < maxTold:
+		t.leftOut = append(t.leftOut, leftOut{strings.Clone(field), 1})
+		return true
+	case len(t.leftOut) == maxTold:
+		t.leftOut = append(t.leftOut, leftOut{field: "other fields"})
+		fallthrough
+	default:
+		i = maxTold
+	}
+	t.leftOut[i].values++
+	return false
+}
+
+// Summary returns a sentence for each kind of thing that was skipped, dropped or doubted.
+func (t Tally) Summary() (sentences []string) {
+	if lines := t.String(); lines != "" {
+		sentences = append(sentences, lines)
+	}
+	var fields []string
+	for _, l := range t.leftOut {
+		fields = append(fields, plural.Count(l.values, "value", "values")+" of "+l.field)
+	}
+	if fields != nil {
+		sentences = append(sentences, "left out, for lack of a column: "+strings.Join(fields, ", "))
+	}
+	if t.Wide > 0 {
+		sentences = append(sentences, "warning: "+plural.Count(t.Wide, "row has", "rows have")+" a blank extra field")
+	}
+	return sentences
 }
 
 // String says what has become of the lines. It is "" if there were only rows of one line, and their headers.

@@ -3,6 +3,7 @@ package table
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -46,6 +47,6 @@ func (f *file) nextVerbatim() (record, error) {
 }
 
 func (f *file) wholeLine(number int, text string) record {
-	f.cells = append(f.cells[:0], cell{name: f.header[0], text: text, quoted: true})
+	f.cells = append(f.cells[:0], cell{name: f.header[0], text: text, quoted: true, null: text != "" && slices.Contains(f.Null, text)})
 	return record{number, f.cells}
 }

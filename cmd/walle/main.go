@@ -134,6 +134,7 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 	addGroup(root, "Protect the data:",
 		backup.Command(version()), backup.RestoreCommand(), verify.Command(), recovery.Command(version()))
 	root.AddCommand(versionCommand(), manCommand(), lead.GuardCommand())
+	readDecimal(root)
 	return root
 }
 

@@ -65,6 +65,9 @@ variables. The defaults are those of "walle demo" and "walle start".`,
 			if output.New(cmd).JSON {
 				return errors.New("--json needs -c or -f, and cannot be combined with options of psql")
 			}
+			if len(sources) > 1 { // psql would go on after an error, and exit with the code of the last statement
+				args = append([]string{"--set=ON_ERROR_STOP=1"}, args...)
+			}
 			for _, source := range sources {
 				if source.IsFile { // psql would go on after an error
 					return errors.New("-f takes one file, and cannot be combined with arguments for psql; repeat -f for each file")

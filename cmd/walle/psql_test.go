@@ -29,6 +29,7 @@ func TestSQL_Slow(t *testing.T) {
 	launch(t, "sql", "--url", "eu", "--", "-c", "SELECT 1").wantExit(exitOK, "options: --dbname eu -c SELECT 1\n")
 	launch(t, "sql", "--dsn", "postgres://h:port").wantExit(exitNoConnection, "expected host:port")
 	launch(t, "sql", "-c", "SELECT 1", "--", "-At").wantExit(exitOK, "options: -At -c SELECT 1\n")
+	launch(t, "sql", "-c", "BAD", "-c", "GOOD", "--", "-At").wantExit(exitOK, "options: --set=ON_ERROR_STOP=1 -At -c BAD -c GOOD\n")
 	launch(t, "sql", "-A").wantExit(exitRefused, "options of psql come after --")
 
 	// psql takes its arguments for a database and a role, so it would succeed without running them.

@@ -138,6 +138,9 @@ func setDefaults(cfg *pgx.ConnConfig) {
 	if cfg.ConnectTimeout == 0 {
 		cfg.ConnectTimeout = Timeout
 	}
+	if cfg.RuntimeParams["client_encoding"] == "" { // the role may have another, but the commands' texts are UTF-8
+		cfg.RuntimeParams["client_encoding"] = "UTF8"
+	}
 	timeout, lookup, dial := cfg.ConnectTimeout, cfg.LookupFunc, cfg.DialFunc
 	cfg.LookupFunc = func(ctx context.Context, host string) ([]string, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)

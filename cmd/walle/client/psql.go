@@ -29,6 +29,9 @@ func (f Flags) PsqlConfig(notice, warning func(string)) (*pgx.ConnConfig, error)
 	if err != nil {
 		return nil, err
 	}
+	if style := os.Getenv("PGDATESTYLE"); style != "" && cfg.RuntimeParams["datestyle"] == "" { // pgx ignores it
+		cfg.RuntimeParams["datestyle"] = style
+	}
 	cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if n.Severity == "WARNING" {
 			warning(f.noticeText(n))

@@ -44,7 +44,8 @@ const (
 
 // read continues in a session.
 func (r *reader) read(ctx context.Context, conn *pgx.Conn) error {
-	const setup = "SET read_consistency = 'linearizable'; SET DateStyle = 'ISO'; SET bytea_output = 'hex'"
+	const setup = "SET read_consistency = 'linearizable'; SET DateStyle = 'ISO'; SET bytea_output = 'hex'; " +
+		"SET extra_float_digits = 1"
 	if _, err := conn.Exec(ctx, setup); err != nil {
 		return err
 	}

@@ -164,6 +164,36 @@ func (s *Service) Reset(ctx context.Context, how Departure) error {
 	return s.noteDeparture(ctx, &a, state.Location{}, how)
 }
 
+// Orphans lists the streams that have records at the current location, but that the cluster neither has nor is going to
+// delete there. They were dropped while it used another location, or none, or a recovery has not found them. Only an
+// operator can tell which, so nothing deletes them.
+func (s *Service) Orphans(ctx context.Context) (orphans []replication.StreamID, err error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	before := s.cfg.Catalog.Snapshot()
+	at, _ := before.Archive().Location(before.Archive().Current)
+	root, err := s.Root(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	all, err := root.allRecords(ctx)
+	if err != nil {
+		return nil, err
+	}
+	now, err := s.cfg.Catalog.Refresh(ctx) // after the listing, so that it knows every stream that has written a record
+	if err != nil {
+		return nil, err
+	}
+	for id, records := range all {
+		_, exists := now.StreamByID(id)
+		if _, due := now.GarbageOf(id); !exists && !due && !records.IsEmpty() {
+			orphans = append(orphans, id)
+		}
+	}
+	slices.Sort(orphans)
+	return orphans, nil
+}
+
 // SetDeleteAfter sets how long objects stay after a trim or a drop; 0 is the default.
 func (s *Service) SetDeleteAfter(ctx context.Context, d time.Duration) error {
 	if _, err := s.freshCatalog(ctx); err != nil {

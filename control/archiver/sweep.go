@@ -115,6 +115,9 @@ func (w *sweeper) collect(ctx context.Context, s *state.Snapshot, at state.Locat
 }
 
 func (w *sweeper) markDropped(ctx context.Context, s *state.Snapshot, at state.Location, f archive.Folder) error {
+	if err := f.Check(ctx); err != nil {
+		return err
+	}
 	records, err := f.Records(ctx)
 	if err != nil || records.On(w.cfg.Archive.Ownership.Access(at).Line).Dropped() {
 		return err
@@ -123,7 +126,10 @@ func (w *sweeper) markDropped(ctx context.Context, s *state.Snapshot, at state.L
 	if err := w.advance(ctx, s, own.Reach+1); err != nil {
 		return err
 	}
-	return f.MarkDropped(ctx, own.Current(), own.Reach+1)
+	if err := f.MarkDropped(ctx, own.Current(), own.Reach+1); err != nil {
+		return err
+	}
+	return f.Check(ctx) // a directory that is not mounted takes the mark too
 }
 
 // isOver reports whether the objects of a trim or a drop have stayed long enough.

@@ -81,7 +81,20 @@ func relocateArchive(ctx context.Context, s Session, to state.Location, force bo
 	}
 	noticeRelocation(s, before.Archive(), to, force)
 	warnIfForeign(ctx, s)
+	warnOfOrphans(ctx, s)
 	return nil
+}
+
+// warnOfOrphans is for a cluster that returns to a location. A recovery has yet to add the streams that it finds there.
+func warnOfOrphans(ctx context.Context, s Session) {
+	if _, recovering := s.Cluster().Catalog.Snapshot().AwaitsRemaining(); recovering {
+		return
+	}
+	if orphans, _ := s.Cluster().Archive.Orphans(ctx); orphans != nil { // walle.archive shows the errors of the store
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the archive has streams that the cluster does not have").
+			WithDetail("Their ids are %d. The cluster will not delete them, and a restore may bring them back.", orphans).
+			WithHint("walle restore --list shows their names. To be rid of them, move the archive to an empty location, and then delete this one."))
+	}
 }
 
 func explainSetup(to state.Location, err error) error {

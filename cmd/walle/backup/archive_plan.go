@@ -28,6 +28,7 @@ func (all inventory) plan(ctx context.Context, s selection, warn func(string)) (
 			return nil, err
 		}
 		j := a.job(ctx, s)
+		j.err = cmp.Or(j.err, j.checkExisted(s.until))
 		if slices.ContainsFunc(p.jobs, func(other *job) bool { return other.as == j.as }) {
 			return nil, fmt.Errorf("two of the streams are called %q. Restore one of them apart, with --as", j.as)
 		}

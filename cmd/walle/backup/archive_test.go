@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/tools/longtest"
@@ -223,4 +224,25 @@ func TestArchiveDamage(t *testing.T) {
 	n.restore(h.dir, "--stream", "s", "--as", "early", "--until", "10")
 	n.restore(h.dir, "--stream", "s", "--from", "21")
 	n.wantStreams("early 1-10, s 21-30")
+}
+
+// A cluster that returns to a location must tell of the streams that it has dropped without deleting them there.
+func TestReturnToArchive_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	n, dir := startArchiving(t)
+	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', local_retention = '1ms')", "INSERT INTO s VALUES (1)")
+	n.awaitEvicted()
+	id := n.query("SELECT stream_id FROM walle.streams")
+	n.exec("DROP STREAM s", "ALTER CLUSTER RESET (archive)")
+	var said string
+	c, err := connect(t.Context(), client.Flags{DSN: n.dsn}, func(notice string) { said += notice })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.close(t.Context())
+	if _, err := c.Exec(t.Context(), "ALTER CLUSTER SET (archive = "+literal(dir)+")"); err != nil {
+		t.Fatal(err)
+	}
+	wantSays(t, said, "streams that the cluster does not have", "["+id+"]")
 }

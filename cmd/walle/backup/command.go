@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -103,6 +104,9 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 		return errors.New("--keep needs --prune")
 	}
 	ctx, bar := cmd.Context(), terminal.NewBar(cmd.ErrOrStderr())
+	if err := checkDestination(name, o.endpoint, bar.Line); err != nil {
+		return err
+	}
 	p, err := place.Open(ctx, name, place.Options{Endpoint: o.endpoint, Create: true, Notify: bar.Line})
 	if err != nil {
 		return err
@@ -136,6 +140,20 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 		text += fmt.Sprintf("; pruned %s and %s", count(s.records, "earlier backup"), count(s.files, "file"))
 	}
 	return output.New(cmd).Result(result, text)
+}
+
+// checkDestination keeps a bucket without its s3:// from becoming a directory on this machine. A directory that is
+// plainly one, or that has a backup already, only gets a warning.
+func checkDestination(name, endpoint string, say func(string)) error {
+	if strings.Contains(name, "://") || (endpoint == "" && !strings.HasPrefix(strings.ToLower(name), "s3:")) {
+		return nil
+	}
+	const doubt = "%s is a directory on this machine. For a store, write s3://BUCKET/PREFIX"
+	if _, err := os.Stat(filepath.Join(name, formatName)); err != nil && !filepath.IsAbs(name) && !strings.HasPrefix(name, ".") {
+		return fmt.Errorf(doubt+"; for the directory, ./%[1]s without --endpoint", name)
+	}
+	say(fmt.Sprintf("WARNING: "+doubt, name))
+	return nil
 }
 
 func streamsAre(n int) string { return plural.Count(n, "stream is", "streams are") }

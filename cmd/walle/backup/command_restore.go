@@ -181,8 +181,8 @@ func (r *restore) printSummary(out output.Printer, p *plan) error {
 	if err := out.Result(result, text); err != nil || out.JSON {
 		return err
 	}
-	return out.Line(output.Plain, "Each stream ends where the backup stopped reading it. "+
-		"Streams that depend on each other need --until "+timeText(p.asOf))
+	return out.Line(output.Plain, "Each stream ends where the backup stopped reading it, and may lack rows from after "+
+		timeText(p.asOf)+". Streams that depend on each other need --until "+timeText(p.asOf))
 }
 
 func (o *restoreFlags) selection(hasFrom, hasUntil bool) (s selection, err error) {

@@ -279,7 +279,7 @@ func (c *copier) keepTrimmed(ctx context.Context, previous *stream) error {
 	}
 	continues, err := c.folder.continues(ctx, base, c.Last)
 	if continues {
-		if _, versioned := c.Schema.VersionIndex(); versioned {
+		if _, versioned := c.Schema.VersionIndex(); versioned || c.Schema.HasFurtherKeys() {
 			c.Trimmed = c.Base.ID
 		}
 		c.Base = base

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -118,11 +119,23 @@ func (h *history) expect(names []recordName) (done func()) {
 	return h.place.Expect(files)
 }
 
-// expectBackward is expect for all records, from the newest on.
-func (h *history) expectBackward() (done func()) {
-	names := slices.Clone(h.records)
+// expectBackward is expect for the record with an index, and then all earlier ones.
+func (h *history) expectBackward(from int) (done func()) {
+	names := slices.Clone(h.records[:from+1])
 	slices.Reverse(names)
 	return h.expect(names)
+}
+
+// backward yields the record with an index, and then all earlier ones. It passes over those that are damaged.
+func (h *history) backward(ctx context.Context, from int) iter.Seq2[*record, error] {
+	return func(yield func(*record, error) bool) {
+		defer h.expectBackward(from)()
+		for i := from; i >= 0; i-- {
+			if r, err := h.read(ctx, i); !errors.Is(err, errDamaged) && !yield(r, err) {
+				return
+			}
+		}
+	}
 }
 
 // isFormat1 reports whether a record is the one in backup.json.

@@ -18,7 +18,7 @@ import (
 func (h *history) list(ctx context.Context, out output.Printer, names []string) error {
 	var backups []listedBackup
 	var lives []*life
-	byKey := make(map[streamKey]*life)
+	byKey, newest := make(map[streamKey]*life), 0 // the index of the newest record that can be read
 	defer h.expect(h.records)()
 	for i, n := range h.records {
 		r, err := h.read(ctx, i)
@@ -32,7 +32,7 @@ func (h *history) list(ctx context.Context, out output.Printer, names []string) 
 		if err != nil {
 			return err
 		}
-		backups = append(backups, listBackup(r))
+		backups, newest = append(backups, listBackup(r)), i
 		for _, s := range r.Streams {
 			if byKey[s.key()] == nil {
 				byKey[s.key()] = &life{}
@@ -44,7 +44,7 @@ func (h *history) list(ctx context.Context, out output.Printer, names []string) 
 	var streams []listedStream
 	for _, l := range lives {
 		if names == nil || slices.ContainsFunc(l.names, func(n string) bool { return slices.Contains(names, n) }) {
-			streams = append(streams, l.list(h))
+			streams = append(streams, l.list(h, newest))
 		}
 	}
 	err := output.Rows(out, backups)
@@ -121,8 +121,8 @@ func (l *life) add(s stream, record int) {
 	}
 }
 
-func (l *life) list(h *history) listedStream {
-	dropped := l.last.Dropped || l.record < len(h.records)-1
+func (l *life) list(h *history, newest int) listedStream {
+	dropped := l.last.Dropped || l.record < newest
 	return listedStream{
 		Name: l.last.Name, ID: l.last.ID, Entries: rangesOf(l.entries...),
 		Created: timeText(l.last.Created), LastBackup: timeText(h.records[l.record].began),

@@ -147,6 +147,9 @@ func TestAroundAbandonedEntries_Slow(t *testing.T) {
 	n.want("SELECT state FROM walle.consumers WHERE name = 'c'", "lost")
 	n.exec("SET strict = on", "ALTER CONSUMER c RESTART FROM 5")
 	n.want("RECEIVE k FROM c LIMIT 9", "5, 6")
+	n.exec("CREATE CONSUMER w ON s WITH (readers = 'any')")
+	n.want("SKIP CONSUMER w ENTRIES ARRAY[2, 3, 5]", "2, 5")
+	n.want("RECEIVE k FROM w LIMIT 9", "1, 6")
 
 	for i, flags := range n.hinted("TRIM STREAM s TO 7", "with (.*) NAME, .* with (.*) NAME") {
 		name := fmt.Sprint("part", i)

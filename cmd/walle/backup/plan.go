@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,6 +104,9 @@ func (h *history) plan(ctx context.Context, s selection, warn func(string)) (all
 	if p.folders, err = listFolders(ctx, h.place.Place); err != nil {
 		return nil, err
 	}
+	if missing := h.missingNewest(ctx); missing != "" {
+		warn(missing)
+	}
 	if p.until.at.IsZero() {
 		all, err = p.newest(ctx)
 	} else {
@@ -180,6 +184,9 @@ func (p *planner) choose(ctx context.Context, present []*job) (jobs []*job, err 
 				return nil, err
 			}
 		}
+		if p.until.at.IsZero() {
+			p.warnOfNamesake(ctx, j, name)
+		}
 		chosen := *j
 		chosen.as = name
 		if p.as != "" {
@@ -188,6 +195,21 @@ func (p *planner) choose(ctx context.Context, present []*job) (jobs []*job, err 
 		jobs = append(jobs, &chosen)
 	}
 	return jobs, nil
+}
+
+// warnOfNamesake tells of a stream that had the name before the job's stream was created. An application may have
+// created its table again after a DROP, and the user may mean the former one.
+func (p *planner) warnOfNamesake(ctx context.Context, j *job, name string) {
+	for r, err := range p.history.backward(ctx, p.history.at(j.Created)) {
+		if err != nil { // the restore does not need these records
+			return
+		}
+		if slices.ContainsFunc(r.Streams, func(s stream) bool { return s.Name == name && s.key() != j.key() }) {
+			p.warnOf(name, fmt.Sprintf("was created at %s. The backup also has an earlier stream of that name, which is "+
+				"not restored. For that one, add --as NAME --until %s", timeText(j.Created), timeText(j.Created.Add(-time.Microsecond))))
+			return
+		}
+	}
 }
 
 // search finds a stream by a name that it had at another time.
@@ -202,26 +224,45 @@ func (p *planner) search(ctx context.Context, name string, present []*job) (*job
 	if i := slices.IndexFunc(present, func(j *job) bool { return j.key() == found.key() }); i >= 0 {
 		return present[i], nil
 	}
-	j := p.newJob(*found)
+	j := p.newJob(found.stream)
 	if j.err == nil && !p.until.at.IsZero() {
-		j.err = j.cut(ctx, p.until)
+		j.err = cmp.Or(j.cut(ctx, p.until), j.checkExisted(p.until))
+	}
+	if j.warning == "" && j.Last.ID == found.Last.ID && (p.until.at.IsZero() || p.until.at.After(found.began)) {
+		j.warning = fmt.Sprintf("it may have had entries after %d, which no backup has read", j.Last.ID)
+		if !found.Dropped { // format 1 does not tell when it last read such a stream
+			j.warning += ". Rows from after " + timeText(found.began) + " are missing, and their ids will be issued again"
+		}
 	}
 	return j, nil
 }
 
+// checkExisted returns an error if the job is empty only because its stream was created after the target. A stream that
+// was itself restored has entries from before its creation.
+func (j *job) checkExisted(until target) error {
+	if !until.at.IsZero() && j.Created.After(until.at) && j.Last.ID == 0 {
+		return fmt.Errorf("--until is before its creation, at %s", timeText(j.Created))
+	}
+	return nil
+}
+
+// lastSeen is a stream as the last record with it has it, and the time of that record.
+type lastSeen struct {
+	stream
+	began time.Time
+}
+
 // lastNamed returns the last stream with a name, as the last record has it; nil if there is none. It prefers those
 // that were created before the target.
-func (p *planner) lastNamed(ctx context.Context, name string) (found *stream, err error) {
-	newest := make(map[streamKey]stream) // a stream may have been renamed before it was dropped
-	defer p.history.expectBackward()()
-	for i := len(p.history.records) - 1; i >= 0; i-- {
-		r, err := p.history.read(ctx, i)
+func (p *planner) lastNamed(ctx context.Context, name string) (found *lastSeen, err error) {
+	newest := make(map[streamKey]lastSeen) // a stream may have been renamed before it was dropped
+	for r, err := range p.history.backward(ctx, len(p.history.records)-1) {
 		if err != nil {
 			return nil, err
 		}
 		for _, s := range slices.Backward(r.Streams) {
 			if _, seen := newest[s.key()]; !seen {
-				newest[s.key()] = s
+				newest[s.key()] = lastSeen{s, r.Began}
 			}
 			if s.Name == name {
 				found = new(newest[s.key()])
@@ -237,9 +278,7 @@ func (p *planner) lastNamed(ctx context.Context, name string) (found *stream, er
 // asOfEntry returns the job for --until with an entry, from the newest record that has that entry.
 func (p *planner) asOfEntry(ctx context.Context, j *job) (*job, error) {
 	entry, first, last := p.until.entry, streamEnd, replication.EntryID(0)
-	defer p.history.expectBackward()()
-	for i := len(p.history.records) - 1; i >= 0; i-- {
-		r, err := p.history.read(ctx, i)
+	for r, err := range p.history.backward(ctx, len(p.history.records)-1) {
 		if err != nil {
 			return nil, err
 		}
@@ -291,7 +330,7 @@ func (j *job) cut(ctx context.Context, until target) error {
 func (p *planner) findTerms(ctx context.Context, all *plan) error {
 	byKey, byName := make(map[streamKey]replication.Term), make(map[string]replication.Term)
 	unseen := func(j *job) bool { _, seen := byKey[j.key()]; return !seen && j.err == nil }
-	defer p.history.expectBackward()()
+	defer p.history.expectBackward(len(p.history.records) - 1)()
 	for i, name := range slices.Backward(p.history.records) {
 		r, err := p.history.read(ctx, i)
 		if errors.Is(err, errDamaged) {

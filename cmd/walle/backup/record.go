@@ -29,7 +29,8 @@ type stream struct {
 	Term replication.Term // the greatest that a claim has had
 	Base position         // the last entry that was trimmed
 	Last position
-	// Trimmed is the last entry that was trimmed while the run read a stream with versions, if that is after Base.
+	// Trimmed is the last entry that was trimmed while the run read a stream with versions or further keys, if that
+	// is after Base.
 	Trimmed replication.EntryID `json:",omitempty"`
 
 	Consumers  []consumer            `json:",omitempty"`

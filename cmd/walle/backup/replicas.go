@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
 )
 
@@ -53,15 +54,19 @@ func nodesAmong(regions []string, nodes map[string]int) (count int) {
 	return count
 }
 
-// awaitEvery is the least time between two looks at the replicas.
-const awaitEvery = 100 * time.Millisecond
+const (
+	awaitEvery   = 100 * time.Millisecond // the least time between two looks at the replicas
+	explainEvery = 2 * time.Second        // and at the nodes, if the wait is that long
+)
 
 // awaitReplicas returns once all replicas of the streams have all entries, except for those on nodes that are down.
-// wanted has their names, and how many replicas each must have at least.
-func (r *restore) awaitReplicas(ctx context.Context, wanted map[string]int) error {
+// wanted has their names, and how many replicas each must have at least. If it has to wait, it shows the error about
+// the other streams, which may be nil, and names the nodes that are down.
+func (r *restore) awaitReplicas(ctx context.Context, wanted map[string]int, others error) error {
 	r.bar.Clear()
 	bar := r.bar.Again()
 	defer bar.Clear()
+	explained, down := time.Now(), ""
 	for {
 		began := time.Now()
 		missing, err := r.unfinished(ctx, wanted)
@@ -72,6 +77,12 @@ func (r *restore) awaitReplicas(ctx context.Context, wanted map[string]int) erro
 		maps.DeleteFunc(wanted, func(name string, _ int) bool { _, waits := missing[name]; return !waits })
 		if len(wanted) == 0 {
 			return nil
+		}
+		if time.Since(explained) > explainEvery {
+			if others != nil {
+				bar.Line("WARNING: " + others.Error())
+			}
+			explained, others, down = time.Now(), nil, r.nameDownNodes(ctx, bar, down)
 		}
 		var left uint64
 		for name := range wanted {
@@ -84,6 +95,20 @@ func (r *restore) awaitReplicas(ctx context.Context, wanted map[string]int) erro
 			return ctx.Err()
 		}
 	}
+}
+
+// nameDownNodes returns the names of the active nodes that are down, and shows them unless they are those told before.
+func (r *restore) nameDownNodes(ctx context.Context, bar *terminal.Bar, told string) (names string) {
+	err := r.cluster.QueryRow(ctx, `SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM walle.nodes
+		WHERE state = 'active' AND NOT alive`).Scan(&names)
+	if err != nil { // the next look at the replicas reports it
+		return told
+	}
+	if names != "" && names != told {
+		bar.Line("WARNING: the entries are restored, but replicas may be waiting for nodes that are down: " + names +
+			". Start or replace them. If you interrupt the command, keep the backup, and run the command again later")
+	}
+	return names
 }
 
 // unfinished returns the streams that lack replicas or entries, and how many entries.

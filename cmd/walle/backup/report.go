@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/cmd/walle/client"
@@ -29,6 +30,21 @@ func (r *run) report(ctx context.Context, asOf time.Time) {
 	if err := r.place.Put(ctx, reportedName, []byte(timeText(asOf))); err != nil {
 		r.warn(fmt.Sprint("the backup is complete, but the next run is less sure to recognize a clone: ", err))
 	}
+}
+
+// missingNewest describes the loss if the place lacks the record of the last run that was reported. It lists the records
+// afresh, since that run may have ended after h was opened.
+func (h *history) missingNewest(ctx context.Context) string {
+	text, _ := h.place.Get(ctx, reportedName) // without the file, nothing is known
+	reported, err := time.Parse(time.RFC3339Nano, string(text))
+	has := func(n recordName) bool { return !n.began.Before(reported) }
+	if err != nil || slices.ContainsFunc(h.records, has) {
+		return ""
+	}
+	if now, err := listRecords(ctx, h.place); err != nil || slices.ContainsFunc(now, has) {
+		return ""
+	}
+	return fmt.Sprintf("the record of the newest backup, which was made at %s, is missing", text)
 }
 
 // lostReport describes the contradiction if the previous run was reported, and this cluster does not know of it.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/rowcodec"
@@ -78,6 +78,9 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 				err = r.retain(ctx, j, exists && !j.justSwapped())
 			}
 		}
+		if err == nil && (!exists || j.erasure != nil) {
+			err = r.nameIndexes(ctx, j)
+		}
 		if err == nil {
 			replicas[j.as] = j.Replicas
 			continue
@@ -91,10 +94,11 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 	if r.withReferences != nil {
 		r.bar.Line("WARNING: " + referencesNote(r.withReferences))
 	}
-	if err := r.awaitReplicas(ctx, replicas); err != nil || failed == nil {
-		return err
+	var incomplete error
+	if failed != nil {
+		incomplete = &streamsError{"cannot restore", failed, fmt.Sprintf("Restored: %s.", count(r.restored+r.there, "stream"))}
 	}
-	return &streamsError{"cannot restore", failed, fmt.Sprintf("Restored: %s.", count(r.restored+r.there, "stream"))}
+	return cmp.Or(r.awaitReplicas(ctx, replicas, incomplete), incomplete)
 }
 
 // expectFiles fetches the files of some jobs ahead, from one stream into the next, until done is called.
@@ -108,45 +112,6 @@ func expectFiles(ctx context.Context, jobs []*job) (done func()) {
 		all = append(all, files...)
 	}
 	return jobs[0].folder.ahead.Expect(stored(all))
-}
-
-// restoreRoles comes before the streams, which get their owners and grants together with their names.
-func (r *restore) restoreRoles(ctx context.Context, p *plan) error {
-	var super bool
-	err := r.cluster.QueryRow(ctx, "SELECT rolsuper FROM pg_roles WHERE rolname = current_user").Scan(&super)
-	if err != nil || r.noRoles {
-		return err
-	}
-	if !super {
-		r.noRoles = true
-		r.bar.Line("WARNING: only a superuser can restore roles, owners and grants. You will own the streams")
-		return nil
-	}
-	if p.rights == nil {
-		return nil
-	}
-	if err := r.sendRoles(ctx, p); err != nil {
-		return fmt.Errorf("cannot restore the roles: %w\nWith --no-roles the streams are restored without them",
-			client.Explain(err))
-	}
-	return nil
-}
-
-func (r *restore) sendRoles(ctx context.Context, p *plan) error {
-	dump, err := json.Marshal(p.rights)
-	if err != nil {
-		return err
-	}
-	present, err := r.cluster.dump(ctx)
-	if err != nil {
-		return err
-	}
-	options := "FORMAT binary"
-	if sameCluster(present.Nodes, p.nodes) {
-		options += ", roles 'missing'"
-	}
-	return r.copyFrom(ctx, "COPY walle.restore_roles FROM STDIN ("+options+")",
-		func(w *rowWriter) error { return w.single(dump) })
 }
 
 func (r *restore) takenNames(ctx context.Context) (map[string]streamKey, error) {

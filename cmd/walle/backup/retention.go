@@ -89,7 +89,10 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 			"To keep them, drop it and restore it with --no-retention", j.as, loss))
 	}
 	if j.limitsWait() {
-		_, err = r.cluster.Exec(ctx, statement)
+		// The source had this retention. A strict role would get an error for any hazard that it has had all along.
+		if _, err = r.cluster.Exec(ctx, "SET strict = off"); err == nil || hasCode(err, undefinedObject) {
+			_, err = r.cluster.Exec(ctx, statement)
+		}
 	}
 	return err
 }

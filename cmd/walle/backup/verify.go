@@ -68,6 +68,9 @@ func (h *history) verify(ctx context.Context, streams []string, bar *terminal.Ba
 		}
 		v.Streams++
 	}
+	if missing := records.history.missingNewest(ctx); missing != "" {
+		records.damage = append(records.damage, Damage{What: missing, Hint: "Put it back from a copy, or run walle backup."})
+	}
 	v.Damage = append(records.damage, v.Damage...)
 	return v.Verified, nil
 }

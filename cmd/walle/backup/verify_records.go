@@ -52,7 +52,7 @@ func (all *recorded) read(ctx context.Context) error {
 			all.add(r, isLast)
 		case errors.Is(err, errDamaged):
 			all.damage = append(all.damage, Damage{What: err.Error(),
-				Hint: "The other records do not depend on this one. Remove it, or replace it from a copy."})
+				Hint: "The other records do not depend on this one. Replace it from a copy, or remove it and run walle backup."})
 		case !errors.Is(err, fs.ErrNotExist):
 			return err
 		default:

@@ -1,0 +1,82 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/index"
+)
+
+// nameIndexes deals with the restored indexes that have got a number, because the original stream has their names. Once
+// an erased copy has replaced its original, they get their names back: an application's CREATE INDEX IF NOT EXISTS
+// would otherwise add another index after each erasure.
+func (r *restore) nameIndexes(ctx context.Context, j *job) error {
+	if len(j.Indexes) == 0 || (j.as == j.Name && j.erasure == nil) || j.awaitsSwap() {
+		return nil
+	}
+	rows, _ := r.cluster.Query(ctx, `SELECT indexname::text, statement FROM pg_indexes JOIN walle.definitions
+		ON starts_with(statement, 'CREATE INDEX IF NOT EXISTS ' || quote_ident(indexname) || ' ON ') WHERE tablename = $1`, j.as)
+	present, err := pgx.CollectRows(rows, pgx.RowToStructByPos[struct{ Name, Statement string }])
+	if err != nil {
+		return err
+	}
+	for _, x := range present {
+		original, ok := j.originalOf(x.Name, x.Statement)
+		if !ok {
+			continue
+		}
+		var taken bool
+		err := r.cluster.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_class WHERE relname = $1)
+			AND NOT EXISTS (SELECT FROM pg_indexes WHERE indexname = $1 AND tablename = $2)`, original[0].Name, j.as).Scan(&taken)
+		switch {
+		case err != nil:
+			return err
+		case taken:
+			r.bar.Line(fmt.Sprintf("stream %q: index %q is called %q, because its name is taken", j.as, original[0].Name, x.Name))
+		case j.erasure != nil:
+			if err := r.renameIndex(ctx, j, x.Name, original); err != nil {
+				return fmt.Errorf("index %q: %w", original[0].Name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// originalOf returns the index of the backup that has become the one with a name and a definition.
+func (j *job) originalOf(name, statement string) (state.Indexes, bool) {
+	if slices.ContainsFunc(j.Indexes, func(x state.Index) bool { return x.Name == name }) {
+		return nil, false
+	}
+	for parts := range j.Indexes.Grouped() {
+		renamed := slices.Clone(parts)
+		renamed[0].Name = name
+		if parts.Fit(j.Schema) && j.indexStatement(renamed) == statement {
+			return parts, true
+		}
+	}
+	return nil, false
+}
+
+func (j *job) indexStatement(parts state.Indexes) string {
+	return index.Statement(state.Desc{Name: j.as, Schema: j.Schema}, parts...)
+}
+
+// renameIndex creates the index before it drops its twin, so that they share their files. It is the other way round
+// only if the stream has no room for both.
+func (r *restore) renameIndex(ctx context.Context, j *job, twin string, parts state.Indexes) error {
+	create, drop := j.indexStatement(parts), "DROP INDEX IF EXISTS "+pgx.Identifier{"public", twin}.Sanitize()
+	order := []string{create, drop}
+	if len(slices.Collect(j.Indexes.Grouped())) >= state.IndexesMax || len(j.Indexes)+len(parts) > state.PartsMax {
+		order = []string{drop, create}
+	}
+	for _, statement := range order {
+		if _, err := r.cluster.Exec(ctx, statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -20,6 +21,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
 )
@@ -86,7 +88,8 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 	if wait > 0 {
 		defer s.life.await()()
 	}
-	want := dispatch.Demand{Worker: queue.Worker{Session: uint32(s.pid)}, Limit: int(limit), Until: time.Now().Add(wait)}
+	want := dispatch.Demand{Worker: queue.Worker{Session: uint32(s.pid)}, Limit: int(limit), Until: time.Now().Add(wait),
+		Consistency: s.reads.Consistency()}
 	if process := values[2]; !process.IsNull() {
 		want.Worker.Session = queue.SessionNamed(process.Str())
 	}
@@ -113,8 +116,16 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 		s.out.notice("WARNING", warning)
 	}
 	batch.Memory = &s.pages
-	rows := &receivedRows{Rows: rc.stream.Rows(batch, relation.ScanSpec{Columns: rc.columns.used}),
+	entries := &fittingEntries{Batch: batch, receiver: rc, mayBeEmpty: wait > 0}
+	rows := &receivedRows{Rows: rc.stream.Rows(entries, relation.ScanSpec{Columns: rc.columns.used}),
 		sources: rc.columns.sources, batch: batch, consumer: t.Log.ID}
+	if !t.Log.HasWorkers() {
+		for c := range s.claims.All() {
+			if c.Desc().ID == t.Log.ID {
+				rows.delivery = c.delivery
+			}
+		}
+	}
 	return &result{rows: rows, tag: "RECEIVE", counted: true}, nil
 }
 
@@ -194,16 +205,56 @@ func warningTrimmed(name string) *pgerror.Error {
 		WithHint("To give them up, use SKIP CONSUMER %s TRIMMED.", quote.Name(name))
 }
 
+// fittingEntries ends a batch before an entry with a column that was added after the statement was planned, if the
+// statement asks for all columns. The worker would finish that entry without its value. Its next RECEIVE has the column.
+type fittingEntries struct {
+	*dispatch.Batch
+	receiver   *receiver
+	mayBeEmpty bool // the worker has waited, or has got an entry, so it does not take the end of the batch for that of the queue
+	err        error
+}
+
+func (e *fittingEntries) Next(ctx context.Context) bool {
+	if !e.Batch.Next(ctx) {
+		return false
+	}
+	planned := e.receiver.stream.Planned()
+	if e.receiver.columns.all && rowcodec.HasMoreFields(planned.Schema, e.Entry().Data) {
+		// This node may have yet to hear of the column, or a recovery may have lost it.
+		fresh, err := e.receiver.session.server.cfg.Catalog.Refresh(ctx)
+		if err != nil {
+			e.Unread()
+			e.err = err
+			return false
+		}
+		if now, _ := fresh.StreamByID(planned.ID); now.Schema != nil && len(now.Schema.Columns) > len(planned.Schema.Columns) {
+			e.Unread()
+			if !e.mayBeEmpty {
+				e.err = reading.ErrColumnsChanged(planned.Name)
+			}
+			return false
+		}
+	}
+	e.mayBeEmpty = true
+	return true
+}
+
+func (e *fittingEntries) Err() error { return cmp.Or(e.err, e.Batch.Err()) }
+
 // receivedRows are the rows of a batch, with the columns that the statement has chosen.
 type receivedRows struct {
 	relation.Rows
 	batch    *dispatch.Batch
 	consumer replication.StreamID
-	sources  []int // as in receivedColumns
+	delivery *consumer.Delivery // of the one reader; may be nil
+	sources  []int              // as in receivedColumns
 	row      []query.Value
 }
 
 func (r *receivedRows) Row() []query.Value {
+	if r.delivery != nil { // the statement need not select entry_id
+		r.delivery.Got(r.batch.Receipt().Entry)
+	}
 	r.row = r.row[:0]
 	for _, source := range r.sources {
 		r.row = append(r.row, r.value(source))

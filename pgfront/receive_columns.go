@@ -19,6 +19,7 @@ type receivedColumns struct {
 	fields  []query.Field
 	sources []int  // for each field: the index of a column of the stream, or one of the constants below
 	used    []bool // for each column of the stream
+	all     bool   // the list has a *
 }
 
 const attemptSource, receiptSource, aloneSource = -1, -2, -3
@@ -41,6 +42,7 @@ func chooseReceived(rel *relation.Desc, list []sql.ReceivedColumn) (receivedColu
 		index := slices.IndexFunc(rel.Columns, func(o relation.Column) bool { return o.Name == c.Name })
 		switch {
 		case c.Name == "":
+			rc.all = true
 			for i := range rel.Columns {
 				if !rel.Columns[i].Internal {
 					rc.add(rel, i, "")

@@ -120,6 +120,14 @@ func (b *Batch) Close() error {
 	return nil
 }
 
+// Unread ends the batch before its current entry, which it gives back with the rest.
+func (b *Batch) Unread() {
+	if b.target.Log.HasWorkers() {
+		b.service.giveBack(b.target, b.receipt.token, b.receipt.Entry-1)
+	}
+	b.rest = nil
+}
+
 // GiveBack gives back all entries, for a statement that has failed.
 func (b *Batch) GiveBack() {
 	if b.target.Log.HasWorkers() {

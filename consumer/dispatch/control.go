@@ -54,7 +54,7 @@ func (s *Service) Control(ctx context.Context, t Target, v Verb, ids []replicati
 
 // latestOf is streamOf with all appends and trims that were answered before the call.
 func (s *Service) latestOf(ctx context.Context, t Target) (state.Desc, engine.Bounds, error) {
-	stream, bounds, err := s.streamOf(ctx, t)
+	stream, bounds, err := s.streamOf(ctx, t, engine.Recent)
 	if err != nil {
 		return stream, bounds, err
 	}
@@ -63,10 +63,11 @@ func (s *Service) latestOf(ctx context.Context, t Target) (state.Desc, engine.Bo
 	return stream, engine.Bounds{First: known.First, Commit: commit}, stream.Ref().Named(err)
 }
 
-// lookUp describes the entries with some ids, in order, as far as they are committed. Trimmed ones count as excluded.
+// lookUp describes the entries with some ids, in order, as far as they are committed and not abandoned. Trimmed ones
+// count as excluded.
 func (r entryReader) lookUp(ctx context.Context, ids []replication.EntryID, b engine.Bounds) (entries []queue.Entry, err error) {
 	ids = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id replication.EntryID) bool {
-		return id == 0 || id > b.Commit
+		return id == 0 || id > b.Commit || r.stream.Lost().Has(id)
 	})
 	for ; len(ids) > 0 && ids[0] < b.First; ids = ids[1:] {
 		entries = append(entries, queue.Entry{ID: ids[0], Excluded: true})

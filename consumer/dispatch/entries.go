@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"math"
+	"slices"
 	"sort"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -72,6 +73,9 @@ func (r *entryReader) describe(stored *replication.Entry) queue.Entry {
 		value := r.value(stored, f.Column)
 		i := sort.Search(len(f.Values), func(i int) bool { return f.Values[i] >= string(value) })
 		e.Excluded = value == nil || i == len(f.Values) || f.Values[i] != string(value)
+		if e.Excluded && value != nil && hasAnyScale(&r.stream.Schema.Columns[f.Column-1]) {
+			e.Excluded = !slices.ContainsFunc(f.Values, func(v string) bool { return sameNumber(v, string(value)) })
+		}
 	}
 	switch {
 	case e.Excluded:
@@ -82,6 +86,18 @@ func (r *entryReader) describe(stored *replication.Entry) queue.Entry {
 		e.Due = dueOf(r.value(stored, r.options.Due))
 	}
 	return e
+}
+
+// hasAnyScale reports whether a column is a plain numeric, which stores 19 and 19.0 differently. A filter gets such a
+// column when that is widened.
+func hasAnyScale(c *state.Column) bool {
+	const numericOID = 1700
+	return c.Type == numericOID && c.Typmod < 0
+}
+
+// sameNumber compares two stored numerics without their scales, which are the bytes 6 and 7.
+func sameNumber(a, b string) bool {
+	return len(a) == len(b) && len(a) >= 8 && a[:6] == b[:6] && a[8:] == b[8:]
 }
 
 // value returns the bytes of the column at a position, or nil for null.

@@ -16,14 +16,18 @@ import (
 // failed cannot pass over them. It calls renew while it waits, and before it returns.
 func (s *Service) Read(ctx context.Context, r *consumer.Reader, want Demand, renew func() error) (*Batch, error) {
 	for t := (Target{Log: r.Log()}); ; {
-		stream, bounds, err := s.streamOf(ctx, t)
+		over := !time.Now().Before(want.Until)
+		stream, bounds, err := s.streamOf(ctx, t, engine.Recent)
+		if err == nil && over && want.Consistency != engine.Recent && bounds.Commit < r.Position()+replication.EntryID(want.Limit) {
+			stream, bounds, err = s.streamOf(ctx, t, want.Consistency)
+		}
 		if err != nil {
 			return nil, err
 		}
 		if err := renew(); err != nil {
 			return nil, err
 		}
-		if bounds.Commit > r.Position() || !time.Now().Before(want.Until) {
+		if bounds.Commit > r.Position() || over {
 			b := &Batch{service: s, target: t, stream: stream, recovered: r.Stream().Config.Recovered,
 				receipt: Receipt{history: historyOf(r.Log(), r.Stream())}}
 			last := stream.Lost().Reach(r.Position()+1, bounds.Commit)

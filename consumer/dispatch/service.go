@@ -37,6 +37,9 @@ type Demand struct {
 	Worker queue.Worker
 	Limit  int
 	Until  time.Time // how long to wait for the first entry
+	// Consistency says which appends an empty batch has to have seen. Finding out costs a round trip, which a worker
+	// with a backlog does without.
+	Consistency engine.Consistency
 }
 
 // ErrClogged is the error of Receive while parked entries leave no room for new ones.
@@ -48,8 +51,8 @@ func (s *Service) Receive(ctx context.Context, t Target, want Demand) (*Batch, e
 	defer s.lobbies.leave(t.Log.ID)
 	s.waits.count(t.Log.ID, 1)
 	defer s.waits.count(t.Log.ID, -1)
-	for {
-		b, outlook, err := s.receiveOnce(ctx, t, want, lobby)
+	for level := engine.Recent; ; {
+		b, outlook, err := s.receiveOnce(ctx, t, want, level, lobby)
 		if err != nil || outlook == ready { // an error may concern all who wait
 			lobby.ring()
 			lobby.ring()
@@ -60,14 +63,17 @@ func (s *Service) Receive(ctx context.Context, t Target, want Demand) (*Batch, e
 		case time.Now().Before(want.Until) && lobby.wait(ctx, want.Until):
 		case ctx.Err() != nil:
 			return nil, cancelled(ctx)
-		case outlook != searching: // no rows must mean that there are none
+		case outlook == searching: // no rows must mean that there are none
+		case level != want.Consistency:
+			level = want.Consistency
+		default:
 			return b, nil
 		}
 	}
 }
 
-func (s *Service) receiveOnce(ctx context.Context, t Target, want Demand, l *lobby) (*Batch, outlook, error) {
-	stream, bounds, err := s.streamOf(ctx, t)
+func (s *Service) receiveOnce(ctx context.Context, t Target, want Demand, level engine.Consistency, l *lobby) (*Batch, outlook, error) {
+	stream, bounds, err := s.streamOf(ctx, t, level)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -90,7 +96,7 @@ func (s *Service) receiveOnce(ctx context.Context, t Target, want Demand, l *lob
 }
 
 // streamOf returns the stream of a consumer, and the bounds within which a SELECT on this node would read it.
-func (s *Service) streamOf(ctx context.Context, t Target) (_ state.Desc, b engine.Bounds, _ error) {
+func (s *Service) streamOf(ctx context.Context, t Target, level engine.Consistency) (_ state.Desc, b engine.Bounds, _ error) {
 	snapshot := s.Catalog.Snapshot()
 	stream, exists := snapshot.StreamByID(t.Log.Consumer.Stream)
 	if _, ok := snapshot.StreamByID(t.Log.ID); !ok {
@@ -103,8 +109,12 @@ func (s *Service) streamOf(ctx context.Context, t Target) (_ state.Desc, b engin
 	if err != nil {
 		return stream, b, stream.Ref().Named(err)
 	}
-	b, err = s.Engine.Bounds(ctx, stream.ID, stream.Config)
-	return stream, b, stream.Ref().Named(err)
+	if level == engine.Recent {
+		b, err = s.Engine.Bounds(ctx, stream.ID, stream.Config)
+		return stream, b, stream.Ref().Named(err)
+	}
+	end, err := s.Engine.Ends.Find(ctx, level, engine.Target{Stream: stream.ID, Config: stream.Config})
+	return stream, end.Bounds, stream.Ref().Named(err)
 }
 
 // giveBack returns the entries of a batch after an id, and does not wait. If it fails, they time out.

@@ -128,7 +128,7 @@ func (s *Service) debtOf(ctx context.Context, id replication.StreamID) (debt, er
 	if _, exists := snapshot.StreamByID(log.Consumer.Stream); !exists {
 		return debt{}, nil
 	}
-	stream, bounds, err := s.streamOf(ctx, Target{Log: log})
+	stream, bounds, err := s.streamOf(ctx, Target{Log: log}, engine.Recent)
 	if err != nil {
 		return debt{}, err
 	}

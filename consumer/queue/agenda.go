@@ -54,6 +54,7 @@ type stretch struct {
 	waiting     int    // with the cancelled ones. After cut it is an upper bound, until the next Survey
 	least       slot   // no waiting entry has a lower one
 	soon        []slot // the lowest, in order; no record has them. If there are none, it needs a Survey
+	tight       bool   // the entry first is known to wait; no record has this
 	dirty       bool
 }
 
@@ -126,7 +127,7 @@ func (a *agenda) add(e slot, now int64) {
 	_, s, ok := a.stretches.Max()
 	if !ok || int(e.id-s.first) >= a.limits.Stretch || a.isSurveyed(s) {
 		a.makeRoom()
-		s = &stretch{name: e.id, first: e.id}
+		s = &stretch{name: e.id, first: e.id, tight: true}
 	}
 	a.edit(s, func() {
 		at, _ := slices.BinarySearchFunc(s.soon, e, slot.compare)
@@ -192,6 +193,7 @@ func (s *stretch) removeLeast() {
 	s.soon, s.waiting = s.soon[1:], s.waiting-1
 	if id == s.first {
 		s.first++
+		s.tight = len(s.soon) == s.waiting || slices.ContainsFunc(s.soon, func(o slot) bool { return o.id == s.first })
 	}
 	if s.waiting > 0 && len(s.soon) == s.waiting && id < s.first && s.soon[0].id != s.first {
 		s.first = slices.MinFunc(s.soon, func(a, b slot) int { return cmp.Compare(a.id, b.id) }).id
@@ -222,7 +224,8 @@ func (q *Queue) Release(n int) (released int) {
 		next := s.soon[0]
 		a.horizon = next
 		a.edit(s, s.removeLeast)
-		if q.open(next.id, lane{}) != nil {
+		if it := q.open(next.id, lane{}); it != nil {
+			it.released, q.released = true, append(q.released, it)
 			released++
 		}
 	}

@@ -66,9 +66,22 @@ func (l *line) next(t turn, cursor replication.EntryID) turn {
 func (q *Queue) Supply() int { return q.Count(Ready) - q.line.yielded - q.readyAgain }
 
 // readyInTurn yields the Ready Items in the order of their delivery. The queue must not change meanwhile.
+//
+// Without keys, that is the order of their ids, except that scheduled entries share their places by due time. Otherwise
+// a late entry that is due early would be overtaken by each one that is released after it.
 func (q *Queue) readyInTurn() iter.Seq[*Item] {
 	if q.ordered {
 		return q.line.items.Scan
 	}
-	return q.Items(Ready)
+	return func(yield func(*Item) bool) {
+		released := q.released
+		for it := range q.Items(Ready) {
+			if it.released {
+				it, released = released[0], released[1:]
+			}
+			if !yield(it) {
+				return
+			}
+		}
+	}
 }

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/tidwall/btree"
@@ -54,6 +55,7 @@ type Item struct {
 	timedOut bool          // the last delivery has ended with its timeout, so an acknowledgement still counts
 	alone    bool          // as in the last Delivery
 	dirty    bool          // it is in Queue.dirty
+	released bool          // it is in Queue.released
 	lane
 }
 
@@ -111,6 +113,10 @@ type Queue struct {
 	followers int
 	behind    [phases]int // the sum of lane.behind
 	line      line        // empty unless ordered
+
+	// released has the scheduled entries that are Ready for the first time, in the order of their due times. No record
+	// has that order, and no rule depends on it.
+	released []*Item
 
 	readyAgain int  // how many Ready Items have failed before. Only those may not suit a process
 	ranAlone   bool // an entry has run alone since the last delivery, so it is the others' turn. No record has it
@@ -252,6 +258,11 @@ func (q *Queue) unindex(it *Item) {
 	}
 	if q.ordered && it.Phase == Ready {
 		q.line.leave(it)
+	}
+	if it.released {
+		i := slices.Index(q.released, it) // usually the first
+		copy(q.released[1:], q.released[:i])
+		q.released, it.released = q.released[1:], false
 	}
 	if it.timed() {
 		q.timers.Delete(it)

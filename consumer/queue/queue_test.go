@@ -175,3 +175,57 @@ func TestLongErrors(t *testing.T) {
 		t.Errorf("it is full with %d entries, and the first error has %d bytes", n, len(q.items[1].Error))
 	}
 }
+
+func scheduled(due ...int64) *Queue {
+	q := New(state.Workers{Due: 1, Retries: state.DefaultRetries()}, 0, DefaultLimits())
+	q.Extended = true
+	for i, at := range due {
+		q.Pass(Entry{ID: replication.EntryID(i + 1), Due: at})
+	}
+	return q
+}
+
+// An entry that is due early must not be overtaken by each earlier entry that is released after it.
+func TestDueOrder(t *testing.T) {
+	q := scheduled(30, 31, 32, 11, 10)
+	q.Now.Wall = 100
+	q.Release(1) // the dispatcher releases one more than workers ask for
+	for _, want := range []string{"[{5 1}]", "[{4 1}]", "[{1 1}]", "[{2 1}]"} {
+		q.Release(1)
+		wantBatch(t, q.Receive(Worker{}, 1), want)
+	}
+}
+
+// The position must pass the finished entries before a distant one, even if the agenda does not remember all of those.
+func TestPositionReachesDistantEntry(t *testing.T) {
+	const distant = 100 * soonMicros
+	due := slices.Concat([]int64{1, 0, 0}, slices.Repeat([]int64{distant}, 2*DefaultLimits().Soon))
+	q := scheduled(due...)
+	q.Now.Wall = 1
+	q.Release(9)
+	for _, d := range q.Receive(Worker{}, 9) {
+		q.Ack(q.items[d.ID])
+	}
+	s := q.NextSurvey()
+	if s == nil {
+		t.Fatal("no survey looks for the first entry that waits")
+	}
+	for id := s.From; id <= s.To; id++ {
+		s.Add(Entry{ID: id, Due: due[id-1]})
+	}
+	q.Surveyed(s)
+	if q.Position() != 3 || q.NextSurvey() != nil {
+		t.Errorf("the position is %d", q.Position())
+	}
+}
+
+// A trim must park an entry that has had an attempt, even after RETRY … PARKED, and not make the consumer lost.
+func TestTrimAfterUnpark(t *testing.T) {
+	q := scheduled(0, 0)
+	q.Receive(Worker{Token: 1}, 1)
+	q.Park(q.items[1], "")
+	q.Unpark(q.IDs(Parked))
+	if q.Trim(2); q.Needed() != 2 || q.Count(Parked) != 1 {
+		t.Errorf("it needs entry %d, and has %d parked", q.Needed(), q.Count(Parked))
+	}
+}

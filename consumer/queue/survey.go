@@ -24,11 +24,17 @@ func (a *agenda) surveyOf(s *stretch) *Survey {
 	return &Survey{From: s.first, To: s.last, stretch: s, horizon: a.horizon, limit: 4 * a.limits.Stretch}
 }
 
-// NextSurvey returns the Survey that the next release needs, or nil. It replaces any earlier one.
+// NextSurvey returns the Survey that the next release needs, or else the position, or nil. It replaces any earlier one.
+//
+// The position stops before the first stretch, whose first entries may all be done by now. If a release in that stretch
+// is near, the Survey is put off until after it, so that a busy stretch is not read again and again.
 func (q *Queue) NextSurvey() *Survey {
 	a := &q.agenda
 	a.survey = nil
 	if s, ok := a.byLeast.Min(); ok && len(s.soon) == 0 {
+		a.survey = a.surveyOf(s)
+	} else if _, s, ok := a.stretches.Min(); ok && !s.tight && s.least.due > q.Now.Wall+soonMicros {
+		a.edit(s, func() { s.soon = nil }) // so that none of its entries is released during the Survey (W7)
 		a.survey = a.surveyOf(s)
 	}
 	return a.survey
@@ -59,7 +65,7 @@ func (q *Queue) Surveyed(found *Survey) {
 	a.survey = nil
 	found.keepLowest()
 	a.edit(s, func() {
-		s.first, s.waiting = cmp.Or(found.first, s.first), found.waiting
+		s.first, s.waiting, s.tight = cmp.Or(found.first, s.first), found.waiting, true
 		s.soon = slices.Clone(a.affordable(found.soon, 0, q.Now.Wall))
 	})
 }

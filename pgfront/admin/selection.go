@@ -48,6 +48,9 @@ func readFilter(ctx context.Context, s Session, stream state.Desc, where *sql.Fi
 	if err != nil {
 		return nil, err
 	}
+	if datum.OID(c.Type) == datum.NumericOID && c.Typmod < 0 { // a filter from before its widening can be stated again
+		c = &state.Column{Name: c.Name, Type: c.Type, Typmod: c.First().Typmod}
+	}
 	if rowcodec.CheckKey(*c) != nil {
 		return nil, pgerror.Unsupported("a filter on a column of type %s", datum.TypeName(datum.OID(c.Type))).
 			WithHint("Use a type that a key can have, such as text, uuid or an integer.").At(where.Location)

@@ -135,3 +135,17 @@ func Exceeds(schema *state.Schema, data []byte) bool {
 	}
 	return len(data) > 0
 }
+
+// HasMoreFields reports whether the data of an entry has a field for a column that was added after those of a schema.
+func HasMoreFields(schema *state.Schema, data []byte) bool {
+	if schema == nil {
+		return false
+	}
+	for range schema.Columns {
+		var err error
+		if _, data, err = row.Cut(data); err != nil {
+			return false
+		}
+	}
+	return len(data) > 0
+}

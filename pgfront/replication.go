@@ -149,6 +149,7 @@ func (c *subscriber) Receive(ctx context.Context) ([]byte, error) {
 	case err != nil:
 		c.broken = c.session.readError(err)
 	case kind == 'd':
+		c.session.out.conn.NoteAnswer()
 		return body, nil
 	case kind == 'c':
 		return nil, logical.ErrCopyDone

@@ -35,7 +35,7 @@ func (s *Sender) noteFeedback(m []byte) {
 		*known = max(*known, s.reachedLocked(LSN(binary.BigEndian.Uint64(m[8*i:]))))
 	}
 	s.reported = max(s.reported, LSN(binary.BigEndian.Uint64(m)))
-	s.busyAt = time.Now()
+	s.busyAt, s.unheard = time.Now(), 0
 	s.status.RepliedAt = s.busyAt
 	if m[32] != 0 {
 		select {

@@ -51,9 +51,12 @@ type Sender struct {
 
 	mu       sync.Mutex // guards what follows. It is never held during a write
 	status   Status
-	reported LSN       // the greatest position that the subscriber has called written, as it has said it
-	reach    LSN       // how far a sum may be beyond the position of its message
-	busyAt   time.Time // when entries were last sent, or the subscriber was last heard
+	reported LSN // the greatest position that the subscriber has called written, as it has said it
+	reach    LSN // how far a sum may be beyond the position of its message
+	// busyAt is when the subscriber was last heard, or was last sent its next flushAt bytes of entries. A few entries
+	// prove nothing: the kernel takes them for hours, even if the subscriber hangs.
+	busyAt  time.Time
+	unheard int // bytes since then
 }
 
 // Status is a row of pg_stat_replication. Nodes exchange it as JSON, so a field keeps its name.
@@ -158,7 +161,10 @@ func (s *Sender) flushLocked() error {
 func (s *Sender) noteSent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.status.Sent, s.reach, s.busyAt = EndOf(s.sent), LSN(s.longest), time.Now()
+	s.status.Sent, s.reach = EndOf(s.sent), LSN(s.longest)
+	if s.unheard += s.out.Len(); s.unheard >= flushAt || s.busyAt.IsZero() {
+		s.busyAt, s.unheard = time.Now(), 0
+	}
 }
 
 func (s *Sender) sendKeepalive(wantsReply bool) error {

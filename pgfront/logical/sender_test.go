@@ -275,3 +275,21 @@ func TestEnd(t *testing.T) {
 		}
 	})
 }
+
+// TestTrickle fails where a subscriber that hangs keeps its slot because the kernel still takes a few entries, or where
+// one that reads a backlog loses it.
+func TestTrickle(t *testing.T) {
+	for page, ends := range map[replication.EntryID]bool{1: true, 100: false} {
+		synctest.Test(t, func(t *testing.T) {
+			l := start(t, 0)
+			close(l.reading)
+			for i := range replication.EntryID(8) {
+				l.append(i*page+1, (i+1)*page)
+				time.Sleep(10 * time.Second)
+			}
+			if (len(l.ended) > 0) != ends {
+				t.Errorf("with pages of %d entries, ended: %t", page, !ends)
+			}
+		})
+	}
+}

@@ -53,13 +53,28 @@ func (c *Conn) Reset() {
 	c.Close()
 }
 
+// NoteAnswer gives a stalled write one more timeout. The kernel shows a reader's progress only in steps of up to
+// megabytes, so a slow one looks stuck, but its answers show that it is not. Any goroutine may call it.
+func (c *Conn) NoteAnswer() { c.sender.heard.Store(true) }
+
+// hasAnswered reports whether NoteAnswer was called since the last call.
+func hasAnswered(conn net.Conn) bool {
+	s := senderOf(conn)
+	return s != nil && s.heard.Swap(false)
+}
+
 // reasonOf returns what GiveUp was called with, or nil.
 func reasonOf(conn net.Conn) error {
-	if c, ok := conn.(*Conn); ok {
-		conn = c.sender
-	}
-	if s, ok := conn.(*sender); ok && s.reason.Load() != nil {
+	if s := senderOf(conn); s != nil && s.reason.Load() != nil {
 		return *s.reason.Load()
 	}
 	return nil
+}
+
+func senderOf(conn net.Conn) *sender {
+	if c, ok := conn.(*Conn); ok {
+		return c.sender
+	}
+	s, _ := conn.(*sender)
+	return s
 }

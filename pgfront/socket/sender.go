@@ -18,6 +18,7 @@ type sender struct {
 	stalled atomic.Pointer[time.Time]
 	stalls  atomic.Int64          // see StalledInAll
 	reason  atomic.Pointer[error] // see GiveUp
+	heard   atomic.Bool           // see NoteAnswer
 	capped  atomic.Bool           // see CapUnsent
 	queued  atomic.Int64          // what KernelBytes has last found, and what was written since
 

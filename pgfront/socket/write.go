@@ -12,8 +12,9 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
-// WriteWithin writes as long as the client reads something within timeout; 0 is no limit. After a timeout or GiveUp it
-// returns a *pgerror.Error and the bytes that can still be written. With TLS there are none: it cannot resume a write.
+// WriteWithin writes as long as the client reads something or answers within timeout; 0 is no limit. After a timeout or
+// GiveUp it returns a *pgerror.Error and the bytes that can still be written. With TLS there are none: it cannot resume
+// a write.
 func WriteWithin(conn net.Conn, messages []byte, timeout time.Duration) (rest []byte, err error) {
 	if c, ok := conn.(*Conn); ok && c.tls != nil {
 		c.below.timeout.Store(int64(timeout))
@@ -39,7 +40,7 @@ func WriteWithin(conn net.Conn, messages []byte, timeout time.Duration) (rest []
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 		case reasonOf(conn) != nil:
 			return messages, reasonOf(conn)
-		case n > 0:
+		case hasAnswered(conn), n > 0:
 			err = nil
 		default:
 			return messages, errSlow(timeout)

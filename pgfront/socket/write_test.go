@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/walle-log/walle/certs"
@@ -51,4 +52,17 @@ func TestSlowTLS(t *testing.T) {
 	if _, slow := err.(*pgerror.Error); !slow || time.Since(start) > 10*time.Second {
 		t.Errorf("%v after %v", err, time.Since(start))
 	}
+}
+
+// TestAnswerExtendsWrite: a write outlasts its timeout if the client has answered meanwhile, but only once.
+func TestAnswerExtendsWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		defer theirs.Close()
+		server, start := New(ours), time.Now()
+		time.AfterFunc(time.Second, server.NoteAnswer)
+		if _, err := WriteWithin(server, []byte("unread"), time.Minute); err == nil || time.Since(start) != 2*time.Minute {
+			t.Errorf("%v after %v", err, time.Since(start))
+		}
+	})
 }

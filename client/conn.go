@@ -214,7 +214,7 @@ func describe(msg *pgproto3.RowDescription) []pgconn.FieldDescription {
 	for i, f := range msg.Fields {
 		columns[i] = pgconn.FieldDescription{
 			Name: string(f.Name), TableOID: f.TableOID, TableAttributeNumber: f.TableAttributeNumber,
-			DataTypeOID: f.DataTypeOID, Format: f.Format,
+			DataTypeOID: f.DataTypeOID, TypeModifier: f.TypeModifier, Format: f.Format,
 		}
 	}
 	return columns

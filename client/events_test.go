@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -126,6 +127,47 @@ func TestPublishWithoutAnswer(t *testing.T) {
 	_, err = loseAnswer(6, item("a", "cap", 3), item("b", "pad", 0))
 	f.fails(err, client.ErrUnknown, "")
 	f.wantItems("z1 opens", "a1 pen", "a2 ink", "z2 opens", "a3 cap", "b1 pad")
+}
+
+// TestPublishConvertedValues fails if a repeat is not recognized because the column rounds its key, or if the bytes of a
+// uuid are refused.
+func TestPublishConvertedValues(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.exec("DROP STREAM %s", "CREATE STREAM %s (amount numeric(6,2) PRIMARY KEY, id uuid) WITH (writers = 'any')")
+	c, e := f.client(), client.Event{Values: []any{9.999, []byte("0123456789abcdef")}, Idempotent: true}
+	if first, again := f.publish(c, e), f.publish(c, e); again != first {
+		t.Errorf("the receipts are %+v and %+v", first, again)
+	}
+}
+
+// TestDataBesideNewColumn fails if a program that knows only Data stops working when its stream gets a column.
+func TestDataBesideNewColumn(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.exec("DROP STREAM %s", "CREATE STREAM %s (data bytea) WITH (writers = 'any')", "ALTER STREAM %s ADD COLUMN note text")
+	c := f.client()
+	f.publish(c, client.Event{Data: []byte("pen")})
+	for e, err := range c.Follow(f.ctx, f.stream, client.Position{}) {
+		if err != nil || string(e.Data) != "pen" {
+			t.Errorf("%q, %v", e.Data, err)
+		}
+		break
+	}
+}
+
+// TestRequireTLSOfPlainNode fails if a client retries a login that cannot succeed.
+func TestRequireTLSOfPlainNode(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	address, _, _ := strings.Cut(cluster.URL(), "?")
+	config, err := pgx.ParseConfig(address + "?sslmode=require")
+	f.ok(err)
+	c := client.NewFromConfig(config)
+	defer c.Close()
+	if _, err := c.Publish(f.ctx, f.stream, client.Event{}); f.ctx.Err() != nil || !strings.Contains(fmt.Sprint(err), "demands TLS") {
+		t.Error(err)
+	}
 }
 
 // TestPublishUnique fails if an event with a unique key is appended twice, or needs a version to be repeated.

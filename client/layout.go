@@ -135,7 +135,7 @@ func (l layout) encodeValues(e Event) ([][]byte, error) {
 	switch {
 	case e.Version != 0 && l.key < 0:
 		return nil, fmt.Errorf("%w: it has a Version, but stream %q has no key", errMismatch, string(l.stream))
-	case len(e.Values) == 0 && holdsBytes(l.columns) && l.key < 0:
+	case len(e.Values) == 0 && l.key < 0 && (holdsBytes(l.columns) || e.Data != nil && beginsWithBytes(l.columns)):
 		return [][]byte{append([]byte{}, e.Data...)}, nil
 	case len(e.Values) == 0 || len(e.Values) > len(l.columns):
 		return nil, fmt.Errorf("%w: it has %d Values, and stream %q has %s",

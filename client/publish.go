@@ -62,7 +62,8 @@ func (e *ConflictError) Unwrap() error { return e.cause }
 // Publish never appends an event twice. It repeats an attempt that is known to have failed, until ctx ends. If a node
 // fails before it has answered, the outcome depends on the events:
 //
-//   - If the key is unique, or all have a Version, Publish repeats them until it knows the outcome. It recognizes them
+//   - If the key is unique, or all have a Version, Publish repeats them until it knows the outcome. A key that the node
+//     generates, or that has several columns, does not count. Publish recognizes the events
 //     by their values, so include an id if two programs might publish the same ones. ErrUnknown is returned only if
 //     ctx ends first, or the cluster can no longer tell, as after a trim or a rename of the stream.
 //   - Otherwise it returns ErrUnknown.
@@ -190,12 +191,19 @@ func (p *publication) find(ctx context.Context, l layout, row encodedEvent) erro
 	if l.key >= row.values || row.isDefault(l.key) {
 		return errors.New("the key has its default, so the entry cannot be found")
 	}
-	sql := fmt.Sprintf("SELECT entry_id, term FROM %s WHERE %s = $1", p.stream.sql(), pgx.Identifier{l.columns[l.key].Name}.Sanitize())
-	version := l.versionOf(p.events[len(p.events)-1])
-	if !l.unique {
-		sql += fmt.Sprint(" AND version = ", version)
-	}
+	key, version := l.columns[l.key], l.versionOf(p.events[len(p.events)-1])
 	return p.client.borrow(ctx, func(conn *conn) error {
+		sql := fmt.Sprintf("SELECT entry_id, term FROM %s WHERE %s = $1", p.stream.sql(), pgx.Identifier{key.Name}.Sanitize())
+		if key.TypeModifier >= 0 { // the column may have rounded the key
+			r, err := conn.query(fmt.Sprintf("SELECT format_type(%d, %d)", key.DataTypeOID, key.TypeModifier))
+			if err != nil {
+				return err
+			}
+			sql += "::" + string(r.row[0])
+		}
+		if !l.unique {
+			sql += fmt.Sprint(" AND version = ", version)
+		}
 		r, err := conn.query(sql, string(row.params[row.param(l.key)]))
 		if err != nil {
 			return err

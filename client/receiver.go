@@ -157,7 +157,7 @@ func (r *receiver) decode(columns []pgconn.FieldDescription, values [][]byte) (d
 	from, to := len(system), len(columns)-len(ofDelivery)
 	e.row = &row{columns[from:to:to], values[from:to:to], &r.conn.client.scanned}
 	declared := make([]any, to-from)
-	if holdsBytes(columns[systemColumns:to]) {
+	if beginsWithBytes(columns[systemColumns:to]) {
 		declared[0] = &e.Data
 	}
 	types := typeMaps.Get().(*pgtype.Map)

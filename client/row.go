@@ -32,6 +32,9 @@ func (c *conn) entryOf(columns []pgconn.FieldDescription, values [][]byte) Entry
 		e.Data = slices.Clone(values[systemColumns])
 	} else {
 		e.row = &row{columns[systemColumns:], cloneRow(values[systemColumns:len(columns)]), &c.client.scanned}
+		if beginsWithBytes(e.row.columns) {
+			e.Data = e.row.values[0]
+		}
 	}
 	return e
 }
@@ -67,7 +70,12 @@ var typeMaps = sync.Pool{New: func() any { return pgtype.NewMap() }}
 
 // holdsBytes reports whether these are the columns of a stream that was created without a column list.
 func holdsBytes(columns []pgconn.FieldDescription) bool {
-	return len(columns) == 1 && columns[0].Name == "data" && columns[0].DataTypeOID == pgtype.ByteaOID
+	return len(columns) == 1 && beginsWithBytes(columns)
+}
+
+// beginsWithBytes also holds for a stream that was declared like one without a column list, and has gained columns.
+func beginsWithBytes(columns []pgconn.FieldDescription) bool {
+	return len(columns) > 0 && columns[0].Name == "data" && columns[0].DataTypeOID == pgtype.ByteaOID
 }
 
 func columnList(columns []pgconn.FieldDescription) string {
@@ -177,6 +185,9 @@ func encodeRow(columns []pgconn.FieldDescription, values []any) (texts [][]byte,
 	for i, v := range values {
 		if v == Default {
 			return nil, fmt.Errorf("column %q: only Publish takes Default", columns[i].Name)
+		}
+		if id, ok := v.([]byte); ok && len(id) == 16 && columns[i].DataTypeOID == pgtype.UUIDOID { // pgx takes it for text
+			v = [16]byte(id)
 		}
 		if texts[i], err = types.Encode(columns[i].DataTypeOID, pgtype.TextFormatCode, v, []byte{}); err != nil {
 			return nil, unencodable{fmt.Errorf("column %q: %w", columns[i].Name, err)}

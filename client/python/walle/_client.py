@@ -17,7 +17,7 @@ from ._pool import Pool
 from ._publish import Publication, Receipt
 from ._queue import TIMEOUT, Queue
 from ._reader import Entry, Position
-from ._session import PATIENCE, Nodes, Session
+from ._session import LONGEST, PATIENCE, Nodes, Session
 from ._statements import Result, execute, from_file, repeatable
 from ._stream import Row, Stream, check_rows
 from ._threads import Threads
@@ -68,8 +68,9 @@ class Client:
     def publish(self, stream: str, *rows: Row, idempotent: bool = False, timeout: float = 30) -> Receipt:
         """Append rows atomically to a shared stream, and never twice.
 
-        If a node fails before it answers, rows with a unique key or a version are repeated until the outcome is known;
-        others raise UnknownOutcome. With idempotent, it is no Conflict if the stream has the same rows already.
+        If a node fails before it answers, rows that give a unique key of one column, or a version, are repeated until
+        the outcome is known; others raise UnknownOutcome. With idempotent, it is no Conflict if the stream has the same
+        rows already.
         """
         return self._publish(stream, rows, idempotent, timeout, None)
 
@@ -160,12 +161,12 @@ class Client:
     def query(self, sql: str, *params: object, timeout: float = 30, stop: Stop | None = None) -> list[dict[str, Any]]:
         """Run a SELECT, CREATE OR ALTER or CREATE … IF NOT EXISTS on any node. Write %s for a parameter, and %% for %.
 
-        After stop, it raises Stopped, a kind of Unavailable.
+        A single % will do if there are no parameters. After stop, it raises Stopped, a kind of Unavailable.
         """
         if repeatable(sql) != [True]:
             takes = "one SELECT, CREATE OR ALTER or CREATE … IF NOT EXISTS"
             raise ValueError(f"query may repeat its statement, so it takes {takes}: use execute for others")
-        return self._repeat(sql, params, timeout, stop)
+        return self._repeat(from_file(sql, bool(params)), params, timeout, stop)
 
     def execute(self, sql: str, *params: object, timeout: float = 30, stop: Stop | None = None) -> Result:
         """Run any statements in a session of their own. Write %s for a parameter, and %% for %.
@@ -224,7 +225,7 @@ class Client:
     def _borrow(self, timeout: float, patience: float, stopping: Predicate) -> Iterator[Session]:
         self._check_open()
         deadline = now() + timeout
-        with self._resources().pool.borrow(timeout) as session:
+        with self._resources().pool.borrow(min(timeout, LONGEST)) as session:
             session.limit(deadline - now(), patience, stopping)
             yield session
 

@@ -37,7 +37,8 @@ STALLED_LOGIN_PATIENCE = 5  # while no node answers promptly
 SETTINGS = """SET walle_client.tables_as_streams = on;
     SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
     SET idle_session_timeout = 0; SET lock_timeout = '500ms'; SET fetch_timeout = '500ms'; SET append_timeout = '5s';
-    SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'"""
+    SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'; SET extra_float_digits = 1"""
+LONGEST = 2e6  # seconds of one call, about 23 days: the system's timers overflow beyond that
 POOLED = "the URL leads to a pool, which can lose this session's settings and claims: list the nodes instead"
 
 # libpq reports no SQLSTATE for a login, so its text has to tell a wrong configuration from a failed node.
@@ -206,7 +207,7 @@ class Session:
         return connect(round(max(2, min(patience, self.deadline - now()))))
 
     def limit(self, timeout: float, patience: float, stopping: Predicate) -> None:
-        self.deadline, self.patience, self.stopping = now() + timeout, patience, stopping
+        self.deadline, self.patience, self.stopping = now() + min(timeout, LONGEST), min(patience, LONGEST), stopping
 
     def gives_up(self) -> bool:
         return now() >= self.deadline or self.stopping()

@@ -11,7 +11,8 @@ from ._errors import Error, Temporary, UnknownOutcome
 from ._session import Session
 
 REPEATABLE = re.compile(
-    r"""\s*( SELECT | WITH(?!.*\bINSERT\b) | CREATE\s+(STREAM|CONSUMER)\s+IF\s+NOT\s+EXISTS
+    r"""\s*( SELECT | WITH(?!.*\bINSERT\b)
+    | CREATE\s+(STREAM|CONSUMER|TABLE|(UNIQUE\s+)?INDEX)\s+IF\s+NOT\s+EXISTS
     | (EXPLAIN\s+)?CREATE\s+OR\s+ALTER )\b""",
     re.IGNORECASE | re.VERBOSE | re.DOTALL,
 )

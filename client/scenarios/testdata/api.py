@@ -21,6 +21,11 @@ equal(client.query("SELECT current_setting('strict') AS strict"), [{"strict": "o
 client.query("""CREATE STREAM IF NOT EXISTS py (k text, doc jsonb, raw bytea, ids bigint[], at timestamptz,
     "5%%" int DEFAULT 7) WITH (writers = 'any', key = 'k')""")
 
+equal(client.query("SELECT 7 % 2 AS rest, 'a%' AS single, 'a%%' AS double", timeout=float("inf")),
+      [{"rest": 1, "single": "a%", "double": "a%"}])
+client.query("CREATE TABLE IF NOT EXISTS py_table (n int)")
+equal(client.execute("SELECT current_setting('extra_float_digits') AS n", timeout=float("inf")).rows, [{"n": "1"}])
+
 numbers = [2**64 - 1, 0.1, 1e-7, Decimal("-1234567890.0123456789"), Decimal("1e-400")]
 docs: list[object] = [[], {"a": numbers}, "text", 1, None]
 rows = [{"k": "a", "doc": doc, "raw": b"\0\xff", "ids": [2**63 - 1], "at": "infinity", "5%": 1} for doc in docs]

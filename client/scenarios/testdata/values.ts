@@ -118,6 +118,32 @@ await rejects(client.publish("every", { bytea: new Blob([]) }), /column "bytea".
 deepEqual(await client.query("SELECT count(*)::int AS n FROM every"), [{ n: accepted }]);
 deepEqual(await client.query("SELECT $1::bytea AS b", [bytes.buffer]), [{ b: Buffer.from(bytes) }]);
 
+// A call stores the values that it was given, whatever happens to them afterwards.
+class Line {
+  amount = 2;
+  get double(): number {
+    return 2 * this.amount;
+  }
+  get broken(): never {
+    throw new Error("no column is named after it");
+  }
+}
+await client.query("CREATE TABLE IF NOT EXISTS reused (data bytea, state jsonb, at timestamptz, amount int, double int)");
+const [data, state, at, line] = [Buffer.alloc(1), { list: [new Line()] }, new Date(0), new Line()];
+const calls = [1, 2, 3].flatMap((n) => {
+  data[0] = state.list[0]!.amount = line.amount = n;
+  at.setTime(1000 * n);
+  return [client.publish("reused", [{ data, state, at }, line]), client.query("SELECT get_byte($1, 0) AS n", [data])];
+});
+deepEqual((await Promise.all(calls)).filter(Array.isArray).flat(), [{ n: 1 }, { n: 2 }, { n: 3 }]);
+deepEqual(await client.query(`SELECT concat(data, state #> '{list,0,amount}', extract(epoch FROM at)::int, amount, double) AS row
+  FROM reused ORDER BY 1`), ["12", "24", "36", "\\x0111", "\\x0222", "\\x0333"].map((row) => ({ row })));
+
+// execute waits for a claim as long as its timeout allows, and a role's setting rounds no float.
+await client.execute("ALTER ROLE walle SET extra_float_digits = 0");
+deepEqual((await client.execute("SELECT 0.1::float8 + 0.2 AS sum, current_setting('lock_timeout') AS wait")).rows,
+  [{ sum: 0.1 + 0.2, wait: "0" }]);
+
 // A key that the column casts or rounds is found again, by a repeated publish and by a follower.
 const KEYS: [string, unknown, unknown][] = [
   ["text", 17n, "017"], ["varchar(2)", "ab  ", "a"], ["numeric(6,2)", 9.999, 1], ["integer", "007", 70],

@@ -14,6 +14,7 @@ import { queue } from "./queue.js";
 import { PATIENCE, Session, SHORTAGES } from "./session.js";
 import { interruptible, linkedTo } from "./signals.js";
 import { repeatable, run } from "./statement.js";
+import { snapshot } from "./snapshot.js";
 import { type Stream, toRows } from "./stream.js";
 import type {
   CallOptions, Claim, ClaimedEntry, ClientOptions, ConsumeOptions, Entry, FollowOptions, Job, Leader, LeadOptions,
@@ -70,7 +71,8 @@ export class Client {
 
   /**
    * Appends a row, or an array of rows atomically, to a shared stream, and never twice. If a node fails before it
-   * answers, rows with a unique key or a version are repeated until the outcome is known; others throw UnknownOutcome.
+   * answers, rows that give a unique key of one column, or a version, are repeated until the outcome is known; others
+   * throw UnknownOutcome.
    */
   async publish(stream: string, rows: object | object[], options: PublishOptions = {}): Promise<Receipt> {
     const { idempotent = false, timeoutMs = 30_000 } = options;
@@ -146,14 +148,18 @@ export class Client {
    * if query would take each of them. Otherwise execute throws UnknownOutcome.
    */
   async execute<R = Row>(sql: string, params: unknown[] = [], options: CallOptions = {}): Promise<Result<R>> {
+    const copies = snapshot(params);
     return this.#borrow(options, async (session) => {
+      const { overrides } = session;
       session.close(); // a publish may have tied the session to its stream
+      session.overrides = "RESET lock_timeout"; // only the timeout of the call limits a wait
       try {
-        const result = await run<R>(session, sql, params, repeatable(sql).every(Boolean));
+        const result = await run<R>(session, sql, copies, repeatable(sql).every(Boolean));
         if (session.inTransaction) throw new WalleError("the transaction has no COMMIT, so it is rolled back");
         return result;
       } finally {
         session.close();
+        session.overrides = overrides;
       }
     });
   }
@@ -166,7 +172,8 @@ export class Client {
   }
 
   async #repeat<R>(sql: string, params: unknown[], options: CallOptions = {}): Promise<R[]> {
-    return (await this.#borrow(options, (session) => run<R>(session, sql, params, true))).rows;
+    const copies = snapshot(params);
+    return (await this.#borrow(options, (session) => run<R>(session, sql, copies, true))).rows;
   }
 
   #borrow<T>({ timeoutMs = 30_000, signal }: CallOptions, use: (session: Session) => Promise<T>): Promise<T> {

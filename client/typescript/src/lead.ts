@@ -7,7 +7,7 @@ import { Temporary } from "./nodes.js";
 import { Scout } from "./scout.js";
 import { hasCode, leavesDoubt, PATIENCE, refusal, type Session } from "./session.js";
 import { causedBy, onAbort } from "./signals.js";
-import { describe, insert, knows, quote, type Stream, toRows } from "./stream.js";
+import { describe, insert, knows, quote, type Stream, toRows, withGetters } from "./stream.js";
 import type { Claim, Row, Timed } from "./types.js";
 
 const LOST = ["WA001", "55000", "42P01", "42501"]; // fenced, not claimed, dropped, revoked
@@ -82,6 +82,7 @@ class MovingClaim extends RenewedLease implements Claim {
 
   async #insert(rows: Row[]): Promise<void> {
     if (!knows(this.#stream, rows)) this.#adopt(await describe(this.#session, this.#stream.name));
+    rows = withGetters(this.#stream, rows);
     const [sql, params] = insert(this.#stream, rows.map((row, i) => ({ ...row, entry_id: this.tail + BigInt(i + 1) })));
     try {
       // The node compares a repeated row with its entry, and strict refuses it if that is trimmed.

@@ -48,6 +48,7 @@ export class Nodes {
   constructor(url: string, readonly options: ClientOptions) {
     this.endpoints = split(url).map((each) => new Endpoint(each, options.ssl, (message) => this.warn(message)));
     this.addresses = split(url).map(addressOf);
+    if (new URL(split(url)[0]!).searchParams.has("passfile")) this.warn("passfile is ignored: set PGPASSFILE instead");
     for (const setting of ignoredSettings(split(url)[0]!)) {
       this.warn(`${setting} is not supported, and is ignored. To authenticate the node, use sslmode=verify-full`);
     }

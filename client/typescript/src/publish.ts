@@ -2,7 +2,7 @@ import { Conflict, UnknownOutcome, WalleError } from "./errors.js";
 import { storedKey } from "./key.js";
 import { now } from "./lease.js";
 import { hasCode, leavesDoubt, refusal, type Session } from "./session.js";
-import { describe, insert, knows, quote, type Stream } from "./stream.js";
+import { describe, insert, knows, quote, type Stream, withGetters } from "./stream.js";
 import type { Receipt, Row } from "./types.js";
 
 /** Reports whether the stream would recognize all rows if they came again. */
@@ -53,6 +53,7 @@ export class Publication {
 
   async #insert(rows: Row[]): Promise<Receipt> {
     const stream = await this.#target(rows);
+    rows = withGetters(stream, rows);
     // With a version, ON CONFLICT compares the values too.
     if (stream.unique) rows = rows.map((row) => ({ ...row, version: row.version ?? 1 }));
     const repeatable = canRepeat(stream, rows);

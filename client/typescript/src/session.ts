@@ -19,7 +19,7 @@ const MAX_DISCARDED = 4 << 20; // bytes of a result; beyond them, a new connecti
 const SETTINGS = `SET walle_client.tables_as_streams = on;
   SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
   SET idle_session_timeout = 0; SET lock_timeout = '500ms'; SET append_timeout = '5s';
-  SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'; SET client_encoding = 'UTF8'`;
+  SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'; SET client_encoding = 'UTF8'; SET extra_float_digits = 1`;
 const POOLED = "the URL leads to a pool, which can lose this session's settings and claims: list the nodes instead";
 
 export const SHORTAGES = ["53100", "53200"]; // of disk space and memory, which work and consume wait out

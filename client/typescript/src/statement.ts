@@ -11,7 +11,7 @@ const QUOTES_AND_COMMENTS =
   /\b[Ee]'(?:\\.|''|[^'\\])*'|'[^']*'|"[^"]*"|(?<![\w$])(\$(?!\d)\w*\$).*?\1|--[^\n]*|\/\*.*?\*\//gs;
 const BYTE_ORDER_MARK = /^\uFEFF/; // some editors begin a file with it
 const READS = /^(SELECT|WITH(?!.*\bINSERT\b))\b/i;
-const DEFINES = /^(CREATE (STREAM|CONSUMER) IF NOT EXISTS|(EXPLAIN )?CREATE OR ALTER)\b/i;
+const DEFINES = /^(CREATE (STREAM|CONSUMER|TABLE|(UNIQUE )?INDEX) IF NOT EXISTS|(EXPLAIN )?CREATE OR ALTER)\b/i;
 
 /** Returns for each statement of a text whether it does no harm to run it twice. */
 export function repeatable(sql: string): boolean[] {

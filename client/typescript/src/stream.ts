@@ -2,6 +2,7 @@ import type { FieldDef } from "pg";
 import { isOpaque, kindOf } from "./json.js";
 import { Temporary } from "./nodes.js";
 import type { Session } from "./session.js";
+import { readGetters, snapshot } from "./snapshot.js";
 import type { Row } from "./types.js";
 import { encode } from "./values.js";
 
@@ -56,10 +57,27 @@ export async function keepsName(session: Session, { name, fingerprint }: Stream)
   }
 }
 
+const gettersOf = new WeakMap<Row, Map<string, () => unknown>>(); // for the results of toRows that have some
+
 export function toRows(rows: object | object[]): Row[] {
+  const copies = new Map<object, unknown>();
   return [rows].flat().map((row: unknown) => {
-    if (typeof row === "object" && row && !isOpaque(row)) return { ...row };
-    throw new TypeError(`a row is an object with a property for each column, not ${kindOf(row)}`);
+    if (typeof row !== "object" || !row || isOpaque(row)) {
+      throw new TypeError(`a row is an object with a property for each column, not ${kindOf(row)}`);
+    }
+    const taken = Object.fromEntries(Object.entries(row).map(([name, value]) => [name, snapshot(value, copies)]));
+    const getters = readGetters(row);
+    if (getters.size) gettersOf.set(taken, getters);
+    return taken;
+  });
+}
+
+/** Adds to the results of toRows the values of those getters that are named after a declared column. */
+export function withGetters({ columns, shared, key }: Stream, rows: Row[]): Row[] {
+  const assigned = ["entry_id", "term", "appended_at", ...(shared && key !== null ? ["version"] : [])];
+  return rows.map((row) => {
+    const named = [...(gettersOf.get(row) ?? [])].filter(([name]) => columns.has(name) && !assigned.includes(name));
+    return named.length ? { ...row, ...Object.fromEntries(named.map(([name, read]) => [name, read()])) } : row;
   });
 }
 

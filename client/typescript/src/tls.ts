@@ -108,11 +108,13 @@ export class Endpoint {
   /** Reads the files for each connection, since certificates are renewed. */
   #settings(environment: NodeJS.ProcessEnv): SSL {
     if (typeof this.#option === "object") return this.#option;
-    const files: Record<string, Buffer> = {};
+    const files: Record<string, Buffer | string> = {};
     for (const [parameter, field] of Object.entries(FILES)) {
       const path = this.#parameters.get(parameter) || environment[`PG${parameter.toUpperCase()}`];
       if (path && path !== "system") files[field] = readFileSync(path);
     }
+    const passphrase = this.#parameters.get("sslpassword");
+    if (passphrase) files.passphrase = passphrase;
     const mode = this.#mode;
     const lax = this.#parameters.get("uselibpqcompat") === "true" && (mode === "prefer" || mode === "require");
     if (files.ca && (mode === "verify-ca" || (lax && mode === "require"))) {

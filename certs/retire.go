@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
 	"slices"
@@ -25,6 +26,10 @@ func (a *Authority) Retire(certificates []byte, names []string) (Retirement, err
 	if err := checkRetirable(others, names); err != nil {
 		return r, err
 	}
+	if len(names) == 0 && len(others) == 1 && isNewer(others[0], a.Certificate, all) {
+		return r, fmt.Errorf("the key is that of %q, and the other CA is newer. Give the new CA's key with --ca-key, or name %q to retire it",
+			a.Certificate.Subject.CommonName, others[0].Subject.CommonName)
+	}
 	for _, c := range all {
 		if !c.Equal(a.Certificate) && (len(names) == 0 || slices.Contains(names, c.Subject.CommonName)) {
 			r.Retired = append(r.Retired, c)
@@ -33,6 +38,11 @@ func (a *Authority) Retire(certificates []byte, names []string) (Retirement, err
 		}
 	}
 	return r, nil
+}
+
+// isNewer goes by the order in the file for two CAs of the same second: a renewal puts the new one first.
+func isNewer(c, than *x509.Certificate, all []*x509.Certificate) bool {
+	return cmp.Or(c.NotBefore.Compare(than.NotBefore), slices.IndexFunc(all, than.Equal)-slices.IndexFunc(all, c.Equal)) > 0
 }
 
 func checkRetirable(others []*x509.Certificate, names []string) error {

@@ -35,11 +35,16 @@ func (d *Directory) Watch(presented []*x509.Certificate, kind Kind, distrusted f
 
 func (d *Directory) recheck(w *watched) {
 	_, err := d.Current().Verify(w.presented, w.kind, w.since)
+	if err != nil { // a CA that was extended with its own key begins later
+		_, err = d.Current().Verify(w.presented, w.kind, earlier(time.Now(), w.presented[0].NotAfter))
+	}
 	if err != nil && d.watches.remove(w) {
 		d.log.Warn("closing a connection whose certificate is no longer trusted", "kind", w.kind, "reason", err)
 		w.distrusted(err)
 	}
 }
+
+func earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
 
 func (l *watchList) add(w *watched) {
 	l.mu.Lock()

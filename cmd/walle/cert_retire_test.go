@@ -24,7 +24,12 @@ func TestCertRetire_Slow(t *testing.T) {
 		}
 	}
 	cert("retire").wantExit(exitOK, "has no old CA")
+	oldKey := filepath.Join(t.TempDir(), "ca.key")
+	if err := os.Link(filepath.Join(dir, "ca.key"), oldKey); err != nil {
+		t.Fatal(err)
+	}
 	cert("ca", "--renew").wantExit(exitOK, "walle cert retire")
+	cert("retire", "--ca-key", oldKey).wantExit(exitRefused, "the other CA is newer")
 	cert("retire").wantExit(exitRefused, "node.n1.crt, user.walle.crt, and nothing was changed")
 	cert("ca", "--renew").wantExit(exitOK)
 	cert("node", "n1", "--renew").wantExit(exitOK)

@@ -6,7 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/monitor/metrics"
 )
 
@@ -22,6 +24,9 @@ type monitor struct {
 func (s *server) startMonitor(context.Context) error {
 	ctx, stop := context.WithCancel(context.Background())
 	s.monitor = &monitor{stop: stop, diskBytes: &diskReading[uint64]{read: s.store.Size}}
+	files := datadir.NewWatch(s.cfg.Data)
+	s.checkFiles(files) // notes them before the node is ready
+	s.monitor.running.Go(func() { s.watchFiles(ctx, files) })
 	s.monitor.running.Go(func() { s.poll(ctx) })
 	s.monitor.running.Go(func() { s.sample(ctx) })
 	s.monitor.running.Go(func() { s.learnTails(ctx) })
@@ -51,6 +56,20 @@ func (s *server) poll(ctx context.Context) {
 			pause = pollEvery
 		}
 		backoff.Sleep(ctx, max(pause, time.Duration(len(s.net.Peers()))*pollPerPeer))
+	}
+}
+
+// watchFiles ends the node as a failed disk does once its files are gone: its next start would lack what it acknowledges.
+func (s *server) watchFiles(ctx context.Context, files *datadir.Watch) {
+	defer files.Close()
+	for backoff.Sleep(ctx, beat.Next(time.Second)) {
+		s.checkFiles(files)
+	}
+}
+
+func (s *server) checkFiles(files *datadir.Watch) {
+	if err := files.Check(); err != nil {
+		s.die(err)
 	}
 }
 

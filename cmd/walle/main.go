@@ -33,6 +33,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/verify"
 	"github.com/walle-log/walle/cmd/walle/work"
 	"github.com/walle-log/walle/cmd/walle/writers"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/server"
 	"github.com/walle-log/walle/server/budget"
@@ -90,6 +91,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 	switch {
 	case errors.As(err, &coded):
 		return coded.Code
+	case errors.Is(err, datadir.ErrGone):
+		fmt.Fprintln(stderr, "walle: stopped: if the directory was only moved, start the node there. Otherwise replace the node: see docs/operations/nodes.md")
+		return exitFatal
 	case errors.As(err, &fatal):
 		fmt.Fprintln(stderr, "walle: stopped: nothing has been acknowledged since, and nothing that was acknowledged is lost")
 		return exitFatal

@@ -1,0 +1,65 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// ErrGone says that a directory, or a file without which it does not open, was deleted, moved or replaced while in use.
+var ErrGone = errors.New("was deleted, moved or replaced while the node was running")
+
+// Watch notices that the files of a directory are gone. Writes to a deleted file and its syncs go on succeeding, so the
+// store itself would not. One goroutine uses a Watch.
+type Watch struct {
+	path string
+	// held has the database's directory and the journal's files, by path. They are kept open, because some file systems
+	// give another number to a file that nobody has open.
+	held map[string]*os.File
+}
+
+// NewWatch returns the Watch of an open directory on the disk. The first Check notes its files.
+func NewWatch(path string) *Watch { return &Watch{path: path, held: make(map[string]*os.File)} }
+
+// Check returns an error with ErrGone, or nil. Other failures of the disk are left to those who write to it.
+func (w *Watch) Check() error {
+	database := filepath.Join(w.path, DatabaseName)
+	for _, path := range []string{filepath.Join(w.path, StampName), database} {
+		if _, err := os.Stat(path); isMissing(err) {
+			return fmt.Errorf("%s %w", path, ErrGone)
+		}
+	}
+	for _, path := range []string{database, filepath.Join(database, "0.journal"), filepath.Join(database, "1.journal")} {
+		if !w.isInPlace(path) {
+			return fmt.Errorf("%s %w", path, ErrGone)
+		}
+	}
+	return nil
+}
+
+// isInPlace is true of a file that has yet to be seen: the journal may begin later.
+func (w *Watch) isInPlace(path string) bool {
+	file := w.held[path]
+	if file == nil {
+		if file, err := os.Open(path); err == nil {
+			w.held[path] = file
+		}
+		return true
+	}
+	now, err := os.Stat(path)
+	before, heldErr := file.Stat()
+	return !isMissing(err) && (err != nil || heldErr != nil || os.SameFile(before, now))
+}
+
+func isMissing(err error) bool {
+	return errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+}
+
+// Close lets go of the files.
+func (w *Watch) Close() {
+	for _, file := range w.held {
+		file.Close() // it was only read
+	}
+}

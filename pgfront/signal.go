@@ -103,6 +103,14 @@ func (l localSessions) Signal(pid int32, signal activity.Signal) bool {
 	return true
 }
 
+// currentName is the name of the role that has logged in, which may have been renamed since.
+func (s *session) currentName() string {
+	if role, ok := s.access.Roles().ByOID(s.access.SignedIn); ok && !s.access.Believed {
+		return role.Name
+	}
+	return s.user
+}
+
 // describe returns what others see of the session. Any goroutine may call it.
 func (s *session) describe() activity.Session {
 	now, inFlight := s.life.seen(), s.out.box.InFlight()
@@ -110,7 +118,7 @@ func (s *session) describe() activity.Session {
 		now.state = "active"
 	}
 	d := activity.Session{
-		Node: s.server.cfg.Node, PID: s.pid, Role: s.access.SignedIn, User: s.user, Database: s.database,
+		Node: s.server.cfg.Node, PID: s.pid, Role: s.access.SignedIn, User: s.currentName(), Database: s.database,
 		Client: s.conn.RemoteAddr().String(), Application: activity.Clip(now.application),
 		State: now.state, Statement: activity.Clip(now.statement), QueryID: now.queryID,
 		Started: s.since, StateSince: now.since, InFlight: inFlight,

@@ -40,7 +40,8 @@ func (s slotsSession) IsSubscription() bool {
 }
 
 func (s slotsSession) OfSameUser(ctx context.Context) []activity.Session {
-	return slices.DeleteFunc(s.liveSessions(ctx), func(other activity.Session) bool { return other.User != s.user })
+	user := s.currentName()
+	return slices.DeleteFunc(s.liveSessions(ctx), func(other activity.Session) bool { return other.User != user })
 }
 
 func (s slotsSession) Identity() slots.Identity {

@@ -215,6 +215,7 @@ func New(c Config) (*Server, error) {
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
 		FoundsAlone: c.FoundsAlone, TestNode: c.ForTests && !c.Loopback, Archive: &c.Archive.Findings, Queues: s.cluster.Dispatch,
+		AcceptsInsecure: c.AcceptInsecure, Unwritable: c.Keys.Unwritable,
 		Quotas: c.Quotas, Load: health.Load{Demands: s.turns.Demands, Totals: s.cluster.Usage.Local.Totals, Running: s.runningTimes},
 	})
 	s.hazards = hazard.NewRecorder(c.Metrics, &s.cluster.Health.Hazards)
@@ -240,7 +241,7 @@ func New(c Config) (*Server, error) {
 	c.Engine.LendToPeers(&pageLender{peers.NewAccount(), memory.Serve})
 	s.settings = settings.NewTable(settings.Node{Name: c.Node, Version: c.Version, DataDirectory: c.DataDirectory,
 		Address: c.Address, TLS: c.Certificates != nil, MaxConnections: c.MaxConnections, Reserved: c.Reserved,
-		SlowStatement: c.SlowStatement})
+		SlowStatement: c.SlowStatement, Cluster: c.Catalog.Number()})
 	return s, nil
 }
 

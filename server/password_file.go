@@ -105,6 +105,9 @@ func (s *server) openPassword(context.Context) error {
 	if doubt := doubtAbout(secret); doubt != "" {
 		s.log.Warn("the password in --password-file "+doubt, "file", s.cfg.Password)
 	}
+	if s.cfg.Certs == "" {
+		s.log.Warn("--password-file protects nothing without --certs: this node asks no client for a password")
+	}
 	s.password = &firstPassword{secret: secret, verifier: verifier, log: s.log}
 	return nil
 }

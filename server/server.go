@@ -112,6 +112,9 @@ func (s *server) open(ctx context.Context) error {
 // close closes everything that was opened, sessions first. It goes on after errors.
 func (s *server) close() error {
 	var errs []error
+	if s.sql != nil && s.sql.front != nil {
+		s.sql.front.Cluster().Health.Departure.Stop()
+	}
 	if s.http != nil {
 		errs = append(errs, s.http.close())
 	}
@@ -308,6 +311,9 @@ func (s *server) openCatalog(context.Context) error {
 	s.calls.Handle(rpc.Clock, s.clock.ServeCall)
 	if err := s.listenSQL(); err != nil { // so that its address can be announced
 		return err
+	}
+	if s.cfg.Repair < 0 {
+		s.log.Warn("--repair-after is negative, which counts as 0: the replicas of an absent node are never replaced")
 	}
 	newest := cmp.Or(s.cfg.MaxClusterVersion, state.VersionNewest)
 	c, err := catalog.Open(catalog.Config{

@@ -15,7 +15,7 @@ func TestStatusOfBackups_Slow(t *testing.T) {
 	w.wantMetrics("walle_backup_overdue 0", "walle_backup_timestamp_seconds 0")
 
 	w.exec("ALTER CLUSTER SET (max_backup_age = '1h')")
-	w.wantStatus(nil, exitOK, "no complete backup has been recorded")
+	w.wantStatus(nil, 3, "no complete backup has been recorded")
 	w.wantMetrics("walle_backup_overdue 1")
 
 	w.exec("RECORD BACKUP AS OF '2001-09-09 01:46:40+00'")

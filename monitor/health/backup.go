@@ -21,9 +21,9 @@ func (d *diagnosis) backups() {
 	if b.AsOf != 0 {
 		f.Reason = fmt.Sprintf("A backup is overdue: the last complete one began at %s UTC, over %v ago.",
 			time.UnixMicro(b.AsOf).UTC().Format(time.DateTime), b.Limit())
-		if b.IsRequired() {
-			f.Status = Degraded
-		}
+	}
+	if b.IsRequired() {
+		f.Status = Degraded
 	}
 	d.add(f)
 }

@@ -6,7 +6,7 @@
 // catalog, and waits about a second at most, so it works best when the cluster works worst. What takes longer to
 // find, such as lost consumers, each node looks for in the background (watch.go), and adds to its report. Work that does
 // not advance is a finding whatever its cause (progress.go). A node that is overloaded (load.go) may answer late, and does
-// not count as hung (late.go).
+// not count as hung (late.go). A node that is about to stop says so (departure.go).
 //
 // Start at Checker.Check.
 package health
@@ -43,6 +43,9 @@ type Config struct {
 	SessionsLimit int64
 	FoundsAlone   bool // with an empty data directory, the node's flags would make it found a cluster without asking any other
 	TestNode      bool // it has --for-tests, although other machines can reach it
+
+	AcceptsInsecure bool
+	Unwritable      func() []replication.StreamID // the streams whose index files cannot be written
 }
 
 // Queues tells for how long the workers of a node have waited for entries that are due. It is a dispatch.Service.
@@ -53,8 +56,9 @@ type Queues interface {
 
 // Checker examines the cluster from one node. Any goroutine may call it. It has no goroutines between calls.
 type Checker struct {
-	Hazards  Hazards // sessions note theirs here
-	Expiries Expiries
+	Hazards   Hazards // sessions note theirs here
+	Expiries  Expiries
+	Departure Departure
 
 	cfg     Config
 	started time.Time
@@ -86,7 +90,7 @@ type Viewer struct {
 func (c *Checker) Check(ctx context.Context, viewer Viewer) []Finding {
 	s, copies := c.recheck(ctx), census{}
 	if s == nil {
-		s = c.surveyReplicas(ctx)
+		s = c.surveyReplicas(ctx, request{Replicas: true})
 		if copies = s.census(viewer); copies.incomplete == 0 && ctx.Err() == nil {
 			c.complete.Store(s.withoutReplicas())
 		}
@@ -163,7 +167,7 @@ func (c *Checker) Gauges() (g Gauges) {
 	}
 	blind := Viewer{Sees: func(*state.Desc) bool { return false }}
 	copies := s.census(blind)
-	g.Members = Members{s}
+	g.Members = Members{s, c}
 	g.Unavailable, g.Underreplicated = copies.unavailable.all, copies.incomplete
 	if copies.catalogDown {
 		g.Unavailable++

@@ -33,6 +33,7 @@ const (
 	NodesSlow          Problem = "nodes_slow"
 	NodeOverloaded     Problem = "node_overloaded"
 	NodeStarting       Problem = "node_starting"
+	NodeStopping       Problem = "node_stopping"
 	LinkDown           Problem = "link_down"
 	DiskHung           Problem = "disk_hung"
 	DiskSlow           Problem = "disk_slow"
@@ -52,6 +53,7 @@ const (
 	PurgeLate          Problem = "purge_late"
 	FoundsAlone        Problem = "founds_alone"
 	TestNode           Problem = "test_node"
+	AcceptsInsecure    Problem = "accepts_insecure"
 	VersionsDiffer     Problem = "versions_differ"
 	VersionHeld        Problem = "version_held"
 	MixedLabels        Problem = "mixed_labels"
@@ -72,6 +74,7 @@ const (
 	MoveStuck           Problem = "move_stuck"
 	VoidCopies          Problem = "void_copies"
 	DatedAhead          Problem = "dated_ahead"
+	IndexUnwritable     Problem = "index_unwritable"
 	RegionEmpty         Problem = "region_empty"
 
 	ArchiveUnreachable Problem = "archive_unreachable"

@@ -63,6 +63,11 @@ func (d *diagnosis) chores() {
 			NextStep: "Add a node or disk space, reduce the replicas, or cancel the change. SELECT * FROM walle.changes has the details."})
 	}
 	for _, n := range d.nodes {
+		if g := d.choresOf(IndexUnwritable, n); g.all > 0 && n.fault() == "" {
+			d.add(Finding{Status: Degraded, Problem: IndexUnwritable, Node: n.Name,
+				Reason:   fmt.Sprintf("Node %v cannot write the index files of %v, so look-ups get slower.", n, g),
+				NextStep: "Its log has the error. Check the directory keys in its data directory. No restart is needed."})
+		}
 		if g := d.choresOf(VoidCopies, n); g.all > 0 {
 			d.add(Finding{Problem: VoidCopies, Node: n.Name,
 				Reason:   fmt.Sprintf("Node %v keeps a void copy of %v, which may have entries that a recovery has lost.", n, g),

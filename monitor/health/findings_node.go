@@ -158,11 +158,14 @@ func (d *diagnosis) nodeUpkeep(n *nodeState) {
 		d.add(Finding{Status: status, Problem: problem, Node: n.Name, Reason: fmt.Sprintf(format, args...), NextStep: step})
 	}
 	r := &n.report
+	if r.Intent == stopping && !d.snapshot.Drained(n.ID) {
+		add(Degraded, NodeStopping, "Stop no other node until it is back.", "Node %v is stopping.", n)
+	}
 	if r.ClockAhead != 0 && r.ClockJump.By == 0 {
 		add(Degraded, ClockWrong, "Check NTP on that machine.",
 			"The clock of node %v is %v off. The node uses the majority's time instead.", n, r.ClockAhead.Abs())
 	}
-	const renew = "Renew it with walle cert --renew. The node reloads it without a restart."
+	renew := fmt.Sprintf("Renew it with walle cert node %s --renew. The node reloads it without a restart.", quote.Word(n.Name))
 	switch left := r.CertificateLeft; {
 	case left != nil && *left <= 0:
 		add(Degraded, CertificateExpired, renew, "The certificate of node %v has expired.", n)
@@ -181,6 +184,10 @@ func (d *diagnosis) nodeUpkeep(n *nodeState) {
 	if r.TestNode {
 		add(Well, TestNode, "Unless it serves only tests, restart it without --for-tests and WALLE_FOR_TESTS.",
 			"Node %v runs with --for-tests: grants create missing roles, and new streams may not get the placement that they state.", n)
+	}
+	if r.AcceptsInsecure {
+		add(Well, AcceptsInsecure, "Once all nodes and clients use TLS, restart it without --accept-insecure.",
+			"Node %v runs with --accept-insecure: it admits clients and nodes that prove nothing.", n)
 	}
 	if r.FoundsAlone && len(d.byID) > 1 {
 		add(Well, FoundsAlone, "Restart it with --join and the addresses of the other nodes, in place of --cluster.",

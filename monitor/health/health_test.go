@@ -41,7 +41,7 @@ func TestDiskFaults(t *testing.T) {
 		if got := s.accepts(1, stream); got != test.accepts {
 			t.Errorf("%+v: accepts is %v", test.report, got)
 		}
-		if got := (Members{s}).Works(1, stream); got != (test.accepts && !test.report.Unsynced) {
+		if got := (Members{survey: s}).Works(1, stream); got != (test.accepts && !test.report.Unsynced) {
 			t.Errorf("%+v: Works is %v", test.report, got)
 		}
 	}

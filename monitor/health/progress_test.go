@@ -51,7 +51,8 @@ func runScene(t *testing.T, test func(*scene)) {
 func (s *scene) watch(i int) {
 	n := s.Nodes[i]
 	c := NewChecker(Config{Catalog: s.Catalogs[i], Engine: n.Engine, Archive: new(archive.Findings), Peers: n.Net,
-		Node: n.Peer.Name, Alive: s.Alive(i), Sessions: func() int64 { return 0 }, Queues: &s.queues[i],
+		Unwritable: func() []replication.StreamID { return nil },
+		Node:       n.Peer.Name, Alive: s.Alive(i), Sessions: func() int64 { return 0 }, Queues: &s.queues[i],
 		Load: Load{Demands: func() []turn.Demand {
 			return []turn.Demand{{Role: turn.Role(rights.Bootstrap), Waiting: int(s.waiting[i].Load())}}
 		}}})

@@ -19,12 +19,14 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// request says what a report should have besides the state of the node. At most one field is set. Both are sent as
-// JSON, by rpc.Health, so a field keeps its name.
+// request says what a report should have besides the state of the node. Both are sent as JSON, by rpc.Health, so a
+// field keeps its name.
 type request struct {
 	Chores   bool     // its chores
 	Replicas bool     // those, and all replicas
 	Await    holdings // these replicas, once they have reached these commits or after awaitTime
+
+	Leaving string `json:",omitempty"` // the name of the node that asks, if it does so because it wants to stop
 }
 
 // report is what a node says about itself.
@@ -33,6 +35,7 @@ type report struct {
 	CaughtUp bool      // it has read the catalog since it started
 	Started  time.Time // identifies its process
 	Kernel   string    `json:",omitempty"` // identifies the running kernel of its machine
+	Intent   intent    `json:",omitempty"`
 
 	Catalog replication.EntryID `json:",omitempty"` // the version of its snapshot, from state.Version9 on
 
@@ -49,6 +52,7 @@ type report struct {
 	CertificateLeft         *time.Duration
 	FoundsAlone             bool // see Config
 	TestNode                bool `json:",omitempty"` // likewise
+	AcceptsInsecure         bool `json:",omitempty"`
 
 	Overload *overload `json:",omitempty"`
 	Expiries []Expiry  `json:",omitempty"`
@@ -70,6 +74,9 @@ func Starting(context.Context, []byte) ([]byte, error) { return []byte(`{"Openin
 func (c *Checker) Register(mux *rpc.Mux) { mux.Handle(rpc.Health, rpc.JSON(c.answer)) }
 
 func (c *Checker) answer(ctx context.Context, req request) report {
+	if req.Leaving != "" {
+		c.Departure.hear(req.Leaving, time.Now())
+	}
 	if req.Await != nil {
 		return report{Replicas: c.await(ctx, req.Await)}
 	}
@@ -112,7 +119,7 @@ func (c *Checker) describe() report {
 	if s := c.cfg.Catalog.Snapshot(); s.ClusterVersion() >= state.Version9 {
 		r.Catalog = s.Version()
 	}
-	r.Hazards = c.Hazards.recent(now)
+	r.Intent, r.Hazards, r.AcceptsInsecure = c.Departure.intent(now), c.Hazards.recent(now), c.cfg.AcceptsInsecure
 	if expiring := c.expiring.Load(); expiring != nil {
 		r.Expiries = *expiring
 	}

@@ -138,8 +138,8 @@ func (s *survey) streamsOn(n replication.NodeID) map[replication.StreamID]replic
 
 // surveyReplicas also learns which replicas are behind. The nodes answer at different moments, so the replicas of a
 // busy stream always seem to differ. Those that seem behind get a moment to reach what the others have reported.
-func (c *Checker) surveyReplicas(ctx context.Context) *survey {
-	s := c.survey(ctx, c.cfg.Catalog.Snapshot(), request{Replicas: true})
+func (c *Checker) surveyReplicas(ctx context.Context, req request) *survey {
+	s := c.survey(ctx, c.cfg.Catalog.Snapshot(), req)
 	behind := s.compare()
 	ctx, cancel := context.WithTimeout(ctx, awaitTimeout+s.pace.Trips(2))
 	defer cancel()

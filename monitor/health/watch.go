@@ -21,7 +21,7 @@ type chores map[Problem][]replication.StreamID
 // choreProblems are the problems that chores can have.
 var choreProblems = []Problem{
 	ConsumerLost, ConsumerUnconfirmed, ConsumerHolds, ConsumerParked, ConsumerFull, RestoreUnfinished, MoveStuck, VoidCopies,
-	DatedAhead, RegionEmpty, StateExpires,
+	DatedAhead, RegionEmpty, StateExpires, IndexUnwritable,
 }
 
 func (c chores) add(p Problem, id replication.StreamID) { c[p] = append(c[p], id) }
@@ -77,6 +77,9 @@ func (c *Checker) lookAtStreams(snapshot *state.Snapshot, self replication.NodeI
 		if !d.Follows.Regions && slices.ContainsFunc(d.Regions, snapshot.LacksRegion) {
 			found.add(RegionEmpty, d.ID)
 		}
+	}
+	for _, id := range c.cfg.Unwritable() {
+		found.add(IndexUnwritable, id)
 	}
 	draining := func(n replication.NodeID) bool { return snapshot.StateOf(n) == state.NodeDraining }
 	for _, d := range snapshot.Waiting(c.cfg.Catalog.Survey.LastView()) {

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"net"
 	"slices"
@@ -18,6 +19,7 @@ import (
 // Node has the facts about this node that settings show.
 type Node struct {
 	Name, Version  string
+	Cluster        uint64 // the number of its cluster
 	DataDirectory  string
 	Address        string // where clients connect
 	TLS            bool
@@ -57,6 +59,7 @@ func NewTable(c Node) *Table {
 		d.unlisted = true
 		t.add(d)
 	}
+	t.add(&definition{name: "walle.cluster_id", value: fmt.Sprintf("%016x", c.Cluster), context: contextInternal, kind: settingString, unlisted: true})
 	for _, d := range quotaSettings() {
 		t.add(d)
 	}
@@ -71,7 +74,7 @@ func NewTable(c Node) *Table {
 		d.value, d.works = value, true
 	}
 	if d := t.byName["log_min_duration_statement"]; c.SlowStatement > 0 {
-		d.value = d.format(min(float64(c.SlowStatement.Milliseconds()), d.max))
+		d.value = d.format(min(float64(max(1, c.SlowStatement.Milliseconds())), d.max)) // 0 would log everything
 	}
 	slices.SortFunc(t.list, func(a, b *definition) int {
 		return cmp.Compare(strings.ToLower(a.name), strings.ToLower(b.name))

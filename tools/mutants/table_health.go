@@ -12,5 +12,7 @@ func healthMutants() []mutant {
 			test: test{"monitor/health", "^TestWaitingClaimsAreWell$"}, old: "other, s.Remaining > longestHoldOff:", new: "other:"},
 		{name: "an idle member makes a move stalled", dir: "monitor/health", file: "progress.go", rests: well,
 			test: test{"monitor/health", "^TestStalledMove$"}, old: "idle = min(idle, s.leastIdle(kind.problem, &d))", new: ""},
+		{name: "a node that has its turn counts as staying", dir: "server", file: "prestop.go", rests: "nodes stop one at a time",
+			test: test{"server", "^TestDependsOn$"}, old: " && !goes(n)", new: ""},
 	}
 }

@@ -41,15 +41,16 @@ func Command() *cobra.Command {
 		Use:   "status",
 		Short: "Say whether the cluster is well, why not, and what to do next",
 		Long: `Prints a verdict, its reasons and the next step. It asks all hosts of --dsn at
-once, and answers within two seconds even if nodes hang. It also says whether
-the cluster would survive the loss of a host, a zone or a region, which never
-changes the exit code.
+once, checks that they belong to one cluster, and answers within two seconds
+even if nodes hang. A host that has begun to answer gets up to 15 seconds. It
+also says whether the cluster would survive the loss of a host, a zone or a
+region, which never changes the exit code.
 
 Exit codes:
   0  well      all nodes answer, all copies are complete, and all work advances
   3  degraded  all streams take appends, but something needs attention
   4  down      some streams cannot take appends, or no host answers
-  1  the command line is wrong, or the login was refused
+  1  the command line is wrong, or a login or a certificate was refused
 
 With --wait, problems of consumers, the archive and backups are printed, but
 leave the exit code at 0.`,
@@ -83,7 +84,6 @@ func (o *options) run(ctx context.Context, out output.Printer, stderr io.Writer)
 	if err != nil {
 		return err
 	}
-	r.addSurvival(ctx)
 	switch err := r.print(out); {
 	case err != nil:
 		return err
@@ -103,12 +103,18 @@ const waitPause = 500 * time.Millisecond
 func (o *options) obtain(ctx context.Context, cfg *pgx.ConnConfig, stderr io.Writer) (report, error) {
 	var told finding
 	for began := time.Now(); ; backoff.Sleep(ctx, waitPause) {
-		r, err := ask(ctx, cfg)
+		q := inquire(ctx, cfg)
+		r, err := q.verdict()
+		f := r.unsettled()
+		last := !o.wait || f == nil || o.timeout > 0 && time.Since(began) >= o.timeout
+		if err == nil && last {
+			q.complete(ctx, &r)
+		}
+		q.close()
 		if ctx.Err() != nil {
 			return r, errors.New("interrupted")
 		}
-		f := r.unsettled()
-		if err != nil || !o.wait || f == nil || o.timeout > 0 && time.Since(began) >= o.timeout {
+		if err != nil || last {
 			return r, err
 		}
 		if f.Problem != told.Problem || f.Node != told.Node {

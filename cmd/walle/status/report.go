@@ -15,10 +15,11 @@ import (
 	"github.com/walle-log/walle/monitor/survival"
 )
 
-// The verdicts besides degraded.
+// The verdicts.
 const (
-	well = "well"
-	down = "down"
+	well     = "well"
+	degraded = "degraded"
+	down     = "down"
 )
 
 // noAnswer is the problem of a cluster that cannot be asked.
@@ -33,10 +34,9 @@ type report struct {
 	LastBackup *time.Time `json:"last_backup,omitempty"`
 
 	Survival     []survival.Summary `json:"survival,omitempty"`
-	survivalLate bool               // the host has not told that by the deadline
+	survivalLate bool               // the host has not told that in time
 
-	source   *pgx.ConnConfig // of Host
-	deadline time.Time       // for all its answers
+	source *pgx.ConnConfig // of Host
 }
 
 // finding is a row of walle.health.
@@ -51,7 +51,7 @@ type finding struct {
 
 // unsettled returns the first finding by which a copy is incomplete or a node cannot be counted on, or nil.
 func (r report) unsettled() *finding {
-	absent := []health.Problem{health.NodeDown, health.NodeHung, health.NodeStarting, health.LinkDown, health.DiskHung}
+	absent := []health.Problem{health.NodeDown, health.NodeHung, health.NodeStarting, health.NodeStopping, health.LinkDown, health.DiskHung}
 	for _, f := range r.Findings {
 		late := f.Problem == health.NodeOverloaded && f.Status != well // its copies are not known
 		if f.Status == down || f.Streams != nil || late || slices.Contains(absent, f.Problem) {

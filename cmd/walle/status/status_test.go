@@ -1,6 +1,7 @@
 package status
 
 import (
+	"crypto/x509"
 	"fmt"
 	"strings"
 	"syscall"
@@ -14,8 +15,6 @@ import (
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/survival"
 )
-
-const degraded = "degraded"
 
 // However much is wrong, the report fits a screen, and a name cannot control the terminal.
 func TestReportFitsScreen(t *testing.T) {
@@ -77,6 +76,9 @@ func TestEachHost(t *testing.T) {
 func TestRefusalIsNoVerdict(t *testing.T) {
 	if r, err := unanswered([]answer{{host: "a", err: &pgconn.PgError{Code: "28P01"}}}); err == nil {
 		t.Errorf("a wrong password gives %+v", r)
+	}
+	if r, err := unanswered([]answer{{host: "a", err: fmt.Errorf("tls error: %w", x509.UnknownAuthorityError{})}}); err == nil {
+		t.Errorf("an old ca.crt gives %+v", r)
 	}
 	if r, err := unanswered([]answer{{host: "a", err: &pgconn.PgError{Code: "57P03"}}}); err != nil || r.Status != down {
 		t.Errorf("a node that is starting gives %+v, %v", r, err)

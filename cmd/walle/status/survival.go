@@ -2,7 +2,6 @@ package status
 
 import (
 	"context"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -10,16 +9,14 @@ import (
 	"github.com/walle-log/walle/monitor/survival"
 )
 
-// addSurvival asks the host that has given the verdict what the cluster survives, in the time that the verdict has left.
+// addSurvival asks the host that has given the verdict what the cluster survives.
 // No failure changes the verdict: the host may run an older release, or need longer for a large cluster.
 func (r *report) addSurvival(ctx context.Context) {
 	if r.Status == down {
 		return
 	}
-	ctx, cancel := context.WithDeadline(ctx, r.deadline)
-	defer cancel()
 	losses, err := readLosses(ctx, r.source)
-	r.Survival, r.survivalLate = survival.Summarize(losses), err != nil && !time.Now().Before(r.deadline)
+	r.Survival, r.survivalLate = survival.Summarize(losses), err != nil && ctx.Err() != nil
 }
 
 func readLosses(ctx context.Context, cfg *pgx.ConnConfig) ([]survival.Loss, error) {

@@ -61,7 +61,10 @@ func Widen(c *state.Column, to datum.OID, typmod int32) error {
 	}
 	// The text of a default may have digits that the former type has rounded away.
 	text, _, _ := strings.Cut(strings.TrimPrefix(c.DefaultText, "'"), "'")
-	v, err := datum.NewCodec(datum.DefaultStyle(), nil).ParseModified(to, typmod, datum.TextFormat, []byte(text))
+	v, err := datum.NewCodec(datum.DefaultStyle(), nil).ParseText(to, text)
+	if err == nil && typmod >= 0 {
+		v, err = datum.Fit(v, to, typmod, false)
+	}
 	if err == nil {
 		c.Default, err = AppendValue(nil, c, v)
 	}

@@ -1,6 +1,9 @@
 package roundtrip
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // A change alters the model, and returns the action of ALTER that does the same; "" if it does not apply to the column.
 type change func(d dice, r *relation, c *column) string
@@ -55,7 +58,12 @@ func widenColumn(_ dice, r *relation, c *column) string {
 			}
 		}
 	}
-	if c.byDefault != nil && c.typ.widen != nil {
+	if c.byDefault != nil && c.unrounded != nil {
+		c.byDefault, c.unrounded = c.unrounded, nil
+		if c.typ.widen != nil { // the digit takes the place of the first zero
+			c.byDefault = value(strings.TrimSuffix(c.typ.widen(string(c.byDefault)), "0"))
+		}
+	} else if c.byDefault != nil && c.typ.widen != nil {
 		c.byDefault = value(c.typ.widen(string(c.byDefault)))
 	}
 	c.typ = typeNamed(c.typ.wider)

@@ -1,6 +1,7 @@
 package roundtrip
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -33,6 +34,7 @@ type column struct {
 	notNull    bool
 	defaultSQL string // "" if it has none
 	byDefault  value
+	unrounded  value   // the default as it was written, if that is a constant and differs from byDefault
 	fixed      bool    // it cannot be dropped, or get another default
 	patternFor *column // it has a pattern that only this column's value in the same row matches; may be nil
 }
@@ -143,6 +145,10 @@ func (c *column) drawDefault(d dice, computed bool) {
 	}
 	v := c.typ.distinctCell(d, 900_000+d.IntN(1000))
 	c.defaultSQL, c.byDefault = literal(v.given), v.stored
+	c.unrounded = nil
+	if !computed && !bytes.Equal(v.given, v.stored) {
+		c.unrounded = v.given
+	}
 	if computed {
 		c.defaultSQL = fmt.Sprintf("CASE WHEN random() < 2 THEN %s::%s END", c.defaultSQL, c.typ.sql)
 	}

@@ -172,5 +172,14 @@ func TestSuperuserTold(t *testing.T) {
 				t.Errorf("is_superuser of %s is %s", role, got)
 			}
 		}
+		boss := p.as("walle", 0)
+		for _, step := range [][2]string{{"SET ROLE anna", "off"}, {"RESET ROLE", "on"}, {"BEGIN", "on"},
+			{"SET SESSION AUTHORIZATION anna", "off"}, {"ROLLBACK", "on"}} {
+			exec(t, boss, step[0])
+			if got := boss.PgConn().ParameterStatus("is_superuser"); got != step[1] {
+				t.Errorf("after %s, is_superuser is %s", step[0], got)
+			}
+			eventually(t, boss, step[1], "SHOW is_superuser")
+		}
 	})
 }

@@ -110,7 +110,6 @@ func (s *Server) newSession(c *login.Client) (_ *session, err error) {
 	}
 	session := s.makeSession(c)
 	session.access = s.access.NewSession(c)
-	session.settings.SetSuperuser(session.access.ProvedSuperuser())
 	session.openAccount()
 	session.reads = newReader(session)
 	defer func() {

@@ -34,6 +34,7 @@ func (s settingsOwner) ReportSetting(name, value string) { s.out.report(name, va
 func (s settingsOwner) SettingsChanged() {
 	s.plans.clear()
 	s.access.Become(s.settings.Get("session_authorization"), s.settings.Get("role"))
+	s.settings.SetSuperuser(s.access.ProvedSuperuser())
 	s.out.role.Store(uint32(s.access.Role()))
 	s.view.style = pgcatalog.StyleOf(s.view)
 	s.codec = query.NewCodec(s.env(&resolver{session: s.session}, nil))

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgerrcode"
@@ -113,6 +114,9 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 		if err != nil {
 			return err
 		}
+		if slices.Contains(names, name) {
+			continue
+		}
 		if d, ok := now.StreamOfIndex(name); ok && s.Sees(&d) {
 			names, err = append(names, name), cmp.Or(s.MustOwn(d), mustBeNoConstraint(d, name))
 		} else {
@@ -121,6 +125,9 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 		if err != nil {
 			return err
 		}
+	}
+	if err := checkKeyDrops(ctx, s, now, names); err != nil {
+		return err
 	}
 	for _, name := range names {
 		d, _ := now.StreamOfIndex(name)
@@ -131,6 +138,31 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 		}
 		if err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkKeyDrops returns the error that a strict session would meet while it drops some indexes one after the other.
+func checkKeyDrops(ctx context.Context, s Session, now *state.Snapshot, indexes []string) error {
+	if !s.Hazards().Strict() {
+		return nil
+	}
+	drops := make(map[string][]sql.ColumnAction) // by table
+	for _, name := range indexes {
+		d, _ := now.StreamOfIndex(name)
+		if k, isKey := d.ListedSchema().KeyNamed(name); isKey {
+			drop := sql.ColumnAction{Verb: sql.DropCheck, Key: sql.UniqueKey{Index: true}}
+			drop.Name = d.Schema.FurtherKey(k.Number).Name
+			drops[d.Name] = append(drops[d.Name], drop)
+		}
+	}
+	for _, table := range slices.Sorted(maps.Keys(drops)) {
+		d, _ := now.Stream(table)
+		e := columnsEdit{session: s, stream: table, tightening: beginTightening(ctx, s, table, drops[table])}
+		_, err := state.Redefined(d, func(schema *state.Schema) error { return e.applyAll(ctx, schema, drops[table]) })
+		if err != nil {
+			return explainColumns(table, err)
 		}
 	}
 	return nil

@@ -131,8 +131,8 @@ func readClaimOptions(stmt *sql.ClaimStream, desc state.Desc, role rights.OID) (
 	return o, nil
 }
 
-// tokenOption returns the digest of a token. Only that leaves the session. A word is refused: programs whose driver
-// writes null for a missing value would all have the same token.
+// tokenOption returns the digest of a token. Only that leaves the session. A word is refused: programs that write None
+// or undefined for a missing value would all have the same token.
 func tokenOption(stmt sql.Statement, opt sql.Option) ([16]byte, error) {
 	if opt.Kind != sql.OptionString || opt.Value == "" {
 		return [16]byte{}, sql.OptionError(stmt, opt, "option \"token\" must be a string that is not empty")

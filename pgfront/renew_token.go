@@ -25,7 +25,13 @@ func planRenew(s *session, stmt *sql.RenewStream, types []query.OID, r *resolver
 		}
 	}
 	claim := &sql.ClaimStream{Source: stmt.Source, Stream: stmt.Stream, Options: stmt.Options}
-	return planClaimOptions(s, claim, types, r, renewByToken)
+	renew := func(ctx context.Context, s *session, bound *sql.ClaimStream) (*result, error) {
+		if len(bound.Options) == 0 { // they were null
+			return renewStream(ctx, s, stmt)
+		}
+		return renewByToken(ctx, s, bound)
+	}
+	return planClaimOptions(s, claim, types, r, renew)
 }
 
 // renewByToken renews the claim that a session of this node has made with the token and attempt of stmt. On a slow link,
@@ -40,7 +46,7 @@ func renewByToken(ctx context.Context, s *session, stmt *sql.ClaimStream) (*resu
 		return nil, err
 	}
 	c := s.server.watchers.find(desc.ID, o.Attempt)
-	if c == nil || o.Attempt.IsZero() {
+	if c == nil {
 		return nil, errNoAttempt(desc, s.server.cfg.Node)
 	}
 	if err := c.Capped(); err != nil {

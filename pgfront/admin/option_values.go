@@ -60,16 +60,12 @@ func regionNames(stmt sql.Statement, opt sql.Option) ([]string, error) {
 // noLimit is how a limit of a stream is written that does not exist, as in PostgreSQL and Kafka.
 const noLimit = "-1"
 
-// ageOption reads how long entries are kept: a duration as for a setting, in ms without a unit, or an
-// interval.
+// ageOption reads how long entries are kept.
 func ageOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	if opt.Value == noLimit {
 		return state.NoLimit, nil
 	}
 	age, ok := parseDuration(opt.Value)
-	if !ok {
-		age, ok = parseInterval(opt.Value)
-	}
 	if !ok || age < time.Millisecond {
 		return 0, sql.InvalidValue(stmt, opt, "Give a time such as '7d', '12h' or '2 weeks', or -1 for no limit. Without a unit it is in milliseconds.")
 	}
@@ -85,9 +81,12 @@ const unitBelow = time.Minute
 // leadingZeros would make the number of a setting octal. Nobody means '030d' as 24 days.
 var leadingZeros = regexp.MustCompile(`^(\s*[-+]?)0+([0-9])`)
 
-// parseDuration reads the duration of an option as that of a setting, but never as an octal number.
+// parseDuration reads the duration of an option as that of a setting, but never as an octal number, or as an interval.
 func parseDuration(text string) (time.Duration, bool) {
-	return settings.ParseDuration(leadingZeros.ReplaceAllString(text, "$1$2"))
+	if d, ok := settings.ParseDuration(leadingZeros.ReplaceAllString(text, "$1$2")); ok {
+		return d, true
+	}
+	return parseInterval(text)
 }
 
 // lacksUnit reports whether a text is only a number.
@@ -122,8 +121,7 @@ func bytesOption(stmt sql.Statement, opt sql.Option) (int64, error) {
 	return int64(n), nil
 }
 
-// LeaseOption reads a lease: PostgreSQL's durations and Go's, milliseconds
-// without a unit.
+// LeaseOption reads a lease, which is in milliseconds unless it has a unit.
 func LeaseOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	lease, ok := parseDuration(opt.Value)
 	if !ok || lease < state.LeaseMin || lease > state.LeaseMax {

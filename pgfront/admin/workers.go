@@ -134,9 +134,6 @@ func attemptsOption(stmt sql.Statement, opt sql.Option) (int, error) {
 // waitOption reads a timeout or a delay. It needs a unit: 30 would be milliseconds in a setting, and seconds in WAIT.
 func waitOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	d, ok := parseDuration(opt.Value)
-	if !ok {
-		d, ok = parseInterval(opt.Value)
-	}
 	if lacksUnit(opt.Value) || !ok || d < time.Millisecond || d > WaitMax {
 		return 0, sql.InvalidValue(stmt, opt, "Give a time with its unit, from '1ms' to '30d'.")
 	}

@@ -76,7 +76,7 @@ const (
 	OptionWord                        // csv
 	OptionList                        // (a, b): only in COPY
 	OptionStar                        // *: only in COPY
-	OptionParameter                   // $1, or an expression that begins so, like $1::text: only in CLAIM
+	OptionParameter                   // $1, NULL, or an expression like '5s'::interval: only in CLAIM and RENEW
 )
 
 // CreateStream is CREATE STREAM [IF NOT EXISTS] s [(column type, …)] [WITH (…)].

@@ -249,7 +249,7 @@ func (p *Parser) option(parameters bool) Option {
 	if !p.maybePunct('=') {
 		return o
 	}
-	if parameters && p.peek().kind == tokenParam {
+	if parameters && p.atParameter() {
 		o.Kind, o.Value, o.Expression = OptionParameter, "", p.Expression()
 		return o
 	}
@@ -265,6 +265,21 @@ func (p *Parser) option(parameters bool) Option {
 		o.Kind, o.Value = OptionWord, p.Identifier()
 	}
 	return o
+}
+
+// atParameter reports whether a parameter comes next, or what a driver writes in its place if that is more than a
+// plain literal: NULL, '5s'::interval, INTERVAL '5s' or ('5s').
+func (p *Parser) atParameter() bool {
+	t := p.peek()
+	if t.kind == tokenParam || p.isWord(t, "null") || p.is(t, '(') {
+		return true
+	}
+	if p.next+1 >= len(p.tokens) {
+		return false
+	}
+	next := p.tokens[p.next+1]
+	isCast := p.text(next) == "::" || (p.isWord(t, "cast") && p.is(next, '('))
+	return isCast || (p.isOneOf(p.next, "interval", "uuid") && next.kind == tokenString)
 }
 
 func optionWord(word string) (OptionKind, string) {

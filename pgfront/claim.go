@@ -30,7 +30,7 @@ type claim struct {
 	writer   string
 	meters   *metrics.Meters
 	server   *Server
-	last     atomic.Int64  // the last entry that was appended with it, 0 if none was
+	last     *atomic.Int64 // of claims.lastIDs
 	dropping atomic.Bool   // its own session has asked to drop the stream, so that is no loss
 	permit   access.Permit // to append; the session's goroutine owns it
 	warned   hazard.Once   // the session's goroutine owns it
@@ -216,6 +216,7 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 		return nil, err
 	}
 	c := &claim{reader: reader, writer: o.Writer, meters: s.server.cfg.Metrics, server: s.server, permit: permit}
+	c.last = s.claims.lastIDOf(desc.ID, s.server.cfg.Catalog.Snapshot())
 	o.ClosesToRelease = s.released.promises(settings.ClosesToRelease, &s.settings, stmt)
 	o.SharesSession = s.settings.Get(settings.SharesSession) == "on"
 	s.claims.Add(c, got, desc, o)

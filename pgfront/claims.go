@@ -2,6 +2,8 @@ package pgfront
 
 import (
 	"context"
+	"maps"
+	"math/bits"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +26,9 @@ type claims struct {
 	last     atomic.Pointer[claim] // of the last entry that was appended
 	consumes bool                  // the session has claimed or read a consumer at some time
 	lastScan *readerScan           // the last one that has begun since then
+
+	// lastIDs has the session's last entry in each stream that it has claimed at some time; 0 if there is none.
+	lastIDs map[replication.StreamID]*atomic.Int64
 }
 
 // AwaitAppends is claiming.Session's.
@@ -69,19 +74,29 @@ func (cs *claims) answered(c *claim, r engine.AppendResult) error {
 	return c.Note(r.Err)
 }
 
-// lastEntry is the last entry_id that was appended to a stream, or to any if it is 0.
-func (cs *claims) lastEntry(stream replication.StreamID) (id int64, ok bool) {
-	c := cs.last.Load()
-	if !c.isOf(stream) {
-		c = cs.Get(stream)
+// lastIDOf returns the element of lastIDs for a stream that is being claimed.
+func (cs *claims) lastIDOf(stream replication.StreamID, known *state.Snapshot) *atomic.Int64 {
+	if last := cs.lastIDs[stream]; last != nil {
+		return last
 	}
-	if c == nil || c.last.Load() == 0 {
-		return 0, false
+	if cs.lastIDs == nil {
+		cs.lastIDs = make(map[replication.StreamID]*atomic.Int64)
 	}
-	return c.last.Load(), true
+	if bits.OnesCount(uint(len(cs.lastIDs))) == 1 { // dropped streams are forgotten whenever the map has doubled
+		maps.DeleteFunc(cs.lastIDs, func(id replication.StreamID, _ *atomic.Int64) bool { return !known.Has(id) })
+	}
+	cs.lastIDs[stream] = new(atomic.Int64)
+	return cs.lastIDs[stream]
 }
 
-// isOf reports whether c is the claim of a stream, or any claim if it is 0.
-func (c *claim) isOf(stream replication.StreamID) bool {
-	return c != nil && (stream == 0 || c.Desc().ID == stream)
+// lastEntry is the last entry_id that was appended to a stream, or to any if it is 0.
+func (cs *claims) lastEntry(stream replication.StreamID) (id int64, ok bool) {
+	last := cs.lastIDs[stream]
+	if c := cs.last.Load(); stream == 0 && c != nil {
+		last = c.last
+	}
+	if last != nil {
+		id = last.Load()
+	}
+	return id, id != 0
 }

@@ -75,8 +75,8 @@ func isDiscardSequences(stmt *sql.Discard) bool { return stmt.Target == "SEQUENC
 func discardSequences(_ context.Context, s *session, _ *sql.Discard) error {
 	s.view.counters = counters{session: s}
 	s.claims.last.Store(nil)
-	for c := range s.claims.All() {
-		c.last.Store(0)
+	for _, last := range s.claims.lastIDs {
+		last.Store(0)
 	}
 	s.shared.latest.Store(0)
 	s.shared.warned = hazard.Once{}

@@ -131,6 +131,24 @@ func TestErasedEntriesOfLaterStream(t *testing.T) {
 	}
 }
 
+// pg_dump names its streams one after the other. A stream that nobody has read may be trimmed many times meanwhile.
+func TestLockAfterTrims(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 2)
+		service, dump := s.connect(0), s.connect(1)
+		exec(t, service, "CREATE TABLE orders (n int)", "CREATE STREAM log (n int) WITH (members = '{n1}')",
+			"CLAIM STREAM log", "INSERT INTO log VALUES (1), (2)", "TRIM STREAM log TO 2")
+		inTurn(t, dump, "BEGIN ISOLATION LEVEL REPEATABLE READ", "LOCK TABLE orders IN ACCESS SHARE MODE")
+		inTurn(t, service, "INSERT INTO orders VALUES (1)")
+		for id := 3; id < 300; id++ {
+			inTurn(t, service, fmt.Sprintf("INSERT INTO log VALUES (%d)", id), fmt.Sprintf("TRIM STREAM log TO %d", id))
+		}
+		time.Sleep(5 * time.Second)
+		exec(t, dump, "LOCK TABLE log IN ACCESS SHARE MODE")
+		eventually(t, dump, "{2}", "SELECT array_agg(n)::text FROM log")
+	})
+}
+
 // A default read without a majority must answer and warn, and wait no longer for eight streams than for one.
 func TestReadsOfCutOffNode(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

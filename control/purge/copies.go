@@ -28,6 +28,9 @@ const checksAtOnce = 16
 // errHidden is no Hold, because the grace is certain to end.
 var errHidden = errors.New("trimmed entries are kept for running statements")
 
+// briefGrace is longer than the trimmed entries of a stream without readers stay hidden.
+const briefGrace = 15 * time.Second
+
 // awaitDeletions waits until the store has deleted all that was trimmed or dropped before the call.
 //
 // A node that becomes a member again moves its void copy to another key. That may happen after the listing and before
@@ -59,6 +62,7 @@ func (p *pass) awaitDeletions(ctx context.Context) error {
 
 // awaitChecks repeats the check of each copy until it passes, or becomes a Hold.
 func (p *pass) awaitChecks(ctx context.Context, open []*stored) {
+	began := time.Now()
 	for delay := newDelay(); len(open) > 0 && delay.Wait(ctx); {
 		p.checkAll(ctx, open)
 		open = slices.DeleteFunc(open, func(c *stored) bool {
@@ -67,7 +71,9 @@ func (p *pass) awaitChecks(ctx context.Context, open []*stored) {
 				p.firsts[c.key] = c.first
 				return true
 			case errors.Is(c.obstacle, errHidden):
-				p.progress("waiting until ten minutes after the trim of "+name+", which was read or backed up shortly before", 0)
+				if time.Since(began) > briefGrace {
+					p.progress("waiting until ten minutes after the trim of "+name+", which was read or backed up shortly before", 0)
+				}
 				c.since = time.Time{}
 			case c.since.IsZero():
 				c.since = time.Now()

@@ -2,6 +2,7 @@ package grace
 
 import (
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -14,7 +15,7 @@ type beginning struct {
 	since int64 // the time of day, in µs since 1970
 }
 
-// These limit a history.
+// These limit a history. It exceeds historyMax if a first reader may still need its oldest beginning.
 const (
 	historyMax  = 256
 	historySpan = DefaultPeriod
@@ -33,7 +34,8 @@ func (h *history) note(state *replication.State, wall int64) {
 		return
 	}
 	all := append(*h, beginning{state.First, wall})
-	for len(all) > historyMax || (len(all) > 1 && wall-all[1].since > historySpan.Microseconds()) {
+	endedBefore := func(age time.Duration) bool { return len(all) > 1 && wall-all[1].since > age.Microseconds() }
+	for endedBefore(historySpan) || (len(all) > historyMax && (endedBefore(firstReaderWait) || wall < all[1].since)) {
 		all = all[1:]
 	}
 	*h = all

@@ -53,15 +53,16 @@ type run struct {
 	since       replication.Time
 	bytes       uint64
 	measured    bool
-	unread      bool // a retention has trimmed them while the stream had no readers: see firstReaderWait
+	unread      bool // the stream had no readers when they were trimmed: see firstReaderWait
 }
 
 // runSpan is for how long further trims join a run. It bounds the memory for a stream that is trimmed all the time.
 const runSpan = 10 * time.Second
 
-// firstReaderWait is for how long a retention only hides the entries of a stream without readers. A first
-// reader may be pinning them just then, before the trim shows, or before the news of that reader has arrived.
-const firstReaderWait = 3 * time.Second
+// firstReaderWait is for how long the trimmed entries of a stream without readers stay hidden. A first reader may need
+// them: the news of that reader may still be on its way, or its transaction may have begun with another stream. pg_dump
+// names all its streams within seconds, but one after the other, and does not repeat a transaction that fails.
+const firstReaderWait = 10 * time.Second
 
 // New returns a Keeper. Run must be running while it is used.
 func New(cfg Config) *Keeper {
@@ -127,13 +128,15 @@ func (k *Keeper) hides(w *replication.Write) bool {
 	if w.Below == 0 {
 		return false
 	}
-	unread := now >= s.readUntil
-	if !w.Intact || (unread && w.Below > s.expired) || nodeCap(k.Space()) == 0 {
+	if !w.Intact || nodeCap(k.Space()) == 0 {
 		delete(k.hidden, w.Stream)
 		return false
 	}
-	runs := k.hidden[w.Stream]
-	if n := len(runs); n > 0 && !unread && now.Sub(runs[n-1].since) < runSpan {
+	runs, unread, span := k.hidden[w.Stream], now >= s.readUntil, runSpan
+	if unread { // the run must not expire much earlier than this trim would
+		span = sweepEvery
+	}
+	if n := len(runs); n > 0 && now.Sub(runs[n-1].since) < span {
 		runs[n-1].below, runs[n-1].measured = w.Below, false
 	} else {
 		k.hidden[w.Stream] = append(runs, run{from: from, below: w.Below, since: now, unread: unread})

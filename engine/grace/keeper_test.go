@@ -101,7 +101,7 @@ func TestPeriod(t *testing.T) {
 		f.wantStored(1, time.Minute, 90)
 		f.wantStored(1, period, 80)
 		f.trim(1, 30) // nobody has read it lately
-		f.wantStored(1, 0, 70)
+		f.wantStored(1, firstReaderWait+sweepEvery, 70)
 	})
 }
 
@@ -195,18 +195,37 @@ func TestFirstAt(t *testing.T) {
 	})
 }
 
-// A reader may pin entries just as a retention trims them. Without one, they must go within seconds.
-func TestRetentionAwaitsFirstReader(t *testing.T) {
+// A first reader may come just after a trim. Without one, the entries must go within seconds.
+func TestTrimAwaitsFirstReader(t *testing.T) {
 	play(t, func(f *fixture) {
 		f.fill(1)
 		f.wantStored(1, 2*period, 100)
-		f.keeper.NoteExpired(1, 21)
 		f.trim(1, 10)
 		f.wantStored(1, firstReaderWait+sweepEvery, 90)
 		f.trim(1, 20)
-		f.wantStored(1, time.Second, 90)
+		f.wantStored(1, firstReaderWait-2*sweepEvery, 90)
 		f.keeper.NoteRead(1)
 		f.wantStored(1, period-time.Minute, 90)
+	})
+}
+
+// However often a stream is trimmed, a first reader must find out where it began some seconds ago.
+func TestFrequentTrims(t *testing.T) {
+	play(t, func(f *fixture) {
+		f.write(replication.Write{Stream: 1})
+		began := clock{}.Wall()
+		for n := range replication.EntryID(4 * historyMax) {
+			time.Sleep(time.Millisecond)
+			f.trim(1, n+1)
+		}
+		if first := f.keeper.FirstAt(1, began); first != 1 {
+			f.Errorf("the stream began at %d", first)
+		}
+		time.Sleep(2 * firstReaderWait)
+		f.trim(1, 5*historyMax)
+		if first := f.keeper.FirstAt(1, began); first != 0 {
+			f.Errorf("the history is never shortened: the stream began at %d", first)
+		}
 	})
 }
 

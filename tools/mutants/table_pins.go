@@ -6,8 +6,8 @@ func pinMutants() []mutant {
 	return []mutant{
 		{name: "pins: a trim erases at once", dir: "engine/grace", file: "keeper.go", rests: hidden,
 			test: test{"server/sim", "^TestReportsOnBusyShop$"}, old: "w.Below = 0", new: "w.Intact = false"},
-		{name: "pins: a stream that nobody reads is hidden too", dir: "engine/grace", file: "keeper.go", rests: "G1",
-			test: test{"engine/grace", "^TestPeriod$"}, old: "(unread && w.Below > s.expired) ||", new: ""},
+		{name: "pins: a stream that nobody reads is hidden as long", dir: "engine/grace", file: "erase.go", rests: "G1",
+			test: test{"engine/grace", "^TestPeriod$"}, old: "if r.unread &&", new: "if false &&"},
 		{name: "pins: entries of another history are hidden", dir: "engine/grace", file: "keeper.go", rests: "G1",
 			test: test{"engine/grace", "^TestOnlyIntactEntries$"}, old: "!w.Intact ||", new: ""},
 		{name: "pins: hidden entries never expire", dir: "engine/grace", file: "erase.go", rests: "G2",

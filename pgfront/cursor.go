@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -127,7 +128,7 @@ type stretch struct {
 
 func (s *stretch) Next(ctx context.Context) bool {
 	if !s.until.IsZero() {
-		ctx = context.WithValue(ctx, fetchUntil{}, s.until)
+		ctx = reading.WithFetchDeadline(ctx, s.until)
 	}
 	if s.left == 0 || s.back && !s.cursor.prior() || !s.back && !s.cursor.Next(ctx) {
 		s.left = 0

@@ -51,42 +51,59 @@ func (s *session) awaitEntries(ctx context.Context, stream *reading.Stream, wait
 	if err := s.out.mustHaveNoGaps(); err != nil {
 		return err
 	}
+	if s.out.Len() > 0 || s.out.quietSince.Before(s.tx.statementAt) {
+		s.out.quietSince = time.Now()
+	}
 	s.out.flush()
 	s.out.endRows()
 	if err := s.out.box.Err(); err != nil {
 		return err
 	}
-	until, bounded := ctx.Value(fetchUntil{}).(time.Time)
-	if soon := time.Now().Add(fetchGrace); bounded && until.Before(soon) {
+	until := reading.FetchDeadline(ctx)
+	if soon := time.Now().Add(fetchGrace); !until.IsZero() && until.Before(soon) {
 		until = soon
 	}
 	for {
-		some, cancel := ctx, context.CancelFunc(func() {})
-		beat := s.settings.Timeouts.Heartbeat
-		switch now := time.Now(); {
-		case bounded && (beat == 0 || until.Before(now.Add(beat))):
-			some, cancel = context.WithDeadline(ctx, until)
-		case beat > 0:
-			some, cancel = context.WithTimeout(ctx, beat)
+		deadline, err := s.beatIfDue(stream)
+		if err != nil {
+			return err
 		}
-		var err error
+		if deadline.IsZero() || (!until.IsZero() && until.Before(deadline)) {
+			deadline = until
+		}
+		some, cancel := ctx, context.CancelFunc(func() {})
+		if !deadline.IsZero() {
+			some, cancel = context.WithDeadline(ctx, deadline)
+		}
 		s.meter.waitFor(func() { err = wait(some) })
 		passed := some.Err() != nil && ctx.Err() == nil
 		cancel()
 		switch {
 		case !passed || !reading.WaitEnded(err):
 			return err
-		case bounded && !time.Now().Before(until):
+		case !until.IsZero() && !time.Now().Before(until):
 			return relation.ErrPaused
-		case s.life.progress.recent(): // a heartbeat would say that no entry is on its way
-			continue
-		case !s.tailed.checkReach(): // this node cannot know that the streams are idle
-			continue
-		}
-		if err := s.heartbeat(stream); err != nil {
-			return err
 		}
 	}
+}
+
+// beatIfDue sends a heartbeat if the client has got nothing for heartbeat_interval. Entries that its query has dropped
+// do not count. It returns when the next heartbeat is due, or zero if the client wants none.
+func (s *session) beatIfDue(stream *reading.Stream) (next time.Time, err error) {
+	interval := s.settings.Timeouts.Heartbeat
+	if interval == 0 {
+		return time.Time{}, nil
+	}
+	if time.Since(s.out.quietSince) >= interval {
+		switch {
+		case s.life.progress.recent(): // a heartbeat would say that no entry is on its way
+		case !s.tailed.checkReach(): // this node cannot know that the streams are idle
+		default:
+			err = s.heartbeat(stream)
+		}
+		s.out.quietSince = time.Now()
+	}
+	return s.out.quietSince.Add(interval), err
 }
 
 // heartbeatStatus is the parameter that a follower is told when there is nothing
@@ -97,9 +114,8 @@ const heartbeatStatus = "walle.heartbeat"
 func (s *session) heartbeat(r *reading.Stream) error {
 	tail := ""
 	if r != nil {
-		if b, ok := s.server.cfg.Engine.Known(r.Planned().ID); ok {
-			tail = strconv.FormatUint(uint64(b.Commit), 10)
-		}
+		known, _ := s.server.cfg.Engine.Known(r.Planned().ID) // without a replica, it is what the members have told
+		tail = strconv.FormatUint(uint64(known.Commit), 10)
 	}
 	s.out.Send(&pgproto3.ParameterStatus{Name: heartbeatStatus, Value: tail})
 	s.out.flush()
@@ -108,7 +124,3 @@ func (s *session) heartbeat(r *reading.Stream) error {
 
 // fetchGrace is how long a FETCH waits at least, so that it finds what is there.
 const fetchGrace = 10 * time.Millisecond
-
-// fetchUntil is the key of a context's value: up to when a FETCH waits for rows
-// of a tail.
-type fetchUntil struct{}

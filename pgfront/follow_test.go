@@ -1,9 +1,13 @@
 package pgfront_test
 
 import (
+	"cmp"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/walle-log/walle/engine/enginetest"
@@ -52,6 +56,88 @@ func TestHeartbeat(t *testing.T) {
 			exec(t, writer, "DROP STREAM s", "CREATE STREAM s", "CLAIM STREAM s", "INSERT INTO s (data) VALUES ('1'), ('2')")
 		}
 	})
+}
+
+// appendSteadily appends an entry to s every two milliseconds, until stop is called.
+func appendSteadily(t *testing.T, writer *pgx.Conn) (stop func()) {
+	var stopped atomic.Bool
+	var running sync.WaitGroup
+	running.Go(func() {
+		for range 2000 {
+			if time.Sleep(2 * time.Millisecond); stopped.Load() {
+				return
+			}
+			if failure := run(writer, "INSERT INTO s (data) VALUES ('noise')"); failure != "" {
+				t.Error(failure)
+			}
+		}
+	})
+	return func() { stopped.Store(true); running.Wait() }
+}
+
+// filteredTails drop all entries of appendSteadily.
+var filteredTails = []string{
+	"SELECT entry_id FROM tail('s') WHERE data = 'wanted'",
+	"SELECT entry_id FROM (SELECT * FROM tail('s') UNION ALL SELECT * FROM tail('s')) t WHERE data = 'wanted'",
+	"SELECT entry_id FROM walle.read('s', continuous => true, wait => '1h') WHERE data = 'wanted'",
+}
+
+// Entries that a query drops must not put off its heartbeats.
+func TestHeartbeatOfFilteredTail(t *testing.T) {
+	for _, query := range filteredTails {
+		runCase(t, query, func(t *testing.T) {
+			s := serve(t, 1)
+			writer, reader := s.connect(0), s.connect(0)
+			exec(t, writer, "CREATE STREAM s", "CLAIM STREAM s")
+			exec(t, reader, "SET heartbeat_interval = '50ms'")
+			defer appendSteadily(t, writer)()
+			listen := beginFollowing(t, reader, query)
+			for range 3 {
+				if got := listen(60 * time.Millisecond); got != (heard{beats: true}) {
+					t.Errorf("the follower has heard %+v", got)
+				}
+			}
+		})
+	}
+}
+
+func TestHeartbeatWithoutReplica(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 2)
+		writer, reader := s.connect(0), s.connect(1)
+		exec(t, writer, "CREATE STREAM s WITH (members = '{n1}')", "CLAIM STREAM s")
+		exec(t, reader, "SET heartbeat_interval = '50ms'", "SET statement_timeout = '200ms'")
+		for _, want := range []string{"1", "2"} {
+			exec(t, writer, "INSERT INTO s (data) VALUES ('a')")
+			run(reader, "TAIL STREAM s")
+			if got := reader.PgConn().ParameterStatus("walle.heartbeat"); got != want {
+				t.Errorf("the heartbeat is %q, want %q", got, want)
+			}
+		}
+	})
+}
+
+// New entries must not keep a FETCH beyond fetch_timeout, and the next FETCH must go on from there.
+func TestFetchOfBusyTail(t *testing.T) {
+	for _, query := range filteredTails {
+		runCase(t, query, func(t *testing.T) {
+			s := serve(t, 1)
+			writer, reader := s.connect(0), s.connect(0)
+			exec(t, writer, "CREATE STREAM s", "CLAIM STREAM s")
+			exec(t, reader, "SET fetch_timeout = '50ms'", "BEGIN", "DECLARE c CURSOR FOR "+query)
+			stop, began := appendSteadily(t, writer), time.Now()
+			exec(t, reader, "FETCH 1 FROM c")
+			if took := time.Since(began); took > 100*time.Millisecond { // by the clock of the bubble
+				t.Errorf("FETCH has taken %v", took)
+			}
+			stop()
+			var want, got int
+			err := writer.QueryRow(t.Context(), "INSERT INTO s (data) VALUES ('wanted') RETURNING entry_id").Scan(&want)
+			if err := cmp.Or(err, reader.QueryRow(t.Context(), "FETCH 1 FROM c").Scan(&got)); err != nil || got != want {
+				t.Errorf("entry %d, want %d: %v", got, want, err)
+			}
+		})
+	}
 }
 
 // With a batch interval, a follower must get new entries in few batches, and none later than by that interval.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgproto3/v2"
 
@@ -28,6 +29,8 @@ type output struct {
 
 	gathering memory.Loan // for more rows than spillEarlyAt
 	spilled   bool        // the statement has sent some of its rows
+
+	quietSince time.Time // when a follower last got rows, or a heartbeat was due
 
 	reply *reply        // nil unless the last messages wait for an append that has yet to start
 	kept  memory.Charge // of messages that cannot be sent because the reply has gaps

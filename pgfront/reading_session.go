@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -62,7 +63,7 @@ func (s readingSession) CountRead(bytes int, inParallel bool) {
 
 func (s readingSession) AwaitEntries(ctx context.Context, of *reading.Stream, mayPause bool, wait func(context.Context) error) error {
 	if !mayPause {
-		ctx = context.WithValue(ctx, fetchUntil{}, nil)
+		ctx = reading.WithFetchDeadline(ctx, time.Time{})
 	}
 	return s.awaitEntries(ctx, of, wait)
 }

@@ -75,6 +75,7 @@ type follower struct {
 	end    func() // of the waiting
 	permit access.Permit
 	err    error // instead of the Scanner's
+	fetch  fetchEnd
 
 	// These belong to the owner of Scanner.
 	batch     time.Duration       // between two wake-ups at the end of the stream
@@ -106,6 +107,10 @@ func (f *follower) Next(ctx context.Context) (more bool) {
 	f.err = nil
 	if f.waiting == nil && f.advance(over) {
 		return true
+	}
+	if f.waiting == nil && WaitEnded(f.Scanner.Err()) && f.fetch.isPassed(ctx, f.stream, f.last) {
+		f.err = relation.ErrPaused
+		return false
 	}
 	if ready := relation.PollOf(ctx); ready != nil {
 		return f.poll(ready)

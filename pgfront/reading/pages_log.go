@@ -27,6 +27,7 @@ type pageLog struct {
 	confirmed *confirmedStream // by the statement; nil if the page continues without that, or has begun to wait
 	waitBegan time.Time
 	nextBatch time.Time // see follower
+	fetch     fetchEnd
 }
 
 func newPageLog(rd *Reader, d state.Desc, confirmed *confirmedStream) *pageLog {
@@ -82,6 +83,9 @@ func (l *pageLog) checkUnchanged() error {
 // Await is paging.Log's.
 func (l *pageLog) Await(ctx context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error) {
 	l.confirmed, l.waitBegan = nil, time.Now()
+	if l.continuous && l.fetch.isPassed(ctx, l.stream, after) {
+		return after, relation.ErrPaused
+	}
 	l.reader.Turns.Rest()
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()

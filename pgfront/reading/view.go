@@ -132,11 +132,11 @@ func (v *streamView) checkEvicted(entries relation.Span) error {
 
 // Scan is relation.Relation's.
 func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
-	if spec.Follow {
-		return v.newView().follow(ctx, spec)
-	}
 	if spec.Entries.Empty() || spec.Entries.To < 1 {
 		return relation.RowsOf(), nil
+	}
+	if spec.Follow {
+		return v.newView().follow(ctx, spec)
 	}
 	if err := v.open(ctx, spec.Entries); err != nil {
 		return nil, err

@@ -44,6 +44,8 @@ func originOf(in Rows, row []Value) (*scanRows, []Value) {
 		if _, scans := it.Rows.(*scanRows); scans || len(it.rows) == 0 {
 			return originOf(it.Rows, row)
 		}
+	case *momentRows:
+		return originOf(it.Rows, row)
 	case *limitRows:
 		return originOf(it.Rows, row)
 	case *instrumentedRows:

@@ -51,6 +51,7 @@ func (a *analyzer) checkTails(p planNode) (endless bool, err error) {
 	if !a.hasTail {
 		return false, nil
 	}
+	a.noteStarts(p)
 	use, err := tailUses{}.of(p)
 	return use.endless, err
 }
@@ -165,6 +166,11 @@ func (n *joinNode) overTails(use, left, right tailUse) (tailUse, error) {
 	n.tails = (tailUse{})
 	if n.lateral && right.endless {
 		n.tails = right
+	}
+	if n.lateral && right.follows && left.follows {
+		n.rightMoment = atPresent
+	} else if n.lateral && right.follows { // the left side may say where the tail begins
+		n.leftMoment = atSnapshot
 	}
 	use.blocks = use.blocks || left.follows && right.follows
 	return use, nil

@@ -17,9 +17,9 @@ type TailWaiter interface {
 
 // branch is an input of interleavedRows.
 type branch struct {
-	open   func() (Rows, error)
-	blocks bool // it cannot pause, so the others wait for it
-	rows   Rows // nil before its first turn
+	open func() (Rows, error)
+	tailUse
+	rows Rows // nil until it is opened
 }
 
 // interleavedRows are the rows of several branches that read tails, as they come. A branch has its turn until it
@@ -34,8 +34,20 @@ type interleavedRows struct {
 	ctx, polling context.Context
 }
 
-func interleaved(r *run, branches []branch) Rows {
-	return &interleavedRows{run: r, branches: branches, ready: make(relation.Poll, 1)}
+// interleaved opens the branches with tails at once, unless they may wait. So a stream that they name only now is pinned
+// before a long history is read, and before the first FETCH.
+func interleaved(r *run, branches []branch) (Rows, error) {
+	it := &interleavedRows{run: r, branches: branches, ready: make(relation.Poll, 1)}
+	for i := range branches {
+		if b := &branches[i]; b.follows && !b.blocks {
+			rows, err := b.open()
+			if err != nil {
+				return nil, cmp.Or(err, it.Close())
+			}
+			b.rows = rows
+		}
+	}
+	return it, nil
 }
 
 func (it *interleavedRows) Next(ctx context.Context) bool {
@@ -109,29 +121,43 @@ func (it *interleavedRows) Close() (err error) {
 }
 
 // interleavedInputs are the rows of a UNION ALL of tails.
-func (n *appendNode) interleavedInputs(r *run, outer *frame) Rows {
+func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
 	branches := make([]branch, len(n.inputs))
 	for i, in := range n.inputs {
-		branches[i] = branch{open: func() (Rows, error) { return in.open(r, outer) }, blocks: n.tails[i].blocks}
+		m := atSnapshot
+		if n.tails[i].follows {
+			m = besideTail
+		}
+		branches[i] = branch{open: func() (Rows, error) { return r.openAt(m, in, outer) }, tailUse: n.tails[i]}
 	}
 	return interleaved(r, branches)
 }
 
 // interleavedLateral are the rows of a join that follows a tail for each row of left, which it closes.
-func (n *joinNode) interleavedLateral(left Rows, r *run, outer *frame) (_ Rows, err error) {
-	defer func() { err = cmp.Or(err, left.Close()) }()
-	var branches []branch
+func (n *joinNode) interleavedLateral(left Rows, r *run, outer *frame) (Rows, error) {
+	branches, err := n.lateralBranches(left, r, outer)
+	if err := cmp.Or(err, left.Close()); err != nil {
+		return nil, err
+	}
+	if n.tails.blocks && len(branches) > 1 {
+		return nil, errBlocks("LATERAL")
+	}
+	return interleaved(r, branches)
+}
+
+func (n *joinNode) lateralBranches(left Rows, r *run, outer *frame) (branches []branch, _ error) {
 	kept := r.NewBudget("join").At(&n.left)
 	for left.Next(r.Ctx) {
 		row := datum.CloneRow(left.Row())
 		if err := kept.AddBytes(datum.RowSize(row) + joinRowSize); err != nil {
 			return nil, err
 		}
-		open := func() (Rows, error) { return n.lateralRows(relation.RowsOf(row), r, outer), nil }
-		branches = append(branches, branch{open: open, blocks: n.tails.blocks})
+		open := func() (Rows, error) {
+			rows := n.lateralRows(relation.RowsOf(), r, outer)
+			rows.openRight(row)
+			return rows, rows.err
+		}
+		branches = append(branches, branch{open: open, tailUse: n.tails})
 	}
-	if n.tails.blocks && len(branches) > 1 {
-		return nil, errBlocks("LATERAL")
-	}
-	return interleaved(r, branches), left.Err()
+	return branches, left.Err()
 }

@@ -88,7 +88,7 @@ type joinRows struct {
 }
 
 func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
-	left, err := n.left.open(r, outer)
+	left, err := r.openAt(n.leftMoment, n.left, outer)
 	if err != nil {
 		return nil, err
 	}

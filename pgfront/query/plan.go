@@ -50,6 +50,9 @@ func unfiltered(p planNode) planNode {
 
 // eachRow opens a plan, and calls visit for its rows until that returns false or fails.
 func eachRow(p planNode, r *run, outer *frame, visit func(row []Value) (more bool, err error)) (err error) {
+	if r.follows && outer != nil && outer.row != nil { // it is a subquery, and the row may be that of a tail
+		defer r.leave(r.enter(atPresent))
+	}
 	rows, err := p.open(r, outer)
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ func (n *appendNode) explain(x *explainer) *ExplainNode {
 
 func (n *appendNode) open(r *run, outer *frame) (Rows, error) {
 	if n.tails != nil {
-		return n.interleavedInputs(r, outer), nil
+		return n.interleavedInputs(r, outer)
 	}
 	return &appendRows{inputs: n.inputs, run: r, outer: outer}, nil
 }

@@ -33,6 +33,8 @@ type joinNode struct {
 	leftFollows, rightFollows bool
 	// tails is set for a lateral right side that has no end.
 	tails tailUse
+	// leftMoment and rightMoment are set only if a lateral right side reads a tail.
+	leftMoment, rightMoment moment
 
 	conds []expr // over the joined row
 	// keys and rest are conds split: equalities between the sides, and what remains.

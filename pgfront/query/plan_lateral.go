@@ -19,7 +19,7 @@ type lateralRows struct {
 	f     frame
 }
 
-func (n *joinNode) lateralRows(left Rows, r *run, outer *frame) Rows {
+func (n *joinNode) lateralRows(left Rows, r *run, outer *frame) *lateralRows {
 	return &lateralRows{node: n, left: left, cond: conjunction(n.rest), f: frame{outer: outer, run: r},
 		base: base{row: make([]Value, n.leftWidth+n.rightWidth)}}
 }
@@ -34,10 +34,7 @@ func (it *lateralRows) Next(ctx context.Context) bool {
 			if !it.left.Next(ctx) {
 				return it.fail(it.left.Err())
 			}
-			copy(it.row, it.left.Row())
-			outer := &frame{row: it.row[:it.node.leftWidth], outer: it.f.outer, run: it.f.run}
-			it.right, it.err = it.node.right.open(it.f.run, outer)
-			it.hit, it.err = false, atEntry(it.err, it, it.row)
+			it.openRight(it.left.Row())
 		case it.right.Next(ctx):
 			copy(it.row[it.node.leftWidth:], it.right.Row())
 			if it.matches() {
@@ -56,6 +53,13 @@ func (it *lateralRows) Next(ctx context.Context) bool {
 		}
 	}
 	return false
+}
+
+func (it *lateralRows) openRight(left []Value) {
+	copy(it.row, left)
+	outer := &frame{row: it.row[:it.node.leftWidth], outer: it.f.outer, run: it.f.run}
+	it.right, it.err = it.f.run.openAt(it.node.rightMoment, it.node.right, outer)
+	it.hit, it.err = false, atEntry(it.err, it, it.row)
 }
 
 func (it *lateralRows) matches() bool {

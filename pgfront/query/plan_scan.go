@@ -23,9 +23,10 @@ type scanNode struct {
 	from   expr // first entry of tail()
 	name   expr // of the stream of tail(), unless it is a literal
 
-	narrows  bool // it uses inferred terms
-	returned bool // see relation.ScanSpec
-	extreme  bool // likewise
+	mayResume bool // see relation.ScanSpec
+	narrows   bool // it uses inferred terms
+	returned  bool // see relation.ScanSpec
+	extreme   bool // likewise
 }
 
 // origin is where a condition of a scan comes from.
@@ -202,19 +203,21 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	it := &scanRows{conds: n.filter, filter: conjunction(n.filter), f: frame{outer: outer, run: r}}
 	f := &it.f
-	spans, appended, err := n.ranges(f)
+	var spans relation.Spans
+	var appended relation.Span
+	var err error
+	if n.follow {
+		it.rel, spans, appended, err = n.start(f)
+	} else {
+		it.rel = r.view(n.rel)
+		spans, appended, err = n.ranges(f)
+	}
 	if err != nil {
 		return nil, err
 	}
-	it.rel = r.view(n.rel)
-	if n.name != nil {
-		if it.rel, err = n.stream(f); err != nil {
-			return nil, err
-		}
-	}
 	it.spec = relation.ScanSpec{AppendedAt: appended, Descending: n.desc, Follow: n.follow, Columns: n.used,
 		Prefilters: prefiltersOf(n.filter, f), FirstName: n.firstName(f), Extreme: n.extreme}
-	it.spec.Resumes, it.spec.Returned = n.follow && n.resumes(appended), n.returned
+	it.spec.Resumes, it.spec.MayResume, it.spec.Returned = n.follow && n.resumes(appended), n.mayResume, n.returned
 	if it.spec.Limit, err = n.limitHint(f); err != nil {
 		return nil, err
 	}

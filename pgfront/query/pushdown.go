@@ -16,7 +16,7 @@ func (a *analyzer) push(p planNode, conds []expr) planNode {
 		switch {
 		case isFixed(c) && !hasSubquery(c):
 			once = append(once, c)
-		case hasSubquery(c) && (!scans || correlates(c)) || isVolatile(c):
+		case hasSubquery(c) && (correlates(c) || !scans && !a.boundsTail(p, c)) || isVolatile(c):
 			here = append(here, c)
 		default:
 			down = append(down, c)

@@ -30,6 +30,7 @@ type run struct {
 	hashWidth          int               // see hashedBits; 0 before the first call
 	snapshot           relation.Snapshot // nil: relations are read as they are
 	follows            bool              // the statement reads a tail
+	moment             moment            // of the part of the plan that is running
 	keepsRows          bool              // it has begun a step that does: see rowBudget
 	openedCTEs         int
 }
@@ -55,6 +56,9 @@ func (r *run) view(rel relation.Relation) relation.Relation {
 	}
 	if w, ok := rel.(*instrumentedRelation); ok {
 		return &instrumentedRelation{Relation: r.view(w.Relation), read: w.read, node: w.node}
+	}
+	if r.moment == atSnapshot {
+		return r.snapshot.Pinned(rel)
 	}
 	return r.snapshot.View(rel)
 }
@@ -189,8 +193,8 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 	}
 	r := newRun(ctx, p.env, args)
 	r.Ledger.Resume()
-	if len(p.reads) > 0 && p.env.Snapshot != nil {
-		r.follows = p.Follows()
+	r.follows = p.Follows()
+	if (len(p.reads) > 0 || r.follows) && p.env.Snapshot != nil {
 		if r.snapshot, err = p.env.Snapshot(ctx, p.snapshotTables(), r.follows); err != nil {
 			return nil, err
 		}

@@ -2,9 +2,7 @@ package query
 
 import (
 	"context"
-	"math"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
@@ -42,17 +40,6 @@ func (a *analyzer) tail(c *pg_query.FuncCall, as *pg_query.Alias, defined []*pg_
 // errNullStart is usually the result of max(entry_id) + 1 over no rows, which means the very opposite of the default.
 var errNullStart = pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "the first entry of tail() must not be null").
 	WithHint("Use coalesce(…, 1) to begin with the first entry, or leave the argument out to begin with the next one.")
-
-// resumes reports whether the conditions of a tail seem to say where it begins, in a form that is only a filter: a time, or a
-// comparison of entry_id that is not a bound, as in $1 IS NULL OR entry_id > $1.
-func (n *scanNode) resumes(appended relation.Span) bool {
-	isID := func(e expr) bool { c, ok := e.(*column); return ok && c.index == n.rel.Desc().EntryID }
-	compares := func(e expr) bool {
-		c, ok := e.(*call2)
-		return ok && strings.ContainsAny(c.name, "<>") && c.name != "<>" && (contains(c.left, isID) || contains(c.right, isID))
-	}
-	return appended.From > math.MinInt64 || slices.ContainsFunc(n.filter, func(e expr) bool { return contains(e, compares) })
-}
 
 func (a *analyzer) argument(n *pg_query.Node, t OID, s *scope) (expr, error) {
 	e, err := a.expr(n, s)
@@ -108,10 +95,7 @@ func (n *scanNode) stream(f *frame) (relation.Relation, error) {
 	if err == nil {
 		err = f.run.env.mayRead(a.reads)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return viewStream(stream, n.rel.Desc(), n.used)
+	return stream, err
 }
 
 // viewedStream is a stream with the columns that a statement was planned for. In the plan it has only desc.

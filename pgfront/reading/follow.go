@@ -19,9 +19,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// follow scans beyond the tail. Without a first entry it begins with what is
-// committed next.
+// follow scans beyond the tail. Without a first entry it begins where the view ends.
 func (v *streamView) follow(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	if v.growing || spec.Entries.From != math.MinInt64 {
+		v = v.newView()
+	}
 	if err := v.checkPin(ctx); err != nil {
 		return nil, err
 	}
@@ -30,10 +32,8 @@ func (v *streamView) follow(ctx context.Context, spec relation.ScanSpec) (relati
 	switch {
 	case spec.Entries.From == math.MinInt64:
 		req.From = b.Commit + 1
-		if spec.Resumes && b.Commit >= b.First {
-			if err := r.reader.Hazards.Check(hazard.LateTail, errLateTail(r.desc.Name, req.From)); err != nil {
-				return nil, err
-			}
+		if err := r.checkLate(spec, b); err != nil {
+			return nil, err
 		}
 	case spec.Entries.From < 1:
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is followed from an entry_id of at least 1"}
@@ -56,6 +56,19 @@ func (v *streamView) follow(ctx context.Context, spec relation.ScanSpec) (relati
 		return &pinnedTail{Rows: r.newRows(waiting, spec), pin: pin, skips: req.From > pin.Commit+1}, nil
 	}
 	return r.newRows(waiting, spec), nil
+}
+
+// checkLate finds the hazard of a tail that begins after some entries for which its statement seems to ask.
+func (r *Stream) checkLate(spec relation.ScanSpec, earlier engine.Bounds) error {
+	first := earlier.Commit + 1
+	switch {
+	case earlier.First >= first:
+	case spec.Resumes:
+		return r.reader.Hazards.Check(hazard.LateTail, errLateTail(r.desc.Name, first))
+	case spec.MayResume || spec.Entries.To < int64(first): // released programs run these forms with strict
+		r.reader.Hazards.Warn(hazard.LateTail, errLateTail(r.desc.Name, first))
+	}
+	return nil
 }
 
 func errLateTail(stream string, first replication.EntryID) *pgerror.Error {

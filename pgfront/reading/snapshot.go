@@ -2,6 +2,7 @@ package reading
 
 import (
 	"context"
+	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -14,22 +15,45 @@ import (
 // snapshot is what one execution of a statement sees. A statement may read a stream many times, and a cursor may do so
 // for hours: each read must find the same stream with the same rows.
 type snapshot struct {
-	growing bool // the statement has a tail, and what that is joined with must keep up with it
-	views   map[replication.StreamID]*streamView
+	reader *Reader
+	views  map[replication.StreamID]*streamView
+	// growing is nil unless the statement has a tail. What that is joined with must keep up with it, and reads these copies
+	// of the views.
+	growing map[*streamView]*streamView
 	pages   map[*streamPages]*streamPages // the execution's copy of each that is planned
 }
 
 // Snapshot pins the streams among the relations of a statement that begins.
 func (rd *Reader) Snapshot(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
-	sn := &snapshot{growing: growing, views: make(map[replication.StreamID]*streamView)}
+	sn := &snapshot{reader: rd, views: make(map[replication.StreamID]*streamView)}
+	if growing {
+		sn.growing = make(map[*streamView]*streamView)
+	}
+	return sn, sn.pin(ctx, tables...)
+}
+
+// Add is relation.Snapshot's.
+func (sn *snapshot) Add(ctx context.Context, rel relation.Relation) error { return sn.pin(ctx, rel) }
+
+// pin makes views for the streams among some relations that have none.
+func (sn *snapshot) pin(ctx context.Context, tables ...relation.Relation) error {
 	var views []*streamView
 	for _, rel := range tables {
-		if r, ok := maybeStream(rel); ok && sn.views[r.desc.ID] == nil {
+		followed, isFollowed := rel.(relation.Followed)
+		if isFollowed {
+			rel = followed.Relation
+		}
+		switch r, ok := maybeStream(rel); {
+		case !ok:
+		case sn.views[r.desc.ID] == nil:
 			v := r.newView()
-			v.growing = growing
+			v.onlyFollowed = isFollowed
 			sn.views[r.desc.ID], views = v, append(views, v)
+		case !isFollowed:
+			sn.views[r.desc.ID].onlyFollowed = false
 		}
 	}
+	rd := sn.reader
 	err := rd.pinViews(ctx, views)
 	if engine.KindOf(err) == engine.KindNoQuorum {
 		err = rd.pinReachable(ctx, views, err)
@@ -37,7 +61,7 @@ func (rd *Reader) Snapshot(ctx context.Context, tables []relation.Relation, grow
 	if err == nil {
 		rd.warnIfCutOff(views...)
 	}
-	return sn, err
+	return err
 }
 
 // pinReachable leaves out the streams without a majority, which fail only when they are read. The statement may not need
@@ -75,13 +99,33 @@ func (rd *Reader) pinViews(ctx context.Context, views []*streamView) error {
 		return nil
 	}
 	if kept := rd.keptPins(); kept != nil {
-		return kept.pin(ctx, views)
+		return rd.pinInTransaction(ctx, kept, views)
 	}
 	p := rd.newPinner()
-	if len(views) == 1 || views[0].growing || rd.Settings.ReadsLocal() {
+	isRead := func(v *streamView) bool { return !v.onlyFollowed }
+	if len(views) == 1 || rd.Settings.ReadsLocal() || !slices.ContainsFunc(views, isRead) {
 		return p.pin(ctx, views)
 	}
 	return p.pinTogether(ctx, views)
+}
+
+// pinInTransaction is pinViews above READ COMMITTED. A tail continues the transaction's pin, but makes none: a client may
+// wait for an entry with a tail, and then read the stream.
+func (rd *Reader) pinInTransaction(ctx context.Context, kept *Pins, views []*streamView) error {
+	var read, followed []*streamView
+	for _, v := range views {
+		if v.onlyFollowed && kept.byKey[kept.keyOf(v)] == nil {
+			followed = append(followed, v)
+		} else {
+			read = append(read, v)
+		}
+	}
+	if followed != nil {
+		if err := rd.newPinner().pin(ctx, followed); err != nil || read == nil {
+			return err
+		}
+	}
+	return kept.pin(ctx, read)
 }
 
 // pinTogether pins the streams of a statement at READ COMMITTED, and cuts them at one time.
@@ -109,6 +153,20 @@ func (p *pinner) pinTogether(ctx context.Context, views []*streamView) error {
 
 // View is relation.Snapshot's.
 func (sn *snapshot) View(rel relation.Relation) relation.Relation {
+	pinned := sn.Pinned(rel)
+	v, ok := pinned.(*streamView)
+	if !ok || sn.growing == nil || v.pin == nil || v.failure != nil {
+		return pinned
+	}
+	if sn.growing[v] == nil {
+		sn.growing[v] = new(*v)
+		sn.growing[v].growing = true
+	}
+	return sn.growing[v]
+}
+
+// Pinned is relation.Snapshot's.
+func (sn *snapshot) Pinned(rel relation.Relation) relation.Relation {
 	if planned, ok := rel.(*streamPages); ok {
 		return sn.pagesOf(planned)
 	}
@@ -128,7 +186,7 @@ func (sn *snapshot) View(rel relation.Relation) relation.Relation {
 }
 
 func (sn *snapshot) pagesOf(planned *streamPages) *streamPages {
-	if sn.growing {
+	if sn.growing != nil {
 		return new(*planned)
 	}
 	if sn.pages == nil {

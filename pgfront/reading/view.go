@@ -23,6 +23,8 @@ type streamView struct {
 	buffered int  // rows that the transaction had when the statement began. Its own come after them
 	growing  bool // each read gets a new pin: see snapshot
 
+	onlyFollowed bool // the statement needs the pin only to tell where a tail begins
+
 	found   *Stream     // the stream that the name has turned out to mean
 	pin     *engine.Pin // of found; nil until it is pinned
 	kept    *KeptPin    // nil unless the transaction keeps the pin
@@ -136,7 +138,7 @@ func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (relation
 		return relation.RowsOf(), nil
 	}
 	if spec.Follow {
-		return v.newView().follow(ctx, spec)
+		return v.follow(ctx, spec)
 	}
 	if err := v.open(ctx, spec.Entries); err != nil {
 		return nil, err

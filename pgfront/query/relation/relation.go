@@ -33,7 +33,15 @@ type Relation interface {
 type Snapshot interface {
 	// View returns what is to be read in place of rel. It is Indexed and RangeStats if rel is.
 	View(rel Relation) Relation
+	// Pinned is like View, but does not grow in a statement with a tail. If it is followed without a first entry, it
+	// continues where it ends.
+	Pinned(rel Relation) Relation
+	// Add pins a relation that was not known when the statement began, unless the snapshot has it.
+	Add(ctx context.Context, rel Relation) error
 }
+
+// Followed marks a stream that a snapshot needs only to tell where a tail begins.
+type Followed struct{ Relation }
 
 // Indexed is implemented by a relation that has an index on some of its columns.
 type Indexed interface {

@@ -57,6 +57,8 @@ type ScanSpec struct {
 	Follow bool
 	// Resumes says that the reader of such a scan filters by entry_id or time, and so may expect entries that exist already.
 	Resumes bool
+	// MayResume says the same of any other condition of the statement, which is never a reason to refuse it.
+	MayResume bool
 	// Returned says that each row that passes the reader's conditions is a row of the statement's result before the scan
 	// goes on. Rows that are aggregated or sorted are not.
 	Returned bool

@@ -1,0 +1,140 @@
+package pgfront_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/engine/enginetest"
+)
+
+// wantFetched demands all rows that the cursor c has now, in any order.
+func wantFetched(t *testing.T, conn *pgx.Conn, want ...int) {
+	t.Helper()
+	rows, _ := conn.Query(t.Context(), fmt.Sprintf("FETCH %d FROM c", len(want)), pgx.QueryExecModeSimpleProtocol)
+	got, err := pgx.CollectRows(rows, pgx.RowTo[int])
+	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+		t.Errorf("fetched %d, want %d: %v", got, want, err)
+	}
+}
+
+// tailScene has a stream s with the entries 1 and 2. Its reader is on a node without a replica.
+func tailScene(t *testing.T, options ...func(*pgx.ConnConfig)) (writer, reader *pgx.Conn) {
+	s := serve(t, 2)
+	writer, reader = s.connect(0), s.connect(1, options...)
+	exec(t, writer, "CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', members = '{n1}')",
+		"INSERT INTO s VALUES (7), (7)", "CREATE TABLE done (id bigint)", "INSERT INTO done VALUES (1)")
+	exec(t, reader, "SET statement_timeout = '5s'")
+	return writer, reader
+}
+
+// Entries that are appended between a statement's snapshot and its first row must come once.
+func TestTailBeginsAtSnapshot(t *testing.T) {
+	const ids, last = "SELECT entry_id FROM ", "(SELECT max(entry_id) FROM s)"
+	for query, want := range map[string][]int{
+		ids + "tail('s')":                                                             {3, 4, 5},
+		ids + "tail('s') WHERE k = 7":                                                 {3, 4, 5},
+		ids + "tail('s' || '')":                                                       {3, 4, 5},
+		ids + "tail('s', " + last + " + 1)":                                           {3, 4, 5},
+		ids + "tail('s') WHERE entry_id > " + last:                                    {3, 4, 5},
+		ids + "unnest('{s}'::text[]) name, tail(name)":                                {3, 4, 5},
+		"SELECT t.* FROM done, LATERAL (" + ids + "tail('s') LIMIT id + 2) t":         {3, 4, 5},
+		ids + last + " m, LATERAL (" + ids + "tail('s', max + 1) LIMIT 3) t":          {3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s')":                                      {1, 2, 3, 4, 5},
+		ids + "tail('s') UNION ALL " + ids + "s":                                      {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s' || '')":                                {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":                    {1, 2, 3, 4, 5},
+		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                          {2, 3, 4, 5},
+		ids + "s, (VALUES (1)) v UNION ALL " + ids + "(VALUES (1)) v, tail('s')":      {1, 2, 3, 4, 5},
+		"SELECT (" + ids + "tail('s') OFFSET n LIMIT 1) FROM generate_series(0, 2) n": {3, 4, 5},
+	} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+			exec(t, writer, "INSERT INTO s VALUES (7), (7)")
+			wantFetched(t, reader, want[:len(want)-1]...)
+			exec(t, writer, "INSERT INTO s VALUES (7)")
+			wantFetched(t, reader, 5)
+		})
+	}
+}
+
+// A tail continues what its transaction has seen of the stream, and does not fix that by itself.
+func TestTailInRepeatableRead(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		writer, reader := tailScene(t)
+		exec(t, reader, "BEGIN ISOLATION LEVEL REPEATABLE READ", "DECLARE c CURSOR FOR SELECT entry_id FROM tail('s')")
+		exec(t, writer, "INSERT INTO s VALUES (7)")
+		wantFetched(t, reader, 3)
+		eventually(t, reader, "3", "SELECT max(entry_id)::text FROM s")
+		exec(t, writer, "INSERT INTO s VALUES (7), (7)")
+		exec(t, reader, "CLOSE c", "DECLARE c CURSOR FOR SELECT entry_id FROM tail('s')")
+		wantFetched(t, reader, 4, 5)
+	})
+}
+
+// What is read for the rows of a tail must keep up with them, also beside a history, and long after a trim.
+func TestBesideTailIsPresent(t *testing.T) {
+	for _, query := range []string{
+		"SELECT (SELECT id FROM done WHERE id = t.k) FROM tail('s') t",
+		"SELECT id FROM tail('s') t, LATERAL (SELECT id FROM done WHERE id = t.k) d",
+		"SELECT id FROM done WHERE id < 0 UNION ALL SELECT (SELECT id FROM done WHERE id = t.k) FROM tail('s') t",
+		"SELECT (SELECT id FROM tail('done', (SELECT max(entry_id) FROM done WHERE id = t.k)) LIMIT 1) FROM tail('s') t",
+		"SELECT id FROM tail('s') t, LATERAL (SELECT id FROM tail('done', (SELECT max(entry_id) FROM done WHERE id = t.k)) LIMIT 1) d",
+	} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+			for id := 2; id <= 3; id++ {
+				exec(t, writer, fmt.Sprintf("INSERT INTO done VALUES (%d)", id), fmt.Sprintf("INSERT INTO s VALUES (%d)", id))
+				wantFetched(t, reader, id)
+				exec(t, writer, fmt.Sprintf("TRIM STREAM done TO %d", id+1), fmt.Sprintf("TRIM STREAM s TO %d", id+2))
+				time.Sleep(enginetest.Grace + 2*time.Second)
+			}
+		})
+	}
+}
+
+// A condition that asks for earlier entries gets them or a warning, even with strict. Other conditions get neither.
+func TestLateTail(t *testing.T) {
+	const earlier, warned, quiet = "earlier", "warned", "quiet"
+	for from, want := range map[string]string{
+		"tail('s') t WHERE entry_id > (SELECT max(id) FROM done)":                             earlier,
+		"tail('s') t JOIN done ON id = 1 WHERE t.entry_id > (SELECT 1)":                       earlier,
+		"(SELECT * FROM tail('s')) t WHERE entry_id > (SELECT -1) OFFSET 1":                   earlier,
+		"tail('s') t JOIN done ON t.entry_id > id":                                            warned,
+		"tail('s') t WHERE EXISTS (SELECT FROM done WHERE id < t.entry_id)":                   warned,
+		"tail('s') t WHERE entry_id NOT IN (SELECT id FROM done)":                             warned,
+		"tail('s') t WHERE entry_id = 2 OR k = 7":                                             warned,
+		"tail('s') t WHERE entry_id IN (2, 3) OR k = 7":                                       warned,
+		"tail('s') t WHERE k = 7 AND version > 1":                                             warned,
+		"tail('s') t WHERE appended_at > (SELECT '1999-01-01'::timestamptz)":                  warned,
+		"(SELECT * FROM tail('s') LIMIT 5) t WHERE entry_id > 1":                              warned,
+		"(SELECT entry_id, entry_id + 1 AS next FROM tail('s')) t WHERE next > 2":             warned,
+		"(WITH w AS (SELECT * FROM tail('s')) SELECT * FROM w WHERE entry_id > 1) t":          warned,
+		"(SELECT * FROM tail('s') UNION ALL SELECT * FROM tail('s', 9)) t WHERE entry_id > 1": warned,
+		"(SELECT * FROM s UNION ALL SELECT * FROM tail('s')) t WHERE entry_id > 2":            quiet,
+		"tail('s') t WHERE entry_id % 2 = 1 AND k = 7":                                        quiet,
+		"tail('s') t WHERE appended_at < '2999-01-01' AND version = entry_id":                 quiet,
+		"tail('s') t JOIN done ON k > id AND done.entry_id + k > 0":                           quiet,
+		"tail('s', 3) t JOIN done ON t.entry_id > id":                                         quiet,
+	} {
+		runCase(t, from, func(t *testing.T) {
+			var hazards []string
+			writer, reader := tailScene(t, notingHazards(&hazards))
+			exec(t, reader, "SET strict = on", "BEGIN", "DECLARE c CURSOR FOR SELECT t.entry_id FROM "+from)
+			exec(t, writer, "INSERT INTO s VALUES (7)")
+			if want == earlier {
+				wantFetched(t, reader, 2, 3)
+			} else {
+				wantFetched(t, reader, 3)
+			}
+			if slices.Contains(hazards, "late_tail") != (want == warned) {
+				t.Errorf("the hazards are %q", hazards)
+			}
+		})
+	}
+}

@@ -1,0 +1,23 @@
+package main
+
+// tailMutants make a tail, a listener or a resent pipeline skip or double entries.
+func tailMutants() []mutant {
+	const query, reading, meets = "pgfront/query", "pgfront/reading", "a tail begins where its snapshot ends"
+	begins, beside := test{"pgfront", "^TestTailBeginsAtSnapshot$"}, test{"pgfront", "^TestBesideTailIsPresent$"}
+	return []mutant{
+		{name: "tails: a tail begins when it is first read", dir: reading, file: "follow.go", rests: meets,
+			test: begins, old: "if v.growing ||", new: "if true ||"},
+		{name: "tails: a history grows beside its tail", dir: query, file: "interleave.go", rests: meets,
+			test: begins, old: "m := atSnapshot", new: "m := besideTail"},
+		{name: "tails: a computed name is pinned at its first turn", dir: query, file: "interleave.go", rests: meets,
+			test: begins, old: "b.follows && !b.blocks", new: "b.follows && false"},
+		{name: "tails: the left side computes a later start", dir: query, file: "follow.go", rests: meets,
+			test: begins, old: "n.leftMoment = atSnapshot", new: "n.leftMoment = besideTail"},
+		{name: "tails: a tail ignores its transaction's pin", dir: reading, file: "snapshot.go", rests: meets,
+			test: test{"pgfront", "^TestTailInRepeatableRead$"}, old: " && kept.byKey[kept.keyOf(v)] == nil", new: ""},
+		{name: "tails: look-ups stay at the snapshot", dir: reading, file: "snapshot.go", rests: "joins keep up",
+			test: beside, old: "sn.growing[v].growing = true", new: ""},
+		{name: "tails: a late tail says nothing", dir: query, file: "tail_start.go", rests: "late_tail",
+			test: test{"pgfront", "^TestLateTail$"}, old: "c.scan.mayResume = true", new: ""},
+	}
+}

@@ -318,7 +318,7 @@ func errMissingData(column string) error {
 // checkID returns an error unless the next row gets this id.
 func (in *copyIn) checkID(ctx context.Context, id int64) error {
 	if id == int64(in.group.next()) {
-		return nil
+		return in.session.pipeline.mayGiveID(in.group)
 	}
 	in.running.Wait() // else the error could not name the last entry
 	return in.session.wrongID(ctx, in.group, id)

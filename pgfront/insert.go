@@ -473,15 +473,17 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 // NOTHING a row that the stream has already is passed over.
 func (in *insertion) place(ctx context.Context, id int64, data []byte, defaults []bool) (taken bool, err error) {
 	g, p := in.group, in.plan
-	if id == int64(g.next()) {
-		return false, nil
+	if id >= int64(g.next()) {
+		if err := p.session.pipeline.mayGiveID(g); err != nil || id == int64(g.next()) {
+			return false, err
+		}
 	}
 	if g.empty() { // what is in flight may yet fail, and then the next id is another
 		if err := p.session.out.box.AwaitAppends(ctx); err != nil {
 			return false, err
 		}
 		if g.first = g.claim.Next(); id == int64(g.first) {
-			return false, nil
+			return false, p.session.pipeline.mayGiveID(g)
 		}
 	}
 	if p.stmt.OnConflictDoNothing && id >= 1 && id < int64(g.next()) {

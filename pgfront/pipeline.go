@@ -1,16 +1,27 @@
 package pgfront
 
 import (
+	"slices"
 	"strings"
 
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/replication"
 )
 
 // After an append to a shared stream has failed, those that the client has sent without knowing of it must fail too
 // (S7 of package sequencer). The protocol does not say what a client has read. But a request that arrives before the
 // last ReadyForQuery has left was surely sent without it, and a client that does not pipeline never sends one. All
 // other requests count as retries, although they may only have been slow. The same goes for an ACK after any error.
+//
+// It also goes for rows with explicit ids that a former leader sends again, after ON CONFLICT has found other data:
+//
+//  1. Anna's rows 2 to 5 are lost with her node. Ben claims the stream, and appends the entries 2 and 3.
+//  2. Anna claims it again, and sends her four rows at once. The first two fail with 23505.
+//  3. Row 4 has the next id, and would be appended without the two rows before it.
 
 // pipeline finds out whether the client has waited for all answers before its next request.
 type pipeline struct {
@@ -20,7 +31,8 @@ type pipeline struct {
 	shared *sharedStreams
 	claims *claims
 
-	next clientState
+	next     clientState
+	diverged []replication.StreamID // in which ON CONFLICT has found other data, since the client last waited
 }
 
 // clientState is what a session knows of its client's next message.
@@ -40,7 +52,7 @@ const noRequest = "Hdcf"
 func (p *pipeline) noteReady() {
 	p.next = mayWait
 	switch {
-	case p.shared.sequencer == nil && !p.claims.consumes && !p.out.box.Failed():
+	case p.shared.sequencer == nil && !p.claims.consumes && p.diverged == nil && !p.out.box.Failed():
 	case p.reader.BufferedOtherThan(noRequest):
 		p.next = isFarAhead
 	case p.reader.Buffered() || p.conn.HasInput():
@@ -65,7 +77,27 @@ func (p *pipeline) noteMessage(kind byte) {
 	if p.out.box.Failed() && p.hasWaited() {
 		p.out.box.SetFailed(false)
 	}
+	if p.diverged != nil && p.hasWaited() {
+		p.diverged = nil
+	}
 	p.next = inRequest
+}
+
+// noteDiverged stops the rows with explicit ids that the client has already sent to a stream.
+func (p *pipeline) noteDiverged(stream replication.StreamID) {
+	if !slices.Contains(p.diverged, stream) {
+		p.diverged = append(p.diverged, stream)
+	}
+}
+
+// mayGiveID returns an error if a row with an explicit id must not be added to g.
+func (p *pipeline) mayGiveID(g *group) error {
+	if p.diverged == nil || !slices.Contains(p.diverged, g.desc().ID) {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.SerializationFailure, "an earlier append of this pipeline has failed").
+		WithDetail("Stream \"%s\" has other data at its entry_id, so this row would follow a gap.", g.desc().Name).
+		WithHint(nothingAppended + "Read all answers and the new entries, then decide what to append.")
 }
 
 // hasWaited reports whether the client may have read all answers before it sent the request that begins.

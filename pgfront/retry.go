@@ -79,6 +79,7 @@ func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data [
 		return nil
 	}
 	desc := g.claim.Desc()
+	s.pipeline.noteDiverged(desc.ID)
 	return &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindEntryExists, Entry: id, Tail: g.last(),
 		Detail: "It has other data than the row.",
 		Hint:   "The row is not in the stream. Give it the next entry_id, or none, to append it."}

@@ -110,6 +110,35 @@ func repeatOf(i int) string {
 	return fmt.Sprintf("INSERT INTO s (entry_id, data) VALUES (%d, 'entry %d') ON CONFLICT DO NOTHING", i+1, i+1)
 }
 
+// A former leader sends its rows again at once, and another writer has taken some of their ids. The rows behind those
+// must not be appended. After a plain 23505, or once the client has read the answers, they are.
+func TestResentPipelineLeavesNoGap(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		conn, reader := s.connect(0), s.connect(0)
+		exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s", repeatOf(0), "INSERT INTO s (data) VALUES ('other')",
+			"CREATE STREAM apart", "CLAIM STREAM apart")
+		p := pipe(t, conn)
+		send := func(statements ...string) {
+			for _, text := range statements {
+				p.wire.Frontend.Send(&pgproto3.Query{String: text})
+			}
+		}
+		const plain = "INSERT INTO s (entry_id, data) VALUES "
+		send(repeatOf(1), repeatOf(0), repeatOf(2), repeatOf(3), plain+"(3, 'plain')", "COPY s (entry_id, data) FROM STDIN")
+		p.wire.Frontend.Send(&pgproto3.CopyData{Data: []byte("3\tcopied\n")})
+		p.wire.Frontend.Send(&pgproto3.CopyDone{})
+		send("INSERT INTO apart (entry_id, data) VALUES (1, 'a')", "INSERT INTO s (data) VALUES ('no id')")
+		for _, want := range []string{"23505", "INSERT 0 0", "40001", "40001", "40001", "40001", "INSERT 0 1", "INSERT 0 1"} {
+			p.ends(want, 1)
+		}
+		send(plain+"(3, 'late')", plain+"(4, 'next')")
+		p.ends("23505", 1)
+		p.ends("INSERT 0 1", 1)
+		eventually(t, reader, "entry 1,other,no id,next", "SELECT string_agg(convert_from(data, 'UTF8'), ',') FROM s")
+	})
+}
+
 // Entries that no majority has are not there for a client that sends them again,
 // by INSERT or COPY. A hundred statements that are sent at once wait for them
 // together: one after the other would take longer than the session may.

@@ -252,24 +252,6 @@ func (l *listener) run(ctx context.Context, next feed) {
 	}
 }
 
-// followCommits returns the feed for the commits from now on.
-func (l *listener) followCommits(ctx context.Context) (feed, error) {
-	e := l.session.server.cfg.Engine
-	b, err := e.Bounds(ctx, l.desc.ID, l.desc.Config)
-	seen, batch := b.Commit, l.session.settings.Timeouts.Batch
-	return func(ctx context.Context) error {
-		tail, err := e.WaitCommit(ctx, l.desc.ID, l.desc.Config, seen)
-		if err == nil && ctx.Err() == nil && tail > seen {
-			seen = tail
-			l.notify(fmt.Sprint(uint64(tail)))
-			if batch > 0 {
-				backoff.Sleep(ctx, batch)
-			}
-		}
-		return err
-	}, err
-}
-
 // notify sends a notification, in the place of one that still waits. No process has sent it: a client that passes
 // over its own notifications, by its number, must not pass over this one.
 func (l *listener) notify(payload string) {

@@ -102,3 +102,32 @@ func TestLongLeaseWithoutMember(t *testing.T) {
 		}
 	})
 }
+
+// A recovery gives the ids of lost entries to new ones. A listener that was told of the lost ones must hear of the new.
+func TestListenAfterRecovery_Slow(t *testing.T) {
+	longtest.Slow(t)
+	enginetest.Run(t, func(t *testing.T) {
+		var down sync.Map
+		alive := func(n replication.NodeID) bool { _, is := down.Load(n); return !is }
+		s := serve(t, 5, func(c *pgfront.Config) { c.Alive = alive })
+		conn, listener := s.connect(0), s.ear(t, 1)
+		exec(t, conn, "ALTER CLUSTER walle SET (catalog_replicas = 5)",
+			"CREATE STREAM s WITH (members = '{n3,n4,n5}', lease = '1s')", "CLAIM STREAM s", "INSERT INTO s VALUES ('kept')")
+		eventually(t, conn, "3", "SELECT count(*)::text FROM walle.replicas WHERE stream = 's' AND commit = 1")
+		exec(t, listener.Conn, "LISTEN s")
+		survivor := s.nodes.Nodes[2].Peer.ID
+		s.nodes.Lose(func(e replication.Envelope) bool { return e.To == survivor && e.Stream != replication.SystemStream })
+		exec(t, conn, "INSERT INTO s SELECT 'lost' FROM generate_series(2, 9)", "RELEASE STREAM s")
+		listener.until(9)
+		for _, lost := range s.nodes.Nodes[3:] {
+			down.Store(lost.Peer.ID, true)
+			lost.Stop()
+		}
+		listener.told = nil
+		s.nodes.Lose(func(replication.Envelope) bool { return false })
+		exec(t, conn, "ALTER STREAM s RECOVER FROM n3")
+		listener.until(1)
+		exec(t, conn, "CLAIM STREAM s", "INSERT INTO s VALUES ('new')")
+		listener.until(2)
+	})
+}

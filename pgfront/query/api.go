@@ -43,8 +43,8 @@ type Env struct {
 	// statement names, each time the statement starts; nil allows all.
 	MayRead func(relation.Relation) error
 	// Snapshot is called each time a statement that names relations starts. With nil, they are read as they are.
-	// tables are those that it names in FROM. With growing, each read of them also finds the rows that were added since the
-	// previous one.
+	// tables are those that it names in FROM, and relation.Followed streams. With growing, each read of a View also finds
+	// the rows that were added since the previous one.
 	Snapshot func(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error)
 	// NoteTail is called for each tail() that is planned, in any part of a statement. It may be nil.
 	NoteTail func()

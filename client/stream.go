@@ -85,7 +85,7 @@ func (c *Client) Create(ctx context.Context, name string, opts StreamOptions) er
 		options = append(options, fmt.Sprintf("retention = '%dms'", opts.Retention.Milliseconds()))
 	}
 	return c.ask(ctx, stream(name), func(conn *conn) error {
-		if r, err := conn.query("SELECT 1 FROM walle.streams WHERE name = $1", name); err != nil || r.row != nil {
+		if exists, err := stream(name).exists(conn); err != nil || exists {
 			return err
 		}
 		return stream(name).create(conn, options...)
@@ -120,12 +120,24 @@ func (s stream) divergedIfGone(err error) error {
 	return err
 }
 
+// exists reports whether the role sees a stream of that name.
+func (s stream) exists(conn *conn) (bool, error) {
+	r, err := conn.query("SELECT 1 FROM walle.streams WHERE name = $1", string(s))
+	return err == nil && r.row != nil, err
+}
+
+// create creates the stream if it does not exist. Unlike the statement, it needs the privilege for that only then.
 func (s stream) create(conn *conn, options ...string) error {
 	sql := "CREATE STREAM IF NOT EXISTS " + s.sql()
 	if len(options) > 0 {
 		sql += " WITH (" + strings.Join(options, ", ") + ")"
 	}
 	_, err := conn.query(sql)
+	if hasCode(err, codeDenied) {
+		if exists, unsure := s.exists(conn); exists || unsure != nil {
+			return unsure
+		}
+	}
 	return err
 }
 

@@ -59,7 +59,7 @@ func isNeeded(members health.Members, self replication.NodeID) bool {
 	// Nothing counts on a slow node, but one late answer must not pass for a majority that is lost already.
 	responds := func(n replication.NodeID) bool { return n == self || members.Responds(n) || members.IsSlow(n) }
 	goes := func(n replication.NodeID) bool { return members.Goes(n) || members.IsSlow(n) }
-	stays := func(n replication.NodeID) bool { return n != self && !members.Leaves(n) }
+	stays := func(n replication.NodeID) bool { return !members.Leaves(n) }
 	for d := range members.Snapshot().Held(self) {
 		works := func(n replication.NodeID) bool { return members.Works(n, d.ID) || members.IsSlow(n) }
 		if (dependsOn(d.Config, self, works, goes) || dependsOn(d.Config, self, responds, goes)) &&

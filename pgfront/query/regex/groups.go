@@ -1,6 +1,9 @@
 package regex
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 func (s *search) setBounds(start, end int, groups bool) {
 	s.bounds = append(slices.Grow(s.bounds[:0], 2+2*s.groups), start, end)
@@ -13,7 +16,7 @@ func (s *search) setBounds(start, end int, groups bool) {
 }
 
 // divide finds the groups in n, which matches the text between two positions. Its rules are PostgreSQL's. It reads that
-// text at most twice for each part of the pattern.
+// text at most three times for each part of the pattern.
 func (s *search) divide(n *node, from, to int) {
 	if !n.captures || from == nowhere || to == nowhere || !s.spend(tryCost) {
 		return
@@ -53,8 +56,7 @@ func (s *search) divideSequence(n *node, from, to int) {
 		case i+1 == last && n.parts[last].width != unbounded:
 			end = s.move(to, -n.parts[last].width)
 		default:
-			s.markStarts(task{node: n, skip: int32(i + 1), mode: backward}, from, to, &s.cuts)
-			end = s.cut(task{node: part}, from, to, part.prefers, nil)
+			end = s.endOfPart(n, i, from, to)
 		}
 		if end == nowhere {
 			return
@@ -62,6 +64,19 @@ func (s *search) divideSequence(n *node, from, to int) {
 		s.divide(part, from, end)
 		from = end
 	}
+}
+
+// endOfPart returns where a part of a sequence ends. Often it cannot pass a separator with which the next part starts.
+func (s *search) endOfPart(n *node, i, from, to int) int {
+	part := task{node: n.parts[i]}
+	if separator := n.parts[i+1].literal; separator != "" {
+		first := from + strings.Index(s.text[from:to], separator)
+		if _, stop := s.scan(s.automaton(part), from, first+1, long, nil, nil); stop == first {
+			return first
+		}
+	}
+	s.markStarts(task{node: n, skip: int32(i + 1), mode: backward}, from, to, &s.cuts)
+	return s.cut(part, from, to, part.node.prefers, nil)
 }
 
 // lastRound returns the start of the last round of a repeat, which is the one that captures; nowhere if it has none.

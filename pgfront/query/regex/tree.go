@@ -30,7 +30,7 @@ type node struct {
 	parts    []*node
 	min, max int
 	number   int    // of a group, or the index of a char's set
-	literal  string // the only character of a char, if there is just one
+	literal  string // the character with which every match starts, if that is known
 
 	prefers  greed // that of its own quantifier, or else of the first part that has one
 	contains greed // all preferences in it
@@ -60,6 +60,8 @@ func newNode(op operator, own greed, parts ...*node) *node {
 	}
 	if op == choice {
 		n.size += len(parts)
+	} else if op != repeat && len(parts) > 0 {
+		n.literal = parts[0].literal
 	}
 	return n
 }

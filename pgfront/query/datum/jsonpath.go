@@ -92,12 +92,14 @@ func (c *Codec) ParsePath(s string) (*Path, error) {
 	if s == "" {
 		return nil, invalidSyntax("jsonpath", s)
 	}
-	tokens, err := scanPath(s)
-	if err != nil {
-		return nil, err
-	}
-	p, path := pathParser{tokens: tokens, size: newMeter(len(s), nil)}, &Path{}
-	_, err = c.Build(int64(len(tokens))*pathTokenSize, func() (Value, error) { return Null, p.read(path) })
+	p, path := pathParser{size: newMeter(len(s), nil)}, &Path{}
+	most := int64(min(len(s), maxPathTokens) + 1)
+	_, err := c.Build(most*scannedTokenSize, func() (_ Value, err error) {
+		if p.tokens, err = scanPath(make([]pathToken, 0, most), s); err != nil {
+			return Null, err
+		}
+		return c.Build(int64(len(p.tokens))*parsedTokenSize, func() (Value, error) { return Null, p.read(path) })
+	})
 	return path, err
 }
 

@@ -32,12 +32,13 @@ type pathToken struct {
 var pathMarks = []string{"**", "&&", "||", "==", "!=", "<>", "<=", ">=", "<", ">", "=", "!", "+", "-", "*", "/", "%", "(", ")", "[", "]", "{", "}", "?", ".", ",", "@", "$"}
 
 const (
-	maxPathTokens = 1_000_000
-	pathTokenSize = 200 // about the bytes that a parsed path takes for each
+	maxPathTokens    = 1_000_000
+	scannedTokenSize = 24
+	parsedTokenSize  = 200 // about the bytes that the tree of a path takes for each token
 )
 
-func scanPath(s string) ([]pathToken, error) {
-	var tokens []pathToken
+// scanPath appends the tokens of s.
+func scanPath(tokens []pathToken, s string) ([]pathToken, error) {
 	for {
 		s = strings.TrimLeft(s, " \t\n\r\f")
 		if s == "" {

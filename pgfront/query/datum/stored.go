@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+	"strings"
 
 	"github.com/cockroachdb/apd/v3"
 	"github.com/jackc/pgerrcode"
@@ -41,6 +42,10 @@ func checkStorable(t OID, v Value) (err error) {
 	switch v.kind {
 	case KindTime: // rounding, date_bin and a change of zone can leave the range
 		return checkTimeRange(t, v.num)
+	case KindString: // functions may have nested a json more deeply than its input allows
+		if text := v.Str(); t == JSONOID && strings.Count(text, "[")+strings.Count(text, "{") > maxJSONDepth {
+			return validJSON(text)
+		}
 	case KindNumeric:
 		return CheckNumeric(v.Numeric())
 	case KindJSON:

@@ -76,8 +76,8 @@ var commandUses = append([]commandUse{
 
 	{line: "lead --create @s_log -- echo leads", says: "leads",
 		setup: after("CREATE STREAM @s_log", "GRANT INSERT, SELECT ON @s_log TO @r")},
-	{line: "leader @s_log", says: "anna", setup: leaderAnna},
-	{line: "leader --watch @s_log", run: runUntil("anna"), setup: leaderAnna},
+	{line: "leader @s_log", says: "anna", setup: claimedByAnna},
+	{line: "leader --watch @s_log", run: runUntil("anna"), setup: claimedByAnna},
 
 	{line: "work @c -- cat", setup: after(mayRead, mayWork), run: runUntil("73")},
 	{line: "consumer list", setup: after(mayRead), says: "@c"},
@@ -101,7 +101,7 @@ var commandUses = append([]commandUse{
 	{line: "restore @d/backup --stream kept --as @s_new", setup: after(mayCreate), says: "@s_new"},
 }, postgresUses...)
 
-var leaderAnna = after("CREATE STREAM @s_log", "GRANT SELECT ON @s_log TO @r",
+var claimedByAnna = after("CREATE STREAM @s_log", "GRANT SELECT ON @s_log TO @r",
 	"CLAIM STREAM @s_log WITH (writer = 'anna', lease = '1h')")
 
 // sessionless are the commands that open no session on a cluster. Those that reach nodes do so with a node's

@@ -55,7 +55,8 @@ func runOutbox(t *trial, args []string) {
 		"INSERT INTO outbox (n) VALUES (74)")
 	t.sql("DROP STREAM @s CASCADE", "CREATE STREAM @s (n int)", mayAppend)
 	t.launch(append(args, "--from", server.DSN())).wantExit(exitOK)
-	if t.sql("SELECT string_agg(n::text, ' ') FROM @s"); t.value != "74" {
+	t.sql("SELECT string_agg(n::text, ' ') FROM @s")
+	if t.value != "74" {
 		t.Errorf("the stream has %q", t.value)
 	}
 }

@@ -356,6 +356,9 @@ func (l *lane) connect(ctx context.Context) (carried bool, err error) {
 		return false, err
 	}
 	defer conn.Close()
+	if up, _ := l.state(); up {
+		return true, nil // the peer has dialled meanwhile, and a second stream would end that one
+	}
 	ctx, cancel := context.WithCancelCause(n.withHandshake(ctx, l.peer.ID))
 	defer cancel(nil)
 	timer := time.AfterFunc(n.cfg.OpenTimeout, func() {

@@ -106,7 +106,8 @@ func TestBenchCluster_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
 	n := nodes(t, 1)[0]
-	node := n.launch(t, n.alone()...)
+	// As in a container, only --dsn leads to the node.
+	node := n.launch(t, append(n.alone(), "--advertise-sql", holdPorts(t, 1).Addr(0))...)
 	n.wantServing(node)
 	dsn := "postgres://app@127.0.0.1:1," + n.sql + "/walle?sslmode=disable" // no node is at the first address
 	ctx := context.Background()

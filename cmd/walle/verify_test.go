@@ -168,6 +168,10 @@ func TestVerify_Slow(t *testing.T) {
 		return same == 2
 	})
 	launch(t, cluster...).wantExit(verify.ExitUnverified, `node n2 cannot be reached: another node, "n1", answers`)
+
+	// The hosts of --dsn lead to a node whose own address does not.
+	both := list[0].sql + "," + n2.sql
+	launch(t, "verify", "--dsn", both).wantExit(exitOK, "verified 2 streams, 600 entries")
 }
 
 // A node whose streams are empty must still be checked, and so must the logs of its consumers.

@@ -184,7 +184,7 @@ func (o *options) run(ctx context.Context, args []string, r *report) (err error)
 		defer func() { err = errors.Join(err, s.cleanUp(o.keep)) }()
 		sites = append(sites, s)
 	}
-	r.summary.Nodes = sites[0].nodes
+	r.summary.Nodes = sites[0].addresses()
 	dir := o.dir
 	if o.demo {
 		dir = sites[0].demo.Dir

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/cmd/walle/client"
 )
 
 // sharedSessions are many sessions on all nodes that append to one shared stream, each with one append in flight.
@@ -100,16 +102,15 @@ func (s *site) startSequencer(ctx context.Context, stream string) (int, error) {
 	if _, err := conn.Exec(ctx, "INSERT INTO "+stream+" (data) VALUES ('')"); err != nil {
 		return 0, err
 	}
-	var address string
-	err = conn.QueryRow(ctx, `SELECT sql_addr FROM walle.writers JOIN walle.nodes ON name = node WHERE stream = $1`,
-		stream).Scan(&address)
-	if err != nil {
+	var name string
+	if err := conn.QueryRow(ctx, "SELECT node FROM walle.writers WHERE stream = $1", stream).Scan(&name); err != nil {
 		return 0, fmt.Errorf("find the sequencer: %w", err)
 	}
-	if !slices.Contains(s.nodes, address) {
-		return 0, fmt.Errorf("the sequencer is on %s, which was not alive when the run began", address)
+	node := slices.IndexFunc(s.nodes, func(n client.Node) bool { return n.Name == name })
+	if node < 0 {
+		return 0, fmt.Errorf("the sequencer is on %s, which was not alive when the run began", name)
 	}
-	return slices.Index(s.nodes, address), nil
+	return node, nil
 }
 
 // sharedWriter returns a pipe of one statement on a node.

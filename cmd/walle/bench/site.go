@@ -18,10 +18,11 @@ import (
 // streams that it created.
 type site struct {
 	cfg     *pgx.ConnConfig
-	demo    *demo    // nil if the cluster is not a demo
-	nodes   []string // their addresses for clients; the first is the one that answered
-	stream  string   // the stream of --stream; "" if there is none
-	run     string   // random, to distinguish the streams of this run from those of others
+	demo    *demo                // nil if the cluster is not a demo
+	nodes   []client.Node        // the first is the one that answered
+	routes  map[int]client.Route // to the nodes that have been reached
+	stream  string               // the stream of --stream; "" if there is none
+	run     string               // random, to distinguish the streams of this run from those of others
 	peak    map[sizes]float64
 	filled  map[string]string // streams for reading, by their content
 	made    []string          // streams to drop at the end
@@ -38,6 +39,7 @@ func openSite(ctx context.Context, cluster client.Flags, stream string, d *demo)
 	}
 	cfg.DialFunc = new(net.Dialer).DialContext // probes for frozen nodes would be part of the measurement
 	s := &site{cfg: cfg, demo: d, stream: stream, peak: map[sizes]float64{}, filled: map[string]string{}}
+	s.routes = make(map[int]client.Route)
 	id := make([]byte, 4)
 	_, _ = rand.Read(id) // it never fails
 	s.run = hex.EncodeToString(id)
@@ -46,9 +48,9 @@ func openSite(ctx context.Context, cluster client.Flags, stream string, d *demo)
 		return nil, fmt.Errorf("%w\nstart a cluster with \"walle demo\", name one with --dsn, or give --demo", err)
 	}
 	defer conn.Close(ctx)
-	rows, _ := conn.Query(ctx, `SELECT sql_addr FROM walle.nodes WHERE alive AND sql_addr <> ''
+	rows, _ := conn.Query(ctx, `SELECT `+client.NodeColumns+` FROM walle.nodes WHERE alive AND sql_addr <> ''
 		ORDER BY CASE WHEN name = current_setting('walle.node') THEN 0 ELSE 1 END, name`)
-	if s.nodes, err = pgx.CollectRows(rows, pgx.RowTo[string]); err != nil {
+	if s.nodes, err = pgx.CollectRows(rows, pgx.RowToStructByPos[client.Node]); err != nil {
 		return nil, fmt.Errorf("list the nodes: %w", err)
 	}
 	if len(s.nodes) == 0 {
@@ -57,13 +59,27 @@ func openSite(ctx context.Context, cluster client.Flags, stream string, d *demo)
 	return s, nil
 }
 
-// connect opens a session on a node. Numbers beyond the last node wrap around.
-func (s *site) connect(ctx context.Context, node int) (*pgx.Conn, error) {
-	conn, err := client.ConnectTo(ctx, s.cfg, s.nodes[node%len(s.nodes)])
-	if err == nil {
-		s.open = append(s.open, conn)
+// addresses returns those that the nodes announce for clients.
+func (s *site) addresses() (list []string) {
+	for _, n := range s.nodes {
+		list = append(list, n.Addr)
 	}
-	return conn, err
+	return list
+}
+
+// connect opens a session on a node. Numbers beyond the last node wrap around.
+func (s *site) connect(ctx context.Context, node int) (conn *pgx.Conn, err error) {
+	node %= len(s.nodes)
+	if route := s.routes[node]; route != nil {
+		conn, err = route(ctx)
+	} else {
+		conn, s.routes[node], err = s.nodes[node].Reach(ctx, s.cfg)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("node %s: %w", s.nodes[node].Name, err)
+	}
+	s.open = append(s.open, conn)
+	return conn, nil
 }
 
 // hijack takes over the connection of a session that has prepared its statements.

@@ -111,15 +111,15 @@ func (v *clusterVerifier) open(ctx context.Context, cfg *pgx.ConnConfig) ([]clus
 	if v.few, err = client.WithFewCopies(ctx, conn); err != nil {
 		v.report.unread("it is not known whether all streams have their copies: %v", err)
 	}
-	rows, _ := conn.Query(ctx, "SELECT name, node_id, sql_addr FROM walle.nodes ORDER BY name")
-	nodes, err := pgx.CollectRows(rows, pgx.RowToStructByPos[clusterNode])
+	rows, _ := conn.Query(ctx, "SELECT "+client.NodeColumns+" FROM walle.nodes ORDER BY name")
+	nodes, err := pgx.CollectRows(rows, pgx.RowToStructByPos[client.Node])
 	if err != nil {
 		return nil, fmt.Errorf("list the nodes: %w", err)
 	}
 	for _, n := range nodes {
 		if n.Addr == "" {
 			v.report.unread("node %s has not said yet where clients reach it", n.Name)
-		} else if v.nodes[n.Name], err = n.connect(ctx, cfg); err != nil {
+		} else if v.nodes[n.Name], _, err = n.Reach(ctx, cfg); err != nil {
 			v.report.unread("node %s cannot be reached: %v", n.Name, err)
 		}
 	}

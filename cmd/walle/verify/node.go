@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -18,29 +17,6 @@ const (
 	undefinedColumn = "42703"
 	dataCorrupted   = "XX001"
 )
-
-// clusterNode is a row of walle.nodes.
-type clusterNode struct{ Name, ID, Addr string }
-
-// connect connects to the node, and to no other. Its address may be that of a load balancer, or have passed to another
-// node, whose replicas would then be verified in its place.
-func (n clusterNode) connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
-	conn, err := client.ConnectTo(ctx, cfg, n.Addr)
-	if err != nil {
-		return nil, err
-	}
-	var name, id string
-	err = conn.QueryRow(ctx, "SELECT name, node_id FROM walle.nodes WHERE name = current_setting('walle.node')").
-		Scan(&name, &id)
-	if err == nil && id != n.ID {
-		err = fmt.Errorf("another node, %q, answers at %s. Give each node its own --advertise-sql", name, n.Addr)
-	}
-	if err != nil {
-		conn.Close(context.WithoutCancel(ctx))
-		return nil, err
-	}
-	return conn, nil
-}
 
 // rest has a node check what the entries of its streams do not cover: see walle.verify_node.
 func (v *clusterVerifier) rest(ctx context.Context, node string, chosen func(stream string) bool) {

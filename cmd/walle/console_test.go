@@ -106,6 +106,22 @@ func TestConsole_Slow(t *testing.T) {
 	launch(t, "console", "--dsn", ports.Addr(0)).wantExit(exitRefused, "no node accepts a session", ports.Addr(0))
 }
 
+// The console must not go over to another cluster that has got the address of one of its nodes.
+func TestConsoleKeepsItsCluster_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	list, other := nodes(t, 2), nodes(t, 1)[0]
+	cluster := []string{"--cluster", clusterFlag(list)}
+	first := list[0].launch(t, cluster...)
+	second := list[1].launch(t, append(cluster, "--advertise-sql", other.sql)...)
+	other.wantReady(other.launch(t, other.alone()...))
+	list[1].wantReady(second)
+	v := visit(launch(t, "console", "--dsn", list[0].sql))
+	v.want(other.sql, "GET /panel/health")
+	first.kill()
+	v.want(other.sql+`: the node there, "n1", is not known to belong to this cluster`, "GET /panel/health")
+}
+
 func consoleKeepsText(v visitor) {
 	for path, text := range map[string]string{
 		"/stream": "<b>open", "/panel/streams": "<b>writer", "/panel/summary": "<b>writer", "/panel/writers": "<b>writer",

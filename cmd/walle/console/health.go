@@ -61,9 +61,9 @@ func loadVerdict(ctx context.Context, s *session, _ params) (any, error) {
 
 // node is a row of walle.nodes.
 type node struct {
-	Name, Address, Version, State, Region, Zone, Host string
-	Alive, KeepsCatalog                               bool
-	Streams, FreeBytes                                *int64
+	ID, Name, Address, Version, State, Region, Zone, Host string
+	Alive, KeepsCatalog                                   bool
+	Streams, FreeBytes                                    *int64
 
 	Status, Label string `db:"-"`
 }
@@ -71,19 +71,19 @@ type node struct {
 // listNodes reads the host by way of JSON, because a node of release 0.5 lacks that column.
 func listNodes(ctx context.Context, s *session) ([]node, error) {
 	nodes, err := selectAll[node](ctx, s,
-		`SELECT name, sql_addr, version, state, coalesce(region, ''), coalesce(zone, ''),
+		`SELECT node_id, name, sql_addr, version, state, coalesce(region, ''), coalesce(zone, ''),
        coalesce(to_jsonb(n) ->> 'host', '') AS host, alive, keeps_catalog, streams, free_bytes
 FROM walle.nodes n ORDER BY region, zone, host, name`)
 	if err != nil {
 		return nil, err
 	}
-	var addresses []string
+	var ids, addresses []string
 	for _, n := range nodes {
 		if n.State != "dropped" {
-			addresses = append(addresses, n.Address)
+			ids, addresses = append(ids, n.ID), append(addresses, n.Address)
 		}
 	}
-	s.pool.learn(addresses, s.conn.PgConn().Conn().RemoteAddr().String())
+	s.pool.learn(ids, addresses, s.conn.PgConn().Conn().RemoteAddr().String())
 	return nodes, nil
 }
 

@@ -15,7 +15,7 @@ func TestLearn(t *testing.T) {
 		{[]string{"127.0.0.1:1", "127.0.0.1:3"}, []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"}},
 		{[]string{"127.0.0.1:4", "node.test:5"}, []string{"127.0.0.1:1", "127.0.0.1:2", "node.test:5"}},
 	} {
-		p.learn(test.listed, "127.0.0.1:1")
+		p.learn(nil, test.listed, "127.0.0.1:1")
 		var got []string
 		for _, h := range p.hosts {
 			got = append(got, h.address)

@@ -2,12 +2,20 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/console"
 	"github.com/walle-log/walle/server"
 )
+
+const demoInContainer = `The demo ignores WALLE_SQL and listens only on loopback, so it cannot be reached from outside a container.
+For that, run the image without "demo" (see "In a container" in docs/operations/install.md):
+
+    docker run -v walle:/var/lib/walle -p 127.0.0.1:7432:7432 -e WALLE_INSECURE=true walle
+`
 
 func demoCommand() *cobra.Command {
 	d := server.Demo{Version: version()}
@@ -23,6 +31,9 @@ data is kept, and the next run continues with it.`,
 				return err
 			}
 			d.Out = cmd.OutOrStdout()
+			if os.Getenv(variableOf("sql")) != "" { // as in the image
+				fmt.Fprintln(d.Out, demoInContainer)
+			}
 			if listen != "" {
 				d.Console = demoConsole(console.Config{Listen: listen, Version: d.Version, Out: d.Out})
 			}

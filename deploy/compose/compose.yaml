@@ -6,6 +6,7 @@ x-node: &node
   image: ${WALLE_IMAGE:-walle}
   restart: unless-stopped
   read_only: true
+  tmpfs: [/tmp] # for commands such as walle load
   cap_drop: [ALL]
   stop_grace_period: 30s # statements get 10 s to finish
   healthcheck:
@@ -18,6 +19,7 @@ x-node: &node
 x-environment: &environment
   WALLE_CLUSTER: n1=n1:7433,n2=n2:7433,n3=n3:7433
   WALLE_INSECURE: "true"
+  WALLE_CLOCK_HOLD: "0" # when a laptop wakes up, all clocks may jump: see docs/operations/clocks.md
 
 services:
   # The published ports are those of "walle demo", so the walle commands need no --dsn.

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,6 +52,8 @@ func TestChart(t *testing.T) {
 		"names exist before a start": m.nodes.Spec.PublishNotReadyAddresses,
 		"clients get ready pods":     !m.clients.Spec.PublishNotReadyAddresses,
 		"one pod is evicted at most": m.budget.Spec.MaxUnavailable.IntValue() == 1,
+		"commands have a /tmp": slices.ContainsFunc(m.set.Spec.Template.Spec.Containers[0].VolumeMounts,
+			func(v core.VolumeMount) bool { return v.MountPath == "/tmp" && !v.ReadOnly }),
 		"all select the pods": reflect.DeepEqual([]map[string]string{labels, labels, labels, labels}, []map[string]string{
 			m.set.Spec.Selector.MatchLabels, m.budget.Spec.Selector.MatchLabels, m.nodes.Spec.Selector, m.clients.Spec.Selector,
 		}),

@@ -140,6 +140,7 @@ spec:
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - {name: data, mountPath: /var/lib/walle}
+            - {name: tmp, mountPath: /tmp} # for commands such as walle load
             {{- if $tls }}
             - {name: tls, mountPath: /etc/walle/tls, readOnly: true}
             - {name: certs, mountPath: /etc/walle/certs, readOnly: true}
@@ -150,8 +151,9 @@ spec:
             {{- if $archive.claimName }}
             - {name: archive, mountPath: /mnt/archive}
             {{- end }}
-      {{- if or $tls $archive.claimName }}
       volumes:
+        - name: tmp
+          emptyDir: {}
         {{- with $archive.claimName }}
         - name: archive
           persistentVolumeClaim: {claimName: {{ quote . }}}
@@ -166,7 +168,6 @@ spec:
         - name: password
           secret: {secretName: {{ quote $password }}, defaultMode: 288}
         {{- end }}
-      {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -61,10 +61,11 @@ nemesis:
 	$(GO) run ./tools/nemesis $(ARGS)
 
 # The chart and the compose file, checked and then run as processes; as root, with helm and docker-compose.
-deploy: program
+# ARGS='-rollouts 10 -from OLDER_PROGRAM' for more.
+deploy:
 	$(GO) test -C tools/deploy .
-	$(GO) run -C tools/deploy . -walle "$(CURDIR)/walle" compose
-	$(GO) run -C tools/deploy . -walle "$(CURDIR)/walle" chart
+	$(WITH_PROGRAM) $(GO) run -C tools/deploy . -walle "$$WALLE_PROGRAM" compose
+	$(WITH_PROGRAM) $(GO) run -C tools/deploy . -walle "$$WALLE_PROGRAM" $(ARGS) chart
 
 # The .deb under systemd in an emulated machine, with power cuts; as root. ARGS='power clock' for some scenarios. It packs
 # WALLE_PROGRAM if that is set, and builds nothing if DEB names a package.

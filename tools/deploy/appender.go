@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"strconv"
 	"sync"
 	"time"
@@ -22,8 +21,7 @@ const stream = "numbers"
 
 // appender appends rising numbers with the Go client, and keeps what was acknowledged.
 type appender struct {
-	world  *world
-	certs  string
+	access
 	cancel context.CancelFunc
 	done   chan struct{}
 
@@ -34,13 +32,13 @@ type appender struct {
 	trouble error         // the newest
 }
 
-func startAppender(w *world, certs, hosts string) *appender {
+func startAppender(to access, hosts string) *appender {
 	ctx, cancel := context.WithCancel(context.Background())
-	a := &appender{world: w, certs: certs, cancel: cancel, done: make(chan struct{}), acked: make(map[int64]int)}
+	a := &appender{access: to, cancel: cancel, done: make(chan struct{}), acked: make(map[int64]int)}
 	go func() {
 		defer close(a.done)
 		if err := a.run(ctx, hosts); err != nil {
-			w.fail(err)
+			a.world.fail(err)
 		}
 	}()
 	return a
@@ -49,19 +47,6 @@ func startAppender(w *world, certs, hosts string) *appender {
 func (a *appender) stop() {
 	a.cancel()
 	<-a.done
-}
-
-func (a *appender) config(hosts string) (*pgx.ConnConfig, error) {
-	security := "sslmode=disable"
-	if a.certs != "" {
-		security = fmt.Sprintf("sslmode=verify-full sslrootcert='%s' sslcert='%[2]s.crt' sslkey='%[2]s.key'",
-			filepath.Join(a.certs, "ca.crt"), filepath.Join(a.certs, "user.walle"))
-	}
-	cfg, err := pgx.ParseConfig("host=" + hosts + " port=7432 user=walle dbname=walle connect_timeout=5 " + security)
-	if err == nil {
-		cfg.DialFunc, cfg.LookupFunc = a.world.net.Dial, a.world.names.lookUp
-	}
-	return cfg, err
 }
 
 func (a *appender) run(ctx context.Context, hosts string) error {

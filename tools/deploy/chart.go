@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // operator does what docs/operations/kubernetes.md says.
@@ -16,34 +18,103 @@ type operator struct {
 	*statefulSet
 	certs  string // the directory of walle cert; empty without TLS
 	client *appender
+	tables *tables
 }
 
 const clientService = release + "." + namespace + ".svc"
 
-func tryChart(ctx context.Context, w *world, insecure bool) (err error) {
+func tryChart(ctx context.Context, w *world) (err error) {
 	o := &operator{statefulSet: &statefulSet{world: w, values: []string{"insecure=true"}}}
 	defer o.scale(0)
-	if !insecure {
+	if !w.insecure {
 		if err := o.createSecrets(); err != nil {
 			return err
 		}
 	}
-	o.client = startAppender(w, o.certs, clientService)
-	err = play(ctx, o.client,
-		step{"install", func(ctx context.Context) error { return o.upgrade(ctx) }},
-		step{"grow to five", o.grow},
-		step{"roll", func(ctx context.Context) error { return o.upgrade(ctx, "extraArgs[0]=--repair-after=30m") }},
-		step{"replace the lost volume of a founder", func(ctx context.Context) error { return o.replaceVolume(ctx, 0) }},
-		step{"delete all pods at once", func(ctx context.Context) error { o.scale(0); return o.upgrade(ctx) }},
-		step{"shrink to three", o.shrink},
-		step{"replace a lost volume of three", func(ctx context.Context) error { return o.replaceVolume(ctx, 2) }},
-	)
+	o.client, o.tables = startAppender(access{w, o.certs}, clientService), startTables(w, access{w, o.certs})
+	o.created = o.tables.use
+	err = play(ctx, o.client, o.steps()...)
+	o.tables.stop()
 	for _, p := range o.pods {
 		if err == nil {
 			err = o.client.check(ctx, p.hostName())
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return o.tables.check(ctx, o.pods[0])
+}
+
+func (o *operator) steps() (steps []step) {
+	add := func(title string, run func(context.Context) error) {
+		steps = append(steps, step{title, func(ctx context.Context) error {
+			defer o.tables.report()
+			if err := run(ctx); err != nil {
+				return err
+			}
+			return o.awaitWell(ctx)
+		}})
+	}
+	roll := func(value string) func(context.Context) error {
+		return func(ctx context.Context) error { return o.roll(ctx, value) }
+	}
+	if o.world.oldProgram == "" {
+		add("install", func(ctx context.Context) error { return o.upgrade(ctx) })
+	} else {
+		add("install the earlier release", func(ctx context.Context) error { return o.upgrade(ctx, "image.tag="+oldTag) })
+		add("upgrade", roll("image.tag=new"))
+	}
+	for i := range o.world.rollouts {
+		add(fmt.Sprintf("roll, %d of %d", i+1, o.world.rollouts), roll(fmt.Sprintf("extraArgs[0]=--repair-after=%dm", 31+i)))
+	}
+	add("grow to five", o.grow)
+	add("roll five", roll("extraArgs[0]=--repair-after=30m"))
+	add("replace the lost volume of a founder", func(ctx context.Context) error { return o.replaceVolume(ctx, 0) })
+	add("delete all pods at once", func(ctx context.Context) error { o.scale(0); return o.upgrade(ctx) })
+	add("shrink to three", o.shrink)
+	add("replace a lost volume of three", func(ctx context.Context) error { return o.replaceVolume(ctx, 2) })
+	return steps
+}
+
+// roll replaces all pods, and demands that none of the new ones has to be started twice.
+func (o *operator) roll(ctx context.Context, value string) error {
+	if err := o.upgrade(ctx, value); err != nil {
+		return err
+	}
+	if err := o.awaitWell(ctx); err != nil {
+		return err
+	}
+	for _, p := range o.pods {
+		if exits := p.exits.Load(); exits > 0 {
+			return fmt.Errorf("pod %s has exited %d times", p.name, exits)
+		}
+	}
+	return nil
+}
+
+// awaitWell waits until each pod says that the cluster is well.
+func (o *operator) awaitWell(ctx context.Context) error {
+	isWell := func(ctx context.Context, conn *pgx.Conn) error {
+		rows, _ := conn.Query(ctx, "SELECT reason FROM walle.health WHERE status <> 'well'")
+		reasons, err := pgx.CollectRows(rows, pgx.RowTo[string])
+		if len(reasons) > 0 {
+			return errors.New(strings.Join(reasons, " "))
+		}
+		return err
+	}
+	for _, p := range o.pods {
+		s := &session{access: o.tables.access, pod: p}
+		err := await(ctx, func() error { return s.run(ctx, isWell) })
+		s.close()
+		if err == nil {
+			_, err = o.tables.access.metrics(ctx, p) // the referee excuses a pod that it cannot scrape
+		}
+		if err != nil {
+			return fmt.Errorf("the health on pod %s: %w", p.name, err)
+		}
+	}
+	return nil
 }
 
 func (o *operator) createSecrets() (err error) {

@@ -22,6 +22,7 @@ var composeDir = filepath.Join(repository, "deploy", "compose")
 // service is a part of what docker-compose says of a service.
 type service struct {
 	Entrypoint, Command []string
+	Tmpfs               []string
 	Environment         map[string]string
 	Healthcheck         struct{ Test []string }
 	Volumes             []struct{ Type, Source, Target string }
@@ -62,11 +63,15 @@ func tryCompose(ctx context.Context, w *world) error {
 	recreate := func(nodes ...*composedNode) func(context.Context) error {
 		return func(ctx context.Context) error { return errors.Join(down(ctx, w, nodes...), up(ctx, w, nodes...)) }
 	}
-	client := startAppender(w, "", "n1,n2,n3")
+	client := startAppender(access{world: w}, "n1,n2,n3")
 	err = play(ctx, client,
 		step{"up", recreate(nodes...)},
 		step{"scrape", func(ctx context.Context) error { return scrape(ctx, w) }},
 		step{"recreate n1", recreate(nodes[0])},
+		step{"swap the addresses of n2 and n3", func(ctx context.Context) error { return swap(ctx, w, nodes) }},
+		step{"load from a pipe", func(ctx context.Context) error {
+			return nodes[0].exec(ctx, w, "sh", "-c", `printf 'id\n1\n' | walle load --create loaded -`)
+		}},
 		step{"down and up", recreate(nodes...)},
 	)
 	for _, n := range nodes {
@@ -93,17 +98,64 @@ func up(ctx context.Context, w *world, nodes ...*composedNode) error {
 	return nil
 }
 
-func (n *composedNode) start(w *world) (err error) {
-	c := container{name: n.name, host: n.host, command: w.image.commandLine(n.Entrypoint, n.Command)}
+// swap stops the last two nodes and starts them in the other order, so that each gets the address of the other one.
+func swap(ctx context.Context, w *world, nodes []*composedNode) error {
+	if err := down(ctx, w, nodes[1:]...); err != nil {
+		return err
+	}
+	if _, err := w.readdress(nodes[1].host); err != nil { // it gives its address up
+		return err
+	}
+	if err := up(ctx, w, nodes[2]); err != nil {
+		return err
+	}
+	const namesN3 = "walle status --json | grep 'Node n2 is down or has moved: another node, n3, answers at '"
+	err := await(ctx, func() error { return nodes[0].exec(ctx, w, "sh", "-c", namesN3) })
+	if err == nil {
+		err = up(ctx, w, nodes[1])
+	}
+	for _, n := range nodes {
+		if err == nil {
+			err = await(ctx, func() error { return n.exec(ctx, w, "walle", "status") })
+		}
+	}
+	return err
+}
+
+// exec runs a command as docker compose exec does.
+func (n *composedNode) exec(ctx context.Context, w *world, command ...string) error {
+	c, err := n.container(w)
+	if err != nil {
+		return err
+	}
+	c.name, c.command = "exec", command
+	_, err = w.execute(ctx, c)
+	return err
+}
+
+func (n *composedNode) container(w *world) (c container, err error) {
+	c = container{name: n.name, host: n.host, command: w.image.commandLine(n.Entrypoint, n.Command)}
 	for name, value := range n.Environment {
 		c.env = append(c.env, name+"="+value)
 	}
+	volumes := make(map[string]string) // by target
 	for _, v := range n.Volumes {
-		source, err := w.volume(v.Source)
-		if err != nil {
-			return err
-		}
-		c.mounts = append(c.mounts, mount{source: source, target: v.Target})
+		volumes[v.Target] = v.Source
+	}
+	for _, target := range n.Tmpfs {
+		volumes[target] = filepath.Join(n.name+"-tmpfs", target)
+	}
+	for target, name := range volumes {
+		source, failure := w.volume(name)
+		c.mounts, err = append(c.mounts, mount{source: source, target: target}), errors.Join(err, failure)
+	}
+	return c, err
+}
+
+func (n *composedNode) start(w *world) error {
+	c, err := n.container(w)
+	if err != nil {
+		return err
 	}
 	if n.address, err = w.readdress(n.host); err != nil {
 		return err

@@ -8,7 +8,7 @@
 // It runs the commands that they render as processes, each with the image's user and variables, a read-only root, and a
 // network namespace. A name server of its own knows their names. A new process gets the address that another has just
 // given up, and its name points to its old address for a while. Meanwhile a client appends, and in the end every node
-// must have every entry that was acknowledged.
+// must have every entry that was acknowledged. Each pod of the chart also takes rows and jobs (tables.go).
 //
 // It imitates what a StatefulSet's controller and the kubelet do, and no scheduler, storage driver or proxy. It is a
 // module of its own, so that WALLE does not depend on the types of Kubernetes.
@@ -29,19 +29,26 @@ import (
 // repository is the root of the source, from this directory.
 const repository = "../.."
 
+// options are the flags.
+type options struct {
+	program, oldProgram string
+	insecure            bool
+	rollouts            int
+}
+
 func main() {
-	program := flag.String("walle", "", "the `program`, as an absolute path")
-	insecure := flag.Bool("insecure", false, "install the chart without TLS")
+	var o options
+	flag.StringVar(&o.program, "walle", "", "the `program`, as an absolute path")
+	flag.StringVar(&o.oldProgram, "from", "", "install the chart with this `program` of an earlier release, and upgrade it")
+	flag.BoolVar(&o.insecure, "insecure", false, "install the chart without TLS")
+	flag.IntVar(&o.rollouts, "rollouts", 1, "how often the chart's first three pods are rolled")
 	flag.Parse()
-	scenario := map[string]func(context.Context, *world) error{
-		"chart":   func(ctx context.Context, w *world) error { return tryChart(ctx, w, *insecure) },
-		"compose": tryCompose,
-	}[flag.Arg(0)]
+	scenario := map[string]func(context.Context, *world) error{"chart": tryChart, "compose": tryCompose}[flag.Arg(0)]
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	err := errors.New("usage: deploy -walle PROGRAM [-insecure] chart|compose")
-	if *program != "" && scenario != nil {
-		err = run(ctx, *program, scenario)
+	err := errors.New("usage: deploy -walle PROGRAM [OPTION…] chart|compose")
+	if o.program != "" && scenario != nil {
+		err = run(ctx, o, scenario)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "deploy:", err)
@@ -49,10 +56,10 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, program string, scenario func(context.Context, *world) error) error {
+func run(ctx context.Context, o options, scenario func(context.Context, *world) error) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	w, err := openWorld(program, fail)
+	w, err := openWorld(o, fail)
 	if err != nil {
 		return err
 	}

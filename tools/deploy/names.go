@@ -19,8 +19,9 @@ import (
 
 const (
 	clusterDomain = "cluster.local"
-	// staleFor is how long the name server goes on giving its old answer for a process, as a cache would.
-	staleFor = 3 * time.Second
+	// staleFor is how long the name server goes on giving its old answer for a process, as the cache of CoreDNS
+	// does by default.
+	staleFor = 30 * time.Second
 )
 
 // resolverConfig is like a pod's resolv.conf.

@@ -59,6 +59,20 @@ func createPod(w *world, m *manifests, ordinal int) *pod {
 
 func (p *pod) spec() core.PodSpec { return p.manifests.set.Spec.Template.Spec }
 
+// oldTag is the tag of the image that has the program of an earlier release.
+const oldTag = "old"
+
+func (p *pod) isOld() bool { return strings.HasSuffix(p.spec().Containers[0].Image, ":"+oldTag) }
+
+func (p *pod) awaitReady(ctx context.Context) error {
+	return await(ctx, func() error {
+		if !p.ready.Load() {
+			return fmt.Errorf("pod %s is not ready:\n%s", p.name, launch.Tail(p.world.log(p.name)))
+		}
+		return nil
+	})
+}
+
 // hostName is the pod's name in the headless Service.
 func (p *pod) hostName() string { return p.name + "." + serviceName(p.manifests.nodes) }
 
@@ -120,7 +134,7 @@ func (p *pod) container(spec core.Container) (c container, err error) {
 		"metadata.labels['topology.kubernetes.io/region']": "eu",
 		"metadata.labels['topology.kubernetes.io/zone']":   fmt.Sprintf("eu-%c", 'a'+p.ordinal%3),
 	}
-	c = container{name: p.name, host: p.ordinal + 1}
+	c = container{name: p.name, host: p.ordinal + 1, old: p.isOld()}
 	var references []string
 	for _, v := range spec.Env {
 		if v.ValueFrom != nil {
@@ -223,21 +237,25 @@ func (p *pod) url(spec core.Container, action *core.HTTPGetAction) string {
 
 // get demands status 200. Like the kubelet, it has no certificate and verifies none.
 func get(ctx context.Context, w *world, url string) error {
+	_, err := fetch(ctx, w, url, &tls.Config{InsecureSkipVerify: true})
+	return err
+}
+
+// fetch returns the body of an answer with status 200.
+func fetch(ctx context.Context, w *world, url string, security *tls.Config) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return err
+		return "", err
 	}
-	transport := &http.Transport{
-		DialContext: w.net.Dial, DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
-	}
+	transport := &http.Transport{DialContext: w.net.Dial, DisableKeepAlives: true, TLSClientConfig: security}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s: %s", url, response.Status, body)
+		return "", fmt.Errorf("%s: %s: %s", url, response.Status, body)
 	}
-	return err
+	return string(body), err
 }

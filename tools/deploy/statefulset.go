@@ -4,11 +4,8 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"reflect"
 	"slices"
-
-	"github.com/walle-log/walle/internal/launch"
 )
 
 // statefulSet creates and deletes pods as Kubernetes' controller does with the policy Parallel.
@@ -17,6 +14,7 @@ type statefulSet struct {
 	values    []string
 	manifests *manifests
 	pods      []*pod // by ordinal
+	created   func(*pod)
 }
 
 // upgrade is helm upgrade --reuse-values --wait.
@@ -51,7 +49,7 @@ func (s *statefulSet) scale(replicas int) {
 	}
 	s.pods = s.pods[:len(s.pods)-len(surplus)]
 	for len(s.pods) < replicas {
-		s.pods = append(s.pods, createPod(s.world, s.manifests, len(s.pods)))
+		s.pods = append(s.pods, s.create(len(s.pods)))
 	}
 }
 
@@ -59,16 +57,24 @@ func (s *statefulSet) scale(replicas int) {
 func (s *statefulSet) recreate(ordinal int) {
 	s.pods[ordinal].delete()
 	<-s.pods[ordinal].gone
-	s.pods[ordinal] = createPod(s.world, s.manifests, ordinal)
+	s.pods[ordinal] = s.create(ordinal)
 }
 
+func (s *statefulSet) create(ordinal int) *pod {
+	p := createPod(s.world, s.manifests, ordinal)
+	s.created(p)
+	return p
+}
+
+// awaitReady waits until all pods are ready at the same time.
 func (s *statefulSet) awaitReady(ctx context.Context) error {
-	return await(ctx, func() error {
-		for _, p := range s.pods {
-			if !p.ready.Load() {
-				return fmt.Errorf("pod %s is not ready:\n%s", p.name, launch.Tail(s.world.log(p.name)))
-			}
+	for {
+		i := slices.IndexFunc(s.pods, func(p *pod) bool { return !p.ready.Load() })
+		if i < 0 {
+			return nil
 		}
-		return nil
-	})
+		if err := s.pods[i].awaitReady(ctx); err != nil {
+			return err
+		}
+	}
 }

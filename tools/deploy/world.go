@@ -24,8 +24,8 @@ const (
 
 // world is the network, and the directory with all volumes and logs.
 type world struct {
-	dir     string
-	program string
+	dir string
+	options
 	image   image
 	net     *network.Network
 	names   *nameServer
@@ -36,8 +36,8 @@ type world struct {
 	spare int        // the place in the network that was given up last
 }
 
-func openWorld(program string, fail context.CancelCauseFunc) (w *world, err error) {
-	w = &world{program: program, fail: fail, spare: maxHosts + 1}
+func openWorld(o options, fail context.CancelCauseFunc) (w *world, err error) {
+	w = &world{options: o, fail: fail, spare: maxHosts + 1}
 	if w.image, err = readImage(); err != nil {
 		return nil, err
 	}
@@ -78,6 +78,7 @@ func (w *world) volume(name string) (string, error) {
 type container struct {
 	name    string // of its host, and of its log
 	host    int
+	old     bool // it has the program of the earlier release
 	command []string
 	env     []string // besides the image's
 	mounts  []mount
@@ -123,7 +124,11 @@ func (w *world) start(c container) (p *launch.Process, err error) {
 		cmd.Args = append(cmd.Args, m.source, m.target, map[bool]string{false: "rw", true: "ro"}[m.readOnly])
 	}
 	cmd.Args = append(append(append(append(cmd.Args, "--"), w.image.env...), c.env...), c.command...)
-	cmd.Env = append(os.Environ(), "root="+root, "name="+c.name, "program="+w.program,
+	program := w.program
+	if c.old {
+		program = w.oldProgram
+	}
+	cmd.Env = append(os.Environ(), "root="+root, "name="+c.name, "program="+program,
 		"user="+w.image.user, "workdir="+w.image.workdir, "resolver="+resolverConfig())
 	err = w.net.Within(c.host, func() (err error) {
 		p, err = launch.Start(cmd, w.log(c.name))

@@ -1,0 +1,83 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"path/filepath"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// access is how the clients in this process reach the nodes, as the role walle.
+type access struct {
+	world *world
+	certs string // the directory of walle cert; empty without TLS
+}
+
+func (a access) config(hosts string) (*pgx.ConnConfig, error) {
+	security := "sslmode=disable"
+	if a.certs != "" {
+		security = fmt.Sprintf("sslmode=verify-full sslrootcert='%s' sslcert='%[2]s.crt' sslkey='%[2]s.key'",
+			filepath.Join(a.certs, "ca.crt"), filepath.Join(a.certs, "user.walle"))
+	}
+	cfg, err := pgx.ParseConfig("host=" + hosts + " port=7432 user=walle dbname=walle connect_timeout=5 " + security)
+	if err == nil {
+		cfg.DialFunc, cfg.LookupFunc = a.world.net.Dial, a.world.names.lookUp
+	}
+	return cfg, err
+}
+
+// connect opens a session on a pod that has been ready, even while its name is stale.
+func (a access) connect(ctx context.Context, p *pod) (*pgx.Conn, error) {
+	cfg, err := a.config(p.hostName())
+	if err != nil {
+		return nil, err
+	}
+	cfg.LookupFunc = func(context.Context, string) ([]string, error) { return []string{p.address}, nil }
+	return pgx.ConnectConfig(ctx, cfg)
+}
+
+// metrics scrapes a pod that has been ready. Like the kubelet, it does not verify the pod's certificate.
+func (a access) metrics(ctx context.Context, p *pod) (string, error) {
+	page := "://" + p.address + ":7434/metrics"
+	if a.certs == "" {
+		return fetch(ctx, a.world, "http"+page, nil)
+	}
+	pair, err := tls.LoadX509KeyPair(filepath.Join(a.certs, "user.walle.crt"), filepath.Join(a.certs, "user.walle.key"))
+	if err != nil {
+		return "", err
+	}
+	return fetch(ctx, a.world, "https"+page, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}})
+}
+
+// session is a connection to one pod, which is opened again after an error. One goroutine uses it.
+type session struct {
+	access access
+	pod    *pod
+	conn   *pgx.Conn // nil before the first statement, and after an error
+}
+
+// run gives statements at most roundTimeout.
+func (s *session) run(ctx context.Context, statements func(context.Context, *pgx.Conn) error) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	defer cancel()
+	if s.conn == nil {
+		if s.conn, err = s.access.connect(ctx, s.pod); err != nil {
+			return err
+		}
+	}
+	if err = statements(ctx, s.conn); err != nil {
+		s.close()
+	}
+	return err
+}
+
+func (s *session) close() {
+	if s.conn != nil {
+		_ = s.conn.Close(context.Background()) // it may be broken already
+		s.conn = nil
+	}
+}

@@ -71,19 +71,17 @@ func (t *tables) use(p *pod) {
 		referee := &referee{pod: p, access: t.access, owing: make(map[string]debt)}
 		t.running.Go(func() { t.judge(ctx, referee) })
 		for slot := range slots {
-			mustCreate := slot == p.ordinal%slots
 			t.repeat(ctx, referee, fmt.Sprint("rows in slot ", slot), func(ctx context.Context, conn *pgx.Conn) error {
-				if !mustCreate {
-					return t.onTable(ctx, conn, slot, t.insert)
-				}
-				err := t.create(ctx, conn, slot)
-				mustCreate = err != nil
-				return err
+				return t.onTable(ctx, conn, slot, t.insert)
 			})
 			t.repeat(ctx, referee, fmt.Sprint("jobs in slot ", slot), func(ctx context.Context, conn *pgx.Conn) error {
 				return t.onTable(ctx, conn, slot, t.work)
 			})
 		}
+		s := &session{access: t.access, pod: p}
+		defer s.close()
+		create := func(ctx context.Context, conn *pgx.Conn) error { return t.create(ctx, conn, p.ordinal%slots) }
+		_ = await(ctx, func() error { return s.run(ctx, create) }) // it fails only if the pod goes first
 	})
 }
 

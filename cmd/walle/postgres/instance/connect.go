@@ -29,6 +29,20 @@ func (in *Instance) remote(address string) string {
 		quoted(host), quoted(port), quoted(in.Superuser), in.RewindOptions)
 }
 
+// sameServer returns libpq's connection string for the server and the database of a session that was opened at address.
+// It does not resolve the name again: while servers move, a second answer may lead to another one.
+func (in *Instance) sameServer(ctx context.Context, address string, conn *pgconn.PgConn) (string, error) {
+	results, err := conn.Exec(ctx, "SELECT current_database()").ReadAll()
+	if err != nil {
+		return "", err
+	}
+	source := in.remote(address) + " dbname=" + quoted(string(results[0].Rows[0][0]))
+	if tcp, ok := conn.Conn().RemoteAddr().(*net.TCPAddr); ok {
+		source += " hostaddr=" + tcp.AddrPort().Addr().Unmap().String()
+	}
+	return source, nil
+}
+
 // clientCommand returns a program that connects as the superuser.
 func (in *Instance) clientCommand(ctx context.Context, name string, args ...string) *exec.Cmd {
 	cmd := in.Programs.command(ctx, name, args...)

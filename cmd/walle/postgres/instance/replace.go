@@ -12,6 +12,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/walle-log/walle/internal/atomicfile"
 )
 
@@ -145,16 +147,12 @@ func (in *Instance) SupplyConfig() (names []string, err error) {
 	return names, err
 }
 
-// Rewind undoes the changes that the primary at an address lacks. After an error the directory is unusable.
-func (in *Instance) Rewind(ctx context.Context, address string) error {
-	source := in.remote(address)
-	conn, database, err := in.login(ctx, source, nil)
+// Rewind undoes the changes that the primary lacks. primary is a session on it, which was opened at address. After an
+// error the directory is unusable.
+func (in *Instance) Rewind(ctx context.Context, address string, primary *pgconn.PgConn) error {
+	source, err := in.sameServer(ctx, address, primary)
 	if err != nil {
 		return err
-	}
-	_ = conn.Close(ctx)
-	if database != "" {
-		source += " dbname=" + database
 	}
 	if err := in.saveConfig(); err != nil {
 		return err

@@ -129,7 +129,7 @@ func (s *supervisor) connectPrimary(ctx context.Context, state decide.State) (*p
 // rewindTo runs pg_rewind. That copies pages and WAL which the primary may not have shipped yet, so the result counts
 // only when a later record of the same timeline is in the stream (P3).
 func (s *supervisor) rewindTo(ctx context.Context, primary *pgconn.PgConn, state decide.State) error {
-	if err := s.in.Rewind(ctx, state.Primary); err != nil {
+	if err := s.in.Rewind(ctx, state.Primary, primary); err != nil {
 		return err
 	}
 	if err := s.in.WAL(state.SegmentSize).EraseAbandoned(state.History); err != nil {

@@ -185,6 +185,7 @@ const (
 func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer, error) {
 	known := map[string]grpcnet.Peer{f.name: {ID: f.self, Name: f.name, Addr: addrIn(f.cluster, f.name)}}
 	for round := 0; ; round++ {
+		var misled error // it may be a stale name, so it does not count if another member leads to the formed cluster
 		for _, m := range f.cluster {
 			if _, ok := known[m.Name]; ok {
 				continue
@@ -201,7 +202,8 @@ func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer,
 				continue
 			}
 			if answer.Node.Name != m.Name {
-				return nil, fmt.Errorf("--cluster says that %s is at %s, but the node there is %s", m.Name, m.Addr, answer.Node.Name)
+				misled = fmt.Errorf("--cluster says that %s is at %s, but the node there is %s", m.Name, m.Addr, answer.Node.Name)
+				continue
 			}
 			if answer.Cluster != 0 && !f.among(answer.Members) {
 				return f.joinCluster(ctx, net)
@@ -215,6 +217,9 @@ func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer,
 				}
 			}
 			known[m.Name] = grpcnet.Peer{ID: answer.Node.ID, Name: m.Name, Addr: m.Addr}
+		}
+		if misled != nil {
+			return nil, misled
 		}
 		if len(known) == len(f.cluster) {
 			return sortedPeers(known), nil

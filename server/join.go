@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,13 +44,18 @@ func ParseJoin(text string, cluster []Member) ([]string, error) {
 func (f *formation) joinCluster(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer, error) {
 	h := f.hello()
 	h.Join, h.Newest = true, uint32(state.VersionNewest)
+	seeds := f.seeds()
 	for round := 0; ; round++ {
-		for _, addr := range f.seeds() {
+		for _, addr := range slices.Clone(seeds) {
 			ask, cancel := context.WithTimeout(ctx, joinTimeout)
 			answer, err := net.Hello(ask, addr, h)
 			cancel()
 			var refusal *grpcnet.Error
 			switch {
+			case errors.As(err, &refusal) && refusal.Message == refusalOf(errJoinsItself) && len(seeds) > 1:
+				// The name may be stale, and this node may have got the former address of the node that it means.
+				i := slices.Index(seeds, addr)
+				seeds = slices.Delete(seeds, i, i+1)
 			case errors.As(err, &refusal) && finally(engine.Kind(refusal.Code)):
 				return nil, fmt.Errorf("the node at %s does not let node %s join: %s", addr, f.name, refusal.Message)
 			case err != nil:
@@ -129,10 +135,13 @@ func (s *server) refusal(h grpcnet.Hello) error {
 	return nil
 }
 
+var errJoinsItself = &engine.Error{Op: "join", Kind: engine.KindInvalid,
+	Detail: "--join names the node itself.", Hint: "Give the --peer address of a node of the cluster."}
+
 // admit writes a new node into the catalog. It waits while this node starts.
 func (s *server) admit(ctx context.Context, h grpcnet.Hello) error {
 	if h.Node.ID == s.self.ID {
-		return &engine.Error{Op: "join", Kind: engine.KindInvalid, Detail: "--join names the node itself.", Hint: "Give the --peer address of a node of the cluster."}
+		return errJoinsItself
 	}
 	r := s.running.Load()
 	for ; r == nil || r.catalog == nil; r = s.running.Load() {

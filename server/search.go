@@ -106,11 +106,16 @@ func (d directory) addrs() (addrs []string) {
 func (b *addressBook) introduce(ctx context.Context, peers directory) error {
 	f := b.formation
 	trusted := slices.Concat(peers.addrs(), f.join)
-	for _, r := range b.greet(ctx, peers, slices.Concat(trusted, f.seeds())) {
+	replies := b.greet(ctx, peers, slices.Concat(trusted, f.seeds()))
+	// If one address of --join leads to this cluster, the flag is right, and another one is only a stale name.
+	joinsOwn := slices.ContainsFunc(replies, func(r reply) bool {
+		return r.answer.Cluster == f.number && slices.Contains(f.join, r.addr)
+	})
+	for _, r := range replies {
 		if err := r.dropped(); err != nil && slices.Contains(trusted, r.addr) {
 			return err
 		}
-		if r.foreign(f.number) && slices.Contains(f.join, r.addr) {
+		if r.foreign(f.number) && slices.Contains(f.join, r.addr) && !joinsOwn {
 			return fmt.Errorf("the data directory belongs to the cluster of %s, and the node at --join %s to another one. "+
 				"Leave --join out, or give a new --data", peerNames(f.founders), r.addr)
 		}

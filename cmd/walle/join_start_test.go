@@ -29,7 +29,7 @@ func TestJoin_Slow(t *testing.T) {
 	n2.wantServing(p)
 	p.terminate()
 	n2.launch(t, "--join", other.peer).wantExit(exitRefused, "belongs to the cluster of n1", other.peer)
-	p = n2.launch(t, "--join", n1.peer)
+	p = n2.launch(t, "--join", other.peer+","+n1.peer) // as if a stale name led to the other cluster
 	n2.wantServing(p)
 	p.terminate()
 }

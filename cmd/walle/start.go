@@ -66,7 +66,7 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 			}
 			// Otherwise the first query computes for 50 ms. In a rolling restart, that is the query of a leader that moves here.
 			go builtins.Load()
-			return server.Run(cmd.Context(), cfg, log)
+			return explainDenied(server.Run(cmd.Context(), cfg, log))
 		},
 	}
 	f := cmd.Flags()

@@ -82,7 +82,8 @@ func TestWatchOutlastsExtendedCA(t *testing.T) {
 	time.Sleep(time.Until(extended.NotBefore))
 	before := d.Current()
 	write(certs.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-	if d.Refresh(time.Now()); d.Current() == before {
+	d.Refresh(time.Now())
+	if d.Current() == before {
 		t.Error("the files were not reloaded")
 	}
 }

@@ -64,7 +64,8 @@ func appendSteadily(t *testing.T, writer *pgx.Conn) (stop func()) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		for range 2000 {
-			if time.Sleep(2 * time.Millisecond); stopped.Load() {
+			time.Sleep(2 * time.Millisecond)
+			if stopped.Load() {
 				return
 			}
 			if failure := run(writer, "INSERT INTO s (data) VALUES ('noise')"); failure != "" {

@@ -16,7 +16,8 @@ func wantFetched(t *testing.T, conn *pgx.Conn, want ...int) {
 	t.Helper()
 	rows, _ := conn.Query(t.Context(), fmt.Sprintf("FETCH %d FROM c", len(want)), pgx.QueryExecModeSimpleProtocol)
 	got, err := pgx.CollectRows(rows, pgx.RowTo[int])
-	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+	slices.Sort(got)
+	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("fetched %d, want %d: %v", got, want, err)
 	}
 }

@@ -11,8 +11,6 @@ import (
 
 // leavingTrio returns three nodes that are well, and a function that runs the preStop hook of one, as a kubelet does.
 func leavingTrio(t *testing.T, flags ...string) (w *watched, hook func(i int, timeout string) int) {
-	longtest.Slow(t)
-	t.Parallel()
 	w = &watched{t: t}
 	w.nodes, w.processes, w.conn, _ = trio(t, flags...)
 	w.wantStatus([]string{"--wait"}, exitOK, "WELL")
@@ -28,6 +26,8 @@ func leavingTrio(t *testing.T, flags ...string) (w *watched, hook func(i int, ti
 
 // A node that drains its sessions still answers its peers, but nothing may count on it.
 func TestStoppingNodeDoesNotCount_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
 	w, hook := leavingTrio(t, "--drain-time", "10m")
 	busy := w.nodes[0].dial(t)
 	if _, err := busy.Exec(t.Context(), "BEGIN; SELECT 1"); err != nil {
@@ -44,6 +44,8 @@ func TestStoppingNodeDoesNotCount_Slow(t *testing.T) {
 
 // Of two nodes, one gets the turn. The other gets it only when that has lapsed, and the third is needed all the time.
 func TestNodesStopInTurn_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
 	w, hook := leavingTrio(t)
 	let := make(chan int, 2)
 	for i := range 2 {
@@ -62,6 +64,8 @@ func TestNodesStopInTurn_Slow(t *testing.T) {
 
 // In helm uninstall, the first node may be gone before the hooks of the others run. They must not wait for its return.
 func TestAllNodesStopTogether_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
 	w, hook := leavingTrio(t)
 	let := make(chan int, 3)
 	for i := range 3 {

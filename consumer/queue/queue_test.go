@@ -225,7 +225,8 @@ func TestTrimAfterUnpark(t *testing.T) {
 	q.Receive(Worker{Token: 1}, 1)
 	q.Park(q.items[1], "")
 	q.Unpark(q.IDs(Parked))
-	if q.Trim(2); q.Needed() != 2 || q.Count(Parked) != 1 {
+	q.Trim(2)
+	if q.Needed() != 2 || q.Count(Parked) != 1 {
 		t.Errorf("it needs entry %d, and has %d parked", q.Needed(), q.Count(Parked))
 	}
 }

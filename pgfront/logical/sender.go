@@ -162,7 +162,8 @@ func (s *Sender) noteSent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.status.Sent, s.reach = EndOf(s.sent), LSN(s.longest)
-	if s.unheard += s.out.Len(); s.unheard >= flushAt || s.busyAt.IsZero() {
+	s.unheard += s.out.Len()
+	if s.unheard >= flushAt || s.busyAt.IsZero() {
 		s.busyAt, s.unheard = time.Now(), 0
 	}
 }

@@ -95,7 +95,8 @@ func (p *peer) connectEither(ctx context.Context, name, fallback string, window 
 // connectAt connects to the peer at one address.
 func (p *peer) connectAt(ctx context.Context, addr string, window int32) (conn *grpc.ClientConn, err error) {
 	defer func() {
-		if awaitDeadline(ctx); err != nil && ctx.Err() != nil {
+		awaitDeadline(ctx)
+		if err != nil && ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}
 	}()

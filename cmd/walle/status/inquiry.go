@@ -39,7 +39,8 @@ func inquire(ctx context.Context, cfg *pgx.ConnConfig) *inquiry {
 func (q *inquiry) verdict() (report, error) {
 	for len(q.got) < cap(q.answers) {
 		a := <-q.answers
-		if q.got = append(q.got, a); a.err == nil && a.report.Status != down {
+		q.got = append(q.got, a)
+		if a.err == nil && a.report.Status != down {
 			return a.report, nil
 		}
 	}

@@ -180,7 +180,8 @@ var (
 // addDoubt notes whether all values so far are as likely to be versions, slots of time or letters as what their type
 // makes of them.
 func (s *sketch) addDoubt(text string, line int) {
-	if s.values++; s.values > 1 && s.doubt == "" {
+	s.values++
+	if s.values > 1 && s.doubt == "" {
 		return
 	}
 	var reading string

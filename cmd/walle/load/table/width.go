@@ -30,7 +30,8 @@ func (f *file) checkWidth(r record) {
 // warnOfWidth is for so many rows from a line on, which have more fields than the other line.
 func (f *file) warnOfWidth(line int, rows int64, other int) {
 	f.tally.Wide += rows
-	if f.toldWide++; f.toldWide > maxTold {
+	f.toldWide++
+	if f.toldWide > maxTold {
 		return
 	}
 	which := fmt.Sprintf("line %d has", line)

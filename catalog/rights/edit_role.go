@@ -225,6 +225,11 @@ func (e *Edit) RenameRole(name, to string) error {
 	r := *old
 	r.Name = to
 	e.edit(Change{Roles: []Role{r}})
+	for s := range e.all() { // a stream's record in the archive has names, and is written again when its access is stated
+		if s.RefersTo(r.OID) {
+			e.access[s.ID] = s.Access
+		}
+	}
 	return nil
 }
 

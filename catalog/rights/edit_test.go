@@ -303,3 +303,17 @@ func TestSettings(t *testing.T) {
 		t.Errorf("settings %q", a.Settings)
 	}
 }
+
+// A restore from the archive would otherwise grant to whoever has taken the old name.
+func TestRenameRestatesAccess(t *testing.T) {
+	w := newWorld(t)
+	w.as("walle", "", func(e *Edit) error { return e.CreateRole("a", RoleOptions{}) })
+	w.grant("walle", "", Grant{Streams: []string{"t"}, Privileges: []string{"select"}, To: []string{"a"}})
+	w.as("walle", "", func(e *Edit) error {
+		err := e.RenameRole("a", "b")
+		if c, _ := e.Change(); fmt.Sprint(c.Streams) != fmt.Sprint([]StreamAccess{{Streams: []replication.StreamID{17}, Access: w.streams[1].Access}}) {
+			t.Errorf("the change has %v", c.Streams)
+		}
+		return err
+	})
+}

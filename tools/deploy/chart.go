@@ -79,6 +79,8 @@ func (o *operator) steps() (steps []step) {
 
 // roll replaces all pods, and demands that none of the new ones has to be started twice.
 func (o *operator) roll(ctx context.Context, value string) error {
+	o.tables.rolling.Store(true)
+	defer o.tables.rolling.Store(false)
 	if err := o.upgrade(ctx, value); err != nil {
 		return err
 	}

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// holdLimit is for how long a pod that is ready and connected to all its peers may refuse or hold a row.
+// holdLimit is for how long a pod that is ready and connected to all its peers may refuse or hold a row in a
+// rollout.
 const holdLimit = 5 * time.Second
 
 // referee measures for how long one pod refuses or holds a row without an excuse.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -34,6 +35,7 @@ type tables struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+	rolling atomic.Bool // holdLimit applies; in other steps, rows may also wait for replicas that move
 
 	mu       sync.Mutex // guards what follows
 	inUse    [slots]string
@@ -169,14 +171,14 @@ func (t *tables) work(ctx context.Context, conn *pgx.Conn, table string) error {
 	return nil
 }
 
-// judge ends the scenario if a pod holds a row for too long. It returns when ctx ends.
+// judge ends the scenario if a pod holds a row for too long in a rollout. It returns when ctx ends.
 func (t *tables) judge(ctx context.Context, r *referee) {
 	for backoff.Sleep(ctx, 400*time.Millisecond) {
 		held, waits := r.held(ctx)
 		t.mu.Lock()
 		t.longest = max(t.longest, held)
 		t.mu.Unlock()
-		if held > holdLimit {
+		if held > holdLimit && t.rolling.Load() {
 			t.world.fail(fmt.Errorf("pod %s is ready and connected, but has refused or held a row for %v:\n%s",
 				r.pod.name, held.Round(time.Millisecond), strings.Join(waits, "\n")))
 			return

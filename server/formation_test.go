@@ -122,3 +122,35 @@ func TestCheckAlone(t *testing.T) {
 		}
 	}
 }
+
+// A new node must get into its cluster although a stale name leads to the node itself. Without a cluster to get into,
+// the wrong address must be an error.
+func TestStaleNameOfFounder(t *testing.T) {
+	listen := func(id replication.NodeID, hello func(context.Context, grpcnet.Hello) (grpcnet.Hello, error)) *grpcnet.Net {
+		n, err := grpcnet.Listen(grpcnet.Config{Self: grpcnet.Peer{ID: id}}, "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { n.Close() })
+		n.Serve(grpcnet.Handlers{Hello: hello})
+		return n
+	}
+	for _, n2 := range []*formation{formed("n2", 12), unformed("n2", 12)} {
+		n3 := unformed("n3", 99) // it replaces a founder
+		s := &server{self: grpcnet.Peer{ID: n3.self}, formation: n3, log: n3.log}
+		own := listen(n3.self, func(ctx context.Context, h grpcnet.Hello) (grpcnet.Hello, error) {
+			if h.Join {
+				return s.serveHello(ctx, h)
+			}
+			return unformed("n3", 99).answer(ctx, h)
+		})
+		n3.cluster = []Member{{"n1", own.Addr()}, {"n2", listen(12, n2.answer).Addr()}, {"n3", own.Addr()}}
+		founders, err := n3.meet(t.Context(), own)
+		if n2.number != 0 && !slices.Equal(founders, n2.founders) {
+			t.Errorf("with a formed cluster: %v, %v", founders, err)
+		}
+		if n2.number == 0 && (err == nil || !strings.HasSuffix(err.Error(), "but the node there is n3")) {
+			t.Errorf("without a cluster: %v, %v", founders, err)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
@@ -37,6 +38,7 @@ func TestLateNewsOfRecovery(t *testing.T) {
 		evicted := s.list()[0]
 		_, err := e.Trim(t.Context(), engine.TrimRequest{Stream: testStream, Config: f.config, First: 200})
 		f.must(err)
+		time.Sleep(enginetest.Grace + 2*time.Second) // until the entries are erased
 		e.Tiers.Use(unreachableArchive{last: engine.Mark{Position: lastOf(s.list())}})
 		f.must(s.verify(t.Context(), evicted))
 		f.config.Number, f.config.Recovered = 2, 2

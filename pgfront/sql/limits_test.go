@@ -130,6 +130,15 @@ func parseDeepest(t *testing.T) {
 			}
 		}
 	}
+	for _, level := range []string{"+1", " ISNULL", "::int"} { // each is two messages for the printer
+		list, err := Parse("SELECT a" + strings.Repeat(level, maxPrintedDepth/2-4))
+		if err == nil {
+			_, err = printPlain(list[0].(*Select).Stmt.TargetList[0].GetResTarget().Val)
+		}
+		if err != nil {
+			t.Errorf("printing %q: %v", level, err)
+		}
+	}
 }
 
 // refused tells whether our own limits keep a text from the parser.

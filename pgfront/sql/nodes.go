@@ -17,15 +17,25 @@ func yieldNodes[T proto.Message](m protoreflect.Message, yield func(T) bool) (mo
 	if node, ok := m.Interface().(T); ok && !yield(node) {
 		return false
 	}
-	more = true
+	return allBelow(m, func(below protoreflect.Message) bool { return yieldNodes(below, yield) })
+}
+
+// deeperThan reports whether a tree has more than so many levels of messages.
+func deeperThan(m protoreflect.Message, levels int) bool {
+	return levels == 0 || !allBelow(m, func(below protoreflect.Message) bool { return !deeperThan(below, levels-1) })
+}
+
+// allBelow visits the messages directly below m until visit returns false, and reports whether it never did.
+func allBelow(m protoreflect.Message, visit func(protoreflect.Message) bool) bool {
+	more := true
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
 		case f.Message() == nil:
 		case !f.IsList():
-			more = yieldNodes(v.Message(), yield)
+			more = visit(v.Message())
 		default:
 			for i := 0; i < v.List().Len() && more; i++ {
-				more = yieldNodes(v.List().Get(i).Message(), yield)
+				more = visit(v.List().Get(i).Message())
 			}
 		}
 		return more

@@ -5,9 +5,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/overload"
 	"github.com/walle-log/walle/pgfront/query/syntax"
 )
@@ -74,7 +76,16 @@ func structureOf(expression string) string {
 	return text
 }
 
+// maxPrintedDepth bounds the messages within each other that the library prints. It unpacks them in C, with about 1 kB
+// of stack for each, and a thread may have only 4 MiB: see CheckStack.
+const maxPrintedDepth = 3400
+
 func printPlain(e *pg_query.Node) (string, error) {
+	if deeperThan(e.ProtoReflect(), maxPrintedDepth) {
+		return "", pgerror.Newf(pgerrcode.StatementTooComplex, "expression is nested too deep to be stored").
+			WithDetail("It may have about %d operators or calls within each other.", maxPrintedDepth/4).
+			WithHint("Split it into several checks, or compute the value in the INSERT.")
+	}
 	selection := &pg_query.SelectStmt{TargetList: []*pg_query.Node{pg_query.MakeResTargetNodeWithVal(e, -1)},
 		Op: pg_query.SetOperation_SETOP_NONE, LimitOption: pg_query.LimitOption_LIMIT_OPTION_DEFAULT}
 	stmt := &pg_query.Node{Node: &pg_query.Node_SelectStmt{SelectStmt: selection}}

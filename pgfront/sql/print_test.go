@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 func reprinted(t *testing.T, expression string) (text string) {
@@ -53,6 +55,20 @@ func TestPrintedAsReleased(t *testing.T) {
 		"(CAST(doc ->> 'n' AS int) IN (1, 2))", "lower(a || b)", "(a" + strings.Repeat(" IS NULL", 200) + ")"} {
 		if text := reprinted(t, stored); text != stored {
 			t.Errorf("%s is printed as %s", stored, text)
+		}
+	}
+}
+
+// The printer is C, and this sum would overflow its stack.
+func TestPrintedDepth(t *testing.T) {
+	for terms, code := range map[int]string{800: "", 4900: "54001"} {
+		list, err := Parse("SELECT a" + strings.Repeat(" + 1", terms))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _, err = CutAtColumns(list[0].(*Select).Stmt.TargetList[0].GetResTarget().Val)
+		if (err == nil) != (code == "") || (err != nil && !pgerror.HasCode(err, code)) {
+			t.Errorf("%d terms: %v, want %q", terms, err, code)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (s *session) parseMessage(body []byte) error {
 	if name == "" { // if this Parse fails, a later Bind must not run the previous statement
 		s.statements.remove("")
 	}
-	stmt, err := s.server.cache.ParseOne(text)
+	stmt, err := s.parseOne(text)
 	if err != nil {
 		return err
 	}

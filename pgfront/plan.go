@@ -73,7 +73,12 @@ func (s *session) beginPlanning(stmt sql.Statement) (end func()) {
 	if _, ok := stmt.(*sql.Execute); ok { // see activityText
 		text = stmt.Tag()
 	}
-	cancel := s.bound(s.life.begin(text, stmt.Fingerprint(), time.Now()))
+	return s.beginStep(s.life.begin(text, stmt.Fingerprint(), time.Now()))
+}
+
+// beginStep makes ctx, which the lifecycle has just returned, the current context of work that precedes a statement.
+func (s *session) beginStep(ctx context.Context) (end func()) {
+	cancel := s.bound(ctx)
 	return func() {
 		cancel()
 		s.current = nil

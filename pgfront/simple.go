@@ -42,7 +42,7 @@ func (s *session) simpleText(text string, valid bool) error {
 		s.tx.latest, s.batch.several = p.prepared.stmt, false
 		return runSimple(s, p)
 	}
-	statements, err := s.server.cache.Parse(text)
+	statements, err := s.parse(text)
 	if err != nil {
 		return err
 	}

@@ -53,11 +53,14 @@ func NewCache(limits CacheLimits, grammar ...Syntax) *Cache {
 }
 
 // Parse is Parse, remembered.
-func (c *Cache) Parse(query string) ([]Statement, error) {
+func (c *Cache) Parse(query string) ([]Statement, error) { return c.ParseAdmitted(query, nil) }
+
+// ParseAdmitted is Parse that asks admit for its memory.
+func (c *Cache) ParseAdmitted(query string, admit Admit) ([]Statement, error) {
 	if e := c.find(cacheKey{text: query}); e != nil {
 		return e.statements, nil
 	}
-	statements, err := c.parseByShape(query)
+	statements, err := c.parseByShape(query, admit)
 	if err != nil {
 		return nil, err
 	}
@@ -68,10 +71,10 @@ func (c *Cache) Parse(query string) ([]Statement, error) {
 }
 
 // parseByShape is Parse, with the help of an earlier query of the same shape.
-func (c *Cache) parseByShape(query string) ([]Statement, error) {
+func (c *Cache) parseByShape(query string, admit Admit) ([]Statement, error) {
 	shape, integers := shapeOf(query)
 	if integers == nil {
-		return Parse(query, c.grammar...)
+		return parseAdmitted(query, c.grammar, admit)
 	}
 	key := cacheKey{text: shape, shape: true}
 	if e := c.find(key); e != nil {
@@ -79,7 +82,7 @@ func (c *Cache) parseByShape(query string) ([]Statement, error) {
 			return []Statement{s}, nil
 		}
 	}
-	statements, err := Parse(query, c.grammar...)
+	statements, err := parseAdmitted(query, c.grammar, admit)
 	if len(statements) == 1 {
 		if s, ok := statements[0].(*Select); ok && !s.isSecret() {
 			c.keep(&cached{key: key, template: &template{integers: integers, model: *s}})
@@ -88,12 +91,17 @@ func (c *Cache) parseByShape(query string) ([]Statement, error) {
 	return statements, err
 }
 
-// ParseOne is like Parse for a prepared statement: the query has one statement, or none, which is *Empty.
+// ParseOne is like Parse for a prepared statement: see Only.
 func (c *Cache) ParseOne(query string) (Statement, error) {
 	statements, err := c.Parse(query)
 	if err != nil {
 		return nil, err
 	}
+	return Only(query, statements)
+}
+
+// Only returns the one statement of a query that is prepared, or *Empty if it has none.
+func Only(query string, statements []Statement) (Statement, error) {
 	switch len(statements) {
 	case 0:
 		return &Empty{Source{query: query}}, nil

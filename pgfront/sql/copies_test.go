@@ -25,3 +25,25 @@ func TestCopiesOfTheParser(t *testing.T) {
 		}
 	}
 }
+
+// Each statement of a query, and each token that PostgreSQL's parser reads, is admitted before it takes memory.
+func TestAdmit(t *testing.T) {
+	const limit = 1 << 20
+	tooMuch := pgerror.Newf(pgerrcode.OutOfMemory, "too much")
+	for query, refused := range map[string]bool{
+		strings.Repeat("SELECT 1;", 1000):                          true,
+		"SELECT ROW(" + strings.Repeat("a, ", 2000) + "a)":         true,
+		"INSERT INTO t VALUES (1)" + strings.Repeat(", (1)", 2000): false, // plain rows do not reach that parser
+	} {
+		total := int64(0)
+		_, err := NewCache(CacheLimits{}).ParseAdmitted(query, func(bytes int64) error {
+			if total += bytes; total > limit {
+				return tooMuch
+			}
+			return nil
+		})
+		if pgerror.HasCode(err, tooMuch.Code) != refused {
+			t.Errorf("%.40s: %v after %d bytes", query, err, total)
+		}
+	}
+}

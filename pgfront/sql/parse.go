@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/jackc/pgerrcode"
+
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
@@ -13,14 +15,36 @@ import (
 // always an *pgerror.Error, and then no statement of the query is to be run.
 // grammar has the statements that there are beside SQL and the stream verbs.
 func Parse(query string, grammar ...Syntax) ([]Statement, error) {
-	statements, err := parse(query, grammar)
+	return parseAdmitted(query, grammar, nil)
+}
+
+// Admit is asked before each step of the parser that takes about so many bytes. Its error ends the parsing.
+type Admit func(bytes int64) error
+
+// What a statement takes, and each token that PostgreSQL's parser reads, with the copies of its tree in C.
+const bytesPerStatement, bytesPerToken = 2 << 10, 460
+
+// ask asks Admit, if there is one.
+func (s *scanned) ask(bytes int) *pgerror.Error {
+	if s.admit == nil {
+		return nil
+	}
+	err := s.admit(int64(bytes))
+	if refused, ok := errors.AsType[*pgerror.Error](err); ok || err == nil {
+		return refused
+	}
+	return pgerror.Newf(pgerrcode.QueryCanceled, "%v", err)
+}
+
+func parseAdmitted(query string, grammar []Syntax, admit Admit) ([]Statement, error) {
+	statements, err := parse(query, grammar, admit)
 	if refused, ok := errors.AsType[*pgerror.Error](err); ok {
 		return nil, hideToken(query, hidePassword(query, refused))
 	}
 	return statements, err
 }
 
-func parse(query string, grammar []Syntax) ([]Statement, error) {
+func parse(query string, grammar []Syntax, admit Admit) ([]Statement, error) {
 	if err := checkText(query); err != nil {
 		return nil, err
 	}
@@ -28,7 +52,7 @@ func parse(query string, grammar []Syntax) ([]Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.grammar = grammar
+	s.grammar, s.admit = grammar, admit
 	var statements []Statement
 	for rest := s.tokens; len(rest) > 0; {
 		var p piece
@@ -81,10 +105,7 @@ func (s *scanned) piece(tokens []token, after token) piece {
 
 // parse gives a statement to the parser that knows it.
 func (p piece) parse() (Statement, error) {
-	if err := p.weigh(p.tokens); err != nil {
-		return nil, err
-	}
-	if err := p.checkCopies(); err != nil {
+	if err := cmp.Or(p.weigh(p.tokens), p.checkCopies(), p.ask(bytesPerStatement)); err != nil {
 		return nil, err
 	}
 	statement, err := p.parseAny()

@@ -105,6 +105,9 @@ func (p piece) closing(i int) int {
 // parseTree calls PostgreSQL's parser for a text that begins at the piece's
 // base and has been weighed.
 func (p piece) parseTree(text string) (*pg_query.Node, *pgerror.Error) {
+	if err := p.ask(bytesPerToken * p.tokensIn(text)); err != nil {
+		return nil, err
+	}
 	tree, err := pg_query.Parse(text)
 	if err != nil {
 		return nil, p.errPostgres(text, err)
@@ -115,6 +118,16 @@ func (p piece) parseTree(text string) (*pg_query.Node, *pgerror.Error) {
 		return nil, p.errSyntax(p.tokens[0])
 	}
 	return tree.Stmts[0].Stmt, nil
+}
+
+// tokensIn counts the tokens of the piece that a text for parseTree has, and has not replaced with blanks.
+func (p piece) tokensIn(text string) (n int) {
+	for _, t := range p.tokens {
+		if at := int(t.start - p.base); at >= 0 && at < len(text) && text[at] != ' ' {
+			n++
+		}
+	}
+	return n
 }
 
 // errPostgres places an error of PostgreSQL's parser in the whole query, and

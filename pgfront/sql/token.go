@@ -27,6 +27,7 @@ type scanned struct {
 	query   string
 	tokens  []token
 	grammar []Syntax // that the caller of Parse has added
+	admit   Admit    // or nil
 	broken  string   // what is wrong with a tokenBroken, in PostgreSQL's words
 }
 

@@ -68,7 +68,7 @@ func (l *Ledger) Check(node *Limit) error {
 	case r == nil:
 		return node.Check()
 	case l.Account.Borrowed(Read) > 0:
-		return node.reserve(0)
+		return node.Reserve(0)
 	default:
 		return r.Check()
 	}

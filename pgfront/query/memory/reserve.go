@@ -10,8 +10,8 @@ import "github.com/walle-log/walle/pgfront/query/datum"
 // build a value when sorts and caches have filled the heap. The padding comes out of it, since Go's own limit counts that.
 func (l *Limit) headroom() int64 { return datum.MaxText + l.Bytes/8 - l.Padding }
 
-// reserve sets bytes aside until release. It never fails because of garbage.
-func (l *Limit) reserve(bytes int64) error {
+// Reserve sets bytes aside until Release. It never fails because of garbage.
+func (l *Limit) Reserve(bytes int64) error {
 	if l == nil {
 		return nil
 	}
@@ -29,9 +29,10 @@ func (l *Limit) reserve(bytes int64) error {
 }
 
 // CheckHeadroom fails if the heap is beyond even the headroom. It is for work that grows in many small allocations.
-func (l *Limit) CheckHeadroom() error { return l.reserve(0) }
+func (l *Limit) CheckHeadroom() error { return l.Reserve(0) }
 
-func (l *Limit) release(bytes int64) {
+// Release ends a reservation.
+func (l *Limit) Release(bytes int64) {
 	if l != nil {
 		l.built.Add(bytes)
 		l.reserved.Add(-bytes)

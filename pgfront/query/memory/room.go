@@ -16,10 +16,10 @@ type Room struct {
 
 // Reserve sets memory aside for a value that is about to be built. It counts at most the size of the longest text,
 // which a node has room for unless it is nearly full.
-func (r Room) Reserve(bytes int64) error { return r.Node.reserve(min(bytes, datum.MaxText)) }
+func (r Room) Reserve(bytes int64) error { return r.Node.Reserve(min(bytes, datum.MaxText)) }
 
 // Release ends a reservation.
-func (r Room) Release(bytes int64) { r.Node.release(min(bytes, datum.MaxText)) }
+func (r Room) Release(bytes int64) { r.Node.Release(min(bytes, datum.MaxText)) }
 
 // Check returns an error if values that are on the heap must not have so many bytes. If they are larger than a text may
 // be, the node needs room for a copy, because that is what becomes of a value: a text, an entry or a row of a sort.
@@ -30,7 +30,7 @@ func (r Room) Check(bytes int64) error {
 	case r.Account != nil && bytes <= min(datum.MaxText, r.Account.Borrowed(Message)+r.Account.Borrowed(Read)): // admitted before
 		return nil
 	case bytes <= datum.MaxText:
-		return r.Node.reserve(0)
+		return r.Node.Reserve(0)
 	}
 	if r.Account != nil {
 		var charge Charge

@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/monitor/usage"
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
@@ -182,9 +183,12 @@ func (r *Registry) newEvaluator(schema *state.Schema, x *relation.Index, expr *q
 		return expr.Eval(row)
 	}
 	var h hasher
-	return func(e *replication.Entry, out *segment.Value) {
+	evaluate := func(e *replication.Entry, out *segment.Value) (err error) {
+		defer pgerror.Recover(&err) // nothing else would on this goroutine, and a restart would meet the same entry
 		switch v, included, err := valueOf(e); {
-		case err != nil || v.Kind() != datum.KindString && !query.FitsIndex(v):
+		case err != nil:
+			return err
+		case v.Kind() != datum.KindString && !query.FitsIndex(v):
 			out.Failed = true
 		case !included:
 		case v.IsNull():
@@ -197,6 +201,12 @@ func (r *Registry) newEvaluator(schema *state.Schema, x *relation.Index, expr *q
 			if x.Ranks {
 				out.Rank = rankOf(x.Type, v)
 			}
+		}
+		return nil
+	}
+	return func(e *replication.Entry, out *segment.Value) {
+		if evaluate(e, out) != nil {
+			*out = segment.Value{Failed: true}
 		}
 	}
 }

@@ -96,7 +96,14 @@ func (c *cursor) prior() bool {
 
 func (c *cursor) Row() []query.Value { return c.row }
 func (c *cursor) Err() error         { return c.err }
-func (c *cursor) Close() error       { return cmp.Or(c.rows.Close(), c.kept.Close()) }
+
+// Close leaves a cursor without rows. A portal of FETCH may still refer to it, and such portals must not form a chain
+// that no account counts.
+func (c *cursor) Close() error {
+	err := cmp.Or(c.rows.Close(), c.kept.Close())
+	c.rows, c.keeps, c.pos, c.first = &rowList{}, keepsNone, 0, 0
+	return err
+}
 
 func (c *cursor) onRow() bool { return c.pos > 0 && !c.behind }
 

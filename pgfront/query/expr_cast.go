@@ -64,14 +64,18 @@ func (c *textCast) eval(f *frame) (Value, error) {
 	if datum.Category(c.t) == 'S' && v.Kind() == datum.KindString && datum.Category(source) == 'S' && c.t != datum.NameOID {
 		return v, nil
 	}
-	if large(v) && !hasNames(source) && !hasNames(c.t) {
+	if large(v) {
 		return c.large(f.run, v)
 	}
 	return f.run.Codec.ParseText(c.t, f.run.Codec.Text(source, v))
 }
 
 func (c *textCast) large(r *run, v Value) (Value, error) {
-	return r.detach(copySize(v), func() (Value, error) { return r.Codec.ParseText(c.t, r.Codec.Text(c.arg.typ(), v)) })
+	cast := func() (Value, error) { return r.Codec.ParseText(c.t, r.Codec.Text(c.arg.typ(), v)) }
+	if hasNames(c.arg.typ()) || hasNames(c.t) {
+		return r.inSession(copySize(v), cast)
+	}
+	return r.detach(copySize(v), cast)
 }
 
 func (c *textCast) String() string      { return c.arg.String() + "::" + datum.TypeName(c.t) }

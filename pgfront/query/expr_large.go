@@ -43,8 +43,11 @@ const (
 func copySize(args ...Value) (bytes int64) {
 	for _, v := range args {
 		bytes += int64(len(v.Str()))
-		if v.Kind() == datum.KindArray { // the copy shares the contents of the elements
+		switch v.Kind() {
+		case datum.KindArray: // the copy shares the contents of the elements
 			bytes += int64(len(v.Array().Elems)) * datum.Null.Size()
+		case datum.KindRecord: // it is mostly printed
+			bytes += v.SizeUpTo(datum.MaxText)
 		}
 	}
 	return bytes
@@ -62,6 +65,14 @@ func (r *run) detach(bytes int64, build func() (Value, error)) (Value, error) {
 	return bounded(r.env.Memory.RunDetached(r.Ctx, compute))
 }
 
+// inSession is detach for what needs the session, and so cannot be left behind. The statement can be stopped before it.
+func (r *run) inSession(bytes int64, build func() (Value, error)) (Value, error) {
+	if err := r.Interrupted(); err != nil {
+		return Value{}, err
+	}
+	return bounded(r.Codec.Build(bytes, build))
+}
+
 // bounded refuses a text that is too long. Many functions can double one, so nested calls would have no limit.
 func bounded(v Value, err error) (Value, error) {
 	return v, cmp.Or(err, datum.CheckLength(len(v.Str())))
@@ -72,7 +83,7 @@ func bounded(v Value, err error) (Value, error) {
 func (c *callExpr) detach(r *run, bytes int64, fn func(*builtins.Call) (Value, error)) (Value, error) {
 	if c.usesSession {
 		c.info.Statement = &r.Statement
-		return fn(&c.info)
+		return r.inSession(bytes, func() (Value, error) { return fn(&c.info) })
 	}
 	own := c.info
 	own.Statement, c.info.Memo = &r.Statement, builtins.Memo{}
@@ -89,7 +100,9 @@ func (c *callExpr) detach(r *run, bytes int64, fn func(*builtins.Call) (Value, e
 	}
 	if !selectors[c.name] { // a result may have one argument many times over
 		tally := memory.Tally{Room: r.Room()}
-		err = tally.Add(v)
+		if err = tally.Add(v); err == nil {
+			err = datum.CheckDepth(v) // jsonb_set can double it
+		}
 	}
 	return v, err
 }

@@ -99,6 +99,8 @@ func TestGrowth_Slow(t *testing.T) {
 		{"select array_replace(array_fill(''::text, array[2000]), '', repeat('x', 1000000))", "53200"},
 		{"select length(lpad('', 60000000, '𝄞'))", "54000"},
 		{"select " + nest("row(", "1", ")", 32) + "::text", "54000"},
+		{"select " + nest("row(", "'a b'", ")::text", 40), "53200"},
+		{"select " + nest("to_json(row(", "'a b'", "))::text", 40), "53200"},
 		{"select " + nest("(select x * x from (select ", "99999::numeric", ") t(x))", 30), "22003"},
 	} {
 		if err := runUntil(t.Context(), c.sql); codeOf(err) != c.code {

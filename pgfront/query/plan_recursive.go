@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
 )
 
@@ -71,6 +72,11 @@ type recursiveRows struct {
 func (it *recursiveRows) readStep(step planNode) error {
 	it.made.clear()
 	err := eachRow(step, it.run, it.outer, func(row []Value) (bool, error) {
+		for _, v := range row {
+			if err := datum.CheckDepth(v); err != nil {
+				return false, err
+			}
+		}
 		fresh, err := it.fresh(row)
 		if fresh && err == nil {
 			err = it.made.add(row)

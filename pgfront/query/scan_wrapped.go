@@ -66,8 +66,11 @@ func (w wrappedScan) versionColumn() int {
 // maybeInEntryOrder returns a plan that has the rows of p in the order of keys without sorting them, if that is the order
 // of a wrapped scan.
 func maybeInEntryOrder(p planNode, keys []sortKey) (_ planNode, ok bool) {
+	if len(keys) == 0 {
+		return nil, false
+	}
 	w, ok := maybeWrappedScan(p)
-	if !ok || len(keys) == 0 {
+	if !ok {
 		return nil, false
 	}
 	scan := *w.scanNode

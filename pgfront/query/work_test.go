@@ -72,18 +72,28 @@ func costlyPlans() map[string]string {
 	text := "'" + strings.Repeat("x", 1<<20) + "'::text"
 	columns := "(select " + numbered("1 as a%[1]d", 3000, ", ") + ") v"
 	return map[string]string{
-		"aggregates":      "select " + nested("(select max(%s) from generate_series(1, 1))", "1", 40),
-		"between":         "select " + nested("(true between symmetric false and %s)", "true", 40),
-		"stars":           withChain("select 1", "(select *, * from c%[2]d)", 40),
-		"whole rows":      "select row(" + numbered("v", 3000, ", ") + ") from " + columns,
-		"cross joins":     "select from " + numbered("(select) t%[1]d", 4000, ", "),
-		"copies in CASE":  "select case " + text + numbered(" when data::text then 1", 500, "") + " end from s order by 1",
-		"positions":       "select distinct on (" + numbered("1", 500, ", ") + ") " + text,
-		"named windows":   "select row(" + numbered("rank() over w", 500, ", ") + ") window w as (partition by " + text + ")",
-		"volatile keys":   "select random() order by " + numbered("random() + %[1]d", 4000, ", "),
-		"cubes":           "select from s group by grouping sets (" + numbered("cube ("+numbered("term", 12, ", ")+")", 1000, ", ") + ")",
-		"chain of WITH":   withChain("select 1", "(table c%[2]d)", maxPlanDepth/2),
-		"chain of WINDOW": "select rank() over w20001 window w0 as (), " + numbered("w%[1]d as (w%[2]d)", 20001, ", "),
+		"aggregates":     "select " + nested("(select max(%s) from generate_series(1, 1))", "1", 40),
+		"between":        "select " + nested("(true between symmetric false and %s)", "true", 40),
+		"stars":          withChain("select 1", "(select *, * from c%[2]d)", 40),
+		"whole rows":     "select row(" + numbered("v", 3000, ", ") + ") from " + columns,
+		"cross joins":    "select from " + numbered("(select) t%[1]d", 4000, ", "),
+		"copies in CASE": "select case " + text + numbered(" when data::text then 1", 500, "") + " end from s order by 1",
+		"positions":      "select distinct on (" + numbered("1", 500, ", ") + ") " + text,
+		"named windows":  "select row(" + numbered("rank() over w", 500, ", ") + ") window w as (partition by " + text + ")",
+		"volatile keys":  "select random() order by " + numbered("random() + %[1]d", 4000, ", "),
+		"cubes":          "select from s group by grouping sets (" + numbered("cube ("+numbered("term", 12, ", ")+")", 1000, ", ") + ")",
+	}
+}
+
+// Names lead deeper than the brackets that the parser counts.
+func TestDepthOfNames(t *testing.T) {
+	for _, sql := range []string{
+		withChain("select 1", "materialized (table c%[2]d)", maxPlanDepth/2),
+		fmt.Sprint("select rank() over w", maxPlanDepth, " window w0 as (), ", numbered("w%[1]d as (w%[2]d)", maxPlanDepth, ", ")),
+	} {
+		if _, err := PlanText(sql, memEnv()); codeOf(err) != "54001" {
+			t.Errorf("%.60s: %v, want 54001", sql, err)
+		}
 	}
 }
 
@@ -148,5 +158,33 @@ func TestExplanationIsBounded(t *testing.T) {
 	}
 	if _, err := p.Explain(t.Context(), nil); codeOf(err) != "54001" {
 		t.Errorf("%v, want 54001", err)
+	}
+}
+
+// A statement that feeds a value back into itself must not nest it until some recursion overflows the stack.
+func TestValueDepthIsBounded(t *testing.T) {
+	const doubled = "n * 2 as n, jsonb_set(x, array_fill('0'::text, array[n]), x) as x"
+	for _, sql := range []string{
+		"with recursive r(n, x) as (select 1, row(1) union all select n + 1, " + nested("row(%s)", "x", 400) +
+			" from r where n < 40) select count(x) from r",
+		"select x is null from (" + withChain("select 1 as n, '[0]'::jsonb as x", "(select "+doubled+" from c%[2]d)", 15) + ") v",
+	} {
+		if a := ask(memEnv(), sql); codeOf(a.err) != "54001" {
+			t.Errorf("%.80s: %v, want 54001", sql, a.err)
+		}
+	}
+}
+
+// The depths of a path and of its document must not multiply, nor may a filter take the refusal for unknown.
+func TestPathIsBounded(t *testing.T) {
+	for sql, code := range map[string]string{
+		"select (repeat('$[', 300000) || '0' || repeat(']', 300000))::jsonpath": "54001",
+		"select jsonb_path_exists((repeat('[', 5000) || repeat(']', 5000))::jsonb, " +
+			"('strict $' || repeat('.**{4999}?(exists($', 100) || repeat('))', 100))::jsonpath)": "54001",
+		"select jsonb_path_query('1e100000', ('$' || repeat('*$', 1000))::jsonpath)": "22003",
+	} {
+		if a := ask(memEnv(), sql); codeOf(a.err) != code {
+			t.Errorf("%.80s: %v, want %s", sql, a.err, code)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package builtins
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -75,7 +76,8 @@ func (p *pathRun) holds(n *datum.PathNode, v *datum.JSON) (truth, error) {
 // ofData says whether an error comes from the document, so that a predicate is unknown.
 func ofData(err error) bool {
 	var e *pgerror.Error
-	return errors.As(err, &e) && e.Code != pgerrcode.FeatureNotSupported && e.Code != pgerrcode.OutOfMemory && e.Code != pgerrcode.UndefinedObject && e.Code != pgerrcode.InvalidRegularExpression
+	return errors.As(err, &e) && !pgerror.HasCode(e, pgerrcode.FeatureNotSupported, pgerrcode.OutOfMemory,
+		pgerrcode.StatementTooComplex, pgerrcode.UndefinedObject, pgerrcode.InvalidRegularExpression)
 }
 
 func (p *pathRun) exists(n *datum.PathNode, v *datum.JSON) (truth, error) {
@@ -117,7 +119,7 @@ func (p *pathRun) predicate(n *datum.PathNode, v *datum.JSON, unwrapRight bool, 
 	for _, a := range left {
 		for _, b := range right {
 			t, err := test(a, b)
-			switch {
+			switch err = cmp.Or(err, p.call.Tick()); {
 			case err != nil:
 				return isUnknown, err
 			case t == isUnknown && !p.lax:

@@ -24,11 +24,15 @@ type pathRun struct {
 	lenient bool
 	probing bool // only whether there is an item is asked
 	size    int  // of the array whose subscript is evaluated, -1 outside
+	depth   int  // levels of the document that all present ** have descended together
 	regexes map[*datum.PathNode]*regex.Pattern
 }
 
 // errEnough ends an evaluation that has found what it wanted.
 var errEnough = errors.New("enough")
+
+// maxDescent bounds pathRun.depth. Each filter may begin at $ again, so the depths of the path and the document multiply.
+const maxDescent = 20_000
 
 // pathItemSize is what a kept item counts for.
 const pathItemSize = 32
@@ -218,6 +222,12 @@ func (p *pathRun) below(n *datum.PathNode, v *datum.JSON, level int, out emit) e
 	if n.Last >= 0 && level > n.Last {
 		return nil
 	}
+	p.depth++
+	defer func() { p.depth-- }()
+	if p.depth > maxDescent {
+		return pgerror.Newf(pgerrcode.StatementTooComplex, "stack depth limit exceeded").
+			WithDetail("The ** of a jsonpath may descend %d levels together.", maxDescent)
+	}
 	leavesOnly := n.First < 0 && n.Last < 0
 	if (n.First >= 0 && level >= n.First) || (leavesOnly && level > 0 && isScalar(v)) {
 		if err := p.next(n, v, out); err != nil {
@@ -239,15 +249,15 @@ func (p *pathRun) list(n *datum.PathNode, v *datum.JSON, unwrap bool) ([]*datum.
 	defer func() { p.probing = probing }()
 	var found []*datum.JSON
 	err := p.item(n, v, p.lax, func(j *datum.JSON) error {
-		if err := p.budget.AddBytes(pathItemSize); err != nil {
-			return err
-		}
-		if unwrap && p.lax && j.Kind == datum.JSONArray {
-			found = append(found, j.Elems...)
-		} else {
+		if !unwrap || !p.lax || j.Kind != datum.JSONArray {
 			found = append(found, j)
+			return p.budget.AddBytes(pathItemSize)
 		}
-		return nil
+		found = append(found, j.Elems...)
+		if len(found) == len(j.Elems) { // the first array takes less than the document
+			return p.budget.AddBytes(pathItemSize)
+		}
+		return p.budget.AddBytes(pathItemSize + int64(len(j.Elems))*8)
 	})
 	return found, err
 }
@@ -278,6 +288,9 @@ func (p *pathRun) binary(n *datum.PathNode, v *datum.JSON, out emit) error {
 		d, err = datum.DivNumeric(a, b)
 	default:
 		d, err = datum.ModNumeric(a, b)
+	}
+	if err == nil {
+		err = datum.CheckNumeric(d)
 	}
 	if err != nil {
 		return err

@@ -506,6 +506,9 @@ func (p *pathParser) elements() (*PathNode, error) {
 	}
 	p.subscript++
 	defer func() { p.subscript-- }()
+	if p.subscript > maxPathDepth {
+		return nil, pathTooDeep()
+	}
 	n := &PathNode{Kind: PathSubscript}
 	for {
 		from, err := p.sum()

@@ -14,7 +14,7 @@ func mutants() []mutant {
 		lookUpMutants(), indexMutants(),
 		exportMutants(), tenureMutants(), plannerMutants(),
 		processorMutants(), tableColumnMutants(), claimingMutants(),
-		loanMutants(),
+		loanMutants(), boundMutants(),
 		probeMutants(), formatMutants(), lastBackupMutants(), ageMutants(),
 		counterMutants(),
 		pagingMutants(), bulkMutants(), tailMutants(),

@@ -56,6 +56,15 @@ func TestLaws_Slow(t *testing.T) {
 	}
 }
 
+// TestDistorted_Slow fails if a statement that is not valid ends a node, cannot be stopped, or gets an internal error.
+func TestDistorted_Slow(t *testing.T) {
+	longtest.Slow(t)
+	c := &campaign{seed: 1, count: 20_000, only: -1, workers: 2}
+	if err := c.survive(t.Context(), testedProgram(t), t.Output()); err != nil {
+		t.Error(err)
+	}
+}
+
 func testedProgram(t *testing.T) string {
 	program := os.Getenv("WALLE_PROGRAM")
 	if program == "" {

@@ -20,6 +20,10 @@
 //	                                            random indexes on random streams; a scan takes the place of PostgreSQL
 //	go run ./tools/oracle -walle ./walle -laws -n 500
 //	                                            another index, or another order, at most doubles the entries read
+//	go run ./tools/oracle -walle ./walle -distort -n 200000 [-accepted]
+//	                                            names exchanged, clauses moved, calls nested in themselves: a node of 512 MiB
+//	                                            answers each in time, without XX000, and a leader on it keeps its lease.
+//	                                            -accepted lists what only PostgreSQL refuses
 //	go run ./tools/oracle -walle ./walle -roundtrip -n 20000
 //	                                            values come out as they went in: see package roundtrip. -only prints the
 //	                                            statements of a case that fails
@@ -35,5 +39,6 @@
 // compares, shrink.go makes cases small. script.go runs files, mutant.go changes
 // queries that there are. table.go makes columns and rows, and streams.go runs them. interleaving.go makes transactions,
 // transactions.go runs them, and judge.go says which answers are valid. nested.go makes queries from the grammar in
-// nested_forms.go, and plans.go runs them over the streams of fixture.go.
+// nested_forms.go, and plans.go runs them over the streams of fixture.go. distort.go makes statements invalid, and
+// survival.go runs those.
 package main

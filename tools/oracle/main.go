@@ -38,14 +38,16 @@ func run(args []string) error {
 	plans := flags.Bool("plans", false, "with -walle: run nested queries, also without the planner's steps and with a small work_mem")
 	indexes := flags.Bool("indexes", false, "with -walle: compare queries with and without random indexes")
 	laws := flags.Bool("laws", false, "with -walle: check that another index or order at most doubles the entries read")
+	distort := flags.Bool("distort", false, "with -walle: a small node has to survive statements that are not valid")
+	accepted := flags.Bool("accepted", false, "with -distort: list the statements that only PostgreSQL refuses")
 	trips := flags.Bool("roundtrip", false, "with -walle: check in -n cases that values come out as they went in")
 	nodes := flags.Int("nodes", 3, "with -roundtrip: how many nodes to start")
 	released := flags.String("released", "", "with -plans: compare errors and warnings with this `program` of the previous release")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if (*interleaved || *plans || *indexes || *laws || *trips) && *program == "" {
-		return errors.New("-transactions, -plans, -indexes, -laws and -roundtrip need -walle")
+	if (*interleaved || *plans || *indexes || *laws || *distort || *trips) && *program == "" {
+		return errors.New("-transactions, -plans, -indexes, -laws, -distort and -roundtrip need -walle")
 	}
 	if *released != "" && !*plans {
 		return errors.New("-released needs -plans")
@@ -64,7 +66,7 @@ func run(args []string) error {
 	if *laws {
 		return c.laws(ctx, *program, os.Stdout)
 	}
-	if *dsn == "" && !*indexes {
+	if needsPostgres := !*indexes && (!*distort || *accepted); needsPostgres && *dsn == "" {
 		o, err := sqltests.StartOracle(ctx, installed.Reference())
 		if err != nil {
 			return err
@@ -73,6 +75,9 @@ func run(args []string) error {
 		*dsn = o.DSN()
 	}
 	c.dsn = *dsn
+	if *distort {
+		return c.survive(ctx, *program, os.Stdout)
+	}
 	if *interleaved {
 		return c.transactions(ctx, *program, os.Stdout)
 	}

@@ -142,6 +142,11 @@ func (x *arrayQuery) eval(f *frame) (Value, error) {
 		var elems []Value
 		b := f.run.NewGrowingBudget("array").At(x)
 		err := x.each(f, func(row []Value) (bool, error) {
+			if large(row[0]) { // arrays of arrays multiply in size, in too few rows for any Tick
+				if err := f.run.Interrupted(); err != nil {
+					return false, err
+				}
+			}
 			elems = append(elems, row[0].Clone())
 			return true, b.AddRow(row[:1])
 		})

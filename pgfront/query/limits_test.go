@@ -26,6 +26,7 @@ func TestEndless(t *testing.T) {
 		"select repeat('a', 50000000) ~ '([a-z]{1,200}b){1,5}c'",
 		"select regexp_replace(repeat('a', 50000000), '([a-z]{1,200}b){1,5}c', '')",
 		"select regexp_count(repeat('a', 50000000), '(a{1,200}b)?')",
+		"select " + nested("array(select %s from (values (1), (2), (3)) v)", "1", 40),
 		"select (select count(*) from generate_series(1, 9223372036854775807) b where b > a) from generate_series(1, 10) a",
 		"select count(*) from generate_series(1, 1000000) a where a in (select b + 0.5 from generate_series(1, 9223372036854775807) b where b <> a)",
 		"select count(*) from generate_series(1, 1000) a where exists (select from generate_series(1, 9223372036854775807) b where b % 2 = a)",

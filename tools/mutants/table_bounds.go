@@ -6,7 +6,7 @@ func boundMutants() []mutant {
 	inQuery := func(run string) test { return test{query, run} }
 	return []mutant{
 		{name: "a window may be defined by itself", dir: query, file: "analyze_window.go", rests: rests,
-			test: inQuery("^TestScripts$"), old: "followed == len(s.level.namedWindows)", new: "false"},
+			test: inQuery("^TestScripts$"), old: "followed < len(l.namedWindows)", new: "true"},
 		{name: "planning does not look at its context", dir: query, file: "work.go", rests: rests,
 			test: inQuery("^TestPlanningCanBeStopped$"), old: "\tstopIfEnded(ctx)\n", new: ""},
 		{name: "planning does not look at the heap", dir: query, file: "work.go", rests: rests,

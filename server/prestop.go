@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/replication"
@@ -28,21 +29,22 @@ func (s *server) servePreStop(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// A request with a timeout below hookTimeout that need not wait is only a question, and takes no turn. A script can
-// thus ask each node of a cluster that is well, and gets 200 from all.
+// A request with a timeout below hookTimeout is only a question. It tells the others of no wish to stop, and takes a
+// turn only if it had to wait. A script can thus ask each node of a cluster that is well, and gets 200 from all.
 const hookTimeout = 2 * health.TurnTime
 
 // awaitTurn reports whether the node may stop.
 func awaitTurn(ctx context.Context, checker *health.Checker, self replication.NodeID, timeout time.Duration) bool {
 	end := time.Now().Add(timeout)
 	needed := func() bool { return isNeeded(checker.Members(ctx), self) || ctx.Err() != nil }
-	if timeout < hookTimeout && !needed() {
+	switch {
+	case timeout >= hookTimeout:
+		defer checker.Departure.Wait()()
+	case !needed():
 		return true
-	}
-	if time.Now().After(end) {
+	case time.Now().After(end):
 		return false
 	}
-	defer checker.Departure.Wait()()
 	for needed() || !checker.Departure.TakeTurn(needed) {
 		pause := time.Second/2 + rand.N(time.Second/2) // two nodes that have kept each other from a turn must not meet again
 		if time.Now().After(end) || !backoff.Sleep(ctx, pause) {
@@ -54,16 +56,19 @@ func awaitTurn(ctx context.Context, checker *health.Checker, self replication.No
 
 // isNeeded reports whether the catalog or a stream depends on this node because another member does not work, or is about
 // to stop. A stream whose appends have ended for lack of space may still depend on it for reads, and for the trim that
-// frees the space. If all members of a stream want to stop, none waits for another.
+// frees the space. If the whole cluster wants to stop, no node waits for another.
 func isNeeded(members health.Members, self replication.NodeID) bool {
 	// Nothing counts on a slow node, but one late answer must not pass for a majority that is lost already.
 	responds := func(n replication.NodeID) bool { return n == self || members.Responds(n) || members.IsSlow(n) }
 	goes := func(n replication.NodeID) bool { return members.Goes(n) || members.IsSlow(n) }
 	stays := func(n replication.NodeID) bool { return !members.Leaves(n) }
+	goesOn := slices.ContainsFunc(members.Snapshot().Nodes(), func(n state.Node) bool {
+		return responds(n.ID) && stays(n.ID)
+	})
 	for d := range members.Snapshot().Held(self) {
 		works := func(n replication.NodeID) bool { return members.Works(n, d.ID) || members.IsSlow(n) }
 		if (dependsOn(d.Config, self, works, goes) || dependsOn(d.Config, self, responds, goes)) &&
-			slices.ContainsFunc(d.Config.Nodes(), stays) {
+			(goesOn || slices.ContainsFunc(d.Config.Nodes(), stays)) {
 			return true
 		}
 	}

@@ -205,11 +205,20 @@ func (s exportScene) testImportRecipe(t *testing.T) {
 	if len(hints) < 6 || strings.Count(string(said), `"Import from PostgreSQL" in docs/guide/programs.md`) != len(hints) {
 		t.Errorf("not all hints lead to the recipe:\n%s", said)
 	}
-	mustExec(t, conn, "DROP TABLE events, other", recipe[1])
 
+	// Neither the settings of the database nor the user's psqlrc may change a value.
+	const more = "ALTER TABLE events ADD day date, ADD span interval, ADD share float8, ADD place text"
+	mustExec(t, conn, "DROP TABLE events, other", recipe[1], more)
+	mustExec(t, pg, more, `UPDATE events SET day = '2024-04-03', span = '-1 day -2 hours', share = 0.30000000000000004,
+		place = 'Zürich' WHERE id = 30`)
+	for _, setting := range []string{"DateStyle = 'SQL, DMY'", "IntervalStyle = sql_standard", "extra_float_digits = 0",
+		"client_encoding = LATIN1"} {
+		mustExec(t, pg, "ALTER DATABASE events SET "+setting)
+	}
 	commands := strings.Replace(recipe[2], "postgres://app@localhost:7432/walle", fmt.Sprintf("%q", target), 1)
 	shell := exec.CommandContext(t.Context(), "bash", "-eo", "pipefail", "-c", commands)
-	shell.Env = append(os.Environ(), "POSTGRESQL="+source, "PATH="+filepath.Dir(psql)+":"+os.Getenv("PATH"))
+	shell.Env = append(os.Environ(), "POSTGRESQL="+source, "PATH="+filepath.Dir(psql)+":"+os.Getenv("PATH"),
+		"PSQLRC="+writeConfig(t, "psqlrc", "\\timing\n"))
 	if out, err := shell.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -89,6 +89,7 @@ func TestBlankExtraField(t *testing.T) {
 
 // Each word of --null must count in each format, but not where quotes show that it is text.
 func TestNullWords(t *testing.T) {
+	const mixed = "\"a\",\"b\"\n\"x\",\"NA\"\n\"y\",NA\n\"z\",1\n"
 	wantReadings(t, []reading{
 		{twoTexts, "a,b\nNA,-\n", "--null NA --null -", "∅|∅\n", ""},
 		{twoTexts, `{"a":"NA","b":"NAN"}` + "\n", "--null NA", "∅|NAN\n", ""},
@@ -96,6 +97,9 @@ func TestNullWords(t *testing.T) {
 		{oneText, "x\nNA\n", "--null NA --format lines", "x\n∅\n", ""},
 		{twoTexts, "\"a\",\"b\"\n\"Namibia\",\"NA\"\n\"Atlantis\",NA\n", "--null NA", "Namibia|NA\nAtlantis|∅\n", ""},
 		{twoTexts, "\"a\",\"b\"\n\"x\",\"NA\"\n", "--null NA", "x|∅\n", "null despite its quotes"},
+		{[]table.Column{twoTexts[0], column("b", datum.Int4OID)}, mixed, "--null NA", "x|∅\ny|∅\nz|1\n", ""},
+		{nil, mixed, "--null NA", "x|∅\ny|∅\nz|1\n", "b bigint"},
+		{[]table.Column{twoTexts[0], column("b", datum.Int4OID)}, "a,b\nx,\"-1\"\ny,-1\n", "--null -1", "x|-1\ny|∅\n", ""},
 	})
 }
 

@@ -310,6 +310,9 @@ func (p *pass) convertCell(column *target, from cell) ([]byte, error) {
 		p.undecided = true
 		return []byte{}, nil
 	}
+	if err != nil && !mayBeEmpty && slices.Contains(p.options.Null, from.text) { // it has quotes, but can be nothing else
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}

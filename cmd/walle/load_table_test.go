@@ -27,6 +27,9 @@ func TestLoadTestsChecksFirst_Slow(t *testing.T) {
 	load(bad).wantExit(exitRefused, "line 70002")
 	load(bad, "--from-row=5").wantExit(exitRefused, "line 70002", "keep --restart, --from-line or --from-row")
 	load("cents,parts\n1,1\n1,1\n1,0\n1,1\n").wantExit(exitRefused, "line 4: ", "division by zero")
+	good := strings.Repeat("1,1\n", 600) // so that the next row is in a full batch of the check, but not in the first
+	load("cents,parts\n"+good+"0,1\n"+good).wantExit(exitRefused, "line 602: ", `"positive"`)
+	load("cents,parts\n"+good+"1,0\n"+good).wantExit(exitRefused, "line 602: ", "division by zero")
 	load("data,due\nx,2001-01-01\n").wantExit(exitRefused, `"later"`)
 	wantLines(t, conn, "paid", nil)
 	load(bad, "--from-row=70002", "--dry-run").wantExit(exitOK, "1 row can be loaded into stream paid, from row 70002")

@@ -25,6 +25,7 @@ const (
 type Checker struct {
 	conn   *pgx.Conn
 	format int16
+	full   *pgconn.StatementDescription // the query for batchRows rows, once it is prepared
 
 	names      []string // of the checks
 	conditions []string
@@ -124,7 +125,7 @@ func (c *Checker) Flush(ctx context.Context) error {
 }
 
 func (c *Checker) test(ctx context.Context, labels []string, values [][]byte) error {
-	result := c.conn.PgConn().ExecParams(ctx, c.query(len(labels)), values, nil, []int16{c.format}, nil).Read()
+	result := c.run(ctx, len(labels), values)
 	refusal, ok := errors.AsType[*pgconn.PgError](result.Err)
 	switch aboutValues := ok && strings.HasPrefix(refusal.Code, "22"); {
 	case aboutValues && len(labels) == 1:
@@ -143,6 +144,23 @@ func (c *Checker) test(ctx context.Context, labels []string, values [][]byte) er
 		return err
 	}
 	return &Violation{labels[row], fmt.Sprintf("the row violates check constraint %q", c.names[check])}
+}
+
+// run prepares the query of a full batch only once, since a node takes much longer to plan it than to run it.
+func (c *Checker) run(ctx context.Context, rows int, values [][]byte) *pgconn.Result {
+	formats := []int16{c.format}
+	if rows < batchRows {
+		return c.conn.PgConn().ExecParams(ctx, c.query(rows), values, nil, formats, nil).Read()
+	}
+	if c.full == nil {
+		query := c.query(rows)
+		full, err := c.conn.Prepare(ctx, query, query) // pgx derives a name from the text
+		if err != nil {
+			return &pgconn.Result{Err: err}
+		}
+		c.full = full
+	}
+	return c.conn.PgConn().ExecPrepared(ctx, c.full.Name, values, formats, nil).Read()
 }
 
 // query returns a query for the indexes of the first row that fails, and of its first check that is false. The two are

@@ -36,12 +36,17 @@ func ParseRawJSON(s string) (*JSON, error) {
 	return (&jsonParser{text: s, raw: true, size: newMeter(len(s), nil)}).document()
 }
 
+// parseStoredJSON is ParseJSON for the text in a row, where release 0.9 has left numbers that overflow a numeric.
+func parseStoredJSON(s string) (*JSON, error) {
+	return (&jsonParser{text: s, stored: true, size: newMeter(len(s), nil)}).document()
+}
+
 type jsonParser struct {
-	text  string
-	pos   int
-	raw   bool
-	nodes int
-	size  meter
+	text        string
+	pos         int
+	raw, stored bool
+	nodes       int
+	size        meter
 	// scientific are the numbers that are written out at the end, if the whole document is within the limits.
 	scientific []*apd.Decimal
 }
@@ -162,6 +167,10 @@ func (p *jsonParser) number() (*JSON, error) {
 		return nil, p.fail("Token \"%s\" is invalid.", word)
 	}
 	d, err := parseScientific(word)
+	if err != nil && p.stored && !strings.ContainsAny(word, "eE") {
+		digits, scale, neg, _ := scanNumeric(word)
+		d, err = scannedNumeric(digits, scale, neg), nil
+	}
 	if err != nil {
 		return nil, err
 	}

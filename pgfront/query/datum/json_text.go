@@ -23,7 +23,7 @@ func (j *jsonText) set(text string) Value {
 
 func (j *jsonText) parsed() *JSON {
 	if j.tree == nil {
-		tree, err := ParseJSON(j.text)
+		tree, err := parseStoredJSON(j.text)
 		if err != nil {
 			panic("a stored jsonb is not valid: " + err.Error())
 		}

@@ -54,15 +54,18 @@ func parseScientific(s string) (*apd.Decimal, error) {
 	if scale > maxNumericScale || len(strings.TrimLeft(digits, "0"))-scale > maxNumericWeight && strings.Trim(digits, "0") != "" {
 		return nil, errNumericOverflow()
 	}
+	return scannedNumeric(digits, scale, neg), nil
+}
+
+// scannedNumeric makes a number of the results of scanNumeric.
+func scannedNumeric(digits string, scale int, neg bool) *apd.Decimal {
 	d := new(apd.Decimal)
-	if _, ok := d.Coeff.SetString(digits, 10); !ok {
-		return nil, invalidSyntax("numeric", s)
-	}
+	d.Coeff.SetString(digits, 10)
 	if d.Coeff.Sign() == 0 {
 		scale, neg = max(scale, 0), false
 	}
 	d.Exponent, d.Negative = int32(-scale), neg
-	return d, nil
+	return d
 }
 
 // writeOut turns a positive exponent into zeros.

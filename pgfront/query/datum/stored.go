@@ -1,9 +1,11 @@
 package datum
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/apd/v3"
@@ -68,8 +70,8 @@ func checkStorable(t OID, v Value) (err error) {
 	return err
 }
 
-// StoredOutOfRange reports whether data is one of the values beyond their type's limits that an earlier release has
-// stored. A StoredReader reads or refuses them safely.
+// StoredOutOfRange reports whether data, which is no valid input, is one of the values beyond their type's limits that
+// an earlier release has stored. A StoredReader reads or refuses them safely.
 func StoredOutOfRange(t OID, data []byte) bool {
 	if ElemType(t) != 0 && len(data) >= 4 && binary.BigEndian.Uint32(data) > maxDimensions {
 		return true
@@ -85,14 +87,35 @@ func StoredOutOfRange(t OID, data []byte) bool {
 		err = checkStorable(t, v)
 	case elem == IntervalOID:
 		_, err = Fit(v, t, IntervalTypmod([]int{intervalFullRange, 0}), false)
-	case t == JSONPathOID:
-		_, err = new(Codec).parseBinary(t, data)
-		return pgerror.HasCode(err, pgerrcode.StatementTooComplex)
+	case elem == JSONOID || elem == JSONBOID || elem == JSONPathOID:
+		again, err := utf8Codec.AppendBinary(nil, t, v)
+		return err == nil && bytes.Equal(again, data) && safeDocument(elem, v)
 	}
 	if err == nil && v.kind == KindArray {
 		_, err = BoundedArray(v.Array())
 	}
 	return err != nil
+}
+
+// safeDocument reports whether a stored json, jsonb or jsonpath, or an array of them, has the form that its readers
+// rely on.
+func safeDocument(t OID, v Value) bool {
+	if v.kind == KindArray {
+		return !slices.ContainsFunc(v.Array().Elems, func(e Value) bool { return !e.IsNull() && !safeDocument(t, e) })
+	}
+	text := utf8Codec.Text(t, v)
+	if ValidText([]byte(text)) != nil {
+		return false
+	}
+	switch t {
+	case JSONOID:
+		err := validJSON(text)
+		return err == nil || pgerror.HasCode(err, pgerrcode.StatementTooComplex)
+	case JSONBOID:
+		tree, err := parseStoredJSON(text)
+		return err == nil && string(AppendJSON(nil, tree)) == text
+	}
+	return true // each use parses a path again, and release 0.9 has printed some that no parser accepts
 }
 
 // mayExceedLimits reports whether ParseJSON might refuse the text of a document, which functions may have built.

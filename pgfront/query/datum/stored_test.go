@@ -169,6 +169,15 @@ func TestBeyondRange(t *testing.T) {
 	}
 }
 
+// TestOverflowingDocument fails if a jsonb in which an earlier release has stored too large a number has no tree.
+func TestOverflowingDocument(t *testing.T) {
+	text := "[-1" + strings.Repeat("0", maxNumericWeight) + ".50, 2]"
+	v, err := new(StoredReader).Read(JSONBOID, []byte("\x01"+text))
+	if err != nil || string(AppendJSON(nil, v.JSON())) != text {
+		t.Errorf("it is not read as it was stored: %v", err)
+	}
+}
+
 // TestEmptyArrayWithDimensions fails if the {{}} that an earlier release has stored keeps its stream out of backups.
 func TestEmptyArrayWithDimensions(t *testing.T) {
 	nested := &Array{Elem: Int4OID, Dims: []Dim{{Len: 1, Lower: 1}, {Lower: 1}}}

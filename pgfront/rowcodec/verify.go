@@ -144,7 +144,7 @@ func (v *Verifier) verifyField(i int, field []byte) error {
 }
 
 func (v *Verifier) verifyValue(c *state.Column, stored []byte) error {
-	value, err := v.parse(c, binaryForm(c, stored))
+	value, err := v.codec.ParseModified(datum.OID(c.Type), c.Typmod, datum.BinaryFormat, binaryForm(c, stored))
 	if err == nil {
 		v.buf, err = AppendValue(v.buf[:0], c, value)
 	}
@@ -157,13 +157,6 @@ func (v *Verifier) verifyValue(c *state.Column, stored []byte) error {
 		return errors.New("its value is not in the stored form")
 	}
 	return nil
-}
-
-func (v *Verifier) parse(c *state.Column, value []byte) (datum.Value, error) {
-	if c.Typmod < 0 {
-		return v.codec.Parse(datum.OID(c.Type), datum.BinaryFormat, value)
-	}
-	return v.codec.ParseModified(datum.OID(c.Type), c.Typmod, datum.BinaryFormat, value)
 }
 
 // message returns the text of an error without a SQLSTATE.

@@ -42,8 +42,6 @@ func (in *ColumnInput) Read(data []byte) (v Value, err error) {
 		return v, nil
 	case ok:
 		return in.codec.Fit(v, in.typ, in.typmod, false)
-	case in.typmod < 0:
-		return in.codec.Parse(in.typ, in.format, data)
 	}
 	return in.codec.ParseModified(in.typ, in.typmod, in.format, data)
 }

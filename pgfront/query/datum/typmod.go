@@ -67,7 +67,7 @@ func fitElements(a *Array, typmod int32, explicit bool) (_ Value, err error) {
 	return ArrayValue(out), nil
 }
 
-// ParseModified is Parse for a type with a modifier, as COPY reads a column.
+// ParseModified is Parse for a type with a modifier, or with -1 for none, as COPY reads a column.
 func (c *Codec) ParseModified(t OID, typmod int32, format int16, data []byte) (v Value, err error) {
 	if format == TextFormat && (t == IntervalOID || t == IntervalArrayOID) {
 		if v, err = c.Parse(TextOID, format, data); err != nil {
@@ -75,8 +75,8 @@ func (c *Codec) ParseModified(t OID, typmod int32, format int16, data []byte) (v
 		}
 		return c.ParseModifiedText(t, typmod, v.Str())
 	}
-	if v, err = c.Parse(t, format, data); err != nil {
-		return Null, err
+	if v, err = c.Parse(t, format, data); err != nil || typmod < 0 {
+		return v, err
 	}
 	return c.Fit(v, t, typmod, false)
 }

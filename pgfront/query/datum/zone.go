@@ -67,37 +67,20 @@ func loadZone(name string) (*time.Location, error) {
 
 // zoneSpellings maps the names of zones in lower case to those of the tz database.
 var zoneSpellings = sync.OnceValue(func() map[string]string {
-	spellings := map[string]string{}
+	spellings := map[string]string{"factory": "Factory"} // a placeholder, which the list omits
 	for _, name := range pgdata.Zones() {
 		spellings[strings.ToLower(name)] = name
 	}
 	return spellings
 })
 
-// namedZone loads a zone whose name is in any case. For one that is newer than the list, it guesses the capitals.
+// namedZone loads a zone whose name is in any case. Only one that is newer than the list needs its capitals.
 func namedZone(name string) (*time.Location, bool) {
 	if name == "" || strings.EqualFold(name, "local") || strings.Contains(name, "..") {
 		return nil, false
 	}
-	if loc, err := time.LoadLocation(cmp.Or(zoneSpellings()[strings.ToLower(name)], name)); err == nil {
-		return loc, true
-	}
-	parts := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return r == '/' })
-	for i, p := range parts {
-		words := strings.Split(p, "_")
-		for j, w := range words {
-			if w != "" && w != "of" && w != "es" && w != "au" {
-				words[j] = strings.ToUpper(w[:1]) + w[1:]
-			}
-		}
-		parts[i] = strings.Join(words, "_")
-	}
-	for _, try := range []string{strings.Join(parts, "/"), strings.ToUpper(name)} {
-		if loc, err := time.LoadLocation(try); err == nil {
-			return loc, true
-		}
-	}
-	return nil, false
+	loc, err := time.LoadLocation(cmp.Or(zoneSpellings()[strings.ToLower(name)], name))
+	return loc, err == nil
 }
 
 // LoadZoneEast is LoadZone where an offset counts east, as make_timestamptz has it.

@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"math"
 	"strconv"
 	"time"
 
@@ -35,7 +36,7 @@ func (s readingSession) Follow(id replication.StreamID) (end func()) {
 // AwaitTails is query.TailWaiter's.
 func (q *querySession) AwaitTails(ctx context.Context, ready <-chan struct{}) error {
 	q.session.life.turns.Rest()
-	return q.session.awaitEntries(ctx, nil, func(ctx context.Context) error {
+	return q.session.awaitEntries(ctx, reading.Place{}, func(ctx context.Context) error {
 		select {
 		case <-ready:
 			return nil
@@ -46,13 +47,14 @@ func (q *querySession) AwaitTails(ctx context.Context, ready <-chan struct{}) er
 }
 
 // awaitEntries sends the rows so far, and calls wait. It interrupts wait for each heartbeat, and when a FETCH has
-// waited long enough. stream is nil if it waits for several.
-func (s *session) awaitEntries(ctx context.Context, stream *reading.Stream, wait func(context.Context) error) error {
+// waited long enough. at is zero if it waits for several streams.
+func (s *session) awaitEntries(ctx context.Context, at reading.Place, wait func(context.Context) error) error {
 	if err := s.out.mustHaveNoGaps(); err != nil {
 		return err
 	}
+	began := time.Now()
 	if s.out.Len() > 0 || s.out.quietSince.Before(s.tx.statementAt) {
-		s.out.quietSince = time.Now()
+		s.out.quietSince = began
 	}
 	s.out.flush()
 	s.out.endRows()
@@ -64,7 +66,7 @@ func (s *session) awaitEntries(ctx context.Context, stream *reading.Stream, wait
 		until = soon
 	}
 	for {
-		deadline, err := s.beatIfDue(stream)
+		deadline, err := s.beatIfDue(at, began)
 		if err != nil {
 			return err
 		}
@@ -89,7 +91,10 @@ func (s *session) awaitEntries(ctx context.Context, stream *reading.Stream, wait
 
 // beatIfDue sends a heartbeat if the client has got nothing for heartbeat_interval. Entries that its query has dropped
 // do not count. It returns when the next heartbeat is due, or zero if the client wants none.
-func (s *session) beatIfDue(stream *reading.Stream) (next time.Time, err error) {
+//
+// A client may take a heartbeat's value for its position. So the value stays at the last entry that the tail has read, unless
+// no entry has come for a whole interval: then the tail is at the end, even if it reads only the entries of one key.
+func (s *session) beatIfDue(at reading.Place, idleSince time.Time) (next time.Time, err error) {
 	interval := s.settings.Timeouts.Heartbeat
 	if interval == 0 {
 		return time.Time{}, nil
@@ -98,8 +103,10 @@ func (s *session) beatIfDue(stream *reading.Stream) (next time.Time, err error) 
 		switch {
 		case s.life.progress.recent(): // a heartbeat would say that no entry is on its way
 		case !s.tailed.checkReach(): // this node cannot know that the streams are idle
+		case time.Since(idleSince) < interval:
+			err = s.heartbeat(at.Stream, at.Last)
 		default:
-			err = s.heartbeat(stream)
+			err = s.heartbeat(at.Stream, math.MaxInt64)
 		}
 		s.out.quietSince = time.Now()
 	}
@@ -110,12 +117,12 @@ func (s *session) beatIfDue(stream *reading.Stream) (next time.Time, err error) 
 // else to tell. Drivers keep parameters and say nothing of them.
 const heartbeatStatus = "walle.heartbeat"
 
-// heartbeat tells the client what is committed of a stream, as far as this node knows. r may be nil.
-func (s *session) heartbeat(r *reading.Stream) error {
+// heartbeat tells the client what is committed of a stream, as far as this node knows, and up to a limit. r may be nil.
+func (s *session) heartbeat(r *reading.Stream, limit replication.EntryID) error {
 	tail := ""
 	if r != nil {
 		known, _ := s.server.cfg.Engine.Known(r.Planned().ID) // without a replica, it is what the members have told
-		tail = strconv.FormatUint(uint64(known.Commit), 10)
+		tail = strconv.FormatUint(uint64(min(known.Commit, limit)), 10)
 	}
 	s.out.Send(&pgproto3.ParameterStatus{Name: heartbeatStatus, Value: tail})
 	s.out.flush()

@@ -2,6 +2,7 @@ package pgfront_test
 
 import (
 	"cmp"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -100,6 +101,44 @@ func TestHeartbeatOfFilteredTail(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A tail that works through a long history must not tell of an entry whose row is still to come.
+func TestHeartbeatIsNotAhead(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		const wanted = 301
+		s := serve(t, 1)
+		writer, reader := s.connect(0), s.connect(0)
+		exec(t, writer, "CREATE STREAM s (pad text)", "CLAIM STREAM s",
+			"INSERT INTO s SELECT repeat('x', 20000) FROM generate_series(1, 300)", "INSERT INTO s VALUES ('wanted')")
+		exec(t, reader, "SET heartbeat_interval = '50ms'")
+		front := reader.PgConn().Frontend()
+		front.Send(&pgproto3.Query{String: "SELECT entry_id FROM tail('s', 1) WHERE pg_sleep(0.01)::text || pad = 'wanted'"})
+		if err := front.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		defer reader.PgConn().Conn().Close()
+		for beats, hasRow := 0, false; ; {
+			m, err := front.Receive()
+			if err != nil {
+				t.Fatal(err)
+			}
+			switch m := m.(type) {
+			case *pgproto3.ErrorResponse:
+				t.Fatal(m.Message)
+			case *pgproto3.DataRow:
+				hasRow = true
+			case *pgproto3.ParameterStatus:
+				if told, _ := strconv.Atoi(m.Value); told == 0 || hasRow != (told == wanted) || hasRow && beats == 0 {
+					t.Fatalf("heartbeat %d is %q; the row has come: %v", beats+1, m.Value, hasRow)
+				}
+				beats++
+				if hasRow {
+					return
+				}
+			}
+		}
+	})
 }
 
 func TestHeartbeatWithoutReplica(t *testing.T) {

@@ -61,9 +61,9 @@ func (s readingSession) CountRead(bytes int, inParallel bool) {
 	}
 }
 
-func (s readingSession) AwaitEntries(ctx context.Context, of *reading.Stream, mayPause bool, wait func(context.Context) error) error {
+func (s readingSession) AwaitEntries(ctx context.Context, at reading.Place, mayPause bool, wait func(context.Context) error) error {
 	if !mayPause {
 		ctx = reading.WithFetchDeadline(ctx, time.Time{})
 	}
-	return s.awaitEntries(ctx, of, wait)
+	return s.awaitEntries(ctx, at, wait)
 }

@@ -51,7 +51,7 @@ func (v *streamView) follow(ctx context.Context, spec relation.ScanSpec) (relati
 		return nil, err
 	}
 	waiting := &follower{Scanner: scan, reader: r.reader, stream: r, pin: v.pin, end: r.reader.Client.Follow(r.desc.ID), permit: r.permit()}
-	waiting.batch = r.reader.Settings.Timeouts.Batch
+	waiting.batch, waiting.place = r.reader.Settings.Timeouts.Batch, Place{r, req.From - 1}
 	if pin != nil {
 		return &pinnedTail{Rows: r.newRows(waiting, spec), pin: pin, skips: req.From > pin.Commit+1}, nil
 	}
@@ -89,6 +89,7 @@ type follower struct {
 	permit access.Permit
 	err    error // instead of the Scanner's
 	fetch  fetchEnd
+	place  Place // of the latest wait
 
 	// These belong to the owner of Scanner.
 	batch     time.Duration       // between two wake-ups at the end of the stream
@@ -125,10 +126,13 @@ func (f *follower) Next(ctx context.Context) (more bool) {
 		f.err = relation.ErrPaused
 		return false
 	}
+	if f.waiting == nil {
+		f.place.Last = max(f.place.Last, f.last)
+	}
 	if ready := relation.PollOf(ctx); ready != nil {
 		return f.poll(ready)
 	}
-	f.err = f.reader.Client.AwaitEntries(ctx, f.stream, true, func(ctx context.Context) (err error) {
+	f.err = f.reader.Client.AwaitEntries(ctx, f.place, true, func(ctx context.Context) (err error) {
 		if f.waiting == nil {
 			more, err = f.wait(ctx)
 			return err

@@ -90,7 +90,7 @@ func (l *pageLog) Await(ctx context.Context, after replication.EntryID, deadline
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	commit := after
-	err := l.reader.Client.AwaitEntries(waiting, l.stream, l.continuous, func(ctx context.Context) (err error) {
+	err := l.reader.Client.AwaitEntries(waiting, Place{l.stream, after}, l.continuous, func(ctx context.Context) (err error) {
 		commit, err = l.awaitCommit(ctx, after)
 		return err
 	})

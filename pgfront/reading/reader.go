@@ -85,7 +85,13 @@ type Client interface {
 	Follow(replication.StreamID) (end func())
 	// AwaitEntries sends the rows so far, and calls wait, again after each heartbeat. With mayPause, it returns
 	// relation.ErrPaused when a FETCH has waited long enough. Only the plan of a tail can pause.
-	AwaitEntries(ctx context.Context, of *Stream, mayPause bool, wait func(context.Context) error) error
+	AwaitEntries(ctx context.Context, at Place, mayPause bool, wait func(context.Context) error) error
+}
+
+// Place is where a reader waits for entries.
+type Place struct {
+	Stream *Stream
+	Last   replication.EntryID // the reader has no more rows up to this entry
 }
 
 // Consumers are those that the session has claimed. They may acknowledge only what its scans have passed.

@@ -19,6 +19,8 @@ func tailMutants() []mutant {
 			test: beside, old: "sn.growing[v].growing = true", new: ""},
 		{name: "tails: a late tail says nothing", dir: query, file: "tail_start.go", rests: "late_tail",
 			test: test{"pgfront", "^TestLateTail$"}, old: "c.scan.mayResume = true", new: ""},
+		{name: "tails: a heartbeat overtakes a row", dir: "pgfront", file: "follow.go", rests: "a heartbeat is a position",
+			test: test{"pgfront", "^TestHeartbeatIsNotAhead$"}, old: "min(known.Commit, limit)", new: "known.Commit"},
 		{name: "tails: a resent pipeline goes on behind other data", dir: "pgfront", file: "retry.go", rests: "no gap",
 			test: test{"pgfront", "^TestResentPipelineLeavesNoGap$"}, old: "s.pipeline.noteDiverged(desc.ID)", new: ""},
 		{name: "tails: a listener waits for the ids of lost entries", dir: "pgfront", file: "listen_commits.go",

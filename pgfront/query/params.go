@@ -18,8 +18,9 @@ const maxParams = 65535
 // which they are analyzed therefore decides about its value: $1::date before $1::timestamptz loses the time of day.
 //
 // WALLE accepts more statements than PostgreSQL does, which refuses uses that want different types (42P08). So a
-// statement that repeats such a parameter is analyzed twice. If it is valid in PostgreSQL's order, that plan counts.
-// Otherwise the lenient one does, in which a use does not suffer from the type of another: see reread.
+// statement that repeats such a parameter is analyzed twice. If it is valid in PostgreSQL's order, that plan counts,
+// unless it takesFewerNumbers. Otherwise the lenient one does, in which a use does not suffer from the type of another:
+// see reread.
 
 // typing is a way to give parameters their types.
 type typing uint8
@@ -62,11 +63,24 @@ func inBestTyping[T any](p *Planner, analyze func(*analyzer) (T, error)) (T, err
 	}
 	second := newAnalyzer(p.a.env)
 	second.codec, second.params.typing = p.a.codec, strictTyping
-	if strict, err := analyze(second); err == nil && second.params.open == 0 {
+	strict, refusal := analyze(second)
+	if refusal == nil && second.params.open == 0 && (err != nil || !second.params.takesFewerNumbers(p.a.params)) {
 		p.a = second
 		return strict, nil
 	}
 	return lenient, err
+}
+
+// takesFewerNumbers reports whether a parameter is an integer that cannot hold all numbers of its other type. In
+// SELECT $1 + 1 … WHERE entry_id > $1, PostgreSQL makes it an int4, and so refuses the ids from 2^31 on.
+func (p *params) takesFewerNumbers(other *params) bool {
+	widths := []OID{datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.NumericOID, datum.Float4OID, datum.Float8OID}
+	for i, t := range p.types[:min(len(p.types), len(other.types))] {
+		if datum.IsInteger(t) && slices.Index(widths, t) < slices.Index(widths, other.types[i]) {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *params) isStrict() bool { return p.typing == strictTyping }

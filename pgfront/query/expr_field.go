@@ -95,12 +95,16 @@ func agreedValue(fields []expr, name string, at int32) (expr, error) {
 			WithDetail("The row has several columns of this name, with different values.").
 			WithHint("Give the columns different names with AS.")
 	}
-	if slices.ContainsFunc(fields, func(e expr) bool { return !datum.HashCompatible(t, e.typ()) }) {
-		return nil, ambiguous()
+	same := func(c *builtins.Call, first, other Value, otherType OID) bool {
+		if datum.HashCompatible(t, otherType) {
+			return datum.Compare(t, first, other) == 0
+		}
+		return c.Codec.Text(t, first) == c.Codec.Text(otherType, other)
 	}
-	first := func(_ *builtins.Call, values []Value) (Value, error) {
-		for _, v := range values[1:] {
-			if !v.IsNull() && (values[0].IsNull() || datum.Compare(t, values[0], v) != 0) {
+	types := typesOf(fields)
+	first := func(c *builtins.Call, values []Value) (Value, error) {
+		for i, v := range values[1:] {
+			if !v.IsNull() && (values[0].IsNull() || !same(c, values[0], v, types[i+1])) {
 				return Value{}, ambiguous()
 			}
 		}

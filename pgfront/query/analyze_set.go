@@ -25,6 +25,8 @@ type setCall struct {
 	unnamed bool // it returns values, and no OUT parameter names them
 	record  bool // it returns rows of shape, even if that has one column
 	scalar  expr // in place of fn and args: a function in FROM that returns one value
+	// acts says that the call may have an effect: pg_logical_slot_get_changes consumes the rows that it returns.
+	acts bool
 }
 
 // setFunction analyzes a set-returning function in an expression. A call that GROUP BY, ORDER BY or a
@@ -86,6 +88,10 @@ func (a *analyzer) newSetCall(f *overload.Function, args []expr, at int32) (*set
 	call.info = call0(typesOf(args), f.ResultType)
 	call.shape = outColumnsOf(f)
 	call.unnamed = call.scalarResult() && call.shape[0].name == f.Name
+	if f.Volatile == 'v' {
+		a.volatile++
+		call.acts, a.hasEffects, a.hasVolatileSet = true, true, true
+	}
 	return call, nil
 }
 

@@ -32,8 +32,10 @@ type analyzer struct {
 	volatile     int
 	counterCalls CounterCalls
 	// hasEffects says that one of those calls does more than compute a value.
-	hasEffects    bool
-	subqueryNames syntax.SubqueryNames
+	hasEffects bool
+	// hasVolatileSet says that one of them returns rows, as the functions of replication slots do.
+	hasVolatileSet bool
+	subqueryNames  syntax.SubqueryNames
 	// reads are the relations that were named so far, and tables those of them that stand in FROM by themselves.
 	reads, tables []relation.Relation
 	// subqueries are those in expressions that have not been simplified yet.

@@ -93,6 +93,7 @@ func (n *oneTimeFilterNode) estimate(x *explainer) Estimate { return n.input.est
 func (n *oneTimeFilterNode) explain(x *explainer) *ExplainNode {
 	out := x.describe(n.input)
 	out.Details = append(out.Details, ExplainDetail{"One-Time Filter", x.text(n.cond)})
+	x.subqueries(out, n.cond)
 	return out
 }
 

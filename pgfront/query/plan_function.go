@@ -12,6 +12,11 @@ type functionNode struct {
 	calls      []*setCall
 	width      int // of all calls, and the ordinality
 	ordinality bool
+	// acts says that a call may have an effect. The calls then wait until their first row is needed.
+	acts bool
+	// shared says that such a node may be opened again with the same arguments. As in PostgreSQL, it then returns the
+	// same rows, without another call.
+	shared bool
 }
 
 func (n *functionNode) children() []planNode { return nil }
@@ -30,12 +35,27 @@ func (n *functionNode) estimate(*explainer) Estimate {
 func (n *functionNode) explain(*explainer) *ExplainNode { return &ExplainNode{Type: "Function Scan"} }
 
 func (n *functionNode) open(r *run, outer *frame) (Rows, error) {
+	if n.acts {
+		return n.openLazily(r, outer)
+	}
 	f := &frame{outer: outer, run: r}
 	sets, err := tryMapped(n.calls, func(c *setCall) (builtins.SetRows, error) { return c.rows(f) })
 	if err != nil {
 		return nil, err
 	}
 	return &functionRows{base: base{row: make([]Value, n.width)}, node: n, run: r, sets: sets}, nil
+}
+
+func (n *functionNode) openLazily(r *run, outer *frame) (Rows, error) {
+	eager := &functionNode{calls: n.calls, width: n.width, ordinality: n.ordinality}
+	lazy := &appendRows{inputs: []planNode{eager}, run: r, outer: outer} // which opens its inputs in Next
+	if !n.shared {
+		return lazy, nil
+	}
+	shared, err := share(r, n, func() (*sharedRows, error) {
+		return &sharedRows{in: lazy, kept: r.buffer("function in FROM", n, nil)}, nil
+	})
+	return &cteRows{of: shared}, err
 }
 
 type functionRows struct {

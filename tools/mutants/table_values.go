@@ -4,6 +4,7 @@ package main
 func valueMutants() []mutant {
 	const rests = "an expression has one value for each row"
 	scripts := test{"pgfront/query", "^TestScripts$"}
+	slots := test{"pgfront/query", "^TestSlotCalls$"}
 	const kept = "a row keeps its own values"
 	clones, memos := test{"pgfront/query/datum", "^TestClone"}, test{"pgfront/query/builtins", "^TestMemo"}
 	return []mutant{
@@ -17,6 +18,10 @@ func valueMutants() []mutant {
 			rests: kept, test: memos, old: "strings.Clone(flags)", new: "flags"},
 		{name: "the reader of a correlated WITH query runs once", dir: "pgfront/query", file: "analyze_from.go",
 			rests: rests, test: scripts, old: "if c.recursive == nil && c.q.correlated {", new: "if false {"},
+		{name: "a slot consumes entries despite a false condition", dir: "pgfront/query", file: "pushdown.go",
+			rests: rests, test: slots, old: " || a.guardsEffects(c)", new: ""},
+		{name: "a slot consumes entries for each outer row", dir: "pgfront/query", file: "plan_function.go",
+			rests: rests, test: slots, old: "if !n.shared {", new: "if true {"},
 		{name: "CASE draws its operand for each branch", dir: "pgfront/query", file: "expr_once.go",
 			rests: rests, test: scripts, old: "d.known = err == nil", new: "d.known = false"},
 		{name: "a volatile WITH query keeps the rows of the first outer row", dir: "pgfront/query", file: "plan_with.go",

@@ -88,7 +88,7 @@ func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	})
 	q.kept = max(q.kept, first)
 	for _, it := range q.trimmed(Ready, Delayed) {
-		if it.Attempts > 0 || it.Phase == Delayed || it.Worker != (Worker{}) { // Unpark resets the attempts
+		if it.Attempts > 0 || it.Phase == Delayed || it.Error != "" { // Unpark resets the attempts, but keeps the error
 			q.Park(it, cmp.Or(it.Error, "trimmed before it was done"))
 			found = true
 		}

@@ -223,10 +223,21 @@ func TestPositionReachesDistantEntry(t *testing.T) {
 func TestTrimAfterUnpark(t *testing.T) {
 	q := scheduled(0, 0)
 	q.Receive(Worker{Token: 1}, 1)
-	q.Park(q.items[1], "")
+	q.Park(q.items[1], "failed")
 	q.Unpark(q.IDs(Parked))
 	q.Trim(2)
 	if q.Needed() != 2 || q.Count(Parked) != 1 {
+		t.Errorf("it needs entry %d, and has %d parked", q.Needed(), q.Count(Parked))
+	}
+}
+
+// An entry that was given back has had no attempt, so its trim must make the consumer lost.
+func TestTrimAfterReturn(t *testing.T) {
+	q := scheduled(0, 0)
+	q.Receive(Worker{Token: 1}, 1)
+	q.Return(1, 0)
+	q.Trim(2)
+	if q.Needed() != 1 || q.Count(Parked) != 0 {
 		t.Errorf("it needs entry %d, and has %d parked", q.Needed(), q.Count(Parked))
 	}
 }

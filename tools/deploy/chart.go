@@ -71,7 +71,12 @@ func (o *operator) steps() (steps []step) {
 	add("grow to five", o.grow)
 	add("roll five", roll("extraArgs[0]=--repair-after=30m"))
 	add("replace the lost volume of a founder", func(ctx context.Context) error { return o.replaceVolume(ctx, 0) })
-	add("delete all pods at once", func(ctx context.Context) error { o.scale(0); return o.upgrade(ctx) })
+	add("delete all pods at once", func(ctx context.Context) error {
+		if err := o.deleteAll(ctx); err != nil {
+			return err
+		}
+		return o.upgrade(ctx)
+	})
 	add("shrink to three", o.shrink)
 	add("replace a lost volume of three", func(ctx context.Context) error { return o.replaceVolume(ctx, 2) })
 	return steps

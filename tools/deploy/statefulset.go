@@ -4,8 +4,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"slices"
+	"sync"
+	"time"
 )
 
 // statefulSet creates and deletes pods as Kubernetes' controller does with the policy Parallel.
@@ -51,6 +54,24 @@ func (s *statefulSet) scale(replicas int) {
 	for len(s.pods) < replicas {
 		s.pods = append(s.pods, s.create(len(s.pods)))
 	}
+}
+
+// deleteAll is helm uninstall: all pods run their hooks at once, and each stops when its own has returned.
+func (s *statefulSet) deleteAll(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	errs := make([]error, len(s.pods))
+	var deleting sync.WaitGroup
+	for i, p := range s.pods {
+		deleting.Go(func() {
+			errs[i] = p.preStop(ctx)
+			p.delete()
+			<-p.gone
+		})
+	}
+	deleting.Wait()
+	s.pods = nil
+	return errors.Join(errs...)
 }
 
 // recreate deletes a pod, and creates its successor.

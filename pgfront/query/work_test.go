@@ -131,7 +131,8 @@ func TestPlanningCanBeStopped(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		env, looks := memEnv(), 0
 		env.Running = func() context.Context {
-			if looks++; looks == 5000 {
+			looks++
+			if looks == 5000 {
 				cancel()
 			}
 			return ctx

@@ -58,6 +58,7 @@ func TestAddresses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		want.RuntimeParams["client_encoding"] = "UTF8"
 		got, err := Flags{DSN: dsn}.Config(nil)
 		if err != nil {
 			t.Errorf("%s: %v", dsn, err)

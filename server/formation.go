@@ -128,7 +128,7 @@ func (f *formation) complete(ctx context.Context, s *store.Store, net *grpcnet.N
 	case addrIn(f.cluster, f.name) != "":
 		founders, err = f.meet(ctx, net)
 	case len(f.seeds()) > 0:
-		founders, err = f.joinCluster(ctx, net)
+		founders, err = f.joinCluster(ctx, net, f.seeds())
 	}
 	if err != nil {
 		return err
@@ -186,6 +186,7 @@ func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer,
 	known := map[string]grpcnet.Peer{f.name: {ID: f.self, Name: f.name, Addr: addrIn(f.cluster, f.name)}}
 	for round := 0; ; round++ {
 		var misled error // it may be a stale name, so it does not count if another member leads to the formed cluster
+		seeds := f.seeds()
 		for _, m := range f.cluster {
 			if _, ok := known[m.Name]; ok {
 				continue
@@ -203,10 +204,12 @@ func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer,
 			}
 			if answer.Node.Name != m.Name {
 				misled = fmt.Errorf("--cluster says that %s is at %s, but the node there is %s", m.Name, m.Addr, answer.Node.Name)
+				// That node may belong to another cluster, which would let this one join.
+				seeds = slices.DeleteFunc(seeds, func(addr string) bool { return addr == m.Addr })
 				continue
 			}
 			if answer.Cluster != 0 && !f.among(answer.Members) {
-				return f.joinCluster(ctx, net)
+				return f.joinCluster(ctx, net, seeds)
 			}
 			if answer.Cluster != 0 { // the cluster was formed, but this node has not stored that
 				return f.adopt(answer)

@@ -39,12 +39,11 @@ func ParseJoin(text string, cluster []Member) ([]string, error) {
 	return addrs, nil
 }
 
-// joinCluster asks the nodes that the flags give, one after the other, until one lets this node in. It returns
-// the founding members of their cluster.
-func (f *formation) joinCluster(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer, error) {
+// joinCluster asks the nodes at seeds, one after the other, until one lets this node in. It returns the founding
+// members of their cluster.
+func (f *formation) joinCluster(ctx context.Context, net *grpcnet.Net, seeds []string) ([]grpcnet.Peer, error) {
 	h := f.hello()
 	h.Join, h.Newest = true, uint32(state.VersionNewest)
-	seeds := f.seeds()
 	for round := 0; ; round++ {
 		for _, addr := range slices.Clone(seeds) {
 			ask, cancel := context.WithTimeout(ctx, joinTimeout)

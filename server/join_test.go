@@ -14,23 +14,41 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
+func listenAs(t *testing.T, id replication.NodeID) *grpcnet.Net {
+	n, err := grpcnet.Listen(grpcnet.Config{Self: grpcnet.Peer{ID: id}, Logger: slog.New(slog.DiscardHandler)}, "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := n.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return n
+}
+
+// A new node must not join the cluster of a stranger who has got the address of a member in --cluster.
+func TestJoinSkipsStranger(t *testing.T) {
+	serve := func(f *formation) string {
+		n := listenAs(t, f.self)
+		n.Serve(grpcnet.Handlers{Hello: f.answer})
+		return n.Addr()
+	}
+	own, stranger := formed("n2", 12), formed("x", 21)
+	stranger.founders = []grpcnet.Peer{{ID: 21, Name: "x"}}
+	stranger.number = clusterNumber(stranger.founders)
+	f := unformed("n3", 14)
+	f.cluster = []Member{{"n1", serve(stranger)}, {"n2", serve(own)}, {"n3", "h3:1"}}
+	if founders, err := f.meet(t.Context(), listenAs(t, 14)); err != nil || clusterNumber(founders) != own.number {
+		t.Errorf("the node has joined %v, %v", founders, err)
+	}
+}
+
 // A node that joins must wait while the cluster cannot write its catalog, but a name that is taken is
 // an error. It must then know all nodes, since the one that has let it in may leave.
 func TestJoinWaits(t *testing.T) {
 	ctx := t.Context()
-	listen := func(id replication.NodeID) *grpcnet.Net {
-		n, err := grpcnet.Listen(grpcnet.Config{Self: grpcnet.Peer{ID: id}, Logger: slog.New(slog.DiscardHandler)}, "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := n.Close(); err != nil {
-				t.Error(err)
-			}
-		})
-		return n
-	}
-	cluster, joining := listen(11), listen(14)
+	cluster, joining := listenAs(t, 11), listenAs(t, 14)
 	answers := make(chan engine.Kind, 2)
 	cluster.Serve(grpcnet.Handlers{Hello: func(context.Context, grpcnet.Hello) (grpcnet.Hello, error) {
 		select {
@@ -44,14 +62,14 @@ func TestJoinWaits(t *testing.T) {
 	}})
 	f := &formation{self: 14, name: "n4", join: []string{cluster.Addr()}, log: slog.New(slog.DiscardHandler)}
 	answers <- engine.KindNoQuorum
-	if founders, err := f.joinCluster(ctx, joining); err != nil || len(founders) != 3 {
+	if founders, err := f.joinCluster(ctx, joining, f.seeds()); err != nil || len(founders) != 3 {
 		t.Fatalf("%v, %v", founders, err)
 	}
 	if !slices.Contains(f.met, grpcnet.Peer{ID: 15, Name: "n5", Addr: "h5:1"}) {
 		t.Fatalf("the node knows only %v: if these leave the cluster, it can't find the others", f.met)
 	}
 	answers <- engine.KindExists
-	if _, err := f.joinCluster(ctx, joining); err == nil {
+	if _, err := f.joinCluster(ctx, joining, f.seeds()); err == nil {
 		t.Fatal("a node joined under a name that is taken")
 	}
 }

@@ -24,6 +24,9 @@ func (s *session) parse(text string) ([]sql.Statement, error) {
 		return s.server.cache.Parse(text)
 	}
 	defer s.beginStep(s.life.resume())()
+	if !s.reserved.held() { // a statement may run for ever, and its tree is counted on its own
+		defer s.reserved.release()
+	}
 	p := longParse{session: s, ctx: s.current}
 	defer p.release()
 	statements, err := s.server.cache.ParseAdmitted(text, p.admit)
@@ -59,7 +62,7 @@ func (p *longParse) admit(bytes int64) error {
 	if err := p.ctx.Err(); err != nil || p.total <= freeParse {
 		return err
 	}
-	if err := s.reserved.hold(p.ctx, &s.reserved.message, p.total); err != nil || p.total <= datum.MaxText {
+	if err := s.reserved.borrow(p.ctx, p.total); err != nil || p.total <= datum.MaxText {
 		return err
 	}
 	err := s.server.memory.Reserve(bytes)

@@ -48,6 +48,14 @@ func (r *reservation) hold(ctx context.Context, loan *memory.Loan, size int64) e
 	return r.releaseAfter(ctx, err)
 }
 
+// borrow is hold for work on a message, whose memory is soon free again. That does not count for the role's quota.
+func (r *reservation) borrow(ctx context.Context, size int64) error {
+	if err := r.charge.Count(r.account, max(1, r.charge.Bytes())); err != nil { // see held
+		return err
+	}
+	return r.releaseAfter(ctx, r.message.Await(ctx, min(size, r.most)))
+}
+
 // confirm is called before more bytes of a large message are read.
 func (r *reservation) confirm(ctx context.Context, bytes int64) error {
 	return r.releaseAfter(ctx, r.message.Confirm(ctx, bytes))

@@ -8,6 +8,13 @@ import (
 	"github.com/walle-log/walle/tools/longtest"
 )
 
+// A role does not keep what the parser needs for a moment, so only the tree counts for its query_memory.
+func TestParsingIsOutsideQuota(t *testing.T) {
+	p := servePeople(t, 1, "anna")
+	exec(t, p.as("walle", 0), "ALTER ROLE anna SET query_memory = '8MB'")
+	exec(t, p.as("anna", 0), "SELECT 1 IN (1"+strings.Repeat(", 2", 12_000)+")")
+}
+
 // TestQueryMemory_Slow fails if a role can keep more than its query_memory in some way, if that hurts another role, or if
 // it does not get the memory back.
 func TestQueryMemory_Slow(t *testing.T) {

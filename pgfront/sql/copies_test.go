@@ -37,7 +37,8 @@ func TestAdmit(t *testing.T) {
 	} {
 		total := int64(0)
 		_, err := NewCache(CacheLimits{}).ParseAdmitted(query, func(bytes int64) error {
-			if total += bytes; total > limit {
+			total += bytes
+			if total > limit {
 				return tooMuch
 			}
 			return nil

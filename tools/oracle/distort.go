@@ -125,7 +125,8 @@ func (d *draft) parts(within span) (list []span) {
 func (d *draft) endOfCall(name int) int {
 	end := closing(d.tokens, name+1) + 1
 	for d.at(end) == "filter" || d.at(end) == "over" {
-		if end++; d.at(end) == "(" {
+		end++
+		if d.at(end) == "(" {
 			end = closing(d.tokens, end)
 		}
 		end++

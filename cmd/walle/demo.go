@@ -32,7 +32,7 @@ data is kept, and the next run continues with it.`,
 			}
 			d.Out = cmd.OutOrStdout()
 			if os.Getenv(variableOf("sql")) != "" { // as in the image
-				fmt.Fprintln(d.Out, demoInContainer)
+				fmt.Fprint(d.Out, demoInContainer+"\n")
 			}
 			if listen != "" {
 				d.Console = demoConsole(console.Config{Listen: listen, Version: d.Version, Out: d.Out})

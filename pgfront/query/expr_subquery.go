@@ -88,7 +88,7 @@ func (s subplan) runsForRow(f *frame) bool {
 	if !s.q.correlated || !s.q.volatile || len(s.q.outerReads) > 0 {
 		return s.q.correlated
 	}
-	if key := (drawnFor{s.q}); f.run.shared[key] != f {
+	if key := drawnFor(s); f.run.shared[key] != f {
 		delete(f.run.shared, s.q)
 		f.run.keep(key, f)
 	}

@@ -21,8 +21,10 @@ equal(client.query("SELECT current_setting('strict') AS strict"), [{"strict": "o
 client.query("""CREATE STREAM IF NOT EXISTS py (k text, doc jsonb, raw bytea, ids bigint[], at timestamptz,
     "5%%" int DEFAULT 7) WITH (writers = 'any', key = 'k')""")
 
-equal(client.query("SELECT 7 % 2 AS rest, 'a%' AS single, 'a%%' AS double", timeout=float("inf")),
-      [{"rest": 1, "single": "a%", "double": "a%"}])
+equal(
+    client.query("SELECT 7 % 2 AS rest, 'a%' AS single, 'a%%' AS double", timeout=float("inf")),
+    [{"rest": 1, "single": "a%", "double": "a%"}],
+)
 client.query("CREATE TABLE IF NOT EXISTS py_table (n int)")
 equal(client.execute("SELECT current_setting('extra_float_digits') AS n", timeout=float("inf")).rows, [{"n": "1"}])
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -17,6 +18,7 @@ import (
 func (p *people) started(boss *pgx.Conn, words string) {
 	p.t.Helper()
 	eventually(p.t.(*testing.T), boss, "1", "SELECT count(*)::text FROM walle.sessions WHERE user_name <> 'walle' AND state = 'active' AND statement LIKE '"+words+"%'")
+	time.Sleep(time.Second) // it is active from its planning on, which may have to wait for the catalog
 }
 
 // TestRevoke: what goes on when a right is taken back ends, on every node, and whether or not there are entries. The

@@ -128,15 +128,17 @@ class Line {
     throw new Error("no column is named after it");
   }
 }
-await client.query("CREATE TABLE IF NOT EXISTS reused (data bytea, state jsonb, at timestamptz, amount int, double int)");
+await client.query(`CREATE TABLE IF NOT EXISTS reused
+  (data bytea, state jsonb, at timestamptz, amount int, double int)`);
 const [data, state, at, line] = [Buffer.alloc(1), { list: [new Line()] }, new Date(0), new Line()];
 const calls = [1, 2, 3].flatMap((n) => {
-  data[0] = state.list[0]!.amount = line.amount = n;
+  data[0] = state.list[0].amount = line.amount = n;
   at.setTime(1000 * n);
   return [client.publish("reused", [{ data, state, at }, line]), client.query("SELECT get_byte($1, 0) AS n", [data])];
 });
 deepEqual((await Promise.all(calls)).filter(Array.isArray).flat(), [{ n: 1 }, { n: 2 }, { n: 3 }]);
-deepEqual(await client.query(`SELECT concat(data, state #> '{list,0,amount}', extract(epoch FROM at)::int, amount, double) AS row
+deepEqual(await client.query(`SELECT
+  concat(data, state #> '{list,0,amount}', extract(epoch FROM at)::int, amount, double) AS row
   FROM reused ORDER BY 1`), ["12", "24", "36", "\\x0111", "\\x0222", "\\x0333"].map((row) => ({ row })));
 
 // execute waits for a claim as long as its timeout allows, and a role's setting rounds no float.

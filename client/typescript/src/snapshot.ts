@@ -13,15 +13,19 @@ export function snapshot<T>(value: T, copies = new Map<object, unknown>()): T {
 function copy(value: object, copies: Map<object, unknown>): unknown {
   if (Buffer.isBuffer(value)) return Buffer.from(value);
   if (types.isTypedArray(value) || types.isAnyArrayBuffer(value)) return value.slice(0);
-  if (types.isDataView(value)) return new DataView(value.buffer.slice(value.byteOffset, value.byteOffset + value.byteLength));
+  if (types.isDataView(value)) {
+    return new DataView(value.buffer.slice(value.byteOffset, value.byteOffset + value.byteLength));
+  }
   if (types.isDate(value)) return new Date(value.getTime());
   if (value instanceof Decimal || types.isBoxedPrimitive(value) || "toPostgres" in value) return value;
   const toJSON: unknown = "toJSON" in value && value.toJSON;
   if (!Array.isArray(value) && typeof toJSON !== "function" && isOpaque(value)) return value;
 
-  const twin = (Array.isArray(value) ? Array(value.length) : Object.create(Object.getPrototypeOf(value) as object)) as object;
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  const twin = (Array.isArray(value) ? Array(value.length) : Object.create(prototype)) as object;
   copies.set(value, twin);
-  const define = (key: string, each: unknown): unknown => Object.defineProperty(twin, key, { value: each, enumerable: true });
+  const define = (key: string, each: unknown): unknown =>
+    Object.defineProperty(twin, key, { value: each, enumerable: true });
   if (typeof toJSON === "function" && !Array.isArray(value)) { // it may read private fields, which the twin lacks
     const json: unknown = toJSON.call(value);
     const taken = json === value ? snapshot({ ...value }, copies) : snapshot(json, copies);

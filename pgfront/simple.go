@@ -58,7 +58,10 @@ func (s *session) simpleText(text string, valid bool) error {
 	s.batch.several = len(statements) > 1
 	for i, stmt := range statements {
 		s.batch.following = statements[i+1:]
-		if err := s.simpleStatement(stmt, generic); err != nil {
+		err := s.simpleStatement(stmt, generic)
+		if _, isTail := stmt.(*sql.TailStream); isTail && byRequest(err) {
+			return errUnseenTail
+		} else if err != nil {
 			return err
 		}
 	}
@@ -114,9 +117,6 @@ func runSimple(s *session, p *portal) error {
 	err := s.execute(p, 0)
 	if p.result != nil && p.result.rows != nil {
 		err = errors.Join(err, p.result.rows.Close())
-	}
-	if _, tail := p.prepared.stmt.(*sql.TailStream); tail && errors.Is(err, errCancelled) {
-		return errUnseenTail
 	}
 	return err
 }

@@ -46,6 +46,7 @@ func TestTailBeginsAtSnapshot(t *testing.T) {
 		ids + last + " m, LATERAL (" + ids + "tail('s', max + 1) LIMIT 3) t":          {3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s')":                                      {1, 2, 3, 4, 5},
 		ids + "tail('s') UNION ALL " + ids + "s":                                      {1, 2, 3, 4, 5},
+		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "tail('s')":            {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s' || '')":                                {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":                    {1, 2, 3, 4, 5},
 		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                          {2, 3, 4, 5},
@@ -82,6 +83,16 @@ func TestBesideTailIsPresent(t *testing.T) {
 	for _, query := range []string{
 		"SELECT (SELECT id FROM done WHERE id = t.k) FROM tail('s') t",
 		"SELECT id FROM tail('s') t, LATERAL (SELECT id FROM done WHERE id = t.k) d",
+		"SELECT id FROM tail('s') t JOIN done ON id = k",
+		"SELECT id FROM done JOIN tail('s') t ON id = k WHERE t.entry_id <= 4",
+		"SELECT id FROM done LEFT JOIN tail('s') t ON id >= k AND id < k + 1",
+		"SELECT b.id FROM tail('s') t LEFT JOIN done a ON a.id = k LEFT JOIN done b ON b.id = a.id",
+		"SELECT id FROM tail('s') t JOIN (SELECT id, count(*) FROM done GROUP BY id) d ON id = k",
+		"SELECT id FROM tail('s') t, (SELECT id FROM done ORDER BY entry_id DESC LIMIT 1) latest",
+		"SELECT n FROM tail('s') t JOIN (SELECT n FROM generate_series(1, 9) n WHERE n IN (SELECT id FROM done)) d ON n = k",
+		"SELECT k FROM tail('s') t WHERE k IN (SELECT id FROM done)",
+		"SELECT k FROM tail('s') t WHERE k - 1 NOT IN (SELECT max(id) FROM done)",
+		"SELECT s.k FROM tail('s') t JOIN s USING (entry_id)",
 		"SELECT id FROM done WHERE id < 0 UNION ALL SELECT (SELECT id FROM done WHERE id = t.k) FROM tail('s') t",
 		"SELECT (SELECT id FROM tail('done', (SELECT max(entry_id) FROM done WHERE id = t.k)) LIMIT 1) FROM tail('s') t",
 		"SELECT id FROM tail('s') t, LATERAL (SELECT id FROM tail('done', (SELECT max(entry_id) FROM done WHERE id = t.k)) LIMIT 1) d",
@@ -95,6 +106,44 @@ func TestBesideTailIsPresent(t *testing.T) {
 				exec(t, writer, fmt.Sprintf("TRIM STREAM done TO %d", id+1), fmt.Sprintf("TRIM STREAM s TO %d", id+2))
 				time.Sleep(enginetest.Grace + 2*time.Second)
 			}
+		})
+	}
+}
+
+// Kept rows must neither miss a new row of their table nor get an old one twice, however many entries the tail has seen.
+func TestKeptRowsKeepUp(t *testing.T) {
+	const history = 3000 // makes a subquery hash its table
+	for _, query := range []string{
+		"SELECT id FROM tail('s', 3) t JOIN done ON id = k",
+		"SELECT k FROM tail('s', 3) t WHERE k IN (SELECT id FROM done)",
+		"SELECT k FROM tail('s', 3) t WHERE EXISTS (SELECT FROM done WHERE id = k)",
+		"SELECT (SELECT id FROM done WHERE id = k) FROM tail('s', 3) t",
+		"SELECT id FROM tail('s', 3) t, LATERAL (SELECT id FROM done WHERE id = k) d",
+	} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, writer, fmt.Sprintf("INSERT INTO s SELECT 1 FROM generate_series(1, %d)", history))
+			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+			wantFetched(t, reader, slices.Repeat([]int{1}, history)...)
+			for id := 2; id <= 4; id++ {
+				exec(t, writer, fmt.Sprintf("INSERT INTO done VALUES (%d)", id), fmt.Sprintf("INSERT INTO s VALUES (%d), (%d)", id-1, id))
+				wantFetched(t, reader, id-1, id)
+			}
+		})
+	}
+}
+
+// A join sees the rows of its own transaction, and a summary of the followed stream stays as it was at the start.
+func TestJoinedWithTail(t *testing.T) {
+	for query, want := range map[string][]int{
+		"SELECT id FROM tail('s') t JOIN done ON id = k":                       {9},
+		"SELECT k FROM tail('s') t JOIN (SELECT max(k) FROM s) old ON k > max": {8, 9},
+	} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, reader, "BEGIN", "INSERT INTO done VALUES (9)", "DECLARE c CURSOR FOR "+query)
+			exec(t, writer, "INSERT INTO s VALUES (8), (9)")
+			wantFetched(t, reader, want...)
 		})
 	}
 }

@@ -163,7 +163,7 @@ func (n *joinNode) overTails(use, left, right tailUse) (tailUse, error) {
 	if left.endless != right.endless {
 		n.leftFollows, n.rightFollows = left.endless, right.endless
 	}
-	n.tails = (tailUse{})
+	n.tails, n.endless = tailUse{}, use.endless
 	if n.lateral && right.endless {
 		n.tails = right
 	}

@@ -38,7 +38,7 @@ type joinSide struct {
 	resumed bool      // thinning has made room to read further ahead
 	keys    []expr    // over its own rows
 	all     bool      // rows without a match are returned, too
-	follows bool      // it has no end
+	follows bool      // it reads a tail
 	rows    [][]Value // packed
 	whole   []Value   // one of rows, unpacked
 	size    int64     // of rows, if they were not packed
@@ -52,6 +52,7 @@ type joinSide struct {
 	filled  []*sieve // taken from sieves
 	arena   rowArena
 	shelf   tempfile.Shelf // takes rows when an idle statement spills
+	fresh   *refresher     // supplies the rows instead of rest, if the other side follows; or nil
 }
 
 // joinPair is what has to be joined.
@@ -119,7 +120,16 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 	if !pair.left.follows && !pair.right.follows {
 		it.merge = newMerge(n, left, right)
 	}
-	if n.narrows {
+	switch {
+	case n.leftFollows && !n.rightFollows:
+		err = it.keepFresh(pair.right, n.right)
+	case n.rightFollows && !n.leftFollows:
+		err = it.keepFresh(pair.left, n.left)
+	}
+	if err != nil {
+		return nil, cmp.Or(err, it.Close())
+	}
+	if n.narrows && pair.left.fresh == nil && pair.right.fresh == nil { // the first rows must not narrow a tail for good
 		it.connect()
 	}
 	return it, nil
@@ -221,11 +231,19 @@ func (it *joinRows) keep(kept, passing *joinSide) error {
 	if kept.all {
 		it.matched = make([]bool, len(kept.rows))
 	}
+	return it.indexKept()
+}
+
+// indexKept adds to the table the kept rows that it lacks.
+func (it *joinRows) indexKept() error {
+	kept := it.kept
 	if len(kept.keys) == 0 {
 		return nil
 	}
-	it.table = &rowIndex{next: make([]int32, 0, len(kept.rows))}
-	for i := range kept.rows {
+	if it.table == nil {
+		it.table = &rowIndex{next: make([]int32, 0, len(kept.rows))}
+	}
+	for i := len(it.table.next); i < len(kept.rows); i++ {
 		ok, err := it.keyOf(kept, kept.unpacked(i))
 		if err := cmp.Or(err, it.f.run.Tick()); err != nil {
 			return err
@@ -297,6 +315,11 @@ func (it *joinRows) nextPassing(ctx context.Context) bool {
 func (it *joinRows) firstMatch(ctx context.Context, row []Value) (int32, error) {
 	if it.merge != nil {
 		if err := it.reach(ctx, row); err != nil {
+			return -1, err
+		}
+	}
+	if it.kept.fresh != nil {
+		if err := it.refresh(); err != nil {
 			return -1, err
 		}
 	}

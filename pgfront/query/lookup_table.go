@@ -15,6 +15,8 @@ import (
 type lookupTable interface {
 	// rows returns those with a key, in the order in which they were read.
 	rows(key []byte) Rows
+	// drop frees the table's part of the temporary file.
+	drop()
 }
 
 // memoryTable is a lookupTable within work_mem.
@@ -49,6 +51,8 @@ func (n *lookupNode) readIntoMemory(r *run, outer *frame, of planNode) (*memoryT
 }
 
 func (t *memoryTable) rows(key []byte) Rows { return &chainedRows{of: t, next: t.first(key)} }
+
+func (t *memoryTable) drop() {}
 
 type chainedRows struct {
 	base
@@ -111,6 +115,8 @@ func (n *lookupNode) readIntoFile(r *run, outer *frame) (lookupTable, error) {
 	}
 	return t, cmp.Or(t.write(r, sorted, count), sorted.Close())
 }
+
+func (t *fileTable) drop() { t.file.Drop() }
 
 func (t *fileTable) hash(key []byte) int64 { return int64(t.space.Hash(key)) }
 

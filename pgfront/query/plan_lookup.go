@@ -109,12 +109,13 @@ type lookup struct {
 	buildAt int  // the table is built when looked reaches this
 	large   bool // the rows exceed work_mem
 	table   lookupTable
+	watch   *streamWatch // tells when the table is stale, beside a tail
 }
 
 func (n *lookupNode) state(r *run) *lookup {
 	l, ok := r.shared[n].(*lookup)
 	if !ok {
-		l = &lookup{buildAt: lookupsBeforeHashing(n.each, &frame{run: r})}
+		l = &lookup{buildAt: lookupsBeforeHashing(n.each, &frame{run: r}), watch: r.watch(n.all)}
 		r.keep(n, l)
 	}
 	return l
@@ -122,6 +123,13 @@ func (n *lookupNode) state(r *run) *lookup {
 
 func (n *lookupNode) open(r *run, outer *frame) (Rows, error) {
 	l := n.state(r)
+	switch stale, err := l.watch.hasChanged(); {
+	case err != nil:
+		return nil, err
+	case stale && l.table != nil:
+		l.table.drop()
+		*l = lookup{buildAt: lookupsBeforeHashing(n.each, &frame{run: r}), watch: l.watch}
+	}
 	if l.looked >= l.buildAt {
 		if err := n.build(l, r, outer); err != nil {
 			return nil, err

@@ -29,6 +29,7 @@ type run struct {
 	spillPanic         error             // fails this statement, and not the one that has made it spill
 	hashWidth          int               // see hashedBits; 0 before the first call
 	snapshot           relation.Snapshot // nil: relations are read as they are
+	root               planNode          // of the statement; nil for a list of expressions
 	follows            bool              // the statement reads a tail
 	moment             moment            // of the part of the plan that is running
 	keepsRows          bool              // it has begun a step that does: see rowBudget
@@ -193,7 +194,7 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 	}
 	r := newRun(ctx, p.env, args)
 	r.Ledger.Resume()
-	r.follows = p.Follows()
+	r.root, r.follows = p.root, p.Follows()
 	if (len(p.reads) > 0 || r.follows) && p.env.Snapshot != nil {
 		if r.snapshot, err = p.env.Snapshot(ctx, p.snapshotTables(), r.follows); err != nil {
 			return nil, err

@@ -35,6 +35,9 @@ func (rd *Reader) Snapshot(ctx context.Context, tables []relation.Relation, grow
 // Add is relation.Snapshot's.
 func (sn *snapshot) Add(ctx context.Context, rel relation.Relation) error { return sn.pin(ctx, rel) }
 
+// TailPages is relation.Snapshot's.
+func (sn *snapshot) TailPages() uint64 { return sn.reader.tailPages }
+
 // pin makes views for the streams among some relations that have none.
 func (sn *snapshot) pin(ctx context.Context, tables ...relation.Relation) error {
 	var views []*streamView
@@ -153,6 +156,9 @@ func (p *pinner) pinTogether(ctx context.Context, views []*streamView) error {
 
 // View is relation.Snapshot's.
 func (sn *snapshot) View(rel relation.Relation) relation.Relation {
+	if planned, ok := rel.(*streamPages); ok {
+		return sn.pagesOf(planned)
+	}
 	pinned := sn.Pinned(rel)
 	v, ok := pinned.(*streamView)
 	if !ok || sn.growing == nil || v.pin == nil || v.failure != nil {
@@ -168,7 +174,11 @@ func (sn *snapshot) View(rel relation.Relation) relation.Relation {
 // Pinned is relation.Snapshot's.
 func (sn *snapshot) Pinned(rel relation.Relation) relation.Relation {
 	if planned, ok := rel.(*streamPages); ok {
-		return sn.pagesOf(planned)
+		pages := sn.pagesOf(planned)
+		if v := sn.views[planned.planned.ID]; v != nil && v.pin != nil && sn.growing != nil {
+			pages.until = new(v.pin.Commit)
+		}
+		return pages
 	}
 	r, ok := maybeStream(rel)
 	if !ok {

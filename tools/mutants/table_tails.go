@@ -4,6 +4,7 @@ package main
 func tailMutants() []mutant {
 	const query, reading, meets = "pgfront/query", "pgfront/reading", "a tail begins where its snapshot ends"
 	begins, beside := test{"pgfront", "^TestTailBeginsAtSnapshot$"}, test{"pgfront", "^TestBesideTailIsPresent$"}
+	keepsUp := test{"pgfront", "^TestKeptRowsKeepUp$"}
 	return []mutant{
 		{name: "tails: a tail begins when it is first read", dir: reading, file: "follow.go", rests: meets,
 			test: begins, old: "if v.growing ||", new: "if true ||"},
@@ -17,6 +18,14 @@ func tailMutants() []mutant {
 			test: test{"pgfront", "^TestTailInRepeatableRead$"}, old: " && kept.byKey[kept.keyOf(v)] == nil", new: ""},
 		{name: "tails: look-ups stay at the snapshot", dir: reading, file: "snapshot.go", rests: "joins keep up",
 			test: beside, old: "sn.growing[v].growing = true", new: ""},
+		{name: "tails: a join reads its table once", dir: query, file: "join_tail.go", rests: "joins keep up",
+			test: beside, old: "side.all && !it.node.endless", new: "true"},
+		{name: "tails: a join adds old rows again", dir: query, file: "tail_refresh.go", rests: "joins keep up",
+			test: keepsUp, old: `scan.boundEntries(">", before[0].Max)`, new: ""},
+		{name: "tails: a hashed look-up becomes stale", dir: query, file: "plan_lookup.go", rests: "joins keep up",
+			test: keepsUp, old: "stale && l.table != nil", new: "stale && false"},
+		{name: "tails: a page overlaps its tail", dir: reading, file: "pages.go", rests: meets,
+			test: begins, old: "p.until != nil &&", new: "false &&"},
 		{name: "tails: a late tail says nothing", dir: query, file: "tail_start.go", rests: "late_tail",
 			test: test{"pgfront", "^TestLateTail$"}, old: "c.scan.mayResume = true", new: ""},
 		{name: "tails: a heartbeat overtakes a row", dir: "pgfront", file: "follow.go", rests: "a heartbeat is a position",

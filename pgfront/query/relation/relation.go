@@ -38,6 +38,8 @@ type Snapshot interface {
 	Pinned(rel Relation) Relation
 	// Add pins a relation that was not known when the statement began, unless the snapshot has it.
 	Add(ctx context.Context, rel Relation) error
+	// TailPages rises whenever a tail reads a page of entries. Until then, a View need not be read again for their sake.
+	TailPages() uint64
 }
 
 // Followed marks a stream that a snapshot needs only to tell where a tail begins.

@@ -1,0 +1,152 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+// A join, an IN subquery and a hashed look-up keep the rows of a plan in memory. Beside a tail those rows become stale: a
+// new order may name a customer that did not exist when the statement began. So these steps count the entries of the
+// plan's streams again whenever a tail has read a new page, and bring their rows up to date.
+
+// streamWatch notices that some streams have gained or lost entries. A nil streamWatch never does.
+type streamWatch struct {
+	run     *run
+	streams []relation.Relation
+	counts  []relation.RangeCount // of streams, at the last check; nil before the first
+	page    uint64                // Snapshot.TailPages at the last check
+	moment  moment                // of the last check
+}
+
+// watch returns a watch on the streams that a plan reads. It returns nil unless the statement has a tail, and the plan can
+// run again without any effect.
+func (r *run) watch(p planNode) *streamWatch {
+	if !r.follows || r.snapshot == nil {
+		return nil
+	}
+	w, repeatable, seen := &streamWatch{run: r}, true, map[*query]bool{}
+	var visit func(planNode) bool
+	visit = func(p planNode) bool {
+		var exprs []expr
+		switch n := p.(type) {
+		case *scanNode:
+			exprs, repeatable = n.filter, repeatable && !n.follow
+			if n.rel.Desc().EntryID >= 0 {
+				w.streams = append(w.streams, n.rel)
+			}
+		case *functionNode:
+			repeatable = repeatable && !n.acts
+		case *readNode:
+			repeatable = false
+		case *joinNode:
+			exprs = n.conds
+		case rowStep:
+			exprs = n.evaluates()
+		}
+		for _, e := range exprs {
+			walk(e, func(e expr) bool {
+				if q := queryOf(e); q != nil && !seen[q] {
+					seen[q] = true
+					walkPlan(q.plan, visit)
+				}
+				return true
+			})
+		}
+		return true
+	}
+	walkPlan(p, visit)
+	if !repeatable || w.streams == nil {
+		return nil
+	}
+	return w
+}
+
+// hasChanged reports whether a stream differs from what the previous call found. The first call returns true.
+func (w *streamWatch) hasChanged() (bool, error) {
+	if w == nil || (w.counts != nil && w.page == w.run.snapshot.TailPages() && w.moment == w.run.moment) {
+		return false, nil
+	}
+	counts := make([]relation.RangeCount, len(w.streams))
+	for i, stream := range w.streams {
+		stats, ok := implements[relation.RangeStats](w.run.view(stream))
+		if !ok {
+			continue
+		}
+		var err error
+		if counts[i], err = stats.CountRange(w.run.Ctx, relation.FullSpan()); err != nil {
+			return false, err
+		}
+	}
+	changed := !slices.Equal(counts, w.counts)
+	w.counts, w.page, w.moment = counts, w.run.snapshot.TailPages(), w.run.moment
+	return changed, nil
+}
+
+// refresher supplies the rows that a step has to add to those that it keeps of a plan.
+type refresher struct {
+	watch *streamWatch
+	plan  planNode
+	// scan is set if each row of the plan comes from one entry of one stream, so that new entries only add rows.
+	scan *wrappedScan
+}
+
+// refresher returns nil if the rows of a plan are to be read only once. That includes a summary of a followed stream, such
+// as its highest value: a query compares new entries with that summary, which would always have caught up with them.
+func (r *run) refresher(p planNode) *refresher {
+	w := r.watch(p)
+	if w == nil {
+		return nil
+	}
+	switch scan, isScan := maybeWrappedScan(p); {
+	case isScan && len(w.streams) == 1:
+		return &refresher{watch: w, plan: p, scan: &scan}
+	case !isScan && slices.ContainsFunc(w.streams, r.isFollowed):
+		return nil
+	}
+	return &refresher{watch: w, plan: p}
+}
+
+func (r *run) isFollowed(stream relation.Relation) bool {
+	return hasScan(r.root, func(s *scanNode) bool { return s.follow && s.rel.Desc().OID == stream.Desc().OID })
+}
+
+// next returns a plan for the rows that are missing, or nil if the kept rows are up to date. With replaces, that plan has
+// all rows, and the step must first drop those that it keeps. The first call returns such a plan.
+func (f *refresher) next() (_ planNode, replaces bool, err error) {
+	before := f.watch.counts
+	if changed, err := f.watch.hasChanged(); !changed {
+		return nil, false, err
+	}
+	if f.scan == nil || f.hasOwnRows() {
+		return f.plan, true, nil
+	}
+	scan, now := f.scan.clone(), f.watch.counts[0]
+	scan.boundEntries("<=", now.Max)
+	adds := before != nil && before[0].Min == now.Min && before[0].Max < now.Max
+	if adds {
+		scan.boundEntries(">", before[0].Max)
+	}
+	return f.scan.around(*scan), !adds, nil
+}
+
+// hasOwnRows reports whether the transaction may have added rows to the stream. They have no entry_id yet, so a range of
+// entries would leave them out.
+func (f *refresher) hasOwnRows() bool {
+	r := f.watch.run
+	pending, ok := implements[relation.Pending](r.view(f.scan.rel))
+	if !ok {
+		return false
+	}
+	count, err := pending.CountPending(r.Ctx, relation.ScanSpec{Entries: relation.FullSpan(), AppendedAt: relation.FullSpan()})
+	return count > 0 || err != nil
+}
+
+// boundEntries adds a bound of entry_id. Unlike a bound that the statement has written, it may name trimmed entries.
+func (n *scanNode) boundEntries(op string, id int64) {
+	index := n.rel.Desc().EntryID
+	c := comparison{column: index, operand: &column{index: index, t: datum.Int8OID, typmod: -1}, op: op,
+		value: newConstant(datum.Int(id), datum.Int8OID), t: datum.Int8OID}
+	n.bounds = append(n.bounds, bound{comparison: c, origin: implicit})
+}

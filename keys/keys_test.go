@@ -185,6 +185,27 @@ func TestLifeOfAnIndex(t *testing.T) {
 	})
 }
 
+// TestReadersPayForSegment: a few new entries are indexed before their delay ends, but only once look-ups have scanned
+// as many as a segment costs.
+func TestReadersPayForSegment(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		const batch, few = 64, 16
+		f := newFixture(t, 1, t.TempDir())
+		f.open(t.TempDir(), batch)
+		f.append(batch, 7)
+		for indexed := batch; indexed <= batch+few; indexed += few {
+			f.append(few, 7)
+			for range segmentCost * batch / few {
+				f.wantIndexed(indexed)
+				f.lookUp(f.index, engine.ReadRequest{}, 3)
+				f.index.keys.round()
+			}
+			f.wantIndexed(indexed + few)
+			f.check(f.index, 1, 3)
+		}
+	})
+}
+
 // TestOtherHistory: after a recovery, the ids in the index may be those of other entries.
 func TestOtherHistory(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

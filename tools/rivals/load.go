@@ -32,7 +32,7 @@ var (
 	window   = appends{contest.Rate("1 KiB appends, 1,000 in flight"), 1, 1000}
 )
 
-var loadNames = []string{"one", "paced", "sessions", "window", "copy", "jobs", "locks", "queries", "statements", "keys", "followers"}
+var loadNames = []string{"one", "paced", "sessions", "window", "copy", "jobs", "locks", "queries", "statements", "keys", "busy", "followers"}
 
 // loadsNamed returns all loads if there are no names.
 func loadsNamed(names []string) (list []load, err error) {
@@ -44,6 +44,7 @@ func loadsNamed(names []string) (list []load, err error) {
 			"one": {one}, "paced": {paced{}}, "sessions": {sessions}, "window": {window}, "copy": {bulk{}},
 			"jobs": {leasedJobs}, "locks": {lockedJobs},
 			"queries": queries(), "statements": scripts(), "keys": inEachMode(keyEvents), "followers": {followers{}},
+			"busy": {busyLookups{}},
 		}[name]
 		if l == nil {
 			return nil, fmt.Errorf("there is no load %q: there are %s", name, strings.Join(loadNames, ", "))

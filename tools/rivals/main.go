@@ -13,7 +13,7 @@
 //	load      the loads; session: the loop that keeps appends in flight
 //	paced     single appends at a fixed rate, for their tail
 //	jobs      the load of workers, and how each system serves it
-//	application, followers
+//	application, busy, followers
 //	          what applications send to streams with columns and keys
 //	walle, postgresql, nats, valkey
 //	          how each is started and appended to; sql: the client of the first two

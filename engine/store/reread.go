@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -116,8 +117,8 @@ func (s *Store) RereadStart() error {
 }
 
 // RereadSome reads the entries of randomly chosen tables, about twice as much as the cache can hold. In a small store
-// that is everything, and in a large one most scans reach the files anyway. It calls pace with the size of each value,
-// and stops if that returns false.
+// that is everything, and in a large one most scans reach the files anyway. It calls pace with the size of each piece that
+// it has read, and stops if pace returns false. No file is open during that call, so a pause does not delay the freeing of space.
 func (s *Store) RereadSome(pace func(bytes int) bool) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -127,36 +128,45 @@ func (s *Store) RereadSome(pace func(bytes int) bool) error {
 	if err != nil {
 		return err
 	}
-	l.close() // reading takes long, and files that are deleted meanwhile must not keep their space
+	l.close()
 	rand.Shuffle(len(l.tables), func(i, j int) { l.tables[i], l.tables[j] = l.tables[j], l.tables[i] })
 	left := 2 * s.files.options.CacheSize
-	more := func(r *tableReader) bool {
-		left -= int64(r.value.Len()) + keyEffort
-		if !pace(r.value.Len()) {
-			left = 0
+	for _, t := range l.tables {
+		for rest := t.bounds(); contains(rest, rest.Start); {
+			read, next, failed := s.rereadPiece(&t, rest)
+			err, rest.Start, left = errors.Join(err, failed), next, left-int64(read)
+			if !pace(read) || left <= 0 {
+				return err
+			}
 		}
-		return left > 0
-	}
-	for i := 0; i < len(l.tables) && left > 0; i++ {
-		err = errors.Join(err, s.rereadSpan(l.tables[i].bounds(), more))
 	}
 	return err
 }
 
-// rereadSpan reads the tables that begin where a span does.
-func (s *Store) rereadSpan(span pebble.KeyRange, more func(*tableReader) bool) error {
+// rereadPieceBytes is how much RereadSome reads at a time. It opens the table again for each piece.
+const rereadPieceBytes = 1 << 20
+
+// rereadPiece reads the first entries of a table within a span, and returns the key at which to continue. That is the end
+// of the span if the table is finished, or is no longer a part of the database.
+func (s *Store) rereadPiece(t *table, span pebble.KeyRange) (read int, next []byte, err error) {
+	next = span.End
 	l, err := s.files.layoutOf(span)
 	if err != nil {
-		return err
+		return 0, next, err
 	}
 	defer l.close()
-	for _, t := range l.tables {
-		if bytes.Equal(t.Smallest.UserKey, span.Start) {
-			_, failed := s.rereadTable(l, &t, span, more)
-			err = errors.Join(err, failed)
-		}
+	i := slices.IndexFunc(l.tables, func(live table) bool { return live.FileNum == t.FileNum })
+	if i < 0 {
+		return 0, next, nil
 	}
-	return err
+	_, err = s.rereadTable(l, &l.tables[i], span, func(r *tableReader) bool {
+		read += r.value.Len() + keyEffort
+		if read >= rereadPieceBytes {
+			next = bytes.Clone(r.from)
+		}
+		return read < rereadPieceBytes
+	})
+	return read, next, err
 }
 
 func errBadBlock(path string) error {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -41,6 +42,34 @@ func rereadBypassesCache(t *testing.T, fs vfs.FS) {
 	if _, corrupt := errors.AsType[*store.CorruptError](s.Reread(1, 1, last)); !corrupt {
 		t.Error("the damage is not found")
 	}
+}
+
+// The scrub reads each entry of a large table, and its pauses must not keep the files of deleted entries on the disk.
+func TestRereadSomeHoldsNoFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		s := openWith(t, store.Config{FS: fs, MemTableBytes: 16 << 20})
+		defer closeStore(t, s)
+		const size = 3000 * 1000
+		entries := (&storetest.Log{Term: 1}).Noise(3000, 1000)
+		_, err := s.Apply([]replication.Write{{Stream: 1, State: inTerms(1), Entries: entries}}, false)
+		check(t, errors.Join(err, s.Checkpoint(), s.Compact()))
+		read := 0
+		check(t, s.RereadSome(func(bytes int) bool {
+			read += bytes
+			return true
+		}))
+		if read < size || read > size*11/10 {
+			t.Errorf("%d bytes were read for entries of %d", read, size)
+		}
+		check(t, s.RereadSome(func(int) bool {
+			check(t, errors.Join(s.Drop(1), purge(t, s)))
+			return true
+		}))
+		if left := blobFiles(t, fs, "data/db"); len(left) > 0 {
+			t.Errorf("the dropped entries are still in %v", left)
+		}
+	})
 }
 
 // A running node has the content of its log in memory, so it must survive damage there, once it has looked.

@@ -309,6 +309,7 @@ func (s *server) openCatalog(context.Context) error {
 	s.running.Store(&running{engine: s.engine})
 	s.engine.Register(&s.calls)
 	s.calls.Handle(rpc.Clock, s.clock.ServeCall)
+	s.calls.Handle(rpc.Backdated, s.clock.ServeBackdated)
 	if err := s.listenSQL(); err != nil { // so that its address can be announced
 		return err
 	}

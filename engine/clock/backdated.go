@@ -1,6 +1,14 @@
 package clock
 
-import "slices"
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
 
 // While the nodes hold out against a jump forward, they date entries by the former time. If the new time is right, as after
 // the pause of a virtual machine, those entries look older than they are, by the whole jump:
@@ -9,8 +17,11 @@ import "slices"
 //	nodes      02:00              02:00   02:05   10:10    a retention of 6 h would delete the entry of 02:05 now
 //
 // So the node remembers the Period from 01:50 to 10:10, and whatever is dated within it counts as made at its end. The
-// period begins Config.Hold before the jump, because a machine may run for some minutes before NTP corrects it. It matters
-// for as long as the longest retention, so it has to outlast restarts.
+// period begins Config.Hold before the jump, because a machine may run for some minutes before NTP corrects it. A node that
+// takes a jump at once remembers a period too, since it has dated entries by both times.
+//
+// A period matters for as long as the longest retention. So nodes store their periods, and a node that starts asks its
+// peers for theirs: it may be new, or may have been down during the jump.
 
 // Period is a range of dates that may be too early, in µs since 1970. It is stored as JSON, so a field keeps its name.
 type Period struct{ From, To int64 }
@@ -31,23 +42,69 @@ func (c *Clock) Spare(cutoff int64) int64 {
 	return spared
 }
 
-// noteBackdatedLocked updates the periods after a comparison. During a jump, the last period ends in the future.
+// noteBackdatedLocked updates the periods after a comparison. During a jump, its period ends in the future.
 func (c *Clock) noteBackdatedLocked() {
-	now := c.agreed.wall(c.Now())
 	switch j := c.jump; {
 	case j == nil && c.settled: // the node trusts its time, whether the clocks have returned or not
-		for i := range c.backdated {
-			c.backdated[i].To = min(c.backdated[i].To, now)
+		now := c.agreed.wall(c.Now())
+		for i, p := range c.backdated {
+			if p.From < now { // otherwise the clocks may be behind, and the period is needed once they are corrected
+				c.backdated[i].To = min(p.To, now)
+			}
 		}
-		c.backdated = slices.DeleteFunc(c.backdated, func(p Period) bool { return p.To <= p.From })
-	case j != nil && !j.taken && j.to > j.from:
-		end := j.to.wall(j.until.Add(c.cfg.Hold)) // the comparison that ends the jump may come late
-		if last := len(c.backdated) - 1; last >= 0 && c.backdated[last].To > now {
-			c.backdated[last].To = max(c.backdated[last].To, end)
-			return
+	case j != nil && (j.taken || j.to > j.from): // the node has used the earlier of the two times
+		began := j.until.Add(-c.cfg.Hold)
+		c.addBackdatedLocked(Period{
+			From: min(j.from, j.to).wall(began.Add(-c.cfg.Hold)),
+			To:   max(j.from, j.to).wall(j.until.Add(c.cfg.Hold)), // the comparison that ends the jump may come late
+		})
+	}
+}
+
+// addBackdatedLocked adds a period, and merges it with those that it overlaps.
+func (c *Clock) addBackdatedLocked(added Period) {
+	var all []Period
+	for _, p := range c.backdated {
+		if p.From <= added.To && added.From <= p.To {
+			added = Period{From: min(p.From, added.From), To: max(p.To, added.To)}
+		} else {
+			all = append(all, p)
 		}
-		kept := c.backdated[max(0, len(c.backdated)+1-maxPeriods):]
-		c.backdated = append(kept, Period{From: now - c.cfg.Hold.Microseconds(), To: end})
+	}
+	all = append(all, added)
+	slices.SortFunc(all, func(a, b Period) int { return cmp.Compare(a.From, b.From) })
+	c.backdated = all[max(0, len(all)-maxPeriods):]
+}
+
+// ServeBackdated answers rpc.Backdated.
+func (c *Clock) ServeBackdated(context.Context, []byte) (answer []byte, _ error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.backdated {
+		answer = append(answer, rpc.Encode(uint64(p.From), uint64(p.To))...)
+	}
+	return answer, nil
+}
+
+// learnBackdated adds the periods of the peers that are not in answered yet. Once per start is enough, because a running
+// node sees each further jump itself.
+func (c *Clock) learnBackdated(ctx context.Context, answered map[replication.NodeID]bool) {
+	for _, p := range c.cfg.Peers() {
+		if !p.Connected || answered[p.ID] {
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, readTimeout)
+		answer, err := c.cfg.Call(limited, p.ID, rpc.Backdated, nil)
+		cancel()
+		if err != nil && !errors.Is(err, rpc.ErrUnsupported) {
+			continue
+		}
+		answered[p.ID] = true
+		c.mu.Lock()
+		for words := rpc.Decode[uint64](answer); len(words) >= 2; words = words[2:] {
+			c.addBackdatedLocked(Period{From: int64(words[0]), To: int64(words[1])})
+		}
+		c.mu.Unlock()
 	}
 }
 

@@ -114,7 +114,9 @@ func (c cluster) start(i int) {
 
 func (c cluster) call(_ context.Context, to replication.NodeID, method string, body []byte) ([]byte, error) {
 	switch m := c[to]; {
-	case m.uncorrected:
+	case method == rpc.Backdated && !m.older && !m.uncorrected:
+		return m.clock.ServeBackdated(context.Background(), body)
+	case m.uncorrected && method == rpc.Clock:
 		return rpc.Encode(uint64(m.Wall()), uint64(m.Wall()), 1), nil
 	case !m.older && method == rpc.Clock:
 		time.Sleep(time.Duration(m.late.Load()))

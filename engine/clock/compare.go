@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/walle-log/walle/replication"
 )
 
 const (
@@ -16,10 +18,13 @@ const (
 // Run compares the clocks until ctx ends: regularly, when a link changes, when the machine's clock has stepped, and
 // when a node has changed its time.
 func (c *Clock) Run(ctx context.Context) {
+	answered := make(map[replication.NodeID]bool)
 	for saved := c.cfg.Backdated; ; {
 		links := c.cfg.Links()
 		c.compare(ctx)
-		saved = c.saveBackdated(saved) // not in compare, because claims wait for that
+		// These two steps are not a part of compare, because claims wait for a comparison.
+		c.learnBackdated(ctx, answered)
+		saved = c.saveBackdated(saved)
 		pause := compareEvery
 		if _, known := c.majority(); !known || c.Skew().Left > 0 {
 			pause = skewedEvery

@@ -149,15 +149,6 @@ func TestPauseOfAllMachines(t *testing.T) {
 	for _, event := range []string{"none", "pause", "early restart", "late restart"} {
 		synctest.Test(t, func(t *testing.T) {
 			c := holding(t, 3, time.Hour)
-			restartAll := func() {
-				for _, m := range c {
-					m.stop()
-					m.down.Store(true)
-				}
-				for i := range c {
-					c.restart(t, i)
-				}
-			}
 			old := c[0].clock.Wall()
 			<-time.After(time.Hour)
 			uncorrected := c[0].clock.Wall() // the machines run again, and NTP has yet to correct them
@@ -169,11 +160,11 @@ func TestPauseOfAllMachines(t *testing.T) {
 			case "pause":
 				c.set(16 * time.Hour)
 			case "early restart":
-				restartAll()
+				c.restartAll(t, 8*time.Hour)
 			}
 			<-time.After(11 * time.Minute)
 			if event == "late restart" {
-				restartAll()
+				c.restartAll(t, 8*time.Hour)
 			}
 			<-time.After(time.Minute)
 			c.wantSpared(t, 6*time.Hour, map[int64]bool{old: false, uncorrected: true, held: true})
@@ -192,5 +183,69 @@ func TestJumpThatReturnsSparesNothing(t *testing.T) {
 		c.set(0)
 		<-time.After(2 * time.Minute)
 		c.wantSpared(t, time.Minute, map[int64]bool{held: false})
+	})
+}
+
+// restartAll stops all nodes, sets their clocks, and starts them again.
+func (c cluster) restartAll(t *testing.T, off time.Duration) {
+	for _, m := range c {
+		m.stop()
+		m.down.Store(true)
+	}
+	synctest.Wait()
+	for i, m := range c {
+		m.off.Store(int64(off))
+		c.restart(t, i)
+	}
+	<-time.After(15 * time.Second)
+}
+
+// Nodes that have just started take a jump at once. The entries that they date by the earlier of the two times must still
+// live for their whole retention: before the first correction after a boot, and during a jump back that does not last.
+func TestJumpAfterStartBackdates(t *testing.T) {
+	for _, offs := range [][]time.Duration{{0, 8 * time.Hour}, {-8 * time.Hour, 0}} {
+		synctest.Test(t, func(t *testing.T) {
+			c := holding(t, 3, time.Minute)
+			c.set(offs[0])
+			early := c[0].clock.Wall()
+			c.set(offs[1])
+			<-time.After(11 * time.Minute)
+			c.wantSpared(t, 6*time.Hour, map[int64]bool{early - time.Hour.Microseconds(): false, early: true})
+			c.wantSpared(t, time.Second, map[int64]bool{early: false})
+		})
+	}
+}
+
+// pause lets all machines pause for eight hours, and returns a date that the nodes issue too early afterwards.
+func (c cluster) pause() (held int64) {
+	c.set(8 * time.Hour)
+	held = c[0].clock.Wall()
+	<-time.After(11 * time.Minute)
+	return held
+}
+
+// A start with clocks that are far behind must not make the nodes forget a pause.
+func TestStartInThePastKeepsPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := holding(t, 3, time.Hour)
+		held := c.pause()
+		c.restartAll(t, -decade)
+		c.restartAll(t, 8*time.Hour)
+		c.wantSpared(t, 6*time.Hour, map[int64]bool{held - time.Hour.Microseconds(): false, held: true})
+	})
+}
+
+// The entries that were dated too early must stay protected when new nodes replace all those that have seen the pause.
+func TestNewNodesLearnOfPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := holding(t, 3, time.Hour)
+		held := c.pause()
+		for i, m := range c {
+			m.saved.Store(nil)
+			c.restart(t, i)
+			<-time.After(time.Minute)
+		}
+		c.restartAll(t, 8*time.Hour)
+		c.wantSpared(t, 6*time.Hour, map[int64]bool{held - time.Hour.Microseconds(): false, held: true})
 	})
 }

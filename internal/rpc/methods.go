@@ -13,6 +13,8 @@ const (
 	Wall = "engine/wall" // → time
 	// Clock asks for the time of a node's machine, and for that of the majority if the node has ever learned it.
 	Clock = "clock/read" // see clock.Clock.ServeCall
+	// Backdated asks for the ranges of dates that may have been issued too early. Release 0.9 answers with an error.
+	Backdated = "clock/backdated" // → [from, to]
 
 	// Reading tells a member that statements read a stream, so that trims only hide its entries. Release 0.7 answers this
 	// and the next with an error.
@@ -125,7 +127,7 @@ const (
 
 // requests has the sizes that a request of each method may have. A handler gets no other.
 var requests = map[string]sizes{
-	Bounds: words(3, 3), Within: words(3, 3), Wall: anySize, Clock: anySize,
+	Bounds: words(3, 3), Within: words(3, 3), Wall: anySize, Clock: anySize, Backdated: anySize,
 
 	Reading: words(1, 1), FirstAt: words(2, 2), Expired: words(1, 2), LeadAt: words(2, 2),
 

@@ -18,6 +18,7 @@ func TestReleasedMethods(t *testing.T) {
 		{Within, "engine/within", 24, 32},
 		{Wall, "engine/wall", 0, none},
 		{Clock, "clock/read", 0, none},
+		{Backdated, "clock/backdated", 0, none},
 		{Reading, "engine/reading", 8, 0},
 		{FirstAt, "engine/first-at", 16, 8},
 		{Expired, "engine/expired", 8, 0},

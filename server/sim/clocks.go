@@ -60,6 +60,7 @@ func (p *process) openClock(logger *slog.Logger) node.Clock {
 	c := clock.New(clock.Config{
 		Machine: steadyMachine{p}, Peers: p.clockPeers, Links: w.net.Changed, Call: p.Call, Logger: logger, Hold: w.weights.clockHold,
 	})
+	// Backdated periods are neither saved nor served, so a restarted node is like one that has not heard of them yet.
 	p.calls.Handle(rpc.Clock, c.ServeCall)
 	go c.Run(p.serving)
 	return agreedClock{c, p}

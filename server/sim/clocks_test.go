@@ -73,6 +73,7 @@ func TestClocksJumpAndReturn(t *testing.T) {
 }
 
 // Nodes that have just started date entries by a new time at once, but must not delete by it before it has lasted.
+// Even then, the entries that they have dated by the former time are only a minute old.
 func TestClocksJumpAfterStart(t *testing.T) {
 	stageClocks(t, func(s *scene) {
 		id := s.createWritten(1, 2, 3)
@@ -87,7 +88,10 @@ func TestClocksJumpAfterStart(t *testing.T) {
 			s.Errorf("after a restart, the last entry is dated %v", at)
 		}
 		s.elapse(clockHold)
-		s.wantRetained(1)
+		s.wantRetained(4)
+		if at := s.on(1).engine.Limits.ExpiryTime(s.Context()); !clock.IsFuture(at, time.Now()) {
+			s.Errorf("after the hold, data expire by %v", at)
+		}
 	})
 }
 

@@ -10,10 +10,11 @@ type Mark = node.Mark
 
 // Join says how the survivors of a recovery go on with the archive. The zero value changes no log.
 type Join struct {
-	// After is the last archived entry if their log ends before it. They then begin a new one there.
+	// After is the last archived entry, if the survivors' log ends before that entry. The survivors then begin a new
+	// log after it.
 	After Mark
-	// GivenUp is the last entry that a survivor loses at once: to After, to a trim that it has missed, or since another
-	// one begins later.
+	// GivenUp is the last entry that a survivor deletes at once: because the log continues at After, because the
+	// survivor has missed a trim, or because another survivor's log begins later.
 	GivenUp replication.EntryID
 	// Unsure says that another copy of the cluster may have archived or trimmed those entries.
 	Unsure bool

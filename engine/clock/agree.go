@@ -79,7 +79,8 @@ func countAgreeing(clocks []measured, with measured) (n int) {
 	return n
 }
 
-// ranked returns the clock that has so many others behind it, whichever that is.
+// ranked returns bounds for the clock at index behind, in ascending order of the clocks. The bounds are sorted
+// separately, because the errors of measurement may hide which clock has that rank.
 func ranked(clocks []measured, behind int) measured {
 	var low, best, high []origin
 	for _, m := range clocks {
@@ -91,8 +92,9 @@ func ranked(clocks []measured, behind int) measured {
 	return measured{low[behind], best[behind], high[behind]}
 }
 
-// skewLocked returns by how much the times that date entries surely differ. A peer that does not know the agreed time yet
-// learns it from this node before it dates any.
+// skewLocked returns a lower bound for the difference between the times with which the nodes date entries. It ignores
+// a peer that does not know the agreed time yet, because that peer learns the time from this node before it dates an
+// entry.
 func (c *Clock) skewLocked(readings []reading) time.Duration {
 	here := c.shownLocked(c.Now())
 	latest, soonest := here, here
@@ -109,7 +111,7 @@ func (c *Clock) skewLocked(readings []reading) time.Duration {
 type Skew struct {
 	// Left is the offset that was not yet corrected at the last comparison, beyond the error of the measurement.
 	Left time.Duration
-	// Total adds up the rises of Left and the steps of this node, from noticeable on.
+	// Total adds up the rises of Left and the steps of this node, if they are at least noticeable.
 	Total time.Duration
 }
 

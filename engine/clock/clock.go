@@ -1,10 +1,11 @@
 // Package clock gives a node the time of day on which a majority of the cluster's nodes agree.
 //
-// No entry's time is lower than that of the one before, and retention deletes by these times. So one append from
-// a machine that is ten years ahead would date all later entries, and the entries of one that is behind would be
-// trimmed at once. Snapshots of several streams are cut by these times too, so there even a millisecond matters. Nodes
-// therefore compare their clocks (compare.go), agree on a time (agree.go), and correct their own by it (correct.go). A node
-// steps to that time when it starts, and forward at any time. Back it slews (slew.go), unless it is beyond Tolerance.
+// No entry's time is lower than that of the one before, and retention deletes by these times. So one append from a
+// machine that is ten years ahead would date all later entries, and the entries of one that is behind would be
+// trimmed at once. Snapshots of several streams are cut by these times too, so there even a millisecond matters.
+// Nodes therefore compare their clocks (compare.go), agree on a time (agree.go), and correct their own by it
+// (correct.go). A node steps to that time when it starts, and forward at any time. To go back it slews (slew.go),
+// unless it is ahead by more than Tolerance.
 //
 // Between comparisons the majority's time goes on with the monotonic clock. So a jump of the machine's clock is
 // corrected from the first reading on, and the node keeps the time while no majority can be reached. jump.go deals with

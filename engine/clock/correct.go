@@ -21,8 +21,9 @@ func (r *correction) apply(wall int64) int64 {
 	return wall + r.add + max(0, r.lead-max(0, wall-r.at)/slewRatio)
 }
 
-// noticeable is the least change of a clock that counts as a step, and not as drift. A correction is used for so long, by
-// the machine's clock. That saves most appends a reading of the monotonic clock, and a step leaves this window.
+// noticeable is the least change of a clock that counts as a step, and not as drift. It is also how long a correction
+// is reused, measured by the machine's clock. So most appends need not read the monotonic clock, and a step of the
+// machine's clock makes the correction expire at once.
 const noticeable = time.Millisecond
 
 // Wall is the time of day in µs since 1970.

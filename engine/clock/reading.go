@@ -7,11 +7,11 @@ import (
 	"github.com/walle-log/walle/internal/rpc"
 )
 
-// readTimeout limits the wait for an answer. So a reading is exact to half of it.
+// readTimeout limits the wait for an answer. So the error of a reading is at most half of readTimeout.
 const readTimeout = time.Second
 
-// ServeCall answers rpc.Clock with these words. Releases up to 0.8 neither send nor read the last one, so their answers
-// never have four or seven.
+// ServeCall answers rpc.Clock with these words. Releases up to 0.8 neither send nor read the last word, so their
+// answers never have four or seven words.
 //
 //	the machine's time       nothing follows unless the node knows the agreed time
 //	the agreed time

@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// window is the time at which a transaction's later streams are cut. They need what is dated up to until, and must not have
-// what is dated after from. Usually the two are equal. Otherwise only a stream that has not changed between them fits.
+// window is the time at which a transaction's later streams are cut. Their pins must include all entries dated up to
+// until, and none dated after from. Usually from equals until. If from is earlier, a stream fits only if it has not
+// changed between the two times.
 type window struct {
 	from, until int64
 	cause       error // why they differ
@@ -75,7 +76,8 @@ func (c *Cut) windowUpTo(ctx context.Context, safe int64) window {
 	return w
 }
 
-// latestEnd returns the latest time among the instant and the pinned entries, and why any stream has had no say in it.
+// latestEnd returns the latest time among the instant and the pinned entries, and an error if the end of some pin has
+// no usable date and was left out.
 func (c *Cut) latestEnd(ctx context.Context) (latest int64, undated error) {
 	latest = c.instant
 	for _, p := range c.pins {
@@ -88,7 +90,8 @@ func (c *Cut) latestEnd(ctx context.Context) (latest int64, undated error) {
 	return latest, undated
 }
 
-// checkTrimsUntil fails if a pin may have a trim that came after a time, as during its question.
+// checkTrimsUntil fails if a pin may include a trim from after wall, such as one that was made while the members were
+// asked for that pin.
 func (c *Cut) checkTrimsUntil(ctx context.Context, wall int64) error {
 	for _, p := range c.pins {
 		if wall < c.answered && p.Confirmed && c.hasTrimAfter(ctx, p, wall) {

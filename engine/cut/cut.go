@@ -36,18 +36,20 @@ type Cut struct {
 	asked    int64      // the time of the last Begin
 	answered int64      // that of the last Keep
 	instant  int64      // the pins have all entries that were acknowledged before this time
-	stale    error      // unless this says why not
+	stale    error      // if not nil, why the pins may lack some of those entries
 	clocks   clock.Skew // at the first question
 	fixed    *window    // nil while new pins may show the present
 }
 
 const (
-	// maxAhead is how far the end of a stream may be dated ahead of this node's clock, beyond the skew. If it had a
-	// say then, the other streams would keep getting entries that belong to the cut.
+	// maxAhead is how far the end of a stream may be dated ahead of this node's clock, beyond the skew. If a later
+	// date could set the time of the cut, that time would lie in the future, and the other streams would keep getting
+	// entries that belong to the cut.
 	maxAhead = int64(grace.MinLead / time.Microsecond)
 	// maxRounds limits the questions while a writer whose clock is behind keeps appending such entries.
 	maxRounds = 8
-	// maxEarlier is from how many pins on the time of the cut is fixed. Until then each is asked again for every new one.
+	// maxEarlier is the number of pins at which the time of the cut is fixed. With fewer pins, each new pin asks
+	// again for the ends of all earlier ones.
 	maxEarlier = 64
 )
 
@@ -106,7 +108,8 @@ func (c *Cut) skew() int64 {
 	return now.Since(c.clocks).Microseconds()
 }
 
-// isAhead reports whether an entry that existed at some time cannot have got its date from a right clock.
+// isAhead reports whether an entry is dated so long after a time at which it already existed that its writer's clock
+// must have been wrong.
 func (c *Cut) isAhead(dated, existed int64) bool { return dated > existed+c.skew()+maxAhead }
 
 func confirmed(pins []*engine.Pin) bool {

@@ -33,8 +33,9 @@ func (c *Cut) rewind(ctx context.Context, p *engine.Pin, least replication.Entry
 	return trimmed
 }
 
-// rewindFirst takes back the later trims (C3). Their entries were erased at once if nobody was reading the stream. That is
-// no failure if a retention had expired them: pg_dump and postgres_fdw repeat nothing, and no append sums up such entries.
+// rewindFirst takes back the later trims (C3). The trimmed entries may be erased already, if the stream had no
+// readers. That is an error, unless a retention had expired them: pg_dump and postgres_fdw do not repeat a failed
+// transaction, and no later append (such as a checkpoint) stands in for expired entries.
 func (c *Cut) rewindFirst(ctx context.Context, p *engine.Pin, w window) error {
 	if !p.Confirmed {
 		return NoMajority

@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// IsQuiet reports whether pins fit together although no majority has just confirmed them. They do if their last change is
-// older than the last answer of a majority about each of them (C1, C3). It is false if all are confirmed: Fit needs no
-// clock for those.
+// IsQuiet reports whether pins fit together although no majority has just confirmed them. They do if their last
+// change is older than the last answer of a majority about each of them (C1, C3). IsQuiet returns false if all pins
+// are confirmed, because Fit can cut those without relying on clocks.
 func (c *Cut) IsQuiet(ctx context.Context, pins []*engine.Pin) bool {
 	if confirmed(pins) {
 		return false

@@ -6,8 +6,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// ahead remembers that a replica has held entries before their dates. Once those have passed, nothing else tells such entries
-// from later ones, and a cut would hide them although they were acknowledged before its time.
+// ahead remembers that a replica has held entries before their dates. Once those dates have passed, nothing else
+// distinguishes such entries from later ones, and a cut would hide them although they were acknowledged before its
+// time.
 type ahead struct {
 	until int64         // the latest of those dates, in µs since 1970
 	lead  time.Duration // the most by which one was ahead
@@ -17,10 +18,11 @@ type ahead struct {
 	loadedAt replication.Time
 }
 
-// MinLead is how far an entry may be dated ahead by a clock that is as right as nodes can measure.
+// MinLead is the lead above which an entry counts as dated ahead. A smaller lead is within the error with which the
+// nodes compare their clocks.
 const MinLead = 10 * time.Millisecond
 
-// noteStored takes the last entry of a replica at the node's start.
+// noteStored records the date of the last entry that a replica has stored before the node's start.
 func (k *Keeper) noteStored(id replication.StreamID, last *replication.Entry) {
 	if agreed, ok := k.cfg.Clock.(interface{ NotBefore(wall int64) }); ok {
 		agreed.NotBefore(last.AppendedAt)
@@ -31,7 +33,7 @@ func (k *Keeper) noteStored(id replication.StreamID, last *replication.Entry) {
 	a.stored, a.loadedAt = last.AppendedAt, k.cfg.Clock.Now()
 }
 
-// noteDate takes an entry that a replica writes at a time of day.
+// noteDate records how far the last entry of a write is dated ahead of wall, the present time of day.
 func (k *Keeper) noteDate(id replication.StreamID, last *replication.Entry, wall int64) {
 	if last.AppendedAt <= wall+MinLead.Microseconds() {
 		return

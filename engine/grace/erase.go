@@ -91,8 +91,8 @@ func (k *Keeper) erase(chooseLocked func() map[replication.StreamID]int) (more b
 // erasedAtOnce limits the streams that expire in one sweep, because appends wait for their erasure.
 const erasedAtOnce = 256
 
-// dueLocked returns how many runs of each stream are too old (G2) or too large (G3). Streams that hide little are served
-// first, so a large trim ends only its own grace.
+// dueLocked returns how many runs of each stream are too old (G2) or too large (G3). The streams with the fewest
+// hidden bytes get their share of the caps first, so a large trim does not erase the hidden entries of other streams.
 func (k *Keeper) dueLocked() map[replication.StreamID]int {
 	sizes := make(map[replication.StreamID]uint64, len(k.hidden))
 	for id, runs := range k.hidden {

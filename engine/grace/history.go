@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// history says where a replica has begun lately, oldest first.
+// history lists the recent values of a replica's first entry, oldest first, each with the time at which it took
+// effect.
 type history []beginning
 
 type beginning struct {
@@ -28,7 +29,8 @@ func (h history) first() replication.EntryID {
 	return h[len(h)-1].first
 }
 
-// note takes the replica's state at a time of day. A replica that no writer has reached knows nothing of trims yet.
+// note records the first entry of a state that is written at wall. It ignores the state of a replica that no writer
+// has reached, because that replica has not learned of earlier trims yet.
 func (h *history) note(state *replication.State, wall int64) {
 	if len(state.History) == 0 || (len(*h) > 0 && h.first() == state.First) {
 		return
@@ -65,7 +67,7 @@ func (k *Keeper) NoteExpired(id replication.StreamID, below replication.EntryID)
 	}
 }
 
-// ExpiredBelow returns the highest entry that NoteExpired has got, or 0.
+// ExpiredBelow returns the highest entry that was passed to NoteExpired, or 0.
 func (k *Keeper) ExpiredBelow(id replication.StreamID) replication.EntryID {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -175,7 +175,8 @@ func (k *Keeper) Load(id replication.StreamID) (replication.Loaded, bool, error)
 	return l, ok, err
 }
 
-// adopt reports whether a replica is new to k, and so from before the node's start.
+// adopt begins to track a replica, unless the Keeper knows it already. If it reports true, the replica was stored
+// before the node's start.
 func (k *Keeper) adopt(id replication.StreamID, state *replication.State) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -40,12 +40,12 @@ type Cache struct {
 
 	mu       sync.RWMutex // guards what follows
 	replicas map[node.Edition]replica
-	byAge    []addition // the oldest first. Only expire empties it, and is scheduled until then
+	byAge    []addition // the oldest first; a call of expire is pending while it is not empty
 }
 
 // replica has the cached packs of one replica, in ascending order.
 type replica struct {
-	lasts []replication.EntryID // of packs; apart from them, so that a search touches little memory
+	lasts []replication.EntryID // the last entry of each pack, so that a search touches little memory
 	packs []*format.Pack
 }
 

@@ -36,7 +36,7 @@ type Asker struct {
 	mu     sync.Mutex // guards what follows, and all rounds and polls
 	nonce  uint64     // of the last poll that has left
 	next   map[memberSet]*round
-	ahead  map[memberSet]*round // the rounds that are leaving, or that those in next wait for
+	ahead  map[memberSet]*round // the round that is under way, for which the one in next waits
 	open   map[uint64]*Poll     // by nonce
 	debts  map[replication.NodeID]debt
 	outbox []replication.Envelope

@@ -116,7 +116,7 @@ func (t Tally) Writer() replication.NodeID {
 	return newest.Writer
 }
 
-// isDecided reports whether a read has no use for more answers than this majority.
+// isDecided reports whether the answers of a majority are enough for a read, so that it need not wait for the others.
 func (t Tally) isDecided() bool {
 	furthest, _ := t.Furthest()
 	lease, _ := t.Lease()

@@ -241,13 +241,13 @@ func (i *Import) append(ctx context.Context, entries []replication.Entry) error 
 	return nil
 }
 
-// append is the message that adds entries to the log. All before them is committed: this node is the
+// append is the message that adds entries to the log. All earlier entries are committed, because this node is the
 // only member. Without First, the replica would answer that the writer has missed a trim.
 func (l *importedLog) append(term replication.Term, entries []replication.Entry) replication.Append {
 	return replication.Append{Term: term, Prev: l.tail, PrevAt: l.tailAt, Entries: entries, Commit: l.tail.ID, First: l.base.ID + 1}
 }
 
-// extend adds the terms of the next entries to the history, or without any a term that has no entry yet.
+// extend adds the terms of the next entries to the history. If next is empty, it adds term, which has no entry yet.
 func (l *importedLog) extend(term replication.Term, next []replication.Entry) {
 	if len(next) == 0 {
 		l.history = l.history.Extend(term, l.tail.ID+1)
@@ -262,7 +262,8 @@ func (l *importedLog) extend(term replication.Term, next []replication.Entry) {
 	l.history = h
 }
 
-// rise takes the replica to a term, unless it is there. It is that of the last of the entries that come next, if any.
+// rise takes the replica to a term, unless it has that term already. If next is not empty, term must be that of its
+// last entry.
 func (i *Import) rise(ctx context.Context, term replication.Term, next []replication.Entry) error {
 	l := &i.log
 	if n := len(l.history); n > 0 && l.history[n-1].Term == term {
@@ -286,7 +287,7 @@ func (i *Import) rise(ctx context.Context, term replication.Term, next []replica
 	})
 }
 
-// importAgain is how long to wait after an answer that does not say yet what is needed.
+// importAgain is how long send waits before it repeats a message whose answer was not yet the expected one.
 const importAgain = 2 * time.Millisecond
 
 // send sends m to the replica until an answer satisfies.

@@ -27,7 +27,8 @@ const (
 // verifyStepBytes is how many bytes of one replica are read before the next has its turn.
 const verifyStepBytes = 4 << 20
 
-// verifiedFor is how long a verification lasts, beyond twice the time that it took: other members may need longer.
+// verifiedFor sets when a verification expires: after twice the time that it took, plus verifiedFor. The result has
+// to stay valid until the slower members have finished theirs.
 const verifiedFor = time.Minute
 
 // verification is the state of one replica during one change.

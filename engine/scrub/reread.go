@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// rereader is a storage whose memory may hide damage from a scan, until the node restarts. Its methods read the files:
-// see store.Store. Whatever declares a replica intact has to use them.
+// rereader is a storage whose memory may hide damage from a scan, until the node restarts. Its methods read the
+// files: see store.Store. Any check that declares a replica intact has to use them.
 type rereader interface {
 	Reread(id replication.StreamID, from, to replication.EntryID) error
 	RereadStart() error
@@ -30,7 +30,7 @@ func (v *Verifier) damageFound() uint64 {
 
 // startCheck is the last result of RereadStart. The check is the same for all streams, and may read a log of 64 MiB.
 type startCheck struct {
-	damaged atomic.Bool // err is about damage; for those who must not wait for a check
+	damaged atomic.Bool // err reports damage; can be read without waiting for mu
 
 	mu    sync.Mutex // held during the check; guards what follows
 	err   error

@@ -96,8 +96,8 @@ func (s *Scrubber) run() {
 	}
 }
 
-// awaitRound pauses until next, or until the storage has found more damage than found: a read reports only the entry
-// that it needs, and the file may have held many. It returns false if the engine closes.
+// awaitRound pauses until next, or until the storage's count of damaged files differs from found: a read reports only
+// the entry that it needs, and the file may have held many. It returns false if the engine closes.
 func (s *Scrubber) awaitRound(next replication.Time, found uint64) bool {
 	for {
 		left := next.Sub(s.cfg.Clock.Now())

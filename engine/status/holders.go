@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// ElectionTime is for how long a caller of Holders must repeat the question with Elected before it may leave that out. See
-// engine.Claim.Known.
+// ElectionTime is how long a caller of Holders must keep asking with HolderSearch.Elected, before it may ask without
+// that option. See engine.Claim.Known.
 const ElectionTime = node.ElectionTime
 
 // HolderSearch says what Holders has to allow for.

@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Standbys lists the claims that wait behind a writer that WriterOf has found, in the order of their turns. It returns
-// false if the replica that knows them does not tell.
+// Standbys lists the claims that wait behind a writer that WriterOf has found, in the order of their turns. It
+// returns false if the replica that knows those claims does not answer.
 func (in *Inspector) Standbys(ctx context.Context, id replication.StreamID, w Writer) ([]replication.Standby, bool) {
 	switch w.lineAt {
 	case 0:

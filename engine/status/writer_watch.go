@@ -14,9 +14,9 @@ import (
 // majority can hold its lease any more. So a claim that waits or fails, a rise, and the moment between two attempts of
 // a program change nothing. One goroutine at a time uses it.
 //
-// It asks the members when the state of a replica has changed, when the lease may have expired, and otherwise once
-// in watchRest. It asks once in watchPauseMax while a change could pass the watched replicas by: the one here may be cut
-// off, and without a writer a lease may begin again after a gap.
+// It asks the members when the state of a replica has changed, when the lease may have expired, and otherwise once in
+// watchRest. It asks once in watchPauseMax while the watched replicas could miss a change: the replica on this node
+// may be cut off, and without a writer a lease may begin again after a gap.
 type WriterWatch struct {
 	inspector *Inspector
 	stream    replication.StreamID
@@ -41,7 +41,8 @@ const (
 	// Pauses grow with each watchCrowd watches of a node. Otherwise the polls for a thousand streams that have lost their
 	// writers in an overload would keep that overload going.
 	watchCrowd = 100
-	// watchDoubts is after how many undecided looks all members are asked: one of the quickest may be behind.
+	// watchDoubts is the number of undecided looks after which the watch waits for all members, because the majority
+	// that answers first may include a member that is behind.
 	watchDoubts = 4
 )
 

@@ -60,7 +60,8 @@ func (g *Gauge) Register(mux *rpc.Mux) {
 // Here returns the time of a sync on this node, and of a round trip to a majority.
 func (g *Gauge) Here(ctx context.Context) time.Duration { return g.syncTime(ctx) + g.Pace().Trips(1) }
 
-// On is Here for any node. One that does not answer counts as slow. For a node before release 0.8, this one stands in.
+// On is Here for any node. One that does not answer counts as slow. A node before release 0.8 cannot measure, so On
+// returns this node's time instead.
 func (g *Gauge) On(ctx context.Context, n replication.NodeID) time.Duration {
 	if n == g.Self {
 		return g.Here(ctx)
@@ -77,9 +78,9 @@ func (g *Gauge) On(ctx context.Context, n replication.NodeID) time.Duration {
 	return time.Duration(answer[0])
 }
 
-// syncTime waits for a test only if the last sync was quick. A client that is about to move its claim cannot spare a
-// slow sync, and asks again if the answer keeps it from moving. A slow sync that is still under way is no reason to answer
-// at once, since it may take ten times as long as it has so far.
+// syncTime waits for a test only if the last sync was quick. A client that is about to move its claim has no time to
+// wait for a slow sync. If the outdated answer keeps it from moving, it asks again. A slow sync that is still under
+// way is no reason to answer at once, since it may take ten times as long as it has so far.
 func (g *Gauge) syncTime(ctx context.Context) time.Duration {
 	if g.Disk == nil {
 		return 0

@@ -17,7 +17,7 @@ type blobReader struct {
 	files   *files
 	layout  *layout
 	fetcher blob.ValueFetcher
-	lost    map[blobBlock]bool // each is read only once: see blockEnds for what that costs
+	lost    map[blobBlock]bool // damaged blocks, which are too slow to read twice: see blockEnds
 }
 
 type blobBlock struct {
@@ -25,7 +25,7 @@ type blobBlock struct {
 	block blob.BlockID
 }
 
-// newBlobReader returns a reader that asks the disk only for the blocks with its values.
+// newBlobReader returns a reader without read-ahead: it reads only the blocks that hold the requested values.
 func (f *files) newBlobReader(l *layout) *blobReader {
 	return f.newBlobReaderWith(l, vfs.RandomReadsOption)
 }

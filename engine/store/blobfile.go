@@ -19,7 +19,8 @@ type blobFS struct {
 // blobRewriteOutput is how Pebble marks the file that the rewrite of a blob file writes.
 const blobRewriteOutput vfs.DiskWriteCategory = "pebble-blob-file-rewrite"
 
-// Create checks the input of a rewrite. For the file systems below, its output is that of a compaction.
+// Create checks the blob file that Pebble is about to rewrite, before it creates the new file. It marks the new file
+// as the output of a compaction, so that the layers below pace it and limit its space in the same way.
 func (fs blobFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if c != blobRewriteOutput {
 		return fs.FS.Create(name, c)

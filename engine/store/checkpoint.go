@@ -36,8 +36,9 @@ type checkpointer struct {
 }
 
 const (
-	// startRecord names the node's record with the journal.Start of the last checkpoint: its fields in order. It
-	// sorts last, so that the table of each checkpoint does not span the other records.
+	// startRecord names the node's record with the journal.Start of the last checkpoint: its fields in order. The
+	// name sorts after those of the other records, so that the table which each checkpoint writes does not overlap
+	// their keys.
 	startRecord = "wal"
 	// checkpointEvery limits how long a change is only in the journal, where damage costs the whole node.
 	checkpointEvery = 10 * time.Minute
@@ -115,7 +116,8 @@ func (c *checkpointer) requestIfFull() {
 	}
 }
 
-// awaitRoom holds a change of the given size back until it fits into the backlog (S5), or would be alone there.
+// awaitRoom makes a checkpoint if a change of the given size would take the backlog beyond its limit (S5). A change
+// that exceeds the limit by itself goes ahead once the backlog is empty.
 func (c *checkpointer) awaitRoom(size int) error {
 	s := c.journaled.store
 	s.pace.urgent.Store(c.unsaved() > s.config.maxBacklog()*2/3)
@@ -128,8 +130,8 @@ func (c *checkpointer) awaitRoom(size int) error {
 	return c.runIf(exceeds)
 }
 
-// runIf makes a checkpoint if one is still due after the previous has ended. An error is the failure of the store,
-// since another rotation would break J4.
+// runIf makes a checkpoint if one is still due after the previous has ended. Any error stops the store, because a
+// rotation after an unfinished checkpoint would break J4.
 func (c *checkpointer) runIf(due func() bool) error {
 	c.running.Lock()
 	defer c.running.Unlock()

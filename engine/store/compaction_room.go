@@ -18,12 +18,12 @@ type compactionRoom struct {
 	reserve   uint64 // 0: nothing watches the disk, so nothing is held
 	log       *slog.Logger
 	scheduler *scheduler
-	owed      atomic.Uint64 // node.Space.Owed of the last check, which is not for compactions
+	owed      atomic.Uint64 // node.Space.Owed of the last check; compactions must leave it free
 
 	mu      sync.Mutex // guards below; taken with Pebble's mutex held
 	written uint64     // by compactions since the last one ended
 	need    uint64     // free bytes with which a compaction that has failed may fit; 0 if none waits
-	short   bool       // a compaction has failed, and none has succeeded since it was let go again
+	short   bool       // a compaction has found no room, and none has succeeded since the next release
 }
 
 // spare returns how many bytes a compaction must leave free when it has written so many.
@@ -65,11 +65,12 @@ func (r *compactionRoom) ended(err error) {
 	}
 }
 
-// yield lets other compactions run. The compactor calls it after one of its own has failed, which Pebble does not repeat.
+// yield lets other compactions run. The compactor calls it after a manual compaction has found no room. Pebble does
+// not repeat manual compactions, so there is no reason to hold the others.
 func (r *compactionRoom) yield() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.need = max(r.need, 1) // a release may have come too early for the compactor
+	r.need = max(r.need, 1) // release may have run before putOff, and need > 0 brings about another retry
 	r.scheduler.hold(false)
 }
 

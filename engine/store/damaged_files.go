@@ -55,8 +55,8 @@ func (d *damagedFiles) report(file damagedFile) (news bool) {
 	return news
 }
 
-// take returns the tables that are due for replacement. Those with states come first, since the
-// others need them: see entryCopier. Blob files come last, since they need the keys.
+// take returns the tables that are due for replacement. Tables of states come first, because the salvage of entries
+// reads the states: see entryCopier. Blob files come last, because their salvage reads the keys in the tables.
 func (d *damagedFiles) take() []*damagedFile {
 	d.mu.Lock()
 	defer d.mu.Unlock()

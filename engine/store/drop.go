@@ -27,12 +27,12 @@ func (f *filling) drop(stream replication.StreamID) error {
 		f.store.deleteEntries(f.batch, stream, 0, format.LastEntryID))
 }
 
-// fewPacks is up to how many packs are deleted one by one. A range deletion would be less
-// work at first. But Pebble sorts the range deletions of a memtable again for the first
-// read after each new one: dropping a thousand streams would take a million steps.
+// fewPacks is the largest number of packs that are deleted one by one. A range deletion would be less work at first.
+// But Pebble sorts the range deletions of a memtable again for the first read after each new one: dropping a thousand
+// streams would take a million steps.
 const fewPacks = 16
 
-// maxRangeDeletions is with how many range deletions a memtable is flushed early, for the same reason.
+// maxRangeDeletions is the number of range deletions at which a memtable is flushed early, to limit that sorting.
 const maxRangeDeletions = 512
 
 // deleteEntries adds to b, an indexed batch, the deletion of all packs whose last entry is
@@ -52,7 +52,7 @@ func (s *Store) deleteEntries(b *pebble.Batch, stream replication.StreamID, low,
 	return nil
 }
 
-// fewKeys lists the keys low..high of a stream, but no more than fewPacks and one. Like a cursor, it reads only that
+// fewKeys lists the keys low..high of a stream, but at most fewPacks+1 of them. Like a cursor, it reads only that
 // stream's blocks, so it meets no damage that findDamageAtCuts has missed.
 func fewKeys(b *pebble.Batch, stream replication.StreamID, low, high replication.EntryID) (keys [][]byte, err error) {
 	it, err := b.NewIter(&pebble.IterOptions{

@@ -79,8 +79,8 @@ func (fs failstopFS) change(what, name string, do func() error) {
 	}
 }
 
-// changeError adds the change and the file to err, unless the operating system has named them. Then it knows better:
-// the sync of a table also writes what is left in its buffer.
+// changeError adds the change and the file to err, unless the operating system has named them. The system's name for
+// the change is more exact: the sync of a table, for example, may fail while it writes the rest of its buffer.
 func changeError(what, name string, err error) error {
 	if named, ok := errors.AsType[*os.PathError](err); ok && named.Path == name {
 		return err
@@ -251,8 +251,9 @@ type outputFile struct {
 	full bool // a write has found no space
 }
 
-// pebbleBuffer is the size of Pebble's buffer for an output. A write of no more may be the last of its file, and
-// Pebble (v2.1.7) panics if that of a blob file fails. So such a write may use the spare bytes, and never reports an error.
+// pebbleBuffer is the size of Pebble's buffer for an output. A write of at most this size may be the last write to
+// its file, and Pebble (v2.1.7) panics if the last write to a blob file fails. So such a write may use the spare
+// bytes, and never reports an error.
 const pebbleBuffer = 4 << 10
 
 func (f *outputFile) Write(p []byte) (n int, err error) {

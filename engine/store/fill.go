@@ -98,7 +98,7 @@ func (f *filling) index() error {
 		return nil
 	}
 	size := cap(f.batch.Repr())
-	if size <= reusedBatchBytes { // it may be far more than this batch needs
+	if size <= reusedBatchBytes { // a reused batch may have far more capacity than this change needs
 		size = 0
 	}
 	indexed := f.store.db.NewIndexedBatchWithSize(size)

@@ -19,7 +19,7 @@ type journaled struct {
 	dir         journal.Dir
 	id          uint64          // see journal.Start
 	writer      *journal.Writer // nil during the replay
-	packs       *openPacks      // Store.open, but during the replay others that no reader sees
+	packs       *openPacks      // Store.open; during the replay, a separate set that no reader sees
 	checkpoints checkpointer
 	unawaited   int // bytes of changes since the last one with a sync; guarded by Store.writing
 

@@ -22,13 +22,12 @@ type lastValues struct{ state, commit []byte }
 // again without its promises. Drop removes it, and so does the next write of a replica that
 // still runs.
 //
-// It is an invalid value, and not a record of its own, because the releases before this one
-// must not trust such a replica either: their decoders refuse any value of less than nine
-// bytes as damaged.
+// lostValue is an invalid value, and not a record of its own, because earlier releases must not trust such a replica
+// either: their decoders refuse any value of less than nine bytes as damaged.
 var lostValue = []byte{}
 
-// remember keeps what Load has read of a stream. Once something has been written it does
-// nothing: the stream may have changed, or may have been dropped, since Load read it.
+// remember keeps what Load has read of a stream. It does nothing after the store's first write, because the stream
+// may have changed, or may have been dropped, since Load read it.
 func (s *Store) remember(stream replication.StreamID, l *replication.Loaded) {
 	if s.batches.Load() > 0 {
 		return

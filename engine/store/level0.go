@@ -34,9 +34,9 @@ const (
 	stallPoll = 10 * time.Millisecond
 )
 
-// admit holds a write back while level 0 is too deep. The wait ends through the compaction that it has asked for, or as
-// soon as that cannot be expected. Pebble's own limit would also wait for compactions that have no room, and so keep
-// out the trim or the drop that makes some.
+// admit holds a write back while level 0 is too deep. It asks for a compaction, and waits until that compaction has
+// finished or cannot be expected to succeed. Pebble's own limit would also wait for compactions that have no room,
+// and so block the very trim or drop that would free space.
 func (l level0) admit() {
 	s := l.store
 	mustWait := func() bool {

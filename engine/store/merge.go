@@ -92,7 +92,8 @@ func (m *merger) awaitTurn(ctx context.Context) bool {
 	}
 }
 
-// passIfDue merges the small files if there are enough of them. The files of a round that fails are left to the next pass.
+// passIfDue merges the small files if there are enough of them. If a round fails, its files are left to the next
+// pass.
 func (m *merger) passIfDue(ctx context.Context) {
 	small := m.smallBlobs()
 	m.remaining = min(m.remaining, len(small))

@@ -47,8 +47,9 @@ func valueBytes(entries []replication.Entry) (bytes int) {
 	return bytes
 }
 
-// fullAt returns the size up to which p takes further appends. For the first pack after a checkpoint, it differs between
-// streams: those of a partitioned log grow in step, so one batch would close all their packs, on every node at once.
+// fullAt returns the size up to which p takes further appends. For the first pack after a checkpoint, that size
+// differs between streams. The streams of a partitioned log grow in step, so with equal sizes one batch would close
+// all their packs, on every node at once.
 func (p *openPack) fullAt(stream replication.StreamID) int {
 	if p.added > len(p.Body) {
 		return format.PackBytes

@@ -80,7 +80,8 @@ func (c Config) withDefaults() (Config, error) {
 	return c, nil
 }
 
-// maxBacklog limits Store.backlog. That is room for the segment of a running checkpoint, and more than that for the next.
+// maxBacklog limits Store.backlog. It is enough for the segment that a running checkpoint flushes, and leaves more
+// than a segment for the changes that arrive meanwhile.
 func (c Config) maxBacklog() int64 { return 2 * int64(c.MemTableBytes) }
 
 // pebbleOptions returns options for a log: entries are written once, in order within a
@@ -123,8 +124,9 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 			return 1, 2
 		},
 		MaxOpenFiles: cmp.Or(c.OpenFiles, 4096),
-		// A start reads the whole manifest, and each checkpoint adds to it. Pebble's own limit is 128 MiB. A database
-		// with many files exceeds this limit until it has changed as many files as it has.
+		// A start reads the whole manifest, and each checkpoint adds to it. Pebble's own limit is 128 MiB. The
+		// manifest of a large database may exceed this limit, because Pebble replaces it only after as many files
+		// have changed as the database has.
 		MaxManifestFileSize: min(1<<20, int64(c.MemTableBytes)/8),
 
 		// Write unsynced log data to the disk in the background, half a MiB at a time.
@@ -156,7 +158,8 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
 	o.Experimental.SpanPolicyFunc = spanPolicy(hot)
 	o.Experimental.ValueSeparationPolicy = log.separation.policy
-	// What excise has checked must still be true when Pebble does it, and not only when it flushes memtables, or at the next start.
+	// Pebble must carry out an excise at once. If it put that off until a flush or the next start, the keys that
+	// files.excise has checked might no longer be readable.
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true }
 	o.Experimental.CompactionScheduler = log.scheduler
 	o.EventListener = log.events()

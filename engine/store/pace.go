@@ -33,8 +33,8 @@ const (
 	minRun = 2 * time.Millisecond
 	// maxPause limits a pause, so that the work makes progress on a busy machine.
 	maxPause = 40 * time.Millisecond
-	// idleAfter is how long after the last batch there are no appends to make way for. That also holds while a caller
-	// waits for a flush and keeps new batches out.
+	// idleAfter is the time without a batch after which background work stops making way for appends. So a flush also
+	// runs at full speed while a caller waits for it and blocks new batches.
 	idleAfter = 20 * time.Millisecond
 )
 

@@ -75,7 +75,8 @@ func (p *purge) asUser(do func() error) error {
 	return do()
 }
 
-// checkpoint makes one only if it fits, because a flush that finds no space is the end of the store.
+// checkpoint makes a checkpoint only if the disk has room for it, because a flush that finds no space stops the
+// store.
 func (p *purge) checkpoint(context.Context) error {
 	s := p.store
 	usage, err := s.config.FS.GetDiskUsage(s.config.Dir)
@@ -178,8 +179,8 @@ func (p *purge) compactKeys(ctx context.Context) error {
 	})
 }
 
-// rewriteBlobs waits until no blob file has more than its live values. A new name would prove nothing: that rewrite
-// may have begun while the dead values still had their keys.
+// rewriteBlobs waits until no blob file has more than its live values. It is not enough that a file has been
+// rewritten: the rewrite may have begun while the dead values still had their keys.
 func (p *purge) rewriteBlobs(ctx context.Context) error {
 	s := p.store
 	s.separation.purging.Store(true)
@@ -246,7 +247,7 @@ func (p *purge) awaitRemovals(ctx context.Context) error {
 // finish makes the removals durable, and looks for the files that only an operator may remove.
 func (p *purge) finish() error {
 	s := p.store
-	s.writing.Lock() // so no salvage is under way, and the file is left from a crash
+	s.writing.Lock() // excludes a salvage, so the file can only be left from a crash
 	err := s.files.disk.Remove(s.dir.File(datadir.SalvageName))
 	s.writing.Unlock()
 	if err != nil && !oserror.IsNotExist(err) {

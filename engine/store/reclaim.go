@@ -48,7 +48,8 @@ func (r *reclaimer) reclaim(bytes uint64) {
 	if !urgent && time.Now().Before(r.restUntil) || !s.trims.takeGrowth(bytes) {
 		return
 	}
-	// The deletions must be in tables. Otherwise each cut would wait for a flush, and all writes with the cut.
+	// The deletions must be in tables. Otherwise each cut would wait for a flush, and all writes would wait for that
+	// cut.
 	if s.flush() != nil {
 		return
 	}
@@ -230,9 +231,10 @@ func (r *reclaimer) compactDeletions() error {
 	return nil
 }
 
-// compactParts has the tables compacted that are only a part of their file. Such a table keeps the values of the whole
-// file. Pebble would never free them, or rewrite their blob files again and again, before all others. Compact passes
-// over a table with nothing above it, so its first key is written again as it is.
+// compactParts has the tables compacted that are only a part of their file. Such a table keeps the values of the
+// whole file. Pebble would never free them, or rewrite their blob files again and again, before all others. Pebble's
+// Compact skips a table that no newer table overlaps, so compactParts first writes the table's first key again,
+// unchanged.
 func (r *reclaimer) compactParts() error {
 	return r.compactPartsIf(func(t *table) bool { return len(t.blobs) > 0 })
 }

@@ -17,8 +17,8 @@ func newJournaled(s *Store) *journaled {
 	return j
 }
 
-// BeginJournal ends Config.WithoutJournal. From then on release 0.3 refuses the directory. An error is the failure of
-// the store, unless that is closed.
+// BeginJournal ends Config.WithoutJournal. From then on release 0.3 refuses the directory. An error other than
+// ErrClosed means that the store has failed.
 func (s *Store) BeginJournal() error {
 	if err := s.enter(); err != nil {
 		return err
@@ -62,7 +62,7 @@ func (j *journaled) create() error {
 		return err
 	}
 	s.logs.Discard.Store(true)
-	for stream := range s.extents { // see commitValue.end
+	for stream := range s.extents { // see format.CommitValue.End
 		if err := j.writeToPebble(replication.Write{Stream: stream}); err != nil {
 			return err
 		}

@@ -26,8 +26,8 @@ import (
 //  2. The writer of term 2 replaces it by another entry 7, which is committed, and is written to table B.
 //  3. The block of B is damaged. The entry in A is intact, and must never be returned.
 //
-// So such a key is in doubt, and is copied only as far as the stream's state confirms it: see verified. If anything
-// else is left out but trimmed entries, its file is kept beside the damaged one.
+// So such a key is in doubt, and is copied only as far as the stream's state confirms it: see verified. If the copier
+// leaves out any entry that was not trimmed, the file with that entry is kept beside the damaged file.
 type entryCopier struct {
 	store *Store
 	span  pebble.KeyRange
@@ -63,7 +63,8 @@ type widerDamage struct{ span pebble.KeyRange }
 
 func (*widerDamage) Error() string { return "another table is damaged" }
 
-// copyEntries writes the entries in a span that can be read, and what takes the place of lost ends. All entries must be in tables.
+// copyEntries writes the entries in a span that can be read, and an unreadable entry for each log whose end is lost.
+// All entries must be in tables.
 func (v *salvager) copyEntries(span pebble.KeyRange, to *sstable.Writer) (keys int, err error) {
 	c := entryCopier{store: v.store, span: span, to: to, kept: make(map[string]bool)}
 	if c.streams, err = v.streamsIn(span); err != nil {

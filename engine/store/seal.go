@@ -10,8 +10,9 @@ import (
 // So from time to time, and when it closes, the store seals the journal: it records in another file how far the journal
 // is synced (package synced). No append waits for that.
 
-// quietPeriods is after how many periods without an urgent change the others are synced and sealed. So a node with one
-// append a second writes no pages for them alone.
+// quietPeriods is the number of periods without an urgent change after which the sealer also syncs the changes that
+// no caller waits for. On a node with one append a second, those changes share the sync of the next append, and need
+// no page of their own.
 const quietPeriods = 5
 
 // sealer seals the journal, or Pebble's log, in the background. It sleeps while everything is sealed.
@@ -32,7 +33,8 @@ func (s *sealer) changed(urgent bool) {
 	}
 }
 
-// start calls seal from now on. Without all, that may leave out the changes that no caller has asked to sync.
+// start calls seal from now on. If its argument all is false, seal may leave out the changes that no caller has asked
+// to sync.
 func (s *sealer) start(period time.Duration, seal func(all bool)) {
 	s.quit, s.done = make(chan struct{}), make(chan struct{})
 	go s.run(period, seal)
@@ -89,7 +91,7 @@ func (s *sealer) sleep(d time.Duration) bool {
 	}
 }
 
-// seal gives up after an error, which is the store's failure by then.
+// seal seals the journal, or Pebble's log. An error stops the store.
 func (s *Store) seal(all bool) {
 	seal := s.sealLog
 	if j := s.journaled.Load(); j != nil && all {

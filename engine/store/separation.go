@@ -88,7 +88,8 @@ func (s *separation) policy() pebble.ValueSeparationPolicy {
 	return p
 }
 
-// compactionFailed lets compactions pass a damaged blob file, of which Pebble does not say which one it is.
+// compactionFailed stops compactions from rewriting values once one of them has met a damaged blob file. Pebble does
+// not name that file, so the store cannot replace it yet, and each repetition would fail in the same way.
 func (s *separation) compactionFailed(err error) {
 	if pebble.IsCorruptionError(revealed(err)) && pebble.ExtractDataCorruptionInfo(err) == nil {
 		s.unlimited.Store(true)

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// usageEffort is about how many bytes one call of DiskUsage reads. Pebble's estimate has to do for the rest of the
-// stream, until later calls have measured that too.
+// usageEffort is about how many bytes one call of DiskUsage reads. The rest of the stream is estimated by Pebble,
+// until later calls have measured it too.
 const usageEffort = 4 << 20
 
 // DiskUsage estimates how many bytes a stream's entries take on disk, or will take once they are flushed.
@@ -51,9 +51,8 @@ func (s *Store) SizeOf(stream replication.StreamID, from, to replication.EntryID
 	return size + more + compressedSize(open.Body), err
 }
 
-// SeekSize returns the first entry of from..to from which on these entries take at most so many bytes when they are
-// compressed; to if even that entry takes more. The result depends only on the stream's own entries, and not on
-// the files that hold them.
+// SeekSize returns the start of the longest suffix of from..to whose compressed size fits in bytes, or to if none
+// fits. The result depends only on the stream's own entries, and not on the files that hold them.
 func (s *Store) SeekSize(stream replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
 	if err := s.enter(); err != nil {
 		return 0, err

@@ -94,7 +94,8 @@ func (s *Store) CheckSpace() node.Space {
 	return now
 }
 
-// measureSpace asks the disk last, so that a flush that ends meanwhile counts twice rather than not at all.
+// measureSpace reads the backlog before the free space. If a flush ends in between, its bytes then count twice; in
+// the other order they would not count at all.
 func (s *Store) measureSpace(before node.Room) (node.Space, error) {
 	now := node.Space{Reserve: s.space.reserve, Lent: s.space.ballast.Missing()}
 	maxBacklog := uint64(s.config.maxBacklog())

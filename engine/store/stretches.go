@@ -35,7 +35,8 @@ func extend(all []stretch, last replication.EntryID, bytes, limit uint64) []stre
 }
 
 const (
-	// stretchesOfStream is the size of a stream in new stretches. A small stream has fewer, of one block each.
+	// stretchesOfStream sets the size of a new stretch: the size of the stream divided by this number, but at least a
+	// block.
 	stretchesOfStream = 128
 	// keyEffort is what the visit of a key counts, in bytes read.
 	keyEffort = 64
@@ -43,7 +44,7 @@ const (
 
 // sizes holds the stretches of the streams whose size was asked for.
 type sizes struct {
-	mu sync.Mutex // guards of, and what each of them says about writes
+	mu sync.Mutex // guards of, and the fields changed and trimmed of its values
 	of map[replication.StreamID]*streamSize
 }
 

@@ -18,8 +18,8 @@ type tableFS struct {
 	cache *cachePolicy
 }
 
-// pieces has buffers that are aligned for direct I/O. As a field, the pool would keep a closed store in memory until
-// the second collection.
+// pieces has buffers that are aligned for direct I/O. The pool is global, because as a field it would keep a closed
+// store in memory for two garbage collections.
 var pieces = sync.Pool{New: func() any { return (*[tablePiece]byte)(directio.Aligned(make([]byte, tablePiece))) }}
 
 const (

@@ -202,7 +202,8 @@ func (t *trims) end() {
 const countEffort = 256 << 10
 
 // countDying adds up the lengths of a stream's packs up to last, or of the first ones if there are many. It must be
-// called before they are deleted. Afterwards only measure can tell, which misses those within one block of keys.
+// called before they are deleted. Afterwards only reclaimer.measure can estimate their size, and it misses packs
+// whose keys all lie within one block.
 func (s *Store) countDying(stream replication.StreamID, last replication.EntryID) (c count) {
 	it, err := s.packsUpTo(stream, last)
 	if err != nil {

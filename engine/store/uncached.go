@@ -9,7 +9,7 @@ import (
 // one that others need, and would take memory that no processor has touched lately. Here the same few buffers are
 // freed and allocated again.
 //
-// It is a shortcut that knows no errors: the scan's iterator reads whatever it does not return.
+// It never reports an error: if it cannot return a value, the scan reads that value through its iterator.
 type uncachedReader struct{ blobs *blobReader }
 
 // newUncachedReader must be called before the scan's iterator is opened. Pebble rewrites blob files without their
@@ -22,8 +22,8 @@ func (f *files) newUncachedReader() uncachedReader {
 	return uncachedReader{f.newBlobReaderWith(l, vfs.SequentialReadsOption)}
 }
 
-// read returns a value, which is valid until the next read. It leaves small values to the cache, since they share their
-// block with those of other streams, for each of which a backup would read it again.
+// read returns a value, which is valid until the next read. It leaves small values to the cache, because a small
+// value shares its block with other streams, and a backup would read that block again for each of them.
 func (r *uncachedReader) read(v pebble.LazyValue) (value []byte, ok bool) {
 	if r.blobs == nil || v.Fetcher == nil || v.Len() < blockBytes/4 {
 		return nil, false

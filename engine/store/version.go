@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/engine/store/datadir"
 )
 
-// RaiseFormat makes the releases that do not support a cluster version refuse the directory, before they change anything
-// in it. It returns when that is durable. An error is the failure of the store, unless that is closed.
+// RaiseFormat makes the releases that do not support a cluster version refuse the directory, before they change
+// anything in it. It returns when that is durable. An error other than ErrClosed means that the store has failed.
 func (s *Store) RaiseFormat(clusterVersion int) error {
 	if clusterVersion < datadir.FirstClusterFormat || clusterVersion <= s.dir.Format() {
 		return nil

@@ -14,9 +14,9 @@ import (
 
 const ballastName = "BALLAST"
 
-// Ballast is a file that only takes up space. When the disk is full it is deleted, and it is written again when there is
-// enough space. The store's reserve should prevent that, but other programs write to the disk, too. One goroutine at a
-// time may use it.
+// Ballast is a file that only takes up space. When the disk is full it is deleted, and it is written again when there
+// is enough space. The store's reserve should keep the disk from filling up, but other programs write to the disk,
+// too. One goroutine at a time may use it.
 type Ballast struct {
 	Dir   *Dir
 	Bytes uint64
@@ -25,7 +25,7 @@ type Ballast struct {
 	filled bool // the file exists, or cannot be made
 }
 
-// DropIfFull frees the ballast's space unless the disk has as much anyway.
+// DropIfFull deletes the ballast if the disk has less free space than the ballast's size.
 func (b *Ballast) DropIfFull() error {
 	usage, err := b.Dir.fs.GetDiskUsage(b.Dir.path)
 	if err != nil || usage.AvailBytes >= b.Bytes {
@@ -34,7 +34,7 @@ func (b *Ballast) DropIfFull() error {
 	return b.Drop(usage.AvailBytes)
 }
 
-// Drop deletes the file, if there is one. The free bytes of the disk are for the warning.
+// Drop deletes the file, if there is one. free is the disk's free space, which is only logged.
 func (b *Ballast) Drop(free uint64) error {
 	fs, name := b.Dir.fs, b.Dir.File(ballastName)
 	info, err := fs.Stat(name)

@@ -175,7 +175,8 @@ func (d *Dir) Created() bool { return d.current().created }
 // HasJournal reports whether a journal has taken the place of Pebble's log.
 func (d *Dir) HasJournal() bool { return d.current().format >= journalFormat }
 
-// Form binds the directory to a named node of a cluster. Like the next two, it returns when the change is durable.
+// Form binds the directory to a named node of a cluster. Like SetCreated and SetJournal, it returns when the change
+// is durable.
 func (d *Dir) Form(name string, cluster uint64) error {
 	return d.updateStamp(func(s *stamp) { s.identity.Name, s.identity.Cluster = name, cluster })
 }

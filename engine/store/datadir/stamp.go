@@ -49,7 +49,7 @@ type stamp struct {
 	created  bool // see Dir.Created
 }
 
-// The formats of a directory. Each keeps the releases before it from opening the directory.
+// The formats of a directory. A release refuses a directory whose format is newer than it knows.
 const (
 	// In format 1 each entry had a key of its own. Such values can still be read, so Open only updates the stamp.
 	packFormat = 2

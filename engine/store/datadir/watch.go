@@ -11,19 +11,20 @@ import (
 // ErrGone says that a directory, or a file without which it does not open, was deleted, moved or replaced while in use.
 var ErrGone = errors.New("was deleted, moved or replaced while the node was running")
 
-// Watch notices that the files of a directory are gone. Writes to a deleted file and its syncs go on succeeding, so the
-// store itself would not. One goroutine uses a Watch.
+// Watch notices that the files of a directory are gone. Writes to a deleted file and its syncs go on succeeding, so
+// the store itself would not notice. One goroutine uses a Watch.
 type Watch struct {
 	path string
-	// held has the database's directory and the journal's files, by path. They are kept open, because some file systems
-	// give another number to a file that nobody has open.
+	// held has the database's directory and the journal's files, by path. They are kept open, because some file
+	// systems change the inode number of a file that no process has open.
 	held map[string]*os.File
 }
 
 // NewWatch returns the Watch of an open directory on the disk. The first Check notes its files.
 func NewWatch(path string) *Watch { return &Watch{path: path, held: make(map[string]*os.File)} }
 
-// Check returns an error with ErrGone, or nil. Other failures of the disk are left to those who write to it.
+// Check returns an error with ErrGone, or nil. It ignores other failures of the disk, which the store notices when it
+// writes.
 func (w *Watch) Check() error {
 	database := filepath.Join(w.path, DatabaseName)
 	for _, path := range []string{filepath.Join(w.path, StampName), database} {
@@ -39,7 +40,8 @@ func (w *Watch) Check() error {
 	return nil
 }
 
-// isInPlace is true of a file that has yet to be seen: the journal may begin later.
+// isInPlace reports whether path still names the file that Check first found there. It also reports true for a file
+// that has never existed, because the journal may be created later.
 func (w *Watch) isInPlace(path string) bool {
 	file := w.held[path]
 	if file == nil {

@@ -11,11 +11,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Pack is the content of one key: consecutive entries. For entries of a hundred bytes,
-// Pebble's work for each key is many times the work for the entry itself. So consecutive
-// entries share a key, up to PackBytes. It is the key of the last of them. So
-// the first key at or above an entry's own is that of its pack, if the entry is stored at
-// all.
+// Pack is the content of one key: consecutive entries. For entries of a hundred bytes, Pebble's work for each key is
+// many times the work for the entry itself. So up to PackBytes of consecutive entries share the key of the last entry
+// among them. The first key at or above an entry's own is that of its pack, if the entry is stored at all.
 //
 // A pack never changes. When some of its entries are deleted, the others are written again
 // as a new pack: see Part.

@@ -117,8 +117,8 @@ func DecodeState(stream replication.StreamID, value []byte) (st replication.Stat
 	return st, nil
 }
 
-// decodeLater decodes the fields that the first releases do not know. Each is there only if
-// it, or one after it, has a value.
+// decodeLater decodes the fields that the first releases do not know. A field is stored only if that field or a later
+// one is not zero.
 func decodeLater(f *codec.Decoder, st *replication.State) {
 	c := &st.Config
 	c.Old = list(f, 8, word[replication.NodeID])

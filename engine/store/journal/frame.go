@@ -38,7 +38,7 @@ func finishFrame(frame []byte, at Start) []byte {
 
 func padded(size int) int { return (size + pageSize - 1) / pageSize * pageSize }
 
-// decodeHeader returns what a header claims. Only isIntact can confirm it.
+// decodeHeader returns the fields of a frame's header. They may be garbage until isIntact has checked the frame.
 func decodeHeader(header []byte) (at Start, size int) {
 	return Start{
 		Journal: binary.LittleEndian.Uint64(header[8:]),

@@ -11,8 +11,9 @@ import (
 	"github.com/walle-log/walle/internal/borrowed"
 )
 
-// Check finds the end of a journal that no Writer has open, from the saved Start on. It returns the Start for the next
-// Writer, or an error if records are lost that were synced. Those below synced are known to be.
+// Check finds the end of a journal that no Writer has open, from the saved Start on. It returns the Start for the
+// next Writer, or an error if records are lost that were synced. The caller knows that all records below synced were
+// synced.
 func (d Dir) Check(saved Start, synced uint64) (Start, error) {
 	r, err := d.newReader(saved)
 	if err != nil {
@@ -61,7 +62,7 @@ type reader struct {
 	saved  Start
 	files  []file
 	at     Start // of the next frame
-	offset int64 // of that frame, unless it begins the next segment
+	offset int64 // of the next frame in its file, unless that frame begins the next segment
 	frame  []byte
 }
 

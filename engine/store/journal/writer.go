@@ -93,9 +93,10 @@ func (w *Writer) Sync(end uint64) error {
 	return w.syncLocked(end)
 }
 
-// awaitTurn admits one caller of Sync at a time. It returns false, without the turn, if the records below end are durable.
-// A caller that queued for the mutex instead could sit through the next sync, although the last one has covered its records.
-// Rotate does queue there, because turns are not fair, and no other caller does its work.
+// awaitTurn admits one caller of Sync at a time. It returns false, without the turn, if the records below end are
+// durable. A caller that queued for the mutex instead could sit through the next sync, although the last one has
+// covered its records. Rotate does queue for the mutex: turns are not fair, so it could wait for ever, and no other
+// caller can rotate in its place.
 func (w *Writer) awaitTurn(end uint64) bool {
 	w.turn.L.Lock()
 	defer w.turn.L.Unlock()
@@ -125,7 +126,7 @@ func (w *Writer) syncLocked(end uint64) error {
 	w.frame, w.spare = append(w.spare[:0], make([]byte, headerSize)...), nil
 	w.mu.Unlock()
 
-	frame = directio.Aligned(finishFrame(frame, w.at)) // so that spare needs no copy
+	frame = directio.Aligned(finishFrame(frame, w.at)) // aligned here, so that the memory is reused as spare
 	w.began.Store(int64(time.Since(w.opened)))
 	w.err = w.file.append(frame)
 	w.took.Store(int64(time.Since(w.opened)) - w.began.Load())

@@ -46,7 +46,8 @@ func New(fs vfs.FS, probe string, log *slog.Logger) *FS {
 // isIOError reports whether err is how a device or a file system says that it cannot return what was written.
 func isIOError(err error) bool { return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) }
 
-// judge handles the I/O error of a read, which again repeats. It returns nil if that has succeeded.
+// judge decides whether the I/O error of a read is a bad sector. It calls again to repeat the read, and returns nil
+// if a repetition succeeds.
 func (fs *FS) judge(at place, err error, again func() error) error {
 	if !fs.isBad(at) { // a disk may take seconds for each try
 		for _, pause := range pauses {
@@ -63,7 +64,8 @@ func (fs *FS) judge(at place, err error, again func() error) error {
 		}
 		fs.add(at, err)
 	}
-	// The cause is only quoted: with an error of the system, a directory would count as unusable and not as damaged.
+	// The cause is quoted, not wrapped: if the error contained a syscall.Errno, the directory would be reported as
+	// unusable instead of damaged.
 	return fmt.Errorf("bad sector after byte %d: %v: %w", at.offset, err, pebble.ErrCorruption)
 }
 

@@ -28,11 +28,15 @@ func (n *Net) newQueue(dataBytes int) *queue {
 // put queues e, or drops it. A message that the other side would not read is dropped too.
 func (q *queue) put(e *replication.Envelope) {
 	size := sizeOf(e)
+	_, confirms := e.Msg.(pong)
 	q.mu.Lock()
-	if q.out != nil && size <= maxMessage {
-		q.out.Put(e, size)
-	} else {
+	switch {
+	case q.out == nil || size > maxMessage:
 		q.dropped++
+	case confirms:
+		q.out.PutConfirmation(e, size)
+	default:
+		q.out.Put(e, size)
 	}
 	q.mu.Unlock()
 	q.wake()

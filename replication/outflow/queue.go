@@ -93,6 +93,10 @@ func (q *Queue) Put(e *replication.Envelope, size int) {
 	}
 }
 
+// PutConfirmation queues the answer to the other node's Frame.Ask. Unlike Put it never drops the message, because the
+// other node does not ask again: its window would stay closed. That window also limits how many such answers can wait.
+func (q *Queue) PutConfirmation(e *replication.Envelope, size int) { q.control.push(item{*e, size}) }
+
 func (q *Queue) putControl(i item) {
 	if q.control.len() > 0 && q.control.bytes+i.size > q.cfg.ControlBytes {
 		q.dropped++

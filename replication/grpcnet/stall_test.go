@@ -1,0 +1,75 @@
+package grpcnet
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/walle-log/walle/internal/memnet"
+	"github.com/walle-log/walle/replication"
+)
+
+// oneWay is a network in which a test can stop the bytes that travel towards the node that has dialled.
+type oneWay struct {
+	*memnet.Network
+	resumed atomic.Pointer[chan struct{}] // nil until the bytes stop
+}
+
+type oneWayConn struct {
+	net.Conn
+	network *oneWay
+}
+
+func (n *oneWay) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := n.Network.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	return oneWayConn{conn, n}, nil
+}
+
+func (c oneWayConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if resumed := c.network.resumed.Load(); resumed != nil {
+		<-*resumed
+	}
+	return n, err
+}
+
+// TestBackfillAfterStall fails if a node whose own queue is full drops the answers to a peer's pings. The bulk lane
+// repeats no ping, so the peer's window would stay closed after the stall, and no gap would be filled from it again.
+func TestBackfillAfterStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := &oneWay{Network: new(memnet.Network)}
+		t.Cleanup(network.Wait)
+		a := listen(t, Config{Self: Peer{ID: 1, Name: "a"}, Network: network}, "a:1",
+			Handlers{Deliver: func([]replication.Envelope) {}})
+		b := listen(t, Config{Self: Peer{ID: 2, Name: "b"}, Network: network, ControlBytes: 64 << 10}, "b:1", Handlers{})
+		join(t, a, b)
+
+		resumed := make(chan struct{})
+		network.resumed.Store(&resumed)
+		for b.Peers()[0].Bulk.Dropped == 0 {
+			for stream := range replication.StreamID(100) {
+				b.Send([]replication.Envelope{{Stream: stream, To: 1, Msg: replication.Fetch{From: 1, To: 1}}})
+			}
+			time.Sleep(time.Millisecond)
+		}
+		const size = 1 << 20
+		chunk := replication.Fetched{Entries: []replication.Entry{{ID: 1, Data: make([]byte, size)}}}
+		a.Send([]replication.Envelope{{Stream: 1, To: 2, Msg: chunk}})
+		time.Sleep(time.Second)
+		close(resumed)
+
+		var entries []replication.Entry
+		for len(entries) == 0 {
+			entries = replication.EntriesOf(b.receive(t).Msg)
+		}
+		if got := entries[0]; got.ID != 1 || len(got.Data) != size {
+			t.Errorf("got entry %d with %d bytes", got.ID, len(got.Data))
+		}
+	})
+}

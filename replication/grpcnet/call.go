@@ -131,7 +131,7 @@ func (n *Net) ask(ctx context.Context, to replication.NodeID, method string, req
 	return open(metadata.AppendToOutgoingContext(n.withHandshake(ctx, to), replyPartsKey, "1"), conn, method, req)
 }
 
-func open(ctx context.Context, conn *grpc.ClientConn, method string, req layout) (grpc.ClientStream, error) {
+func open(ctx context.Context, conn grpc.ClientConnInterface, method string, req layout) (grpc.ClientStream, error) {
 	s, err := conn.NewStream(ctx, bothWays, method)
 	if err != nil {
 		return nil, notSent(callError(ctx, err))

@@ -36,8 +36,25 @@ type WrongNodeError struct {
 func (e *WrongNodeError) Error() string { return e.refusal.Error() }
 func (e *WrongNodeError) Unwrap() error { return e.refusal }
 
+// connection is a gRPC connection together with its only socket.
+type connection struct {
+	*grpc.ClientConn
+	socket net.Conn
+}
+
+// goodbyeTime is how long gRPC may try to tell the peer that a connection ends.
+const goodbyeTime = 50 * time.Millisecond
+
+// Close ends the connection and its streams. If the socket's buffer is full, gRPC alone would wait 5 s to write its
+// GOAWAY, and only then end the streams. Most callers hold the peer's mutex meanwhile.
+func (c *connection) Close() {
+	cutOff := time.AfterFunc(goodbyeTime, func() { c.socket.Close() })
+	defer cutOff.Stop()
+	c.ClientConn.Close()
+}
+
 // connect returns a new connection on which the peer has accepted a handshake. The connection outlasts ctx.
-func (p *peer) connect(ctx context.Context, window int32) (conn *grpc.ClientConn, err error) {
+func (p *peer) connect(ctx context.Context, window int32) (conn *connection, err error) {
 	timeout := p.net.cfg.OpenTimeout
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w for %v while connecting", errSilent, timeout))
 	defer cancel()
@@ -58,10 +75,10 @@ func (p *peer) connect(ctx context.Context, window int32) (conn *grpc.ClientConn
 }
 
 // connectEither connects by name, or at fallback if the name fails or is slow. The error is that of the name.
-func (p *peer) connectEither(ctx context.Context, name, fallback string, window int32) (*grpc.ClientConn, error) {
+func (p *peer) connectEither(ctx context.Context, name, fallback string, window int32) (*connection, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	nameFailed, second := make(chan struct{}), make(chan *grpc.ClientConn, 1)
+	nameFailed, second := make(chan struct{}), make(chan *connection, 1)
 	go func() {
 		defer close(second)
 		select {
@@ -93,7 +110,7 @@ func (p *peer) connectEither(ctx context.Context, name, fallback string, window 
 }
 
 // connectAt connects to the peer at one address.
-func (p *peer) connectAt(ctx context.Context, addr string, window int32) (conn *grpc.ClientConn, err error) {
+func (p *peer) connectAt(ctx context.Context, addr string, window int32) (_ *connection, err error) {
 	defer func() {
 		awaitDeadline(ctx)
 		if err != nil && ctx.Err() != nil {
@@ -104,9 +121,10 @@ func (p *peer) connectAt(ctx context.Context, addr string, window int32) (conn *
 	if err != nil {
 		return nil, err
 	}
-	if conn, err = p.net.newConn(addr, window, onlyOnce(socket)); err == nil {
+	conn, err := p.net.newConn(addr, window, onlyOnce(socket))
+	if err == nil {
 		if err = p.confirm(ctx, conn, addr); err == nil {
-			return conn, nil
+			return &connection{conn, socket}, nil
 		}
 		conn.Close()
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
 	"github.com/walle-log/walle/internal/backoff"
@@ -35,7 +34,7 @@ func (use purpose) window() int32 {
 type keptConn struct {
 	stop  context.CancelFunc // ends the dialling
 	tried chan struct{}      // closed when conn or err is set
-	conn  *grpc.ClientConn
+	conn  *connection
 	err   error // why there is no conn
 }
 
@@ -43,7 +42,7 @@ type keptConn struct {
 var errDialAgain = errors.New("the peer has connected meanwhile")
 
 // conn returns the connection for a purpose, and dials it if there is none.
-func (p *peer) conn(ctx context.Context, use purpose) (*grpc.ClientConn, error) {
+func (p *peer) conn(ctx context.Context, use purpose) (*connection, error) {
 	for {
 		c, err := p.keep(use)
 		if err != nil {
@@ -83,7 +82,7 @@ func (p *peer) keep(use purpose) (*keptConn, error) {
 }
 
 // isLost reports whether a connection has ended. gRPC may report a new one as connecting after it has carried a call.
-func isLost(conn *grpc.ClientConn) bool {
+func isLost(conn *connection) bool {
 	state := conn.GetState()
 	return state != connectivity.Ready && state != connectivity.Connecting
 }

@@ -378,7 +378,7 @@ func (l *lane) connect(ctx context.Context) (carried bool, err error) {
 }
 
 // open opens a stream on conn and waits until the peer has accepted it.
-func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (stream, farEnd, error) {
+func (l *lane) open(ctx context.Context, conn *connection) (stream, farEnd, error) {
 	s, err := conn.NewStream(ctx, bothWays, l.method)
 	if err != nil {
 		return nil, farEnd{}, streamError(err)

@@ -73,3 +73,33 @@ func TestBackfillAfterStall(t *testing.T) {
 		}
 	})
 }
+
+// TestSilentPeerWithFullPipe fails if the bytes that wait for a silent peer delay the news that it is silent.
+func TestSilentPeerWithFullPipe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := new(memnet.Network)
+		t.Cleanup(network.Wait)
+		a := listen(t, Config{Self: Peer{ID: 1, Name: "a"}, Network: network}, "a:1", Handlers{})
+		b := listen(t, Config{Self: Peer{ID: 2, Name: "b"}, Network: network, DialBack: time.Hour}, "b:1",
+			Handlers{Pipe: func(_ replication.NodeID, p Pipe) { p.Recv() }})
+		join(t, a, b)
+		pipe, err := a.Pipe(t.Context(), 2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer pipe.Close()
+		time.Sleep(time.Millisecond)
+
+		began := time.Now()
+		network.SetLatency(b.Addr(), time.Minute)
+		defer network.SetLatency(b.Addr(), 0)
+		if err := pipe.Send(make([]byte, laneWindow)); err != nil {
+			t.Fatal(err)
+		}
+		_, err = pipe.Recv()
+		synctest.Wait()
+		if took := time.Since(began); err == nil || a.Connected(2) || took > a.cfg.DeadAfter+2*a.cfg.Ping {
+			t.Errorf("after %v the pipe has the error %v, and connected is %t", took, err, a.Connected(2))
+		}
+	})
+}

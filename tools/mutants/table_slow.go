@@ -27,6 +27,8 @@ func slowMutants() []mutant {
 			test: test{outflow, "TestBacklogLeavesInSmallFrames"}, old: "min(total, q.cfg.FrameBytes)", new: "total"},
 		{name: "a full queue drops the answers to pings", dir: grpcnet, file: "queue.go", rests: progress,
 			test: test{grpcnet, "TestBackfillAfterStall"}, old: "q.out.PutConfirmation(", new: "q.out.Put("},
+		{name: "a full socket delays the end of its connection", dir: grpcnet, file: "dial.go", rests: progress,
+			test: test{grpcnet, "TestSilentPeerWithFullPipe"}, old: "{ c.socket.Close() }", new: "{}"},
 		{name: "a call on a closed connection looks cancelled", dir: grpcnet, file: "call.go", rests: progress,
 			test: test{grpcnet, "TestClosedCallsAreNotCancelled"}, old: "codes.Canceled && ctx.Err() != nil", new: "codes.Canceled"},
 		{name: "calls to a peer that is back wait for the next attempt to dial", dir: grpcnet, file: "lane.go", rests: progress,

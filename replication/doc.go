@@ -19,13 +19,15 @@
 //	replica      a node's copy of a stream; the members are the nodes that hold one
 //	writer       the exclusive appender of a stream, at a term
 //	claim        the act of becoming the writer: fence, wait for the old lease, recover the tail
-//	term         the number of a claim
-//	token        a term that a claim has won: a majority has promised it. Clients are told no other terms
+//	term         the number of a claim. It is won once a majority has promised it. Clients are told only won
+//	             terms, which they can use as fencing tokens
 //	promise      a replica's durable promise to refuse every smaller term
 //	lease        time for which a replica lets no other claim finish
 //	hold-off     short time for which a replica keeps other claims away from a claim under way
 //	line         the claims that wait for a stream, also called standbys, in the order of their tickets
-//	attempt      one of the numbered claims of a program; a later one succeeds an earlier one, without waiting for its lease
+//	token        the secret by which replicas recognize the claims of one program (the option token of CLAIM)
+//	attempt      one of the numbered claims of a program with a token; a later attempt succeeds an earlier one,
+//	             without waiting for its lease
 //	history      which term each entry of a log was written in; old terms are forgotten once no member needs them
 //	tail         the end of a log; flush: its end as far as it is durable
 //	commit       the highest entry known to be durable at a majority in the current term

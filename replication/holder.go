@@ -25,21 +25,21 @@ const (
 // earlier ones (I8): it succeeds their holder. Other programs still wait for those leases, until the program releases
 // the later attempt or gives it a shorter lease.
 //
-// The secret alone would not be enough:
+// The token alone would not be enough:
 //
 //  1. the program claims on node A, which hangs. It claims on B, and leads
 //  2. A wakes up, and its claim takes the stream at once. It finds its client gone, and releases
 //  3. another program leads, while the first still relies on its lease from B
 type Attempt struct {
-	Program [16]byte // a digest of the program's secret, the option token of CLAIM
+	Program [16]byte // a digest of the program's token
 	Role    uint32   // in whose name the program acts
-	Number  uint64   // from 1. The zero Attempt is that of a claim without a secret
+	Number  uint64   // from 1. The zero Attempt is that of a claim without a token
 }
 
 // IsZero reports whether a belongs to no program.
 func (a Attempt) IsZero() bool { return a.Number == 0 }
 
-// SharesSecret reports whether both attempts were made with one secret, by whatever roles.
+// SharesSecret reports whether both attempts were made with the same token, by whatever roles.
 func (a Attempt) SharesSecret(b Attempt) bool {
 	return !a.IsZero() && !b.IsZero() && a.Program == b.Program
 }

@@ -94,7 +94,7 @@ const (
 	RefusedUnknown                   // the node holds no replica of the stream
 	RefusedDamaged                   // the node's replica can't be loaded and takes no part in anything
 	RefusedStale                     // the claim's program has made this attempt already, or a later one
-	RefusedRole                      // another role holds the stream with this secret; only a claim itself finds that
+	RefusedRole                      // another role holds the stream with this token; the claim concludes this itself
 )
 
 // Begin makes a replica's log a prefix of the writer's: entries that disagree with History are

@@ -43,7 +43,7 @@ func (w *Writer) showsSuccessor(now Time, p *peer, s Status) bool {
 	return w.phase == Serving && now >= w.validUntil && refusedForIt && s.Follows() && s.Last > w.wonTerm
 }
 
-// noteSuccessor makes Refusal and RivalToken name that claim: the last refusal may be for another one.
+// noteSuccessor makes Refusal and RivalTerm name that claim: the last refusal may be for another one.
 func (w *Writer) noteSuccessor(p *peer, s Status) { p.status, w.refusal = &s, leaseRefusal(&s) }
 
 // ownerAsked records a request that will renew the lease. A rise waits for that only briefly, because the replicas that

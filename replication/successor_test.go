@@ -9,7 +9,7 @@ func TestFencedWriterNamesSuccessor(t *testing.T) {
 	w.cfg.Config.Members = []NodeID{1, 2, 3}
 	w.peers = []peer{{node: 1}, {node: 2, refused: RefusedLease, refusedBy: successor}, {node: 3}}
 	w.receive(1, Envelope{From: 2, Msg: Status{Promised: 2, Last: 2, Claim: successor}}, new(Output))
-	if w.phase != Fenced || w.Refusal().Claim != successor || w.RivalToken() != 2 {
-		t.Errorf("the writer is %v, and names %v with the token %d", w.phase, w.Refusal().Claim, w.RivalToken())
+	if w.phase != Fenced || w.Refusal().Claim != successor || w.RivalTerm() != 2 {
+		t.Errorf("the writer is %v, and names %v with the term %d", w.phase, w.Refusal().Claim, w.RivalTerm())
 	}
 }

@@ -151,7 +151,7 @@ func (s *shard) settleWriter(w *Writer) {
 
 // fail ends a claim because of other claims or missing replicas.
 func (s *shard) fail(w *Writer, cause replication.Cause) {
-	s.end(w, claimError(cause, w.machine.Refusal(), w.machine.RivalToken()), cause)
+	s.end(w, claimError(cause, w.machine.Refusal(), w.machine.RivalTerm()), cause)
 }
 
 // end ends a claim: its machine is not stepped any more. The outcome of appends that the

@@ -10,9 +10,9 @@ package replication
 // WonTerm is the last term that this claim has won and begun; 0 if there is none yet.
 func (w *Writer) WonTerm() Term { return w.wonTerm }
 
-// RivalToken is the term of the claim that Refusal names, if that claim is known to have won
+// RivalTerm is the term of the claim that Refusal names, if that claim is known to have won
 // it; otherwise 0.
-func (w *Writer) RivalToken() Term {
+func (w *Writer) RivalTerm() Term {
 	term, rival := w.refusal.Promised, w.refusal.Claim
 	for i := range w.peers {
 		if s := w.peers[i].status; s != nil && s.Follows() && s.Claim == rival {

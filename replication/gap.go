@@ -92,7 +92,7 @@ func (r *Replica) backfillDue() Time {
 // gapToFill returns the gap to fill next. On a full disk, only entries whose chain is not known
 // are fetched. They were damaged, so they take no new space, and a Begin or a trim may wait for
 // their chain.
-func (r *Replica) gapToFill() (g Gap, ok bool) {
+func (r *Replica) gapToFill() (Gap, bool) {
 	gaps, turn := r.state.Gaps, r.backfill.turn
 	for i := range gaps {
 		g := gaps[(turn+i)%len(gaps)]

@@ -166,7 +166,7 @@ func (r *Replica) grantLease(now Time) {
 }
 
 func (r *Replica) refuse(now Time, env Envelope, why Reason, out *Output) {
-	r.answer(env, r.refusal(now, why, termOf(env.Msg)), out)
+	r.answer(env, r.refusal(now, why, TermOf(env.Msg)), out)
 }
 
 func (r *Replica) refusal(now Time, why Reason, t Term) Refused {
@@ -176,8 +176,8 @@ func (r *Replica) refusal(now Time, why Reason, t Term) Refused {
 	}
 }
 
-// termOf returns the term of a request.
-func termOf(m Message) Term {
+// TermOf returns the term of a request; 0 if it has none.
+func TermOf(m Message) Term {
 	switch m := m.(type) {
 	case Prepare:
 		return m.Term

@@ -165,10 +165,9 @@ func (w *Writer) recovered(now Time, p *peer, m Fetched, out *Output) {
 	}
 	first := &m.Entries[0]
 	known := follows(m.Prev, m.Entries)
-	switch {
-	case m.To == w.commit:
+	if m.To == w.commit {
 		w.window.base, w.window.baseAt, known = first.Position(), first.AppendedAt, true
-	default:
+	} else {
 		w.round.tail.rest = append(append(make([]Entry, 0, n+len(w.round.tail.rest)), m.Entries...), w.round.tail.rest...)
 		w.window.base, w.window.baseAt = Position{first.ID - 1, m.Prev.Chain}, m.PrevAt
 	}

@@ -102,8 +102,7 @@ func (r *Replica) trimAt(k mark, out *Output) {
 	for n < len(r.state.Gaps) && r.state.Gaps[n].Hi < r.state.First {
 		n++
 	}
-	gaps := r.state.Gaps[n:]
-	r.state.Gaps = append([]Gap(nil), gaps...)
+	r.state.Gaps = append([]Gap(nil), r.state.Gaps[n:]...)
 	r.write(Write{State: r.stateCopy(), Below: r.state.First, Intact: n == 0}, Envelope{}, out)
 	r.trim.seq = r.lastSeq
 }

@@ -294,7 +294,7 @@ func (w *Writer) tick(now Time, out *Output) {
 		w.queue.expire(now, w.movedAt, out)
 	}
 	if now >= w.closeBy {
-		w.close(CauseClosed, out)
+		w.close(out)
 		return
 	}
 	if now >= w.round.at {
@@ -380,9 +380,9 @@ func (w *Writer) fenceIfRecovered(now Time, c Configuration, out *Output) {
 }
 
 // close ends the writer when no other claim has fenced it.
-func (w *Writer) close(why Cause, out *Output) {
+func (w *Writer) close(out *Output) {
 	w.phase = Closed
-	w.queue.failAll(w.maxSent, why, out)
+	w.queue.failAll(w.maxSent, CauseClosed, out)
 }
 
 // beginClose starts to end the writer. It gives the lease back only when nothing is in flight,
@@ -393,7 +393,7 @@ func (w *Writer) beginClose(now Time, in Close, out *Output) {
 	case !in.Release || w.phase == Claiming:
 		w.sendDelayedNotices(now, out)
 		w.withdraw(in.Release, out)
-		w.close(CauseClosed, out)
+		w.close(out)
 	case w.phase == Serving:
 		w.phase = Releasing
 		w.closeBy = now.Add(w.pace.Stretch(releaseTimeout))
@@ -409,6 +409,6 @@ func (w *Writer) released(p *peer, m Released, out *Output) {
 	}
 	p.released = true
 	if w.majority(func(p *peer) bool { return p.released }) {
-		w.close(CauseClosed, out)
+		w.close(out)
 	}
 }

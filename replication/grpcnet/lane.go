@@ -219,7 +219,7 @@ func (k *link) answer(list []replication.Envelope, begun joiner) ([]replication.
 			k.ponged.Store(int64(l.net.now()))
 			roundTrip := l.net.now().Sub(m.SentAt)
 			l.rtt.Store(int64(roundTrip))
-			if l == l.peer.live {
+			if l.probed {
 				l.net.gauge.Observe(l.peer.ID, roundTrip)
 			}
 			notices = append(notices, l.queue.confirm(m.SentAt, l.peer.measure(roundTrip))...)

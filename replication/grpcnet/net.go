@@ -205,7 +205,7 @@ func (n *Net) Serve(h Handlers) {
 		}
 	})
 	for _, p := range *n.peers.Load() {
-		p.start(n)
+		p.start()
 	}
 }
 
@@ -245,7 +245,7 @@ func (n *Net) SetPeers(peers []Peer) {
 	}
 	if n.serving {
 		for _, p := range fresh {
-			p.start(n)
+			p.start()
 		}
 	}
 }
@@ -278,7 +278,7 @@ func (n *Net) Insecure() uint64 { return n.insecure.Load() }
 
 // Connected reports whether a peer is connected, like its status in Peers.
 func (n *Net) Connected(id replication.NodeID) bool {
-	p := (*n.peers.Load())[id]
+	p := n.peer(id)
 	if p == nil {
 		return false
 	}

@@ -68,9 +68,9 @@ func (n *Net) newPeer(info Peer) *peer {
 }
 
 // start keeps the peer's lanes open.
-func (p *peer) start(n *Net) {
+func (p *peer) start() {
 	for _, l := range []*lane{p.live, p.bulk} {
-		n.running.Go(func() { l.dial(p.ctx) })
+		p.net.running.Go(func() { l.dial(p.ctx) })
 	}
 }
 

@@ -56,10 +56,7 @@ func (n *Net) servePipe(s grpc.ServerStream) error {
 }
 
 type pipe struct {
-	stream interface {
-		SendMsg(any) error
-		RecvMsg(any) error
-	}
+	stream stream
 	cancel context.CancelFunc
 }
 

@@ -102,7 +102,7 @@ func (n *Node) Claim(ctx context.Context, req ClaimRequest) (*Writer, error) {
 	w := &Writer{
 		shard:   s,
 		stream:  req.Stream,
-		id:      replication.ClaimID{Node: n.config.Self, Nonce: n.config.Random()},
+		id:      n.NewClaimID(),
 		ready:   make(chan struct{}),
 		elected: req.Elected,
 		place:   req.Place,

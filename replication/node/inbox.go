@@ -195,12 +195,7 @@ func (b *inbox) attendLocked() (first bool) {
 }
 
 // signal wakes the shard's goroutine.
-func (b *inbox) signal() {
-	select {
-	case b.wake <- struct{}{}:
-	default: // the owner has taken what an earlier signal was for, but not the signal itself
-	}
-}
+func (b *inbox) signal() { signal(b.wake) }
 
 func (a *arrivals) reset() {
 	clear(a.calls)

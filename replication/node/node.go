@@ -157,7 +157,7 @@ func (n *Node) Deliver(envelopes []replication.Envelope) {
 	for i := range envelopes {
 		if e := &envelopes[i]; e.To == n.config.Self && isForMachine(e.Msg) {
 			if s := n.shardOf(e.Stream); s.inbox.putMessage(e) {
-				s.attend(len(envelopes), sizeOf(replication.EntriesOf(e.Msg)))
+				s.attend(len(envelopes), entryBytes(e.Msg))
 			}
 		}
 	}

@@ -41,8 +41,8 @@ type readJob struct {
 // put queues jobs.
 func (r *readers) put(jobs []readJob) {
 	for i, j := range jobs {
-		if q := r.jobs; j.read.Until == 0 {
-			q.put(jobs[i : i+1])
+		if j.read.Until == 0 {
+			r.jobs.put(jobs[i : i+1])
 		} else {
 			r.background.put(jobs[i : i+1])
 		}

@@ -196,25 +196,8 @@ func (s *shard) refuse(e *replication.Envelope, why replication.Reason) {
 		From:   s.node.config.Self,
 		To:     e.From,
 		Claim:  e.Claim,
-		Msg:    replication.Refused{Reason: why, Term: termOf(e.Msg)},
+		Msg:    replication.Refused{Reason: why, Term: replication.TermOf(e.Msg)},
 	})
-}
-
-// termOf returns the term of a request; 0 if it has none.
-func termOf(m replication.Message) replication.Term {
-	switch m := m.(type) {
-	case replication.Prepare:
-		return m.Term
-	case replication.Begin:
-		return m.Term
-	case replication.Append:
-		return m.Term
-	case replication.Fetch:
-		return m.Term
-	case replication.Release:
-		return m.Term
-	}
-	return 0
 }
 
 // deliver steps a machine with a message.
@@ -346,18 +329,13 @@ func (s *shard) settleAll() {
 
 // settle publishes the state of a machine and sets its deadline.
 func (s *shard) settle(m *slot) {
-	if m.replica != nil {
-		s.settleReplica(m.replica)
-	} else {
+	switch {
+	case m.replica == nil:
 		s.settleWriter(m.writer)
+	case !m.replica.gone:
+		m.replica.publish()
 	}
 	s.deadlines.set(m, m.due())
-}
-
-func (s *shard) settleReplica(r *replica) {
-	if !r.gone {
-		r.publish()
-	}
 }
 
 // notifyWaiters answers appends, in order. What the callers do in response arrives for the next

@@ -34,7 +34,8 @@
 //	notice       an Append that only tells the commit, and gets no answer
 //	renewal      an Append that only renews the lease, and may overtake entries on a slow link
 //	gap          a range of committed entries that a replica does not hold yet
-//	in doubt     of entries above a log's commit: the others have forgotten the terms that would show if they are committed
+//	in doubt     entries above a log's commit are in doubt if the other logs have forgotten the terms that
+//	             would show whether they are committed
 //	trim         dropping a committed prefix; first is the lowest entry kept
 //	base         the entry before first
 //	quorum       a majority of the members; while they change, one of the old members as well
@@ -65,7 +66,8 @@
 //
 // # Invariants
 //
-// They are asserted in the code (must) and cited by number.
+// Comments cite them by number. The machines assert I0 and I2 to I7 as they run (must), and a violation stops the
+// node. Only tests check I1, I8 and I9: the walks of this package, and packages sim and explore.
 //
 //	I0  a machine gets only inputs that are meant for it
 //	I1  a term has at most one writer: a replica promises a term once, to one claim, durably,
@@ -82,9 +84,10 @@
 //	    fill a gap are checked, before they are kept, against the chain at the gap's end or
 //	    the entry above it
 //	I7  a log holds a whole group or nothing of it
-//	I8  no claim is complete before every lease that a majority granted to others has expired. Earlier
-//	    attempts of its own program are not others
-//	I9  every proposal is answered once, in order, and truly: applied, surely not applied, or unknown
+//	I8  no claim is complete before every lease that a majority granted to another claim has expired,
+//	    except for the leases of earlier attempts of the same program
+//	I9  every proposal is answered once, and truly: applied, surely not applied, or unknown. Package node
+//	    delivers the answers in the order of the proposals
 //
 // # Where to start
 //

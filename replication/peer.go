@@ -18,44 +18,97 @@ const (
 	heartbeatTurns = 16
 )
 
-// peer is what a writer knows of one member during the current term.
+// peer is what a writer knows of one member during the current term. When the writer asks for a new term, prepare
+// resets every field except node and unreadable. So no promise or acknowledgement of one term counts for another.
+//
+// Within a term a peer only moves down this list, and serve sends it what its stage needs:
+//
+//	promise == nil               Prepare
+//	promise != nil, !following   Begin, once the term is opened
+//	following                    entries, heartbeats and notices
 type peer struct {
-	node       NodeID
-	status     *Status // probing: its answer
-	statusEnd  Time    // on slow nodes: until then that answer outlasts the next Probe
-	owing      owing
-	promise    *Promise // its promise of the term
-	unreadable bool     // its log could not be read in the last round
-	refused    Reason   // why it takes no part in the term; 0 if it may take part
-	refusedBy  ClaimID  // the claim that it promised instead
-	refusedFor Term     // the term that it promised to that claim
-	released   bool     // it has ended the lease
+	node NodeID
 
-	following bool    // its log is a prefix of the writer's log
-	flush     EntryID // the end of its log as far as it is durable
-	flushEnd  uint64  // the window's offset at flush, or below it
-	sent      reach   // a point that was sent or jumped to; it is to become durable next
-	next      EntryID // the next entry to send
-	commit    EntryID // the last commit sent to it
-	unread    bool    // it has no readers
-	awaited   EntryID // a read waits until it knows the commit up to here: see Awaited
-	rewound   Time    // when next last went back
-	rewinds   int     // how often it has done so since flush rose
-	rewinding bool    // after a loss: send one Append, then wait until the logs connect again
-	resent    bool    // that Append was sent
-	full      bool    // its disk is nearly full
-	askFullAt Time    // earliest time to ask whether it still is
+	// status is the replica's answer to a claim's Probe, or nil. The next Probe clears it, unless that is sent before
+	// statusEnd. Only slow nodes have a statusEnd, because their answers do not arrive between the same two Probes.
+	status    *Status
+	statusEnd Time
+	// owing is what Probes have shown while the round waits for this replica's promise or Begin: see storing.go.
+	owing owing
+	// promise is the replica's promise of Writer.term, or nil. It describes the log from before Begin, and is not updated.
+	promise *Promise
+	// unreadable says that an earlier round chose this replica's log and could not read it. The replica's promise then
+	// does not count towards a majority, until the claim has waited in vain for a majority without it.
+	unreadable bool
+	// refused is why the replica takes no part in this term, or 0. While it is set, serve sends the replica nothing.
+	refused Reason
+	// refusedBy is the claim that the replica has promised instead, and refusedFor the term of that promise. The writer
+	// is fenced when a majority of the members names the same claim.
+	refusedBy  ClaimID
+	refusedFor Term
+	// released says that the replica has answered Release. A releasing writer is closed when a majority has.
+	released bool
 
-	sentAt      Time // when the newest Append that asks for an answer was sent
-	renewed     Time // sentAt as of the last renewal: see Writer.underway
-	movedAt     Time // when entries last moved towards it on a slow link
-	leaseFrom   Time // when the newest message that it answered was sent
-	heardAt     Time // when it answered a question of a deaf writer
-	silent      bool // it has not answered a deaf writer for the length of a lease
-	retryAt     Time // when to ask again about something unanswered
-	tries       int  // how often in a row, without an answer
+	// following says that the replica has acknowledged Begin, so its log is a prefix of the writer's.
+	//
+	// Invariant: following implies promise != nil. Only peers that follow count for the commit (I5) and the lease (I8).
+	following bool
+	// flush is the highest entry that the replica has reported as durable. The replica may have gaps below it.
+	//
+	// Invariant: flush never falls, and flush <= window.tail() (I3). It is 0 until the peer follows.
+	flush EntryID
+	// flushEnd is the window's offset at flush, or an earlier offset if the window has dropped that entry. No Append
+	// starts Limits.Peer bytes or more beyond flushEnd, which limits what a replica that hangs is sent.
+	flushEnd uint64
+	// sent is a point that the replica was sent or told to jump to. It remembers the offset there, so that flushEnd can
+	// rise after the window has dropped the entry. It is replaced only once flush has reached it.
+	sent reach
+	// next is the next entry to send. The entries between flush and next are unacknowledged, and while there are any,
+	// retryAt applies. If next <= window.base.ID, the next Append makes the replica jump.
+	//
+	// Invariant: next <= window.tail()+1. It falls only when the replica reports a hole.
+	next EntryID
+	// commit is the last commit that was sent to the replica. While it is below Writer.commit, a notice is due at
+	// commitDue. That is at once while commit < awaited (see Awaited), and late if the replica has no readers (unread).
+	commit  EntryID
+	unread  bool
+	awaited EntryID
+	// rewound is when next last fell. A hole that answers an Append from before then is ignored. rewinds counts how
+	// often next has fallen since flush last rose: see futileRewinds.
+	rewound Time
+	rewinds int
+	// rewinding is set when next falls, and cleared when the replica reports that it has all entries below next.
+	// Meanwhile the replica is sent only one Append with entries, and resent says that this has happened.
+	rewinding bool
+	resent    bool
+	// full says that the replica's disk is nearly full: see withheld. A refused proposal makes the writer ask the
+	// replica again, but not before askFullAt.
+	full      bool
+	askFullAt Time
+
+	// sentAt is when the newest Append that asks for an answer was sent. renewed is the value of sentAt for which
+	// Writer.underway has last sent a renewal, so renewed <= sentAt.
+	sentAt  Time
+	renewed Time
+	// movedAt is when entries last made progress towards the replica without a commit: see Writer.moved.
+	movedAt Time
+	// leaseFrom is when the newest message that the replica has answered was sent. The replica has granted a full lease
+	// at that time or later, so the writer may count its own lease from here (I8).
+	//
+	// Invariant: leaseFrom never falls, and following implies leaseFrom >= Writer.startAt.
+	leaseFrom Time
+	// silent says that the writer is deaf, and has not heard from the replica for the length of a lease: see onlyAsks.
+	// heardAt is when an answer to a Probe last ended that.
+	heardAt Time
+	silent  bool
+	// retryAt is when to repeat an unanswered Prepare or Begin, or to ask about unacknowledged entries. tries counts
+	// the retries that were scheduled since the last progress, and each of them doubles the pause.
+	retryAt Time
+	tries   int
+	// heartbeatAt is when the next heartbeat is due: 0 for the next Tick, and Never if a Quiet writer needs none.
 	heartbeatAt Time
-	releaseAt   Time // when to send Release, or send it again
+	// releaseAt is when to send Release, or to send it again. It applies only while the peer is releasable.
+	releaseAt Time
 }
 
 // reach is a point of the log with its offset. The window may not hold the point any more.

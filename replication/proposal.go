@@ -8,7 +8,7 @@ import "time"
 //  1. propose puts the group at the end of the window, or refuses it at once
 //  2. sendEntries sends it to each replica
 //  3. advance counts what they acknowledge, and raises the commit
-//  4. the queue answers each proposal once and in order (I9): Applied when it is
+//  4. the queue answers each proposal once (I9): Applied when it is
 //     committed, Unknown at its deadline, and what is true when the writer ends
 //  5. forget drops the entries when every replica has them
 

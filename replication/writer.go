@@ -78,47 +78,94 @@ func (l Limits) withDefaults() Limits {
 //   - its term has no other writer: a majority promised the term to this claim (I1)
 //   - entries keep the term they were written in (I2)
 //   - it commits only what a majority holds durably in logs of its own term (I5)
-//   - every Propose gets one answer, in order, and the answer is true (I9)
+//   - every Propose gets one answer, and the answer is true (I9)
 //
 // A claim runs in rounds: probe, prepare, choose, recover, begin. After a round that fails
 // comes another with a greater term. A serving writer runs a round too when the members change, or
 // when a minority of the replicas has promised a greater term to a claim that died. It keeps its log
 // then (see rise).
 type Writer struct {
-	cfg   WriterConfig
+	// cfg is fixed, except that adoptConfig replaces Config between rounds, and Quieten sets Quiet.
+	cfg WriterConfig
+	// phase only moves forward: from Claiming to Serving to Releasing, and from any of these to a final phase.
 	phase Phase
 	round round
 	turn  turn
 	pace  Pace
-	peers []peer        // one for each node of the configuration, in its order
-	newer Configuration // the configuration of the next term, if it is another
+	// peers has one element for each of cfg.Config.Nodes(), in that order.
+	peers []peer
+	// newer is the newest configuration that Configure has brought. If its number is above that of cfg.Config, the next
+	// round adopts it. So the members never change within a term.
+	newer Configuration
 
-	term    Term    // the term in force, or the one that the current round tries
-	wonTerm Term    // see WonTerm
-	history History // the history of the log in window; new entries belong to its last segment
-	window  window
-	start   EntryID // first entry of the term in force; nothing commits before a majority has all below it
-	startAt Time    // when that term began
-	commit  EntryID
-	base    mark    // where the log began when this claim began
-	first   EntryID // entries below are trimmed
+	// term is the term that the writer last asked for. Another claim may have won it, so the writer sends Begin and
+	// Append only while the term is opened (I1). wonTerm is the last term that the writer has opened, or 0.
+	//
+	// Invariant: neither falls, and wonTerm <= term.
+	term    Term
+	wonTerm Term
+	// history is that of the writer's log. Its last segment is that of wonTerm, and new entries belong to that segment,
+	// even while the writer asks for a higher term (I2).
+	history History
+	// window holds the end of the log.
+	//
+	// Invariant: while the term is opened or the writer serves, window.base.ID <= commit <= window.tail(). So every
+	// uncommitted entry is in memory, and a replica jumps only over committed ones (I3).
+	window window
+	// start is the first entry of wonTerm, and startAt is when that term was opened. Acknowledgements do not raise
+	// commit until a majority holds all entries below start (I5).
+	start   EntryID
+	startAt Time
+	// commit is the highest entry that is known to be committed, from promises or from acknowledgements.
+	//
+	// Invariant: commit never falls, except when a claim that does not serve yet hears of a recovery (adoptConfig).
+	commit EntryID
+	// base is the highest base that a promise has shown. Begin passes it on, since history may not cover it.
+	base mark
+	// first is the lowest entry kept, as far as the writer has heard of trims. Each Append passes it on.
+	//
+	// Invariant: first > base.ID, and all entries below first are committed (I5).
+	first EntryID
 
-	committedAt Time          // when commit last rose, or when the first proposal in flight was made
-	movedAt     Time          // when entries last moved without a commit: see underway.go
-	commitDelay time.Duration // how long a commit waits for the next append to carry it
-	piggyback   bool          // the last append came in time to carry the commit before it
-	lastAt      int64         // AppendedAt of the tail
-	validUntil  Time          // end of the lease: until then no other claim can be served
-	askedAt     Time          // Quiet: of the owner's oldest request that has not renewed the lease yet; Never if there is none
-	period      uint64        // how often the lease has ended and begun again
-	deaf        bool          // at the last Tick: see isDeaf
-	queue       queue
-	maxSent     EntryID // the highest entry that was ever sent
-	expired     Term    // all leases up to this term have ended: no writer trusts them any more
-	refusal     Refused // the last one: why the claim does not succeed, or which claim fenced it
-	shared      []Entry // the entries last sent in this Tick; replicas that need the same get this slice
-	dirty       bool    // the next Tick may have something to send
-	closeBy     Time    // Releasing: when to stop waiting for answers
+	// committedAt is when commit last rose, or when a proposal last found none in flight.
+	committedAt Time
+	// movedAt is when entries last moved without a commit: see underway.go.
+	movedAt Time
+	// commitDelay is how long a commit waits for the next append to carry it. It waits only if piggyback is set, which
+	// says that the last append came in time to carry the commit before it. See notice.go.
+	commitDelay time.Duration
+	piggyback   bool
+	// lastAt is the AppendedAt of the tail. No new entry gets an earlier time, whatever the wall clock says.
+	lastAt int64
+	// validUntil is when the writer stops relying on its lease: three quarters of a lease after the leaseFrom that a
+	// majority has reached. It is kept through a rise.
+	//
+	// Invariant: validUntil never falls. While the writer serves, no other program completes a claim before then (I8).
+	validUntil Time
+	// askedAt is when the owner of a Quiet writer made the oldest request that has not renewed the lease yet, or Never.
+	askedAt Time
+	// period counts how often the lease has lapsed and become valid again.
+	period uint64
+	// deaf is the result of isDeaf at the last Tick.
+	deaf bool
+	// queue holds the uncommitted proposals in log order, including those that were answered Unknown at their deadline.
+	queue queue
+	// maxSent is the highest entry that was ever sent to a replica.
+	//
+	// Invariant: maxSent never falls. So a proposal above it is in no log, and may be answered NotApplied (I9).
+	maxSent EntryID
+	// expired is a term up to which all leases have ended: no writer relies on them any more. Each Prepare is preceded
+	// by a Release of that term.
+	expired Term
+	// refusal says why the claim does not succeed, or which claim has fenced the writer. A successful round clears it.
+	refusal Refused
+	// shared holds the entries that were last sent in this Tick. Replicas that need the same entries get this slice, so
+	// it is never changed in place.
+	shared []Entry
+	// dirty says that the next Tick may have something to send, and makes that Tick due at once.
+	dirty bool
+	// closeBy is when a releasing writer stops waiting for answers. It is Never until the release begins.
+	closeBy Time
 }
 
 // NewWriter returns a claim. It starts with its first Tick.

@@ -2,9 +2,9 @@ package replication
 
 import "time"
 
-// leftBehind reports whether this replica has reason to think that the others have more, and that no writer will send it:
-// it is a new member and no claim has reached it, or the last claim was released before this log was complete.
-// A claim needs only a majority, so a short one, like that of a change of members, often ends that way
+// leftBehind reports whether the other replicas probably have entries that no writer will send to this one: either it
+// is a new member that no claim has reached, or the last claim was released before this log was complete. A claim
+// needs only a majority, so a short claim, like that for a change of members, often ends that way
 // (testdata/members/left_behind).
 func (r *Replica) leftBehind() bool {
 	if r.state.Promised == 0 {
@@ -35,8 +35,8 @@ func (r *Replica) summarize(env Envelope, out *Output) {
 func (r *Replica) summary(c mark) Summary {
 	history := r.state.History.UpTo(c.ID - 1)
 	if len(history) == 0 {
-		// The term of c is forgotten. The term that begins above it is all that shows which logs include this one
-		// (testdata/history/base_from_summary).
+		// The term of c is forgotten. Send the term that begins above c instead, since nothing else shows which other
+		// logs include this one (testdata/history/base_from_summary).
 		history = r.state.History.UpTo(c.ID)
 	}
 	return Summary{
@@ -103,8 +103,9 @@ func (r *Replica) catchUp(now Time, env Envelope, m Summary, out *Output) {
 	r.raiseCommit(now, c.ID)
 }
 
-// awaitedProgram returns the last attempt if all leases that may still run here are those of its program; otherwise "".
-// A Summary names no claim, and the replica keeps this holder in its place (testdata/attempt/summary):
+// awaitedProgram returns the holder of the last promise if that holder is an attempt, and all leases that may still
+// run here belong to its program; otherwise "". A Summary names no claim, so the replica stores this holder with the
+// Summary's term (testdata/attempt/summary):
 //
 //  1. A hangs, and the program moves its claim from A to B.
 //  2. A returns, and takes the new term from a Summary. Its next promise has to wait for the lease that it has granted.

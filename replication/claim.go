@@ -47,7 +47,7 @@ type round struct {
 
 	awaitsOwner bool // see Writer.rise
 	answered    bool // a majority has answered a Probe
-	prepares    int  // how often the members were asked for a term. Unlike attempt, it never begins again
+	prepares    int  // how often the members were asked for a term. Unlike attempt, waitInLine does not reset it
 	workedAt    Time // when a majority last worked for the claim: see storing.go
 	behindNode  int  // ClaimNoWait: how often it has waited for a node's own claim
 }
@@ -107,12 +107,12 @@ func (w *Writer) probe(now Time, out *Output) {
 	}
 }
 
-// probed counts the answers. The round goes on when a majority is free to promise. The claim waits or fails when
-// so many are held, or have called another claim, that no majority is left.
+// probed counts the answers to a Probe. The round goes on when a majority is free to promise. The claim waits or
+// fails when so many replicas are held by another claim, or have called one, that no free majority is left.
 //
-// One answer is enough if it says that every lease has ended, or for a claim with force. Mostly it comes
-// from the replica on this node, which saves a round trip. If that replica is behind, the others refuse
-// the term that follows its own, and the next round has a greater one.
+// One answer is enough if it says that every lease has ended, or if the claim uses force. That answer usually comes
+// from the replica on this node, which saves a round trip. If that replica is behind, the other replicas refuse the
+// term that the claim derives from it, and the next round tries a greater one.
 func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 	if m.leasesEnded() {
 		w.expired = max(w.expired, m.Promised)
@@ -160,15 +160,16 @@ func leaseRefusal(s *Status) Refused {
 // reserved reports whether a lease or a hold-off runs at a replica with status s, and is not known to be given back.
 func (w *Writer) reserved(s *Status) bool { return s.Remaining > 0 && s.Promised > w.expired }
 
-// heldBy reports whether a replica with status s lets this claim wait for another.
+// heldBy reports whether this claim has to wait for another claim at a replica with status s.
 func (w *Writer) heldBy(s *Status) bool {
 	return s != nil && (w.reserved(s) || w.awaitsRival(s)) && s.Claim != w.cfg.Claim &&
 		!w.passes(s) && !w.cfg.Holder.Succeeds(s.Holder)
 }
 
-// awaitsRival reports whether a claim with force counts a replica as reserved because the claim that has its promise
-// holds another one. A replica whose disk hangs never begins that term, and grants no lease. Together with one
-// that has the whole tail, it would be a majority that lets this claim interrupt the other again: see passes.
+// awaitsRival reports whether a claim with force treats a replica as reserved, because the rival that has this
+// replica's promise has reserved another replica. A replica whose disk hangs never begins the rival's term, and so
+// grants no lease. It would seem free, and together with a replica that already has the whole tail it would form a
+// majority that lets this claim interrupt the rival again: see passes.
 func (w *Writer) awaitsRival(s *Status) bool {
 	return w.cfg.Mode == ClaimForce && slices.ContainsFunc(w.peers, func(other peer) bool {
 		return other.status != nil && other.status.Claim == s.Claim && w.reserved(other.status)
@@ -188,9 +189,9 @@ func (w *Writer) passes(s *Status) bool {
 
 func (w *Writer) forcesAtOnce() bool { return w.cfg.Mode == ClaimForce && !w.round.tail.slow }
 
-// outranks reports whether a replica has promised to a claim that must let this one pass. If claims have blocked each
-// other, the lowest goes first, at once: otherwise they would wait, and then meet again. A claim with a majority is not
-// blocked, however long it takes to read the tail.
+// outranks reports whether this claim may take a replica from the rival that has its promise. If claims have blocked
+// each other, the one with the lowest id goes first, at once: otherwise all would wait, and then collide again. A
+// rival that has a majority is not blocked, however long it takes to read the tail.
 func (w *Writer) outranks(s *Status) bool {
 	blocked, begun := w.round.attempt > 0, s.Last == s.Promised
 	return blocked && !begun && w.cfg.Claim.before(s.Claim) && !w.fencedBy(s.Claim) &&
@@ -218,7 +219,7 @@ func (w *Writer) prepare(now Time, out *Output) {
 	w.round.step, w.round.at, w.round.asked = stepPreparing, w.retryAt(now), now
 	w.round.giveUp, w.round.awaitsOwner = w.giveUpAt(now), false
 	w.round.prepares++
-	if w.round.answered || w.round.attempt > 0 || w.pace > 0 { // one replica's word does not show that a majority works
+	if w.round.answered || w.round.attempt > 0 || w.pace > 0 { // a single answer does not show that a majority works
 		w.worked(now)
 	}
 	w.round.tail.slow = false
@@ -234,9 +235,8 @@ func (w *Writer) Elected() bool {
 	return w.phase == Claiming && (w.round.step == stepRecovering || w.round.step == stepBeginning)
 }
 
-// sendPrepare asks p for its promise. If a majority already follows this writer, it uses force:
-// a replica that is reached only by an old, fenced writer would otherwise stay with that one
-// for ever.
+// sendPrepare asks p for its promise. If a majority already follows this writer, the Prepare uses force. Otherwise an
+// old, fenced writer that still reaches p could keep renewing its lease there for ever.
 func (w *Writer) sendPrepare(now Time, p *peer, out *Output) {
 	if w.expired > 0 {
 		w.send(p, Release{Term: w.expired}, out)
@@ -284,7 +284,7 @@ func (w *Writer) count(now Time, out *Output) {
 func (w *Writer) prepareAgain(now Time, out *Output) {
 	w.round.at = w.retryAt(now)
 	for i := range w.peers {
-		// Each Prepare holds off other claims, so it is not for a replica whose promise this claim may not hear.
+		// Each Prepare holds off other claims. So stop repeating it to a replica whose answers do not arrive.
 		if p := &w.peers[i]; p.promise == nil && w.hopes(now, p) {
 			w.sendPrepare(now, p, out)
 		}
@@ -376,7 +376,8 @@ func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 		return
 	}
 	if w.phase == Releasing && len(w.queue.waiting) == 0 {
-		// Nothing is left to fence: a replica that follows another claim is what the release asks for.
+		// No append is in flight, so fencing would change nothing. A replica that has promised a later term counts as
+		// released.
 		if m.Reason == RefusedTerm {
 			w.released(p, Released{Term: m.Term}, out)
 		}
@@ -473,7 +474,8 @@ func (w *Writer) awaitBegin(now Time, out *Output) {
 	switch {
 	case !overdue:
 	case w.phase == Claiming && w.pace.Trips(2) > w.cfg.Lease && w.majority(w.hasStored):
-		// Each grant has lapsed when it arrives. To go on would only keep away the claims with longer leases.
+		// Round trips are so slow that each lease has lapsed before its grant arrives. Going on would only keep away
+		// claims with longer leases.
 		w.refusal = Refused{}
 		w.fail(out)
 	case !w.isStoring(now):

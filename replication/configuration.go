@@ -17,14 +17,14 @@ type ConfigNumber uint64
 //	2 {a b d}, old {a b c}     whatever needs a majority needs one of both
 //	3 {a b d}                  once a term has served in 2; or {a b c}, to take the change back
 //
-// Number 2 shares a majority with each of the others. So a claim in one of them meets whatever
-// the one before has committed.
+// Configuration 2 shares a majority with each of the other two. So a claim in any of them finds whatever was
+// committed in the configuration before.
 type Configuration struct {
 	Number  ConfigNumber
 	Members []NodeID // sorted, without duplicates, never changed in place
 	Old     []NodeID // likewise: the members before, while they change; else nil
-	// Recovered is the number of the first configuration after the stream has last lost a majority for
-	// good; 0: never. That one shares no majority with the one before.
+	// Recovered is the number of the first configuration after the last permanent loss of a majority; 0 if there was
+	// none. That configuration shares no majority with its predecessor.
 	Recovered ConfigNumber
 }
 
@@ -48,7 +48,8 @@ func (c Configuration) Majority(is func(NodeID) bool) bool {
 	return majority(c.Members, is) && (c.Old == nil || majority(c.Old, is))
 }
 
-// Blocks reports whether nothing can be decided against the nodes for which is returns true.
+// Blocks reports whether the nodes for which is returns true are a majority of the members or of the old members. The
+// remaining nodes then cannot decide anything.
 func (c Configuration) Blocks(is func(NodeID) bool) bool {
 	return majority(c.Members, is) || c.Old != nil && majority(c.Old, is)
 }

@@ -34,7 +34,7 @@ type End struct {
 type Leased struct {
 	Term   Term
 	Commit EntryID
-	// Ahead says that no such entry has been read either: none has been in flight for AheadFor.
+	// Ahead says that no entry above Commit has been read either, because none has been in flight for AheadFor.
 	Ahead bool
 }
 
@@ -56,7 +56,7 @@ type Standing struct {
 	Writer NodeID       // as in End
 }
 
-// Standing returns the replica's present one.
+// Standing returns the replica's current Standing.
 func (r *Replica) Standing() Standing {
 	s := Standing{Config: r.state.Config.Number, Last: r.durableTerm()}
 	if !r.state.Released {
@@ -65,8 +65,8 @@ func (r *Replica) Standing() Standing {
 	return s
 }
 
-// Awaited tells a Writer that a read on a node waits for the commit of the entries taken so far. Their notices are not
-// delayed: to that node, or to all members if it has no replica.
+// Awaited tells a Writer that a read on node By waits for the commit of the entries taken so far. The writer then
+// sends the notices of those commits without delay: to that node, or to all members if that node has no replica.
 type Awaited struct{ By NodeID }
 
 func (Awaited) input() {}

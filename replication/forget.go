@@ -11,9 +11,9 @@ import "slices"
 // be committed, and fetches the rest (testdata/history/returning). Its other entries are in doubt: they may be
 // acknowledged, and by now the last copy. So its node sets them aside, and they fill gaps where the chain proves them.
 //
-// After damage, storage needs the history to tell entries from those that a writer has replaced. It can do without if there
-// were none, or if another member has the entries. So a sole member that once had others forgets nothing more
-// (testdata/history/sole).
+// After damage, the storage needs the history to tell a log's entries from older ones that a writer has replaced. It
+// can do without the history if no entry was ever replaced, or if another member has the entries. So a sole member of
+// a stream that once had other members forgets no further terms (testdata/history/sole).
 
 // KeepTerms lets a Replica forget all but the last N terms of its history, once that has twice as many. Until it gets this
 // input, it forgets only the terms of trimmed entries.
@@ -47,7 +47,8 @@ func (f *forgetting) heard(from NodeID, m Status) {
 	}
 }
 
-// shortened returns h without the terms that no member needs. If it is still long, the members are asked again.
+// shortened returns h without the terms that no member needs. If the result is still long, the replica asks the other
+// members again how far they are.
 func (r *Replica) shortened(h History, out *Output) History {
 	f := &r.forgetting
 	if !f.long(h) || len(r.config.Nodes()) == 1 && !r.config.NeverShared() {

@@ -28,8 +28,8 @@ func (h History) TermAt(id EntryID) Term {
 	return 0
 }
 
-// Forgotten returns the entry with which h begins, if that is above first, the lowest entry of its log; otherwise 0.
-// That entry is committed, and the terms of those below it were forgotten: see KeepTerms.
+// Forgotten returns the first entry that h covers, if that is above first, the lowest entry of the log; otherwise 0.
+// The entry that it returns is committed, and the terms of the entries below it were forgotten: see KeepTerms.
 func (h History) Forgotten(first EntryID) EntryID {
 	if len(h) > 0 && h[0].Start > first {
 		return h[0].Start

@@ -21,9 +21,9 @@ const (
 	attemptSize   = 16 + 4 + 8
 )
 
-// Attempt is one of the numbered claims of a program. A later attempt does not wait for the leases of
-// earlier ones (I8): it succeeds their holder. Other programs still wait for those leases, until the program releases
-// the later attempt or gives it a shorter lease.
+// Attempt is one of the numbered claims of a program. A later attempt succeeds the earlier ones, and does not wait
+// for their leases (I8). Other programs still wait for those leases, unless the program releases the later attempt or
+// gives it a shorter lease.
 //
 // The token alone would not be enough:
 //

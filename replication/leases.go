@@ -11,8 +11,8 @@ type Statuses []Status
 // leasesEnded reports whether the replica knows that all leases up to term s.Promised were given back or have expired.
 func (s Status) leasesEnded() bool { return s.Lease == 0 && !s.Claim.IsZero() }
 
-// Reserving returns those that keep the stream for a claim. It leaves out the replicas that have missed a release of
-// which another one knows.
+// Reserving returns the statuses of the replicas that keep the stream for a claim. It leaves out a replica that has
+// missed a release which another replica reports.
 func (all Statuses) Reserving() (list Statuses) {
 	for _, s := range all {
 		released := slices.ContainsFunc(all, func(other Status) bool { return other.leasesEnded() && other.Promised >= s.Promised })
@@ -23,8 +23,9 @@ func (all Statuses) Reserving() (list Statuses) {
 	return list
 }
 
-// FencedLease is the longest that a fenced writer may rely on its lease; 0 if there is none. The replicas no longer know
-// its name. They reserve the stream for the claim that has fenced it, until claimHoldOff after the end of that lease.
+// FencedLease is the longest time for which a fenced writer may still rely on its lease; 0 if there is no such
+// writer. The replicas no longer know that writer's name. They reserve the stream for the claim that has fenced it,
+// until claimHoldOff after the end of the fenced writer's lease.
 func (all Statuses) FencedLease() (left time.Duration) {
 	for _, s := range all.Reserving() {
 		begun := slices.ContainsFunc(all, func(other Status) bool { return other.Last >= s.Promised })

@@ -23,8 +23,8 @@ import (
 // close to it, and three replicas could call three claims.
 
 const (
-	// absentAfter is the silence after which a waiting claim is passed over, and so the longest delay that dead claims
-	// cause. One that is awake probes once in claimRetry, however long the answers take.
+	// absentAfter is how long a waiting claim may be silent before it is passed over, and so the longest delay that
+	// dead claims cause. A claim that is awake probes every claimRetry, however long the answers take.
 	absentAfter = claimRetry * 7 / 4
 	// TicketGrace is how long a program may pause between two claims, and still count as waiting.
 	TicketGrace = time.Second
@@ -160,8 +160,8 @@ func (r *Replica) probe(now Time, env Envelope, m Probe, out *Output) {
 // absentAt is when a claim that is heard or called now is passed over.
 func (r *Replica) absentAt(now Time) Time { return now.Add(absentAfter + r.pace.Trips(1)) }
 
-// passOver keeps a claim that has ended from delaying others. Its place stays for now, because its program may be about
-// to claim again, and would be missing among the Standbys in between.
+// passOver keeps a claim that has ended from delaying other claims. Its place stays in the line for now: its program
+// may be about to claim again, and should not disappear from Standbys in between.
 func (r *Replica) passOver(now Time, c ClaimID) {
 	for i := range r.line.places {
 		if p := &r.line.places[i]; p.claim == c {
@@ -204,8 +204,8 @@ func (r *Replica) callNext(now Time, out *Output) {
 	}
 }
 
-// wakeLine tells the claims behind the next one that the stream is free. Waking them one by one would cost absentAfter
-// for each that is dead.
+// wakeLine tells all claims behind the next one that the stream is free. Waking them one by one would cost
+// absentAfter for each dead claim.
 func (r *Replica) wakeLine(now Time, out *Output) {
 	r.line.awake = r.absentAt(now)
 	next, status := r.line.next(now), r.status(now)

@@ -9,8 +9,8 @@ const (
 	// measureAfter is how long an entry may stay uncommitted here, while the writer is silent,
 	// before the replica asks the others.
 	measureAfter = 250 * time.Millisecond
-	// measureUnreadAfter takes its place while the replica has no readers. The questions of hundreds of streams would
-	// add to the load that has delayed their writers.
+	// measureUnreadAfter replaces measureAfter while the replica has no readers. If load has delayed the writers of
+	// hundreds of streams, the questions of all their replicas would add to that load.
 	measureUnreadAfter = 2 * time.Second
 	// measureMax limits the pause between two such questions.
 	measureMax = 5 * time.Second
@@ -19,8 +19,8 @@ const (
 	pollAfter = 5 * time.Second
 	// pollSoon takes the place of pollAfter for a replica that is left behind.
 	pollSoon = 25 * time.Millisecond
-	// pollMax limits the pause between two such questions. While some members do not answer or are behind,
-	// pollMaxUnanswered does.
+	// pollMax limits the pause between two such questions. pollMaxUnanswered is the limit instead while some members
+	// do not answer or are behind.
 	pollMax           = 10 * time.Minute
 	pollMaxUnanswered = 30 * time.Second
 )
@@ -105,21 +105,22 @@ func (r *Replica) measured(now Time, env Envelope, m Status, out *Output) {
 	if len(*a) == 0 || !r.config.Has(env.From) || slices.ContainsFunc(*a, func(x measured) bool { return x.node == env.From }) {
 		return
 	}
-	if env.Config == r.state.Config.Number { // else a majority for this replica may be none for the other
+	if env.Config == r.state.Config.Number { // different configurations count different majorities
 		*a = append(*a, measured{env.From, m.Last, m.Flush})
 		r.raiseCommit(now, min(r.measuredCommit(), r.tail.ID))
 		r.trim.wanted = max(r.trim.wanted, m.First)
 		r.offerSummary(now, env, m, out)
 	}
-	// A writer that holds a lease brings this replica up to date itself. After a summary it would need a new term for that.
+	// A writer that holds a lease brings this replica up to date itself. If the replica adopted a Summary first, that
+	// writer would have to rise to a new term.
 	if m.Commit > r.commit && (m.Remaining == 0 || !r.leftBehind() || now >= r.heardAt.Add(pollAfter)) {
 		r.answer(Envelope{From: env.From}, Summarize{}, out)
 	}
 }
 
-// offerSummary sends a Summary to a member that is behind, unless a writer may bring it up to date. That member may
-// have missed a whole claim, and would then not ask before its pause of up to pollMax has ended. This replica has heard
-// the claim, so its own pauses are short (testdata/commit/missed_claim).
+// offerSummary sends a Summary to a member that is behind, unless a writer may bring that member up to date. The
+// member may have missed a whole claim, and would then not ask for up to pollMax. This replica has heard the claim,
+// so it asks after short pauses, and notices first (testdata/commit/missed_claim).
 func (r *Replica) offerSummary(now Time, env Envelope, m Status, out *Output) {
 	if m.Commit >= r.commit || m.Tail > m.Commit { // with entries above its commit, a member soon asks by itself
 		return
@@ -131,9 +132,9 @@ func (r *Replica) offerSummary(now Time, env Envelope, m Status, out *Output) {
 	}
 }
 
-// measuredCommit is the highest entry that a majority holds in logs of this replica's own term;
-// 0 if there is no such majority. Only entries that were here before the question count: late answers may tell of
-// new ones, of whose commit the writer has to know first (AheadFor, testdata/commit/late_answers).
+// measuredCommit is the highest entry that a majority holds in logs of this replica's own term; 0 if there is no such
+// majority. Only entries that were here before the question count. Late answers may report newer entries, and the
+// writer has to be the first to learn of their commit (AheadFor, testdata/commit/late_answers).
 func (r *Replica) measuredCommit() EntryID {
 	if r.measure.answers[0].last == 0 {
 		return 0

@@ -2,19 +2,20 @@ package replication
 
 import "slices"
 
-// The catalog decides the configurations of a stream and numbers them. It tells each replica
-// and each writer of a new one by Configure. What follows then is the business of claims: a term
-// has one configuration, and a replica promises terms only in the newest one that it knows. So
-// the members change when a term begins, never within it. A serving writer rises at once.
+// The catalog decides the configurations of a stream and numbers them. It sends Configure to each replica and each
+// writer when there is a new one. Claims do the rest: a term has one configuration, and a replica promises terms only
+// in the newest configuration that it knows. So the members change when a term begins, never within it. A serving
+// writer rises at once.
 
 // Configure tells a Replica or a Writer about a newer configuration of the stream.
 type Configure struct{ Config Configuration }
 
 func (Configure) input() {}
 
-// configure makes the next round use c, and starts it now. A writer that releases only needs to finish a rise, since
-// it has no term to release until then (testdata/members/release_while_rising). It does not if it may have a successor,
-// which it could fence (testdata/members/release_without_lease).
+// configure makes the next round use c, and starts that round now. A releasing writer starts a round only if it is in
+// the middle of a rise, because it then has no term that it could release (testdata/members/release_while_rising).
+// Even then it starts none if it may have a successor, since the round could fence that successor
+// (testdata/members/release_without_lease).
 func (w *Writer) configure(now Time, c Configuration) {
 	releasing := w.phase == Releasing
 	mayHaveSuccessor := now >= w.validUntil || c.Recovered > w.cfg.Config.Recovered
@@ -48,9 +49,9 @@ func (w *Writer) adoptConfig() {
 	}
 }
 
-// leastTerm is below every term that is new in c, and above all terms from before the loss of a majority.
-// The lost members may have promised terms of which no other knows. But a term never has two writers,
-// and programs compare it with terms that they have seen. A stream never gets 2^32 terms by claims.
+// leastTerm is above all terms from before the last loss of a majority, and claims in c ask for terms above it. The
+// lost members may have promised terms that no survivor knows of. Those must not be used again: a term never has two
+// writers, and programs compare terms as fencing tokens. Claims alone never take a stream through 2^32 terms.
 func (c Configuration) leastTerm() Term { return Term(c.Recovered) << 32 }
 
 // RecoveredSince reports whether the stream lost a majority between an earlier term and t. Entries that were
@@ -60,9 +61,9 @@ func (t Term) RecoveredSince(earlier Term) bool { return t>>32 > earlier>>32 }
 // SinceRecovery reports whether t is a term from after the last loss of a majority, or there was none.
 func (c Configuration) SinceRecovery(t Term) bool { return t >= c.leastTerm() }
 
-// configure makes c the configuration in which this replica promises terms from now on. If a majority was
-// lost for good, a trim beyond the commit known here may have been meant for lost entries, whose ids are
-// given out again (testdata/members/trim_of_lost).
+// configure makes c the configuration in which this replica promises terms from now on. After the loss of a majority,
+// the replica forgets any trim beyond the commit that it knows. Such a trim may have been meant for lost entries, and
+// new entries will reuse their ids (testdata/members/trim_of_lost).
 func (r *Replica) configure(c Configuration) {
 	if c.Number <= r.config.Number {
 		return
@@ -74,10 +75,10 @@ func (r *Replica) configure(c Configuration) {
 	r.resumeBackfill()
 }
 
-// miscounts reports whether the sender of env would count this replica wrongly. A claim counts
-// promises by its configuration, so that must be the one in which this replica promises. Other
-// questions of claims and readers are answered unless a term with newer members may have served:
-// then the members that the sender asks may not know the last entries any more.
+// miscounts reports whether the sender of env would count this replica towards the wrong majority. A claim counts
+// promises by its own configuration, so a Prepare must name the configuration in which this replica promises. A Probe
+// or Trim of a claim or a reader is refused only if this replica has promised a term in a newer configuration. That
+// term may have served, and then the members that the sender asks may lack the latest entries.
 func (r *Replica) miscounts(env Envelope) bool {
 	switch env.Msg.(type) {
 	case Prepare:
@@ -88,15 +89,17 @@ func (r *Replica) miscounts(env Envelope) bool {
 	return false
 }
 
-// isVoid reports whether env comes from a replica without which the stream has gone on after the loss of a
-// majority. Its node has come back, and not heard of that yet. What it takes for committed contradicts this log
-// (testdata/members/void_returns). The survivors ignore each other too, until their first claim.
+// isVoid reports whether env comes from a void replica: one that the stream has left behind after the loss of a
+// majority. The sender's node has come back, and has not heard of the recovery yet. The entries that the sender
+// considers committed may contradict this log (testdata/members/void_returns). The survivors also ignore each other,
+// until the first claim after the recovery.
 func (r *Replica) isVoid(env Envelope) bool {
 	return env.Claim.IsZero() && env.From != r.self && env.Config < r.config.Recovered
 }
 
-// changesLog reports whether m is a writer's request to change the log. A frozen replica ignores those: the writer
-// to which it has promised is from before the recovery, and may have committed entries that the stream has lost.
+// changesLog reports whether m is a writer's request to change the log. A frozen replica ignores such requests: the
+// writer that has its promise dates from before the recovery, and may have committed entries that the stream has
+// lost.
 func changesLog(m Message) bool {
 	switch m.(type) {
 	case Begin, Append:
@@ -111,8 +114,8 @@ type Report struct {
 	Status Status
 }
 
-// The old members may leave when both Served and Copied are true, one after the other. They keep their
-// copies until Complete is true as well.
+// The old members may leave once Served has become true, and after that Copied. They keep their copies until Complete
+// is true as well.
 
 // Served reports whether a term has served in c: a majority has begun it, and holds everything
 // that was before it. From then on no claim can succeed in an earlier configuration, and a
@@ -131,20 +134,20 @@ func (c Configuration) Served(reports map[NodeID]Report) bool {
 	return false
 }
 
-// Copied reports whether the members have at least as many full copies as the old ones that answer:
-// one for each member is enough. A replica that has jumped votes, but it has no copy of the entries
-// in its gap.
+// Copied reports whether the new members have at least as many full copies as the old members that answer, or a full
+// copy each. A replica that has jumped votes, but it has no copy of the entries in its gap.
 //
-// A log that is long enough may still have other entries than the committed ones, if it has not followed a
-// later term, or is void. So a member has a copy only of what it knows to be committed. For an old one it
-// is enough that it may have a copy.
+// A log that is long enough may still hold entries other than the committed ones, if it has not followed a later
+// term, or is void. So a new member counts only if it knows the entries to be committed. An old member counts if it
+// may have a copy.
 //
 // committed is the last entry that was committed when Served was true, or a later one, and the reports
 // are newer than that. What is committed afterwards is on a majority of c.Members anyway, since only
 // committed entries are jumped over.
 //
-// If an entry is damaged everywhere, the old members stay. To count the replicas that lack fewest
-// entries would be wrong: they may lack others than the old member that lacks more for a moment.
+// If an entry is damaged on every replica, the old members stay. It would be wrong to count the replicas that lack
+// the fewest entries instead: an old member that lacks more for a moment may still have entries that those replicas
+// lack.
 func (c Configuration) Copied(reports map[NodeID]Report, committed EntryID) bool {
 	if !c.Majority(func(n NodeID) bool { _, ok := reports[n]; return ok }) {
 		return false

@@ -17,7 +17,8 @@ func (near Nearness) Sort(nodes []NodeID) {
 	slices.SortStableFunc(nodes, func(a, b NodeID) int { return near[b] - near[a] })
 }
 
-// setNearness does not interrupt a search for a node that can help. Otherwise the search might never reach the last one.
+// setNearness returns to the nearest member, but not while the replica is trying one node after another for a chunk.
+// Otherwise that search might never reach the last node.
 func (r *Replica) setNearness(near Nearness) {
 	b := &r.backfill
 	b.near = near

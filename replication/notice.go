@@ -8,7 +8,7 @@ import "time"
 
 const (
 	// commitDelayMin and commitDelayMax limit how long a commit waits for an append to carry it to a replica with
-	// readers. It does not wait at all if the last append did not come in time.
+	// readers. The commit does not wait at all if the last append came too late to carry the previous commit.
 	commitDelayMin = time.Millisecond
 	commitDelayMax = 50 * time.Millisecond
 	// UnreadDelay limits how long a commit waits if the replica has no readers. It is well below measureAfter, when the

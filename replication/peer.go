@@ -35,7 +35,7 @@ type peer struct {
 	statusEnd Time
 	// owing is what Probes have shown while the round waits for this replica's promise or Begin: see storing.go.
 	owing owing
-	// promise is the replica's promise of Writer.term, or nil. It describes the log from before Begin, and is not updated.
+	// promise is the replica's promise of Writer.term, or nil. It describes the log as it was before Begin.
 	promise *Promise
 	// unreadable says that an earlier round chose this replica's log and could not read it. The replica's promise then
 	// does not count towards a majority, until the claim has waited in vain for a majority without it.
@@ -175,13 +175,14 @@ func (w *Writer) isDeaf(now Time) bool {
 	return w.opened() && now > max(w.validUntil.Add(w.cfg.Lease/4), w.startAt.Add(w.cfg.Lease))
 }
 
-// onlyAsks reports whether a deaf writer asks p no more than whether it is there. A Quiet writer is not deaf because it has sent
-// nothing for long. A release goes on, since it gives the lease back.
+// onlyAsks reports whether a deaf writer sends p nothing but Probes. A Quiet writer may have heard nothing only
+// because it has sent nothing, so it waits until a retry is unanswered too. A releasing writer goes on as usual,
+// since it is giving the lease back.
 func (w *Writer) onlyAsks(p *peer) bool {
 	return p.silent && w.phase != Releasing && (!w.cfg.Quiet || p.tries > 1)
 }
 
-// ask sends p a question as often as it would be sent heartbeats or something unanswered.
+// ask sends p a Probe whenever a heartbeat or a retry would be due.
 func (w *Writer) ask(now Time, p *peer, out *Output) {
 	p.commit = w.commit // an Append will tell it
 	if now < w.peerDue(p) {
@@ -194,7 +195,7 @@ func (w *Writer) ask(now Time, p *peer, out *Output) {
 	w.send(p, Probe{}, out)
 }
 
-// heard lets p take part again, after an answer to a question.
+// heard lets a silent p take part again, because it has answered a Probe.
 func (w *Writer) heard(now Time, p *peer) {
 	if p.silent {
 		p.silent, p.heardAt, p.heartbeatAt, w.dirty = false, now, 0, true
@@ -303,7 +304,8 @@ func (w *Writer) sendAppend(now Time, p *peer, m Append, out *Output) {
 	w.send(p, boxed(m, out), out)
 }
 
-// boxed returns m as a Message. That allocates, unless the previous replica was sent the same: see Writer.shared.
+// boxed returns m as a Message. The conversion allocates, so boxed reuses the previous Message if that has the same
+// entries: see Writer.shared.
 func boxed(m Append, out *Output) Message {
 	if n := len(out.Sends); n > 0 && len(m.Entries) > 0 {
 		last, _ := out.Sends[n-1].Msg.(Append)
@@ -329,10 +331,11 @@ func (w *Writer) heartbeatAfter(now Time) Time {
 	return now + beat - (now+offset)%beat
 }
 
-// postponeHeartbeat spares a busy writer its heartbeats: the next is due a beat after the last message that p has
-// answered. To have sent entries is not enough, since their answer waits for p's disk, unlike that to a heartbeat.
+// postponeHeartbeat spares a busy writer its heartbeats: the next one is due a beat after the last message that p has
+// answered. Merely sending entries postpones nothing, because the answer to entries waits for p's disk, whereas a
+// heartbeat is answered at once.
 func (w *Writer) postponeHeartbeat(p *peer) {
-	if p.heartbeatAt != 0 { // 0 is a request, as of Renew
+	if p.heartbeatAt != 0 { // 0 asks for a heartbeat now, as after Renew
 		p.heartbeatAt = max(p.heartbeatAt, p.leaseFrom+w.beat())
 	}
 }
@@ -345,7 +348,7 @@ func (w *Writer) appended(now Time, p *peer, m Appended, out *Output) {
 	if m.Flush > m.Tail || m.Tail > w.window.tail() {
 		violated("I3", "stream %d: %v says %v of a log that ends at %d", w.cfg.Stream, p.node, m, w.window.tail())
 	}
-	p.leaseFrom = max(p.leaseFrom, m.SentAt, w.startAt) // it has heard of Begin, but news of its disk have no SentAt
+	p.leaseFrom = max(p.leaseFrom, m.SentAt, w.startAt) // an unrequested Appended has no SentAt, but follows Begin
 	switch {
 	case !p.following:
 		p.following, p.flush, p.next = true, m.Flush, m.Flush+1

@@ -4,8 +4,8 @@ import (
 	"time"
 )
 
-// held reports whether a claim other than c holds the stream, so that c must leave it alone
-// unless it uses force. If claims have met here, the hold-off does not keep away a lower one: see Writer.outranks.
+// held reports whether another claim holds the stream, so that claim c must wait unless it uses force. If claims have
+// collided at this replica, the hold-off does not keep away a claim with a lower id: see Writer.outranks.
 func (r *Replica) held(now Time, c ClaimID) bool {
 	if r.contested && now >= r.leaseEnd && c.before(r.state.Claim) {
 		return false
@@ -86,13 +86,13 @@ func (r *Replica) promise(now Time, env Envelope, m Prepare, out *Output) {
 	}
 }
 
-// raisePromise makes t, of claim c, the greatest term that is obeyed. The leases granted before
-// must still be waited for. A writer that rises, and a successor, take over the lease of the last term instead: it
-// does not delay them, and still keeps other claims away.
+// raisePromise promises term t to claim c. The answer must still wait for the leases that were granted before. A
+// writer that rises, or a later attempt of the same program, takes over the lease of the last term instead: that
+// lease does not delay the answer, and still keeps other claims away.
 func (r *Replica) raisePromise(now Time, t Term, c ClaimID, holder Holder, lease time.Duration) {
 	succeeds := holder.Succeeds(r.state.Holder)
 	if succeeds && r.begun() {
-		r.answerAt = 0 // the last promise was answered, so this is a wait that a restart has begun again
+		r.answerAt = 0 // the last promise was answered, so only a restart can have set this wait
 	}
 	var wait time.Duration // what to wait for again after a restart
 	if now < r.answerAt {
@@ -149,7 +149,7 @@ func (r *Replica) release(env Envelope, m Release, out *Output) {
 		r.state.Released = true
 		r.write(Write{State: r.stateCopy(), Lazy: true}, Envelope{}, out)
 	}
-	// The next claim may have brought the news before the writer did (testdata/lease/release_overtaken).
+	// Also answer a writer whose successor has already reported the release (testdata/lease/release_overtaken).
 	overtaken := m.Term < r.state.Promised && env.Claim != r.state.Claim
 	if r.obeys(m.Term, env.Claim) || overtaken {
 		r.answer(env, Released(m), out)

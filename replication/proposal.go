@@ -2,8 +2,8 @@ package replication
 
 import "time"
 
-// A proposal is one group of entries that the writer's owner wants appended. It lives
-// in this file, but for the way to the replicas and back (peer.go):
+// A proposal is one group of entries that the writer's owner wants appended. This file has all its steps, except for
+// the messages to and from the replicas (peer.go):
 //
 //  1. propose puts the group at the end of the window, or refuses it at once
 //  2. sendEntries sends it to each replica
@@ -154,9 +154,8 @@ func (q *queue) commit(commit EntryID, out *Output) {
 	}
 }
 
-// expire answers Unknown to the proposals whose deadline has passed. Their entries stay
-// in the log and may still be committed. Their time begins again at movedAt, when entries last
-// moved on a slow link.
+// expire answers Unknown to the proposals whose deadline has passed. Their entries stay in the log and may still be
+// committed. Each timeout starts again at movedAt, which is when entries last moved on a slow link.
 func (q *queue) expire(now, movedAt Time, out *Output) {
 	q.due = Never
 	for i := range q.waiting {

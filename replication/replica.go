@@ -124,8 +124,9 @@ func RestoreReplica(self NodeID, stream StreamID, l Loaded, now Time) *Replica {
 		r.holdOthersOff(now)
 	}
 	r.restarted = true
-	// The last entries may have arrived a moment ago, and reads rely on their writer to be the first that knows of their
-	// commit (AheadFor, testdata/commit/quick_restart). If no read does, ask the other members at once.
+	// The last entries may have arrived a moment before the restart, and reads rely on the writer being the first to
+	// learn of their commit (AheadFor, testdata/commit/quick_restart). That does not apply to the system stream, or
+	// after a release, so then the replica may ask the other members at once.
 	r.heardAt = now
 	if stream == SystemStream || r.state.Released && r.begun() {
 		r.heardAt -= Time(measureAfter)
@@ -354,9 +355,9 @@ func (r *Replica) raiseCommit(now Time, id EntryID) {
 	}
 }
 
-// saveCommit writes a commit that no other write carried to disk. If it is lost, the replica
-// asks the others again. The catalog's is synced at once: if the others are lost, its recovery
-// cannot trust a change above the stored commit.
+// saveCommit writes a commit that no other write has carried to disk. If that write is lost, the replica asks the
+// other members again. The system stream's commit is synced at once: if the other members are lost, the recovery of
+// the catalog cannot trust any change above the stored commit.
 func (r *Replica) saveCommit(now Time, out *Output) {
 	if r.stream == SystemStream && r.saveAt != Never {
 		r.write(Write{}, Envelope{}, out)

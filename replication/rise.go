@@ -18,9 +18,9 @@ func (w *Writer) riseLater(now Time) {
 	w.round.step, w.round.at = stepBackOff, now.Add(riseDelay+w.jitter(riseDelay))
 }
 
-// rise begins the round, unless a Quiet writer has to wait for its owner. A new term brings a new lease, which only the
-// owner may ask for: otherwise each failed claim of a standby would keep a hung leader in place
-// (testdata/lease/quiet_rise). And a rise is best begun just after a renewal, when the lease has most time left for it.
+// rise begins the round, unless a Quiet writer has to wait for its owner's next request. A new term brings a new
+// lease, and only the owner may ask for a lease: otherwise each failed claim of a standby would keep a hung leader in
+// place (testdata/lease/quiet_rise). Besides, just after a renewal the lease has the most time left for the rise.
 func (w *Writer) rise(now Time, out *Output) {
 	moves := w.newer.Number > w.cfg.Config.Number
 	if !w.cfg.Quiet || w.phase == Releasing || moves || !w.opened() || w.round.awaitsOwner {
@@ -36,18 +36,19 @@ func (w *Writer) rise(now Time, out *Output) {
 	}
 }
 
-// showsSuccessor reports whether the claim for which p has refused a rise has begun a term there. A majority has then
-// promised that term, although this writer may never reach the others (testdata/claim/successor_out_of_reach).
+// showsSuccessor reports whether p has refused a rise in favour of another claim, and that claim has since begun a
+// term on p. A majority has then promised that term, so this writer is fenced, even if it never reaches the other
+// replicas (testdata/claim/successor_out_of_reach).
 func (w *Writer) showsSuccessor(now Time, p *peer, s Status) bool {
 	refusedForIt := p.refused == RefusedLease && p.refusedBy == s.Claim
 	return w.phase == Serving && now >= w.validUntil && refusedForIt && s.Follows() && s.Last > w.wonTerm
 }
 
-// noteSuccessor makes Refusal and RivalTerm name that claim: the last refusal may be for another one.
+// noteSuccessor makes Refusal and RivalTerm name the claim in s, since the last refusal may have named another claim.
 func (w *Writer) noteSuccessor(p *peer, s Status) { p.status, w.refusal = &s, leaseRefusal(&s) }
 
-// ownerAsked records a request that will renew the lease. A rise waits for that only briefly, because the replicas that
-// still follow may be no working majority.
+// ownerAsked records a request of the owner that will renew the lease. A pending rise waits only briefly for that
+// renewal, because the replicas that still follow may be too few to grant it.
 func (w *Writer) ownerAsked(now Time) {
 	if w.cfg.Quiet {
 		w.askedAt = min(w.askedAt, now)
@@ -57,7 +58,7 @@ func (w *Writer) ownerAsked(now Time) {
 	}
 }
 
-// renewed records that a majority has granted that request.
+// renewed records that a majority has renewed the lease since the owner's request.
 func (w *Writer) renewed(now Time) {
 	w.askedAt = Never
 	if w.round.awaitsOwner {

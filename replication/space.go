@@ -24,9 +24,8 @@ type Space struct {
 
 func (Space) input() {}
 
-// askFullAfter is the shortest time between two questions to a full replica whether it has room
-// again. A refused proposal makes the writer ask, since the message that told it may have been
-// lost.
+// askFullAfter is the shortest time between two questions to a full replica whether it has room again. A refused
+// proposal makes the writer ask, since the replica's own report of free space may have been lost.
 const askFullAfter = 100 * time.Millisecond
 
 // space handles a change of the disk's state, and tells the writer that this replica obeys.
@@ -39,8 +38,9 @@ func (r *Replica) space(in Space, out *Output) {
 	r.tellWriter(out)
 }
 
-// lacksRoomFor reports whether the replica must not fill a gap now. The copy of a new member pauses earlier than a
-// replica that catches up. Once the old members have left, such a copy is known by its gap at the beginning of the log.
+// lacksRoomFor reports whether the replica must not fill a gap now. A new member pauses its copying earlier than a
+// replica that only catches up. Once the old members have left, a new member is recognized by its gap at the
+// beginning of the log.
 func (r *Replica) lacksRoomFor(g Gap) bool {
 	isNew := r.config.Number > 1 && g.Lo <= max(r.state.First, 1)
 	if r.config.Old != nil && !slices.Contains(r.config.Old, r.self) {

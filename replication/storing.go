@@ -75,9 +75,9 @@ func (w *Writer) isStoring(now Time) bool {
 		now < max(w.round.asked, w.startAt).Add(storeTimeout) && w.majority(helps)
 }
 
-// worked records that a round has taken a step, or that a majority is storing one, although the writer has nothing to
-// show yet. The timeouts of its owner begin again. A timeout that is shorter than a whole round would otherwise end
-// every claim, and claims with equal timeouts that have collided would begin again and collide again, in step.
+// worked records that a round has completed a step, or that a majority is storing one, although the writer has no
+// result yet. The owner's timeouts start again. Otherwise a timeout that is shorter than a whole round would end
+// every claim, and claims with equal timeouts would collide, start again together, and collide again.
 func (w *Writer) worked(now Time) {
 	switch {
 	case w.round.prepares > futileRounds:

@@ -13,10 +13,10 @@ type trimming struct {
 // trimTo handles a Trim. It answers at once if there is nothing to drop, else when the trim is
 // durable.
 func (r *Replica) trimTo(env Envelope, m Trim, out *Output) {
-	// The part of a request beyond today's commit is forgotten: later it would drop entries
-	// that did not exist when the request was made.
+	// Forget the part of a request that lies beyond the current commit. Later it would drop entries that did not
+	// exist when the request was made.
 	r.trim.wanted = max(r.trim.wanted, min(m.First, r.heardCommit+1))
-	if r.unread { // only the next Append tells today's commit
+	if r.unread { // the writer delays commits, so heardCommit may be behind
 		r.trim.early = max(r.trim.early, min(m.First, r.tail.ID+1))
 	}
 	if r.trimTarget() <= r.state.First {
@@ -55,8 +55,8 @@ func (r *Replica) answerTrim(env Envelope, out *Output) {
 	}
 }
 
-// remindOfTrim tells a writer of a trim that it has missed. Otherwise the writer could renew its lease for ever, and reads
-// on its node, which ask nobody, would go on showing the entries (testdata/space/trim_reminder).
+// remindOfTrim tells a writer of a trim that it has missed. Reads on the writer's node ask no replica while its lease
+// is valid, so they could otherwise show the trimmed entries for ever (testdata/space/trim_reminder).
 func (r *Replica) remindOfTrim(env Envelope, m Append, out *Output) {
 	if max(m.First, 1) < r.state.First && r.synced >= r.trim.seq {
 		r.answer(env, Trimmed{First: r.state.First}, out)

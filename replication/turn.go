@@ -47,9 +47,9 @@ func (w *Writer) yields(s *Status) bool {
 		w.cfg.Mode != ClaimForce && w.turn.yields < yieldsMax && !w.holdsAny()
 }
 
-// holdsAny reports whether a replica keeps the stream for this claim, or for an earlier attempt of its program. During a
-// move, the new members are free all the same, and call a standby. If the claim yielded there, both would wait for its
-// lease to expire (testdata/turns/own_lease).
+// holdsAny reports whether a replica keeps the stream for this claim, or for an earlier attempt of its program.
+// During a move, the new members are free nevertheless, and call a standby. If this claim yielded to that standby,
+// both would wait for this claim's own lease to expire (testdata/turns/own_lease).
 func (w *Writer) holdsAny() bool {
 	return slices.ContainsFunc(w.peers, func(p peer) bool {
 		s := p.status
@@ -88,7 +88,8 @@ func (w *Writer) maySleep() bool {
 	return w.cfg.Sleeps && (w.turn.near || w.pace > 0) && w.turn.shown && !slices.ContainsFunc(w.peers, unsettled)
 }
 
-// wake ends a claim's sleep when a Status arrives. If that has no news, waitInLine lets the claim sleep on.
+// wake ends a claim's sleep when a Status arrives. If the Status shows no change, waitInLine puts the claim back to
+// sleep.
 func (w *Writer) wake(now Time) {
 	w.round.at = min(w.round.at, max(now, w.retryAt(w.turn.probedAt)))
 }
@@ -109,10 +110,11 @@ func (w *Writer) yieldBriefly(now Time) {
 	w.turn.yields++
 }
 
-// withdraw tells the replicas that a claim ends before it has served. A ClaimWait claim leaves their lines, and ends its
-// hold-off: the first claim of a line is also the closest to its timeout, so it may well end in the middle of its turn.
-// A ClaimNoWait claim does so only if it has won a term. Otherwise it has lost a contest, and its hold-off keeps the other
-// losers from disturbing the winner. A claim with force never does: see Statuses.FencedLease.
+// withdraw tells the replicas that a claim ends before it has served. A ClaimWait claim leaves their lines and ends
+// its hold-off. The first claim of a line is also the closest to its timeout, so it may well end in the middle of its
+// turn. A ClaimNoWait claim ends its hold-off only if it has won a term. Otherwise it has lost a contest, and its
+// hold-off keeps the other losers from disturbing the winner. A claim with force never ends its hold-off: see
+// Statuses.FencedLease.
 //
 // With release, the claim gives back the lease that its last Begin has asked for, even if it is trying another term by
 // now (testdata/turns/leave_in_move). A majority had promised the term of that Begin, so all earlier leases have ended,

@@ -2,15 +2,15 @@ package replication
 
 import "time"
 
-// Entries can take any time on a link: a group of 16 MB needs 13 s at 10 Mbit/s. No machine can tell that from a
-// loss, but the transport can. While entries wait for a link that moves, it sends Underway to the machine that waits
-// for them, and the timeouts of that machine count from the last such notice:
+// Entries can take any time on a link: a group of 16 MB needs 13 s at 10 Mbit/s. A machine cannot tell a slow message
+// from a lost one, but the transport can. While entries wait for a link that carries bytes, the transport sends
+// Underway to the machine that waits for them, and that machine's timeouts count from the last Underway:
 //
 //	a claim that reads the tail    does not ask again, and keeps other claims away
 //	a replica that fills a gap     does not ask another member
 //	a writer                       takes new groups, waits for those in flight, and renews its lease past them
 //
-// A notice only postpones timeouts, so no invariant depends on it.
+// Underway only postpones timeouts, so no invariant depends on it.
 
 // Underway says that the Appends to Envelope.From, or the Fetched from there, wait for a link that carries bytes.
 // Only a transport makes it.
@@ -20,15 +20,15 @@ func (Underway) IsRequest() bool { return false }
 func (Underway) String() string  { return "Underway" }
 
 const (
-	// underwayFor is how long a Fetch is not repeated after a notice.
+	// underwayFor is how long a Fetch is not repeated after an Underway.
 	underwayFor = 1500 * time.Millisecond
 	// futileRewinds is how often a writer goes back to the same entries before sending them no longer counts as
 	// progress. A replica whose disk hangs drops them each time.
 	futileRewinds = 3
 )
 
-// IsRenewal reports whether m only renews the lease and tells the commit. It follows the beginning of the log, so it
-// fits every log of its term, and may overtake other Appends.
+// IsRenewal reports whether m only renews the lease and tells the commit. Its Prev is the position before entry 1, so
+// it connects to every log of its term, and may overtake other Appends.
 func (m Append) IsRenewal() bool { return m.Prev.ID == 0 && len(m.Entries) == 0 }
 
 // Advanced is when the writer's entries last moved: the commit rose, a part of the tail was read, or they travelled
@@ -41,7 +41,7 @@ func (w *Writer) Moved() Time { return max(w.movedAt, w.round.workedAt) }
 
 // underway handles the notice that entries to or from p are on their way.
 func (w *Writer) underway(now Time, p *peer, out *Output) {
-	w.round.tail.slow = w.round.tail.slow || w.Elected() // notices go on after the claim is interrupted
+	w.round.tail.slow = w.round.tail.slow || w.Elected() // Underway keeps arriving after the claim is interrupted
 	if w.round.step == stepRecovering {
 		w.tailMoved(now)
 		w.round.tail.askAt = now.Add(underwayFor)
@@ -50,8 +50,8 @@ func (w *Writer) underway(now Time, p *peer, out *Output) {
 	if !w.opened() || !p.following || p.refused != 0 {
 		return
 	}
-	// Heartbeats wait behind the entries. The renewal stands in for the newest Append, so it keeps no lease that the
-	// writer would have let expire (testdata/lease/behind_entries).
+	// Heartbeats wait behind the entries, so send a renewal. It carries the SentAt of the newest Append, and so
+	// cannot extend a lease that the writer would have let expire (testdata/lease/behind_entries).
 	if p.sentAt > max(p.renewed, p.leaseFrom) {
 		p.renewed = p.sentAt
 		w.send(p, Append{Term: w.term, Commit: w.commit, First: w.first, SentAt: p.sentAt}, out)
@@ -62,8 +62,8 @@ func (w *Writer) underway(now Time, p *peer, out *Output) {
 	}
 }
 
-// moved records that entries have moved towards p. That is progress if it holds for a majority, counting the replicas
-// that have their part already.
+// moved records that entries have moved towards p. The writer has made progress if entries have moved towards a
+// majority, counting the replicas that already have the entries that are needed next.
 func (w *Writer) moved(now Time, p *peer) {
 	p.movedAt = now
 	needed := max(w.commit+1, w.start-1)

@@ -2,8 +2,9 @@ package replication
 
 import "slices"
 
-// window is the part of a writer's log that is in memory: the entries after base. Base is
-// always committed, so a replica that ends below it can jump there.
+// window is the part of a writer's log that is in memory: the entries after base. Base is committed, so a replica
+// that ends below it can jump there. Only while a claim reads the tail is base the highest entry that is still to be
+// read.
 type window struct {
 	base    Position
 	baseAt  int64

@@ -127,7 +127,7 @@ type Writer struct {
 	// Invariant: first > base.ID, and all entries below first are committed (I5).
 	first EntryID
 
-	// committedAt is when commit last rose, or when a proposal last found none in flight.
+	// committedAt is when commit last rose, the claim began to serve, or a proposal last found none in flight.
 	committedAt Time
 	// movedAt is when entries last moved without a commit: see underway.go.
 	movedAt Time
@@ -221,7 +221,8 @@ func (w *Writer) LapsedAt(now Time) Time {
 	return w.validUntil
 }
 
-// RenewalDue is from when on the writer waits for a majority to renew its lease; Never if a Quiet one has not been asked.
+// RenewalDue is the time from which the writer has been waiting, or will wait, for a majority to renew its lease. It
+// is Never for a Quiet writer whose owner has not asked for a renewal.
 func (w *Writer) RenewalDue() Time {
 	if w.cfg.Quiet {
 		return w.askedAt
@@ -241,8 +242,8 @@ func (w *Writer) UnanimousUntil() Time {
 	return min(w.ValidUntil(), from.Add(w.cfg.Lease/4*3))
 }
 
-// Period numbers the periods in which the lease was valid without a gap. In a gap another node may have relied on that there is
-// no writer.
+// Period numbers the periods in which the lease was valid without interruption. Between two periods, another node may
+// have acted on the assumption that the stream has no writer.
 func (w *Writer) Period() uint64 { return w.period }
 
 // Refusal says why the claim does not succeed, or which claim fenced it. A Reason of 0 means
@@ -314,8 +315,8 @@ func (w *Writer) heartbeatNow() {
 	}
 }
 
-// heartbeatUnlessQuiet is for news that the owner has not caused. Every Append renews the lease, so a Quiet writer
-// leaves such news to its next one (testdata/lease/quiet_trim).
+// heartbeatUnlessQuiet sends heartbeats for news that the owner has not caused. Every Append renews the lease, so a
+// Quiet writer sends none, and the news waits for its next Append (testdata/lease/quiet_trim).
 func (w *Writer) heartbeatUnlessQuiet() {
 	if !w.cfg.Quiet {
 		w.heartbeatNow()
@@ -416,9 +417,9 @@ func (w *Writer) fence(out *Output) {
 	w.queue.failAll(w.maxSent, CauseFenced, out)
 }
 
-// fenceIfRecovered ends a writer that hears of a recovery while it has no lease. The lost members may
-// have served another claim since, of which no survivor knows. To rise would bring this writer back
-// beside that one (testdata/members/writer_after_loss).
+// fenceIfRecovered ends a writer that hears of a recovery while it has no lease. The lost members may have served
+// another claim since, which no survivor knows of. If this writer rose, the stream could have two leaders
+// (testdata/members/writer_after_loss).
 func (w *Writer) fenceIfRecovered(now Time, c Configuration, out *Output) {
 	if w.phase == Serving && now >= w.validUntil && c.Recovered > max(w.cfg.Config.Recovered, w.newer.Recovered) {
 		w.refusal = Refused{Reason: RefusedConfig}

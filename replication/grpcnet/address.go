@@ -11,9 +11,9 @@ import (
 // address is where a peer is dialled.
 type address struct {
 	addr string // host:port
-	// source is the IP address from which the peer has connected, with the port of addr; "" if it has
-	// not. It is dialled if the host has no address: a node that listens on all addresses announces the
-	// name of its machine, which the others may not know.
+	// source is the IP address from which the peer has connected, with the port of addr; "" if the peer has not
+	// connected. It is dialled if the host name in addr does not resolve: a node that listens on all addresses
+	// announces the name of its machine, which other nodes may not know.
 	source string
 	own    bool // addr is from the peer's handshake
 }

@@ -22,8 +22,9 @@ var ErrNotSent = errors.New("not sent")
 // notSent adds ErrNotSent to the chain of err.
 func notSent(err error) error { return fmt.Errorf("%w: %w", ErrNotSent, err) }
 
-// ErrAbsent is in the chain of an error of Call if nothing listens at the other node's address, or a third node does. A
-// node that is frozen or cut off does not refuse connections, so it is not absent.
+// ErrAbsent is in the chain of an error of Call if the last attempt to connect has failed before its timeout: the
+// other node's machine refuses connections, its name has no address, there is no route to it, or a third node answers
+// there. A node that is frozen, or whose packets are lost, is not absent.
 var ErrAbsent = errors.New("the node is not running")
 
 // Error is the error of a handler, as the caller on another node gets it. If the handler's

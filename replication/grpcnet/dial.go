@@ -10,9 +10,10 @@ import (
 	"google.golang.org/grpc"
 )
 
-// A peer's name may be stale: after the peer has moved, it leads nowhere for a while, or to the node that has got the
-// old address. So a connection is used only after the peer has accepted a handshake on it, and it is never dialled a
-// second time. While the peer is connected, the other end of its live lane is tried too:
+// A peer's name may be stale: after the peer has moved, the name leads nowhere for a while, or to the node that now
+// has the old address. So a connection is used only after the peer has accepted a handshake on it, and gRPC may never
+// dial that connection again by itself. While the peer is connected, the remote address of its live lane is tried
+// too:
 //
 //	name   ├─ dial ─ handshake ─┤
 //	lane   ├─── head start ───────┼─ dial ─ handshake ─┤     at once if the name has failed
@@ -134,7 +135,8 @@ func (p *peer) connectAt(ctx context.Context, addr string, window int32) (_ *con
 
 var errLost = errors.New("the connection was lost")
 
-// onlyOnce returns a dialer that has nothing but socket. gRPC would replace a lost connection without a handshake.
+// onlyOnce returns a dialer that returns socket once, and then fails. Otherwise gRPC would replace a lost connection
+// without a handshake.
 func onlyOnce(socket net.Conn) func(context.Context, string) (net.Conn, error) {
 	unused := make(chan net.Conn, 1)
 	unused <- socket

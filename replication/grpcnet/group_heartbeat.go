@@ -6,10 +6,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// groupHeartbeat renewed the idle leases of many streams at once in the first release, if both
-// nodes had agreed to that. This release never agrees, and renews each lease by an Append. But
-// a node that ran the first release before its restart may still be sent a groupHeartbeat. It
-// answers with an agreement that never existed, and the sender then uses Appends.
+// groupHeartbeat is a message of the first release. It renewed the idle leases of many streams at once, if both nodes
+// had agreed on the set of streams. This release never agrees, and renews each lease by an Append. But a node that
+// has just been upgraded may still be sent a groupHeartbeat. Its reply names an agreement that never existed, which
+// makes the sender fall back to Appends.
 type groupHeartbeat struct {
 	Writers uint64 // identifies the sender's half of the agreement
 	SentAt  replication.Time

@@ -147,8 +147,9 @@ func (p *peer) linked(remote string) {
 	}
 }
 
-// unlinked notes that the live lane has ended. If it was silent, the other connections are closed: the peer may have
-// moved, and after lost packets TCP stays silent for as long again, even when the network works again.
+// unlinked notes that the live lane has ended. If the lane was silent, the other connections are closed too. The peer
+// may have moved. And even if the network has recovered, TCP's back-off could keep them silent for as long as the
+// outage has lasted.
 func (p *peer) unlinked(silent bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -108,8 +108,8 @@ func (l *lane) run(ctx context.Context, s stream, other farEnd, ready func() err
 	return k, err
 }
 
-// unlink stops the lane's queue after k has ended with err. A peer that has moved may open its next stream before this
-// node has given up on k, so a shorter silence counts too.
+// unlink stops the lane's queue after k has ended with err. A peer that has moved may open its next stream before
+// DeadAfter has passed on k. So k also counts as silent if nothing has arrived for the time of two pings.
 func (k *link) unlink(err error) {
 	l := k.lane
 	if l.probed {

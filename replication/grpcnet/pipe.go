@@ -39,7 +39,8 @@ func (n *Net) Pipe(ctx context.Context, to replication.NodeID) (Pipe, error) {
 	return &pipe{stream: s, cancel: cancel}, nil
 }
 
-// servePipe answers Pipe. Only its return ends a Recv of the handler, so that runs in a goroutine of its own.
+// servePipe answers Pipe. A Recv of the handler is interrupted only when servePipe returns, so the handler runs in a
+// goroutine of its own.
 func (n *Net) servePipe(s grpc.ServerStream) error {
 	p, _, err := n.admit(s.Context())
 	if err != nil {

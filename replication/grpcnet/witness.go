@@ -19,8 +19,8 @@ type Sightings map[replication.NodeID]incarnation.Incarnation
 type witness struct {
 	mu   sync.Mutex // guards the rest
 	seen map[replication.NodeID]*sighting
-	// heard has later incarnations that only other nodes have seen. They do not replace those in seen: they may be
-	// copies that only this node can tell from the original.
+	// heard has later incarnations that only other nodes have seen. They do not replace the incarnations in seen: one
+	// of them may be a copy, which only this node can tell from the original.
 	heard Sightings
 }
 
@@ -147,10 +147,10 @@ func (n *Net) identify(ctx context.Context, p *peer, lineage incarnation.Lineage
 	return nil, nil
 }
 
-// checkTwin returns errTwin if p is connected as another process than newcomer, and that one is alive. No
-// lineage tells a restart from a copy that has missed nothing yet. But a process is dead before its
-// successor starts, so it cannot answer a ping that is sent now. The link to a machine that has lost
-// power ends within DeadAfter.
+// checkTwin returns errTwin if p is connected as a process other than newcomer, and the connected process is alive. A
+// lineage cannot tell a restart from a copy that has missed nothing yet. But after a real restart the former process
+// is dead, so it cannot answer a ping that is sent now. If its machine has lost power, the link ends within
+// DeadAfter.
 func (n *Net) checkTwin(ctx context.Context, p *peer, newcomer incarnation.Incarnation) error {
 	k := p.live.current()
 	if k == nil || incarnationAt(k.stream).Same(newcomer) || newcomer.Number != 0 && n.witness.of(p.ID).Same(newcomer) {
@@ -196,7 +196,7 @@ func (n *Net) examineSelf(by string, seen incarnation.Incarnation) error {
 	return nil
 }
 
-// withdraw ends all lanes for good, also those to nodes that cannot tell.
+// withdraw ends all lanes for good, including those to nodes that cannot tell that this node is a copy.
 func (n *Net) withdraw(r *Refusal) {
 	if n.withdrawn.CompareAndSwap(false, true) {
 		n.cancel(errClosed)
@@ -204,7 +204,7 @@ func (n *Net) withdraw(r *Refusal) {
 	}
 }
 
-// testify adds to the answer to a node of this cluster what this one knows about incarnations.
+// testify adds what this node knows about incarnations to its answer to h, a Hello from a node of the same cluster.
 func (n *Net) testify(ctx context.Context, h Hello, answer *Hello) {
 	if p := n.peer(h.Node.ID); p != nil && h.Incarnation.Number != 0 {
 		answer.Twin = n.checkTwin(ctx, p, h.Incarnation) == errTwin
@@ -212,8 +212,8 @@ func (n *Net) testify(ctx context.Context, h Hello, answer *Hello) {
 	answer.Seen = n.Seen()
 }
 
-// heed takes the answer of a node of this cluster to Hello. A node that is starting also learns what it has missed
-// about the others. Later it does not: what it sees itself counts more.
+// heed handles the answer to a Hello from a node of the same cluster. While this node is starting, it also adopts the
+// incarnations that the other node has seen. Later it relies only on what it sees itself.
 func (n *Net) heed(answer Hello) error {
 	seen := answer.Seen[n.cfg.Self.ID]
 	if answer.Twin {

@@ -68,8 +68,9 @@ func (l Lineage) Next(found Mark, random uint64) Lineage {
 	return append(next, Incarnation{Number: l.Current().Number + 1, Nonce: max(1, random)})
 }
 
-// Override is like Next, but the result covers whatever other nodes remember. It is for an operator
-// who accepts the loss. seen is what one of them remembers; the others may know some more starts.
+// Override is like Next, but the result covers whatever other nodes remember. It is for an operator who accepts the
+// loss. seen is what one of those nodes remembers. The others may remember later starts, so the number leaves a wide
+// margin.
 func (l Lineage) Override(seen Incarnation, random uint64) Lineage {
 	const unseen = 1 << 20
 	return Lineage{{Number: max(l.Current().Number, seen.Number) + unseen}}.Next(Unknown, random)
@@ -78,8 +79,8 @@ func (l Lineage) Override(seen Incarnation, random uint64) Lineage {
 // ErrBehind is in the chain of the errors of Covers.
 var ErrBehind = errors.New("its data directory is a copy, or was restored to an earlier state")
 
-// Covers returns an error unless the directory has been through seen. now is its current mark, read after
-// seen was received, or Unknown. l must not be empty.
+// Covers returns an error unless the directory's history includes the incarnation seen, up to its mark. now is the
+// directory's current mark, read after seen was received, or Unknown. l must not be empty.
 func (l Lineage) Covers(seen Incarnation, now Mark) error {
 	if current := l.Current(); seen.Number > current.Number {
 		return fmt.Errorf("%w: this is its start number %d, and the node has had %d", ErrBehind, current.Number, seen.Number)

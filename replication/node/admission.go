@@ -2,8 +2,8 @@ package node
 
 import "github.com/walle-log/walle/replication"
 
-// admit counts the entries of a message against the disk before r sees them. If they do not fit, r is blocked: it
-// ignores all entries until a check of the disk finds room for these, or a new term begins.
+// admit counts the entries of a message against the disk's free space before r sees them. If they do not fit, r is
+// blocked: it ignores all entries until a check of the disk finds room for that message, or a new term begins.
 func (s *shard) admit(r *replica, m replication.Message) {
 	if r.blockedBy.bytes > 0 {
 		if _, begins := m.(replication.Begin); begins {
@@ -32,8 +32,9 @@ func (s *shard) admit(r *replica, m replication.Message) {
 	s.node.disk.written.add(d.bytes) // brings the next check forward
 }
 
-// isVital reports whether the entries of m may use the last of the disk: see demand. Besides those of the streams
-// that use the reserve, these are a few that a claim puts back, and a single one that replaces a damaged entry.
+// isVital reports whether the entries of m may use the last free space of the disk: see demand. That holds for all
+// entries of a stream that uses the reserve. For other streams it holds only for a small message: either entries of
+// an earlier term that a claim restores, or a single entry that replaces a damaged one.
 func (n *Node) isVital(stream replication.StreamID, m replication.Message) bool {
 	old := false
 	switch m := m.(type) {
@@ -52,7 +53,7 @@ func (s *shard) unblock(r *replica) {
 	s.notifyReplica(r)
 }
 
-// reviewBlocked follows a check of the disk.
+// reviewBlocked runs after each check of the disk, and unblocks the replicas whose write now fits.
 func (s *shard) reviewBlocked() {
 	space := s.node.disk.budget.space()
 	for r := range s.blocked {

@@ -9,9 +9,9 @@ import (
 // Copy is a replica that is set aside. It stays on the disk and never changes. It has no machine, so it promises
 // and acknowledges nothing, but other replicas can fetch its entries (replication.Sources).
 //
-// A copy that a recovery has frozen stays set aside after a restart. Any other copy in the place of the replica runs
-// again, like the replica of a node that was down, until the catalog has been read. Either it has missed no recovery,
-// or it is void and no other copy depends on it.
+// A copy that a recovery has frozen stays set aside after a restart. Any other copy that is stored under its stream's
+// id runs as a replica again until the node has read the catalog, like the replica of a node that was down. That is
+// safe: either the copy has missed no recovery, or it is void and no other copy depends on it.
 type Copy struct {
 	// Key is the id under which the storage keeps it: that of its stream, until MoveVoid has moved it.
 	Key    replication.StreamID
@@ -132,8 +132,9 @@ func (n *Node) setAside(stream replication.StreamID, void bool, is func(*replica
 	return nil
 }
 
-// fetchFromCopy reads for e from a copy that is set aside, if e asks for entries to fill a gap, and r, the replica
-// here, cannot give them. r may be nil. Copies that have the entries take turns, since only one may fit.
+// fetchFromCopy starts to answer e from a copy that is set aside, and reports whether it has. It does so if e asks
+// for entries to fill a gap, and this node's replica r cannot give them. r may be nil. If several copies have the
+// entries, it picks one at random, since only one of them may match the asker's chain.
 func (s *shard) fetchFromCopy(r *replica, e *replication.Envelope) bool {
 	m, ok := e.Msg.(replication.Fetch)
 	if !ok || m.Term != 0 || m.From == 0 || m.From > m.To || r != nil && m.To <= r.machine.Commit() && !inGap(r.machine.State().Gaps, m.To) {

@@ -83,8 +83,8 @@ func (s *shard) finish(a *ask) Answers {
 	return a.answers
 }
 
-// ask sends a's question to the members that have not answered, and to those that have refused: they may have heard of the stream
-// by now. Only the owner calls it.
+// ask sends a's question to the members that have not answered. It also asks those that have refused, since they may
+// have heard of the stream by now. Only the owner calls it.
 func (s *shard) ask(a *ask) {
 	if a.over {
 		return

@@ -15,8 +15,8 @@ type audience struct {
 	seen    bool     // a reader has come in this period
 	absent  bool     // none has come for a whole period, nor since
 
-	// When the last absence ended, the writer may have been holding back the commit of entries up to delayed. It has
-	// sent that by delayedUntil in any case.
+	// When a reader last ended an absence, the writer may have been holding back the commit of the entries up to
+	// delayed. By delayedUntil the writer has sent that commit in any case.
 	delayed      replication.EntryID
 	delayedUntil replication.Time
 }
@@ -51,7 +51,8 @@ func (p *Progress) noteReaderLocked() {
 	})
 }
 
-// endPeriod reports whether an absence of readers begins. A reader that still waits for a change is present.
+// endPeriod starts a new period, and reports whether the one that has ended is the first without a reader. A reader
+// that still waits for a change counts as present.
 func (p *Progress) endPeriod() (left bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

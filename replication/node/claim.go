@@ -24,11 +24,11 @@ type ClaimRequest struct {
 	Shared bool
 	// Begun, if set, is called with the identity of the claim before any replica hears of it.
 	Begun func(replication.ClaimID)
-	// Elected, if set, is called when a majority has promised the stream to this claim. That may fail yet, and try again.
-	// Elected must not block.
+	// Elected, if set, is called when a majority has promised the stream to this claim. The claim may still fail, or
+	// need another term, for which Elected is called again. Elected must not block.
 	Elected func()
-	// Newest, if set, replaces Config when the claim starts. The owner calls it, so a Configure is either
-	// seen by Newest or reaches the claim. It must not block.
+	// Newest, if set, replaces Config when the claim starts. The shard's owner calls it, so no change of the members
+	// is missed: either Newest returns the change, or Node.Configure finds the claim. Newest must not block.
 	Newest func() replication.Configuration
 }
 

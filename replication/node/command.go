@@ -179,7 +179,7 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 
 func (w *Writer) becomeReady() {
 	if !w.isReady {
-		w.isReady, w.elected = true, nil // the function keeps its caller's memory
+		w.isReady, w.elected = true, nil // the function would keep its caller's memory alive
 		if !w.over {
 			w.shard.serving[w.stream] = w
 		}

@@ -51,7 +51,7 @@ type diskMark struct {
 // batch is a list of writes that become durable together.
 type batch struct {
 	pending  Pending          // nil if it needs no sync
-	after    <-chan struct{}  // reported of the batch before it
+	after    <-chan struct{}  // the channel reported of the previous batch
 	reported chan struct{}    // closed when the shards have been told that it is durable
 	cost     int64            // of its writes in the budget
 	began    replication.Time // when the storage began to apply it
@@ -124,7 +124,7 @@ func (d *disk) stop(err error) {
 type applier struct {
 	disk    *disk
 	batches uint64        // number of batches filled so far
-	latest  chan struct{} // reported of the last one that needs a sync
+	latest  chan struct{} // the channel reported of the last batch that needs a sync
 	cost    int64         // of the writes since that one
 	writes  []replication.Write
 }
@@ -224,7 +224,8 @@ func (d *disk) sync(b *batch) {
 	d.report(b)
 }
 
-// report tells the shards that b is durable. The next sync begins before this goroutine may run a round.
+// report tells the shards that b is durable. It lets the next batch's goroutine go on first, because this goroutine
+// may then run a shard's round.
 func (d *disk) report(b *batch) {
 	unattended := make([]*shard, 0, 8)
 	for i, s := range d.shards {

@@ -1,6 +1,6 @@
-// Package node runs the machines of package replication on one node. It does what their
-// outputs ask for. It knows nothing of the protocol except which message is for which
-// machine. In this layer, only this package reads a clock or starts a goroutine.
+// Package node runs the machines of package replication on one node. It does what their outputs ask for. It knows
+// nothing of the protocol except which message is for which machine. It supplies the clock and the goroutines that
+// the machines lack.
 //
 // Streams are spread over shards. At any time a shard has one owner: its own goroutine,
 // or while that sleeps, one that brings a single message. Only the owner steps the shard's

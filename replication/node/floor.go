@@ -19,9 +19,10 @@ func (n *Node) Below(stream replication.StreamID, last replication.EntryID) (c C
 	return c, ok && !c.Void && c.Log.State.Frozen && c.Log.Tail != nil && c.Log.State.First <= last
 }
 
-// RaiseTo prepares a survivor of a recovery for Host. If its frozen copy lacks the committed entry floor, or there is
-// no copy, the log is replaced by an empty one that continues after floor. The entries up to there must be safe
-// elsewhere. Those above contradict floor, so they were never committed.
+// RaiseTo prepares a survivor of a recovery for Host. If the frozen copy lacks the committed entry floor, or there is
+// no copy, the log is replaced by an empty one that continues after floor. The entries up to floor must be safe
+// elsewhere. Any entries of the copy above floor belong to a log that contradicts floor, so they were never
+// committed.
 func (n *Node) RaiseTo(stream replication.StreamID, config replication.Configuration, floor Mark) error {
 	if _, running := n.Progress(stream); running || n.Quarantined(stream) != nil {
 		return nil

@@ -26,7 +26,8 @@ const (
 	headroomWindow = 100 * time.Millisecond
 	// fullLoad is the share of processor time from which on background reads yield.
 	fullLoad = 0.6
-	// With manyWrites a second, a reader gets leastReadRate bytes a second. With a tenth of them it gets ten times as much.
+	// At manyWrites writes a second, a reader may read leastReadRate bytes a second. At a tenth of those writes it
+	// may read ten times as much.
 	manyWrites    = 5000
 	leastReadRate = 32 << 20
 	// catchUp is how many times faster than the appends a reader may always be, so that it reaches the end of the log.

@@ -121,8 +121,8 @@ func (n *Node) Synced(ctx context.Context) bool {
 	return n.SyncTimes().onSchedule() || h.syncedWithin(clock.Now(), syncedLately)
 }
 
-// onSchedule reports whether the sync under way takes about as long as the last one. Without this, a slow disk would seem
-// to hang. When all disks are slow, a load balancer would then close every session.
+// onSchedule reports whether the sync under way has taken less than twice as long as the last one. Without this
+// allowance, a slow disk would seem to hang, and if all disks were slow, a load balancer would close every session.
 func (t SyncTimes) onSchedule() bool {
 	return t.Oldest < 2*t.Last && max(t.Oldest, t.Last) < maxSlowWait
 }

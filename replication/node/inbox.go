@@ -28,7 +28,7 @@ type inbox struct {
 
 	// While holding, commands neither wake the owner nor are taken, unless they are pressing. See pacing.
 	holding      holding
-	pressing     bool  // they are large, or one is not an append
+	pressing     bool  // the commands are large, or one of them is not an append
 	commandBytes int64 // their size
 }
 
@@ -59,7 +59,8 @@ func newInbox(l Limits) *inbox {
 	return &inbox{wake: make(chan struct{}, 1), maxMessages: l.Messages, maxMessageBytes: l.MessageBytes}
 }
 
-// putMessage adds a message, or drops it if there is no room. If it returns true, the caller must see to a round.
+// putMessage adds a message, or drops it if there is no room. If it returns true, no round is pending, and the caller
+// must call shard.attend.
 func (b *inbox) putMessage(e *replication.Envelope) (unattended bool) {
 	size := entryBytes(e.Msg)
 	b.mu.Lock()
@@ -89,7 +90,7 @@ func (b *inbox) putCommand(c command) bool {
 	return true
 }
 
-// holding says what does not wake the owner.
+// holding says which arrivals do not wake the owner.
 type holding uint8
 
 const (
@@ -98,7 +99,8 @@ const (
 	holdAnswers         // also Appended, which the next round takes: no append waits for the slowest replica's answer
 )
 
-// hold changes what does not wake the owner. Unless that is nothing, the owner must set its timer.
+// hold sets which arrivals do not wake the owner. Unless h is holdNothing, the owner must set its timer to end the
+// hold.
 func (b *inbox) hold(h holding) {
 	b.mu.Lock()
 	b.holding = h

@@ -28,9 +28,8 @@ func (s *shard) configure(stream replication.StreamID, config replication.Config
 	}
 }
 
-// Configure moves the writer to a newer configuration. It takes a new term, which costs appends
-// two round trips. So a majority of both the old and the new members should know the configuration
-// by then.
+// Configure moves the writer to a newer configuration. The writer takes a new term, and appends wait for that. So the
+// caller should first make sure that a majority of both the old and the new members knows the configuration.
 func (w *Writer) Configure(config replication.Configuration) {
 	w.shard.inbox.putCommand(command{writer: w, kind: commandConfigure, config: config})
 }
@@ -51,8 +50,8 @@ func (n *Node) SetSources(stream replication.StreamID, nodes []replication.NodeI
 	return nil
 }
 
-// nearnessEvery is how often a replica that gets messages is told how near the other nodes are. Each time, it tries its
-// nearest member again, so one that hangs costs a repair a tenth of its speed.
+// nearnessEvery is how often a replica that gets messages is told how near the other nodes are. Each time, the
+// replica tries its nearest member again. If that member hangs, a repair loses one second in ten.
 const nearnessEvery = 10 * time.Second
 
 func (s *shard) tellNearness(r *replica) {

@@ -14,9 +14,10 @@ import (
 // replicas are syncing the latest append too, so a new one would wait there instead. The wait also ends when a
 // majority has the latest append, because this node's disk may be the slow one.
 //
-// While most appends are Steady, their starts are spaced: new ones wait until a majority has the latest, and for at
-// least minSpacing. Otherwise all spare time would go into smaller batches, and none would be left for a burst. Sessions
-// that send their next append when they get an answer would only be slowed down by that.
+// While most appends are Steady, their starts are spaced: new appends wait until a majority has the latest one, and
+// for at least minSpacing. Otherwise the nodes would spend all their spare time on smaller batches, and have none
+// left for a burst. The rule does not apply to sessions that send their next append when they get an answer, because
+// spacing would only slow them down.
 type pacing struct {
 	sessions int // that wait for appends; see count
 	steady   int // those of them whose last append was Steady

@@ -35,8 +35,8 @@ type Progress struct {
 // First is the lowest entry kept.
 func (p *Progress) First() replication.EntryID { return replication.EntryID(p.first.Load()) }
 
-// Intact is at most First. The trimmed entries from there on are those of the log, as far as the storage still has them.
-// Below it, the storage may be about to delete entries that were never committed.
+// Intact is at most First. Any trimmed entries from Intact on that the storage still has are entries of the committed
+// log. Below Intact, the storage may still hold entries that were never committed, and is about to delete them.
 func (p *Progress) Intact() replication.EntryID {
 	return cmp.Or(replication.EntryID(p.intact.Load()), p.First())
 }
@@ -54,7 +54,7 @@ func (p *Progress) Tail() replication.EntryID { return replication.EntryID(p.tai
 // TailAt is the AppendedAt of the entry at Tail; 0 if it is not known.
 func (p *Progress) TailAt() int64 { return p.tailAt.Load() }
 
-// Standing is that of the replica. Read it before Flush, which then is at least as new.
+// Standing returns the replica's Standing. Read it before Flush, so that Flush is at least as new.
 func (p *Progress) Standing() replication.Standing {
 	if s := p.standing.Load(); s != nil {
 		return *s
@@ -137,9 +137,9 @@ func (p *Progress) changeState() {
 	}
 }
 
-// AfterChange is Changed for a reader that watches too many replicas to have a goroutine for each. It has f called
-// once, at the next change, in place of the function of an earlier call. The stream's owner calls f, which must return
-// at once.
+// AfterChange is like Changed, for a reader that watches too many replicas to have a goroutine for each. f is called
+// once, at the next change, and replaces the function of any earlier call. The stream's owner calls f, so f must
+// return at once.
 func (p *Progress) AfterChange(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

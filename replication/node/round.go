@@ -96,7 +96,7 @@ func (s *shard) stepArrivals() {
 		f()
 	}
 	if len(s.in.synced) > 0 {
-		s.updateRoom() // a check that finds the disk nearly full takes long, and each acknowledgement invites more
+		s.updateRoom() // before acknowledgements invite more entries; watchSpace may tell the shard much later
 	}
 	s.followUp()
 	for _, d := range s.in.synced {

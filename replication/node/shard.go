@@ -107,8 +107,9 @@ func (s *shard) rest() bool {
 // smallBytes is the size up to which the work on entries costs less than waking a thread.
 const smallBytes = 16 << 10
 
-// attend sees to a round, for a caller that is putting so many items into the inbox, about so many bytes of entries. A
-// single small item for an idle shard is handled by the caller. Anything more would delay its next read or sync.
+// attend makes sure that a round follows. The caller is putting the given number of items into the inbox, with about
+// that many bytes of entries. For a single small item and an idle shard, the caller runs the round itself. More work
+// than that would delay the caller's next read or sync, so it wakes the shard's goroutine instead.
 func (s *shard) attend(items, bytes int) {
 	if items > 1 || bytes > smallBytes || !s.tryRound() {
 		s.inbox.signal()
@@ -184,9 +185,9 @@ func (s *shard) forget(r *replica) {
 	r.progress.leave()
 }
 
-// shutdown answers all callers that wait for the owner, which is about to end. It still runs
-// calls, so that their callers need not watch for the end. Appends that no machine has seen are
-// surely not applied. No machine is stepped any more.
+// shutdown answers all callers that wait for the owner, which is about to end. It still runs calls, so that their
+// callers need not watch for the end, but no output of a machine is dispatched any more. Appends that no machine has
+// seen are surely not applied.
 func (s *shard) shutdown() {
 	s.timer.Stop()
 	s.inbox.close()

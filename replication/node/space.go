@@ -17,7 +17,7 @@ type Space struct {
 	// Other nodes are not told the rest.
 	Owed    uint64 // the part of Free that the flush of applied writes will take
 	Lent    uint64 // the part of Free that belongs to the storage's ballast, while that is missing
-	Journal uint64 // so much of any write fits into space that the storage's journal has already
+	Journal uint64 // this many bytes of any write fit into space that the storage's journal already has
 }
 
 // isTight reports whether new members pause their copies. Half a reserve is then left for appends.
@@ -41,8 +41,9 @@ func (r Room) String() string {
 	return [...]string{"enough", "low", "none"}[r]
 }
 
-// UseReserve lets this node's replica of a stream take entries until RoomNone, from now until it is deleted. That is for
-// streams whose small entries allow space to be freed. The catalog's is always one of them: DROP STREAM is such an entry.
+// UseReserve lets this node's replica of a stream take entries until RoomNone, from now until the replica is deleted.
+// That is for streams whose small entries allow space to be freed. The system stream always uses the reserve, because
+// DROP STREAM is such an entry.
 func (n *Node) UseReserve(stream replication.StreamID) {
 	if _, known := n.reserveUsers.LoadOrStore(stream, true); known {
 		return

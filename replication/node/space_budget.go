@@ -30,8 +30,8 @@ type demand struct {
 // cost returns how much of the disk a write with so many bytes of entries takes: their flush, and the journal's growth.
 func (s Space) cost(bytes int) int64 { return int64(bytes) + max(0, int64(bytes)-int64(s.Journal)) }
 
-// usable returns how many bytes such writes as d may take. Ordinary entries leave the space of the ballast, and
-// half as much again as RoomNone needs, so they never keep the catalog from changing.
+// usable returns how many bytes writes like d may take. Ordinary entries must leave the space of the ballast free,
+// and 1.5 times the space at which RoomNone begins. So they never keep the catalog from changing.
 func (s Space) usable(d demand) int64 {
 	free := int64(s.Free) - int64(s.Owed)
 	if d.vital {

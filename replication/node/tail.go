@@ -12,11 +12,11 @@ import (
 // A write may cut entries in doubt off a replica (replication.Write.InDoubt). They become a void copy in the same batch,
 // so after a crash they are in exactly one of the two places.
 //
-// Other streams wait for that about as long as for the append of a large group: the entries above a replica's commit
-// are those that one writer had in flight.
+// Making the copy delays other streams about as long as the append of a large group does, because the entries above a
+// replica's commit are at most what one writer had in flight.
 
-// IsTail reports whether c holds entries in doubt that were cut off a replica. Its configuration has the number that the
-// replica's had then, and no members.
+// IsTail reports whether c holds entries in doubt that were cut off a replica. The configuration of such a copy has
+// no members, only the number of the replica's configuration at the time of the cut.
 func (c Copy) IsTail() bool {
 	return c.Key != c.Stream() && c.Damage == nil && len(c.Log.State.Config.Members) == 0
 }

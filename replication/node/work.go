@@ -30,8 +30,8 @@ type workLog struct {
 	repaired busySince // begins anew when a gap shrinks, or its entries move on a slow link
 }
 
-// givenUp is a claim that has ended without an answer. The stream's next claim continues its count: otherwise a client
-// with a short timeout would hide that none of its claims succeeds.
+// givenUp is a claim that has ended without an answer. The stream's next claim inherits its idle time. Otherwise a
+// client with a short timeout would hide that none of its claims succeeds.
 type givenUp struct {
 	at   replication.Time
 	idle time.Duration
@@ -74,7 +74,8 @@ func (log *workLog) claimBegan(w *Writer, now replication.Time) {
 	log.writers.Store(w, nil)
 }
 
-// inherit lets a claim continue the count of one that was given up. That one may end only after its retry has begun.
+// inherit adds the idle time of a claim that was given up to that of w. It is called after each step of w, because
+// the earlier claim may end only after its retry has begun.
 func (log *workLog) inherit(w *Writer, now replication.Time) {
 	if last, ok := log.givenUp.LoadAndDelete(w.stream); ok && now.Sub(last.(givenUp).at) <= retryWithin {
 		w.work.since.begin(min(w.work.since.start(), now.Add(-last.(givenUp).idle)))
@@ -131,9 +132,9 @@ func (k *writerWork) stepped(m *replication.Writer) {
 	}
 }
 
-// heard looks at a replica's status while claim self does not serve yet. A standby behind a writer has nothing to do, so
-// its count begins anew. Behind a claim that does not serve either, the count only pauses: two claims that fail in turn
-// must not excuse each other.
+// heard looks at a replica's status while claim self does not serve yet. A standby behind a writer has nothing to do,
+// so its idle time starts again. Behind another claim that does not serve either, the idle time only pauses.
+// Otherwise two claims that fail in turn would both seem to be standbys.
 func (k *writerWork) heard(s replication.Status, self replication.ClaimID, now replication.Time) {
 	switch other := s.Claim != self; {
 	case s.Remaining == 0:

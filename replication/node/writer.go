@@ -118,9 +118,10 @@ func (w *Writer) ID() replication.ClaimID { return w.id }
 // See Writer.Known.
 const ElectionTime = 500 * time.Millisecond
 
-// Known reports whether every node that began to ask a majority for the stream's holders after the last call of
-// ClaimRequest.Elected hears of this claim: first from the promises, and then from the lease. The time is less than ElectionTime
-// and the lease, because clocks differ in speed.
+// Known reports whether the claim began to serve soon after the last call of ClaimRequest.Elected. Then every node
+// that has started to ask a majority for the stream's holders since that call hears of this claim: first from its
+// promises, and later from its lease. Soon means within three quarters of both ElectionTime and the lease, because
+// clocks differ in speed.
 func (w *Writer) Known() bool { return w.known }
 
 // Status returns the state of the writer.

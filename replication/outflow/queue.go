@@ -202,7 +202,7 @@ func (q *Queue) Take(now replication.Time, frame *Frame) {
 	if !q.cfg.Plain {
 		turn, uncut = q.window.turn(now), q.window.uncut(now)
 	}
-	if q.direct.bytes > max(turn, q.window.uncut(now)) { // what could leave as one message needs no turns
+	if q.direct.bytes > max(turn, q.window.uncut(now)) { // no flow needs a turn while all of it fits one uncut message
 		q.formFlows()
 	}
 	for q.control.len() > 0 && frame.Bytes < q.cfg.FrameBytes {

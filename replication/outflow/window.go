@@ -20,9 +20,9 @@ const (
 	maxTurn = 2 << 20
 )
 
-// window limits the bytes that are sent and not yet confirmed. Each confirmed byte adds to it, and fades away within
-// the delay that is allowed. So the window grows with each round trip until the link's buffers delay the
-// confirmations by that much, and it closes again when the link becomes slower or idle.
+// window limits the bytes that are sent and not yet confirmed. Each confirmed byte adds credit to the window, and the
+// credit decays within the allowed delay (queueDelay and two round trips). So the window grows with each round trip
+// until the link's buffers delay the confirmations by that much, and it shrinks when the link becomes slower or idle.
 type window struct {
 	roundTrip time.Duration // of the idle link
 
@@ -61,8 +61,8 @@ func (w *window) turn(now replication.Time) int {
 // carried that much within the delay that is allowed.
 func (w *window) uncut(now replication.Time) int { return int(min(w.creditLeft(now), maxTurn)) }
 
-// send counts a frame, and returns its Frame.Ask. The bytes for which none is requested
-// never fill the window of an idle link.
+// send counts a frame, and returns its Frame.Ask. Small frames ask for no confirmation, but the bytes sent since the
+// last question are always too few to fill the window of an idle link.
 func (w *window) send(now replication.Time, bytes, turn int) (ask replication.Time) {
 	w.sent += int64(bytes)
 	if bytes == 0 || w.sent-w.asked.sent < int64(min(turn, idleWindow-idleWindow/turnsPerWindow)) {

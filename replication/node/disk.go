@@ -51,7 +51,7 @@ type diskMark struct {
 // batch is a list of writes that become durable together.
 type batch struct {
 	pending  Pending          // nil if it needs no sync
-	after    <-chan struct{}  // the channel reported of the previous batch
+	after    <-chan struct{}  // the previous batch's reported channel
 	reported chan struct{}    // closed when the shards have been told that it is durable
 	cost     int64            // of its writes in the budget
 	began    replication.Time // when the storage began to apply it
@@ -124,7 +124,7 @@ func (d *disk) stop(err error) {
 type applier struct {
 	disk    *disk
 	batches uint64        // number of batches filled so far
-	latest  chan struct{} // the channel reported of the last batch that needs a sync
+	latest  chan struct{} // the reported channel of the last batch that needs a sync
 	cost    int64         // of the writes since that one
 	writes  []replication.Write
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -55,7 +56,7 @@ const (
 
 const (
 	visitsAtOnce = 16
-	// visitTimeout limits a visit, and each other piece of work.
+	// visitTimeout limits how long a visit may go without progress, and how long each other piece of work may take.
 	visitTimeout = 5 * time.Minute
 )
 
@@ -115,6 +116,22 @@ func (a *Archiver) every(ctx context.Context, ticks time.Duration, work func(con
 		cancel()
 		backoff.Sleep(ctx, ticks*a.cfg.Tick)
 	}
+}
+
+// holdObject waits until one more object fits into memory, and returns the function that frees that memory.
+//
+// The beginning and the end of the work on an object both count as progress. A step of a visit keeps nothing unless it
+// finishes several objects, and it shares the link with all other visits. With a timeout for the whole visit, a backlog of
+// many streams would never be archived on a slow link.
+func (a *Archiver) holdObject(ctx context.Context) (release func(), _ error) {
+	if err := a.objects.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	progress.Report(ctx)
+	return func() {
+		a.objects.Release(1)
+		progress.Report(ctx)
+	}, nil
 }
 
 func (a *Archiver) change(ctx context.Context, ch state.ArchiveChanged) error {
@@ -182,12 +199,12 @@ type schedule struct {
 	paged     uint64        // the stream's revision when its pages were last complete
 	recorded  time.Time     // when this node last wrote a record without a new object
 
-	seen    progress
+	seen    archivedState
 	changed time.Time // when seen last did, or when this node last looked as a standby
 }
 
-// progress changes whenever a member has done something for a stream.
-type progress struct {
+// archivedState changes whenever a member has done something for a stream.
+type archivedState struct {
 	archived *state.Archived
 	local    replication.EntryID
 	limits   state.Retention
@@ -234,7 +251,7 @@ func (a *Archiver) newSchedule() *schedule {
 func (a *Archiver) isDue(d state.Desc, plan *schedule) bool {
 	now := time.Now()
 	local, _ := a.cfg.Engine.Tiers.Local(d.ID)
-	if p := (progress{d.Archived, local.First, d.Local}); p != plan.seen {
+	if p := (archivedState{d.Archived, local.First, d.Local}); p != plan.seen {
 		plan.seen, plan.changed, plan.next = p, now, now
 		plan.pause.Reset()
 	}
@@ -255,12 +272,15 @@ func (a *Archiver) isFirst(nodes []replication.NodeID, turn uint64) bool {
 	return first >= 0 && nodes[first] == a.cfg.Self
 }
 
-var errBacklog = errors.New("entries are due faster than they can be archived")
+var (
+	errBacklog = errors.New("entries are due faster than they can be archived")
+	errStalled = errors.New("archiving has made no progress for five minutes")
+)
 
 // attend visits a stream until nothing is left to do, or until other streams should have a turn.
 func (a *Archiver) attend(ctx context.Context, id replication.StreamID, plan *schedule) {
 	defer plan.busy.Store(false)
-	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
+	ctx, cancel := progress.WithTimeoutCause(ctx, visitTimeout, errStalled)
 	defer cancel()
 	v := &visit{Archiver: a, id: id, plan: plan}
 	err := v.run(ctx)
@@ -271,6 +291,8 @@ func (a *Archiver) attend(ctx context.Context, id replication.StreamID, plan *sc
 	switch kind := engine.KindOf(err); {
 	case kind == engine.KindMoving || kind == engine.KindTrimmed: // another member or a trim was faster
 		err, plan.helping = nil, false
+	case errors.Is(err, context.Canceled):
+		err = cmp.Or(context.Cause(ctx), err)
 	case err == nil && v.full:
 		err = errBacklog
 	}

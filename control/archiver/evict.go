@@ -116,10 +116,11 @@ func (v *visit) readBack(ctx context.Context, objects object.Manifest) (next rep
 
 // check reads a whole object.
 func (v *visit) check(ctx context.Context, n object.Name) error {
-	if err := v.objects.Acquire(ctx, 1); err != nil {
+	release, err := v.holdObject(ctx)
+	if err != nil {
 		return err
 	}
-	defer v.objects.Release(1)
+	defer release()
 	f := v.stream.Folder
 	return f.OrRemainder(ctx, n, v.stream.Extent().First, func(n object.Name) error { return f.ReadBack(ctx, n) })
 }

@@ -86,10 +86,11 @@ func (v *visit) copyObjects(ctx context.Context, rest object.Span, to *archive.S
 }
 
 func (v *visit) copy(ctx context.Context, n object.Name, to *archive.Stream) error {
-	if err := v.objects.Acquire(ctx, 1); err != nil {
+	release, err := v.holdObject(ctx)
+	if err != nil {
 		return err
 	}
-	defer v.objects.Release(1)
+	defer release()
 	data, err := v.stream.Folder.Get(ctx, n)
 	if err != nil {
 		return err

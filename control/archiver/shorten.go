@@ -84,10 +84,11 @@ func (w *sweeper) checkRecorded(ctx context.Context, st *archive.Stream, remaind
 
 // writeRemainder stores the entries from first on of any intact source, and returns once they are verified and listed.
 func (w *sweeper) writeRemainder(ctx context.Context, st *archive.Stream, sources []object.Name, first replication.EntryID) (n object.Name, err error) {
-	if err := w.objects.Acquire(ctx, 1); err != nil {
+	release, err := w.holdObject(ctx)
+	if err != nil {
 		return n, err
 	}
-	defer w.objects.Release(1)
+	defer release()
 	var data []byte
 	for _, n = range sources {
 		if data, err = st.Folder.Get(ctx, n); !errors.As(err, new(*archive.DamageError)) {

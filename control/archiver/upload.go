@@ -146,7 +146,8 @@ func (v *visit) write(
 	source := &lookahead{Scanner: scan}
 	storing, live := errgroup.WithContext(ctx)
 	for last.ID < due && len(names) < objectsPerStep {
-		if err := v.objects.Acquire(live, 1); err != nil {
+		release, err := v.holdObject(live)
+		if err != nil {
 			return nil, last, cmp.Or(storing.Wait(), err)
 		}
 		w := object.NewWriter(object.Header{
@@ -154,14 +155,14 @@ func (v *visit) write(
 			Before: object.Mark{Position: last.Position, AppendedAt: last.AppendedAt},
 		}, v.cfg.FrameBytes)
 		if last, err = v.fill(live, w, source, divide); err != nil {
-			v.objects.Release(1)
+			release()
 			return nil, last, cmp.Or(storing.Wait(), err)
 		}
 		name, data := w.Finish()
 		names, prev = append(names, name), name.Sum
 		v.noteLeftovers(name)
 		storing.Go(func() error {
-			defer v.objects.Release(1)
+			defer release()
 			return v.store(live, st, name, data)
 		})
 	}

@@ -108,7 +108,7 @@ type cluster struct {
 	desc   state.Cluster
 	status Status
 	via    string        // the address that has answered last; "" if the last question failed
-	asked  chan struct{} // closed when the next question has an outcome
+	asked  chan struct{} // closed when the next question has an outcome, or the goroutine ends
 }
 
 // Status is what this node knows of another cluster.
@@ -199,6 +199,7 @@ func (n *cluster) askSoon() {
 
 // poll asks a cluster for its nodes from time to time, until ctx ends.
 func (cs *Clusters) poll(ctx context.Context, n *cluster) {
+	defer func() { close(n.asked) }() // only this goroutine replaces the channel, so it needs no mutex to read it
 	for {
 		pause := askEvery
 		if cs.askCluster(ctx, n) != nil {

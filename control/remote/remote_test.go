@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/walle-log/walle/catalog/catalogtest"
@@ -29,7 +30,14 @@ func (w *world) move(at map[string]uint64) {
 	w.at = at
 }
 
-func (w *world) ask(_ context.Context, addr string) (uint64, []state.Node, error) {
+// silentAddress is where a question gets no answer.
+const silentAddress = "silent:1"
+
+func (w *world) ask(ctx context.Context, addr string) (uint64, []state.Node, error) {
+	if addr == silentAddress {
+		<-ctx.Done()
+		return 0, nil, ctx.Err()
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	number := w.at[addr]
@@ -137,6 +145,26 @@ func TestNearestFirst(t *testing.T) {
 		}
 		if first["far"] > 0 || len(first) != 2 {
 			t.Errorf("the first choices are %v", first)
+		}
+	})
+}
+
+// Reach must return when its cluster is dropped during the question. CREATE CLUSTER calls it without a timeout.
+func TestDropEndsReach(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f, _, clusters := start(t, 1)
+		if err := clusters[0].Create(f.Ctx, state.Cluster{Name: "eu", Addresses: []string{silentAddress}}, false); err != nil {
+			t.Fatal(err)
+		}
+		var reaching sync.WaitGroup
+		reaching.Go(func() { clusters[0].Reach(f.Ctx, "eu") })
+		synctest.Wait()
+		if err := clusters[0].Drop(f.Ctx, "eu"); err != nil {
+			t.Fatal(err)
+		}
+		reaching.Wait()
+		if f.Ctx.Err() != nil {
+			t.Error("Reach has waited until its context ended")
 		}
 	})
 }

@@ -174,11 +174,3 @@ func (x *Index) Progress(id replication.StreamID, index segment.Fingerprint) (p 
 	p.Behind = s == nil || !hosted || p.Pending > x.cfg.Batch || (p.Pending > x.cfg.Batch/fewest && !s.caughtUp.Load())
 	return p
 }
-
-// Indexed returns the entry up to which this node has indexed a stream's key; 0 if it has no index of it.
-func (x *Index) Indexed(id replication.StreamID) replication.EntryID {
-	if s := x.stream(id, segment.Key); s != nil {
-		return lastOf(s.list()).ID
-	}
-	return 0
-}

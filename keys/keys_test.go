@@ -137,7 +137,7 @@ func (f *fixture) check(x *Index, first int, keys ...int) {
 
 func (f *fixture) wantIndexed(want int) {
 	f.Helper()
-	if got := f.index.Indexed(testStream); got != replication.EntryID(want) {
+	if got := f.index.Progress(testStream, segment.Key).Indexed; got != replication.EntryID(want) {
 		f.Fatalf("the index goes up to entry %d, want %d", got, want)
 	}
 }
@@ -298,7 +298,7 @@ func BenchmarkLookUp(b *testing.B) {
 	}
 	b.Run("rebuild", func(b *testing.B) {
 		for b.Loop() {
-			for f.open(b.TempDir(), 0); f.index.Indexed(testStream) < entries; {
+			for f.open(b.TempDir(), 0); f.index.Progress(testStream, segment.Key).Indexed < entries; {
 				f.index.keys.round()
 			}
 		}

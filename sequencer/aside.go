@@ -18,15 +18,16 @@ import (
 // A request that is aside is not taken. When it resumes, it passes all checks again, like one that has just arrived.
 // That is why Settle and AwaitDecided need not wait for it: their fence or their deadline will stop it.
 //
-// The sender is told, and expects the answer out of order. A node of an older release names no sessions. Its whole pipe
-// then counts as one session, so its answers stay in order.
+// The sequencer tells the sender about a request that it sets aside, so the sender expects that answer out of order. A
+// node of an older release does not say which session a request belongs to. Its whole pipe then counts as one session,
+// so its answers stay in order.
 
-// aside has the requests that wait for the archive or a rival (marks.go), or behind one that does. Only the
-// sequencer's goroutine uses it. The senders' limits bound it.
+// aside has the requests that wait for the archive, for another transaction block (marks.go), or behind such a
+// request. Only the sequencer's goroutine uses it. The senders' limits bound it.
 type aside struct {
 	jobs     []*job // in the order of their arrival
 	sessions map[sessionID]bool
-	rivals   map[sessionID]bool // those of the sessions whose first job waits for a mark
+	rivals   map[sessionID]bool // the sessions whose first job waits for another block's mark
 	keys     map[*latest]bool
 	failed   []*inlet    // the pipes that end after this batch
 	timer    *time.Timer // wakes the sequencer at due
@@ -42,8 +43,8 @@ func (j *job) sessionID() sessionID { return sessionID{j.inlet, j.sessionNumber}
 
 // delay is the state of a job that has been set aside.
 type delay struct {
-	ticket  uint64    // its number among those that the sender was told of; 0 if the sender was not told
-	giveUp  time.Time // early enough for the sender to hear that nothing was appended
+	ticket  uint64    // identifies the job in its late answer; 0 if the sender was not told that it is aside
+	giveUp  time.Time // when the job fails: before its timeout, so the sender learns that nothing was appended
 	traffic archive.Traffic
 
 	fetching bool
@@ -51,7 +52,7 @@ type delay struct {
 	compared *comparison // the result of its last fetch for a retry
 }
 
-// blocks reports whether j has to stay behind a job of its session, or with one of its keys.
+// blocks reports whether j has to wait because a job of the same session, or a job with one of j's keys, is aside.
 func (a *aside) blocks(j *job) bool {
 	if len(a.sessions) == 0 {
 		return false
@@ -79,8 +80,8 @@ func (a *aside) prepare() {
 	}
 }
 
-// awaitRival sets a job aside until a mark ends. Neither it nor the later jobs of its session block their keys, or else
-// the commit that they wait for would stay behind them.
+// awaitRival sets a job aside until a mark ends. The job and the later jobs of its session do not block their keys. If
+// they did, they would hold up the very commit that they are waiting for.
 func (q *sequencer) awaitRival(j *job, until time.Time) error {
 	a := &q.aside
 	a.prepare()
@@ -168,8 +169,9 @@ func (q *sequencer) resumeAside(name string) error {
 	return nil
 }
 
-// endFailed ends the pipes of the jobs that were given up. Other jobs of those pipes may still be aside, and block their
-// keys. No fetch need be under way whose result would remove them, so it has all jobs considered again at once.
+// endFailed ends the pipes of the jobs that were given up. Other jobs of those pipes may still be aside, and block
+// their keys. They are removed only when all jobs are considered again. There may be no fetch under way that would
+// cause that, so endFailed sets the timer to now.
 func (q *sequencer) endFailed() error {
 	for _, in := range q.aside.failed {
 		q.wakeAt(time.Now())

@@ -6,11 +6,11 @@ import "github.com/walle-log/walle/replication"
 type latest struct {
 	version int64
 	entry   replication.EntryID
-	mark    *mark // the last one that a block has set, or nil
-	unknown bool  // it has yet to be looked up
+	mark    *mark // the last mark that a transaction block has set on the key, or nil
+	unknown bool  // the key has yet to be looked up, so version and entry mean nothing
 
 	// These are set if entry is the end of an abandoned range: see lost.go.
-	unseen bool  // no entry of the key can be read, so at most its hash says that it exists
+	unseen bool  // no entry of the key is readable; only a hash in the index suggests that it exists
 	doubt  int64 // by how much its version may be higher
 }
 
@@ -37,7 +37,7 @@ func newCache(tail replication.EntryID) cache {
 }
 
 // get returns the record of a key, which stays in the cache at least until the second turn from now. If known is
-// false, the record is new, and the caller has to fill it in.
+// false, get has just created the record, and the caller has to fill it in.
 func (c *cache) get(key []byte) (l *latest, known bool) {
 	if l := c.recent[string(key)]; l != nil {
 		return l, true
@@ -53,8 +53,8 @@ func (c *cache) get(key []byte) (l *latest, known bool) {
 // keep makes a record stay until the second turn from now, without counting it again.
 func (c *cache) keep(key []byte, l *latest) { c.recent[string(key)] = l }
 
-// turn begins a new generation if the recent one has used up its half of limit. That waits while the older one has
-// entries in flight, which no look-up would find.
+// turn begins a new generation if the recent one has used up its half of limit. The turn is postponed while the older
+// generation has entries in flight, because a look-up finds only committed entries.
 func (c *cache) turn(limit int, commit, tail replication.EntryID) (turned bool) {
 	if c.bytes <= limit/2 || c.turned > commit {
 		return false

@@ -24,11 +24,11 @@ type caretaker struct {
 	examining atomic.Bool               // a possible successor is being examined
 	successor atomic.Pointer[replication.NodeID]
 
-	appends map[replication.NodeID]streak // since the last one of this node; only the sequencer's goroutine uses it
+	appends map[replication.NodeID]streak // since this node last appended; only the sequencer's goroutine uses it
 }
 
-// maxAppendPause ends a streak of appends. For rarer appends, a sequencer of their own would have to renew its lease each
-// time, which takes longer than the round trip to the caretaker.
+// maxAppendPause ends a streak of appends. If a node appends less often, a sequencer on that node would have to renew
+// its lease for each append, which takes longer than the round trip to the caretaker.
 const maxAppendPause = state.LeaseShared
 
 func (c *caretaker) noteReads() { c.readAt.Store(new(time.Now())) }
@@ -79,11 +79,12 @@ func (c *caretaker) examine(node replication.NodeID) {
 	}
 }
 
-// maybeMakeWay releases the claim if there is a successor. It then returns the error that ends the pipes, and leads their
-// senders to that node. The sequencer's goroutine calls it between two batches.
+// maybeMakeWay releases the claim if there is a successor. It then returns the error with which the pipes end, which
+// directs their senders to the successor. The sequencer's goroutine calls it between two batches.
 //
-// Unlike a sequencer that has to stop, a caretaker waits for its appends for as long as they take, so none of them is left
-// in doubt. And it releases the claim before it ends the pipes, or the successor would find the stream held, and come back.
+// Unlike a sequencer that has to stop, a caretaker waits for its appends for as long as they take, so none of them is
+// left in doubt. And it releases the claim before it ends the pipes. Otherwise the successor's claim would be refused,
+// and the senders would return to the caretaker.
 func (c *caretaker) maybeMakeWay() *engine.Error {
 	q, successor := c.sequencer, c.successor.Swap(nil)
 	if successor == nil || len(q.aside.jobs) > 0 || q.flight.await(q.ctx) != nil || q.flight.err() != nil {

@@ -17,15 +17,18 @@ import (
 //  2. An INSERT on B puts a value into the dropped column, and waits for the sequencer.
 //  3. The network returns. The row is acknowledged, and its value is hidden.
 //
-// ALTER does wait for the sequencer, which therefore refuses such rows (S10). It must take those of statements that began
-// before the change, or every ALTER would fail running writers. The two are told apart by the time of day. If B's clock
-// is behind by more than catalog.ColumnsGrace, its old columns are accepted for that much longer.
+// ALTER does wait for the sequencer, which therefore refuses such rows (S10). But it must accept the rows of
+// statements that began before the change, or every ALTER would make running writers fail. The sequencer tells the two
+// cases apart by the time of day. If B's clock is behind by more than catalog.ColumnsGrace, its old columns are
+// accepted for that much longer.
 //
-// For a new check that grace ends when it is Fenced, since its validation must see all rows that were made without it.
+// For a new check, this grace ends when the check becomes Fenced, because the validation must see all rows that were
+// made without the check.
 // A new key or NOT NULL has no grace.
 
-// Planned is a period in which the columns of a stream must not have been redefined, for some rows to be right. The zero
-// value is empty.
+// Planned tells whether rows were made with outdated columns. It is the period from the last change of columns that
+// the statement knew of, until shortly before the statement began. A change within the period is one that the
+// statement should have seen. The zero value is empty.
 type Planned struct{ after, before int64 } // in microseconds
 
 // PlannedAt returns the period for a statement that has begun at a time of day, and uses these columns.
@@ -39,8 +42,8 @@ func PlannedAt(began time.Time, columns *state.Schema) (p Planned) {
 	return p
 }
 
-// Then returns the period of a group with the rows of p, to which another statement adds its own. The group still lacks the
-// checks that its first rows lack.
+// Then returns the period of a group that has the period p, after another statement has added rows to it. If the
+// earlier rows were made without a check, the whole group still counts as made without that check.
 func (p Planned) Then(began time.Time, columns *state.Schema) Planned {
 	next := PlannedAt(began, columns)
 	if p != (Planned{}) && slices.ContainsFunc(columns.Checks, p.lacks) {
@@ -87,8 +90,8 @@ func (r *Request) misses(columns *state.Schema) bool {
 	return r.Planned.Misses(columns) || slices.ContainsFunc(r.OnConflict, lacksTarget)
 }
 
-// changeKeys begins anew after a further key was added or dropped. The requests that are not decided were parsed for the
-// former keys. Their pipes end cleanly, so they come again (S4).
+// changeKeys resets the sequencer's state after a further key was added or dropped. The undecided requests were parsed
+// for the former keys. Their pipes end cleanly, so the senders send these requests again (S4).
 func (q *sequencer) changeKeys() error {
 	if err := cmp.Or(q.flight.await(q.ctx), q.flight.err()); err != nil {
 		return err

@@ -23,13 +23,14 @@ import (
 //  2. A reserves 11 to 20, and hands out 11.
 //  3. B has not heard of that, and hands out 2.
 //
-// What is left of a block is lost when its node stops, or another node takes over unasked. So an owner reserves about as
-// many numbers as it has handed out.
+// What is left of a block is lost when its node stops, or another node takes over unasked. To keep such gaps in
+// proportion, a sequencer reserves only about as many numbers as its node has already handed out.
 
 const (
 	// reserveMax is the most numbers that a sequencer reserves beyond those that it was asked for.
 	reserveMax = 1 << 15
-	// reserveShare limits them to a part of all that the column has left. Two restarts must not use up a smallserial.
+	// reserveShare also limits those extra numbers to a fraction of the numbers that the column's type has left. Two
+	// restarts must not use up a smallserial.
 	reserveShare = 256
 	// reservePatience is how long a reservation may hold up the sequencer. After that, sessions have to ask again.
 	reservePatience = 20 * time.Millisecond
@@ -38,7 +39,8 @@ const (
 // Draw takes count consecutive numbers from the counter of a table, and returns the one before the first. If they would
 // overflow, it takes none. A count of 0 tells where the counter stands. req has no rows.
 //
-// After a restore or a recovery, Draw waits beyond the request's timeout while the sequencer reads the entries in doubt.
+// After a restore or a recovery, Draw waits beyond the request's timeout while the sequencer searches the table for
+// its greatest number.
 func (s *Service) Draw(ctx context.Context, req Request, count int64) (before int64, err error) {
 	req.draw, req.Early, req.Timeout = &count, true, cmp.Or(req.Timeout, timeoutDefault)
 	delay := backoff.Delay{Min: time.Millisecond, Max: 50 * time.Millisecond}
@@ -116,7 +118,7 @@ func (c *counter) draw(count int64) (before int64, ok bool, err error) {
 	}
 }
 
-// follow moves c to the catalog's block. That of another owner counts as used up.
+// follow moves c to the block that the catalog shows. A block of another owner counts as used up.
 func (c *counter) follow(now state.Counted) {
 	switch {
 	case now.Owner != c.owner:
@@ -160,7 +162,8 @@ func (c *counter) awaitReserved() (done bool, err error) {
 	return true, err
 }
 
-// propose runs in the background. It also returns nil if it was overtaken, and has to be repeated.
+// propose reserves numbers in the catalog, on a goroutine of its own. It also returns nil if the catalog refuses the
+// reservation because another change came first. The draw then finds no numbers, and reserves again.
 func (c *counter) propose(d state.Desc, count int64) (err error) {
 	q := c.sequencer
 	ch := &state.NumbersReserved{ID: d.ID, Owner: c.owner, Count: count, Doubted: d.Counted.Doubted}
@@ -181,7 +184,8 @@ func (c *counter) propose(d state.Desc, count int64) (err error) {
 	return refusal(engine.KindNoQuorum, "The table's counter cannot reserve numbers: a majority of the nodes with the catalog does not answer.")
 }
 
-// greatest reads the entries in doubt, and returns the greatest value of the counter's column, or 0.
+// greatest reads the entries whose numbers a restored or recovered counter may not cover, and returns the greatest
+// value of the counter's column, or 0.
 func (c *counter) greatest(d state.Desc) (greatest int64, err error) {
 	q := c.sequencer
 	_, err = q.service.Scan(q.ctx, d, d.Counted.Sure, func(e *replication.Entry) error {

@@ -9,11 +9,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// position is how far an owner has got in its block. It exists only in memory. The owner must never outlast the rest:
-// whoever had only the owner would begin the block again.
+// position is how far an owner has got in its block. It exists only in memory. The owner id must never be kept without
+// the other fields: a sequencer that knew only the id would hand out the block from its start again.
 type position struct {
 	owner uint64              // as in state.Counted
-	block replication.EntryID // likewise; the one that last is in
+	block replication.EntryID // as in state.Counted: the block that contains last
 	last  int64               // the number before the next one
 	drawn int64               // how many the owner has handed out
 }
@@ -51,8 +51,9 @@ func (k *keptPositions) forget(table replication.StreamID) {
 	delete(k.byTable, table)
 }
 
-// giveBack returns the rest of the block to the catalog. The sequencer must not draw afterwards. Nor may the node's next
-// one go on with the block: the change can still take effect after ctx has ended. A failure only leaves a gap.
+// giveBack returns the rest of the block to the catalog. The sequencer must not draw afterwards. The node's next
+// sequencer must not continue the block either, because the proposal can still take effect after ctx has ended. A
+// failure only leaves a gap.
 func (c *counter) giveBack(ctx context.Context) {
 	q, s := c.sequencer, c.sequencer.service
 	if s.cfg.Catalog.Snapshot().ClusterVersion() < state.Version12 {

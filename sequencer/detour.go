@@ -61,8 +61,9 @@ func (p *pipe) needsDetour(hop replication.NodeID) bool {
 	return desc.Config.Majority(func(n replication.NodeID) bool { return n == cfg.Self || cfg.Peers.Responsive(n) })
 }
 
-// abortForDetour is abort, but the pipe may still answer (overdue.go), and the next one leads to the same sequencer. Asking
-// the members for it would take a second, since a claim waits that long for the silent one.
+// abortForDetour is like abort, but the pipe may still deliver answers (overdue.go), and the next pipe leads to the
+// same sequencer. Finding the sequencer through a claim would take a second, because a claim waits that long for the
+// silent member.
 func (p *pipe) abortForDetour(hop replication.NodeID) {
 	d, s := p.sender, p.sender.service
 	s.cfg.Engine.PassOver(hop)

@@ -99,8 +99,9 @@ func (q *sequencer) dispatchAll(d Dispatcher, batch []job) error {
 	return nil
 }
 
-// appendRound starts the append of a record, if there is one, on which all decisions rest. They enter the flight first:
-// after a failure it would refuse them, and their calls would count as not taken although the outcome may be unknown.
+// appendRound starts the append of a record, if there is one, on which all decisions rest. The decisions enter the
+// flight before the append starts. If the append failed first, the flight would refuse the decisions, and their calls
+// would count as not taken, although the record may have been appended.
 func (q *sequencer) appendRound(record []byte, decisions []decision) {
 	_ = q.flight.add(decision{appends: record != nil}) // the flight is empty, and has had no failure
 	for _, d := range decisions {

@@ -52,8 +52,8 @@
 //     accepts a barrier only if the new pipe's term is at least the old one's. A claim begins no term once another has
 //     served after it, so the new claim is the same or a later one. The same claim has ended the old pipe before it
 //     served the new one (S2), and answers the barrier when all that it has taken is committed (S1). A later claim has
-//     fenced the old one, and its tail has every entry of that one that will ever be committed (I5). A lease would be no
-//     proof: a replaced sequencer whose clock has stopped still answers, with an end that is too early.
+//     fenced the old one, and its tail has every entry of the old claim that will ever be committed (I5). A lease
+//     would be no proof: a replaced sequencer whose clock has stopped still answers, with an end that is too early.
 //  3. The sender reads each of the entries 41 to 43. If one is trimmed or lost, the outcome stays unknown.
 //  4. A sequencer fills in versions, and skips rows as OnConflict allows, but it changes nothing else, and a group is
 //     atomic (I7). So if a request has appended anything, each row that was not skipped equals an entry, apart from the
@@ -61,23 +61,25 @@
 //  5. All this holds within one history. A recovery can reuse ids, and revive entries that were never committed. So both
 //     pipes, the read, and every pipe that carries the request later must agree on the stream's last recovery.
 //
-// It reorders none either. The requests go into the new pipe in their order, before all that have waited. If one may have
-// been appended, it fails as unknown before any is sent, which stops the later ones of its session (S7). The earlier ones
-// stay unknown too: they may have had a conflict, and would now be appended behind it. The second sending has the
+// Sending again reorders no row either. The requests go into the new pipe in their order, before all that have waited.
+// A request that may have been appended fails as unknown before any request is sent again, which stops the later
+// requests of its session (S7). The session's earlier requests stay unknown too: the old sequencer may have refused
+// them for a conflict, and a second attempt could append them after the later request. The second sending has the
 // deadline, the signature and the columns of the first, so S8 to S10 hold for it.
 //
-// A request that is NeverRetried, and whose rows are in the log, stops no later one. Those follow the rows, whichever session
-// has appended them, and by step 2 the request cannot arrive any more.
+// A request that is NeverRetried, and whose rows are in the log, stops no later one. The later requests are appended
+// after these rows, whichever session has appended them, and by step 2 the request in doubt cannot arrive any more.
 //
-// A request with a Witness has a row that no other session can have made. If exactly one group among those entries equals
-// the request, byte for byte but for the versions, and has a term that the old claim can have had, then that group
-// gives the request its answer (S15). A number is no witness if a setval may have had it drawn twice:
+// A request with a Witness has a row that no other session can have made. If exactly one group among those entries
+// equals the request, byte for byte but for the versions, and has a term that the old claim can have had, then that
+// group gives the request its answer (S15). A drawn number is no witness if it may have been drawn twice because of a
+// setval:
 //
 //  1. Session A draws 7. The counter is set back, and session B draws 7 too. Their rows are equal.
 //  2. One of the two requests is appended, and the other is lost with its pipe. It must not succeed on that entry.
 //
-// One case remains: a client that sends an equal group in such a term, and gives the generated value itself. A number
-// from a catalog that a recovery has since abandoned counts as given.
+// One case remains: a client that sends an equal group in such a term, and gives the generated value itself. The same
+// applies to a number that was drawn under a catalog which a recovery has since abandoned.
 //
 // # Files
 //

@@ -17,15 +17,15 @@ import (
 type doubt struct {
 	pipe     *pipe
 	requests []*request    // those of each session in their order; never empty while the sender has the doubt
-	why      *engine.Error // for those whose outcome stays unknown
-	searches int           // how many have ended
+	why      *engine.Error // the error for the requests whose outcome stays unknown
+	searches int           // how many searches of the log have ended
 }
 
 // maxSearches limits how long entries that cannot be reached hold up the other appends of a node.
 const maxSearches = 3
 
-// announce tells a sender what it needs to resolve a doubt. A dispatcher does not: its log never has the calls themselves,
-// so their absence would prove nothing.
+// announce tells a sender what it needs to resolve a doubt. A dispatcher announces nothing: its log never has the
+// calls themselves, so their absence from the log would prove nothing.
 func (q *sequencer) announce(in *inlet) {
 	if q.desc.HasWorkers() || q.service.cfg.Catalog.Snapshot().ClusterVersion() < state.Version11 {
 		return
@@ -33,7 +33,8 @@ func (q *sequencer) announce(in *inlet) {
 	in.replier.claim(q.claim.Term(), q.claim.Commit())
 }
 
-// announceAll keeps the search short for a node that seldom appends to a busy stream.
+// announceAll tells all senders the present commit. A search begins at the last commit that its sender knew, so this
+// keeps the search short on a node that seldom appends to a busy stream.
 func (q *sequencer) announceAll() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -55,7 +56,8 @@ func (p *pipe) precedes(other *pipe) bool {
 	return p.recovered == other.recovered && p.term.Load() < other.term.Load()
 }
 
-// doubtLocked takes a request of p that is in no list any more, and may have been taken.
+// doubtLocked adds a request to the doubt: p has carried it, and the sequencer may have taken it. The caller has
+// removed the request from its previous list.
 func (d *sender) doubtLocked(p *pipe, r *request, why *engine.Error) {
 	if r.done == nil || r.isBarrier || p.term.Load() == 0 {
 		d.undecidedLocked(p, r, why)

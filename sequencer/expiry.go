@@ -14,11 +14,12 @@ import (
 //  2. The client does not find A's rows in the stream, and appends them as B.
 //  3. The node wakes up, and A is appended too.
 //
-// So a sequencer takes no request long after its deadline (S8). It ends the pipe there instead, cleanly. A request that
-// it has wrongly thought late goes into the next pipe, so only its lateness has to be certain to be noticed.
+// So a sequencer takes no request long after its deadline (S8). It ends the pipe there instead, cleanly. If the
+// sequencer wrongly thinks that a request is late, the sender just puts the request into the next pipe. So the
+// sequencer may err in that direction, but it must never overlook a request that is late.
 
-// grace is how long after its deadline a request is still taken. It keeps a session with a very short timeout from
-// ending the pipe of all others again and again.
+// grace is how long after its deadline a request is still taken. Without the grace, a session with a very short
+// timeout would repeatedly end the pipe that it shares with all other sessions of its node.
 const grace = time.Second
 
 // expired reports whether it is too late to take j. Older nodes send no deadlines.
@@ -37,7 +38,8 @@ func tooLate() *engine.Error {
 // driftShare is the part of a pipe's age by which two clocks may have drifted apart.
 const driftShare = 1000
 
-// sinceOrigin returns what a sender says for a deadline. The first call sets the origin.
+// sinceOrigin returns a deadline as a sender transmits it: as the time since the origin. The first call sets the
+// origin.
 func sinceOrigin(origin *time.Time, deadline time.Time) time.Duration {
 	if origin.IsZero() {
 		*origin = time.Now()
@@ -68,7 +70,8 @@ func (s *Service) awaitTaken(ctx context.Context, req Request) error {
 	return err
 }
 
-// ask returns the answer to a request without rows. That may be repeated, so its outcome is never unknown.
+// ask returns the answer to a request without rows. Such a request is safe to repeat, so ask sends it again instead of
+// returning an unknown outcome.
 func (s *Service) ask(ctx context.Context, req Request) (Result, error) {
 	req.DryRun = true
 	for giveUp := time.Now().Add(req.Timeout); ctx.Err() == nil; {

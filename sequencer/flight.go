@@ -28,11 +28,11 @@ type flight struct {
 	done func(engine.AppendResult)
 
 	mu        sync.Mutex     // guards what follows, and is held while answers are passed on
-	decisions fifo[decision] // the first one appends
+	decisions fifo[decision] // the first decision, if any, waits for its append
 	failure   error          // of the first append that failed
 	doubtful  bool           // an append has had an unknown outcome
 	refused   bool           // an append has been refused
-	emptied   chan struct{}  // closed when there are no decisions; nil while nobody waits for that
+	emptied   chan struct{}  // closed when there are no decisions; nil unless await is waiting
 }
 
 // callback returns what the engine has to call with the outcome of each append.
@@ -154,7 +154,8 @@ func (f *flight) await(ctx context.Context) error {
 	}
 }
 
-// reset forgets the failure of an empty flight. It returns false if the end of the log is in doubt.
+// reset forgets the failure of an empty flight. If an append has had an unknown outcome, the sequencer does not know
+// where the log ends, so reset keeps the failure and returns false.
 func (f *flight) reset() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

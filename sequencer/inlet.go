@@ -25,8 +25,8 @@ type inlet struct {
 	from      replication.NodeID
 	replier   replier
 	ended     atomic.Bool // none of its requests is taken any more (S2)
-	tickets   uint64      // how many its sender knows to have been set aside; only the sequencer's goroutine uses it
-	requests  uint64      // how many it has received; the sequencer's mutex guards it
+	tickets   uint64      // the last ticket of a request that was set aside; only the sequencer's goroutine uses it
+	requests  uint64      // how many requests it has received; the sequencer's mutex guards it
 }
 
 // job is a request that a sequencer has.
@@ -39,7 +39,7 @@ type job struct {
 
 	parsed []parsed // the keys of its rows: see keysOf
 	delay  *delay   // nil unless it has had to wait for the archive or a rival
-	kept   bool     // it is not in the memory of a batch
+	kept   bool     // the job is a copy, which outlives its batch
 }
 
 // decision returns an empty decision about j.
@@ -67,8 +67,8 @@ func (s *Service) attach(from replication.NodeID, open opening, r replier) *inle
 	return in
 }
 
-// admit sets in.sequencer, unless q is stopping or the node has given that pipe up. It returns the pipe that in
-// replaces, which has to end first:
+// admit sets in.sequencer, unless q is stopping or the same process has already opened a newer pipe. It returns the
+// node's previous pipe, which has to end before the new one is served:
 //
 //  1. Request A is on its way in a pipe that the sender gives up. Its outcome is unknown.
 //  2. The session resumes, and appends B through a new pipe.

@@ -74,7 +74,8 @@ func (j *job) values() iter.Seq2[int, parsed] {
 
 const versionBytes = 8
 
-// parse returns false unless data is a row with a value of the key, and with any version that belongs to it.
+// parse extracts the key of a row. It returns false if the row has no value for the key, or if the key is the stream's
+// own and the row has no valid version.
 func (l *log) parse(data []byte) (p parsed, ok bool) {
 	if l.further != nil {
 		p.key = l.further.Value(data, make([]byte, 0, min(len(data), 64)))
@@ -102,7 +103,8 @@ func (k *key) load(data []byte) parsed {
 	return p
 }
 
-// keepAside keeps the values of the jobs that are aside in the cache. A second record would count the same versions again.
+// keepAside keeps the values of the jobs that are aside in the cache. The jobs point to these records. If the cache
+// made a second record for the same value, both records would issue the same versions.
 func (k *key) keepAside() {
 	for _, j := range k.sequencer.aside.jobs {
 		for _, p := range j.values() {
@@ -145,7 +147,7 @@ func (k *key) learn(rows []parsed, found map[string]latest, complete bool) {
 	}
 }
 
-// current returns the version of a value, which is known while one of its entries is kept. That of a null is 0.
+// current returns the version of a value. It is 0 if all entries of the value are trimmed, or if the value is null.
 func (k *key) current(l *latest) int64 {
 	if l == nil || l.entry < k.first {
 		return 0

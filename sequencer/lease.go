@@ -32,7 +32,7 @@ func (q *sequencer) begin() (err error) {
 	default:
 		return refusal(engine.KindNoQuorum, fmt.Sprintf("Node %q is still starting.", q.service.nameOf(cfg.Self)))
 	}
-	if q.desc, err = q.eligible(cfg.Catalog.Snapshot()); err != nil { // the sender may know more
+	if q.desc, err = q.eligible(cfg.Catalog.Snapshot()); err != nil { // the sender's catalog may be newer
 		if err := q.refresh(ctx); err != nil {
 			return err
 		}
@@ -86,7 +86,8 @@ func (q *sequencer) eligible(s *state.Snapshot) (state.Desc, error) {
 	return d, nil
 }
 
-// described is eligible for a sequencer that has its claim. A recovery may have changed the log that it knows.
+// described is like eligible, for a sequencer that already has its claim. It also fails after a change of the lease,
+// and after a recovery, which may have changed the log that the sequencer knows.
 func (q *sequencer) described() (state.Desc, error) {
 	d, err := q.eligible(q.service.cfg.Catalog.Snapshot())
 	switch {
@@ -99,8 +100,9 @@ func (q *sequencer) described() (state.Desc, error) {
 	return d, err
 }
 
-// name returns the stream's name for a batch that has arrived. RENAME and DROP wait for this node only while its lease
-// is valid, and no other claim has appended as long as it is (S6).
+// name returns the stream's name for a batch that has arrived. It first makes sure that the lease is valid (S6), for
+// two reasons: RENAME and DROP wait for this node only during its lease, and only the lease guarantees that no other
+// claim has appended.
 func (q *sequencer) name(batch []job) (string, error) {
 	if period, valid := q.claim.Period(); !valid || period != q.period {
 		if err := q.confirm(); err != nil {
@@ -144,9 +146,9 @@ func (q *sequencer) refresh(ctx context.Context) error {
 	return withoutCatalog(err)
 }
 
-// keep renews the lease while there are requests or reads on this node, and for one lease longer. It stops the sequencer
-// when that has been idle for long, has lost its claim, or may not go on on this node. Occasional reads count as idle,
-// or they would keep the stream from a node that reads it all the time.
+// keep renews the lease while there are requests or reads on this node, and for one lease longer. It stops a sequencer
+// that has been idle for long, has lost its claim, or is no longer eligible. Occasional reads count as idleness.
+// Otherwise they would keep the sequencer here, away from a node that reads the stream all the time.
 func (q *sequencer) keep() {
 	cfg, lease := &q.service.cfg, q.claim.Lease()
 	timer := time.NewTimer(lease / 4)
@@ -201,8 +203,9 @@ func (q *sequencer) keep() {
 	}
 }
 
-// replaced reports whether the members have turned to another node. A claim that has failed to rise pauses for up to a
-// second before it finds that out. Senders give their pipes up sooner (see lost), and their requests would be unknown.
+// replaced reports whether a majority of the members has accepted another node's claim. The own claim would notice
+// that too, but after a failed rise it pauses for up to a second. Senders give their pipes up sooner than that (see
+// sender.lost), which would leave their requests in doubt.
 func (q *sequencer) replaced() bool {
 	cfg := &q.service.cfg
 	d, ok := cfg.Catalog.Snapshot().StreamByID(q.stream)

@@ -16,7 +16,7 @@ import (
 type log struct {
 	sequencer            *sequencer
 	keyField, countField int                 // the indexes of the key and the version in a row
-	further              *keys.Further       // takes their place unless it is nil
+	further              *keys.Further       // if not nil, it replaces keyField and countField
 	first                replication.EntryID // the entries below are trimmed
 	lost                 state.LostRanges
 }
@@ -57,7 +57,8 @@ func (l *log) walkRun(ctx context.Context, list [][]byte, wanted map[string]bool
 		list = slices.DeleteFunc(list, func(key []byte) bool { return !wanted[string(key)] })
 		read := l.request(engine.ReadRequest{To: from, Descending: true, Few: len(list)}, list)
 		scan := q.service.cfg.Keys.ReadWithin(read, engine.Bounds{First: run.First, Commit: from})
-		// A key that is done may have a million older entries. Once they cost more than a new search, it is left out.
+		// A key that is done may have a million older entries. Once passing them has cost more than a new search
+		// would, the search begins again without the keys that are done.
 		for needless := 0; len(wanted) > 0 && needless <= len(wanted); {
 			if !scan.Next(ctx) {
 				_ = scan.Close()                                     // it has only read
@@ -80,7 +81,8 @@ func (l *log) walkRun(ctx context.Context, list [][]byte, wanted map[string]bool
 }
 
 // walkFar is walk for many keys in the archive, where each new search would wait for the store. It fetches the newest
-// archived entries of all keys at once. If visit is not done with one of those, it gets that entry again.
+// archived entries of all keys at once. If visit is not done with a key after that, the ordinary walk continues, and
+// passes the same entry to visit again.
 func (l *log) walkFar(ctx context.Context, list [][]byte, from replication.EntryID, visit visitor) error {
 	q, done := l.sequencer, make(map[string]bool)
 	rest := func() [][]byte {
@@ -133,7 +135,7 @@ func (l *log) findLatest(ctx context.Context, list [][]byte, from replication.En
 // comparison finds out whether rows are the same as the entries with their keys and versions.
 type comparison struct {
 	job      Request
-	repeated []int // its rows in question
+	repeated []int // the indexes of the rows to compare
 	schema   *state.Schema
 	rows     map[keyVersion][]int // those that are still to be compared
 	ahead    map[string][]int64   // the versions of each key that no walk has passed yet, ascending
@@ -184,8 +186,8 @@ func (l *log) compareFar(ctx context.Context, c *comparison, key []byte, from re
 // compare compares the repeated rows of a job with the rows that the job appends, and with the log. unchecked says that
 // an entry was trimmed or abandoned.
 //
-// A row differs only if it does so by columns that are as new as those of every sender. While an ALTER is under way,
-// a sender may already use a default that this node has not heard of.
+// While an ALTER is under way, a sender may already use a default that this node has not heard of. So if a row
+// differs, and some sender has a newer catalog, compare refreshes the catalog and compares again.
 func (v *versions) compare(
 	ctx context.Context, j *job, repeated []int, accepted [][]byte,
 ) (wrong *conflict, unchecked bool, err error) {
@@ -200,7 +202,7 @@ func (v *versions) compare(
 	if err := q.refresh(bounded); err != nil {
 		return nil, false, err
 	}
-	q.sendersVersion = 0 // a recovered catalog may stay below it
+	q.sendersVersion = 0 // a recovered catalog may never reach the senders' version
 	return v.compareBy(ctx, q.service.cfg.Catalog.Snapshot(), j, repeated, accepted)
 }
 
@@ -214,7 +216,7 @@ func (v *versions) compareBy(
 	}
 	if d := j.delay; d != nil {
 		if c := d.compared; c != nil && c.schema.Equal(stream.Schema) && slices.Equal(c.repeated, repeated) {
-			return c.wrong, len(c.rows) > 0, nil // its keys have been blocked since
+			return c.wrong, len(c.rows) > 0, nil // the job has blocked its keys since that comparison
 		}
 		if d.fetching || d.failure != nil {
 			return nil, false, errAside

@@ -13,11 +13,11 @@ import (
 //
 //	entries   … k:7 … | 100 lost | …           the version of k is between 7 and 107
 //
-// A row without a version then gets 108, which was never issued. A row that gives 8 may be right, and its client has no other
-// way to go on. It is appended, and its result is Doubtful (S12).
+// A row without a version then gets 108, which was never issued. A row that gives version 8 may be right, and its
+// client has no other way to go on. So that row is appended, and its result is Doubtful (S12).
 
-// addLost completes the latest readable entries of some keys with the abandoned entries behind them. The keys
-// have no entries above horizon.
+// addLost corrects found, which has the latest readable entry of each key, for the abandoned entries that follow those
+// entries. The keys have no entries above horizon.
 func (l *log) addLost(ctx context.Context, found map[string]latest, horizon replication.EntryID) {
 	req := l.request(engine.ReadRequest{}, nil)
 	var readable []replication.EntryID
@@ -33,7 +33,7 @@ func (l *log) addLost(ctx context.Context, found map[string]latest, horizon repl
 			k := found[string(key)]
 			switch {
 			case readable[i] > lost.Last:
-			case k.entry > lost.Last: // that lost entry may have skipped all versions that this range can have
+			case k.entry > lost.Last: // a later range has the key, and may have skipped versions for this one
 				k.version += counts[i]
 				k.doubt += int64(lost.Last+1-lost.First) - counts[i]
 			case counts[i]+unknown > 0:

@@ -33,7 +33,8 @@ func (s *Service) NewBlock() Block {
 	return Block(s.sessions.Add(1))
 }
 
-// EndBlock removes the marks of a block that appends nothing. It never waits, and its failure concerns no session.
+// EndBlock removes the marks of a block that appends nothing. It never waits, and a failure does not affect any
+// session.
 func (s *Service) EndBlock(d *state.Desc, b Block) {
 	impatient, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -99,8 +100,9 @@ func (m *marks) end(j *job) (awaited bool) {
 	return awaited
 }
 
-// await reports whether j has to wait for another block, and until when at most. A job keeps half of its timeout for
-// its append. The commit of a block does not wait: its keys were checked before those of its rival.
+// await reports whether j has to wait for another block, and until when at most. A job waits for at most half of its
+// timeout, to leave time for its append. The commit of a block does not wait: its keys were checked before those of
+// its rival.
 func (m *marks) await(j *job) (until time.Time, waits bool) {
 	if len(m.open) == 0 || j.EndsBlock {
 		return until, false

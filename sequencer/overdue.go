@@ -25,7 +25,7 @@ type leftPipe struct {
 	sent    []*request           // in the order of the answers to come
 	aside   map[uint64]*request  // by ticket
 	tickets uint64               // as in pipe
-	results map[*request]*Result // of all that it owed an answer; nil until that arrives
+	results map[*request]*Result // has each request that was unanswered; nil until its answer arrives
 
 	ended, cleanly bool
 }
@@ -86,8 +86,9 @@ type overdueRequest struct {
 	why  *engine.Error // if its outcome stays unknown
 }
 
-// undecidedLocked takes a request of p that is in no list any more, and whose outcome the log does not tell. If p was left,
-// settleOverdueLocked must follow.
+// undecidedLocked handles a request of p whose outcome the log does not tell, and which the caller has removed from
+// its previous list. If the sender has left p for a detour, the request becomes overdue, and the caller must call
+// settleOverdueLocked. Otherwise the request fails.
 func (d *sender) undecidedLocked(p *pipe, r *request, why *engine.Error) {
 	if r.done == nil || r.isBarrier || !p.left.owed(r) {
 		d.dropLocked(r, why)

@@ -27,7 +27,7 @@ type pacer struct {
 	unmarked int           // bytes that were sent since the last mark; send owns it
 
 	mu       sync.Mutex      // guards what follows
-	marks    fifo[time.Time] // when those without an echo were sent
+	marks    fifo[time.Time] // when each mark without an echo was sent
 	window   int
 	quickest time.Duration // of all echoes; 0 before the first
 }
@@ -94,7 +94,7 @@ func (p *pacer) echo() {
 	switch {
 	case took > p.quickest+maxQueueing:
 		p.window = max(p.window-1, minWindow)
-	case p.marks.len() >= p.window/2: // a window that is not used has not been tried
+	case p.marks.len() >= p.window/2: // a prompt echo says nothing about a window that is mostly unused
 		p.window = min(p.window+1, maxWindow)
 	}
 	signal(p.echoed)
@@ -123,14 +123,14 @@ func (r *responder) receive(in *inlet) (message []byte, ok bool) {
 		if time.Since(told) >= advanceEvery && in.sequencer != nil {
 			told = time.Now()
 			in.sequencer.transfer.advance()
-			in.sequencer.stir() // or else it would seem idle, and let another node take the stream
+			in.sequencer.stir() // an idle sequencer would let another node take the stream
 			r.advance()
 		}
 	}
 	return message, true
 }
 
-// skipMarks echoes marks, and returns the first message that is none.
+// skipMarks echoes marks, and returns the first message that is not a mark.
 func (r *responder) skipMarks() (message []byte, ok bool) {
 	for {
 		message, err := r.conn.Recv()

@@ -17,7 +17,8 @@ import (
 //	sender      open         request request request …
 //	sequencer        ready           answer  answer    end
 //
-// Requests are sent only after ready. So a pipe belongs to one claim, and one that was given up earlier is empty.
+// Requests are sent only after ready. So a pipe belongs to one claim, and a pipe that the sender gives up before ready
+// has carried no request.
 
 // link is the direction from the sender to the sequencer. Its methods do not block.
 type link interface {
@@ -28,13 +29,14 @@ type link interface {
 
 // replier is the direction from the sequencer to the sender. Its methods do not block.
 type replier interface {
-	// ready says that the sequencer takes requests. recovered is that of its configuration.
+	// ready says that the sequencer takes requests. recovered is Config.Recovered of the sequencer's stream.
 	ready(recovered replication.ConfigNumber)
 	// claim tells a term that the sequencer's claim has won, and its commit. It comes before ready, and again now and then.
 	claim(term replication.Term, commit replication.EntryID)
-	// answer answers the oldest request without an answer that is not aside, unless it is late.
+	// answer answers the oldest request that has no answer and is not aside. If a.late is set, it answers the request
+	// with that ticket instead.
 	answer(a *answer)
-	// aside says that that request is set aside instead, and gives it the next ticket.
+	// aside says that the oldest request without an answer is set aside, and gives that request the next ticket.
 	aside()
 	// early brings the answer to a request ahead of its turn. number counts the requests of the pipe, from 1.
 	early(number uint64, a *answer)
@@ -70,19 +72,19 @@ type pipe struct {
 	ended  chan struct{} // closed when why is set
 
 	recovered replication.ConfigNumber // see ready
-	term      atomic.Uint64            // the first that claim has told; 0 if there is none
-	announced atomic.Uint64            // the last commit that it has told
+	term      atomic.Uint64            // the first term that the sequencer has announced; 0 if there is none
+	announced atomic.Uint64            // the last commit that the sequencer has announced
 
 	// The sender's mutex guards these.
 	why      *engine.Error
 	broken   bool      // it has not ended cleanly
-	heard    time.Time // of the last answer or advance, or of the request that ended a time without any
+	heard    time.Time // the last answer or advance, or when a request entered the empty pipe
 	advanced time.Time // of the last advance
 	requests uint64    // how many were sent
 	tickets  uint64    // how many requests were set aside
 	answered bool      // at least once
 
-	seen replication.EntryID // the highest of its answers
+	seen replication.EntryID // the highest answer.seen so far
 
 	drained chan struct{} // nil unless the pipe is to end as soon as it is empty: see leaveDetour
 	left    *leftPipe     // nil unless the sender has left it for a detour; only its goroutine sets it
@@ -215,8 +217,8 @@ func (p *pipe) silence() (silence time.Duration, ok bool) {
 	return time.Since(p.heard), !d.asleep
 }
 
-// abandoned reports whether all requests in the pipe have timed out. Then nothing is lost with it, and its other end may
-// have closed unnoticed while the node still answers.
+// abandoned reports whether all requests in the pipe have timed out. The sender then loses nothing by giving the pipe
+// up. That matters because the pipe's other end may have closed unnoticed, although its node still answers.
 func (p *pipe) abandoned() bool {
 	d := p.sender
 	d.mu.Lock()

@@ -44,7 +44,7 @@ type Readers struct {
 // readership is what a node remembers of the reads of one stream.
 type readership struct {
 	streak
-	commit       replication.EntryID // that all reads of the streak have found
+	commit       replication.EntryID // the end of the stream, the same for all reads of the streak
 	volunteering bool
 	claimed      time.Time // when the reads last started a sequencer
 }
@@ -117,8 +117,8 @@ func (r *Readers) keepOrVolunteer(id replication.StreamID, commit replication.En
 	}()
 }
 
-// volunteer starts a caretaker if the stream has no sequencer, and reports whether it has. It returns when the claim has
-// succeeded or failed.
+// volunteer starts a caretaker if the stream has no sequencer, and reports whether it has started one. It returns when
+// the claim has succeeded or failed.
 func (r *Readers) volunteer(d state.Desc, commit replication.EntryID) bool {
 	s := r.service
 	backoff.Sleep(s.closing, claimTurn*time.Duration(slices.Index(d.Config.Members, s.cfg.Self)))

@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
-// batcher collects the records for one direction of a connection. Those that are added while a message is being sent
-// share the next one, so there are batches under load, and no delay without.
+// batcher collects the records for one direction of a connection. Records that are added while a message is being sent
+// share the next message. So there are batches under load, and an idle connection adds no delay.
 type batcher struct {
 	wake chan struct{}
 
@@ -53,7 +53,7 @@ type forwarder struct {
 	batcher
 	cancel        context.CancelFunc
 	catalog       *catalog.Catalog
-	namesSessions bool      // it is the same for the whole pipe, or a session could overtake itself
+	namesSessions bool      // fixed for the whole pipe, or a session's requests could be reordered
 	origin        time.Time // see expiry.go; the batcher's mutex guards it
 }
 
@@ -148,7 +148,7 @@ func (s *Service) Serve(from replication.NodeID, conn grpcnet.Pipe) {
 		return
 	}
 	defer s.running.Done()
-	stop := context.AfterFunc(s.closing, conn.Close) // later the sequencer ends the pipe, cleanly
+	stop := context.AfterFunc(s.closing, conn.Close) // after the opening, the sequencer ends the pipe cleanly instead
 	message, err := conn.Recv()
 	requests := decoder{origin: time.Now()}
 	open, ok := requests.opening(message)

@@ -43,8 +43,8 @@ func (d *sender) run() {
 // route is what a sender has learned from its pipes so far.
 type route struct {
 	service *Service
-	last    replication.NodeID // the node of the last one
-	why     *engine.Error      // why that has ended
+	last    replication.NodeID // the node of the last pipe
+	why     *engine.Error      // why the last pipe has ended
 	broken  int                // how many in a row have not ended cleanly
 
 	misses   map[replication.NodeID]int // for each node, how many pipes to it have broken before they were ready
@@ -88,7 +88,7 @@ func (r *route) note(p *pipe) {
 	}
 }
 
-// claimTurn is how long a member lets each one before it go first with a claim.
+// claimTurn is how long a member delays its claim for each member that precedes it in the configuration.
 const claimTurn = 20 * time.Millisecond
 
 // turn returns how long this node lets other members go first. When a sequencer dies, all notice that together, and
@@ -171,7 +171,8 @@ func (d *sender) serve(desc state.Desc, to attempt) *pipe {
 	return p
 }
 
-// maxSilence ends a pipe whose other end has closed unnoticed, if a request without a timeout keeps it from being abandoned.
+// maxSilence is the longest that a sender waits for a silent pipe, whose other end may have closed unnoticed. Usually
+// the sender gives the pipe up once all its requests have timed out, but a request may have no timeout.
 const maxSilence = time.Minute
 
 // watch returns when a pipe has ended, or should be given up. A node that hangs or loses power closes no connection.

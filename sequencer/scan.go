@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Scan visits the entries of a stream that follow after, up to one that includes all acknowledged appends. It returns that
-// one. It passes over entries that are abandoned, or trimmed before it gets to them.
+// Scan visits the entries of a stream from after+1 to last. It chooses last so that the scan includes all appends that
+// were acknowledged before the call. It passes over entries that are abandoned, or trimmed before it gets to them.
 func (s *Service) Scan(
 	ctx context.Context, d state.Desc, after replication.EntryID, visit func(*replication.Entry) error,
 ) (last replication.EntryID, err error) {

@@ -16,14 +16,14 @@ import (
 type search struct {
 	*Config
 	stream replication.StreamID
-	broken *pipe // has carried the requests, and names the history
+	broken *pipe // has carried the requests; its field recovered identifies the history
 	next   *pipe // has answered the barrier
 }
 
 // findings are the result of a search.
 type findings struct {
 	present map[*request]bool   // these may have been appended, and the others certainly were not
-	own     map[*request]Result // these certainly were
+	own     map[*request]Result // these were certainly appended (S15)
 }
 
 // A search reads at most this much, since the node's other appends to the stream wait for it.

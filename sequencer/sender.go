@@ -27,10 +27,10 @@ type sender struct {
 	aside   asideRequests
 	sent    fifo[*request]
 	waiting []*request
-	bytes   int           // of all five
+	bytes   int           // of all requests in the five lists above
 	room    chan struct{} // closed when bytes falls; nil while no session waits for that
 	timer   *time.Timer   // calls expire
-	due     time.Time     // when it does; zero if it is not set
+	due     time.Time     // when the timer fires; zero if it is not set
 	why     *engine.Error // why there is no pipe; may be nil
 	ring    func()        // the latest Request.Ring
 	asleep  bool          // the goroutine waits for wake
@@ -71,8 +71,8 @@ func (d *sender) add(ctx context.Context, r *request) error {
 	return nil
 }
 
-// awaitRoomLocked releases the mutex while it waits. The last request may exceed the limit, or small ones would
-// keep a large one waiting for ever.
+// awaitRoomLocked releases the mutex while it waits. A request is admitted whenever the sender is below its limit,
+// even if the request then exceeds it. Otherwise small requests could keep a large one waiting for ever.
 func (d *sender) awaitRoomLocked(ctx context.Context, s *Session) error {
 	if limit := d.service.cfg.PipeBytes; d.bytes-d.aside.bytes >= limit || !d.aside.hasRoom(s, limit) {
 		if d.room == nil {
@@ -93,8 +93,9 @@ func (d *sender) awaitRoomLocked(ctx context.Context, s *Session) error {
 	return nil
 }
 
-// sendLocked puts the waiting requests into the pipe. They stay back while it is silent: if it breaks, they would be
-// in doubt too. They also stay behind the requests that are in doubt, and behind overdue ones of their session.
+// sendLocked puts the waiting requests into the pipe. It holds them back while the pipe is silent, because they would
+// be in doubt too if the pipe broke. It also holds them back while any request is in doubt, or a request of the same
+// session is overdue.
 func (d *sender) sendLocked(now time.Time) {
 	p := d.pipe
 	if p == nil || p.drainingLocked() || len(d.waiting) == 0 || d.doubt != nil {
@@ -249,7 +250,7 @@ func (d *sender) expireWaitingLocked() {
 	})
 }
 
-// retire ends the sender unless requests wait, and reports whether it has. There must be no pipe.
+// retire ends the sender unless requests wait, and reports whether it has ended. There must be no pipe.
 func (d *sender) retire() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

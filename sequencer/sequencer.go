@@ -32,7 +32,7 @@ type sequencer struct {
 
 	// Only its goroutine uses these.
 	next     replication.EntryID // the id of the next entry
-	period   uint64              // of the lease, in which it has last read the catalog afresh
+	period   uint64              // the lease's period in which it last looked the stream up afresh
 	versions *versions           // nil if the stream has no key
 	aside    aside
 	marks    marks
@@ -43,7 +43,7 @@ type sequencer struct {
 
 	// These tell keep that the lease is needed.
 	deciding atomic.Bool   // the goroutine has a batch or jobs aside, or its Dispatcher has timers
-	worked   atomic.Bool   // it has had one since keep looked last
+	worked   atomic.Bool   // the goroutine has had a batch since keep last looked
 	stirred  chan struct{} // signals that worked was set
 
 	mu         sync.Mutex // guards what follows
@@ -53,7 +53,7 @@ type sequencer struct {
 	queue      []job
 	advanced   time.Time // when the inlets were last told of progress
 
-	announced replication.EntryID // the commit that they were last told
+	announced replication.EntryID // the commit that the inlets were last told
 }
 
 type phase uint8
@@ -139,8 +139,9 @@ func (q *sequencer) continueLog() {
 	q.versions = newVersions(q)
 }
 
-// resume goes on after a failure that a new claim would not mend, such as full disks, and reports whether it has. It
-// forgets the decisions that were not appended, and refuses their requests.
+// resume lets the sequencer keep its claim after a failure that a new claim would not mend, such as full disks. It
+// returns false if the sequencer has to stop. It forgets the decisions that were not appended, and refuses their
+// requests.
 func (q *sequencer) resume(why *engine.Error) bool {
 	if !lasting(why) || q.flight.await(q.ctx) != nil || !q.flight.reset() {
 		return false
@@ -250,7 +251,7 @@ func (q *sequencer) decide(j *job) error {
 		q.transfer.restart()
 	}
 	outdated := j.Unchanged != nil && *j.Unchanged != q.next-1
-	j.DryRun = j.DryRun || outdated // its versions are still checked, since that error says more
+	j.DryRun = j.DryRun || outdated // still check its versions, whose error is more useful
 	if q.versions != nil {
 		q.sendersVersion = max(q.sendersVersion, j.version)
 		var err error
@@ -275,8 +276,8 @@ func (q *sequencer) decide(j *job) error {
 		q.maybeAnswerEarly(j, &d.answer)
 		return nil
 	}
-	// With First, the engine refuses every append after one that it has refused. A short timeout is up to the sender:
-	// here it would end the claim for everybody.
+	// With First, the engine refuses every append after one that it has refused. The sender enforces a short timeout
+	// by itself. If the append timed out here, the claim would end for all sessions.
 	req := engine.AppendRequest{Payloads: rows, First: q.next, Timeout: max(j.Timeout, timeoutDefault)}
 	if err := q.claim.Append(q.ctx, req, q.flight.callback()); err != nil {
 		return q.flight.rollBack(err)

@@ -47,8 +47,8 @@ type Service struct {
 
 	cfg      Config
 	process  uint64        // tells this process's pipes from those of the node's earlier ones
-	pipes    atomic.Uint64 // how many it has opened
-	sessions atomic.Uint64 // likewise
+	pipes    atomic.Uint64 // how many pipes it has opened
+	sessions atomic.Uint64 // the last number of a Session or a Block
 	caches   atomic.Int64  // how many of its sequencers have had requests; those with only reads remember no versions
 	closing  context.Context
 	stop     context.CancelFunc

@@ -117,7 +117,7 @@ type Session struct {
 	number  uint64
 	sender  *sender // the one that it has used last, or nil
 
-	failures atomic.Uint64 // rises when a request fails that is not behind a failure
+	failures atomic.Uint64 // counts failures, except those caused by an earlier failure
 	resumed  atomic.Uint64 // failures at the last Resume
 }
 
@@ -179,8 +179,9 @@ func (s *Session) Append(ctx context.Context, req Request, done func(Result)) er
 // Failed reports whether an append has failed since the last Resume. A conflict is an answer, not a failure.
 func (s *Session) Failed() bool { return s.failures.Load() != s.resumed.Load() }
 
-// Resume lets the session append again after a failure. Until then every append fails with ErrBehind: it was made in
-// the belief that the failed one comes before it. Call Resume when the client can know better.
+// Resume lets the session append again after a failure. Until then every append fails with ErrBehind, because the
+// client has sent it in the belief that the failed append precedes it in the stream. Call Resume once the client can
+// have seen the error.
 func (s *Session) Resume() { s.resumed.Store(s.failures.Load()) }
 
 // Abandon says that the caller no longer waits for the appends in flight. That counts as a failure now, and not again
@@ -191,14 +192,14 @@ func (s *Session) Abandon() { s.failures.Add(1) }
 type request struct {
 	Request
 	session    *Session
-	failures   uint64 // of the session, as far as its client knew
+	failures   uint64 // Session.resumed when the request was made
 	bytes      int
 	traffic    *archive.Traffic // counts what the sequencer reads for it; may be nil
 	checksName bool             // a fresh catalog decides whether its name still means the stream
 	done       func(Result)     // nil once it is answered
 
-	after      replication.EntryID // was committed before it was last sent, so its entries can only be later ones
-	absentFrom *pipe               // the last pipe that it was in doubt about; nil if there is none
+	after      replication.EntryID // committed before the request was last sent, so its rows can only follow
+	absentFrom *pipe               // the last pipe whose end left it in doubt; nil if there is none
 	isInLog    bool                // it was in doubt, and entries equal its rows
 	isBarrier  bool                // the sender has made it, for one pipe
 }

@@ -32,7 +32,7 @@ func (t *transfer) advance() {
 	t.last = now
 }
 
-// restart makes all deadlines that have passed final.
+// restart begins a new period, so that the transfer no longer excuses any deadline that has already passed.
 func (t *transfer) restart() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -142,9 +142,10 @@ func (c *conflict) explain(j *job) error {
 	return &engine.Error{Op: "append", Kind: c.kind, Err: cause}
 }
 
-// partialRetry returns a conflict if a job with new rows repeats one of an earlier job. Groups are atomic, so the job
-// is no retry, and the row only looks like its own: two transfers from one account may have equal debits. A batch that
-// has grown since its first attempt looks the same, so the owner of the stream can allow both.
+// partialRetry returns a conflict if a job has new rows, and also repeats a row of an earlier job. Groups are atomic,
+// so such a job is not a retry, and its repeated row only happens to equal the stored one: two transfers from one
+// account may have equal debits. A retried batch that has grown since its first attempt looks the same, so the
+// stream's owner can turn this check off with retries = 'row'.
 func (v *versions) partialRetry(j *job, repeated []int) *conflict {
 	if q := v.sequencer; q.service.cfg.Catalog.Snapshot().RetriesByRow(q.stream) {
 		return nil
@@ -198,8 +199,9 @@ func (v *versions) assign(j *job, result *Result) (accepted [][]byte, repeated [
 	return accepted, repeated, nil
 }
 
-// skippedFor returns the record for which a row with some keys is skipped whatever its values are, or nil. A row that
-// gives its version asks whether it is a retry, which another row's further key must not seem to confirm.
+// skippedFor returns the record of the existing key because of which a row is skipped without a comparison, or nil.
+// With SkipSame, a row that gives its version is never skipped here: its client asks whether the row is a retry, and a
+// clash with another row's further key must not look like a yes.
 func skippedFor(keys []parsed, mode OnConflict) *latest {
 	anyKey := mode == SkipSame && keys[0].given == 0
 	for _, p := range keys {
@@ -233,7 +235,8 @@ func (v *versions) withVersion(data []byte, offset int, version int64) []byte {
 	return out
 }
 
-// allocate returns n zero items. It cuts few of them from free, which it replaces by a new block when necessary.
+// allocate returns n zero items. If n is small, it takes the items from free, which it refills with a new block when
+// necessary.
 func allocate[T any](free *[]T, n, block int) []T {
 	if n > block/4 {
 		return make([]T, n)

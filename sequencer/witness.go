@@ -73,8 +73,8 @@ func (c *recognizer) visit(e *replication.Entry, sum uint64) {
 	}
 }
 
-// ownGroups returns the results of the requests whose witnesses prove that they were appended. It reads the catalog after
-// the entries, so that it knows every setval that has preceded the draws for them.
+// ownGroups returns the results of the requests whose witnesses prove that they were appended. It refreshes the
+// catalog after the entries were read, so that the catalog has every setval that preceded the draws of their numbers.
 func (s search) ownGroups(ctx context.Context, c *recognizer, sentAfter map[*request]replication.EntryID) (map[*request]Result, error) {
 	if len(c.groups) == 0 {
 		return nil, nil
@@ -97,8 +97,8 @@ func (s search) ownGroups(ctx context.Context, c *recognizer, sentAfter map[*req
 	return own, nil
 }
 
-// isBrokenTerm reports whether the claim of the broken pipe can have had a term. It may have risen without the time to
-// tell, but not to the term of a successor on another node.
+// isBrokenTerm reports whether the claim of the broken pipe can have had a term. The claim may have risen to a later
+// term than it has announced, but not to the term of a successor on another node.
 func (s search) isBrokenTerm(term replication.Term) bool {
 	return s.broken.term.Load() <= uint64(term) && (uint64(term) < s.next.term.Load() || s.next.node == s.broken.node)
 }

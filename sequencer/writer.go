@@ -21,8 +21,9 @@ import (
 //
 // Settle returns once the present sequencer knows the fence. Later sequencers look the stream up afresh anyway (S6).
 //
-// A settled name stays closed to all sessions but the one that has settled it. Admitting those that take the name
-// afterwards would not do, because the proxy may also have held back the statement with which a session takes it.
+// A settled name stays closed to all sessions but the one that has settled it. It would not be safe to admit sessions
+// that take the name afterwards, because the proxy may also have held back the statement with which a session takes
+// it.
 
 // Writer is a name as one session uses it. One goroutine at a time may call it.
 type Writer struct {
@@ -34,8 +35,8 @@ type Writer struct {
 
 // standing is what a Writer knows about its fences in one stream. Both fields are versions of the catalog.
 type standing struct {
-	own     replication.EntryID // of the fence that it has made itself; 0 if there is none
-	checked replication.EntryID // no other session had fenced it by then
+	own     replication.EntryID // of the fence that this Writer has set; 0 if there is none
+	checked replication.EntryID // up to this version, no other session had fenced this Writer
 }
 
 // signature is the Writer of a request, as the sequencer sees it. It is zero if there is none.
@@ -105,7 +106,7 @@ func (j *job) announcesFence(version replication.EntryID) bool {
 	return len(j.Rows) == 0 && j.signature.checked > version
 }
 
-// isFenced reports whether the writer of j may have been settled since its own node has looked.
+// isFenced reports whether the writer of j may have been settled after the sender's node checked for a fence.
 func (q *sequencer) isFenced(j *job) bool {
 	if j.signature.writer == 0 || len(j.Rows) == 0 {
 		return false

@@ -10,6 +10,7 @@
 //	recovery   resumes streams that have lost a majority, once an operator has named the survivors
 //	retention  trims streams by age and size
 //	quota      measures what the streams of each role store, for max_stored_bytes
+//	overdraft  is not a job: it limits the appends that may pass a quota or a full disk
 //	archiver   moves older entries to the archive, and deletes its objects after trims and drops
 //	enforcer   completes the pending changes of independent streams, once their members know of them
 //	purge      removes deleted bytes from the node's files; it starts later than the others, after the indexes

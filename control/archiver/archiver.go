@@ -41,7 +41,7 @@ type Scale struct {
 	Tick        time.Duration // the unit of all intervals; 1 s
 	ObjectBytes int           // the entries of a full object, by Entry.Size; 16 MiB
 	FrameBytes  int           // object.FrameBytes
-	MemoryBytes int           // for the objects that all visits hold, of which one always fits; four objects
+	MemoryBytes int           // for the objects that all visits hold; four objects, and at least one
 }
 
 // Intervals, in ticks.
@@ -200,7 +200,7 @@ type schedule struct {
 	recorded  time.Time     // when this node last wrote a record without a new object
 
 	seen    archivedState
-	changed time.Time // when seen last did, or when this node last looked as a standby
+	changed time.Time // when seen last changed, or this node's last visit ended
 }
 
 // archivedState changes whenever a member has done something for a stream.
@@ -264,7 +264,8 @@ func (a *Archiver) isDue(d state.Desc, plan *schedule) bool {
 	return now.Sub(plan.changed) >= standbyTicks*a.cfg.Tick
 }
 
-// isFirst reports whether this node is the first connected one of some nodes, counted from the one whose turn it is.
+// isFirst reports whether this node is the first connected node in a list, which is rotated by turn to spread the
+// work.
 func (a *Archiver) isFirst(nodes []replication.NodeID, turn uint64) bool {
 	turn %= uint64(len(nodes))
 	nodes = slices.Concat(nodes[turn:], nodes[:turn])

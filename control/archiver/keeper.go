@@ -12,7 +12,8 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// keeper keeps a node's standing up to date (A7, A8). Every node has one.
+// keeper regularly finds out what the cluster may do in the archive: its timeline.Standing (A7, A8). Every node has a
+// keeper.
 type keeper struct {
 	*Archiver
 	seen   situation
@@ -73,8 +74,9 @@ func (k *keeper) report() {
 	set(timeline.Unconfirmed, archive.AddOnly, archive.ErrUnconfirmed)
 }
 
-// beginTimeline gives the cluster a timeline of its own, unless another node knows that it has one. It does not wait for
-// the store: a copy takes appends meanwhile, and its recovery must not follow the original. A needless timeline does no harm.
+// beginTimeline gives the cluster a timeline of its own, unless another node knows that it has one. It does not wait
+// for the store: a clone of the cluster takes appends while the store is away, and a later recovery of the clone must
+// not follow the original's timeline. A needless timeline does no harm.
 func (a *Archiver) beginTimeline(ctx context.Context) {
 	o := a.cfg.Archive.Ownership
 	o.Learn(ctx)
@@ -85,7 +87,8 @@ func (a *Archiver) beginTimeline(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	if !a.isFirst(s.System().Members, 0) || s.Archive().Timelines.Phase == state.TimelineProposed { // another node should be at it
+	// If another node is first in line, or has already proposed a timeline, give that node some time.
+	if !a.isFirst(s.System().Members, 0) || s.Archive().Timelines.Phase == state.TimelineProposed {
 		for i := 0; i < doubtTicks && a.lacksTimeline(a.cfg.Catalog.Snapshot()) && backoff.Sleep(ctx, a.cfg.Tick); i++ {
 			o.Learn(ctx)
 		}
@@ -100,7 +103,8 @@ func (a *Archiver) lacksTimeline(s *state.Snapshot) bool {
 	return !a.cfg.Archive.Ownership.HasTimeline(s.Archive()) && s.Archive().Current != 0 && s.MayBeginTimeline()
 }
 
-// advance lets a record with some revision be written to the timeline of s.
+// advance raises the Reach of the current timeline, if necessary, so that a record with the given revision may be
+// written.
 func (a *Archiver) advance(ctx context.Context, s *state.Snapshot, revision uint64) error {
 	t := &s.Archive().Timelines
 	if t.Current() == 0 || revision <= t.Reach {

@@ -11,7 +11,8 @@ import (
 // names. After a restart, or on another member, the objects end elsewhere, and the first ones would stay until a trim.
 // So a visit notes all objects that its uploads write or see, and deletes those that others have replaced (A3).
 
-// leftoversMax limits the objects that a node remembers for one stream. Any others go with their trim.
+// leftoversMax limits the objects that a node remembers for one stream. Further leftovers are deleted only when their
+// entries are trimmed.
 const leftoversMax = 1000
 
 // noteLeftovers remembers objects that the catalog may never get.
@@ -43,7 +44,7 @@ func (v *visit) removeLeftovers(ctx context.Context) error {
 	return nil
 }
 
-// removeUnlessForked looks for a rival first, whose object it may be (T2).
+// removeUnlessForked deletes an object, unless another cluster has forked the history and may need the object (T2).
 func (v *visit) removeUnlessForked(ctx context.Context, n object.Name) error {
 	at, ownership := v.stream.Location, v.cfg.Archive.Ownership
 	if err := ownership.Look(ctx, at); err != nil {
@@ -55,7 +56,9 @@ func (v *visit) removeUnlessForked(ctx context.Context, n object.Name) error {
 	return v.stream.Folder.Remove(ctx, n)
 }
 
-// isReplaced reports whether an object is of this history, and can neither be nor stand in for one of the stream's.
+// isReplaced reports whether an object belongs to this history, but the stream does not use it. An object that ends
+// with the same entry as one of the stream's objects does not count as replaced, because it can stand in for that
+// object.
 func (v *visit) isReplaced(ctx context.Context, n object.Name) (bool, error) {
 	st := v.stream
 	if st.Contested || n.Recovered != st.Config.Recovered || n.First < st.Extent().First {

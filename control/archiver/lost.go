@@ -20,7 +20,8 @@ func (v *visit) firstRun(first, last replication.EntryID) (s object.Span) {
 	return s
 }
 
-// holdsUpLoss reports whether the members keep a lost range until some entries have left them.
+// holdsUpLoss reports whether the entries in s adjoin a lost range that the members still have. The range can leave
+// the members only if these entries are archived and evicted.
 func (v *visit) holdsUpLoss(s object.Span) bool {
 	_, ok := v.stream.Lost().Among(max(s.First-1, v.local.First), s.Last+1)
 	return ok

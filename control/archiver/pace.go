@@ -34,7 +34,7 @@ type pacer struct {
 	every time.Duration
 
 	mu   sync.Mutex          // guards paid
-	paid map[payer]time.Time // when each has its whole burst again
+	paid map[payer]time.Time // when each payer has its whole burst again
 }
 
 // credit returns the time that a whole burst costs.
@@ -68,10 +68,12 @@ func (v *visit) payer() payer {
 	return payer{stream: v.id}
 }
 
-// pacedRecord is record, which waits for its turn unless this run has written objects. Each TRIM needs a new record.
+// pacedRecord calls record, unless the pacer holds that back. Each TRIM needs a new record, so a role could otherwise
+// cause any number of them. The record for objects that this run has written is never held back.
 //
-// The role's other streams may take every turn, while evictions and moves wait for this record. And a restore fails if the
-// record lacks a trim whose objects are deleted. So each stream also has a rare turn of its own, well within that grace.
+// The role's other streams may take every turn, while evictions and moves wait for this record. And a restore fails if
+// the record lacks a trim whose objects are deleted. So each stream also has a rare turn of its own, well within
+// archive_delete_after.
 func (v *visit) pacedRecord(ctx context.Context) error {
 	if v.worked || v.isRecorded() {
 		return v.record(ctx)

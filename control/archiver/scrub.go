@@ -100,7 +100,8 @@ func (a *Archiver) recheck(ctx context.Context, id replication.StreamID, damaged
 }
 
 // repair writes damaged or missing objects again, from the members. The same entries usually give the same name, which
-// replaces a damaged object. If not, the new one counts once an operator has removed the damaged one (object.Link).
+// replaces a damaged object. If the name differs, readers use the new object once an operator has removed the damaged
+// one (object.Link).
 func (v *visit) repair(ctx context.Context, m object.Manifest, damage *archive.DamageError) error {
 	st := v.stream
 	if v.mayWrite(st) != nil {

@@ -57,7 +57,7 @@ func (w *sweeper) shorten(ctx context.Context, at state.Location, id replication
 		if err != nil {
 			return false, fmt.Errorf("stream %q: cannot write the entries %d to %d without the trimmed ones: %w", d.Name, cut.Below, n.Last, err)
 		}
-		around = append(around, remainder) // a source for the others, once n is gone
+		around = append(around, remainder) // once n is gone, other split objects may need this source
 		if done, err := w.round(ctx, at, id, cut, func(ctx context.Context) error { return st.Folder.Remove(ctx, n) }); !done {
 			return false, err
 		}
@@ -66,7 +66,8 @@ func (w *sweeper) shorten(ctx context.Context, at state.Location, id replication
 }
 
 // checkRecorded returns an error unless the stream's record has the trim and the last entry of a remainder. Beyond the
-// record a restore follows only the checksums of objects, which do not lead through a remainder.
+// record's last entry, a restore finds objects only by their links (Prev and Sum), and these links do not lead through
+// a remainder.
 func (w *sweeper) checkRecorded(ctx context.Context, st *archive.Stream, remainder object.Span) error {
 	if hasPresentRecord(st) {
 		return nil

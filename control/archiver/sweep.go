@@ -17,13 +17,13 @@ import (
 // sweeper ends moves and deletes objects, on the first connected member of the catalog.
 type sweeper struct {
 	*Archiver
-	pause   time.Time                               // nothing is tried before, after a failure
+	pause   time.Time                               // after a failure, no sweep runs before this time
 	marked  map[replication.StreamID]state.Cut      // the dropped streams that the archive shows as such
-	nodes   map[state.Location][]replication.NodeID // those of the cluster, when all others were last unregistered
-	settled state.Location                          // where no note of a move is left
+	nodes   map[state.Location][]replication.NodeID // the cluster's nodes when unregisterDropped last ran
+	settled state.Location                          // the location from which the notes of moves were removed
 }
 
-// So many objects are deleted at the same time, and after one look for rivals.
+// removalsAtOnce objects are deleted at the same time, and removalsPerRound after each check for a rival cluster.
 const removalsAtOnce, removalsPerRound = 8, 256
 
 func (w *sweeper) turn(ctx context.Context) {
@@ -187,9 +187,10 @@ func removalsOf(f archive.Folder, listed []object.Name, cut state.Cut) (removals
 	return append(removals, func(ctx context.Context) error { return f.RemovePages(ctx, cut.Below) })
 }
 
-// round removes files that were listed before, if a cut still allows that. Since the listing, a recovery may have undone
-// the trim and issued its ids again. Or some of the files are a rival's, which has announced its timeline before it wrote
-// them (T1). Look reads both the timelines and the catalog afresh.
+// round removes files that the caller has listed, after it has checked again that the cut allows their removal. A
+// recovery may have undone the trim since the listing, and issued the same ids again. Or a rival cluster may have
+// written some of the files; it has then announced its timeline first (T1). Look reads both the timelines and the
+// catalog afresh, so it notices either case.
 func (w *sweeper) round(
 	ctx context.Context, at state.Location, id replication.StreamID, cut state.Cut, removals ...func(context.Context) error,
 ) (done bool, err error) {

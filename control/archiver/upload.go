@@ -41,7 +41,8 @@ func (v *visit) upload(ctx context.Context) error {
 	if err := v.mayWrite(st); err != nil {
 		return err
 	}
-	// This replica may have missed a trim from before the stream was archived. The catalog does not have that one.
+	// This replica may have missed a trim from before the stream was archived. The catalog does not record such a
+	// trim.
 	if _, err := v.cfg.Engine.ReadPoint(ctx, st.ID, st.Config); err != nil {
 		return err
 	}
@@ -99,7 +100,7 @@ func (v *visit) lastDue(ctx context.Context) (due replication.EntryID, small boo
 	return due, true, err
 }
 
-// lastBeyond returns the last of some entries that is not among their newest bytes; 0 if there is none.
+// lastBeyond returns the entry before the longest suffix of entries that fits in bytes; 0 if all entries fit.
 func (v *visit) lastBeyond(entries object.Span, bytes int64) (replication.EntryID, error) {
 	within, err := v.cfg.Engine.Limits.FirstWithinHere(v.id, entries.Last, uint64(bytes))
 	if err != nil || within <= entries.First {
@@ -173,7 +174,7 @@ func (v *visit) write(
 	return names, last, v.awaitListed(ctx, st, names)
 }
 
-// before returns the entry before one that the members have.
+// before returns the Mark of entry id-1. The members must have entry id.
 func (v *visit) before(ctx context.Context, id replication.EntryID) (engine.Mark, error) {
 	st := v.stream
 	if last := st.Extent().Last; last.ID+1 == id {

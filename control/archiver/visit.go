@@ -100,7 +100,8 @@ func (v *visit) record(ctx context.Context) error {
 	return records.RemoveBefore(ctx, revision, v.cfg.Archive.Ownership.MayDelete(v.snapshot.Archive(), st.Location))
 }
 
-// putRecord writes the stream's record, and returns all on the cluster's line, and the stream's outline.
+// putRecord writes the stream's record. It returns the stream's records on the cluster's line of timelines, and the
+// stream's outline.
 func (v *visit) putRecord(ctx context.Context) (_ archive.History, outline object.Manifest, err error) {
 	st, record := v.stream, archive.RecordOf(v.snapshot, v.stream.Desc)
 	line := v.cfg.Archive.Ownership.Access(st.Location).Line

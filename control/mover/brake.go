@@ -27,8 +27,8 @@ const (
 type brake struct {
 	cfg       Config
 	balancing map[replication.StreamID]bool // the streams that the present plan would move for balance
-	steps     recent[replication.NodeID]    // the slowest of each node
-	leases    recent[replication.StreamID]  // of the writers, which may differ from their streams'
+	steps     recent[replication.NodeID]    // the slowest step of each node
+	leases    recent[replication.StreamID]  // each writer's lease, which may differ from the stream's default
 	explained time.Time
 }
 
@@ -64,8 +64,8 @@ func (b *brake) forPlan() func(*state.Desc, []replication.NodeID) bool {
 	}
 }
 
-// filter measures afresh, and removes the moves that have to wait from a plan. That syncs the disks, and may wait for them, so
-// a plan that only repairs goes without.
+// filter measures afresh, and removes the moves that have to wait from a plan. A measurement syncs the disks and may
+// have to wait for them, so filter measures nothing for a plan that only repairs.
 func (b *brake) filter(ctx context.Context, s *state.Snapshot, plan []state.Change) []state.Change {
 	streams := slices.DeleteFunc(streamsOf(s, plan), func(d state.Desc) bool { return !b.balancing[d.ID] })
 	if len(streams) == 0 {
@@ -112,7 +112,8 @@ func (b *brake) measure(ctx context.Context, nodes []replication.NodeID, streams
 	}
 }
 
-// endangers goes by the stream's lease if it knows no writer, since one may come during the move.
+// endangers reports whether a move to next could cost the stream's writer its lease. If no writer is known, it assumes
+// the stream's default lease, because a writer may arrive during the move.
 func (b *brake) endangers(d *state.Desc, next []replication.NodeID) bool {
 	lease, nodes := cmp.Or(b.leases[d.ID].value, d.ClaimLease()), slices.Concat(d.Config.Members, next)
 	i := slices.IndexFunc(nodes, func(n replication.NodeID) bool { return stepsPerLease*b.steps[n].value > lease })

@@ -87,7 +87,8 @@ func (m *Mover) visit(ctx context.Context, p *change, d state.Desc) (done bool) 
 	return true
 }
 
-// observe begins a visit. It has the writer on this node moved to d's configuration, and asks the replicas.
+// observe begins a visit. It tells this node's writer, if there is one, to move to d's configuration, and asks the
+// replicas for their reports.
 func (m *Mover) observe(ctx context.Context, p *change, d state.Desc) reports {
 	if p.number != d.Config.Number {
 		*p = change{number: d.Config.Number, since: time.Now(), heard: time.Now()}
@@ -169,7 +170,7 @@ func (m *Mover) catalogSaved(ctx context.Context, d state.Desc) bool {
 		return true
 	}
 	s := m.cfg.Catalog.Snapshot()
-	if s.ClusterVersion() < state.Version6 { // nodes may not report copies, but new members save before they show it
+	if s.ClusterVersion() < state.Version6 { // older nodes report no copies, but save the catalog before they confirm it
 		return m.majorityKnows(ctx, d.Config, turn)
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.turn())
@@ -202,7 +203,7 @@ func (m *Mover) connected(config replication.Configuration) replication.Configur
 	return replication.Configuration{Number: config.Number, Members: nodes, Recovered: config.Recovered}
 }
 
-// turn is the constant at the nodes' pace.
+// turn returns the constant turn, lengthened if the nodes are slow.
 func (m *Mover) turn() time.Duration { return m.cfg.Engine.Patience.For(turn) }
 
 // ourTurn reports whether this node should propose the next step. The connected nodes take turns, in the order of the

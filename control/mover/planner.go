@@ -34,7 +34,7 @@ type Planner struct {
 	last    *state.Snapshot // of the last plan
 	lastAt  time.Time
 	worked  state.PlanCursor                                  // after the last plan with steps
-	hurries bool                                              // the round after that plan goes on, and may find more
+	hurries bool                                              // the cursor has not passed all streams since that plan
 	stirred time.Time                                         // when a draft last had a step
 	repairs map[replication.StreamID]replication.ConfigNumber // moves under way because a node is absent
 	retried map[replication.StreamID]time.Time                // when a move was last tried again, or taken back for room
@@ -82,7 +82,8 @@ func (p *Planner) planOnce(ctx context.Context, s *state.Snapshot) (busy bool) {
 		return false
 	}
 	maps.DeleteFunc(p.retried, func(_ replication.StreamID, tried time.Time) bool { return time.Since(tried) >= state.RetryAfter })
-	// A draft by the sizes at hand costs no messages. It only shows whether there is a reason to ask for fresh ones.
+	// The first plan is a draft that uses recently collected sizes. It only shows whether there is a reason to ask the
+	// nodes for fresh sizes.
 	from := p.cursor
 	steps := p.plan(s, p.recentView(ctx, s))
 	if len(steps) > 0 {
@@ -106,9 +107,10 @@ func (p *Planner) plan(s *state.Snapshot, v state.View) []state.Change {
 	return append(s.Plan(v, &p.cursor), p.obsoleteRepairs(s)...)
 }
 
-// standsIn reports whether this node plans although it does not write the catalog. After the writer's restart, no node
-// does until the next change. So the first connected member of the catalog always looks for work. It may be broken or of
-// an older release, so the other nodes look now and then, too, while replicas are missing.
+// standsIn reports whether this node plans although it does not write the catalog. After the writer's node has
+// restarted, the catalog has no writer until its next change. So the first connected member of the catalog always
+// looks for work. That member may be broken or run an older release, so the other nodes look now and then, too, while
+// replicas are missing.
 func (p *Planner) standsIn(ctx context.Context, s *state.Snapshot) bool {
 	members := s.System().Members
 	if first := slices.IndexFunc(members, p.cfg.Alive); first >= 0 && members[first] == p.cfg.Self {

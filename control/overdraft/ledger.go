@@ -22,7 +22,8 @@ const (
 	perStream = 320 << 10
 	// perEntry is what an entry counts besides its data. It also bounds the size of the ledger.
 	perEntry = 1 << 10
-	// ownersPerNode is how many roles it takes to reach the node's limit. One alone must not close the others' way out.
+	// ownersPerNode is how many roles it takes to reach the node's limit. A single role must not be able to keep the
+	// other roles from freeing space.
 	ownersPerNode = 4
 )
 

@@ -17,7 +17,7 @@ import (
 // stored is a replica in this node's store, or a copy that is set aside.
 type stored struct {
 	key      replication.StreamID // see node.Copy
-	first    replication.EntryID  // of its stream, at some time during the pass; 0 until that is known
+	first    replication.EntryID  // the stream's first entry at some time during the pass; 0 until known
 	obstacle error                // of the last check
 	since    time.Time            // when checks began to fail; zero if the last one has not
 }
@@ -25,7 +25,7 @@ type stored struct {
 // checksAtOnce is how many streams' members are asked at the same time.
 const checksAtOnce = 16
 
-// errHidden is no Hold, because the grace is certain to end.
+// errHidden never becomes a Hold, because hidden entries are certain to be erased when their grace ends.
 var errHidden = errors.New("trimmed entries are kept for running statements")
 
 // briefGrace is longer than the trimmed entries of a stream without readers stay hidden.
@@ -42,7 +42,7 @@ func (p *pass) awaitDeletions(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// P3. After the listing, so that the catalog knows every listed stream.
+		// P3. Refresh after the listing, so that the catalog knows every listed stream.
 		if _, err := p.Catalog.Refresh(ctx); err != nil {
 			return err
 		}
@@ -135,7 +135,8 @@ func (p *pass) check(ctx context.Context, c *stored) (err error) {
 // allEntries is the first entry of a stream that does not exist.
 const allEntries = ^replication.EntryID(0)
 
-// firstOf asks a majority where a stream begins (P3). The log of a consumer with workers is trimmed before.
+// firstOf asks a majority where a stream begins (P3). If the stream is the log of a consumer with workers, firstOf
+// first has the dispatcher trim that log.
 func (p *pass) firstOf(ctx context.Context, s *state.Snapshot, d state.Desc) (replication.EntryID, error) {
 	if d.IsRecovering() {
 		return 0, errors.New("it is being recovered")

@@ -15,7 +15,7 @@ import (
 type pass struct {
 	*Config
 	progress func(step string, bytesLeft uint64)
-	firsts   map[replication.StreamID]replication.EntryID // below which the store has no entries any more
+	firsts   map[replication.StreamID]replication.EntryID // the store has no entries below these
 	holds    []Hold
 }
 

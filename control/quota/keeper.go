@@ -31,8 +31,9 @@ const (
 	busyPerStream = time.Millisecond
 	// idlePerStream is for the other roles, and counts the streams of all roles.
 	idlePerStream = 20 * time.Millisecond
-	// spreadPause lies between the calls of a measurement for which nobody waits, which then fills a quarter of its
-	// period. Without it, scrapes of all nodes with 10,000 streams take the processors from appends for seconds.
+	// spreadPause is the pause between two calls of a measurement for StoredLately. It spreads the measurement over a
+	// quarter of its period. Without the pause, scrapes of all nodes with 10,000 streams would delay appends for
+	// seconds.
 	spreadPause = streamsPerCall * idlePerStream / 4
 )
 
@@ -63,7 +64,7 @@ func (k *Keeper) owner(role rights.OID) *owner {
 	return known.(*owner)
 }
 
-// isOlder reports whether the last measurement began more than perStream for each of some streams ago.
+// isOlder reports whether the last measurement began at least streams × perStream ago.
 func (o *owner) isOlder(streams int, perStream time.Duration) bool {
 	return time.Since(o.last.Load().began) >= time.Duration(streams)*perStream
 }

@@ -36,8 +36,9 @@ type measurement struct {
 	complete bool // otherwise some streams count as empty, because none of their members has answered
 }
 
-// measure adds up the size of one replica of each stream, as retention_bytes counts it. So neither a move nor the loss of
-// a node changes the result. It takes the median replica, since one may be behind with appends or with trims.
+// measure adds up the size of one replica of each stream, as retention_bytes counts it. So neither a move nor the loss
+// of a node changes the result. It takes the median replica, since any one replica may be behind with appends or with
+// trims.
 func (k *Keeper) measure(ctx context.Context, s *state.Snapshot, roles []*rights.Role, pause time.Duration) map[rights.OID]*measurement {
 	if len(roles) == 0 {
 		return nil
@@ -125,8 +126,9 @@ func (k *Keeper) askNode(ctx context.Context, s *state.Snapshot, n replication.N
 
 // withIndexes returns what a replica counts for the quota. Its indexes count only up to the stream's own limit of size.
 //
-// That limit counts entries alone, and promises to keep them. If indexes could take a stream beyond it, a stream whose
-// limit is within the quota could reach the quota first. It would then neither grow nor be trimmed, for ever.
+// That limit, retention_bytes or local_bytes, counts only entries, and nothing is trimmed until they exceed it. If
+// indexes could take a stream beyond it, a stream whose limit is within the quota could reach the quota first. It
+// would then neither grow nor be trimmed, for ever.
 func withIndexes(d *state.Desc, entries, indexes int64) int64 {
 	total := entries + indexes
 	for _, limit := range []int64{d.Retention.Bytes, d.Local.Bytes} {

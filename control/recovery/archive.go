@@ -43,7 +43,8 @@ func (found survey) newest(ctx context.Context, l archive.Surveyed, id replicati
 	return record, err
 }
 
-// doubt returns a question whose last resort is FORCE; nil if the operator has used that.
+// doubt returns an error that asks the operator for a decision, and ends with the statement that forces one. It
+// returns nil if the operator has already used FORCE.
 func (found survey) doubt(format string, args ...any) error {
 	if found.choice() == state.Forced {
 		return nil
@@ -93,7 +94,7 @@ func (r *Recoverer) ownChain(ctx context.Context, d state.Desc, copies state.Rem
 		return own.Chain, true
 	}
 	for _, n := range slices.Sorted(maps.Keys(copies)) {
-		has := func(c engine.Copy) bool { // with another recovery behind it, a copy may rightly have another entry
+		has := func(c engine.Copy) bool { // after a different recovery, a copy may rightly have another entry
 			return c.Usable() && c.Config.Recovered == record.Recovered && c.First <= last && last <= c.Commit
 		}
 		if slices.ContainsFunc(copies[n], has) {

@@ -80,9 +80,9 @@ func (r *Recoverer) resumeStreams(ctx context.Context) {
 	}
 }
 
-// compareCopies resumes the streams whose nodes all answer and have searched their disks. Before its search, a node may
-// still know that a stream has columns, or is a consumer. Such nodes are asked all the same, because a node that was
-// never stopped learns of the recovery from the question.
+// compareCopies resumes the streams whose nodes all answer and have searched their disks. The search has to come
+// first, because it may reveal that a stream has columns, or is a consumer. Nodes that have not searched yet are asked
+// for their copies all the same, because a node that was never stopped learns of the recovery from that question.
 func (r *Recoverer) compareCopies(ctx context.Context, s *state.Snapshot) {
 	unsearched := func(n replication.NodeID) bool { return slices.Contains(s.Unsearched(), n) }
 	ready := slices.DeleteFunc(s.Recovering(), func(d state.Desc) bool {

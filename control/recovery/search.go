@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// search adds the streams to the catalog that s has lost, and of which this node has a copy or the archive a
-// record. It reports whether that is done. A copy without entries counts too: its terms are fencing tokens, and a new
-// stream would issue them again.
+// search adds lost streams to the catalog again: those that s lacks, although this node has a copy or the archive has
+// a record. It reports whether that is done. A copy without entries counts too: its terms are fencing tokens, and a
+// new stream would issue them again.
 func (r *Recoverer) search(ctx context.Context, s *state.Snapshot) (done bool) {
 	undone := cmp.Or(r.cfg.Catalog.Undone.Snapshot(), s)
 	for _, id := range slices.Sorted(slices.Values(r.cfg.Engine.Replicas.Stored())) {
@@ -39,7 +39,8 @@ func (r *Recoverer) search(ctx context.Context, s *state.Snapshot) (done bool) {
 	return err == nil
 }
 
-// searchArchive adds the lost streams that have a record, and goes above all other ids. It reports whether that is done.
+// searchArchive adds the lost streams that have a record, and makes the catalog skip all other ids that were found. It
+// reports whether that is done.
 func (r *Recoverer) searchArchive(ctx context.Context, s *state.Snapshot) (done bool) {
 	found, err := r.surveyArchive(ctx, s)
 	r.noteWait(ctx, 0, err)
@@ -60,8 +61,9 @@ func isLost(s *state.Snapshot, id replication.StreamID) bool {
 	return s.MayHaveLost(id) || s.IsBeyondGap(id)
 }
 
-// skipAbove reports whether the catalog's next ids are now above some that the search has found. It leaves another gap,
-// for later streams of which nothing is found.
+// skipAbove makes sure that new streams get higher ids than the given ones, which the search has found, and reports
+// whether it has succeeded. It skips a further RecoveryGap ids, for later streams of which the search has found no
+// trace.
 func (r *Recoverer) skipAbove(ctx context.Context, ids ...replication.StreamID) bool {
 	s := r.cfg.Catalog.Snapshot()
 	ids = slices.DeleteFunc(ids, func(id replication.StreamID) bool { return !s.IsBeyondGap(id) })

@@ -70,8 +70,8 @@ func (cs *Clusters) Run(ctx context.Context) {
 	cs.polling.Wait()
 }
 
-// metaClusters is the record of the nodes of other clusters: JSON, by the number of the cluster. When this node starts,
-// none of them may be left at the addresses of the catalog.
+// metaClusters is the record of the nodes of other clusters: JSON, by the number of the cluster. The record is needed
+// because, by the time this node starts, all nodes at the addresses in the catalog may have been replaced.
 const metaClusters = "clusters"
 
 // save stores the nodes of a cluster, and forgets clusters that were dropped.
@@ -114,7 +114,7 @@ type cluster struct {
 // Status is what this node knows of another cluster.
 type Status struct {
 	Number uint64       // of the cluster; 0 if no node has answered yet
-	Nodes  []state.Node // that serve clients, as one of them has told last; they stay when none answers
+	Nodes  []state.Node // that serve clients, from the last answer; they stay when no node answers
 	Asked  time.Time    // of the last question; zero if there was none
 	Err    error        // why no node has answered it
 }
@@ -162,7 +162,8 @@ func (cs *Clusters) update() {
 	}
 }
 
-// find returns a cluster of the catalog, also when that has it only just now; nil if there is none.
+// find returns a cluster of the catalog, even one that was added too recently for Run to have seen it; nil if there is
+// none.
 func (cs *Clusters) find(name string) *cluster {
 	cs.mu.Lock()
 	n := cs.known[name]

@@ -13,8 +13,9 @@ import (
 // firstWithin returns the first entry that one of the limits of d keeps; 0 if it keeps all.
 //
 // As long as a stream uses the archive, a limit of bytes has one measure: the size in objects. An entry can take many
-// times as much on a disk, so a few new ones would push intact history over the limit. Entries that wait for their
-// upload do not count yet. Once archiving is stopped, new ones count with the size that their objects would have.
+// times as much on a disk. If the two measures were mixed, a few new entries could make the limit delete much of the
+// archived history. Entries that wait for their upload do not count yet. Once archiving is stopped, new ones count
+// with the size that their objects would have.
 func (t *Trimmer) firstWithin(ctx context.Context, d state.Desc, limit state.Retention, how precision) (replication.EntryID, error) {
 	switch {
 	case limit.Bytes > 0 && !d.Extent().Empty():

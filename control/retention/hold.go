@@ -43,8 +43,8 @@ func (h holders) among(others holders) bool {
 // It returns 0 if that is the first entry kept, or with an error. A consumer that is lost holds nothing, but see
 // state.Snapshot.NextNeeded.
 func (t *Trimmer) firstHeld(ctx context.Context, d state.Desc, h holders, limit replication.EntryID) (replication.EntryID, error) {
-	// This comes before the positions. Otherwise a consumer that advances meanwhile, and a trim up to there by another
-	// node, would make it look lost.
+	// Read the first entry before the positions. Otherwise a consumer could advance after its position was read, and
+	// another node could trim up to there. The consumer would then look lost, and hold nothing.
 	kept, _ := t.cfg.Engine.Known(d.ID)
 	needs, err := t.nextEntries(ctx, h, kept.First)
 	if err != nil {

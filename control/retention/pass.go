@@ -63,8 +63,9 @@ func (t *Trimmer) diskLow() bool {
 // nextPass makes the pass after last. It takes the streams in the order of their ids, so that the files that
 // neighbors share on a disk become free as a whole.
 //
-// The other members would only repeat the work of the first live one. But its replica may be damaged, so they trim a
-// stream if nobody has since their last pass, and now and then in any case: the trims may be those of a client.
+// Usually only the first live member trims a stream, because the others would repeat its work. But that member's
+// replica may be damaged, so the others also trim a stream whose first entry has not moved since their last pass. A
+// client's TRIM moves the first entry too, so they trim every stream once in checkEvery passes.
 func (t *Trimmer) nextPass(ctx context.Context, last pass) pass {
 	s, err := t.cfg.Catalog.Refresh(ctx)
 	if err != nil {

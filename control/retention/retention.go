@@ -49,7 +49,7 @@ func (t *Trimmer) Run(ctx context.Context) {
 	running.Wait()
 }
 
-// trimLimited trims the streams that may keep less than before, without waiting for a pass, until ctx ends.
+// trimLimited trims the streams whose limits or holds have changed, without waiting for a pass, until ctx ends.
 func (t *Trimmer) trimLimited(ctx context.Context) {
 	for ctx.Err() == nil {
 		ids := t.cfg.Catalog.Limited.Take(ctx)

@@ -35,8 +35,8 @@ type weight struct {
 	bytes int64
 }
 
-// weigh returns the size of the unarchived entries of d. It returns 0 if they take no more than harmless even on the
-// disks, and stops counting at enough.
+// weigh returns the size of the unarchived entries of d. To save work, it returns 0 if the entries take at most
+// harmless bytes even on the disks, and it stops counting once it has reached enough bytes.
 func (s *scale) weigh(ctx context.Context, d state.Desc, harmless, enough int64) (int64, error) {
 	known, _ := s.engine.Known(d.ID)
 	w := weight{last: d.Extent().Last.Position}

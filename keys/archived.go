@@ -50,9 +50,9 @@ func (s *scanner) readEvicted(ctx context.Context) error {
 	return nil
 }
 
-// ReadNewest returns the newest entry of each key within bounds, as far as the index on this node tells at once. It may
-// leave out any key, and fails with KindTrimmed after a trim. A descending look-up finds all keys, but passes the older
-// entries of some on its way to the others.
+// ReadNewest returns the newest entry of each key within bounds, as far as the index on this node tells at once. It
+// may leave out any key, and fails with KindTrimmed after a trim. A descending look-up would find all keys, but on its
+// way to the last of them it would also read the older entries of the others.
 func (x *Index) ReadNewest(ctx context.Context, req Request, bounds engine.Bounds) engine.Scanner {
 	req.From, req.Descending = bounds.First, true
 	s := x.newScanner(req, req.within(bounds))

@@ -31,7 +31,8 @@ type builder struct {
 	signal  chan struct{}   // woken is not empty
 	behind  bool            // the last round has left entries that were due
 
-	// Index.mu guards both. Only the builder's goroutine changes streams, so that reads it without the mutex.
+	// Index.mu guards both. Only the builder's goroutine changes streams, so that goroutine may read the map without
+	// the mutex.
 	streams map[replication.StreamID][]*stream
 	woken   map[replication.StreamID]bool // those that the next round visits
 
@@ -83,7 +84,8 @@ func (b *builder) wanted(s *state.Snapshot, define Definer) map[replication.Stre
 	return wanted
 }
 
-// wakeArchived has the archived streams visited. Their trims and uploads change only the catalog, not the replica.
+// wakeArchived wakes the streams whose archived part has changed. Their trims and uploads change only the catalog, not
+// the replica.
 func (b *builder) wakeArchived(snapshot *state.Snapshot) {
 	for id, list := range b.streams {
 		if d, _ := snapshot.StreamByID(id); d.Archived != list[0].archived {

@@ -16,8 +16,9 @@ import (
 // pieceBytes is how much of a file one call carries.
 const pieceBytes = 256 << 10
 
-// copySegment takes the segment with an entry from another member, and reports whether it has. That is 8 bytes for each
-// entry, instead of the entry itself. The copy is checked when it is used, like any other file.
+// copySegment copies the segment that covers entry next from another member, and reports whether it has succeeded. The
+// copy transfers 8 bytes for each entry, where building the segment would read the entries themselves. The copy is
+// checked when it is used, like any other file.
 func (s *stream) copySegment(ctx context.Context, next replication.EntryID) bool {
 	x, list := s.index, s.list()
 	d, _ := x.catalog.Snapshot().StreamByID(s.id)

@@ -25,7 +25,7 @@
 //	evicted.go  segments of entries that are only in the archive; copy.go takes them from another member
 //	further.go  the further keys of a table
 //	search.go   candidates
-//	scanner.go  a look-up
+//	scanner.go  a look-up; estimate.go tells the planner how many candidates it would have
 //	follow.go   its new entries, which package fanout finds for all followers at once
 //	archived.go its archived candidates
 //	lost.go     abandoned entries

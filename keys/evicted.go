@@ -16,7 +16,7 @@ import (
 // rounds.
 
 const (
-	// fetchesAtOnce is for how many streams a builder does that at a time.
+	// fetchesAtOnce is how many indexes of one builder fetch their evicted part at the same time.
 	fetchesAtOnce = 2
 	// fetchTimeout limits the work for one segment.
 	fetchTimeout = 5 * time.Minute
@@ -34,7 +34,7 @@ func (s *stream) fetch(next span, first replication.EntryID) {
 		ctx, cancel := context.WithTimeout(x.closing, fetchTimeout)
 		defer cancel()
 		if s.copySegment(ctx, next.low) {
-			s.purgeBelow.Store(uint64(first)) // this node may be purged further than the other member
+			s.purgeBelow.Store(uint64(first)) // the copy may cover entries that this node has already purged
 		} else {
 			s.note(s.build(ctx, next, first, func(run node.ScanRequest) node.Scanner { return s.scanEvicted(ctx, run) }))
 		}

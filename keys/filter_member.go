@@ -11,7 +11,8 @@ import (
 )
 
 // filterQuestion is a request of rpc.IndexLookUp, as JSON. The member returns scattered candidates themselves, as for
-// rpc.Keys. It only names long runs and evicted entries, which the node that asks reads faster by itself:
+// rpc.Keys. For long runs and evicted entries it returns only their ids, because the node that asks reads those faster
+// by itself:
 //
 //	answer   | 0 8 | the last entry that it has passed 8 | first 8 | last 8 | first 8 …
 //

@@ -43,7 +43,8 @@ func (s *scanner) planFiltered(ctx context.Context) error {
 	return nil
 }
 
-// sift takes the next part from the indexes on this node, and reports whether a member may know far better.
+// sift takes the next part from the indexes on this node. It reports whether one of them is so far behind that a
+// member should be asked instead.
 func (s *scanner) sift(ctx context.Context, f *Filter) (lacks bool) {
 	q := sifting{scan: s, part: s.rest, enough: s.most}
 	found := q.find(ctx, s.rarestFirst(ctx, *f), s.rest)
@@ -61,8 +62,9 @@ func (s *scanner) sift(ctx context.Context, f *Filter) (lacks bool) {
 	return q.lacks
 }
 
-// rarestFirst returns f with the rarest of the values that it requires before the others, which are then searched only
-// among the entries of that one. Otherwise kind = 'cart' AND id = 7 would list all carts. A short search for each value tells.
+// rarestFirst reorders the equalities that f requires, so that the rarest value comes first. The other values are then
+// searched only among the entries with the rarest one. Otherwise kind = 'cart' AND id = 7 would list all carts. A
+// short search for each value shows which is the rarest.
 func (s *scanner) rarestFirst(ctx context.Context, f Filter) *Filter {
 	var values []int
 	for i, part := range f.Parts {

@@ -77,8 +77,9 @@ func (k *importedKey) begin(after replication.Position) {
 	k.open = segment.NewDraft(segment.Segment{Stream: s.id, Index: s.fingerprint, Column: s.column, After: after}, 0)
 }
 
-// snapshotAfterImports returns the catalog, and makes the imports that it shows to be over ordinary streams. So keep
-// removes the files of those that were abandoned.
+// snapshotAfterImports returns a snapshot of the catalog. If the snapshot shows that a restore has ended, the indexes
+// of its import pass to the builder. builder.keep then continues them, or removes their files if the restore was
+// abandoned.
 func (x *Index) snapshotAfterImports() *state.Snapshot {
 	x.mu.Lock()
 	defer x.mu.Unlock()

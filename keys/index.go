@@ -133,7 +133,7 @@ func (x *Index) wake(id replication.StreamID) {
 type Progress struct {
 	Indexed  replication.EntryID // the last entry that it covers; 0 if there is none
 	Pending  int                 // the committed entries of the replica after that one
-	Behind   bool                // it has yet to catch up, or more are pending than wait for the next segment anyway
+	Behind   bool                // more entries are pending than usually wait for the next segment
 	Bytes    uint64
 	Trimmed  uint64 // about how many of Bytes are for trimmed entries, in a file that has others too
 	Evicted  uint64 // the same for entries that are only in the archive

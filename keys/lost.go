@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The index outlives entries that are abandoned, and is then all that tells which keys they had. A look-up fails only if it
+// The index outlives abandoned entries, and is then the only record of which keys they had. A look-up fails only if it
 // comes to an abandoned candidate. If no member has that part of the index any more, a blind segment takes its place.
 
 // lost returns the abandoned entries of a stream.
@@ -32,7 +32,7 @@ func (s *stream) writeBlind(first replication.EntryID, last replication.Position
 }
 
 // CountLost returns how many entries of an abandoned range have the hash of each key, as far as the index on this node
-// tells. unknown counts the entries of which it does not.
+// tells. unknown counts the entries of the range that the index does not cover.
 func (x *Index) CountLost(ctx context.Context, req Request, lost state.LostRange) (counts []int64, unknown int64) {
 	all := span{lost.First, lost.Last}
 	counts, unknown = make([]int64, len(req.Keys)), int64(all.len())

@@ -204,7 +204,8 @@ func (x *Index) serveLookUp(ctx context.Context, method string, body []byte) ([]
 	return s.answerEntries(ctx)
 }
 
-// answerIDs returns the candidates of the next part. If the index is only a little behind, all entries after it are.
+// answerIDs returns the candidates of the next part. If the index is only a little behind, all entries that it does
+// not cover are candidates.
 func (s *scanner) answerIDs(ctx context.Context) ([]byte, error) {
 	for s.planned == 0 {
 		unindexed := s.planIndexed(ctx)

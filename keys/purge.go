@@ -58,8 +58,8 @@ func (x *Index) all() (list []*stream) {
 	return list
 }
 
-// purge cuts the first segment if a purge asks for that. The segments that end before entry oldest are gone, and those
-// that are built later begin no earlier.
+// purge cuts the first segment if a purge asks for that. The caller has removed the segments that end before entry
+// oldest, and no segment that is built later begins before that entry.
 func (s *stream) purge(oldest replication.EntryID) error {
 	first := min(oldest, replication.EntryID(s.purgeBelow.Load()))
 	if list := s.list(); len(list) > 0 && list[0].First() < first && !list[0].Blind {

@@ -131,7 +131,8 @@ func (s *stream) findVerified(list []segment.Segment, q *search) error {
 type comparison struct {
 	replica *node.Progress
 	entry   replication.Position
-	// recovered is the last recovery of which the node had heard. Without any, evictedPosition takes the entry on trust.
+	// recovered is the last recovery of which the node had heard. If there has been none, evictedPosition does not
+	// check the entry.
 	recovered replication.ConfigNumber
 }
 

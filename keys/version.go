@@ -29,7 +29,7 @@ type History struct {
 type Bracket struct {
 	// After is 0, or an entry up to which the key has some versions, but none above the one that was sought.
 	After replication.EntryID
-	// Through is an entry behind which the key has only later versions. It may be below the first entry.
+	// Through is an entry after which the key has only later versions. It may be below the first entry.
 	Through replication.EntryID
 }
 

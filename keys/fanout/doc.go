@@ -1,7 +1,8 @@
 // Package fanout tells the followers of a stream which new entries have their keys.
 //
-// If each follower read and filtered every entry, an append would cost as much as there are followers. So a node has one
-// reader for each stream that is followed by key. The reader decodes each key once, and wakes only those who want it:
+// If each follower read and filtered every entry, an append would cost as much as there are followers. So a node has
+// one reader for each stream that is followed by key. The reader decodes each key once, and wakes only the followers
+// of that key:
 //
 //	                  ┌─► Subscription {a}      ids 7, 12
 //	log ──► reader ───┼─► Subscription {b, c}   id 9

@@ -42,8 +42,8 @@ func (c Blocks) get(s *Segment, number int) *block {
 	return nil
 }
 
-// add keeps a copy of a block. Under a load that does not fit, copies would only make garbage, so a block takes an
-// occupied slot only now and then.
+// add keeps a copy of a block. If the blocks in use do not fit into the cache, copying each one would only make
+// garbage, so a block takes an occupied slot only now and then.
 func (c Blocks) add(s *Segment, number int, b *block) {
 	const oneIn = 8
 	if len(c) == 0 {

@@ -7,9 +7,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A summary has a few intervals that include the values of some consecutive entries. Those begin at the multiples of
-// Segment.Summarized, so that a merge only has to join the two summaries where its parts meet. Each further level
-// summarizes fanOut summaries of the level before, so a search passes over a long history in a few steps:
+// A summary has a few intervals that include the values of some consecutive entries. These runs of entries begin at
+// the multiples of Segment.Summarized, so that a merge only has to join the two summaries where its parts meet. Each
+// further level summarizes fanOut summaries of the level before, so a search passes over a long history in a few
+// steps:
 //
 //	level 2   |                          1..95                           |
 //	level 1   |          1..52          |            48..95              |
@@ -25,9 +26,10 @@ func (s Segment) summaryWords() int { return (s.Gaps+1)*intervalWords + 1 }
 
 // summaryStart returns the first word of summary n.
 //
-// Two files of the same name can have different summaries, if one was cut or merged and the other built at once. A search
-// may get blocks of both, from the cache or after a copy from two members. Either summary is right, but some intervals of
-// each would leave values out. So a summary with gaps never crosses the end of a block.
+// Two files of the same name can have different summaries, if one was cut or merged and the other built at once. A
+// search may get blocks of both, from the cache or after a copy from two members. Each file's summary is right by
+// itself, but a mix of intervals from both could leave values out. So a summary with gaps never crosses the end of a
+// block.
 func (s Segment) summaryStart(n int) int {
 	words := s.summaryWords()
 	if s.Gaps == 0 {

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"net"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -35,7 +37,18 @@ func TestRecover_Slow(t *testing.T) {
 	recovers("--lost", "n2,n9").wantExit(exitRefused, "no such node")
 	recovers("--lost", "n3").wantExit(exitRefused, "a majority", `DROP NODE "n3" FORCE`)
 	recovers("--lost", "n2,n3", "--yes").wantExit(exitRefused, "node n2 runs at "+list[1].peer)
+	recovers("--lost", "", "--yes").wantExit(exitRefused, "--yes needs --lost")
 	running[1].kill()
+	// An interrupt during the wait for n2 must not make n3, which is still running, seem lost.
+	silent, err := net.Listen("tcp", list[1].peer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	interrupted := recovers("--lost", "n2,n3", "--yes")
+	interrupted.until("printed its --keep", func() bool { return strings.Contains(interrupted.out.String(), "--keep") })
+	_ = interrupted.cmd.Process.Signal(os.Interrupt) // if it has ended, it has found n3
+	interrupted.wantExit(exitRefused)
+	silent.Close()
 	running[2].kill()
 	recovers("--lost", "n2,n3").wantExit(exitOK, "orders", "is kept: n1.", "must not run", "Nothing is changed yet")
 	recovers("--lost", "n2,n3", "--archive", "s3://b/new/").wantExit(exitOK, "reads the archive at s3://b/new.", "issue their ids again")
@@ -131,6 +144,7 @@ func TestRecoverKeepsLateNode_Slow(t *testing.T) {
 	}
 	recovers("--keep", "n4").wantExit(exitRefused, "NAME=IDENTITY@HOST:PORT")
 	recovers("--keep", "n4="+id+".1048577@"+list[3].peer, "--yes").wantExit(exitRefused, "has followed a recovery")
+	recovers("--keep", "n4=0123456789abcdef@"+list[3].peer, "--keep", keep, "--yes").wantExit(exitRefused, "two nodes n4")
 	recovers("--keep", keep, "--yes").wantExit(exitOK, "is kept: n1, n4.", `ALTER STREAM "orders" SET (retention = '1d');`)
 	list[0].wantServing(list[0].launch(t))
 	running[3] = list[3].launch(t)

@@ -39,6 +39,8 @@ func machineMutants() []mutant {
 			old: "case a.abroad != b.abroad:", new: "case false:"},
 		{name: "a full disk counts towards survival", dir: "monitor/health", file: "members.go", rests: "true notes",
 			test: test{"monitor/health", "^TestDiskFaults$"}, old: " && m.survey.accepts(id, stream)", new: ""},
+		{name: "an interrupted walle recover gives up a running node", dir: "cmd/walle/recovery", file: "checks.go", rests: "R7",
+			test: test{"cmd/walle", "^TestRecover_Slow$"}, old: "if ctx.Err() != nil {", new: "if false {"},
 		{name: "the lock of a running PostgreSQL is released", dir: "cmd/walle/postgres/instance", file: "locks.go", rests: "one server",
 			test: test{"cmd/walle/postgres/instance", "^TestStaleLocks$"}, old: "serves || !known", new: "serves && !known"},
 	}

@@ -85,6 +85,8 @@ func (r *recovery) findJoined(kept []keptNode, lost []replication.NodeID) (joine
 	for _, n := range kept {
 		namesake, taken := r.catalog.Node(n.Name)
 		switch {
+		case slices.ContainsFunc(kept, func(other keptNode) bool { return other.Name == n.Name && other.ID != n.ID }):
+			return nil, fmt.Errorf("--keep names two nodes %s. Give only the one that has joined last", n.Name)
 		case slices.Contains(lost, n.ID) || r.catalog.HasLeft(n.ID):
 			return nil, fmt.Errorf("--keep %s: that node is named in --lost, or was dropped", n.text)
 		case n.followed > r.catalog.System().Recovered:
@@ -119,6 +121,9 @@ func (r *recovery) checkSilent(ctx context.Context, lost []replication.NodeID) e
 		ask, cancel := context.WithTimeout(ctx, server.MeetTimeout)
 		answer, err := net.Hello(ask, n.PeerAddr, grpcnet.Hello{Node: r.self, Cluster: r.store.Identity().Cluster, Version: r.version})
 		cancel()
+		if ctx.Err() != nil { // every further call would fail at once, and its node would seem to be silent
+			return errors.New("interrupted, and nothing was changed")
+		}
 		if errors.Is(err, grpcnet.ErrTLS) {
 			return fmt.Errorf("cannot find out whether node %s runs at %s, as --certs should be the same as for walle start: %w", n.Name, n.PeerAddr, err)
 		}

@@ -71,6 +71,9 @@ command first says what remains, and changes nothing without --yes.`,
 }
 
 func (r *recovery) run(ctx context.Context) (err error) {
+	if r.sure && len(r.lost) == 0 {
+		return errors.New("--yes needs --lost, with the nodes that are lost for good. Without --yes, the command lists all nodes")
+	}
 	if _, err := datadir.Inspect(nil, r.dir); err != nil {
 		return err
 	}

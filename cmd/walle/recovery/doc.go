@@ -15,10 +15,10 @@
 //	    missed an earlier recovery. A survivor that has never saved a catalog must have replicas, and
 //	    must not have taken over the name of a founder.
 //	R5  No node in --keep is lost or dropped, or has followed a recovery that the survivor has missed.     findJoined
-//	    If the catalog has an earlier node of the same name, that one is in --lost.
+//	    Their names differ. If the catalog has an earlier node of the same name, that one is in --lost.
 //	R6  The nodes that are not lost are no majority of the system stream. Otherwise DROP NODE … FORCE      run
 //	    works, and loses no change.
-//	R7  No lost node answers at its address. A failed TLS handshake does not count as silence.             checkSilent
+//	R7  No lost node answers at its address. A failed TLS handshake or an interrupt is not silence.        checkSilent
 //
 // It then prints what remains (report.go). With --yes it changes the data directory in this order (catalog.Recover):
 //

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -62,7 +61,8 @@ func verifyCluster(ctx context.Context, o options, r *report) error {
 	if err != nil {
 		return err
 	}
-	if streams, err = chosenOf(streams, o.streams); err != nil {
+	streams, err = choose(streams, o.streams, "cluster", func(s clusterStream) (string, uint64) { return s.name, s.id })
+	if err != nil {
 		return err
 	}
 	chosen := func(name string) bool {
@@ -133,6 +133,7 @@ func (v *clusterVerifier) open(ctx context.Context, cfg *pgx.ConnConfig) ([]clus
 		err = row.Scan(&s.name, &s.id, &s.members, &first, &tail)
 		if err == nil && (first == nil || tail == nil) {
 			v.report.unread("stream %q: no member says what is committed", s.name)
+			s.first, s.local = 1, 1 // with a tail of 0, there is nothing to verify
 			return s, nil
 		}
 		if err == nil {
@@ -148,22 +149,6 @@ func (v *clusterVerifier) close() {
 			conn.Close(context.Background())
 		}
 	}
-}
-
-// chosenOf returns the requested streams; all if none are requested.
-func chosenOf(streams []clusterStream, asked []string) ([]clusterStream, error) {
-	if len(asked) == 0 {
-		return streams, nil
-	}
-	var chosen []clusterStream
-	for _, a := range asked {
-		i := slices.IndexFunc(streams, func(s clusterStream) bool { return s.name == a || strconv.FormatUint(s.id, 10) == a })
-		if i < 0 {
-			return nil, unverified("there is no stream %s in this cluster", a)
-		}
-		chosen = append(chosen, streams[i])
-	}
-	return chosen, nil
 }
 
 // stream verifies the replicas of one stream, piece by piece.

@@ -15,6 +15,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -48,6 +50,31 @@ type options struct {
 	resume   string
 	restart  bool
 	json     bool
+}
+
+// choose applies --stream, and keeps the order of streams. A value counts as an id only if no stream has it as its name.
+// A name selects all that have it: a data directory may hold void copies of a stream besides its replica.
+func choose[S any](streams []S, asked []string, where string, identify func(S) (name string, id uint64)) ([]S, error) {
+	if len(asked) == 0 {
+		return streams, nil
+	}
+	byName, known := make(map[string][]uint64), make(map[uint64]bool)
+	for _, s := range streams {
+		name, id := identify(s)
+		byName[name], known[id] = append(byName[name], id), true
+	}
+	var chosen []uint64
+	for _, value := range asked {
+		switch id, err := strconv.ParseUint(value, 10, 64); {
+		case byName[value] != nil:
+			chosen = append(chosen, byName[value]...)
+		case err == nil && known[id]:
+			chosen = append(chosen, id)
+		default:
+			return nil, unverified("there is no stream %s in this %s", value, where)
+		}
+	}
+	return slices.DeleteFunc(streams, func(s S) bool { _, id := identify(s); return !slices.Contains(chosen, id) }), nil
 }
 
 // Command returns walle verify.

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -51,7 +50,11 @@ func verifyDir(ctx context.Context, o options, r *report) (err error) {
 	defer func() { err = errors.Join(err, s.Close()) }()
 
 	if o.resume == "" {
-		o.resume = filepath.Clean(o.dir) + ".verify"
+		dir, err := filepath.Abs(o.dir) // the file must be beside the directory, even if that is given as "."
+		if err != nil {
+			return err
+		}
+		o.resume = dir + ".verify"
 	}
 	v := &dirVerifier{store: s, report: r, keeping: true}
 	v.readNames()
@@ -59,8 +62,12 @@ func verifyDir(ctx context.Context, o options, r *report) (err error) {
 	if v.state, resumed, err = loadProgress(o, s); err != nil {
 		return err
 	}
-	streams, err := v.chosen(o.streams)
+	streams, err := s.VerifiedStreams()
 	if err != nil {
+		return err
+	}
+	identify := func(id replication.StreamID) (string, uint64) { return v.name(id), uint64(id) }
+	if streams, err = choose(streams, o.streams, "data directory", identify); err != nil {
 		return err
 	}
 	r.began, r.tally = time.Now(), v.state.Tally
@@ -93,27 +100,6 @@ func (v *dirVerifier) name(id replication.StreamID) string {
 		return systemName
 	}
 	return ""
-}
-
-// chosen returns the requested streams, by name or id; all if none are requested.
-func (v *dirVerifier) chosen(asked []string) ([]replication.StreamID, error) {
-	here, err := v.store.VerifiedStreams()
-	if err != nil || len(asked) == 0 {
-		return here, err
-	}
-	var ids []replication.StreamID
-	for _, a := range asked {
-		i := slices.IndexFunc(here, func(id replication.StreamID) bool { return v.name(id) == a })
-		if n, err := strconv.ParseUint(a, 10, 64); i < 0 && err == nil {
-			i = slices.Index(here, replication.StreamID(n))
-		}
-		if i < 0 {
-			return nil, unverified("there is no stream %s in this data directory", a)
-		}
-		ids = append(ids, here[i])
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids), nil
 }
 
 // run checks one stream after the other.

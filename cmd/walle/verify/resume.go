@@ -74,8 +74,8 @@ func (s *progress) save(now bool) error {
 
 // remove deletes the saved progress.
 func (s *progress) remove() error {
-	if err := os.Remove(s.path); !errors.Is(err, fs.ErrNotExist) {
-		return err
+	if _, err := os.Lstat(s.path); err != nil { // on a read-only file system, Remove fails even if there is no file
+		return nil
 	}
-	return nil
+	return os.Remove(s.path)
 }

@@ -125,3 +125,44 @@ func TestNamePassesToAnotherStream_Slow(t *testing.T) {
 		t.Errorf("a name that means another stream by now is not reported: %v", err)
 	}
 }
+
+// A run must not succeed after it has verified something other than what --stream names.
+func TestChoose(t *testing.T) {
+	streams := []clusterStream{{name: "a", id: 20}, {name: "20", id: 21}, {name: "a", id: 22}}
+	for asked, want := range map[string][]uint64{"20": {21}, "21": {21}, "a": {20, 22}, "22 20 a 21": {20, 21, 22}, "23": nil} {
+		chosen, err := choose(slices.Clone(streams), strings.Fields(asked), "cluster",
+			func(s clusterStream) (string, uint64) { return s.name, s.id })
+		var ids []uint64
+		for _, s := range chosen {
+			ids = append(ids, s.id)
+		}
+		if !slices.Equal(ids, want) || (err != nil) != (want == nil) {
+			t.Errorf("--stream %s chooses %v, want %v: %v", asked, ids, want, err)
+		}
+	}
+}
+
+// The progress must stay out of the data directory, and a run must succeed even if its progress cannot be saved.
+func TestProgressFile(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "n1")
+	withStore(t, dir, func(s *store.Store) {
+		w := replication.Write{Stream: 20, State: &replication.State{First: 1}}
+		if _, err := s.Apply([]replication.Write{w}, false); err != nil {
+			t.Fatal(err)
+		}
+	})
+	verify := func(ctx context.Context, o options) error {
+		return verifyDir(ctx, o, &report{out: io.Discard, bar: terminal.NewBar(io.Discard)})
+	}
+	t.Chdir(dir)
+	if verify(&soon{t.Context(), 0}, options{dir: "."}) == nil {
+		t.Fatal("the run was not interrupted")
+	}
+	if _, err := os.Stat(dir + ".verify"); err != nil {
+		t.Error(err)
+	}
+	belowFile := filepath.Join(dir+".verify", "progress")
+	if err := verify(t.Context(), options{dir: dir, resume: belowFile, restart: true}); err != nil {
+		t.Error(err)
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/jackc/pgerrcode"
 
@@ -53,24 +52,52 @@ func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 	if err := r.stream.MayStill(); err != nil {
 		return nil, err
 	}
-	v, err := r.stream.session.server.cfg.Engine.Verifier.Verify(r.stream.Planned().ID, from, to, replication.EntryID(r.border))
+	verifier, id, border := r.stream.session.server.cfg.Engine.Verifier, r.stream.Planned().ID, replication.EntryID(r.border)
+	check, err := verifier.Verify(id, from, to, border)
 	if err != nil {
 		return nil, err
 	}
-	rows := &verifyRows{next: v.Next}
 	if !spec.Descending {
-		return rows, nil
+		return &verifyRows{next: check.Next}, nil
 	}
-	list := &rowList{}
-	for rows.Next(ctx) {
-		list.rows = append(list.rows, slices.Clone(rows.Row()))
+	first, last := check.Left()
+	return &verifyRows{next: runsBackwards(first, last, border, func(from, to replication.EntryID) (nextRun, error) {
+		piece, err := verifier.Verify(id, from, to, border)
+		return piece.Next, err
+	})}, nil
+}
+
+// nextRun checks one more run. ok is false when there is none.
+type nextRun func(context.Context) (_ scrub.Run, ok bool, _ error)
+
+// runsBackwards yields the runs of the entries first..last in descending order. A check reads only forwards, so it is
+// started for one piece between two borders at a time. The runs of a whole stream might not fit into memory.
+func runsBackwards(first, last, border replication.EntryID, start func(from, to replication.EntryID) (nextRun, error)) nextRun {
+	var piece []scrub.Run
+	return func(ctx context.Context) (run scrub.Run, ok bool, err error) {
+		for len(piece) == 0 && first <= last {
+			from := max(first, last-(last-1)%border)
+			next, err := start(from, last)
+			for more := err == nil; more; {
+				if run, more, err = next(ctx); more {
+					piece = append(piece, run)
+				}
+			}
+			if err != nil {
+				return scrub.Run{}, false, err
+			}
+			last = from - 1
+		}
+		if len(piece) == 0 {
+			return scrub.Run{}, false, nil
+		}
+		run, piece = piece[len(piece)-1], piece[:len(piece)-1]
+		return run, true, nil
 	}
-	slices.Reverse(list.rows)
-	return list, rows.Err()
 }
 
 type verifyRows struct {
-	next func(context.Context) (scrub.Run, bool, error)
+	next nextRun
 	row  []query.Value
 	err  error
 }

@@ -50,6 +50,11 @@ func (v *Verifier) VerifyStart(id replication.StreamID) error {
 	return nil
 }
 
+// Left returns the entries that the check has yet to read, as far as they are committed now.
+func (c *Check) Left() (first, last replication.EntryID) {
+	return max(c.walk.next, c.walk.progress.First()), min(c.to, c.walk.progress.Commit())
+}
+
 // Next checks the next run; ok is false when there is none.
 func (c *Check) Next(ctx context.Context) (r Run, ok bool, err error) {
 	if ctx.Err() != nil || c.cfg.Closing.Err() != nil {

@@ -29,12 +29,13 @@ func Run(ctx context.Context, conn *pgx.Conn, statements []Statement, in io.Read
 	}
 	patient := context.WithoutCancel(ctx)
 	defer context.AfterFunc(ctx, func() { _ = conn.PgConn().CancelRequest(patient) })() // a second signal ends all
+	stdin := &input{reader: in, interrupted: ctx.Done()}
 	for _, statement := range statements {
 		if ctx.Err() != nil {
 			return statement.locate(errors.New("interrupted"))
 		}
 		begin(statement)
-		e := &exchange{conn: conn.PgConn(), in: in, printer: p, record: output.Record{Types: conn.TypeMap()}}
+		e := &exchange{conn: conn.PgConn(), in: stdin, printer: p, record: output.Record{Types: conn.TypeMap()}}
 		if err := cmp.Or(e.run(patient, statement.Text), e.endTable()); err != nil {
 			return statement.locate(err)
 		}
@@ -48,7 +49,7 @@ func Run(ctx context.Context, conn *pgx.Conn, statements []Statement, in io.Read
 // exchange is one Query message and its answers.
 type exchange struct {
 	conn    *pgconn.PgConn
-	in      io.Reader
+	in      *input
 	printer output.Printer
 
 	refusal error // the node's
@@ -124,7 +125,7 @@ func (e *exchange) receive(ctx context.Context) error {
 	case *pgproto3.CopyData:
 		return e.copyOut(msg.Data)
 	case *pgproto3.CopyInResponse:
-		go e.copyIn() // after an error it may wait for input until the program exits
+		go e.in.copyIn(e.send) // after an error it may wait for input until the program exits
 	case *pgproto3.CommandComplete:
 		return e.complete(string(msg.CommandTag))
 	}
@@ -173,22 +174,4 @@ func (e *exchange) copyOut(row []byte) error {
 	}
 	_, err := e.printer.Out.Write(row)
 	return err
-}
-
-// copyIn sends the input. If a write fails, so does the receiving goroutine.
-func (e *exchange) copyIn() {
-	buf := make([]byte, 64<<10)
-	for {
-		n, err := e.in.Read(buf)
-		switch {
-		case n > 0 && e.send(&pgproto3.CopyData{Data: buf[:n]}) != nil:
-			return
-		case err == io.EOF:
-			_ = e.send(&pgproto3.CopyDone{})
-			return
-		case err != nil:
-			_ = e.send(&pgproto3.CopyFail{Message: err.Error()})
-			return
-		}
-	}
 }

@@ -1,0 +1,60 @@
+package query
+
+import (
+	"errors"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/cmd/walle/terminal"
+)
+
+// input is the standard input, which a COPY FROM STDIN reads to its end.
+type input struct {
+	reader      io.Reader
+	interrupted <-chan struct{}
+	used        atomic.Bool // a COPY has got data from it
+}
+
+// signalDelay is how long a COPY waits for a signal at the end of the input. Ctrl-C also kills the program that writes
+// into our pipe, and the end of the input may arrive before our own signal. The COPY would then commit a cut-off row.
+const signalDelay = 50 * time.Millisecond
+
+// copyIn answers a CopyInResponse. If send fails, so does the goroutine that receives the answers.
+func (in *input) copyIn(send func(pgproto3.FrontendMessage) error) {
+	if err := in.sendData(send); err != nil {
+		_ = send(&pgproto3.CopyFail{Message: err.Error()})
+		return
+	}
+	_ = send(&pgproto3.CopyDone{})
+}
+
+func (in *input) sendData(send func(pgproto3.FrontendMessage) error) error {
+	if in.used.Load() && !terminal.IsInput(in.reader) { // psql would give this COPY the lines after a \.
+		return errors.New("an earlier COPY has read the whole standard input; run walle sql once for each COPY")
+	}
+	buf := make([]byte, 64<<10)
+	for {
+		n, err := in.reader.Read(buf)
+		if n > 0 {
+			in.used.Store(true)
+			if err := send(&pgproto3.CopyData{Data: buf[:n]}); err != nil {
+				return err
+			}
+		}
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return err
+		}
+	}
+	select {
+	case <-in.interrupted:
+		return errors.New("interrupted")
+	case <-time.After(signalDelay):
+		return nil
+	}
+}

@@ -84,10 +84,14 @@ func (in *Instance) dial(ctx context.Context) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "unix", in.socket(in.Port))
 }
 
-// connect overrides libpq's variables, which are meant for WALLE, and the settings of the role and the database.
+// libpqDefaults overrides libpq's variables, which are meant for WALLE.
+const libpqDefaults = "password='' require_auth='' channel_binding=prefer target_session_attrs=any connect_timeout=0 " +
+	"sslcert='' sslkey='' sslrootcert='' sslcertmode=allow sslnegotiation=postgres " +
+	"min_protocol_version='' max_protocol_version='' "
+
+// connect overrides the settings of the role and the database.
 func (in *Instance) connect(ctx context.Context, connString string, params map[string]string) (*pgconn.PgConn, error) {
-	cfg, err := pgconn.ParseConfig(
-		"password='' sslcert='' sslkey='' sslrootcert='' channel_binding=prefer target_session_attrs=any " + connString)
+	cfg, err := pgconn.ParseConfig(libpqDefaults + connString)
 	if err != nil {
 		return nil, err
 	}

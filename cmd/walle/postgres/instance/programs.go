@@ -101,7 +101,7 @@ func (p Programs) command(ctx context.Context, name string, args ...string) *exe
 // isForWalle reports whether a variable configures this program, or its connection to the cluster.
 func isForWalle(assignment string) bool {
 	prefixes := strings.Fields("WALLE_ NOTIFY_SOCKET= PGHOST PGPORT= PGDATA PGUSER= PGPASS PGSERVICE PGOPTIONS= PGSSL " +
-		"PGREQUIRE PGCHANNELBINDING= PGTARGETSESSIONATTRS= PGAPPNAME=")
+		"PGREQUIRE PGCHANNELBINDING= PGTARGETSESSIONATTRS= PGAPPNAME= PGMINPROTOCOLVERSION= PGMAXPROTOCOLVERSION=")
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(assignment, prefix) })
 }
 

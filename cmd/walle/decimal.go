@@ -21,11 +21,13 @@ func (d decimal) Set(text string) error {
 
 // readDecimal makes a decimal of each integer flag of a command and its subcommands.
 func readDecimal(cmd *cobra.Command) {
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+	wrap := func(f *pflag.Flag) {
 		if integerType.MatchString(f.Value.Type()) {
 			f.Value = decimal{f.Value}
 		}
-	})
+	}
+	cmd.Flags().VisitAll(wrap)
+	cmd.PersistentFlags().VisitAll(wrap)
 	for _, sub := range cmd.Commands() {
 		readDecimal(sub)
 	}

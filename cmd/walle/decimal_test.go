@@ -16,3 +16,14 @@ func TestLeadingZeros(t *testing.T) {
 		}
 	}
 }
+
+// The same must hold for a flag that subcommands inherit.
+func TestLeadingZerosOfInheritedFlag(t *testing.T) {
+	cmd, _, err := rootCommand().Find([]string{"cert", "ca"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.ParseFlags([]string{"--days", "030"}); err != nil || cmd.Flag("days").Value.String() != "30" {
+		t.Errorf("--days 030 is %s: %v", cmd.Flag("days").Value, err)
+	}
+}

@@ -83,6 +83,9 @@ func (c *creation) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 		if err != nil && (c.where != "" || cmd.Flags().Changed("due")) {
 			return err
 		}
+		if err != nil {
+			output.Warner(cmd)("the consumer stays as it is, and may differ: " + client.Explain(err).Error())
+		}
 		return output.New(cmd).Result(result, "consumer "+quote.Word(name)+" already exists")
 	}
 	return err

@@ -53,8 +53,6 @@ group, and running nodes reload it by themselves.`,
 		Example: `  walle cert ca
   walle cert node n1 db1.example.org 10.0.0.1
   walle cert user app`,
-		Args: knownCommand,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	f := cmd.PersistentFlags()
 	f.StringVar(&c.dir, "dir", "certs", "`directory` of the certificates")

@@ -79,17 +79,14 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if verdict, ok := errors.AsType[status.Exit](err); ok {
 		return int(verdict)
 	}
-	if end, ok := errors.AsType[*lead.Exit](err); ok {
-		if end.Err == nil {
-			return end.Code
-		}
-		err = &exit.Error{Code: end.Code, Err: end.Err}
+	coded, hasCode := errors.AsType[*exit.Error](err)
+	if hasCode && coded.Err == nil {
+		return coded.Code
 	}
 	fmt.Fprintf(stderr, "walle: %s\n", quote.Lines(client.Redact(err.Error(), args)))
 	var fatal *server.FatalError
-	var coded *exit.Error
 	switch {
-	case errors.As(err, &coded):
+	case hasCode:
 		return coded.Code
 	case errors.Is(err, datadir.ErrGone):
 		fmt.Fprintln(stderr, "walle: stopped: if the directory was only moved, start the node there. Otherwise replace the node: see docs/operations/nodes.md")
@@ -111,8 +108,6 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Version:       version(),
-		Args:          knownCommand,
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.SetVersionTemplate("walle {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
@@ -134,12 +129,12 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 		console.Command(version()),
 		bench.Command(version()),
 	)
-	addGroup(root, "Run a cluster:", startCommand(), nodeCommand(), certCommand())
+	addGroup(root, "Run a cluster:", startCommand(), withSubcommands(nodeCommand()), withSubcommands(certCommand()))
 	addGroup(root, "Protect the data:",
 		backup.Command(version()), backup.RestoreCommand(), verify.Command(), recovery.Command(version()))
 	root.AddCommand(versionCommand(), manCommand(), lead.GuardCommand())
 	readDecimal(root)
-	return root
+	return withSubcommands(root)
 }
 
 // addGroup adds commands that the help lists under a title.

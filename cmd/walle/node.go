@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 )
@@ -36,8 +37,6 @@ the SQL statements ALTER NODE and DROP NODE. A node is added by "walle start --j
 		Example: `  walle node list
   walle node drain n3 --dsn 10.0.0.1:7432,10.0.0.2:7432 --certs certs
   walle node drop n3`,
-		Args: knownCommand,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	o.cluster.Register(cmd.PersistentFlags())
 	output.Register(cmd.PersistentFlags())
@@ -86,20 +85,6 @@ func oneNode(cmd *cobra.Command, args []string) error {
 
 func quoted(name string) string { return pgx.Identifier{name}.Sanitize() }
 
-// connect opens a session whose notices are shown by say.
-func (o *nodeOptions) connect(ctx context.Context, say func(string)) (*pgx.Conn, error) {
-	cfg, err := o.cluster.Config(say)
-	if err != nil {
-		return nil, err
-	}
-	conn, err := client.Connect(ctx, cfg)
-	return conn, client.Explain(err)
-}
-
-func warn(cmd *cobra.Command, text string) {
-	fmt.Fprintln(cmd.ErrOrStderr(), "walle:", quote.Lines(text))
-}
-
 // nodeState is the outcome of a change of a node.
 type nodeState struct {
 	Node  string   `json:"node"`
@@ -114,15 +99,12 @@ func (s nodeState) print(cmd *cobra.Command, predicate string) error {
 
 // change executes a statement, and prints its outcome.
 func (o *nodeOptions) change(cmd *cobra.Command, statement string, outcome nodeState, predicate string) error {
-	conn, err := o.connect(cmd.Context(), func(text string) { warn(cmd, text) })
-	if err != nil {
-		return err
-	}
-	defer conn.Close(context.WithoutCancel(cmd.Context()))
-	if _, err := conn.Exec(cmd.Context(), statement); err != nil {
-		return client.Explain(err)
-	}
-	return outcome.print(cmd, predicate)
+	return o.cluster.Session(cmd.Context(), output.Warner(cmd), func(conn *pgx.Conn) error {
+		if _, err := conn.Exec(cmd.Context(), statement); err != nil {
+			return err
+		}
+		return outcome.print(cmd, predicate)
+	})
 }
 
 // draining is the progress of a node that is drained.
@@ -140,7 +122,8 @@ const (
 	// them after a moment.
 	stuckTimeout = 5 * time.Second
 	// drainQuery costs a question to each replica that has not left.
-	drainQuery = `SELECT (SELECT state FROM walle.nodes WHERE name = $1), count(*), count(*) FILTER (WHERE members IS NULL), coalesce(sum(missing), 0)::bigint,
+	drainQuery = `SELECT coalesce((SELECT state FROM walle.nodes WHERE name = $1), ''),
+		count(*), count(*) FILTER (WHERE members IS NULL), coalesce(sum(missing), 0)::bigint,
 		coalesce(max(detail) FILTER (WHERE detail LIKE '% of free space%'), '')
 		FROM walle.changes WHERE $1 = ANY (old_members)`
 )
@@ -164,9 +147,13 @@ func tellDrained(cmd *cobra.Command, conn *pgx.Conn, node string) error {
 // drain starts to drain a node, and shows the progress until it has no replicas.
 func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 	ctx := cmd.Context()
-	conn, err := o.connect(ctx, func(string) {})
+	cfg, err := o.cluster.Config(nil)
 	if err != nil {
 		return err
+	}
+	conn, err := client.Connect(ctx, cfg)
+	if err != nil {
+		return client.Explain(err)
 	}
 	defer func() { conn.Close(context.WithoutCancel(ctx)) }()
 	if err := beginDrain(ctx, conn, node); err != nil {
@@ -175,28 +162,24 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 	stuckSince := time.Now()
 	bar := terminal.NewBar(cmd.ErrOrStderr())
 	defer bar.Clear()
-	tick := time.NewTicker(drainEvery)
-	defer tick.Stop()
-	for {
+	for ; ; backoff.Sleep(ctx, drainEvery) {
 		var d draining
-		var state *string
-		err := conn.QueryRow(ctx, drainQuery, node).Scan(&state, &d.replicas, &d.stuck, &d.missing, &d.noRoom)
-		if state != nil {
-			d.state = *state
-		}
+		err := conn.QueryRow(ctx, drainQuery, node).Scan(&d.state, &d.replicas, &d.stuck, &d.missing, &d.noRoom)
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("interrupted, but the replicas continue to move. To see the progress: walle node drain %s. To stop it: walle node cancel %[1]s",
 				quote.Word(node))
 		case client.Code(err) == cannotConnectNow: // the catalog's writer may have stopped a moment ago
-			warn(cmd, client.Explain(err).Error())
+			output.Warner(cmd)(client.Explain(err).Error())
 			continue
 		case err != nil && !conn.IsClosed():
 			return client.Explain(err)
 		case err != nil:
-			if conn, err = o.reconnect(ctx, conn); err != nil {
-				return fmt.Errorf("%w\nThe replicas continue to move", err)
+			next, err := client.Connect(ctx, cfg)
+			if err != nil {
+				return fmt.Errorf("%w\nThe replicas continue to move", client.Explain(err))
 			}
+			conn = next
 			continue
 		case d.state == "drained":
 			bar.Clear()
@@ -212,11 +195,7 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 			return fmt.Errorf("%s on node %s, because no other node is available. Add a node with walle start --join, or reduce the replicas of these streams: "+
 				"they are in walle.changes", plural.Count(d.stuck, "replica stays", "replicas stay"), node)
 		}
-		d.show(bar)
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-		}
+		bar.Left(d.missing, plural.Count(d.replicas, "replica", "replicas")+" left")
 	}
 }
 
@@ -229,18 +208,4 @@ func beginDrain(ctx context.Context, conn *pgx.Conn, node string) error {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })()
 	_, err := conn.Exec(patient, "ALTER NODE "+quoted(node)+" DRAIN")
 	return err
-}
-
-// reconnect replaces a session whose node has gone.
-func (o *nodeOptions) reconnect(ctx context.Context, old *pgx.Conn) (*pgx.Conn, error) {
-	conn, err := o.connect(ctx, func(string) {})
-	if err != nil {
-		return old, err
-	}
-	return conn, nil
-}
-
-// show updates the bar.
-func (d *draining) show(bar *terminal.Bar) {
-	bar.Left(d.missing, plural.Count(d.replicas, "replica", "replicas")+" left")
 }

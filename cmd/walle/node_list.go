@@ -66,11 +66,11 @@ func warnOfFewCopies(cmd *cobra.Command, conn *pgx.Conn) {
 	for _, s := range few {
 		names = append(names, fmt.Sprintf("%s (%d of %d)", s.Stream, s.Copies, s.Factor))
 	}
-	switch {
+	switch warn := output.Warner(cmd); {
 	case err != nil:
-		warn(cmd, fmt.Sprint("it is not known whether all streams have their copies: ", client.Explain(err)))
+		warn(fmt.Sprint("it is not known whether all streams have their copies: ", client.Explain(err)))
 	case len(few) > 0:
-		warn(cmd, fmt.Sprintf("too few copies of %s: %s. See walle.changes.",
+		warn(fmt.Sprintf("too few copies of %s: %s. See walle.changes.",
 			plural.Count(len(few), "stream", "streams"), output.ShortList(names)))
 	}
 }

@@ -1,12 +1,20 @@
 // Package exit lets a command choose the program's exit code.
 package exit
 
+import "fmt"
+
 // Error is an error with its own exit code. After any other error, including a wrong command line, the program exits
 // with 1.
 type Error struct {
 	Code int
-	Err  error
+	Err  error // nil prints nothing: the code is that of a child process, which has reported its own failure
 }
 
-func (e *Error) Error() string { return e.Err.Error() }
+func (e *Error) Error() string {
+	if e.Err == nil {
+		return fmt.Sprintf("exit code %d", e.Code)
+	}
+	return e.Err.Error()
+}
+
 func (e *Error) Unwrap() error { return e.Err }

@@ -27,6 +27,7 @@ import (
 
 	walle "github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/exit"
 	"github.com/walle-log/walle/cmd/walle/stream"
 )
 
@@ -38,19 +39,6 @@ const (
 	exitNotFound    = 127
 	exitSignal      = 128 // plus the signal's number
 )
-
-// Exit is how the command ends, unless its command line is wrong or the command succeeds.
-type Exit struct {
-	Code int
-	Err  error // nil if Code is the command's, which has said what there is to say
-}
-
-func (e *Exit) Error() string {
-	if e.Err == nil {
-		return fmt.Sprintf("exit code %d", e.Code)
-	}
-	return e.Err.Error()
-}
 
 // options are the flags of walle lead.
 type options struct {
@@ -150,7 +138,7 @@ func (o *options) run(stream string, argv []string, stderr io.Writer) error {
 	defer terminal.close() // last, since it may end the process
 	guard, err := startGuard(false)
 	if err != nil {
-		return &Exit{exitCannotRun, err}
+		return &exit.Error{Code: exitCannotRun, Err: err}
 	}
 	c := walle.NewFromConfig(config)
 	c.Logger = slog.New(slog.NewTextHandler(stderr, nil))
@@ -163,7 +151,7 @@ func (o *options) run(stream string, argv []string, stderr io.Writer) error {
 	claim, err := o.campaign(c, stream, guard, signals)
 	if err != nil {
 		terminal.interrupted = errors.Is(err, received{syscall.SIGINT})
-		return &Exit{exitNotObtained, fmt.Errorf("stream %q was not claimed: %w", stream, err)}
+		return &exit.Error{Code: exitNotObtained, Err: fmt.Errorf("stream %q was not claimed: %w", stream, err)}
 	}
 	if err := o.checkGrace(claim.Lease()); err != nil {
 		return err
@@ -214,10 +202,10 @@ func (o *options) campaign(
 }
 
 // CannotStart gives the failure to start a program the exit code that a shell would.
-func CannotStart(err error) *Exit {
+func CannotStart(err error) *exit.Error {
 	code := exitCannotRun
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {
 		code = exitNotFound
 	}
-	return &Exit{code, fmt.Errorf("cannot start the command: %w", err)}
+	return &exit.Error{Code: code, Err: fmt.Errorf("cannot start the command: %w", err)}
 }

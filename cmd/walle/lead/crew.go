@@ -6,6 +6,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/walle-log/walle/cmd/walle/exit"
 )
 
 // Crew runs the commands of walle work below one guard, whose side is in crew_process.go. If this process dies, the
@@ -41,7 +43,7 @@ type Outcome struct {
 func StartCrew() (*Crew, error) {
 	g, err := startGuard(true)
 	if err != nil {
-		return nil, &Exit{exitCannotRun, err}
+		return nil, &exit.Error{Code: exitCannotRun, Err: err}
 	}
 	c := &Crew{guard: g, gone: make(chan struct{}), waiting: map[int]chan report{}}
 	go func() {
@@ -67,7 +69,7 @@ func (c *Crew) Close() {
 	_ = c.guard.socket.Close()
 }
 
-// Run runs a job, and stops it when ctx ends. If its command cannot be started, the error is an *Exit.
+// Run runs a job, and stops it when ctx ends. If its command cannot be started, the error is an *exit.Error.
 func (c *Crew) Run(ctx context.Context, job Job) (Outcome, error) {
 	id, ended := c.register()
 	c.send(order{Job: id, Argv: job.Argv, Env: job.Env, Input: job.Input, After: job.Remaining()})
@@ -82,7 +84,7 @@ func (c *Crew) Run(ctx context.Context, job Job) (Outcome, error) {
 			c.send(order{Job: id})
 		case r := <-ended:
 			if r.Failure != "" {
-				return Outcome{}, &Exit{r.Code, errors.New(r.Failure)}
+				return Outcome{}, &exit.Error{Code: r.Code, Err: errors.New(r.Failure)}
 			}
 			return r.Outcome, nil
 		case <-c.gone:

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/walle-log/walle/cmd/walle/exit"
 )
 
 // guard is the wrapper's side of the guard process, whose own side is in guard_process.go.
@@ -123,9 +125,9 @@ func (g *guard) start(o order) error {
 	_ = g.orders.Encode(o) // the reports tell of a guard that has died
 	switch r, ok := <-g.reports; {
 	case !ok:
-		return &Exit{exitLost, ErrNoGuard}
+		return &exit.Error{Code: exitLost, Err: ErrNoGuard}
 	case r.Group == 0:
-		return &Exit{r.Code, errors.New(r.Failure)}
+		return &exit.Error{Code: r.Code, Err: errors.New(r.Failure)}
 	default:
 		g.family.group = r.Group
 		return nil

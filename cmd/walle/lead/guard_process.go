@@ -69,8 +69,8 @@ func guardFamily(orders <-chan order, reports *gob.Encoder) {
 }
 
 func notStarted(o order, err error) report {
-	exit := CannotStart(err)
-	return report{Job: o.Job, Code: exit.Code, Failure: exit.Error()}
+	failure := CannotStart(err)
+	return report{Job: o.Job, Code: failure.Code, Failure: failure.Error()}
 }
 
 func startCommand(o order) (pid int, err error) {

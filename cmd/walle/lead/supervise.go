@@ -10,6 +10,7 @@ import (
 	"time"
 
 	walle "github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/cmd/walle/exit"
 )
 
 var (
@@ -156,9 +157,9 @@ func (s *supervisor) outcome() error {
 	switch {
 	case s.terminated != nil || until(s.killAt) <= 0:
 		why := cmp.Or(context.Cause(s.claim.Context()), s.terminated, errNotRenewed)
-		return &Exit{exitLost, fmt.Errorf("the command was stopped: %w", why)}
+		return &exit.Error{Code: exitLost, Err: fmt.Errorf("the command was stopped: %w", why)}
 	case s.code != 0:
-		return &Exit{Code: s.code}
+		return &exit.Error{Code: s.code}
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ var verifyDesc = &relation.Desc{
 	EntryID: 1, AppendedAt: -1,
 }
 
-// Verified is relation.Verifier's.
+// Verified implements relation.Verifier.
 func (r *streamRelation) Verified(border int64) relation.Relation {
 	return &verifyRelation{r, border}
 }

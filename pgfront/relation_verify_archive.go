@@ -21,7 +21,7 @@ var verifyArchiveDesc = &relation.Desc{
 	EntryID: -1, AppendedAt: -1,
 }
 
-// VerifiedArchive is relation.Verifier's.
+// VerifiedArchive implements relation.Verifier.
 func (r *streamRelation) VerifiedArchive() relation.Relation { return &verifyArchiveRelation{r} }
 
 func (r *verifyArchiveRelation) Desc() *relation.Desc { return verifyArchiveDesc }

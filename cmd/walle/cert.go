@@ -27,8 +27,8 @@ import (
 // certificates are the flags of walle cert.
 type certificates struct {
 	dir   string
-	caKey string // "" is in dir
-	days  int    // 0 is as the kind of certificate has it
+	caKey string // if empty, the key is in dir
+	days  int    // if 0, daysCA or daysOther applies
 	renew bool
 	out   io.Writer
 }

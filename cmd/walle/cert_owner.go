@@ -32,7 +32,7 @@ func keepAccess(temp *os.File, path string, mode fs.FileMode) error {
 	return temp.Chmod(mode)
 }
 
-// chownLike gives file the owner and group of model. It may fail to do so if they can read the file anyway.
+// chownLike gives file the owner and group of model. A failure is ignored if they can read the file anyway.
 func chownLike(file *os.File, model fs.FileInfo, mode fs.FileMode) error {
 	info, err := file.Stat()
 	if err != nil {

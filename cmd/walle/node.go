@@ -110,18 +110,18 @@ func (o *nodeOptions) change(cmd *cobra.Command, statement string, outcome nodeS
 // draining is the progress of a node that is drained.
 type draining struct {
 	state    string
-	replicas int    // that have to leave it
-	stuck    int    // of those, the ones for which there is no other node, or none with room
-	noRoom   string // what one of the latter waits for
+	replicas int    // that still have to leave the node
+	stuck    int    // those of the replicas for which no other node is available, or none has room
+	noRoom   string // the detail of one replica that waits for free space
 	missing  uint64 // entries that are still to be copied
 }
 
 const (
 	drainEvery = 500 * time.Millisecond
-	// stuckTimeout is how long there may be no other node for the replicas: one that has just joined takes
-	// them after a moment.
+	// stuckTimeout is how long the command waits while no other node can take the replicas. A node that has just
+	// joined takes them after a moment.
 	stuckTimeout = 5 * time.Second
-	// drainQuery costs a question to each replica that has not left.
+	// drainQuery makes the node ask each replica that has not moved yet, so it is not free.
 	drainQuery = `SELECT coalesce((SELECT state FROM walle.nodes WHERE name = $1), ''),
 		count(*), count(*) FILTER (WHERE members IS NULL), coalesce(sum(missing), 0)::bigint,
 		coalesce(max(detail) FILTER (WHERE detail LIKE '% of free space%'), '')
@@ -199,8 +199,8 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 	}
 }
 
-// beginDrain runs the statement. That asks the nodes for their room after the drain has begun, so an interrupt lets it go
-// on for a moment: the user should learn whether replicas move.
+// beginDrain runs ALTER NODE … DRAIN. The statement asks the nodes for their free space after the drain has begun. So
+// after an interrupt it gets a moment to finish, because the user should learn whether replicas are moving.
 func beginDrain(ctx context.Context, conn *pgx.Conn, node string) error {
 	const grace = 3 * time.Second
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))

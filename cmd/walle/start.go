@@ -64,7 +64,8 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 			for _, c := range complaints {
 				log.Warn(c)
 			}
-			// Otherwise the first query computes for 50 ms. In a rolling restart, that is the query of a leader that moves here.
+			// Load the builtins now, or the first query would take 50 ms longer. In a rolling restart, that first
+			// query comes from a leader that is moving to this node.
 			go builtins.Load()
 			return explainDenied(server.Run(cmd.Context(), cfg, log))
 		},

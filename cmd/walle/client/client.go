@@ -73,8 +73,8 @@ func ConnectTo(ctx context.Context, cfg *pgx.ConnConfig, addr string) (*pgx.Conn
 	return Connect(ctx, other)
 }
 
-// ReadsAll returns an error unless the role of conn may read all streams. It would not even see the others, and a command
-// for the whole cluster would pass over them.
+// ReadsAll returns an error unless the role of conn may read all streams. A role does not even see the streams that it
+// may not read, so a command for the whole cluster would silently pass over them.
 func ReadsAll(ctx context.Context, conn *pgx.Conn) error {
 	var all bool
 	err := conn.QueryRow(ctx, "SELECT pg_has_role(current_user, 'pg_read_all_data', 'USAGE')").Scan(&all)

@@ -12,7 +12,7 @@ import (
 // from their applications, and the last survivor of a cluster is where they inspect and recover it. So the commands
 // accept such a node if no other host suits.
 
-// isCutOff reports whether the node was cut off when a session began. Only then does it leave this parameter out.
+// isCutOff reports whether the node was cut off when a session began. Only such a node omits in_hot_standby.
 func isCutOff(conn *pgconn.PgConn) bool { return conn.ParameterStatus("in_hot_standby") == "" }
 
 // hasSkippedReadOnly reports whether target_session_attrs has rejected one of the hosts as read-only.

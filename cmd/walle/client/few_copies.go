@@ -12,7 +12,7 @@ type FewCopies struct {
 	Copies, Factor int
 }
 
-// WithFewCopies lists such streams, the catalog among them. A node of an earlier release names none.
+// WithFewCopies lists the streams that lack copies, including the catalog. A node of an earlier release names none.
 func WithFewCopies(ctx context.Context, conn *pgx.Conn) ([]FewCopies, error) {
 	rows, _ := conn.Query(ctx, "SELECT stream, coalesce(copies, 0), replication_factor FROM walle.changes WHERE coalesce(copies, 0) < replication_factor ORDER BY stream")
 	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[FewCopies])

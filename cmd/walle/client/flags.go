@@ -25,7 +25,7 @@ type Flags struct {
 	DSN   string // may contain a password
 	Certs string // directory
 
-	Hints bool // is no flag: the command wants all notices with their hints
+	Hints bool // set by the command itself, if it wants all notices with their hints
 }
 
 // Register adds --dsn and --certs to the flags of a command. A DSN that is already set is the default.
@@ -101,7 +101,8 @@ func (p parameters) config() (*pgx.ConnConfig, error) {
 	return cfg, nil
 }
 
-// noticeText leaves the hint out, unless it is wanted or the notice is a hazard. Only those have a constraint name.
+// noticeText leaves the hint out, unless f.Hints is set or the notice is a hazard. Only hazards have a constraint
+// name.
 func (f Flags) noticeText(n *pgconn.Notice) string {
 	text := strings.TrimSpace(n.Message + "\n" + n.Detail)
 	switch {

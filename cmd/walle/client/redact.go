@@ -9,8 +9,8 @@ import (
 // Mask stands for a password in a message.
 const Mask = "xxxxx"
 
-// passwords match a password, with the text before and after it. They do not need a valid address, and rather match
-// too much: a mistyped address contains a password too.
+// passwords are patterns that match a password, with the text before and after it. They do not need a valid address,
+// and err on the side of matching too much, because a mistyped address contains a password too.
 var passwords = []*regexp.Regexp{
 	regexp.MustCompile(`(?s)^(?:.*?://[^:/]*|[^:/]*)(:)([^/].*|/[^/].*)(@)`),
 	regexp.MustCompile(`(?si)[?&]\w*(password=)([^&]+)()`),

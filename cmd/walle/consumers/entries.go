@@ -66,7 +66,8 @@ func (s *selection) takesAll() bool { return s.clause != "ENTRIES" }
 
 func (s *selection) register(cluster *client.Flags, cmd *cobra.Command) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction, cmd.RunE = s.parse, Complete, action(s.change).on(cluster)
-	cmd.PreRun = func(*cobra.Command, []string) { cluster.Hints = true } // they say what to do about the entries that stay
+	// The node's hints say what to do about the entries that the statement leaves unchanged.
+	cmd.PreRun = func(*cobra.Command, []string) { cluster.Hints = true }
 	if s.takesAll() {
 		cmd.Flags().BoolVar(&s.all, "all", false, "all "+s.state+" entries")
 	}
@@ -112,7 +113,8 @@ func (s *selection) giveUp(cmd *cobra.Command, conn *pgx.Conn, name string) erro
 	return s.change(cmd, conn, name)
 }
 
-// change changes the entries that are in its state. Like rm, it then fails if it was given others.
+// change runs the statement, which changes only entries in s.state. Like rm, it fails at the end if it was given other
+// entries.
 func (s *selection) change(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	which, args := "$1", []any{s.ids}
 	if s.all {

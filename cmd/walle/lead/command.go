@@ -113,7 +113,8 @@ var forwarded = []os.Signal{
 	syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2,
 }
 
-// catchForwarded leaves signals ignored that are, as under nohup, so that the command inherits that.
+// catchForwarded catches the forwarded signals. A signal that is ignored, as SIGHUP is under nohup, stays ignored, so
+// that the command inherits that.
 func catchForwarded() chan os.Signal {
 	signals := make(chan os.Signal, len(forwarded))
 	for _, s := range forwarded {
@@ -167,7 +168,8 @@ type received struct{ signal os.Signal }
 
 func (r received) Error() string { return fmt.Sprintf("received the signal %q", r.signal) }
 
-// campaign waits for the claim. The guard's death ends the wait. So does a signal, which wins over the claim.
+// campaign waits for the claim. The wait also ends if the guard dies or a signal arrives. A signal that arrives
+// together with the claim takes precedence, so nothing is started.
 func (o *options) campaign(
 	c *walle.Client, stream string, guard *guard, signals <-chan os.Signal,
 ) (*walle.Claim, error) {
@@ -188,7 +190,7 @@ func (o *options) campaign(
 	case s = <-signals:
 		cancel(nil)
 		<-done
-	case <-guard.reports: // it has nothing to report yet
+	case <-guard.reports: // the guard reports nothing before its first order, so it has exited
 		cancel(nil)
 		<-done
 		return nil, ErrNoGuard

@@ -104,5 +104,5 @@ func (c *Crew) register() (job int, ended <-chan report) {
 func (c *Crew) send(o order) {
 	c.sending.Lock()
 	defer c.sending.Unlock()
-	_ = c.guard.orders.Encode(o) // gone tells of a guard that has died
+	_ = c.guard.orders.Encode(o) // if the guard has died, c.gone is closed
 }

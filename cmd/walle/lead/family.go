@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// family is the user's command and all that it has started: its process group, and on Linux also the strays, which have
-// left the group. A stray cannot escape further, because its ancestor adopts it when its parent exits.
+// family is the user's command and all that it has started: its process group, and on Linux also the strays, which are
+// the processes that have left the group. A stray cannot escape further: when its parent exits, the ancestor adopts
+// it.
 type family struct {
 	group    int   // the command's process id; 0 until it has started
 	ancestor int   // the guard, or the wrapper if the guard has died
@@ -51,7 +52,7 @@ func (f *family) signalStrays(s syscall.Signal) {
 
 // send takes a process id or a negated group id.
 func (f *family) send(target int, s syscall.Signal) {
-	if f.kill(target, s) != syscall.EPERM || f.warned { // otherwise the target may be gone
+	if f.kill(target, s) != syscall.EPERM || f.warned { // any other error means that the target is gone
 		return
 	}
 	f.warned = true

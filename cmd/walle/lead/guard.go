@@ -92,7 +92,8 @@ func spawnGuard(program string, forCrew bool) (pid int, socket *os.File, err err
 	cmd := exec.Command(program, GuardName, strconv.Itoa(ends[1]))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // out of reach of signals to the wrapper's group
-	if forCrew {                                          // which never uses the terminal, and must not be stopped for writing to it
+	// A crew never reads from the terminal. In its own session, it is not stopped for writing to the terminal either.
+	if forCrew {
 		cmd.Args, cmd.SysProcAttr = append(cmd.Args, "--crew"), &syscall.SysProcAttr{Setsid: true}
 	}
 	if err := cmd.Start(); err != nil {
@@ -134,7 +135,7 @@ func (g *guard) start(o order) error {
 	}
 }
 
-// arm never blocks.
+// arm tells the guard to kill the family after a time, unless it is armed again. It never blocks.
 func (g *guard) arm(after time.Duration) {
 	_ = g.socket.SetWriteDeadline(time.Now().Add(time.Millisecond))
 	_ = g.orders.Encode(order{After: after})
@@ -152,7 +153,8 @@ func (g *guard) dismiss() {
 // endOrders makes the guard kill the family, and exit.
 func (g *guard) endOrders() { _ = syscall.Shutdown(int(g.socket.Fd()), syscall.SHUT_WR) }
 
-// awaitExit waits for the guard. If that has died, the wrapper has adopted the family, and kills it.
+// awaitExit waits for the guard. If the guard has failed or was killed, the wrapper has adopted the family, and kills
+// it.
 func (g *guard) awaitExit() {
 	if status := <-g.ended; status != 0 {
 		g.family.ancestor = os.Getpid()

@@ -31,7 +31,7 @@ func GuardCommand() *cobra.Command {
 
 // runGuard ignores errors in sending reports: if the wrapper is gone, its orders end.
 func runGuard(socket *os.File, forCrew bool) {
-	catchForwarded() // and drop them: a service manager may send them to all processes
+	catchForwarded() // the guard must survive them, because a service manager may send them to all processes
 	adoptOrphans()
 	orders, reports := make(chan order), gob.NewEncoder(socket)
 	go receive(socket, orders)

@@ -141,7 +141,7 @@ func (s *supervisor) enforceLease() {
 	}
 }
 
-// terminate begins the grace period, unless that has begun.
+// terminate sends SIGTERM and begins the grace period, unless it has done so before.
 func (s *supervisor) terminate(why error) {
 	if s.terminated != nil {
 		return
@@ -164,5 +164,5 @@ func (s *supervisor) outcome() error {
 	return nil
 }
 
-// until also goes by the wall clock, which runs during a suspension.
+// until is time.Until, but also checks the wall clock, which keeps running while the machine is suspended.
 func until(t time.Time) time.Duration { return min(time.Until(t), time.Until(t.Round(0))) }

@@ -33,7 +33,7 @@ type terminal struct {
 	polled     time.Time
 
 	interrupted bool // SIGINT has ended the command, or the wait for the claim
-	typed       bool // and has reached only the command's group
+	typed       bool // that SIGINT came from the terminal, and has reached only the command's group
 }
 
 func openTerminal() *terminal {
@@ -55,8 +55,8 @@ func foregroundOf(fd int) int {
 	return group
 }
 
-// attach begins job control, and reports whether the command should start in the foreground. In a pipeline, it gets
-// there only when it uses the terminal, since a pager may need that more.
+// attach begins job control, and reports whether the command should start in the foreground. In a pipeline, the
+// command moves to the foreground only when it uses the terminal, since a pager may need the terminal more.
 func (t *terminal) attach(f *family) (foreground bool) {
 	t.family = f
 	if t.fd < 0 {
@@ -100,7 +100,7 @@ func (t *terminal) jobIsInForeground() bool {
 	return group == t.own || group == t.family.group
 }
 
-// commandStopped acts on a signal that has stopped the command, which will be killed if it stays so for the time left.
+// commandStopped acts on a signal that has stopped the command. left is the time until a stopped command is killed.
 func (t *terminal) commandStopped(s syscall.Signal, left time.Duration) {
 	needsTerminal := s == syscall.SIGTTIN || s == syscall.SIGTTOU
 	session, _ := unix.Getsid(0)

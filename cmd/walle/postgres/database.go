@@ -23,7 +23,7 @@ const answerWithin = 10 * time.Second
 
 var errNoPrimary = errors.New("there is no primary: see walle postgres list")
 
-// database is what a subcommand needs that can run on any machine.
+// database has what the subcommands need that run on any machine, without a data directory.
 type database struct {
 	roster roster.Roster
 	ledger *ledger.Ledger
@@ -31,7 +31,7 @@ type database struct {
 	warn   func(string)
 }
 
-// remote completes such a subcommand.
+// remote gives a subcommand its flags, and runs work with the database that its argument names.
 func remote(cmd *cobra.Command, work func(context.Context, database) error) *cobra.Command {
 	var cluster client.Flags
 	cmd.Args = oneStream

@@ -32,7 +32,8 @@ func pause(ctx context.Context, d database) error {
 		return err
 	}
 	for _, s := range servers {
-		if err := s.CheckRevision(); err != nil && s.Role != roster.Stopped { // it would take over all the same
+		// A server of an older release would ignore the pause.
+		if err := s.CheckRevision(); err != nil && s.Role != roster.Stopped {
 			return err
 		}
 	}
@@ -60,7 +61,7 @@ func resume(ctx context.Context, d database) error {
 	}
 }
 
-// unpin changes the state, which takes the claim.
+// unpin ends a pause. That needs the claim, so it asks the primary if there is one.
 func unpin(ctx context.Context, d database) error {
 	ctx, cancel := briefly(ctx)
 	defer cancel()

@@ -60,7 +60,7 @@ func switchOver(ctx context.Context, d database, to string) (roster.Server, erro
 	return awaitPrimary(ctx, d, sent, primary.Timeline, successor.Name)
 }
 
-// awaitPrimary waits for the primary after a timeline, and fails unless that has the name.
+// awaitPrimary waits for the primary of a later timeline than after, and fails unless that primary has the given name.
 func awaitPrimary(ctx context.Context, d database, sent walle.Position, after wal.Timeline, name string) (s roster.Server, err error) {
 	err = d.roster.Await(ctx, sent, func(m roster.Message) (bool, error) {
 		s = *m.Server

@@ -66,7 +66,9 @@ type exchange struct {
 func (e *exchange) run(ctx context.Context, statement string) error {
 	err := e.send(&pgproto3.Query{String: statement})
 	for err == nil && !e.ready {
-		if e.open { // only here, so that a closed pipe cancels no statement that has nothing to print yet
+		// Watch for a closed pipe only while rows arrive, so that it cancels no statement that has nothing to print
+		// yet.
+		if e.open {
 			err = e.printer.WhileRead(ctx, e.receiveRows)
 		} else {
 			err = e.receive(ctx)

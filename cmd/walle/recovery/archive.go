@@ -10,9 +10,10 @@ import (
 	"github.com/walle-log/walle/pgfront/admin"
 )
 
-// Every node saves a new location of the archive before it is used, so only a snapshot of a disk can have missed one.
-// Usually a note at the former location tells the recovery. But the cluster may have been unable to write there, or may
-// have had no archive. Nothing that the snapshot can reach shows the move then, so the operator has to.
+// Every node saves a new location of the archive before the location is used, so only a snapshot of a disk can have
+// missed one. Usually the recovery finds a note about the move at the former location. But the cluster may have been
+// unable to write there, or may have had no archive. Then nothing shows the move, and the operator has to name the
+// location with --archive.
 
 // laterArchives returns the locations of --archive.
 func (r *recovery) laterArchives() (later []state.Location, _ error) {
@@ -32,7 +33,7 @@ func (r *recovery) laterArchives() (later []state.Location, _ error) {
 	return later, nil
 }
 
-// printArchive says which locations the recovery reads, and what the operator decides by naming no other.
+// printArchive says which locations the recovery reads, and what may be lost if the operator has left one out.
 func (r *recovery) printArchive(later []state.Location) {
 	fmt.Fprintln(r.out)
 	for _, at := range slices.Concat(r.catalog.Archive().Locations, later) {

@@ -27,7 +27,7 @@ type recovery struct {
 	lost     []string // names of the lost nodes
 	keep     []string // remaining nodes that the catalog may not know, as keepFlag writes them
 	archives []string // locations to which the archive has moved
-	endpoint string   // of those that are buckets
+	endpoint string   // of the S3 store, for the archives that are buckets
 	sure     bool
 	out      io.Writer
 	version  string

@@ -28,7 +28,7 @@ func findExtent(cmd *cobra.Command, conn *pgx.Conn, name string) (extent, error)
 	return e, err
 }
 
-// archivedBelow continues a deed with the archived entries that it deletes.
+// archivedBelow returns the part of a question that names the archived entries below id, or "" if nothing is archived.
 func (e extent) archivedBelow(id int64) string {
 	if e.LastArchived == 0 {
 		return ""
@@ -38,8 +38,8 @@ func (e extent) archivedBelow(id int64) string {
 
 func countEntries(n int64) string { return output.Count(n) + " " + plural.Form(n, "entry", "entries") }
 
-// confirm returns nil if the user agrees to a deed, by --yes or on the terminal. effects continues the deed with
-// what it does to other programs.
+// confirm returns nil if the user agrees, by --yes or on the terminal. deed describes the change, and effects returns
+// the rest of that sentence: what the change does to other programs.
 func (e extent) confirm(cmd *cobra.Command, conn *pgx.Conn, deed string, effects func() (string, error)) error {
 	if yes, _ := cmd.Flags().GetBool("yes"); yes {
 		return nil

@@ -72,7 +72,7 @@ func dropEffects(cmd *cobra.Command, conn *pgx.Conn, stream string, cascade bool
 	return effects, nil
 }
 
-// dependentsNamed is how many a question names. It counts the others.
+// dependentsNamed is how many dependents a question lists by name. The others are only counted.
 const dependentsNamed = 20
 
 // clause puts the names of some dependents into a format. It returns "" if there are none.

@@ -60,7 +60,7 @@ func list(cmd *cobra.Command, conn *pgx.Conn, pattern string) error {
 	return output.Section(p, []output.Property{archiveLocation(cmd, conn)})
 }
 
-// summary is a row of walle.streams, with the stream's size and writer. What no replica has told is nil.
+// summary is a row of walle.streams, with the stream's size and writer. A value that no replica has reported is nil.
 type summary struct {
 	tiers
 	Name           string
@@ -95,7 +95,7 @@ func (s summary) Cells() []output.Cell {
 	}
 }
 
-// size is that of one replica.
+// size returns the size of one replica.
 func (s summary) size() output.Cell {
 	cell := output.Optional(s.Bytes, output.Bytes)
 	if s.isEvicted() && s.Bytes != nil {

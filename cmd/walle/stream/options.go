@@ -48,7 +48,7 @@ func GivenOptions(flags *pflag.FlagSet, names ...string) (list Options, err erro
 	return list, nil
 }
 
-// optionName accepts the spelling of a flag for that of an option.
+// optionName turns the name of a flag, such as retention-bytes, into the name of its option.
 func optionName(name string) string { return strings.ReplaceAll(name, "-", "_") }
 
 // SQL returns the list in parentheses.

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/cmd/walle/client"
 )
 
-// localFirsts returns the first entry that the members keep of the streams, by id. It is empty if the node's release has
-// no archive. only is the id of one stream, or 0 for all.
+// localFirsts returns, by stream id, the first entry that the members still keep on their own disks. The result is
+// empty if the node's release has no archive. only is the id of one stream, or 0 for all.
 func localFirsts(ctx context.Context, conn *pgx.Conn, only uint64) (map[uint64]int64, error) {
 	query := "SELECT stream_id, coalesce(first_local_entry_id, first_entry_id, 0) FROM walle.streams"
 	if only != 0 {
@@ -29,8 +29,8 @@ func localFirsts(ctx context.Context, conn *pgx.Conn, only uint64) (map[uint64]i
 	return firsts, err
 }
 
-// archives has a member of each stream read its archived entries. That comes after the replicas, so it covers what was
-// evicted while those were read.
+// archives has a member of each stream read its archived entries. It runs after the replicas were verified, so that it
+// also covers the entries that were evicted meanwhile.
 func (v *clusterVerifier) archives(ctx context.Context, cfg *pgx.ConnConfig, streams []clusterStream) error {
 	conn, err := client.Connect(ctx, cfg)
 	if err != nil {

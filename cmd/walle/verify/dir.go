@@ -183,7 +183,7 @@ func (v *dirVerifier) stream(ctx context.Context, id replication.StreamID) error
 	return nil
 }
 
-// keep saves the progress. A failure is only reported, once.
+// keep saves the progress. A failure does not end the run, and is reported only once.
 func (v *dirVerifier) keep(now bool) {
 	if err := v.state.save(now); err != nil && v.keeping {
 		v.keeping = false

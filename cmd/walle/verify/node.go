@@ -39,8 +39,8 @@ func (v *clusterVerifier) rest(ctx context.Context, node string, chosen func(str
 	}
 }
 
-// checkNames reports the streams whose names have passed to others during the run. Nodes are asked by name, so they may
-// have verified those instead.
+// checkNames reports each stream whose name has passed to another stream during the run. Nodes are asked by name, so
+// they may have verified the other stream instead.
 func (v *clusterVerifier) checkNames(ctx context.Context, cfg *pgx.ConnConfig, streams []clusterStream) error {
 	conn, err := client.Connect(ctx, cfg)
 	if err != nil {

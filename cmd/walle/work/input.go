@@ -31,7 +31,8 @@ type input struct {
 	ids       uint16                    // how many columns precede them
 }
 
-// describe asks the cluster for the columns. If it gets no answer, Work reports why or waits, and the first entry decides.
+// describe asks the cluster for the stream's columns. A failed query is no error here: Work then reports the cause or
+// waits, and the columns of the first entry apply.
 func (in *input) describe(ctx context.Context, conn *pgx.Conn, consumer, createOn string) error {
 	const query = `SELECT name, writers = 'any' AND key IS NOT NULL FROM walle.streams
 		WHERE name = coalesce((SELECT stream FROM walle.consumers WHERE name = $1), $2)`
@@ -56,8 +57,9 @@ func (in *input) describe(ctx context.Context, conn *pgx.Conn, consumer, createO
 	return in.expect(declared)
 }
 
-// renumberLocked takes the columns of the first entry. A pool may drop the settings with which Work logs in, and then the
-// numbers of a table's columns do not count its ids.
+// renumberLocked adapts the expected column numbers to those of the first entry. A connection pool may drop the
+// settings with which Work logs in. A table's column numbers then leave out its hidden columns, unlike those that
+// describe saw.
 func (in *input) renumberLocked(declared []pgconn.FieldDescription) {
 	isRenumbered := func(c pgconn.FieldDescription) bool {
 		c.TableAttributeNumber += in.ids
@@ -124,7 +126,7 @@ func (in *input) of(e walle.Entry) ([]byte, error) {
 	return in.encode(r, single), nil
 }
 
-// encode takes a row that began with a single declared column, or with several.
+// encode returns the command's input for a row. single says that the command expects only one declared column.
 func (in *input) encode(r row.Row, single bool) []byte {
 	switch {
 	case in.whole && single:
@@ -146,8 +148,8 @@ func (in *input) warnOfLocked(added pgconn.FieldDescription) {
 	}
 }
 
-// indexOf finds a column by its number, which a rename keeps. If the consumer's name has passed to one of another
-// stream, only the column's name is left.
+// indexOf finds a column by its number, which a rename keeps. If the consumer was replaced by one of the same name on
+// another stream, the numbers mean nothing, so it compares the names.
 func indexOf(columns []pgconn.FieldDescription, wanted pgconn.FieldDescription) int {
 	return slices.IndexFunc(columns, func(c pgconn.FieldDescription) bool {
 		if c.TableOID != wanted.TableOID {

@@ -25,8 +25,8 @@ type program struct {
 	warn     func(string)
 }
 
-// serve runs the program for each entry. If the program cannot start, print or get its input, every entry would fail.
-// Then serve hands the entry back, and ends.
+// serve runs the program for each entry. If the program cannot be started, its output is closed, or its input cannot
+// be made, every entry would fail. Then serve hands the entry back, and ends.
 func (p program) serve(ctx context.Context, c *walle.Client) error {
 	serving, stop := context.WithCancelCause(ctx)
 	defer stop(nil)

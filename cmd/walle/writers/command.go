@@ -79,7 +79,7 @@ type writer struct {
 	Standbys []string // nil if unknown
 }
 
-// holder is who has a claim. It is zero if no one has.
+// holder identifies the writer that has a claim. It is zero if there is none.
 type holder struct {
 	Term         int64
 	Writer, Node string

@@ -42,7 +42,7 @@ func (j journal) add(name string, h holder) error {
 	return j.printer.Object(change)
 }
 
-// watchOne is told of each change.
+// watchOne prints each change of one stream's writer. The node sends the changes, so there is no polling.
 func watchOne(ctx context.Context, cmd *cobra.Command, cluster client.Flags, name string) error {
 	var observer *walle.Client
 	// The observer would wait for ever for a cluster at a mistyped address.

@@ -23,7 +23,7 @@ type Backup struct {
 	Time  time.Time `json:"time"`            // of the entry WAL.Last, by the cluster's clock
 }
 
-// BytesAfter estimates the size of the backup's entries after one.
+// BytesAfter estimates the size of those entries of the backup that follow entry id.
 func (b Backup) BytesAfter(id int64) int64 {
 	return b.Bytes / (b.Data.Last - b.Data.First + 1) * (b.Data.Last - id)
 }
@@ -46,7 +46,7 @@ func (s State) NewestBackup() int64 {
 	return s.Backups[len(s.Backups)-1].WAL.Last
 }
 
-// Usable returns the backups that need no entries but these.
+// Usable returns the backups whose entries are all within data and wal, the ranges that the two streams keep.
 func Usable(backups []Backup, data, wal Range) []Backup {
 	return slices.DeleteFunc(slices.Clone(backups), func(b Backup) bool {
 		return !data.contains(b.Data) || !wal.contains(b.WAL)
@@ -67,8 +67,9 @@ func Covers(backups []Backup, horizon time.Time) bool {
 	return len(backups) > 0 && !backups[0].Time.After(horizon)
 }
 
-// RetryAt returns when a backup may follow interrupted uploads, whose entries are from the times first to last. Each of them
-// takes space, and may be what has brought its primary down. So the delay doubles up to a limit, even across failovers.
+// RetryAt returns when the next backup may begin after interrupted uploads, whose entries date from first to last.
+// Each interrupted upload takes space, and may be what has brought its primary down. So the delay is as long as the
+// failures have lasted, up to a limit. That doubles it each time, even across failovers.
 func RetryAt(first, last time.Time, limit time.Duration) time.Time {
 	return last.Add(min(last.Sub(first), limit))
 }

@@ -24,8 +24,9 @@ type Directory struct {
 	Past       wal.Past     // of its newest timeline; zero if the seal or the stream vouches for all its WAL
 }
 
-// hasForeignWAL stands in for the seal (P12). Under a supervisor of any release, a server commits only on the timeline that
-// its own promotion has begun (P3), and recycles no WAL that the stream lacks (P7).
+// hasForeignWAL detects a run without the supervisor when the seal cannot tell (P12). Under a supervisor of any
+// release, a server commits only on the timeline that its own promotion has begun (P3), and recycles no WAL that the
+// stream lacks (P7).
 func (d Directory) hasForeignWAL(s State) bool {
 	return d.Past.Restarted || d.Past.Recycled > Common(s, d)
 }
@@ -45,7 +46,8 @@ const (
 // ErrAltered means that only an operator can tell whether the directory or the stream is the database (P12).
 var ErrAltered = errors.New("PostgreSQL has run on it without walle postgres, so it may have commits that the stream lacks")
 
-// ErrMismatch means the same for a copy of the database that has never followed the stream, such as a restored one (P9).
+// ErrMismatch means that an operator has to choose between the stream and a copy of the database that has never
+// followed the stream, such as a restored one (P9).
 var ErrMismatch = errors.New("its WAL does not match the stream's: to run both databases, use another stream")
 
 // Common returns the position up to which a directory should have the same WAL as the stream, or zero if there is none.

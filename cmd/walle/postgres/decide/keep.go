@@ -26,10 +26,10 @@ func (p Periods) reach(archived bool) time.Duration {
 type Keeper struct {
 	Name string `json:"name"`
 	Periods
-	Missed time.Time `json:"missed,omitzero"` // since when it has not been running
+	Missed time.Time `json:"missed,omitzero"` // since when the server has not been running
 }
 
-// KeeperGrace is how long the periods of a server outlast it. The primary warns meanwhile.
+// KeeperGrace is how long a keeper's periods still apply after that server has gone away. The primary warns meanwhile.
 const KeeperGrace = 7 * 24 * time.Hour
 
 // Next returns the keeper while the server me has the claim. running has the present periods of the servers, by name.

@@ -12,7 +12,7 @@ type Standby struct {
 	Name     string
 	Priority int // the greatest is preferred, and zero never leads
 	Replayed wal.Position
-	AtEnd    bool // it has replayed the last whole record, however long the piece after that is
+	AtEnd    bool // it has replayed the last whole record, even if a long incomplete record follows
 	NoLogin  bool // the supervisor could not connect as its synchronous standby
 	Rejects  bool // see Stall.Rejects
 }
@@ -47,7 +47,8 @@ func (me Standby) Obstacle(s State) Obstacle {
 	return ""
 }
 
-// Overtaken reports whether a standby whose replay is taking long should give up the claim. The others are ready.
+// Overtaken reports whether a standby whose replay is taking long should give up the claim to one that has replayed
+// more. others has only the standbys that are ready.
 func Overtaken(s State, me Standby, others []Standby) bool {
 	ahead := func(other Standby) bool { return other.Replayed > me.Replayed && s.Admits(other.Name) }
 	return s.Successor != me.Name && slices.ContainsFunc(others, ahead)
@@ -71,7 +72,7 @@ func (y Yields) Yield(s State, me Standby, others []Standby) bool {
 	return false
 }
 
-// preferred names the servers that should rather lead than this standby.
+// preferred names the servers that are a better choice for primary than this standby.
 func preferred(s State, me Standby, others []Standby) (names []string) {
 	if s.Successor == me.Name {
 		return nil

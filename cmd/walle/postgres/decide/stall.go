@@ -2,7 +2,7 @@ package decide
 
 import "github.com/walle-log/walle/cmd/walle/postgres/wal"
 
-// Replay is a look at a standby. One is taken each second.
+// Replay is one observation of a standby's replay, called a look. The supervisor takes one each second.
 type Replay struct {
 	Position       wal.Position
 	Stands         bool  // it has not moved since the previous look, and is not at the stream's last whole record
@@ -12,8 +12,8 @@ type Replay struct {
 	Opened, Closed int64 // its connections to the feed so far
 }
 
-// Stall sums up the looks since a replay last moved (P11). It counts them instead of the time, because the supervisor
-// may have been paused or cut off.
+// Stall sums up the looks since a replay last moved (P11). It counts looks instead of measuring time, because the
+// supervisor may have been paused or cut off.
 type Stall struct {
 	Last           Replay
 	looks, hangUps int
@@ -21,7 +21,7 @@ type Stall struct {
 
 const (
 	maxLooks   = 60 // above the default of max_standby_streaming_delay
-	maxHangUps = 10 // one is normal, and cures a damaged local copy
+	maxHangUps = 10 // a single hang-up is normal: the standby then fetches a damaged local copy again
 )
 
 // Next returns the stall after another look. A standby that finds a record invalid hangs up. It then connects again,

@@ -23,7 +23,7 @@ type State struct {
 	End       wal.Position `json:"-"`                   // of the WAL; it may be inside a record
 	Reserved  wal.Timeline `json:"reserved"`            // the greatest number that a server may have used
 	Primary   string       `json:"primary"`             // host:port of the server that began the last timeline
-	Successor string       `json:"successor,omitempty"` // the name of the server to which that one has handed over
+	Successor string       `json:"successor,omitempty"` // the name of the server to which Primary has handed over
 	Pinned    string       `json:"pinned,omitempty"`    // while failovers are paused, the only server that may be promoted
 	Backups   []Backup     `json:"backups"`             // oldest first
 	Upload    Upload       `json:"upload,omitzero"`

@@ -18,7 +18,7 @@ type Traces struct {
 	Seal       Seal
 	Signal     bool // standby.signal exists
 	OwnSignal  bool // it has the supervisor's text
-	Handled    bool // it may have been moved away and back. A change of its owner looks the same
+	Handled    bool // its inode has changed: it may have been moved away and back, or has a new owner
 	OtherStart bool // the last server was started without the supervisor's settings
 	WasPrimary bool // the control file was last written by a primary
 	ShutDown   bool // that primary was shut down cleanly

@@ -81,14 +81,16 @@ func (s *Server) CheckConfig(ctx context.Context) error {
 	if err := s.in.rehearseStart(ctx); err != nil {
 		return err
 	}
-	if rows, _ := s.session.query(ctx, invalidRules); len(rows) > 0 { // a restart may be the cure for an error here
+	// Ignore a failure of the query: a restart may be what cures it.
+	if rows, _ := s.session.query(ctx, invalidRules); len(rows) > 0 {
 		return errors.New(string(rows[0][0]))
 	}
 	return nil
 }
 
-// rehearseStart has PostgreSQL compare its settings with each other, and load its libraries and certificates. It does that
-// only under a directory's lock, so it gets a directory of links to everything but the running server's lock file.
+// rehearseStart has PostgreSQL compare its settings with each other, and load its libraries and certificates.
+// PostgreSQL does that only after it has locked a data directory. So it gets a second directory, with links to
+// everything but the running server's lock file.
 func (in *Instance) rehearseStart(ctx context.Context) error {
 	links := in.private + "-check" // beside the data directory, since relative paths may lead out of that
 	defer os.RemoveAll(links)

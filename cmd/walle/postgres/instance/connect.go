@@ -29,8 +29,8 @@ func (in *Instance) remote(address string) string {
 		quoted(host), quoted(port), quoted(in.Superuser), in.RewindOptions)
 }
 
-// sameServer returns libpq's connection string for the server and the database of a session that was opened at address.
-// It does not resolve the name again: while servers move, a second answer may lead to another one.
+// sameServer returns libpq's connection string for the server and the database of a session that was opened at
+// address. The string has the session's IP address, because the name might resolve to another server the second time.
 func (in *Instance) sameServer(ctx context.Context, address string, conn *pgconn.PgConn) (string, error) {
 	results, err := conn.Exec(ctx, "SELECT current_database()").ReadAll()
 	if err != nil {

@@ -44,8 +44,8 @@ func (in *Instance) inspect(ctx context.Context, d decide.Directory) (decide.Dir
 	if err := in.releaseStaleLocks(""); err != nil {
 		return d, err
 	}
-	// For this setting PostgreSQL locks the directory, which also finds the backends of a killed postmaster. They could
-	// still add to the WAL.
+	// To show this setting, PostgreSQL locks the directory, and that fails while backends of a killed postmaster are
+	// left. They could still add to the WAL.
 	if _, err := in.show(ctx, "data_checksums"); err != nil {
 		if !d.Member {
 			err = in.Refuse(err)

@@ -118,7 +118,7 @@ type Membership struct {
 	ReplacedAt int64 `json:",omitempty"`
 
 	Seal     decide.Seal  `json:",omitempty"`
-	SealedAt int64        `json:",omitempty"` // SignalChanged at that time
+	SealedAt int64        `json:",omitempty"` // the result of SignalChanged when the directory was sealed
 	Led      wal.Timeline `json:",omitempty"` // the last timeline to which this server was promoted
 
 	// The stream's WAL as it was last seen, for reads while WALLE is away.
@@ -151,7 +151,8 @@ func (in *Instance) SetMembership(m Membership) error {
 		return err
 	}
 	err = atomicfile.Write(in.MembershipFile(), data, 0o600)
-	if cause, ok := errors.AsType[syscall.Errno](err); ok { // without the temporary name, which makes each warning new
+	// Leave out the random name of the temporary file, or each failure would be logged as a new warning.
+	if cause, ok := errors.AsType[syscall.Errno](err); ok {
 		return fmt.Errorf("write %s: %w", in.MembershipFile(), cause)
 	}
 	return err

@@ -105,7 +105,7 @@ func isForWalle(assignment string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(assignment, prefix) })
 }
 
-// run runs a program. The error includes what that has said.
+// run runs a program. The error includes the program's standard error.
 func run(cmd *exec.Cmd, out io.Writer) error {
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = out, &said

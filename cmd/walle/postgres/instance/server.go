@@ -23,7 +23,8 @@ const standbyPrefix = "walle_"
 
 // Server is one run of PostgreSQL. It is safe for concurrent use.
 type Server struct {
-	// standbyName is that of its only synchronous standby. It is random, so that no other client has it by accident.
+	// standbyName is the name of the server's only synchronous standby. It is random, so that no other client has it
+	// by accident.
 	standbyName string
 
 	in       *Instance
@@ -125,7 +126,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// HurryShutdown turns a smart shutdown into a fast one. It would admit no clients, and wait forever for our own session.
+// HurryShutdown turns a smart shutdown into a fast one. A smart shutdown would admit no clients, and wait forever for
+// the supervisor's own session.
 func (s *Server) HurryShutdown() {
 	if s.Stopping() {
 		_ = s.process.Signal(syscall.SIGINT)
@@ -143,7 +145,8 @@ func (s *Server) hasStatus(want string) bool {
 	return pid == s.process.Pid && status == want
 }
 
-// Reload makes the server read its configuration again. Until it has a lock file, it might die of the signal.
+// Reload makes the server read its configuration again. It does nothing until the server has written its lock file,
+// because SIGHUP might kill the server before that.
 func (s *Server) Reload() {
 	if pid, _ := s.in.postmaster(); pid == s.process.Pid {
 		_ = s.process.Signal(syscall.SIGHUP)
@@ -168,7 +171,8 @@ func (s *Server) Close() {
 	s.session.close()
 }
 
-// AbortAfter has the server aborted unless it is called again in time, even if this process is frozen (P2).
+// AbortAfter has the guard abort the server after d, unless AbortAfter is called again in time. That works even if
+// this process is frozen (P2).
 func (s *Server) AbortAfter(d time.Duration) error { return s.guard.extend(d) }
 
 // Position returns how far a standby has replayed, or how far a primary has flushed.
@@ -243,10 +247,11 @@ func (s *Server) Replicate(ctx context.Context) (*pgconn.PgConn, error) {
 
 // CheckLogin fails unless the supervisor could open the connections that it needs after a promotion or a restart.
 func (s *Server) CheckLogin(ctx context.Context) error {
+	// Only a refusal counts here: clients may have used up the connections, but the supervisor's session stays open.
 	conn, _, err := s.in.login(ctx, s.in.local(s.in.Port), nil)
 	if err == nil {
 		_ = conn.Close(ctx)
-	} else if IsLoginRefused(err) { // clients may have used up the connections, but the supervisor has its own
+	} else if IsLoginRefused(err) {
 		return err
 	}
 	if conn, err = s.in.connect(ctx, s.in.local(s.in.Port), map[string]string{"replication": "true"}); err != nil {

@@ -60,7 +60,7 @@ func CheckSetting(setting string) error {
 	return nil
 }
 
-// arguments returns those of the program postgres, with further settings that override the user's.
+// arguments returns the command line of the program postgres, with further settings that override the user's.
 func (in *Instance) arguments(settings ...string) []string {
 	args := []string{"-D", in.Data}
 	for _, s := range slices.Concat(in.Settings, settings, []string{"data_directory=" + in.Data}) {

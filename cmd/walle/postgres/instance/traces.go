@@ -47,7 +47,8 @@ func (in *Instance) OtherStart() bool {
 	return bytes.HasSuffix(options, []byte("\n")) && !bytes.Contains(options, []byte("synchronous_standby_names="+standbyPrefix))
 }
 
-// forgetOtherStart is for a directory that has been accepted, so that what the supervisor does next is not blamed on others.
+// forgetOtherStart removes the trace of someone else's start from a directory that has been accepted. Otherwise the
+// supervisor's own next changes would be attributed to that start.
 func (in *Instance) forgetOtherStart() error {
 	if !in.OtherStart() {
 		return nil
@@ -55,7 +56,7 @@ func (in *Instance) forgetOtherStart() error {
 	return remove(in.path(optionsFile))
 }
 
-// Traces shows who has last used the directory. That may be incomplete, or in use.
+// Traces shows who has last used the directory. The directory may be incomplete, or in use.
 func (in *Instance) Traces(ctx context.Context, m Membership) decide.Traces {
 	if in.Empty() {
 		return decide.Traces{}

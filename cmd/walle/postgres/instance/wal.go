@@ -140,9 +140,10 @@ func (w WAL) SetHistory(h wal.History, last wal.Timeline) error {
 	return nil
 }
 
-// EraseAbandoned fills each ancestor's last segment with zeros from where h leaves it. pg_rewind keeps that file, and
-// copies its successor only if the source still has that. PostgreSQL falls back to the ancestor's file, and would replay
-// the records that were just undone.
+// EraseAbandoned fills each ancestor timeline's last segment with zeros, from the position at which h leaves that
+// timeline. pg_rewind keeps that file, and copies the next timeline's version of the segment only if the source still
+// has it. Without that version, PostgreSQL falls back to the ancestor's file, and would replay the records that were
+// just undone.
 func (w WAL) EraseAbandoned(h wal.History) error {
 	for i := 1; i < len(h); i++ {
 		fork := h[i].Begin

@@ -26,7 +26,8 @@ func (l *Ledger) backupStream() string { return l.name + backupSuffix }
 
 // Prepare creates the streams that are missing, and fails if one holds something else.
 func (l *Ledger) Prepare(ctx context.Context) error {
-	if l.Seen().Entry == 0 { // otherwise it was dropped, and a new one would be in the way of its restore
+	// If a stream that was seen before is missing, it was dropped. A new one would be in the way of its restore.
+	if l.Seen().Entry == 0 {
 		if err := l.client.Create(ctx, l.name, client.StreamOptions{}); err != nil {
 			return err
 		}

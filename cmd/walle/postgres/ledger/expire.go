@@ -15,7 +15,7 @@ type Retention struct {
 	Archived bool // both streams use the archive
 }
 
-// window is the period before the last entry whose backups the state lists.
+// window is how far the backups that the state lists must reach back, counted from the last entry.
 func (r Retention) window() time.Duration {
 	if r.Archived {
 		return max(r.Keep, r.KeepArchived)
@@ -50,7 +50,8 @@ func (w *Writer) Expire(ctx context.Context, keep Retention) error {
 		return err
 	}
 	now := last.stored.Time
-	if here := time.Now(); here.Before(now) { // the stream keeps its date after its nodes' clocks were ahead
+	// Entries keep a future date for a while after the nodes' clocks were ahead, and that must not expire backups.
+	if here := time.Now(); here.Before(now) {
 		now = here
 	}
 	horizon := now.Add(-keep.window())
@@ -70,8 +71,8 @@ func (w *Writer) Expire(ctx context.Context, keep Retention) error {
 	return w.Update(func(s decide.State) decide.State { s.Backups = needed; return s })
 }
 
-// trimAttempts removes what failed attempts at the first backup have left. Entries that are older than the stream of WAL
-// belong to a database that was dropped, perhaps by mistake, so they stay until they expire.
+// trimAttempts removes what failed attempts at the first backup have left. Entries that are older than the stream of
+// WAL are backups of a database that was dropped, perhaps by mistake, so they stay until they expire.
 func (w *Writer) trimAttempts(ctx context.Context) error {
 	l := w.ledger
 	left, err := l.kept(ctx, l.backupStream())

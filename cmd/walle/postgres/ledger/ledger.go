@@ -65,7 +65,8 @@ func (l *Ledger) Ping(ctx context.Context) error {
 
 // load returns the state and the last entry.
 func (l *Ledger) load(ctx context.Context) (s decide.State, last entry, err error) {
-	for again := true; ; again = false { // the primary may append a state and trim the previous one meanwhile
+	// Try twice: between the two reads, the primary may append a state and trim the previous one.
+	for again := true; ; again = false {
 		tail, err := l.tail(ctx)
 		if err != nil || tail.Entry == 0 {
 			return s, last, err
@@ -154,8 +155,8 @@ func (l *Ledger) LastTime(ctx context.Context) (time.Time, error) {
 	return last.stored.Time, err
 }
 
-// Until returns a view of the ledger that ends with the last entry appended by a time, and the backups that lead there.
-// The zero time stands for now.
+// Until returns a view of the ledger that ends with the last entry appended by time t, and the backups from which that
+// view can be restored. The zero time stands for now.
 func (l *Ledger) Until(ctx context.Context, t time.Time) (*Ledger, []decide.Backup, error) {
 	s, last, err := l.load(ctx)
 	if err != nil {

@@ -25,8 +25,9 @@ type Spool interface {
 // longer needed. The server need not be the primary: the backup's WAL was committed before the upload began, so every
 // later timeline has it.
 //
-// Two backups cannot be mixed. A primary that begins another takes the claim of the backups and then replaces
-// State.Upload, which release 0.4 does by not knowing the field. Resume takes that claim and then reads the state.
+// The entries of two backups never interleave. A primary that begins another backup first takes the claim of the
+// stream of backups, and then replaces State.Upload; release 0.4 drops the field, because it does not know it. Resume
+// takes the same claim, and only then reads the state.
 func (l *Ledger) Resume(ctx context.Context, lease time.Duration, allowance int64, spool Spool) error {
 	if _, wanted, err := l.uploadOf(ctx, spool); !wanted { // without waiting for another backup's claim
 		return err
@@ -78,8 +79,9 @@ func upload(ctx context.Context, claim *client.Claim, b decide.Backup, spool Spo
 	return nil
 }
 
-// ListResumed lists the backup of an upload that Resume has completed, if there is one. Older backups expire in favor of
-// a listed one (P8), and the stream was unclaimed in between, so it first reads the whole backup.
+// ListResumed lists the backup of an upload that Resume has completed, if there is one. It first reads the whole
+// backup back: another writer may have claimed the stream between the two parts of the upload, and older backups
+// expire once this one is listed (P8).
 func (w *Writer) ListResumed(ctx context.Context) (listed bool, err error) {
 	u := w.State().Upload
 	if !u.Pending() {

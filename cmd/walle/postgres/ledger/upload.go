@@ -126,7 +126,8 @@ func (l *Ledger) claimBackups(ctx context.Context, opts client.Options) (*client
 
 // beginBackup returns the first entry of WAL that a backup needs if it begins now.
 func (w *Writer) beginBackup(ctx context.Context) (int64, error) {
-	// The entries from here on point to this state or a later one, so a trim leaves them readable.
+	// Append the state again. All later entries point to this copy or a newer one, so a trim up to this backup leaves
+	// their state readable.
 	if err := w.Restate(); err != nil {
 		return 0, err
 	}
@@ -139,8 +140,8 @@ func (w *Writer) beginBackup(ctx context.Context) (int64, error) {
 	return min(first.stored.Entry, last.state), err
 }
 
-// Interrupted returns the times of the first and the last entry after a backup, which belong to uploads that were never
-// completed if that backup is the newest. Both are zero if there are none.
+// Interrupted returns the times of the first and the last entry that follow the newest backup. Such entries belong to
+// uploads that were never completed. Both times are zero if there are none.
 func (l *Ledger) Interrupted(ctx context.Context, newest decide.Backup) (first, last time.Time, err error) {
 	tail, err := l.client.Tail(ctx, l.backupStream())
 	if err != nil || tail.Entry <= newest.Data.Last {

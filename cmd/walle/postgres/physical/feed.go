@@ -18,7 +18,7 @@ import (
 
 // A standby syncs whatever it receives, and no commit waits for it. So it gets WAL in batches.
 const (
-	// BatchInterval is for the client of the ledger that Feed reads.
+	// BatchInterval is the setting for the client through which Feed reads the ledger.
 	BatchInterval = 50 * time.Millisecond
 	// flushAfter is the time for the entries of one batch to arrive.
 	flushAfter = 5 * time.Millisecond
@@ -155,7 +155,8 @@ func (s *session) readReplies(from wal.Position) {
 			continue
 		}
 		s.progress.replayed.Store(binary.BigEndian.Uint64(b[statusApplied:]))
-		// If out is in use, the standby is about to hear something. Waiting could block both sides in their writes.
+		// Answer a ping only if out is free. Otherwise the standby is about to get a message anyway, and waiting for
+		// the lock could block both sides in their writes.
 		if b[statusSize-1] != 0 && s.mu.TryLock() {
 			s.sendLocked(&pgproto3.CopyData{Data: append(message('k', from), 0)})
 			s.mu.Unlock()

@@ -16,7 +16,7 @@ type Progress struct {
 	sent map[wal.Timeline]wal.Position
 }
 
-// Replayed returns the standby's position, which that reports at least whenever it runs out of WAL.
+// Replayed returns the last position that the standby has reported. It reports at least whenever it runs out of WAL.
 func (p *Progress) Replayed() wal.Position { return wal.Position(p.replayed.Load()) }
 
 // Connections returns how many connections the standby has opened, and how many of them have ended. It opens the first

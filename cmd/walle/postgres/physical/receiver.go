@@ -55,7 +55,7 @@ type Receiver struct {
 
 // NewReceiver takes over a replication connection, and makes the server keep all WAL that is not confirmed (P7).
 func NewReceiver(ctx context.Context, conn *pgconn.PgConn) (*Receiver, error) {
-	slot := "walle_" + strings.ToLower(rand.Text()) // that of a previous connection may still exist
+	slot := "walle_" + strings.ToLower(rand.Text()) // the slot of a previous connection may still exist
 	r := &Receiver{conn: conn, slot: slot}
 	if err := conn.Exec(ctx, "CREATE_REPLICATION_SLOT "+slot+" TEMPORARY PHYSICAL RESERVE_WAL").Close(); err != nil {
 		r.Close()

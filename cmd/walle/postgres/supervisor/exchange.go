@@ -86,14 +86,15 @@ func (s *status) answer(request roster.Request, err error) {
 	}
 	select {
 	case s.answers <- answer:
-	default: // no report gets through either, so the command gives up
+	default: // the queue is full only while no report gets through either, so the command gives up
 	}
 }
 
 func (s *status) keepReporting(ctx context.Context, r roster.Roster) error {
 	for {
 		var m roster.Message
-		if len(s.answers) > 0 { // before a report that shows the restart which it announces
+		// Answers go first: the answer to a restart must arrive before a report that shows the new run.
+		if len(s.answers) > 0 {
 			m.Answer = new(<-s.answers)
 		} else {
 			select {

@@ -17,7 +17,7 @@ type member struct {
 	in     *instance.Instance
 	ledger *ledger.Ledger
 
-	mu  sync.Mutex // guards now, and is held while that is written
+	mu  sync.Mutex // guards now, and is held while now is written to disk
 	now instance.Membership
 }
 
@@ -60,8 +60,8 @@ func (m *member) unseal(t wal.Timeline) error {
 	return m.update(func(now *instance.Membership) { now.Seal, now.Led = decide.Unsealed, t })
 }
 
-// giveUp comes before a rewind or a replacement. A crash then leads to a clone (P10). The inspection may be long ago, since
-// both wait for other machines, so it looks at the directory again.
+// giveUp marks the directory as invalid before a rewind or a replacement, so that a crash leads to a clone (P10). Both
+// wait for other machines first, so the inspection may be out of date, and giveUp checks the directory again.
 func (m *member) giveUp(ctx context.Context) error {
 	past, err := m.in.Past(ctx, m.get())
 	if err != nil {
@@ -75,8 +75,8 @@ func (m *member) giveUp(ctx context.Context) error {
 
 func (m *member) altered(ctx context.Context) bool { return m.in.Traces(ctx, m.get()).Altered() }
 
-// inspect describes the directory. It first stops a standby that someone else has started there, as Debian's service does
-// at boot, since nothing feeds that one. A primary may have clients, so it is left alone.
+// inspect describes the directory. It first stops a standby that someone else has started there, as Debian's service
+// does at boot, since such a standby gets no WAL. A primary may have clients, so it is left alone.
 func (m *member) inspect(ctx context.Context) (decide.Directory, error) {
 	if m.get().Seen.Entry != 0 && m.in.Running(ctx) && !m.altered(ctx) {
 		if err := m.in.StopStray(ctx); err != nil {

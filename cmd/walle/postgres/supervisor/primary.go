@@ -54,7 +54,7 @@ func (p *primary) fence() error {
 	ctx, cancel := either(p.run.ctx, claim.Context())
 	defer cancel()
 	err := poll(ctx, claim.Lease()/20, func() (bool, error) {
-		// Remaining ends a quarter of the lease early. Some of that makes up for the time between two calls.
+		// Remaining ends a quarter of the lease early. A part of that margin covers the time between two calls.
 		return p.shipper.drained.Err() != nil, p.run.AbortAfter(claim.Remaining() + claim.Lease()/10)
 	})
 	if p.shipper.drained.Err() != nil {

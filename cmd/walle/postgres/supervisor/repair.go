@@ -59,7 +59,8 @@ func unpack(ctx context.Context, in *instance.Instance, l *ledger.Ledger, backup
 			return nil
 		}
 	}
-	return fmt.Errorf("unpack a base backup: %v", err) // not wrapped: it says nothing about the stream of WAL
+	// Do not wrap err: callers would take a trim or a divergence of the backups for one of the stream of WAL.
+	return fmt.Errorf("unpack a base backup: %v", err)
 }
 
 // rewind undoes the WAL that the stream lacks. The directory is invalid until that has succeeded, so after any failure

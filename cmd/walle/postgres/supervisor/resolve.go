@@ -57,7 +57,8 @@ func UseDirectory(ctx context.Context, c *client.Client, in *instance.Instance, 
 	if err != nil {
 		return aside, err
 	}
-	// This does not wait for the next start, before which a machine without a directory could create an empty database.
+	// Begin the new stream now, and not at the next start. Until then, a machine without a directory could create an
+	// empty database in it.
 	w, err := s.ledger.TryClaim(ctx)
 	if err != nil {
 		return aside, err
@@ -69,7 +70,8 @@ func UseDirectory(ctx context.Context, c *client.Client, in *instance.Instance, 
 	return aside, s.found(ctx, w)
 }
 
-// setAside holds the claim meanwhile, so that it takes the ledger from no primary.
+// setAside renames the streams. It holds the claim meanwhile, so that they are never taken away from a running
+// primary.
 func setAside(ctx context.Context, c *client.Client, cfg Config) (string, error) {
 	if err := ledger.New(c, cfg.Stream, client.Position{}).Prepare(ctx); err != nil && !errors.Is(err, client.ErrTrimmed) {
 		return "", err

@@ -17,7 +17,8 @@ func Restore(ctx context.Context, in *instance.Instance, l *ledger.Ledger, until
 	if !in.Empty() {
 		return nil, in.Refuse(errors.New("it is not empty"))
 	}
-	if _, err := in.Membership(); err != nil { // forgets that of an earlier directory
+	// For an empty directory, this call deletes the Membership that an earlier directory has left.
+	if _, err := in.Membership(); err != nil {
 		return nil, err
 	}
 	past, backups, err := l.Until(ctx, until)
@@ -45,7 +46,7 @@ func Restore(ctx context.Context, in *instance.Instance, l *ledger.Ledger, until
 	return supplied, err
 }
 
-// replay brings the draft to the end of the past, and promotes it.
+// replay replays the draft up to the end of the view past, and promotes it. It starts again if the WAL raises a limit.
 func replay(ctx context.Context, draft *instance.Instance, past *ledger.Ledger, state decide.State) error {
 	cleanUp, err := draft.Isolate()
 	defer cleanUp()

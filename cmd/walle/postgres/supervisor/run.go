@@ -34,7 +34,7 @@ type run struct {
 	fail     context.CancelCauseFunc
 	tasks    sync.WaitGroup
 	promoted atomic.Bool   // the promotion has been requested
-	before   atomic.Uint64 // a position that is known to be before a whole record, which a stalled replay asks about each second
+	before   atomic.Uint64 // a whole record follows this position; caughtUp caches that for a stalled replay
 	fed      physical.Progress
 }
 
@@ -72,7 +72,8 @@ func (r *run) spawn(task func() error) {
 	})
 }
 
-// close ends the run. Unless err is nil, it returns the run's first failure, which is likely to have caused err.
+// close ends the run. If err is nil, so is the result. Otherwise the result is the run's first failure, which is
+// likely to have caused err.
 func (r *run) close(err error) error {
 	r.fail(err)
 	r.Close()
@@ -94,7 +95,7 @@ func (r *run) shutDown(ctx context.Context) error {
 // subtransactions admits none until that has ended. If its primary has died, only a promotion ends it.
 func isClosed(err error) bool { return instance.HasCode(err, "57P03") }
 
-// isBlocked also covers a login that waits, as it does if such a transaction has locked a catalog.
+// isBlocked is isClosed, but also covers a login that times out, as it does if that transaction has locked a catalog.
 func isBlocked(err error) bool { return isClosed(err) || errors.Is(err, context.DeadlineExceeded) }
 
 // replayed returns how far a standby is known to have got. It needs no session, but is more recent with one.

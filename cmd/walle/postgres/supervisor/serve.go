@@ -45,7 +45,8 @@ func (s *supervisor) serve(ctx context.Context, state decide.State) (err error) 
 	return errors.Join(err, s.leave(state, errors.Is(err, ledger.ErrBehind) || errors.Is(err, errRejected)))
 }
 
-// leave records how a run has left the directory. Its promotion has broken the seal, even if that was done by hand.
+// leave records how a run has left the directory. It seals the directory again, because any promotion deletes the
+// seal, even one that an operator has made by hand.
 func (s *supervisor) leave(state decide.State, invalid bool) (err error) {
 	if !s.in.OtherStart() && !s.in.Empty() {
 		err = s.member.seal()
@@ -85,7 +86,7 @@ func (s *supervisor) checkRestart(ctx context.Context, r *run) error {
 	return nil
 }
 
-// keptClaim holds the primary's claim while that restarts in place, for at most maxStall. It may be empty.
+// keptClaim holds the primary's claim while the primary restarts in place, for at most maxStall. It may be empty.
 type keptClaim struct {
 	writer *ledger.Writer
 	expiry *time.Timer

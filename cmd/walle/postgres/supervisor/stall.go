@@ -60,8 +60,8 @@ func (s *supervisor) isNeeded(ctx context.Context) bool {
 	return me.Obstacle(state) == decide.FarBehind && state.Admits(s.Name) && len(s.status.readyStandbys()) == 0 && s.ledger.Vacant(ctx)
 }
 
-// awaitsAbandoned reports whether the standby is at the end of a timeline, and was sent a piece of a record beyond that.
-// If the piece ends with a segment, only a restart makes it drop that (P4).
+// awaitsAbandoned reports whether the standby is at the end of a timeline, and was sent the beginning of a record that
+// the timeline never completed. If that piece ends at a segment's end, only a restart makes the standby drop it (P4).
 func (r *run) awaitsAbandoned(h wal.History, replayed wal.Position) bool {
 	t := h.At(replayed - 1)
 	next, ended := h.After(t)

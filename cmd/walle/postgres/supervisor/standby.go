@@ -97,7 +97,7 @@ func (b *standby) campaign(ctx context.Context) (*ledger.Writer, error) {
 	return b.ledger.Campaign(ctx, b.Name, b.Lease)
 }
 
-// qualify prepares the promotion. Until that, the server can give up the claim and remain a standby.
+// qualify prepares the promotion. Until it has succeeded, the server can give up the claim and remain a standby.
 func (b *standby) qualify(ctx context.Context, w *ledger.Writer) (wal.Position, error) {
 	ctx, cancel := either(ctx, w.Claim.Context())
 	defer cancel()

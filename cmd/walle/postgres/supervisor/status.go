@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 )
 
-// A topic is a source of warnings. Its new ones replace its previous ones.
+// A topic is a source of warnings. The new warnings of a topic replace its previous ones.
 type topic int
 
 const (

@@ -172,8 +172,8 @@ func either(ctx, other context.Context) (context.Context, context.CancelFunc) {
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// beside runs a task in the background. The context that it returns ends with that task, whose error is then its cause.
-// stop ends both, and waits.
+// beside runs a task in the background. The returned context ends when the task does, with the task's error as its
+// cause. stop cancels the context, and waits for the task.
 func beside(ctx context.Context, task func(context.Context) error) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var running sync.WaitGroup
@@ -181,7 +181,8 @@ func beside(ctx context.Context, task func(context.Context) error) (_ context.Co
 	return ctx, func() { cancel(nil); running.Wait() }
 }
 
-// until is beside for a task that calls done now and then, until that returns true. The cause is then why.
+// until calls done in the background at an interval. When done returns true, the returned context ends with the cause
+// why.
 func until(ctx context.Context, every time.Duration, why error, done func(context.Context) bool) (_ context.Context, stop func()) {
 	return beside(ctx, func(ctx context.Context) error {
 		for sleep(ctx, every) && !done(ctx) {

@@ -61,8 +61,8 @@ func (s *supervisor) watchShutdown(r *run) error {
 	return nil
 }
 
-// awaitState reads the stream's state, and keeps probing the server while WALLE is away. That is when an operator is most
-// likely to promote it by hand, and a rewind would later undo whatever it had committed.
+// awaitState reads the stream's state, and keeps probing the server while WALLE is away. That is when an operator is
+// most likely to promote the server by hand, and a rewind would later undo whatever it had committed.
 func (s *supervisor) awaitState(r *run) (decide.State, error) {
 	_, stop := beside(r.ctx, func(ctx context.Context) error {
 		for sleep(ctx, roster.Every) {

@@ -11,9 +11,10 @@ const (
 	remembered  = 256              // appends
 )
 
-// window limits the appends in flight. With one, a commit first waits for the rest of the previous append. With several,
-// fewer commits share an append, and each costs processor time on all replicas. That pays only while an append spends
-// most of its time on the way, and not in queues. The quickest of the recent appends shows how long the way takes.
+// window limits the appends in flight. With one, a commit first waits for the rest of the previous append. With
+// several, fewer commits share an append, and each append costs processor time on all replicas. So several pay off
+// only while an append spends most of its time in the network, and not in queues. The quickest of the recent appends
+// serves as an estimate of the round trip.
 //
 // A window belongs to one goroutine, but any may end an append.
 type window struct {

@@ -71,6 +71,20 @@ func TestRestoreInPlace_Slow(t *testing.T) {
 	b.start().is("/primary").shows(values, "1")
 }
 
+// A clone must get the machine's present configuration, and not a copy that an abandoned replacement has left.
+func TestDirectoryMovedBack_Slow(t *testing.T) {
+	longtest.Slow(t)
+	d := newDatabase(t)
+	a := d.primary()
+	a.stop()
+	d.does("resolve", "--use", "stream", "--data", a.data)
+	d.run("/bin/sh", "-c", `mv "$0".old-* "$0"`, a.data)
+	a.start().is("/primary").appendTo("postgresql.conf", "work_mem = 7MB")
+	a.stop()
+	d.does("resolve", "--use", "stream", "--data", a.data)
+	a.start().shows("SHOW work_mem", "7MB")
+}
+
 // Without the seal, the WAL must show a commit in single-user mode, even if standby.signal is back afterwards.
 func TestSingleUser_Slow(t *testing.T) {
 	longtest.Slow(t)

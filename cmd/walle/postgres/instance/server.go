@@ -59,6 +59,11 @@ func (in *Instance) Start(ctx context.Context) (*Server, error) {
 	if in.isolated {
 		return in.start(ctx, "hot_standby=off")
 	}
+	// An operator may have kept the directory after its configuration was saved for a replacement. A later rewind or
+	// clone must not bring that copy back.
+	if err := os.RemoveAll(in.savedConfig()); err != nil {
+		return nil, err
+	}
 	return in.start(ctx)
 }
 

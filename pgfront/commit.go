@@ -153,7 +153,7 @@ func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine
 	if err != nil {
 		return engine.AppendResult{}, ended(ctx, c.Note(err))
 	}
-	r, ok := awaitOutcome(ctx, done, s.unlimited.over)
+	r, ok := awaitOutcome(ctx, done, s.unlimited.over.Done())
 	if !ok {
 		return r, errAbandoned(c.Desc().ID)
 	}
@@ -228,8 +228,8 @@ func (c *claim) offer(ctx context.Context, req engine.AppendRequest, done func(e
 	return risen, nil
 }
 
-// awaitOutcome waits for the outcome of an append; ok is false if the statement was cancelled first. A shutdown does not
-// end the wait: an append has its own timeout, or else over is closed.
+// awaitOutcome waits for the outcome of an append; ok is false if the statement was cancelled first. A shutdown ends the
+// wait only by closing over, once the drain time has passed.
 func awaitOutcome[R any](ctx context.Context, done <-chan R, over <-chan struct{}) (r R, ok bool) {
 	for stop := ctx.Done(); ; stop = nil {
 		select {

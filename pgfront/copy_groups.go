@@ -74,9 +74,15 @@ func (in *copyIn) append(ctx context.Context) error {
 	g, number, rows := in.own, in.groups, len(in.own.payloads)
 	in.own = group{claim: g.claim, shared: g.shared, planned: g.planned, first: g.next(), payloads: make([][]byte, 0, min(rows, copyGroupRows))}
 	in.running.Add(1)
-	err := in.startGroup(ctx, &g, func(err error) { in.answered(number, int64(rows), err) })
-	if err != nil {
-		in.answered(number, 0, err)
+	stream := in.plan.desc.ID
+	disarm := context.AfterFunc(in.session.unlimited.over, func() { in.answered(number, int64(rows), errAbandoned(stream)) })
+	answer := func(rows int, err error) {
+		if disarm() {
+			in.answered(number, int64(rows), err)
+		}
+	}
+	if err := in.startGroup(ctx, &g, func(err error) { answer(rows, err) }); err != nil {
+		answer(0, err)
 		return in.outcome()
 	}
 	return nil
@@ -142,7 +148,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		err = in.append(ctx)
 	}
 	s.life.turns.Pause()
-	in.running.Wait() // each append has its own timeout
+	in.running.Wait() // until each append is answered, has timed out, or is given up: see unlimitedWaits
 	s.meter.cost.Rows = int64(in.durable)
 	s.shared.warnOfDoubt()
 	if err == nil {

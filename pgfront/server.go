@@ -383,16 +383,24 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return err
 }
 
-// stopSessions cancels what still runs, and gives clients the time to read the error.
+// stopSessions cancels what still runs. Appends in flight get half of endTimeout more, whatever append_timeout says,
+// and clients get the other half to read their errors.
 func (s *Server) stopSessions() {
 	for _, session := range s.sessionsNow() {
 		session.life.stop()
-		session.unlimited.end()
 	}
 	s.running.Go(func() { s.relays.End(login.Stop) })
+	s.awaitDrained(endTimeout / 2)
+	for _, session := range s.sessionsNow() {
+		session.unlimited.end()
+	}
+	s.awaitDrained(endTimeout / 2)
+}
+
+func (s *Server) awaitDrained(timeout time.Duration) {
 	select {
 	case <-s.drained:
-	case <-time.After(endTimeout):
+	case <-time.After(timeout):
 	}
 }
 

@@ -156,7 +156,8 @@ func (s *Server) makeSession(c *login.Client) *session {
 	session.out = output{server: s, settings: &session.settings, encoding: &session.encoding}
 	role := s.cluster.Usage.Local.Role(c.Role)
 	session.meter = meter{session: session, node: s.cfg.Metrics, role: role, acting: role}
-	session.unlimited.session, session.unlimited.over = session, make(chan struct{})
+	session.unlimited.session = session
+	session.unlimited.over, session.unlimited.giveUp = context.WithCancel(context.Background())
 	session.watch.session, session.ending = session, session.end
 	session.hazards = hazard.Guard{Recorder: s.hazards, Session: hazardSession{session}}
 	session.shared.session, session.overlapped.session, session.plans.session = session, session, session

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
@@ -106,6 +108,61 @@ func testShutdownAmidOutage(t *testing.T, outage time.Duration) {
 	}
 	if err := <-stopped; err != nil {
 		t.Error(err)
+	}
+}
+
+// TestShutdownGivesUpAppends: no kind of append keeps a node from stopping, however long its append_timeout is.
+func TestShutdownGivesUpAppends(t *testing.T) {
+	appends := map[string][]pgproto3.FrontendMessage{
+		"insert": {&pgproto3.Query{String: "INSERT INTO s VALUES (2)"}},
+		"commit": {&pgproto3.Query{String: "BEGIN; INSERT INTO s VALUES (2); COMMIT"}},
+		"copy":   copyIn("s", "2\n"),
+	}
+	streams := map[string][]string{
+		"claimed": {"CREATE STREAM s (n int) WITH (lease = '1h')", "CLAIM STREAM s"},
+		"shared":  {"CREATE STREAM s (n int) WITH (writers = 'any', lease = '1h')"},
+	}
+	for how, messages := range appends {
+		for kind, create := range streams {
+			t.Run(how+"_"+kind, func(t *testing.T) {
+				enginetest.Run(t, func(t *testing.T) { testShutdownGivesUp(t, create, messages) })
+			})
+		}
+	}
+}
+
+func testShutdownGivesUp(t *testing.T, create []string, messages []pgproto3.FrontendMessage) {
+	var cut atomic.Bool
+	s := serveTuned(t, 2, func(node int, c *engine.Config) { c.Transport = severed{c.Transport, &cut} })
+	conn := s.connect(0)
+	exec(t, conn, create...)
+	exec(t, conn, "INSERT INTO s VALUES (1)", "SET append_timeout = '10min'")
+	cut.Store(true)
+	frontend := conn.PgConn().Frontend()
+	for _, m := range messages {
+		frontend.Send(m)
+	}
+	if err := frontend.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(time.Second) // of the bubble's clock, so the append is in flight afterwards
+	const drain = 3 * time.Second
+	began := time.Now()
+	if err := <-s.stopping(0, drain); err != nil {
+		t.Error(err)
+	}
+	if took := time.Since(began); took > drain+3*time.Second {
+		t.Errorf("the shutdown took %v", took)
+	}
+	for {
+		m, err := frontend.Receive()
+		if err != nil {
+			t.Fatalf("the client got no error message: %v", err)
+		}
+		if told, ok := m.(*pgproto3.ErrorResponse); ok {
+			wantError(t, "an append that outlasts the drain time", pgconn.ErrorResponseToPgError(told), "08007")
+			return
+		}
 	}
 }
 

@@ -42,7 +42,7 @@ func (all *sharedStreams) appendWithinQuota(ctx context.Context, d *state.Desc, 
 	if err := all.sequencer.Append(ctx, req, func(r sequencer.Result) { outcome <- r }); err != nil {
 		return err
 	}
-	r, ok := awaitOutcome(ctx, outcome, all.session.unlimited.over)
+	r, ok := awaitOutcome(ctx, outcome, all.session.unlimited.over.Done())
 	switch {
 	case !ok:
 		refusal = ctx.Err()

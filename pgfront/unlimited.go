@@ -1,7 +1,7 @@
 package pgfront
 
 import (
-	"sync"
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -10,11 +10,13 @@ import (
 
 // unlimitedWaits ends the waits of a session with append_timeout = 0, which last only while its client is connected. A
 // client need not wait for its answers, so its appends still get the default timeout after it has gone.
+//
+// A shutdown ends the waits of all sessions in the same way, because any append_timeout may exceed the drain time.
 type unlimitedWaits struct {
 	session *session
-	used    atomic.Bool   // the session has had that setting, and such an append may still be in flight
-	over    chan struct{} // closed by end
-	ending  sync.Once
+	used    atomic.Bool     // the session has had that setting, and such an append may still be in flight
+	over    context.Context // ends when the session no longer waits for the outcomes of its appends
+	giveUp  context.CancelFunc
 
 	wasConnected, gone bool // checkClient owns them
 }
@@ -34,14 +36,11 @@ func (u *unlimitedWaits) checkClient() {
 
 // sessionEnded is called by the session's goroutine after its last statement.
 func (u *unlimitedWaits) sessionEnded() {
-	if !u.used.Load() {
-		return
-	}
 	box, series, left := u.session.out.box, u.session.shared.sequencer, settings.DefaultAppendTimeout
-	select {
-	case <-u.over:
+	if u.over.Err() != nil {
 		left = 0
-	default:
+	} else if !u.used.Load() {
+		return
 	}
 	time.AfterFunc(left, func() {
 		box.Abandon()
@@ -53,10 +52,7 @@ func (u *unlimitedWaits) sessionEnded() {
 
 // end stops the session, and leaves the outcomes of its appends unknown. Any goroutine may call it.
 func (u *unlimitedWaits) end() {
-	if !u.used.Load() {
-		return
-	}
 	u.session.life.stop()
-	u.ending.Do(func() { close(u.over) })
+	u.giveUp()
 	u.session.out.box.Abandon()
 }

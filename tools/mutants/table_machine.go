@@ -33,6 +33,8 @@ func machineMutants() []mutant {
 			test: test{clock, "^TestFastMachineLeadsNobody$"}, old: "min(lead, c.slewLimit.left(now))", new: "lead"},
 		{name: "a graceful stop leaves appends in doubt", dir: "pgfront", file: "session.go", rests: "true answers",
 			test: test{"pgfront", "^TestShutdownAwaitsAppends$"}, old: "_ = s.claims.AwaitAppends(s.life.patience)", new: ""},
+		{name: "a stop waits for append_timeout", dir: "pgfront", file: "server.go", rests: "true answers",
+			test: test{"pgfront", "^TestShutdownGivesUpAppends$"}, old: "session.unlimited.end()", new: "_ = session"},
 		{name: "four founders keep the catalog in both regions", dir: "catalog/state", file: "system.go", rests: home,
 			test: test{"catalog/state", "^TestHomeOfFourFounders$"}, old: "widest == 0 && t.home != 0", new: "false"},
 		{name: "the load chooses the region of a majority", dir: "catalog/state", file: "rank.go", rests: home, test: second,

@@ -151,6 +151,7 @@ func (g *group) rollbackTo(saved group) {
 		saved.promised, saved.stamp = g.promised, g.stamp
 	}
 	*g = saved
+	g.keyed.truncate(len(g.payloads))
 }
 
 // request is what engine is asked for. The group is empty afterwards.

@@ -22,10 +22,9 @@ type keyedRows struct {
 	byKey map[state.KeyValue][]int // the indexes of those rows, ascending
 }
 
-// cover makes k describe exactly these rows. Each statement calls it with the rows before its own, so k drops what a
-// savepoint has taken back before other rows get the same indexes.
-func (k *keyedRows) cover(schema *state.Schema, rows [][]byte) {
-	for len(k.keys) > len(rows) {
+// truncate forgets all rows but the first n. A rollback to a savepoint calls it, before other rows get the same indexes.
+func (k *keyedRows) truncate(n int) {
+	for k != nil && len(k.keys) > n {
 		for _, key := range k.keys[len(k.keys)-1] {
 			k.byKey[key] = k.byKey[key][:len(k.byKey[key])-1]
 			if len(k.byKey[key]) == 0 {
@@ -34,6 +33,11 @@ func (k *keyedRows) cover(schema *state.Schema, rows [][]byte) {
 		}
 		k.keys = k.keys[:len(k.keys)-1]
 	}
+}
+
+// cover makes k describe exactly these rows, which are the first of the group.
+func (k *keyedRows) cover(schema *state.Schema, rows [][]byte) {
+	k.truncate(len(rows))
 	for i := len(k.keys); i < len(rows); i++ {
 		k.keys = append(k.keys, schema.KeyValues(rows[i]))
 		for _, key := range k.keys[i] {

@@ -42,8 +42,8 @@ func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool, err error
 		}
 	}
 	table := cmp.Or(stream, q.counters.latest)
-	if _, counts := q.counters.find(table); counts && ofCounter {
-		id, ok = q.counters.current[table]
+	id, ok = q.counters.current[table] // it stays if the table is dropped
+	if _, counts := q.counters.find(table); ofCounter && (counts || (ok && stream == 0)) {
 		return id, ok, nil
 	}
 	if g := &s.tx.group; !g.empty() && (stream == 0 || stream == streamOID(g.desc().ID)) {

@@ -101,3 +101,17 @@ func TestReturningTermAcrossRise(t *testing.T) {
 		}
 	})
 }
+
+// TestReturningRowNamedVersion: a shared stream without a key has no column version, so that name can mean the whole row.
+func TestReturningRowNamedVersion(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serve(t, 1).connect(0)
+		exec(t, conn, "CREATE STREAM version (n int) WITH (writers = 'any')")
+		var record any
+		err := conn.QueryRow(t.Context(), "INSERT INTO version VALUES (7) RETURNING version").Scan(&record)
+		row, _ := record.([]any)
+		if err != nil || len(row) != 4 || row[0] != int64(1) || row[3] != int32(7) {
+			t.Errorf("got the row %v, %v; want entry 1 with the value 7", row, err)
+		}
+	})
+}

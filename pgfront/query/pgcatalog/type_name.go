@@ -1,6 +1,7 @@
 package pgcatalog
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -62,10 +63,17 @@ func (cat Catalog) RowType(n *pg_query.TypeName) *relation.Desc {
 	return nil
 }
 
+// intervalMasks are the first modifiers that the grammar makes for interval: no fields, year, month … minute to second.
+// With the type's name in quotes, the client's own number arrives in that place.
+var intervalMasks = []int{0x7fff, 0x4, 0x2, 0x8, 0x400, 0x800, 0x1000, 0x6, 0x408, 0xc08, 0x1c08, 0xc00, 0x1c00, 0x1800}
+
 // readTypmod reads the modifiers of varchar(n), numeric(p, s), timestamp(p) …
 func readTypmod(info *pgdata.Type, n *pg_query.TypeName) (int32, error) {
 	if len(n.Typmods) == 0 {
 		return max(n.Typemod, -1), nil
+	}
+	if info.IsArray() && info.Modifiable { // as in _varchar(20), which means varchar(20)[]
+		info = pgdata.Load().TypeByOID(info.Elem)
 	}
 	var mods []int
 	for _, m := range n.Typmods {
@@ -106,6 +114,9 @@ func readTypmod(info *pgdata.Type, n *pg_query.TypeName) (int32, error) {
 	case datum.TimestampOID, datum.TimestamptzOID, datum.TimeOID:
 		return int32(min(max(mods[0], 0), 6)), nil
 	case datum.IntervalOID:
+		if !slices.Contains(intervalMasks, mods[0]) {
+			return bad("invalid INTERVAL type modifier")
+		}
 		return datum.IntervalTypmod(mods), nil
 	}
 	if !info.Modifiable {

@@ -45,7 +45,7 @@ func (t *systemTable) Scan(ctx context.Context, spec relation.ScanSpec) (relatio
 		return nil, err
 	}
 	cat := t.cat
-	if cat.Resolver != nil && len(spec.Keys) > 0 {
+	if cat.Resolver != nil && len(spec.Keys) > 0 && !t.asksForChecks(spec.Keys[0]) {
 		if found, ok := cat.find(spec.Keys[0].Values); ok {
 			cat.Resolver = &foundRelations{cat.Resolver, found}
 		}
@@ -53,6 +53,12 @@ func (t *systemTable) Scan(ctx context.Context, spec relation.ScanSpec) (relatio
 	return relation.TableFunc(t.desc, func(context.Context) ([][]Value, error) {
 		return layOut(t.desc, t.list(cat)), nil
 	}).Scan(ctx, spec)
+}
+
+// asksForChecks reports whether a key asks for the constraints without an index, which may belong to any relation.
+func (t *systemTable) asksForChecks(key relation.IndexKey) bool {
+	isZero := func(v Value) bool { return v.Int() == 0 }
+	return t.desc.Columns[key.Column].Name == "conindid" && slices.ContainsFunc(key.Values, isZero)
 }
 
 // foundRelations is a resolver for the lister of a catalog that needs few relations.

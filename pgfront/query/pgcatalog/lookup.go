@@ -1,24 +1,23 @@
 package pgcatalog
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// SearchPath returns the schemas in which unqualified names are looked up, those of the
-// system first.
+// SearchPath returns the schemas in which unqualified names are looked up. pg_catalog comes first, unless search_path
+// gives it another place.
 func (cat Catalog) SearchPath() []string {
-	path := []string{"pg_catalog"}
-	for _, schema := range cat.ExplicitPath() {
-		if schema != "pg_catalog" {
-			path = append(path, schema)
-		}
+	path := cat.ExplicitPath()
+	if slices.Contains(path, "pg_catalog") {
+		return path
 	}
-	return path
+	return slices.Insert(path, 0, "pg_catalog")
 }
 
-// ExplicitPath is search_path with "$user" resolved; only schemas that exist count.
+// ExplicitPath returns the schemas of search_path that exist, each once. "$user" means none, not even for the role walle.
 func (cat Catalog) ExplicitPath() []string {
 	text := "public"
 	if cat.Session != nil {
@@ -34,7 +33,7 @@ func (cat Catalog) ExplicitPath() []string {
 		} else {
 			name = strings.ToLower(name)
 		}
-		if SchemaOID(name) != 0 {
+		if SchemaOID(name) != 0 && !slices.Contains(path, name) {
 			path = append(path, name)
 		}
 	}

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
@@ -19,7 +17,6 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
-	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
@@ -179,59 +176,6 @@ func (p *insertPlan) checkWidth(row []sql.Value) error {
 		return rowcodec.NullError(p.desc.Name, "data")
 	}
 	return nil
-}
-
-func (p *insertPlan) planReturning(planner *query.Planner) (err error) {
-	rel := *p.session.describeStream(p.desc)
-	if p.stmt.Alias != "" {
-		rel.Name = p.stmt.Alias
-	}
-	p.returning, err = planner.Returning(p.stmt.Returning.Targets, &rel)
-	p.returningCalls = planner.TakeCounterCalls()
-	p.rewinds = p.returningCalls.Reads && p.drawsOnePerRow()
-	p.decoder = p.given.layout.Decoder(nil)
-	p.wholeRow = slices.ContainsFunc(p.stmt.Returning.Targets, func(target *pg_query.Node) bool {
-		return refersTo(target.ProtoReflect(), func(name string) bool { return name == "" || name == rel.Name })
-	})
-	if p.desc.Shared {
-		p.planSharedReturning(&rel)
-		return err
-	}
-	// A name that is no declared column may be the whole row: *, or its relation's name.
-	isStamp := func(name string) bool { return name != "entry_id" && p.given.layout.Index(name) < 0 }
-	for _, target := range p.stmt.Returning.Targets {
-		p.stamped = p.stamped || refersTo(target.ProtoReflect(), isStamp)
-	}
-	return err
-}
-
-// columnName returns the last name of a reference to a column; "" for *, or if there is no reference.
-func columnName(column *pg_query.ColumnRef) string {
-	fields := column.GetFields()
-	if len(fields) == 0 {
-		return ""
-	}
-	return fields[len(fields)-1].GetString_().GetSval()
-}
-
-// refersTo reports whether a tree has a reference to a column whose name matches.
-func refersTo(m protoreflect.Message, matches func(name string) bool) (found bool) {
-	if column, ok := m.Interface().(*pg_query.ColumnRef); ok {
-		return matches(columnName(column))
-	}
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case f.Message() == nil:
-		case f.IsList():
-			for i := range v.List().Len() {
-				found = found || refersTo(v.List().Get(i).Message(), matches)
-			}
-		default:
-			found = refersTo(v.Message(), matches)
-		}
-		return !found
-	})
-	return found
 }
 
 // findDirect notes if every value is a parameter that needs no conversion: then there is nothing to evaluate.
@@ -509,97 +453,4 @@ func (s *session) wrongID(ctx context.Context, g *group, id int64) error {
 	}
 	failed.Tail = g.last()
 	return failed
-}
-
-// insertTag is the tag of INSERT without its count.
-const insertTag = "INSERT 0"
-
-// insertedOne is the most frequent result. All sessions can share it, since a result without rows never changes.
-var insertedOne = &result{tag: insertTag + " 1"}
-
-// inserted is the result of an INSERT without RETURNING.
-func inserted(rows int) *result {
-	if rows == 1 {
-		return insertedOne
-	}
-	return &result{tag: countedTag(insertTag, int64(rows))}
-}
-
-// result is what the client is told. Outside of a transaction block that waits for the append, in a reply.
-func (in *insertion) result(ctx context.Context, args []query.Value) (*result, error) {
-	p, s := in.plan, in.plan.session
-	payloads := in.group.payloads[in.start:]
-	if !s.tx.block && len(payloads) > 0 {
-		s.out.openReply()
-	}
-	if p.returning == nil {
-		return inserted(len(payloads)), nil
-	}
-	in.group.promised = true
-	first := entryRow{id: in.group.first}
-	if p.stamped {
-		first = in.group.told()
-	}
-	first.id += replication.EntryID(in.start)
-	rows, err := p.evalReturning(ctx, args, payloads, first)
-	if err != nil {
-		return nil, err
-	}
-	out := rowResult(insertTag, rows...)
-	if p.stamped && !s.tx.block && !in.group.empty() {
-		out.insert = &insertResult{plan: p, args: args, from: in.start, to: len(in.group.payloads), rows: rows}
-		s.out.openReply().addResult(out.insert)
-	}
-	return out, nil
-}
-
-// entryRow is the row of an entry but for its data.
-type entryRow struct {
-	id   replication.EntryID
-	term replication.Term
-	at   query.Value
-}
-
-// with returns the whole row, which has width columns.
-func (e entryRow) with(data []byte, decoder *rowcodec.Decoder, width int) ([]query.Value, error) {
-	row := make([]query.Value, width)
-	row[reading.EntryColumn], row[reading.TermColumn], row[reading.AppendedColumn] = datum.Int(int64(e.id)), datum.Int(int64(e.term)), e.at
-	return row, decoder.Decode(data, row[reading.DataColumn:])
-}
-
-// only returns some of idColumns, given by their indices.
-func (e entryRow) only(columns []int, version int64) []query.Value {
-	ids := [...]query.Value{number(e.id), number(e.term), e.at, number(version)}
-	row := make([]query.Value, len(columns))
-	for i, column := range columns {
-		row[i] = ids[column]
-	}
-	return row
-}
-
-// evalReturning evaluates RETURNING for rows that begin with e.
-func (p *insertPlan) evalReturning(ctx context.Context, args []query.Value, payloads [][]byte, e entryRow) (rows [][]query.Value, err error) {
-	rows = make([][]query.Value, len(payloads))
-	for i, data := range payloads {
-		if rows[i], err = p.returningOf(ctx, args, e, 0, data); err != nil {
-			return nil, err
-		}
-		e.id++
-	}
-	return rows, nil
-}
-
-// returningOf evaluates RETURNING for one row. Unless version is 0, it replaces the one in data.
-func (p *insertPlan) returningOf(ctx context.Context, args []query.Value, e entryRow, version int64, data []byte) ([]query.Value, error) {
-	row, err := e.with(data, p.decoder, reading.DataColumn+len(p.given.layout.Columns()))
-	if err != nil {
-		return nil, err
-	}
-	if column, ok := p.desc.Schema.VersionIndex(); ok && version != 0 {
-		row[reading.DataColumn+column] = number(version)
-	}
-	if p.rewinds {
-		defer p.rewindCounter(row)()
-	}
-	return p.returning.Eval(ctx, args, row)
 }

@@ -73,10 +73,7 @@ func (b *Body) Value() []byte {
 	if n == -1 {
 		return nil
 	}
-	if f := b.Bytes(int(n)); f != nil || n != 0 {
-		return f
-	}
-	return []byte{}
+	return b.Bytes(int(n))
 }
 
 // Int16s takes a count and so many numbers of two bytes. It appends to dst.

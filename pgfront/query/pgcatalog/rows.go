@@ -84,7 +84,7 @@ func (cat Catalog) options(d *relation.Desc) Value {
 const DatabaseOID = 16384
 
 func listDatabases(cat Catalog) []record {
-	names := []string{}
+	var names []string
 	if cat.Resolver != nil {
 		names = cat.Resolver.Databases()
 	}

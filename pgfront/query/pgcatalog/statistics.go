@@ -11,7 +11,7 @@ import (
 // listActivity is pg_stat_activity: walle.sessions under the names that PostgreSQL gives.
 func listActivity(cat Catalog) []record {
 	var list []record
-	for _, row := range cat.rowsOf("walle", "sessions") {
+	for _, row := range cat.rowsOf("sessions") {
 		rec := record{
 			"datid": oidValue(cat.databaseOID(row["database"])), "datname": row["database"], "pid": row["pid"], "usesysid": cat.sessionRole(row["user_name"]),
 			"usename": row["user_name"], "application_name": row["application_name"], "backend_start": row["started_at"],
@@ -52,7 +52,7 @@ func noCounts(cat Catalog, relation string) record {
 // listDatabaseStats has the number of sessions, and of appended entries.
 func listDatabaseStats(cat Catalog) []record {
 	appended := int64(0)
-	for _, row := range cat.rowsOf("walle", "streams") {
+	for _, row := range cat.rowsOf("streams") {
 		appended += cat.inserted(row).Int()
 	}
 	var list []record
@@ -61,7 +61,7 @@ func listDatabaseStats(cat Catalog) []record {
 		rec["datid"], rec["datname"] = db["oid"], db["datname"]
 		if i == 0 { // the others are clusters with sessions and entries of their own
 			cat.setSinceReset(rec)
-			rec["tup_inserted"], rec["numbackends"] = datum.Int(appended), datum.Int(int64(len(cat.rowsOf("walle", "sessions"))))
+			rec["tup_inserted"], rec["numbackends"] = datum.Int(appended), datum.Int(int64(len(cat.rowsOf("sessions"))))
 		}
 		list = append(list, rec)
 	}
@@ -71,7 +71,7 @@ func listDatabaseStats(cat Catalog) []record {
 // listEncryption is of pg_stat_ssl and pg_stat_gssapi.
 func listEncryption(cat Catalog) []record {
 	var list []record
-	for _, row := range cat.rowsOf("walle", "sessions") {
+	for _, row := range cat.rowsOf("sessions") {
 		if row["client_addr"].IsNull() {
 			continue // it is another role's
 		}
@@ -90,7 +90,7 @@ func listEncryption(cat Catalog) []record {
 func tableStats(relation string) lister {
 	return func(cat Catalog) []record {
 		var list []record
-		for _, row := range cat.rowsOf("walle", "streams", cat.keysOfStreams()...) {
+		for _, row := range cat.rowsOf("streams", cat.keysOfStreams()...) {
 			rel, ok := cat.Resolver.Relation("public", row["name"].Str())
 			if !ok {
 				continue
@@ -125,12 +125,12 @@ func indexStats(relation string) lister {
 	}
 }
 
-// rowsOf reads a relation of the resolver that is at hand on this node.
-func (cat Catalog) rowsOf(schema, name string, keys ...relation.IndexKey) []record {
+// rowsOf reads a relation of the schema walle whose rows this node has without asking another.
+func (cat Catalog) rowsOf(name string, keys ...relation.IndexKey) []record {
 	if cat.Resolver == nil {
 		return nil
 	}
-	rel, ok := cat.Resolver.Relation(schema, name)
+	rel, ok := cat.Resolver.Relation("walle", name)
 	if !ok {
 		return nil
 	}

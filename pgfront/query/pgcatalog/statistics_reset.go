@@ -26,7 +26,7 @@ func (cat Catalog) ResetStatistics() error {
 		return err
 	}
 	reset := &statisticsReset{at: cat.Session.ClockTime(), tails: make(map[int64]int64)}
-	for _, stream := range cat.rowsOf("walle", "streams") {
+	for _, stream := range cat.rowsOf("streams") {
 		reset.tails[stream["stream_id"].Int()] = stream["tail_entry_id"].Int()
 	}
 	reset.tempFiles, reset.tempBytes = s.TempTotals()

@@ -41,12 +41,7 @@ func number(s string, base int) int {
 	return int(n)
 }
 
-func (r row) oid(i int) uint32 {
-	if r[i] == "-" {
-		return 0
-	}
-	return uint32(r.int(i))
-}
+func (r row) oid(i int) uint32 { return uint32(r.int(i)) }
 
 func (r row) bool(i int) bool { return r[i] == "t" }
 

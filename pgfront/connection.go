@@ -47,7 +47,8 @@ func (s *Server) countRelayed(delta int) {
 	s.checkDrained()
 }
 
-// serveRequest does what a request asks for. One with a wrong secret does nothing.
+// serveRequest cancels or ends the session that a request names. If no session here has that pid and secret, the
+// request goes to the relayed connections, which ignore it unless it is theirs.
 func (s *Server) serveRequest(r login.Request) {
 	switch session := s.sessionWith(r.Key.PID); {
 	case session == nil || session.secret != r.Key.Secret:

@@ -41,10 +41,11 @@ func (c *counters) draw(ctx context.Context, d *state.Desc, count int) (int64, e
 	return before + 1, nil
 }
 
-// take is ask, unless the numbers were drawn ahead.
+// take gets count numbers from those that were drawn ahead, or else from the sequencer. It returns the number before
+// them.
 func (c *counters) take(ctx context.Context, d *state.Desc, count int) (before int64, err error) {
 	if !c.hasAhead(d, count) {
-		c.ahead = drawnAhead{} // they would follow greater ones
+		c.ahead = drawnAhead{} // using them later would put them behind greater numbers
 		return c.ask(ctx, d, count)
 	}
 	before = c.ahead.before
@@ -70,7 +71,7 @@ func (c *counters) drawAhead(ctx context.Context, p *insertPlan, count int) erro
 	return err
 }
 
-// ask is sequencer.Service.Draw.
+// ask draws count numbers at the table's sequencer, and returns the number before them.
 func (c *counters) ask(ctx context.Context, d *state.Desc, count int) (int64, error) {
 	s := c.session
 	s.life.turns.Pause()
@@ -88,7 +89,7 @@ func (c *counters) setCurrent(d *state.Desc, number int64) {
 	c.current[streamOID(d.ID)] = number
 }
 
-// noteAppend gives lastval() back to the ids of entries when the session appends to something other than a table.
+// noteAppend makes lastval() return an entry_id again when the session appends to a stream that is not a table.
 func (c *counters) noteAppend(d *state.Desc) {
 	if !d.Schema.IsTable() {
 		c.latest = 0

@@ -17,7 +17,8 @@ import (
 // The numbers keep their order, because the draw happens after each of these statements was sent, and before it is
 // answered. That is not true of later input, which therefore never gets numbers that an error has left over.
 
-// aheadShare limits a lookahead to a part of all numbers of the column, or a few failed batches would use up a smallserial.
+// A lookahead draws at most 1/aheadShare of the column's range. Otherwise a few failed batches would use up a
+// smallserial.
 const aheadShare = 2048
 
 // drawnAhead are the numbers that a session has drawn and not used yet.
@@ -35,8 +36,8 @@ type lookahead struct {
 	count int
 	until int64 // as in drawnAhead
 
-	parsed map[string]sql.Statement // by the Parse messages so far
-	bound  sql.Statement            // to the unnamed portal
+	parsed map[string]sql.Statement // the statements of the Parse messages so far, by name
+	bound  sql.Statement            // the statement that was last bound to the unnamed portal
 
 	last      sql.Statement // the last one that was counted
 	lastCount int

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/pgfront/reading"
 )
 
-// An INSERT draws the numbers of many rows at once, after it has computed their values. PostgreSQL draws each number by
-// itself, and currval(), lastval(), nextval() and setval() within the statement can tell:
+// An INSERT draws the numbers of many rows at once, after it has computed their values. PostgreSQL draws them one at a
+// time. Calls of currval(), lastval(), nextval() and setval() within the statement can observe its order, which is:
 //
 //	one row of VALUES       all columns are computed in the table's order, the counter among them
 //	several rows            each row in the statement's order, and then the counter if the statement omits it
@@ -53,7 +53,7 @@ func (d *pendingDraw) beforeRead(table query.OID) error {
 		return err
 	}
 	// In INSERT INTO items (order_id) VALUES (lastval()), PostgreSQL stores the item's number, and release 0.8 the order's.
-	// Nobody could repair the rows of a program that expects the other one.
+	// Either answer would silently store wrong rows for a program that expects the other, so the statement fails.
 	if table == 0 && d.foreign && d.counters.latest == d.table {
 		d.counters.latest = d.before // so that a repetition fails too
 		return errWhichLastval
@@ -61,8 +61,8 @@ func (d *pendingDraw) beforeRead(table query.OID) error {
 	return nil
 }
 
-// beforeMove precedes nextval() or setval(), of any table because of lastval(). A row that reads a counter afterwards
-// is not asking for its own number.
+// beforeMove precedes nextval() or setval(). It draws even if the call is for another table, because lastval() depends
+// on the order of all draws. A row that reads a counter after such a call is not asking for its own number.
 func (d *pendingDraw) beforeMove() error {
 	if d.draw == nil {
 		return nil
@@ -132,7 +132,8 @@ func (in *insertion) addValuesInOrder(ctx context.Context, args []query.Value) e
 	return err
 }
 
-// evaluationOrder returns the indexes of the values of a row. One beyond them stands for a counter that is omitted.
+// evaluationOrder returns the indexes of the values of a row. An index beyond the last value stands for the counter,
+// if the statement omits its column.
 func (p *insertPlan) evaluationOrder() []int {
 	places := p.given.places
 	if p.given.generates(p.given.counter, nil) {
@@ -164,7 +165,8 @@ func (p *insertPlan) drawsOnePerRow() bool {
 		p.given.generates(p.given.counter, p.defaultsOf(0)) && p.numberedRows() == len(p.stmt.Rows)
 }
 
-// checkReturnedCalls returns an error if RETURNING, which follows all rows, cannot tell what a counter was after each.
+// checkReturnedCalls returns an error if RETURNING reads a counter whose value after each row is unknown. RETURNING is
+// evaluated only after all rows have been made.
 func (p *insertPlan) checkReturnedCalls(rows int) error {
 	if rows > 1 && p.returningCalls.Reads && !p.rewinds && (p.rowCalls.Moves || p.numberedRows() > 0) {
 		return errCounterInReturning

@@ -30,9 +30,10 @@ func reportLastEntry(s *session, last replication.EntryID) {
 	settingsOwner{s}.ReportSetting(lastEntryStatus, value)
 }
 
-// LastEntry is the last entry_id that the session was given, in the stream with that OID,
-// or in any if it is 0. Those of an open transaction are promised thereby. For a table with a counter, it is
-// the last number instead, except for the lastval() of a client that sees tables as streams.
+// LastEntry serves currval() for the stream with an OID, and lastval() if the OID is 0. It returns the last entry_id
+// that the session was given. If that is the id of an uncommitted row, the transaction must then get this id, or fail.
+// For a table with a counter, it returns the last number instead, except for the lastval() of a client that sees
+// tables as streams.
 func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool, err error) {
 	s := q.session
 	ofCounter := stream != 0 || !s.tablesAsStreams()

@@ -12,8 +12,8 @@ import (
 )
 
 // backupCountersDesc is walle.backup_counters, which serves walle backup like walle.backup_catalog. It has a row for each
-// counter, with its state.Counted.Interrupted, and its state.SavedCounter as JSON. That holds only for the entries that
-// were read before.
+// counter, with its state.Counted.Interrupted, and its state.SavedCounter as JSON. The saved counter covers only the
+// entries that the backup has read before it reads this view.
 var backupCountersDesc = &relation.Desc{
 	Schema: schemaWalle, Name: "backup_counters", Kind: relation.KindView,
 	Columns: []relation.Column{bigint("stream_id"), bigint("interrupted"), text("counter")}, EntryID: -1, AppendedAt: -1,
@@ -30,7 +30,7 @@ func (c *counters) dump(ctx context.Context) (rows [][]query.Value, err error) {
 	}
 	for d := range snapshot.Logs() {
 		saved := snapshot.SaveCounter(&d, math.MaxInt64)
-		if saved == (state.SavedCounter{}) || d.IsRecovering() { // it is doubted only when the recovery ends
+		if saved == (state.SavedCounter{}) || d.IsRecovering() { // a recovery marks the counter only when it ends
 			continue
 		}
 		counter, err := json.Marshal(saved)

@@ -12,7 +12,7 @@ import (
 // reservation is the memory that a session has borrowed for its current large message or row.
 type reservation struct {
 	account      *memory.Account
-	most         int64         // that one message or row counts
+	most         int64         // the most bytes that one message or row is charged for
 	charge       memory.Charge // for the role's quota
 	message, row memory.Loan
 }
@@ -40,7 +40,7 @@ func (r *reservation) hold(ctx context.Context, loan *memory.Loan, size int64) e
 	if loan.Try(lacking) {
 		return nil
 	}
-	_ = r.charge.Count(r.account, max(1, before)) // it holds no more while it waits, and a smaller size is never refused
+	_ = r.charge.Count(r.account, max(1, before)) // no new charge during the wait; a smaller size is never refused
 	err := loan.Await(ctx, lacking)
 	if err == nil {
 		err = r.charge.Count(r.account, charged)
@@ -50,7 +50,7 @@ func (r *reservation) hold(ctx context.Context, loan *memory.Loan, size int64) e
 
 // borrow is hold for work on a message, whose memory is soon free again. That does not count for the role's quota.
 func (r *reservation) borrow(ctx context.Context, size int64) error {
-	if err := r.charge.Count(r.account, max(1, r.charge.Bytes())); err != nil { // see held
+	if err := r.charge.Count(r.account, max(1, r.charge.Bytes())); err != nil { // at least 1 byte, so that held is true
 		return err
 	}
 	return r.releaseAfter(ctx, r.message.Await(ctx, min(size, r.most)))
@@ -79,7 +79,7 @@ func (r *reservation) release() {
 }
 
 // keep is called when the content of a large message will stay in memory, or be in use for as long as
-// the client likes. It fails if there is too much on the heap. The session has no reservation afterwards.
+// the client likes. It fails if the role or the node is short of memory. The session has no reservation afterwards.
 func (r *reservation) keep() error {
 	if !r.held() {
 		return nil

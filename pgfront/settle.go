@@ -20,7 +20,8 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// SettleStreamStmt is SETTLE STREAM s [WRITER name]. It is to a shared stream what another CLAIM is to the others.
+// SettleStreamStmt is SETTLE STREAM s [WRITER name]. It decides the outcome of earlier appends to a shared stream, as
+// a new CLAIM does for a stream with one writer.
 type SettleStreamStmt struct {
 	sql.Source
 	Stream sql.Name
@@ -56,7 +57,8 @@ func planSettle(s *session, stmt *SettleStreamStmt, types []query.OID, r *resolv
 	return plan, err
 }
 
-// settleWriter fences the sessions that append under a name. If that is the session's own, it goes on using the name.
+// settleWriter fences the sessions that append under a name. If this session has that name itself, it may go on
+// appending under it.
 func settleWriter(ctx context.Context, s *session, stmt *SettleStreamStmt, name string) error {
 	if name == "" {
 		return pgerror.Newf(pgerrcode.InvalidParameterValue, "the name of a writer cannot be null or empty").
@@ -96,7 +98,8 @@ func settleByWaiting(ctx context.Context, s *session, stmt *SettleStreamStmt) er
 	if err := s.hazards.Check(hazard.UnnamedSettle, warning); err != nil {
 		return err
 	}
-	backoff.Sleep(ctx, timeout+2*minSilence) // until the session has handed it over, or has dropped it: see presence.go
+	// After this time, the old session has either handed each append to the sequencer or dropped it: see presence.go.
+	backoff.Sleep(ctx, timeout+2*minSilence)
 	err = s.server.cfg.Sequencer.AwaitDecided(ctx, sequencer.Request{Stream: desc.ID, Name: desc.Name, Timeout: timeout})
 	return s.server.explainShared(&desc, nil, err)
 }

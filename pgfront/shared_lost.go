@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// mayBeDoubtful reports whether the outcome of g may depend on abandoned entries. Only the session can warn of that, so
-// it has to wait for the outcome.
+// mayBeDoubtful reports whether the outcome of g may depend on abandoned entries. Only the session's goroutine can
+// send the warning for that, so it has to wait for the outcome instead of leaving the reply to the outbox.
 func (all *sharedStreams) mayBeDoubtful(g *group) bool {
 	desc := g.desc()
 	if _, keyed := desc.Schema.KeyIndex(); !keyed && !desc.Schema.HasFurtherKeys() {
@@ -20,7 +20,8 @@ func (all *sharedStreams) mayBeDoubtful(g *group) bool {
 	return now.Lost() != nil && (len(g.rules) > 0 || g.mayBeRefused())
 }
 
-// judgeDoubt returns a result that is Doubtful as the client gets it. Any goroutine may call it.
+// judgeDoubt handles a result that depends on abandoned entries. A strict session gets an error instead; for any other,
+// judgeDoubt leaves a warning for warnOfDoubt. Any goroutine may call it.
 func (all *sharedStreams) judgeDoubt(r sequencer.Result, stream string, strict bool) sequencer.Result {
 	reason := pgerror.Newf(pgerrcode.Warning, "a row cannot be checked against the abandoned entries of stream \"%s\"", stream).
 		WithDetail("It is not known whether one of them had the same key and version.").

@@ -15,7 +15,7 @@ type blockMarks struct {
 
 // forTrial returns Request.Block for a trial.
 func (m *blockMarks) forTrial(s *session, d *state.Desc) sequencer.Block {
-	if m.block != 0 && m.table.ID != d.ID { // all rows for that table were skipped
+	if m.block != 0 && m.table.ID != d.ID { // ON CONFLICT skipped all rows for the marked table, so another may follow
 		m.end()
 	}
 	if service := s.server.cfg.Sequencer; m.block == 0 && d.Schema.IsTable() {
@@ -31,7 +31,7 @@ func (m *blockMarks) endWith(req *sequencer.Request) {
 	}
 }
 
-// end removes the marks that no commit has.
+// end removes the marks, unless the request of a commit has taken them over.
 func (m *blockMarks) end() {
 	if m.block != 0 {
 		m.service.EndBlock(m.table, m.block)

@@ -33,15 +33,15 @@ type overlappedInserts struct {
 	// undecided has the rows of the inserts with ON CONFLICT. They enter the transaction's group when their trials have
 	// accepted them.
 	undecided group
-	bytes     int // about the size of all this
+	bytes     int // about the size of inserts, passed and undecided
 	kept      memory.Charge
 }
 
 // postponedInsert is an INSERT whose trial is under way.
 type postponedInsert struct {
 	plan   *insertPlan
-	portal *portal // nil without RETURNING: the session may reuse that portal
-	most   int64   // as in Execute
+	portal *portal // nil without RETURNING, because the session may then reuse the portal
+	most   int64   // the row limit of the Execute message
 	finish func(context.Context) (*result, error)
 
 	outcomes *usage.Outcomes
@@ -60,7 +60,7 @@ type passedMessage struct {
 }
 
 const (
-	// maxOverlapBytes limits the memory of a session that runs ahead. Each time it is reached costs a round trip.
+	// maxOverlapBytes limits the memory of a session that runs ahead. At the limit, the session waits for its trials.
 	maxOverlapBytes = 4 << 20
 	// These are about the sizes of a postponedInsert with its request, and of a passedMessage without its body.
 	postponedBytes, passedBytes = 1024, 32
@@ -71,8 +71,8 @@ var postponed = new(result)
 
 func (o *overlappedInserts) pending() bool { return len(o.inserts) > 0 }
 
-// joinable returns the plan of a statement that may run ahead of the pending inserts, or nil. That is an INSERT like
-// those, whose only effect is on the transaction's rows.
+// joinable returns the plan of a statement that may run ahead of the pending inserts, or nil. It must be an INSERT
+// into the same stream with the same ON CONFLICT, and have no effect other than adding rows to the transaction.
 func (o *overlappedInserts) joinable(plan statementPlan) *insertPlan {
 	if executed, ok := plan.(*executePlan); ok && !executed.args.HasEffects() {
 		plan = executed.inner.plan
@@ -138,7 +138,7 @@ func (o *overlappedInserts) await(ctx context.Context, trial *group, finish func
 	return postponed, nil
 }
 
-// countLastIn says where the outcome of the INSERT that was just postponed counts.
+// countLastIn sets the statistics that count the outcome of the INSERT that was just postponed.
 func (o *overlappedInserts) countLastIn(outcomes *usage.Outcomes) {
 	if o.pending() {
 		o.inserts[len(o.inserts)-1].outcomes = outcomes

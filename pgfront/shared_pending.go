@@ -20,10 +20,11 @@ type pendingRows struct {
 	session *session
 	stream  *reading.Stream
 	group   *group
-	count   int // the read sees so many of the group's rows
+	count   int // how many of the group's rows the read sees
 }
 
-// pending returns the first n rows of the transaction; none unless they are for this stream, and it is shared.
+// pending returns the first n rows of the transaction if r reads the shared stream that they are for, and otherwise
+// none.
 func (s readingBuffer) pending(r *reading.Stream, n int) pendingRows {
 	g := &s.tx.group
 	if g.shared == nil || g.desc().ID != r.Planned().ID {
@@ -32,8 +33,8 @@ func (s readingBuffer) pending(r *reading.Stream, n int) pendingRows {
 	return pendingRows{session: s.session, stream: r, group: g, count: min(n, len(g.payloads))}
 }
 
-// decide applies ON CONFLICT to the rows for which an implicit transaction has left that to its commit. It comes before
-// the read, which then finds the entries for which rows are skipped.
+// decide applies ON CONFLICT to the rows of an implicit transaction, which normally leaves that to its commit. It must
+// run before the stream is read, so that the read includes every entry that has caused a row to be skipped.
 func (p pendingRows) decide(ctx context.Context) error {
 	g := p.group
 	undecided := func(rule rowRule) bool { return rule.onConflict != sequencer.Fail && !rule.skipped }
@@ -56,8 +57,8 @@ func (p pendingRows) decide(ctx context.Context) error {
 	return nil
 }
 
-// vet returns the error that awaits the commit, if another session has taken the key or the version of a row by then.
-// The read, which ends at commit, would show both rows.
+// vet fails a read early if another session has taken the key or the version of a pending row. The read sees the
+// stream up to the entry commit, and would otherwise show both rows. The transaction could not commit anyway.
 func (p pendingRows) vet(ctx context.Context, commit replication.EntryID) error {
 	g, shared := p.group, &p.session.shared
 	if commit <= g.vetted || shared.session.tx.deferred || !g.mayBeRefused() {

@@ -36,8 +36,8 @@ func firstRepeat(desc *state.Desc, req sequencer.Request, versions []int64) *rep
 	return nil
 }
 
-// refuseNew returns an error if the transaction of r, which may be nil, must not append new rows to a stream. Only
-// the sequencer can tell whether the rows are still new:
+// refuseNew returns an error if a transaction must not append new rows to a stream, because it has skipped r as a
+// retry. r may be nil. The caller still asks the sequencer, which alone can tell whether the rows are still new:
 //
 //  1. A retry inserts its first row, which does not exist yet.
 //  2. The original group is appended.

@@ -13,8 +13,9 @@ import (
 )
 
 // The sequencer decides about a group at its commit. But the client of an open transaction acts on what each statement
-// tells it, so the session asks earlier, in a trial: a request that is decided and not appended. In a table it
-// marks its keys, so a rival waits for a while (shared_marks.go). Otherwise the second of two transactions to commit fails.
+// tells it, so the session asks earlier, in a trial: a request that is decided and not appended. In a table, the trial
+// also marks its keys, so that another transaction with the same keys waits for a while (shared_marks.go). Without
+// such a wait, the second of the two transactions fails at its commit.
 
 // keyedRows finds the rows of a group by their keys.
 type keyedRows struct {
@@ -69,7 +70,8 @@ func (g *group) rowsByKey(n int) map[state.KeyValue][]int {
 	return g.keyed.byKey
 }
 
-// trialFrom returns the rows from start on, after the earlier rows with the same keys.
+// trialFrom returns a group for a trial of the rows from start on. It begins with the earlier rows that share their
+// keys.
 func (g *group) trialFrom(start int) *group {
 	trial := &group{shared: g.shared, planned: g.planned}
 	g.copyRelated(trial, start, g.payloads[start:])
@@ -192,12 +194,13 @@ func counted(schema *state.Schema, data []byte, onConflict sequencer.OnConflict)
 	return data
 }
 
-// checkPremises returns an error if a trial has skipped a row for an entry beyond the transaction's pin: its key would
-// be both taken and absent. If the stream has no pin yet, its first read checks that, and also that the cut hides no version
-// before that of a row. versions are those of the trial's result.
+// checkPremises returns an error if a trial has skipped a row because of an entry that the transaction's snapshot
+// lacks. The transaction would see the key as taken in its INSERT, and as absent in its queries. If the transaction
+// has not pinned the stream yet, the first read makes that check. It then also checks that the snapshot has the
+// version before each one that a row has given. versions are those of the trial's result.
 func (all *sharedStreams) checkPremises(ctx context.Context, trial *group, versions []int64) error {
 	desc, pins := trial.desc(), all.session.tx.reads.Pins()
-	if pins == nil { // a snapshot that begins later has all that the trial has seen
+	if pins == nil { // a snapshot that begins later includes every entry that the trial has seen
 		return nil
 	}
 	p, premises := pins.Of(desc.ID), make(reading.Premises)

@@ -17,7 +17,8 @@ import (
 // The option expiring_keys turns all three off.
 
 // checkTrimmedVersions finds the hazard of a row that gives a version. A retention that cannot trim anything yet has done
-// no harm, and a refusal would stop all running programs as soon as it is deployed. So until then a session is only warned.
+// no harm, and a refusal would stop all running programs as soon as it is deployed. So until the first entry
+// expires, even a strict session only gets a warning.
 func checkTrimmedVersions(s *session, once *hazard.Once, id replication.StreamID) error {
 	d, _ := s.server.cfg.Catalog.Snapshot().StreamByID(id)
 	if d.ExpiringKeys == state.On {

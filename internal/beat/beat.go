@@ -4,7 +4,7 @@ package beat
 
 import "time"
 
-// After is like time.After, but fires at the nearest multiple of the period, so up to half of it earlier or later.
+// After is like time.After, but fires at the nearest multiple of the period, so up to half a period earlier or later.
 // In a loop it fires once in each period.
 func After(period time.Duration) <-chan time.Time { return time.After(Next(period)) }
 

@@ -2,9 +2,9 @@
 //
 // Many readers return bytes that are "valid until the next call", because they reuse a buffer. A caller that keeps such
 // bytes goes unnoticed for a long time: the buffer may change only after thousands of rows, and then holds another
-// plausible value. So in the race build, memory is overwritten as soon as its loan ends, and is never used again. What
-// has kept it reads garbage from the second row on, and the race detector reports a reader on another goroutine. In
-// other builds, this package does nothing, and costs nothing.
+// plausible value. So in the race build, memory is overwritten as soon as its loan ends, and is never used again. Code
+// that has kept the bytes reads garbage from the second row on, and the race detector reports a reader on another
+// goroutine. In other builds, this package does nothing, and costs nothing.
 //
 // One fault needs the normal build to show: a cache whose key is borrowed. Here it merely misses.
 package borrowed

@@ -20,7 +20,7 @@ import (
 )
 
 // ParseConfig is pgx.ParseConfig with the rest of libpq's keywords. pgx would send these to the server as settings, which
-// refuses them. Its own errors quote no value, because that may be a part of a mislaid password.
+// refuses them. Its own errors quote no value, because a value may be part of a badly quoted password.
 func ParseConfig(connString string) (*pgx.ConnConfig, error) {
 	cfg, err := pgx.ParseConfig(connString)
 	if err == nil && cfg.RuntimeParams["hostaddr"] != "" && strings.HasPrefix(cfg.Host, "/") {
@@ -104,7 +104,7 @@ func (k *keywords) addresses() {
 	set(k.Config, hosts...)
 }
 
-// listed is like List, but has a host as often as the connection string does.
+// listed is like List, but keeps a host that the connection string repeats, so that hostaddr matches by position.
 func listed(cfg *pgconn.Config) (hosts []Host) {
 	for _, attempt := range attemptsOf(cfg) {
 		n := len(hosts)

@@ -20,7 +20,7 @@ var ErrMalformed = errors.New("malformed row")
 // Builder appends one row to a buffer.
 type Builder struct {
 	buf   []byte
-	nulls int // that are written if a field follows
+	nulls int // pending nulls, which are written only if another field follows
 }
 
 // NewBuilder starts a row at the end of buf.
@@ -66,7 +66,7 @@ func Cut(row []byte) (field, rest []byte, err error) {
 // CutAt is Cut for the field after the first n.
 func CutAt(row []byte, n int) (field, rest []byte, err error) {
 	for ; len(row) > 0; n-- {
-		size := int(row[0]) // with this byte, if it is the whole length
+		size := int(row[0]) // if the length takes one byte, the size of the field including that byte
 		if size == 0 || size >= 0x80 || size > len(row) {
 			if field, row, err = Cut(row); n == 0 || err != nil {
 				return field, row, err

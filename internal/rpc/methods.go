@@ -7,7 +7,7 @@ import "math"
 const (
 	// Bounds asks for a replica's bounds, once its commit is above an entry or some milliseconds have passed.
 	Bounds = "engine/bounds" // stream, after, wait → first, commit
-	// Within asks for the first entry from which on a replica takes at most so many bytes; 0 if the node cannot tell.
+	// Within asks for the start of the longest suffix of a replica that fits in some bytes; 0 if the node cannot tell.
 	Within = "engine/within" // stream, commit, bytes → entry
 	// Wall asks for a node's time of day, in µs since 1970.
 	Wall = "engine/wall" // → time
@@ -23,7 +23,7 @@ const (
 	FirstAt = "engine/first-at" // stream, time → entry
 	// Expired asks below which entry a stream's retention has trimmed it; 0 if the member has heard of none since its start.
 	// Release 0.8 answers this and the next with an error.
-	Expired = "engine/expired" // stream, and such an entry if the caller tells one → entry
+	Expired = "engine/expired" // stream, and optionally such an entry that the caller knows → entry
 	// LeadAt asks how far the entries of a replica may have been dated ahead at a recent time of day.
 	LeadAt = "engine/lead-at" // stream, time → µs, at least 1
 
@@ -77,7 +77,7 @@ const (
 	Saved = "catalog/saved" // → the version, as a uvarint
 	// Fetch asks for a part of that catalog.
 	Fetch = "catalog/fetch" // see catalog.serveFetch
-	// Copies asks for the copies of streams that take no part in them.
+	// Copies asks a node for the copies of streams that it has set aside.
 	Copies = "catalog/copies" // JSON → JSON
 	// Discard deletes such a copy.
 	Discard = "catalog/discard" // JSON →
@@ -86,7 +86,8 @@ const (
 	Keys = "keys/read" // see keys/member.go
 	// KeysOrIDs is Keys for an archived stream. The member returns only the ids of evicted entries. Since state.Version8.
 	KeysOrIDs = "keys/ids" // see keys/member.go
-	// KeySegment asks for the segment of the index of keys that has an entry, and that begins after another unless that is 0.
+	// KeySegment asks for the segment of the index of keys that covers entry. Unless after is 0, it must begin after
+	// that.
 	KeySegment = "keys/segment" // stream, entry, after → the name of its file
 	// KeyFile asks for a piece of such a file.
 	KeyFile = "keys/file" // offset, and the name → bytes

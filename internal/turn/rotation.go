@@ -10,7 +10,7 @@ import (
 
 // rotation orders the tickets that wait, by rule 2.
 type rotation struct {
-	lines []*line // none is empty. Of those with equal leads, the first is served next
+	lines []*line // no line is empty. Among lines with equal leads, the first is served next
 	// leads says how much longer each role has computed than the one that was served last. A role that has computed less
 	// has no entry, so an idle role saves nothing up.
 	leads  map[Role]time.Duration

@@ -14,7 +14,7 @@ const (
 	length = 3 * time.Millisecond
 	// expiry is when a turn that was not given back stops counting.
 	expiry = 4 * length
-	// longExpiry replaces it for work that is known to compute, but cannot call Step.
+	// longExpiry replaces expiry for work that is known to compute, but cannot call Step.
 	longExpiry = 250 * time.Millisecond
 	// loneShare is how much of a node with less than two processors its statements may use beside the log.
 	loneShare = 0.75
@@ -28,7 +28,7 @@ type Role uint32
 // Scheduler hands out the turns of a node. Any goroutine may call it. Its times count from its creation.
 type Scheduler struct {
 	processors int     // whole ones, and at least 1
-	gapRatio   float64 // of a gap to the work before it; 0 if the node needs no gaps
+	gapRatio   float64 // the length of a gap divided by the work before it; 0 if the node needs no gaps
 	storing    func() bool
 	created    time.Time
 	quietAt    atomic.Int64 // see NoteLogUse
@@ -151,7 +151,7 @@ type Demand struct {
 	Role    Role
 	Holding int           // turns
 	Waiting int           // statements
-	Longest time.Duration // that one of them has waited for its next turn
+	Longest time.Duration // the longest time that one of those statements has waited for its next turn
 }
 
 // Demands lists the roles that hold or wait for turns, the greatest demand first.

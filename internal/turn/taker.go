@@ -12,7 +12,7 @@ import (
 const grace = 2 * time.Millisecond
 
 // herd is how many statements may wait for their first turn before new ones lose their grace in the same way. A thousand
-// scans that begin at once would have two seconds of it.
+// scans that begin at once would otherwise compute for two seconds without a turn.
 const herd = 32
 
 // Taker takes the turns of one session. Any goroutine may call it, and a nil Taker takes none. Within its grace, a
@@ -27,8 +27,8 @@ type Taker struct {
 	mu        sync.Mutex // guards what follows
 	computing bool
 	since     time.Duration // when computing was set
-	spent     time.Duration // by the statement before that
-	earlier   time.Duration // by all statements before this one
+	spent     time.Duration // computed by the statement before since
+	earlier   time.Duration // computed by all earlier statements
 	afterLong bool          // the previous statement has exceeded the grace
 	hadTurn   bool
 	ticket    *ticket // nil without a turn

@@ -19,12 +19,13 @@ func unacknowledged(tcp *net.TCPConn) time.Duration {
 
 func owesAnswer(info *unix.TCPInfo) bool { return info.Unacked > 0 || info.Probes >= lostWindowProbes }
 
-// lostWindowProbes is how many window probes in a row must be unanswered. One says nothing: probes may be two minutes
-// apart, and the answer to the last one may be on its way.
+// lostWindowProbes is how many window probes in a row must be unanswered. A single one proves nothing: probes may be
+// two minutes apart, and the answer to the last one may be on its way.
 const lostWindowProbes = 3
 
 // tuneRetries sets the user timeout, and keeps window probes frequent enough for a dead client to miss lostWindowProbes
-// within its allowed silence. Linux before 6.15 refuses the latter, and lets their interval double up to two minutes.
+// within its allowed silence. Linux before 6.15 lacks that option, and lets the interval of probes double up to two
+// minutes.
 func tuneRetries(conn *net.TCPConn, k Keepalive) {
 	interval := 2 * time.Minute
 	if silence := k.maxSilence(); silence > 0 {

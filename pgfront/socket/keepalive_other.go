@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// unacknowledged is not known.
+// unacknowledged returns 0, because this system does not report it.
 func unacknowledged(*net.TCPConn) time.Duration { return 0 }
 
 // tuneRetries does nothing: the system has no such options.

@@ -9,7 +9,7 @@ import (
 // in flight do not count, so a long link stays full. It does not change a cap that is set. Any goroutine may call it.
 func (c *Conn) CapUnsent(bytes int) {
 	if s := c.sender; s.raw != nil && !s.capped.Load() && !s.capped.Swap(true) {
-		_ = s.raw.Control(func(fd uintptr) { capUnsent(fd, bytes) }) // it is closed by now
+		_ = s.raw.Control(func(fd uintptr) { capUnsent(fd, bytes) }) // fails only if the connection is closed
 	}
 }
 
@@ -21,8 +21,9 @@ func (c *Conn) Uncap() {
 	}
 }
 
-// KernelBytes returns how much the kernel holds for the connection, in both directions. It does not ask about one
-// that was empty and has written little since, unless the caller has stopped reading. Any goroutine may call it.
+// KernelBytes returns how much the kernel holds for the connection, in both directions. To save system calls, it
+// returns 0 if the queues were nearly empty at the last call and little was written since, unless the caller has
+// stopped reading. Any goroutine may call it.
 func (c *Conn) KernelBytes(stoppedReading bool) (bytes int64) {
 	const little = 4 << 10
 	s := c.sender
@@ -30,7 +31,7 @@ func (c *Conn) KernelBytes(stoppedReading bool) (bytes int64) {
 	if s.raw == nil || (most < little && !stoppedReading) {
 		return 0
 	}
-	_ = s.raw.Control(func(fd uintptr) { bytes = kernelBytes(fd) }) // it is closed by now
+	_ = s.raw.Control(func(fd uintptr) { bytes = kernelBytes(fd) }) // fails only if the connection is closed
 	s.queued.Add(bytes - most)
 	return bytes
 }
@@ -42,13 +43,13 @@ func (c *Conn) GiveUp(reason error) {
 		c.Reset()
 		return
 	}
-	_ = c.SetWriteDeadline(time.Unix(1, 0)) // it is closed by now
+	_ = c.SetWriteDeadline(time.Unix(1, 0)) // fails only if the connection is closed
 }
 
 // Reset closes the connection, and frees its unsent bytes. After Close, the kernel would keep them for minutes.
 func (c *Conn) Reset() {
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
-		_ = tcp.SetLinger(0) // it is closed by now
+		_ = tcp.SetLinger(0) // fails only if the connection is closed
 	}
 	c.Close()
 }

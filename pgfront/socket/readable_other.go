@@ -4,5 +4,5 @@ package socket
 
 import "net"
 
-// readable is not known.
+// readable returns false, because this system cannot peek at a socket.
 func readable(net.Conn) bool { return false }

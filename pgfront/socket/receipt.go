@@ -2,9 +2,9 @@ package socket
 
 import "time"
 
-// ExpectReceipt calls missed if the other end's machine acknowledges nothing within a time, although the system has had
-// to repeat what was written since this call. The program there need not read it. It does nothing on a system that does
-// not tell.
+// ExpectReceipt calls missed if, after a time, the kernel is retransmitting data and the other machine has acknowledged
+// nothing since this call. The program on that machine need not read the data. ExpectReceipt does nothing on a system
+// that does not report acknowledgements.
 func (c *Conn) ExpectReceipt(within time.Duration, missed func()) {
 	before, known := c.Peer()
 	if !known {

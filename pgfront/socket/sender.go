@@ -13,8 +13,8 @@ import (
 // not tell that: a large one takes long although the client reads.
 type sender struct {
 	net.Conn
-	raw     syscall.RawConn       // nil if Conn has to write, and no wait is noticed
-	attempt func(fd uintptr) bool // writeRest, made a value once and not with each write
+	raw     syscall.RawConn       // nil if writes must go through Conn, where stalls are not noticed
+	attempt func(fd uintptr) bool // writeRest as a method value, which saves an allocation for each write
 	stalled atomic.Pointer[time.Time]
 	stalls  atomic.Int64          // see StalledInAll
 	reason  atomic.Pointer[error] // see GiveUp

@@ -13,7 +13,7 @@ type Body struct {
 	broken bool
 }
 
-// NewBody reads from body. What it returns of it is valid as long as body is.
+// NewBody reads from body. The slices that its methods return are parts of body.
 func NewBody(body []byte) Body { return Body{rest: body} }
 
 // Valid reports whether every field was there, and nothing is left.
@@ -57,7 +57,7 @@ func (b *Body) Int32() int32 {
 	return 0
 }
 
-// CString takes bytes up to a zero byte, which goes too.
+// CString takes the bytes up to a zero byte, and skips that byte.
 func (b *Body) CString() []byte {
 	n := bytes.IndexByte(b.rest, 0)
 	if b.broken || n < 0 {

@@ -39,7 +39,7 @@ func (b *Buffer) SendError(severity string, e *pgerror.Error) {
 	})
 }
 
-// Err is the last message's that could not be encoded.
+// Err returns the error of the last message that could not be encoded, or nil.
 func (b *Buffer) Err() error { return b.err }
 
 // Begin starts a message of the given kind and returns the buffer; the caller
@@ -80,7 +80,8 @@ func (b *Buffer) room() []byte {
 // keptCapacity is how much memory an empty buffer holds on to.
 const keptCapacity = 8 << 10
 
-// Reset empties the buffer. A larger one is used again only if it was needed, and until the garbage is collected.
+// Reset empties the buffer. Memory beyond keptCapacity is kept only until the next garbage collection, and is dropped
+// at once if it is large and was mostly unused.
 func (b *Buffer) Reset() {
 	used := len(b.buf)
 	b.buf = borrowed.Reuse(b.buf)

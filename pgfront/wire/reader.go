@@ -14,8 +14,8 @@ import (
 const (
 	// StartupMax bounds every message before a session is let in.
 	StartupMax = 10_000
-	// lengthMax bounds every message of a session. A greater length is taken for a
-	// sign that client and server have lost each other.
+	// lengthMax bounds every message of a session. A greater length is taken as a
+	// sign that client and server disagree about where a message begins.
 	lengthMax = 1 << 30
 
 	// bufferSize is what is read at once; longer messages get memory of their own.
@@ -128,7 +128,7 @@ func (r *Reader) ExecuteFollows() bool {
 // Offset returns how many bytes of the input lead up to the end of the current message.
 func (r *Reader) Offset() int64 { return r.offset }
 
-// Rest returns what was read ahead, for a connection that this Reader does not read any more.
+// Rest returns the input that was read ahead, without consuming it. It is valid until the next read.
 func (r *Reader) Rest() []byte { return r.buf[r.start:r.end] }
 
 // Startup returns the body of a message without a type: StartupMessage,
@@ -186,7 +186,7 @@ func (r *Reader) read() (int, error) {
 	if err != nil || r.end < len(r.buf) || r.hasLong() || !r.grow() {
 		return n, err
 	}
-	// Callers look ahead for a Sync, and must find the same with either buffer.
+	// Callers look ahead for a Sync. Read on, so that they see as much input as if the buffer had been large all along.
 	if src, ok := r.src.(interface{ HasInput() bool }); ok && src.HasInput() {
 		more, err := r.read()
 		return n + more, err
@@ -279,8 +279,8 @@ func (r *Reader) peek(n int) ([]byte, error) {
 }
 
 // Long returns the body of a long message, which is valid until the next call. It reads
-// into memory that grows with what arrives. Each time before that grows, room is asked for
-// as many bytes; after an error of it, Skip has to follow.
+// into memory that grows with what arrives. Before each growth it calls room with
+// the new size. If room returns an error, the caller must call Skip.
 func (r *Reader) Long(room func(bytes int) error) ([]byte, error) {
 	n := r.left
 	var body []byte

@@ -5,7 +5,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// The words of package datum that stand everywhere here.
+// These types of package datum are used throughout this package.
 type (
 	Value = datum.Value
 	OID   = datum.OID

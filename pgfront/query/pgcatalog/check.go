@@ -17,8 +17,9 @@ type check struct {
 // checksBound is more checks than fit into the definition of a stream.
 const checksBound = 1 << 12
 
-// checkBits returns the bits in which the OID of a check differs from its stream's. One is indexBit, which no other row of
-// pg_constraint has. The check's position is counted from the highest bit down, away from the bits that streams use.
+// checkBits returns the bits in which the OID of a check differs from its stream's OID. They include indexBit, which
+// the OID of no other constraint has. The bits of the check's position are reversed, so that they fill the OID from
+// the top, away from the low bits that the OIDs of streams use.
 func checkBits(position int) OID { return indexBit | OID(bits.Reverse32(uint32(position))>>1) }
 
 func (cat Catalog) checksOf(d *relation.Desc) (list []check) {
@@ -39,7 +40,7 @@ func (cat Catalog) checkByOID(oid OID) (check, bool) {
 	return check{}, false
 }
 
-// andChecks makes a lister that has the records of another one, if that is not nil, and then some for each check.
+// andChecks makes a lister that returns the records of others, which may be nil, followed by those of each check.
 func andChecks(others lister, describe func(check, Catalog) []record) lister {
 	return func(cat Catalog) (list []record) {
 		if others != nil {

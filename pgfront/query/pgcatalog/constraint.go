@@ -26,11 +26,11 @@ const (
 	indexBit      OID = 1 << 31
 	constraintBit OID = 1 << 30
 	sequenceBit   OID = 1 << 29     // see sequence.go
-	keyBit            = sequenceBit // beside one of the first two: it is on the key, not on entry_id
+	keyBit            = sequenceBit // with indexBit or constraintBit: the object is on the key, not on entry_id
 
-	createdBits = indexBit | constraintBit // the rest is the ID of a relation.Index, not the OID of its stream
-	// furtherBits are those in which the constraint of a further key differs from its index. No other row of
-	// pg_constraint lacks both of createdBits.
+	createdBits = indexBit | constraintBit // an index of CREATE INDEX: the other bits are its relation.Index.ID
+	// furtherBits are the bits in which the OID of a further key's constraint differs from the OID of its index. So
+	// such a constraint has neither indexBit nor constraintBit, unlike all other rows of pg_constraint.
 	furtherBits = createdBits | keyBit
 )
 

@@ -11,7 +11,7 @@ import (
 // streams as plain tables, and nothing that only WALLE has: no schema walle, no options, and no publications.
 
 // Exports reports whether a session is pg_dump's. Its application_name would not tell, since users may set their own.
-// But every pg_dump begins with these two settings, of which the first has no other effect here.
+// But every pg_dump turns synchronize_seqscans off, which has no other effect here, and empties search_path.
 func Exports(s Session) bool { return Catalog{Session: s}.exports() }
 
 func (cat Catalog) exports() bool {
@@ -41,8 +41,8 @@ func isPortable(expression string) bool {
 	return !beyondPostgreSQL.MatchString(stringLiteral.ReplaceAllString(expression, "''"))
 }
 
-// isPortable reports whether PostgreSQL can build an index. That cannot be told of an expression: here it may fail for
-// some entries, and need not be immutable by PostgreSQL's rules.
+// isPortable reports whether PostgreSQL can build an index. An index on an expression never counts as portable:
+// WALLE allows an expression that fails for some entries, or that is not immutable by PostgreSQL's rules.
 func (k Index) isPortable() bool {
 	for i, x := range k.Created {
 		if k.Columns[i] < 0 || x.Where != "" || operatorClass(x.Type, methodOIDs[x.Method]) == 0 {

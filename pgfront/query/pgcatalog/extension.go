@@ -53,7 +53,7 @@ func extensionMembers(cat Catalog) (list []record) {
 	return list
 }
 
-// listAvailableExtensions is of pg_available_extensions and pg_available_extension_versions.
+// listAvailableExtensions lists pg_available_extensions and pg_available_extension_versions.
 func listAvailableExtensions(Catalog) (list []record) {
 	for _, e := range extensions {
 		version, no := text(e.version), datum.Bool(false)

@@ -34,7 +34,7 @@ func (t *systemTable) Desc() *relation.Desc { return t.desc }
 // HasIndex is relation.Indexed's.
 func (t *systemTable) HasIndex(column int) bool {
 	name := t.desc.Columns[column].Name
-	if name == "oid" { // those of defaults and checks do not have all of the stream's
+	if name == "oid" { // a stream's OID cannot be recovered from that of a default or a check
 		return t.desc.Name != "pg_attrdef" && t.desc.Name != "pg_constraint"
 	}
 	return relationColumns[name]
@@ -80,7 +80,7 @@ func (cat Catalog) keysOfStreams() []relation.IndexKey {
 	return []relation.IndexKey{{Column: 0, Values: names}}
 }
 
-// StreamsOfIndex lists the names of the streams that may have an index or a sequence with this name by themselves.
+// StreamsOfIndex lists the stream names from which the name of an automatic index or a sequence may have been derived.
 func StreamsOfIndex(name string) (streams []string) {
 	if stream, ok := strings.CutSuffix(name, "_pkey"); ok {
 		return []string{stream}

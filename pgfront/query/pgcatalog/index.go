@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// This file has what sets the indexes of CREATE INDEX apart from those that a stream has by itself (constraint.go).
+// This file describes the indexes of CREATE INDEX. The indexes that a stream has automatically are in constraint.go.
 
 // methodOIDs are those of pg_am.
 var methodOIDs = map[string]OID{"btree": 403, "hash": 405, "brin": 3580}

@@ -42,7 +42,8 @@ func listKeyColumns(cat Catalog) (list []record) {
 	return list
 }
 
-// listTablePrivileges has the rights that have an effect: nobody can change an entry.
+// listTablePrivileges lists only the privileges that have an effect. UPDATE and DELETE have none, since entries never
+// change.
 func listTablePrivileges(cat Catalog) (list []record) {
 	state, as := cat.Rights()
 	actor, ok := state.Actor(as)
@@ -87,7 +88,7 @@ func listEnabledRoles(cat Catalog) (list []record) {
 	return list
 }
 
-// specificName is what information_schema calls a function, whose name alone says too little.
+// specificName identifies a function in information_schema. It includes the OID, because overloads share their name.
 func specificName(p pgdata.Proc) Value {
 	return text(p.Name + "_" + strconv.FormatUint(uint64(p.OID), 10))
 }

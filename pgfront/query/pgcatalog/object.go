@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
-// ObjectTable is a table of pg_catalog about what is built in: types, functions, operators … Its rows are
-// PostgreSQL's own, whether or not there is anything here behind them, since tools join them.
+// ObjectTable is a table of pg_catalog about what is built in: types, functions, operators … It has all of
+// PostgreSQL's rows, even for objects that WALLE does not implement, because tools join these tables.
 type ObjectTable struct {
 	columns map[string]int
 	Rows    [][]Value
@@ -69,8 +69,8 @@ func parseField(codec *datum.Codec, t OID, s string) (Value, error) {
 
 func (t *ObjectTable) Field(row []Value, column string) Value { return row[t.columns[column]] }
 
-// ObjectVisible says whether the schema of an object is searched; ok is false if a table has no such
-// object. schema is its column with the schema's OID.
+// ObjectVisible reports whether the schema of an object is on the search path; ok is false if the table has no such
+// object. schema names the table's column that holds the OID of the schema.
 func (cat Catalog) ObjectVisible(table, schema string, oid OID) (visible, ok bool) {
 	t := Objects(table)
 	row := t.ByOID[oid]
@@ -80,7 +80,7 @@ func (cat Catalog) ObjectVisible(table, schema string, oid OID) (visible, ok boo
 	return slices.Contains(cat.SearchPath(), schemaName(OID(t.Field(row, schema).Int()))), true
 }
 
-// An objectKey is an OID with that of its table, which is 0 if it was not given.
+// An objectKey is the OID of an object, and the OID of its catalog table, or 0 for any table.
 type objectKey struct{ table, oid OID }
 
 var descriptions = sync.OnceValue(func() map[objectKey]Value {

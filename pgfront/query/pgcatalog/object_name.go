@@ -55,7 +55,8 @@ var namedKinds = map[OID]struct{ table, column, missing string }{
 	datum.RegdictionaryOID: {"pg_ts_dict", "dictname", "text search dictionary \"%s\" does not exist"},
 }
 
-// regprocText has the types of the arguments, or the schema if the name has several functions.
+// regprocText prints a function as regprocedure does, with its argument types, or as regproc does, which qualifies an
+// overloaded name with its schema.
 func regprocText(p *pgdata.Proc, withTypes bool) string {
 	name := datum.QuoteIdent(p.Name)
 	if withTypes {

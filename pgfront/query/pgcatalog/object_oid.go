@@ -198,12 +198,12 @@ func (cat Catalog) ParseType(text string) (OID, int32, error) {
 	}
 	t, typmod, err := cat.Type(cast.TypeName)
 	if e, ok := err.(*pgerror.Error); ok {
-		e.Position = 0 // was that within text
+		e.Position = 0 // the position refers to text, and not to the client's statement
 	}
 	return t, typmod, err
 }
 
-// onlyTarget returns what a SELECT of one column is about, nil if there is anything else.
+// onlyTarget returns the expression of a single SELECT with one column, and otherwise nil.
 func onlyTarget(tree *pg_query.ParseResult) *pg_query.Node {
 	if len(tree.Stmts) != 1 {
 		return nil
@@ -290,7 +290,8 @@ func (cat Catalog) nameAndTypes(text string, allowNone bool) (parts []string, ty
 	return parts, types, nil
 }
 
-// indexUnquoted finds a character outside of quotes and, beyond the first one, of parentheses.
+// indexUnquoted returns the index of the first char that is neither in quotes nor within parentheses or brackets, or
+// -1.
 func indexUnquoted(text, char string) int {
 	quoted, depth := false, 0
 	for i := range len(text) {

@@ -20,8 +20,9 @@ func (cat Catalog) Rights() (*rights.State, rights.OID) {
 	return RightsAs(rights.Initial(), cat.UserName().Str()), rights.Bootstrap
 }
 
-// RightsAs returns the roles for a client that need not prove its name, and has given one that no role has. It acts
-// as the first superuser, which has the client's name then: tools look for the role of current_user.
+// RightsAs returns the roles as an unauthenticated client sees them. Such a client acts as the first superuser. If no
+// role has the user name that it gave, that superuser is shown under this name, because tools look up the role of
+// current_user.
 func RightsAs(s *rights.State, user string) *rights.State {
 	if _, exists := s.ByName(user); exists {
 		return s
@@ -76,8 +77,8 @@ func roleRecord(r *rights.Role, password string) record {
 
 const hiddenPassword = "********"
 
-// verifierFor is what pg_authid and pg_shadow show of a password: its verifier, to those who may read all
-// data. A pooler looks it up there.
+// verifierFor returns what pg_authid and pg_shadow show of a password. Only members of pg_read_all_data see the
+// verifier, which a connection pooler looks up there.
 func verifierFor(readsAll bool, r *rights.Role) string {
 	if !readsAll && r.Verifier != "" {
 		return hiddenPassword
@@ -92,7 +93,7 @@ func listRoles(cat Catalog) []record  { return listEachRole(cat, 0, noPassword) 
 func listShadow(cat Catalog) []record { return listEachRole(cat, rights.Login, verifierFor) }
 func listUsers(cat Catalog) []record  { return listEachRole(cat, rights.Login, noPassword) }
 
-// listEachRole lists the roles with some attributes. password says what is shown of theirs.
+// listEachRole lists the roles with some attributes. password returns the text for the password column.
 func listEachRole(cat Catalog, which rights.Attributes, password func(readsAll bool, r *rights.Role) string) (list []record) {
 	s, as := cat.Rights()
 	actor, ok := s.Actor(as)
@@ -172,7 +173,7 @@ func (cat Catalog) ACL(list rights.ACL) Value {
 	return datum.ArrayValue(&datum.Array{Elem: datum.ACLItemOID, Dims: []datum.Dim{{Len: int32(len(items)), Lower: 1}}, Elems: items})
 }
 
-// schemaAccess is the access to a schema. That to the system's own ones never changes.
+// schemaAccess is the access to a schema. Only the access to public can be changed.
 func (cat Catalog) schemaAccess(name string) rights.Access {
 	if name == "public" {
 		s, _ := cat.Rights()
@@ -211,8 +212,8 @@ func (cat Catalog) sessionRole(user Value) Value {
 	return oidValue(OID(rights.Bootstrap))
 }
 
-// AccessTo returns the access to an object that has a reg* type or is the database, and what kind of object it is; 0 if
-// its kind has no lists. ok is false if there is no such object.
+// AccessTo returns the access to an object that has a reg* type or is the database, and the object's kind. The kind is
+// 0 for objects without access control lists. ok is false if there is no such object.
 func (cat Catalog) AccessTo(typ OID, database bool, oid OID) (access rights.Access, kind rights.Kind, ok bool) {
 	s, _ := cat.Rights()
 	switch {

@@ -48,7 +48,7 @@ const heapOID = 2
 func listClasses(cat Catalog) []record {
 	var list []record
 	for _, d := range cat.classes() {
-		identity := byte('d') // as of a table; what has no rows of its own has none
+		identity := byte('d') // relreplident: the default for a stream, and 'n' for other relations
 		if d.Kind != relation.KindTable || d.Schema != "public" {
 			identity = 'n'
 		} else if hasOtherPrimaryKey(d) {

@@ -17,7 +17,7 @@ type ScanCounts struct {
 
 	mu      sync.Mutex // guards what follows, and the keys of byOID
 	size    int
-	sweepAt int // the size at which those that were dropped are removed
+	sweepAt int // the size at which the counts of dropped streams and indexes are removed
 }
 
 func (c *ScanCounts) add(oid OID) {

@@ -32,7 +32,7 @@ func SequenceName(stream, column string) string {
 	return pgname.Derive(stream, column, pgname.SequenceSuffix)
 }
 
-// SequenceOf describes the sequence of a stream; nil if the relation is none.
+// SequenceOf describes the sequence of a stream; nil if the relation is not a stream.
 func SequenceOf(d *relation.Desc) *relation.Desc {
 	if d.EntryID < 0 {
 		return nil
@@ -65,7 +65,7 @@ func (cat Catalog) streamsOfSequence(schema, name string) (streams []*relation.D
 	if !ok {
 		return nil
 	}
-	if stream, ok := strings.CutSuffix(both, "_entry_id"); ok { // each name that is not found would ask the catalog
+	if stream, ok := strings.CutSuffix(both, "_entry_id"); ok { // tried first, since each miss below asks the catalog
 		if rel := cat.tableOrView(schema, stream); rel != nil && rel.Desc().EntryID >= 0 && !rel.Desc().IsListedAsTable() {
 			return []*relation.Desc{rel.Desc()}
 		}

@@ -49,7 +49,7 @@ type SessionAddresses interface {
 // Setting is a row of pg_settings.
 type Setting struct {
 	Name, Value, Unit, Category, Description string
-	Extra                                    string // what else there is to say
+	Extra                                    string // extra_desc
 	Context                                  string // user, postmaster, internal …
 	VarType                                  string // bool, integer, real, string, enum
 	Source                                   string // default, session …
@@ -58,9 +58,8 @@ type Setting struct {
 	Enum                                     []string
 }
 
-// SessionObjects may be implemented by a Session that has cursors, prepared
-// statements, channels and neighbours. The first are listed by pg_cursors,
-// pg_prepared_statements and pg_listening_channels().
+// SessionObjects may be implemented by a Session that has cursors, prepared statements and channels, and can signal
+// other sessions. The first three methods serve pg_cursors, pg_prepared_statements and pg_listening_channels().
 type SessionObjects interface {
 	Cursors() []Cursor
 	PreparedStatements() []PreparedStatement
@@ -82,7 +81,7 @@ type SessionStreams interface {
 	ScanCounts() *ScanCounts
 	// TempTotals is temp_files and temp_bytes of the node, since its start.
 	TempTotals() (files, bytes int64)
-	// MustBeSuperuser returns the error of a function for superusers, if the current role is none.
+	// MustBeSuperuser returns the error of a function for superusers, unless the current role is a superuser.
 	MustBeSuperuser(function string) error
 	// StreamOptions is pg_class.reloptions; nil if the stream has none.
 	StreamOptions(stream OID) []string

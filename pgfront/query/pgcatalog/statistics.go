@@ -68,12 +68,12 @@ func listDatabaseStats(cat Catalog) []record {
 	return list
 }
 
-// listEncryption is of pg_stat_ssl and pg_stat_gssapi.
+// listEncryption lists pg_stat_ssl and pg_stat_gssapi.
 func listEncryption(cat Catalog) []record {
 	var list []record
 	for _, row := range cat.rowsOf("sessions") {
 		if row["client_addr"].IsNull() {
-			continue // it is another role's
+			continue // the session belongs to another role
 		}
 		no := datum.Bool(false)
 		rec := record{"pid": row["pid"], "ssl": no, "gss_authenticated": no, "encrypted": no}
@@ -110,7 +110,7 @@ func tableStats(relation string) lister {
 	}
 }
 
-// indexStats is the same for the indexes.
+// indexStats lists the indexes of all streams in a relation of statistics of indexes.
 func indexStats(relation string) lister {
 	return func(cat Catalog) []record {
 		var list []record

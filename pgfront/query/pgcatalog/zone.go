@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
-// listZones is the view of the same name.
+// listZones lists pg_timezone_names.
 func listZones(cat Catalog) []record {
 	now := time.Now()
 	if cat.Session != nil {
@@ -20,7 +20,7 @@ func listZones(cat Catalog) []record {
 	return list
 }
 
-// ZoneRows tells how the time zones stand at a moment. Names that this system does not know are left out.
+// ZoneRows returns each time zone's offset at a moment. Names that this system does not know are left out.
 func ZoneRows(now time.Time) [][]Value {
 	var rows [][]Value
 	for _, name := range pgdata.Zones() {

@@ -123,7 +123,7 @@ const (
 	internalLanguage  = 12
 )
 
-// schemaOf names the schema of a row; that of most is left out.
+// schemaOf returns the name of a row's schema, or "" for pg_catalog.
 func schemaOf(r TableRow, column string) string {
 	if r.oid(column) == informationSchema {
 		return "information_schema"
@@ -131,7 +131,7 @@ func schemaOf(r TableRow, column string) string {
 	return ""
 }
 
-// qualified is the name by which a type or function is found: that of pg_catalog has no schema.
+// qualified returns the name by which a type or function is looked up. Names in pg_catalog are not qualified.
 func qualified(schema, name string) string {
 	if schema == "" {
 		return name

@@ -29,7 +29,7 @@ func LoadConversion(encoding string) *Conversion {
 	return c
 }
 
-// add adds the characters from code on. The directions are those of dump.sh.
+// add adds the characters from code on. dump_encodings.sh explains the directions.
 func (c *Conversion) add(direction byte, code uint32, characters string) {
 	for size := 0; characters != ""; characters = characters[size:] {
 		_, size = utf8.DecodeRuneInString(characters)

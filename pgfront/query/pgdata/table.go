@@ -54,7 +54,7 @@ func Table(name string) iter.Seq[TableRow] {
 	}
 }
 
-// text returns a field, a null as nothing.
+// text returns a field, or "" for null.
 func (r TableRow) text(column string) string {
 	i, ok := r.columns[column]
 	if !ok {
@@ -71,7 +71,7 @@ func (r TableRow) oid(column string) uint32 { return uint32(r.int(column)) }
 func (r TableRow) bool(column string) bool  { return r.text(column) == "t" }
 func (r TableRow) char(column string) byte  { return r.text(column)[0] }
 
-// list splits an array of names or numbers, none of which needs quotes but the empty name, or a vector.
+// list splits a vector, or an array of names or numbers. The only quoted element in these arrays is the empty name.
 func (r TableRow) list(column string) []string {
 	s := r.text(column)
 	if s == "" || s == "{}" {

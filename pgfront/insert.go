@@ -237,7 +237,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 		return nil, err
 	}
 	in := new(insertion)
-	if _, err := repeatOvertaken(func() (int64, error) { return 0, p.addRows(ctx, in, args) }); err != nil {
+	if _, err := repeatOvertaken(s, func() (int64, error) { return 0, p.addRows(ctx, in, args) }); err != nil {
 		return nil, err
 	}
 	s.view.counters.noteAppend(&p.desc) // only now, since the rows may call lastval()

@@ -13,10 +13,13 @@ const maxOvertaken = 8
 // repeatOvertaken runs a statement, and again with new pins if a trim has erased its entries before it has returned a row.
 // Members of release 0.7 erase at once, and so do those that are short of space. Without this, even the shortest query of a
 // stream that is often trimmed would fail there.
-func repeatOvertaken(run func() (rows int64, err error)) (rows int64, err error) {
+//
+// A statement that has changed a slot fails instead: its second run would succeed without the entries of the first.
+func repeatOvertaken(s *session, run func() (rows int64, err error)) (rows int64, err error) {
+	changed := s.slotChanges
 	for range maxOvertaken {
 		rows, err = run()
-		if _, overtaken := errors.AsType[reading.Overtaken](err); !overtaken || rows > 0 {
+		if _, overtaken := errors.AsType[reading.Overtaken](err); !overtaken || rows > 0 || s.slotChanges > changed {
 			break
 		}
 	}
@@ -25,7 +28,7 @@ func repeatOvertaken(run func() (rows int64, err error)) (rows int64, err error)
 
 // executeFirst is executeIn for a query that has not started.
 func (s *session) executeFirst(ctx context.Context, p *portal, most int64) error {
-	_, err := repeatOvertaken(func() (int64, error) {
+	_, err := repeatOvertaken(s, func() (int64, error) {
 		if p.result != nil {
 			_ = p.result.rows.Close() // they have failed
 			p.result = nil

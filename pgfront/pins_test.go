@@ -138,6 +138,29 @@ func TestOvertakenStatement(t *testing.T) {
 	}
 }
 
+// A statement that has consumed a slot's entries must not start again, and succeed without them.
+func TestOvertakenSlotCall(t *testing.T) {
+	const late = `SELECT count(*), (SELECT sum(n) FROM s)
+		FROM pg_logical_slot_get_changes('slot', NULL, NULL, 'publication_names', 'fed'), pg_sleep(20)`
+	for _, query := range []string{late, "COPY (" + late + ") TO STDOUT", "INSERT INTO sums " + late} {
+		t.Run(strings.Fields(query)[0], func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				s := serve(t, 1)
+				admin, reader := s.connect(0), s.connect(0)
+				exec(t, admin, "CREATE TABLE s (n int)", "CREATE TABLE fed (n int)",
+					"CREATE TABLE sums (changes int, n int)",
+					"SELECT pg_create_logical_replication_slot('slot', 'test_decoding')",
+					"INSERT INTO s VALUES (1), (2)", "INSERT INTO fed VALUES (1)")
+				running := reader.PgConn().Exec(t.Context(), query)
+				time.Sleep(time.Second)
+				exec(t, admin, "TRIM STREAM s TO 2")
+				_, err := running.ReadAll()
+				wantError(t, query, err, "22023")
+			})
+		})
+	}
+}
+
 // A query without rows still begins the snapshot of its transaction.
 func TestEmptyQueryPins(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

@@ -79,6 +79,7 @@ type session struct {
 	tailed       followedStreams // by those scans
 	listened     followedStreams // by channels
 	slots        slots.Manager
+	slotChanges  int         // counts the calls of functions that may have changed a slot
 	subscriber   *subscriber // nil unless the client has connected for logical replication
 
 	tx      transaction

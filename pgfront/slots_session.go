@@ -137,6 +137,9 @@ func (q *querySession) SlotChanges(ctx context.Context, req pgcatalog.ChangesReq
 	if err := q.session.mayChangeSlots(); err != nil {
 		return nil, err
 	}
+	if req.Confirm {
+		q.session.slotChanges++
+	}
 	return q.session.slots.Changes(ctx, req)
 }
 
@@ -144,6 +147,7 @@ func (q *querySession) SlotChanges(ctx context.Context, req pgcatalog.ChangesReq
 func (s *session) changeSlot(function, slot string, change func() error) error {
 	err := s.mayChangeSlots()
 	if err == nil {
+		s.slotChanges++
 		err = change()
 	}
 	return s.audit.slot(function, slot, err)

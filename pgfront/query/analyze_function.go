@@ -45,7 +45,7 @@ func (a *analyzer) rangeFunction(r *pg_query.RangeFunction, siblings *scope) (*s
 		}
 		node.calls = append(node.calls, calls...)
 	}
-	node.acts = slices.ContainsFunc(node.calls, func(c *setCall) bool { return c.acts })
+	node.acts = anyActs(node.calls)
 	node.shared = node.acts && !inner.usesOuter && siblings.mayRepeat(true)
 	return functionSource(node, r, siblings)
 }

@@ -89,6 +89,9 @@ type joinRows struct {
 }
 
 func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
+	if n.gate != noGate {
+		return n.openGated(r, outer)
+	}
 	left, err := r.openAt(n.leftMoment, n.left, outer)
 	if err != nil {
 		return nil, err
@@ -104,6 +107,10 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 		left.Close()
 		return nil, err
 	}
+	return n.joined(left, right, r, outer)
+}
+
+func (n *joinNode) joined(left, right Rows, r *run, outer *frame) (Rows, error) {
 	it := &joinRows{node: n, cond: conjunction(n.rest), f: frame{outer: outer, run: r}, out: make([]Value, n.leftWidth+n.rightWidth)}
 	pair := joinPair{
 		left: &joinSide{rowLayout: n.leftColumns.layout(n.leftWidth), rest: left, all: n.kind == leftJoin || n.kind == fullJoin,
@@ -120,6 +127,7 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 	if !pair.left.follows && !pair.right.follows {
 		it.merge = newMerge(n, left, right)
 	}
+	var err error
 	switch {
 	case n.leftFollows && !n.rightFollows:
 		err = it.keepFresh(pair.right, n.right)

@@ -26,6 +26,8 @@ func TestSlotCalls(t *testing.T) {
 		"select data from " + changes + " where not exists (select from t)":                      0,
 		"select (select data from " + changes + " where length(data) > entry_id) from t":         1,
 		"with c as not materialized (select * from " + changes + ") select a.data from c a, c b": 1,
+		"select data from " + changes + ", (select from t where entry_id < 0) e":                 0,
+		"select count(*) from " + changes + " having false":                                      0,
 	} {
 		env, session := memEnv(), &slotSession{memSession: newMemSession()}
 		env.Session = session

@@ -29,6 +29,7 @@ type joinNode struct {
 	ordered                   bool // a joinChain has made it
 	inferred                  bool // it has other keys than the statement has written for it
 	narrows                   bool // a short side tells the other one where to read
+	gate                      joinGate
 	// leftFollows and rightFollows tell of a side whether it reads a tail.
 	leftFollows, rightFollows bool
 	endless                   bool // one of those tails has no end

@@ -14,7 +14,7 @@ func (a *analyzer) push(p planNode, conds []expr) planNode {
 		}
 		_, scans := p.(*scanNode)
 		switch {
-		case (isFixed(c) && !hasSubquery(c)) || a.guardsEffects(c):
+		case isFixed(c) && !hasSubquery(c):
 			once = append(once, c)
 		case hasSubquery(c) && (correlates(c) || !scans && !a.boundsTail(p, c)) || isVolatile(c):
 			here = append(here, c)
@@ -30,13 +30,6 @@ func (a *analyzer) push(p planNode, conds []expr) planNode {
 		p = &oneTimeFilterNode{input: p, cond: conjunction(once)}
 	}
 	return p
-}
-
-// guardsEffects reports whether a condition with a subquery has to be checked before any row is read. Otherwise a slot
-// would consume its entries although WHERE NOT EXISTS (…) is false. The subquery of a tail may have to wait, and a
-// plan cannot do that while it opens.
-func (a *analyzer) guardsEffects(cond expr) bool {
-	return a.hasVolatileSet && !a.hasTail && hasSubquery(cond) && !reads(cond, readsRow) && !isVolatile(cond)
 }
 
 func (a *analyzer) pushSimple(p planNode, conds []expr) planNode {

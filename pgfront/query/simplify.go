@@ -15,6 +15,9 @@ type simplifier struct {
 	// The settings enable_simplify, enable_narrowing and enable_join_planning.
 	simplifies, narrows, plansJoins bool
 	mayReadAhead                    bool // the statement has no tail and nothing volatile
+	// guardsEffects says that the statement may call a slot's function, and has no tail, whose checks might have to
+	// wait while the plan opens.
+	guardsEffects bool
 
 	work    *work
 	effort  int      // that is left
@@ -39,7 +42,7 @@ func (a *analyzer) simplify(p planNode) planNode {
 	}
 	s := &simplifier{simplifies: a.enabled("enable_simplify"), narrows: a.enabled("enable_narrowing"),
 		plansJoins: a.enabled("enable_join_planning"), work: &a.work, effort: maxEffort, pending: a.subqueries,
-		mayReadAhead: a.volatile == 0 && !a.hasTail}
+		mayReadAhead: a.volatile == 0 && !a.hasTail, guardsEffects: a.hasVolatileSet && !a.hasTail}
 	a.subqueries = nil
 	p = s.step(p, demand{})
 	var plans []planNode
@@ -64,6 +67,14 @@ func (a *analyzer) enabled(setting string) bool { return a.env.setting(setting) 
 // step returns a plan with those rows of p that satisfy the hints, and perhaps others. Columns that are not demanded may
 // be null.
 func (s *simplifier) step(p planNode, d demand) planNode {
+	p = s.rewrite(p, d)
+	if s.guardsEffects {
+		return guardEffects(p)
+	}
+	return p
+}
+
+func (s *simplifier) rewrite(p planNode, d demand) planNode {
 	s.effort -= 1 + len(d.hints)
 	if s.effort < 0 {
 		return p

@@ -25,7 +25,7 @@ func TestLoadTestsChecksFirst_Slow(t *testing.T) {
 	bad := "data,cents\n" + strings.Repeat("x,1\n", 70_000) + "bad,-1\nlast,\n"
 	load(bad, "--dry-run").wantExit(exitRefused, `line 70002: the row violates check constraint "positive"`)
 	load(bad).wantExit(exitRefused, "line 70002")
-	load(bad, "--from-row=5").wantExit(exitRefused, "line 70002", "keep --restart, --from-line or --from-row")
+	load(bad, "--from-row=5").wantExit(exitRefused, "line 70002", "To try again: walle load", "--from-row 5 ")
 	load("cents,parts\n1,1\n1,1\n1,0\n1,1\n").wantExit(exitRefused, "line 4: ", "division by zero")
 	good := strings.Repeat("1,1\n", 600) // so that the next row is in a full batch of the check, but not in the first
 	load("cents,parts\n"+good+"0,1\n"+good).wantExit(exitRefused, "line 602: ", `"positive"`)

@@ -53,8 +53,8 @@ program has it. A shared stream needs no claim.
 If the command is interrupted or killed, run it again: it continues where it
 stopped, and each line is in the stream once. The progress is kept in FILE.load,
 next to the first file, until all lines are in the stream. After that, the same
-command appends all lines again. If a node stops, the command continues with
-another one.
+command appends all lines again. Leave out --restart, --from-line and --from-row
+when you continue. If a node stops, the command continues with another one.
 
 The exit code is 0 if all lines are in the stream, otherwise 1.`,
 		Example: `  walle load orders events.jsonl
@@ -117,11 +117,14 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	}
 	defer unlock()
 	defer closeKept(s.inputs)
+	if err := s.declare(stream, say); err != nil {
+		return err
+	}
 
 	p := &preparation{options: o, cmd: cmd, bar: bar, say: say, cfg: cfg, stream: stream, inputs: s.inputs, loaded: loaded}
 	columns, err := p.prepare(cmd.Context())
 	if err != nil && s.fromLine > 0 && !o.dryRun {
-		err = fmt.Errorf("%w\nNothing was appended. To try again, keep --restart, --from-line or --from-row", err)
+		err = errUnbegun(err, cmd)
 	}
 	if err != nil || o.dryRun {
 		return err
@@ -139,6 +142,9 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 		feed:     startFeed(batchSize(columns), func(yield func([]byte) bool) error { return r.read(s.inputs, yield) }),
 		say:      say,
 	}
+	if s.file != "" {
+		l.resume = commandLine(cmd, false)
+	}
 	l.progress = func(n int64) { show(plural.Count(n, l.mark.unit(), l.mark.unit()+"s")) }
 	defer l.feed.stop()
 	if o.table.skipExisting {
@@ -152,9 +158,9 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	}
 	err = l.run(cmd.Context())
 	if hasUniqueKey(columns) && client.Code(err) == codeOtherData && !isGeneratedKey(err, p.keys, columns) {
-		return fmt.Errorf("%w\n%s. %s", client.Explain(err), l.mark.summary(), hintSkipExisting)
+		return fmt.Errorf("%w\n%s. %s", client.Explain(err), l.mark.summary(), l.mark.hintSkipExisting())
 	} else if err != nil {
-		return l.explain(err, cmd, s.file)
+		return l.explain(err, cmd, s)
 	}
 	r.account()
 	bar.Clear()
@@ -173,6 +179,7 @@ func (o *options) start(names []string) (s start, err error) {
 		return s, errors.New("the files hold the progress of a load, not its input")
 	}
 	s = start{file: markFile(o.resume), named: o.resume != "", fromLine: max(o.fromLine, o.fromRow)}
+	s.columns = o.fromRow > 0 // until the stream tells
 	if !s.named && !descriptor.MatchString(names[0]) {
 		s.file = markFile(names[0] + markSuffix)
 	}
@@ -214,8 +221,25 @@ func (m *mark) beginning() string {
 	return fmt.Sprintf(", from %s %d of the input on", m.unit(), m.Skipped+1)
 }
 
+// hintSkipExisting warns a load that has passed over some rows, because --skip-existing looks at all of them.
+func (m *mark) hintSkipExisting() string {
+	if m.Skipped == 0 {
+		return hintSkipExisting
+	}
+	return fmt.Sprintf("%s. That takes no --from-row, and also appends the missing ones among rows 1 to %d",
+		hintSkipExisting, m.Skipped)
+}
+
+// errUnbegun explains the error of a run that was told where to begin, and has stored no progress of its own.
+func errUnbegun(err error, cmd *cobra.Command) error {
+	if cmd.Context().Err() != nil {
+		err = appender.ErrInterrupted
+	}
+	return fmt.Errorf("%w\nNothing was appended. To try again: %s", err, commandLine(cmd, true))
+}
+
 // explain adds to an error how many lines are in the stream, and how to append the rest.
-func (l *loader) explain(err error, cmd *cobra.Command, file markFile) error {
+func (l *loader) explain(err error, cmd *cobra.Command, s start) error {
 	if errors.As(err, new(conflictError)) {
 		return err
 	}
@@ -223,26 +247,30 @@ func (l *loader) explain(err error, cmd *cobra.Command, file markFile) error {
 	if cmd.Context().Err() != nil {
 		err = appender.ErrInterrupted
 	}
-	if !l.reconciled || !l.saved {
+	switch m := l.mark; {
+	case !l.saved && s.fromLine > 0:
+		return errUnbegun(err, cmd)
+	case !l.saved || !l.reconciled:
 		return err
-	}
-	state := l.mark.summary()
-	if p := l.mark.Pending; p != nil {
-		state += fmt.Sprintf(", and perhaps the next %d", p.Lines)
-	}
-	if file == "" {
+	case m.Pending != nil && l.resume == "":
+		return fmt.Errorf("%w\n%s. To continue, give the same input again. The load %v", err, m.summary(),
+			l.errUndecidable(m.Lines+1, m.reach(), "their append got no answer"))
+	case m.Pending != nil:
+		return fmt.Errorf("%w\n%s, and perhaps the next %d. To continue: %s", err, m.summary(), m.Pending.Lines, l.resume)
+	case l.resume == "":
 		return fmt.Errorf("%w\n%s. To continue, give the same input with --from-%s %d",
-			err, state, l.mark.unit(), l.mark.Lines+1)
+			err, m.summary(), m.unit(), m.Lines+1)
 	}
-	return fmt.Errorf("%w\n%s. To continue: %s", err, state, commandLine(cmd))
+	return fmt.Errorf("%w\n%s. To continue: %s", err, l.mark.summary(), l.resume)
 }
 
-// commandLine returns the command line that continues this run, with any password masked.
-func commandLine(cmd *cobra.Command) string {
+// commandLine returns the command line of this run, with any password masked. withStart keeps the flags that say where
+// to begin.
+func commandLine(cmd *cobra.Command, withStart bool) string {
 	words := []string{cmd.CommandPath()}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch value := f.Value.String(); {
-		case f.Name == "restart" || f.Name == "from-line" || f.Name == "from-row":
+		case !withStart && (f.Name == "restart" || f.Name == "from-line" || f.Name == "from-row"):
 		case f.Name == "null":
 			for _, word := range f.Value.(pflag.SliceValue).GetSlice() {
 				words = append(words, "--null", quote.Word(word))

@@ -140,7 +140,7 @@ func (f *filler) explain(err error, cmd *cobra.Command) error {
 	if cmd.Context().Err() != nil {
 		err = appender.ErrInterrupted
 	}
-	return fmt.Errorf("%w\nTo continue, with the same input: %s", client.Explain(err), commandLine(cmd))
+	return fmt.Errorf("%w\nTo continue, with the same input: %s", client.Explain(err), commandLine(cmd, true))
 }
 
 // finish reports success, and removes the mark that a failed load of the same files has left.
@@ -148,7 +148,8 @@ func (f *filler) finish(out io.Writer, s start) error {
 	_, err := fmt.Fprintf(out, "%s appended to stream %s, and %s\n", plural.Count(f.appended, "row was", "rows were"),
 		f.claim.Name, plural.Count(f.rows-f.appended, "key was there already", "keys were there already"))
 	m, _ := s.file.read() // a file that is no mark stays
-	if err == nil && m != nil && m.belongsTo(f.claim) && slices.Equal(m.Inputs, s.newMark(f.claim, 0).Inputs) {
+	isOwn := m != nil && (m.belongsTo(f.claim) || m.unbegun())
+	if err == nil && isOwn && slices.Equal(m.Inputs, s.newMark(f.claim, 0).Inputs) {
 		return s.file.remove()
 	}
 	return err

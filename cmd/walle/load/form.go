@@ -88,8 +88,7 @@ func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table
 	columns = withoutOmitted(columns, made)
 	same := func(a, b table.Column) bool { return a.Number == b.Number && a.Type == b.Type && a.Typmod == b.Typmod }
 	if len(columns) < len(made) || !slices.EqualFunc(columns[:len(made)], made, same) {
-		return rowForm{}, conflict("stream %s has other columns than when the command began.\n"+
-			"Run it again to find out how to continue", stream)
+		return rowForm{}, fmt.Errorf("stream %s has other columns than when the command began", stream)
 	}
 	for i := range made { // the rows leave out values that equal these, whatever the defaults are by now
 		columns[i].Default = made[i].Default

@@ -22,6 +22,7 @@ type loader struct {
 	feed     *feed
 	say      func(text string)
 	progress func(lines int64)
+	resume   string // the command line that continues from the stored mark; empty if there is no file for that
 
 	session session // nil if there is none
 	claim   claim   // of session
@@ -117,8 +118,9 @@ func (l *loader) append(ctx context.Context, lines [][]byte) error {
 }
 
 func (l *loader) save() error {
-	l.saved = true
-	return l.store(l.mark)
+	err := l.store(l.mark)
+	l.saved = l.saved || err == nil
+	return err
 }
 
 // pass removes the next lines from the feed. after is the digest that includes them.

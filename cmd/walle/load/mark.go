@@ -54,6 +54,17 @@ type pending struct {
 // pending batch: any number of the entries after Entry may be lines of the load.
 func (m *mark) legacy() bool { return m.Term == 0 }
 
+// unbegun reports whether the mark only says where a run was to begin. That run has not reached its stream.
+func (m *mark) unbegun() bool { return m.Created.IsZero() }
+
+// reach returns the last line that the load may have appended.
+func (m *mark) reach() int64 {
+	if m.Pending != nil {
+		return m.Lines + m.Pending.Lines
+	}
+	return m.Lines
+}
+
 // unit is what the load counts, for messages.
 func (m *mark) unit() string {
 	if m.Rows {

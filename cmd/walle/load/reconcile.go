@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,9 +21,12 @@ func conflict(format string, args ...any) error { return conflictError(fmt.Sprin
 
 // errUndecidable is the error about the lines from first to last, which may or may not be in the stream.
 func (l *loader) errUndecidable(first, last int64, reason string) error {
+	if last == l.mark.Lines { // the pending batch is in doubt too, and the run that leaves these lines out would not know
+		last = l.mark.reach()
+	}
 	return conflict("cannot tell whether %ss %d to %d of the input are in stream %s: %s.\n"+
 		"--from-%[1]s %[2]d appends them, perhaps a second time; --from-%[1]s %[6]d leaves them out",
-		l.mark.unit(), first, last, l.claim.Name, reason, last+1)
+		l.mark.unit(), first, last, cmp.Or(l.claim.Name, l.mark.Stream), reason, last+1)
 }
 
 const columnsChanged = "their append got no answer, and the stream's columns have changed since"

@@ -3,8 +3,10 @@ package load
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
+	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/internal/quote"
 )
 
@@ -27,6 +29,27 @@ func (s start) loaded() int64 {
 		return m.Lines
 	}
 	return 0
+}
+
+// declare comes before the check of the input, which may take long.
+//
+// A user continues a load by leaving --from-line out. Without a mark, the next run would then append the lines that
+// this run was to pass over. So the mark says at once where this run begins.
+func (s start) declare(stream string, say func(string)) error {
+	switch m, err := s.file.read(); {
+	case err != nil: // start.mark reports it
+	case m != nil && !m.unbegun():
+		if first := max(s.fromLine, m.Skipped+1); s.fromLine > 0 && m.Stream == stream && first <= m.reach() {
+			say(fmt.Sprintf("WARNING: an earlier run may have appended %ss %d to %d, and this run appends them again",
+				m.unit(), first, m.reach()))
+		}
+	case s.fromLine > 1:
+		return s.file.write(s.newMark(claim{Stream: appender.Stream{Name: stream}}, s.fromLine-1))
+	case m != nil && s.fromLine == 0:
+		return conflict("an earlier run was to begin with %s %d, and has appended nothing.\n"+
+			"--from-%[1]s %[2]d continues that load; --restart appends all lines", m.unit(), m.Skipped+1)
+	}
+	return nil
 }
 
 // mark returns the mark of an earlier run of the load, or a new one.

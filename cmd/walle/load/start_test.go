@@ -57,6 +57,50 @@ func TestStart(t *testing.T) {
 	}
 }
 
+// The run after a kill must not append what the killed run was to pass over, nor silently what that run has appended.
+func TestDeclare(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFile(t, "log", "a\nb\nc\n")
+	declare := func(o options, want string) {
+		t.Helper()
+		s, err := o.start([]string{"log"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := "silence"
+		if err := s.declare("s", func(text string) { got = text }); err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%+v says %s, want %s", o, got, want)
+		}
+	}
+	declare(options{fromLine: 2}, "silence")
+	declare(options{}, "--from-line 2 continues")
+	declare(options{fromLine: 3}, "silence")
+	declare(options{}, "--from-line 3 continues")
+	m := &mark{Stream: "s", Created: created, Skipped: 1, Lines: 2, Pending: &pending{run: run{Line: 3, Lines: 1}}}
+	if err := markFile("log.load").write(m); err != nil {
+		t.Fatal(err)
+	}
+	declare(options{fromLine: 2}, "may have appended lines 2 to 3")
+	declare(options{fromLine: 4}, "silence")
+	declare(options{}, "silence")
+}
+
+// No hint may append a batch that got no answer without saying that it may come twice.
+func TestHintsAboutPendingBatch(t *testing.T) {
+	cmd := Command()
+	cmd.SetContext(t.Context())
+	l := &loader{saved: true, reconciled: true,
+		mark: &mark{Stream: "s", Lines: 2, Pending: &pending{run: run{Line: 3, Lines: 5}}}}
+	for _, err := range []error{l.explain(errLost, cmd, start{}), l.errUndecidable(1, 2, "a recovery")} {
+		if !strings.Contains(err.Error(), "perhaps a second time; --from-line 8 leaves them out") {
+			t.Error(err)
+		}
+	}
+}
+
 // Rows that were made for one stream must not go to another, whose columns may be in another order.
 func TestNameMovesBeforeClaim(t *testing.T) {
 	for _, s := range []start{{streamID: 7}, {streamID: 7, fromLine: 1}} {
@@ -114,7 +158,7 @@ func TestCommandLineToContinue(t *testing.T) {
 	if err := cmd.ParseFlags(args); err != nil {
 		t.Fatal(err)
 	}
-	if got := commandLine(cmd); got != "load --dsn 'password=xxxxx' -- 'my stream' -f" {
+	if got := commandLine(cmd, false); got != "load --dsn 'password=xxxxx' -- 'my stream' -f" {
 		t.Error(got)
 	}
 }

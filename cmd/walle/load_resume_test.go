@@ -1,0 +1,46 @@
+package main
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/walle-log/walle/tools/longtest"
+)
+
+// A load that begins at a later row must end with each row once, wherever it fails, if the user does as they are told.
+func TestLoadResumesFromRow_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	n := nodes(t, 1)[0]
+	n.wantServing(n.launch(t, n.alone()...))
+	conn := n.dial(t)
+	execute(t, conn, "CREATE STREAM s (data text, n int)", "CLAIM STREAM s WITH (lease = '10min')",
+		"INSERT INTO s VALUES ('a', 1)")
+	file := inputFile(t, "s.csv", "data,n\na,1\nb,2\nc,bad\n")
+	load := func(flags ...string) *process {
+		return launch(t, append([]string{"load", "--dsn", n.dsn(), "s", file}, flags...)...)
+	}
+	follow := func(failed *process) *process {
+		failed.wantExit(exitRefused, "Nothing was appended. To try again: walle ")
+		hint := regexp.MustCompile(`To try again: walle (.*)`).FindStringSubmatch(failed.out.String())[1]
+		return launch(t, strings.Fields(strings.ReplaceAll(hint, "'", ""))...)
+	}
+	follow(load("--from-row", "2")).wantExit(exitRefused, "line 4")
+	if err := os.WriteFile(file, []byte("data,n\na,1\nb,2\nc,3\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	load().wantExit(exitRefused, "--from-row 2 continues that load")
+
+	p := load("--from-row", "2")
+	p.untilSaid("waits for")
+	if err := p.cmd.Process.Signal(syscall.SIGINT); err != nil {
+		t.Fatal(err)
+	}
+	p.wantExit(exitRefused, "interrupted")
+	execute(t, conn, "RELEASE STREAM s")
+	follow(p).wantExit(exitOK, "2 rows are in stream s")
+	wantLines(t, conn, "s", []string{"a", "b", "c"})
+}

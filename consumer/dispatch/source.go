@@ -112,7 +112,7 @@ func (s *source) release(ctx context.Context, n int) {
 	for until := time.Now().Add(surveyPatience); ; {
 		s.surveyor.collect(q)
 		n -= q.Release(n)
-		s.surveyor.start(ctx, q, s.reader(), s.seat.Wake)
+		s.surveyor.start(ctx, q, s.reader().read, s.seat.Wake)
 		if n <= 0 || !idle || !q.MayRelease() || !s.surveyor.await(until) {
 			return
 		}

@@ -17,12 +17,23 @@ type surveyor struct {
 	done   chan struct{} // the goroutine owns survey and err until it closes this
 	err    error
 
-	failure  error // of the last survey that has ended
+	optional bool  // only the position needs the survey that is under way, or that has failed
+	failure  error // of the last survey that has ended, unless that was optional
 	failedAt time.Time
 }
 
+// readFunc is entryReader.read.
+type readFunc func(ctx context.Context, from, last replication.EntryID, visit visitor) error
+
+type visitor = func(queue.Entry, *replication.Entry) bool
+
 // start begins the survey that a queue needs, unless one is under way. It calls wake at its end.
-func (s *surveyor) start(ctx context.Context, q *queue.Queue, reader entryReader, wake func()) {
+//
+// An optional survey gives way to one that a release needs: it may wait for an archive that the other one does not read.
+func (s *surveyor) start(ctx context.Context, q *queue.Queue, read readFunc, wake func()) {
+	if s.optional && q.NeedsSurvey() {
+		s.close()
+	}
 	if s.survey != nil || time.Since(s.failedAt) < readPause {
 		return
 	}
@@ -31,13 +42,13 @@ func (s *surveyor) start(ctx context.Context, q *queue.Queue, reader entryReader
 		return
 	}
 	ctx, s.stop = progress.WithTimeout(ctx, readTimeout)
-	s.done = make(chan struct{})
-	go s.run(ctx, reader, wake)
+	s.done, s.optional = make(chan struct{}), !q.NeedsSurvey()
+	go s.run(ctx, read, wake)
 }
 
-func (s *surveyor) run(ctx context.Context, reader entryReader, wake func()) {
+func (s *surveyor) run(ctx context.Context, read readFunc, wake func()) {
 	const reportEvery = 64
-	s.err = reader.read(ctx, s.survey.From, s.survey.To, func(e queue.Entry, _ *replication.Entry) bool {
+	s.err = read(ctx, s.survey.From, s.survey.To, func(e queue.Entry, _ *replication.Entry) bool {
 		s.survey.Add(e)
 		if e.ID%reportEvery == 0 {
 			progress.Report(ctx)
@@ -69,12 +80,15 @@ func (s *surveyor) collect(q *queue.Queue) {
 		return
 	}
 	s.stop()
-	if s.err != nil {
+	switch {
+	case s.err == nil:
+		q.Surveyed(s.survey)
+		*s = surveyor{}
+	case s.optional:
+		*s = surveyor{optional: true, failedAt: time.Now()}
+	default:
 		*s = surveyor{failure: s.err, failedAt: time.Now()}
-		return
 	}
-	q.Surveyed(s.survey)
-	*s = surveyor{}
 }
 
 // close gives up the survey that is under way.

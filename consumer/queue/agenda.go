@@ -221,6 +221,9 @@ func (q *Queue) Release(n int) (released int) {
 		if len(s.soon) == 0 {
 			break
 		}
+		if a.isSurveyed(s) { // the Survey would find this entry, which would then be released again (W7)
+			a.survey = nil
+		}
 		next := s.soon[0]
 		a.horizon = next
 		a.edit(s, s.removeLeast)

@@ -219,6 +219,27 @@ func TestPositionReachesDistantEntry(t *testing.T) {
 	}
 }
 
+// The Survey for the position must not hold up an entry that falls due meanwhile, nor bring it back.
+func TestReleaseDuringSurvey(t *testing.T) {
+	const distant = 100 * soonMicros
+	due := slices.Concat([]int64{1, 0}, slices.Repeat([]int64{distant}, 2*DefaultLimits().Soon))
+	q := scheduled(due...)
+	q.Now.Wall = 1
+	q.Release(1)
+	wantBatch(t, q.Receive(Worker{}, 9), "[{1 1} {2 1}]")
+	s := q.NextSurvey()
+	for id := s.From; id <= s.To; id++ {
+		s.Add(Entry{ID: id, Due: due[id-1]})
+	}
+	q.Now.Wall = distant
+	q.Release(1)
+	wantBatch(t, q.Receive(Worker{}, 9), "[{3 1}]")
+	q.Ack(q.items[3])
+	q.Surveyed(s)
+	q.Release(1)
+	wantBatch(t, q.Receive(Worker{}, 9), "[{4 1}]")
+}
+
 // A trim must park an entry that has had an attempt, even after RETRY … PARKED, and not make the consumer lost.
 func TestTrimAfterUnpark(t *testing.T) {
 	q := scheduled(0, 0)

@@ -24,17 +24,22 @@ func (a *agenda) surveyOf(s *stretch) *Survey {
 	return &Survey{From: s.first, To: s.last, stretch: s, horizon: a.horizon, limit: 4 * a.limits.Stretch}
 }
 
+// NeedsSurvey reports whether the next release needs a Survey.
+func (q *Queue) NeedsSurvey() bool {
+	s, ok := q.agenda.byLeast.Min()
+	return ok && len(s.soon) == 0
+}
+
 // NextSurvey returns the Survey that the next release needs, or else the position, or nil. It replaces any earlier one.
 //
 // The position stops before the first stretch, whose first entries may all be done by now. If a release in that stretch
-// is near, the Survey is put off until after it, so that a busy stretch is not read again and again.
+// is near, the Survey is put off until after it, because the release would make it void.
 func (q *Queue) NextSurvey() *Survey {
 	a := &q.agenda
 	a.survey = nil
-	if s, ok := a.byLeast.Min(); ok && len(s.soon) == 0 {
+	if s, _ := a.byLeast.Min(); q.NeedsSurvey() {
 		a.survey = a.surveyOf(s)
 	} else if _, s, ok := a.stretches.Min(); ok && !s.tight && s.least.due > q.Now.Wall+soonMicros {
-		a.edit(s, func() { s.soon = nil }) // so that none of its entries is released during the Survey (W7)
 		a.survey = a.surveyOf(s)
 	}
 	return a.survey

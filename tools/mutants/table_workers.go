@@ -38,6 +38,8 @@ func workerMutants() []mutant {
 			test: inQueue, old: "a.horizon = next", new: ""},
 		{name: "workers' scheduled jobs join a stretch that is being read", dir: queue, file: "agenda.go", rests: "W7",
 			test: inQueue, old: " || a.isSurveyed(s) {", new: " {"},
+		{name: "workers' released jobs return with a survey", dir: queue, file: "agenda.go", rests: "W7",
+			test: test{queue, "^TestReleaseDuringSurvey$"}, old: "if a.isSurveyed(s) { //", new: "if false { //"},
 		{name: "workers' scheduled jobs hold no position", dir: queue, file: "queue.go", rests: "W1",
 			test: inQueue, old: ", q.agenda.first()) - 1", new: ") - 1"},
 		{name: "workers' filtered jobs are found by a survey", dir: queue, file: "survey.go", rests: "W1",

@@ -172,6 +172,7 @@ func (p *planner) choose(ctx context.Context, present []*job) (jobs []*job, err 
 	for _, j := range present {
 		byName[j.as] = j
 	}
+	named := make(map[string]*job)
 	for _, name := range p.streams {
 		j := byName[name]
 		if j == nil {
@@ -185,7 +186,7 @@ func (p *planner) choose(ctx context.Context, present []*job) (jobs []*job, err 
 			}
 		}
 		if p.until.at.IsZero() {
-			p.warnOfNamesake(ctx, j, name)
+			named[name] = j
 		}
 		chosen := *j
 		chosen.as = name
@@ -194,20 +195,29 @@ func (p *planner) choose(ctx context.Context, present []*job) (jobs []*job, err 
 		}
 		jobs = append(jobs, &chosen)
 	}
+	p.warnOfNamesakes(ctx, named)
 	return jobs, nil
 }
 
-// warnOfNamesake tells of a stream that had the name before the job's stream was created. An application may have
-// created its table again after a DROP, and the user may mean the former one.
-func (p *planner) warnOfNamesake(ctx context.Context, j *job, name string) {
-	for r, err := range p.history.backward(ctx, p.history.at(j.Created)) {
-		if err != nil { // the restore does not need these records
+// warnOfNamesakes tells of each stream that had a name before the stream of that name's job was created. An application
+// may have created its table again after a DROP, and the user may mean the former one.
+// It deletes from jobs those that it warns of.
+func (p *planner) warnOfNamesakes(ctx context.Context, jobs map[string]*job) {
+	from := -1
+	for _, j := range jobs {
+		from = max(from, p.history.at(j.Created))
+	}
+	for r, err := range p.history.backward(ctx, from) {
+		if err != nil || len(jobs) == 0 { // the restore does not need these records
 			return
 		}
-		if slices.ContainsFunc(r.Streams, func(s stream) bool { return s.Name == name && s.key() != j.key() }) {
-			p.warnOf(name, fmt.Sprintf("was created at %s. The backup also has an earlier stream of that name, which is "+
-				"not restored. For that one, add --as NAME --until %s", timeText(j.Created), timeText(j.Created.Add(-time.Microsecond))))
-			return
+		for _, s := range r.Streams {
+			if j := jobs[s.Name]; j != nil && s.key() != j.key() && !r.Began.After(j.Created) {
+				p.warnOf(s.Name, fmt.Sprintf("was created at %s. The backup also has an earlier stream of that name, "+
+					"which is not restored. For that one, add --as NAME --until %s",
+					timeText(j.Created), timeText(j.Created.Add(-time.Microsecond))))
+				delete(jobs, s.Name)
+			}
 		}
 	}
 }
@@ -229,12 +239,26 @@ func (p *planner) search(ctx context.Context, name string, present []*job) (*job
 		j.err = cmp.Or(j.cut(ctx, p.until), j.checkExisted(p.until))
 	}
 	if j.warning == "" && j.Last.ID == found.Last.ID && (p.until.at.IsZero() || p.until.at.After(found.began)) {
-		j.warning = fmt.Sprintf("it may have had entries after %d, which no backup has read", j.Last.ID)
+		cause := "which no backup has read"
+		if p.isDamagedAfter(ctx, found.began) {
+			cause = "which cannot be restored, because the record of the next backup is damaged"
+		}
+		j.warning = fmt.Sprintf("it may have had entries after %d, %s", j.Last.ID, cause)
 		if !found.Dropped { // format 1 does not tell when it last read such a stream
 			j.warning += ". Rows from after " + timeText(found.began) + " are missing, and their ids will be issued again"
 		}
 	}
 	return j, nil
+}
+
+// isDamagedAfter reports whether the record is damaged that follows the one of a time.
+func (p *planner) isDamagedAfter(ctx context.Context, began time.Time) bool {
+	next := p.history.at(began) + 1
+	if next == len(p.history.records) {
+		return false
+	}
+	_, err := p.history.read(ctx, next)
+	return errors.Is(err, errDamaged)
 }
 
 // checkExisted returns an error if the job is empty only because its stream was created after the target. A stream that

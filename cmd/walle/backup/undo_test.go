@@ -6,7 +6,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"github.com/walle-log/walle/archive/place"
 )
 
 // recordFiles returns the paths of a backup's records, the oldest first.
@@ -34,7 +37,8 @@ func TestUndoDrop(t *testing.T) {
 	if err := os.WriteFile(recordFiles(t, dir)[1], []byte("rot"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantSays(t, n.restore(dir, "--stream", "orders", "--as", "first"), "WARNING", "entries after 1", "Rows from after 20")
+	wantSays(t, n.restore(dir, "--stream", "orders", "--as", "first"), "WARNING", "entries after 1", "Rows from after 20",
+		"the record of the next backup is damaged")
 	wantSays(t, n.fails(RestoreCommand(), dir, "--stream", "orders", "--until", before), "before its creation")
 
 	n.exec(create, "INSERT INTO orders VALUES ('new')")
@@ -43,6 +47,44 @@ func TestUndoDrop(t *testing.T) {
 	wantSays(t, out, "WARNING", "an earlier stream of that name")
 	n.restore(dir, "--stream", "orders", "--as", "former", "--until", regexp.MustCompile(`NAME --until (\S+)`).FindStringSubmatch(out)[1])
 	n.want("SELECT item FROM former", "saved")
+}
+
+// TestNamesakesAreSoughtOnce fails if the search reads the older records for each --stream, or misses a warning.
+func TestNamesakesAreSoughtOnce(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.exec("CREATE TABLE a (n int)", "CREATE TABLE b (n int)")
+	n.backup(dir)
+	n.exec("DROP TABLE a", "DROP TABLE b", "CREATE TABLE a (n int)", "CREATE TABLE b (n int)", "CREATE TABLE c (n int)")
+	n.backup(dir)
+	var reads atomic.Int32
+	h, err := openHistory(t.Context(), watched{place.Directory(dir), func(operation, name string) error {
+		if operation == "get" && strings.HasPrefix(name, recordsPrefix+"00000001") {
+			reads.Add(1)
+		}
+		return nil
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	warnings := ""
+	p := &planner{history: h, selection: selection{streams: []string{"a", "b", "c"}},
+		warn: func(w string) { warnings += w }}
+	var jobs []*job
+	newest, err := h.newest(t.Context(), p.warn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range newest.Streams {
+		jobs = append(jobs, &job{stream: s, as: s.Name})
+	}
+	if _, err := p.choose(t.Context(), jobs); err != nil {
+		t.Fatal(err)
+	}
+	wantSays(t, warnings, `"a"`, `"b"`)
+	if strings.Contains(warnings, `"c"`) || reads.Load() != 1 {
+		t.Errorf("the first record is read %d times, and the warnings are %s", reads.Load(), warnings)
+	}
 }
 
 // TestNewestRecordIsLost fails if its loss goes unnoticed, or if its damage makes the streams look dropped.

@@ -130,7 +130,7 @@ func (isKnown termReader) comparisonOf(cond expr) comparison {
 			return comparison{operand: e.left, op: "=", value: e.array, isList: true, t: e.slot.t}
 		}
 	case *quantifiedQuery:
-		if len(e.keys) == 1 {
+		if len(e.keys) == 1 && !(e.q.volatile && acts(e.q.plan)) { // a look-up would run the subquery without any row
 			return comparison{operand: e.keys[0].left, op: "=", value: &subqueryValues{in: e}, isList: true, t: e.keys[0].right.typ()}
 		}
 	case *existsHint:

@@ -399,7 +399,7 @@ func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 		// replicas at once, and wait before taking this one back.
 		w.heartbeatUnlessQuiet()
 		w.riseLater(now)
-	case !lost && w.phase == Claiming && w.round.step == stepPreparing:
+	case !lost && w.phase == Claiming && w.needsPromises():
 		// Two claims may have blocked each other, and the replicas that have not answered may be dead.
 		w.round.giveUp = min(w.round.giveUp, now.Add(claimRetry<<min(w.round.attempt, 4)+w.pace.Trips(1)))
 		w.round.at = min(w.round.at, w.round.giveUp)
@@ -412,6 +412,13 @@ func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 	default:
 		w.backOff(now)
 	}
+}
+
+// needsPromises reports whether the round depends on replicas that have not promised yet. That includes a term that has
+// begun, if a rival has since taken some of the replicas that had promised (testdata/claim/begin_and_dead).
+func (w *Writer) needsPromises() bool {
+	supports := func(p *peer) bool { return p.promise != nil && p.refused == 0 }
+	return w.round.step == stepPreparing || (w.round.step == stepBeginning && !w.majority(supports))
 }
 
 // fencedBy reports whether a majority has promised its term to claim c.

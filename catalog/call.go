@@ -10,7 +10,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -45,8 +44,9 @@ func (c *Catalog) forward(ctx context.Context, to route, body []byte) error {
 // claimHeadStart is enough for a claim that all members answer.
 const claimHeadStart = 100 * time.Millisecond
 
-// claimOrRelay is relay, unless this node becomes the writer. The claim goes on meanwhile: if only the link to the writer
-// is silent, it takes a second to fail, and the claims of concurrent changes take turns.
+// claimOrRelay claims the system stream because its writer does not answer, and calls relay meanwhile. It does not wait
+// for the claim first: if only the link to the writer is silent, the claim takes a second to fail, and the claims of
+// concurrent changes take turns. It stops relaying once the claim has succeeded or has found a newer route.
 func (c *Catalog) claimOrRelay(ctx context.Context, writer replication.NodeID, body []byte, failed error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -54,7 +54,7 @@ func (c *Catalog) claimOrRelay(ctx context.Context, writer replication.NodeID, b
 	go func() {
 		defer close(claimed)
 		_ = c.claimSystem(ctx, engine.NoWait) // it fails if the other node is still the writer
-		if c.writer.held() != nil {
+		if next := c.writer.knownRoute().node; c.writer.held() != nil || (next != 0 && next != writer) {
 			cancel()
 		}
 	}()
@@ -170,9 +170,7 @@ func (c *Catalog) serveRelay(ctx context.Context, body []byte) error {
 		c.writer.setRoute(route{}) // the writer may be reachable from here now
 	}
 	if c.writer.held() == nil && c.writer.knownRoute().node == 0 {
-		if holders, _ := c.cfg.Engine.Status.Holders(ctx, replication.SystemStream, c.system, status.HolderSearch{}); len(holders) > 0 && holders[0] != c.cfg.Self.ID {
-			c.writer.setRoute(route{node: holders[0]})
-		}
+		c.writer.setRoute(route{node: c.seenHolder(ctx)})
 	}
 	if claim := c.writer.held(); claim != nil {
 		return c.appendChange(ctx, claim, body)

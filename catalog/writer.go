@@ -252,16 +252,12 @@ func (c *Catalog) claimSystem(ctx context.Context, mode engine.Mode) error {
 	return err
 }
 
-// seenHolder returns the node that holds the system stream, as far as the reachable
-// members know. It is 0 if there is none, or if the claim is this node's, from before its
-// last start.
+// seenHolder returns the node that holds the system stream, as far as the reachable members know. It is 0 if there is
+// none, or if the claim is this node's, from before its last start. The answer is only a hint, so seenHolder does not
+// wait for more than a majority: the missing member is usually the writer that has just died.
 func (c *Catalog) seenHolder(ctx context.Context) replication.NodeID {
-	replicas, err := c.cfg.Engine.Status.Replicas(ctx, replication.SystemStream, c.system)
-	if err != nil {
-		return 0
-	}
 	var newest replication.Status
-	for _, r := range replicas {
+	for _, r := range c.cfg.Engine.Status.FirstMajority(ctx, replication.SystemStream, c.system) {
 		if r.Status.Promised > newest.Promised && r.Status.Remaining > 0 {
 			newest = r.Status
 		}

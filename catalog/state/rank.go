@@ -206,12 +206,13 @@ func (t *topology) classify(r request) {
 			t.class[i] = lastResort
 		}
 	}
+	shrinks := r.replicas < len(r.Config.Members) // then the members that are down leave first
 	for _, m := range r.Config.Members {
 		i := t.index(m)
 		s := &t.sites[i]
 		switch inside := r.within(s.regionName); {
 		case s.lost || slices.Contains(r.without, m):
-		case inside && s.stays:
+		case inside && s.stays && !(shrinks && s.down):
 			t.class[i] = member
 		case inside || r.keep:
 			t.class[i] = lastResort

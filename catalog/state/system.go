@@ -43,7 +43,8 @@ func (t *topology) placeSystem() (next Desc, changes bool) {
 		members, _ = t.place(request{Desc: &d, replicas: replicas, keep: true, margin: growthMargin})
 		ok = len(members) == replicas && !slices.Equal(members, d.Config.Members)
 	}
-	if !ok {
+	// Without a connected majority of the new members, the catalog would stand still until the move is taken back.
+	if !ok || 2*len(t.where(members, (*site).isDown)) >= len(members) {
 		return d, false
 	}
 	return d.with(members, d.Config.Members), true

@@ -129,3 +129,38 @@ func TestLeaving(t *testing.T) {
 		t.Error("the snapshot has changed")
 	}
 }
+
+// A change to fewer replicas must keep the members that are connected. The system stream would otherwise stall whenever
+// the planner tries the change, and a stream would wait for the node that is down.
+func TestShrinkKeepsConnectedMembers(t *testing.T) {
+	for down := replication.NodeID(1); down <= 3; down++ {
+		for replicas := 1; replicas <= 2; replicas++ {
+			m := newModel(t, 3, 1)
+			v := View{Down: func(n replication.NodeID) bool { return n == down }}
+			m.apply(&SystemSized{Replicas: replicas})
+			system, _ := m.fold.now.topology(v).placeSystem()
+			stream, _ := m.fold.now.Stream("s0")
+			stream, err := m.fold.now.Moved(stream, Placement{Replicas: replicas}, v)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, d := range []Desc{system, stream} {
+				if len(d.Config.Members) != replicas || slices.Contains(d.Config.Members, down) {
+					t.Errorf("node %d is down, and %s gets %v", down, d.Name, d.Config)
+				}
+			}
+		}
+	}
+}
+
+// The system stream must not move to members of which a majority is down.
+func TestSystemStreamWaitsForConnectedMajority(t *testing.T) {
+	m := newModel(t, 3, 0)
+	m.join(4, "n4")
+	m.apply(&NodeChanged{ID: 1, State: NodeDraining})
+	m.apply(&SystemSized{Replicas: 2})
+	v := View{Down: func(n replication.NodeID) bool { return n >= 3 }}
+	if d, _ := m.fold.now.topology(v).placeSystem(); d.Config.Old != nil && slices.ContainsFunc(d.Config.Members, v.Down) {
+		t.Errorf("nodes 3 and 4 are down, and the system stream gets %v", d.Config)
+	}
+}

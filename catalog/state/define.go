@@ -2,6 +2,7 @@ package state
 
 import (
 	"hash/fnv"
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/engine/api"
@@ -71,9 +72,14 @@ func (s *Snapshot) Stated(d Desc) CreateRequest {
 	req := CreateRequest{Name: d.Name, Options: d.Options, Regions: d.Regions, Schema: d.Schema, Shared: d.Shared,
 		Consumer: d.Consumer, Replicas: max(len(d.intendedMembers()), d.Recovery.TargetReplicas)}
 	if d.Pinned {
+		standIns := Except(d.Config.Members, slices.Concat(d.intendedMembers(), s.dropped))
 		for _, id := range d.intendedMembers() {
-			n, _ := s.NodeByID(id) // the fold keeps the members of every stream
-			req.Members = append(req.Members, n.Name)
+			if s.StateOf(id) == NodeDropped && len(standIns) > 0 { // it never returns, so its stand-in stays
+				id, standIns = standIns[0], standIns[1:]
+			}
+			if n, ok := s.NodeByID(id); ok {
+				req.Members = append(req.Members, n.Name)
+			}
 		}
 	}
 	return req

@@ -94,6 +94,21 @@ func TestPinsAreReplaced(t *testing.T) {
 	}
 }
 
+// The definition of a stream must name the stand-in of a pinned node that was dropped. No statement accepts that node.
+func TestStatedPinsAfterDrop(t *testing.T) {
+	m := withStandIn(t)
+	for _, step := range []struct {
+		state NodeState
+		third string
+	}{{NodeDraining, "n0003"}, {NodeDropped, "n0004"}, {nodeRemoved, "n0004"}} {
+		m.apply(&NodeChanged{ID: 3, State: step.state})
+		want := []string{"n0001", "n0002", step.third}
+		if got := m.fold.now.Stated(m.stream()).Members; !slices.Equal(got, want) {
+			t.Errorf("node 3 is %v: the members are %q, want %q", step.state, got, want)
+		}
+	}
+}
+
 // A pinned replica waits for room in its region, rather than leave it.
 func TestPinnedReplicaWaitsForRoom(t *testing.T) {
 	m := zoned(t, "eu/a", "eu/b", "eu/c", "eu/a", "us/a").withDisks(100, 100, 100, 1, 100)

@@ -76,8 +76,17 @@ func (st *Statements) ChangeNode(ctx context.Context, name string, to state.Node
 			to = state.NodeDroppedIfUnused
 		}
 	}
-	_, err = st.catalog.Propose(ctx, "alter", &state.NodeChanged{ID: n.ID, State: to})
-	return err == nil, err
+	if _, err := st.catalog.Propose(ctx, "alter", &state.NodeChanged{ID: n.ID, State: to}); err != nil {
+		return false, err
+	}
+	// The fold forgets a node's last purge when the node's state changes. It has to, in order to agree with the fold of
+	// release 0.9, so the purge is recorded again. If that fails, the node's next purge makes up for it.
+	for _, p := range s.Purges() {
+		if p.Node.ID == n.ID && !p.UpTo.IsZero() && to < state.NodeDropped {
+			_, _ = st.catalog.Propose(ctx, "alter", &state.NodePurged{Node: n.ID, UpTo: p.UpTo.UnixMicro()})
+		}
+	}
+	return true, nil
 }
 
 func (st *Statements) droppable(ctx context.Context, s *state.Snapshot, n state.Node, force bool) error {

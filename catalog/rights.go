@@ -11,9 +11,10 @@ import (
 	"github.com/walle-log/walle/internal/rpc"
 )
 
-// ChangeRights makes a change of roles and rights in the name of a role. edit computes it; it is called again if
-// another statement was faster. The change is in force on this node when ChangeRights returns, and
-// on all others but those that it names: they could not be reached.
+// ChangeRights changes roles and rights in the name of a role. edit computes the change, and is called again if another
+// statement was faster. When ChangeRights returns, the change is in force on all nodes except the unheard ones, which
+// could not be reached. It asks the nodes even if nothing was left to change, because the statement may repeat one that
+// has not reached all of them.
 func (st *Statements) ChangeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) (unheard []string, err error) {
 	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
@@ -26,22 +27,21 @@ func (st *Statements) ChangeRights(ctx context.Context, by rights.OID, edit func
 	}
 	defer leave()
 	for {
-		changed, err := st.changeRights(ctx, by, edit)
-		switch {
-		case errors.Is(err, state.ErrRightsMovedOn):
-		case err != nil || !changed:
-			return nil, err
-		default:
+		err := st.changeRights(ctx, by, edit)
+		if err == nil {
 			return st.spread(ctx), nil
+		}
+		if !errors.Is(err, state.ErrRightsMovedOn) {
+			return nil, err
 		}
 	}
 }
 
 // changeRights computes a change from the newest state, and proposes it.
-func (st *Statements) changeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) (changed bool, err error) {
+func (st *Statements) changeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) error {
 	s, err := st.catalog.Refresh(ctx)
 	if err != nil {
-		return false, err
+		return err
 	}
 	e, err := s.EditRights(by)
 	if err == nil {
@@ -51,26 +51,26 @@ func (st *Statements) changeRights(ctx context.Context, by rights.OID, edit func
 		err = e.CheckSize()
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
 	ch, changed := e.Change()
 	if !changed {
-		return false, nil
+		return nil
 	}
 	if slices.ContainsFunc(ch.Roles, func(r rights.Role) bool { return r.HasQuota() }) {
 		if err := st.catalog.Versions.Requires(ctx, state.Version6, "A quota of a role"); err != nil {
-			return false, err
+			return err
 		}
 	}
 	if slices.ContainsFunc(ch.Roles, func(r rights.Role) bool { return r.MaxStoredBytes() != rights.NoLimit }) {
 		if err := st.catalog.Versions.Requires(ctx, state.Version10, "The quota max_stored_bytes"); err != nil {
-			return false, err
+			return err
 		}
 	}
 	entry := &state.RightsChanged{From: s.Rights().Version, Change: ch, WithinQuotas: !e.By.Super()}
 	if size := len(state.EncodeChange(s.ClusterVersion(), 0, entry)); size > rpc.MaxChange {
-		return false, state.Invalid(fmt.Sprintf("The change has %d bytes.", size), "Change the rights of fewer roles or streams at a time.")
+		return state.Invalid(fmt.Sprintf("The change has %d bytes.", size), "Change the rights of fewer roles or streams at a time.")
 	}
 	_, err = st.catalog.Propose(ctx, "change", entry)
-	return true, err
+	return err
 }

@@ -74,11 +74,8 @@ func (st *Statements) RedefineColumns(ctx context.Context, name string, guard Gu
 func (st *Statements) SetCounter(ctx context.Context, ch state.CounterSet) error {
 	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
-	out, err := st.catalog.Propose(ctx, "alter", &ch)
-	if err != nil {
-		return err
-	}
-	return st.awaitWriterInformed(ctx, out.Desc)
+	_, err := st.enforce(ctx, "alter", &ch)
+	return err
 }
 
 // checkSchema returns an error if a stream cannot have s.

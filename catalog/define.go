@@ -31,12 +31,9 @@ func (st *Statements) Define(ctx context.Context, compared state.Desc, req Alter
 			return state.Desc{}, compared.Ref().Named(err)
 		}
 	}
-	out, err := st.catalog.Propose(ctx, "alter", ch)
-	switch {
-	case out.Err == state.ErrMovedOn, engine.KindOf(err) == engine.KindNoStream:
+	out, err := st.enforce(ctx, "alter", ch)
+	if out.Err == state.ErrMovedOn || engine.KindOf(err) == engine.KindNoStream {
 		return state.Desc{}, ErrOvertaken
-	case err == nil && out.Pending == nil:
-		err = st.awaitWriterInformed(ctx, out.Desc)
 	}
 	return out.Desc, compared.Ref().Named(err)
 }

@@ -13,20 +13,19 @@ func (st *Statements) alterPlace(ctx context.Context, name state.Ref, ch *state.
 	if err := st.catalog.Versions.Requires(ctx, state.VersionPlacement, "A change of the members"); err != nil {
 		return state.Desc{}, name.Named(err)
 	}
-	others := *ch != (state.StreamAltered{Named: ch.Named})
-	return st.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
-		if err := guard.check(d); err != nil {
-			return nil, err
-		}
+	alsoOptions := *ch != (state.StreamAltered{Named: ch.Named})
+	return st.changeMembers(ctx, name, guard, func(ctx context.Context, d state.Desc) (state.Outcome, error) {
 		place, changes, err := st.planPlace(ctx, d, to)
-		if err != nil {
-			return nil, err
-		}
-		if !changes && !others {
-			return nil, nil
-		}
 		ch.ID, ch.Place = d.ID, place
-		return ch, nil
+		switch {
+		case err != nil:
+			return state.Outcome{}, err
+		case alsoOptions:
+			return st.enforce(ctx, "alter", ch)
+		case changes: // the mover tells the writer of new members
+			return st.catalog.Propose(ctx, "alter", ch)
+		}
+		return state.Outcome{Desc: d}, nil
 	})
 }
 
@@ -51,40 +50,35 @@ func (st *Statements) planPlace(ctx context.Context, d state.Desc, to state.Plac
 
 // CancelMove takes back a change of a stream's members that has not ended, or that waits for another try.
 func (st *Statements) CancelMove(ctx context.Context, name state.Ref, guard Guard) (state.Desc, error) {
-	return st.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
-		if err := guard.check(d); err != nil {
-			return nil, err
-		}
+	return st.changeMembers(ctx, name, guard, func(ctx context.Context, d state.Desc) (state.Outcome, error) {
 		back, err := st.catalog.Snapshot().MovedBack(d)
-		return back.Step(name.Name), err
+		if err != nil {
+			return state.Outcome{}, err
+		}
+		return st.catalog.Propose(ctx, "alter", back.Step(name.Name))
 	})
 }
 
-// changeMembers proposes what of returns for a stream; nil changes nothing. It asks of again if another change of
-// the members comes first.
-func (st *Statements) changeMembers(ctx context.Context, name state.Ref, of func(state.Desc) (state.Change, error)) (state.Desc, error) {
+// changeMembers looks a stream up in a fresh snapshot, and calls try to change its members. It repeats both steps if
+// another change of the members comes first.
+func (st *Statements) changeMembers(
+	ctx context.Context, name state.Ref, guard Guard, try func(context.Context, state.Desc) (state.Outcome, error),
+) (state.Desc, error) {
 	ctx, cancel := st.catalog.bounded(ctx)
 	defer cancel()
 	for {
-		d, err := st.tryChangeMembers(ctx, name, of)
-		if err != state.ErrMovedOn {
-			return d, name.Named(err)
+		d, ok, err := st.catalog.FindFresh(ctx, name)
+		if err != nil {
+			return state.Desc{}, err
+		}
+		if !ok {
+			return state.Desc{}, name.ErrorOf("alter", engine.KindNoStream)
+		}
+		if err := guard.check(d); err != nil {
+			return state.Desc{}, name.Named(err)
+		}
+		if out, err := try(ctx, d); err != state.ErrMovedOn {
+			return out.Desc, name.Named(err)
 		}
 	}
-}
-
-func (st *Statements) tryChangeMembers(ctx context.Context, name state.Ref, of func(state.Desc) (state.Change, error)) (state.Desc, error) {
-	d, ok, err := st.catalog.FindFresh(ctx, name)
-	if err == nil && !ok {
-		err = name.ErrorOf("alter", engine.KindNoStream)
-	}
-	if err != nil {
-		return state.Desc{}, err
-	}
-	ch, err := of(d)
-	if err != nil || ch == nil {
-		return d, err
-	}
-	out, err := st.catalog.Propose(ctx, "alter", ch)
-	return out.Desc, err
 }

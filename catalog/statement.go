@@ -142,12 +142,9 @@ func (st *Statements) DropExactly(ctx context.Context, s rights.Stream, cascade 
 	}
 	d, _ := st.catalog.Snapshot().StreamByID(s.ID)
 	awaitLease := st.watchLease(ctx, d)
-	out, err := st.catalog.Propose(ctx, "drop", &state.StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
+	_, err := st.enforce(ctx, "drop", &state.StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil
-	}
-	if err == nil && out.Pending == nil {
-		err = st.awaitWriterInformed(ctx, out.Desc)
 	}
 	if err == nil {
 		err = awaitLease()
@@ -223,11 +220,9 @@ func (st *Statements) change(ctx context.Context, op string, name state.Ref, gua
 			awaitLease = st.watchLease(ctx, d)
 		}
 		var out state.Outcome
-		out, err = st.catalog.Propose(ctx, op, ch)
+		out, err = st.enforce(ctx, op, ch)
 		if engine.KindOf(err) != engine.KindNoStream {
-			if err == nil && out.Pending == nil {
-				err = st.awaitWriterInformed(ctx, out.Desc)
-			} else if errors.As(err, new(*state.ColumnError)) { // such as a column that a pending change has added
+			if errors.As(err, new(*state.ColumnError)) { // such as a column that a pending change has added
 				err = cmp.Or(st.catalog.Pending.awaitName(ctx, op, name), err)
 			}
 			if err == nil {
@@ -247,6 +242,16 @@ func (st *Statements) change(ctx context.Context, op string, name state.Ref, gua
 		err = name.ErrorOf(op, engine.KindNoStream)
 	}
 	return state.Desc{}, name.Named(err)
+}
+
+// enforce proposes a change of a stream, and waits until the stream's writer respects it. For a change that was
+// pending, Propose has waited already.
+func (st *Statements) enforce(ctx context.Context, op string, ch state.Change) (state.Outcome, error) {
+	out, err := st.catalog.Propose(ctx, op, ch)
+	if err == nil && out.Pending == nil {
+		err = st.awaitWriterInformed(ctx, out.Desc)
+	}
+	return out, err
 }
 
 func (g Guard) check(d state.Desc) error {
@@ -285,7 +290,7 @@ func (e *UnheardError) Error() string {
 //  2. On node A, x is renamed to y, and a new x is created.
 //  3. The session inserts into x, and the insert is acknowledged. But the entry is in y.
 //
-// A later claim sees the change by itself: see Claim. For a change that was pending, Pending.Enforce has waited already.
+// A later claim sees the change by itself: see Claim.
 func (st *Statements) awaitWriterInformed(ctx context.Context, d state.Desc) error {
 	st.spreadColumns(ctx, d)
 	st.catalog.Pending.awaitRecoveryKnown(ctx, d)

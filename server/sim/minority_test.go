@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 )
 
 // Each lasting fault, in a cluster without other faults. The seeds combine them with the effects of earlier ones.
@@ -35,6 +36,21 @@ func TestRenameAcrossBrokenLink(t *testing.T) {
 		s.must(err)
 		if s.tryAppend(writer) == nil {
 			s.Error("an entry is acknowledged under a name that the stream has lost")
+		}
+	})
+}
+
+// An ALTER that sets a placement together with another option must also wait for the writer's node, or warn.
+func TestAlterWithPlacementAwaitsWriter(t *testing.T) {
+	stageScene(t, calm(7, allNear), func(s *scene) {
+		s.createWritten(7)
+		s.claim(6)
+		defer s.deafen(6, 1, 2, 3, 4, 5)()
+		_, err := s.on(1).catalog.Statements.AlterStream(s.Context(), catalog.AlterRequest{
+			Name: "s", Options: state.Options{MaxLease: state.LeaseMin}, Place: &state.Placement{Replicas: 1},
+		})
+		if !errors.As(err, new(*catalog.UnheardError)) {
+			s.Errorf("the ALTER does not warn: %v", err)
 		}
 	})
 }

@@ -12,7 +12,7 @@ func nameMutants() []mutant {
 			old:  "d, ok, err = again.result(ctx, claim)\n", new: "d, ok, err = st.catalog.Find(ctx, name)\n"},
 		{name: "a DROP or RENAME does not wait for the writer's node", dir: "catalog", file: "statement.go", rests: "a name means one stream",
 			test: test{"server/sim", "^TestSequencerRefusesOutdatedColumns$"},
-			old:  "\t\t\t\terr = st.awaitWriterInformed(ctx, out.Desc)\n", new: "\n"},
+			old:  "\t\terr = st.awaitWriterInformed(ctx, out.Desc)\n", new: "\n"},
 		{name: "a start forgets the tombstones that it reads", dir: "catalog", file: "follow.go", rests: "what is dropped is gone",
 			test: test{"server/sim", "^TestStartDeletesDroppedStream$"},
 			old:  "u.dropped = append(u.dropped, id)\n", new: "\n"},

@@ -36,10 +36,7 @@ func (st *Statements) StartConsumer(ctx context.Context, d state.Desc, stream re
 	if err := st.skipLostStart(ctx, d); err != nil {
 		return state.Desc{}, err
 	}
-	out, err := st.catalog.Propose(ctx, "alter", &state.ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
-	if err == nil && out.Pending == nil {
-		err = st.awaitWriterInformed(ctx, out.Desc)
-	}
+	out, err := st.enforce(ctx, "alter", &state.ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
 	return out.Desc, d.Ref().Named(err)
 }
 
@@ -53,8 +50,12 @@ func (st *Statements) skipLostStart(ctx context.Context, d state.Desc) error {
 	if engine.KindOf(err) == engine.KindCorrupt { // damage must not prevent a restart
 		return nil
 	}
-	if err == nil && p.StartID > max(st.catalog.Snapshot().Revision(), p.Log.Consumer.StartID) {
-		_, err = st.catalog.Propose(ctx, "alter", &state.IDsSkipped{UpTo: replication.StreamID(p.StartID)})
+	if err != nil || p.StartID <= max(st.catalog.Snapshot().Revision(), p.Log.Consumer.StartID) {
+		return err
 	}
+	if err := st.catalog.Versions.Requires(ctx, state.Version12, "Restarting this recovered consumer"); err != nil {
+		return d.Ref().Named(err)
+	}
+	_, err = st.catalog.Propose(ctx, "alter", &state.IDsSkipped{UpTo: replication.StreamID(p.StartID)})
 	return err
 }

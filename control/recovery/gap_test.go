@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/walle-log/walle/catalog/catalogtest"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/control/controltest"
@@ -40,40 +41,53 @@ func TestRecoverBeyondGap(t *testing.T) {
 
 // A catalog has missed very many changes, and then a RESTART. The acknowledgements after that must not override a new one.
 func TestRestartBeyondGap(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		must := func(err error) {
-			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
+	enginetest.Run(t, func(t *testing.T) { restartBeyondGap(t, state.VersionNewest) })
+}
+
+// That takes an entry which the nodes of an earlier cluster version cannot read, so there the RESTART must fail.
+func TestRestartBeyondGapNeedsVersion(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) { restartBeyondGap(t, state.Version11) })
+}
+
+func restartBeyondGap(t *testing.T, version state.ClusterVersion) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
 		}
-		f := controltest.FoundedBy(t, 4, 3, 0)
-		on := func(i int) consumer.Service {
-			return consumer.Service{Engine: f.Nodes[i].Engine, Catalog: f.Catalogs[i]}
-		}
-		stream := f.PlaceOnJoined()
-		d, _, err := on(3).Create(f.Ctx, consumer.CreateRequest{CreateRequest: state.CreateRequest{Name: "c", Members: []string{"n4"}}, Stream: stream})
-		must(err)
-		f.AwaitCatalogCopied()
-		f.Kill(0)
-		f.SkipIDs(3, 1<<33)
-		_, err = on(3).Restart(f.Ctx, d, consumer.First)
-		must(err)
-		reader, err := on(3).Claim(f.Ctx, "c", engine.ClaimRequest{Lease: time.Second})
-		must(err)
-		must(reader.Ack(f.Ctx, 1))
-		for i := 1; i < 4; i++ {
-			f.Kill(i)
-		}
-		f.RecoverOn(0, 1, 2)
-		f.Open(0)
-		f.Start(3)
-		f.AwaitComplete(0, "s", 1)
-		d, _ = f.Catalogs[0].Snapshot().Consumer("c")
-		d, err = on(0).Restart(f.Ctx, d, consumer.First)
-		must(err)
-		if p, err := f.Catalogs[0].ProgressOf(f.Ctx, d); err != nil || p.Entry != 0 {
-			t.Errorf("the restarted consumer is at entry %d: %v", p.Entry, err)
-		}
-	})
+	}
+	f := controltest.FoundedBy(t, 4, 0, 0)
+	f.Newest = version
+	f.Found(3)
+	on := func(i int) consumer.Service {
+		return consumer.Service{Engine: f.Nodes[i].Engine, Catalog: f.Catalogs[i]}
+	}
+	stream := f.PlaceOnJoined()
+	d, _, err := on(3).Create(f.Ctx, consumer.CreateRequest{CreateRequest: state.CreateRequest{Name: "c", Members: []string{"n4"}}, Stream: stream})
+	must(err)
+	f.AwaitCatalogCopied()
+	f.Kill(0)
+	f.SkipIDs(3, 1<<33)
+	_, err = on(3).Restart(f.Ctx, d, consumer.First)
+	must(err)
+	reader, err := on(3).Claim(f.Ctx, "c", engine.ClaimRequest{Lease: time.Second})
+	must(err)
+	must(reader.Ack(f.Ctx, 1))
+	for i := 1; i < 4; i++ {
+		f.Kill(i)
+	}
+	f.RecoverOn(0, 1, 2)
+	f.Open(0)
+	f.Start(3)
+	f.AwaitComplete(0, "s", 1)
+	d, _ = f.Catalogs[0].Snapshot().Consumer("c")
+	d, err = on(0).Restart(f.Ctx, d, consumer.First)
+	if version < state.Version12 {
+		catalogtest.WantKind(t, err, engine.KindUnsupported)
+		return
+	}
+	must(err)
+	if p, err := f.Catalogs[0].ProgressOf(f.Ctx, d); err != nil || p.Entry != 0 {
+		t.Errorf("the restarted consumer is at entry %d: %v", p.Entry, err)
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -78,7 +77,7 @@ func (c *Catalog) claimOrRelay(ctx context.Context, writer replication.NodeID, b
 func (c *Catalog) relay(ctx context.Context, writer replication.NodeID, body []byte, failed error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	through := slices.DeleteFunc(slices.Clone(c.Snapshot().System().Nodes()), func(n replication.NodeID) bool { return n == writer || n == c.cfg.Self.ID })
+	through := state.Except(c.Snapshot().System().Nodes(), []replication.NodeID{writer, c.cfg.Self.ID})
 	outcomes := make(chan error, len(through))
 	for _, n := range through {
 		go func() {
@@ -279,16 +278,11 @@ func (c *Catalog) applySystemConfig(config replication.Configuration) error {
 	return e.Replicas.Host(replication.SystemStream, config)
 }
 
-func (c *Catalog) others() (others []replication.NodeID) {
+func (c *Catalog) others() []replication.NodeID {
 	if c.cfg.Others != nil {
 		return c.cfg.Others()
 	}
-	for _, n := range c.Snapshot().Nodes() {
-		if n.ID != c.cfg.Self.ID {
-			others = append(others, n.ID)
-		}
-	}
-	return others
+	return state.Except(c.Snapshot().NodeIDs(), []replication.NodeID{c.cfg.Self.ID})
 }
 
 func checkChange(body []byte) error {

@@ -95,27 +95,15 @@ func (c *Config) complete() error {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	if c.Timeout == 0 {
-		c.Timeout = 15 * time.Second
-	}
-	if c.Lease == 0 {
-		c.Lease = time.Second
-	}
-	if c.SavePause == 0 {
-		c.SavePause = 100 * time.Millisecond
-	}
-	if c.SaveEvery == 0 {
-		c.SaveEvery = 1000
-	}
-	if c.KeepChanges == 0 {
-		c.KeepChanges = keepChanges
-	}
-	if c.KeepBytes == 0 {
-		c.KeepBytes = keepBytes
-	}
 	if c.Alive == nil {
 		c.Alive = func(replication.NodeID) bool { return true }
 	}
+	c.Timeout = cmp.Or(c.Timeout, 15*time.Second)
+	c.Lease = cmp.Or(c.Lease, time.Second)
+	c.SavePause = cmp.Or(c.SavePause, 100*time.Millisecond)
+	c.SaveEvery = cmp.Or(c.SaveEvery, 1000)
+	c.KeepChanges = cmp.Or(c.KeepChanges, keepChanges)
+	c.KeepBytes = cmp.Or(c.KeepBytes, keepBytes)
 	c.Self.Newest = cmp.Or(c.Self.Newest, state.VersionNewest)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -134,10 +135,7 @@ func (st *Statements) abandonRestore(id replication.StreamID) {
 			if err == nil || engine.KindOf(err) == engine.KindNoStream {
 				return
 			}
-			select {
-			case <-time.After(abandonEvery):
-			case <-st.catalog.closing.Done():
-			}
+			backoff.Sleep(st.catalog.closing, abandonEvery)
 		}
 	})
 }

@@ -122,10 +122,7 @@ func (t *systemTrimmer) savedVersions(ctx context.Context, nodes []replication.N
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	saved := map[replication.NodeID]replication.EntryID{t.catalog.cfg.Self.ID: replication.EntryID(t.catalog.saved.Load())}
-	for _, n := range nodes {
-		if n == t.catalog.cfg.Self.ID {
-			continue
-		}
+	for _, n := range state.Except(nodes, []replication.NodeID{t.catalog.cfg.Self.ID}) {
 		asking.Go(func() {
 			if v, err := savedOn(ctx, t.catalog, n); err == nil {
 				mu.Lock()

@@ -141,8 +141,7 @@ func (e *Edit) grantOn(on *Access, kind, name string, m *meant) (Access, error) 
 	if options == 0 {
 		return *on, nil
 	}
-	access, err := e.now.granted(*on, grantor, options, m)
-	return access, err
+	return e.now.granted(*on, grantor, options, m)
 }
 
 // tellMissing warns of privileges that the acting role cannot grant or revoke.

@@ -1,6 +1,10 @@
 package rights
 
-import "github.com/walle-log/walle/internal/quote"
+import (
+	"slices"
+
+	"github.com/walle-log/walle/internal/quote"
+)
 
 // Membering is GRANT role TO role, or REVOKE.
 type Membering struct {
@@ -67,10 +71,8 @@ func (e *Edit) GrantRoles(m Membering) error {
 		if role.OID == PgDatabaseOwner {
 			return errorf(NotHere, "role \"%s\" cannot have explicit members", role.Name)
 		}
-		for _, oid := range e.now.reach(role, 0) {
-			if oid == member.OID {
-				return errorf(BadGrant, "role \"%s\" is a member of role \"%s\"", role.Name, member.Name)
-			}
+		if slices.Contains(e.now.reach(role, 0), member.OID) {
+			return errorf(BadGrant, "role \"%s\" is a member of role \"%s\"", role.Name, member.Name)
 		}
 		if m.Inherit && !member.Has(Inherit) {
 			return errorf(NotHere, "option \"inherit\" of a membership is not supported for role \"%s\"", member.Name).

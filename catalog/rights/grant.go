@@ -1,5 +1,7 @@
 package rights
 
+import "math/bits"
+
 // granting changes one object's list for one statement. It is PostgreSQL's aclupdate.
 type granting struct {
 	state   *State
@@ -8,17 +10,10 @@ type granting struct {
 	cascade bool
 }
 
-// errDependent means that privileges would have to be taken back which depend on those of the statement.
-func errDependent() *Error {
-	return errorf(Needed, "dependent privileges exist").withHint("Use CASCADE to revoke them too.")
-}
-
 // grant adds an item.
 func (g *granting) grant(item Item) error {
-	if item.Grantee != Public {
-		if err := g.checkCircle(item); err != nil {
-			return err
-		}
+	if err := g.checkCircle(item); err != nil {
+		return err
 	}
 	g.access.ACL = g.access.ACL.with(item)
 	return nil
@@ -54,7 +49,7 @@ func (g *granting) revokeFrom(grantor OID, lost Privileges) error {
 			continue
 		}
 		if !g.cascade {
-			return errDependent()
+			return errorf(Needed, "dependent privileges exist").withHint("Use CASCADE to revoke them too.")
 		}
 		if err := g.revoke(Item{Grantee: item.Grantee, Grantor: grantor, Privileges: lost, Grantable: lost}); err != nil {
 			return err
@@ -108,16 +103,9 @@ func (a *Actor) grantor(kind Kind, on *Access, p Privileges) (as OID, options Pr
 			}
 		}
 		own &= p
-		if count(own) > count(options) {
+		if bits.OnesCount(uint(own)) > bits.OnesCount(uint(options)) {
 			as, options = role, own
 		}
 	}
 	return as, options
-}
-
-func count(p Privileges) (n int) {
-	for range p.Each {
-		n++
-	}
-	return n
 }

@@ -68,11 +68,7 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 		NameChanges: s.nameChanges,
 		Rights:      s.rights.Dump(),
 	}}
-	nodes := slices.Clone(s.dropped)
-	for i := range s.nodes {
-		nodes = append(nodes, s.nodes[i].ID)
-	}
-	for _, n := range Except(nodes, nil) {
+	for _, n := range Except(slices.Concat(s.dropped, s.NodeIDs()), nil) {
 		d.Nodes = append(d.Nodes, fmt.Sprintf("%016x", uint64(n)))
 	}
 	for _, r := range s.restoring {

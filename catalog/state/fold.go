@@ -191,7 +191,8 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 	case *MaxBackupAgeSet:
 		return f.setMaxBackupAge(c)
 	case *VersionRaised:
-		return f.raiseVersionPastLost()
+		f.raiseTo(Version6)
+		return Outcome{}
 	case *NodeChanged:
 		return f.changeNode(c)
 	case *StreamRecovered:
@@ -270,7 +271,7 @@ func (f *Fold) create(e *replication.Entry, c *StreamCreated) Outcome {
 // add adds a stream with an id and its first configuration.
 func (f *Fold) add(e *replication.Entry, c *StreamCreated, id replication.StreamID, config replication.Configuration) Outcome {
 	if d, ok := f.now.Find(c.ref()); ok {
-		return Outcome{Desc: d, Err: existsError("create", c.ref())}
+		return Outcome{Desc: d, Err: c.ref().ErrorOf("create", api.KindExists)}
 	}
 	for _, m := range c.Members {
 		if f.now.nodeIndex(m) < 0 {
@@ -386,7 +387,7 @@ func (f *Fold) checkAltered(d *Desc, c *StreamAltered) error {
 	if c.Name != "" && c.Name != d.Name {
 		name := Ref{Name: c.Name, Consumer: d.Consumer != nil}
 		if _, taken := f.now.Find(name); taken {
-			return existsError("alter", name)
+			return name.ErrorOf("alter", api.KindExists)
 		}
 		if err := f.now.checkReserved("alter", name, d.ID); err != nil {
 			return err
@@ -466,8 +467,6 @@ func (f *Fold) load(d *Desc, by int) {
 		}
 	}
 }
-
-func existsError(op string, r Ref) *api.Error { return r.ErrorOf(op, api.KindExists) }
 
 // seenMax is how many requests are remembered. A retry is recognized as long as fewer
 // other changes lie between it and the first try. That is many more than can be under way

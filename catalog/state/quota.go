@@ -42,7 +42,7 @@ func (s *Snapshot) checkQuota(role rights.OID, more int) error {
 // checkNew returns an error if the name of a new stream is not free, or if its owner may not have another one.
 func (s *Snapshot) checkNew(op string, c *StreamCreated) Outcome {
 	if d, ok := s.Find(c.ref()); ok {
-		return Outcome{Desc: d, Err: existsError(op, c.ref())}
+		return Outcome{Desc: d, Err: c.ref().ErrorOf(op, api.KindExists)}
 	}
 	return Outcome{Err: cmp.Or(s.checkReserved(op, c.ref(), 0), s.checkQuota(c.owner(), 1))}
 }

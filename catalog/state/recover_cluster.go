@@ -67,13 +67,8 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 		f.now.unsearched = f.now.Remaining()
 		f.now.lastLost = f.now.lastID()
 	}
-	var streams []*Desc
-	f.now.byID.Scan(func(_ replication.StreamID, d *Desc) bool {
-		streams = append(streams, d)
-		return true
-	})
 	remaining := f.now.Remaining()
-	for _, old := range streams {
+	for _, old := range f.now.byID.Values() {
 		if c.ComparesCopies {
 			d := *old
 			d.Retention = Retention{} // a change that is lost may have raised it
@@ -106,10 +101,9 @@ func (d Desc) without(lost []replication.NodeID) Desc {
 // not there was dropped. But a recovery of the catalog may have lost a stream. Its copies stay, unless
 // the older snapshot is from after the same recovery, and lists it.
 func (s *Snapshot) DroppedSince(old *Snapshot, hosted []replication.StreamID) (dropped []replication.StreamID) {
-	old.byID.Scan(func(id replication.StreamID, _ *Desc) bool {
-		hosted = append(hosted, id)
-		return true
-	})
+	for _, d := range old.byID.Values() {
+		hosted = append(hosted, d.ID)
+	}
 	high := s.lastID()
 	for _, id := range hosted {
 		lost := s.MayHaveLost(id) || s.IsBeyondGap(id)

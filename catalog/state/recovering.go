@@ -64,13 +64,7 @@ func (s *Snapshot) Recovering() (list []Desc) {
 }
 
 // Remaining lists the nodes that are not dropped.
-func (s *Snapshot) Remaining() []replication.NodeID {
-	var nodes []replication.NodeID
-	for i := range s.nodes {
-		nodes = append(nodes, s.nodes[i].ID)
-	}
-	return Except(nodes, s.dropped)
-}
+func (s *Snapshot) Remaining() []replication.NodeID { return Except(s.NodeIDs(), s.dropped) }
 
 func (f *Fold) resume(c *StreamResumed) Outcome {
 	old, ok := f.now.byID.Get(c.ID)

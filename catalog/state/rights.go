@@ -50,15 +50,8 @@ func (f *Fold) changeRights(e *replication.Entry, c *RightsChanged) Outcome {
 // inUse reports whether a stream belongs to one of the roles, or has a grant to or from one. A stream may have
 // been created since the statement looked.
 func (f *Fold) inUse(roles []rights.OID) bool {
-	if len(roles) == 0 {
-		return false
-	}
-	found := false
-	f.now.byID.Scan(func(_ replication.StreamID, d *Desc) bool {
-		found = slices.ContainsFunc(roles, d.Access.RefersTo)
-		return !found
-	})
-	return found
+	refers := func(d *Desc) bool { return slices.ContainsFunc(roles, d.Access.RefersTo) }
+	return len(roles) > 0 && slices.ContainsFunc(f.now.byID.Values(), refers)
 }
 
 // ForRights returns d as package rights sees it.

@@ -23,7 +23,6 @@ type sortedMap[K cmp.Ordered, V any] interface {
 
 // sortedSet is a btree.BTreeG.
 type sortedSet[T any] interface {
-	Get(T) (T, bool)
 	Set(T) (T, bool)
 	Delete(T) (T, bool)
 	Len() int

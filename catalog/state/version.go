@@ -118,11 +118,6 @@ func (s *Snapshot) NeverRan(id replication.NodeID) bool {
 // VersionRaised gives the cluster Version6, whatever its nodes have announced. It is written in that format.
 type VersionRaised struct{}
 
-func (f *Fold) raiseVersionPastLost() Outcome {
-	f.raiseTo(Version6)
-	return Outcome{}
-}
-
 // raiseVersion raises the cluster's version to the newest that all nodes support.
 func (f *Fold) raiseVersion() {
 	least := VersionNewest

@@ -42,8 +42,8 @@ func (a *announcer) run(ctx context.Context) {
 	}
 }
 
-// retry tries until the catalog has what it can have of this node. It returns false if ctx
-// ends first, or if the cluster refuses the node.
+// retry announces this node until the catalog has all of its details that the cluster version can store. It returns
+// false if ctx ends first, or if the cluster refuses the node.
 func (a *announcer) retry(ctx context.Context) bool {
 	delay := backoff.Delay{Min: 50 * time.Millisecond, Max: 5 * time.Second}
 	for {

@@ -20,14 +20,15 @@ const (
 	directTimeout = time.Second
 	// relayTimeout limits a call of a node that passes the change on.
 	relayTimeout = 3 * time.Second
-	// timePerByte is added to these two, because the caller cannot see a change travel to the writer and on to the
-	// members. It suits 1 Mbit/s. A change that is given up too early is sent and appended again.
+	// timePerByte extends directTimeout and relayTimeout for large changes, because the caller cannot see a change
+	// travel to the writer and on to the members. It suits 1 Mbit/s. If a call times out too early, the whole change
+	// is sent and appended again.
 	timePerByte = 16 * time.Microsecond
 )
 
-// forward sends a change to the node that writes the system stream. If that node cannot be
-// reached, this node becomes the writer; and while the other one still renews its lease, other
-// nodes are asked to pass the change on. If the change is appended twice by that, it counts once.
+// forward sends a change to the node that writes the system stream. If that node cannot be reached, this node tries to
+// become the writer, and meanwhile asks other nodes to relay the change: the writer may be alive behind a broken link.
+// If both ways append the change, the fold ignores the second entry.
 func (c *Catalog) forward(ctx context.Context, to route, body []byte) error {
 	err := c.sendChange(ctx, to, body)
 	if err == nil {
@@ -40,7 +41,8 @@ func (c *Catalog) forward(ctx context.Context, to route, body []byte) error {
 	return c.claimOrRelay(ctx, to.node, body, err)
 }
 
-// claimHeadStart is enough for a claim that all members answer.
+// claimHeadStart is how long claimOrRelay waits before it relays. A claim that all members answer ends within that
+// time.
 const claimHeadStart = 100 * time.Millisecond
 
 // claimOrRelay claims the system stream because its writer does not answer, and calls relay meanwhile. It does not wait
@@ -185,9 +187,9 @@ func (c *Catalog) serveRelay(ctx context.Context, body []byte) error {
 	return err
 }
 
-// findSystem asks the other nodes which nodes hold the system stream: all that this node knows may have
-// left it while this node was down, or before it joined. A replica also takes nothing from a writer with newer members.
-// It reports whether there is news.
+// findSystem asks the other nodes for the members of the system stream, and reports whether it has learned of a newer
+// configuration. All members that this node knows may have left the stream while this node was down, or before it
+// joined. And this node's own replica refuses a writer until it knows the writer's configuration.
 func (c *Catalog) findSystem(ctx context.Context) bool {
 	before := c.cfg.Engine.Moved(replication.SystemStream)
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Engine.Patience.For(directTimeout))
@@ -238,11 +240,12 @@ func (c *Catalog) rememberSystem(a *systemAnswer) {
 	}
 }
 
-// serveSystem tells the newest members of the system stream that this node has heard of, even if its snapshot lacks them.
-// After a crash of all, the asking node may not know those that have saved the change, and none can catch up without it.
+// serveSystem answers with the newest configuration of the system stream that this node has heard of, even if its
+// snapshot lacks it. After all nodes have crashed, the asking node may not know the nodes that have saved that
+// configuration, and those may need its replica for a majority.
 //
-// Until the node has caught up, its snapshot may have a change that is never committed. Nodes that went by it would
-// use a configuration whose number the catalog may give to other members.
+// Until the node has caught up, serveSystem does not use the snapshot, which may include a move that is never
+// committed. Other nodes would then adopt a configuration whose number the catalog may later give to other members.
 func (c *Catalog) serveSystem(context.Context, []byte) ([]byte, error) {
 	select {
 	case <-c.caughtUp:
@@ -258,11 +261,13 @@ func systemOf(s *state.Snapshot) *systemAnswer {
 	return &systemAnswer{s.System().Number, s.EncodeSystemInfo()}
 }
 
-// applySystemConfig makes this node go by a configuration of the system stream before it has caught up. If it is a member, it
-// gets its replica now: there may be no majority without it, and so nothing to catch up with.
+// applySystemConfig adopts a configuration of the system stream before this node has caught up. If the node is a
+// member, it creates its replica now: without that replica there may be no majority, and the node could never catch
+// up.
 //
-// An empty replica must not take the place of one that this node has deleted. But a node saves the configuration without
-// it before it leaves (see adopt), and from then on it ignores the earlier ones, also after a restart.
+// An empty replica must not replace one that this node has deleted. That cannot happen, because a node saves the
+// configuration that excludes it before it deletes its replica (see adopt). From then on it ignores earlier
+// configurations, also after a restart.
 func (c *Catalog) applySystemConfig(config replication.Configuration) error {
 	e, self := c.cfg.Engine, c.cfg.Self.ID
 	recovered := e.Recovered(replication.SystemStream)

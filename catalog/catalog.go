@@ -29,8 +29,8 @@ type Config struct {
 	// Others lists the nodes that Peers can reach. A new node's catalog has only the founders,
 	// which may all have left. nil means the nodes of the catalog.
 	Others func() []replication.NodeID
-	// Met is called with the nodes of the cluster as another node knows them, while this node
-	// cannot read the system stream: it may be on nodes that this one has never met. May be nil.
+	// Met receives another node's list of the cluster's nodes while this node cannot read the system stream. That
+	// stream may have moved to nodes whose addresses this node does not know yet. May be nil.
 	Met func([]state.Node)
 	// RaiseFormat closes the node's disk to the releases that lack a cluster version. It is called when the version rises,
 	// and before each save of the catalog, which may have come from another node. May be nil.
@@ -47,19 +47,19 @@ type Config struct {
 	// SavePause is the least time between two saves of the fold in the background; 0 is 100 ms.
 	// It is longer for a large catalog.
 	SavePause time.Duration
-	// SaveEvery is after how many unsaved changes the node waits for a save; 0 is 1000. If the
-	// catalog has more streams than that, it is the number of streams, so that the cost of a
-	// change does not grow with the catalog.
+	// SaveEvery is the number of unsaved changes at which the updater waits for a save; 0 is 1000. If the catalog has
+	// more streams than that, their number applies instead, so that the cost of a change does not grow with the
+	// catalog.
 	SaveEvery int
 	// KeepChanges is how many changes the system stream keeps; 0 is 100,000.
 	KeepChanges int
-	// KeepBytes makes it keep fewer if they take more than this on disk; 0 is 32 MiB.
+	// KeepBytes limits the size of those changes on disk; 0 is 32 MiB.
 	KeepBytes int
 	// Alive reports whether a node is connected to this one; nil: all are.
 	Alive func(replication.NodeID) bool
 	// RepairAfter is how long a node may be absent before its replicas are replaced; 0: for ever.
 	RepairAfter time.Duration
-	// Number is that of this cluster, which no other has.
+	// Number identifies this cluster among all clusters.
 	Number uint64
 }
 
@@ -142,7 +142,7 @@ type Catalog struct {
 	saved     atomic.Uint64        // the version on disk
 	saves     chan struct{}        // capacity 1: signals that the catalog was saved
 
-	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got, or that was committed here at the start
+	heardSystem atomic.Pointer[systemAnswer] // the newest configuration from findSystem or from this node's log
 }
 
 // current is a snapshot with a channel that is closed when a newer one replaces it.

@@ -99,7 +99,8 @@ func (l *lookup) start(ctx context.Context) {
 	}()
 }
 
-// result returns what the last start has found, if a change of the name since then must have met the claim.
+// result returns the stream that the name means now. It reuses the lookup that start began last, but only if every
+// later change of the name must have found the claim (engine.Claim.Known). Otherwise it looks the name up again.
 func (l *lookup) result(ctx context.Context, claim *engine.Claim) (state.Desc, bool, error) {
 	if claim == nil { // the members have no replicas, and only the catalog can tell why
 		return l.catalog.FindFresh(ctx, l.name)

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// Number is that of this cluster.
+// Number returns the number that identifies this cluster.
 func (c *Catalog) Number() uint64 { return c.cfg.Number }
 
 // ChangeCluster makes a change, and waits until the other nodes that can be reached know it: a client
@@ -23,8 +23,8 @@ func (st *Statements) ChangeCluster(ctx context.Context, ch *state.ClusterChange
 	return nil
 }
 
-// spread returns once the other nodes know all changes that this one knows, or after a second. It returns
-// the names of those that have not said so.
+// spread waits until the other nodes know every change that this node knows, but for a second at most. It returns the
+// names of the nodes that have not confirmed that.
 func (st *Statements) spread(ctx context.Context) (unheard []string) {
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()

@@ -110,8 +110,8 @@ func (st *Statements) checkSchema(ctx context.Context, s *state.Schema) error {
 // spreadTimeout is how long spreadColumns waits for a node.
 const spreadTimeout = 500 * time.Millisecond
 
-// ColumnsGrace is how long after a redefinition of a shared stream's columns a statement may still begin with the former
-// ones. By then ALTER has not returned, unless all nodes know of it.
+// ColumnsGrace is how long after a redefinition of a shared stream's columns a statement may still begin with the
+// former columns. Unless all nodes have confirmed the change, ALTER waits for longer than that before it returns.
 const ColumnsGrace = spreadTimeout / 2
 
 // spreadColumns waits until the connected nodes know of a change of d, if d has columns. A statement is planned with

@@ -40,8 +40,9 @@ func (st *Statements) StartConsumer(ctx context.Context, d state.Desc, stream re
 	return out.Desc, d.Ref().Named(err)
 }
 
-// skipLostStart makes a consumer's next StartID exceed the one in its log. A recovered catalog may have missed more changes
-// than state.RecoveryGap, and among them a start. The acknowledgements after that would override every new start.
+// skipLostStart makes a consumer's next StartID exceed the one in its log. A recovered catalog may have missed more
+// changes than state.RecoveryGap, including a restart of the consumer. The acknowledgements in the log would then have
+// a higher StartID than any new start, and would override it.
 func (st *Statements) skipLostStart(ctx context.Context, d state.Desc) error {
 	if !st.catalog.Snapshot().MayHaveLostStart(d.Consumer) {
 		return nil

@@ -23,7 +23,8 @@ type copiesRequest struct {
 	Version replication.EntryID    // the node answers once it has acted on all changes up to this one
 	Streams []replication.StreamID // nil: all
 	Sizes   bool
-	// Recovered is that of the system stream at Version. Before a recovery, the same version may have meant other changes.
+	// Recovered is Config.Recovered of the system stream at Version. A recovery issues versions again, so Version
+	// alone does not identify the changes.
 	Recovered replication.ConfigNumber
 }
 

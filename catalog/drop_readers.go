@@ -11,8 +11,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// watchLease is called before a stream is dropped. It returns a function to call after awaitWriterInformed, which waits
-// until the writer's node has heard of the drop, or its lease is over. Otherwise:
+// watchLease notes which nodes hold a lease of a stream, and must be called before the stream is dropped. The returned
+// function is called after awaitWriterInformed. It waits until those nodes have heard of the drop, or their leases
+// have expired. Otherwise:
 //
 //  1. The writer on A is cut off. B and C delete their replicas, and with them the record of its lease.
 //  2. Nothing can be appended any more, so DROP returns.

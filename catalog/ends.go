@@ -10,8 +10,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Ends returns the bounds of some streams for a read. Afterwards this node's Snapshot has the changes of their names and
-// columns that the level demands, so the caller has to compare the streams with it.
+// Ends returns the bounds of some streams for a read. It also brings this node's Snapshot up to date with their names
+// and columns, as far as the consistency level demands. So the caller has to compare its streams with the Snapshot
+// afterwards.
 func (n Names) Ends(ctx context.Context, level engine.Consistency, streams ...state.Desc) ([]engine.End, error) {
 	targets := make([]engine.Target, len(streams), len(streams)+1)
 	for i := range streams {
@@ -31,8 +32,9 @@ func awaitEnds(ctx context.Context, searches []engine.Search) ([]engine.End, err
 	return ends, nil
 }
 
-// linearizableEnds asks for the end of the catalog together with those of the streams. That confirms the names only for
-// the bounds that this node knew before. For newer ones it asks the catalog again, or else:
+// linearizableEnds asks for the end of the catalog at the same time as for the ends of the streams. That answer
+// confirms the names only for entries that this node knew before it asked. If a stream has newer entries,
+// linearizableEnds asks the catalog again. Otherwise:
 //
 //  1. The catalog's members answer, and the name x still means stream 7.
 //  2. x is renamed to y, which others claim and append to.

@@ -37,8 +37,9 @@ func (c *Catalog) load() (*state.Fold, error) {
 	return f, nil
 }
 
-// recall returns the catalog as far as this node's disk has it: f, and the entries after it. committed has only
-// those that are known to be committed. all has the others too, and is shown until the node has caught up.
+// recall applies the entries in this node's replica of the system stream to a copy of f. The snapshot committed
+// includes only the entries that are known to be committed. The snapshot all includes the rest too, and is the one
+// that the node shows until it has caught up.
 func (c *Catalog) recall(f *state.Fold) (committed, all *state.Snapshot) {
 	f, committed = f.Clone(), f.Snapshot()
 	known, _ := c.cfg.Engine.Known(replication.SystemStream)
@@ -62,29 +63,31 @@ func (c *Catalog) recall(f *state.Fold) (committed, all *state.Snapshot) {
 // fold, and hosts and deletes replicas accordingly. It runs in its own goroutine, which
 // owns the fields.
 //
-// It must catch up before it hosts the streams of the fold, because the saved fold may be
-// older than the last crash. If it made the listed replicas at once:
+// The updater must catch up before it hosts the streams of the fold, because the saved fold may lack the last changes
+// before a crash. If it created the listed replicas at once:
 //
 //  1. All nodes crash after DROP STREAM x.
 //  2. They start again, and make x's replicas again, empty.
 //  3. A claim that still means the old x gets a majority, and appends.
 //  4. The nodes apply the drop, and delete entries that were acknowledged.
 //
-// So it must not miss the tombstone of a dropped stream. If that was trimmed, see installSnapshot.
+// For the same reason, the updater must not miss the tombstone of a dropped stream. installSnapshot handles tombstones
+// that were trimmed.
 //
-// Once it has caught up, it does not wait long for the disk, because sessions go on while that hangs, and need the
-// current names. Changes of replicas and saves are then finished later, in their order (package engine/upkeep).
+// Once the updater has caught up, it does not wait long for the disk, because sessions go on while the disk hangs, and
+// they need the current names. Changes of replicas and saves are then finished later, in order (package
+// engine/upkeep).
 type updater struct {
 	catalog *Catalog
 	fold    *state.Fold
 	hosting bool                   // it has caught up, and hosts replicas
 	dropped []replication.StreamID // while catching up: streams whose replicas must be deleted
-	lost    loss                   // the record on this node's disk
+	lost    loss                   // the decision of "walle recover" on this node's disk, if any
 	timeout time.Duration          // of the next scan
 	fetched savedCatalog           // what has arrived of the catalog of another node
 
 	unsavedBytes int  // of the entries since the last call of save
-	reserved     bool // the last entry has only reserved numbers, and saveIfDue has seen all before it
+	reserved     bool // the last entry only reserved numbers of a counter, so its save can wait
 }
 
 // run follows the system stream until ctx ends.
@@ -126,7 +129,7 @@ func (u *updater) retry(ctx context.Context, step func(context.Context) error) b
 			u.catalog.cfg.OnFatal(fmt.Errorf("catalog: %w", err))
 			return false
 		case engine.KindOf(err) == engine.KindCancelled: // see followAnew
-			if u.timeout == scanTimeout { // a scan that asks former members is ended before it can fail
+			if u.timeout == scanTimeout { // the scan may be asking former members, and never gets to fail
 				u.catalog.findSystem(ctx)
 			}
 			continue
@@ -161,7 +164,7 @@ func (u *updater) catchUp(ctx context.Context) error {
 		if err := c.Undone.keep(u.fold); err != nil {
 			return err
 		}
-		c.saver.flush() // or else a late write would count as one of the new fold
+		c.saver.flush() // a late save of the old fold must not count as one of the new fold
 		u.fold, u.dropped = state.NewFold(c.cfg.Founders), nil
 		c.saved.Store(0)
 	}
@@ -231,8 +234,8 @@ func (u *updater) host() error {
 	return nil
 }
 
-// awaitReplicas waits for the overdue changes of replicas, unless the node can serve without them. It cannot when it
-// starts, or when a recovery of the catalog is about to search its disk.
+// awaitReplicas waits for the overdue changes of replicas in the two cases in which the node relies on its disk: when
+// it starts, and when a recovery of the catalog is about to search that disk.
 func (u *updater) awaitReplicas() error {
 	select {
 	case <-u.catalog.caughtUp:
@@ -244,7 +247,7 @@ func (u *updater) awaitReplicas() error {
 	return u.catalog.cfg.Engine.Upkeep.AwaitAll(u.catalog.closing)
 }
 
-// scan is a scan of the system stream, which followAnew may end after some time.
+// scan is the updater's current scan of the system stream. followAnew may end it once the time in may has come.
 type scan struct {
 	end context.CancelFunc
 	may atomic.Pointer[time.Time]
@@ -253,8 +256,8 @@ type scan struct {
 // protect keeps followAnew from ending the scan for some time.
 func (s *scan) protect(d time.Duration) { s.may.Store(new(time.Now().Add(d))) }
 
-// follow applies new entries until it cannot read any further. While scans end without an entry, the next one gets more
-// time: another node may be several round trips away.
+// follow applies new entries until it cannot read any further. Each time that a scan ends without an entry, the next
+// scan is protected for longer, because the member that it reads from may be several round trips away.
 func (u *updater) follow(ctx context.Context) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
@@ -340,7 +343,8 @@ func (u *updater) enterVersion(v state.ClusterVersion) error {
 	return cfg.Engine.Upkeep.Do(replication.SystemStream, func() error { return cfg.RaiseFormat(int(v)) })
 }
 
-// gain makes the replicas on this node that a change asks for, before a snapshot shows it.
+// gain creates or reconfigures the replicas on this node that a change asks for. It runs before a snapshot shows the
+// change.
 func (u *updater) gain(ch state.Change, d state.Desc) error {
 	switch ch := ch.(type) {
 	case *state.StreamCreated:
@@ -368,7 +372,8 @@ func (u *updater) gain(ch state.Change, d state.Desc) error {
 	return nil
 }
 
-// lose does what follows from a change once a snapshot shows it: replicas leave this node.
+// lose deletes the replicas that a change takes from this node, and notifies the jobs. It runs after a snapshot shows
+// the change.
 func (u *updater) lose(ch state.Change, out state.Outcome) error {
 	d := out.Desc
 	switch ch := ch.(type) {
@@ -401,8 +406,8 @@ func (u *updater) lose(ch state.Change, out state.Outcome) error {
 	return nil
 }
 
-// adopt makes this node go by a stream's newest configuration. That of the system stream is saved
-// first: a node that has left it must not make an empty replica of it at its next start.
+// adopt applies a stream's newest configuration on this node. For the system stream it saves the fold first: a node
+// that has left that stream must not create an empty replica of it at its next start.
 func (u *updater) adopt(d state.Desc) error {
 	switch {
 	case d.ID != replication.SystemStream:
@@ -414,7 +419,7 @@ func (u *updater) adopt(d state.Desc) error {
 	return u.catalog.host(u.fold.Now(), d)
 }
 
-// ClusterRecovered makes this node go by the new configurations of all streams.
+// clusterRecovered applies the configurations that a recovery of the catalog has given to all streams.
 func (u *updater) clusterRecovered() error {
 	for d := range u.fold.Now().Logs() {
 		u.catalog.cfg.Engine.Forget(d.ID)
@@ -441,8 +446,9 @@ func (u *updater) unsaved() int {
 	return int(u.fold.Now().Version() - replication.EntryID(u.catalog.saved.Load()))
 }
 
-// saveIfDue has the fold saved. It waits for the first save, so that the node has a catalog before it gets replicas. It also
-// waits after many changes, or large ones: only then can they be trimmed. But it queues no second save behind an overdue one.
+// saveIfDue requests a save of the fold. It waits for the first save, so that the node has a saved catalog before it
+// gets replicas. It also waits for a save after many changes, or large ones, because the system stream can be trimmed
+// only as far as it is saved. But it never queues a second save behind an overdue one.
 func (u *updater) saveIfDue() {
 	if !u.hosting || u.unsaved() == 0 {
 		return
@@ -462,8 +468,8 @@ func (u *updater) saveIfDue() {
 	}
 }
 
-// save writes the fold to disk, and waits for that unless the disk hangs. The write takes a turn of the system stream,
-// so this node makes or deletes its replica of that stream only afterwards.
+// save writes the fold to disk, and waits for the write unless the disk hangs. The write joins the system stream's
+// queue in package engine/upkeep, so this node creates or deletes its replica of that stream only afterwards.
 func (u *updater) save() {
 	c := u.catalog
 	u.unsavedBytes = 0
@@ -483,7 +489,7 @@ func (u *updater) saveFully() {
 
 // notifyJobs tells the jobs of package control about a stream that the current snapshot shows as d.
 func (u *updater) notifyJobs(d state.Desc) {
-	u.catalog.LeaseWait(d) // starts this node's count
+	u.catalog.LeaseWait(d) // starts the timer of a lease wait, if there is one
 	if d.Config.Number > 1 {
 		u.catalog.Changed.add(d.ID)
 	}

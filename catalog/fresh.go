@@ -38,8 +38,9 @@ func (c *Catalog) keepFresh(ctx context.Context) {
 	}
 }
 
-// freshAfterRecovery is for a node that has heard of a recovery of the catalog while it runs. If the recovery has undone
-// changes that it knows, its snapshot has a high version, but never shows the recovery. Then the node has to start again.
+// freshAfterRecovery is for a running node that has heard of a recovery of the catalog. If the recovery has undone
+// changes that the node has applied, the node's snapshot has a high version but never shows the recovery. The node
+// then ends, and rereads the catalog at its next start.
 func (c *Catalog) freshAfterRecovery(ctx context.Context) (*state.Snapshot, error) {
 	recovered := c.cfg.Engine.Recovered(replication.SystemStream)
 	s, err := c.fresh(ctx)

@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// host makes this node go by d, a stream of s: it hosts a replica if it is a member. The mover sees to the rest.
+// host applies d, a stream of s, on this node: it passes the configuration to the engine, and creates a replica if the
+// node is a member. Package control/mover handles the replicas of former members.
 func (c *Catalog) host(s *state.Snapshot, d state.Desc) error {
 	e, self := c.cfg.Engine, c.cfg.Self.ID
 	if d.Recovery.Voids(self) {

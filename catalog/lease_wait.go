@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// NoteLease makes claims wait for a lease after any later recovery of d, so that a writer can rely on all of it while
-// a member is down. It returns the LeaseBound to go by: the old one if the catalog cannot be changed now. While the
-// cluster is being upgraded, nothing can be noted, and writers rely on their leases as they did before.
+// NoteLease records a lease in the catalog, so that claims wait for it after any later recovery of d. A writer can
+// then rely on the whole lease even while a member is down. NoteLease returns the new LeaseBound, or the old one if
+// the catalog cannot be changed now. Before Version6 it records nothing, and returns lease.
 func (st *Statements) NoteLease(ctx context.Context, d state.Desc, lease time.Duration) time.Duration {
 	if st.catalog.Snapshot().ClusterVersion() < state.Version6 {
 		return lease
@@ -32,8 +32,8 @@ type LeaseWaits struct {
 	ends map[state.RecoveryID]time.Time
 }
 
-// LeaseWait is how much longer claims of a stream have to wait after its recovery; 0 if they need not. The
-// first call for a recovery starts this node's count.
+// LeaseWait returns how much longer claims of a stream have to wait after its recovery; 0 if they need not. This node
+// measures the wait from its first call for that recovery.
 func (c *Catalog) LeaseWait(d state.Desc) time.Duration {
 	if !d.LeaseWait {
 		return 0
@@ -78,8 +78,8 @@ func LeaseWaitDetail(left time.Duration) string {
 // Begun returns a channel that receives a value when this node starts to time a wait. It has one receiver.
 func (e *LeaseWaits) Begun() <-chan struct{} { return e.begun }
 
-// Over returns the waits whose time has passed, and whether any waits are left at all. It forgets those that s shows to
-// have ended.
+// Over returns the waits whose time has passed but that s still shows, and whether this node times any wait at all. It
+// forgets the expired waits that s no longer shows.
 func (e *LeaseWaits) Over(s *state.Snapshot) (over []state.RecoveryID, pending bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -29,8 +29,8 @@ func (st *Statements) alterPlace(ctx context.Context, name state.Ref, ch *state.
 	})
 }
 
-// planPlace chooses the nodes for a placement of d, and reports whether that changes anything. If a move
-// gives way, planPlace takes it back and returns state.ErrMovedOn.
+// planPlace chooses the nodes for a placement of d, and reports whether that changes anything. If d is moving only for
+// balance or spread, planPlace takes that move back and returns state.ErrMovedOn, so that the caller starts over.
 func (st *Statements) planPlace(ctx context.Context, d state.Desc, to state.Placement) (*state.PlaceAltered, bool, error) {
 	view := st.catalog.Presence.View()
 	if to.Members == nil {

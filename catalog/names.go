@@ -110,9 +110,10 @@ func withoutMembers(err error) error {
 	return &told
 }
 
-// reliableSnapshot returns this node's snapshot, and whether that may stand in for the catalog. Before the node has
-// caught up it may not: the snapshot may lack a change that the node knew before its start, or have one that is never
-// committed. Nor may it once the node has heard of a recovery of the catalog that the snapshot lacks.
+// reliableSnapshot returns this node's snapshot, and whether the node may answer from it without asking the catalog.
+// It may not before it has caught up: the snapshot may lack a change that the node confirmed before its restart, or
+// include one that is never committed. Nor may it once it has heard of a recovery of the catalog that the snapshot
+// lacks.
 func (n Names) reliableSnapshot() (*state.Snapshot, bool) {
 	select {
 	case <-n.catalog.caughtUp:
@@ -123,7 +124,8 @@ func (n Names) reliableSnapshot() (*state.Snapshot, bool) {
 	}
 }
 
-// askMembers returns errUnconfirmed unless, for each of some logs, a majority of the members knows no more of it than s.
+// askMembers returns errUnconfirmed unless a majority of each log's members confirms that it knows no later change of
+// that log than s does.
 func (n Names) askMembers(ctx context.Context, s *state.Snapshot, logs []state.Desc) error {
 	asking, ctx := errgroup.WithContext(ctx)
 	asking.SetLimit(logsAtOnce)

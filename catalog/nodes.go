@@ -38,7 +38,8 @@ func (st *Statements) Admit(ctx context.Context, n state.Node) error {
 // changeOfNodes names the statements about nodes in an error.
 const changeOfNodes = "A change of the nodes"
 
-// FindNode finds a node that can get a state, in a fresh snapshot.
+// FindNode finds a node by its name in a fresh snapshot. It first checks that the cluster's version allows a change of
+// the node to the given state.
 func (st *Statements) FindNode(ctx context.Context, name string, to state.NodeState) (*state.Snapshot, state.Node, error) {
 	requires := st.catalog.Versions.Requires
 	if to == state.NodeDropped {

@@ -57,9 +57,10 @@ func (p Pending) Enforce(ctx context.Context, log replication.StreamID) error {
 	return err
 }
 
-// awaitRecoveryKnown covers a change without a mark that is made while the catalog is being recovered. The catalog may have
-// lost the option of an independent stream, whose members confirm its old name until they hear of the recovery. So the
-// change waits until the remaining members that have not heard of it are no majority, or until ctx ends.
+// awaitRecoveryKnown protects a change that is made while the catalog is being recovered. The recovered catalog may
+// have missed that the stream became independent, so the change gets no mark. But the members go on confirming the old
+// name until they hear of the recovery. So awaitRecoveryKnown waits until the uninformed members are no majority, or
+// until ctx ends.
 func (p Pending) awaitRecoveryKnown(ctx context.Context, d state.Desc) {
 	s := p.catalog.Snapshot()
 	if !d.Recovering.Stale() || s.ClusterVersion() < state.Version9 {

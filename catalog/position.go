@@ -44,7 +44,7 @@ func (c *Catalog) ProgressAt(ctx context.Context, d state.Desc, last replication
 	if ok && p.Stream.IsRecovering() {
 		_, err = c.AwaitRecovered(ctx, p.Stream)
 	} else if ok && (ack.Recovered > p.Stream.Config.Recovered || ack.StartID > p.Log.Consumer.StartID) {
-		_, err = c.Refresh(ctx) // the reader's node knew more
+		_, err = c.Refresh(ctx) // the reader's node had a newer catalog than this one
 	} else if ok {
 		return p, nil
 	}
@@ -75,7 +75,8 @@ func (c *Catalog) readAck(ctx context.Context, req engine.ReadRequest) (state.Ac
 	if engine.KindOf(err) != engine.KindTrimmed || req.Local {
 		return ack, at, err
 	}
-	// A replica that is behind trims all that it has. If it is the only survivor, no acknowledgement is left.
+	// A replica that is behind may have trimmed all of its entries. If it was the only survivor of a recovery, the log
+	// has no acknowledgement left, which is no error.
 	if last, failed := c.cfg.Engine.ReadPoint(ctx, req.Stream, req.Config); failed != nil || last == req.To {
 		err = failed
 	}

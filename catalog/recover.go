@@ -15,7 +15,8 @@ import (
 // the stream as the caller has checked it. Entries that only other nodes have are lost, also if they were acknowledged.
 func (st *Statements) RecoverStream(ctx context.Context, d state.Desc, survivors []replication.NodeID) (state.Desc, error) {
 	needs := state.Version6
-	// The earlier kind of recovery compares no copies, so it is only for clusters in which an older release runs.
+	// The recovery of the releases before Version6 compares no copies, so it is used only while such a release still
+	// runs.
 	older := len(st.catalog.Versions.runningOlder(st.catalog.Snapshot())) > 0
 	if older && len(survivors) <= state.SurvivorsMax && state.Except(survivors, d.Config.Nodes()) == nil {
 		needs = state.VersionPlacement
@@ -79,8 +80,8 @@ func (c *Catalog) RecoveringDetail(s *state.Snapshot, d state.Desc) string {
 }
 
 // awaitRemaining returns once all remaining nodes have followed a recovery of the catalog. Until then no stream may be
-// dropped, because it is not known which have entries. Nor may one be created: if the catalog is recovered again, from a node
-// that has missed this recovery, the same ids are given out again.
+// dropped, because it is not known which streams have entries. Nor may a stream be created: a second recovery, from a
+// node that has missed the first one, would issue the same ids again.
 func (st *Statements) awaitRemaining(ctx context.Context) error {
 	for late := time.After(recoveryTimeout); ; {
 		replaced, s := st.catalog.Watch(), st.catalog.Snapshot()

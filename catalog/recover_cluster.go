@@ -35,9 +35,9 @@ type Disk interface {
 	node.Storage
 }
 
-// Recover decides that node self goes on without lost nodes. No node may run on the data directory,
-// whose catalog s is, and the lost nodes must never run again. joined are the remaining nodes that s does not know,
-// and archives the locations to which the archive has moved since.
+// Recover records on a data directory that its node, self, goes on without the lost nodes, which must never run again.
+// No node may be running on the directory, and s is the catalog that it holds. joined are the remaining nodes that s
+// does not know, and archives are the locations to which the archive has moved since s.
 func Recover(
 	s *state.Snapshot, disk Disk, self replication.NodeID, lost []replication.NodeID, joined []state.Node, random uint64, archives ...state.Location,
 ) error {
@@ -103,8 +103,9 @@ func (u *updater) tellLoss(ctx context.Context) error {
 	}
 }
 
-// recoveredElsewhere reports whether the cluster goes on with the copy of another node already. Two copies
-// that count would be two clusters. known is the last configuration of the system stream in this node's copy.
+// recoveredElsewhere reports whether the cluster has already been recovered from another node's copy of the catalog. A
+// second recovery would split it into two clusters. known is the last configuration of the system stream in this
+// node's copy.
 func (c *Catalog) recoveredElsewhere(ctx context.Context, known replication.ConfigNumber) bool {
 	for _, n := range c.others() {
 		call, cancel := context.WithTimeout(ctx, directTimeout)
@@ -118,8 +119,8 @@ func (c *Catalog) recoveredElsewhere(ctx context.Context, known replication.Conf
 	return false
 }
 
-// diverged reports whether the fold has changes that the system stream lacks since a recovery: this
-// node has heard of them from a node that is lost.
+// diverged reports whether the fold includes changes that a recovery has removed from the system stream. This node may
+// have read them from a node that is now lost.
 func (u *updater) diverged(ctx context.Context, point replication.EntryID) (bool, error) {
 	f, e := u.fold, u.catalog.cfg.Engine
 	if f.Position().Chain == 0 || point < f.Now().Version() {

@@ -51,9 +51,9 @@ func writeDurably(disk Disk, write replication.Write) error {
 	return pending.Wait()
 }
 
-// cutDoubtful removes the first change that is not known to be committed and would do harm if it has failed, and all after
-// it. The recovery would commit it. But it may have failed long ago. Then the cluster has gone on using the stream or the node
-// that it drops, or has given the id of the stream that it creates to another one.
+// cutDoubtful truncates the log before the first change that is not known to be committed, and that would do harm if
+// the recovery committed it. Such a change may have failed long ago. The cluster has then gone on using the stream or
+// the node that the change drops, or has given the id of the stream that it creates to another stream.
 func cutDoubtful(disk Disk) error {
 	saved, err := savedPosition(disk)
 	if err != nil {

@@ -51,7 +51,7 @@ func (s *saver) saveSoon(f *state.Fold) {
 // saveLater is saveSoon for a change that can wait for the next write.
 func (s *saver) saveLater(f *state.Fold) { s.next.Store(f.Encodable()) }
 
-// hurry has the fold of the last saveLater written soon, unless it has been.
+// hurry wakes the saver if the fold of the last saveLater has not been written yet.
 func (s *saver) hurry() {
 	if s.next.Load() == nil {
 		return
@@ -62,7 +62,8 @@ func (s *saver) hurry() {
 	}
 }
 
-// report returns the version on disk to a node that may be waiting for a later one.
+// report returns the version on disk to another node. That node may be waiting for a later version, so report also
+// wakes the saver.
 func (s *saver) report() replication.EntryID {
 	s.hurry()
 	return replication.EntryID(s.catalog.saved.Load())

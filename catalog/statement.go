@@ -107,9 +107,10 @@ func (st *Statements) checkCreate(ctx context.Context, req state.CreateRequest) 
 	return state.CheckNames(req.Consumer.FormerNames, "former names of a consumer's stream", state.FormerNamesMax)
 }
 
-// Guard returns an error if a stream must not be changed. It is asked for the very stream that the change is
-// about: a name may have moved to another one since the caller has looked it up. If its error says that there is no such
-// stream, the change takes as long as if that was true.
+// Guard returns an error if a stream must not be changed. It is called with the stream that the change will affect,
+// because the name may have moved to another stream since the caller looked it up. A guard hides a stream with an
+// error of KindNoStream. The statement then makes a fresh lookup, as for a missing stream, so that its duration does
+// not reveal the hidden one.
 type Guard func(state.Desc) error
 
 // DropRequest asks to drop a stream or a consumer.
@@ -120,8 +121,8 @@ type DropRequest struct {
 	Guard    Guard // nil: any stream may be dropped
 }
 
-// Drop deletes a stream or a consumer. Its id is never used again. It returns once it serves no more appends or
-// fresh reads; if that takes too long, it returns an *UnheardError.
+// Drop deletes a stream or a consumer, whose id is never used again. Drop returns once no node serves appends or fresh
+// reads of the stream. If it cannot confirm that in time, it returns an *UnheardError.
 func (st *Statements) Drop(ctx context.Context, req DropRequest) (dropped bool, err error) {
 	_, err = st.change(ctx, "drop", req.Ref, req.Guard, func(d state.Desc) state.Change {
 		return &state.StreamDropped{ID: d.ID, Named: req.Name, Cascade: req.Cascade}

@@ -77,7 +77,8 @@ func (v *Survey) View(ctx context.Context, s *state.Snapshot, maxAge time.Durati
 	return v.viewWith(next)
 }
 
-// ViewOfDisks returns a view for placing a new stream. That is empty, so the sizes of other streams do not matter.
+// ViewOfDisks returns a view for placing a new stream. A new stream is empty, so the view has only the free space of
+// the disks, and no sizes of streams.
 func (v *Survey) ViewOfDisks(ctx context.Context, s *state.Snapshot) state.View {
 	disks := v.disks.Load()
 	if !disks.isYounger(disksAge) {

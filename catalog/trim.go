@@ -13,18 +13,18 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The system stream is trimmed, so that it does not grow for ever. A node that needs entries which
-// are gone continues from the catalog that another node has saved (install.go). So it must be there,
+// The system stream is trimmed, so that it does not grow for ever. A node that needs trimmed entries continues from
+// the catalog that another node has saved (install.go). Two rules make sure that such a saved catalog exists,
 // whichever nodes crash or leave:
 //
-//   - Entries are trimmed only below what a majority of the members of the system stream have on disk.
-//     While a majority is alive, one of these is too. The last entry of its catalog stays, to compare
-//     them after a recovery (updater.diverged).
-//   - A node saves its catalog before it becomes a member (updater.adopt), with the change that makes
-//     it one. The members are those of the snapshot that limits the trim: later ones have more than that.
+//   - Entries are trimmed only below the version that a majority of the system stream's members have saved. Any live
+//     majority includes one of these members. The entry at that version stays, so that a node can compare its fold
+//     with the log after a recovery (updater.diverged).
+//   - A node saves its catalog, including the change that makes it a member, before it becomes one (updater.adopt). So
+//     a trim need only ask the members in its own snapshot: any later member has saved a later version.
 //
-// Every member sees to it after it has saved its catalog. A trim can be repeated, so they need not agree
-// on which of them does.
+// Every member trims after it has saved its catalog. A trim can be repeated, so the members need not agree on which of
+// them does it.
 
 // keepChanges is how many changes the system stream keeps, some 10 MB. Even while streams are
 // created all the time, a node can be absent for some minutes before it needs a saved catalog.
@@ -65,9 +65,10 @@ func (t *systemTrimmer) run(ctx context.Context) {
 
 // hole returns the last entry that this node's replica lacks, if no member that answers is complete; otherwise 0.
 //
-// Disks may be lost one after the other before the gaps of the remaining members are filled. These nodes have usually
-// applied the entries, which they read from the lost ones. But no new node could read past the hole, and no operator can
-// trim the system stream. If a member with the entries returns after all, the trim has done no harm.
+// Disks may be lost one after the other, before the gaps of the remaining members are filled. Those members have
+// usually applied the missing entries, which they read from the lost members. But no new node could read past the
+// hole, and an operator cannot trim the system stream. So the trimmer trims beyond the hole. That does no harm even if
+// a member with the entries returns.
 func (t *systemTrimmer) hole(ctx context.Context) replication.EntryID {
 	last := t.catalog.cfg.Engine.LastMissing(replication.SystemStream)
 	if last == 0 {
@@ -103,8 +104,8 @@ func (t *systemTrimmer) trimOnce(ctx context.Context, least replication.EntryID)
 	return err
 }
 
-// firstKept returns the first change that is within both limits; 0 if all are. This node's estimate of the size is
-// enough: what a majority has saved is never needed again.
+// firstKept returns the first change that is within both limits; 0 if all are. A rough estimate of the size is enough,
+// because trimOnce never trims more than a majority has saved.
 func (t *systemTrimmer) firstKept(s *state.Snapshot) (replication.EntryID, error) {
 	first := s.Version() - min(s.Version(), replication.EntryID(t.catalog.cfg.KeepChanges))
 	fits, err := t.catalog.cfg.Engine.Limits.FirstWithinHere(replication.SystemStream, s.Version(), uint64(t.catalog.cfg.KeepBytes))

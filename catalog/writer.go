@@ -96,12 +96,11 @@ func (w *writer) keepPace(ctx context.Context, suitable time.Duration) bool {
 	return true
 }
 
-// Propose makes a change. It returns the outcome once this node's snapshot shows the
-// change. It tries again until the outcome is known or ctx ends. If the request is
-// appended twice by that, it counts once.
+// Propose makes a change, and returns its outcome once this node's snapshot shows it. It retries until the outcome is
+// known or ctx ends. If a retry appends the request a second time, the fold ignores that entry.
 //
-// A change of an independent stream succeeds only once it is no longer pending. A change that needs a name which such a
-// change keeps reserved waits for that name.
+// A change of an independent stream succeeds only once it is no longer pending. If a change needs a name that a
+// pending change keeps reserved, Propose waits until the name is free.
 func (c *Catalog) Propose(ctx context.Context, op string, ch state.Change) (state.Outcome, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
@@ -117,7 +116,7 @@ func (c *Catalog) Propose(ctx context.Context, op string, ch state.Change) (stat
 	}
 }
 
-// request makes the change that body has. See Propose.
+// request is Propose for an encoded change, without the waits for pending changes.
 func (c *Catalog) request(ctx context.Context, op string, req state.RequestID, body []byte) (state.Outcome, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
@@ -209,8 +208,8 @@ func (c *Catalog) submit(ctx context.Context, body []byte) error {
 	return c.claimSystem(ctx, engine.NoWait)
 }
 
-// claimTimeout limits a claim of the system stream. Only that of a recovery waits for another
-// lease.
+// claimTimeout limits a claim of the system stream. It can be short, because only the claim of a recovery waits for
+// another writer's lease.
 const claimTimeout = 2 * time.Second
 
 // claimSystem makes this node the writer of the system stream, or finds out which node is.
@@ -305,8 +304,8 @@ func (c *Catalog) appendChange(ctx context.Context, claim *engine.Claim, body []
 	return err
 }
 
-// giveWay drops a claim without a valid lease if another node writes the system stream by now. A claim that reaches only a
-// minority cannot find that out, and would wait for the others.
+// giveWay drops this node's claim if its lease has expired and another node writes the system stream by now. A claim
+// that reaches only a minority is never fenced, so it would keep waiting for the other members.
 func (c *Catalog) giveWay(ctx context.Context, claim *engine.Claim) {
 	if claim.Err() != nil || claim.Valid() > 0 {
 		return

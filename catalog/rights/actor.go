@@ -2,9 +2,8 @@ package rights
 
 import "slices"
 
-// An Actor is a role with all that it may do, in one State. A session keeps the one of its role, and
-// makes a new one when the catalog has another State: then the questions of each statement cost
-// a few comparisons, and no memory.
+// An Actor is a role with all that it may do, in one State. A session keeps the Actor of its role, and makes a new one
+// when the catalog has another State. So the checks of each statement cost a few comparisons, and no allocations.
 type Actor struct {
 	Role  *Role
 	State *State
@@ -34,11 +33,11 @@ func (s *State) Actor(role OID) (a *Actor, ok bool) {
 	return a, true
 }
 
-// Nobody is a role with the rights that every role has.
+// Nobody returns an actor that has only the rights of PUBLIC.
 func (s *State) Nobody() *Actor { return &Actor{Role: &Role{}, State: s} }
 
-// reach follows the memberships of a role, as far as the members have some attributes. The role itself comes
-// first.
+// reach returns a role, followed by the roles of which it is a direct or indirect member. It follows only the
+// memberships of roles that have all attributes in through.
 func (s *State) reach(r *Role, through Attributes) []OID {
 	found, seen := []OID{r.OID}, map[OID]bool{r.OID: true}
 	add := func(oid OID) {

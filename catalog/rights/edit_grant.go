@@ -17,7 +17,7 @@ type Grant struct {
 	GrantedBy  string // "" is the acting role, and no other is allowed
 }
 
-// meant is a Grant with what its names mean.
+// meant is a Grant whose names of privileges and roles have been resolved.
 type meant struct {
 	Grant
 	privileges Privileges

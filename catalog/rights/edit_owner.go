@@ -53,7 +53,8 @@ func (e *Edit) SetOwnerOf(kind Kind, name, to string) error {
 	return nil
 }
 
-// nextOwner finds the new owner of an object; nil if the acting role may not make it that, or if it is that already.
+// nextOwner finds the new owner of an object. It returns nil with an error if the acting role may not make that
+// change, and nil without one if the role already owns the object.
 func (e *Edit) nextOwner(kind Kind, name string, on *Access, to string) (*Role, error) {
 	owner, err := e.role(to)
 	switch {

@@ -19,8 +19,8 @@ func (g *granting) grant(item Item) error {
 	return nil
 }
 
-// revoke takes an item's privileges away, and with cascade also what the grantee has granted to others by
-// them.
+// revoke takes an item's privileges away. With cascade, it also takes what the grantee has granted to others by using
+// those privileges.
 func (g *granting) revoke(item Item) error {
 	i := g.access.ACL.find(item)
 	if i < 0 {
@@ -59,8 +59,8 @@ func (g *granting) revokeFrom(grantor OID, lost Privileges) error {
 	return nil
 }
 
-// checkCircle refuses to give a grant option back to a role from which the grantor has it: nobody could
-// revoke either.
+// checkCircle refuses to give a grant option back to the role from which the grantor has it. Each of the two options
+// would then support the other, and a REVOKE by the owner would remove neither.
 func (g *granting) checkCircle(item Item) error {
 	if item.Grantor == g.access.Owner || item.Grantable == 0 {
 		return nil

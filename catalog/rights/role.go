@@ -46,10 +46,10 @@ type Role struct {
 	MemberOf []Membership // in the order of the roles' OIDs
 }
 
-// NoLimit is a ConnectionLimit.
+// NoLimit is the value of a ConnectionLimit or a quota that is not set.
 const NoLimit = -1
 
-// Attributes is a set of them.
+// Attributes is a set of the attributes of a role.
 type Attributes uint16
 
 const (

@@ -84,8 +84,8 @@ func (s *State) replace(dropped []OID, roles []*Role) {
 type Default struct {
 	Role OID
 	Kind Kind
-	// Public: it is for objects in schema public, and is added to the other defaults. Otherwise it
-	// takes the place of the built-in one.
+	// Public means that the default is for objects in schema public, and is added to the role's general default. A
+	// general default replaces the built-in one.
 	Public bool
 	ACL    ACL // nil removes the Default
 }
@@ -153,8 +153,8 @@ type StreamAccess struct {
 	Streams []replication.StreamID
 }
 
-// With returns the state after a change. What a dropped role was a member of, and which roles were
-// its members, goes with it.
+// With returns the state after a change. Dropping a role also removes its memberships in other roles, and theirs in
+// it.
 func (s *State) With(c *Change, version replication.EntryID) *State {
 	to := *s
 	to.Version = version

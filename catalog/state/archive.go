@@ -21,7 +21,8 @@ type Archived struct {
 	// While the archive moves, the objects up to entry Copied are at CopiedTo as well.
 	Copied   replication.EntryID
 	CopiedTo LocationID
-	// Floor is Last at the stream's last recovery. The stream has gone on after it (A6), and its survivors as Join says.
+	// Floor is what Last was at the stream's last recovery. The stream has continued after that entry (A6). Join says
+	// how the survivors' logs were joined to the archive.
 	Floor api.Mark
 	Join  api.Join
 	Lost  LostRanges
@@ -147,7 +148,7 @@ func (f *Fold) revisionAfter(last uint64) uint64 {
 	return max(f.now.Revision(), last+1, f.now.archive.Timelines.Reach+1)
 }
 
-// revise has a stream's record written again, if it is archived or has ever been.
+// revise raises the Revision of a stream that is archived or has ever been, so that its record is written again.
 func (f *Fold) revise(d *Desc) {
 	if d.Archived != nil || d.Archives() {
 		d.Archived = new(*cmp.Or(d.Archived, &Archived{Extent: d.Extent()}))

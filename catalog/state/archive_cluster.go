@@ -20,8 +20,8 @@ type Archive struct {
 	Timelines   Timelines
 	// Rival names what another history of the cluster has written to the archive, until an operator settles that (A8).
 	Rival string
-	// Contested is the last location that has or may have had a rival. It may have objects of the other history, and
-	// so may the earlier ones.
+	// Contested is the last location that has or may have had a rival. That location and all earlier ones may hold
+	// objects of the other history.
 	Contested LocationID
 
 	// Nodes of release 0.4 tell histories apart by these. They are kept up to date for a node that goes back to it.
@@ -191,8 +191,8 @@ func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
 	return Outcome{}
 }
 
-// setRival has the records written again, since the rival may have replaced them. Timeline 0 shares their names with
-// its rival, and so waits until that is gone.
+// setRival records a rival, and has the records of the streams written again, since the rival may have replaced them.
+// In timeline 0 the rival's records have the same names as ours, so the rewrite waits until the rival is gone.
 func (f *Fold) setRival(at LocationID, rival string) {
 	a := &f.now.archive
 	if rival != "" && !a.Disputed(at) {

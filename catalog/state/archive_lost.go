@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// LostRange is the entries First..Last of an archived stream, which an operator has abandoned. Reads of them fail, whatever
-// the archive has. It says all that objects, indexes and backups need to go on behind it. Backups store it as JSON.
+// LostRange is the entries First..Last of an archived stream, which an operator has abandoned. Reads of them fail,
+// whatever the archive has. Its other fields are what objects, indexes and backups need in order to continue after the
+// range. Backups store it as JSON.
 type LostRange struct {
 	First, Last replication.EntryID
 	Chain       replication.Chain `json:",string"` // of entry Last

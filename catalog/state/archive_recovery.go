@@ -60,7 +60,7 @@ func (r *Recorded) contradicts(c api.Copy) bool {
 	return c.Config.Recovered < missed && firstNumber(r.Last.Term) > missed
 }
 
-// beside returns the remains with those copies void that the archive contradicts.
+// beside returns a copy of the remains in which the copies that the archive contradicts are void.
 func (found Remains) beside(r *Recorded) Remains {
 	judged := make(Remains)
 	for _, n := range found.nodes() {
@@ -87,8 +87,9 @@ func (l logs) join(members []replication.NodeID, last api.Mark) (j api.Join) {
 	return j
 }
 
-// unproven returns the last entry that the survivors may lose to another copy of the cluster, or 0 (A9). An earlier recovery
-// may have taken that copy's record. It counts as long as a survivor has yet to give those entries up. r may be nil.
+// unproven returns the last entry that the survivors may lose because of a record that another copy of the cluster
+// wrote, or 0 (A9). An earlier recovery may have adopted such a record. That doubt remains for as long as a survivor
+// still holds the entries that it was to give up. r may be nil.
 func (l logs) unproven(d Desc, r *Recorded) (last replication.EntryID) {
 	if r != nil {
 		last = r.Unproven
@@ -104,8 +105,8 @@ func (l logs) unproven(d Desc, r *Recorded) (last replication.EntryID) {
 	return last
 }
 
-// resumeArchive makes the archive one more survivor of a recovery (A6). A trim may have gone beyond the entries that
-// are left. Those ids are issued again, so it must not count for them.
+// resumeArchive makes the archive one more survivor of a recovery (A6). An earlier trim may have gone beyond the
+// entries that have survived. The ids of the lost entries are issued again, so the trim must not apply to them.
 func (f *Fold) resumeArchive(d *Desc, c *StreamResumed) {
 	if d.Archived == nil {
 		return

@@ -7,12 +7,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Backfill is the rest of a change of members, or of a recovery. The new members decide alone as soon as one
-// full copy is among them, because a configuration with a dead old member has no spare. But the other copies are
-// needed until every member holds every entry, and the members have verified them (scrub.Verifier.MembersVerified).
+// Backfill is the last phase of a change of members, or of a recovery. The new members decide alone as soon as one of
+// them has a full copy, because a configuration with a dead old member tolerates no further failure. But the other
+// copies are needed until every member holds every entry, and the members have verified them
+// (scrub.Verifier.MembersVerified).
 //
-// The catalog only records where to look for entries, and what operators may rely on. A node does not delete its copy
-// because of it, but after it has asked the members itself (engine.DeleteCopied).
+// The catalog only records where to look for entries, and what operators may rely on. A closed Backfill does not make
+// a node delete its copy: the node first asks the members itself (engine.DeleteCopied).
 type Backfill struct {
 	Open bool // it has not been seen yet that all members are complete
 	// Guessed says that Sources lists all other nodes, because the change is from before Version6. Most such changes
@@ -111,8 +112,8 @@ func (s *Snapshot) Backfilling() (list []Desc) {
 	return list
 }
 
-// StillNeeded lists the streams that may need the copy of a node that is not their member: it has left them, a recovery has
-// gone on without it and may leave gaps, or their recovery waits for it.
+// StillNeeded lists the streams that may need a node's copy although the node is not their member. The node may have
+// left the stream, or a recovery may have gone on without it and left gaps, or a recovery may be waiting for it.
 func (s *Snapshot) StillNeeded(id replication.NodeID) (list []Desc) {
 	if s.backfill.lists(id) {
 		list = append(list, s.SystemDesc())

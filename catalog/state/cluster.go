@@ -12,8 +12,8 @@ import (
 type ClusterChanged struct {
 	Name string  // its name so far; "" creates it
 	To   Cluster // without a Name: drops it; without Addresses: keeps those, and the Number
-	// Found: no statement made the change, but a node that has reached the cluster and tells its
-	// Number. It has no effect if the cluster has other addresses or a number by then.
+	// Found means that no statement made the change: a node has reached the cluster, and reports its Number. Such a
+	// change has no effect if the cluster has other addresses, or a number, by then.
 	Found bool
 }
 
@@ -56,9 +56,9 @@ func (f *Fold) changeCluster(c *ClusterChanged) Outcome {
 type Cluster struct {
 	Name      string
 	Addresses []string // where its nodes listen for other nodes, as a statement gave them; of this cluster none
-	// Number tells the cluster from all others. The name does not mean another cluster, even if that
-	// one answers at the addresses: two nodes could take clients to two clusters. 0: none of its nodes
-	// has been reached yet.
+	// Number identifies the cluster, and is 0 until one of its nodes has been reached. After that, another cluster
+	// that answers at the same addresses is refused. Otherwise two nodes could relay the same name to different
+	// clusters.
 	Number uint64
 }
 

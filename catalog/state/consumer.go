@@ -18,8 +18,8 @@ import (
 // acknowledged (position.go). Such a log is claimed, placed, repaired and recovered like any stream, but Snapshot.Stream
 // and Snapshot.Streams leave it out. A Consumer is never changed in place.
 type Consumer struct {
-	// Stream is the stream that is read. It is 0 until a slot is bound. Only a slot outlives its stream, unless a
-	// recovery of the catalog loses that.
+	// Stream is the stream that is read. It is 0 until a slot is bound. A slot may outlive its stream. Any other
+	// consumer does so only if a recovery of the catalog loses the stream.
 	Stream replication.StreamID
 	Hold   bool     // Retention.Age waits for it: see control/retention
 	Plugin string   // the output plugin of a replication slot; "" for other consumers

@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A number is reserved before its row is made. So a counter that is read after an entry was committed is beyond the
-// number that was drawn for that entry: it is sure up to there.
+// A number is reserved before its row is made. So if a counter is read after an entry was committed, the counter is at
+// least as high as the number in that entry. The counter is then called sure up to that entry.
 //
 //	entries   1 ………………………… Sure │ …………………… end
 //	          the counter is trusted │ the first draw after a disaster reads these, and continues above every number

@@ -14,8 +14,8 @@ type Desc struct {
 	Config replication.Configuration
 	Options
 	CreatedAt time.Time
-	// FormerLease is the longest Lease that was replaced by a shorter one, or that of NoteLease. LeaseWait is true after a recovery,
-	// while claims have to wait. See lease_wait.go.
+	// FormerLease is the longest lease that was replaced by a shorter option or recorded by LeaseNoted. LeaseWait is
+	// true while claims have to wait after a recovery. See lease_wait.go.
 	FormerLease time.Duration
 	LeaseWait   bool
 	// Named is the version of the change that gave the stream its name; 0 if that was
@@ -59,7 +59,7 @@ type Node struct {
 	PeerAddr string // where other nodes reach it
 	SQLAddr  string // where clients reach it
 	Version  string // version of its program
-	Region   string // where it stands; "" if that was not said
+	Region   string // its location; "" if the operator has given none
 	Zone     string // the part of its region that may fail as a whole
 	Host     string // the name that the operator gave its machine; usually "", so use HostName
 	// Newest is the newest cluster version that its program supports; 0 if it has not

@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Factor returns how many replicas a stream should have. That is more than it has after a recovery. A stream that was
-// made while there were too few nodes lacks a replica only once there is a node for it.
+// Factor returns how many replicas a stream should have. After a recovery, that is more than it has. For a stream that
+// was created while there were too few nodes, the factor rises only as nodes are added.
 func (s *Snapshot) Factor(d Desc) int {
 	wanted := d.Recovery.TargetReplicas
 	switch {

@@ -38,9 +38,10 @@ func (s *Schema) IsNull(data []byte, column int) bool {
 	return s.Columns[column].Value(field) == nil
 }
 
-// Repeats reports whether the INSERT that has made retry may have made stored too, with any columns that the stream has
-// had. Dropped columns do not count, and one for which the statement gave no value may have any of its defaults, or
-// any value at all if that is generated. The zero Set stands for all columns, as older nodes send none.
+// Repeats reports whether the rows stored and retry may come from the same INSERT, under any columns that the stream
+// has had. given is the columns for which the statement gave values; the zero Set stands for all, since older nodes
+// send none. Dropped columns are ignored. A column that is not given may have any of its past defaults in stored, or
+// any value at all if it is generated.
 func (s *Schema) Repeats(stored, retry []byte, given row.Set) bool {
 	if same := bytes.Equal(stored, retry); same || !(s.IsRedefined() || s.HasRules()) {
 		return same

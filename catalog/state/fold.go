@@ -24,7 +24,7 @@ const firstStream = 15
 // is not valid at its place, such as one that creates a name which the entry before has
 // taken, has no effect on any node. One goroutine owns a fold.
 type Fold struct {
-	now   Snapshot          // not shared: snapshot copies its trees
+	now   Snapshot          // not shared: Snapshot copies its trees
 	chain replication.Chain // of the last entry; 0 if it is not known
 	seen  seenRequests
 }
@@ -118,7 +118,7 @@ func (f *Fold) Clone() *Fold {
 	return c
 }
 
-// Encodable returns a copy that can only be encoded. Unlike clone, it takes constant time.
+// Encodable returns a copy that can only be encoded. Unlike Clone, it takes constant time.
 func (f *Fold) Encodable() *Fold {
 	return &Fold{now: *f.Snapshot(), chain: f.chain, seen: seenRequests{list: f.seen.inOrder()}}
 }
@@ -260,7 +260,7 @@ func (f *Fold) create(e *replication.Entry, c *StreamCreated) Outcome {
 	if err := cmp.Or(f.now.checkStart(c.Consumer), f.now.checkArchived(c.Options, c.Consumer)); err != nil {
 		return Outcome{Err: err}
 	}
-	if c.Reads != "" { // a name that was lost before the consumer existed is not reserved
+	if c.Reads != "" { // a rename before the consumer exists would not reserve the former name
 		if _, ok := f.meant(c.Consumer.Stream, c.Reads); !ok {
 			return Outcome{Err: Invalid("The stream was renamed while the statement ran.", "Repeat the statement.")}
 		}
@@ -420,7 +420,8 @@ func (f *Fold) meant(id replication.StreamID, named string) (*Desc, bool) {
 	return d, ok && (named == "" || named == d.Name)
 }
 
-// put replaces the description of a stream that has kept its name.
+// put stores the description of a stream, and updates the indexes. If the stream has been renamed or has other
+// members, use replace.
 func (f *Fold) put(d *Desc) {
 	f.keepLeases(d)
 	f.listIndexes(d)

@@ -55,9 +55,10 @@ func sameRegions(a, b []string) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(r string) bool { return !slices.Contains(b, r) })
 }
 
-// regionsToFollow returns the regions for a consumer of a stream. For a pinned stream these are the regions of the named
-// nodes, unless they have too few nodes for the replicas, or all nodes. Nobody has confined the consumer to them, so it
-// gets another region for its stand-ins while too many of their nodes are drained or absent.
+// regionsToFollow returns the regions for a consumer of a stream. For a pinned stream these are the regions of the
+// named nodes, unless those regions have too few nodes for the replicas, or include all nodes anyway. No statement has
+// confined the consumer to those regions, so it gets a further region while too many of their nodes are drained or
+// absent.
 func (t *topology) regionsToFollow(stream *Desc, replicas int) []string {
 	s := t.snapshot
 	if !stream.Pinned || s.cluster < Version9 {
@@ -108,8 +109,9 @@ func (s *Snapshot) inherit(req *CreateRequest, v View) Follows {
 	return follows
 }
 
-// followedNow returns the regions that a statement gives a following consumer. While these have too few nodes for its
-// replicas, it returns the fallback, so that the statement does not fail. The planner sees to the rest.
+// followedNow returns the regions that a statement gives to a consumer that follows its stream. If those regions have
+// too few usable nodes for the replicas, it returns fallback, so that the statement does not fail. The planner moves
+// the consumer later.
 func (s *Snapshot) followedNow(c *Consumer, replicas int, fallback []string, v View) []string {
 	stream, _ := s.StreamByID(c.Stream)
 	t := s.topology(v)

@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Programs hold names, and positions or rows that make sense only with what those names meant. After a rename the old
-// name is an error, which does no harm. The harm comes when it is given to something else:
+// Programs keep names, together with positions or rows that make sense only for the stream or column that had the
+// name. After a rename, the old name causes an error, which does no harm. The harm comes when the name is given to
+// something else:
 //
 //  1. Consumer c reads stream a, which is renamed. A new stream gets the name a.
 //  2. The reader of c goes on reading a, and acknowledges the ids of the new stream. Entries of its own are skipped.

@@ -58,7 +58,8 @@ func (s *Snapshot) isSlotTaken(slot uint32) bool {
 // IDsSkipped keeps the ids up to UpTo from being given to new streams. While a recovery searches for lost streams, it
 // also lets that find the ones with these ids. It needs Version12.
 //
-// The ids do not count as unseen, from which a recovery makes terms: those have no room for a number of this size.
+// The skipped ids are counted in Snapshot.skipped, and not in Snapshot.unseen. A recovery derives terms from unseen,
+// and a term has no room for a number of this size.
 type IDsSkipped struct{ UpTo replication.StreamID }
 
 func (ch *IDsSkipped) format(c *coder) { uvarint(c, &ch.UpTo) }
@@ -72,8 +73,8 @@ func (f *Fold) skipIDs(c *IDsSkipped) Outcome {
 	return Outcome{}
 }
 
-// IsBeyondGap reports whether an id that a recovery has found shows that it has left out too few. No stream is created
-// while the nodes search, so the id comes from the changes that the catalog has missed.
+// IsBeyondGap reports whether a recovery has found a stream whose id is above all that it has skipped. No stream is
+// created while the nodes search, so such an id comes from the changes that the catalog has missed.
 func (s *Snapshot) IsBeyondGap(id replication.StreamID) bool {
 	const implausible = 1 << 52 // such as the name of a stray folder in the archive
 	if id <= s.lastLost || id >= implausible || s.Has(id) {

@@ -14,8 +14,9 @@ type Inheritance struct {
 	Counted        int64               `json:",omitempty"`
 	CounterSure    replication.EntryID `json:",omitempty"`
 	CounterTrusted bool                `json:",omitempty"`
-	// Awaited names the consumers that the restore creates once the stream has its name. Nobody else may: a reader's
-	// CREATE CONSUMER IF NOT EXISTS … FROM END would skip all entries after the position in the backup.
+	// Awaited names the consumers that the restore creates once the stream has its name. No other session may create
+	// them: a reader's CREATE CONSUMER IF NOT EXISTS … FROM END would skip all entries after the position in the
+	// backup.
 	Awaited []string `json:",omitempty"`
 }
 

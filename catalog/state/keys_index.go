@@ -25,8 +25,8 @@ func (d *Desc) deriveIndexes() {
 	}
 }
 
-// passKeyNames offers the names of some former indexes to the keys that have them. It is no part of put, which also
-// loads a saved fold, one stream at a time.
+// passKeyNames gives the name of each dropped index of a key to the index of another table's key with that name. It is
+// not part of put, because put also loads a saved fold one stream at a time, when any name may look free.
 func (f *Fold) passKeyNames(former Indexes) {
 	for _, x := range former {
 		if x.Key == 0 || has(f.now.indexNames, x.Name) {

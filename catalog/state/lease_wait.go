@@ -15,9 +15,9 @@ import (
 // The first node whose time is over ends the lease wait in the catalog. Otherwise a node would
 // wait again after each restart.
 
-// LeaseBound is the longest lease that the stream has ever had as its option, or by NoteLease. A writer relies on a
-// longer one only as far as every member has granted it (engine.Claim.Assured), and then the survivors
-// wait for it by themselves.
+// LeaseBound is the longest lease that the stream has ever had as its option, or that LeaseNoted has recorded. A
+// writer relies on a longer lease only as far as every member has granted it (engine.Claim.Assured). Any survivor of a
+// recovery then knows that lease, and waits for it.
 func (d Desc) LeaseBound() time.Duration { return max(d.Lease, d.FormerLease) }
 
 // keepLeases records in d which leases may outlast its change from the stream's present description.

@@ -37,7 +37,7 @@ const (
 	// copyWeight is what a copy under way adds to a node's load. So the replicas of a lost node go to
 	// many others, and are there sooner.
 	copyWeight = 0.01
-	// busyWeight lets nodes come last that can get no more replicas now.
+	// busyWeight ranks a node last while it is already receiving copiesAtOnce replicas.
 	busyWeight = 1e6
 	// A replica of up to smallBytes counts as smallEffort of a large one.
 	smallBytes  = 1 << 20
@@ -222,8 +222,8 @@ func (t *topology) gainOf(share load, from, to *site) float64 {
 	return gain(share, from.load, to.load, load{share.replicas, share.fill * disks})
 }
 
-// gain returns what it is worth to move a share of the load between two nodes, whose loads become more
-// equal by twice the step; more than 0 if that makes enough better.
+// gain returns the benefit of moving a share of the load from one node to another. Each node's load changes by step,
+// so their difference shrinks by twice that. The result is above 0 if the benefit exceeds the margins.
 func gain(share, from, to, step load) float64 {
 	return share.replicas*(from.replicas-to.replicas-step.replicas-replicasMargin) +
 		share.fill*(from.fill-to.fill-step.fill-fillMargin)

@@ -96,8 +96,9 @@ func (f *Fold) move(c *StreamMoved) Outcome {
 	return Outcome{Desc: d}
 }
 
-// changeNode changes a node's state. A dropped node gives its name free at once: with three nodes,
-// the one that replaces it has to join before its replicas can move.
+// changeNode changes a node's state, and resets its purge times (see catalog.Statements.ChangeNode). A dropped node
+// frees its name at once, because in a cluster of three nodes the replacement has to join before the replicas can
+// move.
 func (f *Fold) changeNode(c *NodeChanged) Outcome {
 	i := f.now.nodeIndex(c.ID)
 	if i < 0 {

@@ -67,7 +67,8 @@ func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
 	if err != nil {
 		return d, err
 	}
-	// A change to the same members replaces a PendingMove, and ends a Backfill that waits for more members.
+	// Even if the members stay the same, the statement needs a new configuration in two cases: to replace a reverted
+	// PendingMove, and to end a Backfill that waits for more members.
 	waits := d.Recovery.TargetReplicas > 0 && (d.Recovery.Survivors != nil || d.Backfill.Open)
 	settles := d.PendingMove.Reverted || waits && (to.Replicas > 0 || to.Members != nil)
 	if slices.Equal(members, d.Config.Members) && !settles {

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Refusal returns an error if n cannot be a node of the cluster. RefusedBy recognizes it.
+// Refusal returns an error if n cannot be a node of the cluster. catalog.RefusedBy recognizes that error.
 func (s *Snapshot) Refusal(n Node) error {
 	if slices.Contains(s.dropped, n.ID) {
 		return &api.Error{Op: "announce", Kind: api.KindNoNode, Name: n.Name,

@@ -74,8 +74,8 @@ func (d Desc) afterStep(old replication.Configuration, stated bool) Desc {
 	return d
 }
 
-// requested returns the members for another try of the PendingMove of d; nil if there are too few nodes. As in a change under
-// way, other nodes take the place of named ones that cannot keep a replica.
+// requested returns the members for another try of the PendingMove of d; nil if there are too few nodes. If a named
+// node cannot keep a replica, another node stands in for it, as it would in a move that is under way.
 func (t *topology) requested(d *Desc) []replication.NodeID {
 	r := request{Desc: new(*d), replicas: len(d.PendingMove.Members), keep: d.Pinned, margin: noMargin}
 	if d.Pinned {

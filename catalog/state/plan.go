@@ -81,7 +81,8 @@ func (t *topology) begin(d *Desc, members []replication.NodeID, atOnce float64) 
 	return admitted
 }
 
-// admit counts a move as begun, unless it is too early for the stream, or a new member gets atOnce replicas already.
+// admit counts a move as begun, and reports whether it may begin. It refuses if the stream is already in the plan, is
+// recovering or was tried a moment ago, or if a new member is already receiving atOnce replicas.
 func (t *topology) admit(d *Desc, members []replication.NodeID, atOnce float64) bool {
 	busy := t.where(members, func(s *site) bool { return s.coming >= atOnce && !d.Config.Has(s.id) })
 	if busy != nil || t.planned[d.ID] || d.IsRecovering() || !t.view.Resting[d.ID].IsZero() {

@@ -7,9 +7,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// NextNeeded returns the entry with which a consumer goes on, in a stream that begins with first. A recovery can take a
-// position back to entries that were acknowledged and trimmed. The consumer is lost then, but has missed nothing, and
-// needs all that is left. That cannot be told from a loss by TRIM, so any recovery counts.
+// NextNeeded returns the next entry that a consumer needs, in a stream that begins with first. A recovery can move a
+// position back to entries that were already acknowledged and trimmed. The consumer then looks lost, although it has
+// missed nothing, and it needs all remaining entries. This case cannot be told from a real loss by TRIM, so it is
+// assumed after any recovery.
 func (s *Snapshot) NextNeeded(p Progress, first replication.EntryID) replication.EntryID {
 	if p.Log.Consumer != nil && p.Log.Consumer.Unconfirmed {
 		return first

@@ -85,7 +85,8 @@ func (t *topology) place(r request) ([]replication.NodeID, Shortage) {
 	return roomy, Shortage{}
 }
 
-// canSettleFor reports whether some members are worth a move, while the best ones lack room.
+// canSettleFor reports whether the stream should move to members, which have room, instead of waiting until the best
+// members have room.
 func (t *topology) canSettleFor(r request, members, best []replication.NodeID) bool {
 	if r.keep && len(Except(members, r.Config.Nodes())) < len(Except(best, r.Config.Nodes())) {
 		return false // they include a node that has to be left, which flatters their spread

@@ -20,9 +20,10 @@ type ClusterRecovered struct {
 	Archives []Location
 }
 
-// RecoveryGap is by how much a recovery raises the numbers of streams and configurations, because some may have been
-// given out that the survivor does not know, and other nodes have data under them. No stream has that many
-// configurations. But the survivor may have missed more changes, so a search that finds a higher id skips more (IDsSkipped).
+// RecoveryGap is how far a recovery raises the ids of streams and the numbers of configurations. The lost nodes may
+// have issued some that the survivor does not know, and other nodes may hold data under them. No stream has that many
+// configurations. But the survivor may have missed more changes than that, so a search that finds a higher id skips
+// further (IDsSkipped).
 const RecoveryGap = 1 << 20
 
 func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
@@ -95,11 +96,11 @@ func (d Desc) without(lost []replication.NodeID) Desc {
 	return d
 }
 
-// DroppedSince lists the streams that s does not have any more: those of an older snapshot, and
-// those that have a replica on this node. The node may have made such a replica after it had saved the
-// older catalog, and before it crashed. An id belongs to one entry, and s includes it: so a stream that is
-// not there was dropped. But a recovery of the catalog may have lost a stream. Its copies stay, unless
-// the older snapshot is from after the same recovery, and lists it.
+// DroppedSince lists the streams that were dropped between an older snapshot and s. It considers the streams of the
+// older snapshot, and those with a replica on this node: the node may have created a replica after it saved that
+// snapshot, and then crashed. If s includes the entry that created a stream but lacks the stream, the stream was
+// dropped. The exception is a stream that a recovery of the catalog may have lost. Such a stream counts as dropped
+// only if the older snapshot lists it and follows the same recovery.
 func (s *Snapshot) DroppedSince(old *Snapshot, hosted []replication.StreamID) (dropped []replication.StreamID) {
 	for _, d := range old.byID.Values() {
 		hosted = append(hosted, d.ID)

@@ -22,8 +22,9 @@ type StreamRecovered struct {
 	Survivors []replication.NodeID
 }
 
-// Recovery is what a stream still needs to be whole: replicas that it lacks, and which of the old ones count
-// since it last went on with its survivors alone, in Config.Recovered.
+// Recovery is what remains of a stream's last recovery, which began configuration Config.Recovered: the nodes whose
+// replicas still count, and the number of replicas to grow back to. A stream that was created with too few nodes has a
+// TargetReplicas too.
 type Recovery struct {
 	Survivors      []replication.NodeID // nil: never
 	TargetReplicas int                  // how many the stream should have, while it has fewer; otherwise 0

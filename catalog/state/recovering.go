@@ -125,8 +125,8 @@ func (s *Snapshot) Undescribed(id replication.StreamID) bool {
 		d.Schema == nil && !d.Shared && d.Consumer == nil
 }
 
-// describe makes a stream that was found the kind of log that it was. The stream of a consumer may be found later, by
-// another node, or never.
+// describe gives a found stream the columns or the consumer that it had in was. The stream of a consumer may be found
+// later, by another node, or never.
 func (f *Fold) describe(d, was *Desc) {
 	f.remove(d)
 	d.Schema, d.Shared, d.FormerColumns = was.Schema, was.Shared, was.FormerColumns

@@ -148,8 +148,9 @@ func (c *StreamRestored) Preview(s *Snapshot, now time.Time) Desc {
 	}
 }
 
-// mayStayAlone reports whether a Restoring stream has one member against its will, or may go back to that. A recovery
-// is the operator's decision to go on with what is there.
+// mayStayAlone reports whether a Restoring stream has only one member although it should have more, or may go back to
+// one because its move can still be reverted. After a recovery it returns false, because the operator has then decided
+// to go on with the copies that exist.
 func (d Desc) mayStayAlone() bool {
 	c := d.Config
 	return c.Recovered == 0 && (c.Old != nil || len(c.Members) == 1 && d.Recovery.TargetReplicas > 1)

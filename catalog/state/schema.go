@@ -9,8 +9,9 @@ import (
 	"github.com/walle-log/walle/engine/api"
 )
 
-// Schema is the columns that were declared for a stream. A stream of bytes has none: its *Schema is nil, which all
-// methods accept. A Schema is never changed in place. Columns keep their place for ever, even after they are dropped.
+// Schema is the columns that were declared for a stream. A stream of bytes has none: its *Schema is nil, which most
+// methods accept. A Schema is never changed in place. Columns keep their position for ever, even after they are
+// dropped.
 //
 // Backups store it as JSON, so the names of its fields are part of the backup format.
 type Schema struct {

@@ -26,7 +26,7 @@ type Snapshot struct {
 	nodes       []stateNode                            // sorted by name; never changed in place
 	nodeAt      map[replication.NodeID]int             // the index in nodes; never changed in place
 	streams     sortedMap[replication.NodeID, int]     // how many streams have a replica on a node
-	placed      sortedSet[placed]                      // the replicas of all streams, those under way among them
+	placed      sortedSet[placed]                      // the replicas of all streams, on both old and new members
 	moving      sortedMap[replication.StreamID, *Desc] // the streams whose members change
 	fewer       sortedMap[replication.StreamID, *Desc] // those that lack replicas or have a reverted PendingMove, and do not move
 	keyed       sortedMap[replication.StreamID, *Desc] // those that have a key or an index
@@ -99,8 +99,8 @@ func (s *Snapshot) Version() replication.EntryID { return s.version }
 // ClusterVersion is the newest version that all nodes of the cluster support.
 func (s *Snapshot) ClusterVersion() ClusterVersion { return s.cluster }
 
-// Rights returns the roles. It returns the same pointer until a statement has changed a role or any rights,
-// also those to a stream, which are in its Desc, or a stream's MaxLease.
+// Rights returns the roles. Sessions compare the pointer to find out whether to check their rights again. It changes
+// whenever a statement changes a role, any privilege (including those in a stream's Desc), or a stream's MaxLease.
 func (s *Snapshot) Rights() *rights.State { return s.rights }
 
 // System returns the members of the system stream.

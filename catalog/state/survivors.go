@@ -114,8 +114,9 @@ func (found Remains) occupied() (nodes []replication.NodeID) {
 // logs has the copies with which a stream can go on.
 type logs map[replication.NodeID]api.Copy
 
-// usable returns the copies that are neither damaged nor void. Their nodes know of the recoveries up to configuration
-// known. If there was a later one, newest tells its survivors at best.
+// usable returns the copies that are neither damaged nor void. The nodes know of the recoveries up to configuration
+// known, and have already marked the copies that those made void. If newest shows a later recovery, a copy counts only
+// if it has a configuration from after that recovery, or if newest still names its node as a survivor.
 func (found Remains) usable(newest replication.Configuration, known replication.ConfigNumber) logs {
 	usable := make(logs)
 	for _, n := range found.nodes() {
@@ -132,8 +133,8 @@ func (found Remains) usable(newest replication.Configuration, known replication.
 
 // choose returns the members with which a stream goes on, and the survivors, whose copies are not void.
 //
-// The first member has the log that a claim among all of them would choose. The second one is the most complete of the
-// others. There is no third, because the first claim must not do without the first.
+// The first member has the log that a claim among all copies would choose. The second member has the most complete of
+// the other logs. There is no third, because the majority of the next claim must include the first member.
 func (l logs) choose() (members, survivors []replication.NodeID) {
 	if len(l) == 0 {
 		return nil, nil

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// SystemReplicasDefault is up to how many replicas the system stream has, unless a statement sets their number.
+	// SystemReplicasDefault is the most replicas that the system stream gets, unless a statement sets their number.
 	SystemReplicasDefault = 5
 	// SystemReplicasMax limits that number. Each replica makes changes of the catalog slower.
 	SystemReplicasMax = 9

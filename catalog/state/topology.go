@@ -136,8 +136,8 @@ func (s *Snapshot) topology(v View) *topology {
 	return t
 }
 
-// classOf returns the class of a node without a replica. One that was admitted, and has not started
-// yet, has not said where it stands.
+// classOf returns the class of a node for a stream that has no replica on it. A node that was admitted but has not
+// started yet gets no replicas, because it has not announced its region and zone.
 func (s *Snapshot) classOf(n *stateNode, v *View) class {
 	switch {
 	case n.state == NodeDropped || v.isAway(n.ID) || n.Newest == 0 && s.cluster >= VersionMembership:
@@ -156,9 +156,10 @@ func (s *Snapshot) classOf(n *stateNode, v *View) class {
 	return never
 }
 
-// markUnlocated finds the nodes whose region, or whose zone, seems forgotten. As a domain of its own, such a node would
-// get a replica of every stream. But nodes without a label do count as a domain if they are as many as a labelled one
-// has on average: a cluster may have begun without labels, and added other sites later.
+// markUnlocated finds the nodes whose region or zone the operator seems to have forgotten. If such a node counted as a
+// domain of its own, it would get a replica of every stream. But the unlabelled nodes do form a domain if there are at
+// least as many of them as in an average labelled domain: a cluster may have begun without labels, and added other
+// sites later.
 func (t *topology) markUnlocated(label func(site int) (within, own domain, name string)) {
 	counts := make([]struct{ nodes, labelledNodes, labels int }, len(t.chosenIn))
 	for i := range t.sites {

@@ -31,7 +31,7 @@ type Flow struct {
 	MaxInFlight int    // 0 if there is no limit; NoLimit removes one
 }
 
-// IsSelective reports whether it takes an entry's values to tell if and when it is delivered.
+// IsSelective reports whether an entry's values decide if or when it is delivered.
 func (w *Workers) IsSelective() bool { return w.Due != 0 || w.Filter != nil }
 
 // IsExtended reports whether there are options that need Version8. w may be nil.

@@ -67,11 +67,14 @@ func (c *nodeCredentials) redial(ctx context.Context, conn net.Conn) (net.Conn, 
 // allow goes on without TLS.
 func (c *nodeCredentials) allow(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	c.net.insecure.Add(1)
-	return conn, insecureInfo{credentials.CommonAuthInfo{SecurityLevel: credentials.NoSecurity}}, nil
+	return conn, insecureInfo{credentials.CommonAuthInfo{SecurityLevel: credentials.NoSecurity}, conn}, nil
 }
 
 // insecureInfo is what gRPC knows of a connection without TLS.
-type insecureInfo struct{ credentials.CommonAuthInfo }
+type insecureInfo struct {
+	credentials.CommonAuthInfo
+	socket net.Conn
+}
 
 func (insecureInfo) AuthType() string { return "insecure" }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	grpcpeer "google.golang.org/grpc/peer"
 )
 
 // A peer's name may be stale: after the peer has moved, the name leads nowhere for a while, or to the node that now
@@ -122,10 +123,10 @@ func (p *peer) connectAt(ctx context.Context, addr string, window int32) (_ *con
 	if err != nil {
 		return nil, err
 	}
-	conn, err := p.net.newConn(addr, window, onlyOnce(socket))
-	if err == nil {
+	conn := &connection{socket: socket}
+	if conn.ClientConn, err = p.net.newConn(addr, window, onlyOnce(socket)); err == nil {
 		if err = p.confirm(ctx, conn, addr); err == nil {
-			return &connection{conn, socket}, nil
+			return conn, nil
 		}
 		conn.Close()
 	}
@@ -155,12 +156,17 @@ func onlyOnce(socket net.Conn) func(context.Context, string) (net.Conn, error) {
 const noMethod = ""
 
 // confirm returns nil if the other end of conn, which was dialled at addr, is the peer and accepts this node.
-func (p *peer) confirm(ctx context.Context, conn *grpc.ClientConn, addr string) error {
+func (p *peer) confirm(ctx context.Context, conn *connection, addr string) error {
 	ctx, cancel := context.WithCancel(p.net.withHandshake(ctx, p.ID))
 	defer cancel()
 	s, err := conn.NewStream(ctx, bothWays, methodCall)
 	if err != nil {
 		return streamError(err)
+	}
+	if other, ok := grpcpeer.FromContext(s.Context()); ok {
+		if plain, ok := other.AuthInfo.(insecureInfo); ok {
+			conn.socket = plain.socket // redial has replaced the first one
+		}
 	}
 	_ = s.SendMsg(&request{method: noMethod}) // if it fails, RecvMsg returns the reason
 	if err = s.RecvMsg(new(answer)); err == nil || len(s.Trailer().Get(errorKey)) > 0 {

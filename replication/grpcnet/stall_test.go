@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/walle-log/walle/certs"
+	"github.com/walle-log/walle/certs/certstest"
 	"github.com/walle-log/walle/internal/memnet"
 	"github.com/walle-log/walle/replication"
 )
@@ -76,10 +78,21 @@ func TestBackfillAfterStall(t *testing.T) {
 
 // TestSilentPeerWithFullPipe fails if the bytes that wait for a silent peer delay the news that it is silent.
 func TestSilentPeerWithFullPipe(t *testing.T) {
+	t.Run("plain", func(t *testing.T) { testSilentPeerWithFullPipe(t, false) })
+	t.Run("redialled without TLS", func(t *testing.T) { testSilentPeerWithFullPipe(t, true) })
+}
+
+func testSilentPeerWithFullPipe(t *testing.T, redials bool) {
 	synctest.Test(t, func(t *testing.T) {
 		network := new(memnet.Network)
 		t.Cleanup(network.Wait)
-		a := listen(t, Config{Self: Peer{ID: 1, Name: "a"}, Network: network}, "a:1", Handlers{})
+		config := Config{Self: Peer{ID: 1, Name: "a"}, Network: network}
+		if redials {
+			ca := certstest.New(t)
+			ca.Add(certs.Node, "a")
+			config.Certificates, config.AcceptInsecure = ca.Open("a"), true
+		}
+		a := listen(t, config, "a:1", Handlers{})
 		b := listen(t, Config{Self: Peer{ID: 2, Name: "b"}, Network: network, DialBack: time.Hour}, "b:1",
 			Handlers{Pipe: func(_ replication.NodeID, p Pipe) { p.Recv() }})
 		join(t, a, b)

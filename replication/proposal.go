@@ -50,13 +50,18 @@ func (w *Writer) propose(now Time, in Propose, out *Output) {
 	w.dirty = true
 }
 
+// Stuck reports whether the entries in flight have stood still for so long that the writer refuses new groups.
+func (w *Writer) Stuck(now Time) bool {
+	return len(w.queue.waiting) > 0 && now > w.Advanced().Add(w.pace.Stretch(quorumTimeout))
+}
+
 // refuses returns why the group can't be taken now, or CauseNone.
 func (w *Writer) refuses(now Time, in Propose) Cause {
 	size := 0
 	for _, d := range in.Payloads {
 		size += len(d)
 	}
-	stuck := len(w.queue.waiting) > 0 && now > w.Advanced().Add(w.pace.Stretch(quorumTimeout))
+	stuck := w.Stuck(now)
 	switch {
 	case w.phase == Fenced:
 		return CauseFenced

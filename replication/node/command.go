@@ -131,6 +131,7 @@ func (s *shard) settleWriter(w *Writer) {
 	if w.settled() {
 		w.releaseUnknown()
 	}
+	w.window().setStuck(&w.flight, w.machine.Stuck(s.now))
 	switch w.machine.Phase() {
 	case replication.Claiming:
 		s.node.work.inherit(w, s.now)

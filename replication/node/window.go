@@ -18,6 +18,8 @@ const (
 	leastShare = 32
 	// regain is how many bytes have to be committed for each byte that the writers get back.
 	regain = 8
+	// stuckWindows is how many windows the stuck writers may hold together before they count against the others.
+	stuckWindows = 4
 )
 
 // window limits the bytes that all writers of a node have in flight: appends on their way from
@@ -25,11 +27,13 @@ const (
 // clients.
 //
 // A writer may begin a group while it has less in flight than is free. So a single writer can
-// fill half of the window, n busy writers get about 1/(n+1) each, and a writer whose stream has
-// lost its majority never takes all that the others need. Only the beginning of a group depends
+// fill half of the window, and n busy writers get about 1/(n+1) each. Only the beginning of a group depends
 // on this: the group may be larger than what is free. So the limit is exceeded by one group at
 // most, and by the small share that every writer may always have in flight. Without that share, one large group on a
 // slow link would stop all other streams until it is committed.
+//
+// A writer whose stream has lost its majority keeps its entries for as long as its session lasts, and they may fill the
+// window. So the bytes of stuck writers do not count against the other writers, up to stuckWindows.
 //
 // When the disk is the bottleneck, what a bulk writer has in flight only queues there, ahead of the appends of other streams.
 // So bulk writers yield: each lone small append that meets such a queue halves what a writer may have in flight.
@@ -39,16 +43,18 @@ type window struct {
 
 	mu      sync.Mutex // guards the rest, and every inFlight
 	held    int64      // sum over all writers
+	stuck   int64      // the part of held that belongs to stuck writers
 	yielded int64      // how far below limit each writer has to stay
 	waiting byHeld     // writers that callers wait for
 }
 
 // inFlight is a writer's part of the window.
 type inFlight struct {
-	held int64
-	next int64         // the size of the last group that asked for room
-	room chan struct{} // closed when there is room; nil while no caller waits
-	at   int           // index in waiting, while room is not nil
+	held  int64
+	stuck bool          // see replication.Writer.Stuck. Only the shard's owner changes it, and so may read it without the mutex
+	next  int64         // the size of the last group that asked for room
+	room  chan struct{} // closed when there is room; nil while no caller waits
+	at    int           // index in waiting, while room is not nil
 }
 
 // sizeOfGroup is the space that a group needs in the window.
@@ -71,9 +77,30 @@ func (w *window) acquire(f *inFlight, size int64) bool {
 	if f.held == 0 && size <= w.limit/ownShare {
 		w.yieldLocked()
 	}
+	w.addLocked(f, size)
+	return true
+}
+
+func (w *window) addLocked(f *inFlight, size int64) {
 	f.held += size
 	w.held += size
-	return true
+	if f.stuck {
+		w.stuck += size
+	}
+}
+
+// setStuck records whether the writer of f is stuck.
+func (w *window) setStuck(f *inFlight, stuck bool) {
+	if f.stuck == stuck {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	held := f.held
+	w.addLocked(f, -held)
+	f.stuck = stuck
+	w.addLocked(f, held)
+	w.offerLocked(f)
 }
 
 func (w *window) yieldLocked() {
@@ -89,9 +116,13 @@ func (w *window) release(f *inFlight, size int64) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	f.held -= size
-	w.held -= size
+	w.addLocked(f, -size)
 	w.yielded = max(0, w.yielded-size/regain)
+	w.offerLocked(f)
+}
+
+// offerLocked wakes the callers that have room after a change of f.
+func (w *window) offerLocked(f *inFlight) {
 	if f.room != nil {
 		heap.Fix(&w.waiting, f.at)
 	}
@@ -132,7 +163,11 @@ func (w *window) await(ctx context.Context, f *inFlight, over <-chan struct{}) {
 
 // fitsLocked reports whether f may begin a group.
 func (w *window) fitsLocked(f *inFlight) bool {
-	return f.held < w.limit-max(w.held, w.yielded) || (f.next > 0 && f.held+f.next <= w.limit/ownShare)
+	held := w.held
+	if !f.stuck { // a stuck writer would refuse the group, so its callers go on waiting
+		held -= min(w.stuck, stuckWindows*w.limit)
+	}
+	return f.held < w.limit-max(held, w.yielded) || (f.next > 0 && f.held+f.next <= w.limit/ownShare)
 }
 
 func (w *window) inUse() int64 {

@@ -158,6 +158,65 @@ func TestWindowOfUnknown(t *testing.T) {
 	})
 }
 
+// Streams that have lost their majority must not stop the appends of other streams, however long their writers last.
+// Their memory is limited all the same.
+func TestWindowBesideStuckWriters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		c.kill(1)
+		c.open(1, node.Limits{WindowBytes: windowBytes})
+		var stuck []*node.Writer
+		for i := range replication.StreamID(5) {
+			c.host(stream + 1 + i)
+			w, err := c.nodes[1].Claim(t.Context(), node.ClaimRequest{Stream: stream + 1 + i, Config: c.config, Lease: time.Hour})
+			if err != nil {
+				t.Fatal(err)
+			}
+			stuck = append(stuck, w)
+		}
+		c.kill(2)
+		c.config.Members = c.config.Members[:1]
+		c.host(stream)
+		healthy := c.claim(1, stream, node.ClaimWait)
+		hasRoom := func(w *node.Writer) bool {
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			return w.AwaitRoom(ctx) == nil
+		}
+
+		for i, w := range stuck {
+			if groups := fill(t, w, windowBytes, node.AppendOptions{}, newReplies()); groups != 1 {
+				t.Fatalf("writer %d has begun %d groups", i, groups)
+			}
+			r := newReplies()
+			if groups := fill(t, healthy, windowBytes/4, node.AppendOptions{}, r); groups != 0 {
+				t.Fatalf("%d groups have begun in a full window", groups)
+			}
+			if last := i == len(stuck)-1; hasRoom(healthy) == last {
+				t.Fatalf("beside %d stuck writers, another one has room: %t", i+1, last)
+			} else if last {
+				break
+			}
+			if err := healthy.Append([][]byte{make([]byte, windowBytes/4)}, node.AppendOptions{}, r.to(0)); err != nil {
+				t.Fatal(err)
+			}
+			if a := r.wait(1)[0]; a.Outcome != replication.Applied || a.First != replication.EntryID(i+1) {
+				t.Fatalf("the append beside %d stuck writers: %+v", i+1, a)
+			}
+			if hasRoom(w) {
+				t.Fatal("a stuck writer has room for a group that it would refuse")
+			}
+		}
+		for _, w := range stuck {
+			w.Drop()
+		}
+		c.inFlight(0)
+		defer c.stores[1].holdSyncs()()
+		fill(t, healthy, 1000, node.AppendOptions{}, newReplies())
+		c.inFlight(windowBytes / 2)
+	})
+}
+
 // The entries that all writers keep for a replica that is away are limited together. The
 // replica gets the rest from other members.
 func TestKeepIsShared(t *testing.T) {

@@ -29,6 +29,8 @@ func slowMutants() []mutant {
 			test: test{grpcnet, "TestBackfillAfterStall"}, old: "q.out.PutConfirmation(", new: "q.out.Put("},
 		{name: "a full socket delays the end of its connection", dir: grpcnet, file: "dial.go", rests: progress,
 			test: test{grpcnet, "TestSilentPeerWithFullPipe"}, old: "{ c.socket.Close() }", new: "{}"},
+		{name: "a stream without a majority stops the appends of others", dir: "replication/node", file: "command.go", rests: progress,
+			test: test{"replication/node", "TestWindowBesideStuckWriters"}, old: "w.machine.Stuck(s.now)", new: "false"},
 		{name: "a call on a closed connection looks cancelled", dir: grpcnet, file: "call.go", rests: progress,
 			test: test{grpcnet, "TestClosedCallsAreNotCancelled"}, old: "codes.Canceled && ctx.Err() != nil", new: "codes.Canceled"},
 		{name: "calls to a peer that is back wait for the next attempt to dial", dir: grpcnet, file: "lane.go", rests: progress,

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -58,13 +57,7 @@ func (t *Tiers) secure(id replication.StreamID, join Join) error {
 		return nil
 	}
 	e.cfg.Logger.Warn("a copy may have entries that the archive lacks, and stays until an operator discards it", "stream", id, "reason", doubt)
-	if storage, ok := e.cfg.Storage.(status.Sized); ok { // a part of a duplicate would only fill the disk
-		size, _ := storage.DiskUsage(id) // not known is 0
-		if space := e.cfg.Storage.Space(); space.Reserve > 0 && space.Free < space.Reserve+size {
-			return fmt.Errorf("keeping its %d bytes needs more disk space", size)
-		}
-	}
-	return e.node.Keep(c)
+	return e.node.Keep(c, e.Replicas.sizeInPlace(id))
 }
 
 // findInArchive returns an error unless the entries that c gives up are archived, or were trimmed by this cluster.

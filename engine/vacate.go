@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
@@ -44,6 +45,14 @@ func (rs *Replicas) vacate(id replication.StreamID, want hosting) {
 	})
 }
 
+// sizeInPlace estimates the disk space of the copy in the place of a stream's replica; 0 if that is not known.
+func (rs *Replicas) sizeInPlace(id replication.StreamID) (size uint64) {
+	if storage, ok := rs.engine.cfg.Storage.(status.Sized); ok {
+		size, _ = storage.DiskUsage(id)
+	}
+	return size
+}
+
 // tryVacate reports whether the work is over: it has succeeded, or the replica is not wanted any more.
 func (rs *Replicas) tryVacate(id replication.StreamID) (over bool) {
 	var join Join
@@ -55,7 +64,7 @@ func (rs *Replicas) tryVacate(id replication.StreamID) (over bool) {
 	err := rs.engine.Tiers.secure(id, join)
 	defer rs.engine.Upkeep.Lock(id)()
 	if err == nil {
-		err = rs.node.MoveVoid(id)
+		err = rs.node.MoveVoid(id, rs.sizeInPlace(id))
 	}
 	rs.mu.Lock()
 	want := rs.vacating[id]

@@ -20,6 +20,9 @@ type Copy struct {
 	// Void says that the stream has gone on without it, after the loss of a majority. Its entries and
 	// promises may contradict those of the members, so it never becomes a replica again. A tail is void too: see IsTail.
 	Void bool
+
+	// unreadable is the first entry of the batch that an attempt to duplicate this copy could not read, or 0.
+	unreadable replication.EntryID
 }
 
 // Stream is the stream of which c is a copy.

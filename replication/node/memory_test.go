@@ -175,7 +175,32 @@ func (s *stored) before(i int) (replication.Position, int64) {
 	return s.state.Base, s.state.BaseAt
 }
 
-func (m *memory) Scan(node.ScanRequest) node.Scanner { panic("the node does not scan") }
+// Scan only ascends.
+func (m *memory) Scan(r node.ScanRequest) node.Scanner {
+	all := m.entries(r.Stream, r.To)
+	return &memoryScanner{rest: slices.DeleteFunc(all, func(e replication.Entry) bool { return e.ID < r.From })}
+}
+
+type memoryScanner struct {
+	rest  []replication.Entry
+	entry replication.Entry
+	err   error
+}
+
+func (s *memoryScanner) Next() bool {
+	if len(s.rest) == 0 {
+		return false
+	}
+	s.entry, s.rest = s.rest[0], s.rest[1:]
+	if s.entry.Check() != nil {
+		s.rest, s.err = nil, node.ErrDamaged
+	}
+	return s.err == nil
+}
+
+func (s *memoryScanner) Entry() *replication.Entry { return &s.entry }
+func (s *memoryScanner) Err() error                { return s.err }
+func (s *memoryScanner) Close() error              { return nil }
 
 func (m *memory) Drop(id replication.StreamID) error {
 	m.mu.Lock()

@@ -30,51 +30,70 @@ func (c Copy) IsKept() bool { return c.Key>>placeShift >= keptPlace }
 var errNoRoom = errors.New("the disk is nearly full")
 
 // MoveVoid moves the void copy that is in the place of a stream's replica to another key. It reads and writes
-// the whole copy. If it fails, or the node crashes, the copy is still in its place.
-func (n *Node) MoveVoid(stream replication.StreamID) error {
+// the whole copy, which takes about size bytes of the disk. If it fails, or the node crashes, the copy is still in its
+// place.
+func (n *Node) MoveVoid(stream replication.StreamID, size uint64) error {
 	c, ok := n.InPlace(stream)
 	if !ok || !c.Void {
 		return nil
 	}
-	if err := n.duplicateFrom(1, c); err != nil {
+	if err := n.duplicateFrom(1, c, size); err != nil {
 		return err
 	}
 	n.removeCopy(stream)
 	return n.drop(stream)
 }
 
-// Keep writes c, which is in the place of a replica, under another key, where it is a void copy that IsKept.
-func (n *Node) Keep(c Copy) error { return n.duplicateFrom(keptPlace, c) }
+// Keep writes c, which is in the place of a replica, under another key, where it is a void copy that IsKept. size is
+// as in MoveVoid.
+func (n *Node) Keep(c Copy, size uint64) error { return n.duplicateFrom(keptPlace, c, size) }
 
 // duplicateFrom makes a void duplicate of c at the first free place from lowest on.
-func (n *Node) duplicateFrom(lowest replication.StreamID, c Copy) error {
-	key, err := n.placeFor(lowest, c)
-	if err = cmp.Or(c.Damage, err); err == nil {
-		err = n.duplicate(c, key)
+func (n *Node) duplicateFrom(lowest replication.StreamID, c Copy, size uint64) error {
+	key, listed, err := n.placeFor(lowest, c)
+	if err = cmp.Or(err, n.obstacle(c, size)); err != nil {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("move the copy of stream %d: %w", c.Key, err)
+	if err = n.duplicate(c, key); err == nil {
+		n.addCopy(Copy{Key: key, Log: c.Log, Void: true})
+	} else if !listed { // otherwise the part would take space, and no operator could see or discard it
+		err = errors.Join(err, n.drop(key))
 	}
-	n.addCopy(Copy{Key: key, Log: c.Log, Void: true})
-	return nil
+	return err
 }
 
-// placeFor returns a key for c: a free one, or that of an earlier attempt to move c.
-func (n *Node) placeFor(lowest replication.StreamID, c Copy) (replication.StreamID, error) {
+// obstacle returns why a duplicate of c could not be completed now. Each further attempt would write a part of it
+// again, and that part could fill the disk for all streams.
+func (n *Node) obstacle(c Copy, size uint64) error {
+	space := n.config.Storage.Space()
+	if space.Reserve > 0 && space.Free < space.Reserve+size && !n.usesReserve(c.Key) {
+		return fmt.Errorf("keeping its %d bytes needs more disk space", size)
+	}
+	if c.unreadable > 0 {
+		_, err := n.readBatch(c.Key, c.unreadable)
+		return err
+	}
+	return c.Damage
+}
+
+// placeFor returns a key for c: a free one, or that of the listed copy that an earlier attempt to move c has left. A
+// copy with another base is not such an attempt: Keep has saved it for the entries that c has given up since.
+func (n *Node) placeFor(lowest replication.StreamID, c Copy) (key replication.StreamID, listed bool, err error) {
 	taken := make(map[replication.StreamID]bool)
 	for _, o := range n.Aside(c.Key) {
 		a, b := o.Log.State, c.Log.State
-		if o.Key>>placeShift >= lowest && o.Damage == nil && !o.IsTail() && a.Config.Number == b.Config.Number && a.Promised == b.Promised {
-			return o.Key, nil
+		same := a.Config.Number == b.Config.Number && a.Promised == b.Promised && a.Base == b.Base
+		if same && o.Key>>placeShift >= lowest && o.Damage == nil && !o.IsTail() {
+			return o.Key, true, nil
 		}
 		taken[o.Key] = true
 	}
 	for place := lowest; place <= placesMax; place++ {
 		if key := c.Key | place<<placeShift; !taken[key] {
-			return key, nil
+			return key, false, nil
 		}
 	}
-	return 0, fmt.Errorf("there are %d others", placesMax)
+	return 0, false, fmt.Errorf("there are %d other copies", placesMax)
 }
 
 // duplicate writes c under another key, from its first entry up. So what is there at any time is a part of c.
@@ -86,6 +105,8 @@ func (n *Node) duplicate(c Copy, key replication.StreamID) error {
 		}
 		var err error
 		if w.Entries, err = n.readBatch(c.Key, from); err != nil {
+			c.unreadable = from
+			n.addCopy(c)
 			return err
 		}
 		if len(w.Entries) == 0 {

@@ -156,6 +156,7 @@ func (s *shard) startWriter(w *Writer, req ClaimRequest) {
 		Limits: s.node.config.Writers,
 	})
 	s.writers[w.id] = w
+	s.claiming[w.stream] = append(s.claiming[w.stream], w)
 	s.node.work.claimBegan(w, s.now)
 	s.touch(&w.slot)
 }

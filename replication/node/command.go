@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -179,14 +180,20 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 }
 
 func (w *Writer) becomeReady() {
-	if !w.isReady {
-		w.isReady, w.elected = true, nil // the function would keep its caller's memory alive
-		if !w.over {
-			w.shard.serving[w.stream] = w
-		}
-		w.known = w.machine.Term() == w.electedTerm && w.shard.now < w.electedAt.Add(min(ElectionTime, w.lease)/4*3)
-		close(w.ready)
+	if w.isReady {
+		return
 	}
+	s := w.shard
+	w.isReady, w.elected = true, nil // the function would keep its caller's memory alive
+	s.claiming[w.stream] = slices.DeleteFunc(s.claiming[w.stream], func(other *Writer) bool { return other == w })
+	if len(s.claiming[w.stream]) == 0 {
+		delete(s.claiming, w.stream)
+	}
+	if !w.over {
+		s.serving[w.stream] = w
+	}
+	w.known = w.machine.Term() == w.electedTerm && s.now < w.electedAt.Add(min(ElectionTime, w.lease)/4*3)
+	close(w.ready)
 }
 
 // tellElected calls elected, once for each term that a majority has promised.

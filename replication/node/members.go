@@ -21,8 +21,8 @@ func (s *shard) configure(stream replication.StreamID, config replication.Config
 	if r := s.replicas[stream]; r != nil {
 		s.step(&r.slot, replication.Configure{Config: config})
 	}
-	for _, w := range s.writers {
-		if w.stream == stream && w.machine.Phase() == replication.Claiming {
+	for _, w := range s.claiming[stream] {
+		if w.machine.Phase() == replication.Claiming {
 			s.step(&w.slot, replication.Configure{Config: config})
 		}
 	}

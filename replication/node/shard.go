@@ -30,8 +30,9 @@ type shard struct {
 	tight     bool                  // see Space.isTight
 	blocked   map[*replica]struct{} // see admit
 	writers   map[replication.ClaimID]*Writer
-	serving   map[replication.StreamID]*Writer // the last of writers that became ready
-	kept      int                              // committed entries that writers keep for replicas that are behind, in bytes
+	claiming  map[replication.StreamID][]*Writer // those of writers that are not ready yet
+	serving   map[replication.StreamID]*Writer   // the last of writers that became ready
+	kept      int                                // committed entries that writers keep for replicas that are behind, in bytes
 	asks      map[replication.ClaimID]*ask
 	deadlines deadlines
 	timer     *time.Timer
@@ -52,6 +53,7 @@ func newShard(n *Node, index int) *shard {
 		replicas: make(map[replication.StreamID]*replica),
 		blocked:  make(map[*replica]struct{}),
 		writers:  make(map[replication.ClaimID]*Writer),
+		claiming: make(map[replication.StreamID][]*Writer),
 		serving:  make(map[replication.StreamID]*Writer),
 		asks:     make(map[replication.ClaimID]*ask),
 		timer:    timer,

@@ -88,7 +88,7 @@ func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Write
 	}
 }
 
-var nodeModes = [...]node.ClaimMode{Wait: node.ClaimWait, NoWait: node.ClaimNoWait, Force: node.ClaimForce}
+var nodeModes = [...]replication.ClaimMode{Wait: replication.ClaimWait, NoWait: replication.ClaimNoWait, Force: replication.ClaimForce}
 
 // Claim is the right to append to a stream. Any goroutine may call its methods, but only
 // one at a time may call Append if it relies on Next.

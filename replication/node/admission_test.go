@@ -38,13 +38,13 @@ func TestGroupsWaitForRoom(t *testing.T) {
 		var writers []*node.Writer
 		for i := range replication.StreamID(6) {
 			c.host(stream + 1 + i)
-			writers = append(writers, c.claim(replication.NodeID(i%3+1), stream+1+i, node.ClaimWait))
+			writers = append(writers, c.claim(replication.NodeID(i%3+1), stream+1+i, replication.ClaimWait))
 		}
 		c.leave(node.Space{Free: 100 * kib})
 		for _, w := range writers {
 			appendGroupOf(t, w, r, 16*kib)
 		}
-		if got := outcome(t, c.claim(1, replication.SystemStream, node.ClaimWait)); got.Outcome != replication.Applied {
+		if got := outcome(t, c.claim(1, replication.SystemStream, replication.ClaimWait)); got.Outcome != replication.Applied {
 			t.Errorf("a change of the catalog is %v: %v", got.Outcome, got.Why)
 		}
 		for id, m := range c.stores {
@@ -82,7 +82,7 @@ func TestGroupAgainstOwnDisk(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c, r := newWatched(t, 1), newReplies()
-			w := c.claim(1, test.stream, node.ClaimWait)
+			w := c.claim(1, test.stream, replication.ClaimWait)
 			c.leave(test.space)
 			appendGroupOf(t, w, r, 16*kib)
 			synctest.Wait()
@@ -98,9 +98,9 @@ func TestNewTermEndsBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newWatched(t, 3)
 		c.leave(node.Space{Free: 30 * kib})
-		appendGroupOf(t, c.claim(1, stream, node.ClaimWait), newReplies(), 16*kib)
+		appendGroupOf(t, c.claim(1, stream, replication.ClaimWait), newReplies(), 16*kib)
 		synctest.Wait()
-		if got := outcome(t, c.claim(2, stream, node.ClaimForce)); got.Outcome != replication.Applied || got.First != 1 {
+		if got := outcome(t, c.claim(2, stream, replication.ClaimForce)); got.Outcome != replication.Applied || got.First != 1 {
 			t.Errorf("got %+v", got)
 		}
 	})

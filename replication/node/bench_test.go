@@ -21,7 +21,7 @@ func benchmarkAppend(b *testing.B, inFlight int) {
 	for _, m := range c.stores {
 		m.forget = true
 	}
-	w := c.claim(1, stream, node.ClaimWait)
+	w := c.claim(1, stream, replication.ClaimWait)
 	free := make(chan struct{}, inFlight)
 	for range inFlight {
 		free <- struct{}{}

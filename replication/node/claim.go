@@ -13,7 +13,7 @@ import (
 type ClaimRequest struct {
 	Stream replication.StreamID
 	Config replication.Configuration
-	Mode   ClaimMode
+	Mode   replication.ClaimMode
 	Lease  time.Duration
 	Holder replication.Holder // describes the claimant
 	Place  *Place             // may be nil
@@ -31,16 +31,6 @@ type ClaimRequest struct {
 	// is missed: either Newest returns the change, or Node.Configure finds the claim. Newest must not block.
 	Newest func() replication.Configuration
 }
-
-// ClaimMode says how a claim treats the present writer.
-type ClaimMode = replication.ClaimMode
-
-// The modes, for packages that do not import replication.
-const (
-	ClaimWait   = replication.ClaimWait
-	ClaimNoWait = replication.ClaimNoWait
-	ClaimForce  = replication.ClaimForce
-)
 
 // ClaimError says why a claim has failed or was lost.
 type ClaimError struct {

@@ -16,14 +16,14 @@ import (
 func TestClaimOfAHeldStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 3)
-		w := c.claim(1, stream, node.ClaimWait)
-		req := node.ClaimRequest{Stream: stream, Config: c.config, Mode: node.ClaimNoWait, Lease: 10 * time.Second, Holder: "second"}
+		w := c.claim(1, stream, replication.ClaimWait)
+		req := node.ClaimRequest{Stream: stream, Config: c.config, Mode: replication.ClaimNoWait, Lease: 10 * time.Second, Holder: "second"}
 		_, err := c.nodes[2].Claim(t.Context(), req)
 		var held *node.ClaimError
 		if !errors.As(err, &held) || held.Cause != replication.CauseHeld || held.Holder != "n1" || held.Remaining <= 0 {
 			t.Fatalf("claim NOWAIT: %v", err)
 		}
-		req.Mode = node.ClaimWait
+		req.Mode = replication.ClaimWait
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if _, err := c.nodes[2].Claim(ctx, req); !errors.Is(err, context.DeadlineExceeded) {
@@ -33,7 +33,7 @@ func TestClaimOfAHeldStream(t *testing.T) {
 			t.Fatalf("release: %v", err)
 		}
 		began := time.Now()
-		c.claim(2, stream, node.ClaimWait)
+		c.claim(2, stream, replication.ClaimWait)
 		if waited := time.Since(began); waited > time.Second {
 			t.Fatalf("the claim of a released stream took %v", waited)
 		}
@@ -47,7 +47,7 @@ func TestClaimOfAHeldStream(t *testing.T) {
 func TestDrop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 3)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		for _, m := range c.stores {
 			defer m.holdSyncs()()
 		}
@@ -58,7 +58,7 @@ func TestDrop(t *testing.T) {
 		inOrder(t, r.wait(10), 1, replication.Unknown)
 		<-w.Lost()
 		_, err := c.nodes[2].Claim(t.Context(), node.ClaimRequest{
-			Stream: stream, Config: c.config, Mode: node.ClaimNoWait, Lease: time.Second, Holder: "next",
+			Stream: stream, Config: c.config, Mode: replication.ClaimNoWait, Lease: time.Second, Holder: "next",
 		})
 		var held *node.ClaimError
 		if !errors.As(err, &held) || held.Cause != replication.CauseHeld {
@@ -73,7 +73,7 @@ func TestRenew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 3)
 		w, err := c.nodes[1].Claim(t.Context(), node.ClaimRequest{
-			Stream: stream, Config: c.config, Mode: node.ClaimWait, Lease: 10 * time.Second, Holder: "quiet", Quiet: true,
+			Stream: stream, Config: c.config, Mode: replication.ClaimWait, Lease: 10 * time.Second, Holder: "quiet", Quiet: true,
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -100,7 +100,7 @@ func TestRenew(t *testing.T) {
 		if err := w.Release(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		w = c.claim(2, stream, node.ClaimWait)
+		w = c.claim(2, stream, replication.ClaimWait)
 		time.Sleep(time.Minute)
 		if left := valid(); left < 3*time.Second {
 			t.Fatalf("a claim that renews itself is valid for %v", left)

@@ -173,7 +173,7 @@ func (c *cluster) host(stream replication.StreamID) {
 }
 
 // claim claims a stream on one node.
-func (c *cluster) claim(id replication.NodeID, stream replication.StreamID, mode node.ClaimMode) *node.Writer {
+func (c *cluster) claim(id replication.NodeID, stream replication.StreamID, mode replication.ClaimMode) *node.Writer {
 	c.t.Helper()
 	w, err := c.nodes[id].Claim(c.t.Context(), node.ClaimRequest{
 		Stream: stream, Config: c.config, Mode: mode, Lease: 10 * time.Second, Holder: replication.Holder(id.String()),

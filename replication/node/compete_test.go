@@ -85,7 +85,7 @@ func (c *competition) turn() {
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Duration(1+c.random.IntN(30))*time.Second)
 	defer cancel()
 	w, err := c.nodes[id].Claim(ctx, node.ClaimRequest{
-		Stream: stream, Config: c.config, Mode: node.ClaimMode(c.random.IntN(3)), Lease: 5 * time.Second, Holder: replication.Holder(id.String()),
+		Stream: stream, Config: c.config, Mode: replication.ClaimMode(c.random.IntN(3)), Lease: 5 * time.Second, Holder: replication.Holder(id.String()),
 	})
 	if err != nil {
 		return // held, or the time is up
@@ -129,7 +129,7 @@ func (c *competition) rival(n *node.Node) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 10*time.Second)
 	defer cancel()
 	w, err := n.Claim(ctx, node.ClaimRequest{
-		Stream: stream, Config: c.config, Mode: node.ClaimForce, Lease: 5 * time.Second, Holder: "rival",
+		Stream: stream, Config: c.config, Mode: replication.ClaimForce, Lease: 5 * time.Second, Holder: "rival",
 	})
 	if err == nil {
 		w.Release(ctx)
@@ -169,7 +169,7 @@ func (c *competition) append(w *node.Writer, n int) {
 // check reads everything back from every node.
 func (c *competition) check() {
 	c.t.Helper()
-	w := c.claim(1, stream, node.ClaimForce)
+	w := c.claim(1, stream, replication.ClaimForce)
 	before := len(c.applied)
 	c.append(w, 10)
 	if len(c.applied) != before+10 {

@@ -197,7 +197,7 @@ func (a *applier) mark(b *batch, owner *replica, seq uint64) {
 	list := &b.synced[owner.shard.index]
 	if owner.disk.batch != a.batches {
 		owner.disk = diskMark{batch: a.batches, index: len(*list)}
-		*list = append(*list, synced{owner: owner, stream: owner.stream})
+		*list = append(*list, synced{owner: owner})
 		b.replicas++
 	}
 	(*list)[owner.disk.index].seq = seq

@@ -100,7 +100,7 @@ func TestDiskBatches(t *testing.T) {
 		j.sync <- nil
 		j.sync <- nil
 		j.expect(t, third...)
-		want := []synced{{a, a.stream, 2}, {b, b.stream, 1}, {a, a.stream, 12}, {b, b.stream, 2}, {a, a.stream, 42}, {b, b.stream, 5}}
+		want := []synced{{a, 2}, {b, 1}, {a, 12}, {b, 2}, {a, 42}, {b, 5}}
 		if got := s.inbox.take(arrivals{}).synced; !slices.Equal(got, want) {
 			t.Fatalf("synced %v, want %v", got, want)
 		}
@@ -146,7 +146,7 @@ func TestDiskLazy(t *testing.T) {
 		j.expect(t, append(log, "apply 1:6 1:7")...)
 		j.sync <- nil
 		synctest.Wait()
-		if got := s.inbox.take(arrivals{}).synced; !slices.Equal(got, []synced{{a, a.stream, 7}}) {
+		if got := s.inbox.take(arrivals{}).synced; !slices.Equal(got, []synced{{a, 7}}) {
 			t.Fatalf("synced %v", got)
 		}
 	})
@@ -166,7 +166,7 @@ func TestDiskDrop(t *testing.T) {
 		j.sync <- nil
 		j.sync <- nil
 		synctest.Wait()
-		if got := s.inbox.take(arrivals{}).synced; !slices.Equal(got, []synced{{old, old.stream, 57}, {now, now.stream, 1}}) {
+		if got := s.inbox.take(arrivals{}).synced; !slices.Equal(got, []synced{{old, 57}, {now, 1}}) {
 			t.Fatalf("synced %v", got)
 		}
 	})

@@ -36,7 +36,7 @@ func TestDiskFails(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newStream(t, 1)
-				w := c.claim(1, stream, node.ClaimWait)
+				w := c.claim(1, stream, replication.ClaimWait)
 				r := newReplies()
 				appendN(t, w, r, 1, 10)
 				inOrder(t, r.wait(10), 1, replication.Applied)
@@ -72,7 +72,7 @@ func TestDiskFails(t *testing.T) {
 func TestCloseInTheMiddle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 3)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		var releases []func()
 		for _, m := range c.stores {
 			releases = append(releases, m.holdSyncs())
@@ -82,7 +82,7 @@ func TestCloseInTheMiddle(t *testing.T) {
 		claimed := make(chan error, 1)
 		go func() {
 			_, err := c.nodes[1].Claim(context.Background(), node.ClaimRequest{
-				Stream: stream, Config: c.config, Lease: time.Second, Mode: node.ClaimWait, Holder: "waits",
+				Stream: stream, Config: c.config, Lease: time.Second, Mode: replication.ClaimWait, Holder: "waits",
 			})
 			claimed <- err
 		}()
@@ -120,7 +120,7 @@ func TestCloseInTheMiddle(t *testing.T) {
 func TestViolation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 1)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		defer c.stores[1].holdSyncs()()
 		r := newReplies()
 		appendN(t, w, r, 1, 1)

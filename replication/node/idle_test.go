@@ -18,7 +18,7 @@ func TestIdleLeases(t *testing.T) {
 		var writers []*node.Writer
 		for id := range replication.StreamID(streams) {
 			c.host(id + 1)
-			writers = append(writers, c.claim(1, id+1, node.ClaimWait))
+			writers = append(writers, c.claim(1, id+1, replication.ClaimWait))
 		}
 		time.Sleep(time.Minute)
 		synctest.Wait()
@@ -38,13 +38,13 @@ func TestIdleLeases(t *testing.T) {
 
 		writers[6].Drop()
 		began := time.Now()
-		c.claim(2, 7, node.ClaimWait)
+		c.claim(2, 7, replication.ClaimWait)
 		if waited := time.Since(began); waited > 11*time.Second {
 			t.Errorf("the lease of a dropped writer expired after %v", waited)
 		}
 		c.kill(1)
 		began = time.Now()
-		c.claim(3, 8, node.ClaimWait)
+		c.claim(3, 8, replication.ClaimWait)
 		if waited := time.Since(began); waited > 11*time.Second {
 			t.Errorf("the lease of a writer on a dead node expired after %v", waited)
 		}

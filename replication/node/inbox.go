@@ -44,9 +44,8 @@ type arrivals struct {
 
 // synced says that the writes of owner up to seq are durable.
 type synced struct {
-	owner  *replica
-	stream replication.StreamID
-	seq    uint64
+	owner *replica
+	seq   uint64
 }
 
 // readAnswer is the result of a read for owner.

@@ -16,7 +16,7 @@ import (
 func TestAppendFenceReadBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 3)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		r := newReplies()
 		appendN(t, w, r, 1, 10_000)
 		inOrder(t, r.wait(10_000), 1, replication.Applied)
@@ -30,7 +30,7 @@ func TestAppendFenceReadBack(t *testing.T) {
 		appendN(t, w, r, 10_001, 10_500)
 		inOrder(t, r.wait(500), 10_001, replication.Applied)
 
-		w2 := c.claim(2, stream, node.ClaimForce)
+		w2 := c.claim(2, stream, replication.ClaimForce)
 		if got := w2.Status(); got.Next != 10_501 || got.Phase != replication.Serving {
 			t.Fatalf("the second writer is %v and goes on at %d", got.Phase, got.Next)
 		}
@@ -76,7 +76,7 @@ func appendFenced(t *testing.T, w *node.Writer) {
 func TestAppendAtAnID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 1)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		r := newReplies()
 		for i, first := range []replication.EntryID{1, 3, 2} {
 			if err := w.Append([][]byte{[]byte("x")}, node.AppendOptions{First: first}, r.to(i)); err != nil {
@@ -94,7 +94,7 @@ func TestAppendAtAnID(t *testing.T) {
 func TestAppendWithoutQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 3)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		c.kill(2)
 		c.kill(3)
 		r := newReplies()
@@ -117,7 +117,7 @@ func TestAppendWithoutQuorum(t *testing.T) {
 func TestRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 3)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		r := newReplies()
 		appendN(t, w, r, 1, 100)
 		r.wait(100)
@@ -129,7 +129,7 @@ func TestRestart(t *testing.T) {
 		}
 		c.host(stream) // a replica that has stored nothing yet is made again
 		began := time.Now()
-		w = c.claim(2, stream, node.ClaimForce)
+		w = c.claim(2, stream, replication.ClaimForce)
 		if waited := time.Since(began); waited < 9*time.Second {
 			t.Fatalf("a restart forgot a lease: the next claim served after %v", waited)
 		}
@@ -167,7 +167,7 @@ func TestIdleStreamsCostNothing(t *testing.T) {
 func TestGroupCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 1)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		synctest.Wait()
 		release := c.stores[1].holdSyncs()
 		before := len(c.stores[1].appliedSoFar())
@@ -192,7 +192,7 @@ func TestGroupCommit(t *testing.T) {
 func TestAsk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 3)
-		c.claim(2, stream, node.ClaimWait)
+		c.claim(2, stream, replication.ClaimWait)
 		synctest.Wait() // the claim has needed only a majority
 		got := c.nodes[1].Ask(t.Context(), stream, c.config, replication.Probe{}, true)
 		if len(got) != 3 {
@@ -251,7 +251,7 @@ func TestAsk(t *testing.T) {
 func TestDelete(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 1)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		r := newReplies()
 		appendN(t, w, r, 1, 100)
 		r.wait(100)
@@ -277,7 +277,7 @@ func TestDelete(t *testing.T) {
 		release := c.stores[1].holdSyncs()
 		c.host(stream)
 		claimed := make(chan *node.Writer, 1)
-		go func() { claimed <- c.claim(1, stream, node.ClaimWait) }()
+		go func() { claimed <- c.claim(1, stream, replication.ClaimWait) }()
 		synctest.Wait()
 		if len(claimed) > 0 {
 			t.Fatal("a claim was served that nothing durable stands behind")
@@ -339,7 +339,7 @@ func TestConfig(t *testing.T) {
 func TestTrim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 3)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		r := newReplies()
 		appendN(t, w, r, 1, 100)
 		r.wait(100)
@@ -365,7 +365,7 @@ func TestTrim(t *testing.T) {
 func TestStrayMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 1)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		gone := replication.ClaimID{Node: 1, Nonce: 1 << 60}
 		c.nodes[1].Deliver([]replication.Envelope{
 			{Stream: stream, From: 2, To: 3, Msg: replication.Probe{}},

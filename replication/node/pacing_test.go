@@ -116,7 +116,7 @@ func (c *cluster) claimInOneShard(n int) (writers []*node.Writer) {
 	c.open(1, node.Limits{})
 	for i := range replication.StreamID(n) {
 		c.host(7 + i)
-		writers = append(writers, c.claim(1, 7+i, node.ClaimWait))
+		writers = append(writers, c.claim(1, 7+i, replication.ClaimWait))
 	}
 	synctest.Wait()
 	return writers

@@ -44,7 +44,7 @@ func outcome(t *testing.T, w *node.Writer) replication.Reply {
 func TestFullDisks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newWatched(t, 3)
-		w, catalog := c.claim(3, stream, node.ClaimWait), c.claim(3, replication.SystemStream, node.ClaimWait)
+		w, catalog := c.claim(3, stream, replication.ClaimWait), c.claim(3, replication.SystemStream, replication.ClaimWait)
 		want := func(what string, w *node.Writer, became replication.Outcome, why replication.Cause) {
 			t.Helper()
 			if r := outcome(t, w); r.Outcome != became || r.Why != why {
@@ -62,7 +62,7 @@ func TestFullDisks(t *testing.T) {
 		room(node.RoomLow, 2)
 		want("two are full", w, replication.NotApplied, replication.CauseNoSpace)
 		want("two are full, catalog", catalog, replication.Applied, replication.CauseNone)
-		w = c.claim(1, stream, node.ClaimForce)
+		w = c.claim(1, stream, replication.ClaimForce)
 		want("two are full, after a claim", w, replication.NotApplied, replication.CauseNoSpace)
 		room(node.RoomNone, 1, 2)
 		want("two have nothing left, catalog", catalog, replication.NotApplied, replication.CauseNoSpace)
@@ -72,7 +72,7 @@ func TestFullDisks(t *testing.T) {
 		c.kill(2)
 		c.open(2, node.Limits{})
 		c.host(stream + 1)
-		w2 := c.claim(3, stream+1, node.ClaimWait)
+		w2 := c.claim(3, stream+1, replication.ClaimWait)
 		want("after a restart", w2, replication.NotApplied, replication.CauseNoSpace)
 
 		room(node.RoomEnough, 2)
@@ -87,7 +87,7 @@ func TestFullDisks(t *testing.T) {
 func TestLooksAfterBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newWatched(t, 1)
-		w := c.claim(1, stream, node.ClaimWait)
+		w := c.claim(1, stream, replication.ClaimWait)
 		looks := func() int {
 			c.stores[1].mu.Lock()
 			defer c.stores[1].mu.Unlock()

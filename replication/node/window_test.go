@@ -38,7 +38,7 @@ func newWindow(t *testing.T, streams int) (c *cluster, writers []*node.Writer, r
 	for i := range streams {
 		id := stream + replication.StreamID(i)
 		c.host(id)
-		writers = append(writers, c.claim(1, id, node.ClaimWait))
+		writers = append(writers, c.claim(1, id, replication.ClaimWait))
 	}
 	return c, writers, c.stores[1].holdSyncs()
 }
@@ -177,7 +177,7 @@ func TestWindowBesideStuckWriters(t *testing.T) {
 		c.kill(2)
 		c.config.Members = c.config.Members[:1]
 		c.host(stream)
-		healthy := c.claim(1, stream, node.ClaimWait)
+		healthy := c.claim(1, stream, replication.ClaimWait)
 		hasRoom := func(w *node.Writer) bool {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
@@ -228,7 +228,7 @@ func TestKeepIsShared(t *testing.T) {
 		var writers []*node.Writer
 		for i := range 8 {
 			c.host(stream + replication.StreamID(i))
-			writers = append(writers, c.claim(1, stream+replication.StreamID(i), node.ClaimWait))
+			writers = append(writers, c.claim(1, stream+replication.StreamID(i), replication.ClaimWait))
 		}
 		back := c.nodes[3]
 		c.net.cut(3)

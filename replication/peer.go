@@ -43,7 +43,8 @@ type peer struct {
 	// refused is why the replica takes no part in this term, or 0. While it is set, serve sends the replica nothing.
 	refused Reason
 	// refusedBy is the claim that the replica has promised instead, and refusedFor the term of that promise. The writer
-	// is fenced when a majority of the members names the same claim.
+	// is fenced when a majority of the members names the same claim. During a move, a majority of the old members is
+	// enough too, and while the lease is valid it is required: see keepsOldMembers.
 	refusedBy  ClaimID
 	refusedFor Term
 	// released says that the replica has answered Release. A releasing writer is closed when a majority has.
@@ -58,7 +59,7 @@ type peer struct {
 	// Invariant: flush never falls, and flush <= window.tail() (I3). It is 0 until the peer follows.
 	flush EntryID
 	// flushEnd is the window's offset at flush, or an earlier offset if the window has dropped that entry. No Append
-	// starts Limits.Peer bytes or more beyond flushEnd, which limits what a replica that hangs is sent.
+	// with entries starts Limits.Peer bytes or more beyond flushEnd, which limits what a replica that hangs is sent.
 	flushEnd uint64
 	// sent is a point that the replica was sent or told to jump to. It remembers the offset there, so that flushEnd can
 	// rise after the window has dropped the entry. It is replaced only once flush has reached it.
@@ -68,8 +69,9 @@ type peer struct {
 	//
 	// Invariant: next <= window.tail()+1. It falls only when the replica reports a hole.
 	next EntryID
-	// commit is the last commit that was sent to the replica. While it is below Writer.commit, a notice is due at
-	// commitDue. That is at once while commit < awaited (see Awaited), and late if the replica has no readers (unread).
+	// commit is the last commit that was sent to the replica, or that ask has left to the next Append. While it is below
+	// Writer.commit, a notice is due at commitDue. That is at once while commit < awaited (see Awaited), and late if the
+	// replica has no readers (unread).
 	commit  EntryID
 	unread  bool
 	awaited EntryID

@@ -155,7 +155,8 @@ func onlyOnce(socket net.Conn) func(context.Context, string) (net.Conn, error) {
 // with an error.
 const noMethod = ""
 
-// confirm returns nil if the other end of conn, which was dialled at addr, is the peer and accepts this node.
+// confirm returns nil if the other end of conn, which was dialled at addr, is the peer and accepts this node. It also
+// records the socket that conn really uses.
 func (p *peer) confirm(ctx context.Context, conn *connection, addr string) error {
 	ctx, cancel := context.WithCancel(p.net.withHandshake(ctx, p.ID))
 	defer cancel()

@@ -53,7 +53,7 @@ type Limits struct {
 	MessageBytes int // 64 MiB; counts only entries
 	// WindowBytes bounds the entries that all writers of the node have in flight, with their
 	// overhead. Further appends are refused with ErrFull before they are queued. A single
-	// writer gets half of it.
+	// writer gets half of it. Writers without a majority may hold more: see window.
 	WindowBytes int // 16 MiB, or down to half of that with a small Space.Reserve
 	// KeepBytes bounds the committed entries that all writers of the node keep for replicas
 	// that are behind. Above it, entries are dropped, first from the writers that keep most. A

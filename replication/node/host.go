@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Host, SetAside, Freeze, SetVoid, MoveVoid and Delete change what this node has of a stream. For one stream, only
-// one of them may run at a time.
+// Host, SetAside, Freeze, SetVoid, MoveVoid, Keep, RaiseTo and Delete change what this node has of a stream. For one
+// stream, only one of them may run at a time.
 
 // ErrOccupied means that a void copy is stored where the replica would be. MoveVoid makes room.
 var ErrOccupied = errors.New("a void copy is in the place of the replica")

@@ -198,7 +198,7 @@ func (n *Node) Stored() (ids []replication.StreamID) {
 
 // Held is the memory that a node uses for its writers' entries, in bytes.
 type Held struct {
-	InFlight int64 // at most Limits.WindowBytes and one group, and stuckWindows times more without majorities
+	InFlight int64 // at most Limits.WindowBytes and one group, besides the bytes of stuck writers: see window
 	Kept     int64 // at most Limits.KeepBytes, or twice that with many shards
 }
 

@@ -3,6 +3,7 @@ package clock
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 
@@ -23,8 +24,13 @@ import (
 // A period matters for as long as the longest retention. So nodes store their periods, and a node that starts asks its
 // peers for theirs: it may be new, or may have been down during the jump.
 
-// Period is a range of dates that may be too early, in µs since 1970. It is stored as JSON, so a field keeps its name.
-type Period struct{ From, To int64 }
+// Period is a range of dates that may be too early. It is stored and sent as JSON, so a field keeps its name.
+type Period struct {
+	From, To int64 // in µs since 1970
+	// Open means that the jump has not ended, so To is only an upper bound. No other period is ever shortened: the
+	// nodes may start with wrong clocks that show a time within it.
+	Open bool
+}
 
 // maxPeriods limits how many periods a node remembers. It forgets the oldest ones.
 const maxPeriods = 1000
@@ -42,14 +48,14 @@ func (c *Clock) Spare(cutoff int64) int64 {
 	return spared
 }
 
-// noteBackdatedLocked updates the periods after a comparison. During a jump, its period ends in the future.
+// noteBackdatedLocked updates the periods after a comparison.
 func (c *Clock) noteBackdatedLocked() {
 	switch j := c.jump; {
 	case j == nil && c.settled: // the node trusts its time, whether the clocks have returned or not
 		now := c.agreed.wall(c.Now())
 		for i, p := range c.backdated {
-			if p.From < now { // otherwise the clocks may be behind, and the period is needed once they are corrected
-				c.backdated[i].To = min(p.To, now)
+			if p.Open && p.From < now { // before From, the clocks may be behind, and the period is needed later
+				c.backdated[i] = Period{From: p.From, To: min(p.To, now)}
 			}
 		}
 	case j != nil && (j.taken || j.to > j.from): // the node has used the earlier of the two times
@@ -57,16 +63,17 @@ func (c *Clock) noteBackdatedLocked() {
 		c.addBackdatedLocked(Period{
 			From: min(j.from, j.to).wall(began.Add(-c.cfg.Hold)),
 			To:   max(j.from, j.to).wall(j.until.Add(c.cfg.Hold)), // the comparison that ends the jump may come late
+			Open: true,
 		})
 	}
 }
 
-// addBackdatedLocked adds a period, and merges it with those that it overlaps.
+// addBackdatedLocked adds a period, and merges it with those of its kind that it overlaps.
 func (c *Clock) addBackdatedLocked(added Period) {
 	var all []Period
 	for _, p := range c.backdated {
-		if p.From <= added.To && added.From <= p.To {
-			added = Period{From: min(p.From, added.From), To: max(p.To, added.To)}
+		if p.Open == added.Open && p.From <= added.To && added.From <= p.To {
+			added.From, added.To = min(p.From, added.From), max(p.To, added.To)
 		} else {
 			all = append(all, p)
 		}
@@ -77,13 +84,10 @@ func (c *Clock) addBackdatedLocked(added Period) {
 }
 
 // ServeBackdated answers rpc.Backdated.
-func (c *Clock) ServeBackdated(context.Context, []byte) (answer []byte, _ error) {
+func (c *Clock) ServeBackdated(context.Context, []byte) ([]byte, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, p := range c.backdated {
-		answer = append(answer, rpc.Encode(uint64(p.From), uint64(p.To))...)
-	}
-	return answer, nil
+	return json.Marshal(c.backdated)
 }
 
 // learnBackdated adds the periods of the peers that are not in answered yet. Once per start is enough, because a running
@@ -96,13 +100,14 @@ func (c *Clock) learnBackdated(ctx context.Context, answered map[replication.Nod
 		limited, cancel := context.WithTimeout(ctx, readTimeout)
 		answer, err := c.cfg.Call(limited, p.ID, rpc.Backdated, nil)
 		cancel()
-		if err != nil && !errors.Is(err, rpc.ErrUnsupported) {
-			continue
+		var periods []Period
+		if err == nil {
+			err = json.Unmarshal(answer, &periods)
 		}
-		answered[p.ID] = true
+		answered[p.ID] = err == nil || errors.Is(err, rpc.ErrUnsupported)
 		c.mu.Lock()
-		for words := rpc.Decode[uint64](answer); len(words) >= 2; words = words[2:] {
-			c.addBackdatedLocked(Period{From: int64(words[0]), To: int64(words[1])})
+		for _, period := range periods {
+			c.addBackdatedLocked(period)
 		}
 		c.mu.Unlock()
 	}

@@ -216,30 +216,31 @@ func TestJumpAfterStartBackdates(t *testing.T) {
 	}
 }
 
-// pause lets all machines pause for eight hours, and returns a date that the nodes issue too early afterwards.
-func (c cluster) pause() (held int64) {
-	c.set(8 * time.Hour)
-	held = c[0].clock.Wall()
-	<-time.After(11 * time.Minute)
-	return held
-}
-
-// A start with clocks that are far behind must not make the nodes forget a pause.
+// A start with clocks that are behind must not make the nodes forget a pause, even if the clocks show a time within
+// the pause, or if the nodes were stopped before they had taken the new time.
 func TestStartInThePastKeepsPause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := holding(t, 3, time.Hour)
-		held := c.pause()
-		c.restartAll(t, -decade)
-		c.restartAll(t, 8*time.Hour)
-		c.wantSpared(t, 6*time.Hour, map[int64]bool{held - time.Hour.Microseconds(): false, held: true})
-	})
+	for _, test := range []struct{ stopAfter, off time.Duration }{
+		{11 * time.Minute, -decade}, {11 * time.Minute, time.Hour}, {time.Minute, -decade},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := holding(t, 3, time.Hour)
+			c.set(8 * time.Hour)
+			held := c[0].clock.Wall()
+			<-time.After(test.stopAfter)
+			c.restartAll(t, test.off)
+			c.restartAll(t, 8*time.Hour)
+			c.wantSpared(t, 6*time.Hour, map[int64]bool{held - time.Hour.Microseconds(): false, held: true})
+		})
+	}
 }
 
 // The entries that were dated too early must stay protected when new nodes replace all those that have seen the pause.
 func TestNewNodesLearnOfPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := holding(t, 3, time.Hour)
-		held := c.pause()
+		c.set(8 * time.Hour)
+		held := c[0].clock.Wall()
+		<-time.After(11 * time.Minute)
 		for i, m := range c {
 			m.saved.Store(nil)
 			c.restart(t, i)

@@ -77,7 +77,6 @@ func (f *filling) extentOf(stream replication.StreamID) (extent, error) {
 // erase deletes the entries low..high of a stream, as far as they are stored. Other
 // entries of the packs at both ends are kept.
 func (f *filling) erase(stream replication.StreamID, low, high replication.EntryID) error {
-	isTrim := low == 0
 	e, err := f.extentOf(stream)
 	if low, high = max(low, e.low), min(high, e.high); err != nil || low > high {
 		return err
@@ -95,11 +94,7 @@ func (f *filling) erase(stream replication.StreamID, low, high replication.Entry
 	}
 	for _, r := range rest {
 		f.store.backlog.Add(int64(len(r.Value)))
-		key := format.AppendEntryKey(nil, stream, r.Last)
-		if !isTrim { // after a trim, the older pack is as good as the new one: see tableDeletions
-			err = f.batch.Delete(key, nil)
-		}
-		if err := errors.Join(err, f.batch.Set(key, r.Value, nil)); err != nil {
+		if err := setAgain(f.batch, format.AppendEntryKey(nil, stream, r.Last), r.Value); err != nil {
 			return err
 		}
 	}

@@ -49,3 +49,20 @@ func (s *Store) StreamsInMemory() int {
 func (s *Store) ExciseStream(id replication.StreamID) error {
 	return s.files.excise(entriesUpTo(id, 1<<62))
 }
+
+// CompactStream compacts the tables with a stream's entries, but only down to the lowest level that has any, plus one.
+func (s *Store) CompactStream(id replication.StreamID) error {
+	span := entriesUpTo(id, 1<<62)
+	return s.db.Compact(context.Background(), span.Start, span.End, false)
+}
+
+// CopyPacks writes a stream's packs again, like the first step of a merge.
+func (s *Store) CopyPacks(id replication.StreamID) error {
+	files := make(map[blobID]bool)
+	for _, t := range s.reclaimer.entryTables() {
+		for _, file := range t.blobs {
+			files[file] = true
+		}
+	}
+	return (&packCopier{store: s}).copy(context.Background(), entriesUpTo(id, 1<<62), files)
+}

@@ -6,6 +6,8 @@ import (
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/walle-log/walle/engine/store/format"
 )
 
 // packCopier writes packs again as they are, so that they leave their blob files.
@@ -18,6 +20,9 @@ type packCopier struct {
 	read      []readPack // not written yet
 	readBytes uint64     // of their values
 	unflushed uint64     // bytes written since the last flush
+
+	// deleted has the keys that need setAgain. If all keys got that, tableDeletions would list them all for ever.
+	deleted map[packKey]bool
 }
 
 type readPack struct {
@@ -32,7 +37,10 @@ const (
 )
 
 // copy copies the packs in a span whose values are in some files, and flushes them.
-func (c *packCopier) copy(ctx context.Context, span pebble.KeyRange, files map[blobID]bool) error {
+func (c *packCopier) copy(ctx context.Context, span pebble.KeyRange, files map[blobID]bool) (err error) {
+	if c.deleted, err = c.store.files.deletionsIn(span); err != nil {
+		return err
+	}
 	it, err := c.store.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End})
 	if err != nil {
 		return err
@@ -87,7 +95,11 @@ func (c *packCopier) write() error {
 	}
 	b := s.db.NewBatch()
 	for _, p := range c.read {
-		if now.SeekGE(p.key) && bytes.Equal(now.Key(), p.key) && blobOf(now) == p.file {
+		unchanged := now.SeekGE(p.key) && bytes.Equal(now.Key(), p.key) && blobOf(now) == p.file
+		stream, last := format.SplitEntryKey(p.key)
+		if unchanged && c.deleted[packKey{stream, last}] {
+			err = errors.Join(err, setAgain(b, p.key, p.value))
+		} else if unchanged {
 			err = errors.Join(err, b.Set(p.key, p.value, nil))
 		}
 	}

@@ -51,7 +51,7 @@ func (v *salvager) copyPacks(b *pebble.Batch, l *layout, span pebble.KeyRange, f
 		if blobOf(it) == file {
 			var value []byte
 			if value, _, err = blobs.read(it.LazyValue()); err == nil {
-				err = b.Set(it.Key(), value, nil)
+				err = setAgain(b, it.Key(), value)
 			}
 		}
 	}

@@ -173,7 +173,7 @@ func TestEntriesWithForgottenTerms(t *testing.T) {
 	})
 }
 
-// Deletions at both ends of a log must not put the entries between them in doubt.
+// Deletions at both ends of a log must not put the packs between them in doubt. The first pack ends at entry 31.
 func TestForgottenTermsBetweenTrimAndTruncation(t *testing.T) {
 	fs := vfs.NewMem()
 	log, w := withForgottenTerms(replication.Configuration{Number: 3, Members: []replication.NodeID{1}})
@@ -181,12 +181,12 @@ func TestForgottenTermsBetweenTrimAndTruncation(t *testing.T) {
 	fork := *log
 	writeTable(t, fs, w, replication.Write{Stream: 1, Entries: log.Next(1)})
 	st, replacing := *w.State, fork.Marked(1, 100)
-	st.First, st.Base = 35, w.Entries[33].Position()
-	writeTable(t, fs, replication.Write{Stream: 1, State: &st, Below: 35, Truncate: true, Above: 100, Entries: replacing})
+	st.First, st.Base = 5, w.Entries[3].Position()
+	writeTable(t, fs, replication.Write{Stream: 1, State: &st, Below: 5, Truncate: true, Above: 100, Entries: replacing})
 	damageEntry(t, fs, replacing[0])
 	s := open(t, fs)
 	defer closeStore(t, s)
-	if read := s.Read(replication.Read{Stream: 1, From: 35, To: 100, MaxBytes: 1 << 20}); storetest.Ranges(read.Entries) != "35-100" || s.DamageFound() == 0 {
+	if read := s.Read(replication.Read{Stream: 1, From: 32, To: 100, MaxBytes: 1 << 20}); storetest.Ranges(read.Entries) != "32-100" || s.DamageFound() == 0 {
 		t.Errorf("after damage in %d files there are %s: %v", s.DamageFound(), storetest.Ranges(read.Entries), read.Err)
 	}
 }
@@ -242,6 +242,55 @@ func TestReplacedEntriesWithForgottenTerms(t *testing.T) {
 			}
 		}
 	})
+}
+
+// That also holds if the replacing pack was written again, and a compaction has merged its two versions, but has not
+// reached the replaced one.
+func TestReplacedEntriesBelowRewrittenPack(t *testing.T) {
+	for name, rewrite := range map[string]func(*store.Store) error{
+		"merge": func(s *store.Store) error { return s.CopyPacks(2) },
+		"trim": func(s *store.Store) error {
+			_, err := s.Apply([]replication.Write{{Stream: 2, Below: 40}}, false)
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fs := vfs.NewMem()
+			s := open(t, fs)
+			write := func(writes ...replication.Write) {
+				_, err := s.Apply(writes, false)
+				check(t, errors.Join(err, s.Checkpoint()))
+			}
+			old := (&storetest.Log{Term: 1}).Sized(40, 1000)
+			filler := (&storetest.Log{Term: 1}).Noise(200, 10_000) // so that Pebble uses a second level
+			write(replication.Write{Stream: 1, State: inTerms(1), Entries: filler},
+				replication.Write{Stream: 2, State: inTerms(1), Entries: old})
+			check(t, s.Compact())
+			log := storetest.Log{Term: 2, Prev: old[37].Position()}
+			replacing := log.Marked(2, 100)
+			write(replication.Write{Stream: 2, Truncate: true, Above: 38, State: inTerms(1, 39), Entries: replacing},
+				replication.Write{Stream: 3, State: inTerms(1), Entries: old[:1]})
+			check(t, rewrite(s))
+			log.Term = 3
+			st := inTerms(1, 39, 41)
+			st.Config = replication.Configuration{Number: 1, Members: []replication.NodeID{1, 2, 3}}
+			st.History = st.History[2:]
+			write(replication.Write{Stream: 2, State: st, Entries: log.Sized(1, 100), Commit: 41},
+				replication.Write{Stream: 3, Entries: old[1:2]})
+			check(t, s.CompactStream(3))
+			closeStore(t, s)
+			path, content := newestFile(t, fs, ".sst")
+			content[0] ^= 1
+			overwrite(t, fs, path, content)
+
+			s = open(t, fs)
+			defer closeStore(t, s)
+			entries, _ := storetest.Collect(s.Scan(node.ScanRequest{Stream: 2, From: 40, To: 40}))
+			if len(entries) > 0 || s.DamageFound() == 0 {
+				t.Errorf("after damage in %d files there is %v", s.DamageFound(), entries)
+			}
+		})
+	}
 }
 
 // Entries that were replaced, trimmed or dropped must not come back when the block with their deletion is lost.

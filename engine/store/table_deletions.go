@@ -2,6 +2,8 @@ package store
 
 import (
 	"encoding/binary"
+	"errors"
+	"maps"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -21,6 +23,34 @@ const tableDeletions = "walle.deleted"
 type packKey struct {
 	stream replication.StreamID
 	last   replication.EntryID
+}
+
+// setAgain replaces the value of a key. A plain Set would not do, even for the same entries: a compaction that merges
+// it with the previous version drops that version's kind, and so forgets that a deleted pack may lie in a lower level.
+func setAgain(b *pebble.Batch, key, value []byte) error {
+	return errors.Join(b.Delete(key, nil), b.Set(key, value, nil))
+}
+
+// deletionsIn returns the deletions of the tables in a span, except those of the last level, which hide nothing.
+func (f *files) deletionsIn(span pebble.KeyRange) (map[packKey]bool, error) {
+	l, err := f.layoutOf(span)
+	if err != nil {
+		return nil, err
+	}
+	defer l.close()
+	deleted := make(map[packKey]bool)
+	for _, t := range l.tables {
+		if t.level == len(f.options.Levels)-1 {
+			break
+		}
+		file, err := f.openTable(t.path)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(deleted, decodeDeletions(file.UserProperties))
+		file.Close() // it was only read
+	}
+	return deleted, nil
 }
 
 // decodeDeletions returns the deletions of a table with these properties; nil if they are not known.

@@ -2,8 +2,10 @@ package engine_test
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -229,4 +231,66 @@ func TestScrubFollowsRead_Slow(t *testing.T) {
 		f.awaitTotals(n2, "after the repair", func(t scrub.Totals) bool { return t.Damaged > 0 && t.Repaired == t.Damaged })
 		f.wholeHere(1, 7, 300)
 	})
+}
+
+// upwardDamage is a storage in which some ascending scans fail at one entry, although descending ones can read it.
+type upwardDamage struct {
+	node.Storage
+	entry    replication.EntryID
+	failures atomic.Int64 // how many more scans fail
+	scans    atomic.Int64
+}
+
+// maxScans ends a check that would never end: all later scans fail.
+const maxScans = 100
+
+func (s *upwardDamage) Scan(r node.ScanRequest) node.Scanner {
+	if s.scans.Add(1) > maxScans {
+		return scanWithError{err: errors.New("too many scans")}
+	}
+	if !r.Descending && r.From == s.entry && s.failures.Add(-1) >= 0 {
+		return scanWithError{err: node.ErrDamaged}
+	}
+	return s.Storage.Scan(r)
+}
+
+type scanWithError struct {
+	node.Scanner
+	err error
+}
+
+func (scanWithError) Next() bool   { return false }
+func (s scanWithError) Err() error { return s.err }
+func (scanWithError) Close() error { return nil }
+
+// A check must end if an entry is repaired while it looks for the end of the damage, and also if only descending
+// scans can read that entry.
+func TestCheckEndsAfterChangingDamage(t *testing.T) {
+	for _, test := range []struct {
+		entry, wantLast replication.EntryID
+		failures        int64
+		want            scrub.RunState
+	}{
+		{1, 30, 1, scrub.RunWhole}, {5, 30, 1, scrub.RunWhole},
+		{1, 1, maxScans, scrub.RunDamaged}, {5, 5, maxScans, scrub.RunDamaged},
+	} {
+		scene := func(t *testing.T) {
+			f := newFixture(t, 1)
+			f.fill(7, 30)
+			n, disk := f.Nodes[0], &upwardDamage{entry: test.entry}
+			n.Stop()
+			n.Wrap = func(s node.Storage) node.Storage { disk.Storage = s; return disk }
+			n.Start()
+			disk.failures.Store(test.failures)
+			check, err := n.Engine.Verifier.Verify(7, test.entry, 0, 1000)
+			if err != nil {
+				t.Fatal(err)
+			}
+			run, _, err := check.Next(f.ctx)
+			if err != nil || run.State != test.want || run.First != test.entry || run.Last != test.wantLast {
+				t.Errorf("%+v: after %d scans the run is %+v, %v", test, disk.scans.Load(), run, err)
+			}
+		}
+		t.Run(fmt.Sprint(test), func(t *testing.T) { enginetest.Run(t, scene) })
+	}
 }

@@ -215,23 +215,8 @@ func (w *walk) unreadable(to replication.EntryID, cause error) (Run, error) {
 	} else if !errors.Is(cause, node.ErrDamaged) {
 		return Run{}, cause
 	}
-	r := Run{First: w.next, State: RunDamaged, Err: cause}
-	// Search downwards from above for the lowest readable entry. A try is expensive if it
-	// meets a damaged block.
-	for ahead := replication.EntryID(64); r.Last == 0; ahead *= 8 {
-		high := min(to, w.next+ahead, w.next+maxDamagedRun-1)
-		if low := w.lowest(high); low <= high {
-			r.Last = low - 1
-			// A descending scan of the store may fail one entry early.
-			if _, ok := w.entry(low - 1); ok && low-1 > r.First {
-				r.Last--
-			}
-		} else if high < w.next+ahead {
-			r.Last = high
-		}
-	}
-	r.Last = w.beforeIntact(r.First, r.Last)
-	// Entries that were trimmed meanwhile, or that became a gap, are not damaged.
+	r := Run{First: w.next, Last: w.beforeIntact(w.next, w.lastUnreadable(to)), State: RunDamaged, Err: cause}
+	// Entries that were trimmed or repaired meanwhile, or that became a gap, are not damaged.
 	state, err := w.state()
 	if err != nil {
 		return Run{}, err
@@ -247,6 +232,25 @@ func (w *walk) unreadable(to replication.EntryID, cause error) (Run, error) {
 	}
 	w.next, w.known = r.Last+1, false
 	return r, nil
+}
+
+// lastUnreadable returns where the damage that begins at the next entry ends, or the entry before the next one if that
+// can be read by now. It searches downwards for the lowest readable entry, and starts well above, because a try is
+// expensive if it meets a damaged block.
+func (w *walk) lastUnreadable(to replication.EntryID) replication.EntryID {
+	for ahead := replication.EntryID(64); ; ahead *= 8 {
+		high := min(to, w.next+ahead, w.next+maxDamagedRun-1)
+		if low := w.lowest(high); low <= high {
+			last := max(low-1, w.next)
+			if _, ok := w.entry(last); ok { // a descending scan of the store may also fail one entry early
+				last--
+			}
+			return last
+		}
+		if high < w.next+ahead {
+			return high
+		}
+	}
 }
 
 // beforeIntact shortens the damaged run first..last so that it has no intact entry. The run becomes a gap, which would

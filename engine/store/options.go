@@ -1,12 +1,14 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math"
+	"runtime/debug"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -236,14 +238,27 @@ func (l logger) slow(i vfs.DiskSlowInfo) {
 	l.log.Warn("disk is slow", "file", i.Path, "operation", i.OpType.String(), "for", i.Duration)
 }
 
+// statisticsPause is the pause after Pebble has failed to load the statistics of a table. Close waits for it.
+const statisticsPause = 100 * time.Millisecond
+
+// backgroundError logs an error of Pebble's own goroutines.
+//
+// After it opens, Pebble (v2.1.7) loads the statistics of all tables, and repeats that at once until it succeeds. So a
+// table that can be neither opened nor replaced would take a processor and flood the log. Only that caller may be
+// paused, because the others hold Pebble's mutex, and only the stack tells them apart.
+func (l logger) backgroundError(err error) {
+	switch {
+	case bytes.Contains(debug.Stack(), []byte("scanReadStateTableStats")): // the reads of that table report its error
+		time.Sleep(statisticsPause)
+	case l.failure.first() == nil && !isFull(err): // otherwise the cause is logged already
+		l.log.Error("background work on storage failed", "error", err.Error()) // Error() leaves out the stack trace
+	}
+}
+
 // events logs what an operator should know.
 func (l logger) events() *pebble.EventListener {
 	return &pebble.EventListener{
-		BackgroundError: func(err error) {
-			if l.failure.first() == nil && !isFull(err) { // otherwise the cause is logged already
-				l.log.Error("background work on storage failed", "error", err.Error()) // Error() leaves out the stack trace
-			}
-		},
+		BackgroundError: l.backgroundError,
 		CompactionEnd: func(i pebble.CompactionInfo) {
 			l.room.ended(i.Err)
 			if i.Err != nil && !isFull(i.Err) && !errors.Is(i.Err, pebble.ErrCancelledCompaction) {

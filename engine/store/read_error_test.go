@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -39,4 +41,28 @@ func TestReadErrorIsNoDamage(t *testing.T) {
 	if done := s.Read(all); len(done.Entries) != 100 {
 		t.Errorf("the next read returns %d entries, %v", len(done.Entries), done.Err)
 	}
+}
+
+// A table that can be neither opened nor replaced must not keep a processor busy.
+func TestUnopenableTableIsRetriedSlowly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		writeTable(t, disk, replication.Write{Stream: 1, State: inTerms(1), Entries: (&storetest.Log{Term: 1}).Next(5)})
+		path, content := newestFile(t, disk, ".sst")
+		content[len(content)-1] ^= 1
+		overwrite(t, disk, path, content)
+		const tooMany = 100
+		var opens atomic.Int64
+		s := open(t, errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpOpen && op.Path == path && opens.Add(1) > tooMany {
+				time.Sleep(time.Second) // lets the simulated time pass
+			}
+			return nil
+		})))
+		defer closeStore(t, s)
+		<-time.After(5 * time.Second) // without a read or a write, the table is not replaced
+		if n := opens.Load(); n < 5 || n > tooMany {
+			t.Errorf("the table was opened %d times in five seconds", n)
+		}
+	})
 }

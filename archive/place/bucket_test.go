@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/tools/longtest"
 )
 
@@ -242,7 +243,9 @@ func TestSlowUpload(t *testing.T) {
 			r.Body = slowly{r.Body}
 			return false
 		})
-		must(t, p.Put(t.Context(), "file", make([]byte, 1<<20)))
+		ctx, cancel := progress.WithTimeout(t.Context(), time.Minute) // half of what the upload takes
+		defer cancel()
+		must(t, p.Put(ctx, "file", make([]byte, 1<<20)))
 	})
 }
 

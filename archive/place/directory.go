@@ -1,6 +1,7 @@
 package place
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"syscall"
 	"time"
 
@@ -54,7 +56,7 @@ func (d Directory) path(name string) string {
 	return filepath.Join(string(d), filepath.FromSlash(name))
 }
 
-func (d Directory) Put(_ context.Context, name string, data []byte) error {
+func (d Directory) Put(ctx context.Context, name string, data []byte) error {
 	folder := d.path(path.Dir(name))
 	if err := makeDirectory(folder); err != nil {
 		return err
@@ -66,13 +68,47 @@ func (d Directory) Put(_ context.Context, name string, data []byte) error {
 	return atomicfile.WriteFunc(d.path(name), func(f *os.File) error {
 		_ = f.Chmod(info.Mode() & 0o640) // the group may read if it may read the folder; not all mounts have modes
 		w := writeback.Writer{File: f, Uncached: true}
-		_, err := w.Write(data)
-		return err
+		for piece := range slices.Chunk(data, pieceBytes) {
+			if _, err := w.Write(piece); err != nil {
+				return err
+			}
+			progress.Report(ctx)
+		}
+		return nil
 	})
 }
 
-func (d Directory) Get(_ context.Context, name string) ([]byte, error) {
-	return os.ReadFile(d.path(name))
+func (d Directory) Get(ctx context.Context, name string) ([]byte, error) {
+	f, err := os.Open(d.path(name))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	var data bytes.Buffer
+	if info, err := f.Stat(); err == nil {
+		data.Grow(int(info.Size()) + bytes.MinRead)
+	}
+	if _, err := data.ReadFrom(inPieces{ctx, f}); err != nil {
+		return nil, err
+	}
+	return data.Bytes(), nil
+}
+
+// pieceBytes is how much of a file is read or written between two reports of progress.
+const pieceBytes = 256 << 10
+
+// inPieces is a reader that reports its progress.
+type inPieces struct {
+	ctx    context.Context
+	source io.Reader
+}
+
+func (r inPieces) Read(p []byte) (int, error) {
+	n, err := r.source.Read(p[:min(len(p), pieceBytes)])
+	if n > 0 {
+		progress.Report(r.ctx)
+	}
+	return n, err
 }
 
 // List follows links, as Put and Get do.

@@ -13,15 +13,15 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
-func (d Directory) GetRange(_ context.Context, name string, offset, length int64) ([]byte, error) {
+func (d Directory) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
 	f, err := os.Open(d.path(name))
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	data := make([]byte, length)
-	n, err := f.ReadAt(data, offset)
-	if err != nil && err != io.EOF {
+	n, err := io.ReadFull(inPieces{ctx, io.NewSectionReader(f, offset, length)}, data)
+	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
 		return nil, err
 	}
 	return data[:n], nil

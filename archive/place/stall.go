@@ -36,7 +36,7 @@ func (g stallGuard) Do(req *http.Request) (*http.Response, error) {
 
 	req = req.WithContext(ctx)
 	if req.Body != nil && req.Body != http.NoBody {
-		req.Body = watchedBody{req.Body, alive, func() {}}
+		req.Body = watchedBody{req.Body, func() { alive(); progress.Report(ctx) }, func() {}}
 	}
 	response, err := g.client.Do(req)
 	if err != nil {

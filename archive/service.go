@@ -46,6 +46,8 @@ type Service struct {
 	cache  *cache
 	trims  trimPoints
 	stores sync.Map // of state.Location to Store
+
+	verifying sync.Map // of each verifyRequest at work to an *atomic.Bool: it has advanced since its caller last asked
 }
 
 // Open makes the engine read archived entries.
@@ -60,6 +62,7 @@ func Open(cfg Config) *Service {
 func (s *Service) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.ArchiveProbe, rpc.JSON(s.serveProbe))
 	mux.Handle(rpc.ArchiveVerify, rpc.JSON(s.serveVerify))
+	mux.Handle(rpc.ArchiveVerifying, rpc.JSON(s.serveVerifying))
 	mux.Handle(rpc.ArchiveLacks, rpc.JSON(s.serveLack))
 	mux.Handle(rpc.ArchiveOwned, rpc.JSON(s.Ownership.serveOwned))
 	mux.Handle(rpc.ArchiveAcquired, rpc.JSON(s.Ownership.serveAcquired))

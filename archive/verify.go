@@ -6,23 +6,32 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
-// verifyTimeout limits how long a node may take to read an object back.
-const verifyTimeout = time.Minute
+const (
+	// verifyTimeout limits how long a node that reads an object back may go without progress.
+	verifyTimeout = time.Minute
+	// verifyPollEvery is how often that node is asked whether it makes progress.
+	verifyPollEvery = verifyTimeout / 4
+)
 
-// verifyRequest is the request of rpc.ArchiveVerify.
+// verifyRequest is the request of rpc.ArchiveVerify and rpc.ArchiveVerifying.
 type verifyRequest struct {
 	Location state.LocationID
 	Stream   replication.StreamID
 	Object   string
+	Caller   replication.NodeID // two members may upload the same object
 }
 
 // verdict is the answer of all calls. An empty answer must not pass for a success.
@@ -50,7 +59,7 @@ func (s *Service) Verify(ctx context.Context, st *Stream, n object.Name) error {
 	snapshot := s.cfg.Catalog.Snapshot()
 	failed := errors.New("no other node is connected that could read the object back")
 	for _, id := range s.verifiers(snapshot, st.Config) {
-		err := ask(ctx, s, id, rpc.ArchiveVerify, s.serveVerify, verifyRequest{st.Location.ID, st.ID, n.String()})
+		err := s.verifyOn(ctx, id, verifyRequest{st.Location.ID, st.ID, n.String(), s.cfg.Self})
 		if err == nil {
 			return nil
 		}
@@ -58,6 +67,29 @@ func (s *Service) Verify(ctx context.Context, st *Stream, n object.Name) error {
 		failed = fmt.Errorf("node %s cannot read back what this node has written: %w", node.Name, err)
 	}
 	return failed
+}
+
+// verifyOn has one node read an object back, for as long as that node advances. A call tells nothing before its answer,
+// so a second call asks about the progress.
+func (s *Service) verifyOn(ctx context.Context, node replication.NodeID, req verifyRequest) error {
+	var polling sync.WaitGroup
+	defer polling.Wait()
+	ctx, cancel := progress.WithTimeout(ctx, verifyTimeout)
+	defer cancel()
+	polling.Go(func() {
+		for node != s.cfg.Self && backoff.Sleep(ctx, verifyPollEvery) {
+			if advances, _ := rpc.CallJSON[bool](ctx, s.cfg.Peers, node, rpc.ArchiveVerifying, req); advances {
+				progress.Report(ctx)
+			}
+		}
+	})
+	return ask(ctx, s, node, rpc.ArchiveVerify, s.serveVerify, req)
+}
+
+// serveVerifying answers rpc.ArchiveVerifying.
+func (s *Service) serveVerifying(_ context.Context, req verifyRequest) (advances bool) {
+	advanced, ok := s.verifying.Load(req)
+	return ok && advanced.(*atomic.Bool).Swap(false)
 }
 
 // verifiers lists the connected nodes that may verify an object: the other members, or if there are none, the other
@@ -78,12 +110,10 @@ func (s *Service) connected(nodes []replication.NodeID) []replication.NodeID {
 	return slices.DeleteFunc(slices.Concat(nodes[turn:], nodes[:turn]), func(n replication.NodeID) bool { return !s.cfg.Alive(n) })
 }
 
-// ask calls a method on a node, or here if that is this one.
+// ask calls a method on a node, or calls here if the node is this one. The caller sets the timeout.
 func ask[Request any](
 	ctx context.Context, s *Service, node replication.NodeID, method string, here func(context.Context, Request) verdict, req Request,
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
-	defer cancel()
 	if node == s.cfg.Self {
 		return here(ctx, req).err()
 	}
@@ -92,7 +122,10 @@ func ask[Request any](
 }
 
 func (s *Service) serveVerify(ctx context.Context, req verifyRequest) verdict {
-	return verdictOf(s.verifyHere(ctx, req))
+	advanced := new(atomic.Bool)
+	s.verifying.Store(req, advanced)
+	defer s.verifying.CompareAndDelete(req, advanced)
+	return verdictOf(s.verifyHere(progress.WithObserver(ctx, func() { advanced.Store(true) }), req))
 }
 
 func (s *Service) verifyHere(ctx context.Context, req verifyRequest) error {

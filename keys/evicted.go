@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -18,7 +19,7 @@ import (
 const (
 	// fetchesAtOnce is how many indexes of one builder fetch their evicted part at the same time.
 	fetchesAtOnce = 2
-	// fetchTimeout limits the work for one segment.
+	// fetchTimeout limits how long the work for one segment may go without progress.
 	fetchTimeout = 5 * time.Minute
 )
 
@@ -31,7 +32,7 @@ func (s *stream) fetch(next span, first replication.EntryID) {
 		defer s.fetching.Store(false)
 		b.fetches <- struct{}{}
 		defer func() { <-b.fetches }()
-		ctx, cancel := context.WithTimeout(x.closing, fetchTimeout)
+		ctx, cancel := progress.WithTimeout(x.closing, fetchTimeout)
 		defer cancel()
 		if s.copySegment(ctx, next.low) {
 			s.purgeBelow.Store(uint64(first)) // the copy may cover entries that this node has already purged

@@ -23,6 +23,7 @@ type Store struct {
 	Name   string
 	Away   atomic.Bool  // all requests fail
 	Delay  atomic.Int64 // the time.Duration that each request takes
+	Slow   atomic.Int64 // the time.Duration that an object with entries is on its way, with steady progress
 	Frozen atomic.Bool  // objects with entries cannot be read, as in a cold storage class
 	Full   atomic.Bool  // nothing can be written
 
@@ -53,6 +54,17 @@ func (s *Store) do(ctx context.Context, kind request.Kind, apply func() error) e
 	return apply()
 }
 
+// transfer waits as Slow says.
+func (s *Store) transfer(ctx context.Context, name string) error {
+	for left := time.Duration(s.Slow.Load()); left > 0 && strings.Contains(name, "/entries/"); left -= time.Second {
+		if !backoff.Sleep(ctx, time.Second) {
+			return ctx.Err()
+		}
+		progress.Report(ctx)
+	}
+	return nil
+}
+
 // BeforePut has f called at the start of each Put. It may change the data.
 func (s *Store) BeforePut(f func(name string, data []byte)) { s.beforePut.Store(&f) }
 
@@ -60,6 +72,9 @@ func (s *Store) Put(ctx context.Context, name string, data []byte) error {
 	data = slices.Clone(data)
 	if f := s.beforePut.Load(); f != nil {
 		(*f)(name, data)
+	}
+	if err := s.transfer(ctx, name); err != nil {
+		return err
 	}
 	return s.do(ctx, request.Put, func() error {
 		if s.Full.Load() {
@@ -71,6 +86,9 @@ func (s *Store) Put(ctx context.Context, name string, data []byte) error {
 }
 
 func (s *Store) Get(ctx context.Context, name string) (data []byte, err error) {
+	if err := s.transfer(ctx, name); err != nil {
+		return nil, err
+	}
 	err = s.do(ctx, request.Get, func() error {
 		stored, ok := s.objects[name]
 		if !ok {

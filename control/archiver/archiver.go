@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/object"
@@ -56,14 +55,14 @@ const (
 
 const (
 	visitsAtOnce = 16
-	// visitTimeout limits how long a visit may go without progress, and how long each other piece of work may take.
+	// visitTimeout limits how long a visit, or any other piece of work, may go without progress.
 	visitTimeout = 5 * time.Minute
 )
 
 // Archiver does one node's part of the archiving.
 type Archiver struct {
 	cfg     Config
-	objects *semaphore.Weighted
+	objects *memory
 	pace    *pacer
 }
 
@@ -74,7 +73,7 @@ func New(cfg Config) *Archiver {
 	cfg.FrameBytes = cmp.Or(cfg.FrameBytes, object.FrameBytes)
 	cfg.MemoryBytes = cmp.Or(cfg.MemoryBytes, 4*cfg.ObjectBytes)
 	pace := &pacer{every: paceTicks * cfg.Tick, paid: make(map[payer]time.Time)}
-	return &Archiver{cfg, semaphore.NewWeighted(int64(max(1, cfg.MemoryBytes/cfg.ObjectBytes))), pace}
+	return &Archiver{cfg, newMemory(max(1, cfg.MemoryBytes/cfg.ObjectBytes)), pace}
 }
 
 // Run works until ctx ends.
@@ -111,27 +110,11 @@ func (a *Archiver) awaitArchive(ctx context.Context) bool {
 
 func (a *Archiver) every(ctx context.Context, ticks time.Duration, work func(context.Context)) {
 	for ctx.Err() == nil {
-		limited, cancel := context.WithTimeout(ctx, visitTimeout)
+		limited, cancel := progress.WithTimeout(ctx, visitTimeout)
 		work(limited)
 		cancel()
 		backoff.Sleep(ctx, ticks*a.cfg.Tick)
 	}
-}
-
-// holdObject waits until one more object fits into memory, and returns the function that frees that memory.
-//
-// The beginning and the end of the work on an object both count as progress. A step of a visit keeps nothing unless it
-// finishes several objects, and it shares the link with all other visits. With a timeout for the whole visit, a backlog of
-// many streams would never be archived on a slow link.
-func (a *Archiver) holdObject(ctx context.Context) (release func(), _ error) {
-	if err := a.objects.Acquire(ctx, 1); err != nil {
-		return nil, err
-	}
-	progress.Report(ctx)
-	return func() {
-		a.objects.Release(1)
-		progress.Report(ctx)
-	}, nil
 }
 
 func (a *Archiver) change(ctx context.Context, ch state.ArchiveChanged) error {
@@ -149,7 +132,7 @@ func (a *Archiver) checkStore(ctx context.Context) {
 			failed = err
 		}
 	}
-	if errors.Is(ctx.Err(), context.Canceled) {
+	if errors.Is(context.Cause(ctx), context.Canceled) { // the node stops
 		return
 	}
 	service.Findings.Set(0, archive.Unreachable, failed)

@@ -12,6 +12,7 @@
 // An object is written once it would be full, or once its first entry is beyond a local limit. It then takes all
 // committed entries, so a quiet stream makes one object for each period of local_retention, or of object.MaxPeriod.
 //
+//	memory.go    limits the objects that are in memory
 //	pace.go      limits how often small objects are written
 //	leftovers.go deletes the objects of failed uploads
 //	strays.go    finds the unrecorded uploads of a history that was rolled back

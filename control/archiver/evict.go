@@ -117,7 +117,7 @@ func (v *visit) readBack(ctx context.Context, objects object.Manifest) (next rep
 
 // check reads a whole object.
 func (v *visit) check(ctx context.Context, n object.Name) error {
-	release, err := v.holdObject(ctx)
+	ctx, release, err := v.objects.hold(ctx)
 	if err != nil {
 		return err
 	}

@@ -86,7 +86,7 @@ func (v *visit) copyObjects(ctx context.Context, rest object.Span, to *archive.S
 }
 
 func (v *visit) copy(ctx context.Context, n object.Name, to *archive.Stream) error {
-	release, err := v.holdObject(ctx)
+	ctx, release, err := v.objects.hold(ctx)
 	if err != nil {
 		return err
 	}

@@ -85,7 +85,7 @@ func (w *sweeper) checkRecorded(ctx context.Context, st *archive.Stream, remaind
 
 // writeRemainder stores the entries from first on of any intact source, and returns once they are verified and listed.
 func (w *sweeper) writeRemainder(ctx context.Context, st *archive.Stream, sources []object.Name, first replication.EntryID) (n object.Name, err error) {
-	release, err := w.holdObject(ctx)
+	ctx, release, err := w.objects.hold(ctx)
 	if err != nil {
 		return n, err
 	}

@@ -147,7 +147,7 @@ func (v *visit) write(
 	source := &lookahead{Scanner: scan}
 	storing, live := errgroup.WithContext(ctx)
 	for last.ID < due && len(names) < objectsPerStep {
-		release, err := v.holdObject(live)
+		held, release, err := v.objects.hold(live)
 		if err != nil {
 			return nil, last, cmp.Or(storing.Wait(), err)
 		}
@@ -155,7 +155,7 @@ func (v *visit) write(
 			Stream: st.ID, Recovered: uint64(st.Config.Recovered), Prev: prev,
 			Before: object.Mark{Position: last.Position, AppendedAt: last.AppendedAt},
 		}, v.cfg.FrameBytes)
-		if last, err = v.fill(live, w, source, divide); err != nil {
+		if last, err = v.fill(held, w, source, divide); err != nil {
 			release()
 			return nil, last, cmp.Or(storing.Wait(), err)
 		}
@@ -164,7 +164,7 @@ func (v *visit) write(
 		v.noteLeftovers(name)
 		storing.Go(func() error {
 			defer release()
-			return v.store(live, st, name, data)
+			return v.store(held, st, name, data)
 		})
 	}
 	if err := storing.Wait(); err != nil {

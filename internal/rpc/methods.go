@@ -101,6 +101,9 @@ const (
 	ArchiveProbe = "archive/probe" // JSON → JSON
 	// ArchiveVerify asks a node to read an object back, and to compare it with its replica.
 	ArchiveVerify = "archive/verify" // JSON → JSON
+	// ArchiveVerifying asks whether a call of ArchiveVerify has advanced since the last such question. Release 0.9
+	// answers with an error.
+	ArchiveVerifying = "archive/verifying" // JSON → JSON
 	// ArchiveLacks asks a node which run of entries around one its copy of a stream cannot return.
 	ArchiveLacks = "archive/lacks" // JSON → JSON
 	// ArchiveOwned asks a node what it knows of the cluster's right to a location.
@@ -144,7 +147,8 @@ var requests = map[string]sizes{
 
 	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
 	IndexSegment: words(4, 4), IndexLookUp: anySize, IndexProgress: anySize, Purge: anySize,
-	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveLacks: anySize, ArchiveOwned: anySize, ArchiveAcquired: anySize,
+	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveVerifying: anySize, ArchiveLacks: anySize,
+	ArchiveOwned: anySize, ArchiveAcquired: anySize,
 	Keys: anySize, KeysOrIDs: anySize, Health: anySize, Metrics: anySize, Sessions: anySize, Usage: anySize,
 }
 

@@ -58,6 +58,7 @@ func TestReleasedMethods(t *testing.T) {
 		{IndexProgress, "index/progress", 0, none},
 		{ArchiveProbe, "archive/probe", 2, none},
 		{ArchiveVerify, "archive/verify", 2, none},
+		{ArchiveVerifying, "archive/verifying", 2, none},
 		{ArchiveLacks, "archive/lacks", 2, none},
 		{ArchiveAcquired, "archive/acquired", 2, none},
 		{ArchiveOwned, "archive/owned", 2, none},

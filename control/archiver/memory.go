@@ -1,0 +1,37 @@
+package archiver
+
+import (
+	"context"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/walle-log/walle/internal/progress"
+)
+
+// memory limits the objects that all visits and the sweeper hold. Any goroutine may use it.
+type memory struct {
+	objects *semaphore.Weighted
+	waiting sync.Map // its keys point to the contexts of the calls of hold that wait
+}
+
+func newMemory(objects int) *memory { return &memory{objects: semaphore.NewWeighted(int64(objects))} }
+
+// hold waits until one more object fits. It returns the context for the work on that object, and the function that frees
+// the memory.
+//
+// The progress of that work also counts for all callers that wait. A visit that timed out in the queue would lose the
+// objects of its unfinished step, so on a slow link, a backlog of many streams would never be archived.
+func (m *memory) hold(ctx context.Context) (held context.Context, release func(), _ error) {
+	m.waiting.Store(&ctx, nil)
+	defer m.waiting.Delete(&ctx)
+	if err := m.objects.Acquire(ctx, 1); err != nil {
+		return nil, nil, err
+	}
+	held = progress.WithObserver(ctx, func() {
+		for waiter := range m.waiting.Range {
+			progress.Report(*waiter.(*context.Context))
+		}
+	})
+	return held, func() { m.objects.Release(1) }, nil
+}

@@ -33,8 +33,12 @@ func (c *counters) draw(ctx context.Context, d *state.Desc, count int) (int64, e
 		return 0, err
 	}
 	if name, greatest := sequenceOf(d); before > greatest-int64(count) {
+		hint := "Give the column the type bigint with ALTER TABLE, or move the counter with setval()."
+		if greatest == math.MaxInt64 {
+			hint = "Move the counter to a range of unused numbers with setval()."
+		}
 		return 0, pgerror.Newf(pgerrcode.SequenceGeneratorLimitExceeded, "nextval: reached maximum value of sequence \"%s\" (%d)", name, greatest).
-			WithHint("Give the column the type bigint with ALTER TABLE, or move the counter with setval().")
+			WithHint(hint)
 	}
 	c.setCurrent(d, before+int64(count))
 	c.latest = streamOID(d.ID)

@@ -4,6 +4,8 @@ package main
 func livenessMutants() []mutant {
 	const progress, upkeep = "progress", "engine/upkeep"
 	return []mutant{
+		{name: "a statement waits for the answer of a cluster that is dropped", dir: "control/remote", file: "remote.go", rests: "progress",
+			test: test{"control/remote", "^TestDropEndsReach$"}, old: "defer func() { close(n.asked) }()", new: ""},
 		{name: "hung disk: the catalog waits for a deletion", dir: "engine", file: "gate.go", rests: progress,
 			test: inSim("TestCatalogOutlastsHungDisk/^drop"),
 			old:  "return rs.engine.Upkeep.Do(id, func() error { return rs.eraseDropped(id) })", new: "return rs.eraseDropped(id)"},

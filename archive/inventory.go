@@ -65,7 +65,7 @@ func (r Root) Inventory(ctx context.Context, tree timeline.Tree, line timeline.L
 func (r Root) streams(ctx context.Context) ([]replication.StreamID, error) {
 	ids := make(map[replication.StreamID]bool)
 	for _, kind := range []string{"/records/", "/entries/"} {
-		sizes, err := r.Store.ListAfter(ctx, r.Cluster+kind, "")
+		sizes, err := r.listAll(ctx, r.Cluster+kind)
 		if err != nil {
 			return nil, err
 		}

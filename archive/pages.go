@@ -22,7 +22,7 @@ import (
 func (f Folder) pages() string { return fmt.Sprintf("%s/pages/%d/", f.Cluster, f.Stream) }
 
 func (f Folder) listPages(ctx context.Context) (pages []object.Name, err error) {
-	sizes, err := f.Store.ListAfter(ctx, f.pages(), "")
+	sizes, err := f.listAll(ctx, f.pages())
 	for _, text := range slices.Sorted(maps.Keys(sizes)) {
 		if page, ok := object.ParsePageFile(text); ok {
 			pages = append(pages, page)

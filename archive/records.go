@@ -67,7 +67,7 @@ func (l *Records) add(name string) {
 
 // Records lists the records of the stream.
 func (f Folder) Records(ctx context.Context) (Records, error) {
-	sizes, err := f.Store.ListAfter(ctx, f.records(), "")
+	sizes, err := f.listAll(ctx, f.records())
 	l := Records{Folder: f}
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
 		l.add(name)
@@ -77,7 +77,7 @@ func (f Folder) Records(ctx context.Context) (Records, error) {
 
 // allRecords lists the records of all streams.
 func (r Root) allRecords(ctx context.Context) (map[replication.StreamID]Records, error) {
-	sizes, err := r.Store.ListAfter(ctx, r.Cluster+"/records/", "")
+	sizes, err := r.listAll(ctx, r.Cluster+"/records/")
 	all := make(map[replication.StreamID]Records)
 	for _, path := range slices.Sorted(maps.Keys(sizes)) {
 		folder, name, _ := strings.Cut(path, "/")

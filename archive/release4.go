@@ -50,7 +50,7 @@ func (o *Ownership) takeOverAsRelease4(ctx context.Context, at state.Location) e
 
 // checkAloneAsRelease4 returns a *RivalError if the older nodes have found another history at a location, or are about to.
 func (o *Ownership) checkAloneAsRelease4(ctx context.Context, root Root, at state.Location) error {
-	signatures, errSignatures := root.Store.ListAfter(ctx, root.signatures(), "")
+	signatures, errSignatures := root.listAll(ctx, root.signatures())
 	records, errRecords := root.allRecords(ctx)
 	s, err := o.service.cfg.Catalog.Refresh(ctx) // after the listings, so that it knows all of this cluster's files in them
 	if err := cmp.Or(errSignatures, errRecords, err); err != nil {
@@ -85,7 +85,7 @@ func (r Root) signatures() string { return r.Cluster + "/signatures/" }
 
 // Dispute returns the address of a signature which says that two histories have written to timeline 0; "" if there is none.
 func (r Root) Dispute(ctx context.Context) (string, error) {
-	sizes, err := r.Store.ListAfter(ctx, r.signatures(), "")
+	sizes, err := r.listAll(ctx, r.signatures())
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
 		if strings.HasSuffix(name, disputedSuffix) {
 			return r.Address(r.signatures() + name), err

@@ -307,7 +307,7 @@ func tryReads(ctx context.Context, store counted, folder, own string) error {
 		return cmp.Or(err, errors.New("the store does not return the bytes that were written"))
 	}
 	for {
-		sizes, err := store.ListAfter(ctx, folder, own[:len(own)-1]) // as in Folder.List, no object has that name
+		sizes, err := store.ListBetween(ctx, folder, own[:len(own)-1], "", 0) // as in Folder.List, no object has that name
 		if err != nil {
 			return fmt.Errorf("it cannot list objects with start-after: %w", err)
 		}

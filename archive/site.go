@@ -37,7 +37,7 @@ func (r Root) register(ctx context.Context, n replication.NodeID, own timeline.R
 
 // registered lists the nodes that have a registration.
 func (r Root) registered(ctx context.Context) (nodes []replication.NodeID, err error) {
-	sizes, err := r.Store.ListAfter(ctx, r.sites(), "")
+	sizes, err := r.listAll(ctx, r.sites())
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
 		if id, err := strconv.ParseUint(name, 16, 64); err == nil {
 			nodes = append(nodes, replication.NodeID(id))

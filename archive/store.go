@@ -22,10 +22,9 @@ type Store interface {
 	// only if the object ends before.
 	Get(ctx context.Context, name string) ([]byte, error)
 	GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error)
-	// ListAfter returns the sizes of the objects below a folder, by their names within it, if these sort above after.
-	ListAfter(ctx context.Context, folder, after string) (map[string]int64, error)
-	// ListBetween is ListAfter for the names below before, unless that is "". If enough is above 0, it may leave out
-	// the last names, as long as it returns at least so many.
+	// ListBetween returns the sizes of the objects below a folder, by their names within it, if these sort above after and,
+	// unless before is "", below before. If enough is above 0, it may leave out the last names, as long as it returns at
+	// least so many.
 	ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error)
 	// Remove succeeds also if there is no such object.
 	Remove(ctx context.Context, name string) error
@@ -133,6 +132,11 @@ func (r Root) mark(ctx context.Context, version state.ClusterVersion) error {
 func (r Root) putMarker(ctx context.Context, format int) error {
 	data, _ := json.Marshal(marker{format, r.Cluster}) // it has only plain fields
 	return r.Store.Put(ctx, markerName, data)
+}
+
+// listAll returns the sizes of all objects below a folder, by their names within it.
+func (r Root) listAll(ctx context.Context, folder string) (map[string]int64, error) {
+	return r.Store.ListBetween(ctx, folder, "", "", 0)
 }
 
 // Address returns how an operator finds an object.

@@ -21,7 +21,7 @@ func (r Root) timelines() string { return r.Cluster + "/timelines/" }
 
 // ReadTimelines adds the timelines at this location to a tree.
 func (r Root) ReadTimelines(ctx context.Context, tree timeline.Tree) error {
-	sizes, err := r.Store.ListAfter(ctx, r.timelines(), "")
+	sizes, err := r.listAll(ctx, r.timelines())
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
 		tree.AddFile(name)
 	}
@@ -59,7 +59,7 @@ func (r Root) publish(ctx context.Context, names ...string) error {
 		return err
 	}
 	for delay := (backoff.Delay{Min: 50 * time.Millisecond, Max: time.Second}); ; {
-		sizes, err := r.Store.ListAfter(ctx, r.timelines(), "")
+		sizes, err := r.listAll(ctx, r.timelines())
 		if err := cmp.Or(err, r.Check(ctx)); err != nil { // it may have been unmounted meanwhile
 			return err
 		}

@@ -107,10 +107,6 @@ func (c counted) GetRange(ctx context.Context, name string, offset, length int64
 	return data, c.note(ctx, data, err)
 }
 
-func (c counted) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return c.ListBetween(ctx, folder, after, "", 0)
-}
-
 func (c counted) ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error) {
 	sizes, err := c.Store.ListBetween(c.total.observe(ctx), folder, after, before, enough)
 	return sizes, c.note(ctx, nil, err)

@@ -109,10 +109,6 @@ func (s *Store) GetRange(ctx context.Context, name string, offset, length int64)
 	return data[min(offset, size):min(offset+length, size)], err
 }
 
-func (s *Store) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return s.ListBetween(ctx, folder, after, "", 0)
-}
-
 // namesPerRequest is how many objects S3 lists at a time.
 const namesPerRequest = 1000
 

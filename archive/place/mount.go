@@ -84,10 +84,6 @@ func (m *Mount) GetRange(ctx context.Context, name string, offset, length int64)
 	return detached(ctx, m, length, func(ctx context.Context) ([]byte, error) { return m.dir.GetRange(ctx, name, offset, length) })
 }
 
-func (m *Mount) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return m.ListBetween(ctx, folder, after, "", 0)
-}
-
 func (m *Mount) ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error) {
 	request.Count(ctx, request.List)
 	return detached(ctx, m, 0, func(ctx context.Context) (map[string]int64, error) {

@@ -33,10 +33,9 @@ type Place interface {
 	List(ctx context.Context, folder string) ([]File, error)
 	// GetRange is Get for a part of a file. It returns fewer bytes only if the file ends before.
 	GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error)
-	// ListAfter returns the sizes of the files below a folder, by their names within it, if these sort above after.
-	ListAfter(ctx context.Context, folder, after string) (map[string]int64, error)
-	// ListBetween is ListAfter for the names below before, unless that is "". If enough is above 0, it may leave out
-	// the last names, as long as it returns at least so many.
+	// ListBetween returns the sizes of the files below a folder, by their names within it, if these sort above after and,
+	// unless before is "", below before. If enough is above 0, it may leave out the last names, as long as it returns at
+	// least so many.
 	ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error)
 	// Remove succeeds also if there is no such file. It must not overlap with a Put into the same folder.
 	Remove(ctx context.Context, name string) error

@@ -87,19 +87,11 @@ func (r nameRange) sizes(files []File) map[string]int64 {
 	return sizes
 }
 
-func (d Directory) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return d.ListBetween(ctx, folder, after, "", 0)
-}
-
 // ListBetween also removes the unfinished files of nodes that were killed: an archive has many writers, and no Lock.
 func (d Directory) ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error) {
 	names := nameRange{folder, after, before, enough}
 	files, err := d.list(ctx, folder, names, d.removeAbandoned)
 	return names.sizes(files), err
-}
-
-func (b *bucket) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return b.ListBetween(ctx, folder, after, "", 0)
 }
 
 func (b *bucket) ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error) {
@@ -108,7 +100,7 @@ func (b *bucket) ListBetween(ctx context.Context, folder, after, before string, 
 	return names.sizes(files), err
 }
 
-// CheckStartAfter returns an error unless the store can begin a listing after one of its files. ListAfter gives the right
+// CheckStartAfter returns an error unless the store can begin a listing after one of its files. ListBetween gives the right
 // result even if it cannot, but reads the whole folder for that.
 func (b *bucket) CheckStartAfter(ctx context.Context, folder, name string) error {
 	names := nameRange{folder: folder, after: name}

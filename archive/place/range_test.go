@@ -48,14 +48,14 @@ func listsAfter(t *testing.T, p Place) {
 	for _, after := range []string{"", "00", "01-a", "02", "02-a", "02-b", "03/deep", "99"} {
 		want := maps.Clone(all)
 		maps.DeleteFunc(want, func(name string, _ int64) bool { return name <= after })
-		if got, err := p.ListAfter(t.Context(), "lists/1/", after); err != nil || !maps.Equal(got, want) {
+		if got, err := p.ListBetween(t.Context(), "lists/1/", after, "", 0); err != nil || !maps.Equal(got, want) {
 			t.Errorf("%s after %q: got %v, %v, want %v", p, after, got, err, want)
 		}
 	}
 	if got, err := p.ListBetween(t.Context(), "lists/1/", "01-a", "02-b", 0); err != nil || !maps.Equal(got, map[string]int64{"02-a": 0}) {
 		t.Errorf("%s, between two names: got %v, %v", p, got, err)
 	}
-	if got, err := p.ListAfter(t.Context(), "lists/2/", "01"); err != nil || len(got) > 0 {
+	if got, err := p.ListBetween(t.Context(), "lists/2/", "01", "", 0); err != nil || len(got) > 0 {
 		t.Errorf("%s, a missing folder: got %v, %v", p, got, err)
 	}
 }
@@ -120,7 +120,7 @@ func TestAbandonedFiles(t *testing.T) {
 		must(t, d.Put(t.Context(), "a/"+name, nil))
 		must(t, os.Chtimes(d.path("a/"+name), time.Time{}, time.Now().Add(-age)))
 	}
-	_, err := d.ListAfter(t.Context(), "a/", "z")
+	_, err := d.ListBetween(t.Context(), "a/", "z", "", 0)
 	must(t, err)
 	if left, _ := fs.Glob(os.DirFS(d.path("a")), "*"); !slices.Equal(left, []string{".running.2.tmp", "object", "other.tmp"}) {
 		t.Fatalf("left %q", left)

@@ -202,10 +202,6 @@ func (c storeClient) GetRange(ctx context.Context, name string, offset, length i
 	})
 }
 
-func (c storeClient) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return c.ListBetween(ctx, folder, after, "", 0)
-}
-
 func (c storeClient) ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error) {
 	return send(ctx, c, request.List, func(objects bucket, _ *rand.Rand) (map[string]int64, error) {
 		sizes, prefix, now := make(map[string]int64), c.url+"/"+folder, c.world().now()

@@ -119,7 +119,7 @@ func TestEverydayCommands_Slow(t *testing.T) {
 		{"altering", testAltering}, {"nodes", testNodes}, {"closed pipe", testClosedPipe}, {"lost commit", testLostCommit},
 		{"lost commit with a key", testLostCommitWithKey}, {"lost commit with a rival", testLostCommitWithRival},
 		{"renamed column", testRenamedColumn}, {"fenced append", testFencedAppend}, {"schema", testSchema},
-		{"table", testTable},
+		{"table", testTable}, {"interrupted pipe", testInterruptedPipe},
 		{"table keys", testTableKeys},
 		{"failover", testFailover}, // last, because it kills a node
 	} {

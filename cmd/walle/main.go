@@ -2,12 +2,10 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"slices"
 	"syscall"
 
@@ -19,6 +17,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/console"
 	"github.com/walle-log/walle/cmd/walle/consumers"
 	"github.com/walle-log/walle/cmd/walle/exit"
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 	"github.com/walle-log/walle/cmd/walle/lead"
 	"github.com/walle-log/walle/cmd/walle/load"
 	"github.com/walle-log/walle/cmd/walle/outbox"
@@ -60,9 +59,8 @@ func main() {
 // run executes a command line and returns the exit code. The first SIGINT or SIGTERM ends
 // the command cleanly, a second one at once.
 func run(args []string, stdout, stderr io.Writer) int {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := interrupt.Context()
 	defer stop()
-	context.AfterFunc(ctx, stop)
 
 	root := rootCommand()
 	postgres.PreferStream(root, args)

@@ -3,10 +3,12 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 
 	servers "github.com/walle-log/walle/internal/launch"
@@ -43,5 +45,35 @@ func testClosedPipe(s shell) {
 		if status.ExitStatus() != exitNoReader && status.Signal() != syscall.SIGPIPE { // it may have had more to print
 			s.Errorf("walle %q does not end as by SIGPIPE: %v", args, err)
 		}
+	}
+}
+
+// Ctrl-C also kills the writer of a pipe. No command may store the line that the writer has left unfinished.
+func testInterruptedPipe(s shell) {
+	s.want("created stream cut", "", "stream", "create", "cut")
+	for _, args := range [][]string{
+		{"append", "cut"}, {"append", "cut", "--whole"}, {"load", "cut", "-"},
+		{"sql", "-c", "CLAIM STREAM cut", "-c", "COPY cut (data) FROM STDIN"},
+	} {
+		cmd := exec.CommandContext(s.Context(), os.Args[0], append(args, "--dsn", "walle@"+servers.Hosts(s.nodes))...)
+		var said strings.Builder
+		cmd.Env, cmd.Stderr = append(os.Environ(), asProgram+"=1"), &said
+		in, err := cmd.StdinPipe()
+		if err == nil {
+			err = cmd.Start()
+		}
+		if err == nil { // it is more than a pipe holds, so the command is reading when the write returns
+			_, err = io.WriteString(in, strings.Repeat("x", 2<<20))
+		}
+		if err != nil {
+			s.Fatal(args, err)
+		}
+		if err := errors.Join(cmd.Process.Signal(os.Interrupt), in.Close()); err != nil {
+			s.Fatal(args, err)
+		}
+		if cmd.Wait() == nil {
+			s.Errorf("walle %q exits with 0: %s", args, &said)
+		}
+		s.want(`{"count":0}`, "", "sql", "--json", "-c", "SELECT count(*) FROM cut")
 	}
 }

@@ -117,7 +117,7 @@ func runStatements(cmd *cobra.Command, cluster client.Flags, sources []query.Sou
 		warnings++
 		say(running.Place() + "WARNING: " + text)
 	}
-	statements, err := query.Read(sources, cmd.InOrStdin(), warn)
+	statements, err := query.Read(cmd.Context(), sources, cmd.InOrStdin(), warn)
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/pghost"
@@ -26,9 +27,6 @@ import (
 
 // retryTimeout is how long Retry keeps trying without progress.
 const retryTimeout = time.Minute
-
-// ErrInterrupted ends a wait for the next session or for a claim.
-var ErrInterrupted = errors.New("interrupted")
 
 // LostError makes Retry continue with another session. It hides the SQLSTATE of its cause.
 type LostError string
@@ -70,7 +68,7 @@ func (a *Appender) Retry(ctx context.Context, try func() (progressed bool, err e
 		case !nodeFailed && !errors.As(err, new(LostError)) && !slices.Contains(a.Transient, client.Code(err)):
 			return err
 		case ctx.Err() != nil:
-			return ErrInterrupted
+			return interrupt.Err
 		case progressed || firstFailure.IsZero():
 			firstFailure = time.Now()
 			delay.Reset()
@@ -79,7 +77,7 @@ func (a *Appender) Retry(ctx context.Context, try func() (progressed bool, err e
 			return err
 		}
 		if !delay.Wait(ctx) {
-			return ErrInterrupted
+			return interrupt.Err
 		}
 		if nodeFailed {
 			a.Config = client.Rotate(a.Config) // a node that is cut off from its peers still accepts connections

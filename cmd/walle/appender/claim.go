@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/replication"
 )
@@ -89,7 +90,7 @@ func (a *Appender) Enter(ctx context.Context, c *Claimant, wait bool) error {
 	}
 	switch {
 	case ctx.Err() != nil:
-		return ErrInterrupted
+		return interrupt.Err
 	case err != nil:
 		return err
 	}

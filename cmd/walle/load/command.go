@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
@@ -76,7 +76,7 @@ The exit code is 0 if all lines are in the stream, otherwise 1.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := o.run(cmd, args[0], args[1:])
 			if err == context.Canceled {
-				return appender.ErrInterrupted
+				return interrupt.Err
 			}
 			return err
 		},
@@ -103,7 +103,7 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	if err != nil {
 		return err
 	}
-	s, err := o.start(names)
+	s, err := o.start(cmd.Context(), names)
 	if err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 // descriptor matches the names that a shell gives to its pipes, as for <(…). No file can be created beside them.
 var descriptor = regexp.MustCompile(`^(-|/dev/stdin|(/dev|/proc/[^/]+)/fd/\d+)$`)
 
-func (o *options) start(names []string) (s start, err error) {
+func (o *options) start(ctx context.Context, names []string) (s start, err error) {
 	if names = withoutMarks(names, o.resume); len(names) == 0 {
 		return s, errors.New("the files hold the progress of a load, not its input")
 	}
@@ -186,7 +186,7 @@ func (o *options) start(names []string) (s start, err error) {
 	if o.restart {
 		s.fromLine = 1
 	}
-	s.inputs, err = findInputs(names)
+	s.inputs, err = findInputs(ctx, names)
 	return s, err
 }
 
@@ -233,7 +233,7 @@ func (m *mark) hintSkipExisting() string {
 // errUnbegun explains the error of a run that was told where to begin, and has stored no progress of its own.
 func errUnbegun(err error, cmd *cobra.Command) error {
 	if cmd.Context().Err() != nil {
-		err = appender.ErrInterrupted
+		err = interrupt.Err
 	}
 	return fmt.Errorf("%w\nNothing was appended. To try again: %s", err, commandLine(cmd, true))
 }
@@ -245,7 +245,7 @@ func (l *loader) explain(err error, cmd *cobra.Command, s start) error {
 	}
 	err = client.Explain(err)
 	if cmd.Context().Err() != nil {
-		err = appender.ErrInterrupted
+		err = interrupt.Err
 	}
 	switch m := l.mark; {
 	case !l.saved && s.fromLine > 0:

@@ -15,6 +15,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/appender"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 	"github.com/walle-log/walle/cmd/walle/load/table"
 	"github.com/walle-log/walle/internal/plural"
 )
@@ -138,7 +139,7 @@ func (f *filler) explain(err error, cmd *cobra.Command) error {
 		return err
 	}
 	if cmd.Context().Err() != nil {
-		err = appender.ErrInterrupted
+		err = interrupt.Err
 	}
 	return fmt.Errorf("%w\nTo continue, with the same input: %s", client.Explain(err), commandLine(cmd, true))
 }

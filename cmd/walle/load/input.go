@@ -12,6 +12,7 @@ import (
 	"os"
 	"sync/atomic"
 
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 	"github.com/walle-log/walle/cmd/walle/load/table"
 )
 
@@ -20,6 +21,7 @@ const stdin = "-"
 
 // input is one argument of the command.
 type input struct {
+	ctx  context.Context // of the command: after an interrupt, the end of a pipe is an error
 	name string
 	info fs.FileInfo      // when the command began; nil for what can be read only once, such as a pipe
 	kept *os.File         // a copy of a pipe, or of its beginning; or nil
@@ -27,9 +29,9 @@ type input struct {
 	rows *table.Converter // nil for a stream of bytes
 }
 
-func findInputs(names []string) (inputs []input, err error) {
+func findInputs(ctx context.Context, names []string) (inputs []input, err error) {
 	for _, name := range names {
-		in := input{name: name}
+		in := input{ctx: ctx, name: name}
 		if name != stdin {
 			info, err := os.Stat(name)
 			switch {
@@ -142,7 +144,7 @@ func (r *reader) readOne(in input, parse parser, yield func(line []byte) bool) e
 		return fmt.Errorf("%s has been replaced by another file since the command began", in.name)
 	}
 	say := func(text string) { r.say(name + ": " + text) }
-	var from io.Reader = file
+	from := interrupt.Reader(in.ctx, file)
 	if in.repeatable() { // on macOS /dev/stdin keeps its offset when it is opened again
 		from = io.NewSectionReader(file, 0, math.MaxInt64)
 	}

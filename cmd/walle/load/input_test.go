@@ -27,7 +27,7 @@ func writeFile(t *testing.T, name, text string) string {
 
 func inputsOf(t *testing.T, names ...string) []input {
 	t.Helper()
-	inputs, err := findInputs(names)
+	inputs, err := findInputs(t.Context(), names)
 	if err != nil {
 		t.Fatal(err)
 	}

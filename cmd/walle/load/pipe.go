@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 	"github.com/walle-log/walle/cmd/walle/load/table"
 )
 
@@ -22,17 +23,18 @@ type pipe struct {
 	unread []byte // of the last chunk
 }
 
-func openPipe(name string) *pipe {
+func openPipe(ctx context.Context, name string) *pipe {
 	p := &pipe{chunks: make(chan []byte, 1)}
 	go func() {
 		defer close(p.chunks)
-		from := os.Stdin
+		file := os.Stdin
 		if name != stdin {
-			if from, p.err = os.Open(name); p.err != nil {
+			if file, p.err = os.Open(name); p.err != nil {
 				return
 			}
-			defer from.Close()
+			defer file.Close()
 		}
+		from := interrupt.Reader(ctx, file)
 		for buf := make([]byte, readSize); p.err == nil; {
 			var n int
 			if n, p.err = from.Read(buf); n > 0 {
@@ -64,7 +66,7 @@ func (in *input) keep(ctx context.Context, patience time.Duration) (err error) {
 		if err := os.Remove(in.kept.Name()); err != nil {
 			return err
 		}
-		in.rest = openPipe(in.name)
+		in.rest = openPipe(ctx, in.name)
 	}
 	var timeUp <-chan time.Time
 	for {

@@ -41,7 +41,7 @@ func TestStart(t *testing.T) {
 		{options{}, "log", another, "belongs to another load"},
 		{options{resume: "other", restart: true}, "log", stream, "other is not the progress of a load"},
 	} {
-		s, err := c.o.start(strings.Fields(c.files))
+		s, err := c.o.start(t.Context(), strings.Fields(c.files))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -63,7 +63,7 @@ func TestDeclare(t *testing.T) {
 	writeFile(t, "log", "a\nb\nc\n")
 	declare := func(o options, want string) {
 		t.Helper()
-		s, err := o.start([]string{"log"})
+		s, err := o.start(t.Context(), []string{"log"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/cmd/walle/terminal"
@@ -88,10 +89,11 @@ func (o options) run(cmd *cobra.Command, name string, entries []string) (receipt
 	}
 	defer w.Close()
 	w.target.input = reading{format: o.format, warn: output.Warner(cmd), warned: make(map[string]bool)}
+	in := interrupt.Reader(ctx, cmd.InOrStdin())
 	var rows []row
 	switch {
 	case o.whole:
-		rows, err = w.target.readWhole(ctx, cmd.InOrStdin())
+		rows, err = w.target.readWhole(ctx, in)
 	case len(entries) > 0:
 		rows, err = w.target.parseArguments(entries)
 	}
@@ -107,7 +109,7 @@ func (o options) run(cmd *cobra.Command, name string, entries []string) (receipt
 		if terminal.IsInput(cmd.InOrStdin()) {
 			output.Warner(cmd)("each line that you type is appended; end with Ctrl-D")
 		}
-		err = w.appendLines(ctx, cmd.InOrStdin())
+		err = w.appendLines(ctx, in)
 	}
 	return w.done, err
 }

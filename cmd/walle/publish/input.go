@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 )
 
 const (
@@ -33,7 +33,7 @@ func interruptible[T any](ctx context.Context, read func() (T, error)) (T, error
 	case err := <-done:
 		return value, err
 	case <-ctx.Done():
-		return zero, appender.ErrInterrupted
+		return zero, interrupt.Err
 	}
 }
 
@@ -64,8 +64,8 @@ func (w *writer) appendLines(ctx context.Context, in io.Reader) error {
 		switch err := cmp.Or(parseErr, readErr, ctx.Err()); {
 		case err == io.EOF:
 			return nil
-		case err == context.Canceled, err == appender.ErrInterrupted:
-			return fmt.Errorf("%w\n%s", appender.ErrInterrupted, w.progress(next))
+		case err == context.Canceled, err == interrupt.Err:
+			return fmt.Errorf("%w\n%s", interrupt.Err, w.progress(next))
 		case err != nil:
 			return fmt.Errorf("line %d: %w\n%s", next, err, w.progress(next))
 		}

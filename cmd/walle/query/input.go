@@ -4,23 +4,16 @@ import (
 	"errors"
 	"io"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
-
-	"github.com/walle-log/walle/cmd/walle/terminal"
 )
 
 // input is the standard input, which a COPY FROM STDIN reads to its end.
 type input struct {
-	reader      io.Reader
-	interrupted <-chan struct{}
-	used        atomic.Bool // a COPY has got data from it
+	reader io.Reader
+	typed  bool        // on a terminal, where it goes on after Ctrl-D
+	used   atomic.Bool // a COPY has got data from it
 }
-
-// signalDelay is how long a COPY waits for a signal at the end of the input. Ctrl-C also kills the program that writes
-// into our pipe, and the end of the input may arrive before our own signal. The COPY would then commit a cut-off row.
-const signalDelay = 50 * time.Millisecond
 
 // copyIn answers a CopyInResponse. If send fails, so does the goroutine that receives the answers.
 func (in *input) copyIn(send func(pgproto3.FrontendMessage) error) {
@@ -32,7 +25,7 @@ func (in *input) copyIn(send func(pgproto3.FrontendMessage) error) {
 }
 
 func (in *input) sendData(send func(pgproto3.FrontendMessage) error) error {
-	if in.used.Load() && !terminal.IsInput(in.reader) { // psql would give this COPY the lines after a \.
+	if in.used.Load() && !in.typed { // psql would give this COPY the lines after a \.
 		return errors.New("an earlier COPY has read the whole standard input; run walle sql once for each COPY")
 	}
 	buf := make([]byte, 64<<10)
@@ -45,16 +38,10 @@ func (in *input) sendData(send func(pgproto3.FrontendMessage) error) error {
 			}
 		}
 		if err == io.EOF {
-			break
+			return nil
 		}
 		if err != nil {
 			return err
 		}
-	}
-	select {
-	case <-in.interrupted:
-		return errors.New("interrupted")
-	case <-time.After(signalDelay):
-		return nil
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 )
@@ -22,23 +20,12 @@ func wantCopy(t *testing.T, in *input, want string) {
 	}
 }
 
-// Ctrl-C must not commit the half row that the killed writer of the pipe has left, even if our signal comes later.
-func TestCopyIsInterruptedAfterItsInput(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		interrupted := make(chan struct{})
-		time.AfterFunc(time.Millisecond, func() { close(interrupted) })
-		wantCopy(t, &input{reader: strings.NewReader("one\ntw"), interrupted: interrupted}, "CopyData CopyFail")
-	})
-}
-
 // A second COPY must not succeed without rows, after the first one has swallowed them.
 func TestSecondCopy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		in := &input{reader: strings.NewReader("a\n\\.\nb\n")}
-		wantCopy(t, in, "CopyData CopyDone")
-		wantCopy(t, in, "CopyFail")
-		empty := &input{reader: strings.NewReader("")}
-		wantCopy(t, empty, "CopyDone")
-		wantCopy(t, empty, "CopyDone")
-	})
+	in := &input{reader: strings.NewReader("a\n\\.\nb\n")}
+	wantCopy(t, in, "CopyData CopyDone")
+	wantCopy(t, in, "CopyFail")
+	empty := &input{reader: strings.NewReader("")}
+	wantCopy(t, empty, "CopyDone")
+	wantCopy(t, empty, "CopyDone")
 }

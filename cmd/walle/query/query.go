@@ -15,7 +15,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
 )
 
@@ -29,10 +31,10 @@ func Run(ctx context.Context, conn *pgx.Conn, statements []Statement, in io.Read
 	}
 	patient := context.WithoutCancel(ctx)
 	defer context.AfterFunc(ctx, func() { _ = conn.PgConn().CancelRequest(patient) })() // a second signal ends all
-	stdin := &input{reader: in, interrupted: ctx.Done()}
+	stdin := &input{reader: interrupt.Reader(ctx, in), typed: terminal.IsInput(in)}
 	for _, statement := range statements {
 		if ctx.Err() != nil {
-			return statement.locate(errors.New("interrupted"))
+			return statement.locate(interrupt.Err)
 		}
 		begin(statement)
 		e := &exchange{conn: conn.PgConn(), in: stdin, printer: p, record: output.Record{Types: conn.TypeMap()}}

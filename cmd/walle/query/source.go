@@ -1,10 +1,13 @@
 package query
 
 import (
+	"context"
 	"io"
 	"os"
 
 	"github.com/spf13/pflag"
+
+	"github.com/walle-log/walle/cmd/walle/interrupt"
 )
 
 // Source is one -c or -f of the command line.
@@ -26,9 +29,9 @@ func RegisterSources(flags *pflag.FlagSet, list *[]Source) {
 }
 
 // Read returns the statements of all sources.
-func Read(sources []Source, stdin io.Reader, warn func(string)) (all []Statement, err error) {
+func Read(ctx context.Context, sources []Source, stdin io.Reader, warn func(string)) (all []Statement, err error) {
 	for _, source := range sources {
-		statements, err := source.read(stdin)
+		statements, err := source.read(ctx, stdin)
 		if err != nil {
 			return nil, err
 		}
@@ -40,17 +43,17 @@ func Read(sources []Source, stdin io.Reader, warn func(string)) (all []Statement
 	return all, nil
 }
 
-func (s Source) read(stdin io.Reader) ([]Statement, error) {
+func (s Source) read(ctx context.Context, stdin io.Reader) ([]Statement, error) {
 	switch {
 	case !s.IsFile:
 		return []Statement{{Text: s.Argument}}, nil
 	case s.Argument == "-":
-		return ReadScript("stdin", stdin)
+		return ReadScript("stdin", interrupt.Reader(ctx, stdin))
 	}
 	file, err := os.Open(s.Argument)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	return ReadScript(s.Argument, file)
+	return ReadScript(s.Argument, interrupt.Reader(ctx, file))
 }

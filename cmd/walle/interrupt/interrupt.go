@@ -1,0 +1,89 @@
+// Package interrupt turns SIGINT and SIGTERM into the end of a context, and tells the end of an input from an interrupt.
+//
+// Ctrl-C reaches every program of a pipeline. So in "producer | walle append log":
+//
+//  1. The kernel queues SIGINT for both programs.
+//  2. The producer dies in the middle of a line, which closes the pipe.
+//  3. One thread of walle reads the end of the input, while another one has yet to handle the signal.
+//
+// The command would store the cut-off line. So a command that stores its input reads it through Reader.
+package interrupt
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+// Err is the error of a command that a signal has ended.
+var Err = errors.New("interrupted")
+
+// receivedKey is the context's key for a channel that gets the first signal, and is never drained. Unlike the context
+// itself, the channel shows the signal without waiting for a goroutine to run.
+type receivedKey struct{}
+
+// Context returns a context that ends with the first signal. After that, or after stop, a signal kills the process.
+func Context() (ctx context.Context, stop func()) {
+	signals, received := []os.Signal{os.Interrupt, syscall.SIGTERM}, make(chan os.Signal, 1)
+	ctx, cancel := signal.NotifyContext(context.WithValue(context.Background(), receivedKey{}, received), signals...)
+	signal.Notify(received, signals...)
+	stop = func() {
+		cancel()
+		signal.Stop(received)
+	}
+	context.AfterFunc(ctx, stop)
+	return ctx, stop
+}
+
+// Reader returns a reader that ends with Err instead of io.EOF if ctx has ended, or if a signal that ends ctx was sent
+// before the end of the input.
+func Reader(ctx context.Context, from io.Reader) io.Reader { return reader{ctx, from} }
+
+type reader struct {
+	ctx  context.Context
+	from io.Reader
+}
+
+func (r reader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	if err != io.EOF {
+		return n, err
+	}
+	if received, ok := r.ctx.Value(receivedKey{}).(chan os.Signal); ok {
+		awaitDelivery()
+		if len(received) > 0 {
+			<-r.ctx.Done()
+		}
+	}
+	if r.ctx.Err() != nil {
+		return n, Err
+	}
+	return n, io.EOF
+}
+
+// marker is a signal that the process sends to itself. It is harmless, no thread of Go keeps it blocked, and the kernel
+// delivers it after SIGINT and SIGTERM, because its number is higher.
+const marker = syscall.SIGCHLD
+
+// awaitDelivery returns when the signals that were sent before the call have reached their channels.
+func awaitDelivery() {
+	markers := make(chan os.Signal, 1)
+	signal.Notify(markers, marker)
+	defer signal.Stop(markers) // it waits until package signal has passed on all that the handlers have given to it
+	await := func(sendErr error) {
+		if sendErr == nil {
+			select {
+			case <-markers:
+			case <-time.After(5 * time.Second): // a thread may exit before it gets its marker
+			}
+		}
+	}
+	// Once this marker arrives, some thread has taken each earlier signal from the kernel.
+	await(syscall.Kill(os.Getpid(), marker))
+	// That thread may still be in its handler. It handles a marker of its own only after that.
+	markThreads(await)
+}

@@ -74,9 +74,6 @@ func run(args []string, stdout, stderr io.Writer) int {
 	case errors.Is(err, output.ErrNoReader):
 		return exitNoReader
 	}
-	if verdict, ok := errors.AsType[status.Exit](err); ok {
-		return int(verdict)
-	}
 	coded, hasCode := errors.AsType[*exit.Error](err)
 	if hasCode && coded.Err == nil {
 		return coded.Code

@@ -43,7 +43,7 @@ func TestStoppingNodeDoesNotCount_Slow(t *testing.T) {
 	if err := w.processes[0].cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	w.wantStatus([]string{"--wait", "--timeout", "1ms"}, int(status.ExitDegraded), "Node n1 is stopping")
+	w.wantStatus([]string{"--wait", "--timeout", "1ms"}, status.ExitDegraded, "Node n1 is stopping")
 	if code := hook(1, "0s"); code != http.StatusServiceUnavailable {
 		t.Errorf("/prestop of another node gives %d", code)
 	}

@@ -31,7 +31,7 @@ func TestStatusOfChores_Slow(t *testing.T) {
 	}
 	defer conn.Close(t.Context())
 	w.conn = conn
-	const degraded = int(status.ExitDegraded)
+	const degraded = status.ExitDegraded
 
 	w.exec("CREATE STREAM orders", "CLAIM STREAM orders", "INSERT INTO orders SELECT 'x' FROM generate_series(1, 9)",
 		"CREATE CONSUMER billing ON orders", "CREATE CONSUMER prompt ON orders", "CLAIM CONSUMER prompt",

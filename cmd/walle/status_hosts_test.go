@@ -22,7 +22,7 @@ func TestStatusOfSeparateClusters_Slow(t *testing.T) {
 		w.processes = append(w.processes, n.launch(t, n.alone()...))
 	}
 	for _, flags := range [][]string{nil, {"--wait"}} {
-		w.wantStatus(flags, int(status.ExitDegraded), "3 different clusters", w.nodes[0].sql, w.nodes[1].sql, w.nodes[2].sql)
+		w.wantStatus(flags, status.ExitDegraded, "3 different clusters", w.nodes[0].sql, w.nodes[1].sql, w.nodes[2].sql)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestStatusOfUnwritableIndex_Slow(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.exec("CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t SELECT generate_series(1, 2000)")
-	w.wantStatus(nil, int(status.ExitDegraded), `Node n1 cannot write the index files of 1 stream ("t")`)
+	w.wantStatus(nil, status.ExitDegraded, `Node n1 cannot write the index files of 1 stream ("t")`)
 	if err := os.Remove(dir); err != nil {
 		t.Fatal(err)
 	}

@@ -79,8 +79,8 @@ func (w *watched) countsWork() {
 
 func (w *watched) namesFaults() {
 	w.processes[1].kill()
-	w.wantStatus(nil, int(status.ExitDegraded), "DEGRADED", "Node n2 is down", "Start n2")
-	w.wantStatus([]string{"--wait", "--timeout", "1ms", "--json"}, int(status.ExitDegraded),
+	w.wantStatus(nil, status.ExitDegraded, "DEGRADED", "Node n2 is down", "Start n2")
+	w.wantStatus([]string{"--wait", "--timeout", "1ms", "--json"}, status.ExitDegraded,
 		`"problem":"node_down","node":"n2"`)
 	w.wantMetrics(`walle_peer_up{peer="n2"} 0`, `walle_peer_silent{peer="n2"} 0`, "walle_streams_underreplicated 3")
 	w.exec("SET ROLE clerk")
@@ -89,12 +89,12 @@ func (w *watched) namesFaults() {
 	w.wantRow("SELECT count(*)::text FROM walle.metrics", "0")
 
 	w.exec("RESET ROLE", "DROP NODE n2 FORCE")
-	w.wantStatus(nil, int(status.ExitDegraded), `A copy of 2 streams ("orders", "secret") and the catalog is missing`)
+	w.wantStatus(nil, status.ExitDegraded, `A copy of 2 streams ("orders", "secret") and the catalog is missing`)
 
 	if err := w.processes[0].cmd.Process.Signal(syscall.SIGSTOP); err != nil { // the first host of --dsn
 		w.t.Fatal(err)
 	}
-	w.wantStatus(nil, int(status.ExitDown), "DOWN", "The majority is lost", "Node n1 hangs")
+	w.wantStatus(nil, status.ExitDown, "DOWN", "The majority is lost", "Node n1 hangs")
 	w.wantMetrics("walle_streams_unavailable 3", "walle_ready 0")
 }
 

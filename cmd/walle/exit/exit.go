@@ -7,7 +7,7 @@ import "fmt"
 // with 1.
 type Error struct {
 	Code int
-	Err  error // nil prints nothing: the code is that of a child process, which has reported its own failure
+	Err  error // nil prints nothing: the command or its child process has already reported the failure
 }
 
 func (e *Error) Error() string {

@@ -13,20 +13,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/exit"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// Exit is the exit code of a verdict other than well, which has been printed.
-type Exit int
-
-// Go's runtime exits with 2, and all commands exit with 1 after an error.
+// The exit codes of the verdicts other than well. Go's runtime exits with 2, and any command with 1 after an error.
 const (
-	ExitDegraded Exit = 3
-	ExitDown     Exit = 4
+	ExitDegraded = 3
+	ExitDown     = 4
 )
-
-func (e Exit) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
 type options struct {
 	cluster client.Flags
@@ -88,10 +84,10 @@ func (o *options) run(ctx context.Context, out output.Printer, stderr io.Writer)
 	case err != nil:
 		return err
 	case r.Status == down:
-		return ExitDown
+		return &exit.Error{Code: ExitDown}
 	case o.wait && r.unsettled() == nil && r.nodesWell(): // the other problems are no reason to stop a rolling restart
 	case r.Status != well, o.wait && r.unsettled() != nil:
-		return ExitDegraded
+		return &exit.Error{Code: ExitDegraded}
 	}
 	return nil
 }

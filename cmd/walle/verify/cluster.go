@@ -106,7 +106,7 @@ func (v *clusterVerifier) open(ctx context.Context, cfg *pgx.ConnConfig) ([]clus
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	if err := client.ReadsAll(ctx, conn); err != nil {
-		return nil, unverified("%w", err)
+		return nil, err
 	}
 	if v.few, err = client.WithFewCopies(ctx, conn); err != nil {
 		v.report.unread("it is not known whether all streams have their copies: %v", err)

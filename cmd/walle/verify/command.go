@@ -12,7 +12,6 @@ package verify
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -226,27 +225,29 @@ func (r *report) unread(format string, args ...any) {
 func (r *report) end(err error) error {
 	r.bar.Clear()
 	if err != nil {
-		var known *exit.Error
-		if !errors.As(err, &known) {
-			err = &exit.Error{Code: ExitUnverified, Err: err}
-		}
-		return err
+		return &exit.Error{Code: ExitUnverified, Err: err}
 	}
-	if r.json {
-		json.NewEncoder(r.out).Encode(map[string]any{"streams": r.Streams, "entries": r.Entries, "damaged": len(r.Findings), "not_verified": r.Unread})
-	} else {
-		fmt.Fprintf(r.out, "verified %s, %s", plural.Count(r.Streams, "stream", "streams"),
-			plural.Count(r.Entries, "entry", "entries"))
-		if r.Bytes > 0 {
-			fmt.Fprintf(r.out, ", %s", size.Text(r.Bytes))
-		}
-		fmt.Fprintf(r.out, " in %v\n", time.Since(r.began).Round(time.Millisecond))
-	}
+	err = r.printSummary()
 	switch n := len(r.Findings); {
 	case n > 0:
 		return &exit.Error{Code: ExitDamaged, Err: fmt.Errorf("damage in %s", plural.Count(n, "place", "places"))}
 	case len(r.Unread) > 0:
 		return unverified("some data could not be verified")
+	case err != nil:
+		return unverified("write the summary: %w", err)
 	}
 	return nil
+}
+
+func (r *report) printSummary() error {
+	if r.json {
+		return json.NewEncoder(r.out).Encode(
+			map[string]any{"streams": r.Streams, "entries": r.Entries, "damaged": len(r.Findings), "not_verified": r.Unread})
+	}
+	done := plural.Count(r.Streams, "stream", "streams") + ", " + plural.Count(r.Entries, "entry", "entries")
+	if r.Bytes > 0 {
+		done += ", " + size.Text(r.Bytes)
+	}
+	_, err := fmt.Fprintf(r.out, "verified %s in %v\n", done, time.Since(r.began).Round(time.Millisecond))
+	return err
 }

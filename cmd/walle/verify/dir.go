@@ -45,7 +45,7 @@ func verifyDir(ctx context.Context, o options, r *report) (err error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return unverified("%s is no data directory: %w", o.dir, err)
 	case err != nil:
-		return unverified("%w", err)
+		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 

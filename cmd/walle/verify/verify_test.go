@@ -166,3 +166,24 @@ func TestProgressFile(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A mistyped path must be left as it is.
+func TestOtherDirectory(t *testing.T) {
+	dir := t.TempDir()
+	err := verifyDir(t.Context(), options{dir: dir}, &report{out: io.Discard, bar: terminal.NewBar(io.Discard)})
+	if files, _ := os.ReadDir(dir); err == nil || !strings.Contains(err.Error(), "is no data directory") || len(files) > 0 {
+		t.Errorf("got %v, and the files %v", err, files)
+	}
+}
+
+// The exit code must not be 0 if the summary is lost.
+func TestUnwritableSummary(t *testing.T) {
+	_, closed := io.Pipe()
+	closed.Close()
+	for _, json := range []bool{false, true} {
+		r := &report{out: closed, json: json, bar: terminal.NewBar(io.Discard)}
+		if err := r.end(nil); err == nil || !strings.Contains(err.Error(), "write the summary") {
+			t.Errorf("with json=%t: got %v", json, err)
+		}
+	}
+}

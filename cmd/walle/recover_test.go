@@ -3,6 +3,7 @@ package main
 import (
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -31,6 +32,11 @@ func TestRecover_Slow(t *testing.T) {
 		return launch(t, append([]string{"recover", "--data", list[0].data}, more...)...)
 	}
 	recovers().wantExit(exitRefused, "is in use")
+	mistyped := filepath.Join(t.TempDir(), "n1")
+	recovers("--data", mistyped, "--lost", "n2,n3", "--yes").wantExit(exitRefused, "no data of a cluster")
+	if _, err := os.Stat(mistyped); err == nil {
+		t.Error("the command has made a data directory")
+	}
 	running[0].terminate()
 	recovers().wantExit(exitOK, "node n1", "n1, n2, n3")
 	recovers("--lost", "n1,n2").wantExit(exitRefused, "the node of this data directory")

@@ -19,9 +19,6 @@ import (
 // read reads the catalog as this node has it (R2).
 func (r *recovery) read() error {
 	id := r.store.Identity()
-	if !id.Formed() {
-		return fmt.Errorf("data directory %s belongs to no cluster yet", r.dir)
-	}
 	r.self = grpcnet.Peer{ID: id.NodeID, Name: id.Name}
 	founders, err := server.Founders(r.store)
 	if err != nil {

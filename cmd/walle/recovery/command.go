@@ -74,8 +74,12 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if r.sure && len(r.lost) == 0 {
 		return errors.New("--yes needs --lost, with the nodes that are lost for good. Without --yes, the command lists all nodes")
 	}
-	if _, err := datadir.Inspect(nil, r.dir); err != nil {
+	id, err := datadir.Inspect(nil, r.dir)
+	if err != nil {
 		return err
+	}
+	if !id.Formed() { // before the store is opened, which with --yes would make a new node of a missing directory
+		return fmt.Errorf("%s has no data of a cluster: give the data directory of a remaining node with --data", r.dir)
 	}
 	if err := server.CheckOwner(r.dir); err != nil {
 		return err

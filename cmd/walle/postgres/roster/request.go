@@ -66,6 +66,8 @@ func (r Roster) Ask(ctx context.Context, s Server, action Action) (client.Positi
 			return false, fmt.Errorf("%s: %s", s.Name, m.Answer.Error)
 		case !answered && (m.Server.Role == Stopped || !m.Server.Started.Equal(s.Started)):
 			return false, fmt.Errorf("%q has stopped before it could answer", s.Name)
+		case !answered && m.Server.Process != s.Process:
+			return false, fmt.Errorf("%q has lost contact meanwhile, and may or may not have carried out the request", s.Name)
 		}
 		silence.Reset(2 * Stale)
 		return answered, nil

@@ -59,7 +59,7 @@ type Server struct {
 	Warnings []string     `json:"warnings,omitempty"`
 
 	Revision int               `json:"revision"`
-	Process  string            `json:"process,omitempty"` // random for each start of the supervisor
+	Process  string            `json:"process,omitempty"` // random each time the supervisor starts to listen
 	Started  time.Time         `json:"started,omitzero"`  // when PostgreSQL was last started
 	Priority int               `json:"priority"`
 	Ready    bool              `json:"ready"`              // it is a standby that could take over

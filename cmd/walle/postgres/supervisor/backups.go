@@ -56,6 +56,15 @@ func (b *backups) request(request roster.Request) {
 	}
 }
 
+// refuseWaiting answers a request whose turn will not come any more.
+func (b *backups) refuseWaiting() {
+	select {
+	case request := <-b.requests:
+		b.status.answer(request, errors.New("it has stopped being the primary"))
+	default:
+	}
+}
+
 // keep takes a backup whenever one is due or requested.
 func (b *backups) keep(ctx context.Context) {
 	for {

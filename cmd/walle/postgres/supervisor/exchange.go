@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"sync"
@@ -33,6 +34,8 @@ func (s *status) exchange(r roster.Roster) (stop func()) {
 
 // listen follows the roster from this server's first report on, so that it misses no request which answers a report.
 func (s *status) listen(ctx context.Context, r roster.Roster) error {
+	// An earlier call may have failed, and lost a request or an answer. The new value ends the wait of that command.
+	s.locked(func() { s.self.Process = rand.Text() })
 	first, err := r.Send(ctx, roster.Message{Server: new(s.report())})
 	if err != nil {
 		return err

@@ -114,6 +114,7 @@ func (p *primary) serveWrites(ctx context.Context) (successor string, err error)
 	ctx, cancel := either(ctx, p.shipper.drained) // someone else may shut the server down
 	defer cancel()
 	backups := newBackups(p)
+	defer backups.refuseWaiting()
 	if err := backups.takeFirst(ctx); err != nil {
 		return "", err
 	}

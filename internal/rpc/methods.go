@@ -14,7 +14,7 @@ const (
 	// Clock asks for the time of a node's machine, and for that of the majority if the node has ever learned it.
 	Clock = "clock/read" // see clock.Clock.ServeCall
 	// Backdated asks for the ranges of dates that may have been issued too early. Release 0.9 answers with an error.
-	Backdated = "clock/backdated" // → [from, to]
+	Backdated = "clock/backdated" // → JSON of []clock.Period
 
 	// Reading tells a member that statements read a stream, so that trims only hide its entries. Release 0.7 answers this
 	// and the next with an error.

@@ -22,7 +22,7 @@ type group struct {
 	claim     *claim               // nil for a shared stream
 	shared    *sharedStream        // nil for any other
 	rules     []rowRule            // of the first rows of a shared stream; the others have the zero rule
-	repeat    *repeatedRow         // the first row that a transaction block has skipped as a retry, or nil
+	repeats   repeatedRows         // what a transaction block has skipped as retries, also in other streams
 	unchanged *replication.EntryID // see sequencer.Request; checkReads sets it
 	payloads  [][]byte
 	bytes     int
@@ -78,7 +78,7 @@ const (
 func (g *group) open(c *claim) error {
 	switch {
 	case g.empty():
-		*g = group{claim: c, first: c.Next(), repeat: g.repeat, payloads: g.payloads[:0]}
+		*g = group{claim: c, first: c.Next(), repeats: g.repeats, payloads: g.payloads[:0]}
 	case g.claim != c:
 		return g.errOtherStream(c.Desc())
 	}
@@ -89,7 +89,7 @@ func (g *group) open(c *claim) error {
 func (g *group) openShared(to *sharedStream, began time.Time) error {
 	switch {
 	case g.empty():
-		*g = group{shared: to, repeat: g.repeat, payloads: g.payloads[:0]}
+		*g = group{shared: to, repeats: g.repeats, payloads: g.payloads[:0]}
 	case g.desc().ID != to.desc.ID:
 		return g.errOtherStream(&to.desc)
 	case g.planned.Misses(to.desc.Schema):

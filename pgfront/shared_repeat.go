@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
@@ -18,9 +19,16 @@ type repeatedRow struct {
 	version int64
 }
 
-// firstRepeat returns the first row of a request that was skipped as the retry of an entry, or nil. versions are those
-// of the result.
-func firstRepeat(desc *state.Desc, req sequencer.Request, versions []int64) *repeatedRow {
+// repeatedRows has the first such row of each stream. A block that has only skipped rows may go on with another stream.
+type repeatedRows []repeatedRow
+
+func (rows repeatedRows) index(stream replication.StreamID) int {
+	return slices.IndexFunc(rows, func(r repeatedRow) bool { return r.stream == stream })
+}
+
+// withFirst adds the first row of a request that was skipped as the retry of an entry, if there is one. versions are
+// those of the result.
+func (rows repeatedRows) withFirst(desc *state.Desc, req sequencer.Request, versions []int64) repeatedRows {
 	own := make(map[repeatedRow]bool) // a row may also repeat an earlier one of the request
 	for i, data := range req.Rows {
 		row := repeatedRow{desc.ID, string(fieldOf(data, desc.Schema.Key-1)), versions[i]}
@@ -30,22 +38,24 @@ func firstRepeat(desc *state.Desc, req sequencer.Request, versions []int64) *rep
 		}
 		row.version = int64(binary.BigEndian.Uint64(fieldOf(data, desc.Schema.Version-1)))
 		if req.OnConflict[i] == sequencer.SkipSame && row.version != 0 && !own[row] {
-			return &row
+			return append(rows, row)
 		}
 	}
-	return nil
+	return rows
 }
 
-// refuseNew returns an error if a transaction must not append new rows to a stream, because it has skipped r as a
-// retry. r may be nil. The caller still asks the sequencer, which alone can tell whether the rows are still new:
+// refuseNew returns an error if a transaction must not append new rows to a stream, because it has skipped a row of
+// that stream. The caller still asks the sequencer, which alone can tell whether the rows are still new:
 //
 //  1. A retry inserts its first row, which does not exist yet.
 //  2. The original group is appended.
 //  3. The retry's second row is skipped. Its first one now exists too, so it gets 40001, and may be repeated.
-func (r *repeatedRow) refuseNew(desc *state.Desc, now *catalog.Catalog) error {
-	if r == nil || r.stream != desc.ID || now.Snapshot().RetriesByRow(desc.ID) {
+func (rows repeatedRows) refuseNew(desc *state.Desc, now *catalog.Catalog) error {
+	i := rows.index(desc.ID)
+	if i < 0 || now.Snapshot().RetriesByRow(desc.ID) {
 		return nil
 	}
+	r := rows[i]
 	return errDuplicate(desc).WithDetail("%s %s.", describeKey(desc, []byte(r.key), r.version), problemPartial).
 		WithHint("%s", hintPartial(desc.Name))
 }

@@ -17,7 +17,11 @@ func unacknowledged(tcp *net.TCPConn) time.Duration {
 	return time.Duration(info.Last_ack_recv) * time.Millisecond
 }
 
-func owesAnswer(info *unix.TCPInfo) bool { return info.Unacked > 0 || info.Probes >= lostWindowProbes }
+// owesAnswer does not go by Unacked. A client that is short of memory drops segments and closes its window. Linux then
+// resends those segments as window probes, up to two minutes apart, and does not count them in Retransmits.
+func owesAnswer(info *unix.TCPInfo) bool {
+	return info.Retransmits > 0 || info.Probes >= lostWindowProbes
+}
 
 // lostWindowProbes is how many window probes in a row must be unanswered. A single one proves nothing: probes may be
 // two minutes apart, and the answer to the last one may be on its way.

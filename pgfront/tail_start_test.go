@@ -93,6 +93,8 @@ func TestBesideTailIsPresent(t *testing.T) {
 		"SELECT k FROM tail('s') t WHERE k IN (SELECT id FROM done)",
 		"SELECT k FROM tail('s') t WHERE k - 1 NOT IN (SELECT max(id) FROM done)",
 		"SELECT s.k FROM tail('s') t JOIN s USING (entry_id)",
+		"SELECT id FROM s JOIN done ON id = s.k JOIN tail('s') t ON t.entry_id = s.entry_id",
+		"SELECT old.k FROM tail('s') t JOIN (SELECT k FROM s UNION ALL SELECT 0) old USING (k)",
 		"SELECT id FROM done WHERE id < 0 UNION ALL SELECT (SELECT id FROM done WHERE id = t.k) FROM tail('s') t",
 		"SELECT (SELECT id FROM tail('done', (SELECT max(entry_id) FROM done WHERE id = t.k)) LIMIT 1) FROM tail('s') t",
 		"SELECT id FROM tail('s') t, LATERAL (SELECT id FROM tail('done', (SELECT max(entry_id) FROM done WHERE id = t.k)) LIMIT 1) d",
@@ -128,6 +130,25 @@ func TestKeptRowsKeepUp(t *testing.T) {
 			for id := 2; id <= 4; id++ {
 				exec(t, writer, fmt.Sprintf("INSERT INTO done VALUES (%d)", id), fmt.Sprintf("INSERT INTO s VALUES (%d), (%d)", id-1, id))
 				wantFetched(t, reader, id-1, id)
+			}
+		})
+	}
+}
+
+// EXISTS tells the scan of a joined table which keys to read. That list must grow, even if the table stays the same.
+func TestListedKeysKeepUp(t *testing.T) {
+	for _, query := range []string{
+		"SELECT n FROM tail('s') t JOIN known ON n = k WHERE EXISTS (SELECT FROM done WHERE id = n)",
+		"SELECT n FROM tail('s') t JOIN known ON n = k WHERE EXISTS (SELECT FROM done WHERE id = known.entry_id AND id >= k)",
+		"SELECT k FROM tail('s') t WHERE k IN (SELECT n FROM known WHERE EXISTS (SELECT FROM done WHERE id = n))",
+	} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, writer, "CREATE TABLE known (n bigint PRIMARY KEY)", "INSERT INTO known SELECT generate_series(1, 3000)")
+			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+			for id := 2; id <= 4; id++ {
+				exec(t, writer, fmt.Sprintf("INSERT INTO done VALUES (%d)", id), fmt.Sprintf("INSERT INTO s VALUES (%d)", id))
+				wantFetched(t, reader, id)
 			}
 		})
 	}

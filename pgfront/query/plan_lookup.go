@@ -112,23 +112,25 @@ type lookup struct {
 	watch   *streamWatch // tells when the table is stale, beside a tail
 }
 
-func (n *lookupNode) state(r *run) *lookup {
+// state returns the state of the node in a run. Beside a tail, it first drops a table that has become stale.
+func (n *lookupNode) state(r *run) (*lookup, error) {
 	l, ok := r.shared[n].(*lookup)
 	if !ok {
 		l = &lookup{buildAt: lookupsBeforeHashing(n.each, &frame{run: r}), watch: r.watch(n.all)}
 		r.keep(n, l)
 	}
-	return l
+	stale, err := l.watch.hasChanged()
+	if stale && l.table != nil {
+		l.table.drop()
+		*l = lookup{buildAt: lookupsBeforeHashing(n.each, &frame{run: r}), watch: l.watch}
+	}
+	return l, err
 }
 
 func (n *lookupNode) open(r *run, outer *frame) (Rows, error) {
-	l := n.state(r)
-	switch stale, err := l.watch.hasChanged(); {
-	case err != nil:
+	l, err := n.state(r)
+	if err != nil {
 		return nil, err
-	case stale && l.table != nil:
-		l.table.drop()
-		*l = lookup{buildAt: lookupsBeforeHashing(n.each, &frame{run: r}), watch: l.watch}
 	}
 	if l.looked >= l.buildAt {
 		if err := n.build(l, r, outer); err != nil {

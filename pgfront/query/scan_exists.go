@@ -59,7 +59,10 @@ func (v *lookupValues) eval(f *frame) (Value, error) {
 	if !ok {
 		return Value{}, errNotListed
 	}
-	l := n.state(f.run)
+	l, err := n.state(f.run)
+	if err != nil {
+		return Value{}, err
+	}
 	if !l.large && l.buildAt != math.MaxInt {
 		if err := n.build(l, f.run, f); err != nil {
 			return Value{}, err

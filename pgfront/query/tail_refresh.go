@@ -47,7 +47,11 @@ func (r *run) watch(p planNode) *streamWatch {
 		}
 		for _, e := range exprs {
 			walk(e, func(e expr) bool {
-				if q := queryOf(e); q != nil && !seen[q] {
+				q := queryOf(e)
+				if h, ok := e.(*existsHint); ok { // its EXISTS may be outside the plan, and yet decides which rows are read
+					q = h.values.of
+				}
+				if q != nil && !seen[q] {
 					seen[q] = true
 					walkPlan(q.plan, visit)
 				}
@@ -96,20 +100,31 @@ type refresher struct {
 // as its highest value: a query compares new entries with that summary, which would always have caught up with them.
 func (r *run) refresher(p planNode) *refresher {
 	w := r.watch(p)
-	if w == nil {
+	if w == nil || r.summarizesFollowed(p) {
 		return nil
 	}
-	switch scan, isScan := maybeWrappedScan(p); {
-	case isScan && len(w.streams) == 1:
+	if scan, isScan := maybeWrappedScan(p); isScan && len(w.streams) == 1 {
 		return &refresher{watch: w, plan: p, scan: &scan}
-	case !isScan && slices.ContainsFunc(w.streams, r.isFollowed):
-		return nil
 	}
 	return &refresher{watch: w, plan: p}
 }
 
-func (r *run) isFollowed(stream relation.Relation) bool {
-	return hasScan(r.root, func(s *scanNode) bool { return s.follow && s.rel.Desc().OID == stream.Desc().OID })
+// summarizesFollowed reports whether a plan groups, limits or otherwise condenses the rows of a followed stream.
+func (r *run) summarizesFollowed(p planNode) (found bool) {
+	walkPlan(p, func(p planNode) bool {
+		switch p.(type) {
+		case *scanNode, rowStep, *projectSetNode, *joinNode, *lookupNode, *appendNode, *sortNode, *cteNode, *withNode:
+			return !found
+		}
+		found = found || hasScan(p, r.isFollowed)
+		return false
+	})
+	return found
+}
+
+// isFollowed reports whether the statement has a tail of the stream that a scan reads.
+func (r *run) isFollowed(scan *scanNode) bool {
+	return hasScan(r.root, func(s *scanNode) bool { return s.follow && s.rel.Desc().OID == scan.rel.Desc().OID })
 }
 
 // next returns a plan for the rows that are missing, or nil if the kept rows are up to date. With replaces, that plan has

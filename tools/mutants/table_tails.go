@@ -24,6 +24,8 @@ func tailMutants() []mutant {
 			test: keepsUp, old: `scan.boundEntries(">", before[0].Max)`, new: ""},
 		{name: "tails: a hashed look-up becomes stale", dir: query, file: "plan_lookup.go", rests: "joins keep up",
 			test: keepsUp, old: "stale && l.table != nil", new: "stale && false"},
+		{name: "tails: the keys of EXISTS become stale", dir: query, file: "tail_refresh.go", rests: "joins keep up",
+			test: test{"pgfront", "^TestListedKeysKeepUp$"}, old: "q = h.values.of", new: "_ = h"},
 		{name: "tails: a page overlaps its tail", dir: reading, file: "pages.go", rests: meets,
 			test: begins, old: "p.until != nil &&", new: "false &&"},
 		{name: "tails: a late tail says nothing", dir: query, file: "tail_start.go", rests: "late_tail",

@@ -154,6 +154,29 @@ func TestListedKeysKeepUp(t *testing.T) {
 	}
 }
 
+// A query for keys that the followed stream has not had would return nothing if each entry found itself.
+func TestTailOfNewKeys(t *testing.T) {
+	for _, query := range []string{
+		"SELECT k FROM tail('s', 1) WHERE k NOT IN (SELECT k FROM s)",
+		"SELECT k FROM tail('s', 1) t LEFT JOIN s USING (k) WHERE s.entry_id IS NULL",
+		"SELECT k FROM s RIGHT JOIN tail('s', 1) t USING (k) WHERE s.entry_id IS NULL",
+		"SELECT k FROM tail('s', 1) WHERE k IN (SELECT entry_id FROM s)",
+		"SELECT s.k FROM tail('s', 2) t LEFT JOIN s ON s.k = t.k AND s.k < 7 WHERE s.k IS NOT NULL",
+	} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+			time.AfterFunc(time.Second, func() { // once the FETCH has read the first two entries
+				if _, err := writer.Exec(t.Context(), "INSERT INTO s VALUES (3)"); err != nil {
+					t.Error(err)
+				}
+			})
+			wantFetched(t, reader, 3)
+			time.Sleep(time.Second)
+		})
+	}
+}
+
 // A join sees the rows of its own transaction, and a summary of the followed stream stays as it was at the start.
 func TestJoinedWithTail(t *testing.T) {
 	for query, want := range map[string][]int{

@@ -130,9 +130,9 @@ func (n *joinNode) joined(left, right Rows, r *run, outer *frame) (Rows, error) 
 	var err error
 	switch {
 	case n.leftFollows && !n.rightFollows:
-		err = it.keepFresh(pair.right, n.right)
+		err = it.keepFresh(pair.right, n.right, n.left)
 	case n.rightFollows && !n.leftFollows:
-		err = it.keepFresh(pair.left, n.left)
+		err = it.keepFresh(pair.left, n.left, n.right)
 	}
 	if err != nil {
 		return nil, cmp.Or(err, it.Close())

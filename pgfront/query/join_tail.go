@@ -6,8 +6,11 @@ import "math"
 //
 // An outer join that returns the side's unmatched rows at the end of the tail reads the side only once, since it must
 // remember which rows have matched.
-func (it *joinRows) keepFresh(side *joinSide, plan planNode) error {
+func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) error {
 	if side.all && !it.node.endless {
+		return nil
+	}
+	if side.other.all && it.cond == nil && matchesItself(tail, plan, side.other.keys, side.keys) {
 		return nil
 	}
 	side.fresh = it.f.run.refresher(plan)

@@ -74,8 +74,10 @@ func (a *analyzer) noteStarts(p planNode) {
 			if n.follow && n.name == nil && !n.hasFirstEntry() {
 				a.tables = append(a.tables, relation.Followed{Relation: n.rel})
 			}
+			noteSelfMatches(n, conjunction(n.filter))
 			t.sources(n).noteConditions(n.filter...)
 		case *filterNode:
+			noteSelfMatches(n.input, n.cond)
 			t.sources(n).noteConditions(n.cond)
 		case *joinNode:
 			t.sources(n).noteConditions(n.conds...)

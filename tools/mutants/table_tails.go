@@ -26,6 +26,8 @@ func tailMutants() []mutant {
 			test: keepsUp, old: "stale && l.table != nil", new: "stale && false"},
 		{name: "tails: the keys of EXISTS become stale", dir: query, file: "tail_refresh.go", rests: "joins keep up",
 			test: test{"pgfront", "^TestListedKeysKeepUp$"}, old: "q = h.values.of", new: "_ = h"},
+		{name: "tails: each entry finds itself", dir: query, file: "tail_self.go", rests: "joins keep up",
+			test: test{"pgfront", "^TestTailOfNewKeys$"}, old: "len(keys) > 0 &&", new: "false &&"},
 		{name: "tails: a page overlaps its tail", dir: reading, file: "pages.go", rests: meets,
 			test: begins, old: "p.until != nil &&", new: "false &&"},
 		{name: "tails: a late tail says nothing", dir: query, file: "tail_start.go", rests: "late_tail",

@@ -40,21 +40,31 @@ func (e *Edit) AlterDefaults(a AlterDefaults) error {
 }
 
 func (e *Edit) alterDefault(d Default, m *meant) error {
-	built := ACL{} // those for schema public are added to the others
-	if !d.Public {
-		built = DefaultACL(d.Kind, d.Role)
-	}
 	old, set := e.now.defaultOf(d)
 	if !set {
-		old = built
+		old = d.builtIn()
 	}
 	access, err := e.now.granted(Access{Owner: d.Role, ACL: old}, d.Role, m.privileges, m)
 	if err != nil {
 		return err
 	}
-	if d.ACL = access.ACL; d.ACL.equal(built) {
+	e.edit(Change{Defaults: []Default{d.with(access.ACL)}})
+	return nil
+}
+
+// builtIn returns the list that applies while d is not set. A default for schema public only adds to the general one.
+func (d Default) builtIn() ACL {
+	if d.Public {
+		return ACL{}
+	}
+	return DefaultACL(d.Kind, d.Role)
+}
+
+// with returns d with another list. The built-in list removes d, which would otherwise prevent a DROP of its role.
+func (d Default) with(acl ACL) Default {
+	d.ACL = acl
+	if acl.equal(d.builtIn()) {
 		d.ACL = nil
 	}
-	e.edit(Change{Defaults: []Default{d}})
-	return nil
+	return d
 }

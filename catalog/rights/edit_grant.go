@@ -133,7 +133,18 @@ func (e *Edit) meaning(g Grant, kind string) (*meant, error) {
 
 // grantOn returns the access to one object after a grant.
 func (e *Edit) grantOn(on *Access, kind, name string, m *meant) (Access, error) {
-	grantor, options := e.By.grantor(m.Kind, on, m.privileges)
+	grantor, options := e.By.grantor(on, m.privileges)
+	if e.By.Owns(on) {
+		// A member of the owner acts as the owner. But before it became one, it may have used a grant option.
+		if m.Revoke && options != 0 && !e.By.super {
+			rest, err := e.now.granted(*on, grantor, options, m)
+			if err != nil {
+				return *on, err
+			}
+			on = &rest
+		}
+		grantor, options = on.Owner, m.privileges
+	}
 	if options == 0 && e.By.privileges(m.Kind, on)|e.By.Grantable(m.Kind, on) == 0 {
 		return *on, errorf(Denied, "permission denied for %s %s", kind, name)
 	}

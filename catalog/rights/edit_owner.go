@@ -142,10 +142,7 @@ func (e *Edit) DropOwned(names []string) (streams []Stream, err error) {
 			d.ACL = nil
 			c.Defaults = append(c.Defaults, d)
 		} else if left := e.without(roles, d.Kind, Access{Owner: d.Role, ACL: d.ACL}); len(left.ACL) < len(d.ACL) {
-			if d.ACL = left.ACL; d.Public && len(d.ACL) == 0 {
-				d.ACL = nil
-			}
-			c.Defaults = append(c.Defaults, d)
+			c.Defaults = append(c.Defaults, d.with(left.ACL))
 		}
 	}
 	e.edit(c)
@@ -158,9 +155,20 @@ func (e *Edit) without(roles map[OID]bool, kind Kind, a Access) Access {
 	gone := func(role OID) bool { return roles[role] && role != a.Owner }
 	g := granting{state: e.now, kind: kind, access: a, cascade: true}
 	for _, item := range a.ACL {
-		if gone(item.Grantee) || gone(item.Grantor) {
+		switch {
+		case !gone(item.Grantee) && !gone(item.Grantor):
+		case e.By.Has(item.Grantor) || e.By.Owns(&a) || e.speaksFor(item.Grantee):
 			_ = g.revoke(item) // it fails only without cascade
+		case e.Notices == nil: // one warning is enough
+			e.tell(NothingRevoked, "not all privileges could be revoked from role \"%s\"", e.nameOf(item.Grantee))
 		}
 	}
 	return g.access
+}
+
+// speaksFor reports whether the session may give up what others have granted to a role: it has logged in as that role,
+// or it could remove the role's members anyway. A plain member must not take the privileges of the other members away.
+func (e *Edit) speaksFor(role OID) bool {
+	r, ok := e.now.ByOID(role)
+	return ok && (role == e.SessionUser || e.mayAddTo(r) == nil)
 }

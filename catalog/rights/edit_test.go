@@ -259,6 +259,58 @@ func TestOwners(t *testing.T) {
 	drop("")
 }
 
+// DROP OWNED must not let a plain member of a group revoke what others have granted to that group.
+func TestDropOwnedByMember(t *testing.T) {
+	w := newWorld(t)
+	w.create(Login|Inherit, "readers", "member", "admin")
+	w.as("walle", "", func(e *Edit) error {
+		return e.AlterRole("readers", RoleOptions{Members: []string{"member"}, Admins: []string{"admin"}})
+	})
+	w.grant("walle", "", Grant{Streams: []string{"s"}, Privileges: []string{"select"}, To: []string{"readers", "member"}})
+	dropOwned := func(by, user, want, role string) {
+		t.Helper()
+		session, _ := w.state.ByName(user)
+		w.as(by, want, func(e *Edit) error {
+			e.SessionUser = session.OID
+			_, err := e.DropOwned([]string{role})
+			return err
+		})
+	}
+	const warning = `not all privileges could be revoked from role "readers"`
+	dropOwned("member", "member", warning, "readers")
+	dropOwned("readers", "member", warning, "readers") // after SET ROLE
+	dropOwned("member", "member", "", "member")
+	w.wantACL("s", "walle: walle=arwdDxt/walle readers=r/walle")
+	dropOwned("admin", "admin", "", "readers")
+	w.wantACL("s", "walle: walle=arwdDxt/walle")
+}
+
+// Default privileges whose only grantee is gone must not prevent a DROP of their role.
+func TestDropOwnedRemovesEmptyDefaults(t *testing.T) {
+	w := newWorld(t)
+	w.create(Login, "a", "b")
+	w.as("a", "", func(e *Edit) error {
+		return e.AlterDefaults(AlterDefaults{Grant: Grant{Kind: Streams, To: []string{"b"}}})
+	})
+	w.as("walle", "", func(e *Edit) error { _, err := e.DropOwned([]string{"b"}); return err })
+	w.as("walle", "", func(e *Edit) error { return e.DropRoles([]string{"a", "b"}, false) })
+}
+
+// A role that has become a member of the owner must still be able to revoke what it has granted before.
+func TestRevokeAfterJoiningOwner(t *testing.T) {
+	w := newWorld(t)
+	w.create(Login|Inherit, "owner", "a", "b")
+	w.as("walle", "", func(e *Edit) error { return e.SetOwner("s", "owner") })
+	streams, read := []string{"s"}, []string{"select"}
+	w.grant("owner", "", Grant{Streams: streams, Privileges: read, To: []string{"a"}, Option: true})
+	w.grant("a", "", Grant{Streams: streams, Privileges: read, To: []string{"b"}})
+	w.as("walle", "", func(e *Edit) error { return e.AlterRole("owner", RoleOptions{Members: []string{"a"}}) })
+	w.grant("a", "", Grant{Streams: streams, Privileges: read, To: []string{"b"}})
+	w.wantACL("s", "owner: owner=arwdDxt/owner a=r*/owner b=r/a b=r/owner")
+	w.grant("a", "", Grant{Revoke: true, Streams: streams, Privileges: read, To: []string{"b"}})
+	w.wantACL("s", "owner: owner=arwdDxt/owner a=r*/owner")
+}
+
 func TestDefaults(t *testing.T) {
 	w := newWorld(t)
 	w.create(Login, "a", "b")

@@ -88,14 +88,13 @@ func (g *granting) grantable(role OID) Privileges {
 	return a.Grantable(g.kind, &g.access)
 }
 
-// grantor returns the role in whose name an actor grants or revokes privileges: the owner if it may act
-// as that, or else the role with the most grant options among those whose privileges it has.
-func (a *Actor) grantor(kind Kind, on *Access, p Privileges) (as OID, options Privileges) {
-	if a.Has(on.Owner) {
-		return on.Owner, p
-	}
-	as = a.Role.OID
+// grantor returns the role with the most grant options for p, among the roles whose privileges the actor has. It
+// considers only the roles that are nearer to the actor than the object's owner.
+func (a *Actor) grantor(on *Access, p Privileges) (as OID, options Privileges) {
 	for _, role := range a.nearest {
+		if role == on.Owner {
+			break
+		}
 		own := Privileges(0)
 		for _, item := range on.ACL {
 			if item.Grantee == role {

@@ -117,86 +117,28 @@ func (*NodePurged) kind() byte       { return 37 }
 func (*IDsSkipped) kind() byte       { return 38 }
 func (*NumbersReturned) kind() byte  { return 39 }
 
+// blanks has the function that makes an empty change of each kind; nil for an unknown kind.
+var blanks = [256]func() Change{
+	1: blank[NodeAnnounced], 2: blank[StreamCreated], 3: blank[StreamDropped],
+	4: blank[StreamAltered], 5: blank[StreamMoved], 6: blank[NodeChanged],
+	7: blank[StreamRecovered], 8: blank[ClusterChanged], 9: blank[StreamRestored],
+	10: blank[ClusterRecovered], 11: blank[RightsChanged], 12: blank[VersionRaised],
+	13: blank[SystemSized], 14: blank[StreamBackfilled], 15: blank[LeaseWaitsEnded],
+	16: blank[StreamResumed], 17: blank[StreamFound], 18: blank[LeaseNoted],
+	19: blank[ColumnsAltered], 20: blank[NodeSearched], 21: blank[ConsumerStarted],
+	22: blank[ArchiveChanged], 23: blank[StreamArchived], 24: blank[GarbageDeleted],
+	25: blank[ColumnsRedefined], 26: blank[WriterSettled], 27: blank[ChangesEnforced],
+	28: blank[StreamDefined], 29: blank[IndexCreated], 30: blank[IndexDropped],
+	31: blank[HomeSet], 32: blank[NumbersReserved], 33: blank[CounterSet],
+	34: blank[BackupRecorded], 35: blank[MaxBackupAgeSet], 36: blank[PurgeIntervalSet],
+	37: blank[NodePurged], 38: blank[IDsSkipped], 39: blank[NumbersReturned],
+}
+
+func blank[T any]() Change { return any(new(T)).(Change) }
+
 func newChange(kind byte) Change {
-	switch kind {
-	case 1:
-		return new(NodeAnnounced)
-	case 2:
-		return new(StreamCreated)
-	case 3:
-		return new(StreamDropped)
-	case 4:
-		return new(StreamAltered)
-	case 5:
-		return new(StreamMoved)
-	case 6:
-		return new(NodeChanged)
-	case 7:
-		return new(StreamRecovered)
-	case 10:
-		return new(ClusterRecovered)
-	case 8:
-		return new(ClusterChanged)
-	case 9:
-		return new(StreamRestored)
-	case 11:
-		return new(RightsChanged)
-	case 12:
-		return new(VersionRaised)
-	case 13:
-		return new(SystemSized)
-	case 14:
-		return new(StreamBackfilled)
-	case 15:
-		return new(LeaseWaitsEnded)
-	case 16:
-		return new(StreamResumed)
-	case 17:
-		return new(StreamFound)
-	case 18:
-		return new(LeaseNoted)
-	case 19:
-		return new(ColumnsAltered)
-	case 20:
-		return new(NodeSearched)
-	case 21:
-		return new(ConsumerStarted)
-	case 22:
-		return new(ArchiveChanged)
-	case 23:
-		return new(StreamArchived)
-	case 24:
-		return new(GarbageDeleted)
-	case 25:
-		return new(ColumnsRedefined)
-	case 26:
-		return new(WriterSettled)
-	case 27:
-		return new(ChangesEnforced)
-	case 28:
-		return new(StreamDefined)
-	case 29:
-		return new(IndexCreated)
-	case 30:
-		return new(IndexDropped)
-	case 31:
-		return new(HomeSet)
-	case 32:
-		return new(NumbersReserved)
-	case 33:
-		return new(CounterSet)
-	case 34:
-		return new(BackupRecorded)
-	case 35:
-		return new(MaxBackupAgeSet)
-	case 36:
-		return new(PurgeIntervalSet)
-	case 37:
-		return new(NodePurged)
-	case 38:
-		return new(IDsSkipped)
-	case 39:
-		return new(NumbersReturned)
+	if blanks[kind] == nil {
+		return nil
 	}
-	return nil
+	return blanks[kind]()
 }

@@ -129,7 +129,7 @@ func (u *updater) retry(ctx context.Context, step func(context.Context) error) b
 			u.catalog.cfg.OnFatal(fmt.Errorf("catalog: %w", err))
 			return false
 		case engine.KindOf(err) == engine.KindCancelled: // see followAnew
-			if u.timeout == scanTimeout { // the scan may be asking former members, and never gets to fail
+			if u.timeout >= scanTimeout { // the scan may be asking former members, and never gets to fail
 				u.catalog.findSystem(ctx)
 			}
 			continue

@@ -69,8 +69,8 @@ func (s *saver) report() replication.EntryID {
 	return replication.EntryID(s.catalog.saved.Load())
 }
 
-// flush returns once the fold of the last saveLater is on disk. If it cannot be written, the next start only has to
-// read more entries.
+// flush returns once the fold of the last saveLater is on disk. A failed write is not repeated, because the store
+// has then failed or is closed. The next start only has to read more entries.
 func (s *saver) flush() {
 	s.writing <- struct{}{}
 	defer func() { <-s.writing }()

@@ -209,7 +209,13 @@ func (b *bucket) fetch(ctx context.Context, name string, d *download) error {
 		d.data.Reset()
 		return errChanged
 	}
-	if _, err = d.data.ReadFrom(out.Body); err != nil && d.data.Len() > d.furthest {
+	_, err = d.data.ReadFrom(out.Body)
+	return d.outcome(err)
+}
+
+// outcome returns the error of an attempt, and marks it if the attempt got further than all before it.
+func (d *download) outcome(err error) error {
+	if err != nil && d.data.Len() > d.furthest {
 		d.furthest = d.data.Len()
 		return progressed{err}
 	}

@@ -190,6 +190,13 @@ func TestOutage(t *testing.T) {
 	})
 }
 
+func wantRange(t *testing.T, p Place, offset, length int64, want string) {
+	t.Helper()
+	if got, err := p.GetRange(t.Context(), "file", offset, length); err != nil || string(got) != want {
+		t.Errorf("%d bytes at %d: got %q, %v, want %q", length, offset, got, err, want)
+	}
+}
+
 func TestDownload(t *testing.T) {
 	content := strings.Repeat("0123456789", 10)
 	simulate(t, "goes on while it makes progress", func(t *testing.T, s *store) {
@@ -202,7 +209,24 @@ func TestDownload(t *testing.T) {
 			return true
 		})
 		wantFile(t, p, "file", content)
+		wantRange(t, p, 1, 98, content[1:99])
+		wantRange(t, p, 95, 50, content[95:])
 	})
+	for _, next := range []string{strings.Repeat("new", 50), "new"} {
+		simulate(t, "a range begins again", func(t *testing.T, s *store) {
+			p := s.place(t)
+			must(t, p.Put(t.Context(), "file", []byte(content)))
+			s.follow(func(w http.ResponseWriter, r *http.Request) bool {
+				s.follow(func(http.ResponseWriter, *http.Request) bool { return false })
+				s.begin(w, r, 50)
+				if err := p.Put(t.Context(), "file", []byte(next)); err != nil {
+					t.Error(err)
+				}
+				panic(http.ErrAbortHandler)
+			})
+			wantRange(t, p, 1, 200, next[1:])
+		})
+	}
 	for name, next := range map[string]string{
 		"longer": strings.Repeat("new", 50), "shorter": "new", "without Range": content,
 	} {

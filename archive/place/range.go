@@ -27,26 +27,38 @@ func (d Directory) GetRange(ctx context.Context, name string, offset, length int
 	return data[:n], nil
 }
 
-func (b *bucket) GetRange(ctx context.Context, name string, offset, length int64) (data []byte, err error) {
-	err = b.retry(ctx, name, func() (err error) {
-		data, err = b.fetchRange(ctx, name, offset, length)
-		return err
-	})
-	return data, b.orMissing(ctx, name, err)
+func (b *bucket) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+	var d download
+	if err := b.retry(ctx, name, func() error { return b.fetchRange(ctx, name, offset, length, &d) }); err != nil {
+		return nil, b.orMissing(ctx, name, err)
+	}
+	return d.data.Bytes(), nil
 }
 
-// fetchRange makes one attempt.
-func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+// fetchRange makes one attempt to get the rest of a range. It never joins parts of different versions.
+func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int64, d *download) error {
+	if d.etag == "" {
+		d.data.Reset()
+	}
+	offset, length = offset+int64(d.data.Len()), length-int64(d.data.Len())
 	out, err := b.client.GetObject(ctx, &s3.GetObjectInput{
 		Bucket: &b.name, Key: aws.String(b.prefix + name), Range: aws.String(fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)),
 	})
-	if answerOf(err).status == http.StatusRequestedRangeNotSatisfiable {
-		return nil, nil
+	etag := ""
+	if err == nil {
+		defer out.Body.Close()
+		etag = aws.ToString(out.ETag)
+	} else if answerOf(err).status != http.StatusRequestedRangeNotSatisfiable {
+		return err
 	}
-	if err != nil {
-		return nil, err
+	if d.data.Len() > 0 && etag != d.etag {
+		d.data.Reset()
+		return errChanged
 	}
-	defer out.Body.Close()
+	if err != nil { // the file ends before the range
+		return nil
+	}
+	d.etag = etag
 	var first, last int64
 	if out.ContentLength != nil {
 		length = min(length, *out.ContentLength)
@@ -54,11 +66,13 @@ func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int
 		length = min(length, max(0, last+1-first))
 	}
 	if offset > 0 && length > 0 && !strings.HasPrefix(aws.ToString(out.ContentRange), fmt.Sprintf("bytes %d-", offset)) {
-		return nil, b.failed(name, errors.New("the store does not return the requested range"))
+		return b.failed(name, errors.New("the store does not return the requested range"))
 	}
-	data := make([]byte, length)
-	_, err = io.ReadFull(out.Body, data)
-	return data, err
+	d.data.Grow(int(length))
+	rest := d.data.AvailableBuffer()[:length]
+	n, err := io.ReadFull(out.Body, rest)
+	d.data.Write(rest[:n])
+	return d.outcome(err)
 }
 
 // nameRange is the names of a folder between two others. An empty before is no limit.

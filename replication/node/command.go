@@ -170,6 +170,7 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 
 	s.countKept(w, 0)
 	w.releaseUnknown()
+	w.window().setStuck(&w.flight, false) // or it could stay first among the waiting writers, and hold up the others
 	status := w.Status()
 	status.Phase = w.machine.Phase()
 	status.ValidUntil, status.LapsedAt = 0, w.machine.LapsedAt(s.now)

@@ -177,7 +177,8 @@ func (w *window) inUse() int64 {
 }
 
 // byHeld is a heap of the writers that wait. The one with the least in flight comes first: if
-// there is no room for it, there is none for the others.
+// there is no room for it, there is none for the others. A stuck writer may be an exception, but the writers behind it
+// have bytes in flight, and the release of those wakes them.
 type byHeld []*inFlight
 
 // Len, Less, Swap, Push and Pop implement heap.Interface.

@@ -158,32 +158,37 @@ func TestWindowOfUnknown(t *testing.T) {
 	})
 }
 
+// withStuckWriters returns some writers whose streams have lost their majority, and one on the same node that has one.
+func withStuckWriters(t *testing.T, count replication.StreamID) (c *cluster, stuck []*node.Writer, healthy *node.Writer) {
+	c = newCluster(t, 2)
+	c.kill(1)
+	c.open(1, node.Limits{WindowBytes: windowBytes})
+	for i := range count {
+		c.host(stream + 1 + i)
+		w, err := c.nodes[1].Claim(t.Context(), node.ClaimRequest{Stream: stream + 1 + i, Config: c.config, Lease: time.Hour})
+		if err != nil {
+			t.Fatal(err)
+		}
+		stuck = append(stuck, w)
+	}
+	c.kill(2)
+	c.config.Members = c.config.Members[:1]
+	c.host(stream)
+	return c, stuck, c.claim(1, stream, replication.ClaimWait)
+}
+
+// hasRoom reports whether w gets room within five seconds.
+func (c *cluster) hasRoom(w *node.Writer) bool {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
+	defer cancel()
+	return w.AwaitRoom(ctx) == nil
+}
+
 // Streams that have lost their majority must not stop the appends of other streams, however long their writers last.
 // Their memory is limited all the same.
 func TestWindowBesideStuckWriters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 2)
-		c.kill(1)
-		c.open(1, node.Limits{WindowBytes: windowBytes})
-		var stuck []*node.Writer
-		for i := range replication.StreamID(5) {
-			c.host(stream + 1 + i)
-			w, err := c.nodes[1].Claim(t.Context(), node.ClaimRequest{Stream: stream + 1 + i, Config: c.config, Lease: time.Hour})
-			if err != nil {
-				t.Fatal(err)
-			}
-			stuck = append(stuck, w)
-		}
-		c.kill(2)
-		c.config.Members = c.config.Members[:1]
-		c.host(stream)
-		healthy := c.claim(1, stream, replication.ClaimWait)
-		hasRoom := func(w *node.Writer) bool {
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-			defer cancel()
-			return w.AwaitRoom(ctx) == nil
-		}
-
+		c, stuck, healthy := withStuckWriters(t, 5)
 		for i, w := range stuck {
 			if groups := fill(t, w, windowBytes, node.AppendOptions{}, newReplies()); groups != 1 {
 				t.Fatalf("writer %d has begun %d groups", i, groups)
@@ -192,7 +197,7 @@ func TestWindowBesideStuckWriters(t *testing.T) {
 			if groups := fill(t, healthy, windowBytes/4, node.AppendOptions{}, r); groups != 0 {
 				t.Fatalf("%d groups have begun in a full window", groups)
 			}
-			if last := i == len(stuck)-1; hasRoom(healthy) == last {
+			if last := i == len(stuck)-1; c.hasRoom(healthy) == last {
 				t.Fatalf("beside %d stuck writers, another one has room: %t", i+1, last)
 			} else if last {
 				break
@@ -203,7 +208,7 @@ func TestWindowBesideStuckWriters(t *testing.T) {
 			if a := r.wait(1)[0]; a.Outcome != replication.Applied || a.First != replication.EntryID(i+1) {
 				t.Fatalf("the append beside %d stuck writers: %+v", i+1, a)
 			}
-			if hasRoom(w) {
+			if c.hasRoom(w) {
 				t.Fatal("a stuck writer has room for a group that it would refuse")
 			}
 		}
@@ -214,6 +219,29 @@ func TestWindowBesideStuckWriters(t *testing.T) {
 		defer c.stores[1].holdSyncs()()
 		fill(t, healthy, 1000, node.AppendOptions{}, newReplies())
 		c.inFlight(windowBytes / 2)
+	})
+}
+
+// A stuck writer whose caller has waited for room must not hold up the other waiting callers after it has ended.
+func TestWindowAfterEndOfStuckWriter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, stuck, healthy := withStuckWriters(t, 3)
+		for _, w := range stuck[:2] {
+			fill(t, w, windowBytes, node.AppendOptions{}, newReplies())
+			<-time.After(5 * time.Second)
+		}
+		if c.hasRoom(stuck[0]) {
+			t.Fatal("a stuck writer has room")
+		}
+		stuck[0].Drop()
+		synctest.Wait()
+		fill(t, stuck[2], windowBytes, node.AppendOptions{}, newReplies())
+		if groups := fill(t, healthy, windowBytes/4, node.AppendOptions{}, newReplies()); groups != 0 {
+			t.Fatalf("%d groups have begun in a full window", groups)
+		}
+		if !c.hasRoom(healthy) {
+			t.Error("the writer with a majority gets no room")
+		}
 	})
 }
 

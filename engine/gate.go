@@ -113,10 +113,30 @@ func (rs *Replicas) eraseDropped(id replication.StreamID) error {
 func (rs *Replicas) Discard(id replication.StreamID, config replication.Configuration) (bool, error) {
 	defer rs.engine.Upkeep.Lock(id)()
 	c, ok := newestOf(rs.inactiveCopies(id))
+	if want := rs.waiveKeeping(c); want != nil {
+		rs.engine.cfg.Logger.Warn("an operator has discarded the entries that a survivor could not keep", "stream", id,
+			"last_entry", want.join.GivenUp)
+		rs.engine.Blocked.Set(id, nil)
+		return true, rs.host(id, *want)
+	}
 	if !ok || !slices.ContainsFunc(rs.spare(id, config), func(s node.Copy) bool { return s.Key == c.Key }) {
 		return false, nil
 	}
 	return true, rs.erase(id, []node.Copy{c}, node.ReasonDiscarded)
+}
+
+// waiveKeeping ends the attempts to keep c, if c is a survivor's frozen copy that secure could not read. It returns the
+// replica that waits for those attempts, or nil. That replica gives up the same entries as if c had been kept, and
+// continues with the others, which the stream may need. The caller has the stream's turn.
+func (rs *Replicas) waiveKeeping(c node.Copy) *hosting {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	want := rs.vacating[c.Key]
+	if want == nil || c.Void || !c.IsUnreadable() {
+		return nil
+	}
+	delete(rs.vacating, c.Key)
+	return want
 }
 
 // Successors describes the members that have taken over a stream.

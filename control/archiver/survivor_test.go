@@ -3,6 +3,7 @@ package archiver_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 	"github.com/walle-log/walle/tools/longtest"
 )
@@ -64,12 +66,64 @@ func TestVoidCopyWaitsForSpace_Slow(t *testing.T) {
 		f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return crowdedStore{s.(*store.Store), &freed} }
 		f.recoverOnFirst()
 		f.Await("a blocked replica", func() bool { return f.engine().Blocked.List()[f.desc().ID] != "" })
+		if discarded, err := f.engine().Replicas.Discard(f.desc().ID, f.desc().Config); discarded || err != nil {
+			t.Errorf("an intact copy is discarded: %t, %v", discarded, err)
+		}
 		f.recoverFrom(0)
 		<-time.After(15 * time.Second)
 		freed.Store(true)
 		f.Await("the replica", func() bool { return len(f.engine().Blocked.List()) == 0 })
 		f.Append(f.at, f.desc(), "later")
 		f.want(engine.ReadRequest{Local: true, Aside: true, From: 11}, 11, 21)
+	})
+}
+
+// rottenStore fails the ascending scans that include one entry.
+type rottenStore struct {
+	*store.Store
+	stream replication.StreamID
+	entry  replication.EntryID
+}
+
+func (s rottenStore) Scan(r node.ScanRequest) node.Scanner {
+	scan := s.Store.Scan(r)
+	if r.Stream == s.stream && !r.Descending && r.From <= s.entry && s.entry <= r.To {
+		return damagedScan{scan}
+	}
+	return scan
+}
+
+type damagedScan struct{ node.Scanner }
+
+func (damagedScan) Next() bool { return false }
+func (damagedScan) Err() error { return node.ErrDamaged }
+
+// A survivor that cannot keep its entries because one is damaged must delete none by itself. An operator must be able to
+// read the others, and to discard them, so that the stream goes on.
+func TestDamagedSurvivorIsDiscarded(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		id := f.desc().ID
+		f.divergeWithoutTimeline(func() { f.appendLast(6) }, 28)
+		f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return rottenStore{s.(*store.Store), id, 15} }
+		f.recoverOnFirst()
+		f.Await("a blocked replica", func() bool { return f.engine().Blocked.List()[id] != "" })
+		<-time.After(15 * time.Second)
+		f.want(engine.ReadRequest{Local: true, Aside: true, From: 16}, 16, 21)
+
+		snapshot := f.Catalogs[0].Snapshot()
+		self, _ := snapshot.NodeByID(f.Nodes[0].Peer.ID)
+		f.must(f.Catalogs[0].Copies.Discard(f.Ctx, snapshot, self, id))
+		f.Append(f.at, f.desc(), "later")
+		<-time.After(15 * time.Second) // the attempts to keep the copy end
+		if got, err := f.read(engine.ReadRequest{From: 31}); err != nil || !slices.Equal(got, []string{"later"}) {
+			t.Errorf("after the archived entries there is %q, %v", got, err)
+		}
+		if copies, blocked := f.engine().Replicas.Copies(id, false), f.engine().Blocked.List(); len(copies)+len(blocked) > 0 {
+			t.Errorf("the node has the copies %+v, and is blocked by %v", copies, blocked)
+		}
+		if err := f.Catalogs[0].Copies.Discard(f.Ctx, snapshot, self, id); engine.KindOf(err) != engine.KindInvalid {
+			t.Errorf("discarding the replica returns %v", err)
+		}
 	})
 }
 

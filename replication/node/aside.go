@@ -28,6 +28,9 @@ type Copy struct {
 // Stream is the stream of which c is a copy.
 func (c Copy) Stream() replication.StreamID { return StreamOf(c.Key) }
 
+// IsUnreadable reports whether an attempt to duplicate c has met entries that it could not read.
+func (c Copy) IsUnreadable() bool { return c.unreadable > 0 }
+
 // Progress says how much of the log c holds.
 func (c Copy) Progress() *Progress {
 	p, end := &Progress{}, c.Log.End().ID

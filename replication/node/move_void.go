@@ -69,7 +69,7 @@ func (n *Node) obstacle(c Copy, size uint64) error {
 	if space.Reserve > 0 && space.Free < space.Reserve+size && !n.usesReserve(c.Key) {
 		return fmt.Errorf("keeping its %d bytes needs more disk space", size)
 	}
-	if c.unreadable > 0 {
+	if c.IsUnreadable() {
 		_, err := n.readBatch(c.Key, c.unreadable)
 		return err
 	}

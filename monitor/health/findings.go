@@ -172,17 +172,23 @@ func toRegainMajority(nodes []*nodeState) string {
 	const failed = "Bring the failed nodes or disks back, and nothing is lost. Only if they are gone for good, " +
 		"see docs/operations/recovery.md."
 	const full = "Free space on the full disks, and nothing is lost: see docs/operations/disk-full.md."
+	const blocked = "Free space for the void copies, or discard those that are damaged: see docs/operations/copies.md."
 	anyFull := slices.ContainsFunc(nodes, func(n *nodeState) bool {
-		return n.report.Space.Room == node.RoomLow || n.report.Space.Room == node.RoomNone || len(n.report.Blocked) > 0
+		return n.report.Space.Room == node.RoomLow || n.report.Space.Room == node.RoomNone
 	})
+	anyBlocked := slices.ContainsFunc(nodes, func(n *nodeState) bool { return len(n.report.Blocked) > 0 })
 	anyFailed := slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.absence != "" || n.report.disk() == DiskHung })
-	switch {
-	case anyFull && anyFailed:
-		return full + " " + failed
-	case anyFull:
-		return full
+	var steps []string
+	if anyFull {
+		steps = append(steps, full)
 	}
-	return failed
+	if anyBlocked {
+		steps = append(steps, blocked)
+	}
+	if anyFailed || steps == nil {
+		steps = append(steps, failed)
+	}
+	return strings.Join(steps, " ")
 }
 
 // availability reports what cannot take appends.

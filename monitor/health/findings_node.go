@@ -128,7 +128,8 @@ func (d *diagnosis) nodeCopies(n *nodeState) {
 		f.Problem = MissingCopies
 		f.Reason = fmt.Sprintf("Node %v is missing a copy of %v. It has to save an earlier one as a void copy first.%s",
 			n, g, d.cause(n.report.Blocked[first]))
-		f.NextStep = fmt.Sprintf("Give %v the disk space for that copy: see docs/operations/copies.md.", n)
+		f.NextStep = fmt.Sprintf("Give %v the disk space for that copy. If the copy is damaged, rescue its other entries "+
+			"and discard it: see docs/operations/copies.md.", n)
 		d.add(f.about(g))
 	case n.fault() != "":
 	case g != nil:

@@ -190,4 +190,9 @@ func TestBlockedReplica(t *testing.T) {
 		found[1].Problem != MissingCopies || !strings.Contains(found[1].Reason, "5 bytes") {
 		t.Errorf("%+v", found)
 	}
+	for _, f := range found { // the cause may also be a damaged entry
+		if !strings.Contains(f.NextStep, "discard") {
+			t.Errorf("the next step is %q", f.NextStep)
+		}
+	}
 }

@@ -15,6 +15,8 @@ func copyMutants() []mutant {
 			test: test{"replication/node", "TestMoveNeedsRoom"}, old: "space.Reserve+size", new: "space.Reserve"},
 		{name: "a failed move leaves an unlisted part of a void copy", dir: "replication/node", file: "move_void.go", rests: "copies settle",
 			test: test{"replication/node", "TestMoveOfDamagedCopy"}, old: "else if !listed {", new: "else if listed {"},
+		{name: "a survivor with a damaged entry can never rejoin", dir: "engine", file: "gate.go", rests: "copies settle",
+			test: test{"control/archiver", "TestDamagedSurvivorIsDiscarded"}, old: "|| !c.IsUnreadable() {", new: "|| c.IsUnreadable() {"},
 		{name: "a recovered catalog trusts the members that it knows", dir: "catalog/state", file: "recover_cluster.go", rests: "a recovery keeps all that remains",
 			test: test{"catalog/state", "^TestRecoveryAwaitsAllRemainingNodes$"},
 			old:  "\t\tif c.ComparesCopies {\n\t\t\td := ", new: "\t\tif len(remaining) == 0 {\n\t\t\td := "},

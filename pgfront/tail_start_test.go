@@ -177,6 +177,40 @@ func TestTailOfNewKeys(t *testing.T) {
 	}
 }
 
+// A table that exceeds work_mem, at once or later, is looked up for each entry.
+func TestLargeTableBesideTail(t *testing.T) {
+	for _, query := range []string{
+		"SELECT n FROM tail('s') t JOIN large ON n = k",
+		"SELECT n FROM large RIGHT JOIN tail('s') t ON k = n",
+		"SELECT n FROM tail('s') t JOIN large ON n = k JOIN done ON id = n % 1 + 1",
+		"SELECT n FROM tail('s') t JOIN (SELECT n FROM large UNION ALL SELECT 0) united ON n = k",
+	} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, writer, "CREATE TABLE large (n bigint PRIMARY KEY)")
+			exec(t, reader, "SET work_mem = '64kB'", "BEGIN", "DECLARE c CURSOR FOR "+query)
+			first := 1
+			for _, last := range []int{10, 5000, 5001, 5002} {
+				exec(t, writer, fmt.Sprintf("INSERT INTO large SELECT generate_series(%d, %d)", first, last),
+					fmt.Sprintf("INSERT INTO s VALUES (1), (%d)", last))
+				wantFetched(t, reader, 1, last)
+				first = last + 1
+			}
+		})
+	}
+}
+
+// EXPLAIN ANALYZE runs a tail's join as the statement itself would.
+func TestExplainBesideTail(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		writer, reader := tailScene(t)
+		time.AfterFunc(time.Second, func() { _, _ = writer.Exec(t.Context(), "INSERT INTO done VALUES (7)") })
+		time.AfterFunc(2*time.Second, func() { _, _ = writer.Exec(t.Context(), "INSERT INTO s VALUES (7)") })
+		exec(t, reader, "EXPLAIN ANALYZE SELECT FROM tail('s', 1) JOIN done ON id = k LIMIT 1") // or it times out
+		time.Sleep(time.Second)
+	})
+}
+
 // A join sees the rows of its own transaction, and a summary of the followed stream stays as it was at the start.
 func TestJoinedWithTail(t *testing.T) {
 	for query, want := range map[string][]int{

@@ -327,7 +327,7 @@ func (it *joinRows) firstMatch(ctx context.Context, row []Value) (int32, error) 
 		}
 	}
 	if it.kept.fresh != nil {
-		if err := it.refresh(); err != nil {
+		if err := it.refresh(row); err != nil {
 			return -1, err
 		}
 	}

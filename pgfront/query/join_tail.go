@@ -21,17 +21,38 @@ func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) error {
 	return side.close()
 }
 
-// refresh brings the kept side up to date, before a row of the tail looks for its matches.
-func (it *joinRows) refresh() error {
+// refresh prepares the kept side for a row of the tail. If all rows of the side do not fit into memory, it reads only
+// those that may match, for this row and for each later one.
+func (it *joinRows) refresh(row []Value) error {
+	side := it.kept
+	if !side.full {
+		plan, replaces, err := side.fresh.next()
+		if plan == nil {
+			return err
+		}
+		if err := it.readKept(plan, replaces); !side.full || len(side.keys) == 0 {
+			return err
+		}
+	}
+	plan, err := it.narrowedTo(row)
+	if err == nil {
+		err = it.readKept(plan, true)
+	}
+	side.full = true
+	return err
+}
+
+// readKept adds the rows of a plan to the kept side.
+func (it *joinRows) readKept(plan planNode, replaces bool) (err error) {
 	side, r := it.kept, it.f.run
-	plan, replaces, err := side.fresh.next()
-	if plan == nil {
-		return err
-	}
 	if replaces {
-		side.rows, side.arena, side.size, side.kept.Used, it.table = nil, rowArena{}, 0, 0, nil
+		err = side.close()
+		side.size, side.kept.Used, side.full, it.table = 0, 0, false, nil
 	}
-	if side.rest, err = plan.open(r, it.f.outer); err != nil {
+	if err == nil {
+		side.rest, err = plan.open(r, it.f.outer)
+	}
+	if err != nil {
 		return err
 	}
 	switch ended, err := side.read(r, math.MaxInt64); {
@@ -41,4 +62,28 @@ func (it *joinRows) refresh() error {
 		return side.kept.Refusal()
 	}
 	return it.indexKept()
+}
+
+// narrowedTo returns a plan for the rows of the kept side that have the keys of a row of the tail.
+func (it *joinRows) narrowedTo(row []Value) (planNode, error) {
+	var hints []hint
+	it.f.row = row
+	for _, cond := range it.node.conds {
+		if _, isKey := it.node.keyOf(cond); !isKey {
+			continue
+		}
+		operands := cond.inputs()
+		for i, e := range operands {
+			if it.node.onLeft(e) == (it.kept.at == 0) {
+				operands[i] = rebase(e, -it.kept.at)
+			} else if v, err := rebase(e, -it.passing.at).eval(&it.f); err == nil {
+				operands[i] = newConstant(v.Clone(), e.typ())
+			} else {
+				return nil, err
+			}
+		}
+		hints = append(hints, hint{cond: cond.with(operands), saves: true})
+	}
+	s := simplifier{simplifies: true, narrows: true, work: &work{}, effort: maxEffort}
+	return s.step(it.kept.fresh.plan, demand{hints: hints}), nil
 }

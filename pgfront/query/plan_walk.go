@@ -14,6 +14,9 @@ type planWalk struct {
 }
 
 func (w *planWalk) walk(p planNode) {
+	if measured, ok := p.(*instrumentedNode); ok {
+		p = measured.planNode
+	}
 	if !w.visit(p) {
 		return
 	}
@@ -38,8 +41,6 @@ func sharedPart(p planNode) any {
 		return n.cte
 	case *lookupNode:
 		return n
-	case *instrumentedNode:
-		return sharedPart(n.planNode)
 	}
 	return nil
 }

@@ -22,12 +22,17 @@ func NewBlocks(bytes int) Blocks { return make(Blocks, bytes/blockBytes) }
 func (c Blocks) Search(dir Dir, s Segment) *Reader { return newReader(dir, s, c) }
 
 // slot lays the segments of a stream out side by side, so that the blocks of an index that fits seldom displace each other.
+// The newest segments are too small for that: several of them would share one slot, and every look-up reads them all.
 func (c Blocks) slot(s *Segment, number int) *atomic.Pointer[keptBlock] {
 	const (
 		scatter        = 0x9e3779b1
 		entriesPerSlot = blockRecords - 8 // leaves room for the upper levels
+		small          = 16 * blockRecords
 	)
 	start := uint64(s.Stream)*scatter + uint64(s.Index) + uint64(s.After.ID)/entriesPerSlot
+	if s.Len() < small {
+		start += uint64(s.After.ID) * scatter >> 16
+	}
 	return &c[(start+uint64(number))%uint64(len(c))]
 }
 

@@ -142,7 +142,8 @@ func (s *Session) AppendTimeout() time.Duration {
 // ReadsLocal reports whether the session wants the data of this node, under the names that the node
 // last knew.
 func (s *Session) ReadsLocal() bool {
-	return s.Get("read_consistency") == "local" || s.ReadsAside()
+	level := s.Get("read_consistency")
+	return level == "local" || level == "set_aside"
 }
 
 // ReadsAside reports whether the session wants the copies that are set aside on this node.

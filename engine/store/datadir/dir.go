@@ -61,7 +61,7 @@ func Open(fs vfs.FS, path string, readOnly bool) (_ *Dir, err error) {
 	}
 	d := &Dir{fs: fs, path: path}
 	if readOnly {
-		if _, err := fs.Stat(d.File(StampName)); err != nil { // leave no lock file in some other directory
+		if _, err := fs.Stat(d.File(StampName)); oserror.IsNotExist(err) { // leave no lock file in some other directory
 			return nil, err
 		}
 	} else if err := makeDir(fs, path); err != nil {

@@ -38,7 +38,7 @@ func (c *counters) draw(ctx context.Context, d *state.Desc, count int) (int64, e
 			hint = "Move the counter to a range of unused numbers with setval()."
 		}
 		return 0, pgerror.Newf(pgerrcode.SequenceGeneratorLimitExceeded, "nextval: reached maximum value of sequence \"%s\" (%d)", name, greatest).
-			WithHint(hint)
+			WithHint("%s", hint)
 	}
 	c.setCurrent(d, before+int64(count))
 	c.latest = streamOID(d.ID)

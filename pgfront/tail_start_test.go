@@ -3,6 +3,7 @@ package pgfront_test
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,6 +21,20 @@ func wantFetched(t *testing.T, conn *pgx.Conn, want ...int) {
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("fetched %d, want %d: %v", got, want, err)
 	}
+}
+
+// execLater runs statements in the background, each after a second of simulated time.
+func execLater(t *testing.T, conn *pgx.Conn, statements ...string) (wait func()) {
+	var running sync.WaitGroup
+	running.Go(func() {
+		for _, sql := range statements {
+			time.Sleep(time.Second)
+			if _, err := conn.Exec(t.Context(), sql); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	return running.Wait
 }
 
 // tailScene has a stream s with the entries 1 and 2. Its reader is on a node without a replica.
@@ -166,13 +181,8 @@ func TestTailOfNewKeys(t *testing.T) {
 		runCase(t, query, func(t *testing.T) {
 			writer, reader := tailScene(t)
 			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
-			time.AfterFunc(time.Second, func() { // once the FETCH has read the first two entries
-				if _, err := writer.Exec(t.Context(), "INSERT INTO s VALUES (3)"); err != nil {
-					t.Error(err)
-				}
-			})
+			defer execLater(t, writer, "INSERT INTO s VALUES (3)")() // once the FETCH has read the first two entries
 			wantFetched(t, reader, 3)
-			time.Sleep(time.Second)
 		})
 	}
 }
@@ -204,10 +214,8 @@ func TestLargeTableBesideTail(t *testing.T) {
 func TestExplainBesideTail(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		writer, reader := tailScene(t)
-		time.AfterFunc(time.Second, func() { _, _ = writer.Exec(t.Context(), "INSERT INTO done VALUES (7)") })
-		time.AfterFunc(2*time.Second, func() { _, _ = writer.Exec(t.Context(), "INSERT INTO s VALUES (7)") })
+		defer execLater(t, writer, "INSERT INTO done VALUES (7)", "INSERT INTO s VALUES (7)")()
 		exec(t, reader, "EXPLAIN ANALYZE SELECT FROM tail('s', 1) JOIN done ON id = k LIMIT 1") // or it times out
-		time.Sleep(time.Second)
 	})
 }
 

@@ -38,7 +38,7 @@ func (s *Ends) hasNoRemoteLease(id replication.StreamID) bool {
 }
 
 // awaitWriterTrimmed returns true once the newest claim knows of a trim or has no lease, because reads on a node with a
-// lease ask nobody. It gives up on a silent writer after one question.
+// lease ask no other node. It gives up on a silent writer after one question.
 func (s *Ends) awaitWriterTrimmed(ctx context.Context, req TrimRequest, first replication.EntryID) bool {
 	if s.hasNoRemoteLease(req.Stream) {
 		return true

@@ -131,7 +131,7 @@ func TestErasedEntriesOfLaterStream(t *testing.T) {
 	}
 }
 
-// pg_dump names its streams one after the other. A stream that nobody has read may be trimmed many times meanwhile.
+// pg_dump names its streams one after the other. A stream that has no reader yet may be trimmed many times meanwhile.
 func TestLockAfterTrims(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 2)

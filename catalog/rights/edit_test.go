@@ -356,7 +356,7 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-// A restore from the archive would otherwise grant to whoever has taken the old name.
+// A restore from the archive would otherwise grant to the role that has taken the old name.
 func TestRenameRestatesAccess(t *testing.T) {
 	w := newWorld(t)
 	w.as("walle", "", func(e *Edit) error { return e.CreateRole("a", RoleOptions{}) })

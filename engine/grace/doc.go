@@ -11,7 +11,7 @@
 //
 // Hidden entries are a courtesy, and never compete with the log. They are erased
 //
-//	G1  after firstReaderWait if nobody has read the stream lately, and at once if the replica does not vouch for them;
+//	G1  after firstReaderWait if the stream has had no recent reader, and at once if the replica does not vouch for them;
 //	G2  after Config.Period;
 //	G3  beyond a cap for each owner and one for the node, and all of them long before the disk is full;
 //	G4  when the node stops, or when it starts again after a crash.

@@ -78,7 +78,7 @@ func ageOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 // unitBelow is the age below which a number must have a unit.
 const unitBelow = time.Minute
 
-// leadingZeros would make the number of a setting octal. Nobody means '030d' as 24 days.
+// leadingZeros matches the zeros that would make the number of a setting octal: '030d' means 30 days, not 24.
 var leadingZeros = regexp.MustCompile(`^(\s*[-+]?)0+([0-9])`)
 
 // parseDuration reads the duration of an option as that of a setting, but never as an octal number, or as an interval.

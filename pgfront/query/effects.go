@@ -9,7 +9,7 @@ import (
 )
 
 // A slot's function consumes the entries that it returns. So a plan calls it last, after everything that can show
-// without its rows that nobody needs them: conditions that read no row, and the other side of a join.
+// without its rows that the result does not need them: conditions that read no row, and the other side of a join.
 
 // acts reports whether a plan calls a set-returning function that may have an effect.
 func acts(p planNode) (found bool) {

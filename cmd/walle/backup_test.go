@@ -122,7 +122,6 @@ func TestBackup_Slow(t *testing.T) {
 	if got := contents(t, to, "group"); len(got) != 1002 {
 		t.Errorf("%d rows up to half a group", len(got))
 	}
-	launch(t, append(one, "none", "--until", "2020-01-01 00:00+00")...).wantExit(exitOK)
 	launch(t, "verify", "--backup", place).wantExit(exitOK, "verified 5 streams, 1505 entries")
 
 	for _, c := range []struct {
@@ -132,6 +131,7 @@ func TestBackup_Slow(t *testing.T) {
 		{"it exists in the cluster, with other entries", []string{"--stream", "trimmed", "--as", "large"}},
 		{"ends with entry 1003", []string{"--stream", oddName, "--as", "x", "--until", "1004"}},
 		{"begins with entry 1500", []string{"--stream", "trimmed", "--as", "x", "--until", "1499"}},
+		{"is before its creation", []string{"--stream", oddName, "--as", "x", "--until", "2020-01-01 00:00+00"}},
 		{"is after the backup", []string{"--until", "2999-01-01 00:00Z"}},
 		{"the first entry of a stream is 1", []string{"--stream", "trimmed", "--until", "0"}},
 		{"no time with its zone", []string{"--until", "yesterday"}},

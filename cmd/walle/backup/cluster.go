@@ -151,6 +151,7 @@ const (
 	undefinedColumn       = "42703"
 	undefinedObject       = "42704"
 	duplicateObject       = "42710"
+	duplicateTable        = "42P07"
 	insufficientPrivilege = "42501"
 	ioError               = "58030"
 	dataCorrupted         = "XX001"

@@ -28,7 +28,7 @@ type restore struct {
 	noRoles     bool // nor owners and grants
 	tiers       tiers
 
-	taken           map[string]streamKey // the streams that the cluster had when the run began
+	taken           map[string]streamKey // the streams that the cluster had without this run
 	restored, there int                  // streams that this run has made, and that it has found
 	withReferences  []string             // those that it has made, and whose checkpoints are elsewhere
 }
@@ -64,15 +64,11 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 	var failed []error
 	replicas := make(map[string]int)
 	for _, j := range p.jobs {
-		key, exists := r.taken[j.as]
-		switch err = j.err; {
-		case err != nil:
-		case exists:
-			j.Replicas, err = 0, r.compare(ctx, j, key)
-		default:
-			r.fit(j, nodes)
-			err = r.restoreStream(ctx, j)
+		err = j.err
+		if err == nil {
+			err = r.restoreOrCompare(ctx, j, nodes)
 		}
+		key, exists := r.taken[j.as]
 		if err == nil && key != j.key() && !j.awaitsSwap() { // the original stream keeps the consumers that it has
 			if err = r.restoreConsumers(ctx, j); err == nil {
 				err = r.retain(ctx, j, exists && !j.justSwapped())
@@ -99,6 +95,25 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 		incomplete = &streamsError{"cannot restore", failed, fmt.Sprintf("Restored: %s.", count(r.restored+r.there, "stream"))}
 	}
 	return cmp.Or(r.awaitReplicas(ctx, replicas, incomplete), incomplete)
+}
+
+// restoreOrCompare restores a job's stream if its name is free, and otherwise checks the stream that has the name.
+func (r *restore) restoreOrCompare(ctx context.Context, j *job, nodes map[string]int) error {
+	if _, exists := r.taken[j.as]; !exists {
+		r.fit(j, nodes)
+		err := r.restoreStream(ctx, j)
+		if !hasCode(err, duplicateTable) || j.erasure != nil {
+			return err
+		}
+		// The last statement of an interrupted run may have ended after this run began.
+		now, _ := r.takenNames(ctx) // without them, err stands
+		if _, exists = now[j.as]; !exists {
+			return err
+		}
+		r.taken[j.as] = now[j.as]
+	}
+	j.Replicas = 0
+	return r.compare(ctx, j, r.taken[j.as])
 }
 
 // expectFiles fetches the files of some jobs ahead, from one stream into the next, until done is called.

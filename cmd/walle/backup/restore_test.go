@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/replication"
@@ -207,6 +208,32 @@ func TestStreamExists(t *testing.T) {
 	wantSays(t, n.fails(RestoreCommand(), as("whole", "--until", "10")...), "with entries after 10")
 	wantSays(t, n.fails(RestoreCommand(), as("other")...), "with other entries")
 	wantSays(t, n.fails(RestoreCommand(), dir), "is trimmed to entry 5")
+}
+
+// The last statement of an interrupted restore may end after the next run has listed the cluster's streams.
+func TestStreamAppearsDuringRestore(t *testing.T) {
+	source, dir := startNode(t), t.TempDir()
+	source.fill("s", 10)
+	source.backup(dir)
+	restoreAfter := func(appear func(*node)) error {
+		h, err := openHistory(t.Context(), place.Directory(dir))
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := h.plan(t.Context(), selection{}, func(string) {})
+		if err != nil {
+			t.Fatal(err)
+		}
+		target := startNode(t)
+		r := &restore{cluster: target.connect(), bar: terminal.NewBar(io.Discard), taken: map[string]streamKey{}}
+		defer r.cluster.close(t.Context())
+		appear(target)
+		return r.restoreOrCompare(t.Context(), p.jobs[0], nil)
+	}
+	if err := restoreAfter(func(n *node) { n.restore(dir) }); err != nil {
+		t.Errorf("after the same stream: %v", err)
+	}
+	wantSays(t, fmt.Sprint(restoreAfter(func(n *node) { n.fill("s", 3) })), "with other entries")
 }
 
 // A restore must say so if no run has seen what a stream had at the time.

@@ -26,7 +26,7 @@ func (w *world) startReports() {
 	w.reporter = &reporter{world: w, random: w.chance(forClients, reportClient)}
 	w.calls.start("the reporter", w.reporter.run)
 	w.calls.start("the shop", func() {
-		for ; !w.stopping(); time.Sleep(about(shop.random, 30*w.weights.think)) {
+		for ; !w.stopping(); w.idle(about(shop.random, 30*w.weights.think)) {
 			if p := w.hosts[shop.random.IntN(len(w.hosts))].running(); p != nil {
 				shop.with(p, names[0], func(c *client) { c.sell(6) })
 			}

@@ -197,6 +197,14 @@ func (w *world) stopping() bool {
 	}
 }
 
+// idle sleeps for d, or until the run is stopping. It is for pauses that could outlast the time to heal.
+func (w *world) idle(d time.Duration) {
+	select {
+	case <-w.over:
+	case <-time.After(d):
+	}
+}
+
 // fail records a failure. Only the first one is reported.
 func (w *world) fail(checker, format string, args ...any) {
 	err := fmt.Errorf("%s\n%s", checker, fmt.Sprintf(format, args...))

@@ -37,7 +37,14 @@ var beyond = map[string]func(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) 
 	"tokens of a query":                    simply(func() string { return "SELECT 1 IN (" + strings.Repeat("1,", 500_000) + "1)" }),
 	"tokens of a statement, without lists": simply(func() string { return "SELECT 1" + strings.Repeat("+1", 5_000) }),
 	"nested brackets":                      simply(func() string { return "SELECT " + strings.Repeat("(", 501) + "1" + strings.Repeat(")", 501) }),
-	"the number of a parameter":            simply(func() string { return "SELECT $65536" }),
+	"a plan, with all that its names and `*` stand for": simply(func() string {
+		wide := "WITH w AS (SELECT 1" + strings.Repeat(", 1", 1599) + ") "
+		return wide + "SELECT ARRAY[ROW(w.*)" + strings.Repeat(", ROW(w.*)", 3000) + "] FROM w"
+	}),
+	"operators and calls within each other in a `CHECK` or `DEFAULT`": simply(func() string {
+		return "CREATE STREAM checked (n int CHECK (n" + strings.Repeat(" + n", 900) + " > 0))"
+	}),
+	"the number of a parameter": simply(func() string { return "SELECT $65536" }),
 	"a message": func(t *testing.T, _ *sqltests.Cluster, conn *pgx.Conn) error {
 		return refusalOf(t, conn, "SELECT length($1::bytea)", make([]byte, 64<<20))
 	},

@@ -210,6 +210,21 @@ func TestLargeTableBesideTail(t *testing.T) {
 	}
 }
 
+// The rows that a join had fetched when its memory ran out must not match a second time.
+func TestLargeTableMatchesOnce(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		writer, reader := tailScene(t)
+		exec(t, writer, "CREATE TABLE large (n bigint PRIMARY KEY)", "INSERT INTO large SELECT generate_series(1, 2000)")
+		exec(t, reader, "SET work_mem = '64kB'")
+		for k := 100; k < 2000; k += 100 {
+			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR SELECT n FROM tail('s') t JOIN large ON n = k")
+			exec(t, writer, fmt.Sprintf("INSERT INTO s VALUES (%d), (2000)", k))
+			wantFetched(t, reader, k, 2000)
+			exec(t, reader, "ROLLBACK")
+		}
+	})
+}
+
 // EXPLAIN ANALYZE runs a tail's join as the statement itself would.
 func TestExplainBesideTail(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

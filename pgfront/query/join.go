@@ -450,7 +450,7 @@ func (s *joinSide) close() error {
 	}
 	rest := s.rest
 	s.shelf.Drop()
-	s.rows, s.arena, s.rest = nil, rowArena{}, nil
+	s.rows, s.arena, s.rest, s.batch, s.batches = nil, rowArena{}, nil, nil, false
 	if rest == nil {
 		return nil
 	}

@@ -175,7 +175,15 @@ func TestTailOfNewKeys(t *testing.T) {
 		"SELECT k FROM tail('s', 1) WHERE k NOT IN (SELECT k FROM s)",
 		"SELECT k FROM tail('s', 1) t LEFT JOIN s USING (k) WHERE s.entry_id IS NULL",
 		"SELECT k FROM s RIGHT JOIN tail('s', 1) t USING (k) WHERE s.entry_id IS NULL",
+		"SELECT k FROM tail('s', 1) t LEFT JOIN s USING (k) WHERE s.entry_id IS NULL AND t.k > 0",
+		"SELECT t.k FROM tail('s', 1) t LEFT JOIN s ON abs(s.k) = abs(t.k) WHERE s.entry_id IS NULL",
+		"SELECT k FROM done JOIN tail('s', 1) t ON id < k LEFT JOIN s USING (k) WHERE s.entry_id IS NULL",
+		"SELECT k FROM tail('s', 1) WHERE k NOT IN (SELECT k FROM s WHERE k IS NOT NULL)",
+		"SELECT k FROM tail('s', 1) WHERE abs(k) NOT IN (SELECT abs(k) FROM s)",
+		"SELECT k FROM tail('s', 1) JOIN done ON id < k WHERE k NOT IN (SELECT k FROM s)",
+		"SELECT CASE WHEN k NOT IN (SELECT k FROM s) THEN k END FROM tail('s', 1) OFFSET 2",
 		"SELECT k FROM tail('s', 1) WHERE k IN (SELECT entry_id FROM s)",
+		"SELECT k FROM tail('s', 1) WHERE k + 1 IN (SELECT 7 - k FROM s)",
 		"SELECT s.k FROM tail('s', 2) t LEFT JOIN s ON s.k = t.k AND s.k < 7 WHERE s.k IS NOT NULL",
 	} {
 		runCase(t, query, func(t *testing.T) {

@@ -9,26 +9,52 @@ import "slices"
 //
 // In the present, each entry would find itself, and the query would never return a row. So that side is read only once.
 
-// matchesItself reports whether p has every entry of the stream that a tail follows, and each of the keys over the
-// tail's rows is the same column as its counterpart over the rows of p.
+// matchesItself reports whether p has every entry that a tail returns, and each of the keys over the tail's rows is the
+// same expression as its counterpart over the rows of p.
 func matchesItself(tail, p planNode, tailKeys, keys []expr) bool {
-	own, _ := maybeWrappedScan(tail) // it finds the scan of a tail too
 	all, ok := maybeWrappedScan(p)
 	isFilter := func(p planNode) bool { _, is := p.(*filterNode); return is }
-	switch {
-	case !ok || own.scanNode == nil || !own.follow || own.rel.Desc().OID != all.rel.Desc().OID:
-		return false
-	case len(all.filter)+len(all.bounds) > 0 || slices.ContainsFunc(all.steps, isFilter):
+	if !ok || len(all.bounds) > 0 || slices.ContainsFunc(all.steps, isFilter) {
 		return false
 	}
-	return len(keys) > 0 && slices.EqualFunc(tailKeys, keys, func(a, b expr) bool {
-		if bareColumn(a) == nil || bareColumn(b) == nil {
+	var met []expr // by each entry that can have a match
+	same := slices.EqualFunc(tailKeys, keys, func(a, b expr) bool {
+		own, a := overScan(tail, a)
+		_, b = overScan(p, b)
+		if own == nil || b == nil || !own.follow || own.rel.Desc().OID != all.rel.Desc().OID {
 			return false
 		}
-		i, isOwn := own.maybeColumn(bareColumn(a))
-		j, isOther := all.maybeColumn(bareColumn(b))
-		return isOwn && isOther && i == j
+		met = append(append(met, own.filter...), &nullTest{arg: b, not: true})
+		return a.String() == b.String()
 	})
+	known := indexExprs(met)
+	return len(keys) > 0 && same && !slices.ContainsFunc(all.filter, func(cond expr) bool { return known.find(cond) < 0 })
+}
+
+// overScan turns an expression over the rows of p into one over those of a scan. It returns nil unless there is one such scan.
+func overScan(p planNode, e expr) (*scanNode, expr) {
+	if c := bareColumn(e); c != nil {
+		e = c
+	}
+	switch n := p.(type) {
+	case *scanNode:
+		return n, e
+	case *joinNode:
+		if n.onLeft(e) {
+			return overScan(n.left, e)
+		} else if n.onRight(e) {
+			return overScan(n.right, rebase(e, -n.leftWidth))
+		}
+	case *cteNode:
+		if treatsRowsAlone(n) {
+			return overScan(p.children()[0], e)
+		}
+	case rowStep:
+		if h, ok := n.pass(hint{cond: e}); ok {
+			return overScan(p.children()[0], h.cond)
+		}
+	}
+	return nil, nil
 }
 
 // noteSelfMatches marks the IN subqueries in which each entry would find itself. cond is over the rows of input.

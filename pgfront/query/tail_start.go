@@ -79,7 +79,12 @@ func (a *analyzer) noteStarts(p planNode) {
 		case *filterNode:
 			noteSelfMatches(n.input, n.cond)
 			t.sources(n).noteConditions(n.cond)
+		case *projectNode:
+			for _, e := range n.exprs {
+				noteSelfMatches(n.input, e)
+			}
 		case *joinNode:
+			noteSelfMatches(n, conjunction(n.conds))
 			t.sources(n).noteConditions(n.conds...)
 		}
 		return true

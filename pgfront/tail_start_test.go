@@ -247,6 +247,8 @@ func TestJoinedWithTail(t *testing.T) {
 	for query, want := range map[string][]int{
 		"SELECT id FROM tail('s') t JOIN done ON id = k":                       {9},
 		"SELECT k FROM tail('s') t JOIN (SELECT max(k) FROM s) old ON k > max": {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s)":             {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT DISTINCT k FROM s)":    {8, 9},
 	} {
 		runCase(t, query, func(t *testing.T) {
 			writer, reader := tailScene(t)

@@ -54,6 +54,9 @@ func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
 		if fresh := f.run.refresher(x.q.plan); fresh != nil && !x.q.volatile && !x.q.hasTailEntries {
 			return &hashedRows{fresh: fresh}, nil
 		}
+		if r := f.run; r.follows && !follows(x.q.plan) && hasScan(x.q.plan, r.isFollowed) {
+			defer r.leave(r.enter(atSnapshot)) // in the present, the tail's first entries would find themselves
+		}
 		h := &hashedRows{}
 		return h, x.hash(h, x.q.plan, true, f)
 	})

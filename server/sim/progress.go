@@ -95,8 +95,11 @@ func (l *ledger) extentLocked(d state.Desc, hosts []*host) (first replication.En
 }
 
 // needless reports whether a copy has to go, given the entries of the members. One from before a recovery may wait for
-// an operator, unless the members have its last entry.
+// an operator, unless the members have its last entry. One that is kept for entries that the archive lacks always waits.
 func needless(disk *memstore.Store, key replication.StreamID, config replication.Configuration, members map[replication.Chain]bool) bool {
+	if (node.Copy{Key: key}).IsKept() {
+		return false
+	}
 	l, _, _ := disk.Load(key)
 	return l.State.Config.Number >= config.Recovered || l.Tail == nil || members[l.Tail.Chain]
 }

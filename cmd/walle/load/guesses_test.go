@@ -10,6 +10,7 @@ import (
 	"testing/iotest"
 
 	"github.com/walle-log/walle/cmd/walle/load/table"
+	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
@@ -248,6 +249,9 @@ func allocatedFor(text io.Reader) (allocated uint64, err error) {
 
 // Memory must stay in proportion to the text, however short its lines are and however many fields are left out.
 func TestAllocationsFollowTheText(t *testing.T) {
+	if borrowed.Checked {
+		t.Skip("a build with the race detector allocates more")
+	}
 	var unknown strings.Builder
 	for i := range 100 {
 		fmt.Fprintf(&unknown, ",field %d", i)

@@ -245,10 +245,18 @@ func TestExplainBesideTail(t *testing.T) {
 // A join sees the rows of its own transaction, and a summary of the followed stream stays as it was at the start.
 func TestJoinedWithTail(t *testing.T) {
 	for query, want := range map[string][]int{
-		"SELECT id FROM tail('s') t JOIN done ON id = k":                       {9},
-		"SELECT k FROM tail('s') t JOIN (SELECT max(k) FROM s) old ON k > max": {8, 9},
-		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s)":             {8, 9},
-		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT DISTINCT k FROM s)":    {8, 9},
+		"SELECT id FROM tail('s') t JOIN done ON id = k":                                         {9},
+		"SELECT k FROM tail('s') t JOIN (SELECT max(k) FROM s) old ON k > max":                   {8, 9},
+		"SELECT k FROM tail('s') WHERE k > (SELECT max(k) FROM s)":                               {8, 9},
+		"SELECT k FROM tail('s') WHERE k > ALL (SELECT k FROM s)":                                {8, 9},
+		"SELECT k FROM tail('s') WHERE k <> ALL (ARRAY(SELECT k FROM s))":                        {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s ORDER BY k)":                    {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s ORDER BY entry_id DESC)":        {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s UNION ALL SELECT id FROM done)": {8},
+		"SELECT k FROM tail('s') WHERE k::bigint NOT IN (SELECT k FROM s)":                       {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k::bigint FROM s)":                       {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s)":                               {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT DISTINCT k FROM s)":                      {8, 9},
 	} {
 		runCase(t, query, func(t *testing.T) {
 			writer, reader := tailScene(t)

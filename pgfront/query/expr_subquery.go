@@ -73,11 +73,22 @@ func (s subplan) single(f *frame, valueOf func(row []Value) Value) (Value, error
 func (s subplan) once(f *frame, compute func() (Value, error)) (Value, error) {
 	switch {
 	case !s.runsForRow(f):
-		return share(f.run, s.q, compute)
+		return shareResult(f.run, s.q, compute)
 	case s.q.remembers:
 		return s.q.remembered(f, compute)
 	}
 	return compute()
+}
+
+// shareResult is share for the result of a subquery, which runs when the first row needs it. In the present, a followed
+// stream would include that row, and k > (SELECT max(k) FROM s) would drop the first entries of a tail.
+func shareResult[T any](r *run, q *query, build func() (T, error)) (T, error) {
+	return share(r, q, func() (T, error) {
+		if r.follows && !follows(q.plan) && hasScan(q.plan, r.isFollowed) {
+			defer r.leave(r.enter(atSnapshot))
+		}
+		return build()
+	})
 }
 
 // runsForRow reports whether the query has to run for the frame's row. Otherwise its result is shared in the run.
@@ -277,7 +288,7 @@ func (x *quantifiedQuery) searchRows(f *frame, rows [][]Value) (Value, error) {
 }
 
 func (x *quantifiedQuery) materialize(f *frame) ([][]Value, error) {
-	return share(f.run, x.q, func() ([][]Value, error) {
+	return shareResult(f.run, x.q, func() ([][]Value, error) {
 		var rows [][]Value
 		b := f.run.NewGrowingBudget("subquery").At(x)
 		err := x.each(f, func(row []Value) (bool, error) {

@@ -50,12 +50,9 @@ func (x *quantifiedQuery) probe(f *frame) (Value, error) {
 
 // hashed returns the rows of the subquery, which runs at the first call. Beside a tail, later calls add its new rows.
 func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
-	h, err := share(f.run, x.q, func() (*hashedRows, error) {
+	h, err := shareResult(f.run, x.q, func() (*hashedRows, error) {
 		if fresh := f.run.refresher(x.q.plan); fresh != nil && !x.q.volatile && !x.q.hasTailEntries {
 			return &hashedRows{fresh: fresh}, nil
-		}
-		if r := f.run; r.follows && !follows(x.q.plan) && hasScan(x.q.plan, r.isFollowed) {
-			defer r.leave(r.enter(atSnapshot)) // in the present, the tail's first entries would find themselves
 		}
 		h := &hashedRows{}
 		return h, x.hash(h, x.q.plan, true, f)

@@ -12,6 +12,12 @@ import "slices"
 // matchesItself reports whether p has every entry that a tail returns, and each of the keys over the tail's rows is the
 // same expression as its counterpart over the rows of p.
 func matchesItself(tail, p planNode, tailKeys, keys []expr) bool {
+	switch n := p.(type) {
+	case *sortNode:
+		return n.limit == nil && n.on == nil && matchesItself(tail, n.input, tailKeys, keys)
+	case *appendNode:
+		return slices.ContainsFunc(n.inputs, func(in planNode) bool { return matchesItself(tail, in, tailKeys, keys) })
+	}
 	all, ok := maybeWrappedScan(p)
 	isFilter := func(p planNode) bool { _, is := p.(*filterNode); return is }
 	if !ok || len(all.bounds) > 0 || slices.ContainsFunc(all.steps, isFilter) {
@@ -25,7 +31,7 @@ func matchesItself(tail, p planNode, tailKeys, keys []expr) bool {
 			return false
 		}
 		met = append(append(met, own.filter...), &nullTest{arg: b, not: true})
-		return a.String() == b.String()
+		return withoutUnionCast(a).String() == withoutUnionCast(b).String()
 	})
 	known := indexExprs(met)
 	return len(keys) > 0 && same && !slices.ContainsFunc(all.filter, func(cond expr) bool { return known.find(cond) < 0 })

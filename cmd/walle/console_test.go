@@ -115,7 +115,13 @@ func TestConsoleKeepsItsCluster_Slow(t *testing.T) {
 	first := list[0].launch(t, cluster...)
 	second := list[1].launch(t, append(cluster, "--advertise-sql", other.sql)...)
 	other.wantReady(other.launch(t, other.alone()...))
+	list[0].wantReady(first)
 	list[1].wantReady(second)
+	conn := list[0].dial(t)
+	first.until("listed its address", func() (listed bool) { // until then, the console takes it for a tunnel
+		_ = conn.QueryRow(t.Context(), "SELECT true FROM walle.nodes WHERE sql_addr = $1", list[0].sql).Scan(&listed)
+		return listed
+	})
 	v := visit(launch(t, "console", "--dsn", list[0].sql))
 	v.want(other.sql, "GET /panel/health")
 	first.kill()

@@ -33,6 +33,7 @@ type lifecycle struct {
 	scope    context.Context
 	cancel   context.CancelCauseFunc // of scope
 	busy     bool                    // a statement runs in scope
+	prepared bool                    // a step has ended, and its statement may begin in the same message; only the session sets it
 	resting  bool                    // nothing is under way, and the session waits for a message
 	awaiting int                     // how many waits without a limit are under way
 	leaving  bool                    // the server shuts down: the session ends once it is resting
@@ -67,6 +68,10 @@ func (l *lifecycle) begin(text string, queryID uint64, now time.Time) context.Co
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.status.state, l.status.statement, l.status.queryID, l.status.since = "active", text, queryID, now
+	if l.prepared { // a cancellation during the step, or since, is for this statement
+		l.prepared, l.busy = false, true
+		return l.scope
+	}
 	return l.resumeLocked()
 }
 
@@ -81,7 +86,7 @@ func (l *lifecycle) resumeLocked() context.Context {
 	if l.scope.Err() != nil && !l.stopped {
 		l.renewScope()
 	}
-	l.busy = true
+	l.prepared, l.busy = false, true
 	return l.scope
 }
 
@@ -90,6 +95,22 @@ func (l *lifecycle) end(state string) {
 	l.mu.Lock()
 	l.busy, l.status.state = false, state
 	l.mu.Unlock()
+}
+
+// endStep is end for the parsing or planning of a statement, which can still be cancelled until endMessage.
+func (l *lifecycle) endStep(state string) {
+	l.mu.Lock()
+	l.prepared, l.busy, l.status.state = true, false, state
+	l.mu.Unlock()
+}
+
+// endMessage says that a statement that the message has only prepared does not begin now.
+func (l *lifecycle) endMessage() {
+	if l.prepared {
+		l.mu.Lock()
+		l.prepared = false
+		l.mu.Unlock()
+	}
 }
 
 // running is the context of the running statement.
@@ -141,7 +162,7 @@ func (l *lifecycle) shorten() {
 func (l *lifecycle) interrupt(cause *pgerror.Error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.busy {
+	if l.busy || l.prepared {
 		l.cancel(cause)
 	}
 	return l.busy

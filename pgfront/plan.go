@@ -83,7 +83,7 @@ func (s *session) beginStep(ctx context.Context) (end func()) {
 		cancel()
 		s.current = nil
 		s.life.turns.Pause()
-		s.life.end(s.tx.state())
+		s.life.endStep(s.tx.state())
 	}
 }
 

@@ -438,6 +438,7 @@ func (s *session) message(kind byte, body []byte) (err error) {
 			err = &pgerror.Error{Code: pgerrcode.InternalError, Message: fmt.Sprintf("internal error: %v", bug), Hint: "This is a bug in WALLE; see the node's log."}
 		}
 	}()
+	defer s.life.endMessage()
 	return s.answer(kind, body)
 }
 

@@ -239,6 +239,8 @@ func TestExplainBesideTail(t *testing.T) {
 		writer, reader := tailScene(t)
 		defer execLater(t, writer, "INSERT INTO done VALUES (7)", "INSERT INTO s VALUES (7)")()
 		exec(t, reader, "EXPLAIN ANALYZE SELECT FROM tail('s', 1) JOIN done ON id = k LIMIT 1") // or it times out
+		defer execLater(t, writer, "INSERT INTO s VALUES (8)")()
+		exec(t, reader, "EXPLAIN ANALYZE SELECT FROM tail('s') t LEFT JOIN s USING (k) WHERE s.entry_id IS NULL LIMIT 1")
 	})
 }
 
@@ -264,6 +266,41 @@ func TestJoinedWithTail(t *testing.T) {
 			exec(t, writer, "INSERT INTO s VALUES (8), (9)")
 			wantFetched(t, reader, want...)
 		})
+	}
+}
+
+// However an entry's key reaches a subquery over its stream, the entry must not find itself, but must find other new entries.
+func TestTailBesideItsStream(t *testing.T) {
+	const named = "tail('s' || '') t(entry_id bigint, k int)"
+	for _, c := range []struct{ from, key string }{
+		{"tail('s') t", "k"},
+		{named, "k"},
+		{"(SELECT * FROM tail('s') LIMIT 5) t", "k"},
+		{"(SELECT k FROM s WHERE k < 0 UNION ALL SELECT k FROM tail('s')) t", "k"},
+		{"(WITH w AS MATERIALIZED (SELECT k FROM tail('s')) SELECT * FROM w) t", "k"},
+		{"tail('s') t, LATERAL (SELECT t.k AS passed) l", "passed"},
+		{"tail('s') t, unnest(ARRAY[k]) element", "element"},
+		{"(SELECT unnest(ARRAY[k]) AS k FROM tail('s')) t", "k"},
+	} {
+		for cond, want := range map[string][]int{
+			"%s NOT IN (SELECT k FROM s)":                         {8, 9},
+			"%s NOT IN (SELECT unnest(ARRAY[k]) FROM s)":          {8, 9},
+			"%s NOT IN (SELECT e FROM s, unnest(ARRAY[k]) e)":     {8, 9},
+			"(SELECT %s NOT IN (SELECT k FROM s))":                {8, 9},
+			"%s > (SELECT max(k) FROM s)":                         {8, 9},
+			"%s NOT IN (SELECT k FROM s WHERE k < 9)":             {9},
+			"%s NOT IN (SELECT entry_id + 4 FROM s)":              {9},
+			"(SELECT %s NOT IN (SELECT k FROM s WHERE k < 9))":    {9},
+			"%s NOT IN (SELECT k FROM s JOIN done ON k = id + 7)": {9},
+		} {
+			query := "SELECT k FROM " + c.from + " WHERE " + fmt.Sprintf(cond, c.key)
+			runCase(t, query, func(t *testing.T) {
+				writer, reader := tailScene(t)
+				exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+				exec(t, writer, "INSERT INTO s VALUES (8), (9)")
+				wantFetched(t, reader, want...)
+			})
+		}
 	}
 }
 

@@ -212,8 +212,8 @@ type query struct {
 	correlated bool
 	// volatile says that it calls a volatile function, at any depth.
 	volatile bool
-	// hasTailEntries says that each entry of a tail would find itself among the rows: see matchesItself.
-	hasTailEntries bool
+	// tailKeys are what IN looks for among the rows. They are traced only beside a tail: see noteTailKeys.
+	tailKeys []scanKey
 	// outerReads are the columns that a subquery reads of the row for which it is evaluated.
 	outerReads []expr
 	// remembers says that a correlated subquery keeps its results by the values of memoKeys: see memo.

@@ -272,6 +272,14 @@ type instrumentedNode struct {
 	actual *ExplainActual
 }
 
+// unmeasured returns the step that p measures, or p.
+func unmeasured(p planNode) planNode {
+	if w, ok := p.(*instrumentedNode); ok {
+		return w.planNode
+	}
+	return p
+}
+
 func (w *instrumentedNode) estimate(x *explainer) Estimate { return x.estimateInputs(w) }
 
 func (w *instrumentedNode) open(r *run, outer *frame) (Rows, error) {

@@ -84,8 +84,9 @@ func (s subplan) once(f *frame, compute func() (Value, error)) (Value, error) {
 // stream would include that row, and k > (SELECT max(k) FROM s) would drop the first entries of a tail.
 func shareResult[T any](r *run, q *query, build func() (T, error)) (T, error) {
 	return share(r, q, func() (T, error) {
-		if r.follows && !follows(q.plan) && hasScan(q.plan, r.isFollowed) {
-			defer r.leave(r.enter(atSnapshot))
+		if r.follows && !q.correlated && !follows(q.plan) && hasScan(q.plan, r.isFollowed) {
+			defer r.leave(r.moment)
+			r.moment = atSnapshot // also within a correlated subquery, since the result outlasts that subquery's row
 		}
 		return build()
 	})

@@ -51,7 +51,7 @@ func (x *quantifiedQuery) probe(f *frame) (Value, error) {
 // hashed returns the rows of the subquery, which runs at the first call. Beside a tail, later calls add its new rows.
 func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
 	h, err := shareResult(f.run, x.q, func() (*hashedRows, error) {
-		if fresh := f.run.refresher(x.q.plan); fresh != nil && !x.q.volatile && !x.q.hasTailEntries {
+		if fresh := f.run.refresher(x.q.plan); fresh != nil && !x.q.volatile && !x.mayFindItself(f.run) {
 			return &hashedRows{fresh: fresh}, nil
 		}
 		h := &hashedRows{}

@@ -10,7 +10,8 @@ func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) error {
 	if side.all && !it.node.endless {
 		return nil
 	}
-	if side.other.all && it.cond == nil && matchesItself(tail, plan, side.other.keys, side.keys) {
+	tailKeys := mapped(side.other.keys, func(key expr) scanKey { return overScan(tail, key) })
+	if side.other.all && it.cond == nil && it.f.run.matchesItself(tailKeys, plan, side.keys) == itself {
 		return nil
 	}
 	side.fresh = it.f.run.refresher(plan)

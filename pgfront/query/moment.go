@@ -8,7 +8,7 @@ import "context"
 //	SELECT * FROM s UNION ALL SELECT * FROM tail('s')
 //
 // But the entries of a tail may refer to rows that are newer than any snapshot, so what is read for them shows the present.
-// The outermost part that chooses a moment decides for all within it.
+// The outermost part that chooses a moment decides for all within it, except in shareResult.
 type moment uint8
 
 const (

@@ -14,9 +14,7 @@ type planWalk struct {
 }
 
 func (w *planWalk) walk(p planNode) {
-	if measured, ok := p.(*instrumentedNode); ok {
-		p = measured.planNode
-	}
+	p = unmeasured(p)
 	if !w.visit(p) {
 		return
 	}

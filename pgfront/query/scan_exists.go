@@ -51,11 +51,7 @@ func (v *lookupValues) with([]expr) expr { return v }
 func (v *lookupValues) String() string   { return "(hashed SubPlan)" }
 
 func (v *lookupValues) eval(f *frame) (Value, error) {
-	plan := v.of.plan
-	if measured, ok := plan.(*instrumentedNode); ok {
-		plan = measured.planNode
-	}
-	n, ok := plan.(*lookupNode)
+	n, ok := unmeasured(v.of.plan).(*lookupNode)
 	if !ok {
 		return Value{}, errNotListed
 	}

@@ -22,11 +22,8 @@ func lookupsBeforeHashing(p planNode, f *frame) (rows int) {
 
 func lookupsOfStep(p planNode, f *frame) int {
 	const scannedPerLooked = 8
-	if w, ok := p.(*instrumentedNode); ok {
-		p = w.planNode
-	}
 	rows := manyLooked
-	n, ok := p.(*scanNode)
+	n, ok := unmeasured(p).(*scanNode)
 	if !ok {
 		return rows
 	}

@@ -124,7 +124,8 @@ func (r *run) summarizesFollowed(p planNode) (found bool) {
 
 // isFollowed reports whether the statement has a tail of the stream that a scan reads.
 func (r *run) isFollowed(scan *scanNode) bool {
-	return hasScan(r.root, func(s *scanNode) bool { return s.follow && s.rel.Desc().OID == scan.rel.Desc().OID })
+	stream := scan.rel.Desc().OID
+	return r.followed[stream] || hasScan(r.root, func(s *scanNode) bool { return s.follow && s.rel.Desc().OID == stream })
 }
 
 // next returns a plan for the rows that are missing, or nil if the kept rows are up to date. With replaces, that plan has

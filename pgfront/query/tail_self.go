@@ -9,70 +9,107 @@ import "slices"
 //
 // In the present, each entry would find itself, and the query would never return a row. So that side is read only once.
 
-// matchesItself reports whether p has every entry that a tail returns, and each of the keys over the tail's rows is the
-// same expression as its counterpart over the rows of p.
-func matchesItself(tail, p planNode, tailKeys, keys []expr) bool {
-	switch n := p.(type) {
-	case *sortNode:
-		return n.limit == nil && n.on == nil && matchesItself(tail, n.input, tailKeys, keys)
-	case *appendNode:
-		return slices.ContainsFunc(n.inputs, func(in planNode) bool { return matchesItself(tail, in, tailKeys, keys) })
-	}
-	all, ok := maybeWrappedScan(p)
-	isFilter := func(p planNode) bool { _, is := p.(*filterNode); return is }
-	if !ok || len(all.bounds) > 0 || slices.ContainsFunc(all.steps, isFilter) {
-		return false
-	}
-	var met []expr // by each entry that can have a match
-	same := slices.EqualFunc(tailKeys, keys, func(a, b expr) bool {
-		own, a := overScan(tail, a)
-		_, b = overScan(p, b)
-		if own == nil || b == nil || !own.follow || own.rel.Desc().OID != all.rel.Desc().OID {
-			return false
-		}
-		met = append(append(met, own.filter...), &nullTest{arg: b, not: true})
-		return withoutUnionCast(a).String() == withoutUnionCast(b).String()
-	})
-	known := indexExprs(met)
-	return len(keys) > 0 && same && !slices.ContainsFunc(all.filter, func(cond expr) bool { return known.find(cond) < 0 })
-}
+// selfMatch tells whether each entry of a tail finds itself among the rows of another plan.
+type selfMatch int
 
-// overScan turns an expression over the rows of p into one over those of a scan. It returns nil unless there is one such scan.
-func overScan(p planNode, e expr) (*scanNode, expr) {
-	if c := bareColumn(e); c != nil {
-		e = c
-	}
-	switch n := p.(type) {
-	case *scanNode:
-		return n, e
-	case *joinNode:
-		if n.onLeft(e) {
-			return overScan(n.left, e)
-		} else if n.onRight(e) {
-			return overScan(n.right, rebase(e, -n.leftWidth))
-		}
-	case *cteNode:
-		if treatsRowsAlone(n) {
-			return overScan(p.children()[0], e)
-		}
-	case rowStep:
-		if h, ok := n.pass(hint{cond: e}); ok {
-			return overScan(p.children()[0], h.cond)
-		}
-	}
-	return nil, nil
-}
+const (
+	notItself   selfMatch = iota
+	maybeItself           // the keys may come from the same column, but not by expressions that can be compared
+	itself
+)
 
-// noteSelfMatches marks the IN subqueries in which each entry would find itself. cond is over the rows of input.
-func noteSelfMatches(input planNode, cond expr) {
+// noteTailKeys traces the left sides of the IN subqueries in cond, which is over the rows of input. A plan may have several
+// copies of a condition, not all of which are about a tail.
+func noteTailKeys(input planNode, cond expr) {
 	walk(cond, func(e expr) bool {
-		if in, ok := e.(*quantifiedQuery); ok {
-			var own, others []expr
-			for i, key := range in.keys {
-				own, others = append(own, key.left), append(others, in.q.columnExpr(i))
-			}
-			in.q.hasTailEntries = matchesItself(input, in.q.plan, own, others)
+		if in, ok := e.(*quantifiedQuery); ok && !slices.ContainsFunc(in.q.tailKeys, scanKey.isOfTail) {
+			in.q.tailKeys = mapped(in.keys, func(k joinKey) scanKey { return overScan(input, k.left) })
 		}
 		return true
 	})
+}
+
+// mayFindItself reports whether the subquery could have, in the present, the tail's entry that it is compared with.
+func (x *quantifiedQuery) mayFindItself(r *run) bool {
+	if slices.ContainsFunc(x.keys, func(k joinKey) bool { return contains(k.left, isOuterColumn) }) { // of unknown origin
+		all := scanOfEveryEntry(x.q.plan)
+		return all != nil && r.isFollowed(all) && len(all.filter) == 0
+	}
+	keys := make([]expr, len(x.q.tailKeys))
+	for i := range keys {
+		keys[i] = x.q.columnExpr(i)
+	}
+	return r.matchesItself(x.q.tailKeys, x.q.plan, keys) != notItself
+}
+
+// matchesItself compares the keys of a tail with their counterparts over the rows of p.
+func (r *run) matchesItself(tailKeys []scanKey, p planNode, keys []expr) selfMatch {
+	if union, ok := unmeasured(unsorted(p)).(*appendNode); ok {
+		return slices.Max(mapped(union.inputs, func(in planNode) selfMatch { return r.matchesItself(tailKeys, in, keys) }))
+	}
+	all := scanOfEveryEntry(p)
+	if all == nil || !r.isFollowed(all) || len(keys) == 0 {
+		return notItself
+	}
+	match := itself
+	var met []expr // by each entry that can have a match
+	for i, own := range tailKeys {
+		other := overScan(p, keys[i]).e
+		if other == nil || !own.isOfTail() || (own.scan.name == nil && own.scan.rel.Desc().OID != all.rel.Desc().OID) {
+			return notItself
+		}
+		match = min(match, matchOfKeys(own.e, other))
+		met = append(append(met, mapped(own.scan.filter, own.scan.byName)...), &nullTest{arg: other, not: true})
+	}
+	known := indexExprs(met)
+	if slices.ContainsFunc(all.filter, func(cond expr) bool { return known.find(all.byName(cond)) < 0 }) {
+		return notItself
+	}
+	return match
+}
+
+// matchOfKeys compares two expressions over the same entry.
+func matchOfKeys(a, b expr) selfMatch {
+	isDerived := func(e expr) bool { _, is := e.(*derived); return is }
+	isColumnOfB := func(e expr) bool {
+		c, ok := e.(*named)
+		return ok && contains(b, func(e expr) bool { other, ok := e.(*named); return ok && other.name == c.name })
+	}
+	switch exact := !contains(a, isDerived) && !contains(b, isDerived); {
+	case exact && withoutUnionCast(a).String() == withoutUnionCast(b).String():
+		return itself
+	case !exact && contains(a, isColumnOfB):
+		return maybeItself
+	}
+	return notItself
+}
+
+// unsorted returns the input of a sort that drops no rows. It returns any other step as it is.
+func unsorted(p planNode) planNode {
+	if n, ok := unmeasured(p).(*sortNode); ok && n.limit == nil && n.on == nil {
+		return n.input
+	}
+	return p
+}
+
+// scanOfEveryEntry returns the scan from which p makes its rows, if only that scan's filter drops any. Otherwise it returns nil.
+func scanOfEveryEntry(p planNode) *scanNode {
+	switch n := unmeasured(unsorted(p)).(type) {
+	case *scanNode:
+		if !n.follow && len(n.bounds) == 0 {
+			return n
+		}
+	case *joinNode:
+		if n.lateral && len(n.conds) == 0 && !hasScan(n.right, func(*scanNode) bool { return true }) {
+			return scanOfEveryEntry(n.left)
+		}
+	case *projectSetNode:
+		return scanOfEveryEntry(n.input)
+	case *filterNode:
+	default:
+		if treatsRowsAlone(n) {
+			return scanOfEveryEntry(n.children()[0])
+		}
+	}
+	return nil
 }

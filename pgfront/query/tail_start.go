@@ -31,6 +31,10 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 	}
 	stream = r.view(stream)
 	if n.name != nil {
+		if r.followed == nil {
+			r.followed = map[OID]bool{}
+		}
+		r.followed[stream.Desc().OID] = true
 		stream, err = viewStream(stream, n.rel.Desc(), n.used)
 	}
 	return stream, spans, appended, err
@@ -74,17 +78,17 @@ func (a *analyzer) noteStarts(p planNode) {
 			if n.follow && n.name == nil && !n.hasFirstEntry() {
 				a.tables = append(a.tables, relation.Followed{Relation: n.rel})
 			}
-			noteSelfMatches(n, conjunction(n.filter))
+			noteTailKeys(n, conjunction(n.filter))
 			t.sources(n).noteConditions(n.filter...)
 		case *filterNode:
-			noteSelfMatches(n.input, n.cond)
+			noteTailKeys(n.input, n.cond)
 			t.sources(n).noteConditions(n.cond)
 		case *projectNode:
 			for _, e := range n.exprs {
-				noteSelfMatches(n.input, e)
+				noteTailKeys(n.input, e)
 			}
 		case *joinNode:
-			noteSelfMatches(n, conjunction(n.conds))
+			noteTailKeys(n, conjunction(n.conds))
 			t.sources(n).noteConditions(n.conds...)
 		}
 		return true

@@ -116,7 +116,7 @@ func TestPlanFitsIntoMemory(t *testing.T) {
 		return int64(looks) << 20
 	}
 	_, err := PlanText("select "+nested("(true between symmetric false and %s)", "true", 19), env)
-	if codeOf(err) != "54001" || looks > 2000 {
+	if codeOf(err) != "54001" || looks == 0 || looks > 2000 {
 		t.Errorf("%v after %d looks at the heap, want 54001", err, looks)
 	}
 }

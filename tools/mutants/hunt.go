@@ -131,6 +131,8 @@ func (o *options) run(m *mutant, active string, first, last int) ([]byte, error)
 var (
 	failedSeed = regexp.MustCompile(`(?m)^(?: +\S+: )?seed (\d+): (.+)$`)
 	failedTest = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
+	// overflow ends a test program before it can name the test. In C, it is a segmentation violation.
+	overflow = regexp.MustCompile(`(?m)^(fatal error: stack overflow|signal arrived during cgo execution)$`)
 )
 
 // read finds in a hunter's output what caught the mutant.
@@ -149,11 +151,14 @@ func (v *verdict) read(out []byte) {
 		return
 	}
 	found := failedTest.FindAllSubmatch(out, -1)
-	if found == nil {
+	switch {
+	case found != nil:
+		v.killed, v.by = true, string(found[len(found)-1][1]) // of nested tests the innermost
+	case overflow.Match(out):
+		v.killed, v.by = true, "a stack overflow in "+v.mutant.test.run
+	default:
 		v.err = errors.New(string(out))
-		return
 	}
-	v.killed, v.by = true, string(found[len(found)-1][1]) // of nested tests the innermost
 }
 
 func (v verdict) String() string {

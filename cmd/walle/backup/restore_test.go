@@ -204,7 +204,7 @@ func TestStreamExists(t *testing.T) {
 	n.fill("half", 1)
 	n.fill("other", 20)
 	n.exec("TRIM STREAM half TO 5", "TRIM STREAM s TO 5")
-	wantSays(t, n.restore(as("half", "--until", "10")...), "is there already")
+	wantSays(t, n.restore(as("half", "--until", "10")...), "is there already", "lacks entries 1-4 ")
 	wantSays(t, n.fails(RestoreCommand(), as("whole", "--until", "10")...), "with entries after 10")
 	wantSays(t, n.fails(RestoreCommand(), as("other")...), "with other entries")
 	wantSays(t, n.fails(RestoreCommand(), dir), "is trimmed to entry 5")

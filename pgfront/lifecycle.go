@@ -97,7 +97,8 @@ func (l *lifecycle) end(state string) {
 	l.mu.Unlock()
 }
 
-// endStep is end for the parsing or planning of a statement, which can still be cancelled until endMessage.
+// endStep is end for what precedes a statement of the same message, such as its planning. That statement can still be
+// cancelled, until endMessage.
 func (l *lifecycle) endStep(state string) {
 	l.mu.Lock()
 	l.prepared, l.busy, l.status.state = true, false, state

@@ -411,7 +411,11 @@ func (s *session) end() {
 	} else {
 		s.life.turns.Rest()
 	}
-	s.life.end(s.tx.state())
+	if len(s.batch.following) > 0 { // a cancellation that this statement has not noticed is for the rest of the Query
+		s.life.endStep(s.tx.state())
+	} else {
+		s.life.end(s.tx.state())
+	}
 }
 
 // interrupt cancels what the session is doing. Any goroutine may call it.

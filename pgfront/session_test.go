@@ -349,3 +349,13 @@ func TestTerminateBackend(t *testing.T) {
 		}
 	})
 }
+
+// A statement may end without noticing its cancellation. The rest of its Query must not run then, but the next Query must.
+func TestCancelBetweenStatements(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serve(t, 1).connect(0)
+		_, err := conn.Exec(t.Context(), "SELECT pg_cancel_backend(pg_backend_pid()); SELECT pg_sleep(1)")
+		wantError(t, "the rest of the Query", err, "57014")
+		exec(t, conn, "SELECT 1; SELECT pg_sleep(1)")
+	})
+}

@@ -14,12 +14,14 @@ const maxOvertaken = 8
 // Members of release 0.7 erase at once, and so do those that are short of space. Without this, even the shortest query of a
 // stream that is often trimmed would fail there.
 //
-// A statement that has changed a slot fails instead: its second run would succeed without the entries of the first.
+// A statement fails instead if it has changed a slot, or its tail has got entries: its second run would succeed without
+// the entries of the first.
 func repeatOvertaken(s *session, run func() (rows int64, err error)) (rows int64, err error) {
-	changed := s.slotChanges
+	changed, followed := s.slotChanges, s.reads.TailPages()
 	for range maxOvertaken {
 		rows, err = run()
-		if _, overtaken := errors.AsType[reading.Overtaken](err); !overtaken || rows > 0 || s.slotChanges > changed {
+		_, overtaken := errors.AsType[reading.Overtaken](err)
+		if !overtaken || rows > 0 || s.slotChanges > changed || s.reads.TailPages() > followed {
 			break
 		}
 	}

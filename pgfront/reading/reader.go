@@ -64,6 +64,9 @@ type Reader struct {
 	pageEnd   pageEnd // of the last walle.read()
 }
 
+// TailPages counts the pages of entries that the session's tails have got.
+func (rd *Reader) TailPages() uint64 { return rd.tailPages }
+
 // Consistency returns the level of the session's reads, unless they are local.
 func (rd *Reader) Consistency() engine.Consistency {
 	switch rd.Settings.Get("read_consistency") {

@@ -36,7 +36,7 @@ func (rd *Reader) Snapshot(ctx context.Context, tables []relation.Relation, grow
 func (sn *snapshot) Add(ctx context.Context, rel relation.Relation) error { return sn.pin(ctx, rel) }
 
 // TailPages is relation.Snapshot's.
-func (sn *snapshot) TailPages() uint64 { return sn.reader.tailPages }
+func (sn *snapshot) TailPages() uint64 { return sn.reader.TailPages() }
 
 // pin makes views for the streams among some relations that have none.
 func (sn *snapshot) pin(ctx context.Context, tables ...relation.Relation) error {

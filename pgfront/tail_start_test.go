@@ -1,6 +1,7 @@
 package pgfront_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/engine/enginetest"
 )
@@ -51,14 +53,15 @@ func tailScene(t *testing.T, options ...func(*pgx.ConnConfig)) (writer, reader *
 func TestTailBeginsAtSnapshot(t *testing.T) {
 	const ids, last = "SELECT entry_id FROM ", "(SELECT max(entry_id) FROM s)"
 	for query, want := range map[string][]int{
-		ids + "tail('s')":                                                             {3, 4, 5},
-		ids + "tail('s') WHERE k = 7":                                                 {3, 4, 5},
-		ids + "tail('s' || '')":                                                       {3, 4, 5},
-		ids + "tail('s', " + last + " + 1)":                                           {3, 4, 5},
-		ids + "tail('s') WHERE entry_id > " + last:                                    {3, 4, 5},
-		ids + "unnest('{s}'::text[]) name, tail(name)":                                {3, 4, 5},
-		"SELECT t.* FROM done, LATERAL (" + ids + "tail('s') LIMIT id + 2) t":         {3, 4, 5},
-		ids + last + " m, LATERAL (" + ids + "tail('s', max + 1) LIMIT 3) t":          {3, 4, 5},
+		ids + "tail('s')":                                                     {3, 4, 5},
+		ids + "tail('s') WHERE k = 7":                                         {3, 4, 5},
+		ids + "tail('s' || '')":                                               {3, 4, 5},
+		ids + "tail('s', " + last + " + 1)":                                   {3, 4, 5},
+		ids + "tail('s') WHERE entry_id > " + last:                            {3, 4, 5},
+		ids + "unnest('{s}'::text[]) name, tail(name)":                        {3, 4, 5},
+		"SELECT t.* FROM done, LATERAL (" + ids + "tail('s') LIMIT id + 2) t": {3, 4, 5},
+		ids + last + " m, LATERAL (" + ids + "tail('s', max + 1) LIMIT 3) t":  {3, 4, 5},
+		ids + "(SELECT (SELECT max(entry_id) + id FROM s) AS next FROM done) m, LATERAL (" + ids + "tail('s', next) LIMIT 3) t": {3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s')":                                      {1, 2, 3, 4, 5},
 		ids + "tail('s') UNION ALL " + ids + "s":                                      {1, 2, 3, 4, 5},
 		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "tail('s')":            {1, 2, 3, 4, 5},
@@ -184,7 +187,7 @@ func TestTailOfNewKeys(t *testing.T) {
 		"SELECT CASE WHEN k NOT IN (SELECT k FROM s) THEN k END FROM tail('s', 1) OFFSET 2",
 		"SELECT k FROM tail('s', 1) WHERE k IN (SELECT entry_id FROM s)",
 		"SELECT k FROM tail('s', 1) WHERE k + 1 IN (SELECT 7 - k FROM s)",
-		"SELECT s.k FROM tail('s', 2) t LEFT JOIN s ON s.k = t.k AND s.k < 7 WHERE s.k IS NOT NULL",
+		"SELECT s.k FROM tail('s', 3) t LEFT JOIN s ON s.k = t.k AND s.version < 2 WHERE s.k IS NOT NULL",
 	} {
 		runCase(t, query, func(t *testing.T) {
 			writer, reader := tailScene(t)
@@ -233,6 +236,25 @@ func TestLargeTableMatchesOnce(t *testing.T) {
 	})
 }
 
+// A set operation that exceeds work_mem sorts both sides, which would wait for ever for the end of a tail.
+func TestLargeSetBesideTail(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		reader := servePressed(t).other // its node has temporary files
+		exec(t, reader, "SET work_mem = '64kB'", "SET statement_timeout = '5s'")
+		_, err := reader.Exec(t.Context(), "SELECT n FROM tail('s', 1) EXCEPT SELECT generate_series(10, 20000) LIMIT 1")
+		wantError(t, "EXCEPT", err, "53200")
+	})
+}
+
+// The argument of a statement has no plan around it, in which to look for tails.
+func TestTailInArgument(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		writer, _ := tailScene(t)
+		exec(t, writer, "TRIM STREAM s TO (SELECT s.entry_id FROM tail('s', 2) t LEFT JOIN s USING (entry_id) LIMIT 1)")
+		eventually(t, writer, "2", "SELECT min(entry_id)::text FROM s")
+	})
+}
+
 // EXPLAIN ANALYZE runs a tail's join as the statement itself would.
 func TestExplainBesideTail(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
@@ -269,6 +291,64 @@ func TestJoinedWithTail(t *testing.T) {
 	}
 }
 
+// What reads the followed stream once sees the snapshot: neither the tail's first entries, nor a later trim.
+func TestReadOnceBesideTail(t *testing.T) {
+	const unmatched = " USING (k) WHERE old.k IS NULL"
+	for _, query := range []string{
+		"SELECT k FROM %s WHERE k > (SELECT max(k) FROM s)",
+		"SELECT k FROM %s WHERE k > ALL (SELECT k FROM s)",
+		"SELECT k FROM %s WHERE k NOT IN (SELECT k FROM s)",
+		"SELECT k FROM %s WHERE (k, 0) > (SELECT max(k), 0 FROM s)",
+		"SELECT k FROM %s WHERE EXISTS (SELECT FROM done WHERE id + t.k > 1 + (SELECT max(k) FROM s))",
+		"SELECT k + 7 - (SELECT max(k) FROM s) FROM %s",
+		"SELECT k + 7 - old FROM %s, unnest(ARRAY(SELECT max(k) FROM s)) old",
+		"SELECT k FROM %s JOIN (SELECT max(k) FROM s) old ON k > max",
+		"SELECT k FROM %s LEFT JOIN s old" + unmatched,
+		"SELECT k FROM s old RIGHT JOIN %s" + unmatched,
+		"SELECT k FROM %s LEFT JOIN (SELECT DISTINCT k FROM s) old" + unmatched,
+		"SELECT k FROM %s LEFT JOIN (SELECT k FROM s ORDER BY k) old" + unmatched,
+		"SELECT k FROM %s LEFT JOIN (SELECT 0 AS k UNION ALL SELECT k FROM s) old" + unmatched,
+		"WITH old AS (SELECT max(k) FROM s) SELECT k FROM %s, old a, old b WHERE k > a.max AND k > b.max",
+		"SELECT k FROM done, LATERAL (SELECT k FROM %s EXCEPT SELECT k FROM s LIMIT id + 1) unseen",
+	} {
+		for _, tail := range []string{"tail('s') t", "tail('s' || '') t(k int)"} {
+			query := fmt.Sprintf(query, tail)
+			runCase(t, "cursor: "+query, func(t *testing.T) {
+				writer, reader := tailScene(t)
+				exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+				exec(t, writer, "INSERT INTO s VALUES (8)")
+				defer execLater(t, writer, "INSERT INTO s VALUES (9)")()
+				wantFetched(t, reader, 8, 9)
+			})
+			runCase(t, "trim: "+query, func(t *testing.T) {
+				if got, err := firstRowAfterTrim(t, query); got != 8 || err != nil {
+					t.Errorf("the first row is %d, want 8: %v", got, err)
+				}
+			})
+		}
+	}
+}
+
+// A tail that has got an entry must not start again at a later snapshot. A volatile subquery waits for the first row.
+func TestOvertakenTailIsNotRepeated(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		got, err := firstRowAfterTrim(t, "SELECT k FROM tail('s') WHERE k > (SELECT min(k * random()) FROM s)")
+		if pg, ok := errors.AsType[*pgconn.PgError](err); !ok || pg.Code != "22023" {
+			t.Errorf("the first row is %d, want the error for trimmed entries: %v", got, err)
+		}
+	})
+}
+
+// firstRowAfterTrim runs a tail, whose stream gets 8 and 9 once a trim has erased all earlier entries.
+func firstRowAfterTrim(t *testing.T, query string) (first int, err error) {
+	writer, reader := tailScene(t)
+	exec(t, reader, "SET statement_timeout = '1h'")
+	defer execLater(t, writer, "TRIM STREAM s TO 3", fmt.Sprintf("SELECT pg_sleep(%v)", enginetest.Grace.Seconds()+5),
+		"INSERT INTO s VALUES (8)", "INSERT INTO s VALUES (9)")()
+	err = reader.QueryRow(t.Context(), "SELECT * FROM ("+query+") q LIMIT 1").Scan(&first)
+	return first, err
+}
+
 // However an entry's key reaches a subquery over its stream, the entry must not find itself, but must find other new entries.
 func TestTailBesideItsStream(t *testing.T) {
 	const named = "tail('s' || '') t(entry_id bigint, k int)"
@@ -283,21 +363,27 @@ func TestTailBesideItsStream(t *testing.T) {
 		{"(SELECT unnest(ARRAY[k]) AS k FROM tail('s')) t", "k"},
 	} {
 		for cond, want := range map[string][]int{
-			"%s NOT IN (SELECT k FROM s)":                         {8, 9},
-			"%s NOT IN (SELECT unnest(ARRAY[k]) FROM s)":          {8, 9},
-			"%s NOT IN (SELECT e FROM s, unnest(ARRAY[k]) e)":     {8, 9},
-			"(SELECT %s NOT IN (SELECT k FROM s))":                {8, 9},
-			"%s > (SELECT max(k) FROM s)":                         {8, 9},
-			"%s NOT IN (SELECT k FROM s WHERE k < 9)":             {9},
-			"%s NOT IN (SELECT entry_id + 4 FROM s)":              {9},
-			"(SELECT %s NOT IN (SELECT k FROM s WHERE k < 9))":    {9},
-			"%s NOT IN (SELECT k FROM s JOIN done ON k = id + 7)": {9},
+			"%s NOT IN (SELECT k FROM s)":                                              {8, 9},
+			"%s::numeric NOT IN (SELECT k FROM s)":                                     {8, 9},
+			"%s NOT IN (SELECT unnest(ARRAY[k]) FROM s)":                               {8, 9},
+			"%s NOT IN (SELECT e FROM s, unnest(ARRAY[k]) e)":                          {8, 9},
+			"%s NOT IN (SELECT k FROM s WHERE k > 0 AND entry_id > 0)":                 {8, 9},
+			"%s NOT IN (SELECT k FROM s WHERE appended_at > now() - interval '1 day')": {8, 9},
+			"%s NOT IN (SELECT k FROM s JOIN done ON k > id)":                          {8, 9},
+			"(SELECT %s NOT IN (SELECT k FROM s))":                                     {8, 9},
+			"%s > (SELECT max(k) FROM s)":                                              {8, 9},
+			"%s > (SELECT coalesce((SELECT max(k) FROM s), 0))":                        {8, 9},
+			"%s NOT IN (SELECT entry_id + 4 FROM s)":                                   {9},
+			"%s NOT IN (SELECT k FROM s WHERE kind = 'void')":                          {9},
+			"%s NOT IN (SELECT k FROM s JOIN done ON length(kind) = id + 3)":           {9},
+			"(SELECT %s NOT IN (SELECT k FROM s WHERE kind = 'void'))":                 {9},
 		} {
 			query := "SELECT k FROM " + c.from + " WHERE " + fmt.Sprintf(cond, c.key)
 			runCase(t, query, func(t *testing.T) {
 				writer, reader := tailScene(t)
+				exec(t, writer, "ALTER STREAM s ADD COLUMN kind text")
 				exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
-				exec(t, writer, "INSERT INTO s VALUES (8), (9)")
+				exec(t, writer, "INSERT INTO s (k, kind) VALUES (8, 'void'), (9, 'new')")
 				wantFetched(t, reader, want...)
 			})
 		}

@@ -80,18 +80,6 @@ func (s subplan) once(f *frame, compute func() (Value, error)) (Value, error) {
 	return compute()
 }
 
-// shareResult is share for the result of a subquery, which runs when the first row needs it. In the present, a followed
-// stream would include that row, and k > (SELECT max(k) FROM s) would drop the first entries of a tail.
-func shareResult[T any](r *run, q *query, build func() (T, error)) (T, error) {
-	return share(r, q, func() (T, error) {
-		if r.follows && !q.correlated && !follows(q.plan) && hasScan(q.plan, r.isFollowed) {
-			defer r.leave(r.moment)
-			r.moment = atSnapshot // also within a correlated subquery, since the result outlasts that subquery's row
-		}
-		return build()
-	})
-}
-
 // runsForRow reports whether the query has to run for the frame's row. Otherwise its result is shared in the run.
 //
 // A volatile query that reads only rows further out has one result for all rows of the query around it, as in
@@ -241,8 +229,12 @@ func (x *rowQuery) with(in []expr) expr {
 
 func (x *rowQuery) String() string { return "(" + x.compare.String() + " " + x.subplan.String() + ")" }
 
+func (x *rowQuery) row(f *frame) (Value, error) {
+	return x.single(f, func(row []Value) Value { return datum.RecordValue(&datum.Record{Fields: datum.CloneRow(row)}) })
+}
+
 func (x *rowQuery) eval(f *frame) (Value, error) {
-	row, err := x.single(f, func(row []Value) Value { return datum.RecordValue(&datum.Record{Fields: datum.CloneRow(row)}) })
+	row, err := x.row(f)
 	if err != nil || row.IsNull() {
 		return Value{}, err
 	}

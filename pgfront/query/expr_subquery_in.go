@@ -48,15 +48,20 @@ func (x *quantifiedQuery) probe(f *frame) (Value, error) {
 	return datum.Bool(false), nil
 }
 
-// hashed returns the rows of the subquery, which runs at the first call. Beside a tail, later calls add its new rows.
-func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
-	h, err := shareResult(f.run, x.q, func() (*hashedRows, error) {
+// firstHashed runs the subquery at the first call, unless its rows have to keep up with a tail.
+func (x *quantifiedQuery) firstHashed(f *frame) (*hashedRows, error) {
+	return shareResult(f.run, x.q, func() (*hashedRows, error) {
 		if fresh := f.run.refresher(x.q.plan); fresh != nil && !x.q.volatile && !x.mayFindItself(f.run) {
 			return &hashedRows{fresh: fresh}, nil
 		}
 		h := &hashedRows{}
 		return h, x.hash(h, x.q.plan, true, f)
 	})
+}
+
+// hashed returns the rows of the subquery. Beside a tail, each call adds its new rows.
+func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
+	h, err := x.firstHashed(f)
 	if err != nil || h.fresh == nil {
 		return h, err
 	}

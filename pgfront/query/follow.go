@@ -104,7 +104,7 @@ func overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
 		return n.overTails(use, inputs[0], inputs[1])
 	case *setOpNode:
 		if !inputs[1].endless {
-			use.blocks = true
+			n.endless, use.blocks = use.endless, true
 			return use, nil
 		}
 	}

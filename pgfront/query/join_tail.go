@@ -6,20 +6,23 @@ import "math"
 //
 // An outer join that returns the side's unmatched rows at the end of the tail reads the side only once, since it must
 // remember which rows have matched.
-func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) error {
-	if side.all && !it.node.endless {
-		return nil
+func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) (err error) {
+	r := it.f.run
+	tailKeys := mapped(side.other.keys, func(key expr) scanKey { return overScan(tail, key, isTail) })
+	findsItself := side.other.all && it.cond == nil && r.matchesItself(tailKeys, plan, side.keys) == itself
+	if !findsItself && (!side.all || it.node.endless) {
+		side.fresh = r.refresher(plan)
 	}
-	tailKeys := mapped(side.other.keys, func(key expr) scanKey { return overScan(tail, key) })
-	if side.other.all && it.cond == nil && it.f.run.matchesItself(tailKeys, plan, side.keys) == itself {
-		return nil
+	switch {
+	case side.fresh != nil:
+		side.all = false // the tail never ends, so no row is known to be unmatched
+		return side.close()
+	case r.readsFollowed(plan): // which may be known only now that the tail is open
+		if err = side.close(); err == nil {
+			side.rest, err = r.openOnce(plan, it.f.outer)
+		}
 	}
-	side.fresh = it.f.run.refresher(plan)
-	if side.fresh == nil {
-		return nil
-	}
-	side.all = false // the tail never ends, so no row is known to be unmatched
-	return side.close()
+	return err
 }
 
 // refresh prepares the kept side for a row of the tail. If all rows of the side do not fit into memory, it reads only

@@ -14,6 +14,7 @@ import (
 type setOpNode struct {
 	left, right planNode
 	except, all bool
+	endless     bool // the left input is a tail, and cannot be sorted
 	types       []OID
 	spilled     *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
@@ -45,7 +46,7 @@ func (n *setOpNode) explain(x *explainer) *ExplainNode {
 func (n *setOpNode) open(r *run, outer *frame) (Rows, error) {
 	b := r.rowBudget("set operation", n)
 	counts, err := n.count(r, outer, &b)
-	if err != nil && b.Refused && r.env.Temp != nil {
+	if err != nil && b.Refused && r.env.Temp != nil && !n.endless {
 		return n.sort(r, outer)
 	}
 	if err != nil {
@@ -63,6 +64,9 @@ func (n *setOpNode) open(r *run, outer *frame) (Rows, error) {
 }
 
 func (n *setOpNode) count(r *run, outer *frame, b *memory.Budget) (map[string]int, error) {
+	if r.follows && follows(n.left) && !follows(n.right) { // see tail_once.go
+		defer r.leave(r.enter(atSnapshot))
+	}
 	counts := map[string]int{}
 	var buf []byte
 	return counts, eachRow(n.right, r, outer, func(row []Value) (bool, error) {

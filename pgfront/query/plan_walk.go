@@ -1,5 +1,7 @@
 package query
 
+import "slices"
+
 // walkPlan visits the steps of a plan, and looks into those for which visit is true.
 //
 // A plan is no tree: all readers of a WITH query share its plan, and both ways of a lookup share their inputs. Each such
@@ -30,6 +32,62 @@ func (w *planWalk) walk(p planNode) {
 	for _, in := range p.children() {
 		w.walk(in)
 	}
+}
+
+// walkWithSubqueries visits the steps of a plan and the parts of their expressions, and then those of each subquery, once.
+func walkWithSubqueries(p planNode, visitStep func(planNode), visitExpr func(expr)) {
+	seen := map[*query]bool{}
+	var visit func(planNode) bool
+	visit = func(p planNode) bool {
+		visitStep(p)
+		for _, e := range expressionsOf(p) {
+			walk(e, func(e expr) bool {
+				visitExpr(e)
+				q := queryOf(e)
+				if h, ok := e.(*existsHint); ok { // its EXISTS may be outside the plan, and yet decides which rows are read
+					q = h.values.of
+				}
+				if q != nil && !seen[q] {
+					seen[q] = true
+					walkPlan(q.plan, visit)
+				}
+				return true
+			})
+		}
+		return true
+	}
+	walkPlan(p, visit)
+}
+
+// expressionsOf returns the conditions of a step, and what it computes for its rows.
+func expressionsOf(p planNode) []expr {
+	switch n := p.(type) {
+	case *scanNode:
+		return n.filter
+	case *joinNode:
+		return n.conds
+	case *oneTimeFilterNode:
+		return []expr{n.cond}
+	case *projectSetNode:
+		return argumentsOf(n.calls)
+	case *functionNode:
+		return argumentsOf(n.calls)
+	case *valuesNode:
+		return slices.Concat(n.rows...)
+	case rowStep:
+		return n.evaluates()
+	}
+	return nil
+}
+
+func argumentsOf(calls []*setCall) (args []expr) {
+	for _, c := range calls {
+		args = append(args, c.args...)
+		if c.scalar != nil {
+			args = append(args, c.scalar)
+		}
+	}
+	return args
 }
 
 // sharedPart identifies the inputs of a step, if the paths to them can multiply. Otherwise it returns nil.

@@ -31,7 +31,7 @@ type run struct {
 	snapshot           relation.Snapshot // nil: relations are read as they are
 	root               planNode          // of the statement; nil for a list of expressions
 	follows            bool              // the statement reads a tail
-	followed           map[OID]bool      // the streams of the tails that have begun, and whose names the plan does not know
+	followed           map[OID]bool      // the streams of the tails that have begun
 	moment             moment            // of the part of the plan that is running
 	keepsRows          bool              // it has begun a step that does: see rowBudget
 	openedCTEs         int

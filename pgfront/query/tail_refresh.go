@@ -26,13 +26,11 @@ func (r *run) watch(p planNode) *streamWatch {
 	if !r.follows || r.snapshot == nil {
 		return nil
 	}
-	w, repeatable, seen := &streamWatch{run: r}, true, map[*query]bool{}
-	var visit func(planNode) bool
-	visit = func(p planNode) bool {
-		var exprs []expr
+	w, repeatable := &streamWatch{run: r}, true
+	walkWithSubqueries(p, func(p planNode) {
 		switch n := p.(type) {
 		case *scanNode:
-			exprs, repeatable = n.filter, repeatable && !n.follow
+			repeatable = repeatable && !n.follow
 			if n.rel.Desc().EntryID >= 0 {
 				w.streams = append(w.streams, n.rel)
 			}
@@ -40,27 +38,8 @@ func (r *run) watch(p planNode) *streamWatch {
 			repeatable = repeatable && !n.acts
 		case *readNode:
 			repeatable = false
-		case *joinNode:
-			exprs = n.conds
-		case rowStep:
-			exprs = n.evaluates()
 		}
-		for _, e := range exprs {
-			walk(e, func(e expr) bool {
-				q := queryOf(e)
-				if h, ok := e.(*existsHint); ok { // its EXISTS may be outside the plan, and yet decides which rows are read
-					q = h.values.of
-				}
-				if q != nil && !seen[q] {
-					seen[q] = true
-					walkPlan(q.plan, visit)
-				}
-				return true
-			})
-		}
-		return true
-	}
-	walkPlan(p, visit)
+	}, func(expr) {})
 	if !repeatable || w.streams == nil {
 		return nil
 	}
@@ -120,12 +99,6 @@ func (r *run) summarizesFollowed(p planNode) (found bool) {
 		return false
 	})
 	return found
-}
-
-// isFollowed reports whether the statement has a tail of the stream that a scan reads.
-func (r *run) isFollowed(scan *scanNode) bool {
-	stream := scan.rel.Desc().OID
-	return r.followed[stream] || hasScan(r.root, func(s *scanNode) bool { return s.follow && s.rel.Desc().OID == stream })
 }
 
 // next returns a plan for the rows that are missing, or nil if the kept rows are up to date. With replaces, that plan has

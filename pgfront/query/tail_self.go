@@ -23,7 +23,7 @@ const (
 func noteTailKeys(input planNode, cond expr) {
 	walk(cond, func(e expr) bool {
 		if in, ok := e.(*quantifiedQuery); ok && !slices.ContainsFunc(in.q.tailKeys, scanKey.isOfTail) {
-			in.q.tailKeys = mapped(in.keys, func(k joinKey) scanKey { return overScan(input, k.left) })
+			in.q.tailKeys = mapped(in.keys, func(k joinKey) scanKey { return overScan(input, k.left, isTail) })
 		}
 		return true
 	})
@@ -31,38 +31,45 @@ func noteTailKeys(input planNode, cond expr) {
 
 // mayFindItself reports whether the subquery could have, in the present, the tail's entry that it is compared with.
 func (x *quantifiedQuery) mayFindItself(r *run) bool {
-	if slices.ContainsFunc(x.keys, func(k joinKey) bool { return contains(k.left, isOuterColumn) }) { // of unknown origin
-		all := scanOfEveryEntry(x.q.plan)
-		return all != nil && r.isFollowed(all) && len(all.filter) == 0
+	keys, tailKeys := make([]expr, len(x.keys)), x.q.tailKeys
+	for i, key := range x.keys {
+		keys[i] = rewrite(key.right, func(e expr) expr {
+			if s, ok := e.(*slot); ok && slices.Contains(x.slots, s) {
+				return x.q.columnExpr(slices.Index(x.slots, s))
+			}
+			return nil
+		})
+		if contains(key.left, isOuterColumn) {
+			tailKeys = nil
+		} else if len(x.q.tailKeys) != len(x.keys) { // it is not about the rows of a tail
+			return false
+		}
 	}
-	keys := make([]expr, len(x.q.tailKeys))
-	for i := range keys {
-		keys[i] = x.q.columnExpr(i)
-	}
-	return r.matchesItself(x.q.tailKeys, x.q.plan, keys) != notItself
+	return r.matchesItself(tailKeys, x.q.plan, keys) != notItself
 }
 
-// matchesItself compares the keys of a tail with their counterparts over the rows of p.
+// matchesItself compares the keys of a tail with their counterparts over the rows of p. tailKeys is nil if their origin is
+// unknown.
 func (r *run) matchesItself(tailKeys []scanKey, p planNode, keys []expr) selfMatch {
-	if union, ok := unmeasured(unsorted(p)).(*appendNode); ok {
-		return slices.Max(mapped(union.inputs, func(in planNode) selfMatch { return r.matchesItself(tailKeys, in, keys) }))
-	}
-	all := scanOfEveryEntry(p)
-	if all == nil || !r.isFollowed(all) || len(keys) == 0 {
+	if len(keys) == 0 {
 		return notItself
 	}
-	match := itself
-	var met []expr // by each entry that can have a match
-	for i, own := range tailKeys {
-		other := overScan(p, keys[i]).e
-		if other == nil || !own.isOfTail() || (own.scan.name == nil && own.scan.rel.Desc().OID != all.rel.Desc().OID) {
+	match, others := itself, mapped(keys, func(key expr) scanKey { return overScan(p, key, r.isFollowed) })
+	var met []expr // by each entry of the tail
+	for i, other := range others {
+		switch {
+		case other.scan == nil || other.scan != others[0].scan || !r.isFollowed(other.scan):
 			return notItself
+		case tailKeys == nil:
+			match = maybeItself
+		case !tailKeys[i].mayFollow(other.scan):
+			return notItself
+		default:
+			match = min(match, matchOfKeys(tailKeys[i].e, other.e))
+			met = mapped(tailKeys[i].scan.filter, tailKeys[i].scan.byName)
 		}
-		match = min(match, matchOfKeys(own.e, other))
-		met = append(append(met, mapped(own.scan.filter, own.scan.byName)...), &nullTest{arg: other, not: true})
 	}
-	known := indexExprs(met)
-	if slices.ContainsFunc(all.filter, func(cond expr) bool { return known.find(all.byName(cond)) < 0 }) {
+	if selectsEntries(p, others, indexExprs(met)) {
 		return notItself
 	}
 	return match
@@ -71,45 +78,39 @@ func (r *run) matchesItself(tailKeys []scanKey, p planNode, keys []expr) selfMat
 // matchOfKeys compares two expressions over the same entry.
 func matchOfKeys(a, b expr) selfMatch {
 	isDerived := func(e expr) bool { _, is := e.(*derived); return is }
-	isColumnOfB := func(e expr) bool {
-		c, ok := e.(*named)
-		return ok && contains(b, func(e expr) bool { other, ok := e.(*named); return ok && other.name == c.name })
-	}
 	switch exact := !contains(a, isDerived) && !contains(b, isDerived); {
 	case exact && withoutUnionCast(a).String() == withoutUnionCast(b).String():
 		return itself
-	case !exact && contains(a, isColumnOfB):
+	case !exact && slices.ContainsFunc(namesIn(a), func(name string) bool { return slices.Contains(namesIn(b), name) }):
 		return maybeItself
 	}
 	return notItself
 }
 
-// unsorted returns the input of a sort that drops no rows. It returns any other step as it is.
-func unsorted(p planNode) planNode {
-	if n, ok := unmeasured(p).(*sortNode); ok && n.limit == nil && n.on == nil {
-		return n.input
+// selectsEntries reports whether the conditions of p may prefer another entry of the keys' scan to the tail's own, as
+// kind = 'cancelled' does. One on the keys, on entry_id or appended_at, or one that the tail has too, does not.
+func selectsEntries(p planNode, keys []scanKey, met *exprIndex) (selects bool) {
+	scan, texts := keys[0].scan, indexExprs(mapped(keys, func(k scanKey) expr { return k.e }))
+	desc, isScan := scan.rel.Desc(), func(s *scanNode) bool { return s == scan }
+	check := func(e expr) bool {
+		if met.find(e) >= 0 || texts.find(e) >= 0 {
+			return false
+		}
+		if c, ok := e.(*namedColumn); ok && c.index != desc.EntryID && c.index != desc.AppendedAt {
+			selects = true
+		}
+		return true
 	}
-	return p
-}
-
-// scanOfEveryEntry returns the scan from which p makes its rows, if only that scan's filter drops any. Otherwise it returns nil.
-func scanOfEveryEntry(p planNode) *scanNode {
-	switch n := unmeasured(unsorted(p)).(type) {
-	case *scanNode:
-		if !n.follow && len(n.bounds) == 0 {
-			return n
+	walkPlan(p, func(p planNode) bool {
+		switch p.(type) {
+		case *scanNode, *filterNode, *joinNode:
+			for _, cond := range expressionsOf(p) {
+				for _, k := range partsOverScan(p, cond, isScan) {
+					walk(k.e, check)
+				}
+			}
 		}
-	case *joinNode:
-		if n.lateral && len(n.conds) == 0 && !hasScan(n.right, func(*scanNode) bool { return true }) {
-			return scanOfEveryEntry(n.left)
-		}
-	case *projectSetNode:
-		return scanOfEveryEntry(n.input)
-	case *filterNode:
-	default:
-		if treatsRowsAlone(n) {
-			return scanOfEveryEntry(n.children()[0])
-		}
-	}
-	return nil
+		return !selects
+	})
+	return selects
 }

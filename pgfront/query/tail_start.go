@@ -29,12 +29,9 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 	if err != nil {
 		return nil, nil, appended, err
 	}
+	r.beginTail(stream.Desc().OID)
 	stream = r.view(stream)
 	if n.name != nil {
-		if r.followed == nil {
-			r.followed = map[OID]bool{}
-		}
-		r.followed[stream.Desc().OID] = true
 		stream, err = viewStream(stream, n.rel.Desc(), n.used)
 	}
 	return stream, spans, appended, err

@@ -4,7 +4,7 @@ package main
 func tailMutants() []mutant {
 	const query, reading, meets = "pgfront/query", "pgfront/reading", "a tail begins where its snapshot ends"
 	begins, beside := test{"pgfront", "^TestTailBeginsAtSnapshot$"}, test{"pgfront", "^TestBesideTailIsPresent$"}
-	keepsUp := test{"pgfront", "^TestKeptRowsKeepUp$"}
+	keepsUp, once := test{"pgfront", "^TestKeptRowsKeepUp$"}, test{"pgfront", "^TestReadOnceBesideTail$"}
 	return []mutant{
 		{name: "tails: a tail begins when it is first read", dir: reading, file: "follow.go", rests: meets,
 			test: begins, old: "if v.growing ||", new: "if true ||"},
@@ -19,17 +19,25 @@ func tailMutants() []mutant {
 		{name: "tails: look-ups stay at the snapshot", dir: reading, file: "snapshot.go", rests: "joins keep up",
 			test: beside, old: "sn.growing[v].growing = true", new: ""},
 		{name: "tails: a join reads its table once", dir: query, file: "join_tail.go", rests: "joins keep up",
-			test: beside, old: "side.all && !it.node.endless", new: "true"},
+			test: beside, old: "!side.all || it.node.endless", new: "false"},
 		{name: "tails: a join adds old rows again", dir: query, file: "tail_refresh.go", rests: "joins keep up",
 			test: keepsUp, old: `scan.boundEntries(">", before[0].Max)`, new: ""},
 		{name: "tails: a hashed look-up becomes stale", dir: query, file: "plan_lookup.go", rests: "joins keep up",
 			test: keepsUp, old: "stale && l.table != nil", new: "stale && false"},
-		{name: "tails: the keys of EXISTS become stale", dir: query, file: "tail_refresh.go", rests: "joins keep up",
+		{name: "tails: the keys of EXISTS become stale", dir: query, file: "plan_walk.go", rests: "joins keep up",
 			test: test{"pgfront", "^TestListedKeysKeepUp$"}, old: "q = h.values.of", new: "_ = h"},
 		{name: "tails: each entry finds itself", dir: query, file: "tail_self.go", rests: "joins keep up",
-			test: test{"pgfront", "^TestTailOfNewKeys$"}, old: "|| len(keys) == 0", new: "|| true"},
-		{name: "tails: a stream named at run time is not known as followed", dir: query, file: "tail_refresh.go", rests: "joins keep up",
-			test: test{"pgfront", "^TestTailBesideItsStream$"}, old: "r.followed[stream] || ", new: ""},
+			test: test{"pgfront", "^TestTailOfNewKeys$"}, old: "if len(keys) == 0 {", new: "if true {"},
+		{name: "tails: a stream named at run time is not known as followed", dir: query, file: "tail_once.go", rests: meets,
+			test: once, old: "r.followed[stream] || ", new: ""},
+		{name: "tails: a join that is read once has the first entries", dir: query, file: "tail_once.go", rests: meets,
+			test: once, old: "r.openAt(atSnapshot,", new: "r.openAt(besideTail,"},
+		{name: "tails: EXCEPT has the first entries", dir: query, file: "plan_set_op.go", rests: meets,
+			test: once, old: "r.enter(atSnapshot)", new: "r.enter(besideTail)"},
+		{name: "tails: a subquery waits for the first entry", dir: query, file: "tail_once.go", rests: meets,
+			test: once, old: "x.runOnce(&frame{run: r})", new: "_ = x"},
+		{name: "tails: an overtaken tail starts again", dir: "pgfront", file: "overtaken.go", rests: meets,
+			test: test{"pgfront", "^TestOvertakenTailIsNotRepeated$"}, old: "s.reads.TailPages() > followed", new: "followed < 0"},
 		{name: "tails: a page overlaps its tail", dir: reading, file: "pages.go", rests: meets,
 			test: begins, old: "p.until != nil &&", new: "false &&"},
 		{name: "tails: a late tail says nothing", dir: query, file: "tail_start.go", rests: "late_tail",

@@ -28,9 +28,8 @@ type Node struct {
 	SQL, Peer, HTTP string // addresses
 	Data, Log       string // paths
 	Program         string
-	Flags           []string    // of walle start, besides the name, the directory and the addresses
-	Env             []string    // added to this process's variables
-	OnDeath         func(error) // if not nil, is called when a process ends without Kill or End
+	Flags           []string // of walle start, besides the name, the directory and the addresses
+	Env             []string // added to this process's variables
 
 	ports *port.Block
 }
@@ -75,7 +74,6 @@ func (c *Cluster) Close() (err error) {
 func (c *Cluster) Kill() {
 	running := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return !n.Running() })
 	for _, n := range running {
-		n.told.Store(true)
 		_ = n.cmd.Process.Kill() // it may have ended
 	}
 	for _, n := range running {
@@ -126,13 +124,6 @@ func (n *Node) Start() error {
 		return err
 	}
 	n.Process = p
-	if died := n.OnDeath; died != nil {
-		go func() {
-			if err := p.Wait(); !p.told.Load() {
-				died(fmt.Errorf("%s ended by itself: %v", n.Name, err))
-			}
-		}()
-	}
 	return nil
 }
 

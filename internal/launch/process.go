@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -17,7 +16,6 @@ import (
 type Process struct {
 	cmd  *exec.Cmd
 	log  string
-	told atomic.Bool   // End or Kill has been called
 	done chan struct{} // closed when the process has ended
 	err  error         // how it ended; valid after done
 }
@@ -80,14 +78,12 @@ func (p *Process) Freeze() error {
 
 // Kill ends the process like a crash, and returns when it is gone.
 func (p *Process) Kill() {
-	p.told.Store(true)
 	_ = p.cmd.Process.Kill() // it may have ended
 	<-p.done
 }
 
 // End sends a signal and waits until the process is gone. It returns an error unless the exit code is 0.
 func (p *Process) End(ctx context.Context, sig syscall.Signal) error {
-	p.told.Store(true)
 	if err := p.Signal(sig); err != nil {
 		return err
 	}

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/sqltests"
 )
 
 // A case of a campaign over indexes is a stream with random columns, rows and indexes. Its queries are answered by a
@@ -54,12 +52,7 @@ type indexedValue struct {
 
 // indexes runs the campaign.
 func (c *campaign) indexes(ctx context.Context, program string) (_ *findings, err error) {
-	dir, err := os.MkdirTemp("", "walle-oracle-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	nodes, err := sqltests.StartCluster(ctx, program, dir, 2)
+	nodes, err := startNodes(ctx, program, 2)
 	if err != nil {
 		return nil, err
 	}

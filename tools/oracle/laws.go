@@ -6,13 +6,10 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/walle-log/walle/sqltests"
 )
 
 // The planner has two laws. A query reads at most twice as many entries, and has the same answer,
@@ -99,12 +96,7 @@ func (q lawQuery) over(indexes int) string {
 
 // laws runs the campaign, in turns on the streams' member and on a node without a replica.
 func (c *campaign) laws(ctx context.Context, program string, out io.Writer) (err error) {
-	dir, err := os.MkdirTemp("", "walle-oracle-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	nodes, err := sqltests.StartCluster(ctx, program, dir, 2)
+	nodes, err := startNodes(ctx, program, 2)
 	if err != nil {
 		return err
 	}

@@ -5,12 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/walle-log/walle/sqltests"
 )
 
 // variants are the settings under which a query must have the same answer.
@@ -128,12 +125,7 @@ func (p *panel) openReleased(ctx context.Context, c *campaign, program string) e
 }
 
 func (p *panel) startNode(ctx context.Context, program string, seed uint64) (dsn string, err error) {
-	dir, err := os.MkdirTemp("", "walle-oracle-")
-	if err != nil {
-		return "", err
-	}
-	p.closers = append(p.closers, func() error { return os.RemoveAll(dir) })
-	node, err := sqltests.StartCluster(ctx, program, dir, 1)
+	node, err := startNodes(ctx, program, 1)
 	if err != nil {
 		return "", err
 	}

@@ -4,10 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strings"
-
-	"github.com/walle-log/walle/sqltests"
 )
 
 // The statements of one case of a campaign over streams.
@@ -19,12 +16,7 @@ const (
 
 // streams runs a campaign in which each case is a stream in a node of the program, and a table in PostgreSQL.
 func (c *campaign) streams(ctx context.Context, program string) (*findings, error) {
-	dir, err := os.MkdirTemp("", "walle-oracle-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	node, err := sqltests.StartCluster(ctx, program, dir, 1)
+	node, err := startNodes(ctx, program, 1)
 	if err != nil {
 		return nil, err
 	}

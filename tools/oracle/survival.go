@@ -17,8 +17,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/walle-log/walle/sqltests"
 )
 
 const (
@@ -34,7 +32,7 @@ const (
 // statement in time and without XX000, and keep the lease of a leader.
 type survival struct {
 	*campaign
-	node  *sqltests.Cluster
+	node  *temporaryNodes
 	panel panel // makes nested queries
 	next  atomic.Int64
 
@@ -47,14 +45,9 @@ type survival struct {
 }
 
 // survive runs that campaign. If the campaign has a PostgreSQL, it also prints what only WALLE accepts.
-func (c *campaign) survive(ctx context.Context, program string, out io.Writer) error {
-	dir, err := os.MkdirTemp("", "walle-oracle-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+func (c *campaign) survive(ctx context.Context, program string, out io.Writer) (err error) {
 	s := &survival{campaign: c, codes: map[string]int{}, internal: map[string]string{}, accepted: map[string]string{}}
-	if s.node, err = sqltests.StartCluster(ctx, program, dir, 1); err != nil {
+	if s.node, err = startNodes(ctx, program, 1); err != nil {
 		return err
 	}
 	defer s.node.Close()

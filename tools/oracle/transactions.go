@@ -5,23 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"github.com/walle-log/walle/sqltests"
 )
 
 // transactions runs interleavings on three nodes of a program, each session on its own node. It stops at the first
 // answer that the judge rejects.
 func (c *campaign) transactions(ctx context.Context, program string, out io.Writer) error {
-	dir, err := os.MkdirTemp("", "walle-oracle-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	cluster, err := sqltests.StartCluster(ctx, program, dir, 3)
+	cluster, err := startNodes(ctx, program, 3)
 	if err != nil {
 		return err
 	}

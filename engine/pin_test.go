@@ -43,6 +43,9 @@ func testPinOutlastsTrim(t *testing.T, node int) {
 	f.mustAppend(c, 10)
 	for _, first := range []replication.EntryID{40, 105} {
 		f.trimEverywhere(first)
+		if first == 40 {
+			time.Sleep(11 * time.Second) // a member that knows of no reader would have erased the entries
+		}
 		f.read(node, engine.ReadRequest{Pin: pin}, 1, 100)
 		f.read(node, engine.ReadRequest{Pin: pin, Descending: true}, 1, 100)
 		f.read(node, engine.ReadRequest{}, first, 110)

@@ -80,6 +80,7 @@ type projectRows struct {
 }
 
 func (it *projectRows) Next(ctx context.Context) bool {
+	it.resume()
 	if it.failed != nil {
 		return it.fail(it.failed)
 	}

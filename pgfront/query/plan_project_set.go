@@ -52,6 +52,7 @@ type projectSetRows struct {
 }
 
 func (it *projectSetRows) Next(ctx context.Context) bool {
+	it.resume()
 	for {
 		if err := it.f.run.Tick(); err != nil {
 			return it.fail(err)

@@ -111,6 +111,8 @@ func TestBesideTailIsPresent(t *testing.T) {
 		"SELECT k FROM tail('s') t WHERE k IN (SELECT id FROM done)",
 		"SELECT k FROM tail('s') t WHERE k - 1 NOT IN (SELECT max(id) FROM done)",
 		"SELECT s.k FROM tail('s') t JOIN s USING (entry_id)",
+		"WITH w AS (SELECT * FROM s) SELECT b.k FROM tail('s') t JOIN w a USING (entry_id) JOIN w b USING (entry_id)",
+		"SELECT k FROM tail('s') t, unnest(ARRAY[k]) n WHERE n IN (SELECT k FROM s)",
 		"SELECT id FROM s JOIN done ON id = s.k JOIN tail('s') t ON t.entry_id = s.entry_id",
 		"SELECT old.k FROM tail('s') t JOIN (SELECT k FROM s UNION ALL SELECT 0) old USING (k)",
 		"SELECT id FROM done WHERE id < 0 UNION ALL SELECT (SELECT id FROM done WHERE id = t.k) FROM tail('s') t",
@@ -255,6 +257,40 @@ func TestTailInArgument(t *testing.T) {
 	})
 }
 
+// Some statements with a tail have one row, and must end.
+func TestTailEnds(t *testing.T) {
+	const firstTwo = "(SELECT * FROM tail('s') LIMIT 2) t"
+	doubled := "SELECT k FROM tail('s', 1)"
+	for range 40 {
+		doubled = "SELECT unnest(ARRAY[k, k]) AS k FROM (" + doubled + ") t"
+	}
+	for _, c := range []struct{ name, query, want string }{
+		{"a limited branch", "SELECT count(*) FROM ((SELECT k + 1 FROM tail('s', 1) LIMIT 3) UNION ALL SELECT 5) u", "4"},
+		{"a limited set", "SELECT count(*) FROM ((SELECT unnest(ARRAY[k]) FROM tail('s', 1) LIMIT 3) UNION ALL SELECT 5) u", "4"},
+		{"a limited join", "SELECT count(*) FROM ((SELECT k FROM tail('s', 1), done LIMIT 3) UNION ALL SELECT 5) u", "4"},
+		{"a limited LATERAL", "SELECT count(*) FROM ((SELECT n FROM tail('s', 1), abs(k) n LIMIT 3) UNION ALL SELECT 5) u", "4"},
+		{"a limited DISTINCT", "SELECT count(*) FROM ((SELECT DISTINCT k FROM tail('s', 1) LIMIT 2) UNION ALL SELECT 5) u", "3"},
+		{"a limited union", "SELECT count(*) FROM ((SELECT k FROM tail('s') UNION ALL SELECT 1 LIMIT 2) UNION ALL SELECT 5) u", "3"},
+		{"a limited WITH", "WITH w AS (SELECT k FROM tail('s')) SELECT count(*) FROM ((TABLE w LIMIT 1) UNION ALL (TABLE w LIMIT 2)) u", "3"},
+		{"new keys in an aggregate", "SELECT count(*) FILTER (WHERE k NOT IN (SELECT k FROM s)) FROM " + firstTwo, "2"},
+		{"a tail in a branch that is not taken", "SELECT CASE WHEN k > 100 THEN " +
+			"(SELECT max(k + (SELECT id FROM tail('done') LIMIT 1)) FROM s) ELSE k END FROM tail('s') LIMIT 1", "8"},
+		{"a key that doubles", "SELECT k FROM (" + doubled + ") t WHERE k NOT IN (SELECT k + 1 FROM s) LIMIT 1", "7"},
+		{"a side with an effect", "SELECT n FROM tail('s'), (SELECT max(length(set_config('application_name', " +
+			"current_setting('application_name') || 'x', false))) n FROM s) side LIMIT 1", "2"},
+	} {
+		runCase(t, c.name, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, reader, "SET application_name = ''")
+			defer execLater(t, writer, "INSERT INTO s VALUES (8)", "INSERT INTO s VALUES (9)")()
+			var got string
+			if err := reader.QueryRow(t.Context(), "SELECT n::text FROM ("+c.query+") q(n)").Scan(&got); got != c.want {
+				t.Errorf("got %q, want %s: %v", got, c.want, err)
+			}
+		})
+	}
+}
+
 // EXPLAIN ANALYZE runs a tail's join as the statement itself would.
 func TestExplainBesideTail(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
@@ -302,6 +338,11 @@ func TestReadOnceBesideTail(t *testing.T) {
 		"SELECT k FROM %s WHERE EXISTS (SELECT FROM done WHERE id + t.k > 1 + (SELECT max(k) FROM s))",
 		"SELECT k + 7 - (SELECT max(k) FROM s) FROM %s",
 		"SELECT k + 7 - old FROM %s, unnest(ARRAY(SELECT max(k) FROM s)) old",
+		"SELECT k FROM %s WHERE k NOT IN (SELECT k FROM s WHERE appended_at > clock_timestamp() - interval '1 day')",
+		"SELECT (SELECT sum(id + t.k + 6 - (SELECT max(k) FROM s)) FROM done) FROM %s",
+		"WITH old AS (SELECT coalesce(max(k), 7) n FROM s) SELECT k FROM %s " +
+			"WHERE EXISTS (SELECT FROM old WHERE k > n) OR EXISTS (SELECT FROM old WHERE k < -n)",
+		"SELECT k FROM generate_series(7, 9) k JOIN %s USING (k) WHERE k NOT IN (SELECT k FROM s)",
 		"SELECT k FROM %s JOIN (SELECT max(k) FROM s) old ON k > max",
 		"SELECT k FROM %s LEFT JOIN s old" + unmatched,
 		"SELECT k FROM s old RIGHT JOIN %s" + unmatched,
@@ -329,10 +370,11 @@ func TestReadOnceBesideTail(t *testing.T) {
 	}
 }
 
-// A tail that has got an entry must not start again at a later snapshot. A volatile subquery waits for the first row.
+// A tail that has got an entry must not start again at a later snapshot.
 func TestOvertakenTailIsNotRepeated(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		got, err := firstRowAfterTrim(t, "SELECT k FROM tail('s') WHERE k > (SELECT min(k * random()) FROM s)")
+		got, err := firstRowAfterTrim(t, "SELECT id FROM tail('done', 1) WHERE id < 0 UNION ALL "+
+			"SELECT (SELECT min(k) FROM s WHERE k > n) FROM (SELECT length(pg_sleep(18)::text) AS n) late")
 		if pg, ok := errors.AsType[*pgconn.PgError](err); !ok || pg.Code != "22023" {
 			t.Errorf("the first row is %d, want the error for trimmed entries: %v", got, err)
 		}

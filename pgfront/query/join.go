@@ -92,6 +92,9 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 	if n.gate != noGate {
 		return n.openGated(r, outer)
 	}
+	if !n.lateral && n.leftFollows != n.rightFollows {
+		return n.openBesideTail(r, outer)
+	}
 	left, err := r.openAt(n.leftMoment, n.left, outer)
 	if err != nil {
 		return nil, err

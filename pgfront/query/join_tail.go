@@ -2,12 +2,28 @@ package query
 
 import "math"
 
-// keepFresh prepares the side that a tail is joined with. The side begins empty, and refresh reads its rows.
+// openBesideTail opens only the side with the tail. How the other one is read depends on the tail's stream: see keepFresh.
+func (n *joinNode) openBesideTail(r *run, outer *frame) (_ Rows, err error) {
+	var left, right Rows
+	if n.leftFollows {
+		left, err = n.left.open(r, outer)
+	} else {
+		right, err = n.right.open(r, outer)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return n.joined(left, right, r, outer)
+}
+
+// keepFresh prepares the side that a tail is joined with. If that is to keep up, it begins empty, and refresh reads its
+// rows. Otherwise it is opened, unless it is open already.
 //
 // An outer join that returns the side's unmatched rows at the end of the tail reads the side only once, since it must
 // remember which rows have matched.
 func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) (err error) {
 	r := it.f.run
+	isTail := func(scan *scanNode) bool { stopIfEnded(r.Ctx); return scan.follow }
 	tailKeys := mapped(side.other.keys, func(key expr) scanKey { return overScan(tail, key, isTail) })
 	findsItself := side.other.all && it.cond == nil && r.matchesItself(tailKeys, plan, side.keys) == itself
 	if !findsItself && (!side.all || it.node.endless) {
@@ -17,10 +33,11 @@ func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) (err error) {
 	case side.fresh != nil:
 		side.all = false // the tail never ends, so no row is known to be unmatched
 		return side.close()
-	case r.readsFollowed(plan): // which may be known only now that the tail is open
-		if err = side.close(); err == nil {
-			side.rest, err = r.openOnce(plan, it.f.outer)
-		}
+	case side.rest != nil:
+	case r.moment == besideTail:
+		side.rest, err = r.openAt(r.momentOfOnce(plan), plan, it.f.outer)
+	default:
+		side.rest, err = plan.open(r, it.f.outer)
 	}
 	return err
 }

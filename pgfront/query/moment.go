@@ -8,7 +8,7 @@ import "context"
 //	SELECT * FROM s UNION ALL SELECT * FROM tail('s')
 //
 // But the entries of a tail may refer to rows that are newer than any snapshot, so what is read for them shows the present.
-// The outermost part that chooses a moment decides for all within it, except in shareResult.
+// The outermost part that chooses a moment decides for all within it, but beforeTail overrides atPresent.
 type moment uint8
 
 const (
@@ -18,11 +18,14 @@ const (
 	atSnapshot
 	// atPresent is for a part that runs again for each row of a tail. A tail within it begins when it is first read.
 	atPresent
+	// beforeTail is for what reads a followed stream once: see tail_once.go. It lacks the entries after the snapshot, and
+	// those that a trim has removed since.
+	beforeTail
 )
 
 // enter begins a part of the statement, which lasts until leave gets the result.
 func (r *run) enter(m moment) (former moment) {
-	if former = r.moment; former == besideTail {
+	if former = r.moment; former == besideTail || (former == atPresent && m == beforeTail) {
 		r.moment = m
 	}
 	return former

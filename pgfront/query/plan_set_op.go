@@ -64,12 +64,9 @@ func (n *setOpNode) open(r *run, outer *frame) (Rows, error) {
 }
 
 func (n *setOpNode) count(r *run, outer *frame, b *memory.Budget) (map[string]int, error) {
-	if r.follows && follows(n.left) && !follows(n.right) { // see tail_once.go
-		defer r.leave(r.enter(atSnapshot))
-	}
 	counts := map[string]int{}
 	var buf []byte
-	return counts, eachRow(n.right, r, outer, func(row []Value) (bool, error) {
+	return counts, n.eachRowOf(rightSide, r, outer, func(row []Value) (bool, error) {
 		buf = appendRowKey(buf[:0], n.types, row)
 		counts[string(buf)]++
 		if counts[string(buf)] > 1 {
@@ -77,6 +74,17 @@ func (n *setOpNode) count(r *run, outer *frame, b *memory.Budget) (map[string]in
 		}
 		return true, b.AddBytes(int64(len(buf)) + 64)
 	})
+}
+
+// eachRowOf reads a side. The right one ends where a tail on the left begins.
+func (n *setOpNode) eachRowOf(side int, r *run, outer *frame, visit func([]Value) (bool, error)) error {
+	if side == leftSide {
+		return eachRow(n.left, r, outer, visit)
+	}
+	if r.follows && r.moment == besideTail && follows(n.left) && !follows(n.right) {
+		defer r.leave(r.enter(beforeTail))
+	}
+	return eachRow(n.right, r, outer, visit)
 }
 
 // takes tells whether a left row is returned, where there are count right ones that equal it, and how
@@ -129,9 +137,9 @@ func (n *setOpNode) sort(r *run, outer *frame) (Rows, error) {
 	s := &rowSorter{run: r, kept: &b, spilled: n.spilled}
 	s.byColumns(append(n.types[:width:width], datum.Int8OID))
 	row := make([]Value, width+1)
-	for side, input := range []planNode{rightSide: n.right, leftSide: n.left} {
+	for _, side := range []int{rightSide, leftSide} {
 		row[width] = datum.Int(int64(side))
-		err := eachRow(input, r, outer, func(in []Value) (bool, error) {
+		err := n.eachRowOf(side, r, outer, func(in []Value) (bool, error) {
 			copy(row[:width], in)
 			return true, cmp.Or(r.Tick(), s.add(row))
 		})

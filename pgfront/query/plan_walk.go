@@ -59,11 +59,21 @@ func walkWithSubqueries(p planNode, visitStep func(planNode), visitExpr func(exp
 	walkPlan(p, visit)
 }
 
-// expressionsOf returns the conditions of a step, and what it computes for its rows.
+// expressionsOf returns the conditions of a step, and what it computes. Some may be nil.
 func expressionsOf(p planNode) []expr {
 	switch n := p.(type) {
 	case *scanNode:
-		return n.filter
+		return slices.Concat(n.filter, mapped(n.bounds, func(b bound) expr { return b.value }), []expr{n.from, n.name})
+	case *aggNode:
+		return n.reads()
+	case *windowNode:
+		var exprs []expr
+		for _, c := range n.calls {
+			c.eachExpr(func(e *expr) { exprs = append(exprs, *e) })
+		}
+		return exprs
+	case *limitNode:
+		return []expr{n.limit, n.offset}
 	case *joinNode:
 		return n.conds
 	case *oneTimeFilterNode:

@@ -31,7 +31,8 @@ type run struct {
 	snapshot           relation.Snapshot // nil: relations are read as they are
 	root               planNode          // of the statement; nil for a list of expressions
 	follows            bool              // the statement reads a tail
-	followed           map[OID]bool      // the streams of the tails that have begun
+	followed           map[OID]bool      // see isFollowed; nil before its first call
+	hasBegunTail       bool              // see beginTail
 	moment             moment            // of the part of the plan that is running
 	keepsRows          bool              // it has begun a step that does: see rowBudget
 	openedCTEs         int
@@ -59,8 +60,11 @@ func (r *run) view(rel relation.Relation) relation.Relation {
 	if w, ok := rel.(*instrumentedRelation); ok {
 		return &instrumentedRelation{Relation: r.view(w.Relation), read: w.read, node: w.node}
 	}
-	if r.moment == atSnapshot {
+	switch r.moment {
+	case atSnapshot:
 		return r.snapshot.Pinned(rel)
+	case beforeTail:
+		return r.snapshot.UpToPin(rel)
 	}
 	return r.snapshot.View(rel)
 }

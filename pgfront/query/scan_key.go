@@ -20,12 +20,13 @@ func (k scanKey) mayFollow(scan *scanNode) bool {
 	return k.isOfTail() && (k.scan.name != nil || k.scan.rel.Desc().OID == scan.rel.Desc().OID)
 }
 
-func isTail(scan *scanNode) bool { return scan.follow }
-
 // overScan traces an expression over the rows of p. In a union, it takes the first input with a wanted scan.
 func overScan(p planNode, e expr, wanted func(*scanNode) bool) scanKey {
 	if c := bareColumn(e); c != nil {
 		e = c
+	}
+	if countNodes(e, maxHintSize) >= maxHintSize { // each step may double it
+		return scanKey{}
 	}
 	switch n := unmeasured(p).(type) {
 	case *scanNode:
@@ -34,10 +35,8 @@ func overScan(p planNode, e expr, wanted func(*scanNode) bool) scanKey {
 		switch {
 		case n.lateral && !hasScan(n.right, wanted):
 			return overScan(n.left, deriveAfter(n.leftWidth, e, n.lateralReads), wanted)
-		case n.onLeft(e):
-			return overScan(n.left, e, wanted)
-		case n.onRight(e):
-			return overScan(n.right, rebase(e, -n.leftWidth), wanted)
+		case n.onLeft(e), n.onRight(e):
+			return n.overScan(e, wanted)
 		}
 	case *projectSetNode:
 		return overScan(n.input, deriveAfter(n.width, e, argumentsOf(n.calls)), wanted)
@@ -53,6 +52,23 @@ func overScan(p planNode, e expr, wanted func(*scanNode) bool) scanKey {
 		}
 	}
 	return scanKey{}
+}
+
+// overScan traces an expression over one side. If that has no wanted scan, the other side's equal key takes its place.
+func (n *joinNode) overScan(e expr, wanted func(*scanNode) bool) scanKey {
+	side, other, onRight := n.left, n.right, n.onRight(e)
+	if onRight {
+		side, other, e = other, side, rebase(e, -n.leftWidth)
+	}
+	for _, k := range n.keys {
+		if onRight {
+			k.left, k.right = k.right, k.left
+		}
+		if n.kind == innerJoin && k.left.String() == e.String() && !hasScan(side, wanted) {
+			return overScan(other, k.right, wanted)
+		}
+	}
+	return overScan(side, e, wanted)
 }
 
 // partsOverScan traces an expression if it is over a wanted scan. Otherwise it traces those of its columns that are.

@@ -46,7 +46,9 @@ func (w wrappedScan) around(scan scanNode) (p planNode) {
 	p = &scan
 	for _, outer := range slices.Backward(w.steps) {
 		if reader, ok := outer.(*cteNode); ok {
-			p = reader.reading(p)
+			own := reader.reading(p)
+			own.cte.uses = new(1) // so the run does not keep its rows for others
+			p = own
 		} else {
 			p = outer.(step).with([]planNode{p})
 		}

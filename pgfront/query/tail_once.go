@@ -1,13 +1,26 @@
 package query
 
-// Some parts of a statement with a tail read the followed stream only once, as in k > (SELECT max(k) FROM s). They must see
-// the snapshot, after which the tail begins. In the present they would have the tail's first entries, and drop them.
+// Some parts of a statement with a tail read the followed stream only once, as in k > (SELECT max(k) FROM s). They must end
+// at the snapshot, after which the tail begins. In the present they would have the tail's first entries, and drop them.
 
-// isFollowed reports whether the statement has a tail of the stream that a scan reads.
+// isFollowed reports whether the statement has a tail of the stream that a scan reads. A tail whose stream is named by an
+// expression counts once it has begun.
 func (r *run) isFollowed(scan *scanNode) bool {
-	stream := scan.rel.Desc().OID
-	isItsTail := func(s *scanNode) bool { return s.follow && s.rel.Desc().OID == stream }
-	return r.follows && (r.followed[stream] || hasScan(r.root, isItsTail))
+	stopIfEnded(r.Ctx)
+	return r.follows && r.followedStreams()[scan.rel.Desc().OID]
+}
+
+func (r *run) followedStreams() map[OID]bool {
+	if r.followed == nil {
+		r.followed = map[OID]bool{}
+		walkPlan(r.root, func(p planNode) bool {
+			if scan, ok := p.(*scanNode); ok && scan.follow && scan.name == nil {
+				r.followed[scan.rel.Desc().OID] = true
+			}
+			return true
+		})
+	}
+	return r.followed
 }
 
 // readsFollowed reports whether a plan without a tail reads the stream of one.
@@ -15,35 +28,33 @@ func (r *run) readsFollowed(p planNode) bool {
 	return r.follows && !follows(p) && hasScan(p, r.isFollowed)
 }
 
-// openOnce opens a plan whose rows are kept for the rest of the statement.
-func (r *run) openOnce(p planNode, outer *frame) (Rows, error) {
+// momentOfOnce is the moment for a plan whose rows are kept for the rest of the statement.
+func (r *run) momentOfOnce(p planNode) moment {
 	if r.readsFollowed(p) {
-		return r.openAt(atSnapshot, p, outer)
+		return beforeTail
 	}
-	return p.open(r, outer)
+	return besideTail
 }
 
 // shareResult is share for the result of a subquery.
 func shareResult[T any](r *run, q *query, build func() (T, error)) (T, error) {
 	return share(r, q, func() (T, error) {
-		if !q.correlated && r.readsFollowed(q.plan) {
-			defer r.leave(r.moment)
-			r.moment = atSnapshot // also within a correlated subquery, since the result outlasts that subquery's row
+		if !q.correlated {
+			defer r.leave(r.enter(r.momentOfOnce(q.plan)))
 		}
 		return build()
 	})
 }
 
-// beginTail runs the subqueries that read the stream of a new tail once. Its first entry may come after a trim has erased
-// what the snapshot had. An error is kept for the first row that needs the result.
+// beginTail runs the subqueries that read a followed stream once, before a trim can change their results. An error is kept
+// for the first row that needs the result.
 func (r *run) beginTail(stream OID) {
-	if !r.follows || r.followed[stream] {
+	if !r.follows || (r.hasBegunTail && r.followed[stream]) {
 		return
 	}
-	if r.followed == nil {
-		r.followed = map[OID]bool{}
-	}
-	r.followed[stream] = true
+	r.hasBegunTail, r.followedStreams()[stream] = true, true
+	defer r.leave(r.moment)
+	r.moment = besideTail
 	walkWithSubqueries(r.root, func(planNode) {}, func(e expr) {
 		x, ok := e.(interface{ runOnce(*frame) })
 		if q := queryOf(e); ok && !q.correlated && !q.volatile && r.readsFollowed(q.plan) && r.watch(q.plan) != nil {

@@ -18,18 +18,26 @@ const (
 	itself
 )
 
-// noteTailKeys traces the left sides of the IN subqueries in cond, which is over the rows of input. A plan may have several
-// copies of a condition, not all of which are about a tail.
-func noteTailKeys(input planNode, cond expr) {
-	walk(cond, func(e expr) bool {
-		if in, ok := e.(*quantifiedQuery); ok && !slices.ContainsFunc(in.q.tailKeys, scanKey.isOfTail) {
-			in.q.tailKeys = mapped(in.keys, func(k joinKey) scanKey { return overScan(input, k.left, isTail) })
-		}
-		return true
-	})
+// noteTailKeys traces the left sides of a step's IN subqueries. A plan may have several copies of a condition, not all of
+// which are about a tail.
+func (a *analyzer) noteTailKeys(p planNode) {
+	wanted := func(scan *scanNode) bool { a.work.step(1); return scan.follow }
+	input := p
+	if inputs := p.children(); len(inputs) == 1 {
+		input = inputs[0]
+	}
+	for _, e := range expressionsOf(p) {
+		walk(e, func(e expr) bool {
+			if in, ok := e.(*quantifiedQuery); ok && !slices.ContainsFunc(in.q.tailKeys, scanKey.isOfTail) {
+				in.q.tailKeys = mapped(in.keys, func(k joinKey) scanKey { return overScan(input, k.left, wanted) })
+			}
+			return true
+		})
+	}
 }
 
-// mayFindItself reports whether the subquery could have, in the present, the tail's entry that it is compared with.
+// mayFindItself reports whether the subquery would have, in the present, the tail's entry that it is compared with. For
+// NOT IN, which would then drop every entry, a doubt is enough.
 func (x *quantifiedQuery) mayFindItself(r *run) bool {
 	keys, tailKeys := make([]expr, len(x.keys)), x.q.tailKeys
 	for i, key := range x.keys {
@@ -45,7 +53,8 @@ func (x *quantifiedQuery) mayFindItself(r *run) bool {
 			return false
 		}
 	}
-	return r.matchesItself(tailKeys, x.q.plan, keys) != notItself
+	match := r.matchesItself(tailKeys, x.q.plan, keys)
+	return match == itself || (match == maybeItself && x.q.negated)
 }
 
 // matchesItself compares the keys of a tail with their counterparts over the rows of p. tailKeys is nil if their origin is
@@ -69,7 +78,7 @@ func (r *run) matchesItself(tailKeys []scanKey, p planNode, keys []expr) selfMat
 			met = mapped(tailKeys[i].scan.filter, tailKeys[i].scan.byName)
 		}
 	}
-	if selectsEntries(p, others, indexExprs(met)) {
+	if r.selectsEntries(p, others, indexExprs(met)) {
 		return notItself
 	}
 	return match
@@ -89,9 +98,9 @@ func matchOfKeys(a, b expr) selfMatch {
 
 // selectsEntries reports whether the conditions of p may prefer another entry of the keys' scan to the tail's own, as
 // kind = 'cancelled' does. One on the keys, on entry_id or appended_at, or one that the tail has too, does not.
-func selectsEntries(p planNode, keys []scanKey, met *exprIndex) (selects bool) {
+func (r *run) selectsEntries(p planNode, keys []scanKey, met *exprIndex) (selects bool) {
 	scan, texts := keys[0].scan, indexExprs(mapped(keys, func(k scanKey) expr { return k.e }))
-	desc, isScan := scan.rel.Desc(), func(s *scanNode) bool { return s == scan }
+	desc, isScan := scan.rel.Desc(), func(s *scanNode) bool { return r.isFollowed(s) && s == scan }
 	check := func(e expr) bool {
 		if met.find(e) >= 0 || texts.find(e) >= 0 {
 			return false

@@ -70,22 +70,16 @@ func (a *analyzer) boundsTail(p planNode, cond expr) bool {
 func (a *analyzer) noteStarts(p planNode) {
 	t := a.newTracer()
 	walkPlan(p, func(p planNode) bool {
+		a.noteTailKeys(p)
 		switch n := p.(type) {
 		case *scanNode:
 			if n.follow && n.name == nil && !n.hasFirstEntry() {
 				a.tables = append(a.tables, relation.Followed{Relation: n.rel})
 			}
-			noteTailKeys(n, conjunction(n.filter))
 			t.sources(n).noteConditions(n.filter...)
 		case *filterNode:
-			noteTailKeys(n.input, n.cond)
 			t.sources(n).noteConditions(n.cond)
-		case *projectNode:
-			for _, e := range n.exprs {
-				noteTailKeys(n.input, e)
-			}
 		case *joinNode:
-			noteTailKeys(n, conjunction(n.conds))
 			t.sources(n).noteConditions(n.conds...)
 		}
 		return true

@@ -19,15 +19,20 @@ type snapshot struct {
 	views  map[replication.StreamID]*streamView
 	// growing is nil unless the statement has a tail. What that is joined with must keep up with it, and reads these copies
 	// of the views.
-	growing map[*streamView]*streamView
+	growing map[growingKey]*streamView
 	pages   map[*streamPages]*streamPages // the execution's copy of each that is planned
+}
+
+type growingKey struct {
+	view     *streamView
+	keepsEnd bool
 }
 
 // Snapshot pins the streams among the relations of a statement that begins.
 func (rd *Reader) Snapshot(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
 	sn := &snapshot{reader: rd, views: make(map[replication.StreamID]*streamView)}
 	if growing {
-		sn.growing = make(map[*streamView]*streamView)
+		sn.growing = make(map[growingKey]*streamView)
 	}
 	return sn, sn.pin(ctx, tables...)
 }
@@ -159,16 +164,25 @@ func (sn *snapshot) View(rel relation.Relation) relation.Relation {
 	if planned, ok := rel.(*streamPages); ok {
 		return sn.pagesOf(planned)
 	}
+	return sn.repinned(rel, false)
+}
+
+// UpToPin is relation.Snapshot's.
+func (sn *snapshot) UpToPin(rel relation.Relation) relation.Relation { return sn.repinned(rel, true) }
+
+// repinned returns the growing copy of a view, if the statement has a tail.
+func (sn *snapshot) repinned(rel relation.Relation, keepsEnd bool) relation.Relation {
 	pinned := sn.Pinned(rel)
 	v, ok := pinned.(*streamView)
 	if !ok || sn.growing == nil || v.pin == nil || v.failure != nil {
 		return pinned
 	}
-	if sn.growing[v] == nil {
-		sn.growing[v] = new(*v)
-		sn.growing[v].growing = true
+	key := growingKey{v, keepsEnd}
+	if sn.growing[key] == nil {
+		sn.growing[key] = new(*v)
+		sn.growing[key].growing, sn.growing[key].keepsEnd = true, keepsEnd
 	}
-	return sn.growing[v]
+	return sn.growing[key]
 }
 
 // Pinned is relation.Snapshot's.

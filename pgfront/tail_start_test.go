@@ -93,6 +93,9 @@ func TestTailInRepeatableRead(t *testing.T) {
 		exec(t, writer, "INSERT INTO s VALUES (7), (7)")
 		exec(t, reader, "CLOSE c", "DECLARE c CURSOR FOR SELECT entry_id FROM tail('s')")
 		wantFetched(t, reader, 4, 5)
+		exec(t, writer, "TRIM STREAM s TO 5")
+		exec(t, reader, "CLOSE c", "DECLARE c CURSOR FOR SELECT (SELECT count(*) FROM s) FROM tail('s', 5)")
+		wantFetched(t, reader, 3)
 	})
 }
 
@@ -245,6 +248,11 @@ func TestLargeSetBesideTail(t *testing.T) {
 		exec(t, reader, "SET work_mem = '64kB'", "SET statement_timeout = '5s'")
 		_, err := reader.Exec(t.Context(), "SELECT n FROM tail('s', 1) EXCEPT SELECT generate_series(10, 20000) LIMIT 1")
 		wantError(t, "EXCEPT", err, "53200")
+
+		exec(t, reader, "SET work_mem = '1MB'", "SET temp_file_limit = '1MB'")
+		_, err = reader.Exec(t.Context(), "SELECT length(x) FROM tail('s', 1) JOIN "+
+			"(SELECT g, repeat('x', 200) || g AS x FROM generate_series(1, 5500) g ORDER BY g DESC) z ON g = n LIMIT 1")
+		wantError(t, "a sort that fails at its end", err, "53400")
 	})
 }
 
@@ -272,6 +280,8 @@ func TestTailEnds(t *testing.T) {
 		{"a limited DISTINCT", "SELECT count(*) FROM ((SELECT DISTINCT k FROM tail('s', 1) LIMIT 2) UNION ALL SELECT 5) u", "3"},
 		{"a limited union", "SELECT count(*) FROM ((SELECT k FROM tail('s') UNION ALL SELECT 1 LIMIT 2) UNION ALL SELECT 5) u", "3"},
 		{"a limited WITH", "WITH w AS (SELECT k FROM tail('s')) SELECT count(*) FROM ((TABLE w LIMIT 1) UNION ALL (TABLE w LIMIT 2)) u", "3"},
+		{"one state of a WITH query", "WITH w AS (SELECT * FROM s) " +
+			"SELECT (SELECT max(entry_id) + t.k FROM w) + (SELECT count(*) FROM w) FROM tail('s') t LIMIT 1", "12"},
 		{"new keys in an aggregate", "SELECT count(*) FILTER (WHERE k NOT IN (SELECT k FROM s)) FROM " + firstTwo, "2"},
 		{"a tail in a branch that is not taken", "SELECT CASE WHEN k > 100 THEN " +
 			"(SELECT max(k + (SELECT id FROM tail('done') LIMIT 1)) FROM s) ELSE k END FROM tail('s') LIMIT 1", "8"},
@@ -339,8 +349,9 @@ func TestReadOnceBesideTail(t *testing.T) {
 		"SELECT k + 7 - (SELECT max(k) FROM s) FROM %s",
 		"SELECT k + 7 - old FROM %s, unnest(ARRAY(SELECT max(k) FROM s)) old",
 		"SELECT k FROM %s WHERE k NOT IN (SELECT k FROM s WHERE appended_at > clock_timestamp() - interval '1 day')",
+		"SELECT k FROM %s WHERE k > (SELECT max(k) FROM s WHERE appended_at > clock_timestamp() - interval '1 day')",
 		"SELECT (SELECT sum(id + t.k + 6 - (SELECT max(k) FROM s)) FROM done) FROM %s",
-		"WITH old AS (SELECT coalesce(max(k), 7) n FROM s) SELECT k FROM %s " +
+		"WITH old AS (SELECT max(k) n FROM s) SELECT k FROM %s " +
 			"WHERE EXISTS (SELECT FROM old WHERE k > n) OR EXISTS (SELECT FROM old WHERE k < -n)",
 		"SELECT k FROM generate_series(7, 9) k JOIN %s USING (k) WHERE k NOT IN (SELECT k FROM s)",
 		"SELECT k FROM %s JOIN (SELECT max(k) FROM s) old ON k > max",
@@ -373,7 +384,7 @@ func TestReadOnceBesideTail(t *testing.T) {
 // A tail that has got an entry must not start again at a later snapshot.
 func TestOvertakenTailIsNotRepeated(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		got, err := firstRowAfterTrim(t, "SELECT id FROM tail('done', 1) WHERE id < 0 UNION ALL "+
+		got, err := firstRowAfterTrim(t, "SELECT id FROM tail('done', (SELECT id + 1 FROM tail('done', 1) LIMIT 1)) UNION ALL "+
 			"SELECT (SELECT min(k) FROM s WHERE k > n) FROM (SELECT length(pg_sleep(18)::text) AS n) late")
 		if pg, ok := errors.AsType[*pgconn.PgError](err); !ok || pg.Code != "22023" {
 			t.Errorf("the first row is %d, want the error for trimmed entries: %v", got, err)
@@ -398,6 +409,7 @@ func TestTailBesideItsStream(t *testing.T) {
 		{"tail('s') t", "k"},
 		{named, "k"},
 		{"(SELECT * FROM tail('s') LIMIT 5) t", "k"},
+		{"(SELECT k, row_number() OVER () FROM (SELECT k FROM tail('s') LIMIT 2) t) t", "k"},
 		{"(SELECT k FROM s WHERE k < 0 UNION ALL SELECT k FROM tail('s')) t", "k"},
 		{"(WITH w AS MATERIALIZED (SELECT k FROM tail('s')) SELECT * FROM w) t", "k"},
 		{"tail('s') t, LATERAL (SELECT t.k AS passed) l", "passed"},
@@ -406,6 +418,8 @@ func TestTailBesideItsStream(t *testing.T) {
 	} {
 		for cond, want := range map[string][]int{
 			"%s NOT IN (SELECT k FROM s)":                                              {8, 9},
+			"%s <> ALL (SELECT k FROM s)":                                              {8, 9},
+			"(%s IN (SELECT k FROM s)) IS NOT TRUE":                                    {8, 9},
 			"%s::numeric NOT IN (SELECT k FROM s)":                                     {8, 9},
 			"%s NOT IN (SELECT unnest(ARRAY[k]) FROM s)":                               {8, 9},
 			"%s NOT IN (SELECT e FROM s, unnest(ARRAY[k]) e)":                          {8, 9},

@@ -191,9 +191,6 @@ func (a *analyzer) boolExpr(b *pg_query.BoolExpr, s *scope) (expr, error) {
 		return nil, err
 	}
 	if word == "NOT" {
-		if q := queryOf(args[0]); q != nil {
-			q.negated = true
-		}
 		return &negation{arg: args[0]}, nil
 	}
 	return newJunction(word == "OR", args), nil

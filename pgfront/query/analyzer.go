@@ -214,8 +214,8 @@ type query struct {
 	volatile bool
 	// tailKeys are what IN looks for among the rows. They are traced only beside a tail: see noteTailKeys.
 	tailKeys []scanKey
-	// negated says that NOT is written before it, as in NOT IN.
-	negated bool
+	// required says that its IN is a whole condition, which keeps the rows that are found. It is set with tailKeys.
+	required bool
 	// outerReads are the columns that a subquery reads of the row for which it is evaluated.
 	outerReads []expr
 	// remembers says that a correlated subquery keeps its results by the values of memoKeys: see memo.

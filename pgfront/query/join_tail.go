@@ -17,11 +17,11 @@ func (n *joinNode) openBesideTail(r *run, outer *frame) (_ Rows, err error) {
 }
 
 // keepFresh prepares the side that a tail is joined with. If that is to keep up, it begins empty, and refresh reads its
-// rows. Otherwise it is opened, unless it is open already.
+// rows. Otherwise it is opened.
 //
 // An outer join that returns the side's unmatched rows at the end of the tail reads the side only once, since it must
 // remember which rows have matched.
-func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) (err error) {
+func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) error {
 	r := it.f.run
 	isTail := func(scan *scanNode) bool { stopIfEnded(r.Ctx); return scan.follow }
 	tailKeys := mapped(side.other.keys, func(key expr) scanKey { return overScan(tail, key, isTail) })
@@ -32,12 +32,18 @@ func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) (err error) {
 	switch {
 	case side.fresh != nil:
 		side.all = false // the tail never ends, so no row is known to be unmatched
-		return side.close()
-	case side.rest != nil:
+		return nil
 	case r.moment == besideTail:
-		side.rest, err = r.openAt(r.momentOfOnce(plan), plan, it.f.outer)
-	default:
-		side.rest, err = plan.open(r, it.f.outer)
+		return side.open(plan, r.momentOfOnce(plan), &it.f)
+	}
+	return side.open(plan, besideTail, &it.f)
+}
+
+// open gives a side that has no rows yet those of a plan.
+func (s *joinSide) open(plan planNode, m moment, f *frame) error {
+	rows, err := f.run.openAt(m, plan, f.outer)
+	if err == nil {
+		s.rest = rows
 	}
 	return err
 }
@@ -71,7 +77,7 @@ func (it *joinRows) readKept(plan planNode, replaces bool) (err error) {
 		side.size, side.kept.Used, side.full, it.table = 0, 0, false, nil
 	}
 	if err == nil {
-		side.rest, err = plan.open(r, it.f.outer)
+		err = side.open(plan, besideTail, &it.f)
 	}
 	if err != nil {
 		return err
@@ -105,6 +111,6 @@ func (it *joinRows) narrowedTo(row []Value) (planNode, error) {
 		}
 		hints = append(hints, hint{cond: cond.with(operands), saves: true})
 	}
-	s := simplifier{simplifies: true, narrows: true, work: &work{}, effort: maxEffort}
+	s := simplifier{simplifies: true, narrows: true, opensOnce: true, work: &work{}, effort: maxEffort}
 	return s.step(it.kept.fresh.plan, demand{hints: hints}), nil
 }

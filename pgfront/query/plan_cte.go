@@ -41,6 +41,13 @@ func (n *cteNode) reading(plan planNode) *cteNode {
 	return &cteNode{cte: &own, levels: n.levels}
 }
 
+// readingOnce is reading for a plan that is made during a run, and opened once. The run does not keep its rows.
+func (n *cteNode) readingOnce(plan planNode) *cteNode {
+	own := n.reading(plan)
+	own.cte.uses = new(1)
+	return own
+}
+
 func (n *cteNode) children() []planNode { return []planNode{n.cte.q.plan} }
 
 func (n *cteNode) estimate(x *explainer) Estimate { return x.estimateInputs(n) }

@@ -59,6 +59,19 @@ func walkWithSubqueries(p planNode, visitStep func(planNode), visitExpr func(exp
 	walkPlan(p, visit)
 }
 
+// conditionsOf returns the conditions that each row of a step has to meet.
+func conditionsOf(p planNode) []expr {
+	switch n := p.(type) {
+	case *scanNode:
+		return n.filter
+	case *filterNode:
+		return conjuncts(n.cond)
+	case *joinNode:
+		return n.conds
+	}
+	return nil
+}
+
 // expressionsOf returns the conditions of a step, and what it computes. Some may be nil.
 func expressionsOf(p planNode) []expr {
 	switch n := p.(type) {

@@ -40,6 +40,8 @@ func overScan(p planNode, e expr, wanted func(*scanNode) bool) scanKey {
 		}
 	case *projectSetNode:
 		return overScan(n.input, deriveAfter(n.width, e, argumentsOf(n.calls)), wanted)
+	case *windowNode:
+		return overScan(n.input, deriveAfter(n.width, e, nil), wanted)
 	case *appendNode:
 		if i := slices.IndexFunc(n.inputs, func(in planNode) bool { return hasScan(in, wanted) }); i >= 0 {
 			return overScan(n.inputs[i], e, wanted)

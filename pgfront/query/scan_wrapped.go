@@ -46,14 +46,23 @@ func (w wrappedScan) around(scan scanNode) (p planNode) {
 	p = &scan
 	for _, outer := range slices.Backward(w.steps) {
 		if reader, ok := outer.(*cteNode); ok {
-			own := reader.reading(p)
-			own.cte.uses = new(1) // so the run does not keep its rows for others
-			p = own
+			p = reader.reading(p)
 		} else {
 			p = outer.(step).with([]planNode{p})
 		}
 	}
 	return p
+}
+
+// unshared returns the steps for plans that are opened only once: see readingOnce.
+func (w wrappedScan) unshared() wrappedScan {
+	w.steps = mapped(w.steps, func(p planNode) planNode {
+		if reader, ok := p.(*cteNode); ok {
+			return reader.readingOnce(reader.cte.q.plan)
+		}
+		return p
+	})
+	return w
 }
 
 // versionColumn is that of the scan once the conditions of the steps have reached it.

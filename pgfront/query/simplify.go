@@ -18,6 +18,8 @@ type simplifier struct {
 	// guardsEffects says that the statement may call a slot's function, and has no tail, whose checks might have to
 	// wait while the plan opens.
 	guardsEffects bool
+	// opensOnce says that the plan is made for a single row of a tail.
+	opensOnce bool
 
 	work    *work
 	effort  int      // that is left
@@ -172,7 +174,9 @@ func (s *simplifier) cte(n *cteNode, d demand) planNode {
 		return n.reading(s.step(c.q.plan, d))
 	}
 	if isOpen && len(d.hints) > 0 {
-		if plan, ok := s.maybeNarrower(c.q.plan, d); ok {
+		if plan, ok := s.maybeNarrower(c.q.plan, d); ok && s.opensOnce {
+			return n.readingOnce(plan)
+		} else if ok {
 			return n.reading(plan)
 		}
 	}

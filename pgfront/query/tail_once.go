@@ -46,8 +46,8 @@ func shareResult[T any](r *run, q *query, build func() (T, error)) (T, error) {
 	})
 }
 
-// beginTail runs the subqueries that read a followed stream once, before a trim can change their results. An error is kept
-// for the first row that needs the result.
+// beginTail runs the subqueries and the shared summaries that read a followed stream once, before a trim can change their
+// results. An error is kept for the first row that needs the result.
 func (r *run) beginTail(stream OID) {
 	if !r.follows || (r.hasBegunTail && r.followed[stream]) {
 		return
@@ -55,12 +55,30 @@ func (r *run) beginTail(stream OID) {
 	r.hasBegunTail, r.followedStreams()[stream] = true, true
 	defer r.leave(r.moment)
 	r.moment = besideTail
-	walkWithSubqueries(r.root, func(planNode) {}, func(e expr) {
+	f := &frame{run: r}
+	walkWithSubqueries(r.root, func(p planNode) {
+		if n, ok := p.(*cteNode); ok && *n.cte.uses > 1 && !n.cte.varies() && r.mayRunEarly(n) && r.summarizesFollowed(n) {
+			_ = eachRow(n, r, f, func([]Value) (bool, error) { return true, nil })
+		}
+	}, func(e expr) {
 		x, ok := e.(interface{ runOnce(*frame) })
-		if q := queryOf(e); ok && !q.correlated && !q.volatile && r.readsFollowed(q.plan) && r.watch(q.plan) != nil {
-			x.runOnce(&frame{run: r})
+		if q := queryOf(e); ok && !q.correlated && r.mayRunEarly(q.plan) {
+			x.runOnce(f)
 		}
 	})
+}
+
+// mayRunEarly reports whether a plan reads a followed stream, and neither waits for entries nor has an effect.
+func (r *run) mayRunEarly(p planNode) bool {
+	harmless := r.readsFollowed(p) && r.watch(p) != nil
+	if harmless {
+		walkWithSubqueries(p, func(planNode) {}, func(e expr) {
+			if c := callOf(e); c != nil && c.volatile && !onlyComputes(c.name) {
+				harmless = false
+			}
+		})
+	}
+	return harmless
 }
 
 func (x *existsQuery) runOnce(f *frame) { _, _ = x.eval(f) }

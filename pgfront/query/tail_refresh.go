@@ -36,6 +36,8 @@ func (r *run) watch(p planNode) *streamWatch {
 			}
 		case *functionNode:
 			repeatable = repeatable && !n.acts
+		case *projectSetNode:
+			repeatable = repeatable && !slices.ContainsFunc(n.calls, func(c *setCall) bool { return c.acts })
 		case *readNode:
 			repeatable = false
 		}
@@ -83,7 +85,8 @@ func (r *run) refresher(p planNode) *refresher {
 		return nil
 	}
 	if scan, isScan := maybeWrappedScan(p); isScan && len(w.streams) == 1 {
-		return &refresher{watch: w, plan: p, scan: &scan}
+		scan = scan.unshared()
+		return &refresher{watch: w, plan: scan.around(*scan.scanNode), scan: &scan}
 	}
 	return &refresher{watch: w, plan: p}
 }

@@ -26,18 +26,20 @@ func (a *analyzer) noteTailKeys(p planNode) {
 	if inputs := p.children(); len(inputs) == 1 {
 		input = inputs[0]
 	}
+	conds := conditionsOf(p)
 	for _, e := range expressionsOf(p) {
 		walk(e, func(e expr) bool {
 			if in, ok := e.(*quantifiedQuery); ok && !slices.ContainsFunc(in.q.tailKeys, scanKey.isOfTail) {
 				in.q.tailKeys = mapped(in.keys, func(k joinKey) scanKey { return overScan(input, k.left, wanted) })
+				in.q.required = slices.Contains(conds, e)
 			}
 			return true
 		})
 	}
 }
 
-// mayFindItself reports whether the subquery would have, in the present, the tail's entry that it is compared with. For
-// NOT IN, which would then drop every entry, a doubt is enough.
+// mayFindItself reports whether the subquery would have, in the present, the tail's entry that it is compared with. A doubt
+// is enough, unless the query wants the entries that are found.
 func (x *quantifiedQuery) mayFindItself(r *run) bool {
 	keys, tailKeys := make([]expr, len(x.keys)), x.q.tailKeys
 	for i, key := range x.keys {
@@ -54,7 +56,7 @@ func (x *quantifiedQuery) mayFindItself(r *run) bool {
 		}
 	}
 	match := r.matchesItself(tailKeys, x.q.plan, keys)
-	return match == itself || (match == maybeItself && x.q.negated)
+	return match == itself || (match == maybeItself && !x.q.required)
 }
 
 // matchesItself compares the keys of a tail with their counterparts over the rows of p. tailKeys is nil if their origin is
@@ -111,12 +113,9 @@ func (r *run) selectsEntries(p planNode, keys []scanKey, met *exprIndex) (select
 		return true
 	}
 	walkPlan(p, func(p planNode) bool {
-		switch p.(type) {
-		case *scanNode, *filterNode, *joinNode:
-			for _, cond := range expressionsOf(p) {
-				for _, k := range partsOverScan(p, cond, isScan) {
-					walk(k.e, check)
-				}
+		for _, cond := range conditionsOf(p) {
+			for _, k := range partsOverScan(p, cond, isScan) {
+				walk(k.e, check)
 			}
 		}
 		return !selects

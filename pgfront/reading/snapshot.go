@@ -174,7 +174,7 @@ func (sn *snapshot) UpToPin(rel relation.Relation) relation.Relation { return sn
 func (sn *snapshot) repinned(rel relation.Relation, keepsEnd bool) relation.Relation {
 	pinned := sn.Pinned(rel)
 	v, ok := pinned.(*streamView)
-	if !ok || sn.growing == nil || v.pin == nil || v.failure != nil {
+	if !ok || sn.growing == nil || v.pin == nil || v.failure != nil || (keepsEnd && v.kept != nil) {
 		return pinned
 	}
 	key := growingKey{v, keepsEnd}

@@ -35,7 +35,7 @@ func tailMutants() []mutant {
 		{name: "tails: EXCEPT has the first entries", dir: query, file: "plan_set_op.go", rests: meets,
 			test: once, old: "r.enter(beforeTail)", new: "r.enter(besideTail)"},
 		{name: "tails: a subquery waits for the first entry", dir: query, file: "tail_once.go", rests: meets,
-			test: once, old: "x.runOnce(&frame{run: r})", new: "_ = x"},
+			test: once, old: "x.runOnce(f)", new: "_ = x"},
 		{name: "tails: what is read once grows", dir: reading, file: "view.go", rests: meets,
 			test: once, old: "err == nil && v.keepsEnd", new: "end < 0"},
 		{name: "tails: an overtaken tail starts again", dir: "pgfront", file: "overtaken.go", rests: meets,

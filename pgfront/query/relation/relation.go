@@ -36,7 +36,8 @@ type Snapshot interface {
 	// Pinned is like View, but does not grow in a statement with a tail. If it is followed without a first entry, it
 	// continues where it ends.
 	Pinned(rel Relation) Relation
-	// UpToPin is like View, but ends where Pinned does. So it lacks what has been trimmed since, and no trim makes it fail.
+	// UpToPin is like View, but ends where Pinned does. So it lacks what has been trimmed since, instead of failing.
+	// Above READ COMMITTED, it is Pinned.
 	UpToPin(rel Relation) Relation
 	// Add pins a relation that was not known when the statement began, unless the snapshot has it.
 	Add(ctx context.Context, rel Relation) error

@@ -282,6 +282,7 @@ func TestTailEnds(t *testing.T) {
 		{"a limited WITH", "WITH w AS (SELECT k FROM tail('s')) SELECT count(*) FROM ((TABLE w LIMIT 1) UNION ALL (TABLE w LIMIT 2)) u", "3"},
 		{"one state of a WITH query", "WITH w AS (SELECT * FROM s) " +
 			"SELECT (SELECT max(entry_id) + t.k FROM w) + (SELECT count(*) FROM w) FROM tail('s') t LIMIT 1", "12"},
+		{"new keys in HAVING", "SELECT k FROM " + firstTwo + " GROUP BY k HAVING k NOT IN (SELECT k FROM s) ORDER BY k LIMIT 1", "8"},
 		{"new keys in an aggregate", "SELECT count(*) FILTER (WHERE k NOT IN (SELECT k FROM s)) FROM " + firstTwo, "2"},
 		{"a tail in a branch that is not taken", "SELECT CASE WHEN k > 100 THEN " +
 			"(SELECT max(k + (SELECT id FROM tail('done') LIMIT 1)) FROM s) ELSE k END FROM tail('s') LIMIT 1", "8"},
@@ -420,6 +421,7 @@ func TestTailBesideItsStream(t *testing.T) {
 			"%s NOT IN (SELECT k FROM s)":                                              {8, 9},
 			"%s <> ALL (SELECT k FROM s)":                                              {8, 9},
 			"(%s IN (SELECT k FROM s)) IS NOT TRUE":                                    {8, 9},
+			"NOT EXISTS (SELECT WHERE %s IN (SELECT k FROM s))":                        {8, 9},
 			"%s::numeric NOT IN (SELECT k FROM s)":                                     {8, 9},
 			"%s NOT IN (SELECT unnest(ARRAY[k]) FROM s)":                               {8, 9},
 			"%s NOT IN (SELECT e FROM s, unnest(ARRAY[k]) e)":                          {8, 9},

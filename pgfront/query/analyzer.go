@@ -214,7 +214,7 @@ type query struct {
 	volatile bool
 	// tailKeys are what IN looks for among the rows. They are traced only beside a tail: see noteTailKeys.
 	tailKeys []scanKey
-	// required says that its IN is a whole condition, which keeps the rows that are found. It is set with tailKeys.
+	// required says that its IN is a whole condition on the rows of a tail, which keeps those that are found.
 	required bool
 	// outerReads are the columns that a subquery reads of the row for which it is evaluated.
 	outerReads []expr

@@ -40,6 +40,8 @@ func overScan(p planNode, e expr, wanted func(*scanNode) bool) scanKey {
 		}
 	case *projectSetNode:
 		return overScan(n.input, deriveAfter(n.width, e, argumentsOf(n.calls)), wanted)
+	case *aggNode:
+		return overScan(n.input, deriveAfter(n.width, slotsAsColumns(e), n.keys), wanted)
 	case *windowNode:
 		return overScan(n.input, deriveAfter(n.width, e, nil), wanted)
 	case *appendNode:
@@ -117,7 +119,7 @@ func namesIn(e expr) (names []string) {
 	return names
 }
 
-// derived stands for a value that a set-returning function or a LATERAL item makes of other values. It is never evaluated.
+// derived stands for a value that a step, such as a LATERAL item or a set-returning function, makes of other values. It is never evaluated.
 type derived struct {
 	expr
 	from []expr

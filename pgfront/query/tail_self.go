@@ -31,7 +31,7 @@ func (a *analyzer) noteTailKeys(p planNode) {
 		walk(e, func(e expr) bool {
 			if in, ok := e.(*quantifiedQuery); ok && !slices.ContainsFunc(in.q.tailKeys, scanKey.isOfTail) {
 				in.q.tailKeys = mapped(in.keys, func(k joinKey) scanKey { return overScan(input, k.left, wanted) })
-				in.q.required = slices.Contains(conds, e)
+				in.q.required = slices.ContainsFunc(in.q.tailKeys, scanKey.isOfTail) && slices.Contains(conds, e)
 			}
 			return true
 		})

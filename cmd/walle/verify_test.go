@@ -171,7 +171,13 @@ func TestVerify_Slow(t *testing.T) {
 
 	// The hosts of --dsn lead to a node whose own address does not.
 	both := list[0].sql + "," + n2.sql
-	launch(t, "verify", "--dsn", both).wantExit(exitOK, "verified 2 streams, 600 entries")
+	var last *process
+	running[1].until("brought its address to all copies of the catalog", func() bool {
+		last = launch(t, "verify", "--dsn", both)
+		<-last.done
+		return !strings.Contains(last.out.String(), `stream "(catalog)": node n3`)
+	})
+	last.wantExit(exitOK, "verified 2 streams, 600 entries")
 }
 
 // A node whose streams are empty must still be checked, and so must the logs of its consumers.

@@ -280,6 +280,13 @@ func TestTailEnds(t *testing.T) {
 		{"a limited DISTINCT", "SELECT count(*) FROM ((SELECT DISTINCT k FROM tail('s', 1) LIMIT 2) UNION ALL SELECT 5) u", "3"},
 		{"a limited union", "SELECT count(*) FROM ((SELECT k FROM tail('s') UNION ALL SELECT 1 LIMIT 2) UNION ALL SELECT 5) u", "3"},
 		{"a limited WITH", "WITH w AS (SELECT k FROM tail('s')) SELECT count(*) FROM ((TABLE w LIMIT 1) UNION ALL (TABLE w LIMIT 2)) u", "3"},
+		{"an endless WITH query", "WITH RECURSIVE w(n) AS (SELECT max(k) FROM s UNION ALL SELECT n + 1 FROM w) " +
+			"SELECT k + (SELECT n FROM w LIMIT 1) + (SELECT n FROM w OFFSET 1 LIMIT 1) FROM tail('s') LIMIT 1", "23"},
+		{"an error that nobody reads", "WITH w AS (SELECT 6 / (2 - entry_id) AS n FROM s LIMIT 9) " +
+			"SELECT (SELECT n + k FROM w LIMIT 1) + (SELECT n FROM w LIMIT 1) FROM tail('s') LIMIT 1", "20"},
+		{"an effect in a branch that is not taken", "SELECT CASE WHEN k > 100 THEN (SELECT count(*) OVER " +
+			"(ROWS length(set_config('application_name', 'x', false)) PRECEDING) FROM s LIMIT 1) " +
+			"ELSE length(current_setting('application_name')) END FROM tail('s') LIMIT 1", "0"},
 		{"one state of a WITH query", "WITH w AS (SELECT * FROM s) " +
 			"SELECT (SELECT max(entry_id) + t.k FROM w) + (SELECT count(*) FROM w) FROM tail('s') t LIMIT 1", "12"},
 		{"new keys in HAVING", "SELECT k FROM " + firstTwo + " GROUP BY k HAVING k NOT IN (SELECT k FROM s) ORDER BY k LIMIT 1", "8"},

@@ -83,6 +83,7 @@ func expressionsOf(p planNode) []expr {
 		var exprs []expr
 		for _, c := range n.calls {
 			c.eachExpr(func(e *expr) { exprs = append(exprs, *e) })
+			exprs = append(exprs, c.frame.start.offset, c.frame.end.offset)
 		}
 		return exprs
 	case *limitNode:

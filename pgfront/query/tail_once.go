@@ -46,8 +46,8 @@ func shareResult[T any](r *run, q *query, build func() (T, error)) (T, error) {
 	})
 }
 
-// beginTail runs the subqueries and the shared summaries that read a followed stream once, before a trim can change their
-// results. An error is kept for the first row that needs the result.
+// beginTail runs the subqueries that read a followed stream once, and the aggregates of such WITH queries, before a trim
+// can change their results. An error is kept for the first row that needs the result.
 func (r *run) beginTail(stream OID) {
 	if !r.follows || (r.hasBegunTail && r.followed[stream]) {
 		return
@@ -57,8 +57,8 @@ func (r *run) beginTail(stream OID) {
 	r.moment = besideTail
 	f := &frame{run: r}
 	walkWithSubqueries(r.root, func(p planNode) {
-		if n, ok := p.(*cteNode); ok && *n.cte.uses > 1 && !n.cte.varies() && r.mayRunEarly(n) && r.summarizesFollowed(n) {
-			_ = eachRow(n, r, f, func([]Value) (bool, error) { return true, nil })
+		if n, ok := p.(*cteNode); ok && *n.cte.uses > 1 && !n.cte.varies() && r.mayRunEarly(n) && hasAggregate(n) {
+			_ = eachRow(n, r, f, func([]Value) (bool, error) { return false, nil }) // the first row needs the whole input
 		}
 	}, func(e expr) {
 		x, ok := e.(interface{ runOnce(*frame) })
@@ -66,6 +66,15 @@ func (r *run) beginTail(stream OID) {
 			x.runOnce(f)
 		}
 	})
+}
+
+func hasAggregate(p planNode) (found bool) {
+	walkPlan(p, func(p planNode) bool {
+		_, is := p.(*aggNode)
+		found = found || is
+		return !found
+	})
+	return found
 }
 
 // mayRunEarly reports whether a plan reads a followed stream, and neither waits for entries nor has an effect.

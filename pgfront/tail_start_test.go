@@ -313,9 +313,8 @@ func TestTailEnds(t *testing.T) {
 func TestExplainBesideTail(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		writer, reader := tailScene(t)
-		defer execLater(t, writer, "INSERT INTO done VALUES (7)", "INSERT INTO s VALUES (7)")()
+		defer execLater(t, writer, "INSERT INTO done VALUES (7)", "INSERT INTO s VALUES (7)", "INSERT INTO s VALUES (8)")()
 		exec(t, reader, "EXPLAIN ANALYZE SELECT FROM tail('s', 1) JOIN done ON id = k LIMIT 1") // or it times out
-		defer execLater(t, writer, "INSERT INTO s VALUES (8)")()
 		exec(t, reader, "EXPLAIN ANALYZE SELECT FROM tail('s') t LEFT JOIN s USING (k) WHERE s.entry_id IS NULL LIMIT 1")
 	})
 }

@@ -115,9 +115,8 @@ func TestBesideTailIsPresent(t *testing.T) {
 		"SELECT k FROM tail('s') t WHERE k - 1 NOT IN (SELECT max(id) FROM done)",
 		"SELECT s.k FROM tail('s') t JOIN s USING (entry_id)",
 		"WITH w AS (SELECT * FROM s) SELECT b.k FROM tail('s') t JOIN w a USING (entry_id) JOIN w b USING (entry_id)",
-		"SELECT k FROM tail('s') t, unnest(ARRAY[k]) n WHERE n IN (SELECT k FROM s)",
 		"SELECT id FROM s JOIN done ON id = s.k JOIN tail('s') t ON t.entry_id = s.entry_id",
-		"SELECT old.k FROM tail('s') t JOIN (SELECT k FROM s UNION ALL SELECT 0) old USING (k)",
+		"SELECT old.k FROM tail('s') t JOIN (SELECT entry_id, k FROM s UNION ALL SELECT 0, 0) old ON old.entry_id = t.entry_id",
 		"SELECT id FROM done WHERE id < 0 UNION ALL SELECT (SELECT id FROM done WHERE id = t.k) FROM tail('s') t",
 		"SELECT (SELECT id FROM tail('done', (SELECT max(entry_id) FROM done WHERE id = t.k)) LIMIT 1) FROM tail('s') t",
 		"SELECT id FROM tail('s') t, LATERAL (SELECT id FROM tail('done', (SELECT max(entry_id) FROM done WHERE id = t.k)) LIMIT 1) d",
@@ -173,32 +172,6 @@ func TestListedKeysKeepUp(t *testing.T) {
 				exec(t, writer, fmt.Sprintf("INSERT INTO done VALUES (%d)", id), fmt.Sprintf("INSERT INTO s VALUES (%d)", id))
 				wantFetched(t, reader, id)
 			}
-		})
-	}
-}
-
-// A query for keys that the followed stream has not had would return nothing if each entry found itself.
-func TestTailOfNewKeys(t *testing.T) {
-	for _, query := range []string{
-		"SELECT k FROM tail('s', 1) WHERE k NOT IN (SELECT k FROM s)",
-		"SELECT k FROM tail('s', 1) t LEFT JOIN s USING (k) WHERE s.entry_id IS NULL",
-		"SELECT k FROM s RIGHT JOIN tail('s', 1) t USING (k) WHERE s.entry_id IS NULL",
-		"SELECT k FROM tail('s', 1) t LEFT JOIN s USING (k) WHERE s.entry_id IS NULL AND t.k > 0",
-		"SELECT t.k FROM tail('s', 1) t LEFT JOIN s ON abs(s.k) = abs(t.k) WHERE s.entry_id IS NULL",
-		"SELECT k FROM done JOIN tail('s', 1) t ON id < k LEFT JOIN s USING (k) WHERE s.entry_id IS NULL",
-		"SELECT k FROM tail('s', 1) WHERE k NOT IN (SELECT k FROM s WHERE k IS NOT NULL)",
-		"SELECT k FROM tail('s', 1) WHERE abs(k) NOT IN (SELECT abs(k) FROM s)",
-		"SELECT k FROM tail('s', 1) JOIN done ON id < k WHERE k NOT IN (SELECT k FROM s)",
-		"SELECT CASE WHEN k NOT IN (SELECT k FROM s) THEN k END FROM tail('s', 1) OFFSET 2",
-		"SELECT k FROM tail('s', 1) WHERE k IN (SELECT entry_id FROM s)",
-		"SELECT k FROM tail('s', 1) WHERE k + 1 IN (SELECT 7 - k FROM s)",
-		"SELECT s.k FROM tail('s', 3) t LEFT JOIN s ON s.k = t.k AND s.version < 2 WHERE s.k IS NOT NULL",
-	} {
-		runCase(t, query, func(t *testing.T) {
-			writer, reader := tailScene(t)
-			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
-			defer execLater(t, writer, "INSERT INTO s VALUES (3)")() // once the FETCH has read the first two entries
-			wantFetched(t, reader, 3)
 		})
 	}
 }
@@ -407,51 +380,6 @@ func firstRowAfterTrim(t *testing.T, query string) (first int, err error) {
 		"INSERT INTO s VALUES (8)", "INSERT INTO s VALUES (9)")()
 	err = reader.QueryRow(t.Context(), "SELECT * FROM ("+query+") q LIMIT 1").Scan(&first)
 	return first, err
-}
-
-// However an entry's key reaches a subquery over its stream, the entry must not find itself, but must find other new entries.
-func TestTailBesideItsStream(t *testing.T) {
-	const named = "tail('s' || '') t(entry_id bigint, k int)"
-	for _, c := range []struct{ from, key string }{
-		{"tail('s') t", "k"},
-		{named, "k"},
-		{"(SELECT * FROM tail('s') LIMIT 5) t", "k"},
-		{"(SELECT k, row_number() OVER () FROM (SELECT k FROM tail('s') LIMIT 2) t) t", "k"},
-		{"(SELECT k FROM s WHERE k < 0 UNION ALL SELECT k FROM tail('s')) t", "k"},
-		{"(WITH w AS MATERIALIZED (SELECT k FROM tail('s')) SELECT * FROM w) t", "k"},
-		{"tail('s') t, LATERAL (SELECT t.k AS passed) l", "passed"},
-		{"tail('s') t, unnest(ARRAY[k]) element", "element"},
-		{"(SELECT unnest(ARRAY[k]) AS k FROM tail('s')) t", "k"},
-	} {
-		for cond, want := range map[string][]int{
-			"%s NOT IN (SELECT k FROM s)":                                              {8, 9},
-			"%s <> ALL (SELECT k FROM s)":                                              {8, 9},
-			"(%s IN (SELECT k FROM s)) IS NOT TRUE":                                    {8, 9},
-			"NOT EXISTS (SELECT WHERE %s IN (SELECT k FROM s))":                        {8, 9},
-			"%s::numeric NOT IN (SELECT k FROM s)":                                     {8, 9},
-			"%s NOT IN (SELECT unnest(ARRAY[k]) FROM s)":                               {8, 9},
-			"%s NOT IN (SELECT e FROM s, unnest(ARRAY[k]) e)":                          {8, 9},
-			"%s NOT IN (SELECT k FROM s WHERE k > 0 AND entry_id > 0)":                 {8, 9},
-			"%s NOT IN (SELECT k FROM s WHERE appended_at > now() - interval '1 day')": {8, 9},
-			"%s NOT IN (SELECT k FROM s JOIN done ON k > id)":                          {8, 9},
-			"(SELECT %s NOT IN (SELECT k FROM s))":                                     {8, 9},
-			"%s > (SELECT max(k) FROM s)":                                              {8, 9},
-			"%s > (SELECT coalesce((SELECT max(k) FROM s), 0))":                        {8, 9},
-			"%s NOT IN (SELECT entry_id + 4 FROM s)":                                   {9},
-			"%s NOT IN (SELECT k FROM s WHERE kind = 'void')":                          {9},
-			"%s NOT IN (SELECT k FROM s JOIN done ON length(kind) = id + 3)":           {9},
-			"(SELECT %s NOT IN (SELECT k FROM s WHERE kind = 'void'))":                 {9},
-		} {
-			query := "SELECT k FROM " + c.from + " WHERE " + fmt.Sprintf(cond, c.key)
-			runCase(t, query, func(t *testing.T) {
-				writer, reader := tailScene(t)
-				exec(t, writer, "ALTER STREAM s ADD COLUMN kind text")
-				exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
-				exec(t, writer, "INSERT INTO s (k, kind) VALUES (8, 'void'), (9, 'new')")
-				wantFetched(t, reader, want...)
-			})
-		}
-	}
 }
 
 // A condition that asks for earlier entries gets them or a warning, even with strict. Other conditions get neither.

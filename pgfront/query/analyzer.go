@@ -212,10 +212,6 @@ type query struct {
 	correlated bool
 	// volatile says that it calls a volatile function, at any depth.
 	volatile bool
-	// tailKeys are what IN looks for among the rows. They are traced only beside a tail: see noteTailKeys.
-	tailKeys []scanKey
-	// required says that its IN is a whole condition on the rows of a tail, which keeps those that are found.
-	required bool
 	// outerReads are the columns that a subquery reads of the row for which it is evaluated.
 	outerReads []expr
 	// remembers says that a correlated subquery keeps its results by the values of memoKeys: see memo.

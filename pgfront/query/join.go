@@ -133,9 +133,9 @@ func (n *joinNode) joined(left, right Rows, r *run, outer *frame) (Rows, error) 
 	var err error
 	switch {
 	case n.leftFollows && !n.rightFollows:
-		err = it.keepFresh(pair.right, n.right, n.left)
+		err = it.keepFresh(pair.right, n.right)
 	case n.rightFollows && !n.leftFollows:
-		err = it.keepFresh(pair.left, n.left, n.right)
+		err = it.keepFresh(pair.left, n.left)
 	}
 	if err != nil {
 		return nil, cmp.Or(err, it.Close())

@@ -21,12 +21,9 @@ func (n *joinNode) openBesideTail(r *run, outer *frame) (_ Rows, err error) {
 //
 // An outer join that returns the side's unmatched rows at the end of the tail reads the side only once, since it must
 // remember which rows have matched.
-func (it *joinRows) keepFresh(side *joinSide, plan, tail planNode) error {
+func (it *joinRows) keepFresh(side *joinSide, plan planNode) error {
 	r := it.f.run
-	isTail := func(scan *scanNode) bool { stopIfEnded(r.Ctx); return scan.follow }
-	tailKeys := mapped(side.other.keys, func(key expr) scanKey { return overScan(tail, key, isTail) })
-	findsItself := side.other.all && it.cond == nil && r.matchesItself(tailKeys, plan, side.keys) == itself
-	if !findsItself && (!side.all || it.node.endless) {
+	if !r.selfReads().once[it.node] && (!side.all || it.node.endless) {
 		side.fresh = r.refresher(plan)
 	}
 	switch {

@@ -59,17 +59,41 @@ func walkWithSubqueries(p planNode, visitStep func(planNode), visitExpr func(exp
 	walkPlan(p, visit)
 }
 
-// conditionsOf returns the conditions that each row of a step has to meet.
-func conditionsOf(p planNode) []expr {
-	switch n := p.(type) {
-	case *scanNode:
-		return n.filter
-	case *filterNode:
-		return conjuncts(n.cond)
-	case *joinNode:
-		return n.conds
+// walkEachReading visits the scans that are opened whenever a plan runs, also those of its correlated subqueries. It leaves
+// out the hashed way of a lookup, which stands for the other one. visitIn gets the uncorrelated subqueries of IN.
+func walkEachReading(p planNode, visitScan func(*scanNode), visitIn func(*query)) {
+	seen := map[any]bool{}
+	var visit func(planNode) bool
+	visitOnce := func(key any, p planNode) {
+		if !seen[key] {
+			seen[key] = true
+			walkPlan(p, visit)
+		}
 	}
-	return nil
+	visit = func(p planNode) bool {
+		switch n := p.(type) {
+		case *scanNode:
+			visitScan(n)
+		case *lookupNode:
+			visitOnce(n, n.each)
+			return false
+		case *cteNode:
+			visitOnce(n.cte, n.cte.q.plan)
+			return false
+		}
+		for _, e := range expressionsOf(p) {
+			walk(e, func(e expr) bool {
+				if in, ok := e.(*quantifiedQuery); ok && in.keys != nil {
+					visitIn(in.q)
+				} else if q := queryOf(e); q != nil && q.correlated {
+					visitOnce(q, q.plan)
+				}
+				return true
+			})
+		}
+		return true
+	}
+	walkPlan(p, visit)
 }
 
 // expressionsOf returns the conditions of a step, and what it computes. Some may be nil.

@@ -32,6 +32,7 @@ type run struct {
 	root               planNode          // of the statement; nil for a list of expressions
 	follows            bool              // the statement reads a tail
 	followed           map[OID]bool      // see isFollowed; nil before its first call
+	self               *selfReads        // nil before the first call of that method
 	hasBegunTail       bool              // see beginTail
 	moment             moment            // of the part of the plan that is running
 	keepsRows          bool              // it has begun a step that does: see rowBudget

@@ -23,9 +23,15 @@ func (r *run) followedStreams() map[OID]bool {
 	return r.followed
 }
 
-// readsFollowed reports whether a plan without a tail reads the stream of one.
-func (r *run) readsFollowed(p planNode) bool {
-	return r.follows && !follows(p) && hasScan(p, r.isFollowed)
+// readsFollowed reports whether a plan without a tail, or one of its subqueries, reads the stream of a tail.
+func (r *run) readsFollowed(p planNode) (reads bool) {
+	if r.follows && !follows(p) {
+		walkWithSubqueries(p, func(p planNode) {
+			scan, ok := p.(*scanNode)
+			reads = reads || ok && !scan.follow && r.isFollowed(scan)
+		}, func(expr) {})
+	}
+	return reads
 }
 
 // momentOfOnce is the moment for a plan whose rows are kept for the rest of the statement.
@@ -53,6 +59,7 @@ func (r *run) beginTail(stream OID) {
 		return
 	}
 	r.hasBegunTail, r.followedStreams()[stream] = true, true
+	r.self = nil
 	defer r.leave(r.moment)
 	r.moment = besideTail
 	f := &frame{run: r}

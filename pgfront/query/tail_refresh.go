@@ -77,11 +77,10 @@ type refresher struct {
 	scan *wrappedScan
 }
 
-// refresher returns nil if the rows of a plan are to be read only once. That includes a summary of a followed stream, such
-// as its highest value: a query compares new entries with that summary, which would always have caught up with them.
+// refresher returns nil if the rows of a plan need not or cannot be read again.
 func (r *run) refresher(p planNode) *refresher {
 	w := r.watch(p)
-	if w == nil || r.summarizesFollowed(p) {
+	if w == nil {
 		return nil
 	}
 	if scan, isScan := maybeWrappedScan(p); isScan && len(w.streams) == 1 {
@@ -89,19 +88,6 @@ func (r *run) refresher(p planNode) *refresher {
 		return &refresher{watch: w, plan: scan.around(*scan.scanNode), scan: &scan}
 	}
 	return &refresher{watch: w, plan: p}
-}
-
-// summarizesFollowed reports whether a plan groups, limits or otherwise condenses the rows of a followed stream.
-func (r *run) summarizesFollowed(p planNode) (found bool) {
-	walkPlan(p, func(p planNode) bool {
-		switch p.(type) {
-		case *scanNode, rowStep, *projectSetNode, *joinNode, *lookupNode, *appendNode, *sortNode, *cteNode, *withNode:
-			return !found
-		}
-		found = found || hasScan(p, r.isFollowed)
-		return false
-	})
-	return found
 }
 
 // next returns a plan for the rows that are missing, or nil if the kept rows are up to date. With replaces, that plan has

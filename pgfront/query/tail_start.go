@@ -30,6 +30,9 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 		return nil, nil, appended, err
 	}
 	r.beginTail(stream.Desc().OID)
+	if r.snapshot != nil && r.selfReads().streams[stream.Desc().OID] {
+		r.snapshot.NoteSelfRead(stream.Desc().Name)
+	}
 	stream = r.view(stream)
 	if n.name != nil {
 		stream, err = viewStream(stream, n.rel.Desc(), n.used)
@@ -70,7 +73,6 @@ func (a *analyzer) boundsTail(p planNode, cond expr) bool {
 func (a *analyzer) noteStarts(p planNode) {
 	t := a.newTracer()
 	walkPlan(p, func(p planNode) bool {
-		a.noteTailKeys(p)
 		switch n := p.(type) {
 		case *scanNode:
 			if n.follow && n.name == nil && !n.hasFirstEntry() {

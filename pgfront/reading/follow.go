@@ -77,6 +77,13 @@ func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
 		WithHint("Give the first entry, as in tail('stream', 1) or TAIL STREAM s FROM 1.")
 }
 
+func errReadsItself(stream string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" is compared with that stream itself", stream).
+		WithDetail("In a join or IN, an entry finds only those that existed at the start. " +
+			"In a correlated subquery, it finds itself, and may find later ones.").
+		WithHint("Use a join or EXISTS with a condition that says which entries count, such as earlier.entry_id < t.entry_id.")
+}
+
 // follower is a scan that goes on beyond the tail. Before it waits, what was
 // read so far is sent. It keeps only one page of entries: while its client does not
 // read, its session is blocked in a write.

@@ -21,6 +21,8 @@ type snapshot struct {
 	// of the views.
 	growing map[growingKey]*streamView
 	pages   map[*streamPages]*streamPages // the execution's copy of each that is planned
+
+	warnedSelfRead bool
 }
 
 type growingKey struct {
@@ -42,6 +44,14 @@ func (sn *snapshot) Add(ctx context.Context, rel relation.Relation) error { retu
 
 // TailPages is relation.Snapshot's.
 func (sn *snapshot) TailPages() uint64 { return sn.reader.TailPages() }
+
+// NoteSelfRead is relation.Snapshot's. Even a strict session is only warned, since released programs run these forms.
+func (sn *snapshot) NoteSelfRead(stream string) {
+	if !sn.warnedSelfRead {
+		sn.warnedSelfRead = true
+		sn.reader.Hazards.Warn(hazard.TailReadsItself, errReadsItself(stream))
+	}
+}
 
 // pin makes views for the streams among some relations that have none.
 func (sn *snapshot) pin(ctx context.Context, tables ...relation.Relation) error {

@@ -5,6 +5,7 @@ func tailMutants() []mutant {
 	const query, reading, meets = "pgfront/query", "pgfront/reading", "a tail begins where its snapshot ends"
 	begins, beside := test{"pgfront", "^TestTailBeginsAtSnapshot$"}, test{"pgfront", "^TestBesideTailIsPresent$"}
 	keepsUp, once := test{"pgfront", "^TestKeptRowsKeepUp$"}, test{"pgfront", "^TestReadOnceBesideTail$"}
+	itself := test{"pgfront", "^TestTailReadsItself$"}
 	return []mutant{
 		{name: "tails: a tail begins when it is first read", dir: reading, file: "follow.go", rests: meets,
 			test: begins, old: "if v.growing ||", new: "if true ||"},
@@ -26,8 +27,14 @@ func tailMutants() []mutant {
 			test: keepsUp, old: "stale && l.table != nil", new: "stale && false"},
 		{name: "tails: the keys of EXISTS become stale", dir: query, file: "plan_walk.go", rests: "joins keep up",
 			test: test{"pgfront", "^TestListedKeysKeepUp$"}, old: "q = h.values.of", new: "_ = h"},
-		{name: "tails: each entry finds itself", dir: query, file: "tail_self.go", rests: "joins keep up",
-			test: test{"pgfront", "^TestTailOfNewKeys$"}, old: "if len(keys) == 0 {", new: "if true {"},
+		{name: "tails: each entry finds itself after IN", dir: query, file: "tail_self.go", rests: "tail_reads_itself",
+			test: itself, old: "s.once[in.q] || finds", new: "finds && false"},
+		{name: "tails: each entry finds itself in a join", dir: query, file: "join_tail.go", rests: "tail_reads_itself",
+			test: itself, old: "!r.selfReads().once[it.node] && ", new: ""},
+		{name: "tails: any two filters contradict each other", dir: query, file: "tail_self.go", rests: "tail_reads_itself",
+			test: itself, old: "ok && !v.IsTrue()", new: "ok || v.IsTrue()"},
+		{name: "tails: a stale join says nothing", dir: reading, file: "snapshot.go", rests: "tail_reads_itself",
+			test: itself, old: "if !sn.warnedSelfRead {", new: "if false {"},
 		{name: "tails: a stream named at run time is not known as followed", dir: query, file: "tail_once.go", rests: meets,
 			test: once, old: "r.followedStreams()[stream] = true, true", new: "r.followedStreams()[0] = true, true"},
 		{name: "tails: a join that is read once has the first entries", dir: query, file: "join_tail.go", rests: meets,

@@ -43,6 +43,8 @@ type Snapshot interface {
 	Add(ctx context.Context, rel Relation) error
 	// TailPages rises whenever a tail reads a page of entries. Until then, a View need not be read again for their sake.
 	TailPages() uint64
+	// NoteSelfRead says that the statement compares the tail of a stream with that stream, where an entry may find itself.
+	NoteSelfRead(stream string)
 }
 
 // Followed marks a stream that a snapshot needs only to tell where a tail begins.

@@ -1,0 +1,154 @@
+package pgfront_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+// A query for keys that the followed stream has not had would return nothing if each entry found itself.
+func TestTailOfNewKeys(t *testing.T) {
+	for _, query := range []string{
+		"SELECT k FROM tail('s', 1) WHERE k NOT IN (SELECT k FROM s)",
+		"SELECT k FROM tail('s', 1) t LEFT JOIN s USING (k) WHERE s.entry_id IS NULL",
+		"SELECT k FROM s RIGHT JOIN tail('s', 1) t USING (k) WHERE s.entry_id IS NULL",
+		"SELECT k FROM tail('s', 1) t LEFT JOIN s USING (k) WHERE s.entry_id IS NULL AND t.k > 0",
+		"SELECT t.k FROM tail('s', 1) t LEFT JOIN s ON abs(s.k) = abs(t.k) WHERE s.entry_id IS NULL",
+		"SELECT k FROM done JOIN tail('s', 1) t ON id < k LEFT JOIN s USING (k) WHERE s.entry_id IS NULL",
+		"SELECT k FROM tail('s', 1) WHERE k NOT IN (SELECT k FROM s WHERE k IS NOT NULL)",
+		"SELECT k FROM tail('s', 1) WHERE abs(k) NOT IN (SELECT abs(k) FROM s)",
+		"SELECT k FROM tail('s', 1) JOIN done ON id < k WHERE k NOT IN (SELECT k FROM s)",
+		"SELECT CASE WHEN k NOT IN (SELECT k FROM s) THEN k END FROM tail('s', 1) OFFSET 2",
+		"SELECT k FROM tail('s', 1) WHERE k IN (SELECT entry_id FROM s)",
+	} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+			defer execLater(t, writer, "INSERT INTO s VALUES (3)")() // once the FETCH has read the first two entries
+			wantFetched(t, reader, 3)
+		})
+	}
+}
+
+// However an entry's key reaches a subquery over its stream, the entry must not find itself.
+func TestTailBesideItsStream(t *testing.T) {
+	const named = "tail('s' || '') t(entry_id bigint, k int)"
+	for _, c := range []struct{ from, key string }{
+		{"tail('s') t", "k"},
+		{named, "k"},
+		{"(SELECT * FROM tail('s') LIMIT 5) t", "k"},
+		{"(SELECT k, row_number() OVER () FROM (SELECT k FROM tail('s') LIMIT 2) t) t", "k"},
+		{"(SELECT k FROM s WHERE k < 0 UNION ALL SELECT k FROM tail('s')) t", "k"},
+		{"(WITH w AS MATERIALIZED (SELECT k FROM tail('s')) SELECT * FROM w) t", "k"},
+		{"tail('s') t, LATERAL (SELECT t.k AS passed) l", "passed"},
+		{"tail('s') t, unnest(ARRAY[k]) element", "element"},
+		{"(SELECT unnest(ARRAY[k]) AS k FROM tail('s')) t", "k"},
+	} {
+		for _, cond := range []string{
+			"%s NOT IN (SELECT k FROM s)",
+			"%s <> ALL (SELECT k FROM s)",
+			"(%s IN (SELECT k FROM s)) IS NOT TRUE",
+			"NOT EXISTS (SELECT WHERE %s IN (SELECT k FROM s))",
+			"%s::numeric NOT IN (SELECT k FROM s)",
+			"%s NOT IN (SELECT unnest(ARRAY[k]) FROM s)",
+			"%s NOT IN (SELECT e FROM s, unnest(ARRAY[k]) e)",
+			"%s NOT IN (SELECT k FROM s WHERE k > 0 AND entry_id > 0)",
+			"%s NOT IN (SELECT k FROM s WHERE appended_at > now() - interval '1 day')",
+			"%s NOT IN (SELECT k FROM s JOIN done ON k > id)",
+			"(SELECT %s NOT IN (SELECT k FROM s))",
+			"%s > (SELECT max(k) FROM s)",
+			"%s > (SELECT coalesce((SELECT max(k) FROM s), 0))",
+			"%s NOT IN (SELECT k FROM s WHERE kind = 'void')",
+			"%s NOT IN (SELECT k FROM s JOIN done ON length(kind) = id + 3)",
+			"(SELECT %s NOT IN (SELECT k FROM s WHERE kind = 'void'))",
+		} {
+			query := "SELECT k FROM " + c.from + " WHERE " + fmt.Sprintf(cond, c.key)
+			runCase(t, query, func(t *testing.T) {
+				writer, reader := tailScene(t)
+				exec(t, writer, "ALTER STREAM s ADD COLUMN kind text")
+				exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+				exec(t, writer, "INSERT INTO s (k, kind) VALUES (8, 'void'), (9, 'new')")
+				wantFetched(t, reader, 8, 9)
+			})
+		}
+	}
+}
+
+// A tail that is compared with its own stream keeps up with it if the query tells the entries apart. Otherwise it has the
+// rows of release 0.9, and a warning, even with strict.
+func TestTailReadsItself(t *testing.T) {
+	const (
+		t1      = "tail('e') t "
+		paid    = "(SELECT k FROM e WHERE kind = 'paid')"
+		same    = "e ON e.k = t.k"
+		unknown = " WHERE e.k IS NULL"
+		exists  = "EXISTS (SELECT FROM e WHERE k = t.k"
+	)
+	type outcome struct {
+		ids    []int
+		warned bool
+	}
+	quiet := func(ids ...int) outcome { return outcome{ids, false} }
+	warned := func(ids ...int) outcome { return outcome{ids, true} }
+	for from, want := range map[string]outcome{
+		t1 + "WHERE k NOT IN " + paid:                                                                warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k <> ALL " + paid:                                                                warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k IN " + paid:                                                                    warned(6),
+		t1 + "WHERE k + 0 NOT IN " + paid:                                                            warned(2, 3, 4, 5, 7),
+		t1 + "WHERE kind = 'paid' AND k NOT IN " + paid:                                              warned(2, 7),
+		t1 + "WHERE (SELECT t.k NOT IN " + paid + ")":                                                warned(2, 3, 4, 5, 7),
+		t1 + "WHERE (k, version) NOT IN (SELECT k, version FROM e)":                                  warned(2, 3, 4, 5, 6, 7),
+		t1 + "WHERE parent IN (SELECT entry_id FROM e ORDER BY 1 DESC LIMIT 1)":                      warned(6),
+		t1 + "WHERE k NOT IN (SELECT n FROM numbers WHERE EXISTS (SELECT FROM e WHERE k = n))":       warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k NOT IN (SELECT n FROM numbers WHERE n IN (SELECT k FROM e))":                   warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k IN (SELECT n FROM numbers EXCEPT SELECT k FROM e)":                             warned(2, 3, 4, 5, 7),
+		t1 + "JOIN " + same:                                                                          warned(6),
+		t1 + "JOIN " + same + " AND e.kind = 'paid'":                                                 warned(6),
+		t1 + "LEFT JOIN " + same + " AND e.kind = 'paid'" + unknown:                                  warned(2, 3, 4, 5, 7),
+		t1 + "LEFT JOIN " + same + " AND e.entry_id > t.entry_id - 9" + unknown:                      warned(2, 3, 4, 5, 7),
+		t1 + "LEFT JOIN e USING (entry_id)" + unknown:                                                warned(2, 3, 4, 5, 6, 7),
+		t1 + "JOIN (SELECT max(k) FROM e) old ON k > max":                                            warned(2, 3, 4, 5, 7),
+		t1 + "WHERE " + exists + ")":                                                                 warned(2, 3, 4, 5, 6, 7),
+		t1 + ", LATERAL (SELECT FROM e WHERE k = t.k LIMIT 1) l":                                     warned(2, 3, 4, 5, 6, 7),
+		t1 + "WHERE EXISTS (WITH m AS (SELECT max(k) FROM e) SELECT FROM m WHERE k = max)":           warned(7),
+		"tail('e' || '') t(entry_id bigint, k int) WHERE k NOT IN " + paid:                           warned(2, 3, 4, 5, 7),
+		t1 + "WHERE kind = 'sent' AND k NOT IN " + paid:                                              quiet(4),
+		t1 + "WHERE kind <> 'paid' AND k IN " + paid:                                                 quiet(3, 5, 6),
+		t1 + "WHERE kind IN ('sent', 'lost') AND k IN " + paid:                                       quiet(3, 5, 6),
+		t1 + "WHERE kind = 'lost' AND " + exists + " AND kind = 'sent')":                             quiet(5),
+		t1 + "WHERE parent IN (SELECT entry_id FROM e)":                                              quiet(3, 5, 6),
+		t1 + "JOIN numbers ON n = parent WHERE parent IN (SELECT entry_id FROM e)":                   quiet(3, 5, 6),
+		t1 + "WHERE (k, version - 1) IN (SELECT k, version FROM e)":                                  quiet(3, 5, 6),
+		t1 + "WHERE k > (SELECT max(k) FROM e)":                                                      quiet(2, 3, 4, 5, 7),
+		t1 + "WHERE k > (SELECT max(n) FROM numbers WHERE n IN (SELECT k FROM e))":                   quiet(2, 3, 4, 5, 7),
+		t1 + "WHERE k > (SELECT max(n) FROM numbers WHERE EXISTS (SELECT FROM e WHERE k = n))":       quiet(2, 3, 4, 5, 7),
+		t1 + "JOIN e ON e.entry_id = t.parent":                                                       quiet(3, 5, 6),
+		t1 + "JOIN " + same + " AND e.version = t.version - 1":                                       quiet(3, 5, 6),
+		t1 + "JOIN " + same + " AND e.version = 1 WHERE t.version > 1":                               quiet(3, 5, 6),
+		t1 + "JOIN " + same + " AND e.kind = 'paid' AND e.entry_id <= t.entry_id":                    quiet(2, 3, 5, 6, 7),
+		t1 + "LEFT JOIN " + same + " AND e.entry_id < t.entry_id" + unknown:                          quiet(2, 4, 7),
+		"e RIGHT JOIN " + t1 + "ON e.k = t.k AND t.entry_id > e.entry_id" + unknown:                  quiet(2, 4, 7),
+		t1 + "WHERE NOT " + exists + " AND entry_id < t.entry_id)":                                   quiet(2, 4, 7),
+		t1 + "WHERE NOT " + exists + " AND version < t.version)":                                     quiet(2, 4, 7),
+		t1 + "WHERE NOT " + exists + " AND entry_id <= (SELECT max(entry_id) FROM e))":               quiet(2, 3, 4, 5, 7),
+		t1 + "WHERE EXISTS (SELECT FROM e WHERE kind = t.kind AND entry_id < t.entry_id)":            quiet(2, 4, 6, 7),
+		t1 + "WHERE EXISTS (SELECT FROM e WHERE parent = t.entry_id)":                                quiet(2, 3),
+		"(TABLE e UNION ALL SELECT * FROM tail('e')) t JOIN e ON e.entry_id = t.parent":              quiet(3, 5, 6),
+		"e t WHERE k IN " + paid + " UNION ALL SELECT entry_id FROM tail('e')":                       quiet(1, 2, 3, 4, 5, 6, 7),
+		"tail('s') t WHERE k IN (SELECT k FROM e) UNION ALL SELECT 0 FROM tail('e') WHERE k IS NULL": quiet(3),
+	} {
+		runCase(t, from, func(t *testing.T) {
+			var hazards []string
+			writer, reader := tailScene(t, notingHazards(&hazards))
+			exec(t, writer, "CREATE STREAM e (k int, kind text, parent bigint) WITH (writers = 'any', key = 'k')",
+				"INSERT INTO e VALUES (1, 'paid')", "CREATE TABLE numbers (n int)", "INSERT INTO numbers SELECT generate_series(1, 9)")
+			exec(t, reader, "SET strict = on", "BEGIN", "DECLARE c CURSOR FOR SELECT t.entry_id FROM "+from)
+			exec(t, writer, "INSERT INTO e VALUES (2, 'paid', NULL), (2, 'sent', 2), (3, 'sent', NULL), (2, 'lost', 3), "+
+				"(1, 'sent', 1), (4, 'paid', NULL)", "INSERT INTO s VALUES (4)")
+			wantFetched(t, reader, want.ids...)
+			if slices.Contains(hazards, "tail_reads_itself") != want.warned {
+				t.Errorf("the hazards are %q", hazards)
+			}
+		})
+	}
+}

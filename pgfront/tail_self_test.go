@@ -124,7 +124,7 @@ func TestTailReadsItself(t *testing.T) {
 		t1 + "WHERE k > (SELECT max(n) FROM numbers WHERE EXISTS (SELECT FROM e WHERE k = n))":       quiet(2, 3, 4, 5, 7),
 		t1 + "JOIN e ON e.entry_id = t.parent":                                                       quiet(3, 5, 6),
 		t1 + "JOIN " + same + " AND e.version = t.version - 1":                                       quiet(3, 5, 6),
-		t1 + "JOIN " + same + " AND e.version = 1 WHERE t.version > 1":                               quiet(3, 5, 6),
+		t1 + "JOIN " + same + " AND e.kind = 'paid' WHERE t.kind <> 'paid'":                          quiet(3, 5, 6),
 		t1 + "JOIN " + same + " AND e.kind = 'paid' AND e.entry_id <= t.entry_id":                    quiet(2, 3, 5, 6, 7),
 		t1 + "LEFT JOIN " + same + " AND e.entry_id < t.entry_id" + unknown:                          quiet(2, 4, 7),
 		"e RIGHT JOIN " + t1 + "ON e.k = t.k AND t.entry_id > e.entry_id" + unknown:                  quiet(2, 4, 7),
@@ -132,7 +132,7 @@ func TestTailReadsItself(t *testing.T) {
 		t1 + "WHERE NOT " + exists + " AND version < t.version)":                                     quiet(2, 4, 7),
 		t1 + "WHERE NOT " + exists + " AND entry_id <= (SELECT max(entry_id) FROM e))":               quiet(2, 3, 4, 5, 7),
 		t1 + "WHERE EXISTS (SELECT FROM e WHERE kind = t.kind AND entry_id < t.entry_id)":            quiet(2, 4, 6, 7),
-		t1 + "WHERE EXISTS (SELECT FROM e WHERE parent = t.entry_id)":                                quiet(2, 3),
+		t1 + "WHERE EXISTS (SELECT FROM e WHERE parent = t.entry_id AND k = t.k)":                    quiet(2, 3),
 		"(TABLE e UNION ALL SELECT * FROM tail('e')) t JOIN e ON e.entry_id = t.parent":              quiet(3, 5, 6),
 		"e t WHERE k IN " + paid + " UNION ALL SELECT entry_id FROM tail('e')":                       quiet(1, 2, 3, 4, 5, 6, 7),
 		"tail('s') t WHERE k IN (SELECT k FROM e) UNION ALL SELECT 0 FROM tail('e') WHERE k IS NULL": quiet(3),
@@ -146,7 +146,7 @@ func TestTailReadsItself(t *testing.T) {
 			exec(t, writer, "INSERT INTO e VALUES (2, 'paid', NULL), (2, 'sent', 2), (3, 'sent', NULL), (2, 'lost', 3), "+
 				"(1, 'sent', 1), (4, 'paid', NULL)", "INSERT INTO s VALUES (4)")
 			wantFetched(t, reader, want.ids...)
-			if slices.Contains(hazards, "tail_reads_itself") != want.warned {
+			if slices.Contains(hazards, "tail_reads_itself") != want.warned || !want.warned && hazards != nil {
 				t.Errorf("the hazards are %q", hazards)
 			}
 		})

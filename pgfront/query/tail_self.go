@@ -116,15 +116,11 @@ func (s *selfReads) mayFindItself(tails []*scanNode, p planNode, areApart func(t
 	}
 	r := s.run
 	walkEachReading(p, func(scan *scanNode) {
-		stream := scan.rel.Desc().OID
 		for _, tail := range tails {
 			stopIfEnded(r.Ctx)
-			isSame := tail.rel.Desc().OID == stream
-			if tail.name != nil {
-				isSame = r.isFollowed(scan)
-			}
-			if isSame && !scan.follow && !r.excludes(tail, scan) && !r.excludes(scan, tail) && !areApart(tail, scan) {
-				finds, s.streams[stream] = true, true
+			isSame := tail.mayFollow(scan) && (tail.name == nil || r.isFollowed(scan))
+			if isSame && !r.excludes(tail, scan) && !r.excludes(scan, tail) && !areApart(tail, scan) {
+				finds, s.streams[scan.rel.Desc().OID] = true, true
 			}
 		}
 	}, func(in *query) { s.nested = append(s.nested, nestedIn{in, tails}) })

@@ -46,6 +46,13 @@ func (n *scanNode) hasFirstEntry() bool {
 	return n.from != nil || slices.ContainsFunc(n.bounds, isLower)
 }
 
+// mayFollow reports whether the scan is a tail, and another one may read the earlier entries of its stream.
+func (n *scanNode) mayFollow(other *scanNode) bool {
+	return n.follow && !other.follow && (n.name != nil || n.rel.Desc().OID == other.rel.Desc().OID)
+}
+
+func (n *scanNode) isTailOf(other *scanNode) bool { return n.name == nil && n.mayFollow(other) }
+
 // resumes reports whether the conditions of a tail itself seem to say where it begins, in a form that is only a filter:
 // a time, or a comparison of entry_id that is not a bound, as in $1 IS NULL OR entry_id > $1. Strict sessions are
 // refused for these forms, so further ones belong in noteConditions.
@@ -82,7 +89,12 @@ func (a *analyzer) noteStarts(p planNode) {
 		case *filterNode:
 			t.sources(n).noteConditions(n.cond)
 		case *joinNode:
-			t.sources(n).noteConditions(n.conds...)
+			row := t.sources(n)
+			for _, cond := range n.conds {
+				if n.keys == nil || !row.comparesEntries(cond) {
+					row.noteConditions(cond)
+				}
+			}
 		}
 		return true
 	})
@@ -140,6 +152,9 @@ func (row rowSources) noteConditions(conds ...expr) {
 			return !negated && bareColumn(side) != nil && strings.HasPrefix(op, "<")
 		}
 		walk(cond, func(e expr) bool {
+			if row.searchesOwnStream(e) {
+				return false
+			}
 			if c, ok := e.(*call2); ok && operators[c.name].commuted != "" {
 				if !isLimited(c.left, c.name) {
 					row.noteCompared(c.left, c.right)
@@ -157,6 +172,26 @@ func (row rowSources) noteConditions(conds ...expr) {
 			return true
 		})
 	}
+}
+
+// comparesEntries reports whether a condition is about a tail and its own stream. Beside a join key, that chooses among the
+// entries of the key, and says nothing of where the tail begins.
+func (row rowSources) comparesEntries(cond expr) bool {
+	sources := row.of(cond)
+	return slices.ContainsFunc(sources, func(c scanColumn) bool {
+		return slices.ContainsFunc(sources, func(other scanColumn) bool { return c.scan.isTailOf(other.scan) })
+	})
+}
+
+// searchesOwnStream is the same for a subquery that looks for a value of a tail's entry in the tail's stream.
+func (row rowSources) searchesOwnStream(e expr) bool {
+	q := queryOf(e)
+	return q != nil && reads(e, func(e expr) bool {
+		c, ok := e.(*column)
+		return ok && slices.ContainsFunc(row.at(c.index), func(c scanColumn) bool {
+			return c.scan.follow && !c.isPosition() && hasScan(q.plan, c.scan.isTailOf)
+		})
+	})
 }
 
 // noteCompared marks the tails whose position is compared with a value, unless that is of the same entry.
@@ -215,9 +250,7 @@ func (t tracer) ofUnion(inputs []planNode) (row rowSources) {
 	}
 	for i, all := range row {
 		row[i] = slices.DeleteFunc(slices.Clone(all), func(c scanColumn) bool {
-			return c.scan.follow && slices.ContainsFunc(all, func(history scanColumn) bool {
-				return !history.scan.follow && (c.scan.name != nil || history.scan.rel.Desc().OID == c.scan.rel.Desc().OID)
-			})
+			return slices.ContainsFunc(all, func(history scanColumn) bool { return c.scan.mayFollow(history.scan) })
 		})
 	}
 	return row

@@ -74,14 +74,15 @@ func TestTailBesideItsStream(t *testing.T) {
 	}
 }
 
-// A tail that is compared with its own stream keeps up with it if the query tells the entries apart. Otherwise it has the
-// rows of release 0.9, and a warning, even with strict.
+// A tail that is compared with its own stream keeps up with it if the query says which entries count. Otherwise it gets a
+// warning, even with strict.
 func TestTailReadsItself(t *testing.T) {
 	const (
 		t1      = "tail('e') t "
 		paid    = "(SELECT k FROM e WHERE kind = 'paid')"
 		same    = "e ON e.k = t.k"
 		unknown = " WHERE e.k IS NULL"
+		inW     = "EXISTS (SELECT FROM w WHERE k = t.k AND entry_id < t.entry_id)"
 		exists  = "EXISTS (SELECT FROM e WHERE k = t.k"
 	)
 	type outcome struct {
@@ -91,60 +92,77 @@ func TestTailReadsItself(t *testing.T) {
 	quiet := func(ids ...int) outcome { return outcome{ids, false} }
 	warned := func(ids ...int) outcome { return outcome{ids, true} }
 	for from, want := range map[string]outcome{
-		t1 + "WHERE k NOT IN " + paid:                                                                warned(2, 3, 4, 5, 7),
-		t1 + "WHERE k <> ALL " + paid:                                                                warned(2, 3, 4, 5, 7),
-		t1 + "WHERE k IN " + paid:                                                                    warned(6),
-		t1 + "WHERE k + 0 NOT IN " + paid:                                                            warned(2, 3, 4, 5, 7),
-		t1 + "WHERE kind = 'paid' AND k NOT IN " + paid:                                              warned(2, 7),
-		t1 + "WHERE (SELECT t.k NOT IN " + paid + ")":                                                warned(2, 3, 4, 5, 7),
-		t1 + "WHERE (k, version) NOT IN (SELECT k, version FROM e)":                                  warned(2, 3, 4, 5, 6, 7),
-		t1 + "WHERE parent IN (SELECT entry_id FROM e ORDER BY 1 DESC LIMIT 1)":                      warned(6),
-		t1 + "WHERE k NOT IN (SELECT n FROM numbers WHERE EXISTS (SELECT FROM e WHERE k = n))":       warned(2, 3, 4, 5, 7),
-		t1 + "WHERE k NOT IN (SELECT n FROM numbers WHERE n IN (SELECT k FROM e))":                   warned(2, 3, 4, 5, 7),
-		t1 + "WHERE k IN (SELECT n FROM numbers EXCEPT SELECT k FROM e)":                             warned(2, 3, 4, 5, 7),
-		t1 + "JOIN " + same:                                                                          warned(6),
-		t1 + "JOIN " + same + " AND e.kind = 'paid'":                                                 warned(6),
-		t1 + "LEFT JOIN " + same + " AND e.kind = 'paid'" + unknown:                                  warned(2, 3, 4, 5, 7),
-		t1 + "LEFT JOIN " + same + " AND e.entry_id > t.entry_id - 9" + unknown:                      warned(2, 3, 4, 5, 7),
-		t1 + "LEFT JOIN e USING (entry_id)" + unknown:                                                warned(2, 3, 4, 5, 6, 7),
-		t1 + "JOIN (SELECT max(k) FROM e) old ON k > max":                                            warned(2, 3, 4, 5, 7),
-		t1 + "WHERE " + exists + ")":                                                                 warned(2, 3, 4, 5, 6, 7),
-		t1 + ", LATERAL (SELECT FROM e WHERE k = t.k LIMIT 1) l":                                     warned(2, 3, 4, 5, 6, 7),
-		t1 + "WHERE EXISTS (WITH m AS (SELECT max(k) FROM e) SELECT FROM m WHERE k = max)":           warned(7),
-		"tail('e' || '') t(entry_id bigint, k int) WHERE k NOT IN " + paid:                           warned(2, 3, 4, 5, 7),
-		t1 + "WHERE kind = 'sent' AND k NOT IN " + paid:                                              quiet(4),
-		t1 + "WHERE kind <> 'paid' AND k IN " + paid:                                                 quiet(3, 5, 6),
-		t1 + "WHERE kind IN ('sent', 'lost') AND k IN " + paid:                                       quiet(3, 5, 6),
-		t1 + "WHERE kind = 'lost' AND " + exists + " AND kind = 'sent')":                             quiet(5),
-		t1 + "WHERE parent IN (SELECT entry_id FROM e)":                                              quiet(3, 5, 6),
-		t1 + "JOIN numbers ON n = parent WHERE parent IN (SELECT entry_id FROM e)":                   quiet(3, 5, 6),
-		t1 + "WHERE (k, version - 1) IN (SELECT k, version FROM e)":                                  quiet(3, 5, 6),
-		t1 + "WHERE k > (SELECT max(k) FROM e)":                                                      quiet(2, 3, 4, 5, 7),
-		t1 + "WHERE k > (SELECT max(n) FROM numbers WHERE n IN (SELECT k FROM e))":                   quiet(2, 3, 4, 5, 7),
-		t1 + "WHERE k > (SELECT max(n) FROM numbers WHERE EXISTS (SELECT FROM e WHERE k = n))":       quiet(2, 3, 4, 5, 7),
-		t1 + "JOIN e ON e.entry_id = t.parent":                                                       quiet(3, 5, 6),
-		t1 + "JOIN " + same + " AND e.version = t.version - 1":                                       quiet(3, 5, 6),
-		t1 + "JOIN " + same + " AND e.kind = 'paid' WHERE t.kind <> 'paid'":                          quiet(3, 5, 6),
-		t1 + "JOIN " + same + " AND e.kind = 'paid' AND e.entry_id <= t.entry_id":                    quiet(2, 3, 5, 6, 7),
-		t1 + "LEFT JOIN " + same + " AND e.entry_id < t.entry_id" + unknown:                          quiet(2, 4, 7),
-		"e RIGHT JOIN " + t1 + "ON e.k = t.k AND t.entry_id > e.entry_id" + unknown:                  quiet(2, 4, 7),
-		t1 + "WHERE NOT " + exists + " AND entry_id < t.entry_id)":                                   quiet(2, 4, 7),
-		t1 + "WHERE NOT " + exists + " AND version < t.version)":                                     quiet(2, 4, 7),
-		t1 + "WHERE NOT " + exists + " AND entry_id <= (SELECT max(entry_id) FROM e))":               quiet(2, 3, 4, 5, 7),
-		t1 + "WHERE EXISTS (SELECT FROM e WHERE kind = t.kind AND entry_id < t.entry_id)":            quiet(2, 4, 6, 7),
-		t1 + "WHERE EXISTS (SELECT FROM e WHERE parent = t.entry_id AND k = t.k)":                    quiet(2, 3),
-		"(TABLE e UNION ALL SELECT * FROM tail('e')) t JOIN e ON e.entry_id = t.parent":              quiet(3, 5, 6),
-		"e t WHERE k IN " + paid + " UNION ALL SELECT entry_id FROM tail('e')":                       quiet(1, 2, 3, 4, 5, 6, 7),
-		"tail('s') t WHERE k IN (SELECT k FROM e) UNION ALL SELECT 0 FROM tail('e') WHERE k IS NULL": quiet(3),
+		t1 + "WHERE k NOT IN " + paid:                                                                                       warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k <> ALL " + paid:                                                                                       warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k IN " + paid:                                                                                           warned(6),
+		t1 + "WHERE k + 0 NOT IN " + paid:                                                                                   warned(2, 3, 4, 5, 7),
+		t1 + "WHERE kind = 'paid' AND k NOT IN " + paid:                                                                     warned(2, 7),
+		t1 + "WHERE (SELECT t.k NOT IN " + paid + ")":                                                                       warned(2, 3, 4, 5, 7),
+		t1 + "WHERE (k, version) NOT IN (SELECT k, version FROM e)":                                                         warned(2, 3, 4, 5, 6, 7),
+		t1 + "WHERE parent IN (SELECT entry_id FROM e ORDER BY 1 DESC LIMIT 1)":                                             warned(6),
+		t1 + "WHERE k NOT IN (SELECT n FROM numbers WHERE EXISTS (SELECT FROM e WHERE k = n))":                              warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k NOT IN (SELECT n FROM numbers WHERE n IN (SELECT k FROM e))":                                          warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k IN (SELECT n FROM numbers EXCEPT SELECT k FROM e)":                                                    warned(2, 3, 4, 5, 7),
+		t1 + "JOIN " + same:                                                                                                 warned(6),
+		t1 + "JOIN " + same + " AND e.kind = 'paid'":                                                                        warned(6),
+		t1 + "LEFT JOIN " + same + " AND e.kind = 'paid'" + unknown:                                                         warned(2, 3, 4, 5, 7),
+		t1 + "LEFT JOIN " + same + " AND e.entry_id > t.entry_id - 9" + unknown:                                             warned(2, 3, 4, 5, 7),
+		t1 + "LEFT JOIN e USING (entry_id)" + unknown:                                                                       warned(2, 3, 4, 5, 6, 7),
+		t1 + "JOIN (SELECT max(k) FROM e) old ON k > max":                                                                   warned(2, 3, 4, 5, 7),
+		t1 + "WHERE " + exists + ")":                                                                                        warned(2, 3, 4, 5, 6, 7),
+		t1 + ", LATERAL (SELECT FROM e WHERE k = t.k LIMIT 1) l":                                                            warned(2, 3, 4, 5, 6, 7),
+		t1 + "WHERE EXISTS (WITH m AS (SELECT max(k) FROM e) SELECT FROM m WHERE k = max)":                                  warned(7),
+		"tail('e' || '') t(entry_id bigint, k int) WHERE k NOT IN " + paid:                                                  warned(2, 3, 4, 5, 7),
+		t1 + "JOIN (SELECT max(entry_id) FROM e WHERE kind = 'paid') old ON k > max WHERE kind = 'sent'":                    warned(3, 4),
+		t1 + "JOIN (SELECT k AS top FROM e WHERE kind = 'paid' ORDER BY k DESC LIMIT 1) old ON k > top WHERE kind = 'sent'": warned(3, 4),
+		t1 + "LEFT JOIN " + same + " AND e.entry_id <> t.entry_id" + unknown:                                                warned(2, 3, 4, 5, 7),
+		t1 + "JOIN numbers ON n = k WHERE EXISTS (SELECT FROM e WHERE k = n)":                                               warned(2, 3, 4, 5, 6, 7),
+		"(SELECT entry_id, k AS own FROM tail('e')) t WHERE EXISTS (SELECT FROM e WHERE k = own)":                           warned(2, 3, 4, 5, 6, 7),
+		"(WITH w AS (TABLE e) SELECT * FROM " + t1 + "WHERE " + inW + " OR " + inW + ") t":                                  warned(6),
+		"(TABLE e UNION ALL SELECT * FROM tail('e')) t WHERE kind = 'sent' AND k IN " + paid:                                quiet(3, 6),
+		"(WITH w AS (SELECT * FROM tail('e')) SELECT * FROM w WHERE kind = 'sent' AND k IN " + paid + ") t":                 quiet(3, 6),
+		t1 + "LEFT JOIN " + same + " AND e.kind = 'paid' AND t.kind = 'sent'" + unknown:                                     quiet(2, 4, 5, 7),
+		t1 + "JOIN " + same + " AND e.entry_id BETWEEN t.entry_id - 2 AND t.entry_id - 1":                                   quiet(3, 5),
+		t1 + "WHERE parent IS NOT NULL AND k IN (SELECT k FROM e WHERE parent IS NULL)":                                     quiet(3, 5, 6),
+		t1 + "WHERE parent IN (SELECT DISTINCT entry_id FROM e)":                                                            quiet(3, 5, 6),
+		t1 + "WHERE data->>'parent' IN (SELECT data->>'id' FROM e)":                                                         quiet(3),
+		t1 + "WHERE data->>'id' NOT IN (SELECT data->>'id' FROM e)":                                                         warned(2, 3),
+		t1 + "LEFT JOIN " + same + " AND e.appended_at <= t.appended_at" + unknown:                                          warned(2, 3, 4, 5, 7),
+		t1 + "WHERE parent IN (SELECT entry_id FROM e WHERE random() < 2)":                                                  warned(6),
+		"(SELECT * FROM tail('e') LIMIT 6) t RIGHT JOIN e ON e.entry_id = t.parent":                                         warned(6),
+		t1 + "WHERE kind = 'sent' AND k NOT IN " + paid:                                                                     quiet(4),
+		t1 + "WHERE kind <> 'paid' AND k IN " + paid:                                                                        quiet(3, 5, 6),
+		t1 + "WHERE kind IN ('sent', 'lost') AND k IN " + paid:                                                              quiet(3, 5, 6),
+		t1 + "WHERE kind = 'lost' AND " + exists + " AND kind = 'sent')":                                                    quiet(5),
+		t1 + "WHERE parent IN (SELECT entry_id FROM e)":                                                                     quiet(3, 5, 6),
+		t1 + "JOIN numbers ON n = parent WHERE parent IN (SELECT entry_id FROM e)":                                          quiet(3, 5, 6),
+		t1 + "WHERE (k, version - 1) IN (SELECT k, version FROM e)":                                                         quiet(3, 5, 6),
+		t1 + "WHERE k > (SELECT max(k) FROM e)":                                                                             quiet(2, 3, 4, 5, 7),
+		t1 + "WHERE k > (SELECT max(n) FROM numbers WHERE n IN (SELECT k FROM e))":                                          quiet(2, 3, 4, 5, 7),
+		t1 + "WHERE k > (SELECT max(n) FROM numbers WHERE EXISTS (SELECT FROM e WHERE k = n))":                              quiet(2, 3, 4, 5, 7),
+		t1 + "JOIN e ON e.entry_id = t.parent":                                                                              quiet(3, 5, 6),
+		t1 + "JOIN " + same + " AND e.version = t.version - 1":                                                              quiet(3, 5, 6),
+		t1 + "JOIN " + same + " AND e.kind = 'paid' WHERE t.kind <> 'paid'":                                                 quiet(3, 5, 6),
+		t1 + "JOIN " + same + " AND e.kind = 'paid' AND e.entry_id <= t.entry_id":                                           quiet(2, 3, 5, 6, 7),
+		t1 + "LEFT JOIN " + same + " AND e.entry_id < t.entry_id" + unknown:                                                 quiet(2, 4, 7),
+		"e RIGHT JOIN " + t1 + "ON e.k = t.k AND t.entry_id > e.entry_id" + unknown:                                         quiet(2, 4, 7),
+		t1 + "WHERE NOT " + exists + " AND entry_id < t.entry_id)":                                                          quiet(2, 4, 7),
+		t1 + "WHERE NOT " + exists + " AND version < t.version)":                                                            quiet(2, 4, 7),
+		t1 + "WHERE NOT " + exists + " AND entry_id <= (SELECT max(entry_id) FROM e))":                                      quiet(2, 3, 4, 5, 7),
+		t1 + "WHERE EXISTS (SELECT FROM e WHERE kind = t.kind AND entry_id < t.entry_id)":                                   quiet(2, 4, 6, 7),
+		t1 + "WHERE EXISTS (SELECT FROM e WHERE parent = t.entry_id AND k = t.k)":                                           quiet(2, 3),
+		"(TABLE e UNION ALL SELECT * FROM tail('e')) t JOIN e ON e.entry_id = t.parent":                                     quiet(3, 5, 6),
+		"e t WHERE k IN " + paid + " UNION ALL SELECT entry_id FROM tail('e')":                                              quiet(1, 2, 3, 4, 5, 6, 7),
+		"tail('s') t WHERE k IN (SELECT k FROM e) UNION ALL SELECT 0 FROM tail('e') WHERE k IS NULL":                        quiet(3),
 	} {
 		runCase(t, from, func(t *testing.T) {
 			var hazards []string
 			writer, reader := tailScene(t, notingHazards(&hazards))
-			exec(t, writer, "CREATE STREAM e (k int, kind text, parent bigint) WITH (writers = 'any', key = 'k')",
-				"INSERT INTO e VALUES (1, 'paid')", "CREATE TABLE numbers (n int)", "INSERT INTO numbers SELECT generate_series(1, 9)")
+			exec(t, writer, "CREATE STREAM e (k int, kind text, parent bigint, data jsonb) WITH (writers = 'any', key = 'k')",
+				`INSERT INTO e VALUES (1, 'paid', NULL, '{"id": 1}')`, "CREATE TABLE numbers (n int)", "INSERT INTO numbers SELECT generate_series(1, 9)")
 			exec(t, reader, "SET strict = on", "BEGIN", "DECLARE c CURSOR FOR SELECT t.entry_id FROM "+from)
-			exec(t, writer, "INSERT INTO e VALUES (2, 'paid', NULL), (2, 'sent', 2), (3, 'sent', NULL), (2, 'lost', 3), "+
-				"(1, 'sent', 1), (4, 'paid', NULL)", "INSERT INTO s VALUES (4)")
+			exec(t, writer, `INSERT INTO e VALUES (2, 'paid', NULL, '{"id": 2}'), (2, 'sent', 2, '{"id": 3, "parent": 2}'),
+				(3, 'sent', NULL, NULL), (2, 'lost', 3, NULL), (1, 'sent', 1, NULL), (4, 'paid', NULL, NULL)`, "INSERT INTO s VALUES (4)")
 			wantFetched(t, reader, want.ids...)
 			if slices.Contains(hazards, "tail_reads_itself") != want.warned || !want.warned && hazards != nil {
 				t.Errorf("the hazards are %q", hazards)

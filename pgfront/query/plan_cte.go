@@ -28,6 +28,9 @@ type cte struct {
 // varies reports whether the query's rows depend on an enclosing query's row, or on the step of a recursion.
 func (c *cte) varies() bool { return c.recursive != nil || c.q.correlated || len(c.steps) > 0 }
 
+// isShared reports whether the query runs once, and keeps its rows for all readers.
+func (c *cte) isShared() bool { return *c.uses > 1 && (!c.varies() || c.volatile) }
+
 // cteNode reads a WITH query. Its plan was analyzed levels frames further out.
 type cteNode struct {
 	cte    *cte
@@ -66,7 +69,7 @@ func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
 	for i := 0; i < n.levels && outer != nil; i++ {
 		outer = outer.outer
 	}
-	if *n.cte.uses < 2 || (n.cte.varies() && !n.cte.volatile) {
+	if !n.cte.isShared() {
 		return n.cte.q.plan.open(r, outer)
 	}
 	shared, err := share(r, n.cte, func() (*sharedRows, error) {

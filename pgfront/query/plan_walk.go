@@ -37,8 +37,8 @@ func (w *planWalk) walk(p planNode) {
 // walkWithSubqueries visits the steps of a plan and the parts of their expressions, and then those of each subquery, once.
 func walkWithSubqueries(p planNode, visitStep func(planNode), visitExpr func(expr)) {
 	seen := map[*query]bool{}
-	var visit func(planNode) bool
-	visit = func(p planNode) bool {
+	var all planWalk
+	all.visit = func(p planNode) bool {
 		visitStep(p)
 		for _, e := range expressionsOf(p) {
 			walk(e, func(e expr) bool {
@@ -49,51 +49,47 @@ func walkWithSubqueries(p planNode, visitStep func(planNode), visitExpr func(exp
 				}
 				if q != nil && !seen[q] {
 					seen[q] = true
-					walkPlan(q.plan, visit)
+					all.walk(q.plan)
 				}
 				return true
 			})
 		}
 		return true
 	}
-	walkPlan(p, visit)
+	all.walk(p)
 }
 
-// walkEachReading visits the scans that are opened whenever a plan runs, also those of its correlated subqueries. It leaves
-// out the hashed way of a lookup, which stands for the other one. visitIn gets the uncorrelated subqueries of IN.
-func walkEachReading(p planNode, visitScan func(*scanNode), visitIn func(*query)) {
-	seen := map[any]bool{}
-	var visit func(planNode) bool
-	visitOnce := func(key any, p planNode) {
-		if !seen[key] {
-			seen[key] = true
-			walkPlan(p, visit)
+// walkReadings visits the scans that are opened whenever a plan runs, each with the plan that it is within: p, a correlated
+// subquery, or the way of a lookup that reads what belongs to one row. visitIn gets the uncorrelated subqueries of IN.
+func walkReadings(p planNode, visitScan func(within planNode, _ *scanNode), visitIn func(*query)) {
+	plans := []planNode{p}
+	add := func(p planNode) {
+		if !slices.Contains(plans, p) {
+			plans = append(plans, p)
 		}
 	}
-	visit = func(p planNode) bool {
-		switch n := p.(type) {
-		case *scanNode:
-			visitScan(n)
-		case *lookupNode:
-			visitOnce(n, n.each)
-			return false
-		case *cteNode:
-			visitOnce(n.cte, n.cte.q.plan)
-			return false
-		}
-		for _, e := range expressionsOf(p) {
-			walk(e, func(e expr) bool {
-				if in, ok := e.(*quantifiedQuery); ok && in.keys != nil {
-					visitIn(in.q)
-				} else if q := queryOf(e); q != nil && q.correlated {
-					visitOnce(q, q.plan)
-				}
-				return true
-			})
-		}
-		return true
+	for i := 0; i < len(plans); i++ {
+		walkPlan(plans[i], func(p planNode) bool {
+			switch n := p.(type) {
+			case *scanNode:
+				visitScan(plans[i], n)
+			case *lookupNode:
+				add(n.each)
+				return false
+			}
+			for _, e := range expressionsOf(p) {
+				walk(e, func(e expr) bool {
+					if in, ok := e.(*quantifiedQuery); ok && in.keys != nil {
+						visitIn(in.q)
+					} else if q := queryOf(e); q != nil && q.correlated {
+						add(q.plan)
+					}
+					return true
+				})
+			}
+			return true
+		})
 	}
-	walkPlan(p, visit)
 }
 
 // expressionsOf returns the conditions of a step, and what it computes. Some may be nil.

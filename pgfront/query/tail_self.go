@@ -1,32 +1,28 @@
 package query
 
-import (
-	"slices"
-	"strings"
-
-	"github.com/walle-log/walle/pgfront/query/datum"
-)
+import "slices"
 
 // A query may compare a tail with its own stream:
 //
 //	SELECT * FROM tail('s') WHERE k NOT IN (SELECT k FROM s WHERE kind = 'paid')
 //
 // In the present, an entry may find itself. At the snapshot, it misses the other new entries. Only the author knows which is
-// meant, unless the conditions tell the two entries apart. Without that, a join or IN reads the snapshot, a correlated
-// subquery reads the present, and the statement gets hazard.TailReadsItself.
+// meant, unless the conditions say how the two entries are related. Without that, a join or IN reads the snapshot, and the
+// statement gets hazard.TailReadsItself. A correlated subquery only gets the hazard.
 
-// selfReads are the parts of a statement that read a tail's stream, and in which an entry may find itself.
+// selfReads are the parts of a statement that read a tail's stream, and do not say which entries count.
 type selfReads struct {
-	run     *run
-	once    map[any]bool // by *joinNode, and by the *query of IN: it must not keep up with the tail
-	streams map[OID]bool // that are read so
-	nested  []nestedIn
+	run        *run
+	joins      map[*joinNode]bool // true if it must not keep up with its tail
+	subqueries map[*query]bool    // the same for those of IN
+	streams    map[OID]bool       // that have the hazard
+	nested     []nestedIn         // still to be checked
 }
 
 // nestedIn is an IN within a part that is read for the rows of some tails.
 type nestedIn struct {
 	q     *query
-	tails []*scanNode
+	tails []tracedEntry
 }
 
 // selfReads examines the plan at its first call, and again after a tail has named another stream.
@@ -34,14 +30,14 @@ func (r *run) selfReads() *selfReads {
 	if r.self != nil {
 		return r.self
 	}
-	s := &selfReads{run: r, once: map[any]bool{}, streams: map[OID]bool{}}
+	s := &selfReads{run: r, joins: map[*joinNode]bool{}, subqueries: map[*query]bool{}, streams: map[OID]bool{}}
 	if r.follows {
 		walkWithSubqueries(r.root, s.checkStep, func(expr) {})
 	}
 	for i := 0; i < len(s.nested); i++ {
 		in := s.nested[i]
-		if _, isCopy := s.once[in.q]; !isCopy { // a copy of a tail's condition goes by the original
-			s.once[in.q] = s.mayFindItself(in.tails, in.q.plan, func(_, _ *scanNode) bool { return false })
+		if _, isDecided := s.subqueries[in.q]; !isDecided { // the planner copies a tail's conditions to what it is joined with
+			s.subqueries[in.q] = s.checkKept(in.tails, keptPart{plan: in.q.plan, readsOnce: in.q.volatile})
 		}
 	}
 	r.self = s
@@ -50,165 +46,169 @@ func (r *run) selfReads() *selfReads {
 
 func (s *selfReads) checkStep(p planNode) {
 	exprs, input := expressionsOf(p), p
-	if scan, ok := p.(*scanNode); ok {
-		exprs = scan.filter // the others say where it begins
-	} else if join, ok := p.(*joinNode); ok {
-		s.checkJoin(join)
-	} else if inputs := p.children(); len(inputs) == 1 {
-		input = inputs[0]
+	switch n := p.(type) {
+	case *scanNode:
+		exprs = n.filter // the others say where it begins
+	case *joinNode:
+		s.checkJoin(n)
+	case *filterNode: // its other conditions count
+	default:
+		if inputs := p.children(); len(inputs) == 1 {
+			input = inputs[0]
+		}
 	}
-	if !slices.ContainsFunc(exprs, hasSubquery) {
-		return
-	}
-	tails := tailsOf(p)
 	for _, e := range exprs {
 		walk(e, func(e expr) bool {
-			if in, ok := e.(*quantifiedQuery); ok && in.keys != nil && tails != nil {
-				s.checkIn(in, input, tails)
+			if in, ok := e.(*quantifiedQuery); ok && in.keys != nil {
+				s.checkIn(in, input)
 			} else if q := queryOf(e); q != nil && q.correlated {
-				s.mayFindItself(tails, q.plan, isTiedToOuterRow)
+				s.checkCorrelated(s.traceTails(input, q.outerReads, nil), q.plan, q.outerReads)
 			}
 			return true
 		})
 	}
 }
 
-func (s *selfReads) checkIn(in *quantifiedQuery, input planNode, tails []*scanNode) {
+func (s *selfReads) checkIn(in *quantifiedQuery, input planNode) {
+	tails := s.traceTails(input, mapped(in.keys, func(k joinKey) expr { return k.left }), nil)
+	if tails == nil {
+		return
+	}
 	column := func(e expr) expr {
 		if slot, ok := e.(*slot); ok && slices.Contains(in.slots, slot) {
 			return in.q.columnExpr(slices.Index(in.slots, slot))
 		}
 		return nil
 	}
-	finds := s.mayFindItself(tails, in.q.plan, func(tail, scan *scanNode) bool {
-		return slices.ContainsFunc(in.keys, func(k joinKey) bool {
-			return scan.tellsApart("=", overScan(input, k.left, tail), overScan(in.q.plan, rewrite(k.right, column), scan))
-		})
-	})
-	s.once[in.q] = s.once[in.q] || finds
+	operands := mapped(in.keys, func(k joinKey) expr { return rewrite(k.right, column) })
+	ops := slices.Repeat([]string{"="}, len(operands))
+	once := s.checkKept(tails, keptPart{plan: in.q.plan, operands: operands, ops: ops, readsOnce: in.q.volatile})
+	s.subqueries[in.q] = s.subqueries[in.q] || once
 }
 
 func (s *selfReads) checkJoin(n *joinNode) {
-	followed, side, overTail, overSide := n.left, n.right, n.overLeft, n.overRight
-	switch {
-	case n.lateral:
-		s.mayFindItself(tailsOf(n.left), n.right, isTiedToOuterRow)
-		return
-	case n.leftFollows == n.rightFollows:
-		return
-	case n.rightFollows:
-		followed, side, overTail, overSide = side, followed, overSide, overTail
+	if n.lateral {
+		s.checkCorrelated(s.traceTails(n.left, n.lateralReads, nil), n.right, n.lateralReads)
 	}
-	s.once[n] = s.mayFindItself(tailsOf(followed), side, func(tail, scan *scanNode) bool {
-		return anyComparison(n.conds, func(op string, a, b expr) bool {
-			a, b = overTail(a, tail), overSide(b, scan)
-			asksForItself := n.kind == innerJoin && op == "=" && scan.isEntryID(a) && scan.isEntryID(b)
-			return asksForItself || scan.tellsApart(op, a, b)
-		})
+	if n.lateral || n.leftFollows == n.rightFollows {
+		return
+	}
+	followed, side, overTail, overSide, keeps := n.left, n.right, n.overSide(0), n.overSide(1), rightJoin
+	if n.rightFollows {
+		followed, side, overTail, overSide, keeps = side, followed, overSide, overTail, leftJoin
+	}
+	list := comparisonsIn(n.conds)
+	tails := s.traceTails(followed, mapped(list, func(c comparisonBetween) expr { return overTail(c.own) }), mapped(n.conds, overTail))
+	s.joins[n] = s.checkKept(tails, keptPart{
+		plan:      side,
+		operands:  mapped(list, func(c comparisonBetween) expr { return overSide(c.other) }),
+		ops:       mapped(list, func(c comparisonBetween) string { return c.op }),
+		conds:     mapped(n.conds, overSide),
+		isInner:   n.kind == innerJoin,
+		readsOnce: !n.endless && (n.kind == fullJoin || n.kind == keeps), // see keepFresh
 	})
 }
 
-// mayFindItself reports whether a plan, which is read for the rows of some tails, has a scan of the stream of one of them
-// that neither their filters nor areApart keep from the entry itself.
-func (s *selfReads) mayFindItself(tails []*scanNode, p planNode, areApart func(tail, scan *scanNode) bool) (finds bool) {
-	if tails == nil {
-		return false
-	}
-	r := s.run
-	walkEachReading(p, func(scan *scanNode) {
-		for _, tail := range tails {
-			stopIfEnded(r.Ctx)
-			isSame := tail.mayFollow(scan) && (tail.name == nil || r.isFollowed(scan))
-			if isSame && !r.excludes(tail, scan) && !r.excludes(scan, tail) && !areApart(tail, scan) {
-				finds, s.streams[scan.rel.Desc().OID] = true, true
-			}
-		}
-	}, func(in *query) { s.nested = append(s.nested, nestedIn{in, tails}) })
-	return finds
+// keptPart is a plan whose rows a join or IN keeps.
+type keptPart struct {
+	plan      planNode
+	operands  []expr   // over its rows
+	ops       []string // compare each operand with that of the tail
+	conds     []expr   // that a row has to meet to match
+	isInner   bool     // it is a side of an inner join, which may well ask for the entry itself
+	readsOnce bool     // whatever its conditions are
 }
 
-func tailsOf(p planNode) (tails []*scanNode) {
-	walkPlan(p, func(p planNode) bool {
-		if scan, ok := p.(*scanNode); ok && scan.follow {
-			tails = append(tails, scan)
+// checkKept reports whether a part reads the stream of a tail, and must not or cannot keep up with it.
+func (s *selfReads) checkKept(tails []tracedEntry, part keptPart) (once bool) {
+	fresh := s.run.refresher(part.plan)
+	isClear := func(scan *scanNode, tails []tracedEntry) bool {
+		other, stream := traceEntry(part.plan, scan, part.operands, part.conds), scan.rel.Desc()
+		return !other.displaces && (!other.shared || fresh.scan != nil) && s.isRelatedToAll(tails, other, func(tail tracedEntry) bool {
+			for i, op := range part.ops {
+				if c := (comparisonBetween{other.operands[i], op, tail.operands[i]}); c.relates(stream) || part.isInner && c.isOfSameEntry(stream) {
+					return true
+				}
+			}
+			return false
+		})
+	}
+	s.eachOwnScan(tails, part.plan, func(within planNode, scan *scanNode, tails []tracedEntry) {
+		if part.readsOnce || fresh == nil || within != part.plan || !isClear(scan, tails) {
+			once, s.streams[scan.rel.Desc().OID] = true, true
+		}
+	})
+	return once
+}
+
+// checkCorrelated checks a plan that runs for each row. reads are the columns of that row, and the operands of the tails.
+func (s *selfReads) checkCorrelated(tails []tracedEntry, p planNode, reads []expr) {
+	s.eachOwnScan(tails, p, func(within planNode, scan *scanNode, tails []tracedEntry) {
+		other := traceEntry(within, scan, nil, nil)
+		relates := func(tail tracedEntry) bool {
+			return scan.hasLastEntry() || slices.ContainsFunc(comparisonsIn(other.conds), func(c comparisonBetween) bool {
+				c.own = overOuterEntry(c.own, reads, tail.operands)
+				return c.relates(scan.rel.Desc())
+			})
+		}
+		if other.shared || !s.isRelatedToAll(tails, other, relates) {
+			s.streams[scan.rel.Desc().OID] = true
+		}
+	})
+}
+
+// overOuterEntry replaces the outer columns of e, which are among reads, by their traces. It returns nil if one has none.
+func overOuterEntry(e expr, reads, traces []expr) expr {
+	isTraced := fieldsIn(e) == nil
+	e = rewrite(e, func(e expr) expr {
+		outer, ok := e.(*outerColumn)
+		if !ok {
+			return nil
+		}
+		i := slices.IndexFunc(reads, func(read expr) bool { c, ok := read.(*column); return ok && c.name == outer.name })
+		if isTraced = isTraced && i >= 0 && traces[i] != nil; isTraced {
+			return traces[i]
+		}
+		return nil
+	})
+	if !isTraced {
+		return nil
+	}
+	return e
+}
+
+func (s *selfReads) isRelatedToAll(tails []tracedEntry, other tracedEntry, relates func(tail tracedEntry) bool) bool {
+	return !slices.ContainsFunc(tails, func(tail tracedEntry) bool {
+		stopIfEnded(s.run.Ctx)
+		return !relates(tail) && !s.run.excludes(tail, other) && !s.run.excludes(other, tail)
+	})
+}
+
+// traceTails calls traceEntry for each tail of a plan.
+func (s *selfReads) traceTails(p planNode, operands, conds []expr) (tails []tracedEntry) {
+	walkPlan(p, func(step planNode) bool {
+		if scan, ok := step.(*scanNode); ok && scan.follow {
+			stopIfEnded(s.run.Ctx)
+			tails = append(tails, traceEntry(p, scan, operands, conds))
 		}
 		return true
 	})
 	return tails
 }
 
-// excludes reports whether an equality of one scan contradicts the filter of another, as kind = 'a' does kind = 'b'.
-func (r *run) excludes(one, other *scanNode) bool {
-	return slices.ContainsFunc(one.filter, func(cond expr) bool {
-		t := termOf(cond, isFixedInRun)
-		if t.kind != comparedTerm || !t.isEquality() || hasSubquery(t.operand) ||
-			(t.t != t.operand.typ() && !(datum.IsInteger(t.t) && datum.IsInteger(t.operand.typ()))) {
-			return false
-		}
-		operand := one.byName(t.operand).String()
-		return slices.ContainsFunc(other.filter, func(cond expr) bool {
-			stopIfEnded(r.Ctx)
-			cond = rewrite(other.byName(cond), func(e expr) expr {
-				if e.String() == operand {
-					return t.value
-				}
-				return nil
-			})
-			if namesIn(cond) != nil {
-				return false
-			}
-			v, ok := fixedValue(cond, &frame{run: r})
-			return ok && !v.IsTrue()
+// eachOwnScan visits the scans of a plan and its correlated subqueries that read the stream of some tails, with those tails.
+// It leaves an uncorrelated IN for later.
+func (s *selfReads) eachOwnScan(tails []tracedEntry, p planNode, visit func(within planNode, _ *scanNode, its []tracedEntry)) {
+	if tails == nil {
+		return
+	}
+	walkReadings(p, func(within planNode, scan *scanNode) {
+		stopIfEnded(s.run.Ctx)
+		its := slices.DeleteFunc(slices.Clone(tails), func(t tracedEntry) bool {
+			return !t.scan.mayFollow(scan) || (t.scan.name != nil && !s.run.isFollowed(scan))
 		})
-	})
-}
-
-// isTiedToOuterRow reports whether the scan of a correlated subquery says which entries it means.
-func isTiedToOuterRow(_, scan *scanNode) bool {
-	byOuterName := func(e expr) expr {
-		if c, ok := e.(*outerColumn); ok {
-			return newNamedColumn(c.name[strings.LastIndexByte(c.name, '.')+1:], c.t)
+		if len(its) > 0 {
+			visit(within, scan, its)
 		}
-		return nil
-	}
-	return scan.hasLastEntry() || anyComparison(scan.filter, func(op string, outer, own expr) bool {
-		return isFixed(outer) && scan.tellsApart(op, rewrite(outer, byOuterName), scan.byName(own))
-	})
-}
-
-// anyComparison reports whether one of the conditions is a comparison that passes a test, with its operands in either order.
-func anyComparison(conds []expr, test func(op string, a, b expr) bool) bool {
-	return slices.ContainsFunc(conds, func(cond expr) bool {
-		c, ok := cond.(*call2)
-		return ok && (operators[c.name].commuted != "" || c.name == "<>") && (test(c.name, c.left, c.right) || test(c.name, c.right, c.left))
-	})
-}
-
-// tellsApart reports whether a comparison of two entries of the scan's stream says how they are related: by different
-// columns, as in id = parent, or by their positions, as in entry_id < entry_id or version = version - 1. The operands are
-// results of byName, or nil.
-func (n *scanNode) tellsApart(op string, a, b expr) bool {
-	left, right := namesIn(a), namesIn(b)
-	if left == nil || right == nil {
-		return false
-	}
-	if !slices.ContainsFunc(left, func(name string) bool { return slices.Contains(right, name) }) {
-		return op == "="
-	}
-	isPosition := func(e expr) bool { return n.isEntryID(e) || n.isVersion(e) }
-	if op != "=" {
-		return isPosition(a) && isPosition(b)
-	}
-	isNeighbor := func(e expr) bool {
-		c, ok := e.(*call2)
-		return ok && (c.name == "+" || c.name == "-") && isPosition(c.left)
-	}
-	return isPosition(a) && isNeighbor(b) || isNeighbor(a) && isPosition(b)
-}
-
-func (n *scanNode) isEntryID(e expr) bool { return n.isNamed(e, n.rel.Desc().EntryID) }
-
-func (n *scanNode) isVersion(e expr) bool {
-	key := n.rel.Desc().Key
-	return key != nil && key.Version > 0 && n.isNamed(e, key.Version)
+	}, func(in *query) { s.nested = append(s.nested, nestedIn{in, tails}) })
 }

@@ -79,9 +79,9 @@ func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
 
 func errReadsItself(stream string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" is compared with that stream itself", stream).
-		WithDetail("In a join or IN, an entry finds only those that existed at the start. " +
-			"In a correlated subquery, it finds itself, and may find later ones.").
-		WithHint("Use a join or EXISTS with a condition that says which entries count, such as earlier.entry_id < t.entry_id.")
+		WithDetail("A join, IN, or a WITH query with several readers has only the entries that existed at the start. " +
+			"Otherwise a correlated subquery has the entry itself, and may have later ones.").
+		WithHint("Read the stream directly in a join or a correlated subquery, and say which entries count, as in s.entry_id < t.entry_id.")
 }
 
 // follower is a scan that goes on beyond the tail. Before it waits, what was

@@ -51,7 +51,7 @@ func (x *quantifiedQuery) probe(f *frame) (Value, error) {
 // firstHashed runs the subquery at the first call, unless its rows have to keep up with a tail.
 func (x *quantifiedQuery) firstHashed(f *frame) (*hashedRows, error) {
 	return shareResult(f.run, x.q, func() (*hashedRows, error) {
-		if fresh := f.run.refresher(x.q.plan); fresh != nil && !x.q.volatile && !f.run.selfReads().subqueries[x.q] {
+		if fresh := f.run.refresher(x.q.plan); fresh != nil && !x.q.volatile && !f.run.selfReads().inReadsOnce[x.q] {
 			return &hashedRows{fresh: fresh}, nil
 		}
 		h := &hashedRows{}

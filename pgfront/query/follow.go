@@ -137,8 +137,10 @@ func errEndless(what string) error {
 
 // hasLastEntry reports whether the bounds of a scan limit entry_id from above.
 func (n *scanNode) hasLastEntry() bool {
-	return slices.ContainsFunc(n.bounds, func(b bound) bool { return !b.onTime && b.op != ">" && b.op != ">=" })
+	return slices.ContainsFunc(n.bounds, bound.isLast)
 }
+
+func (b bound) isLast() bool { return !b.onTime && b.op != ">" && b.op != ">=" }
 
 // interleave makes UNION ALL read its inputs in turns.
 func (n *appendNode) interleave(inputs []tailUse) error {

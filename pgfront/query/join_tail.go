@@ -23,7 +23,7 @@ func (n *joinNode) openBesideTail(r *run, outer *frame) (_ Rows, err error) {
 // remember which rows have matched.
 func (it *joinRows) keepFresh(side *joinSide, plan planNode) error {
 	r := it.f.run
-	if !r.selfReads().joins[it.node] && (!side.all || it.node.endless) {
+	if !r.selfReads().joinReadsOnce[it.node] && (!side.all || it.node.endless) {
 		side.fresh = r.refresher(plan)
 	}
 	switch {

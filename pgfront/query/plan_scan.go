@@ -66,6 +66,11 @@ func (n *scanNode) clone() *scanNode {
 	return &out
 }
 
+// conditions returns the filter and the bounds.
+func (n *scanNode) conditions() []expr {
+	return slices.Concat(n.filter, mapped(n.bounds, func(b bound) expr { return b.cond }))
+}
+
 // restrict returns a scan that keeps only what satisfies conds.
 func (n *scanNode) restrict(conds []expr) planNode {
 	out := n.clone()

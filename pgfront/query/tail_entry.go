@@ -26,7 +26,7 @@ func traceEntry(p planNode, scan *scanNode, operands, conds []expr) tracedEntry 
 	for p = unmeasured(p); p != scan; {
 		inputs := p.children()
 		i := slices.IndexFunc(inputs, hasIt)
-		if slices.ContainsFunc(inputs[i+1:], hasIt) { // only readers of a WITH query share a scan
+		if slices.ContainsFunc(inputs[i+1:], hasIt) { // it is read in several ways, each with its own conditions
 			t.translate(untraced)
 			t.displaces, t.shared = true, true
 			break
@@ -34,7 +34,7 @@ func traceEntry(p planNode, scan *scanNode, operands, conds []expr) tracedEntry 
 		t.enter(p, i)
 		p = unmeasured(inputs[i])
 	}
-	t.conds = slices.Concat(scan.filter, mapped(scan.bounds, func(b bound) expr { return b.cond }), t.conds)
+	t.conds = slices.Concat(scan.conditions(), t.conds)
 	t.translate(scan.byName)
 	return t
 }
@@ -46,7 +46,9 @@ func (t *tracedEntry) enter(p planNode, input int) {
 		if n.kind == innerJoin {
 			t.conds = slices.Concat(t.conds, n.conds)
 		}
-		t.displaces = t.displaces || n.kind == fullJoin || n.kind == []joinKind{rightJoin, leftJoin}[input]
+		if n.preserves(1 - input) {
+			t.displace()
+		}
 		t.translate(n.overSide(input))
 	case *filterNode:
 		t.conds = slices.Concat(t.conds, conjuncts(n.cond))
@@ -60,15 +62,25 @@ func (t *tracedEntry) enter(p planNode, input int) {
 	case *cteNode:
 		t.shared = t.shared || n.cte.isShared()
 	case *distinctNode:
-		t.displaces = t.displaces || n.on != nil
+		if n.on != nil {
+			t.displace()
+		}
 	case *limitNode:
-		t.displaces = true
+		t.displace()
 	case *appendNode, *sortNode, *withNode:
 	case *projectSetNode:
 		t.translate(untraced)
 	default:
 		t.displaces = true
 		t.translate(untraced)
+	}
+}
+
+// displace notes a step in which an entry counts even if it fails the conditions above. That of a tail is then not returned.
+func (t *tracedEntry) displace() {
+	t.displaces = true
+	if !t.scan.follow {
+		t.conds = nil
 	}
 }
 
@@ -86,6 +98,11 @@ func (t *tracedEntry) translate(next func(expr) expr) {
 }
 
 func untraced(expr) expr { return nil }
+
+// preserves reports whether the join returns the rows of an input that have no match.
+func (n *joinNode) preserves(input int) bool {
+	return n.kind == fullJoin || n.kind == []joinKind{leftJoin, rightJoin}[input]
+}
 
 // overSide returns a function that makes an expression over a joined row one over an input, or returns nil.
 func (n *joinNode) overSide(input int) func(expr) expr {

@@ -41,13 +41,14 @@ func requiredValue(cond expr) (operand, value expr) {
 		return c, newConstant(datum.Bool(true), datum.BoolOID)
 	}
 	t := termOf(cond, func(e expr) bool { return fieldsIn(e) == nil && isFixedInRun(e) })
-	if t.kind != comparedTerm || (!t.isEquality() && t.op != isNullOp) || t.t == datum.RecordOID {
+	if t.kind != comparedTerm || t.t == datum.RecordOID {
 		return nil, nil
 	}
-	if own := t.operand.typ(); own != t.t && !(datum.IsInteger(own) && datum.IsInteger(t.t)) {
-		return nil, nil
+	isAlike := t.operand.typ() == t.t || datum.IsInteger(t.operand.typ()) && datum.IsInteger(t.t)
+	if t.op == isNullOp || t.isEquality() && isAlike && isExact(t.t) {
+		return t.operand, t.value
 	}
-	return t.operand, t.value
+	return nil, nil
 }
 
 // comparisonBetween is "other op own". other is over an entry of a stream, and own over that of its tail. Either may be nil.
@@ -67,39 +68,42 @@ func comparisonsIn(conds []expr) (list []comparisonBetween) {
 	return list
 }
 
-// relates reports whether the comparison is of different fields, as id = parent is, or asks for earlier entries, as
-// entry_id < entry_id and version = version - 1 do.
-func (c comparisonBetween) relates(stream *relation.Desc) bool {
+// relates reports whether the comparison says which entries count.
+//
+// Different fields may hold the same value, and an entry may ask for its own entry_id. Both count only if it is harmless
+// that the entry finds itself.
+func (c comparisonBetween) relates(stream *relation.Desc, harmless bool) bool {
 	other, own := fieldsIn(c.other), fieldsIn(c.own)
-	if other == nil || own == nil {
-		return false
-	}
 	overlap := slices.ContainsFunc(other, func(a string) bool {
 		return slices.ContainsFunc(own, func(b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) })
 	})
-	switch {
-	case !overlap:
-		return c.op == "="
-	case !isPosition(c.other, stream) || !isPosition(c.own, stream):
+	switch byID := isColumn(c.other, stream, stream.EntryID); {
+	case other == nil || own == nil:
 		return false
-	case !datum.IsInteger(c.own.typ()): // a window of time that ends with the entry may have it by oversight
-		return c.op == "<"
+	case !overlap:
+		return c.op == "=" && (harmless || byID)
+	case c.op == "=" && byID && isColumn(c.own, stream, stream.EntryID):
+		return harmless
 	}
-	return c.op == "<" || c.op == "<=" || (c.op == "=" && c.other.String() != c.own.String())
+	return c.asksForEarlier(stream)
 }
 
-// isOfSameEntry reports whether the comparison is entry_id = entry_id.
-func (c comparisonBetween) isOfSameEntry(stream *relation.Desc) bool {
-	return c.op == "=" && isColumn(c.other, stream, stream.EntryID) && isColumn(c.own, stream, stream.EntryID)
+// asksForEarlier recognizes entry_id <= entry_id, version = version - 1, appended_at < appended_at and the like.
+func (c comparisonBetween) asksForEarlier(stream *relation.Desc) bool {
+	other, own := withoutOffset(c.other, "+"), withoutOffset(c.own, "-")
+	areBoth := func(index int) bool { return isColumn(other, stream, index) && isColumn(own, stream, index) }
+	isStrict := c.op == "<" || (other != c.other || own != c.own) && (c.op == "<=" || c.op == "=")
+	if areBoth(stream.EntryID) || stream.Key != nil && stream.Key.Version > 0 && areBoth(stream.Key.Version) {
+		return isStrict || c.op == "<="
+	}
+	return isStrict && areBoth(stream.AppendedAt) // BETWEEN on times has the entry itself by oversight
 }
 
-// isPosition reports whether e is a column that rises with the entries, or such a column plus or minus something.
-func isPosition(e expr, stream *relation.Desc) bool {
-	if c, ok := e.(*call2); ok && (c.name == "+" || c.name == "-") {
-		e = c.left
+func withoutOffset(e expr, op string) expr {
+	if c, ok := e.(*call2); ok && c.name == op {
+		return c.left
 	}
-	return isColumn(e, stream, stream.EntryID) || isColumn(e, stream, stream.AppendedAt) ||
-		(stream.Key != nil && stream.Key.Version > 0 && isColumn(e, stream, stream.Key.Version))
+	return e
 }
 
 func isColumn(e expr, stream *relation.Desc, index int) bool {

@@ -12,11 +12,11 @@ import "slices"
 
 // selfReads are the parts of a statement that read a tail's stream, and do not say which entries count.
 type selfReads struct {
-	run        *run
-	joins      map[*joinNode]bool // true if it must not keep up with its tail
-	subqueries map[*query]bool    // the same for those of IN
-	streams    map[OID]bool       // that have the hazard
-	nested     []nestedIn         // still to be checked
+	run           *run
+	joinReadsOnce map[*joinNode]bool
+	inReadsOnce   map[*query]bool
+	streams       map[OID]bool // that have the hazard
+	nested        []nestedIn   // still to be checked
 }
 
 // nestedIn is an IN within a part that is read for the rows of some tails.
@@ -30,14 +30,14 @@ func (r *run) selfReads() *selfReads {
 	if r.self != nil {
 		return r.self
 	}
-	s := &selfReads{run: r, joins: map[*joinNode]bool{}, subqueries: map[*query]bool{}, streams: map[OID]bool{}}
+	s := &selfReads{run: r, joinReadsOnce: map[*joinNode]bool{}, inReadsOnce: map[*query]bool{}, streams: map[OID]bool{}}
 	if r.follows {
 		walkWithSubqueries(r.root, s.checkStep, func(expr) {})
 	}
 	for i := 0; i < len(s.nested); i++ {
 		in := s.nested[i]
-		if _, isDecided := s.subqueries[in.q]; !isDecided { // the planner copies a tail's conditions to what it is joined with
-			s.subqueries[in.q] = s.checkKept(in.tails, keptPart{plan: in.q.plan, readsOnce: in.q.volatile})
+		if _, isDecided := s.inReadsOnce[in.q]; !isDecided { // the planner copies a tail's conditions to what it is joined with
+			s.inReadsOnce[in.q] = s.checkKept(in.tails, keptPart{plan: in.q.plan, readsOnce: in.q.volatile})
 		}
 	}
 	r.self = s
@@ -46,12 +46,17 @@ func (r *run) selfReads() *selfReads {
 
 func (s *selfReads) checkStep(p planNode) {
 	exprs, input := expressionsOf(p), p
+	var required []expr // a row is dropped unless these are true
 	switch n := p.(type) {
 	case *scanNode:
-		exprs = n.filter // the others say where it begins
+		exprs, required = n.filter, n.filter // its other expressions say where it begins
 	case *joinNode:
 		s.checkJoin(n)
-	case *filterNode: // its other conditions count
+		if n.kind == innerJoin {
+			required = n.conds
+		}
+	case *filterNode:
+		required = conjuncts(n.cond)
 	default:
 		if inputs := p.children(); len(inputs) == 1 {
 			input = inputs[0]
@@ -60,7 +65,7 @@ func (s *selfReads) checkStep(p planNode) {
 	for _, e := range exprs {
 		walk(e, func(e expr) bool {
 			if in, ok := e.(*quantifiedQuery); ok && in.keys != nil {
-				s.checkIn(in, input)
+				s.checkIn(in, input, slices.ContainsFunc(required, func(cond expr) bool { return withoutAttempt(cond) == e }))
 			} else if q := queryOf(e); q != nil && q.correlated {
 				s.checkCorrelated(s.traceTails(input, q.outerReads, nil), q.plan, q.outerReads)
 			}
@@ -69,7 +74,7 @@ func (s *selfReads) checkStep(p planNode) {
 	}
 }
 
-func (s *selfReads) checkIn(in *quantifiedQuery, input planNode) {
+func (s *selfReads) checkIn(in *quantifiedQuery, input planNode, wantsMatch bool) {
 	tails := s.traceTails(input, mapped(in.keys, func(k joinKey) expr { return k.left }), nil)
 	if tails == nil {
 		return
@@ -82,8 +87,8 @@ func (s *selfReads) checkIn(in *quantifiedQuery, input planNode) {
 	}
 	operands := mapped(in.keys, func(k joinKey) expr { return rewrite(k.right, column) })
 	ops := slices.Repeat([]string{"="}, len(operands))
-	once := s.checkKept(tails, keptPart{plan: in.q.plan, operands: operands, ops: ops, readsOnce: in.q.volatile})
-	s.subqueries[in.q] = s.subqueries[in.q] || once
+	once := s.checkKept(tails, keptPart{plan: in.q.plan, operands: operands, ops: ops, wantsMatch: wantsMatch, readsOnce: in.q.volatile})
+	s.inReadsOnce[in.q] = s.inReadsOnce[in.q] || once
 }
 
 func (s *selfReads) checkJoin(n *joinNode) {
@@ -93,30 +98,31 @@ func (s *selfReads) checkJoin(n *joinNode) {
 	if n.lateral || n.leftFollows == n.rightFollows {
 		return
 	}
-	followed, side, overTail, overSide, keeps := n.left, n.right, n.overSide(0), n.overSide(1), rightJoin
+	followed, side := 0, 1
 	if n.rightFollows {
-		followed, side, overTail, overSide, keeps = side, followed, overSide, overTail, leftJoin
+		followed, side = side, followed
 	}
+	inputs, overTail, overSide := n.children(), n.overSide(followed), n.overSide(side)
 	list := comparisonsIn(n.conds)
-	tails := s.traceTails(followed, mapped(list, func(c comparisonBetween) expr { return overTail(c.own) }), mapped(n.conds, overTail))
-	s.joins[n] = s.checkKept(tails, keptPart{
-		plan:      side,
-		operands:  mapped(list, func(c comparisonBetween) expr { return overSide(c.other) }),
-		ops:       mapped(list, func(c comparisonBetween) string { return c.op }),
-		conds:     mapped(n.conds, overSide),
-		isInner:   n.kind == innerJoin,
-		readsOnce: !n.endless && (n.kind == fullJoin || n.kind == keeps), // see keepFresh
+	tails := s.traceTails(inputs[followed], mapped(list, func(c comparisonBetween) expr { return overTail(c.own) }), mapped(n.conds, overTail))
+	s.joinReadsOnce[n] = s.checkKept(tails, keptPart{
+		plan:       inputs[side],
+		operands:   mapped(list, func(c comparisonBetween) expr { return overSide(c.other) }),
+		ops:        mapped(list, func(c comparisonBetween) string { return c.op }),
+		conds:      mapped(n.conds, overSide),
+		wantsMatch: n.kind == innerJoin,
+		readsOnce:  !n.endless && n.preserves(side), // see keepFresh
 	})
 }
 
 // keptPart is a plan whose rows a join or IN keeps.
 type keptPart struct {
-	plan      planNode
-	operands  []expr   // over its rows
-	ops       []string // compare each operand with that of the tail
-	conds     []expr   // that a row has to meet to match
-	isInner   bool     // it is a side of an inner join, which may well ask for the entry itself
-	readsOnce bool     // whatever its conditions are
+	plan       planNode
+	operands   []expr   // over its rows
+	ops        []string // compare each operand with that of the tail
+	conds      []expr   // that a row has to meet to match
+	wantsMatch bool     // an entry is kept if it finds a row, so finding itself cannot drop it
+	readsOnce  bool     // whatever its conditions are
 }
 
 // checkKept reports whether a part reads the stream of a tail, and must not or cannot keep up with it.
@@ -126,7 +132,7 @@ func (s *selfReads) checkKept(tails []tracedEntry, part keptPart) (once bool) {
 		other, stream := traceEntry(part.plan, scan, part.operands, part.conds), scan.rel.Desc()
 		return !other.displaces && (!other.shared || fresh.scan != nil) && s.isRelatedToAll(tails, other, func(tail tracedEntry) bool {
 			for i, op := range part.ops {
-				if c := (comparisonBetween{other.operands[i], op, tail.operands[i]}); c.relates(stream) || part.isInner && c.isOfSameEntry(stream) {
+				if (comparisonBetween{other.operands[i], op, tail.operands[i]}).relates(stream, part.wantsMatch) {
 					return true
 				}
 			}
@@ -144,15 +150,16 @@ func (s *selfReads) checkKept(tails []tracedEntry, part keptPart) (once bool) {
 // checkCorrelated checks a plan that runs for each row. reads are the columns of that row, and the operands of the tails.
 func (s *selfReads) checkCorrelated(tails []tracedEntry, p planNode, reads []expr) {
 	s.eachOwnScan(tails, p, func(within planNode, scan *scanNode, tails []tracedEntry) {
-		other := traceEntry(within, scan, nil, nil)
+		other, stream := traceEntry(within, scan, nil, nil), scan.rel.Desc()
+		isFixedEnd := func(b bound) bool { return b.isLast() && !contains(b.value, isOuterColumn) && !correlates(b.value) }
 		relates := func(tail tracedEntry) bool {
-			return scan.hasLastEntry() || slices.ContainsFunc(comparisonsIn(other.conds), func(c comparisonBetween) bool {
+			return slices.ContainsFunc(scan.bounds, isFixedEnd) || slices.ContainsFunc(comparisonsIn(other.conds), func(c comparisonBetween) bool {
 				c.own = overOuterEntry(c.own, reads, tail.operands)
-				return c.relates(scan.rel.Desc())
+				return c.relates(stream, !isColumn(c.other, stream, stream.EntryID))
 			})
 		}
 		if other.shared || !s.isRelatedToAll(tails, other, relates) {
-			s.streams[scan.rel.Desc().OID] = true
+			s.streams[stream.OID] = true
 		}
 	})
 }

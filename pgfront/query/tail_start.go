@@ -91,7 +91,7 @@ func (a *analyzer) noteStarts(p planNode) {
 		case *joinNode:
 			row := t.sources(n)
 			for _, cond := range n.conds {
-				if n.keys == nil || !row.comparesEntries(cond) {
+				if n.keys == nil || !row.comparesPositions(cond) {
 					row.noteConditions(cond)
 				}
 			}
@@ -152,9 +152,6 @@ func (row rowSources) noteConditions(conds ...expr) {
 			return !negated && bareColumn(side) != nil && strings.HasPrefix(op, "<")
 		}
 		walk(cond, func(e expr) bool {
-			if row.searchesOwnStream(e) {
-				return false
-			}
 			if c, ok := e.(*call2); ok && operators[c.name].commuted != "" {
 				if !isLimited(c.left, c.name) {
 					row.noteCompared(c.left, c.right)
@@ -166,7 +163,9 @@ func (row rowSources) noteConditions(conds ...expr) {
 				row.noteCompared(list.left, list.array)
 			} else if q := queryOf(e); q != nil {
 				for _, read := range q.outerReads {
-					row.noteCompared(read, nil)
+					if !row.searchesByPosition(q, read) {
+						row.noteCompared(read, nil)
+					}
 				}
 			}
 			return true
@@ -174,22 +173,25 @@ func (row rowSources) noteConditions(conds ...expr) {
 	}
 }
 
-// comparesEntries reports whether a condition is about a tail and its own stream. Beside a join key, that chooses among the
-// entries of the key, and says nothing of where the tail begins.
-func (row rowSources) comparesEntries(cond expr) bool {
-	sources := row.of(cond)
-	return slices.ContainsFunc(sources, func(c scanColumn) bool {
-		return slices.ContainsFunc(sources, func(other scanColumn) bool { return c.scan.isTailOf(other.scan) })
-	})
+// comparesPositions reports whether a condition is about one column of a tail and of its whole stream. Beside a join key,
+// that chooses among the entries of the key, and says nothing of where the tail begins.
+func (row rowSources) comparesPositions(cond expr) bool {
+	c := row.of(cond)
+	isWhole := func(tail, other scanColumn) bool { return tail.scan.isTailOf(other.scan) && !other.scan.hasLastEntry() }
+	return len(c) == 2 && c[0].index == c[1].index && (isWhole(c[0], c[1]) || isWhole(c[1], c[0]))
 }
 
-// searchesOwnStream is the same for a subquery that looks for a value of a tail's entry in the tail's stream.
-func (row rowSources) searchesOwnStream(e expr) bool {
-	q := queryOf(e)
-	return q != nil && reads(e, func(e expr) bool {
-		c, ok := e.(*column)
-		return ok && slices.ContainsFunc(row.at(c.index), func(c scanColumn) bool {
-			return c.scan.follow && !c.isPosition() && hasScan(q.plan, c.scan.isTailOf)
+// searchesByPosition is the same for a column of the row that a subquery reads.
+func (row rowSources) searchesByPosition(q *query, read expr) bool {
+	return slices.ContainsFunc(row.of(read), func(c scanColumn) bool {
+		isSame := func(with comparisonBetween) bool {
+			own := bareColumn(with.other)
+			return own != nil && own.index == c.index
+		}
+		isKey := func(with comparisonBetween) bool { return with.op == "=" }
+		return hasScan(q.plan, func(scan *scanNode) bool {
+			withRow := slices.DeleteFunc(comparisonsIn(scan.conditions()), func(with comparisonBetween) bool { return !contains(with.own, isOuterColumn) })
+			return c.scan.isTailOf(scan) && slices.ContainsFunc(withRow, isSame) && slices.ContainsFunc(withRow, isKey)
 		})
 	})
 }

@@ -79,8 +79,8 @@ func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
 
 func errReadsItself(stream string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" is compared with that stream itself", stream).
-		WithDetail("A join, IN, or a WITH query with several readers has only the entries that existed at the start. " +
-			"Otherwise a correlated subquery has the entry itself, and may have later ones.").
+		WithDetail("Where this happens in a join, after IN, or in a WITH query with several readers, the stream has only " +
+			"the entries that existed at the start. In a correlated subquery, it has the entry itself, and may have later ones.").
 		WithHint("Read the stream directly in a join or a correlated subquery, and say which entries count, as in s.entry_id < t.entry_id.")
 }
 

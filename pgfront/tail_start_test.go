@@ -94,8 +94,8 @@ func TestTailInRepeatableRead(t *testing.T) {
 		exec(t, reader, "CLOSE c", "DECLARE c CURSOR FOR SELECT entry_id FROM tail('s')")
 		wantFetched(t, reader, 4, 5)
 		exec(t, writer, "TRIM STREAM s TO 5")
-		exec(t, reader, "CLOSE c", "DECLARE c CURSOR FOR SELECT (SELECT count(*) FROM s) FROM tail('s', 5)")
-		wantFetched(t, reader, 3)
+		exec(t, reader, "CLOSE c", "DECLARE c CURSOR FOR SELECT entry_id FROM tail('s', 5) WHERE k > (SELECT 9 - count(*) FROM s)")
+		wantFetched(t, reader, 5)
 	})
 }
 
@@ -254,14 +254,20 @@ func TestTailEnds(t *testing.T) {
 		{"a limited union", "SELECT count(*) FROM ((SELECT k FROM tail('s') UNION ALL SELECT 1 LIMIT 2) UNION ALL SELECT 5) u", "3"},
 		{"a limited WITH", "WITH w AS (SELECT k FROM tail('s')) SELECT count(*) FROM ((TABLE w LIMIT 1) UNION ALL (TABLE w LIMIT 2)) u", "3"},
 		{"an endless WITH query", "WITH RECURSIVE w(n) AS (SELECT max(k) FROM s UNION ALL SELECT n + 1 FROM w) " +
-			"SELECT k + (SELECT n FROM w LIMIT 1) + (SELECT n FROM w OFFSET 1 LIMIT 1) FROM tail('s') LIMIT 1", "23"},
+			"SELECT k + (SELECT n FROM w LIMIT 1) + (SELECT n FROM w OFFSET 1 LIMIT 1) FROM tail('s') LIMIT 1", "25"},
 		{"an error that nobody reads", "WITH w AS (SELECT 6 / (2 - entry_id) AS n FROM s LIMIT 9) " +
 			"SELECT (SELECT n + k FROM w LIMIT 1) + (SELECT n FROM w LIMIT 1) FROM tail('s') LIMIT 1", "20"},
 		{"an effect in a branch that is not taken", "SELECT CASE WHEN k > 100 THEN (SELECT count(*) OVER " +
 			"(ROWS length(set_config('application_name', 'x', false)) PRECEDING) FROM s LIMIT 1) " +
 			"ELSE length(current_setting('application_name')) END FROM tail('s') LIMIT 1", "0"},
 		{"one state of a WITH query", "WITH w AS (SELECT * FROM s) " +
-			"SELECT (SELECT max(entry_id) + t.k FROM w) + (SELECT count(*) FROM w) FROM tail('s') t LIMIT 1", "12"},
+			"SELECT (SELECT max(entry_id) + t.k FROM w) + (SELECT count(*) FROM w) FROM tail('s') t LIMIT 1", "14"},
+		{"a join after the end", "SELECT count(*) FROM (SELECT max(entry_id) FROM " + firstTwo + ") w JOIN s ON entry_id <= max", "4"},
+		{"the same with the tail on the right", "SELECT count(*) FROM s JOIN (SELECT max(entry_id) FROM " + firstTwo + ") w ON entry_id <= max", "4"},
+		{"a summary before the tail", "SELECT n FROM (SELECT count(*) n FROM s) old, (SELECT max(k) FROM " + firstTwo + ") w", "2"},
+		{"a count after a wait", "SELECT (SELECT count(*) FROM s) >= 4 FROM tail('s', 4) LIMIT 1", "true"},
+		{"an outer join after the end", "SELECT max(k) FROM (SELECT max(entry_id) FROM " + firstTwo + ") w LEFT JOIN s ON entry_id = max", "9"},
+		{"IN after the end", "SELECT count(*) FROM (SELECT k FROM " + firstTwo + " GROUP BY k HAVING max(k) IN (SELECT k FROM s)) g", "2"},
 		{"new keys in HAVING", "SELECT k FROM " + firstTwo + " GROUP BY k HAVING k NOT IN (SELECT k FROM s) ORDER BY k LIMIT 1", "8"},
 		{"new keys in an aggregate", "SELECT count(*) FILTER (WHERE k NOT IN (SELECT k FROM s)) FROM " + firstTwo, "2"},
 		{"a tail in a branch that is not taken", "SELECT CASE WHEN k > 100 THEN " +
@@ -295,18 +301,19 @@ func TestExplainBesideTail(t *testing.T) {
 // A join sees the rows of its own transaction, and a summary of the followed stream stays as it was at the start.
 func TestJoinedWithTail(t *testing.T) {
 	for query, want := range map[string][]int{
-		"SELECT id FROM tail('s') t JOIN done ON id = k":                                         {9},
-		"SELECT k FROM tail('s') t JOIN (SELECT max(k) FROM s) old ON k > max":                   {8, 9},
-		"SELECT k FROM tail('s') WHERE k > (SELECT max(k) FROM s)":                               {8, 9},
-		"SELECT k FROM tail('s') WHERE k > ALL (SELECT k FROM s)":                                {8, 9},
-		"SELECT k FROM tail('s') WHERE k <> ALL (ARRAY(SELECT k FROM s))":                        {8, 9},
-		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s ORDER BY k)":                    {8, 9},
-		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s ORDER BY entry_id DESC)":        {8, 9},
-		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s UNION ALL SELECT id FROM done)": {8},
-		"SELECT k FROM tail('s') WHERE k::bigint NOT IN (SELECT k FROM s)":                       {8, 9},
-		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k::bigint FROM s)":                       {8, 9},
-		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s)":                               {8, 9},
-		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT DISTINCT k FROM s)":                      {8, 9},
+		"SELECT id FROM tail('s') t JOIN done ON id = k":                                                                 {9},
+		"SELECT k FROM tail('s') t JOIN (SELECT max(k) FROM s) old ON k > max":                                           {8, 9},
+		"SELECT k FROM tail('s') WHERE k > (SELECT max(k) FROM s)":                                                       {8, 9},
+		"SELECT t.k FROM tail('s') t JOIN s ON t.entry_id > s.entry_id WHERE s.entry_id = (SELECT max(entry_id) FROM s)": {8, 9},
+		"SELECT k FROM tail('s') WHERE k > ALL (SELECT k FROM s)":                                                        {8, 9},
+		"SELECT k FROM tail('s') WHERE k <> ALL (ARRAY(SELECT k FROM s))":                                                {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s ORDER BY k)":                                            {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s ORDER BY entry_id DESC)":                                {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s UNION ALL SELECT id FROM done)":                         {8},
+		"SELECT k FROM tail('s') WHERE k::bigint NOT IN (SELECT k FROM s)":                                               {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k::bigint FROM s)":                                               {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT k FROM s)":                                                       {8, 9},
+		"SELECT k FROM tail('s') WHERE k NOT IN (SELECT DISTINCT k FROM s)":                                              {8, 9},
 	} {
 		runCase(t, query, func(t *testing.T) {
 			writer, reader := tailScene(t)
@@ -326,7 +333,7 @@ func TestReadOnceBesideTail(t *testing.T) {
 		"SELECT k FROM %s WHERE k NOT IN (SELECT k FROM s)",
 		"SELECT k FROM %s WHERE (k, 0) > (SELECT max(k), 0 FROM s)",
 		"SELECT k FROM %s WHERE EXISTS (SELECT FROM done WHERE id + t.k > 1 + (SELECT max(k) FROM s))",
-		"SELECT k + 7 - (SELECT max(k) FROM s) FROM %s",
+		"SELECT CASE WHEN k > (SELECT max(k) FROM s) THEN k END FROM %s",
 		"SELECT k + 7 - old FROM %s, unnest(ARRAY(SELECT max(k) FROM s)) old",
 		"SELECT k FROM %s WHERE k NOT IN (SELECT k FROM s WHERE appended_at > clock_timestamp() - interval '1 day')",
 		"SELECT k FROM %s WHERE k > (SELECT max(k) FROM s WHERE appended_at > clock_timestamp() - interval '1 day')",

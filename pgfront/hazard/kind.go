@@ -70,7 +70,7 @@ var table = [...]struct{ name, risk string }{
 	TrimmedHistory:  {"trimmed_history", "a key's history is read without its first entries"},
 	ArchivedEntries: {"archived_entries", "a local read leaves out archived entries"},
 	LateTail:        {"late_tail", "a tail filters for entries that are before its beginning"},
-	TailReadsItself: {"tail_reads_itself", "a tail is compared with its own stream, and does not say which entries count"},
+	TailReadsItself: {"tail_reads_itself", "a query reads the stream of its tail, and does not say which entries count"},
 	EarlierLastval:  {"earlier_lastval", "lastval() may return the entry of another client of a pool"},
 	UnassignedIDs:   {"unassigned_ids", "a query uses ids or versions that its transaction's rows do not have yet"},
 	SkewedSnapshot:  {"skewed_snapshot", "a transaction sees two streams at different instants"},

@@ -73,7 +73,7 @@ func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
 		return n.cte.q.plan.open(r, outer)
 	}
 	shared, err := share(r, n.cte, func() (*sharedRows, error) {
-		in, err := r.openAt(r.momentOfOnce(n.cte.q.plan), n.cte.q.plan, outer)
+		in, err := r.openAt(r.momentOfOnce(n), n.cte.q.plan, outer)
 		return &sharedRows{in: in, kept: r.buffer("WITH query", n.cte, nil)}, err
 	})
 	if err != nil {

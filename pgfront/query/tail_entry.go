@@ -17,7 +17,10 @@ type tracedEntry struct {
 	// displaces says that a new entry may change or remove other rows of the plan, as it does below max() or LIMIT.
 	displaces bool
 	shared    bool // the scan is below a WITH query whose rows are kept
+	ended     bool // a step has read all entries before it returns a row
 }
+
+func (t tracedEntry) isFiltered() bool { return len(t.conds) > 0 }
 
 // traceEntry follows some operands and conditions over the rows of p down to a scan.
 func traceEntry(p planNode, scan *scanNode, operands, conds []expr) tracedEntry {
@@ -67,8 +70,18 @@ func (t *tracedEntry) enter(p planNode, input int) {
 		}
 	case *limitNode:
 		t.displace()
-	case *appendNode, *sortNode, *withNode:
+	case *appendNode, *withNode:
+	case *sortNode:
+		t.ended = true
 	case *projectSetNode:
+		t.translate(func(e expr) expr {
+			if _, high, _ := columnRange(e); high >= n.width {
+				return nil
+			}
+			return e
+		})
+	case *aggNode, *windowNode:
+		t.displaces, t.ended = true, true
 		t.translate(untraced)
 	default:
 		t.displaces = true

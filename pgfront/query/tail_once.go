@@ -23,9 +23,10 @@ func (r *run) followedStreams() map[OID]bool {
 	return r.followed
 }
 
-// readsFollowed reports whether a plan without a tail, or one of its subqueries, reads the stream of a tail.
-func (r *run) readsFollowed(p planNode) (reads bool) {
-	if r.follows && !follows(p) {
+// readsSnapshot reports whether a plan without a tail, or one of its subqueries, reads the stream of a tail, and does not
+// run late.
+func (r *run) readsSnapshot(p planNode) (reads bool) {
+	if r.follows && !follows(p) && !r.selfReads().late[lateKey(p)] {
 		walkWithSubqueries(p, func(p planNode) {
 			scan, ok := p.(*scanNode)
 			reads = reads || ok && !scan.follow && r.isFollowed(scan)
@@ -36,7 +37,7 @@ func (r *run) readsFollowed(p planNode) (reads bool) {
 
 // momentOfOnce is the moment for a plan whose rows are kept for the rest of the statement.
 func (r *run) momentOfOnce(p planNode) moment {
-	if r.readsFollowed(p) {
+	if r.readsSnapshot(p) {
 		return beforeTail
 	}
 	return besideTail
@@ -86,7 +87,7 @@ func hasAggregate(p planNode) (found bool) {
 
 // mayRunEarly reports whether a plan reads a followed stream, and neither waits for entries nor has an effect.
 func (r *run) mayRunEarly(p planNode) bool {
-	harmless := r.readsFollowed(p) && r.watch(p) != nil
+	harmless := r.readsSnapshot(p) && r.watch(p) != nil
 	if harmless {
 		walkWithSubqueries(p, func(planNode) {}, func(e expr) {
 			if c := callOf(e); c != nil && c.volatile && !onlyComputes(c.name) {

@@ -20,6 +20,9 @@ func (r *run) excludes(one, other tracedEntry) bool {
 		}
 		text := operand.String()
 		return slices.ContainsFunc(other.conds, func(cond expr) bool {
+			if !isNull(value) && !isExact(operand.typ()) && !isPlainComparison(cond, text) {
+				return false // 2 = 2.00, but they differ in other ways
+			}
 			cond = rewrite(cond, func(e expr) expr {
 				if e.typ() == operand.typ() && e.String() == text {
 					return value
@@ -35,17 +38,24 @@ func (r *run) excludes(one, other tracedEntry) bool {
 	})
 }
 
+func isPlainComparison(cond expr, operand string) bool {
+	t := termOf(cond, isKnownValue)
+	return t.kind == comparedTerm && !t.isPattern() && t.operand.String() == operand
+}
+
+func isKnownValue(e expr) bool { return fieldsIn(e) == nil && isFixedInRun(e) }
+
 // requiredValue splits a condition that leaves only one value for an operand. Otherwise it returns nil.
 func requiredValue(cond expr) (operand, value expr) {
 	if c, ok := cond.(*namedColumn); ok {
 		return c, newConstant(datum.Bool(true), datum.BoolOID)
 	}
-	t := termOf(cond, func(e expr) bool { return fieldsIn(e) == nil && isFixedInRun(e) })
+	t := termOf(cond, isKnownValue)
 	if t.kind != comparedTerm || t.t == datum.RecordOID {
 		return nil, nil
 	}
 	isAlike := t.operand.typ() == t.t || datum.IsInteger(t.operand.typ()) && datum.IsInteger(t.t)
-	if t.op == isNullOp || t.isEquality() && isAlike && isExact(t.t) {
+	if t.op == isNullOp || t.isEquality() && isAlike {
 		return t.operand, t.value
 	}
 	return nil, nil
@@ -70,8 +80,8 @@ func comparisonsIn(conds []expr) (list []comparisonBetween) {
 
 // relates reports whether the comparison says which entries count.
 //
-// Different fields may hold the same value, and an entry may ask for its own entry_id. Both count only if it is harmless
-// that the entry finds itself.
+// Different fields may hold the same value, and a comparison of positions may include the entry's own. These count only if
+// the caller takes it as harmless that the entry finds itself.
 func (c comparisonBetween) relates(stream *relation.Desc, harmless bool) bool {
 	other, own := fieldsIn(c.other), fieldsIn(c.own)
 	overlap := slices.ContainsFunc(other, func(a string) bool {
@@ -85,16 +95,16 @@ func (c comparisonBetween) relates(stream *relation.Desc, harmless bool) bool {
 	case c.op == "=" && byID && isColumn(c.own, stream, stream.EntryID):
 		return harmless
 	}
-	return c.asksForEarlier(stream)
+	return c.asksForEarlier(stream, harmless)
 }
 
 // asksForEarlier recognizes entry_id <= entry_id, version = version - 1, appended_at < appended_at and the like.
-func (c comparisonBetween) asksForEarlier(stream *relation.Desc) bool {
+func (c comparisonBetween) asksForEarlier(stream *relation.Desc, orItself bool) bool {
 	other, own := withoutOffset(c.other, "+"), withoutOffset(c.own, "-")
 	areBoth := func(index int) bool { return isColumn(other, stream, index) && isColumn(own, stream, index) }
 	isStrict := c.op == "<" || (other != c.other || own != c.own) && (c.op == "<=" || c.op == "=")
 	if areBoth(stream.EntryID) || stream.Key != nil && stream.Key.Version > 0 && areBoth(stream.Key.Version) {
-		return isStrict || c.op == "<="
+		return isStrict || orItself && c.op == "<="
 	}
 	return isStrict && areBoth(stream.AppendedAt) // BETWEEN on times has the entry itself by oversight
 }
@@ -114,11 +124,14 @@ func isColumn(e expr, stream *relation.Desc, index int) bool {
 // fieldsIn returns a path for each column or field of JSON that e reads. That of a whole is a prefix of those of its parts.
 func fieldsIn(e expr) (paths []string) {
 	walk(e, func(e expr) bool {
+		if member, ok := e.(*castMember); ok {
+			e = member.call2
+		}
 		switch e := e.(type) {
 		case *namedColumn:
 			paths = append(paths, e.name+"\x00")
 		case *call2:
-			if field, ok := e.right.(*constant); ok && (e.name == "->" || e.name == "->>") {
+			if field, ok := e.right.(*constant); ok && slices.Contains([]string{"->", "->>", "#>", "#>>"}, e.name) {
 				paths = append(paths, mapped(fieldsIn(e.left), func(path string) string { return path + field.String() + "\x00" })...)
 				return false
 			}

@@ -7,14 +7,15 @@ import "slices"
 //	SELECT * FROM tail('s') WHERE k NOT IN (SELECT k FROM s WHERE kind = 'paid')
 //
 // In the present, an entry may find itself. At the snapshot, it misses the other new entries. Only the author knows which is
-// meant, unless the conditions say how the two entries are related. Without that, a join or IN reads the snapshot, and the
-// statement gets hazard.TailReadsItself. A correlated subquery only gets the hazard.
+// meant, unless the conditions say how the two entries are related. Without that, a join or IN reads the stream only once,
+// and the statement gets hazard.TailReadsItself. A correlated subquery only gets the hazard.
 
 // selfReads are the parts of a statement that read a tail's stream, and do not say which entries count.
 type selfReads struct {
 	run           *run
 	joinReadsOnce map[*joinNode]bool
 	inReadsOnce   map[*query]bool
+	late          map[any]bool // by lateKey
 	streams       map[OID]bool // that have the hazard
 	nested        []nestedIn   // still to be checked
 }
@@ -30,7 +31,8 @@ func (r *run) selfReads() *selfReads {
 	if r.self != nil {
 		return r.self
 	}
-	s := &selfReads{run: r, joinReadsOnce: map[*joinNode]bool{}, inReadsOnce: map[*query]bool{}, streams: map[OID]bool{}}
+	s := &selfReads{run: r, joinReadsOnce: map[*joinNode]bool{}, inReadsOnce: map[*query]bool{},
+		late: map[any]bool{}, streams: map[OID]bool{}}
 	if r.follows {
 		walkWithSubqueries(r.root, s.checkStep, func(expr) {})
 	}
@@ -45,36 +47,41 @@ func (r *run) selfReads() *selfReads {
 }
 
 func (s *selfReads) checkStep(p planNode) {
-	exprs, input := expressionsOf(p), p
-	var required []expr // a row is dropped unless these are true
+	exprs, input, isForEachRow := expressionsOf(p), p, true
 	switch n := p.(type) {
 	case *scanNode:
-		exprs, required = n.filter, n.filter // its other expressions say where it begins
+		exprs = n.filter // the others say where it begins
 	case *joinNode:
 		s.checkJoin(n)
-		if n.kind == innerJoin {
-			required = n.conds
-		}
 	case *filterNode:
-		required = conjuncts(n.cond)
+		exprs = conjuncts(n.cond)
+	case *projectNode, *projectSetNode:
+		input = p.children()[0]
 	default:
 		if inputs := p.children(); len(inputs) == 1 {
 			input = inputs[0]
 		}
+		isForEachRow = false
 	}
-	for _, e := range exprs {
-		walk(e, func(e expr) bool {
-			if in, ok := e.(*quantifiedQuery); ok && in.keys != nil {
-				s.checkIn(in, input, slices.ContainsFunc(required, func(cond expr) bool { return withoutAttempt(cond) == e }))
-			} else if q := queryOf(e); q != nil && q.correlated {
+	for _, root := range exprs {
+		walk(root, func(e expr) bool {
+			q := queryOf(e)
+			switch in, _ := e.(*quantifiedQuery); {
+			case q == nil:
+			case q.correlated:
 				s.checkCorrelated(s.traceTails(input, q.outerReads, nil), q.plan, q.outerReads)
+			case in != nil && in.keys != nil:
+				s.checkIn(in, input, withoutAttempt(root))
+			case isForEachRow && !mayDropEntry(root, e):
+				s.checkOnce(q, input, root)
 			}
 			return true
 		})
 	}
 }
 
-func (s *selfReads) checkIn(in *quantifiedQuery, input planNode, wantsMatch bool) {
+// checkIn checks an IN within root, an expression over the rows of input.
+func (s *selfReads) checkIn(in *quantifiedQuery, input planNode, root expr) {
 	tails := s.traceTails(input, mapped(in.keys, func(k joinKey) expr { return k.left }), nil)
 	if tails == nil {
 		return
@@ -86,9 +93,13 @@ func (s *selfReads) checkIn(in *quantifiedQuery, input planNode, wantsMatch bool
 		return nil
 	}
 	operands := mapped(in.keys, func(k joinKey) expr { return rewrite(k.right, column) })
-	ops := slices.Repeat([]string{"="}, len(operands))
+	ops, wantsMatch := slices.Repeat([]string{"="}, len(operands)), !mayDropEntry(root, in)
 	once := s.checkKept(tails, keptPart{plan: in.q.plan, operands: operands, ops: ops, wantsMatch: wantsMatch, readsOnce: in.q.volatile})
 	s.inReadsOnce[in.q] = s.inReadsOnce[in.q] || once
+	// Without another condition, running late would add only the first entry itself, and later ones.
+	if once && wantsMatch && (root != in || haveEnded(tails) || slices.ContainsFunc(tails, tracedEntry.isFiltered)) {
+		s.runLate(in.q.plan)
+	}
 }
 
 func (s *selfReads) checkJoin(n *joinNode) {
@@ -105,6 +116,12 @@ func (s *selfReads) checkJoin(n *joinNode) {
 	inputs, overTail, overSide := n.children(), n.overSide(followed), n.overSide(side)
 	list := comparisonsIn(n.conds)
 	tails := s.traceTails(inputs[followed], mapped(list, func(c comparisonBetween) expr { return overTail(c.own) }), mapped(n.conds, overTail))
+	if _, isScan := maybeWrappedScan(inputs[side]); haveEnded(tails) && (isScan || n.leftFollows) { // a summary on the left comes first
+		s.runLate(inputs[side])
+		if isScan && n.kind == innerJoin { // it reads what the query has waited for
+			return
+		}
+	}
 	s.joinReadsOnce[n] = s.checkKept(tails, keptPart{
 		plan:       inputs[side],
 		operands:   mapped(list, func(c comparisonBetween) expr { return overSide(c.other) }),
@@ -155,7 +172,7 @@ func (s *selfReads) checkCorrelated(tails []tracedEntry, p planNode, reads []exp
 		relates := func(tail tracedEntry) bool {
 			return slices.ContainsFunc(scan.bounds, isFixedEnd) || slices.ContainsFunc(comparisonsIn(other.conds), func(c comparisonBetween) bool {
 				c.own = overOuterEntry(c.own, reads, tail.operands)
-				return c.relates(stream, !isColumn(c.other, stream, stream.EntryID))
+				return c.relates(stream, c.op != "=" || !isColumn(c.other, stream, stream.EntryID))
 			})
 		}
 		if other.shared || !s.isRelatedToAll(tails, other, relates) {
@@ -203,6 +220,17 @@ func (s *selfReads) traceTails(p planNode, operands, conds []expr) (tails []trac
 	return tails
 }
 
+// tailsOf returns those of some tails that follow the stream of a scan.
+func (s *selfReads) tailsOf(scan *scanNode, tails []tracedEntry) (its []tracedEntry) {
+	stopIfEnded(s.run.Ctx)
+	for _, t := range tails {
+		if t.scan.mayFollow(scan) && (t.scan.name == nil || s.run.isFollowed(scan)) {
+			its = append(its, t)
+		}
+	}
+	return its
+}
+
 // eachOwnScan visits the scans of a plan and its correlated subqueries that read the stream of some tails, with those tails.
 // It leaves an uncorrelated IN for later.
 func (s *selfReads) eachOwnScan(tails []tracedEntry, p planNode, visit func(within planNode, _ *scanNode, its []tracedEntry)) {
@@ -210,11 +238,7 @@ func (s *selfReads) eachOwnScan(tails []tracedEntry, p planNode, visit func(with
 		return
 	}
 	walkReadings(p, func(within planNode, scan *scanNode) {
-		stopIfEnded(s.run.Ctx)
-		its := slices.DeleteFunc(slices.Clone(tails), func(t tracedEntry) bool {
-			return !t.scan.mayFollow(scan) || (t.scan.name != nil && !s.run.isFollowed(scan))
-		})
-		if len(its) > 0 {
+		if its := s.tailsOf(scan, tails); its != nil {
 			visit(within, scan, its)
 		}
 	}, func(in *query) { s.nested = append(s.nested, nestedIn{in, tails}) })

@@ -78,9 +78,8 @@ func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
 }
 
 func errReadsItself(stream string) *pgerror.Error {
-	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" is compared with that stream itself", stream).
-		WithDetail("Where this happens in a join, after IN, or in a WITH query with several readers, the stream has only " +
-			"the entries that existed at the start. In a correlated subquery, it has the entry itself, and may have later ones.").
+	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" is combined with a read of that stream itself", stream).
+		WithDetail("Depending on the form of the query, an entry finds itself and later entries, or misses new ones before it.").
 		WithHint("Read the stream directly in a join or a correlated subquery, and say which entries count, as in s.entry_id < t.entry_id.")
 }
 

@@ -35,6 +35,8 @@ func tailMutants() []mutant {
 			test: itself, old: "ok && !v.IsTrue()", new: "ok || v.IsTrue()"},
 		{name: "tails: a summary catches up with its tail", dir: query, file: "tail_self.go", rests: "tail_reads_itself",
 			test: itself, old: "!other.displaces && ", new: ""},
+		{name: "tails: a read after a wait has the snapshot", dir: query, file: "tail_late_read.go", rests: "tail_reads_itself",
+			test: itself, old: "s.late[lateKey(p)] = true", new: ""},
 		{name: "tails: a stale join says nothing", dir: reading, file: "snapshot.go", rests: "tail_reads_itself",
 			test: itself, old: "if !sn.warnedSelfRead {", new: "if false {"},
 		{name: "tails: a stream named at run time is not known as followed", dir: query, file: "tail_once.go", rests: meets,

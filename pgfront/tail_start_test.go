@@ -94,7 +94,7 @@ func TestTailInRepeatableRead(t *testing.T) {
 		exec(t, reader, "CLOSE c", "DECLARE c CURSOR FOR SELECT entry_id FROM tail('s')")
 		wantFetched(t, reader, 4, 5)
 		exec(t, writer, "TRIM STREAM s TO 5")
-		exec(t, reader, "CLOSE c", "DECLARE c CURSOR FOR SELECT entry_id FROM tail('s', 5) WHERE k > (SELECT 9 - count(*) FROM s)")
+		exec(t, reader, "CLOSE c", "DECLARE c CURSOR FOR SELECT entry_id FROM tail('s', 5) WHERE (k IN (SELECT k * entry_id FROM s)) IS TRUE")
 		wantFetched(t, reader, 5)
 	})
 }
@@ -266,9 +266,10 @@ func TestTailEnds(t *testing.T) {
 		{"the same with the tail on the right", "SELECT count(*) FROM s JOIN (SELECT max(entry_id) FROM " + firstTwo + ") w ON entry_id <= max", "4"},
 		{"a summary before the tail", "SELECT n FROM (SELECT count(*) n FROM s) old, (SELECT max(k) FROM " + firstTwo + ") w", "2"},
 		{"a count after a wait", "SELECT (SELECT count(*) FROM s) >= 4 FROM tail('s', 4) LIMIT 1", "true"},
+		{"a comparison after the end", "SELECT n > (SELECT count(*) - 3 FROM s) AND n < (SELECT count(*) FROM s) FROM (SELECT count(*) n FROM " + firstTwo + ") w", "true"},
+		{"an aggregate after a wait", "SELECT sum(k + (SELECT count(*) FROM s)) FROM tail('s', 4) WHERE entry_id <= 4", "13"},
 		{"an outer join after the end", "SELECT max(k) FROM (SELECT max(entry_id) FROM " + firstTwo + ") w LEFT JOIN s ON entry_id = max", "9"},
 		{"IN after the end", "SELECT count(*) FROM (SELECT k FROM " + firstTwo + " GROUP BY k HAVING max(k) IN (SELECT k FROM s)) g", "2"},
-		{"new keys in HAVING", "SELECT k FROM " + firstTwo + " GROUP BY k HAVING k NOT IN (SELECT k FROM s) ORDER BY k LIMIT 1", "8"},
 		{"new keys in an aggregate", "SELECT count(*) FILTER (WHERE k NOT IN (SELECT k FROM s)) FROM " + firstTwo, "2"},
 		{"a tail in a branch that is not taken", "SELECT CASE WHEN k > 100 THEN " +
 			"(SELECT max(k + (SELECT id FROM tail('done') LIMIT 1)) FROM s) ELSE k END FROM tail('s') LIMIT 1", "8"},
@@ -337,7 +338,6 @@ func TestReadOnceBesideTail(t *testing.T) {
 		"SELECT k + 7 - old FROM %s, unnest(ARRAY(SELECT max(k) FROM s)) old",
 		"SELECT k FROM %s WHERE k NOT IN (SELECT k FROM s WHERE appended_at > clock_timestamp() - interval '1 day')",
 		"SELECT k FROM %s WHERE k > (SELECT max(k) FROM s WHERE appended_at > clock_timestamp() - interval '1 day')",
-		"SELECT (SELECT sum(id + t.k + 6 - (SELECT max(k) FROM s)) FROM done) FROM %s",
 		"WITH old AS (SELECT max(k) n FROM s) SELECT k FROM %s " +
 			"WHERE EXISTS (SELECT FROM old WHERE k > n) OR EXISTS (SELECT FROM old WHERE k < -n)",
 		"SELECT k FROM generate_series(7, 9) k JOIN %s USING (k) WHERE k NOT IN (SELECT k FROM s)",

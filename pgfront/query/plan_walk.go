@@ -60,8 +60,8 @@ func walkWithSubqueries(p planNode, visitStep func(planNode), visitExpr func(exp
 }
 
 // walkReadings visits the scans that are opened whenever a plan runs, each with the plan that it is within: p, a correlated
-// subquery, or the way of a lookup that reads what belongs to one row. visitIn gets the uncorrelated subqueries of IN.
-func walkReadings(p planNode, visitScan func(within planNode, _ *scanNode), visitIn func(*query)) {
+// subquery, or the way of a lookup that reads what belongs to one row. visitOnce gets the uncorrelated subqueries.
+func walkReadings(p planNode, visitScan func(within planNode, _ *scanNode), visitOnce func(_ *query, isIn bool)) {
 	plans := []planNode{p}
 	add := func(p planNode) {
 		if !slices.Contains(plans, p) {
@@ -79,10 +79,11 @@ func walkReadings(p planNode, visitScan func(within planNode, _ *scanNode), visi
 			}
 			for _, e := range expressionsOf(p) {
 				walk(e, func(e expr) bool {
-					if in, ok := e.(*quantifiedQuery); ok && in.keys != nil {
-						visitIn(in.q)
-					} else if q := queryOf(e); q != nil && q.correlated {
+					in, _ := e.(*quantifiedQuery)
+					if q := queryOf(e); q != nil && q.correlated {
 						add(q.plan)
+					} else if q != nil {
+						visitOnce(q, in != nil && in.keys != nil)
 					}
 					return true
 				})

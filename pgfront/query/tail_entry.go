@@ -20,8 +20,6 @@ type tracedEntry struct {
 	ended     bool // a step has read all entries before it returns a row
 }
 
-func (t tracedEntry) isFiltered() bool { return len(t.conds) > 0 }
-
 // traceEntry follows some operands and conditions over the rows of p down to a scan.
 func traceEntry(p planNode, scan *scanNode, operands, conds []expr) tracedEntry {
 	t := tracedEntry{scan: scan, operands: operands, conds: conds}

@@ -2,11 +2,13 @@ package query
 
 import "slices"
 
-// A subquery that reads the followed stream once ends at the snapshot, so that it cannot drop the entry that first needs it.
-// Where it cannot do that anyway, it runs late instead: in the present, when it is first needed. Released programs wait
-// for an entry that way, and then read the stream:
+// A subquery that reads the followed stream once for the rows of its tail runs late: in the present, when a row first needs
+// it. Released programs wait for an entry that way, and then read the stream:
 //
 //	SELECT (SELECT sum(amount) FROM s) FROM tail('s', 1000) LIMIT 1
+//
+// But k > (SELECT max(k) FROM s) would drop the entry that first needs it. So a comparison keeps the snapshot if that has all
+// earlier entries, and NOT IN does, since it can only return more entries then.
 
 // mayDropEntry reports whether a condition or a value may fail because a subquery in it has more rows. That is so where it
 // meets the row below a negation, or in a comparison such as k > (SELECT max(k) FROM s).
@@ -27,28 +29,46 @@ func mayDropEntry(root, subquery expr) bool {
 	})
 }
 
-// checkOnce lets an uncorrelated subquery run late if it reads the stream of a tail of input. It is part of root, an
-// expression over the rows of input. One that only chooses rows of a joined table keeps the snapshot.
-func (s *selfReads) checkOnce(q *query, input planNode, root expr) {
+// isPositive reports whether a condition only joins a part of it to others by AND and OR.
+func isPositive(cond, part expr) bool {
+	j, ok := cond.(*junction)
+	return cond == part || ok && slices.ContainsFunc(j.args, func(arg expr) bool { return isPositive(arg, part) })
+}
+
+// isAboutTail is false for a condition that only chooses rows of a joined table. That is read when the join begins.
+func (s *selfReads) isAboutTail(cond expr, input planNode) bool {
 	var columns []expr
-	walk(root, func(e expr) bool {
+	walk(cond, func(e expr) bool {
 		if _, ok := e.(*column); ok {
 			columns = append(columns, e)
 		}
 		return true
 	})
-	tails := slices.DeleteFunc(s.traceTails(input, columns, nil), func(t tracedEntry) bool {
-		return columns != nil && !t.ended && !slices.ContainsFunc(t.operands, func(e expr) bool { return e != nil })
+	isTraced := func(e expr) bool { return e != nil }
+	return columns == nil || slices.ContainsFunc(s.traceTails(input, columns, nil), func(t tracedEntry) bool {
+		return t.ended || slices.ContainsFunc(t.operands, isTraced)
 	})
+}
+
+// checkOnce checks an uncorrelated subquery that does not follow IN, and is needed for the rows of some tails.
+func (s *selfReads) checkOnce(tails []tracedEntry, q *query, keepsSnapshot bool) {
 	reads := false
 	walkWithSubqueries(q.plan, func(p planNode) {
 		if scan, ok := p.(*scanNode); ok && s.tailsOf(scan, tails) != nil {
-			reads, s.streams[scan.rel.Desc().OID] = true, true
+			reads = true
+			s.streams[scan.rel.Desc().OID] = s.streams[scan.rel.Desc().OID] || !scan.hasFixedEnd()
 		}
 	}, func(expr) {})
-	if reads {
+	if reads && !keepsSnapshot {
 		s.runLate(q.plan)
 	}
+}
+
+// hasFixedEnd reports whether entry_id has an upper bound that is the same for all outer rows.
+func (n *scanNode) hasFixedEnd() bool {
+	return slices.ContainsFunc(n.bounds, func(b bound) bool {
+		return b.isLast() && !contains(b.value, isOuterColumn) && !correlates(b.value)
+	})
 }
 
 // runLate marks a plan with all its parts, which must see the same entries.
@@ -67,4 +87,11 @@ func lateKey(p planNode) any {
 // haveEnded reports whether the tails have no more entries when the rows of their plan begin.
 func haveEnded(tails []tracedEntry) bool {
 	return !slices.ContainsFunc(tails, func(t tracedEntry) bool { return !t.ended })
+}
+
+// continueSnapshot reports whether the first row of each tail is the first entry after the snapshot.
+func continueSnapshot(tails []tracedEntry) bool {
+	return !slices.ContainsFunc(tails, func(t tracedEntry) bool {
+		return t.ended || t.scan.hasFirstEntry() || len(t.conds) > len(t.scan.bounds)
+	})
 }

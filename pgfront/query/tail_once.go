@@ -1,7 +1,8 @@
 package query
 
-// Some parts of a statement with a tail read the followed stream only once, as in k > (SELECT max(k) FROM s). They must end
-// at the snapshot, after which the tail begins. In the present they would have the tail's first entries, and drop them.
+// Some parts of a statement with a tail read the followed stream only once, as in k > (SELECT max(k) FROM s). They end at the
+// snapshot, after which the tail begins: in the present they would have the tail's first entries, and drop them.
+// tail_late_read.go has the exceptions.
 
 // isFollowed reports whether the statement has a tail of the stream that a scan reads. A tail whose stream is named by an
 // expression counts once it has begun.

@@ -8,7 +8,7 @@ import "slices"
 //
 // In the present, an entry may find itself. At the snapshot, it misses the other new entries. Only the author knows which is
 // meant, unless the conditions say how the two entries are related. Without that, a join or IN reads the stream only once,
-// and the statement gets hazard.TailReadsItself. A correlated subquery only gets the hazard.
+// and the statement gets hazard.TailReadsItself. Other subqueries only get the hazard.
 
 // selfReads are the parts of a statement that read a tail's stream, and do not say which entries count.
 type selfReads struct {
@@ -22,8 +22,9 @@ type selfReads struct {
 
 // nestedIn is an IN within a part that is read for the rows of some tails.
 type nestedIn struct {
-	q     *query
-	tails []tracedEntry
+	q      *query
+	tails  []tracedEntry
+	isLate bool // if it is read once
 }
 
 // selfReads examines the plan at its first call, and again after a tail has named another stream.
@@ -40,6 +41,9 @@ func (r *run) selfReads() *selfReads {
 		in := s.nested[i]
 		if _, isDecided := s.inReadsOnce[in.q]; !isDecided { // the planner copies a tail's conditions to what it is joined with
 			s.inReadsOnce[in.q] = s.checkKept(in.tails, keptPart{plan: in.q.plan, readsOnce: in.q.volatile})
+			if s.inReadsOnce[in.q] && in.isLate {
+				s.runLate(in.q.plan)
+			}
 		}
 	}
 	r.self = s
@@ -47,21 +51,23 @@ func (r *run) selfReads() *selfReads {
 }
 
 func (s *selfReads) checkStep(p planNode) {
-	exprs, input, isForEachRow := expressionsOf(p), p, true
+	exprs, input, isCondition := expressionsOf(p), p, true
 	switch n := p.(type) {
-	case *scanNode:
-		exprs = n.filter // the others say where it begins
+	case *limitNode, *oneTimeFilterNode: // they are evaluated before any row
+		return
+	case *scanNode: // so is all that says where it begins
+		isBound := func(e expr) bool { return slices.ContainsFunc(n.bounds, func(b bound) bool { return b.cond == e }) }
+		exprs = slices.DeleteFunc(slices.Clone(n.filter), isBound)
 	case *joinNode:
 		s.checkJoin(n)
+		isCondition = n.kind == innerJoin
 	case *filterNode:
 		exprs = conjuncts(n.cond)
-	case *projectNode, *projectSetNode:
-		input = p.children()[0]
 	default:
 		if inputs := p.children(); len(inputs) == 1 {
 			input = inputs[0]
 		}
-		isForEachRow = false
+		isCondition = false
 	}
 	for _, root := range exprs {
 		walk(root, func(e expr) bool {
@@ -69,108 +75,31 @@ func (s *selfReads) checkStep(p planNode) {
 			switch in, _ := e.(*quantifiedQuery); {
 			case q == nil:
 			case q.correlated:
-				s.checkCorrelated(s.traceTails(input, q.outerReads, nil), q.plan, q.outerReads)
+				s.checkCorrelated(s.traceTails(input, q.outerReads, nil), q.plan, q.outerReads, isCondition)
 			case in != nil && in.keys != nil:
-				s.checkIn(in, input, withoutAttempt(root))
-			case isForEachRow && !mayDropEntry(root, e):
-				s.checkOnce(q, input, root)
+				s.checkIn(in, input, withoutAttempt(root), isCondition)
+			default:
+				tails := s.traceTails(input, nil, nil)
+				s.checkOnce(tails, q, mayDropEntry(root, e) && continueSnapshot(tails) || isCondition && !s.isAboutTail(root, input))
 			}
 			return true
 		})
 	}
 }
 
-// checkIn checks an IN within root, an expression over the rows of input.
-func (s *selfReads) checkIn(in *quantifiedQuery, input planNode, root expr) {
-	tails := s.traceTails(input, mapped(in.keys, func(k joinKey) expr { return k.left }), nil)
-	if tails == nil {
-		return
-	}
-	column := func(e expr) expr {
-		if slot, ok := e.(*slot); ok && slices.Contains(in.slots, slot) {
-			return in.q.columnExpr(slices.Index(in.slots, slot))
-		}
-		return nil
-	}
-	operands := mapped(in.keys, func(k joinKey) expr { return rewrite(k.right, column) })
-	ops, wantsMatch := slices.Repeat([]string{"="}, len(operands)), !mayDropEntry(root, in)
-	once := s.checkKept(tails, keptPart{plan: in.q.plan, operands: operands, ops: ops, wantsMatch: wantsMatch, readsOnce: in.q.volatile})
-	s.inReadsOnce[in.q] = s.inReadsOnce[in.q] || once
-	// Without another condition, running late would add only the first entry itself, and later ones.
-	if once && wantsMatch && (root != in || haveEnded(tails) || slices.ContainsFunc(tails, tracedEntry.isFiltered)) {
-		s.runLate(in.q.plan)
-	}
-}
-
-func (s *selfReads) checkJoin(n *joinNode) {
-	if n.lateral {
-		s.checkCorrelated(s.traceTails(n.left, n.lateralReads, nil), n.right, n.lateralReads)
-	}
-	if n.lateral || n.leftFollows == n.rightFollows {
-		return
-	}
-	followed, side := 0, 1
-	if n.rightFollows {
-		followed, side = side, followed
-	}
-	inputs, overTail, overSide := n.children(), n.overSide(followed), n.overSide(side)
-	list := comparisonsIn(n.conds)
-	tails := s.traceTails(inputs[followed], mapped(list, func(c comparisonBetween) expr { return overTail(c.own) }), mapped(n.conds, overTail))
-	if _, isScan := maybeWrappedScan(inputs[side]); haveEnded(tails) && (isScan || n.leftFollows) { // a summary on the left comes first
-		s.runLate(inputs[side])
-		if isScan && n.kind == innerJoin { // it reads what the query has waited for
-			return
-		}
-	}
-	s.joinReadsOnce[n] = s.checkKept(tails, keptPart{
-		plan:       inputs[side],
-		operands:   mapped(list, func(c comparisonBetween) expr { return overSide(c.other) }),
-		ops:        mapped(list, func(c comparisonBetween) string { return c.op }),
-		conds:      mapped(n.conds, overSide),
-		wantsMatch: n.kind == innerJoin,
-		readsOnce:  !n.endless && n.preserves(side), // see keepFresh
-	})
-}
-
-// keptPart is a plan whose rows a join or IN keeps.
-type keptPart struct {
-	plan       planNode
-	operands   []expr   // over its rows
-	ops        []string // compare each operand with that of the tail
-	conds      []expr   // that a row has to meet to match
-	wantsMatch bool     // an entry is kept if it finds a row, so finding itself cannot drop it
-	readsOnce  bool     // whatever its conditions are
-}
-
-// checkKept reports whether a part reads the stream of a tail, and must not or cannot keep up with it.
-func (s *selfReads) checkKept(tails []tracedEntry, part keptPart) (once bool) {
-	fresh := s.run.refresher(part.plan)
-	isClear := func(scan *scanNode, tails []tracedEntry) bool {
-		other, stream := traceEntry(part.plan, scan, part.operands, part.conds), scan.rel.Desc()
-		return !other.displaces && (!other.shared || fresh.scan != nil) && s.isRelatedToAll(tails, other, func(tail tracedEntry) bool {
-			for i, op := range part.ops {
-				if (comparisonBetween{other.operands[i], op, tail.operands[i]}).relates(stream, part.wantsMatch) {
-					return true
-				}
-			}
-			return false
-		})
-	}
-	s.eachOwnScan(tails, part.plan, func(within planNode, scan *scanNode, tails []tracedEntry) {
-		if part.readsOnce || fresh == nil || within != part.plan || !isClear(scan, tails) {
-			once, s.streams[scan.rel.Desc().OID] = true, true
-		}
-	})
-	return once
-}
-
 // checkCorrelated checks a plan that runs for each row. reads are the columns of that row, and the operands of the tails.
-func (s *selfReads) checkCorrelated(tails []tracedEntry, p planNode, reads []expr) {
-	s.eachOwnScan(tails, p, func(within planNode, scan *scanNode, tails []tracedEntry) {
+func (s *selfReads) checkCorrelated(tails []tracedEntry, p planNode, reads []expr, isCondition bool) {
+	visitOnce := func(q *query, isIn bool) {
+		if isIn {
+			s.nested = append(s.nested, nestedIn{q, tails, !continueSnapshot(tails)})
+		} else {
+			s.checkOnce(tails, q, isCondition && continueSnapshot(tails))
+		}
+	}
+	s.eachOwnScan(tails, p, visitOnce, func(within planNode, scan *scanNode, tails []tracedEntry) {
 		other, stream := traceEntry(within, scan, nil, nil), scan.rel.Desc()
-		isFixedEnd := func(b bound) bool { return b.isLast() && !contains(b.value, isOuterColumn) && !correlates(b.value) }
 		relates := func(tail tracedEntry) bool {
-			return slices.ContainsFunc(scan.bounds, isFixedEnd) || slices.ContainsFunc(comparisonsIn(other.conds), func(c comparisonBetween) bool {
+			return scan.hasFixedEnd() || slices.ContainsFunc(comparisonsIn(other.conds), func(c comparisonBetween) bool {
 				c.own = overOuterEntry(c.own, reads, tail.operands)
 				return c.relates(stream, c.op != "=" || !isColumn(c.other, stream, stream.EntryID))
 			})
@@ -232,8 +161,10 @@ func (s *selfReads) tailsOf(scan *scanNode, tails []tracedEntry) (its []tracedEn
 }
 
 // eachOwnScan visits the scans of a plan and its correlated subqueries that read the stream of some tails, with those tails.
-// It leaves an uncorrelated IN for later.
-func (s *selfReads) eachOwnScan(tails []tracedEntry, p planNode, visit func(within planNode, _ *scanNode, its []tracedEntry)) {
+// visitOnce gets the uncorrelated subqueries.
+func (s *selfReads) eachOwnScan(tails []tracedEntry, p planNode, visitOnce func(_ *query, isIn bool),
+	visit func(within planNode, _ *scanNode, its []tracedEntry),
+) {
 	if tails == nil {
 		return
 	}
@@ -241,5 +172,5 @@ func (s *selfReads) eachOwnScan(tails []tracedEntry, p planNode, visit func(with
 		if its := s.tailsOf(scan, tails); its != nil {
 			visit(within, scan, its)
 		}
-	}, func(in *query) { s.nested = append(s.nested, nestedIn{in, tails}) })
+	}, visitOnce)
 }

@@ -11,8 +11,9 @@ import "slices"
 // earlier entries, and NOT IN does, since it can only return more entries then.
 
 // mayDropEntry reports whether a condition or a value may fail because a subquery in it has more rows. That is so where it
-// meets the row below a negation, or in a comparison such as k > (SELECT max(k) FROM s).
+// meets the row below a negation, or where the row must exceed it, as in k > (SELECT max(k) FROM s).
 func mayDropEntry(root, subquery expr) bool {
+	has := func(e expr) bool { return contains(e, func(e expr) bool { return e == subquery }) }
 	return contains(root, func(e expr) bool {
 		turns := false
 		switch e := e.(type) {
@@ -23,9 +24,9 @@ func mayDropEntry(root, subquery expr) bool {
 		case *quantifiedQuery:
 			turns = e.keys == nil
 		case *call2:
-			turns = e.name == "<>" || operators[e.name].negated != ""
+			turns = (e.name == ">" || e.name == ">=") && has(e.right) || (e.name == "<" || e.name == "<=") && has(e.left)
 		}
-		return turns && !isFixed(e) && contains(e, func(e expr) bool { return e == subquery })
+		return turns && !isFixed(e) && has(e)
 	})
 }
 
@@ -52,16 +53,24 @@ func (s *selfReads) isAboutTail(cond expr, input planNode) bool {
 
 // checkOnce checks an uncorrelated subquery that does not follow IN, and is needed for the rows of some tails.
 func (s *selfReads) checkOnce(tails []tracedEntry, q *query, keepsSnapshot bool) {
-	reads := false
-	walkWithSubqueries(q.plan, func(p planNode) {
-		if scan, ok := p.(*scanNode); ok && s.tailsOf(scan, tails) != nil {
-			reads = true
-			s.streams[scan.rel.Desc().OID] = s.streams[scan.rel.Desc().OID] || !scan.hasFixedEnd()
-		}
-	}, func(expr) {})
-	if reads && !keepsSnapshot {
+	streams, areBounded := s.ownStreams(tails, q)
+	if streams != nil && (areBounded || !keepsSnapshot) {
 		s.runLate(q.plan)
 	}
+	for _, stream := range streams {
+		s.streams[stream] = s.streams[stream] || !areBounded
+	}
+}
+
+// ownStreams returns the streams of some tails that a subquery reads. areBounded says that it names the last entry of each.
+func (s *selfReads) ownStreams(tails []tracedEntry, q *query) (streams []OID, areBounded bool) {
+	areBounded = true
+	walkWithSubqueries(q.plan, func(p planNode) {
+		if scan, ok := p.(*scanNode); ok && s.tailsOf(scan, tails) != nil {
+			streams, areBounded = append(streams, scan.rel.Desc().OID), areBounded && scan.hasFixedEnd()
+		}
+	}, func(expr) {})
+	return streams, areBounded
 }
 
 // hasFixedEnd reports whether entry_id has an upper bound that is the same for all outer rows.

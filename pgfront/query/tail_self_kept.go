@@ -22,7 +22,7 @@ func (s *selfReads) checkIn(in *quantifiedQuery, input planNode, root expr, isCo
 	s.inReadsOnce[in.q] = s.inReadsOnce[in.q] || once
 	isNegated := mayDropEntry(root, in)
 	keepsSnapshot := continueSnapshot(tails) && (isNegated || root == in) || isNegated && isCondition && !haveEnded(tails)
-	if once && !keepsSnapshot {
+	if _, areBounded := s.ownStreams(tails, in.q); once && (areBounded || !keepsSnapshot) {
 		s.runLate(in.q.plan)
 	}
 }
@@ -52,6 +52,7 @@ func (s *selfReads) checkJoin(n *joinNode) {
 		operands:   mapped(list, func(c comparisonBetween) expr { return overSide(c.other) }),
 		ops:        mapped(list, func(c comparisonBetween) string { return c.op }),
 		conds:      mapped(n.conds, overSide),
+		isJoined:   true,
 		wantsMatch: n.kind == innerJoin,
 		readsOnce:  !n.endless && n.preserves(side), // see keepFresh
 	})
@@ -63,6 +64,7 @@ type keptPart struct {
 	operands   []expr   // over its rows
 	ops        []string // compare each operand with that of the tail
 	conds      []expr   // that a row has to meet to match
+	isJoined   bool     // its subqueries have the snapshot, since they are needed before any row of the tail
 	wantsMatch bool     // an entry is kept if it finds a row, so finding itself cannot drop it
 	readsOnce  bool     // whatever its conditions are
 }
@@ -83,7 +85,9 @@ func (s *selfReads) checkKept(tails []tracedEntry, part keptPart) (once bool) {
 	}
 	visitOnce := func(q *query, isIn bool) {
 		if isIn {
-			s.nested = append(s.nested, nestedIn{q, tails, false})
+			s.nested = append(s.nested, nestedIn{q, tails, !part.isJoined && !continueSnapshot(tails)})
+		} else {
+			s.checkOnce(tails, q, part.isJoined)
 		}
 	}
 	s.eachOwnScan(tails, part.plan, visitOnce, func(within planNode, scan *scanNode, tails []tracedEntry) {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/walle-log/walle/engine/enginetest"
 )
 
 // A query for keys that the followed stream has not had would return nothing if each entry found itself.
@@ -71,6 +73,21 @@ func TestTailBesideItsStream(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A branch of UNION ALL has the snapshot, which may surprise after another one has waited for entries.
+func TestReadAfterAwaitedTail(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		var hazards []string
+		writer, reader := tailScene(t, notingHazards(&hazards))
+		defer execLater(t, writer, "INSERT INTO s VALUES (8)")()
+		var got string
+		err := reader.QueryRow(t.Context(), "SELECT array_agg(count)::text FROM "+
+			"(SELECT count(*) FROM tail('s', 1) WHERE entry_id <= 3 UNION ALL SELECT count(*) FROM s) u").Scan(&got)
+		if got != "{3,2}" || !slices.Equal(hazards, []string{"tail_reads_itself"}) {
+			t.Errorf("got %s with the hazards %q: %v", got, hazards, err)
+		}
+	})
 }
 
 // A tail that is compared with its own stream keeps up with it if the query says which entries count. Otherwise it gets a

@@ -53,7 +53,7 @@ func (s *selfReads) isAboutTail(cond expr, input planNode) bool {
 
 // checkOnce checks an uncorrelated subquery that does not follow IN, and is needed for the rows of some tails.
 func (s *selfReads) checkOnce(tails []tracedEntry, q *query, keepsSnapshot bool) {
-	streams, areBounded := s.ownStreams(tails, q)
+	streams, areBounded := s.ownStreams(tails, q.plan)
 	if streams != nil && (areBounded || !keepsSnapshot) {
 		s.runLate(q.plan)
 	}
@@ -62,10 +62,10 @@ func (s *selfReads) checkOnce(tails []tracedEntry, q *query, keepsSnapshot bool)
 	}
 }
 
-// ownStreams returns the streams of some tails that a subquery reads. areBounded says that it names the last entry of each.
-func (s *selfReads) ownStreams(tails []tracedEntry, q *query) (streams []OID, areBounded bool) {
+// ownStreams returns the streams of some tails that a plan reads. areBounded says that it names the last entry of each.
+func (s *selfReads) ownStreams(tails []tracedEntry, p planNode) (streams []OID, areBounded bool) {
 	areBounded = true
-	walkWithSubqueries(q.plan, func(p planNode) {
+	walkWithSubqueries(p, func(p planNode) {
 		if scan, ok := p.(*scanNode); ok && s.tailsOf(scan, tails) != nil {
 			streams, areBounded = append(streams, scan.rel.Desc().OID), areBounded && scan.hasFixedEnd()
 		}

@@ -61,6 +61,8 @@ func (s *selfReads) checkStep(p planNode) {
 	case *joinNode:
 		s.checkJoin(n)
 		isCondition = n.kind == innerJoin
+	case *appendNode:
+		s.checkUnion(n)
 	case *filterNode:
 		exprs = conjuncts(n.cond)
 	default:
@@ -84,6 +86,22 @@ func (s *selfReads) checkStep(p planNode) {
 			}
 			return true
 		})
+	}
+}
+
+// checkUnion finds a branch that has the snapshot, although an earlier one has waited for the end of a tail of its stream.
+func (s *selfReads) checkUnion(n *appendNode) {
+	var awaited []tracedEntry
+	for _, in := range n.inputs {
+		tails := s.traceTails(in, nil, nil)
+		if tails == nil && awaited != nil {
+			streams, _ := s.ownStreams(awaited, in)
+			for _, stream := range streams {
+				s.streams[stream] = true
+			}
+		} else if haveEnded(tails) {
+			awaited = append(awaited, tails...)
+		}
 	}
 }
 

@@ -22,7 +22,7 @@ func (s *selfReads) checkIn(in *quantifiedQuery, input planNode, root expr, isCo
 	s.inReadsOnce[in.q] = s.inReadsOnce[in.q] || once
 	isNegated := mayDropEntry(root, in)
 	keepsSnapshot := continueSnapshot(tails) && (isNegated || root == in) || isNegated && isCondition && !haveEnded(tails)
-	if _, areBounded := s.ownStreams(tails, in.q); once && (areBounded || !keepsSnapshot) {
+	if _, areBounded := s.ownStreams(tails, in.q.plan); once && (areBounded || !keepsSnapshot) {
 		s.runLate(in.q.plan)
 	}
 }

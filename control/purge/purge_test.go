@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -165,7 +166,10 @@ func TestRequestGetsNewPurge(t *testing.T) {
 			f.T.Error("a cancelled request succeeds")
 		}
 		f.purge("")
-		time.AfterFunc(500*time.Millisecond, func() {
+		var restarting sync.WaitGroup
+		defer restarting.Wait()
+		restarting.Go(func() {
+			<-time.After(500 * time.Millisecond)
 			f.Kill(2)
 			f.Start(2)
 		})

@@ -2,7 +2,6 @@ package query
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -29,7 +28,7 @@ func (r *run) excludes(one, other tracedEntry) bool {
 				}
 				return nil
 			})
-			if fieldsIn(cond) != nil {
+			if readsEntry(cond) {
 				return false
 			}
 			v, ok := fixedValue(cond, &frame{run: r})
@@ -43,7 +42,7 @@ func isPlainComparison(cond expr, operand string) bool {
 	return t.kind == comparedTerm && !t.isPattern() && t.operand.String() == operand
 }
 
-func isKnownValue(e expr) bool { return fieldsIn(e) == nil && isFixedInRun(e) }
+func isKnownValue(e expr) bool { return !readsEntry(e) && isFixedInRun(e) }
 
 // requiredValue splits a condition that leaves only one value for an operand. Otherwise it returns nil.
 func requiredValue(cond expr) (operand, value expr) {
@@ -78,24 +77,19 @@ func comparisonsIn(conds []expr) (list []comparisonBetween) {
 	return list
 }
 
-// relates reports whether the comparison says which entries count.
-//
-// Different fields may hold the same value, and a comparison of positions may include the entry's own. These count only if
-// the caller takes it as harmless that the entry finds itself.
-func (c comparisonBetween) relates(stream *relation.Desc, harmless bool) bool {
-	other, own := fieldsIn(c.other), fieldsIn(c.own)
-	overlap := slices.ContainsFunc(other, func(a string) bool {
-		return slices.ContainsFunc(own, func(b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) })
-	})
-	switch byID := isColumn(c.other, stream, stream.EntryID); {
-	case other == nil || own == nil:
+// relates reports whether the comparison says which entries count. One that includes the entry's own position does so only
+// with orItself. Only entry_id can be the target of a reference: any other column may repeat the value that refers to it.
+func (c comparisonBetween) relates(stream *relation.Desc, orItself bool) bool {
+	isID := func(e expr) bool { return isColumn(e, stream, stream.EntryID) }
+	switch byID := c.op == "=" && isID(c.other); {
+	case !readsEntry(c.other) || !readsEntry(c.own):
 		return false
-	case !overlap:
-		return c.op == "=" && (harmless || byID)
-	case c.op == "=" && byID && isColumn(c.own, stream, stream.EntryID):
-		return harmless
+	case byID && isID(c.own):
+		return orItself
+	case byID && !contains(c.own, isID):
+		return true
 	}
-	return c.asksForEarlier(stream, harmless)
+	return c.asksForEarlier(stream, orItself)
 }
 
 // asksForEarlier recognizes entry_id <= entry_id, version = version - 1, appended_at < appended_at and the like.
@@ -121,22 +115,6 @@ func isColumn(e expr, stream *relation.Desc, index int) bool {
 	return ok && index >= 0 && c.name == stream.Columns[index].Name
 }
 
-// fieldsIn returns a path for each column or field of JSON that e reads. That of a whole is a prefix of those of its parts.
-func fieldsIn(e expr) (paths []string) {
-	walk(e, func(e expr) bool {
-		if member, ok := e.(*castMember); ok {
-			e = member.call2
-		}
-		switch e := e.(type) {
-		case *namedColumn:
-			paths = append(paths, e.name+"\x00")
-		case *call2:
-			if field, ok := e.right.(*constant); ok && slices.Contains([]string{"->", "->>", "#>", "#>>"}, e.name) {
-				paths = append(paths, mapped(fieldsIn(e.left), func(path string) string { return path + field.String() + "\x00" })...)
-				return false
-			}
-		}
-		return true
-	})
-	return paths
+func readsEntry(e expr) bool {
+	return contains(e, func(e expr) bool { _, is := e.(*namedColumn); return is })
 }

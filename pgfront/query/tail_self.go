@@ -119,7 +119,7 @@ func (s *selfReads) checkCorrelated(tails []tracedEntry, p planNode, reads []exp
 		relates := func(tail tracedEntry) bool {
 			return scan.hasFixedEnd() || slices.ContainsFunc(comparisonsIn(other.conds), func(c comparisonBetween) bool {
 				c.own = overOuterEntry(c.own, reads, tail.operands)
-				return c.relates(stream, c.op != "=" || !isColumn(c.other, stream, stream.EntryID))
+				return c.relates(stream, c.op != "=")
 			})
 		}
 		if other.shared || !s.isRelatedToAll(tails, other, relates) {
@@ -130,7 +130,7 @@ func (s *selfReads) checkCorrelated(tails []tracedEntry, p planNode, reads []exp
 
 // overOuterEntry replaces the outer columns of e, which are among reads, by their traces. It returns nil if one has none.
 func overOuterEntry(e expr, reads, traces []expr) expr {
-	isTraced := fieldsIn(e) == nil
+	isTraced := !readsEntry(e)
 	e = rewrite(e, func(e expr) expr {
 		outer, ok := e.(*outerColumn)
 		if !ok {

@@ -97,7 +97,7 @@ func walkReadings(p planNode, visitScan func(within planNode, _ *scanNode), visi
 func expressionsOf(p planNode) []expr {
 	switch n := p.(type) {
 	case *scanNode:
-		return slices.Concat(n.filter, mapped(n.bounds, func(b bound) expr { return b.value }), []expr{n.from, n.name})
+		return slices.Concat(n.filter, n.startExprs())
 	case *aggNode:
 		return n.reads()
 	case *windowNode:

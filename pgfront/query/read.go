@@ -151,6 +151,9 @@ func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
+	if spec.Continuous {
+		r.checkTailInSubquery(nil)
+	}
 	spec.Columns, spec.Codec = n.used, r.Codec
 	r.Catalog.CountSeek(n.pages.Desc(), spec.Keys != nil)
 	return r.view(n.pages).(relation.Pages).ReadPage(r.Ctx, spec)

@@ -29,11 +29,12 @@ type run struct {
 	spillPanic         error             // fails this statement, and not the one that has made it spill
 	hashWidth          int               // see hashedBits; 0 before the first call
 	snapshot           relation.Snapshot // nil: relations are read as they are
-	root               planNode          // of the statement; nil for a list of expressions
+	root               planNode          // of the statement; nil for a list of expressions that reads no relation
 	follows            bool              // the statement reads a tail
 	followed           map[OID]bool      // see isFollowed; nil before its first call
 	self               *selfReads        // nil before the first call of that method
 	hasBegunTail       bool              // see beginTail
+	hasTailInSubquery  bool              // see checkTailInSubquery
 	moment             moment            // of the part of the plan that is running
 	keepsRows          bool              // it has begun a step that does: see rowBudget
 	openedCTEs         int
@@ -287,6 +288,7 @@ func (e *Exprs) eval(ctx context.Context, args, row []Value, evalList func([]exp
 	out = make([]Value, len(e.exprs))
 	f := &frame{row: row, run: newRun(ctx, e.env, args)}
 	if len(e.reads) > 0 && e.env.Snapshot != nil {
+		f.run.root = planOf(e.exprs)
 		if f.run.snapshot, err = e.env.Snapshot(ctx, e.tables, false); err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 // start returns the stream that a tail reads, and its ranges.
 func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, appended relation.Span, err error) {
 	r, stream := f.run, n.rel
+	r.checkTailInSubquery(n.startExprs())
 	defer r.leave(r.enter(atSnapshot))
 	spans, appended, err = n.ranges(f)
 	if err == nil && n.name != nil {
@@ -38,6 +39,11 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 		stream, err = viewStream(stream, n.rel.Desc(), n.used)
 	}
 	return stream, spans, appended, err
+}
+
+// startExprs returns the expressions that a tail evaluates before its first entry. Some may be nil.
+func (n *scanNode) startExprs() []expr {
+	return append(mapped(n.bounds, func(b bound) expr { return b.value }), n.from, n.name)
 }
 
 // hasFirstEntry reports whether a tail is told where to begin.

@@ -53,6 +53,11 @@ func (sn *snapshot) NoteSelfRead(stream string) {
 	}
 }
 
+// NoteTailInSubquery is relation.Snapshot's. It too only warns.
+func (sn *snapshot) NoteTailInSubquery() {
+	sn.reader.Hazards.Warn(hazard.TailInSubquery, errTailInSubquery)
+}
+
 // pin makes views for the streams among some relations that have none.
 func (sn *snapshot) pin(ctx context.Context, tables ...relation.Relation) error {
 	var views []*streamView

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-
-	"github.com/walle-log/walle/engine/enginetest"
 )
 
 // A query for keys that the followed stream has not had would return nothing if each entry found itself.
@@ -75,19 +73,32 @@ func TestTailBesideItsStream(t *testing.T) {
 	}
 }
 
-// A branch of UNION ALL has the snapshot, which may surprise after another one has waited for entries.
+// After a branch of UNION ALL has waited for entries, the next one shows the present. A followed stream keeps the snapshot,
+// and gets a warning.
 func TestReadAfterAwaitedTail(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		var hazards []string
-		writer, reader := tailScene(t, notingHazards(&hazards))
-		defer execLater(t, writer, "INSERT INTO s VALUES (8)")()
-		var got string
-		err := reader.QueryRow(t.Context(), "SELECT array_agg(count)::text FROM "+
-			"(SELECT count(*) FROM tail('s', 1) WHERE entry_id <= 3 UNION ALL SELECT count(*) FROM s) u").Scan(&got)
-		if got != "{3,2}" || !slices.Equal(hazards, []string{"tail_reads_itself"}) {
-			t.Errorf("got %s with the hazards %q: %v", got, hazards, err)
+	for _, waits := range []string{
+		"SELECT count(*) FROM tail('s', 1) WHERE entry_id <= 3",
+		"(SELECT 3 FROM tail('s', 1) WHERE entry_id = 3 EXCEPT SELECT 0)",
+		"SELECT count(k) FROM walle.read('s', continuous => true, wait => '9s', until => 3)",
+	} {
+		for reads, warnings := range map[string][]string{
+			"SELECT count(*) FROM done": nil,
+			"SELECT count(*) FROM s":    {"tail_reads_itself"},
+			"(SELECT count(*) FROM s UNION ALL SELECT k FROM tail('s', 9) LIMIT 1)": {"tail_reads_itself"},
+		} {
+			query := waits + " UNION ALL " + reads
+			runCase(t, query, func(t *testing.T) {
+				var hazards []string
+				writer, reader := tailScene(t, notingHazards(&hazards))
+				defer execLater(t, writer, "INSERT INTO done VALUES (8)", "INSERT INTO s VALUES (8)")()
+				var got string
+				err := reader.QueryRow(t.Context(), "SELECT array_agg(n)::text FROM ("+query+") u(n)").Scan(&got)
+				if got != "{3,2}" || !slices.Equal(hazards, warnings) {
+					t.Errorf("got %s with the hazards %q: %v", got, hazards, err)
+				}
+			})
 		}
-	})
+	}
 }
 
 // A tail that is compared with its own stream keeps up with it if the query says which entries count. Otherwise it gets a
@@ -95,6 +106,8 @@ func TestReadAfterAwaitedTail(t *testing.T) {
 func TestTailReadsItself(t *testing.T) {
 	const (
 		t1      = "tail('e') t "
+		paged   = "walle.read('e', '1', continuous => true, wait => '9s') t "
+		earlier = " WHERE entry_id < t.entry_id)"
 		paid    = "(SELECT k FROM e WHERE kind = 'paid')"
 		same    = "e ON e.k = t.k"
 		unknown = " WHERE e.k IS NULL"
@@ -108,17 +121,29 @@ func TestTailReadsItself(t *testing.T) {
 	quiet := func(ids ...int) outcome { return outcome{ids, false} }
 	warned := func(ids ...int) outcome { return outcome{ids, true} }
 	for from, want := range map[string]outcome{
-		t1 + "WHERE k NOT IN " + paid:                                                                                                      warned(2, 3, 4, 5, 7),
-		t1 + "WHERE k <> ALL " + paid:                                                                                                      warned(2, 3, 4, 5, 7),
-		t1 + "WHERE k IN " + paid:                                                                                                          warned(6),
-		t1 + "WHERE k + 0 NOT IN " + paid:                                                                                                  warned(2, 3, 4, 5, 7),
-		t1 + "WHERE kind = 'paid' AND k NOT IN " + paid:                                                                                    warned(2, 7),
-		t1 + "WHERE (SELECT t.k NOT IN " + paid + ")":                                                                                      warned(2, 3, 4, 5, 7),
-		t1 + "WHERE (k, version) NOT IN (SELECT k, version FROM e)":                                                                        warned(2, 3, 4, 5, 6, 7),
-		t1 + "WHERE parent IN (SELECT entry_id FROM e ORDER BY 1 DESC LIMIT 1)":                                                            warned(6),
-		t1 + "WHERE k NOT IN (SELECT n FROM numbers WHERE EXISTS (SELECT FROM e WHERE k = n))":                                             warned(2, 3, 4, 5, 7),
-		t1 + "WHERE k NOT IN (SELECT n FROM numbers WHERE n IN (SELECT k FROM e))":                                                         warned(2, 3, 4, 5, 7),
-		t1 + "WHERE k IN (SELECT n FROM numbers EXCEPT SELECT k FROM e)":                                                                   warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k NOT IN " + paid:                                                                 warned(2, 3, 4, 5, 7),
+		paged + "WHERE k NOT IN " + paid:                                                              warned(2, 3, 4, 5, 7),
+		paged + "JOIN " + same:                                                                        warned(6),
+		paged + "LEFT JOIN " + same + unknown:                                                         warned(2, 3, 4, 5, 7),
+		paged + "JOIN (SELECT max(k) FROM e) old ON k > max":                                          warned(2, 3, 4, 5, 7),
+		paged + "LEFT JOIN " + same + " AND e.entry_id < t.entry_id" + unknown:                        quiet(2, 4, 7),
+		paged + "JOIN e ON e.entry_id = t.parent":                                                     quiet(3, 5, 6),
+		t1 + "LEFT JOIN " + same + " AND e.entry_id <= t.entry_id - 0" + unknown:                      warned(2, 3, 4, 5, 7),
+		t1 + "LEFT JOIN " + same + " AND e.appended_at <= t.appended_at - interval '1 day'" + unknown: quiet(2, 3, 4, 5, 6, 7),
+		t1 + "WHERE k > (SELECT max(k) FROM e" + earlier:                                              quiet(2, 4, 7),
+		t1 + "WHERE k NOT IN (SELECT k FROM e" + earlier:                                              quiet(2, 4, 7),
+		t1 + "WHERE NOT EXISTS (SELECT FROM e WHERE k >= t.k AND entry_id < t.entry_id)":              quiet(2, 4, 7),
+		t1 + "LEFT JOIN e ON e.k >= t.k AND e.entry_id < t.entry_id" + unknown:                        quiet(2, 4, 7),
+		t1 + "WHERE k <> ALL " + paid:                                                                 warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k IN " + paid:                                                                     warned(6),
+		t1 + "WHERE k + 0 NOT IN " + paid:                                                             warned(2, 3, 4, 5, 7),
+		t1 + "WHERE kind = 'paid' AND k NOT IN " + paid:                                               warned(2, 7),
+		t1 + "WHERE (SELECT t.k NOT IN " + paid + ")":                                                 warned(2, 3, 4, 5, 7),
+		t1 + "WHERE (k, version) NOT IN (SELECT k, version FROM e)":                                   warned(2, 3, 4, 5, 6, 7),
+		t1 + "WHERE parent IN (SELECT entry_id FROM e ORDER BY 1 DESC LIMIT 1)":                       warned(6),
+		t1 + "WHERE k NOT IN (SELECT n FROM numbers WHERE EXISTS (SELECT FROM e WHERE k = n))":        warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k NOT IN (SELECT n FROM numbers WHERE n IN (SELECT k FROM e))":                    warned(2, 3, 4, 5, 7),
+		t1 + "WHERE k IN (SELECT n FROM numbers EXCEPT SELECT k FROM e)":                              warned(2, 3, 4, 5, 7),
 		t1 + "JOIN " + same:                                                                                                                warned(6),
 		t1 + "JOIN " + same + " AND e.kind = 'paid'":                                                                                       warned(6),
 		t1 + "LEFT JOIN " + same + " AND e.kind = 'paid'" + unknown:                                                                        warned(2, 3, 4, 5, 7),

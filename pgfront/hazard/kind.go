@@ -28,7 +28,7 @@ const (
 	ArchivedEntries
 	LateTail
 	TailReadsItself
-	TailInSubquery
+	LaggingTable
 	EarlierLastval
 	UnassignedIDs
 	SkewedSnapshot
@@ -72,7 +72,7 @@ var table = [...]struct{ name, risk string }{
 	ArchivedEntries: {"archived_entries", "a local read leaves out archived entries"},
 	LateTail:        {"late_tail", "a tail filters for entries that are before its beginning"},
 	TailReadsItself: {"tail_reads_itself", "a query reads the stream of its tail, and does not say which entries count"},
-	TailInSubquery:  {"tail_in_subquery", "a subquery waits for new entries, and the statement's tables stay at its snapshot"},
+	LaggingTable:    {"lagging_table", "a statement reads new entries, and a table that does not keep up with them"},
 	EarlierLastval:  {"earlier_lastval", "lastval() may return the entry of another client of a pool"},
 	UnassignedIDs:   {"unassigned_ids", "a query uses ids or versions that its transaction's rows do not have yet"},
 	SkewedSnapshot:  {"skewed_snapshot", "a transaction sees two streams at different instants"},

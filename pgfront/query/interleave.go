@@ -73,6 +73,7 @@ func (it *interleavedRows) Next(ctx context.Context) bool {
 			it.turn, paused = it.turn+1, paused+1
 		} else {
 			it.err = cmp.Or(err, b.rows.Close())
+			it.run.hasAwaitedTail = it.run.hasAwaitedTail || b.blocks
 			it.branches = slices.Delete(it.branches, it.turn, it.turn+1)
 		}
 	}
@@ -124,11 +125,12 @@ func (it *interleavedRows) Close() (err error) {
 func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
 	branches := make([]branch, len(n.inputs))
 	for i, in := range n.inputs {
-		m := atSnapshot
-		if n.tails[i].follows {
-			m = besideTail
-		}
-		branches[i] = branch{open: func() (Rows, error) { return r.openAt(m, in, outer) }, tailUse: n.tails[i]}
+		branches[i] = branch{tailUse: n.tails[i], open: func() (Rows, error) {
+			if n.tails[i].follows {
+				return in.open(r, outer)
+			}
+			return r.openAt(r.momentOfBranch(in), in, outer)
+		}}
 	}
 	return interleaved(r, branches)
 }

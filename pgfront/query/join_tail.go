@@ -23,8 +23,12 @@ func (n *joinNode) openBesideTail(r *run, outer *frame) (_ Rows, err error) {
 // remember which rows have matched.
 func (it *joinRows) keepFresh(side *joinSide, plan planNode) error {
 	r := it.f.run
-	if !r.selfReads().joinReadsOnce[it.node] && (!side.all || it.node.endless) {
+	readsItself := r.selfReads().joinReadsOnce[it.node]
+	if !readsItself && (!side.all || it.node.endless) {
 		side.fresh = r.refresher(plan)
+	}
+	if !readsItself && side.fresh == nil && r.snapshot != nil && readsTable(plan) {
+		r.snapshot.NoteLaggingTable()
 	}
 	switch {
 	case side.fresh != nil:

@@ -14,7 +14,7 @@ type moment uint8
 const (
 	// besideTail is the default: tables show the present, and tails begin at the snapshot.
 	besideTail moment = iota
-	// atSnapshot is for a branch of UNION ALL without a tail, and for all that says where a tail begins.
+	// atSnapshot is for a history in a branch of UNION ALL, and for all that says where a tail begins.
 	atSnapshot
 	// atPresent is for a part that runs again for each row of a tail. A tail within it begins when it is first read.
 	atPresent

@@ -97,7 +97,9 @@ func walkReadings(p planNode, visitScan func(within planNode, _ *scanNode), visi
 func expressionsOf(p planNode) []expr {
 	switch n := p.(type) {
 	case *scanNode:
-		return slices.Concat(n.filter, n.startExprs())
+		return slices.Concat(n.filter, mapped(n.bounds, func(b bound) expr { return b.value }), []expr{n.from, n.name})
+	case *readNode:
+		return n.args[:]
 	case *aggNode:
 		return n.reads()
 	case *windowNode:
@@ -125,6 +127,18 @@ func expressionsOf(p planNode) []expr {
 	return nil
 }
 
+// rowExpressionsOf leaves out those that a step evaluates before its first row, such as all that says where a scan begins.
+func rowExpressionsOf(p planNode) []expr {
+	switch n := p.(type) {
+	case *limitNode, *oneTimeFilterNode, *readNode:
+		return nil
+	case *scanNode:
+		isBound := func(e expr) bool { return slices.ContainsFunc(n.bounds, func(b bound) bool { return b.cond == e }) }
+		return slices.DeleteFunc(slices.Clone(n.filter), isBound)
+	}
+	return expressionsOf(p)
+}
+
 func argumentsOf(calls []*setCall) (args []expr) {
 	for _, c := range calls {
 		args = append(args, c.args...)
@@ -147,10 +161,13 @@ func sharedPart(p planNode) any {
 }
 
 // hasScan reports whether a plan has a scan that matches.
-func hasScan(p planNode, matches func(*scanNode) bool) (found bool) {
+func hasScan(p planNode, matches func(*scanNode) bool) bool {
+	return hasStep(p, func(p planNode) bool { scan, ok := p.(*scanNode); return ok && matches(scan) })
+}
+
+func hasStep(p planNode, matches func(planNode) bool) (found bool) {
 	walkPlan(p, func(p planNode) bool {
-		scan, ok := p.(*scanNode)
-		found = found || ok && matches(scan)
+		found = found || matches(p)
 		return !found
 	})
 	return found

@@ -59,7 +59,9 @@ func (a *analyzer) read(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*so
 	}
 	a.reads = append(a.reads, pages)
 	a.volatile++
-	a.hasTail = a.hasTail || node.follows()
+	if node.follows() {
+		a.hasTail, node.asTail = true, &scanNode{rel: pages, follow: true, from: newConstant(datum.Int(1), datum.Int8OID)}
+	}
 	return relationSource(node, desc, node.used, as, s)
 }
 
@@ -111,6 +113,8 @@ type readNode struct {
 	pages relation.Pages
 	args  [len(readParameters)]expr // nil if omitted
 	used  []bool
+	// asTail stands for the call where its stream is compared with other scans: see tailOf. It is never opened.
+	asTail *scanNode
 }
 
 // follows reports whether the call may be continuous. The plan then treats it as a tail.
@@ -151,8 +155,10 @@ func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	if spec.Continuous {
-		r.checkTailInSubquery(nil)
+	if n.follows() {
+		r.beginTail(n.pages.Desc())
+	} else {
+		r.checkLagging()
 	}
 	spec.Columns, spec.Codec = n.used, r.Codec
 	r.Catalog.CountSeek(n.pages.Desc(), spec.Keys != nil)

@@ -33,8 +33,9 @@ type run struct {
 	follows            bool              // the statement reads a tail
 	followed           map[OID]bool      // see isFollowed; nil before its first call
 	self               *selfReads        // nil before the first call of that method
-	hasBegunTail       bool              // see beginTail
-	hasTailInSubquery  bool              // see checkTailInSubquery
+	hasBegunTail       bool              // see runEarly
+	hasAwaitedTail     bool              // see momentOfBranch
+	hasCheckedLagging  bool              // see checkLagging
 	moment             moment            // of the part of the plan that is running
 	keepsRows          bool              // it has begun a step that does: see rowBudget
 	openedCTEs         int
@@ -288,7 +289,7 @@ func (e *Exprs) eval(ctx context.Context, args, row []Value, evalList func([]exp
 	out = make([]Value, len(e.exprs))
 	f := &frame{row: row, run: newRun(ctx, e.env, args)}
 	if len(e.reads) > 0 && e.env.Snapshot != nil {
-		f.run.root = planOf(e.exprs)
+		f.run.root = &valuesNode{rows: [][]expr{e.exprs}}
 		if f.run.snapshot, err = e.env.Snapshot(ctx, e.tables, false); err != nil {
 			return nil, err
 		}

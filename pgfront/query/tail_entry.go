@@ -23,8 +23,9 @@ type tracedEntry struct {
 // traceEntry follows some operands and conditions over the rows of p down to a scan.
 func traceEntry(p planNode, scan *scanNode, operands, conds []expr) tracedEntry {
 	t := tracedEntry{scan: scan, operands: operands, conds: conds}
-	hasIt := func(p planNode) bool { return hasScan(p, func(s *scanNode) bool { return s == scan }) }
-	for p = unmeasured(p); p != scan; {
+	isIt := func(p planNode) bool { return p == scan || tailOf(p) == scan }
+	hasIt := func(p planNode) bool { return hasStep(p, isIt) }
+	for p = unmeasured(p); !isIt(p); {
 		inputs := p.children()
 		i := slices.IndexFunc(inputs, hasIt)
 		if slices.ContainsFunc(inputs[i+1:], hasIt) { // it is read in several ways, each with its own conditions

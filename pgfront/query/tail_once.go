@@ -15,7 +15,7 @@ func (r *run) followedStreams() map[OID]bool {
 	if r.followed == nil {
 		r.followed = map[OID]bool{}
 		walkPlan(r.root, func(p planNode) bool {
-			if scan, ok := p.(*scanNode); ok && scan.follow && scan.name == nil {
+			if scan := tailOf(p); scan != nil && scan.name == nil {
 				r.followed[scan.rel.Desc().OID] = true
 			}
 			return true
@@ -26,14 +26,31 @@ func (r *run) followedStreams() map[OID]bool {
 
 // readsSnapshot reports whether a plan without a tail, or one of its subqueries, reads the stream of a tail, and does not
 // run late.
-func (r *run) readsSnapshot(p planNode) (reads bool) {
-	if r.follows && !follows(p) && !r.selfReads().late[lateKey(p)] {
-		walkWithSubqueries(p, func(p planNode) {
-			scan, ok := p.(*scanNode)
-			reads = reads || ok && !scan.follow && r.isFollowed(scan)
-		}, func(expr) {})
+func (r *run) readsSnapshot(p planNode) bool {
+	return r.follows && !follows(p) && !r.selfReads().late[lateKey(p)] && r.scanOfFollowed(p) != nil
+}
+
+// scanOfFollowed returns a scan in a plan or its subqueries that reads the stream of a tail, or nil.
+func (r *run) scanOfFollowed(p planNode) (found *scanNode) {
+	walkWithSubqueries(p, func(p planNode) {
+		if scan, ok := p.(*scanNode); ok && found == nil && !scan.follow && r.isFollowed(scan) {
+			found = scan
+		}
+	}, func(expr) {})
+	return found
+}
+
+// momentOfBranch is the moment for a branch of UNION ALL that has no tail. After another branch has waited for entries, it
+// shows the present, unless it may be the history that a tail continues.
+func (r *run) momentOfBranch(p planNode) moment {
+	if !r.hasAwaitedTail || r.moment != besideTail || r.snapshot == nil {
+		return atSnapshot
 	}
-	return reads
+	if scan := r.scanOfFollowed(p); scan != nil {
+		r.snapshot.NoteSelfRead(scan.rel.Desc().Name)
+		return atSnapshot
+	}
+	return besideTail
 }
 
 // momentOfOnce is the moment for a plan whose rows are kept for the rest of the statement.
@@ -54,9 +71,9 @@ func shareResult[T any](r *run, q *query, build func() (T, error)) (T, error) {
 	})
 }
 
-// beginTail runs the subqueries that read a followed stream once, and the aggregates of such WITH queries, before a trim
+// runEarly runs the subqueries that read a followed stream once, and the aggregates of such WITH queries, before a trim
 // can change their results. An error is kept for the first row that needs the result.
-func (r *run) beginTail(stream OID) {
+func (r *run) runEarly(stream OID) {
 	if !r.follows || (r.hasBegunTail && r.followed[stream]) {
 		return
 	}
@@ -77,13 +94,8 @@ func (r *run) beginTail(stream OID) {
 	})
 }
 
-func hasAggregate(p planNode) (found bool) {
-	walkPlan(p, func(p planNode) bool {
-		_, is := p.(*aggNode)
-		found = found || is
-		return !found
-	})
-	return found
+func hasAggregate(p planNode) bool {
+	return hasStep(p, func(p planNode) bool { _, is := p.(*aggNode); return is })
 }
 
 // mayRunEarly reports whether a plan reads a followed stream, and neither waits for entries nor has an effect.

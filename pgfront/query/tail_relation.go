@@ -104,10 +104,23 @@ func (c comparisonBetween) asksForEarlier(stream *relation.Desc, orItself bool) 
 }
 
 func withoutOffset(e expr, op string) expr {
-	if c, ok := e.(*call2); ok && c.name == op {
+	if c, ok := e.(*call2); ok && c.name == op && isAboveZero(c.right) {
 		return c.left
 	}
 	return e
+}
+
+func isAboveZero(e expr) bool {
+	c, ok := e.(*constant)
+	if !ok || c.value.IsNull() {
+		return false
+	}
+	if c.typ() == datum.IntervalOID {
+		span := c.value.Interval()
+		parts := []int64{int64(span.Months), int64(span.Days), span.Micros}
+		return slices.Min(parts) >= 0 && slices.Max(parts) > 0
+	}
+	return datum.IsInteger(c.typ()) && c.value.Int() > 0
 }
 
 func isColumn(e expr, stream *relation.Desc, index int) bool {

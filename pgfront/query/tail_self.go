@@ -51,18 +51,12 @@ func (r *run) selfReads() *selfReads {
 }
 
 func (s *selfReads) checkStep(p planNode) {
-	exprs, input, isCondition := expressionsOf(p), p, true
+	exprs, input, isCondition := rowExpressionsOf(p), p, true
 	switch n := p.(type) {
-	case *limitNode, *oneTimeFilterNode: // they are evaluated before any row
-		return
-	case *scanNode: // so is all that says where it begins
-		isBound := func(e expr) bool { return slices.ContainsFunc(n.bounds, func(b bound) bool { return b.cond == e }) }
-		exprs = slices.DeleteFunc(slices.Clone(n.filter), isBound)
+	case *scanNode:
 	case *joinNode:
 		s.checkJoin(n)
 		isCondition = n.kind == innerJoin
-	case *appendNode:
-		s.checkUnion(n)
 	case *filterNode:
 		exprs = conjuncts(n.cond)
 	default:
@@ -86,22 +80,6 @@ func (s *selfReads) checkStep(p planNode) {
 			}
 			return true
 		})
-	}
-}
-
-// checkUnion finds a branch that has the snapshot, although an earlier one has waited for the end of a tail of its stream.
-func (s *selfReads) checkUnion(n *appendNode) {
-	var awaited []tracedEntry
-	for _, in := range n.inputs {
-		tails := s.traceTails(in, nil, nil)
-		if tails == nil && awaited != nil {
-			streams, _ := s.ownStreams(awaited, in)
-			for _, stream := range streams {
-				s.streams[stream] = true
-			}
-		} else if haveEnded(tails) {
-			awaited = append(awaited, tails...)
-		}
 	}
 }
 
@@ -158,7 +136,7 @@ func (s *selfReads) isRelatedToAll(tails []tracedEntry, other tracedEntry, relat
 // traceTails calls traceEntry for each tail of a plan.
 func (s *selfReads) traceTails(p planNode, operands, conds []expr) (tails []tracedEntry) {
 	walkPlan(p, func(step planNode) bool {
-		if scan, ok := step.(*scanNode); ok && scan.follow {
+		if scan := tailOf(step); scan != nil {
 			stopIfEnded(s.run.Ctx)
 			tails = append(tails, traceEntry(p, scan, operands, conds))
 		}

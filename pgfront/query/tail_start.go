@@ -14,7 +14,6 @@ import (
 // start returns the stream that a tail reads, and its ranges.
 func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, appended relation.Span, err error) {
 	r, stream := f.run, n.rel
-	r.checkTailInSubquery(n.startExprs())
 	defer r.leave(r.enter(atSnapshot))
 	spans, appended, err = n.ranges(f)
 	if err == nil && n.name != nil {
@@ -30,10 +29,7 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 	if err != nil {
 		return nil, nil, appended, err
 	}
-	r.beginTail(stream.Desc().OID)
-	if r.snapshot != nil && r.selfReads().streams[stream.Desc().OID] {
-		r.snapshot.NoteSelfRead(stream.Desc().Name)
-	}
+	r.beginTail(stream.Desc())
 	stream = r.view(stream)
 	if n.name != nil {
 		stream, err = viewStream(stream, n.rel.Desc(), n.used)
@@ -41,9 +37,24 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 	return stream, spans, appended, err
 }
 
-// startExprs returns the expressions that a tail evaluates before its first entry. Some may be nil.
-func (n *scanNode) startExprs() []expr {
-	return append(mapped(n.bounds, func(b bound) expr { return b.value }), n.from, n.name)
+// beginTail gives the warnings that are due when a tail or a continuous walle.read() begins.
+func (r *run) beginTail(stream *relation.Desc) {
+	r.checkLagging()
+	r.runEarly(stream.OID)
+	if r.snapshot != nil && r.selfReads().streams[stream.OID] {
+		r.snapshot.NoteSelfRead(stream.Name)
+	}
+}
+
+// tailOf returns the scan that follows a stream, or stands for a continuous walle.read(). For other steps it returns nil.
+func tailOf(p planNode) *scanNode {
+	if read, ok := p.(*readNode); ok {
+		return read.asTail
+	}
+	if scan, ok := p.(*scanNode); ok && scan.follow {
+		return scan
+	}
+	return nil
 }
 
 // hasFirstEntry reports whether a tail is told where to begin.
@@ -97,7 +108,7 @@ func (a *analyzer) noteStarts(p planNode) {
 		case *joinNode:
 			row := t.sources(n)
 			for _, cond := range n.conds {
-				if n.keys == nil || !row.comparesPositions(cond) {
+				if n.keys == nil && len(n.conds) == 1 || !row.comparesPositions(cond) {
 					row.noteConditions(cond)
 				}
 			}
@@ -169,7 +180,7 @@ func (row rowSources) noteConditions(conds ...expr) {
 				row.noteCompared(list.left, list.array)
 			} else if q := queryOf(e); q != nil {
 				for _, read := range q.outerReads {
-					if !row.searchesByPosition(q, read) {
+					if !row.searchesByPosition(e, read) {
 						row.noteCompared(read, nil)
 					}
 				}
@@ -179,25 +190,27 @@ func (row rowSources) noteConditions(conds ...expr) {
 	}
 }
 
-// comparesPositions reports whether a condition is about one column of a tail and of its whole stream. Beside a join key,
-// that chooses among the entries of the key, and says nothing of where the tail begins.
+// comparesPositions reports whether a condition is about one column of a tail and of its whole stream. Beside another
+// condition of a join, that chooses among the matches, and says nothing of where the tail begins.
 func (row rowSources) comparesPositions(cond expr) bool {
 	c := row.of(cond)
 	isWhole := func(tail, other scanColumn) bool { return tail.scan.isTailOf(other.scan) && !other.scan.hasLastEntry() }
 	return len(c) == 2 && c[0].index == c[1].index && (isWhole(c[0], c[1]) || isWhole(c[1], c[0]))
 }
 
-// searchesByPosition is the same for a column of the row that a subquery reads.
-func (row rowSources) searchesByPosition(q *query, read expr) bool {
+// searchesByPosition is the same for a column of the row that a subquery reads. Only an EXISTS that has no other condition
+// on the row seems to look for a mark at which to begin.
+func (row rowSources) searchesByPosition(subquery, read expr) bool {
+	_, isExists := subquery.(*existsQuery)
 	return slices.ContainsFunc(row.of(read), func(c scanColumn) bool {
 		isSame := func(with comparisonBetween) bool {
 			own := bareColumn(with.other)
 			return own != nil && own.index == c.index
 		}
-		isKey := func(with comparisonBetween) bool { return with.op == "=" }
-		return hasScan(q.plan, func(scan *scanNode) bool {
+		isKey := func(with comparisonBetween) bool { return with.op == "=" || !isSame(with) }
+		return hasScan(queryOf(subquery).plan, func(scan *scanNode) bool {
 			withRow := slices.DeleteFunc(comparisonsIn(scan.conditions()), func(with comparisonBetween) bool { return !contains(with.own, isOuterColumn) })
-			return c.scan.isTailOf(scan) && slices.ContainsFunc(withRow, isSame) && slices.ContainsFunc(withRow, isKey)
+			return c.scan.isTailOf(scan) && slices.ContainsFunc(withRow, isSame) && (!isExists || slices.ContainsFunc(withRow, isKey))
 		})
 	})
 }

@@ -83,9 +83,10 @@ func errReadsItself(stream string) *pgerror.Error {
 		WithHint("Read the stream directly in a join or a correlated subquery, and say which entries count, as in s.entry_id < t.entry_id.")
 }
 
-var errTailInSubquery = pgerror.Newf(pgerrcode.Warning, "tables do not keep up with a tail in the subquery of an expression").
-	WithDetail("They show the statement's snapshot, so a new entry finds no row that was committed after the statement began.").
-	WithHint("Put the tail into the FROM clause of the statement, or wait for its entry in a separate statement.")
+var errLaggingTable = pgerror.Newf(pgerrcode.Warning, "a table does not keep up with the new entries that the statement reads").
+	WithDetail("An entry may find no row that was committed after the statement began.").
+	WithHint("Put a tail or a continuous walle.read() first in the statement's FROM, and add the table with JOIN or LEFT JOIN. " +
+		"Or read the table in a later statement.")
 
 // follower is a scan that goes on beyond the tail. Before it waits, what was
 // read so far is sent. It keeps only one page of entries: while its client does not

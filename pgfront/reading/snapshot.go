@@ -22,7 +22,7 @@ type snapshot struct {
 	growing map[growingKey]*streamView
 	pages   map[*streamPages]*streamPages // the execution's copy of each that is planned
 
-	warnedSelfRead bool
+	warnedSelfRead, warnedLagging bool
 }
 
 type growingKey struct {
@@ -53,9 +53,12 @@ func (sn *snapshot) NoteSelfRead(stream string) {
 	}
 }
 
-// NoteTailInSubquery is relation.Snapshot's. It too only warns.
-func (sn *snapshot) NoteTailInSubquery() {
-	sn.reader.Hazards.Warn(hazard.TailInSubquery, errTailInSubquery)
+// NoteLaggingTable is relation.Snapshot's. It too only warns.
+func (sn *snapshot) NoteLaggingTable() {
+	if !sn.warnedLagging {
+		sn.warnedLagging = true
+		sn.reader.Hazards.Warn(hazard.LaggingTable, errLaggingTable)
+	}
 }
 
 // pin makes views for the streams among some relations that have none.

@@ -45,8 +45,8 @@ type Snapshot interface {
 	TailPages() uint64
 	// NoteSelfRead says that the statement compares the tail of a stream with that stream, where an entry may find itself.
 	NoteSelfRead(stream string)
-	// NoteTailInSubquery says that a tail begins, and that the tables of its statement do not keep up with it.
-	NoteTailInSubquery()
+	// NoteLaggingTable says that the statement reads new entries, and a table that does not keep up with them.
+	NoteLaggingTable()
 }
 
 // Followed marks a stream that a snapshot needs only to tell where a tail begins.

@@ -1,0 +1,65 @@
+package pgfront_test
+
+import (
+	"slices"
+	"testing"
+)
+
+// A table that keeps the snapshot beside newer entries gets a warning, even with strict.
+func TestTableLagsBehindTail(t *testing.T) {
+	const (
+		next    = "(SELECT k FROM tail('s') LIMIT 1)"
+		page    = "walle.read('s', '2', wait => '9s')"
+		matched = "(SELECT k FROM tail('s') JOIN done ON id = k LIMIT 1)"
+	)
+	for query, want := range map[string]struct {
+		value  int
+		warned bool
+	}{
+		"SELECT " + matched: {1, true},
+		"SELECT (SELECT k FROM tail('s') t WHERE EXISTS (SELECT FROM done WHERE id = t.k) LIMIT 1)":                {1, true},
+		"SELECT (SELECT k FROM tail('s') t WHERE NOT EXISTS (SELECT FROM s WHERE k = t.k) LIMIT 1)":                {8, true},
+		"SELECT (SELECT k FROM tail('s' || '') t(k int) WHERE k IN (SELECT id FROM done) LIMIT 1)":                 {1, true},
+		"SELECT (SELECT k FROM walle.read('s', continuous => true, wait => '9s'), done WHERE id = k LIMIT 1)":      {1, true},
+		"SELECT count(*) FROM done WHERE id = " + next:                                                             {0, true},
+		"SELECT count(*) FROM s WHERE EXISTS (SELECT FROM tail('s', 4))":                                           {2, true},
+		"WITH w AS (SELECT k FROM tail('s') JOIN done ON id = k) SELECT (TABLE w LIMIT 1)":                         {1, true},
+		"SELECT " + matched + " UNION ALL SELECT k FROM tail('s', 9) LIMIT 1":                                      {1, true},
+		"SELECT k FROM tail('s', " + matched + ") LIMIT 1":                                                         {7, true},
+		"INSERT INTO done VALUES (" + matched + ") RETURNING id":                                                   {1, true},
+		"WITH w AS " + next + " SELECT count(*) FROM done, w WHERE id = (TABLE w)":                                 {0, true},
+		"WITH w AS (TABLE done) SELECT (SELECT k FROM tail('s', (SELECT id + 2 FROM w)) JOIN w ON id = k LIMIT 1)": {1, true},
+		"SELECT (SELECT k FROM tail('s', " + matched + ") LIMIT 1)":                                                {7, true},
+		"SELECT count(k) FROM walle.read('s', after => " + matched + ")":                                           {3, true},
+		"SELECT count(*) FROM " + next + " t FULL JOIN done ON id = k":                                             {2, true},
+		"SELECT min(id) + max(id) FROM " + page + " JOIN done ON id = k":                                           {2, true},
+		"SELECT count(k) FROM " + page + " r WHERE EXISTS (SELECT FROM done WHERE id = r.k)":                       {1, true},
+		"SELECT count(k) FROM " + page:                                                                             {2, false},
+		"SELECT count(k) FROM walle.read('s', (SELECT id FROM done))":                                              {1, false},
+		"SELECT count(k) FROM done, walle.read('s', id) WHERE k > 0":                                               {1, false},
+		"SELECT (SELECT k FROM done, tail('s', id + 2) LIMIT 1)":                                                   {8, false},
+		"SELECT id FROM walle.read('s', '2', wait => '9s', continuous => true) JOIN done ON id = k LIMIT 1":        {8, false},
+		"SELECT * FROM " + matched + " t":                                                                          {8, false},
+		"SELECT id FROM " + next + " t JOIN done ON id = k":                                                        {8, false},
+		"SELECT " + matched + " FROM tail('s', 1) LIMIT 1":                                                         {8, true},
+		"SELECT " + next: {8, false},
+		"SELECT " + next + " FROM pg_class LIMIT 1":                                               {8, false},
+		"SELECT (SELECT k FROM tail('s', (SELECT max(id) + 2 FROM done)) LIMIT 1)":                {8, false},
+		"SELECT (SELECT k FROM tail('s') WHERE entry_id > (SELECT max(entry_id) FROM s) LIMIT 1)": {8, false},
+		"SELECT CASE WHEN id = 1 THEN 0 ELSE " + next + " END FROM done":                          {0, false},
+	} {
+		runCase(t, query, func(t *testing.T) {
+			var hazards []string
+			writer, reader := tailScene(t, notingHazards(&hazards))
+			exec(t, reader, "SET strict = on")
+			defer execLater(t, writer, "INSERT INTO done VALUES (8)", "INSERT INTO s VALUES (8), (1)")()
+			var got int
+			if err := reader.QueryRow(t.Context(), query).Scan(&got); err != nil || got != want.value {
+				t.Errorf("got %d, want %d: %v", got, want.value, err)
+			}
+			if slices.Equal(hazards, []string{"lagging_table"}) != want.warned || !want.warned && hazards != nil {
+				t.Errorf("the hazards are %q", hazards)
+			}
+		})
+	}
+}

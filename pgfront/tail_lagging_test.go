@@ -34,6 +34,11 @@ func TestTableLagsBehindTail(t *testing.T) {
 		"SELECT count(*) FROM " + next + " t FULL JOIN done ON id = k":                                             {2, true},
 		"SELECT min(id) + max(id) FROM " + page + " JOIN done ON id = k":                                           {2, true},
 		"SELECT count(k) FROM " + page + " r WHERE EXISTS (SELECT FROM done WHERE id = r.k)":                       {1, true},
+		"SELECT k FROM done, tail('s', id + 2) WHERE id = k LIMIT 1":                                               {1, true},
+		"SELECT k FROM done LEFT JOIN tail('s') ON id = k LIMIT 1":                                                 {1, true},
+		"SELECT k FROM " + page + " JOIN done ON id = k UNION ALL SELECT id FROM tail('done', 9) LIMIT 1":          {1, true},
+		"SELECT k FROM done, tail('s', id + 2) LIMIT 1":                                                            {8, false},
+		"SELECT k FROM done, LATERAL (SELECT k FROM walle.read('s', id) LIMIT 1) p":                                {7, false},
 		"SELECT count(k) FROM " + page:                                                                             {2, false},
 		"SELECT count(k) FROM walle.read('s', (SELECT id FROM done))":                                              {1, false},
 		"SELECT count(k) FROM done, walle.read('s', id) WHERE k > 0":                                               {1, false},
@@ -61,5 +66,26 @@ func TestTableLagsBehindTail(t *testing.T) {
 				t.Errorf("the hazards are %q", hazards)
 			}
 		})
+	}
+}
+
+// Even a tail without a last entry may end. An outer join then returns the rows that have had no match.
+func TestOuterJoinAfterEndOfTail(t *testing.T) {
+	for _, tail := range []string{
+		"walle.read('s', continuous => $1, wait => '1s')",
+		"walle.read('s', continuous => NOT $1, wait => '1s', max_bytes => 1)",
+		"(SELECT * FROM tail('s', 1) WHERE $1)",
+		"(SELECT k FROM unnest(array_remove(ARRAY['s'], CASE WHEN NOT $1 THEN 's' END)) name, tail(name) t(k int))",
+	} {
+		for _, join := range []string{"LEFT", "FULL"} {
+			query := "SELECT id FROM done " + join + " JOIN " + tail + " t ON id = k WHERE id > 0 AND k IS NULL"
+			runCase(t, query, func(t *testing.T) {
+				_, reader := tailScene(t)
+				var got int
+				if err := reader.QueryRow(t.Context(), query, false).Scan(&got); err != nil || got != 1 {
+					t.Errorf("got %d, want 1: %v", got, err)
+				}
+			})
+		}
 	}
 }

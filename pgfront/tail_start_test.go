@@ -62,9 +62,10 @@ func TestTailBeginsAtSnapshot(t *testing.T) {
 		"SELECT t.* FROM done, LATERAL (" + ids + "tail('s') LIMIT id + 2) t": {3, 4, 5},
 		ids + last + " m, LATERAL (" + ids + "tail('s', max + 1) LIMIT 3) t":  {3, 4, 5},
 		ids + "(SELECT (SELECT max(entry_id) + id FROM s) AS next FROM done) m, LATERAL (" + ids + "tail('s', next) LIMIT 3) t": {3, 4, 5},
-		ids + "s UNION ALL " + ids + "tail('s')":                                      {1, 2, 3, 4, 5},
-		ids + "tail('s') UNION ALL " + ids + "s":                                      {1, 2, 3, 4, 5},
-		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "tail('s')":            {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s')":                           {1, 2, 3, 4, 5},
+		ids + "tail('s') UNION ALL " + ids + "s":                           {1, 2, 3, 4, 5},
+		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "tail('s')": {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "walle.read('s', (SELECT next_position FROM walle.read('s', keys => '{}')), continuous => true, wait => '9s', until => 5)": {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s' || '')":                                {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":                    {1, 2, 3, 4, 5},
 		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                          {2, 3, 4, 5},
@@ -106,7 +107,7 @@ func TestBesideTailIsPresent(t *testing.T) {
 		"SELECT id FROM tail('s') t, LATERAL (SELECT id FROM done WHERE id = t.k) d",
 		"SELECT id FROM tail('s') t JOIN done ON id = k",
 		"SELECT id FROM done JOIN tail('s') t ON id = k WHERE t.entry_id <= 4",
-		"SELECT id FROM done LEFT JOIN tail('s') t ON id >= k AND id < k + 1",
+		"SELECT id FROM done RIGHT JOIN tail('s') t ON id >= k AND id < k + 1",
 		"SELECT b.id FROM tail('s') t LEFT JOIN done a ON a.id = k LEFT JOIN done b ON b.id = a.id",
 		"SELECT id FROM tail('s') t JOIN (SELECT id, count(*) FROM done GROUP BY id) d ON id = k",
 		"SELECT id FROM tail('s') t, (SELECT id FROM done ORDER BY entry_id DESC LIMIT 1) latest",
@@ -242,7 +243,10 @@ func TestTailInArgument(t *testing.T) {
 func TestTailEnds(t *testing.T) {
 	const firstTwo = "(SELECT * FROM tail('s') LIMIT 2) t"
 	doubled := "SELECT k FROM tail('s', 1)"
-	for range 40 {
+	levels := "WITH w0 AS (SELECT k FROM walle.read('s') LIMIT 1)"
+	for i := range 40 {
+		levels += fmt.Sprintf(", w%d AS (%[2]s UNION ALL %[2]s LIMIT 1)", i+1,
+			fmt.Sprintf("(SELECT x.k FROM generate_series(1, 1) g, LATERAL (SELECT k + g k FROM w%d) x LIMIT 1)", i))
 		doubled = "SELECT unnest(ARRAY[k, k]) AS k FROM (" + doubled + ") t"
 	}
 	for _, c := range []struct{ name, query, want string }{
@@ -273,6 +277,11 @@ func TestTailEnds(t *testing.T) {
 		{"new keys in an aggregate", "SELECT count(*) FILTER (WHERE k NOT IN (SELECT k FROM s)) FROM " + firstTwo, "2"},
 		{"a tail in a branch that is not taken", "SELECT CASE WHEN k > 100 THEN " +
 			"(SELECT max(k + (SELECT id FROM tail('done') LIMIT 1)) FROM s) ELSE k END FROM tail('s') LIMIT 1", "8"},
+		{"WITH queries that double", levels + " SELECT (SELECT k FROM w40 LIMIT 1)", "47"},
+		{"a page and its tail after a wait", "SELECT count(n) FROM (SELECT count(*) FROM tail('s', 1) WHERE entry_id <= 3 UNION ALL " +
+			"SELECT k FROM walle.read('s') UNION ALL SELECT k FROM tail('s') WHERE entry_id <= 4) u(n)", "5"},
+		{"a history and a named tail after a wait", "SELECT sum(n) FROM (SELECT count(*) FROM tail('done', 1), pg_sleep(entry_id * 1.5) WHERE entry_id <= 1 " +
+			"UNION ALL SELECT sum(k) FROM s UNION ALL SELECT sum(k) FROM tail('s' || '') t(entry_id bigint, k int) WHERE entry_id <= 4) u(n)", "32"},
 		{"a key that doubles", "SELECT k FROM (" + doubled + ") t WHERE k NOT IN (SELECT k + 1 FROM s) LIMIT 1", "7"},
 		{"a side with an effect", "SELECT n FROM tail('s'), (SELECT max(length(set_config('application_name', " +
 			"current_setting('application_name') || 'x', false))) n FROM s) side LIMIT 1", "2"},
@@ -405,6 +414,7 @@ func TestLateTail(t *testing.T) {
 		"tail('s') t JOIN s mark ON mark.k = t.k AND mark.entry_id = 2 AND t.entry_id >= mark.entry_id": warned,
 		"tail('s') t WHERE EXISTS (SELECT FROM s WHERE k = t.k AND t.entry_id > k - 6)":                 warned,
 		"tail('s') t WHERE entry_id NOT IN (SELECT id FROM done)":                                       warned,
+		"tail('s') t JOIN s mark ON t.entry_id > mark.entry_id AND t.entry_id <= mark.entry_id + 1":     warned,
 		"tail('s') t WHERE entry_id = 2 OR k = 7":                                                       warned,
 		"tail('s') t WHERE entry_id IN (2, 3) OR k = 7":                                                 warned,
 		"tail('s') t WHERE k = 7 AND version > 1":                                                       warned,

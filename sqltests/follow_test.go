@@ -193,3 +193,15 @@ func TestIdle_Slow(t *testing.T) {
 	block := follow(t, c.DSN(1), "BEGIN", map[string]string{"idle_in_transaction_session_timeout": "10ms"})
 	wantCode(t, "a session that is idle in a transaction", block.end(), "25P03")
 }
+
+// Each level of these unions polls a waiting tail twice as often. That must not keep the statement from ending.
+func TestNestedUnionsOfTailTimeOut(t *testing.T) {
+	conn := connect(t, cluster(t, 1).DSN(1))
+	mustExec(t, conn, "CREATE STREAM s", "SET statement_timeout = '500ms'")
+	query := "WITH w0 AS (SELECT entry_id FROM tail('s'))"
+	for i := range 50 {
+		query += fmt.Sprintf(", w%d AS ((TABLE w%d LIMIT 1) UNION ALL (TABLE w%[2]d LIMIT 1))", i+1, i)
+	}
+	_, err := conn.Exec(t.Context(), query+" TABLE w50")
+	wantCode(t, "the statement", err, "57014")
+}

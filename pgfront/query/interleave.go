@@ -57,6 +57,9 @@ func (it *interleavedRows) Next(ctx context.Context) bool {
 			it.err, paused = it.await(ctx), 0
 			continue
 		}
+		if it.err = it.run.Tick(); it.err != nil { // nested unions may poll a shared tail very often
+			return false
+		}
 		it.turn %= len(it.branches)
 		b := &it.branches[it.turn]
 		if b.rows == nil {
@@ -129,10 +132,35 @@ func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
 			if n.tails[i].follows {
 				return in.open(r, outer)
 			}
-			return r.openAt(r.momentOfBranch(in), in, outer)
+			return r.openAt(r.momentOfBranch(in, n.inputs[i+1:]), in, outer)
 		}}
 	}
 	return interleaved(r, branches)
+}
+
+// momentOfBranch is the moment for a branch without a tail. After another branch has waited for entries, it shows the
+// present, unless it may be the history that a tail continues. That of a later branch may not have named its stream yet.
+func (r *run) momentOfBranch(p planNode, later []planNode) moment {
+	if !r.hasAwaitedTail || !r.follows || r.moment != besideTail || r.snapshot == nil {
+		return atSnapshot
+	}
+	anyIsNamedLater := slices.ContainsFunc(later, func(p planNode) bool {
+		return hasScan(p, func(scan *scanNode) bool { return scan.name != nil })
+	})
+	m := besideTail
+	walkWithSubqueries(p, func(p planNode) {
+		var stream *relation.Desc
+		if read, ok := p.(*readNode); ok {
+			stream = read.pages.Desc()
+		} else if scan, ok := p.(*scanNode); ok && scan.rel.Desc().EntryID >= 0 {
+			stream = scan.rel.Desc()
+		}
+		if stream != nil && (anyIsNamedLater || r.followedStreams()[stream.OID]) {
+			m = atSnapshot
+			r.snapshot.NoteSelfRead(stream.Name)
+		}
+	}, func(expr) {})
+	return m
 }
 
 // interleavedLateral are the rows of a join that follows a tail for each row of left, which it closes.

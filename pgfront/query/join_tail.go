@@ -19,22 +19,20 @@ func (n *joinNode) openBesideTail(r *run, outer *frame) (_ Rows, err error) {
 // keepFresh prepares the side that a tail is joined with. If that is to keep up, it begins empty, and refresh reads its
 // rows. Otherwise it is opened.
 //
-// An outer join that returns the side's unmatched rows at the end of the tail reads the side only once, since it must
-// remember which rows have matched.
+// An outer join that returns the side's unmatched rows reads the side only once, since it must remember which rows have
+// matched. Even a tail without a last entry may end, as it does below a false condition.
 func (it *joinRows) keepFresh(side *joinSide, plan planNode) error {
 	r := it.f.run
 	readsItself := r.selfReads().joinReadsOnce[it.node]
-	if !readsItself && (!side.all || it.node.endless) {
-		side.fresh = r.refresher(plan)
+	if !readsItself && !side.all {
+		if side.fresh = r.refresher(plan); side.fresh != nil {
+			return nil
+		}
 	}
-	if !readsItself && side.fresh == nil && r.snapshot != nil && readsTable(plan) {
+	if !readsItself && r.snapshot != nil && r.readsTable(plan) {
 		r.snapshot.NoteLaggingTable()
 	}
-	switch {
-	case side.fresh != nil:
-		side.all = false // the tail never ends, so no row is known to be unmatched
-		return nil
-	case r.moment == besideTail:
+	if r.moment == besideTail {
 		return side.open(plan, r.momentOfOnce(plan), &it.f)
 	}
 	return side.open(plan, besideTail, &it.f)

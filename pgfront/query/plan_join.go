@@ -32,7 +32,6 @@ type joinNode struct {
 	gate                      joinGate
 	// leftFollows and rightFollows tell of a side whether it reads a tail.
 	leftFollows, rightFollows bool
-	endless                   bool // one of those tails has no end
 	// tails is set for a lateral right side that has no end.
 	tails tailUse
 	// leftMoment and rightMoment are set only if a lateral right side reads a tail.

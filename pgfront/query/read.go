@@ -133,8 +133,12 @@ func (n *readNode) estimate(*explainer) Estimate {
 
 func (n *readNode) explain(*explainer) *ExplainNode { return &ExplainNode{Type: "Function Scan"} }
 
-func (n *readNode) open(r *run, outer *frame) (Rows, error) {
-	var args [len(readParameters)]Value
+// arguments evaluates the arguments. Those of a continuous call see the snapshot, like those of a tail.
+func (n *readNode) arguments(r *run, outer *frame) ([]Value, error) {
+	if n.follows() {
+		defer r.leave(r.enter(atSnapshot))
+	}
+	args := make([]Value, len(readParameters))
 	for i, p := range readParameters {
 		if n.args[i] == nil {
 			args[i] = p.omitted
@@ -151,7 +155,15 @@ func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 		}
 		args[i] = v
 	}
-	spec, err := pageSpec(args[:])
+	return args, nil
+}
+
+func (n *readNode) open(r *run, outer *frame) (Rows, error) {
+	args, err := n.arguments(r, outer)
+	if err != nil {
+		return nil, err
+	}
+	spec, err := pageSpec(args)
 	if err != nil {
 		return nil, err
 	}

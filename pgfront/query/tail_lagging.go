@@ -16,49 +16,67 @@ func (r *run) checkLagging() {
 		return
 	}
 	r.hasCheckedLagging = true
-	plans := []planNode{r.root}
-	walkWithSubqueries(r.root, func(planNode) {}, func(e expr) {
+	plans, lags := []planNode{r.root}, false
+	walkWithSubqueries(r.root, func(p planNode) { lags = lags || r.keepsTableAtSnapshot(p) }, func(e expr) {
 		if q := queryOf(e); q != nil && follows(q.plan) {
 			plans = append(plans, q.plan)
 		}
 	})
-	if (!r.follows || len(plans) > 1) && readsTable(plans...) {
+	if lags || (!r.follows || len(plans) > 1) && r.readsTable(plans...) {
 		r.snapshot.NoteLaggingTable()
 	}
 }
 
+// keepsTableAtSnapshot finds the steps that do so beside newer entries even in a statement that follows.
+func (r *run) keepsTableAtSnapshot(p planNode) bool {
+	switch n := p.(type) {
+	case *joinNode:
+		return n.leftMoment == atSnapshot && !n.leftOnlyStarts() && r.readsTable(n.left)
+	case *appendNode:
+		return n.tails != nil && slices.ContainsFunc(n.inputs, func(in planNode) bool {
+			return !follows(in) && hasPage(in) && r.readsTable(in)
+		})
+	}
+	return false
+}
+
 // readsTable reports whether some plans or their subqueries scan a stream, other than to say where a tail or a page begins.
-func readsTable(plans ...planNode) (reads bool) {
+func (r *run) readsTable(plans ...planNode) (reads bool) {
 	seen := map[*query]bool{}
-	addSubquery := func(e expr) bool {
+	var all planWalk
+	visitExpr := func(e expr) bool {
 		if q := queryOf(e); q != nil && !seen[q] {
-			seen[q], plans = true, append(plans, q.plan)
+			seen[q] = true
+			all.walk(q.plan)
 		}
 		return true
 	}
-	for i := 0; i < len(plans) && !reads; i++ {
-		walkPlan(plans[i], func(p planNode) bool {
-			switch n := p.(type) {
-			case *scanNode:
-				reads = reads || !n.follow && n.rel.Desc().EntryID >= 0
-			case *joinNode:
-				if n.leftOnlyStarts() {
-					plans = append(plans, n.right)
-					return false
-				}
-			}
-			for _, e := range rowExpressionsOf(p) {
-				walk(e, addSubquery)
-			}
-			return true
-		})
+	all.visit = func(p planNode) bool {
+		stopIfEnded(r.Ctx)
+		if scan, ok := p.(*scanNode); ok && !scan.follow && scan.rel.Desc().EntryID >= 0 {
+			reads = true
+		}
+		for _, e := range rowExpressionsOf(p) {
+			walk(e, visitExpr)
+		}
+		if join, ok := p.(*joinNode); ok && join.leftOnlyStarts() {
+			all.walk(join.right)
+			return false
+		}
+		return !reads
+	}
+	for _, p := range plans {
+		all.walk(p)
 	}
 	return reads
 }
 
 // leftOnlyStarts reports whether the left side only gives arguments to a tail or a page, as a table of positions does.
 func (n *joinNode) leftOnlyStarts() bool {
-	_, isPage := unmeasured(unfiltered(n.right)).(*readNode)
 	readsLeft := func(cond expr) bool { return !isFixed(cond) && !n.onRight(cond) }
-	return n.lateral && (isPage || n.rightFollows) && !slices.ContainsFunc(n.conds, readsLeft)
+	return n.lateral && (n.rightFollows || hasPage(n.right)) && !slices.ContainsFunc(n.conds, readsLeft)
+}
+
+func hasPage(p planNode) bool {
+	return hasStep(p, func(p planNode) bool { _, is := p.(*readNode); return is })
 }

@@ -26,31 +26,14 @@ func (r *run) followedStreams() map[OID]bool {
 
 // readsSnapshot reports whether a plan without a tail, or one of its subqueries, reads the stream of a tail, and does not
 // run late.
-func (r *run) readsSnapshot(p planNode) bool {
-	return r.follows && !follows(p) && !r.selfReads().late[lateKey(p)] && r.scanOfFollowed(p) != nil
-}
-
-// scanOfFollowed returns a scan in a plan or its subqueries that reads the stream of a tail, or nil.
-func (r *run) scanOfFollowed(p planNode) (found *scanNode) {
-	walkWithSubqueries(p, func(p planNode) {
-		if scan, ok := p.(*scanNode); ok && found == nil && !scan.follow && r.isFollowed(scan) {
-			found = scan
-		}
-	}, func(expr) {})
-	return found
-}
-
-// momentOfBranch is the moment for a branch of UNION ALL that has no tail. After another branch has waited for entries, it
-// shows the present, unless it may be the history that a tail continues.
-func (r *run) momentOfBranch(p planNode) moment {
-	if !r.hasAwaitedTail || r.moment != besideTail || r.snapshot == nil {
-		return atSnapshot
+func (r *run) readsSnapshot(p planNode) (reads bool) {
+	if r.follows && !follows(p) && !r.selfReads().late[lateKey(p)] {
+		walkWithSubqueries(p, func(p planNode) {
+			scan, ok := p.(*scanNode)
+			reads = reads || ok && !scan.follow && r.isFollowed(scan)
+		}, func(expr) {})
 	}
-	if scan := r.scanOfFollowed(p); scan != nil {
-		r.snapshot.NoteSelfRead(scan.rel.Desc().Name)
-		return atSnapshot
-	}
-	return besideTail
+	return reads
 }
 
 // momentOfOnce is the moment for a plan whose rows are kept for the rest of the statement.

@@ -54,7 +54,7 @@ func (s *selfReads) checkJoin(n *joinNode) {
 		conds:      mapped(n.conds, overSide),
 		isJoined:   true,
 		wantsMatch: n.kind == innerJoin,
-		readsOnce:  !n.endless && n.preserves(side), // see keepFresh
+		readsOnce:  n.preserves(side), // see keepFresh
 	})
 }
 

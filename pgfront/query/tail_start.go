@@ -107,11 +107,11 @@ func (a *analyzer) noteStarts(p planNode) {
 			t.sources(n).noteConditions(n.cond)
 		case *joinNode:
 			row := t.sources(n)
-			for _, cond := range n.conds {
-				if n.keys == nil && len(n.conds) == 1 || !row.comparesPositions(cond) {
-					row.noteConditions(cond)
-				}
+			others := slices.DeleteFunc(slices.Clone(n.conds), row.comparesPositions)
+			if n.keys == nil && len(others) == 0 {
+				others = n.conds
 			}
+			row.noteConditions(others...)
 		}
 		return true
 	})
@@ -190,11 +190,13 @@ func (row rowSources) noteConditions(conds ...expr) {
 	}
 }
 
-// comparesPositions reports whether a condition is about one column of a tail and of its whole stream. Beside another
+// comparesPositions reports whether a condition compares the same position in a tail and in its whole stream. Beside another
 // condition of a join, that chooses among the matches, and says nothing of where the tail begins.
 func (row rowSources) comparesPositions(cond expr) bool {
 	c := row.of(cond)
-	isWhole := func(tail, other scanColumn) bool { return tail.scan.isTailOf(other.scan) && !other.scan.hasLastEntry() }
+	isWhole := func(tail, other scanColumn) bool {
+		return other.isPosition() && tail.scan.isTailOf(other.scan) && !other.scan.hasLastEntry()
+	}
 	return len(c) == 2 && c[0].index == c[1].index && (isWhole(c[0], c[1]) || isWhole(c[1], c[0]))
 }
 

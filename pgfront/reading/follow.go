@@ -85,8 +85,8 @@ func errReadsItself(stream string) *pgerror.Error {
 
 var errLaggingTable = pgerror.Newf(pgerrcode.Warning, "a table does not keep up with the new entries that the statement reads").
 	WithDetail("An entry may find no row that was committed after the statement began.").
-	WithHint("Put a tail or a continuous walle.read() first in the statement's FROM, and add the table with JOIN or LEFT JOIN. " +
-		"Or read the table in a later statement.")
+	WithHint("In the statement's FROM, add the table with JOIN or LEFT JOIN after a tail, or after a walle.read() " +
+		"with continuous and wait. Or read the table in a later statement.")
 
 // follower is a scan that goes on beyond the tail. Before it waits, what was
 // read so far is sent. It keeps only one page of entries: while its client does not

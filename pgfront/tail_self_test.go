@@ -173,7 +173,7 @@ func TestTailReadsItself(t *testing.T) {
 		t1 + "WHERE data->>'id' NOT IN (SELECT data->>'id' FROM e)":                                                                        warned(2, 3),
 		t1 + "LEFT JOIN " + same + " AND e.appended_at <= t.appended_at" + unknown:                                                         warned(2, 3, 4, 5, 7),
 		t1 + "WHERE parent IN (SELECT entry_id FROM e WHERE random() < 2)":                                                                 warned(6),
-		"(SELECT * FROM tail('e') LIMIT 6) t RIGHT JOIN e ON e.entry_id = t.parent":                                                        warned(6),
+		"(SELECT * FROM tail('e') LIMIT 6) t RIGHT JOIN " + same:                                                                           warned(6),
 		t1 + "LEFT JOIN " + same + " AND e.entry_id < t.entry_id + 9" + unknown:                                                            warned(2, 3, 4, 5, 7),
 		t1 + "LEFT JOIN " + same + " AND e.version = t.version + 1" + unknown:                                                              warned(2, 3, 4, 5, 6, 7),
 		t1 + "WHERE (data->>'id')::int NOT IN (SELECT k FROM e)":                                                                           warned(2, 3),

@@ -223,6 +223,8 @@ func TestLargeSetBesideTail(t *testing.T) {
 		_, err := reader.Exec(t.Context(), "SELECT n FROM tail('s', 1) EXCEPT SELECT generate_series(10, 20000) LIMIT 1")
 		wantError(t, "EXCEPT", err, "53200")
 
+		exec(t, reader, "SELECT n FROM walle.read('s', continuous => true, wait => '1s', max_bytes => 1) EXCEPT SELECT generate_series(10, 20000)")
+
 		exec(t, reader, "SET work_mem = '1MB'", "SET temp_file_limit = '1MB'")
 		_, err = reader.Exec(t.Context(), "SELECT length(x) FROM tail('s', 1) JOIN "+
 			"(SELECT g, repeat('x', 200) || g AS x FROM generate_series(1, 5500) g ORDER BY g DESC) z ON g = n LIMIT 1")
@@ -282,6 +284,8 @@ func TestTailEnds(t *testing.T) {
 			"SELECT k FROM walle.read('s') UNION ALL SELECT k FROM tail('s') WHERE entry_id <= 4) u(n)", "5"},
 		{"a history and a named tail after a wait", "SELECT sum(n) FROM (SELECT count(*) FROM tail('done', 1), pg_sleep(entry_id * 1.5) WHERE entry_id <= 1 " +
 			"UNION ALL SELECT sum(k) FROM s UNION ALL SELECT sum(k) FROM tail('s' || '') t(entry_id bigint, k int) WHERE entry_id <= 4) u(n)", "32"},
+		{"a page that no tail continues", "SELECT k FROM walle.read('s', (SELECT max(entry_id) FROM s), wait => '3s') " +
+			"UNION ALL SELECT id FROM tail('done') LIMIT 1", "8"},
 		{"a key that doubles", "SELECT k FROM (" + doubled + ") t WHERE k NOT IN (SELECT k + 1 FROM s) LIMIT 1", "7"},
 		{"a side with an effect", "SELECT n FROM tail('s'), (SELECT max(length(set_config('application_name', " +
 			"current_setting('application_name') || 'x', false))) n FROM s) side LIMIT 1", "2"},

@@ -104,7 +104,7 @@ func overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
 		return n.overTails(use, inputs[0], inputs[1])
 	case *setOpNode:
 		if !inputs[1].endless {
-			n.endless, use.blocks = use.endless, true
+			n.endless, use.blocks = use.endless && !hasPage(n.left), true // max_bytes ends even a continuous one
 			return use, nil
 		}
 	}

@@ -144,10 +144,7 @@ func (r *run) momentOfBranch(p planNode, later []planNode) moment {
 	if !r.hasAwaitedTail || !r.follows || r.moment != besideTail || r.snapshot == nil {
 		return atSnapshot
 	}
-	anyIsNamedLater := slices.ContainsFunc(later, func(p planNode) bool {
-		return hasScan(p, func(scan *scanNode) bool { return scan.name != nil })
-	})
-	m := besideTail
+	m, anyIsNamedLater := besideTail, slices.ContainsFunc(later, hasNamedTail)
 	walkWithSubqueries(p, func(p planNode) {
 		var stream *relation.Desc
 		if read, ok := p.(*readNode); ok {
@@ -155,9 +152,14 @@ func (r *run) momentOfBranch(p planNode, later []planNode) moment {
 		} else if scan, ok := p.(*scanNode); ok && scan.rel.Desc().EntryID >= 0 {
 			stream = scan.rel.Desc()
 		}
-		if stream != nil && (anyIsNamedLater || r.followedStreams()[stream.OID]) {
+		switch {
+		case stream == nil:
+		case r.followedStreams()[stream.OID]:
 			m = atSnapshot
 			r.snapshot.NoteSelfRead(stream.Name)
+		case anyIsNamedLater:
+			m = atSnapshot
+			r.snapshot.NoteLaggingTable()
 		}
 	}, func(expr) {})
 	return m

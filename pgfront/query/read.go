@@ -133,18 +133,30 @@ func (n *readNode) estimate(*explainer) Estimate {
 
 func (n *readNode) explain(*explainer) *ExplainNode { return &ExplainNode{Type: "Function Scan"} }
 
-// arguments evaluates the arguments. Those of a continuous call see the snapshot, like those of a tail.
-func (n *readNode) arguments(r *run, outer *frame) ([]Value, error) {
+// argument evaluates one that is given. Those of a continuous call see the snapshot, like the bounds of a tail.
+func (n *readNode) argument(i int, r *run, outer *frame) (Value, error) {
 	if n.follows() {
 		defer r.leave(r.enter(atSnapshot))
 	}
-	args := make([]Value, len(readParameters))
+	return n.args[i].eval(&frame{outer: outer, run: r})
+}
+
+// view lets a page end at the snapshot only if a tail may continue it.
+func (n *readNode) view(r *run) relation.Relation {
+	if r.follows && r.snapshot != nil && r.moment == atSnapshot && !r.followedStreams()[n.pages.Desc().OID] && !hasNamedTail(r.root) {
+		return r.snapshot.View(n.pages)
+	}
+	return r.view(n.pages)
+}
+
+func (n *readNode) open(r *run, outer *frame) (Rows, error) {
+	var args [len(readParameters)]Value
 	for i, p := range readParameters {
 		if n.args[i] == nil {
 			args[i] = p.omitted
 			continue
 		}
-		v, err := n.args[i].eval(&frame{outer: outer, run: r})
+		v, err := n.argument(i, r, outer)
 		if err != nil {
 			return nil, err
 		}
@@ -155,15 +167,7 @@ func (n *readNode) arguments(r *run, outer *frame) ([]Value, error) {
 		}
 		args[i] = v
 	}
-	return args, nil
-}
-
-func (n *readNode) open(r *run, outer *frame) (Rows, error) {
-	args, err := n.arguments(r, outer)
-	if err != nil {
-		return nil, err
-	}
-	spec, err := pageSpec(args)
+	spec, err := pageSpec(args[:])
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +178,7 @@ func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	spec.Columns, spec.Codec = n.used, r.Codec
 	r.Catalog.CountSeek(n.pages.Desc(), spec.Keys != nil)
-	return r.view(n.pages).(relation.Pages).ReadPage(r.Ctx, spec)
+	return n.view(r).(relation.Pages).ReadPage(r.Ctx, spec)
 }
 
 func pageSpec(args []Value) (relation.PageSpec, error) {

@@ -74,7 +74,15 @@ func (r *run) readsTable(plans ...planNode) (reads bool) {
 // leftOnlyStarts reports whether the left side only gives arguments to a tail or a page, as a table of positions does.
 func (n *joinNode) leftOnlyStarts() bool {
 	readsLeft := func(cond expr) bool { return !isFixed(cond) && !n.onRight(cond) }
-	return n.lateral && (n.rightFollows || hasPage(n.right)) && !slices.ContainsFunc(n.conds, readsLeft)
+	return n.lateral && (n.rightFollows || hasPage(n.right)) && !slices.ContainsFunc(n.conds, readsLeft) && !hasStep(n.right, filtersByOuterRow)
+}
+
+func filtersByOuterRow(p planNode) bool {
+	switch p.(type) {
+	case *scanNode, *filterNode, *joinNode:
+		return slices.ContainsFunc(rowExpressionsOf(p), func(cond expr) bool { return contains(cond, isOuterColumn) })
+	}
+	return false
 }
 
 func hasPage(p planNode) bool {

@@ -24,6 +24,11 @@ func (r *run) followedStreams() map[OID]bool {
 	return r.followed
 }
 
+// hasNamedTail reports whether a plan has a tail whose stream is named by an expression.
+func hasNamedTail(p planNode) bool {
+	return hasScan(p, func(scan *scanNode) bool { return scan.name != nil })
+}
+
 // readsSnapshot reports whether a plan without a tail, or one of its subqueries, reads the stream of a tail, and does not
 // run late.
 func (r *run) readsSnapshot(p planNode) (reads bool) {

@@ -54,7 +54,6 @@ func (s *selfReads) checkJoin(n *joinNode) {
 		conds:      mapped(n.conds, overSide),
 		isJoined:   true,
 		wantsMatch: n.kind == innerJoin,
-		readsOnce:  n.preserves(side), // see keepFresh
 	})
 }
 

@@ -66,11 +66,12 @@ func TestTailBeginsAtSnapshot(t *testing.T) {
 		ids + "tail('s') UNION ALL " + ids + "s":                           {1, 2, 3, 4, 5},
 		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "tail('s')": {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "walle.read('s', (SELECT next_position FROM walle.read('s', keys => '{}')), continuous => true, wait => '9s', until => 5)": {1, 2, 3, 4, 5},
-		ids + "s UNION ALL " + ids + "tail('s' || '')":                                {1, 2, 3, 4, 5},
-		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":                    {1, 2, 3, 4, 5},
-		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                          {2, 3, 4, 5},
-		ids + "s, (VALUES (1)) v UNION ALL " + ids + "(VALUES (1)) v, tail('s')":      {1, 2, 3, 4, 5},
-		"SELECT (" + ids + "tail('s') OFFSET n LIMIT 1) FROM generate_series(0, 2) n": {3, 4, 5},
+		ids + "walle.read('s', wait => '1s') WHERE k = 7 UNION ALL " + ids + "tail('s')":                                                                        {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s' || '')":                                                                                                          {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":                                                                                              {1, 2, 3, 4, 5},
+		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                                                                                                    {2, 3, 4, 5},
+		ids + "s, (VALUES (1)) v UNION ALL " + ids + "(VALUES (1)) v, tail('s')":                                                                                {1, 2, 3, 4, 5},
+		"SELECT (" + ids + "tail('s') OFFSET n LIMIT 1) FROM generate_series(0, 2) n":                                                                           {3, 4, 5},
 	} {
 		runCase(t, query, func(t *testing.T) {
 			writer, reader := tailScene(t)
@@ -223,6 +224,8 @@ func TestLargeSetBesideTail(t *testing.T) {
 		_, err := reader.Exec(t.Context(), "SELECT n FROM tail('s', 1) EXCEPT SELECT generate_series(10, 20000) LIMIT 1")
 		wantError(t, "EXCEPT", err, "53200")
 
+		_, err = reader.Exec(t.Context(), "(SELECT n FROM walle.read('s') UNION ALL SELECT n FROM tail('s')) EXCEPT SELECT generate_series(10, 20000) LIMIT 1")
+		wantError(t, "EXCEPT on a page and its tail", err, "53200")
 		exec(t, reader, "SELECT n FROM walle.read('s', continuous => true, wait => '1s', max_bytes => 1) EXCEPT SELECT generate_series(10, 20000)")
 
 		exec(t, reader, "SET work_mem = '1MB'", "SET temp_file_limit = '1MB'")
@@ -286,6 +289,12 @@ func TestTailEnds(t *testing.T) {
 			"UNION ALL SELECT sum(k) FROM s UNION ALL SELECT sum(k) FROM tail('s' || '') t(entry_id bigint, k int) WHERE entry_id <= 4) u(n)", "32"},
 		{"a page that no tail continues", "SELECT k FROM walle.read('s', (SELECT max(entry_id) FROM s), wait => '3s') " +
 			"UNION ALL SELECT id FROM tail('done') LIMIT 1", "8"},
+		{"the same beside a named tail", "SELECT k FROM walle.read('s', (SELECT max(entry_id) FROM s), wait => '3s') " +
+			"UNION ALL SELECT id FROM tail('done' || '') t(id bigint) LIMIT 1", "8"},
+		{"a page that says where its tail begins", "SELECT t.k FROM walle.read('s', (SELECT max(entry_id) FROM s), wait => '3s') p, " +
+			"tail('s', coalesce(p.entry_id, 9)) t LIMIT 1", "8"},
+		{"a page and its tail in a subquery", "SELECT count(k) FROM (SELECT length(pg_sleep(3)::text) UNION ALL SELECT k FROM walle.read('s') UNION ALL " +
+			"SELECT (SELECT k FROM tail('s') LIMIT 1) UNION ALL SELECT id FROM tail('done', 1) WHERE entry_id <= 1) u(k)", "5"},
 		{"a key that doubles", "SELECT k FROM (" + doubled + ") t WHERE k NOT IN (SELECT k + 1 FROM s) LIMIT 1", "7"},
 		{"a side with an effect", "SELECT n FROM tail('s'), (SELECT max(length(set_config('application_name', " +
 			"current_setting('application_name') || 'x', false))) n FROM s) side LIMIT 1", "2"},

@@ -104,7 +104,8 @@ func overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
 		return n.overTails(use, inputs[0], inputs[1])
 	case *setOpNode:
 		if !inputs[1].endless {
-			n.endless, use.blocks = use.endless && !hasPage(n.left), true // max_bytes ends even a continuous one
+			isTail := func(scan *scanNode) bool { return scan.follow } // max_bytes ends even a continuous walle.read()
+			n.endless, use.blocks = use.endless && hasScan(n.left, isTail), true
 			return use, nil
 		}
 	}

@@ -144,7 +144,10 @@ func (r *run) momentOfBranch(p planNode, later []planNode) moment {
 	if !r.hasAwaitedTail || !r.follows || r.moment != besideTail || r.snapshot == nil {
 		return atSnapshot
 	}
-	m, anyIsNamedLater := besideTail, slices.ContainsFunc(later, hasNamedTail)
+	anyIsNamedLater := slices.ContainsFunc(later, func(p planNode) bool {
+		return hasScan(p, func(scan *scanNode) bool { return scan.name != nil })
+	})
+	m := besideTail
 	walkWithSubqueries(p, func(p planNode) {
 		var stream *relation.Desc
 		if read, ok := p.(*readNode); ok {

@@ -142,8 +142,8 @@ func (n *readNode) argument(i int, r *run, outer *frame) (Value, error) {
 }
 
 // view lets a page end at the snapshot only if a tail may continue it.
-func (n *readNode) view(r *run) relation.Relation {
-	if r.follows && r.snapshot != nil && r.moment == atSnapshot && !r.followedStreams()[n.pages.Desc().OID] && !hasNamedTail(r.root) {
+func (n *readNode) view(r *run, waits bool) relation.Relation {
+	if r.follows && r.snapshot != nil && r.moment == atSnapshot && !r.mayContinue(n.pages.Desc().OID, waits) {
 		return r.snapshot.View(n.pages)
 	}
 	return r.view(n.pages)
@@ -178,7 +178,7 @@ func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	spec.Columns, spec.Codec = n.used, r.Codec
 	r.Catalog.CountSeek(n.pages.Desc(), spec.Keys != nil)
-	return n.view(r).(relation.Pages).ReadPage(r.Ctx, spec)
+	return n.view(r, spec.Wait > 0).(relation.Pages).ReadPage(r.Ctx, spec)
 }
 
 func pageSpec(args []Value) (relation.PageSpec, error) {

@@ -30,7 +30,7 @@ func TestTableLagsBehindTail(t *testing.T) {
 		"WITH w AS " + next + " SELECT count(*) FROM done, w WHERE id = (TABLE w)":                                        {0, true},
 		"WITH w AS (TABLE done) SELECT (SELECT k FROM tail('s', (SELECT id + 2 FROM w)) JOIN w ON id = k LIMIT 1)":        {1, true},
 		"SELECT (SELECT k FROM tail('s', " + matched + ") LIMIT 1)":                                                       {7, true},
-		"SELECT count(k) FROM walle.read('s', after => " + matched + ")":                                                  {3, true},
+		"SELECT count(id) FROM walle.read('done', after => " + matched + ")":                                              {1, true},
 		"SELECT count(*) FROM " + next + " t FULL JOIN done ON id = k":                                                    {2, true},
 		"SELECT min(id) + max(id) FROM " + page + " JOIN done ON id = k":                                                  {2, true},
 		"SELECT count(k) FROM " + page + " r WHERE EXISTS (SELECT FROM done WHERE id = r.k)":                              {1, true},

@@ -239,3 +239,25 @@ func TestTailReadsItself(t *testing.T) {
 		})
 	}
 }
+
+// A page that shows the present gets a warning if a tail may return its entries again.
+func TestPageMayOverlapTail(t *testing.T) {
+	const page = "SELECT k FROM walle.read('s', wait => '1s') UNION ALL "
+	for query, want := range map[string][]string{
+		page + "SELECT (SELECT k FROM tail('s') LIMIT 1)":                          {"tail_reads_itself"},
+		page + "SELECT k FROM (SELECT max(entry_id) FROM s) m, tail('s', max + 1)": {"tail_reads_itself"},
+		page + "SELECT k FROM tail('s')":                                           nil,
+		page + "SELECT k FROM tail('s', 3)":                                        nil,
+		page + "SELECT id FROM tail('done')":                                       nil,
+	} {
+		runCase(t, query, func(t *testing.T) {
+			var hazards []string
+			_, reader := tailScene(t, notingHazards(&hazards))
+			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+			wantFetched(t, reader, 7, 7)
+			if !slices.Equal(hazards, want) {
+				t.Errorf("the hazards are %q", hazards)
+			}
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -60,7 +61,8 @@ func (a *analyzer) read(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*so
 	a.reads = append(a.reads, pages)
 	a.volatile++
 	if node.follows() {
-		a.hasTail, node.asTail = true, &scanNode{rel: pages, follow: true, from: newConstant(datum.Int(1), datum.Int8OID)}
+		oldest := newConstant(datum.Int(1), datum.Int8OID)
+		a.hasTail, node.asTail = true, &scanNode{rel: pages, follow: true, from: cmp.Or[expr](node.args[readAfter], oldest)}
 	}
 	return relationSource(node, desc, node.used, as, s)
 }
@@ -141,14 +143,6 @@ func (n *readNode) argument(i int, r *run, outer *frame) (Value, error) {
 	return n.args[i].eval(&frame{outer: outer, run: r})
 }
 
-// view lets a page end at the snapshot only if a tail may continue it.
-func (n *readNode) view(r *run, waits bool) relation.Relation {
-	if r.follows && r.snapshot != nil && r.moment == atSnapshot && !r.mayContinue(n.pages.Desc().OID, waits) {
-		return r.snapshot.View(n.pages)
-	}
-	return r.view(n.pages)
-}
-
 func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 	var args [len(readParameters)]Value
 	for i, p := range readParameters {
@@ -178,7 +172,7 @@ func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	spec.Columns, spec.Codec = n.used, r.Codec
 	r.Catalog.CountSeek(n.pages.Desc(), spec.Keys != nil)
-	return n.view(r, spec.Wait > 0).(relation.Pages).ReadPage(r.Ctx, spec)
+	return r.viewPages(n, spec.Wait > 0).(relation.Pages).ReadPage(r.Ctx, spec)
 }
 
 func pageSpec(args []Value) (relation.PageSpec, error) {

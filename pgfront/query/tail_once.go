@@ -24,17 +24,6 @@ func (r *run) followedStreams() map[OID]bool {
 	return r.followed
 }
 
-// mayContinue reports whether a tail may return the entries of a stream that come after the snapshot. A page that waits for
-// them leaves them only to a tail that begins right there.
-func (r *run) mayContinue(stream OID, waits bool) (may bool) {
-	walkWithSubqueries(r.root, func(p planNode) {
-		if tail := tailOf(p); tail != nil && (tail.name != nil || tail.rel.Desc().OID == stream) {
-			may = may || !waits || !tail.hasFirstEntry() && r.followedStreams()[stream]
-		}
-	}, func(expr) {})
-	return may
-}
-
 // readsSnapshot reports whether a plan without a tail, or one of its subqueries, reads the stream of a tail, and does not
 // run late.
 func (r *run) readsSnapshot(p planNode) (reads bool) {

@@ -57,11 +57,20 @@ func tailOf(p planNode) *scanNode {
 	return nil
 }
 
-// hasFirstEntry reports whether a tail is told where to begin.
-func (n *scanNode) hasFirstEntry() bool {
-	isLower := func(b bound) bool { return !b.onTime && b.op != "<" && b.op != "<=" }
-	return n.from != nil || slices.ContainsFunc(n.bounds, isLower)
+// firstEntries returns the expressions that tell a tail where to begin.
+func (n *scanNode) firstEntries() (list []expr) {
+	if n.from != nil {
+		list = append(list, n.from)
+	}
+	for _, b := range n.bounds {
+		if !b.onTime && b.op != "<" && b.op != "<=" {
+			list = append(list, b.value)
+		}
+	}
+	return list
 }
+
+func (n *scanNode) hasFirstEntry() bool { return n.firstEntries() != nil }
 
 // mayFollow reports whether the scan is a tail, and another one may read the earlier entries of its stream.
 func (n *scanNode) mayFollow(other *scanNode) bool {

@@ -67,9 +67,9 @@ func TestTailBeginsAtSnapshot(t *testing.T) {
 		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "tail('s')": {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "walle.read('s', (SELECT next_position FROM walle.read('s', keys => '{}')), continuous => true, wait => '9s', until => 5)": {1, 2, 3, 4, 5},
 		ids + "walle.read('s', wait => '1s') WHERE k = 7 UNION ALL " + ids + "tail('s')":                                                                        {1, 2, 3, 4, 5},
-		ids + "walle.read('s', wait => '1s') WHERE k = 7 UNION ALL " + ids + "tail('s', " + last + " + 1)":                                                      {1, 2, 3, 4, 5},
-		ids + "walle.read('s', wait => '1s') WHERE k = 7 UNION ALL " + ids + "tail('s') WHERE entry_id > " + last:                                               {1, 2, 3, 4, 5},
-		ids + "walle.read('s', wait => '1s') WHERE k = 7 UNION ALL " + ids + "walle.read('s', " + last + ", continuous => true, wait => '9s', until => 5)":      {1, 2, 3, 4, 5},
+		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "tail('s', " + last + " + 1)":                                                                    {1, 2, 3, 4, 5},
+		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "tail('s') WHERE entry_id > " + last:                                                             {1, 2, 3, 4, 5},
+		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "walle.read('s', " + last + ", continuous => true, wait => '9s', until => 5)":                    {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s' || '')":                                                                                                          {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":                                                                                              {1, 2, 3, 4, 5},
 		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                                                                                                    {2, 3, 4, 5},
@@ -298,6 +298,10 @@ func TestTailEnds(t *testing.T) {
 			"tail('s', coalesce(p.entry_id, 9)) t LIMIT 1", "8"},
 		{"a page and its tail in a subquery", "SELECT count(k) FROM (SELECT length(pg_sleep(3)::text) UNION ALL SELECT k FROM walle.read('s') UNION ALL " +
 			"SELECT (SELECT k FROM tail('s') LIMIT 1) UNION ALL SELECT id FROM tail('done', 1) WHERE entry_id <= 1) u(k)", "5"},
+		{"a page that a tail follows", "WITH p AS (SELECT * FROM walle.read('s', (SELECT max(entry_id) FROM s), wait => '3s')) SELECT sum(k) FROM " +
+			"(SELECT k FROM p UNION ALL (SELECT k FROM tail('s', (SELECT max(entry_id) + 1 FROM p)) LIMIT 1)) u", "17"},
+		{"a page with a later tail", "SELECT k FROM walle.read('s', (SELECT max(entry_id) FROM s), wait => '3s') " +
+			"UNION ALL SELECT k FROM tail('s', (SELECT id + 3 FROM done)) LIMIT 1", "8"},
 		{"a key that doubles", "SELECT k FROM (" + doubled + ") t WHERE k NOT IN (SELECT k + 1 FROM s) LIMIT 1", "7"},
 		{"a side with an effect", "SELECT n FROM tail('s'), (SELECT max(length(set_config('application_name', " +
 			"current_setting('application_name') || 'x', false))) n FROM s) side LIMIT 1", "2"},

@@ -70,6 +70,7 @@ func TestTailBeginsAtSnapshot(t *testing.T) {
 		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "tail('s', " + last + " + 1)":                                                                    {1, 2, 3, 4, 5},
 		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "tail('s') WHERE entry_id > " + last:                                                             {1, 2, 3, 4, 5},
 		ids + "walle.read('s') WHERE k = 7 UNION ALL " + ids + "walle.read('s', " + last + ", continuous => true, wait => '9s', until => 5)":                    {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "walle.read('s', '2') WHERE k = 7 UNION ALL " + ids + "tail('s', 5)":                                                       {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s' || '')":                                                                                                          {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":                                                                                              {1, 2, 3, 4, 5},
 		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                                                                                                    {2, 3, 4, 5},

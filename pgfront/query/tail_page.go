@@ -10,30 +10,29 @@ import (
 //
 //	SELECT … FROM walle.read('s') UNION ALL SELECT … FROM tail('s')
 //
-// A tail with a computed start may begin at the snapshot or anywhere else, even where this page ends. So a page that waits
-// for entries shows the present beside it, and the statement gets hazard.TailReadsItself, since the two may overlap.
+// The two are known to meet only if the tail has no first entry. A computed start usually goes by the snapshot, but may be
+// anywhere, so such a union gets hazard.TailReadsItself. Its page ends at the snapshot unless it waits for entries.
 
 // pageUse is what the rest of a statement does with the stream of a page.
 type pageUse struct {
-	tails     []*scanNode // that may follow it
-	isScanned bool        // so it is in the snapshot
-	isBranch  bool        // the page is within a UNION
+	tails    []*scanNode // that may follow it
+	hasUnion bool
 }
 
-func (r *run) useOf(page *readNode) (use pageUse) {
-	stream := page.pages.Desc().OID
-	walkWithSubqueries(r.root, func(p planNode) {
-		stopIfEnded(r.Ctx)
-		if tail := tailOf(p); tail != nil && (tail.name != nil || tail.rel.Desc().OID == stream) {
-			use.tails = append(use.tails, tail)
-		}
-		switch n := p.(type) {
-		case *scanNode:
-			use.isScanned = use.isScanned || !n.follow && n.rel.Desc().OID == stream
-		case *appendNode:
-			use.isBranch = use.isBranch || hasStep(n, func(p planNode) bool { return p == page })
-		}
-	}, func(expr) {})
+// pageUseKey is that of a pageUse in run.shared.
+type pageUseKey OID
+
+func (r *run) useOfPages(stream OID) pageUse {
+	use, _ := share(r, pageUseKey(stream), func() (use pageUse, _ error) {
+		walkWithSubqueries(r.root, func(p planNode) {
+			if tail := tailOf(p); tail != nil && (tail.name != nil || tail.rel.Desc().OID == stream) {
+				use.tails = append(use.tails, tail)
+			}
+			_, isUnion := p.(*appendNode)
+			use.hasUnion = use.hasUnion || isUnion
+		}, func(expr) {})
+		return use, nil
+	})
 	return use
 }
 
@@ -42,8 +41,8 @@ func (r *run) viewPages(n *readNode, waits bool) relation.Relation {
 	if r.snapshot == nil || n.follows() || r.follows && r.moment != atSnapshot {
 		return r.view(n.pages)
 	}
-	use, _ := share(r, n, func() (pageUse, error) { return r.useOf(n), nil })
 	stream := n.pages.Desc()
+	use := r.useOfPages(stream.OID)
 	var isContinued, isComputed bool
 	for _, tail := range use.tails {
 		if tail.name == nil || r.followedStreams()[stream.OID] {
@@ -53,11 +52,11 @@ func (r *run) viewPages(n *readNode, waits bool) relation.Relation {
 			})
 		}
 	}
-	if r.follows && (isContinued || !waits && use.isScanned && use.tails != nil) {
-		return r.view(n.pages)
-	}
-	if use.isBranch && (isContinued || isComputed) {
+	if isComputed && use.hasUnion || isContinued && !r.follows {
 		r.snapshot.NoteSelfRead(stream.Name)
+	}
+	if r.follows && (isContinued || isComputed && !waits) {
+		return r.view(n.pages)
 	}
 	return r.snapshot.View(n.pages)
 }

@@ -244,15 +244,17 @@ func TestTailReadsItself(t *testing.T) {
 func TestPageMayOverlapTail(t *testing.T) {
 	const page = "SELECT k FROM walle.read('s', wait => '1s') UNION ALL "
 	for query, want := range map[string][]string{
-		page + "SELECT (SELECT k FROM tail('s') LIMIT 1)":                                                   {"tail_reads_itself"},
-		page + "SELECT k FROM (SELECT max(entry_id) FROM s) m, tail('s', max + 1)":                          {"tail_reads_itself"},
-		page + "SELECT k FROM tail('s')":                                                                    nil,
-		page + "SELECT k FROM tail('s', 3)":                                                                 nil,
-		page + "SELECT k FROM tail('s', (SELECT max(entry_id) + 1 FROM s))":                                 {"tail_reads_itself"},
-		"SELECT k FROM walle.read('s') UNION ALL SELECT k FROM tail('s', (SELECT id + 2 FROM done))":        {"tail_reads_itself"},
-		"SELECT k FROM tail('s', (SELECT min(entry_id) FROM walle.read('s')))":                              nil,
-		"SELECT unnest(ARRAY(SELECT k FROM walle.read('s'))) UNION ALL SELECT k FROM tail('s', (SELECT 3))": {"tail_reads_itself"},
-		page + "SELECT id FROM tail('done')":                                                                nil,
+		page + "SELECT (SELECT k FROM tail('s') LIMIT 1)":                                                                    {"tail_reads_itself"},
+		page + "SELECT k FROM (SELECT max(entry_id) FROM s) m, tail('s', max + 1)":                                           {"tail_reads_itself"},
+		page + "SELECT k FROM tail('s')":                                                                                     nil,
+		page + "SELECT k FROM tail('s', 3)":                                                                                  nil,
+		page + "SELECT k FROM tail('s', (SELECT max(entry_id) + 1 FROM s))":                                                  {"tail_reads_itself"},
+		"SELECT k FROM walle.read('s') UNION ALL SELECT k FROM tail('s', (SELECT id + 2 FROM done))":                         {"tail_reads_itself"},
+		"SELECT k FROM tail('s', (SELECT min(entry_id) FROM walle.read('s')))":                                               nil,
+		"SELECT unnest(ARRAY(SELECT k FROM walle.read('s'))) UNION ALL SELECT k FROM tail('s', (SELECT 3))":                  {"tail_reads_itself"},
+		page + "SELECT k FROM tail('s', 5) UNION ALL SELECT k FROM tail('s')":                                                {"tail_reads_itself"},
+		"SELECT k FROM (SELECT * FROM tail('done', 1) LIMIT 1) d, walle.read('s', id - 1) UNION ALL SELECT k FROM tail('s')": {"tail_reads_itself"},
+		page + "SELECT id FROM tail('done')":                                                                                 nil,
 	} {
 		runCase(t, query, func(t *testing.T) {
 			var hazards []string

@@ -303,6 +303,8 @@ func TestTailEnds(t *testing.T) {
 			"(SELECT k FROM p UNION ALL (SELECT k FROM tail('s', (SELECT max(entry_id) + 1 FROM p)) LIMIT 1)) u", "17"},
 		{"a page with a later tail", "SELECT k FROM walle.read('s', (SELECT max(entry_id) FROM s), wait => '3s') " +
 			"UNION ALL SELECT k FROM tail('s', (SELECT id + 3 FROM done)) LIMIT 1", "8"},
+		{"a late page that starts a tail", "SELECT t.k FROM pg_sleep(1.5), walle.read('s', (SELECT max(entry_id) FROM s) + length(pg_sleep::text)) p, " +
+			"tail('s', coalesce(p.entry_id, 9)) t LIMIT 1", "8"},
 		{"a key that doubles", "SELECT k FROM (" + doubled + ") t WHERE k NOT IN (SELECT k + 1 FROM s) LIMIT 1", "7"},
 		{"a side with an effect", "SELECT n FROM tail('s'), (SELECT max(length(set_config('application_name', " +
 			"current_setting('application_name') || 'x', false))) n FROM s) side LIMIT 1", "2"},

@@ -38,25 +38,28 @@ func (r *run) useOfPages(stream OID) pageUse {
 
 // viewPages returns what a call of walle.read() sees.
 func (r *run) viewPages(n *readNode, waits bool) relation.Relation {
-	if r.snapshot == nil || n.follows() || r.follows && r.moment != atSnapshot {
+	if r.snapshot == nil || n.follows() {
 		return r.view(n.pages)
 	}
 	stream := n.pages.Desc()
 	use := r.useOfPages(stream.OID)
-	var isContinued, isComputed bool
+	var anyOpen, anyStarted, anyComputed bool
 	for _, tail := range use.tails {
 		if tail.name == nil || r.followedStreams()[stream.OID] {
-			isContinued = isContinued || !tail.hasFirstEntry()
-			isComputed = isComputed || slices.ContainsFunc(tail.firstEntries(), func(e expr) bool {
-				return hasSubquery(e) || contains(e, isOuterColumn)
-			})
+			start := tail.firstEntries()
+			anyOpen, anyStarted = anyOpen || start == nil, anyStarted || start != nil
+			anyComputed = anyComputed || slices.ContainsFunc(start, isComputedStart)
 		}
 	}
-	if isComputed && use.hasUnion || isContinued && !r.follows {
+	isHistory := r.follows && r.moment == atSnapshot
+	mayNotMeet := use.hasUnion && (anyComputed || anyOpen && (anyStarted || !isHistory)) || anyOpen && !r.follows
+	if mayNotMeet {
 		r.snapshot.NoteSelfRead(stream.Name)
 	}
-	if r.follows && (isContinued || isComputed && !waits) {
+	if !isHistory || anyOpen || mayNotMeet && !waits {
 		return r.view(n.pages)
 	}
 	return r.snapshot.View(n.pages)
 }
+
+func isComputedStart(e expr) bool { return hasSubquery(e) || contains(e, isOuterColumn) }

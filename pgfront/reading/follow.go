@@ -80,7 +80,8 @@ func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
 func errReadsItself(stream string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" is combined with a read of that stream itself", stream).
 		WithDetail("Depending on the form of the query, an entry finds itself and later entries, or misses new ones before it.").
-		WithHint("Read the stream directly in a join or a correlated subquery, and say which entries count, as in s.entry_id < t.entry_id.")
+		WithHint("Read the stream directly in a join or a correlated subquery, and say which entries count, as in s.entry_id < t.entry_id. " +
+			"After a history in UNION ALL, give the tail no first entry.")
 }
 
 var errLaggingTable = pgerror.Newf(pgerrcode.Warning, "a table does not keep up with the new entries that the statement reads").

@@ -64,7 +64,7 @@ func tailMutants() []mutant {
 		{name: "tails: a page overlaps its tail", dir: reading, file: "pages.go", rests: meets,
 			test: begins, old: "p.until != nil &&", new: "false &&"},
 		{name: "tails: a page that waits overlaps its tail", dir: query, file: "tail_page.go", rests: meets,
-			test: begins, old: "(isContinued || isComputed && !waits)", new: "!waits"},
+			test: begins, old: "anyOpen || mayNotMeet && !waits", new: "!waits"},
 		{name: "tails: a late tail says nothing", dir: query, file: "tail_start.go", rests: "late_tail",
 			test: test{"pgfront", "^TestLateTail$"}, old: "c.scan.mayResume = true", new: ""},
 		{name: "tails: a heartbeat overtakes a row", dir: "pgfront", file: "follow.go", rests: "a heartbeat is a position",

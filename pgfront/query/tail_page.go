@@ -11,12 +11,14 @@ import (
 //	SELECT … FROM walle.read('s') UNION ALL SELECT … FROM tail('s')
 //
 // The two are known to meet only if the tail has no first entry. A computed start usually goes by the snapshot, but may be
-// anywhere, so such a union gets hazard.TailReadsItself. Its page ends at the snapshot unless it waits for entries.
+// anywhere, so beside a union or a scan of the stream it gets hazard.TailReadsItself. In a union, the page then ends at the
+// snapshot unless it waits for entries.
 
 // pageUse is what the rest of a statement does with the stream of a page.
 type pageUse struct {
 	tails    []*scanNode // that may follow it
 	hasUnion bool
+	hasScan  bool // of the stream, which may end elsewhere than the page
 }
 
 // pageUseKey is that of a pageUse in run.shared.
@@ -29,7 +31,9 @@ func (r *run) useOfPages(stream OID) pageUse {
 				use.tails = append(use.tails, tail)
 			}
 			_, isUnion := p.(*appendNode)
+			scan, isScan := p.(*scanNode)
 			use.hasUnion = use.hasUnion || isUnion
+			use.hasScan = use.hasScan || isScan && !scan.follow && scan.rel.Desc().OID == stream
 		}, func(expr) {})
 		return use, nil
 	})
@@ -53,7 +57,7 @@ func (r *run) viewPages(n *readNode, waits bool) relation.Relation {
 	}
 	isHistory := r.follows && r.moment == atSnapshot
 	mayNotMeet := use.hasUnion && (anyComputed || anyOpen && (anyStarted || !isHistory)) || anyOpen && !r.follows
-	if mayNotMeet {
+	if mayNotMeet || anyComputed && use.hasScan {
 		r.snapshot.NoteSelfRead(stream.Name)
 	}
 	if !isHistory || anyOpen || mayNotMeet && !waits {

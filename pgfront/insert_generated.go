@@ -40,7 +40,7 @@ func planGenerated(s *session, desc state.Desc) (g generatedColumns, err error) 
 			g.generated = append(g.generated, place)
 		}
 	}
-	g.rules, err = rowrule.Plan(adminSession{s}.Planner(), s.server.cache, rel)
+	g.rules, err = rowrule.Plan(adminSession{s}.Planner, s.server.cache, rel)
 	return g, err
 }
 

@@ -209,7 +209,7 @@ func (v *validation) hasChecks(schema *state.Schema) bool {
 func (v *validation) testRows(ctx context.Context) error {
 	s, schema := v.session, *v.desc.Schema
 	schema.Checks = v.checks
-	rules, err := rowrule.Plan(s.Planner(), nil, rowrule.Describe(v.desc.Name, 0, &schema))
+	rules, err := rowrule.Plan(s.Planner, nil, rowrule.Describe(v.desc.Name, 0, &schema))
 	if err != nil {
 		return err
 	}

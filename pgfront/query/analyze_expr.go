@@ -109,10 +109,9 @@ func (a *analyzer) literal(c *pg_query.A_Const) (expr, error) {
 // numberLiteral is int4 (the least one, which the parser does not see as an integer), int8
 // if the digits fit, else numeric.
 func (a *analyzer) numberLiteral(s string) (expr, error) {
-	if v, err := datum.ParseInt(datum.Int4OID, s); err == nil {
+	if v, err := datum.ParseInt(datum.Int8OID, s); err == nil && v.Int() == int64(int32(v.Int())) {
 		return newConstant(v, datum.Int4OID), nil
-	}
-	if v, err := datum.ParseInt(datum.Int8OID, s); err == nil {
+	} else if err == nil {
 		return newConstant(v, datum.Int8OID), nil
 	}
 	d, err := datum.ParseNumeric(s)

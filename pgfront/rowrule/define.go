@@ -116,6 +116,6 @@ func Verify(session *query.Planner, stream string, schema *state.Schema) error {
 			return errNoExpression(text)
 		}
 	}
-	_, err := Plan(session, nil, rel)
+	_, err := Plan(func() *query.Planner { return session }, nil, rel)
 	return err
 }

@@ -26,11 +26,15 @@ type Rules struct {
 	checks   []*query.Exprs // for each of rel.Checks
 }
 
-// Plan plans the rules of a relation from Describe for a session. cache may be nil.
-func Plan(session *query.Planner, cache *sql.Cache, rel *relation.Desc) (*Rules, error) {
+// Plan plans the rules of a relation from Describe. It asks for the session's planner only if one has an expression. cache
+// may be nil.
+func Plan(session func() *query.Planner, cache *sql.Cache, rel *relation.Desc) (*Rules, error) {
 	r := &Rules{rel: relation.Desc{Schema: rel.Schema, Name: rel.Name, Columns: rel.Columns[entryColumns:], Checks: rel.Checks}}
 	r.defaults, r.checks = make([]*query.Exprs, len(r.rel.Columns)), make([]*query.Exprs, len(rel.Checks))
-	planner := session.Stored()
+	if len(rel.Checks) == 0 && !slices.ContainsFunc(r.rel.Columns, func(c relation.Column) bool { return c.Computed }) {
+		return r, nil
+	}
+	planner := session().Stored()
 	for i, c := range r.rel.Columns {
 		if !c.Computed {
 			continue

@@ -74,15 +74,29 @@ func (r *run) readsTable(plans ...planNode) (reads bool) {
 // leftOnlyStarts reports whether the left side only gives arguments to a tail or a page, as a table of positions does.
 func (n *joinNode) leftOnlyStarts() bool {
 	readsLeft := func(cond expr) bool { return !isFixed(cond) && !n.onRight(cond) }
-	return n.lateral && (n.rightFollows || hasPage(n.right)) && !slices.ContainsFunc(n.conds, readsLeft) && !hasStep(n.right, filtersByOuterRow)
+	return n.lateral && (n.rightFollows || hasPage(n.right)) && !slices.ContainsFunc(n.conds, readsLeft) && !hasStep(n.right, n.filtersByLeft)
 }
 
-func filtersByOuterRow(p planNode) bool {
-	switch p.(type) {
-	case *scanNode, *filterNode, *joinNode:
-		return slices.ContainsFunc(rowExpressionsOf(p), func(cond expr) bool { return contains(cond, isOuterColumn) })
+// filtersByLeft reports whether a step of the right side chooses or makes rows by a column of the left one.
+func (n *joinNode) filtersByLeft(p planNode) (filters bool) {
+	if _, onlyReturns := p.(*projectNode); onlyReturns {
+		return false
 	}
-	return false
+	noteNested := func(e expr) {
+		outer, ok := e.(*outerColumn)
+		isSame := func(read expr) bool { c, ok := read.(*column); return ok && c.name == outer.name }
+		filters = filters || ok && outer.level > 1 && slices.ContainsFunc(n.lateralReads, isSame)
+	}
+	for _, e := range rowExpressionsOf(p) {
+		walk(e, func(e expr) bool {
+			if q := queryOf(e); q != nil && q.correlated {
+				walkWithSubqueries(q.plan, func(planNode) {}, noteNested)
+			}
+			filters = filters || isOuterColumn(e)
+			return true
+		})
+	}
+	return filters
 }
 
 func hasPage(p planNode) bool {

@@ -255,6 +255,8 @@ func TestPageMayOverlapTail(t *testing.T) {
 		page + "SELECT k FROM tail('s', 5) UNION ALL SELECT k FROM tail('s')":                                                {"tail_reads_itself"},
 		"SELECT k FROM (SELECT * FROM tail('done', 1) LIMIT 1) d, walle.read('s', id - 1) UNION ALL SELECT k FROM tail('s')": {"tail_reads_itself"},
 		"SELECT k FROM (SELECT count(k) FROM walle.read('s')) p, tail('s', (SELECT min(entry_id) FROM s))":                   {"tail_reads_itself"},
+		page + "(SELECT k FROM tail('s', 1) OFFSET (SELECT count(*) FROM s))":                                                {"tail_reads_itself"},
+		page + "SELECT unnest(ARRAY(SELECT k FROM tail('s' || '') t(k int) LIMIT 1))":                                        {"tail_reads_itself"},
 		page + "SELECT id FROM tail('done')":                                                                                 nil,
 	} {
 		runCase(t, query, func(t *testing.T) {

@@ -231,6 +231,9 @@ func TestLargeSetBesideTail(t *testing.T) {
 		_, err = reader.Exec(t.Context(), "(SELECT n FROM walle.read('s') UNION ALL SELECT n FROM tail('s')) EXCEPT SELECT generate_series(10, 20000) LIMIT 1")
 		wantError(t, "EXCEPT on a page and its tail", err, "53200")
 		exec(t, reader, "SELECT n FROM walle.read('s', continuous => true, wait => '1s', max_bytes => 1) EXCEPT SELECT generate_series(10, 20000)")
+		exec(t, reader, "SELECT n FROM tail('s', 1) WHERE now() IS NULL EXCEPT SELECT generate_series(10, 20000)")
+		exec(t, reader, "SELECT r.n FROM walle.read('s', continuous => true, wait => '1s', max_bytes => 1) r, (SELECT FROM tail('s', 1) LIMIT 1) t "+
+			"EXCEPT SELECT generate_series(10, 20000)")
 
 		exec(t, reader, "SET work_mem = '1MB'", "SET temp_file_limit = '1MB'")
 		_, err = reader.Exec(t.Context(), "SELECT length(x) FROM tail('s', 1) JOIN "+
@@ -403,7 +406,7 @@ func TestReadOnceBesideTail(t *testing.T) {
 // A tail that has got an entry must not start again at a later snapshot.
 func TestOvertakenTailIsNotRepeated(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		got, err := firstRowAfterTrim(t, "SELECT id FROM tail('done', (SELECT id + 1 FROM tail('done', 1) LIMIT 1)) UNION ALL "+
+		got, err := firstRowAfterTrim(t, "SELECT k FROM tail('s', (SELECT id + 8 FROM tail('done', 1) LIMIT 1)) UNION ALL "+
 			"SELECT (SELECT min(k) FROM s WHERE k > n) FROM (SELECT length(pg_sleep(18)::text) AS n) late")
 		if pg, ok := errors.AsType[*pgconn.PgError](err); !ok || pg.Code != "22023" {
 			t.Errorf("the first row is %d, want the error for trimmed entries: %v", got, err)
@@ -438,6 +441,7 @@ func TestLateTail(t *testing.T) {
 		"tail('s') t WHERE EXISTS (SELECT FROM s WHERE k = t.k AND t.entry_id > k - 6)":                 warned,
 		"tail('s') t WHERE entry_id NOT IN (SELECT id FROM done)":                                       warned,
 		"tail('s') t JOIN s mark ON t.entry_id > mark.entry_id AND t.entry_id <= mark.entry_id + 1":     warned,
+		"tail('s') t WHERE entry_id >= -9223372036854775808":                                            warned,
 		"tail('s') t WHERE entry_id = 2 OR k = 7":                                                       warned,
 		"tail('s') t WHERE entry_id IN (2, 3) OR k = 7":                                                 warned,
 		"tail('s') t WHERE k = 7 AND version > 1":                                                       warned,

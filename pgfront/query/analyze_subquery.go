@@ -52,6 +52,7 @@ func (a *analyzer) subquery(l *pg_query.SubLink, s *scope) (*query, error) {
 		return nil, err
 	}
 	q.outerReads, a.subqueries = s.original().innerReads[before:], append(a.subqueries, q)
+	a.mayWait = a.mayWait || a.hasTail && follows(q.plan)
 	endless, err := a.checkTails(q.plan)
 	if endless && err == nil && l.SubLinkType != pg_query.SubLinkType_EXISTS_SUBLINK {
 		err = errEndless("a subquery in an expression")

@@ -42,6 +42,8 @@ type analyzer struct {
 	subqueries []*query
 	// hasTail says that tail(), or a continuous walle.read(), was called so far.
 	hasTail bool
+	// mayWait says that a part waits for entries, and holds up the others meanwhile.
+	mayWait bool
 	// constants counts the values of the plan that can be much larger than their text.
 	constants memory.Tally
 	work      work
@@ -92,7 +94,7 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 	markReturned(q.plan)
 	root := a.simplify(q.plan)
 	return &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: root,
-		reads: a.reads, tables: a.tables, readsNothing: a.readsNothing(root)}, nil
+		reads: a.reads, tables: a.tables, readsNothing: a.readsNothing(root), mayWait: a.mayWait}, nil
 }
 
 // assignUnknown gives literals and parameters whose type nothing tells that of the column of

@@ -207,6 +207,7 @@ type Prepared struct {
 	tables []relation.Relation
 
 	readsNothing bool
+	mayWait      bool // see analyzer
 }
 
 // HasTable reports whether a relation is among the tables of the statement's snapshot.

@@ -53,6 +53,7 @@ func (a *analyzer) checkTails(p planNode) (endless bool, err error) {
 	}
 	a.noteStarts(p)
 	use, err := tailUses{}.of(p)
+	a.mayWait = a.mayWait || use.blocks
 	return use.endless, err
 }
 
@@ -77,14 +78,14 @@ func (seen tailUses) of(p planNode) (use tailUse, err error) {
 	} else if read, ok := p.(*readNode); ok && read.follows() {
 		use = tailUse{follows: true, endless: read.args[readUntil] == nil, blocks: true}
 	} else if use.follows {
-		use, err = overTails(p, use, inputs)
+		use, err = seen.overTails(p, use, inputs)
 	}
 	seen[p] = use
 	return use, err
 }
 
 // overTails checks a step that reads tails. use combines its inputs.
-func overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
+func (seen tailUses) overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
 	switch n := p.(type) {
 	case rowStep, *projectSetNode, *cteNode, *withNode:
 		return use, nil
@@ -104,8 +105,7 @@ func overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
 		return n.overTails(use, inputs[0], inputs[1])
 	case *setOpNode:
 		if !inputs[1].endless {
-			isTail := func(scan *scanNode) bool { return scan.follow } // max_bytes ends even a continuous walle.read()
-			n.endless, use.blocks = use.endless && hasScan(n.left, isTail), true
+			n.endless, use.blocks = seen.hasEndlessScan(n.left), true
 			return use, nil
 		}
 	}
@@ -114,6 +114,16 @@ func overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
 	}
 	use.blocks = true
 	return use, nil
+}
+
+// hasEndlessScan reports whether a step has no end because of a tail. max_bytes ends even a continuous walle.read().
+func (seen tailUses) hasEndlessScan(p planNode) (found bool) {
+	walkPlan(p, func(p planNode) bool {
+		_, isScan := p.(*scanNode)
+		found = found || isScan && seen[p].endless
+		return !found && seen[p].endless
+	})
+	return found
 }
 
 // stepName names a step that reads all of an input before it returns a row.

@@ -18,6 +18,7 @@ type TailWaiter interface {
 // branch is an input of interleavedRows.
 type branch struct {
 	open func() (Rows, error)
+	plan planNode
 	tailUse
 	rows Rows // nil until it is opened
 }
@@ -34,12 +35,12 @@ type interleavedRows struct {
 	ctx, polling context.Context
 }
 
-// interleaved opens the branches with tails at once, unless they may wait. So a stream that they name only now is pinned
-// before a long history is read, and before the first FETCH.
+// interleaved opens the branches with tails at once, unless they may wait or depend on a wait. So a stream that they name
+// only now is pinned before a long history is read, and before the first FETCH.
 func interleaved(r *run, branches []branch) (Rows, error) {
 	it := &interleavedRows{run: r, branches: branches, ready: make(relation.Poll, 1)}
 	for i := range branches {
-		if b := &branches[i]; b.follows && !b.blocks {
+		if b := &branches[i]; b.follows && !b.blocks && !r.opensInOrder(b.plan) {
 			rows, err := b.open()
 			if err != nil {
 				return nil, cmp.Or(err, it.Close())
@@ -76,7 +77,6 @@ func (it *interleavedRows) Next(ctx context.Context) bool {
 			it.turn, paused = it.turn+1, paused+1
 		} else {
 			it.err = cmp.Or(err, b.rows.Close())
-			it.run.hasAwaitedTail = it.run.hasAwaitedTail || b.blocks
 			it.branches = slices.Delete(it.branches, it.turn, it.turn+1)
 		}
 	}
@@ -103,6 +103,7 @@ func (it *interleavedRows) await(ctx context.Context) error {
 	if relation.PollOf(ctx) != nil {
 		return relation.ErrPaused
 	}
+	it.run.hasWaited = true
 	if s, ok := it.run.env.Session.(TailWaiter); ok {
 		return s.AwaitTails(ctx, it.ready)
 	}
@@ -128,7 +129,7 @@ func (it *interleavedRows) Close() (err error) {
 func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
 	branches := make([]branch, len(n.inputs))
 	for i, in := range n.inputs {
-		branches[i] = branch{tailUse: n.tails[i], open: func() (Rows, error) {
+		branches[i] = branch{plan: in, tailUse: n.tails[i], open: func() (Rows, error) {
 			if n.tails[i].follows {
 				return in.open(r, outer)
 			}
@@ -138,15 +139,13 @@ func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
 	return interleaved(r, branches)
 }
 
-// momentOfBranch is the moment for a branch without a tail. After another branch has waited for entries, it shows the
+// momentOfBranch is the moment for a branch without a tail. After the statement has waited for entries, it shows the
 // present, unless it may be the history that a tail continues. That of a later branch may not have named its stream yet.
 func (r *run) momentOfBranch(p planNode, later []planNode) moment {
-	if !r.hasAwaitedTail || !r.follows || r.moment != besideTail || r.snapshot == nil {
+	if !r.hasWaited || !r.follows || r.moment != besideTail || r.snapshot == nil {
 		return atSnapshot
 	}
-	anyIsNamedLater := slices.ContainsFunc(later, func(p planNode) bool {
-		return hasScan(p, func(scan *scanNode) bool { return scan.name != nil })
-	})
+	anyIsNamedLater := slices.ContainsFunc(later, hasComputedName)
 	m := besideTail
 	walkWithSubqueries(p, func(p planNode) {
 		var stream *relation.Desc
@@ -192,7 +191,7 @@ func (n *joinNode) lateralBranches(left Rows, r *run, outer *frame) (branches []
 			rows.openRight(row)
 			return rows, rows.err
 		}
-		branches = append(branches, branch{open: open, tailUse: n.tails})
+		branches = append(branches, branch{open: open, plan: n.right, tailUse: n.tails})
 	}
 	return branches, left.Err()
 }

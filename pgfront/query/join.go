@@ -95,7 +95,11 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 	if !n.lateral && n.leftFollows != n.rightFollows {
 		return n.openBesideTail(r, outer)
 	}
-	left, err := r.openAt(n.leftMoment, n.left, outer)
+	m := n.leftMoment
+	if m == atSnapshot {
+		m = r.momentOfRange(n)
+	}
+	left, err := r.openAt(m, n.left, outer)
 	if err != nil {
 		return nil, err
 	}

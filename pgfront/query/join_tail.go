@@ -2,13 +2,19 @@ package query
 
 import "math"
 
-// openBesideTail opens only the side with the tail. How the other one is read depends on the tail's stream: see keepFresh.
+// openBesideTail opens only the side with the tail, unless its range depends on a wait of the left side. How the other one is
+// read depends on the tail's stream: see keepFresh.
 func (n *joinNode) openBesideTail(r *run, outer *frame) (_ Rows, err error) {
 	var left, right Rows
 	if n.leftFollows {
 		left, err = n.left.open(r, outer)
-	} else {
-		right, err = n.right.open(r, outer)
+	} else if r.mayWait && r.watch(n.left) == nil && r.opensInOrder(n.right) {
+		left, err = r.openAt(r.momentOfKept(n.left), n.left, outer)
+	}
+	if err == nil && n.rightFollows {
+		if right, err = n.right.open(r, outer); err != nil && left != nil {
+			left.Close()
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -32,10 +38,18 @@ func (it *joinRows) keepFresh(side *joinSide, plan planNode) error {
 	if !readsItself && r.snapshot != nil && r.readsTable(plan) {
 		r.snapshot.NoteLaggingTable()
 	}
-	if r.moment == besideTail {
-		return side.open(plan, r.momentOfOnce(plan), &it.f)
+	if side.rest != nil {
+		return nil
 	}
-	return side.open(plan, besideTail, &it.f)
+	return side.open(plan, r.momentOfKept(plan), &it.f)
+}
+
+// momentOfKept is the moment for a side that is read once.
+func (r *run) momentOfKept(plan planNode) moment {
+	if r.moment == besideTail {
+		return r.momentOfOnce(plan)
+	}
+	return besideTail
 }
 
 // open gives a side that has no rows yet those of a plan.

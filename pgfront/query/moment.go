@@ -21,6 +21,8 @@ const (
 	// beforeTail is for what reads a followed stream once: see tail_once.go. It lacks the entries after the snapshot, and
 	// those that a trim has removed since.
 	beforeTail
+	// afterWait is for the range of a tail once the statement has waited for entries: see tail_wait.go. All of it shows the present.
+	afterWait
 )
 
 // enter begins a part of the statement, which lasts until leave gets the result.

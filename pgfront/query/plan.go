@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -49,7 +50,11 @@ func unfiltered(p planNode) planNode {
 }
 
 // eachRow opens a plan, and calls visit for its rows until that returns false or fails.
-func eachRow(p planNode, r *run, outer *frame, visit func(row []Value) (more bool, err error)) (err error) {
+func eachRow(p planNode, r *run, outer *frame, visit func(row []Value) (more bool, err error)) error {
+	return eachRowIn(r.Ctx, p, r, outer, visit)
+}
+
+func eachRowIn(ctx context.Context, p planNode, r *run, outer *frame, visit func(row []Value) (bool, error)) (err error) {
 	if r.follows && outer != nil && outer.row != nil { // it is a subquery, and the row may be that of a tail
 		defer r.leave(r.enter(atPresent))
 	}
@@ -58,7 +63,7 @@ func eachRow(p planNode, r *run, outer *frame, visit func(row []Value) (more boo
 		return err
 	}
 	defer func() { err = cmp.Or(err, rows.Close()) }()
-	for rows.Next(r.Ctx) {
+	for rows.Next(ctx) {
 		if more, err := visit(rows.Row()); err != nil || !more {
 			return err
 		}

@@ -222,7 +222,8 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	it.spec = relation.ScanSpec{AppendedAt: appended, Descending: n.desc, Follow: n.follow, Columns: n.used,
 		Prefilters: prefiltersOf(n.filter, f), FirstName: n.firstName(f), Extreme: n.extreme}
-	it.spec.Resumes, it.spec.MayResume, it.spec.Returned = n.follow && n.resumes(appended), n.mayResume, n.returned
+	it.spec.Resumes, it.spec.Returned = n.follow && n.resumes(appended), n.returned
+	it.spec.MayResume = n.mayResume || n.follow && n.from == nil && n.hasFirstEntry() // as in entry_id >= the least bigint
 	if it.spec.Limit, err = n.limitHint(f); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 )
 
@@ -14,7 +15,7 @@ import (
 type setOpNode struct {
 	left, right planNode
 	except, all bool
-	endless     bool // the left input is a tail, and cannot be sorted
+	endless     bool // the left input has a tail, and is sorted only if it ends without a wait
 	types       []OID
 	spilled     *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
@@ -46,8 +47,11 @@ func (n *setOpNode) explain(x *explainer) *ExplainNode {
 func (n *setOpNode) open(r *run, outer *frame) (Rows, error) {
 	b := r.rowBudget("set operation", n)
 	counts, err := n.count(r, outer, &b)
-	if err != nil && b.Refused && r.env.Temp != nil && !n.endless {
-		return n.sort(r, outer)
+	if err != nil && b.Refused && r.env.Temp != nil {
+		rows, sortErr := n.sort(r, outer)
+		if sortErr != relation.ErrPaused {
+			return rows, sortErr
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -78,6 +82,9 @@ func (n *setOpNode) count(r *run, outer *frame, b *memory.Budget) (map[string]in
 
 // eachRowOf reads a side. The right one ends where a tail on the left begins.
 func (n *setOpNode) eachRowOf(side int, r *run, outer *frame, visit func([]Value) (bool, error)) error {
+	if side == leftSide && n.endless {
+		return eachRowIn(relation.WithPoll(r.Ctx, make(relation.Poll, 1)), n.left, r, outer, visit)
+	}
 	if side == leftSide {
 		return eachRow(n.left, r, outer, visit)
 	}

@@ -60,6 +60,7 @@ func (a *analyzer) read(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*so
 	}
 	a.reads = append(a.reads, pages)
 	a.volatile++
+	a.mayWait = a.mayWait || node.args[readWait] != nil
 	if node.follows() {
 		oldest := newConstant(datum.Int(1), datum.Int8OID)
 		a.hasTail, node.asTail = true, &scanNode{rel: pages, follow: true, from: cmp.Or[expr](node.args[readAfter], oldest)}
@@ -135,33 +136,33 @@ func (n *readNode) estimate(*explainer) Estimate {
 
 func (n *readNode) explain(*explainer) *ExplainNode { return &ExplainNode{Type: "Function Scan"} }
 
-// argument evaluates one that is given. Those of a continuous call see the snapshot, like the bounds of a tail.
-func (n *readNode) argument(i int, r *run, outer *frame) (Value, error) {
+// spec evaluates the arguments. Those of a continuous call are like the bounds of a tail.
+func (n *readNode) spec(r *run, outer *frame) (none relation.PageSpec, _ error) {
 	if n.follows() {
-		defer r.leave(r.enter(atSnapshot))
+		defer r.leave(r.enter(r.momentOfRange(n)))
 	}
-	return n.args[i].eval(&frame{outer: outer, run: r})
-}
-
-func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 	var args [len(readParameters)]Value
 	for i, p := range readParameters {
 		if n.args[i] == nil {
 			args[i] = p.omitted
 			continue
 		}
-		v, err := n.argument(i, r, outer)
+		v, err := n.args[i].eval(&frame{outer: outer, run: r})
 		if err != nil {
-			return nil, err
+			return none, err
 		}
 		// A customer's key that is missing by mistake must not show the entries of all customers.
 		if (v.IsNull() && i != readAfter) || (i == readKeys && slices.ContainsFunc(v.Array().Elems, Value.IsNull)) {
-			return nil, pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "%s of walle.read() must not be null", p.name).
+			return none, pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "%s of walle.read() must not be null", p.name).
 				WithHint("Leave the argument out to get its default.")
 		}
 		args[i] = v
 	}
-	spec, err := pageSpec(args[:])
+	return pageSpec(args[:])
+}
+
+func (n *readNode) open(r *run, outer *frame) (Rows, error) {
+	spec, err := n.spec(r, outer)
 	if err != nil {
 		return nil, err
 	}
@@ -170,6 +171,7 @@ func (n *readNode) open(r *run, outer *frame) (Rows, error) {
 	} else {
 		r.checkLagging()
 	}
+	r.hasWaited = r.hasWaited || spec.Wait > 0
 	spec.Columns, spec.Codec = n.used, r.Codec
 	r.Catalog.CountSeek(n.pages.Desc(), spec.Keys != nil)
 	return r.viewPages(n, spec.Wait > 0).(relation.Pages).ReadPage(r.Ctx, spec)

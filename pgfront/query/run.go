@@ -34,7 +34,8 @@ type run struct {
 	followed           map[OID]bool      // see isFollowed; nil before its first call
 	self               *selfReads        // nil before the first call of that method
 	hasBegunTail       bool              // see runEarly
-	hasAwaitedTail     bool              // see momentOfBranch
+	mayWait            bool              // see analyzer
+	hasWaited          bool              // for entries, or it would have if they had been missing: see tail_wait.go
 	hasCheckedLagging  bool              // see checkLagging
 	moment             moment            // of the part of the plan that is running
 	keepsRows          bool              // it has begun a step that does: see rowBudget
@@ -202,7 +203,7 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 	}
 	r := newRun(ctx, p.env, args)
 	r.Ledger.Resume()
-	r.root, r.follows = p.root, p.Follows()
+	r.root, r.follows, r.mayWait = p.root, p.Follows(), p.mayWait
 	if (len(p.reads) > 0 || r.follows) && p.env.Snapshot != nil {
 		if r.snapshot, err = p.env.Snapshot(ctx, p.snapshotTables(), r.follows); err != nil {
 			return nil, err

@@ -75,6 +75,9 @@ func (it *scanRows) begin(ctx context.Context) {
 		return
 	}
 	spec, n := it.spec, 1
+	if spec.Follow && relation.PollOf(ctx) == nil {
+		it.f.run.hasWaited = true
+	}
 	switch {
 	case !it.many:
 	case it.rows < singleRows:

@@ -64,14 +64,17 @@ func (r *run) runEarly(stream OID) {
 	r.self = nil
 	defer r.leave(r.moment)
 	r.moment = besideTail
-	f := &frame{run: r}
+	f, inRange := &frame{run: r}, map[*query]bool{} // a tail that may follow a wait evaluates its own range
 	walkWithSubqueries(r.root, func(p planNode) {
+		for _, q := range rangeQueriesOf(p) {
+			inRange[q] = r.mayWait
+		}
 		if n, ok := p.(*cteNode); ok && *n.cte.uses > 1 && !n.cte.varies() && r.mayRunEarly(n) && hasAggregate(n) {
 			_ = eachRow(n, r, f, func([]Value) (bool, error) { return false, nil }) // the first row needs the whole input
 		}
 	}, func(e expr) {
 		x, ok := e.(interface{ runOnce(*frame) })
-		if q := queryOf(e); ok && !q.correlated && r.mayRunEarly(q.plan) {
+		if q := queryOf(e); ok && !q.correlated && !inRange[q] && r.mayRunEarly(q.plan) {
 			x.runOnce(f)
 		}
 	})

@@ -49,7 +49,7 @@ func (r *run) viewPages(n *readNode, waits bool) relation.Relation {
 	use := r.useOfPages(stream.OID)
 	var anyOpen, anyStarted, anyComputed bool
 	for _, tail := range use.tails {
-		if tail.name == nil || r.followedStreams()[stream.OID] {
+		if tail.name == nil || !r.follows || r.followedStreams()[stream.OID] {
 			start := tail.firstEntries()
 			anyOpen, anyStarted = anyOpen || start == nil, anyStarted || start != nil
 			anyComputed = anyComputed || slices.ContainsFunc(start, isComputedStart)
@@ -57,7 +57,7 @@ func (r *run) viewPages(n *readNode, waits bool) relation.Relation {
 	}
 	isHistory := r.follows && r.moment == atSnapshot
 	mayNotMeet := use.hasUnion && (anyComputed || anyOpen && (anyStarted || !isHistory)) || anyOpen && !r.follows
-	if mayNotMeet || anyComputed && use.hasScan {
+	if mayNotMeet || anyStarted && use.hasScan && (anyComputed || use.hasUnion) {
 		r.snapshot.NoteSelfRead(stream.Name)
 	}
 	if !isHistory || anyOpen || mayNotMeet && !waits {

@@ -14,11 +14,13 @@ import (
 // start returns the stream that a tail reads, and its ranges.
 func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, appended relation.Span, err error) {
 	r, stream := f.run, n.rel
-	defer r.leave(r.enter(atSnapshot))
+	former := r.enter(r.momentOfRange(n))
 	spans, appended, err = n.ranges(f)
 	if err == nil && n.name != nil {
 		stream, err = n.stream(f)
 	}
+	r.leave(former)
+	defer r.leave(r.enter(atSnapshot))
 	switch isOpen := len(spans) > 0 && spans[0].From == math.MinInt64; {
 	case err != nil:
 	case isOpen && r.moment == atSnapshot && r.snapshot != nil:

@@ -22,7 +22,7 @@ type snapshot struct {
 	growing map[growingKey]*streamView
 	pages   map[*streamPages]*streamPages // the execution's copy of each that is planned
 
-	warnedSelfRead, warnedLagging bool
+	warnedSelfRead, warnedLagging, warnedLateRange bool
 }
 
 type growingKey struct {
@@ -58,6 +58,14 @@ func (sn *snapshot) NoteLaggingTable() {
 	if !sn.warnedLagging {
 		sn.warnedLagging = true
 		sn.reader.Hazards.Warn(hazard.LaggingTable, errLaggingTable)
+	}
+}
+
+// NoteLateRange is relation.Snapshot's. It too only warns.
+func (sn *snapshot) NoteLateRange() {
+	if !sn.warnedLateRange {
+		sn.warnedLateRange = true
+		sn.reader.Hazards.Warn(hazard.LateTail, errLateRange)
 	}
 }
 

@@ -5,7 +5,7 @@ func tailMutants() []mutant {
 	const query, reading, meets = "pgfront/query", "pgfront/reading", "a tail begins where its snapshot ends"
 	begins, beside := test{"pgfront", "^TestTailBeginsAtSnapshot$"}, test{"pgfront", "^TestBesideTailIsPresent$"}
 	keepsUp, once := test{"pgfront", "^TestKeptRowsKeepUp$"}, test{"pgfront", "^TestReadOnceBesideTail$"}
-	itself := test{"pgfront", "^TestTailReadsItself$"}
+	itself, afterWait := test{"pgfront", "^TestTailReadsItself$"}, test{"pgfront", "^TestTailRangeAfterWait$"}
 	return []mutant{
 		{name: "tails: a tail begins when it is first read", dir: reading, file: "follow.go", rests: meets,
 			test: begins, old: "if v.growing ||", new: "if true ||"},
@@ -48,7 +48,13 @@ func tailMutants() []mutant {
 		{name: "tails: a continuous page finds itself", dir: query, file: "tail_start.go", rests: "tail_reads_itself",
 			test: itself, old: "return read.asTail", new: "_ = read"},
 		{name: "tails: a branch after a wait has the snapshot", dir: query, file: "interleave.go", rests: "joins keep up",
-			test: test{"pgfront", "^TestReadAfterAwaitedTail$"}, old: "it.run.hasAwaitedTail || b.blocks", new: "false"},
+			test: test{"pgfront", "^TestReadAfterAwaitedTail$"}, old: "!r.hasWaited ||", new: "true ||"},
+		{name: "tails: a range after a wait has the snapshot", dir: query, file: "tail_wait.go", rests: "late_tail",
+			test: afterWait, old: "return afterWait", new: "return atSnapshot"},
+		{name: "tails: a range is computed ahead of a wait", dir: query, file: "tail_wait.go", rests: "late_tail",
+			test: afterWait, old: "!r.mayWait ||", new: "true ||"},
+		{name: "tails: a wait leaves a gap after a history", dir: query, file: "tail_wait.go", rests: meets,
+			test: afterWait, old: "r.hasHistory(read.stream)", new: "false"},
 		{name: "tails: a stream named at run time is not known as followed", dir: query, file: "tail_once.go", rests: meets,
 			test: once, old: "r.followedStreams()[stream] = true, true", new: "r.followedStreams()[0] = true, true"},
 		{name: "tails: a join that is read once has the first entries", dir: query, file: "join_tail.go", rests: meets,

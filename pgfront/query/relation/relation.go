@@ -47,6 +47,8 @@ type Snapshot interface {
 	NoteSelfRead(stream string)
 	// NoteLaggingTable says that the statement reads new entries, and a table that does not keep up with them.
 	NoteLaggingTable()
+	// NoteLateRange says that a tail finds out in the present which entries to read, and may not continue the snapshot.
+	NoteLateRange()
 }
 
 // Followed marks a stream that a snapshot needs only to tell where a tail begins.

@@ -1,0 +1,80 @@
+package pgfront_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// After a wait, the range of a tail shows the present unless it continues a history. It gets a warning, even with strict.
+func TestTailRangeAfterWait(t *testing.T) {
+	const (
+		ids, then = "SELECT entry_id FROM ", " UNION ALL "
+		waits     = "SELECT -count(*) FROM tail('done', 1) WHERE entry_id <= 2"
+		paged     = "SELECT -entry_id FROM walle.read('done', '1', wait => '9s') WHERE id > 0"
+		last      = "(SELECT max(entry_id) FROM s)"
+		marked    = "(SELECT max(id) FROM done)"
+		follows   = "continuous => true, wait => '9s'"
+		upTo5     = " WHERE entry_id <= 5"
+	)
+	type outcome struct {
+		ids    []int
+		warned bool
+	}
+	quiet := func(ids ...int) outcome { return outcome{ids, false} }
+	warned := func(ids ...int) outcome { return outcome{ids, true} }
+	for query, want := range map[string]outcome{
+		waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                                              warned(-2, 5),
+		waits + then + ids + "tail('s')" + upTo5 + " AND entry_id > " + last:                                                    warned(-2, 5),
+		waits + then + ids + "tail('s' || '', " + marked + ")" + upTo5:                                                          warned(-2, 4, 5),
+		waits + then + ids + "tail('s', 1) WHERE entry_id <= " + marked:                                                         warned(-2, 1, 2, 3, 4),
+		waits + then + ids + marked + " m, LATERAL (" + ids + "tail('s', max) LIMIT 2) t":                                       warned(-2, 4, 5),
+		waits + then + ids + "walle.read('s', " + last + ", " + follows + ", until => 5) WHERE k > 0":                           warned(-2, 5),
+		waits + then + ids + "walle.read('s', " + follows + ", until => " + last + ") WHERE k > 0":                              warned(-2, 1, 2, 3, 4),
+		paged + then + ids + "tail('s', " + marked + ")" + upTo5:                                                                warned(-2, 4, 5),
+		"SELECT (" + waits + ")" + then + ids + "tail('s', " + marked + ")" + upTo5:                                             warned(-2, 4, 5),
+		ids + "(" + waits + " HAVING count(*) > 0) w(n), tail('s', " + marked + ") LIMIT 2":                                     warned(4, 5),
+		ids + "(" + waits + " HAVING count(*) > 0) w(n), walle.read('s', " + marked + ", " + follows + ") LIMIT 1":              warned(5),
+		ids + "s" + then + waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                           warned(-2, 1, 2, 3, 4, 5),
+		waits + then + ids + "tail('s' || '', " + last + " + 1)" + upTo5 + then + ids + "s":                                     warned(-2, 1, 2, 3, 4, 5),
+		ids + "s" + then + ids + "tail('s', " + last + " + 1)" + upTo5 + then + waits:                                           quiet(-2, 1, 2, 3, 4, 5),
+		waits + then + ids + "tail('s', (SELECT 4))" + upTo5:                                                                    quiet(-2, 4, 5),
+		waits + then + ids + "tail('s')" + upTo5:                                                                                quiet(-2, 3, 4, 5),
+		ids + "walle.read('s', " + last + ", " + follows + ", until => 5) WHERE k > 0":                                          quiet(3, 4, 5),
+		ids + "tail('s', " + last + " + 1)" + upTo5 + then + "SELECT -id FROM tail('done', " + marked + ") WHERE entry_id <= 2": quiet(-4, -1, 3, 4, 5),
+	} {
+		runCase(t, query, func(t *testing.T) {
+			var hazards []string
+			writer, reader := tailScene(t, notingHazards(&hazards))
+			exec(t, reader, "SET strict = on")
+			defer execLater(t, writer, "INSERT INTO s VALUES (7), (7)", "INSERT INTO done VALUES (4)", "INSERT INTO s VALUES (7)")()
+			rows, _ := reader.Query(t.Context(), query)
+			got, err := pgx.CollectRows(rows, pgx.RowTo[int])
+			slices.Sort(got)
+			if err != nil || !slices.Equal(got, want.ids) {
+				t.Errorf("got %d, want %d: %v", got, want.ids, err)
+			}
+			if slices.Contains(hazards, "late_tail") != want.warned {
+				t.Errorf("the hazards are %q", hazards)
+			}
+		})
+	}
+}
+
+// DECLARE must not wait for a page from which a branch computes its start.
+func TestDeclareDoesNotAwaitStart(t *testing.T) {
+	const (
+		page = "WITH p AS (SELECT entry_id FROM walle.read('s', '2', wait => '2s') WHERE k > 0) "
+		tail = "SELECT entry_id FROM tail('s', (SELECT max(entry_id) + 1 FROM p))"
+	)
+	for _, query := range []string{page + "TABLE p UNION ALL " + tail, page + tail + " UNION ALL TABLE p"} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+			exec(t, writer, "INSERT INTO s VALUES (7)")
+			defer execLater(t, writer, "INSERT INTO s VALUES (7)")()
+			wantFetched(t, reader, 3, 4)
+		})
+	}
+}

@@ -231,7 +231,9 @@ func TestLargeSetBesideTail(t *testing.T) {
 		_, err = reader.Exec(t.Context(), "(SELECT n FROM walle.read('s') UNION ALL SELECT n FROM tail('s')) EXCEPT SELECT generate_series(10, 20000) LIMIT 1")
 		wantError(t, "EXCEPT on a page and its tail", err, "53200")
 		exec(t, reader, "SELECT n FROM walle.read('s', continuous => true, wait => '1s', max_bytes => 1) EXCEPT SELECT generate_series(10, 20000)")
-		exec(t, reader, "SELECT n FROM tail('s', 1) WHERE now() IS NULL EXCEPT SELECT generate_series(10, 20000)")
+		const never = "SELECT n FROM tail('s', 1) WHERE now() IS NULL"
+		exec(t, reader, never+" EXCEPT SELECT generate_series(10, 20000)",
+			never+" UNION ALL SELECT n FROM tail('s', 1) WHERE entry_id <= 1 EXCEPT SELECT generate_series(10, 20000)")
 		exec(t, reader, "SELECT r.n FROM walle.read('s', continuous => true, wait => '1s', max_bytes => 1) r, (SELECT FROM tail('s', 1) LIMIT 1) t "+
 			"EXCEPT SELECT generate_series(10, 20000)")
 

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/engine/enginetest"
 )
 
 // After a wait, the range of a tail shows the present unless it continues a history. It gets a warning, even with strict.
@@ -39,6 +41,14 @@ func TestTailRangeAfterWait(t *testing.T) {
 		ids + "s" + then + waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                           warned(-2, 1, 2, 3, 4, 5),
 		waits + then + ids + "tail('s' || '', " + last + " + 1)" + upTo5 + then + ids + "s":                                     warned(-2, 1, 2, 3, 4, 5),
 		ids + "s" + then + ids + "tail('s', " + last + " + 1)" + upTo5 + then + waits:                                           quiet(-2, 1, 2, 3, 4, 5),
+		waits + then + ids + "tail('s', (SELECT tail_entry_id FROM walle.streams WHERE name = 's'))" + upTo5:                    warned(-2, 4, 5),
+		waits + then + ids + "tail('s', (SELECT " + last + " + 1))" + upTo5:                                                     warned(-2, 5),
+		ids + "tail('s', 1) WHERE entry_id >= -(" + waits + ") AND entry_id <= " + last:                                         warned(2, 3, 4),
+		ids + "s WHERE entry_id <= " + marked + then + paged + then + ids + "tail('s', " + marked + " + 1)" + upTo5:             warned(-2, 1, 2, 3, 4, 5),
+		"(" + waits + then + ids + "s LIMIT 9)" + then + "(" + ids + "tail('s' || '')" + upTo5 + " ORDER BY 1)":                 quiet(-2, 1, 2, 3, 4, 5),
+		waits + then + ids + "tail('s', 1)" + upTo5 + " AND entry_id + 0 = " + marked:                                           quiet(-2, 4),
+		waits + then + "(" + ids + "tail('s' || '', 1) LIMIT " + marked + ")":                                                   warned(-2, 1, 2, 3, 4),
+		paged + then + "(" + ids + "tail('s', 3)" + upTo5 + " EXCEPT SELECT id FROM done)":                                      quiet(-2, 3, 5),
 		waits + then + ids + "tail('s', (SELECT 4))" + upTo5:                                                                    quiet(-2, 4, 5),
 		waits + then + ids + "tail('s')" + upTo5:                                                                                quiet(-2, 3, 4, 5),
 		ids + "walle.read('s', " + last + ", " + follows + ", until => 5) WHERE k > 0":                                          quiet(3, 4, 5),
@@ -77,4 +87,19 @@ func TestDeclareDoesNotAwaitStart(t *testing.T) {
 			wantFetched(t, reader, 3, 4)
 		})
 	}
+}
+
+// A WITH query with several readers keeps the snapshot of a stream for which another branch has waited.
+func TestSharedWithAfterWait(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		var hazards []string
+		writer, reader := tailScene(t, notingHazards(&hazards))
+		exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR WITH m AS (SELECT max(id) FROM done) "+
+			"SELECT count(*) FROM tail('done', 1) WHERE entry_id <= 2 UNION ALL SELECT a.max FROM tail('s', 1), m a, m b")
+		exec(t, writer, "INSERT INTO done VALUES (4)")
+		wantFetched(t, reader, 1, 1, 2)
+		if !slices.Equal(hazards, []string{"tail_reads_itself"}) {
+			t.Errorf("the hazards are %q", hazards)
+		}
+	})
 }

@@ -105,7 +105,8 @@ func (seen tailUses) overTails(p planNode, use tailUse, inputs []tailUse) (tailU
 		return n.overTails(use, inputs[0], inputs[1])
 	case *setOpNode:
 		if !inputs[1].endless {
-			n.endless, use.blocks = seen.hasEndlessScan(n.left), true
+			ends := func(p planNode) bool { return seen[p].follows && !seen[p].endless }
+			n.endless, use.blocks = use.endless && !hasStep(n.left, ends), true
 			return use, nil
 		}
 	}
@@ -114,16 +115,6 @@ func (seen tailUses) overTails(p planNode, use tailUse, inputs []tailUse) (tailU
 	}
 	use.blocks = true
 	return use, nil
-}
-
-// hasEndlessScan reports whether a step has no end because of a tail. max_bytes ends even a continuous walle.read().
-func (seen tailUses) hasEndlessScan(p planNode) (found bool) {
-	walkPlan(p, func(p planNode) bool {
-		_, isScan := p.(*scanNode)
-		found = found || isScan && seen[p].endless
-		return !found && seen[p].endless
-	})
-	return found
 }
 
 // stepName names a step that reads all of an input before it returns a row.

@@ -133,19 +133,19 @@ func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
 			if n.tails[i].follows {
 				return in.open(r, outer)
 			}
-			return r.openAt(r.momentOfBranch(in, n.inputs[i+1:]), in, outer)
+			return r.openAt(r.momentOfBranch(in), in, outer)
 		}}
 	}
 	return interleaved(r, branches)
 }
 
 // momentOfBranch is the moment for a branch without a tail. After the statement has waited for entries, it shows the
-// present, unless it may be the history that a tail continues. That of a later branch may not have named its stream yet.
-func (r *run) momentOfBranch(p planNode, later []planNode) moment {
+// present, unless it may be the history that a tail continues. That tail may not have named its stream yet.
+func (r *run) momentOfBranch(p planNode) moment {
 	if !r.hasWaited || !r.follows || r.moment != besideTail || r.snapshot == nil {
 		return atSnapshot
 	}
-	anyIsNamedLater := slices.ContainsFunc(later, hasComputedName)
+	anyIsNamedLater := hasScan(r.root, func(scan *scanNode) bool { return scan.name != nil && !r.named[scan.name] })
 	m := besideTail
 	walkWithSubqueries(p, func(p planNode) {
 		var stream *relation.Desc

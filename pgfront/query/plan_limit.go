@@ -50,13 +50,18 @@ func (n *limitNode) estimate(x *explainer) Estimate {
 
 func (n *limitNode) explain(x *explainer) *ExplainNode { return x.over("Limit", &n.input) }
 
-func (n *limitNode) open(r *run, outer *frame) (Rows, error) {
-	f := &frame{outer: outer, run: r}
-	limit, err := countOf(n.limit, f, -1, pgerrcode.InvalidRowCountInLimitClause, "LIMIT")
-	if err != nil {
-		return nil, err
+func (n *limitNode) counts(f *frame) (limit, offset int64, err error) {
+	if r := f.run; r.momentOfRange(n) == afterWait {
+		defer r.leave(r.enter(afterWait))
 	}
-	offset, err := countOf(n.offset, f, 0, pgerrcode.InvalidRowCountInResultOffsetClause, "OFFSET")
+	if limit, err = countOf(n.limit, f, -1, pgerrcode.InvalidRowCountInLimitClause, "LIMIT"); err == nil {
+		offset, err = countOf(n.offset, f, 0, pgerrcode.InvalidRowCountInResultOffsetClause, "OFFSET")
+	}
+	return limit, offset, err
+}
+
+func (n *limitNode) open(r *run, outer *frame) (Rows, error) {
+	limit, offset, err := n.counts(&frame{outer: outer, run: r})
 	if err != nil {
 		return nil, err
 	}

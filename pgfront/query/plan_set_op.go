@@ -15,7 +15,7 @@ import (
 type setOpNode struct {
 	left, right planNode
 	except, all bool
-	endless     bool // the left input has a tail, and is sorted only if it ends without a wait
+	endless     bool // the left input waits only for tails without an end, so it is sorted only if it never pauses
 	types       []OID
 	spilled     *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
@@ -88,7 +88,7 @@ func (n *setOpNode) eachRowOf(side int, r *run, outer *frame, visit func([]Value
 	if side == leftSide {
 		return eachRow(n.left, r, outer, visit)
 	}
-	if r.follows && r.moment == besideTail && follows(n.left) && !follows(n.right) {
+	if r.follows && r.moment == besideTail && follows(n.left) && !follows(n.right) && r.momentOfBranch(n.right) == atSnapshot {
 		defer r.leave(r.enter(beforeTail))
 	}
 	return eachRow(n.right, r, outer, visit)

@@ -60,6 +60,26 @@ func (s *selfReads) checkOnce(tails []tracedEntry, q *query, keepsSnapshot bool)
 	for _, stream := range streams {
 		s.streams[stream] = s.streams[stream] || !areBounded
 	}
+	if streams == nil && tails != nil && !sharesWith(q.plan) { // the streams of other tails are tables to these
+		s.runLate(q.plan)
+	}
+}
+
+// sharesWith reports whether a plan reads a WITH query that has other readers, which may need the snapshot.
+func sharesWith(p planNode) (shares bool) {
+	walkWithSubqueries(p, func(p planNode) { n, ok := p.(*cteNode); shares = shares || ok && *n.cte.uses > 1 }, func(expr) {})
+	return shares
+}
+
+// checkSharedWith checks a WITH query that has the snapshot of a followed stream. The tail of another one may read it after
+// a wait.
+func (s *selfReads) checkSharedWith(n *cteNode) {
+	if followed := s.run.followedStreams(); s.run.mayWait && len(followed) > 1 && *n.cte.uses > 1 {
+		stopIfEnded(s.run.Ctx)
+		for _, read := range readsOf(n) {
+			s.streams[read.of.OID] = s.streams[read.of.OID] || !read.waits && followed[read.of.OID]
+		}
+	}
 }
 
 // ownStreams returns the streams of some tails that a plan reads. areBounded says that it names the last entry of each.

@@ -64,17 +64,19 @@ func (r *run) runEarly(stream OID) {
 	r.self = nil
 	defer r.leave(r.moment)
 	r.moment = besideTail
-	f, inRange := &frame{run: r}, map[*query]bool{} // a tail that may follow a wait evaluates its own range
+	f, inRange := &frame{run: r}, map[planNode]bool{} // a tail that may follow a wait evaluates its own range
 	walkWithSubqueries(r.root, func(p planNode) {
-		for _, q := range rangeQueriesOf(p) {
-			inRange[q] = r.mayWait
+		for _, part := range rangePlansOf(p) {
+			if r.mayWait && !inRange[part] {
+				walkWithSubqueries(part, func(p planNode) { inRange[p] = true }, func(expr) {})
+			}
 		}
 		if n, ok := p.(*cteNode); ok && *n.cte.uses > 1 && !n.cte.varies() && r.mayRunEarly(n) && hasAggregate(n) {
 			_ = eachRow(n, r, f, func([]Value) (bool, error) { return false, nil }) // the first row needs the whole input
 		}
 	}, func(e expr) {
 		x, ok := e.(interface{ runOnce(*frame) })
-		if q := queryOf(e); ok && !q.correlated && !inRange[q] && r.mayRunEarly(q.plan) {
+		if q := queryOf(e); ok && !q.correlated && !inRange[unmeasured(q.plan)] && r.mayRunEarly(q.plan) {
 			x.runOnce(f)
 		}
 	})

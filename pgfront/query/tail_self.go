@@ -54,6 +54,8 @@ func (s *selfReads) checkStep(p planNode) {
 	exprs, input, isCondition := rowExpressionsOf(p), p, true
 	switch n := p.(type) {
 	case *scanNode:
+	case *cteNode:
+		s.checkSharedWith(n)
 	case *joinNode:
 		s.checkJoin(n)
 		isCondition = n.kind == innerJoin

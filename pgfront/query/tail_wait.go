@@ -1,47 +1,56 @@
 package query
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
 
 // The range of a tail goes by the snapshot, so that the tail continues a history. But released programs also wait for an
 // entry, and then look up where to begin or end:
 //
 //	SELECT count(*) FROM tail('ready', 1) WHERE entry_id <= 1 UNION ALL SELECT … FROM tail('s', (SELECT max(next) FROM done))
 //
-// So after a wait, a range that is read from a stream shows the present, unless the statement has that stream's history too.
+// So after a wait, a range that is read from a relation shows the present, unless the statement has the tail's history too.
 // Either may be a surprise, and gets hazard.LateTail.
 
 // momentOfRange is the moment for what tells a tail or a continuous walle.read() which entries to read.
 func (r *run) momentOfRange(p planNode) moment {
-	if !r.hasWaited || !r.follows || r.moment != besideTail || r.snapshot == nil || !computesRange(p) {
+	if !r.follows || r.moment != besideTail || r.snapshot == nil || !computesRange(p) || !r.hasWaited && !waitsWithinRange(p) {
 		return atSnapshot
 	}
 	r.snapshot.NoteLateRange()
-	continuesHistory := func(read streamRead) bool {
-		return (r.followedStreams()[read.stream] || hasComputedName(p)) && r.hasHistory(read.stream)
-	}
-	if slices.ContainsFunc(readsOfRange(p), continuesHistory) {
+	if hasStep(p, func(p planNode) bool { return tailOf(p) != nil && r.hasHistory(tailOf(p)) }) {
 		return atSnapshot
 	}
 	return afterWait
 }
 
-// opensInOrder reports whether a plan with a tail must not be opened ahead of the parts before it, since these may wait.
+// opensInOrder reports whether a plan with a tail must not be opened ahead of the parts before it, since these may wait. A
+// stream whose name is computed is pinned when its tail begins, so only a computed range delays that.
 func (r *run) opensInOrder(p planNode) bool {
 	stopIfEnded(r.Ctx)
-	if !r.mayWait || !r.follows || r.snapshot == nil || !hasStep(p, computesRange) {
+	if !r.mayWait || !r.follows || r.snapshot == nil {
 		return false
 	}
-	if hasComputedName(p) { // its stream is pinned late
+	if !hasScan(p, func(scan *scanNode) bool { return scan.name != nil }) {
+		return true
+	}
+	isDelayed := hasStep(p, computesRange)
+	if isDelayed {
 		r.snapshot.NoteLateRange()
 	}
-	return true
+	return isDelayed
 }
 
-// hasHistory reports whether a branch of UNION ALL reads a stream, and does not wait for its entries.
-func (r *run) hasHistory(stream OID) bool {
+// hasHistory reports whether a branch of UNION ALL may read the stream of a tail, and does not wait for its entries.
+func (r *run) hasHistory(tail *scanNode) bool {
+	isEarlier := func(read relationRead) bool {
+		return !read.waits && read.of.EntryID >= 0 && (tail.name != nil || read.of.OID == tail.rel.Desc().OID)
+	}
 	isHistory := func(in planNode) bool {
 		stopIfEnded(r.Ctx)
-		return !follows(in) && slices.Contains(readsOf(in), streamRead{stream: stream})
+		return !follows(in) && slices.ContainsFunc(readsOf(in), isEarlier)
 	}
 	return hasStep(r.root, func(p planNode) bool {
 		union, ok := p.(*appendNode)
@@ -49,54 +58,58 @@ func (r *run) hasHistory(stream OID) bool {
 	})
 }
 
-func hasComputedName(p planNode) bool {
-	return hasScan(p, func(scan *scanNode) bool { return scan.name != nil })
-}
-
-// streamRead is a scan or a page.
-type streamRead struct {
-	stream OID
-	waits  bool
+// relationRead is a scan or a page.
+type relationRead struct {
+	of    *relation.Desc
+	waits bool
 }
 
 // readsOf lists those of a plan and its subqueries.
-func readsOf(p planNode) (reads []streamRead) {
+func readsOf(p planNode) (reads []relationRead) {
 	walkWithSubqueries(p, func(p planNode) {
 		if page, ok := p.(*readNode); ok {
-			reads = append(reads, streamRead{page.pages.Desc().OID, page.args[readWait] != nil})
-		} else if scan, ok := p.(*scanNode); ok && scan.rel.Desc().EntryID >= 0 {
-			reads = append(reads, streamRead{scan.rel.Desc().OID, scan.follow})
+			reads = append(reads, relationRead{page.pages.Desc(), page.args[readWait] != nil})
+		} else if scan, ok := p.(*scanNode); ok {
+			reads = append(reads, relationRead{scan.rel.Desc(), scan.follow})
 		}
 	}, func(expr) {})
 	return reads
 }
 
-func computesRange(p planNode) bool { return readsOfRange(p) != nil }
-
-// readsOfRange lists the reads by which a step tells a tail which entries to read.
-func readsOfRange(p planNode) (reads []streamRead) {
-	if join, ok := p.(*joinNode); ok && join.leftMoment == atSnapshot {
-		return readsOf(join.left)
-	}
-	for _, q := range rangeQueriesOf(p) {
-		reads = append(reads, readsOf(q.plan)...)
-	}
-	return reads
+// computesRange reports whether a step reads a relation to tell a tail which entries to read.
+func computesRange(p planNode) bool {
+	return slices.ContainsFunc(rangePlansOf(p), func(p planNode) bool { return readsOf(p) != nil })
 }
 
-// rangeQueriesOf returns the subqueries in the arguments and bounds of a tail or a continuous walle.read().
-func rangeQueriesOf(p planNode) (queries []*query) {
-	if tailOf(p) == nil {
+// waitsWithinRange reports whether one part of a range may wait before another one is read.
+func waitsWithinRange(p planNode) bool {
+	plans := rangePlansOf(p)
+	return len(plans) > 1 && slices.ContainsFunc(plans, func(p planNode) bool {
+		return slices.ContainsFunc(readsOf(p), func(read relationRead) bool { return read.waits })
+	})
+}
+
+// rangePlansOf returns the subqueries in the arguments and bounds of a tail or a continuous walle.read(), or in a LIMIT
+// over one, or the side of a join that gives it arguments.
+func rangePlansOf(p planNode) (plans []planNode) {
+	if join, ok := p.(*joinNode); ok && join.leftMoment == atSnapshot {
+		return []planNode{join.left}
+	}
+	limit, isLimit := p.(*limitNode)
+	if !isLimit && tailOf(p) == nil {
 		return nil
 	}
 	forRows := rowExpressionsOf(p)
 	for _, e := range expressionsOf(p) {
 		walk(e, func(part expr) bool {
-			if q := queryOf(part); q != nil && !slices.Contains(forRows, e) {
-				queries = append(queries, q)
+			if q := queryOf(part); q != nil && !slices.Contains(forRows, e) && !slices.Contains(plans, q.plan) {
+				plans = append(plans, q.plan)
 			}
 			return true
 		})
 	}
-	return queries
+	if isLimit && plans != nil && !follows(limit.input) {
+		return nil
+	}
+	return plans
 }

@@ -245,17 +245,17 @@ func TestPageMayOverlapTail(t *testing.T) {
 	const page = "SELECT k FROM walle.read('s', wait => '1s') UNION ALL "
 	for query, want := range map[string][]string{
 		page + "SELECT (SELECT k FROM tail('s') LIMIT 1)":                                                                    {"tail_reads_itself"},
-		page + "SELECT k FROM (SELECT max(entry_id) FROM s) m, tail('s', max + 1)":                                           {"tail_reads_itself"},
+		page + "SELECT k FROM (SELECT max(entry_id) FROM s) m, tail('s', max + 1)":                                           {"late_tail", "tail_reads_itself"},
 		page + "SELECT k FROM tail('s')":                                                                                     nil,
 		page + "SELECT k FROM tail('s', 3)":                                                                                  nil,
-		page + "SELECT k FROM tail('s', (SELECT max(entry_id) + 1 FROM s))":                                                  {"tail_reads_itself"},
+		page + "SELECT k FROM tail('s', (SELECT max(entry_id) + 1 FROM s))":                                                  {"late_tail", "tail_reads_itself"},
 		"SELECT k FROM walle.read('s') UNION ALL SELECT k FROM tail('s', (SELECT id + 2 FROM done))":                         {"tail_reads_itself"},
 		"SELECT k FROM tail('s', (SELECT min(entry_id) FROM walle.read('s')))":                                               nil,
 		"SELECT unnest(ARRAY(SELECT k FROM walle.read('s'))) UNION ALL SELECT k FROM tail('s', (SELECT 3))":                  {"tail_reads_itself"},
 		page + "SELECT k FROM tail('s', 5) UNION ALL SELECT k FROM tail('s')":                                                {"tail_reads_itself"},
 		"SELECT k FROM (SELECT * FROM tail('done', 1) LIMIT 1) d, walle.read('s', id - 1) UNION ALL SELECT k FROM tail('s')": {"tail_reads_itself"},
 		"SELECT k FROM (SELECT count(k) FROM walle.read('s')) p, tail('s', (SELECT min(entry_id) FROM s))":                   {"tail_reads_itself"},
-		page + "(SELECT k FROM tail('s', 1) OFFSET (SELECT count(*) FROM s))":                                                {"tail_reads_itself"},
+		page + "(SELECT k FROM tail('s', 1) OFFSET (SELECT count(*) FROM s))":                                                {"late_tail", "tail_reads_itself"},
 		page + "SELECT unnest(ARRAY(SELECT k FROM tail('s' || '') t(k int) LIMIT 1))":                                        {"tail_reads_itself"},
 		page + "SELECT id FROM tail('done')":                                                                                 nil,
 	} {

@@ -27,32 +27,35 @@ func TestTailRangeAfterWait(t *testing.T) {
 	quiet := func(ids ...int) outcome { return outcome{ids, false} }
 	warned := func(ids ...int) outcome { return outcome{ids, true} }
 	for query, want := range map[string]outcome{
-		waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                                              warned(-2, 5),
-		waits + then + ids + "tail('s')" + upTo5 + " AND entry_id > " + last:                                                    warned(-2, 5),
-		waits + then + ids + "tail('s' || '', " + marked + ")" + upTo5:                                                          warned(-2, 4, 5),
-		waits + then + ids + "tail('s', 1) WHERE entry_id <= " + marked:                                                         warned(-2, 1, 2, 3, 4),
-		waits + then + ids + marked + " m, LATERAL (" + ids + "tail('s', max) LIMIT 2) t":                                       warned(-2, 4, 5),
-		waits + then + ids + "walle.read('s', " + last + ", " + follows + ", until => 5) WHERE k > 0":                           warned(-2, 5),
-		waits + then + ids + "walle.read('s', " + follows + ", until => " + last + ") WHERE k > 0":                              warned(-2, 1, 2, 3, 4),
-		paged + then + ids + "tail('s', " + marked + ")" + upTo5:                                                                warned(-2, 4, 5),
-		"SELECT (" + waits + ")" + then + ids + "tail('s', " + marked + ")" + upTo5:                                             warned(-2, 4, 5),
-		ids + "(" + waits + " HAVING count(*) > 0) w(n), tail('s', " + marked + ") LIMIT 2":                                     warned(4, 5),
-		ids + "(" + waits + " HAVING count(*) > 0) w(n), walle.read('s', " + marked + ", " + follows + ") LIMIT 1":              warned(5),
-		ids + "s" + then + waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                           warned(-2, 1, 2, 3, 4, 5),
-		waits + then + ids + "tail('s' || '', " + last + " + 1)" + upTo5 + then + ids + "s":                                     warned(-2, 1, 2, 3, 4, 5),
-		ids + "s" + then + ids + "tail('s', " + last + " + 1)" + upTo5 + then + waits:                                           quiet(-2, 1, 2, 3, 4, 5),
-		waits + then + ids + "tail('s', (SELECT tail_entry_id FROM walle.streams WHERE name = 's'))" + upTo5:                    warned(-2, 4, 5),
-		waits + then + ids + "tail('s', (SELECT " + last + " + 1))" + upTo5:                                                     warned(-2, 5),
-		ids + "tail('s', 1) WHERE entry_id >= -(" + waits + ") AND entry_id <= " + last:                                         warned(2, 3, 4),
-		ids + "s WHERE entry_id <= " + marked + then + paged + then + ids + "tail('s', " + marked + " + 1)" + upTo5:             warned(-2, 1, 2, 3, 4, 5),
-		"(" + waits + then + ids + "s LIMIT 9)" + then + "(" + ids + "tail('s' || '')" + upTo5 + " ORDER BY 1)":                 quiet(-2, 1, 2, 3, 4, 5),
-		waits + then + ids + "tail('s', 1)" + upTo5 + " AND entry_id + 0 = " + marked:                                           quiet(-2, 4),
-		waits + then + "(" + ids + "tail('s' || '', 1) LIMIT " + marked + ")":                                                   warned(-2, 1, 2, 3, 4),
-		paged + then + "(" + ids + "tail('s', 3)" + upTo5 + " EXCEPT SELECT id FROM done)":                                      quiet(-2, 3, 5),
-		waits + then + ids + "tail('s', (SELECT 4))" + upTo5:                                                                    quiet(-2, 4, 5),
-		waits + then + ids + "tail('s')" + upTo5:                                                                                quiet(-2, 3, 4, 5),
-		ids + "walle.read('s', " + last + ", " + follows + ", until => 5) WHERE k > 0":                                          quiet(3, 4, 5),
-		ids + "tail('s', " + last + " + 1)" + upTo5 + then + "SELECT -id FROM tail('done', " + marked + ") WHERE entry_id <= 2": quiet(-4, -1, 3, 4, 5),
+		waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                                                                      warned(-2, 5),
+		waits + then + ids + "tail('s')" + upTo5 + " AND entry_id > " + last:                                                                            warned(-2, 5),
+		waits + then + ids + "tail('s' || '', " + marked + ")" + upTo5:                                                                                  warned(-2, 4, 5),
+		waits + then + ids + "tail('s', 1) WHERE entry_id <= " + marked:                                                                                 warned(-2, 1, 2, 3, 4),
+		waits + then + ids + marked + " m, LATERAL (" + ids + "tail('s', max) LIMIT 2) t":                                                               warned(-2, 4, 5),
+		waits + then + ids + "walle.read('s', " + last + ", " + follows + ", until => 5) WHERE k > 0":                                                   warned(-2, 5),
+		waits + then + ids + "walle.read('s', " + follows + ", until => " + last + ") WHERE k > 0":                                                      warned(-2, 1, 2, 3, 4),
+		paged + then + ids + "tail('s', " + marked + ")" + upTo5:                                                                                        warned(-2, 4, 5),
+		"SELECT (" + waits + ")" + then + ids + "tail('s', " + marked + ")" + upTo5:                                                                     warned(-2, 4, 5),
+		ids + "(" + waits + " HAVING count(*) > 0) w(n), tail('s', " + marked + ") LIMIT 2":                                                             warned(4, 5),
+		ids + "(" + waits + " HAVING count(*) > 0) w(n), walle.read('s', " + marked + ", " + follows + ") LIMIT 1":                                      warned(5),
+		ids + "s" + then + waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                                                   warned(-2, 1, 2, 3, 4, 5),
+		waits + then + ids + "tail('s' || '', " + last + " + 1)" + upTo5 + then + ids + "s":                                                             warned(-2, 1, 2, 3, 4, 5),
+		ids + "s" + then + ids + "tail('s', " + last + " + 1)" + upTo5 + then + waits:                                                                   quiet(-2, 1, 2, 3, 4, 5),
+		waits + then + ids + "tail('s', (SELECT tail_entry_id FROM walle.streams WHERE name = 's'))" + upTo5:                                            warned(-2, 4, 5),
+		waits + then + ids + "tail('s', (SELECT " + last + " + 1))" + upTo5:                                                                             warned(-2, 5),
+		ids + "tail('s', 1) WHERE entry_id >= -(" + waits + ") AND entry_id <= " + last:                                                                 warned(2, 3, 4),
+		ids + "s WHERE entry_id <= " + marked + then + paged + then + ids + "tail('s', " + marked + " + 1)" + upTo5:                                     warned(-2, 1, 2, 3, 4, 5),
+		"(" + waits + then + ids + "s LIMIT 9)" + then + "(" + ids + "tail('s' || '')" + upTo5 + " ORDER BY 1)":                                         quiet(-2, 1, 2, 3, 4, 5),
+		waits + then + ids + "tail('s', 1)" + upTo5 + " AND entry_id + 0 = " + marked:                                                                   quiet(-2, 4),
+		waits + then + "(" + ids + "tail('s' || '', 1) LIMIT " + marked + ")":                                                                           warned(-2, 1, 2, 3, 4),
+		paged + then + "(" + ids + "tail('s', 3)" + upTo5 + " EXCEPT SELECT id FROM done)":                                                              quiet(-2, 3, 5),
+		waits + then + ids + "walle.read('s', " + follows + ", until => " + last + ") WHERE k > 0" + then + ids + "tail('s', " + last + " + 1)" + upTo5: warned(-2, 1, 2, 3, 4, 5),
+		"(" + ids + "s" + then + ids + "tail('s' || '', " + last + " + 1)" + upTo5 + ") ORDER BY 1":                                                     quiet(1, 2, 3, 4, 5),
+		ids + "walle.read('s') WHERE k > 0" + then + waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                         warned(-2, 1, 2, 3, 4, 5),
+		waits + then + ids + "tail('s', (SELECT 4))" + upTo5:                                                                                            quiet(-2, 4, 5),
+		waits + then + ids + "tail('s')" + upTo5:                                                                                                        quiet(-2, 3, 4, 5),
+		ids + "walle.read('s', " + last + ", " + follows + ", until => 5) WHERE k > 0":                                                                  quiet(3, 4, 5),
+		ids + "tail('s', " + last + " + 1)" + upTo5 + then + "SELECT -id FROM tail('done', " + marked + ") WHERE entry_id <= 2":                         quiet(-4, -1, 3, 4, 5),
 	} {
 		runCase(t, query, func(t *testing.T) {
 			var hazards []string
@@ -66,6 +69,31 @@ func TestTailRangeAfterWait(t *testing.T) {
 				t.Errorf("got %d, want %d: %v", got, want.ids, err)
 			}
 			if slices.Contains(hazards, "late_tail") != want.warned {
+				t.Errorf("the hazards are %q", hazards)
+			}
+		})
+	}
+}
+
+// A part that may wait must not separate a history from its tail.
+func TestTailMeetsHistoryBesideWait(t *testing.T) {
+	const (
+		ids, then = "SELECT entry_id FROM ", " UNION ALL "
+		waits     = "SELECT id FROM walle.read('done', '1', wait => '10ms') WHERE id > 0"
+		last      = "(SELECT max(entry_id) FROM s)"
+		listed    = "(SELECT tail_entry_id FROM walle.streams WHERE name = 's')"
+	)
+	for query, warns := range map[string]bool{
+		ids + "s" + then + ids + "tail('s', " + listed + " + 1)" + then + waits:                                                                   false,
+		ids + "walle.read('s', continuous => true, wait => '9s', until => " + last + ") WHERE k > 0" + then + ids + "tail('s', " + last + " + 1)": true,
+	} {
+		runCase(t, query, func(t *testing.T) {
+			var hazards []string
+			writer, reader := tailScene(t, notingHazards(&hazards))
+			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+			exec(t, writer, "INSERT INTO s VALUES (7), (7)")
+			wantFetched(t, reader, 1, 2, 3, 4)
+			if (hazards != nil) != warns {
 				t.Errorf("the hazards are %q", hazards)
 			}
 		})
@@ -87,6 +115,17 @@ func TestDeclareDoesNotAwaitStart(t *testing.T) {
 			wantFetched(t, reader, 3, 4)
 		})
 	}
+}
+
+// A condition on several tails must not drop the first entries of the stream that its subquery reads.
+func TestLowerLimitOfUnitedTails(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		writer, reader := tailScene(t)
+		exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR SELECT * FROM (SELECT id FROM tail('done') UNION ALL SELECT k FROM tail('s')) u "+
+			"WHERE id > (SELECT max(id) FROM done)")
+		exec(t, writer, "INSERT INTO done VALUES (8)", "INSERT INTO s VALUES (5)")
+		wantFetched(t, reader, 5, 8)
+	})
 }
 
 // A WITH query with several readers keeps the snapshot of a stream for which another branch has waited.

@@ -39,8 +39,10 @@ type interleavedRows struct {
 // only now is pinned before a long history is read, and before the first FETCH.
 func interleaved(r *run, branches []branch) (Rows, error) {
 	it := &interleavedRows{run: r, branches: branches, ready: make(relation.Poll, 1)}
+	mayWait := func(b branch) bool { return b.blocks || holdsUp(b.plan) }
 	for i := range branches {
-		if b := &branches[i]; b.follows && !b.blocks && !r.opensInOrder(b.plan) {
+		isAfterWait := func() bool { return slices.ContainsFunc(branches[:i], mayWait) }
+		if b := &branches[i]; b.follows && !b.blocks && !r.opensInOrder(b.plan, isAfterWait) {
 			rows, err := b.open()
 			if err != nil {
 				return nil, cmp.Or(err, it.Close())
@@ -77,6 +79,7 @@ func (it *interleavedRows) Next(ctx context.Context) bool {
 			it.turn, paused = it.turn+1, paused+1
 		} else {
 			it.err = cmp.Or(err, b.rows.Close())
+			walkPlan(b.plan, it.run.noteNamed)
 			it.branches = slices.Delete(it.branches, it.turn, it.turn+1)
 		}
 	}
@@ -145,7 +148,7 @@ func (r *run) momentOfBranch(p planNode) moment {
 	if !r.hasWaited || !r.follows || r.moment != besideTail || r.snapshot == nil {
 		return atSnapshot
 	}
-	anyIsNamedLater := hasScan(r.root, func(scan *scanNode) bool { return scan.name != nil && !r.named[scan.name] })
+	anyIsNamedLater := hasScan(r.root, func(scan *scanNode) bool { return scan.name != nil && r.shared[namedKey{scan.name}] == nil })
 	m := besideTail
 	walkWithSubqueries(p, func(p planNode) {
 		var stream *relation.Desc
@@ -166,6 +169,17 @@ func (r *run) momentOfBranch(p planNode) moment {
 	}, func(expr) {})
 	return m
 }
+
+// noteNamed says that a tail with a computed name follows no further stream. It returns true, for walkPlan.
+func (r *run) noteNamed(p planNode) bool {
+	if scan, ok := p.(*scanNode); ok && scan.name != nil {
+		r.keep(namedKey{scan.name}, true)
+	}
+	return true
+}
+
+// namedKey is that of noteNamed in run.shared.
+type namedKey struct{ name expr }
 
 // interleavedLateral are the rows of a join that follows a tail for each row of left, which it closes.
 func (n *joinNode) interleavedLateral(left Rows, r *run, outer *frame) (Rows, error) {

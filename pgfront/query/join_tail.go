@@ -8,7 +8,7 @@ func (n *joinNode) openBesideTail(r *run, outer *frame) (_ Rows, err error) {
 	var left, right Rows
 	if n.leftFollows {
 		left, err = n.left.open(r, outer)
-	} else if r.mayWait && r.watch(n.left) == nil && r.opensInOrder(n.right) {
+	} else if r.mayWait && hasWaitingRead(n.left) && hasStep(n.right, computesRange) {
 		left, err = r.openAt(r.momentOfKept(n.left), n.left, outer)
 	}
 	if err == nil && n.rightFollows {

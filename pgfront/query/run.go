@@ -32,7 +32,6 @@ type run struct {
 	root               planNode          // of the statement; nil for a list of expressions that reads no relation
 	follows            bool              // the statement reads a tail
 	followed           map[OID]bool      // see isFollowed; nil before its first call
-	named              map[expr]bool     // the computed names of the tails that have begun
 	self               *selfReads        // nil before the first call of that method
 	hasBegunTail       bool              // see runEarly
 	mayWait            bool              // see analyzer

@@ -60,8 +60,17 @@ func (s *selfReads) checkOnce(tails []tracedEntry, q *query, keepsSnapshot bool)
 	for _, stream := range streams {
 		s.streams[stream] = s.streams[stream] || !areBounded
 	}
-	if streams == nil && tails != nil && !sharesWith(q.plan) { // the streams of other tails are tables to these
-		s.runLate(q.plan)
+	if tails != nil {
+		s.readsOwn[q] = s.readsOwn[q] || streams != nil
+	}
+}
+
+// runOthersLate lets the subqueries run late that read no stream of the tails for which they are needed.
+func (s *selfReads) runOthersLate() {
+	for q, readsOwn := range s.readsOwn {
+		if !readsOwn && !sharesWith(q.plan) {
+			s.runLate(q.plan)
+		}
 	}
 }
 

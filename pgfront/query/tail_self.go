@@ -15,9 +15,10 @@ type selfReads struct {
 	run           *run
 	joinReadsOnce map[*joinNode]bool
 	inReadsOnce   map[*query]bool
-	late          map[any]bool // by lateKey
-	streams       map[OID]bool // that have the hazard
-	nested        []nestedIn   // still to be checked
+	readsOwn      map[*query]bool // for each subquery that tails need once: it reads the stream of one
+	late          map[any]bool    // by lateKey
+	streams       map[OID]bool    // that have the hazard
+	nested        []nestedIn      // still to be checked
 }
 
 // nestedIn is an IN within a part that is read for the rows of some tails.
@@ -33,7 +34,7 @@ func (r *run) selfReads() *selfReads {
 		return r.self
 	}
 	s := &selfReads{run: r, joinReadsOnce: map[*joinNode]bool{}, inReadsOnce: map[*query]bool{},
-		late: map[any]bool{}, streams: map[OID]bool{}}
+		readsOwn: map[*query]bool{}, late: map[any]bool{}, streams: map[OID]bool{}}
 	if r.follows {
 		walkWithSubqueries(r.root, s.checkStep, func(expr) {})
 	}
@@ -46,6 +47,7 @@ func (r *run) selfReads() *selfReads {
 			}
 		}
 	}
+	s.runOthersLate()
 	r.self = s
 	return s
 }

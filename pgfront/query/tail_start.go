@@ -34,10 +34,9 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 	r.beginTail(stream.Desc())
 	stream = r.view(stream)
 	if n.name != nil {
-		if r.named == nil {
-			r.named = map[expr]bool{}
+		if !contains(n.name, isOuterColumn) && !correlates(n.name) {
+			r.noteNamed(n)
 		}
-		r.named[n.name] = true
 		stream, err = viewStream(stream, n.rel.Desc(), n.used)
 	}
 	return stream, spans, appended, err

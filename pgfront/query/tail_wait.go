@@ -26,31 +26,52 @@ func (r *run) momentOfRange(p planNode) moment {
 	return afterWait
 }
 
-// opensInOrder reports whether a plan with a tail must not be opened ahead of the parts before it, since these may wait. A
-// stream whose name is computed is pinned when its tail begins, so only a computed range delays that.
-func (r *run) opensInOrder(p planNode) bool {
+// opensInOrder reports whether a plan must not be opened ahead of its turn, since it computes a range and may come after a wait.
+// A join of two parts with tails reads either one first.
+func (r *run) opensInOrder(p planNode, isAfterWait func() bool) bool {
 	stopIfEnded(r.Ctx)
-	if !r.mayWait || !r.follows || r.snapshot == nil {
+	if !r.mayWait || !r.follows || r.snapshot == nil || !hasStep(p, computesRange) {
 		return false
 	}
-	if !hasScan(p, func(scan *scanNode) bool { return scan.name != nil }) {
-		return true
+	joinsWaits := func(p planNode) bool {
+		stopIfEnded(r.Ctx)
+		join, ok := p.(*joinNode)
+		return ok && hasWaitingRead(join.left) && hasWaitingRead(join.right)
 	}
-	isDelayed := hasStep(p, computesRange)
-	if isDelayed {
+	inOrder := isAfterWait() || holdsUp(p) || hasStep(r.root, joinsWaits)
+	if inOrder {
 		r.snapshot.NoteLateRange()
 	}
-	return isDelayed
+	return inOrder
 }
 
-// hasHistory reports whether a branch of UNION ALL may read the stream of a tail, and does not wait for its entries.
+// holdsUp reports whether a plan has a page or a subquery that waits for entries.
+func holdsUp(p planNode) (waits bool) {
+	walkWithSubqueries(p, func(p planNode) {
+		page, ok := p.(*readNode)
+		waits = waits || ok && page.args[readWait] != nil
+	}, func(e expr) {
+		q := queryOf(e)
+		waits = waits || q != nil && follows(q.plan)
+	})
+	return waits
+}
+
+// hasHistory reports whether a branch of UNION ALL may read the earlier entries of a tail's stream. That is one that does not
+// wait for them, or another tail that computes its range.
 func (r *run) hasHistory(tail *scanNode) bool {
-	isEarlier := func(read relationRead) bool {
-		return !read.waits && read.of.EntryID >= 0 && (tail.name != nil || read.of.OID == tail.rel.Desc().OID)
+	mayBeSame := func(d *relation.Desc) bool {
+		return tail.name != nil || d.OID == tail.rel.Desc().OID
 	}
+	isEarlier := func(read relationRead) bool { return !read.waits && mayBeSame(read.of) }
+	isTail := func(p planNode) bool { return tailOf(p) == tail }
+	isOther := func(p planNode) bool { t := tailOf(p); return t != nil && (t.name != nil || mayBeSame(t.rel.Desc())) }
 	isHistory := func(in planNode) bool {
 		stopIfEnded(r.Ctx)
-		return !follows(in) && slices.ContainsFunc(readsOf(in), isEarlier)
+		if follows(in) {
+			return !hasStep(in, isTail) && hasStep(in, isOther) && hasStep(in, computesRange)
+		}
+		return slices.ContainsFunc(readsOf(in), isEarlier)
 	}
 	return hasStep(r.root, func(p planNode) bool {
 		union, ok := p.(*appendNode)
@@ -76,6 +97,10 @@ func readsOf(p planNode) (reads []relationRead) {
 	return reads
 }
 
+func hasWaitingRead(p planNode) bool {
+	return slices.ContainsFunc(readsOf(p), func(read relationRead) bool { return read.waits })
+}
+
 // computesRange reports whether a step reads a relation to tell a tail which entries to read.
 func computesRange(p planNode) bool {
 	return slices.ContainsFunc(rangePlansOf(p), func(p planNode) bool { return readsOf(p) != nil })
@@ -84,9 +109,7 @@ func computesRange(p planNode) bool {
 // waitsWithinRange reports whether one part of a range may wait before another one is read.
 func waitsWithinRange(p planNode) bool {
 	plans := rangePlansOf(p)
-	return len(plans) > 1 && slices.ContainsFunc(plans, func(p planNode) bool {
-		return slices.ContainsFunc(readsOf(p), func(read relationRead) bool { return read.waits })
-	})
+	return len(plans) > 1 && slices.ContainsFunc(plans, hasWaitingRead)
 }
 
 // rangePlansOf returns the subqueries in the arguments and bounds of a tail or a continuous walle.read(), or in a LIMIT

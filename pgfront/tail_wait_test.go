@@ -52,6 +52,9 @@ func TestTailRangeAfterWait(t *testing.T) {
 		waits + then + ids + "walle.read('s', " + follows + ", until => " + last + ") WHERE k > 0" + then + ids + "tail('s', " + last + " + 1)" + upTo5: warned(-2, 1, 2, 3, 4, 5),
 		"(" + ids + "s" + then + ids + "tail('s' || '', " + last + " + 1)" + upTo5 + ") ORDER BY 1":                                                     quiet(1, 2, 3, 4, 5),
 		ids + "walle.read('s') WHERE k > 0" + then + waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                         warned(-2, 1, 2, 3, 4, 5),
+		waits + then + ids + "tail('s', " + marked + ")" + then + "SELECT -entry_id FROM tail('s', " + marked + ") LIMIT 5":                             warned(-5, -4, -2, 4, 5),
+		waits + then + ids + "walle.read('s', " + follows + ", until => " + last + ") WHERE k > 0" + then + ids + "tail('s')" + upTo5:                   warned(-2, 1, 2, 3, 4, 5),
+		ids + "s" + then + ids + "walle.read('s', (SELECT tail_entry_id FROM walle.streams WHERE name = 's'), " + follows + ", until => 3) WHERE k > 0": warned(1, 2, 3),
 		waits + then + ids + "tail('s', (SELECT 4))" + upTo5:                                                                                            quiet(-2, 4, 5),
 		waits + then + ids + "tail('s')" + upTo5:                                                                                                        quiet(-2, 3, 4, 5),
 		ids + "walle.read('s', " + last + ", " + follows + ", until => 5) WHERE k > 0":                                                                  quiet(3, 4, 5),
@@ -81,10 +84,15 @@ func TestTailMeetsHistoryBesideWait(t *testing.T) {
 		ids, then = "SELECT entry_id FROM ", " UNION ALL "
 		waits     = "SELECT id FROM walle.read('done', '1', wait => '10ms') WHERE id > 0"
 		last      = "(SELECT max(entry_id) FROM s)"
+		first     = "(SELECT id FROM tail('done', 1) LIMIT 1)"
 		listed    = "(SELECT tail_entry_id FROM walle.streams WHERE name = 's')"
 	)
 	for query, warns := range map[string]bool{
-		ids + "s" + then + ids + "tail('s', " + listed + " + 1)" + then + waits:                                                                   false,
+		ids + "s" + then + waits + then + ids + "tail('s', " + listed + " + 1)":                                                                   true,
+		ids + "walle.read('s') WHERE k > 0" + then + waits + then + ids + "tail('s' || '', " + last + " + 1)":                                     true,
+		ids + "s" + then + ids + "tail('s', " + listed + " + 1)" + then + waits:                                                                   true,
+		ids + "s" + then + ids + "tail('s', " + last + " + 1)" + then + waits:                                                                     false,
+		ids + "s" + then + ids + "tail('s', " + last + " + 1)" + then + "SELECT 0 FROM " + first + " a, " + first + " b WHERE a.id <> b.id":       false,
 		ids + "walle.read('s', continuous => true, wait => '9s', until => " + last + ") WHERE k > 0" + then + ids + "tail('s', " + last + " + 1)": true,
 	} {
 		runCase(t, query, func(t *testing.T) {

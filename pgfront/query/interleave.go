@@ -20,7 +20,8 @@ type branch struct {
 	open func() (Rows, error)
 	plan planNode
 	tailUse
-	rows Rows // nil until it is opened
+	isDelayed bool // see run.delays
+	rows      Rows // nil until it is opened
 }
 
 // interleavedRows are the rows of several branches that read tails, as they come. A branch has its turn until it
@@ -39,10 +40,8 @@ type interleavedRows struct {
 // only now is pinned before a long history is read, and before the first FETCH.
 func interleaved(r *run, branches []branch) (Rows, error) {
 	it := &interleavedRows{run: r, branches: branches, ready: make(relation.Poll, 1)}
-	mayWait := func(b branch) bool { return b.blocks || holdsUp(b.plan) }
 	for i := range branches {
-		isAfterWait := func() bool { return slices.ContainsFunc(branches[:i], mayWait) }
-		if b := &branches[i]; b.follows && !b.blocks && !r.opensInOrder(b.plan, isAfterWait) {
+		if b := &branches[i]; b.follows && !b.blocks && !b.isDelayed {
 			rows, err := b.open()
 			if err != nil {
 				return nil, cmp.Or(err, it.Close())
@@ -130,7 +129,7 @@ func (it *interleavedRows) Close() (err error) {
 
 // interleavedInputs are the rows of a UNION ALL of tails.
 func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
-	branches := make([]branch, len(n.inputs))
+	branches, isAfterWait := make([]branch, len(n.inputs)), false
 	for i, in := range n.inputs {
 		branches[i] = branch{plan: in, tailUse: n.tails[i], open: func() (Rows, error) {
 			if n.tails[i].follows {
@@ -138,6 +137,8 @@ func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
 			}
 			return r.openAt(r.momentOfBranch(in), in, outer)
 		}}
+		branches[i].isDelayed = n.tails[i].follows && !n.tails[i].blocks && r.delays(in, isAfterWait)
+		isAfterWait = isAfterWait || n.tails[i].blocks || r.mayWait && holdsUp(in)
 	}
 	return interleaved(r, branches)
 }
@@ -194,7 +195,7 @@ func (n *joinNode) interleavedLateral(left Rows, r *run, outer *frame) (Rows, er
 }
 
 func (n *joinNode) lateralBranches(left Rows, r *run, outer *frame) (branches []branch, _ error) {
-	kept := r.NewBudget("join").At(&n.left)
+	kept, isDelayed := r.NewBudget("join").At(&n.left), !n.tails.blocks && r.delays(n.right, false)
 	for left.Next(r.Ctx) {
 		row := datum.CloneRow(left.Row())
 		if err := kept.AddBytes(datum.RowSize(row) + joinRowSize); err != nil {
@@ -205,7 +206,7 @@ func (n *joinNode) lateralBranches(left Rows, r *run, outer *frame) (branches []
 			rows.openRight(row)
 			return rows, rows.err
 		}
-		branches = append(branches, branch{open: open, plan: n.right, tailUse: n.tails})
+		branches = append(branches, branch{open: open, plan: n.right, tailUse: n.tails, isDelayed: isDelayed})
 	}
 	return branches, left.Err()
 }

@@ -12,37 +12,42 @@ import (
 //	SELECT count(*) FROM tail('ready', 1) WHERE entry_id <= 1 UNION ALL SELECT … FROM tail('s', (SELECT max(next) FROM done))
 //
 // So after a wait, a range that is read from a relation shows the present, unless the statement has the tail's history too.
-// Either may be a surprise, and gets hazard.LateTail.
+// Either may be a surprise, and gets hazard.LateTail. So does a system relation beside a history, since it has no snapshot.
 
 // momentOfRange is the moment for what tells a tail or a continuous walle.read() which entries to read.
 func (r *run) momentOfRange(p planNode) moment {
-	if !r.follows || r.moment != besideTail || r.snapshot == nil || !computesRange(p) || !r.hasWaited && !waitsWithinRange(p) {
+	if !r.follows || r.moment != besideTail || r.snapshot == nil || !computesRange(p) {
 		return atSnapshot
 	}
-	r.snapshot.NoteLateRange()
-	if hasStep(p, func(p planNode) bool { return tailOf(p) != nil && r.hasHistory(tailOf(p)) }) {
-		return atSnapshot
-	}
-	return afterWait
-}
-
-// opensInOrder reports whether a plan must not be opened ahead of its turn, since it computes a range and may come after a wait.
-// A join of two parts with tails reads either one first.
-func (r *run) opensInOrder(p planNode, isAfterWait func() bool) bool {
-	stopIfEnded(r.Ctx)
-	if !r.mayWait || !r.follows || r.snapshot == nil || !hasStep(p, computesRange) {
-		return false
-	}
-	joinsWaits := func(p planNode) bool {
-		stopIfEnded(r.Ctx)
-		join, ok := p.(*joinNode)
-		return ok && hasWaitingRead(join.left) && hasWaitingRead(join.right)
-	}
-	inOrder := isAfterWait() || holdsUp(p) || hasStep(r.root, joinsWaits)
-	if inOrder {
+	plans := rangePlansOf(p)
+	isLate := r.hasWaited || len(plans) > 1 && slices.ContainsFunc(plans, hasWaitingRead)
+	if isLate || slices.ContainsFunc(plans, readsSystemRelation) && r.continuesHistory(p) {
 		r.snapshot.NoteLateRange()
 	}
-	return inOrder
+	if isLate && !r.continuesHistory(p) {
+		return afterWait
+	}
+	return atSnapshot
+}
+
+// delays reports whether a branch must not be opened ahead of its turn, since it computes a range and may come after a wait.
+// That may also be in the other side of a join around it.
+func (r *run) delays(branch planNode, isAfterWait bool) bool {
+	stopIfEnded(r.Ctx)
+	if !r.mayWait || !r.follows || r.snapshot == nil || !hasStep(branch, computesRange) {
+		return false
+	}
+	hasBranch := func(p planNode) bool { return hasStep(p, func(p planNode) bool { return p == unmeasured(branch) }) }
+	joinsWait := func(p planNode) bool {
+		stopIfEnded(r.Ctx)
+		join, ok := p.(*joinNode)
+		return ok && hasBranch(join) && hasWaitingRead(join.left) && hasWaitingRead(join.right)
+	}
+	if !isAfterWait && !holdsUp(branch) && !hasStep(r.root, joinsWait) {
+		return false
+	}
+	r.snapshot.NoteLateRange()
+	return holdsUp(branch) || !r.continuesHistory(branch)
 }
 
 // holdsUp reports whether a plan has a page or a subquery that waits for entries.
@@ -57,41 +62,52 @@ func holdsUp(p planNode) (waits bool) {
 	return waits
 }
 
-// hasHistory reports whether a branch of UNION ALL may read the earlier entries of a tail's stream. That is one that does not
-// wait for them, or another tail that computes its range.
+func (r *run) continuesHistory(p planNode) bool {
+	return hasStep(p, func(p planNode) bool { return tailOf(p) != nil && r.hasHistory(tailOf(p)) })
+}
+
+// hasHistory reports whether a tail may have to meet another branch of UNION ALL. That is one that reads its stream without a
+// wait, or a tail of that stream where the earlier of the two ends, and the other's range goes by the snapshot too.
 func (r *run) hasHistory(tail *scanNode) bool {
-	mayBeSame := func(d *relation.Desc) bool {
-		return tail.name != nil || d.OID == tail.rel.Desc().OID
-	}
+	mayBeSame := func(d *relation.Desc) bool { return tail.name != nil || d.OID == tail.rel.Desc().OID }
 	isEarlier := func(read relationRead) bool { return !read.waits && mayBeSame(read.of) }
-	isTail := func(p planNode) bool { return tailOf(p) == tail }
 	isOther := func(p planNode) bool { t := tailOf(p); return t != nil && (t.name != nil || mayBeSame(t.rel.Desc())) }
-	isHistory := func(in planNode) bool {
-		stopIfEnded(r.Ctx)
-		if follows(in) {
-			return !hasStep(in, isTail) && hasStep(in, isOther) && hasStep(in, computesRange)
-		}
-		return slices.ContainsFunc(readsOf(in), isEarlier)
-	}
+	isOpen := func(p planNode) bool { return isOther(p) && !tailOf(p).hasFirstEntry() }
+	hasTail := func(p planNode) bool { return hasStep(p, func(p planNode) bool { return tailOf(p) == tail }) }
 	return hasStep(r.root, func(p planNode) bool {
 		union, ok := p.(*appendNode)
-		return ok && union.tails != nil && slices.ContainsFunc(union.inputs, isHistory)
+		if !ok || union.tails == nil {
+			return false
+		}
+		own := slices.IndexFunc(union.inputs, hasTail)
+		for i, in := range union.inputs {
+			stopIfEnded(r.Ctx)
+			switch {
+			case !union.tails[i].follows && slices.ContainsFunc(readsOf(in), isEarlier):
+				return true
+			case own < 0 || i == own || union.tails[min(i, own)].endless:
+			case hasStep(in, isOther) && hasStep(in, computesRange), i > own && hasStep(in, isOpen):
+				return true
+			}
+		}
+		return false
 	})
 }
 
 // relationRead is a scan or a page.
 type relationRead struct {
-	of    *relation.Desc
-	waits bool
+	of       *relation.Desc
+	waits    bool
+	isSystem bool
 }
 
 // readsOf lists those of a plan and its subqueries.
 func readsOf(p planNode) (reads []relationRead) {
 	walkWithSubqueries(p, func(p planNode) {
 		if page, ok := p.(*readNode); ok {
-			reads = append(reads, relationRead{page.pages.Desc(), page.args[readWait] != nil})
+			reads = append(reads, relationRead{of: page.pages.Desc(), waits: page.args[readWait] != nil})
 		} else if scan, ok := p.(*scanNode); ok {
-			reads = append(reads, relationRead{scan.rel.Desc(), scan.follow})
+			reads = append(reads, relationRead{of: scan.rel.Desc(), waits: scan.follow, isSystem: !scan.follow && scan.rel.Desc().EntryID < 0})
 		}
 	}, func(expr) {})
 	return reads
@@ -101,15 +117,13 @@ func hasWaitingRead(p planNode) bool {
 	return slices.ContainsFunc(readsOf(p), func(read relationRead) bool { return read.waits })
 }
 
+func readsSystemRelation(p planNode) bool {
+	return slices.ContainsFunc(readsOf(p), func(read relationRead) bool { return read.isSystem })
+}
+
 // computesRange reports whether a step reads a relation to tell a tail which entries to read.
 func computesRange(p planNode) bool {
 	return slices.ContainsFunc(rangePlansOf(p), func(p planNode) bool { return readsOf(p) != nil })
-}
-
-// waitsWithinRange reports whether one part of a range may wait before another one is read.
-func waitsWithinRange(p planNode) bool {
-	plans := rangePlansOf(p)
-	return len(plans) > 1 && slices.ContainsFunc(plans, hasWaitingRead)
 }
 
 // rangePlansOf returns the subqueries in the arguments and bounds of a tail or a continuous walle.read(), or in a LIMIT

@@ -77,9 +77,10 @@ func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
 		WithHint("Give the first entry, as in tail('stream', 1) or TAIL STREAM s FROM 1.")
 }
 
-var errLateRange = pgerror.Newf(pgerrcode.Warning, "a tail looks up its stream, start or end in a statement that also waits for entries").
-	WithDetail("After a wait, that shows the present, unless UNION ALL has the stream's history. The tail may skip or repeat entries.").
-	WithHint("Give them as constants or parameters, or follow the stream in a later statement.")
+var errLateRange = pgerror.Newf(pgerrcode.Warning, "the stream, start or end of a tail may not be looked up at the statement's snapshot").
+	WithDetail("A system relation shows the present. So does a stream after a wait for entries, unless UNION ALL has the tail's history. " +
+		"The tail may skip or repeat entries.").
+	WithHint("Give them as constants or parameters. After a history in UNION ALL, give the tail no first entry.")
 
 func errReadsItself(stream string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" is combined with a read of that stream itself", stream).

@@ -56,7 +56,7 @@ func tailMutants() []mutant {
 		{name: "tails: another tail fixes what a subquery sees", dir: query, file: "tail_late_read.go", rests: "joins keep up",
 			test: afterWait, old: "!readsOwn &&", new: "readsOwn && false &&"},
 		{name: "tails: a later wait delays a range", dir: query, file: "tail_wait.go", rests: meets,
-			test: test{"pgfront", "^TestTailMeetsHistoryBesideWait$"}, old: "inOrder := isAfterWait()", new: "inOrder := true"},
+			test: test{"pgfront", "^TestTailMeetsHistoryBesideWait$"}, old: "!isAfterWait && !holdsUp(branch) &&", new: "false &&"},
 		{name: "tails: a wait leaves a gap after a history", dir: query, file: "tail_wait.go", rests: meets,
 			test: afterWait, old: "r.hasHistory(tailOf(p))", new: "false"},
 		{name: "tails: a stream named at run time is not known as followed", dir: query, file: "tail_once.go", rests: meets,

@@ -16,6 +16,7 @@ func TestTailRangeAfterWait(t *testing.T) {
 		waits     = "SELECT -count(*) FROM tail('done', 1) WHERE entry_id <= 2"
 		paged     = "SELECT -entry_id FROM walle.read('done', '1', wait => '9s') WHERE id > 0"
 		last      = "(SELECT max(entry_id) FROM s)"
+		listed    = "(SELECT tail_entry_id FROM walle.streams WHERE name = 's')"
 		marked    = "(SELECT max(id) FROM done)"
 		follows   = "continuous => true, wait => '9s'"
 		upTo5     = " WHERE entry_id <= 5"
@@ -41,7 +42,7 @@ func TestTailRangeAfterWait(t *testing.T) {
 		ids + "s" + then + waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                                                   warned(-2, 1, 2, 3, 4, 5),
 		waits + then + ids + "tail('s' || '', " + last + " + 1)" + upTo5 + then + ids + "s":                                                             warned(-2, 1, 2, 3, 4, 5),
 		ids + "s" + then + ids + "tail('s', " + last + " + 1)" + upTo5 + then + waits:                                                                   quiet(-2, 1, 2, 3, 4, 5),
-		waits + then + ids + "tail('s', (SELECT tail_entry_id FROM walle.streams WHERE name = 's'))" + upTo5:                                            warned(-2, 4, 5),
+		waits + then + ids + "tail('s', " + listed + ")" + upTo5:                                                                                        warned(-2, 4, 5),
 		waits + then + ids + "tail('s', (SELECT " + last + " + 1))" + upTo5:                                                                             warned(-2, 5),
 		ids + "tail('s', 1) WHERE entry_id >= -(" + waits + ") AND entry_id <= " + last:                                                                 warned(2, 3, 4),
 		ids + "s WHERE entry_id <= " + marked + then + paged + then + ids + "tail('s', " + marked + " + 1)" + upTo5:                                     warned(-2, 1, 2, 3, 4, 5),
@@ -54,7 +55,10 @@ func TestTailRangeAfterWait(t *testing.T) {
 		ids + "walle.read('s') WHERE k > 0" + then + waits + then + ids + "tail('s', " + last + " + 1)" + upTo5:                                         warned(-2, 1, 2, 3, 4, 5),
 		waits + then + ids + "tail('s', " + marked + ")" + then + "SELECT -entry_id FROM tail('s', " + marked + ") LIMIT 5":                             warned(-5, -4, -2, 4, 5),
 		waits + then + ids + "walle.read('s', " + follows + ", until => " + last + ") WHERE k > 0" + then + ids + "tail('s')" + upTo5:                   warned(-2, 1, 2, 3, 4, 5),
-		ids + "s" + then + ids + "walle.read('s', (SELECT tail_entry_id FROM walle.streams WHERE name = 's'), " + follows + ", until => 3) WHERE k > 0": warned(1, 2, 3),
+		ids + "s" + then + ids + "walle.read('s', " + listed + ", " + follows + ", until => 3) WHERE k > 0":                                             warned(1, 2, 3),
+		ids + "tail('s', " + last + " + 1)" + upTo5 + then + waits + then + ids + "tail('s', 1) WHERE entry_id <= " + last:                              warned(-2, 1, 2, 3, 4, 5),
+		ids + "tail('s')" + upTo5 + then + ids + "walle.read('s', " + follows + ", until => " + listed + ") WHERE k > 0":                                warned(1, 2, 3, 4, 5),
+		ids + "s" + then + "(" + ids + "tail('s', 1)" + upTo5 + " OFFSET " + listed + ")":                                                               warned(1, 2, 3, 4, 5),
 		waits + then + ids + "tail('s', (SELECT 4))" + upTo5:                                                                                            quiet(-2, 4, 5),
 		waits + then + ids + "tail('s')" + upTo5:                                                                                                        quiet(-2, 3, 4, 5),
 		ids + "walle.read('s', " + last + ", " + follows + ", until => 5) WHERE k > 0":                                                                  quiet(3, 4, 5),

@@ -67,10 +67,10 @@ func (r *run) continuesHistory(p planNode) bool {
 }
 
 // hasHistory reports whether a tail may have to meet another branch of UNION ALL. That is one that reads its stream without a
-// wait, or a tail of that stream where the earlier of the two ends, and the other's range goes by the snapshot too.
+// wait, or a tail of that stream where one of the two ends, and the other's range goes by the snapshot too.
 func (r *run) hasHistory(tail *scanNode) bool {
 	mayBeSame := func(d *relation.Desc) bool { return tail.name != nil || d.OID == tail.rel.Desc().OID }
-	isEarlier := func(read relationRead) bool { return !read.waits && mayBeSame(read.of) }
+	isEarlier := func(read relationRead) bool { return !read.waits && !read.isSystem && mayBeSame(read.of) }
 	isOther := func(p planNode) bool { t := tailOf(p); return t != nil && (t.name != nil || mayBeSame(t.rel.Desc())) }
 	isOpen := func(p planNode) bool { return isOther(p) && !tailOf(p).hasFirstEntry() }
 	hasTail := func(p planNode) bool { return hasStep(p, func(p planNode) bool { return tailOf(p) == tail }) }
@@ -85,8 +85,10 @@ func (r *run) hasHistory(tail *scanNode) bool {
 			switch {
 			case !union.tails[i].follows && slices.ContainsFunc(readsOf(in), isEarlier):
 				return true
-			case own < 0 || i == own || union.tails[min(i, own)].endless:
-			case hasStep(in, isOther) && hasStep(in, computesRange), i > own && hasStep(in, isOpen):
+			case own < 0 || i == own || union.tails[own].endless && union.tails[i].endless:
+			case hasStep(in, isOther) && hasStep(in, computesRange):
+				return true
+			case !union.tails[own].endless && hasStep(in, isOpen) && (i > own || !union.tails[i].blocks): // or else it is the wait
 				return true
 			}
 		}

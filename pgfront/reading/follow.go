@@ -80,13 +80,13 @@ func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
 var errLateRange = pgerror.Newf(pgerrcode.Warning, "the stream, start or end of a tail may not be looked up at the statement's snapshot").
 	WithDetail("A system relation shows the present. So does a stream after a wait for entries, unless UNION ALL has the tail's history. " +
 		"The tail may skip or repeat entries.").
-	WithHint("Give them as constants or parameters. After a history in UNION ALL, give the tail no first entry.")
+	WithHint("Give them as constants or parameters. After a history in UNION ALL, use tail() without a first entry.")
 
 func errReadsItself(stream string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" is combined with a read of that stream itself", stream).
 		WithDetail("Depending on the form of the query, an entry finds itself and later entries, or misses new ones before it.").
 		WithHint("Read the stream directly in a join or a correlated subquery, and say which entries count, as in s.entry_id < t.entry_id. " +
-			"After a history in UNION ALL, give the tail no first entry.")
+			"After a history in UNION ALL, use tail() without a first entry.")
 }
 
 var errLaggingTable = pgerror.Newf(pgerrcode.Warning, "a table does not keep up with the new entries that the statement reads").

@@ -34,6 +34,7 @@ type run struct {
 	followed           map[OID]bool      // see isFollowed; nil before its first call
 	self               *selfReads        // nil before the first call of that method
 	hasBegunTail       bool              // see runEarly
+	isOpen             bool              // Execute has opened the plan; the first row may be read much later
 	mayWait            bool              // see analyzer
 	hasWaited          bool              // for entries, or it would have if they had been missing: see tail_wait.go
 	hasCheckedLagging  bool              // see checkLagging
@@ -210,6 +211,7 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 		}
 	}
 	it, err := r.open(p.root)
+	r.isOpen = true
 	if err != nil {
 		return nil, cmp.Or(err, r.close())
 	}

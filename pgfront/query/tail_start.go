@@ -24,7 +24,7 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 	switch isOpen := len(spans) > 0 && spans[0].From == math.MinInt64; {
 	case err != nil:
 	case isOpen && r.moment == atSnapshot && r.snapshot != nil:
-		err = r.snapshot.Add(r.Ctx, relation.Followed{Relation: stream})
+		err = r.pinFollowed(stream)
 	case !isOpen && n.from == nil: // as in entry_id > (SELECT coalesce(max(id), -1) …)
 		spans = spans.Intersect(relation.Spans{{From: 1, To: math.MaxInt64}})
 	}

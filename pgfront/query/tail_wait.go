@@ -16,18 +16,28 @@ import (
 
 // momentOfRange is the moment for what tells a tail or a continuous walle.read() which entries to read.
 func (r *run) momentOfRange(p planNode) moment {
-	if !r.follows || r.moment != besideTail || r.snapshot == nil || !computesRange(p) {
+	if !r.follows || r.moment != besideTail && r.moment != atSnapshot || r.snapshot == nil || !computesRange(p) {
 		return atSnapshot
 	}
-	plans := rangePlansOf(p)
-	isLate := r.hasWaited || len(plans) > 1 && slices.ContainsFunc(plans, hasWaitingRead)
-	if isLate || slices.ContainsFunc(plans, readsSystemRelation) && r.continuesHistory(p) {
+	plans, isInHistory := rangePlansOf(p), r.moment == atSnapshot
+	isLate := !isInHistory && (r.hasWaited || len(plans) > 1 && slices.ContainsFunc(plans, hasWaitingRead))
+	if isLate || slices.ContainsFunc(plans, readsSystemRelation) && (isInHistory || r.continuesHistory(p)) {
 		r.snapshot.NoteLateRange()
 	}
 	if isLate && !r.continuesHistory(p) {
 		return afterWait
 	}
 	return atSnapshot
+}
+
+// pinFollowed adds the stream of a tail without a first entry to the snapshot. One whose name is computed may be pinned too
+// late for that.
+func (r *run) pinFollowed(stream relation.Relation) error {
+	isNew, err := r.snapshot.Add(r.Ctx, relation.Followed{Relation: stream})
+	if isNew && r.follows && (r.isOpen || r.hasWaited) {
+		r.snapshot.NoteLateRange()
+	}
+	return err
 }
 
 // delays reports whether a branch must not be opened ahead of its turn, since it computes a range and may come after a wait.

@@ -40,7 +40,11 @@ func (rd *Reader) Snapshot(ctx context.Context, tables []relation.Relation, grow
 }
 
 // Add is relation.Snapshot's.
-func (sn *snapshot) Add(ctx context.Context, rel relation.Relation) error { return sn.pin(ctx, rel) }
+func (sn *snapshot) Add(ctx context.Context, rel relation.Relation) (isNew bool, _ error) {
+	before := len(sn.views)
+	err := sn.pin(ctx, rel)
+	return len(sn.views) > before, err
+}
 
 // TailPages is relation.Snapshot's.
 func (sn *snapshot) TailPages() uint64 { return sn.reader.TailPages() }

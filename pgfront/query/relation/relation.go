@@ -40,7 +40,7 @@ type Snapshot interface {
 	// Above READ COMMITTED, it is Pinned.
 	UpToPin(rel Relation) Relation
 	// Add pins a relation that was not known when the statement began, unless the snapshot has it.
-	Add(ctx context.Context, rel Relation) error
+	Add(ctx context.Context, rel Relation) (isNew bool, _ error)
 	// TailPages rises whenever a tail reads a page of entries. Until then, a View need not be read again for their sake.
 	TailPages() uint64
 	// NoteSelfRead says that the statement compares the tail of a stream with that stream, where an entry may find itself.

@@ -19,7 +19,7 @@ func TestTableLagsBehindTail(t *testing.T) {
 		"SELECT " + matched: {1, true},
 		"SELECT (SELECT k FROM tail('s') t WHERE EXISTS (SELECT FROM done WHERE id = t.k) LIMIT 1)":                                {1, true},
 		"SELECT (SELECT k FROM tail('s') t WHERE NOT EXISTS (SELECT FROM s WHERE k = t.k) LIMIT 1)":                                {8, true},
-		"SELECT (SELECT k FROM tail('s' || '') t(k int) WHERE k IN (SELECT id FROM done) LIMIT 1)":                                 {1, true},
+		"SELECT (SELECT k FROM tail('s' || '', 3) t(k int) WHERE k IN (SELECT id FROM done) LIMIT 1)":                              {1, true},
 		"SELECT (SELECT k FROM walle.read('s', continuous => true, wait => '9s'), done WHERE id = k LIMIT 1)":                      {1, true},
 		"SELECT count(*) FROM done WHERE id = " + next:                                                                             {0, true},
 		"SELECT count(*) FROM s WHERE EXISTS (SELECT FROM tail('s', 4))":                                                           {2, true},

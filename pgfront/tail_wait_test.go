@@ -62,6 +62,8 @@ func TestTailRangeAfterWait(t *testing.T) {
 		waits + then + ids + "unnest('{s}'::text[]) name, LATERAL (" + ids + "tail(name) LIMIT 1) t":                                                    warned(-2, 5),
 		ids + "s" + then + waits + then + ids + "unnest('{s}'::text[]) name, LATERAL (" + ids + "tail(name) LIMIT 1) t":                                 quiet(-2, 1, 2, 3),
 		"SELECT unnest(ARRAY(" + ids + "tail('s', 1) LIMIT " + listed + "))" + then + ids + "tail('s')" + upTo5:                                         warned(1, 2, 3, 4, 5),
+		waits + then + "SELECT (" + ids + "tail('s') LIMIT 1)":                                                                                          warned(-2, 5),
+		"SELECT (" + ids + "tail('s' || '') LIMIT 1)":                                                                                                   warned(3),
 		waits + then + ids + "tail('s', (SELECT 4))" + upTo5:                                                                                            quiet(-2, 4, 5),
 		waits + then + ids + "tail('s')" + upTo5:                                                                                                        quiet(-2, 3, 4, 5),
 		ids + "walle.read('s', " + last + ", " + follows + ", until => 5) WHERE k > 0":                                                                  quiet(3, 4, 5),

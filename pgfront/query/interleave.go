@@ -152,6 +152,9 @@ func (r *run) momentOfBranch(p planNode) moment {
 	anyIsNamedLater := hasScan(r.root, func(scan *scanNode) bool { return scan.name != nil && r.shared[namedKey{scan.name}] == nil })
 	m := besideTail
 	walkWithSubqueries(p, func(p planNode) {
+		if tail := tailOf(p); tail != nil && !tail.hasFirstEntry() { // in a subquery, where it may begin only now
+			r.snapshot.NoteLateRange()
+		}
 		var stream *relation.Desc
 		if read, ok := p.(*readNode); ok {
 			stream = read.pages.Desc()

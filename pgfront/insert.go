@@ -106,7 +106,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	p.findDirect()
 	p.bare = p.isBare()
 	p.advisor = newAdvisor(p)
-	p.reads, p.tables = len(r.used) > known, planner.Tables()
+	p.reads, p.tables = len(r.used) > known || planner.HasTail(), planner.Tables()
 	return p, nil
 }
 

@@ -105,6 +105,38 @@ func TestTailInRepeatableRead(t *testing.T) {
 	})
 }
 
+// A statement has a snapshot for its tails even if it names no stream until it runs.
+func TestTailWithComputedNameHasSnapshot(t *testing.T) {
+	const (
+		next   = "(SELECT entry_id FROM tail($1) LIMIT 1)"
+		insert = "INSERT INTO done "
+	)
+	for _, query := range []string{
+		"SELECT " + next,
+		"SELECT max(" + next + ")",
+		"SELECT * FROM unnest(ARRAY" + next + ")",
+		insert + next + " RETURNING id",
+		insert + "SELECT " + next + " RETURNING id",
+		insert + "VALUES (" + next + ") RETURNING id",
+		insert + "SELECT 3 WHERE EXISTS " + next + " RETURNING id",
+		insert + "SELECT t.* FROM unnest(ARRAY[$1]) name, LATERAL (SELECT entry_id FROM tail(name) LIMIT 1) t RETURNING id",
+	} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			wantThird := func() {
+				defer execLater(t, writer, "INSERT INTO s VALUES (7)")()
+				var got int
+				if err := reader.QueryRow(t.Context(), query, "s").Scan(&got); err != nil || got != 3 {
+					t.Errorf("got entry %d, want 3: %v", got, err)
+				}
+			}
+			exec(t, reader, "BEGIN ISOLATION LEVEL REPEATABLE READ", "SELECT count(*) FROM s")
+			wantThird()
+			wantThird() // still continues the transaction's snapshot
+		})
+	}
+}
+
 // What is read for the rows of a tail must keep up with them, also beside a history, and long after a trim.
 func TestBesideTailIsPresent(t *testing.T) {
 	for _, query := range []string{

@@ -94,7 +94,7 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 	markReturned(q.plan)
 	root := a.simplify(q.plan)
 	return &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: root,
-		reads: a.reads, tables: a.tables, readsNothing: a.readsNothing(root), mayWait: a.mayWait}, nil
+		reads: a.reads, tables: a.tables, readsNothing: a.readsNothing(root), hasTail: a.hasTail, mayWait: a.mayWait}, nil
 }
 
 // assignUnknown gives literals and parameters whose type nothing tells that of the column of
@@ -154,7 +154,7 @@ func (a *analyzer) prepareExprs(nodes []*pg_query.Node, targets []Target) (*Expr
 		out.fields = append(out.fields, fieldsOf([]outColumn{{name: targets[i].Name, t: e.typ(), typmod: typmodOf(e)}})...)
 	}
 	a.simplify(nil)
-	out.reads, out.tables = a.reads, a.tables
+	out.reads, out.tables, out.hasTail = a.reads, a.tables, a.hasTail
 	return out, nil
 }
 
@@ -202,7 +202,7 @@ func (a *analyzer) prepareReturning(list []*pg_query.Node, rel *relation.Desc) (
 		columns = append(columns, columnOf(t.name, e, s))
 	}
 	a.simplify(nil)
-	out.fields, out.reads, out.tables = fieldsOf(columns), a.reads, a.tables
+	out.fields, out.reads, out.tables, out.hasTail = fieldsOf(columns), a.reads, a.tables, a.hasTail
 	return out, nil
 }
 

@@ -207,6 +207,7 @@ type Prepared struct {
 	tables []relation.Relation
 
 	readsNothing bool
+	hasTail      bool // see analyzer
 	mayWait      bool // see analyzer
 }
 
@@ -236,6 +237,8 @@ type Exprs struct {
 	exprs  []expr
 	reads  []relation.Relation
 	tables []relation.Relation
+
+	hasTail bool // see analyzer
 }
 
 // MayRun is like Prepared.MayRun.
@@ -246,3 +249,6 @@ func (e *Exprs) Columns() []Field { return e.fields }
 
 // Tables returns the relations that the parts so far name in FROM.
 func (p *Planner) Tables() []relation.Relation { return p.a.tables }
+
+// HasTail reports whether a part so far follows a stream. If that has a computed name, Tables does not have it.
+func (p *Planner) HasTail() bool { return p.a.hasTail }

@@ -205,7 +205,7 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 	r := newRun(ctx, p.env, args)
 	r.Ledger.Resume()
 	r.root, r.follows, r.mayWait = p.root, p.Follows(), p.mayWait
-	if (len(p.reads) > 0 || r.follows) && p.env.Snapshot != nil {
+	if (len(p.reads) > 0 || p.hasTail) && p.env.Snapshot != nil {
 		if r.snapshot, err = p.env.Snapshot(ctx, p.snapshotTables(), r.follows); err != nil {
 			return nil, err
 		}
@@ -291,7 +291,7 @@ func (e *Exprs) eval(ctx context.Context, args, row []Value, evalList func([]exp
 	}
 	out = make([]Value, len(e.exprs))
 	f := &frame{row: row, run: newRun(ctx, e.env, args)}
-	if len(e.reads) > 0 && e.env.Snapshot != nil {
+	if (len(e.reads) > 0 || e.hasTail) && e.env.Snapshot != nil {
 		f.run.root = &valuesNode{rows: [][]expr{e.exprs}}
 		if f.run.snapshot, err = e.env.Snapshot(ctx, e.tables, false); err != nil {
 			return nil, err

@@ -25,8 +25,6 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 	case err != nil:
 	case isOpen && r.moment == atSnapshot && r.snapshot != nil:
 		err = r.pinFollowed(stream)
-	case isOpen && r.snapshot == nil:
-		err = r.checkUnpinned()
 	case !isOpen && n.from == nil: // as in entry_id > (SELECT coalesce(max(id), -1) …)
 		spans = spans.Intersect(relation.Spans{{From: 1, To: math.MaxInt64}})
 	}

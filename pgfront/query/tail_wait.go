@@ -40,20 +40,6 @@ func (r *run) pinFollowed(stream relation.Relation) error {
 	return err
 }
 
-// checkUnpinned is pinFollowed for a statement that has no snapshot, since it names no relation.
-func (r *run) checkUnpinned() error {
-	if !r.isOpen || r.env.Snapshot == nil {
-		return nil
-	}
-	empty, err := share(r, unpinnedKey{}, func() (relation.Snapshot, error) { return r.env.Snapshot(r.Ctx, nil, false) })
-	if err == nil {
-		empty.NoteLateRange()
-	}
-	return err
-}
-
-type unpinnedKey struct{}
-
 // delays reports whether a branch must not be opened ahead of its turn, since it computes a range and may come after a wait.
 // That may also be in the other side of a join around it.
 func (r *run) delays(branch planNode, isAfterWait bool) bool {

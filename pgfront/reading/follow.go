@@ -80,7 +80,7 @@ func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
 var errLateRange = pgerror.Newf(pgerrcode.Warning, "the stream, start or end of a tail may not be looked up at the statement's snapshot").
 	WithDetail("A tail that begins after other parts of its statement, or goes by a system relation, may skip or repeat entries.").
 	WithHint("Give the start and the end as constants or parameters. " +
-		"After a history in UNION ALL, use tail() with a literal name and without a first entry.")
+		"After a history in UNION ALL, use tail() in FROM, with a literal name and without a first entry.")
 
 func errReadsItself(stream string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" is combined with a read of that stream itself", stream).

@@ -61,6 +61,8 @@ func tailMutants() []mutant {
 			test: afterWait, old: "r.hasHistory(tailOf(p))", new: "false"},
 		{name: "tails: a stream named at run time is not known as followed", dir: query, file: "tail_once.go", rests: meets,
 			test: once, old: "r.followedStreams()[stream] = true, true", new: "r.followedStreams()[0] = true, true"},
+		{name: "tails: an INSERT has no snapshot for a computed name", dir: "pgfront", file: "insert.go", rests: meets,
+			test: test{"pgfront", "^TestTailWithComputedNameHasSnapshot$"}, old: " || planner.HasTail()", new: ""},
 		{name: "tails: a join that is read once has the first entries", dir: query, file: "join_tail.go", rests: meets,
 			test: once, old: "r.momentOfOnce(plan)", new: "besideTail"},
 		{name: "tails: EXCEPT has the first entries", dir: query, file: "plan_set_op.go", rests: meets,

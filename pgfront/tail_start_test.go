@@ -75,7 +75,7 @@ func TestTailBeginsAtSnapshot(t *testing.T) {
 		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":                                                                                              {1, 2, 3, 4, 5},
 		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                                                                                                    {2, 3, 4, 5},
 		ids + "s, (VALUES (1)) v UNION ALL " + ids + "(VALUES (1)) v, tail('s')":                                                                                {1, 2, 3, 4, 5},
-		"SELECT (" + ids + "tail('s') OFFSET n LIMIT 1) FROM generate_series(0, 2) n":                                                                           {3, 4, 5},
+		"SELECT (" + ids + "tail('s') LIMIT 1) UNION ALL " + ids + "tail('s', 4)":                                                                               {3, 4, 5},
 	} {
 		runCase(t, query, func(t *testing.T) {
 			writer, reader := tailScene(t)
@@ -134,6 +134,40 @@ func TestTailWithComputedNameHasSnapshot(t *testing.T) {
 			wantThird()
 			wantThird() // still continues the transaction's snapshot
 		})
+	}
+}
+
+// A tail that is opened for the rows of another one begins then, also within a subquery.
+func TestTailForRowsOfTail(t *testing.T) {
+	const (
+		waited = " FROM (SELECT id FROM tail('done') LIMIT 1) d"
+		next   = "(SELECT entry_id FROM tail('s') WHERE k > id LIMIT 1)"
+		named  = "(SELECT entry_id FROM tail('s' || '') t(entry_id bigint, k int) WHERE k > id LIMIT 1)"
+	)
+	for _, inner := range []string{
+		"SELECT t.*" + waited + ", LATERAL " + next + " t",
+		"SELECT t.*" + waited + ", LATERAL " + named + " t",
+		"SELECT " + next + waited,
+		"SELECT (SELECT " + named + ")" + waited,
+		"SELECT (SELECT count(*) FROM (SELECT k FROM s UNION ALL SELECT k FROM tail('s') WHERE entry_id <= 4) u WHERE k > id)" + waited,
+		"SELECT t.*" + waited + ", unnest(ARRAY" + next + ") t",
+		"SELECT t.*" + waited + ", LATERAL (VALUES (" + next + ")) t",
+		"SELECT t.*" + waited + ", LATERAL (SELECT " + named + ") t",
+		"SELECT t.* FROM (SELECT (SELECT id FROM tail('done') LIMIT 1)) d, LATERAL " + next + " t",
+		"SELECT (SELECT entry_id FROM tail('s') WHERE k > id AND k >= (SELECT min(k) FROM s) LIMIT 1)" + waited,
+		"SELECT 4" + waited + " WHERE " + next + " = 4",
+	} {
+		for _, form := range []string{"%s", "SELECT (%s)", "SELECT unnest(ARRAY(%s))", "INSERT INTO s VALUES ((%s)) RETURNING k"} {
+			query := fmt.Sprintf(form, inner)
+			runCase(t, query, func(t *testing.T) {
+				writer, reader := tailScene(t)
+				defer execLater(t, writer, "INSERT INTO s VALUES (7)", "INSERT INTO done VALUES (4)", "INSERT INTO s VALUES (7)")()
+				var got int
+				if err := reader.QueryRow(t.Context(), query).Scan(&got); err != nil || got != 4 {
+					t.Errorf("got entry %d, want 4: %v", got, err)
+				}
+			})
+		}
 	}
 }
 

@@ -34,7 +34,7 @@ type run struct {
 	followed           map[OID]bool      // see isFollowed; nil before its first call
 	self               *selfReads        // nil before the first call of that method
 	hasBegunTail       bool              // see runEarly
-	isOpen             bool              // Execute has opened the plan; the first row may be read much later
+	isOpen             bool              // the statement has begun, perhaps long before the present step
 	mayWait            bool              // see analyzer
 	hasWaited          bool              // for entries, or it would have if they had been missing: see tail_wait.go
 	hasCheckedLagging  bool              // see checkLagging
@@ -292,7 +292,7 @@ func (e *Exprs) eval(ctx context.Context, args, row []Value, evalList func([]exp
 	out = make([]Value, len(e.exprs))
 	f := &frame{row: row, run: newRun(ctx, e.env, args)}
 	if (len(e.reads) > 0 || e.hasTail) && e.env.Snapshot != nil {
-		f.run.root = &valuesNode{rows: [][]expr{e.exprs}}
+		f.run.root, f.run.isOpen = &valuesNode{rows: [][]expr{e.exprs}}, true // other parts of the statement may have run
 		if f.run.snapshot, err = e.env.Snapshot(ctx, e.tables, false); err != nil {
 			return nil, err
 		}

@@ -21,8 +21,10 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 	}
 	r.leave(former)
 	defer r.leave(r.enter(atSnapshot))
-	switch isOpen := len(spans) > 0 && spans[0].From == math.MinInt64; {
-	case err != nil:
+	isOpen := len(spans) > 0 && spans[0].From == math.MinInt64
+	startsNow := err == nil && isOpen && r.startsAfterWait(n)
+	switch {
+	case err != nil || startsNow:
 	case isOpen && r.moment == atSnapshot && r.snapshot != nil:
 		err = r.pinFollowed(stream)
 	case !isOpen && n.from == nil: // as in entry_id > (SELECT coalesce(max(id), -1) …)
@@ -32,7 +34,9 @@ func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, a
 		return nil, nil, appended, err
 	}
 	r.beginTail(stream.Desc())
-	stream = r.view(stream)
+	if !startsNow {
+		stream = r.view(stream)
+	}
 	if n.name != nil {
 		if !contains(n.name, isOuterColumn) && !correlates(n.name) {
 			r.noteNamed(n)

@@ -40,6 +40,35 @@ func (r *run) pinFollowed(stream relation.Relation) error {
 	return err
 }
 
+// startsAfterWait reports whether a tail without a first entry begins now instead of at the snapshot. Released programs rely
+// on that where they open one in a subquery or a LATERAL for an entry that they have waited for.
+func (r *run) startsAfterWait(tail *scanNode) bool {
+	if !r.hasWaited || r.snapshot == nil || r.follows && r.moment == atPresent {
+		return false
+	}
+	startsNow, _ := share(r, lateStartKey{tail}, func() (bool, error) {
+		stopIfEnded(r.Ctx)
+		if !r.isNested(tail) {
+			return false, nil
+		}
+		r.snapshot.NoteLateRange()
+		return !r.hasHistory(tail), nil
+	})
+	return startsNow
+}
+
+type lateStartKey struct{ tail *scanNode }
+
+// isNested reports whether a tail is in the subquery of an expression, or on the right of a lateral join.
+func (r *run) isNested(tail *scanNode) bool {
+	isTail := func(p planNode) bool { return p == tail }
+	return !hasStep(r.root, isTail) || hasStep(r.root, func(p planNode) bool {
+		stopIfEnded(r.Ctx)
+		join, ok := p.(*joinNode)
+		return ok && join.lateral && hasStep(join.right, isTail)
+	})
+}
+
 // delays reports whether a branch must not be opened ahead of its turn, since it computes a range and may come after a wait.
 // That may also be in the other side of a join around it.
 func (r *run) delays(branch planNode, isAfterWait bool) bool {
@@ -78,13 +107,13 @@ func (r *run) continuesHistory(p planNode) bool {
 
 // hasHistory reports whether a tail may have to meet another branch of UNION ALL. That is one that reads its stream without a
 // wait, or a tail of that stream where one of the two ends, and the other's range goes by the snapshot too.
-func (r *run) hasHistory(tail *scanNode) bool {
+func (r *run) hasHistory(tail *scanNode) (found bool) {
 	mayBeSame := func(d *relation.Desc) bool { return tail.name != nil || d.OID == tail.rel.Desc().OID }
 	isEarlier := func(read relationRead) bool { return !read.waits && !read.isSystem && mayBeSame(read.of) }
 	isOther := func(p planNode) bool { t := tailOf(p); return t != nil && (t.name != nil || mayBeSame(t.rel.Desc())) }
 	isOpen := func(p planNode) bool { return isOther(p) && !tailOf(p).hasFirstEntry() }
 	hasTail := func(p planNode) bool { return hasStep(p, func(p planNode) bool { return tailOf(p) == tail }) }
-	return hasStep(r.root, func(p planNode) bool {
+	mayMeet := func(p planNode) bool {
 		union, ok := p.(*appendNode)
 		if !ok || union.tails == nil {
 			return false
@@ -103,7 +132,9 @@ func (r *run) hasHistory(tail *scanNode) bool {
 			}
 		}
 		return false
-	})
+	}
+	walkWithSubqueries(r.root, func(p planNode) { found = found || mayMeet(p) }, func(expr) {})
+	return found
 }
 
 // relationRead is a scan or a page.

@@ -63,6 +63,8 @@ func tailMutants() []mutant {
 			test: once, old: "r.followedStreams()[stream] = true, true", new: "r.followedStreams()[0] = true, true"},
 		{name: "tails: an INSERT has no snapshot for a computed name", dir: "pgfront", file: "insert.go", rests: meets,
 			test: test{"pgfront", "^TestTailWithComputedNameHasSnapshot$"}, old: " || planner.HasTail()", new: ""},
+		{name: "tails: one for the rows of another begins at the snapshot", dir: query, file: "tail_wait.go", rests: "released results",
+			test: test{"pgfront", "^TestTailForRowsOfTail$"}, old: "!r.hasHistory(tail), nil", new: "false, nil"},
 		{name: "tails: a join that is read once has the first entries", dir: query, file: "join_tail.go", rests: meets,
 			test: once, old: "r.momentOfOnce(plan)", new: "besideTail"},
 		{name: "tails: EXCEPT has the first entries", dir: query, file: "plan_set_op.go", rests: meets,

@@ -89,6 +89,29 @@ func TestTailRangeAfterWait(t *testing.T) {
 	}
 }
 
+// A wait in one part of an INSERT counts for its later parts.
+func TestTailInReturningAfterWait(t *testing.T) {
+	const next = " RETURNING (SELECT k FROM tail('s') LIMIT 1)"
+	for query, want := range map[string][]int{
+		"INSERT INTO done VALUES (0), (0)" + next:                                          {3, 4},
+		"INSERT INTO done VALUES ((SELECT k FROM tail('s') LIMIT 1))" + next:               {4},
+		"INSERT INTO done SELECT k FROM tail('s') LIMIT 1" + next:                          {4},
+		"INSERT INTO done SELECT k FROM walle.read('s', '2', wait => '9s') LIMIT 1" + next: {4},
+		"INSERT INTO done VALUES (length(pg_sleep(1.5)::text))" + next:                     {3},
+		"INSERT INTO done VALUES (0) RETURNING (SELECT 3 FROM pg_class LIMIT 1)":           {3},
+	} {
+		runCase(t, query, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, reader, "SELECT FROM tail('s', 1) LIMIT 1")
+			defer execLater(t, writer, "INSERT INTO s VALUES (3)", "INSERT INTO s VALUES (4)")()
+			rows, _ := reader.Query(t.Context(), query)
+			if got, err := pgx.CollectRows(rows, pgx.RowTo[int]); err != nil || !slices.Equal(got, want) {
+				t.Errorf("got %d, want %d: %v", got, want, err)
+			}
+		})
+	}
+}
+
 // A part that may wait must not separate a history from its tail.
 func TestTailMeetsHistoryBesideWait(t *testing.T) {
 	const (

@@ -104,6 +104,9 @@ func (r *run) keep(key, v any) {
 
 // close ends what the statement's shared parts still read from.
 func (r *run) close() error {
+	if r.hasWaited && r.snapshot != nil {
+		r.snapshot.NoteWait()
+	}
 	var err error
 	for _, v := range r.shared {
 		if c, ok := v.(io.Closer); ok {
@@ -296,6 +299,8 @@ func (e *Exprs) eval(ctx context.Context, args, row []Value, evalList func([]exp
 		if f.run.snapshot, err = e.env.Snapshot(ctx, e.tables, false); err != nil {
 			return nil, err
 		}
+		// The parts of an INSERT share one snapshot. It is nil if they read only system relations.
+		f.run.hasWaited = f.run.snapshot != nil && f.run.snapshot.HasWaited()
 	}
 	defer func() { err = cmp.Or(err, f.run.close()) }()
 	if err := evalList(e.exprs, f, out); err != nil {

@@ -22,6 +22,7 @@ type snapshot struct {
 	growing map[growingKey]*streamView
 	pages   map[*streamPages]*streamPages // the execution's copy of each that is planned
 
+	hasWaited                                      bool
 	warnedSelfRead, warnedLagging, warnedLateRange bool
 }
 
@@ -48,6 +49,12 @@ func (sn *snapshot) Add(ctx context.Context, rel relation.Relation) (isNew bool,
 
 // TailPages is relation.Snapshot's.
 func (sn *snapshot) TailPages() uint64 { return sn.reader.TailPages() }
+
+// NoteWait is relation.Snapshot's.
+func (sn *snapshot) NoteWait() { sn.hasWaited = true }
+
+// HasWaited is relation.Snapshot's.
+func (sn *snapshot) HasWaited() bool { return sn.hasWaited }
 
 // NoteSelfRead is relation.Snapshot's. Even a strict session is only warned, since released programs run these forms.
 func (sn *snapshot) NoteSelfRead(stream string) {

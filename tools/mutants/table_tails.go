@@ -65,6 +65,8 @@ func tailMutants() []mutant {
 			test: test{"pgfront", "^TestTailWithComputedNameHasSnapshot$"}, old: " || planner.HasTail()", new: ""},
 		{name: "tails: one for the rows of another begins at the snapshot", dir: query, file: "tail_wait.go", rests: "released results",
 			test: test{"pgfront", "^TestTailForRowsOfTail$"}, old: "!r.hasHistory(tail), nil", new: "false, nil"},
+		{name: "tails: RETURNING forgets the statement's wait", dir: query, file: "run.go", rests: "released results",
+			test: test{"pgfront", "^TestTailInReturningAfterWait$"}, old: "r.snapshot.NoteWait()", new: ""},
 		{name: "tails: a join that is read once has the first entries", dir: query, file: "join_tail.go", rests: meets,
 			test: once, old: "r.momentOfOnce(plan)", new: "besideTail"},
 		{name: "tails: EXCEPT has the first entries", dir: query, file: "plan_set_op.go", rests: meets,

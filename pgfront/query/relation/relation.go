@@ -43,6 +43,9 @@ type Snapshot interface {
 	Add(ctx context.Context, rel Relation) (isNew bool, _ error)
 	// TailPages rises whenever a tail reads a page of entries. Until then, a View need not be read again for their sake.
 	TailPages() uint64
+	// NoteWait says that a part of the statement has waited for entries. HasWaited tells that to its later parts.
+	NoteWait()
+	HasWaited() bool
 	// NoteSelfRead says that the statement compares the tail of a stream with that stream, where an entry may find itself.
 	NoteSelfRead(stream string)
 	// NoteLaggingTable says that the statement reads new entries, and a table that does not keep up with them.

@@ -246,11 +246,11 @@ func streamDesc(desc state.Desc) *relation.Desc {
 // Pages is relation.PageResolver's.
 func (r *resolver) Pages(name string) relation.Pages {
 	planned, found := r.lookup(name)
-	if found {
-		r.used[len(r.used)-1].mayLack = true
-	} else {
+	if !found {
 		planned, r.lacking = state.Desc{Name: name}, name
 		r.used = append(r.used, dependency{name: name, mayLack: true})
+	} else if r.snapshot != nil { // otherwise lookup notes nothing
+		r.used[len(r.used)-1].mayLack = true
 	}
 	return r.session.reads.Pages(planned, r.session.describeStream(planned))
 }

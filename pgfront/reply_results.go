@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -40,8 +41,9 @@ type results struct {
 type insertResult struct {
 	all      *results
 	plan     *insertPlan
-	args     []query.Value // only if RETURNING has to be evaluated
-	from, to int           // its rows in the group
+	args     []query.Value     // only if RETURNING has to be evaluated
+	snapshot relation.Snapshot // the plan's, when the INSERT ran
+	from, to int               // its rows in the group
 
 	appended int64
 	rows     [][]query.Value // of RETURNING; a portal that sends predicted rows shares them
@@ -70,7 +72,7 @@ func (r *reply) addResult(result *insertResult) {
 	if r.results == nil {
 		r.results = &results{known: !result.plan.desc.Shared}
 	}
-	result.all = r.results
+	result.all, result.snapshot = r.results, result.plan.snapshot
 	r.results.list = append(r.results.list, result)
 }
 
@@ -171,7 +173,7 @@ func (all *results) evaluate(ctx context.Context, payloads [][]byte) error {
 			case p.ids != nil:
 				r.rows = append(r.rows, entry.only(p.ids, version))
 			case p.returning != nil:
-				values, err := p.returningOf(ctx, r.args, entry, version, payloads[row])
+				values, err := r.returningOf(ctx, entry, version, payloads[row])
 				if err != nil {
 					return err
 				}
@@ -181,6 +183,14 @@ func (all *results) evaluate(ctx context.Context, payloads [][]byte) error {
 	}
 	all.known = true
 	return nil
+}
+
+// returningOf evaluates RETURNING for one row, in the snapshot of this INSERT. The plan may have run again since.
+func (r *insertResult) returningOf(ctx context.Context, e entryRow, version int64, data []byte) ([]query.Value, error) {
+	latest := r.plan.snapshot
+	defer func() { r.plan.snapshot = latest }()
+	r.plan.snapshot = r.snapshot
+	return r.plan.returningOf(ctx, r.args, e, version, data)
 }
 
 // write adds messages to out, with the spans written anew. Afterwards their offsets are those in out.

@@ -115,3 +115,20 @@ func TestReturningRowNamedVersion(t *testing.T) {
 		}
 	})
 }
+
+// RETURNING that waits for the append reads the snapshot of its own statement, even if the plan has run again since.
+func TestReturningKeepsItsSnapshot(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		writer, reader := tailScene(t)
+		exec(t, reader, "PREPARE p (float) AS INSERT INTO done VALUES (length(pg_sleep($1)::text)) RETURNING (SELECT count(*) FROM s), entry_id")
+		defer execLater(t, writer, "INSERT INTO s VALUES (3)", "INSERT INTO s VALUES (4)")()
+		results, err := reader.PgConn().Exec(t.Context(), "EXECUTE p(1.5); EXECUTE p(1); EXECUTE p(0)").ReadAll()
+		var got []string
+		for _, r := range results {
+			got = append(got, string(r.Rows[0][0]))
+		}
+		if want := []string{"2", "3", "4"}; err != nil || !slices.Equal(got, want) {
+			t.Errorf("got %s, want %s: %v", got, want, err)
+		}
+	})
+}

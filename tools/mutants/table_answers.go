@@ -54,6 +54,8 @@ func answerMutants() []mutant {
 			test: results, old: "if version == 0 {", new: "if false {"},
 		{name: "answers: a result has the rows of an earlier INSERT", dir: front, file: "reply_results.go", rests: truthful,
 			test: results, old: "if row < r.from {", new: "if false {"},
+		{name: "answers: RETURNING reads a later snapshot", dir: front, file: "reply_results.go", rests: truthful,
+			test: named("TestReturningKeepsItsSnapshot"), old: "r.plan.snapshot = r.snapshot", new: ""},
 		{name: "answers: an error hides an earlier append", dir: front, file: "close_group.go", rests: outcomes,
 			test: named("TestWire/close_group"), old: "s.batch.noteAppend()", new: ""},
 		{name: "answers: any INSERT beside that of load is deferred", dir: front, file: "released_client.go", rests: truthful,

@@ -24,7 +24,7 @@
 //
 //	lifecycle       the running statement, and whether the session ends     lifecycle.go
 //	output          the messages that have yet to go to the outbox          output.go
-//	reply           those of them that wait for an append                   reply.go, reply_results.go
+//	reply           those of them that wait for an append                   reply*.go
 //	auditTrail      its lines in the audit trail                            audit.go
 //	meter           counts its statements, and logs the slow ones           meter.go
 //	transaction     its state and savepoints                                transaction.go

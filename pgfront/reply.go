@@ -54,6 +54,9 @@ func (r *reply) isRevisable() bool {
 	return r != nil && r.results != nil && r.results.known && !r.results.exposed
 }
 
+// isRewriting reports whether RETURNING is being evaluated for a group that has left the transaction. r may be nil.
+func (r *reply) isRewriting() bool { return r != nil && r.results != nil && r.results.payloads != nil }
+
 // expose notes that the client may have seen the results, so that they cannot be revised.
 func (r *reply) expose() {
 	if r.results != nil {
@@ -93,7 +96,7 @@ func (r *reply) Write(out *wire.Buffer, err error) {
 		out.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 	case r.results != nil:
 		// Queued results have only numbers and times, which can always be computed and encoded.
-		_ = r.results.evaluate(context.Background(), nil)
+		_ = r.results.evaluate(context.Background())
 		_ = r.results.write(context.Background(), out, r.messages)
 	default:
 		out.Raw(r.messages)

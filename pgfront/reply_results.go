@@ -9,7 +9,6 @@ import (
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -30,6 +29,7 @@ type results struct {
 
 	// The next evaluate and write go by these.
 	outcome  sequencer.Result
+	payloads [][]byte // of the group, only during rewrite: subqueries of RETURNING read them
 	encoder  rowEncoder
 	encoding *clientEncoding
 	warns    bool // the client wants warnings
@@ -41,9 +41,9 @@ type results struct {
 type insertResult struct {
 	all      *results
 	plan     *insertPlan
-	args     []query.Value     // only if RETURNING has to be evaluated
-	snapshot relation.Snapshot // the plan's, when the INSERT ran
-	from, to int               // its rows in the group
+	args     []query.Value // only if RETURNING has to be evaluated
+	moment   insertMoment
+	from, to int // its rows in the group
 
 	appended int64
 	rows     [][]query.Value // of RETURNING; a portal that sends predicted rows shares them
@@ -72,7 +72,7 @@ func (r *reply) addResult(result *insertResult) {
 	if r.results == nil {
 		r.results = &results{known: !result.plan.desc.Shared}
 	}
-	result.all, result.snapshot = r.results, result.plan.snapshot
+	result.all, result.moment = r.results, momentOf(result.plan)
 	r.results.list = append(r.results.list, result)
 }
 
@@ -136,9 +136,10 @@ func (o *output) configure(all *results) {
 // rewrite writes the spans of the reply for an outcome of the group with these payloads.
 func (o *output) rewrite(ctx context.Context, outcome sequencer.Result, payloads [][]byte) error {
 	all := o.reply.results
-	all.outcome = outcome
+	all.outcome, all.payloads = outcome, payloads
+	defer func() { all.payloads = nil }()
 	o.configure(all)
-	if err := all.evaluate(ctx, payloads); err != nil {
+	if err := all.evaluate(ctx); err != nil {
 		return err
 	}
 	var out wire.Buffer
@@ -149,10 +150,15 @@ func (o *output) rewrite(ctx context.Context, outcome sequencer.Result, payloads
 	return nil
 }
 
-// evaluate computes all results for the outcome. payloads may be nil if RETURNING has only ids.
-func (all *results) evaluate(ctx context.Context, payloads [][]byte) error {
+// firstEntry is the first entry of the outcome.
+func (all *results) firstEntry() entryRow {
+	return entryRow{id: all.outcome.First, term: all.outcome.Term, at: datum.Time(all.outcome.AppendedAt)}
+}
+
+// evaluate computes all results for the outcome. It needs no payloads if RETURNING has only ids.
+func (all *results) evaluate(ctx context.Context) error {
 	o := &all.outcome
-	row, next := 0, entryRow{id: o.First, term: o.Term, at: datum.Time(o.AppendedAt)}
+	row, next := 0, all.firstEntry()
 	for _, r := range all.list {
 		r.appended, r.rows, r.written = 0, r.rows[:0], 0 // in place, for the portal
 		for ; row < r.to; row++ {
@@ -173,7 +179,7 @@ func (all *results) evaluate(ctx context.Context, payloads [][]byte) error {
 			case p.ids != nil:
 				r.rows = append(r.rows, entry.only(p.ids, version))
 			case p.returning != nil:
-				values, err := r.returningOf(ctx, entry, version, payloads[row])
+				values, err := r.returningOf(ctx, entry, version, all.payloads[row])
 				if err != nil {
 					return err
 				}
@@ -183,14 +189,6 @@ func (all *results) evaluate(ctx context.Context, payloads [][]byte) error {
 	}
 	all.known = true
 	return nil
-}
-
-// returningOf evaluates RETURNING for one row, in the snapshot of this INSERT. The plan may have run again since.
-func (r *insertResult) returningOf(ctx context.Context, e entryRow, version int64, data []byte) ([]query.Value, error) {
-	latest := r.plan.snapshot
-	defer func() { r.plan.snapshot = latest }()
-	r.plan.snapshot = r.snapshot
-	return r.plan.returningOf(ctx, r.args, e, version, data)
 }
 
 // write adds messages to out, with the spans written anew. Afterwards their offsets are those in out.

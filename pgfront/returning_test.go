@@ -3,8 +3,10 @@ package pgfront_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/walle-log/walle/engine/enginetest"
@@ -99,6 +101,10 @@ func TestReturningTermAcrossRise(t *testing.T) {
 		if !slices.Equal(got, []string{"40001"}) {
 			t.Fatalf("with that SELECT before the first RETURNING: %q", got)
 		}
+		got = acrossRise([]string{"INSERT INTO s VALUES ('n')", "INSERT INTO s VALUES ('o') RETURNING entry_id - (SELECT count(*) FROM s), term"}, false)
+		if !slices.Equal(got, []string{"1"}) {
+			t.Fatalf("with a count of the transaction's own rows: %q", got)
+		}
 	})
 }
 
@@ -122,13 +128,54 @@ func TestReturningKeepsItsSnapshot(t *testing.T) {
 		writer, reader := tailScene(t)
 		exec(t, reader, "PREPARE p (float) AS INSERT INTO done VALUES (length(pg_sleep($1)::text)) RETURNING (SELECT count(*) FROM s), entry_id")
 		defer execLater(t, writer, "INSERT INTO s VALUES (3)", "INSERT INTO s VALUES (4)")()
-		results, err := reader.PgConn().Exec(t.Context(), "EXECUTE p(1.5); EXECUTE p(1); EXECUTE p(0)").ReadAll()
-		var got []string
-		for _, r := range results {
-			got = append(got, string(r.Rows[0][0]))
-		}
-		if want := []string{"2", "3", "4"}; err != nil || !slices.Equal(got, want) {
-			t.Errorf("got %s, want %s: %v", got, want, err)
+		if got, want := firstValues(t, reader, "EXECUTE p(1.5); EXECUTE p(1); EXECUTE p(0)"), "2 3 4"; got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	})
+}
+
+// RETURNING that waits for the append gives the same values in a batch as in transactions of their own.
+func TestReturningInBatch(t *testing.T) {
+	const (
+		table  = "CREATE TABLE t (id serial, v int UNIQUE)"
+		keyed  = "CREATE STREAM t (v int) WITH (writers = 'any', key = 'v')"
+		insert = "INSERT INTO t (v) VALUES ($1) "
+		skips  = insert + "ON CONFLICT DO NOTHING "
+	)
+	for _, c := range []struct{ create, insert, value, want string }{
+		{keyed, insert, "(SELECT count(*) FROM t)", "0 1 2 3"},
+		{keyed, insert, "(SELECT sum(v) FROM t)", " 1 3 4"},
+		{keyed, insert, "(SELECT max(entry_id) FROM t)", " 1 2 3"},
+		{keyed, insert, "(SELECT count(*) FROM t WHERE entry_id = 2)", "0 0 1 1"},
+		{keyed, insert, "(SELECT max(version) FROM t WHERE v = 1)", " 1 1 2"},
+		{keyed, insert, "(SELECT v FROM t ORDER BY entry_id DESC LIMIT 1)", " 1 2 1"},
+		{keyed, insert, "(SELECT count(*) FROM t WHERE appended_at > '2000-01-01' OR appended_at < '1970-01-01')", "0 1 2 3"},
+		{keyed, insert, "(SELECT count(*) FROM other)", "0 0 0 0"},
+		{table, skips, "ARRAY(SELECT v FROM t ORDER BY v DESC)", "{} {1} {2,1}"},
+		{table, skips, "(SELECT count(*) FROM t)", "0 1 2"},
+		{table, "INSERT INTO t VALUES (nextval('t_id_seq'), currval('t_id_seq') * 10 + $1) ", "currval('t_id_seq') || ':' || lastval()", "1:1 2:2 3:3 4:4"},
+	} {
+		runCase(t, c.value, func(t *testing.T) {
+			conn := serve(t, 1).connect(0)
+			exec(t, conn, c.create, "CREATE STREAM other (v int)", "PREPARE p (int) AS "+c.insert+"RETURNING "+c.value+", entry_id")
+			if got := firstValues(t, conn, "EXECUTE p(1); EXECUTE p(2); EXECUTE p(1); EXECUTE p(3)"); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+// firstValues runs statements in one batch, and lists the first value of each row.
+func firstValues(t *testing.T, conn *pgx.Conn, statements string) string {
+	results, err := conn.PgConn().Exec(t.Context(), statements).ReadAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var values []string
+	for _, r := range results {
+		for _, row := range r.Rows {
+			values = append(values, string(row[0]))
+		}
+	}
+	return strings.Join(values, " ")
 }

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -66,29 +67,31 @@ func (n *rangeNode) open(r *run, outer *frame) (Rows, error) {
 	rel := r.view(n.scan.rel)
 	r.Catalog.CountSeek(rel.Desc(), false)
 	stats, _ := implements[relation.RangeStats](rel)
-	total, pending := relation.RangeCount{}, int64(0)
+	total, unnumbered := relation.RangeCount{}, int64(0)
+	add := func(c relation.RangeCount) {
+		if c.Min == 0 {
+			unnumbered += c.Count
+		} else {
+			total = relation.RangeCount{Count: total.Count + c.Count, Lost: total.Lost + c.Lost, Min: cmp.Or(total.Min, c.Min), Max: c.Max}
+		}
+	}
 	for _, s := range spans {
 		c, err := stats.CountRange(r.Ctx, s)
 		if err != nil {
 			return nil, err
 		}
-		if view, ok := implements[relation.Pending](rel); ok { // only a span without bounds has any
-			if pending, err = view.CountPending(r.Ctx, relation.ScanSpec{Entries: s, Columns: n.scan.used}); err != nil {
+		add(c)
+		if view, ok := implements[relation.Pending](rel); ok {
+			if c, err = view.CountPending(r.Ctx, relation.ScanSpec{Entries: s, Columns: n.scan.used}); err != nil {
 				return nil, err
 			}
+			add(c)
 		}
-		if c.Count == 0 {
-			continue
-		}
-		if total.Count == 0 {
-			total.Min = c.Min
-		}
-		total.Count, total.Lost, total.Max = total.Count+c.Count, total.Lost+c.Lost, c.Max
 	}
 	row := make([]Value, n.width+len(n.kinds))
 	for i, kind := range n.kinds {
 		if kind == "rows" {
-			row[n.width+i] = datum.Int(total.Count - total.Lost + pending)
+			row[n.width+i] = datum.Int(total.Count - total.Lost + unnumbered)
 		} else if row[n.width+i], err = n.result(r.Ctx, rel, kind, total); err != nil {
 			return nil, err
 		}

@@ -117,8 +117,8 @@ func (f *refresher) hasOwnRows() bool {
 	if !ok {
 		return false
 	}
-	count, err := pending.CountPending(r.Ctx, relation.ScanSpec{Entries: relation.FullSpan(), AppendedAt: relation.FullSpan()})
-	return count > 0 || err != nil
+	own, err := pending.CountPending(r.Ctx, relation.ScanSpec{Entries: relation.FullSpan(), AppendedAt: relation.FullSpan()})
+	return own.Count > 0 || err != nil
 }
 
 // boundEntries adds a bound of entry_id. Unlike a bound that the statement has written, it may name trimmed entries.

@@ -215,10 +215,13 @@ func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (rel
 }
 
 // CountPending is relation.Pending's.
-func (v *streamView) CountPending(ctx context.Context, spec relation.ScanSpec) (int64, error) {
-	if v.reader.Buffer.Appends().First != 0 { // rows with ids are part of CountRange
-		return 0, nil
+func (v *streamView) CountPending(ctx context.Context, spec relation.ScanSpec) (c relation.RangeCount, _ error) {
+	if v.reader.Buffer.Appends().First != 0 { // these rows are part of CountRange
+		return c, nil
 	}
 	rows, err := v.reader.Buffer.Rows(ctx, OwnRows{v.found, v.buffered, v.pin.Commit}, spec)
-	return int64(len(rows)), err
+	if c.Count = int64(len(rows)); c.Count > 0 && !rows[0][EntryColumn].IsNull() {
+		c.Min, c.Max = rows[0][EntryColumn].Int(), rows[c.Count-1][EntryColumn].Int()
+	}
+	return c, err
 }

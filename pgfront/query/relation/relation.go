@@ -87,8 +87,9 @@ type Log interface {
 // Pending is implemented by a view whose last rows may have null as their entry_id, because they are not committed.
 // CountRange leaves those out.
 type Pending interface {
-	// CountPending returns how many of them a scan would return. It must follow a CountRange.
-	CountPending(ctx context.Context, spec ScanSpec) (int64, error)
+	// CountPending counts those that a scan would return. Min and Max are 0 unless they have got their ids since the
+	// snapshot. It must follow a CountRange.
+	CountPending(ctx context.Context, spec ScanSpec) (RangeCount, error)
 }
 
 // Verifier is implemented by a relation of which this node may have a copy, which
